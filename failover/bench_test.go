@@ -59,6 +59,28 @@ func TestWaitingRecords(t *testing.T) {
 	}
 }
 
+// The last node stops its groups one after the other, and each step asks for each of them whether a node could take it. That has to be quick when there is
+// none: to weigh nodes takes a look at all groups, and a node with a thousand took three minutes to stop. Allocations stand for the work.
+func TestNowhereToGo(t *testing.T) {
+	const groups = 200
+	s := threeNodes(groups, 1)
+	for n := uint32(2); n <= 3; n++ {
+		Step(s, Event{Kind: EventNodeDown, Node: n, Incarnation: 1})
+	}
+	settle(s)
+	Step(s, Event{Kind: EventRequest, Request: &Request{ID: "leave", Kind: RequestLeaveNode, Node: 1}})
+	each := testing.AllocsPerRun(10, func() {
+		e, ok := goodResult(s)
+		if !ok {
+			t.Fatal("nothing is being stopped")
+		}
+		Step(s, e)
+	}) / groups
+	if each > 24 {
+		t.Errorf("a step allocates %.0f times for each group", each)
+	}
+}
+
 // BenchmarkNodeLoss is 500 groups of three dependent resources that leave a lost node, until all are online elsewhere.
 func BenchmarkNodeLoss(b *testing.B) {
 	start := threeNodes(500, 3)

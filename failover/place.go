@@ -92,17 +92,20 @@ func (s *State) farFrom(a, b uint32) bool {
 
 // choose finds the best node for a group, and says why the others were not.
 func (s *State) choose(c choice) (node uint32, considered string) {
-	criteria := s.criteria(c)
 	type candidate struct {
 		node  uint32
 		costs []int
 	}
 	var list []candidate
+	var criteria []criterion // they take a look at all groups, and where no node is left each step asks again for each group
 	var words []string
 	for _, n := range s.index.nodes {
 		if why := s.excluded(c, n); why != "" {
 			words = append(words, s.nodeName(n)+": "+why)
 			continue
+		}
+		if criteria == nil {
+			criteria = s.criteria(c)
 		}
 		costs := make([]int, len(criteria))
 		for i, x := range criteria {
