@@ -14,12 +14,10 @@ import (
 
 // table is the size of Badger's memory table.
 func (db *DB) table() int64 {
-	select {
-	case <-db.large:
+	if db.large.Load() {
 		return largeTable
-	default:
-		return db.memTable
 	}
+	return db.memTable
 }
 
 // sure is how long a command is that fits into a small memory table without a doubt, unless it deletes keys, whose values it does not name.
@@ -36,14 +34,12 @@ func (tx *Tx) fits() bool {
 
 // loosen waits for large memory tables, so that a change can be tried again that did not fit: errAgain.
 func (db *DB) loosen(ctx context.Context) error {
-	db.tight.Store(true)
 	again := time.NewTicker(10 * time.Millisecond)
 	defer again.Stop()
-	for {
+	for !db.large.Load() {
+		db.tight.Store(true)
 		db.node.queue.push(nil)
 		select {
-		case <-db.large:
-			return errAgain
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-db.done:
@@ -51,6 +47,7 @@ func (db *DB) loosen(ctx context.Context) error {
 		case <-again.C:
 		}
 	}
+	return errAgain
 }
 
 // apply applies entries and shows them. When one does not fit, it goes on from there with large memory tables.
@@ -68,18 +65,29 @@ func (db *DB) apply(a *applier, ents []entry) error {
 // moment is how long new readers wait at first to see whether the tree gets idle.
 const moment = 16 * time.Millisecond
 
-// tryEnlarge is enlarge for who can wait: nothing happens while somebody reads for long.
+// tryEnlarge is enlarge for who can wait.
 func (db *DB) tryEnlarge(a *applier) error {
+	if db.large.Load() {
+		db.tight.Store(false)
+		return nil
+	}
+	return db.tryReopen(a, true)
+}
+
+// tryReopen opens the tree again, with large memory tables or small ones. Nothing happens while somebody reads for long.
+func (db *DB) tryReopen(a *applier, large bool) error {
 	old := db.tree.Load()
-	if db.table() == largeTable || !old.idle(false) || !old.tidying.TryLock() {
+	if !old.idle(false) || !old.tidying.TryLock() {
 		return nil
 	}
 	start := time.Now()
 	if place := db.withhold(old, max(old.patience, moment)); place != nil {
 		close(old.closing)
-		return db.reopen(a, old, place, start)
+		return db.reopen(a, old, place, large, start)
 	}
-	old.patience = min(2*max(old.patience, moment), time.Second) // or who reads for long again and again would keep back the change
+	if large { // or who reads for long again and again would keep back the change
+		old.patience = min(2*max(old.patience, moment), time.Second)
+	}
 	old.tidying.Unlock()
 	old.retire() // so that idle tells when those have ended who read now
 	return nil
@@ -90,17 +98,18 @@ func (db *DB) tryEnlarge(a *applier) error {
 func (db *DB) enlarge(a *applier) error {
 	start, old := time.Now(), db.tree.Load()
 	old.leave()
-	return db.reopen(a, old, db.shutOut(old), start)
+	return db.reopen(a, old, db.shutOut(old), true, start)
 }
 
 // reopen closes a tree that has no readers and opens it again. place is what new ones find meanwhile.
-func (db *DB) reopen(a *applier, old, place *store, start time.Time) error {
+func (db *DB) reopen(a *applier, old, place *store, large bool, start time.Time) error {
 	shut := time.Now()
 	if err := db.closeSlowly(old); err != nil {
 		return err
 	}
 	db.hook("after tree closed")
-	close(db.large)
+	db.large.Store(large)
+	db.tight.Store(false) // who still waits says so again
 	s, mark, err := db.openStore(old.keep)
 	if err == nil && mark.Index != a.mark.Index {
 		err = errors.Join(fmt.Errorf("%w: it is at index %d, not %d", ErrDamaged, mark.Index, a.mark.Index), s.bdb.Close())
@@ -112,7 +121,7 @@ func (db *DB) reopen(a *applier, old, place *store, start time.Time) error {
 	db.tree.Store(s)
 	close(place.opening)
 	db.hook("after tree opened")
-	db.log.Info().Dur("waited", shut.Sub(start)).Dur("took", time.Since(shut)).Msg("memory tables enlarged")
+	db.log.Info().Dur("waited", shut.Sub(start)).Dur("took", time.Since(shut)).Int64("memory table", db.table()).Msg("tree opened again")
 	return nil
 }
 

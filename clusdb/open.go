@@ -29,11 +29,14 @@ type DB struct {
 	lock  *os.File
 	node  *node
 	tree  atomic.Pointer[store] // nil while a received snapshot replaces it
-	large chan struct{}         // closed when the tree has large memory tables
+	large atomic.Bool           // the tree has large memory tables
 	tight atomic.Bool           // somebody waits for that
 	calls calls
 	space space
 	feed  feed
+
+	listings listings
+	resting  atomic.Bool // the apply goroutine is to let go of what it keeps
 
 	stable      progress    // every node that may answer has applied the entries up to here, and this one has
 	heard       progress    // what leaders say of that
@@ -121,7 +124,7 @@ func open(o Options, in internals) (*DB, error) {
 	}
 	db := &DB{
 		o: o, internals: in, log: o.Logger, lock: lock,
-		large: make(chan struct{}), ready: make(chan struct{}), done: make(chan struct{}), marks: make(chan *pb.Mark),
+		ready: make(chan struct{}), done: make(chan struct{}), marks: make(chan *pb.Mark),
 	}
 	db.ctx, db.cancel = context.WithCancel(context.Background())
 	db.leading.rounds = make(chan lease.Confirmed, 1)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"sort"
 	"sync"
@@ -14,7 +13,6 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
-	"go.etcd.io/raft/v3/tracker"
 	"google.golang.org/protobuf/proto"
 
 	"clusd/clusdb/lease"
@@ -52,6 +50,7 @@ type node struct {
 	heard       map[uint64]int // tick at which a copy was last heard of, as leader
 	vouched     *pb.EntryID    // committed, as another copy says; see vouch.go
 	vouchedAt   int            // tick
+	ends        [4]uint64      // of the log, when forget looked last; the earliest first
 	queue       applyQueue
 	gathering   gathering
 	gathers     atomic.Bool // has to hear when the last round is complete
@@ -64,8 +63,6 @@ type node struct {
 const (
 	heartbeatTicks = 4
 	electionTicks  = 10
-	restTicks      = 150 * electionTicks // 30 s by default: what is kept for who is behind is let go of after this, or twice this
-	dayTicks       = 24 * 120 * restTicks
 	maxBatch       = 1024    // proposals that share one sync
 	maxBatchBytes  = 4 << 20 // octets of them
 )
@@ -179,46 +176,14 @@ func (n *node) pass() error {
 		n.learn()
 		n.hastenTick()
 		n.retry(false)
-		if n.ticks%restTicks == 0 {
-			if err := n.rest(); err != nil {
-				return err
-			}
+		if err := n.forget(); err != nil {
+			return err
 		}
 	}
 	if time.Since(n.ticked) >= tick {
 		n.ticked = time.Now()
 	}
 	return nil
-}
-
-// rest lets go of what was kept for those who are behind, and gives the memory back when that was much. Once a day it has a log of many small
-// entries shortened.
-func (n *node) rest() error {
-	if n.ticks%dayTicks == 0 && n.log.entries() > n.db.logEntries {
-		n.db.wantSnapshot()
-	}
-	if n.db.feed.rest() > 1<<20 {
-		defer func() { go debug.FreeOSMemory() }()
-	}
-	return n.log.rest(n.spare, n.db.logMemory/8)
-}
-
-// spare is up to where entries may go from memory: those that are applied, but for what a copy needs next that is getting a snapshot, or has just got
-// one. Without them it would need another snapshot, and again, for as long as the cluster is busy. There is a bound to that.
-func (n *node) spare() uint64 {
-	upTo := n.db.applied()
-	if !n.leading || n.log.size() > 4*n.db.logMemory {
-		return upTo
-	}
-	n.rn.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
-		switch {
-		case p.State == tracker.StateSnapshot:
-			upTo = min(upTo, p.PendingSnapshot)
-		case p.State == tracker.StateProbe && n.ticks-n.heard[id] < heardTicks: // what it lacks is in memory, or behind a snapshot that is due
-			upTo = min(upTo, max(p.Next-1, n.log.marked()))
-		}
-	})
-	return upTo
 }
 
 // post has f run on the raft goroutine and does not block.

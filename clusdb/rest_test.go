@@ -11,6 +11,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // TestIdle: a node with nothing to do is sent few frames, for to be woken is what costs an idle machine most.
@@ -78,6 +81,171 @@ func TestRest(t *testing.T) {
 			t.Errorf("who has slept for a minute: %v, want %v", err, ErrLost)
 		}
 	})
+}
+
+// TestCommonEntries: a leader lets go of entries as soon as all have them, a follower some seconds later. Who is away for a moment needs no snapshot.
+func TestCommonEntries(t *testing.T) {
+	t.Parallel()
+	bubble(t, 1, func(w *world) {
+		a, b, c := w.three()
+		w.until("the first node leads", func() bool { return a.node.leader.Load() == a.copyID() })
+		const size = 10 << 10
+		kept := func(when string, ticks int, want ...bool) {
+			t.Helper()
+			<-time.After(time.Duration(ticks+electionTicks) * a.tick())
+			for i, db := range []*DB{a, b}[:len(want)] {
+				if n := db.node.log.size(); n >= size != want[i] {
+					t.Errorf("%s: copy %d has %d octets of entries in memory", when, db.copyID(), n)
+				}
+			}
+		}
+		write := func() {
+			update(t, a, func(tx *Tx) error { return tx.SetValue(Root, "blob", TypeBinary, make([]byte, size)) })
+		}
+		write()
+		kept("all have it", forgetTicks, false, true)
+		kept("later", len(b.node.ends)*forgetTicks, false, false)
+
+		w.isolate(c.copyID(), true)
+		start := c.node.log.marked()
+		write()
+		kept("one lacks it", 10*forgetTicks, true)
+		w.isolate(c.copyID(), false)
+		w.equal()
+		if kept("it is back", forgetTicks, false); c.node.log.marked() != start {
+			t.Error("it was sent a snapshot")
+		}
+		w.set(a, "n", 1)
+		if kept("at rest", 2*restTicks); a.node.log.size()+b.node.log.size() > 400 {
+			t.Errorf("at rest: %d and %d octets of entries in memory", a.node.log.size(), b.node.log.size())
+		}
+	})
+}
+
+// TestRestingTree: memory tables are small and empty again when next to nothing is written any more, and there is space; nobody else notices.
+func TestRestingTree(t *testing.T) {
+	t.Parallel()
+	bubble(t, 1, func(w *world) {
+		a, b, c := w.three()
+		rests := func(n int) { <-time.After(time.Duration(n*restTicks)*a.tick() + time.Second) }
+		tables := func(when string, want int64, of ...*DB) {
+			t.Helper()
+			for _, db := range of {
+				if size := db.tree.Load().bdb.Opts().MemTableSize; size != want {
+					t.Errorf("%s: copy %d has memory tables of %d octets, not %d", when, db.copyID(), size, want)
+				}
+			}
+		}
+		some := func() {
+			update(t, a, func(tx *Tx) error { return tx.SetValue(Root, "blob", TypeBinary, make([]byte, a.logMemory/8)) })
+		}
+		watcher, incarnation := b.Watch(0), b.incarnation.Load()
+		update(t, a, large(false))
+		for range 6 {
+			<-time.After(restTicks / 2 * a.tick())
+			some()
+		}
+		tables("while somebody writes", largeTable, a, b, c)
+		w.full.Store(c.copyID(), true)
+		rests(2)
+		tables("at rest", smallTable, a, b)
+		tables("with a full disk", largeTable, c)
+		w.full.Delete(c.copyID())
+		rests(1)
+		tables("with space", smallTable, c)
+
+		idle := a.tree.Load()
+		if rests(3); a.tree.Load() != idle {
+			t.Error("the tree was opened again though nothing was written")
+		}
+		some()
+		if rests(2); a.tree.Load() == idle {
+			t.Error("a small memory table was not emptied")
+		}
+		watcher.Close()
+		watcher = b.Watch(0)
+		update(t, a, large(true))
+		if change, err := watcher.Next(w.t.Context()); err != nil || len(change.Ops) < 3 || b.incarnation.Load() != incarnation {
+			t.Errorf("another large change: %v; incarnation %d, was %d", err, b.incarnation.Load(), incarnation)
+		}
+		w.equal()
+	})
+}
+
+// TestReleaseZeros: what is in a buffer stays, and the rest takes no memory. That there are such buffers in the libraries, each rest shows (TestRest).
+func TestReleaseZeros(t *testing.T) {
+	const pages = 64
+	page := os.Getpagesize()
+	memory, err := unix.Mmap(-1, 0, pages*page, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON|unix.MAP_POPULATE)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unix.Munmap(memory)
+	marks := []int{0, 5*page + 1, len(memory) - 1} // before the buffer, in it, and behind it
+	for _, at := range marks {
+		memory[at] = 1
+	}
+	type inner struct{ buf []byte }
+	releaseZeros(&struct{ in *inner }{&inner{memory[1 : len(memory)-1]}}, "in", "buf")
+	resident := make([]byte, pages)
+	if _, _, e := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&memory[0])), uintptr(len(memory)), uintptr(unsafe.Pointer(&resident[0]))); e != 0 {
+		t.Fatal(e)
+	}
+	if n := bytes.Count(resident, []byte{1}); n > 7 {
+		t.Errorf("%d pages are resident", n)
+	}
+	if n := bytes.Count(memory, []byte{1}); n != len(marks) {
+		t.Errorf("%d of %d marks are left", n, len(marks))
+	}
+}
+
+// TestUnmap: the files of the tree take no memory until they are read again, and have all that they had; also when they come and go meanwhile.
+func TestUnmap(t *testing.T) {
+	t.Parallel()
+	db := opened(t, formed(t))
+	mapped := func() (kib int) {
+		maps, err := os.ReadFile("/proc/self/smaps")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, rest := range bytes.Split(maps, []byte(filepath.Join(db.o.Dir, treeDir)))[1:] {
+			n := 0
+			if _, err = fmt.Sscanf(string(rest[bytes.Index(rest, []byte("Rss:")):]), "Rss: %d kB", &n); err != nil {
+				t.Fatal(err)
+			}
+			kib += n
+		}
+		return kib
+	}
+	const values, size = 400, smallTable / 32
+	value := func(i int) []byte { return bytes.Repeat([]byte{byte(i) | 1}, size) }
+	write := func(from, to int, rest bool) {
+		for i := from; i < to; i++ {
+			db.resting.Store(rest)
+			update(t, db, func(tx *Tx) error { return tx.SetValue(Root, fmt.Sprint(i), TypeBinary, value(i)) })
+		}
+	}
+	write(0, values-16, true)
+	write(values-16, values, false)
+	db.merged(t.Context())
+	read := func(tx *Tx) error {
+		for i := range values {
+			if v, err := tx.Value(Root, fmt.Sprint(i)); err != nil || !bytes.Equal(v.Data, value(i)) {
+				return fmt.Errorf("value %d is another one: %w", i, err)
+			}
+		}
+		return nil
+	}
+	view(t, db, read)
+	before := mapped()
+	for limit := time.Now().Add(time.Minute); mapped() > before/4; <-time.After(10 * time.Millisecond) {
+		if db.tree.Load().unmap(); time.Now().After(limit) {
+			t.Fatalf("%d KiB are mapped, %d before", mapped(), before)
+		}
+	}
+	if view(t, db, read); before < values*size/2>>10 {
+		t.Errorf("only %d KiB were mapped", before)
+	}
 }
 
 // pile writes what so many tables take, in no time, and says how many there were at most.

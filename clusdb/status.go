@@ -88,5 +88,8 @@ func (s *Status) nameOf(copyID uint64) string {
 	return ""
 }
 
+// Constants are those of the leases, as this copy has applied them.
+func (db *DB) Constants() lease.Constants { return db.pos.Load().state.Constants }
+
 // Witness says whether this copy is that of a witness, which votes and does nothing else: its database never becomes StateReadWrite.
 func (db *DB) Witness() bool { return db.NodeID() == WitnessNode }

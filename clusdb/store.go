@@ -39,7 +39,10 @@ type store struct {
 	tidying sync.Mutex    // held while tables are merged, and for good after leave
 	closing chan struct{} // closed by leave
 
-	patience time.Duration // how long tryEnlarge has new readers wait next; of the applying goroutine
+	// of the applying goroutine
+	patience time.Duration // how long tryReopen has new readers wait next
+	written  int           // octets since it was opened,
+	rested   int           // and how many they were at the last rest
 
 	mu   sync.Mutex // protects the following
 	old  []*generation
@@ -102,20 +105,23 @@ func newStore(bdb *badger.DB, applied, keep uint64) *store {
 }
 
 // Badger's memory tables. Its largest transaction is 15 % of one, and nearly every command fits into that of a small one. For one that
-// does not, the tree is opened again with large ones, which it keeps until the next start.
+// does not, the tree is opened again with large ones, which it keeps until it rests.
 const (
 	tinyTable  = 1 << 20 // to fill a tree from a small snapshot
 	smallTable = 4 << 20
 	largeTable = 64 << 20
 )
 
-// mostTables are merged though somebody writes. Badger wants fewer, since a read may have to look into each.
-const mostTables = 16
+// A read may have to look into each table that a memory table has become. More than fewTables are merged in a lull, more than mostTables though somebody writes.
+const (
+	fewTables  = 5
+	mostTables = 16
+)
 
-// tidy has tables merged in the background when more have come together than Badger wants, if it is calm or they are far more. It says whether there are.
+// tidy has tables merged in the background when more than a few have come together, if it is calm or they are far more. It says whether there are.
 func (s *store) tidy(calm bool, damaged func(error)) (more bool) {
 	n := s.bdb.Levels()[0].NumTables
-	if more = n > s.bdb.Opts().NumLevelZeroTables; more && (calm || n > mostTables) {
+	if more = n > fewTables; more && (calm || n > mostTables) {
 		go s.merge(damaged)
 	}
 	return more
@@ -193,6 +199,7 @@ func badgerOptions(dir string, memTable int64, log zerolog.Logger) badger.Option
 		WithCompression(options.None).
 		WithBlockCacheSize(0).
 		WithNumCompactors(0).
+		WithNumLevelZeroTables(1).                // or merge would leave up to five as they are
 		WithNumLevelZeroTablesStall(math.MaxInt). // or a tree that is being opened or filled could wait for ever
 		WithValueLogFileSize(16 << 20).
 		WithValueThreshold(min(MaxValueSize, memTable*15/100)).

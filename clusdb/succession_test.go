@@ -206,7 +206,7 @@ func TestShortLog(t *testing.T) {
 		{"once a day", func(w *world, db *DB) {
 			db.node.post(func() {
 				db.node.ticks = dayTicks
-				if err := db.node.rest(); err != nil {
+				if err := db.node.forget(); err != nil {
 					t.Error(err)
 				}
 			})
@@ -236,7 +236,7 @@ func TestShortenMerges(t *testing.T) {
 	bubble(t, 28, func(w *world) {
 		db := w.form()
 		s := db.tree.Load()
-		tables, wanted := func() int { return s.bdb.Levels()[0].NumTables }, s.bdb.Opts().NumLevelZeroTables
+		tables, wanted := func() int { return s.bdb.Levels()[0].NumTables }, fewTables
 		if pile(t, db, 8); tables() <= wanted {
 			w.t.Fatalf("%d tables: nothing to merge", tables())
 		}

@@ -290,6 +290,14 @@ func (tx *Tx) subKeys(id KeyID, after []byte, n int) (ids []KeyID, last []byte, 
 
 // SubKeys yields the sub-keys in order of their folded names.
 func (tx *Tx) SubKeys(id KeyID) iter.Seq2[SubKey, error] {
+	if tx.db == nil || tx.update {
+		return tx.readSubKeys(id)
+	}
+	return tx.listSubKeys(id)
+}
+
+// readSubKeys is SubKeys from the tree alone: one read for each.
+func (tx *Tx) readSubKeys(id KeyID) iter.Seq2[SubKey, error] {
 	return func(yield func(SubKey, error) bool) {
 		var after []byte
 		for {

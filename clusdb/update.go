@@ -288,6 +288,11 @@ func (db *DB) applyLoop(a *applier) error {
 				return err
 			}
 		}
+		if db.resting.Swap(false) {
+			if err := db.rest(a); err != nil {
+				return err
+			}
+		}
 		ents := db.node.queue.take()
 		for len(ents) > 0 {
 			n := 0
@@ -327,8 +332,9 @@ func (db *DB) visible(b *batch) error {
 		}
 		db.setMembers(m)
 	}
-	db.feed.add(b.changes) // first: whoever sees the index may call it stable, which wakes watchers
+	db.feed.add(b.changes, b.index, db.stable.load()) // first: whoever sees the index may call it stable, which wakes watchers
 	s.applied.Store(b.index)
+	s.written += b.w.bytes
 	was := db.pos.Load()
 	now := b.a.position()
 	db.pos.Store(now)

@@ -1,7 +1,9 @@
 package clusdb
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"sort"
 	"sync"
 	"sync/atomic"
@@ -48,19 +50,22 @@ type ChangeOp struct {
 	Incarnation uint64
 }
 
-// Bounds of what is kept for watchers.
+// Bounds of what is kept for watchers that are behind, and of what is kept though all have seen it: for who begins a moment ago, and for listings.
 const (
-	maxChanges     = 8192
-	maxChangeBytes = 16 << 20
+	maxChanges      = 8192
+	maxChangeBytes  = 16 << 20
+	seenChangeBytes = 256 << 10
 )
 
 // feed keeps the newest changes for watchers.
 type feed struct {
-	mu      sync.Mutex // protects the following
-	changes []*Change  // in order of Index
-	bytes   int
-	lost    uint64 // index of the newest change that was dropped
-	old     uint64 // index of the newest change when rest was called last
+	mu       sync.Mutex // protects the following
+	changes  []*Change  // in order of Index
+	bytes    int
+	lost     uint64                // index of the newest change that was dropped
+	upTo     uint64                // all changes between lost and this index are there
+	old      uint64                // index of the newest change when rest was called last
+	watchers map[*Watcher]struct{} // those that are open
 }
 
 func (c *Change) size() int {
@@ -75,10 +80,18 @@ func (c *Change) size() int {
 	return n
 }
 
-func (f *feed) add(cs []*Change) {
+// add takes the changes up to an index. Those after stable are kept for the next watcher, who begins there.
+func (f *feed) add(cs []*Change, upTo, stable uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.changes = append(f.changes, cs...)
+	seen := stable
+	for w := range f.watchers {
+		seen = min(seen, w.index.Load())
+	}
+	for f.bytes > seenChangeBytes && f.changes[0].Index <= seen {
+		f.drop()
+	}
+	f.changes, f.upTo = append(f.changes, cs...), upTo
 	for _, c := range cs {
 		f.bytes += c.size()
 	}
@@ -87,18 +100,16 @@ func (f *feed) add(cs []*Change) {
 	}
 }
 
-// rest drops the changes that were there already when it was called last, and says how many octets: watchers have had the time in between.
-func (f *feed) rest() (dropped int) {
+// rest drops the changes that were there already when it was called last: watchers have had the time in between.
+func (f *feed) rest() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	dropped = f.bytes
 	for len(f.changes) > 0 && f.changes[0].Index <= f.old {
 		f.drop()
 	}
 	if n := len(f.changes); n > 0 {
 		f.old = f.changes[n-1].Index
 	}
-	return dropped - f.bytes
 }
 
 // drop forgets the oldest change; f.mu is held.
@@ -113,7 +124,7 @@ func (f *feed) drop() {
 func (f *feed) restart(index uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.changes, f.bytes, f.lost = nil, 0, index
+	f.changes, f.bytes, f.lost, f.upTo = nil, 0, index, index
 }
 
 // after gives the change that follows index.
@@ -123,34 +134,61 @@ func (f *feed) after(index uint64) (c *Change, lost uint64) {
 	if index < f.lost {
 		return nil, f.lost
 	}
-	i := sort.Search(len(f.changes), func(i int) bool { return f.changes[i].Index > index })
-	if i == len(f.changes) {
-		return nil, 0
+	if i := f.behind(index); i < len(f.changes) {
+		return f.changes[i], 0
 	}
-	return f.changes[i], 0
+	return nil, 0
 }
 
-// Watch gives the changes after index from (0: from now on), in order, each when it is complete.
-func (db *DB) Watch(from uint64) *Watcher {
-	if from == 0 {
-		from = db.stable.load()
+// between gives the changes after one index up to another, if all of them are there.
+func (f *feed) between(from, to uint64) (changes []*Change, all bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if from < f.lost || from > to || to > f.upTo {
+		return nil, false
 	}
-	return &Watcher{db: db, seen: &db.stable, index: from}
+	return slices.Clone(f.changes[f.behind(from):f.behind(to)]), true
 }
+
+// behind is the place of the first change after index; f.mu is held.
+func (f *feed) behind(index uint64) int {
+	return sort.Search(len(f.changes), func(i int) bool { return f.changes[i].Index > index })
+}
+
+// Watch gives the changes after index from (0: from now on), in order, each when it is complete. Few are kept from before: who reads the tree
+// first and then watches from what it has read opens another watcher before it reads.
+func (db *DB) Watch(from uint64) *Watcher { return db.watch(&db.stable, from) }
 
 // WatchCommitted is Watch for who tells no client what it sees: it gives each change as soon as this node has applied it.
-func (db *DB) WatchCommitted(from uint64) *Watcher {
-	if from == 0 {
-		from = db.here.load()
+func (db *DB) WatchCommitted(from uint64) *Watcher { return db.watch(&db.here, from) }
+
+func (db *DB) watch(seen *progress, from uint64) *Watcher {
+	f, w := &db.feed, &Watcher{db: db, seen: seen}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	w.index.Store(cmp.Or(from, seen.load()))
+	if f.watchers == nil {
+		f.watchers = map[*Watcher]struct{}{}
 	}
-	return &Watcher{db: db, seen: &db.here, index: from}
+	f.watchers[w] = struct{}{}
+	return w
 }
 
-// Watcher is one reader of changes. Not for concurrent use. It holds no resources.
+// Stable is the index up to which changes are complete, as far as this node knows: where Watch begins now.
+func (db *DB) Stable() uint64 { return db.stable.load() }
+
+// Watcher is one reader of changes. Not for concurrent use. What it has not seen is kept, within bounds, until it is closed.
 type Watcher struct {
 	db    *DB
 	seen  *progress // changes up to here are shown
-	index uint64
+	index atomic.Uint64
+}
+
+// Close has nothing kept for the watcher any more. It may be called again.
+func (w *Watcher) Close() {
+	w.db.feed.mu.Lock()
+	defer w.db.feed.mu.Unlock()
+	delete(w.db.feed.watchers, w)
 }
 
 // Next waits for the next change. ErrLost: changes were dropped, because the
@@ -161,13 +199,13 @@ func (w *Watcher) Next(ctx context.Context) (*Change, error) {
 	}
 	for {
 		seen := w.seen.load()
-		c, lost := w.db.feed.after(w.index)
+		c, lost := w.db.feed.after(w.Index())
 		if lost != 0 {
-			w.index = lost
+			w.index.Store(lost)
 			return nil, ErrLost
 		}
 		if c != nil && c.Index <= seen {
-			w.index = c.Index
+			w.index.Store(c.Index)
 			return c, nil
 		}
 		if err := w.seen.wait(ctx, w.db.done, seen+1); err != nil {
@@ -177,7 +215,7 @@ func (w *Watcher) Next(ctx context.Context) (*Change, error) {
 }
 
 // Index is the index of the last change seen, or of the last one lost.
-func (w *Watcher) Index() uint64 { return w.index }
+func (w *Watcher) Index() uint64 { return w.index.Load() }
 
 // progress is an index that only grows and can be waited for.
 type progress struct {

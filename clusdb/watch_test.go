@@ -126,6 +126,37 @@ func TestWatchLost(t *testing.T) {
 	}
 }
 
+// TestSeenChanges: changes are kept for a watcher that is behind, and few for one that is not, or is closed.
+func TestSeenChanges(t *testing.T) {
+	t.Parallel()
+	db := opened(t, formed(t))
+	const count, size = 100, 32 << 10
+	fast, slow := db.Watch(0), db.Watch(0)
+	next := func(w *Watcher) {
+		t.Helper()
+		if _, err := w.Next(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write := func() (kept int) {
+		for range count {
+			update(t, db, func(tx *Tx) error { return tx.SetValue(Root, "blob", TypeBinary, make([]byte, size)) })
+			next(fast)
+		}
+		db.feed.mu.Lock()
+		defer db.feed.mu.Unlock()
+		return db.feed.bytes
+	}
+	write()
+	for range count {
+		next(slow)
+	}
+	slow.Close()
+	if kept := write(); kept > 2*seenChangeBytes {
+		t.Errorf("%d octets are kept that all have seen", kept)
+	}
+}
+
 // TestHistory: who changed what, when, from where; newest first, bounded in number and size. What the cluster changes by itself takes no place there.
 func TestHistory(t *testing.T) {
 	t.Parallel()
@@ -278,6 +309,7 @@ func TestWatcherMeetsSnapshot(t *testing.T) {
 func TestAppliedIsWatched(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
+	defer db.Watch(0).Close() // it keeps the changes
 	var done atomic.Bool
 	var looking sync.WaitGroup
 	late := map[uint64]bool{}

@@ -235,18 +235,19 @@ func (h *hub) add(ctx context.Context, p *port) error {
 	if done != nil {
 		<-done // it has nothing left to do
 	}
-	m, index, err := h.load(ctx)
+	m, w, err := h.load(ctx)
 	if err != nil {
 		return err
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if err = h.enter(p); err != nil {
+		w.Close()
 		return err
 	}
 	run, stop := context.WithCancel(context.Background())
 	h.stop, h.done = stop, make(chan struct{})
-	go h.run(run, h.done, m, h.db.Watch(index))
+	go h.run(run, h.done, m, w)
 	return nil
 }
 
@@ -261,7 +262,7 @@ func (h *hub) enter(p *port) error {
 	if h.ports == nil {
 		h.ports, h.holders, h.slots = make(map[*port]struct{}), make(map[string]*holder), make(map[slot][]*audience)
 	}
-	p.hub, p.after = h, h.db.Watch(0).Index()
+	p.hub, p.after = h, h.db.Stable()
 	h.ports[p] = struct{}{}
 	h.hold(p)
 	return nil
@@ -318,7 +319,7 @@ func (h *hub) watch(f *filter) error {
 		return errNotEnoughMemory
 	}
 	p.account.bytes.Add(int64(f.size()))
-	f.after = h.db.Watch(0).Index()
+	f.after = h.db.Stable()
 	p.filters = append(p.filters, f)
 	for _, s := range f.slots {
 		at := slices.IndexFunc(h.slots[s], func(a *audience) bool { return a.port == p })
@@ -341,14 +342,19 @@ func (h *hub) unwatch(f *filter) {
 	}
 }
 
-// load reads a mirror that is good for a watcher from index on.
-func (h *hub) load(ctx context.Context) (m *mirror, index uint64, err error) {
+// load reads a mirror, and gives a watcher of what follows.
+func (h *hub) load(ctx context.Context) (m *mirror, w *clusdb.Watcher, err error) {
+	defer h.db.Watch(0).Close() // it keeps what changes meanwhile
+	var index uint64
 	err = h.db.View(ctx, func(tx *clusdb.Tx) (err error) {
 		index = tx.Index()
 		m, err = loadMirror(tx, h.schemas)
 		return err
 	})
-	return m, index, err
+	if err != nil {
+		return nil, nil, err
+	}
+	return m, h.db.Watch(index), nil
 }
 
 // run is the goroutine.
@@ -361,12 +367,11 @@ func (h *hub) run(ctx context.Context, done chan struct{}, m *mirror, w *clusdb.
 			h.deliver(c, events, batch)
 			continue
 		}
-		m, w, err = h.recover(ctx, err)
-		if ctx.Err() != nil { // the last port has closed
-			return
-		}
-		if err != nil {
-			h.end(err)
+		w.Close()
+		if m, w, err = h.recover(ctx, err); err != nil {
+			if ctx.Err() == nil { // else the last port has closed
+				h.end(err)
+			}
 			return
 		}
 	}
@@ -381,10 +386,10 @@ func (h *hub) recover(ctx context.Context, err error) (*mirror, *clusdb.Watcher,
 		return nil, nil, err
 	}
 	for {
-		m, index, err := h.load(ctx)
+		m, w, err := h.load(ctx)
 		if err == nil {
 			h.lose()
-			return m, h.db.Watch(index), nil
+			return m, w, nil
 		}
 		select { // until this node has a lease again
 		case <-ctx.Done():

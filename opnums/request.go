@@ -61,6 +61,7 @@ func (c *call) aim(tx *clusdb.Tx, r *failover.Request) error {
 // settle is request for what ends in a state of the object of the first handle. It waits a moment for that.
 func (c *call) settle(r failover.Request, want uint32) error {
 	changes := c.db.Watch(0)
+	defer changes.Close()
 	err := c.request(r)
 	if !errors.Is(err, errIOPending) {
 		return err

@@ -20,6 +20,7 @@ func (e *Engine) run(ctx context.Context) error {
 	planning, acting := e.hearsay.planning, newInbox()
 	e.db.OnTold(e.hearsay.put)
 	watcher := e.db.WatchCommitted(0)
+	defer watcher.Close()
 	e.lookUp()
 	var all sync.WaitGroup
 	defer all.Wait()
