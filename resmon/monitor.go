@@ -183,7 +183,7 @@ func (m *Monitor) readJournal(left []guard.Result) error {
 		s, ran := m.slot(e.ID), &pb.Resource{}
 		s.dirty = true
 		if protojson.Unmarshal(e.Resource, ran) == nil {
-			s.ran = ran
+			s.ran = new(pb.ToResource(ran))
 		}
 		if at < 0 && !s.online && e.Number != 0 { // it has failed, which was not dealt with to the end, or not even seen
 			if s.host == nil {

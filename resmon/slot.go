@@ -38,15 +38,15 @@ type slot struct {
 	alone     bool    // it has crashed or hung a host
 	suspect   bool    // or another one that ran beside it has: that is over when it goes offline in an orderly way
 	online    bool
-	adopted   bool         // it was online when this clusd came
-	number    uint64       // of the last Online that succeeded
-	dirty     bool         // something of it may run: it is in the journal, was found, or
-	doubt     bool         // neither, but a probe could not tell
-	stuck     bool         // and could not be proved stopped
-	ran       *pb.Resource // as what it was brought online, or has taken since, and so has to be stopped; nil is not known
-	failure   string       // of what was online, not dealt with yet
-	failedAs  *pb.State    // the last that said FAILED
-	progress  func()       // puts off the PendingTimeout that runs
+	adopted   bool      // it was online when this clusd came
+	number    uint64    // of the last Online that succeeded
+	dirty     bool      // something of it may run: it is in the journal, was found, or
+	doubt     bool      // neither, but a probe could not tell
+	stuck     bool      // and could not be proved stopped
+	ran       *Resource // as what it was brought online, or has taken since, and so has to be stopped; nil is not known
+	failure   string    // of what was online, not dealt with yet
+	failedAs  *pb.State // the last that said FAILED
+	progress  func()    // puts off the PendingTimeout that runs
 
 	text        string
 	public      Properties // what was told of Published last,
@@ -192,7 +192,7 @@ func (s *slot) work() {
 			s.current, s.cancel = nil, nil
 			s.finish(c, e)
 		default:
-			s.working = false
+			s.working, s.queue = false, nil
 			if s.answer.Kind == Closed && s.host == nil && !s.dirty && len(s.hungHosts) == 0 { // it was deleted
 				delete(m.slots, s.id)
 			}
@@ -271,7 +271,7 @@ func (s *slot) ask(ctx context.Context, h *host, in *pb.CallRequest) (*pb.CallRe
 	limit := s.deadlock()
 	switch {
 	case verb == pb.Verb_OPEN && s.host == nil && s.dirty && s.ran != nil:
-		in.Resource = s.ran
+		in.Resource = pb.FromResource(*s.ran)
 	case verb == pb.Verb_OPEN, verb == pb.Verb_CONFIGURE:
 		in.Resource = pb.FromResource(s.spec)
 	}
@@ -389,8 +389,7 @@ func (s *slot) journal(ctx context.Context, number uint64) error {
 			return err
 		}
 	}
-	ran := pb.FromResource(spec)
-	b, err := protojson.Marshal(ran)
+	b, err := protojson.Marshal(pb.FromResource(spec))
 	if err != nil {
 		return err
 	}
@@ -400,6 +399,6 @@ func (s *slot) journal(ctx context.Context, number uint64) error {
 	}
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
-	s.dirty, s.doubt, s.ran = true, false, ran
+	s.dirty, s.doubt, s.ran = true, false, &spec
 	return nil
 }

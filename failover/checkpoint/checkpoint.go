@@ -51,12 +51,19 @@ type Monitor struct {
 	settled chan string       // resources whose last files are stored
 
 	// of Run's goroutine, by resource
-	said   map[string]resmon.Event   // host, text and information that its monitor has told last
+	said   map[string]status         // what its monitor has told last
 	behind map[string][]resmon.Event // what waits until its last files are stored, from its stop on
 
 	mu        sync.Mutex           // guards what follows
 	at        map[string]*follower // by resource: from its Online until the next one, or until it is closed
 	restoring map[string]bool      // resources whose files are being restored, also if nobody waits for that any more
+}
+
+// status is the part of events that says how a resource is.
+type status struct {
+	host        int
+	text        string
+	information uint64
 }
 
 // follower looks after the files of one resource, on a goroutine of its own and, when that has ended, on that of settle.
@@ -80,7 +87,7 @@ type follower struct {
 // New makes a Monitor over another one, whose events nobody else takes. Run must run.
 func New(m engine.Monitor, db *clusdb.DB, log zerolog.Logger) *Monitor {
 	f := &Monitor{
-		Monitor: m, db: db, local: db.Local, sync: syncFiles, log: log, at: map[string]*follower{}, restoring: map[string]bool{}, said: map[string]resmon.Event{},
+		Monitor: m, db: db, local: db.Local, sync: syncFiles, log: log, at: map[string]*follower{}, restoring: map[string]bool{}, said: map[string]status{},
 		behind: map[string][]resmon.Event{}, settled: make(chan string), out: make(chan resmon.Event), own: make(chan resmon.Event), done: make(chan struct{}),
 	}
 	f.storing, f.tooLate = context.WithCancel(context.Background())
@@ -177,14 +184,14 @@ func (m *Monitor) await() {
 func (m *Monitor) note(e resmon.Event) {
 	s := m.said[e.Resource]
 	if e.Host != 0 {
-		s.Host = e.Host
+		s.host = e.Host
 	}
 	switch e.Kind { //nolint:exhaustive // the others do not bear the status
 	case resmon.Closed:
 		delete(m.said, e.Resource)
 		return
 	case resmon.Onlined, resmon.StatusText:
-		s.Text, s.StatusInformation = e.Text, e.StatusInformation
+		s.text, s.information = e.Text, e.StatusInformation
 	}
 	m.said[e.Resource] = s
 }
@@ -193,9 +200,9 @@ func (m *Monitor) note(e resmon.Event) {
 // for the resource's own.
 func (m *Monitor) complete(e resmon.Event) resmon.Event {
 	s := m.said[e.Resource]
-	e.Host, e.StatusInformation = s.Host, s.StatusInformation
+	e.Host, e.StatusInformation = s.host, s.information
 	if e.Text == "" {
-		e.Text = s.Text
+		e.Text = s.text
 	}
 	return e
 }

@@ -218,7 +218,7 @@ func (x *executor) resource(id string) resmon.Resource {
 
 // look takes changes of the database.
 func (x *executor) look(ctx context.Context, changes []*clusdb.Change, lost bool) {
-	x.around = &vicinity{node: x.e.node}
+	x.around.read = false
 	if inc, _ := x.e.db.RunLease(); inc != x.inc && inc != x.over && inc != 0 && !x.out {
 		x.inc, x.last, x.row, x.controls = inc, map[string]uint64{}, failover.NewRow(), map[string]bool{}
 		x.search()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 
 	"clusd/clusdb"
@@ -38,8 +39,12 @@ func (v *vicinity) tell(tx *clusdb.Tx, r *resmon.Resource) (err error) {
 				v.name = n.Name
 			}
 		}
-		if v.networks, err = networks(tx, v.node); err != nil {
+		now, err := networks(tx, v.node)
+		if err != nil {
 			return err
+		}
+		if !reflect.DeepEqual(now, v.networks) { // or each resource would keep a copy of its own
+			v.networks = now
 		}
 		v.read = true
 	}

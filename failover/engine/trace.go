@@ -62,6 +62,7 @@ func (t *trace) add(steps []traced) {
 	}
 	if t.state != nil {
 		t.turn()
+		t.state = nil
 	}
 	if t.file == nil {
 		return

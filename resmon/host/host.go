@@ -14,6 +14,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"reflect"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -47,6 +48,7 @@ type server struct {
 	resources map[string]*resource
 	watches   map[*watch]bool
 	stopping  bool
+	networks  []types.Network // of the last call
 }
 
 // Run is the main function of a host, which the guardian starts. It does not return before the host has ended.
@@ -155,7 +157,7 @@ func (s *server) find(id string) *resource {
 // Call runs one entry point.
 func (s *server) Call(ctx context.Context, in *pb.CallRequest) (*pb.CallResult, error) {
 	if in.GetVerb() == pb.Verb_OPEN {
-		return answer(false, false, s.open(ctx, pb.ToResource(in.GetResource()))), nil
+		return answer(false, false, s.open(ctx, s.specOf(in))), nil
 	}
 	r := s.find(in.GetId())
 	if r == nil {
@@ -175,7 +177,7 @@ func (s *server) Call(ctx context.Context, in *pb.CallRequest) (*pb.CallResult, 
 		active, err := r.active(ctx)
 		return answer(active, err == nil && !active, err), nil
 	case pb.Verb_CONFIGURE:
-		out := answer(false, false, r.configure(ctx, pb.ToResource(in.GetResource())))
+		out := answer(false, false, r.configure(ctx, s.specOf(in)))
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		out.Taken = !r.renew
@@ -186,6 +188,18 @@ func (s *server) Call(ctx context.Context, in *pb.CallRequest) (*pb.CallResult, 
 	case pb.Verb_OPEN, pb.Verb_VERB_UNKNOWN:
 	}
 	return nil, status.Errorf(codes.Unimplemented, "no verb %v", in.GetVerb())
+}
+
+// specOf reads the resource of a call. All have the same networks, with the addresses of all nodes: one copy will do.
+func (s *server) specOf(in *pb.CallRequest) types.Resource {
+	spec := pb.ToResource(in.GetResource())
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !reflect.DeepEqual(spec.Networks, s.networks) {
+		s.networks = spec.Networks
+	}
+	spec.Networks = s.networks
+	return spec
 }
 
 func answer(active, proved bool, err error) *pb.CallResult {

@@ -4,6 +4,7 @@ import (
 	"container/heap"
 	"context"
 	"hash/fnv"
+	"runtime"
 	"sync"
 	"time"
 
@@ -121,6 +122,7 @@ func (p *poller) run() {
 			d.is = 0
 		}
 		go d.r.poll(d.round, d.is)
+		runtime.Gosched() // most are done at once, and leave their stack to the next
 	}
 }
 

@@ -352,7 +352,9 @@ func (r *resource) respecify(spec types.Resource) bool {
 	}
 	r.renew = r.renew || spec.Type != r.spec.Type || !reflect.DeepEqual(spec.Properties, r.spec.Properties) || spec.NetworkName != r.spec.NetworkName ||
 		spec.Name != r.spec.Name || !reflect.DeepEqual(spec.Providers, r.spec.Providers) || !reflect.DeepEqual(spec.Networks, r.spec.Networks)
-	r.spec = spec
+	if !reflect.DeepEqual(spec, r.spec) { // else the instance has the same, and one copy will do
+		r.spec = spec
+	}
 	r.round++
 	r.server.poller.plan(r, 0)
 	return r.renew && r.phase == pb.Phase_ON

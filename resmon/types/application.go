@@ -19,8 +19,9 @@ type application struct{}
 
 // applicationInstance is one resource.
 type applicationInstance struct {
-	env      Env
-	resource Resource
+	env         Env
+	properties  Properties
+	networkName string
 
 	mu      sync.Mutex // guards what follows
 	run     int        // counts the programs: the end of an earlier one may be told late
@@ -36,12 +37,12 @@ var errLeft = errors.New("the program has left its control group, as su and sudo
 	"run it by /usr/bin/setpriv --reuid=USER --regid=GROUP --init-groups PROGRAM")
 
 func (application) Open(env Env, r Resource) (Instance, error) {
-	return &applicationInstance{env: env, resource: r}, nil
+	return &applicationInstance{env: env, properties: r.Properties, networkName: r.NetworkName}, nil
 }
 
 // Online starts the program.
 func (a *applicationInstance) Online(context.Context) error {
-	p := a.resource.Properties
+	p := a.properties
 	args, err := SplitCommand(p.Text("CommandLine"))
 	if err != nil {
 		return fmt.Errorf("property CommandLine: %w", err)
@@ -74,11 +75,11 @@ func (a *applicationInstance) Online(context.Context) error {
 }
 
 func (a *applicationInstance) environ() []string {
-	p := a.resource.Properties
+	p := a.properties
 	env := Override(a.env.Environ(), p.Texts("Environment")...)
-	if p.Number("UseNetworkName") == 1 && a.resource.NetworkName != "" {
+	if p.Number("UseNetworkName") == 1 && a.networkName != "" {
 		// The variable that Windows sets.
-		env = Override(env, "_CLUSTER_NETWORK_NAME_="+a.resource.NetworkName)
+		env = Override(env, "_CLUSTER_NETWORK_NAME_="+a.networkName)
 	}
 	return env
 }
