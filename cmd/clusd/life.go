@@ -19,8 +19,7 @@ func live(ctx context.Context, c *config, svc *clusSvc) error {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // the reader of the log may end; not Ignore, which programs would inherit
 	defer notifyStop(ctx)()
 	setTimerSlack(slackService)
-	fitRuntime(true)
-	go keepPace(ctx, processorTime, fitRuntime)
+	go keepPace(ctx, processorTime, newCollector().fit)
 	go keepSmall()
 	log := newLogs(c).of("clusdb")
 	svc.metrics = newRPCMetrics()

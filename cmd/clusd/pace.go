@@ -6,7 +6,9 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"runtime/metrics"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -16,7 +18,7 @@ import (
 )
 
 // A node uses little of a processor nearly always. Then it stays small: it collects its garbage early. A busy node collects it half as often, but
-// still twice as often as Go programs do. That takes a hundredth of its time, and leaves fewer holes in the heap, which stay when the garbage is gone.
+// still more often than Go programs do. That leaves fewer holes in the heap, which stay when the garbage is gone.
 // (One processor instead of all would save an idle node a third of its wake-ups. But a page of a memory map that a slow disk keeps back would then
 // stop heartbeats too.)
 const (
@@ -24,10 +26,9 @@ const (
 	paceBusy  = paceEvery / 4  // processor time between two looks that makes a node busy
 	paceCalm  = paceEvery / 10 // less makes it idle, when it was so paceLooks times in a row
 	paceLooks = 8
-
-	busyGarbage = 50 // GOGC
-	idleGarbage = 25
 )
+
+var busyRoom, idleRoom = room{50, 5 << 20}, room{25, 2 << 20}
 
 // keepPace tells fit when this process becomes idle or busy, by the processor time that it has used so far, until ctx ends.
 func keepPace(ctx context.Context, used func() time.Duration, fit func(busy bool)) {
@@ -63,24 +64,67 @@ func keepPace(ctx context.Context, used func() time.Duration, fit func(busy bool
 // processorTime is what this process has used.
 func processorTime() time.Duration { return time.Duration(quiet.Clock(unix.CLOCK_PROCESS_CPUTIME_ID)) }
 
-// fitRuntime leaves GOGC alone when the environment sets it.
-func fitRuntime(busy bool) {
-	garbage := busyGarbage
-	if !busy {
-		garbage = idleGarbage
+// collector says when garbage is collected, unless the environment sets GOGC. Its methods are safe for concurrent use.
+//
+// Go lets the heap grow by a share of all that is in it. But a third of that, and at times nine tenths, are memory tables of the database, which cost
+// a collection nothing: they have no pointers. So the share is of what has to be scanned, and GOGC is set anew after each collection.
+type collector struct {
+	mu      sync.Mutex // protects the following
+	room    room
+	percent int // as set last
+}
+
+// room is how much garbage may come between two collections: a share of what they scan, in percent, and so many octets at least.
+type room struct{ share, least uint64 }
+
+// percent is the GOGC that gives this room to a heap with so many octets that are live, and that are scanned.
+func (r room) percent(live, scanned uint64) int {
+	return int(min(100, 1+max(100*r.least, r.share*scanned)/max(live, 1))) //nolint:gosec // 100 at most
+}
+
+// newCollector begins as that of a busy node, and works for as long as this process lives.
+func newCollector() *collector {
+	c := &collector{room: busyRoom}
+	c.collected()
+	return c
+}
+
+// collected is called after each collection, by what that has found to be garbage.
+func (c *collector) collected() {
+	c.set()
+	runtime.AddCleanup(new(*byte), (*collector).collected, c)
+}
+
+// fit takes the pace of the node. One that becomes idle gives back what it can.
+func (c *collector) fit(busy bool) {
+	c.mu.Lock()
+	if c.room = idleRoom; busy {
+		c.room = busyRoom
 	}
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(garbage)
-	}
-	if !busy {
+	c.mu.Unlock()
+	if c.set(); !busy {
 		runtime.GC() // pools keep what they have for one more collection
 		debug.FreeOSMemory()
 	}
 }
 
-// keepSmall calls unmapProgram now and then, for as long as this process lives.
+// set stops all goroutines for a moment, so not for a small difference.
+func (c *collector) set() {
+	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"}}
+	metrics.Read(heap)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	want := c.room.percent(heap[0].Value.Uint64(), heap[1].Value.Uint64())
+	if differs := max(want-c.percent, c.percent-want); differs > want/5 && os.Getenv("GOGC") == "" {
+		c.percent = want
+		debug.SetGCPercent(want)
+	}
+}
+
+// keepSmall gives back free memory and pages of the program now and then, for as long as this process lives.
 func keepSmall() {
-	for range time.Tick(time.Minute) {
+	for range time.Tick(30 * time.Second) {
+		debug.FreeOSMemory()
 		unmapProgram()
 	}
 }

@@ -5,6 +5,9 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
+	"runtime"
+	"runtime/metrics"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -56,6 +59,57 @@ func TestPace(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestRoom: garbage is collected by what there is to scan, however large the memory tables are beside it.
+func TestRoom(t *testing.T) {
+	const mb = 1 << 20
+	for _, c := range []struct {
+		what          string
+		room          room
+		live, scanned uint64
+		want          int
+	}{
+		{"before the first collection", busyRoom, 0, 0, 100},
+		{"a small cluster", busyRoom, 10 * mb, 2 * mb, 51},
+		{"the same when idle", idleRoom, 10 * mb, 2 * mb, 21},
+		{"with large memory tables", busyRoom, 100 * mb, 8 * mb, 6},
+		{"a large cluster", busyRoom, 100 * mb, 80 * mb, 41},
+		{"next to nothing to scan", idleRoom, 1000 * mb, mb, 1},
+	} {
+		if got := c.room.percent(c.live, c.scanned); got != c.want {
+			t.Errorf("%s: GOGC is %d, not %d", c.what, got, c.want)
+		}
+	}
+}
+
+// TestCollector: GOGC follows the heap from one collection to the next. In a process of its own, since that is for good.
+func TestCollector(t *testing.T) {
+	const inside = "CLUSD_TEST_COLLECTOR"
+	if os.Getenv(inside) == "" {
+		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestCollector$")
+		cmd.Env = append(os.Environ(), inside+"=1", "GOGC=")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Errorf("%v\n%s", err, out)
+		}
+		return
+	}
+	await := func(least, most uint64) {
+		t.Helper()
+		percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+		for limit := time.Now().Add(time.Minute); time.Now().Before(limit); {
+			runtime.GC()
+			if metrics.Read(percent); percent[0].Value.Uint64() >= least && percent[0].Value.Uint64() <= most {
+				return
+			}
+		}
+		t.Fatalf("GOGC is %d, not %d to %d", percent[0].Value.Uint64(), least, most)
+	}
+	newCollector()
+	table := make([]byte, 80<<20)
+	await(5, 10)
+	runtime.KeepAlive(table)
+	await(40, 100)
 }
 
 // TestUnmapProgram: a program that goes on takes much less room than it needed so far.
