@@ -16,7 +16,6 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/tick"
 	"clusd/failover/engine"
-	"clusd/resmon/types"
 	"clusd/resmon/types/address"
 )
 
@@ -28,7 +27,10 @@ type accessPoint struct {
 	log     zerolog.Logger
 	wg      sync.WaitGroup
 
-	open map[netip.Addr]context.CancelFunc // owned by run
+	// owned by run
+	open   map[netip.Addr]context.CancelFunc
+	wanted []netip.Addr // as the database said
+	index  uint64       // at this index
 }
 
 // lookAgain is how often addresses are compared with what is listened on though the kernel said nothing: what it had to say may be lost,
@@ -72,8 +74,7 @@ func (a *accessPoint) run(ctx context.Context) {
 
 // look listens where an address has come, and no longer where one has gone.
 func (a *accessPoint) look(ctx context.Context) error {
-	wanted, err := a.addresses()
-	if err != nil {
+	if err := a.db.Local(a.read); err != nil || len(a.wanted)+len(a.open) == 0 {
 		return err
 	}
 	here, err := net.InterfaceAddrs()
@@ -88,15 +89,15 @@ func (a *accessPoint) look(ctx context.Context) error {
 	}
 	// One that is no longer wanted is served until those that are have come: another Address counts from the next start of its resource on, and who has set
 	// that may be connected here.
-	settled := !slices.ContainsFunc(wanted, func(addr netip.Addr) bool { return !present[addr] })
+	settled := !slices.ContainsFunc(a.wanted, func(addr netip.Addr) bool { return !present[addr] })
 	for addr, end := range a.open {
-		if !present[addr] || settled && !slices.Contains(wanted, addr) {
+		if !present[addr] || settled && !slices.Contains(a.wanted, addr) {
 			end()
 			delete(a.open, addr)
 			a.log.Info().Stringer("address", addr).Msg("the cluster's address has left this node")
 		}
 	}
-	for _, addr := range wanted {
+	for _, addr := range a.wanted {
 		if present[addr] && a.open[addr] == nil {
 			a.listen(ctx, addr)
 		}
@@ -104,32 +105,31 @@ func (a *accessPoint) look(ctx context.Context) error {
 	return nil
 }
 
-// addresses are those of the resources that the cluster's name depends on.
-func (a *accessPoint) addresses() ([]netip.Addr, error) {
-	var providers []types.Provider
-	err := a.db.Local(func(tx *clusdb.Tx) error {
-		providers = nil
-		name, err := tx.String(clusdb.Root, clusdb.ValNameResource)
-		if err != nil || name == "" {
-			return err
-		}
-		_, depends, err := engine.Provider(tx, name)
-		for _, id := range slices.Concat(depends...) {
-			p, _, lost := engine.Provider(tx, id)
-			if providers = append(providers, p); !errors.Is(lost, clusdb.ErrNotFound) {
-				err = errors.Join(err, lost)
-			}
-		}
-		return err
-	})
+// read finds the addresses of the resources that the cluster's name depends on, if anything has changed.
+func (a *accessPoint) read(tx *clusdb.Tx) error {
+	if tx.Index() == a.index {
+		return nil
+	}
+	var depends [][]string
+	name, err := tx.String(clusdb.Root, clusdb.ValNameResource)
+	if err == nil && name != "" {
+		_, depends, err = engine.Provider(tx, name)
+	}
 	var list []netip.Addr
-	for _, p := range providers {
+	for _, id := range slices.Concat(depends...) {
+		p, _, lost := engine.Provider(tx, id)
+		if !errors.Is(lost, clusdb.ErrNotFound) {
+			err = errors.Join(err, lost)
+		}
 		addr, lost := address.Of(p)
 		if err = errors.Join(err, lost); addr.IsValid() {
 			list = append(list, addr)
 		}
 	}
-	return list, err
+	if err == nil {
+		a.wanted, a.index = list, tx.Index()
+	}
+	return err
 }
 
 // listen serves on an address that is here. One that cannot be listened on yet, as one of IPv6 that may be a duplicate, is

@@ -94,7 +94,7 @@ func startFailover(ctx context.Context, c *config, db *clusdb.DB, logs *logs, fo
 	})
 	n.wg.Go(func() { n.keepTypes(run) })
 	n.wg.Go(func() { n.keepPeers(run, peers, changed) })
-	go keepStopBudget(run, db, n.monitor.StopBudget) // nobody waits for it: it may wait for a disk
+	n.wg.Go(func() { keepStopBudget(run, db, n.monitor.StopBudget) })
 	return n, nil
 }
 
@@ -206,9 +206,7 @@ func keepStopBudget(ctx context.Context, db *clusdb.DB, tell func(time.Duration)
 	next := tick.New(budgetEvery)
 	defer next.Stop()
 	for {
-		if s, err := db.Status(); err == nil {
-			tell(s.Constants.Stop)
-		}
+		tell(db.Constants().Stop)
 		select {
 		case <-ctx.Done():
 			return
