@@ -61,7 +61,7 @@ run: build ## start a throw-away cluster and say how to connect (ARGS="--cluster
 package: build ## a Debian package of both programs, manual pages and completion in dist/
 	@rm -rf packaging/build && mkdir -p packaging/build/completion dist
 	@sed 's|/usr/local/bin/|/usr/bin/|' cmd/clusd/clusd.service > packaging/build/clusd.service
-	@bin/clusctl man packaging/build/man && bin/clusd man packaging/build/man
+	@bin/clusctl man packaging/build/man && bin/clusd man | go run github.com/cpuguy83/go-md2man/v2 > packaging/build/man/clusd.1
 	@for shell in bash zsh fish; do bin/clusctl completion $$shell > packaging/build/completion/$$shell; done
 	@ARCH=$$(go env GOARCH) VERSION=$(DEB_VERSION) go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v$(NFPM_VERSION) package -p deb -f packaging/nfpm.yaml -t dist/
 

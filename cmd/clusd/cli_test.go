@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cpuguy83/go-md2man/v2/md2man"
 	"golang.org/x/sys/unix"
 )
 
@@ -144,11 +145,11 @@ func TestConfigErrors(t *testing.T) {
 
 // The manual page has each command that --help lists, with its flags.
 func TestManual(t *testing.T) {
-	dir := t.TempDir()
-	if _, stderr, code := clusd(t, "", "man", dir); code != 0 {
+	text, stderr, code := clusd(t, "", "man")
+	if code != 0 {
 		t.Fatal(stderr)
 	}
-	page := strings.ReplaceAll(readFile(t, filepath.Join(dir, "clusd.1")), `\-`, "-")
+	page := strings.ReplaceAll(string(md2man.Render([]byte(text))), `\-`, "-")
 	for _, part := range []string{"form --config FILE --name CLUSTER", "token create", "--prevent-quorum", "user add NAME", "EXIT STATUS", exitCodes[exitInUse]} {
 		if !strings.Contains(page, part) {
 			t.Errorf("the page does not have %s", part)

@@ -3,26 +3,21 @@ package main
 import (
 	"bytes"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 
-	"github.com/cpuguy83/go-md2man/v2/md2man"
 	"github.com/spf13/cobra"
 )
 
-// manCommand writes the manual page, for packages.
+// manCommand prints the manual page, for packages. They convert it: the tables of a converter would be in the memory of every daemon.
 func manCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:    "man DIRECTORY",
-		Short:  "Write the manual page",
+		Use:    "man",
+		Short:  "Print the manual page in Markdown",
 		Hidden: true,
-		Args:   cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := os.MkdirAll(args[0], 0o755); err != nil {
-				return err
-			}
-			return os.WriteFile(filepath.Join(args[0], "clusd.1"), md2man.Render(manual(cmd.Root())), 0o644)
+		Args:   noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			_, err := cmd.OutOrStdout().Write(manual(cmd.Root()))
+			return err
 		},
 	}
 }
