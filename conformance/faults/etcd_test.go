@@ -312,30 +312,12 @@ func ownTime(b *testing.B) time.Duration {
 func footprint(b *testing.B, pids []int, dir string) {
 	b.Helper()
 	memory, members := 0, len(pids)
-	for len(pids) > 0 {
-		proc := fmt.Sprintf("/proc/%d", pids[0])
-		pids = pids[1:]
-		text, err := os.ReadFile(proc + "/smaps_rollup")
+	for _, pid := range pids {
+		u, err := usageOf(pid)
 		if err != nil {
 			b.Fatal(err)
 		}
-		for line := range strings.Lines(string(text)) {
-			if f := strings.Fields(line); f[0] == "Pss:" { // a page that several have counts once
-				kib, _ := strconv.Atoi(f[1])
-				memory += kib
-			}
-		}
-		threads, err := filepath.Glob(proc + "/task/*/children")
-		if err != nil {
-			b.Fatal(err)
-		}
-		for _, t := range threads {
-			text, _ := os.ReadFile(t) // one that has ended has none
-			for _, child := range strings.Fields(string(text)) {
-				pid, _ := strconv.Atoi(child)
-				pids = append(pids, pid)
-			}
-		}
+		memory += u.proportional
 	}
 	var octets int64
 	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
@@ -348,7 +330,7 @@ func footprint(b *testing.B, pids []int, dir string) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	b.ReportMetric(float64(memory)/1024/float64(members), "MiB-memory/node")
+	b.ReportMetric(float64(memory)/(1<<20)/float64(members), "MiB-memory/node")
 	b.ReportMetric(float64(octets)/(1<<20)/float64(members), "MiB-disk/node")
 }
 

@@ -7,7 +7,6 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -65,11 +64,8 @@ func BenchmarkFailover(b *testing.B) {
 	b.Logf("shortest gap of %d runs: %s", runs, margin)
 	hold(ctx, 70*time.Second) // until all of them have given back what only the work needed
 	for _, n := range c.nodes {
-		rss, cpu, err := n.idle(ctx)
-		if err != nil {
-			b.Fatal(err)
-		}
-		b.Logf("%s: %d KiB resident in all daemons, %.2f %% of a core while idle", n.name(), rss, cpu)
+		most, cpu := n.idle(b, 10*time.Second)
+		b.Logf("%s: %d KiB resident in all daemons, %.2f %% of a core while idle", n.name(), most.resident>>10, cpu)
 	}
 }
 
@@ -185,42 +181,4 @@ func (g *group) restarted(ctx context.Context) (time.Duration, error) {
 		return oerr
 	})
 	return took, err
-}
-
-// idle measures the daemons of a node: clusd, its guardian and its resource hosts.
-func (n *node) idle(ctx context.Context) (rss int, cpu float64, err error) {
-	const window = 10 * time.Second
-	ticks := func() (sum, pages int, err error) {
-		list, err := n.host.all().Processes()
-		for _, pid := range list {
-			dir := fmt.Sprintf("/proc/%d/", pid)
-			line, lerr := os.ReadFile(dir + "cmdline")
-			stat, serr := os.ReadFile(dir + "stat")
-			if lerr != nil || serr != nil || !strings.Contains(string(line), "clusd\x00") {
-				continue
-			}
-			f := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
-			for _, at := range []int{11, 12} { // utime, stime
-				t, perr := strconv.Atoi(f[at])
-				if perr != nil {
-					return 0, 0, perr
-				}
-				sum += t
-			}
-			p, perr := strconv.Atoi(f[21])
-			if perr != nil {
-				return 0, 0, perr
-			}
-			pages += p
-		}
-		return sum, pages, err
-	}
-	before, _, err := ticks()
-	if err != nil {
-		return 0, 0, err
-	}
-	hold(ctx, window)
-	after, pages, err := ticks()
-	const hz = 100 // USER_HZ
-	return pages * os.Getpagesize() / 1024, float64(after-before) / hz / window.Seconds() * 100, err
 }
