@@ -47,8 +47,11 @@ type Reporter struct {
 	info GuardianInfo
 }
 
-// NewReporter reads the credentials, so that reporting needs no disk.
+// NewReporter reads the credentials, so that reporting needs no disk. With nobody to tell it does not: the code that reads them would be locked in memory.
 func NewReporter(info GuardianInfo) (*Reporter, error) {
+	if len(info.Others) == 0 {
+		return &Reporter{info: info}, nil
+	}
 	cred, err := loadCredentials(info.Dir)
 	if err != nil {
 		return nil, err
