@@ -177,6 +177,9 @@ func (db *DB) watch(seen *progress, from uint64) *Watcher {
 // Stable is the index up to which changes are complete, as far as this node knows: where Watch begins now.
 func (db *DB) Stable() uint64 { return db.stable.load() }
 
+// Applied is the index up to which this node has applied changes: where WatchCommitted begins now.
+func (db *DB) Applied() uint64 { return db.here.load() }
+
 // Watcher is one reader of changes. Not for concurrent use. What it has not seen is kept, within bounds, until it is closed.
 type Watcher struct {
 	db    *DB

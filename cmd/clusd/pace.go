@@ -28,7 +28,11 @@ const (
 	paceLooks = 8
 )
 
-var busyRoom, idleRoom = room{50, 5 << 20}, room{25, 2 << 20}
+// Many small changes leave nothing that lasts, and so no holes: they get more room, without which a tenth fewer are made.
+var idleRoom, busyRoom, writingRoom = room{25, 2 << 20}, room{40, 4 << 20}, room{100, 12 << 20}
+
+// manyChanges between two collections are small ones: 8 KB of garbage come with a value that is set, 400 KB with a step of making a resource.
+const manyChanges = 150
 
 // keepPace tells fit when this process becomes idle or busy, by the processor time that it has used so far, until ctx ends.
 func keepPace(ctx context.Context, used func() time.Duration, fit func(busy bool)) {
@@ -69,9 +73,12 @@ func processorTime() time.Duration { return time.Duration(quiet.Clock(unix.CLOCK
 // Go lets the heap grow by a share of all that is in it. But a third of that, and at times nine tenths, are memory tables of the database, which cost
 // a collection nothing: they have no pointers. So the share is of what has to be scanned, and GOGC is set anew after each collection.
 type collector struct {
-	mu      sync.Mutex // protects the following
-	room    room
-	percent int // as set last
+	mu      sync.Mutex    // protects the following
+	applied func() uint64 // index of the database; nil: there is none
+	index   uint64        // that at the last collection
+	idle    bool
+	writing bool // many changes came before the last collection
+	percent int  // as set last
 }
 
 // room is how much garbage may come between two collections: a share of what they scan, in percent, and so many octets at least.
@@ -82,15 +89,21 @@ func (r room) percent(live, scanned uint64) int {
 	return int(min(100, 1+max(100*r.least, r.share*scanned)/max(live, 1))) //nolint:gosec // 100 at most
 }
 
-// newCollector begins as that of a busy node, and works for as long as this process lives.
-func newCollector() *collector {
-	c := &collector{room: busyRoom}
-	c.collected()
-	return c
+// follow tells where the changes of the database are counted.
+func (c *collector) follow(applied func() uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.applied, c.index = applied, applied()
 }
 
-// collected is called after each collection, by what that has found to be garbage.
+// collected is called once to begin, for as long as this process lives; and then after each collection, by what that has found to be garbage.
 func (c *collector) collected() {
+	c.mu.Lock()
+	if before := c.index; c.applied != nil {
+		c.index = c.applied()
+		c.writing = c.index-before >= manyChanges
+	}
+	c.mu.Unlock()
 	c.set()
 	runtime.AddCleanup(new(*byte), (*collector).collected, c)
 }
@@ -98,9 +111,7 @@ func (c *collector) collected() {
 // fit takes the pace of the node. One that becomes idle gives back what it can.
 func (c *collector) fit(busy bool) {
 	c.mu.Lock()
-	if c.room = idleRoom; busy {
-		c.room = busyRoom
-	}
+	c.idle = !busy
 	c.mu.Unlock()
 	if c.set(); !busy {
 		runtime.GC() // pools keep what they have for one more collection
@@ -114,7 +125,14 @@ func (c *collector) set() {
 	metrics.Read(heap)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	want := c.room.percent(heap[0].Value.Uint64(), heap[1].Value.Uint64())
+	r := busyRoom
+	switch {
+	case c.idle:
+		r = idleRoom
+	case c.writing:
+		r = writingRoom
+	}
+	want := r.percent(heap[0].Value.Uint64(), heap[1].Value.Uint64())
 	if differs := max(want-c.percent, c.percent-want); differs > want/5 && os.Getenv("GOGC") == "" {
 		c.percent = want
 		debug.SetGCPercent(want)

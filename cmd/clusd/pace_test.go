@@ -71,10 +71,10 @@ func TestRoom(t *testing.T) {
 		want          int
 	}{
 		{"before the first collection", busyRoom, 0, 0, 100},
-		{"a small cluster", busyRoom, 10 * mb, 2 * mb, 51},
+		{"a small cluster", busyRoom, 10 * mb, 2 * mb, 41},
 		{"the same when idle", idleRoom, 10 * mb, 2 * mb, 21},
-		{"with large memory tables", busyRoom, 100 * mb, 8 * mb, 6},
-		{"a large cluster", busyRoom, 100 * mb, 80 * mb, 41},
+		{"with large memory tables", busyRoom, 100 * mb, 8 * mb, 5},
+		{"a large cluster", busyRoom, 100 * mb, 80 * mb, 33},
 		{"next to nothing to scan", idleRoom, 1000 * mb, mb, 1},
 	} {
 		if got := c.room.percent(c.live, c.scanned); got != c.want {
@@ -83,7 +83,7 @@ func TestRoom(t *testing.T) {
 	}
 }
 
-// TestCollector: GOGC follows the heap from one collection to the next. In a process of its own, since that is for good.
+// TestCollector: GOGC follows the heap, and the changes of the database, from one collection to the next. In a process of its own, since that is for good.
 func TestCollector(t *testing.T) {
 	const inside = "CLUSD_TEST_COLLECTOR"
 	if os.Getenv(inside) == "" {
@@ -105,9 +105,16 @@ func TestCollector(t *testing.T) {
 		}
 		t.Fatalf("GOGC is %d, not %d to %d", percent[0].Value.Uint64(), least, most)
 	}
-	newCollector()
+	var c collector
+	var index, step atomic.Uint64
+	c.follow(func() uint64 { return index.Add(step.Load()) })
+	c.collected()
 	table := make([]byte, 80<<20)
-	await(5, 10)
+	await(4, 8)
+	step.Store(manyChanges)
+	await(12, 20)
+	step.Store(manyChanges - 1)
+	await(4, 8)
 	runtime.KeepAlive(table)
 	await(40, 100)
 }
