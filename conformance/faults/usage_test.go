@@ -95,18 +95,18 @@ func (n *node) idle(b *testing.B, window time.Duration) (most usage, cpu float64
 func BenchmarkThousand(b *testing.B) {
 	const count, mostMemory, mostCPU = 1000, 60e6, 5
 	b.Setenv("CLUSD_BIN", uncached(b, nodes.Clusd()))
-	c := newClusterOf(b, 1, false)
-	n := c.nodes[0]
+	n := newClusterOf(b, 1, false).nodes[0]
 	for _, way := range []struct {
 		name  string
 		begin func(b *testing.B) error
 	}{
 		{"made", func(b *testing.B) error {
 			b.Helper()
-			s, err := c.session(b.Context(), n)
+			s, err := connect(b.Context(), n, patient)
 			if err != nil {
 				return err
 			}
+			defer s.close()
 			return s.applications(count)
 		}},
 		{"restarted", func(*testing.B) error { return errors.Join(n.stop(), n.start()) }},
