@@ -101,16 +101,16 @@ unit: ## tests that need nothing but Go (aim: < 60 s on 2 cores)
 	@GOGC=300 go test -short -p 3 $(UNIT)
 
 counts: ## the tests of all packages with their whole counts, without the race detector
-	@go test -timeout 30m $(if $(IN_TEST),$(filter-out $(RACED),$(COUNTS)),$(COUNTS))
+	@go test -timeout 12m $(if $(IN_TEST),$(filter-out $(RACED),$(COUNTS)),$(COUNTS))
 
 race: race-packages race-clients ## the concurrent packages under the race detector, and a node under it with real clients
 
 race-packages: deps
-	@CGO_ENABLED=1 go test -race -short -timeout 30m -skip '$(PROCESSES)' $(RACE)
+	@CGO_ENABLED=1 go test -race -short -timeout 12m -skip '$(PROCESSES)' $(RACE)
 
 race-clients: deps
 	@CGO_ENABLED=1 go build -race -o .cache/race/clusd ./cmd/clusd
-	@CLUSD_BIN=$(CURDIR)/.cache/race/clusd go test -count=1 -timeout 30m -skip '$(PROCESSES)' ./conformance/clients
+	@CLUSD_BIN=$(CURDIR)/.cache/race/clusd go test -count=1 -timeout 12m -skip '$(PROCESSES)' ./conformance/clients
 
 # Tests find what hangs by limits of their own. The packages that take minutes have 40, for machines that are slow that day.
 
