@@ -441,6 +441,9 @@ func TestShutdown(t *testing.T) {
 		f := overPipes(t)
 		idle, busy := f.bound(Bind{}), f.bound(Bind{Flags: PFCConcMpx})
 		busy.SendRequest(10, 0, opWait, nil, []byte("x"))
+		// The gate releases calls in the order in which they wait, so this one must wait first. Otherwise
+		// plain's response queues on a mutex behind its unread shutdown PDU, and the fake clock stops.
+		synctest.Wait()
 		<-f.test.started
 		plain := f.bound(Bind{})
 		plain.SendRequest(11, 0, opWait, nil, []byte("y"))
