@@ -53,7 +53,11 @@ func codeError(c pb.Code) error {
 }
 
 // commandVersion is the newest version of commands that this program knows. A command is proposed only when all nodes know its version.
-const commandVersion = namedVersion
+const commandVersion = RideThroughVersion
+
+// RideThroughVersion is the first version whose nodes probe new resources on request, join with
+// resources that they cannot stop, and wait for a group's clean stop time. See AllKnow.
+const RideThroughVersion = 6
 
 // KnownVersion is the newest Status.Version with which this program can take part.
 const KnownVersion uint32 = commandVersion

@@ -22,6 +22,13 @@ type Resource struct {
 
 	Properties Properties // the private ones
 
+	// Group is the ID of the resource's group. When the run lease ends, the guardian suspends or stops
+	// a group as a whole.
+	Group string
+	// StopTime is how long after the end of the run lease the group may run in order to stop cleanly.
+	// The other nodes must wait at least that long before they take it over. 0 is no clean stop.
+	StopTime time.Duration
+
 	PendingTimeout  time.Duration // for Online and Offline; 0 = DefaultPendingTimeout
 	DeadlockTimeout time.Duration // for every call; 0 = DefaultDeadlockTimeout
 	LooksAlive      time.Duration // poll interval; 0 = the type's (stored as 0xFFFFFFFF)
