@@ -714,6 +714,7 @@ type Mark struct {
 	Term          uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
 	Prev          uint64                 `protobuf:"varint,3,opt,name=prev,proto3" json:"prev,omitempty"`                           // index of the mark before, 0 after a restore
 	ConfState     []byte                 `protobuf:"bytes,4,opt,name=conf_state,json=confState,proto3" json:"conf_state,omitempty"` // raftpb.ConfState
+	Digest        uint64                 `protobuf:"fixed64,5,opt,name=digest,proto3" json:"digest,omitempty"`                      // sum of the checksums of all other records; 0: written by a version without it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -774,6 +775,13 @@ func (x *Mark) GetConfState() []byte {
 		return x.ConfState
 	}
 	return nil
+}
+
+func (x *Mark) GetDigest() uint64 {
+	if x != nil {
+		return x.Digest
+	}
+	return 0
 }
 
 // Counters are replicated.
@@ -1548,6 +1556,7 @@ type Frame struct {
 	Told          []byte                 `protobuf:"bytes,13,opt,name=told,proto3" json:"told,omitempty"`           // for who plans
 	Version       uint32                 `protobuf:"varint,14,opt,name=version,proto3" json:"version,omitempty"`    // newest command version that the sender knows
 	Committed     *EntryID               `protobuf:"bytes,15,opt,name=committed,proto3" json:"committed,omitempty"` // for who wants a vote
+	Store         *StoreReport           `protobuf:"bytes,16,opt,name=store,proto3" json:"store,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1687,6 +1696,106 @@ func (x *Frame) GetCommitted() *EntryID {
 	return nil
 }
 
+func (x *Frame) GetStore() *StoreReport {
+	if x != nil {
+		return x.Store
+	}
+	return nil
+}
+
+// StoreReport tells the other replicas about the sender's store.
+type StoreReport struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`                                // of the sender's last comparison point; 0: none yet
+	Digest        uint64                 `protobuf:"fixed64,2,opt,name=digest,proto3" json:"digest,omitempty"`                             // of its records at that index
+	Condition     string                 `protobuf:"bytes,3,opt,name=condition,proto3" json:"condition,omitempty"`                         // clusdb.StoreCondition
+	Cause         string                 `protobuf:"bytes,4,opt,name=cause,proto3" json:"cause,omitempty"`                                 // of the condition, or of the last repair
+	Time          int64                  `protobuf:"varint,5,opt,name=time,proto3" json:"time,omitempty"`                                  // when the cause was found, Unix nanoseconds
+	RepairIndex   uint64                 `protobuf:"varint,6,opt,name=repair_index,json=repairIndex,proto3" json:"repair_index,omitempty"` // the sender needs a snapshot at this index or later
+	RepairFrom    uint64                 `protobuf:"varint,7,opt,name=repair_from,json=repairFrom,proto3" json:"repair_from,omitempty"`    // raft id of the replica that is to send it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StoreReport) Reset() {
+	*x = StoreReport{}
+	mi := &file_pb_clusdb_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StoreReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StoreReport) ProtoMessage() {}
+
+func (x *StoreReport) ProtoReflect() protoreflect.Message {
+	mi := &file_pb_clusdb_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StoreReport.ProtoReflect.Descriptor instead.
+func (*StoreReport) Descriptor() ([]byte, []int) {
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *StoreReport) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *StoreReport) GetDigest() uint64 {
+	if x != nil {
+		return x.Digest
+	}
+	return 0
+}
+
+func (x *StoreReport) GetCondition() string {
+	if x != nil {
+		return x.Condition
+	}
+	return ""
+}
+
+func (x *StoreReport) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *StoreReport) GetTime() int64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+func (x *StoreReport) GetRepairIndex() uint64 {
+	if x != nil {
+		return x.RepairIndex
+	}
+	return 0
+}
+
+func (x *StoreReport) GetRepairFrom() uint64 {
+	if x != nil {
+		return x.RepairFrom
+	}
+	return 0
+}
+
 type EntryID struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
@@ -1697,7 +1806,7 @@ type EntryID struct {
 
 func (x *EntryID) Reset() {
 	*x = EntryID{}
-	mi := &file_pb_clusdb_proto_msgTypes[17]
+	mi := &file_pb_clusdb_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1709,7 +1818,7 @@ func (x *EntryID) String() string {
 func (*EntryID) ProtoMessage() {}
 
 func (x *EntryID) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[17]
+	mi := &file_pb_clusdb_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1722,7 +1831,7 @@ func (x *EntryID) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntryID.ProtoReflect.Descriptor instead.
 func (*EntryID) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{17}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *EntryID) GetIndex() uint64 {
@@ -1751,7 +1860,7 @@ type ReportReply struct {
 
 func (x *ReportReply) Reset() {
 	*x = ReportReply{}
-	mi := &file_pb_clusdb_proto_msgTypes[18]
+	mi := &file_pb_clusdb_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1763,7 +1872,7 @@ func (x *ReportReply) String() string {
 func (*ReportReply) ProtoMessage() {}
 
 func (x *ReportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[18]
+	mi := &file_pb_clusdb_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1776,7 +1885,7 @@ func (x *ReportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportReply.ProtoReflect.Descriptor instead.
 func (*ReportReply) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{18}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ReportReply) GetDown() bool {
@@ -1819,7 +1928,7 @@ type LeaseMessage struct {
 
 func (x *LeaseMessage) Reset() {
 	*x = LeaseMessage{}
-	mi := &file_pb_clusdb_proto_msgTypes[19]
+	mi := &file_pb_clusdb_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1831,7 +1940,7 @@ func (x *LeaseMessage) String() string {
 func (*LeaseMessage) ProtoMessage() {}
 
 func (x *LeaseMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[19]
+	mi := &file_pb_clusdb_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1844,7 +1953,7 @@ func (x *LeaseMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseMessage.ProtoReflect.Descriptor instead.
 func (*LeaseMessage) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{19}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *LeaseMessage) GetNode() uint32 {
@@ -1935,7 +2044,7 @@ type Session_Done struct {
 
 func (x *Session_Done) Reset() {
 	*x = Session_Done{}
-	mi := &file_pb_clusdb_proto_msgTypes[20]
+	mi := &file_pb_clusdb_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1947,7 +2056,7 @@ func (x *Session_Done) String() string {
 func (*Session_Done) ProtoMessage() {}
 
 func (x *Session_Done) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[20]
+	mi := &file_pb_clusdb_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1997,7 +2106,7 @@ type Event_EventOp struct {
 
 func (x *Event_EventOp) Reset() {
 	*x = Event_EventOp{}
-	mi := &file_pb_clusdb_proto_msgTypes[21]
+	mi := &file_pb_clusdb_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2009,7 +2118,7 @@ func (x *Event_EventOp) String() string {
 func (*Event_EventOp) ProtoMessage() {}
 
 func (x *Event_EventOp) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[21]
+	mi := &file_pb_clusdb_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2104,13 +2213,14 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\x04Done\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12,\n" +
-	"\x06result\x18\x03 \x01(\v2\x14.clusd.clusdb.ResultR\x06result\"c\n" +
+	"\x06result\x18\x03 \x01(\v2\x14.clusd.clusdb.ResultR\x06result\"{\n" +
 	"\x04Mark\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x12\n" +
 	"\x04prev\x18\x03 \x01(\x04R\x04prev\x12\x1d\n" +
 	"\n" +
-	"conf_state\x18\x04 \x01(\fR\tconfState\"p\n" +
+	"conf_state\x18\x04 \x01(\fR\tconfState\x12\x16\n" +
+	"\x06digest\x18\x05 \x01(\x06R\x06digest\"p\n" +
 	"\bCounters\x12\x18\n" +
 	"\aordinal\x18\x01 \x01(\x04R\aordinal\x12\x18\n" +
 	"\ahistory\x18\x02 \x01(\x04R\ahistory\x12\x12\n" +
@@ -2181,7 +2291,7 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\vincarnation\x18\x05 \x01(\x04R\vincarnation\x12\x12\n" +
 	"\x04boot\x18\x06 \x01(\x04R\x04boot\x12\x14\n" +
 	"\x05since\x18\a \x01(\x04R\x05since\x12\x18\n" +
-	"\aserving\x18\b \x01(\x04R\aserving\"\xe3\x04\n" +
+	"\aserving\x18\b \x01(\x04R\aserving\"\x94\x05\n" +
 	"\x05Frame\x12\x12\n" +
 	"\x04raft\x18\x01 \x03(\fR\x04raft\x12\x18\n" +
 	"\aforward\x18\x02 \x03(\fR\aforward\x124\n" +
@@ -2199,7 +2309,17 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\x04full\x18\f \x01(\bR\x04full\x12\x12\n" +
 	"\x04told\x18\r \x01(\fR\x04told\x12\x18\n" +
 	"\aversion\x18\x0e \x01(\rR\aversion\x123\n" +
-	"\tcommitted\x18\x0f \x01(\v2\x15.clusd.clusdb.EntryIDR\tcommitted\"3\n" +
+	"\tcommitted\x18\x0f \x01(\v2\x15.clusd.clusdb.EntryIDR\tcommitted\x12/\n" +
+	"\x05store\x18\x10 \x01(\v2\x19.clusd.clusdb.StoreReportR\x05store\"\xc7\x01\n" +
+	"\vStoreReport\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
+	"\x06digest\x18\x02 \x01(\x06R\x06digest\x12\x1c\n" +
+	"\tcondition\x18\x03 \x01(\tR\tcondition\x12\x14\n" +
+	"\x05cause\x18\x04 \x01(\tR\x05cause\x12\x12\n" +
+	"\x04time\x18\x05 \x01(\x03R\x04time\x12!\n" +
+	"\frepair_index\x18\x06 \x01(\x04R\vrepairIndex\x12\x1f\n" +
+	"\vrepair_from\x18\a \x01(\x04R\n" +
+	"repairFrom\"3\n" +
 	"\aEntryID\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\"Q\n" +
@@ -2275,7 +2395,7 @@ func file_pb_clusdb_proto_rawDescGZIP() []byte {
 }
 
 var file_pb_clusdb_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_pb_clusdb_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_pb_clusdb_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_pb_clusdb_proto_goTypes = []any{
 	(GuardKind)(0),         // 0: clusd.clusdb.GuardKind
 	(OpKind)(0),            // 1: clusd.clusdb.OpKind
@@ -2297,11 +2417,12 @@ var file_pb_clusdb_proto_goTypes = []any{
 	(*LeaseState)(nil),     // 17: clusd.clusdb.LeaseState
 	(*LeaseNode)(nil),      // 18: clusd.clusdb.LeaseNode
 	(*Frame)(nil),          // 19: clusd.clusdb.Frame
-	(*EntryID)(nil),        // 20: clusd.clusdb.EntryID
-	(*ReportReply)(nil),    // 21: clusd.clusdb.ReportReply
-	(*LeaseMessage)(nil),   // 22: clusd.clusdb.LeaseMessage
-	(*Session_Done)(nil),   // 23: clusd.clusdb.Session.Done
-	(*Event_EventOp)(nil),  // 24: clusd.clusdb.Event.EventOp
+	(*StoreReport)(nil),    // 20: clusd.clusdb.StoreReport
+	(*EntryID)(nil),        // 21: clusd.clusdb.EntryID
+	(*ReportReply)(nil),    // 22: clusd.clusdb.ReportReply
+	(*LeaseMessage)(nil),   // 23: clusd.clusdb.LeaseMessage
+	(*Session_Done)(nil),   // 24: clusd.clusdb.Session.Done
+	(*Event_EventOp)(nil),  // 25: clusd.clusdb.Event.EventOp
 }
 var file_pb_clusdb_proto_depIdxs = []int32{
 	4,  // 0: clusd.clusdb.Command.who:type_name -> clusd.clusdb.Who
@@ -2310,27 +2431,28 @@ var file_pb_clusdb_proto_depIdxs = []int32{
 	0,  // 3: clusd.clusdb.Guard.kind:type_name -> clusd.clusdb.GuardKind
 	1,  // 4: clusd.clusdb.Op.kind:type_name -> clusd.clusdb.OpKind
 	2,  // 5: clusd.clusdb.Result.code:type_name -> clusd.clusdb.Code
-	23, // 6: clusd.clusdb.Session.done:type_name -> clusd.clusdb.Session.Done
+	24, // 6: clusd.clusdb.Session.done:type_name -> clusd.clusdb.Session.Done
 	4,  // 7: clusd.clusdb.Event.who:type_name -> clusd.clusdb.Who
-	24, // 8: clusd.clusdb.Event.ops:type_name -> clusd.clusdb.Event.EventOp
+	25, // 8: clusd.clusdb.Event.ops:type_name -> clusd.clusdb.Event.EventOp
 	15, // 9: clusd.clusdb.LeaseCommand.constants:type_name -> clusd.clusdb.LeaseConstants
 	18, // 10: clusd.clusdb.LeaseState.nodes:type_name -> clusd.clusdb.LeaseNode
 	15, // 11: clusd.clusdb.LeaseState.constants:type_name -> clusd.clusdb.LeaseConstants
-	22, // 12: clusd.clusdb.Frame.renewal:type_name -> clusd.clusdb.LeaseMessage
-	22, // 13: clusd.clusdb.Frame.grant:type_name -> clusd.clusdb.LeaseMessage
-	22, // 14: clusd.clusdb.Frame.refusal:type_name -> clusd.clusdb.LeaseMessage
-	22, // 15: clusd.clusdb.Frame.ack:type_name -> clusd.clusdb.LeaseMessage
-	22, // 16: clusd.clusdb.Frame.join:type_name -> clusd.clusdb.LeaseMessage
-	22, // 17: clusd.clusdb.Frame.stopped:type_name -> clusd.clusdb.LeaseMessage
-	22, // 18: clusd.clusdb.Frame.left:type_name -> clusd.clusdb.LeaseMessage
-	22, // 19: clusd.clusdb.Frame.server_dead:type_name -> clusd.clusdb.LeaseMessage
-	20, // 20: clusd.clusdb.Frame.committed:type_name -> clusd.clusdb.EntryID
-	7,  // 21: clusd.clusdb.Session.Done.result:type_name -> clusd.clusdb.Result
-	22, // [22:22] is the sub-list for method output_type
-	22, // [22:22] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	23, // 12: clusd.clusdb.Frame.renewal:type_name -> clusd.clusdb.LeaseMessage
+	23, // 13: clusd.clusdb.Frame.grant:type_name -> clusd.clusdb.LeaseMessage
+	23, // 14: clusd.clusdb.Frame.refusal:type_name -> clusd.clusdb.LeaseMessage
+	23, // 15: clusd.clusdb.Frame.ack:type_name -> clusd.clusdb.LeaseMessage
+	23, // 16: clusd.clusdb.Frame.join:type_name -> clusd.clusdb.LeaseMessage
+	23, // 17: clusd.clusdb.Frame.stopped:type_name -> clusd.clusdb.LeaseMessage
+	23, // 18: clusd.clusdb.Frame.left:type_name -> clusd.clusdb.LeaseMessage
+	23, // 19: clusd.clusdb.Frame.server_dead:type_name -> clusd.clusdb.LeaseMessage
+	21, // 20: clusd.clusdb.Frame.committed:type_name -> clusd.clusdb.EntryID
+	20, // 21: clusd.clusdb.Frame.store:type_name -> clusd.clusdb.StoreReport
+	7,  // 22: clusd.clusdb.Session.Done.result:type_name -> clusd.clusdb.Result
+	23, // [23:23] is the sub-list for method output_type
+	23, // [23:23] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_pb_clusdb_proto_init() }
@@ -2344,7 +2466,7 @@ func file_pb_clusdb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_pb_clusdb_proto_rawDesc), len(file_pb_clusdb_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   22,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
