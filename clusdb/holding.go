@@ -34,6 +34,9 @@ type holding struct {
 	over     lease.Incarnation // the last one that this run gave up
 	onLease  func(uint64, lease.Instant)
 
+	mayJoin   bool              // the node may join although some resources are not proved stopped ...
+	joinAfter lease.Incarnation // ... once this incarnation is Down
+
 	lease  atomic.Pointer[lease.Lease] // nil: holds nothing
 	asked  atomic.Int64                // when somebody asked this node last, by Options.Clock
 	wakes  progress                    // counts how often it ceased to be dormant
@@ -100,6 +103,17 @@ func (db *DB) ReportStopped(incarnation uint64) {
 	h := &db.holding
 	h.mu.Lock()
 	h.told, h.reported = true, max(h.reported, lease.Incarnation(incarnation))
+	h.mu.Unlock()
+	db.renew()
+}
+
+// ReportUnstopped lets the node join although resources of this incarnation, or of earlier ones,
+// are not proved stopped. Unlike ReportStopped it tells the leader nothing, so a former incarnation
+// goes Down only when its lease expires. The caller must report those resources once the node is Up.
+func (db *DB) ReportUnstopped(incarnation uint64) {
+	h := &db.holding
+	h.mu.Lock()
+	h.mayJoin, h.joinAfter = true, max(h.joinAfter, lease.Incarnation(incarnation))
 	h.mu.Unlock()
 	db.renew()
 }
@@ -201,6 +215,7 @@ func (db *DB) ask() {
 	}
 	holder, inc, boot, leave, out := h.holder, h.inc, h.boot, h.leave, h.out
 	idle := db.stopped(max(inc, h.over))
+	joins := idle || h.mayJoin && h.joinAfter >= max(inc, h.over)
 	if db.o.Guarded && idle && inc != 0 && !leave {
 		h.mu.Unlock()
 		db.toLeader(lease.Stopped{Node: self, Incarnation: inc})
@@ -242,7 +257,7 @@ func (db *DB) ask() {
 		case former:
 			db.toLeader(lease.ServerDead{Node: self, Incarnation: n.Incarnation})
 		}
-		if idle {
+		if joins {
 			db.toLeader(lease.Join{Node: self, Boot: boot})
 		}
 	}
