@@ -36,6 +36,7 @@ type FormOptions struct {
 	AdapterLabel string      // default "Ethernet": interfaces are named "NODE1 - Ethernet", "NODE1 - Ethernet 2"
 	Addresses    []string    // host:port where the other nodes reach this one; default the addresses of Interfaces with port 3344
 	Time         time.Time   // default now
+	Heartbeat    Heartbeat   // default DefaultHeartbeat()
 
 	// AccessPoint is the address by which clients find the cluster wherever its name is, in a network of Interfaces. The zero
 	// value is none.
@@ -241,6 +242,7 @@ func (s *seeder) all() error {
 	}
 	err := errors.Join(
 		s.hidden(),
+		s.tx.seedHeartbeat(s.Heartbeat),
 		s.tx.set(Root, ValClusterName, s.Cluster),
 		s.tx.set(Root, ValClusterID, s.cluster),
 		s.tx.set(Root, ValNameResource, nameRes),

@@ -1,11 +1,12 @@
 package clusdb
 
 import (
-	"fmt"
+	"errors"
 	"time"
 
 	"clusd/clusdb/lease"
 	"clusd/clusdb/pb"
+	"clusd/internal/timing"
 )
 
 // Values of the root key that the lease constants are made of (common properties of the cluster).
@@ -23,49 +24,37 @@ type Heartbeat struct {
 	CrossSubnetDelay, CrossSubnetThreshold uint32
 }
 
-// DefaultHeartbeat is what holds without values in the database.
+// DefaultHeartbeat is what holds without values in the database: the profile "fast".
 func DefaultHeartbeat() Heartbeat {
 	return Heartbeat{uint32(defaultDelay / time.Millisecond), defaultThreshold, 1000, defaultThreshold}
 }
 
-// maxHeartbeat keeps the arithmetic of package lease far from overflow.
-const maxHeartbeat = time.Hour
-
 // Check refuses a combination that breaks an inequality of the leases (lease/DESIGN.md, "Availability"), and names it with its
 // numbers. It wraps lease.ErrConstants.
 func (h Heartbeat) Check() error {
-	_, err := h.constants(false)
-	if err == nil {
-		_, err = h.constants(true)
-	}
+	_, err := timing.Values(h).Constants(true)
 	return err
 }
 
-// constants gives the lease constants; cross says that nodes are in different subnets.
-func (h Heartbeat) constants(cross bool) (lease.Constants, error) {
-	c, err := derive(h.SameSubnetDelay, h.SameSubnetThreshold)
+// seedHeartbeat writes the properties of a new cluster, and the lease constants that follow.
+func (tx *Tx) seedHeartbeat(h Heartbeat) error {
+	if h == (Heartbeat{}) || h == DefaultHeartbeat() {
+		return nil
+	}
+	c, err := timing.Values(h).Constants(false)
+	if err == nil {
+		err = h.Check()
+	}
 	if err != nil {
-		return c, fmt.Errorf("%s %d ms and %s %d: %w", ValSameSubnetDelay, h.SameSubnetDelay, ValSameSubnetThreshold, h.SameSubnetThreshold, err)
+		return err
 	}
-	if !cross {
-		return c, nil
-	}
-	far, err := derive(h.CrossSubnetDelay, h.CrossSubnetThreshold)
-	if err != nil {
-		return far, fmt.Errorf("%s %d ms and %s %d: %w", ValCrossSubnetDelay, h.CrossSubnetDelay, ValCrossSubnetThreshold, h.CrossSubnetThreshold, err)
-	}
-	if far.Length > c.Length {
-		c = far
-	}
-	return c, nil
-}
-
-func derive(delay, threshold uint32) (lease.Constants, error) {
-	d := time.Duration(delay) * time.Millisecond
-	if threshold != 0 && d > maxHeartbeat/time.Duration(threshold) {
-		return lease.Constants{}, fmt.Errorf("%w: times can be compared: D <= %v", lease.ErrConstants, maxHeartbeat)
-	}
-	return lease.Derive(d, int(threshold))
+	return errors.Join(
+		tx.SetDWord(Root, ValSameSubnetDelay, h.SameSubnetDelay),
+		tx.SetDWord(Root, ValSameSubnetThreshold, h.SameSubnetThreshold),
+		tx.SetDWord(Root, ValCrossSubnetDelay, h.CrossSubnetDelay),
+		tx.SetDWord(Root, ValCrossSubnetThreshold, h.CrossSubnetThreshold),
+		tx.leaseCommand(lease.Command{Kind: lease.CommandSetConstants, Constants: c}),
+	)
 }
 
 // ReadHeartbeat reads the properties.
@@ -94,33 +83,14 @@ func (tx *Tx) crossesSubnets() (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	nets := map[uint32]map[string]bool{} // of each node
+	nets := timing.Networks[uint32]{}
 	for _, i := range interfaces {
 		if i.Node == 0 || i.Network == "" {
 			continue // a client's key, or one that a client damaged: it says nothing
 		}
-		if nets[i.Node] == nil {
-			nets[i.Node] = map[string]bool{}
-		}
-		nets[i.Node][i.Network] = true
+		nets.Add(i.Node, i.Network)
 	}
-	for a, mine := range nets {
-		for b, theirs := range nets {
-			if a != b && !overlap(mine, theirs) {
-				return true, nil
-			}
-		}
-	}
-	return false, nil
-}
-
-func overlap(a, b map[string]bool) bool {
-	for k := range a {
-		if b[k] {
-			return true
-		}
-	}
-	return false
+	return nets.Cross(), nil
 }
 
 // newConstants gives the command that makes the lease constants what the properties say; nil when they are. A combination that
@@ -138,7 +108,7 @@ func (tx *Tx) newConstants() (*pb.Op, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := h.constants(cross)
+	c, err := timing.Values(h).Constants(cross)
 	if err != nil || c == s.Constants {
 		return nil, err
 	}

@@ -61,7 +61,7 @@ func (c Constants) Check() error {
 	return nil
 }
 
-// stretch returns the longest time that another clock can measure while one measures d: d(1 + rho), rounded up.
-func (c Constants) stretch(d time.Duration) time.Duration {
+// Stretch returns the longest time that another clock can measure while one measures d: d(1 + rho), rounded up.
+func (c Constants) Stretch(d time.Duration) time.Duration {
 	return d + (d*time.Duration(c.Drift)+999_999)/1_000_000
 }

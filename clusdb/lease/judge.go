@@ -26,7 +26,7 @@ func (l *Leader) judge(now Instant) {
 			l.propose(now, p, Command{Kind: CommandUp, Node: id, Boot: p.boot})
 		}
 	}
-	if old := l.state.OldLength; old != 0 && now >= max(l.elected, l.changed).Add(c.stretch(old)) && now >= l.forget {
+	if old := l.state.OldLength; old != 0 && now >= max(l.elected, l.changed).Add(c.Stretch(old)) && now >= l.forget {
 		l.forget = now.Add(c.Renew)
 		l.out = append(l.out, Propose{Command{Kind: CommandForget, Term: l.term, Version: l.state.Changed}})
 	}
@@ -37,7 +37,7 @@ func (l *Leader) judge(now Instant) {
 // time had come: a leader that was itself asleep first hears what arrived meanwhile.
 func (l *Leader) over(now, end Instant) bool {
 	c := l.state.Constants
-	end = max(end, l.elected.Add(c.stretch(l.state.longest())), l.since.Add(2*c.Renew))
+	end = max(end, l.elected.Add(c.Stretch(l.state.longest())), l.since.Add(2*c.Renew))
 	if now < end {
 		return false
 	}

@@ -148,7 +148,7 @@ func (l *Leader) KeepsUp() bool { return l.applied >= l.due }
 // nothing: only that what is started there now is stopped at once, unless a renewal comes after all.
 func (l *Leader) Ending(now Instant, id NodeID, inc Incarnation) bool {
 	p, c := l.peers[id], l.state.Constants
-	return l.ready && p != nil && p.inc == inc && now.Add(c.Stop) >= max(p.runOver, l.elected.Add(c.stretch(l.state.longest())))
+	return l.ready && p != nil && p.inc == inc && now.Add(c.Stop) >= max(p.runOver, l.elected.Add(c.Stretch(l.state.longest())))
 }
 
 // Dormant reports whether a node answers nobody, so that it need not hear of a stable index before its next grant.
@@ -158,7 +158,7 @@ func (l *Leader) Dormant(id NodeID) bool { p := l.peers[id]; return p != nil && 
 func (l *Leader) Provided(since Instant, but NodeID) bool {
 	c := l.state.Constants
 	for id, n := range l.state.Nodes {
-		if n.Up && id != but && l.peers[id].runOver < since.Add(c.stretch(c.Length)) {
+		if n.Up && id != but && l.peers[id].runOver < since.Add(c.Stretch(c.Length)) {
 			return false
 		}
 	}
@@ -268,7 +268,7 @@ func (l *Leader) grant(now Instant, r Renewal) {
 	g := Grant{
 		Node: r.Node, Incarnation: r.Incarnation, Seq: r.Seq, Length: l.state.Constants.Length, Stable: l.stable, Term: l.term, Applied: l.applied,
 	}
-	over := now.Add(l.state.Constants.stretch(g.Length))
+	over := now.Add(l.state.Constants.Stretch(g.Length))
 	p.runOver = max(p.runOver, over)
 	if n.Since != 0 && !p.noServe && p.applied >= l.due {
 		g.Serve, g.Since = true, n.Since
@@ -301,7 +301,7 @@ func (l *Leader) adopt(now Instant, s *State) {
 	maps.DeleteFunc(l.peers, func(id NodeID, _ *peer) bool { _, ok := s.Nodes[id]; return !ok })
 	var grace Instant
 	if l.ready {
-		grace = now.Add(s.Constants.stretch(s.Constants.Length))
+		grace = now.Add(s.Constants.Stretch(s.Constants.Length))
 	}
 	for id, n := range s.Nodes {
 		p := l.peers[id]

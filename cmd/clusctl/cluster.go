@@ -20,7 +20,7 @@ func (a *app) clusterCommand() *cobra.Command {
 	cmd.AddCommand(
 		a.shows(show, func(c *capi.Client, _ []string) (view, error) { return properties(c.Cluster()) }),
 		a.setCommand(capi.Clusters, "Set properties of the cluster, all or none"),
-		a.renameClusterCommand(), a.accessCommand(), a.shutdownCommand(),
+		a.timingCommand(), a.renameClusterCommand(), a.accessCommand(), a.shutdownCommand(),
 	)
 	return cmd
 }

@@ -32,7 +32,9 @@ clusctl node drain NODE1 --dry-run
 clusctl node drain NODE1 --wait
 clusctl node resume NODE1 --wait
 clusctl quorum vote NODE3 off
-clusctl cluster set SameSubnetDelay=1000 SameSubnetThreshold=10
+clusctl cluster set SameSubnetDelay=1000 SameSubnetThreshold=16
+clusctl cluster timing
+clusctl cluster timing tolerant
 clusctl cluster access grant S-1-5-21-1004336348-1177238915-682003330-1109 --read
 clusctl reg set Parameters/Shop colour blue
 clusctl reg export Groups groups.reg

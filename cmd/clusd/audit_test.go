@@ -131,7 +131,7 @@ func TestForgedName(t *testing.T) {
 func TestAccountsAudited(t *testing.T) {
 	t.Setenv("SUDO_USER", "carol")
 	m := newMachine(t, "n1", testAddress(9))
-	m.do("form", "--name", "c1")
+	m.do("form", "--name", "c1", "--timing", "fast")
 	user := func(args ...string) {
 		t.Helper()
 		if _, stderr, code := clusd(t, "secret\n", append(args, "--config", m.config)...); code != 0 {

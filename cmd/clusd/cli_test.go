@@ -100,7 +100,7 @@ func testNode(t *testing.T, address string) (configPath, dir string) {
 func formedNode(t *testing.T, address string) (configPath, dir string) {
 	t.Helper()
 	configPath, dir = testNode(t, address)
-	if _, stderr, code := clusd(t, "", "form", "--config", configPath, "--name", "c1"); code != 0 {
+	if _, stderr, code := clusd(t, "", "form", "--config", configPath, "--name", "c1", "--timing", "fast"); code != 0 {
 		t.Fatalf("form: %d\n%s", code, stderr)
 	}
 	return configPath, dir
@@ -125,6 +125,7 @@ func TestUsageErrors(t *testing.T) {
 		{`--addr: "10.0.0.1" is not allowed; allowed: a loopback address, .*`, []string{"dev", "--addr", "10.0.0.1"}},
 		{`--persona: 2012 is not allowed; allowed: 2016, 2019, 2022, 2025`, []string{"dev", "--persona", "2012", "--addr", testAddress(1)}},
 		{`--name: "" is not allowed; allowed: 1 to 15 letters.*`, []string{"form", "--config", config}},
+		{`--timing: "quick" is not allowed; allowed: fast, standard, tolerant`, []string{"form", "--config", config, "--name", "c1", "--timing", "quick"}},
 		{`--name: the cluster cannot have the name of its node, N1`, []string{"form", "--config", config, "--name", "n1"}},
 	} {
 		wantFailure(t, exitUsage, tt.message, tt.args...)

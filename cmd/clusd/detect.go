@@ -66,7 +66,7 @@ func (a *awareness) run(ctx context.Context) error {
 		return err
 	}
 	a.delay = status.Constants.Renew
-	delay, threshold := timing(status)
+	delay, threshold := gossipTiming(status)
 	a.wg.Go(func() { a.watchAdapters(ctx) })
 	a.wg.Go(func() { a.every(ctx, nil, seldom(a.index, a.updateNetworks)) })
 	keys, err := a.waitKeys(ctx)
@@ -86,8 +86,8 @@ func (a *awareness) run(ctx context.Context) error {
 	return a.detector.Run(ctx)
 }
 
-// timing is that of the leases: SameSubnetDelay and SameSubnetThreshold.
-func timing(s clusdb.Status) (delay time.Duration, threshold int) {
+// gossipTiming is that of the leases: SameSubnetDelay and SameSubnetThreshold.
+func gossipTiming(s clusdb.Status) (delay time.Duration, threshold int) {
 	return s.Constants.Renew, max(2, int(s.Constants.Length/s.Constants.Renew))
 }
 
@@ -332,7 +332,7 @@ func (a *awareness) look(seen uint64) (index uint64, err error) {
 	if err != nil {
 		return index, err
 	}
-	if err = a.detector.SetTiming(timing(status)); err != nil {
+	if err = a.detector.SetTiming(gossipTiming(status)); err != nil {
 		return index, err
 	}
 	a.mu.Lock()

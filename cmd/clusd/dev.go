@@ -17,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/internal/timing"
 	"clusd/msrpc/auth"
 )
 
@@ -251,7 +252,7 @@ log:
 	case formed(c):
 		return nil, "", fail(exitUsage, "--dir: %s holds a cluster already: leave out --cluster and --persona, or name another directory", d.dir)
 	}
-	if err := form(c, d.cluster, "", d.persona); err != nil {
+	if err := form(c, d.cluster, "", timing.Fast, d.persona); err != nil {
 		return nil, "", err
 	}
 	return c, path, d.setAccount(c)

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"clusd/clusdb"
+	"clusd/internal/timing"
 )
 
 // allowedPersonas lists the Windows versions that a cluster can report.
@@ -26,7 +27,7 @@ func personaFlag(flags *pflag.FlagSet, persona *int) {
 }
 
 func formCommand() *cobra.Command {
-	var name, node, addr, access string
+	var name, node, addr, access, profile string
 	var persona int
 	cmd := &cobra.Command{
 		Use:   "form --config FILE --name CLUSTER",
@@ -38,10 +39,11 @@ func formCommand() *cobra.Command {
 	cmd.Flags().StringVar(&access, "ip", "", "address of the cluster, with the length of its prefix, such as 192.0.2.10/24: it moves with the cluster's name")
 	nodeFlags(cmd.Flags(), &node, &addr)
 	personaFlag(cmd.Flags(), &persona)
+	cmd.Flags().StringVar(&profile, "timing", timing.Standard, "how long a node may be silent before it is replaced: "+strings.Join(timing.Names(), ", "))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return enterWith(*path, node, addr, func(c *config) error {
 			_, noLink := os.Readlink(clusdb.SecretsFile(c.databaseDir()))
-			if err := form(c, name, access, persona); err != nil {
+			if err := form(c, name, access, profile, persona); err != nil {
 				return err
 			}
 			if noLink == nil { // the key of a new cluster is always another one
@@ -65,10 +67,14 @@ func nextSteps(c *config, path string) string {
 }
 
 // form makes the database and an accounts file without accounts.
-func form(c *config, cluster, access string, persona int) error {
+func form(c *config, cluster, access, profile string, persona int) error {
 	version, ok := clusdb.Personas()[persona]
 	if !ok {
 		return fail(exitUsage, "--persona: %d is not allowed; allowed: %s", persona, allowedPersonas())
+	}
+	heartbeat, err := timing.Profile(profile)
+	if err != nil {
+		return fail(exitUsage, "--timing: %w", err)
 	}
 	if !validName(cluster) {
 		return fail(exitUsage, "--name: %q is not allowed; allowed: %s", cluster, allowedName)
@@ -76,16 +82,16 @@ func form(c *config, cluster, access string, persona int) error {
 	if strings.EqualFold(cluster, c.nodeName) {
 		return fail(exitUsage, "--name: the cluster cannot have the name of its node, %s", c.nodeName)
 	}
-	if err := checkAddress(c.nodeAddress); err != nil {
+	if err = checkAddress(c.nodeAddress); err != nil {
 		return err
 	}
-	if err := clusdb.CheckPlace(c.databaseDir()); err != nil {
+	if err = clusdb.CheckPlace(c.databaseDir()); err != nil {
 		return fail(exitDatabase, "%w", err)
 	}
 	if formed(c) {
 		return fail(exitDatabase, "%s holds a cluster already; run it, or remove that directory to begin anew", c.databaseDir())
 	}
-	if err := os.MkdirAll(c.dir, 0o700); err != nil {
+	if err = os.MkdirAll(c.dir, 0o700); err != nil {
 		return fail(exitAccess, "make the node's directory: %w", err)
 	}
 	adapters, err := c.adapters()
@@ -99,7 +105,7 @@ func form(c *config, cluster, access string, persona int) error {
 	}
 	o := clusdb.FormOptions{
 		Cluster: strings.ToUpper(cluster), Node: c.nodeName, Version: version, Interfaces: cards,
-		Addresses: c.peerAddresses(adapters), AccessPoint: point,
+		Addresses: c.peerAddresses(adapters), AccessPoint: point, Heartbeat: clusdb.Heartbeat(heartbeat),
 	}
 	if err := clusdb.Form(c.databaseDir(), o); err != nil {
 		return fail(exitDatabase, "form the cluster: %w", err)

@@ -152,7 +152,7 @@ func TestErrorNobodyReads(t *testing.T) {
 func TestLogNobodyReads(t *testing.T) {
 	long(t)
 	m := newMachine(t, "n1", testAddress(53))
-	m.do("form", "--name", "c1")
+	m.do("form", "--name", "c1", "--timing", "fast")
 	started := filepath.Join(t.TempDir(), "started")
 	m.application(fmt.Sprintf(`/bin/sh -c "echo >>%s; exec sleep 3600"`, started))
 	read, write := fullPipe(t)

@@ -109,7 +109,7 @@ func (m *machine) keepsOn() {
 // TestNotify: a node and a witness say when they serve, and when they begin to stop.
 func TestNotify(t *testing.T) {
 	node, witness := newMachine(t, "n1", testAddress(46)), newMachine(t, "w", testAddress(47))
-	node.do("form", "--name", "c1")
+	node.do("form", "--name", "c1", "--timing", "fast")
 	node.patient() // or a busy machine takes longer to reload than the lease lasts
 	nodeSays := node.notified("run")
 	nodeSays("READY=1")

@@ -121,7 +121,7 @@ func (m *machine) token() string { m.t.Helper(); return strings.TrimSpace(m.do("
 func TestPairWithWitness(t *testing.T) {
 	long(t)
 	a, b, w := newMachine(t, "n1", testAddress(41)), newMachine(t, "n2", testAddress(42)), newMachine(t, "w", testAddress(43))
-	a.do("form", "--name", "c1")
+	a.do("form", "--name", "c1", "--timing", "fast")
 	a.start("run")
 	a.until(`N1: active`)
 	key := filepath.Join(b.dir, "db.key")

@@ -60,7 +60,7 @@ func (m *machine) application(line string) {
 func TestStopIsPatient(t *testing.T) {
 	long(t)
 	m := newMachine(t, "n1", testAddress(52))
-	m.do("form", "--name", "c1")
+	m.do("form", "--name", "c1", "--timing", "fast")
 	log := filepath.Join(t.TempDir(), "log")
 	said := func() string { b, _ := os.ReadFile(log); return string(b) }
 	m.application(fmt.Sprintf(`/bin/sh -c "trap 'sleep 11; echo ended >>%[1]s; exit' TERM; echo began >>%[1]s; while sleep 0.1; do :; done"`, log))
@@ -83,7 +83,7 @@ func TestStopIsPatient(t *testing.T) {
 func TestReloadTooLate(t *testing.T) {
 	long(t)
 	m := newMachine(t, "n1", testAddress(48))
-	m.do("form", "--name", "c1")
+	m.do("form", "--name", "c1", "--timing", "fast")
 	dir := t.TempDir()
 	log, installed := filepath.Join(dir, "starts"), filepath.Join(dir, "clusd")
 	m.application(fmt.Sprintf(`/bin/sh -c "echo >>%s; exec sleep 3600"`, log))

@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ const clusterSize = 3
 
 // cluster is a formed cluster of running nodes.
 type cluster struct {
+	timing   string // profile with which form creates the cluster; default "fast"
 	nodes    []*node
 	network  *network   // nil: on loopback
 	sessions []*session // of ask, by node
@@ -106,7 +108,7 @@ func (c *cluster) form(ctx context.Context) error {
 			return err
 		}
 		if i == 0 {
-			if _, err := n.clusd("", "form", "--name", "FAULTS"); err != nil {
+			if _, err := n.clusd("", "form", "--name", "FAULTS", "--timing", cmp.Or(c.timing, "fast")); err != nil {
 				return err
 			}
 		} else if err := n.join(c.nodes[0]); err != nil {

@@ -26,13 +26,24 @@ type clean struct {
 // BenchmarkFailover measures how long a group of three dependent applications is out: from the trouble to the first beat of the
 // last member on another node; for a planned move, from its last beat to the next. Medians of 10, or of FAILOVER_ROUNDS.
 func BenchmarkFailover(b *testing.B) {
+	for _, profile := range []string{"fast", "standard"} {
+		b.Run(profile, func(b *testing.B) { benchmarkFailover(b, profile) })
+	}
+}
+
+func benchmarkFailover(b *testing.B, profile string) {
+	b.Helper()
 	rounds := 10
 	if n, err := strconv.Atoi(os.Getenv("FAILOVER_ROUNDS")); err == nil {
 		rounds = n
 	}
-	c := newCluster(b, true)
-	g := newGroup(b, c, "bench")
 	ctx := b.Context()
+	c := newHosts(b, clusterSize, true)
+	c.timing = profile
+	if err := c.form(ctx); err != nil {
+		b.Fatal(err)
+	}
+	g := newGroup(b, c, "bench-"+profile)
 	all := troubles()
 	find := func(name string) trouble {
 		return all[slices.IndexFunc(all, func(t trouble) bool { return t.name == name })]
@@ -62,6 +73,9 @@ func BenchmarkFailover(b *testing.B) {
 		b.Errorf("shortest gap %s: %v", margin, err)
 	}
 	b.Logf("shortest gap of %d runs: %s", runs, margin)
+	if profile != "fast" { // the fast profile wakes idle nodes most often
+		return
+	}
 	hold(ctx, 70*time.Second) // until all of them have given back what only the work needed
 	for _, n := range c.nodes {
 		most, cpu := n.idle(b, 10*time.Second)

@@ -26,6 +26,7 @@ type Options struct {
 	OwnMounts     bool              // each node mounts what nobody else sees
 	Furnish       string            // with OwnMounts: lines of the shell that a node begins with
 	Threshold     uint32            // SameSubnetThreshold, by which leases last; 0: 24, for 6 s
+	Timing        string            // timing profile; if set, Threshold is ignored
 	Before        func(*Node) error // called before a node forms or joins
 }
 
@@ -79,7 +80,7 @@ func (c *Cluster) join(i int, n *Node, o Options) error {
 			return err
 		}
 	}
-	args := append([]string{"form", "--name", "TESTS"}, o.Form...)
+	args := append([]string{"form", "--name", "TESTS", "--timing", cmp.Or(o.Timing, "fast")}, o.Form...)
 	if i > 0 {
 		token, err := c.Nodes[0].Clusd("", "token", "create")
 		if err != nil {
@@ -107,10 +108,12 @@ func (c *Cluster) join(i int, n *Node, o Options) error {
 		return capi.Command{Type: capi.BatchSetValue, Name: name, Kind: dword, Data: binary.LittleEndian.AppendUint32(nil, value)}
 	}
 	lenient := []capi.Command{
-		// A disk that stands still for three quarters of a lease ends all that runs, and then groups are not where a test has them. But each
-		// loss of a whole node takes a lease.
-		number("SameSubnetThreshold", cmp.Or(o.Threshold, 24)),
 		number("QuarantineThreshold", math.MaxUint32), // tests lose nodes over and over, and want groups back on them
+	}
+	if o.Timing == "" {
+		// A busy machine may starve a node for most of a short lease, and its groups would move. But
+		// each loss of a whole node takes a lease.
+		lenient = append(lenient, number("SameSubnetThreshold", cmp.Or(o.Threshold, 24)))
 	}
 	return Poll(context.Background(), Patience, func() error { return c.Do(func(cl *capi.Client) error { return cl.Batch(lenient) }) })
 }

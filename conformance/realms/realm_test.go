@@ -230,7 +230,7 @@ func (w *world) startNode(more string) {
 	w.t.Helper()
 	w.configure("NODE1", more)
 	clusd := w.program("clusd")
-	w.must("", clusd, "form", "--config", w.config, "--name", "CLUS1")
+	w.must("", clusd, "form", "--config", w.config, "--name", "CLUS1", "--timing", "fast")
 	w.must(password+"\n", clusd, "user", "add", "--config", w.config, localUser)
 	w.node = w.background("node.log", nil, clusd, "run", "--config", w.config)
 	w.until(func() error {

@@ -1,0 +1,155 @@
+package main
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"clusd/cmd/clusctl/capi"
+	"clusd/internal/timing"
+)
+
+// clusterTiming describes the heartbeat settings in force.
+type clusterTiming struct {
+	Profile     string  `json:"profile" yaml:"profile"`
+	CrossSubnet bool    `json:"crossSubnet" yaml:"crossSubnet"` // the cross-subnet pair sets the lease
+	Lease       float64 `json:"leaseSeconds" yaml:"leaseSeconds"`
+	Silence     float64 `json:"silenceSeconds" yaml:"silenceSeconds"`
+	Takeover    float64 `json:"takeoverSeconds" yaml:"takeoverSeconds"`
+
+	values timing.Values
+}
+
+// String returns the line that status and cluster timing print.
+func (t *clusterTiming) String() string {
+	return fmt.Sprintf("timing %s: a node may be silent for %g s, a dead node is replaced within %g s", t.Profile, t.Silence, t.Takeover)
+}
+
+type timingProperty struct {
+	name  string
+	value *uint32
+}
+
+func timingProperties(v *timing.Values) []timingProperty {
+	return []timingProperty{
+		{"SameSubnetDelay", &v.SameSubnetDelay},
+		{"SameSubnetThreshold", &v.SameSubnetThreshold},
+		{"CrossSubnetDelay", &v.CrossSubnetDelay},
+		{"CrossSubnetThreshold", &v.CrossSubnetThreshold},
+	}
+}
+
+// readTiming reads the heartbeat settings of the cluster.
+func readTiming(c *capi.Client) (*clusterTiming, error) {
+	have, err := c.Cluster().Properties()
+	if err != nil {
+		return nil, err
+	}
+	var v timing.Values
+	for _, p := range timingProperties(&v) {
+		n, err := strconv.ParseUint(valueOf(have, p.name), 10, 32)
+		if err != nil {
+			return nil, fmt.Errorf("read cluster property %s: %w", p.name, err)
+		}
+		*p.value = uint32(n)
+	}
+	near, err := v.Constants(false)
+	if err != nil {
+		return nil, err
+	}
+	used := near
+	if far, farErr := v.Constants(true); farErr != nil || far != near {
+		cross, err := crossesSubnets(c)
+		if err == nil {
+			used, err = v.Constants(cross)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	seconds := func(d time.Duration) float64 { return float64(d.Milliseconds()) / 1000 }
+	return &clusterTiming{
+		Profile: v.Name(), CrossSubnet: used != near, values: v,
+		Lease: seconds(used.Length), Silence: seconds(timing.Silence(used)), Takeover: seconds(timing.Takeover(used)),
+	}, nil
+}
+
+// crossesSubnets reports whether two nodes share no network.
+func crossesSubnets(c *capi.Client) (bool, error) {
+	networks := timing.Networks[string]{}
+	err := c.Each(capi.Interfaces, func(o *capi.Object) error {
+		have, err := o.Properties()
+		if node, network := valueOf(have, "Node"), valueOf(have, "Network"); node != "" && network != "" {
+			networks.Add(node, network)
+		}
+		return err
+	})
+	return networks.Cross(), err
+}
+
+func (t *clusterTiming) document() *document {
+	return &document{t, t.Profile, func(s *screen, _ bool) {
+		fmt.Fprintln(s, t)
+		for _, p := range timingProperties(&t.values) {
+			fmt.Fprintf(s, "%s=%d ", p.name, *p.value)
+		}
+		fmt.Fprintf(s, "(lease %g s)\n", t.Lease)
+		if t.CrossSubnet {
+			fmt.Fprintln(s, "The cross-subnet pair applies, because two nodes share no network.")
+		}
+	}}
+}
+
+// timingSettings returns the PROPERTY=VALUE arguments that select a profile.
+func timingSettings(profile string) ([]string, error) {
+	v, err := timing.Profile(profile)
+	if err != nil {
+		return nil, usage("timing profile %s", err)
+	}
+	var settings []string
+	for _, p := range timingProperties(&v) {
+		settings = append(settings, fmt.Sprintf("%s=%d", p.name, *p.value))
+	}
+	return settings, nil
+}
+
+func (a *app) timingCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "timing [PROFILE]",
+		Short: "Show or set how long a node may be silent: fast, standard or tolerant",
+		Long: "Show how long a node may be silent and how soon a dead node is replaced. With PROFILE (fast, standard or tolerant), " +
+			"first set SameSubnetDelay, SameSubnetThreshold, CrossSubnetDelay and CrossSubnetThreshold to the values of that profile.",
+		ValidArgs: timing.Names(),
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return nil
+			}
+			return takes("PROFILE")(cmd, args)
+		},
+	}
+	dry := dryRun(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) > 0 {
+			settings, err := timingSettings(args[0])
+			if err != nil {
+				return err
+			}
+			err = a.run(cmd.Context(), func(c *capi.Client) error { return changeProperties(cmd.OutOrStdout(), c.Cluster(), settings, *dry) })
+			if err != nil || *dry {
+				return err
+			}
+		}
+		var t *clusterTiming
+		err := a.run(cmd.Context(), func(c *capi.Client) (err error) {
+			t, err = readTiming(c)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		return t.document().print(a.screen(cmd), a.format)
+	}
+	return cmd
+}
