@@ -292,7 +292,7 @@ func TestUnfenced(t *testing.T) {
 	}{
 		{guard.Welcome{}, true},
 		{guard.Welcome{SelfFence: "reboot"}, false},
-		{guard.Welcome{Watchdog: true}, false},
+		{guard.Welcome{Watchdog: true}, true}, // a plain file
 		{guard.Welcome{Watchdog: true, Seconds: 3}, false},
 		{guard.Welcome{Watchdog: true, Seconds: 30}, true},
 	} {

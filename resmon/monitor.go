@@ -369,7 +369,7 @@ func (m *Monitor) Status() Status {
 	s := Status{Unfenced: true}
 	if g := m.guardian; g != nil {
 		w := g.welcome // an adopted one may be older than the options
-		s.Unfenced = w.SelfFence == "" && (!w.Watchdog || w.Seconds >= guard.SlowWatchdog)
+		s.Unfenced = w.SelfFence == "" && (!w.Watchdog || w.Seconds == 0 || w.Seconds >= guard.SlowWatchdog)
 		s.Guardian, s.Cgroups, s.Locked = g.welcome.Process, g.welcome.Root.Cgroup != "", g.welcome.Locked
 	}
 	count := map[*host]int{}

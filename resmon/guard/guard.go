@@ -32,7 +32,7 @@ type Options struct {
 	// Reporter makes one of what clusd handed over with Settings or OpPeers. It is called ahead of need: telling must not depend on
 	// a disk. nil reports nothing.
 	Reporter func(peers string) (Reporter, error)
-	Reboot   func() // resets the machine at once; nil is the system call
+	Reboot   func() // resets the machine at once; nil is the real reset
 }
 
 // Reporter tells the other nodes, under this node's certificate, what has become of it when its clusd is dead. Both calls may
@@ -103,9 +103,6 @@ type hosting struct {
 }
 
 func newGuardian(o Options) (*guardian, error) {
-	if o.Reboot == nil {
-		o.Reboot = func() { _ = unix.Reboot(unix.LINUX_REBOOT_CMD_RESTART) }
-	}
 	r, err := newReaper()
 	if err != nil {
 		return nil, err
@@ -117,6 +114,9 @@ func newGuardian(o Options) (*guardian, error) {
 	g := &guardian{
 		options: o, reaper: r, alarm: a, logs: make(chan Log, 256), left: make(chan *link.Conn, 16), quit: make(chan struct{}), looking: make(chan struct{}, 1),
 		entries: map[string]*Entry{}, hosts: map[string]*hosting{}, server: -1,
+	}
+	if o.Reboot == nil {
+		g.options.Reboot = g.reset
 	}
 	g.alone, g.relieve = context.WithCancel(context.Background())
 	return g, nil
@@ -132,10 +132,7 @@ func Run(o Options) error {
 	if err != nil {
 		return err
 	}
-	// A process that may not lock its memory is still better than none; Welcome tells.
-	// Pages are locked as they come in, or all that the runtime has reserved would be resident; begin rehearses what they are for. But not to tell
-	// the other nodes, which would need one: for that the disk may be asked. Without it they wait for the end of the lease.
-	g.locked = unix.Mlockall(unix.MCL_CURRENT|unix.MCL_FUTURE|unix.MCL_ONFAULT) == nil
+	g.locked = lockMemory() == nil                                   // a guardian that may not lock is better than none; Welcome reports it
 	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("-1000"), 0) // needs privilege
 	f := os.NewFile(LinkFD, "link")
 	conn, err := net.FileConn(f)

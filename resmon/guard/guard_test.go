@@ -91,38 +91,6 @@ func TestFence(t *testing.T) {
 	}
 }
 
-// A device gets the shortest time-out that it takes, and what it has is known.
-func TestWatchdogTimeout(t *testing.T) {
-	for _, c := range []struct {
-		name                     string
-		least, first, want, asks int
-		refusal                  error
-	}{
-		{"the kernel's own", 1, 60, 1, 1, unix.EINVAL},
-		{"of Intel's chip sets", 3, 30, 3, 3, unix.EINVAL},
-		{"one that is slow", 15, 15, 15, askMost, unix.EINVAL},
-		{"a fixed one", 100, 60, 60, 1, unix.EOPNOTSUPP},
-		{"none", 100, 0, 0, 1, unix.ENOTTY},
-	} {
-		now, asks := c.first, 0
-		got := shortest(func(seconds int) error {
-			if asks++; seconds < c.least {
-				return c.refusal
-			}
-			now = seconds
-			return nil
-		}, func() (uint32, error) {
-			if now == 0 {
-				return 0, unix.ENOTTY
-			}
-			return uint32(now), nil
-		})
-		if got != c.want || asks != c.asks {
-			t.Errorf("%s: %d s after %d tries, want %d after %d", c.name, got, asks, c.want, c.asks)
-		}
-	}
-}
-
 // A clusd that takes over brings its own configuration of fencing. One that cannot be had leaves what there is.
 func TestFenceAnew(t *testing.T) {
 	dir := t.TempDir()

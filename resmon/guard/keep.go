@@ -3,7 +3,6 @@ package guard
 import (
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -89,6 +88,9 @@ func (g *guardian) enter(id string, change func(old *Entry) (Entry, error)) erro
 	}
 	there := g.entries[id] != nil
 	g.mu.Unlock()
+	if err == nil && old == nil {
+		g.shortenWatchdog()
+	}
 	if err != nil && !there { // nobody will say that it has stopped
 		err = errors.Join(err, g.journal.remove(id))
 	}
@@ -219,54 +221,5 @@ func (g *guardian) killHost(which HostReply) error {
 		}
 		g.mu.Unlock()
 		return fmt.Errorf("process %d does not end when killed", which.Process)
-	}
-}
-
-// arm takes up what fences this node from now on: a later clusd may have another configuration.
-func (g *guardian) arm(s Settings) error {
-	g.mu.Lock()
-	g.SelfFence = s.SelfFence
-	old := g.watchdog
-	g.mu.Unlock()
-	if old == nil && s.Watchdog == "" || old != nil && old.f.Name() == s.Watchdog {
-		return nil
-	}
-	var w *watchdog
-	if s.Watchdog != "" {
-		var err error
-		if w, err = openWatchdog(s.Watchdog); err != nil {
-			return err
-		}
-		if w.seconds >= SlowWatchdog {
-			g.log("warn", "the watchdog is slow: where a machine hangs, others may start for that long what it still runs", map[string]string{
-				"watchdog": s.Watchdog, "timeout": fmt.Sprint(w.seconds, " s"),
-			})
-		}
-		go g.petting(w)
-	}
-	g.mu.Lock()
-	g.watchdog = w
-	g.mu.Unlock()
-	if old == nil {
-		return nil
-	}
-	return old.disarm()
-}
-
-// petting writes to a watchdog while nothing runs that may not.
-func (g *guardian) petting(w *watchdog) {
-	for tick := time.NewTicker(petEvery); ; <-tick.C {
-		g.mu.Lock()
-		fine := len(g.entries) == 0 || Now() < g.lease.Until
-		g.mu.Unlock()
-		if !fine {
-			continue
-		}
-		if err := w.pet(); errors.Is(err, os.ErrClosed) {
-			return // disarmed
-		} else if err != nil {
-			g.log("error", "the watchdog cannot be written to", map[string]string{"error": err.Error()})
-			return
-		}
 	}
 }

@@ -68,7 +68,7 @@ type Welcome struct {
 	Root      scope.Root
 	Locked    bool
 	Watchdog  bool        // it has one open
-	Seconds   int         // after which that fires; 0 is not known
+	Seconds   int         // its shortest timeout; 0: the device reports none
 	SelfFence string      // what it does; "" also with a guardian that is older than this field
 	Hosts     []HostReply // that run
 	Left      []Result    // what the journal of an earlier guardian held

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -432,8 +431,6 @@ func (g *guardian) stopLeft(entries []Entry) ([]Result, error) {
 			active[e.ID] = err != nil || !empty
 		}
 	}
-	// Also without any: a rehearsal, by which the code that is needed at the worst of times is in memory and locked.
-	_ = removeAddress(context.Background(), "none 192.0.2.1/32") // which takes netlink
 	results := g.stopAll("left by an earlier guardian", Now()+int64(freshTime))
 	g.killHelpers(entries)
 	var running []string
@@ -510,46 +507,6 @@ func (g *guardian) stopAndQuit(l *link.Conn, m link.Message) {
 	case <-time.After(time.Second):
 	}
 	close(g.quit)
-}
-
-// fence keeps the promise that nothing runs beyond the lease where stopping has failed. That holds for what was found at the start, too. The machine
-// does not do so again and again: with it goes the journal.
-func (g *guardian) fence() {
-	g.mu.Lock()
-	var left []string
-	for id := range g.entries {
-		left = append(left, id)
-	}
-	due := len(left) > 0 && Now() >= g.lease.Until
-	w, action := g.watchdog, g.SelfFence
-	g.fired = g.fired || due && w != nil
-	g.mu.Unlock()
-	if !due {
-		return
-	}
-	slices.Sort(left)
-	resources := strings.Join(left, " ")
-	g.logNew("error", "not stopped at the end of the run lease", resources, map[string]string{"resources": resources})
-	if w != nil {
-		w.fire() // for a machine that hangs here; some devices take half a minute
-	}
-	if w != nil || action == "reboot" {
-		g.options.Reboot()
-	}
-}
-
-// fenceInTime has the node fenced when the lease of a clusd that greets this guardian ends, unless all is stopped by then or a newer one is here. Once it has
-// its answer, the alarm sees to that. As with that, a machine that has stood still has the stop budget when it wakes: the next lease may be on its way.
-// g.mu is held.
-func (g *guardian) fenceInTime() {
-	until, budget := g.lease.Until, time.Duration(g.StopBudget)
-	time.AfterFunc(remaining(until)-budget, func() {
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		if g.lease.Until == until {
-			time.AfterFunc(max(remaining(until), budget), g.fence)
-		}
-	})
 }
 
 // removers end the things that hosts register, by kind. One that is not there any more is no error.
