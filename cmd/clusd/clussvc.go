@@ -27,7 +27,6 @@ type clusSvc struct {
 	starts     chan svcctl.Options // gets one when a client starts the node
 	options    svcctl.Options      // of the run that begins, or how the first was asked for
 
-	garbage collector
 }
 
 // open opens the endpoint mapper's port, unless it is open.

@@ -16,7 +16,6 @@ func guardianCommand() *cobra.Command {
 		Use: "guardian", Hidden: true, Args: noArgs,
 		RunE: func(*cobra.Command, []string) error {
 			setAutogroup(niceService) // it has the priority of its clusd, but a session of its own
-			unmapProgram()            // what is mapped gets locked
 			return guard.Run(guard.Options{Reporter: newReporter})
 		},
 	}

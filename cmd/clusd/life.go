@@ -18,10 +18,6 @@ func live(ctx context.Context, c *config, svc *clusSvc) error {
 	}
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // the reader of the log may end; not Ignore, which programs would inherit
 	defer notifyStop(ctx)()
-	setTimerSlack(slackService)
-	svc.garbage.collected()
-	go keepPace(ctx, processorTime, svc.garbage.fit)
-	go keepSmall()
 	log := newLogs(c).of("clusdb")
 	svc.metrics = newRPCMetrics()
 	defer svc.close()

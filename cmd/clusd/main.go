@@ -17,7 +17,6 @@ import (
 )
 
 func main() {
-	runtime.MemProfileRate = 0 // the tables for profiles, which nobody can ask for, would take more than a megabyte
 	// Child processes are told of the death of the thread that started them;
 	// a locked main goroutine makes that the death of the process.
 	runtime.LockOSThread()

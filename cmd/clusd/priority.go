@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"os"
 	"strconv"
-	"syscall"
-	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -17,19 +15,6 @@ const (
 	niceService     = -10
 	niceApplication = 0
 )
-
-// How late the kernel may wake the threads of the service, and of what it runs, so that it can do so for several at once. The shortest period of a node is
-// a tick of 20 ms, while Go's runtime looks after a busy process every 20 us: without that, one client writes a fifth more.
-const (
-	slackService     = 4 * time.Millisecond
-	slackApplication = 50 * time.Microsecond // as usual
-)
-
-// setTimerSlack is for all threads of this process, and those and the children that they make later. Where the kernel refuses it, or for a program with C
-// in it, all stays as it is.
-func setTimerSlack(slack time.Duration) {
-	_, _, _ = syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, uintptr(slack.Nanoseconds()), 0)
-}
 
 // setPriority gives all threads of this process a nice value, which their later threads and children inherit.
 // Without the right to it the process stays as it is.

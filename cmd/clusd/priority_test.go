@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// All threads of a node run before applications do, and may be woken later. What a resource host starts is an application.
+// All threads of a node run before applications do. What a resource host starts is an application.
 func TestPriority(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Log("not root: the priority stays as it is")
@@ -24,7 +24,6 @@ func TestPriority(t *testing.T) {
 		t.Error(wrong)
 	}
 	wantAutogroup(t, "guardian")
-	wantTimerSlack(t, map[string]time.Duration{"run": slackService, "resource-host": slackApplication})
 	if err := d.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
@@ -66,25 +65,6 @@ func wrongPriority(t *testing.T) string {
 		return fmt.Sprintf("threads seen: %v", seen)
 	}
 	return ""
-}
-
-// wantTimerSlack looks at all threads of our processes, by command.
-func wantTimerSlack(t *testing.T, want map[string]time.Duration) {
-	t.Helper()
-	seen := map[string]bool{}
-	for _, f := range ownThreads(t) {
-		text, err := os.ReadFile("/proc/" + f[0] + "/timerslack_ns")
-		if err != nil || want[f[3]] == 0 {
-			continue // it has ended, or may have any
-		}
-		seen[f[3]] = true
-		if have, err := time.ParseDuration(strings.TrimSpace(string(text)) + "ns"); have != want[f[3]] {
-			t.Errorf("a thread of %s has a timer slack of %s, want %s (%v)", f[3], have, want[f[3]], err)
-		}
-	}
-	if len(seen) != len(want) {
-		t.Errorf("threads seen of %v", seen)
-	}
 }
 
 // wantAutogroup looks at the session of a process of ours that leads one, where the kernel groups tasks by session.

@@ -23,12 +23,10 @@ func resourceHostCommand() *cobra.Command {
 		if err := setPriority(niceApplication); err != nil {
 			return err
 		}
-		setTimerSlack(slackApplication)
 		registry, err := all.New(folders)
 		if err != nil {
 			return err
 		}
-		go keepSmall()
 		return host.Run(registry)
 	}
 	return cmd

@@ -83,7 +83,6 @@ func runNode(ctx context.Context, c *config, svc *clusSvc) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, closeDatabase(db)) }()
-	svc.garbage.follow(db.Applied)
 	node, err := startFailover(ctx, c, db, logs, former)
 	if err != nil {
 		return err
