@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -40,13 +39,8 @@ func (diskType) Open(env types.Env, r types.Resource) (types.Instance, error) {
 
 // checkDisk says what is wrong with the properties of a disk.
 func checkDisk(p types.Properties) error {
-	device := p.Text("Device")
-	if device != "" && !named(device) && (!filepath.IsAbs(device) || filepath.Clean(device) != device) {
-		return fmt.Errorf("property Device: %q is neither an absolute path, such as /dev/disk/by-id/wwn-..., nor UUID=, PARTUUID=, LABEL= or PARTLABEL=", device)
-	}
-	if base, ok := strings.CutPrefix(device, "/dev/"); ok && unstable(base) {
-		return fmt.Errorf("property Device: the name %s may mean another disk after a restart or on another node: "+
-			"use a link in /dev/disk/by-id, or UUID=", device)
+	if err := checkDevice(p.Text("Device")); err != nil {
+		return err
 	}
 	if err := absolute(p, "MountPoint"); err != nil {
 		return err
@@ -65,72 +59,18 @@ func checkDisk(p types.Properties) error {
 	return nil
 }
 
-// named reports whether a device is named by what is on it.
-func named(device string) bool {
-	name, value, _ := strings.Cut(device, "=")
-	switch name {
-	case "UUID", "PARTUUID", "LABEL", "PARTLABEL":
-		return value != "" && !strings.ContainsAny(value, "/\x00 ")
-	}
-	return false
-}
-
-// unstable reports whether a name in /dev is given out in the order in which disks are found.
-func unstable(base string) bool {
-	for _, prefix := range []string{"sd", "vd", "hd", "xvd", "nvme", "loop", "dm-", "md"} {
-		rest, ok := strings.CutPrefix(base, prefix)
-		if ok && rest != "" && !strings.Contains(rest, "/") && !strings.ContainsAny(rest, "-_.") {
-			return true
-		}
-	}
-	return strings.HasPrefix(base, "dm-")
-}
-
 // device returns the path of the disk on this node.
-func (d *disk) device() (string, error) { return locate(d.resource.Properties.Text("Device")) }
-
-// devicesOf returns the paths of the devices or files of a disk or a pool on this node.
-func devicesOf(p types.Properties) ([]string, error) {
-	names := p.Texts("Devices")
-	if name := p.Text("Device"); name != "" {
-		names = []string{name}
-	}
-	var paths []string
-	for _, name := range names {
-		path, err := locate(name)
-		if err != nil {
-			return nil, err
-		}
-		paths = append(paths, path)
-	}
-	return paths, nil
-}
-
-// locate returns the path on this node of what a property calls a device.
-func locate(device string) (string, error) {
-	path := device
-	if named(device) {
-		name, value, _ := strings.Cut(device, "=")
-		path = filepath.Join("/dev/disk/by-"+strings.ToLower(name), value)
-	}
-	path, err := filepath.EvalSymlinks(path)
-	if err != nil {
-		return "", fmt.Errorf("property Device: this node does not see %s: connect it, or take the node out of the possible owners: %w", device, err)
-	}
-	s, err := os.Stat(path)
-	switch {
-	case err != nil:
-		return "", err
-	case s.Mode()&(os.ModeDevice|os.ModeCharDevice) != os.ModeDevice && !s.Mode().IsRegular():
-		return "", fmt.Errorf("property Device: %s is neither a block device nor a file", path)
-	}
-	return path, nil
+func (d *disk) device() (string, error) {
+	return locate(d.resource, d.resource.Properties.Text("Device"))
 }
 
 func (d *disk) point() string { return d.resource.Properties.Text("MountPoint") }
 
 // Online checks the file system, as far as the policy asks, and mounts it.
 func (d *disk) Online(ctx context.Context) error {
+	if err := findTags(ctx, d.env, d.resource); err != nil {
+		return err
+	}
 	device, err := d.device()
 	if err != nil {
 		return err
@@ -249,6 +189,7 @@ func (d *disk) stop(ctx context.Context, kill bool) error {
 			return err
 		}
 	}
+	findMounted(ctx, d.env, d.resource)
 	if err := d.hold.release(ctx, kill); err != nil {
 		return err
 	}
@@ -258,17 +199,20 @@ func (d *disk) stop(ctx context.Context, kill bool) error {
 	if err := os.RemoveAll(d.hold.file()); err != nil {
 		return err
 	}
+	d.unreserve()
+	return forgetTags(d.resource)
+}
+
+// unreserve releases the reservation if it can. A disk that is gone holds none, and the next owner
+// clears one that is left.
+func (d *disk) unreserve() {
 	device, err := d.device()
 	if err != nil || d.resource.Properties.Number("PersistentReservations") != 1 {
-		return nil //nolint:nilerr // a disk that is gone holds nothing
+		return
 	}
-	r, err := reserver(device, d.resource.Node, d.resource.ID)
-	if err != nil {
-		return nil //nolint:nilerr // likewise
+	if r, err := reserver(device, d.resource.Node, d.resource.ID); err == nil {
+		_ = errors.Join(r.release(), r.device.Close())
 	}
-	defer r.device.Close() //nolint:errcheck // nothing is written
-	_ = r.release()        // whoever comes next takes it anyway
-	return nil
 }
 
 // driverEnds waits for the driver of a file system in user space, such as NTFS. It is in the scope, and still writes when that was unmounted.
@@ -286,7 +230,10 @@ func (d *disk) driverEnds(ctx context.Context) error {
 }
 
 // Active tells whether this node has the disk mounted, whoever did it.
-func (d *disk) Active(ctx context.Context) (bool, error) { return d.hold.active(ctx) }
+func (d *disk) Active(ctx context.Context) (bool, error) {
+	findMounted(ctx, d.env, d.resource)
+	return d.hold.active(ctx)
+}
 
 // LooksAlive looks at the table of mounts: the disk is there, and the kernel has not made it read-only after an error.
 func (d *disk) LooksAlive(context.Context) error {

@@ -86,7 +86,7 @@ func (h *hold) devices() ([]string, error) {
 	if err != nil || len(devices) > 0 {
 		return devices, err
 	}
-	devices, err = devicesOf(h.resource.Properties)
+	devices, err = devicesOf(h.resource)
 	if err != nil {
 		return nil, nil //nolint:nilerr // what this node does not see it has not mounted without a claim
 	}

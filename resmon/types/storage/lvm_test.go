@@ -44,7 +44,7 @@ echo "  LVM2_LV_ACTIVE='$active' LVM2_VG_SYSTEMID='$(cat %[1]s/systemid 2>/dev/n
 }
 
 const listed = `group=%[2]s
-if [ "$1 $2" = "--config devices/use_devicesfile=0" ]; then all=1; shift 2; elif [ -e %[1]s/unlisted ]; then group=; fi
+if [ "$1 $2" = '--config devices/use_devicesfile=0 devices/hints="none"' ]; then all=1; shift 2; elif [ -e %[1]s/unlisted ]; then group=; fi
 `
 
 // volumeGroupOfTest makes a volume group with a volume that is not active, or where the kernel has no device mapper, a directory of

@@ -25,7 +25,7 @@ func checkPool(p types.Properties) error {
 		return errors.New("properties VolumeGroup and Devices: a pool is either a volume group of LVM or the devices of a btrfs")
 	}
 	for _, d := range devices {
-		if err := checkDisk(types.Properties{"Device": d}); err != nil {
+		if err := checkDevice(d); err != nil {
 			return fmt.Errorf("property Devices: %w", err)
 		}
 	}
@@ -41,7 +41,7 @@ func (poolType) Open(env types.Env, r types.Resource) (types.Instance, error) {
 		return volumeGroup(env, r), nil
 	}
 	p := &btrfs{env: env, resource: r, hold: hold{resource: r}}
-	return &steps{env: env, start: p.start, stop: p.stop, active: p.hold.active, healthy: (&disk{resource: r}).LooksAlive}, nil
+	return &steps{env: env, start: p.start, stop: p.stop, active: p.active, healthy: (&disk{resource: r}).LooksAlive}, nil
 }
 
 // group is a pool of LVM: its volumes are activated on one node only.
@@ -173,9 +173,12 @@ func (g *group) stop(ctx context.Context, force bool) error {
 	}
 }
 
-// unlisted are the options by which LVM looks at all disks. That of RHEL 9 and later looks at those in a list only, where a disk comes on the node
-// whose vgcreate was given it, and on no other. LVM that has no such list warns, and goes on.
-func unlisted() []string { return []string{"--config", "devices/use_devicesfile=0"} }
+// unlisted returns the options that make LVM read all disks. By default it reads only those in its
+// devices file (RHEL 9 and later) or in its hints file, and neither knows of a vgcreate or vgextend
+// on another node. A version that lacks one of the settings warns and continues.
+func unlisted() []string {
+	return []string{"--config", `devices/use_devicesfile=0 devices/hints="none"`}
+}
 
 // mapped returns the volumes of a group that the kernel has, by their names for it. LVM shows none of a group whose disks this node has lost, but they
 // are written to again when the disks come back.
@@ -219,8 +222,16 @@ type btrfs struct {
 
 func (b *btrfs) point() string { return b.resource.Properties.Text("MountPoint") }
 
+func (b *btrfs) active(ctx context.Context) (bool, error) {
+	findMounted(ctx, b.env, b.resource)
+	return b.hold.active(ctx)
+}
+
 func (b *btrfs) start(ctx context.Context) error {
-	devices, err := devicesOf(b.resource.Properties)
+	if err := findTags(ctx, b.env, b.resource); err != nil {
+		return err
+	}
+	devices, err := devicesOf(b.resource)
 	if err != nil {
 		return err
 	}
@@ -323,6 +334,7 @@ func loopsOf(path string) []string {
 
 // stop unmounts the pool and frees the loop devices of its files.
 func (b *btrfs) stop(ctx context.Context, force bool) error {
+	findMounted(ctx, b.env, b.resource)
 	if err := b.hold.release(ctx, force); err != nil {
 		return err
 	}
@@ -337,5 +349,5 @@ func (b *btrfs) stop(ctx context.Context, force bool) error {
 			}
 		}
 	}
-	return os.RemoveAll(b.hold.file())
+	return errors.Join(os.RemoveAll(b.hold.file()), forgetTags(b.resource))
 }

@@ -77,8 +77,6 @@ func (r *reservation) call(request uintptr, arg unsafe.Pointer) error {
 	switch {
 	case errno == unix.ENOTTY || errno == unix.EOPNOTSUPP || errno == unix.EINVAL:
 		return fmt.Errorf("%s has no persistent reservations: set PersistentReservations to 0, or use a disk that has them", r.device.Name())
-	case errno == unix.EPERM:
-		return fmt.Errorf("%s is a part of a disk, and only whole disks have persistent reservations: set PersistentReservations to 0, or use a whole disk", r.device.Name())
 	case errno == unix.EBUSY || errno == 0 && conflict(n):
 		return errReserved
 	case errno != 0:
@@ -92,9 +90,8 @@ func (r *reservation) call(request uintptr, arg unsafe.Pointer) error {
 // take makes this node the only one that can write. Whoever had the disk before is dead or stopped, as far as the cluster knows; if
 // it is not, its writes fail from here on.
 func (r *reservation) take() error {
-	if multipath(filepath.Join("/sys/dev/block", deviceNumber(r.device.Name()))) {
-		return &types.Failure{Retry: types.RetryNowhere, Err: fmt.Errorf("%s has several paths, and the disk would refuse what is written by one that comes later: "+
-			"set PersistentReservations to 0, and reserve it with a resource of the type ocf:heartbeat:mpathpersist", r.device.Name())}
+	if err := checkReservable(r.device.Name()); err != nil {
+		return &types.Failure{Retry: types.RetryNowhere, Err: err}
 	}
 	err := r.claim()
 	if !errors.Is(err, errReserved) {
@@ -105,6 +102,23 @@ func (r *reservation) take() error {
 		return err
 	}
 	return r.claim()
+}
+
+// checkReservable returns an error unless a device is a whole disk with one path. A reservation
+// always covers the whole disk. Linux before 6.5 accepts one for a partition, and the device mapper
+// passes one for a volume on to the disk below, so two resources could clear each other's.
+func checkReservable(device string) error {
+	dir := sysfsDir(device)
+	below, _ := filepath.Glob(filepath.Join(dir, "slaves/*")) // only a bad pattern is an error
+	switch {
+	case multipath(dir):
+		return fmt.Errorf("%s has several paths, and clusd cannot reserve multipath disks: "+
+			"set PersistentReservations to 0, and set fence.watchdog on every node", device)
+	case attribute(dir, "partition") != "" || len(below) > 0:
+		return fmt.Errorf("%s is a partition or a volume, and only a whole disk can be reserved: "+
+			"use a whole disk, or set PersistentReservations to 0 and set fence.watchdog on every node", device)
+	}
+	return nil
 }
 
 // multipath tells whether a device, by its folder in sysfs, is one that the device mapper reaches by several paths, or lies on such, as a partition or a

@@ -218,8 +218,23 @@ func TestReservationMultipath(t *testing.T) {
 	r := resource(1, "Physical Disk", types.Properties{"Device": disk, "PersistentReservations": uint32(1)})
 	for _, below := range []string{"", "/slaves/dm-0", "/slaves/dm-1/slaves/dm-0"} { // itself, a volume, an encrypted volume
 		shell(t, `cd /sys/dev/block; rm -rf %[1]s; mkdir -p %[1]s/dm %[1]s%[2]s/dm; echo LVM-3600 >%[1]s/dm/uuid; echo mpath-3600 >%[1]s%[2]s/dm/uuid`, number, below)
-		if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, "mpathpersist") || e.Retry != types.RetryNowhere {
+		if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, "fence.watchdog") || !strings.Contains(e.Reason, "multipath") || e.Retry != types.RetryNowhere {
 			t.Errorf("multipath at %q: %+v", below, e)
+		}
+	}
+}
+
+// A partition or a volume is refused: the reservation would cover the whole disk below it.
+func TestReservationPartOfDisk(t *testing.T) {
+	n := start(t)
+	disk := loopOf(t, n, image(t, n, "ext4"))
+	shell(t, "mount -t tmpfs none /sys/dev/block")
+	t.Cleanup(func() { shell(t, "umount /sys/dev/block") })
+	r := resource(1, "Physical Disk", types.Properties{"Device": disk, "PersistentReservations": uint32(1)})
+	for _, sysfs := range []string{"echo 1 >partition", "mkdir -p slaves/sda"} {
+		shell(t, "cd /sys/dev/block; rm -rf %[1]s; mkdir %[1]s; cd %[1]s; %s", deviceNumber(disk), sysfs)
+		if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, "only a whole disk") || e.Retry != types.RetryNowhere {
+			t.Errorf("%s: %+v", sysfs, e)
 		}
 	}
 }

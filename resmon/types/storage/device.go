@@ -1,0 +1,230 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"clusd/resmon/types"
+)
+
+// foundDir holds a directory for each resource that has looked up a tag such as UUID=. In it, a
+// link named after the tag leads to the device. The links exist from Online until the resource has
+// stopped, so health checks and fresh hosts do not read other disks to find theirs.
+const foundDir = "/run/clusd-devices"
+
+// Names below /dev that each node assigns by itself, in the order in which it finds its disks.
+var (
+	kernelName = regexp.MustCompile(`^((sd|vd|hd|xvd|nvme|loop|md|dasd)[^-_./]+|(mmcblk|nbd|rbd|pmem|bcache|zd|sr|md/)\d[^/]*|` +
+		`dm-.*|block/.*|disk/by-diskseq/.*)$`)
+	multipathName = regexp.MustCompile(`^(mapper/|disk/by-id/dm-name-)mpath([a-z]{1,3}|\d+)((-part|p)?\d+)?$`)
+)
+
+// checkDevice returns an error if the value of Device is malformed, or may mean different disks on
+// different nodes.
+func checkDevice(device string) error {
+	if device == "" || isTag(device) {
+		return nil
+	}
+	if !filepath.IsAbs(device) || filepath.Clean(device) != device {
+		return fmt.Errorf("property Device: %q is neither an absolute path, such as /dev/disk/by-id/wwn-..., nor UUID=, PARTUUID=, LABEL= or PARTLABEL=", device)
+	}
+	var instead string
+	switch name := strings.TrimPrefix(device, "/dev/"); {
+	case multipathName.MatchString(name):
+		instead = "/dev/disk/by-id/dm-uuid-mpath-WWID, with the WWID that multipath -l shows"
+	case kernelName.MatchString(name):
+		instead = "a link in /dev/disk/by-id"
+	default:
+		return nil
+	}
+	return fmt.Errorf("property Device: the name %s may mean another disk after a restart or on another node: use %s, or UUID=", device, instead)
+}
+
+// isTag reports whether a device is named by its contents, as in UUID=.
+func isTag(device string) bool {
+	name, value, _ := strings.Cut(device, "=")
+	switch name {
+	case "UUID", "PARTUUID", "LABEL", "PARTLABEL":
+		return value != "" && !strings.ContainsAny(value, "/\x00 ")
+	}
+	return false
+}
+
+// tagOf returns the tag that a device name stands for, or "". udev's link for a tag counts as the
+// tag, since it goes stale in the same way.
+func tagOf(device string) string {
+	if rest, ok := strings.CutPrefix(device, "/dev/disk/by-"); ok && !strings.Contains(rest, `\`) { // udev escapes with \x
+		name, value, _ := strings.Cut(rest, "/")
+		device = strings.ToUpper(name) + "=" + value
+	}
+	if !isTag(device) {
+		return ""
+	}
+	return device
+}
+
+// udevLink returns the path of udev's link for a tag.
+func udevLink(tag string) string {
+	name, value, _ := strings.Cut(tag, "=")
+	return filepath.Join("/dev/disk/by-"+strings.ToLower(name), value)
+}
+
+// deviceNames returns the values of Device or Devices.
+func deviceNames(p types.Properties) []string {
+	if name := p.Text("Device"); name != "" {
+		return []string{name}
+	}
+	return p.Texts("Devices")
+}
+
+// devicesOf returns the paths on this node of the devices or files of a disk or a pool.
+func devicesOf(r types.Resource) ([]string, error) {
+	var paths []string
+	for _, name := range deviceNames(r.Properties) {
+		path, err := locate(r, name)
+		if err != nil {
+			return nil, err
+		}
+		paths = append(paths, path)
+	}
+	return paths, nil
+}
+
+// locate returns the path of a device on this node. It reads no disk: a tag means the device that
+// findTags has recorded, or else the one that udev knows.
+func locate(r types.Resource, device string) (string, error) {
+	path := device
+	if tag := tagOf(device); tag != "" {
+		path = filepath.Join(foundDir, r.ID, tag)
+		if _, err := os.Lstat(path); err != nil {
+			path = udevLink(tag)
+		}
+	}
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return "", notVisible(device, err)
+	}
+	s, err := os.Stat(path)
+	switch {
+	case err != nil:
+		return "", err
+	case s.Mode()&(os.ModeDevice|os.ModeCharDevice) != os.ModeDevice && !s.Mode().IsRegular():
+		return "", fmt.Errorf("property Device: %s is neither a block device nor a file", path)
+	}
+	return path, nil
+}
+
+func notVisible(device string, cause error) error {
+	return fmt.Errorf("property Device: this node does not see %s: connect it, or take the node out of the possible owners: %w", device, cause)
+}
+
+// findTags finds and records the device of each tag of a resource.
+func findTags(ctx context.Context, env types.Env, r types.Resource) error {
+	for _, name := range deviceNames(r.Properties) {
+		tag := tagOf(name)
+		if tag == "" {
+			continue
+		}
+		device, err := findTag(ctx, env, tag)
+		if err != nil {
+			return err
+		}
+		if err = recordTag(r, tag, device); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// findTag returns the device that carries a tag. udev does not notice what another node writes to a
+// shared disk, so its link may be missing or stale. The link is tried first all the same, because a
+// search reads every disk and waits for a dead one.
+func findTag(ctx context.Context, env types.Env, tag string) (string, error) {
+	if device, err := filepath.EvalSymlinks(udevLink(tag)); err == nil && len(stackedOn(sysfsDir(device))) == 0 {
+		if found, failed := tagged(ctx, env, tag, device); failed != nil || len(found) > 0 {
+			return device, failed
+		}
+	}
+	all, err := tagged(ctx, env, tag)
+	if err != nil {
+		return "", err
+	}
+	// Each path of a multipath device shows the tag, too.
+	found := slices.DeleteFunc(slices.Clone(all), func(device string) bool {
+		above := stackedOn(sysfsDir(device))
+		return slices.ContainsFunc(all, func(other string) bool { return slices.Contains(above, deviceNumber(other)) })
+	})
+	switch len(found) {
+	case 0:
+		return "", notVisible(tag, errors.New("no block device has this tag"))
+	case 1:
+		return found[0], nil
+	}
+	return "", fmt.Errorf("property Device: %s is ambiguous on this node (%s): use a link in /dev/disk/by-id", tag, strings.Join(found, ", "))
+}
+
+// tagged returns those of the devices that carry a tag. Without devices it reads all of the node.
+func tagged(ctx context.Context, env types.Env, tag string, devices ...string) ([]string, error) {
+	const noMatch = 2 // exit status of blkid
+	out, err := run(ctx, env, "blkid", append([]string{"-c", os.DevNull, "-o", "device", "-t", tag}, devices...)...)
+	if err != nil && status(err) != noMatch {
+		return nil, fmt.Errorf("look for %s: %w", tag, err)
+	}
+	return slices.DeleteFunc(strings.Split(out, "\n"), func(line string) bool { return deviceNumber(line) == "" }), nil
+}
+
+// findMounted records the device that is mounted at the resource's mount point if it carries one of
+// the resource's tags. A probe thus finds a mount made by hand, whatever udev knows.
+func findMounted(ctx context.Context, env types.Env, r types.Resource) {
+	m, there, err := mountAt(r.Properties.Text("MountPoint"))
+	if err != nil || !there || deviceNumber(m.source) == "" {
+		return
+	}
+	if devices, _ := devicesOf(r); m.backs(devices) { // devices that are not visible back nothing
+		return
+	}
+	for _, name := range deviceNames(r.Properties) {
+		if tag := tagOf(name); tag != "" {
+			// A failure is ignored: a mount that is not known to be the resource's is left alone.
+			if found, _ := tagged(ctx, env, tag, m.source); len(found) > 0 {
+				_ = recordTag(r, tag, m.source)
+			}
+		}
+	}
+}
+
+func recordTag(r types.Resource, tag, device string) error {
+	link := filepath.Join(foundDir, r.ID, tag)
+	if err := errors.Join(os.MkdirAll(filepath.Dir(link), 0o755), os.RemoveAll(link)); err != nil {
+		return err
+	}
+	return os.Symlink(device, link)
+}
+
+// forgetTags removes the recorded devices of a resource that has stopped.
+func forgetTags(r types.Resource) error { return os.RemoveAll(filepath.Join(foundDir, r.ID)) }
+
+// sysfsDir returns the sysfs directory of a block device. For any other file it has no attributes.
+func sysfsDir(device string) string {
+	return resolved(filepath.Join("/sys/dev/block", deviceNumber(device)))
+}
+
+// stackedOn returns the major:minor numbers of the devices that are built on the one in a sysfs
+// directory. For a partition it includes those built on its disk.
+func stackedOn(dir string) []string {
+	holders, _ := filepath.Glob(filepath.Join(dir, "holders/*")) // only a bad pattern is an error
+	var numbers []string
+	for _, holder := range holders {
+		numbers = append(append(numbers, attribute(holder, "dev")), stackedOn(resolved(holder))...)
+	}
+	if attribute(dir, "partition") != "" {
+		numbers = append(numbers, stackedOn(filepath.Dir(dir))...)
+	}
+	return numbers
+}
