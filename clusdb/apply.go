@@ -2,13 +2,12 @@ package clusdb
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
-	"github.com/dgraph-io/badger/v4"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
@@ -35,19 +34,18 @@ type outcome struct {
 
 // applier brings Badger forward, entry by entry. One goroutine owns it.
 //
-// A batch of entries is one Badger transaction, committed at the index of the
+// A batch of entries is one transaction, committed at the index of the
 // last one: a Badger version is a raft index, so a reader at index i sees
 // exactly the entries up to i. The transaction also holds the mark.
 type applier struct {
-	bdb      *badger.DB
-	mark     *pb.Mark
-	counters *pb.Counters
-	sessions map[uint64]*session
-	lease    *lease.State
-	paths    paths
-	recent   map[string][]byte // see remember
-	spoilt   bool              // recent may have what was never committed
-	hook     func(point string)
+	*revision // the newest
+	counters  *pb.Counters
+	sessions  map[uint64]*session
+	lease     *lease.State
+	paths     paths
+	recent    map[string][]byte // see remember
+	spoilt    bool              // recent may have what was never committed
+	hook      func(point string)
 }
 
 // session is what one incarnation has asked for.
@@ -56,11 +54,11 @@ type session struct {
 	done map[uint64]*pb.Session_Done // by number, none below Floor
 }
 
-// newApplier reads the state at the newest mark of a Badger directory.
-func newApplier(bdb *badger.DB, mark *pb.Mark, hook func(string)) (*applier, error) {
-	a := &applier{bdb: bdb, mark: mark, sessions: map[uint64]*session{}, recent: map[string][]byte{}, hook: hook}
-	t := tree{txn: bdb.NewTransactionAt(mark.Index, false)}
-	defer t.txn.Discard()
+// newApplier reads the state at a revision.
+func newApplier(rev *revision, hook func(string)) (*applier, error) {
+	a := &applier{revision: rev, sessions: map[uint64]*session{}, recent: map[string][]byte{}, hook: hook}
+	t := tree{txn: rev.begin()}
+	defer t.txn.discard()
 	var err error
 	if a.counters, err = t.counters(); err != nil {
 		return nil, err
@@ -68,20 +66,18 @@ func newApplier(bdb *badger.DB, mark *pb.Mark, hook func(string)) (*applier, err
 	if a.lease, err = t.leaseState(); err != nil {
 		return nil, err
 	}
-	it := t.txn.NewIterator(badger.IteratorOptions{Prefix: []byte{spaceSession}})
-	defer it.Close()
-	for it.Rewind(); it.Valid(); it.Next() {
+	err = t.txn.scan([]byte{spaceSession}, nil, math.MaxInt, true, func(_, b []byte) error {
 		s := &session{Session: &pb.Session{}, done: map[uint64]*pb.Session_Done{}}
-		err := it.Item().Value(func(b []byte) error { return proto.Unmarshal(b, s.Session) })
-		if err != nil {
-			return nil, fmt.Errorf("%w: session: %w", ErrDamaged, err)
+		if decodeErr := proto.Unmarshal(b, s.Session); decodeErr != nil {
+			return fmt.Errorf("%w: session: %w", ErrDamaged, decodeErr)
 		}
 		for _, d := range s.Done {
 			s.done[d.Number] = d
 		}
 		a.sessions[s.Incarnation] = s
-	}
-	return a, nil
+		return nil
+	})
+	return a, err
 }
 
 func (a *applier) position() *position {
@@ -89,7 +85,7 @@ func (a *applier) position() *position {
 }
 
 // apply applies committed entries, in as few transactions as they fit in, and
-// calls done after each. An error means that this node must stop.
+// calls done after each. After an error the applier is as the last call of done saw it.
 func (a *applier) apply(ents []entry, done func(*batch) error) error {
 	for len(ents) > 0 && ents[0].GetIndex() <= a.mark.Index {
 		ents = ents[1:]
@@ -109,14 +105,11 @@ func (a *applier) apply(ents []entry, done func(*batch) error) error {
 
 // try applies as many entries as one transaction takes.
 func (a *applier) try(ents []entry) (int, *batch, error) {
-	b := a.begin()
-	defer func() { b.w.txn.Discard() }()
+	b := a.newBatch()
+	defer func() { b.w.txn.discard() }()
 	n := 0
 	for n < len(ents) && b.room(ents[n]) {
 		failed, err := b.entry(ents[n], nil)
-		if n > 0 && errors.Is(err, badger.ErrTxnTooBig) {
-			return a.try(ents[:n])
-		}
 		if err != nil {
 			return 0, nil, fmt.Errorf("apply entry %d: %w", ents[n].GetIndex(), err)
 		}
@@ -128,19 +121,15 @@ func (a *applier) try(ents []entry) (int, *batch, error) {
 		if n > 0 {
 			return a.try(ents[:n]) // the same again, without it
 		}
-		b.w.txn.Discard()
-		b = a.begin()
+		b.w.txn.discard()
+		b = a.newBatch()
 		if _, err := b.entry(ents[0], failed); err != nil {
 			return 0, nil, fmt.Errorf("apply entry %d: %w", ents[0].GetIndex(), err)
 		}
 		n = 1
 		break
 	}
-	err := b.commit(ents[n-1])
-	if n > 1 && errors.Is(err, badger.ErrTxnTooBig) {
-		return a.try(ents[:n-1])
-	}
-	if err != nil {
+	if err := b.commit(ents[n-1]); err != nil {
 		return 0, nil, fmt.Errorf("apply entries to %d: %w", ents[n-1].GetIndex(), err)
 	}
 	return n, b, nil
@@ -158,10 +147,11 @@ type batch struct {
 	touched  map[uint64]*session // nil: removed
 	outcomes []outcome
 	changes  []*Change
-	hidden   bool // a hidden record changed
+	hidden   bool     // a hidden record changed
+	members  *members // after the batch, if hidden is set
 }
 
-func (a *applier) begin() *batch {
+func (a *applier) newBatch() *batch {
 	if a.spoilt {
 		clear(a.recent)
 	}
@@ -171,8 +161,8 @@ func (a *applier) begin() *batch {
 	return &batch{
 		a: a,
 		w: writer{
-			tree:  tree{txn: a.bdb.NewTransactionAt(a.mark.Index, true), recent: a.recent},
-			paths: &a.paths, count: count, longest: longest(a.bdb),
+			tree:  tree{txn: a.begin(), recent: a.recent},
+			paths: &a.paths, count: count,
 		},
 		index:    a.mark.Index,
 		conf:     a.mark.ConfState,
@@ -182,11 +172,18 @@ func (a *applier) begin() *batch {
 	}
 }
 
-// room says whether the transaction, whose bounds are those of the memory table, takes another command of the usual kind. What its changes tell is
-// in memory until it is committed, too.
+// Limits of a batch, beyond which it takes no further entry. They bound the memory that it holds.
+const (
+	batchWrites = 2048
+	batchBytes  = 256 << 10
+)
+
+// room reports whether the batch takes another entry. A batch ends at a comparison point, so that
+// all replicas have a revision at that index.
 func (b *batch) room(e entry) bool {
 	return b.index == b.a.mark.Index ||
-		int64(b.w.writes) < b.a.bdb.MaxBatchCount()/8 && int64(b.w.bytes+b.w.old+len(e.Data)) < b.a.bdb.MaxBatchSize()/5
+		b.w.writes < batchWrites && b.w.bytes+b.w.old+len(e.Data) < batchBytes &&
+			!comparisonPoint(time.Duration(b.a.counters.Time), time.Duration(b.counters.Time))
 }
 
 // entry applies one entry. It returns a result other than nil when the command failed but left writes behind;
@@ -394,37 +391,29 @@ func (b *batch) incarnations(was *lease.State) error {
 func (b *batch) commit(last entry) error {
 	for inc, s := range b.touched {
 		key := recordKey(spaceSession, inc, 0)
-		var err error
 		if s == nil {
-			err = b.w.txn.Delete(key)
+			b.w.txn.delete(key)
 		} else {
-			err = b.w.txn.Set(key, s.encode())
-		}
-		if err != nil {
-			return err
+			b.w.txn.set(key, s.encode())
 		}
 	}
 	counters, err := proto.Marshal(b.counters)
 	if err != nil {
 		return err
 	}
-	mark := &pb.Mark{Index: last.GetIndex(), Term: last.GetTerm(), Prev: b.a.mark.Index, ConfState: b.conf}
-	m, err := proto.Marshal(mark)
+	b.w.txn.set([]byte{spaceCounters}, counters)
+	if b.hidden { // before the commit: no read may fail between the commit and its publication
+		if b.members, err = b.w.members(); err != nil {
+			return err
+		}
+	}
+	b.a.hook("before badger commit")
+	rev, err := b.w.txn.commit(&pb.Mark{Index: last.GetIndex(), Term: last.GetTerm(), Prev: b.a.mark.Index, ConfState: b.conf})
 	if err != nil {
 		return err
 	}
-	if err := b.w.txn.Set([]byte{spaceCounters}, counters); err != nil {
-		return err
-	}
-	if err := b.w.txn.Set([]byte{spaceMark}, m); err != nil {
-		return err
-	}
-	b.a.hook("before badger commit")
-	if err := b.w.txn.CommitAt(mark.Index, nil); err != nil {
-		return err
-	}
 	b.a.hook("after badger commit")
-	b.a.mark, b.a.counters, b.a.lease, b.a.spoilt = mark, b.counters, b.lease, false
+	b.a.revision, b.a.counters, b.a.lease, b.a.spoilt = rev, b.counters, b.lease, false
 	for inc, s := range b.touched {
 		if s == nil {
 			delete(b.a.sessions, inc)
@@ -464,5 +453,6 @@ func (b *batch) history(c *Change) error {
 	key := binary.BigEndian.AppendUint64([]byte{spaceHistory}, b.counters.History%historySlots)
 	b.counters.History++
 	b.w.bytes += len(rec) // it takes room too
-	return b.w.txn.Set(key, rec)
+	b.w.txn.set(key, rec)
+	return nil
 }

@@ -23,18 +23,19 @@ type bench struct {
 
 func newBench(tb testing.TB) *bench {
 	tb.Helper()
-	mem, err := openBadger(badgerOptions("", 4*smallTable, testLog(tb)).WithInMemory(true)) // takes the longest values
+	mem, err := openMemory(&pb.Mark{})
 	if err != nil {
 		tb.Fatal(err)
 	}
-	tb.Cleanup(func() { mem.Close() })
-	txn := mem.NewTransactionAt(0, true)
-	defer txn.Discard()
+	tb.Cleanup(func() { mem.bdb.Close() })
+	txn := mem.current.Load().begin()
 	root := info{nextSeq: 1, mod: 1, secMod: 1}
-	if err = errors.Join(txn.Set(recordKey(spaceInfo, uint64(Root), 0), root.encode()), txn.CommitAt(1, nil)); err != nil {
+	txn.set(recordKey(spaceInfo, uint64(Root), 0), root.encode())
+	rev, err := txn.commit(&pb.Mark{Index: 1, Term: 1})
+	if err != nil {
 		tb.Fatal(err)
 	}
-	a, err := newApplier(mem, &pb.Mark{Index: 1, Term: 1}, func(string) {})
+	a, err := newApplier(rev, func(string) {})
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -79,7 +80,7 @@ func (b *bench) apply(data ...[]byte) ([]outcome, []*Change, error) {
 func (b *bench) dump() map[string]string {
 	b.t.Helper()
 	m := map[string]string{}
-	err := eachRecord(b.a.bdb, b.a.mark.Index, func(key, val []byte) error {
+	err := b.a.each(func(key, val []byte) error {
 		m[string(key)] = string(val)
 		return nil
 	})
@@ -110,7 +111,7 @@ func TestRequestIDs(t *testing.T) {
 	if err != nil || len(changes) != 1 || len(outs) != 3 || outs[0].index != 3 || outs[2].result.Code != pb.Code_CODE_BARRED {
 		t.Fatalf("outcomes %+v, changes %d: %v", outs, len(changes), err)
 	}
-	fresh, err := newApplier(b.a.bdb, b.a.mark, func(string) {}) // what a restart remembers
+	fresh, err := newApplier(b.a.revision, func(string) {}) // what a restart remembers
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -194,8 +195,8 @@ func TestBatching(t *testing.T) {
 			all = append(all, encoded(t, c))
 		}
 		whole, parts := newBench(t), newBench(t)
-		defer whole.a.bdb.Close()
-		defer parts.a.bdb.Close()
+		defer whole.a.store.bdb.Close()
+		defer parts.a.store.bdb.Close()
 		whole.open(1)
 		parts.open(1)
 		want, _, err := whole.apply(all...)
@@ -306,8 +307,8 @@ func TestApplyOrder(t *testing.T) {
 
 // consistent checks the counters of a key against its records.
 func (b *bench) consistent(id KeyID) error {
-	t := tree{txn: b.a.bdb.NewTransactionAt(b.a.mark.Index, false)}
-	defer t.txn.Discard()
+	t := tree{txn: b.a.begin()}
+	defer t.txn.discard()
 	var n info
 	err := t.info(id, &n)
 	gone := errors.Is(err, ErrKeyDeleted)

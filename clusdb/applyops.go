@@ -3,15 +3,13 @@ package clusdb
 import (
 	"encoding/binary"
 	"errors"
-
-	"github.com/dgraph-io/badger/v4"
+	"math"
 
 	"clusd/clusdb/lease"
 	"clusd/clusdb/pb"
 )
 
-// Bounds of what one command may write, well below the 104,857 entries and 9.6 MB per transaction that Badger takes with large memory
-// tables.
+// Limits of what one command may write. They decide its outcome, so all versions must agree on them.
 const (
 	maxWrites     = 60000
 	maxWriteBytes = 8 << 20
@@ -33,8 +31,6 @@ type writer struct {
 	writes int
 	bytes  int
 	old    int // octets of the old values that changes tell
-
-	longest int // octets of a value that does not fit into the memory table
 }
 
 // errTooBig: the command writes more than one transaction takes.
@@ -46,11 +42,9 @@ func (w *writer) set(key, val []byte) error {
 	if w.writes > maxWrites || w.bytes > maxWriteBytes {
 		return errTooBig
 	}
-	if len(val) >= w.longest {
-		return badger.ErrTxnTooBig
-	}
 	w.remember(key, val)
-	return w.txn.Set(key, val)
+	w.txn.set(key, val)
+	return nil
 }
 
 // Bounds of what the applier remembers, about 1 MB at most.
@@ -81,7 +75,8 @@ func (w *writer) del(key []byte) error {
 		return errTooBig
 	}
 	delete(w.recent, string(key))
-	return w.txn.Delete(key)
+	w.txn.delete(key)
+	return nil
 }
 
 // check evaluates a guard.
@@ -141,7 +136,7 @@ func (t tree) leaseState() (*lease.State, error) {
 }
 
 // op carries out one operation. A code other than OK means that the command has no effect;
-// an error that this node cannot go on; with ErrTxnTooBig, not with this memory table.
+// an error that this node cannot go on.
 func (w *writer) op(o *pb.Op) (pb.Code, error) {
 	code, err := w.one(o)
 	if errors.Is(err, errTooBig) {
@@ -477,16 +472,11 @@ func (w *writer) deleteVolatile(o *pb.Op) (pb.Code, error) {
 }
 
 func (w *writer) clearVolatile() error {
-	var keys [][]byte
-	it := w.txn.NewIterator(badger.IteratorOptions{Prefix: []byte{spaceVolatile}})
-	for it.Rewind(); it.Valid(); it.Next() {
-		keys = append(keys, it.Item().KeyCopy(nil))
-	}
-	it.Close()
-	for _, k := range keys {
-		if err := w.del(k); err != nil {
-			return err
-		}
+	err := w.txn.scan([]byte{spaceVolatile}, nil, math.MaxInt, false, func(name, _ []byte) error {
+		return w.del(volatileKey(name))
+	})
+	if err != nil {
+		return err
 	}
 	if w.count != nil {
 		w.count.Volatiles = 0

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -42,10 +43,12 @@ func Exists(dir string) (bool, error) {
 }
 
 // sweep removes what was begun beside an open database and never took its place: a copy that would come to life if this one were removed, and
-// parts of snapshots and trees, which may be what fills the disk.
+// parts of snapshots, logs and trees, which may be what fills the disk.
 func sweep(dir string) error {
 	parts, err := fs.Glob(os.DirFS(dir), "snap-*.tmp")
-	for _, name := range append(parts, freshTree) {
+	logs, globErr := fs.Glob(os.DirFS(dir), freshDir(logDir)+"*")
+	err = errors.Join(err, globErr)
+	for _, name := range slices.Concat(parts, logs, []string{freshTree}) {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
 	}
 	return errors.Join(err, os.RemoveAll(freshDir(dir)))

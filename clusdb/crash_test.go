@@ -31,7 +31,6 @@ const (
 	pointEnv   = "CLUSDB_TEST_POINT" // point and number of times it is passed before the child kills itself
 	reserveEnv = "CLUSDB_TEST_RESERVE"
 	childKeys  = 4
-	childTable = 8 << 20
 )
 
 func TestMain(m *testing.M) {
@@ -72,7 +71,7 @@ func rounds(tb testing.TB, short, normal, whole int) iter.Seq[int] {
 // child writes for ever. Each of its writers counts up in a key of its own.
 func child(dir string) error {
 	in := standard()
-	in.logLimit, in.memTable = 256<<10, childTable
+	in.logLimit = 256 << 10
 	if point, n, ok := strings.Cut(os.Getenv(pointEnv), ":"); ok {
 		var left int
 		if _, err := fmt.Sscan(n, &left); err != nil {
@@ -107,13 +106,6 @@ func child(dir string) error {
 	}
 	fmt.Println("ready")
 	errs := make(chan error, childKeys+1)
-	if strings.HasPrefix(os.Getenv(pointEnv), "after tree") {
-		go func() {
-			if err := db.Update(context.Background(), Who{}, large(false)); err != nil {
-				errs <- err
-			}
-		}()
-	}
 	for w := range childKeys {
 		go func() { errs <- childWriter(db, w) }()
 	}
@@ -245,7 +237,6 @@ func reopened(t *testing.T, dir string, a *acked) {
 	}
 	var log bytes.Buffer
 	in := standard()
-	in.memTable = childTable
 	db, err := open(Options{Dir: dir, Logger: zerolog.New(io.MultiWriter(&log, zerolog.NewTestWriter(t))).Level(zerolog.WarnLevel), Reserve: 1}, in)
 	if err != nil {
 		t.Fatal(err)
@@ -268,7 +259,7 @@ func TestCrashPoints(t *testing.T) {
 	t.Parallel()
 	for _, point := range []string{
 		"before log append", "after log append", "before badger commit", "after badger commit",
-		"after snapshot file", "after badger sync", "after snapshot mark", "after log truncation", "after tree closed", "after tree opened",
+		"after snapshot file", "after badger sync", "after snapshot mark", "after log truncation",
 	} {
 		t.Run(strings.ReplaceAll(point, " ", "_"), func(t *testing.T) {
 			dir := t.TempDir()

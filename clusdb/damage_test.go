@@ -35,7 +35,7 @@ func written(t *testing.T) (dir string, last uint32) {
 			return errors.Join(tx.SetDWord(Root, "n", uint32(i+1)), tx.SetValue(Root, fmt.Sprint("v", i), TypeBinary, bytes.Repeat([]byte{7}, 3000)))
 		})
 		if i == n/2 {
-			if err := db.snapshot(db.mark(t)); err != nil {
+			if err := db.snapshot(); err != nil {
 				t.Fatal(err)
 			}
 		}

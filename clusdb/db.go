@@ -86,8 +86,7 @@ const (
 	StateReadWrite              // active
 )
 
-// Limits. A command is kept well below Badger's transaction limits, which are
-// 9.6 MB and about 100,000 entries with large memory tables.
+// Limits of the registry and of a change.
 const (
 	MaxKeyName      = 255     // UTF-16 code units of one key name
 	MaxValueName    = 16383   // UTF-16 code units

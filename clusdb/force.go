@@ -13,7 +13,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dgraph-io/badger/v4"
 	"github.com/rs/zerolog"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -84,32 +83,29 @@ func forceTo(dir, fresh string, logger zerolog.Logger) (f Forced, err error) {
 	if log.last() == emptyIndex {
 		return f, errors.New("this node has not received the database of the cluster yet: force quorum on another one")
 	}
-	index, err := copyTree(dir, fresh, log, logger)
+	s, err := copyTree(dir, fresh, log, logger)
 	if err != nil {
 		return f, err
 	}
-	bdb, err := openBadger(badgerOptions(filepath.Join(fresh, treeDir), largeTable, logger))
-	if err != nil {
-		return f, err
-	}
-	defer func() { err = errors.Join(err, bdb.Close()) }()
+	defer func() { err = errors.Join(err, s.shut()) }()
 	epoch := epochAfter(epochOf(log.id), time.Now())
 	f = Forced{Epoch: epoch, Applied: log.last()}
-	mark, err := newHistory(bdb, log, index, epoch)
+	rev, err := newHistory(s.current.Load(), log, epoch)
 	if err != nil {
 		return f, err
 	}
-	if err = saveSnapshot(context.Background(), fresh, bdb, mark); err != nil {
+	mark := rev.mark
+	if err = saveSnapshot(context.Background(), fresh, rev); err != nil {
 		return f, err
 	}
-	m, err := readMembers(bdb, mark.Index)
+	m, err := readMembers(rev)
 	if err != nil {
 		return f, err
 	}
 	if p := m.find(log.id.Copy); p == nil || p.Leaving { // it would have to leave the new epoch, too
 		return f, errors.New("this node was evicted, as its database says: force quorum on another one")
 	}
-	tx := &Tx{bdb: bdb, index: mark.Index}
+	tx := &Tx{rev: rev}
 	defer tx.discard()
 	if f.Cluster, err = ClusterName(tx); err != nil {
 		return f, err
@@ -126,44 +122,32 @@ func randomUint32() uint32 {
 	return binary.LittleEndian.Uint32(b[:])
 }
 
-// copyTree makes a tree in fresh as the one in dir is, or as the log's snapshot is if that has none, and gives its index.
-func copyTree(dir, fresh string, log *raftLog, logger zerolog.Logger) (uint64, error) {
-	db := &DB{o: Options{Dir: dir}, internals: standard(), log: logger}
-	name := snapName(log.snap.GetIndex())
-	s, mark, err := db.openStore(log.snap.GetIndex())
-	if err == nil {
-		name = snapName(mark.Index)
-		if err = saveSnapshot(context.Background(), fresh, s.bdb, mark); err == nil {
-			err = s.bdb.Close()
-		} else {
-			err = errors.Join(err, s.bdb.Close())
+// copyTree opens a store in fresh with the content of the one in dir. If that one is missing or
+// damaged, it takes the content of the log's snapshot.
+func copyTree(dir, fresh string, log *raftLog, logger zerolog.Logger) (*store, error) {
+	index := log.snap.GetIndex()
+	if s, err := openStore(filepath.Join(dir, treeDir), index, logger); err == nil {
+		if err = errors.Join(saveSnapshot(context.Background(), fresh, s.current.Load()), s.shut()); err != nil {
+			return nil, err
 		}
-		if err != nil {
-			return 0, err
-		}
-		dir = fresh
+		dir, index = fresh, s.applied()
 	}
-	in, err := os.Open(filepath.Join(dir, name))
+	s, err := loadStore(dir, index, filepath.Join(fresh, treeDir), logger)
 	if err != nil {
-		return 0, fmt.Errorf("%w: %w", errBadSnapshot, err)
+		return nil, err
 	}
-	defer in.Close() //nolint:errcheck // only read
-	h, err := loadTree(in, filepath.Join(fresh, treeDir), logger)
-	if err != nil {
-		return 0, err
+	if err = dropSnapshots(fresh, ^uint64(0)); err != nil {
+		return nil, errors.Join(err, s.shut())
 	}
-	return h.Index, dropSnapshots(fresh, ^uint64(0))
+	return s, nil
 }
 
 // newHistory applies all that the log has, also what was not known to be committed: it may have been acknowledged. Then it
 // writes, as entries of a term of their own, that all nodes are Down and who has a vote. The epoch is also the next raft id: so none is
 // given out that the old epoch gave to somebody whom this copy has not heard of, nor one of another node that was forced.
-func newHistory(bdb *badger.DB, log *raftLog, index, epoch uint64) (*pb.Mark, error) {
-	mark, err := markAt(bdb, index)
-	if err != nil {
-		return nil, err
-	}
-	a, err := newApplier(bdb, mark, func(string) {})
+func newHistory(rev *revision, log *raftLog, epoch uint64) (*revision, error) {
+	index := rev.mark.Index
+	a, err := newApplier(rev, func(string) {})
 	if err != nil {
 		return nil, err
 	}
@@ -203,7 +187,7 @@ func newHistory(bdb *badger.DB, log *raftLog, index, epoch uint64) (*pb.Mark, er
 		}
 		return nil
 	})
-	return a.mark, errors.Join(err, failed)
+	return a.revision, errors.Join(err, failed)
 }
 
 // allDown gives the operations after which no node is Up or in the serving set, and all but self have to receive the database.
@@ -222,21 +206,6 @@ func allDown(s *lease.State, term uint64, self lease.NodeID) (ops []*pb.Op) {
 		}
 	}
 	return ops
-}
-
-// markAt reads the mark of a tree.
-func markAt(bdb *badger.DB, index uint64) (*pb.Mark, error) {
-	t := tree{txn: bdb.NewTransactionAt(index, false)}
-	defer t.txn.Discard()
-	b, ok, err := t.get([]byte{spaceMark})
-	if err != nil {
-		return nil, err
-	}
-	m := &pb.Mark{}
-	if err = proto.Unmarshal(b, m); err != nil || !ok {
-		return nil, fmt.Errorf("%w: mark", ErrDamaged)
-	}
-	return m, nil
 }
 
 // Rejoin sets a copy of an old epoch aside and makes an empty one of the new epoch in its place, which the leader fills. It has the

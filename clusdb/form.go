@@ -17,7 +17,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/dgraph-io/badger/v4"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
@@ -63,11 +62,11 @@ func Form(dir string, o FormOptions) error {
 	if err = os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	mem, err := openMemory()
+	mem, err := openMemory(&pb.Mark{})
 	if err != nil {
 		return err
 	}
-	defer mem.Close() //nolint:errcheck // in memory
+	defer mem.shut() //nolint:errcheck // in memory
 	s := seeder{FormOptions: o, home: dir, cluster: newGUID(), id: firstNode, conf: &raftpb.ConfState{Voters: []uint64{firstNode}}}
 	if err = newSecretsKey(dir); err != nil {
 		return fmt.Errorf("form cluster: %w", err)
@@ -75,20 +74,21 @@ func Form(dir string, o FormOptions) error {
 	if s.authority, err = peer.NewAuthority(s.cluster, o.Time); err != nil {
 		return fmt.Errorf("form cluster: %w", err)
 	}
-	mark, err := s.fill(mem)
+	rev, err := s.fill(mem.current.Load())
 	if err != nil {
 		return fmt.Errorf("form cluster: %w", err)
 	}
 	if err := s.certify(dir); err != nil {
 		return fmt.Errorf("form cluster: %w", err)
 	}
-	if err := saveSnapshot(context.Background(), dir, mem, mark); err != nil {
+	if err := saveSnapshot(context.Background(), dir, rev); err != nil {
 		return fmt.Errorf("form cluster: %w", err)
 	}
 	if err := os.RemoveAll(filepath.Join(dir, joinKeyFile)); err != nil {
 		return fmt.Errorf("form cluster: %w", err)
 	}
 	// The log comes last: with it the database is complete.
+	mark := rev.mark
 	id := &pb.LogID{Cluster: s.cluster, Copy: firstNode, Node: firstNode}
 	hs := &raftpb.HardState{Term: new(mark.Term), Commit: new(mark.Index)}
 	meta := &raftpb.SnapshotMetadata{Index: new(mark.Index), Term: new(mark.Term), ConfState: s.conf}
@@ -193,7 +193,7 @@ const (
 )
 
 // fill makes entry 1, the root, and entry 2, one command with all the rest.
-func (s *seeder) fill(mem *badger.DB) (*pb.Mark, error) {
+func (s *seeder) fill(empty *revision) (*revision, error) {
 	conf, err := proto.Marshal(s.conf)
 	if err != nil {
 		return nil, err
@@ -203,16 +203,14 @@ func (s *seeder) fill(mem *badger.DB) (*pb.Mark, error) {
 		return nil, err
 	}
 	root := info{nextSeq: 1, mod: 1, secMod: 1, security: security, lastWrite: s.Time.UnixNano()}
-	txn := mem.NewTransactionAt(0, true)
-	defer txn.Discard()
-	if err = txn.Set(recordKey(spaceInfo, uint64(Root), 0), root.encode()); err != nil {
-		return nil, err
-	}
-	if err = txn.CommitAt(1, nil); err != nil {
+	txn := empty.begin()
+	txn.set(recordKey(spaceInfo, uint64(Root), 0), root.encode())
+	rev, err := txn.commit(&pb.Mark{Index: 1, Term: 1, ConfState: conf})
+	if err != nil {
 		return nil, err
 	}
 	last := Root
-	s.tx = &Tx{bdb: mem, home: s.home, index: 1, update: true, now: s.Time.UnixNano(), newID: func() KeyID { last++; return last }}
+	s.tx = &Tx{rev: rev, home: s.home, update: true, now: s.Time.UnixNano(), newID: func() KeyID { last++; return last }}
 	defer s.tx.discard()
 	if err = s.all(); err != nil {
 		return nil, err
@@ -222,7 +220,7 @@ func (s *seeder) fill(mem *badger.DB) (*pb.Mark, error) {
 	if err != nil {
 		return nil, err
 	}
-	a, err := newApplier(mem, &pb.Mark{Index: 1, Term: 1, ConfState: conf}, func(string) {})
+	a, err := newApplier(rev, func(string) {})
 	if err != nil {
 		return nil, err
 	}
@@ -231,7 +229,7 @@ func (s *seeder) fill(mem *badger.DB) (*pb.Mark, error) {
 		result = codeError(b.outcomes[0].result.Code)
 		return nil
 	})
-	return a.mark, errors.Join(err, result)
+	return a.revision, errors.Join(err, result)
 }
 
 func (s *seeder) all() error {

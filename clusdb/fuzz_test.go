@@ -16,7 +16,7 @@ func FuzzSnapshot(f *testing.F) {
 		f.Fatal(err)
 	}
 	var whole bytes.Buffer
-	if err := writeSnapshot(f.Context(), &whole, b.a.bdb, b.a.mark); err != nil {
+	if err := writeSnapshot(f.Context(), &whole, b.a.revision); err != nil {
 		f.Fatal(err)
 	}
 	f.Add(whole.Bytes())

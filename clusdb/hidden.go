@@ -3,8 +3,7 @@ package clusdb
 import (
 	"encoding/binary"
 	"fmt"
-
-	"github.com/dgraph-io/badger/v4"
+	"math"
 
 	"clusd/clusdb/pb"
 )
@@ -35,22 +34,12 @@ func (w *writer) setHidden(name, data []byte) error {
 
 // eachHidden visits the records whose name has a prefix, in order. It does not guard.
 func (t tree) eachHidden(prefix string, visit func(name string, data []byte) error) error {
-	o := badger.IteratorOptions{Prefix: hiddenKey([]byte(prefix))}
-	it := t.txn.NewIterator(o)
-	defer it.Close()
-	for it.Rewind(); it.Valid(); it.Next() {
-		b, err := it.Item().ValueCopy(nil)
-		if err == nil && len(b) < 8 {
-			err = fmt.Errorf("%w: hidden record of %d octets", ErrDamaged, len(b))
+	return t.txn.scan(hiddenKey([]byte(prefix)), nil, math.MaxInt, true, func(suffix, b []byte) error {
+		if len(b) < 8 {
+			return fmt.Errorf("%w: hidden record of %d bytes", ErrDamaged, len(b))
 		}
-		if err == nil {
-			err = visit(string(it.Item().Key()[1:]), b[8:])
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+		return visit(prefix+string(suffix), b[8:])
+	})
 }
 
 // hidden reads a hidden record; nil when it is absent. In an update a change of it conflicts.

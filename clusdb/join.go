@@ -155,12 +155,12 @@ func makeCopy(dir string, id *pb.LogID, voters []uint64) error {
 	if err != nil {
 		return err
 	}
-	mem, err := openMemory()
+	mem, err := openMemory(&pb.Mark{Index: emptyIndex, Term: 1, ConfState: b})
 	if err != nil {
 		return err
 	}
-	err = saveSnapshot(context.Background(), dir, mem, &pb.Mark{Index: emptyIndex, Term: 1, ConfState: b})
-	if err = errors.Join(err, mem.Close()); err != nil {
+	err = saveSnapshot(context.Background(), dir, mem.current.Load())
+	if err = errors.Join(err, mem.shut()); err != nil {
 		return err
 	}
 	hs := &raftpb.HardState{Term: new(uint64(1)), Commit: new(uint64(emptyIndex))}

@@ -13,9 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"go.etcd.io/raft/v3/raftpb"
-
-	"clusd/clusdb/pb"
 	"clusd/clusdb/peer"
 )
 
@@ -194,30 +191,6 @@ func TestUnknownLeader(t *testing.T) {
 		}
 	}
 	waitReady(t, linked(t, dbs[1].o.Dir, addrs[1]))
-}
-
-// TestEmptyCopy: a node that joins opens its empty copy with a small memory table. With a large one, all of the next would be resident
-// from the beginning: 80 MB.
-func TestEmptyCopy(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	if err := makeCopy(dir, &pb.LogID{Cluster: newGUID(), Copy: 2, Node: 2}, []uint64{1}); err != nil {
-		t.Fatal(err)
-	}
-	db := &DB{o: Options{Dir: dir}, internals: standard()}
-	if err := db.rebuild(&raftpb.SnapshotMetadata{Index: new(uint64(emptyIndex))}); err != nil {
-		t.Fatal(err)
-	}
-	s, _, err := db.openStore(emptyIndex)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if size := s.bdb.Opts().MemTableSize; size != smallTable {
-		t.Errorf("memory table of %d octets, want %d", size, smallTable)
-	}
-	if err := s.close(closeWait); err != nil {
-		t.Fatal(err)
-	}
 }
 
 // TestEvictedCertificate: the nodes that stay refuse the certificate of one that was evicted, though it is valid for years. It stops, also when quorum was

@@ -64,7 +64,7 @@ func (tx *Tx) listSubKeys(id KeyID) iter.Seq2[SubKey, error] {
 	return func(yield func(SubKey, error) bool) {
 		keys, ok := tx.relist(id)
 		if ok {
-			tx.db.listings.put(id, listing{tx.index, keys})
+			tx.db.listings.put(id, listing{tx.Index(), keys})
 			for _, k := range keys {
 				if !yield(k, nil) {
 					break
@@ -80,7 +80,7 @@ func (tx *Tx) listSubKeys(id KeyID) iter.Seq2[SubKey, error] {
 				keys = append(keys, k)
 			}
 		}
-		tx.db.listings.put(id, listing{tx.index, keys})
+		tx.db.listings.put(id, listing{tx.Index(), keys})
 	}
 }
 
@@ -90,7 +90,7 @@ func (tx *Tx) relist(id KeyID) (keys []SubKey, ok bool) {
 	if !ok {
 		return nil, false
 	}
-	changes, ok := tx.db.feed.between(l.index, tx.index)
+	changes, ok := tx.db.feed.between(l.index, tx.Index())
 	changed := changedBelow(id, changes)
 	if !ok || len(changed) > maxRelisted {
 		return nil, false

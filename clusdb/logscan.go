@@ -35,22 +35,11 @@ import (
 //
 // Anything else is damage, and the log is refused.
 func scanLog(dir string) (marks []*walpb.Snapshot, cut string, err error) {
-	names, err := segments(dir)
+	names, files, closeAll, err := openSegments(dir)
 	if err != nil {
 		return nil, "", err
 	}
-	if len(names) == 0 {
-		return nil, "", logDamaged(dir, errors.New("no segment files"))
-	}
-	var files []fileutil.FileReader
-	for _, name := range names {
-		f, oerr := os.Open(filepath.Join(dir, name))
-		if oerr != nil {
-			return nil, "", oerr
-		}
-		defer f.Close() //nolint:errcheck // only read
-		files = append(files, fileutil.NewFileReader(f))
-	}
+	defer closeAll()
 	last := names[len(names)-1]
 	path := filepath.Join(dir, last)
 	g, d := grammar{first: segmentIndex(names[0])}, wal.NewDecoder(files...)
@@ -77,6 +66,50 @@ func scanLog(dir string) (marks []*walpb.Snapshot, cut string, err error) {
 		return nil, "", fmt.Errorf("write the end of the log again: %w", err)
 	}
 	return g.valid(), cut, nil
+}
+
+// openSegments opens the files of a log for reading, oldest first.
+func openSegments(dir string) (names []string, files []fileutil.FileReader, closeAll func(), err error) {
+	if names, err = segments(dir); err != nil {
+		return nil, nil, nil, err
+	}
+	if len(names) == 0 {
+		return nil, nil, nil, logDamaged(dir, errors.New("no segment files"))
+	}
+	var opened []*os.File
+	closeAll = func() {
+		for _, f := range opened {
+			_ = f.Close() // only read
+		}
+	}
+	for _, name := range names {
+		f, err := os.Open(filepath.Join(dir, name))
+		if err != nil {
+			closeAll()
+			return nil, nil, nil, err
+		}
+		opened, files = append(opened, f), append(files, fileutil.NewFileReader(f))
+	}
+	return names, files, closeAll, nil
+}
+
+// readLog visits the entries of a log that is being written, in the order of the files. It returns
+// an error unless the log is intact up to the durable index. Beyond that a write may be under way.
+func readLog(dir string, durable uint64, visit func(*raftpb.Entry)) error {
+	names, files, closeAll, err := openSegments(dir)
+	if err != nil {
+		return err
+	}
+	defer closeAll()
+	g := grammar{first: segmentIndex(names[0]), visit: visit}
+	err = readable(func() error { return g.read(wal.NewDecoder(files...)) })
+	switch {
+	case g.whole >= durable && len(g.valid()) > 0:
+		return nil
+	case err == nil:
+		err = io.ErrUnexpectedEOF
+	}
+	return fmt.Errorf("log segment %s is unreadable after entry %d: %w", names[min(max(g.segments, 1), len(names))-1], g.whole, err)
 }
 
 // repeat writes what a file has from one place to another once more, and syncs it and its name. After a sync that failed the kernel shows what was written as
@@ -132,7 +165,9 @@ type grammar struct {
 	begin int64 // of the last whole save, in its segment
 	end   int64
 
-	segments int // that have begun
+	segments int                 // that have begun
+	whole    uint64              // last index after the last whole save
+	visit    func(*raftpb.Entry) // may be nil
 }
 
 // valid gives the marks that a committed state covers.
@@ -165,6 +200,9 @@ func (g *grammar) read(d wal.Decoder) error {
 		}
 		if !g.open {
 			g.begin, g.end = g.end, d.LastOffset()
+			if g.first > 0 {
+				g.whole = g.last()
+			}
 		}
 	}
 }
@@ -223,6 +261,9 @@ func (g *grammar) entry(e *raftpb.Entry) error {
 		return fmt.Errorf("entry %d of term %d comes twice", index, term)
 	}
 	g.terms = append(g.terms[:index-g.first], term)
+	if g.visit != nil {
+		g.visit(e)
+	}
 	return nil
 }
 

@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/dgraph-io/badger/v4"
 	"google.golang.org/protobuf/proto"
 
 	"clusd/clusdb/lease"
@@ -65,9 +64,9 @@ func (tx *Tx) members() (*members, error) {
 	return t.members()
 }
 
-func readMembers(bdb *badger.DB, index uint64) (*members, error) {
-	t := tree{txn: bdb.NewTransactionAt(index, false)}
-	defer t.txn.Discard()
+func readMembers(rev *revision) (*members, error) {
+	t := tree{txn: rev.begin()}
+	defer t.txn.discard()
 	return t.members()
 }
 

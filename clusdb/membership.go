@@ -156,7 +156,7 @@ func (n *node) listen() (ready map[uint64]bool) {
 func (n *node) reshape(pos *position) bool {
 	m := n.db.members.Load()
 	q, ok := n.quorum(m, pos)
-	if !ok {
+	if !ok || n.db.storeFailed() {
 		return false
 	}
 	for _, v := range q.Votes {
@@ -240,7 +240,7 @@ func confChange(typ raftpb.ConfChangeType, copies ...uint64) *raftpb.ConfChangeV
 	return c
 }
 
-// handOver moves leadership to a voter that can do more: when this node's database does not keep up, when the node leaves or is not Up,
+// handOver moves leadership to a voter that can do more: when this node's database is damaged or does not keep up, when the node leaves or is not Up,
 // when it is a witness, when it is to lose its vote, or when its disk is full and the other's is not.
 func (n *node) handOver(pos *position) {
 	l := &n.db.leading
@@ -252,7 +252,7 @@ func (n *node) handOver(pos *position) {
 	unfit, mute := self != nil && (self.Witness || self.Leaving), n.mute(self)
 	// Not to one that has just given it away, for it may be about to stop.
 	full := n.db.space.full.Load() && n.ticks-n.since > fullTicks
-	must := !keepsUp || unfit || n.db.leaves() || n.idle(pos.state)
+	must := !keepsUp || unfit || n.db.storeFailed() || n.db.leaves() || n.idle(pos.state)
 	if !must && !full && !mute || n.rn.BasicStatus().LeadTransferee != 0 {
 		return
 	}
@@ -280,7 +280,7 @@ func (n *node) successor(m *members, pos *position) (to uint64) {
 	var best uint64
 	n.rn.WithProgress(func(id uint64, typ raft.ProgressType, p tracker.Progress) {
 		o := m.find(id)
-		if typ == raft.ProgressTypeLearner || id == n.log.id.Copy || !p.RecentActive || o == nil || o.Witness || o.Leaving {
+		if typ == raft.ProgressTypeLearner || id == n.log.id.Copy || !p.RecentActive || o == nil || o.Witness || o.Leaving || n.db.integrity.rebuilding(id) {
 			return
 		}
 		rank := p.Match << 1
@@ -319,7 +319,7 @@ func (db *DB) quorumLoop() error {
 		}
 		// A copy that has not received the database knows nothing yet.
 		_ = db.Local(func(tx *Tx) error {
-			now := view{tx.index, db.node.leader.Load() == db.copyID(), db.conf.Load()}
+			now := view{tx.Index(), db.node.leader.Load() == db.copyID(), db.conf.Load()}
 			if now == done {
 				return nil
 			}

@@ -28,15 +28,13 @@ type DB struct {
 	log   zerolog.Logger
 	lock  *os.File
 	node  *node
-	tree  atomic.Pointer[store] // nil while a received snapshot replaces it
-	large atomic.Bool           // the tree has large memory tables
-	tight atomic.Bool           // somebody waits for that
+	tree  atomic.Pointer[store] // nil while it is being replaced
 	calls calls
 	space space
 	feed  feed
 
-	listings listings
-	resting  atomic.Bool // the apply goroutine is to let go of what it keeps
+	listings  listings
+	integrity integrity
 
 	stable      progress    // every node that may answer has applied the entries up to here, and this one has
 	heard       progress    // what leaders say of that
@@ -58,7 +56,7 @@ type DB struct {
 	conf        atomic.Pointer[raftpb.ConfState]
 	single      atomic.Uint64                                  // entries up to here may be committed by a single vote
 	facts       atomic.Pointer[facts]                          // what the registry says about votes; nil: nothing yet
-	marks       chan *pb.Mark                                  // wakes the snapshot goroutine
+	snapshots   chan bool                                      // to the snapshot goroutine; false only waits until it is idle
 	wanted      atomic.Bool                                    // raft asked for a newer snapshot
 	checked     atomic.Uint64                                  // index of the snapshot that checkSnapshot has read
 	listener    atomic.Pointer[func(node uint32, data []byte)] // of OnTold
@@ -91,7 +89,6 @@ type internals struct {
 	logLimit     int                // octets of log that call for a snapshot
 	logEntries   int                // entries of log that call for one once a day, and before a successor
 	logMemory    int                // octets of entries in memory
-	memTable     int64              // octets of Badger's memory table, while all commands fit
 	version      uint32             // newest command version that the node says it knows
 	closeWait    time.Duration      // how long Close may flush
 	dormantAfter time.Duration      // a node is dormant that nobody has asked for so long
@@ -100,7 +97,7 @@ type internals struct {
 
 func standard() internals {
 	return internals{
-		hook: func(string) {}, logLimit: snapshotBytes, logEntries: snapshotEntries, logMemory: logMemory, memTable: smallTable, version: commandVersion,
+		hook: func(string) {}, logLimit: snapshotBytes, logEntries: snapshotEntries, logMemory: logMemory, version: commandVersion,
 		closeWait: closeWait, dormantAfter: dormantAfter, free: freeSpace,
 	}
 }
@@ -124,9 +121,10 @@ func open(o Options, in internals) (*DB, error) {
 	}
 	db := &DB{
 		o: o, internals: in, log: o.Logger, lock: lock,
-		ready: make(chan struct{}), done: make(chan struct{}), marks: make(chan *pb.Mark),
+		ready: make(chan struct{}), done: make(chan struct{}), snapshots: make(chan bool),
 	}
 	db.ctx, db.cancel = context.WithCancel(context.Background())
+	db.integrity.init()
 	db.leading.rounds = make(chan lease.Confirmed, 1)
 	db.holding.poke, db.holding.next, db.holding.boot = make(chan struct{}, 1), time.NewTimer(time.Hour), newBoot()
 	if o.Former != nil {
@@ -209,11 +207,13 @@ func (db *DB) start() error {
 		return errors.Join(err, log.wal.Close())
 	}
 	db.calls.init()
+	db.publishStore(a.store)
 	last, _ := log.LastIndex()
 	db.log.Info().Uint64("applied", a.mark.Index).Uint64("log", last).Uint64("raft id", log.id.Copy).Msg("cluster database opened")
 	db.run("raft", db.node.run)
 	db.run("apply", func() error { return db.applyLoop(a) })
 	db.run("snapshot", db.snapshotLoop)
+	db.run("store report", db.reportLoop)
 	db.run("lease", db.renewLoop)
 	db.run("announce", db.announce)
 	db.run("quorum", db.quorumLoop)
@@ -224,24 +224,23 @@ func (db *DB) start() error {
 func (db *DB) openTree(log *raftLog) (*applier, error) {
 	dir := filepath.Join(db.o.Dir, treeDir)
 	from := log.snap.GetIndex()
-	s, mark, err := db.openStore(from)
+	s, err := openStore(dir, from, db.log)
 	if err != nil {
 		fresh := errors.Is(err, os.ErrNotExist)
 		if !fresh {
 			db.log.Warn().Err(err).Msg("tree set aside as tree.bad, building it anew from snapshot and log")
-			bad := dir + ".bad"
-			if err = errors.Join(os.RemoveAll(bad), os.Rename(dir, bad)); err != nil {
+			db.integrity.begin(StoreRebuilding, firstLine(err), db.o.Now())
+			if err = setTreeAside(db.o.Dir); err != nil {
 				return nil, err
 			}
 		}
-		if err = db.rebuild(log.snap); err != nil {
+		if s, err = db.buildStore(from, nil); err != nil {
 			return nil, fmt.Errorf("build the tree from snapshot %d: %w", from, err)
-		}
-		if s, mark, err = db.openStore(from); err != nil {
-			return nil, err
 		}
 	}
 	db.tree.Store(s)
+	rev := s.current.Load()
+	mark := rev.mark
 	conf := &raftpb.ConfState{}
 	if err = proto.Unmarshal(mark.ConfState, conf); err != nil {
 		return nil, fmt.Errorf("%w: mark: %w", ErrDamaged, err)
@@ -252,7 +251,7 @@ func (db *DB) openTree(log *raftLog) (*applier, error) {
 	db.setConf(conf, 0)
 	db.feed.restart(mark.Index)
 	db.here.advance(mark.Index)
-	members, err := readMembers(s.bdb, mark.Index)
+	members, err := readMembers(rev)
 	if err != nil {
 		return nil, err
 	}
@@ -260,7 +259,7 @@ func (db *DB) openTree(log *raftLog) (*applier, error) {
 	if db.alone.Store(log.alone(mark.Index)); db.alone.Load() {
 		db.stable.advance(mark.Index)
 	}
-	a, err := newApplier(s.bdb, mark, db.hook)
+	a, err := newApplier(rev, db.hook)
 	if err != nil {
 		return nil, err
 	}
@@ -316,7 +315,7 @@ func (db *DB) halt() error {
 
 func (db *DB) closeFiles() error {
 	var err error
-	if s := db.tree.Load(); s != nil && s.opening == nil {
+	if s := db.tree.Load(); s != nil {
 		db.readersGone(s)
 		err = s.close(db.closeWait)
 	}
@@ -325,7 +324,7 @@ func (db *DB) closeFiles() error {
 
 // readersGone waits for the readers of a store that nobody begins to read any more.
 func (db *DB) readersGone(s *store) {
-	for !s.idle(true) {
+	for !s.idle() {
 		time.Sleep(time.Millisecond)
 	}
 }
@@ -380,7 +379,7 @@ func (db *DB) ClusterID() string { return db.id.Cluster }
 
 func (db *DB) applied() uint64 {
 	if s := db.tree.Load(); s != nil {
-		return s.applied.Load()
+		return s.applied()
 	}
 	return 0
 }

@@ -25,7 +25,7 @@ func TestCrashPointsOfThree(t *testing.T) {
 	t.Parallel()
 	atEach(t, crashAt,
 		"before log append", "after log append", "before badger commit", "after badger commit",
-		"after snapshot file", "after badger sync", "after snapshot mark", "after log truncation", "after tree closed", "after tree opened",
+		"after snapshot file", "after badger sync", "after snapshot mark", "after log truncation",
 	)
 }
 
@@ -73,7 +73,7 @@ func crashAt(w *world, point string, victim uint64) {
 			}
 		}
 	}
-	if strings.Contains(point, "tree") {
+	if strings.Contains(point, "badger commit") { // a change that takes several transactions
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 		_ = w.node(victim%3+1).Update(ctx, Who{}, large(true)) // may have to wait for the victim
 		cancel()

@@ -271,7 +271,7 @@ func TestTreeGap(t *testing.T) {
 	dir := formed(t)
 	db := opened(t, dir)
 	update(t, db, func(tx *Tx) error { return tx.SetString(Root, "before", "1") })
-	if err := db.snapshot(db.mark(t)); err != nil {
+	if err := db.snapshot(); err != nil {
 		t.Fatal(err)
 	}
 	from := db.node.log.marked()
@@ -283,7 +283,7 @@ func TestTreeGap(t *testing.T) {
 	if _, err := lastMark(s.bdb, from); err != nil {
 		t.Fatal(err)
 	}
-	skipped := s.applied.Load() + 2
+	skipped := s.applied() + 2
 	m := db.mark(t)
 	m.Index, m.Prev = skipped, skipped-1
 	putMark(t, s.bdb, m)

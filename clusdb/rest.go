@@ -1,18 +1,10 @@
 package clusdb
 
 import (
-	"bytes"
 	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
-	"reflect"
-	"strings"
 
-	"github.com/dgraph-io/badger/v4/table"
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/tracker"
-	"golang.org/x/sys/unix"
 )
 
 // What a copy keeps in memory for others, or to be faster, and when it lets go of that. The sooner the better: what is made to last while
@@ -38,9 +30,6 @@ func (n *node) forget() error {
 	}
 	n.db.feed.rest()
 	n.db.listings.clear()
-	releaseZeros(n.log.wal, "encoder", "buf")
-	n.db.resting.Store(true)
-	n.queue.push(nil)
 	// Also the last few entries: each may keep pages of the heap from being given back.
 	return errors.Join(n.log.shrink(n.common, 0), n.log.rest(n.spare, n.db.logMemory/8))
 }
@@ -72,104 +61,4 @@ func (n *node) spare() uint64 {
 		}
 	})
 	return upTo
-}
-
-// mostReopened is the size up to which a tree is opened again to save memory, in octets: readers wait while all its tables are verified.
-const mostReopened = 128 << 20
-
-// rest is the part of the apply goroutine. A memory table is emptied only when it is full, or closed. So a tree whose table has much in it, or is a
-// large one, is opened again once next to nothing was written from one rest to the next. Its tables are merged then: what an idle node reads
-// again and again is mapped of each.
-func (db *DB) rest(a *applier) error {
-	a.paths, a.recent = paths{}, map[string][]byte{}
-	was, much := db.tree.Load(), db.logMemory/16
-	calm := was.written-was.rested < much/16
-	was.rested = was.written
-	if calm && (was.written >= much || db.large.Load()) && was.size() <= mostReopened && !db.space.low(db) {
-		if err := db.tryReopen(a, false); err != nil {
-			return err
-		}
-	}
-	s := db.tree.Load()
-	s.unmap()
-	if !db.large.Load() {
-		releaseZeros(s.bdb, "mt", "sl", "arena", "buf")
-	}
-	if s != was {
-		s.retire()
-		go s.merge(db.stop)
-	}
-	return nil
-}
-
-// releaseZeros gives back the pages at the end of a buffer that have nothing but zeros; they read the same afterwards. Go clears memory that it uses
-// again, so all of a buffer is resident of which nothing was ever used. This one is a library's, and found by the names of fields; TestRest
-// fails when they change. The caller is the only one who has the library write to it.
-func releaseZeros(owner any, fields ...string) {
-	v := reflect.ValueOf(owner)
-	for _, name := range fields {
-		v = v.Elem().FieldByName(name)
-	}
-	buf, zeros := v.Bytes(), make([]byte, os.Getpagesize())
-	page := len(zeros)
-	buf = buf[min(len(buf), int(-v.Pointer()%uintptr(page))):] //nolint:gosec // less than a page
-	from := len(buf) / page * page
-	buf = buf[:from]
-	for from > 0 && bytes.Equal(buf[from-page:from], zeros) {
-		from -= page
-	}
-	_ = unix.Madvise(buf[from:], unix.MADV_DONTNEED) // or they stay
-}
-
-// size is that of the tables, in octets.
-func (s *store) size() (octets int64) {
-	for _, l := range s.bdb.Levels() {
-		octets += l.Size
-	}
-	return octets
-}
-
-// unmap lets go of the pages of Badger's files that are mapped: all that was written or merged, which are mostly old versions. They stay in the page cache,
-// and what is read comes back from there.
-//
-// Badger does not tell where its files are mapped, and the same advice would empty whatever took the place of one. So it is given only for
-// those that stay: the tables of the tree while none can be merged, and the log of the newest memory table, which only the caller, the apply goroutine,
-// can fill. Who verifies a table maps it too, but not for writing.
-func (s *store) unmap() {
-	if !s.tidying.TryLock() {
-		return
-	}
-	defer s.tidying.Unlock()
-	dir, err := filepath.Abs(s.bdb.Opts().Dir)
-	if err == nil {
-		dir, err = filepath.EvalSymlinks(dir)
-	}
-	files, ferr := os.ReadDir(dir)
-	if err != nil || ferr != nil {
-		return
-	}
-	stay := map[string]bool{filepath.Join(dir, newestLog(files)): true}
-	for _, t := range s.bdb.Tables() {
-		stay[table.NewFilename(t.ID, dir)] = true
-	}
-	maps, _ := os.ReadFile("/proc/self/maps")
-	for line := range strings.Lines(string(maps)) {
-		var from, to uintptr
-		if at := strings.IndexByte(line, '/'); at < 0 || !stay[strings.TrimSuffix(line[at:], "\n")] {
-			continue
-		}
-		if _, err := fmt.Sscanf(line, "%x-%x rw-s", &from, &to); err == nil {
-			_, _, _ = unix.Syscall(unix.SYS_MADVISE, from, to-from, unix.MADV_DONTNEED)
-		}
-	}
-}
-
-// newestLog is the name of the log of the memory table that is written to: the one with the highest number, which has five digits or more.
-func newestLog(sorted []os.DirEntry) (name string) {
-	for _, f := range sorted {
-		if strings.HasSuffix(f.Name(), ".mem") && len(f.Name()) >= len(name) {
-			name = f.Name()
-		}
-	}
-	return name
 }

@@ -11,9 +11,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-	"unsafe"
-
-	"golang.org/x/sys/unix"
 )
 
 // TestIdle: a node with nothing to do is sent few frames, for to be woken is what costs an idle machine most.
@@ -122,136 +119,10 @@ func TestCommonEntries(t *testing.T) {
 	})
 }
 
-// TestRestingTree: memory tables are small and empty again when next to nothing is written any more, and there is space; nobody else notices.
-func TestRestingTree(t *testing.T) {
-	t.Parallel()
-	bubble(t, 1, func(w *world) {
-		a, b, c := w.three()
-		rests := func(n int) { <-time.After(time.Duration(n*restTicks)*a.tick() + time.Second) }
-		tables := func(when string, want int64, of ...*DB) {
-			t.Helper()
-			for _, db := range of {
-				if size := db.tree.Load().bdb.Opts().MemTableSize; size != want {
-					t.Errorf("%s: copy %d has memory tables of %d octets, not %d", when, db.copyID(), size, want)
-				}
-			}
-		}
-		some := func() {
-			update(t, a, func(tx *Tx) error { return tx.SetValue(Root, "blob", TypeBinary, make([]byte, a.logMemory/8)) })
-		}
-		watcher, incarnation := b.Watch(0), b.incarnation.Load()
-		update(t, a, large(false))
-		for range 6 {
-			<-time.After(restTicks / 2 * a.tick())
-			some()
-		}
-		tables("while somebody writes", largeTable, a, b, c)
-		w.full.Store(c.copyID(), true)
-		rests(2)
-		tables("at rest", smallTable, a, b)
-		tables("with a full disk", largeTable, c)
-		w.full.Delete(c.copyID())
-		rests(1)
-		tables("with space", smallTable, c)
-
-		idle := a.tree.Load()
-		if rests(3); a.tree.Load() != idle {
-			t.Error("the tree was opened again though nothing was written")
-		}
-		some()
-		if rests(2); a.tree.Load() == idle {
-			t.Error("a small memory table was not emptied")
-		}
-		watcher.Close()
-		watcher = b.Watch(0)
-		update(t, a, large(true))
-		if change, err := watcher.Next(w.t.Context()); err != nil || len(change.Ops) < 3 || b.incarnation.Load() != incarnation {
-			t.Errorf("another large change: %v; incarnation %d, was %d", err, b.incarnation.Load(), incarnation)
-		}
-		w.equal()
-	})
-}
-
-// TestReleaseZeros: what is in a buffer stays, and the rest takes no memory. That there are such buffers in the libraries, each rest shows (TestRest).
-func TestReleaseZeros(t *testing.T) {
-	const pages = 64
-	page := os.Getpagesize()
-	memory, err := unix.Mmap(-1, 0, pages*page, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON|unix.MAP_POPULATE)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer unix.Munmap(memory)
-	marks := []int{0, 5*page + 1, len(memory) - 1} // before the buffer, in it, and behind it
-	for _, at := range marks {
-		memory[at] = 1
-	}
-	type inner struct{ buf []byte }
-	releaseZeros(&struct{ in *inner }{&inner{memory[1 : len(memory)-1]}}, "in", "buf")
-	resident := make([]byte, pages)
-	if _, _, e := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&memory[0])), uintptr(len(memory)), uintptr(unsafe.Pointer(&resident[0]))); e != 0 {
-		t.Fatal(e)
-	}
-	if n := bytes.Count(resident, []byte{1}); n > 7 {
-		t.Errorf("%d pages are resident", n)
-	}
-	if n := bytes.Count(memory, []byte{1}); n != len(marks) {
-		t.Errorf("%d of %d marks are left", n, len(marks))
-	}
-}
-
-// TestUnmap: the files of the tree take no memory until they are read again, and have all that they had; also when they come and go meanwhile.
-func TestUnmap(t *testing.T) {
-	t.Parallel()
-	db := opened(t, formed(t))
-	mapped := func() (kib int) {
-		maps, err := os.ReadFile("/proc/self/smaps")
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, rest := range bytes.Split(maps, []byte(filepath.Join(db.o.Dir, treeDir)))[1:] {
-			n := 0
-			if _, err = fmt.Sscanf(string(rest[bytes.Index(rest, []byte("Rss:")):]), "Rss: %d kB", &n); err != nil {
-				t.Fatal(err)
-			}
-			kib += n
-		}
-		return kib
-	}
-	const values, size = 400, smallTable / 32
-	value := func(i int) []byte { return bytes.Repeat([]byte{byte(i) | 1}, size) }
-	write := func(from, to int, rest bool) {
-		for i := from; i < to; i++ {
-			db.resting.Store(rest)
-			update(t, db, func(tx *Tx) error { return tx.SetValue(Root, fmt.Sprint(i), TypeBinary, value(i)) })
-		}
-	}
-	write(0, values-16, true)
-	write(values-16, values, false)
-	db.merged(t.Context())
-	read := func(tx *Tx) error {
-		for i := range values {
-			if v, err := tx.Value(Root, fmt.Sprint(i)); err != nil || !bytes.Equal(v.Data, value(i)) {
-				return fmt.Errorf("value %d is another one: %w", i, err)
-			}
-		}
-		return nil
-	}
-	view(t, db, read)
-	before := mapped()
-	for limit := time.Now().Add(time.Minute); mapped() > before/4; <-time.After(10 * time.Millisecond) {
-		if db.tree.Load().unmap(); time.Now().After(limit) {
-			t.Fatalf("%d KiB are mapped, %d before", mapped(), before)
-		}
-	}
-	if view(t, db, read); before < values*size/2>>10 {
-		t.Errorf("only %d KiB were mapped", before)
-	}
-}
-
 // pile writes what so many tables take, in no time, and says how many there were at most.
 func pile(t *testing.T, db *DB, tables int) (most int) {
 	t.Helper()
-	value := make([]byte, smallTable/16)
+	value := make([]byte, memTableSize/16)
 	for i := range 16 * tables {
 		update(t, db, func(tx *Tx) error { return tx.SetValue(Root, fmt.Sprint("v", i%8), TypeBinary, value) })
 		most = max(most, db.tree.Load().bdb.Levels()[0].NumTables)
@@ -278,7 +149,7 @@ func TestTidy(t *testing.T) {
 		if !merged() {
 			t.Error("tables are not merged in a lull")
 		}
-		if err := db.snapshot(db.mark(t)); err != nil {
+		if err := db.snapshot(); err != nil {
 			t.Error(err)
 		}
 		log := db.node.log
@@ -310,7 +181,7 @@ func TestLargeSnapshot(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i := from; i < to; i++ {
-			value := bytes.Repeat([]byte{byte(i)}, smallTable/16)
+			value := bytes.Repeat([]byte{byte(i)}, memTableSize/16)
 			update(t, db, func(tx *Tx) error { return tx.SetValue(Root, fmt.Sprint("v", i), TypeBinary, value) })
 		}
 		for index := db.applied(); db.node.log.marked() < index; <-time.After(10 * time.Millisecond) {
@@ -449,7 +320,7 @@ func TestCheckSnapshot(t *testing.T) {
 	damage := func() (index uint64) {
 		t.Helper()
 		update(t, db, func(tx *Tx) error { return tx.SetDWord(Root, "n", 1) })
-		if err := db.snapshot(db.mark(t)); err != nil {
+		if err := db.snapshot(); err != nil {
 			t.Fatal(err)
 		}
 		index = db.node.log.marked()

@@ -17,7 +17,6 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 	"github.com/rs/zerolog"
-	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
 	"clusd/clusdb/pb"
@@ -32,8 +31,9 @@ const snapMagic = "CLUSDSN1"
 // errBadSnapshot: a snapshot that is not what it should be.
 var errBadSnapshot = fmt.Errorf("%w: snapshot", ErrDamaged)
 
-// writeSnapshot streams the tree as it is at the mark, until ctx ends.
-func writeSnapshot(ctx context.Context, w io.Writer, bdb *badger.DB, m *pb.Mark) error {
+// writeSnapshot streams a revision, until ctx ends.
+func writeSnapshot(ctx context.Context, w io.Writer, rev *revision) error {
+	m := rev.mark
 	h, err := proto.Marshal(&pb.SnapshotHeader{Index: m.Index, Term: m.Term, ConfState: m.ConfState, Format: recordFormat})
 	if err != nil {
 		return err
@@ -44,7 +44,7 @@ func writeSnapshot(ctx context.Context, w io.Writer, bdb *badger.DB, m *pb.Mark)
 	if _, err = out.Write(append(buf, h...)); err != nil {
 		return err
 	}
-	err = eachRecord(bdb, m.Index, func(key, val []byte) error {
+	err = rev.each(func(key, val []byte) error {
 		buf = binary.AppendUvarint(buf[:0], uint64(len(key)))
 		buf = append(buf, key...)
 		buf = binary.AppendUvarint(buf, uint64(len(val)))
@@ -63,24 +63,6 @@ func writeSnapshot(ctx context.Context, w io.Writer, bdb *badger.DB, m *pb.Mark)
 	}
 	_, err = w.Write(sum.Sum(nil))
 	return err
-}
-
-// eachRecord visits all replicated records as of index.
-func eachRecord(bdb *badger.DB, index uint64, visit func(key, val []byte) error) error {
-	txn := bdb.NewTransactionAt(index, false)
-	defer txn.Discard()
-	it := txn.NewIterator(badger.IteratorOptions{PrefetchValues: true, PrefetchSize: 16})
-	defer it.Close()
-	for it.Rewind(); it.Valid(); it.Next() {
-		item := it.Item()
-		if item.Key()[0] == spaceMark {
-			continue
-		}
-		if err := item.Value(func(val []byte) error { return visit(item.Key(), val) }); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // sumReader hashes what is read through it.
@@ -162,14 +144,10 @@ func readSnapshot(in io.Reader, put func(h *pb.SnapshotHeader, key, val []byte) 
 
 func snapName(index uint64) string { return fmt.Sprintf("snap-%016x", index) }
 
-// saveSnapshot makes the durable snapshot file of a mark, if the tables that it was read from are whole: ErrDamaged.
-func saveSnapshot(ctx context.Context, dir string, bdb *badger.DB, m *pb.Mark) error {
-	return writeFile(dir, snapName(m.Index), func(w io.Writer) error {
-		if err := writeSnapshot(ctx, w, bdb, m); err != nil {
-			return err
-		}
-		return verifyTree(bdb)
-	})
+// saveSnapshot writes the durable snapshot file of a revision. It returns ErrDamaged, and leaves no
+// file, if the store does not return the revision's records.
+func saveSnapshot(ctx context.Context, dir string, rev *revision) error {
+	return writeFile(dir, snapName(rev.mark.Index), func(w io.Writer) error { return writeSnapshot(ctx, w, rev) })
 }
 
 // writeFile makes a file that is either whole and durable or not there.
@@ -245,55 +223,63 @@ const (
 	freshTree = treeDir + ".new" // while it is built
 )
 
-// rebuild makes the Badger directory anew from the snapshot file that the log's mark names.
-func (db *DB) rebuild(m *raftpb.SnapshotMetadata) error {
-	dir := db.o.Dir
-	f, err := os.Open(filepath.Join(dir, snapName(m.GetIndex())))
-	if err != nil {
-		return fmt.Errorf("%w: %w", errBadSnapshot, err)
-	}
-	defer f.Close() //nolint:errcheck // only read
-	fresh := filepath.Join(dir, freshTree)
-	h, err := loadTree(f, fresh, db.log)
-	if err == nil && h.Index != m.GetIndex() {
-		err = fmt.Errorf("%w: %s is of index %d", errBadSnapshot, f.Name(), h.Index)
-	}
-	if err != nil {
-		return errors.Join(err, os.RemoveAll(fresh))
-	}
-	if err := os.RemoveAll(filepath.Join(dir, treeDir)); err != nil {
-		return err
-	}
-	if err := os.Rename(fresh, filepath.Join(dir, treeDir)); err != nil {
-		return err
-	}
-	return syncDir(dir)
-}
-
-// loadTree fills a new Badger directory from a snapshot file and closes it. The memory table is so large that even a file that is one value
-// fits into a transaction.
-func loadTree(in *os.File, dir string, log zerolog.Logger) (*pb.SnapshotHeader, error) {
-	s, err := in.Stat()
-	if err != nil {
-		return nil, err
-	}
-	bdb, err := openBadger(badgerOptions(dir, min(max(tinyTable, 8*s.Size()), largeTable), log))
-	if err != nil {
-		return nil, err
-	}
-	h, err := fillTree(in, bdb)
+// buildStore replaces the Badger directory by one that it builds from the snapshot file at index,
+// and opens it. replay, unless it is nil, brings the new store forward before it takes its place.
+func (db *DB) buildStore(index uint64, replay func(*store) error) (*store, error) {
+	dir, fresh := filepath.Join(db.o.Dir, treeDir), filepath.Join(db.o.Dir, freshTree)
+	s, err := loadStore(db.o.Dir, index, fresh, db.log)
 	if err == nil {
-		err = bdb.Sync()
+		if replay != nil {
+			err = replay(s)
+		}
+		err = errors.Join(err, s.shut())
 	}
-	return h, errors.Join(err, bdb.Close())
+	if err != nil {
+		return nil, errors.Join(err, os.RemoveAll(fresh))
+	}
+	if err = os.RemoveAll(dir); err != nil {
+		return nil, err
+	}
+	if err = os.Rename(fresh, dir); err != nil {
+		return nil, err
+	}
+	if err = syncDir(db.o.Dir); err != nil {
+		return nil, err
+	}
+	db.hook("after tree rebuilt")
+	return openStore(dir, index, db.log)
 }
 
-func fillTree(in io.Reader, bdb *badger.DB) (*pb.SnapshotHeader, error) {
+// loadStore fills a new Badger directory from the snapshot file at index in home.
+func loadStore(home string, index uint64, dir string, log zerolog.Logger) (*store, error) {
+	in, err := os.Open(filepath.Join(home, snapName(index)))
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errBadSnapshot, err)
+	}
+	defer in.Close() //nolint:errcheck // only read
+	bdb, err := openBadger(badgerOptions(dir, log))
+	if err != nil {
+		return nil, err
+	}
+	mark, err := fillTree(in, bdb)
+	if err == nil && mark.Index != index {
+		err = fmt.Errorf("%w: %s is of index %d", errBadSnapshot, in.Name(), mark.Index)
+	}
+	if err != nil {
+		return nil, errors.Join(err, bdb.Close())
+	}
+	return newStore(bdb, mark, index)
+}
+
+// fillTree writes the records of a snapshot and their mark, which it returns.
+func fillTree(in io.Reader, bdb *badger.DB) (*pb.Mark, error) {
 	var wb *badger.WriteBatch
+	var digest uint64
 	h, err := readSnapshot(in, func(h *pb.SnapshotHeader, key, val []byte) error {
 		if wb == nil {
 			wb = bdb.NewWriteBatchAt(h.Index)
 		}
+		digest += checksum(key, val)
 		return wb.Set(key, val)
 	})
 	if err != nil {
@@ -302,15 +288,16 @@ func fillTree(in io.Reader, bdb *badger.DB) (*pb.SnapshotHeader, error) {
 		}
 		return nil, err
 	}
-	mark, err := proto.Marshal(&pb.Mark{Index: h.Index, Term: h.Term, ConfState: h.ConfState})
+	mark := &pb.Mark{Index: h.Index, Term: h.Term, ConfState: h.ConfState, Digest: digest}
+	encoded, err := proto.Marshal(mark)
 	if err != nil {
 		return nil, err
 	}
 	if wb == nil {
 		wb = bdb.NewWriteBatchAt(h.Index)
 	}
-	if err := wb.Set([]byte{spaceMark}, mark); err != nil {
+	if err := wb.Set([]byte{spaceMark}, encoded); err != nil {
 		return nil, err
 	}
-	return h, wb.Flush()
+	return mark, wb.Flush()
 }

@@ -28,7 +28,7 @@ const (
 
 // maybeSnapshot wakes the snapshot goroutine when the log has grown enough, or raft asked for a snapshot. It says whether that is to be done in the next
 // lull: until the log is twice as long it can wait.
-func (db *DB) maybeSnapshot(m *pb.Mark, calm bool) (later bool) {
+func (db *DB) maybeSnapshot(calm bool) (later bool) {
 	grown := int64(db.node.log.grown())
 	enough := int64(db.logLimit)
 	if grown > enough {
@@ -38,7 +38,7 @@ func (db *DB) maybeSnapshot(m *pb.Mark, calm bool) (later bool) {
 		return grown > enough
 	}
 	select {
-	case db.marks <- m:
+	case db.snapshots <- true:
 		db.wanted.Store(false)
 		return false
 	default: // one is being made, or could not be
@@ -55,17 +55,26 @@ func (db *DB) wantSnapshot() {
 // snapshotLoop is the snapshot goroutine. The order is what durability rests on: snapshot file, then tree, then the
 // mark in the log, then the old segments go. A crash after any step leaves a log that begins at a whole snapshot.
 func (db *DB) snapshotLoop() error {
+	scrub := time.NewTimer(minScrubInterval)
+	defer scrub.Stop()
 	for {
 		var err error
 		select {
 		case <-db.done:
 			return nil
-		case m := <-db.marks:
-			err = db.snapshot(m)
+		case <-scrub.C:
+			var next time.Duration
+			next, err = db.scrub()
+			scrub.Reset(next)
+		case wanted := <-db.snapshots:
+			if wanted {
+				err = db.snapshot()
+			}
 		}
 		switch {
 		case db.ctx.Err() != nil:
 			return nil
+		case errors.Is(err, ErrNotReady): // the store is being replaced
 		case errors.Is(err, errNoSnapshot):
 			db.log.Warn().Err(err).Msg("the log stays long")
 			select {
@@ -84,15 +93,15 @@ const snapshotPause = 10 * time.Second
 // errNoSnapshot: the file could not be written, which may pass.
 var errNoSnapshot = errors.New("no snapshot")
 
-func (db *DB) snapshot(m *pb.Mark) error {
+// snapshot writes a snapshot at the applied index and truncates the log.
+func (db *DB) snapshot() error {
 	s, g, err := db.reader()
-	if errors.Is(err, ErrNotReady) {
-		return nil // a received snapshot replaces it
-	}
 	if err != nil {
 		return err
 	}
 	defer g.end()
+	rev := s.current.Load()
+	m := rev.mark
 	if db.node.log.marked() >= m.Index {
 		return nil
 	}
@@ -101,7 +110,7 @@ func (db *DB) snapshot(m *pb.Mark) error {
 		return err
 	}
 	if err = db.fits(); err == nil {
-		err = saveSnapshot(db.ctx, db.o.Dir, s.bdb, m)
+		err = saveSnapshot(db.ctx, db.o.Dir, rev)
 	}
 	if errors.Is(err, ErrDamaged) {
 		return err
@@ -179,44 +188,49 @@ func syncFile(path string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
+// closeStore takes the store from its readers and closes it.
+func (db *DB) closeStore() error {
+	old := db.tree.Swap(nil)
+	if old == nil {
+		return nil
+	}
+	db.readersGone(old)
+	return old.close(rebuildTimeout)
+}
+
 // reinstall replaces the tree by a received snapshot.
 func (db *DB) reinstall(m *raftpb.SnapshotMetadata) (*applier, error) {
-	old := db.tree.Load()
-	db.tree.Store(nil)
-	db.readersGone(old)
-	if err := old.shut(); err != nil {
+	if err := db.closeStore(); err != nil {
 		return nil, err
 	}
 	if err := os.RemoveAll(filepath.Join(db.o.Dir, treeDir)); err != nil {
 		return nil, err
 	}
 	db.hook("after old tree removed")
-	if err := db.rebuild(m); err != nil {
-		return nil, err
-	}
-	db.hook("after tree rebuilt")
-	s, mark, err := db.openStore(m.GetIndex())
+	s, err := db.buildStore(m.GetIndex(), nil)
 	if err != nil {
 		return nil, err
 	}
-	a, err := newApplier(s.bdb, mark, db.hook)
+	a, err := newApplier(s.current.Load(), db.hook)
 	if err != nil {
-		return nil, err
+		return nil, errors.Join(err, s.shut())
 	}
-	members, err := readMembers(s.bdb, mark.Index)
+	members, err := readMembers(a.revision)
 	if err != nil {
-		return nil, err
+		return nil, errors.Join(err, s.shut())
 	}
+	mark := a.mark
 	was := db.pos.Load().state
 	db.setMembers(members) // first: what the state says of this node may be about another copy of it
 	db.pos.Store(a.position())
-	db.tree.Store(s)
+	db.listings.clear()
+	db.publishStore(s)
 	db.feed.restart(mark.Index)
 	db.here.advance(mark.Index) // wakes watchers, who then read the tree
 	db.complete(0)
 	db.calls.missed(a.sessions)
 	db.changed(was, a.lease, a.sessions)
-	if err := db.node.log.truncate(); err != nil { // the mark is in the log since the snapshot came
+	if err := db.node.withLog(db.node.log.truncate); err != nil { // the mark is in the log since the snapshot came
 		return nil, err
 	}
 	return a, dropSnapshots(db.o.Dir, m.GetIndex())
@@ -233,13 +247,7 @@ func (db *DB) checkSnapshot(index uint64) error {
 	if index != db.node.log.marked() || db.checked.Swap(index) == index {
 		return nil
 	}
-	f, err := db.openSnapshot(index)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	_, err = readSnapshot(f, func(*pb.SnapshotHeader, []byte, []byte) error { return db.ctx.Err() })
-	return err
+	return db.verifySnapshot(index)
 }
 
 // skip is for who reads a snapshot to see whether it is whole.
@@ -250,6 +258,10 @@ func (db *DB) receiveSnapshot(m *raftpb.Message, r io.Reader) error {
 	db.receiving.Lock()
 	defer db.receiving.Unlock()
 	index := m.GetSnapshot().GetMetadata().GetIndex()
+	repair := string(m.GetContext()) == repairContext
+	if repair && !db.integrity.awaits(m.GetFrom(), index) {
+		return errors.New("receive snapshot: this replica does not wait for it")
+	}
 	err := writeFile(db.o.Dir, snapName(index), func(w io.Writer) error {
 		h, err := readSnapshot(io.TeeReader(r, w), skip)
 		if err == nil && h.Index != index {
@@ -265,5 +277,10 @@ func (db *DB) receiveSnapshot(m *raftpb.Message, r io.Reader) error {
 		return fmt.Errorf("receive snapshot: %w", err)
 	}
 	db.hook("after snapshot received")
+	if repair {
+		db.integrity.deliver(m.GetSnapshot().GetMetadata())
+		db.node.queue.push(nil)
+		return nil
+	}
 	return db.step(m)
 }

@@ -179,7 +179,7 @@ func TestSnapshotSpace(t *testing.T) {
 	update(t, db, func(tx *Tx) error { return tx.SetDWord(Root, "n", 1) })
 	refused := func(when string) {
 		t.Helper()
-		if got := db.snapshot(db.mark(t)); !errors.Is(got, errNoSnapshot) || !errors.Is(got, ErrNoSpace) {
+		if got := db.snapshot(); !errors.Is(got, errNoSnapshot) || !errors.Is(got, ErrNoSpace) {
 			t.Errorf("snapshot %s: %v", when, got)
 		}
 	}

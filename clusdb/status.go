@@ -40,13 +40,14 @@ type CopyStatus struct {
 	Version   uint32
 	Voter     bool
 	Lease     lease.Node
+	Store     StoreHealth
 }
 
 // Status asks the raft goroutine.
 func (db *DB) Status() (Status, error) {
 	pos, m := db.pos.Load(), db.members.Load()
 	s := Status{
-		State: db.State(), Serving: db.serves(), Applied: db.applied(), Stable: db.stable.load(), Incarnation: db.incarnation.Load(),
+		State: db.State(), Serving: db.serves() && !db.storeFailed(), Applied: db.applied(), Stable: db.stable.load(), Incarnation: db.incarnation.Load(),
 		Version: m.version, Constants: pos.state.Constants, Epoch: db.Epoch(), Witness: db.Witness(),
 	}
 	err := db.Local(func(tx *Tx) (err error) {
@@ -72,6 +73,7 @@ func (db *DB) Status() (Status, error) {
 			s.Copies = append(s.Copies, CopyStatus{
 				Copy: p.Copy, Node: p.Node, Name: s.nameOf(p.Copy), Witness: p.Witness, Leaving: p.Leaving, Addresses: p.Addresses, Version: p.Version,
 				Voter: slices.Contains(deciding(db.node.conf), p.Copy), Lease: pos.state.Nodes[lease.NodeID(p.Node)],
+				Store: db.storeHealth(p.Copy),
 			})
 		}
 		return nil

@@ -17,7 +17,6 @@ import (
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/options"
 	"github.com/dgraph-io/badger/v4/table"
-	"github.com/dgraph-io/ristretto/v2/z"
 	"github.com/rs/zerolog"
 	"go.etcd.io/etcd/client/pkg/v3/fileutil"
 	"google.golang.org/protobuf/proto"
@@ -32,17 +31,14 @@ import (
 // the entries up to it, without asking Badger for a timestamp.
 type store struct {
 	bdb     *badger.DB
-	applied atomic.Uint64 // index of the last committed batch; readers read here
+	current atomic.Pointer[revision] // of the last committed batch; readers read here
 	reading atomic.Pointer[generation]
-	opening chan struct{} // not nil: there is nothing but applied, for the tree is being opened again; closed when it is open
+
+	failed    atomic.Pointer[error] // the first damage that was found
+	onFailure func(cause error)     // may be nil
 
 	tidying sync.Mutex    // held while tables are merged, and for good after leave
 	closing chan struct{} // closed by leave
-
-	// of the applying goroutine
-	patience time.Duration // how long tryReopen has new readers wait next
-	written  int           // octets since it was opened,
-	rested   int           // and how many they were at the last rest
 
 	mu   sync.Mutex // protects the following
 	old  []*generation
@@ -55,7 +51,7 @@ type generation struct {
 	readers atomic.Int64
 }
 
-// begin registers a reader. What it reads at an index it loads from applied
+// begin registers a reader. What it reads at a revision it loads from current
 // afterwards stays readable until it calls end on the generation.
 func (s *store) begin() *generation {
 	for {
@@ -75,7 +71,7 @@ func (s *store) retire() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.old = append(s.old, s.reading.Load())
-	s.reading.Store(&generation{index: s.applied.Load()})
+	s.reading.Store(&generation{index: s.applied()})
 	for len(s.old) > 0 && s.old[0].readers.Load() == 0 {
 		s.old = s.old[1:]
 	}
@@ -86,30 +82,51 @@ func (s *store) retire() {
 	s.bdb.SetDiscardTs(min(oldest, s.keep))
 }
 
-// idle says whether no reader is left, of those that began before retire or of all.
-func (s *store) idle(all bool) bool {
+// idle reports whether the store has no readers.
+func (s *store) idle() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	gs := s.old
-	if all {
-		gs = append(gs, s.reading.Load())
-	}
-	return !slices.ContainsFunc(gs, func(g *generation) bool { return g.readers.Load() != 0 })
+	busy := func(g *generation) bool { return g.readers.Load() != 0 }
+	return !busy(s.reading.Load()) && !slices.ContainsFunc(s.old, busy)
 }
 
-func newStore(bdb *badger.DB, applied, keep uint64) *store {
+// newStore returns the store of an open Badger database, which it closes on error.
+func newStore(bdb *badger.DB, mark *pb.Mark, keep uint64) (*store, error) {
 	s := &store{bdb: bdb, keep: keep, closing: make(chan struct{})}
-	s.applied.Store(applied)
-	s.reading.Store(&generation{index: applied})
-	return s
+	rev, err := loadRevision(s, mark)
+	if err != nil {
+		return nil, errors.Join(err, bdb.Close())
+	}
+	s.current.Store(rev)
+	s.reading.Store(&generation{index: mark.Index})
+	return s, nil
 }
 
-// Badger's memory tables. Its largest transaction is 15 % of one, and nearly every command fits into that of a small one. For one that
-// does not, the tree is opened again with large ones, which it keeps until it rests.
+// applied returns the index of the last committed batch.
+func (s *store) applied() uint64 { return s.current.Load().mark.Index }
+
+// fail takes the store out of service for good, and returns the error that its readers get.
+func (s *store) fail(cause error) error {
+	err := fmt.Errorf("%w: %w: %w", ErrNotReady, ErrDamaged, cause)
+	if s.failed.CompareAndSwap(nil, &err) && s.onFailure != nil {
+		s.onFailure(cause)
+	}
+	return s.failure()
+}
+
+// failure returns nil until fail is called. The error is both ErrDamaged and ErrNotReady: callers
+// retry as they do while a snapshot is installed.
+func (s *store) failure() error {
+	if err := s.failed.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// Sizes of Badger's memtable.
 const (
-	tinyTable  = 1 << 20 // to fill a tree from a small snapshot
-	smallTable = 4 << 20
-	largeTable = 64 << 20
+	memTableSize    = 8 << 20  // a transaction takes 15% of it, which must hold the largest record
+	maxMemTableSize = 64 << 20 // the largest that any version has used
 )
 
 // A read may have to look into each table that a memory table has become. More than fewTables are merged in a lull, more than mostTables though somebody writes.
@@ -119,24 +136,24 @@ const (
 )
 
 // tidy has tables merged in the background when more than a few have come together, if it is calm or they are far more. It says whether there are.
-func (s *store) tidy(calm bool, damaged func(error)) (more bool) {
+func (s *store) tidy(calm bool) (more bool) {
 	n := s.bdb.Levels()[0].NumTables
 	if more = n > fewTables; more && (calm || n > mostTables) {
-		go s.merge(damaged)
+		go s.merge()
 	}
 	return more
 }
 
-// merge leaves damaged tables as they are, for what cannot be read would be dropped, and calls damaged. It does nothing while another one is at work.
-func (s *store) merge(damaged func(error)) {
+// merge compacts the tables, unless another compaction is running. It verifies them first: Badger
+// reads them on goroutines of its own, where a damaged table could end the process.
+func (s *store) merge() {
 	if !s.tidying.TryLock() {
 		return
 	}
 	defer s.tidying.Unlock()
 	for {
-		err := verifyTree(s.bdb)
-		if errors.Is(err, ErrDamaged) {
-			damaged(err)
+		_, err := s.verify()
+		if s.failure() != nil {
 			return
 		}
 		if err == nil && s.bdb.Flatten(1) == nil {
@@ -179,20 +196,12 @@ func (s *store) close(wait time.Duration) error {
 	}
 }
 
-// longest is the length from which on a value needs larger memory tables: Badger would put it into a file of values, which nobody cleans up.
-func longest(bdb *badger.DB) int {
-	if fits := bdb.MaxBatchSize() / 2; fits < MaxValueSize {
-		return int(fits)
-	}
-	return math.MaxInt
-}
-
 // badgerOptions: no compression and no block cache, because a cluster database is small and lives in the page cache;
-// checksums are verified for each block read, and verifyTree says what Badger makes of a wrong one. Badger does not sync: the log does. Its
+// checksums are verified for each block read, so that Badger does not parse a bad one. Badger does not sync: the log does. Its
 // compactors look whether there is work twenty times a second each: tidy does it instead.
-func badgerOptions(dir string, memTable int64, log zerolog.Logger) badger.Options {
+func badgerOptions(dir string, log zerolog.Logger) badger.Options {
 	return badger.DefaultOptions(dir).
-		WithMemTableSize(memTable).
+		WithMemTableSize(memTableSize).
 		WithLogger(badgerLog{log}).
 		WithMetricsEnabled(false).
 		WithDetectConflicts(false).
@@ -202,7 +211,7 @@ func badgerOptions(dir string, memTable int64, log zerolog.Logger) badger.Option
 		WithNumLevelZeroTables(1).                // or merge would leave up to five as they are
 		WithNumLevelZeroTablesStall(math.MaxInt). // or a tree that is being opened or filled could wait for ever
 		WithValueLogFileSize(16 << 20).
-		WithValueThreshold(min(MaxValueSize, memTable*15/100)).
+		WithValueThreshold(MaxValueSize).
 		WithChecksumVerificationMode(options.OnBlockRead)
 }
 
@@ -220,7 +229,7 @@ func verifyTables(o badger.Options) error {
 	}
 	for id := range m.Tables {
 		name := table.NewFilename(id, o.Dir)
-		err := verifyTable(name)
+		_, err := verifyTable(name)
 		if errors.Is(err, os.ErrNotExist) {
 			err = errors.New("is missing")
 		}
@@ -231,14 +240,15 @@ func verifyTables(o badger.Options) error {
 	return nil
 }
 
-func verifyTable(name string) error {
-	return readable(func() error {
-		m, err := z.OpenMmapFile(name, os.O_RDONLY, 0)
-		if err != nil {
-			return err
-		}
-		defer m.Close(-1) //nolint:errcheck // only read
-		t, err := table.OpenTable(m, table.Options{BlockSize: 4096})
+// verifyTable checks the index and all blocks of a table, and returns its size. It does not map the
+// file: a page fault on a stalled disk would stop the whole process.
+func verifyTable(name string) (int, error) {
+	data, err := os.ReadFile(name)
+	if err != nil {
+		return 0, err
+	}
+	return len(data), readable(func() error {
+		t, err := table.OpenInMemoryTable(data, 0, &table.Options{BlockSize: 4096})
 		if err != nil {
 			return err
 		}
@@ -246,21 +256,27 @@ func verifyTable(name string) error {
 	})
 }
 
-// verifyTree checks the tables of an open tree: ErrDamaged. Badger's reads do not tell: for them a damaged block has nothing in it, and a damaged
-// index leads past what there is. So what they gave may be believed for good only when the tables are whole afterwards.
-func verifyTree(bdb *badger.DB) error {
-	for _, t := range bdb.Tables() {
-		name := table.NewFilename(t.ID, bdb.Opts().Dir)
-		err := verifyTable(name)
-		if err == nil || !slices.ContainsFunc(bdb.Tables(), func(o badger.TableInfo) bool { return o.ID == t.ID }) {
-			continue // whole, or merged meanwhile
+// verify checks the tables of an open store and returns their size. A damaged table fails the store.
+func (s *store) verify() (size int, err error) {
+	for _, t := range s.bdb.Tables() {
+		name := table.NewFilename(t.ID, s.bdb.Opts().Dir)
+		n, err := verifyTable(name)
+		size += n
+		if err == nil || !slices.ContainsFunc(s.bdb.Tables(), func(o badger.TableInfo) bool { return o.ID == t.ID }) {
+			continue // intact, or compacted meanwhile
 		}
-		if unreadable(err) {
-			return fmt.Errorf("verify table: %w", err)
+		if unreadable(err) && !errors.Is(err, syscall.EIO) {
+			return size, fmt.Errorf("verify table: %w", err)
 		}
-		return fmt.Errorf("%w: table %s: %w; the next start builds the tree anew", ErrDamaged, name, err)
+		return size, s.fail(fmt.Errorf("table %s: %.200s", filepath.Base(name), firstLine(err)))
 	}
-	return nil
+	return size, nil
+}
+
+// firstLine returns the first line of an error. Badger's errors may go on with a stack trace.
+func firstLine(err error) string {
+	line, _, _ := strings.Cut(err.Error(), "\n")
+	return line
 }
 
 // unreadable says whether an error is the system's, as with too many open files or a disk that is away for a moment: it may pass, and says nothing about
@@ -270,12 +286,15 @@ func unreadable(err error) bool {
 	return errors.Is(err, fileutil.ErrLocked) || errors.As(err, &errno) && errno != syscall.ENOENT
 }
 
+// errUnreadable stands for a panic or a memory fault during a read.
+var errUnreadable = errors.New("unreadable")
+
 // readable makes errors of the panics and faults of who reads damaged files.
 func readable(read func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("unreadable: %.100v", p)
+			err = fmt.Errorf("%w: %.100q", errUnreadable, fmt.Sprint(p))
 		}
 	}()
 	return read()
@@ -283,30 +302,29 @@ func readable(read func() error) (err error) {
 
 // openStore opens the Badger directory and checks that it can be brought forward
 // from the log, which begins after the snapshot at index from. The error says why not.
-func (db *DB) openStore(from uint64) (*store, *pb.Mark, error) {
-	dir := filepath.Join(db.o.Dir, treeDir)
+func openStore(dir string, from uint64, log zerolog.Logger) (*store, error) {
 	if _, err := os.Stat(filepath.Join(dir, badger.ManifestFilename)); err != nil {
-		return nil, nil, fmt.Errorf("no tree: %w", err)
+		return nil, fmt.Errorf("no tree: %w", err)
 	}
-	o := badgerOptions(dir, db.table(), db.log)
+	o := badgerOptions(dir, log)
 	if err := verifyTables(o); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if err := flushLarger(o); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	bdb, err := openBadger(o)
 	if err != nil {
-		return nil, nil, fmt.Errorf("open tree: %w", err)
+		return nil, fmt.Errorf("open tree: %w", err)
 	}
 	mark, err := lastMark(bdb, from)
 	if err != nil {
-		return nil, nil, errors.Join(err, bdb.Close())
+		return nil, errors.Join(err, bdb.Close())
 	}
-	return newStore(bdb, mark.Index, from), mark, nil
+	return newStore(bdb, mark, from)
 }
 
-// flushLarger turns the logs of memory tables of another size, which a crash has left, into tables: Badger ends the process when the
+// flushLarger turns the logs of memory tables of another size, which a crash of an earlier version has left, into tables: Badger ends the process when the
 // contents of one do not fit. What shows the size is the log, which is allocated beforehand.
 func flushLarger(o badger.Options) error {
 	logs, err := filepath.Glob(filepath.Join(o.Dir, "*.mem"))
@@ -317,16 +335,20 @@ func flushLarger(o badger.Options) error {
 	if err != nil || !slices.ContainsFunc(logs, func(name string) bool { return !fits(name) }) {
 		return err
 	}
-	bdb, err := openBadger(o.WithMemTableSize(largeTable))
+	bdb, err := openBadger(o.WithMemTableSize(maxMemTableSize))
 	if err != nil {
 		return fmt.Errorf("open tree: %w", err)
 	}
 	return bdb.Close()
 }
 
-// openMemory makes a tree in memory, for a moment and for small changes.
-func openMemory() (*badger.DB, error) {
-	return openBadger(badgerOptions("", smallTable, zerolog.Nop()).WithInMemory(true))
+// openMemory returns an empty store in memory, for a moment and for small changes.
+func openMemory(mark *pb.Mark) (*store, error) {
+	bdb, err := openBadger(badgerOptions("", zerolog.Nop()).WithInMemory(true))
+	if err != nil {
+		return nil, err
+	}
+	return newStore(bdb, mark, 0)
 }
 
 // unlocked opens files of a directory whose lock is ours. What has locked one can only be a process that is just being started: until it

@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -20,7 +19,7 @@ func TestReadersKeepVersions(t *testing.T) {
 	t.Parallel()
 	long(t)
 	in := standard()
-	in.memTable, in.logLimit = 8<<20, 1<<30
+	in.logLimit = 1 << 30
 	db := openedAs(t, formed(t), in)
 	blob := make([]byte, headData)
 	set := func(v int) {
@@ -47,7 +46,7 @@ func TestReadersKeepVersions(t *testing.T) {
 		for v := 2; v < 130; v++ {
 			set(v)
 			if v == 90 {
-				if err := db.snapshot(db.mark(t)); err != nil {
+				if err := db.snapshot(); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -69,7 +68,7 @@ func TestReadersKeepVersions(t *testing.T) {
 	if _, err := lastMark(s.bdb, db.node.log.marked()); err != nil {
 		t.Error(err)
 	}
-	for s.retire(); !s.idle(false); <-time.After(time.Millisecond) { // the node reads for a moment now and then
+	for s.retire(); !s.idle(); <-time.After(time.Millisecond) { // the node reads for a moment now and then
 	}
 	s.retire()
 	s.mu.Lock()
@@ -90,7 +89,7 @@ func TestReadersRace(t *testing.T) {
 		readers.Go(func() {
 			for range 2000 {
 				g := s.begin()
-				index := s.applied.Load()
+				index := s.applied()
 				if index < g.index {
 					t.Errorf("reader at %d in generation %d", index, g.index)
 				}
@@ -146,14 +145,14 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	}
 	var a, b bytes.Buffer
 	for _, w := range []*bytes.Buffer{&a, &b} {
-		if err = writeSnapshot(t.Context(), w, db.tree.Load().bdb, db.mark(t)); err != nil {
+		if err = writeSnapshot(t.Context(), w, db.tree.Load().current.Load()); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if !bytes.Equal(a.Bytes(), b.Bytes()) {
 		t.Error("two snapshots of one state differ")
 	}
-	if err = db.snapshot(db.mark(t)); err != nil {
+	if err = db.snapshot(); err != nil {
 		t.Fatal(err)
 	}
 	if err = db.Close(); err != nil {
@@ -244,56 +243,4 @@ func TestLarge(t *testing.T) {
 		t.Errorf("segments %v: %v", segs, err)
 	}
 	check(opened(t, dir))
-}
-
-// TestDamageWhileOpen: blocks or indexes of tables are damaged under an open database. It stops before a snapshot or a merge makes that last, and
-// then opens with all that it had.
-func TestDamageWhileOpen(t *testing.T) {
-	t.Parallel()
-	finders := map[string]func(db *DB, s *store){
-		"snapshot": func(db *DB, _ *store) { db.wantSnapshot() },
-		"merge": func(db *DB, s *store) {
-			s.tidying.Unlock()
-			s.tidy(true, db.stop)
-			<-time.After(time.Second)
-			s.tidying.Lock()
-		},
-	}
-	for _, what := range []string{"snapshot, block", "snapshot, index", "merge, block", "merge, index"} {
-		finder, part, _ := strings.Cut(what, ", ")
-		t.Run(what, func(t *testing.T) {
-			bubble(t, 1, func(w *world) {
-				db := w.form()
-				s := db.tree.Load()
-				s.tidying.Lock()
-				for i := 0; s.bdb.Levels()[0].NumTables < 8; i++ {
-					update(t, db, func(tx *Tx) error { return tx.SetValue(Root, fmt.Sprint("v", i%8), TypeBinary, make([]byte, 200_000)) })
-				}
-				<-time.After(time.Second)
-				w.set(db, "n", 7)
-				tables, _ := filepath.Glob(filepath.Join(w.home(1), treeDir, "*.sst"))
-				for _, file := range tables {
-					off := int64(16)
-					if st, err := os.Stat(file); err == nil && part == "index" {
-						off = st.Size() - 40
-					}
-					poke(t, file, off, 0xff)
-				}
-				finders[finder](db, s)
-				select {
-				case <-db.Done():
-				case <-time.After(time.Minute):
-				}
-				s.tidying.Unlock()
-				w.nodes = map[uint64]*DB{}
-				if err := db.halt(); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), ".sst") {
-					t.Errorf("stopped: %v", err)
-				}
-				w.ready(w.open(1))
-				for i := range 8 {
-					view(t, w.node(1), func(tx *Tx) error { _, err := tx.Value(Root, fmt.Sprint("v", i)); return err })
-				}
-			})
-		})
-	}
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"clusd/clusdb/lease"
-	"clusd/clusdb/pb"
 )
 
 // Succession is what the next process of a node needs to go on as the incarnation of this one: a new version of clusd takes over while
@@ -93,20 +92,11 @@ func (db *DB) provide(ctx context.Context) {
 func (db *DB) Shorten(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, shortenTime)
 	defer cancel()
-	s, g, err := db.reader()
-	if err != nil {
-		return
-	}
-	next := &pb.Mark{} // there is a snapshot of it
-	if log := db.node.log; log.entries() > db.logEntries || log.grown() > db.logLimit/2 {
-		next, err = markAt(s.bdb, s.applied.Load())
-	}
-	if g.end(); err != nil {
-		return
-	}
-	for _, m := range []*pb.Mark{next, {}} { // the second is taken when the first is done
+	log := db.node.log
+	long := log.entries() > db.logEntries || log.grown() > db.logLimit/2
+	for _, wanted := range []bool{long, false} { // the second is taken when the first is done
 		select {
-		case db.marks <- m:
+		case db.snapshots <- wanted:
 		case <-ctx.Done():
 			return
 		case <-db.done:
@@ -119,12 +109,12 @@ func (db *DB) Shorten(ctx context.Context) {
 // merged waits until no tables are to be merged, and nobody does.
 func (db *DB) merged(ctx context.Context) {
 	db.await(ctx, shortenTime, func() bool {
-		s, g := db.readerNow() // the tree may have been opened again
-		if s == nil {
+		s, g, err := db.reader() // the store may have been replaced
+		if err != nil {
 			return false
 		}
 		defer g.end()
-		if s.tidy(true, db.stop) || !s.tidying.TryLock() {
+		if s.tidy(true) || !s.tidying.TryLock() {
 			return false
 		}
 		s.tidying.Unlock()

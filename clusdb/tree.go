@@ -2,16 +2,13 @@ package clusdb
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
-
-	"github.com/dgraph-io/badger/v4"
 )
 
-// tree reads and writes the records of the registry in one Badger transaction.
+// tree reads and writes the records of the registry in one transaction.
 // It belongs to one goroutine.
 type tree struct {
-	txn    *badger.Txn
+	txn    *recordTxn
 	recent map[string][]byte // of the applier; nil: nobody else's
 }
 
@@ -20,17 +17,7 @@ func (t tree) get(key []byte) (val []byte, ok bool, err error) {
 	if val, ok = t.recent[string(key)]; ok {
 		return val, true, nil
 	}
-	item, err := t.txn.Get(key)
-	if errors.Is(err, badger.ErrKeyNotFound) {
-		return nil, false, nil
-	}
-	if err == nil {
-		err = item.Value(func(b []byte) error { val = b; return nil })
-	}
-	if err != nil {
-		return nil, false, fmt.Errorf("read record %q: %w", key, err)
-	}
-	return val, true, nil
+	return t.txn.get(key)
 }
 
 func (t tree) child(parent KeyID, folded []byte) (KeyID, error) {
@@ -96,35 +83,7 @@ func orderKey(id KeyID, seq uint64) []byte {
 }
 
 // page collects up to n records of one key space and id whose key is greater
-// than after (relative to the prefix; nil: from the start). It holds no iterator
-// open when it returns: an update transaction allows only one.
+// than after (relative to the prefix; nil: from the start).
 func (t tree) page(space byte, id uint64, after []byte, n int, withValues bool, yield func(suffix, val []byte) error) error {
-	return t.scan(recordKey(space, id, 0), after, n, withValues, yield)
-}
-
-// scan is page for any prefix.
-func (t tree) scan(prefix, after []byte, n int, withValues bool, yield func(suffix, val []byte) error) error {
-	o := badger.IteratorOptions{Prefix: prefix, PrefetchValues: false}
-	it := t.txn.NewIterator(o)
-	defer it.Close()
-	seek := append(prefix[:len(prefix):len(prefix)], after...)
-	if after != nil {
-		seek = append(seek, 0) // the first key that is greater
-	}
-	for it.Seek(seek); it.Valid() && n > 0; it.Next() {
-		item := it.Item()
-		suffix := item.Key()[len(prefix):]
-		var val []byte
-		if withValues {
-			var err error
-			if val, err = item.ValueCopy(nil); err != nil {
-				return fmt.Errorf("read record %q: %w", item.Key(), err)
-			}
-		}
-		if err := yield(suffix, val); err != nil {
-			return err
-		}
-		n--
-	}
-	return nil
+	return t.txn.scan(recordKey(space, id, 0), after, n, withValues, yield)
 }

@@ -6,8 +6,6 @@ import (
 	"iter"
 	"strings"
 
-	"github.com/dgraph-io/badger/v4"
-
 	"clusd/clusdb/pb"
 	"clusd/clusdb/sd"
 )
@@ -15,22 +13,20 @@ import (
 // Tx is a transaction; valid only inside the function that View or Update
 // called, on one goroutine.
 //
-// Reads show one snapshot and the transaction's own changes. The snapshot is a
-// Badger transaction at the applied index; changes are operations for the log,
-// which a second, never committed Badger transaction shows to later reads.
+// Reads show one snapshot and the transaction's own changes. The snapshot is the
+// revision at the applied index. Changes are operations for the log; a second transaction, which
+// is never committed, shows them to later reads.
 type Tx struct {
 	db    *DB // nil outside a DB: Form and tests
-	bdb   *badger.DB
+	rev   *revision
 	home  string // directory of the database, beside which is the key of secrets
-	index uint64
-	now   int64 // proposer's clock, Unix nanoseconds
-	snap  tree  // the snapshot; txn nil until the first read
-	local tree  // the snapshot with the first done operations; txn nil until a read follows a change
+	now   int64  // proposer's clock, Unix nanoseconds
+	snap  tree   // the snapshot; txn nil until the first read
+	local tree   // the snapshot with the first done operations; txn nil until a read follows a change
 
 	update  bool
 	ops     []*pb.Op
 	done    int    // operations that local shows
-	tight   bool   // the memory table did not take all of them
 	bytes   int    // size of ops and guards, roughly
 	version uint32 // of commands, that all nodes must know
 	guards  []*pb.Guard
@@ -43,28 +39,25 @@ const localIndex = ^uint64(0)
 
 func (tx *Tx) discard() {
 	if tx.snap.txn != nil {
-		tx.snap.txn.Discard()
+		tx.snap.txn.discard()
 	}
 	if tx.local.txn != nil {
-		tx.local.txn.Discard()
+		tx.local.txn.discard()
 	}
 }
 
 // Index is the raft index that the snapshot shows.
-func (tx *Tx) Index() uint64 { return tx.index }
+func (tx *Tx) Index() uint64 { return tx.rev.mark.Index }
 
 // read gives the tree to read from: snapshot and own changes.
 func (tx *Tx) read() (tree, error) {
 	if tx.done < len(tx.ops) {
 		if tx.local.txn == nil {
-			tx.local.txn = tx.bdb.NewTransactionAt(tx.index, true)
+			tx.local.txn = tx.rev.begin()
 		}
-		w := writer{tree: tx.local, index: localIndex, time: tx.now, longest: longest(tx.bdb)}
+		w := writer{tree: tx.local, index: localIndex, time: tx.now}
 		for ; tx.done < len(tx.ops); tx.done++ {
 			code, err := w.op(tx.ops[tx.done])
-			if errors.Is(err, badger.ErrTxnTooBig) {
-				tx.tight, code, err = true, pb.Code_CODE_TOO_LARGE, nil
-			}
 			if err != nil {
 				return tree{}, err
 			}
@@ -81,7 +74,7 @@ func (tx *Tx) read() (tree, error) {
 
 func (tx *Tx) snapshot() tree {
 	if tx.snap.txn == nil {
-		tx.snap.txn = tx.bdb.NewTransactionAt(tx.index, false)
+		tx.snap.txn = tx.rev.begin()
 	}
 	return tx.snap
 }

@@ -1,9 +1,9 @@
 package clusdb
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"runtime"
 	"time"
 
 	"clusd/clusdb/lease"
@@ -24,19 +24,14 @@ func (db *DB) begin() (*Tx, func(), error) {
 }
 
 func (db *DB) beginOf(s *store, g *generation) (*Tx, func()) {
-	tx := &Tx{db: db, bdb: s.bdb, index: s.applied.Load(), home: db.o.Dir}
+	tx := &Tx{db: db, rev: s.current.Load(), home: db.o.Dir}
 	return tx, func() { tx.discard(); g.end() }
 }
 
-// openingWait bounds how long a reader waits while the tree is opened again, which takes seconds at most on a slow disk.
-const openingWait = 30 * time.Second
-
-// reader registers a reader of the tree, who has to call end.
+// reader registers a reader of the store, which has to call end. It returns ErrNotReady while the
+// store is damaged or being replaced.
 func (db *DB) reader() (*store, *generation, error) {
 	for {
-		if s, g := db.readerNow(); s != nil {
-			return s, g, nil
-		}
 		select {
 		case <-db.done:
 			return nil, nil, ErrClosed
@@ -46,32 +41,15 @@ func (db *DB) reader() (*store, *generation, error) {
 		if s == nil {
 			return nil, nil, ErrNotReady
 		}
-		if s.opening != nil {
-			select {
-			case <-s.opening:
-			case <-db.done:
-			case <-time.After(openingWait):
-				return nil, nil, ErrNotReady
-			}
+		if err := s.failure(); err != nil {
+			return nil, nil, err
 		}
-	}
-}
-
-// readerNow is reader for who must not wait: nil while there is no tree.
-func (db *DB) readerNow() (*store, *generation) {
-	select {
-	case <-db.done:
-		return nil, nil
-	default:
-	}
-	if s := db.tree.Load(); s != nil && s.opening == nil {
 		g := s.begin()
 		if db.tree.Load() == s {
-			return s, g
+			return s, g, nil
 		}
 		g.end() // replaced
 	}
-	return nil, nil
 }
 
 // Complete begins a snapshot like that of View, for who must not wait: nil when View might wait, or would fail. Its caller ends it, soon.
@@ -79,11 +57,11 @@ func (db *DB) Complete() (tx *Tx, end func()) {
 	if db.stable.load() < db.applied() || !db.answers() {
 		return nil, nil
 	}
-	s, g := db.readerNow()
-	if s == nil {
+	s, g, err := db.reader()
+	if err != nil {
 		return nil, nil
 	}
-	if tx, end = db.beginOf(s, g); db.stable.load() < tx.index {
+	if tx, end = db.beginOf(s, g); db.stable.load() < tx.Index() {
 		end()
 		return nil, nil
 	}
@@ -97,7 +75,7 @@ func (db *DB) View(ctx context.Context, fn func(tx *Tx) error) error {
 		return db.notReady()
 	}
 	seen := uint64(0)
-	err := db.Local(func(tx *Tx) error { seen = tx.index; return fn(tx) })
+	err := db.Local(func(tx *Tx) error { seen = tx.Index(); return fn(tx) })
 	if werr := db.seenByAll(ctx, seen); werr != nil {
 		return werr
 	}
@@ -125,8 +103,13 @@ func (db *DB) Local(fn func(tx *Tx) error) error {
 		return err
 	}
 	defer end()
-	return fn(tx)
+	err = fn(tx)
+	return cmp.Or(tx.Err(), err) // fn may have taken a failed read for something else
 }
+
+// Err returns an error if the store was found damaged since the transaction began. Local, View and
+// Update check it; a caller of Complete has to check it before it answers.
+func (tx *Tx) Err() error { return tx.rev.store.failure() }
 
 func (db *DB) notReady() error {
 	select {
@@ -222,24 +205,19 @@ func (db *DB) attempt(ctx context.Context, who Who, vital bool, fn func(tx *Tx) 
 		return 0, 0, db.notReady()
 	}
 	var k *call
-	tight := false
 	// The outcome is waited for without a reader: the goroutine that delivers it waits for all of them when a snapshot comes.
 	err = db.Local(func(tx *Tx) (err error) {
 		tx.update, tx.newID, tx.now = true, db.newID, db.o.Now().UnixNano()
 		err = fn(tx)
-		tight = db.table() < largeTable && (tx.tight || err == nil && !tx.fits())
-		if tight || err != nil || len(tx.ops) == 0 {
-			seen = tx.index
+		if err != nil || len(tx.ops) == 0 {
+			seen = tx.Index()
 			return err
 		}
-		if err = ctx.Err(); err == nil {
+		if err = cmp.Or(tx.Err(), ctx.Err()); err == nil {
 			k, err = db.prepare(&pb.Command{Version: tx.version, Incarnation: inc, Time: tx.now, Who: who.pb(), Guards: tx.guards, Ops: tx.ops})
 		}
 		return err
 	})
-	if tight { // whatever fn made of that
-		return 0, 0, db.loosen(ctx)
-	}
 	if k == nil {
 		return seen, 0, err
 	}
@@ -282,59 +260,54 @@ func (db *DB) applyLoop(a *applier) error {
 			calm = true
 		case <-db.node.queue.wake:
 		}
-		runtime.Gosched() // what the raft goroutine has to send goes first: the other nodes apply the same meanwhile
-		if db.tight.Load() {
-			if err := db.tryEnlarge(a); err != nil {
-				return err
-			}
-		}
-		if db.resting.Swap(false) {
-			if err := db.rest(a); err != nil {
-				return err
-			}
-		}
-		ents := db.node.queue.take()
-		for len(ents) > 0 {
-			n := 0
-			for n < len(ents) && ents[n].install == nil {
-				n++
-			}
-			if err := db.apply(a, ents[:n]); err != nil {
-				return err
-			}
-			if n < len(ents) {
-				fresh, err := db.reinstall(ents[n].install)
-				if err != nil {
-					return err
-				}
-				a = fresh
-				n++
-			}
-			ents = ents[n:]
+		var err error
+		if a, err = db.applyAll(a, db.node.queue.take()); err != nil {
+			return err
 		}
 		if batches++; batches%64 == 0 {
-			db.tree.Load().retire()
+			a.store.retire()
 		}
-		more := db.tree.Load().tidy(calm, db.stop)
-		if db.maybeSnapshot(a.mark, calm) || more {
+		more := a.store.tidy(calm)
+		if db.maybeSnapshot(calm) || more {
 			rest.Reset(lull)
 		}
 	}
 }
 
+// applyAll applies entries and installs the snapshots among them. It rebuilds the store whenever
+// that has failed. It returns the applier that goes on.
+func (db *DB) applyAll(a *applier, ents []entry) (_ *applier, err error) {
+	for len(ents) > 0 || a.store.failure() != nil {
+		n := 0
+		for n < len(ents) && ents[n].install == nil {
+			n++
+		}
+		switch {
+		case a.store.failure() != nil:
+			a, ents, err = db.rebuildStore(a, ents)
+		case n == 0:
+			a, err = db.reinstall(ents[0].install)
+			ents = ents[1:]
+		default:
+			if err = a.apply(ents[:n], db.visible); a.store.failure() != nil {
+				continue // the entries are applied again after the rebuild
+			}
+			ents = ents[n:]
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return a, nil
+}
+
 // visible shows a committed batch to readers, callers, watchers and the lease leader.
 func (db *DB) visible(b *batch) error {
-	s := db.tree.Load()
 	if b.hidden {
-		m, err := readMembers(s.bdb, b.index)
-		if err != nil {
-			return err
-		}
-		db.setMembers(m)
+		db.setMembers(b.members)
 	}
 	db.feed.add(b.changes, b.index, db.stable.load()) // first: whoever sees the index may call it stable, which wakes watchers
-	s.applied.Store(b.index)
-	s.written += b.w.bytes
+	b.a.store.current.Store(b.a.revision)
 	was := db.pos.Load()
 	now := b.a.position()
 	db.pos.Store(now)
@@ -346,6 +319,9 @@ func (db *DB) visible(b *batch) error {
 	}
 	db.told(now)
 	db.calls.applied(b.outcomes, &db.stable)
+	if comparisonPoint(was.time, now.time) {
+		db.reachedComparisonPoint(b.a.mark)
+	}
 	if was.state != b.lease {
 		db.changed(was.state, b.lease, b.a.sessions)
 	}

@@ -98,7 +98,7 @@ func (tx *Tx) volatiles(prefix string, after []byte, n int) ([]Volatile, error) 
 		return nil, err
 	}
 	var vs []Volatile
-	err = t.scan(volatileKey([]byte(prefix)), after, n, true, func(suffix, val []byte) error {
+	err = t.txn.scan(volatileKey([]byte(prefix)), after, n, true, func(suffix, val []byte) error {
 		v, verr := decodeVolatile(prefix+string(suffix), val)
 		vs = append(vs, v)
 		return verr

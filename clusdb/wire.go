@@ -190,6 +190,9 @@ func (db *DB) Receive(from uint64, frame []byte) {
 	for _, c := range f.Forward {
 		db.forwarded(c)
 	}
+	if f.Store != nil {
+		db.receiveStoreReport(from, f.Store)
+	}
 	if p := db.members.Load().find(from); p != nil && len(f.Told) > 0 {
 		db.hear(p.Node, f.Told)
 	}

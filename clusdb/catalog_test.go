@@ -1,0 +1,241 @@
+package clusdb
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/rs/zerolog"
+
+	"clusd/clusdb/pb"
+)
+
+// layeredStore returns an open store with three tables, each of which overwrites and deletes
+// records of the one before, and the records that it must have.
+func layeredStore(t *testing.T) (dir string, s *store, want map[string]string) {
+	t.Helper()
+	dir, want = t.TempDir(), map[string]string{}
+	bdb, err := openBadger(badgerOptions(dir, zerolog.Nop()))
+	if err == nil {
+		s, err = newStore(bdb, &pb.Mark{}, 0)
+	}
+	for index := uint64(1); index <= 3 && err == nil; index++ {
+		txn := s.current.Load().begin()
+		for i := 0; i < 120; i += int(index) {
+			key := fmt.Sprintf("v%03d", i)
+			if want[key] = fmt.Sprintf("%0100d", index); index > 1 && i%5 == 0 {
+				delete(want, key)
+				txn.delete([]byte(key))
+			} else {
+				txn.set([]byte(key), []byte(want[key]))
+			}
+		}
+		_, err = txn.commit(&pb.Mark{Index: index, Prev: index - 1})
+		if err = errors.Join(err, s.shut()); err == nil {
+			s, err = openStore(dir, 0, zerolog.Nop())
+		}
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dir, s, want
+}
+
+// readAll are the ways to read all records of a revision.
+var readAll = map[string]func(r *revision, have map[string]string) error{
+	"get": func(r *revision, have map[string]string) error {
+		txn := r.begin()
+		defer txn.discard()
+		for i := range 120 {
+			key := fmt.Sprintf("v%03d", i)
+			val, ok, err := txn.get([]byte(key))
+			if err != nil {
+				return err
+			}
+			if ok {
+				have[key] = string(val)
+			}
+		}
+		return nil
+	},
+	"scan": func(r *revision, have map[string]string) error {
+		txn := r.begin()
+		defer txn.discard()
+		return txn.scan([]byte("v"), nil, math.MaxInt, true, func(suffix, val []byte) error {
+			have["v"+string(suffix)] = string(val)
+			return nil
+		})
+	},
+	"each": func(r *revision, have map[string]string) error {
+		return r.each(func(key, val []byte) error { have[string(key)] = string(val); return nil })
+	},
+}
+
+// indexOffset returns where the index of a table begins.
+func indexOffset(table []byte) int {
+	end := len(table) - 4
+	end -= int(binary.BigEndian.Uint32(table[end:])) + 4
+	return end - int(binary.BigEndian.Uint32(table[end:]))
+}
+
+// TestFlippedTables: whichever bit of a table flips under an open store, in a block, the index or
+// the bloom filter, each way of reading gives the right records or fails.
+func TestFlippedTables(t *testing.T) {
+	t.Parallel()
+	dir, s, want := layeredStore(t)
+	defer s.shut()
+	tables, _ := filepath.Glob(filepath.Join(dir, "*.sst"))
+	if len(tables) != 3 {
+		t.Fatalf("tables: %v", tables)
+	}
+	r := rand.New(rand.NewPCG(1, 2))
+	failures := map[string]int{}
+	for i := range rounds(t, 300, 900, 30000) {
+		file := tables[i%len(tables)]
+		whole, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		// Badger ends the process for some flips in the root of the index, so these are left out.
+		const indexRoot = 96
+		index := indexOffset(whole)
+		off := r.IntN(index)
+		if i%2 == 0 {
+			off = index + indexRoot + r.IntN(len(whole)-index-indexRoot)
+		}
+		poke(t, file, int64(off), whole[off]^1<<r.IntN(8))
+		for name, read := range readAll {
+			have := map[string]string{}
+			switch err := read(s.current.Load(), have); {
+			case errors.Is(err, ErrDamaged) && errors.Is(err, ErrNotReady):
+				failures[name]++
+			case err != nil || !maps.Equal(have, want):
+				t.Fatalf("byte %d of %s: %s gives %d of %d records, or wrong ones: %v", off, file, name, len(have), len(want), err)
+			}
+			s.failed.Store(nil)
+		}
+		poke(t, file, int64(off), whole[off])
+	}
+	for name := range readAll {
+		if failures[name] < 50 {
+			t.Errorf("%s has failed only %d times: the flips do not reach it", name, failures[name])
+		}
+	}
+}
+
+// TestFailedStoreAnswersNothing: after one failure even absent records and commits fail.
+func TestFailedStoreAnswersNothing(t *testing.T) {
+	t.Parallel()
+	_, s, _ := layeredStore(t)
+	defer s.shut()
+	txn := s.current.Load().begin()
+	defer txn.discard()
+	_ = s.fail(errors.New("bad block"))
+	_, _, getErr := txn.get([]byte("absent"))
+	_, commitErr := txn.commit(&pb.Mark{Index: 4})
+	for i, err := range []error{getErr, txn.scan([]byte("absent"), nil, 1, false, nil), commitErr} {
+		if !errors.Is(err, ErrDamaged) {
+			t.Errorf("operation %d: %v", i, err)
+		}
+	}
+}
+
+// TestLaunderedTable: a compaction that drops a bad block writes a table with good checksums. The
+// store does not open with it.
+func TestLaunderedTable(t *testing.T) {
+	t.Parallel()
+	dir, s, _ := layeredStore(t)
+	txn := s.bdb.NewTransactionAt(3, true) // the effect: the newest version of a record is gone
+	if err := errors.Join(txn.Set([]byte("v003"), fmt.Appendf(nil, "%0100d", 1)), txn.CommitAt(3, nil), s.shut()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := openStore(dir, 0, zerolog.Nop()); !errors.Is(err, ErrDamaged) {
+		t.Fatalf("open: %v", err)
+	}
+}
+
+// TestStoreOfEarlierVersion: a store opens whose mark has no digest, and whose memtable log is
+// that of a killed process with large memtables.
+func TestStoreOfEarlierVersion(t *testing.T) {
+	t.Parallel()
+	dir, killed := t.TempDir(), filepath.Join(t.TempDir(), treeDir)
+	bdb, err := openBadger(badgerOptions(dir, zerolog.Nop()).WithMemTableSize(3 * memTableSize))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer bdb.Close()
+	const values = 2 * memTableSize / headData
+	for i := range values {
+		txn := bdb.NewTransactionAt(1, true)
+		if err = errors.Join(txn.Set(fmt.Appendf(nil, "v%d", i), make([]byte, headData)), txn.CommitAt(1, nil)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	putMark(t, bdb, &pb.Mark{Index: 1})
+	if err = os.CopyFS(killed, os.DirFS(dir)); err != nil {
+		t.Fatal(err)
+	}
+	s, err := openStore(killed, 0, zerolog.Nop())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.shut()
+	if rev := s.current.Load(); rev.catalog.Len() != values || rev.mark.Digest == 0 {
+		t.Errorf("%d of %d records, digest %x", rev.catalog.Len(), values, rev.mark.Digest)
+	}
+}
+
+// TestRevisions: random transactions agree with a map, and leave earlier revisions as they were.
+func TestRevisions(t *testing.T) {
+	t.Parallel()
+	s, err := openMemory(&pb.Mark{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.shut()
+	r := rand.New(rand.NewPCG(3, 4))
+	revisions, models := []*revision{s.current.Load()}, []map[string]string{{}}
+	for index := range uint64(40) {
+		txn, model := revisions[index].begin(), maps.Clone(models[index])
+		for range r.IntN(60) {
+			key := fmt.Sprintf("v%03d", r.IntN(120))
+			if r.IntN(3) == 0 {
+				delete(model, key)
+				txn.delete([]byte(key))
+				continue
+			}
+			val := slices.Clip(bytes.Repeat([]byte{byte(index)}, r.IntN(3))) // may be empty
+			model[key] = string(val)
+			txn.set([]byte(key), val)
+		}
+		rev, err := txn.commit(&pb.Mark{Index: index + 1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		revisions, models = append(revisions, rev), append(models, model)
+	}
+	for i, rev := range revisions {
+		for name, read := range readAll {
+			have := map[string]string{}
+			if err := read(rev, have); err != nil || !maps.Equal(have, models[i]) {
+				t.Fatalf("revision %d: %s gives %v, want %v: %v", i, name, have, models[i], err)
+			}
+		}
+	}
+}
+
+// TestChecksumIsFrozen: stored digests, and those of other nodes, depend on it.
+func TestChecksumIsFrozen(t *testing.T) {
+	t.Parallel()
+	if sum := checksum([]byte("key"), []byte("value")); sum != 0x238097d34283e8b4 {
+		t.Errorf("checksum %#x", sum)
+	}
+}

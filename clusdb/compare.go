@@ -1,0 +1,114 @@
+package clusdb
+
+import (
+	"fmt"
+	"time"
+
+	"clusd/clusdb/pb"
+)
+
+// comparisonPeriod is the least cluster time between two comparison points. The leader of an idle
+// cluster advances the cluster time only every clusterTimeEvery.
+const comparisonPeriod = 10 * time.Second
+
+// comparisonPoint reports whether the replicas compare their digests at an entry that advances the
+// cluster time like this. It depends on the log alone, so all replicas choose the same entries.
+func comparisonPoint(before, after time.Duration) bool {
+	return before/comparisonPeriod != after/comparisonPeriod
+}
+
+func (db *DB) reachedComparisonPoint(m *pb.Mark) {
+	g := &db.integrity
+	g.update(func() { g.point, g.dissent = m, time.Time{} })
+}
+
+// verdict is the result of a comparison for one replica.
+type verdict int
+
+const (
+	undecided verdict = iota // no majority yet, and no replica disagrees
+	confirmed                // a majority has its digest
+	outvoted                 // a majority has another digest
+	contested                // a replica disagrees, and no digest has a majority
+)
+
+// judgeDigests compares a replica's digest with those that others have reported for the same index.
+// replicas counts all of them, also the silent ones. With outvoted it returns the majority.
+func judgeDigests(own uint64, others map[uint64]uint64, replicas int) (verdict, []uint64) {
+	holders := map[uint64][]uint64{}
+	for id, digest := range others {
+		holders[digest] = append(holders[digest], id)
+	}
+	if 2*(len(holders[own])+1) > replicas {
+		return confirmed, nil
+	}
+	delete(holders, own)
+	for _, ids := range holders {
+		if 2*len(ids) > replicas {
+			return outvoted, ids
+		}
+	}
+	if len(holders) > 0 {
+		return contested, nil
+	}
+	return undecided, nil
+}
+
+// compareDigests judges this replica by the reports for its last comparison point. If it is
+// outvoted, its store fails.
+func (db *DB) compareDigests() {
+	s, readers, err := db.reader()
+	if err != nil {
+		return
+	}
+	defer readers.end() // until then the store is not replaced
+	if cause := db.judge(); cause != nil {
+		db.node.log.spoilt(db.node.log.marked()) // the snapshot may have the same wrong records
+		_ = s.fail(cause)
+	}
+}
+
+// judge updates the dispute, and returns an error if this replica is outvoted.
+func (db *DB) judge() error {
+	g := &db.integrity
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.point == nil || g.health.Condition == StoreRebuilding {
+		return nil
+	}
+	others, replicas := map[uint64]uint64{}, 0
+	for _, p := range db.members.Load().list {
+		if p.Leaving && p.Copy != db.copyID() {
+			continue
+		}
+		replicas++
+		if r := g.peers[p.Copy]; r.GetIndex() == g.point.Index {
+			others[p.Copy] = r.Digest
+		}
+	}
+	v, majority := judgeDigests(g.point.Digest, others, replicas)
+	switch v {
+	case undecided:
+		g.dissent = time.Time{}
+	case confirmed:
+		g.dissent = time.Time{}
+		if g.health.Condition == StoreDisputed {
+			g.health = StoreHealth{}
+			db.log.Info().Msg("a majority of the replicas agrees with this store")
+		}
+	case outvoted:
+		g.dissent, g.trusted = time.Time{}, majority
+		return fmt.Errorf("its records at index %d differ from those of %d of %d replicas", g.point.Index, len(majority), replicas)
+	case contested:
+		if g.dissent.IsZero() {
+			g.dissent = time.Now()
+		}
+		cause := fmt.Sprintf("the replicas differ at index %d, and no majority agrees", g.point.Index)
+		if time.Since(g.dissent) >= disputeDelay && g.health.Condition == StoreIntact {
+			g.enter(StoreDisputed, cause, db.o.Now())
+			g.incident = g.health.Time.UTC().Format(time.RFC3339) + " disputed: " + cause
+			db.log.Error().Str("cause", cause).Msg("the store is disputed and cannot be repaired automatically")
+		}
+	}
+	return nil
+}

@@ -1,0 +1,440 @@
+package clusdb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"clusd/clusdb/pb"
+)
+
+const flipValues = 11
+
+// setFlipValues sets all values of the key Flip.
+func setFlipValues(t *testing.T, db *DB, to uint32) {
+	t.Helper()
+	update(t, db, func(tx *Tx) error {
+		key, _, err := tx.CreateKey(Root, "Flip", nil)
+		for i := range flipValues {
+			err = errors.Join(err, tx.SetDWord(key, fmt.Sprint("v", i), to))
+		}
+		return err
+	})
+}
+
+// listFlipValues fails the test if it gets an answer other than all values with the wanted number.
+func listFlipValues(t *testing.T, db *DB, want uint32) error {
+	t.Helper()
+	var have []uint32
+	err := db.View(context.Background(), func(tx *Tx) error {
+		key, _ := tx.OpenKey(Root, "Flip") // a careless caller: View has to fail for it
+		for v := range tx.Values(key) {
+			n, _ := tx.DWord(key, v.Name, 0)
+			have = append(have, n)
+		}
+		return nil
+	})
+	if err == nil && !slices.Equal(have, slices.Repeat([]uint32{want}, flipValues)) {
+		t.Errorf("replica %d answers %v, want %d each", db.copyID(), have, want)
+	}
+	return err
+}
+
+// restartWith stops a replica, which flushes its memtable to a table, calls meanwhile and starts it.
+func (w *world) restartWith(id uint64, meanwhile func()) *DB {
+	w.t.Helper()
+	w.leave(id)
+	meanwhile()
+	db := w.open(id)
+	w.ready(db)
+	return db
+}
+
+// layered gives a replica old values in one table and the new ones, 2, in another.
+func (w *world) layered(id uint64) (db *DB) {
+	w.t.Helper()
+	for n := range uint32(2) {
+		setFlipValues(w.t, w.node(id), n+1)
+		db = w.restartWith(id, func() {})
+	}
+	return db
+}
+
+// elect makes a replica the leader, or any other one.
+func (w *world) elect(db *DB, leads bool) {
+	w.t.Helper()
+	w.until("the wanted leader", func() bool {
+		to := db.copyID()
+		if !leads {
+			to = to%3 + 1
+		}
+		if lead := w.node(db.node.leader.Load()); lead != nil && lead.copyID() != to {
+			lead.node.post(func() { lead.node.rn.TransferLeader(to) })
+			<-time.After(time.Second)
+		}
+		_, ok := w.node(to).Leads()
+		return ok && len(w.voters()) == 3 && db.serves()
+	})
+}
+
+// damageNewestTable flips a bit in each block of the newest table.
+func (w *world) damageNewestTable(id uint64) {
+	w.t.Helper()
+	file := only(w.t, filepath.Join(w.home(id), treeDir, "*.sst"))
+	b, err := os.ReadFile(file)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	for off := 20; off < indexOffset(b)-32; off += 512 {
+		poke(w.t, file, int64(off), b[off]^4)
+	}
+}
+
+// damageFile flips a bit in the last file that matches a pattern.
+func (w *world) damageFile(id uint64, pattern string, off int64) {
+	w.t.Helper()
+	file := only(w.t, filepath.Join(w.home(id), pattern))
+	b, err := os.ReadFile(file)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	poke(w.t, file, off, b[off]^4)
+}
+
+// repairedOnce waits until a replica has repaired its store and recorded that, and checks that it
+// has kept its incarnation, and so its resources.
+func (w *world) repairedOnce(db *DB, incarnation uint64, cause string) {
+	w.t.Helper()
+	var incident string
+	w.until("the repair is recorded", func() bool {
+		return db.Local(func(tx *Tx) error {
+			key, err := tx.OpenKey(Root, fmt.Sprintf(`%s\%d\%s`, KeyNodes, db.NodeID(), KeyParameters))
+			if err == nil {
+				incident, err = tx.String(key, ValStoreIncident)
+			}
+			return err
+		}) == nil && strings.Contains(incident, "repaired")
+	})
+	<-time.After(3 * clusterTimeEvery) // further comparisons and scrubs find nothing
+	h, repairs := db.StoreHealth()
+	if h.Condition != StoreIntact || repairs != 1 || !strings.Contains(h.Cause, cause) || !strings.Contains(incident, h.Cause) {
+		w.t.Errorf("health %+v after %d repairs, incident %q; want one repair for %q", h, repairs, incident, cause)
+	}
+	if now, until := db.RunLease(); now != incarnation || until == 0 {
+		w.t.Errorf("incarnation %d, was %d", now, incarnation)
+	}
+	for id, other := range w.all() {
+		if _, n := other.StoreHealth(); other != db && n != 0 {
+			w.t.Errorf("replica %d was repaired too", id)
+		}
+		if db.AllKnow(RideThroughVersion) && other.storeHealth(db.copyID()).Cause != h.Cause {
+			w.t.Errorf("replica %d reports %+v", id, other.storeHealth(db.copyID()))
+		}
+	}
+	w.equal()
+}
+
+// TestDamagedTable: whatever meets a bad block first, the replica gives no wrong answer, hands
+// leadership over, and rebuilds its store. It keeps its run lease, and watchers miss nothing.
+func TestDamagedTable(t *testing.T) {
+	t.Parallel()
+	finders := map[string]func(w *world, db *DB){
+		"read": func(w *world, db *DB) {
+			if err := listFlipValues(w.t, db, 2); !errors.Is(err, ErrDamaged) {
+				w.t.Errorf("read: %v", err)
+			}
+		},
+		"apply":      func(w *world, _ *DB) { setFlipValues(w.t, w.node(1), 2) },
+		"snapshot":   func(_ *world, db *DB) { db.wantSnapshot() },
+		"compaction": func(_ *world, db *DB) { db.tree.Load().merge() },
+		"scrub":      func(*world, *DB) {},
+	}
+	for name, find := range finders {
+		for _, leads := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, leads=%t", name, leads), func(t *testing.T) {
+				bubble(t, 1, func(w *world) {
+					w.hook = func(id uint64, point string) {
+						if point != "after damaged tree set aside" {
+							return
+						}
+						<-time.After(5 * time.Second) // several leases
+						if db := w.node(id); db.node.leader.Load() == id || listFlipValues(t, db, 2) == nil {
+							t.Error("the damaged replica leads or answers")
+						}
+						if h := w.node(1).storeHealth(id); h.Condition != StoreRebuilding {
+							t.Errorf("another replica reports %+v", h)
+						}
+					}
+					w.three()
+					db := w.layered(3)
+					w.elect(db, leads)
+					incarnation, watcher := db.incarnation.Load(), db.WatchCommitted(0)
+					w.damageNewestTable(3)
+					find(w, db)
+					w.until("the damage is found", db.storeFailed)
+					w.set(w.node(1), "meanwhile", 1)
+					for seen := false; !seen; {
+						c, err := watcher.Next(w.t.Context())
+						if err != nil {
+							t.Fatal(err)
+						}
+						seen = c.Ops[0].Value.Name == "meanwhile"
+					}
+					w.repairedOnce(db, incarnation, "")
+					if err := listFlipValues(t, db, 2); err != nil {
+						t.Error(err)
+					}
+				})
+			})
+		}
+	}
+}
+
+// TestDamagedTableWithoutHelp: a replica that is alone, or among nodes of an earlier version,
+// rebuilds its store from its own files. If those are damaged too, it stops.
+func TestDamagedTableWithoutHelp(t *testing.T) {
+	t.Parallel()
+	for name, form := range map[string]func(w *world){
+		"alone":     func(w *world) { w.form() },
+		"old nodes": func(w *world) { w.version = RideThroughVersion - 1; w.three() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, 1, func(w *world) {
+				form(w)
+				db := w.layered(1)
+				w.damageNewestTable(1)
+				w.repairedOnce(db, db.incarnation.Load(), "")
+				if err := listFlipValues(t, db, 2); err != nil {
+					t.Error(err)
+				}
+				for id, other := range w.all() {
+					other.integrity.update(func() {
+						if len(other.integrity.peers) > 0 {
+							t.Errorf("replica %d was sent a store report", id)
+						}
+					})
+				}
+				db = w.layered(1)
+				w.damageFile(1, "snap-*", 100)
+				w.damageNewestTable(1)
+				_ = listFlipValues(t, db, 2)
+				w.until("the database stops", func() bool { return db.Err() != nil })
+				if err := db.halt(); !errors.Is(err, ErrDamaged) {
+					t.Errorf("stopped with %v", err)
+				}
+				w.mu.Lock()
+				defer w.mu.Unlock()
+				delete(w.nodes, 1)
+			})
+		})
+	}
+}
+
+// TestDamagedTableAndSource: a replica whose snapshot or log is damaged as well gets the store from
+// another one, and can be restarted afterwards.
+func TestDamagedTableAndSource(t *testing.T) {
+	t.Parallel()
+	for _, pattern := range []string{"snap-*", "log/*.wal"} {
+		t.Run(pattern[:3], func(t *testing.T) {
+			bubble(t, 1, func(w *world) {
+				w.three()
+				db := w.layered(3)
+				incarnation, streams := db.incarnation.Load(), w.streams.Load()
+				w.damageFile(3, pattern, 300)
+				w.damageNewestTable(3)
+				if err := listFlipValues(t, db, 2); !errors.Is(err, ErrDamaged) {
+					t.Errorf("read: %v", err)
+				}
+				w.until("it answers", func() bool { return listFlipValues(t, db, 2) == nil })
+				if w.streams.Load() != streams+1 || db.incarnation.Load() != incarnation {
+					t.Errorf("%d snapshots were sent; incarnation %d, was %d", w.streams.Load()-streams, db.incarnation.Load(), incarnation)
+				}
+				<-time.After(2 * minScrubInterval)
+				w.restartWith(3, func() {})
+				w.equal()
+			})
+		})
+	}
+}
+
+// TestScrub: a damaged or lost snapshot file or log is replaced while the replica serves. It can
+// then be restarted without its tree.
+func TestScrub(t *testing.T) {
+	t.Parallel()
+	remove := func(w *world, pattern string) {
+		if err := os.Remove(only(w.t, filepath.Join(w.home(3), pattern))); err != nil {
+			w.t.Fatal(err)
+		}
+	}
+	for name, harm := range map[string]func(w *world){
+		"snap flipped": func(w *world) { w.damageFile(3, "snap-*", 100) },
+		"snap lost":    func(w *world) { remove(w, "snap-*") },
+		"log flipped":  func(w *world) { w.damageFile(3, "log/*.wal", 300) },
+		"log lost":     func(w *world) { remove(w, "log/*.wal") },
+	} {
+		for _, leads := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, leads=%t", name, leads), func(t *testing.T) {
+				bubble(t, 1, func(w *world) {
+					_, _, db := w.three()
+					w.elect(db, leads)
+					harm(w)
+					n := uint32(0)
+					w.until("the file is replaced", func() bool {
+						n++
+						setFlipValues(t, db, n)
+						<-time.After(200 * time.Millisecond)
+						_, repairs := db.StoreHealth()
+						return repairs > 0
+					})
+					w.repairedOnce(db, db.incarnation.Load(), strings.Fields(name)[0])
+					w.crash(3)
+					if err := os.RemoveAll(filepath.Join(w.home(3), treeDir)); err != nil {
+						t.Fatal(err)
+					}
+					db = w.open(3)
+					w.ready(db)
+					if err := listFlipValues(t, db, n); err != nil {
+						t.Error(err)
+					}
+				})
+			})
+		}
+	}
+}
+
+// diverged restarts a replica with a record that the others do not have, under good checksums and
+// also in its snapshot file. A node of an earlier version may have been left like that.
+func (w *world) diverged(id uint64) *DB {
+	w.t.Helper()
+	db := w.restartWith(id, func() {
+		s, err := openStore(filepath.Join(w.home(id), treeDir), w.lastMarked(id), w.log)
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		rev := s.current.Load()
+		txn := rev.begin()
+		txn.set(hiddenKey([]byte("stray")), make([]byte, 9))
+		m := rev.mark
+		_, err = txn.commit(&pb.Mark{Index: m.Index, Term: m.Term, Prev: m.Prev, ConfState: m.ConfState})
+		if err = errors.Join(err, s.shut()); err != nil {
+			w.t.Fatal(err)
+		}
+	})
+	if err := db.snapshot(); err != nil {
+		w.t.Fatal(err)
+	}
+	return db
+}
+
+// lastMarked returns the index that the log of a stopped replica begins after.
+func (w *world) lastMarked(id uint64) uint64 {
+	w.t.Helper()
+	marks, _, err := scanLog(filepath.Join(w.home(id), logDir))
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return marks[len(marks)-1].GetIndex()
+}
+
+// TestOutvotedReplica: a replica that differs from the majority, follower or leader, gets its store
+// from the majority. Its watchers learn that they have to read everything again.
+func TestOutvotedReplica(t *testing.T) {
+	t.Parallel()
+	for _, leads := range []bool{false, true} {
+		t.Run(fmt.Sprint("leads=", leads), func(t *testing.T) {
+			bubble(t, 1, func(w *world) {
+				w.three()
+				db := w.diverged(3)
+				w.elect(db, leads)
+				watcher := db.WatchCommitted(0)
+				w.repairedOnce(db, db.incarnation.Load(), "differ from those of 2 of 3 replicas")
+				if db.node.leader.Load() == 3 {
+					t.Error("it leads")
+				}
+				if _, err := watcher.Next(w.t.Context()); !errors.Is(err, ErrLost) {
+					t.Errorf("watcher: %v", err)
+				}
+				w.restartWith(3, func() { _ = os.RemoveAll(filepath.Join(w.home(3), treeDir)) })
+				w.equal()
+			})
+		})
+	}
+}
+
+// TestDisputedStores: two replicas that differ both report it and go on. A third one decides.
+func TestDisputedStores(t *testing.T) {
+	t.Parallel()
+	bubble(t, 1, func(w *world) {
+		a, _, _ := w.three()
+		w.leave(2)
+		db := w.diverged(3)
+		w.until("both report a dispute", func() bool {
+			return a.storeHealth(1).Condition == StoreDisputed && a.storeHealth(3).Condition == StoreDisputed
+		})
+		w.set(db, "n", 1)
+		incarnation := db.incarnation.Load()
+		w.ready(w.open(2))
+		w.repairedOnce(db, incarnation, "differ from")
+		if h, _ := a.StoreHealth(); h != (StoreHealth{}) {
+			t.Errorf("the replica that was right: %+v", h)
+		}
+	})
+}
+
+// TestComparisonUnderLoad: replicas that batch their entries differently reach the same digests.
+func TestComparisonUnderLoad(t *testing.T) {
+	t.Parallel()
+	bubble(t, 1, func(w *world) {
+		w.hook = func(id uint64, point string) {
+			if id == 3 && point == "before badger commit" {
+				<-time.After(100 * time.Millisecond)
+			}
+		}
+		a, _, c := w.three()
+		for i := range 40 {
+			err := a.Commit(w.t.Context(), Who{}, func(tx *Tx) error {
+				return errors.Join(tx.SetDWord(Root, "n", uint32(i)), tx.AdvanceClusterTime(time.Duration(min(i, 30))*time.Second))
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		w.equal()
+		<-time.After(2 * disputeDelay)
+		want, _ := a.integrity.report()
+		if have, _ := c.integrity.report(); want.Index == 0 || have.Index != want.Index || have.Digest != want.Digest || have.Cause != "" {
+			t.Errorf("reports %v and %v", have, want)
+		}
+	})
+}
+
+func TestJudgeDigests(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		others   map[uint64]uint64 // this replica's digest is 7
+		replicas int
+		want     verdict
+	}{
+		{nil, 1, confirmed},
+		{nil, 3, undecided},
+		{map[uint64]uint64{2: 7}, 2, confirmed},
+		{map[uint64]uint64{2: 8}, 2, contested},
+		{map[uint64]uint64{2: 8}, 3, contested},
+		{map[uint64]uint64{2: 8, 3: 7}, 3, confirmed},
+		{map[uint64]uint64{2: 8, 3: 8}, 3, outvoted},
+		{map[uint64]uint64{2: 8, 3: 9}, 3, contested},
+		{map[uint64]uint64{2: 8, 3: 8, 4: 7}, 4, contested},
+		{map[uint64]uint64{2: 8, 3: 8}, 5, contested},
+		{map[uint64]uint64{2: 7}, 5, undecided},
+	} {
+		if have, _ := judgeDigests(7, c.others, c.replicas); have != c.want {
+			t.Errorf("%v of %d replicas: verdict %d, want %d", c.others, c.replicas, have, c.want)
+		}
+	}
+}
