@@ -156,6 +156,9 @@ func (s *service) Serve(rpc *msrpc.Call) error {
 	if err == nil {
 		err = f.handle()
 	}
+	if whole != nil && whole.Err() != nil { // the method may have taken a failed read for an absent value
+		err, c.kept = whole.Err(), false
+	}
 	return c.answer(f, err)
 }
 

@@ -60,7 +60,7 @@ type askable struct {
 	recent *recentLog
 	pid    int
 	now    func() time.Time
-	nodes  func() ([]nodeNote, error)
+	status func() (nodeStatus, error)
 }
 
 // logQuestion asks for the log of the last minutes; logAnswer is what comes back. clusctl knows both.
@@ -85,11 +85,11 @@ func (a *askable) Ask(ctx context.Context, question []byte) ([]byte, error) {
 	switch q.Kind {
 	case "log":
 	case "remarks":
-		nodes, err := a.nodes()
+		s, err := a.status()
 		if err != nil {
 			return nil, err
 		}
-		return json.Marshal(remarksOn(nodes))
+		return json.Marshal(s.remarks(a.now()))
 	default:
 		return a.Engine.Ask(ctx, question)
 	}

@@ -223,9 +223,8 @@ func serve(ctx context.Context, c *config, db *clusdb.DB, node *nodeEngine, svc 
 
 // newMethods makes the interfaces of the cluster.
 func newMethods(c *config, db *clusdb.DB, eng *engine.Engine, self clusdb.Node, logs *logs) ([]*msrpc.Interface, error) {
-	ask := &askable{eng, self.Name, logs.recent, os.Getpid(), time.Now, func() ([]nodeNote, error) {
-		s, e := statusOf(db, eng)
-		return s.Nodes, e
+	ask := &askable{eng, self.Name, logs.recent, os.Getpid(), time.Now, func() (nodeStatus, error) {
+		return statusOf(db, eng)
 	}}
 	interfaces, err := opnums.New(opnums.Config{
 		DB: db, Engine: ask, NodeName: self.Name, Version: self.Version, Logger: logs.of("opnums"), Audit: logs.audit,
@@ -292,7 +291,7 @@ func whoAmI(ctx context.Context, c *config, db *clusdb.DB) (self clusdb.Node, cl
 			return self, "", err
 		}
 	}
-	err = db.Local(func(tx *clusdb.Tx) (err error) {
+	find := func(tx *clusdb.Tx) (err error) {
 		if cluster, err = clusdb.ClusterName(tx); err != nil {
 			return err
 		}
@@ -307,8 +306,9 @@ func whoAmI(ctx context.Context, c *config, db *clusdb.DB) (self clusdb.Node, cl
 			}
 		}
 		return fail(exitConfig, "node.name: %s is not the name of this node in cluster %s, whose database is in %s", c.nodeName, cluster, c.databaseDir())
-	})
-	if err != nil && leaving(db) { // the others may need its vote yet
+	}
+	err = db.Patiently(ctx, func() error { return db.Local(find) }) // the store may be being rebuilt
+	if err != nil && leaving(db) {                                  // the others may need its vote yet
 		select {
 		case <-db.Done():
 			err = db.Err()
