@@ -31,6 +31,8 @@ fence:
   # device that is no longer written to, or a reboot. clusd status calls a node without either unfenced.
   # watchdog: /dev/watchdog
   self: none
+  # How long resources stay suspended while this node has no lease. Then they are killed. 0 turns suspension off.
+  suspend_limit: 60s
 
 rpc:
   # The port of the RPC interfaces, which clients find out from the endpoint

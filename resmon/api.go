@@ -37,6 +37,9 @@ type Options struct {
 	Node     uint32 // id of this node, for the guardian's report
 
 	StopBudget time.Duration // T_stop of the lease constants; 0 = 250 ms
+	// SuspendLimit is how long resources stay suspended without a run lease before they are killed. 0 is
+	// one minute; a negative value turns suspension off.
+	SuspendLimit time.Duration
 	// Adopt keeps what a previous run of clusd left running, if its guardian still lives; otherwise it is stopped.
 	Adopt bool
 
@@ -114,6 +117,8 @@ const (
 	Halting    // the guardian has begun to stop everything; Reason says why. Failures until Halted are of this, not of the resources. Resource is ""
 	Halted     // and has ended that, as far as it could. Resource is ""
 	Published  // the type has set read-only properties: Published has all that it has set
+	Suspended  // the guardian has frozen Resources because the run lease ends; Resumed or Halting follows
+	Resumed    // they run again, after Duration
 )
 
 // Event tells what became of a command or of a resource.
@@ -130,6 +135,10 @@ type Event struct {
 	Published         Properties
 	StatusInformation uint64 // bits of the property of that name
 	Host              int    // process id of the resource's host: MonitorProcessId
+
+	Resources []string      // of Suspended and Resumed
+	Duration  time.Duration // of Resumed
+	Spared    []string      // of Halting: the resources that are not stopped
 }
 
 // Status is the state of a Monitor.
@@ -140,6 +149,12 @@ type Status struct {
 	Locked    bool // the guardian's memory is locked
 	Hosts     []HostStatus
 	Leftovers []string // resources that could not be proved stopped
+
+	Suspended          []string      // resources that are suspended now
+	Suspensions        uint64        // since the monitor started
+	SuspendedTime      time.Duration // of all of them
+	LastSuspension     time.Time     // when the last one began
+	LastSuspensionTime time.Duration // how long it took, or has taken so far
 }
 
 // HostStatus describes a resource host.

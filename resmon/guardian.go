@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -38,7 +39,7 @@ func (m *Monitor) settings() guard.Settings {
 	return guard.Settings{
 		Version: guard.Version, Process: os.Getpid(), Dir: m.o.Dir, Program: m.o.Program, Node: m.o.Node, StopBudget: int64(m.o.StopBudget),
 		SelfFence: string(m.o.SelfFence), Watchdog: m.o.Watchdog, Peers: m.o.Peers, Alone: m.o.Alone, HostMemory: m.o.HostMemory,
-		HostArgs: m.o.HostArgs, Spare: m.o.Spare, Held: m.lease,
+		HostArgs: m.o.HostArgs, Spare: m.o.Spare, Held: m.lease, SuspendLimit: int64(m.o.SuspendLimit),
 	}
 }
 
@@ -134,9 +135,11 @@ func (m *Monitor) replaceIfEnded(g *guardian) {
 func (m *Monitor) halting(e guard.Ending) {
 	m.ending, m.endsBy = e.Reason, time.Now().Add(time.Duration(e.Within))
 	for _, h := range m.hosts { // their deaths may be noticed when it has ended
-		h.ending = e.Reason
+		if !slices.Contains(e.SparedHosts, h.name) {
+			h.ending = e.Reason
+		}
 	}
-	m.events.add(Event{Kind: Halting, Reason: e.Reason})
+	m.events.add(Event{Kind: Halting, Reason: e.Reason, Spared: e.Spared})
 }
 
 func (m *Monitor) fromGuardian(_ *guardian, msg link.Message) {
@@ -163,6 +166,11 @@ func (m *Monitor) fromGuardian(_ *guardian, msg link.Message) {
 		if msg.Decode(&e) == nil {
 			m.ended(e)
 		}
+	case guard.OpSuspended, guard.OpResumed, guard.OpCleanStop:
+		var h guard.Held
+		if msg.Decode(&h) == nil {
+			m.held(msg.Op, h)
+		}
 	case guard.OpLog:
 		var e guard.Log
 		if msg.Decode(&e) == nil {
@@ -177,10 +185,12 @@ func (m *Monitor) ended(e guard.Ended) {
 	defer m.mu.Unlock()
 	m.ending = ""
 	for _, r := range e.Results {
+		m.suspensions.end(r.ID)
 		s := m.slots[r.ID]
 		if s == nil {
 			continue
 		}
+		s.cleanStopEnd = time.Time{}
 		if r.Proved {
 			s.dirty, s.stuck, s.ran = false, false, nil
 		}

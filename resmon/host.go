@@ -149,7 +149,7 @@ func (h *host) take(s *pb.State, progress map[string]uint64) {
 			event.Kind, event.Text = Progress, s.GetProgressText()
 			m.events.add(event)
 			if slot.progress != nil {
-				slot.progress()
+				slot.progress(0)
 			}
 		}
 	}

@@ -44,6 +44,8 @@ type Monitor struct {
 	endsBy   time.Time // and when it has ended that at the latest
 	leaving  bool      // no command is carried out any more
 	closing  bool      // the end of the guardian is no loss
+
+	suspensions suspensions
 }
 
 // withDefaults fills in what Options leave open.
@@ -61,6 +63,7 @@ func (o Options) withDefaults() (Options, error) {
 	if o.StopBudget == 0 {
 		o.StopBudget = guard.DefaultStop
 	}
+	o.SuspendLimit = cmp.Or(o.SuspendLimit, guard.DefaultSuspendLimit)
 	if o.HostMemory == 0 {
 		o.HostMemory = 512 << 20
 	}
@@ -184,6 +187,7 @@ func (m *Monitor) readJournal(left []guard.Result) error {
 		s.dirty = true
 		if protojson.Unmarshal(e.Resource, ran) == nil {
 			s.ran = new(pb.ToResource(ran))
+			s.ran.Group, s.ran.StopTime = e.Group, time.Duration(e.StopTime)
 		}
 		if at < 0 && !s.online && e.Number != 0 { // it has failed, which was not dealt with to the end, or not even seen
 			if s.host == nil {
@@ -372,6 +376,7 @@ func (m *Monitor) Status() Status {
 		s.Unfenced = w.SelfFence == "" && (!w.Watchdog || w.Seconds == 0 || w.Seconds >= guard.SlowWatchdog)
 		s.Guardian, s.Cgroups, s.Locked = g.welcome.Process, g.welcome.Root.Cgroup != "", g.welcome.Locked
 	}
+	m.suspensions.show(&s)
 	count := map[*host]int{}
 	for id, slot := range m.slots {
 		if slot.host != nil {

@@ -32,21 +32,22 @@ type slot struct {
 	last    uint64                  // the highest number
 	answer  Event                   // to the last that was ended
 
-	host      *host   // in which it is open; nil is none
-	hungHosts []*host // that ran its code when they were killed, and hang in the kernel since: they may still do what they were told
-	refused   *host   // in which it is open yet, with others, and could not be stopped: the next clusd would take it for failed
-	alone     bool    // it has crashed or hung a host
-	suspect   bool    // or another one that ran beside it has: that is over when it goes offline in an orderly way
-	online    bool
-	adopted   bool      // it was online when this clusd came
-	number    uint64    // of the last Online that succeeded
-	dirty     bool      // something of it may run: it is in the journal, was found, or
-	doubt     bool      // neither, but a probe could not tell
-	stuck     bool      // and could not be proved stopped
-	ran       *Resource // as what it was brought online, or has taken since, and so has to be stopped; nil is not known
-	failure   string    // of what was online, not dealt with yet
-	failedAs  *pb.State // the last that said FAILED
-	progress  func()    // puts off the PendingTimeout that runs
+	host         *host   // in which it is open; nil is none
+	hungHosts    []*host // that ran its code when they were killed, and hang in the kernel since: they may still do what they were told
+	refused      *host   // in which it is open yet, with others, and could not be stopped: the next clusd would take it for failed
+	alone        bool    // it has crashed or hung a host
+	suspect      bool    // or another one that ran beside it has: that is over when it goes offline in an orderly way
+	online       bool
+	adopted      bool                      // it was online when this clusd came
+	number       uint64                    // of the last Online that succeeded
+	dirty        bool                      // something of it may run: it is in the journal, was found, or
+	doubt        bool                      // neither, but a probe could not tell
+	stuck        bool                      // and could not be proved stopped
+	ran          *Resource                 // as what it was brought online, or has taken since, and so has to be stopped; nil is not known
+	failure      string                    // of what was online, not dealt with yet
+	failedAs     *pb.State                 // the last that said FAILED
+	progress     func(delay time.Duration) // restarts the PendingTimeout that runs, after a delay
+	cleanStopEnd time.Time                 // the guardian is stopping it cleanly until then at the latest
 
 	text        string
 	public      Properties // what was told of Published last,
@@ -372,14 +373,14 @@ func (s *slot) mayRun() bool {
 	return s.dirty
 }
 
-// journal tells the guardian that something of the resource, as it is configured now, may run from now on, by the Online of a number.
-func (s *slot) journal(ctx context.Context, number uint64) error {
+// journal tells the guardian that something of the resource, configured as spec, may run from now on, by the Online of a number.
+func (s *slot) journal(ctx context.Context, spec Resource, number uint64) error {
 	g, err := s.m.guardianNow(ctx)
 	if err != nil {
 		return err
 	}
 	s.m.mu.Lock()
-	spec, lease, host := s.spec, s.m.lease, ""
+	lease, host := s.m.lease, ""
 	if s.host != nil {
 		host = s.host.name
 	}
@@ -393,7 +394,11 @@ func (s *slot) journal(ctx context.Context, number uint64) error {
 	if err != nil {
 		return err
 	}
-	e := guard.Entry{ID: s.id, Resource: json.RawMessage(b), Bare: s.m.o.Types.Contained(spec.Type), Host: host, Number: number}
+	kind, _ := s.m.o.Types.Find(spec.Type) // an unknown type is neither contained nor suspendable
+	e := guard.Entry{
+		ID: s.id, Resource: json.RawMessage(b), Bare: kind.Contained, Host: host, Number: number,
+		Group: spec.Group, Suspend: kind.Suspends(spec.Properties), StopTime: int64(spec.StopTime),
+	}
 	if err := g.link.Call(ctx, guard.OpStart, e, nil); err != nil {
 		return err
 	}

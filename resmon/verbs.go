@@ -32,7 +32,7 @@ func (s *slot) bringOnline(ctx context.Context, c Command) Event {
 	// host too, and an Online that comes late finds none. A host of after that would run what no journal has.
 	for _, step := range []func(context.Context) error{
 		s.open,
-		func(ctx context.Context) error { return s.journal(ctx, c.Number) },
+		func(ctx context.Context) error { return s.journal(ctx, c.Resource, c.Number) },
 		func(ctx context.Context) (err error) {
 			unbegun, err = s.pending(ctx, pb.Verb_ONLINE, c)
 			return err
@@ -83,7 +83,7 @@ func (s *slot) pending(ctx context.Context, verb pb.Verb, c Command) (proved boo
 	defer timer.Stop()
 	s.m.mu.Lock()
 	h := s.host
-	s.progress = func() { timer.Reset(limit) }
+	s.progress = func(delay time.Duration) { timer.Reset(delay + limit) }
 	s.m.mu.Unlock()
 	defer func() {
 		s.m.mu.Lock()
@@ -100,6 +100,7 @@ func (s *slot) pending(ctx context.Context, verb pb.Verb, c Command) (proved boo
 // takeOffline carries out Offline, and Terminate if that does not do it.
 func (s *slot) takeOffline(ctx context.Context, c Command) Event {
 	s.noLongerOnline()
+	s.awaitCleanStop(ctx)
 	if !s.mayRun() {
 		return Event{Kind: Stopped, Proved: true}
 	}
@@ -166,6 +167,7 @@ func (s *slot) forget(ctx context.Context) error {
 		s.m.mu.Unlock()
 		return err
 	}
+	s.m.suspensions.end(s.id)
 	refused := s.refused
 	s.dirty, s.stuck, s.ran, s.refused = false, false, nil, nil
 	s.m.mu.Unlock()
@@ -190,6 +192,7 @@ func (s *slot) stop(ctx context.Context, number uint64) (err error) {
 		s.stuck = err != nil && s.dirty
 		m.mu.Unlock()
 	}()
+	s.awaitCleanStop(ctx)
 	until := time.Now().Add(2 * limit)
 	for try := 0; ; try++ {
 		if !s.mayRun() {
@@ -391,14 +394,25 @@ func (s *slot) neverRan(ctx context.Context, err error) bool {
 // mount point that is changed meanwhile would else be looked for where it is not, and not be found.
 func (s *slot) configure(ctx context.Context) error {
 	s.m.mu.Lock()
-	h, number := s.host, s.number
+	h, number, spec := s.host, s.number, s.spec
+	var ran Resource
+	if s.dirty && s.ran != nil {
+		ran = *s.ran
+	}
 	s.m.mu.Unlock()
+	// The guardian's part counts at once: the planner relies on it when this command has succeeded.
+	if ran.ID != "" && (ran.Group != spec.Group || ran.StopTime != spec.StopTime) {
+		ran.Group, ran.StopTime = spec.Group, spec.StopTime
+		if err := s.journal(ctx, ran, number); err != nil {
+			return err
+		}
+	}
 	if h == nil {
 		return nil
 	}
 	r, err := s.call(ctx, h, pb.Verb_CONFIGURE, 0)
 	if err == nil && r.GetTaken() && s.mayRun() {
-		err = s.journal(s.m.ctx, number) // it has been taken, whatever cuts this short
+		err = s.journal(s.m.ctx, spec, number) // it has been taken, whatever cuts this short
 	}
 	return err
 }

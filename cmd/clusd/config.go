@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -47,6 +49,7 @@ type config struct {
 	folders      all.Folders
 	watchdog     string // device; "": none
 	selfFence    resmon.FenceAction
+	suspendLimit time.Duration // negative: resources are not suspended
 	metrics      metricsConfig
 	logFormat    string
 	logLevel     zerolog.Level
@@ -115,6 +118,11 @@ func configKeys() []configKey {
 				c.selfFence = resmon.FenceReboot
 			}
 			return v == "none" || v == string(resmon.FenceReboot)
+		}},
+		{"fence.suspend_limit", "60s", false, "0 (never suspend) or a time up to 1h, such as 90s", func(c *config, v string) bool {
+			limit, err := time.ParseDuration(v)
+			c.suspendLimit = cmp.Or(limit, -1)
+			return err == nil && limit >= 0 && limit <= time.Hour
 		}},
 		{"rpc.port", "3346", false, allowedPort, func(c *config, v string) bool {
 			return setPort(&c.rpcPort, v)

@@ -106,7 +106,7 @@ func (c *config) monitorOptions() (resmon.Options, error) {
 	}
 	types, err := all.New(c.folders)
 	return resmon.Options{
-		Dir: dir, Spare: filepath.Dir(dir) != c.dir, Types: types, SelfFence: c.selfFence, Watchdog: c.watchdog,
+		Dir: dir, Spare: filepath.Dir(dir) != c.dir, Types: types, SelfFence: c.selfFence, SuspendLimit: c.suspendLimit, Watchdog: c.watchdog,
 		HostArgs: []string{"--" + ocfFlag + "=" + c.folders.OCF, "--" + typesFlag + "=" + c.folders.Plugin},
 	}, err
 }

@@ -24,17 +24,18 @@ const (
 	cutTime  = 100 * time.Millisecond
 )
 
-// cut cuts off the file systems that resources have mounted if the lease is over. Before that they are unmounted as usual, and where there is no other node.
+// cut shuts down the file systems of the resources whose time is over. Until then, and on the only
+// node of a cluster, they are unmounted as usual.
 func (g *guardian) cut() {
 	g.mu.Lock()
-	left, alone, entries, stopping := remaining(g.lease.Until)-cutAhead, g.Alone, sorted(g.entries), g.stopping
-	g.mu.Unlock()
-	if left > 0 && stopping { // the lease was renewed meanwhile
+	entries := slices.DeleteFunc(sorted(g.entries), func(e Entry) bool {
+		due, _ := g.due(e.ID)
+		return g.Alone || remaining(due) > cutAhead
+	})
+	if left := remaining(g.lease.Until) - cutAhead; left > 0 && g.stopping { // the lease was renewed meanwhile
 		time.AfterFunc(left, g.cut)
 	}
-	if left > 0 || alone {
-		return
-	}
+	g.mu.Unlock()
 	var wg sync.WaitGroup
 	for _, e := range entries {
 		points := e.mounts()

@@ -158,6 +158,3 @@ func inPIDNamespace() bool {
 	var s unix.Stat_t
 	return unix.Stat("/proc/self/ns/pid", &s) == nil && s.Ino != initialInode
 }
-
-// due returns the instant by which a resource must have stopped, and whether it runs. g.mu is held.
-func (g *guardian) due(string) (at int64, runs bool) { return g.lease.Until, true }

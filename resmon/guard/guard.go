@@ -17,7 +17,6 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime/debug"
-	"slices"
 	"sync"
 	"time"
 
@@ -62,6 +61,7 @@ type guardian struct {
 	reaper   *reaper
 	alarm    *alarm
 	logs     chan Log
+	reviews  chan struct{}   // holds a token when the loop should look at the holds again
 	left     chan *link.Conn // links to clusd that have ended
 	quit     chan struct{}   // closed when clusd has asked for the end
 	quitting sync.Once
@@ -77,7 +77,7 @@ type guardian struct {
 	writes   sync.Mutex     // held while the journal is written, for as long as the disk takes; before mu
 	clearing sync.WaitGroup // what takes stopped resources out of the journal
 
-	mu       sync.Mutex // guards what follows, StopBudget, SelfFence, HostArgs and Alone
+	mu       sync.Mutex // guards what follows, StopBudget, SuspendLimit, SelfFence, HostArgs and Alone
 	watchdog *watchdog  // or nil
 	begun    bool       // the first Settings are here
 	ready    bool       // and what they say is done
@@ -93,6 +93,11 @@ type guardian struct {
 	over     bool  // clusd has asked for the end, or is gone for good: nothing starts any more
 	fired    bool  // a watchdog is about to reset the machine
 	killed   []int // hosts that hung in the kernel when all were killed last
+
+	holds      map[string]*hold // of entries whose lease has ended
+	lastUntil  int64            // the end of the last lease; unlike lease.Until it survives the end of the incarnation
+	turn       uint64           // numbers suspensions and resumptions for the hosts
+	cleanStops int              // in progress
 }
 
 // hosting is a host that is being started, or has been once ready is closed.
@@ -113,7 +118,7 @@ func newGuardian(o Options) (*guardian, error) {
 	}
 	g := &guardian{
 		options: o, reaper: r, alarm: a, logs: make(chan Log, 256), left: make(chan *link.Conn, 16), quit: make(chan struct{}), looking: make(chan struct{}, 1),
-		entries: map[string]*Entry{}, hosts: map[string]*hosting{}, server: -1,
+		reviews: make(chan struct{}, 1), entries: map[string]*Entry{}, hosts: map[string]*hosting{}, server: -1,
 	}
 	if o.Reboot == nil {
 		g.options.Reboot = g.reset
@@ -156,6 +161,8 @@ func (g *guardian) loop() error {
 			}
 			cut, next = 0, time.Time{}
 			again = g.leaseEnds()
+		case <-g.reviews:
+			again = g.leaseEnds()
 		case <-again:
 			busy, others := g.clusdStops()
 			if busy && time.Now().Before(next) {
@@ -186,24 +193,6 @@ const (
 )
 
 const leaseOver = "the run lease ends" // why everything is stopped then
-
-// leaseEnds stops everything if the run lease is about to end indeed. It returns when to look again, nil if nothing is left.
-func (g *guardian) leaseEnds() (again <-chan time.Time) {
-	g.mu.Lock()
-	due := g.ready && g.lease.Until-g.StopBudget <= Now()
-	running, detached := len(g.entries) > 0, g.detached && !g.over // one that was told to stop ends by that
-	g.mu.Unlock()
-	if !due {
-		return nil
-	}
-	if running && slices.ContainsFunc(g.stopAll(leaseOver, g.deadline()), unproved) {
-		again = time.After(endAgain)
-	}
-	if detached {
-		g.left <- nil
-	}
-	return again
-}
 
 // deadline is when what begins to stop now has to be stopped: by the end of the lease, if that still holds. The other nodes start nothing
 // before it, or before they are told that all is stopped; so a slow stop may have all of it once clusd is dead. A clusd that lives renews
@@ -250,6 +239,7 @@ func (g *guardian) end(reason string) error {
 		defer close(told)
 		g.tellServerDead()
 	}()
+	g.stopGently(reason)
 	if g.stopUntilDone(reason, g.deadline()) {
 		g.tellStopped()
 	}
@@ -388,7 +378,7 @@ func (g *guardian) hello(l *link.Conn, s Settings) (*Welcome, error) {
 	if first { // before leases come
 		g.Settings, g.lease.Until = s, cmp.Or(g.lease.Until, s.Held.Until) // what was told since is newer
 	}
-	g.clusd, g.begun, g.detached, g.HostArgs = l, true, false, s.HostArgs
+	g.clusd, g.begun, g.detached, g.HostArgs, g.SuspendLimit = l, true, false, s.HostArgs, s.SuspendLimit
 	g.mu.Unlock()
 	w := &Welcome{Version: Version, Process: os.Getpid(), Locked: g.locked}
 	var err error
@@ -511,53 +501,4 @@ func (g *guardian) listen() error {
 		}
 	}()
 	return nil
-}
-
-// logNew is log for what is tried again and again: of the same lease and resources it says the same once.
-func (g *guardian) logNew(level, text, resources string, fields map[string]string) {
-	g.mu.Lock()
-	of := fmt.Sprint(g.lease, resources)
-	g.mu.Unlock()
-	if last, _ := g.said.Swap(text, of); last != of {
-		g.log(level, text, fields)
-	}
-}
-
-// log tells clusd, and the file in the directory, without ever waiting.
-func (g *guardian) log(level, text string, fields map[string]string) {
-	entry := Log{level, text, fields}
-	select {
-	case g.logs <- entry:
-	default: // the disk hangs
-	}
-	g.notify(OpLog, entry)
-}
-
-func (g *guardian) notify(op string, body any) {
-	g.mu.Lock()
-	l := g.clusd
-	g.mu.Unlock()
-	if l != nil {
-		_ = l.Notify(op, body) // if clusd is gone, that is seen elsewhere
-	}
-}
-
-// maxLog is the size from which the log file begins anew, in octets.
-const maxLog = 1 << 20
-
-func (g *guardian) writeLogs() {
-	f, err := os.OpenFile(filepath.Join(g.Dir, "guardian.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY|unix.O_CLOEXEC, 0o600)
-	if err != nil {
-		return
-	}
-	out := json.NewEncoder(f)
-	for entry := range g.logs {
-		if s, err := f.Stat(); err == nil && s.Size() > maxLog {
-			_ = f.Truncate(0)
-		}
-		_ = out.Encode(struct { // a full disk must not stop the guardian
-			Time time.Time
-			Log
-		}{time.Now(), entry})
-	}
 }

@@ -26,13 +26,21 @@ func (g *guardian) setLease(l Lease) error {
 		g.mu.Unlock()
 		return nil
 	}
-	g.lease = l
+	lapsed := Now() >= g.lease.Until-g.StopBudget || l.Incarnation != g.lease.Incarnation
+	if g.lease = l; l.Until != 0 {
+		g.lastUntil = l.Until
+	} else {
+		g.lastUntil = min(g.lastUntil, Now())
+	}
 	if l.StopBudget != 0 {
 		// Leases may have become shorter, and clusd not know it yet: by what it says, everything would be stopped at once.
 		g.StopBudget = min(l.StopBudget, max(int64(DefaultStop), (l.Until-Now())/2))
 	}
 	begin := l.Until - g.StopBudget
 	g.mu.Unlock()
+	if lapsed {
+		g.review()
+	}
 	return g.alarm.set(begin)
 }
 
@@ -83,7 +91,13 @@ func (g *guardian) enter(id string, change func(old *Entry) (Entry, error)) erro
 	if err = g.mayBegin(); err == nil && g.entries[id] != old {
 		err = errStopping // and has ended that
 	}
+	if err == nil && g.groupSpared(e.Group) && (old == nil || old.Number != e.Number || old.StopTime != e.StopTime) {
+		err = errLeaseOver // for this group it still is
+	}
 	if err == nil {
+		if old != nil && old.Number != e.Number { // a new run
+			delete(g.holds, id)
+		}
 		g.entries[id] = &e
 	}
 	there := g.entries[id] != nil
@@ -110,10 +124,11 @@ func (g *guardian) mayBegin() error {
 
 func (g *guardian) forget(id string) error {
 	g.mu.Lock()
-	if !g.stopping { // else it will be looked at anyway
-		delete(g.entries, id)
-	}
+	held := (!g.stopping || g.spared(id)) && g.drop(id) // a purge looks at its own entries anyway
 	g.mu.Unlock()
+	if held {
+		_ = g.thaw(id) // it is empty, so nothing waits for this
+	}
 	return g.unlist(id)
 }
 

@@ -106,14 +106,18 @@ func (r *reaper) await(hosts []int, end time.Time) error {
 	}
 }
 
-// killAll kills all hosts and returns when they are reaped, or after a time: one may wait for a device.
-func (r *reaper) killAll(limit time.Duration) {
+// killAll kills all hosts except the spared ones. It returns when they are reaped, or after limit,
+// because one may be waiting for a device.
+func (r *reaper) killAll(limit time.Duration, spared ...int) {
 	for end := time.Now().Add(limit); ; time.Sleep(time.Millisecond) {
 		r.mu.Lock()
+		left := 0
 		for pid := range r.hosts {
-			_ = unix.Kill(pid, unix.SIGKILL)
+			if !slices.Contains(spared, pid) {
+				_ = unix.Kill(pid, unix.SIGKILL)
+				left++
+			}
 		}
-		left := len(r.hosts)
 		r.mu.Unlock()
 		if left == 0 || !time.Now().Before(end) {
 			return

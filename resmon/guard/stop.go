@@ -27,9 +27,19 @@ const (
 	hungTime  = time.Second
 )
 
-// stopAll stops everything that the journal holds, in the time until the deadline if that can be done, and says what became of
-// it. What cannot be proved stopped by the deadline fences the node, and stays in the journal.
+// stopAll stops every resource of the journal by force, including those that are suspended or are
+// stopping cleanly.
 func (g *guardian) stopAll(reason string, deadline int64) []Result {
+	g.mu.Lock()
+	g.doomAll()
+	g.mu.Unlock()
+	return g.stopUnspared(reason, deadline)
+}
+
+// stopUnspared stops by force the resources that are neither suspended nor stopping cleanly, and
+// returns what became of them. A resource that is not proved stopped by the deadline fences the node,
+// and stays in the journal.
+func (g *guardian) stopUnspared(reason string, deadline int64) []Result {
 	g.mu.Lock()
 	until := g.lease.Until
 	g.mu.Unlock()
@@ -41,32 +51,38 @@ func (g *guardian) stopAll(reason string, deadline int64) []Result {
 	}
 	g.stops.Lock()
 	defer g.stops.Unlock()
-	g.mu.Lock()
-	g.stopping = true
-	entries := sorted(g.entries)
-	g.mu.Unlock()
-	g.notify(OpEnding, Ending{reason, int64(stopTime(entries, deadline))})
 	begun := Now()
-
-	proved := g.stopInHosts(entries, deadline)
+	p := g.beginPurge(reason, deadline)
+	proved, err := g.stopInHosts(p, deadline)
+	if err != nil {
+		g.log("warn", "a resource host hangs, so the suspended and stopping resources are killed too", map[string]string{"error": err.Error()})
+		g.mu.Lock()
+		g.doomAll()
+		g.mu.Unlock()
+		p = g.beginPurge(reason, deadline)
+	}
+	entries := p.entries
 	// No host may start anything after this. What those types could not stop in time ends now: on a busy machine a fresh host for it may
 	// start only after the deadline. And again when the hosts are dead, for which a lease does not wait: one may wait for a device.
 	for _, wait := range []time.Duration{0, min(time.Second, remaining(deadline)/2)} {
-		g.reaper.killAll(wait)
-		g.root.Strike()
+		g.killUnspared(p, wait)
 	}
-	killed := g.reaper.alive()
+	killed := slices.DeleteFunc(g.reaper.alive(), func(pid int) bool { return slices.Contains(p.sparedProcesses(), pid) })
 	g.killOrphans(entries, deadline)
 	results := g.stopEach(entries, proved, g.dead(killed), deadline)
-	_ = g.root.RemoveAll() // before anything may start again; what is not empty is not proved
+	g.removeScopes(p)
 	g.mu.Lock()
-	left := len(g.entries)
+	left := len(g.unspared())
 	g.stopping, g.killed = false, killed
 	if g.clusd != nil { // under the lock: clusd must not take this for the end of what it may start from here on
 		_ = g.clusd.Notify(OpEnded, Ended{reason, results}) // if it is gone, that is seen elsewhere
 	}
 	g.mu.Unlock()
-	g.logNew("warn", "stopped everything", fmt.Sprint(reason, len(entries), left), map[string]string{
+	text := "stopped everything"
+	if len(p.spared) > 0 {
+		text = "stopped the resources that are neither suspended nor stopping cleanly"
+	}
+	g.logNew("warn", text, fmt.Sprint(reason, len(entries), left), map[string]string{
 		"reason": reason, "resources": fmt.Sprint(len(entries)), "left": fmt.Sprint(left),
 		"took": time.Duration(Now() - begun).String(), "before_deadline": remaining(deadline).String(),
 	})
@@ -75,7 +91,7 @@ func (g *guardian) stopAll(reason string, deadline int64) []Result {
 
 // killOrphans kills what has left the control groups, before fresh hosts start anything. What waits for a device must not take the time of the others.
 func (g *guardian) killOrphans(entries []Entry, deadline int64) {
-	ctx, cancel := context.WithTimeout(context.Background(), max(min(hungTime, remaining(deadline)/4), 50*time.Millisecond))
+	ctx, cancel := context.WithTimeout(context.Background(), max(min(hungTime, remaining(deadline)/4), minStep))
 	defer cancel()
 	g.orphans, g.unseen = g.root.KillOrphans(ctx, g.reaper.alive, idsOf(entries)...)
 	var lost []*scope.Scope
@@ -169,7 +185,7 @@ func (g *guardian) stopEach(entries []Entry, proved map[string]bool, dead func(E
 			return
 		}
 		g.mu.Lock()
-		delete(g.entries, e.ID)
+		g.drop(e.ID)
 		g.mu.Unlock()
 	})
 	g.clearing.Go(func() {
@@ -189,7 +205,7 @@ func unproved(r Result) bool { return !r.Proved }
 func (g *guardian) clusdStops() (busy bool, others []Entry) {
 	hosts, starting := g.liveHosts()
 	g.mu.Lock()
-	entries := sorted(g.entries)
+	entries := g.unspared()
 	g.mu.Unlock()
 	var running []string
 	for _, h := range hosts {
@@ -269,36 +285,57 @@ func tryTime(deadline int64) time.Duration {
 	return left - min(left*4/10, freshTime)
 }
 
-// stopInHosts kills what is in the scopes of bare entries, and has the running hosts terminate the others, in one try. It returns what is
-// proved stopped by the hosts.
-func (g *guardian) stopInHosts(entries []Entry, deadline int64) map[string]bool {
+// stopInHosts kills the processes of the purge's bare entries, and has the running hosts terminate
+// the others in one try. It returns the entries that the hosts have proved stopped, and the error of
+// stopInSparedHosts.
+func (g *guardian) stopInHosts(p *purge, deadline int64) (map[string]bool, error) {
+	for _, e := range p.entries {
+		g.strike(e) // all of them before any is waited for
+	}
+	var inOthers map[string]bool
+	var wg sync.WaitGroup
+	wg.Go(func() { inOthers = g.stopAllInHosts(p, deadline) })
+	proved, err := g.stopInSparedHosts(p, deadline)
+	wg.Wait()
+	maps.Copy(proved, inOthers)
+	for id, h := range p.holds {
+		proved[id] = proved[id] || h.proved
+	}
+	return proved, err
+}
+
+// stopAllInHosts has the hosts that are about to be killed terminate all their resources.
+func (g *guardian) stopAllInHosts(p *purge, deadline int64) map[string]bool {
 	others, of := false, map[string]string{} // hosts, by resource
-	for _, e := range entries {
-		of[e.ID] = e.Host
-		if !e.Bare {
-			others = true // its terminate verb may run in its scope: that is the host's to kill
-		} else if s, err := g.root.Scope(e.ID, nil); err == nil {
-			s.Strike() // all of them before any is waited for
+	for _, e := range p.entries {
+		if p.hosts[e.Host] == 0 {
+			of[e.ID], others = e.Host, others || !e.Bare && !p.holds[e.ID].proved
 		}
 	}
 	proved := map[string]bool{}
 	if !others {
 		return proved
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), max(tryTime(deadline), 50*time.Millisecond))
+	ctx, cancel := context.WithTimeout(context.Background(), max(tryTime(deadline), minStep))
 	defer cancel()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	hosts, _ := g.readyHosts()
 	for _, h := range hosts {
+		if p.hosts[h.Name] != 0 {
+			continue
+		}
 		wg.Go(func() {
-			r, err := h.client.StopAll(ctx, &pb.StopAllRequest{})
+			r, err := h.client.StopAll(ctx, &pb.StopAllRequest{Spared: p.spared})
 			if err != nil {
 				return // it is dead or hangs; it gets killed
 			}
 			mu.Lock()
 			defer mu.Unlock()
 			for _, s := range r.GetStopped() {
+				if _, ours := of[s.GetId()]; !ours {
+					continue
+				}
 				others, seen := proved[s.GetId()] // it may be open in a host that it has left, too
 				proved[s.GetId()] = s.GetProved() && (others || !seen) && (of[s.GetId()] == "" || of[s.GetId()] == h.Name)
 			}
@@ -411,75 +448,6 @@ func (g *guardian) stopUntilDone(reason string, deadline int64) bool {
 	return false
 }
 
-// stopLeft stops what the journal of an earlier guardian holds, and whatever is in its scopes.
-func (g *guardian) stopLeft(entries []Entry) ([]Result, error) {
-	active := map[string]bool{}
-	g.mu.Lock()
-	for _, e := range entries {
-		if e.Bare && g.root.Cgroup != "" { // others are proved by their Terminate; without control groups the scope itself is found by its mark
-			e.lost, _ = g.root.Scope(e.ID, nil) // of what has no valid id nothing runs
-		}
-		g.entries[e.ID] = &e
-	}
-	if g.Held.Incarnation != 0 {
-		g.fenceInTime()
-	}
-	g.mu.Unlock()
-	for _, e := range entries {
-		if s, err := g.root.Scope(e.ID, nil); err == nil {
-			empty, err := s.Empty()
-			active[e.ID] = err != nil || !empty
-		}
-	}
-	results := g.stopAll("left by an earlier guardian", Now()+int64(freshTime))
-	g.killHelpers(entries)
-	var running []string
-	for _, r := range results {
-		if !r.Proved {
-			running = append(running, r.ID)
-		}
-	}
-	// The journal comes before the scope, so nothing else should be here but what has only looked at a resource. That may hang at a disk for as long as
-	// that is dead. Its control group tells that it is of no resource of the journal; without one nothing does.
-	limit := freshTime
-	if g.root.Cgroup != "" {
-		limit = hungTime
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), limit) // of its own: stopAll may have taken as long
-	defer cancel()
-	if err := g.root.KillRest(ctx, running...); err != nil {
-		if g.root.Cgroup == "" {
-			return nil, err
-		}
-		g.log("warn", "programs that have looked at resources do not end", map[string]string{"error": err.Error()})
-	}
-	for i, r := range results {
-		if r.Proved && active[r.ID] {
-			results[i].Reason = "processes of it were still running"
-		}
-	}
-	return results, nil
-}
-
-// killHelpers kills what types that are proved by their Terminate have started outside of their control groups, by su for example: it may go on to
-// start what was stopped. No disk waits for a look that hangs.
-func (g *guardian) killHelpers(entries []Entry) {
-	var scopes []*scope.Scope
-	for _, e := range entries {
-		if s, err := g.root.Scope(e.ID, nil); err == nil && !e.Bare && g.root.Cgroup != "" { // without them KillRest looks for marks
-			scopes = append(scopes, s)
-		}
-	}
-	if len(scopes) == 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), hungTime)
-	defer cancel()
-	if err := g.killLost(ctx, scopes...); err != nil {
-		g.log("warn", "it is not known whether programs that have left the control groups of their resources have ended", map[string]string{"error": err.Error()})
-	}
-}
-
 // LastStop is how long OpStop tries. Who asks renews its lease meanwhile, so that no other node starts anything; when it does not, the first
 // try ends with the lease.
 const LastStop = 50 * time.Second
@@ -491,6 +459,9 @@ func (g *guardian) stopAndQuit(l *link.Conn, m link.Message) {
 	ready := g.ready
 	g.over, g.detached = true, true // the end of the link that follows is no death
 	g.mu.Unlock()
+	if ready {
+		g.stopGently("clusd stops")
+	}
 	var e Ended
 	for last := Now() + int64(LastStop); ready; {
 		e = Ended{"clusd stops", g.stopAll("clusd stops", g.deadline())}
@@ -507,11 +478,4 @@ func (g *guardian) stopAndQuit(l *link.Conn, m link.Message) {
 	case <-time.After(time.Second):
 	}
 	close(g.quit)
-}
-
-// removers end the things that hosts register, by kind. One that is not there any more is no error.
-var removers = map[string]func(context.Context, string) error{
-	"mount":   removeMount,
-	"address": removeAddress,
-	"loop":    removeLoop,
 }

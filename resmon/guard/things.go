@@ -78,3 +78,10 @@ func removeAddress(_ context.Context, value string) error {
 	}
 	return nil
 }
+
+// removers end the things that hosts register, by kind. One that is not there any more is no error.
+var removers = map[string]func(context.Context, string) error{
+	"mount":   removeMount,
+	"address": removeAddress,
+	"loop":    removeLoop,
+}

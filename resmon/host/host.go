@@ -163,7 +163,17 @@ func (s *server) Call(ctx context.Context, in *pb.CallRequest) (*pb.CallResult, 
 	if r == nil {
 		return nil, status.Errorf(codes.NotFound, "resource %s is not open in this host", in.GetId())
 	}
+	if in.GetVerb() != pb.Verb_SETTLE {
+		r.busy.Add(1)
+		defer r.busy.Add(-1)
+	}
 	switch in.GetVerb() {
+	case pb.Verb_SETTLE:
+		return answer(false, false, r.settle(ctx, in.GetNumber())), nil
+	case pb.Verb_SUSPEND:
+		return answer(false, false, r.suspend(ctx, in.GetNumber())), nil
+	case pb.Verb_RESUME:
+		return answer(false, false, r.resume(ctx, in.GetNumber())), nil
 	case pb.Verb_ONLINE:
 		err := r.online(ctx, in.GetNumber(), in.GetIn())
 		return answer(false, err != nil && r.idle(), err), nil
@@ -269,12 +279,12 @@ func (s *server) close(ctx context.Context, r *resource) error {
 
 // StopAll terminates everything, and refuses to bring anything online from then on. But what is in scopes alone the guardian has killed, and proves
 // stopped itself: to look for that here, too, would take the time of the others.
-func (s *server) StopAll(ctx context.Context, _ *pb.StopAllRequest) (*pb.StopAllResult, error) {
+func (s *server) StopAll(ctx context.Context, in *pb.StopAllRequest) (*pb.StopAllResult, error) {
 	s.mu.Lock()
 	s.stopping = true
 	all := s.all()
 	s.mu.Unlock()
-	all = slices.DeleteFunc(all, (*resource).contained)
+	all = slices.DeleteFunc(all, func(r *resource) bool { return r.contained() || slices.Contains(in.GetSpared(), r.id) })
 	out := &pb.StopAllResult{Stopped: make([]*pb.Stopped, len(all))}
 	// What depends on a resource goes first: a script may lie on its disk. That takes half of the time at most, and nothing of what is left when the
 	// lease is about to end.

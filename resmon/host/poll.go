@@ -51,7 +51,7 @@ func newPoller() *poller {
 
 // intervals returns how often a resource is polled; 0 is never. r.mu is held.
 func (r *resource) intervals() (looks, is time.Duration) {
-	if r.phase != pb.Phase_ON || r.spec.Maintenance {
+	if r.phase != pb.Phase_ON || r.spec.Maintenance || r.suspended {
 		return 0, 0
 	}
 	looks, is = r.spec.LooksAlive, r.spec.IsAlive

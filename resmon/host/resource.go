@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"clusd/resmon/guard"
@@ -30,7 +31,9 @@ type resource struct {
 	id     string
 	scope  types.Scope
 
-	turn sync.Mutex // held by Online and Offline, and by whoever replaces the instance
+	turn   sync.Mutex   // held by Online and Offline, and by whoever replaces the instance
+	starts sync.RWMutex // held for reading while a program starts in the scope; taken before mu
+	busy   atomic.Int32 // calls in progress
 
 	mu       sync.Mutex // guards what follows; never held while code of the type runs
 	instance types.Instance
@@ -54,6 +57,9 @@ type resource struct {
 	hung     bool
 	looksOff bool
 	round    uint64 // of polls; changes when those that are planned no longer count
+
+	suspended bool
+	lastHold  uint64 // the highest number of a suspension or resumption
 }
 
 var _ types.Env = (*resource)(nil)
@@ -205,7 +211,9 @@ func (r *resource) reopen() error {
 
 // offline stops the resource in an orderly way. Only a proof makes it IDLE.
 func (r *resource) offline(ctx context.Context, number uint64, in []byte) error {
-	r.turn.Lock()
+	if err := r.lockResumed(ctx); err != nil {
+		return err
+	}
 	defer r.turn.Unlock()
 	ctx, end, err := r.begin(ctx, number, in)
 	if err != nil {
@@ -263,6 +271,9 @@ func (r *resource) terminateOnce(ctx context.Context, instance types.Instance) e
 	defer done()
 	ctx, cancel := types.Sooner(ctx, errLate)
 	defer cancel()
+	if err := r.killSuspended(ctx); err != nil {
+		return err
+	}
 	early, cancel := types.Sooner(ctx, errLate)
 	defer cancel()
 	return errors.Join(instance.Terminate(early), r.scope.Kill(ctx))
@@ -318,7 +329,9 @@ func (r *resource) configure(ctx context.Context, spec types.Resource) error {
 	if !r.respecify(spec) {
 		return nil
 	}
-	r.turn.Lock() // so that nothing replaces or stops the instance meanwhile
+	if err := r.lockResumed(ctx); err != nil { // so that nothing replaces or stops the instance meanwhile
+		return err
+	}
 	defer r.turn.Unlock()
 	r.mu.Lock()
 	able, ok := r.instance.(types.Reloader)
@@ -448,7 +461,7 @@ func (r *resource) Input() []byte {
 }
 
 // Scope is where the processes of the resource belong.
-func (r *resource) Scope() types.Scope { return r.scope }
+func (r *resource) Scope() types.Scope { return gatedScope{r.scope, r} }
 
 // Register tells the guardian of a thing, and returns when that is in the journal.
 func (r *resource) Register(kind, value string) error {

@@ -35,19 +35,26 @@ const (
 	Verb_CLOSE        Verb = 5
 	Verb_CHECK        Verb = 6
 	Verb_CONFIGURE    Verb = 7
+	// The guardian sends the next three. Its numbers for SUSPEND and RESUME rise.
+	Verb_SUSPEND Verb = 8 // end polls and all activity outside of the scope, which the guardian then freezes
+	Verb_RESUME  Verb = 9
+	Verb_SETTLE  Verb = 10 // bar the commands up to the number, and wait until no call is in progress
 )
 
 // Enum value maps for Verb.
 var (
 	Verb_name = map[int32]string{
-		0: "VERB_UNKNOWN",
-		1: "OPEN",
-		2: "ONLINE",
-		3: "OFFLINE",
-		4: "TERMINATE",
-		5: "CLOSE",
-		6: "CHECK",
-		7: "CONFIGURE",
+		0:  "VERB_UNKNOWN",
+		1:  "OPEN",
+		2:  "ONLINE",
+		3:  "OFFLINE",
+		4:  "TERMINATE",
+		5:  "CLOSE",
+		6:  "CHECK",
+		7:  "CONFIGURE",
+		8:  "SUSPEND",
+		9:  "RESUME",
+		10: "SETTLE",
 	}
 	Verb_value = map[string]int32{
 		"VERB_UNKNOWN": 0,
@@ -58,6 +65,9 @@ var (
 		"CLOSE":        5,
 		"CHECK":        6,
 		"CONFIGURE":    7,
+		"SUSPEND":      8,
+		"RESUME":       9,
+		"SETTLE":       10,
 	}
 )
 
@@ -1012,6 +1022,7 @@ func (x *State) GetPublishedBy() uint64 {
 
 type StopAllRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Spared        []string               `protobuf:"bytes,1,rep,name=spared,proto3" json:"spared,omitempty"` // resources to leave alone: they may be open here and run in another host
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1044,6 +1055,13 @@ func (x *StopAllRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use StopAllRequest.ProtoReflect.Descriptor instead.
 func (*StopAllRequest) Descriptor() ([]byte, []int) {
 	return file_pb_host_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *StopAllRequest) GetSpared() []string {
+	if x != nil {
+		return x.Spared
+	}
+	return nil
 }
 
 type StopAllResult struct {
@@ -1236,14 +1254,15 @@ const file_pb_host_proto_rawDesc = "" +
 	" \x01(\bR\asettled\x12,\n" +
 	"\bresource\x18\v \x01(\v2\x10.resmon.ResourceR\bresource\x12.\n" +
 	"\tpublished\x18\f \x03(\v2\x10.resmon.PropertyR\tpublished\x12!\n" +
-	"\fpublished_by\x18\r \x01(\x04R\vpublishedBy\"\x10\n" +
-	"\x0eStopAllRequest\":\n" +
+	"\fpublished_by\x18\r \x01(\x04R\vpublishedBy\"(\n" +
+	"\x0eStopAllRequest\x12\x16\n" +
+	"\x06spared\x18\x01 \x03(\tR\x06spared\":\n" +
 	"\rStopAllResult\x12)\n" +
 	"\astopped\x18\x01 \x03(\v2\x0f.resmon.StoppedR\astopped\"G\n" +
 	"\aStopped\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06proved\x18\x02 \x01(\bR\x06proved\x12\x14\n" +
-	"\x05error\x18\x03 \x01(\tR\x05error*o\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error*\x94\x01\n" +
 	"\x04Verb\x12\x10\n" +
 	"\fVERB_UNKNOWN\x10\x00\x12\b\n" +
 	"\x04OPEN\x10\x01\x12\n" +
@@ -1253,7 +1272,13 @@ const file_pb_host_proto_rawDesc = "" +
 	"\tTERMINATE\x10\x04\x12\t\n" +
 	"\x05CLOSE\x10\x05\x12\t\n" +
 	"\x05CHECK\x10\x06\x12\r\n" +
-	"\tCONFIGURE\x10\a*Q\n" +
+	"\tCONFIGURE\x10\a\x12\v\n" +
+	"\aSUSPEND\x10\b\x12\n" +
+	"\n" +
+	"\x06RESUME\x10\t\x12\n" +
+	"\n" +
+	"\x06SETTLE\x10\n" +
+	"*Q\n" +
 	"\x05Phase\x12\x11\n" +
 	"\rPHASE_UNKNOWN\x10\x00\x12\b\n" +
 	"\x04IDLE\x10\x01\x12\v\n" +

@@ -8,13 +8,13 @@ import (
 // Generic returns the types of this package.
 func Generic() []Kind {
 	kinds := []Kind{
-		{Code: application{}, Info: Info{Name: "Generic Application", Contained: true, Check: checkApplication, Properties: []Property{
+		{Code: application{}, Info: Info{Name: "Generic Application", Contained: true, Suspendable: true, Check: checkApplication, Properties: []Property{
 			Must("CommandLine"), Text("CurrentDirectory"), YesNo("InteractWithDesktop"), YesNo("UseNetworkName"), List("Environment"),
 		}}},
 		{Code: service{}, Info: Info{Name: "Generic Service", Check: checkService, Properties: []Property{
 			Must("ServiceName"), Text("StartupParameters"), YesNo("UseNetworkName"),
 		}}},
-		{Code: script{}, Info: Info{Name: "Generic Script", Check: checkScript, Properties: []Property{Must("ScriptFilepath")}}},
+		{Code: script{}, Info: Info{Name: "Generic Script", Check: checkScript, Properties: []Property{Must("ScriptFilepath"), YesNo(AllowSuspend)}}},
 	}
 	for i := range kinds {
 		kinds[i].LooksAlive, kinds[i].IsAlive = DefaultLooksAlive, DefaultIsAlive

@@ -106,6 +106,9 @@ type Info struct {
 	// Contained says that whatever a resource of this type does is done by processes in its scope, so that an empty scope
 	// proves it stopped.
 	Contained bool
+	// Suspendable says that a resource of this type does nothing once its scope is frozen and, if its
+	// instance is a Suspender, Suspend has returned. See also AllowSuspend.
+	Suspendable bool
 
 	Check func(Properties) error // what holds for and between properties; nil is nothing
 

@@ -74,6 +74,11 @@ func (i *instance) Online(ctx context.Context) error {
 	if err = i.claim(ctx, l, w); err != nil {
 		return err
 	}
+	return i.keep(l, w)
+}
+
+// keep announces and renews an address that is on its interface, and answers probes for it.
+func (i *instance) keep(l *link, w wanted) error {
 	probes, err := listenProbes(i.resource.Properties)
 	if err != nil {
 		return err

@@ -36,6 +36,7 @@ func Kinds() []types.Kind {
 	}
 	for i := range kinds {
 		kinds[i].LooksAlive, kinds[i].IsAlive = types.DefaultLooksAlive, types.DefaultIsAlive
+		kinds[i].Suspendable = true
 	}
 	return kinds
 }

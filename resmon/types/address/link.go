@@ -298,12 +298,18 @@ func release(ip netip.Addr) error {
 		return err
 	}
 	cut(ip) // while its resets can still be sent
+	err = remove(list)
+	cut(ip) // what came in between
+	return err
+}
+
+// remove takes addresses off their interfaces. Their connections stay open.
+func remove(list []held) (err error) {
 	for _, h := range list {
 		if e := netlink.AddrDel(h.link, &netlink.Addr{IPNet: h.addr.IPNet}); e != nil && !errors.Is(e, unix.EADDRNOTAVAIL) && !errors.Is(e, unix.ENODEV) {
-			err = errors.Join(err, fmt.Errorf("remove %s from %s: %w", ip, h.link.Attrs().Name, e))
+			err = errors.Join(err, fmt.Errorf("remove %s from %s: %w", h.addr.IP, h.link.Attrs().Name, e))
 		}
 	}
-	cut(ip) // what came in between
 	return err
 }
 

@@ -12,7 +12,8 @@ import (
 	"clusd/resmon/types"
 )
 
-// CheckLevel is the one private property that every type has besides its parameters: the depth of the monitor that IsAlive runs.
+// CheckLevel is a private property that every type has besides its parameters and types.AllowSuspend:
+// the depth of the monitor that IsAlive runs.
 const CheckLevel = "OCF_CHECK_LEVEL"
 
 // wider are parameters that take more than their meta-data says, so they stay texts.
@@ -73,7 +74,7 @@ func (a Agent) Info() types.Info {
 	for _, p := range a.Parameters {
 		info.Properties = append(info.Properties, a.property(p))
 	}
-	info.Properties = append(info.Properties, types.Property{Name: CheckLevel, Format: types.DWORD, Default: uint32(0), Max: 255})
+	info.Properties = append(info.Properties, types.Property{Name: CheckLevel, Format: types.DWORD, Default: uint32(0), Max: 255}, types.YesNo(types.AllowSuspend))
 	slices.SortFunc(info.Properties, func(x, y types.Property) int { return cmp.Compare(x.Name, y.Name) })
 	return info
 }

@@ -1,0 +1,196 @@
+package guard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"clusd/resmon/pb"
+)
+
+// DefaultSuspendLimit is how long resources stay suspended before they are killed.
+const DefaultSuspendLimit = time.Minute
+
+// minStep is the least time that a step of suspending or stopping gets, however late it begins.
+const minStep = 50 * time.Millisecond
+
+// suspend freezes each running group whose resources can all be suspended. It takes at most half of
+// the time until the deadline. A group that is not completely frozen by then is stopped by force.
+func (g *guardian) suspend(deadline int64) {
+	g.mu.Lock()
+	groups := slices.DeleteFunc(g.runningGroups(), func(group []Entry) bool {
+		return slices.ContainsFunc(group, func(e Entry) bool { return !e.suspendable() })
+	})
+	limit := time.Duration(g.SuspendLimit)
+	possible := limit > 0 && g.lease.Until != 0 && !g.over && g.root.Cgroup != ""
+	g.turn++
+	turn := g.turn
+	g.mu.Unlock()
+	if !possible || len(groups) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), max(remaining(deadline)/2, minStep))
+	defer cancel()
+	errs := g.freezeGroups(ctx, groups, turn)
+
+	var ids []string
+	g.mu.Lock()
+	for i, group := range groups {
+		h := hold{fate: suspended, frozen: true, end: Now() + int64(limit)}
+		if errs[i] != nil || g.stopping {
+			h = hold{fate: doomed}
+		}
+		for _, e := range group {
+			if g.setHold(e, h) && h.frozen {
+				ids = append(ids, e.ID)
+			}
+		}
+	}
+	g.mu.Unlock()
+	for i, group := range groups {
+		g.thawDropped(group)
+		if errs[i] != nil {
+			g.log("warn", "failed to suspend a group, so it is stopped", map[string]string{"group": group[0].Group, "error": errs[i].Error()})
+		}
+	}
+	if len(ids) > 0 {
+		time.AfterFunc(limit, g.review)
+		g.notify(OpSuspended, Held{Reason: leaseOver, IDs: ids, Within: int64(limit)})
+		g.log("warn", "suspended resources because the run lease ends", map[string]string{
+			"resources": fmt.Sprint(len(ids)), "before_deadline": remaining(deadline).String(),
+		})
+	}
+}
+
+// suspendable reports whether freezing the resource's processes and removing its addresses leaves
+// nothing of it active. The kernel goes on writing to a mounted file system.
+func (e *Entry) suspendable() bool {
+	return e.Suspend && !slices.ContainsFunc(e.Things, func(t Thing) bool { return t.Kind != "address" })
+}
+
+// freezeGroups suspends groups and returns an error for each that is not completely suspended.
+func (g *guardian) freezeGroups(ctx context.Context, groups [][]Entry, turn uint64) []error {
+	all := slices.Concat(groups...)
+	for _, e := range all { // all applications first, before any is waited for
+		if s, err := g.root.Scope(e.ID, nil); err == nil && e.Bare {
+			_ = s.Freeze() // freezeOne meets the same error
+		}
+	}
+	errs := make([]error, len(groups))
+	var wg sync.WaitGroup
+	for i, group := range groups {
+		wg.Go(func() {
+			errs[i] = dependentsFirst(ctx, group, func(e Entry) error { return g.freezeOne(ctx, e, turn) })
+		})
+	}
+	// A process that has left its control group cannot be frozen.
+	left, err := g.root.KillOrphans(ctx, g.reaper.alive, idsOf(all)...)
+	wg.Wait()
+	if len(left) > 0 {
+		err = fmt.Errorf("processes %v have left their control group and do not end", left)
+	}
+	for i := range errs {
+		errs[i] = errors.Join(errs[i], err)
+	}
+	return errs
+}
+
+// freezeOne suspends one resource. A bare one needs nothing of its host.
+func (g *guardian) freezeOne(ctx context.Context, e Entry, turn uint64) error {
+	s, err := g.root.Scope(e.ID, nil)
+	if err != nil {
+		return err
+	}
+	if !e.Bare {
+		if err = g.callHost(ctx, e, pb.Verb_SUSPEND, turn); err == nil {
+			err = s.Freeze()
+		}
+		if err != nil {
+			return fmt.Errorf("resource %s: %w", e.ID, err)
+		}
+	}
+	populated, err := s.AwaitFrozen(ctx)
+	if err == nil && e.Bare && !populated { // its host may be about to start the program
+		err = errors.New("its program is not running")
+	}
+	for _, t := range e.Things {
+		err = errors.Join(err, removers[t.Kind](ctx, t.Value))
+	}
+	if err != nil {
+		return fmt.Errorf("resource %s: %w", e.ID, err)
+	}
+	return nil
+}
+
+// thawDropped thaws the control groups of the resources that clusd has stopped meanwhile. A program
+// that started in a frozen control group would never run.
+func (g *guardian) thawDropped(entries []Entry) {
+	for _, e := range entries {
+		g.mu.Lock()
+		dropped := g.entries[e.ID] == nil
+		g.mu.Unlock()
+		if dropped {
+			_ = g.thaw(e.ID) // it is empty, so nothing waits for this
+		}
+	}
+}
+
+func (g *guardian) thaw(id string) error {
+	s, err := g.root.Scope(id, nil)
+	if err != nil {
+		return err
+	}
+	return s.Thaw()
+}
+
+// expireSuspensions dooms the suspended resources that must not resume. g.mu is held.
+func (g *guardian) expireSuspensions() {
+	for _, h := range g.holds {
+		switch {
+		case h.fate != suspended:
+		case h.incarnation != g.lease.Incarnation || g.lease.Until == 0:
+			h.doom("the cluster has declared this node down")
+		case Now() >= h.end:
+			h.doom("no run lease came within the suspension limit")
+		}
+	}
+}
+
+// resume lets the suspended resources run again if their incarnation has a valid lease. The cluster
+// takes groups over only from an incarnation that is Down, and never grants that one a lease.
+func (g *guardian) resume() {
+	var entries []Entry
+	g.mu.Lock()
+	for _, e := range sorted(g.entries) {
+		if h := g.holds[e.ID]; h != nil && h.fate == suspended && h.incarnation == g.lease.Incarnation && g.mayBegin() == nil {
+			delete(g.holds, e.ID)
+			entries = append(entries, e)
+		}
+	}
+	g.turn++
+	turn := g.turn
+	g.mu.Unlock()
+	if len(entries) == 0 {
+		return
+	}
+	g.shortenWatchdog()
+	for _, e := range entries {
+		if err := g.thaw(e.ID); err != nil {
+			g.log("error", "failed to thaw a resource", map[string]string{"resource": e.ID, "error": err.Error()})
+		}
+	}
+	g.notify(OpResumed, Held{Reason: "the run lease is valid again", IDs: idsOf(entries)})
+	g.log("info", "resumed resources because the run lease is valid again", map[string]string{"resources": fmt.Sprint(len(entries))})
+	// The loop must not wait for a host. The turn keeps a late call from undoing the next suspension.
+	go func() {
+		_ = providersFirst(context.Background(), entries, func(e Entry) error {
+			if e.Bare {
+				return nil
+			}
+			return g.callHost(context.Background(), e, pb.Verb_RESUME, turn) // the host reports a failure to clusd
+		})
+	}()
+}

@@ -1,0 +1,36 @@
+package types
+
+import (
+	"context"
+	"strings"
+)
+
+// AllowSuspend names the DWORD property by which a resource opts in to suspension. It counts for types
+// that declare it. Setting it to 1 asserts that the resource does nothing once the processes in its
+// scope are frozen: it has no mount, address or other active state in the kernel, and no process
+// elsewhere.
+const AllowSuspend = "AllowSuspend"
+
+// Suspends reports whether a resource of this type with these properties may be suspended, rather
+// than stopped, when its node's run lease ends.
+func (i Info) Suspends(properties Properties) bool {
+	for _, p := range i.Properties {
+		if strings.EqualFold(p.Name, AllowSuspend) {
+			if v := properties.Get(AllowSuspend); v != nil {
+				return v == uint32(1)
+			}
+			return p.Default == uint32(1)
+		}
+	}
+	return i.Suspendable
+}
+
+// Suspender is an instance that is active outside of its scope. The guardian freezes the scope; the
+// instance must pause the rest. Terminate may follow Suspend, and must not let the resource run again.
+type Suspender interface {
+	// Suspend returns nil when the resource does nothing outside of its scope until Resume. It may be
+	// called again, also after a Resume that was cancelled.
+	Suspend(ctx context.Context) error
+	// Resume undoes Suspend. An error is a failure of the resource.
+	Resume(ctx context.Context) error
+}
