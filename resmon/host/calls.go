@@ -2,64 +2,87 @@ package host
 
 import (
 	"os"
-	"runtime/debug"
+	"slices"
 	"sync"
-
-	"golang.org/x/sys/unix"
+	"sync/atomic"
+	"time"
 
 	"clusd/resmon/guard"
 )
 
-// calls tells whoever looks at a dead host which resources' code was running: ids in the slots of a file that is mapped into
-// memory, so that writing one costs no system call, and what was written is there however the host died.
+// stallTime is how long a call waits for the write of the calls file.
+const stallTime = 50 * time.Millisecond
+
+// calls records in a file which resources' code is running, so that clusd can tell which one crashed
+// the host. The file is not synced, and a disk that stalls delays no more than one call.
 type calls struct {
-	mu  sync.Mutex // guards what follows
-	mem []byte
+	file    *os.File // nil: it could not be created
+	writing sync.Mutex
+	stalled atomic.Bool // a write has not returned in time
+
+	mu    sync.Mutex // guards slots
+	slots []byte
 }
 
-// newCalls makes the file. Without one nobody learns who was to blame, but a host on a full disk is needed to stop what runs.
+// newCalls creates the file. A host works without it, because it must stop resources on a full disk.
 func newCalls(dir, name string) *calls {
-	mem, err := mapCalls(guard.CallsFile(dir, name))
-	if err != nil {
-		mem = make([]byte, guard.CallSlots*guard.CallSize)
-	}
-	return &calls{mem: mem}
+	c := &calls{slots: make([]byte, guard.CallSlots*guard.CallSize)}
+	c.file, _ = os.OpenFile(guard.CallsFile(dir, name), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	return c
 }
 
-func mapCalls(name string) ([]byte, error) {
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close() //nolint:errcheck // the mapping stays
-	if err = f.Truncate(guard.CallSlots * guard.CallSize); err != nil {
-		return nil, err
-	}
-	return unix.Mmap(int(f.Fd()), 0, guard.CallSlots*guard.CallSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
-}
-
-// enter notes that code of a resource runs, until the function that it returns is called.
+// enter records that code of a resource runs, until the returned function is called.
 func (c *calls) enter(id string) (leave func()) {
-	leave = func() {}
-	c.touch(func() {
-		for i := 0; i < len(c.mem); i += guard.CallSize {
-			slot := c.mem[i : i+guard.CallSize]
-			if slot[0] != 0 {
-				continue
-			}
-			copy(slot, id)
-			leave = func() { c.touch(func() { clear(slot) }) }
-			return
+	c.mu.Lock()
+	var slot []byte
+	for free := range slices.Chunk(c.slots, guard.CallSize) {
+		if free[0] == 0 {
+			slot = free
+			break
 		}
-	})
-	return leave
+	}
+	copy(slot, id)
+	c.mu.Unlock()
+	c.flush()
+	return func() {
+		c.mu.Lock()
+		clear(slot)
+		c.mu.Unlock()
+		c.flush()
+	}
 }
 
-// touch runs what uses the memory. When its disk has no room for that, the kernel sends a signal that would end this process.
-func (c *calls) touch(use func()) {
+// flush writes the slots to the file, and waits for that unless the disk has stalled.
+func (c *calls) flush() {
+	if c.file == nil || c.stalled.Load() {
+		return
+	}
+	var late atomic.Bool // set by the first of the write and the timeout
+	done := make(chan struct{})
+	go func() {
+		c.write()
+		close(done)
+		if late.Swap(true) {
+			c.stalled.Store(false)
+			c.write() // the changes that were not flushed meanwhile
+		}
+	}()
+	timeout := time.NewTimer(stallTime)
+	defer timeout.Stop()
+	select {
+	case <-done:
+	case <-timeout.C:
+		if c.stalled.Store(true); late.Swap(true) {
+			c.stalled.Store(false)
+		}
+	}
+}
+
+func (c *calls) write() {
+	c.writing.Lock()
+	defer c.writing.Unlock()
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() { _ = recover() }()
-	use()
+	slots := slices.Clone(c.slots)
+	c.mu.Unlock()
+	_, _ = c.file.WriteAt(slots, 0) // without it no resource is blamed
 }
