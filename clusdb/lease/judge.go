@@ -18,7 +18,7 @@ func (l *Leader) judge(now Instant) {
 			l.down(now, p, id, LeftCleanly)
 		case n.Up && p.stopped:
 			l.down(now, p, id, AllStopped)
-		case n.Up && (p.noRun || !renews) && l.over(now, p.runOver):
+		case n.Up && (p.noRun || !renews) && l.over(now, l.downAfter(p)):
 			l.down(now, p, id, LeaseOver)
 		case n.Up && n.Since == 0 && !p.noRun && !p.dead && l.keepsUp(now, p):
 			l.propose(now, p, Command{Kind: CommandEnter, Node: id, Version: n.Serving})
@@ -43,6 +43,15 @@ func (l *Leader) over(now, end Instant) bool {
 	}
 	l.wanted = l.wanted || l.sure < end
 	return l.sure >= end
+}
+
+// downAfter returns the earliest time for Down by rule (a). A leader that has regained its quorum
+// gives all nodes one lease to reconnect.
+func (l *Leader) downAfter(p *peer) Instant {
+	if l.regained == 0 || p.noRun {
+		return p.runOver
+	}
+	return max(p.runOver, l.regained.Add(l.state.Constants.Stretch(l.state.Constants.Length)))
 }
 
 // down bars the incarnation, so that its leases end no later than they do now, and proposes that it is Down.

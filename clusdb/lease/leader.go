@@ -90,6 +90,9 @@ type Leader struct {
 	wanted bool    // a verdict waits for a round
 	sure   Instant // when the last confirmed round began
 
+	lost     bool    // a round went unanswered for a quarter of a lease
+	regained Instant // when the first round after that was confirmed
+
 	recent []mark  // commits that are not due yet
 	due    uint64  // a node that keeps up has applied this
 	soon   uint64  // what will be due in half of Lag
@@ -231,13 +234,13 @@ func (l *Leader) renewal(now Instant, r Renewal) {
 // rounds begins a round when renewals or a verdict wait and none is open, or the open one seems lost: when it takes a quarter of a lease. A round
 // that is slow has to count, or nobody would get a lease as long as all are.
 func (l *Leader) rounds(now Instant) {
-	if !l.ready || len(l.queue)+len(l.flight) == 0 && !l.wanted || l.open && now < l.begun.Add(l.state.Constants.Length/4) {
+	if !l.ready || len(l.queue)+len(l.flight) == 0 && !l.wanted || l.open && !l.overdue(now) {
 		return
 	}
 	if n := len(l.order); !l.wanted && now < l.begun.Add(l.state.Constants.Renew/65536*time.Duration(n*n)) {
 		return // a round is a message to every node: of many nodes, several share one
 	}
-	l.wanted = false
+	l.wanted, l.lost = false, l.open
 	maps.Copy(l.flight, l.queue)
 	clear(l.queue)
 	l.round++
@@ -245,10 +248,16 @@ func (l *Leader) rounds(now Instant) {
 	l.out = append(l.out, StartRound{Term: l.term, Round: l.round})
 }
 
+// overdue reports whether the last round began a quarter of a lease ago.
+func (l *Leader) overdue(now Instant) bool { return now >= l.begun.Add(l.state.Constants.Length/4) }
+
 // confirmed grants what waited for the round. Only the open round counts: an older one may have begun before some of it arrived.
 func (l *Leader) confirmed(now Instant, c Confirmed) {
 	if c.Term != l.term || c.Round != l.round || !l.open {
 		return
+	}
+	if l.lost || l.overdue(now) {
+		l.regained = now
 	}
 	l.open, l.sure = false, l.begun
 	for _, id := range l.order {
@@ -270,7 +279,7 @@ func (l *Leader) grant(now Instant, r Renewal) {
 	}
 	over := now.Add(l.state.Constants.Stretch(g.Length))
 	p.runOver = max(p.runOver, over)
-	if n.Since != 0 && !p.noServe && p.applied >= l.due {
+	if n.Since != 0 && !p.noServe && p.applied >= min(l.due, l.applied) { // a node that is as far as the leader holds up no write
 		g.Serve, g.Since = true, n.Since
 		p.serveOver = max(p.serveOver, over)
 	}

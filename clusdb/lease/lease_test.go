@@ -424,6 +424,41 @@ func TestSlowRounds(t *testing.T) {
 	}
 }
 
+// TestRegainedQuorum: a leader whose rounds went unanswered waits one lease from the first answer
+// before it declares a node Down.
+func TestRegainedQuorum(t *testing.T) {
+	c, err := lease.Derive(250*time.Millisecond, 4)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, b := &script{state: &lease.State{Constants: c}}, &strings.Builder{}
+	for node := range lease.NodeID(2) {
+		s.apply(lease.Command{Kind: lease.CommandRole, Node: node + 1, Role: lease.Member}, 0, b)
+		s.apply(lease.Command{Kind: lease.CommandUp, Term: 1, Node: node + 1, Boot: 1}, 1, b)
+	}
+	s.line("0 lead 1", b)
+	const lost, back = 2000, 5000 // ms; node 2 does not return
+	for now := 50; now < 10_000; now += 50 {
+		b.Reset()
+		for node := range lease.NodeID(2) {
+			if node == 0 || now < lost {
+				s.line(fmt.Sprintf("%d renew %d %d %d %d", now, node+1, s.state.Nodes[node+1].Incarnation, now, s.index), b)
+			}
+		}
+		if now < lost || now >= back {
+			s.line(fmt.Sprint(now, " confirm"), b)
+		}
+		s.line(fmt.Sprint(now, " tick"), b)
+		if strings.Contains(b.String(), "Down") {
+			if now < back+1010 || now > back+1200 || !strings.Contains(b.String(), "Down node 2") {
+				t.Errorf("quorum regained at %d ms, and at %d ms:\n%s", back, now, b)
+			}
+			return
+		}
+	}
+	t.Error("the silent node never goes Down")
+}
+
 // TestRoundsOfMany: 64 nodes, each renewing at its own time, share rounds; and still each is granted its lease soon.
 func TestRoundsOfMany(t *testing.T) {
 	const nodes, tick, seconds = 64, 20, 10

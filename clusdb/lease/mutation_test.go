@@ -27,6 +27,11 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{"honest guardian", mutation{honestGuardian: true}, 500},
 		{"dormant for the leader that was told", mutation{dormantTerm: true, first: 650}, 750},
 		{"awake with all that was complete", mutation{dormantUntil: true}, 500},
+		{"resume under the same incarnation", mutation{sameIncarnation: true}, 500},
+		{"resume under a lease", mutation{resumeLease: true}, 500},
+		{"takeover after the stop time", mutation{stopWait: true}, 500},
+		{"stop time is stretched", mutation{stopDrift: true, first: 1840}, 1900}, // one world in two thousand
+		{"report after the stop", mutation{reportLast: true}, 500},
 		// What clients see goes wrong too, if more rarely than what they could see.
 		{"clients: serve since", mutation{since: true, onlyClients: true}, 500},
 		{"clients: leave after the serve lease", mutation{leaveWait: true, onlyClients: true}, 500},

@@ -74,6 +74,7 @@ func TestSimulation(t *testing.T) {
 	for what, per := range map[string]float64{
 		"leaders": float64(c.leaders), "ups": float64(c.up), "entered": float64(c.enter), "left the serving set": float64(c.leave),
 		"writes": float64(c.writes) / 20, "reads": float64(c.reads) / 50, "refusals": float64(c.refused) * 20, "paused grants": float64(c.pausedGrants) * 4, "dormant nodes": float64(c.dormant) / 10,
+		"resumed groups": float64(c.resumed) * 2, "takeovers": float64(c.takeovers),
 		"down (a)": float64(c.down[1]), "down (b)": float64(c.down[2]) * 4, "down (c)": float64(c.down[3]) * 5,
 	} {
 		if n >= 500 && per < float64(n) {

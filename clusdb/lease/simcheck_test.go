@@ -22,6 +22,12 @@ type mutation struct {
 	dormantUntil   bool // ... and wakes without what was complete meanwhile
 	honestGuardian bool // a guardian says that clusd is dead, which is not so
 
+	sameIncarnation bool // a suspended group resumes under a lease of a later incarnation
+	resumeLease     bool // a suspended group resumes when a leader is heard, without a lease
+	stopWait        bool // a takeover does not wait for the stop time
+	stopDrift       bool // ... or waits G without stretching it
+	reportLast      bool // the guardian reports before a group with a stop time has stopped
+
 	onlyClients bool   // only what clients see is checked
 	first       uint64 // world to begin with
 }
@@ -73,6 +79,7 @@ func (s *sim) check() {
 	if s.without.onlyClients {
 		return
 	}
+	s.checkGroups()
 	state := s.states[len(s.states)-1]
 	for _, m := range s.machines {
 		n, running := state.Nodes[m.id], 0

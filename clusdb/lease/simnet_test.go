@@ -48,6 +48,7 @@ type sim struct {
 	seq      uint64
 	queue    events
 	machines []*machine
+	groups   []*group
 	cut      [][]bool
 	loss     float64
 	fast     bool // network delays of a LAN, nothing slower
@@ -70,6 +71,7 @@ type sim struct {
 // counts says what a run went through.
 type counts struct {
 	leaders, up, enter, leave, writes, reads, refused, pausedGrants, dormant int
+	resumed, takeovers                                                       int
 	down                                                                     [8]int // by reason
 }
 
@@ -83,6 +85,8 @@ func (c *counts) add(d counts) {
 	c.refused += d.refused
 	c.pausedGrants += d.pausedGrants
 	c.dormant += d.dormant
+	c.resumed += d.resumed
+	c.takeovers += d.takeovers
 	for i := range c.down {
 		c.down[i] += d.down[i]
 	}
@@ -95,7 +99,7 @@ func constants(d time.Duration, drift uint32) lease.Constants {
 }
 
 func newSim(seed uint64, without mutation) *sim {
-	s := &sim{rng: rand.New(rand.NewPCG(seed, 0x5eed)), without: without}
+	s := &sim{rng: rand.New(rand.NewPCG(seed, 0x5eed)), without: without, groups: newGroups(seed)}
 	n := 3 + 2*s.rng.IntN(2)
 	s.fast = s.rng.IntN(2) == 0
 	s.sluggish = s.rng.IntN(3) == 0

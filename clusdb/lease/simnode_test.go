@@ -31,7 +31,8 @@ type machine struct {
 	voted         lease.NodeID
 	log           []entry
 
-	runs map[lease.Incarnation]lease.Instant // what the guardian lets run, and until when
+	runs      map[lease.Incarnation]lease.Instant // what the guardian lets run, and until when
+	instances []*instance
 }
 
 // process is one run of clusd.
@@ -131,11 +132,13 @@ func (m *machine) kill(onlyProcess bool) {
 			}
 			m.s.after(m.s.between(1, 600), nil, nil, func(*process) {
 				delete(m.runs, inc)
+				m.killInstances(inc)
 				m.report(inc, lease.Stopped{Node: m.id, Incarnation: inc, ServerDead: true}, func(n lease.Node) bool { return !n.Up && n.Since == 0 })
 			})
 		}
 	} else {
 		clear(m.runs)
+		m.instances = nil
 	}
 	down := m.s.between(20, 4000)
 	if m.s.calm {
@@ -166,6 +169,7 @@ func (p *process) stopResources() {
 		return
 	}
 	p.m.runs[p.inc] = 0 // and what clusd says later changes nothing
+	p.m.killInstances(p.inc)
 	if p.s.without.honestGuardian {
 		p.m.report(p.inc, lease.ServerDead{Node: p.m.id, Incarnation: p.inc}, serverKnownDead)
 	}
@@ -180,6 +184,7 @@ func (p *process) leave() {
 	m, w := p.m, p.holder.Leave()
 	p.reads = nil
 	delete(m.runs, w.Incarnation)
+	m.killInstances(w.Incarnation)
 	for _, to := range m.s.machines {
 		m.s.send(m, to, func(q *process) { q.step(w) })
 	}
@@ -243,6 +248,7 @@ func (p *process) granted(g lease.Grant) {
 	}
 	if old, known := p.m.runs[p.inc]; l.RunUntil != 0 && (!known || old != 0) {
 		p.m.runs[p.inc] = l.RunUntil
+		p.m.extend(p.inc, l.RunUntil)
 	}
 }
 

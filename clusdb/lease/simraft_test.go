@@ -108,6 +108,7 @@ func (p *process) append(from *machine, term uint64, log []entry, commit int, ro
 		round = 0 // the answer tells of the newer term, nothing else
 	} else {
 		p.heard, p.hint = p.s.now, from.id
+		p.m.heardLeader()
 		if term > p.m.logTerm || len(log) >= len(p.m.log) {
 			p.m.log, p.m.logTerm = log, term
 		}
