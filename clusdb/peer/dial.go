@@ -74,7 +74,7 @@ func (t *Transport) try(ctx context.Context, results chan<- dialled, lane pb.Lan
 	defer cancel()
 	c, err := t.handshake(tryCtx, lane, to, addr)
 	if err != nil && tryCtx.Err() != nil {
-		err = fmt.Errorf("no answer within %v", t.cfg.DialTimeout)
+		err = fmt.Errorf("%w within %v", errNoAnswer, t.cfg.DialTimeout)
 	}
 	select {
 	case results <- dialled{c: c, addr: addr, err: err}:
@@ -106,7 +106,7 @@ func (t *Transport) handshake(ctx context.Context, lane pb.Lane, to ID, addr str
 		return nil, errOwnAddr
 	}
 	proto := protoOf(lane)
-	nc, err := t.cfg.Dial(ctx, addr)
+	nc, err := t.dial(ctx, lane, to, addr)
 	if err != nil {
 		return nil, err
 	}

@@ -33,10 +33,11 @@ type lane struct {
 	octets atomic.Int64 // in queue
 	down   atomic.Bool  // the last round of tries failed: nothing is queued
 
-	mu    sync.Mutex // protects what follows
-	addrs Addrs
-	host  string // that the peer is connected to us from
-	c     *conn  // in use
+	mu     sync.Mutex // protects what follows
+	addrs  Addrs
+	host   string    // that the peer is connected to us from
+	c      *conn     // in use
+	lostAt time.Time // when the last connection was lost
 }
 
 // newLane starts a lane. t.mu is held.
@@ -90,7 +91,9 @@ func (l *lane) run() {
 			}
 		} else {
 			l.giveUp()
-			delay = max(delay, l.t.cfg.BackoffMin)
+			if delay = max(delay, l.t.cfg.BackoffMin); l.eager() && unanswered(err) {
+				delay = min(delay, redialEvery)
+			}
 		}
 		if l.ctx.Err() == nil && l.t.cfg.OnUnreachable != nil {
 			l.t.cfg.OnUnreachable(l.to, err)
@@ -185,7 +188,7 @@ func (l *lane) use(own *local, c *conn, h Hello) error {
 	<-watching
 	err = c.why(err)
 	l.mu.Lock()
-	l.c = nil
+	l.c, l.lostAt = nil, time.Now()
 	l.mu.Unlock()
 	return err
 }
