@@ -3,18 +3,29 @@ package clusdb
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-// A leader whose machine refuses connections is dead: its followers need not wait for an election timeout. They forget it, so
-// that raft lets them vote, and campaign one after the other. This only makes an election come sooner, as any voter may
-// call one at any time: what a former leader granted is waited for as ever (lease/DESIGN.md uses no timeout of raft).
+// Followers do not wait for an election timeout when the leader's machine refuses connections, or
+// when the network returns after an outage. They campaign one after the other. This only makes an
+// election come sooner, as any voter may call one at any time: what a former leader granted is
+// waited for as ever (lease/DESIGN.md uses no timeout of raft).
 
 const (
-	hastenTicks = 3                  // how long one follower waits for another to be elected
-	hastenPause = 10 * electionTicks // between two campaigns of this kind
+	hastenDelay   = 20 * time.Millisecond // lets the other followers notice the same event
+	hastenStagger = 60 * time.Millisecond // how long one follower waits for another to be elected
+	hastenPause   = 2 * time.Second       // between two campaigns after refused connections
 )
+
+// earlyElection is a campaign that is due before raft's election timeout.
+type earlyElection struct {
+	timer   *time.Timer
+	armed   bool
+	term    uint64    // in which it was scheduled
+	refused time.Time // when a refused connection last caused one
+}
 
 // lost takes the news that a copy could not be connected to.
 func (db *DB) lost(id uint64, why error) {
@@ -27,16 +38,29 @@ func (db *DB) lost(id uint64, why error) {
 // hasten makes this node campaign soon when the copy is its leader; not often, for the leader may live behind a firewall.
 func (n *node) hasten(id uint64) {
 	rank := n.rank(id)
-	if n.leader.Load() != id || n.leading || n.hastened > 0 || rank < 0 {
+	if n.leader.Load() != id || n.leading || time.Since(n.early.refused) < hastenPause || rank < 0 {
 		return
 	}
-	n.hastened = hastenPause
+	n.early.refused = time.Now()
 	if err := n.rn.ForgetLeader(); err != nil {
 		n.db.log.Warn().Err(err).Msg("dead leader not forgotten")
 		return
 	}
 	n.db.log.Info().Uint64("leader", id).Msg("leader refuses connections")
-	n.campaign = 1 + rank*hastenTicks
+	n.scheduleCampaign(rank)
+}
+
+// reconnected makes a node that has lost its leader campaign soon, because a peer is back. If the
+// others still have a leader, they refuse the pre-vote and nothing changes.
+func (n *node) reconnected() {
+	if rank := n.rank(0); n.hadLeader && n.leader.Load() == 0 && !n.early.armed && rank >= 0 {
+		n.scheduleCampaign(rank)
+	}
+}
+
+func (n *node) scheduleCampaign(rank int) {
+	n.early.armed, n.early.term = true, n.term
+	n.early.timer.Reset(hastenDelay + time.Duration(rank)*hastenStagger)
 }
 
 // rank is this node's place among the voters that are left; -1: it is none, or a witness, which should not lead.
@@ -56,13 +80,10 @@ func (n *node) rank(dead uint64) int {
 	return -1
 }
 
-// hastenTick counts down to the campaign.
-func (n *node) hastenTick() {
-	n.hastened = max(0, n.hastened-1)
-	if n.campaign == 0 {
-		return
-	}
-	if n.campaign--; n.campaign > 0 || n.leader.Load() != 0 {
+// campaignEarly calls the scheduled election, unless another one has begun or a leader is known.
+func (n *node) campaignEarly() {
+	n.early.armed = false
+	if n.leader.Load() != 0 || n.term != n.early.term || !n.writes.termDurable() {
 		return
 	}
 	if err := n.rn.Campaign(); err != nil {

@@ -37,7 +37,7 @@ func TestDeadLeader(t *testing.T) {
 					break
 				}
 			}
-			<-time.After((hastenPause + electionTicks) * first.tick()) // then it may call an election again
+			<-time.After(hastenPause + electionTicks*first.tick()) // then it may call an election again
 			if db, now := leader(); db != first || now != term {
 				t.Errorf("a live leader of term %d was replaced in term %d", term, now)
 			}
@@ -52,7 +52,7 @@ func TestDeadLeader(t *testing.T) {
 					n := db.node
 					err := n.do(func() error {
 						s := n.rn.BasicStatus()
-						if n.leader.Load() != first.copyID() && (n.campaign > 0 || s.RaftState != raft.StateFollower || s.GetTerm() > term) {
+						if n.leader.Load() != first.copyID() && (n.early.armed || s.RaftState != raft.StateFollower || s.GetTerm() > term) {
 							calls[id] = true
 						}
 						return nil

@@ -189,16 +189,22 @@ func (db *DB) renewLoop() error {
 	}
 }
 
-// nextAsk is when a node renews again: as often as the constants say, and in time before the end of a lease that was granted under others.
+// nextAsk is when a node renews again: as often as the constants say, and in time before the end
+// of a lease that was granted under others. A node whose guardian is about to act, or has acted,
+// renews more often, so that its resources resume soon after an outage. The holder remembers 64
+// renewals, so at 32 per lease a slow grant still counts.
 func (db *DB) nextAsk() time.Duration {
 	const shortest = 50 * time.Millisecond
-	d := db.pos.Load().state.Constants.Renew
-	if l := db.holding.lease.Load(); l != nil {
-		if left := time.Duration(l.RunUntil - db.o.Clock()); left > 0 {
-			d = min(d, max(left/2, shortest))
-		}
+	c := db.pos.Load().state.Constants
+	l := db.holding.lease.Load()
+	if l == nil {
+		return c.Renew
 	}
-	return d
+	left := time.Duration(l.RunUntil - db.o.Clock())
+	if left <= c.Stop+c.Renew {
+		return min(c.Renew, max(c.Length/32, shortest), max(left.Abs()/2, shortest))
+	}
+	return c.Renew
 }
 
 // ask sends the leader what the node wants of it now.

@@ -160,7 +160,7 @@ func (db *DB) output(out []lease.Output) {
 	}
 }
 
-// startRound asks a quorum whether this node still leads. The only voter need not ask the raft goroutine, which may wait for a slow disk:
+// startRound asks a quorum whether this node still leads. The only voter need not ask the raft goroutine:
 // nobody is elected without its vote, and that leaves only after the lease leader was dropped (DESIGN.md, "The only voter").
 func (db *DB) startRound(r lease.StartRound) {
 	if v := db.conf.Load().GetVoters(); len(v) == 1 && v[0] == db.copyID() {
@@ -201,6 +201,7 @@ func (n *node) govern() {
 	// The leader renews for itself here too: when this goroutine gets no time, judging waits with renewing.
 	n.db.renewSoon()
 	n.db.stepLeases(n.db.progress(pos, n.rn.BasicStatus().GetCommit()), lease.Tick{})
+	n.handOverIfSlow(pos)
 	if pos.term != n.term { // does not know yet what was committed before its term
 		n.handOver(pos) // and may not know it for long
 		return

@@ -240,19 +240,15 @@ func confChange(typ raftpb.ConfChangeType, copies ...uint64) *raftpb.ConfChangeV
 	return c
 }
 
-// handOver moves leadership to a voter that can do more: when this node's database is damaged or does not keep up, when the node leaves or is not Up,
+// handOver moves leadership to a voter that can do more: when this node's database is damaged, when the node leaves or is not Up,
 // when it is a witness, when it is to lose its vote, or when its disk is full and the other's is not.
 func (n *node) handOver(pos *position) {
-	l := &n.db.leading
-	l.mu.Lock()
-	keepsUp := l.leader == nil || l.leader.KeepsUp()
-	l.mu.Unlock()
 	m := n.db.members.Load()
 	self := m.find(n.log.id.Copy)
 	unfit, mute := self != nil && (self.Witness || self.Leaving), n.mute(self)
 	// Not to one that has just given it away, for it may be about to stop.
 	full := n.db.space.full.Load() && n.ticks-n.since > fullTicks
-	must := !keepsUp || unfit || n.db.storeFailed() || n.db.leaves() || n.idle(pos.state)
+	must := unfit || n.db.storeFailed() || n.db.leaves() || n.idle(pos.state)
 	if !must && !full && !mute || n.rn.BasicStatus().LeadTransferee != 0 {
 		return
 	}
@@ -261,7 +257,7 @@ func (n *node) handOver(pos *position) {
 		return // that one would have to hand it over itself
 	}
 	if to != 0 && (must || mute || !n.db.space.lacks(to)) {
-		n.db.log.Info().Uint64("to", to).Bool("keeps up", keepsUp).Msg("leadership handed over")
+		n.db.log.Info().Uint64("to", to).Msg("leadership handed over")
 		n.rn.TransferLeader(to)
 	}
 }

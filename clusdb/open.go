@@ -211,6 +211,7 @@ func (db *DB) start() error {
 	last, _ := log.LastIndex()
 	db.log.Info().Uint64("applied", a.mark.Index).Uint64("log", last).Uint64("raft id", log.id.Copy).Msg("cluster database opened")
 	db.run("raft", db.node.run)
+	db.run("log", db.node.logLoop)
 	db.run("apply", func() error { return db.applyLoop(a) })
 	db.run("snapshot", db.snapshotLoop)
 	db.run("store report", db.reportLoop)

@@ -221,25 +221,25 @@ func covers(a, b *raftpb.ConfState) bool {
 	return true
 }
 
-// save makes entries and state durable.
-func (l *raftLog) save(rd *raft.Ready) error {
-	if rd.HardState != nil {
-		l.hard = rd.HardState
-	}
-	if !rd.MustSync {
-		return nil // a commit index alone is not worth a write
-	}
-	if err := l.wal.Save(l.hard, rd.Entries); err != nil {
+// persist makes the entries and l.hard durable.
+func (l *raftLog) persist(ents []*raftpb.Entry) error {
+	if err := l.wal.Save(l.hard, ents); err != nil {
 		return fmt.Errorf("write log %s: %w", l.dir, err)
 	}
-	if err := l.Append(rd.Entries); err != nil {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.since += octets(ents...)
+	return nil
+}
+
+// keep adds saved entries to those in memory, from which raft reads.
+func (l *raftLog) keep(ents []*raftpb.Entry) error {
+	if err := l.Append(ents); err != nil {
 		return err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	n := octets(rd.Entries...)
-	l.since += n
-	l.inMem += n
+	l.inMem += octets(ents...)
 	return nil
 }
 

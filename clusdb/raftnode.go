@@ -4,9 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"runtime"
 	"slices"
-	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,10 +17,9 @@ import (
 	"clusd/clusdb/pb"
 )
 
-// node runs raft. Its one goroutine (run) owns the RawNode and the log: it
-// takes proposals, messages and ticks, saves what raft wants saved, sends what
-// raft wants sent, and queues committed entries for the apply goroutine. While
-// it waits for a sync, proposals gather, and the next sync serves them all.
+// node runs raft. Its one goroutine (run) owns the RawNode: it takes proposals, messages and ticks,
+// sends what raft wants sent, and queues writes for the log goroutine and committed entries for the
+// apply goroutine. It never waits for the disk.
 type node struct {
 	db   *DB
 	rn   *raft.RawNode
@@ -45,15 +42,15 @@ type node struct {
 	since       int            // ticks when it began to lead
 	led         int            // ticks when the leader was heard last
 	timed       time.Duration  // cluster time that was proposed last
-	campaign    int            // ticks until this node campaigns; 0: as raft decides
-	hastened    int            // ticks until it may do so again because its leader seems dead
+	hadLeader   bool           // a leader was known at some time in this run
 	heard       map[uint64]int // tick at which a copy was last heard of, as leader
 	vouched     *pb.EntryID    // committed, as another copy says; see vouch.go
 	vouchedAt   int            // tick
 	ends        [4]uint64      // of the log, when forget looked last; the earliest first
 	queue       applyQueue
-	gathering   gathering
-	gathers     atomic.Bool // has to hear when the last round is complete
+	writes      logQueue
+	early       earlyElection
+	probe       diskProbe
 
 	mu     sync.Mutex    // protects the following
 	posted []func()      // work that nobody waits for
@@ -78,6 +75,7 @@ func newNode(db *DB, log *raftLog, applied uint64) (*node, error) {
 		MaxCommittedSizePerReady:  16 << 20,
 		MaxInflightMsgs:           256,
 		MaxInflightBytes:          64 << 20,
+		AsyncStorageWrites:        true,
 		CheckQuorum:               true,
 		PreVote:                   true,
 		DisableProposalForwarding: true,
@@ -91,6 +89,7 @@ func newNode(db *DB, log *raftLog, applied uint64) (*node, error) {
 		db: db, rn: rn, log: log,
 		prop: make(chan *call, maxBatch), recv: make(chan *raftpb.Message, 1024), ctl: make(chan func() error),
 		conf: log.conf, term: log.hard.GetTerm(), wake: make(chan struct{}, 1), prevented: db.o.PreventQuorum,
+		writes: newLogQueue(log.hard),
 	}
 	n.queue.wake = make(chan struct{}, 1)
 	log.want = func() { db.wantSnapshot() }
@@ -103,23 +102,19 @@ func newNode(db *DB, log *raftLog, applied uint64) (*node, error) {
 // run is the raft goroutine.
 func (n *node) run() error {
 	n.ticked = time.Now()
-	next, round := time.NewTimer(0), time.NewTimer(0)
+	next := time.NewTimer(0)
 	defer next.Stop()
-	defer round.Stop()
+	n.early.timer = time.NewTimer(time.Hour)
+	n.early.timer.Stop()
+	defer n.early.timer.Stop()
 	for {
-		for n.rn.HasReady() {
-			if err := n.ready(); err != nil {
-				return err
-			}
+		err := n.advance()
+		if err != nil {
+			return err
 		}
-		var err error
-		if len(n.gathering.calls) > 0 {
-			wait := n.hold()
-			if wait <= 0 {
-				n.propose(n.gathering.begin(time.Now()))
-				continue
-			}
-			round.Reset(wait)
+		proposals := n.prop
+		if n.leading && n.writes.current != nil {
+			proposals = nil // group commit: they wait, and share the next sync
 		}
 		next.Reset(time.Until(n.ticked.Add(time.Duration(n.idleTicks()) * n.db.tick())))
 		select {
@@ -135,9 +130,12 @@ func (n *node) run() error {
 				n.govern()
 				n.runPosted() // a round of the leases goes with raft's heartbeats
 			}
-		case c := <-n.prop:
-			n.gather(c)
-		case <-round.C:
+		case c := <-proposals:
+			n.propose(n.batch(c))
+		case <-n.writes.done:
+			err = n.finishWrite()
+		case <-n.early.timer.C:
+			n.campaignEarly()
 		case m := <-n.recv:
 			if !n.leading { // the messages of a leader hold its followers back, so those must know how late it is
 				err = n.pass()
@@ -154,10 +152,25 @@ func (n *node) run() error {
 	}
 }
 
+// advance does all that raft asks for and that needs no waiting.
+func (n *node) advance() (err error) {
+	for err == nil {
+		switch {
+		case n.rn.HasReady():
+			err = n.ready()
+		case n.writes.current == nil && len(n.writes.waiting) > 0:
+			err = n.startWrite()
+		default:
+			return nil
+		}
+	}
+	return err
+}
+
 // idleTicks is after how many ticks there is something to do, if nothing else happens: most of what an idle node costs is to wake up.
 func (n *node) idleTicks() int {
 	switch {
-	case n.campaign > 0 || n.leader.Load() == 0 || n.leading && n.reshaping || n.db.calls.waiting():
+	case n.leader.Load() == 0 || n.leading && n.reshaping || n.db.calls.waiting():
 		return 1
 	case n.leading:
 		return heartbeatTicks - (n.ticks-n.since)%heartbeatTicks
@@ -172,9 +185,10 @@ func (n *node) pass() error {
 	for most := electionTicks / 2; most > 0 && time.Since(n.ticked) >= tick; most-- {
 		n.ticked = n.ticked.Add(tick)
 		n.ticks++
-		n.tick()
+		if n.writes.termDurable() { // an election does not time out while this node's own vote is being written
+			n.tick()
+		}
 		n.learn()
-		n.hastenTick()
 		n.retry(false)
 		if err := n.forget(); err != nil {
 			return err
@@ -225,7 +239,7 @@ func (n *node) do(f func() error) error {
 
 func (n *node) step(m *raftpb.Message) {
 	for range maxBatch {
-		if n.abstains(m) {
+		if n.abstains(m) || m.GetType() == raftpb.MessageType_MsgApp && n.writes.backlogged() {
 			return
 		}
 		if m.GetFrom() == n.leader.Load() {
@@ -250,37 +264,25 @@ func (n *node) step(m *raftpb.Message) {
 	}
 }
 
-// gather takes c and all that wait behind it, as many as one round takes.
-func (n *node) gather(c *call) {
-	runtime.Gosched() // who was answered together asks together: they share a frame to the leader
-	g, now := &n.gathering, time.Now()
-	for g.add(c, now); !g.full(); g.add(c, now) {
+// stepLocal gives raft a response from this node's own storage.
+func (n *node) stepLocal(m *raftpb.Message) {
+	if err := n.rn.Step(m); err != nil && !errors.Is(err, raft.ErrStepPeerNotFound) {
+		n.db.log.Warn().Err(err).Stringer("type", m.GetType()).Msg("raft refused a local message")
+	}
+}
+
+// batch returns c and the calls that wait behind it, as many as share one sync.
+func (n *node) batch(c *call) []*call {
+	calls := []*call{c}
+	for size := len(c.data); len(calls) < maxBatch && size < maxBatchBytes; size += len(c.data) {
 		select {
 		case c = <-n.prop:
-			continue
+			calls = append(calls, c)
 		default:
+			return calls
 		}
-		return
 	}
-}
-
-// hold says how much longer to wait with the next round. Only a leader waits.
-func (n *node) hold() time.Duration {
-	if !n.leading {
-		n.gathers.Store(false)
-		return 0
-	}
-	n.gathers.Store(true) // before it looks
-	wait := time.Until(n.gathering.due(time.Now(), n.log.last(), n.db.stable.load()))
-	n.gathers.Store(wait > 0)
-	return wait
-}
-
-// complete is called when the log is complete up to a later index than before.
-func (n *node) complete() {
-	if n.gathers.Load() {
-		n.post(func() {})
-	}
+	return calls
 }
 
 // propose hands calls to raft. Only what was never submitted can be refused for lack of space: the rest may be
@@ -338,40 +340,33 @@ func (n *node) ready() error {
 			n.db.stepLeases(lease.Confirmed{Term: binary.BigEndian.Uint64(c), Round: binary.BigEndian.Uint64(c[8:])})
 		}
 	}
-	// A leader may send entries before its own copy is durable, but not in a term that is not durable.
-	early := n.leading && (rd.HardState == nil || rd.GetTerm() == n.term)
-	if early {
-		n.send(rd.Messages)
-	}
 	if rd.HardState != nil {
 		n.term = rd.GetTerm()
 	}
-	if !raft.IsEmptySnap(rd.Snapshot) {
-		if err := n.install(&rd); err != nil {
-			return err
+	if len(rd.Entries) > 0 {
+		n.probe.noteIndex(rd.Entries[len(rd.Entries)-1].GetIndex())
+	}
+	var out []*raftpb.Message
+	var apply *raftpb.Message
+	for _, m := range rd.Messages {
+		switch m.GetTo() {
+		case raft.LocalAppendThread:
+			n.writes.add(m)
+		case raft.LocalApplyThread:
+			apply = m
+		default:
+			out = append(out, m)
 		}
 	}
-	// What is committed and on the disk already is applied while the rest is synced.
-	synced := durable(&rd)
-	if err := n.commit(rd.CommittedEntries[:synced]); err != nil {
+	// Raft would send these at once. The lease proof needs the term and the vote on the disk first.
+	if q := &n.writes; q.termDurable() {
+		n.send(out)
+	} else if len(q.held) < maxBacklog {
+		q.held = append(q.held, out...)
+	}
+	if err := n.commit(apply); err != nil {
 		return err
 	}
-	if rd.MustSync {
-		n.db.hook("before log append")
-	}
-	if err := n.log.save(&rd); err != nil {
-		return err
-	}
-	if rd.MustSync {
-		n.db.hook("after log append")
-	}
-	if !early {
-		n.send(rd.Messages)
-	}
-	if err := n.commit(rd.CommittedEntries[synced:]); err != nil {
-		return err
-	}
-	n.rn.Advance(rd)
 	for _, id := range n.unreachable {
 		n.rn.ReportUnreachable(id)
 	}
@@ -383,26 +378,21 @@ func (n *node) ready() error {
 	return n.log.shrink(n.spare, n.db.logMemory)
 }
 
-// durable counts the committed entries that an earlier save has made durable here.
-func durable(rd *raft.Ready) int {
-	committed := len(rd.CommittedEntries)
-	switch {
-	case !raft.IsEmptySnap(rd.Snapshot):
-		return 0 // the log begins anew
-	case len(rd.Entries) == 0:
-		return committed
+// commit hands the entries of a MsgStorageApply, if there is one, to the apply goroutine. They are
+// committed, and durable in this replica's log.
+func (n *node) commit(m *raftpb.Message) error {
+	if m == nil {
+		return nil
 	}
-	first := rd.Entries[0].GetIndex()
-	return sort.Search(committed, func(i int) bool { return rd.CommittedEntries[i].GetIndex() >= first })
-}
-
-// commit hands entries to the apply goroutine.
-func (n *node) commit(es []*raftpb.Entry) error {
-	ents, err := n.committed(es)
-	if err == nil && len(ents) > 0 {
-		n.queue.push(ents)
+	ents, err := n.committed(m.GetEntries())
+	if err != nil {
+		return err
 	}
-	return err
+	n.queue.push(ents)
+	for _, r := range m.GetResponses() {
+		n.stepLocal(r)
+	}
+	return nil
 }
 
 // soft takes a change of leader, of role or of the leader's term.
@@ -416,10 +406,10 @@ func (n *node) soft(s raft.BasicStatus) {
 	if leading && !n.leading {
 		n.heard, n.since = map[uint64]int{}, n.ticks // all count as heard of now
 		n.db.versions.Clear()                        // they may have been restarted
-		n.gathering.restart()
 	}
 	n.leader.Store(s.Lead)
 	n.leading, n.elected = leading, s.Lead != 0
+	n.hadLeader = n.hadLeader || s.Lead != 0
 	n.prevented = n.prevented && s.Lead == 0
 	n.db.renew()
 }
@@ -463,25 +453,6 @@ func (n *node) member(conf *raftpb.ConfState, index uint64) {
 	n.conf, n.changing = conf, index
 	n.log.member(conf)
 	n.db.setConf(conf, n.rn.BasicStatus().GetCommit())
-}
-
-// install takes a snapshot whose file ReceiveSnapshot has made durable: it becomes the beginning of the log, and the
-// apply goroutine rebuilds the tree from it. After a crash in between, Open does.
-func (n *node) install(rd *raft.Ready) error {
-	m := rd.Snapshot.GetMetadata()
-	if s := rd.HardState; s != nil { // the entries behind the snapshot are saved later, and that they are committed with them
-		n.log.hard = &raftpb.HardState{Term: s.Term, Vote: s.Vote, Commit: new(m.GetIndex())}
-	}
-	if err := n.log.mark(m); err != nil {
-		return err
-	}
-	n.db.hook("after received mark")
-	if err := n.log.ApplySnapshot(rd.Snapshot); err != nil {
-		return err
-	}
-	n.member(m.GetConfState(), m.GetIndex())
-	n.queue.push([]entry{{install: m}})
-	return nil
 }
 
 // applyQueue carries committed entries from the raft goroutine to the apply goroutine. It is unbounded, so that a slow

@@ -124,7 +124,7 @@ func (db *DB) snapshot() error {
 	}
 	db.hook("after badger sync")
 	meta := &raftpb.SnapshotMetadata{Index: new(m.Index), Term: new(m.Term), ConfState: conf}
-	if err := db.node.do(func() error { return db.node.log.mark(meta) }); err != nil {
+	if err := db.node.withLog(func() error { return db.node.log.mark(meta) }); err != nil {
 		return err
 	}
 	db.hook("after snapshot mark")

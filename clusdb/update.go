@@ -260,6 +260,7 @@ func (db *DB) applyLoop(a *applier) error {
 			calm = true
 		case <-db.node.queue.wake:
 		}
+		db.awaitThaw()
 		var err error
 		if a, err = db.applyAll(a, db.node.queue.take()); err != nil {
 			return err
@@ -336,7 +337,6 @@ func (db *DB) complete(told uint64) {
 	db.heard.advance(told)
 	if index := min(db.heard.load(), db.here.load()); db.stable.advance(index) {
 		db.calls.complete(index)
-		db.node.complete()
 	}
 }
 

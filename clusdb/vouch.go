@@ -28,7 +28,7 @@ func (n *node) committedOf(m *raftpb.Message) *pb.EntryID {
 		return nil // gets the vote
 	}
 	// What raft has committed may be about to replace entries of the log: only what was saved with it counts.
-	index := min(m.GetIndex(), n.log.hard.GetCommit())
+	index := min(m.GetIndex(), n.writes.saved.GetCommit())
 	term, err := n.log.Term(index)
 	if err != nil {
 		return nil // that one is far behind

@@ -3,12 +3,19 @@ package clusdb
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 )
+
+// writing reports whether the write that the log goroutine is making contains an entry. Only hooks
+// of that goroutine may call it.
+func (n *node) writing(index uint64) bool {
+	return slices.ContainsFunc(n.writes.current.entries, func(e *raftpb.Entry) bool { return e.GetIndex() == index })
+}
 
 // TestDemotedLeader: a leader commits that it loses its vote, and steps down. The others do not know that this is committed, and have shorter logs; of four
 // one is dead.
@@ -18,7 +25,7 @@ func TestDemotedLeader(t *testing.T) {
 		bubble(t, 1, func(w *world) {
 			var last atomic.Uint64 // entry that takes the leader's vote, once there is one
 			w.hook = func(id uint64, point string) {
-				if id == votes || point != "after log append" || last.Load() == 0 || w.node(id).node.log.last() < last.Load() {
+				if id == votes || point != "after log append" || last.Load() == 0 || !w.node(id).node.writing(last.Load()) {
 					return
 				}
 				last.Store(0)

@@ -51,7 +51,7 @@ type parcel struct {
 
 // send sends raft's messages, those to one copy in as few frames as possible.
 func (n *node) send(ms []*raftpb.Message) {
-	if n.db.o.Wire == nil {
+	if n.db.o.Wire == nil || len(ms) == 0 {
 		return
 	}
 	open := make(map[parcel]*pb.Frame)
@@ -268,7 +268,10 @@ func (db *DB) Silent(node uint32) {
 
 // Reachable repeats what matters to a copy that can be reached again.
 func (db *DB) Reachable(id uint64) {
-	if db.node.leader.Load() == id {
+	switch db.node.leader.Load() {
+	case id:
 		db.renew()
+	case 0:
+		db.node.post(db.node.reconnected)
 	}
 }

@@ -157,6 +157,11 @@ func (l *Leader) Ending(now Instant, id NodeID, inc Incarnation) bool {
 // Dormant reports whether a node answers nobody, so that it need not hear of a stable index before its next grant.
 func (l *Leader) Dormant(id NodeID) bool { p := l.peers[id]; return p != nil && p.dormant }
 
+// Behind reports whether a node is Up and is not known to have applied index.
+func (l *Leader) Behind(id NodeID, index uint64) bool {
+	return l.ready && l.state.Nodes[id].Up && l.peers[id].applied < index
+}
+
 // Provided reports whether all who are Up, but for one node, were granted a run lease since a moment.
 func (l *Leader) Provided(since Instant, but NodeID) bool {
 	c := l.state.Constants
