@@ -22,18 +22,20 @@ var ErrConstants = errors.New("lease constants refused")
 
 // Limits of the set.
 const (
-	maxDrift    = 100_000 // 10 %
-	minElection = 100 * time.Millisecond
-	maxElection = 500 * time.Millisecond
+	maxDrift      = 100_000 // 10 %
+	minElection   = 100 * time.Millisecond
+	usualElection = 500 * time.Millisecond
+	maxElection   = time.Second
 )
 
 // Derive returns the constants for SameSubnetDelay and SameSubnetThreshold: D is their product, R the delay or a quarter of D,
 // T_stop a quarter of D, and E the longest up to 500 ms that lets leases survive the failure of the leader.
+// A D above 10 s is meant for slow machines, so there E is D/20, up to 1 s.
 // 250 ms and 4 give R 250 ms, D 1000 ms, T_stop 250 ms, E 200 ms.
 func Derive(delay time.Duration, threshold int) (Constants, error) {
 	d := delay * time.Duration(threshold)
 	c := Constants{Renew: min(delay, d/4), Length: d, Stop: d / 4, Lag: d / 2, Handover: 100 * time.Millisecond, Drift: 10_000}
-	c.Election = min(maxElection, (d-c.Renew-c.Handover-c.Stop)/2)
+	c.Election = min(max(usualElection, d/20), maxElection, (d-c.Renew-c.Handover-c.Stop)/2)
 	return c, c.Check()
 }
 
