@@ -1,0 +1,127 @@
+package faults
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"clusd/conformance/nodes"
+)
+
+// TestDiskStall freezes the file systems of the databases for 6 s while a client writes, with a
+// lease of 1 s. The applications run throughout, and none is restarted or moved.
+func TestDiskStall(t *testing.T) {
+	const stall = 6 * time.Second
+	c := newCluster(t, true)
+	g := newGroup(t, c, "stall")
+	ctx := t.Context()
+	for _, all := range []bool{true, false} {
+		leader := c.leaderNow(t)
+		if err := g.settle(ctx, leader); err != nil {
+			t.Fatal(err)
+		}
+		_, before, err := g.margin()
+		if err != nil {
+			t.Fatal(err)
+		}
+		frozen, asked := []*node{leader}, c.nodes[(leader.index+1)%len(c.nodes)]
+		if all {
+			frozen = c.nodes
+		}
+		written, stop := keepWriting(ctx, c, asked)
+		t.Cleanup(stop)
+		moreWrites := func() error {
+			want := written.Load() + 3
+			return nodes.Poll(ctx, readyTimeout, func() error {
+				if written.Load() < want {
+					return errors.New("no write completes")
+				}
+				return nil
+			})
+		}
+		if err = moreWrites(); err != nil {
+			t.Fatal(err)
+		}
+		err = whileFrozen(frozen, func() error {
+			hold(ctx, time.Second)
+			early := written.Load()
+			hold(ctx, stall-time.Second)
+			if berr := g.stillBeats(ctx); berr != nil {
+				return berr
+			}
+			if !all {
+				return moreWrites() // another node leads
+			}
+			if n := written.Load() - early; n > 0 {
+				return fmt.Errorf("%d writes completed without a disk", n)
+			}
+			return nil
+		})
+		if err = errors.Join(err, moreWrites()); err != nil {
+			t.Fatalf("%d disks frozen: %v", len(frozen), err)
+		}
+		stop()
+		owner, err := g.online(ctx, c.nodes...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		gap, after, err := g.margin()
+		if err != nil || gap <= 0 || after != before || owner != leader {
+			t.Fatalf("%d disks frozen: %d restarts, owner %s became %s, shortest gap %s, error %v",
+				len(frozen), after-before, leader.name(), owner.name(), gap, err)
+		}
+	}
+	c.sameTrees(t)
+}
+
+// stillBeats waits until the last member of the group has written once more.
+func (g *group) stillBeats(ctx context.Context) error {
+	since := bootTime()
+	return nodes.Poll(ctx, readyTimeout, func() error {
+		list, err := stints(g.beats[len(g.beats)-1])
+		if err == nil && list[len(list)-1].last < since {
+			err = fmt.Errorf("%s does not run", g.name)
+		}
+		return err
+	})
+}
+
+// keepWriting sets a value at one node again and again until stop is called. It counts the
+// writes that complete.
+func keepWriting(ctx context.Context, c *cluster, n *node) (written *atomic.Int64, stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	written = &atomic.Int64{}
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for i := 0; ctx.Err() == nil; i++ {
+			if c.try(ctx, n, func(s *session) error { return s.setNumber(s.root, "stall"+strconv.Itoa(i%8), uint32(i)) }) == nil {
+				written.Add(1)
+			}
+			hold(ctx, 5*time.Millisecond)
+		}
+	})
+	return written, func() { cancel(); wg.Wait() }
+}
+
+// whileFrozen runs f while the disks of the nodes are frozen.
+func whileFrozen(frozen []*node, f func() error) error {
+	each := func(flag string) error {
+		errs := make([]error, len(frozen))
+		var wg sync.WaitGroup
+		for i, n := range frozen {
+			wg.Go(func() { errs[i] = nodes.Command("", "fsfreeze", flag, n.disk.dir) })
+		}
+		wg.Wait()
+		return errors.Join(errs...)
+	}
+	err := each("--freeze")
+	if err == nil {
+		err = f()
+	}
+	return errors.Join(err, each("--unfreeze"))
+}
