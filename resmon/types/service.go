@@ -347,7 +347,7 @@ func (u *unit) Terminate(ctx context.Context) error {
 				return err
 			}
 			triggers, err := related(ctx, conn, u.name, "TriggeredBy")
-			if err != nil {
+			if err = errors.Join(err, u.killFrozen(ctx, conn)); err != nil {
 				return err
 			}
 			for _, name := range triggers {
@@ -387,15 +387,11 @@ func (u *unit) runs(ctx context.Context, conn *dbus.Conn) (active bool, err erro
 	if err != nil || active {
 		return active, err
 	}
-	group, err := conn.GetServicePropertyContext(ctx, u.name, "ControlGroup")
-	if err != nil {
-		return false, fmt.Errorf("look for processes of %s: %w", u.name, err)
+	group, err := u.cgroup(ctx, conn)
+	if err != nil || group == "" {
+		return false, err
 	}
-	path, _ := group.Value.Value().(string)
-	if path == "" {
-		return false, nil
-	}
-	b, err := os.ReadFile(filepath.Join("/sys/fs/cgroup", path, "cgroup.events")) // of those below it, too
+	b, err := os.ReadFile(filepath.Join(string(group), "cgroup.events")) // of those below it, too
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENODEV) {
 		return false, nil
 	}

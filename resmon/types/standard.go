@@ -13,6 +13,7 @@ func Generic() []Kind {
 		}}},
 		{Code: service{}, Info: Info{Name: "Generic Service", Check: checkService, Properties: []Property{
 			Must("ServiceName"), Text("StartupParameters"), YesNo("UseNetworkName"),
+			{Name: AllowSuspend, Format: DWORD, Default: uint32(1), Max: 1},
 		}}},
 		{Code: script{}, Info: Info{Name: "Generic Script", Check: checkScript, Properties: []Property{Must("ScriptFilepath"), YesNo(AllowSuspend)}}},
 	}

@@ -5,10 +5,9 @@ import (
 	"strings"
 )
 
-// AllowSuspend names the DWORD property by which a resource opts in to suspension. It counts for types
-// that declare it. Setting it to 1 asserts that the resource does nothing once the processes in its
-// scope are frozen: it has no mount, address or other active state in the kernel, and no process
-// elsewhere.
+// AllowSuspend names the DWORD property by which a resource opts in to or out of suspension. It counts
+// for types that declare it. The value 1 asserts that the resource does nothing once its processes
+// are frozen: it has no mount, address or other active state in the kernel.
 const AllowSuspend = "AllowSuspend"
 
 // Suspends reports whether a resource of this type with these properties may be suspended, rather

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -16,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/resmon"
+	"clusd/resmon/guard"
 	"clusd/resmon/scope"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -115,6 +117,7 @@ func TestUnit(t *testing.T) {
 	pid, group := startSystemd(t, map[string]string{
 		"box":      `ExecStart=/bin/sh -c 'echo "$CLUSD_SERVICE_PARAMETERS" >/run/parameters; exec sleep 1000'`,
 		"stubborn": "Restart=always\nRestartSec=0\nTimeoutStopSec=infinity\n" + `ExecStart=/bin/sh -c 'trap "" TERM; touch /run/deaf; while :; do sleep 1; done'`,
+		"writer":   "ExecStart=/bin/sh -c 'while :; do echo >>/run/writes; sleep 0.01; done'\nExecStop=/bin/true",
 		"leaver":   "KillMode=process\nExecStart=/bin/sh -c 'sleep 1000 & exec sleep 1000'",
 		"broken":   "Type=oneshot\nExecStart=/bin/false",
 		"forking":  "Type=forking\nGuessMainPID=no\nRemainAfterExit=yes\nExecStart=/bin/sh -c 'sleep 1000 &'", // as those of scripts in /etc/init.d are
@@ -259,6 +262,43 @@ func ordered(t *testing.T, reg *types.Registry, r types.Resource, want bool) {
 	}
 }
 
+// suspended tests that a unit is frozen and resumed, and then killed while it is frozen. A unit that
+// systemd would restart is stopped instead.
+func suspended(t *testing.T, n *typetest.Node, writer, restarting types.Resource) {
+	t.Helper()
+	const budget = 4 * time.Second // for a busy machine
+	writes := func() int { b, _ := os.ReadFile("/run/writes"); return len(b) }
+	writer.Group, restarting.Group = "a", "b"
+	n.Run(resmon.Online, writer, resmon.Onlined)
+	n.Run(resmon.Online, restarting, resmon.Onlined)
+	n.StopBudget(budget)
+	lapse := func(incarnation uint64) int {
+		n.Lease(incarnation, guard.Now()+int64(budget))
+		n.Wait("its suspension", func(e resmon.Event) bool {
+			return e.Kind == resmon.Suspended && slices.Equal(e.Resources, []string{writer.ID})
+		})
+		return writes()
+	}
+	frozen := lapse(3)
+	n.Failure(restarting)
+	stopped(t, restarting.Name)
+	if writes() != frozen {
+		t.Error("a suspended unit has written")
+	}
+	n.Lease(3, 1<<62)
+	typetest.Until(t, "it is resumed", func() (string, bool) { return "", writes() > frozen })
+	frozen = lapse(4)
+	n.Lease(4, 0)
+	n.Failure(writer)
+	stopped(t, writer.Name)
+	if writes() != frozen {
+		t.Error("a suspended unit has written before it was killed")
+	}
+	n.Lease(5, 1<<62)
+	n.Run(resmon.Online, writer, resmon.Onlined)
+	typetest.Until(t, "it runs again", func() (string, bool) { return "", writes() > frozen })
+}
+
 // Generic Service as a unit of a real systemd.
 func TestUnitBooted(t *testing.T) {
 	if os.Getenv(booted) == "" {
@@ -365,6 +405,7 @@ func TestUnitBooted(t *testing.T) {
 	n.Failure(box)
 	stopped(t, "box")
 	n.Lease(2, 1<<62)
+	suspended(t, n, service("writer"), stubborn)
 
 	if e := n.Run(resmon.Online, service("broken"), resmon.OnlineFailed); !e.Proved || !strings.Contains(e.Reason, `"failed"`) {
 		t.Errorf("a unit that cannot be started: %+v", e)
