@@ -16,11 +16,11 @@ import (
 var properties = map[string]string{
 	"enforcedAntiAffinity": "ClusterEnforcedAntiAffinity", "groupWaitDelay": "ClusterGroupWaitDelay", "shutdownTimeout": "ShutdownTimeoutInMinutes",
 	"ignorePersistentStateOnStart": "IgnorePersistentStateOnStartup", "autoFailback": "AutoFailbackType", "startDelay": "GroupStartDelay",
-	"coldStart": "ColdStartSetting", "online": "PersistentState", "global": "IsGlobal",
+	"coldStart": "ColdStartSetting", "online": "PersistentState", "global": "IsGlobal", "stopTime": ValueCleanStopTime,
 }
 
 // notProperties are the numbers of the configuration that no client sets as a property.
-var notProperties = map[string]bool{"core": true, "special": true, "maintenance": true, "writer": true, "chains": true}
+var notProperties = map[string]bool{"core": true, "special": true, "maintenance": true, "writer": true, "chains": true, "strays": true, "adopts": true}
 
 // TestBounds wants, of each property that steers failover, a case at its least and at its greatest value: one whose first line names it.
 func TestBounds(t *testing.T) {
@@ -61,7 +61,7 @@ func limitsOf(t *testing.T, class string) map[string][2]uint64 {
 	if err != nil {
 		t.Fatal(err)
 	}
-	limits := map[string][2]uint64{}
+	limits := map[string][2]uint64{strings.ToLower(ValueCleanStopTime): {0, MaxStopTime}} // a private one, which the table lacks
 	for _, row := range rows {
 		if row[0] != class || row[1] != "" || row[3] != "DWORD" {
 			continue

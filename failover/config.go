@@ -89,10 +89,17 @@ func (s *State) adopt(r, g string) {
 			l.Writer = c.Writer
 			s.editGroup(g).Waits = true
 		}
+		if s.Live.Cluster.Started == 0 { // a cold start: each node probes all resources as it joins
+			l.Probed = s.identity(r)
+			s.restoreStrays(r)
+		}
 	case l.Group != g:
 		from := s.Live.Groups[l.Group]
 		if from != nil {
 			s.Changed.Groups[l.Group] = true
+		}
+		if from != nil && from.Parked && l.At == nil && c.Online { // it still waits for a node that can run it
+			s.editGroup(g).Parked = true
 		}
 		l.Group = g
 		s.editResource(r).Sequence++
@@ -103,6 +110,12 @@ func (s *State) adopt(r, g string) {
 	}
 	if l.Writer != c.Writer { // a client has brought back an old registry, or an earlier version did not note it
 		s.setWriter(r, l.Writer)
+	}
+	if !maps.Equal(c.MayRunOn, s.mayRunOn(r)) {
+		s.editResource(r) // persistStrays corrects the registry
+	}
+	if l.State == ResourceOnline && l.Probed == "" && c.Identity != "" { // an earlier version started it
+		s.editResource(r).Probed = s.identity(r)
 	}
 }
 
@@ -181,6 +194,7 @@ func (c *Config) clone() Config {
 	})
 	d.Resources = cloneMap(c.Resources, func(r *ResourceConfig) {
 		r.PossibleOwners, r.Providers = slices.Clone(r.PossibleOwners), slices.Clone(r.Providers)
+		r.MayRunOn = maps.Clone(r.MayRunOn)
 		for i := range r.Providers {
 			r.Providers[i] = slices.Clone(r.Providers[i])
 		}

@@ -15,6 +15,8 @@ type Event struct {
 
 	// EventNodeDown: disks that the node may still write to. Its lease is over, but nothing proves that it has stopped them, and nothing fences it.
 	Writes []string `json:"writes,omitempty"`
+	// EventNodeDown: only the end of its lease is known, so groups with a stop time may still be stopping.
+	Expired bool `json:"expired,omitempty"`
 
 	Resource string  `json:"resource,omitempty"` // of results and health
 	Number   uint64  `json:"number,omitempty"`   // of results: of the action; of health: of the Online that the resource runs by
@@ -23,6 +25,9 @@ type Event struct {
 	Text     string  `json:"text,omitempty"`  // of a failure, for the reasons
 	Retry    Retry   `json:"retry,omitempty"` // of an Online that failed
 	Signs    uint32  `json:"signs,omitempty"` // OutcomeSigns: all that it gives now
+
+	Unconfirmed bool   `json:"unconfirmed,omitempty"` // EventStray: see Stray
+	StopVersion uint64 `json:"stopVersion,omitempty"` // OutcomeStopTime: the version that the node uses
 
 	Config  *Config  `json:"config,omitempty"`  // EventConfig: the new configuration as a whole
 	Request *Request `json:"request,omitempty"` // EventRequest
@@ -37,10 +42,13 @@ const (
 	EventRequest  EventKind = "request"   // a client asks
 	EventResult   EventKind = "result"    // what became of an action
 	EventHealth   EventKind = "health"    // a resource that was online failed, or reports
-	EventNodeUp   EventKind = "node-up"   // a node runs, has stopped and probed what it may own, and holds a run lease
+	EventNodeUp   EventKind = "node-up"   // a node runs and holds a run lease; without ClusterConfig.Strays it has no stray
 	EventNodeDown EventKind = "node-down" // nothing of that incarnation runs any more
 	EventLease    EventKind = "lease"     // a node's run lease seems to end (OK: was renewed after all); a hint
 	EventTick     EventKind = "tick"      // time has passed: State.Next said when
+	EventStray    EventKind = "stray"     // a node cannot prove a resource stopped; Text says why
+	EventAbsent   EventKind = "absent"    // a node has proved it stopped; Number is of the probe, Text is set if a copy ran
+	EventChecked  EventKind = "checked"   // a new incarnation has reported all its strays
 )
 
 // Outcome says what became of an action, or what a resource reports.
@@ -57,6 +65,7 @@ const (
 	OutcomeEmbedded   Outcome = "embedded"    // health: the application inside failed (EmbeddedFailureAction)
 	OutcomeRecovered  Outcome = "recovered"   // health: the application inside works again
 	OutcomeSigns      Outcome = "signs"       // health: other signs of life than before
+	OutcomeStopTime   Outcome = "stop-time"   // health: the node uses a changed stop time
 )
 
 // Retry says where another try to bring a resource online may succeed.
@@ -122,7 +131,8 @@ type Action struct {
 	Number   uint64 `json:"number,omitempty"`
 	Place    Place  `json:"place,omitzero"`
 	Resource string `json:"resource,omitempty"`
-	Input    []byte `json:"input,omitempty"` // lpInBuffer for the resource type
+	Input    []byte `json:"input,omitempty"`    // lpInBuffer for the resource type
+	StopTime uint32 `json:"stopTime,omitempty"` // ActionOnline: ResourceLive.StopTime
 
 	// Actions that must have succeeded before the node begins this one, by resource. If one does not, this one is never begun.
 	After map[string]uint64 `json:"after,omitempty"`

@@ -161,7 +161,7 @@ func (s *State) settled(g string) (code uint32, ok bool) {
 	if s.content(g) {
 		return CodeOK, true
 	}
-	if l.Move != nil || s.busy(g) {
+	if l.Move != nil || s.busy(g) || s.stopsElsewhere(g) {
 		return 0, false
 	}
 	if l.Start != nil && l.Start.Status == StatusAntiAffinity && s.antiAffine(g, l.Owner, s.lasts) != "" {
@@ -173,6 +173,9 @@ func (s *State) settled(g string) (code uint32, ok bool) {
 	want := s.wants(g)
 	for _, r := range s.members(g) {
 		m := s.Live.Resources[r]
+		if want[r] && m.At == nil && s.refusal(r) != "" {
+			return CodeInvalidState, true
+		}
 		if want[r] && m.State == ResourceFailed && (m.RestartAt == 0 || m.Retried) {
 			if m.Code != CodeOK {
 				return m.Code, true

@@ -16,7 +16,11 @@ const terminateTimeout = 30 * time.Second
 // before their dependents, and whatever does not depend on each other goes at once.
 func (s *State) planMembers(g string) {
 	s.expire(g)
+	s.planStopTimes(g)
+	s.endRefusals(g)
 	want := s.wants(g)
+	s.parkWaiting(g, want)
+	s.dropUnusedProbes(g, want)
 	stop := s.mustStop(g, want)
 	s.stopMembers(g, want, stop)
 	s.startMembers(g, want, stop)
@@ -269,6 +273,7 @@ func (s *State) act(r string, kind ActionKind, at Place, after map[string]uint64
 	l.Why = &Decision{At: s.Now, What: string(kind) + " on " + s.nodeName(at.Node), Reason: why}
 	s.out = append(s.out, Action{
 		Kind: kind, Number: c.Number, Place: at, Resource: r, After: maps.Clone(after), Group: l.Group, Input: l.Input, Reason: why,
+		StopTime: l.StopTime,
 	})
 }
 
@@ -324,7 +329,8 @@ func (s *State) block(r, text string) {
 
 func (s *State) startMembers(g string, want, stop map[string]bool) {
 	place, ok := s.place(g)
-	held := !ok || s.holdsDown(g) || s.held(g, want) || s.leaves(g)
+	held := !ok || s.holdsDown(g) || s.held(g, want) || s.leaves(g) || s.stopsElsewhere(g)
+	probing := !held && s.probing(g, place.Node, want)
 	coming := map[string]bool{}
 	for _, r := range s.members(g) {
 		l := s.Live.Resources[r]
@@ -334,14 +340,16 @@ func (s *State) startMembers(g string, want, stop map[string]bool) {
 				s.setState(r, ResourceOnline) // it was to be stopped, but was not told yet
 			}
 			coming[r] = !stop[r]
+		case !held && want[r] && s.refusal(r) != "":
+			s.refuse(r)
 		case held || !want[r] || !s.mayStart(r, place.Node):
 			s.giveUpWaiting(r, CodeOK)
 		case s.givenUp(r):
-		case s.provided(r, stop):
+		case !probing && s.provided(r, stop):
 			s.launch(g, r, place, nil)
 			coming[r] = true
 		case s.providersComing(r, coming):
-			if after := s.ahead(r, place, stop); after != nil {
+			if after := s.ahead(r, place, stop); after != nil && !probing {
 				s.launch(g, r, place, after)
 			} else {
 				s.setState(r, ResourceOnlinePending)
@@ -374,9 +382,11 @@ func (s *State) providersComing(r string, coming map[string]bool) bool {
 }
 
 // mayStart says whether a resource may go online on a node: a possible owner whose lease is being renewed. On a paused node
-// only the quorum resource may ([MS-CMRP] 3.1.4.2.70). A disk that a lost node may still write to starts nowhere.
+// only the quorum resource may ([MS-CMRP] 3.1.4.2.70). A disk that a lost node may still write to starts nowhere,
+// nor does a resource of which a copy may run.
 func (s *State) mayStart(r string, node uint32) bool {
-	return s.possible(r, node) && !s.Live.Nodes[node].Suspect && !s.closed(r, node) && s.Live.Resources[r].Writer == NodeNone
+	return s.possible(r, node) && !s.Live.Nodes[node].Suspect && !s.closed(r, node) && s.Live.Resources[r].Writer == NodeNone &&
+		s.refusal(r) == ""
 }
 
 // closed says whether a node is paused for a resource.
@@ -417,6 +427,7 @@ func (s *State) launch(g, r string, place Place, after map[string]uint64) {
 		}
 	}
 	l.At = &place
+	l.StopTime, l.StopWait, l.StopVersion = s.stopTime(g), s.stopTime(g), 0
 	if !s.wanted(r) && slices.ContainsFunc(s.above(r, s.sole), s.wanted) {
 		l.Wish = WishOnline // it comes for another one, and stays when that goes: a dependency is an order, not a command
 	}

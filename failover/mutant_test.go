@@ -130,6 +130,26 @@ var mutants = map[string]func(*State) func(){
 		}
 		return func() {}
 	},
+	"strays and clean stops are not waited for": func(s *State) func() {
+		for _, l := range s.Live.Resources {
+			l.Strays = nil
+		}
+		return func() {}
+	},
+	"a start does not wait for the probe": func(s *State) func() {
+		for _, l := range s.Live.Resources {
+			if l.Probe != nil {
+				l.Probe.Pending = nil
+			}
+		}
+		return func() {}
+	},
+	"a shorter stop time counts before the node has confirmed it": func(s *State) func() {
+		for _, l := range s.Live.Resources {
+			l.StopWait = l.StopTime
+		}
+		return func() {}
+	},
 	"a move forgets what a client took offline": func(s *State) func() {
 		for _, l := range s.Live.Resources {
 			if g := s.Live.Groups[l.Group]; l.Wish == WishStayOffline && g != nil && g.Move != nil {

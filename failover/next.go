@@ -23,12 +23,21 @@ func (s *State) Next() (at time.Duration, ok bool) {
 		if l.State == ResourceFailed {
 			add(l.RestartAt)
 		}
+		if l.Probe != nil && len(l.Probe.Pending) > 0 {
+			add(l.Probe.Since + probeTimeout)
+		}
+		for _, x := range l.Strays {
+			add(x.Until)
+		}
 	}
 	for g, l := range s.Live.Groups {
 		s.nextOfGroup(g, l, add)
 	}
 	for _, l := range s.Live.Nodes {
 		add(l.Quarantine)
+		if l.Unchecked {
+			add(l.Since + reportTimeout)
+		}
 		if l.Vacate != nil && l.Vacate.emptied() {
 			add(l.Vacate.Since + holdTime)
 		}

@@ -9,7 +9,10 @@ import (
 // quarantineWindow is the time in which QuarantineThreshold losses of a node count.
 const quarantineWindow = time.Hour
 
-// onNodeUp takes a node as a new incarnation. Whatever was on an earlier one is gone.
+// outageWindow is the time within which the losses of all nodes count as one outage.
+const outageWindow = 30 * time.Second
+
+// onNodeUp takes a node as a new incarnation.
 func (s *State) onNodeUp(n uint32, incarnation uint64) {
 	old := s.Live.Nodes[n]
 	if old != nil && incarnation <= old.Incarnation {
@@ -33,7 +36,10 @@ func (s *State) onNodeUp(n uint32, incarnation uint64) {
 	s.all = true
 	l := s.editNode(n)
 	l.Up, l.Incarnation, l.Suspect, l.Vacate = true, incarnation, false, nil
-	s.trust(n, sortedKeys(s.Live.Resources))
+	l.Since, l.Unchecked = s.Now, s.Config.Cluster.Strays
+	if !l.Unchecked { // such a node joins only when nothing runs on it
+		s.forgetEarlier(Place{n, incarnation})
+	}
 	if s.Config.Nodes[n] == nil {
 		return
 	}
@@ -57,8 +63,12 @@ func (s *State) onNodeDown(e Event) {
 			if slices.Contains(e.Writes, r) {
 				s.distrust(n, r)
 			}
+			if e.Expired {
+				s.awaitCleanStop(r)
+			}
 			s.lost(r)
 		}
+		s.dropStrays(r, func(x Stray) bool { return x.Node == n && x.Incarnation <= incarnation && x.Unconfirmed })
 	}
 	if l == nil || !l.Up || l.Incarnation != incarnation {
 		return
@@ -69,7 +79,7 @@ func (s *State) onNodeDown(e Event) {
 		s.reply(v.Request, CodeOK, s.reason("nothing runs on a node that is down", ""))
 		l.Drain = DrainNone
 	}
-	l.Up, l.Suspect, l.Vacate, l.DrainTarget = false, false, nil, NodeNone
+	l.Up, l.Suspect, l.Unchecked, l.Vacate, l.DrainTarget = false, false, false, nil, NodeNone
 	if !e.Clean {
 		s.countLoss(n)
 	}
@@ -146,20 +156,60 @@ func (s *State) doubtful(g string) bool {
 	return slices.ContainsFunc(s.members(g), func(r string) bool { return s.Live.Resources[r].Writer != NodeNone })
 }
 
-// countLoss puts a node in quarantine that was lost QuarantineThreshold times within an hour: it may join, but nothing is placed
-// on it for QuarantineDuration while another node is up.
+// countLoss puts a node in quarantine that was lost QuarantineThreshold times within an hour: it may join, but for
+// QuarantineDuration it gets a group only if no other node can take it.
 func (s *State) countLoss(n uint32) {
-	c := s.Config.Cluster
 	l := s.editNode(n)
 	l.Losses = append(recent(l.Losses, s.Now, quarantineWindow, false), s.Now)
-	if c.QuarantineThreshold == 0 || c.QuarantineDuration == 0 || c.QuarantineThreshold == Infinite || uint32(len(l.Losses)) < c.QuarantineThreshold {
+	if s.forgiveOutage() || s.quarantineEnd(l.Losses) == 0 {
 		return
 	}
-	l.Quarantine = s.Now + seconds(c.QuarantineDuration)
+	l.Quarantine = s.quarantineEnd(l.Losses)
 	s.out = append(s.out, Action{
 		Kind: ActionNote, Node: n, Text: "quarantine",
-		Reason: s.reason("QuarantineThreshold losses within an hour: nothing is placed there for QuarantineDuration", ""),
+		Reason: s.reason("QuarantineThreshold losses within an hour: the node is the last choice for QuarantineDuration", ""),
 	})
+}
+
+// quarantineEnd returns the end of the quarantine that a node's losses have earned, or 0 for none.
+func (s *State) quarantineEnd(losses []time.Duration) time.Duration {
+	c := s.Config.Cluster
+	if c.QuarantineThreshold == 0 || c.QuarantineDuration == 0 || c.QuarantineThreshold == Infinite || uint32(len(losses)) < c.QuarantineThreshold {
+		return 0
+	}
+	return losses[len(losses)-1] + seconds(c.QuarantineDuration)
+}
+
+// forgiveOutage takes back the latest loss of each node if no node has outlived the losses within
+// outageWindow, and reports whether it did. The planner learns of a total outage one node at a time,
+// and the first nodes may be up again before the last one is declared down.
+func (s *State) forgiveOutage() bool {
+	var lost []uint32
+	first, longestUp := s.Now, s.Now+1
+	for _, n := range s.index.nodes {
+		switch l := s.Live.Nodes[n]; {
+		case l == nil:
+		case len(l.Losses) > 0 && s.Now-l.Losses[len(l.Losses)-1] < outageWindow:
+			lost, first = append(lost, n), min(first, l.Losses[len(l.Losses)-1])
+		case l.Up:
+			longestUp = min(longestUp, l.Since)
+		}
+	}
+	if len(lost) < 2 || longestUp < first {
+		return false
+	}
+	for _, n := range lost {
+		l := s.editNode(n)
+		earned := l.Quarantine != 0 && l.Quarantine == s.quarantineEnd(l.Losses)
+		l.Losses = l.Losses[:len(l.Losses)-1]
+		if earned {
+			l.Quarantine = s.quarantineEnd(l.Losses)
+			s.out = append(s.out, Action{
+				Kind: ActionNote, Node: n, Text: "loss not counted", Reason: s.reason("a loss of all nodes at once counts towards no quarantine", ""),
+			})
+		}
+	}
+	return true
 }
 
 // onLease takes the hint that a node's run lease is not being renewed, or is again.

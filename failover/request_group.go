@@ -39,7 +39,7 @@ func (s *State) onlineGroup(g string, r *Request) answer {
 		return a
 	}
 	if moves || s.active(l.Owner) && s.runsAnywhere(g) { // who is told that it cannot run has not vouched for its disks
-		s.trust(NodeNone, s.members(g))
+		s.vouch(s.members(g))
 	}
 	s.persistGroup(g, true)
 	for _, m := range s.members(g) {

@@ -74,7 +74,7 @@ func (s *State) onlineResource(id string, r *Request) answer {
 	a := s.onlineHere(id, group.Owner)
 	accepted := moves || a.code == CodeOK || a.code == CodeIOPending
 	if accepted {
-		s.trust(NodeNone, append(s.below(id), id)) // nothing else writes to it, the client says
+		s.vouch(append(s.below(id), id)) // nothing else writes to it, the client says
 	}
 	wish := WishNone
 	if r.Flags&OnlineResourceKeepPersistent != 0 || group.idle() {

@@ -56,7 +56,7 @@ func (s *State) remedy(r string, retry Retry) {
 // decideAnew decides again about what has failed in a group, when the move that was the answer to it, or its deletion, is given up.
 func (s *State) decideAnew(g string) {
 	for _, r := range s.members(g) {
-		if l := s.Live.Resources[r]; l.State == ResourceFailed && l.RestartAt == 0 && !l.Bounce {
+		if l := s.Live.Resources[r]; l.State == ResourceFailed && l.RestartAt == 0 && !l.Bounce && !l.Refused {
 			s.remedy(r, RetryHere)
 		}
 	}

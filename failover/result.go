@@ -40,7 +40,7 @@ func (s *State) onResult(e Event) {
 		s.halted(e)
 	case OutcomeNotStopped:
 		s.block(e.Resource, or(e.Text, "Terminate could not stop it"))
-	case OutcomeEmbedded, OutcomeRecovered, OutcomeSigns: // of health only
+	case OutcomeEmbedded, OutcomeRecovered, OutcomeSigns, OutcomeStopTime: // of health only
 	}
 }
 
@@ -54,6 +54,9 @@ func or(a, b string) string {
 func (s *State) cameOnline(r string) {
 	l := s.editResource(r)
 	l.Op, l.Code, l.Retried, l.Input = nil, CodeOK, false, nil
+	if l.Probe != nil {
+		l.Probed, l.Probe = l.Probe.Identity, nil
+	}
 	s.setState(r, ResourceOnline)
 }
 
@@ -61,6 +64,7 @@ func (s *State) cameOnline(r string) {
 func (s *State) wentAway(r string) {
 	l := s.editResource(r)
 	l.At, l.Op, l.Run, l.Blocked, l.Force, l.Heartbeat, l.Ready, l.Embedded = nil, nil, 0, "", false, 0, 0, false
+	l.StopTime, l.StopWait, l.StopVersion = 0, 0, 0
 	if l.State != ResourceFailed || l.Bounce {
 		s.setState(r, ResourceOffline)
 	}
@@ -143,6 +147,8 @@ func (s *State) onHealth(e Event) {
 		}
 	case OutcomeSigns:
 		s.signs(e)
+	case OutcomeStopTime:
+		s.stopTimeConfirmed(e)
 	case OutcomeOnline, OutcomeNotStopped, OutcomeProgress: // of results only
 	}
 }

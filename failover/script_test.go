@@ -26,6 +26,8 @@ import (
 //	remove G
 //
 // "step" lines are events; each prints its actions. "down n1 writes=a,b" is a node that nothing fences, and that may still write to the disks a and b. "fail ip 5 elsewhere" is an Online that fails and says where another try may succeed. "settle" answers all actions well until nothing is under way.
+// "expired n1" is a node of which only the end of the lease is known. "checked n1", "stray r n1 [unconfirmed]", "absent r n1" and
+// "confirm r VERSION" are its reports of strays, probes and stop times. "coldstart" forgets the live state.
 // "why" prints reasons too.
 type script struct {
 	s       *State
@@ -115,6 +117,12 @@ func (x *script) line(tb testing.TB, d *datadriven.TestData, b *strings.Builder,
 		}
 		x.now += after
 		return
+	case "coldstart":
+		c := x.s.Config.clone()
+		x.s = &State{}
+		b.WriteString("> coldstart\n")
+		x.step(b, Event{Kind: EventConfig, Config: &c})
+		return
 	case "reload":
 		x.s = reload(tb, x.s)
 		return
@@ -153,8 +161,10 @@ func (x *script) step(b *strings.Builder, e Event) {
 // event reads one line of a step block.
 func (x *script) event(w []string) (Event, error) {
 	switch w[0] {
-	case "up", "down", "left":
+	case "up", "down", "left", "expired", "checked":
 		return x.nodeEvent(w)
+	case "stray", "absent", "confirm":
+		return x.strayEvent(w)
 	case "suspect", "renewed":
 		n, err := nodeID(w[1])
 		return Event{Kind: EventLease, Node: n, Incarnation: incarnationOf(x.s.Live.Nodes[n]), OK: w[0] == "renewed"}, err
@@ -187,9 +197,29 @@ func (x *script) nodeEvent(w []string) (Event, error) {
 		x.now += time.Millisecond
 		return Event{Kind: EventNodeUp, Node: n, Incarnation: last + 1}, err
 	}
-	e := Event{Kind: EventNodeDown, Node: n, Incarnation: last, Clean: w[0] == "left"}
+	if w[0] == "checked" {
+		return Event{Kind: EventChecked, Node: n, Incarnation: last}, err
+	}
+	e := Event{Kind: EventNodeDown, Node: n, Incarnation: last, Clean: w[0] == "left", Expired: w[0] == "expired"}
 	if len(w) > 2 {
 		e.Writes = strings.Split(strings.TrimPrefix(w[2], "writes="), ",")
+	}
+	return e, err
+}
+
+func (x *script) strayEvent(w []string) (Event, error) {
+	l := x.s.Live.Resources[w[1]]
+	if w[0] == "confirm" {
+		version, err := strconv.ParseUint(w[2], 10, 64)
+		return Event{
+			Kind: EventHealth, Node: l.At.Node, Incarnation: l.At.Incarnation, Resource: w[1], Number: l.Run,
+			Outcome: OutcomeStopTime, StopVersion: version,
+		}, err
+	}
+	n, err := nodeID(w[2])
+	e := Event{Kind: EventKind(w[0]), Node: n, Incarnation: incarnationOf(x.s.Live.Nodes[n]), Resource: w[1], Unconfirmed: len(w) > 3}
+	if l.Probe != nil {
+		e.Number = l.Probe.Number
 	}
 	return e, err
 }
@@ -340,6 +370,16 @@ func (s *State) summary() string {
 			}
 			if m.Blocked != "" {
 				b.WriteString("(blocked)")
+			}
+			for _, at := range s.unanswered(r) {
+				fmt.Fprintf(&b, "(probing n%d)", at.Node)
+			}
+			for _, x := range m.Strays {
+				if x.Until != 0 {
+					fmt.Fprintf(&b, "(n%d stops it within %v)", x.Node, x.Until-s.Now)
+				} else {
+					fmt.Fprintf(&b, "(may run on n%d)", x.Node)
+				}
 			}
 			if m.Writer != NodeNone {
 				fmt.Fprintf(&b, "(n%d may write)", m.Writer)

@@ -39,6 +39,7 @@ type simNode struct {
 	running   map[string]bool   // what really runs here
 	number    map[string]uint64 // of the latest action for a resource
 	row       Row
+	simStrays
 }
 
 type timer struct {
@@ -71,8 +72,9 @@ func newWorld(seed uint64) *world {
 		w.s.Most = 1 + int(seed%3) // steps that are full at once
 	}
 	c := w.randomConfig()
+	c.Cluster.Strays = seed%3 != 0
 	for _, n := range slices.Sorted(maps.Keys(c.Nodes)) {
-		w.nodes[n] = &simNode{id: n}
+		w.nodes[n] = &simNode{id: n, simStrays: newSimStrays()}
 	}
 	w.feed(Event{Kind: EventConfig, Config: c})
 	for _, n := range w.sortedNodes() {
@@ -183,6 +185,7 @@ func (w *world) feed(e Event) {
 	for _, a := range actions {
 		w.carryOut(a)
 	}
+	w.watch()
 	if at, ok := w.s.Next(); ok {
 		w.after(at-w.now+w.upTo(5*time.Millisecond), func() { // something else may come first
 			if next, ok := w.s.Next(); ok && next <= w.now {
@@ -195,6 +198,9 @@ func (w *world) feed(e Event) {
 func (w *world) carryOut(a Action) {
 	switch a.Kind {
 	case ActionOnline, ActionOffline, ActionTerminate:
+		if a.Kind == ActionOnline {
+			w.alone(a)
+		}
 		n := w.nodes[a.Place.Node]
 		w.after(w.upTo(50*time.Millisecond), func() { w.begin(n, a) })
 	case ActionFence:
@@ -223,6 +229,9 @@ func (w *world) goOn(n *simNode) {
 }
 
 func (w *world) work(n *simNode, a Action) {
+	if a.Kind == ActionOnline {
+		n.stop[a.Resource] = simStop{run: a.Number, time: millis(a.StopTime)}
+	}
 	took := w.upTo(3 * time.Second)
 	if w.chance(3) {
 		took = w.upTo(2 * time.Minute) // longer than most PendingTimeouts
@@ -282,7 +291,7 @@ func (w *world) signs(n *simNode, a Action) {
 // startReally is the moment of truth: nothing may run in two places.
 func (w *world) startReally(n *simNode, r string) {
 	for _, other := range w.sortedNodes() {
-		if other != n && other.running[r] && w.err == nil {
+		if other != n && (other.running[r] || other.stopping[r] > w.now) && w.err == nil {
 			w.err = fmt.Errorf("%s runs on n%d and n%d", r, other.id, n.id)
 		}
 	}
@@ -313,6 +322,7 @@ func (w *world) boot(n *simNode) {
 	n.alive, n.connected = true, true
 	n.running, n.number, n.row = map[string]bool{}, map[string]uint64{}, NewRow()
 	w.feed(Event{Kind: EventNodeUp, Node: n.id, Incarnation: n.inc})
+	w.rejoin(n)
 }
 
 // crash kills a node with all that runs on it. The cluster learns of it when its lease is over.
@@ -340,9 +350,10 @@ func (w *world) cut(n *simNode) {
 	if w.chance(50) {
 		w.after(w.upTo(leaseTime), func() { w.feed(Event{Kind: EventLease, Node: n.id, Incarnation: inc}) })
 	}
-	run := n.run
+	run, leaseEnd := n.run, w.now+leaseTime
 	w.after(leaseTime-w.upTo(leaseTime/4), func() {
 		if n.run == run {
+			w.stopCleanly(n, leaseEnd)
 			w.dies(n)
 		}
 	})
@@ -352,7 +363,7 @@ func (w *world) cut(n *simNode) {
 func (w *world) barred(n *simNode, after time.Duration) {
 	inc := n.inc
 	w.after(after, func() {
-		w.feed(Event{Kind: EventNodeDown, Node: n.id, Incarnation: inc, Writes: w.writes(n, inc)})
+		w.feed(Event{Kind: EventNodeDown, Node: n.id, Incarnation: inc, Writes: w.writes(n, inc), Expired: true})
 	})
 	back := after + w.upTo(time.Minute)
 	if w.chance(20) {
@@ -392,6 +403,10 @@ func (w *world) mischief() {
 		w.healthFails(n)
 	case p < 52:
 		w.changeConfig()
+	case p < 57 && w.s.Config.Cluster.Strays:
+		w.plant(n)
+	case p < 62 && w.s.Config.Cluster.Strays:
+		w.changeStopTime(pick(w.r, sortedKeys(w.s.Config.Groups)...))
 	default:
 		w.randomRequest()
 		if w.r.IntN(4) == 0 { // both come from a busy machine

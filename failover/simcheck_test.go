@@ -25,17 +25,18 @@ type checker struct {
 	chained   map[string]Action  // that action, which may wait for others on its node
 	remedies  map[string]string  // how the rules of recovery answered the last failure of a resource
 	asked     map[string]*Request
-	promised  map[string]bool   // resources that a client has brought online or restarted, with success, and nobody has stopped since
-	refused   map[string]bool   // groups that stay where they are: a client was told that nothing starts there, or FailoverThreshold is used up
-	stays     map[string]bool   // groups whose move was given up in this step
-	written   map[string]uint32 // disks that a node which is down may still write to, and no client has brought online since
-	kept      map[string]bool   // resources that a client took offline with all that depends on them, and none has asked for since
+	promised  map[string]bool    // resources that a client has brought online or restarted, with success, and nobody has stopped since
+	refused   map[string]bool    // groups that stay where they are: a client was told that nothing starts there, or FailoverThreshold is used up
+	stays     map[string]bool    // groups whose move was given up in this step
+	written   map[string]uint32  // disks that a node which is down may still write to, and no client has brought online since
+	kept      map[string]bool    // resources that a client took offline with all that depends on them, and none has asked for since
+	strays    map[simCopy]uint64 // copies that nodes have reported, with the incarnation
 	onReply   func(r *Request, code uint32)
 }
 
 func newChecker() *checker {
 	return &checker{
-		places: map[string]map[Place]bool{}, up: map[uint32]uint64{}, suspect: map[uint32]bool{},
+		places: map[string]map[Place]bool{}, up: map[uint32]uint64{}, suspect: map[uint32]bool{}, strays: map[simCopy]uint64{},
 		latest: map[string]uint64{}, good: map[string]Outcome{}, chained: map[string]Action{}, remedies: map[string]string{},
 		asked: map[string]*Request{}, promised: map[string]bool{}, refused: map[string]bool{}, stays: map[string]bool{}, written: map[string]uint32{}, kept: map[string]bool{},
 		restarts: map[string][]time.Duration{}, allowed: map[string]uint32{}, failovers: map[string][]time.Duration{}, open: map[string]bool{}, answered: map[string]bool{},
@@ -100,6 +101,7 @@ func encodeRecords(s *State) map[string]string {
 // step judges one step.
 func (c *checker) step(before snapshot, e Event, s *State, actions []Action) error {
 	c.note(e, s)
+	c.noteStrays(e)
 	if e.Kind == EventRequest {
 		c.vouch(e.Request, s, actions)
 		c.wake(e.Request, s)
@@ -132,7 +134,9 @@ func (c *checker) note(e Event, s *State) {
 	switch e.Kind {
 	case EventNodeUp:
 		c.up[e.Node], c.suspect[e.Node] = e.Incarnation, false
-		maps.DeleteFunc(c.written, func(_ string, n uint32) bool { return n == e.Node })
+		if !s.Config.Cluster.Strays {
+			maps.DeleteFunc(c.written, func(_ string, n uint32) bool { return n == e.Node })
+		}
 		for g, l := range s.Live.Groups {
 			if l.Owner == e.Node {
 				c.forgive(s, g) // it could go nowhere else, and starts anew
@@ -175,7 +179,9 @@ func (c *checker) note(e Event, s *State) {
 		for id, r := range s.Config.Resources {
 			c.allowed[id] = max(c.allowed[id], r.RestartThreshold)
 		}
-	case EventHealth, EventTick:
+	case EventChecked:
+		maps.DeleteFunc(c.written, func(_ string, n uint32) bool { return n == e.Node && c.up[n] == e.Incarnation })
+	case EventHealth, EventTick, EventStray, EventAbsent:
 	}
 }
 
@@ -198,6 +204,7 @@ func (c *checker) vouch(r *Request, s *State, actions []Action) {
 	case RequestOnlineResource:
 		disks = append(s.below(r.Object), r.Object)
 	}
+	c.vouchStrays(disks)
 	for _, d := range disks {
 		delete(c.written, d)
 	}
@@ -319,6 +326,11 @@ func (c *checker) goesOnline(a Action, s *State) error {
 	}
 	for p := range c.places[a.Resource] {
 		return fmt.Errorf("it may still be running on n%d", p.Node)
+	}
+	for x := range c.strays {
+		if x.resource == a.Resource {
+			return fmt.Errorf("n%d has reported a copy", x.node)
+		}
 	}
 	if by := c.written[a.Resource]; by != 0 && !s.Config.Cluster.UnfencedDiskTakeover {
 		return fmt.Errorf("n%d may still write to it", by)

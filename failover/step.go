@@ -47,6 +47,12 @@ func (s *State) happen(e Event) {
 		s.onNodeDown(e)
 	case EventLease:
 		s.onLease(e.Node, e.Incarnation, e.OK)
+	case EventStray:
+		s.onStray(e)
+	case EventAbsent:
+		s.onAbsent(e)
+	case EventChecked:
+		s.onChecked(Place{e.Node, e.Incarnation})
 	case EventTick:
 		s.all = true
 	}
@@ -70,6 +76,7 @@ func (s *State) plan() {
 			break
 		}
 	}
+	s.persistStrays()
 	if !s.rest { // what is left may be what they wait for
 		s.answerWaiters()
 	}
@@ -139,6 +146,10 @@ func (s *State) describe(e Event) string {
 			return "node " + s.nodeName(e.Node) + " renews its lease again"
 		}
 		return "node " + s.nodeName(e.Node) + " does not renew its lease"
+	case EventStray, EventAbsent:
+		return fmt.Sprintf("%s looked for %s%s", s.nodeName(e.Node), s.resourceName(e.Resource), suffix(0, e.Text))
+	case EventChecked:
+		return "node " + s.nodeName(e.Node) + " has checked its resources"
 	case EventTick:
 		return "time has passed"
 	}

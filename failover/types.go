@@ -62,6 +62,7 @@ type ClusterConfig struct {
 	PreferredSite          string `json:"preferredSite"`        // for groups without one of their own
 	QuorumResource         string `json:"quorumResource"`       // id; may go online on a paused node
 	Chains                 bool   `json:"chains"`               // every node heeds Action.After: it does several actions in a row
+	Strays                 bool   `json:"strays"`               // every node reports strays, answers probes and heeds stop times
 }
 
 // NodeConfig is a node of the cluster (not a witness).
@@ -92,6 +93,7 @@ type GroupConfig struct {
 	DependsOnSet        string   `json:"dependsOnSet"` // id of a set
 	Special             bool     `json:"special"`      // holds a cluster shared volume (55C)
 	LockedFromMoving    bool     `json:"lockedFromMoving"`
+	StopTime            uint32   `json:"stopTime"` // CleanStopTime, milliseconds
 }
 
 // ResourceConfig is a resource. Millisecond values keep the units of the properties; poll intervals are the monitor's business.
@@ -112,6 +114,10 @@ type ResourceConfig struct {
 	EmbeddedFailureAction uint32     `json:"embeddedFailureAction"`
 	Maintenance           uint32     `json:"maintenance"` // MAINTENANCE_MODE_TYPE that a resource has which was not known yet
 	Writer                uint32     `json:"writer"`      // ResourceLive.Writer, likewise, of a cold start
+
+	Identity string            `json:"identity"`           // digest of the properties that say what runs; "": no probe is needed
+	Adopts   bool              `json:"adopts"`             // its Online takes over a copy that already runs on the same node
+	MayRunOn map[uint32]uint32 `json:"mayRunOn,omitempty"` // the nonzero ValueMayRunOn values, by node
 }
 
 // SetConfig is a group set.
@@ -187,7 +193,9 @@ type NodeLive struct {
 	DrainTarget uint32          `json:"drainTarget,omitempty"` // NodeNone: the best node for each group
 	Vacate      *Vacate         `json:"vacate,omitempty"`      // its groups are being moved off
 	Losses      []time.Duration `json:"losses,omitempty"`      // unexpected deaths within the last hour
-	Quarantine  time.Duration   `json:"quarantine,omitempty"`  // until then no group is placed there
+	Quarantine  time.Duration   `json:"quarantine,omitempty"`  // until then it gets a group only if no other node can take it
+	Since       time.Duration   `json:"since,omitempty"`       // when the incarnation came up
+	Unchecked   bool            `json:"unchecked,omitempty"`   // the incarnation has not reported all its strays yet
 }
 
 // Vacate is the wish to have no group on a node.
@@ -303,6 +311,16 @@ type ResourceLive struct {
 	Blocked     string          `json:"blocked,omitempty"`     // why it cannot be stopped
 	Input       []byte          `json:"input,omitempty"`       // lpInBuffer of the request that is being carried out
 	Why         *Decision       `json:"why,omitempty"`         // of the last action
+
+	Strays  []Stray `json:"strays,omitempty"`  // at most one per node, in the order of the nodes
+	Probe   *Probe  `json:"probe,omitempty"`   // kept until the resource is online
+	Refused bool    `json:"refused,omitempty"` // it is Failed only because a copy may run somewhere
+	Probed  string  `json:"probed,omitempty"`  // identity that needs no further probe
+
+	// Of the run at At, in milliseconds.
+	StopTime    uint32 `json:"stopTime,omitempty"`    // the stop time that the node shall use
+	StopWait    uint32 `json:"stopWait,omitempty"`    // the longest one that it may be using
+	StopVersion uint64 `json:"stopVersion,omitempty"` // counts the changes of StopTime
 }
 
 // Wish is what a client wants of a resource in spite of its persistent state.

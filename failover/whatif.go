@@ -72,7 +72,7 @@ func goodResult(s *State) (Event, bool) {
 		}
 	}
 	if best == nil {
-		return Event{}, false
+		return goodReport(s)
 	}
 	e := Event{
 		Kind: EventResult, Resource: id, Number: best.Op.Number, Node: best.Op.Place.Node, Incarnation: best.Op.Place.Incarnation,
@@ -82,6 +82,24 @@ func goodResult(s *State) (Event, bool) {
 		e.Outcome = OutcomeOnline
 	}
 	return e, true
+}
+
+// goodReport returns the next report that the plan waits for, from a node that has found nothing.
+func goodReport(s *State) (Event, bool) {
+	for _, n := range slices.Sorted(maps.Keys(s.Live.Nodes)) {
+		if l := s.Live.Nodes[n]; l.Unchecked {
+			return Event{Kind: EventChecked, Node: n, Incarnation: l.Incarnation}, true
+		}
+	}
+	for _, r := range sortedKeys(s.Config.Resources) {
+		for _, at := range s.unanswered(r) {
+			l := s.Live.Resources[r]
+			if _, stuck := l.strayOn(at.Node); !stuck {
+				return Event{Kind: EventAbsent, Node: at.Node, Incarnation: at.Incarnation, Resource: r, Number: l.Probe.Number}, true
+			}
+		}
+	}
+	return Event{}, false
 }
 
 // Clone is a deep copy of a state.
@@ -106,7 +124,10 @@ func (s *State) Clone() *State {
 		if l.Op != nil {
 			l.Op.After, l.Op.Next = maps.Clone(l.Op.After), slices.Clone(l.Op.Next)
 		}
-		l.Restarts = slices.Clone(l.Restarts)
+		l.Restarts, l.Strays = slices.Clone(l.Restarts), slices.Clone(l.Strays)
+		if l.Probe = clonePointer(l.Probe); l.Probe != nil {
+			l.Probe.Pending = slices.Clone(l.Probe.Pending)
+		}
 	})
 	return t
 }

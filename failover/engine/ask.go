@@ -136,7 +136,11 @@ func (e *Engine) why(tx *clusdb.Tx, group string, a *Answer) error {
 			continue
 		}
 		id := v.Name[len(resourcesAt):]
-		a.Waits = cmp.Or(e.hostless(c.Resources[id]), doubt(c, id, r.Writer), a.Waits)
+		node, err := awaited(tx, c, id, &r)
+		if err != nil {
+			return err
+		}
+		a.Waits = cmp.Or(e.hostless(c.Resources[id]), doubt(c, id, r.Writer), node, a.Waits)
 		if r.Why != nil {
 			a.Resources[id] = *r.Why
 		}
@@ -234,6 +238,8 @@ func (e *Engine) suppose(tx *clusdb.Tx, q Question) (*supposition, error) {
 	if err != nil {
 		return nil, err
 	}
+	strays := e.db.AllKnow(clusdb.RideThroughVersion)
+	c.Cluster.Strays = strays
 	failover.Step(p.state, failover.Event{Kind: failover.EventConfig, At: p.state.Now, Local: p.state.Local, Config: c})
 	s := &supposition{state: p.state}
 	if len(q.Set) > 0 {
@@ -241,12 +247,13 @@ func (e *Engine) suppose(tx *clusdb.Tx, q Question) (*supposition, error) {
 		if c, _, err = l.config(tx); err != nil {
 			return nil, err
 		}
+		c.Cluster.Strays = strays
 		s.events = append(s.events, failover.Event{Kind: failover.EventConfig, Config: c})
 	}
 	if q.Event != nil {
 		ev := *q.Event
 		if l := p.state.Live.Nodes[ev.Node]; l != nil && ev.Kind == failover.EventNodeDown && ev.Incarnation == 0 {
-			ev.Incarnation = l.Incarnation
+			ev.Incarnation, ev.Expired = l.Incarnation, true
 			if ev.Writes, err = p.writes(tx, failover.Place{Node: ev.Node, Incarnation: ev.Incarnation}); err != nil {
 				return nil, err
 			}

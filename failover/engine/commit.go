@@ -31,6 +31,7 @@ type batch struct {
 	wall     time.Time
 	worth    bool // to be committed at all
 	chained  bool // has actions that follow others
+	strays   bool // has records that only planners of clusdb.RideThroughVersion understand
 }
 
 // Sizes of commands, in octets; the database takes clusdb.MaxCommandBytes. A step is one command. Package failover bounds how much one
@@ -228,9 +229,11 @@ func (b *batch) take(e failover.Event, actions []failover.Action) error {
 		errs = append(errs, b.halt())
 	}
 	for id := range c.Resources {
-		if l := p.state.Live.Resources[id]; l == nil || l.Op == nil {
+		l := p.state.Live.Resources[id]
+		if l == nil || l.Op == nil {
 			b.forget(id)
 		}
+		b.strays = b.strays || l != nil && p.state.Config.Cluster.Strays && (len(l.Strays) > 0 || l.StopWait != 0)
 	}
 	for id := range c.Nodes {
 		if l := p.state.Live.Nodes[id]; l != nil {
@@ -384,6 +387,9 @@ func (b *batch) write(tx *clusdb.Tx) error {
 	}
 	if b.chained {
 		tx.Requires(clusdb.ChainsVersion)
+	}
+	if b.strays {
+		tx.Requires(clusdb.RideThroughVersion)
 	}
 	for _, name := range b.names {
 		if err := tx.SetVolatile(name, b.writes[name]); err != nil {

@@ -163,6 +163,8 @@ func (x *executor) health(ev resmon.Event) {
 	switch ev.Kind { //nolint:exhaustive // the others are no news
 	case resmon.StatusText:
 		x.progress(failover.Event{}, ev, r)
+	case resmon.Configured:
+		x.confirmStopTime(ev, r)
 	case resmon.Published:
 		if now := digest(ev.Published); now != r.public { // another process may have stored it, and a client changed it since
 			r.public = now

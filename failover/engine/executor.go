@@ -20,6 +20,7 @@ import (
 // became of them. Owned by the acting goroutine, but for reports and ended.
 //
 //	    nothing is left: ReportStopped             Up: a new incarnation
+//	    or only stuck strays: ReportUnstopped
 //	out --------------------------------> cleared ------------------------> acting
 //	 ^                                                                        |
 //	 +------------------------------------------------------------------------+
@@ -69,13 +70,16 @@ type run struct {
 	public      string          // digest of what its type has published last
 	halted      string          // why the guardian has stopped it; "" when it has not
 	progress    time.Time       // when progress was reported last
+	stopTime    uint32          // committed by the planner, in milliseconds
+	stopVersion uint64          // of stopTime
+	configuring uint64          // the monitor's number of the Configure that has passed stopTime on
 }
 
 func newExecutor(e *Engine) *executor {
 	return &executor{
 		e: e, reports: newReporter(e), ended: make(chan uint64, 1), able: make(chan struct{}, 1), yields: make(chan chan *Succession),
 		given: map[uint64]failover.Action{}, last: map[string]uint64{}, runs: map[string]*run{}, asked: map[uint64]bool{}, row: failover.NewRow(),
-		controls: map[string]bool{}, sweep: sweep{left: map[string]*stray{}, clean: map[string]bool{}}, around: &vicinity{node: e.node},
+		controls: map[string]bool{}, sweep: newSweep(), around: &vicinity{node: e.node},
 	}
 }
 
@@ -213,6 +217,9 @@ func (x *executor) resource(id string) resmon.Resource {
 	if err != nil {
 		x.e.log.Error().Err(err).Str("resource", id).Msg("resource read in part only")
 	}
+	if run := x.runs[id]; run != nil {
+		r.Group, r.StopTime = run.group, time.Duration(run.stopTime)*time.Millisecond
+	}
 	return r
 }
 
@@ -221,7 +228,10 @@ func (x *executor) look(ctx context.Context, changes []*clusdb.Change, lost bool
 	x.around.read = false
 	if inc, _ := x.e.db.RunLease(); inc != x.inc && inc != x.over && inc != 0 && !x.out {
 		x.inc, x.last, x.row, x.controls = inc, map[string]uint64{}, failover.NewRow(), map[string]bool{}
+		x.unproved = false
+		clear(x.probes)
 		x.search()
+		x.reportStrays()
 		x.rescan(ctx)
 		return
 	}
@@ -282,13 +292,18 @@ func (x *executor) forget(id string) {
 	delete(x.last, id)
 	delete(x.row.Ended, id)
 	delete(x.clean, id)
+	delete(x.probes, id)
+	if !x.out { // deleting a resource is a way out for one that cannot be stopped
+		x.dismiss(id)
+	}
 }
 
 // configure tells the monitor that properties of a running resource, or of what it depends on, have changed.
-func (x *executor) configure(id string) {
+// It returns the number of the command.
+func (x *executor) configure(id string) uint64 {
 	r := x.configuration(id)
 	x.runs[id].as = r
-	x.command(resmon.Configure, r, failover.Action{})
+	return x.command(resmon.Configure, r, failover.Action{})
 }
 
 // configuration is what the monitor is to know of a running resource.
@@ -306,7 +321,7 @@ func (x *executor) rescan(ctx context.Context) {
 	}
 	var list []found
 	err := x.e.read(func(tx *clusdb.Tx) error {
-		for _, at := range []string{actionsAt, controlsAt, fencesAt, resourcesAt} {
+		for _, at := range []string{actionsAt, controlsAt, fencesAt, resourcesAt, nodesAt} {
 			for v, err := range tx.Volatiles(at) {
 				if err != nil {
 					return err
@@ -346,26 +361,44 @@ func (x *executor) record(ctx context.Context, name string, data []byte) {
 			})
 		}
 	case strings.HasPrefix(name, resourcesAt):
-		id := strings.TrimPrefix(name, resourcesAt)
-		if inc, _ := x.e.db.RunLease(); inc == x.inc && inc != 0 && x.left[id] == nil && !x.blind {
-			x.clean[id] = true // it is made while this node is active
-		}
-		r := x.runs[id]
-		if r == nil {
-			return
-		}
 		var l failover.ResourceLive
-		if err = decode(name, data, &l); err != nil {
-			break
+		if err = decode(name, data, &l); err == nil {
+			x.resourceChanged(strings.TrimPrefix(name, resourcesAt), &l)
 		}
-		r.planned = l.Run == r.number && (l.State == failover.ResourceFailed || l.State == failover.ResourceOfflinePending)
-		if (l.Maintenance != 0) != r.maintenance {
-			r.maintenance = !r.maintenance
-			x.configure(id)
+	case name == nodeRecord(x.e.node):
+		var l failover.NodeLive
+		if err = decode(name, data, &l); err == nil && l.Unchecked {
+			x.unchecked = max(x.unchecked, l.Incarnation)
+			x.reportChecked()
 		}
 	}
 	if err != nil {
 		x.e.log.Error().Err(err).Msg("record not understood")
+	}
+}
+
+// resourceChanged takes the live record of a resource.
+func (x *executor) resourceChanged(id string, l *failover.ResourceLive) {
+	_, known := x.clean[id]
+	if inc, _ := x.e.db.RunLease(); inc == x.inc && inc != 0 && x.left[id] == nil && !x.blind && !known {
+		x.clean[id] = "" // it is made while this node is active
+	}
+	x.takeProbe(id, l.Probe)
+	r := x.runs[id]
+	if r == nil {
+		return
+	}
+	r.planned = l.Run == r.number && (l.State == failover.ResourceFailed || l.State == failover.ResourceOfflinePending)
+	if (l.Maintenance != 0) != r.maintenance {
+		r.maintenance = !r.maintenance
+		x.configure(id)
+	}
+	switch {
+	case x.out:
+	case l.At == nil || *l.At != x.place():
+		x.stopMisplaced(id)
+	default:
+		x.takeStopTime(id, r, l)
 	}
 }
 
@@ -414,11 +447,17 @@ func (x *executor) held(a failover.Action) bool {
 
 // begin gives an action to the monitor.
 func (x *executor) begin(a failover.Action) {
+	if x.refuse(a) {
+		return
+	}
+	if a.Kind == failover.ActionOnline {
+		x.runs[a.Resource] = &run{number: a.Number, group: a.Group, halted: x.halting, stopTime: a.StopTime}
+	}
 	r := x.resource(a.Resource)
 	switch a.Kind { //nolint:exhaustive // no other is given to nodes
 	case failover.ActionOnline:
 		x.dismiss(a.Resource) // one that cannot be stopped: the planner hears of that
-		x.runs[a.Resource] = &run{number: a.Number, group: a.Group, halted: x.halting, as: r}
+		x.runs[a.Resource].as, x.clean[a.Resource] = r, identity(r.Type, r.Properties)
 		x.runs[a.Resource].local = x.command(resmon.Online, r, a)
 	case failover.ActionOffline:
 		x.command(resmon.Offline, r, a)

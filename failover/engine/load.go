@@ -29,6 +29,7 @@ const typeSharedCluster = 5
 // loader reads the configuration again and again. It keeps what it read of each object until the object's key changes.
 type loader struct {
 	seen    map[clusdb.KeyID]*read
+	private map[string]private        // by the folded id of a group or resource; see invalidate
 	instead map[string][]clusdb.Value // of questions: by changed(class, folded id), what is to be read in place of what is stored
 }
 
@@ -96,7 +97,7 @@ func (l *loader) config(tx *clusdb.Tx) (*failover.Config, map[string]clusdb.KeyI
 		return nil, nil, err
 	}
 	assemble(c, objects)
-	return c, keys, nil
+	return c, keys, l.addPrivate(tx, c)
 }
 
 // object reads one object, or takes it as it was.
@@ -182,6 +183,7 @@ func (o *read) readResource(b bag) {
 	r.EmbeddedFailureAction = b.dword("EmbeddedFailureAction", r.EmbeddedFailureAction)
 	r.Maintenance = b.dword(failover.ValueMaintenance, 0)
 	r.Writer = b.dword(failover.ValueWriter, failover.NodeNone)
+	r.MayRunOn = b.mayRunOn()
 	_, o.pending = b[strings.ToLower(clusdb.ValPendingTimeout)]
 	r.PendingTimeout = b.dword(clusdb.ValPendingTimeout, r.PendingTimeout)
 	o.resource = &r
@@ -368,6 +370,24 @@ func (b bag) milliseconds(name string) time.Duration {
 // pendingTimeout is 0 only where it is absent. 0xFFFFFFFF is no limit to the planner; the 49 days that it stands for are none to a monitor.
 func (b bag) pendingTimeout() time.Duration {
 	return time.Duration(b.dword(clusdb.ValPendingTimeout, 0)) * time.Millisecond
+}
+
+// mayRunOn returns the nonzero failover.ValueMayRunOn values by node, or nil.
+func (b bag) mayRunOn() (waits map[uint32]uint32) {
+	prefix := strings.ToLower(failover.ValueMayRunOn)
+	for name := range b {
+		digits, ok := strings.CutPrefix(name, prefix)
+		if !ok || b.dword(name, 0) == 0 {
+			continue
+		}
+		if n, err := strconv.ParseUint(digits, 10, 32); err == nil && digits == strconv.FormatUint(n, 10) {
+			if waits == nil {
+				waits = map[uint32]uint32{}
+			}
+			waits[uint32(n)] = b.dword(name, 0)
+		}
+	}
+	return waits
 }
 
 func numbers(list []string) []uint32 {

@@ -34,6 +34,7 @@ type planner struct {
 	configStale bool                       // the configuration is to be read anew
 	nodesStale  bool                       // so are the states of the nodes
 	oneAtATime  bool                       // inputs: a plan was too large for a command, and what made it so is to be found
+	strays      bool                       // nodes may join with strays
 	index       uint64                     // of the last change taken
 	echo        uint64                     // plan version that the watch has to show before the next step; 0: none
 }
@@ -174,7 +175,7 @@ const lookAgain = 50 * time.Millisecond
 // load reads all of it from this node's copy, which has everything that was committed before the term.
 func (p *planner) load() error {
 	p.inbox.take()
-	p.configStale, p.nodesStale = true, true
+	p.configStale, p.nodesStale, p.loader.private = true, true, nil
 	return p.e.db.Local(p.read)
 }
 
@@ -307,7 +308,7 @@ func (p *planner) change(c *clusdb.Change) error {
 		case clusdb.KeyCreated, clusdb.KeyDeleted, clusdb.ValueSet, clusdb.ValueDeleted:
 			if own {
 				p.known[o.Key] = c.Index
-			} else if steers(o.Path) {
+			} else if p.loader.invalidate(o) || steers(o.Path) {
 				p.configStale = true
 			}
 		case clusdb.SecuritySet, clusdb.Asked:
@@ -331,7 +332,7 @@ func (p *planner) planned(data []byte) error {
 	return nil
 }
 
-// steers says whether a change of a key can matter to failover. Private properties do not.
+// steers says whether a change of a key can matter to failover. For private properties see loader.invalidate.
 func steers(path string) bool {
 	top, rest, _ := strings.Cut(path, `\`)
 	if strings.Contains(rest, `\`) {
@@ -350,7 +351,10 @@ const maxInputs = 64
 func (p *planner) due() ([]input, error) {
 	var list []input
 	chains := p.e.db.AllKnow(clusdb.ChainsVersion)
-	p.configStale = p.configStale || p.state.Config.Cluster.Chains != chains // the last node was upgraded
+	p.strays = p.e.db.AllKnow(clusdb.RideThroughVersion)
+	if c := p.state.Config.Cluster; c.Chains != chains || c.Strays != p.strays { // the last node was upgraded
+		p.configStale = true
+	}
 	if p.configStale {
 		var c *failover.Config
 		err := p.e.db.Local(func(tx *clusdb.Tx) (err error) {
@@ -364,7 +368,7 @@ func (p *planner) due() ([]input, error) {
 		for key, o := range p.loader.seen {
 			p.known[key] = o.changed
 		}
-		c.Cluster.Chains = chains
+		c.Cluster.Chains, c.Cluster.Strays = chains, p.strays
 		list = append(list, input{event: failover.Event{Kind: failover.EventConfig, Config: c}})
 	}
 	configs := len(list)

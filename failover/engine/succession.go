@@ -32,6 +32,8 @@ type Running struct {
 	Group       string
 	Signs       uint32 // of life, as reported last
 	Public      string // digest of what its type has published last
+	StopTime    uint32 // in milliseconds
+	StopVersion uint64
 }
 
 // ErrBusy is why a node cannot be handed to a successor now.
@@ -75,6 +77,7 @@ func (x *executor) succession() *Succession {
 	for id, r := range x.runs {
 		next.Runs[id] = Running{
 			Command: r.local, Action: r.number, Told: r.told, Maintenance: r.maintenance, Group: r.group, Signs: r.signs, Public: r.public,
+			StopTime: r.stopTime, StopVersion: r.stopVersion,
 		}
 	}
 	return next
@@ -93,10 +96,12 @@ func (x *executor) succeed(f *Succession) {
 	for id, r := range f.Runs {
 		x.runs[id] = &run{
 			local: r.Command, number: r.Action, told: r.Told, maintenance: r.Maintenance, group: r.Group, signs: r.Signs, public: r.Public,
+			stopTime: r.StopTime, stopVersion: r.StopVersion,
 		}
 	}
 	for _, id := range f.Left {
 		x.suspect(id, false)
+		x.left[id].reportedBy = f.Incarnation // the planner may have heard of it
 	}
 	x.reports.inc, x.reports.number = f.Incarnation, f.Report
 	x.e.numbers.Store(f.Request + spareRequests)

@@ -17,7 +17,19 @@ type sweep struct {
 	queue []string          // of these, in the order in which they get a place
 	busy  int               // places that are taken
 	blind bool              // search could not read all: nothing starts before it can
-	clean map[string]bool   // was proved stopped once by this run, or made while this node was active: nobody has to look for it
+
+	// clean holds the identity under which this process has proved a resource stopped or has started
+	// it, or "" for one that was created while the node was active. Only another identity needs a probe.
+	clean  map[string]string
+	probes map[string]uint64 // number of the last probe that the planner has asked for, by resource
+
+	unproved  bool   // the node waits for its next incarnation, and has not reported the last one stopped
+	unchecked uint64 // the incarnation whose EventChecked the planner waits for
+	checked   uint64 // the incarnation that has sent it
+}
+
+func newSweep() sweep {
+	return sweep{left: map[string]*stray{}, clean: map[string]string{}, probes: map[string]uint64{}}
 }
 
 // stray is a resource that may run where it should not.
@@ -26,6 +38,15 @@ type stray struct {
 	asked  bool // the monitor is at it
 	placed bool // in a place
 	held   int  // for how many ticks of stopAgain
+	slow   bool // the monitor has not answered within keepsPlace ticks
+
+	identity   string // under which it was last looked for or stopped
+	doubt      string // why the probe could not tell whether it runs; "" if it could
+	probe      uint64 // number of the planner's probe that it answers; 0 for none
+	probeAgain bool   // the planner has asked for a probe since
+
+	reportedBy uint64 // the incarnation that has told the planner of it
+	reported   string // the cause that the planner was told
 
 	reason string // why it could not be stopped
 	pause  int    // between the last two tries to stop it, in ticks of stopAgain; 0: there was none that failed
@@ -79,7 +100,9 @@ func (x *executor) probe() error {
 			if err != nil {
 				return err
 			}
-			x.suspect(k.Name, false)
+			if !x.isClean(tx, k.Name) {
+				x.suspect(k.Name, false)
+			}
 		}
 		return nil
 	})
@@ -100,8 +123,18 @@ func (x *executor) search() {
 	x.blind = err != nil
 }
 
+// isClean reports whether a resource needs no probe. One whose properties cannot be read does.
+func (x *executor) isClean(tx *clusdb.Tx, id string) bool {
+	was, known := x.clean[id]
+	if !known {
+		return false
+	}
+	r, _, err := Provider(tx, id)
+	return err == nil && identity(r.Type, r.Properties) == was
+}
+
 func (x *executor) suspect(id string, runs bool) {
-	if x.left[id] == nil && (runs || !x.clean[id]) {
+	if x.left[id] == nil && (runs || x.runs[id] == nil) {
 		x.left[id] = &stray{runs: runs}
 		x.queue = append(x.queue, id)
 	}
@@ -122,11 +155,21 @@ func (x *executor) ask() {
 
 // inquire has the monitor deal with a stray now.
 func (x *executor) inquire(id string) {
-	r, kind := x.left[id], resmon.Check
-	if r.asked = true; r.runs {
-		kind = resmon.Terminate
+	r, resource := x.left[id], x.resource(id)
+	r.asked, r.identity = true, identity(resource.Type, resource.Properties)
+	if !r.placed {
+		r.held = 0
 	}
-	x.command(kind, x.resource(id), failover.Action{})
+	kind := resmon.Terminate
+	switch _, opened := x.clean[id]; {
+	case !r.runs:
+		if kind = resmon.Check; opened || r.probe != 0 { // Check keeps the properties of a resource that is open
+			x.command(resmon.Configure, resource, failover.Action{})
+		}
+	case r.probe != 0 && r.pause == 0 && r.doubt == "": // a service that an administrator has started stops in order
+		kind = resmon.Offline
+	}
+	x.command(kind, resource, failover.Action{})
 }
 
 // answered notes that the monitor is done with a stray for now.
@@ -169,15 +212,26 @@ func (x *executor) stopAll(inc uint64) {
 	x.cleared()
 }
 
-// cleared tells the database when nothing runs any more.
+// cleared lets the node join: when nothing runs any more or, if the planner can block single
+// resources, when only stuck strays are left.
 func (x *executor) cleared() {
-	if !x.out || len(x.left) > 0 {
+	switch {
+	case !x.out && !x.unproved:
+		return
+	case len(x.left) == 0:
+		x.unproved = false
+		x.e.db.ReportStopped(x.over)
+		x.e.log.Info().Uint64("incarnation", x.over).Msg("proved that nothing runs")
+	case x.out && x.halting == "" && x.plannerKnowsStrays() && x.onlyStuckLeft():
+		x.unproved = true
+		clear(x.runs) // they are strays from here on
+		x.e.db.ReportUnstopped(x.over)
+		x.e.log.Warn().Int("resources", len(x.left)).Msg("joining with resources that are not proved stopped")
+	default:
 		return
 	}
 	x.out = false
-	x.e.db.ReportStopped(x.over)
 	x.enable()
-	x.e.log.Info().Uint64("incarnation", x.over).Msg("proved that nothing runs")
 }
 
 // clear takes an event of a stray.
@@ -186,27 +240,38 @@ func (x *executor) clear(ev resmon.Event) {
 	switch ev.Kind { //nolint:exhaustive // the others prove nothing
 	case resmon.Active:
 		x.e.log.Warn().Str("resource", ev.Resource).Str("reason", ev.Reason).Msg("found running where it should not, stopping it")
-		r.runs = true
+		r.runs, r.doubt = true, ev.Reason
 		x.inquire(ev.Resource)
 		return
 	case resmon.Stopped:
 		x.dismiss(ev.Resource)
 		delete(x.runs, ev.Resource)
-		x.clean[ev.Resource] = true
+		x.clean[ev.Resource] = r.identity
+		x.reportAbsent(ev.Resource, r)
+		if r.probeAgain && !x.out {
+			x.beginProbe(ev.Resource)
+		}
+	case resmon.Progress:
+		if r.probe != 0 { // an orderly stop may take its time
+			r.held = 0
+		}
+		return
 	case resmon.NotStopped:
 		x.answered(r)
 		x.complain(ev, r)
 		most := mostTicks
-		if x.out {
+		if x.out || x.unproved {
 			most = mostTicksOut
 		}
 		r.pause = min(max(2*r.pause, 1), most)
 		r.wait = r.pause
+		x.reportStray(ev.Resource, r)
 	default:
 		return
 	}
 	x.ask()
 	x.cleared()
+	x.reportChecked()
 	x.goOn()
 }
 
@@ -216,11 +281,14 @@ func (x *executor) complain(ev resmon.Event, r *stray) {
 		return
 	}
 	r.reason = ev.Reason
-	what := "cannot be stopped, and may run on another node, too: stop it by hand, or restart this machine"
-	if x.out {
-		what = "cannot be stopped: this node stays out of the cluster until you stop it by hand, or restart the machine"
+	what := "cannot be stopped, and may run on another node, too: stop it by hand, or fix its script or agent"
+	switch {
+	case x.plannerKnowsStrays():
+		what = "cannot be stopped, so it starts on no node: stop it by hand, fix its script or agent, or delete the resource"
+	case x.out:
+		what = "cannot be stopped: this node stays out of the cluster until you stop it by hand, or fix its script or agent"
 	}
-	x.e.log.Error().Str("resource", ev.Resource).Str("reason", ev.Reason).Msg(what)
+	x.e.log.Error().Str("resource", ev.Resource).Str("name", x.resource(ev.Resource).Name).Str("reason", ev.Reason).Msg(what)
 }
 
 // retry is called with each tick, and stops again what could not be stopped.
@@ -238,6 +306,7 @@ func (x *executor) retry() {
 	}
 	for id, r := range x.left {
 		if r.held++; r.held >= keepsPlace {
+			r.slow = r.slow || r.asked
 			x.vacate(r)
 		}
 		if r.wait == 0 {
@@ -248,4 +317,6 @@ func (x *executor) retry() {
 		}
 	}
 	x.ask()
+	x.cleared()
+	x.reportStrays()
 }

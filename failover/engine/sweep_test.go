@@ -18,7 +18,7 @@ import (
 	"clusd/resmon"
 )
 
-// What the guardian found and could not stop keeps a node away, though its copy of the database, which is another one than that of the last run, knows
+// What the guardian found and could not stop is stopped, though the node's copy of the database, which is another one than that of the last run, knows
 // nothing of it.
 func TestLeftovers(t *testing.T) {
 	w := newWorld(t, 1)

@@ -28,9 +28,13 @@ func (p *planner) addWrites(tx *clusdb.Tx, states []clusdb.NodeState, list []inp
 	for i := range list {
 		ev := &list[i].event
 		stopped := slices.ContainsFunc(states, func(s clusdb.NodeState) bool {
-			return s.Node == ev.Node && (s.Incarnation != ev.Incarnation || s.Reason != lease.LeaseOver)
+			if s.Incarnation != ev.Incarnation { // it has joined again, which is a proof only if no node joins with strays
+				return s.Node == ev.Node && !p.strays
+			}
+			return s.Node == ev.Node && s.Reason != lease.LeaseOver
 		})
 		if ev.Kind == failover.EventNodeDown && !stopped {
+			ev.Expired = true
 			if ev.Writes, err = p.writes(tx, failover.Place{Node: ev.Node, Incarnation: ev.Incarnation}); err != nil {
 				return err
 			}

@@ -1,0 +1,125 @@
+package engine
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"clusd/clusdb"
+	"clusd/failover"
+	"clusd/resmon"
+	"clusd/resmon/types"
+	"clusd/resmon/types/all"
+)
+
+// This file reads the private properties that steer failover: the stop time of a group, and the
+// identity of a resource.
+
+const typeScript = "Generic Script"
+
+// builtInTypes are the types that every node has. The planner asks no other: that may run a program.
+var builtInTypes = sync.OnceValues(func() (*types.Registry, error) { return all.New(all.Folders{}) })
+
+func builtIn(name string) (types.Info, bool) {
+	registry, err := builtInTypes()
+	if err != nil {
+		return types.Info{}, false // every property then counts, and every resource is probed
+	}
+	kind, err := registry.Find(name)
+	return kind.Info, err == nil
+}
+
+// identity returns a digest of the properties that say what a resource runs, or "" for a type that
+// only the cluster can have started. Of a built-in type, only the declared properties that clients can
+// set count.
+func identity(typeName string, p resmon.Properties) string {
+	info, known := builtIn(typeName)
+	if info.Contained {
+		return ""
+	}
+	counted := resmon.Properties{"": clusdb.FoldName(typeName)}
+	for name, value := range p {
+		if !known || slices.ContainsFunc(info.Properties, func(d types.Property) bool { return !d.ReadOnly && strings.EqualFold(d.Name, name) }) {
+			counted[strings.ToLower(name)] = value
+		}
+	}
+	const digits = 16
+	return digest(counted)[:digits]
+}
+
+// private is what the loader has derived from the private properties of a group or resource.
+type private struct {
+	stopTime uint32
+	typeName string
+	identity string
+}
+
+// addPrivate completes a configuration. It reads only the objects that are not cached.
+func (l *loader) addPrivate(tx *clusdb.Tx, c *failover.Config) (err error) {
+	if l.private == nil {
+		l.private = map[string]private{}
+	}
+	for id, g := range c.Groups {
+		key := clusdb.FoldName(id)
+		p, cached := l.private[key]
+		if !cached {
+			if p.stopTime, err = loadStopTime(tx, id); err != nil {
+				return err
+			}
+			l.private[key] = p
+		}
+		g.StopTime = p.stopTime
+	}
+	for id, r := range c.Resources {
+		key := clusdb.FoldName(id)
+		p, cached := l.private[key]
+		if !cached || p.typeName != r.Type {
+			properties, err := loadProperties(tx, id, r.Type)
+			if err != nil {
+				return err
+			}
+			p.typeName, p.identity = r.Type, identity(r.Type, properties)
+			l.private[key] = p
+		}
+		// Nothing obliges the online verb of a script to notice that the service already runs.
+		r.Identity, r.Adopts = p.identity, !strings.EqualFold(r.Type, typeScript)
+	}
+	return nil
+}
+
+func loadStopTime(tx *clusdb.Tx, group string) (uint32, error) {
+	key, err := tx.OpenKey(clusdb.Root, clusdb.KeyGroups+`\`+group+`\`+clusdb.KeyParameters)
+	if errors.Is(err, clusdb.ErrNotFound) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	b, err := values(tx, key)
+	return b.dword(failover.ValueCleanStopTime, 0), err
+}
+
+// invalidate drops from the cache what a change of a key outdates, and reports whether the
+// configuration must be read again for it.
+func (l *loader) invalidate(o *clusdb.ChangeOp) bool {
+	top, rest, _ := strings.Cut(o.Path, `\`)
+	id, below, _ := strings.Cut(rest, `\`)
+	if !strings.EqualFold(below, clusdb.KeyParameters) && (below != "" || o.Kind != clusdb.KeyDeleted) {
+		return false
+	}
+	key := clusdb.FoldName(id)
+	switch p, cached := l.private[key]; {
+	case strings.EqualFold(top, clusdb.KeyResourceTypes): // its resources inherit the values
+		maps.DeleteFunc(l.private, func(_ string, p private) bool { return clusdb.SameName(p.typeName, id) })
+		return true
+	case strings.EqualFold(top, clusdb.KeyGroups), strings.EqualFold(top, clusdb.KeyResources):
+		if cached && p.typeName != "" && p.identity == "" && o.Kind != clusdb.KeyDeleted {
+			return false // no probe depends on its properties
+		}
+		delete(l.private, key)
+		return true
+	}
+	return false
+}
