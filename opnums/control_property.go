@@ -11,6 +11,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/sd"
+	"clusd/failover"
 	"clusd/failover/engine"
 	"clusd/opnums/proplist"
 )
@@ -48,6 +49,16 @@ func (x *controlled) properties() (*properties, error) {
 	return x.propertiesOf(x.tx, x.class, x.entry)
 }
 
+// groupGuards checks the private properties of a group that clusd reads. They are listed only when
+// they are set, because a group of Windows has no private properties by default.
+var groupGuards = &schema{
+	rows: []property{{
+		name: failover.ValueCleanStopTime, folded: clusdb.FoldName(failover.ValueCleanStopTime), value: failover.ValueCleanStopTime,
+		syntax: proplist.SyntaxDWord, max: failover.MaxStopTime,
+	}},
+	byName: map[string]int{clusdb.FoldName(failover.ValueCleanStopTime): 0},
+}
+
 // propertiesOf is an object of a class for the property engine.
 func (c *call) propertiesOf(tx *clusdb.Tx, class clusdb.Class, e *entry) (*properties, error) {
 	name := className(class)
@@ -66,6 +77,8 @@ func (c *call) propertiesOf(tx *clusdb.Tx, class clusdb.Class, e *entry) (*prope
 				return nil, err
 			}
 		}
+	case clusdb.ClassGroup:
+		p.guards = groupGuards
 	case clusdb.ClassResourceType: // its own private properties are values for those of its resources
 		p.guards = c.privateOf(e.id)
 		p.foreign = p.guards == nil && c.types.of(e.id).Name == ""

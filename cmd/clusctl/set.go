@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/proplist"
 )
 
 const setHelp = `Set properties, all or none.
@@ -86,6 +87,9 @@ func knownProperties(o *capi.Object) (have, known []capi.Property, err error) {
 		return nil, nil, err
 	}
 	formats, err := o.Formats()
+	if o.Class == capi.Groups { // the server lists it only when it is set
+		formats = append(formats, capi.Property{Name: "CleanStopTime", Private: true, Syntax: proplist.SyntaxDWord})
+	}
 	for _, f := range formats {
 		if !slices.ContainsFunc(have, func(p capi.Property) bool { return strings.EqualFold(p.Name, f.Name) }) {
 			known = append(known, f)

@@ -20,6 +20,7 @@ type report struct {
 	Well     bool                `json:"well" yaml:"well"`
 	Problems []string            `json:"problems" yaml:"problems"`
 	Notes    []string            `json:"notes,omitempty" yaml:"notes,omitempty"` // what is well as long as nothing worse happens
+	Timing   *clusterTiming      `json:"timing,omitempty" yaml:"timing,omitempty"`
 	Survives []survives          `json:"survives" yaml:"survives"`
 	Tables   map[string][]object `json:"objects" yaml:"objects"`
 }
@@ -88,6 +89,7 @@ func look(c *capi.Client) (*report, error) {
 		return nil, err
 	}
 	r.Version = fmt.Sprintf("%d.%d.%d", v.MajorVersion, v.MinorVersion, v.BuildNumber)
+	r.Timing, _ = readTiming(c) // omitted if the server has no valid heartbeat properties
 	for _, class := range examined {
 		if class == capi.Groups {
 			err = r.groups(c)
@@ -314,6 +316,9 @@ func (r *report) text(s *screen, wide bool) {
 		fmt.Fprintln(s, "  !", visible(p))
 	}
 	fmt.Fprintf(s, "  %s\n", r.nextFailure())
+	if r.Timing != nil {
+		fmt.Fprintf(s, "  %s\n", r.Timing)
+	}
 	for _, n := range r.Notes {
 		if short, _, cut := strings.Cut(n, " ("); cut && !wide {
 			n = short + " (-o wide says more)"

@@ -72,6 +72,7 @@ type nodeNote struct {
 	Unfenced, Isolated, Incompatible bool
 	Quarantined                      bool
 	Refused                          []string // its files that should follow a resource and could not be stored, and why
+	Blocked                          []string // resources that are not proved stopped on it: name, cause and way out
 }
 
 func statusOf(db *clusdb.DB, eng *engine.Engine) (s nodeStatus, err error) {
@@ -89,6 +90,10 @@ func statusOf(db *clusdb.DB, eng *engine.Engine) (s nodeStatus, err error) {
 		if readErr != nil {
 			return readErr
 		}
+		blocked, readErr := eng.Blocked(tx)
+		if readErr != nil {
+			return readErr
+		}
 		for _, n := range u.nodes {
 			heard, live := detect.NodeStatus(n.ID, u.active[n.ID], u.reports), new(failover.NodeLive)
 			if v, viewErr := eng.ViewNode(tx, n.ID); viewErr != nil {
@@ -102,7 +107,7 @@ func statusOf(db *clusdb.DB, eng *engine.Engine) (s nodeStatus, err error) {
 			s.Nodes = append(s.Nodes, nodeNote{
 				Name: n.Name, Unfenced: u.reports[n.ID].Unfenced,
 				Isolated: heard&detect.NodeIsolated != 0 && !dead, Incompatible: heard&detect.NodeIncompatible != 0, Quarantined: live.Quarantine > now,
-				Refused: refused[strconv.FormatUint(uint64(n.ID), 10)],
+				Refused: refused[strconv.FormatUint(uint64(n.ID), 10)], Blocked: blocked[n.ID],
 			})
 		}
 		return nil
@@ -124,7 +129,7 @@ func remarksOn(nodes []nodeNote) (r remarks) {
 	}{
 		{&r.Problems, func(n nodeNote) bool { return n.Isolated }, "isolated: %s (heard, but without a lease: look at its connection to the others on port 3344, and at its log)"},
 		{&r.Problems, func(n nodeNote) bool { return n.Incompatible }, "incompatible: %s (heard, but of another version: bring all nodes to the same one)"},
-		{&r.Problems, func(n nodeNote) bool { return n.Quarantined }, "quarantined: %s (lost too often, no group is placed there: find out why, then clusctl node clear-quarantine)"},
+		{&r.Problems, func(n nodeNote) bool { return n.Quarantined }, "quarantined: %s (lost too often, so a group is placed there only when no other node can take it: find out why, then clusctl node clear-quarantine)"},
 		{&r.Notes, func(n nodeNote) bool { return n.Unfenced && len(nodes) > 1 }, "unfenced: %s (when such a node is lost, its disks wait for it, and what else it could not stop in time may run twice: set fence.watchdog)"},
 	} {
 		var names []string
@@ -138,6 +143,7 @@ func remarksOn(nodes []nodeNote) (r remarks) {
 		}
 	}
 	for _, n := range nodes {
+		r.Problems = append(r.Problems, n.Blocked...)
 		for _, why := range n.Refused {
 			r.Problems = append(r.Problems, fmt.Sprintf("files only on %s: %s (other nodes start it with older ones: make them fit, or take them along by hand)", n.Name, why))
 		}
@@ -177,7 +183,7 @@ func viewOf(name string, node nodeStatus) statusView {
 	s := node.Status
 	v := statusView{
 		Node: name, Cluster: s.Cluster, State: stateText(s), Active: isActive(s), Program: node.Program,
-		Term: s.Term, Applied: s.Applied, Stable: s.Stable, Quorum: quorumText(s), remarks: remarksOn(node.Nodes),
+		Term: s.Term, Applied: s.Applied, Stable: s.Stable, Quorum: quorumText(s), remarks: node.remarks(time.Now()),
 	}
 	for _, n := range s.Copies {
 		row := copyView{n.Node, n.Name, n.Copy, copyState(node, n), n.Lease.Since != 0, n.Voter, "member", n.Witness, n.Addresses}
@@ -260,7 +266,7 @@ func quorumText(s clusdb.Status) string {
 	}
 	switch {
 	case s.Cluster == "":
-		return "quorum: not known yet, the database is being received"
+		return "quorum: not known yet, the database is being received or rebuilt"
 	case s.Leader == 0:
 		return fmt.Sprintf("quorum: %d of %d votes needed, no leader known", s.Quorum.Need(), votes)
 	}
@@ -283,6 +289,8 @@ func stateText(s clusdb.Status) string {
 		return "witness"
 	case s.State == clusdb.StateReadOnly:
 		return "joining, not active in the cluster yet (read-only)"
+	case slices.ContainsFunc(s.Copies, func(c clusdb.CopyStatus) bool { return c.Copy == s.Copy && c.Store.Condition == clusdb.StoreRebuilding }):
+		return "rebuilding its damaged store"
 	case !s.Serving:
 		return "active, but without a lease at the moment"
 	}
