@@ -29,6 +29,9 @@ type Event struct {
 	Unconfirmed bool   `json:"unconfirmed,omitempty"` // EventStray: see Stray
 	StopVersion uint64 `json:"stopVersion,omitempty"` // OutcomeStopTime: the version that the node uses
 
+	Count    int           `json:"count,omitempty"`    // EventResumed
+	Duration time.Duration `json:"duration,omitempty"` // EventResumed
+
 	Config  *Config  `json:"config,omitempty"`  // EventConfig: the new configuration as a whole
 	Request *Request `json:"request,omitempty"` // EventRequest
 }
@@ -48,6 +51,7 @@ const (
 	EventTick     EventKind = "tick"      // time has passed: State.Next said when
 	EventStray    EventKind = "stray"     // a node cannot prove a resource stopped; Text says why
 	EventAbsent   EventKind = "absent"    // a node has proved it stopped; Number is of the probe, Text is set if a copy ran
+	EventResumed  EventKind = "resumed"   // a node had suspended Count resources for Duration
 	EventChecked  EventKind = "checked"   // a new incarnation has reported all its strays
 )
 

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -210,6 +211,23 @@ func (s *State) forgiveOutage() bool {
 		}
 	}
 	return true
+}
+
+// onResumed records a suspension that has ended. It counts as no failure and no loss.
+func (s *State) onResumed(e Event) {
+	if !s.current(Place{e.Node, e.Incarnation}) {
+		return
+	}
+	l := s.editNode(e.Node)
+	l.Resumed, l.SuspendedFor = max(s.Now, 1), e.Duration.Round(time.Millisecond)
+	resources := "resources"
+	if e.Count == 1 {
+		resources = "resource"
+	}
+	s.out = append(s.out, Action{
+		Kind: ActionNote, Node: e.Node, Text: fmt.Sprintf("%s suspended %d %s for %v", s.nodeName(e.Node), e.Count, resources, l.SuspendedFor),
+		Reason: s.reason("a node suspends its resources while it has no run lease", ""),
+	})
 }
 
 // onLease takes the hint that a node's run lease is not being renewed, or is again.

@@ -181,7 +181,7 @@ func (c *checker) note(e Event, s *State) {
 		}
 	case EventChecked:
 		maps.DeleteFunc(c.written, func(_ string, n uint32) bool { return n == e.Node && c.up[n] == e.Incarnation })
-	case EventHealth, EventTick, EventStray, EventAbsent:
+	case EventHealth, EventTick, EventStray, EventAbsent, EventResumed:
 	}
 }
 

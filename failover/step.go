@@ -51,6 +51,8 @@ func (s *State) happen(e Event) {
 		s.onStray(e)
 	case EventAbsent:
 		s.onAbsent(e)
+	case EventResumed:
+		s.onResumed(e)
 	case EventChecked:
 		s.onChecked(Place{e.Node, e.Incarnation})
 	case EventTick:
@@ -148,6 +150,8 @@ func (s *State) describe(e Event) string {
 		return "node " + s.nodeName(e.Node) + " does not renew its lease"
 	case EventStray, EventAbsent:
 		return fmt.Sprintf("%s looked for %s%s", s.nodeName(e.Node), s.resourceName(e.Resource), suffix(0, e.Text))
+	case EventResumed:
+		return "the run lease of " + s.nodeName(e.Node) + " had ended, and was renewed"
 	case EventChecked:
 		return "node " + s.nodeName(e.Node) + " has checked its resources"
 	case EventTick:

@@ -196,6 +196,9 @@ type NodeLive struct {
 	Quarantine  time.Duration   `json:"quarantine,omitempty"`  // until then it gets a group only if no other node can take it
 	Since       time.Duration   `json:"since,omitempty"`       // when the incarnation came up
 	Unchecked   bool            `json:"unchecked,omitempty"`   // the incarnation has not reported all its strays yet
+
+	Resumed      time.Duration `json:"resumed,omitempty"`      // when it last resumed suspended resources
+	SuspendedFor time.Duration `json:"suspendedFor,omitempty"` // how long that suspension took
 }
 
 // Vacate is the wish to have no group on a node.

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -102,8 +103,48 @@ func look(c *capi.Client) (*report, error) {
 	}
 	remarks, err := c.Remarks()
 	r.Problems, r.Notes = append(r.Problems, remarks.Problems...), remarks.Notes
+	if err == nil {
+		err = r.noteUnsuspendable(c)
+	}
 	r.Well = len(r.Problems) == 0
 	return r, err
+}
+
+// noteUnsuspendable adds one note for all groups that a short outage would kill.
+func (r *report) noteUnsuspendable(c *capi.Client) error {
+	answer, err := c.Ask(&capi.Question{Kind: "unsuspendable"})
+	if s := capi.Status(0); isStatus(err, &s) { // another server, or an earlier version
+		return nil
+	}
+	if err != nil || len(answer.Unsuspendable) == 0 {
+		return err
+	}
+	groups, err := c.GroupList()
+	byName := map[string]string{}
+	for i := range groups {
+		if resource := answer.Unsuspendable[groups[i].ID]; resource != "" {
+			byName[groups[i].Name] = resource
+		}
+	}
+	if len(byName) > 0 {
+		r.Notes = append(r.Notes, unsuspendableNote(byName))
+	}
+	return err
+}
+
+// unsuspendableNote names the first groups, each with its resource that cannot be suspended.
+func unsuspendableNote(resources map[string]string) string {
+	const maxNamed = 3
+	var list []string
+	for i, group := range slices.Sorted(maps.Keys(resources)) {
+		if i == maxNamed {
+			list = append(list, fmt.Sprintf("and %d more", len(resources)-maxNamed))
+			break
+		}
+		list = append(list, fmt.Sprintf("%q because of %q", group, resources[group]))
+	}
+	return "cannot be suspended: " + strings.Join(list, ", ") +
+		" (such a group is killed when its node loses the lease: set its CleanStopTime, or AllowSuspend of the resource)"
 }
 
 func (r *report) states(c *capi.Client, class *capi.Class) error {

@@ -57,3 +57,10 @@ func TestStatusFits(t *testing.T) {
 		}
 	}
 }
+
+func TestUnsuspendableNote(t *testing.T) {
+	const want = `cannot be suspended: "A" because of "a", "B" because of "b", "C" because of "c", and 2 more (`
+	if got := unsuspendableNote(map[string]string{"E": "e", "D": "d", "C": "c", "B": "b", "A": "a"}); !strings.HasPrefix(got, want) {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

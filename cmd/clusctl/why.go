@@ -87,6 +87,9 @@ func (a *app) whyCommand() *cobra.Command {
 			if answer.Waits != "" {
 				fmt.Fprintf(s, "It does not start yet: %s.\n", visible(answer.Waits))
 			}
+			if r := answer.Unsuspendable[id]; r != "" {
+				fmt.Fprintf(s, "It is killed if its node loses the lease, because resource %q cannot be suspended.\n", visible(r))
+			}
 			t := &table{columns: []column{{"WHAT", "", false}, {"WHY", "", false}}}
 			for _, d := range answer.Why {
 				t.add(d.What, d.Reason.String())

@@ -60,10 +60,11 @@ var started = time.Now()
 // nodeStatus is what a node tells of itself and the others.
 type nodeStatus struct {
 	clusdb.Status
-	Program string           // its version
-	Started time.Time        // when the program was
-	Nodes   []nodeNote       // of active nodes and of those that are heard
-	Sockets []netip.AddrPort // of its own
+	Program   string           // its version
+	Started   time.Time        // when the program was
+	Nodes     []nodeNote       // of active nodes and of those that are heard
+	Sockets   []netip.AddrPort // of its own
+	Suspended []string         // names of its resources that are suspended now
 }
 
 // nodeNote is what is said of a node beside its state.
@@ -71,9 +72,13 @@ type nodeNote struct {
 	Name                             string
 	Unfenced, Isolated, Incompatible bool
 	Quarantined                      bool
-	Refused                          []string // its files that should follow a resource and could not be stored, and why
-	Blocked                          []string // resources that are not proved stopped on it: name, cause and way out
+	Refused                          []string      // its files that should follow a resource and could not be stored, and why
+	Blocked                          []string      // resources that are not proved stopped on it: name, cause and way out
+	SuspendedFor                     time.Duration // length of its last suspension, if that ended within suspensionNoted
 }
+
+// suspensionNoted is how long status mentions a suspension.
+const suspensionNoted = time.Hour
 
 func statusOf(db *clusdb.DB, eng *engine.Engine) (s nodeStatus, err error) {
 	s.Program, s.Started = version, started
@@ -90,6 +95,7 @@ func statusOf(db *clusdb.DB, eng *engine.Engine) (s nodeStatus, err error) {
 		if readErr != nil {
 			return readErr
 		}
+		s.Suspended = eng.Suspended(tx)
 		blocked, readErr := eng.Blocked(tx)
 		if readErr != nil {
 			return readErr
@@ -104,10 +110,13 @@ func statusOf(db *clusdb.DB, eng *engine.Engine) (s nodeStatus, err error) {
 			dead := slices.ContainsFunc(s.Copies, func(c clusdb.CopyStatus) bool { // its guardian says so; it may be heard of for a while
 				return c.Node == n.ID && !c.Lease.Up && c.Lease.Reason == lease.AllStopped
 			})
+			if now-live.Resumed >= suspensionNoted {
+				live.SuspendedFor = 0
+			}
 			s.Nodes = append(s.Nodes, nodeNote{
 				Name: n.Name, Unfenced: u.reports[n.ID].Unfenced,
 				Isolated: heard&detect.NodeIsolated != 0 && !dead, Incompatible: heard&detect.NodeIncompatible != 0, Quarantined: live.Quarantine > now,
-				Refused: refused[strconv.FormatUint(uint64(n.ID), 10)], Blocked: blocked[n.ID],
+				Refused: refused[strconv.FormatUint(uint64(n.ID), 10)], Blocked: blocked[n.ID], SuspendedFor: live.SuspendedFor,
 			})
 		}
 		return nil
@@ -142,11 +151,19 @@ func remarksOn(nodes []nodeNote) (r remarks) {
 			*note.list = append(*note.list, fmt.Sprintf(note.text, strings.Join(names, " ")))
 		}
 	}
+	var suspended []string
 	for _, n := range nodes {
+		if n.SuspendedFor != 0 {
+			suspended = append(suspended, fmt.Sprintf("%s for %v", n.Name, n.SuspendedFor))
+		}
 		r.Problems = append(r.Problems, n.Blocked...)
 		for _, why := range n.Refused {
 			r.Problems = append(r.Problems, fmt.Sprintf("files only on %s: %s (other nodes start it with older ones: make them fit, or take them along by hand)", n.Name, why))
 		}
+	}
+	if suspended != nil {
+		r.Notes = append(r.Notes, "suspended within the last hour: "+strings.Join(suspended, ", ")+
+			" (resources were frozen while the node had no run lease: check its network and load)")
 	}
 	return r
 }
@@ -184,6 +201,9 @@ func viewOf(name string, node nodeStatus) statusView {
 	v := statusView{
 		Node: name, Cluster: s.Cluster, State: stateText(s), Active: isActive(s), Program: node.Program,
 		Term: s.Term, Applied: s.Applied, Stable: s.Stable, Quorum: quorumText(s), remarks: node.remarks(time.Now()),
+	}
+	if len(node.Suspended) > 0 {
+		v.Problems = append(v.Problems, "suspended now: "+strings.Join(node.Suspended, ", ")+" (they resume when this node has a run lease again)")
 	}
 	for _, n := range s.Copies {
 		row := copyView{n.Node, n.Name, n.Copy, copyState(node, n), n.Lease.Since != 0, n.Voter, "member", n.Witness, n.Addresses}

@@ -10,11 +10,12 @@ import (
 
 	"clusd/clusdb"
 	"clusd/failover"
+	"clusd/resmon/types"
 )
 
 // Question is what Ask understands.
 type Question struct {
-	Kind  string          `json:"kind"`            // why, history, whatif, trace
+	Kind  string          `json:"kind"`            // why, history, whatif, trace, unsuspendable
 	Group string          `json:"group,omitempty"` // id; why, and history of one group
 	Limit int             `json:"limit,omitempty"` // history: default 100
 	Event *failover.Event `json:"event,omitempty"` // whatif; may be absent where Set is not
@@ -57,6 +58,9 @@ type Answer struct {
 	History   []Entry                      `json:"history,omitempty"`   // newest first
 	Forecast  *failover.Forecast           `json:"forecast,omitempty"`
 	Trace     string                       `json:"trace,omitempty"` // of this node, for clusd replay; "" when it has not led
+
+	// Unsuspendable names, by the id of a running group without a stop time, a resource that cannot be suspended.
+	Unsuspendable map[string]string `json:"unsuspendable,omitempty"`
 }
 
 // Failure says why a resource is Failed.
@@ -80,10 +84,15 @@ func (e *Engine) ask(ctx context.Context, question []byte) ([]byte, error) {
 	}
 	var a Answer
 	var supposed *supposition
+	var running map[string][]types.Provider
 	err := e.db.View(ctx, func(tx *clusdb.Tx) (err error) {
 		switch q.Kind {
 		case "why":
-			return e.why(tx, q.Group, &a)
+			if err = e.why(tx, q.Group, &a); err == nil {
+				running, err = runningMembers(tx, q.Group)
+			}
+		case "unsuspendable":
+			running, err = runningMembers(tx, "")
 		case "history":
 			a.History, err = history(tx, q.Group, q.Limit)
 		case "whatif":
@@ -98,6 +107,7 @@ func (e *Engine) ask(ctx context.Context, question []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	a.Unsuspendable = e.unsuspendable(running)
 	if supposed != nil { // without the transaction, which would hold up the database as long as that takes
 		a.Forecast = failover.WhatIf(supposed.state, func() bool { return ctx.Err() != nil }, supposed.events...)
 		if err = ctx.Err(); err != nil {

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,11 @@ func (x *executor) event(ev resmon.Event) {
 	text := ""
 	x.halts(ev)
 	switch ev.Kind { //nolint:exhaustive // the others end commands or are about resources
+	case resmon.Suspended: // the guardian logs it, and the planner cannot be reached now
+		return
+	case resmon.Resumed:
+		x.send(failover.Event{Kind: failover.EventResumed, Count: len(ev.Resources), Duration: ev.Duration})
+		return
 	case resmon.HostLost:
 		text = "a resource host is lost"
 	case resmon.FoundLeft:
@@ -41,13 +47,15 @@ func (x *executor) event(ev resmon.Event) {
 	}
 }
 
-// halts notes what the guardian stops: all that runs, and what is given to the monitor until it has ended that.
+// halts notes what the guardian stops: all that runs and is not spared, and what is given to the monitor until it has ended that.
 func (x *executor) halts(ev resmon.Event) {
 	switch ev.Kind { //nolint:exhaustive // the others are of resources
 	case resmon.Halting:
 		x.halting, x.lastHalt = ev.Reason, ev.Reason
-		for _, r := range x.runs {
-			r.halted = ev.Reason
+		for id, r := range x.runs {
+			if !slices.Contains(ev.Spared, id) {
+				r.halted = ev.Reason
+			}
 		}
 	case resmon.Halted, resmon.Guardian: // it has ended, or another begins afresh
 		x.halting = ""

@@ -77,7 +77,8 @@ type Answer struct {
 		Time   time.Time `json:"time"`
 		Action Action    `json:"action"`
 	} `json:"history"`
-	Forecast *struct {
+	Unsuspendable map[string]string `json:"unsuspendable,omitempty" yaml:"unsuspendable,omitempty"` // by group id: a resource that cannot be suspended
+	Forecast      *struct {
 		Actions []Action             `json:"actions"`
 		Moves   map[string][2]uint32 `json:"moves"`
 		States  map[string]uint32    `json:"states"`

@@ -259,6 +259,15 @@ func (m *Monitor) Say(resource string, information uint64) {
 	m.emit(resmon.Event{Kind: resmon.StatusText, Number: m.runs[resource], Resource: resource, StatusInformation: information})
 }
 
+// Suspend reports that everything was suspended for a while, and has resumed.
+func (m *Monitor) Suspend(d time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	all := slices.Sorted(maps.Keys(m.runs))
+	m.emit(resmon.Event{Kind: resmon.Suspended, Resources: all})
+	m.emit(resmon.Event{Kind: resmon.Resumed, Resources: all, Duration: d})
+}
+
 // Halt stops everything, as a guardian does whose lease is renewed a moment later.
 func (m *Monitor) Halt() {
 	m.mu.Lock()

@@ -1,0 +1,70 @@
+package engine
+
+import (
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"clusd/clusdb"
+	"clusd/failover"
+	"clusd/resmon"
+)
+
+// A suspension is in the history and in the node's record, and fails no resource.
+func TestSuspensionIsReported(t *testing.T) {
+	w := newWorld(t, 1)
+	w.group("g", "r1")
+	m := w.list[0]
+	m.do(online("g"))
+	m.until(failover.GroupOnline, 1)
+	m.mon.Suspend(7900 * time.Millisecond)
+	m.untilHistory("NODE1 suspended 1 resource for 7.9s")
+	m.eventually("the node's record has it", func(tx *clusdb.Tx) bool {
+		l, err := m.e.ViewNode(tx, 1)
+		return err == nil && l.Resumed != 0 && l.SuspendedFor == 7900*time.Millisecond
+	})
+	if got := m.kinds(); !slices.Equal(got, []resmon.Kind{resmon.Online}) {
+		t.Errorf("commands for r1: %v", got)
+	}
+}
+
+// A partial halt is no excuse for a later failure of a resource that it has spared.
+func TestSparedIsNotHalted(t *testing.T) {
+	x := newExecutor(&Engine{})
+	x.runs["r1"], x.runs["r2"] = &run{}, &run{}
+	x.halts(resmon.Event{Kind: resmon.Halting, Reason: "the run lease is over", Spared: []string{"r2"}})
+	if x.runs["r1"].halted == "" || x.runs["r2"].halted != "" {
+		t.Errorf("halted: %q and %q", x.runs["r1"].halted, x.runs["r2"].halted)
+	}
+}
+
+// A group is named with the member that keeps it from being suspended, unless it stops cleanly.
+func TestUnsuspendable(t *testing.T) {
+	w := newWorld(t, 1)
+	w.group("g", "r1", "r2")
+	m := w.list[0]
+	w.must(m.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
+		key, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\r2`)
+		return errors.Join(err, tx.SetString(key, clusdb.ValType, typeScript))
+	}))
+	m.do(online("g"))
+	m.until(failover.GroupOnline, 1)
+	check := func(want map[string]string) {
+		t.Helper()
+		for _, question := range []string{`{"kind":"unsuspendable"}`, `{"kind":"why","group":"g"}`} {
+			var a Answer
+			data, err := m.e.Ask(t.Context(), []byte(question))
+			w.must(errors.Join(err, json.Unmarshal(data, &a)))
+			if !maps.Equal(a.Unsuspendable, want) {
+				t.Errorf("%s: %v, want %v", question, a.Unsuspendable, want)
+			}
+		}
+	}
+	check(map[string]string{"g": "r2"})
+	w.stopTime(1000)
+	m.untilResource("the group has a stop time", func(l *failover.ResourceLive) bool { return l.StopTime != 0 })
+	check(nil)
+}
