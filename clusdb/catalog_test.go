@@ -193,6 +193,40 @@ func TestStoreOfEarlierVersion(t *testing.T) {
 	}
 }
 
+// TestPartialCommit: a crash between the Badger transactions of a large commit leaves records above
+// the mark. The store opens without them, and takes the commit again.
+func TestPartialCommit(t *testing.T) {
+	t.Parallel()
+	dir, s, want := layeredStore(t)
+	long := bytes.Repeat([]byte{1}, headData)
+	txn := s.bdb.NewTransactionAt(4, true)
+	if err := errors.Join(txn.Set([]byte("v001"), long), txn.Delete([]byte("v119")), txn.CommitAt(4, nil), s.shut()); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		s, err := openStore(dir, 0, zerolog.Nop())
+		if err != nil {
+			t.Fatal(err)
+		}
+		rev, have := s.current.Load(), map[string]string{}
+		if err = readAll["get"](rev, have); err != nil || !maps.Equal(have, want) {
+			t.Errorf("at index %d: %d of %d records, or wrong ones: %v", rev.mark.Index, len(have), len(want), err)
+		}
+		again := rev.begin()
+		for i := range 8 {
+			key := fmt.Sprintf("v%03d", i)
+			want[key] = string(long)
+			again.set([]byte(key), long)
+		}
+		delete(want, "v119")
+		again.delete([]byte("v119"))
+		_, err = again.commit(&pb.Mark{Index: rev.mark.Index + 2, Prev: rev.mark.Index})
+		if err = errors.Join(err, s.shut()); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // TestRevisions: random transactions agree with a map, and leave earlier revisions as they were.
 func TestRevisions(t *testing.T) {
 	t.Parallel()

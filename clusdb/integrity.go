@@ -38,7 +38,7 @@ const (
 	reportInterval = time.Second        // between reports while anything is wrong
 	reportLifetime = 5 * reportInterval // a condition that is not repeated for this long is over
 	disputeDelay   = 3 * time.Second    // for the reports that may still make a majority
-	maxCause       = 300                // bytes
+	maxCause       = 300                // characters
 )
 
 // integrity is what a replica knows about its own store and about those of the others.
@@ -94,8 +94,8 @@ func (g *integrity) enter(c StoreCondition, cause string, now time.Time) bool {
 	if g.health.Condition == c || g.health.Condition == StoreRebuilding {
 		return false
 	}
-	g.health = StoreHealth{c, fmt.Sprintf("%+q", tail(cause, maxCause)), now}
-	g.health.Cause = g.health.Cause[1 : len(g.health.Cause)-1] // escaped: it may quote a damaged file
+	quoted := fmt.Sprintf("%+.*q", maxCause, cause) // escaped: it may quote a damaged file
+	g.health = StoreHealth{c, quoted[1 : len(quoted)-1], now}
 	return true
 }
 

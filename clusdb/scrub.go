@@ -58,7 +58,7 @@ func (db *DB) repairFiles(s *store) error {
 	case damage(logErr):
 		cause = logErr
 	case damage(snapshotErr):
-		cause = fmt.Errorf("%s: %w", snapName(marked), snapshotErr)
+		cause = fmt.Errorf("snapshot file %s: %w", snapName(marked), snapshotErr)
 	default:
 		if snapshotErr == nil && logErr == nil {
 			db.integrity.repaired(StoreFileDamaged) // if it was, a regular snapshot has replaced it

@@ -268,7 +268,10 @@ func (s *store) verify() (size int, err error) {
 		if unreadable(err) && !errors.Is(err, syscall.EIO) {
 			return size, fmt.Errorf("verify table: %w", err)
 		}
-		return size, s.fail(fmt.Errorf("table %s: %.200s", filepath.Base(name), firstLine(err)))
+		if pathErr := (*os.PathError)(nil); !errors.As(err, &pathErr) { // Badger's text names no real file
+			err = fmt.Errorf("table %s does not match its checksums", filepath.Base(name))
+		}
+		return size, s.fail(err)
 	}
 	return size, nil
 }
