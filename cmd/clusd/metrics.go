@@ -50,10 +50,10 @@ type metricsServer struct {
 }
 
 // startMetrics serves metrics. That the port is taken is no reason for a node not to run: it is said in the log.
-func startMetrics(c *config, db *clusdb.DB, eng *engine.Engine, rpc *rpcMetrics, log zerolog.Logger) *metricsServer {
+func startMetrics(c *config, db *clusdb.DB, node *nodeEngine, rpc *rpcMetrics, log zerolog.Logger) *metricsServer {
 	ctx, end := context.WithCancel(context.Background())
 	m := &metricsServer{end: end}
-	registry, cluster := prometheus.NewRegistry(), newClusterMetrics(c.nodeName, db, eng)
+	registry, cluster := prometheus.NewRegistry(), newClusterMetrics(c.nodeName, db, node.engine, node.monitor.Status)
 	registry.MustRegister(
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		rpc, cluster,

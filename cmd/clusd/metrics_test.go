@@ -95,6 +95,8 @@ func TestMetricsServed(t *testing.T) {
 	for _, want := range []string{
 		`clusd_run_lease_seconds (0\.\d*[1-9]|[1-9])\S*`, `clusd_raft_term [1-9]\d*`, `clusd_group_owner{group="Cluster Group",node="NODE1"} 1`,
 		`clusd_interface_state{interface="[^"]+",state="Up"} 1`, `clusd_network_state{network="Cluster Network 1",state="Up"} 1`,
+		`clusd_store_damaged 0`, `clusd_store_repairs_total 0`,
+		`clusd_resources_suspended \d+`, `clusd_suspensions_total \d+`, `clusd_suspended_seconds_total \S+`,
 		`clusd_metrics_errors 0`,
 	} {
 		re := regexp.MustCompile(`(?m)^` + want + `$`)
@@ -243,7 +245,7 @@ func TestRPCMetrics(t *testing.T) {
 
 // A change of owner is counted once, and none of before the node was active, whatever the wall clock said.
 func TestMovesMetric(t *testing.T) {
-	m := newClusterMetrics("NODE1", nil, nil)
+	m := newClusterMetrics("NODE1", nil, nil, nil)
 	entry := func(seconds int, kind failover.MoveKind) engine.Entry {
 		at := time.Duration(seconds) * time.Second
 		e := engine.Entry{Time: time.Now().Add(-at), At: time.Hour + at, Action: failover.Action{Group: "g1"}}
@@ -291,7 +293,7 @@ func TestOwnerMetric(t *testing.T) {
 	})
 	ch := make(chan prometheus.Metric, 1000)
 	err = errors.Join(err, db.Local(func(tx *clusdb.Tx) error {
-		return newClusterMetrics("N1", db, nil).groups(tx, gauges{ch}, map[uint32]string{1: "N1", 2: "N2", 3: "N3"})
+		return newClusterMetrics("N1", db, nil, nil).groups(tx, gauges{ch}, map[uint32]string{1: "N1", 2: "N2", 3: "N3"})
 	}))
 	if err != nil {
 		t.Fatal(err)

@@ -13,22 +13,24 @@ import (
 	"clusd/clusdb"
 	"clusd/failover/detect"
 	"clusd/failover/engine"
+	"clusd/resmon"
 	"clusd/resmon/guard"
 )
 
 // clusterMetrics tells states when it is asked. Of the cluster as a whole every node tells the same, as far as it knows.
 type clusterMetrics struct {
-	node string
-	db   *clusdb.DB
-	eng  *engine.Engine
+	node    string
+	db      *clusdb.DB
+	eng     *engine.Engine
+	monitor func() resmon.Status
 
 	mu      sync.Mutex            // of what follows
 	counted time.Duration         // up to this cluster time moves were counted, or are of before
 	moves   map[[2]string]float64 // by group and kind
 }
 
-func newClusterMetrics(node string, db *clusdb.DB, eng *engine.Engine) *clusterMetrics {
-	return &clusterMetrics{node: node, db: db, eng: eng, counted: math.MaxInt64, moves: map[[2]string]float64{}}
+func newClusterMetrics(node string, db *clusdb.DB, eng *engine.Engine, monitor func() resmon.Status) *clusterMetrics {
+	return &clusterMetrics{node: node, db: db, eng: eng, monitor: monitor, counted: math.MaxInt64, moves: map[[2]string]float64{}}
 }
 
 // begin has moves counted from the moment that this node is active. Its copy of the database has all earlier ones then. Wall clocks do not tell: they are
@@ -60,34 +62,41 @@ func (m *metric) desc() *prometheus.Desc { return prometheus.NewDesc(m.name, m.h
 
 // The families of metrics. docs/metrics.md is made of them.
 var (
-	metricInfo      = metric{"clusd_build_info", "1, with the version of the program and the name of the cluster.", []string{"version", "cluster", "node"}}
-	metricServing   = metric{"clusd_serving", "1 when this node answers clients.", nil}
-	metricLease     = metric{"clusd_run_lease_seconds", "How long resources may still run here without a renewal.", nil}
-	metricTerm      = metric{"clusd_raft_term", "Term of raft.", nil}
-	metricApplied   = metric{"clusd_raft_applied_index", "Index of the last entry that this node has applied.", nil}
-	metricStable    = metric{"clusd_raft_stable_index", "Index up to which changes are complete: no node answers without them.", nil}
-	metricSnapshot  = metric{"clusd_raft_snapshot_index", "Index that the log begins after.", nil}
-	metricLeader    = metric{"clusd_raft_leader", "1 when this node leads raft.", nil}
-	metricHasLeader = metric{"clusd_quorum", "1 when a leader is known, so that there is quorum.", nil}
-	metricVotes     = metric{"clusd_quorum_votes", "Votes in the cluster.", nil}
-	metricNeeded    = metric{"clusd_quorum_votes_needed", "Votes that it takes.", nil}
-	metricFull      = metric{"clusd_database_full", "1 when changes are refused for lack of space.", nil}
-	metricNode      = metric{"clusd_node_state", "1 for the state that a node is in: Up, Down, Paused.", []string{"node", "state"}}
-	metricVote      = metric{"clusd_node_vote", "1 when a node or witness has a vote now.", []string{"node"}}
-	metricGroup     = metric{"clusd_group_state", "1 for the state that a group is in.", []string{"group", "state"}}
-	metricOwner     = metric{"clusd_group_owner", "1 for the node that owns a group; the others have no series.", []string{"group", "node"}}
-	metricResource  = metric{"clusd_resource_state", "1 for the state that a resource is in.", []string{"resource", "group", "state"}}
-	metricInterface = metric{"clusd_interface_state", "1 for the state that a network interface is in, as the nodes hear of each other.", []string{"interface", "state"}}
-	metricNetwork   = metric{"clusd_network_state", "1 for the state that a network is in, by those of its interfaces.", []string{"network", "state"}}
-	metricOwned     = metric{"clusd_node_groups", "Groups that a node owns.", []string{"node"}}
-	metricMoves     = metric{"clusd_group_moves_total", "Changes of owner of a group since this process became active, by reason: failover, node-loss, move, drain and so on.", []string{"group", "reason"}}
-	metricErrors    = metric{"clusd_metrics_errors", "1 when some of the metrics could not be read.", nil}
+	metricInfo          = metric{"clusd_build_info", "1, with the version of the program and the name of the cluster.", []string{"version", "cluster", "node"}}
+	metricServing       = metric{"clusd_serving", "1 when this node answers clients.", nil}
+	metricLease         = metric{"clusd_run_lease_seconds", "How long resources may still run here without a renewal.", nil}
+	metricTerm          = metric{"clusd_raft_term", "Term of raft.", nil}
+	metricApplied       = metric{"clusd_raft_applied_index", "Index of the last entry that this node has applied.", nil}
+	metricStable        = metric{"clusd_raft_stable_index", "Index up to which changes are complete: no node answers without them.", nil}
+	metricSnapshot      = metric{"clusd_raft_snapshot_index", "Index that the log begins after.", nil}
+	metricLeader        = metric{"clusd_raft_leader", "1 when this node leads raft.", nil}
+	metricHasLeader     = metric{"clusd_quorum", "1 when a leader is known, so that there is quorum.", nil}
+	metricVotes         = metric{"clusd_quorum_votes", "Votes in the cluster.", nil}
+	metricNeeded        = metric{"clusd_quorum_votes_needed", "Votes that it takes.", nil}
+	metricFull          = metric{"clusd_database_full", "1 when changes are refused for lack of space.", nil}
+	metricDamaged       = metric{"clusd_store_damaged", "1 while this node's store is being rebuilt, is disputed, or has a damaged file.", nil}
+	metricRepairs       = metric{"clusd_store_repairs_total", "Repairs of this node's store since it was opened: damaged files, and differences from the majority.", nil}
+	metricNode          = metric{"clusd_node_state", "1 for the state that a node is in: Up, Down, Paused.", []string{"node", "state"}}
+	metricVote          = metric{"clusd_node_vote", "1 when a node or witness has a vote now.", []string{"node"}}
+	metricGroup         = metric{"clusd_group_state", "1 for the state that a group is in.", []string{"group", "state"}}
+	metricOwner         = metric{"clusd_group_owner", "1 for the node that owns a group; the others have no series.", []string{"group", "node"}}
+	metricResource      = metric{"clusd_resource_state", "1 for the state that a resource is in.", []string{"resource", "group", "state"}}
+	metricInterface     = metric{"clusd_interface_state", "1 for the state that a network interface is in, as the nodes hear of each other.", []string{"interface", "state"}}
+	metricNetwork       = metric{"clusd_network_state", "1 for the state that a network is in, by those of its interfaces.", []string{"network", "state"}}
+	metricOwned         = metric{"clusd_node_groups", "Groups that a node owns.", []string{"node"}}
+	metricMoves         = metric{"clusd_group_moves_total", "Changes of owner of a group since this process became active, by reason: failover, node-loss, move, drain and so on.", []string{"group", "reason"}}
+	metricSuspended     = metric{"clusd_resources_suspended", "Resources that are suspended on this node because its run lease has lapsed.", nil}
+	metricSuspensions   = metric{"clusd_suspensions_total", "Times that this node has suspended its resources since it started.", nil}
+	metricSuspendedTime = metric{"clusd_suspended_seconds_total", "Total duration of these suspensions.", nil}
+	metricErrors        = metric{"clusd_metrics_errors", "1 when some of the metrics could not be read.", nil}
 )
 
 func metricFamilies() []metric {
 	return []metric{
 		metricInfo, metricServing, metricLease, metricTerm, metricApplied, metricStable, metricSnapshot, metricLeader, metricHasLeader, metricVotes,
-		metricNeeded, metricFull, metricNode, metricVote, metricGroup, metricOwner, metricResource, metricInterface, metricNetwork, metricOwned, metricMoves, metricErrors,
+		metricNeeded, metricFull, metricDamaged, metricRepairs,
+		metricNode, metricVote, metricGroup, metricOwner, metricResource, metricInterface, metricNetwork, metricOwned, metricMoves,
+		metricSuspended, metricSuspensions, metricSuspendedTime, metricErrors,
 	}
 }
 
@@ -117,6 +126,11 @@ func (g gauges) set(m metric, value float64, labels ...string) {
 	g.ch <- prometheus.MustNewConstMetric(m.desc(), prometheus.GaugeValue, value, labels...)
 }
 
+// count sends the value of a counter.
+func (g gauges) count(m metric, value float64) {
+	g.ch <- prometheus.MustNewConstMetric(m.desc(), prometheus.CounterValue, value)
+}
+
 func (g gauges) is(m metric, ok bool, labels ...string) {
 	value := 0.0
 	if ok {
@@ -135,6 +149,13 @@ func (g gauges) one(m metric, states []string, state string, labels ...string) {
 func (m *clusterMetrics) Collect(ch chan<- prometheus.Metric) {
 	g := gauges{ch}
 	failed := m.status(g)
+	health, repairs := m.db.StoreHealth()
+	g.is(metricDamaged, health.Condition != clusdb.StoreIntact)
+	g.count(metricRepairs, float64(repairs))
+	monitor := m.monitor()
+	g.set(metricSuspended, float64(len(monitor.Suspended)))
+	g.count(metricSuspensions, float64(monitor.Suspensions))
+	g.count(metricSuspendedTime, monitor.SuspendedTime.Seconds())
 	names := map[string]string{}
 	err := m.db.Local(func(tx *clusdb.Tx) error { return errors.Join(m.objects(tx, g), groupNames(tx, names)) })
 	m.movesOf(ch, names)

@@ -101,7 +101,7 @@ func runNode(ctx context.Context, c *config, svc *clusSvc) (err error) {
 		svc.close()
 		node.handOver(c)
 	}()
-	defer startMetrics(c, db, node.engine, svc.metrics, logs.of("clusdb")).stop()
+	defer startMetrics(c, db, node, svc.metrics, logs.of("clusdb")).stop()
 	ctl, err := startControl(c, db, node, logs)
 	if err != nil {
 		return err
