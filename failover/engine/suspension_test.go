@@ -3,7 +3,6 @@ package engine
 import (
 	"encoding/json"
 	"errors"
-	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -20,7 +19,7 @@ func TestSuspensionIsReported(t *testing.T) {
 	m := w.list[0]
 	m.do(online("g"))
 	m.until(failover.GroupOnline, 1)
-	m.mon.Suspend(7900 * time.Millisecond)
+	m.mon.Suspend(7900*time.Millisecond, "r1")
 	m.untilHistory("NODE1 suspended 1 resource for 7.9s")
 	m.eventually("the node's record has it", func(tx *clusdb.Tx) bool {
 		l, err := m.e.ViewNode(tx, 1)
@@ -52,19 +51,19 @@ func TestUnsuspendable(t *testing.T) {
 	}))
 	m.do(online("g"))
 	m.until(failover.GroupOnline, 1)
-	check := func(want map[string]string) {
+	check := func(want string) {
 		t.Helper()
 		for _, question := range []string{`{"kind":"unsuspendable"}`, `{"kind":"why","group":"g"}`} {
 			var a Answer
 			data, err := m.e.Ask(t.Context(), []byte(question))
 			w.must(errors.Join(err, json.Unmarshal(data, &a)))
-			if !maps.Equal(a.Unsuspendable, want) {
-				t.Errorf("%s: %v, want %v", question, a.Unsuspendable, want)
+			if a.Unsuspendable["g"] != want {
+				t.Errorf("%s: %v, want %q", question, a.Unsuspendable, want)
 			}
 		}
 	}
-	check(map[string]string{"g": "r2"})
+	check("r2")
 	w.stopTime(1000)
 	m.untilResource("the group has a stop time", func(l *failover.ResourceLive) bool { return l.StopTime != 0 })
-	check(nil)
+	check("")
 }

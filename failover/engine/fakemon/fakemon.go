@@ -259,13 +259,12 @@ func (m *Monitor) Say(resource string, information uint64) {
 	m.emit(resmon.Event{Kind: resmon.StatusText, Number: m.runs[resource], Resource: resource, StatusInformation: information})
 }
 
-// Suspend reports that everything was suspended for a while, and has resumed.
-func (m *Monitor) Suspend(d time.Duration) {
+// Suspend reports that resources were suspended for a while, and have resumed.
+func (m *Monitor) Suspend(d time.Duration, resources ...string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	all := slices.Sorted(maps.Keys(m.runs))
-	m.emit(resmon.Event{Kind: resmon.Suspended, Resources: all})
-	m.emit(resmon.Event{Kind: resmon.Resumed, Resources: all, Duration: d})
+	m.emit(resmon.Event{Kind: resmon.Suspended, Resources: resources})
+	m.emit(resmon.Event{Kind: resmon.Resumed, Resources: resources, Duration: d})
 }
 
 // Halt stops everything, as a guardian does whose lease is renewed a moment later.
