@@ -113,6 +113,10 @@ func TestLeftoverBlocksItsGroupOnly(t *testing.T) {
 func TestProbeBeforeFirstStart(t *testing.T) {
 	w := newWorld(t, 2)
 	first, second := w.list[0], w.list[1]
+	first.eventually("the second node has finished the sweep with which it joins", func(tx *clusdb.Tx) bool {
+		l, err := first.e.ViewNode(tx, 2)
+		return err == nil && l != nil && !l.Unchecked
+	})
 	second.mon.Script(func(c resmon.Command) fakemon.Behaviour { return fakemon.Behaviour{Active: c.Kind == resmon.Check} })
 	w.group("g", "r1")
 	var want []resmon.Kind

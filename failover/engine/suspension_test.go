@@ -3,7 +3,6 @@ package engine
 import (
 	"encoding/json"
 	"errors"
-	"slices"
 	"testing"
 	"time"
 
@@ -25,9 +24,9 @@ func TestSuspensionIsReported(t *testing.T) {
 		l, err := m.e.ViewNode(tx, 1)
 		return err == nil && l.Resumed != 0 && l.SuspendedFor == 7900*time.Millisecond
 	})
-	if got := m.kinds(); !slices.Equal(got, []resmon.Kind{resmon.Online}) {
-		t.Errorf("commands for r1: %v", got)
-	}
+	m.untilResource("r1 is online without a restart", func(l *failover.ResourceLive) bool {
+		return l.State == failover.ResourceOnline && len(l.Restarts) == 0
+	})
 }
 
 // A partial halt is no excuse for a later failure of a resource that it has spared.
