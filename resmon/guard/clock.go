@@ -7,12 +7,16 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"clusd/clusdb/quiet"
 )
 
 // Now reads CLOCK_BOOTTIME, in nanoseconds. It goes on while the machine is suspended.
-func Now() int64 { return quiet.Clock(unix.CLOCK_BOOTTIME) }
+func Now() int64 {
+	var ts unix.Timespec
+	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {
+		panic("read CLOCK_BOOTTIME: " + err.Error()) // every Linux that Go supports has this clock
+	}
+	return ts.Nano()
+}
 
 // alarm goes off at instants of CLOCK_BOOTTIME. Go's own timers stand still while the machine is suspended.
 type alarm struct {

@@ -4,7 +4,6 @@ import (
 	"container/heap"
 	"context"
 	"hash/fnv"
-	"runtime"
 	"sync"
 	"time"
 
@@ -122,7 +121,6 @@ func (p *poller) run() {
 			d.is = 0
 		}
 		go d.r.poll(d.round, d.is)
-		runtime.Gosched() // most are done at once, and leave their stack to the next
 	}
 }
 

@@ -14,8 +14,6 @@ import (
 	"fmt"
 	"net"
 	"sync"
-
-	"clusd/clusdb/quiet"
 )
 
 // Limits of a connection, in octets.
@@ -58,7 +56,7 @@ type Conn struct {
 
 // New takes over a connection.
 func New(conn net.Conn) *Conn {
-	c := &Conn{conn: quiet.Conn(conn), wake: make(chan struct{}, 1), done: make(chan struct{}), waiting: map[uint64]chan<- Message{}}
+	c := &Conn{conn: conn, wake: make(chan struct{}, 1), done: make(chan struct{}), waiting: map[uint64]chan<- Message{}}
 	go c.write()
 	return c
 }
