@@ -26,10 +26,13 @@ DEBS := gcc libc6-dev systemd git ca-certificates samba-testsuite smbclient tsha
 	krb5-kdc krb5-admin-server krb5-user samba-ad-provision samba-dsdb-modules samba-vfs-modules python3-samba faketime \
 	podman runc libvirt-daemon libvirt-clients nfs-kernel-server python3-grpcio python3-protobuf protobuf-compiler
 
+# What `make test-vm` uses instead.
+VM_DEBS := qemu-system-x86 qemu-utils debootstrap e2fsprogs util-linux xz-utils faketime
+
 # Packages whose code is concurrent: `make race`.
 RACE := ./msrpc/... ./opnums/... ./cmd/... ./clusdb/... ./resmon/... ./failover/detect/... ./failover/engine/...
 # Everything but the tests that need a built clusd and other people's programs: `make counts`.
-COUNTS = $(shell go list ./... | grep -v -E '/conformance/(clients|faults|realms|rpcfuzz|resources)')
+COUNTS = $(shell go list ./... | grep -v -E '/conformance/(clients|faults|realms|rpcfuzz|resources|vm)')
 # Of these, what starts no hosts: `make unit`.
 UNIT = $(filter-out clusd/resmon clusd/resmon/types/% clusd/failover/engine,$(COUNTS))
 
@@ -49,6 +52,7 @@ FUZZ ?= ^Fuzz
 BENCH ?= .
 ARGS ?=
 PKG ?= ./...
+CASE ?=
 
 ##@ Try it
 
@@ -74,6 +78,12 @@ package-test: ## the package installs, starts, upgrades and purges in a fresh De
 	@rm -rf dist
 	@$(MAKE) package DEB_VERSION=0.1.0 && $(MAKE) package DEB_VERSION=0.2.0
 	@packaging/test dist/clusd_0.1.0_*.deb dist/clusd_0.2.0_*.deb
+
+test-vm: ## watchdogs, self-fencing, SCSI reservations, LVM and NFS on Debian's kernel in QEMU guests (root; CASE=regexp)
+	@$(MAKE) deps DEBS='$(VM_DEBS)'
+	@$(MAKE) package DEB_VERSION=0.0.0+vm
+	@conformance/vm/build-image .cache/vm dist/clusd_0.0.0+vm_amd64.deb
+	@VM_IMAGE=$(CURDIR)/.cache/vm go test -v -count=1 -timeout 2h -run 'TestGuests/($(CASE))' ./conformance/vm
 
 test: ## everything: lint, all packages, race, tests on the wire with real clients, faults
 	@start=$$SECONDS; mkdir -p .cache/test; \
@@ -218,4 +228,4 @@ help: ## this list
 		/^##@/ {printf "\n%s\n", substr($$0, 5)} \
 		/^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-.PHONY: realms race-packages race-clients fuzz-rpc vuln build run session package package-test test smbtorture unit counts race clients faults resources conformance mutants fuzz bench bench-failover soak cover lint fix deps help
+.PHONY: realms race-packages race-clients fuzz-rpc vuln build run session package package-test test test-vm smbtorture unit counts race clients faults resources conformance mutants fuzz bench bench-failover soak cover lint fix deps help
