@@ -8,8 +8,6 @@ import (
 	"sync"
 	"syscall"
 	"time"
-
-	"clusd/clusdb/quiet"
 )
 
 // socket is the UDP and the TCP end of one local address.
@@ -28,11 +26,7 @@ type hop struct {
 func machine() Network {
 	return Network{
 		Packets: func(local netip.AddrPort) (net.PacketConn, error) {
-			c, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(local))
-			if err != nil {
-				return nil, err
-			}
-			return quiet.Packets(c), nil
+			return net.ListenUDP("udp", net.UDPAddrFromAddrPort(local))
 		},
 		Listen: func(local netip.AddrPort) (net.Listener, error) {
 			return net.ListenTCP("tcp", net.TCPAddrFromAddrPort(local))
