@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// Information is a SECURITY_INFORMATION ([MS-DTYP] 2.4.7): the parts of a descriptor that a call is about.
+// Information is a SECURITY_INFORMATION ([MS-DTYP] 2.4.7). It selects parts of a descriptor.
 type Information uint32
 
-// Parts of a descriptor, and orders about inheritance.
+// Parts of a descriptor, and flags that enable or disable inheritance.
 const (
 	OwnerInformation     Information = 0x01
 	GroupInformation     Information = 0x02
@@ -25,7 +25,7 @@ const (
 
 const saclParts = SACLInformation | LabelInformation | AttributeInformation | ScopeInformation
 
-// ToRead returns the rights that a caller needs on an object to be given these parts.
+// ToRead returns the rights that a caller needs on an object to read these parts.
 func (i Information) ToRead() Mask {
 	var m Mask
 	if i&^SACLInformation != 0 {
@@ -93,7 +93,7 @@ func Select(d *Descriptor, info Information) *Descriptor {
 	return r
 }
 
-// filter returns the list of the entries whose type passes; nil stays nil.
+// filter returns a list of the entries whose type satisfies pass, or nil if l is nil.
 func (l *ACL) filter(pass func(ACEType) bool) *ACL {
 	if l == nil {
 		return nil
@@ -107,9 +107,11 @@ func (l *ACL) filter(pass func(ACEType) bool) *ACL {
 	return r
 }
 
-// Merge returns old with the parts that info names taken from change, for ApiSetKeySecurity ([MS-CMRP] 3.1.4.2.40). Generic
-// rights are mapped by g. An owner, group or DACL that info names but change lacks is ErrInvalid; entries of a SACL that it lacks are
-// removed. t, if not nil, is who asks: an owner that it may not assign is ErrInvalidOwner. The caller has checked ToWrite.
+// Merge returns old with the parts that info selects replaced from change, for ApiSetKeySecurity
+// ([MS-CMRP] 3.1.4.2.40). Generic rights are mapped by g. If change lacks a selected owner, group
+// or DACL, Merge returns ErrInvalid. Selected SACL entries that change lacks are removed. If t is
+// not nil, it is the client's token, and an owner that it may not assign yields ErrInvalidOwner.
+// The caller must have checked the rights from ToWrite.
 func Merge(old, change *Descriptor, info Information, t *Token, g Mapping) (*Descriptor, error) {
 	r := *old
 	if info&OwnerInformation != 0 {
@@ -131,7 +133,7 @@ func Merge(old, change *Descriptor, info Information, t *Token, g Mapping) (*Des
 	}
 	if info&DACLInformation != 0 {
 		if change.DACL == nil && change.Control&DACLPresent == 0 {
-			return nil, fmt.Errorf("%w: no DACL", ErrInvalid) // not a NULL one by oversight
+			return nil, fmt.Errorf("%w: no DACL", ErrInvalid) // do not create a NULL DACL by accident
 		}
 		r.DACL = change.DACL.attached(g)
 		r.Control = r.Control&^daclBits | change.Control&daclBits | DACLPresent
@@ -143,7 +145,8 @@ func Merge(old, change *Descriptor, info Information, t *Token, g Mapping) (*Des
 	return &r, nil
 }
 
-// mergeSACL replaces the entries of the named kinds by those of change. The list's control bits go with its audit entries.
+// mergeSACL replaces the entries of the selected kinds with those from change. The SACL's control
+// bits are replaced only together with its audit entries.
 func (d *Descriptor) mergeSACL(change *Descriptor, info Information, g Mapping) {
 	l := &ACL{Revision: 2}
 	if info&SACLInformation != 0 {
@@ -164,7 +167,7 @@ func (d *Descriptor) mergeSACL(change *Descriptor, info Information, g Mapping) 
 	}
 }
 
-// protect carries out the orders about inheritance.
+// protect applies the inheritance flags in info.
 func (d *Descriptor) protect(info Information) {
 	for _, o := range [4]struct {
 		order      Information
@@ -186,8 +189,8 @@ func (t *Token) mayOwn(sid SID) bool {
 	return sid == t.User || sid == t.Owner || t.Privileges&RestorePrivilege != 0
 }
 
-// attached returns the list with generic rights mapped in the entries that are effective; those that are only inherited keep
-// theirs until a child maps them.
+// attached returns a copy of the list with generic rights mapped in the effective entries.
+// Inherit-only entries keep their generic rights until a child maps them.
 func (l *ACL) attached(g Mapping) *ACL {
 	if l == nil {
 		return nil
@@ -201,9 +204,10 @@ func (l *ACL) attached(g Mapping) *ACL {
 	return r
 }
 
-// Inherit returns the descriptor of a key that never got its own: owner and group of the parent and the entries that the parent
-// hands to containers, or DefaultKey's list when it hands down none. It returns parent itself when that changes nothing, which is
-// so from the second generation on.
+// Inherit returns the descriptor for a key that has none of its own. It consists of the parent's
+// owner and group and the entries that containers inherit, or DefaultKey's DACL if there are none.
+// If the result equals parent, Inherit returns parent itself; this is always the case after two
+// generations.
 func Inherit(parent *Descriptor, g Mapping) *Descriptor {
 	r := &Descriptor{Owner: parent.Owner, Group: parent.Group}
 	r.inherit(parent, &Descriptor{}, g)
@@ -213,9 +217,11 @@ func Inherit(parent *Descriptor, g Mapping) *Descriptor {
 	return r
 }
 
-// Create returns the descriptor of a new key ([MS-DTYP] 2.5.3.4): what creator gives explicitly, else what the parent hands down,
-// else owner and group of the token and DefaultKey's list. creator may be nil. An owner that t may not assign is ErrInvalidOwner.
-// Entries of the parent join explicit ones only if creator asks for that (DACLInheritReq, SACLInheritReq) and is not protected.
+// Create returns the descriptor of a new key ([MS-DTYP] 2.5.3.4). Parts that creator specifies take
+// precedence; creator may be nil. Otherwise the owner and group come from the token, and the ACLs
+// are inherited from the parent, with DefaultKey's DACL as the fallback. Inherited entries are
+// added to explicit ones only if creator requests it (DACLInheritReq, SACLInheritReq) and is not
+// protected. An owner that t may not assign yields ErrInvalidOwner.
 func Create(parent, creator *Descriptor, t *Token, g Mapping) (*Descriptor, error) {
 	if creator == nil {
 		creator = &Descriptor{}
@@ -244,7 +250,7 @@ func (d *Descriptor) inherit(parent, creator *Descriptor, g Mapping) {
 	d.Control |= dacl | sacl.asSACL()
 }
 
-// asDACL moves the bits of a SACL to the places of those of a DACL; asSACL does the reverse.
+// asDACL moves the SACL control bits to the positions of the DACL bits. asSACL does the reverse.
 func (c Control) asDACL() Control {
 	return c&(SACLPresent|SACLDefaulted)>>2 | c&(SACLInheritReq|SACLAutoInherited|SACLProtected)>>1
 }
@@ -253,13 +259,14 @@ func (c Control) asSACL() Control {
 	return c&(DACLPresent|DACLDefaulted)<<2 | c&(DACLInheritReq|DACLAutoInherited|DACLProtected)<<1
 }
 
-// compute is ComputeACL of [MS-DTYP] 2.5.3.4.2 for a container; control has the meaning of a DACL's bits for either list.
+// compute implements ComputeACL of [MS-DTYP] 2.5.3.4.2 for a container. For either list, control
+// uses the DACL bit positions.
 func (d *Descriptor) compute(parent, creator *ACL, control Control, g Mapping) (*ACL, Control) {
 	if creator == nil && control&DACLPresent != 0 {
 		return nil, DACLPresent | control&(DACLDefaulted|DACLProtected)
 	}
 	if creator == nil {
-		if l := d.append(nil, parent, g, handedDown); l != nil {
+		if l := d.append(nil, parent, g, inheritFlags); l != nil {
 			return l, DACLPresent | DACLAutoInherited
 		}
 		return nil, 0
@@ -270,15 +277,16 @@ func (d *Descriptor) compute(parent, creator *ACL, control Control, g Mapping) (
 		return f & InheritOnly, f & (ObjectInherit | ContainerInherit | NoPropagate), 0, protected || f&Inherited == 0
 	})
 	if !protected && control&DACLInheritReq != 0 {
-		l = d.append(l, parent, g, handedDown)
+		l = d.append(l, parent, g, inheritFlags)
 		bits |= DACLAutoInherited
 	}
 	return l, bits
 }
 
-// handedDown says what a container makes of an entry of its parent with flags f, by the table of [MS-DTYP] 2.5.3.4.4: self is
-// InheritOnly if it does not apply to the container itself, pass are the flags for the next generation, mark those of either.
-func handedDown(f ACEFlags) (self, pass, mark ACEFlags, ok bool) {
+// inheritFlags returns how a container inherits a parent entry with flags f, following the table in
+// [MS-DTYP] 2.5.3.4.4. self is InheritOnly if the entry does not apply to the container itself.
+// pass holds the flags for the next generation, and mark the flags to set in either case.
+func inheritFlags(f ACEFlags) (self, pass, mark ACEFlags, ok bool) {
 	pass = f & (ObjectInherit | ContainerInherit)
 	if f&NoPropagate != 0 {
 		pass = 0
@@ -289,8 +297,9 @@ func handedDown(f ACEFlags) (self, pass, mark ACEFlags, ok bool) {
 	return self, pass, Inherited, f&ContainerInherit != 0 || pass != 0
 }
 
-// append adds to l the entries of from as rule places them. An entry whose effective form differs from the one to hand on (generic
-// rights, creator SIDs) becomes two. With no entries to add it returns l, which may be nil.
+// append adds the entries of from to l, with the flags that rule returns. An entry is split in two
+// if its effective form differs from its inheritable form (generic rights, creator SIDs). If there
+// is nothing to add, append returns l, which may be nil.
 func (d *Descriptor) append(l, from *ACL, g Mapping, rule func(ACEFlags) (self, pass, mark ACEFlags, ok bool)) *ACL {
 	if from == nil {
 		return l
@@ -306,7 +315,7 @@ func (d *Descriptor) append(l, from *ACL, g Mapping, rule func(ACEFlags) (self, 
 		own, mark := d.concrete(a, g), mark|a.Flags&(AuditSuccess|AuditFailure)
 		split := pass&(ObjectInherit|ContainerInherit) != 0 && (own.Mask != a.Mask || own.SID != a.SID)
 		switch {
-		case self != 0: // only for those below, unchanged
+		case self != 0: // applies only to descendants, so keep it unchanged
 			a.Flags = mark | pass | InheritOnly
 			l.ACEs = append(l.ACEs, a)
 		case split:
@@ -320,7 +329,8 @@ func (d *Descriptor) append(l, from *ACL, g Mapping, rule func(ACEFlags) (self, 
 	return l
 }
 
-// concrete maps generic rights and puts owner and group in the place of the creator SIDs ([MS-DTYP] 2.5.3.4.7).
+// concrete maps generic rights and replaces the creator SIDs with the owner and group ([MS-DTYP]
+// 2.5.3.4.7).
 func (d *Descriptor) concrete(a ACE, g Mapping) ACE {
 	a.Mask = g.mapped(a.Mask)
 	switch {

@@ -19,7 +19,8 @@ const (
 	GenericRead          Mask = 0x80000000
 )
 
-// Rights of a registry key ([MS-RRP] 2.2.3) and of the cluster ([MS-CMRP] 3.1.4.2.117, 3.1.4.3.7.21).
+// Rights of a registry key ([MS-RRP] 2.2.3) and of the cluster ([MS-CMRP] 3.1.4.2.117,
+// 3.1.4.3.7.21).
 const (
 	KeyQueryValue   Mask = 0x0001
 	KeySetValue     Mask = 0x0002
@@ -39,7 +40,7 @@ const (
 	ClusterNoAccess Mask = 0x4
 )
 
-// Mapping says what the generic rights mean for a kind of object, and which bits of a request carry no right at all.
+// Mapping defines the generic rights for one kind of object, and the request bits to ignore.
 type Mapping struct {
 	Read, Write, Execute, All Mask
 	Ignore                    Mask
@@ -50,12 +51,13 @@ func KeyMapping() Mapping {
 	return Mapping{Read: KeyRead, Write: KeyWrite, Execute: KeyRead, All: KeyAllAccess, Ignore: KeyWow64}
 }
 
-// ClusterMapping returns the mapping for the cluster itself ([MS-CMRP] 3.1.4.2.117): all but GENERIC_READ ask for Read and Change.
+// ClusterMapping returns the mapping for the cluster itself ([MS-CMRP] 3.1.4.2.117). Every generic
+// right except GENERIC_READ maps to Read and Change.
 func ClusterMapping() Mapping {
 	return Mapping{Read: ClusterRead, Write: ClusterAll, Execute: ClusterAll, All: ClusterAll}
 }
 
-// mapped replaces the generic bits of m by what they mean.
+// mapped replaces the generic bits of m with the specific rights that they stand for.
 func (g Mapping) mapped(m Mask) Mask {
 	for _, p := range [4]struct{ generic, rights Mask }{
 		{GenericRead, g.Read},
@@ -70,10 +72,10 @@ func (g Mapping) mapped(m Mask) Mask {
 	return m
 }
 
-// Privileges are the rights of an identity that no descriptor gives.
+// Privileges are rights that an identity holds independently of any descriptor.
 type Privileges uint8
 
-// Privileges that matter here ([MS-LSAD] 3.1.1.2.1 names).
+// The privileges that this package uses, named as in [MS-LSAD] 3.1.1.2.1.
 const (
 	SecurityPrivilege      Privileges = 1 << iota // SeSecurityPrivilege: read and write SACLs
 	TakeOwnershipPrivilege                        // SeTakeOwnershipPrivilege
@@ -81,20 +83,23 @@ const (
 	RestorePrivilege                              // SeRestorePrivilege: set any owner
 )
 
-// Token is an authorization context ([MS-DTYP] 2.5.2), made once per identity and then only read, from any goroutine.
+// Token is an authorization context ([MS-DTYP] 2.5.2). It is created once per identity and is then
+// read-only, so it is safe for concurrent use.
 type Token struct {
 	User       SID
-	Owner      SID // of the objects it creates: Administrators for their members, else User
+	Owner      SID // owner of new objects: Administrators for its members, otherwise User
 	Group      SID // primary group of the objects it creates
 	Privileges Privileges
-	Cluster    Mask // what the cluster's descriptor grants: as much as that holds for keys of which nobody has said who may use them
+	Cluster    Mask // rights on the cluster; they also apply to keys without explicit permissions
 
 	sids map[SID]struct{}
 }
 
-// NewToken makes the token of a caller from the SIDs of its account and groups in string form. An empty or anonymous user makes
-// the anonymous token, whose groups are ignored. Network logon, and Everyone and Authenticated Users where they apply, are added.
-// Administrators and SYSTEM hold all privileges, Backup Operators backup and restore, as on a default Windows server.
+// NewToken returns a caller's token, given the SIDs of its account and groups as strings. An empty
+// or anonymous user yields the anonymous token, and the groups are ignored. Every token includes
+// Network; all except the anonymous one include Everyone and Authenticated Users. As on a default
+// Windows server, Administrators and SYSTEM hold all privileges, and Backup Operators hold backup
+// and restore.
 func NewToken(user string, groups ...string) (*Token, error) {
 	t := &Token{User: Anonymous, Owner: Anonymous, Group: Anonymous, sids: make(map[SID]struct{}, len(groups)+4)}
 	t.add(Network)
@@ -138,8 +143,8 @@ func (t *Token) Has(sid SID) bool {
 	return ok
 }
 
-// primaryGroup returns the group that accounts have by default: "Domain Users" or "None" (RID 513) beside S-1-5-21-a-b-c-RID,
-// else the account itself.
+// primaryGroup returns an account's default group. For S-1-5-21-a-b-c-RID that is RID 513 of the
+// same domain ("Domain Users" or "None"). For any other account it is the account itself.
 func primaryGroup(user SID) SID {
 	const head = "\x01\x05\x00\x00\x00\x00\x00\x05\x15\x00\x00\x00"
 	if len(user) != 28 || user[:len(head)] != head {
@@ -148,14 +153,15 @@ func primaryGroup(user SID) SID {
 	return user[:24] + "\x01\x02\x00\x00"
 }
 
-// AccessCheck evaluates desired against d for t ([MS-DTYP] 2.5.3.2) and returns the rights that the caller now has: the desired
-// ones with generic rights mapped, or with MAXIMUM_ALLOWED all that can be given. It returns ErrDenied when any desired right is
-// missing, or when MAXIMUM_ALLOWED finds none.
+// AccessCheck checks whether d grants the desired rights to t ([MS-DTYP] 2.5.3.2). It returns the
+// desired rights with generic rights mapped or, with MAXIMUM_ALLOWED, all rights that can be
+// granted. It returns ErrDenied if a desired right is missing or MAXIMUM_ALLOWED finds none.
 //
-// A nil d or one without a DACL grants everything. Entries count in the order in which they are stored, also for MAXIMUM_ALLOWED:
-// it grants exactly the rights that would each be granted alone. (The text of 2.5.3.2 lets any denying entry win in that mode;
-// the two differ only for lists that are not in canonical order.) Generic bits left in an entry are mapped as if it had been
-// attached properly. Conditions are not evaluated: see ACEType.
+// A nil d, or one without a DACL, grants everything. Entries are evaluated in stored order, even
+// for MAXIMUM_ALLOWED, which therefore grants exactly the rights that would be granted
+// individually. (Section 2.5.3.2 lets any deny entry win in that mode. The results differ only for
+// lists that are not in canonical order.) Generic bits that remain in an entry are mapped.
+// Conditions are not evaluated; see ACEType.
 func AccessCheck(d *Descriptor, t *Token, desired Mask, g Mapping) (Mask, error) {
 	want := g.mapped(desired &^ g.Ignore)
 	maximum := want&MaximumAllowed != 0
@@ -181,7 +187,8 @@ func AccessCheck(d *Descriptor, t *Token, desired Mask, g Mapping) (Mask, error)
 	return granted, nil
 }
 
-// byCluster returns the rights on a key that access to the cluster gives while nobody has said who may use the key.
+// byCluster returns the rights on a key that follow from t's access to the cluster. They apply only
+// while no permissions have been set explicitly for the key.
 func (t *Token) byCluster(d *Descriptor) Mask {
 	switch {
 	case t.Cluster == 0 || d == nil || !d.Untouched:
@@ -192,7 +199,7 @@ func (t *Token) byCluster(d *Descriptor) Mask {
 	return KeyRead
 }
 
-// implied returns the rights that privileges and ownership give before any entry is looked at.
+// implied returns the rights that privileges and ownership grant before any entry is evaluated.
 func (t *Token) implied(d *Descriptor, want Mask, maximum bool) Mask {
 	var granted Mask
 	if t.Privileges&SecurityPrivilege != 0 {
@@ -207,12 +214,14 @@ func (t *Token) implied(d *Descriptor, want Mask, maximum bool) Mask {
 	return granted
 }
 
-// limitsOwner reports whether an effective OWNER RIGHTS entry replaces the owner's implied rights ([MS-DTYP] 2.4.2.4).
+// limitsOwner reports whether an effective OWNER RIGHTS entry replaces the owner's implied rights
+// ([MS-DTYP] 2.4.2.4).
 func (l *ACL) limitsOwner() bool {
 	return l != nil && slices.ContainsFunc(l.ACEs, func(a ACE) bool { return a.Flags&InheritOnly == 0 && a.SID == OwnerRights })
 }
 
-// grants walks the list in order; a right is settled by the first entry that names it, and those in settled already are.
+// grants returns the rights that the list grants to t. The first matching entry that names a right
+// decides it. Rights in settled are already decided.
 func (l *ACL) grants(owner SID, t *Token, settled Mask, g Mapping) Mask {
 	var granted Mask
 	for i := range l.ACEs {

@@ -6,17 +6,18 @@ import (
 	"sync"
 )
 
-// Descriptors that a new cluster begins with: Administrators and SYSTEM may do everything, nobody else anything
-// ([MS-CMRP] 3.1.1.3).
+// Default descriptors of a new cluster. Administrators and SYSTEM have full access, and other
+// accounts have none ([MS-CMRP] 3.1.1.3).
 const (
 	DefaultClusterSDDL = "O:BAG:BAD:(A;;CCDCSDRCWDWO;;;BA)(A;;CCDCSDRCWDWO;;;SY)"
 	DefaultKeySDDL     = "O:BAG:BAD:(A;CI;KA;;;BA)(A;CI;KA;;;SY)"
 )
 
-// DefaultKey returns the descriptor of DefaultKeySDDL, which is that of the root key. It is shared: do not change it.
+// DefaultKey returns the descriptor of DefaultKeySDDL, which is that of the root key. It is shared:
+// do not change it.
 var DefaultKey = sync.OnceValue(func() *Descriptor { return mustSDDL(DefaultKeySDDL) })
 
-// IsDefaultKey reports whether d has the list of DefaultKey.
+// IsDefaultKey reports whether d has the same DACL as DefaultKey.
 func (d *Descriptor) IsDefaultKey() bool {
 	return d != nil && d.DACL != nil && d.Control&DACLProtected == 0 &&
 		slices.EqualFunc(d.DACL.ACEs, DefaultKey().DACL.ACEs, func(a, b ACE) bool { return a.Type == b.Type && a.Mask == b.Mask && a.SID == b.SID })
@@ -33,9 +34,10 @@ func mustSDDL(s string) *Descriptor {
 	return d
 }
 
-// SetAccount returns d with the effective entries of sid replaced by one that allows or denies mask, or by none for any other
-// type: CLUSCTL_CLUSTER_SET_ACCOUNT_ACCESS ([MS-CMRP] 3.1.4.3.7.21) with Allow, Deny or a third type for "delete". Denying entries
-// go before all others, so that the list stays in canonical order. A NULL list, which allows everything, becomes one of this entry.
+// SetAccount implements CLUSCTL_CLUSTER_SET_ACCOUNT_ACCESS ([MS-CMRP] 3.1.4.3.7.21). It returns d
+// without the effective entries for sid. If t is Allow or Deny, it adds one entry of that type for
+// mask; any other type only deletes. Deny entries go first, which keeps the list in canonical
+// order. A NULL DACL, which allows everything, becomes a list with only the new entry.
 func SetAccount(d *Descriptor, sid SID, mask Mask, t ACEType) *Descriptor {
 	r := *d
 	r.DACL = &ACL{Revision: 2}

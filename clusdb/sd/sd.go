@@ -1,9 +1,10 @@
-// Package sd reads, writes and evaluates Windows security descriptors in self-relative form ([MS-DTYP] 2.4.6): those of the
-// cluster itself and of the keys of its registry.
+// Package sd reads, writes and evaluates Windows security descriptors in self-relative form
+// ([MS-DTYP] 2.4.6). clusd uses them for the cluster itself and for its registry keys.
 //
-// Descriptors are values: no function changes one that it was given, results may share parts with their inputs, and so all of
-// them may be used from any goroutine as long as nobody writes to a published one. The package has no state and does no I/O, and
-// must not learn where descriptors are stored or who calls.
+// Descriptors are treated as immutable: no function modifies its arguments, and results may share
+// memory with them. They are safe for concurrent use as long as callers do not modify a shared
+// descriptor. The package has no state and does no I/O. It must stay independent of descriptor
+// storage and of its callers.
 package sd
 
 import (
@@ -14,14 +15,14 @@ import (
 
 // Errors of this package; compare with errors.Is.
 var (
-	ErrInvalid      = errors.New("invalid security descriptor")   // malformed octets or text: ERROR_INVALID_SECURITY_DESCR, or 57 where the method says so
+	ErrInvalid      = errors.New("invalid security descriptor")   // malformed data or text: ERROR_INVALID_SECURITY_DESCR, or 57 if the method specifies that
 	ErrUnsupported  = errors.New("unsupported security entry")    // well formed, but a kind that registry keys do not carry
-	ErrTooLarge     = errors.New("security descriptor too large") // an ACL beyond 65,532 octets
+	ErrTooLarge     = errors.New("security descriptor too large") // an ACL beyond 65,532 bytes
 	ErrDenied       = errors.New("access denied")                 // ERROR_ACCESS_DENIED
 	ErrInvalidOwner = errors.New("SID may not be the owner")      // ERROR_INVALID_OWNER
 )
 
-// MaxSize is the largest number of octets that Parse reads: header, two full ACLs and two SIDs.
+// MaxSize is the largest input that Parse accepts, in bytes: a header, two full ACLs and two SIDs.
 const MaxSize = headerSize + 2*maxACL + 2*(8+4*maxSubAuthorities)
 
 const (
@@ -51,12 +52,13 @@ const (
 	SelfRelative      Control = 0x8000
 )
 
-// ACEType is the type octet of an ACE.
+// ACEType is the type byte of an ACE.
 type ACEType uint8
 
-// ACE types with a meaning here. Object types (5 to 8, 0xB, 0xC, 0xF, 0x10) belong to directory services and are refused with
-// ErrUnsupported, as is the reserved compound type 4. Callback types keep their condition unread in Data: one that would allow
-// allows nothing, one that would deny denies. Types above 0x13 are kept whole in Data.
+// The supported ACE types. Object types (5 to 8, 0xB, 0xC, 0xF, 0x10) belong to directory services
+// and yield ErrUnsupported, as does the reserved compound type 4. Callback types keep their
+// condition unevaluated in Data: an allow callback grants nothing, and a deny callback always
+// denies. For types above 0x13, the whole body is kept in Data.
 const (
 	Allow         ACEType = 0x00
 	Deny          ACEType = 0x01
@@ -71,7 +73,7 @@ const (
 	ScopedPolicy  ACEType = 0x13
 )
 
-// ACEFlags is the flags octet of an ACE.
+// ACEFlags is the flags byte of an ACE.
 type ACEFlags uint8
 
 // ACE flags ([MS-DTYP] 2.4.4.1).
@@ -94,13 +96,13 @@ type ACE struct {
 	Flags ACEFlags
 	Mask  Mask
 	SID   SID
-	Data  string // octets after the SID (conditions, attributes, slack), or after the header for types above 0x13
+	Data  string // bytes after the SID (conditions, attributes, slack), or after the header for types above 0x13
 }
 
-// opaque reports whether all of an ACE of this type after its header is in Data.
+// opaque reports whether the whole body of an ACE of this type is kept in Data.
 func (t ACEType) opaque() bool { return t > ScopedPolicy }
 
-// supported reports whether the type may stand in the descriptor of a key.
+// supported reports whether the type is allowed in the descriptor of a key.
 func (t ACEType) supported() bool {
 	switch t {
 	case Allow, Deny, Audit, Alarm, AllowCallback, DenyCallback, AuditCallback, AlarmCallback, Label, Attribute, ScopedPolicy:
@@ -109,33 +111,33 @@ func (t ACEType) supported() bool {
 	return t.opaque()
 }
 
-// ACL is an ordered list of entries. A nil *ACL whose Present bit is set in Control is a NULL ACL: as a DACL it lets everyone do
-// everything; an empty one lets nobody do anything.
+// ACL is an ordered list of entries. A nil *ACL whose Present bit is set in Control is a NULL ACL.
+// A NULL DACL grants all access, whereas an empty DACL grants none.
 type ACL struct {
 	Revision uint8 // 2, or 4 as read; 0 is written as 2
 	ACEs     []ACE
 }
 
-// Descriptor is a security descriptor. Control's SelfRelative bit is implied and the Present bits follow the lists when written,
-// except that a nil list with its Present bit stays a NULL ACL.
+// Descriptor is a security descriptor. When it is written, the SelfRelative bit is always set, and
+// a Present bit is set for each non-nil list. A nil list whose Present bit is set stays a NULL ACL.
 type Descriptor struct {
 	Control      Control
 	RM           uint8 // resource manager control, when RMControlValid
 	Owner, Group SID
 	SACL, DACL   *ACL
 
-	Untouched bool // it holds for a key because nobody has said who may use it: Token.Cluster does then. Not stored
+	Untouched bool // the key has no explicit permissions, so Token.Cluster applies; not stored
 }
 
-// Parse reads a self-relative descriptor. Parts may lie in any order and may be followed by anything within b. It keeps one copy
-// of b and never aliases it; memory is bounded by a small multiple of len(b). Malformed octets give ErrInvalid, object ACEs
-// ErrUnsupported.
+// Parse reads a self-relative descriptor. The parts may appear in any order, and trailing data is
+// ignored. Parse copies b once and does not alias it; memory use is a small multiple of len(b). It
+// returns ErrInvalid for malformed data and ErrUnsupported for object ACEs.
 func Parse(b []byte) (*Descriptor, error) {
 	if len(b) < headerSize {
-		return nil, fmt.Errorf("%w: %d octets", ErrInvalid, len(b))
+		return nil, fmt.Errorf("%w: %d bytes", ErrInvalid, len(b))
 	}
 	if len(b) > MaxSize {
-		return nil, fmt.Errorf("%w: %d octets", ErrTooLarge, len(b))
+		return nil, fmt.Errorf("%w: %d bytes", ErrTooLarge, len(b))
 	}
 	s := string(b)
 	d := &Descriptor{Control: Control(le16(s, 2))}
@@ -164,7 +166,7 @@ func Parse(b []byte) (*Descriptor, error) {
 func le16(s string, i int) int    { return int(s[i]) | int(s[i+1])<<8 }
 func le32(s string, i int) uint32 { return uint32(le16(s, i)) | uint32(le16(s, i+2))<<16 }
 
-// part returns what lies at the offset stored at field, or "" for offset zero.
+// part returns the data from the offset that is stored at field, or "" if that offset is zero.
 func part(s string, field int) (string, error) {
 	off := le32(s, field)
 	if off == 0 {
@@ -188,7 +190,8 @@ func sidAt(s string, field int) (SID, error) {
 	return sid, nil
 }
 
-// aclAt reads the ACL whose offset is at field. An offset without the present bit is ignored, as Windows does.
+// aclAt reads the ACL whose offset is at field. An offset without the present bit is ignored, as
+// Windows does.
 func aclAt(s string, field int, present bool) (*ACL, error) {
 	if !present {
 		return nil, nil
@@ -198,7 +201,7 @@ func aclAt(s string, field int, present bool) (*ACL, error) {
 		return nil, err
 	}
 	if len(p) < aclHeaderSize {
-		return nil, fmt.Errorf("%w: cut short", ErrInvalid)
+		return nil, fmt.Errorf("%w: truncated", ErrInvalid)
 	}
 	size, count := le16(p, 2), le16(p, 4)
 	if rev := p[0]; rev != 2 && rev != 4 {
@@ -219,7 +222,7 @@ func aclAt(s string, field int, present bool) (*ACL, error) {
 
 func cutACE(s string, a *ACE) (rest string, err error) {
 	if len(s) < 4 {
-		return "", fmt.Errorf("%w: cut short", ErrInvalid)
+		return "", fmt.Errorf("%w: truncated", ErrInvalid)
 	}
 	size := le16(s, 2)
 	if size < 4 || size%4 != 0 || size > len(s) {
@@ -245,8 +248,9 @@ func cutACE(s string, a *ACE) (rest string, err error) {
 	return rest, nil
 }
 
-// Append appends the self-relative form of d to dst: header, SACL, DACL, owner, group. It fails on SIDs or entries that Parse
-// would refuse (ErrInvalid, ErrUnsupported) and on an ACL beyond its 16-bit size (ErrTooLarge).
+// Append appends the self-relative form of d to dst: header, SACL, DACL, owner, group. It fails on
+// SIDs or entries that Parse would reject (ErrInvalid, ErrUnsupported), and on an ACL whose size
+// does not fit in 16 bits (ErrTooLarge).
 func (d *Descriptor) Append(dst []byte) ([]byte, error) {
 	start := len(dst)
 	control := d.Control | SelfRelative
@@ -280,7 +284,7 @@ func (d *Descriptor) Append(dst []byte) ([]byte, error) {
 			continue
 		}
 		if !sid.valid() {
-			return nil, fmt.Errorf("%w: owner or group is no SID", ErrInvalid)
+			return nil, fmt.Errorf("%w: owner or group is not a valid SID", ErrInvalid)
 		}
 		mark(4 + 4*field)
 		dst = append(dst, sid...)
@@ -326,7 +330,7 @@ func (a *ACE) append(dst []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: data not a multiple of 4", ErrInvalid)
 	}
 	if size > maxACL {
-		return nil, fmt.Errorf("%w: entry of %d octets", ErrTooLarge, size)
+		return nil, fmt.Errorf("%w: entry of %d bytes", ErrTooLarge, size)
 	}
 	dst = append(dst, byte(a.Type), byte(a.Flags), byte(size), byte(size>>8))
 	if !a.Type.opaque() {

@@ -15,8 +15,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The files hold blocks of: sddl, sid, hex, check, create, inherit, merge, select, account. "parent", "old" and so on are lines of
-// the input, an SDDL each.
+// TestScripts runs the commands in testdata/scripts: sddl, sid, hex, check, create, inherit, merge,
+// select and account. Descriptor arguments, such as the parent, are input lines in SDDL.
 func TestScripts(t *testing.T) {
 	datadriven.Walk(t, "testdata/scripts", func(t *testing.T, path string) {
 		t.Helper()
@@ -167,8 +167,9 @@ func TestSpecificationExample(t *testing.T) {
 	}
 }
 
-// Every octet of the example set to each of a few values: parsing must refuse or give something that survives a round trip.
-func TestFlippedOctets(t *testing.T) {
+// TestFlippedBytes sets each byte of the example to several values. Parse must either fail or
+// return a descriptor that survives a round trip.
+func TestFlippedBytes(t *testing.T) {
 	refused := 0
 	for i := range specBytes(t) {
 		for _, v := range []byte{0, 1, 3, 0x7F, 0x80, 0xFE, 0xFF} {
@@ -184,7 +185,7 @@ func TestFlippedOctets(t *testing.T) {
 	}
 }
 
-// roundTrip reports whether b parses; what parses must be written and read again as the same.
+// roundTrip reports whether b parses. If it does, writing and parsing it must not change it.
 func roundTrip(t *testing.T, b []byte) bool {
 	t.Helper()
 	d, err := Parse(b)
@@ -211,7 +212,7 @@ func roundTrip(t *testing.T, b []byte) bool {
 func TestHostileCountsAllocateLittle(t *testing.T) {
 	hostile := make([]byte, 64)
 	hostile[0], hostile[2], hostile[3], hostile[16] = 1, byte(DACLPresent), byte(SelfRelative>>8), 20
-	hostile[20], hostile[22], hostile[24], hostile[25] = 2, 44, 0xFF, 0xFF // 65,535 entries in 44 octets
+	hostile[20], hostile[22], hostile[24], hostile[25] = 2, 44, 0xFF, 0xFF // 65,535 entries in 44 bytes
 	if _, err := Parse(hostile); !errors.Is(err, ErrInvalid) {
 		t.Fatalf("got %v", err)
 	}
@@ -222,7 +223,7 @@ func TestHostileCountsAllocateLittle(t *testing.T) {
 	}
 	runtime.ReadMemStats(&after)
 	if n := (after.TotalAlloc - before.TotalAlloc) / 100; n > 2048 {
-		t.Fatalf("%d octets allocated for 64", n)
+		t.Fatalf("%d bytes allocated for 64", n)
 	}
 }
 
@@ -233,7 +234,7 @@ func TestLimits(t *testing.T) {
 	}
 	b, err := d.Marshal()
 	if err != nil || len(b) != headerSize+aclHeaderSize+2730*24 {
-		t.Fatalf("2730 entries: %d octets, %v", len(b), err)
+		t.Fatalf("2730 entries: %d bytes, %v", len(b), err)
 	}
 	d.DACL.ACEs = append(d.DACL.ACEs, ACE{SID: Administrators})
 	if _, err := d.Marshal(); !errors.Is(err, ErrTooLarge) {
@@ -262,7 +263,7 @@ func drawSID(t *rapid.T) SID {
 		return rapid.SampledFrom([]SID{Everyone, OwnerRights, CreatorOwner, CreatorGroup, System, Administrators, Anonymous}).Draw(t, "sid")
 	}
 	n := rapid.IntRange(1, maxSubAuthorities).Draw(t, "count")
-	return SID(append([]byte{1, byte(n)}, rapid.SliceOfN(rapid.Byte(), 6+4*n, 6+4*n).Draw(t, "octets")...))
+	return SID(append([]byte{1, byte(n)}, rapid.SliceOfN(rapid.Byte(), 6+4*n, 6+4*n).Draw(t, "bytes")...))
 }
 
 var masks = rapid.SampledFrom([]Mask{
@@ -342,7 +343,8 @@ func TestTextRoundTrip(t *testing.T) {
 	})
 }
 
-// firstWins is the access check said otherwise: a right is settled by the first effective entry that names it.
+// firstWins is a reference model of the access check: the first effective entry that names a right
+// decides it.
 func firstWins(d *Descriptor, tok *Token, right Mask, g Mapping) bool {
 	if right == AccessSystemSecurity {
 		return tok.Privileges&SecurityPrivilege != 0
@@ -399,7 +401,7 @@ func TestAccessCheckAgainstModel(t *testing.T) {
 			t.Fatalf("%+v for %#x: got %#x, %v; the model misses %#x", d, uint32(want), uint32(got), err, uint32(missing))
 		}
 		if d.DACL == nil {
-			return // everything: the model has no bound
+			return // all rights are granted, which the model does not limit
 		}
 		got, err = AccessCheck(d, tok, MaximumAllowed, g)
 		if got&^KeyWow64&^(GenericAll|GenericRead|GenericWrite|GenericExecute) != all || (err == nil) != (got != 0) {
@@ -445,8 +447,8 @@ func entries(l *ACL) []ACE {
 	return l.ACEs
 }
 
-// What a parent hands down keeps its meaning: a caller has on a new key what the parent's inheritable entries say, and a key
-// without a list of its own never ends up open to everyone.
+// TestInheritIsNeverOpen checks that an inherited descriptor always has a DACL, can be written, and
+// stops changing after a few generations.
 func TestInheritIsNeverOpen(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		parent := drawDescriptor(t, Allow, Deny)

@@ -46,7 +46,7 @@ var (
 		{"GR", 0x80000000},
 	}
 	labelBits = []bit{{"NW", 1}, {"NR", 2}, {"NX", 4}}
-	wholeSets = []bit{ // names of exact masks; the first with a mask is the one written
+	wholeSets = []bit{ // names of exact masks; output uses the first match
 		{"KA", 0xF003F},
 		{"KR", 0x20019},
 		{"KW", 0x20006},
@@ -70,8 +70,9 @@ var (
 
 const nullACL = "NO_ACCESS_CONTROL"
 
-// SDDL returns d in the Security Descriptor Definition Language ([MS-DTYP] 2.5.1), written as Windows writes it. Entries with
-// conditions, attributes or other data are ErrUnsupported. Bits that SDDL has no word for (defaulted, resource manager) are lost.
+// SDDL returns d in the Security Descriptor Definition Language ([MS-DTYP] 2.5.1), formatted as
+// Windows does. Entries with conditions, attributes or other data yield ErrUnsupported. Bits that
+// SDDL cannot express (defaulted, resource manager) are lost.
 func (d *Descriptor) SDDL() (string, error) {
 	var b strings.Builder
 	for _, p := range [2]struct {
@@ -116,7 +117,7 @@ func (s SID) sddl() string {
 	return long
 }
 
-// writeBits writes the names of the bits of v and returns those that have none.
+// writeBits writes the names of the bits in v and returns the bits that have no name.
 func writeBits(b *strings.Builder, names []bit, v uint32) (rest uint32) {
 	for _, n := range names {
 		if v&n.bit != 0 {
@@ -135,7 +136,7 @@ func (a *ACE) sddl(b *strings.Builder) error {
 		}
 	}
 	if name == "" || a.Data != "" {
-		return fmt.Errorf("%w: type %#02x with %d octets of data has no simple text form", ErrUnsupported, byte(a.Type), len(a.Data))
+		return fmt.Errorf("%w: type %#02x with %d bytes of data has no simple text form", ErrUnsupported, byte(a.Type), len(a.Data))
 	}
 	b.WriteString("(" + name + ";")
 	if rest := writeBits(b, flagBits, uint32(a.Flags)); rest != 0 {
@@ -163,11 +164,12 @@ func (a *ACE) rights() string {
 	return b.String()
 }
 
-// ParseSDDL reads a descriptor in the Security Descriptor Definition Language ([MS-DTYP] 2.5.1). Aliases that need a domain,
-// object entries, conditions and resource attributes are ErrUnsupported; other faults are ErrInvalid.
+// ParseSDDL reads a descriptor in the Security Descriptor Definition Language ([MS-DTYP] 2.5.1).
+// Aliases that need a domain, object entries, conditions and resource attributes yield
+// ErrUnsupported. Other errors are ErrInvalid.
 func ParseSDDL(s string) (*Descriptor, error) {
 	if len(s) > MaxSize {
-		return nil, fmt.Errorf("%w: text of %d octets", ErrTooLarge, len(s))
+		return nil, fmt.Errorf("%w: text of %d bytes", ErrTooLarge, len(s))
 	}
 	d, rest := &Descriptor{}, s
 	for _, tag := range [4]string{"O:", "G:", "D:", "S:"} {
@@ -195,7 +197,7 @@ func ParseSDDL(s string) (*Descriptor, error) {
 		}
 	}
 	if rest != "" {
-		return nil, fmt.Errorf("%w: %.40q is left over", ErrInvalid, rest)
+		return nil, fmt.Errorf("%w: unexpected trailing text %.40q", ErrInvalid, rest)
 	}
 	if _, err := d.Marshal(); err != nil {
 		return nil, err
@@ -203,7 +205,7 @@ func ParseSDDL(s string) (*Descriptor, error) {
 	return d, nil
 }
 
-// sddlSID reads the SID at the front of s: an alias or S-1-..., which ends where its characters end.
+// sddlSID reads the SID at the start of s, either an alias or S-1-..., and returns the rest of s.
 func sddlSID(s string) (SID, string, error) {
 	if strings.HasPrefix(s, "S-1-") {
 		n := len("S-1-")
@@ -227,7 +229,7 @@ func sddlSID(s string) (SID, string, error) {
 	return sid, s[2:], err
 }
 
-// sddlACL reads flags and entries; the control bits are those of a DACL.
+// sddlACL reads the flags and entries of an ACL. The control bits use the DACL positions.
 func sddlACL(s string) (*ACL, Control, string, error) {
 	c := DACLPresent
 	for again := true; again; {
@@ -246,7 +248,7 @@ func sddlACL(s string) (*ACL, Control, string, error) {
 	for strings.HasPrefix(s, "(") {
 		body, rest, ok := strings.Cut(s[1:], ")")
 		if !ok {
-			return nil, 0, "", fmt.Errorf("%w: %.40q does not end", ErrInvalid, s)
+			return nil, 0, "", fmt.Errorf("%w: missing closing parenthesis in %.40q", ErrInvalid, s)
 		}
 		a, err := sddlACE(body)
 		if err != nil {

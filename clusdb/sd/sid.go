@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// SID is a security identifier in its packet form ([MS-DTYP] 2.4.2.2), kept in a string so that it is immutable, comparable and
-// a map key. The empty SID means "none". ParseSID and Parse make valid ones; String gives the S-1-... form.
+// SID is a security identifier in its packet form ([MS-DTYP] 2.4.2.2). It is a string so that it is
+// immutable, comparable and usable as a map key. The empty SID means "none". ParseSID and Parse
+// return valid SIDs, and String returns the S-1-... form.
 type SID string
 
 const maxSubAuthorities = 15
@@ -27,7 +28,8 @@ const (
 	BackupOperators    SID = "\x01\x02\x00\x00\x00\x00\x00\x05\x20\x00\x00\x00\x27\x02\x00\x00" // S-1-5-32-551
 )
 
-// ParseSID reads the S-1-... form ([MS-DTYP] 2.4.2.1). It refuses leading zeros, more than 15 sub-authorities and none at all.
+// ParseSID reads the S-1-... form ([MS-DTYP] 2.4.2.1). It rejects leading zeros, and requires 1 to
+// 15 sub-authorities.
 func ParseSID(s string) (SID, error) {
 	rest, ok := strings.CutPrefix(s, "S-1-")
 	if !ok {
@@ -65,7 +67,7 @@ func parseAuthority(s string) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(hex, 16, 48)
 	if err == nil && n < 1<<32 {
-		return 0, ErrInvalid // has a decimal form, and one SID must have one name
+		return 0, ErrInvalid // must be written in decimal, so that each SID has one text form
 	}
 	return n, err
 }

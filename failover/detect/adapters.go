@@ -20,20 +20,20 @@ import (
 
 // Adapter is a network adapter of this machine.
 type Adapter struct {
-	Name     string // of the system: "eth0"
-	Up       bool   // has a link
+	Name     string // kernel name, such as "eth0"
+	Up       bool   // has a carrier
 	Gateway  bool   // has a default route
 	DHCP     bool   // an address has a lifetime
-	Speed    uint32 // Mbit/s; 0: not known
+	Speed    uint32 // Mbit/s; 0 if unknown
 	Prefixes []netip.Prefix
 	MAC      string
 }
 
-// Adapters lists the adapters of the machine that can be part of a network of the cluster: those with hardware or with addresses
-// of their own, without the loopback. Addresses that stay within the link, and secondary and deprecated ones, are left out: the latter are how
-// cluster addresses are added.
+// Adapters lists the machine's adapters that can belong to a cluster network. It omits the loopback
+// adapter and idle bridges. It also omits link-local, secondary and deprecated addresses; clusd
+// adds the addresses of resources as deprecated.
 func Adapters() (list []Adapter, err error) {
-	for range 10 { // again when something has changed meanwhile: what the kernel has told then may lack some
+	for range 10 { // retry: a dump that a change interrupted may be incomplete
 		if list, err = adapters(); !errors.Is(err, netlink.ErrDumpInterrupted) {
 			break
 		}
@@ -54,7 +54,7 @@ func adapters() ([]Adapter, error) {
 	for _, l := range links {
 		a := l.Attrs()
 		idle := l.Type() == "bridge" && a.OperState == netlink.OperDown && !slices.ContainsFunc(links, func(p netlink.Link) bool { return p.Attrs().MasterIndex == a.Index })
-		if a.Flags&net.FlagLoopback != 0 || idle { // as one for containers or guests while none runs: it leads nowhere, and is not broken
+		if a.Flags&net.FlagLoopback != 0 || idle { // a bridge without ports is unused, not broken
 			continue
 		}
 		addrs, err := netlink.AddrList(l, netlink.FAMILY_ALL)
@@ -83,7 +83,8 @@ func (a *Adapter) add(addr netlink.Addr, routes []netlink.Route) {
 	if !ok || !p.IsValid() || ip.IsLinkLocalUnicast() || addr.Flags&(unix.IFA_F_TENTATIVE|unix.IFA_F_DEPRECATED) != 0 {
 		return
 	}
-	// The first of a subnet may be there for a resource, and does not count then; a secondary one of IPv6 is temporary.
+	// A secondary IPv4 address counts only if the primary address of its subnet was omitted, as a
+	// resource's address is. A secondary IPv6 address is temporary and never counts.
 	if addr.Flags&unix.IFA_F_SECONDARY != 0 && (ip.Is6() || slices.ContainsFunc(a.Prefixes, func(q netip.Prefix) bool { return q.Masked() == p.Masked() })) {
 		return
 	}
@@ -94,7 +95,8 @@ func (a *Adapter) add(addr netlink.Addr, routes []netlink.Route) {
 	a.Prefixes = append(a.Prefixes, p)
 }
 
-// onLink finds the subnet of an address that has come without one, as by DHCPv6: it is that of the narrowest route without a gateway.
+// onLink returns ip with the prefix length of the most specific matching route that has no gateway.
+// It is for addresses assigned without a subnet, as DHCPv6 does.
 func onLink(ip netip.Addr, routes []netlink.Route) netip.Prefix {
 	bits := 0
 	for _, r := range routes {
@@ -108,7 +110,7 @@ func onLink(ip netip.Addr, routes []netlink.Route) netip.Prefix {
 	return netip.PrefixFrom(ip, bits)
 }
 
-// lengthOf is that of the prefix that a route leads to, 0 for a default route.
+// lengthOf returns the prefix length of a route's destination, or 0 for a default route.
 func lengthOf(r netlink.Route) int {
 	if r.Dst == nil {
 		return 0
@@ -117,7 +119,7 @@ func lengthOf(r netlink.Route) int {
 	return ones
 }
 
-// speed is what the driver says; virtual adapters say nothing.
+// speed returns the speed that the driver reports, or 0 if it reports none (virtual adapters).
 func speed(name string) uint32 {
 	b, err := os.ReadFile(filepath.Join("/sys/class/net", name, "speed"))
 	if err != nil {
@@ -130,10 +132,12 @@ func speed(name string) uint32 {
 	return uint32(n)
 }
 
-// settle is how long changes of addresses are gathered, from the first one on: where many addresses are renewed there is always another.
+// settle is how long changes are batched. It counts from the first change, because changes may
+// never pause on a machine that renews many addresses.
 const settle = 100 * time.Millisecond
 
-// WatchAdapters calls changed, once at the beginning and after each change, with the adapters, until ctx ends.
+// WatchAdapters calls changed with the list of adapters, once at the start and after each change,
+// until ctx ends.
 func WatchAdapters(ctx context.Context, changed func([]Adapter)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var readers sync.WaitGroup
@@ -149,15 +153,15 @@ func WatchAdapters(ctx context.Context, changed func([]Adapter)) error {
 	links, addrs := make(chan netlink.LinkUpdate), make(chan netlink.AddrUpdate)
 	err := netlink.LinkSubscribeWithOptions(links, ctx.Done(), netlink.LinkSubscribeOptions{ErrorCallback: onError})
 	if err == nil {
-		readers.Go(func() { gather(links, events) })
+		readers.Go(func() { signalUpdates(links, events) })
 		err = netlink.AddrSubscribeWithOptions(addrs, ctx.Done(), netlink.AddrSubscribeOptions{ErrorCallback: onError})
 	}
 	if err != nil {
 		return fmt.Errorf("watch adapters: %w", err)
 	}
-	readers.Go(func() { gather(addrs, events) })
+	readers.Go(func() { signalUpdates(addrs, events) })
 	var last []Adapter
-	return lookAfter(ctx, events, failed, func() error {
+	return checkAfterEvents(ctx, events, failed, func() error {
 		now, err := Adapters()
 		if err == nil && (last == nil || !slices.EqualFunc(last, now, equalAdapters)) {
 			last = now
@@ -167,9 +171,10 @@ func WatchAdapters(ctx context.Context, changed func([]Adapter)) error {
 	})
 }
 
-// lookAfter calls look at once and after events, until ctx ends or something fails.
-func lookAfter(ctx context.Context, events <-chan struct{}, failed <-chan error, look func() error) error {
-	due := time.After(0) // nil: nothing has changed since the last look
+// checkAfterEvents calls check once immediately and again after each batch of events, until ctx
+// ends or an error occurs.
+func checkAfterEvents(ctx context.Context, events <-chan struct{}, failed <-chan error, check func() error) error {
+	due := time.After(0) // nil if nothing has changed since the last check
 	for {
 		select {
 		case <-ctx.Done():
@@ -185,15 +190,16 @@ func lookAfter(ctx context.Context, events <-chan struct{}, failed <-chan error,
 			}
 		case <-due:
 			due = nil
-			if err := look(); err != nil {
+			if err := check(); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-// gather reads updates until their subscription has ended: it would wait for a reader.
-func gather[T any](updates <-chan T, events chan<- struct{}) {
+// signalUpdates signals events for each update. It drains updates until the subscription ends,
+// because the subscription blocks without a reader.
+func signalUpdates[T any](updates <-chan T, events chan<- struct{}) {
 	for range updates {
 		select {
 		case events <- struct{}{}:

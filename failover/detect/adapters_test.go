@@ -16,11 +16,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestLookAfterEvents: changes that never pause, as when many addresses are renewed, are looked at all the same, and no more often than needed.
-func TestLookAfterEvents(t *testing.T) {
+// TestCheckAfterEvents checks that a continuous stream of changes is processed, in batches.
+func TestCheckAfterEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
-		events, looks := make(chan struct{}), 0
+		events, checks := make(chan struct{}), 0
 		go func() {
 			defer cancel()
 			for range 100 {
@@ -28,13 +28,13 @@ func TestLookAfterEvents(t *testing.T) {
 				events <- struct{}{}
 			}
 		}()
-		if err := lookAfter(ctx, events, nil, func() error { looks++; return nil }); err != nil || looks < 8 || looks > 11 {
-			t.Errorf("%d looks: %v", looks, err)
+		if err := checkAfterEvents(ctx, events, nil, func() error { checks++; return nil }); err != nil || checks < 8 || checks > 11 {
+			t.Errorf("%d checks: %v", checks, err)
 		}
 	})
 }
 
-// TestAdapterSubnet: an address by DHCPv6 has no subnet of its own, and belongs to that of the link.
+// TestAdapterSubnet checks that an address without a subnet (DHCPv6) gets the on-link subnet.
 func TestAdapterSubnet(t *testing.T) {
 	to := func(prefix, gateway string) netlink.Route {
 		_, dst, err := net.ParseCIDR(prefix)
@@ -68,22 +68,22 @@ func TestAdapterSubnet(t *testing.T) {
 	}
 }
 
-// TestWatchAdapters: a new address is told of, and one that is there for a resource is not.
+// TestWatchAdapters checks that a new address is reported and a resource's address is not.
 func TestWatchAdapters(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("needs root for a network of its own")
 	}
-	for _, there := range []string{"10.0.0.100/32", "10.0.0.100/24"} { // of a resource; beside the latter the node's own is a secondary one
+	for _, there := range []string{"10.0.0.100/32", "10.0.0.100/24"} { // a resource's address; with /24 the node's own address is secondary
 		t.Run(there, func(t *testing.T) { watchAdapters(t, there) })
 	}
 }
 
-// TestIdleBridge: a bridge for containers counts until the last has gone.
+// TestIdleBridge checks that a bridge is listed until its last port is removed.
 func TestIdleBridge(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("needs root for a network of its own")
 	}
-	runtime.LockOSThread() // for good, as in watchAdapters
+	runtime.LockOSThread() // never unlocked, as in watchAdapters
 	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +91,7 @@ func TestIdleBridge(t *testing.T) {
 		script string
 		want   []string
 	}{
-		{"ip link add br0 type bridge; ip link set br0 up; ip addr add 172.17.0.1/16 dev br0", []string{"br0"}}, // as one for routed guests
+		{"ip link add br0 type bridge; ip link set br0 up; ip addr add 172.17.0.1/16 dev br0", []string{"br0"}}, // like a bridge for routed guests
 		{"ip link add guest0 type veth peer name inside0; ip link set guest0 master br0 up; ip link set inside0 up", []string{"br0", "guest0", "inside0"}},
 		{"ip link del guest0", nil},
 	} {
@@ -99,7 +99,7 @@ func TestIdleBridge(t *testing.T) {
 			t.Fatalf("%v: %s", err, out)
 		}
 		var names []string
-		for end := time.Now().Add(time.Minute); ; <-time.After(10 * time.Millisecond) { // the kernel tells of carriers once in a second
+		for end := time.Now().Add(time.Minute); ; <-time.After(10 * time.Millisecond) { // the kernel reports carrier changes once a second
 			list, err := Adapters()
 			names = nil
 			for _, a := range list {
@@ -117,7 +117,7 @@ func TestIdleBridge(t *testing.T) {
 
 func watchAdapters(t *testing.T, there string) {
 	t.Helper()
-	runtime.LockOSThread() // for good: the thread ends with the test, and the network with it
+	runtime.LockOSThread() // never unlocked: the thread and its namespace end with the test
 	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 		t.Fatal(err)
 	}
@@ -128,7 +128,7 @@ func watchAdapters(t *testing.T, there string) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	want, calls, told := netip.MustParsePrefix("10.0.0.1/24"), 0, false
+	want, calls, reported := netip.MustParsePrefix("10.0.0.1/24"), 0, false
 	err := WatchAdapters(ctx, func(list []Adapter) {
 		if calls++; calls == 1 {
 			if out, err := sh("ip addr add 10.0.0.1/24 dev eth0").CombinedOutput(); err != nil {
@@ -136,11 +136,11 @@ func watchAdapters(t *testing.T, there string) {
 			}
 		}
 		if slices.ContainsFunc(list, func(a Adapter) bool { return a.Name == "eth0" && slices.Equal(a.Prefixes, []netip.Prefix{want}) }) {
-			told = true
+			reported = true
 			cancel()
 		}
 	})
-	if err != nil || !told {
-		t.Errorf("after %d calls nobody has told of %s: %v", calls, want, err)
+	if err != nil || !reported {
+		t.Errorf("after %d calls %s was not reported: %v", calls, want, err)
 	}
 }

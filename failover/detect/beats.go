@@ -7,28 +7,30 @@ import (
 	"time"
 )
 
-// crowd is the number of nodes from which on heartbeats are sent less often, so that the packets per second of a node do not
-// grow with their number: 16 nodes of 2 networks at 250 ms are 120 a second.
-const crowd = 16
+// nodesPerDelay is the cluster size above which the heartbeat interval grows, to bound a node's
+// packet rate. With 16 nodes, 2 networks and 250 ms, a node sends 120 heartbeats a second.
+const nodesPerDelay = 16
 
-// heartbeat says "I am here, and I have heard you": seq numbers those of the sender on a link, echo is the last one that it has
-// heard from the receiver there. So only who is heard in both directions counts, and old packets that somebody repeats do not.
+// heartbeat is the message sent on a link. seq is the sender's sequence number for the link, and
+// echo is the last seq that it received there. The echo proves that the link works in both
+// directions, and makes replayed packets ineffective.
 type heartbeat struct {
 	from, to  uint32
 	seq, echo uint64
 }
 
-// maxEcho is how many heartbeats ago what is echoed may have been sent.
+// maxEcho is the maximum age of a valid echo, in heartbeats.
 const maxEcho = 2
 
-// beats are the heartbeats of a node: what to send, and who is heard. They have no clock of their own.
+// beats is a node's heartbeat state machine. It decides what to send and which links are lost. The
+// caller supplies the time.
 type beats struct {
 	node      uint32
 	delay     time.Duration
 	threshold int
-	random    func() uint64 // where the numbers of a link begin
+	random    func() uint64 // returns the initial sequence number of a link
 
-	last  time.Time // tick
+	last  time.Time // time of the last tick
 	peers []peerState
 }
 
@@ -41,19 +43,19 @@ type peerState struct {
 
 type linkState struct {
 	Link
-	seq, first uint64 // of the last heartbeat sent, and before the first one
-	theirs     uint64 // of the last one received
+	seq, first uint64 // last sequence number sent, and the initial value
+	theirs     uint64 // last sequence number received
 	heard      time.Time
 	isLost     bool
 }
 
-// interval is the time between two heartbeats.
+// interval returns the time between two heartbeats.
 func (b *beats) interval() time.Duration {
-	return b.delay * time.Duration(max(1, (len(b.peers)+crowd)/crowd))
+	return b.delay * time.Duration(max(1, (len(b.peers)+nodesPerDelay)/nodesPerDelay))
 }
 
-// patience is the silence after which a link is lost.
-func (b *beats) patience() time.Duration { return b.interval() * time.Duration(b.threshold) }
+// timeout returns how long a link may be silent before it is lost.
+func (b *beats) timeout() time.Duration { return b.interval() * time.Duration(b.threshold) }
 
 func (b *beats) setPeers(now time.Time, peers []Peer) {
 	old := make(map[uint32]peerState, len(b.peers))
@@ -64,17 +66,17 @@ func (b *beats) setPeers(now time.Time, peers []Peer) {
 	for _, p := range peers {
 		was := old[p.Node]
 		s := peerState{node: p.Node, inc: p.Incarnation, silent: was.silent}
-		// It begins to hear and to send about when it becomes active.
+		// A node starts to send and receive heartbeats at about the time it becomes active.
 		fresh := p.Incarnation != 0 && p.Incarnation != was.inc
 		for _, l := range p.Links {
 			i := slices.IndexFunc(was.links, func(o *linkState) bool { return o.Link == l })
 			if i < 0 {
 				first := b.random()
-				s.links = append(s.links, &linkState{Link: l, seq: first, first: first, heard: now.Add(b.patience())})
+				s.links = append(s.links, &linkState{Link: l, seq: first, first: first, heard: now.Add(b.timeout())})
 				continue
 			}
 			if fresh {
-				was.links[i].isLost, was.links[i].heard = false, now.Add(b.patience())
+				was.links[i].isLost, was.links[i].heard = false, now.Add(b.timeout())
 			}
 			s.links = append(s.links, was.links[i])
 		}
@@ -83,15 +85,16 @@ func (b *beats) setPeers(now time.Time, peers []Peer) {
 	slices.SortFunc(b.peers, func(x, y peerState) int { return cmp.Compare(x.node, y.node) })
 }
 
-// sent is a heartbeat on its way.
+// sent is an outgoing heartbeat and its link.
 type sent struct {
 	link *linkState
 	heartbeat
 }
 
-// tick makes the heartbeats of one interval. silent are nodes that have just missed two; changed says that a link was lost.
+// tick returns the heartbeats to send for one interval. changed reports whether a link was lost.
+// silent lists the nodes that have just missed two heartbeats on all links.
 func (b *beats) tick(now time.Time) (out []sent, changed bool, silent []uint32) {
-	// Who has slept does not know what was missed while asleep.
+	// If this process was paused, it cannot know which heartbeats arrived in the meantime.
 	slept := !b.last.IsZero() && now.Sub(b.last) > 2*b.interval()
 	b.last = now
 	for i := range b.peers {
@@ -102,7 +105,7 @@ func (b *beats) tick(now time.Time) (out []sent, changed bool, silent []uint32) 
 				l.heard = now
 			}
 			silence := now.Sub(l.heard)
-			if !l.isLost && silence > b.patience() {
+			if !l.isLost && silence > b.timeout() {
 				l.isLost, changed = true, true
 			}
 			quiet = quiet && silence > 2*b.interval()
@@ -117,7 +120,7 @@ func (b *beats) tick(now time.Time) (out []sent, changed bool, silent []uint32) 
 	return out, changed, silent
 }
 
-// heard takes a heartbeat; changed says that a link is heard again.
+// heard processes a received heartbeat and reports whether a lost link has recovered.
 func (b *beats) heard(now time.Time, local, from netip.AddrPort, h heartbeat) (changed bool) {
 	if h.to != b.node {
 		return false
@@ -127,7 +130,7 @@ func (b *beats) heard(now time.Time, local, from netip.AddrPort, h heartbeat) (c
 			continue
 		}
 		l.theirs = h.seq
-		// An echo of what was sent just now; one heartbeat may have been lost since.
+		// Accept only the echo of a recent heartbeat. The margin allows for one lost heartbeat.
 		if sent := l.seq - l.first; h.echo-l.first-1 < sent && l.seq-h.echo <= maxEcho {
 			changed = l.isLost
 			l.heard, l.isLost = now, false
@@ -148,7 +151,7 @@ func (b *beats) find(node uint32) []*linkState {
 // links lists the links to a node.
 func (b *beats) links(node uint32) []*linkState { return b.find(node) }
 
-// linked says whether a link leads to the address.
+// linked reports whether a is the remote address of a link.
 func (b *beats) linked(a netip.Addr) bool {
 	return slices.ContainsFunc(b.peers, func(p peerState) bool {
 		return slices.ContainsFunc(p.links, func(l *linkState) bool { return l.Remote.Addr() == a })

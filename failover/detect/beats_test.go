@@ -22,14 +22,14 @@ func newBeats(node uint32) *beats {
 	return &beats{node: node, delay: testDelay, threshold: testThreshold, random: func() uint64 { return first - 2 }}
 }
 
-// TestPair: two nodes on two networks, each direction of each cut at random, and whole nodes that sleep: a link is lost when
-// a direction has been cut for the patience and a few heartbeats, and is heard again within two heartbeats.
+// TestPair cuts each direction of two networks between two nodes at random. A link must be lost a
+// few heartbeats after the timeout, and must recover within two heartbeats.
 func TestPair(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		now := time.Unix(1000, 0)
 		pair := [2]*beats{newBeats(1), newBeats(2)}
 		var goodSince [2]int // rounds for which both directions have worked
-		var badSince [2]int  // for which one direction, the same, has not
+		var badSince [2]int  // rounds for which one direction has been cut
 		var cutSince [2][2]int
 		for i, b := range pair {
 			own, peer := uint32(i+1), uint32(2-i)
@@ -76,7 +76,7 @@ func TestPair(t *testing.T) {
 	})
 }
 
-// TestRepeated: heartbeats that somebody has recorded and sends again do not keep a dead node alive.
+// TestRepeated checks that replayed heartbeats do not keep a dead node alive.
 func TestRepeated(t *testing.T) {
 	now := time.Unix(1000, 0)
 	a, b := newBeats(1), newBeats(2)
@@ -111,7 +111,7 @@ func TestRepeated(t *testing.T) {
 	}
 }
 
-// TestOwnSleep: who has slept does not take the others for lost, nor who is not active.
+// TestOwnSleep checks that a node reports no lost links after its own pause, or to inactive nodes.
 func TestOwnSleep(t *testing.T) {
 	now := time.Unix(1000, 0)
 	a := newBeats(1)
@@ -122,14 +122,14 @@ func TestOwnSleep(t *testing.T) {
 	if _, changed, silent := a.tick(now); changed || silent != nil {
 		t.Errorf("after a sleep: changed %t, silent %v", changed, silent)
 	}
-	var told []uint32
+	var reported []uint32
 	for range 2*testThreshold + 2 {
 		now = now.Add(testDelay)
 		_, _, silent := a.tick(now)
-		told = append(told, silent...)
+		reported = append(reported, silent...)
 	}
-	if fmt.Sprint(told) != "[2]" || len(a.lost()) != 1 {
-		t.Errorf("silent %v, lost %v: want node 2, once", told, a.lost())
+	if fmt.Sprint(reported) != "[2]" || len(a.lost()) != 1 {
+		t.Errorf("silent %v, lost %v: want node 2, once", reported, a.lost())
 	}
 	a.setPeers(now, []Peer{{Node: 2, Links: links}})
 	if l := a.lost(); l != nil {
@@ -141,7 +141,7 @@ func TestOwnSleep(t *testing.T) {
 	}
 }
 
-// TestIntervals: a node's packets per second do not grow without bound.
+// TestIntervals checks that the interval grows with the cluster size.
 func TestIntervals(t *testing.T) {
 	for peers, want := range map[int]int{0: 1, 2: 1, 15: 1, 16: 2, 31: 2, 63: 4} {
 		b := beats{delay: testDelay, peers: make([]peerState, peers)}

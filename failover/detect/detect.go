@@ -1,8 +1,10 @@
-// Package detect hears of the other nodes: heartbeats over every network that two nodes share, and memberlist's gossip over the
-// best of them. It says who is heard, over which interfaces, and how the machine's own adapters stand.
+// Package detect monitors connectivity to the other nodes. It sends heartbeats over every network
+// that two nodes share, and runs memberlist's gossip over the best one. It reports which nodes are
+// reachable over which interfaces, and the state of the local adapters.
 //
-// It decides nothing: who is Down is decided by the leases of the cluster database. What is heard here only hastens the look at
-// a silent node, and makes the states of networks and interfaces. DESIGN.md has the reasons, the goroutines and the bounds.
+// The package makes no membership decisions: leases in the cluster database decide whether a node
+// is Down. Its results only trigger an earlier check of a silent node, and determine the states of
+// networks and interfaces. See DESIGN.md.
 package detect
 
 import (
@@ -19,23 +21,23 @@ import (
 	"clusd/clusdb/tick"
 )
 
-// Port is where nodes gossip, UDP and TCP.
+// Port is the UDP and TCP port for heartbeats and gossip.
 const Port = 3343
 
-// Config says who a Detector is. Functions are called from its goroutines and memberlist's; they must not block, nor call the
-// Detector.
+// Config configures a Detector. The callbacks run on goroutines of the Detector and of memberlist.
+// They must not block or call the Detector.
 type Config struct {
 	Node      uint32
-	Cluster   string        // its id: messages of other clusters are not understood
-	Keys      [][]byte      // of the gossip, 32 octets each: the first one seals, all open
-	Meta      Meta          // what the node tells of itself
-	Delay     time.Duration // between two heartbeats, in a cluster of up to crowd nodes
+	Cluster   string        // cluster ID; messages from other clusters fail to decrypt
+	Keys      [][]byte      // gossip keys of 32 bytes; the first encrypts, all decrypt
+	Meta      Meta          // metadata that this node gossips
+	Delay     time.Duration // heartbeat interval in a cluster of up to nodesPerDelay nodes
 	Threshold int           // heartbeats that may be missed
 
-	OnChange func()            // Lost, Silent or Members has changed
-	OnSilent func(node uint32) // no heartbeat of a node for two intervals, on any network
+	OnChange func()            // called when the result of Lost or Members changes
+	OnSilent func(node uint32) // called when a node is silent on all links for two intervals
 
-	Network Network // default: the machine's
+	Network Network // defaults to the machine's network
 	Logger  zerolog.Logger
 }
 
@@ -46,14 +48,14 @@ type Network struct {
 	Dial    func(ctx context.Context, local netip.Addr, remote netip.AddrPort) (net.Conn, error)
 }
 
-// Meta is what a node tells the others by gossip, at most memberlist.MetaMaxSize octets of JSON.
+// Meta is the metadata that a node gossips. Its JSON is at most memberlist.MetaMaxSize bytes.
 type Meta struct {
-	Format      int    `json:"f"` // of heartbeats and gossip: other formats are not understood
+	Format      int    `json:"f"` // heartbeat and gossip format; other formats are incompatible
 	Incarnation uint64 `json:"i"`
-	Program     string `json:"v"` // version of the program, for people
+	Program     string `json:"v"` // clusd version, for display only
 }
 
-// Format is the format that this program speaks.
+// Format is the version of the heartbeat and gossip format that this binary uses.
 const Format = 1
 
 // Link is a pair of interfaces on one network, this node's and a peer's.
@@ -65,47 +67,47 @@ type Link struct {
 // Peer is another node, with the links to it, the preferred one first.
 type Peer struct {
 	Node        uint32
-	Incarnation uint64 // 0: not active, and that it is not heard means nothing
+	Incarnation uint64 // 0 if the node is inactive; its links are then never reported as lost
 	Links       []Link
 }
 
-// Lost is a link on which nothing is heard.
+// Lost identifies a link on which no heartbeats arrive, by the IDs of its interfaces.
 type Lost struct{ Own, Peer string }
 
-// Detector is the node's ear. Its methods are safe for concurrent use.
+// Detector monitors the links from this node to its peers. It is safe for concurrent use.
 type Detector struct {
 	cfg    Config
 	gossip gossip
 	log    zerolog.Logger
 
-	mu      sync.Mutex // protects what follows
+	mu      sync.Mutex // protects the fields below
 	seal    *sealer
 	beats   beats
 	sockets map[netip.AddrPort]*socket
-	wanted  map[netip.AddrPort]bool // local addresses that sockets are needed on
-	taken   map[netip.AddrPort]bool // of these: another program has the port, which was told
+	wanted  map[netip.AddrPort]bool // local addresses that need a socket
+	taken   map[netip.AddrPort]bool // wanted addresses already logged as being in use
 	streams map[netip.Addr]int      // connections from each address
 	closed  bool
 	stats   Stats
 
 	ctx    context.Context // ends with Run
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // of the sockets' goroutines
+	wg     sync.WaitGroup // tracks the socket goroutines
 }
 
-// Stats count what a Detector has sent since it began.
+// Stats counts the traffic that a Detector has sent since it was created.
 type Stats struct {
-	Heartbeats, Packets, Streams uint64 // gossip is the last two
-	Octets                       uint64 // of heartbeats and packets
+	Heartbeats, Packets, Streams uint64 // Packets and Streams count gossip
+	Octets                       uint64 // bytes in heartbeats and gossip packets
 }
 
-// New makes a Detector that hears nothing before Run and SetPeers.
+// New returns a Detector. It is inactive until Run and SetPeers are called.
 func New(cfg Config) (*Detector, error) {
 	switch {
 	case cfg.Node == 0 || cfg.Delay <= 0 || cfg.Threshold < 2:
-		return nil, errors.New("make detector: a node id, a delay and a threshold of at least 2 are needed")
+		return nil, errors.New("create detector: a node ID, a delay and a threshold of at least 2 are required")
 	case len(cfg.Keys) == 0:
-		return nil, errors.New("make detector: no key")
+		return nil, errors.New("create detector: no gossip key")
 	}
 	if cfg.Network.Packets == nil {
 		cfg.Network = machine()
@@ -124,7 +126,8 @@ func New(cfg Config) (*Detector, error) {
 	return d, d.gossip.init(d)
 }
 
-// Run hears and is heard until ctx ends and the others know that this node leaves.
+// Run exchanges heartbeats and gossip until ctx ends. It then announces that this node is leaving,
+// and returns.
 func (d *Detector) Run(ctx context.Context) error {
 	defer d.stop()
 	if err := d.gossip.start(); err != nil {
@@ -177,7 +180,7 @@ func (d *Detector) stop() {
 	d.wg.Wait()
 }
 
-// beat sends a heartbeat on each link and looks who has become silent.
+// beat sends a heartbeat on each link and reports the nodes that have become silent.
 func (d *Detector) beat() {
 	type packet struct {
 		s  *socket
@@ -211,7 +214,7 @@ func (d *Detector) beat() {
 	}
 }
 
-// heard takes a heartbeat that came in by a socket.
+// heard processes a heartbeat packet received on a socket.
 func (d *Detector) heard(local, from netip.AddrPort, b []byte) {
 	d.mu.Lock()
 	h, ok := d.seal.open(b)
@@ -228,8 +231,7 @@ func (d *Detector) changed() {
 	}
 }
 
-// SetPeers says which other nodes there are and how they are reached. It replaces the earlier ones; what is heard on a link that
-// stays goes on.
+// SetPeers replaces the list of peers and their links. Unchanged links keep their state.
 func (d *Detector) SetPeers(peers []Peer) {
 	d.mu.Lock()
 	d.beats.setPeers(time.Now(), peers)
@@ -244,7 +246,7 @@ func (d *Detector) SetPeers(peers []Peer) {
 	d.gossip.keep(peers)
 }
 
-// SetKeys replaces the keys of the gossip; the first one seals.
+// SetKeys replaces the gossip keys. The first key is used to encrypt.
 func (d *Detector) SetKeys(keys [][]byte) error {
 	s, err := newSealer(d.cfg.Cluster, keys)
 	if err != nil {
@@ -256,7 +258,7 @@ func (d *Detector) SetKeys(keys [][]byte) error {
 	return d.gossip.setKeys(keys)
 }
 
-// SetTiming changes the times of heartbeats and gossip.
+// SetTiming changes the delay and threshold of heartbeats and gossip.
 func (d *Detector) SetTiming(delay time.Duration, threshold int) error {
 	d.mu.Lock()
 	same := d.beats.delay == delay && d.beats.threshold == threshold
@@ -274,37 +276,38 @@ func (d *Detector) timing() (delay time.Duration, threshold int) {
 	return d.beats.delay, d.beats.threshold
 }
 
-// SetMeta replaces what the node tells of itself.
+// SetMeta replaces the metadata that this node gossips.
 func (d *Detector) SetMeta(m Meta) { d.gossip.setMeta(m) }
 
-// Lost gives the links to active nodes on which nothing is heard, in order. A new link, or one to a node that has just become
-// active, counts as heard at first.
+// Lost returns the lost links to active nodes, sorted. A new link, or a link to a node that has
+// just become active, initially counts as working.
 func (d *Detector) Lost() []Lost {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.beats.lost()
 }
 
-// Hears says whether a node is heard on any link.
+// Hears reports whether any link to the node works.
 func (d *Detector) Hears(node uint32) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.beats.hears(node)
 }
 
-// Members gives the nodes that gossip knows to be alive, with what they tell, and those whose gossip is not understood.
+// Members returns the nodes that gossip considers alive, with their metadata, and the nodes that
+// use an incompatible format.
 func (d *Detector) Members() (alive map[uint32]Meta, incompatible []uint32) {
 	return d.gossip.members()
 }
 
-// Stats tells what was sent.
+// Stats returns the traffic counters.
 func (d *Detector) Stats() Stats {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.stats
 }
 
-// route gives the links to a node, those that are heard first, and the sockets to use.
+// route returns the links to a node and their sockets, with working links first.
 func (d *Detector) route(node uint32) []hop {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -14,12 +14,12 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// fabric joins hosts by networks in memory. Each packet takes a random time, and may be lost.
+// fabric is an in-memory network. Each packet has a random delay and may be lost.
 type fabric struct {
-	mu      sync.Mutex // protects what follows
+	mu      sync.Mutex // protects the fields below
 	random  *rand.Rand
 	loss    float64
-	cut     func(from, to netip.Addr) bool // nil: nothing
+	cut     func(from, to netip.Addr) bool // nil if nothing is cut
 	packets map[netip.AddrPort]*memPackets
 	streams map[netip.AddrPort]*memListener
 }
@@ -151,7 +151,7 @@ func (l *memListener) Close() error {
 
 func (l *memListener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.local) }
 
-// memStream is one that tells where it comes from.
+// memStream is a connection with a remote address.
 type memStream struct {
 	net.Conn
 	from netip.Addr
@@ -183,13 +183,13 @@ func (f *fabric) dial(ctx context.Context, local netip.Addr, remote netip.AddrPo
 	}
 }
 
-// Times of the tests: the defaults of a cluster.
+// The tests use the default timing of a cluster.
 const (
 	testDelay     = 250 * time.Millisecond
 	testThreshold = 4
 )
 
-// world is detectors of nodes 1 to n, joined by networks 0 to k-1: node i has 10.k.0.i there.
+// world holds the detectors of nodes 1 to n. Node i has the address 10.k.0.i on network k.
 type world struct {
 	tb       testing.TB
 	f        *fabric
@@ -218,7 +218,7 @@ func newWorld(tb testing.TB, seed uint64, nodes, networks int) *world {
 	return w
 }
 
-// settled is a world without troubles, whose nodes have found each other.
+// settled returns a fault-free world whose nodes have found each other.
 func settled(tb testing.TB, nodes, networks int) *world {
 	tb.Helper()
 	w := newWorld(tb, 1, nodes, networks)
@@ -297,10 +297,11 @@ func (w *world) stopAll() {
 			n.stop()
 		}
 	}
-	time.Sleep(10 * time.Second) // memberlist has timers that nothing ends before their time
+	time.Sleep(10 * time.Second) // wait for memberlist timers that cannot be cancelled
 }
 
-// agreed says what is missing for every running node to know exactly the running ones, and to hear them on all networks.
+// agreed returns an error unless every running node knows exactly the running nodes and reaches
+// them on all networks.
 func (w *world) agreed() error {
 	for _, n := range w.nodes {
 		if n.d == nil {
@@ -331,7 +332,7 @@ func (w *world) agreed() error {
 	return nil
 }
 
-// settle waits until all agree and gives how long it took.
+// settle waits until all nodes agree and returns how long that took.
 func (w *world) settle(bound time.Duration) (time.Duration, error) {
 	began := time.Now()
 	for {

@@ -24,9 +24,9 @@ import (
 	"clusd/clusdb/tick"
 )
 
-// gossip is memberlist over the detector's sockets. memberlist knows a node by its number alone: its name and its address are
-// made of it (fd63:6c75:7364::number), and each packet goes over the best link at the moment. So no change of addresses is one
-// for memberlist, and a network that is lost is not noticed by it.
+// gossip runs memberlist over the detector's sockets. memberlist knows a node only by its number,
+// from which its name and virtual address (fd63:6c75:7364::number) are derived. Each packet uses
+// the best current link, so address changes and the loss of one network do not affect memberlist.
 type gossip struct {
 	d       *Detector
 	list    atomic.Pointer[memberlist.Memberlist] // nil before start
@@ -35,25 +35,25 @@ type gossip struct {
 	streams chan net.Conn
 
 	life  sync.Mutex // held while list is replaced or ended
-	ended bool       // there will be no other list
+	ended bool       // no further instance may be created
 
-	mu           sync.Mutex // protects what follows
+	mu           sync.Mutex // protects the fields below
 	meta         Meta
-	peers        map[uint32]uint64 // who may take part, by their incarnations; 0: not active
-	alive        map[uint32]Meta   // by memberlist's events: its own list changes while it is read
-	inherited    map[uint32]bool   // of alive, by the list before this one
-	run          int               // number of the list: events of former ones do not count
-	told         string            // what the list tells of this node
+	peers        map[uint32]uint64 // incarnations of the allowed peers; 0 if inactive
+	alive        map[uint32]Meta   // built from events, because memberlist mutates its own list
+	inherited    map[uint32]bool   // nodes in alive that only a previous instance knew
+	run          int               // instance number; events of earlier instances are ignored
+	reported     string            // this node's metadata as memberlist has it
 	incompatible map[uint32]bool
 }
 
-// ear takes the events of one list.
-type ear struct {
+// listEvents receives the events of one memberlist instance.
+type listEvents struct {
 	g   *gossip
 	run int
 }
 
-// streamTimeout is for one exchange of all that two nodes know.
+// streamTimeout limits one full state exchange between two nodes.
 const streamTimeout = time.Second
 
 func (g *gossip) init(d *Detector) (err error) {
@@ -71,7 +71,7 @@ func (g *gossip) start() error {
 	return g.create()
 }
 
-// retime makes a new list after a change of the times, if there is one.
+// retime replaces the memberlist instance, if there is one, after the timing has changed.
 func (g *gossip) retime() error {
 	g.life.Lock()
 	defer g.life.Unlock()
@@ -81,9 +81,11 @@ func (g *gossip) retime() error {
 	return g.create()
 }
 
-// create makes the list, under life. There may be one with other times: memberlist cannot change them, so a new list takes the place
-// of the old one, which ends without a word. Others see no difference; what it knew stays until the new list knows it, or it is not
-// heard.
+// create starts a memberlist instance. The caller holds g.life.
+//
+// memberlist cannot change its timing, so create replaces any existing instance. The old one stops
+// without announcing a departure, and peers see no difference. Nodes that it knew stay alive until
+// the new instance learns of them or their heartbeats stop.
 func (g *gossip) create() error {
 	if g.ended {
 		return nil
@@ -91,20 +93,20 @@ func (g *gossip) create() error {
 	d := g.d
 	delay, threshold := d.timing()
 	if old := g.list.Load(); old != nil {
-		_ = old.Shutdown() // has no errors: carrier's has none
+		_ = old.Shutdown() // fails only if transport.Shutdown does
 	}
 	g.mu.Lock()
 	g.run++
 	for n := range g.alive {
 		g.inherited[n] = true
 	}
-	events := ear{g, g.run}
+	events := listEvents{g, g.run}
 	g.mu.Unlock()
 	c := memberlist.DefaultLANConfig()
 	c.Name = nodeName(d.cfg.Node)
 	c.Label = d.cfg.Cluster
 	c.Keyring = g.ring
-	c.Transport = carrier{g}
+	c.Transport = transport{g}
 	c.Delegate, c.Events, c.Alive = g, events, g
 	c.ProbeInterval, c.ProbeTimeout = 2*delay, delay
 	c.SuspicionMult, c.SuspicionMaxTimeoutMult = threshold, 2
@@ -126,19 +128,20 @@ func (g *gossip) leave() {
 	g.ended = true
 	if list := g.list.Load(); list != nil {
 		delay, _ := g.d.timing()
-		_ = list.Leave(2 * delay) // who has not heard it notices soon
+		_ = list.Leave(2 * delay) // peers that miss the announcement soon time out
 	}
 }
 
-// stop is called after the detector's context has ended.
+// stop shuts memberlist down. It is called after the detector's context has ended.
 func (g *gossip) stop() {
 	if list := g.list.Load(); list != nil {
-		_ = list.Shutdown() // has no errors: carrier's has none
+		_ = list.Shutdown() // fails only if transport.Shutdown does
 	}
 }
 
-// join is a goroutine that brings this node together with others that it hears but does not gossip with: at the start, and when
-// a split is healed. It asks one of them at a time, because that one knows the others.
+// join periodically joins a node whose heartbeats arrive but that gossip does not know. This
+// happens at startup and after a partition. One node at a time is enough, because that node knows
+// the others.
 func (g *gossip) join() {
 	next := tick.New(2 * g.d.cfg.Delay)
 	defer next.Stop()
@@ -148,19 +151,20 @@ func (g *gossip) join() {
 			return
 		case <-next.C:
 		}
-		g.disinherit()
-		g.tell()
+		g.dropInherited()
+		g.publishMeta()
 		if missing := g.missing(); len(missing) > 0 {
 			n := missing[rand.IntN(len(missing))] //nolint:gosec // spreads load
 			_, err := g.list.Load().Join([]string{nodeName(n) + "/" + virtual(n).String()})
 			if err != nil {
-				g.d.log.Debug().Err(err).Uint32("node", n).Msg("gossip not joined")
+				g.d.log.Debug().Err(err).Uint32("node", n).Msg("failed to join gossip")
 			}
 		}
 	}
 }
 
-// missing lists the nodes that are heard and, for gossip, not there, or not as what they are now: news may pass a node by.
+// missing returns the reachable nodes that gossip does not know, or knows with an outdated
+// incarnation. A node can miss a gossip update.
 func (g *gossip) missing() []uint32 {
 	alive, _ := g.members()
 	g.mu.Lock()
@@ -174,8 +178,8 @@ func (g *gossip) missing() []uint32 {
 	return slices.DeleteFunc(list, func(n uint32) bool { return !g.d.Hears(n) })
 }
 
-// disinherit forgets nodes that only a former list knew and that are not heard.
-func (g *gossip) disinherit() {
+// dropInherited forgets unreachable nodes that only a previous memberlist instance knew.
+func (g *gossip) dropInherited() {
 	g.mu.Lock()
 	list := slices.Collect(maps.Keys(g.inherited))
 	g.mu.Unlock()
@@ -193,7 +197,7 @@ func (g *gossip) disinherit() {
 	}
 }
 
-// keep says which peers there are; others are refused.
+// keep sets the peers that may take part in gossip. Other nodes are refused.
 func (g *gossip) keep(peers []Peer) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -212,29 +216,30 @@ func (g *gossip) setMeta(m Meta) {
 	g.mu.Lock()
 	g.meta = m
 	g.mu.Unlock()
-	g.tell()
+	g.publishMeta()
 }
 
-// tell brings the list what this node tells, if it has something else: a list that is just being made has read the former, and
-// memberlist forgets a change when it refutes what others say of the node at that moment.
-func (g *gossip) tell() {
+// publishMeta passes this node's metadata to memberlist if memberlist's copy is outdated. That can
+// happen in two ways: a new instance may have read the old metadata, and memberlist drops an update
+// while it refutes a claim about this node.
+func (g *gossip) publishMeta() {
 	meta := string(g.NodeMeta(memberlist.MetaMaxSize))
 	g.mu.Lock()
-	same := g.told == meta
+	same := g.reported == meta
 	g.mu.Unlock()
 	if list := g.list.Load(); list != nil && !same {
 		delay, _ := g.d.timing()
-		_ = list.UpdateNode(delay) // sent all the same, or tried again
+		_ = list.UpdateNode(delay) // after a timeout it is still sent, or is retried
 	}
 }
 
 func (g *gossip) setKeys(keys [][]byte) error {
 	var errs []error
 	for _, k := range slices.Backward(keys) {
-		errs = append(errs, g.ring.AddKey(k), g.ring.UseKey(k)) // the last one used is the first
+		errs = append(errs, g.ring.AddKey(k), g.ring.UseKey(k)) // keys[0] comes last and becomes the primary key
 	}
 	old := g.ring.GetKeys()
-	for i := len(old) - 1; i >= len(keys); i-- { // from behind, so that the ring moves none while others read it
+	for i := len(old) - 1; i >= len(keys); i-- { // backwards, so that no key moves during a concurrent read
 		errs = append(errs, g.ring.RemoveKey(old[i]))
 	}
 	return errors.Join(errs...)
@@ -258,7 +263,7 @@ func parseNode(n *memberlist.Node) (id uint32, m Meta, err error) {
 	return uint32(v), m, json.Unmarshal(n.Meta, &m)
 }
 
-// NotifyAlive refuses nodes that are not of the cluster (any more), and those whose format this node does not speak.
+// NotifyAlive refuses nodes that are not cluster members or that use a different format.
 func (g *gossip) NotifyAlive(n *memberlist.Node) error {
 	id, m, err := parseNode(n)
 	if err != nil || id == g.d.cfg.Node {
@@ -279,23 +284,23 @@ func (g *gossip) NotifyAlive(n *memberlist.Node) error {
 	}
 	switch {
 	case !known:
-		return fmt.Errorf("node %d is not of the cluster", id)
+		return fmt.Errorf("node %d is not a cluster member", id)
 	case is:
-		return fmt.Errorf("node %d speaks format %d, this node %d", id, m.Format, Format)
+		return fmt.Errorf("node %d uses gossip format %d, but this node uses %d", id, m.Format, Format)
 	}
 	return nil
 }
 
-// NotifyJoin, NotifyLeave and NotifyUpdate hear of changes.
-func (e ear) NotifyJoin(n *memberlist.Node) { e.notify(n, true) }
+// NotifyJoin records that a node is alive.
+func (e listEvents) NotifyJoin(n *memberlist.Node) { e.notify(n, true) }
 
-// NotifyLeave is for nodes that have failed, too.
-func (e ear) NotifyLeave(n *memberlist.Node) { e.notify(n, false) }
+// NotifyLeave records that a node has left or failed.
+func (e listEvents) NotifyLeave(n *memberlist.Node) { e.notify(n, false) }
 
-// NotifyUpdate is for changes of what a node tells.
-func (e ear) NotifyUpdate(n *memberlist.Node) { e.notify(n, true) }
+// NotifyUpdate records a change of a node's metadata.
+func (e listEvents) NotifyUpdate(n *memberlist.Node) { e.notify(n, true) }
 
-func (e ear) notify(n *memberlist.Node, alive bool) {
+func (e listEvents) notify(n *memberlist.Node, alive bool) {
 	g := e.g
 	id, m, err := parseNode(n)
 	if err != nil {
@@ -307,7 +312,7 @@ func (e ear) notify(n *memberlist.Node, alive bool) {
 		g.mu.Unlock()
 		return
 	case id == g.d.cfg.Node:
-		g.told = string(n.Meta)
+		g.reported = string(n.Meta)
 		g.mu.Unlock()
 		return
 	}
@@ -318,42 +323,42 @@ func (e ear) notify(n *memberlist.Node, alive bool) {
 		delete(g.alive, id)
 	}
 	g.mu.Unlock()
-	g.d.log.Debug().Uint32("node", id).Bool("alive", alive).Uint64("incarnation", m.Incarnation).Msg("gossip about a node")
+	g.d.log.Debug().Uint32("node", id).Bool("alive", alive).Uint64("incarnation", m.Incarnation).Msg("gossip membership changed")
 	g.d.changed()
 }
 
-// NodeMeta is what this node tells.
+// NodeMeta returns this node's encoded metadata.
 func (g *gossip) NodeMeta(limit int) []byte {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	b, err := json.Marshal(g.meta)
 	if err != nil || len(b) > limit {
 		m := g.meta
-		m.Program = "" // the only part without a bound
+		m.Program = "" // the only field of unbounded length
 		b, _ = json.Marshal(m)
 	}
 	return b
 }
 
-// The delegate has nothing else to say.
+// The remaining methods of memberlist.Delegate are unused.
 
 // NotifyMsg ignores messages.
 func (g *gossip) NotifyMsg([]byte) {}
 
-// GetBroadcasts has none.
+// GetBroadcasts returns no broadcasts.
 func (g *gossip) GetBroadcasts(int, int) [][]byte { return nil }
 
-// LocalState is empty.
+// LocalState returns no state.
 func (g *gossip) LocalState(bool) []byte { return nil }
 
-// MergeRemoteState ignores it.
+// MergeRemoteState ignores the remote state.
 func (g *gossip) MergeRemoteState([]byte, bool) {}
 
-// packet takes one that a socket has read.
+// packet passes a received packet to memberlist.
 func (g *gossip) packet(b []byte, from net.Addr) {
 	select {
 	case g.packets <- &memberlist.Packet{Buf: b, From: from, Timestamp: time.Now()}:
-	default: // as a full socket loses it
+	default: // drop it, as a full socket buffer would
 	}
 }
 
@@ -369,7 +374,7 @@ func nodeName(n uint32) string { return strconv.FormatUint(uint64(n), 10) }
 
 var virtualPrefix = [12]byte{0xfd, 'c', 'l', 'u', 's', 'd'}
 
-// virtual is the address that a node has for memberlist.
+// virtual returns the address by which memberlist knows a node.
 func virtual(n uint32) netip.AddrPort {
 	a := [16]byte{}
 	copy(a[:], virtualPrefix[:])
@@ -385,22 +390,22 @@ func nodeOf(addr string) (uint32, error) {
 	}
 	b := a.Addr().As16()
 	if [12]byte(b[:12]) != virtualPrefix {
-		return 0, fmt.Errorf("%s is no node", addr)
+		return 0, fmt.Errorf("%s is not the virtual address of a node", addr)
 	}
 	return binary.BigEndian.Uint32(b[12:]), nil
 }
 
-// carrier is the memberlist.Transport.
-type carrier struct{ g *gossip }
+// transport implements memberlist.Transport.
+type transport struct{ g *gossip }
 
-// FinalAdvertiseAddr is the node's virtual address.
-func (c carrier) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
+// FinalAdvertiseAddr returns the node's virtual address.
+func (c transport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 	a := virtual(c.g.d.cfg.Node)
 	return a.Addr().AsSlice(), int(a.Port()), nil
 }
 
-// WriteTo sends over the first link on which the node is heard; over all when it is heard on none.
-func (c carrier) WriteTo(b []byte, addr string) (time.Time, error) {
+// WriteTo sends a packet over the first working link, or over all links if none works.
+func (c transport) WriteTo(b []byte, addr string) (time.Time, error) {
 	n, err := nodeOf(addr)
 	if err != nil {
 		return time.Time{}, err
@@ -420,8 +425,8 @@ func (c carrier) WriteTo(b []byte, addr string) (time.Time, error) {
 	return time.Now(), nil
 }
 
-// DialTimeout connects over the first link that lets it.
-func (c carrier) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
+// DialTimeout tries the links in order and returns the first connection that succeeds.
+func (c transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	n, err := nodeOf(addr)
 	if err != nil {
 		return nil, err
@@ -429,7 +434,7 @@ func (c carrier) DialTimeout(addr string, timeout time.Duration) (net.Conn, erro
 	d := c.g.d
 	ctx, cancel := context.WithTimeout(d.ctx, timeout)
 	defer cancel()
-	err = fmt.Errorf("node %d has no address that is reached from here", n)
+	err = fmt.Errorf("node %d has no address that is reachable from this node", n)
 	hops := d.route(n)
 	for i, h := range hops {
 		try, stop := context.WithTimeout(ctx, timeout/time.Duration(len(hops)-i))
@@ -439,7 +444,7 @@ func (c carrier) DialTimeout(addr string, timeout time.Duration) (net.Conn, erro
 			d.mu.Lock()
 			d.stats.Streams++
 			d.mu.Unlock()
-			// memberlist writes its label before it sets a limit.
+			// memberlist writes its label before it sets a deadline.
 			return conn, conn.SetDeadline(time.Now().Add(timeout))
 		}
 		err = dialErr
@@ -447,16 +452,16 @@ func (c carrier) DialTimeout(addr string, timeout time.Duration) (net.Conn, erro
 	return nil, err
 }
 
-// PacketCh and StreamCh are what comes in.
-func (c carrier) PacketCh() <-chan *memberlist.Packet { return c.g.packets }
+// PacketCh returns the channel of incoming packets.
+func (c transport) PacketCh() <-chan *memberlist.Packet { return c.g.packets }
 
-// StreamCh gives connections of others.
-func (c carrier) StreamCh() <-chan net.Conn { return c.g.streams }
+// StreamCh returns the channel of incoming connections.
+func (c transport) StreamCh() <-chan net.Conn { return c.g.streams }
 
-// Shutdown does nothing: the sockets are the detector's.
-func (carrier) Shutdown() error { return nil }
+// Shutdown does nothing, because the detector owns the sockets.
+func (transport) Shutdown() error { return nil }
 
-// logWriter passes memberlist's log on.
+// logWriter forwards memberlist's log at debug level.
 type logWriter struct{ d *Detector }
 
 func (w logWriter) Write(b []byte) (int, error) {

@@ -5,37 +5,39 @@ import (
 	"time"
 )
 
-// Keys are the keys of the gossip, as the cluster database keeps them. A change goes in steps, so that no node gets what it
-// cannot open: all nodes learn the new key, then all seal with it, then the old one goes.
+// Keys holds the gossip keys as stored in the cluster database. A rotation proceeds in steps, so
+// that every node can always decrypt every packet: all nodes learn the new key, then all encrypt
+// with it, and then the old key is dropped.
 //
 //	stable: one key ---> announced: old, new ---> switched: new, old ---> stable
 //
-// Each step is taken when all nodes that are Up have said that they know the one before, by its Version.
+// A step starts when all Up nodes have reported the Version of the previous step.
 type Keys struct {
 	Version uint64
 	Step    KeyStep
-	Keys    [][]byte      // the first one seals
+	Keys    [][]byte      // the first key encrypts
 	Since   time.Duration // cluster time of the last change
-	Nodes   []uint32      // those that may know the keys
-	Wanted  bool          // somebody asked for new ones
+	Nodes   []uint32      // nodes that may know the keys
+	Wanted  bool          // a rotation was requested
 }
 
-// KeyStep is how far a change of keys is.
+// KeyStep is the stage of a key rotation.
 type KeyStep uint8
 
-// The steps.
+// The stages of a key rotation.
 const (
 	KeyStable KeyStep = iota
 	KeyAnnounced
 	KeySwitched
 )
 
-// KeyLife is how long a key is used. memberlist's nonces are random, of 12 octets, which is good for 2^32 packets of the whole
-// cluster: 64 nodes that gossip at the default rate send as many in half a year.
+// KeyLife is how long a key is used. memberlist uses random 12-byte nonces, which are safe for 2^32
+// packets across the cluster. At the default rate, 64 nodes send that many in half a year.
 const KeyLife = 7 * 24 * time.Hour
 
-// Next takes a step, if it is time. nodes are those of the cluster, known are the versions that the ones that are Up have, fresh
-// is a new key. A node that is no more of the cluster is a reason for new keys.
+// Next advances the rotation by one step if a step is due. nodes lists the cluster members, known
+// lists the key versions that the Up nodes have, and fresh is an unused key. A rotation starts on
+// request, after KeyLife, or when a node has left the cluster.
 func (k Keys) Next(now time.Duration, nodes []uint32, known []uint64, fresh []byte) (next Keys, changed bool) {
 	all := !slices.ContainsFunc(known, func(v uint64) bool { return v != k.Version })
 	next = k
@@ -52,7 +54,7 @@ func (k Keys) Next(now time.Duration, nodes []uint32, known []uint64, fresh []by
 	case k.Wanted || now-k.Since > KeyLife || slices.ContainsFunc(k.Nodes, func(n uint32) bool { return !slices.Contains(nodes, n) }):
 		next.Keys, next.Step = [][]byte{k.Keys[0], fresh}, KeyAnnounced
 		next.Since, next.Nodes, next.Wanted = now, slices.Clone(nodes), false
-	case !slices.Equal(k.Nodes, nodes): // new ones
+	case !slices.Equal(k.Nodes, nodes): // nodes were added
 		next.Nodes = slices.Clone(nodes)
 		return next, true
 	default:

@@ -9,8 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestKeysNext: nodes learn versions late and in any order, keys are asked for, nodes come and go: whatever an active node
-// seals, every active node can open, a change ends, and an evicted node's keys are given up.
+// TestKeysNext requests rotations and replaces nodes while nodes learn key versions late and in any
+// order. Every active node must be able to decrypt every other, and every rotation must finish.
 func TestKeysNext(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		nodes := []uint32{1, 2, 3}
@@ -34,9 +34,9 @@ func TestKeysNext(t *testing.T) {
 			switch rapid.IntRange(0, 9).Draw(t, "what") {
 			case 0:
 				k.Wanted = true
-			case 1: // another node in the place of the last
+			case 1: // replace the last node
 				nodes = append(slices.Clone(nodes[:2]), nodes[2]+1)
-				has[nodes[2]] = k // a node reads the keys before it says anything
+				has[nodes[2]] = k // a node reads the keys before it sends anything
 			case 2, 3, 4:
 				step()
 			default:
@@ -50,14 +50,14 @@ func TestKeysNext(t *testing.T) {
 				}
 			}
 		}
-		for range 8 { // everybody learns everything
+		for range 8 { // all nodes catch up
 			for _, n := range nodes {
 				has[n] = k
 			}
 			step()
 		}
 		if k.Step != KeyStable || len(k.Keys) != 1 || k.Wanted || !slices.Equal(k.Nodes, nodes) {
-			t.Fatalf("not at rest: %+v", k)
+			t.Fatalf("rotation did not finish: %+v", k)
 		}
 	})
 }

@@ -2,33 +2,33 @@ package detect
 
 import "slices"
 
-// RecordsAt and a node's number name the volatile record with its Report.
+// RecordsAt, followed by a node's number, is the name of the volatile record with its Report.
 const RecordsAt = `detect\`
 
-// Report is what a node publishes of itself and of what it hears, whenever it changes.
+// Report describes a node and its connectivity. The node publishes it whenever it changes.
 type Report struct {
 	Incarnation  uint64
-	Port         uint16    // of its gossip
+	Port         uint16    // gossip port
 	Keys         uint64    // version of the keys that it has
-	Label        string    // of its adapters; "": their own names
-	Addresses    []string  // where its copy of the database listens
-	Adapters     []Adapter // and their addresses
-	Lost         []Lost    // links on which it hears nothing
-	Alive        []uint32  // nodes that gossip
-	Incompatible []uint32  // nodes whose gossip it does not understand
-	Unfenced     bool      // neither watchdog nor SelfFence would end it when it hangs as a whole
+	Label        string    // label for its adapters; if empty, their own names are used
+	Addresses    []string  // listen addresses of its database replica
+	Adapters     []Adapter // adapters and their addresses
+	Lost         []Lost    // links on which no heartbeats arrive
+	Alive        []uint32  // nodes that gossip considers alive
+	Incompatible []uint32  // nodes that use a different gossip format
+	Unfenced     bool      // neither a watchdog nor SelfFence would stop it if the whole machine hung
 }
 
-// Status is what is to be said of a node beside Up and Down.
+// Status holds flags that supplement a node's Up or Down state.
 type Status uint8
 
-// NodeIsolated is the bit of CLUSTER_NODE_STATUS; the other one is for people.
+// NodeIsolated is a bit of CLUSTER_NODE_STATUS. NodeIncompatible is for display only.
 const (
-	NodeIsolated     Status = 1   // not active, but others hear it
-	NodeIncompatible Status = 128 // heard, but its version does not go with the others'
+	NodeIsolated     Status = 1   // inactive, but active nodes receive its gossip
+	NodeIncompatible Status = 128 // reachable, but its version is incompatible
 )
 
-// NodeStatus judges a node by the reports of those that are active.
+// NodeStatus computes a node's status from the reports of the active nodes.
 func NodeStatus(node uint32, active bool, reports map[uint32]Report) (s Status) {
 	for from, r := range reports {
 		switch {
@@ -42,7 +42,7 @@ func NodeStatus(node uint32, active bool, reports map[uint32]Report) (s Status) 
 	return s
 }
 
-// AllLost gathers the lost links of the reports of active nodes.
+// AllLost returns the union of the lost links in the reports.
 func AllLost(reports map[uint32]Report) map[Lost]bool {
 	all := make(map[Lost]bool)
 	for _, r := range reports {

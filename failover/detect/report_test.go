@@ -26,7 +26,7 @@ func TestNodeStatus(t *testing.T) {
 	}
 }
 
-// TestAdapters: what netlink says is what the standard library says.
+// TestAdapters compares the result of Adapters with that of the standard library.
 func TestAdapters(t *testing.T) {
 	list, err := Adapters()
 	if err != nil {

@@ -12,10 +12,10 @@ import (
 	"golang.org/x/crypto/chacha20poly1305"
 )
 
-// KeySize is the size of a key of the gossip in octets.
+// KeySize is the size of a gossip key in bytes.
 const KeySize = 32
 
-// beatMagic begins a heartbeat; memberlist's packets begin with 244, because they have a label.
+// beatMagic is the first byte of a heartbeat. memberlist's labelled packets start with 244.
 const beatMagic = 0xC5
 
 const (
@@ -23,7 +23,8 @@ const (
 	beatSize  = 1 + chacha20poly1305.NonceSizeX + beatPlain + chacha20poly1305.Overhead
 )
 
-// sealer seals and opens heartbeats. Their nonces are random, of 24 octets: no number of heartbeats makes two alike.
+// sealer encrypts and decrypts heartbeats. Nonces are 24 random bytes, so collisions are
+// negligible.
 type sealer struct {
 	ciphers []cipher.AEAD
 	cluster []byte
@@ -33,7 +34,7 @@ func newSealer(cluster string, keys [][]byte) (*sealer, error) {
 	s := &sealer{cluster: []byte(cluster)}
 	for _, k := range keys {
 		if len(k) != KeySize {
-			return nil, fmt.Errorf("gossip key of %d octets", len(k))
+			return nil, fmt.Errorf("gossip key has %d bytes, want %d", len(k), KeySize)
 		}
 		derived, err := hkdf.Key(sha256.New, k, s.cluster, "clusd heartbeat", chacha20poly1305.KeySize)
 		if err != nil {

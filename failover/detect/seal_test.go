@@ -30,29 +30,29 @@ func TestSeal(t *testing.T) {
 		}
 		for _, s := range foreign {
 			if _, ok := s.open(sealed); ok {
-				t.Fatal("opened by somebody else")
+				t.Fatal("decrypted with the wrong key or cluster ID")
 			}
 		}
-		sealed[rapid.IntRange(0, len(sealed)-1).Draw(t, "octet")] ^= byte(rapid.IntRange(1, 255).Draw(t, "flip"))
+		sealed[rapid.IntRange(0, len(sealed)-1).Draw(t, "byte")] ^= byte(rapid.IntRange(1, 255).Draw(t, "flip"))
 		if _, ok := b.open(sealed); ok {
 			t.Fatal("opened after a change")
 		}
 	})
 	for _, keys := range [][][]byte{nil, {make([]byte, 16)}} {
 		if _, err := newSealer("c", keys); err == nil {
-			t.Errorf("keys %v taken", keys)
+			t.Errorf("keys %v were accepted", keys)
 		}
 	}
 }
 
-// FuzzOpen: what comes from the network may be anything.
+// FuzzOpen passes arbitrary packets to open.
 func FuzzOpen(f *testing.F) {
 	s := testSealer(f, "c1", 1, 2)
 	f.Add(s.seal(heartbeat{1, 2, 3, 4}))
 	f.Add([]byte{beatMagic})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if h, ok := s.open(b); ok && len(b) != beatSize {
-			t.Errorf("%v of %d octets", h, len(b))
+			t.Errorf("%v of %d bytes", h, len(b))
 		}
 	})
 }

@@ -10,13 +10,13 @@ import (
 	"time"
 )
 
-// socket is the UDP and the TCP end of one local address.
+// socket is the UDP socket and TCP listener of one local address.
 type socket struct {
 	packets net.PacketConn
 	streams net.Listener
 }
 
-// hop is a way to send: from a socket to an address.
+// hop is a route from a local socket to a remote address.
 type hop struct {
 	s      *socket
 	local  netip.AddrPort
@@ -38,8 +38,8 @@ func machine() Network {
 	}
 }
 
-// openSockets opens a socket on each address that links begin at, as far as the machine has it by now, and closes others.
-// d.mu is held.
+// openSockets opens a socket on the local address of each link, if the machine has that address
+// yet, and closes sockets that no link needs. The caller holds d.mu.
 func (d *Detector) openSockets() {
 	if d.closed {
 		return
@@ -57,12 +57,12 @@ func (d *Detector) openSockets() {
 		s, err := d.openSocket(a)
 		if taken := errors.Is(err, syscall.EADDRINUSE); taken != d.taken[a] {
 			if d.taken[a] = taken; taken {
-				d.log.Warn().Stringer("address", a).Msg("no heartbeats here, so the network will seem to be down: another program has the port; " +
+				d.log.Warn().Stringer("address", a).Msg("cannot exchange heartbeats on this address, so its network will appear down: another program has the port; " +
 					"stop it (ss -lnp shows which), or set node.gossip_port to another port")
 			}
 		}
 		if err != nil {
-			d.log.Debug().Err(err).Stringer("address", a).Msg("no gossip on this address")
+			d.log.Debug().Err(err).Stringer("address", a).Msg("failed to open gossip socket")
 			continue
 		}
 		d.sockets[a] = s
@@ -88,7 +88,7 @@ func (s *socket) close() {
 	_ = s.streams.Close()
 }
 
-// send loses the packet when it cannot be sent.
+// send sends a packet, and drops it on error.
 func (s *socket) send(b []byte, to netip.AddrPort) {
 	_, _ = s.packets.WriteTo(b, net.UDPAddrFromAddrPort(to))
 }
@@ -103,7 +103,7 @@ func (d *Detector) readPackets(s *socket, local netip.AddrPort) {
 			return
 		}
 		if err != nil || n == 0 {
-			continue // as ICMP has it: a peer does not listen
+			continue // for example, an ICMP error because a peer is not listening
 		}
 		u, ok := addr.(*net.UDPAddr)
 		if !ok {
@@ -142,22 +142,23 @@ func (d *Detector) accept(s *socket) {
 	}
 }
 
-// What memberlist reads of a stream before it looks at the key is bounded here, since it takes 20 MiB. What a node knows of 64 is a tenth of this.
+// memberlist reads up to 20 MiB from a stream before it checks the key, so streams are limited
+// here. The full state of 64 nodes needs about 10% of maxStream.
 const (
-	maxStream  = 512 << 10 // octets
-	maxStreams = 4         // from one address at a time
+	maxStream  = 512 << 10 // bytes
+	maxStreams = 4         // concurrent connections per address
 )
 
-// stream is a connection from the address of a node, which need not be the node.
+// stream is a size-limited connection from a node's address. The sender is not yet authenticated.
 type stream struct {
 	net.Conn
-	left  int // octets that may be read yet
+	left  int // bytes that may still be read
 	leave func()
 }
 
 func (s *stream) Read(b []byte) (int, error) {
 	if s.left == 0 {
-		return 0, errors.New("more than a node has to say")
+		return 0, errors.New("gossip stream exceeds the size limit")
 	}
 	n, err := s.Conn.Read(b[:min(len(b), s.left)])
 	s.left -= n
@@ -169,7 +170,8 @@ func (s *stream) Close() error {
 	return s.Conn.Close()
 }
 
-// admit takes a place for a connection until it is closed; nil: there is none for it.
+// admit reserves a connection slot until c is closed. It returns nil if c does not come from a
+// peer's address or if that address has no free slot.
 func (d *Detector) admit(c net.Conn) *stream {
 	remote, ok := c.RemoteAddr().(*net.TCPAddr)
 	if !ok {
@@ -194,7 +196,7 @@ func (d *Detector) admit(c net.Conn) *stream {
 	})}
 }
 
-// linked says whether an address is one of a node: of others nothing is taken.
+// linked reports whether a is a peer's address. Gossip from other addresses is dropped.
 func (d *Detector) linked(a netip.Addr) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

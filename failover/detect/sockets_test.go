@@ -11,7 +11,7 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// TestPortTaken: who looks for the reason of a network that seems to be down finds it in the log, once.
+// TestPortTaken checks that a port conflict is logged exactly once.
 func TestPortTaken(t *testing.T) {
 	other, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {

@@ -52,17 +52,17 @@ func (s NetworkState) String() string {
 	return "Unknown"
 }
 
-// Interface is what is known of one network interface of the cluster.
+// Interface describes one network interface of the cluster.
 type Interface struct {
 	ID, Network string
 	Node        uint32
 	Active      bool // its node is Up or Paused
-	Broken      bool // its adapter is there, but has no link or no address
+	Broken      bool // its adapter exists but has no carrier or no address
 }
 
-// States gives the states of all interfaces. lost are the links of all nodes' reports: a pair of interfaces can communicate
-// when neither side misses the other. Pairs that nobody reports are taken as good, so that a node that has just come does not
-// look broken.
+// States returns the state of each interface. lost holds the lost links from all nodes' reports.
+// Two interfaces can communicate if neither side reports their link as lost. Unreported links count
+// as working, so that a node that has just joined does not appear broken.
 func States(interfaces []Interface, lost map[Lost]bool) map[string]InterfaceState {
 	states := make(map[string]InterfaceState, len(interfaces))
 	for _, n := range byNetwork(interfaces) {
@@ -71,7 +71,7 @@ func States(interfaces []Interface, lost map[Lost]bool) map[string]InterfaceStat
 	return states
 }
 
-// byNetwork groups the interfaces.
+// byNetwork groups the interfaces by network.
 func byNetwork(interfaces []Interface) [][]Interface {
 	var groups [][]Interface
 	at := make(map[string]int)
@@ -99,7 +99,7 @@ func networkStates(network []Interface, lost map[Lost]bool, states map[string]In
 		}
 	}
 	talks := func(a, b Interface) bool { return !lost[Lost{a.ID, b.ID}] && !lost[Lost{b.ID, a.ID}] }
-	// Who hears nobody has failed. With nobody else there, nothing says so.
+	// An interface that reaches no other has failed, unless it is the only working one.
 	alive := slices.DeleteFunc(slices.Clone(working), func(a Interface) bool {
 		return len(working) > 1 && !slices.ContainsFunc(working, func(b Interface) bool { return b.ID != a.ID && talks(a, b) })
 	})
@@ -114,9 +114,10 @@ func networkStates(network []Interface, lost map[Lost]bool, states map[string]In
 	}
 }
 
-// StateOfNetwork is what the states of a network's interfaces amount to. The specification's conditions leave out mixtures:
-// interfaces of nodes that are away do not count beside others, some that have failed leave the rest Up, and any that are
-// unreachable beside one that is Up make it Partitioned.
+// StateOfNetwork derives a network's state from the states of its interfaces. The specification
+// does not cover mixed states, so these rules apply: Unavailable interfaces are ignored unless all
+// are Unavailable; Failed interfaces do not prevent Up; and an Unreachable interface together with
+// an Up one means Partitioned.
 func StateOfNetwork(interfaces []InterfaceState) NetworkState {
 	var n [InterfaceUp + 1]int
 	for _, s := range interfaces {

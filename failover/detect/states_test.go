@@ -57,8 +57,8 @@ func TestStates(t *testing.T) {
 	})
 }
 
-// TestStatesKeepTheirWords: what the specification says of each state holds for every matrix.
-func TestStatesKeepTheirWords(t *testing.T) {
+// TestStatesMatchSpecification checks the definition of each state on random connectivity.
+func TestStatesMatchSpecification(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var list []Interface
 		for i := range rapid.IntRange(1, 6).Draw(t, "interfaces") {

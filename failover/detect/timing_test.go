@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// TestTimingChange: heartbeats and gossip take other times while they run. Nobody is lost by the change, and then patience is as long
-// as the new values say, and as short.
+// TestTimingChange changes the timing of running detectors. The change must lose no node, and the
+// new timeouts must apply, whether they are longer or shorter.
 func TestTimingChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := settled(t, 3, 1)
@@ -19,7 +19,7 @@ func TestTimingChange(t *testing.T) {
 				if err := n.d.SetTiming(delay, threshold); err != nil {
 					t.Fatal(err)
 				}
-				time.Sleep(testDelay) // they do not do it together
+				time.Sleep(testDelay) // nodes change at different times
 			}
 			for range 40 {
 				time.Sleep(testDelay)

@@ -18,15 +18,16 @@ import (
 	"clusd/conformance/soak"
 )
 
-// convergence is how long it takes, once faults have stopped, until all nodes agree: a suspicion that is confirmed by nobody
-// (twice the threshold of probes, each of two delays), the rounds to ask each missing node, and to spread the news.
+// convergence returns the time limit for all nodes to agree after faults stop. It covers an
+// unconfirmed suspicion (2 × threshold probes of two delays each), joining each missing node, and
+// spreading the updates.
 func convergence(nodes int) time.Duration {
-	slow := max(1, (nodes-1+crowd)/crowd)
+	slow := max(1, (nodes-1+nodesPerDelay)/nodesPerDelay)
 	return testDelay * time.Duration((4*testThreshold+24)*slow)
 }
 
-// TestWorlds: random loss, partitions, pauses of networks and restarts, then peace: all agree within the bound. While two nodes
-// share a network without much loss, none takes the other for lost there.
+// TestWorlds injects random packet loss, partitions, network outages and restarts. After each
+// fault, all nodes must agree within the convergence limit.
 func TestWorlds(t *testing.T) {
 	for _, nodes := range []int{3, 5, 9} {
 		for seed := range soak.Rounds(t, 7, 500) {
@@ -56,7 +57,7 @@ func runWorld(t *testing.T, seed uint64, nodes int) {
 	}
 }
 
-// disturb does one bad thing.
+// disturb injects one random fault and returns its description.
 func (w *world) disturb(random *rand.Rand) string {
 	n := w.nodes[random.IntN(len(w.nodes))]
 	switch random.IntN(5) {
@@ -85,7 +86,7 @@ func (w *world) disturb(random *rand.Rand) string {
 	return fmt.Sprintf("start of node %d", n.id)
 }
 
-// TestHealthyNodes: one packet in ten is lost, and nobody is taken for dead or lost for a minute.
+// TestHealthyNodes checks that 10% packet loss for a minute makes no node appear dead.
 func TestHealthyNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := settled(t, 5, 2)
@@ -107,7 +108,8 @@ func TestHealthyNodes(t *testing.T) {
 	})
 }
 
-// TestOneNetworkLost: gossip goes on over the other network, and only the links of the one are lost.
+// TestOneNetworkLost checks that gossip continues over the second network, and that only the links
+// of the failed network are lost.
 func TestOneNetworkLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := settled(t, 3, 2)
@@ -128,7 +130,8 @@ func TestOneNetworkLost(t *testing.T) {
 	})
 }
 
-// TestKeysChange: a change of keys in the steps of Keys loses nobody, and who has only an old key is not heard afterwards.
+// TestKeysChange checks that a key rotation loses no node, and that the old key is rejected
+// afterwards.
 func TestKeysChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := settled(t, 3, 1)
@@ -139,7 +142,7 @@ func TestKeysChange(t *testing.T) {
 				if err := n.d.SetKeys(keys); err != nil {
 					t.Fatal(err)
 				}
-				time.Sleep(3 * testDelay) // they do not do it together
+				time.Sleep(3 * testDelay) // nodes change at different times
 				if err := w.agreed(); err != nil {
 					t.Fatal(err)
 				}
@@ -154,12 +157,12 @@ func TestKeysChange(t *testing.T) {
 	})
 }
 
-// TestMissedNews: what a node tells about itself arrives, though the news of it was lost on the way to everybody.
+// TestMissedNews checks that a metadata update arrives even if all its gossip packets were lost.
 func TestMissedNews(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := settled(t, 3, 1)
 		defer w.stopAll()
-		w.f.disturb(1, nil) // all packets, but no streams: nobody is taken for dead
+		w.f.disturb(1, nil) // drop packets but not streams, so no node is declared dead
 		w.nodes[0].d.SetMeta(Meta{Format: Format, Incarnation: 5})
 		time.Sleep(12 * testDelay)
 		w.f.disturb(0, nil)
@@ -177,14 +180,14 @@ func TestMissedNews(t *testing.T) {
 	})
 }
 
-// TestForgottenNews: memberlist may drop a change of what a node tells, or begin with what was told before; it is told again.
+// TestForgottenNews checks that metadata is published again if memberlist has an outdated copy.
 func TestForgottenNews(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := settled(t, 3, 1)
 		defer w.stopAll()
 		g := &w.nodes[0].d.gossip
 		g.mu.Lock()
-		g.meta.Incarnation = 5 // and no word to memberlist
+		g.meta.Incarnation = 5 // without notifying memberlist
 		g.mu.Unlock()
 		time.Sleep(8 * testDelay)
 		for _, n := range w.nodes[1:] {
@@ -195,7 +198,7 @@ func TestForgottenNews(t *testing.T) {
 	})
 }
 
-// TestStranger: a node that is not (any more) of the cluster is not let in, though it has the key.
+// TestStranger checks that a node that is not a member is refused even if it has the key.
 func TestStranger(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := settled(t, 3, 1)
@@ -215,8 +218,8 @@ func TestStranger(t *testing.T) {
 	})
 }
 
-// TestGossipOfStrangers: the port of the gossip has no places for strangers, few for an account on the machine of a node, and reads little before it has
-// seen a key.
+// TestGossipOfStrangers checks that the gossip port refuses unknown addresses, limits connections
+// from a node's address, and limits the data read before the key is checked.
 func TestGossipOfStrangers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := settled(t, 2, 1)
@@ -254,13 +257,13 @@ func TestGossipOfStrangers(t *testing.T) {
 		}
 		encrypted := append([]byte{10, 1, 0x40, 0, 0}, make([]byte, 20<<20)...) // 20 MiB, as announced
 		if n, err := c.Write(encrypted); err == nil || n > maxStream {
-			t.Errorf("%d octets are read: %v", n, err)
+			t.Errorf("%d bytes are read: %v", n, err)
 		}
 		_ = c.Close()
 	})
 }
 
-// TestIncompatible: a node of another format is named, and not taken for one that is there.
+// TestIncompatible checks that a node with a different format is reported as incompatible.
 func TestIncompatible(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 3, 1)
@@ -276,7 +279,7 @@ func TestIncompatible(t *testing.T) {
 	})
 }
 
-// TestCrowd: 64 nodes on two networks. The figures are logged; the bounds are generous.
+// TestCrowd runs 64 nodes on two networks. It logs the figures and checks generous limits.
 func TestCrowd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const nodes = 64
@@ -288,8 +291,8 @@ func TestCrowd(t *testing.T) {
 			t.Fatal(err)
 		}
 		before := w.stats()
-		const calm = 10 * time.Second
-		time.Sleep(calm)
+		const idle = 10 * time.Second
+		time.Sleep(idle)
 		after := w.stats()
 		var m runtime.MemStats
 		runtime.GC()
@@ -304,7 +307,7 @@ func TestCrowd(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		per := func(a, b uint64) float64 { return float64(a-b) / nodes / calm.Seconds() }
+		per := func(a, b uint64) float64 { return float64(a-b) / nodes / idle.Seconds() }
 		beats, packets := per(after.Heartbeats, before.Heartbeats), per(after.Packets, before.Packets)
 		t.Logf("64 nodes: all agree %s after the start, %s after one has left, %s after it is back", start, stop, again)
 		t.Logf("each node sends %.0f heartbeats and %.0f packets of gossip a second, %.1f KiB/s; heap %.0f KiB per node",

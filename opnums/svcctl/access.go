@@ -30,7 +30,7 @@ const (
 	serviceRead = sd.ReadControl | queryConfig | queryStatus | enumDependents | interrogate
 )
 
-// mapping says what the generic rights mean ([MS-SCMR] 3.1.4).
+// mapping returns the mapping of generic rights for a service or the manager ([MS-SCMR] 3.1.4).
 func mapping(service bool) sd.Mapping {
 	if service {
 		return sd.Mapping{
@@ -44,7 +44,7 @@ func mapping(service bool) sd.Mapping {
 	}
 }
 
-// descriptor is that of the cluster in terms of services.
+// descriptor returns the cluster's security descriptor, translated to service or manager rights.
 func (s *Service) descriptor(ctx context.Context, service bool) *sd.Descriptor {
 	s.mu.RLock()
 	db := s.db
@@ -52,15 +52,16 @@ func (s *Service) descriptor(ctx context.Context, service bool) *sd.Descriptor {
 	if db != nil {
 		soon, end := context.WithTimeout(ctx, time.Second)
 		defer end()
-		_ = db.Current(soon) // a node that does not serve goes by what it has
+		_ = db.Current(soon) // if the node is not serving, use the local replica as it is
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return translate(s.clusterSecurity(), service)
 }
 
-// clusterSecurity is the cluster's descriptor as this node has it, since clients ask before the node serves the cluster; while it does not
-// run, as it had it. The caller holds mu.
+// clusterSecurity returns the cluster's descriptor from the local replica, because clients call
+// before the node serves the cluster. While the node is stopped, it returns the last descriptor
+// seen. The caller holds mu.
 func (s *Service) clusterSecurity() *sd.Descriptor {
 	if s.db == nil {
 		return s.last
@@ -77,14 +78,14 @@ func (s *Service) clusterSecurity() *sd.Descriptor {
 	if err == nil {
 		d, err = sd.Parse(raw)
 	}
-	if err != nil { // whoever broke it must not have locked out the Administrators
+	if err != nil { // a corrupt descriptor must not lock out the Administrators
 		s.Logger.Error().Err(err).Msg("the cluster's security descriptor cannot be read: only Administrators have access")
 		return sd.DefaultCluster()
 	}
 	return d
 }
 
-// translate replaces what entries say of the cluster by what that means for a service or the manager.
+// translate converts the cluster rights in d to the equivalent service or manager rights.
 func translate(d *sd.Descriptor, service bool) *sd.Descriptor {
 	read, all := managerRead, managerAll
 	if service {
@@ -97,7 +98,7 @@ func translate(d *sd.Descriptor, service bool) *sd.Descriptor {
 	r.DACL = &sd.ACL{Revision: d.DACL.Revision}
 	for _, a := range d.DACL.ACEs {
 		if a.Type != sd.Allow && a.Type != sd.Deny {
-			continue // the others take rights that services do not have, or need conditions
+			continue // other entry types use rights that services lack, or need conditions
 		}
 		var m sd.Mask
 		if a.Mask&(sd.ClusterRead|sd.GenericRead) != 0 {

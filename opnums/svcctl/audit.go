@@ -2,15 +2,15 @@ package svcctl
 
 import "github.com/rs/zerolog"
 
-// audit writes down who has stopped or started the node, or was refused something. They are warnings, which the node keeps: the history of the
-// database has nothing of it.
+// audit logs calls that stopped or started the node, and calls that were denied. It logs at warning
+// level so that the node retains the lines; the database history does not record these calls.
 func (c *call) audit(method string, code status) {
 	var line *zerolog.Event
 	switch {
 	case code == errAccessDenied:
 		line = c.Audit.Warn().Str("outcome", "denied")
-	case c.did != nil:
-		line = c.Audit.Warn().Str("outcome", "changed").Strs("names", c.did)
+	case c.changes != nil:
+		line = c.Audit.Warn().Str("outcome", "changed").Strs("names", c.changes)
 	default:
 		return
 	}

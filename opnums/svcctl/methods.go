@@ -12,7 +12,7 @@ import (
 	"clusd/opnums/proplist"
 )
 
-// The one service.
+// Attributes of the only service.
 const (
 	serviceName = "ClusSvc"
 	displayName = "Cluster Service"
@@ -46,7 +46,7 @@ const (
 	controlLastUser    = 255
 )
 
-// Bounds of buffers ([MS-SCMR] 2.2.7 to 2.2.9).
+// Buffer size limits ([MS-SCMR] 2.2.7 to 2.2.9).
 const (
 	maxConfig = 8 << 10
 	maxEnum   = 256 << 10
@@ -73,8 +73,8 @@ func methods() []method {
 	}
 }
 
-// status is what the service does at the moment. A node that is there but does not serve the cluster, because it has
-// just started or is cut off from the others, is starting.
+// status returns the current status of the service. A node that runs but does not serve the
+// cluster, because it has just started or is partitioned, is reported as starting.
 func (s *Service) status() ServiceStatus {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -90,8 +90,9 @@ func (s *Service) status() ServiceStatus {
 	return pending(startPending, s.began)
 }
 
-// pending is a state that passes. Its check point counts the seconds, or clients take the service for hung when the hint is over: guests may need
-// minutes to stop, and a node waits for the others when it starts.
+// pending returns the status for a transitional state. The checkpoint increases every second;
+// otherwise clients would consider the service hung once the wait hint expires. Guests may need
+// minutes to stop, and a starting node waits for the other nodes.
 func pending(state uint32, since time.Time) ServiceStatus {
 	return ServiceStatus{Type: ownProcess, State: state, CheckPoint: 1 + uint32(time.Since(since)/time.Second), WaitMillisecond: waitHint}
 }
@@ -147,13 +148,15 @@ func displayNameOf(c *call, in *NameIn, out *NameOut) error {
 	return c.otherName(in, out, validName(in.Name), serviceName, displayName)
 }
 
-// keyNameOf is RGetServiceKeyNameW. Clients that do not know which name they have, such as .NET's ServiceController, ask here first, and only
-// ERROR_SERVICE_DOES_NOT_EXIST has them ask for the display name.
+// keyNameOf implements RGetServiceKeyNameW. Clients that do not know which kind of name they have,
+// such as .NET's ServiceController, call it first. They go on to ask for the display name only if
+// it returns ERROR_SERVICE_DOES_NOT_EXIST.
 func keyNameOf(c *call, in *NameIn, out *NameOut) error {
 	return c.otherName(in, out, in.Name != "", displayName, serviceName)
 }
 
-// otherName gives a name of the service to who has the other one.
+// otherName translates between the service's key name and display name: it returns wants if the
+// request names has.
 func (c *call) otherName(in *NameIn, out *NameOut, valid bool, has, wants string) error {
 	out.Size = 1
 	if err := c.object(in.Manager, false, managerConnect); err != nil {
@@ -182,7 +185,7 @@ func queryStatusOf(c *call, in *HandleIn, out *StatusOut) error {
 	return nil
 }
 
-// controlService is RControlService. Of all controls, a node obeys stop and interrogate.
+// controlService implements RControlService. Only stop and interrogate are supported.
 func controlService(c *call, in *ControlIn, out *StatusOut) error {
 	need := pauseService
 	switch code := in.Control; {
@@ -213,13 +216,13 @@ func controlService(c *call, in *ControlIn, out *StatusOut) error {
 	if stop == nil {
 		return errCannotAcceptControl
 	}
-	c.did = []string{"stop of " + c.Node}
+	c.changes = []string{"stop of " + c.Node}
 	out.Service = c.status()
 	stop()
 	return nil
 }
 
-// beginStop gives the function that stops the node to the first who asks.
+// beginStop returns the function that stops the node, or nil if the node is stopped or stopping.
 func (s *Service) beginStop() func() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -264,7 +267,7 @@ func queryServiceConfig(c *call, in *ConfigIn, out *ConfigOut) error {
 		Type: ownProcess, StartType: autoStart, ErrorControl: errorNormal,
 		Path: c.Path, Account: account, DisplayName: displayName,
 	}
-	const fixed = 64 // of the struct in the memory of a client
+	const fixed = 64 // size of the struct in the client's memory
 	out.Needed = fixed
 	for _, s := range []string{cfg.Path, cfg.LoadOrderGroup, cfg.Dependencies, cfg.Account, cfg.DisplayName} {
 		out.Needed += uint32(len(proplist.AppendText(nil, s)))
@@ -276,7 +279,7 @@ func queryServiceConfig(c *call, in *ConfigIn, out *ConfigOut) error {
 	return nil
 }
 
-// queryServiceConfig2 is RQueryServiceConfig2W. In the structs that point to text, the pointer is an offset.
+// queryServiceConfig2 implements RQueryServiceConfig2W. String pointers in the result are offsets.
 func queryServiceConfig2(c *call, in *LevelIn, out *BufferOut) error {
 	if err := out.size(in.BufferSize, maxConfig); err != nil {
 		return err
@@ -342,13 +345,13 @@ func enumServicesEx(c *call, in *EnumExIn, out *EnumOut) error {
 		return errInvalidLevel
 	}
 	if in.Group != nil && *in.Group != "" {
-		in.Type &^= ownProcess // it is in no group
+		in.Type &^= ownProcess // the service belongs to no group
 	}
 	return c.enumerate(in.Manager, in.Type, in.State, in.BufferSize, in.Resume, out, c.appendProcess)
 }
 
-// enumerate lists the service, if it is of the types and in the states asked for: two offsets, its status and the
-// names.
+// enumerate lists the service if it matches the requested types and states. The entry consists of
+// two offsets, the status and the two names.
 func (c *call) enumerate(h SCHandle, types, states, size uint32, resume *uint32, out *EnumOut, status func([]byte) []byte) error {
 	if size > maxEnum {
 		return msrpc.FaultBadStub
@@ -386,7 +389,7 @@ func (c *call) enumerate(h SCHandle, types, states, size uint32, resume *uint32,
 
 func validState(s uint32) bool { return s >= 1 && s <= 3 }
 
-// size sets the size of the buffer, all of which is sent.
+// size allocates the output buffer. The whole buffer is sent, even if it is partly unused.
 func (o *BufferOut) size(n, limit uint32) error {
 	if n > limit {
 		return msrpc.FaultBadStub

@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// Options are what a client can ask for with the start of the node.
+// Options are the options that a client can pass when it starts the node.
 type Options struct {
 	ClearQuarantine bool // /cq
-	ForceQuorum     bool // /fq: its database becomes the cluster's. The client has confirmed that all other nodes are off
-	PreventQuorum   bool // /pq: it joins a cluster that runs, or waits for one
+	ForceQuorum     bool // /fq: this replica becomes authoritative; the client confirmed that all other nodes are off
+	PreventQuorum   bool // /pq: only join a running cluster, waiting for one if necessary
 }
 
-// start is RStartServiceW.
+// start implements RStartServiceW.
 func start(c *call, in *StartIn, _ *StartOut) error {
 	if err := c.object(in.Service, true, startService); err != nil {
 		return err
@@ -21,8 +21,8 @@ func start(c *call, in *StartIn, _ *StartOut) error {
 	options := readOptions(in.Arguments)
 	has := func(name string) bool { return slices.Contains(options, name) }
 	if state := c.status().State; state != stopped {
-		if state == running && has("cq") { // a node in quarantine runs
-			c.did = []string{"quarantine of " + c.Node}
+		if state == running && has("cq") { // a quarantined node counts as running
+			c.changes = []string{"quarantine of " + c.Node}
 			c.clearQuarantine()
 		}
 		return errAlreadyRunning
@@ -30,12 +30,12 @@ func start(c *call, in *StartIn, _ *StartOut) error {
 	confirm := "confirm:" + strings.ToLower(c.Node)
 	refused := ""
 	switch {
-	case has("fq") && !has(confirm): // on no other word may two halves of a cluster run the same
-		refused = "nobody has confirmed that all other nodes are off: start it with /fq and /" + confirm
+	case has("fq") && !has(confirm): // forcing quorum can run a resource in both halves of a cluster
+		refused = "forcing quorum requires confirmation that all other nodes are off: start it with /fq and /" + confirm
 	case has("fq") && has("pq"):
-		refused = "quorum is either forced or prevented"
-	case has("ips"): // whoever leads the nodes that start decides for all
-		refused = "groups that were online would come online: set the cluster's property IgnorePersistentStateOnStartup before its nodes stop"
+		refused = "/fq and /pq cannot be combined"
+	case has("ips"): // the leader decides this for all nodes, so it cannot be a node option
+		refused = "/ips is not supported: to keep groups offline, set the cluster property IgnorePersistentStateOnStartup before its nodes stop"
 	}
 	if refused != "" {
 		c.Logger.Warn().Str("user", c.rpc.Identity.User).Strs("options", options).Msg("start of the node refused: " + refused)
@@ -44,7 +44,7 @@ func start(c *call, in *StartIn, _ *StartOut) error {
 	if !c.beginStart() {
 		return errAlreadyRunning
 	}
-	c.did = append([]string{"start of " + c.Node}, options...)
+	c.changes = append([]string{"start of " + c.Node}, options...)
 	c.Start(Options{ClearQuarantine: has("cq"), ForceQuorum: has("fq"), PreventQuorum: has("pq")})
 	return nil
 }
@@ -56,7 +56,7 @@ func (c *call) clearQuarantine() {
 	readmit(c.rpc.Context())
 }
 
-// beginStart says whether the caller is the first to start a stopped node.
+// beginStart marks a stopped node as starting. It returns false if the node is not stopped.
 func (s *Service) beginStart() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -67,7 +67,8 @@ func (s *Service) beginStart() bool {
 	return true
 }
 
-// readOptions gives the options among the arguments, of which the first is often the name of the service.
+// readOptions returns the options in arguments, by their short names. It skips other arguments; the
+// first one is often the service name.
 func readOptions(arguments []Argument) (options []string) {
 	long := map[string]string{"forcequorum": "fq", "fixquorum": "fq", "preventquorum": "pq", "ignorepersistentstate": "ips", "clearquarantine": "cq"}
 	for _, a := range arguments {

@@ -1,10 +1,10 @@
-// Package svcctl is as much of the service control manager ([MS-SCMR]) as clients of a failover cluster
-// ask for: it knows one service, ClusSvc, which is this node. Windows' tools look at that service before
-// they connect, and stop a node through it.
+// Package svcctl implements the part of the service control manager protocol ([MS-SCMR]) that
+// failover cluster clients use. It exposes one service, ClusSvc, which represents this node.
+// Windows tools query that service before they connect, and use it to stop a node.
 //
-// Who may do what comes from the cluster's security descriptor: Read gives the rights to query, All
-// gives the rest. The service outlives a run of the node: a client sees a stopped one as such, and can have it
-// started. The package starts no goroutine.
+// Access rights derive from the cluster's security descriptor: Read allows queries, and All allows
+// everything else. The service stays available while the node is stopped, so a client can see that
+// state and start the node. The package starts no goroutines.
 package svcctl
 
 import (
@@ -26,21 +26,21 @@ import (
 	"clusd/msrpc/ndr"
 )
 
-// InterfaceID is svcctl ([MS-SCMR] 1.9), version 2.0.
+// InterfaceID is the UUID of the svcctl interface, version 2.0 ([MS-SCMR] 1.9).
 const InterfaceID = "367abb81-9844-35f1-ad32-98f038001003"
 
 // numOps is one more than the highest opnum, that of ROpenSCManager2.
 const numOps = 65
 
-// faultUnsupported answers methods that this server never carries out: RPC_S_CANNOT_SUPPORT.
+// faultUnsupported is RPC_S_CANNOT_SUPPORT, returned for methods that are not implemented.
 const faultUnsupported msrpc.Fault = 0x000006e4
 
-// Config is what the interface works on.
+// Config configures a Service.
 type Config struct {
-	Node    string        // its name
-	Path    string        // of the program, for clients that ask
-	Process uint32        // its process id
-	Start   func(Options) // begins a start of the stopped node and returns at once
+	Node    string        // node name
+	Path    string        // path of the binary, reported to clients
+	Process uint32        // process ID, reported to clients
+	Start   func(Options) // starts the stopped node; must not block
 	Logger  zerolog.Logger
 	Audit   zerolog.Logger // one line for each stop and start of the node, and for each call that is denied
 }
@@ -53,16 +53,16 @@ type Service struct {
 	methods [numOps]*method
 
 	mu       sync.RWMutex          // protects the following; held while the database is read
-	db       *clusdb.DB            // nil: the node does not run
-	stop     func()                // begins an orderly stop of the node and returns at once
+	db       *clusdb.DB            // nil while the node is not running
+	stop     func()                // begins an orderly stop; must not block
 	readmit  func(context.Context) // takes the node out of quarantine
-	starting bool                  // the node does not run yet
-	began    time.Time             // of its last start
-	stopping time.Time             // since when the node ends, or will; zero: it does not
-	last     *sd.Descriptor        // the cluster's, as it was when the node last ran
+	starting bool                  // the node is starting
+	began    time.Time             // time of the last start
+	stopping time.Time             // when the stop began; zero if the node is not stopping
+	last     *sd.Descriptor        // the cluster's descriptor when the node last ran
 }
 
-// New makes the service of a node that is starting.
+// New returns the service for a node that is starting.
 func New(cfg Config) *Service {
 	s := &Service{Config: cfg, starting: true, began: time.Now(), last: sd.DefaultCluster()}
 	for _, m := range methods() {
@@ -79,8 +79,9 @@ func New(cfg Config) *Service {
 	return s
 }
 
-// Run says that the node runs, until end is called, before the database is closed. stop is called at most once, and must return at once. readmit
-// takes the node out of quarantine; it may be called after end, and do nothing then.
+// Run marks the node as running. The caller must call end before it closes the database. stop is
+// called at most once and must not block. readmit releases the node from quarantine; it may be
+// called after end, and may then do nothing.
 func (s *Service) Run(db *clusdb.DB, stop func(), readmit func(context.Context)) (end func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -95,14 +96,14 @@ func (s *Service) Run(db *clusdb.DB, stop func(), readmit func(context.Context))
 	}
 }
 
-// Stopped says that all of the node has ended. A client can have it started from now on.
+// Stopped marks the node as completely stopped, which allows a client to start it.
 func (s *Service) Stopped() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stopping = time.Time{}
 }
 
-// Blocks says that every method may wait: those that open something read the database.
+// Blocks returns true for every method, because opening a handle reads the database.
 func (s *Service) Blocks(uint16) bool { return true }
 
 // Serve executes one call.
@@ -117,8 +118,8 @@ func (s *Service) Serve(rpc *msrpc.Call) error {
 // call is one call being served.
 type call struct {
 	*Service
-	rpc *msrpc.Call
-	did []string // to the node; nil: nothing
+	rpc     *msrpc.Call
+	changes []string // changes made to the node, for the audit log
 }
 
 // method is one method of the interface.
@@ -127,8 +128,8 @@ type method struct {
 	serve func(c *call) error
 }
 
-// do is a method with its wire structs. The result of h goes to the field Status of Out; what else h put
-// into Out stands.
+// do builds a method from a handler and its wire structs. The result of h is stored in the Status
+// field of Out. The other fields that h set are sent even if h fails.
 func do[In, Out any](opnum uint16, name string, h func(*call, *In, *Out) error) method {
 	return method{opnum, func(c *call) error {
 		in, out := new(In), new(Out)
@@ -179,13 +180,13 @@ const (
 	errDatabaseDoesNotExist  status = 1065
 )
 
-// handle is the object of a handle: the manager, or the service.
+// handle is the state behind a context handle for the manager or the service.
 type handle struct {
 	service bool
 	granted sd.Mask
 }
 
-// open makes a handle with what the caller asks for, if the descriptor of the object grants it.
+// open returns a handle with the requested rights, if the object's descriptor grants them.
 func (c *call) open(service bool, need, desired sd.Mask) (SCHandle, error) {
 	identity := c.rpc.Identity
 	token, err := sd.NewToken(identity.SID, identity.Groups...)
@@ -200,7 +201,7 @@ func (c *call) open(service bool, need, desired sd.Mask) (SCHandle, error) {
 	return SCHandle(h), err
 }
 
-// object gives the object of a handle, if it is of the kind and was opened with the rights.
+// object checks that h is a handle of the expected kind and was opened with the needed rights.
 func (c *call) object(h SCHandle, service bool, need sd.Mask) error {
 	obj, err := c.any(h)
 	switch {

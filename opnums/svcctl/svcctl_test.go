@@ -21,14 +21,14 @@ import (
 	"clusd/opnums/proplist"
 )
 
-// server is the interface over a database of its own.
+// server is a service with its own database.
 type server struct {
 	db      *clusdb.DB
 	service *Service
 	iface   *msrpc.Interface
 	stopped int
 	cleared int    // times that it was taken out of quarantine
-	end     func() // of the run
+	end     func() // ends the current run
 	started []Options
 	audit   bytes.Buffer
 }
@@ -62,7 +62,7 @@ func newServer(tb testing.TB) *server {
 	return s
 }
 
-// run is one of the node.
+// run marks the node as running.
 func (s *server) run() {
 	s.end = s.service.Run(s.db, func() { s.stopped++ }, func(context.Context) { s.cleared++ })
 }
@@ -103,7 +103,7 @@ func invoke[Out, In any](tb testing.TB, c *client, opnum uint16, in In) *Out {
 	}
 	out := new(Out)
 	if n, err := ndr.Decode(reply, c.format, out); err != nil || n != len(reply) {
-		tb.Fatalf("opnum %d: answer % x: read %d octets: %v", opnum, reply, n, err)
+		tb.Fatalf("opnum %d: answer % x: read %d bytes: %v", opnum, reply, n, err)
 	}
 	return out
 }
@@ -140,7 +140,7 @@ func TestQueries(t *testing.T) {
 		t.Errorf("buffer of 35: status %d, needed %d", small.Status, small.Needed)
 	}
 	cfg := invoke[ConfigOut](t, c, 17, ConfigIn{service, 0})
-	wantStatus(t, "configuration into nothing", cfg.Status, errInsufficientBuffer)
+	wantStatus(t, "configuration with an empty buffer", cfg.Status, errInsufficientBuffer)
 	cfg = invoke[ConfigOut](t, c, 17, ConfigIn{service, cfg.Needed})
 	if cfg.Status != 0 || cfg.Config.StartType != autoStart || cfg.Config.Path != "/usr/sbin/clusd" || cfg.Config.DisplayName != displayName {
 		t.Errorf("configuration %+v", cfg)
@@ -159,7 +159,7 @@ func TestQueries(t *testing.T) {
 	}
 }
 
-// TestNames has each name give the other, in any case.
+// TestNames translates between the key name and the display name, ignoring case.
 func TestNames(t *testing.T) {
 	c := newServer(t).client(auth.SIDAdministrators)
 	manager, service := c.open(t, serviceRead)
@@ -174,7 +174,7 @@ func TestNames(t *testing.T) {
 	}{
 		{key, "Cluster service", 7, "ClusSvc", 7, 0},
 		{key, "Cluster Service", 6, "", 7, errInsufficientBuffer},
-		{key, "ClusSvc", 100, "", 0, errDoesNotExist}, // and no invalid name, though it is none to display
+		{key, "ClusSvc", 100, "", 0, errDoesNotExist}, // not errInvalidName, although it is not a display name
 		{key, "", 100, "", 0, errInvalidName},
 		{display, "clussvc", 15, "Cluster Service", 15, 0},
 		{display, "ClusSvc", 0, "", 15, errInsufficientBuffer},
@@ -204,7 +204,7 @@ func TestEnumerate(t *testing.T) {
 		},
 	} {
 		need := enum(0)
-		wantStatus(t, name+" into nothing", need.Status, errMoreData)
+		wantStatus(t, name+" with an empty buffer", need.Status, errMoreData)
 		got := enum(need.Needed)
 		if got.Status != 0 || got.Returned != 1 || got.Resume == nil || *got.Resume != 0 {
 			t.Fatalf("%s: %+v", name, got)
@@ -317,7 +317,8 @@ func TestControl(t *testing.T) {
 	}
 }
 
-// A client takes a service for hung whose check point has not risen within the wait hint.
+// TestSlow checks that the checkpoint increases within the wait hint. Otherwise a client considers
+// the service hung.
 func TestSlow(t *testing.T) {
 	runs := func(s *Service) { s.Run(&clusdb.DB{}, func() {}, nil) } // without a lease
 	for _, x := range []struct {
@@ -340,7 +341,7 @@ func TestSlow(t *testing.T) {
 	}
 }
 
-// TestStart starts a stopped node again, over the handle that saw it run.
+// TestStart restarts a stopped node through a handle that was opened while it ran.
 func TestStart(t *testing.T) {
 	s := newServer(t)
 	c := s.client(auth.SIDAdministrators)
@@ -361,11 +362,11 @@ func TestStart(t *testing.T) {
 		return status(invoke[StartOut](t, c, 19, in).Status)
 	}
 	pending := ServiceStatus{Type: ownProcess, State: startPending, CheckPoint: 1, WaitMillisecond: waitHint}
-	wantStatus(t, "start what runs", uint32(start("ClusSvc")), errAlreadyRunning)
+	wantStatus(t, "start a running node", uint32(start("ClusSvc")), errAlreadyRunning)
 	if s.cleared > 0 {
 		t.Error("taken out of quarantine by a start without /cq")
 	}
-	wantStatus(t, "start what runs, without quarantine", uint32(start("ClusSvc", "/ClearQuarantine")), errAlreadyRunning)
+	wantStatus(t, "start a running node, without quarantine", uint32(start("ClusSvc", "/ClearQuarantine")), errAlreadyRunning)
 	if s.cleared != 1 {
 		t.Errorf("taken out of quarantine %d times", s.cleared)
 	}
@@ -383,7 +384,7 @@ func TestStart(t *testing.T) {
 	if out := invoke[EnumOut](t, c, 14, EnumIn{manager, 0x30, 2, 512, nil}); out.Status != 0 || out.Returned != 1 {
 		t.Errorf("stopped ones: %+v", out)
 	}
-	c.open(t, serviceAll) // with the descriptor of before
+	c.open(t, serviceAll) // uses the last descriptor seen
 	wantStatus(t, "without the groups that were online", uint32(start("ClusSvc", "/ips")), errNotSupported)
 	wantStatus(t, "with quorum forced", uint32(start("ClusSvc", "/ForceQuorum")), errNotSupported)
 	wantStatus(t, "with quorum forced on another node", uint32(start("/fq", "/confirm:NODE2")), errNotSupported)
@@ -402,14 +403,14 @@ func TestStart(t *testing.T) {
 	}
 }
 
-// Who stops or starts the node is written down, and who may not; questions are not.
+// TestAudit checks that stops, starts and denied calls are logged, and that queries are not.
 func TestAudit(t *testing.T) {
 	s := newServer(t)
 	admin, guest := s.client(auth.SIDAdministrators), s.client()
 	_, service := admin.open(t, serviceAll)
 	invoke[StatusOut](t, admin, 1, ControlIn{service, controlInterrogate})
 	if s.audit.Len() > 0 {
-		t.Errorf("questions: %s", s.audit.String())
+		t.Errorf("queries were audited: %s", s.audit.String())
 	}
 	invoke[OpenOut](t, guest, 15, OpenManagerIn{Access: uint32(managerConnect)})
 	invoke[StatusOut](t, admin, 1, ControlIn{service, controlStop})
@@ -427,7 +428,7 @@ func TestAudit(t *testing.T) {
 	}
 }
 
-// FuzzStub sends any octets to each method, with a service handle in front where one fits.
+// FuzzStub sends arbitrary bytes to each method, prefixed with a valid handle.
 func FuzzStub(f *testing.F) {
 	s := newServer(f)
 	for _, m := range methods() {
@@ -441,7 +442,7 @@ func FuzzStub(f *testing.F) {
 			h = svc
 		}
 		if reply, err := c.raw(opnum%numOps, append(h[:], stub...)); err == nil && len(reply) > maxEnum+64 {
-			t.Errorf("opnum %d: answer of %d octets", opnum, len(reply))
+			t.Errorf("opnum %d: answer of %d bytes", opnum, len(reply))
 		}
 	})
 }

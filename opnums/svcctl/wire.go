@@ -2,8 +2,8 @@ package svcctl
 
 import "clusd/msrpc/ndr"
 
-// The structs of this file are requests and responses in wire order, the return value last; the tags are
-// those of package ndr. Sizes are in octets.
+// This file defines the requests and responses, with fields in wire order and the return value
+// last. Package ndr documents the tags. Sizes are in bytes.
 
 // SCHandle is a context handle of the manager or of a service ([MS-SCMR] 2.2.4).
 type SCHandle ndr.Handle
@@ -26,7 +26,7 @@ type ServiceConfig struct {
 	DisplayName                   string `ndr:"unique"`
 }
 
-// HandleIn is the request of methods about a service.
+// HandleIn is the request of methods whose only argument is a handle.
 type HandleIn struct {
 	Object SCHandle
 }
@@ -43,13 +43,14 @@ type ControlIn struct {
 	Control uint32
 }
 
-// StatusOut is the response of RControlService and of RQueryServiceStatus, opnum 6 ([MS-SCMR] 3.1.4.7).
+// StatusOut is the response of RControlService and of RQueryServiceStatus, opnum 6 ([MS-SCMR]
+// 3.1.4.7).
 type StatusOut struct {
 	Service ServiceStatus
 	Status  uint32
 }
 
-// BufferOut is the response of methods that fill a buffer. All of it travels, used or not.
+// BufferOut is the response of methods that fill a buffer. The whole buffer is sent.
 type BufferOut struct {
 	Buffer     []byte `ndr:"size=BufferSize"`
 	BufferSize uint32 `ndr:"-"`
@@ -57,8 +58,9 @@ type BufferOut struct {
 	Status     uint32
 }
 
-// LevelIn is the request of RQueryServiceObjectSecurity, opnum 4 ([MS-SCMR] 3.1.4.5), where Level says which
-// parts, of RQueryServiceConfig2W, opnum 39 (3.1.4.37), and of RQueryServiceStatusEx, opnum 40 (3.1.4.38).
+// LevelIn is the request of RQueryServiceObjectSecurity, opnum 4 ([MS-SCMR] 3.1.4.5),
+// RQueryServiceConfig2W, opnum 39 (3.1.4.37), and RQueryServiceStatusEx, opnum 40 (3.1.4.38). For
+// opnum 4, Level selects the parts of the descriptor.
 type LevelIn struct {
 	Object     SCHandle
 	Level      uint32
@@ -129,24 +131,25 @@ type OpenServiceIn struct {
 	Access  uint32
 }
 
-// OpenOut is the response of methods that open something.
+// OpenOut is the response of methods that open a handle.
 type OpenOut struct {
 	Object SCHandle
 	Status uint32
 }
 
-// NameIn is the request of RGetServiceDisplayNameW, opnum 20 ([MS-SCMR] 3.1.4.20), and of RGetServiceKeyNameW, opnum 21 (3.1.4.21). Room is in
-// UTF-16 units, without the NUL.
+// NameIn is the request of RGetServiceDisplayNameW, opnum 20 ([MS-SCMR] 3.1.4.20), and of
+// RGetServiceKeyNameW, opnum 21 (3.1.4.21). Room is in UTF-16 units, without the NUL.
 type NameIn struct {
 	Manager SCHandle
 	Name    string
 	Room    uint32
 }
 
-// NameOut is the response of these two. Length is that of the name without its NUL, also when there is no room for it.
+// NameOut is the response to a NameIn. Length is the length of the name without its NUL, and is set
+// even if the name does not fit.
 type NameOut struct {
 	Name   string `ndr:"size=Size"`
-	Size   uint32 `ndr:"-"` // Length and one
+	Size   uint32 `ndr:"-"` // Length + 1
 	Length uint32
 	Status uint32
 }
