@@ -374,8 +374,8 @@ func TestNodes(t *testing.T) {
 	spare := members[2].spare(t, members[0]) // which runs on
 	t.Run("suite", func(t *testing.T) {
 		for _, x := range runSuite(t, members[1].address, members[1].config(), spare).LeftOut {
-			if x.Case.Kind == suite.Sequence || x.Lacks == "a second node" || x.Lacks == "a node that may go" {
-				t.Errorf("%s: left out for want of %s", x.Case.ID(), x.Lacks)
+			if x.Case.Kind == suite.Sequence || x.Lacks == "a second node" || x.Lacks == "a spare node" {
+				t.Errorf("%s: left out, requires %s", x.Case.ID(), x.Lacks)
 			}
 		}
 	})

@@ -1,4 +1,4 @@
-// Package documents finds what the pages of docs/ tell to type, for the tests that type it.
+// Package documents extracts the commands from the pages in docs/, so that tests can run them.
 package documents
 
 import (
@@ -7,13 +7,17 @@ import (
 	"strings"
 )
 
-// Step is what a page tells to type on a machine, and what is printed then. A block "console MACHINE" has a step in each line that begins with
-// "$ "; a block "sh MACHINE" is one step, of which the page does not show what it prints. Blocks without a machine are for the cluster that
-// clusd dev starts, if they are of console; of sh they are not run, and have the reason in the place of a machine: "sh # REASON".
+// Step is a command that a page shows for one machine, with its expected output. The info string of
+// a code block determines its steps:
+//
+//   - "console MACHINE": each line that starts with "$ " is a step.
+//   - "console": the same, for the cluster that clusd dev starts.
+//   - "sh MACHINE": the whole block is one step, and its output is not checked.
+//   - "sh # REASON": the block is not run, for the given reason.
 type Step struct {
 	Page, Machine, Command string
 
-	Endless bool // the page ends it with "^C", when what stands before that was printed
+	Endless bool // the page interrupts the command with "^C" after the expected output
 
 	want string
 	any  bool
@@ -21,7 +25,7 @@ type Step struct {
 
 var blocks = regexp.MustCompile("(?ms)^```(console|sh \\w+)(?: (\\w+))?\n(.*?)^```$")
 
-// Read lists the steps of a page in their order.
+// Read returns the steps of a page in order.
 func Read(page string) ([]Step, error) {
 	text, err := os.ReadFile(page)
 	if err != nil {
@@ -49,10 +53,12 @@ func Read(page string) ([]Step, error) {
 
 var looks = regexp.MustCompile(`^(sudo |bin/)?(clusctl (login|status|quorum|why|\w+ list)|clusd status|curl)`)
 
-// Looks tells of a step that changes nothing: who does not see yet what the page shows looks again.
+// Looks reports whether the step is read-only, so that a test may repeat it until its output
+// matches the page.
 func (s *Step) Looks() bool { return looks.MatchString(s.Command) }
 
-// Wrong says what is wrong with what a step printed and how it ended, or nothing. A page may show how clusctl refuses something.
+// Wrong describes how a step's output or exit status differs from the page, or returns "" if they
+// match. A failure is accepted if the page shows an error from clusctl.
 func (s *Step) Wrong(got string, err error) string {
 	switch {
 	case err != nil && !strings.Contains(s.want, "clusctl: "):
@@ -63,7 +69,7 @@ func (s *Step) Wrong(got string, err error) string {
 	return ""
 }
 
-// Shown tells whether got is what a page shows, where "…" stands for anything.
+// Shown reports whether got matches want, in which "…" matches any text.
 func Shown(want, got string) bool {
 	pattern := strings.ReplaceAll(regexp.QuoteMeta(strings.TrimSpace(want)), "…", "(?s:.*)")
 	return regexp.MustCompile("^" + pattern + "$").MatchString(strings.TrimSpace(got))

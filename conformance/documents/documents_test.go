@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// Each block for a machine is typed: the tests of some package name the page and the machine. One of sh for no machine says why it is not.
+// TestBlocks checks that every block for a machine is run: the tests of some package must name the
+// page and the machine. An sh block without a machine must say why it is not run.
 func TestBlocks(t *testing.T) {
 	read := func(path string) string {
 		text, err := os.ReadFile(path)
@@ -17,7 +18,7 @@ func TestBlocks(t *testing.T) {
 		}
 		return string(text)
 	}
-	tests := map[string]string{} // by folder
+	tests := map[string]string{} // by directory
 	files, err := filepath.Glob("../*/*_test.go")
 	if err != nil {
 		t.Fatal(err)
@@ -43,7 +44,7 @@ func TestBlocks(t *testing.T) {
 			switch where := m[2]; {
 			case where == "" && m[1] == "console", where != "" && typed(filepath.Base(page), where), strings.HasPrefix(where, "# ") && m[1] == "sh":
 			default:
-				t.Errorf("%s: no test types the block %s", page, m[0])
+				t.Errorf("%s: no test runs the block %s", page, m[0])
 			}
 		}
 	}

@@ -13,13 +13,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Octets of a sealed ApiGetClusterName on the wire, measured: request and response PDU.
+// Measured sizes of the request and response PDUs of a sealed ApiGetClusterName call.
 const (
-	requestOctets  = 64
-	responseOctets = 128
+	requestBytes  = 64
+	responseBytes = 128
 )
 
-// answering serves ping-pong at an address of its own in a process of its own, as every server here is one.
+// answering starts the ping-pong server. It runs in a separate process, like the other servers.
 func answering(addr string) (*server, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -30,7 +30,7 @@ func answering(addr string) (*server, error) {
 
 const listeningAt = "listening at "
 
-// answerAt is what that process does.
+// answerAt runs the ping-pong server in that process.
 func answerAt(addr string, out io.Writer) error {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
@@ -41,8 +41,8 @@ func answerAt(addr string, out io.Writer) error {
 	return nil
 }
 
-// pingPong measures n TCP connections to a server that only answers: the cost of the
-// system calls and the scheduler without any protocol.
+// pingPong measures n TCP connections to a server that only echoes. This shows the cost of system
+// calls and scheduling without any protocol.
 func pingPong(s *server, n int, d time.Duration) (*result, error) {
 	conns := make([]net.Conn, n)
 	for i := range conns {
@@ -54,7 +54,7 @@ func pingPong(s *server, n int, d time.Duration) (*result, error) {
 	}
 	return measure(s, n, func(i int, stop *atomic.Bool) ([]time.Duration, error) {
 		var took []time.Duration
-		request, response := make([]byte, requestOctets), make([]byte, responseOctets)
+		request, response := make([]byte, requestBytes), make([]byte, responseBytes)
 		for !stop.Load() {
 			began := time.Now()
 			if _, err := conns[i].Write(request); err != nil {
@@ -78,7 +78,7 @@ func answer(l net.Listener) {
 		}
 		go func() {
 			defer c.Close()
-			request, response := make([]byte, requestOctets), make([]byte, responseOctets)
+			request, response := make([]byte, requestBytes), make([]byte, responseBytes)
 			for {
 				if _, err := io.ReadFull(c, request); err != nil {
 					return
@@ -91,7 +91,7 @@ func answer(l net.Listener) {
 	}
 }
 
-// fdatasync appends 256 octets at a time to a file in dir and waits for the disk.
+// fdatasync measures appending 256 bytes to a file in dir and syncing it.
 func fdatasync(dir string, d time.Duration) (*result, error) {
 	if dir == "" {
 		dir = os.TempDir()
@@ -100,8 +100,8 @@ func fdatasync(dir string, d time.Duration) (*result, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer os.Remove(f.Name()) //nolint:errcheck // a leftover of 256-octet records harms nobody
-	defer f.Close()           //nolint:errcheck // what it holds is thrown away
+	defer os.Remove(f.Name()) //nolint:errcheck // a leftover file is harmless
+	defer f.Close()           //nolint:errcheck // the contents are discarded
 	record := make([]byte, 256)
 	return measure(nil, 1, func(_ int, stop *atomic.Bool) ([]time.Duration, error) {
 		var took []time.Duration

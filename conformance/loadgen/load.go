@@ -29,7 +29,7 @@ func (r *result) row(name string, conns int) string {
 	return s
 }
 
-// quantile in microseconds.
+// quantile returns the latency quantile q in microseconds.
 func (r *result) quantile(q float64) float64 {
 	if len(r.took) == 0 {
 		return 0
@@ -38,8 +38,7 @@ func (r *result) quantile(q float64) float64 {
 	return float64(r.took[i].Nanoseconds()) / 1000
 }
 
-// closedLoop keeps n connections busy, each with one call at a time, and measures
-// what happens after all of them are set up.
+// closedLoop keeps n connections busy with one call each. Measuring starts once all are set up.
 func closedLoop(ctx context.Context, s *server, w *work, n int, d time.Duration) (*result, error) {
 	callers, err := setUp(ctx, s, w, n)
 	if err != nil {
@@ -65,8 +64,8 @@ func closedLoop(ctx context.Context, s *server, w *work, n int, d time.Duration)
 	}, d)
 }
 
-// openLoop sends calls at a fixed rate whether or not earlier ones were answered. The
-// latency counts from when a call was due, so that waiting for a free connection shows.
+// openLoop sends calls on a fixed schedule. Latency is measured from the time a call was due, so it
+// includes waiting for a free connection.
 func openLoop(ctx context.Context, s *server, w *work, n, rate int, d time.Duration) (*result, error) {
 	callers, err := setUp(ctx, s, w, n)
 	if err != nil {
@@ -126,7 +125,7 @@ func logon(ctx context.Context, s *server, iface msrpc.SyntaxID) error {
 	return nil
 }
 
-// measure runs n loops for d and adds up what they say. s nil: no server to account for.
+// measure runs n loops for d and merges their latencies. If s is nil, server CPU is not measured.
 func measure(s *server, n int, loop func(i int, stop *atomic.Bool) ([]time.Duration, error), d time.Duration) (*result, error) {
 	var stop atomic.Bool
 	var wg sync.WaitGroup

@@ -46,7 +46,7 @@ func TestReadyLine(t *testing.T) {
 	}
 }
 
-// TestMain lets the tests' program be the server of TestPingPongMeasures.
+// TestMain lets the test binary act as the server for TestPingPongMeasures.
 func TestMain(m *testing.M) {
 	if len(os.Args) == 3 && os.Args[1] == "-answer" {
 		if err := run(os.Args[1:], os.Stdout); err != nil {

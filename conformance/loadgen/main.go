@@ -1,7 +1,7 @@
-// Command loadgen measures a clusd node over the wire: calls per second, latency and the
-// server's CPU per call, with Samba's RPC server, raw loopback TCP of the same sizes and the
-// disk's fdatasync rate beside them in the same run. It starts a throw-away cluster (or several nodes of one)
-// and talks to nothing else.
+// Command loadgen measures a clusd node over the network: calls per second, latency and server CPU
+// per call. For comparison, the same run measures Samba's RPC server, raw loopback TCP with the
+// same message sizes, and the disk's fdatasync rate. It starts a temporary cluster of one or more
+// nodes and connects only to servers that it started.
 //
 //	go run ./conformance/loadgen -bin bin/clusd [-work GetClusterName,QueryValue] [-conns 1,8] [-for 3s]
 package main
@@ -42,13 +42,13 @@ type options struct {
 func parse(args []string) (*options, error) {
 	f := flag.NewFlagSet("loadgen", flag.ContinueOnError)
 	o := &options{}
-	f.StringVar(&o.bin, "bin", "bin/clusd", "the clusd to start")
+	f.StringVar(&o.bin, "bin", "bin/clusd", "path of the clusd binary")
 	f.StringVar(&o.address, "addr", "127.0.77.1", "loopback address of the first node")
 	f.StringVar(&o.dir, "dir", "", "directory for the cluster's state, on the disk to measure (default: a temporary one)")
 	f.DurationVar(&o.duration, "for", 3*time.Second, "time for each measurement")
 	f.IntVar(&o.nodes, "nodes", 1, "number of nodes of the cluster; all calls go to the first")
-	f.StringVar(&o.answer, "answer", "", "only answer ping-pong at this address: what a measurement starts for itself")
-	names := f.String("work", strings.Join(workNames(), ","), "what to measure")
+	f.StringVar(&o.answer, "answer", "", "internal: run only the ping-pong server at this address")
+	names := f.String("work", strings.Join(workNames(), ","), "workloads to measure, separated by commas")
 	conns := f.String("conns", "1,8,32,256", "numbers of connections")
 	if err := f.Parse(args); err != nil {
 		return nil, err
@@ -78,9 +78,9 @@ func run(args []string, out io.Writer) error {
 	if o.answer != "" {
 		return answerAt(o.answer, out)
 	}
-	runtime.GOMAXPROCS(max(1, runtime.NumCPU()/2)) // the servers need some too
+	runtime.GOMAXPROCS(max(1, runtime.NumCPU()/2)) // leave CPUs for the servers
 
-	for _, part := range []func(io.Writer) error{o.cluster, o.peer, o.limits} { // after each other: they share the address and the processors
+	for _, part := range []func(io.Writer) error{o.cluster, o.peer, o.limits} { // sequentially, because they share the address and the CPUs
 		if err := part(out); err != nil {
 			return err
 		}
@@ -127,13 +127,13 @@ func (o *options) closedLoops(s *server, works []*work, out io.Writer) error {
 	return nil
 }
 
-// peer measures with Samba's RPC server what it serves too.
+// peer measures Samba's RPC server with the workloads that it also supports.
 func (o *options) peer(out io.Writer) error {
 	dir, err := os.MkdirTemp("", "loadgen-samba-")
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir) //nolint:errcheck // a leftover harms nobody
+	defer os.RemoveAll(dir) //nolint:errcheck // a leftover directory is harmless
 	samba, err := startSamba(o.address, dir)
 	if errors.Is(err, errNoPeer) {
 		fmt.Fprintf(out, "\n%v\n", err)
@@ -147,7 +147,7 @@ func (o *options) peer(out io.Writer) error {
 	return o.closedLoops(samba, slices.DeleteFunc(works(), func(w *work) bool { return w.iface != mgmt }), out)
 }
 
-// limits measures what bounds the figures above: the loopback and the disk.
+// limits measures the upper bounds set by the loopback interface and the disk.
 func (o *options) limits(out io.Writer) error {
 	heading(out, "limits")
 	echo, err := answering(o.address)

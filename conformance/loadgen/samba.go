@@ -27,10 +27,11 @@ passdb backend = tdbsam:DIR/passdb
 rpc start on demand helpers = no
 `
 
-// errNoPeer says that there is no Samba to measure.
-var errNoPeer = errors.New("the RPC server of Samba is measured by root where the package samba is installed")
+// errNoPeer means that Samba cannot be measured on this machine.
+var errNoPeer = errors.New("skipping Samba's RPC server: it requires root and the samba package")
 
-// startSamba runs Samba's RPC server with its state in dir, the peer that there is for what every RPC server does.
+// startSamba runs Samba's RPC server with its state in dir. It is the baseline for the operations
+// that every RPC server supports.
 func startSamba(addr, dir string) (*server, error) {
 	found, err := filepath.Glob("/usr/libexec/samba/samba-dcerpcd")
 	if err != nil || len(found) == 0 || os.Getuid() != 0 {

@@ -15,18 +15,19 @@ import (
 )
 
 const (
-	user     = "root" // for Samba somebody whom the machine knows
+	user     = "root" // Samba requires an existing system account
 	password = "Load-generator-1"
 )
 
-// server is a process that is measured, and where it answers.
+// server is a process under measurement and its RPC address.
 type server struct {
 	cmd *exec.Cmd
 	rpc string
-	pid int // its processes are this one and those below it
+	pid int // root of the process tree to measure
 }
 
-// spawn starts a server. ready reads its output for where it answers, or until it does.
+// spawn starts a server. ready reads the server's output until it is ready, and returns its
+// address.
 func spawn(cmd *exec.Cmd, ready func(*bufio.Reader) (rpc string, err error)) (*server, error) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
 	stdout, err := cmd.StdoutPipe()
@@ -44,7 +45,7 @@ func spawn(cmd *exec.Cmd, ready func(*bufio.Reader) (rpc string, err error)) (*s
 	return s, nil
 }
 
-// after is what follows a prefix on the first line that has it.
+// after returns a function that finds the first line with a prefix and returns the rest of it.
 func after(prefix string) func(*bufio.Reader) (string, error) {
 	return func(r *bufio.Reader) (string, error) {
 		for {
@@ -56,7 +57,7 @@ func after(prefix string) func(*bufio.Reader) (string, error) {
 	}
 }
 
-// startCluster runs clusd dev until stop. Only the first node is accounted for.
+// startCluster starts clusd dev. Only the CPU time of the first node is measured.
 func startCluster(bin, addr, dir string, nodes int) (*server, error) {
 	args := []string{"dev", "--addr", addr, "--user", user, "--password", password, "--nodes", strconv.Itoa(nodes)}
 	if dir != "" {
@@ -75,7 +76,7 @@ func startCluster(bin, addr, dir string, nodes int) (*server, error) {
 	return s, nil
 }
 
-// parseReady takes the address and process of the node from "key=value ...".
+// parseReady sets the node's address and process ID from a "key=value ..." line.
 func (s *server) parseReady(addr, ready string) error {
 	fields := map[string]string{}
 	for f := range strings.FieldsSeq(ready) {
@@ -96,8 +97,8 @@ func (s *server) stop() {
 	_ = s.cmd.Wait()
 }
 
-// cpu is the processor time that the server has used so far, to the nanosecond: the sum over its
-// threads and those of the processes below it. What ended meanwhile is left out.
+// cpu returns the CPU time used so far by all threads of the server and its descendants, with
+// nanosecond resolution. Threads that have exited are not counted.
 func (s *server) cpu() (time.Duration, error) {
 	sum, threads, err := cpuOf(strconv.Itoa(s.pid))
 	if err == nil && threads == 0 {
@@ -114,7 +115,7 @@ func cpuOf(pid string) (sum time.Duration, threads int, err error) {
 	for _, task := range tasks {
 		b, err := os.ReadFile(task + "/schedstat")
 		if err != nil {
-			continue // ended between the two
+			continue // the thread has exited
 		}
 		run, _, _ := strings.Cut(string(b), " ")
 		ns, err := strconv.ParseInt(run, 10, 64)
@@ -123,7 +124,7 @@ func cpuOf(pid string) (sum time.Duration, threads int, err error) {
 		}
 		sum += time.Duration(ns)
 		threads++
-		children, _ := os.ReadFile(task + "/children") // ended, or none
+		children, _ := os.ReadFile(task + "/children") // empty if the thread has exited or has no children
 		for child := range strings.FieldsSeq(string(children)) {
 			below, n, err := cpuOf(child)
 			if err != nil {

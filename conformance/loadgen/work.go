@@ -12,13 +12,13 @@ import (
 	"clusd/opnums/wire"
 )
 
-// work is one thing to measure.
+// work is one workload.
 type work struct {
 	name  string
 	iface msrpc.SyntaxID
 	setUp func(c *caller, worker int) error // nil: nothing to do before the first call
 	call  func(c *caller) error
-	logon bool // each call is a connection of its own
+	logon bool // each operation opens a new connection
 }
 
 func works() []*work {
@@ -86,7 +86,7 @@ var (
 	mgmt    = msrpc.SyntaxID{ID: *uuid.MustParse("afa8bd80-7d8a-11c9-bef4-08002b102989"), Major: 1} // every server has it
 )
 
-// close ends the connection; what the server had to say it has said.
+// close closes the connection. No response is outstanding, so the error is ignored.
 func (c *caller) close() { _ = c.rpc.Close() }
 
 // do makes one call and decodes the answer.
@@ -103,7 +103,7 @@ func (c *caller) do(opnum uint16, in, out any) error {
 	return err
 }
 
-// refused is the error of a call that was answered with a Win32 code.
+// refused converts a non-zero Win32 status to an error.
 func refused(opnum uint16, status uint32) error {
 	if status == 0 {
 		return nil
@@ -119,7 +119,8 @@ func getClusterName(c *caller) error {
 	return refused(3, out.Status)
 }
 
-// isServerListening asks for the least that any server answers (C706, rpc__mgmt_is_server_listening).
+// isServerListening makes the cheapest call that every server supports (C706,
+// rpc__mgmt_is_server_listening).
 func isServerListening(c *caller) error {
 	var out struct {
 		Status    uint32
@@ -134,7 +135,7 @@ func isServerListening(c *caller) error {
 	return nil
 }
 
-// makeKey opens a key of the worker's own with one value in it.
+// makeKey creates a key with one value for the worker.
 func makeKey(c *caller, worker int) error {
 	const all = 0x000f003f // KEY_ALL_ACCESS
 	var root wire.GetRootKeyOut

@@ -2,7 +2,8 @@ package mutants
 
 import "clusd/opnums/wire"
 
-// Control codes ([MS-CMRP] 3.1.4.3), and the status of an answer that does not fit the client's buffer.
+// Control codes ([MS-CMRP] 3.1.4.3), and the status of an answer that does not fit the client's
+// buffer.
 const (
 	groupName       = 0x03000029
 	groupProperties = 0x03000059
@@ -14,7 +15,7 @@ const (
 )
 
 func controlMutants() []Mutant {
-	// group is a mutant of one code of groups.
+	// group builds a mutant of one group control code.
 	group := func(what, cases string, code uint32, change func(out *wire.ControlResult)) Mutant {
 		return answers(what, func(in *wire.GroupControlIn, out *wire.GroupControlOut) {
 			if in.ControlCode == code {

@@ -16,7 +16,7 @@ const (
 )
 
 func notifyMutants() []Mutant {
-	// each is a mutant of what ports of version 2 are told of changes of groups.
+	// each builds a mutant that modifies each group event on version 2 ports.
 	each := func(what string, change func(n *wire.Notification)) Mutant {
 		return answers(what, func(_ *wire.GetNotifyV2In, out *wire.GetNotifyV2Out) {
 			for i := range out.Notifications {
@@ -61,8 +61,8 @@ func notifyMutants() []Mutant {
 	}
 }
 
-// told is a mutant that changes which events a port of version 2 gets. When none is left it waits for others, as for a server that
-// has none.
+// told builds a mutant that changes which events a version 2 port receives. If no events remain, it
+// waits for more, as a server without events would.
 func told(what string, change func([]wire.Notification) []wire.Notification) Mutant {
 	return of[wire.GetNotifyV2In](what, func(_ *wire.Method, c *msrpc.Call, right serve) error {
 		for {

@@ -1,11 +1,11 @@
-// Package mutants makes a server of clusapi wrong in named ways, which proves that the conformance suite can fail. Only a
-// clusd that was built with the tag mutants has it in.
+// Package mutants injects named bugs into a clusapi server, to prove that the conformance suite
+// detects them. Only a clusd built with the "mutants" tag contains them.
 //
-// A client asks for a mutant by the domain that it logs on with, which has the name of the mutant. Everybody else meets the
-// server as it is. So one server has all mutants, and nothing has to be switched.
+// A client selects a mutant by logging on with the mutant's name as its domain. All other clients
+// see the unmodified server. One server therefore offers all mutants without being reconfigured.
 //
-// A mutant stands between the RPC runtime and the methods. It sees requests and answers as the structs of package wire, and so
-// knows nothing of how clusd works.
+// A mutant sits between the RPC runtime and the method handlers. It works on the request and
+// response structs of package wire, and does not depend on clusd's internals.
 package mutants
 
 import (
@@ -21,10 +21,10 @@ import (
 	"clusd/opnums/wire"
 )
 
-// Mutant is one way to be wrong.
+// Mutant is one injected bug.
 type Mutant struct {
 	Name  string
-	Cases string // pattern for the ids of the cases that ought to notice
+	Cases string // pattern for the IDs of the cases that must detect it
 
 	method *wire.Method
 	serve  func(c *msrpc.Call, right serve) error
@@ -32,12 +32,12 @@ type Mutant struct {
 
 type serve func(*msrpc.Call) error
 
-// Mutants lists all of them.
+// Mutants returns all mutants.
 func Mutants() []Mutant {
 	return slices.Concat(clusterMutants(), groupMutants(), resourceMutants(), keyMutants(), controlMutants(), notifyMutants(), protocolMutants())
 }
 
-// Let puts the mutants into the interfaces of a server.
+// Let installs the mutants in a server's interfaces.
 func Let(interfaces []*msrpc.Interface) {
 	all := map[string]Mutant{}
 	for _, m := range Mutants() {
@@ -61,7 +61,7 @@ func (h *handler) Serve(c *msrpc.Call) error {
 	return m.serve(c, h.Handler.Serve)
 }
 
-// of makes a mutant of the method whose request is In.
+// of builds a mutant of the method whose request type is In.
 func of[In any](what string, wrong func(m *wire.Method, c *msrpc.Call, right serve) error) Mutant {
 	all := wire.Methods()
 	i := slices.IndexFunc(all, func(m wire.Method) bool { return reflect.TypeOf(m.In) == reflect.TypeFor[In]() })
@@ -70,18 +70,18 @@ func of[In any](what string, wrong func(m *wire.Method, c *msrpc.Call, right ser
 	return Mutant{about + ": " + what, "^" + about + ": ", m, func(c *msrpc.Call, right serve) error { return wrong(m, c, right) }}
 }
 
-// seen says which other cases ought to notice a mutant.
+// seen overrides the pattern of the cases that must detect the mutant.
 func (m Mutant) seen(cases string) Mutant {
 	m.Cases = cases
 	return m
 }
 
-// asks is a mutant that takes a request for another one.
+// asks builds a mutant that modifies the request.
 func asks[In any](what string, change func(in *In)) Mutant {
 	return of[In](what, func(_ *wire.Method, c *msrpc.Call, right serve) error {
 		in := new(In)
 		if _, err := ndr.Decode(c.Stub, c.Format, in); err != nil {
-			return right(c) // which says so
+			return right(c) // let the real handler reject it
 		}
 		change(in)
 		stub, err := ndr.Append(nil, c.Format, in)
@@ -93,7 +93,7 @@ func asks[In any](what string, change func(in *In)) Mutant {
 	})
 }
 
-// answers is a mutant that changes the answer to a request.
+// answers builds a mutant that modifies the response.
 func answers[In, Out any](what string, change func(in *In, out *Out)) Mutant {
 	return of[In](what, func(_ *wire.Method, c *msrpc.Call, right serve) error {
 		in, out := new(In), new(Out)
@@ -107,7 +107,7 @@ func answers[In, Out any](what string, change func(in *In, out *Out)) Mutant {
 	})
 }
 
-// edit decodes the answer of a call into out, and encodes it again after a change.
+// edit decodes a call's response into out, calls change, and encodes the response again.
 func edit(c *msrpc.Call, out any, change func()) error {
 	_, err := ndr.Decode(c.Reply, c.ReplyFormat(), out)
 	if err != nil {
@@ -120,7 +120,7 @@ func edit(c *msrpc.Call, out any, change func()) error {
 	return nil
 }
 
-// codes is a mutant that answers with one status instead of another. 0 is success.
+// codes builds a mutant that replaces one status with another. Status 0 is success.
 func codes[In any](instead, status uint32) Mutant {
 	return of[In](fmt.Sprintf("%s instead of %d", called(status), instead), func(m *wire.Method, c *msrpc.Call, right serve) error {
 		if err := right(c); err != nil {
@@ -142,7 +142,7 @@ func called(status uint32) string {
 	return fmt.Sprint(status)
 }
 
-// says answers with a status and nothing else.
+// says sets a response that contains only a status.
 func says(m *wire.Method, c *msrpc.Call, status uint32) (err error) {
 	out := reflect.New(reflect.TypeOf(m.Out))
 	out.Elem().FieldByName("Status").SetUint(uint64(status))
@@ -150,7 +150,8 @@ func says(m *wire.Method, c *msrpc.Call, status uint32) (err error) {
 	return err
 }
 
-// ignores is a mutant that says it has done what it has not. What is wrong on its face goes the right way.
+// ignores builds a mutant that reports success without doing anything. Requests with a malformed
+// stub or an invalid handle still go to the real handler.
 func ignores[In any]() Mutant {
 	return of[In]("does nothing", func(m *wire.Method, c *msrpc.Call, right serve) error {
 		in := new(In)
@@ -169,7 +170,7 @@ func ignores[In any]() Mutant {
 	})
 }
 
-// faults is a mutant that answers with a status where a fault belongs.
+// faults builds a mutant that returns a status instead of an RPC fault.
 func faults[In any](instead msrpc.Fault, status uint32) Mutant {
 	return of[In](fmt.Sprintf("%s instead of a fault", called(status)), func(m *wire.Method, c *msrpc.Call, right serve) error {
 		err := right(c)
@@ -180,7 +181,7 @@ func faults[In any](instead msrpc.Fault, status uint32) Mutant {
 	})
 }
 
-// trusts is a mutant without access check.
+// trusts builds a mutant that bypasses the access check.
 func trusts[In any]() Mutant {
 	m := of[In]("everybody may", func(_ *wire.Method, c *msrpc.Call, right serve) error {
 		everybody := *c.Identity
@@ -191,7 +192,7 @@ func trusts[In any]() Mutant {
 	return m.seen(m.Cases + "accounts with less rights")
 }
 
-// Find gives the mutants whose names match.
+// Find returns the mutants whose names match pattern.
 func Find(pattern *regexp.Regexp) []Mutant {
 	return slices.DeleteFunc(Mutants(), func(m Mutant) bool { return !pattern.MatchString(m.Name) })
 }

@@ -7,7 +7,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// What handles are opened for ([MS-CMRP] 3.1.4.2.116).
+// Access rights for opening handles ([MS-CMRP] 3.1.4.2.116).
 const (
 	accessRead  = 1
 	accessMax   = 0x02000000
@@ -43,7 +43,7 @@ func clusterMutants() []Mutant {
 	}
 }
 
-// shorten takes the last entry from a list.
+// shorten removes the last entry of a list.
 func shorten(list *wire.EnumList) {
 	if list != nil && list.Count > 0 {
 		list.Count--
@@ -99,7 +99,7 @@ func resourceMutants() []Mutant {
 		codes[wire.DeleteResourceIn](5019, 5023),
 		codes[wire.AddResourceDependencyIn](1059, 87),
 		codes[wire.AddResourceNodeIn](5010, 0),
-		codes[wire.FailResourceIn](5023, 5084), // which is that of version 2
+		codes[wire.FailResourceIn](5023, 5084), // the status of version 2
 		codes[wire.OnlineResourceIn](5023, 997),
 		codes[wire.OfflineResourceExIn](5023, 997),
 		codes[wire.CanResourceBeDependentIn](5929, 0),

@@ -5,7 +5,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// protocolMutants are wrong in what all methods have in common.
+// protocolMutants returns mutants of the behaviour that all methods share.
 func protocolMutants() []Mutant {
 	return []Mutant{
 		ignores[wire.CloseClusterIn](),

@@ -7,11 +7,12 @@ import (
 	"testing"
 )
 
-// clusctl logs on with the tickets of its user, to any name that the realm knows, and says what to do when that does not work.
+// TestClusctl checks that clusctl logs on with the user's tickets under any host name that the
+// realm knows, and that its errors explain how to fix a failed logon.
 func TestClusctl(t *testing.T) {
 	w := newWorld(t, "ctl")
 	w.startMIT()
-	w.services("host/" + aliasHost) // which has no other service
+	w.services("host/" + aliasHost) // the alias has only a host principal
 	w.onlyKeys(17, 18)
 	w.startNode("  principals: \"alice@" + realmName + "=S-1-5-32-544\"\n")
 	profile, clusctl := w.path("clusctl.yaml"), w.program("clusctl")

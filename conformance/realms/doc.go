@@ -1,4 +1,4 @@
-// Package realms tests a node in a Kerberos realm: with a domain controller of Samba and with a KDC of MIT, both from Debian's
-// packages, and with Samba's clients. All of them run in network namespaces that the tests make, so that each can have the ports
-// and names that it must have. The tests need root.
+// Package realms tests a node in a Kerberos realm, using Debian's packages of a Samba domain
+// controller, an MIT KDC and Samba's clients. The tests create network namespaces so that each
+// server can use its required ports and names. They need root.
 package realms

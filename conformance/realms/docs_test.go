@@ -11,8 +11,8 @@ import (
 	"clusd/conformance/documents"
 )
 
-// typeIn does what the page about Active Directory says for a machine of this domain. Controller and node are where Debian has them, for the
-// time of a command.
+// typeIn runs the steps that the Active Directory page shows for a machine. During each command,
+// the test's Samba configuration is mounted at Debian's default path.
 func (w *world) typeIn(machine string) {
 	w.t.Helper()
 	steps, err := documents.Read("../../docs/active-directory.md")
@@ -37,7 +37,7 @@ cd $D
 	}
 }
 
-// Each test that the threat model names is there.
+// TestSecurityDocument checks that every test named in the threat model exists.
 func TestSecurityDocument(t *testing.T) {
 	doc, err := os.ReadFile("../../docs/security.md")
 	if err != nil {
@@ -64,7 +64,7 @@ func TestSecurityDocument(t *testing.T) {
 	}
 	for _, m := range named {
 		if !there[string(m[1])] {
-			t.Errorf("docs/security.md names %s, which is not there", m[1])
+			t.Errorf("docs/security.md names %s, which does not exist", m[1])
 		}
 	}
 }

@@ -11,7 +11,8 @@ import (
 	"clusd/conformance/documents"
 )
 
-// clusd keytab check gives each of its answers where it is due, complains of nothing else, and exits with 6 if it complains.
+// TestKeytabCheck triggers each finding of clusd keytab check. The command must report no other
+// problem, and must exit with 6 if it reports one.
 func TestKeytabCheck(t *testing.T) {
 	const slowAddr, nobody = "127.0.0.4", "127.0.0.5"
 	w := newWorld(t, "keytab")

@@ -15,7 +15,7 @@ const (
 	mitReadOnly = "bob"
 )
 
-// startMIT makes a realm of MIT and runs its KDC.
+// startMIT creates an MIT realm and starts its KDC.
 func (w *world) startMIT() {
 	w.t.Helper()
 	w.write("kdc.conf", "[kdcdefaults]\nkdc_listen = "+kdcAddr+":88\nkdc_tcp_listen = "+kdcAddr+":88\n[realms]\n"+realmName+" = {\n"+
@@ -29,7 +29,7 @@ func (w *world) startMIT() {
 	w.listening(kdcAddr, "88")
 }
 
-// services makes principals of the node and exports their keys.
+// services creates service principals for the node and exports their keys.
 func (w *world) services(names ...string) {
 	w.t.Helper()
 	for _, name := range names {
@@ -43,7 +43,8 @@ func (w *world) kdc(args ...string) {
 	w.must("", append([]string{"env", "KRB5_KDC_PROFILE=" + w.path("kdc.conf")}, args...)...)
 }
 
-// Tickets of an MIT realm have no logon information: the configuration says who is who.
+// TestMITRealm tests MIT tickets. They carry no logon information, so the configuration maps
+// principals to SIDs.
 func TestMITRealm(t *testing.T) {
 	w := newWorld(t, "mit")
 	w.startMIT()
@@ -71,18 +72,18 @@ func TestMITRealm(t *testing.T) {
 	bob := w.ticket(mitReadOnly, password)
 	w.served(bob, "seal,krb5")
 	if out, _ := w.rpcclient(bob, nodeHost, "seal,krb5", changeCommand); !strings.Contains(out, denied) {
-		t.Errorf("a reader changes things:\n%s", out)
+		t.Errorf("a read-only user was allowed to make a change:\n%s", out)
 	}
 	w.refused(w.ticket("carol", password), nodeHost, "seal,krb5")
 	w.logged("has no logon information, and the configuration gives it no SID")
 	out, err := w.try("", w.program("clusd"), "keytab", "check", "--config", w.config, "--kdc", kdcAddr)
-	if err != nil || !strings.Contains(out, "ok     MSServerClusterMgmtAPI/CLUS1\n") { // whose name the node tells
+	if err != nil || !strings.Contains(out, "ok     MSServerClusterMgmtAPI/CLUS1\n") { // the cluster name comes from the node
 		t.Errorf("clusd keytab check: %v\n%s", err, out)
 	}
 	w.noSecrets("node.log")
 }
 
-// noSecrets: neither the password of an account nor what is as good as it is in a log.
+// noSecrets checks that a log contains neither an account's password nor its NT hash.
 func (w *world) noSecrets(log string) {
 	w.t.Helper()
 	text, err := os.ReadFile(w.path(log))

@@ -5,7 +5,7 @@ import (
 	"syscall"
 )
 
-// domainConfig has a node pass NTLM logons of domain users on.
+// domainConfig makes a node forward the NTLM logons of domain users to the controller.
 const domainConfig = "  domain: corp\n  machine_account: CLUS1$\n  domain_controllers: " + kdcAddr + "\n"
 
 // ntlm runs rpcclient as a user who logs on with NTLM.
@@ -32,7 +32,8 @@ func (w *world) ntlmRefused(user, secret, why string) {
 	w.logged(why)
 }
 
-// ntlmUsers: the accounts of the domain that log on with NTLM are passed on to its controller, those of the node are not.
+// ntlmUsers checks that NTLM logons of domain accounts are forwarded to the controller, and that
+// those of local accounts are not.
 func (w *world) ntlmUsers() {
 	out, err := w.try("", w.program("clusd"), "domain", "check", "--config", w.config)
 	if err != nil || !strings.Contains(out, "ok     controller "+kdcAddr) {
@@ -42,7 +43,7 @@ func (w *world) ntlmUsers() {
 	w.ntlmServed(`CORP\boss`, password) // by a nested group
 	w.ntlmServed(`CORP\`+localUser, password)
 	if out, _ := w.ntlm(`CORP\reader`, password, "seal,ntlm", changeCommand); !strings.Contains(out, denied) {
-		w.t.Errorf("a reader changes things:\n%s", out)
+		w.t.Errorf("a read-only user was allowed to make a change:\n%s", out)
 	}
 	w.ntlmRefused(`CORP\boss`, "wrong", `\"boss\", domain \"CORP\", from workstation`)
 	w.logged("failed: wrong password")
@@ -59,7 +60,7 @@ func (w *world) ntlmUsers() {
 	}
 }
 
-// ntlmHangs: a controller that does not answer holds up its own users only, and not for ever.
+// ntlmHangs checks that an unresponsive controller delays only domain users, for a limited time.
 func (w *world) ntlmHangs() {
 	signal := func(s syscall.Signal) {
 		if err := syscall.Kill(-w.dc.Process.Pid, s); err != nil {

@@ -14,7 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// leastPrivilege: the process that the network reaches can bind ports and keep files, and no more; resource hosts have what the service may have.
+// leastPrivilege checks that the network-facing process has only the capabilities to bind ports and
+// manage files, and that resource hosts have the service's full set.
 func (w *world) leastPrivilege() {
 	w.t.Helper()
 	service := uint64(1<<unix.CAP_NET_BIND_SERVICE | 1<<unix.CAP_DAC_OVERRIDE | 1<<unix.CAP_CHOWN | 1<<unix.CAP_FOWNER | 1<<unix.CAP_FSETID)
@@ -23,7 +24,7 @@ func (w *world) leastPrivilege() {
 		w.t.Fatal(err)
 	}
 	if fixed, bad := capabilities("self", "NoNewPrivs"); bad != nil || fixed != 0 {
-		w.t.Logf("programs get no more than who starts them has, so nothing is dropped: %v", bad)
+		w.t.Logf("child processes cannot regain capabilities here, so none are dropped: %v", bad)
 		service = most
 	}
 	service &= most
@@ -57,7 +58,7 @@ func (w *world) leastPrivilege() {
 	})
 }
 
-// capabilities reads a set of a process or thread.
+// capabilities reads a capability set of a process or thread.
 func capabilities(id, set string) (uint64, error) {
 	status, err := os.ReadFile("/proc/" + id + "/status")
 	if err != nil {
@@ -68,10 +69,11 @@ func capabilities(id, set string) (uint64, error) {
 	return strconv.ParseUint(text, 16, 64)
 }
 
-// A program of a resource, though root's, cannot set the clock. It can load a module where root can, as agents do. These attempts change nothing, for they
-// name neither a time nor a module.
+// TestUnitDenies checks that a resource's process cannot set the clock, even as root. It must still
+// be able to load modules if root can, because agents do that. The attempts change nothing, because
+// they pass neither a time nor a module.
 func TestUnitDenies(t *testing.T) {
-	const program = "CLUSD_TEST_RESOURCE" // this test again, below the unit: what loading a module says without
+	const program = "CLUSD_TEST_RESOURCE" // set in the child; holds the result of loading a module without the unit's limits
 	clock, module := unix.Settimeofday(nil), unix.InitModule(nil, "")
 	if want := os.Getenv(program); want != "" {
 		if !errors.Is(clock, unix.EPERM) {
@@ -83,7 +85,7 @@ func TestUnitDenies(t *testing.T) {
 		return
 	}
 	if clock != nil {
-		t.Logf("nobody may set the clock here, so this says little: %v", clock)
+		t.Logf("the clock cannot be set here even without the unit, so this check is weak: %v", clock)
 	}
 	unit, err := os.ReadFile("../../cmd/clusd/clusd.service")
 	if err != nil {

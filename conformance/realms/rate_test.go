@@ -15,7 +15,7 @@ import (
 	"clusd/cmd/clusctl/capi"
 )
 
-// TestMain is also the client whose calls TestSealedRate counts: it has to run inside the namespace.
+// TestMain also acts as the client for sealedRate, because that client must run in the namespace.
 func TestMain(m *testing.M) {
 	node, err := strconv.Atoi(os.Getenv("SEALED_CALLS_OF"))
 	if err != nil {
@@ -28,15 +28,16 @@ func TestMain(m *testing.M) {
 	os.Exit(0)
 }
 
-// sealed is a kind of logon whose calls are counted.
+// sealed is an authentication method and the CPU time that its calls have used.
 type sealed struct {
 	name   string
 	client *capi.Client
 	spent  time.Duration
 }
 
-// compareRates lets the same client call the node with NTLM and with Kerberos, in turn, and compares what a call costs client and node in
-// processor time, which other work on the machine hardly changes. One round would do on a quiet machine.
+// compareRates calls the node alternately with NTLM and Kerberos, and compares the CPU time per
+// call of client and node together. Other load on the machine hardly affects CPU time. On an idle
+// machine, one round is enough.
 func compareRates(node int) error {
 	const calls, rounds, least = 3000, 20, 0.7
 	kinds := []*sealed{{name: "NTLM"}, {name: "Kerberos with AES"}, {name: "Kerberos with RC4"}}
@@ -66,7 +67,7 @@ func compareRates(node int) error {
 		enough, per := true, time.Duration(round*calls)
 		for _, k := range kinds {
 			rate := float64(kinds[0].spent) / float64(k.spent)
-			fmt.Printf("round %d: %s: %s of processor time for a call, %.0f %% of the rate of NTLM\n", round, k.name, k.spent/per, 100*rate)
+			fmt.Printf("round %d: %s: %s of CPU time per call, %.0f %% of the rate of NTLM\n", round, k.name, k.spent/per, 100*rate)
 			enough = enough && rate >= least
 		}
 		if enough {
@@ -78,7 +79,7 @@ func compareRates(node int) error {
 	}
 }
 
-// call makes some calls and counts what they cost.
+// call makes a number of calls and adds their CPU time to k.spent.
 func (k *sealed) call(calls, node int) error {
 	before, err := spentBy(node)
 	for i := 0; i < calls && err == nil; i++ {
@@ -92,7 +93,7 @@ func (k *sealed) call(calls, node int) error {
 	return err
 }
 
-// spentBy is the processor time of this process and another one.
+// spentBy returns the combined CPU time of this process and process pid.
 func spentBy(pid int) (time.Duration, error) {
 	const tick = time.Second / 100 // USER_HZ
 	var own syscall.Rusage
@@ -109,7 +110,8 @@ func spentBy(pid int) (time.Duration, error) {
 	return time.Duration(own.Utime.Nano()+own.Stime.Nano()) + time.Duration(user+system)*tick, errors.Join(err1, err2)
 }
 
-// Kerberos-sealed calls reach at least 70 % of the rate of those sealed with NTLM, also under RC4 tickets.
+// sealedRate checks that calls sealed with Kerberos, including RC4, reach at least 70% of the rate
+// of calls sealed with NTLM.
 func (w *world) sealedRate(cache string) {
 	w.t.Helper()
 	conf := w.must("", "cat", "/etc/krb5.conf")

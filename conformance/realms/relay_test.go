@@ -20,7 +20,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// impacketCall has impacket send a request of ApiCreateGroup.
+// impacketCall is a Python script that sends an ApiCreateGroup request with impacket.
 const impacketCall = `
 import sys
 from clusapi import CLUSAPI, RPC_PORT, connect
@@ -32,12 +32,13 @@ dce.recv()
 print("answered")
 `
 
-// mischief is what somebody on the way does with a request. Requests and answers are lists of fragments.
+// mischief describes how the relay interferes with a request. Requests and responses are lists of
+// fragments.
 type mischief struct {
 	name  string
-	sends func(request [][]byte) [][]byte         // instead of it; nil: it
-	then  func(request, answer [][]byte) [][]byte // after the node has answered; nil: nothing
-	done  int                                     // how often the node does what was asked for
+	sends func(request [][]byte) [][]byte         // returns what to send instead of the request; optional
+	then  func(request, answer [][]byte) [][]byte // returns what to send after the response; optional
+	done  int                                     // expected number of executed calls
 }
 
 func mischiefs() []mischief {
@@ -60,7 +61,7 @@ func mischiefs() []mischief {
 	}
 }
 
-// Types of PDUs, and a flag of theirs ([C706] 12.6).
+// PDU types and the last-fragment flag ([C706] 12.6).
 const (
 	requestPDU = 0
 	faultPDU   = 3
@@ -68,7 +69,7 @@ const (
 	lastFlag   = 2
 )
 
-// message reads all fragments of one.
+// message reads all fragments of one message.
 func message(from io.Reader) (fragments [][]byte, err error) {
 	for {
 		pdu := make([]byte, 16)
@@ -85,7 +86,8 @@ func message(from io.Reader) (fragments [][]byte, err error) {
 	}
 }
 
-// relay carries what client and node say, up to the first request and what comes of the mischief. The error says how the node has taken that.
+// relay forwards messages between client and node up to the first request, to which it applies the
+// mischief. The error describes the node's reaction.
 func (m *mischief) relay(client, node net.Conn) error {
 	for {
 		said, err := message(client)
@@ -98,7 +100,7 @@ func (m *mischief) relay(client, node net.Conn) error {
 		}
 		_, _ = node.Write(slices.Concat(said...)) // if that fails, so does reading
 		if said[0][2] == auth3PDU {
-			continue // which has no answer
+			continue // AUTH3 has no response
 		}
 		answer, err := message(node)
 		if err != nil {
@@ -125,13 +127,13 @@ func (m *mischief) relay(client, node net.Conn) error {
 	}
 }
 
-// way is the address of the relay. What others send to the RPC port of the node comes to its port.
+// way is the relay's address. Other traffic to the node's RPC port is redirected to wayPort.
 const (
 	way     = "127.0.0.9"
 	wayPort = "4000"
 )
 
-// between has a client call the node by way of a relay, and tells how the node has taken the mischief.
+// between runs a client call through the relay and returns the node's reaction to the mischief.
 func (w *world) between(m *mischief, port string, call func()) error {
 	w.t.Helper()
 	var l net.Listener
@@ -155,11 +157,11 @@ func (w *world) between(m *mischief, port string, call func()) error {
 		taken <- err
 	}()
 	call()
-	l.Close() // the client may not have come
+	l.Close() // the client may never have connected
 	return <-taken
 }
 
-// calls counts those that the node has carried out or denied.
+// calls returns the number of calls that the node has logged as executed or denied.
 func (w *world) calls() int {
 	w.t.Helper()
 	log, err := os.ReadFile(w.path("node.log"))
@@ -169,7 +171,7 @@ func (w *world) calls() int {
 	return bytes.Count(log, []byte(`"message":"call"`))
 }
 
-// impacket has it ask for a new group.
+// impacket requests a new group with impacket.
 func (w *world) impacket(port, version, level, name string) (string, error) {
 	w.t.Helper()
 	stub, err := ndr.Append(nil, ndr.Format{Version: 3, Syntax: ndr.NDR20}, &wire.CreateGroupIn{GroupName: name})
@@ -180,9 +182,11 @@ func (w *world) impacket(port, version, level, name string) (string, error) {
 		nodeAddr, "", port, localUser, password, version, level)
 }
 
-// When somebody on the way changes, reorders, repeats or sends back what a client and the node say, the node ends the connection, and has done no more
-// than the client has asked for. impacket asks for a change. rpcclient does so only in requests of one fragment, so it asks for what its user may not,
-// which the node writes down too.
+// TestHostileNetwork modifies, reorders, replays and reflects messages between a client and the
+// node. The node must close the connection and execute only what the client requested.
+//
+// impacket requests a change. rpcclient can request changes only in single-fragment requests, so it
+// sends a request that its user is denied, which the node also logs.
 func TestHostileNetwork(t *testing.T) {
 	w := newWorld(t, "way")
 	w.startMIT()
@@ -198,7 +202,7 @@ func TestHostileNetwork(t *testing.T) {
 	w.must("table ip way {\nchain out {\ntype nat hook output priority -100\n"+
 		"ip saddr != "+way+" ip daddr "+nodeAddr+" tcp dport "+port+" dnat to "+net.JoinHostPort(way, wayPort)+"\n}\n}\n", "nft", "-f", "-")
 	bob := w.ticket(mitReadOnly, password)
-	const pause = "clusapi_pause_node " // which opens it first
+	const pause = "clusapi_pause_node " // opens the node first
 	for _, client := range []struct {
 		name   string
 		call   func(name string) (string, error)
@@ -213,7 +217,7 @@ func TestHostileNetwork(t *testing.T) {
 		for _, m := range mischiefs() {
 			t.Run(client.name+", "+m.name, func(t *testing.T) {
 				before, out := w.calls(), ""
-				taken := w.between(&m, port, func() { out, _ = client.call(t.Name() + strings.Repeat("x", 9000)) }) // of several fragments
+				taken := w.between(&m, port, func() { out, _ = client.call(t.Name() + strings.Repeat("x", 9000)) }) // long enough for several fragments
 				if n := w.calls() - before; n != m.done || strings.Contains(out, client.answer) != (m.done > 0) {
 					t.Errorf("the node has done %d calls, want %d; the client says:\n%s", n, m.done, out)
 				}

@@ -12,13 +12,13 @@ const (
 	adminPass   = "Pa55word.1"
 )
 
-// samba runs a samba-tool of the domain controller.
+// samba runs samba-tool against the domain controller.
 func (w *world) samba(args ...string) string {
 	w.t.Helper()
 	return w.must("", append([]string{"samba-tool"}, append(args, "-s", w.path("dc/etc/smb.conf"))...)...)
 }
 
-// provision makes a domain, its accounts and the controller.
+// provision creates a domain with its accounts and starts the controller.
 func (w *world) provision() {
 	w.t.Helper()
 	w.must("", "samba-tool", "domain", "provision", "--targetdir="+w.path("dc"), "--realm="+realmName, "--domain=CORP", "--server-role=dc",
@@ -80,7 +80,7 @@ func (w *world) sidOf(kind, name string) string {
 	return m[1]
 }
 
-// access changes what an account may do with the cluster.
+// access changes an account's access to the cluster.
 func (w *world) access(change, sid string, more ...string) {
 	w.t.Helper()
 	args := []string{"env", "CLUSCTL_PASSWORD=" + password, w.program("clusctl"), "--host", nodeAddr, "--user", localUser, "cluster", "access", change, sid}
@@ -99,7 +99,7 @@ const (
 	denied        = "WERR_ACCESS_DENIED"
 )
 
-// ticket is login of a user whom the domain lets in.
+// ticket is like login, but fails the test if the logon fails.
 func (w *world) ticket(user, secret string) string {
 	w.t.Helper()
 	cache, err := w.login(user, secret)
@@ -109,7 +109,7 @@ func (w *world) ticket(user, secret string) string {
 	return cache
 }
 
-// served demands that a client gets its answer.
+// served checks that a client's call succeeds.
 func (w *world) served(cache, options string) {
 	w.t.Helper()
 	w.servedAt(cache, nodeHost, options)
@@ -123,7 +123,7 @@ func (w *world) servedAt(cache, host, options string) {
 	}
 }
 
-// refused demands that a client gets none.
+// refused checks that a client's call fails.
 func (w *world) refused(cache, host, options string, before ...string) {
 	w.t.Helper()
 	out, err := w.rpcclient(cache, host, options, nameCommand, before...)
@@ -139,7 +139,7 @@ func TestSambaDomain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.samba("domain", "exportkeytab", w.path(keytabName), "--principal=OTHER1$") // what a machine of the domain has
+	w.samba("domain", "exportkeytab", w.path(keytabName), "--principal=OTHER1$") // the keys that a domain member already has
 	w.typeIn("NODE")
 	if out := w.must("", "klist", "-k", w.path(keytabName)); !strings.Contains(out, "OTHER1$@") || !strings.Contains(out, "CLUS1$@") {
 		t.Errorf("the keytab of the machine has, after the page was followed,\n%s", out)
@@ -157,7 +157,7 @@ func TestSambaDomain(t *testing.T) {
 	admin := w.ticket(domainAdmin, adminPass)
 	run("domain administrator", func(w *world) {
 		for _, options := range both {
-			for _, host := range []string{"node1", nodeHost, "clus1", clusterHost} { // which the page about Active Directory has the domain know
+			for _, host := range []string{"node1", nodeHost, "clus1", clusterHost} { // names that the Active Directory page registers
 				w.servedAt(admin, host, options)
 			}
 			if out, ok := w.torture(admin, nodeHost, options, "cluster.OpenCluster", "cluster.GetClusterName", "cluster.GetClusterVersion2", "cluster.CreateEnum",
@@ -165,10 +165,10 @@ func TestSambaDomain(t *testing.T) {
 				w.t.Errorf("smbtorture [%s]:\n%s", options, out)
 			}
 		}
-		if out, ok := w.torture(admin, nodeHost, "seal,krb5,target_principal=host/node1", "cluster.OpenCluster"); !ok { // as Windows' tools ask first
+		if out, ok := w.torture(admin, nodeHost, "seal,krb5,target_principal=host/node1", "cluster.OpenCluster"); !ok { // the principal that Windows tools try first
 			w.t.Errorf("host/node1:\n%s", out)
 		}
-		w.refused(admin, nodeHost, "sign,krb5") // v3 demands privacy, whoever asks
+		w.refused(admin, nodeHost, "sign,krb5") // version 3 requires privacy from every client
 		w.refused(admin, nodeHost, "sign,spnego")
 	})
 	run("nested group", func(w *world) {
@@ -200,12 +200,12 @@ func TestSambaDomain(t *testing.T) {
 	})
 	run("read only", func(w *world) {
 		w.allow(w.sidOf("user", "reader"), "--read")
-		for _, user := range []string{"reader", "keeper"} { // who has backup privilege, by a group that auth.groups names
+		for _, user := range []string{"reader", "keeper"} { // keeper has the backup privilege through auth.groups
 			cache := w.ticket(user, password)
 			for _, options := range both {
 				w.served(cache, options)
 				if out, _ := w.rpcclient(cache, nodeHost, options, changeCommand); !strings.Contains(out, denied) {
-					w.t.Errorf("%s changes things [%s]:\n%s", user, options, out)
+					w.t.Errorf("%s was allowed to make a change [%s]:\n%s", user, options, out)
 				}
 			}
 			w.ntlmServed(`CORP\`+user, password)
@@ -214,7 +214,7 @@ func TestSambaDomain(t *testing.T) {
 	run("documents", func(w *world) {
 		w.allow(w.sidOf("user", "alice"))
 		w.typeIn("CLIENT")
-		w.typeIn("ADMIN") // who is alice, too
+		w.typeIn("ADMIN") // also runs as alice
 	})
 	run("no rights", func(w *world) {
 		cache := w.ticket("stranger", password)
@@ -233,7 +233,7 @@ func TestSambaDomain(t *testing.T) {
 	})
 	run("wrong name of service", func(w *world) {
 		w.refused(admin, nodeAddr, "seal,krb5")  // a name that the domain does not know
-		w.refused(admin, aliasHost, "seal,krb5") // and one of another account
+		w.refused(admin, aliasHost, "seal,krb5") // a name that belongs to another account
 		w.logged("another key than the keytab has")
 	})
 	run("ticket for another service", func(w *world) {
@@ -243,7 +243,7 @@ func TestSambaDomain(t *testing.T) {
 		w.logged("it is for another service")
 	})
 	run("clock 10 minutes off", func(w *world) {
-		w.refused(admin, nodeHost, "seal,krb5", "faketime", "-f", "+630") // and half a minute, which the logon may take
+		w.refused(admin, nodeHost, "seal,krb5", "faketime", "-f", "+630") // plus 30 s for the logon itself
 		w.logged("the clock of the client is -10m")
 		w.served(admin, "seal,krb5")
 	})

@@ -13,14 +13,14 @@ import (
 	"clusd/opnums/wire"
 )
 
-// generator makes arguments. Its choices follow from its seed and from the handles that the server gave.
+// generator generates arguments from its seed and from the handles that the server returned.
 type generator struct {
 	*rand.Rand
 	handles map[reflect.Type][]ndr.Handle // open ones, by the type of their fields
 }
 
-// names are what clients may name: things that are there, that were, that cannot be. None has a meaning outside of the cluster, for resources
-// with such properties do run.
+// names holds names of existing, deleted and impossible objects. None of them means anything
+// outside the cluster, because resources with these values as properties really run.
 var names = []string{
 	"", "Fuzz", "Fuzz 1", "Fuzz 2", "fuzz 2", "Cluster Group", "Available Storage", "Cluster Name", "NODE1", "node2", "NODE3", "4", "DEMO",
 	"Generic Script", "Generic Application", "Cluster Network 1", `\`, `a\b`, `..`, "Name", "Description", "Comment", "{", "ä€𝄞\u202e", "\t%s%n",
@@ -31,7 +31,7 @@ var numbers = []uint64{0, 1, 2, 3, 4, 7, 8, 16, 255, 256, 4096, 65535, 1 << 20, 
 
 func pick[T any](g *generator, list []T) T { return list[g.IntN(len(list))] }
 
-// fill makes up the fields of a request, then the counts that NDR wants to agree with them.
+// fill generates the fields of a request, then sets the counts that NDR requires to match them.
 func (g *generator) fill(v reflect.Value) {
 	for i := range v.NumField() {
 		g.value(v.Field(i))
@@ -47,7 +47,7 @@ func (g *generator) fill(v reflect.Value) {
 	}
 }
 
-// length is the count of an array, or the room of a string.
+// length returns the element count of an array, or the buffer size of a string.
 func length(v reflect.Value) int {
 	if v.Kind() == reflect.Pointer {
 		if v.IsNil() {
@@ -78,7 +78,7 @@ func (g *generator) value(v reflect.Value) {
 	case t.Kind() == reflect.String:
 		v.SetString(pick(g, names))
 	case t == reflect.TypeFor[[]byte]():
-		v.SetBytes(g.octets())
+		v.SetBytes(g.buffer())
 	case t.Kind() == reflect.Slice:
 		v.Set(reflect.MakeSlice(t, g.IntN(4), 4))
 		for i := range v.Len() {
@@ -103,8 +103,8 @@ var properties = []string{
 	"PendingTimeout", "FailoverThreshold", "AntiAffinityClassNames", "SeparateMonitor", "Nonsense", "",
 }
 
-// octets are a list of properties, a text, or noise.
-func (g *generator) octets() []byte {
+// buffer returns a property list, a string, or random bytes.
+func (g *generator) buffer() []byte {
 	var b []byte
 	switch g.IntN(4) {
 	case 0:
@@ -135,7 +135,7 @@ func (g *generator) octets() []byte {
 	return g.spoil(proplist.Append(nil, list))
 }
 
-// spoil changes some octets now and then.
+// spoil occasionally corrupts and truncates b.
 func (g *generator) spoil(b []byte) []byte {
 	if len(b) == 0 || g.IntN(4) > 0 {
 		return b
@@ -146,10 +146,11 @@ func (g *generator) spoil(b []byte) []byte {
 	return b[:len(b)-g.IntN(min(len(b), 9))]
 }
 
-// readNode is a handle of a node for reading.
+// readNode is a read-only node handle.
 type readNode ndr.Handle
 
-// useless is a handle that ApiEvictNode must refuse: of a node, but for reading or closed, or of something else.
+// useless returns a handle that ApiEvictNode must reject: a read-only or closed node handle, or a
+// handle of another type.
 func (g *generator) useless() (h wire.HNode) {
 	if list := g.handles[pick(g, []reflect.Type{reflect.TypeFor[readNode](), reflect.TypeFor[wire.HGroup]()})]; len(list) > 0 {
 		h = wire.HNode(pick(g, list))
@@ -157,8 +158,8 @@ func (g *generator) useless() (h wire.HNode) {
 	return h
 }
 
-// keep remembers the handles of an answer. Keys of the registry are only kept below the one that the fuzzer has made: who writes into
-// those of the cluster itself destroys it, here as on Windows.
+// keep remembers the handles in a response. It keeps key handles only under the fuzzer's own key,
+// because writing to the cluster's keys destroys the cluster, as it does on Windows.
 func (g *generator) keep(in, out reflect.Value) {
 	const most, genericRead = 30, 1 << 31
 	for i := range out.NumField() {
@@ -169,7 +170,7 @@ func (g *generator) keep(in, out reflect.Value) {
 		if f.Type() == reflect.TypeFor[wire.HKey]() && !hasKey(in.Type()) {
 			continue
 		}
-		kinds := []reflect.Type{f.Type(), reflect.TypeFor[wire.HGeneric]()} // which is of any object
+		kinds := []reflect.Type{f.Type(), reflect.TypeFor[wire.HGeneric]()} // HGeneric accepts any object
 		if node, ok := out.Interface().(wire.OpenNodeExOut); ok && node.GrantedAccess == genericRead {
 			kinds = append(kinds, reflect.TypeFor[readNode]())
 		}
@@ -180,7 +181,8 @@ func (g *generator) keep(in, out reflect.Value) {
 	}
 }
 
-// forget takes out the handles of a request that has closed them, mostly.
+// forget usually drops the handles that a request has closed. It keeps some, to test closed
+// handles.
 func (g *generator) forget(in reflect.Value) {
 	for i := range in.NumField() {
 		if t := in.Field(i).Type(); g.handles[t] != nil && g.IntN(10) > 0 {

@@ -22,7 +22,7 @@ const (
 	user     = "admin"
 	password = "Pa$$w0rd-1"
 	nodes    = 3
-	patience = 3 * time.Minute // for whatever must happen; that garbage is collected may take two
+	timeout  = 3 * time.Minute // limit for every wait; a garbage collection may take two minutes to occur
 )
 
 // cluster is a running clusd dev.
@@ -31,10 +31,11 @@ type cluster struct {
 	hosts []string // with the port of the endpoint mapper
 	addrs []string
 	pids  []string
-	first [nodes]map[string]float64 // their gauges when they were checked first
+	first [nodes]map[string]float64 // each node's gauges at the first check
 }
 
-// program is clusd or clusctl, built unless CLUSD_BIN names the former; the latter lies beside it.
+// program returns the path of clusd or clusctl. If CLUSD_BIN is set, both are taken from its
+// directory; otherwise they are built.
 func program(t *testing.T, name string) string {
 	t.Helper()
 	if bin := os.Getenv("CLUSD_BIN"); bin != "" {
@@ -49,7 +50,7 @@ func program(t *testing.T, name string) string {
 
 var readyLine = regexp.MustCompile(`^(?:READY|NODE) .*address=(\S+) epm=(\S+)`)
 
-// start runs a cluster for the time of the test.
+// start runs a cluster until the test ends.
 func start(t *testing.T) *cluster {
 	t.Helper()
 	pid := os.Getpid()
@@ -67,10 +68,10 @@ func start(t *testing.T) *cluster {
 	}
 	t.Cleanup(func() {
 		_ = cmd.Process.Signal(syscall.SIGINT)
-		kill := time.AfterFunc(patience, func() { _ = cmd.Process.Kill() })
+		kill := time.AfterFunc(timeout, func() { _ = cmd.Process.Kill() })
 		defer kill.Stop()
 		if err := cmd.Wait(); err != nil {
-			t.Errorf("the cluster does not end as it should: %v", err)
+			t.Errorf("the cluster did not stop cleanly: %v", err)
 		}
 	})
 	for lines := bufio.NewScanner(out); lines.Scan(); {
@@ -88,7 +89,7 @@ func start(t *testing.T) *cluster {
 	for i := range nodes {
 		c.pids = append(c.pids, c.pid(t, i))
 	}
-	until(t, func() error { // the fuzzer does not ask again when a busy node is without a lease
+	until(t, func() error { // the fuzzer does not retry if a busy node loses its lease
 		_, err := c.clusctl(t, 0, "cluster", "set", "SameSubnetThreshold=120")
 		return err
 	})
@@ -108,10 +109,10 @@ func (c *cluster) pid(t *testing.T, node int) string {
 	return strings.TrimSpace(string(text))
 }
 
-// until tries until it gives nil.
+// until calls try until it returns nil.
 func until(t *testing.T, try func() error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
@@ -128,14 +129,14 @@ func until(t *testing.T, try func() error) {
 	}
 }
 
-// gauges reads what a node says of itself.
+// gauges reads a node's metrics.
 func (c *cluster) gauges(node int) (map[string]float64, error) {
 	resp, err := http.Get("http://" + c.addrs[node] + ":3345/metrics")
 	if err != nil {
 		return nil, err
 	}
 	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body) // lines are long: names are
+	text, err := io.ReadAll(resp.Body) // lines can be long, because names are
 	m := map[string]float64{}
 	for line := range strings.Lines(string(text)) {
 		if name, value, ok := strings.Cut(strings.TrimSpace(line), " "); ok {
@@ -147,13 +148,15 @@ func (c *cluster) gauges(node int) (map[string]float64, error) {
 	return m, err
 }
 
-// mostHeap is what a node may have in use, in octets: about as much as it had at first when its memory tables were always large.
-const mostHeap = 128 << 20
+// maxHeap limits a node's heap in use, in bytes. It is about the size of a node with large
+// memtables.
+const maxHeap = 128 << 20
 
-// well checks that the nodes are the same processes as at the start, have not panicked, have not grown since the first check, and agree.
-func (c *cluster) well(t *testing.T) {
+// checkHealth checks that no node has restarted, panicked or grown since the first check, and that
+// all nodes have the same registry.
+func (c *cluster) checkHealth(t *testing.T) {
 	t.Helper()
-	most := map[string]float64{"go_goroutines": 3, "process_open_fds": 3} // times what it was; resources and data do take some
+	most := map[string]float64{"go_goroutines": 3, "process_open_fds": 3} // allowed growth factors; resources and data need some
 	for i := range nodes {
 		if now := c.pid(t, i); now != c.pids[i] {
 			t.Errorf("node %d is process %s, and was %s", i+1, now, c.pids[i])
@@ -172,8 +175,8 @@ func (c *cluster) well(t *testing.T) {
 			if err == nil && c.first[i] == nil {
 				c.first[i] = now
 			}
-			if heap := now["go_memstats_heap_inuse_bytes"]; err == nil && (heap == 0 || heap > mostHeap) {
-				err = fmt.Errorf("node %d has %g octets in use", i+1, heap)
+			if heap := now["go_memstats_heap_inuse_bytes"]; err == nil && (heap == 0 || heap > maxHeap) {
+				err = fmt.Errorf("node %d has %g bytes in use", i+1, heap)
 			}
 			for name, times := range most {
 				if n, first := now[name], c.first[i][name]; err == nil && (n == 0 || n > times*first) {

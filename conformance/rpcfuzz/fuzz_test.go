@@ -23,31 +23,34 @@ import (
 	"clusd/opnums/wire"
 )
 
-// What would end the cluster, as it should: the call that evicts a node, which gets no handle that is good for that, and the control code that stops all.
+// Requests that would legitimately break up the cluster. ApiEvictNode only gets handles that it
+// must reject, and the shutdown control code is never sent.
 var (
 	ends     = "ApiEvictNode"
 	shutdown = []byte{0x4d, 0, 0, 7}
 )
 
-// slow is a call that is worth a line.
+// slow is the duration above which a call is logged.
 const slow = 5 * time.Second
 
-// events are the calls that are answered when there is an event.
+// events lists the calls that block until an event occurs.
 var events = []string{"ApiGetNotify", "ApiGetNotifyV2", "ApiGetNotifyAsync", "ApiGetBatchNotification"}
 
-// waits tells the calls that are answered when something happens: the next event, or that a group has started, which may wait for another.
+// waits reports whether a call may block: until the next event, or until a group is online, which
+// may depend on another group.
 func waits(api string, stub []byte) bool {
 	const flagsAt, synchronous = 20, 2 // after the handle
 	return slices.Contains(events, api) || api == "ApiOnlineGroupEx" && len(stub) > flagsAt && stub[flagsAt]&synchronous != 0
 }
 
-// method is one of a version of the interface.
+// method identifies a method in one version of the interface.
 type method struct {
 	version uint16
 	api     string
 }
 
-// methods are all that have to answer. In version 2 all handles of nodes are good for evicting them, and others are a fault.
+// methods returns the methods that must respond at least once. It omits ApiEvictNode in version 2,
+// where every node handle would evict the node and any other handle causes a fault.
 func methods() map[method]bool {
 	all := map[method]bool{}
 	for _, m := range wire.Methods() {
@@ -67,19 +70,20 @@ type client struct {
 	format ndr.Format
 	last   string // the method that was called last
 	done   map[string]int
-	silent map[method]bool // those that have not answered yet, on any connection
+	silent map[method]bool // methods that have not responded yet on any connection
 }
 
-// openers give a client its handles to begin with, by the kind of object that CreateEnum tells; 0: it tells none.
+// openers lists the methods that give a client its initial handles, with the object type that
+// CreateEnum reports for each, or 0 if CreateEnum does not list that type.
 var openers = map[string]uint32{
 	"ApiOpenCluster": 0, "ApiCreateNotify": 0, "ApiCreateGroup": 0, "ApiCreateGroupSet": 0, "ApiOpenGroupSet": 0,
 	"ApiOpenNode": 1, "ApiOpenNodeEx": 1, "ApiOpenResource": 4, "ApiOpenGroup": 8, "ApiOpenNetwork": 0x10, "ApiOpenNetInterface": 0x20,
 }
 
-// dial logs on to a node, with a version of the interface, and makes the things that calls are about.
+// dial logs on to a node with one version of the interface, and opens the objects to use in calls.
 func dial(t *testing.T, host string, version uint16, gen *generator) *client {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	iface := msrpc.SyntaxID{ID: *uuid.MustParse("b97db8b2-4c63-11cf-bff6-08002be23f2f"), Major: version}
 	port, err := msrpc.MapEndpoint(ctx, host, iface)
@@ -108,7 +112,7 @@ func dial(t *testing.T, host string, version uint16, gen *generator) *client {
 	key := new(wire.CreateKeyOut)
 	c.must(t, 29, &wire.CreateKeyIn{Key: root.Key, SubKey: "Fuzz", DesiredAccess: 0xf003f}, key)
 	gen.keep(reflect.ValueOf(wire.CreateKeyIn{}), reflect.ValueOf(*key))
-	there := new(wire.CreateEnumOut) // which earlier connections have renamed
+	there := new(wire.CreateEnumOut) // earlier connections may have renamed the objects
 	c.must(t, 7, &wire.CreateEnumIn{Type: 0x3d}, there)
 	for _, m := range wire.Methods() {
 		kind, ok := openers[m.API]
@@ -144,9 +148,9 @@ func (c *client) must(t *testing.T, opnum uint16, in, out any) {
 	}
 }
 
-// exchange waits for the answer to this call and passes over those to others, which came late.
+// exchange sends a request and waits for its response, skipping late responses to earlier calls.
 func (c *client) exchange(opnum uint16, stub []byte) ([]byte, error) {
-	if err := c.Conn().SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := c.Conn().SetDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
 	}
 	c.CallID++
@@ -161,7 +165,7 @@ func (c *client) exchange(opnum uint16, stub []byte) ([]byte, error) {
 	}
 }
 
-// call sends a request, spoilt or not, and checks that there is an answer to it, of the right form.
+// call sends a request, possibly corrupted, and checks that it gets a well-formed response.
 func (c *client) call(t *testing.T, m *wire.Method, in any, spoil func([]byte) []byte) {
 	t.Helper()
 	stub, err := ndr.Append(nil, c.format, in)
@@ -197,7 +201,7 @@ func (c *client) call(t *testing.T, m *wire.Method, in any, spoil func([]byte) [
 	}
 	out := reflect.New(reflect.TypeOf(m.Out))
 	if n, err := ndr.Decode(answer, c.format, out.Interface()); err != nil || n != len(answer) {
-		t.Errorf("%s: answer % x: read %d octets: %v\nrequest %.300s", m.API, answer[:min(len(answer), 200)], n, err, fmt.Sprintf("%+v", in))
+		t.Errorf("%s: answer % x: read %d bytes: %v\nrequest %.300s", m.API, answer[:min(len(answer), 200)], n, err, fmt.Sprintf("%+v", in))
 	}
 	delete(c.silent, method{c.format.Version, m.API})
 	c.gen.keep(reflect.ValueOf(in).Elem(), out.Elem())
@@ -207,17 +211,17 @@ func (c *client) call(t *testing.T, m *wire.Method, in any, spoil func([]byte) [
 	if c.last = m.API; out.Elem().FieldByName("Status").Uint() == 0 {
 		c.done["granted"]++
 		if m.API == ends {
-			t.Errorf("a node is evicted by a handle that is not good for that: %+v", in)
+			t.Errorf("a node was evicted through a handle without that right: %+v", in)
 		}
 	} else {
 		c.done["refused"]++
 	}
 }
 
-// TestFuzzRPC makes a number of calls that follows from its seed. With RPC_FUZZ, a duration, it goes on for so long with seeds of its own; with
-// RPC_FUZZ_SEED the first is that.
+// TestFuzzRPC makes a fixed number of calls that its seed determines. If RPC_FUZZ is a duration, it
+// runs at least that long from a random seed. RPC_FUZZ_SEED sets the first seed.
 func TestFuzzRPC(t *testing.T) {
-	const perConnection, connections, check = 500, 130, 6 // a minute on two processors
+	const perConnection, connections, check = 500, 130, 6 // about a minute on two CPUs
 	long, seed := time.Duration(0), uint64(1)
 	if text := os.Getenv("RPC_FUZZ"); text != "" {
 		var err error
@@ -254,18 +258,18 @@ func TestFuzzRPC(t *testing.T) {
 			}
 			t.Log("version", version, client.done)
 			if least := perConnection / 20; client.done["granted"] < least || client.done["refused"] < least {
-				t.Error("most calls do not come as far as a method")
+				t.Error("too few calls reached a method")
 			}
 		})
 		if t.Failed() || i%check == check-1 {
-			c.well(t)
+			c.checkHealth(t)
 		}
 		if t.Failed() {
 			return
 		}
 		seed++
 	}
-	c.well(t)
+	c.checkHealth(t)
 	for m := range silent {
 		t.Errorf("%s of version %d has never answered", m.api, m.version)
 	}

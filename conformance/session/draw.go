@@ -16,7 +16,7 @@ const (
 	columns    = 100 // longer lines are cut
 )
 
-// draw makes an SVG of a terminal: no script, no font of its own.
+// draw renders the lines as an SVG of a terminal, without scripts or embedded fonts.
 func draw(lines []line) []byte {
 	width, height := int(columns*charWidth)+2*margin, titleBar+2*margin+len(lines)*lineHeight
 	var b bytes.Buffer
@@ -31,14 +31,14 @@ func draw(lines []line) []byte {
 			prompt, style = `<tspan fill="#5bb560">$ </tspan>`, ` font-weight="bold" fill="#ffffff"`
 		}
 		fmt.Fprintf(&b, `<text x="%d" y="%d"%s>%s`, margin, titleBar+margin+i*lineHeight, style, prompt)
-		_ = xml.EscapeText(&b, []byte(cut(l.text))) // to memory: it does not fail
+		_ = xml.EscapeText(&b, []byte(cut(l.text))) // writing to a buffer cannot fail
 		b.WriteString("</text>\n")
 	}
 	b.WriteString("</g>\n</svg>\n")
 	return b.Bytes()
 }
 
-// cut leaves what fits.
+// cut truncates s to the width of the terminal.
 func cut(s string) string {
 	if utf8.RuneCountInString(s) <= columns-2 {
 		return s

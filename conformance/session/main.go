@@ -1,5 +1,5 @@
-// Command session plays a failover on a throw-away cluster of three nodes, with the programs as they are, and draws what the terminal
-// showed: the picture of the README. Nothing in it is written by hand but the commands.
+// Command session generates the README's picture. It runs a failover on a temporary three-node
+// cluster with the real binaries, and draws the terminal output. Only the commands are scripted.
 //
 //	go run ./conformance/session -bin bin -out docs/session.svg
 package main
@@ -20,7 +20,7 @@ import (
 )
 
 func main() {
-	bin := flag.String("bin", "bin", "folder of clusd and clusctl")
+	bin := flag.String("bin", "bin", "directory that contains clusd and clusctl")
 	out := flag.String("out", "docs/session.svg", "file to write")
 	shop := flag.String("apply", "docs/shop.yaml", "file that declares the group")
 	flag.Parse()
@@ -30,8 +30,8 @@ func main() {
 	}
 }
 
-// patience bounds how long the cluster may take to start, and a group to come back.
-const patience = time.Minute
+// timeout limits the wait for the cluster to start and for a group to come back online.
+const timeout = time.Minute
 
 func run(bin, shop, out string) error {
 	bin, err := filepath.Abs(bin)
@@ -50,7 +50,7 @@ func run(bin, shop, out string) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 5*patience)
+	ctx, cancel := context.WithTimeout(context.Background(), 5*timeout)
 	defer cancel()
 	s := &session{dir: dir, bin: bin}
 	stop, err := s.start(ctx)
@@ -61,10 +61,10 @@ func run(bin, shop, out string) error {
 	if err = s.play(ctx); err != nil {
 		return err
 	}
-	return os.WriteFile(out, draw(s.lines), 0o644) //nolint:gosec // a picture for everyone
+	return os.WriteFile(out, draw(s.lines), 0o644) //nolint:gosec // the picture is public
 }
 
-// session is a terminal in a folder of its own.
+// session is a terminal session in a temporary directory.
 type session struct {
 	dir, bin string
 	lines    []line
@@ -100,7 +100,7 @@ func (s *session) start(ctx context.Context) (stop func(), err error) {
 	return nil, errors.New("the cluster did not start")
 }
 
-// play is the session.
+// play runs the scripted commands.
 func (s *session) play(ctx context.Context) error {
 	if err := s.types(ctx, "clusctl node list", "clusctl apply -f shop.yaml --yes", "clusctl group list"); err != nil {
 		return err
@@ -109,7 +109,7 @@ func (s *session) play(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// The service of the owner dies. Its guardian stops what it ran, and says so to the others.
+	// Kill the owner's daemon. Its guardian stops the resources and notifies the other nodes.
 	kill := fmt.Sprintf("kill -9 $(cat nodes/%s/clusd.pid)", strings.ToLower(owner))
 	began := time.Now()
 	if err = s.types(ctx, kill); err != nil {
@@ -128,7 +128,7 @@ func (s *session) play(ctx context.Context) error {
 	return s.types(ctx, "clusctl status")
 }
 
-// settle waits until the nodes have heard of each other what there is to hear: status says the same for a while.
+// settle waits until the output of clusctl status has stopped changing.
 func (s *session) settle(ctx context.Context) error {
 	const while = 2 * time.Second
 	for before := ""; ; {
@@ -145,11 +145,12 @@ func (s *session) settle(ctx context.Context) error {
 	}
 }
 
-// types types commands and keeps what they print. When the disk stands still, all nodes may be without a lease for a moment.
+// types runs commands and records their output. It retries while no node is serving, because a disk
+// stall can briefly leave all nodes without a lease.
 func (s *session) types(ctx context.Context, commands ...string) error {
 	for _, c := range commands {
 		out, err := s.shell(ctx, c)
-		for limit := time.Now().Add(patience); exitCode(err) == noNode && time.Now().Before(limit); {
+		for limit := time.Now().Add(timeout); exitCode(err) == noNode && time.Now().Before(limit); {
 			out, err = s.shell(ctx, c)
 		}
 		if err != nil {
@@ -165,8 +166,8 @@ func (s *session) types(ctx context.Context, commands ...string) error {
 
 // Exit statuses of clusctl.
 const (
-	noNode  = 5 // no node takes calls
-	notWell = 6 // something is not as it should be, as after a failover
+	noNode   = 5 // no node is serving
+	degraded = 6 // the cluster is degraded, as after a failover
 )
 
 func exitCode(err error) int {
@@ -181,7 +182,7 @@ func (s *session) shell(ctx context.Context, command string) (string, error) {
 	c.Dir = s.dir
 	c.Env = append(os.Environ(), "PATH="+s.bin+":"+os.Getenv("PATH"), "CLUSCTL_PROFILE="+filepath.Join(s.dir, "nodes", "clusctl.yaml"))
 	out, err := c.CombinedOutput()
-	if exitCode(err) == notWell {
+	if exitCode(err) == degraded {
 		err = nil
 	}
 	return string(out), err
@@ -189,9 +190,9 @@ func (s *session) shell(ctx context.Context, command string) (string, error) {
 
 var online = regexp.MustCompile(`(?m)^Shop +Online +(NODE\d)`)
 
-// owner waits until the group is online at a node other than not.
+// owner waits until the group is online on a node other than not, and returns that node.
 func (s *session) owner(ctx context.Context, not string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var last string
 	for ctx.Err() == nil {

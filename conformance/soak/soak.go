@@ -1,5 +1,6 @@
-// Package soak gives long tests their counts: a small one in make test, the whole one with $SOAK, which make soak sets. Where that is a
-// time, such as 2m, each long test does as much of the whole as fits into it, and says how much that was.
+// Package soak scales long-running tests. They run a few iterations by default, and the full number
+// when $SOAK is set, as make soak does. If $SOAK is a duration such as 2m, each test runs as many
+// iterations as fit into that time and logs the number.
 package soak
 
 import (
@@ -9,10 +10,10 @@ import (
 	"time"
 )
 
-// Wanted tells whether the long counts are wanted.
+// Wanted reports whether $SOAK is set.
 func Wanted() bool { return os.Getenv("SOAK") != "" }
 
-// Count chooses between a count for make test and one for make soak.
+// Count returns whole if $SOAK is set, and test otherwise.
 func Count(test, whole int) int {
 	if Wanted() {
 		return whole
@@ -20,7 +21,7 @@ func Count(test, whole int) int {
 	return test
 }
 
-// Time chooses how long something lasts, in make soak no longer than the time in $SOAK.
+// Time returns whole if $SOAK is set, and test otherwise. A duration in $SOAK caps whole.
 func Time(test, whole time.Duration) time.Duration {
 	if !Wanted() {
 		return test
@@ -31,7 +32,8 @@ func Time(test, whole time.Duration) time.Duration {
 	return whole
 }
 
-// Rounds counts from 0 to what Count chooses, or until the time in $SOAK is over. Call it outside of bubbles of virtual time.
+// Rounds yields the numbers from 0 to Count(test, whole)-1, and stops early when the duration in
+// $SOAK has passed. Call it outside synctest bubbles.
 func Rounds(tb testing.TB, test, whole int) iter.Seq[int] {
 	tb.Helper()
 	return func(yield func(int) bool) {

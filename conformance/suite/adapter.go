@@ -6,11 +6,11 @@ import (
 	"clusd/opnums/wire"
 )
 
-// plugged gives a node an adapter on a network of its own until the case is over, and opens that network.
+// plugged adds an adapter on a new network to a node until the case ends, and opens that network.
 func (t *T) plugged() wire.HNetwork {
 	run := t.worker.run
-	t.need(run.target.Adapter != nil, "a network that comes and goes")
-	t.later(func(s *Session) error { return apart(t.ctx, s, func(t *T) { t.unplug(run) }) })
+	t.need(run.target.Adapter != nil, "a command that adds and removes a network adapter")
+	t.cleanup(func(s *Session) error { return withoutCase(t.ctx, s, func(t *T) { t.unplug(run) }) })
 	t.adapter(run, "add")
 	var fresh []string
 	t.eventually("new network", func() bool {
@@ -22,7 +22,7 @@ func (t *T) plugged() wire.HNetwork {
 	return h
 }
 
-// fresh lists the networks that have come since the run began.
+// fresh lists the networks that have appeared since the run began.
 func (t *T) fresh(run *runner) []string {
 	all, err := enumerate(t.Session, 0x10)
 	if err != nil {
@@ -31,20 +31,20 @@ func (t *T) fresh(run *runner) []string {
 	return slices.DeleteFunc(all, func(name string) bool { return slices.Contains(run.info.Networks, name) })
 }
 
-// adapter has something done with the adapter.
+// adapter calls Target.Adapter with a verb.
 func (t *T) adapter(run *runner, verb string) {
 	if err := run.target.Adapter(t.ctx, verb); err != nil {
 		t.Fatalf("%s the adapter: %v", verb, err)
 	}
 }
 
-// unplug takes the adapter away, and returns when its network is gone.
+// unplug removes the adapter and waits until its network is gone.
 func (t *T) unplug(run *runner) {
 	t.adapter(run, "remove")
-	t.eventually("end of the network", func() bool { return len(t.fresh(run)) == 0 })
+	t.eventually("removal of the network", func() bool { return len(t.fresh(run)) == 0 })
 }
 
-// unplugged is a network that is gone.
+// unplugged returns a handle to a network that no longer exists.
 func (t *T) unplugged() wire.HNetwork {
 	h := t.plugged()
 	t.unplug(t.worker.run)
@@ -61,7 +61,7 @@ func adapterRefusals() []Case {
 	}
 }
 
-// adapterEvents are those of a network that comes, loses its last link, and goes.
+// adapterEvents returns the events of a network that is added, loses its last link, and is removed.
 func adapterEvents() []event {
 	then := func(verb string, buffer []byte) func(t *T) wire.NotificationData {
 		return func(t *T) wire.NotificationData {
@@ -81,11 +81,11 @@ func adapterEvents() []event {
 	}
 }
 
-// upgradeEvents are those of the program of a resource type that is replaced.
+// upgradeEvents returns the events caused by replacing the binary of a resource type.
 func upgradeEvents() []event {
 	upgraded := func(t *T) wire.NotificationData {
 		of := t.worker.run.target.Upgrade
-		t.need(of.Type != "", "a resource type of a third party")
+		t.need(of.Type != "", "a third-party resource type")
 		g := t.group()
 		r := t.resOf(g, of.Type)
 		if _, err := t.control(r, 0x014000ba, sz(of.Program), 0); err != nil { // RESOURCE_UPGRADE_DLL

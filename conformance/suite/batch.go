@@ -15,7 +15,7 @@ const (
 	batchReadValue = 8
 )
 
-// command appends a command to a batch, or begins one when that is nil ([MS-CMRP] 2.2.3.17).
+// command appends a command to batch b, or starts a new batch if b is nil ([MS-CMRP] 2.2.3.17).
 func command(b []byte, kind, valueType uint32, name string, data []byte) []byte {
 	le := binary.LittleEndian
 	if b == nil {
@@ -50,7 +50,7 @@ func batchCases() []Case {
 			t.do(&wire.ExecuteBatchIn{Key: key, Data: write, DataSize: uint32(len(write))})
 			return &wire.GetBatchNotificationIn{BatchPort: port}
 		}, func(t *T, _ *wire.GetBatchNotificationIn, out *wire.GetBatchNotificationOut) {
-			t.equal("the batch that comes back", out.Data, write)
+			t.equal("the returned batch", out.Data, write)
 		}),
 		answer("", func(t *T) *wire.CloseBatchPortIn {
 			return &wire.CloseBatchPortIn{BatchPort: ask[wire.CreateBatchPortOut](t, &wire.CreateBatchPortIn{Key: t.key()}).BatchPort}
@@ -60,7 +60,7 @@ func batchCases() []Case {
 		answer("a value that is not there", func(t *T) *wire.ExecuteReadBatchIn {
 			return &wire.ExecuteReadBatchIn{Key: t.filled(), InData: read, InDataSize: uint32(len(read))}
 		}, func(t *T, _ *wire.ExecuteReadBatchIn, out *wire.ExecuteReadBatchOut) {
-			t.equal("octets", len(out.OutData) > 4, true)
+			t.equal("the output is not empty", len(out.OutData) > 4, true)
 		}),
 		refusal(87, "half a command", func(t *T) *wire.ExecuteReadBatchIn {
 			return &wire.ExecuteReadBatchIn{Key: t.key(), InData: half, InDataSize: uint32(len(half))}
@@ -68,7 +68,7 @@ func batchCases() []Case {
 		answer("a value that is not there", func(t *T) *wire.ExecuteReadBatchExIn {
 			return &wire.ExecuteReadBatchExIn{Key: t.filled(), InData: read, InDataSize: uint32(len(read)), Flags: 2}
 		}, func(t *T, _ *wire.ExecuteReadBatchExIn, out *wire.ExecuteReadBatchExOut) {
-			t.equal("octets", len(out.OutData) > 4, true)
+			t.equal("the output is not empty", len(out.OutData) > 4, true)
 		}),
 		refusal(87, "half a command", func(t *T) *wire.ExecuteReadBatchExIn {
 			return &wire.ExecuteReadBatchExIn{Key: t.key(), InData: half, InDataSize: uint32(len(half))}

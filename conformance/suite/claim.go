@@ -13,26 +13,29 @@ import (
 	"clusd/opnums/wire"
 )
 
-// claimKey is the key below the root of the registry by which a run has the cluster for itself. Its value is a note.
+// claimKey names the registry key, directly under the root, that gives one run exclusive use of the
+// cluster. Its value is a claimRecord in JSON.
 const claimKey = "clusd-conformance"
 
-// ErrClaimed says that another run is under way, or has ended without removing what it made. Options.Force has a run go on after that one.
-var ErrClaimed = errors.New("another run is under way on this cluster, or has left something there")
+// ErrClaimed means that another run is in progress, or ended without cleaning up. Set Options.Force
+// to clean up after it and continue.
+var ErrClaimed = errors.New("another run is in progress on this cluster, or did not clean up")
 
-// ErrLeft says that a run could not remove all that it made, or not put back all that it changed.
-var ErrLeft = errors.New("not all is as it was before the run")
+// ErrLeft means that a run could not remove everything it created or restore everything it changed.
+var ErrLeft = errors.New("failed to restore the cluster to its state before the run")
 
-// note says who has the cluster, and how that was: what a run changes for moments and no name tells.
-type note struct {
-	Run      string            // for people
-	Node     string            // is not paused
+// claimRecord identifies the run that holds the cluster. It also records the original state of the
+// existing objects that cases change temporarily, which a name prefix cannot identify.
+type claimRecord struct {
+	Run      string            // describes the run for error messages
+	Node     string            // the node under test, which was not paused
 	Networks map[string]string // names by id
 	Cluster  string
-	Named    bool // the name is online; false if the run does not take it offline
+	Named    bool // the cluster name was online; false if the run never takes it offline
 }
 
-// enter gets the cluster for the run, and lists what there is.
-func (r *runner) enter(ctx context.Context) (before []string, err error) {
+// acquire claims the cluster for the run and returns its inventory.
+func (r *runner) acquire(ctx context.Context) (before []string, err error) {
 	s, err := dial(ctx, &r.target, r.target.Admin, Dialect{Version: 3})
 	if err != nil {
 		return nil, err
@@ -41,36 +44,37 @@ func (r *runner) enter(ctx context.Context) (before []string, err error) {
 	if err = r.claim(ctx, s); err != nil {
 		return nil, err
 	}
-	if before, err = r.look(ctx, s); err != nil {
+	if before, err = r.recordState(ctx, s); err != nil {
 		return nil, errors.Join(err, removeKey(s, claimKey))
 	}
 	return before, nil
 }
 
-// claim makes the key. If that is there, who uses the suite must say that the other run is over; what it has left is removed.
+// claim creates the claim key. If the key exists, claim fails unless Options.Force is set, in which
+// case it cleans up after the earlier run.
 func (r *runner) claim(ctx context.Context, s *Session) error {
-	var other *note
-	err := apart(ctx, s, func(t *T) {
+	var other *claimRecord
+	err := withoutCase(ctx, s, func(t *T) {
 		made := ask[wire.CreateKeyOut](t, &wire.CreateKeyIn{Key: t.root(), SubKey: claimKey, DesiredAccess: keyAll})
 		if made.Disposition == openedExisting {
-			other = t.noted(made.Key)
+			other = t.readClaim(made.Key)
 		}
 	})
 	switch {
 	case err != nil || other == nil:
 		return err
 	case !r.opts.Force:
-		return fmt.Errorf("%w: %s", ErrClaimed, cmp.Or(other.Run, "it does not say whose"))
+		return fmt.Errorf("%w: %s", ErrClaimed, cmp.Or(other.Run, "its owner is unknown"))
 	}
-	if err = errors.Join(sweep(s), other.putBack(ctx, s)); err != nil {
-		return fmt.Errorf("remove what an earlier run has left: %w", err)
+	if err = errors.Join(sweep(s), other.restore(ctx, s)); err != nil {
+		return fmt.Errorf("clean up after an earlier run: %w", err)
 	}
 	return nil
 }
 
-// noted reads the note of another run. One that has written none has changed nothing.
-func (t *T) noted(key wire.HKey) *note {
-	n := new(note)
+// readClaim reads the record of another run. A run that wrote no record has changed nothing.
+func (t *T) readClaim(key wire.HKey) *claimRecord {
+	n := new(claimRecord)
 	if out, err := t.call(&wire.QueryValueIn{Key: key, ValueName: "value", DataSize: 1 << 16}); err == nil {
 		value := out.(*wire.QueryValueOut)
 		_ = json.Unmarshal(value.Data[:min(len(value.Data), int(value.Required))], n)
@@ -78,24 +82,24 @@ func (t *T) noted(key wire.HKey) *note {
 	return n
 }
 
-// look notes how the cluster is, and lists what there is.
-func (r *runner) look(ctx context.Context, s *Session) (before []string, err error) {
+// recordState stores the cluster's current state in the claim key and returns its inventory.
+func (r *runner) recordState(ctx context.Context, s *Session) (before []string, err error) {
 	if err = r.refresh(s); err != nil {
 		return nil, err
 	}
 	if !slices.Contains(r.info.Nodes, r.info.Node) {
-		return nil, fmt.Errorf("%s is paused, and cases would resume it: resume it, or ask another node", r.info.Node)
+		return nil, fmt.Errorf("%s is paused, and cases would resume it: resume it, or test another node", r.info.Node)
 	}
 	host, _ := os.Hostname()
-	now := note{
+	now := claimRecord{
 		Run: fmt.Sprintf("process %d at %s, since %s", os.Getpid(), host, time.Now().Format(time.RFC3339)), Node: r.info.Node, Cluster: r.info.Cluster,
 	}
 	if r.target.Spare != nil {
-		if err = apart(ctx, s, func(t *T) { now.Named = t.isNamed() }); err != nil {
+		if err = withoutCase(ctx, s, func(t *T) { now.Named = t.isNamed() }); err != nil {
 			return nil, err
 		}
 	}
-	err = apart(ctx, s, func(t *T) {
+	err = withoutCase(ctx, s, func(t *T) {
 		now.Networks = t.networks()
 		b, cannot := json.Marshal(now)
 		if cannot != nil {
@@ -110,15 +114,16 @@ func (r *runner) look(ctx context.Context, s *Session) (before []string, err err
 	return inventory(s)
 }
 
-// leave removes what the run has made, whatever ended it, and gives the cluster free. It has a connection of its own: others may be lost.
-func (r *runner) leave(ctx context.Context, before []string) error {
+// release removes everything the run created, however the run ended, and deletes the claim. It
+// opens a new connection, because the others may be broken.
+func (r *runner) release(ctx context.Context, before []string) error {
 	ctx = context.WithoutCancel(ctx)
 	s, err := dial(ctx, &r.target, r.target.Admin, Dialect{Version: 3})
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrLeft, err)
 	}
 	defer s.close()
-	if err = errors.Join(sweep(s), r.was.putBack(ctx, s)); err != nil {
+	if err = errors.Join(sweep(s), r.was.restore(ctx, s)); err != nil {
 		return fmt.Errorf("%w: %w", ErrLeft, err)
 	}
 	after, err := inventory(s)
@@ -128,7 +133,7 @@ func (r *runner) leave(ctx context.Context, before []string) error {
 	return errors.Join(err, removeKey(s, claimKey))
 }
 
-// changed says what is not in both lists.
+// changed returns an error that lists the differences between two inventories, if there are any.
 func changed(before, after []string) error {
 	gone, fresh := slices.Clone(before), []string(nil)
 	for _, name := range after {
@@ -141,14 +146,15 @@ func changed(before, after []string) error {
 	if len(gone)+len(fresh) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the cluster is not as it was, if no other client has changed it: gone are %q, new are %q", gone, fresh)
+	return fmt.Errorf("the cluster changed during the run, possibly by another client: removed %q, added %q", gone, fresh)
 }
 
-// putBack changes back what a case had no time for. It does nothing where all is as noted.
-func (n *note) putBack(ctx context.Context, s *Session) error {
-	return apart(ctx, s, func(t *T) {
+// restore undoes the changes that a case did not get to undo. It does nothing if the cluster
+// matches the record.
+func (n *claimRecord) restore(ctx context.Context, s *Session) error {
+	return withoutCase(ctx, s, func(t *T) {
 		if n.Node == "" {
-			return // nothing was noted
+			return // nothing was recorded
 		}
 		if state, err := stateOfNode(s, n.Node); err == nil && state == nodePaused {
 			t.do(&wire.ResumeNodeIn{Node: t.node(n.Node)})
@@ -164,8 +170,8 @@ func (n *note) putBack(ctx context.Context, s *Session) error {
 			t.offline(t.coreName())
 		}
 		if renamed {
-			if err := nameBack(s, n.Cluster); err != nil {
-				t.Fatalf("name the cluster %s: %v", n.Cluster, err)
+			if err := restoreClusterName(s, n.Cluster); err != nil {
+				t.Fatalf("rename the cluster to %s: %v", n.Cluster, err)
 			}
 		}
 		if n.Named {
@@ -174,7 +180,7 @@ func (n *note) putBack(ctx context.Context, s *Session) error {
 	})
 }
 
-// networks gives the names of the networks by their ids.
+// networks returns the names of the networks by ID.
 func (t *T) networks() map[string]string {
 	all, err := enumerate(t.Session, 0x10)
 	if err != nil {

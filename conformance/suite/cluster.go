@@ -7,7 +7,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// What may be asked of an object when it is opened, and what is granted ([MS-CMRP] 3.1.4.2.116).
+// Access rights that are requested and granted when an object is opened ([MS-CMRP] 3.1.4.2.116).
 const (
 	accessRead   = 1
 	accessChange = 2
@@ -56,7 +56,7 @@ func clusterCases() []Case {
 		in2(done("", func(*T) *wire.GetClusterVersionIn { return &wire.GetClusterVersionIn{} })),
 		answer("", func(*T) *wire.GetClusterVersion2In { return &wire.GetClusterVersion2In{} },
 			func(t *T, _ *wire.GetClusterVersion2In, out *wire.GetClusterVersion2Out) {
-				t.equal("size of what it says of versions", out.OperationalVersion != nil && out.OperationalVersion.Size == 20, true)
+				t.equal("the operational version has size 20", out.OperationalVersion != nil && out.OperationalVersion.Size == 20, true)
 			}),
 		in3(refusal(120, "not in version 3", func(*T) *wire.BackupClusterDatabaseIn { return &wire.BackupClusterDatabaseIn{} })),
 		in2(refused("no name", func(*T) *wire.BackupClusterDatabaseIn { return &wire.BackupClusterDatabaseIn{} }, 123, 3, 87)),
@@ -89,24 +89,25 @@ func clusterCases() []Case {
 	}
 }
 
-// named leaves a case out unless the name of the cluster is online: where it is not, the cluster can be called otherwise.
-func (t *T) named() { t.need(t.isNamed(), "a name of the cluster that is online") }
+// named skips the case unless the cluster name is online. While it is offline, a rename succeeds.
+func (t *T) named() { t.need(t.isNamed(), "an online cluster name") }
 
-// renames is the request for another name. The cluster has the old one when the case is over, also if the server grants it at once or for later.
+// renames returns a request to rename the cluster. The old name is restored when the case ends,
+// whether the server applies the rename immediately or only stores it.
 func (t *T) renames(name string) *wire.SetClusterNameIn {
 	was := t.worker.run.info.Cluster
-	t.later(func(s *Session) error { return nameBack(s, was) })
+	t.cleanup(func(s *Session) error { return restoreClusterName(s, was) })
 	return &wire.SetClusterNameIn{NewClusterName: name}
 }
 
-// nameBack gives the cluster the name that it had.
-func nameBack(s *Session, name string) error {
+// restoreClusterName renames the cluster back to name.
+func restoreClusterName(s *Session, name string) error {
 	_, err := s.call(&wire.SetClusterNameIn{NewClusterName: name})
-	if same(err, Status(5024)) { // it is stored
+	if same(err, Status(5024)) { // stored, and takes effect later
 		return nil
 	}
 	return err
 }
 
-// isOurs tells the names of what a run has made.
+// isOurs reports whether name belongs to an object that the suite created.
 func isOurs(name string) bool { return strings.HasPrefix(strings.ToLower(name), Prefix) }

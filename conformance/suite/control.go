@@ -13,13 +13,15 @@ import (
 	"clusd/opnums/wire"
 )
 
-// controlTable lists the control codes of [MS-CMRP] 3.1.4.3: on which object, whether they take an input, what they answer, and
-// the status that an object gives for which a code is not; none: it must be answered.
+// controlTable lists the control codes of [MS-CMRP] 3.1.4.3. Each row gives the object, whether the
+// code takes input, the shape of its output, and the status expected if the code does not apply to
+// the suite's object. An empty status means that the code must succeed.
 //
 //go:embed spec/controls.csv
 var controlTable string
 
-// methodTable says of each opnum of version 3 which access it takes, and which codes its sections list.
+// methodTable lists, for each opnum of version 3, the access that it requires and the status codes
+// that its sections list.
 //
 //go:embed spec/methods.csv
 var methodTable string
@@ -29,11 +31,11 @@ type code struct {
 	object, name, section string
 	number                uint32
 	input                 bool
-	out                   string // none, number, string, strings, properties, values, formats, other, or octets
+	out                   string // none, number, string, strings, properties, values, formats, other, or a size in bytes
 	refused               Status
 }
 
-// changes tells whether a code takes All ([MS-CMRP] 3.1.4).
+// changes reports whether the code requires the access level All ([MS-CMRP] 3.1.4).
 func (c *code) changes() bool { return c.number&0x00400000 != 0 }
 
 func codes() []code {
@@ -72,10 +74,10 @@ func controlCases() []Case {
 				}
 			})
 		case c.name == "CLUSTER_SHUTDOWN":
-			add("answer", func(t *T) { t.need(false, "a cluster to end") })
+			add("answer", func(t *T) { t.need(false, "a cluster that may be shut down") })
 		case c.input || c.changes():
 			add("done", inputCase(&c))
-			// Others would notice a property of an object that all cases share.
+			// Changing a property of a shared object would disturb concurrent cases.
 			list[len(list)-1].Alone = slices.Contains([]string{"node", "network", "netinterface", "cluster"}, c.object) && c.changes()
 		default:
 			add("answer", func(t *T) { t.answered(&c) })
@@ -84,12 +86,13 @@ func controlCases() []Case {
 	return list
 }
 
-// sample is an object of a kind, for what does not change it: a handle, or the name of a resource type.
+// sample returns a shared object of the given kind, which the case must not change. The result is a
+// handle, or the name of a resource type.
 func (t *T) sample(object string) any {
 	kind := reflect.TypeFor[wire.HCluster]()
 	switch object {
 	case "resourcetype":
-		return harmless
+		return genericApp
 	case "resource":
 		kind = reflect.TypeFor[wire.HRes]()
 	case "group":
@@ -103,10 +106,10 @@ func (t *T) sample(object string) any {
 	case "groupset":
 		kind = reflect.TypeFor[wire.HGroupSet]()
 	}
-	return t.stand(kind, false).Interface()
+	return t.sharedHandle(kind, false).Interface()
 }
 
-// objectOf is the octet of an object in control codes.
+// objectOf returns the object-type byte that control codes use for on.
 func objectOf(on any) uint32 {
 	switch on.(type) {
 	case wire.HRes:
@@ -127,7 +130,7 @@ func objectOf(on any) uint32 {
 	return 7
 }
 
-// control executes a code on what a handle stands for, or on the resource type of a name.
+// control sends a control code to an object. on is a handle or the name of a resource type.
 func (t *T) control(on any, code uint32, in []byte, room uint32) (*wire.ControlResult, error) {
 	size := uint32(len(in))
 	var request any
@@ -157,16 +160,16 @@ func (t *T) control(on any, code uint32, in []byte, room uint32) (*wire.ControlR
 	return result, err
 }
 
-// answered checks what a code answers, and how it does that to a buffer that is too small.
+// answered checks a code's output, and its response to a buffer that is too small.
 func (t *T) answered(c *code) {
 	on := t.sample(c.object)
 	out, err := t.control(on, c.number, nil, 1<<16)
-	t.need(c.section != "" || !same(err, Status(1)), "a code that [MS-CMRP] does not have")
+	t.need(c.section != "" || !same(err, Status(1)), "a control code that is not in [MS-CMRP]")
 	if err != nil {
 		t.Fatalf("%s, want success", outcome(err))
 	}
-	t.equal("the count of octets", out.BytesReturned, uint32(len(out.OutBuffer)))
-	if err = shaped(c.out, out.OutBuffer); err != nil {
+	t.equal("the byte count", out.BytesReturned, uint32(len(out.OutBuffer)))
+	if err = checkShape(c.out, out.OutBuffer); err != nil {
 		t.Errorf("answer % x: %v", out.OutBuffer, err)
 	}
 	n := uint32(len(out.OutBuffer))
@@ -175,22 +178,22 @@ func (t *T) answered(c *code) {
 	}
 	small, err := t.control(on, c.number, nil, n-1)
 	if !same(err, Status(234)) {
-		t.Errorf("with room for %d of %d octets: %s, want status 234", n-1, n, outcome(err))
+		t.Errorf("with a buffer for %d of %d bytes: %s, want status 234", n-1, n, outcome(err))
 		return
 	}
-	t.equal("what it says it takes", small.Required, n)
-	t.equal("what it sends into a small buffer", len(small.OutBuffer), 0)
+	t.equal("the required size", small.Required, n)
+	t.equal("the output length for a small buffer", len(small.OutBuffer), 0)
 }
 
-// shaped checks octets against the shape that the table gives.
-func shaped(shape string, b []byte) error {
+// checkShape checks that b has the shape given in controlTable.
+func checkShape(shape string, b []byte) error {
 	size, err := strconv.Atoi(shape)
 	if err == nil || shape == "number" || shape == "none" {
 		if shape == "number" {
 			size = 4
 		}
 		if len(b) != size {
-			return fmt.Errorf("%d octets, want %d", len(b), size)
+			return fmt.Errorf("%d bytes, want %d", len(b), size)
 		}
 		return nil
 	}
@@ -198,11 +201,11 @@ func shaped(shape string, b []byte) error {
 	switch shape {
 	case "string":
 		if _, n := proplist.Text(b); n != len(b) {
-			return fmt.Errorf("no string that ends with a NUL and the answer")
+			return fmt.Errorf("not exactly one NUL-terminated string")
 		}
 	case "strings":
 		if len(b) < 2 || len(b)%2 != 0 || binary.LittleEndian.Uint16(b[len(b)-2:]) != 0 {
-			return fmt.Errorf("no list of strings")
+			return fmt.Errorf("not a list of strings")
 		}
 	case "properties", "formats":
 		_, err = proplist.Parse(b)

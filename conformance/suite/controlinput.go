@@ -9,7 +9,7 @@ import (
 	"clusd/opnums/proplist"
 )
 
-// inputCase is the case of a code that takes an input or changes something; nil if there is none.
+// inputCase returns the test for a code that takes input or changes state, or nil if there is none.
 func inputCase(c *code) func(t *T) {
 	for suffix, run := range map[string]func(t *T, c *code){
 		"_SET_COMMON_PROPERTIES": setsCommon, "_SET_PRIVATE_PROPERTIES": setsPrivate,
@@ -21,8 +21,8 @@ func inputCase(c *code) func(t *T) {
 		"_CHECK_VOTER_EVICT":   votes, "_CHECK_VOTER_DOWN": votes,
 		"_UPGRADE_CLUSTER_VERSION": refuses(87, dword(9)),
 		"_CLEAR_UPGRADE_IN_PROGRESS": func(t *T, c *code) {
-			t.need(t.worker.run.target.Spare != nil, "a node that may go") // and so a cluster that nobody upgrades now
-			t.orders(t.cluster(), c.number, nil, nil)
+			t.need(t.worker.run.target.Spare != nil, "a spare node") // a spare node implies that no upgrade is in progress
+			t.wantControl(t.cluster(), c.number, nil, nil)
 		},
 		"_NODE_REPLACEMENT":              refuses(87, append(sz(Prefix+"none"), sz(Prefix+"other")...)),
 		"_SCALEOUTNODE_PLACEMENT_UPDATE": refuses(13, nil),
@@ -40,21 +40,22 @@ func inputCase(c *code) func(t *T) {
 	return nil
 }
 
-// orders executes a code and checks how that ends.
-func (t *T) orders(on any, code uint32, in []byte, want error) {
+// wantControl sends a control code and checks its status.
+func (t *T) wantControl(on any, code uint32, in []byte, want error) {
 	if _, err := t.control(on, code, in, 1024); !same(err, want) {
 		t.Errorf("%s, want %s", outcome(err), outcome(want))
 	}
 }
 
-// changesAll leaves out a code that takes effect in all of the cluster and cannot be undone.
-func changesAll(t *T, _ *code) { t.need(false, "a cluster to change for good") }
+// changesAll skips a code whose effect is cluster-wide and cannot be undone.
+func changesAll(t *T, _ *code) { t.need(false, "a cluster that may be changed permanently") }
 
 func refuses(want Status, in []byte) func(t *T, c *code) {
-	return func(t *T, c *code) { t.orders(t.sample(c.object), c.number, in, want) }
+	return func(t *T, c *code) { t.wantControl(t.sample(c.object), c.number, in, want) }
 }
 
-// own is an object that the case may change; those that only a cluster makes are changed back.
+// own returns an object that the case may change. It creates the object if a client can; otherwise
+// it returns an existing one, and changes to it must be undone.
 func (t *T) own(object string) any {
 	switch object {
 	case "resource":
@@ -78,8 +79,8 @@ func (t *T) own(object string) any {
 // setsCommon sets a property and reads it again.
 func setsCommon(t *T, c *code) {
 	on := t.own(c.object)
-	if c.object == "groupset" { // which has no description
-		t.orders(on, c.number, number("StartupCount", 3), nil)
+	if c.object == "groupset" { // group sets have no description
+		t.wantControl(on, c.number, number("StartupCount", 3), nil)
 		t.equal("the property", t.numberOf(on, getCommon, "StartupCount"), uint32(3))
 		return
 	}
@@ -96,48 +97,49 @@ func setsPrivate(t *T, c *code) {
 	t.equal("the property that was set is read", bytes.Equal(t.valueOf(on, getPrivate, "Conformance"), sz("marked")), true)
 }
 
-// validates has a list judged that is good, and one that is none. Nothing may change.
+// validates validates a correct property list and a malformed one. Neither may change the object.
 func validates(t *T, c *code) {
 	on, name := t.sample(c.object), "Description"
 	if strings.Contains(c.name, "PRIVATE") {
 		name = "Conformance"
 	}
-	t.orders(on, c.number, proplist.Append(nil, []proplist.Property{text(name, "judged")}), nil)
-	t.orders(on, c.number, []byte{1, 0}, Status(13))
+	t.wantControl(on, c.number, proplist.Append(nil, []proplist.Property{text(name, "judged")}), nil)
+	t.wantControl(on, c.number, []byte{1, 0}, Status(13))
 	out, err := t.control(on, objectOf(on)<<24|getCommon, nil, 1<<16)
-	t.equal("the property is there after it was judged", err == nil && bytes.Contains(out.OutBuffer, sz("judged")), false)
+	t.equal("validation stored the property", err == nil && bytes.Contains(out.OutBuffer, sz("judged")), false)
 }
 
-// checkpoints adds a checkpoint if the code does, finds it in the list, and deletes it.
+// checkpoints returns a test that adds a checkpoint, finds it in the list, and deletes it.
 func checkpoints(list, remove uint32, path string) func(t *T, c *code) {
 	return func(t *T, c *code) {
 		add := c.number
 		if add == remove {
-			add = remove - 4 // the code before it
+			add = remove - 4 // the matching add code
 		}
 		r := t.res()
 		listed := func() bool {
 			out, err := t.control(r, list, nil, 1024)
 			return err == nil && bytes.Contains(out.OutBuffer, sz(path))
 		}
-		t.orders(r, add, sz(path), nil)
+		t.wantControl(r, add, sz(path), nil)
 		t.equal("the checkpoint is listed", listed(), true)
-		t.orders(r, remove, sz(path), nil)
+		t.wantControl(r, remove, sz(path), nil)
 		t.equal("the deleted checkpoint is listed", listed(), false)
 	}
 }
 
-// finds asks about a path that no server has. Which path one has is not for a client to know.
+// finds validates a path that exists on no server. A client cannot know a path that does exist.
 func finds(t *T, c *code) {
 	_, err := t.control(t.sample(c.object), c.number, sz(`/no such path/conformance`), 0)
 	if err == nil || same(err, Status(1)) {
-		t.Errorf("%s for a path that is not there, want that it is not found", outcome(err))
+		t.Errorf("%s for a nonexistent path, want a not-found status", outcome(err))
 	}
 }
 
-// votes asks whether the cluster would go on without a node. Where it says who votes, that follows.
+// votes asks whether the cluster would keep quorum without this node, and compares the response
+// with the vote weights that the cluster reports.
 func votes(t *T, c *code) {
-	t.orders(t.cluster(), c.number, sz("no node"), Status(87))
+	t.wantControl(t.cluster(), c.number, sz("no node"), Status(87))
 	out, err := t.control(t.cluster(), c.number, sz(t.nodeID()), 4)
 	if err != nil {
 		t.Fatalf("%s, want success", outcome(err))
@@ -158,11 +160,11 @@ func votes(t *T, c *code) {
 	t.equal("answer", out.OutBuffer, want)
 }
 
-// weights counts the votes there are, and those of the node that answers.
+// weights returns the total number of votes and those of the node under test.
 func (t *T) weights() (all, own uint32) {
 	weight := func(on any, name string) uint32 {
 		b := t.property(on, getROCommon, name)
-		t.need(len(b) == 4, "properties that say who votes") // which Windows Server 2012 R2 has brought
+		t.need(len(b) == 4, "the vote weight properties") // introduced in Windows Server 2012 R2
 		return binary.LittleEndian.Uint32(b)
 	}
 	all = weight(t.cluster(), "WitnessDynamicWeight")
@@ -175,7 +177,7 @@ func (t *T) weights() (all, own uint32) {
 	return all, own
 }
 
-// accountAccess lets an account read that there is not, and forgets it.
+// accountAccess grants read access to a nonexistent account and then removes it.
 func accountAccess(t *T, c *code) {
 	request := func(kind uint32) []byte {
 		return proplist.Append(nil, []proplist.Property{
@@ -185,9 +187,9 @@ func accountAccess(t *T, c *code) {
 	}
 	cluster := t.cluster()
 	before := t.valueOf(cluster, getCommon, "Security Descriptor")
-	t.orders(cluster, c.number, request(0), nil)
+	t.wantControl(cluster, c.number, request(0), nil)
 	t.equal("the descriptor is as before", bytes.Equal(t.valueOf(cluster, getCommon, "Security Descriptor"), before), false)
-	t.orders(cluster, c.number, request(2), nil)
+	t.wantControl(cluster, c.number, request(2), nil)
 	t.equal("the descriptor has the account in the end", bytes.Contains(t.valueOf(cluster, getCommon, "Security Descriptor"), dword(4444)), false)
-	t.orders(cluster, c.number, request(3), Status(87))
+	t.wantControl(cluster, c.number, request(3), Status(87))
 }

@@ -6,7 +6,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// controlMethodCases are those that all methods have which execute control codes: on an object, and on an object at a node.
+// controlMethodCases returns the cases common to all methods that send control codes, either to an
+// object or to an object on a given node.
 func controlMethodCases() []Case {
 	var list []Case
 	for _, m := range []struct {
@@ -42,7 +43,7 @@ func controlMethodCases() []Case {
 			if err != nil {
 				t.Fatalf("%s, want success", outcome(err))
 			}
-			if err := shaped("properties", reflect.ValueOf(out).Elem().FieldByName("OutBuffer").Bytes()); err != nil {
+			if err := checkShape("properties", reflect.ValueOf(out).Elem().FieldByName("OutBuffer").Bytes()); err != nil {
 				t.Errorf("answer: %v", err)
 			}
 		}
@@ -69,7 +70,8 @@ func controlMethodCases() []Case {
 	return list
 }
 
-// controlRequest fills the request of a control method: the object, the node that answers if there is a field for one, and the rest.
+// controlRequest builds the request of a control method. If the request has a node field, it is set
+// to the node under test.
 func controlRequest(t *T, m *wire.Method, object string, function uint32, in []byte, room uint32) any {
 	request := reflect.New(reflect.TypeOf(m.In))
 	v := request.Elem()

@@ -6,7 +6,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// networkName is what a Network Name of the suite stands for. It never comes online.
+// networkName is the name given to the suite's Network Name resources, which never come online.
 const networkName = "CONFORMANCE-X"
 
 func dependencyCases() []Case {
@@ -110,7 +110,7 @@ func dependencyCases() []Case {
 			return &wire.RemoveResourceNodeIn{Resource: t.res(), Node: t.here()}
 		},
 			func(t *T, in *wire.RemoveResourceNodeIn, _ *wire.RemoveResourceNodeOut) {
-				alone := t.worker.run.info.single() // no owners left means all nodes
+				alone := t.worker.run.info.single() // an empty owner list means all nodes
 				t.equal("the node is a possible owner", slices.Contains(t.related(in.Resource, 4), t.worker.run.info.Node), alone)
 			}),
 		refusal(5023, "it is online there", func(t *T) *wire.RemoveResourceNodeIn {
@@ -153,12 +153,12 @@ func dependencyCases() []Case {
 	}
 }
 
-// related lists the names of what a resource depends on (1), of what depends on it (2), or of its possible owners (4).
+// related lists a resource's providers (kind 1), dependents (2) or possible owners (4).
 func (t *T) related(r wire.HRes, kind uint32) []string {
 	return names(ask[wire.CreateResEnumOut](t, &wire.CreateResEnumIn{Resource: r, Type: kind}).Enum)
 }
 
-// names are those of a list, which may be null.
+// names returns the names in a list, which may be nil.
 func names(list *wire.EnumList) []string {
 	if list == nil {
 		return nil

@@ -5,9 +5,11 @@ import (
 	"clusd/opnums/wire"
 )
 
-// objectEvents are those of resources, types, nodes, networks, the cluster and its registry.
+// objectEvents returns the events of resources, types, nodes, networks, the cluster and its
+// registry.
 func objectEvents() []event {
-	// resource is an event of a resource in a group of its own, from what cause does to it and gives as the buffer.
+	// resource builds an event for a resource in a new group. cause triggers the event and returns
+	// the expected buffer.
 	resource := func(about string, flag uint64, one uint32, cause func(t *T, r wire.HRes) []byte) event {
 		return event{"RESOURCE_" + about, 3, flag, one, false, func(t *T) wire.NotificationData {
 			g := t.group()
@@ -17,7 +19,7 @@ func objectEvents() []event {
 			return want
 		}}
 	}
-	// other is an event of an object that the cluster has already; which gives its handle.
+	// other builds an event for an existing object, whose handle which returns.
 	other := func(about string, object uint32, flag uint64, one uint32, which func(t *T) any, cause func(t *T, on any) []byte) event {
 		return event{about, object, flag, one, true, func(t *T) wire.NotificationData {
 			on := which(t)
@@ -30,7 +32,7 @@ func objectEvents() []event {
 	marked := func(t *T, on any) []byte { return t.marked(on) }
 	node := func(t *T) any { return t.here() }
 	network := func(t *T) any { return t.network() }
-	card := func(t *T) any { return t.netInterface() }
+	nic := func(t *T) any { return t.netInterface() }
 	cluster := func(t *T) any { return t.cluster() }
 	return append([]event{
 		resource("COMMON_PROPERTY", 1, 0x800, func(t *T, r wire.HRes) []byte { return t.described(r) }),
@@ -95,12 +97,13 @@ func objectEvents() []event {
 			return dword(2)
 		}),
 		other("NETWORK_COMMON_PROPERTY", 6, 2, 0x800000, network, described), other("NETWORK_PRIVATE_PROPERTY", 6, 4, 0x800000, network, marked),
-		other("NETINTERFACE_COMMON_PROPERTY", 5, 2, 0x8000000, card, described), other("NETINTERFACE_PRIVATE_PROPERTY", 5, 4, 0x8000000, card, marked),
+		other("NETINTERFACE_COMMON_PROPERTY", 5, 2, 0x8000000, nic, described), other("NETINTERFACE_PRIVATE_PROPERTY", 5, 4, 0x8000000, nic, marked),
 		other("CLUSTER_COMMON_PROPERTY", 1, 0x80, 0x40000000, cluster, described), other("CLUSTER_PRIVATE_PROPERTY", 1, 0x100, 0x40000000, cluster, marked),
 	}, movedEvents()...)
 }
 
-// ofOther is what all events have of a node, a network or an interface; those of the cluster have nothing.
+// ofOther returns the fields common to all events of a node, network or interface. For the cluster,
+// these fields are empty.
 func (t *T) ofOther(on any) wire.NotificationData {
 	want := wire.NotificationData{Name: t.known[on].name}
 	switch h := on.(type) {
@@ -120,12 +123,12 @@ func (t *T) ofOther(on any) wire.NotificationData {
 	return want
 }
 
-// movedEvents are those of nodes when a group moves, and of the registry.
+// movedEvents returns the node events caused by moving a group, and the registry events.
 func movedEvents() []event {
 	moves := func(about string, flag uint64, gained bool) event {
 		return event{about, 7, flag, 0, false, func(t *T) wire.NotificationData {
 			to := t.elsewhere()
-			g := t.withOne(true) // so that a node has it
+			g := t.withOne(true) // online, so that it has an owner
 			t.move(g, to)
 			node := to
 			if !gained {

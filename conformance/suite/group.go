@@ -86,7 +86,7 @@ func groupCases() []Case {
 		}),
 		answer("", func(t *T) *wire.GetGroupIDIn { return &wire.GetGroupIDIn{Group: t.group()} },
 			func(t *T, _ *wire.GetGroupIDIn, out *wire.GetGroupIDOut) {
-				t.equal("octets of the id", len(out.ID), 36)
+				t.equal("length of the ID", len(out.ID), 36)
 			}),
 
 		answer("resources, and a type that there is not", func(t *T) *wire.CreateGroupResourceEnumIn {
@@ -123,9 +123,9 @@ func groupCases() []Case {
 	}
 }
 
-// groupName is the name of a group that the case is about to make.
+// groupName returns a new group name and arranges to remove that group when the case ends.
 func (t *T) groupName() string {
 	name := t.name("group")
-	t.later(func(s *Session) error { return removeGroup(s, name) })
+	t.cleanup(func(s *Session) error { return removeGroup(s, name) })
 	return name
 }

@@ -7,21 +7,22 @@ import (
 	"clusd/opnums/wire"
 )
 
-// full is a set with a group.
+// full returns a new group set that contains one group.
 func (t *T) full() (wire.HGroupSet, wire.HGroup) {
 	s, g := t.set(), t.group()
 	t.do(&wire.AddGroupToGroupSetIn{GroupSet: s, Group: g})
 	return s, g
 }
 
-// setName is the name of a group set that the case is about to make.
+// setName returns a new group set name and arranges to remove that set when the case ends.
 func (t *T) setName() string {
 	name := t.name("set")
-	t.later(func(s *Session) error { return removeSet(s, name) })
+	t.cleanup(func(s *Session) error { return removeSet(s, name) })
 	return name
 }
 
-// What groups and sets have, by the control codes that list it ([MS-CMRP] 3.1.4.3.3.20, 3.1.4.3.8.4).
+// Control codes that list the members and providers of groups and sets ([MS-CMRP] 3.1.4.3.3.20,
+// 3.1.4.3.8.4).
 const (
 	setMembers     = 0x08002d71
 	setProviders   = 0x08002d79
@@ -29,13 +30,13 @@ const (
 	groupOnSets    = 0x08002d81
 )
 
-// lists checks how many strings a control code of a group or a set lists.
+// lists checks the number of strings that a control code returns for a group or set.
 func (t *T) lists(on any, code uint32, want int) {
 	out, err := t.control(on, code, nil, 1024)
 	if err != nil {
 		t.Fatalf("control code %#x: %v", code, err)
 	}
-	t.equal(fmt.Sprintf("the count of what control code %#x lists", code), len(texts(out.OutBuffer)), want)
+	t.equal(fmt.Sprintf("the number of strings from control code %#x", code), len(texts(out.OutBuffer)), want)
 }
 
 func setCases() []Case {

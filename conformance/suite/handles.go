@@ -13,8 +13,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// methodCases are those that hold for each method with handles or parameters. All of them must be refused before anything is
-// changed, so that they share their objects.
+// methodCases returns the cases that apply to every method with handles or parameters. The server
+// must reject these requests before it changes anything, so the cases can share objects.
 func methodCases() []Case {
 	rights := readAccess()
 	var list []Case
@@ -35,29 +35,29 @@ func methodCases() []Case {
 		if gone := goneCodes(&m, handles); len(gone) > 0 && !closers[m.Opnum] {
 			add("deleted objects", "3.1.4.2", func(t *T) { t.goneObjects(&m, gone) }, slices.Collect(maps.Values(gone))...)
 		}
-		levels := leveled(&m, handles)
-		_, key := reflect.TypeOf(m.In).FieldByName("Key") // which says itself who may do what with it
+		levels := readableFields(&m, handles)
+		_, key := reflect.TypeOf(m.In).FieldByName("Key") // a key has its own security descriptor
 		if rights[m.Opnum] == "all" && len(levels) > 0 && !key && m.Only != 2 {
 			c := about(&m, "handles that may only read: 5")
 			c.Only, c.Spec, c.codes = 3, "3.1.4.2", []Status{5}
-			c.Run = func(t *T) { t.lowHandles(&m, levels) }
+			c.Run = func(t *T) { t.readOnlyHandles(&m, levels) }
 			list = append(list, c)
 		}
 		lent := len(levels) == len(handles) && m.Only != 2 && (rights[m.Opnum] != "read" || !key)
 		if rights[m.Opnum] != "none" && (len(handles) == 0 || lent) {
 			c := about(&m, "accounts with less rights: 5")
 			if len(handles) > 0 {
-				c.Only = 3 // version 2 has no handles for reading
+				c.Only = 3 // version 2 has no read-only handles
 			}
 			c.Spec, c.codes = "3.1.4.2", []Status{5}
-			c.Run = func(t *T) { t.lowAccounts(&m, handles, rights[m.Opnum]) }
+			c.Run = func(t *T) { t.limitedAccounts(&m, handles, rights[m.Opnum]) }
 			list = append(list, c)
 		}
 	}
 	return list
 }
 
-// handlesOf gives the fields that are context handles.
+// handlesOf returns the indexes of the fields that are context handles.
 func handlesOf(in reflect.Type) []int {
 	var list []int
 	for i := range in.NumField() {
@@ -68,16 +68,17 @@ func handlesOf(in reflect.Type) []int {
 	return list
 }
 
-// nullHandle tells whether a handle of any type is null.
+// nullHandle reports whether a handle of any type is null.
 func nullHandle(h any) bool {
 	return reflect.ValueOf(h).Convert(reflect.TypeFor[ndr.Handle]()).Interface() == ndr.Handle{}
 }
 
-// stand is a handle of a type for requests that change nothing. Its object is shared by the cases of a session; gone: it was deleted.
-func (t *T) stand(kind reflect.Type, gone bool) reflect.Value {
+// sharedHandle returns a handle of the given type for requests that change nothing. All cases of a
+// session share its object. If gone is set, the object has been deleted.
+func (t *T) sharedHandle(kind reflect.Type, gone bool) reflect.Value {
 	p := t.worker.pool(t.Session)
-	key := standKey{kind, gone}
-	if h, ok := p.stands[key]; ok {
+	key := sharedKey{kind, gone}
+	if h, ok := p.shared[key]; ok {
 		return h
 	}
 	mine := len(t.undo)
@@ -85,17 +86,17 @@ func (t *T) stand(kind reflect.Type, gone bool) reflect.Value {
 	if gone {
 		t.delete(h)
 	}
-	t.undo = t.undo[:mine] // it stays until the end
-	p.known[h], p.stands[key] = t.known[h], reflect.ValueOf(h)
-	return p.stands[key]
+	t.undo = t.undo[:mine] // keep the object until the run ends
+	p.known[h], p.shared[key] = t.known[h], reflect.ValueOf(h)
+	return p.shared[key]
 }
 
-type standKey struct {
+type sharedKey struct {
 	kind reflect.Type
 	gone bool
 }
 
-// make gives a handle of the type of another.
+// make returns a new handle of the same type as like.
 func (t *T) make(like any) any {
 	switch like.(type) {
 	case wire.HNode:
@@ -122,7 +123,7 @@ func (t *T) make(like any) any {
 	return t.cluster()
 }
 
-// delete removes the object of a handle, which stays open.
+// delete deletes a handle's object and leaves the handle open.
 func (t *T) delete(h any) {
 	switch h := h.(type) {
 	case wire.HGroup:
@@ -134,13 +135,13 @@ func (t *T) delete(h any) {
 	}
 }
 
-// plausible is a request with handles and with words in its strings.
+// plausible returns a request with valid handles and non-empty strings.
 func (t *T) plausible(m *wire.Method) reflect.Value {
 	v := reflect.New(reflect.TypeOf(m.In))
 	for i := range v.Elem().NumField() {
 		f := v.Elem().Field(i)
 		switch name := v.Elem().Type().Field(i).Name; {
-		case name == "DependencyExpression": // empty: none
+		case name == "DependencyExpression": // leave empty, which means no dependencies
 		case f.Kind() == reflect.String:
 			f.SetString(Prefix + "none")
 		case name == "Type":
@@ -152,12 +153,12 @@ func (t *T) plausible(m *wire.Method) reflect.Value {
 	}
 	for _, i := range handlesOf(v.Elem().Type()) {
 		f := v.Elem().Field(i)
-		f.Set(t.stand(f.Type(), false))
+		f.Set(t.sharedHandle(f.Type(), false))
 	}
 	return v
 }
 
-// with is a request with another handle in a field.
+// with returns a copy of the request with the handle in one field replaced.
 func with(request reflect.Value, field int, h reflect.Value) any {
 	v := reflect.New(request.Elem().Type())
 	v.Elem().Set(request.Elem())
@@ -165,22 +166,23 @@ func with(request reflect.Value, field int, h reflect.Value) any {
 	return v.Interface()
 }
 
-// closers are the methods that take a null handle for an error of theirs.
+// closers holds the opnums of the Close methods, which return a status for a null handle.
 var closers = map[uint16]bool{1: true, 11: true, 37: true, 44: true, 56: true, 67: true, 82: true, 93: true, 116: true, 165: true}
 
-// wrongHandles sends null, closed and other handles in place of each.
+// wrongHandles replaces each handle in turn with a null one, a closed one and one of the wrong
+// type.
 func (t *T) wrongHandles(m *wire.Method, handles []int) {
 	request := t.plausible(m)
 	old := t.cluster()
 	t.do(&wire.CloseClusterIn{Cluster: old})
 	for _, i := range handles {
 		field := request.Elem().Type().Field(i)
-		other := t.stand(reflect.TypeFor[wire.HCluster](), false)
+		other := t.sharedHandle(reflect.TypeFor[wire.HCluster](), false)
 		switch field.Type {
 		case reflect.TypeFor[wire.HCluster]():
-			other = t.stand(reflect.TypeFor[wire.HNode](), false)
+			other = t.sharedHandle(reflect.TypeFor[wire.HNode](), false)
 		case reflect.TypeFor[wire.HGeneric]():
-			other = reflect.ValueOf(old) // any kind may be right
+			other = reflect.ValueOf(old) // every handle type is valid here
 		}
 		var null error = msrpc.FaultContextMismatch
 		if closers[m.Opnum] {
@@ -207,7 +209,8 @@ func (t *T) halfStub(m *wire.Method) {
 	}
 }
 
-// goneCodes are what a method answers for the handle of an object that was deleted ([MS-CMRP] 3.1.4.2), by the field of the handle.
+// goneCodes returns, for each handle field, the status that a method must return if the handle's
+// object was deleted ([MS-CMRP] 3.1.4.2).
 func goneCodes(m *wire.Method, handles []int) map[int]Status {
 	codes := map[int]Status{}
 	for _, i := range handles {
@@ -233,11 +236,12 @@ func (t *T) goneObjects(m *wire.Method, codes map[int]Status) {
 	request := t.plausible(m)
 	for i, want := range codes {
 		field := request.Elem().Type().Field(i)
-		t.wants(field.Name+" deleted", with(request, i, t.stand(field.Type, true)), want)
+		t.wants(field.Name+" deleted", with(request, i, t.sharedHandle(field.Type, true)), want)
 	}
 }
 
-// readAccess gives what spec/methods.csv says of each method: none, read, all, open (what is asked for) or control (by the code).
+// readAccess returns the access that each method requires according to spec/methods.csv: none,
+// read, all, open (the access requested) or control (depends on the control code).
 func readAccess() map[uint16]string {
 	m := map[uint16]string{}
 	for line := range strings.Lines(methodTable) {
@@ -250,8 +254,8 @@ func readAccess() map[uint16]string {
 	return m
 }
 
-// leveled gives the fields whose objects can be opened for reading.
-func leveled(m *wire.Method, handles []int) []int {
+// readableFields returns the handle fields whose objects can be opened read-only.
+func readableFields(m *wire.Method, handles []int) []int {
 	var list []int
 	for _, i := range handles {
 		if _, ok := reader(reflect.Zero(reflect.TypeOf(m.In).Field(i).Type).Interface(), ""); ok {
@@ -261,7 +265,7 @@ func leveled(m *wire.Method, handles []int) []int {
 	return list
 }
 
-// reader is the request that opens an object of the type of a handle for reading.
+// reader returns the request that opens the named object read-only. like selects the object type.
 func reader(like any, name string) (request any, ok bool) {
 	switch like.(type) {
 	case wire.HCluster:
@@ -282,7 +286,7 @@ func reader(like any, name string) (request any, ok bool) {
 	return nil, false
 }
 
-// low has a session open the object of a field for reading.
+// low opens the object of a handle field read-only on session s.
 func (t *T) low(s *Session, field reflect.Value) (reflect.Value, error) {
 	good := field.Interface()
 	open, _ := reader(good, t.worker.pool(t.Session).known[good].name)
@@ -294,8 +298,8 @@ func (t *T) low(s *Session, field reflect.Value) (reflect.Value, error) {
 	return low.FieldByName(handleName(low.Type())), nil
 }
 
-// lowHandles sends handles that were opened for reading to a method that takes all rights.
-func (t *T) lowHandles(m *wire.Method, levels []int) {
+// readOnlyHandles passes read-only handles to a method that requires full access.
+func (t *T) readOnlyHandles(m *wire.Method, levels []int) {
 	request := t.plausible(m)
 	for _, i := range levels {
 		low, err := t.low(t.Session, request.Elem().Field(i))
@@ -306,11 +310,11 @@ func (t *T) lowHandles(m *wire.Method, levels []int) {
 	}
 }
 
-// handleName is the field of an answer that is a handle.
+// handleName returns the name of the handle field of a response.
 func handleName(out reflect.Type) string { return out.Field(handlesOf(out)[0]).Name }
 
-// callLow makes a call on a session of another account, with handles that it opens for reading.
-func (t *T) callLow(s *Session, request reflect.Value, handles []int) error {
+// callReadOnly sends a request on another account's session, with handles that it opens read-only.
+func (t *T) callReadOnly(s *Session, request reflect.Value, handles []int) error {
 	for _, i := range handles {
 		low, err := t.low(s, request.Elem().Field(i))
 		if err != nil {
@@ -322,33 +326,34 @@ func (t *T) callLow(s *Session, request reflect.Value, handles []int) error {
 	return err
 }
 
-// lowAccounts has accounts with less rights than a method takes call it, with handles of their own; who may do nothing gets none. Any may call a method
-// that opens something, which then fails.
-func (t *T) lowAccounts(m *wire.Method, handles []int, access string) {
+// limitedAccounts calls a method as a read-only account and as an account without rights. Each
+// opens its own handles; the account without rights gets none. Any account may call an Open method,
+// which then fails if access is denied.
+func (t *T) limitedAccounts(m *wire.Method, handles []int, access string) {
 	target := t.worker.run.target
-	t.need(target.Nobody != nil && target.Reader != nil, "accounts that may only read, and nothing")
+	t.need(target.Nobody != nil && target.Reader != nil, "a read-only account and an account without rights")
 	request := t.plausible(m)
 	if code := request.Elem().FieldByName("ControlCode"); code.IsValid() {
 		on := request.Elem().Field(0).Interface()
 		if kind := request.Elem().FieldByName("TypeName"); kind.IsValid() {
-			kind.SetString(harmless)
-			on = harmless
+			kind.SetString(genericApp)
+			on = genericApp
 		}
 		code.SetUint(uint64(objectOf(on)<<24 | setCommon))
 		access = "all"
 	}
-	for _, who := range []struct {
+	for _, user := range []struct {
 		name    string
 		account Account
 		may     bool
-	}{{"an account without rights", *target.Nobody, false}, {"an account that may read", *target.Reader, access != "all" && t.dialect.Version == 3}} {
-		s, err := t.worker.session(t.ctx, who.account, t.dialect)
+	}{{"an account without rights", *target.Nobody, false}, {"a read-only account", *target.Reader, access != "all" && t.dialect.Version == 3}} {
+		s, err := t.worker.session(t.ctx, user.account, t.dialect)
 		if err != nil {
-			t.Fatalf("%s: connect: %v", who.name, err)
+			t.Fatalf("%s: connect: %v", user.name, err)
 		}
-		err = t.callLow(s, request, handles)
-		if denied := same(err, Status(5)); denied == who.may {
-			t.Errorf("%s: %s", who.name, outcome(err))
+		err = t.callReadOnly(s, request, handles)
+		if denied := same(err, Status(5)); denied == user.may {
+			t.Errorf("%s: %s", user.name, outcome(err))
 		}
 		if f := msrpc.Fault(0); err != nil && !errors.As(err, new(Status)) && !errors.As(err, &f) {
 			t.worker.drop(s)

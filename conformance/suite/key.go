@@ -16,17 +16,18 @@ const (
 	regSZ     = 1
 	regBinary = 3
 
-	openedExisting = 2 // the disposition of CreateKey for a key that is there
+	openedExisting = 2 // CreateKey's disposition for an existing key
 )
 
 func (t *T) root() wire.HKey {
 	return ask[wire.GetRootKeyOut](t, &wire.GetRootKeyIn{DesiredAccess: keyAll}).Key
 }
 
-// keyName is the name of a key below the root that the case is about to make.
+// keyName returns a new name for a key under the root, and arranges to remove that key when the
+// case ends.
 func (t *T) keyName() string {
 	name := t.name("key")
-	t.later(func(s *Session) error { return removeKey(s, name) })
+	t.cleanup(func(s *Session) error { return removeKey(s, name) })
 	return name
 }
 
@@ -37,7 +38,7 @@ func (t *T) key() wire.HKey {
 	return h
 }
 
-// removeKey removes a key below the root with what is below it, if it is there.
+// removeKey removes a key under the root and all its subkeys, if it exists.
 func removeKey(s *Session, name string) error {
 	out, err := s.call(&wire.GetRootKeyIn{DesiredAccess: keyAll})
 	if err != nil {
@@ -61,7 +62,7 @@ func removeBelow(s *Session, above wire.HKey, name string) error {
 		}
 		below := out.(*wire.EnumKeyOut).KeyName
 		if below == last {
-			err = fmt.Errorf("key %s is there after it was deleted", below)
+			err = fmt.Errorf("key %s still exists after it was deleted", below)
 			break
 		}
 		last, err = below, removeBelow(s, key, below)
@@ -73,12 +74,12 @@ func removeBelow(s *Session, above wire.HKey, name string) error {
 	return errors.Join(err, closed)
 }
 
-// put sets the value called value.
+// put sets the value named "value".
 func (t *T) put(key wire.HKey, data []byte) {
 	t.do(&wire.SetValueIn{Key: key, ValueName: "value", Type: regBinary, Data: data, DataSize: uint32(len(data))})
 }
 
-// filled is a key with a value of 4 octets and a key below it.
+// filled returns a new key with one 4-byte value and one subkey.
 func (t *T) filled() wire.HKey {
 	key := t.key()
 	t.put(key, []byte("data"))
@@ -86,12 +87,12 @@ func (t *T) filled() wire.HKey {
 	return key
 }
 
-// room is a buffer for a descriptor.
+// room returns an output buffer for a security descriptor.
 func room() wire.SecurityDescriptor {
 	return wire.SecurityDescriptor{Descriptor: make([]byte, 1024), InSize: 1024, OutSize: 1024}
 }
 
-// sameSecurity is the request that gives a key the access list that it has.
+// sameSecurity returns a request that sets a key's DACL to its current value.
 func (t *T) sameSecurity(key wire.HKey) *wire.SetKeySecurityIn {
 	const dacl = 4
 	b := ask[wire.GetKeySecurityOut](t, &wire.GetKeySecurityIn{Key: key, SecurityInformation: dacl, Descriptor: room()}).Descriptor.Descriptor
@@ -107,7 +108,7 @@ func keyCases() []Case {
 			return &wire.CreateKeyIn{Key: t.root(), SubKey: t.keyName(), DesiredAccess: keyAll}
 		}, func(t *T, in *wire.CreateKeyIn, out *wire.CreateKeyOut) {
 			t.equal("disposition", out.Disposition, uint32(1))
-			t.equal("disposition of what is there", ask[wire.CreateKeyOut](t, in).Disposition, uint32(openedExisting))
+			t.equal("disposition for an existing key", ask[wire.CreateKeyOut](t, in).Disposition, uint32(openedExisting))
 		}),
 		refusal(1338, "a descriptor that is none", func(t *T) *wire.CreateKeyIn {
 			bad := wire.SecurityDescriptor{Descriptor: []byte{9, 9, 9, 9}, InSize: 4, OutSize: 4}
@@ -146,7 +147,7 @@ func keyCases() []Case {
 		answer("owner", func(t *T) *wire.GetKeySecurityIn {
 			return &wire.GetKeySecurityIn{Key: t.key(), SecurityInformation: 1, Descriptor: room()}
 		}, func(t *T, _ *wire.GetKeySecurityIn, out *wire.GetKeySecurityOut) {
-			t.equal("octets are a self-relative descriptor", len(out.Descriptor.Descriptor) >= 20 && out.Descriptor.Descriptor[3]&0x80 != 0, true)
+			t.equal("the data is a self-relative descriptor", len(out.Descriptor.Descriptor) >= 20 && out.Descriptor.Descriptor[3]&0x80 != 0, true)
 		}),
 		done("as it is", func(t *T) *wire.SetKeySecurityIn { return t.sameSecurity(t.key()) }),
 		refusal(87, "no descriptor", func(t *T) *wire.SetKeySecurityIn {
@@ -196,7 +197,7 @@ func valueCases() []Case {
 
 // listKeys lists the keys below the root.
 func listKeys(s *Session) ([]string, error) {
-	const most = 10_000 // a cluster has some dozens; a server that minds no index has no end
+	const limit = 10_000 // stops the loop if a server ignores the index; real clusters have dozens
 	out, err := s.call(&wire.GetRootKeyIn{DesiredAccess: keyAll})
 	var list []string
 	for i := uint32(0); err == nil; i++ {
@@ -204,8 +205,8 @@ func listKeys(s *Session) ([]string, error) {
 		if key, err = s.call(&wire.EnumKeyIn{Key: out.(*wire.GetRootKeyOut).Key, Index: i}); err == nil {
 			list = append(list, key.(*wire.EnumKeyOut).KeyName)
 		}
-		if i == most {
-			return nil, fmt.Errorf("the list of keys goes on after %d", most)
+		if i == limit {
+			return nil, fmt.Errorf("the server lists more than %d keys", limit)
 		}
 	}
 	if same(err, Status(259)) {

@@ -6,7 +6,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// withOne is a group with a resource that can come online; ready tells whether it is.
+// withOne returns a new group with one runnable resource, which is online if ready is set.
 func (t *T) withOne(ready bool) wire.HGroup {
 	g := t.group()
 	if r := t.runnable(g); ready {
@@ -15,14 +15,14 @@ func (t *T) withOne(ready bool) wire.HGroup {
 	return g
 }
 
-// untilOnline waits until the server says so of a group, which can be after the last of its resources.
+// untilOnline waits until a group is online, which may be later than its last resource.
 func (t *T) untilOnline(g wire.HGroup) {
 	t.eventually("group that is online", func() bool {
 		return ask[wire.GetGroupStateOut](t, &wire.GetGroupStateIn{Group: g}).State == groupOnline
 	})
 }
 
-// reaches is a case of a method that brings a group into a state, at once or later.
+// reaches builds a case for a method that brings a group to a state, synchronously or not.
 func reaches[In any](state uint32, name string, request func(t *T) *In, of func(*In) wire.HGroup) Case {
 	c := done(name, request)
 	c.codes = []Status{997}
@@ -36,14 +36,15 @@ func reaches[In any](state uint32, name string, request func(t *T) *In, of func(
 	return c
 }
 
-// moved is a case of a method that brings an offline group to another node, where there is one, and is refused where not.
+// moved builds a case for a method that moves an offline group to another node. In a single-node
+// cluster, the method must fail.
 func moved[In any](request func(t *T) *In, of func(*In) wire.HGroup) Case {
 	c := done("to another node", request)
 	c.codes = []Status{997, 5005}
 	c.Run = func(t *T) {
 		in := request(t)
 		if len(t.worker.run.info.Nodes) == 1 {
-			t.need(len(t.worker.run.info.Paused) == 0, "nodes none of which is paused")
+			t.need(len(t.worker.run.info.Paused) == 0, "a cluster without paused nodes")
 			t.wants("without another node", in, Status(5005))
 			return
 		}
@@ -103,20 +104,20 @@ func moveCases() []Case {
 	}
 }
 
-// nodeList is a list of one node, as version 3 has it.
+// nodeList encodes a list of one node for protocol version 3.
 func nodeList(id string) []uint16 { return append(utf16.Encode([]rune(id)), 0, 0) }
 
-// prefers checks that a group prefers the node that answers; others may follow.
+// prefers checks that the node under test is the group's first preferred owner.
 func (t *T) prefers(g wire.HGroup) {
 	const preferred = 2
 	out := ask[wire.CreateGroupResourceEnumOut](t, &wire.CreateGroupResourceEnumIn{Group: g, Type: preferred})
 	t.equal("the first preferred owner", append(names(out.Enum), "")[0], t.worker.run.info.Node)
 }
 
-// nodeID is the id of the node that answers: its number.
+// nodeID returns the ID of the node under test, which is its number.
 func (t *T) nodeID() string { return ask[wire.GetNodeIDOut](t, &wire.GetNodeIDIn{Node: t.here()}).ID }
 
-// move brings a group to a node and waits until it is there.
+// move moves a group to a node and waits until it has arrived.
 func (t *T) move(g wire.HGroup, to wire.HNode) {
 	t.begin(&wire.MoveGroupToNodeIn{Group: g, Node: to})
 	t.eventually("group at its new node", func() bool {

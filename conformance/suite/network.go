@@ -32,7 +32,7 @@ func networkCases() []Case {
 			}),
 		alone(answer("", func(t *T) *wire.SetNetworkNameIn {
 			old, name := t.firstNetwork(), t.name("network")
-			t.later(func(s *Session) error {
+			t.cleanup(func(s *Session) error {
 				out, err := s.call(&wire.OpenNetworkIn{NetworkName: name})
 				if same(err, Status(5045)) {
 					return nil
@@ -53,7 +53,7 @@ func networkCases() []Case {
 			}),
 		answer("", func(t *T) *wire.GetNetworkIDIn { return &wire.GetNetworkIDIn{Network: t.network()} },
 			func(t *T, _ *wire.GetNetworkIDIn, out *wire.GetNetworkIDOut) {
-				t.equal("octets of the id", len(out.ID), 36)
+				t.equal("length of the ID", len(out.ID), 36)
 			}),
 		in3(refusal(120, "not in version 3", func(*T) *wire.SetNetworkPriorityOrderIn { return &wire.SetNetworkPriorityOrderIn{} })),
 		in2(refusal(87, "none of the networks", func(*T) *wire.SetNetworkPriorityOrderIn { return &wire.SetNetworkPriorityOrderIn{} })),
@@ -97,7 +97,7 @@ func interfaceCases() []Case {
 		}, 5047, 5042),
 		answer("", func(t *T) *wire.GetNetInterfaceIDIn { return &wire.GetNetInterfaceIDIn{NetInterface: t.netInterface()} },
 			func(t *T, _ *wire.GetNetInterfaceIDIn, out *wire.GetNetInterfaceIDOut) {
-				t.equal("octets of the id", len(out.ID), 36)
+				t.equal("length of the ID", len(out.ID), 36)
 			}),
 		answer("", func(t *T) *wire.CreateNetInterfaceEnumIn {
 			return &wire.CreateNetInterfaceEnumIn{Cluster: t.cluster(), NodeName: t.worker.run.info.Node, NetworkName: t.firstNetwork()}

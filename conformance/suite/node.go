@@ -6,12 +6,12 @@ import (
 	"clusd/opnums/wire"
 )
 
-// resumed has the node that answers resumed when the case is over.
+// resumed opens the node under test and arranges to resume it when the case ends.
 func (t *T) resumed() wire.HNode { return t.resumes(t.worker.run.info.Node) }
 
-// resumes has a node resumed when the case is over.
+// resumes opens a node and arranges to resume it when the case ends.
 func (t *T) resumes(name string) wire.HNode {
-	t.later(func(s *Session) error {
+	t.cleanup(func(s *Session) error {
 		out, err := s.call(&wire.OpenNodeIn{NodeName: name})
 		if err == nil {
 			_, err = s.call(&wire.ResumeNodeIn{Node: out.(*wire.OpenNodeOut).Node})
@@ -24,7 +24,7 @@ func (t *T) resumes(name string) wire.HNode {
 	return t.node(name)
 }
 
-// paused is the node that answers, paused.
+// paused pauses the node under test until the case ends, and returns its handle.
 func (t *T) paused() wire.HNode {
 	n := t.resumed()
 	t.do(&wire.PauseNodeIn{Node: n})

@@ -11,23 +11,24 @@ import (
 	"clusd/opnums/wire"
 )
 
-// event is what ports must be told ([MS-CMRP] 3.1.4.2.138 has the payloads of version 2).
+// event describes a notification that the server must deliver. [MS-CMRP] 3.1.4.2.138 defines the
+// payloads for version 2 ports.
 type event struct {
 	about  string
 	object uint32 // CLUSTER_OBJECT_TYPE
 	flag   uint64
-	one    uint32 // CLUSTER_CHANGE, which ports of version 1 are told; 0: they are not
+	one    uint32 // CLUSTER_CHANGE bit for version 1 ports; 0 if they lack the event
 	alone  bool
-	cause  func(t *T) wire.NotificationData // brings it about, and gives what must come but for the filter
+	cause  func(t *T) wire.NotificationData // triggers the event; returns the expected data without the filter
 }
 
-// The registry as an object, and the flag with which all its keys are watched.
+// The object type of the registry, and the filter flag that includes all subkeys.
 const (
 	registry = 8
 	subtree  = 4
 )
 
-// payload is a case of the event that does nothing yet.
+// payload returns the case for the event, without its Run function.
 func (e *event) payload() Case {
 	return Case{Name: "payload", Kind: Notification, About: "CLUSTER_CHANGE_" + e.about + "_V2", Spec: "3.1.4.2.138", Alone: e.alone}
 }
@@ -47,8 +48,8 @@ func notifyCases() []Case {
 			first := t.portFor(&e)
 			want := e.cause(t)
 			want.Filter, want.BufferSize = filter, uint32(len(want.Buffer))
-			t.sees(port, wire.Notification{NotifyKey: notifyKey, Data: want})
-			t.hears(t.Session, first, &e, want.Name)
+			t.wantEventV2(port, wire.Notification{NotifyKey: notifyKey, Data: want})
+			t.wantEventV1(t.Session, first, &e, want.Name)
 		}
 		list = append(list, c)
 	}
@@ -61,7 +62,7 @@ func notifyCases() []Case {
 	return append(list, flood())
 }
 
-// flood is the case of a client that does not ask while more happens than the server keeps for it.
+// flood returns the case in which a client reads no events until the server's queue has overflowed.
 func flood() Case {
 	const many = 10_000
 	c := (&event{about: "CLUSTER_LOST_NOTIFICATIONS", alone: true}).payload()
@@ -78,10 +79,10 @@ func flood() Case {
 		}
 		t.do(&wire.ExecuteBatchIn{Key: key, Data: batch, DataSize: uint32(len(batch))})
 		t.put(after, nil)
-		t.do(&wire.GetNotifyAsyncIn{Notify: last}) // a client that asks earlier may keep up with a server that is slow to tell
+		t.do(&wire.GetNotifyAsyncIn{Notify: last}) // wait for delivery, or the client might keep up with a slow server
 		lost := wire.Notification{NotifyKey: notifyKey, Data: wire.NotificationData{Filter: wire.NotifyFilter{ObjectType: 1, FilterFlags: 0x200}}}
 		came := 0
-		t.soon("event that others were lost", func() bool {
+		t.soon("lost-notifications event", func() bool {
 			for _, n := range ask[wire.GetNotifyV2Out](t, &wire.GetNotifyV2In{Notify: port}).Notifications {
 				if n.Data.Filter != watch {
 					t.equal("the event", n, lost)
@@ -89,9 +90,9 @@ func flood() Case {
 					return true
 				}
 				came++
-				t.need(came < many, "a limit for events")
+				t.need(came < many, "a bounded event queue")
 				if n.Data.ObjectID == fmt.Sprint(many-1) {
-					t.Fatalf("%d of %d events came, and nothing says that others were lost", came, many)
+					t.Fatalf("%d of %d events arrived, and the server did not report the loss", came, many)
 				}
 			}
 			return false
@@ -100,9 +101,9 @@ func flood() Case {
 	return c
 }
 
-// lost waits until a port of version 1 says that events of a value were lost.
+// lost waits until a version 1 port reports that value events were lost.
 func (t *T) lost(port wire.HNotify) {
-	t.soon("event of version 1 that others were lost", func() bool {
+	t.soon("version 1 lost-notifications event", func() bool {
 		for _, n := range ask[wire.GetNotifyAsyncOut](t, &wire.GetNotifyAsyncIn{Notify: port}).Notifications {
 			if n.Filter != registryValue {
 				t.equal("the event of version 1", n.Filter, uint32(reconnected))
@@ -113,7 +114,7 @@ func (t *T) lost(port wire.HNotify) {
 	})
 }
 
-// unreachable are the events that the suite does not bring about, with what that would take.
+// unreachable lists the events that the suite cannot trigger, with what each would require.
 func unreachable() [][2]string {
 	const disk = "shared volumes or a quorum disk"
 	return [][2]string{
@@ -121,12 +122,13 @@ func unreachable() [][2]string {
 		{"CLUSTER_CHANGE_QUORUM_STATE", disk},
 		{"CLUSTER_CHANGE_QUORUM_STATE_V2", disk},
 		{"CLUSTER_CHANGE_SHARED_VOLUME_STATE_V2", disk},
-		{"CLUSTER_RESOURCE_TYPE_SPECIFIC_V2", "a resource type that has something to say"},
+		{"CLUSTER_RESOURCE_TYPE_SPECIFIC_V2", "a resource type that sends type-specific notifications"},
 	}
 }
 
-// sees waits for an event; others may come, since others work on the cluster.
-func (t *T) sees(port wire.HNotify, want wire.Notification) {
+// wantEventV2 waits for an event on a version 2 port. It skips other events, which concurrent cases
+// may cause.
+func (t *T) wantEventV2(port wire.HNotify, want wire.Notification) {
 	var seen []wire.Notification
 	there := t.within(func() bool {
 		out, err := t.call(&wire.GetNotifyV2In{Notify: port})
@@ -144,11 +146,11 @@ func (t *T) sees(port wire.HNotify, want wire.Notification) {
 		return false
 	})
 	if !there {
-		t.Fatalf("only other events for %s; want %+v, seen %+v", t.patience, want, seen)
+		t.Fatalf("only other events for %s; want %+v, seen %+v", t.timeout, want, seen)
 	}
 }
 
-// portFor is a port of version 1 that is told of an event, if it is one there.
+// portFor returns a version 1 port that is registered for the event, if version 1 has that event.
 func (t *T) portFor(e *event) wire.HNotify {
 	port, watch := t.port(), e.one
 	if watch == 0 {
@@ -161,8 +163,9 @@ func (t *T) portFor(e *event) wire.HNotify {
 	return port
 }
 
-// hears waits for an event at its port of version 1, which a session has. It has the name of the object, or of the cluster.
-func (t *T) hears(s *Session, port wire.HNotify, e *event, name string) {
+// wantEventV1 waits for an event on a version 1 port of session s. The event must carry the
+// object's name, or the cluster's if name is empty.
+func (t *T) wantEventV1(s *Session, port wire.HNotify, e *event, name string) {
 	if e.one == 0 {
 		return
 	}
@@ -177,11 +180,11 @@ func (t *T) hears(s *Session, port wire.HNotify, e *event, name string) {
 		return reflect.DeepEqual(got, want)
 	})
 	if !there {
-		t.Fatalf("version 1: only other events for %s; want %v, the last was %v", t.patience, want, got)
+		t.Fatalf("version 1: only other events for %s; want %v, the last was %v", t.timeout, want, got)
 	}
 }
 
-// What payloads are made of.
+// Encoders for payloads.
 
 func sz(s string) []byte { return proplist.AppendText(nil, s) }
 
@@ -194,42 +197,44 @@ func multi(list ...string) (b []byte) {
 
 func dword(n uint32) []byte { return binary.LittleEndian.AppendUint32(nil, n) }
 
-// ofGroup is what all events of a group have.
+// ofGroup returns the fields common to all events of a group.
 func (t *T) ofGroup(g wire.HGroup, buffer []byte) wire.NotificationData {
 	id := ask[wire.GetGroupIDOut](t, &wire.GetGroupIDIn{Group: g}).ID
 	return wire.NotificationData{Buffer: buffer, ObjectID: id, ParentID: t.nodeID(), Name: t.known[g].name}
 }
 
-// ofResource is what all events of a resource have.
+// ofResource returns the fields common to all events of a resource.
 func (t *T) ofResource(g wire.HGroup, r wire.HRes, buffer []byte) wire.NotificationData {
-	return wire.NotificationData{Buffer: buffer, ObjectID: t.idOf(r), ParentID: t.ofGroup(g, nil).ObjectID, Name: t.known[r].name, Type: harmless}
+	return wire.NotificationData{Buffer: buffer, ObjectID: t.idOf(r), ParentID: t.ofGroup(g, nil).ObjectID, Name: t.known[r].name, Type: genericApp}
 }
 
-// described changes the description of an object, and gives the list with it; it is changed back.
+// described changes an object's description until the case ends, and returns the property list that
+// it sent.
 func (t *T) described(on any) []byte {
 	old, function := t.valueOf(on, getCommon, "Description"), objectOf(on)<<24|setCommon
 	name := t.known[on]
-	t.later(func(s *Session) error {
-		return setBack(s, name, function, proplist.One("Description", proplist.SyntaxSZ, old))
+	t.cleanup(func(s *Session) error {
+		return restoreProperty(s, name, function, proplist.One("Description", proplist.SyntaxSZ, old))
 	})
 	change := text("Description", t.name("text"))
 	t.assign(on, setCommon, change)
 	return proplist.Append(nil, []proplist.Property{change})
 }
 
-// marked sets an unknown private property of an object, which is removed again, and gives the list with it.
+// marked sets an unknown private property until the case ends, and returns the property list that
+// it sent.
 func (t *T) marked(on any) []byte {
 	name, function := t.known[on], objectOf(on)<<24|setPrivate
-	t.later(func(s *Session) error {
-		return setBack(s, name, function, proplist.One("Conformance", proplist.SyntaxSZ, nil))
+	t.cleanup(func(s *Session) error {
+		return restoreProperty(s, name, function, proplist.One("Conformance", proplist.SyntaxSZ, nil))
 	})
 	change := text("Conformance", "marked")
 	t.assign(on, setPrivate, change)
 	return proplist.Append(nil, []proplist.Property{change})
 }
 
-// setBack gives an object that may be gone a property that it had.
-func setBack(s *Session, o object, function uint32, p proplist.Property) error {
+// restoreProperty restores a property of an object, unless the object was deleted.
+func restoreProperty(s *Session, o object, function uint32, p proplist.Property) error {
 	t := &T{Session: s, known: map[any]object{}}
 	in := proplist.Append(nil, []proplist.Property{p})
 	open, ok := reader(o.kind, o.name)
@@ -268,7 +273,7 @@ func groupEvents() []event {
 		}},
 		{"GROUP_OWNER_NODE", 2, 0x10, 0x1000, false, func(t *T) wire.NotificationData {
 			to := t.elsewhere()
-			g := t.withOne(true) // so that a node has it
+			g := t.withOne(true) // online, so that it has an owner
 			want := t.ofGroup(g, nil)
 			want.ParentID = ask[wire.GetNodeIDOut](t, &wire.GetNodeIDIn{Node: to}).ID
 			want.Buffer = sz(want.ParentID)
@@ -301,7 +306,7 @@ func groupEvents() []event {
 	}
 }
 
-// elsewhere is another node that is up.
+// elsewhere opens another node that is up, or skips the case if there is none.
 func (t *T) elsewhere() wire.HNode {
 	for _, n := range t.worker.run.info.Nodes {
 		if n != t.worker.run.info.Node {

@@ -10,8 +10,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// orderCases are about answers that must fit what came before: handles that are closed stay closed, lists go together, events come
-// once and in order, numbers rise.
+// orderCases returns the cases that check consistency across calls: closed handles stay closed,
+// parallel lists match, events arrive once and in order, and sequence numbers increase.
 func orderCases() []Case {
 	return append(closedCases(),
 		answer("ids in the order of the names", func(t *T) *wire.CreateEnumExIn {
@@ -30,7 +30,7 @@ func orderCases() []Case {
 		refusal(5042, "unknown node", func(t *T) *wire.GetNetInterfaceIn {
 			return &wire.GetNetInterfaceIn{NodeName: "none", NetworkName: t.firstNetwork()}
 		}),
-		about1("its number rises with its state", &wire.AddNotifyGroupIn{}, func(t *T) {
+		customCase("its number rises with its state", &wire.AddNotifyGroupIn{}, func(t *T) {
 			port, g := t.port(), t.group()
 			number := func() uint32 {
 				return ask[wire.AddNotifyGroupOut](t, &wire.AddNotifyGroupIn{Notify: port, Group: g, Filter: groupState, NotifyKey: notifyKey}).StateSequence
@@ -39,14 +39,15 @@ func orderCases() []Case {
 			t.online(r)
 			t.untilOnline(g)
 			if after := number(); after <= before {
-				t.Errorf("%d offline, and %d online", before, after)
+				t.Errorf("the state sequence did not increase: %d offline, %d online", before, after)
 			}
 		}),
-		about1("each event once, in order", &wire.GetNotifyV2In{}, (*T).eventsInOrder),
+		customCase("each event once, in order", &wire.GetNotifyV2In{}, (*T).eventsInOrder),
 	)
 }
 
-// eventsInOrder changes a property three times. Another port, which is asked first, says when all of it has come.
+// eventsInOrder changes a property three times and checks the events. It first waits on a second
+// port, to know that all events have been delivered.
 func (t *T) eventsInOrder() {
 	g, port, other := t.group(), t.port2(), t.port2()
 	filter := wire.NotifyFilter{ObjectType: 2, FilterFlags: 2}
@@ -61,10 +62,10 @@ func (t *T) eventsInOrder() {
 	}
 	last := t.ofGroup(g, want[2])
 	last.Filter, last.BufferSize = filter, uint32(len(want[2]))
-	t.sees(other, wire.Notification{NotifyKey: notifyKey, Data: last})
+	t.wantEventV2(other, wire.Notification{NotifyKey: notifyKey, Data: last})
 	t.soon("third event", func() bool {
 		for _, n := range ask[wire.GetNotifyV2Out](t, &wire.GetNotifyV2In{Notify: port}).Notifications {
-			if bytes.Contains(n.Data.Buffer, sz("Description")) { // the server may note who owned the new group
+			if bytes.Contains(n.Data.Buffer, sz("Description")) { // skip events for other properties, such as the group's owner
 				got = append(got, n.Data.Buffer)
 			}
 		}
@@ -73,7 +74,7 @@ func (t *T) eventsInOrder() {
 	t.equal("the list of events", got, want)
 }
 
-// closedCases close handles of each kind twice.
+// closedCases returns the cases that close each kind of handle twice.
 func closedCases() []Case {
 	var list []Case
 	for _, m := range wire.Methods() {

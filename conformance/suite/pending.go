@@ -7,14 +7,15 @@ import (
 	"clusd/opnums/wire"
 )
 
-// stubborn is a resource that is online in a group and goes offline only by force, or when the time for it is over. It is ended with the case.
+// stubborn returns an online resource in g that goes offline only by force or after its pending
+// timeout. It is terminated when the case ends.
 func (t *T) stubborn(g wire.HGroup) wire.HRes {
-	const pendingTime = 20_000 // ms: what a run that was killed has left can be removed by the next one
+	const pendingTime = 20_000 // ms; bounded so that the next run can clean up after a killed one
 	script := t.worker.run.target.Script
 	t.need(script != "", "a script that does not go offline")
 	r := t.resOf(g, "Generic Script")
 	name := t.known[r].name
-	t.later(func(s *Session) error {
+	t.cleanup(func(s *Session) error {
 		out, err := s.call(&wire.OpenResourceIn{ResourceName: name})
 		if err == nil {
 			_, err = s.call(&wire.FailResourceIn{Resource: out.(*wire.OpenResourceOut).Resource})
@@ -30,7 +31,7 @@ func (t *T) stubborn(g wire.HGroup) wire.HRes {
 	return t.online(r)
 }
 
-// pending is a resource that stays on its way offline.
+// pending returns a resource that stays in the state OfflinePending.
 func (t *T) pending(g wire.HGroup) wire.HRes {
 	r := t.stubborn(g)
 	t.begin(&wire.OfflineResourceIn{Resource: r})
@@ -38,7 +39,8 @@ func (t *T) pending(g wire.HGroup) wire.HRes {
 	return r
 }
 
-// pendingRefusals are those of resources and groups that are on their way, and of nodes that groups are leaving.
+// pendingRefusals returns the cases for resources and groups in a pending state, and for nodes that
+// are being drained.
 func pendingRefusals() []Case {
 	const name = "pending"
 	r := func(t *T) wire.HRes { return t.pending(t.group()) }
@@ -53,7 +55,7 @@ func pendingRefusals() []Case {
 		g := t.group()
 		t.move(g, t.node(name))
 		t.stubborn(g)
-		node := t.resumes(name) // before the resource is ended, which would follow the group and be stubborn there
+		node := t.resumes(name) // registered last, so the node is resumed before the resource is terminated
 		t.begin(&wire.PauseNodeExIn{Node: node, Drain: 1})
 		return node
 	}
@@ -63,7 +65,7 @@ func pendingRefusals() []Case {
 			moving := t.stubborn(g)
 			t.begin(&wire.MoveGroupToNodeIn{Group: g, Node: to})
 			t.until(moving, resOfflinePending)
-			t.assign(moving, setPrivate, text("ScriptFilepath", t.worker.run.target.Script+".none")) // or it would be stubborn there, too
+			t.assign(moving, setPrivate, text("ScriptFilepath", t.worker.run.target.Script+".none")) // otherwise it would resist going offline on the new node too
 			return &wire.AddGroupToGroupSetDependencyIn{DependentGroup: g, ProviderGroupSet: set}
 		}),
 		refusal(5023, name, func(t *T) *wire.OnlineResourceIn { return &wire.OnlineResourceIn{Resource: r(t)} }),
@@ -82,13 +84,13 @@ func pendingRefusals() []Case {
 	))
 }
 
-// tooDeep is the case of a chain of resources that is as long as a server lets it be.
+// tooDeep returns the case that exceeds the maximum depth of a dependency chain.
 func tooDeep() Case {
-	const most = 100 // dependencies; the specification has no number
+	const limit = 100 // dependencies; the specification gives no limit
 	return refusal(5929, "on a hundred that depend on each other", func(t *T) *wire.CanResourceBeDependentIn {
 		g := t.group()
 		last := t.resIn(g)
-		for range most {
+		for range limit {
 			next := t.resIn(g)
 			t.do(&wire.AddResourceDependencyIn{Resource: next, DependsOn: last})
 			last = next

@@ -7,11 +7,11 @@ import (
 	"clusd/opnums/wire"
 )
 
-// What ports of version 1 are told of (CLUSTER_CHANGE, [MS-CMRP] 2.2.2.7).
+// Event bits of version 1 ports (CLUSTER_CHANGE, [MS-CMRP] 2.2.2.7).
 const (
 	nodeState      = 0x00000001
 	registryValue  = 0x00000040
-	registryBelow  = 0x00000080 // in filters: of all keys below, too
+	registryBelow  = 0x00000080 // in filters: include subkeys
 	resourceState  = 0x00000100
 	groupAdded     = 0x00004000
 	groupProperty  = 0x00008000
@@ -20,7 +20,7 @@ const (
 	networkState   = 0x00100000
 	interfaceState = 0x01000000
 	notifyKey      = 7
-	notAnySequence = 0xfffffff0 // of no object
+	notAnySequence = 0xfffffff0 // a state sequence that no object has
 )
 
 func (t *T) port() wire.HNotify { return ask[wire.CreateNotifyOut](t, &wire.CreateNotifyIn{}).Notify }
@@ -29,7 +29,7 @@ func (t *T) port2() wire.HNotify {
 	return ask[wire.CreateNotifyV2Out](t, &wire.CreateNotifyV2In{}).Notify
 }
 
-// told checks that a port has an event at once.
+// told checks the next event on a version 1 port.
 func (t *T) told(port wire.HNotify, filter uint32, name string) {
 	out := ask[wire.GetNotifyOut](t, &wire.GetNotifyIn{Notify: port, Timeout: 10_000})
 	t.equal("event", []any{out.NotifyKey, out.Filter, out.Name}, []any{uint32(notifyKey), filter, name})
@@ -85,10 +85,10 @@ func portCases() []Case {
 			t.equal("key", uint32(out.Notifications[0].NotifyKey), uint32(notifyKey))
 		}),
 		done("", func(t *T) *wire.AddNotifyResourceTypeV2In {
-			return &wire.AddNotifyResourceTypeV2In{Notify: t.port2(), Filter: 2, NotifyKey: notifyKey, TypeName: harmless, Version: 2}
+			return &wire.AddNotifyResourceTypeV2In{Notify: t.port2(), Filter: 2, NotifyKey: notifyKey, TypeName: genericApp, Version: 2}
 		}),
 		refusal(87, "unknown flags", func(t *T) *wire.AddNotifyResourceTypeV2In {
-			return &wire.AddNotifyResourceTypeV2In{Notify: t.port2(), Filter: 1 << 40, TypeName: harmless, Version: 2}
+			return &wire.AddNotifyResourceTypeV2In{Notify: t.port2(), Filter: 1 << 40, TypeName: genericApp, Version: 2}
 		}),
 		answer("a property", func(t *T) *wire.GetNotifyAsyncIn {
 			port, g := t.port(), t.group()
@@ -101,7 +101,8 @@ func portCases() []Case {
 	)
 }
 
-// filterCases are those of AddNotify and ReAddNotify. The latter queue an event at once when the object has gone on.
+// filterCases returns the cases for the AddNotify and ReAddNotify methods. ReAddNotify queues an
+// event immediately if the object's state sequence has changed.
 func filterCases() []Case {
 	name := func(t *T, h any) string { return t.known[h].name }
 	return []Case{
@@ -173,14 +174,14 @@ func filterCases() []Case {
 	}
 }
 
-// about1 is a case of the method of a request that is written out.
-func about1(name string, in any, run func(t *T)) Case {
+// customCase builds a case with its own Run function, for the method that takes the request in.
+func customCase(name string, in any, run func(t *T)) Case {
 	c := about(of(in), name)
 	c.Run = run
 	return c
 }
 
-// unblocked is a case of a call that waits for a port until UnblockGetNotifyCall ends it.
+// unblocked builds a case in which UnblockGetNotifyCall ends a call that waits on a port.
 func unblocked[In any](open func(*T) wire.HNotify, wait func(wire.HNotify) *In) Case {
 	c := refusal(1, "unblocked while it waits", func(*T) *In { return nil })
 	c.Run = func(t *T) {
@@ -190,7 +191,8 @@ func unblocked[In any](open func(*T) wire.HNotify, wait func(wire.HNotify) *In) 
 	return c
 }
 
-// ended checks how a call ends that waits. What ends it is repeated, since nobody can see when the call has begun to wait.
+// ended starts a blocking call, ends it by calling end, and checks its status. end is called
+// repeatedly, because the client cannot tell when the call has started to wait.
 func (t *T) ended(in any, end func(), want Status) {
 	id, err := t.start(in)
 	if err != nil {
@@ -206,8 +208,9 @@ func (t *T) ended(in any, end func(), want Status) {
 	}
 }
 
-// closed is a case of a call that waits for a port, which is closed. When it was closed before the call came to it, that is a fault, and
-// tried again with more time for the call: a busy server takes the short one first again and again.
+// closed builds a case in which a port is closed while a call waits on it. If the close overtakes
+// the call, the call gets an RPC fault. The case then retries with a longer head start, because a
+// busy server may repeatedly handle the close first.
 func closed[In any](request func(t *T) (wait *In, closer any)) Case {
 	c := refusal(259, "closed while it waits", func(*T) *In { return nil })
 	c.Run = func(t *T) { closing(t, request) }

@@ -8,7 +8,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// about fills a case with what follows from the type of its request.
+// about returns a case with the fields that follow from its method.
 func about(m *wire.Method, name string) Case {
 	return Case{
 		Name: name, Kind: Method, About: strings.TrimPrefix(m.API, "Api"), opnum: int(m.Opnum), Only: m.Only,
@@ -16,7 +16,7 @@ func about(m *wire.Method, name string) Case {
 	}
 }
 
-// answer is a case of a request that must succeed. check says what must be true of the answer; nil: nothing else.
+// answer builds a case for a request that must succeed. check, if not nil, verifies the response.
 func answer[In, Out any](name string, request func(t *T) *In, check func(t *T, in *In, out *Out)) Case {
 	m := methods[reflect.TypeFor[In]()]
 	if m == nil || reflect.TypeOf(m.Out) != reflect.TypeFor[Out]() {
@@ -34,7 +34,7 @@ func answer[In, Out any](name string, request func(t *T) *In, check func(t *T, i
 	return c
 }
 
-// done is an answer that says nothing but that it is done.
+// done builds a case for a request that must succeed, without checking the response.
 func done[In any](name string, request func(t *T) *In) Case {
 	c := about(methods[reflect.TypeFor[In]()], name)
 	c.both = true
@@ -42,7 +42,7 @@ func done[In any](name string, request func(t *T) *In) Case {
 	return c
 }
 
-// refusal is a case of a request that must be refused with a code.
+// refusal builds a case for a request that must fail with the given status.
 func refusal[In any](code Status, name string, request func(t *T) *In) Case {
 	c := about(methods[reflect.TypeFor[In]()], fmt.Sprintf("%s: %d", name, code))
 	c.codes = []Status{code}
@@ -50,7 +50,7 @@ func refusal[In any](code Status, name string, request func(t *T) *In) Case {
 	return c
 }
 
-// in3 has a case played in version 3 only, where the versions differ; in2 in version 2.
+// in3 restricts a case to protocol version 3, and in2 restricts it to version 2.
 func in3(c Case) Case { c.Only = 3; return c }
 
 func in2(c Case) Case {
@@ -58,5 +58,5 @@ func in2(c Case) Case {
 	return c
 }
 
-// alone has a case played when no other is.
+// alone marks a case that must not run concurrently with others.
 func alone(c Case) Case { c.Alone = true; return c }

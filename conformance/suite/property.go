@@ -13,15 +13,15 @@ import (
 	"clusd/opnums/proplist"
 )
 
-// propertyTable lists the properties of all objects with their formats, bounds and defaults: the common ones and, with the
-// resource type they belong to, the private ones.
+// propertyTable lists the properties of all objects with their formats, bounds and defaults. Rows
+// for private properties also name the resource type.
 //
 //go:embed spec/properties.csv
 var propertyTable string
 
 // property is a row of propertyTable.
 type property struct {
-	object, kind, name string // kind is the resource type of a private one
+	object, kind, name string // kind is the resource type of a private property
 	syntax             proplist.Syntax
 	readOnly           bool
 	min, max           uint32
@@ -62,24 +62,25 @@ const (
 	validatePrivate = 0x89
 )
 
-// propertyCases has the server judge values at and beyond the bounds, and of a format that is wrong, which changes nothing: one case for
-// each common property that can be set, one for those of an object that cannot, and one for the private ones of each resource type.
+// propertyCases returns cases that validate values at and beyond the bounds, and values of the
+// wrong format. Validation changes nothing. There is one case per writable common property, one per
+// object for its read-only properties, and one per resource type for its private properties.
 func propertyCases() []Case {
 	var list []Case
 	private, fixed := map[string][]property{}, map[string][]property{}
 	for _, p := range properties() {
 		switch bounded := p.syntax == proplist.SyntaxDWord && (p.min > 0 || p.max < math.MaxUint32); {
-		case p.object == "groupset" && bounded && !p.readOnly: // sets have no code that judges without setting
+		case p.object == "groupset" && bounded && !p.readOnly: // group sets have no validate code, so set the value
 			list = append(list, Case{
-				Name: "bounds", Kind: Property, About: p.object + "." + p.name, Spec: "3.1.1.9", Alone: p.name == "IsGlobal", // all groups wait for those
-				Run: func(t *T) { t.judged(t.set(), setCommon, p) },
+				Name: "bounds", Kind: Property, About: p.object + "." + p.name, Spec: "3.1.1.9", Alone: p.name == "IsGlobal", // every group waits for a global set
+				Run: func(t *T) { t.checkBounds(t.set(), setCommon, p) },
 			})
 		case p.object == "groupset":
 		case p.kind == "" && p.readOnly:
 			fixed[p.object] = append(fixed[p.object], p)
 		case p.kind == "":
 			list = append(list, Case{Name: "bounds", Kind: Property, About: p.object + "." + p.name, Spec: "3.1.1.9", Run: func(t *T) {
-				t.judged(t.sample(p.object), validateCommon, p)
+				t.checkBounds(t.sample(p.object), validateCommon, p)
 			}})
 		case bounded && !p.readOnly:
 			private[p.kind] = append(private[p.kind], p)
@@ -88,7 +89,7 @@ func propertyCases() []Case {
 	for _, object := range slices.Sorted(maps.Keys(fixed)) {
 		list = append(list, Case{Name: "cannot be set", Kind: Property, About: object + ", read-only", Spec: "3.1.1.9", Run: func(t *T) {
 			for _, p := range fixed[object] {
-				t.judges(t.sample(object), validateCommon, proplist.One(p.name, p.syntax, p.values()[0]), 87)
+				t.checkValue(t.sample(object), validateCommon, proplist.One(p.name, p.syntax, p.values()[0]), 87)
 			}
 		}})
 	}
@@ -96,40 +97,41 @@ func propertyCases() []Case {
 		list = append(list, Case{Name: "bounds", Kind: Property, About: kind, Spec: "3.1.1.9", Run: func(t *T) {
 			r := t.resOf(t.group(), t.kind(kind))
 			for _, p := range private[kind] {
-				t.judged(r, validatePrivate, p)
+				t.checkBounds(r, validatePrivate, p)
 			}
 		}})
 	}
 	return list
 }
 
-// judged has values of a property judged by one of the control codes for that.
-func (t *T) judged(on any, function uint32, p property) {
+// checkBounds sends valid and invalid values of a property with the given control function.
+func (t *T) checkBounds(on any, function uint32, p property) {
 	for _, value := range p.values() {
-		t.judges(on, function, proplist.One(p.name, p.syntax, value))
+		t.checkValue(on, function, proplist.One(p.name, p.syntax, value))
 	}
 	if p.syntax != proplist.SyntaxDWord {
-		t.judges(on, function, proplist.One(p.name, proplist.SyntaxDWord, dword(1)), 87, 13)
+		t.checkValue(on, function, proplist.One(p.name, proplist.SyntaxDWord, dword(1)), 87, 13)
 		return
 	}
-	t.judges(on, function, text(p.name, "1"), 87, 13)
+	t.checkValue(on, function, text(p.name, "1"), 87, 13)
 	if p.min > 0 {
-		t.judges(on, function, proplist.One(p.name, p.syntax, dword(p.min-1)), 87)
+		t.checkValue(on, function, proplist.One(p.name, p.syntax, dword(p.min-1)), 87)
 	}
 	if p.max < math.MaxUint32 {
-		t.judges(on, function, proplist.One(p.name, p.syntax, dword(p.max+1)), 87)
+		t.checkValue(on, function, proplist.One(p.name, p.syntax, dword(p.max+1)), 87)
 	}
 }
 
-// values are the least and the greatest that a property can have; there is no greatest string, only a long one.
+// values returns the minimum and maximum values of a property. For strings, which have no maximum,
+// it returns a long one.
 func (p *property) values() [][]byte {
 	long := strings.Repeat("x", 1000)
-	if p.name == "PreferredSite" || p.name == "FaultDomainId" { // it names something that must be there
+	if p.name == "PreferredSite" || p.name == "FaultDomainId" { // the value must name something that exists
 		long = ""
 	}
 	switch p.syntax { //nolint:exhaustive // the others are strings
 	case proplist.SyntaxDWord:
-		if p.name == "MaintenanceMode" { // a control code sets it; whether the property does, too, is for the disk's type to say
+		if p.name == "MaintenanceMode" { // set by a control code; the disk type decides if the property can set it
 			return [][]byte{dword(0)}
 		}
 		return [][]byte{dword(p.min), dword(p.max)}
@@ -143,8 +145,8 @@ func (p *property) values() [][]byte {
 	return [][]byte{sz(""), sz(long)}
 }
 
-// judges checks what comes of the judgement of a property: success, or one of some codes.
-func (t *T) judges(on any, function uint32, p proplist.Property, codes ...Status) {
+// checkValue sends one property value. It expects one of codes, or success if codes is empty.
+func (t *T) checkValue(on any, function uint32, p proplist.Property, codes ...Status) {
 	_, err := t.control(on, objectOf(on)<<24|function, proplist.Append(nil, []proplist.Property{p}), 0)
 	var s Status
 	switch {
@@ -155,17 +157,17 @@ func (t *T) judges(on any, function uint32, p proplist.Property, codes ...Status
 	}
 }
 
-// number is a list of one property with a number.
+// number encodes a property list with one DWORD property.
 func number(name string, value uint32) []byte {
 	return proplist.Append(nil, []proplist.Property{proplist.One(name, proplist.SyntaxDWord, binary.LittleEndian.AppendUint32(nil, value))})
 }
 
-// text is a property that is a string.
+// text returns a string property.
 func text(name, value string) proplist.Property {
 	return proplist.One(name, proplist.SyntaxSZ, proplist.AppendText(nil, value))
 }
 
-// valueOf reads a property that an object must have with one of the control codes that list them.
+// valueOf reads a property with the given control function. The case fails if it is missing.
 func (t *T) valueOf(on any, function uint32, name string) []byte {
 	b := t.property(on, function, name)
 	if b == nil {
@@ -174,7 +176,7 @@ func (t *T) valueOf(on any, function uint32, name string) []byte {
 	return b
 }
 
-// property is valueOf for one that may not be there: nil.
+// property is like valueOf, but returns nil if the property is missing.
 func (t *T) property(on any, function uint32, name string) []byte {
 	out, err := t.control(on, objectOf(on)<<24|function, nil, 1<<16)
 	if err != nil {
@@ -192,7 +194,7 @@ func (t *T) property(on any, function uint32, name string) []byte {
 	return nil
 }
 
-// texts are the strings of a MULTI_SZ.
+// texts returns the strings of a MULTI_SZ.
 func texts(b []byte) (list []string) {
 	for {
 		s, n := proplist.Text(b)
@@ -206,7 +208,7 @@ func texts(b []byte) (list []string) {
 func (t *T) numberOf(on any, function uint32, name string) uint32 {
 	b := t.valueOf(on, function, name)
 	if len(b) != 4 {
-		t.Fatalf("property %s is % x, no number", name, b)
+		t.Fatalf("property %s is % x, not a number", name, b)
 	}
 	return binary.LittleEndian.Uint32(b)
 }

@@ -7,26 +7,26 @@ import (
 	"clusd/opnums/wire"
 )
 
-// refusalCases are those of codes that take a state of the cluster: a paused node, one that is down, groups at two nodes, types of which
-// there may be one resource.
+// refusalCases returns the cases for status codes that need a particular cluster state, such as a
+// paused or down node, groups on two nodes, or a resource type that allows only one instance.
 func refusalCases() []Case {
 	return slices.Concat(typeRefusals(), stateRefusals(), pausedRefusals(), downRefusals(), nodesRefusals(), pendingRefusals(), accountRefusals(), controlRefusals())
 }
 
-// kind is a resource type that the target must have.
+// kind returns name, or skips the case if the target lacks that resource type.
 func (t *T) kind(name string) string {
 	types, err := enumerate(t.Session, 2)
 	t.need(err == nil && slices.Contains(types, name), "the resource type "+name)
 	return name
 }
 
-// Types of which a cluster, and a group, may have one resource.
+// Resource types that allow only one instance per cluster and per group.
 const (
 	oneInCluster = "DHCP Service"
 	oneInGroup   = "File Server"
 )
 
-// crowded is a group with a resource of the type oneInGroup, and another such resource elsewhere.
+// crowded returns a resource of type oneInGroup, and another group that already has one.
 func (t *T) crowded() (wire.HRes, wire.HGroup) {
 	g, kind := t.group(), t.kind(oneInGroup)
 	t.resOf(g, kind)
@@ -42,7 +42,7 @@ func typeRefusals() []Case {
 		in := wire.CreateResourceIn{Group: t.group(), ResourceName: t.name("resource"), ResourceType: t.kind(oneInCluster)}
 		if _, err := t.call(&in); err == nil {
 			second(t)
-		} else if !same(err, Status(5940)) { // the target may have one, or another worker
+		} else if !same(err, Status(5940)) { // the target or another worker may already have one
 			t.Errorf("the first: %v", err)
 		}
 	}
@@ -74,7 +74,7 @@ func typeRefusals() []Case {
 	}
 }
 
-// failed is a resource that has failed and is not restarted.
+// failed returns a resource that has failed and will not be restarted.
 func (t *T) failed() wire.HRes {
 	r := t.runnable(t.group())
 	t.assign(r, setCommon, proplist.One("RestartAction", proplist.SyntaxDWord, dword(0)))
@@ -83,8 +83,9 @@ func (t *T) failed() wire.HRes {
 	return r
 }
 
-// repelled is an offline group that shall not be where it is: another one of its class is online there.
-func (t *T) repelled() wire.HGroup {
+// antiAffine returns an offline group whose node runs another group of the same anti-affinity
+// class.
+func (t *T) antiAffine() wire.HGroup {
 	class := proplist.One("AntiAffinityClassNames", proplist.SyntaxMultiSZ, multi(t.name("class")))
 	there, g := t.group(), t.withOne(false)
 	t.assign(there, setCommon, class)
@@ -93,7 +94,7 @@ func (t *T) repelled() wire.HGroup {
 	return g
 }
 
-// core is the group that has the name of the cluster. Nothing is done to it but what cannot succeed.
+// core returns the core cluster group. Cases send it only requests that must fail.
 func (t *T) core() wire.HGroup {
 	const coreCluster = 1
 	groups, err := enumerate(t.Session, 8)
@@ -102,14 +103,14 @@ func (t *T) core() wire.HGroup {
 	}
 	for _, name := range groups {
 		if isOurs(name) {
-			continue // and may go at any time
+			continue // another case may delete it at any time
 		}
 		g := ask[wire.OpenGroupOut](t, &wire.OpenGroupIn{GroupName: name}).Group
 		if t.numberOf(g, getROCommon, "GroupType") == coreCluster {
 			return g
 		}
 	}
-	t.need(false, "a group of the core")
+	t.need(false, "a core cluster group")
 	return wire.HGroup{}
 }
 
@@ -121,8 +122,8 @@ func stateRefusals() []Case {
 	return []Case{
 		in3(refusal(5038, "failed", func(t *T) *wire.OfflineResourceIn { return &wire.OfflineResourceIn{Resource: t.failed()} })),
 		refusal(5038, "failed", func(t *T) *wire.OfflineResourceExIn { return &wire.OfflineResourceExIn{Resource: t.failed()} }),
-		refusal(5071, "another of its class is there", func(t *T) *wire.OnlineGroupIn { return &wire.OnlineGroupIn{Group: t.repelled()} }),
-		refusal(5071, "another of its class is there", func(t *T) *wire.OnlineGroupExIn { return &wire.OnlineGroupExIn{Group: t.repelled()} }),
+		refusal(5071, "another of its class is there", func(t *T) *wire.OnlineGroupIn { return &wire.OnlineGroupIn{Group: t.antiAffine()} }),
+		refusal(5071, "another of its class is there", func(t *T) *wire.OnlineGroupExIn { return &wire.OnlineGroupExIn{Group: t.antiAffine()} }),
 		in3(refusal(5026, "of the core", func(t *T) *wire.DeleteGroupIn { return &wire.DeleteGroupIn{Group: t.core()} })),
 		refusal(5019, "both online", func(t *T) *wire.CanResourceBeDependentIn {
 			one, on := both(t)
@@ -157,10 +158,10 @@ func stateRefusals() []Case {
 	}
 }
 
-// single leaves a case out where there are nodes that groups could go to.
+// single skips the case unless the cluster has exactly one node.
 func (t *T) single() { t.need(t.worker.run.info.single(), "a single node") }
 
-// accepted is a case of a request that must succeed, at once or later.
+// accepted builds a case for a request that must succeed or return ERROR_IO_PENDING.
 func accepted[In any](name string, request func(t *T) *In) Case {
 	c := done(name, request)
 	c.codes = []Status{997}
@@ -200,7 +201,7 @@ func pausedRefusals() []Case {
 	}
 }
 
-// down is a node that is down.
+// down opens a node that is down, or skips the case if there is none.
 func (t *T) down() wire.HNode {
 	list := t.worker.run.info.Down
 	t.need(len(list) > 0, "a node that is down")
@@ -230,14 +231,14 @@ func downRefusals() []Case {
 	)
 }
 
-// nodesRefusals take a second node.
+// nodesRefusals returns the cases that need a second node.
 func nodesRefusals() []Case {
 	away := func(t *T) wire.HGroup {
 		to, g := t.elsewhere(), t.group()
 		t.move(g, to)
 		return g
 	}
-	barred := func(t *T) (wire.HRes, wire.HGroup) { // a resource that may not run where the group is
+	notAllowed := func(t *T) (wire.HRes, wire.HGroup) { // a resource that may not run where the group is
 		g, r := away(t), t.res()
 		t.do(&wire.RemoveResourceNodeIn{Resource: r, Node: t.elsewhere()})
 		return r, g
@@ -252,11 +253,11 @@ func nodesRefusals() []Case {
 			return &wire.ChangeResourceGroupExIn{Resource: t.running(), Group: g}
 		}),
 		in3(refusal(5015, "to a node that is no possible owner", func(t *T) *wire.ChangeResourceGroupIn {
-			r, g := barred(t)
+			r, g := notAllowed(t)
 			return &wire.ChangeResourceGroupIn{Resource: r, Group: g}
 		})),
 		refusal(5015, "to a node that is no possible owner", func(t *T) *wire.ChangeResourceGroupExIn {
-			r, g := barred(t)
+			r, g := notAllowed(t)
 			return &wire.ChangeResourceGroupExIn{Resource: r, Group: g}
 		}),
 		in2(refusal(5016, "to another node", func(t *T) *wire.ChangeResourceGroupIn {
@@ -285,17 +286,17 @@ func (t *T) takenNetwork() *wire.SetNetworkNameIn {
 	return &wire.SetNetworkNameIn{Network: t.network(), NetworkName: all[1]}
 }
 
-// accountRefusals are those of keys for an account that may only read.
+// accountRefusals returns the cases in which a read-only account tries to change keys.
 func accountRefusals() []Case {
 	denied := func(name string, in any, request func(t *T, root wire.HKey) any) Case {
-		c := in3(about1(name+": 5", in, func(t *T) {
+		c := in3(customCase(name+": 5", in, func(t *T) {
 			account := t.worker.run.target.Reader
-			t.need(account != nil, "an account that may only read")
+			t.need(account != nil, "a read-only account")
 			s, err := t.worker.session(t.ctx, *account, t.dialect)
 			if err != nil {
 				t.Fatalf("connect: %v", err)
 			}
-			root := askOn[wire.GetRootKeyOut](t, s, &wire.GetRootKeyIn{}).Key // which takes no right
+			root := askOn[wire.GetRootKeyOut](t, s, &wire.GetRootKeyIn{}).Key // requires no rights
 			if _, err := s.call(request(t, root)); !same(err, Status(5)) {
 				t.Errorf("%s, want status 5", outcome(err))
 			}

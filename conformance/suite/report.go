@@ -8,62 +8,63 @@ import (
 	"time"
 )
 
-// Report is what came of a run.
+// Report holds the results of a run.
 type Report struct {
 	Info    Info
 	Began   time.Time
 	Took    time.Duration
-	Results []Result // by kind, opnum and name
-	LeftOut []Result // cases for which the target lacks something
+	Results []Result // sorted by kind, opnum and name
+	LeftOut []Result // cases skipped because the target lacks a prerequisite
 }
 
-// Result is one case in one dialect.
+// Result is the outcome of one case in one dialect.
 type Result struct {
 	Case    Case
 	Dialect Dialect
-	Faults  []string // what the server does wrong; none: passed
-	Known   string   // why the server does it wrong, if that is known
-	Lacks   string   // what the case takes and the target has not: it was left out
+	Faults  []string // failure messages; empty if the case passed
+	Known   string   // the reason, if the failure is a known deviation
+	Lacks   string   // the missing prerequisite, if the case was skipped
 	Took    time.Duration
 }
 
-// Failed lists the results of cases that did not pass, but for those of which that is known.
+// Failed returns the results of the cases that failed, except known deviations.
 func (r *Report) Failed() []Result {
 	return slices.DeleteFunc(slices.Clone(r.Results), func(x Result) bool { return len(x.Faults) == 0 || x.Known != "" })
 }
 
-// sort puts results into the order of the cases.
+// sort orders the results by case.
 func (r *Report) sort() {
 	slices.SortStableFunc(r.Results, func(a, b Result) int {
 		return cmp.Or(compareCases(&a.Case, &b.Case), cmp.Compare(a.Case.ID(), b.Case.ID()), cmp.Compare(a.Dialect.String(), b.Dialect.String()))
 	})
 }
 
-// deviation is a fault that a case is known to find.
+// deviation is a known failure of a case, and the reason for it.
 type deviation struct{ fault, why string }
 
-// deviations has those of clusd, by Case.ID. A server that fails a case in another way fails it.
+// deviations returns clusd's known deviations by Case.ID. Any other failure of these cases still
+// counts as a failure.
 func deviations() map[string]deviation {
 	return map[string]deviation{
-		"CLUSTER_GET_CLUSTER_UTILIZATION: answer":  {"status 1, want success", "clusd does not sum up what its nodes have to spare"},
-		"CLUSTER_NODE_REPLACEMENT: done":           {"status 1, want status 87", "clusd has no way to replace a node but to evict it and have another one join"},
+		"CLUSTER_GET_CLUSTER_UTILIZATION: answer":  {"status 1, want success", "clusd does not report the spare capacity of its nodes"},
+		"CLUSTER_NODE_REPLACEMENT: done":           {"status 1, want status 87", "clusd cannot replace a node in one step; evict it and join another node"},
 		"NODE_SCALEOUTNODE_PLACEMENT_UPDATE: done": {"status 1, want status 13", "clusd has no cluster sets"},
 	}
 }
 
-// row is what the tables say of one method, control code, property, event or sequence.
+// row summarizes the results for one method, control code, property, event or sequence.
 type row struct {
 	Kind          Kind
 	Opnum         string // of a method
 	About         string
-	Versions      string // of the protocol, in which it was tried
+	Versions      string // protocol versions that were tested
 	Cases, Passed int    // in all dialects
 	LeftOut       int
 	opnum         int
 	three, two    bool
 }
 
-// rows sums results up, in their order.
+// rows returns the summary rows in report order.
 func (r *Report) rows() []row {
 	var list []row
 	at := func(c *Case) *row {
@@ -104,7 +105,7 @@ func (r *Report) rows() []row {
 	return list
 }
 
-// lacks sums up why cases were left out: what the target lacks, and how many cases take it.
+// lacks lists each missing prerequisite with the number of cases that it caused to be skipped.
 func (r *Report) lacks() []string {
 	count := map[string]int{}
 	for _, x := range r.LeftOut {
@@ -118,7 +119,7 @@ func (r *Report) lacks() []string {
 	return list
 }
 
-// known lists what the server is known to do otherwise, and why.
+// known lists the known deviations that occurred, with their reasons.
 func (r *Report) known() []string {
 	var list []string
 	for _, x := range r.Results {
@@ -129,7 +130,7 @@ func (r *Report) known() []string {
 	return list
 }
 
-// summary is the result in one line.
+// summary returns a one-line summary.
 func (r *Report) summary() string {
 	known := len(r.known())
 	return fmt.Sprintf("%d of %d passed, %d known to differ, %d left out", len(r.Results)-len(r.Failed())-known, len(r.Results), known, len(r.LeftOut))

@@ -32,18 +32,18 @@ func resourceCases() []Case {
 		}),
 
 		answer("new", func(t *T) *wire.CreateResourceIn {
-			return &wire.CreateResourceIn{Group: t.group(), ResourceName: t.name("resource"), ResourceType: harmless}
+			return &wire.CreateResourceIn{Group: t.group(), ResourceName: t.name("resource"), ResourceType: genericApp}
 		}, func(t *T, in *wire.CreateResourceIn, out *wire.CreateResourceOut) {
 			state := ask[wire.GetResourceStateOut](t, &wire.GetResourceStateIn{Resource: out.Resource})
 			t.equal("state", state.State, resOffline)
 			t.equal("group", state.GroupName, t.known[in.Group].name)
 		}),
 		refusal(87, "unknown flags", func(t *T) *wire.CreateResourceIn {
-			return &wire.CreateResourceIn{Group: t.group(), ResourceName: t.name("resource"), ResourceType: harmless, Flags: 2}
+			return &wire.CreateResourceIn{Group: t.group(), ResourceName: t.name("resource"), ResourceType: genericApp, Flags: 2}
 		}),
 		refusal(5010, "the name of another", func(t *T) *wire.CreateResourceIn {
 			g := t.group()
-			return &wire.CreateResourceIn{Group: g, ResourceName: t.known[t.resIn(g)].name, ResourceType: harmless}
+			return &wire.CreateResourceIn{Group: g, ResourceName: t.known[t.resIn(g)].name, ResourceType: genericApp}
 		}),
 		done("", func(t *T) *wire.DeleteResourceIn { return &wire.DeleteResourceIn{Resource: t.res()} }),
 		refusal(5001, "another depends on it", func(t *T) *wire.DeleteResourceIn {
@@ -74,11 +74,11 @@ func resourceCases() []Case {
 		}),
 		answer("", func(t *T) *wire.GetResourceIDIn { return &wire.GetResourceIDIn{Resource: t.res()} },
 			func(t *T, _ *wire.GetResourceIDIn, out *wire.GetResourceIDOut) {
-				t.equal("octets of the id", len(out.ID), 36)
+				t.equal("length of the ID", len(out.ID), 36)
 			}),
 		answer("", func(t *T) *wire.GetResourceTypeIn { return &wire.GetResourceTypeIn{Resource: t.res()} },
 			func(t *T, _ *wire.GetResourceTypeIn, out *wire.GetResourceTypeOut) {
-				t.equal("type", out.ResourceType, harmless)
+				t.equal("type", out.ResourceType, genericApp)
 			}),
 
 		done("online", func(t *T) *wire.FailResourceIn { return &wire.FailResourceIn{Resource: t.running()} }),
@@ -111,7 +111,7 @@ func resourceCases() []Case {
 		}, func(t *T, _ *wire.CreateResourceEnumIn, out *wire.CreateResourceEnumOut) {
 			for _, e := range out.List.Entries {
 				if strings.HasPrefix(e.Name, Prefix) {
-					t.equal("octets of the id of "+e.Name, len(e.ID), 36)
+					t.equal("length of the ID of "+e.Name, len(e.ID), 36)
 					return
 				}
 			}
@@ -123,7 +123,7 @@ func resourceCases() []Case {
 // opened checks that a handle is not null.
 func (t *T) opened(h any) { t.equal("a null handle", nullHandle(h), false) }
 
-// goes is a case of a method that brings a resource into a state, at once or later.
+// goes builds a case for a method that brings a resource to a state, synchronously or not.
 func goes[In any](state uint32, request func(t *T) *In, of func(*In) wire.HRes) Case {
 	c := done("", request)
 	c.codes = []Status{997}
@@ -135,7 +135,8 @@ func goes[In any](state uint32, request func(t *T) *In, of func(*In) wire.HRes) 
 	return c
 }
 
-// restart is the case of a resource that is online before, too: the time of its last change tells whether something was done.
+// restart returns the case for RestartResource. The resource is online before and after, so the
+// case checks the time of its last state change.
 func restart() Case {
 	c := done("", func(t *T) *wire.RestartResourceIn { return &wire.RestartResourceIn{Resource: t.running()} })
 	c.codes = []Status{997}

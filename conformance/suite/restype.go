@@ -7,17 +7,17 @@ import (
 	"clusd/opnums/wire"
 )
 
-// aType makes a resource type without a handler, and gives its name.
+// aType creates a resource type without an implementation and returns its name.
 func (t *T) aType() string {
 	name := t.typeName()
 	t.do(&wire.CreateResourceTypeIn{TypeName: name, DisplayName: "Conformance", DLLName: "none.dll", LooksAlive: 5000, IsAlive: 60000})
 	return name
 }
 
-// typeName is the name of a type that the case is about to make.
+// typeName returns a new resource type name and arranges to remove that type when the case ends.
 func (t *T) typeName() string {
 	name := t.name("type")
-	t.later(func(s *Session) error { return removeType(s, name) })
+	t.cleanup(func(s *Session) error { return removeType(s, name) })
 	return name
 }
 
@@ -37,14 +37,14 @@ func typeCases() []Case {
 			types, err := enumerate(t.Session, 2)
 			t.equal("it is listed", err == nil && slices.Contains(types, in.TypeName), true)
 		}),
-		refused("there already", func(t *T) *wire.CreateResourceTypeIn { return &wire.CreateResourceTypeIn{TypeName: harmless} }, 183, 5010),
+		refused("there already", func(t *T) *wire.CreateResourceTypeIn { return &wire.CreateResourceTypeIn{TypeName: genericApp} }, 183, 5010),
 		done("", func(t *T) *wire.DeleteResourceTypeIn { return &wire.DeleteResourceTypeIn{TypeName: t.aType()} }),
 		refusal(145, "there are resources", func(t *T) *wire.DeleteResourceTypeIn {
 			name := t.aType()
 			t.resOf(t.group(), name)
 			return &wire.DeleteResourceTypeIn{TypeName: name}
 		}),
-		answer("nodes", func(*T) *wire.CreateResTypeEnumIn { return &wire.CreateResTypeEnumIn{TypeName: harmless, Type: 1} },
+		answer("nodes", func(*T) *wire.CreateResTypeEnumIn { return &wire.CreateResTypeEnumIn{TypeName: genericApp, Type: 1} },
 			func(t *T, _ *wire.CreateResTypeEnumIn, out *wire.CreateResTypeEnumOut) {
 				t.equal("the node is among them", slices.Contains(names(out.Enum), t.worker.run.info.Node), true)
 			}),
@@ -54,7 +54,7 @@ func typeCases() []Case {
 	}
 }
 
-// refused is a refusal for which the specification has more than one code.
+// refused is like refusal, for a request for which the specification allows several status codes.
 func refused[In any](name string, request func(t *T) *In, codes ...Status) Case {
 	c := refusal(codes[0], name, request)
 	c.codes = codes

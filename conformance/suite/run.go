@@ -14,61 +14,63 @@ import (
 	"clusd/opnums/wire"
 )
 
-// Target is the server under test, and who may ask it.
+// Target describes the server under test and the accounts to use.
 type Target struct {
 	Host    string   // name or address, with the port of the endpoint mapper if that is not 135
-	Admin   Account  // has all rights
-	Reader  *Account // may read; nil: there is none
-	Nobody  *Account // may log on and has no rights; nil: there is none
-	Spare   *Spare   // a node that may go for some time; nil: all are needed
-	Program string   // command line of a program that runs until it is ended, there on each node; "": resources stay offline
-	Script  string   // path of one for a Generic Script, there on each node, that comes online and does not end when told to go offline; "": none
+	Admin   Account  // an account with full access
+	Reader  *Account // a read-only account; optional
+	Nobody  *Account // an account that can log on but has no rights; optional
+	Spare   *Spare   // a node that may be stopped and evicted; optional
+	Program string   // long-running command that exists on every node; if empty, resources stay offline
+	Script  string   // Generic Script on every node that comes online but hangs when taken offline; optional
 
-	// Adapter has something done with an adapter of a node, on a network of its own: "add", "cut", which takes the link from it, or "remove",
-	// which may come again. nil: networks stay as they are.
+	// Adapter manipulates a node's adapter on a dedicated network. The verb is "add", "cut" (take
+	// its link down) or "remove", which may be repeated. If Adapter is nil, networks are not
+	// changed.
 	Adapter func(ctx context.Context, verb string) error
-	// Upgrade is a resource type of a third party and the path of its program on the node that is asked; "": there is none.
+	// Upgrade names a third-party resource type and the path of its binary on the node under test.
+	// It is optional.
 	Upgrade struct{ Type, Program string }
 
-	Patience time.Duration // for each call, and for what the server does in the background; 0: 30 s
+	Patience time.Duration // timeout for each call and each background operation; default 30 s
 }
 
-// Options say what is played and how.
+// Options selects the cases and controls how they run.
 type Options struct {
-	Match    *regexp.Regexp // on Case.ID; nil: all
-	Dialects []Dialect      // nil: all that the server speaks
-	Workers  int            // cases played at the same time; 0: 8
-	Force    bool           // no other run is under way: remove what an earlier one has left
+	Match    *regexp.Regexp // matched against Case.ID; nil selects all cases
+	Dialects []Dialect      // nil selects all dialects that the server supports
+	Workers  int            // number of concurrent cases; default 8
+	Force    bool           // assume that no other run is in progress, and clean up after an earlier one
 	Progress func(done, of int, r *Result)
 }
 
-// Info is what a target says of itself.
+// Info is what a target reports about itself.
 type Info struct {
 	Cluster, Node        string
 	Version              string
-	Nodes                []string // that are up
+	Nodes                []string // nodes that are up
 	Down                 []string
-	Paused               []string // or joining: cases leave them alone
+	Paused               []string // paused or joining nodes; cases do not touch them
 	Networks, Interfaces []string
 	Dialects             []Dialect
 }
 
 // runner is one run of the suite.
 type runner struct {
-	target Target
-	opts   Options
-	info   *Info
-	was    note
-	outing *outing // nil: the target has no spare node, or it has not gone yet
+	target     Target
+	opts       Options
+	info       *Info
+	was        claimRecord
+	spareState *spareState // nil without a spare node, or before it is stopped
 }
 
-// job is a case to be played in a dialect.
+// job is a case to run in one dialect.
 type job struct {
 	c *Case
 	d Dialect
 }
 
-// Look asks a target what it is.
+// Look queries a target for its identity, objects and supported dialects.
 func Look(ctx context.Context, target Target) (*Info, error) {
 	s, err := dial(ctx, &target, target.Admin, Dialect{Version: 3})
 	if err != nil {
@@ -90,7 +92,7 @@ func Look(ctx context.Context, target Target) (*Info, error) {
 	return info, info.read(s)
 }
 
-// read asks for names and for what there is.
+// read fills i with the cluster's names, version, nodes, networks and interfaces.
 func (i *Info) read(s *Session) error {
 	out, err := s.call(&wire.GetClusterNameIn{})
 	if err != nil {
@@ -105,7 +107,7 @@ func (i *Info) read(s *Session) error {
 	i.Version = fmt.Sprintf("%s %d.%d.%d", v.VendorID, v.MajorVersion, v.MinorVersion, v.BuildNumber)
 	for kind, list := range map[uint32]*[]string{1: &i.Nodes, 0x10: &i.Networks, 0x20: &i.Interfaces} {
 		if *list, err = enumerate(s, kind); err != nil {
-			return fmt.Errorf("list what there is: %w", err)
+			return fmt.Errorf("list cluster objects: %w", err)
 		}
 	}
 	all := i.Nodes
@@ -127,7 +129,7 @@ func (i *Info) read(s *Session) error {
 	return nil
 }
 
-// single tells whether groups have only one node.
+// single reports whether the cluster has exactly one node.
 func (i *Info) single() bool { return len(i.Nodes)+len(i.Down)+len(i.Paused) == 1 }
 
 // States of nodes ([MS-CMRP] 3.1.4.2.69).
@@ -149,7 +151,7 @@ func stateOfNode(s *Session, name string) (uint32, error) {
 	return state.(*wire.GetNodeStateOut).State, nil
 }
 
-// refresh asks again what there is.
+// refresh reloads r.info.
 func (r *runner) refresh(s *Session) error {
 	now := Info{Dialects: r.info.Dialects}
 	err := now.read(s)
@@ -172,8 +174,8 @@ func enumerate(s *Session, kind uint32) ([]string, error) {
 	return names, nil
 }
 
-// Run plays the cases. What the server does wrong is in the report. The error says that there is none, or that the run ended early or has left
-// something in the cluster.
+// Run runs the cases. Failures of the server are recorded in the report. A non-nil error means that
+// there is no report, that the run ended early, or that it could not clean up.
 func Run(ctx context.Context, target Target, opts Options) (*Report, error) {
 	info, err := Look(ctx, target)
 	if err != nil {
@@ -186,7 +188,7 @@ func Run(ctx context.Context, target Target, opts Options) (*Report, error) {
 		opts.Workers = 8
 	}
 	r := &runner{target: target, opts: opts, info: info}
-	before, err := r.enter(ctx)
+	before, err := r.acquire(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -197,9 +199,9 @@ func Run(ctx context.Context, target Target, opts Options) (*Report, error) {
 	var broken error
 	go func() {
 		defer close(results)
-		r.play(ctx, together, 1, opts.Workers, results)
-		r.play(ctx, alone, 0, 1, results)
-		broken = r.rest(ctx, &late, results)
+		r.execute(ctx, together, 1, opts.Workers, results)
+		r.execute(ctx, alone, 0, 1, results)
+		broken = r.executeLatePhases(ctx, &late, results)
 	}()
 	for result := range results {
 		if result.Lacks == "" {
@@ -213,10 +215,10 @@ func Run(ctx context.Context, target Target, opts Options) (*Report, error) {
 	}
 	report.Took = time.Since(report.Began)
 	report.sort()
-	return report, errors.Join(ctx.Err(), broken, r.leave(ctx, before))
+	return report, errors.Join(ctx.Err(), broken, r.release(ctx, before))
 }
 
-// inventory names all objects of a cluster and the keys below the root of its registry.
+// inventory lists all cluster objects and the keys directly under the registry root.
 func inventory(s *Session) ([]string, error) {
 	all, err := enumerate(s, 0x3f) // of all classes
 	for _, list := range []func(*Session) ([]string, error){listSets, listKeys} {
@@ -227,7 +229,8 @@ func inventory(s *Session) ([]string, error) {
 	return all, err
 }
 
-// plan picks the cases. In NDR64 a method has one refusal: they all look the same.
+// plan selects the jobs to run. In NDR64 it runs only one refusal per method, because all refusals
+// are encoded alike.
 func (r *runner) plan() (together, alone []job, late [phases][]job) {
 	refused := map[int]bool{}
 	for _, c := range Cases() {
@@ -253,17 +256,17 @@ func (r *runner) plan() (together, alone []job, late [phases][]job) {
 	return together, alone, late
 }
 
-// play plays cases on some workers, numbered from first, and returns when they are done.
-func (r *runner) play(ctx context.Context, jobs []job, first, workers int, results chan<- Result) {
+// execute runs jobs on a number of workers, numbered from first, and waits for them.
+func (r *runner) execute(ctx context.Context, jobs []job, first, workers int, results chan<- Result) {
 	queue := make(chan job)
 	var all sync.WaitGroup
 	for n := range workers {
 		all.Go(func() {
-			w := &worker{run: r, number: first + n, sessions: map[who]*Session{}, pools: map[*Session]*pool{}}
+			w := &worker{run: r, number: first + n, sessions: map[sessionKey]*Session{}, pools: map[*Session]*pool{}}
 			defer w.close()
 			for j := range queue {
 				if ctx.Err() == nil {
-					results <- w.play(context.WithoutCancel(ctx), j) // to its end, or it would leave what it has changed
+					results <- w.execute(context.WithoutCancel(ctx), j) // finish the case, so that it undoes its changes
 				}
 			}
 		})
@@ -278,37 +281,37 @@ func (r *runner) play(ctx context.Context, jobs []job, first, workers int, resul
 	all.Wait()
 }
 
-// who is a session's account and dialect.
-type who struct {
+// sessionKey identifies a session by account and dialect.
+type sessionKey struct {
 	account Account
 	dialect Dialect
 }
 
-// worker plays one case after the other on sessions that it keeps.
+// worker runs cases one at a time and reuses its sessions.
 type worker struct {
 	run      *runner
 	number   int
-	serial   int // names given out
-	sessions map[who]*Session
+	serial   int // counter for unique names
+	sessions map[sessionKey]*Session
 	pools    map[*Session]*pool
 }
 
-// pool has what the cases of a session share.
+// pool holds the objects that the cases of a session share.
 type pool struct {
-	stands map[standKey]reflect.Value
+	shared map[sharedKey]reflect.Value
 	known  map[any]object
 }
 
 func (w *worker) pool(s *Session) *pool {
 	p := w.pools[s]
 	if p == nil {
-		p = &pool{map[standKey]reflect.Value{}, map[any]object{}}
+		p = &pool{map[sharedKey]reflect.Value{}, map[any]object{}}
 		w.pools[s] = p
 	}
 	return p
 }
 
-// close ends the sessions. What their cases shared goes with the rest (sweep).
+// close closes the sessions. Their shared objects are removed later, by sweep.
 func (w *worker) close() {
 	for _, s := range w.sessions {
 		s.close()
@@ -316,18 +319,18 @@ func (w *worker) close() {
 }
 
 func (w *worker) session(ctx context.Context, a Account, d Dialect) (*Session, error) {
-	s := w.sessions[who{a, d}]
+	s := w.sessions[sessionKey{a, d}]
 	if s != nil {
 		return s, nil
 	}
 	s, err := dial(ctx, &w.run.target, a, d)
 	if err == nil {
-		w.sessions[who{a, d}] = s
+		w.sessions[sessionKey{a, d}] = s
 	}
 	return s, err
 }
 
-// drop forgets a session that may be of no use any more.
+// drop closes and forgets a session that may be broken.
 func (w *worker) drop(s *Session) {
 	s.close()
 	delete(w.pools, s)
@@ -338,8 +341,8 @@ func (w *worker) drop(s *Session) {
 	}
 }
 
-// play plays a case and removes what it has made.
-func (w *worker) play(ctx context.Context, j job) Result {
+// execute runs a case and removes the objects that it created.
+func (w *worker) execute(ctx context.Context, j job) Result {
 	began := time.Now()
 	result := Result{Case: *j.c, Dialect: j.d}
 	s, err := w.session(ctx, w.run.target.Admin, j.d)
@@ -350,7 +353,7 @@ func (w *worker) play(ctx context.Context, j job) Result {
 	t := &T{Session: s, ctx: ctx, worker: w, known: map[any]object{}}
 	t.run(j.c)
 	if len(t.faults) > 0 {
-		w.drop(s) // which may wait for an answer
+		w.drop(s) // a call may still be outstanding
 	}
 	if err := w.clean(ctx, t); err != nil {
 		t.Errorf("clean up: %v", err)
@@ -368,16 +371,16 @@ func (t *T) run(c *Case) {
 			s.close()
 		}
 		if x := recover(); x != nil && x != any(stop{}) {
-			t.Errorf("the answer is of no use: %v", x) // a list that is empty or not there, say
+			t.Errorf("unusable response: %v", x) // for example, an empty or missing list
 		}
 	}()
 	c.Run(t)
 }
 
-// clean removes what a case has made, the last first.
+// clean runs a case's cleanup functions in reverse order.
 func (w *worker) clean(ctx context.Context, t *T) error {
 	var errs []error
-	for range 2 { // what others depend on goes when these are gone
+	for range 2 { // a second pass removes objects that others depended on
 		if len(t.undo) == 0 {
 			return nil
 		}
@@ -395,13 +398,13 @@ func (w *worker) clean(ctx context.Context, t *T) error {
 		slices.Reverse(again)
 		t.undo = again
 		if slices.ContainsFunc(errs, func(err error) bool { return !errors.As(err, new(Status)) }) {
-			w.drop(janitor) // it may be lost
+			w.drop(janitor) // the connection may be broken
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// sweep removes all that has the name of something made here.
+// sweep removes all objects whose names start with Prefix.
 func sweep(s *Session) error {
 	for _, class := range []struct {
 		list   func(*Session) ([]string, error)
@@ -409,7 +412,7 @@ func sweep(s *Session) error {
 	}{
 		{func(s *Session) ([]string, error) { return enumerate(s, 8) }, removeGroup},
 		{listSets, removeSet},
-		{listSets, removeSet}, // those that others depended on
+		{listSets, removeSet}, // second pass, for sets that others depended on
 		{func(s *Session) ([]string, error) { return enumerate(s, 2) }, removeType},
 		{listKeys, removeKey},
 	} {

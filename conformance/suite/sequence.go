@@ -8,7 +8,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// sequenceCases are the sequences of calls that [MS-CMRP] describes for clients (3.2.4) and shows as examples (4).
+// sequenceCases returns the call sequences that [MS-CMRP] specifies for clients (3.2.4) or shows as
+// examples (4).
 func sequenceCases() []Case {
 	var list []Case
 	for _, s := range []struct {
@@ -28,31 +29,31 @@ func sequenceCases() []Case {
 	return list
 }
 
-// card is where a node can be reached on a network.
-type card struct {
+// nic holds a node's addresses on one network.
+type nic struct {
 	node, network string
 	addresses     []string
-	clients       bool // may use the network
+	clients       bool // clients may use the network
 }
 
-// nodeAddress is where a node can be reached from here.
+// nodeAddress returns an address at which this client can reach a node.
 func (t *T) nodeAddress(node string) string {
 	target := t.worker.run.target.Host
 	if node == t.worker.run.info.Node {
 		return target
 	}
-	var cards []card
+	var nics []nic
 	for _, name := range t.worker.run.info.Interfaces {
 		h := ask[wire.OpenNetInterfaceOut](t, &wire.OpenNetInterfaceIn{NetInterfaceName: name}).NetInterface
-		var c card
+		var c nic
 		c.node, _ = proplist.Text(t.valueOf(h, getROCommon, "Node"))
 		c.network, _ = proplist.Text(t.valueOf(h, getROCommon, "Network"))
 		c.addresses = slices.Concat(texts(t.valueOf(h, getROCommon, "IPv4Addresses")), texts(t.valueOf(h, getROCommon, "IPv6Addresses")))
 		c.clients = t.numberOf(ask[wire.OpenNetworkOut](t, &wire.OpenNetworkIn{NetworkName: c.network}).Network, getCommon, "Role")&2 != 0
-		cards = append(cards, c)
+		nics = append(nics, c)
 	}
 	here, _, _ := net.SplitHostPort(t.rpc.Conn().RemoteAddr().String())
-	address := reached(cards, here, node)
+	address := reached(nics, here, node)
 	t.need(address != "", "an address of "+node+" for clients")
 	if _, mapper, err := net.SplitHostPort(target); err == nil {
 		return net.JoinHostPort(address, mapper)
@@ -60,16 +61,17 @@ func (t *T) nodeAddress(node string) string {
 	return address
 }
 
-// reached picks an address of a node on the network on which another node was reached; if that is not known, on one for clients.
-func reached(cards []card, address, node string) string {
+// reached returns an address of node on the same network as address. If there is none, it returns
+// one on a network that is open to clients.
+func reached(nics []nic, address, node string) string {
 	var network string
-	for _, c := range cards {
+	for _, c := range nics {
 		if slices.Contains(c.addresses, address) {
 			network = c.network
 		}
 	}
 	var other string
-	for _, c := range cards {
+	for _, c := range nics {
 		if c.node != node || len(c.addresses) == 0 {
 			continue
 		}
@@ -83,7 +85,8 @@ func reached(cards []card, address, node string) string {
 	return other
 }
 
-// at is another T at a node, with the same names and the same end.
+// at returns a copy of t that is connected to the given node. It shares t's known objects, and its
+// connection is closed when the case ends.
 func (t *T) at(node string) *T {
 	target := t.worker.run.target
 	target.Host = t.nodeAddress(node)
@@ -97,7 +100,7 @@ func (t *T) at(node string) *T {
 	return &other
 }
 
-// another is a node that is up and does not answer this session.
+// another returns the name of an up node other than the node under test.
 func (t *T) another() string {
 	h := t.elsewhere()
 	return t.known[h].name
@@ -115,11 +118,11 @@ func discover(t *T) {
 		}
 		name := ask[wire.GetClusterNameOut](t, &wire.GetClusterNameIn{})
 		there := askOn[wire.GetClusterNameOut](t, t.at(n).Session, &wire.GetClusterNameIn{})
-		t.equal("who answers", []string{there.ClusterName, there.NodeName}, []string{name.ClusterName, n})
+		t.equal("cluster and node name", []string{there.ClusterName, there.NodeName}, []string{name.ClusterName, n})
 	}
 }
 
-// registryEverywhere writes at one node and reads at another, at once.
+// registryEverywhere writes on one node and immediately reads on another.
 func registryEverywhere(t *T) {
 	there := t.at(t.another()).Session
 	key := t.key()
@@ -132,12 +135,13 @@ func registryEverywhere(t *T) {
 	}
 }
 
-// reconnect loses a connection and goes on at another node, as clients do: all that was open is opened there by its name, and ports
-// get their filters again with the last sequence numbers. What changed in between is told, and nothing else.
+// reconnect drops a connection and continues on another node, as clients do. It reopens the objects
+// by name and registers the filters again with the last sequence numbers. The server must report
+// only the changes that happened in between.
 func reconnect(t *T) {
 	there := t.at(t.another())
 	changed, quiet := t.group(), t.withOne(true)
-	t.untilOnline(quiet) // the server may note something of a new group later
+	t.untilOnline(quiet) // the server may still update a new group's state
 	lost := t.at(t.worker.run.info.Node)
 	port := askOn[wire.CreateNotifyOut](t, lost.Session, &wire.CreateNotifyIn{}).Notify
 	sequence := map[wire.HGroup]uint32{}
@@ -156,10 +160,11 @@ func reconnect(t *T) {
 		})
 	}
 	out := askOn[wire.GetNotifyOut](t, there.Session, &wire.GetNotifyIn{Notify: port})
-	t.equal("the first event is of", out.Name, t.known[changed].name)
+	t.equal("the object of the first event", out.Name, t.known[changed].name)
 }
 
-// queryPrivate finds a resource by its type, asks for the size of its private properties, and reads one.
+// queryPrivate finds a resource by its type, asks for the size of its private properties, and reads
+// one.
 func queryPrivate(t *T) {
 	const kind = "IP Address"
 	made := t.resOf(t.group(), kind)
@@ -171,7 +176,7 @@ func queryPrivate(t *T) {
 	for _, name := range names {
 		out, err := t.call(&wire.OpenResourceIn{ResourceName: name})
 		if same(err, Status(5007)) {
-			continue // of a case that has ended
+			continue // deleted by another case
 		}
 		if err != nil {
 			t.Fatalf("open %s: %v", name, err)
@@ -186,7 +191,7 @@ func queryPrivate(t *T) {
 			t.Fatalf("ask for the size: %s, want status 234", outcome(err))
 		}
 		if _, err = t.control(r, 1<<24|getPrivate, nil, size.Required); err != nil {
-			t.Fatalf("with room for the %d octets that it takes: %v", size.Required, err)
+			t.Fatalf("with a buffer of the required %d bytes: %v", size.Required, err)
 		}
 		t.equal("address", t.valueOf(r, getPrivate, "Address"), sz("10.1.2.3"))
 		t.do(&wire.CloseResourceIn{Resource: r})
@@ -206,7 +211,8 @@ func moveThere(t *T) {
 	})
 }
 
-// receiveEvents has a port with filters for groups and for a resource, and another client that causes events.
+// receiveEvents registers filters for groups and a resource, and checks the events, one of which a
+// second client causes.
 func receiveEvents(t *T) {
 	client := t.at(t.worker.run.info.Node)
 	g, doomed := t.group(), t.group()
@@ -233,7 +239,7 @@ func receiveEvents(t *T) {
 	})
 }
 
-// complexDependency is a service that takes its name and one of two disks.
+// complexDependency tests a service that depends on a name and on either of two disks.
 func complexDependency(t *T) {
 	g := t.group()
 	name, service := t.runnable(g), t.runnable(g)

@@ -18,13 +18,13 @@ import (
 	"clusd/opnums/wire"
 )
 
-// patience is Target.Patience where that is 0; only a server that fails is waited for so long.
-const patience = 30 * time.Second
+// timeout is the default of Target.Patience. Only a failing server makes the suite wait this long.
+const timeout = 30 * time.Second
 
-// Account is somebody who logs on with NTLM, in version 3 within SPNEGO.
+// Account holds NTLM credentials. Protocol version 3 uses NTLM inside SPNEGO.
 type Account struct{ User, Domain, Password string }
 
-// Dialect is a way to speak clusapi.
+// Dialect is a combination of clusapi version and transfer syntax.
 type Dialect struct {
 	Version uint16
 	Syntax  ndr.Syntax
@@ -44,13 +44,13 @@ type Status uint32
 
 func (s Status) Error() string { return "status " + strconv.Itoa(int(s)) }
 
-// Session is a sealed connection of one account in one dialect. Calls may overlap: see start.
+// Session is a sealed connection for one account and dialect. Calls may overlap; see start.
 type Session struct {
-	rpc      *msrpc.Client
-	dialect  Dialect
-	patience time.Duration
-	stub     []byte
-	early    map[uint32]answered // answers that came while another was waited for
+	rpc     *msrpc.Client
+	dialect Dialect
+	timeout time.Duration
+	stub    []byte
+	early   map[uint32]answered // responses that arrived while waiting for another
 }
 
 type answered struct {
@@ -58,12 +58,12 @@ type answered struct {
 	err  error
 }
 
-// ErrDialect says that a server does not speak a dialect.
-var ErrDialect = errors.New("the server does not offer it")
+// ErrDialect means that the server does not support a dialect.
+var ErrDialect = errors.New("the server does not support this dialect")
 
 // dial connects to a target as one of its accounts.
-func dial(ctx context.Context, target *Target, who Account, d Dialect) (*Session, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func dial(ctx context.Context, target *Target, account Account, d Dialect) (*Session, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	host, mapper := target.Host, "135"
 	if h, p, err := net.SplitHostPort(host); err == nil {
@@ -81,18 +81,18 @@ func dial(ctx context.Context, target *Target, who Account, d Dialect) (*Session
 	if err != nil {
 		return nil, err
 	}
-	defer context.AfterFunc(ctx, func() { _ = rpc.Close() })() // which ends what waits
+	defer context.AfterFunc(ctx, func() { _ = rpc.Close() })() // interrupts a blocked call
 	syntax := msrpc.SyntaxNDR
 	if d.Syntax == ndr.NDR64 {
 		syntax = msrpc.SyntaxNDR64
 	}
 	bind := msrpc.Bind{
 		Contexts: []msrpc.Context{{Abstract: iface, Transfer: []msrpc.SyntaxID{syntax}}},
-		Auth:     auth.NewSPNEGOClient(who.User, who.Domain, who.Password), // of which version 3 has to make use ([MS-CMRP] 2.1)
+		Auth:     auth.NewSPNEGOClient(account.User, account.Domain, account.Password), // required for version 3 ([MS-CMRP] 2.1)
 		AuthType: auth.TypeSPNEGO, Level: auth.LevelPrivacy, Flags: msrpc.PFCConcMpx,
 	}
 	if d.Version == 2 {
-		bind.Auth, bind.AuthType = auth.NewNTLMClient(who.User, who.Domain, who.Password), auth.TypeNTLM
+		bind.Auth, bind.AuthType = auth.NewNTLMClient(account.User, account.Domain, account.Password), auth.TypeNTLM
 	}
 	results, err := rpc.Bind(&bind)
 	if err == nil && (len(results) != 1 || results[0].Result != 0) {
@@ -101,12 +101,12 @@ func dial(ctx context.Context, target *Target, who Account, d Dialect) (*Session
 	if err != nil {
 		return nil, errors.Join(err, rpc.Close())
 	}
-	return &Session{rpc: rpc, dialect: d, patience: cmp.Or(target.Patience, patience), early: map[uint32]answered{}}, nil
+	return &Session{rpc: rpc, dialect: d, timeout: cmp.Or(target.Patience, timeout), early: map[uint32]answered{}}, nil
 }
 
 func (s *Session) close() { _ = s.rpc.Close() }
 
-// methods finds the methods of requests; version 2 has one with a struct of its own.
+// methods maps request types to methods. One method has a separate request type for version 2.
 var methods = func() map[reflect.Type]*wire.Method {
 	all := wire.Methods()
 	m := make(map[reflect.Type]*wire.Method, len(all))
@@ -116,11 +116,11 @@ var methods = func() map[reflect.Type]*wire.Method {
 	return m
 }()
 
-// of gives the method of a request, a pointer to its struct.
+// of returns the method for in, which is a pointer to a request struct.
 func of(in any) *wire.Method {
 	m := methods[reflect.TypeOf(in).Elem()]
 	if m == nil {
-		panic(fmt.Sprintf("suite: %T is no request", in))
+		panic(fmt.Sprintf("suite: %T is not a request", in))
 	}
 	return m
 }
@@ -134,14 +134,14 @@ func (s *Session) start(in any) (id uint32, err error) {
 }
 
 func (s *Session) send(opnum uint16, stub []byte) (uint32, error) {
-	if err := s.rpc.Conn().SetDeadline(time.Now().Add(s.patience)); err != nil {
+	if err := s.rpc.Conn().SetDeadline(time.Now().Add(s.timeout)); err != nil {
 		return 0, err
 	}
 	s.rpc.CallID++
 	return s.rpc.CallID, s.rpc.SendRequest(s.rpc.CallID, 0, opnum, nil, stub)
 }
 
-// wait gives the octets of an answer; the error is a fault, or the connection's.
+// wait returns the stub of a response. The error is an RPC fault or a connection error.
 func (s *Session) wait(id uint32) ([]byte, error) {
 	for {
 		if a, ok := s.early[id]; ok {
@@ -159,8 +159,8 @@ func (s *Session) wait(id uint32) ([]byte, error) {
 	}
 }
 
-// finish is wait for the answer to a request of a type: a pointer to the struct of the response. A status other than 0
-// is the error, beside the answer.
+// finish waits for a response and returns a pointer to the decoded struct. A non-zero status is
+// returned as the error, together with the response.
 func (s *Session) finish(id uint32, m *wire.Method) (any, error) {
 	stub, err := s.wait(id)
 	if err != nil {
@@ -172,10 +172,10 @@ func (s *Session) finish(id uint32, m *wire.Method) (any, error) {
 		return nil, fmt.Errorf("answer % x: %w", stub, err)
 	}
 	if n != len(stub) {
-		return nil, fmt.Errorf("answer % x: %d octets too many", stub, len(stub)-n)
+		return nil, fmt.Errorf("answer % x: %d trailing bytes", stub, len(stub)-n)
 	}
 	if f := out.Elem().FieldByName("RPCStatus"); f.IsValid() && f.Uint() != 0 {
-		return nil, fmt.Errorf("the answer says that the RPC runtime failed with %d", f.Uint())
+		return nil, fmt.Errorf("the response reports RPC status %d", f.Uint())
 	}
 	if code := out.Elem().FieldByName("Status").Uint(); code != 0 {
 		return out.Interface(), Status(code)
@@ -183,12 +183,13 @@ func (s *Session) finish(id uint32, m *wire.Method) (any, error) {
 	return out.Interface(), nil
 }
 
-// notReady is ERROR_CLUSTER_NODE_NOT_READY: nothing was done, and clients shall ask again ([MS-CMRP] 3.2.4.6).
+// notReady is ERROR_CLUSTER_NODE_NOT_READY. The call had no effect, and the client should retry
+// ([MS-CMRP] 3.2.4.6).
 const notReady = Status(5072)
 
-// call makes a call and waits for its answer.
+// call sends a request and waits for the response. It retries while the node is not ready.
 func (s *Session) call(in any) (any, error) {
-	for end := time.Now().Add(s.patience); ; time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(s.timeout); ; time.Sleep(20 * time.Millisecond) {
 		id, err := s.start(in)
 		if err != nil {
 			return nil, err

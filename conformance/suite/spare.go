@@ -12,25 +12,27 @@ import (
 	"clusd/opnums/wire"
 )
 
-// Spare is a node that the cluster can do without for some time. The run stops it, starts it, evicts it and has it join again.
+// Spare is a node that the cluster can do without for a while. The run stops it, starts it, evicts
+// it and joins it again.
 type Spare struct {
 	Node string
-	// Do carries out "stop", "start" or "join", which follows on an eviction and gives the node its old name.
+	// Do performs "stop", "start" or "join". A join follows an eviction and must reuse the node's
+	// old name.
 	Do func(ctx context.Context, verb string) error
 }
 
-// phase says when a case is played.
+// phase is the stage of a run in which a case runs.
 type phase uint8
 
 const (
 	anytime  phase = iota
 	absent         // while a node is down
-	evicting       // then: the case may evict the spare node, and has it join again
-	evicted        // after that: about handles and events of before
+	evicting       // next: a case may evict the spare node and join it again
+	evicted        // last: checks handles and events from before the eviction
 	phases
 )
 
-// during has cases played in a phase.
+// during assigns cases to a phase.
 func during(p phase, list ...Case) []Case {
 	for i := range list {
 		list[i].phase = p
@@ -38,73 +40,75 @@ func during(p phase, list ...Case) []Case {
 	return list
 }
 
-// outing is what there is from before the spare node went.
-type outing struct {
+// spareState holds the ports, IDs and handles captured before the spare node was stopped or
+// evicted.
+type spareState struct {
 	*Session
-	port  wire.HNotify            // is told what happens to nodes and what they have
-	seen  []wire.Notification     // by it
-	ones  map[string]wire.HNotify // ports of version 1, by event
-	id    string                  // of the node
-	cards map[string]string       // ids of the node's interfaces, by name
-	gone  map[Dialect]wire.HNode
+	port wire.HNotify            // receives the events of nodes and their interfaces
+	seen []wire.Notification     // events read from port
+	ones map[string]wire.HNotify // ports of version 1, by event
+	id   string                  // of the node
+	nics map[string]string       // ids of the node's interfaces, by name
+	gone map[Dialect]wire.HNode
 }
 
-// rest plays what is not for any time.
-func (r *runner) rest(ctx context.Context, late *[phases][]job, results chan<- Result) (err error) {
+// executeLatePhases runs the cases that need the spare node to be stopped or evicted.
+func (r *runner) executeLatePhases(ctx context.Context, late *[phases][]job, results chan<- Result) (err error) {
 	goes := r.target.Spare != nil && len(slices.Concat(late[:]...)) > 0
 	if goes {
-		if r.outing, err = r.watch(ctx); err != nil {
+		if r.spareState, err = r.watch(ctx); err != nil {
 			return fmt.Errorf("watch %s: %w", r.target.Spare.Node, err)
 		}
-		defer r.outing.close()
-		// Who ends a run early wants the node back, too.
-		if err = r.bring(context.WithoutCancel(ctx), "stop", false); err != nil {
-			return errors.Join(err, r.bring(context.WithoutCancel(ctx), "start", true))
+		defer r.spareState.close()
+		// Ignore cancellation, so that an interrupted run still restarts the node.
+		if err = r.controlSpare(context.WithoutCancel(ctx), "stop", false); err != nil {
+			return errors.Join(err, r.controlSpare(context.WithoutCancel(ctx), "start", true))
 		}
 	}
-	r.play(ctx, late[absent], 0, 1, results)
+	r.execute(ctx, late[absent], 0, 1, results)
 	if goes {
-		if err = r.bring(context.WithoutCancel(ctx), "start", true); err != nil {
+		if err = r.controlSpare(context.WithoutCancel(ctx), "start", true); err != nil {
 			return err
 		}
 	}
-	r.play(ctx, slices.Concat(late[evicting], late[evicted]), 0, 1, results) // by one worker, whose handles stay
+	r.execute(ctx, slices.Concat(late[evicting], late[evicted]), 0, 1, results) // one worker, so that handles stay valid across cases
 	return nil
 }
 
-// bring has something done with the spare node, and waits until the others say that it is up, or is not.
-func (r *runner) bring(ctx context.Context, verb string, wanted bool) error {
+// controlSpare calls Spare.Do and waits until the cluster reports the node as up (if wanted) or not
+// up.
+func (r *runner) controlSpare(ctx context.Context, verb string, wanted bool) error {
 	spare := r.target.Spare
 	if err := spare.Do(ctx, verb); err != nil {
 		return fmt.Errorf("%s %s: %w", verb, spare.Node, err)
 	}
 	up := func() bool {
-		state, err := stateOfNode(r.outing.Session, spare.Node)
+		state, err := stateOfNode(r.spareState.Session, spare.Node)
 		return err == nil && state == nodeUp
 	}
-	for end := time.Now().Add(r.outing.patience); up() != wanted; time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(r.spareState.timeout); up() != wanted; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) || ctx.Err() != nil {
-			return fmt.Errorf("%s %s: the cluster does not notice", verb, spare.Node)
+			return fmt.Errorf("%s %s: timed out waiting for the node's state to change", verb, spare.Node)
 		}
 	}
-	return r.refresh(r.outing.Session)
+	return r.refresh(r.spareState.Session)
 }
 
-// watch notes what the spare node has, and opens a port for what will happen to it.
-func (r *runner) watch(ctx context.Context) (*outing, error) {
+// watch records the IDs of the spare node and its interfaces, and opens ports for its events.
+func (r *runner) watch(ctx context.Context) (*spareState, error) {
 	s, err := dial(ctx, &r.target, r.target.Admin, Dialect{Version: 3})
 	if err != nil {
 		return nil, err
 	}
-	o := &outing{Session: s, ones: map[string]wire.HNotify{}, gone: map[Dialect]wire.HNode{}}
-	err = apart(ctx, s, func(t *T) {
+	o := &spareState{Session: s, ones: map[string]wire.HNotify{}, gone: map[Dialect]wire.HNode{}}
+	err = withoutCase(ctx, s, func(t *T) {
 		o.port = t.port2()
 		for _, e := range spareEvents() {
 			filter := wire.NotifyFilter{ObjectType: e.object, FilterFlags: e.flag}
 			t.do(&wire.AddNotifyV2In{Notify: o.port, Object: wire.HGeneric(t.cluster()), Filter: filter, NotifyKey: notifyKey, Version: 2})
 			o.ones[e.about] = t.portFor(&e)
 		}
-		o.id, o.cards = t.has(r.target.Spare.Node)
+		o.id, o.nics = t.has(r.target.Spare.Node)
 	})
 	if err != nil {
 		s.close()
@@ -113,8 +117,8 @@ func (r *runner) watch(ctx context.Context) (*outing, error) {
 	return o, nil
 }
 
-// apart does what is no case.
-func apart(ctx context.Context, s *Session, do func(t *T)) error {
+// withoutCase runs setup or cleanup code with a T, and returns its first failure.
+func withoutCase(ctx context.Context, s *Session, do func(t *T)) error {
 	t := &T{Session: s, ctx: ctx, known: map[any]object{}}
 	t.run(&Case{Run: do})
 	if len(t.faults) > 0 {
@@ -123,24 +127,24 @@ func apart(ctx context.Context, s *Session, do func(t *T)) error {
 	return nil
 }
 
-// has gives the id of a node, and those of its interfaces.
-func (t *T) has(name string) (id string, cards map[string]string) {
-	cards = map[string]string{}
+// has returns the ID of a node and the IDs of its interfaces by name.
+func (t *T) has(name string) (id string, nics map[string]string) {
+	nics = map[string]string{}
 	node := t.node(name)
 	for _, name := range names(ask[wire.CreateNodeEnumOut](t, &wire.CreateNodeEnumIn{Node: node, Type: 1}).Enum) {
-		card := ask[wire.OpenNetInterfaceOut](t, &wire.OpenNetInterfaceIn{NetInterfaceName: name}).NetInterface
-		cards[name] = ask[wire.GetNetInterfaceIDOut](t, &wire.GetNetInterfaceIDIn{NetInterface: card}).ID
+		nic := ask[wire.OpenNetInterfaceOut](t, &wire.OpenNetInterfaceIn{NetInterfaceName: name}).NetInterface
+		nics[name] = ask[wire.GetNetInterfaceIDOut](t, &wire.GetNetInterfaceIDIn{NetInterface: nic}).ID
 	}
-	return ask[wire.GetNodeIDOut](t, &wire.GetNodeIDIn{Node: node}).ID, cards
+	return ask[wire.GetNodeIDOut](t, &wire.GetNodeIDIn{Node: node}).ID, nics
 }
 
-// spare is the node that may go, and what there is from before.
-func (t *T) spare() (string, *outing) {
-	t.need(t.worker.run.outing != nil, "a node that may go")
-	return t.worker.run.target.Spare.Node, t.worker.run.outing
+// spare returns the spare node's name and state, or skips the case if there is no spare node.
+func (t *T) spare() (string, *spareState) {
+	t.need(t.worker.run.spareState != nil, "a spare node")
+	return t.worker.run.target.Spare.Node, t.worker.run.spareState
 }
 
-// coreName is the resource that has the name of the cluster.
+// coreName opens the cluster's core Network Name resource.
 func (t *T) coreName() wire.HRes {
 	all, err := enumerate(t.Session, 4)
 	if err != nil {
@@ -148,7 +152,7 @@ func (t *T) coreName() wire.HRes {
 	}
 	for _, name := range all {
 		if isOurs(name) {
-			continue // and may go at any time
+			continue // another case may delete it at any time
 		}
 		r := ask[wire.OpenResourceOut](t, &wire.OpenResourceIn{ResourceName: name}).Resource
 		kind := ask[wire.GetResourceTypeOut](t, &wire.GetResourceTypeIn{Resource: r}).ResourceType
@@ -156,21 +160,21 @@ func (t *T) coreName() wire.HRes {
 			return r
 		}
 	}
-	t.need(false, "a name of the cluster")
+	t.need(false, "a cluster name resource")
 	return wire.HRes{}
 }
 
-// isNamed tells whether the name of the cluster is online.
+// isNamed reports whether the cluster name is online.
 func (t *T) isNamed() bool {
 	return ask[wire.GetResourceStateOut](t, &wire.GetResourceStateIn{Resource: t.coreName()}).State == resOnline
 }
 
-// unnamed takes the name of the cluster offline until the case is over.
+// unnamed takes the cluster name offline until the case ends.
 func (t *T) unnamed() wire.HRes {
-	t.spare() // a cluster that clients do not need
+	t.spare() // a spare node implies that no clients depend on the cluster
 	was := t.worker.run.info.Cluster
-	t.later(func(s *Session) error {
-		return apart(t.ctx, s, func(t *T) {
+	t.cleanup(func(s *Session) error {
+		return withoutCase(t.ctx, s, func(t *T) {
 			name := t.coreName()
 			t.offline(name)
 			t.do(&wire.SetClusterNameIn{NewClusterName: was})
@@ -182,12 +186,12 @@ func (t *T) unnamed() wire.HRes {
 	return name
 }
 
-// otherName is what the cluster is called for a moment.
+// otherName is the cluster's temporary name during rename cases.
 const otherName = "CONFORMANCE"
 
-// drained is the case of a group that leaves the spare node because of a request.
+// drained builds a case for a request that drains a group off the spare node.
 func drained[In any](request func(node, to wire.HNode) *In) Case {
-	c := about1("a group moves", new(In), func(t *T) {
+	c := customCase("a group moves", new(In), func(t *T) {
 		name, _ := t.spare()
 		node, g := t.resumes(name), t.group()
 		t.move(g, node)
@@ -202,17 +206,17 @@ func drained[In any](request func(node, to wire.HNode) *In) Case {
 }
 
 func spareCases() []Case {
-	evict := about1("and join again", &wire.EvictNodeIn{}, func(t *T) {
+	evict := customCase("and join again", &wire.EvictNodeIn{}, func(t *T) {
 		name, o := t.spare()
 		node := t.node(name)
 		o.gone[t.dialect] = node
 		t.do(&wire.EvictNodeIn{Node: node})
 		t.wants("evicted", &wire.OpenNodeIn{NodeName: name}, Status(5042))
-		if err := t.worker.run.bring(t.ctx, "join", true); err != nil {
+		if err := t.worker.run.controlSpare(t.ctx, "join", true); err != nil {
 			t.Fatalf("%v", err)
 		}
 	})
-	rename := about1("while the name is offline", &wire.SetClusterNameIn{}, func(t *T) {
+	rename := customCase("while the name is offline", &wire.SetClusterNameIn{}, func(t *T) {
 		t.unnamed()
 		t.do(&wire.SetClusterNameIn{NewClusterName: otherName})
 		t.equal("the name", ask[wire.GetClusterNameOut](t, &wire.GetClusterNameIn{}).ClusterName, otherName)
@@ -247,23 +251,24 @@ func spareCases() []Case {
 				times = 2 // when the node stopped, and when it was evicted
 			}
 			t.was(o, times, &wire.Notification{NotifyKey: notifyKey, Data: want})
-			t.hears(o.Session, o.ones[e.about], &e, want.Name)
+			t.wantEventV1(o.Session, o.ones[e.about], &e, want.Name)
 		}
 		after = append(after, c)
 	}
 	return slices.Concat(during(absent, rename, remove), during(evicting, append(drains, evict)...), during(evicted, after...))
 }
 
-// spareEvents are those of a node that goes and comes; cause only says what was to come.
+// spareEvents returns the events caused by stopping, evicting and rejoining the spare node. Their
+// cause functions trigger nothing; they only return the expected data.
 func spareEvents() []event {
 	const up, down, unavailable = 0, 1, 0 // of nodes; of interfaces, as clusapi.h numbers them
-	card := func(t *T, now bool) (want wire.NotificationData) {
+	nic := func(t *T, now bool) (want wire.NotificationData) {
 		name, o := t.spare()
-		id, cards := o.id, o.cards
+		id, nics := o.id, o.nics
 		if now {
-			id, cards = t.has(name)
+			id, nics = t.has(name)
 		}
-		for want.Name, want.ObjectID = range cards {
+		for want.Name, want.ObjectID = range nics {
 			want.ParentID = id
 		}
 		return want
@@ -299,20 +304,20 @@ func spareEvents() []event {
 			return wire.NotificationData{Name: name, ObjectID: o.id, Buffer: dword(up)}
 		}},
 		{"NODE_NETINTERFACE_ADDED", 7, 1, 0x4000000, false, func(t *T) wire.NotificationData {
-			want := card(t, true)
+			want := nic(t, true)
 			want.ParentID, want.Buffer = "", sz(want.ParentID)
 			return want
 		}},
-		{"NETINTERFACE_DELETED", 5, 1, 0x2000000, false, func(t *T) wire.NotificationData { return card(t, false) }},
+		{"NETINTERFACE_DELETED", 5, 1, 0x2000000, false, func(t *T) wire.NotificationData { return nic(t, false) }},
 		{"NETINTERFACE_STATE", 5, 8, 0x1000000, false, func(t *T) wire.NotificationData {
-			want := card(t, false)
+			want := nic(t, false)
 			want.Buffer = dword(unavailable)
 			return want
 		}},
 		{"RESOURCE_TYPE_POSSIBLE_OWNERS", 4, 8, 0x40000, false, func(t *T) wire.NotificationData {
 			want := wire.NotificationData{Buffer: multi(others(t)...)}
 			_, o := t.spare()
-			for _, n := range o.seen { // some type: only those that are not for all nodes have a list
+			for _, n := range o.seen { // any type; only types limited to some nodes have an owner list
 				if n.Data.Filter == (wire.NotifyFilter{ObjectType: 4, FilterFlags: 8}) {
 					want.Name = n.Data.Name
 				}
@@ -322,8 +327,9 @@ func spareEvents() []event {
 	}
 }
 
-// was checks that the port of the outing has an event so many times, or gets it.
-func (t *T) was(o *outing, times int, want *wire.Notification) {
+// was checks that the spare node's port has received, or receives, an event the given number of
+// times.
+func (t *T) was(o *spareState, times int, want *wire.Notification) {
 	i := 0
 	there := t.within(func() bool {
 		if i == len(o.seen) {
@@ -342,12 +348,12 @@ func (t *T) was(o *outing, times int, want *wire.Notification) {
 		return times == 0
 	})
 	if !there {
-		t.missed(o, want, fmt.Errorf("only other events for %s", t.patience))
+		t.missed(o, want, fmt.Errorf("only other events for %s", t.timeout))
 	}
 }
 
-// missed ends a case for want of an event, and shows those like it.
-func (t *T) missed(o *outing, want *wire.Notification, err error) {
+// missed fails the case because an event is missing, and shows the events with the same filter.
+func (t *T) missed(o *spareState, want *wire.Notification, err error) {
 	like := slices.DeleteFunc(slices.Clone(o.seen), func(n wire.Notification) bool { return n.Data.Filter != want.Data.Filter })
 	t.Fatalf("%v; want %+v, seen %+v", err, *want, like[:min(len(like), 8)])
 }

@@ -1,22 +1,26 @@
-// Package suite is a conformance suite for servers of clusapi ([MS-CMRP]): clusd's, Windows' or another. It knows the
-// protocol and nothing of the server.
+// Package suite is a conformance suite for clusapi servers ([MS-CMRP]), such as clusd or Windows.
+// It relies only on the protocol, not on the server's implementation.
 //
-// A Case is one thing that a server must do. Run connects to a Target, plays cases in each dialect that they are for
-// (version 3 in NDR and NDR64, version 2 in NDR) and gives a Report, which WriteText, WriteJUnit, WriteMarkdown and
-// WriteHTML print. Cases lists all there are:
+// A Case checks one requirement. Run connects to a Target and runs each case in every dialect that
+// it applies to: version 3 in NDR and NDR64, and version 2 in NDR. It returns a Report, which
+// WriteText, WriteJUnit, WriteMarkdown and WriteHTML format. Cases lists all cases. They are built
+// in these ways:
 //
-//   - answer makes a case of a request that must succeed, and of what must be true of its answer
-//   - refusal makes a case of a request and the code with which it must be refused
-//   - methodCases are what every method must refuse: wrong handles, half a stub, handles and accounts with less rights
-//   - control codes, properties and events have tables in spec/ and a few functions that go through them
-//   - other cases are written out, with the fixtures of T
+//   - answer builds a case from a request that must succeed and a check of its response.
+//   - refusal builds a case from a request and the status with which it must fail.
+//   - methodCases covers what every method must reject: wrong handles, a truncated stub, and
+//     handles or accounts with insufficient rights.
+//   - Cases for control codes, properties and events are generated from tables (see spec/).
+//   - The remaining cases are written individually, using the fixtures of T.
 //
-// The method that a case is about follows from the type of its request, and its section from the method. Cases run at
-// the same time, each on connections of its own, and touch only what they have made, unless they are marked Alone.
+// The type of a case's request determines its method and its section of the specification. Cases
+// run concurrently on separate connections and change only objects that they created, unless they
+// are marked Alone.
 //
-// All that is made has a name that starts with Prefix. It is removed after each case, whatever came of it. A run has the
-// cluster for itself, by a key in its registry (claimKey) that also says what has to be put back. When it is killed the
-// next one is refused until it is told to go on after it (Options.Force), and removes what was left.
+// Every object that the suite creates has a name that starts with Prefix, and is removed when its
+// case ends, whether or not the case passed. A registry key (claimKey) gives one run exclusive use
+// of the cluster and records the state to restore. If a run is killed, later runs are refused until
+// one sets Options.Force, which cleans up first.
 package suite
 
 import (
@@ -26,13 +30,13 @@ import (
 	"clusd/opnums/wire"
 )
 
-// Prefix begins the names of all that a run makes.
+// Prefix starts the name of every object that a run creates.
 const Prefix = "clusd-conformance-"
 
-// Kind is what a case is about; the report has a table for each.
+// Kind is the category of a case. The report has one table per kind.
 type Kind string
 
-// The kinds.
+// The kinds of cases.
 const (
 	Method       Kind = "method"
 	Control      Kind = "control code"
@@ -41,22 +45,22 @@ const (
 	Sequence     Kind = "sequence"
 )
 
-// Case is one thing that a server must do.
+// Case checks one requirement on a server.
 type Case struct {
-	Name  string // unique among the cases about the same thing
+	Name  string // unique among the cases with the same About
 	Spec  string // section of [MS-CMRP]
 	Kind  Kind
 	About string // a method without "Api", a control code, a property with its object, an event
 
-	Only  uint16 // the one version of the protocol that it is for; 0: all that have the method, 3 for other kinds
-	Alone bool   // others would notice it
+	Only  uint16 // restricts the protocol version; 0 means all that have the method, or 3 for other kinds
+	Alone bool   // must not run concurrently with other cases
 
-	Run func(t *T) // fails by the methods of T
+	Run func(t *T) // reports failures through T
 
 	phase phase
 	opnum int      // of a method
-	both  bool     // played in NDR64 too
-	codes []Status // with which the method must or may refuse
+	both  bool     // also runs in NDR64
+	codes []Status // status codes that the case accepts from the method
 }
 
 // ID names a case in reports, and for Options.Match.
@@ -78,7 +82,7 @@ func order(k Kind) int {
 	return slices.Index([]Kind{Method, Control, Property, Notification, Sequence}, k)
 }
 
-// versions says in which versions of the protocol a case is played.
+// versions returns the protocol versions in which a case runs.
 func (c *Case) versions() []uint16 {
 	switch {
 	case c.Only != 0:

@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// Cases have names of their own, and sections.
+// TestCases checks that each case has a unique ID and a well-formed section number.
 func TestCases(t *testing.T) {
 	seen := map[string]bool{}
 	section := regexp.MustCompile(`^[2-4](\.\d+)*$`)
 	for _, c := range Cases() {
 		id := c.ID()
 		if seen[id] && c.Only != 2 {
-			t.Errorf("%s: there are two", id)
+			t.Errorf("%s: duplicate ID", id)
 		}
 		seen[id] = true
 		if c.Spec != "" && !section.MatchString(c.Spec) || c.Run == nil || c.About == "" {
@@ -27,7 +27,7 @@ func TestCases(t *testing.T) {
 	}
 }
 
-// All writers tell what failed.
+// TestWriters checks that every report format shows the failures.
 func TestWriters(t *testing.T) {
 	r := Report{Info: Info{Cluster: "DEMO"}, Took: time.Second, Results: []Result{
 		{Case: Case{Name: "a < b", Kind: Method, About: "OpenGroup", Spec: "3.1.4.2.42", opnum: 41}, Dialect: Dialect{Version: 3}, Faults: []string{"status 5 & more"}},
@@ -57,14 +57,15 @@ func TestWriters(t *testing.T) {
 	}
 }
 
-// unprovoked says what the codes take that no case provokes: by opnum, or 0 for all methods.
+// unprovoked lists the status codes that no case triggers, with what each would require. The key is
+// the opnum (0 for all methods) and the code.
 func unprovoked() map[[2]int]string {
 	const (
 		volumes  = "shared volumes"
 		witness  = "a disk or share that decides the quorum"
 		starting = "a node that is starting"
 		during   = "an object that goes during the call"
-		reader   = "a handle of an account that may only read, which version 2 gives to nobody"
+		reader   = "a read-only handle, which version 2 does not have"
 		unnamed  = "a condition, which the text does not name"
 	)
 	return map[[2]int]string{
@@ -83,14 +84,14 @@ func unprovoked() map[[2]int]string {
 		{169, 5023}: unnamed, {172, 5980}: "a node that was evicted",
 		{74, 5938}: "a file share of the cluster", {75, 5938}: "as 74", {105, 5945}: "version 3, which has the code", {106, 5945}: "as 105",
 		{87, 6}: "a handle, which it has not", {108, 234}: "a new password for the service", {108, 5037}: "as 234",
-		{173, 1314}: "a privilege, of which the text names none", {174, 1314}: "as 173", {175, 1722}: "a node that is cut off",
+		{173, 1314}: "a privilege, of which the text names none", {174, 1314}: "as 173", {175, 1722}: "a node that is partitioned",
 	}
 }
 
-// Each event that servers tell ports of version 1 has a case, but for that of the quorum.
+// TestEventsOfVersion1 checks that every version 1 event has a case, except the quorum event.
 func TestEventsOfVersion1(t *testing.T) {
 	const (
-		notTold   = registryBelow | 0x20000000 | 0x80000000 // in filters, and by clients to themselves
+		notTold   = registryBelow | 0x20000000 | 0x80000000 // filter flags and client-side events
 		elsewhere = reconnected | 0x10000000                // in flood and unreachable
 	)
 	missing := ^uint32(notTold | elsewhere)
@@ -102,7 +103,7 @@ func TestEventsOfVersion1(t *testing.T) {
 	}
 }
 
-// Each code that a section lists for a method has a case, or is in the list of those that have none.
+// TestListedCodes checks that every status code listed for a method has a case or is in unprovoked.
 func TestListedCodes(t *testing.T) {
 	type listed struct {
 		opnum   int
@@ -145,14 +146,15 @@ func TestListedCodes(t *testing.T) {
 	}
 	for of := range why {
 		if !needed[of] {
-			t.Errorf("opnum %d, code %d: a reason that nothing needs", of[0], of[1])
+			t.Errorf("opnum %d, code %d: unused entry in unprovoked", of[0], of[1])
 		}
 	}
 }
 
-// Another node is reached on the network on which one was; else on one for clients, and never where there is no address.
+// TestReached checks that reached prefers the current network, falls back to a client network, and
+// skips interfaces without an address.
 func TestReached(t *testing.T) {
-	cards := []card{
+	nics := []nic{
 		{"ONE", "heartbeat", []string{"10.0.0.1"}, false},
 		{"ONE", "office", []string{"192.0.2.1", "2001:db8::1"}, true},
 		{"TWO", "heartbeat", []string{"10.0.0.2"}, false},
@@ -164,28 +166,28 @@ func TestReached(t *testing.T) {
 	for _, x := range []struct{ from, node, want string }{
 		{"192.0.2.1", "TWO", "2001:db8::2"}, {"10.0.0.1", "TWO", "10.0.0.2"}, {"203.0.113.9", "TWO", "198.51.100.2"}, {"192.0.2.1", "THREE", ""},
 	} {
-		if got := reached(cards, x.from, x.node); got != x.want {
+		if got := reached(nics, x.from, x.node); got != x.want {
 			t.Errorf("%s from %s: %q, want %q", x.node, x.from, got, x.want)
 		}
 	}
 }
 
-// What changed in a cluster is told without what did not.
+// TestChanged checks that changed reports only the differences.
 func TestChanged(t *testing.T) {
 	if err := changed([]string{"a", "b", "b"}, []string{"b", "a", "b"}); err != nil {
 		t.Error(err)
 	}
 	err := changed([]string{"a", "b", "b"}, []string{"b", "a", "new"})
-	if err == nil || !strings.HasSuffix(err.Error(), `gone are ["b"], new are ["new"]`) {
+	if err == nil || !strings.HasSuffix(err.Error(), `removed ["b"], added ["new"]`) {
 		t.Error(err)
 	}
 }
 
-// What is known of clusd is about cases that there are.
+// TestDeviations checks that every known deviation names an existing case.
 func TestDeviations(t *testing.T) {
 	for id := range deviations() {
 		if !slices.ContainsFunc(Cases(), func(c Case) bool { return c.ID() == id }) {
-			t.Errorf("%s is no case", id)
+			t.Errorf("%s is not a case", id)
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// T is one run of a case in one dialect: a session to make calls with, and what the case has made.
+// T is the state of one case running in one dialect: its session and the objects that it created.
 type T struct {
 	*Session
 
@@ -20,31 +20,31 @@ type T struct {
 	known   map[any]object
 	undo    []func(janitor *Session) error
 	faults  []string
-	lacks   string     // what the target lacks for the case
-	waiting []*Session // further ones, to be closed
+	lacks   string     // the missing prerequisite, if the case was skipped
+	waiting []*Session // additional sessions, closed when the case ends
 }
 
-// object is what a handle stands for.
+// object identifies the object behind a handle.
 type object struct {
 	kind any // a zero handle of the type
 	name string
 }
 
-// stop ends a case that cannot go on.
+// stop is the panic value that aborts a case.
 type stop struct{}
 
-// Errorf says that the server does not do what it must. The case goes on.
+// Errorf records a failure. The case continues.
 func (t *T) Errorf(format string, args ...any) {
 	t.faults = append(t.faults, fmt.Sprintf(format, args...))
 }
 
-// Fatalf is Errorf for what the rest of the case relies on.
+// Fatalf records a failure and aborts the case.
 func (t *T) Fatalf(format string, args ...any) {
 	t.Errorf(format, args...)
 	panic(stop{})
 }
 
-// need leaves the case out unless the target has something.
+// need skips the case, naming the prerequisite what, unless there is true.
 func (t *T) need(there bool, what string) {
 	if !there {
 		t.lacks = what
@@ -63,14 +63,15 @@ func askOn[Out any](t *T, s *Session, in any) *Out {
 	return out.(*Out)
 }
 
-// do is ask for methods that only say that it is done.
+// do makes a call that must succeed, and discards the response.
 func (t *T) do(in any) {
 	if _, err := t.call(in); err != nil {
 		t.Fatalf("%s: %v", of(in).API, err)
 	}
 }
 
-// wants checks how a call ends: nil, a Status or an msrpc.Fault. The answer is nil after a fault.
+// wants checks that a call ends with want: nil, a Status or an msrpc.Fault. It returns the
+// response, which is nil after a fault.
 func (t *T) wants(what string, in any, want error) any {
 	out, err := t.call(in)
 	if !same(err, want) {
@@ -102,16 +103,16 @@ func (t *T) equal(what string, got, want any) {
 	}
 }
 
-// name gives a new name, short enough for all that has names.
+// name returns a unique name that is short enough for every kind of object.
 func (t *T) name(what string) string {
 	t.worker.serial++
 	return fmt.Sprintf("%s%s-%d-%d", Prefix, what, t.worker.number, t.worker.serial)
 }
 
-// later has something removed when the case is over, by another connection of version 3.
-func (t *T) later(undo func(janitor *Session) error) { t.undo = append(t.undo, undo) }
+// cleanup registers a function to run when the case ends, on a version 3 session.
+func (t *T) cleanup(undo func(janitor *Session) error) { t.undo = append(t.undo, undo) }
 
-// The fixtures: each gives a handle with all rights.
+// Fixtures. Each returns a handle with full access.
 
 func (t *T) cluster() wire.HCluster {
 	h := ask[wire.OpenClusterOut](t, &wire.OpenClusterIn{}).Cluster
@@ -126,7 +127,7 @@ func (t *T) group() wire.HGroup {
 	return h
 }
 
-// removeGroup removes a group with its resources, if it is there.
+// removeGroup removes a group and its resources, if it exists.
 func removeGroup(s *Session, name string) error {
 	out, err := s.call(&wire.OpenGroupIn{GroupName: name})
 	if same(err, Status(5013)) {
@@ -137,19 +138,19 @@ func removeGroup(s *Session, name string) error {
 	}
 	g := out.(*wire.OpenGroupOut).Group
 	if _, err = s.call(&wire.DeleteGroupIn{Group: g, Force: 1}); same(err, Status(5012)) {
-		err = nil // it went since: an earlier try, whose answer did not come in time, was carried out after all
+		err = nil // an earlier attempt that timed out has deleted it
 	}
 	_, closed := s.call(&wire.CloseGroupIn{Group: g})
 	return errors.Join(err, closed)
 }
 
-// harmless is a type of which resources can be made everywhere, and whose resources need nothing to be deleted.
-const harmless = "Generic Application"
+// genericApp is a resource type that every cluster has, and whose resources can always be deleted.
+const genericApp = "Generic Application"
 
-// res makes a resource in a group of its own.
+// res creates a resource in a new group.
 func (t *T) res() wire.HRes { return t.resIn(t.group()) }
 
-func (t *T) resIn(g wire.HGroup) wire.HRes { return t.resOf(g, harmless) }
+func (t *T) resIn(g wire.HGroup) wire.HRes { return t.resOf(g, genericApp) }
 
 func (t *T) resOf(g wire.HGroup, kind string) wire.HRes {
 	name := t.name("resource")
@@ -162,7 +163,7 @@ func (t *T) idOf(r wire.HRes) string {
 	return ask[wire.GetResourceIDOut](t, &wire.GetResourceIDIn{Resource: r}).ID
 }
 
-// runnable gives a resource that can come online, offline yet.
+// runnable creates an offline resource that can be brought online.
 func (t *T) runnable(g wire.HGroup) wire.HRes {
 	program := t.worker.run.target.Program
 	t.need(program != "", "a program for resources")
@@ -171,7 +172,7 @@ func (t *T) runnable(g wire.HGroup) wire.HRes {
 	return r
 }
 
-// assign sets properties by one of the control codes for that.
+// assign sets properties with the given control function.
 func (t *T) assign(on any, function uint32, list ...proplist.Property) {
 	if _, err := t.control(on, objectOf(on)<<24|function, proplist.Append(nil, list), 0); err != nil && !same(err, Status(5024)) {
 		t.Fatalf("set %s: %v", list[0].Name, err)
@@ -191,14 +192,14 @@ func (t *T) offline(r wire.HRes) {
 	t.until(r, resOffline)
 }
 
-// begin makes a request that the server may go on with after its answer.
+// begin sends a request that may complete asynchronously.
 func (t *T) begin(in any) {
 	if _, err := t.call(in); err != nil && !same(err, Status(997)) {
 		t.Fatalf("%s: %s, want success or status 997", of(in).API, outcome(err))
 	}
 }
 
-// running is a resource that is online, in a group of its own.
+// running returns an online resource in a new group.
 func (t *T) running() wire.HRes { return t.online(t.runnable(t.group())) }
 
 // States of resources ([MS-CMRP] 3.1.4.2.13).
@@ -216,7 +217,7 @@ func (t *T) until(r wire.HRes, state uint32) {
 	})
 }
 
-// eventually waits for what the server says it does in the background.
+// eventually polls until there returns true, and fails the case on timeout.
 func (t *T) eventually(what string, there func() bool) {
 	t.soon(what, func() bool {
 		if there() {
@@ -227,16 +228,17 @@ func (t *T) eventually(what string, there func() bool) {
 	})
 }
 
-// soon repeats a call that waits itself until it gives what is wanted.
+// soon is like eventually but does not sleep, for conditions that block by themselves.
 func (t *T) soon(what string, there func() bool) {
 	if !t.within(there) {
-		t.Fatalf("no %s after %s", what, t.patience)
+		t.Fatalf("no %s after %s", what, t.timeout)
 	}
 }
 
-// within repeats a call until it gives what is wanted, or the time for that is over: where others work on the cluster, there is always another event.
+// within calls there until it returns true or the timeout expires. The timeout is needed even for
+// blocking calls, because other clients may cause an endless stream of unrelated events.
 func (t *T) within(there func() bool) bool {
-	for end := time.Now().Add(t.patience); !there(); {
+	for end := time.Now().Add(t.timeout); !there(); {
 		if time.Now().After(end) {
 			return false
 		}
@@ -244,20 +246,20 @@ func (t *T) within(there func() bool) bool {
 	return true
 }
 
-// pair is two resources of a group.
+// pair creates two resources in one group.
 func (t *T) pair() (first, second wire.HRes) {
 	g := t.group()
 	return t.resIn(g), t.resIn(g)
 }
 
-// linked is a pair of which the first depends on the second.
+// linked creates a pair in which the first resource depends on the second.
 func (t *T) linked() (first, second wire.HRes) {
 	first, second = t.pair()
 	t.do(&wire.AddResourceDependencyIn{Resource: first, DependsOn: second})
 	return first, second
 }
 
-// here opens the node that answers.
+// here opens the node under test.
 func (t *T) here() wire.HNode { return t.node(t.worker.run.info.Node) }
 
 func (t *T) node(name string) wire.HNode {
@@ -266,13 +268,13 @@ func (t *T) node(name string) wire.HNode {
 	return h
 }
 
-// firstNetwork is the name of a network.
+// firstNetwork returns the name of a network.
 func (t *T) firstNetwork() string {
 	t.need(len(t.worker.run.info.Networks) > 0, "a network")
 	return t.worker.run.info.Networks[0]
 }
 
-// firstInterface is the name of a network interface.
+// firstInterface returns the name of a network interface.
 func (t *T) firstInterface() string {
 	t.need(len(t.worker.run.info.Interfaces) > 0, "a network interface")
 	return t.worker.run.info.Interfaces[0]
@@ -299,7 +301,7 @@ func (t *T) set() wire.HGroupSet {
 	return h
 }
 
-// removeSet removes a group set, if it is there.
+// removeSet removes a group set, if it exists.
 func removeSet(s *Session, name string) error {
 	out, err := s.call(&wire.OpenGroupSetIn{GroupSetName: name})
 	if same(err, Status(5992)) {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// WriteText writes what failed and the sum, for people at a terminal.
+// WriteText writes the failures and a summary as plain text.
 func (r *Report) WriteText(w io.Writer) error {
 	var b strings.Builder
 	for _, x := range r.Failed() {
@@ -22,14 +22,14 @@ func (r *Report) WriteText(w io.Writer) error {
 		fmt.Fprintf(&b, "known to differ: %s\n", d)
 	}
 	for _, l := range r.lacks() {
-		fmt.Fprintf(&b, "left out for want of %s\n", l)
+		fmt.Fprintf(&b, "left out, requires %s\n", l)
 	}
 	fmt.Fprintf(&b, "%s, in %.1f s\n", r.summary(), r.Took.Seconds())
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-// WriteJUnit writes all results as JUnit's XML, which CI systems read.
+// WriteJUnit writes all results as JUnit XML, for CI systems.
 func (r *Report) WriteJUnit(w io.Writer) error {
 	type message struct {
 		Message string `xml:"message,attr"`
@@ -65,7 +65,7 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 		doc.Cases = append(doc.Cases, c)
 	}
 	for _, x := range r.LeftOut {
-		c := testCase{Class: string(x.Case.Kind) + "." + x.Case.About, Name: x.Case.Name, Time: "0", Skipped: &message{Message: "takes " + x.Lacks}}
+		c := testCase{Class: string(x.Case.Kind) + "." + x.Case.About, Name: x.Case.Name, Time: "0", Skipped: &message{Message: "requires " + x.Lacks}}
 		doc.Cases = append(doc.Cases, c)
 	}
 	if _, err := io.WriteString(w, xml.Header); err != nil {
@@ -76,7 +76,7 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 	return e.Encode(doc)
 }
 
-// WriteMarkdown writes the tables of docs/conformance.md: nothing in them changes from run to run.
+// WriteMarkdown writes the tables of docs/conformance.md. The output is the same on every run.
 func (r *Report) WriteMarkdown(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s.\n", r.summary())
@@ -99,7 +99,7 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 	for _, part := range []struct {
 		title string
 		lines []string
-	}{{"Deviations", r.known()}, {"Left out for want of", r.lacks()}} {
+	}{{"Deviations", r.known()}, {"Missing prerequisites", r.lacks()}} {
 		if len(part.lines) > 0 {
 			fmt.Fprintf(&b, "\n## %s\n\n- %s\n", part.title, strings.Join(part.lines, "\n- "))
 		}
@@ -116,7 +116,7 @@ func plural(k Kind) string {
 	return s + "s"
 }
 
-// WriteHTML writes a page that stands alone.
+// WriteHTML writes a self-contained HTML page.
 func (r *Report) WriteHTML(w io.Writer) error {
 	return page.Execute(w, map[string]any{
 		"Info": r.Info, "Began": r.Began.UTC().Format(time.DateTime), "Summary": r.summary(), "Failed": r.Failed(), "Rows": r.rows(),
@@ -132,7 +132,7 @@ table { border-collapse: collapse } td, th { border-bottom: 1px solid #8884; pad
 .bad { color: #c22; font-weight: 600 }
 </style>
 <h1>MS-CMRP: {{.Info.Cluster}}</h1>
-<p>{{.Info.Version}}, asked at {{.Info.Node}}, {{.Began}} UTC. <b>{{.Summary}}.</b></p>
+<p>{{.Info.Version}}, tested on {{.Info.Node}}, {{.Began}} UTC. <b>{{.Summary}}.</b></p>
 {{with .Failed}}<h2>Failed</h2><table><tr><th>case<th>dialect<th>section<th>what is wrong</tr>
 {{range .}}<tr><td>{{.Case.ID}}<td>{{.Dialect}}<td>{{.Case.Spec}}<td>{{range .Faults}}{{.}}<br>{{end}}</tr>
 {{end}}</table>{{end}}
@@ -140,6 +140,6 @@ table { border-collapse: collapse } td, th { border-bottom: 1px solid #8884; pad
 {{range .Rows}}<tr{{if ne .Cases .Passed}} class="bad"{{end}}><td>{{.Kind}}<td>{{.Opnum}}<td>{{.About}}<td>{{.Versions}}<td>{{.Cases}}<td>{{.Passed}}</tr>
 {{end}}</table>
 {{with .Deviations}}<h2>Deviations</h2><ul>{{range .}}<li>{{.}}{{end}}</ul>{{end}}
-{{with .Lacks}}<h2>Left out for want of</h2><ul>{{range .}}<li>{{.}}{{end}}</ul>{{end}}
+{{with .Lacks}}<h2>Missing prerequisites</h2><ul>{{range .}}<li>{{.}}{{end}}</ul>{{end}}
 </html>
 `))
