@@ -55,7 +55,7 @@ linters:
             - {pkg: clusd/clusdb, desc: resmon is a leaf}
             - {pkg: clusd/failover, desc: resmon is a leaf}
             - {pkg: clusd/conformance, desc: resmon is a leaf}
-          allow: [clusd/conformance/soak, clusd/clusdb/quiet] # which knows no cluster
+          allow: [clusd/conformance/soak]
         failover-core:
           files: ["**/failover/*.go", "!$test"]
           list-mode: strict
@@ -109,8 +109,6 @@ linters:
           msg: time enters as data (Event.At, Command.At)
         - pattern: ^rand\..*$
           msg: randomness enters as data
-        - pattern: ^(unix|syscall)\.ClockGettime$
-          msg: an idle node pays for ordinary system calls, use quiet.Clock
     govet:
       enable: [nilness, shadow]
     misspell: {ignore-rules: [exportfs]} # a program
