@@ -441,7 +441,7 @@ func TestRegainedQuorum(t *testing.T) {
 	for now := 50; now < 10_000; now += 50 {
 		b.Reset()
 		for node := range lease.NodeID(2) {
-			if node == 0 || now < lost {
+			if node == 0 || now < lost-200 { // no renewal of node 2 waits for the quorum
 				s.line(fmt.Sprintf("%d renew %d %d %d %d", now, node+1, s.state.Nodes[node+1].Incarnation, now, s.index), b)
 			}
 		}
