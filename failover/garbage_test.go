@@ -38,7 +38,7 @@ func garbageName(r *rand.Rand, kind string) string { return fmt.Sprintf("%s%d", 
 func garbageEvent(r *rand.Rand, s *State, i int) Event {
 	e := Event{
 		Kind: pick(r, EventConfig, EventRequest, EventRequest, EventResult, EventHealth, EventNodeUp, EventNodeUp, EventNodeDown, EventLease,
-			EventTick, EventKind("nonsense")),
+			EventTick, EventStray, EventAbsent, EventChecked, EventResumed, EventKind("nonsense")),
 		Node: uint32(r.IntN(5)), Incarnation: uint64(i), Resource: garbageName(r, "r"), Number: uint64(r.IntN(100)), OK: r.IntN(2) == 0,
 		Outcome: pick(r, OutcomeOnline, OutcomeFailed, OutcomeStopped, OutcomeNotStopped, OutcomeProgress, OutcomeEmbedded),
 	}
@@ -56,6 +56,8 @@ func garbageEvent(r *rand.Rand, s *State, i int) Event {
 		}
 	case EventNodeDown:
 		e.Incarnation = uint64(r.IntN(i + 1))
+	case EventStray, EventAbsent, EventChecked, EventResumed:
+		e.Incarnation = incarnationOf(s.Live.Nodes[e.Node])
 	case EventResult, EventHealth, EventNodeUp, EventLease, EventTick:
 	}
 	return e
@@ -70,6 +72,7 @@ func garbageConfig(r *rand.Rand) *Config {
 	c.Cluster.QuarantineThreshold, c.Cluster.QuarantineDuration = number(), number()
 	c.Cluster.GroupDependencyTimeout, c.Cluster.GroupWaitDelay, c.Cluster.ShutdownTimeout = number(), number(), number()
 	c.Cluster.QuorumResource, c.Cluster.EnforcedAntiAffinity = garbageName(r, "r"), r.IntN(2) == 0
+	c.Cluster.Strays = r.IntN(2) == 0
 	for range r.IntN(5) {
 		c.Nodes[uint32(r.IntN(5))] = &NodeConfig{Paused: r.IntN(4) == 0}
 	}

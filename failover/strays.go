@@ -21,7 +21,7 @@ type Stray struct {
 	Until    time.Duration `json:"until,omitempty"`
 }
 
-// ValueMayRunOn, followed by a node id, names the registry value that keeps a stray for the next
+// ValueMayRunOn and a node id form the name of the registry value that keeps a stray for the next
 // cold start: the milliseconds to wait for that node, Infinite for no limit, or 0.
 const ValueMayRunOn = "MayRunOn"
 
