@@ -272,7 +272,9 @@ func TestBitFlipStartsNoGroupTwice(t *testing.T) {
 	c.must(former.crash())
 	c.must(nodes.Poll(ctx, readyTimeout, func() error {
 		out, err := owner.clusd("", "status")
-		lost := func(line string) bool { return strings.Contains(line, former.name()) && strings.Contains(line, " down (") }
+		lost := func(line string) bool {
+			return strings.Contains(line, former.name()) && strings.Contains(line, " down (")
+		}
 		if err == nil && !slices.ContainsFunc(strings.Split(out, "\n"), lost) {
 			err = fmt.Errorf("%s is not down yet:\n%s", former.name(), out)
 		}
