@@ -27,7 +27,7 @@ const (
 	kdcAddr     = "127.0.0.2"
 	nodeAddr    = "127.0.0.3"
 
-	limit = 8 * time.Minute // for whatever is waited for
+	limit = 8 * time.Minute // timeout for every wait
 )
 
 // world is a namespace with a KDC and a node.
@@ -96,7 +96,7 @@ func (w *world) write(name, text string, mode os.FileMode) {
 	}
 }
 
-// command prepares a program inside the namespace, with its names.
+// command prepares a command that runs in the namespace and uses its host names.
 func (w *world) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "ip", append([]string{"netns", "exec", w.ns}, args...)...)
 	cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8", "HOME="+w.dir, "TDB_NO_FSYNC=1")
@@ -117,7 +117,7 @@ func (w *world) try(input string, args ...string) (string, error) {
 	return string(out), err
 }
 
-// must is try of what may not fail.
+// must is like try, but fails the test on error.
 func (w *world) must(input string, args ...string) string {
 	w.t.Helper()
 	out, err := w.try(input, args...)
@@ -127,7 +127,7 @@ func (w *world) must(input string, args ...string) string {
 	return out
 }
 
-// background runs a program until the test ends, and all that it starts.
+// background starts a process, and kills it and its children when the test ends.
 func (w *world) background(log string, env []string, args ...string) *exec.Cmd {
 	w.t.Helper()
 	out, err := os.Create(w.path(log))
@@ -146,7 +146,7 @@ func (w *world) background(log string, env []string, args ...string) *exec.Cmd {
 		kill := time.AfterFunc(20*time.Second, func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) })
 		_ = cmd.Wait()
 		kill.Stop()
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // what it has left behind
+		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // leftover children
 		_ = out.Close()
 		if w.t.Failed() {
 			w.t.Logf("--- %s\n%s", log, w.tail(log))
@@ -160,7 +160,7 @@ func (w *world) tail(log string) string {
 	return string(text[max(0, len(text)-6000):])
 }
 
-// until tries until it gives nil.
+// until calls try until it returns nil.
 func (w *world) until(try func() error) {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(w.t.Context(), limit)
@@ -191,7 +191,8 @@ func (w *world) listening(addr, port string) {
 	})
 }
 
-// program is clusd or clusctl, built unless CLUSD_BIN names the former; the latter lies beside it.
+// program returns the path of clusd or clusctl. It looks in the directory of CLUSD_BIN first, and
+// otherwise builds the binary.
 func (w *world) program(name string) string {
 	w.t.Helper()
 	if bin := os.Getenv("CLUSD_BIN"); bin != "" {
@@ -217,7 +218,7 @@ const (
 	allKeys    = "all.keytab" // as exported
 )
 
-// configure writes the configuration of a node. more are lines of it.
+// configure writes the configuration of a node. more holds additional lines.
 func (w *world) configure(name, more string) {
 	w.t.Helper()
 	w.config = w.path("clusd.yaml")
@@ -225,7 +226,7 @@ func (w *world) configure(name, more string) {
 		w.path("node"), name, nodeAddr, w.path(keytabName), more), 0o600)
 }
 
-// startNode makes a cluster of one node and runs it. more are lines of its configuration.
+// startNode forms and starts a single-node cluster. more holds additional configuration lines.
 func (w *world) startNode(more string) {
 	w.t.Helper()
 	w.configure("NODE1", more)
@@ -255,7 +256,7 @@ func (w *world) logged(want string) {
 	})
 }
 
-// login gets a ticket of the KDC for a user and gives the path of its cache.
+// login gets a ticket for a user from the KDC and returns the path of its cache.
 func (w *world) login(user, secret string) (cache string, err error) {
 	w.t.Helper()
 	cache = w.path("cc." + user)
@@ -269,12 +270,13 @@ func (w *world) login(user, secret string) (cache string, err error) {
 // rpcclient runs a command with the tickets of a cache.
 func (w *world) rpcclient(cache, host, options, command string, before ...string) (string, error) {
 	w.t.Helper()
-	before = append([]string{"env", "KRB5CCNAME=" + cache}, before...) // it has the option, and looks there
+	before = append([]string{"env", "KRB5CCNAME=" + cache}, before...) // rpcclient reads this despite its option
 	return w.try("", append(before, "rpcclient", "--configfile="+w.path("client.conf"), "ncacn_ip_tcp:"+host+"["+options+"]",
 		"--use-krb5-ccache="+cache, "--use-kerberos=required", "-c", command)...)
 }
 
-// torture runs tests of smbtorture's ClusAPI suite with the tickets of a cache, and tells whether each succeeded.
+// torture runs tests of smbtorture's ClusAPI suite with the tickets of a cache, and reports whether
+// all succeeded.
 func (w *world) torture(cache, host, options string, tests ...string) (out string, ok bool) {
 	w.t.Helper()
 	args := []string{
@@ -298,7 +300,7 @@ func (w *world) onlyKeys(etypes ...byte) {
 	w.replaceKeytab(keysOf(data, etypes...))
 }
 
-// keysOf gives the entries of a keytab with some encryption types.
+// keysOf returns the keytab entries that have the given encryption types.
 func keysOf(data []byte, etypes ...byte) []byte {
 	out := bytes.Clone(data[:2])
 	for rest := data[2:]; len(rest) >= 4; {
@@ -318,7 +320,7 @@ func keysOf(data []byte, etypes ...byte) []byte {
 	return out
 }
 
-// replaceKeytab puts a keytab in place as programs should: whole.
+// replaceKeytab replaces the node's keytab atomically.
 func (w *world) replaceKeytab(data []byte) {
 	w.t.Helper()
 	w.write("new.keytab", string(data), 0o600)
