@@ -34,7 +34,7 @@ func TestTypeJudgesProperties(t *testing.T) {
 		want status
 		why  string
 	}{
-		{"relative program", []proplist.Property{text("CommandLine", "sleep 1")}, errInvalidParameter, `"sleep" is no absolute path`},
+		{"relative program", []proplist.Property{text("CommandLine", "sleep 1")}, errInvalidParameter, `"sleep" is not an absolute path`},
 		{"one of two", []proplist.Property{text("CurrentDirectory", "/tmp"), text("CommandLine", "'")}, errInvalidParameter, "CommandLine"},
 		{"another format", []proplist.Property{proplist.One("CommandLine", proplist.SyntaxDWord, dword(1))}, errInvalidData, "another format"},
 		{"common", []proplist.Property{text("Description", "x")}, errInvalidParameter, "is a common property"},

@@ -1,10 +1,11 @@
-// Package resmon runs resources out of process and survives their crashes.
+// Package resmon runs resources in separate processes and survives their crashes.
 //
-// It is the client side, used inside clusd: a Monitor starts the guardian, or finds the one that a previous run of clusd left, has
-// it start resource hosts, tells the hosts what to do, keeps the deadlines, and says what became of each command. It does not
-// know groups, dependencies or other nodes, and it decides nothing about restarts: that is failover's.
+// This package is the client side, used inside clusd. A Monitor starts the guardian, or adopts the
+// one that a previous clusd left. It has the guardian start resource hosts, sends commands to the
+// hosts, enforces timeouts, and reports the result of each command. It does not act on groups,
+// dependencies or other nodes, and leaves restart decisions to package failover.
 //
-// DESIGN.md has processes, goroutines and invariants.
+// DESIGN.md describes the processes, goroutines and invariants.
 package resmon
 
 import (
@@ -14,9 +15,9 @@ import (
 	"clusd/resmon/types"
 )
 
-// What a resource and a type are is said once, in package types.
+// Aliases for the definitions in package types.
 type (
-	// Resource is what is known of a resource.
+	// Resource is the configuration of a resource.
 	Resource = types.Resource
 	// Properties are private properties by name.
 	Properties = types.Properties
@@ -26,42 +27,46 @@ type (
 	Property = types.Property
 )
 
-// Options are what Start needs. Zero values mean what is said behind them.
+// Options configure a Monitor.
 type Options struct {
-	Dir   string // holds sockets and the journal; on a file system of this machine, at most 64 octets long. Made if it is not there
-	Spare bool   // Dir is for this alone: the guardian removes it when it ends and nothing of the node runs
-	// Program is the command line that runs "guardian" or "resource-host" when that word is appended; nil is this program.
+	Dir   string // for sockets and the journal: a local path of at most 64 bytes, created if needed
+	Spare bool   // Dir has no other use, so the guardian removes it on exit if no resource is running
+	// Program is the command line to which "guardian" or "resource-host" is appended to start those
+	// processes. nil means this binary.
 	Program []string
-	// HostArgs follow the name of the host on the command line of each resource host: what it needs to make the same Types.
+	// HostArgs follow the host's name on the command line of each resource host. They let the host
+	// build the same registry as Types.
 	HostArgs []string
-	Node     uint32 // id of this node, for the guardian's report
+	Node     uint32 // this node's ID, for the guardian's reports
 
 	StopBudget time.Duration // T_stop of the lease constants; 0 = 250 ms
-	// SuspendLimit is how long resources stay suspended without a run lease before they are killed. 0 is
-	// one minute; a negative value turns suspension off.
+	// SuspendLimit is how long resources stay suspended without a run lease before they are killed.
+	// 0 is one minute; a negative value turns suspension off.
 	SuspendLimit time.Duration
-	// Adopt keeps what a previous run of clusd left running, if its guardian still lives; otherwise it is stopped.
+	// Adopt keeps the resources of a previous clusd running, if its guardian is still alive.
+	// Otherwise they are stopped.
 	Adopt bool
 
 	SelfFence FenceAction
 	Watchdog  string // device, such as /dev/watchdog; "" is none
-	// Peers is handed to the guardian as it is: what it needs to report to other nodes when clusd is dead.
+	// Peers is opaque data that the guardian needs to report to other nodes after clusd has died.
 	Peers string
 	Alone bool // this is the only node of its cluster
 
-	// Types are those that the hosts have, made as they make theirs; nil is types.Generic only.
+	// Types must match the registry that the hosts build. nil means only types.Generic.
 	Types *types.Registry `json:"-"`
 
-	HostMemory  int64         // octets that a resource host may use for itself; 0 = 512 MiB
-	HostSilence time.Duration // a host that says nothing for so long is killed; 0 = 15 s
+	HostMemory  int64         // memory limit of a resource host itself, in bytes; 0 = 512 MiB
+	HostSilence time.Duration // a host that is silent for this long is killed; 0 = 15 s
 
-	Log func(level, text string, fields map[string]string) // nil is no log; level is debug, info, warn or error
+	// May be nil; level is debug, info, warn or error.
+	Log func(level, text string, fields map[string]string)
 }
 
-// FenceAction is what the guardian does with a node on which something cannot be stopped in time.
+// FenceAction is what the guardian does to the node if a resource cannot be stopped in time.
 type FenceAction string
 
-// The fence actions. With a watchdog the machine reboots whichever is set.
+// The fence actions. With a watchdog, the machine reboots in either case.
 const (
 	FenceNone   FenceAction = ""
 	FenceReboot FenceAction = "reboot"
@@ -70,108 +75,124 @@ const (
 // Kind says what a command asks for.
 type Kind uint8
 
-// The kinds of command, with the events that end each. All but Close open the resource if it is not open.
+// The kinds of command, each with the events that end it. All except Close open the resource if
+// needed.
 const (
 	Open      Kind = iota + 1 // Opened, OpenFailed
-	Online                    // Onlined, OnlineFailed; at once if it is online already
-	Offline                   // Stopped, NotStopped; after PendingTimeout it is terminated
-	Terminate                 // Stopped, NotStopped; cuts a running Online or Offline short
-	Close                     // Closed; terminates what is not stopped
+	Online                    // Onlined, OnlineFailed; immediate if already online
+	Offline                   // Stopped, NotStopped; terminates after PendingTimeout
+	Terminate                 // Stopped, NotStopped; interrupts a running Online or Offline
+	Close                     // Closed; terminates the resource unless it is stopped
 	Check                     // Stopped, Active: a probe, which changes nothing
-	Configure                 // Configured: Resource replaces what Open gave, at once for polls and Maintenance, at the next Online for the rest
+	// Configured; the new Resource applies at once to polls and Maintenance, and otherwise at the
+	// next Online.
+	Configure
 )
 
-// Command asks for something to be done with a resource. Commands for one resource are carried out one after the other, but
-// for Terminate and Close, which do not wait. Number is never used again for another command of the resource; a command whose
-// number was seen is not carried out again, its last event is repeated. Numbers rise; a lower one than the last is dropped.
+// Command requests an operation on a resource. Commands for one resource run in sequence, except
+// that Terminate and Close do not wait. Number must increase with each command for the resource.
+// Repeating the last number repeats its final event without running the command again; a lower
+// number is dropped.
 type Command struct {
 	Number   uint64
 	Kind     Kind
 	Resource Resource
-	In       []byte // of Online and Offline: what the request carried, for the type
+	In       []byte // for Online and Offline: the client's input, passed to the type
 }
 
 // EventKind says what happened.
 type EventKind uint8
 
-// The kinds of event. Each command ends with exactly one of the first nine, which bears its number.
+// The kinds of event. Each command ends with exactly one of the first nine, which carries its
+// number.
 const (
 	Opened EventKind = iota + 1
 	OpenFailed
 	Onlined
-	OnlineFailed // and terminated since: Proved tells whether that was successful
-	Stopped      // proved: nothing of the resource runs on this node
-	NotStopped   // cannot be stopped, or it cannot be proved; Reason says why
+	OnlineFailed // Terminate has followed; Proved says whether it succeeded
+	Stopped      // proved: no part of the resource runs on this node
+	NotStopped   // not stopped, or not proved stopped; see Reason
 	Closed
 	Active // a probe found it running
 	Configured
 
-	// These come on their own; Number is that of the last Online, or of the Offline that runs.
-	Failed     // an online resource has failed, and was terminated since: Proved tells whether that was successful
-	Failing    // the same, before Terminate; a Failed follows
+	// The remaining events are unsolicited. Number is that of the last Online, or of a running
+	// Offline.
+	Failed     // an online resource failed and was terminated; see Proved
+	Failing    // sent before that Terminate; Failed follows
 	Progress   // a pending command is not stuck
 	StatusText // Text and StatusInformation have changed
-	HostLost   // a host has died or was killed; Reason says why. Failed events for its online resources follow. Resource is ""
-	FoundLeft  // at start, something was found running from an earlier run of clusd and was stopped (Proved) or not
-	Guardian   // the guardian was lost and replaced; Reason says why
-	Halting    // the guardian has begun to stop everything; Reason says why. Failures until Halted are of this, not of the resources. Resource is ""
-	Halted     // and has ended that, as far as it could. Resource is ""
-	Published  // the type has set read-only properties: Published has all that it has set
-	Suspended  // the guardian has frozen Resources because the run lease ends; Resumed or Halting follows
-	Resumed    // they run again, after Duration
+	// A host died or was killed; see Reason. Failed events for its online resources follow.
+	// Resource is "".
+	HostLost
+	// A leftover of an earlier clusd was found at start; Proved says whether it was stopped.
+	FoundLeft
+	Guardian // the guardian was lost and replaced; see Reason
+	// The guardian has begun to stop everything; see Reason. Failures until Halted are not the
+	// resources' fault. Resource is "".
+	Halting
+	Halted    // that stop has finished, as far as possible. Resource is ""
+	Published // the type has set read-only properties; Published holds them all
+	Suspended // the guardian has frozen Resources because the run lease ends; Resumed or Halting follows
+	Resumed   // they are running again, after Duration
 )
 
-// Event tells what became of a command or of a resource.
+// Event reports the result of a command or a change in a resource.
 type Event struct {
 	Kind     EventKind
 	Number   uint64
-	Resource string // its id
-	Proved   bool   // nothing of the resource runs on this node
-	Reason   string // in words, for people
-	Text     string // of Progress, StatusText and Onlined, and of what ends a command after one that was cut short
+	Resource string // resource ID
+	Proved   bool   // no part of the resource runs on this node
+	Reason   string // human-readable
+	// For Progress, StatusText and Onlined, and for the result of a command that follows an
+	// interrupted one.
+	Text string
 
-	Retry types.Retry // of OnlineFailed: where another try may succeed
+	Retry types.Retry // for OnlineFailed: where another attempt may succeed
 
 	Published         Properties
 	StatusInformation uint64 // bits of the property of that name
-	Host              int    // process id of the resource's host: MonitorProcessId
+	Host              int    // PID of the resource's host (MonitorProcessId)
 
-	Resources []string      // of Suspended and Resumed
-	Duration  time.Duration // of Resumed
-	Spared    []string      // of Halting: the resources that are not stopped
+	Resources []string      // for Suspended and Resumed
+	Duration  time.Duration // for Resumed
+	Spared    []string      // for Halting: the resources that are not stopped
 }
 
 // Status is the state of a Monitor.
 type Status struct {
-	Guardian  int  // process id, 0 while there is none
-	Unfenced  bool // the guardian has neither SelfFence nor a watchdog that fires soon: a node that hangs as a whole is not proved to stop
-	Cgroups   bool // process trees are held by cgroup v2
+	Guardian int // PID, or 0 while there is none
+	// There is neither SelfFence nor a fast watchdog, so a node that hangs as a whole may not stop.
+	Unfenced  bool
+	Cgroups   bool // scopes use cgroup v2
 	Locked    bool // the guardian's memory is locked
 	Hosts     []HostStatus
 	Leftovers []string // resources that could not be proved stopped
 
 	Suspended          []string      // resources that are suspended now
 	Suspensions        uint64        // since the monitor started
-	SuspendedTime      time.Duration // of all of them
+	SuspendedTime      time.Duration // total of all suspensions
 	LastSuspension     time.Time     // when the last one began
 	LastSuspensionTime time.Duration // how long it took, or has taken so far
 }
 
 // HostStatus describes a resource host.
 type HostStatus struct {
-	Name      string // begins with "shared" or "types", or is the id of its resource
+	Name      string // starts with "shared" or "types", or is a resource ID
 	Process   int
 	Resources int
 }
 
-// ControlRequest is a control code for a resource (Resource.ID set) or for a type (only Resource.Type set).
+// ControlRequest is a control code for a resource (Resource.ID set) or for a type (only
+// Resource.Type set).
 type ControlRequest struct {
 	Resource Resource
 	Code     uint32
 	In       []byte
 }
 
-// Types returns the types that this node has now, by name. Those that cannot be used are in the error.
+// Types returns the types that this node currently has, sorted by name. The error lists the
+// unusable ones.
 func (m *Monitor) Types(ctx context.Context) ([]TypeInfo, error) { return m.o.Types.List(ctx) }
 
 // FindType returns a type of this node.
@@ -180,8 +201,9 @@ func (m *Monitor) FindType(name string) (TypeInfo, error) {
 	return k.Info, err
 }
 
-// Validate says whether properties may be the private properties of a resource of the type; the error is for people. It is
-// [MS-CMRP]'s validation before storing, looks at nothing but its arguments, and returns nil for a type that it does not know.
+// Validate checks the private properties of a resource before they are stored, as [MS-CMRP]
+// requires. The error is meant for administrators. Validate depends only on its arguments, and
+// returns nil for an unknown type.
 func (m *Monitor) Validate(resourceType string, properties Properties) error {
 	return m.o.Types.Validate(resourceType, properties)
 }

@@ -2,8 +2,8 @@ package resmon
 
 import "sync"
 
-// events is a queue without bound between those who report and the one who receives. Its goroutine ends when it is closed and
-// everything has been received or drop is closed.
+// events is an unbounded queue from many producers to one consumer. Its goroutine ends when the
+// queue is closed and drained, or when drop is closed.
 type events struct {
 	out  chan Event
 	drop chan struct{}
@@ -11,7 +11,7 @@ type events struct {
 	mu     sync.Mutex // guards what follows
 	queue  []Event
 	closed bool
-	wake   chan struct{} // holds a token when there is something to look at
+	wake   chan struct{} // signals a change
 }
 
 func newEvents() *events {
@@ -29,7 +29,7 @@ func (e *events) add(ev Event) {
 	e.look()
 }
 
-// close ends the queue; who still receives gets the rest for as long as drop is open.
+// close ends the queue. The consumer still gets the queued events until drop is closed.
 func (e *events) close() {
 	e.mu.Lock()
 	e.closed = true

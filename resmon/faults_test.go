@@ -103,7 +103,7 @@ func (c *chaos) take(e Event) {
 // guardian has ended its own work: it may still look after what has no process left.
 func (c *chaos) unproved(e Event) {
 	c.t.Helper()
-	late := regexp.MustCompile("it said nothing for|did not return within|timeout while waiting|deadline exceeded|everything is being stopped").MatchString(e.Reason)
+	late := regexp.MustCompile("it was silent for|did not return within|timeout while waiting|deadline exceeded|everything is being stopped").MatchString(e.Reason)
 	if c.tries++; !late || c.tries > 20 {
 		c.t.Fatalf("step %d: %s could not be stopped: %+v", c.steps, e.Resource, e)
 	}

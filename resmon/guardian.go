@@ -24,13 +24,14 @@ type guardian struct {
 	link    *link.Conn
 	welcome guard.Welcome
 	process *processHandle
-	ended   bool // its link has; Monitor.mu guards it
+	ended   bool // its link has ended; guarded by Monitor.mu
 
 	mu     sync.Mutex // guards reason
 	reason string     // why it was killed
 }
 
-// guardianTime is how long an earlier guardian may take to stop everything, and the start of one may take.
+// guardianTime limits how long an earlier guardian may take to stop everything, and a new one to
+// start.
 const guardianTime = 60 * time.Second
 
 func (m *Monitor) settings() guard.Settings {
@@ -43,8 +44,9 @@ func (m *Monitor) settings() guard.Settings {
 	}
 }
 
-// meetGuardian returns a guardian that has answered: one that runs if it is to be adopted, a new one otherwise.
-func (m *Monitor) meetGuardian(ctx context.Context) (*guardian, error) {
+// connectGuardian returns a guardian that has answered: the running one if it is to be adopted, or
+// else a new one.
+func (m *Monitor) connectGuardian(ctx context.Context) (*guardian, error) {
 	ctx, cancel := context.WithTimeout(ctx, guardianTime)
 	defer cancel()
 	for {
@@ -62,12 +64,12 @@ func (m *Monitor) meetGuardian(ctx context.Context) (*guardian, error) {
 		}
 		var e guard.Ended
 		if err = g.link.Call(ctx, guard.OpStop, nil, &e); err == nil {
-			m.tellLeft(e.Results)
+			m.reportLeft(e.Results)
 			g.link.Close()
-			return m.newGuardian(ctx) // which waits for the end of the old one
+			return m.newGuardian(ctx) // it waits for the old one to exit
 		}
 		select {
-		case <-g.link.Done(): // it has ended; the next round finds its socket gone
+		case <-g.link.Done(): // it has exited; the next iteration finds no socket
 		case <-ctx.Done():
 			g.link.Close()
 			return nil, fmt.Errorf("an earlier guardian does not end: %w", errors.Join(ctx.Err(), err))
@@ -75,18 +77,19 @@ func (m *Monitor) meetGuardian(ctx context.Context) (*guardian, error) {
 	}
 }
 
-// newGuardian starts a guardian and greets it. It waits itself for an earlier one that is just ending.
+// newGuardian starts a guardian and sends it the hello. The new guardian waits for an earlier one
+// that is still exiting.
 func (m *Monitor) newGuardian(ctx context.Context) (*guardian, error) {
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
-		return nil, fmt.Errorf("make a socket pair: %w", err)
+		return nil, fmt.Errorf("create a socket pair: %w", err)
 	}
 	ours, theirs := os.NewFile(uintptr(fds[0]), "link"), os.NewFile(uintptr(fds[1]), "link")
 	defer ours.Close()   //nolint:errcheck // a socket, which FileConn duplicates
 	defer theirs.Close() //nolint:errcheck // a socket, which the child has
 	conn, err := net.FileConn(ours)
 	if err != nil {
-		return nil, fmt.Errorf("make a socket pair: %w", err)
+		return nil, fmt.Errorf("create a socket pair: %w", err)
 	}
 	cmd := exec.Command(m.o.Program[0], append(m.o.Program[1:len(m.o.Program):len(m.o.Program)], "guardian")...)
 	cmd.ExtraFiles = []*os.File{theirs} // guard.LinkFD
@@ -113,7 +116,7 @@ func (m *Monitor) setGreeting(g *guardian) {
 	m.greeting = g
 }
 
-// listen takes what a guardian says until it is gone.
+// listen handles a guardian's messages until its link ends.
 func (m *Monitor) listen(g *guardian) {
 	_ = g.link.Serve(func(msg link.Message) { m.fromGuardian(g, msg) })
 	m.mu.Lock()
@@ -122,7 +125,8 @@ func (m *Monitor) listen(g *guardian) {
 	m.replaceIfEnded(g)
 }
 
-// replaceIfEnded has a guardian replaced if it is the one that everybody talks to, and its link has ended. m.mu is held.
+// replaceIfEnded starts replacing g if it is the current guardian and its link has ended. m.mu is
+// held.
 func (m *Monitor) replaceIfEnded(g *guardian) {
 	if m.guardian == g && g.ended && !m.closing {
 		m.guardian = nil
@@ -131,10 +135,11 @@ func (m *Monitor) replaceIfEnded(g *guardian) {
 	}
 }
 
-// halting notes why everything stops that runs: that is no failure of a resource or host. m.mu is held.
+// halting records why everything is being stopped, so that no resource or host is blamed. m.mu is
+// held.
 func (m *Monitor) halting(e guard.Ending) {
 	m.ending, m.endsBy = e.Reason, time.Now().Add(time.Duration(e.Within))
-	for _, h := range m.hosts { // their deaths may be noticed when it has ended
+	for _, h := range m.hosts { // their deaths may be noticed only after the stop
 		if !slices.Contains(e.SparedHosts, h.name) {
 			h.ending = e.Reason
 		}
@@ -179,7 +184,7 @@ func (m *Monitor) fromGuardian(_ *guardian, msg link.Message) {
 	}
 }
 
-// ended takes what became of everything when the guardian has stopped it.
+// ended applies the results of the guardian's forced stop.
 func (m *Monitor) ended(e guard.Ended) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -201,34 +206,37 @@ func (m *Monitor) ended(e guard.Ended) {
 	m.warm()
 }
 
-// wake wakes who waits for a guardian, or for the end of what it does. m.mu is held.
+// wake wakes the goroutines that wait for a guardian or for the end of its forced stop. m.mu is
+// held.
 func (m *Monitor) wake() {
 	close(m.changed)
 	m.changed = make(chan struct{})
 }
 
-// warm has the shared host started before it is needed: the first resource that fails over to this node is online by as much earlier. Without a
-// lease there is nothing to come, and the guardian may kill it again and again. m.mu is held.
+// warm starts the shared host in advance, which speeds up the first failover to this node. It needs
+// a lease: without one, no resource can arrive and the guardian may kill the host repeatedly. m.mu
+// is held.
 func (m *Monitor) warm() {
 	if !m.leaving && guard.Now() < m.lease.Until {
-		m.wg.Go(func() { _, _ = m.hostNamed(m.ctx, m.common(guard.Shared)) }) // who needs it asks again, and hears why it does not start
+		// The first user retries and gets the error.
+		m.wg.Go(func() { _, _ = m.hostNamed(m.ctx, m.common(guard.Shared)) })
 	}
 }
 
-// setGuardian makes a guardian the one that everybody talks to. It may have died since it answered.
+// setGuardian makes g the current guardian. g may have died since it answered.
 func (m *Monitor) setGuardian(g *guardian) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.guardian = g
 	m.wake()
-	if m.lease.Incarnation != 0 { // also that it is over
+	if m.lease.Incarnation != 0 { // even if the incarnation has ended
 		m.pushLease()
 	}
 	m.warm()
 	m.replaceIfEnded(g)
 }
 
-// guardianNow returns the guardian, and waits while there is none.
+// guardianNow returns the current guardian, waiting until there is one.
 func (m *Monitor) guardianNow(ctx context.Context) (*guardian, error) {
 	for {
 		m.mu.Lock()
@@ -247,7 +255,7 @@ func (m *Monitor) guardianNow(ctx context.Context) (*guardian, error) {
 	}
 }
 
-// why says how a guardian whose link has ended was lost.
+// why describes how a guardian whose link has ended was lost.
 func (g *guardian) why() string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -257,7 +265,7 @@ func (g *guardian) why() string {
 	return "the guardian has died"
 }
 
-// kill kills the guardian; the end of its link brings the rest.
+// kill kills the guardian. The end of its link triggers the replacement.
 func (g *guardian) kill(reason string) {
 	g.mu.Lock()
 	g.reason = reason
@@ -266,7 +274,7 @@ func (g *guardian) kill(reason string) {
 	g.link.Close()
 }
 
-// awaitEnd waits until the process has ended.
+// awaitEnd waits until the process has exited.
 func (g *guardian) awaitEnd(ctx context.Context) {
 	limit := guardianTime
 	if end, ok := ctx.Deadline(); ok {
@@ -275,8 +283,8 @@ func (g *guardian) awaitEnd(ctx context.Context) {
 	g.process.await(limit)
 }
 
-// replaceGuardian ends what a lost guardian leaves and starts another. Its hosts end by themselves when they see that it is
-// dead, unless they hang.
+// replaceGuardian kills a lost guardian's hosts and resource processes, and starts a new guardian.
+// The hosts also exit by themselves when they see the guardian die, unless they hang.
 func (m *Monitor) replaceGuardian(old *guardian) {
 	old.process.kill()
 	old.process.await(guardianTime)
@@ -290,11 +298,13 @@ func (m *Monitor) replaceGuardian(old *guardian) {
 		s.fail(reason)
 	}
 	m.mu.Unlock()
-	// The next one waits for their end, and proves it. Without any nobody fences the node when its lease ends, and a watchdog resets it, some after 1 s.
+	// Do not wait here: the next guardian waits for these processes and proves them gone. Until it
+	// runs, nothing fences the node at the end of the lease, and a watchdog may reset it after as
+	// little as 1 s.
 	old.welcome.Root.Strike()
 	m.events.add(Event{Kind: Guardian, Reason: reason})
 	for wait := 10 * time.Millisecond; m.ctx.Err() == nil; wait = min(2*wait, 5*time.Second) {
-		ctx, cancel := context.WithTimeout(m.ctx, guardianTime) // it may hang as it starts
+		ctx, cancel := context.WithTimeout(m.ctx, guardianTime) // it may hang during start-up
 		g, err := m.newGuardian(ctx)
 		cancel()
 		if err == nil {

@@ -27,22 +27,23 @@ type host struct {
 	conn    *grpc.ClientConn
 	client  pb.HostClient
 	died    chan struct{} // closed when the process is dead
-	gone    chan struct{} // closed when, besides, its slots know it
-	ending  string        // why the guardian was stopping everything, and kills this host at the end of that; guarded by the Monitor's mu
+	gone    chan struct{} // closed once its slots have been updated too
+	ending  string        // reason for the forced stop that will kill this host; guarded by Monitor.mu
 
 	mu      sync.Mutex // guards what follows
-	reason  string     // why it was killed, or how it ended
-	hungFor []string   // resources for which it was killed
+	reason  string     // why it was killed, or how it exited
+	hungFor []string   // resources whose hang got it killed
 	ended   chan struct{}
 	told    bool
 }
 
 var (
-	errHostGone = errors.New("the resource host has died")          // a call got no answer
-	errNoHost   = errors.New("the guardian gives no resource host") // because it stops everything, or none can be started
+	errHostGone = errors.New("the resource host has died") // a call got no answer
+	// A forced stop is running, or the host failed to start.
+	errNoHost = errors.New("the guardian did not provide a resource host")
 )
 
-// hostNamed returns the host of a name, started if there is none.
+// hostNamed returns the named host, starting it if needed.
 func (m *Monitor) hostNamed(ctx context.Context, name string) (*host, error) {
 	for {
 		g, err := m.guardianNow(ctx)
@@ -65,8 +66,9 @@ func (m *Monitor) hostNamed(ctx context.Context, name string) (*host, error) {
 			return h, nil
 		}
 		select {
-		case <-h.gone: // an earlier one, not cleaned up yet
-		case <-time.After(10 * time.Millisecond): // or the answer is of an earlier one, and h may live long: ask again
+		case <-h.gone: // h is an old host, not cleaned up yet
+		case <-time.After(10 * time.Millisecond):
+			// Or the reply is stale and h may live long, so ask again.
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
@@ -85,7 +87,7 @@ func (m *Monitor) dial(r guard.HostReply, watch bool) (*host, error) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if other := m.hosts[r.Name]; other != nil { // of this process, or of the one that has replaced it since
+	if other := m.hosts[r.Name]; other != nil { // the same process, or its replacement
 		_ = conn.Close() // never used
 		return other, nil
 	}
@@ -100,12 +102,12 @@ func (m *Monitor) dial(r guard.HostReply, watch bool) (*host, error) {
 	return h, nil
 }
 
-// watch takes the states that the host tells, until it is dead.
+// watch handles the host's state reports until it dies.
 func (h *host) watch() {
 	ctx, cancel := context.WithCancel(h.m.ctx)
 	defer cancel()
 	silence := time.AfterFunc(h.m.o.HostSilence, func() {
-		h.kill(fmt.Sprintf("it said nothing for %v", h.m.o.HostSilence), "")
+		h.kill(fmt.Sprintf("it was silent for %v", h.m.o.HostSilence), "")
 	})
 	defer silence.Stop()
 	go func() {
@@ -127,10 +129,10 @@ func (h *host) watch() {
 	if h.m.ctx.Err() == nil {
 		h.markLost()
 	}
-	_ = h.conn.Close() // the process is dead, or the monitor ends
+	_ = h.conn.Close() // the process is dead, or the monitor is ending
 }
 
-// take handles one state. progress holds what was told of each resource last.
+// take handles one state report. progress holds each resource's last progress count.
 func (h *host) take(s *pb.State, progress map[string]uint64) {
 	if s.GetId() == "" {
 		return
@@ -142,7 +144,7 @@ func (h *host) take(s *pb.State, progress map[string]uint64) {
 		m.mu.Unlock()
 		return
 	}
-	event := Event{Number: slot.speaksFor(), Resource: slot.id, StatusInformation: s.GetInformation(), Host: h.process}
+	event := Event{Number: slot.eventNumber(), Resource: slot.id, StatusInformation: s.GetInformation(), Host: h.process}
 	if s.GetProgress() != progress[slot.id] {
 		progress[slot.id] = s.GetProgress()
 		if s.GetProgress() > 0 {
@@ -165,7 +167,7 @@ func (h *host) take(s *pb.State, progress map[string]uint64) {
 		}
 	}
 	if s.GetPhase() == pb.Phase_FAILED {
-		slot.failedAs = s // it may come before the answer to the Online that it follows
+		slot.failedAs = s // it may arrive before the reply to its Online
 		if s.GetNumber() == slot.number {
 			slot.fail(s.GetReason())
 		}
@@ -176,7 +178,7 @@ func (h *host) take(s *pb.State, progress map[string]uint64) {
 	}
 }
 
-// kill ends the process. The resource, if any, is the one for which it hangs.
+// kill kills the process. resource, if not "", is the one that made it hang.
 func (h *host) kill(reason, resource string) {
 	h.mu.Lock()
 	if h.reason == "" {
@@ -190,7 +192,7 @@ func (h *host) kill(reason, resource string) {
 	go func() { _ = h.conn.Close() }() // a process that hangs in the kernel keeps its sockets open
 }
 
-// exited takes the guardian's word that the process is dead, and how it ended.
+// exited records the guardian's report of how the process exited.
 func (h *host) exited(reason string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -203,7 +205,7 @@ func (h *host) exited(reason string) {
 	}
 }
 
-// awaitEnd returns when the slots know of the end of the host, or when the monitor ends, after which nobody tells them.
+// awaitEnd waits until the slots have been updated for the host's death, or the monitor ends.
 func (h *host) awaitEnd() {
 	select {
 	case <-h.gone:
@@ -211,14 +213,14 @@ func (h *host) awaitEnd() {
 	}
 }
 
-// haltReason says why the guardian stops everything, and kills this host at the end of that; "": it does not.
+// haltReason returns the reason for the forced stop that kills this host, or "" if there is none.
 func (h *host) haltReason() string {
 	h.m.mu.Lock()
 	defer h.m.mu.Unlock()
 	return h.ending
 }
 
-// why says how the host ended.
+// why describes how the host ended.
 func (h *host) why() string {
 	if ending := h.haltReason(); ending != "" {
 		return ending
@@ -231,16 +233,18 @@ func (h *host) why() string {
 // hostEnd is how long a host whose connection has ended may take to be reaped.
 const hostEnd = 10 * time.Second
 
-// releaseName has the guardian start another process for the next who asks for this host, when this one hangs in the kernel.
+// releaseName frees the name of a host that hangs in the kernel, so that the guardian starts a new
+// process for the next request.
 func (h *host) releaseName() {
 	ctx, cancel := context.WithTimeout(h.m.ctx, hostEnd)
 	defer cancel()
 	if g, err := h.m.guardianNow(ctx); err == nil {
-		_ = g.link.Call(ctx, guard.OpKill, guard.HostReply{Name: h.name, Process: h.process}, nil) // it says that the process does not end
+		// The error only says that the process does not exit.
+		_ = g.link.Call(ctx, guard.OpKill, guard.HostReply{Name: h.name, Process: h.process}, nil)
 	}
 }
 
-// markLost makes sure that the process is dead, and lets its resources know.
+// markLost makes sure that the process is dead, and fails its resources.
 func (h *host) markLost() {
 	m := h.m
 	h.handle.kill()
@@ -250,12 +254,12 @@ func (h *host) markLost() {
 	case <-time.After(hostEnd):
 		dead = false
 	}
-	running := guard.Running(m.o.Dir, h.name)       // without m.mu: the disk may be slow, and leases do not wait for it
-	_ = os.Remove(guard.CallsFile(m.o.Dir, h.name)) // the next host of the name makes it anew
+	running := guard.Running(m.o.Dir, h.name)       // without m.mu: a slow disk must not delay leases
+	_ = os.Remove(guard.CallsFile(m.o.Dir, h.name)) // the next host of this name recreates it
 	if !dead {
-		h.releaseName() // before its resources know: they ask for a host at once, and would get this one again
+		h.releaseName() // first: its resources ask for a host at once, and would get this one again
 	}
-	select { // for the reason: the guardian says it right after
+	select { // the guardian reports the reason a moment later
 	case <-h.ended:
 	case <-time.After(100 * time.Millisecond):
 	}
@@ -276,7 +280,7 @@ func (h *host) markLost() {
 		}
 	}
 	if ending := cmp.Or(m.ending, h.ending); ending != "" {
-		reason = ending // that is why the guardian kills hosts
+		reason = ending // the guardian killed the host for this reason
 	} else if len(blamed) == 0 {
 		blamed, suspects = running, len(running) > 1
 	}

@@ -24,34 +24,34 @@ import (
 
 //go:generate protoc --go_out=. --go_opt=paths=source_relative --go-grpc_out=. --go-grpc_opt=paths=source_relative pb/host.proto pb/type.proto
 
-// Monitor runs the resources of this node. Its methods may be called by any goroutine.
+// Monitor runs the resources of this node. It is safe for concurrent use.
 type Monitor struct {
 	o      Options
 	events *events
 	ctx    context.Context // ends with the monitor
 	end    context.CancelFunc
-	leases chan guard.Lease // the newest, on its way to the guardian
-	wg     sync.WaitGroup   // all goroutines but the one of events
+	leases chan guard.Lease // the newest lease, waiting to be sent to the guardian
+	wg     sync.WaitGroup   // all goroutines except that of events
 
 	mu       sync.Mutex    // guards what follows, and the slots
 	guardian *guardian     // nil while one is being replaced
-	greeting *guardian     // a new one, which has not answered yet; or nil
-	changed  chan struct{} // closed, and made anew, when guardian is set or has stopped everything
+	greeting *guardian     // a new guardian that has not answered yet, or nil
+	changed  chan struct{} // closed and replaced when a guardian is set or finishes a forced stop
 	slots    map[string]*slot
 	hosts    map[string]*host
 	lease    guard.Lease
-	ending   string    // why the guardian is stopping everything; "" when it is not
-	endsBy   time.Time // and when it has ended that at the latest
-	leaving  bool      // no command is carried out any more
-	closing  bool      // the end of the guardian is no loss
+	ending   string    // reason for the running forced stop, or ""
+	endsBy   time.Time // latest end of that stop
+	leaving  bool      // no more commands are run
+	closing  bool      // the guardian is expected to exit
 
 	suspensions suspensions
 }
 
-// withDefaults fills in what Options leave open.
+// withDefaults validates o and fills in defaults.
 func (o Options) withDefaults() (Options, error) {
 	if len(o.Dir) == 0 || len(o.Dir) > guard.MaxDir {
-		return o, fmt.Errorf("the directory of the guardian, %q, must be named in 1 to %d octets: it holds sockets", o.Dir, guard.MaxDir)
+		return o, fmt.Errorf("the directory of the guardian, %q, must be a path of 1 to %d bytes: it holds sockets", o.Dir, guard.MaxDir)
 	}
 	if o.Program == nil {
 		self, err := os.Executable()
@@ -82,8 +82,8 @@ func (o Options) withDefaults() (Options, error) {
 	return o, nil
 }
 
-// Start starts the guardian, or finds the one that runs, and returns when what an earlier run of clusd left has been stopped
-// or adopted. ctx bounds Start only.
+// Start starts or adopts the guardian. It returns once the resources of an earlier clusd have been
+// stopped or adopted. ctx applies only to Start itself.
 func Start(ctx context.Context, o Options) (*Monitor, error) {
 	o, err := o.withDefaults()
 	if err != nil {
@@ -97,7 +97,7 @@ func Start(ctx context.Context, o Options) (*Monitor, error) {
 		return nil, err
 	}
 	m.ctx, m.end = context.WithCancel(context.Background())
-	g, err := m.meetGuardian(ctx)
+	g, err := m.connectGuardian(ctx)
 	if err != nil {
 		m.end()
 		m.events.close()
@@ -109,14 +109,15 @@ func Start(ctx context.Context, o Options) (*Monitor, error) {
 		m.events.close()
 		return nil, fmt.Errorf("adopt resources: %w", err)
 	}
-	m.tellLeft(g.welcome.Left)
+	m.reportLeft(g.welcome.Left)
 	m.setGuardian(g)
 	m.wg.Go(m.sendLeases)
 	return m, nil
 }
 
-// Sweep stops what a clusd has left that has died together with its guardian, at once: the next start may come when the lease is over. It does nothing
-// while a guardian lives. It is for a process of its own, which starts hosts as a guardian does.
+// Sweep stops the resources that were left when clusd and its guardian died together. It should run
+// at once, because the next clusd may start only after the lease has ended. It does nothing while a
+// guardian is alive. It needs a dedicated process, which starts hosts as a guardian does.
 func Sweep(o Options, as guard.Options) error {
 	o, err := o.withDefaults()
 	if err != nil {
@@ -129,11 +130,11 @@ func Sweep(o Options, as guard.Options) error {
 		return err
 	}
 	s := (&Monitor{o: o}).settings()
-	s.Held.Until = guard.Now() + s.StopBudget // it has just died
+	s.Held.Until = guard.Now() + s.StopBudget // clusd has only just died
 	return guard.Sweep(as, s)
 }
 
-func (m *Monitor) tellLeft(left []guard.Result) {
+func (m *Monitor) reportLeft(left []guard.Result) {
 	for _, r := range left {
 		if r.Reason != "" || !r.Proved {
 			m.events.add(Event{Kind: FoundLeft, Resource: r.ID, Proved: r.Proved, Reason: r.Reason})
@@ -147,8 +148,9 @@ func (m *Monitor) tellLeft(left []guard.Result) {
 	}
 }
 
-// dropOldJournal forgets what ran before this machine was started: none of it runs now, and a type that is asked to stop it may not be able
-// to say so. A directory has the name of the boot; there is none if an older clusd wrote the journal.
+// dropOldJournal removes a journal from before the last boot. None of its resources is running, but
+// their types may be unable to prove that. A directory named after the boot ID identifies the boot;
+// an older clusd does not create it.
 func dropOldJournal(dir string) error {
 	id, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if err != nil {
@@ -170,10 +172,11 @@ func dropOldJournal(dir string) error {
 	return os.MkdirAll(now, 0o700)
 }
 
-// readJournal takes over what may run, and as what it was brought online. What the guardian has stopped before it answered is in left.
+// readJournal records which resources may be running, and the configuration with which they were
+// started. left holds the results for those that the guardian stopped before it answered.
 func (m *Monitor) readJournal(left []guard.Result) error {
 	entries, err := guard.ReadJournal(m.o.Dir)
-	for errors.Is(err, fs.ErrNotExist) { // the guardian has just taken one out
+	for errors.Is(err, fs.ErrNotExist) { // the guardian has just removed an entry
 		entries, err = guard.ReadJournal(m.o.Dir)
 	}
 	m.mu.Lock()
@@ -189,7 +192,8 @@ func (m *Monitor) readJournal(left []guard.Result) error {
 			s.ran = new(pb.ToResource(ran))
 			s.ran.Group, s.ran.StopTime = e.Group, time.Duration(e.StopTime)
 		}
-		if at < 0 && !s.online && e.Number != 0 { // it has failed, which was not dealt with to the end, or not even seen
+		// It failed, and the previous clusd did not notice or did not finish handling that.
+		if at < 0 && !s.online && e.Number != 0 {
 			if s.host == nil {
 				s.spec = pb.ToResource(ran)
 			}
@@ -200,9 +204,10 @@ func (m *Monitor) readJournal(left []guard.Result) error {
 	return err
 }
 
-// Lease tells the guardian that resources may run until an instant, in nanoseconds of CLOCK_BOOTTIME, as this incarnation.
-// Ends that lie before the last one are ignored, unless the incarnation is new; an end of 0 says that the incarnation is over, and
-// everything is stopped at once. It does not block.
+// Lease tells the guardian that the incarnation's resources may run until the given time, in
+// nanoseconds of CLOCK_BOOTTIME. An earlier end than the last one is ignored, unless the
+// incarnation is new. An end of 0 means that the incarnation has ended, and stops everything at
+// once. Lease does not block.
 func (m *Monitor) Lease(incarnation uint64, until int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -217,7 +222,8 @@ func (m *Monitor) Lease(incarnation uint64, until int64) {
 	}
 }
 
-// StopBudget replaces Options.StopBudget: a shorter one at once, a longer one from the next lease on; 0 changes nothing.
+// StopBudget replaces Options.StopBudget. A shorter budget applies at once, and a longer one from
+// the next lease. 0 changes nothing.
 func (m *Monitor) StopBudget(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -228,7 +234,7 @@ func (m *Monitor) StopBudget(d time.Duration) {
 	}
 }
 
-// Peers replaces Options.Peers and Options.Alone: what the guardian needs to report to the other nodes when this program is dead.
+// Peers replaces Options.Peers and Options.Alone.
 func (m *Monitor) Peers(ctx context.Context, p guard.Peers) error {
 	m.mu.Lock()
 	m.o.Peers, m.o.Alone = p.Peers, p.Alone
@@ -240,7 +246,7 @@ func (m *Monitor) Peers(ctx context.Context, p guard.Peers) error {
 	return g.link.Call(ctx, guard.OpPeers, p, nil)
 }
 
-// pushLease puts the lease on its way. m.mu is held.
+// pushLease queues the lease for sending. m.mu is held.
 func (m *Monitor) pushLease() {
 	select {
 	case <-m.leases:
@@ -249,7 +255,7 @@ func (m *Monitor) pushLease() {
 	m.leases <- m.lease
 }
 
-// sendLeases passes leases on, and takes a guardian that does not answer for dead.
+// sendLeases sends leases to the guardian, and kills a guardian that does not answer.
 func (m *Monitor) sendLeases() {
 	for {
 		select {
@@ -260,8 +266,10 @@ func (m *Monitor) sendLeases() {
 			g, next := m.guardian, m.greeting
 			m.mu.Unlock()
 			if g == nil {
-				if next != nil { // it is stopping what the last one left, and may take that long; it gets the newest once it has answered
-					_ = next.link.Notify(guard.OpLease, l) // if it is gone, that is seen elsewhere
+				// It is stopping the old guardian's leftovers, and this lease extends its time; it
+				// gets the newest lease again after it has answered.
+				if next != nil {
+					_ = next.link.Notify(guard.OpLease, l) // listen notices a lost guardian
 				}
 				continue
 			}
@@ -269,24 +277,26 @@ func (m *Monitor) sendLeases() {
 			err := g.link.Call(ctx, guard.OpLease, l, nil)
 			cancel()
 			if errors.Is(err, context.DeadlineExceeded) {
-				g.kill("it did not take a lease")
+				g.kill("it did not accept a lease in time")
 			}
 		}
 	}
 }
 
-// Do carries out a command. It does not block; what becomes of the command is an event.
+// Do starts a command without blocking. The result arrives as an event.
 func (m *Monitor) Do(c Command) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.slot(c.Resource.ID).take(c)
 }
 
-// Events returns the events in order. They queue up without bound until they are received. The channel is closed after Stop or Detach.
+// Events returns the events in order. They queue up without bound until they are received. The
+// channel is closed after Stop or Detach.
 func (m *Monitor) Events() <-chan Event { return m.events.out }
 
-// Control passes a control code to the code of a type and returns its output and Win32 code. The code 1
-// (ERROR_INVALID_FUNCTION) means that the type leaves it to the default. An error means that the host could not be asked.
+// Control passes a control code to a resource or type, and returns the output and a Win32 code.
+// Code 1 (ERROR_INVALID_FUNCTION) selects the default handling. An error means that the host could
+// not be asked.
 func (m *Monitor) Control(ctx context.Context, r ControlRequest) (out []byte, code uint32, err error) {
 	const leftToDefault = 1
 	var h *host
@@ -314,8 +324,9 @@ func (m *Monitor) Control(ctx context.Context, r ControlRequest) (out []byte, co
 	return a.GetOut(), a.GetCode(), nil
 }
 
-// resourceHost returns the host that answers for a resource, or nil if none does. One that is not online is opened, or takes its new
-// configuration: clients ask about disks before they bring them online. This stands in for the worker of the slot then, so that commands wait.
+// resourceHost returns the host that answers control codes for a resource, or nil. A resource that
+// is not online is opened or reconfigured first, because clients query disks before they bring them
+// online. During that, resourceHost acts as the slot's worker, so commands wait.
 func (m *Monitor) resourceHost(r Resource) (*host, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -325,22 +336,24 @@ func (m *Monitor) resourceHost(r Resource) (*host, error) {
 	}
 	s.working, s.spec = true, r
 	m.mu.Unlock()
-	err := s.open(m.ctx) // not by the client's context: an Open that is cut short could meet the next one
+	// Not the client's context: an interrupted Open could race with the next one.
+	err := s.open(m.ctx)
 	m.mu.Lock()
 	s.working = false
 	if len(s.queue) > 0 && !m.leaving {
 		s.start()
 	}
 	if refused := (*types.Failure)(nil); errors.As(err, &refused) {
-		return nil, nil // it cannot be opened here, so none of its code answers
+		return nil, nil // it cannot be opened here, so the type cannot answer
 	}
 	return s.host, err
 }
 
-// typesHost is the name of the host that answers for types as a whole: code of a type that hangs there hangs no resource.
+// typesHost names the host that answers control codes for types as a whole. A hang there affects no
+// resource.
 const typesHost = "types"
 
-// typeHost returns the host that answers for a type, or nil for one that has no answers.
+// typeHost returns the host that answers for a type, or nil if the type has no control codes.
 func (m *Monitor) typeHost(ctx context.Context, name string) (*host, error) {
 	kind, err := m.o.Types.Find(name)
 	if errors.Is(err, types.ErrUnknownType) {
@@ -355,8 +368,9 @@ func (m *Monitor) typeHost(ctx context.Context, name string) (*host, error) {
 	return m.hostNamed(ctx, m.common(typesHost))
 }
 
-// common is the name of a host that is not a resource's own. It looks for types where it was told to when it was started; so after a reload
-// with other folders the next that is needed is another one.
+// common returns the full name of a shared host. A host keeps the type directories that it was
+// started with, so the name includes a hash of HostArgs. After a reload with other directories, the
+// next request starts a new host.
 func (m *Monitor) common(name string) string {
 	if len(m.o.HostArgs) == 0 {
 		return name
@@ -366,13 +380,13 @@ func (m *Monitor) common(name string) string {
 	return fmt.Sprintf("%s-%08x", name, h.Sum32())
 }
 
-// Status returns what can be shown of the monitor.
+// Status returns the current state of the monitor.
 func (m *Monitor) Status() Status {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := Status{Unfenced: true}
 	if g := m.guardian; g != nil {
-		w := g.welcome // an adopted one may be older than the options
+		w := g.welcome // an adopted guardian may predate the options
 		s.Unfenced = w.SelfFence == "" && (!w.Watchdog || w.Seconds == 0 || w.Seconds >= guard.SlowWatchdog)
 		s.Guardian, s.Cgroups, s.Locked = g.welcome.Process, g.welcome.Root.Cgroup != "", g.welcome.Locked
 	}
@@ -394,14 +408,14 @@ func (m *Monitor) Status() Status {
 	return s
 }
 
-// Detach leaves the resources running for a later Start with Adopt, for as long as the lease that was told last allows. Commands
-// that run are not waited for, and what becomes of them is not told.
+// Detach leaves the resources running, for as long as the last lease allows, so that a later Start
+// with Adopt can take them over. It neither waits for running commands nor reports their results.
 func (m *Monitor) Detach(ctx context.Context) error {
 	return m.leave(ctx, func(g *guardian) error {
 		m.mu.Lock()
 		lease := m.lease
 		m.mu.Unlock()
-		if lease.Incarnation != 0 { // the newest may be behind on its way
+		if lease.Incarnation != 0 { // the newest lease may not have been sent yet
 			if err := g.link.Notify(guard.OpLease, lease); err != nil {
 				return err
 			}
@@ -410,7 +424,8 @@ func (m *Monitor) Detach(ctx context.Context) error {
 	}, false)
 }
 
-// StopAll terminates everything, but keeps the monitor. nil is a proof that nothing runs; an error names what may.
+// StopAll terminates all resources but keeps the monitor running. nil proves that all have stopped;
+// an error names those that may still be running.
 func (m *Monitor) StopAll(ctx context.Context) error {
 	g, err := m.guardianNow(ctx)
 	if err != nil {
@@ -433,7 +448,8 @@ func unproved(results []guard.Result) error {
 	return errors.Join(errs...)
 }
 
-// Stop terminates everything and ends the guardian. The error names what could not be proved stopped.
+// Stop terminates all resources and ends the guardian. The error names those that could not be
+// proved stopped.
 func (m *Monitor) Stop(ctx context.Context) error {
 	var e guard.Ended
 	err := m.leave(ctx, func(g *guardian) error { return g.link.Call(ctx, guard.OpStop, nil, &e) }, true)
@@ -443,8 +459,8 @@ func (m *Monitor) Stop(ctx context.Context) error {
 	return unproved(e.Results)
 }
 
-// leave says goodbye to the guardian, which ends by that or not, and ends the monitor. A guardian that dies meanwhile is replaced
-// first.
+// leave sends the guardian its last request and ends the monitor. ends says whether the guardian
+// exits after that request. A guardian that dies meanwhile is replaced first.
 func (m *Monitor) leave(ctx context.Context, goodbye func(*guardian) error, ends bool) error {
 	m.mu.Lock()
 	m.leaving = true
@@ -470,7 +486,7 @@ func (m *Monitor) leave(ctx context.Context, goodbye func(*guardian) error, ends
 	}
 	m.mu.Lock()
 	for _, h := range m.hosts {
-		_ = h.conn.Close() // the process lives on or is dead
+		_ = h.conn.Close() // this does not affect the process
 	}
 	m.mu.Unlock()
 	close(m.events.drop)
@@ -479,7 +495,7 @@ func (m *Monitor) leave(ctx context.Context, goodbye func(*guardian) error, ends
 	return err
 }
 
-// awaitLoss returns when a guardian whose link has ended is no longer the one that everybody talks to.
+// awaitLoss waits until g, whose link has ended, is no longer the current guardian.
 func (m *Monitor) awaitLoss(g *guardian) {
 	for {
 		m.mu.Lock()

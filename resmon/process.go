@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// processHandle is a process that is signalled by its descriptor: its id may belong to another by then. nil is one that had
-// ended before. The descriptor is given back with the last reference to it.
+// processHandle refers to a process by pidfd, which is safe against PID reuse. nil stands for a
+// process that had already exited. The garbage collector closes the descriptor.
 type processHandle struct{ f *os.File }
 
 func openProcess(pid int) *processHandle {
@@ -25,11 +25,11 @@ func (p *processHandle) kill() {
 	}
 	conn, err := p.f.SyscallConn()
 	if err == nil {
-		_ = conn.Control(func(fd uintptr) { _ = unix.PidfdSendSignal(int(fd), unix.SIGKILL, nil, 0) }) // it may have ended
+		_ = conn.Control(func(fd uintptr) { _ = unix.PidfdSendSignal(int(fd), unix.SIGKILL, nil, 0) }) // it may have exited
 	}
 }
 
-// await returns when the process has ended, or after a time. It is for one goroutine at a time.
+// await waits until the process exits or limit passes. Only one goroutine may call it at a time.
 func (p *processHandle) await(limit time.Duration) {
 	if p == nil || p.f.SetReadDeadline(time.Now().Add(limit)) != nil {
 		return
@@ -37,7 +37,7 @@ func (p *processHandle) await(limit time.Duration) {
 	p.wait()
 }
 
-// wait returns when the process has ended, or the deadline of the file is met.
+// wait waits until the process exits or the file's deadline passes.
 func (p *processHandle) wait() {
 	if p == nil {
 		return

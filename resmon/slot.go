@@ -18,8 +18,8 @@ import (
 	"clusd/resmon/types"
 )
 
-// slot is what a Monitor knows of a resource. Commands are carried out by one goroutine, which lives while there are any.
-// Monitor.mu guards it.
+// slot is a Monitor's state for one resource, guarded by Monitor.mu. One goroutine runs the slot's
+// commands, and exits when there are none.
 type slot struct {
 	m    *Monitor
 	id   string
@@ -28,37 +28,40 @@ type slot struct {
 	queue   []Command
 	working bool
 	current *Command
-	cancel  context.CancelCauseFunc // of the current command
-	last    uint64                  // the highest number
-	answer  Event                   // to the last that was ended
+	cancel  context.CancelCauseFunc // cancels the current command
+	last    uint64                  // highest command number
+	answer  Event                   // result of the last finished command
 
-	host         *host   // in which it is open; nil is none
-	hungHosts    []*host // that ran its code when they were killed, and hang in the kernel since: they may still do what they were told
-	refused      *host   // in which it is open yet, with others, and could not be stopped: the next clusd would take it for failed
-	alone        bool    // it has crashed or hung a host
-	suspect      bool    // or another one that ran beside it has: that is over when it goes offline in an orderly way
+	host *host // where it is open, or nil
+	// Killed while running its code but stuck in the kernel, so they may still act.
+	hungHosts []*host
+	// A shared host that failed to stop it and still has it open; the next clusd would see it as
+	// failed.
+	refused      *host
+	alone        bool // it has crashed or hung a host
+	suspect      bool // it was one of several suspects; a graceful Offline clears alone
 	online       bool
-	adopted      bool                      // it was online when this clusd came
-	number       uint64                    // of the last Online that succeeded
-	dirty        bool                      // something of it may run: it is in the journal, was found, or
-	doubt        bool                      // neither, but a probe could not tell
-	stuck        bool                      // and could not be proved stopped
-	ran          *Resource                 // as what it was brought online, or has taken since, and so has to be stopped; nil is not known
-	failure      string                    // of what was online, not dealt with yet
-	failedAs     *pb.State                 // the last that said FAILED
-	progress     func(delay time.Duration) // restarts the PendingTimeout that runs, after a delay
-	cleanStopEnd time.Time                 // the guardian is stopping it cleanly until then at the latest
+	adopted      bool                      // it was online when this clusd started
+	number       uint64                    // number of the last successful Online
+	dirty        bool                      // it may be running: it is in the journal, a probe found it, or doubt is set
+	doubt        bool                      // dirty only because a probe was inconclusive
+	stuck        bool                      // it could not be proved stopped
+	ran          *Resource                 // the configuration it runs with and must be stopped with; nil if unknown
+	failure      string                    // reason for a failure that has not been handled yet
+	failedAs     *pb.State                 // the last FAILED state
+	progress     func(delay time.Duration) // restarts the running PendingTimeout after a delay
+	cleanStopEnd time.Time                 // latest end of the guardian's clean stop
 
 	text        string
-	public      Properties // what was told of Published last,
-	publicBy    uint64     // and the number of the Online of which that is
+	public      Properties // the last Published properties
+	publicBy    uint64     // number of the Online that published them
 	information uint64
 }
 
 var (
-	errCut      = errors.New("cut short by a later command")
-	errPending  = errors.New("PendingTimeout is over")
-	errDeadlock = errors.New("DeadlockTimeout is over")
+	errInterrupted = errors.New("cut short by a later command")
+	errPending     = errors.New("PendingTimeout is over")
+	errDeadlock    = errors.New("DeadlockTimeout is over")
 )
 
 // slot returns the slot of a resource. m.mu is held.
@@ -82,11 +85,12 @@ func positive(d, standard time.Duration) time.Duration {
 	return d
 }
 
-// speaksFor is the number under which what the resource says is told: that of the command that runs, whose progress it may be,
-// or else of the last Online, whatever waits behind them. But a Terminate that waits needs whatever goes on: the resource may be stopping by
-// itself, after a failure. m.mu is held, as in all methods up to work.
-func (s *slot) speaksFor() uint64 {
-	if len(s.queue) > 0 && s.queue[0].Kind == Terminate { // nothing can be before it
+// eventNumber returns the command number for the resource's progress and status events. That is the
+// number of the running command, or else of the last Online. A queued Terminate takes precedence:
+// it needs every sign of progress, since the resource may already be stopping after a failure. m.mu
+// is held, as in all methods up to work.
+func (s *slot) eventNumber() uint64 {
+	if len(s.queue) > 0 && s.queue[0].Kind == Terminate { // a Terminate is always first
 		return s.queue[0].Number
 	}
 	if c := s.current; c != nil && (c.Kind == Online || c.Kind == Offline || c.Kind == Terminate) {
@@ -109,19 +113,20 @@ func (s *slot) take(c Command) {
 	s.last = c.Number
 	if c.Kind == Terminate || c.Kind == Close {
 		for _, q := range s.queue {
-			s.finish(q, s.failed(q.Kind, errCut))
+			s.finish(q, s.failed(q.Kind, errInterrupted))
 		}
 		s.queue = nil
-		// But a first Open, unless it is for an Online, could meet the one that this needs.
+		// A first Open is interrupted only as part of an Online; otherwise it could race with the
+		// Open that this command needs.
 		if r := s.current; r != nil && (r.Kind == Online || r.Kind == Offline || s.host != nil && r.Kind != Terminate && r.Kind != Close) {
-			s.cancel(errCut)
+			s.cancel(errInterrupted)
 		}
 	}
 	s.queue = append(s.queue, c)
 	s.start()
 }
 
-// fail notes the failure of a resource that is online.
+// fail records the failure of an online resource.
 func (s *slot) fail(reason string) {
 	if s.online && s.failure == "" {
 		s.failure = reason
@@ -137,20 +142,22 @@ func (s *slot) start() {
 	s.m.wg.Go(s.work)
 }
 
-// finish tells what became of a command.
+// finish reports the result of a command.
 func (s *slot) finish(c Command, e Event) {
 	e.Number, e.Resource = c.Number, s.id
 	if s.host != nil {
 		e.Host = s.host.process
 	}
-	if e.Kind == Onlined || strings.HasPrefix(s.text, types.CutShort) { // what it has said before that, or would say again
+	// Include the status that the resource has already reported.
+	if e.Kind == Onlined || strings.HasPrefix(s.text, types.CutShort) {
 		e.Text, e.StatusInformation = s.text, s.information
 	}
 	s.answer = e
 	s.m.events.add(e)
 }
 
-// failed is the event of a command that has failed. What it says of a proof is that nothing was started since the last one.
+// failed returns the event for a failed command. Its Proved means that nothing was started since
+// the last proof.
 func (s *slot) failed(k Kind, err error) Event {
 	kinds := [...]EventKind{
 		Open: OpenFailed, Online: OnlineFailed, Offline: NotStopped, Terminate: NotStopped, Close: NotStopped, Check: Active, Configure: Configured,
@@ -162,7 +169,7 @@ func (s *slot) failed(k Kind, err error) Event {
 	return e
 }
 
-// work carries out commands, and deals with failures between them, until there is nothing left to do.
+// work runs commands, and handles failures between them, until there is nothing left to do.
 func (s *slot) work() {
 	m := s.m
 	m.mu.Lock()
@@ -246,7 +253,7 @@ func (s *slot) carryOut(ctx context.Context, c Command) Event {
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
 	if err == nil {
-		err = fmt.Errorf("no command of the kind %d", c.Kind)
+		err = fmt.Errorf("unknown command kind %d", c.Kind)
 		c.Kind = Open
 	}
 	return s.failed(c.Kind, err)
@@ -263,7 +270,8 @@ func (s *slot) call(ctx context.Context, h *host, verb pb.Verb, number uint64) (
 	return s.ask(ctx, h, &pb.CallRequest{Verb: verb, Number: number})
 }
 
-// ask is call with all that a call can carry. Online and Offline have no DeadlockTimeout: PendingTimeout brings their end.
+// ask is like call, with a complete request. Online and Offline are limited by PendingTimeout
+// instead of DeadlockTimeout.
 func (s *slot) ask(ctx context.Context, h *host, in *pb.CallRequest) (*pb.CallResult, error) {
 	verb := in.GetVerb()
 	unbound := verb == pb.Verb_ONLINE || verb == pb.Verb_OFFLINE
@@ -299,15 +307,16 @@ func (s *slot) ask(ctx context.Context, h *host, in *pb.CallRequest) (*pb.CallRe
 		}
 		return nil, context.Cause(ctx)
 	case status.Code(err) == codes.Unavailable, status.Code(err) == codes.Canceled:
-		h.kill("its connection was lost", "") // if it is not dead anyway
+		h.kill("its connection was lost", "") // in case it is still alive
 		h.awaitEnd()
 		return nil, fmt.Errorf("%w in %s: %s", errHostGone, verb, h.why())
 	}
 	return nil, err
 }
 
-// awaitReload returns when the host no longer takes a configuration whose call was cut short: that could start something after the proof
-// that nothing runs. It asks for an Offline, whose number 0 is barred from the beginning: that does nothing but wait for its turn.
+// awaitReload waits until the host has finished an interrupted Open or Configure, which could
+// otherwise start something after the resource was proved stopped. It sends an Offline with number
+// 0, which is always rejected, but only after it has waited for its turn.
 func (s *slot) awaitReload(h *host, verb pb.Verb, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(s.m.ctx, limit)
 	defer cancel()
@@ -318,7 +327,8 @@ func (s *slot) awaitReload(h *host, verb pb.Verb, limit time.Duration) {
 	}
 }
 
-// overdue tells whether a call ended by its deadline though ctx, whose timer is another one, has not: the host keeps the deadline too.
+// overdue reports whether a call ended by its deadline although ctx has not expired yet. The host
+// enforces the same deadline with its own timer.
 func overdue(ctx context.Context, err error) bool {
 	deadline, ok := ctx.Deadline()
 	code := status.Code(err)
@@ -327,7 +337,8 @@ func overdue(ctx context.Context, err error) bool {
 
 // open opens the resource in the host that it belongs to.
 func (s *slot) open(ctx context.Context) error {
-	if _, err := (scope.Root{}).Scope(s.id, nil); err != nil { // before a host gets such a name
+	// Before the ID becomes a host's name.
+	if _, err := (scope.Root{}).Scope(s.id, nil); err != nil {
 		return err
 	}
 	s.m.mu.Lock()
@@ -336,7 +347,8 @@ func (s *slot) open(ctx context.Context) error {
 		name = s.id
 	}
 	s.m.mu.Unlock()
-	if h != nil && h.name != name && !s.mayRun() { // one that stays open there would be stopped in both, and neither would prove it
+	// If it stayed open there, both hosts would stop it and neither would prove it.
+	if h != nil && h.name != name && !s.mayRun() {
 		s.m.mu.Lock()
 		s.host = nil
 		s.m.mu.Unlock()
@@ -349,9 +361,10 @@ func (s *slot) open(ctx context.Context) error {
 			return err
 		}
 	}
-	// An open resource takes the configuration that this carries.
+	// A resource that is already open takes the new configuration.
 	switch _, err := s.call(ctx, h, pb.Verb_OPEN, 0); {
-	case errors.Is(err, errHostGone) && h.haltReason() != "": // the next one may live
+	case errors.Is(err, errHostGone) && h.haltReason() != "":
+		// A forced stop killed the host, so try the next one.
 		return s.open(ctx)
 	case err != nil:
 		return err
@@ -373,7 +386,8 @@ func (s *slot) mayRun() bool {
 	return s.dirty
 }
 
-// journal tells the guardian that something of the resource, configured as spec, may run from now on, by the Online of a number.
+// journal tells the guardian that the resource may be running from now on, with configuration spec,
+// started by the Online with the given number.
 func (s *slot) journal(ctx context.Context, spec Resource, number uint64) error {
 	g, err := s.m.guardianNow(ctx)
 	if err != nil {
@@ -385,7 +399,7 @@ func (s *slot) journal(ctx context.Context, spec Resource, number uint64) error 
 		host = s.host.name
 	}
 	s.m.mu.Unlock()
-	if lease.Until != 0 { // the newest may be behind on its way, and this needs it
+	if lease.Until != 0 { // OpStart needs the newest lease, which may not have been sent yet
 		if err = g.link.Notify(guard.OpLease, lease); err != nil {
 			return err
 		}

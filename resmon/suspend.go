@@ -74,7 +74,7 @@ func (m *Monitor) held(op string, h guard.Held) {
 func (s *slot) postpone(delay time.Duration) {
 	if s.progress != nil {
 		s.progress(delay)
-		s.m.events.add(Event{Kind: Progress, Number: s.speaksFor(), Resource: s.id, Text: "it was suspended"})
+		s.m.events.add(Event{Kind: Progress, Number: s.eventNumber(), Resource: s.id, Text: "it was suspended"})
 	}
 }
 
@@ -86,7 +86,7 @@ func (s *slot) awaitCleanStop(ctx context.Context) {
 		m.mu.Lock()
 		changed, left := m.changed, time.Until(s.cleanStopEnd)
 		if left > 0 {
-			m.events.add(Event{Kind: Progress, Number: s.speaksFor(), Resource: s.id, Text: "the guardian is stopping it cleanly"})
+			m.events.add(Event{Kind: Progress, Number: s.eventNumber(), Resource: s.id, Text: "the guardian is stopping it cleanly"})
 		}
 		m.mu.Unlock()
 		if left <= 0 {
@@ -94,7 +94,7 @@ func (s *slot) awaitCleanStop(ctx context.Context) {
 		}
 		select {
 		case <-changed:
-		case <-time.After(min(left, haltSay)):
+		case <-time.After(min(left, haltReportEvery)):
 		case <-ctx.Done():
 		}
 	}

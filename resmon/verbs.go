@@ -12,7 +12,7 @@ import (
 	"clusd/resmon/types"
 )
 
-// bringOnline carries out Online. When it fails, the resource is terminated before that is told.
+// bringOnline runs Online. On failure, it terminates the resource before it reports the result.
 func (s *slot) bringOnline(ctx context.Context, c Command) Event {
 	s.m.mu.Lock()
 	already := s.online && s.failure == ""
@@ -24,12 +24,14 @@ func (s *slot) bringOnline(ctx context.Context, c Command) Event {
 		return Event{Kind: Onlined}
 	}
 	var err error
-	if s.mayRun() { // what is left of an earlier run, which may have had another configuration
+	if s.mayRun() { // stop the remains of an earlier run, which may have had another configuration
 		err = s.stop(ctx, c.Number-1)
 	}
-	unbegun, earlier := false, err != nil // that run is still to be stopped as it was started
-	// Open starts nothing. It comes before the journal, so that the host is there by then: whatever ends this lease, or the guardian, ends that
-	// host too, and an Online that comes late finds none. A host of after that would run what no journal has.
+	// The earlier run must still be stopped with its own configuration.
+	unbegun, earlier := false, err != nil
+	// Open starts nothing. It comes before the journal entry so that the host already exists by
+	// then. The end of this lease or of the guardian then kills that host too, and a late Online
+	// finds no host. A host that started later could run a resource that is in no journal.
 	for _, step := range []func(context.Context) error{
 		s.open,
 		func(ctx context.Context) error { return s.journal(ctx, c.Resource, c.Number) },
@@ -48,7 +50,7 @@ func (s *slot) bringOnline(ctx context.Context, c Command) Event {
 		if s.host != nil {
 			s.online, s.adopted, s.number, s.failure, s.stuck = true, false, c.Number, "", false
 			if f := s.failedAs; f != nil && f.GetNumber() == c.Number {
-				s.failure = f.GetReason() // dealt with after this command
+				s.failure = f.GetReason() // handled after this command
 			}
 			m.mu.Unlock()
 			return Event{Kind: Onlined}
@@ -57,14 +59,15 @@ func (s *slot) bringOnline(ctx context.Context, c Command) Event {
 		err = errHostGone
 	}
 	e := Event{Kind: OnlineFailed, Reason: err.Error(), Retry: types.RetryAfter(err), Proved: true}
-	if unbegun { // what keeps the type from starting it may keep it from Terminate, too
-		_ = s.forget(m.ctx) // or else it is stopped
+	if unbegun { // whatever prevented the start may make Terminate fail too
+		_ = s.forget(m.ctx) // on failure, it is stopped below
 	}
 	if s.mayRun() {
-		// By the monitor's context: that of the command may be what ended.
+		// Use the monitor's context, because the command's may have ended.
 		if stop := s.stop(m.ctx, c.Number); stop != nil {
 			e.Proved, e.Reason = false, withReason(e.Reason, stop)
-			if e.Retry != types.RetryHere && !earlier { // it says that it has not begun: once repaired, its properties may stop it
+			// The type refused to start, so let corrected properties be used to stop it.
+			if e.Retry != types.RetryHere && !earlier {
 				m.mu.Lock()
 				s.ran = nil
 				m.mu.Unlock()
@@ -74,7 +77,8 @@ func (s *slot) bringOnline(ctx context.Context, c Command) Event {
 	return e
 }
 
-// pending runs Online or Offline until it returns or PendingTimeout has passed without a report of progress. proved: nothing of the resource runs.
+// pending runs Online or Offline until it returns or PendingTimeout passes without a progress
+// report. proved means that no part of the resource is running.
 func (s *slot) pending(ctx context.Context, verb pb.Verb, c Command) (proved bool, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -97,7 +101,7 @@ func (s *slot) pending(ctx context.Context, verb pb.Verb, c Command) (proved boo
 	return r.GetProved(), err
 }
 
-// takeOffline carries out Offline, and Terminate if that does not do it.
+// takeOffline runs Offline, and then Terminate if that fails.
 func (s *slot) takeOffline(ctx context.Context, c Command) Event {
 	s.noLongerOnline()
 	s.awaitCleanStop(ctx)
@@ -129,8 +133,8 @@ func (s *slot) takeOffline(ctx context.Context, c Command) Event {
 	return e
 }
 
-// ended returns when the hosts that hung with code of the resource have ended, or says that one may still act. That is no matter for a type
-// whose scope proves it stopped.
+// ended waits for the killed hosts that hung in the resource's code, and fails if one of them may
+// still act. Contained types need no wait, because their scope is the proof.
 func (s *slot) ended(ctx context.Context) error {
 	s.m.mu.Lock()
 	hungHosts, kind := s.hungHosts, s.spec.Type
@@ -143,13 +147,13 @@ func (s *slot) ended(ctx context.Context) error {
 			case <-ctx.Done():
 				return ctx.Err()
 			case <-limit:
-				return fmt.Errorf("process %d, a resource host that was killed, hangs in the kernel, and may still do what it was told", h.process)
+				return fmt.Errorf("process %d, a resource host that was killed, hangs in the kernel, and may still complete its call", h.process)
 			}
 		}
 	}
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
-	s.hungHosts = s.hungHosts[len(hungHosts):] // there may be more by now
+	s.hungHosts = s.hungHosts[len(hungHosts):] // more may have been added
 	return nil
 }
 
@@ -163,7 +167,8 @@ func (s *slot) forget(ctx context.Context) error {
 		err = g.link.Call(ctx, guard.OpForget, guard.Forget{ID: s.id}, nil)
 	}
 	s.m.mu.Lock()
-	if err != nil && !errors.Is(err, link.ErrClosed) && s.m.guardian == g { // one that has died is replaced by one that looks for itself
+	// If the guardian died, its replacement checks for itself.
+	if err != nil && !errors.Is(err, link.ErrClosed) && s.m.guardian == g {
 		s.m.mu.Unlock()
 		return err
 	}
@@ -172,16 +177,16 @@ func (s *slot) forget(ctx context.Context) error {
 	s.dirty, s.stuck, s.ran, s.refused = false, false, nil, nil
 	s.m.mu.Unlock()
 	if refused != nil {
-		s.leave(s.m.ctx, refused) // whatever cuts this short
+		s.leave(s.m.ctx, refused) // even if ctx is cancelled
 	}
 	return nil
 }
 
-// stopTries bounds the tries of one stop, for as long as hosts die or there is none.
+// stopTries limits the attempts of one stop while hosts keep dying or cannot be started.
 const stopTries = 100
 
-// stop terminates the resource, and returns nil when it is proved that nothing of it runs: in the host where it is open, and if that
-// dies or does not manage it, in a fresh one of its own.
+// stop terminates the resource, and returns nil once it is proved stopped. It first uses the host
+// in which the resource is open. If that host dies or fails, it uses a fresh dedicated one.
 func (s *slot) stop(ctx context.Context, number uint64) (err error) {
 	m := s.m
 	m.mu.Lock()
@@ -211,11 +216,12 @@ func (s *slot) stop(ctx context.Context, number uint64) (err error) {
 			m.mu.Unlock()
 			return nil
 		}
-		if halted { // which has cut it short
+		if halted { // interrupted by a forced stop
 			try--
 		}
-		hostless := halted || m.ending != "" || errors.Is(err, errNoHost) // none is to blame
-		refused := !hostless && !errors.Is(err, errHostGone)              // by the type: it gets one more host
+		hostless := halted || m.ending != "" || errors.Is(err, errNoHost) // no host is to blame
+		// The type failed, and gets one more host.
+		refused := !hostless && !errors.Is(err, errHostGone)
 		if refused && try > 0 || try > stopTries || time.Now().After(until) {
 			m.mu.Unlock()
 			return err
@@ -236,19 +242,20 @@ func (s *slot) stop(ctx context.Context, number uint64) (err error) {
 	}
 }
 
-// haltSay is how often what waits for the guardian says that it does.
-const haltSay = 5 * time.Second
+// haltReportEvery is the interval of progress reports while waiting for the guardian.
+const haltReportEvery = 5 * time.Second
 
-// awaitHalt waits while the guardian stops everything, for as long as it has said that this may take, or is replaced. It reports whether it did.
+// awaitHalt waits while the guardian is being replaced, or runs a forced stop within its announced
+// time. It reports whether it waited.
 func (s *slot) awaitHalt(ctx context.Context) (waited bool) {
 	m := s.m
-	say := time.NewTicker(haltSay)
+	say := time.NewTicker(haltReportEvery)
 	defer say.Stop()
 	for ; ; waited = true {
 		m.mu.Lock()
 		changed, halting := m.changed, m.ending != "" && time.Now().Before(m.endsBy)
 		if halting {
-			m.events.add(Event{Kind: Progress, Number: s.speaksFor(), Resource: s.id, Text: "the guardian stops it: " + m.ending})
+			m.events.add(Event{Kind: Progress, Number: s.eventNumber(), Resource: s.id, Text: "the guardian is stopping it: " + m.ending})
 		}
 		halting = halting || m.guardian == nil
 		m.mu.Unlock()
@@ -264,7 +271,7 @@ func (s *slot) awaitHalt(ctx context.Context) (waited bool) {
 	}
 }
 
-// leaveHost has the next try done in another host. m.mu is held.
+// leaveHost moves the next attempt to another host. m.mu is held.
 func (s *slot) leaveHost(try int) {
 	if s.host != nil || try > 0 {
 		s.alone, s.suspect = true, false
@@ -275,7 +282,7 @@ func (s *slot) leaveHost(try int) {
 	s.host = nil
 }
 
-// terminate opens the resource if need be and runs Terminate.
+// terminate opens the resource if needed and runs Terminate.
 func (s *slot) terminate(ctx context.Context, number uint64) error {
 	s.m.mu.Lock()
 	open := s.host != nil
@@ -298,7 +305,7 @@ func (s *slot) terminate(ctx context.Context, number uint64) error {
 	return err
 }
 
-// close leaves the host, and forgets what it was like.
+// close leaves the host and resets the slot's status.
 func (s *slot) close(ctx context.Context) {
 	m := s.m
 	m.mu.Lock()
@@ -311,7 +318,8 @@ func (s *slot) close(ctx context.Context) {
 	}
 }
 
-// leave forgets the resource in a host that it had, and ends one of its own.
+// leave closes the resource in a host that it no longer uses, or kills the host if it is a
+// dedicated one.
 func (s *slot) leave(ctx context.Context, h *host) {
 	m := s.m
 	if h.name == s.id {
@@ -323,14 +331,16 @@ func (s *slot) leave(ctx context.Context, h *host) {
 		}
 		return
 	}
-	// What Close could not free goes with the host.
+	// Anything that Close fails to free is freed when the host exits.
 	if _, err := s.call(ctx, h, pb.Verb_CLOSE, 0); err != nil {
 		m.o.Log("warn", "a resource did not close", map[string]string{"resource": s.id, "error": err.Error()})
 	}
 }
 
-// check looks whether anything of the resource runs. What does, whoever has started it, is for the next Terminate to stop. What was adopted
-// runs until its host or the guardian says otherwise: of a name there is nothing else to find, and what is in maintenance may be stopped.
+// check probes whether any part of the resource is running, whoever started it. If so, the next
+// Terminate stops it. An adopted resource counts as running until its host or the guardian reports
+// otherwise, because a probe cannot detect a Network Name, and a resource in maintenance may be
+// stopped.
 func (s *slot) check(ctx context.Context) Event {
 	s.m.mu.Lock()
 	adopted := s.online && s.adopted
@@ -367,10 +377,13 @@ func (s *slot) check(ctx context.Context) Event {
 	return e
 }
 
-// neverRan tells whether a resource that cannot be asked is stopped all the same. err must say that it cannot come online here: the node lacks
-// its type or a program, or a property is wrong. That alone proves nothing, since a package or file may have been removed while it ran. But
-// whatever clusd starts is in the journal first, until it is proved stopped or the machine has restarted; and no process is in the scope. So
-// this node has not started it. What somebody else has started is found only where the type can look.
+// neverRan reports whether a resource that cannot be probed is nevertheless known to be stopped.
+// err must say that it cannot come online here, because the node lacks its type or a program, or a
+// property is wrong. That alone proves nothing, since a package or file may have been removed while
+// the resource ran. But everything that clusd starts stays in the journal until it is proved
+// stopped or the machine reboots. So if the resource is not in the journal and its scope is empty,
+// this node has not started it. An instance started outside clusd is found only where the type can
+// probe.
 func (s *slot) neverRan(ctx context.Context, err error) bool {
 	s.m.mu.Lock()
 	started := s.dirty && !s.doubt
@@ -390,8 +403,9 @@ func (s *slot) neverRan(ctx context.Context, err error) bool {
 	return err == nil && empty
 }
 
-// configure passes a new configuration to the host if the resource is open. The journal keeps the old one until what runs has taken it: a
-// mount point that is changed meanwhile would else be looked for where it is not, and not be found.
+// configure passes a new configuration to the host if the resource is open. The journal keeps the
+// old configuration until the running resource has applied the new one. Otherwise a stop would look
+// for a changed mount point in the wrong place.
 func (s *slot) configure(ctx context.Context) error {
 	s.m.mu.Lock()
 	h, number, spec := s.host, s.number, s.spec
@@ -400,7 +414,8 @@ func (s *slot) configure(ctx context.Context) error {
 		ran = *s.ran
 	}
 	s.m.mu.Unlock()
-	// The guardian's part counts at once: the planner relies on it when this command has succeeded.
+	// The group and the stop time apply at once: the planner relies on them when this command has
+	// succeeded.
 	if ran.ID != "" && (ran.Group != spec.Group || ran.StopTime != spec.StopTime) {
 		ran.Group, ran.StopTime = spec.Group, spec.StopTime
 		if err := s.journal(ctx, ran, number); err != nil {
@@ -412,12 +427,13 @@ func (s *slot) configure(ctx context.Context) error {
 	}
 	r, err := s.call(ctx, h, pb.Verb_CONFIGURE, 0)
 	if err == nil && r.GetTaken() && s.mayRun() {
-		err = s.journal(s.m.ctx, spec, number) // it has been taken, whatever cuts this short
+		// The change has been applied, so ignore cancellation.
+		err = s.journal(s.m.ctx, spec, number)
 	}
 	return err
 }
 
-// adopt takes over what runs in the hosts of a guardian that was found.
+// adopt takes over the resources in the hosts of an adopted guardian.
 func (m *Monitor) adopt(ctx context.Context, g *guardian) error {
 	for _, r := range g.welcome.Hosts {
 		h, err := m.dial(r, false)
@@ -434,9 +450,9 @@ func (m *Monitor) adopt(ctx context.Context, g *guardian) error {
 				m.adoptOne(h, st)
 			}
 		}
-		m.wg.Go(h.watch) // it begins with all that there is: nothing that was said since is lost
+		m.wg.Go(h.watch) // it starts with all current states, so no report is lost
 		if err != nil {
-			return fmt.Errorf("ask a resource host what it has: %w", err)
+			return fmt.Errorf("list the resources of a resource host: %w", err)
 		}
 	}
 	return nil
@@ -447,21 +463,22 @@ func (m *Monitor) adoptOne(h *host, st *pb.State) {
 	defer m.mu.Unlock()
 	s := m.slot(st.GetId())
 	if s.host != nil && s.number > st.GetNumber() {
-		return // it has left this host: what that says is old
+		return // it has left this host, whose report is stale
 	}
 	s.spec = pb.ToResource(st.GetResource())
 	s.host, s.alone = h, h.name == s.id && !s.spec.SeparateMonitor
-	s.suspect = s.alone // who was to blame is no longer known
+	s.suspect = s.alone // the real culprit is unknown by now
 	s.number, s.last = st.GetNumber(), st.GetNumber()
 	s.text, s.information = st.GetText(), st.GetInformation()
 	s.dirty = st.GetPhase() != pb.Phase_IDLE
-	// One that has failed is PENDING while it is being stopped, which the end of the last clusd has cut short.
+	// A failed resource is PENDING while it is being stopped. The exit of the last clusd
+	// interrupted that stop.
 	failed := st.GetPhase() == pb.Phase_FAILED || st.GetPhase() == pb.Phase_PENDING && st.GetReason() != ""
 	s.online = st.GetPhase() == pb.Phase_ON || failed
 	s.adopted = s.online
 	if s.online {
 		s.answer = Event{Kind: Onlined, Number: s.number, Resource: s.id, Host: h.process}
-		// It may have changed when there was no clusd to hear it.
+		// The status may have changed while no clusd was listening.
 		m.events.add(Event{Kind: StatusText, Number: s.number, Resource: s.id, Host: h.process, Text: s.text, StatusInformation: s.information})
 	}
 	if failed {

@@ -6,16 +6,18 @@ import (
 	"strings"
 )
 
-// A host notes in a file which resources' code is running: CallSlots ids of at most CallSize octets.
+// A host records in a file which resources' code is running, as CallSlots IDs of at most CallSize
+// bytes.
 const (
 	CallSlots = 64
 	CallSize  = 64
 )
 
-// CallsFile is the file of the host of a name.
+// CallsFile returns the path of that file for the named host.
 func CallsFile(dir, name string) string { return filepath.Join(dir, "calls-"+name) }
 
-// Running returns the ids of the resources whose code runs in the host of that name, or was running when it died.
+// Running returns the IDs of the resources whose code is running in the named host, or was running
+// when it died.
 func Running(dir, name string) []string {
 	b, err := os.ReadFile(CallsFile(dir, name))
 	if err != nil {

@@ -41,7 +41,7 @@ func (g *guardian) beginCleanStops(reason string) {
 // force. Then it dooms the group, so that the loop proves it stopped by the instant end.
 func (g *guardian) stopCleanly(ctx context.Context, group []Entry, force, end int64) {
 	time.AfterFunc(remaining(end), g.fence) // first, since anything may hang
-	time.AfterFunc(remaining(end)-cutAhead, g.cut)
+	time.AfterFunc(remaining(end)-shutdownAhead, g.shutDownMounts)
 	fields := map[string]string{"group": group[0].Group, "time": remaining(force).Round(time.Millisecond).String()}
 	g.log("warn", "stopping a group cleanly", fields)
 	soft, cancel := context.WithTimeout(ctx, remaining(force))

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Now reads CLOCK_BOOTTIME, in nanoseconds. It goes on while the machine is suspended.
+// Now returns CLOCK_BOOTTIME in nanoseconds. This clock advances while the machine is suspended.
 func Now() int64 {
 	var ts unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {
@@ -18,10 +18,10 @@ func Now() int64 {
 	return ts.Nano()
 }
 
-// alarm goes off at instants of CLOCK_BOOTTIME. Go's own timers stand still while the machine is suspended.
+// alarm is a timer on CLOCK_BOOTTIME. Go's own timers pause while the machine is suspended.
 type alarm struct {
 	f *os.File
-	c chan struct{} // gets a token each time that it goes off
+	c chan struct{} // receives a token each time the alarm fires
 
 	mu sync.Mutex // guards at
 	at int64
@@ -30,7 +30,7 @@ type alarm struct {
 func newAlarm() (*alarm, error) {
 	fd, err := unix.TimerfdCreate(unix.CLOCK_BOOTTIME, unix.TFD_CLOEXEC|unix.TFD_NONBLOCK)
 	if err != nil {
-		return nil, fmt.Errorf("make a timer: %w", err)
+		return nil, fmt.Errorf("create a timer: %w", err)
 	}
 	a := &alarm{f: os.NewFile(uintptr(fd), "timer"), c: make(chan struct{}, 1)}
 	go func() {
@@ -49,7 +49,8 @@ func newAlarm() (*alarm, error) {
 	return a, nil
 }
 
-// set makes the alarm go off at an instant, instead of any other that was set; at once if that is past.
+// set makes the alarm fire at the given time, or at once if that has passed. It replaces any
+// earlier setting.
 func (a *alarm) set(at int64) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -72,5 +73,5 @@ func (a *alarm) set(at int64) error {
 	return err
 }
 
-// remaining is the time until an instant.
+// remaining returns the time from now until the given time.
 func remaining(until int64) time.Duration { return time.Duration(until - Now()) }

@@ -62,7 +62,7 @@ func (g *guardian) petting(w *watchdog) {
 		if err := w.pet(g.mayHang); errors.Is(err, os.ErrClosed) {
 			return
 		} else if err != nil {
-			g.logNew("error", "failed to write to the watchdog", "", map[string]string{"error": err.Error()})
+			g.logOnce("error", "failed to write to the watchdog", "", map[string]string{"error": err.Error()})
 		}
 	}
 }
@@ -111,7 +111,7 @@ func (g *guardian) fence() {
 	}
 	slices.Sort(left)
 	resources := strings.Join(left, " ")
-	g.logNew("error", "not stopped at the end of the run lease", resources, map[string]string{"resources": resources})
+	g.logOnce("error", "not stopped at the end of the run lease", resources, map[string]string{"resources": resources})
 	if w != nil {
 		w.fire() // in case the reset hangs
 	}

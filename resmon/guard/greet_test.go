@@ -39,14 +39,14 @@ func TestLeaseWhileGreeted(t *testing.T) {
 			t.Fatal(err)
 		}
 		if left != 0 {
-			g.cut() // at the end of the lease that the guardian has begun with
+			g.shutDownMounts() // at the end of the lease that the guardian has begun with
 		}
-		for said := range g.logs {
-			if said.Fields["mount"] == file {
+		for entry := range g.logs {
+			if entry.Fields["mount"] == file {
 				break
 			}
 		}
-		if Now() < end-int64(cutAhead) {
+		if Now() < end-int64(shutdownAhead) {
 			t.Errorf("cut off %v before the end", remaining(end))
 		}
 		if at := <-reset; at < end {
@@ -161,7 +161,7 @@ func TestHungIsFoundAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	app := Entry{ID: "app", Bare: true, lost: lost}
-	g := &guardian{root: root, reaper: &reaper{}, journal: j, entries: map[string]*Entry{"app": &app}, looking: make(chan struct{}, 1)}
+	g := &guardian{root: root, reaper: &reaper{}, journal: j, entries: map[string]*Entry{"app": &app}, scanning: make(chan struct{}, 1)}
 	r := g.stopEach([]Entry{app}, nil, g.dead(nil), Now())
 	g.clearing.Wait()
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", moved.Process.Pid))
@@ -182,10 +182,10 @@ func TestLookHangs(t *testing.T) {
 		begun, took := time.Now(), time.Hour
 		removers["test"] = func(context.Context, string) error { took = time.Since(begun); return nil }
 		defer delete(removers, "test")
-		g := &guardian{root: scope.Root{Cgroup: t.TempDir(), Mark: "mark"}, reaper: &reaper{}, journal: j, looking: make(chan struct{}, 1)}
-		g.looking <- struct{}{}
+		g := &guardian{root: scope.Root{Cgroup: t.TempDir(), Mark: "mark"}, reaper: &reaper{}, journal: j, scanning: make(chan struct{}, 1)}
+		g.scanning <- struct{}{}
 		var entries []Entry
-		for i := range freshMost {
+		for i := range maxFreshHosts {
 			entries = append(entries, Entry{ID: fmt.Sprint("app", i), Bare: true, lost: &scope.Scope{}})
 		}
 		entries = append(entries, Entry{ID: "disk", Things: []Thing{{"disk", "test", ""}}})

@@ -1,9 +1,10 @@
-// Package guard is the guardian: a small process that is the parent of all resource hosts and outlives clusd by as much as it
-// takes to stop what clusd had started. It knows the end of the run lease, and begins to stop everything so long before it as
-// stopping may take, whatever clusd does.
+// Package guard implements the guardian: a small process that is the parent of all resource hosts,
+// and that outlives clusd long enough to stop the resources that clusd started. It knows when the
+// run lease ends, and starts stopping resources one stop budget earlier, whatever clusd does.
 //
-// Goroutines: one that runs Run and stops things, one reader per link (clusd's and each host's), one that reaps, one that pets
-// the watchdog, one that writes the log. What they share is behind guardian.mu. None of them waits for clusd.
+// One goroutine executes Run and stops resources. Others read each link (clusd's and each host's),
+// reap children, feed the watchdog and write the log. guardian.mu guards their shared state. None
+// of them waits for clusd.
 package guard
 
 import (
@@ -26,81 +27,83 @@ import (
 	"clusd/resmon/scope"
 )
 
-// Options are what the guardian does not get from clusd.
+// Options are the settings that do not come from clusd.
 type Options struct {
-	// Reporter makes one of what clusd handed over with Settings or OpPeers. It is called ahead of need: telling must not depend on
-	// a disk. nil reports nothing.
+	// Reporter builds a Reporter from the peer data in Settings or OpPeers. It is called in
+	// advance, because reporting must not depend on a disk. If it is nil, nothing is reported.
 	Reporter func(peers string) (Reporter, error)
 	Reboot   func() // resets the machine at once; nil is the real reset
 }
 
-// Reporter tells the other nodes, under this node's certificate, what has become of it when its clusd is dead. Both calls may
-// try until ctx ends.
+// Reporter notifies the other nodes after this node's clusd has died, using this node's
+// certificate. Both methods may retry until ctx ends.
 type Reporter interface {
-	// ServerDead says that the process of clusd has ended, so that nobody waits for its answers.
+	// ServerDead reports that the clusd process has exited, so that other nodes stop waiting for
+	// its replies.
 	ServerDead(ctx context.Context, incarnation uint64) error
-	// Stopped says that nothing of the incarnation runs any more.
+	// Stopped reports that all resources of the incarnation have stopped.
 	Stopped(ctx context.Context, incarnation uint64) error
 }
 
-// How long the last steps of a guardian may take.
+// Timeouts for reporting to the other nodes, and for waiting for an earlier guardian's lock.
 const (
 	reportTime = 10 * time.Second
 	lockTime   = 20 * time.Second
 )
 
-// GCPercent is for the guardian and the hosts, where memory counts more than the little that they compute.
+// GCPercent is the GC target of the guardian and the hosts. They compute little, so memory matters
+// more than CPU.
 const GCPercent = 25
 
 // guardian is the state of the process.
 type guardian struct {
 	Settings
-	options  Options
-	root     scope.Root
-	journal  *journal
-	reaper   *reaper
-	alarm    *alarm
-	logs     chan Log
-	reviews  chan struct{}   // holds a token when the loop should look at the holds again
-	left     chan *link.Conn // links to clusd that have ended
-	quit     chan struct{}   // closed when clusd has asked for the end
-	quitting sync.Once
-	alone    context.Context // ends when another clusd is there, which itself tells the other nodes what has become of this one
-	relieve  context.CancelFunc
-	locked   bool
-	said     sync.Map // by text, what logNew has said last
+	options       Options
+	root          scope.Root
+	journal       *journal
+	reaper        *reaper
+	alarm         *alarm
+	logs          chan Log
+	reviews       chan struct{}   // signals the loop to check the holds again
+	left          chan *link.Conn // links to clusd that have ended
+	quit          chan struct{}   // closed when clusd has asked the guardian to exit
+	quitting      sync.Once
+	reportCtx     context.Context // cancelled when a new clusd takes over reporting to the other nodes
+	cancelReports context.CancelFunc
+	locked        bool
+	lastLogged    sync.Map // for logOnce: the context in which each message was last logged
 
 	stops    sync.Mutex     // held by stopAll; guards orphans and unseen
-	orphans  []int          // processes that had left the control groups, were killed when all was stopped last, and took long to end
-	unseen   error          // why there may be others
-	looking  chan struct{}  // holds one while killLost looks at all processes
-	writes   sync.Mutex     // held while the journal is written, for as long as the disk takes; before mu
-	clearing sync.WaitGroup // what takes stopped resources out of the journal
+	orphans  []int          // escaped processes that the last forced stop killed but did not see exit
+	unseen   error          // why orphans may be incomplete
+	scanning chan struct{}  // holds a token while killLost scans all processes
+	writes   sync.Mutex     // held during journal writes, which may be slow; taken before mu
+	clearing sync.WaitGroup // goroutines that remove stopped resources from the journal
 
 	mu       sync.Mutex // guards what follows, StopBudget, SuspendLimit, SelfFence, HostArgs and Alone
 	watchdog *watchdog  // or nil
-	begun    bool       // the first Settings are here
-	ready    bool       // and what they say is done
+	begun    bool       // the first Settings have arrived
+	ready    bool       // and have been applied
 	clusd    *link.Conn // nil while there is none
-	server   int        // descriptor of clusd's process, or -1
+	server   int        // pidfd of clusd, or -1
 	reporter Reporter   // or nil
 	detached bool
 	lease    Lease
 	entries  map[string]*Entry
 	hosts    map[string]*hosting
 	stopping bool
-	retrying bool  // some of what the end of the lease has left is stopped again: nothing begins, but clusd has its hosts
-	over     bool  // clusd has asked for the end, or is gone for good: nothing starts any more
+	retrying bool  // stopOthers is running: nothing may start, but clusd keeps its hosts
+	over     bool  // clusd has asked the guardian to exit, or is gone for good: nothing may start
 	fired    bool  // a watchdog is about to reset the machine
-	killed   []int // hosts that hung in the kernel when all were killed last
+	killed   []int // hosts that had not exited after the last forced stop killed them
 
-	holds      map[string]*hold // of entries whose lease has ended
+	holds      map[string]*hold // for entries whose lease has ended
 	lastUntil  int64            // the end of the last lease; unlike lease.Until it survives the end of the incarnation
 	turn       uint64           // numbers suspensions and resumptions for the hosts
 	cleanStops int              // in progress
 }
 
-// hosting is a host that is being started, or has been once ready is closed.
+// hosting is a host that is starting, or has started once ready is closed.
 type hosting struct {
 	ready chan struct{}
 	host  *host
@@ -117,27 +120,29 @@ func newGuardian(o Options) (*guardian, error) {
 		return nil, err
 	}
 	g := &guardian{
-		options: o, reaper: r, alarm: a, logs: make(chan Log, 256), left: make(chan *link.Conn, 16), quit: make(chan struct{}), looking: make(chan struct{}, 1),
+		options: o, reaper: r, alarm: a, logs: make(chan Log, 256), left: make(chan *link.Conn, 16), quit: make(chan struct{}), scanning: make(chan struct{}, 1),
 		reviews: make(chan struct{}, 1), entries: map[string]*Entry{}, hosts: map[string]*hosting{}, server: -1,
 	}
 	if o.Reboot == nil {
 		g.options.Reboot = g.reset
 	}
-	g.alone, g.relieve = context.WithCancel(context.Background())
+	g.reportCtx, g.cancelReports = context.WithCancel(context.Background())
 	return g, nil
 }
 
-// Run is the guardian's main function: clusd has started this process with a link as descriptor LinkFD. It returns when there is
-// nothing left to guard.
+// Run is the guardian's main function. clusd starts the process with a link on descriptor LinkFD.
+// Run returns when there is nothing left to guard.
 func Run(o Options) error {
 	debug.SetGCPercent(GCPercent)
-	// Caught and dropped, not ignored, which the programs that hosts start would inherit.
-	signal.Notify(make(chan os.Signal, 1), unix.SIGTERM, unix.SIGINT, unix.SIGHUP, unix.SIGPIPE) // they go to a whole group or terminal; clusd gets them too
+	// Catch and drop these signals. Ignoring them would be inherited by the resources' programs.
+	// They are sent to a whole process group or terminal, so clusd gets them too.
+	signal.Notify(make(chan os.Signal, 1), unix.SIGTERM, unix.SIGINT, unix.SIGHUP, unix.SIGPIPE)
 	g, err := newGuardian(o)
 	if err != nil {
 		return err
 	}
-	g.locked = lockMemory() == nil                                   // a guardian that may not lock is better than none; Welcome reports it
+	// Running unlocked is better than not running; Welcome reports it.
+	g.locked = lockMemory() == nil
 	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("-1000"), 0) // needs privilege
 	f := os.NewFile(LinkFD, "link")
 	conn, err := net.FileConn(f)
@@ -149,10 +154,11 @@ func Run(o Options) error {
 	return g.loop()
 }
 
-// loop waits for a reason to stop everything.
+// loop waits for a reason to stop resources, and stops them.
 func (g *guardian) loop() error {
-	var again <-chan time.Time  // while something runs that the end of the lease should have stopped
-	cut, next := 0, time.Time{} // tries that have cut clusd short; when it may be cut short again
+	var again <-chan time.Time // set while resources are still running after the end of the lease
+	// How often a retry has interrupted clusd's own stop, and when the next one may.
+	cut, next := 0, time.Time{}
 	for {
 		select {
 		case _, ok := <-g.alarm.c:
@@ -185,18 +191,20 @@ func (g *guardian) loop() error {
 	}
 }
 
-// After the end of the lease what is left is stopped again, since what has hindered that may be gone, and no other lease may come for long. Only what
-// clusd itself is stopping is left to it for a while, each time twice as long: that may need its time.
+// Resources that are still running after the end of the lease are retried every endAgain, because
+// the obstacle may go away and the next lease may be far off. A resource that clusd is stopping may
+// need more time, so it is left to clusd for a period that doubles with each retry.
 const (
 	endAgain = time.Second
-	endCuts  = 9 // until the pauses are long enough for any Terminate, which has DeadlockTimeout
+	endCuts  = 9 // doublings; enough to outlast any Terminate, which DeadlockTimeout limits
 )
 
-const leaseOver = "the run lease ends" // why everything is stopped then
+const leaseOver = "the run lease ends" // reason for a stop at the end of the lease
 
-// deadline is when what begins to stop now has to be stopped: by the end of the lease, if that still holds. The other nodes start nothing
-// before it, or before they are told that all is stopped; so a slow stop may have all of it once clusd is dead. A clusd that lives renews
-// its lease and waits for the answer: it gets one soon.
+// deadline returns when a stop that starts now must be complete: at the end of the lease, but at
+// least one stop budget from now. Other nodes start nothing before the lease ends, unless they are
+// told that everything has stopped, so after clusd's death a slow stop may use the whole lease. A
+// live clusd keeps renewing its lease and waits for the result, so its deadline is capped.
 func (g *guardian) deadline() int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -208,16 +216,18 @@ func (g *guardian) deadline() int64 {
 	return end
 }
 
-// clusdLeft takes the end of a link and reports whether clusd is gone for good. Then nothing may start any more, whoever comes: the other
-// nodes are about to be told so.
+// clusdLeft handles the end of a link and reports whether clusd is gone for good. After that, no
+// clusd may start anything, because the other nodes are about to be told that this node has
+// stopped.
 func (g *guardian) clusdLeft(conn *link.Conn) (gone bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {
-	case conn == nil: // the lease that was to bridge a restart is over
+	case conn == nil: // the lease that covered a reload has expired
 		gone = g.detached
 	case conn != g.clusd:
-		gone = !g.begun // it was never clusd's; but one that ends before the first greeting is that of the clusd that started us
+		// Not clusd's link, unless no hello has arrived yet: then it was our parent's.
+		gone = !g.begun
 	default:
 		g.clusd = nil
 		gone = !g.detached
@@ -226,35 +236,36 @@ func (g *guardian) clusdLeft(conn *link.Conn) (gone bool) {
 	return gone
 }
 
-// end stops everything, reports to the other nodes, and leaves.
+// end stops everything, reports to the other nodes, and finishes.
 func (g *guardian) end(reason string) error {
 	g.mu.Lock()
 	ready := g.ready
 	g.mu.Unlock()
 	if !ready {
-		return errors.New("clusd has died before anything was started; what an earlier one left is stopped by the next")
+		return errors.New("clusd died before anything was started; the next clusd will stop any leftover resources")
 	}
-	told := make(chan struct{})
+	reported := make(chan struct{})
 	go func() {
-		defer close(told)
-		g.tellServerDead()
+		defer close(reported)
+		g.reportServerDead()
 	}()
 	g.stopGently(reason)
 	if g.stopUntilDone(reason, g.deadline()) {
-		g.tellStopped()
+		g.reportStopped()
 	}
-	g.awaitTold(told)
+	g.awaitReport(reported)
 	return g.finish()
 }
 
-// finish ends the guardian's own traces. A guardian whose watchdog is to fire stays until it does.
+// finish removes the guardian's files and cgroups. If the watchdog is about to fire, it blocks
+// until the reset.
 func (g *guardian) finish() error {
 	g.reaper.killAll(time.Second)
 	g.mu.Lock()
 	until, w := g.lease.Until, g.watchdog
 	left := len(g.entries) > 0 && (w != nil || g.SelfFence != "")
 	g.mu.Unlock()
-	if left { // it may run until then, and no longer
+	if left { // the resources may run until the lease ends, and no longer
 		time.Sleep(remaining(until))
 		g.fence()
 	}
@@ -266,7 +277,8 @@ func (g *guardian) finish() error {
 	}
 	err := g.root.RemoveAll()
 	g.mu.Lock()
-	if g.root.Cgroup == "" && len(g.entries) == 0 { // the next one has nothing to find by this mark, and may have control groups
+	// Nothing carries this tag any more, and the next guardian may be able to use cgroups.
+	if g.root.Cgroup == "" && len(g.entries) == 0 {
 		err = errors.Join(err, os.Remove(filepath.Join(g.Dir, RootOf)))
 	}
 	g.mu.Unlock()
@@ -274,7 +286,8 @@ func (g *guardian) finish() error {
 		err = errors.Join(err, w.disarm())
 	}
 	g.clearing.Wait()
-	// The socket goes with the lock: who finds no socket finds the lock free.
+	// Remove the socket just before the exit frees the lock, so that a missing socket means a free
+	// lock.
 	err = errors.Join(err, os.RemoveAll(filepath.Join(g.Dir, SocketOf)))
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -284,19 +297,20 @@ func (g *guardian) finish() error {
 	return err
 }
 
-// serve speaks to one clusd, or to what may become one.
+// serve handles a connection from clusd or a would-be successor.
 func (g *guardian) serve(conn net.Conn) {
 	l := link.New(conn)
 	go func() {
-		_ = l.Serve(func(m link.Message) { g.fromClusd(l, m) }) // why it ended makes no difference
+		_ = l.Serve(func(m link.Message) { g.fromClusd(l, m) }) // the cause does not matter
 		g.left <- l
 	}()
 }
 
-// fromClusd handles a message.
+// fromClusd handles a message from clusd.
 func (g *guardian) fromClusd(l *link.Conn, m link.Message) {
 	g.mu.Lock()
-	attached := g.clusd == l || m.Op == OpLease && !g.begun // the first greeting is on its way to hello
+	// The first hello is still being handled.
+	attached := g.clusd == l || m.Op == OpLease && !g.begun
 	free, ready := g.clusd == nil || g.detached, g.ready
 	g.mu.Unlock()
 	switch {
@@ -320,14 +334,14 @@ func (g *guardian) fromClusd(l *link.Conn, m link.Message) {
 		g.mu.Unlock()
 		l.Reply(m, nil, nil)
 	default:
-		go func() { // it takes time, or a disk; leases must not wait for it
-			out, err := g.slowly(l, m)
+		go func() { // may be slow or need the disk, and must not delay leases
+			out, err := g.handleSlow(l, m)
 			l.Reply(m, out, err)
 		}()
 	}
 }
 
-func (g *guardian) slowly(l *link.Conn, m link.Message) (any, error) {
+func (g *guardian) handleSlow(l *link.Conn, m link.Message) (any, error) {
 	var s Settings
 	var h HostReply
 	var e Entry
@@ -364,7 +378,7 @@ func (g *guardian) slowly(l *link.Conn, m link.Message) (any, error) {
 	return nil, err
 }
 
-// hello makes the other end of l the clusd of this guardian.
+// hello attaches the clusd at the other end of l to this guardian.
 func (g *guardian) hello(l *link.Conn, s Settings) (*Welcome, error) {
 	if s.Version != Version {
 		return nil, fmt.Errorf("this guardian speaks version %d", Version)
@@ -373,10 +387,11 @@ func (g *guardian) hello(l *link.Conn, s Settings) (*Welcome, error) {
 	first := !g.begun
 	if g.clusd != nil && !g.detached || g.stopping || g.over {
 		g.mu.Unlock()
-		return nil, errors.New("the guardian has a clusd already, or is stopping what one left")
+		return nil, errors.New("the guardian already has a clusd, or is stopping leftover resources")
 	}
-	if first { // before leases come
-		g.Settings, g.lease.Until = s, cmp.Or(g.lease.Until, s.Held.Until) // what was told since is newer
+	if first { // before further leases arrive
+		// A lease received meanwhile is newer.
+		g.Settings, g.lease.Until = s, cmp.Or(g.lease.Until, s.Held.Until)
 	}
 	g.clusd, g.begun, g.detached, g.HostArgs, g.SuspendLimit = l, true, false, s.HostArgs, s.SuspendLimit
 	g.mu.Unlock()
@@ -390,13 +405,13 @@ func (g *guardian) hello(l *link.Conn, s Settings) (*Welcome, error) {
 			err = g.listen()
 		}
 	} else {
-		g.missed(g.arm(s))
+		g.logRejected(g.arm(s))
 	}
 	if err == nil {
 		err = g.setPeers(Peers{s.Peers, s.Alone})
 	}
-	if !first { // no reason to stop what runs
-		g.missed(err)
+	if !first { // not a reason to stop running resources
+		g.logRejected(err)
 		err = nil
 	}
 	g.watchServer(s.Process)
@@ -419,14 +434,15 @@ func (g *guardian) hello(l *link.Conn, s Settings) (*Welcome, error) {
 	return w, err
 }
 
-// missed tells of settings that this machine cannot have. Welcome says what there is.
-func (g *guardian) missed(err error) {
+// logRejected logs settings that cannot be applied on this machine. Welcome reports the effective ones.
+func (g *guardian) logRejected(err error) {
 	if err != nil {
 		g.log("error", "not all settings were taken over", map[string]string{"error": err.Error()})
 	}
 }
 
-// begin takes over the directory, which is locked, and stops what an earlier guardian has left in it.
+// begin takes over the locked directory and stops the resources that an earlier guardian left in
+// it.
 func (g *guardian) begin() ([]Result, error) {
 	go g.writeLogs()
 	var err error
@@ -440,31 +456,32 @@ func (g *guardian) begin() ([]Result, error) {
 	if err = g.openRoot(len(entries) > 0); err != nil {
 		return nil, err
 	}
-	g.missed(g.arm(g.Settings)) // before anything takes time: the watchdog of a guardian that has died still counts
+	g.logRejected(g.arm(g.Settings)) // before any slow step: a dead guardian's watchdog is still running
 	return g.stopLeft(entries)
 }
 
-const ungrouped = "process trees are not held by control groups"
+const noCgroupsWarning = "process trees are not held by control groups"
 
-// openRoot finds the place of the scopes, or makes one. What an earlier guardian used is kept while processes may be in it, and for the mark of what it
-// has left. It may be in the session of an administrator who ran clusd by hand, with which systemd ends all that is there.
+// openRoot finds or creates the root of the scopes. It reuses an earlier guardian's root only while
+// processes may be in it or its tag is needed to find leftovers. That root may be in the session of
+// an administrator who ran clusd by hand, and systemd kills everything in a session when it ends.
 func (g *guardian) openRoot(left bool) error {
 	name := filepath.Join(g.Dir, RootOf)
 	if b, err := os.ReadFile(name); err == nil && json.Unmarshal(b, &g.root) == nil && g.root.Mark != "" {
-		if g.root.Cgroup == "" { // the mark is all by which processes are found
-			g.log("warn", ungrouped, map[string]string{"error": "an earlier run had none, and may have left something"})
+		if g.root.Cgroup == "" { // the tag is the only way to find processes
+			g.log("warn", noCgroupsWarning, map[string]string{"error": "an earlier run used none, and may have left processes behind"})
 			return nil
 		}
 		if exists(g.root.Cgroup) || left && os.Mkdir(g.root.Cgroup, 0o755) == nil {
 			return nil
 		}
-		// It went when it was empty, is another machine's, or of before a restart.
+		// The old cgroup was removed when empty, or belongs to another machine or boot.
 	}
 	g.root = scope.Root{Mark: fmt.Sprintf("%d-%x", g.Node, Now())}
 	if dir, err := scope.NewCgroup("clusd-" + g.root.Mark); err == nil {
 		g.root.Cgroup = dir
 	} else {
-		g.log("warn", ungrouped, map[string]string{"error": err.Error()})
+		g.log("warn", noCgroupsWarning, map[string]string{"error": err.Error()})
 	}
 	b, err := json.Marshal(g.root)
 	if err != nil {
@@ -478,7 +495,7 @@ func exists(dir string) bool {
 	return err == nil
 }
 
-// listen lets a later clusd find this guardian.
+// listen opens the socket by which a later clusd finds this guardian.
 func (g *guardian) listen() error {
 	name := filepath.Join(g.Dir, SocketOf)
 	if err := os.Remove(name); err != nil && !errors.Is(err, os.ErrNotExist) {

@@ -144,8 +144,8 @@ func TestPeersAnew(t *testing.T) {
 	if _, err := g.hello(l, Settings{Version: Version, Peers: "five"}); err != nil {
 		t.Error(err)
 	}
-	if said := <-g.logs; strings.Contains(said.Text, "fencing") || !strings.Contains(said.Fields["error"], "no certificate") {
-		t.Errorf("says %+v", said)
+	if entry := <-g.logs; strings.Contains(entry.Text, "fencing") || !strings.Contains(entry.Fields["error"], "no certificate") {
+		t.Errorf("says %+v", entry)
 	}
 	for _, alone := range []bool{true, true, false, false} { // Sweep, too, has to know
 		err := g.setPeers(Peers{Alone: alone})
@@ -376,7 +376,7 @@ func TestDeadline(t *testing.T) {
 func TestStopTime(t *testing.T) {
 	for _, bare := range []bool{false, true} {
 		entries := slices.Repeat([]Entry{{Bare: bare}}, 30)
-		waits := (len(entries) + freshMost - 1) / freshMost
+		waits := (len(entries) + maxFreshHosts - 1) / maxFreshHosts
 		if got := stopTime(entries, Now()+int64(time.Minute)); got < time.Duration(waits)*freshTime+time.Minute {
 			t.Errorf("bare %t: %v for %d waits of %v after the deadline", bare, got, waits, freshTime)
 		}
@@ -448,11 +448,11 @@ func TestReplacedTooLate(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				g := &guardian{detached: c.detached, server: -1, alone: t.Context()}
+				g := &guardian{detached: c.detached, server: -1, reportCtx: t.Context()}
 				g.watchServer(os.Getpid())
 				defer unix.Close(g.server)
 				begun := time.Now()
-				if g.awaitTold(make(chan struct{})); time.Since(begun) != c.want {
+				if g.awaitReport(make(chan struct{})); time.Since(begun) != c.want {
 					t.Errorf("waits for %v, want %v", time.Since(begun), c.want)
 				}
 			})
@@ -470,12 +470,12 @@ func (silent) Stopped(ctx context.Context, _ uint64) error    { <-ctx.Done(); re
 func TestMakesWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := &guardian{server: -1, reporter: silent{}, lease: Lease{Incarnation: 1}, quit: make(chan struct{})}
-		g.alone, g.relieve = context.WithCancel(t.Context())
+		g.reportCtx, g.cancelReports = context.WithCancel(t.Context())
 		begun, done := time.Now(), make(chan struct{})
 		go func() {
 			defer close(done)
-			g.tellStopped()
-			g.awaitTold(make(chan struct{}))
+			g.reportStopped()
+			g.awaitReport(make(chan struct{}))
 		}()
 		synctest.Wait()
 		next, _ := connect(t)

@@ -11,18 +11,18 @@ import (
 type fate uint8
 
 const (
-	doomed       fate = iota // it is stopped by force, and never resumed
-	suspended                // it is frozen until the same incarnation has a lease again
-	stoppingSoft             // it is taken offline in the ordinary way, within its stop time
+	doomed       fate = iota // stopped by force, and never resumed
+	suspended                // frozen until the same incarnation has a lease again
+	stoppingSoft             // taken offline gracefully, within its stop time
 )
 
-// hold records the fate of a journal entry. An entry without a hold runs under the lease. A hold ends
-// when the entry is resumed or proved stopped.
+// hold records the fate of a journal entry. An entry without a hold runs under the lease. A hold
+// ends when the entry is resumed or proved stopped.
 type hold struct {
 	fate        fate
-	incarnation uint64 // under whose lease it ran
-	frozen      bool   // nothing of it runs, although it is not stopped
-	end         int64  // of the suspension limit or of the stop time; 0: neither
+	incarnation uint64 // whose lease it ran under
+	frozen      bool   // not stopped, but none of it is running
+	end         int64  // end of the suspension limit or the stop time, or 0
 
 	reason   string             // why it was doomed, if that is not the end of the lease
 	proved   bool               // its host has proved it stopped at the end of a clean stop
@@ -30,7 +30,8 @@ type hold struct {
 	abort    context.CancelFunc // ends a clean stop early
 }
 
-// due returns the instant by which a resource must have stopped, and whether it runs. g.mu is held.
+// due returns the time by which a resource must have stopped, and whether it is running. g.mu is
+// held.
 func (g *guardian) due(id string) (at int64, runs bool) {
 	if h := g.holds[id]; h != nil {
 		return max(g.lease.Until, h.end), !h.frozen
@@ -95,7 +96,7 @@ func (g *guardian) runningGroups() [][]Entry {
 	for _, e := range sorted(g.entries) {
 		groups[e.Group] = append(groups[e.Group], e)
 	}
-	delete(groups, "") // entered by a clusd that does not name groups
+	delete(groups, "") // entries from a clusd that does not send groups
 	for id := range g.holds {
 		delete(groups, g.entries[id].Group)
 	}
@@ -112,7 +113,7 @@ func (g *guardian) groupSpared(group string) bool {
 	return false
 }
 
-// review has the loop look at the lease and the holds again.
+// review makes the loop check the lease and the holds again.
 func (g *guardian) review() {
 	select {
 	case g.reviews <- struct{}{}:
@@ -120,13 +121,13 @@ func (g *guardian) review() {
 	}
 }
 
-// leaseEnds decides what becomes of the resources: it suspends or stops them if the run lease is about
-// to end, and resumes them if it is valid again. It returns when to try again, or nil if no resource
-// is left running.
+// leaseEnds decides what becomes of the resources: it suspends or stops them if the run lease is
+// about to end, and resumes them if it is valid again. It returns when to try again, or nil if no
+// resource is left running.
 func (g *guardian) leaseEnds() (again <-chan time.Time) {
 	g.mu.Lock()
 	due := g.ready && g.lease.Until-g.StopBudget <= Now()
-	detached := g.detached && !g.over // one that was told to stop ends by that
+	detached := g.detached && !g.over // after OpStop, stopAndQuit ends the guardian
 	g.expireSuspensions()
 	g.mu.Unlock()
 	if !due {

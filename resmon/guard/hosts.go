@@ -25,18 +25,18 @@ import (
 	"clusd/resmon/scope"
 )
 
-// Handshake is how a host and who starts it know each other.
+// Handshake returns the go-plugin handshake between the guardian and a host.
 func Handshake() plugin.HandshakeConfig {
 	return plugin.HandshakeConfig{ProtocolVersion: 1, MagicCookieKey: "CLUSD_RESOURCE_HOST_COOKIE", MagicCookieValue: "3a1f7c05"}
 }
 
-// Plugin is a resource host as go-plugin wants it.
+// Plugin adapts a resource host to go-plugin.
 type Plugin struct {
 	plugin.NetRPCUnsupportedPlugin
 	Impl pb.HostServer // nil on the client's side
 }
 
-// GRPCServer enters the host in its server.
+// GRPCServer registers the host with its gRPC server.
 func (p *Plugin) GRPCServer(_ *plugin.GRPCBroker, s *grpc.Server) error {
 	pb.RegisterHostServer(s, p.Impl)
 	return nil
@@ -47,16 +47,16 @@ func (p *Plugin) GRPCClient(_ context.Context, _ *plugin.GRPCBroker, conn *grpc.
 	return pb.NewHostClient(conn), nil
 }
 
-// hostStart bounds the start of a host.
+// hostStart limits the start-up time of a host.
 const hostStart = 30 * time.Second
 
-// host is a resource host, a child of the guardian. It is made by startHost and not changed afterwards.
+// host is a resource host, a child of the guardian. It is immutable once startHost returns.
 type host struct {
 	HostReply
 	client pb.HostClient
-	link   *link.Conn    // its requests; its end tells the host that the guardian is dead
+	link   *link.Conn    // carries its requests; closing it tells the host that the guardian is dead
 	gone   chan struct{} // closed when the process has been reaped
-	reason string        // how it ended, once gone is closed
+	reason string        // how it exited; valid once gone is closed
 }
 
 // startHost starts a host and returns when it answers.
@@ -107,24 +107,24 @@ func (g *guardian) startHost(name string) (*host, error) {
 	return h, nil
 }
 
-// socketDir returns where hosts have their sockets: in the node's directory or, since what runs has to be stopped also when nothing can be written
-// there, in /run.
+// socketDir returns the directory for the hosts' sockets. It falls back to /run if the node's
+// directory is not writable, because resources must be stopped in that case too.
 func (g *guardian) socketDir() string {
 	dir := filepath.Join(g.Dir, "h")
-	_ = os.MkdirAll(dir, 0o700) // the probe fails, too
+	_ = os.MkdirAll(dir, 0o700) // on failure, the probe fails too
 	probe, err := os.MkdirTemp(dir, "")
 	if err != nil {
 		return "/run"
 	}
-	_ = os.Remove(probe) // goes with the directory
+	_ = os.Remove(probe) // otherwise removed with the directory
 	return dir
 }
 
-// pair makes two connected sockets, the second for a child.
+// pair returns two connected sockets, the second one for a child process.
 func pair() (net.Conn, *os.File, error) {
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
-		return nil, nil, fmt.Errorf("make a socket pair: %w", err)
+		return nil, nil, fmt.Errorf("create a socket pair: %w", err)
 	}
 	f := os.NewFile(uintptr(fds[0]), "link")
 	defer f.Close() //nolint:errcheck // a socket, which FileConn duplicates
@@ -132,18 +132,19 @@ func pair() (net.Conn, *os.File, error) {
 	theirs := os.NewFile(uintptr(fds[1]), "link")
 	if err != nil {
 		_ = theirs.Close() // a socket
-		return nil, nil, fmt.Errorf("make a socket pair: %w", err)
+		return nil, nil, fmt.Errorf("create a socket pair: %w", err)
 	}
 	return conn, theirs, nil
 }
 
-// child is a host's process as go-plugin's client handles it: started by the reaper, which alone waits.
+// child is a host's process as go-plugin's client sees it. The reaper starts it, and only the
+// reaper waits for it.
 type child struct {
 	guardian       *guardian
 	host           *host
 	cmd            *exec.Cmd
 	extra          *os.File
-	dir            string // of its socket
+	dir            string // holds its socket
 	stdout, stderr io.ReadCloser
 }
 
@@ -206,7 +207,7 @@ func (c *child) HostToPlugin(network, addr string) (string, string, error) {
 	return network, addr, nil
 }
 
-// logWriter passes what a host writes to its standard error on to clusd's log, at a pace.
+// logWriter forwards a host's standard error to clusd's log, with a rate limit.
 type logWriter struct {
 	guardian *guardian
 	host     string

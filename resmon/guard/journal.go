@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// The journal holds an Entry for each resource that may be running. It is not synced: it has to survive the death of processes,
-// and after that of the machine nothing that it names runs any more.
+// journal holds an Entry for each resource that may be running. It is not synced: it only has to
+// survive the death of processes, since nothing that it lists is running after a machine crash.
 type journal struct{ dir string }
 
 func openJournal(dir string) (*journal, error) {
@@ -21,7 +21,7 @@ func openJournal(dir string) (*journal, error) {
 
 func (j *journal) path(id string) string { return filepath.Join(j.dir, id) }
 
-// put replaces the entry of a resource as a whole.
+// put atomically replaces the entry of a resource.
 func (j *journal) put(e Entry) error {
 	b, err := json.Marshal(e)
 	if err != nil {
@@ -44,8 +44,8 @@ func (j *journal) remove(id string) error {
 	return nil
 }
 
-// ReadJournal returns the entries below the guardian's directory. A file that cannot be read as an entry gives one that has an ID only:
-// its resource can be ended by its scope, and no more is known of it.
+// ReadJournal returns the entries in the guardian's directory. A corrupt file yields an entry with
+// only an ID, which is enough to kill the resource's scope.
 func ReadJournal(dir string) ([]Entry, error) {
 	files, err := os.ReadDir(filepath.Join(dir, JournalOf))
 	if errors.Is(err, fs.ErrNotExist) {

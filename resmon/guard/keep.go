@@ -9,16 +9,19 @@ import (
 	"clusd/resmon/link"
 )
 
-// LeaseOver is in the reason of what is refused, and so of events, because nothing may be started at that moment. It is no fault of
-// a resource.
+// LeaseOver appears in errors, and so in event reasons, when a start is refused because the run
+// lease does not allow it. That is not a failure of the resource.
 const LeaseOver = "the run lease is over, or about to be"
 
-// errLeaseOver refuses what must not begin any more.
+// errLeaseOver refuses a start without a valid lease.
 var errLeaseOver = errors.New(LeaseOver)
 
-// setLease takes a new end of the run lease. An end of 0 says that the incarnation is over. When leases become much shorter, the new ones
-// end before the last long one for a while: that keeps its end, but not its stop budget, which would be over before a lease counts again. A
-// longer budget waits for the longer lease: the time that is left of this one may be less.
+// setLease applies a new end of the run lease. An end of 0 means that the incarnation has ended.
+//
+// When leases become much shorter, the new ones end before the last long one for a while. The long
+// lease keeps its end but takes the shorter stop budget; with its own, stopping would begin before
+// a new lease takes over. A longer budget applies only with a later lease, because the current one
+// may have less time left than that budget.
 func (g *guardian) setLease(l Lease) error {
 	g.mu.Lock()
 	shrinks := l.Until == g.lease.Until && l.StopBudget != 0 && l.StopBudget < g.StopBudget
@@ -33,7 +36,8 @@ func (g *guardian) setLease(l Lease) error {
 		g.lastUntil = min(g.lastUntil, Now())
 	}
 	if l.StopBudget != 0 {
-		// Leases may have become shorter, and clusd not know it yet: by what it says, everything would be stopped at once.
+		// Leases may have become shorter before clusd knows it. Its old budget would then stop
+		// everything at once.
 		g.StopBudget = min(l.StopBudget, max(int64(DefaultStop), (l.Until-Now())/2))
 	}
 	begin := l.Until - g.StopBudget
@@ -44,22 +48,23 @@ func (g *guardian) setLease(l Lease) error {
 	return g.alarm.set(begin)
 }
 
-// prolong takes a lease of a clusd that has no answer to its greeting yet. It says how long what an earlier guardian has left may run and write; the first
-// that begins anything here comes after the answer.
+// prolong applies a lease that arrives before the hello has been answered. Such a lease only says
+// how long an earlier guardian's leftovers may run and write. Starting a resource needs a lease
+// that arrives after the answer.
 func (g *guardian) prolong(l Lease) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if l.Until == 0 { // other nodes may have the disks by now
-		l.Until = Now() // since 0 is here that none was told
-		go g.cut()
+	if l.Until == 0 { // other nodes may own the disks by now
+		l.Until = Now() // here, 0 would mean that no lease was received
+		go g.shutDownMounts()
 	}
 	g.lease.Until = l.Until
-	if len(g.entries) > 0 { // else stopLeft does so, when it has read what is left
+	if len(g.entries) > 0 { // otherwise stopLeft does this, once it has read the leftovers
 		g.fenceInTime()
 	}
 }
 
-// start enters a resource in the journal. Only then may clusd have it brought online.
+// start adds a resource to the journal. clusd may bring it online only after that.
 func (g *guardian) start(e Entry) error {
 	return g.enter(e.ID, func(old *Entry) (Entry, error) {
 		if old != nil {
@@ -69,8 +74,9 @@ func (g *guardian) start(e Entry) error {
 	})
 }
 
-// enter replaces the entry of a resource, nil if there is none, in the journal and then here. The disk may take long, and neither leases
-// nor their end wait for it; so it may be too late by then.
+// enter replaces a resource's entry with the result of change, first in the journal and then in
+// memory. old is nil if there is no entry. The disk may be slow, and lease handling does not wait
+// for it, so enter checks again after the write.
 func (g *guardian) enter(id string, change func(old *Entry) (Entry, error)) error {
 	g.writes.Lock()
 	defer g.writes.Unlock()
@@ -89,10 +95,10 @@ func (g *guardian) enter(id string, change func(old *Entry) (Entry, error)) erro
 	}
 	g.mu.Lock()
 	if err = g.mayBegin(); err == nil && g.entries[id] != old {
-		err = errStopping // and has ended that
+		err = errStopping // a forced stop removed the entry meanwhile
 	}
 	if err == nil && g.groupSpared(e.Group) && (old == nil || old.Number != e.Number || old.StopTime != e.StopTime) {
-		err = errLeaseOver // for this group it still is
+		err = errLeaseOver // this group has not been resumed yet
 	}
 	if err == nil {
 		if old != nil && old.Number != e.Number { // a new run
@@ -105,13 +111,13 @@ func (g *guardian) enter(id string, change func(old *Entry) (Entry, error)) erro
 	if err == nil && old == nil {
 		g.shortenWatchdog()
 	}
-	if err != nil && !there { // nobody will say that it has stopped
+	if err != nil && !there { // no OpForget will follow
 		err = errors.Join(err, g.journal.remove(id))
 	}
 	return err
 }
 
-// mayBegin says why nothing may begin any more. g.mu is held.
+// mayBegin returns an error if nothing may be started now. g.mu is held.
 func (g *guardian) mayBegin() error {
 	switch {
 	case g.stopping, g.over:
@@ -124,7 +130,7 @@ func (g *guardian) mayBegin() error {
 
 func (g *guardian) forget(id string) error {
 	g.mu.Lock()
-	held := (!g.stopping || g.spared(id)) && g.drop(id) // a purge looks at its own entries anyway
+	held := (!g.stopping || g.spared(id)) && g.drop(id) // a purge handles its own entries
 	g.mu.Unlock()
 	if held {
 		_ = g.thaw(id) // it is empty, so nothing waits for this
@@ -132,7 +138,7 @@ func (g *guardian) forget(id string) error {
 	return g.unlist(id)
 }
 
-// unlist takes a resource out of the journal if it is stopped, and has not been started again since.
+// unlist removes a stopped resource from the journal, unless it has been started again.
 func (g *guardian) unlist(id string) error {
 	g.writes.Lock()
 	defer g.writes.Unlock()
@@ -145,7 +151,7 @@ func (g *guardian) unlist(id string) error {
 	return g.journal.remove(id)
 }
 
-// fromHost handles a request of a host.
+// fromHost handles a request from a host.
 func (g *guardian) fromHost(h *host, m link.Message) {
 	var t Thing
 	err := m.Decode(&t)
@@ -158,10 +164,10 @@ func (g *guardian) fromHost(h *host, m link.Message) {
 	h.link.Reply(m, nil, err)
 }
 
-// register enters a thing in the journal, under its resource.
+// register adds an address, mount or loop device to its resource's journal entry.
 func (g *guardian) register(t Thing) error {
 	if _, ok := removers[t.Kind]; !ok {
-		return fmt.Errorf("the guardian cannot remove a thing of the kind %q", t.Kind)
+		return fmt.Errorf("the guardian cannot remove an object of kind %q", t.Kind)
 	}
 	return g.enter(t.Resource, func(old *Entry) (Entry, error) {
 		if old == nil {
@@ -175,7 +181,7 @@ func (g *guardian) register(t Thing) error {
 	})
 }
 
-// findHost returns the host of a name, started if there is none.
+// findHost returns the named host, starting it if needed.
 func (g *guardian) findHost(name string) (*HostReply, error) {
 	g.mu.Lock()
 	if g.stopping || g.over {
@@ -196,7 +202,7 @@ func (g *guardian) findHost(name string) (*HostReply, error) {
 	return &h.host.HostReply, nil
 }
 
-// runHost starts a host and forgets it when it has ended.
+// runHost starts a host and forgets it when it exits.
 func (g *guardian) runHost(name string, h *hosting) {
 	h.host, h.err = g.startHost(name)
 	close(h.ready)
@@ -213,7 +219,7 @@ func (g *guardian) runHost(name string, h *hosting) {
 	}
 }
 
-// killHost kills a host and returns when it is dead.
+// killHost kills a host and waits until it is dead.
 func (g *guardian) killHost(which HostReply) error {
 	g.mu.Lock()
 	h := g.hosts[which.Name]
@@ -223,7 +229,7 @@ func (g *guardian) killHost(which HostReply) error {
 	}
 	<-h.ready
 	if h.err != nil || h.host.Process != which.Process {
-		return nil // another one by now
+		return nil // already replaced
 	}
 	g.reaper.kill(which.Process)
 	select {
@@ -231,7 +237,7 @@ func (g *guardian) killHost(which HostReply) error {
 		return nil
 	case <-time.After(hungTime):
 		g.mu.Lock()
-		if g.hosts[which.Name] == h { // the next of that name is another process
+		if g.hosts[which.Name] == h { // let a new process take the name
 			delete(g.hosts, which.Name)
 		}
 		g.mu.Unlock()

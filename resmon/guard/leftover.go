@@ -6,13 +6,14 @@ import (
 	"clusd/resmon/scope"
 )
 
-// stopLeft stops what the journal of an earlier guardian holds, and whatever is in its scopes.
+// stopLeft stops the resources in an earlier guardian's journal, and all processes in its scopes.
 func (g *guardian) stopLeft(entries []Entry) ([]Result, error) {
 	active := map[string]bool{}
 	g.mu.Lock()
 	for _, e := range entries {
-		if e.Bare && g.root.Cgroup != "" { // others are proved by their Terminate; without control groups the scope itself is found by its mark
-			e.lost, _ = g.root.Scope(e.ID, nil) // of what has no valid id nothing runs
+		// Other types are proved by Terminate; without cgroups, the scope already works by tag.
+		if e.Bare && g.root.Cgroup != "" {
+			e.lost, _ = g.root.Scope(e.ID, nil) // an invalid ID has no processes
 		}
 		g.entries[e.ID] = &e
 	}
@@ -34,19 +35,21 @@ func (g *guardian) stopLeft(entries []Entry) ([]Result, error) {
 			running = append(running, r.ID)
 		}
 	}
-	// The journal comes before the scope, so nothing else should be here but what has only looked at a resource. That may hang at a disk for as long as
-	// that is dead. Its control group tells that it is of no resource of the journal; without one nothing does.
+	// A resource is in the journal before it starts, so any other process here can only be a probe.
+	// A probe may hang for as long as its disk is dead. Its cgroup shows that it belongs to no
+	// resource in the journal; without cgroups that cannot be shown, so it is an error.
 	limit := freshTime
 	if g.root.Cgroup != "" {
 		limit = hungTime
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), limit) // of its own: stopAll may have taken as long
+	// A new timeout: stopAll may have used up its own.
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	if err := g.root.KillRest(ctx, running...); err != nil {
 		if g.root.Cgroup == "" {
 			return nil, err
 		}
-		g.log("warn", "programs that have looked at resources do not end", map[string]string{"error": err.Error()})
+		g.log("warn", "leftover probe processes did not exit", map[string]string{"error": err.Error()})
 	}
 	for i, r := range results {
 		if r.Proved && active[r.ID] {
@@ -56,12 +59,14 @@ func (g *guardian) stopLeft(entries []Entry) ([]Result, error) {
 	return results, nil
 }
 
-// killHelpers kills what types that are proved by their Terminate have started outside of their control groups, by su for example: it may go on to
-// start what was stopped. No disk waits for a look that hangs.
+// killHelpers kills processes that uncontained types started outside their cgroups, for example
+// with su. Such a process could restart a stopped resource. It runs after stopAll, so that a hung
+// scan cannot delay releasing a disk.
 func (g *guardian) killHelpers(entries []Entry) {
 	var scopes []*scope.Scope
 	for _, e := range entries {
-		if s, err := g.root.Scope(e.ID, nil); err == nil && !e.Bare && g.root.Cgroup != "" { // without them KillRest looks for marks
+		// Without cgroups, KillRest searches by tag.
+		if s, err := g.root.Scope(e.ID, nil); err == nil && !e.Bare && g.root.Cgroup != "" {
 			scopes = append(scopes, s)
 		}
 	}
@@ -71,6 +76,6 @@ func (g *guardian) killHelpers(entries []Entry) {
 	ctx, cancel := context.WithTimeout(context.Background(), hungTime)
 	defer cancel()
 	if err := g.killLost(ctx, scopes...); err != nil {
-		g.log("warn", "it is not known whether programs that have left the control groups of their resources have ended", map[string]string{"error": err.Error()})
+		g.log("warn", "cannot confirm that processes that left their resource's control group have exited", map[string]string{"error": err.Error()})
 	}
 }

@@ -12,12 +12,12 @@ import (
 	"clusd/resmon/scope"
 )
 
-// lockDir waits until an earlier guardian has ended.
+// lockDir locks the directory, waiting for an earlier guardian to exit.
 func lockDir(dir string) error {
 	for end := time.Now().Add(lockTime); ; time.Sleep(5 * time.Millisecond) {
 		locked, err := tryLock(dir)
 		if err != nil || locked {
-			return err // a lock is held until the process ends
+			return err // the lock is held until the process exits
 		}
 		if time.Now().After(end) {
 			return fmt.Errorf("another guardian uses %s", dir)
@@ -25,13 +25,15 @@ func lockDir(dir string) error {
 	}
 }
 
-// tryLock makes the directory if it is not there, and locks it. An earlier guardian may have removed it when it ended.
+// tryLock tries to lock the directory. It creates the directory first, because an exiting guardian
+// may have removed it.
 func tryLock(dir string) (bool, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return false, err
 	}
 	name := filepath.Join(dir, "lock")
-	fd, err := unix.Open(name, unix.O_CREAT|unix.O_RDWR|unix.O_CLOEXEC, 0o600) // an os.File would be closed when it is collected
+	// An os.File would be closed by the garbage collector.
+	fd, err := unix.Open(name, unix.O_CREAT|unix.O_RDWR|unix.O_CLOEXEC, 0o600)
 	if errors.Is(err, unix.ENOENT) {
 		return false, nil
 	}
@@ -46,7 +48,7 @@ func tryLock(dir string) (bool, error) {
 	return false, unix.Close(fd)
 }
 
-// Clean removes the empty control groups of a root whose guardian is dead, unless another has come meanwhile.
+// Clean removes the empty cgroups of a dead guardian's root, unless a new guardian has started.
 func Clean(dir string, root scope.Root) {
 	f, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_RDWR|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -54,6 +56,6 @@ func Clean(dir string, root scope.Root) {
 	}
 	defer f.Close() //nolint:errcheck // frees the lock
 	if unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
-		_ = root.RemoveAll() // what is not empty is the next start's
+		_ = root.RemoveAll() // the next guardian handles busy cgroups
 	}
 }

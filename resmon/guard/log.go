@@ -10,17 +10,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// logNew is log for what is tried again and again: of the same lease and resources it says the same once.
-func (g *guardian) logNew(level, text, resources string, fields map[string]string) {
+// logOnce is like log, for steps that are retried. It logs a message only once for the same lease
+// and resources.
+func (g *guardian) logOnce(level, text, resources string, fields map[string]string) {
 	g.mu.Lock()
 	of := fmt.Sprint(g.lease, resources)
 	g.mu.Unlock()
-	if last, _ := g.said.Swap(text, of); last != of {
+	if last, _ := g.lastLogged.Swap(text, of); last != of {
 		g.log(level, text, fields)
 	}
 }
 
-// log tells clusd, and the file in the directory, without ever waiting.
+// log sends a message to clusd and to the guardian's log file. It never blocks.
 func (g *guardian) log(level, text string, fields map[string]string) {
 	entry := Log{level, text, fields}
 	select {
@@ -35,11 +36,11 @@ func (g *guardian) notify(op string, body any) {
 	l := g.clusd
 	g.mu.Unlock()
 	if l != nil {
-		_ = l.Notify(op, body) // if clusd is gone, that is seen elsewhere
+		_ = l.Notify(op, body) // the loop notices a lost clusd
 	}
 }
 
-// maxLog is the size from which the log file begins anew, in octets.
+// maxLog is the size in bytes at which the log file is truncated.
 const maxLog = 1 << 20
 
 func (g *guardian) writeLogs() {

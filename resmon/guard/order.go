@@ -35,7 +35,7 @@ func providersOf(entries []Entry) map[string][]string {
 	}
 	for _, e := range entries {
 		r := &pb.Resource{}
-		_ = protojson.Unmarshal(e.Resource, r) // an entry that cannot be read has no providers
+		_ = protojson.Unmarshal(e.Resource, r) // an unreadable entry has no providers
 		for _, p := range r.GetProviders() {
 			providers[e.ID] = append(providers[e.ID], p.GetId())
 		}

@@ -13,9 +13,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// reaper waits for all children: hosts, and orphans of what they started, which come to the guardian as the subreaper.
+// reaper waits for all children: the hosts, and the orphans that the guardian inherits as
+// subreaper.
 type reaper struct {
-	mu    sync.Mutex // held while a child is started, so that its end cannot be met before it is in hosts
+	mu    sync.Mutex // held while starting a child, so that it cannot be reaped before it is in hosts
 	hosts map[int]chan<- string
 }
 
@@ -36,7 +37,7 @@ func newReaper() (*reaper, error) {
 	return r, nil
 }
 
-// reap takes one child that has ended and reports whether there was one.
+// reap collects one exited child and reports whether there was one.
 func (r *reaper) reap() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -59,7 +60,7 @@ func (r *reaper) reap() bool {
 	return true
 }
 
-// start starts a child. The channel gets how it ended, once.
+// start starts a child. The channel receives one description of how it exited.
 func (r *reaper) start(cmd *exec.Cmd) (pid int, ended <-chan string, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -69,7 +70,7 @@ func (r *reaper) start(cmd *exec.Cmd) (pid int, ended <-chan string, err error) 
 	pid = cmd.Process.Pid
 	c := make(chan string, 1)
 	r.hosts[pid] = c
-	_ = cmd.Process.Release() // waited for here
+	_ = cmd.Process.Release() // the reaper waits for it
 	return pid, c, nil
 }
 
@@ -82,14 +83,14 @@ func (r *reaper) kill(pid int) {
 	}
 }
 
-// alive returns the hosts that are not reaped.
+// alive returns the hosts that have not been reaped.
 func (r *reaper) alive() []int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Collect(maps.Keys(r.hosts))
 }
 
-// await kills hosts, and returns when they are reaped, or with an error if some are not by then.
+// await kills the given hosts and waits until they are reaped. It fails if some remain at end.
 func (r *reaper) await(hosts []int, end time.Time) error {
 	for ; ; time.Sleep(time.Millisecond) {
 		now := r.alive()
@@ -101,7 +102,7 @@ func (r *reaper) await(hosts []int, end time.Time) error {
 			r.kill(pid)
 		}
 		if time.Now().After(end) {
-			return fmt.Errorf("killed resource hosts %v hang in the kernel, and may still do what they were told", hung)
+			return fmt.Errorf("killed resource hosts %v hang in the kernel, and may still complete their calls", hung)
 		}
 	}
 }

@@ -11,15 +11,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// setPeers takes what clusd has handed over, and makes the reporter for it; "" is nothing.
+// setPeers stores the peer data from clusd and builds the Reporter. Empty data keeps the current
+// Reporter.
 func (g *guardian) setPeers(p Peers) error {
 	g.mu.Lock()
 	g.Alone = p.Alone
 	g.mu.Unlock()
 	var err error
 	if name := filepath.Join(g.Dir, AloneOf); p.Alone {
-		_ = os.WriteFile(name, nil, 0o600) // without it Sweep takes the node for one of several, which is safe
-	} else if _, missing := os.Stat(name); missing == nil { // a disk that is read-only refuses to remove what is not there, too
+		// Without the file, Sweep assumes several nodes, which is safe.
+		_ = os.WriteFile(name, nil, 0o600)
+	} else if _, missing := os.Stat(name); missing == nil {
+		// On a read-only disk, even removing a missing file fails.
 		err = os.Remove(name)
 	}
 	if g.options.Reporter == nil || p.Peers == "" {
@@ -35,7 +38,8 @@ func (g *guardian) setPeers(p Peers) error {
 	return err
 }
 
-// watchServer remembers the process of clusd, whose end is another thing than that of its link.
+// watchServer opens a pidfd for clusd, because the end of its link does not mean that the process
+// has exited.
 func (g *guardian) watchServer(pid int) {
 	fd, err := unix.PidfdOpen(pid, 0)
 	if err != nil {
@@ -55,8 +59,8 @@ func (g *guardian) report() (Reporter, uint64, int) {
 	return g.reporter, g.lease.Incarnation, g.server
 }
 
-// tellServerDead tells the other nodes as soon as the process of clusd has ended.
-func (g *guardian) tellServerDead() {
+// reportServerDead notifies the other nodes as soon as the clusd process has exited.
+func (g *guardian) reportServerDead() {
 	r, incarnation, server := g.report()
 	if r == nil || incarnation == 0 || server < 0 {
 		return
@@ -66,16 +70,17 @@ func (g *guardian) tellServerDead() {
 		if n > 0 {
 			break
 		}
-		if g.alone.Err() != nil || err != nil && !errors.Is(err, unix.EINTR) {
+		if g.reportCtx.Err() != nil || err != nil && !errors.Is(err, unix.EINTR) {
 			return
 		}
 	}
-	g.told(r.ServerDead(g.alone, incarnation))
+	g.logReportError(r.ServerDead(g.reportCtx, incarnation))
 }
 
-// awaitTold waits for tellServerDead: everything may have stopped before that was done. But a clusd that has replaced its program too late is
-// the same process, alive, and itself waits for the end of this one.
-func (g *guardian) awaitTold(told <-chan struct{}) {
+// awaitReport waits for reportServerDead, which may finish after the resources have stopped. It
+// does not wait for a clusd whose reload came too late: that is the same process, still alive, and
+// is itself waiting for this guardian to exit.
+func (g *guardian) awaitReport(reported <-chan struct{}) {
 	g.mu.Lock()
 	detached, server := g.detached, g.server
 	g.mu.Unlock()
@@ -85,25 +90,25 @@ func (g *guardian) awaitTold(told <-chan struct{}) {
 		}
 	}
 	select {
-	case <-told:
-	case <-g.alone.Done():
+	case <-reported:
+	case <-g.reportCtx.Done():
 	case <-time.After(reportTime):
 	}
 }
 
-// tellStopped tells the other nodes that nothing runs here any more.
-func (g *guardian) tellStopped() {
+// reportStopped notifies the other nodes that all resources here have stopped.
+func (g *guardian) reportStopped() {
 	r, incarnation, _ := g.report()
 	if r == nil || incarnation == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(g.alone, reportTime)
+	ctx, cancel := context.WithTimeout(g.reportCtx, reportTime)
 	defer cancel()
-	g.told(r.Stopped(ctx, incarnation))
+	g.logReportError(r.Stopped(ctx, incarnation))
 }
 
-func (g *guardian) told(err error) {
-	if err != nil && g.alone.Err() == nil {
-		g.log("error", "the other nodes could not be told", map[string]string{"error": err.Error()})
+func (g *guardian) logReportError(err error) {
+	if err != nil && g.reportCtx.Err() == nil {
+		g.log("error", "failed to notify the other nodes", map[string]string{"error": err.Error()})
 	}
 }

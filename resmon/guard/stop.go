@@ -18,13 +18,14 @@ import (
 	"clusd/resmon/scope"
 )
 
-// How often the guardian of a dead clusd tries to stop what does not stop, how long a try may take in a short lease too, how many fresh hosts
-// there are at a time, and how long one waits for the end of those that were killed.
+// lastTries limits the stop attempts after clusd has died. freshTime is the time allowed for one
+// attempt, even if the lease is shorter. maxFreshHosts limits the concurrent fresh hosts. hungTime
+// is how long to wait for a killed process to exit.
 const (
-	lastTries = 5
-	freshTime = 10 * time.Second
-	freshMost = 8
-	hungTime  = time.Second
+	lastTries     = 5
+	freshTime     = 10 * time.Second
+	maxFreshHosts = 8
+	hungTime      = time.Second
 )
 
 // stopAll stops every resource of the journal by force, including those that are suspended or are
@@ -37,17 +38,18 @@ func (g *guardian) stopAll(reason string, deadline int64) []Result {
 }
 
 // stopUnspared stops by force the resources that are neither suspended nor stopping cleanly, and
-// returns what became of them. A resource that is not proved stopped by the deadline fences the node,
-// and stays in the journal.
+// returns the results. A resource that is not proved stopped by the deadline fences the node, and
+// stays in the journal.
 func (g *guardian) stopUnspared(reason string, deadline int64) []Result {
 	g.mu.Lock()
 	until := g.lease.Until
 	g.mu.Unlock()
-	time.AfterFunc(remaining(max(deadline, until)), g.fence) // first, since anything may hang; it looks whether there is a reason by then
-	if left := remaining(until) - cutAhead; left > 0 {
-		time.AfterFunc(left, g.cut) // likewise
+	// First, because any later step may hang; fence checks whether it is still needed.
+	time.AfterFunc(remaining(max(deadline, until)), g.fence)
+	if left := remaining(until) - shutdownAhead; left > 0 {
+		time.AfterFunc(left, g.shutDownMounts) // likewise
 	} else {
-		g.cut()
+		g.shutDownMounts()
 	}
 	g.stops.Lock()
 	defer g.stops.Unlock()
@@ -62,8 +64,10 @@ func (g *guardian) stopUnspared(reason string, deadline int64) []Result {
 		p = g.beginPurge(reason, deadline)
 	}
 	entries := p.entries
-	// No host may start anything after this. What those types could not stop in time ends now: on a busy machine a fresh host for it may
-	// start only after the deadline. And again when the hosts are dead, for which a lease does not wait: one may wait for a device.
+	// No host may start anything after this. Kill the processes that the types failed to stop in
+	// time now, because on a busy machine a fresh host may only start after the deadline. Kill them
+	// again once the hosts are dead. The wait for that is bounded, because a host may be blocked on
+	// a device.
 	for _, wait := range []time.Duration{0, min(time.Second, remaining(deadline)/2)} {
 		g.killUnspared(p, wait)
 	}
@@ -74,22 +78,24 @@ func (g *guardian) stopUnspared(reason string, deadline int64) []Result {
 	g.mu.Lock()
 	left := len(g.unspared())
 	g.stopping, g.killed = false, killed
-	if g.clusd != nil { // under the lock: clusd must not take this for the end of what it may start from here on
-		_ = g.clusd.Notify(OpEnded, Ended{reason, results}) // if it is gone, that is seen elsewhere
+	// Under the lock, so that clusd cannot apply these results to resources that it starts later.
+	if g.clusd != nil {
+		_ = g.clusd.Notify(OpEnded, Ended{reason, results}) // the loop notices a lost clusd
 	}
 	g.mu.Unlock()
 	text := "stopped everything"
 	if len(p.spared) > 0 {
 		text = "stopped the resources that are neither suspended nor stopping cleanly"
 	}
-	g.logNew("warn", text, fmt.Sprint(reason, len(entries), left), map[string]string{
+	g.logOnce("warn", text, fmt.Sprint(reason, len(entries), left), map[string]string{
 		"reason": reason, "resources": fmt.Sprint(len(entries)), "left": fmt.Sprint(left),
 		"took": time.Duration(Now() - begun).String(), "before_deadline": remaining(deadline).String(),
 	})
 	return results
 }
 
-// killOrphans kills what has left the control groups, before fresh hosts start anything. What waits for a device must not take the time of the others.
+// killOrphans kills processes that escaped their cgroup, before fresh hosts start anything. The
+// wait is bounded so that a process blocked on I/O cannot use up the stop deadline.
 func (g *guardian) killOrphans(entries []Entry, deadline int64) {
 	ctx, cancel := context.WithTimeout(context.Background(), max(min(hungTime, remaining(deadline)/4), minStep))
 	defer cancel()
@@ -104,36 +110,39 @@ func (g *guardian) killOrphans(entries []Entry, deadline int64) {
 		return
 	}
 	_ = g.killLost(ctx, lost...)
-	_ = scope.AwaitDying(ctx) // what hangs may be anybody's, and is no reason to fence the node
+	// A hung process may be unrelated, so it is no reason to fence the node.
+	_ = scope.AwaitDying(ctx)
 	for i, e := range entries {
-		if e.lost != nil && e.lost.FoundNone() { // one look was enough for all of these
+		if e.lost != nil && e.lost.FoundNone() { // this scan has cleared the entry
 			entries[i].lost = nil
 		}
 	}
 }
 
-// killLost kills what has the marks of some scopes, and returns when ctx ends, whatever hangs: to read the environment of a process may take for as long
-// as a device does that this one waits for, whosever it is. Only one thread waits with it.
+// killLost kills the processes that carry the tags of the given scopes. It returns when ctx ends,
+// even if the scan hangs: reading the environment of any process on the machine can block for as
+// long as that process is blocked on a device. At most one scan runs at a time.
 func (g *guardian) killLost(ctx context.Context, lost ...*scope.Scope) error {
 	select {
-	case g.looking <- struct{}{}:
+	case g.scanning <- struct{}{}:
 	case <-ctx.Done():
-		return fmt.Errorf("an earlier look at all processes has not ended: %w", ctx.Err())
+		return fmt.Errorf("an earlier process scan has not finished: %w", ctx.Err())
 	}
 	done := make(chan error, 1)
 	go func() {
-		defer func() { <-g.looking }()
+		defer func() { <-g.scanning }()
 		done <- scope.KillMarked(ctx, lost...)
 	}()
 	select {
 	case err := <-done:
 		return err
 	case <-ctx.Done():
-		return fmt.Errorf("look for what has left its control group: %w", ctx.Err())
+		return fmt.Errorf("scan for processes that left their control group: %w", ctx.Err())
 	}
 }
 
-// dead returns what says why hosts that were killed, or what has left the control groups, may still do something for a resource.
+// dead returns a function that fails if a killed host or an escaped process may still act for a
+// resource.
 func (g *guardian) dead(killed []int) func(Entry) error {
 	reaped := time.Now().Add(hungTime)
 	return func(e Entry) error {
@@ -141,7 +150,7 @@ func (g *guardian) dead(killed []int) func(Entry) error {
 			return g.reaper.await(killed, reaped)
 		}
 		for _, pid := range g.orphans {
-			if unix.Kill(pid, 0) != unix.ESRCH { // it is reaped here, or by its parent
+			if unix.Kill(pid, 0) != unix.ESRCH { // the guardian or its parent will reap it
 				return fmt.Errorf("process %d, which had left its control group, was killed and has not ended", pid)
 			}
 		}
@@ -149,16 +158,19 @@ func (g *guardian) dead(killed []int) func(Entry) error {
 	}
 }
 
-// greetLate is how long after the deadline something still begins to be stopped while clusd waits for the answer to its greeting. It does so for a minute, in
-// which an earlier guardian may have to end, too; what was not tried by then it hears of, and terminates itself.
+// greetLate is how long after the deadline a stop may still begin while clusd waits for the reply
+// to its hello. clusd waits for a minute, which may include the exit of an earlier guardian.
+// Resources that were not attempted in time are reported to clusd, which terminates them itself.
 const greetLate = 10 * time.Second
 
-// stopEach makes sure that resources are stopped, and takes those that are out of the journal. What proved and dead are, stopOne says.
+// stopEach makes sure that resources are stopped, and removes the stopped ones from the journal.
+// See stopOne for proved and dead.
 func (g *guardian) stopEach(entries []Entry, proved map[string]bool, dead func(Entry) error, deadline int64) []Result {
 	g.mu.Lock()
 	awaited := g.clusd != nil && !g.ready
 	g.mu.Unlock()
-	slices.SortStableFunc(entries, func(a, b Entry) int { // those for which a look may hang come last
+	// Entries that need a scan, which may hang, come last.
+	slices.SortStableFunc(entries, func(a, b Entry) int {
 		switch {
 		case (a.lost == nil) == (b.lost == nil):
 			return 0
@@ -168,16 +180,17 @@ func (g *guardian) stopEach(entries []Entry, proved map[string]bool, dead func(E
 		return 1
 	})
 	results := make([]Result, len(entries))
-	each(len(entries), freshMost, func(i int) {
+	each(len(entries), maxFreshHosts, func(i int) {
 		e := entries[i]
 		if awaited && remaining(deadline) < -greetLate {
-			results[i] = Result{e.ID, false, "there was no time for it at the start, since others take long to stop"}
+			results[i] = Result{e.ID, false, "not attempted at start-up, because other resources took too long to stop"}
 			return
 		}
 		results[i] = Result{ID: e.ID, Proved: true}
 		err := g.stopOne(e, proved[e.ID], dead, deadline)
 		for wait := time.Duration(0); err != nil && remaining(deadline) > 0; err = g.stopOne(e, false, dead, deadline) {
-			wait += 10 * time.Millisecond // a long lease is no reason to keep the machine busy
+			// Back off, so that a long lease does not keep the CPU busy.
+			wait += 10 * time.Millisecond
 			time.Sleep(wait)
 		}
 		if err != nil {
@@ -190,7 +203,7 @@ func (g *guardian) stopEach(entries []Entry, proved map[string]bool, dead func(E
 	})
 	g.clearing.Go(func() {
 		for _, e := range entries {
-			if err := g.unlist(e.ID); err != nil { // found stopped at the next start
+			if err := g.unlist(e.ID); err != nil { // the next start finds it stopped
 				g.log("error", "cannot write the journal", map[string]string{"error": err.Error()})
 			}
 		}
@@ -200,8 +213,9 @@ func (g *guardian) stopEach(entries []Entry, proved map[string]bool, dead func(E
 
 func unproved(r Result) bool { return !r.Proved }
 
-// clusdStops tells whether clusd stops some of what is left, in a host that stopAll would kill, or has one started for that; and what it does not
-// stop. Of bare entries it could do no more than the guardian does.
+// clusdStops reports whether clusd is stopping any remaining resource in a host that stopAll would
+// kill, or is starting a host for that. It also returns the entries that clusd is not stopping.
+// Those include all bare entries, for which clusd can do no more than the guardian.
 func (g *guardian) clusdStops() (busy bool, others []Entry) {
 	hosts, starting := g.liveHosts()
 	g.mu.Lock()
@@ -219,12 +233,14 @@ func (g *guardian) clusdStops() (busy bool, others []Entry) {
 	return len(others) < len(entries), others
 }
 
-// stopOthers tries once more to stop what the end of the lease has left and clusd does not stop, and lets the hosts of clusd live. Nothing
-// begins meanwhile, whatever lease comes: its end would have to wait for this.
+// stopOthers retries the remaining resources that clusd is not stopping, and leaves clusd's hosts
+// alive. Nothing may start meanwhile, even under a new lease, because the loop could not handle the
+// end of that lease in time.
 func (g *guardian) stopOthers(entries []Entry) {
 	g.stops.Lock()
 	defer g.stops.Unlock()
-	killed := g.reaper.alive() // before the hosts, so that none that starts from here on is among them
+	// Read before the hosts, so that it contains no host that starts later.
+	killed := g.reaper.alive()
 	hosts, starting := g.liveHosts()
 	killed = slices.DeleteFunc(killed, func(pid int) bool { return slices.ContainsFunc(hosts, func(h *host) bool { return h.Process == pid }) })
 	g.mu.Lock()
@@ -235,12 +251,12 @@ func (g *guardian) stopOthers(entries []Entry) {
 		return
 	}
 	results := g.stopEach(entries, nil, g.dead(killed), g.deadline())
-	results = slices.DeleteFunc(results, unproved) // of these stopAll has told
+	results = slices.DeleteFunc(results, unproved) // stopAll has reported these already
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.retrying = false
 	if g.clusd != nil && len(results) > 0 {
-		_ = g.clusd.Notify(OpEnded, Ended{leaseOver, results}) // if it is gone, that is seen elsewhere
+		_ = g.clusd.Notify(OpEnded, Ended{leaseOver, results}) // the loop notices a lost clusd
 	}
 }
 
@@ -259,9 +275,9 @@ func sorted(entries map[string]*Entry) []Entry {
 	return list
 }
 
-// each runs f for 0 to n-1, at most most at a time.
-func each(n, most int, f func(i int)) {
-	slots := make(chan struct{}, most)
+// each runs f for 0 to n-1, with at most limit calls at a time.
+func each(n, limit int, f func(i int)) {
+	slots := make(chan struct{}, limit)
 	var wg sync.WaitGroup
 	for i := range n {
 		slots <- struct{}{}
@@ -273,24 +289,25 @@ func each(n, most int, f func(i int)) {
 	wg.Wait()
 }
 
-// stopTime is how long stopAll may take: until the deadline, and then a last try for each: one that needs no fresh host may hang in the kernel.
+// stopTime returns how long stopAll may take: until the deadline, plus a last attempt for each
+// entry. Even an entry that needs no fresh host may hang in the kernel.
 func stopTime(entries []Entry, deadline int64) time.Duration {
-	return remaining(deadline) + time.Duration(1+len(entries)/freshMost)*(freshTime+2*hungTime)
+	return remaining(deadline) + time.Duration(1+len(entries)/maxFreshHosts)*(freshTime+2*hungTime)
 }
 
-// tryTime is how long one try to stop something may take: what is left until the deadline, but for what the others need if it hangs. That
-// is 4/10, and in a long lease no more than the time of a fresh host.
+// tryTime returns the time allowed for one stop attempt: the time until the deadline, minus a
+// reserve for later steps in case it hangs. The reserve is 40%, but at most freshTime.
 func tryTime(deadline int64) time.Duration {
 	left := remaining(deadline)
 	return left - min(left*4/10, freshTime)
 }
 
 // stopInHosts kills the processes of the purge's bare entries, and has the running hosts terminate
-// the others in one try. It returns the entries that the hosts have proved stopped, and the error of
-// stopInSparedHosts.
+// the others in one try. It returns the entries that the hosts have proved stopped, and the error
+// of stopInSparedHosts.
 func (g *guardian) stopInHosts(p *purge, deadline int64) (map[string]bool, error) {
 	for _, e := range p.entries {
-		g.strike(e) // all of them before any is waited for
+		g.strike(e) // kill all before waiting for any
 	}
 	var inOthers map[string]bool
 	var wg sync.WaitGroup
@@ -306,7 +323,7 @@ func (g *guardian) stopInHosts(p *purge, deadline int64) (map[string]bool, error
 
 // stopAllInHosts has the hosts that are about to be killed terminate all their resources.
 func (g *guardian) stopAllInHosts(p *purge, deadline int64) map[string]bool {
-	others, of := false, map[string]string{} // hosts, by resource
+	others, of := false, map[string]string{} // host names by resource ID
 	for _, e := range p.entries {
 		if p.hosts[e.Host] == 0 {
 			of[e.ID], others = e.Host, others || !e.Bare && !p.holds[e.ID].proved
@@ -328,7 +345,7 @@ func (g *guardian) stopAllInHosts(p *purge, deadline int64) map[string]bool {
 		wg.Go(func() {
 			r, err := h.client.StopAll(ctx, &pb.StopAllRequest{Spared: p.spared})
 			if err != nil {
-				return // it is dead or hangs; it gets killed
+				return // it is dead or hung, and will be killed
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -336,7 +353,7 @@ func (g *guardian) stopAllInHosts(p *purge, deadline int64) map[string]bool {
 				if _, ours := of[s.GetId()]; !ours {
 					continue
 				}
-				others, seen := proved[s.GetId()] // it may be open in a host that it has left, too
+				others, seen := proved[s.GetId()] // it may also be open in a previous host
 				proved[s.GetId()] = s.GetProved() && (others || !seen) && (of[s.GetId()] == "" || of[s.GetId()] == h.Name)
 			}
 		})
@@ -345,7 +362,7 @@ func (g *guardian) stopAllInHosts(p *purge, deadline int64) map[string]bool {
 	return proved
 }
 
-// readyHosts returns the hosts that clusd has, and whether another one is being started.
+// readyHosts returns the running hosts, and whether another one is starting.
 func (g *guardian) readyHosts() (hosts []*host, starting bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -362,7 +379,8 @@ func (g *guardian) readyHosts() (hosts []*host, starting bool) {
 	return hosts, starting
 }
 
-// liveHosts is readyHosts without those that were killed with all others, and hang in the kernel: clusd stops nothing in them.
+// liveHosts is like readyHosts, but omits killed hosts that hang in the kernel. clusd cannot stop
+// anything in those.
 func (g *guardian) liveHosts() (hosts []*host, starting bool) {
 	hosts, starting = g.readyHosts()
 	g.mu.Lock()
@@ -370,8 +388,10 @@ func (g *guardian) liveHosts() (hosts []*host, starting bool) {
 	return slices.DeleteFunc(hosts, func(h *host) bool { return slices.Contains(g.killed, h.Process) }), starting
 }
 
-// stopOne makes sure that a resource is stopped, proved or not by its host. That was killed, but may hang in the kernel, and still do something:
-// unmount a disk, which is written to for as long as that takes. So what a fresh host finds counts once dead returns nil.
+// stopOne makes sure that a resource is stopped. proved says whether its host has proved that
+// already. The host has been killed, but may hang in the kernel and still act: an unmount, for
+// example, writes to the disk until it returns. So the result of a fresh host counts only once dead
+// returns nil.
 func (g *guardian) stopOne(e Entry, proved bool, dead func(Entry) error, deadline int64) error {
 	s, err := g.root.Scope(e.ID, nil)
 	if err != nil {
@@ -384,12 +404,13 @@ func (g *guardian) stopOne(e Entry, proved bool, dead func(Entry) error, deadlin
 	case e.Bare:
 		errs = append(errs, dead(e))
 	case !proved:
-		if err := s.Kill(ctx); err != nil { // removes the control group, too: see Strike
+		if err := s.Kill(ctx); err != nil { // also removes the cgroup; see Strike
 			return err
 		}
-		errs = append(errs, g.stopFresh(ctx, e), dead(e)) // the rest can be done without the type
+		// The remaining steps do not need the type.
+		errs = append(errs, g.stopFresh(ctx, e), dead(e))
 	}
-	// An empty one is left to be removed when all are stopped.
+	// An empty cgroup is removed later, when all resources are stopped.
 	if empty, err := s.Empty(); err != nil || !empty {
 		if err := s.Kill(ctx); err != nil {
 			return errors.Join(append(errs, err)...)
@@ -398,24 +419,24 @@ func (g *guardian) stopOne(e Entry, proved bool, dead func(Entry) error, deadlin
 	if e.lost != nil {
 		errs = append(errs, g.killLost(ctx, e.lost))
 	}
-	for _, t := range slices.Backward(e.Things) { // what was made last lies on what was made before
+	for _, t := range slices.Backward(e.Things) { // later objects may depend on earlier ones
 		errs = append(errs, removers[t.Kind](ctx, t.Value))
 	}
 	return errors.Join(errs...)
 }
 
-// stopFresh terminates a resource in a host that has done nothing else.
+// stopFresh terminates a resource in a newly started host.
 func (g *guardian) stopFresh(ctx context.Context, e Entry) (err error) {
 	r := &pb.Resource{}
 	if err = protojson.Unmarshal(e.Resource, r); err != nil {
-		return fmt.Errorf("the journal does not say what %s is: %w", e.ID, err)
+		return fmt.Errorf("invalid journal entry for %s: %w", e.ID, err)
 	}
 	h, err := g.startHost("stop-" + e.ID)
 	if err != nil {
 		return err
 	}
 	defer func() {
-		_ = os.Remove(CallsFile(g.Dir, h.Name)) // nobody asks who was to blame
+		_ = os.Remove(CallsFile(g.Dir, h.Name)) // no resource will be blamed
 		g.reaper.kill(h.Process)
 		select {
 		case <-h.gone:
@@ -437,7 +458,7 @@ func (g *guardian) stopFresh(ctx context.Context, e Entry) (err error) {
 	return nil
 }
 
-// stopUntilDone is stopAll for the guardian of a dead clusd: it tries again. It reports whether all is stopped.
+// stopUntilDone repeats stopAll after clusd has died, and reports whether everything has stopped.
 func (g *guardian) stopUntilDone(reason string, deadline int64) bool {
 	for try := range lastTries {
 		if !slices.ContainsFunc(g.stopAll(reason, deadline), unproved) {
@@ -448,16 +469,16 @@ func (g *guardian) stopUntilDone(reason string, deadline int64) bool {
 	return false
 }
 
-// LastStop is how long OpStop tries. Who asks renews its lease meanwhile, so that no other node starts anything; when it does not, the first
-// try ends with the lease.
+// LastStop is how long OpStop keeps trying. The caller renews its lease meanwhile, so that no other
+// node starts the resources. If it does not, the first attempt ends with the lease.
 const LastStop = 50 * time.Second
 
-// stopAndQuit carries out OpStop, and lets the guardian end when the one who asked has its answer.
+// stopAndQuit handles OpStop, and ends the guardian once the caller has its reply.
 func (g *guardian) stopAndQuit(l *link.Conn, m link.Message) {
-	g.relieve()
+	g.cancelReports()
 	g.mu.Lock()
 	ready := g.ready
-	g.over, g.detached = true, true // the end of the link that follows is no death
+	g.over, g.detached = true, true // the link will close, but clusd has not died
 	g.mu.Unlock()
 	if ready {
 		g.stopGently("clusd stops")

@@ -7,9 +7,10 @@ import (
 	"path/filepath"
 )
 
-// Sweep does at once what the next guardian would do first, when clusd, its guardian and the hosts have died together: it stops what they have left,
-// within what is then left of the lease, by Settings.Held. It does nothing while a guardian lives, whose duty that is, and where nothing is left.
-// The error names what cannot be stopped. The calling process is of no other use from then on.
+// Sweep stops the resources that were left when clusd, the guardian and the hosts died together,
+// without waiting for the next guardian. Settings.Held gives the rest of the lease. Sweep does
+// nothing if a guardian is alive or nothing is left. The error names the resources that cannot be
+// stopped. The calling process must not be used for anything else afterwards.
 func Sweep(o Options, s Settings) error {
 	if free, err := tryLock(s.Dir); err != nil || !free {
 		return err

@@ -14,13 +14,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// removeMount unmounts what is mounted at path. Only an unmount that is not lazy proves that nothing uses it.
+// removeMount unmounts path. The unmount is not lazy, so success proves that the mount is unused.
 func removeMount(ctx context.Context, path string) error {
 	for {
 		err := unix.Unmount(path, unix.UMOUNT_NOFOLLOW)
 		switch {
 		case err == nil:
-			continue // there may be more than one
+			continue // mounts may be stacked
 		case errors.Is(err, unix.EINVAL), errors.Is(err, os.ErrNotExist):
 			return nil // nothing is mounted there
 		case !errors.Is(err, unix.EBUSY):
@@ -34,12 +34,12 @@ func removeMount(ctx context.Context, path string) error {
 	}
 }
 
-// removeLoop detaches a loop device if it has that file still: "/dev/loop3 /srv/disk.img".
+// removeLoop detaches a loop device if it still has the given file: "/dev/loop3 /srv/disk.img".
 func removeLoop(_ context.Context, value string) error {
 	device, file, _ := strings.Cut(value, " ")
 	now, err := os.ReadFile(filepath.Join("/sys/block", filepath.Base(device), "loop/backing_file"))
 	if errors.Is(err, os.ErrNotExist) || err == nil && strings.TrimSpace(string(now)) != file {
-		return nil // it is detached, or another's by now
+		return nil // detached or reused
 	}
 	f, err := os.OpenFile(device, os.O_RDONLY|unix.O_CLOEXEC, 0)
 	if errors.Is(err, os.ErrNotExist) || errors.Is(err, unix.ENXIO) {
@@ -79,7 +79,8 @@ func removeAddress(_ context.Context, value string) error {
 	return nil
 }
 
-// removers end the things that hosts register, by kind. One that is not there any more is no error.
+// removers has a function to remove each kind of Thing. An object that is already gone is not an
+// error.
 var removers = map[string]func(context.Context, string) error{
 	"mount":   removeMount,
 	"address": removeAddress,

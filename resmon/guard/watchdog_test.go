@@ -102,7 +102,7 @@ func TestPlainFileIsNoFence(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer g.watchdog.disarm()
-	if said := (<-g.logs).Text; g.watchdog.seconds != 0 || !strings.Contains(said, "does not count as a fence") {
-		t.Errorf("timeout %d s, log %q", g.watchdog.seconds, said)
+	if entry := (<-g.logs).Text; g.watchdog.seconds != 0 || !strings.Contains(entry, "does not count as a fence") {
+		t.Errorf("timeout %d s, log %q", g.watchdog.seconds, entry)
 	}
 }

@@ -13,10 +13,10 @@ import (
 // stallTime is how long a call waits for the write of the calls file.
 const stallTime = 50 * time.Millisecond
 
-// calls records in a file which resources' code is running, so that clusd can tell which one crashed
-// the host. The file is not synced, and a disk that stalls delays no more than one call.
+// calls records in a file which resources' code is running, so that clusd can tell which one
+// crashed the host. The file is not synced, and a disk that stalls delays no more than one call.
 type calls struct {
-	file    *os.File // nil: it could not be created
+	file    *os.File // nil if it could not be created
 	writing sync.Mutex
 	stalled atomic.Bool // a write has not returned in time
 
@@ -24,7 +24,8 @@ type calls struct {
 	slots []byte
 }
 
-// newCalls creates the file. A host works without it, because it must stop resources on a full disk.
+// newCalls creates the file. A host works without it, because it must stop resources on a full
+// disk.
 func newCalls(dir, name string) *calls {
 	c := &calls{slots: make([]byte, guard.CallSlots*guard.CallSize)}
 	c.file, _ = os.OpenFile(guard.CallsFile(dir, name), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
@@ -84,5 +85,5 @@ func (c *calls) write() {
 	c.mu.Lock()
 	slots := slices.Clone(c.slots)
 	c.mu.Unlock()
-	_, _ = c.file.WriteAt(slots, 0) // without it no resource is blamed
+	_, _ = c.file.WriteAt(slots, 0) // on failure, no resource is blamed
 }

@@ -1,10 +1,11 @@
-// Package host is a resource host: a process that runs the code of resource types for clusd, so that clusd survives whatever that
-// code does. A host decides nothing: it calls entry points, polls what is online, and tells what happened.
+// Package host implements a resource host: a process that runs the code of resource types, so that
+// clusd survives whatever that code does. A host makes no decisions. It calls entry points, polls
+// online resources and reports the results.
 //
-// Goroutines: go-plugin's server with one per call, the poller with one per poll that runs, one that launches programs, one that
-// waits for their ends, and one that waits for the guardian's death. A resource's state is behind resource.mu.
+// There is one goroutine for each gRPC call and each running poll. One more each launches programs,
+// waits for their exits, and waits for the guardian's death. resource.mu guards a resource's state.
 //
-// The death of the guardian ends a host: it kills what is in the scopes and exits.
+// When the guardian dies, the host stops its resources and exits.
 package host
 
 import (
@@ -48,14 +49,15 @@ type server struct {
 	resources map[string]*resource
 	watches   map[*watch]bool
 	stopping  bool
-	networks  []types.Network // of the last call
+	networks  []types.Network // from the last call
 }
 
-// Run is the main function of a host, which the guardian starts. It does not return before the host has ended.
+// Run is the main function of a host, which the guardian starts. It returns when the host ends.
 func Run(registry *types.Registry) error {
 	debug.SetGCPercent(guard.GCPercent)
-	signal.Notify(make(chan os.Signal, 1), unix.SIGTERM, unix.SIGINT, unix.SIGHUP) // not Ignore, which programs would inherit
-	// What the guardian gave itself is not for applications.
+	// Not Ignore, which child processes would inherit.
+	signal.Notify(make(chan os.Signal, 1), unix.SIGTERM, unix.SIGINT, unix.SIGHUP)
+	// Applications must not inherit the guardian's exemption from the OOM killer.
 	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("0"), 0)
 	s := &server{types: registry, resources: map[string]*resource{}, watches: map[*watch]bool{}}
 	if err := json.Unmarshal([]byte(os.Getenv(guard.EnvHost)), &s.HostSettings); err != nil {
@@ -89,8 +91,8 @@ func Run(registry *types.Registry) error {
 	return nil
 }
 
-// limitMemory bounds the memory of this process to what it has now and budget more, and returns the bound, or 0 when there is
-// none. The garbage collector works harder before it is met.
+// limitMemory limits this process to its current memory plus budget. It returns the limit, or 0 if
+// none was set. The garbage collector works harder as the limit approaches.
 func limitMemory(budget int64) uint64 {
 	var r unix.Rlimit
 	pages, err := dataPages()
@@ -105,7 +107,7 @@ func limitMemory(budget int64) uint64 {
 	return r.Cur
 }
 
-// dataPages returns the pages of data that this process has mapped.
+// dataPages returns the number of data pages that this process has mapped.
 func dataPages() (int64, error) {
 	b, err := os.ReadFile("/proc/self/statm")
 	if err != nil {
@@ -116,10 +118,10 @@ func dataPages() (int64, error) {
 	return n[5], err
 }
 
-// orphanTime is how long an orphaned host tries to end what it has started.
+// orphanTime is how long an orphaned host tries to stop its resources.
 const orphanTime = 10 * time.Second
 
-// orphaned ends everything: the guardian is dead, and perhaps clusd too.
+// orphaned stops all resources and exits. The guardian is dead, and clusd may be too.
 func (s *server) orphaned() {
 	ctx, cancel := context.WithTimeout(context.Background(), orphanTime)
 	defer cancel()
@@ -130,7 +132,7 @@ func (s *server) orphaned() {
 	var wg sync.WaitGroup
 	for _, r := range all {
 		if !r.contained() {
-			wg.Go(func() { _ = r.terminate(ctx, 0) }) // there is nobody to tell
+			wg.Go(func() { _ = r.terminate(ctx, 0) }) // there is no one to report to
 		}
 		wg.Go(func() { _ = r.scope.Kill(ctx) })
 	}
@@ -200,7 +202,8 @@ func (s *server) Call(ctx context.Context, in *pb.CallRequest) (*pb.CallResult, 
 	return nil, status.Errorf(codes.Unimplemented, "no verb %v", in.GetVerb())
 }
 
-// specOf reads the resource of a call. All have the same networks, with the addresses of all nodes: one copy will do.
+// specOf decodes the resource in a call. All resources have the same networks, which list every
+// node's addresses, so they share one copy.
 func (s *server) specOf(in *pb.CallRequest) types.Resource {
 	spec := pb.ToResource(in.GetResource())
 	s.mu.Lock()
@@ -220,7 +223,7 @@ func answer(active, proved bool, err error) *pb.CallResult {
 	return r
 }
 
-// open opens a resource; one that is open already takes the new configuration.
+// open opens a resource, or reconfigures one that is already open.
 func (s *server) open(ctx context.Context, spec types.Resource) error {
 	kind, err := s.types.Find(spec.Type)
 	if err != nil {
@@ -232,7 +235,7 @@ func (s *server) open(ctx context.Context, spec types.Resource) error {
 	}
 	sc, err := s.Root.Scope(spec.ID, s.launcher)
 	if err == nil {
-		err = sc.Renew() // a guardian may have killed what hung in it
+		err = sc.Renew() // a guardian may have killed the cgroup
 	}
 	if err != nil {
 		return err
@@ -259,17 +262,17 @@ func (s *server) open(ctx context.Context, spec types.Resource) error {
 	return nil
 }
 
-// close forgets a resource that is stopped. It does not terminate it again: with the properties that it has, that could stop what another resource
-// runs by now.
+// close forgets a stopped resource. It does not terminate it again, because its old properties may
+// now match something that another resource runs.
 func (s *server) close(ctx context.Context, r *resource) error {
-	if err := r.lockTurn(ctx); err != nil { // a control code may have it opened anew
+	if err := r.lockTurn(ctx); err != nil { // a control code may be reopening it
 		return err
 	}
 	defer r.turn.Unlock()
 	s.mu.Lock()
 	delete(s.resources, r.id)
 	s.mu.Unlock()
-	if !r.idle() { // it could not be stopped here, and was elsewhere: its code has nothing left to do
+	if !r.idle() { // this host failed to stop it and another one did, so do not call the type
 		return nil
 	}
 	done := s.calls.enter(r.id)
@@ -277,8 +280,9 @@ func (s *server) close(ctx context.Context, r *resource) error {
 	return r.instance.Close()
 }
 
-// StopAll terminates everything, and refuses to bring anything online from then on. But what is in scopes alone the guardian has killed, and proves
-// stopped itself: to look for that here, too, would take the time of the others.
+// StopAll terminates all resources, and refuses to bring any online from then on. It skips
+// contained resources: the guardian has killed those and proves them stopped itself, and checking
+// them here would take time from the others.
 func (s *server) StopAll(ctx context.Context, in *pb.StopAllRequest) (*pb.StopAllResult, error) {
 	s.mu.Lock()
 	s.stopping = true
@@ -286,8 +290,8 @@ func (s *server) StopAll(ctx context.Context, in *pb.StopAllRequest) (*pb.StopAl
 	s.mu.Unlock()
 	all = slices.DeleteFunc(all, func(r *resource) bool { return r.contained() || slices.Contains(in.GetSpared(), r.id) })
 	out := &pb.StopAllResult{Stopped: make([]*pb.Stopped, len(all))}
-	// What depends on a resource goes first: a script may lie on its disk. That takes half of the time at most, and nothing of what is left when the
-	// lease is about to end.
+	// Dependents stop first, because a script may be stored on its provider's disk. The ordering
+	// may use at most half of the time, and none of the last DefaultStop.
 	first, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if end, ok := ctx.Deadline(); ok {
@@ -327,10 +331,10 @@ func (s *server) StopAll(ctx context.Context, in *pb.StopAllRequest) (*pb.StopAl
 	return out, nil
 }
 
-// notSupported is ERROR_INVALID_FUNCTION: the default answers the control code.
+// notSupported is ERROR_INVALID_FUNCTION, which selects the default handling of a control code.
 const notSupported = 1
 
-// Control passes a control code on, to the type if no resource is named.
+// Control passes a control code to a resource, or to the type if no resource is named.
 func (s *server) Control(ctx context.Context, in *pb.ControlRequest) (*pb.ControlResult, error) {
 	if in.GetId() == "" {
 		return s.typeControl(ctx, in)
@@ -349,10 +353,10 @@ func (s *server) Control(ctx context.Context, in *pb.ControlRequest) (*pb.Contro
 	return &pb.ControlResult{Code: code, Out: out}, nil
 }
 
-// answering returns the instance that answers control codes, or nil. If nothing of the resource runs it is one of the configuration that there is
-// now; what runs is asked as it was started.
+// answering returns the instance that answers control codes, or nil. A stopped resource answers
+// with its current configuration, and a running one with the configuration it was started with.
 func (r *resource) answering(ctx context.Context) types.Instance {
-	if r.turn.TryLock() { // or else a command is about to replace it
+	if r.turn.TryLock() { // otherwise a command is about to replace it
 		defer r.turn.Unlock()
 		r.mu.Lock()
 		stale := (r.renew || r.stale) && r.phase == pb.Phase_IDLE

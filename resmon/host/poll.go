@@ -11,8 +11,9 @@ import (
 	"clusd/resmon/types"
 )
 
-// poller asks online resources whether they are alive. Polls of one interval fall into ten slots of it, by the id of the
-// resource, so the process wakes up ten times an interval however many resources there are.
+// poller runs the health checks of online resources. Each interval is divided into ten slots, and a
+// resource's ID selects its slot. The process therefore wakes at most ten times per interval,
+// however many resources there are.
 type poller struct {
 	mu    sync.Mutex // guards what follows; taken after resource.mu
 	queue pollQueue
@@ -20,11 +21,11 @@ type poller struct {
 	start time.Time
 }
 
-// poll is a planned poll.
+// poll is a scheduled poll.
 type poll struct {
 	due   time.Duration // since poller.start
 	r     *resource
-	round uint64        // of the resource when it was planned
+	round uint64        // the resource's round when scheduled
 	is    time.Duration // when IsAlive is due
 }
 
@@ -48,7 +49,7 @@ func newPoller() *poller {
 	return p
 }
 
-// intervals returns how often a resource is polled; 0 is never. r.mu is held.
+// intervals returns the poll intervals of a resource; 0 means never. r.mu is held.
 func (r *resource) intervals() (looks, is time.Duration) {
 	if r.phase != pb.Phase_ON || r.spec.Maintenance || r.suspended {
 		return 0, 0
@@ -66,7 +67,7 @@ func (r *resource) intervals() (looks, is time.Duration) {
 	return looks, is
 }
 
-// slot returns the first instant after now at which a resource is to be polled at an interval.
+// slot returns the resource's next poll time after now, for the given interval.
 func slot(now, interval time.Duration, id string) time.Duration {
 	if interval <= 0 {
 		return 1 << 62 // never
@@ -77,7 +78,8 @@ func slot(now, interval time.Duration, id string) time.Duration {
 	return now + interval - (now-phase+interval)%interval
 }
 
-// plan plans the next poll of a resource. An IsAlive that was due at owed, not 0, and has not run is not put off. r.mu is held.
+// plan schedules the next poll of a resource. owed, unless 0, is the due time of an IsAlive that
+// has not run yet and must not be postponed. r.mu is held.
 func (p *poller) plan(r *resource, owed time.Duration) {
 	looks, is := r.intervals()
 	if looks <= 0 && is <= 0 {
@@ -93,13 +95,13 @@ func (p *poller) plan(r *resource, owed time.Duration) {
 	p.push(poll{min(slot(now, looks, r.id), isDue), r, r.round, isDue})
 }
 
-// push enters a poll. p.mu is held.
+// push queues a poll. p.mu is held.
 func (p *poller) push(next poll) {
 	heap.Push(&p.queue, next)
 	p.wake()
 }
 
-// wake sets the timer to the first poll, which may be one that no longer counts. p.mu is held.
+// wake sets the timer for the first poll, which may be obsolete. p.mu is held.
 func (p *poller) wake() {
 	if len(p.queue) > 0 {
 		p.timer.Reset(max(0, p.queue[0].due-time.Since(p.start)))
@@ -124,7 +126,8 @@ func (p *poller) run() {
 	}
 }
 
-// poll asks once, and plans the next time. IsAlive is due at is, 0 is now.
+// poll runs one health check and schedules the next. The argument is says when IsAlive is due; 0
+// means now.
 func (r *resource) poll(round uint64, is time.Duration) {
 	r.mu.Lock()
 	if r.round != round {
@@ -143,7 +146,8 @@ func (r *resource) poll(round uint64, is time.Duration) {
 	if is > 0 {
 		err = instance.LooksAlive(ctx)
 	}
-	if is == 0 || err != nil && r.inRound(round) { // else a stop has ended the check, and IsAlive would start something after it
+	// If a stop interrupted LooksAlive, IsAlive must not start a process after it.
+	if is == 0 || err != nil && r.inRound(round) {
 		is = 0
 		err = instance.IsAlive(ctx)
 	}
@@ -161,14 +165,14 @@ func (r *resource) poll(round uint64, is time.Duration) {
 	}
 }
 
-// inRound tells whether the polls of a round still count.
+// inRound reports whether the polls of a round are still current.
 func (r *resource) inRound(round uint64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.round == round
 }
 
-// hangs tells that a poll does not return.
+// hangs reports a poll that has not returned.
 func (r *resource) hangs(round uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

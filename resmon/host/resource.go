@@ -20,43 +20,43 @@ import (
 
 var errStopping = errors.New("everything is being stopped: the run lease is over, or clusd has ended")
 
-// resource is an open resource. It is the Env of its instance.
+// resource is an open resource, and the Env of its instance. Its phases are:
 //
-//	            Online           returned
-//	IDLE ----------------> PENDING ------> ON ----> FAILED    a failed poll, or Env.Failed
-//	 ^                        |             |          |
-//	 +------------------------+-------------+----------+      Offline or Terminate, proved
+//	                       Online returned
+//	IDLE ----------------> PENDING ------> ON ----> FAILED   a failed poll, or Env.Failed
+//	  ^                       |            |          |
+//	  +-----------------------+------------+----------+      Offline or Terminate, proved
 type resource struct {
 	server *server
 	id     string
 	scope  types.Scope
 
-	turn   sync.Mutex   // held by Online and Offline, and by whoever replaces the instance
+	turn   sync.Mutex   // held by Online and Offline, and while replacing the instance
 	starts sync.RWMutex // held for reading while a program starts in the scope; taken before mu
 	busy   atomic.Int32 // calls in progress
 
-	mu       sync.Mutex // guards what follows; never held while code of the type runs
-	instance types.Instance
-	info     types.Info // of its type
-	spec     types.Resource
-	renew    bool // spec has changed since Open
-	stale    bool // so has the type's code
-	phase    pb.Phase
-	number   uint64                  // of the last Online
-	floor    uint64                  // of the last Terminate
-	cancel   context.CancelCauseFunc // ends the Online or Offline that runs
-	reason   string                  // of a failure
-	input    []byte                  // of the Online or Offline that ran last
-	public   types.Properties        // what the type has published since the last Online began; replaced, never changed
-	publicBy uint64                  // the number of that Online
-	text     string
-	cut      bool // text is of a command that was cut short
-	bits     uint64
-	progress uint64
-	said     string
-	hung     bool
-	looksOff bool
-	round    uint64 // of polls; changes when those that are planned no longer count
+	mu           sync.Mutex // guards what follows; never held while calling the type
+	instance     types.Instance
+	info         types.Info // describes its type
+	spec         types.Resource
+	renew        bool // spec has changed since Open
+	stale        bool // the type's code has changed since Open
+	phase        pb.Phase
+	number       uint64                  // number of the last Online
+	floor        uint64                  // number of the last Terminate
+	cancel       context.CancelCauseFunc // cancels the running Online or Offline
+	reason       string                  // reason for a failure
+	input        []byte                  // input of the last Online or Offline
+	public       types.Properties        // published since the last Online began; copied on write
+	publicBy     uint64                  // the number of that Online
+	text         string
+	cut          bool // text describes an interrupted command
+	bits         uint64
+	progress     uint64
+	progressText string
+	hung         bool
+	looksOff     bool
+	round        uint64 // incremented to invalidate scheduled polls
 
 	suspended bool
 	lastHold  uint64 // the highest number of a suspension or resumption
@@ -66,14 +66,14 @@ var _ types.Env = (*resource)(nil)
 
 var errTerminated = errors.New("terminated")
 
-// contained tells whether an empty scope proves the resource stopped.
+// contained reports whether an empty scope proves the resource stopped.
 func (r *resource) contained() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.info.Contained
 }
 
-// providers lists what the resource depends on.
+// providers returns the IDs of the resources that this one depends on.
 func (r *resource) providers() (ids []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -83,7 +83,7 @@ func (r *resource) providers() (ids []string) {
 	return ids
 }
 
-// idle tells whether this host has started nothing of the resource since nothing of it ran.
+// idle reports whether this host has not started the resource since it was last stopped.
 func (r *resource) idle() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -94,17 +94,17 @@ func (r *resource) idle() bool {
 func (r *resource) begin(ctx context.Context, number uint64, in []byte) (context.Context, func(), error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.server.mu.Lock() // under r.mu, so that StopAll either is seen here or sees what begins
+	r.server.mu.Lock() // under r.mu, so that either this sees StopAll or StopAll sees this command
 	stopping := r.server.stopping
 	r.server.mu.Unlock()
 	switch {
 	case stopping:
 		return nil, nil, errStopping
 	case number <= r.floor:
-		return nil, nil, errTerminated // a Terminate that was sent later has overtaken this
+		return nil, nil, errTerminated // a later Terminate has overtaken this command
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
-	r.phase, r.cancel, r.reason, r.progress, r.said, r.input = pb.Phase_PENDING, cancel, "", 0, "", in
+	r.phase, r.cancel, r.reason, r.progress, r.progressText, r.input = pb.Phase_PENDING, cancel, "", 0, "", in
 	r.bits &^= types.SignsOfLife
 	if r.cut {
 		r.text, r.cut = "", false
@@ -113,14 +113,15 @@ func (r *resource) begin(ctx context.Context, number uint64, in []byte) (context
 	return ctx, func() { cancel(nil) }, nil
 }
 
-// online brings the resource online, with what the request carried. If that fails it stays PENDING: what it has started is not known, and must be
-// terminated. But it is IDLE if the type was not even asked to start it, which may be unable to terminate it, too.
+// online brings the resource online, passing it the client's input. On failure the resource stays
+// PENDING, because it may have started partly and must be terminated. It stays IDLE if the type
+// never began the start, since the type may then be unable to terminate it too.
 func (r *resource) online(ctx context.Context, number uint64, in []byte) error {
 	r.turn.Lock()
 	defer r.turn.Unlock()
 	r.mu.Lock()
 	spec, on, idle := r.spec, r.phase == pb.Phase_ON, r.phase == pb.Phase_IDLE
-	if !on { // another node, or a client, may have changed since what the last run has published
+	if !on { // another node or a client may have changed the properties that the last run published
 		r.public, r.publicBy = nil, number
 	}
 	r.mu.Unlock()
@@ -155,7 +156,7 @@ func (r *resource) online(ctx context.Context, number uint64, in []byte) error {
 	case err == nil && ctx.Err() != nil:
 		err = context.Cause(ctx)
 	}
-	if idle && ctx.Err() == nil { // or else a Terminate proves it
+	if idle && ctx.Err() == nil { // otherwise a Terminate proves it
 		r.phase, r.reason = pb.Phase_IDLE, ""
 		r.changed()
 	}
@@ -168,7 +169,8 @@ func (r *resource) online(ctx context.Context, number uint64, in []byte) error {
 	return nil
 }
 
-// explain shows what the type says of a command that was cut short: nobody waits for its answer any more.
+// explain puts the error of an interrupted command into the status text, because no caller is
+// waiting for it.
 func (r *resource) explain(ctx context.Context, err error) {
 	if err == nil || ctx.Err() == nil || err.Error() == context.Cause(ctx).Error() {
 		return
@@ -179,7 +181,7 @@ func (r *resource) explain(ctx context.Context, err error) {
 	r.changed()
 }
 
-// reopen takes over a changed configuration. r.turn is held.
+// reopen replaces the instance if the configuration has changed. r.turn is held.
 func (r *resource) reopen() error {
 	r.mu.Lock()
 	renew, spec, old := r.renew || r.stale, r.spec, r.instance
@@ -194,7 +196,7 @@ func (r *resource) reopen() error {
 	done := r.server.calls.enter(r.id)
 	defer done()
 	if err = old.Close(); err != nil {
-		return fmt.Errorf("close before opening anew: %w", err)
+		return fmt.Errorf("close before reopening: %w", err)
 	}
 	r.mu.Lock()
 	r.looksOff = false // as for the first Open
@@ -209,7 +211,7 @@ func (r *resource) reopen() error {
 	return nil
 }
 
-// offline stops the resource in an orderly way. Only a proof makes it IDLE.
+// offline stops the resource gracefully. It becomes IDLE only once it is proved stopped.
 func (r *resource) offline(ctx context.Context, number uint64, in []byte) error {
 	if err := r.lockResumed(ctx); err != nil {
 		return err
@@ -233,7 +235,8 @@ func (r *resource) offline(ctx context.Context, number uint64, in []byte) error 
 	return r.prove(ctx)
 }
 
-// terminate stops the resource by force, whatever runs. Commands up to number do nothing from then on.
+// terminate stops the resource by force, even if another call is running. Commands up to number are
+// rejected from then on.
 func (r *resource) terminate(ctx context.Context, number uint64) error {
 	r.mu.Lock()
 	r.floor = max(r.floor, number)
@@ -247,7 +250,7 @@ func (r *resource) terminate(ctx context.Context, number uint64) error {
 	r.mu.Unlock()
 	err := r.terminateOnce(ctx, instance)
 	if pending {
-		// What was cut short may have started something after that.
+		// The interrupted call may have started something since.
 		if err = r.lockTurn(ctx); err != nil {
 			return err
 		}
@@ -263,9 +266,10 @@ func (r *resource) terminate(ctx context.Context, number uint64) error {
 	return r.prove(ctx)
 }
 
-var errLate = errors.New("it did not end in the time that it had")
+var errLate = errors.New("it did not finish in time")
 
-// terminateOnce has the type end before the time is over, for then the host is killed, and with it all others that are open here.
+// terminateOnce runs the type's Terminate with an early deadline. At the real deadline the host is
+// killed, with all its other resources.
 func (r *resource) terminateOnce(ctx context.Context, instance types.Instance) error {
 	done := r.server.calls.enter(r.id)
 	defer done()
@@ -291,7 +295,7 @@ func (r *resource) lockTurn(ctx context.Context) error {
 	return nil
 }
 
-// prove makes the resource IDLE if nothing of it runs.
+// prove makes the resource IDLE if no part of it is running.
 func (r *resource) prove(ctx context.Context) error {
 	active, err := r.active(ctx)
 	switch {
@@ -307,7 +311,7 @@ func (r *resource) prove(ctx context.Context) error {
 	return nil
 }
 
-// active tells whether anything of the resource runs.
+// active reports whether any part of the resource is running.
 func (r *resource) active(ctx context.Context) (bool, error) {
 	ctx, cancel := types.Sooner(ctx, errLate)
 	defer cancel()
@@ -324,7 +328,8 @@ func (r *resource) active(ctx context.Context) (bool, error) {
 	return !empty, err
 }
 
-// configure takes a new configuration: at once for polls, and by types that can; at the next Online for the rest.
+// configure applies a new configuration. Poll settings apply at once, as does everything else if
+// the type can reload. Otherwise the change waits for the next Online.
 func (r *resource) configure(ctx context.Context, spec types.Resource) error {
 	if !r.respecify(spec) {
 		return nil
@@ -352,20 +357,20 @@ func (r *resource) configure(ctx context.Context, spec types.Resource) error {
 	return nil
 }
 
-// respecify replaces the configuration, and reports whether there is something in it for an online instance.
+// respecify replaces the configuration, and reports whether an online instance needs a reload.
 func (r *resource) respecify(spec types.Resource) bool {
-	kind, err := r.server.types.Find(spec.Type) // which may run a program
+	kind, err := r.server.types.Find(spec.Type) // may run a program
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err == nil {
-		was := r.info // if it is another one now, the instance has old code
+		was := r.info // if the type has changed, the instance has old code
 		r.stale = r.stale || kind.Contained != was.Contained || kind.File != was.File || kind.Version != was.Version ||
 			!reflect.DeepEqual(kind.Properties, was.Properties)
 		r.info, spec.Properties = kind.Info, kind.Adapt(spec.Properties)
 	}
 	r.renew = r.renew || spec.Type != r.spec.Type || !reflect.DeepEqual(spec.Properties, r.spec.Properties) || spec.NetworkName != r.spec.NetworkName ||
 		spec.Name != r.spec.Name || !reflect.DeepEqual(spec.Providers, r.spec.Providers) || !reflect.DeepEqual(spec.Networks, r.spec.Networks)
-	if !reflect.DeepEqual(spec, r.spec) { // else the instance has the same, and one copy will do
+	if !reflect.DeepEqual(spec, r.spec) { // otherwise keep sharing the instance's copy
 		r.spec = spec
 	}
 	r.round++
@@ -373,7 +378,7 @@ func (r *resource) respecify(spec types.Resource) bool {
 	return r.renew && r.phase == pb.Phase_ON
 }
 
-// fail takes a failure of the resource, if it is online or about to be.
+// fail records a failure if the resource is online or pending.
 func (r *resource) fail(reason string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -391,30 +396,30 @@ func (r *resource) fail(reason string) {
 	}
 }
 
-// state returns what the watcher is told. r.mu is held.
+// state returns the report for watchers. r.mu is held.
 func (r *resource) state() *pb.State {
 	return &pb.State{
 		Id: r.id, Number: r.number, Phase: r.phase, Reason: r.reason, Text: r.text, Information: r.bits,
-		Progress: r.progress, ProgressText: r.said, Hung: r.hung, Published: pb.FromProperties(r.public), PublishedBy: r.publicBy,
+		Progress: r.progress, ProgressText: r.progressText, Hung: r.hung, Published: pb.FromProperties(r.public), PublishedBy: r.publicBy,
 	}
 }
 
-// changed has the watcher told. r.mu is held.
+// changed notifies the watchers. r.mu is held.
 func (r *resource) changed() { r.server.changed(r) }
 
 // Failed reports a failure between polls.
 func (r *resource) Failed(reason string) { r.fail(reason) }
 
-// Progress says that a pending call is not stuck.
+// Progress reports that a pending call is not stuck.
 func (r *resource) Progress(text string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.progress++
-	r.said = clip(text)
+	r.progressText = clip(text)
 	r.changed()
 }
 
-// Status sets what is shown of the resource.
+// Status sets the resource's status text and bits.
 func (r *resource) Status(text string, information uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -422,7 +427,7 @@ func (r *resource) Status(text string, information uint64) {
 	r.changed()
 }
 
-// Publish sets what is shown of properties that only the type sets.
+// Publish sets the values of read-only properties.
 func (r *resource) Publish(p types.Properties) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -438,13 +443,13 @@ func (r *resource) Publish(p types.Properties) {
 	r.changed()
 }
 
-// clip keeps texts of types at a size that can be stored and shown.
+// clip truncates a type's text to a size that can be stored and shown.
 func clip(text string) string {
-	const most = 1024
-	return strings.ToValidUTF8(text[:min(len(text), most)], "?")
+	const maxBytes = 1024
+	return strings.ToValidUTF8(text[:min(len(text), maxBytes)], "?")
 }
 
-// PollLooksAlive switches those polls off or on.
+// PollLooksAlive turns LooksAlive polls off or on.
 func (r *resource) PollLooksAlive(on bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -453,24 +458,25 @@ func (r *resource) PollLooksAlive(on bool) {
 	r.server.poller.plan(r, 0)
 }
 
-// Input returns what the request carried.
+// Input returns the client's input to the last Online or Offline.
 func (r *resource) Input() []byte {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.input
 }
 
-// Scope is where the processes of the resource belong.
+// Scope returns the scope for the resource's processes.
 func (r *resource) Scope() types.Scope { return gatedScope{r.scope, r} }
 
-// Register tells the guardian of a thing, and returns when that is in the journal.
+// Register tells the guardian about an object, and returns once it is in the journal.
 func (r *resource) Register(kind, value string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), orphanTime)
 	defer cancel()
 	return r.server.guardian.Call(ctx, guard.OpThing, guard.Thing{Resource: r.id, Kind: kind, Value: value}, nil)
 }
 
-// Environ returns the environment for processes of the resource: this one's, and what the resource is.
+// Environ returns the environment for the resource's processes: the host's own, plus the resource's
+// ID and name.
 func (r *resource) Environ() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -9,8 +9,9 @@ import (
 	"clusd/resmon/pb"
 )
 
-// watch is what a watcher has not been told. Only resources are queued, not what happened to them: the watcher gets their newest
-// state, so a type that reports much costs no memory and hides nothing that matters.
+// watch holds the changes that a watcher has not received yet. It queues resources, not events, and
+// the watcher gets their newest state. A type that reports often therefore costs no memory and
+// cannot hide a failure.
 type watch struct {
 	mu    sync.Mutex // guards what follows; taken after resource.mu and server.mu
 	dirty map[*resource]bool
@@ -18,7 +19,7 @@ type watch struct {
 	wake  chan struct{} // holds a token when queue is not empty
 }
 
-// changed has the watcher told of a resource. r.mu is held.
+// changed notifies the watchers that r has changed. r.mu is held.
 func (s *server) changed(r *resource) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -50,7 +51,7 @@ func (w *watch) take() []*resource {
 	return q
 }
 
-// Watch sends states until the watcher leaves.
+// Watch sends states until the watcher disconnects.
 func (s *server) Watch(in *pb.WatchRequest, out grpc.ServerStreamingServer[pb.State]) error {
 	w := &watch{dirty: map[*resource]bool{}, wake: make(chan struct{}, 1)}
 	s.mu.Lock()

@@ -1,9 +1,12 @@
-// Package link carries requests and notices between the guardian and its neighbours, one JSON object a line over a unix socket.
+// Package link carries requests and notifications between the guardian and clusd or a resource
+// host, as one JSON object per line over a Unix socket.
 //
-// Neither side ever waits for the other to read: what is sent goes to a queue, and a peer that lets more than Backlog pile up
-// is cut off. That a peer has died shows at once, as the end of the connection; that it hangs does not show here at all.
+// Sending never blocks. Messages are queued, and a peer that lets more than Backlog bytes pile up
+// is disconnected. The death of a peer shows at once as the end of the connection. This package
+// does not detect a hung peer.
 //
-// Goroutines: a reader, which is the caller of Serve, and a writer, which ends with the connection.
+// Each connection has two goroutines: the caller of Serve reads, and a writer runs until the
+// connection ends.
 package link
 
 import (
@@ -16,19 +19,19 @@ import (
 	"sync"
 )
 
-// Limits of a connection, in octets.
+// Limits of a connection, in bytes.
 const (
 	MaxMessage = 4 << 20
 	Backlog    = 16 << 20
 )
 
-// ErrClosed is a connection that has ended.
+// ErrClosed reports that the connection has ended.
 var ErrClosed = errors.New("connection closed")
 
-// Message is a request, a reply or a notice.
+// Message is a request, a reply or a notification.
 type Message struct {
-	ID    uint64          `json:"id,omitempty"` // of a request and its reply; 0 is a notice
-	Op    string          `json:"op,omitempty"` // "" is a reply
+	ID    uint64          `json:"id,omitempty"` // pairs a request with its reply; 0 in a notification
+	Op    string          `json:"op,omitempty"` // "" in a reply
 	Error string          `json:"error,omitempty"`
 	Body  json.RawMessage `json:"body,omitempty"`
 }
@@ -41,7 +44,8 @@ func (m Message) Decode(into any) error {
 	return nil
 }
 
-// Conn is a connection. Its methods may be called by any goroutine, but Serve by one.
+// Conn is a connection. Its methods are safe for concurrent use, but only one goroutine may call
+// Serve.
 type Conn struct {
 	conn net.Conn
 	wake chan struct{} // holds one token when queue is not empty
@@ -61,7 +65,7 @@ func New(conn net.Conn) *Conn {
 	return c
 }
 
-// Close ends the connection; what is queued may be lost.
+// Close ends the connection. Queued messages may be lost.
 func (c *Conn) Close() {
 	c.end.Do(func() {
 		close(c.done)
@@ -72,8 +76,8 @@ func (c *Conn) Close() {
 // Done is closed when the connection has ended.
 func (c *Conn) Done() <-chan struct{} { return c.done }
 
-// Serve gives each request and notice to handle, in order, until the connection ends; then it returns why. handle must not wait
-// for a reply over the same connection.
+// Serve passes each request and notification to handle, in order, until the connection ends, and
+// returns the cause. handle must not wait for a reply on the same connection.
 func (c *Conn) Serve(handle func(Message)) error {
 	defer c.Close()
 	lines := bufio.NewScanner(c.conn)
@@ -136,7 +140,7 @@ func (c *Conn) Call(ctx context.Context, op string, in, out any) error {
 // Notify sends a message that has no reply.
 func (c *Conn) Notify(op string, in any) error { return c.send(Message{Op: op}, in) }
 
-// Reply answers a request; err, if not nil, is the answer.
+// Reply answers a request with out, or with err if that is not nil.
 func (c *Conn) Reply(to Message, out any, err error) {
 	if to.ID == 0 {
 		return
@@ -145,7 +149,7 @@ func (c *Conn) Reply(to Message, out any, err error) {
 	if err != nil {
 		m.Error, out = err.Error(), nil
 	}
-	_ = c.send(m, out) // who asked is gone
+	_ = c.send(m, out) // on failure, the requester is gone
 }
 
 func (c *Conn) send(m Message, body any) error {
@@ -161,7 +165,7 @@ func (c *Conn) send(m Message, body any) error {
 		return fmt.Errorf("write %s message: %w", m.Op, err)
 	}
 	if len(line) >= MaxMessage {
-		return fmt.Errorf("%s message of %d octets is too long", m.Op, len(line))
+		return fmt.Errorf("%s message of %d bytes is too long", m.Op, len(line))
 	}
 	select {
 	case <-c.done:
@@ -176,7 +180,7 @@ func (c *Conn) send(m Message, body any) error {
 	c.mu.Unlock()
 	if over {
 		c.Close()
-		return fmt.Errorf("the other side does not read: %w", ErrClosed)
+		return fmt.Errorf("the peer is not reading: %w", ErrClosed)
 	}
 	select {
 	case c.wake <- struct{}{}:

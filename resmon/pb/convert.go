@@ -6,7 +6,7 @@ import (
 	"clusd/resmon/types"
 )
 
-// FromResource gives the message for r.
+// FromResource converts r to a message.
 func FromResource(r types.Resource) *Resource {
 	m := &Resource{
 		Id: r.ID, Name: r.Name, Type: r.Type, Properties: FromProperties(r.Properties),
@@ -26,7 +26,7 @@ func FromResource(r types.Resource) *Resource {
 	return m
 }
 
-// FromProperties gives the messages for properties, in no order.
+// FromProperties converts properties to messages, in no particular order.
 func FromProperties(properties types.Properties) []*Property {
 	var list []*Property
 	for name, v := range properties {
@@ -50,7 +50,7 @@ func FromProperties(properties types.Properties) []*Property {
 	return list
 }
 
-// ToResource reads a message. Properties of a format that this program does not know are left out.
+// ToResource converts a message to a resource. It omits properties of unknown formats.
 func ToResource(m *Resource) types.Resource {
 	r := types.Resource{
 		ID: m.GetId(), Name: m.GetName(), Type: m.GetType(), Properties: ToProperties(m.GetProperties()),
@@ -71,7 +71,7 @@ func ToResource(m *Resource) types.Resource {
 	return r
 }
 
-// ToProperties reads messages. A format that this program does not know is left out.
+// ToProperties converts messages to properties. It omits those of unknown formats.
 func ToProperties(list []*Property) types.Properties {
 	properties := types.Properties{}
 	for _, p := range list {

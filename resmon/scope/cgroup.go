@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// NewCgroup makes a control group for a Root below that of this process. It fails where there is no unified hierarchy or it may
-// not be written.
+// NewCgroup creates the cgroup for a Root below this process's own cgroup. It fails if the unified
+// hierarchy is missing or read-only.
 func NewCgroup(name string) (string, error) {
 	mount, err := unifiedMount()
 	if err != nil {
@@ -34,7 +34,7 @@ func NewCgroup(name string) (string, error) {
 	return dir, nil
 }
 
-// RemoveAll removes the empty control groups of the root.
+// RemoveAll removes the root's empty cgroups.
 func (r Root) RemoveAll() error {
 	if r.Cgroup == "" {
 		return nil
@@ -72,16 +72,16 @@ func ownCgroup() (string, error) {
 
 func (s *Scope) dir() string { return filepath.Join(s.root.Cgroup, s.id) }
 
-// openDir makes the control group of the scope and opens it.
+// openDir creates and opens the scope's cgroup.
 func (s *Scope) openDir() (*os.File, error) {
-	// With that of the root, which goes when it is empty.
+	// This also creates the root's cgroup, which is removed whenever it is empty.
 	if err := os.MkdirAll(s.dir(), 0o755); err != nil {
-		return nil, fmt.Errorf("make a control group: %w", err)
+		return nil, fmt.Errorf("create a control group: %w", err)
 	}
 	return os.OpenFile(s.dir(), unix.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
 }
 
-// gone is the error of a control group that is not there, or that is being removed.
+// gone reports whether err means that a cgroup is missing or being removed.
 func gone(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENODEV) }
 
 func cgroupEmpty(dir string) (bool, error) {
@@ -98,7 +98,7 @@ func cgroupEmpty(dir string) (bool, error) {
 	return bytes.Contains(b, []byte("populated 0")), nil
 }
 
-// killCgroup kills all processes below dir and removes the control groups.
+// killCgroup kills all processes below dir and removes the cgroups.
 func killCgroup(ctx context.Context, dir string) error {
 	return until(ctx, func() (bool, error) {
 		empty, err := cgroupEmpty(dir)
@@ -106,11 +106,11 @@ func killCgroup(ctx context.Context, dir string) error {
 		case err != nil:
 			return false, err
 		case empty:
-			// One that was not removed is no harm: the next Kill or RemoveAll meets it.
+			// A busy cgroup is harmless: the next Kill or RemoveAll removes it.
 			return true, ignoreBusy(removeTree(dir))
 		}
 		err = os.WriteFile(filepath.Join(dir, "cgroup.kill"), []byte("1"), 0)
-		if gone(err) { // before Linux 5.14, or all is gone
+		if gone(err) { // Linux before 5.14, or the cgroup is gone
 			err = killEach(dir)
 		}
 		return false, err
@@ -124,16 +124,16 @@ func ignoreBusy(err error) error {
 	return err
 }
 
-// killEach kills the processes of dir and of those below it one by one.
+// killEach kills the processes in dir and its child cgroups one by one.
 func killEach(dir string) error {
 	pids, err := within(dir)
 	for _, pid := range pids {
-		_ = unix.Kill(pid, unix.SIGKILL) // it may have ended by itself
+		_ = unix.Kill(pid, unix.SIGKILL) // it may have exited
 	}
 	return err
 }
 
-// within returns the processes of dir and of those below it.
+// within returns the processes in dir and its child cgroups.
 func within(dir string) (pids []int, err error) {
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if gone(err) || err == nil && !d.IsDir() {
@@ -160,7 +160,7 @@ func within(dir string) (pids []int, err error) {
 	return pids, err
 }
 
-// left tells whether a process has left the control groups of the root, whose name no other has.
+// left reports whether a process has left the root's cgroup, whose name is unique.
 func (r Root) left(pid int) bool {
 	b, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/cgroup")
 	_, path, unified := strings.Cut("\n"+string(b), "\n0::")
@@ -168,7 +168,7 @@ func (r Root) left(pid int) bool {
 	return err == nil && unified && !slices.Contains(strings.Split(path, "/"), filepath.Base(r.Cgroup))
 }
 
-// removeTree removes the control groups at and below dir, the deepest first.
+// removeTree removes the cgroups at and below dir, deepest first.
 func removeTree(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if gone(err) {
@@ -177,7 +177,7 @@ func removeTree(dir string) error {
 	if err != nil {
 		return err
 	}
-	var errs []error // one that is not empty keeps no other
+	var errs []error // a busy cgroup does not block its siblings
 	for _, e := range entries {
 		if e.IsDir() {
 			errs = append(errs, removeTree(filepath.Join(dir, e.Name())))

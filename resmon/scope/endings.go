@@ -11,27 +11,27 @@ import (
 	"clusd/resmon/types"
 )
 
-// endings waits for all programs of a launcher, in one goroutine: a thousand programs that run cost no stacks. It ends when the launcher is
-// closed and all of them have ended.
-type endings struct {
+// exitWatcher waits for all of a launcher's programs in one goroutine, so a thousand running
+// programs need no extra stacks. It ends when the launcher is closed and all programs have exited.
+type exitWatcher struct {
 	epoll *os.File
-	fd    int // of epoll
+	fd    int // epoll's descriptor
 
 	mu      sync.Mutex // guards what follows
 	running map[int32]*process
-	left    int // that run, or are being reaped
+	left    int // processes running or being reaped
 	closed  bool
 }
 
-func newEndings() (*endings, error) {
+func newExitWatcher() (*exitWatcher, error) {
 	fd, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
-		return nil, fmt.Errorf("make a place to wait for programs: %w", err)
+		return nil, fmt.Errorf("create an epoll instance: %w", err)
 	}
-	if err = unix.SetNonblock(fd, true); err != nil { // or it would hold a thread
+	if err = unix.SetNonblock(fd, true); err != nil { // otherwise the wait would occupy a thread
 		return nil, errors.Join(err, unix.Close(fd))
 	}
-	e := &endings{epoll: os.NewFile(uintptr(fd), "endings"), fd: fd, running: map[int32]*process{}}
+	e := &exitWatcher{epoll: os.NewFile(uintptr(fd), "endings"), fd: fd, running: map[int32]*process{}}
 	conn, err := e.epoll.SyscallConn()
 	if err != nil {
 		return nil, errors.Join(err, e.epoll.Close())
@@ -40,19 +40,19 @@ func newEndings() (*endings, error) {
 	return e, nil
 }
 
-// add takes over the descriptor of a process.
-func (e *endings) add(p *process, fd int) {
+// add takes ownership of a process's pidfd.
+func (e *exitWatcher) add(p *process, fd int) {
 	e.mu.Lock()
 	e.running[int32(fd)] = p
 	e.left++
 	e.mu.Unlock()
 	if unix.EpollCtl(e.fd, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(fd)}) != nil {
-		e.ended(int32(fd)) // the kernel has no room: this one is waited for by a thread
+		e.ended(int32(fd)) // epoll has no room, so a thread waits for this process
 	}
 }
 
-// look takes the processes that have ended by now.
-func (e *endings) look(uintptr) bool {
+// look handles the processes that have exited.
+func (e *exitWatcher) look(uintptr) bool {
 	var events [64]unix.EpollEvent
 	for {
 		n, err := unix.EpollWait(e.fd, events[:], 0)
@@ -65,41 +65,42 @@ func (e *endings) look(uintptr) bool {
 	}
 }
 
-func (e *endings) ended(fd int32) {
-	// A program that is just being started may hold a copy for a moment longer, for which the kernel would tell of the end again.
+func (e *exitWatcher) ended(fd int32) {
+	// A child that is being started may briefly hold a copy of the descriptor. Without this
+	// removal, epoll would report the exit again.
 	_ = unix.EpollCtl(e.fd, unix.EPOLL_CTL_DEL, int(fd), nil)
 	e.mu.Lock()
 	p := e.running[fd]
 	delete(e.running, fd)
 	e.mu.Unlock()
-	_ = unix.Close(int(fd)) // a process
+	_ = unix.Close(int(fd)) // a pidfd
 	go func() {
 		p.reap()
 		e.mu.Lock()
 		e.left--
 		e.mu.Unlock()
-		e.tidy()
+		e.closeIfDone()
 	}()
 }
 
-func (e *endings) close() {
+func (e *exitWatcher) close() {
 	e.mu.Lock()
 	e.closed = true
 	e.mu.Unlock()
-	e.tidy()
+	e.closeIfDone()
 }
 
-func (e *endings) tidy() {
+func (e *exitWatcher) closeIfDone() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.closed && e.left == 0 {
-		_ = e.epoll.Close() // the second time it is an error
+		_ = e.epoll.Close() // a second Close fails harmlessly
 	}
 }
 
-// reap takes the exit status of the process, and tells of its end.
+// reap collects the exit status of the process and reports its exit.
 func (p *process) reap() {
-	// A debugger may hold it back; signals need not wait for that.
+	// Wait without the lock: a debugger may delay the exit, and Signal must not block meanwhile.
 	for errors.Is(unix.Waitid(unix.P_PID, p.pid, nil, unix.WEXITED|unix.WNOWAIT, nil), unix.EINTR) {
 	}
 	var status unix.WaitStatus

@@ -9,7 +9,7 @@ import (
 
 // The end of a process is told once, although somebody else has its descriptor too: a child between fork and exec.
 func TestEndingHeldElsewhere(t *testing.T) {
-	e, err := newEndings()
+	e, err := newExitWatcher()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,9 +28,9 @@ func TestEndingHeldElsewhere(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = unix.Close(held) })
-		told := make(chan error, 2)
-		e.add(&process{pid: pid, exited: func(how error) { told <- how }}, fd)
-		if how := <-told; how != nil {
+		signalled := make(chan error, 2)
+		e.add(&process{pid: pid, exited: func(how error) { signalled <- how }}, fd)
+		if how := <-signalled; how != nil {
 			t.Errorf("it ended with %v", how)
 		}
 	}

@@ -13,23 +13,25 @@ import (
 	"clusd/resmon/types"
 )
 
-// Launcher starts programs in scopes. They are told of the death of the thread that started them, so all are started by one
-// goroutine that keeps its thread until Close.
+// Launcher starts programs in scopes. A program is killed when the thread that started it exits
+// (PDEATHSIG), so one goroutine starts them all and keeps its thread until Close.
 type Launcher struct {
-	work    chan func()
-	endings *endings
-	looks   looks
-	// Around a start the limit on the memory of this process is lifted, since the program would inherit it. 0 is no limit.
+	work        chan func()
+	exitWatcher *exitWatcher
+	sharedScans sharedScans
+	// memory is this process's memory limit, or 0. It is lifted during a start, so that the program
+	// does not inherit it.
 	memory uint64
 }
 
-// NewLauncher makes a launcher for a process whose own data was limited to memory octets (RLIMIT_DATA), or 0.
+// NewLauncher returns a launcher. memory is this process's RLIMIT_DATA in bytes, or 0 if it has
+// none.
 func NewLauncher(memory uint64) (*Launcher, error) {
-	e, err := newEndings()
+	e, err := newExitWatcher()
 	if err != nil {
 		return nil, err
 	}
-	l := &Launcher{work: make(chan func()), endings: e, memory: memory}
+	l := &Launcher{work: make(chan func()), exitWatcher: e, memory: memory}
 	go func() {
 		runtime.LockOSThread()
 		for f := range l.work {
@@ -39,13 +41,13 @@ func NewLauncher(memory uint64) (*Launcher, error) {
 	return l, nil
 }
 
-// Close ends the launcher. What it started dies.
+// Close ends the launcher, which kills the programs that it started.
 func (l *Launcher) Close() {
 	close(l.work)
-	l.endings.close()
+	l.exitWatcher.close()
 }
 
-// process is a started program. Until it is reaped its id, and that of its group, belong to nobody else.
+// process is a started program. Its PID and process group ID cannot be reused until it is reaped.
 type process struct {
 	pid    int
 	root   Root
@@ -60,11 +62,11 @@ func (p *process) Signal(sig unix.Signal) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.reaped {
-		_ = unix.Kill(-p.pid, sig) // the group has ended
+		_ = unix.Kill(-p.pid, sig) // the group may be gone
 	}
 }
 
-// Left tells whether the program has left the control groups of scopes.
+// Left reports whether the program has left the cgroups of all scopes.
 func (p *process) Left() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -98,7 +100,7 @@ func (s *Scope) Start(c types.Command, exited func(error)) (types.Process, error
 		o, read, tell := &output{File: r, left: -1}, make(chan struct{}), exited
 		go o.lines(c.Output, sync.OnceFunc(func() { close(read) }))
 		exited = func(how error) {
-			_ = r.SetReadDeadline(time.Now()) // it fails when all is read
+			_ = r.SetReadDeadline(time.Now()) // fails if the pipe is closed already
 			<-read
 			tell(how)
 		}
@@ -123,16 +125,16 @@ func (l *Launcher) start(args []string, attr *os.ProcAttr, p *process) (types.Pr
 		return nil, err
 	}
 	p.pid = started.Pid
-	_ = started.Release() // the endings wait for it
+	_ = started.Release() // the exitWatcher waits for it
 	if pidfd < 0 {
 		p.Signal(unix.SIGKILL)
-		return nil, errors.New("the kernel gives no descriptor for a process: it is older than 5.4")
+		return nil, errors.New("the kernel does not support pidfds: Linux 5.4 or later is required")
 	}
-	l.endings.add(p, pidfd)
+	l.exitWatcher.add(p, pidfd)
 	return p, nil
 }
 
-// lift raises the soft limit on data to the hard one, or sets it back.
+// lift raises the soft RLIMIT_DATA to the hard limit, or restores it.
 func lift(memory uint64, up bool) {
 	var r unix.Rlimit
 	if memory == 0 || unix.Getrlimit(unix.RLIMIT_DATA, &r) != nil {
@@ -142,5 +144,5 @@ func lift(memory uint64, up bool) {
 	if up {
 		r.Cur = r.Max
 	}
-	_ = unix.Setrlimit(unix.RLIMIT_DATA, &r) // below the hard limit it is always allowed
+	_ = unix.Setrlimit(unix.RLIMIT_DATA, &r) // always allowed up to the hard limit
 }

@@ -10,16 +10,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// output is the pipe that a program writes to, and whoever it leaves running. The end of the program sets the deadline.
+// output is the pipe that a program and its descendants write to. The read deadline is set when the
+// program exits.
 type output struct {
 	*os.File
-	pace Pace // who writes much has to wait
-	left int  // octets that the program had written when it ended and that are not read yet; -1 before, and when that was told
+	pace Pace // throttles the writers
+	// Unread bytes from before the program's exit; -1 before the exit and after it was reported.
+	left int
 }
 
-var errEnded = errors.New("all that the program has written is read")
+var errEnded = errors.New("end of the program's output")
 
-// Read returns errEnded once, whether or not others hold the pipe.
+// Read returns errEnded once, after the program's last output, even if other processes hold the
+// pipe open.
 func (o *output) Read(b []byte) (int, error) {
 	if o.left == 0 {
 		o.left = -1
@@ -40,7 +43,7 @@ func (o *output) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// waiting counts the octets in the pipe, and takes back the deadline.
+// waiting returns the number of bytes in the pipe, and clears the deadline.
 func (o *output) waiting() (n int, err error) {
 	conn, err := o.SyscallConn()
 	if err != nil {
@@ -49,13 +52,13 @@ func (o *output) waiting() (n int, err error) {
 	var failed error
 	err = conn.Control(func(fd uintptr) { n, failed = unix.IoctlGetInt(int(fd), unix.TIOCINQ) })
 	if err = errors.Join(err, failed, o.SetReadDeadline(time.Time{})); err != nil {
-		return 0, fmt.Errorf("look into a pipe: %w", err)
+		return 0, fmt.Errorf("count the bytes in a pipe: %w", err)
 	}
 	return n, nil
 }
 
-// lines hands over what comes, until everyone who can write has gone. It calls ended when it has handed over all of the program itself, and
-// again at the end.
+// lines passes each line to take until all writers have closed the pipe. It calls ended after the
+// program's own output, and again when it returns.
 func (o *output) lines(take func(line string), ended func()) {
 	defer ended()
 	defer o.Close() //nolint:errcheck // only read

@@ -1,8 +1,10 @@
-// Package scope holds the processes of a resource together, so that all of them can be found, killed and proved gone, however
-// they fork. A scope is a control group where the unified hierarchy (cgroup v2) is there; elsewhere it is what carries the
-// scope's mark in its environment, and what descends from that or shares its session.
+// Package scope groups the processes of a resource, so that all of them can be found, killed and
+// proved gone, however they fork. With the unified hierarchy (cgroup v2), a scope is a cgroup.
+// Without it, a scope consists of the processes that carry its tag (the environment variable
+// CLUSD_SCOPE), their descendants, and the members of their sessions.
 //
-// A scope is found again by the name of its root and its id alone, so another process can end what a dead one has started.
+// The root and the ID are enough to find a scope again, so one process can kill what another one
+// started before it died.
 package scope
 
 import (
@@ -20,13 +22,13 @@ import (
 	"clusd/resmon/types"
 )
 
-// Root is the place of all scopes of one node. It is a value that can be handed to other processes.
+// Root identifies all scopes of one node. It can be passed to other processes.
 type Root struct {
-	Cgroup string // directory of the control group that holds those of the scopes; "" is none
-	Mark   string // what the environment of the processes says: unique to the node on its machine
+	Cgroup string // directory of the scopes' parent cgroup, or ""
+	Mark   string // prefix of the process tags; unique to the node on its machine
 }
 
-// Scope is the place of one resource's processes. Its methods may be called by any goroutine and process.
+// Scope holds one resource's processes. Its methods may be called from any goroutine and process.
 type Scope struct {
 	root     Root
 	id       string
@@ -39,32 +41,35 @@ var _ types.Scope = (*Scope)(nil)
 
 var validID = regexp.MustCompile(`^[0-9A-Za-z][0-9A-Za-z-]{0,63}$`)
 
-// Scope returns the scope of a resource. launcher may be nil if nothing will be started. An error says that the id is none, so that nothing of it
-// runs anywhere: clients may make keys of any name.
+// Scope returns the scope of a resource. launcher may be nil if nothing will be started. An error
+// means that id is invalid, so the resource cannot be running anywhere. That can happen because
+// clients may create registry keys with any name.
 func (r Root) Scope(id string, launcher *Launcher) (*Scope, error) {
 	if !validID.MatchString(id) {
-		return nil, &types.Failure{Retry: types.RetryNowhere, Err: fmt.Errorf("%q is no id of a resource", id)}
+		return nil, &types.Failure{Retry: types.RetryNowhere, Err: fmt.Errorf("%q is not a valid resource ID", id)}
 	}
 	return &Scope{root: r, id: id, launcher: launcher}, nil
 }
 
-// Whole has the scope, whose launcher must not be nil, count what has left its control group: su and sudo open a session, which systemd gives a
-// group elsewhere. That takes a look at all processes of the machine, so it is for resources that nothing else proves stopped.
+// Whole makes the scope also cover processes that have left its cgroup: su and sudo open a session,
+// which systemd moves to another cgroup. This needs a scan of all processes, so use it only for
+// resources that have no other proof of being stopped. The scope must have a launcher.
 func (s *Scope) Whole() *Scope {
 	s.whole = s.root.Cgroup != ""
 	return s
 }
 
-// Mark returns the variable that marks the processes of the scope.
+// mark returns the environment variable that tags the scope's processes.
 func (s *Scope) mark() string { return markName + "=" + s.root.Mark + "/" + s.id }
 
 const markName = "CLUSD_SCOPE"
 
-// found returns the processes that have the mark, or descend from those, wherever they are; and what it has found before, until that has ended.
+// found returns the tagged processes and their descendants, in any cgroup. It includes previously
+// found processes until they exit.
 func (s *Scope) found() ([]int, error) {
-	take := look
+	take := scan
 	if s.whole {
-		take = s.launcher.looks.take
+		take = s.launcher.sharedScans.take
 	}
 	all, err := take()
 	if err != nil {
@@ -73,7 +78,7 @@ func (s *Scope) found() ([]int, error) {
 	return s.strays.among(all, s.mark()), nil
 }
 
-// Empty reports whether no process is in the scope. A zombie is none.
+// Empty reports whether the scope has no processes. Zombies do not count.
 func (s *Scope) Empty() (bool, error) {
 	if s.root.Cgroup != "" {
 		if empty, err := cgroupEmpty(s.dir()); err != nil || !empty || !s.whole {
@@ -84,9 +89,9 @@ func (s *Scope) Empty() (bool, error) {
 	return len(pids) == 0, err
 }
 
-// Signal sends signals to every process of the scope, also to those that were just being started.
+// Signal sends signals to every process in the scope, including those that are just being forked.
 func (s *Scope) Signal(sigs ...unix.Signal) error {
-	told := map[int]bool{}
+	signalled := map[int]bool{}
 	for round := range stopRounds {
 		var pids, more []int
 		var err error
@@ -99,25 +104,25 @@ func (s *Scope) Signal(sigs ...unix.Signal) error {
 		if err != nil {
 			return err
 		}
-		known := len(told)
+		known := len(signalled)
 		for _, pid := range append(pids, more...) {
-			if told[pid] {
+			if signalled[pid] {
 				continue
 			}
-			told[pid] = true
+			signalled[pid] = true
 			for _, sig := range sigs {
-				_ = unix.Kill(pid, sig) // it may have ended by itself
+				_ = unix.Kill(pid, sig) // it may have exited
 			}
 		}
-		if len(told) == known {
+		if len(signalled) == known {
 			break
 		}
 	}
 	return nil
 }
 
-// Kill kills every process of the scope and returns when none is left, or with an error when ctx has ended. A process that waits
-// for a device that does not answer cannot be killed.
+// Kill kills every process in the scope and waits until none is left. It fails if ctx ends first: a
+// process that is blocked on an unresponsive device cannot be killed.
 func (s *Scope) Kill(ctx context.Context) error {
 	if s.root.Cgroup == "" {
 		return until(ctx, noneLeft(s.found))
@@ -128,15 +133,16 @@ func (s *Scope) Kill(ctx context.Context) error {
 	return until(ctx, func() (bool, error) { return killFound(s.found) })
 }
 
-// Strike kills once, and does not look whether that was enough. Nothing may be started in the scope until Kill, Renew or RemoveAll has removed
-// its control group: Linux (6.18, for one) kills all that starts in one that was killed before.
+// Strike kills the scope's processes without waiting for the result. Do not start anything in the
+// scope until Kill, Renew or RemoveAll has removed its cgroup: Linux (6.18, for one) kills every
+// process that starts in a cgroup that was killed before.
 func (s *Scope) Strike() {
 	if s.root.Cgroup != "" {
-		_ = os.WriteFile(filepath.Join(s.dir(), "cgroup.kill"), []byte("1"), 0) // Kill meets what stands in the way
+		_ = os.WriteFile(filepath.Join(s.dir(), "cgroup.kill"), []byte("1"), 0) // Kill reports any error
 	}
 }
 
-// Renew removes the control group when nothing runs in it, for it may have been killed: see Strike.
+// Renew removes the cgroup if it is empty, because it may have been killed; see Strike.
 func (s *Scope) Renew() error {
 	if s.root.Cgroup == "" {
 		return nil
@@ -147,10 +153,10 @@ func (s *Scope) Renew() error {
 	return ignoreBusy(removeTree(s.dir()))
 }
 
-// Strike does so with all scopes of the root.
+// Strike is Scope.Strike for all scopes of the root.
 func (r Root) Strike() {
 	if r.Cgroup == "" {
-		_, _ = killFound(r.found) // Kill meets what stands in the way
+		_, _ = killFound(r.found) // Kill reports any error
 		return
 	}
 	_ = os.WriteFile(filepath.Join(r.Cgroup, "cgroup.kill"), []byte("1"), 0) // likewise
@@ -168,12 +174,14 @@ func (r Root) KillAll(ctx context.Context) error {
 	return killCgroup(ctx, r.Cgroup)
 }
 
-// KillMarked kills what has the marks of some scopes, and what descends from that, wherever it is. What was found counts until it has ended, also in the
-// next call. A look may hang; when ctx has ended meanwhile, what it has found is spared, since that may have been started again.
+// KillMarked kills the processes that carry the tags of the given scopes, and their descendants, in
+// any cgroup. A process that was found is tracked until it exits, across calls. A scan may hang. If
+// ctx ends during a scan, its result is discarded, because the resources may have been restarted
+// since.
 func KillMarked(ctx context.Context, scopes ...*Scope) error {
 	return until(ctx, func() (bool, error) {
 		return killFound(func() (pids []int, err error) {
-			all, err := look()
+			all, err := scan()
 			if err = errors.Join(err, ctx.Err()); err != nil {
 				return nil, err
 			}
@@ -185,15 +193,17 @@ func KillMarked(ctx context.Context, scopes ...*Scope) error {
 	})
 }
 
-// FoundNone tells whether there was a look at all processes, and the last one has found none of the scope.
+// FoundNone reports whether a process scan has run and the latest one found no process of the
+// scope.
 func (s *Scope) FoundNone() bool {
 	s.strays.mu.Lock()
 	defer s.strays.mu.Unlock()
 	return s.strays.began != nil && len(s.strays.began) == 0
 }
 
-// AwaitDying waits for the end of all processes of the machine that are ending now. What was killed before anybody has looked for it may be among them,
-// and has no mark any more.
+// AwaitDying waits for all processes on the machine that are currently exiting. They may include
+// resource processes that were killed before any scan found them, and whose tags are no longer
+// readable.
 func AwaitDying(ctx context.Context) error {
 	first, err := dying()
 	if err != nil {
@@ -207,11 +217,12 @@ func AwaitDying(ctx context.Context) error {
 	})
 }
 
-// KillRest is KillAll without the scopes of some resources, which count as running, since something of them does not end when killed.
+// KillRest is like KillAll, but skips the scopes of the given resources. Those still count as
+// running, because one of their processes survives being killed.
 func (r Root) KillRest(ctx context.Context, running ...string) error {
 	if r.Cgroup == "" {
 		return until(ctx, noneLeft(func() ([]int, error) {
-			all, err := look()
+			all, err := scan()
 			return family(all, func(p proc) bool { return p.in(r.mark()) && !r.of(p, running) }), err
 		}))
 	}
@@ -227,20 +238,24 @@ func (r Root) KillRest(ctx context.Context, running ...string) error {
 	return err
 }
 
-// of tells whether a process has the mark of one of some resources.
+// of reports whether a process carries the tag of one of the given resources.
 func (r Root) of(p proc, ids []string) bool {
 	return slices.ContainsFunc(ids, func(id string) bool { return p.in(r.mark() + id) })
 }
 
-// KillOrphans kills what has left the control groups of the root and is below this process, the subreaper of all that was started in them: also what
-// has no mark any more. hosts are children of another kind. Nothing else may be there, nor start anything meanwhile. It returns what was killed and
-// has not ended when ctx has. What has the mark of another resource than those with ids is spared: that was stopped, and what it has left behind may
-// serve the whole machine, as the DNS server that the first container of podman starts for all.
+// KillOrphans kills descendants of this process that have left the root's cgroup, tagged or not.
+// This process must be the subreaper of everything started in the scopes. Its only other children
+// may be those that hosts returns, and nothing may be started during the call. It returns the
+// killed processes that still exist when ctx ends.
+//
+// A process with the tag of a resource that is not in ids is spared. That resource was stopped
+// earlier, and its leftovers may serve the whole machine, like the DNS server that podman starts
+// with its first container.
 func (r Root) KillOrphans(ctx context.Context, hosts func() []int, ids ...string) (left []int, err error) {
 	if r.Cgroup == "" {
 		return nil, nil
 	}
-	complete := false // the last look found nothing that the one before it had not
+	complete := false // the last scan found no new process
 	err = until(ctx, func() (bool, error) {
 		left = nil
 		return killFound(func() ([]int, error) {
@@ -258,7 +273,7 @@ func (r Root) KillOrphans(ctx context.Context, hosts func() []int, ids ...string
 
 func (r Root) orphans(hosts func() []int, ids []string) ([]int, error) {
 	all, err := processes()
-	known := hosts() // after the look, which may have found one that has just started
+	known := hosts() // after the scan, which may have seen a newly started host
 	pids := family(all, func(p proc) bool { return p.parent == os.Getpid() })
 	pids = slices.DeleteFunc(pids, func(pid int) bool { return slices.Contains(known, pid) || !r.left(pid) })
 	spared := family(all, func(p proc) bool {
@@ -271,9 +286,9 @@ func (r Root) orphans(hosts func() []int, ids []string) ([]int, error) {
 	return slices.DeleteFunc(pids, func(pid int) bool { return slices.Contains(spared, pid) }), err
 }
 
-var errLeft = errors.New("processes are left that do not end when killed")
+var errLeft = errors.New("some processes did not exit when killed")
 
-// until repeats a step until it says true or ctx ends.
+// until repeats step until it returns true or ctx ends.
 func until(ctx context.Context, step func() (bool, error)) error {
 	for began := time.Now(); ; {
 		done, err := step()

@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// A Pace lets 64 KiB through as they come, and 64 KiB a second in the long run. Whoever floods what is behind it has to wait, and
-// costs nobody else anything. It may be used by any goroutine.
+// A Pace limits a byte stream to 64 KiB per second, with bursts of 64 KiB. A writer that exceeds
+// the rate has to wait, so it cannot slow anything else down. It is safe for concurrent use.
 type Pace struct {
-	mu    sync.Mutex // held by the one that waits too: the next one waits longer
-	left  int        // octets that may pass at once
-	since time.Time  // when left was right
+	mu    sync.Mutex // held while waiting too, so callers queue up
+	left  int        // bytes that may pass at once
+	since time.Time  // when left was updated
 }
 
-const flow = 64 << 10 // octets, and octets per second
+const flow = 64 << 10 // burst size in bytes, and bytes per second
 
-// Wait returns when n more octets may pass.
+// Wait blocks until n more bytes may pass.
 func (p *Pace) Wait(n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -13,25 +13,26 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// proc is what /proc says of a process.
+// proc is a process as read from /proc.
 type proc struct {
 	pid, parent, session int
-	began                uint64 // in ticks since the machine has started
+	began                uint64 // start time, in ticks since boot
 	threads              int
-	zombie               bool     // all of its threads have ended
-	exiting              bool     // its first thread is ending, or has
-	marks                []string // the variables of its environment that mark scopes
+	zombie               bool     // all its threads have exited
+	exiting              bool     // its main thread is exiting or has exited
+	marks                []string // the scope tags in its environment
 }
 
-// in tells whether a process has a mark, or one that continues it if it ends with a slash.
+// in reports whether the process has the given tag. A tag that ends with a slash matches as a
+// prefix.
 func (p proc) in(mark string) bool {
 	return slices.ContainsFunc(p.marks, func(m string) bool {
 		return m == mark || strings.HasSuffix(mark, "/") && strings.HasPrefix(m, mark)
 	})
 }
 
-// look returns all processes, with their marks.
-func look() ([]proc, error) {
+// scan reads /proc and returns all processes with their tags.
+func scan() ([]proc, error) {
 	all, err := processes()
 	for i, p := range all {
 		if !p.zombie {
@@ -41,11 +42,12 @@ func look() ([]proc, error) {
 	return all, err
 }
 
-// looks lets those who ask at the same time share a look, which costs more than all else that a thousand scopes need to end.
-type looks struct {
-	turn sync.Mutex // held by the look that runs
+// sharedScans lets concurrent callers share one scan of /proc. A scan costs more than all other
+// work in stopping a thousand scopes.
+type sharedScans struct {
+	turn sync.Mutex // held by the running scan
 	mu   sync.Mutex // guards next
-	next *shared    // the look that has not begun
+	next *shared    // the scan that has not started yet
 }
 
 type shared struct {
@@ -54,8 +56,8 @@ type shared struct {
 	err  error
 }
 
-// take returns what a look has found that began after this call.
-func (l *looks) take() ([]proc, error) {
+// take returns the result of a scan that started after this call.
+func (l *sharedScans) take() ([]proc, error) {
 	l.mu.Lock()
 	s := l.next
 	if s != nil {
@@ -71,19 +73,20 @@ func (l *looks) take() ([]proc, error) {
 	l.mu.Lock()
 	l.next = nil
 	l.mu.Unlock()
-	s.all, s.err = look()
+	s.all, s.err = scan()
 	close(s.done)
 	return s.all, s.err
 }
 
-// strays are processes of a scope by when they began. One that was killed has no mark any more while it gives up its memory and closes its files. What su
-// has started need not have a mark, and when su has ended first it descends from nothing that has one.
+// strays remembers a scope's processes by PID and start time. Tags are not enough: a killed process
+// has no readable environment while it frees its memory and closes its files. Also, a child of su
+// may have no tag, and has no tagged ancestor once su has exited.
 type strays struct {
 	mu    sync.Mutex
 	began map[int]uint64
 }
 
-// among returns those of all processes that have the mark or were found before, with all that descend from them.
+// among returns the processes that have the tag or were found before, and their descendants.
 func (s *strays) among(all []proc, mark string) []int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,17 +103,18 @@ func (s *strays) among(all []proc, mark string) []int {
 	return pids
 }
 
-// marked returns the processes that have a mark, with all that descend from them or share a session that one of them leads.
+// marked returns the processes that have the tag, their descendants, and the members of sessions
+// that they lead.
 func marked(mark string) ([]int, error) {
-	all, err := look()
+	all, err := scan()
 	if err != nil {
 		return nil, err
 	}
 	return family(all, func(p proc) bool { return p.in(mark) }), nil
 }
 
-// family returns the processes for which first is true, with all that descend from them or share a session that one of them leads; this process is
-// in none.
+// family returns the processes for which first is true, their descendants, and the members of
+// sessions that they lead. It never includes the calling process.
 func family(all []proc, first func(proc) bool) (pids []int) {
 	in := map[int]bool{}
 	for _, p := range all {
@@ -135,20 +139,22 @@ func family(all []proc, first func(proc) bool) (pids []int) {
 	return pids
 }
 
-// stopRounds bounds how often killFound looks for what was forked while it stopped the others.
+// stopRounds limits how often killFound rescans for processes that were forked while it stopped the
+// others.
 const stopRounds = 10
 
-// killFound kills what a function finds and reports whether that was nothing.
+// killFound kills the processes that find returns, and reports whether there were none.
 func killFound(find func() ([]int, error)) (none bool, err error) {
 	stopped := map[int]bool{}
 	for range stopRounds {
 		var pids []int
 		if pids, err = find(); err != nil {
-			break // what was stopped before is killed all the same
+			break // still kill those already stopped
 		}
 		known := len(stopped)
 		for _, pid := range pids {
-			// Stopped first, all of them: what forks faster than it is killed would get away, and what has no mark is found by its parent alone.
+			// Stop all processes before killing any. Otherwise a process could fork faster than it
+			// is killed, and an untagged child could no longer be found through its parent.
 			if !stopped[pid] {
 				_ = unix.Kill(pid, unix.SIGSTOP)
 				stopped[pid] = true
@@ -164,8 +170,8 @@ func killFound(find func() ([]int, error)) (none bool, err error) {
 	return err == nil && len(stopped) == 0, err
 }
 
-// noneLeft gives a step that kills what is found by its mark and is done when that was nothing four times in a row: a process that is just becoming
-// another program has no environment for a moment.
+// noneLeft returns a step for until that kills the processes that find returns. It is done after
+// four empty scans in a row, because a process briefly has no environment during exec.
 func noneLeft(find func() ([]int, error)) func() (bool, error) {
 	times := 0
 	return func() (bool, error) {
@@ -177,11 +183,12 @@ func noneLeft(find func() ([]int, error)) func() (bool, error) {
 	}
 }
 
-// marksOf returns the variables that mark scopes. It may have several: the whole cluster may be a resource of another one. Once the first thread has
-// ended, only the others tell.
+// marksOf returns the scope tags of a process. There may be several, since a whole cluster may be a
+// resource of another one. Once the main thread has exited, the environment is readable only
+// through the other threads.
 func marksOf(p proc) (marks []string) {
 	dir := "/proc/" + strconv.Itoa(p.pid)
-	env, err := os.ReadFile(dir + "/environ") // there is none if it has ended, or is a kernel thread
+	env, err := os.ReadFile(dir + "/environ") // empty for an exited process or a kernel thread
 	if len(env) == 0 && p.threads > 1 && !errors.Is(err, fs.ErrPermission) {
 		threads, _ := os.ReadDir(dir + "/task")
 		for i := 0; i < len(threads) && len(env) == 0; i++ {
@@ -227,26 +234,29 @@ func processes() ([]proc, error) {
 		session, _ := strconv.Atoi(fields[3])
 		threads, _ := strconv.Atoi(fields[17])
 		began, _ := strconv.ParseUint(fields[19], 10, 64)
-		// The state is that of the first thread. One that was killed may wait for another, which hangs in the kernel.
+		// The state is that of the main thread. In a killed process, that may be a zombie while
+		// another thread hangs in the kernel.
 		ended := threads < 2 && (fields[0] == "Z" || fields[0] == "X")
 		all = append(all, proc{pid: pid, parent: parent, session: session, began: began, threads: threads, zombie: ended, exiting: exits(fields)})
 	}
 	return all, nil
 }
 
-// afterName returns the fields of a stat file from the third on. The name in parentheses may hold anything: pid (name) state parent group session ...
+// afterName returns the fields of a stat file from the third on. The format is "pid (name) state
+// parent group session ...", and the name may contain any character.
 func afterName(stat []byte) []string {
 	return strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
 }
 
-// exits tells by the fields of its stat file whether a thread is ending.
+// exits reports whether the stat fields of a thread show that it is exiting.
 func exits(fields []string) bool {
 	const exiting = 0x4 // PF_EXITING of Linux
 	flags, _ := strconv.ParseUint(fields[6], 10, 64)
 	return flags&exiting != 0
 }
 
-// dying returns the processes of which all threads are ending, and not all have. They may have no environment any more.
+// dying returns the processes whose threads are all exiting but have not all exited. Their
+// environment may be unreadable.
 func dying() ([]proc, error) {
 	all, err := processes()
 	return slices.DeleteFunc(all, func(p proc) bool {
@@ -258,7 +268,7 @@ func dying() ([]proc, error) {
 		return slices.ContainsFunc(threads, func(thread os.DirEntry) bool {
 			stat, _ := os.ReadFile(dir + thread.Name() + "/stat")
 			fields := afterName(stat)
-			return len(fields) > 6 && !exits(fields) // else it has ended
+			return len(fields) > 6 && !exits(fields) // a thread without fields has exited
 		})
 	}), err
 }

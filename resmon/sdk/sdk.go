@@ -1,9 +1,11 @@
-// Package sdk makes a program that is a resource type of clusd. Its main function is Main with what the type is and does:
+// Package sdk is for writing third-party resource types in Go. The program's main function calls
+// Main with the type's description and implementation:
 //
 //	func main() { sdk.Main(sdk.Kind{Info: sdk.Info{Name: "Acme Box"}, Open: open}) }
 //
-// The program is installed in /usr/lib/clusd/types on each node that can run such resources. docs/third-party-types.md explains the rest;
-// programs in other languages speak pb/type.proto themselves.
+// Install the program in /usr/lib/clusd/types on each node that may run such resources. See
+// docs/third-party-types.md for details. Programs in other languages implement pb/type.proto
+// directly.
 package sdk
 
 import (
@@ -25,7 +27,7 @@ import (
 	"clusd/resmon/types"
 )
 
-// What a type and a resource are is said in package types.
+// Aliases for the definitions in package types.
 type (
 	// Info describes the type. File is not used.
 	Info = types.Info
@@ -33,9 +35,10 @@ type (
 	Property = types.Property
 	// Properties are private properties by name.
 	Properties = types.Properties
-	// Resource is what is known of a resource.
+	// Resource is the configuration of a resource.
 	Resource = types.Resource
-	// Instance is an opened resource: its entry points. It may be a types.Controller besides.
+	// Instance holds the entry points of an opened resource. It may also implement
+	// types.Controller.
 	Instance = types.Instance
 )
 
@@ -44,36 +47,39 @@ type Kind struct {
 	Info
 	// Open prepares a resource without starting anything. It is called once per process.
 	Open func(Env, Resource) (Instance, error)
-	// Control answers control codes for the type as a whole; nil is none. Which codes come, pb/type.proto says. A status of 1 is for those that it
-	// does not know.
+	// Control answers control codes for the type as a whole, and may be nil. pb/type.proto says
+	// which codes it receives. It returns status 1 for an unknown code.
 	Control func(ctx context.Context, code uint32, in []byte) (out []byte, status uint32)
 }
 
-// Env is what clusd offers to an instance. It may be used by any goroutine. Processes are started as in any program: what this
-// one starts belongs to the resource, and is killed with it.
+// Env is the interface that clusd offers to an instance. It is safe for concurrent use. Start child
+// processes in the usual way: they belong to the resource and are killed with it.
 type Env interface {
-	// Progress says that a pending Online or Offline is not stuck: PendingTimeout begins again.
+	// Progress reports that a pending Online or Offline is not stuck, which restarts
+	// PendingTimeout.
 	Progress(text string)
-	// Status sets the text and the bits that clients see. Group sets whose StartupSetting is 3 or 4 wait for the bits 0x80, the system inside
-	// gives a heartbeat, and 0x100, the application inside is ready; they end when the resource goes offline.
+	// Status sets the status text and bits that clients see. Group sets whose StartupSetting is 3
+	// or 4 wait for the bits 0x80 (the guest sends heartbeats) and 0x100 (its application is
+	// ready). These bits are cleared when the resource goes offline.
 	Status(text string, information uint64)
 	// Failed reports a failure of an online resource, between polls.
 	Failed(reason string)
-	// PollLooksAlive switches the polls by LooksAlive off or on.
+	// PollLooksAlive turns LooksAlive polls off or on.
 	PollLooksAlive(on bool)
 	// Publish sets values of read-only properties.
 	Publish(Properties)
-	// Register tells the guardian of an address, mount or loop device, before it is made.
+	// Register tells the guardian about an address, mount or loop device. Call it before creating
+	// the object.
 	Register(kind, value string) error
-	// Input is what the request that began the Online or Offline carried.
+	// Input returns the client's input to the current Online or Offline.
 	Input() []byte
 }
 
-// Names of what a type finds in its environment.
+// The environment variables that a type receives, and the protocol version.
 const (
 	EnvSocket   = "CLUSD_TYPE_SOCKET"
 	EnvProtocol = "CLUSD_TYPE_PROTOCOL"
-	Protocol    = 1 // the version that this package speaks
+	Protocol    = 1 // the version that this package implements
 )
 
 // Main is the main function of a type's program. It does not return.
@@ -120,7 +126,7 @@ func readJSON(r *pb.Resource) error {
 	return protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(raw, r)
 }
 
-// Describe is what a type says of itself.
+// Describe returns the description that a type sends to clusd.
 func Describe(k Kind) *pb.Description {
 	d := &pb.Description{
 		Protocol: []uint32{Protocol}, Name: k.Name, DisplayName: k.DisplayName, Version: k.Version,
@@ -148,16 +154,16 @@ func serve(k Kind) error {
 		return err
 	}
 	s := grpc.NewServer()
-	pb.RegisterResourceTypeServer(s, &server{kind: k, replies: map[uint64]chan string{}, news: make(chan struct{}, 1)})
+	pb.RegisterResourceTypeServer(s, &server{kind: k, replies: map[uint64]chan string{}, wake: make(chan struct{}, 1)})
 	return s.Serve(l)
 }
 
-// server is one resource. It is its instance's Env.
+// server serves one resource, and is the Env of its instance.
 type server struct {
 	pb.UnimplementedResourceTypeServer
 	kind Kind
 
-	news chan struct{} // has an element when there may be events
+	wake chan struct{} // signals that there may be events
 
 	mu       sync.Mutex // guards what follows
 	instance Instance   // nil before Open
@@ -236,7 +242,7 @@ func (s *server) Control(ctx context.Context, in *pb.ControlRequest) (*pb.Contro
 	return r, nil
 }
 
-// Events sends what happens.
+// Events streams the instance's events to clusd.
 func (s *server) Events(_ *pb.TypeWatch, out grpc.ServerStreamingServer[pb.TypeEvent]) error {
 	for {
 		s.mu.Lock()
@@ -249,14 +255,14 @@ func (s *server) Events(_ *pb.TypeWatch, out grpc.ServerStreamingServer[pb.TypeE
 			}
 		}
 		select {
-		case <-s.news:
+		case <-s.wake:
 		case <-out.Context().Done():
 			return nil
 		}
 	}
 }
 
-// Reply takes the answer to a Register.
+// Reply receives the answer to a Register.
 func (s *server) Reply(_ context.Context, in *pb.TypeReply) (*pb.TypeResult, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -267,32 +273,32 @@ func (s *server) Reply(_ context.Context, in *pb.TypeReply) (*pb.TypeResult, err
 	return &pb.TypeResult{}, nil
 }
 
-func (s *server) tell(e *pb.TypeEvent) {
+func (s *server) emit(e *pb.TypeEvent) {
 	s.mu.Lock()
 	s.events = append(s.events, e)
 	s.mu.Unlock()
 	select {
-	case s.news <- struct{}{}:
+	case s.wake <- struct{}{}:
 	default:
 	}
 }
 
 func (s *server) Progress(text string) {
-	s.tell(&pb.TypeEvent{What: pb.TypeEvent_PROGRESS, Text: text})
+	s.emit(&pb.TypeEvent{What: pb.TypeEvent_PROGRESS, Text: text})
 }
 
 func (s *server) Status(text string, information uint64) {
-	s.tell(&pb.TypeEvent{What: pb.TypeEvent_STATUS, Text: text, Information: information})
+	s.emit(&pb.TypeEvent{What: pb.TypeEvent_STATUS, Text: text, Information: information})
 }
 
 func (s *server) Failed(reason string) {
-	s.tell(&pb.TypeEvent{What: pb.TypeEvent_FAILED, Text: reason})
+	s.emit(&pb.TypeEvent{What: pb.TypeEvent_FAILED, Text: reason})
 }
 
-func (s *server) PollLooksAlive(on bool) { s.tell(&pb.TypeEvent{What: pb.TypeEvent_POLL, On: on}) }
+func (s *server) PollLooksAlive(on bool) { s.emit(&pb.TypeEvent{What: pb.TypeEvent_POLL, On: on}) }
 
 func (s *server) Publish(p Properties) {
-	s.tell(&pb.TypeEvent{What: pb.TypeEvent_PUBLISH, Published: pb.FromProperties(p)})
+	s.emit(&pb.TypeEvent{What: pb.TypeEvent_PUBLISH, Published: pb.FromProperties(p)})
 }
 
 func (s *server) Register(kind, value string) error {
@@ -302,8 +308,8 @@ func (s *server) Register(kind, value string) error {
 	number := s.number
 	s.replies[number] = c
 	s.mu.Unlock()
-	s.tell(&pb.TypeEvent{What: pb.TypeEvent_REGISTER, Number: number, Kind: kind, Value: value})
-	if text := <-c; text != "" { // a clusd that does not answer kills this process
+	s.emit(&pb.TypeEvent{What: pb.TypeEvent_REGISTER, Number: number, Kind: kind, Value: value})
+	if text := <-c; text != "" { // if clusd does not answer, it kills this process
 		return errors.New(text)
 	}
 	return nil

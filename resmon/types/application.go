@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// application is the code of Generic Application: a program that runs for as long as the resource is online. Its end is a
-// failure, noticed at once; it is not restarted here.
+// application implements Generic Application: a program that runs while the resource is online. If
+// the program exits, the resource fails at once. This package does not restart it.
 type application struct{}
 
 // applicationInstance is one resource.
@@ -24,17 +24,18 @@ type applicationInstance struct {
 	networkName string
 
 	mu      sync.Mutex // guards what follows
-	run     int        // counts the programs: the end of an earlier one may be told late
+	run     int        // counts the starts, because the exit of an earlier run may be reported late
 	running bool
 	program Process // nil until it has been started
 	how     error
-	wanted  bool          // its end is a failure
-	ended   chan struct{} // closed at its end
+	wanted  bool          // an exit counts as a failure
+	ended   chan struct{} // closed when the program exits
 }
 
-// errLeft is a failure, since what has no mark either would run on if all processes of clusd were killed at once.
-var errLeft = errors.New("the program has left its control group, as su and sudo have it, where it is not sure to end with the resource: " +
-	"run it by /usr/bin/setpriv --reuid=USER --regid=GROUP --init-groups PROGRAM")
+// errLeft reports a program that has left its cgroup. That is a failure: a process that also lacks
+// the scope's tag would keep running if all clusd processes were killed at once.
+var errLeft = errors.New("the program has left its control group, as su and sudo do, so it may outlive the resource: " +
+	"run it with /usr/bin/setpriv --reuid=USER --regid=GROUP --init-groups PROGRAM")
 
 func (application) Open(env Env, r Resource) (Instance, error) {
 	return &applicationInstance{env: env, properties: r.Properties, networkName: r.NetworkName}, nil
@@ -52,7 +53,7 @@ func (a *applicationInstance) Online(context.Context) error {
 		dir = "/"
 	}
 	if s, missing := os.Stat(dir); missing != nil || !s.IsDir() {
-		return fmt.Errorf("property CurrentDirectory: %q is no directory on this node", dir)
+		return fmt.Errorf("property CurrentDirectory: %q is not a directory on this node", dir)
 	}
 	a.mu.Lock()
 	a.run++
@@ -84,7 +85,8 @@ func (a *applicationInstance) environ() []string {
 	return env
 }
 
-// Override puts variables into an environment, in the place of those of the same name: of two, most programs see the first.
+// Override sets variables in env, replacing those of the same name. Appending is not enough,
+// because most programs use the first of two duplicates.
 func Override(env []string, variables ...string) []string {
 	for _, v := range variables {
 		name, _, _ := strings.Cut(v, "=")
@@ -93,7 +95,8 @@ func Override(env []string, variables ...string) []string {
 	return env
 }
 
-// exited takes the end of the program. What else it has started is ended by the Terminate that follows a failure.
+// exited records the exit of the program. The Terminate that follows a failure kills any processes
+// that the program started.
 func (a *applicationInstance) exited(run int, how error) {
 	a.mu.Lock()
 	wanted := a.wanted && a.run == run
@@ -113,7 +116,7 @@ func ending(how error) string {
 	return "the program " + how.Error()
 }
 
-// Offline asks the program, and what it has started, to end.
+// Offline asks the program and its descendants to exit.
 func (a *applicationInstance) Offline(ctx context.Context) error {
 	a.mu.Lock()
 	a.wanted = false
@@ -122,8 +125,10 @@ func (a *applicationInstance) Offline(ctx context.Context) error {
 	return end(ctx, a.env.Scope(), ended)
 }
 
-// end sends SIGTERM to what is in a scope and returns when nothing is: a shell ends at once, while the program that it has started still
-// saves. The Terminate that follows an error kills. ended, if not nil, says when to look at the latest.
+// end sends SIGTERM to all processes in a scope and waits until the scope is empty. Waiting for the
+// main process is not enough: a shell exits at once, while its child may still be saving data.
+// After an error, the following Terminate kills the rest. Closing ended, which may be nil, triggers
+// an immediate check.
 func end(ctx context.Context, s Scope, ended <-chan struct{}) error {
 	if err := s.Signal(unix.SIGTERM, unix.SIGCONT); err != nil {
 		return err
@@ -134,7 +139,7 @@ func end(ctx context.Context, s Scope, ended <-chan struct{}) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("what runs does not end on SIGTERM: %w", context.Cause(ctx))
+			return fmt.Errorf("processes did not exit after SIGTERM: %w", context.Cause(ctx))
 		case <-ended:
 			ended = nil
 		case <-time.After(Pause(time.Since(began))):
@@ -142,7 +147,7 @@ func end(ctx context.Context, s Scope, ended <-chan struct{}) error {
 	}
 }
 
-// Terminate kills the program and whatever it has started.
+// Terminate kills the program and its descendants.
 func (a *applicationInstance) Terminate(ctx context.Context) error {
 	a.mu.Lock()
 	a.wanted = false
@@ -159,7 +164,7 @@ func (a *applicationInstance) LooksAlive(context.Context) error {
 	return nil
 }
 
-// IsAlive also looks where the program is.
+// IsAlive also checks that the program is still in its cgroup.
 func (a *applicationInstance) IsAlive(ctx context.Context) error {
 	if err := a.LooksAlive(ctx); err != nil {
 		return err
@@ -179,7 +184,7 @@ func (a *applicationInstance) Active(context.Context) (bool, error) {
 
 func (a *applicationInstance) Close() error { return nil }
 
-// Pause is how long to wait between two looks at whether something has ended: the longer it takes, the less a moment more matters.
+// Pause returns the delay between two checks for an exit. It grows with the time already passed.
 func Pause(passed time.Duration) time.Duration {
 	return min(max(passed/8, time.Millisecond), 50*time.Millisecond)
 }

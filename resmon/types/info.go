@@ -36,7 +36,7 @@ func (p Property) valid(v any) error {
 	case SZ, ExpandSZ:
 		var s string
 		if s, ok = v.(string); ok && strings.ContainsAny(s, "\x00\n\r") {
-			return errors.New("has a line break or a NUL in it")
+			return errors.New("contains a line break or a NUL")
 		}
 	case DWORD:
 		var n uint32
@@ -58,7 +58,7 @@ func (p Property) valid(v any) error {
 	return nil
 }
 
-// String names the format as Windows' tools do.
+// String returns the name that Windows tools use for the format.
 func (f Format) String() string {
 	names := [...]string{"", "BINARY", "DWORD", "SZ", "EXPAND_SZ", "MULTI_SZ", "ULARGE_INTEGER", "LONG"}
 	if int(f) < len(names) {
@@ -74,11 +74,11 @@ func checkApplication(p Properties) error {
 			return fmt.Errorf("property CommandLine: %w", err)
 		}
 		if !path.IsAbs(args[0]) {
-			return fmt.Errorf("property CommandLine: %q is no absolute path: write the whole path of the program", args[0])
+			return fmt.Errorf("property CommandLine: %q is not an absolute path: give the full path of the program", args[0])
 		}
 	}
 	if dir := p.Text("CurrentDirectory"); dir != "" && !path.IsAbs(dir) {
-		return fmt.Errorf("property CurrentDirectory: %q is no absolute path", dir)
+		return fmt.Errorf("property CurrentDirectory: %q is not an absolute path", dir)
 	}
 	for _, e := range p.Texts("Environment") {
 		if name, _, ok := strings.Cut(e, "="); !ok || name == "" {
@@ -88,7 +88,8 @@ func checkApplication(p Properties) error {
 	return nil
 }
 
-// runOutside are services whose work is not among their processes, and goes on when those are killed; with the type to use instead.
+// runOutside maps services to the resource type to use instead. Their workloads run outside their
+// own processes and survive when those are killed.
 var runOutside = map[string]string{
 	"docker": "Container", "containerd": "Container", "libvirtd": "Virtual Machine", "virtqemud": "Virtual Machine", "virtlxcd": "Virtual Machine",
 }
@@ -96,15 +97,15 @@ var runOutside = map[string]string{
 func checkService(p Properties) error {
 	name := p.Text("ServiceName")
 	if strings.ContainsAny(name, "/ \t") || strings.HasPrefix(name, "-") || strings.HasPrefix(name, ".") || len(name) > 255 {
-		return fmt.Errorf("property ServiceName: %q is no name of a systemd unit or of a script in /etc/init.d", name)
+		return fmt.Errorf("property ServiceName: %q is not the name of a systemd unit or of a script in /etc/init.d", name)
 	}
 	if suffix := path.Ext(name); suffix != "" && slices.Contains([]string{
 		".socket", ".target", ".timer", ".mount", ".automount", ".slice", ".scope", ".path", ".swap", ".device",
 	}, suffix) {
-		return fmt.Errorf("property ServiceName: %q is a unit of another kind than a service", name)
+		return fmt.Errorf("property ServiceName: %q is not a service unit", name)
 	}
 	if instead := runOutside[strings.TrimSuffix(name, ".service")]; instead != "" {
-		return fmt.Errorf("property ServiceName: what %s has started runs on when it is killed, and would on two nodes: let it run on every node, and use resources of type %s",
+		return fmt.Errorf("property ServiceName: the workloads of %s survive when it is killed, and could run on two nodes: run it on every node, and use resources of type %s",
 			name, instead)
 	}
 	return nil
@@ -112,13 +113,15 @@ func checkService(p Properties) error {
 
 func checkScript(p Properties) error {
 	if file := p.Text("ScriptFilepath"); file != "" && !path.IsAbs(file) {
-		return fmt.Errorf("property ScriptFilepath: %q is no absolute path", file)
+		return fmt.Errorf("property ScriptFilepath: %q is not an absolute path", file)
 	}
 	return nil
 }
 
-// SplitCommand splits a command line at white space. Single quotes keep everything between them; double quotes keep white space. A backslash outside
-// of quotes keeps the next character, and in double quotes only one that means something to a shell there. None is involved: nothing is expanded.
+// SplitCommand splits a command line at white space. Single quotes preserve everything between
+// them; double quotes preserve white space. Outside quotes, a backslash escapes the next character.
+// Inside double quotes, it escapes only the characters that are special to a shell there. No shell
+// is involved, so nothing is expanded.
 func SplitCommand(line string) ([]string, error) {
 	var args []string
 	var word []rune

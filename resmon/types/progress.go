@@ -7,13 +7,15 @@ import (
 	"time"
 )
 
-// progressEvery is how often a long step says that it goes on. No sensible PendingTimeout is shorter.
+// progressEvery is the interval between progress reports of a long step. No sensible PendingTimeout
+// is shorter.
 const progressEvery = 5 * time.Second
 
-// CutShort begins the text of a resource whose Online or Offline did not end in time.
+// CutShort is the prefix of the status text of a resource whose Online or Offline timed out.
 const CutShort = "cut short: "
 
-// Sooner is ctx with an end before its deadline, if it has one: with what is left then, who has waited in vain can say so before he is given up himself.
+// Sooner returns a context that ends shortly before the deadline of ctx, if there is one. The
+// callee can use the remaining time to report its timeout before the caller gives up on it.
 func Sooner(ctx context.Context, cause error) (context.Context, context.CancelFunc) {
 	end, ok := ctx.Deadline()
 	if !ok {
@@ -22,9 +24,10 @@ func Sooner(ctx context.Context, cause error) (context.Context, context.CancelFu
 	return context.WithDeadlineCause(ctx, end.Add(-min(time.Until(end)/10, 5*time.Second)), cause)
 }
 
-// KeepOn says what is being done, now and as long as it lasts, up to a limit or the end of ctx, so that PendingTimeout does not cut it short: a repair
-// of a file system that is killed in the middle leaves it worse. Nor is the node fenced for a Terminate that says so; what may hang in the kernel
-// must not. end is called when it is over.
+// KeepOn reports progress now and then periodically, until end is called, limit passes or ctx ends.
+// This keeps PendingTimeout from interrupting a step such as a file system repair, which does more
+// damage if it is killed halfway. A Terminate that reports progress also keeps the node from being
+// fenced, so do not use KeepOn for a step that may hang in the kernel.
 func KeepOn(ctx context.Context, env Env, what string, limit time.Duration) (end func()) {
 	env.Progress(what)
 	over := make(chan struct{})

@@ -11,42 +11,45 @@ import (
 	"sync"
 )
 
-// ErrNotBegun is in the error of an Online that has failed before it could start anything: there is nothing to stop.
+// ErrNotBegun is wrapped by the error of an Online that failed before it started anything, so there
+// is nothing to stop.
 var ErrNotBegun = errors.New("nothing was started")
 
-// Kind is a resource type: what is known of it, and its code.
+// Kind is a resource type: its description and its implementation.
 type Kind struct {
 	Info
 	Code Type
 }
 
-// Family is a set of types that are found while a node runs: the agents or programs in a folder. Its methods are used by many
-// goroutines at once.
+// Family is a set of types that are discovered at run time, such as the agents or plugins in a
+// directory. Its methods must be safe for concurrent use.
 type Family interface {
-	// Find returns the type of a name. The error is ErrUnknownType for one that is no member of the family, and says what is
-	// wrong with one that is and cannot be used. A resource host asks for the types that it runs only, so this must be quick.
+	// Find returns the type with the given name. It returns ErrUnknownType if the type is not in
+	// the family, and another error if it is but cannot be used. It must be quick: a resource host
+	// calls it for just the types that it runs.
 	Find(name string) (Kind, error)
-	// List returns the types that this node has now. Those that cannot be used are in the error, joined.
+	// List returns the types that this node currently has. The error joins the problems of the
+	// unusable ones.
 	List(ctx context.Context) ([]Kind, error)
 }
 
-// Registry holds the types that a program has code for. It is made once per process, in clusd and in each resource host, and
-// may be used by any goroutine.
+// Registry holds the types that a process can run. clusd and each resource host create one. It is
+// safe for concurrent use.
 type Registry struct {
-	fixed    map[string]Kind // by name in lower case
+	fixed    map[string]Kind // by lower-case name
 	families []Family
 
 	mu    sync.Mutex       // guards found
-	found map[string]found // what families have found, by name in lower case
+	found map[string]found // types found by families, by lower-case name
 }
 
-// found is a type as its file was when it was found.
+// found is a type, with the version of its file at the time it was found.
 type found struct {
 	Kind
 	file string
 }
 
-// stamp tells versions of a file apart; that of none is "".
+// stamp identifies the version of a file. It returns "" for a missing file.
 func stamp(path string) string {
 	s, err := os.Stat(path)
 	if err != nil {
@@ -55,13 +58,14 @@ func stamp(path string) string {
 	return fmt.Sprint(s.Size(), s.ModTime().UnixNano())
 }
 
-// NewRegistry puts types together. Fixed types come first, then the families in their order. A name may be fixed once only.
+// NewRegistry combines types. Fixed types take precedence, then the families in order. Fixed types
+// must have unique names.
 func NewRegistry(fixed []Kind, families ...Family) (*Registry, error) {
 	r := &Registry{fixed: map[string]Kind{}, families: families, found: map[string]found{}}
 	for _, k := range fixed {
 		name := strings.ToLower(k.Name)
 		if _, twice := r.fixed[name]; twice || name == "" || k.Code == nil {
-			return nil, fmt.Errorf("resource type %q: is there twice, has no name or has no code", k.Name)
+			return nil, fmt.Errorf("resource type %q: duplicate or empty name, or no implementation", k.Name)
 		}
 		k.Properties = slices.SortedFunc(slices.Values(k.Properties), func(a, b Property) int { return cmp.Compare(a.Name, b.Name) })
 		r.fixed[name] = k
@@ -69,7 +73,8 @@ func NewRegistry(fixed []Kind, families ...Family) (*Registry, error) {
 	return r, nil
 }
 
-// Find returns a type by its name; the error is ErrUnknownType, or says why the type cannot be used on this node.
+// Find returns the type with the given name. The error is ErrUnknownType, or explains why the type
+// cannot be used on this node.
 func (r *Registry) Find(name string) (Kind, error) {
 	folded := strings.ToLower(name)
 	if k, ok := r.fixed[folded]; ok {
@@ -100,8 +105,8 @@ func (r *Registry) keep(k Kind) {
 	r.found[strings.ToLower(k.Name)] = found{k, stamp(k.File)}
 }
 
-// List returns all types that this node has now, by name, and forgets what was found before. Those that cannot be used are in the
-// error, joined.
+// List returns all types that this node currently has, sorted by name, and replaces the cached
+// results of Find. The error joins the problems of the unusable types.
 func (r *Registry) List(ctx context.Context) ([]Info, error) {
 	all := map[string]found{}
 	var errs []error
@@ -131,15 +136,16 @@ func (r *Registry) List(ctx context.Context) ([]Info, error) {
 	return list, errors.Join(errs...)
 }
 
-// Contained reports whether an empty scope proves a resource of a type stopped. It is not known of a type that cannot be found.
+// Contained reports whether an empty scope proves that a resource of the type has stopped. It
+// returns false for a type that cannot be found.
 func (r *Registry) Contained(name string) bool {
 	k, err := r.Find(name)
 	return err == nil && k.Contained
 }
 
-// Validate says what is wrong with the private properties of a resource of a type. A property that is missing is no error: a
-// resource is stored before it is complete, and Online says what it lacks. Properties that the type does not know may hold
-// anything, as may those of a type that is not known here.
+// Validate checks the private properties of a resource of the named type. A missing property is not
+// an error: a resource is stored before it is complete, and Online reports what it lacks. Unknown
+// properties, and all properties of a type that this node lacks, may hold any value.
 func (r *Registry) Validate(name string, properties Properties) error {
 	k, err := r.Find(name)
 	if err != nil {
@@ -148,7 +154,8 @@ func (r *Registry) Validate(name string, properties Properties) error {
 	return k.Validate(properties)
 }
 
-// Complete says which property a resource still needs before it can come online, or what is wrong with those that it has.
+// Complete is like Validate, but also checks that the resource has all the properties that it needs
+// to come online.
 func (r *Registry) Complete(name string, properties Properties) error {
 	k, err := r.Find(name)
 	if err != nil {
@@ -163,7 +170,7 @@ func (r *Registry) Complete(name string, properties Properties) error {
 	return k.Validate(properties)
 }
 
-// empty reports whether a property is missing or holds no text.
+// empty reports whether a property is missing, an empty string or an empty list.
 func (p Properties) empty(name string) bool {
 	switch v := p.Get(name).(type) {
 	case nil:
@@ -176,7 +183,8 @@ func (p Properties) empty(name string) bool {
 	return false
 }
 
-// Adapt gives the values of properties the Go types that the formats of the type ask for: a LONG is stored as a DWORD.
+// Adapt converts property values to the Go types that their formats require. This is needed because
+// a LONG is stored as a DWORD.
 func (i Info) Adapt(properties Properties) Properties {
 	var adapted Properties
 	for _, p := range i.Properties {
@@ -206,7 +214,7 @@ func cloned(p Properties) Properties {
 	return c
 }
 
-// Validate says what is wrong with the private properties of a resource of this type.
+// Validate checks the private properties of a resource of this type.
 func (i Info) Validate(properties Properties) error {
 	properties = i.Adapt(properties)
 	for _, p := range i.Properties {

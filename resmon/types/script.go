@@ -14,13 +14,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// script is the code of Generic Script: an executable that is run with the name of the entry point as its one argument: open,
-// online, offline, terminate, looksalive, isalive, close. Exit status 0 is success; 3 says that the script does not know the
-// verb, which is no failure but of online and isalive. What it writes on a line after "progress:" or "status:" is passed on; the last
-// other line is the reason of a failure. What it leaves running belongs to the resource.
+// script implements Generic Script: an executable that gets the name of the entry point as its only
+// argument (open, online, offline, terminate, looksalive, isalive or close). Exit status 0 means
+// success. Status 3 means that the script does not implement the verb, which is a failure only for
+// online and isalive. Output lines that start with "progress:" or "status:" are passed on; the last
+// other line is the reason for a failure. Processes that the script leaves running belong to the
+// resource.
 //
-// A script may also have others run something: a unit of systemd, a container. It does if isalive succeeds while nothing is in the scope. Then
-// the scope proves nothing, and a failing isalive no more than that something is wrong: terminate or offline has to succeed.
+// A script may also start an external workload, such as a systemd unit or a container. This is
+// detected when isalive succeeds while the scope is empty. From then on, neither an empty scope nor
+// a failing isalive proves that the resource has stopped: terminate or offline must succeed.
 type script struct{}
 
 // scriptInstance is one resource.
@@ -29,16 +32,16 @@ type scriptInstance struct {
 	resource Resource
 }
 
-// unknownVerb is the exit status of a script that does not know a verb.
+// unknownVerb is the exit status of a script that does not implement a verb.
 const unknownVerb = 3
 
 func (script) Open(env Env, r Resource) (Instance, error) {
 	s := &scriptInstance{env, r}
 	if r.Properties.Text("ScriptFilepath") == "" || checkScript(r.Properties) != nil {
-		return s, nil // Online says what is missing
+		return s, nil // Online reports what is missing
 	}
 	if _, err := os.Stat(r.Properties.Text("ScriptFilepath")); err != nil {
-		return s, nil // it may lie on a disk that is not online yet
+		return s, nil // it may be on a disk that is not online yet
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), orDefault(r.PendingTimeout, DefaultPendingTimeout))
 	defer cancel()
@@ -48,7 +51,7 @@ func (script) Open(env Env, r Resource) (Instance, error) {
 	return s, nil
 }
 
-var errUnknownVerb = errors.New("the script does not know this")
+var errUnknownVerb = errors.New("the script does not implement this verb")
 
 // run runs the script with a verb.
 func (s *scriptInstance) run(ctx context.Context, verb string) error {
@@ -56,7 +59,8 @@ func (s *scriptInstance) run(ctx context.Context, verb string) error {
 	return runVerb(ctx, s.env, path, verb, append(s.env.Environ(), "CLUSD_RESOURCE_TYPE="+s.resource.Type), unknownVerb)
 }
 
-// runVerb runs an executable with one argument in the scope of a resource. An exit status of unknown gives errUnknownVerb.
+// runVerb runs an executable with one argument in the scope of a resource. It returns
+// errUnknownVerb if the exit status equals unknown.
 func runVerb(ctx context.Context, env Env, path, verb string, environ []string, unknown int) error {
 	var mu sync.Mutex // guards last
 	last := ""
@@ -104,7 +108,8 @@ func runVerb(ctx context.Context, env Env, path, verb string, environ []string, 
 	return why(how)
 }
 
-// Online also looks at once where it runs: it may hang before the first poll.
+// Online also checks at once for an external workload, because the workload may hang before the
+// first poll.
 func (s *scriptInstance) Online(ctx context.Context) error {
 	if err := s.run(ctx, "online"); err != nil {
 		return err
@@ -112,10 +117,10 @@ func (s *scriptInstance) Online(ctx context.Context) error {
 	if empty, err := s.env.Scope().Empty(); err != nil || !empty {
 		return err
 	}
-	if err := s.IsAlive(ctx); errors.Is(err, errNote) {
+	if err := s.IsAlive(ctx); errors.Is(err, errMarker) {
 		return err
 	}
-	return nil // one that is not alive yet is for the polls
+	return nil // if it is not alive yet, the polls decide
 }
 
 func (s *scriptInstance) Offline(ctx context.Context) error {
@@ -128,14 +133,15 @@ func (s *scriptInstance) Offline(ctx context.Context) error {
 	return s.forget()
 }
 
-// Terminate runs the verb of that name, and kills what is left whatever came of it. Where that was not enough offline has half of the time: the script
-// may have had others run something that was never alive, of which nobody knows. Whether it was enough is for Active to say, but for what is known
-// to run outside.
+// Terminate runs the terminate verb and then kills the remaining processes, whatever the result. If
+// the verb failed, offline gets half of the remaining time, because the script may have started an
+// external workload that was never alive and so never detected. A failure of both is an error only
+// if an external workload is known; otherwise Active decides.
 func (s *scriptInstance) Terminate(ctx context.Context) error {
 	_, err := os.Stat(s.resource.Properties.Text("ScriptFilepath"))
 	outside, there := s.outside(), err == nil
 	run := func(ctx context.Context, verb string) error {
-		defer KeepOn(ctx, s.env, "the script stops it", orDefault(s.resource.PendingTimeout, DefaultPendingTimeout))()
+		defer KeepOn(ctx, s.env, "waiting for the script to stop the resource", orDefault(s.resource.PendingTimeout, DefaultPendingTimeout))()
 		return s.run(ctx, verb)
 	}
 	if there {
@@ -156,33 +162,35 @@ func (s *scriptInstance) Terminate(ctx context.Context) error {
 		}
 	}
 	if outside && err != nil {
-		return fmt.Errorf("the script has something run that is not its child, so terminate or offline must succeed; if you have stopped that by hand, remove %s: %w",
-			s.note(), err)
+		return fmt.Errorf("the script started a workload outside its own processes, so terminate or offline must succeed; if you stopped the workload by hand, remove %s: %w",
+			s.markerPath(), err)
 	}
 	return s.forget()
 }
 
-// outsides has a file for each resource of which something runs outside of its scope on this node, for hosts to come.
-const outsides = "/run/clusd-scripts"
+// markerDir holds a marker file for each resource that has an external workload on this node, so
+// that later resource hosts know about it.
+const markerDir = "/run/clusd-scripts"
 
-// note is that file. Several nodes may be on one machine.
-func (s *scriptInstance) note() string {
+// markerPath returns the path of the marker file. It includes the node name, because several nodes may
+// share a machine.
+func (s *scriptInstance) markerPath() string {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(s.resource.Node + "\x00" + s.resource.Properties.Text("ScriptFilepath"))) // never fails
-	return filepath.Join(outsides, fmt.Sprintf("%s-%x", s.resource.ID, h.Sum64()))
+	return filepath.Join(markerDir, fmt.Sprintf("%s-%x", s.resource.ID, h.Sum64()))
 }
 
 func (s *scriptInstance) outside() bool {
-	_, err := os.Stat(s.note())
+	_, err := os.Stat(s.markerPath())
 	return err == nil
 }
 
-// forget says that nothing runs outside any more.
-func (s *scriptInstance) forget() error { return os.RemoveAll(s.note()) }
+// forget removes the marker file.
+func (s *scriptInstance) forget() error { return os.RemoveAll(s.markerPath()) }
 
-var errNote = errors.New("cannot note that something runs outside of the scope")
+var errMarker = errors.New("failed to record that a workload runs outside the scope")
 
-// LooksAlive switches its polls off if the script has no such verb.
+// LooksAlive turns its polls off if the script does not implement the verb.
 func (s *scriptInstance) LooksAlive(ctx context.Context) error {
 	err := s.run(ctx, "looksalive")
 	if errors.Is(err, errUnknownVerb) {
@@ -192,24 +200,27 @@ func (s *scriptInstance) LooksAlive(ctx context.Context) error {
 	return err
 }
 
-// IsAlive also notes what runs outside.
+// IsAlive also records an external workload.
 func (s *scriptInstance) IsAlive(ctx context.Context) error {
-	empty, unknown := s.env.Scope().Empty() // before: afterwards its last process may just have ended
+	// Checked first: afterwards, the last process may have just exited.
+	empty, unknown := s.env.Scope().Empty()
 	err := s.run(ctx, "isalive")
 	if err != nil || unknown != nil || !empty || s.outside() {
 		return err
 	}
-	if err = os.MkdirAll(outsides, 0o755); err == nil {
-		err = os.WriteFile(s.note(), nil, 0o600)
+	if err = os.MkdirAll(markerDir, 0o755); err == nil {
+		err = os.WriteFile(s.markerPath(), nil, 0o600)
 	}
-	if err != nil && os.Geteuid() == 0 { // nobody else has such a folder, nor units or containers of the system
-		return fmt.Errorf("%w: %w", errNote, err)
+	// Only root can write the marker, or start system units and containers.
+	if err != nil && os.Geteuid() == 0 {
+		return fmt.Errorf("%w: %w", errMarker, err)
 	}
 	return nil
 }
 
-// Active asks isalive. A script that is not there has nothing running but what is in the scope. What has run outside of that may hang, until
-// it was stopped.
+// Active runs isalive. If the script is missing, only processes in the scope can be running. A
+// known external workload may merely hang, so it does not count as inactive until it has been
+// stopped.
 func (s *scriptInstance) Active(ctx context.Context) (bool, error) {
 	_, err := os.Stat(s.resource.Properties.Text("ScriptFilepath"))
 	if err != nil && !s.outside() {

@@ -109,9 +109,9 @@ func TestScriptStoppedByHand(t *testing.T) {
 	if err == nil {
 		t.Fatal("called stopped")
 	}
-	_, note, _ := strings.Cut(err.Error(), "by hand, remove ")
-	note, _, _ = strings.Cut(note, ":")
-	if err = errors.Join(os.Remove(note), i.Terminate(t.Context())); err != nil {
+	_, markerPath, _ := strings.Cut(err.Error(), "by hand, remove ")
+	markerPath, _, _ = strings.Cut(markerPath, ":")
+	if err = errors.Join(os.Remove(markerPath), i.Terminate(t.Context())); err != nil {
 		t.Error(err)
 	}
 }

@@ -18,13 +18,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// service is the code of Generic Service: a unit of systemd where that runs, a script in /etc/init.d elsewhere (SysV, OpenRC).
+// service implements Generic Service: a systemd unit, or a script in /etc/init.d on systems without
+// systemd (SysV, OpenRC).
 type service struct{}
 
-// runsSystemd is there if the system was booted by systemd; sd_booted(3) looks at the same.
+// runsSystemd exists if systemd booted the system. sd_booted(3) makes the same check.
 const runsSystemd = "/run/systemd/system"
 
-// initScripts is where services are without systemd.
+// initScripts holds the services of a system without systemd.
 const initScripts = "/etc/init.d"
 
 func (service) Open(env Env, r Resource) (Instance, error) {
@@ -38,16 +39,16 @@ func (service) Open(env Env, r Resource) (Instance, error) {
 	return &initScript{env: env, resource: r, path: filepath.Join(initScripts, name)}, nil
 }
 
-// initScript is a service of a system without systemd. What the script leaves running is in the resource's scope, so it can be
-// ended even if the script cannot.
+// initScript is a service on a system without systemd. Processes that the script leaves running are
+// in the resource's scope, so they can be killed even if the script fails to stop them.
 type initScript struct {
 	env      Env
 	resource Resource
 	path     string
 }
 
-// run runs the script. No exit status says that it does not know a verb: the Linux Standard Base has 3 for that, but for
-// "not running" too.
+// run runs the script. No exit status is treated as "unknown verb": the Linux Standard Base uses 3
+// for that, but also for "not running".
 func (s *initScript) run(ctx context.Context, verb string) error {
 	env := append(s.env.Environ(), "CLUSD_SERVICE_PARAMETERS="+s.resource.Properties.Text("StartupParameters"))
 	return runVerb(ctx, s.env, s.path, verb, env, -1)
@@ -69,7 +70,7 @@ func (s *initScript) Offline(ctx context.Context) error {
 
 func (s *initScript) Terminate(ctx context.Context) error {
 	if _, err := os.Stat(s.path); err == nil {
-		_ = s.run(ctx, "stop") // Active says whether it was enough
+		_ = s.run(ctx, "stop") // Active checks the result
 	}
 	return s.env.Scope().Kill(ctx)
 }
@@ -77,7 +78,7 @@ func (s *initScript) Terminate(ctx context.Context) error {
 func (s *initScript) LooksAlive(ctx context.Context) error { return s.IsAlive(ctx) }
 func (s *initScript) IsAlive(ctx context.Context) error    { return s.run(ctx, "status") }
 
-// Active asks for the status: 0 is running; 1 to 3 are dead or not running; 4 is not known.
+// Active runs the status verb: 0 means running, 1 to 3 dead or not running, and 4 unknown.
 func (s *initScript) Active(ctx context.Context) (bool, error) {
 	if _, err := os.Stat(s.path); err != nil {
 		return false, nil
@@ -95,25 +96,27 @@ func (s *initScript) Active(ctx context.Context) (bool, error) {
 
 func (s *initScript) Close() error { return nil }
 
-// unit is a service of systemd. Its processes are systemd's children and in systemd's control groups.
+// unit is a systemd service. Its processes are children of systemd and run in systemd's cgroups.
 type unit struct {
 	env      Env
 	resource Resource
 	name     string
-	ran      atomic.Bool // it has been seen running since Online
+	ran      atomic.Bool // seen running since Online
 
 	mu   sync.Mutex // guards what follows
-	away time.Time  // since when somebody restarts it, or zero
+	away time.Time  // start of an external restart, or zero
 }
 
 // ownUnit is the unit that clusd runs in.
 const ownUnit = "clusd.service"
 
-// reexecTime is how long systemd may not answer, as while an upgrade has it execute itself anew.
+// reexecTime is how long systemd may be unreachable, for example while it re-executes itself during
+// an upgrade.
 const reexecTime = 10 * time.Second
 
-// with runs f with a connection to systemd. Calls are rare enough for one connection each, and none outlives a host. When systemd executes itself anew
-// all connections end, and nobody is told what becomes of a job: then f runs again.
+// with runs f with a connection to systemd. Calls are rare enough to use one connection each, and
+// no connection outlives a host. When systemd re-executes itself, it closes all connections and job
+// results are lost, so with runs f again.
 func (u *unit) with(ctx context.Context, f func(*dbus.Conn) error) error {
 	for end := time.Now().Add(reexecTime); ; {
 		conn, err := connect(ctx)
@@ -139,7 +142,7 @@ func (u *unit) with(ctx context.Context, f func(*dbus.Conn) error) error {
 
 func connect(ctx context.Context) (*dbus.Conn, error) {
 	conn, err := dbus.NewSystemdConnectionContext(ctx)
-	if err != nil { // the private socket is for root alone
+	if err != nil { // only root may use the private socket
 		conn, err = dbus.NewSystemConnectionContext(ctx)
 	}
 	if err != nil {
@@ -174,7 +177,9 @@ func job(ctx context.Context, conn *dbus.Conn, verb, name string, ask enqueue) e
 	return fmt.Errorf("%s %s: the connection to systemd has ended", verb, name)
 }
 
-// stop returns what asks systemd to stop a unit. Units that are ordered before clusd's own stop after it: when that is to stop, each would wait for the other.
+// stop returns a function that asks systemd to stop a unit. A unit that is ordered before
+// clusd.service stops after it. If clusd.service is stopping, each would wait for the other, so the
+// ordering is then ignored.
 func stop(conn *dbus.Conn) enqueue {
 	return func(ctx context.Context, name, mode string, result chan<- string) (int, error) {
 		id, err := conn.StopUnitContext(ctx, name, mode, result)
@@ -183,23 +188,26 @@ func stop(conn *dbus.Conn) enqueue {
 		}
 		own, err := conn.ListUnitsByNamesContext(ctx, []string{ownUnit})
 		if err == nil && len(own) > 0 && (own[0].JobType == "stop" || own[0].JobType == "restart") {
-			_, err = conn.StopUnitContext(ctx, name, "ignore-dependencies", nil) // the same job, which now waits for nobody
+			// The same job, without its ordering.
+			_, err = conn.StopUnitContext(ctx, name, "ignore-dependencies", nil)
 		}
 		return id, err
 	}
 }
 
-// related returns the units that a property of one names: TriggeredBy has those that start it by themselves, a socket with its next connection.
+// related returns the units listed in a property of a unit. For example, TriggeredBy lists the
+// units that start it automatically, as a socket does on its next connection.
 func related(ctx context.Context, conn *dbus.Conn, name, property string) ([]string, error) {
 	p, err := conn.GetUnitPropertyContext(ctx, name, property)
 	if err != nil {
-		return nil, fmt.Errorf("look at %s of %s: %w", property, name, err)
+		return nil, fmt.Errorf("read %s of %s: %w", property, name, err)
 	}
 	names, _ := p.Value.Value().([]string)
 	return names, nil
 }
 
-// follows tells whether a unit is ordered after clusd, also by others between them, as all are that start after multi-user.target.
+// follows reports whether a unit is ordered after clusd, directly or indirectly. That includes
+// every unit that starts after multi-user.target.
 func follows(ctx context.Context, conn *dbus.Conn, name string) (bool, error) {
 	for names, i := []string{name}, 0; i < len(names); i++ {
 		after, err := related(ctx, conn, names[i], "After")
@@ -215,8 +223,10 @@ func follows(ctx context.Context, conn *dbus.Conn, name string) (bool, error) {
 	return false, nil
 }
 
-// refuseUmbrella refuses a unit that runs nothing but stands for others, as Debian's postgresql.service: it is active whatever becomes of them, and
-// inactive while they still stop. nfs-server.service, which has parts as well, does work of its own, and not true(1).
+// refuseUmbrella rejects a unit that runs nothing and only groups other units, such as Debian's
+// postgresql.service. Such a unit stays active when its parts fail, and is inactive while they are
+// still stopping. nfs-server.service also has parts, but is accepted because it runs more than
+// true(1).
 func (u *unit) refuseUmbrella(ctx context.Context, conn *dbus.Conn) error {
 	kind, err := conn.GetServicePropertyContext(ctx, u.name, "Type")
 	if err != nil || kind.Value.Value() != "oneshot" {
@@ -226,7 +236,7 @@ func (u *unit) refuseUmbrella(ctx context.Context, conn *dbus.Conn) error {
 	if err != nil {
 		return err
 	}
-	commands, _ := start.Value.Value().([][]any) // each begins with the path of its program
+	commands, _ := start.Value.Value().([][]any) // each starts with the path of its executable
 	if slices.ContainsFunc(commands, func(c []any) bool { return filepath.Base(fmt.Sprint(c[0])) != "true" }) {
 		return nil
 	}
@@ -235,15 +245,15 @@ func (u *unit) refuseUmbrella(ctx context.Context, conn *dbus.Conn) error {
 	if err != nil || len(parts) == 0 {
 		return err
 	}
-	return &Failure{Retry: RetryNowhere, Err: fmt.Errorf("property ServiceName: %s runs nothing itself and does not tell how those are that it starts: use %s",
+	return &Failure{Retry: RetryNowhere, Err: fmt.Errorf("property ServiceName: %s runs nothing itself and does not reflect the state of the units that it starts: use %s",
 		u.name, strings.Join(parts, " or "))}
 }
 
-// state returns what systemd says of the unit.
+// state returns the unit's status from systemd.
 func (u *unit) state(ctx context.Context, conn *dbus.Conn) (dbus.UnitStatus, error) {
 	units, err := conn.ListUnitsByNamesContext(ctx, []string{u.name})
 	if err != nil {
-		return dbus.UnitStatus{}, fmt.Errorf("look at %s: %w", u.name, err)
+		return dbus.UnitStatus{}, fmt.Errorf("query %s: %w", u.name, err)
 	}
 	if len(units) == 0 {
 		return dbus.UnitStatus{}, fmt.Errorf("systemd does not know %s", u.name)
@@ -274,8 +284,9 @@ func (u *unit) Online(ctx context.Context) error {
 				continue
 			}
 			warnings = append(warnings, name+" is enabled: it starts the service on every node; disable it")
-			if name != u.name { // Offline has stopped it, and the service may need the socket
-				_ = job(ctx, conn, "start", name, conn.StartUnitContext) // if so, it says so
+			if name != u.name { // Offline stopped the trigger, and the service may need the socket
+				// If the service needs it, its own start fails.
+				_ = job(ctx, conn, "start", name, conn.StartUnitContext)
 			}
 		}
 		if err = job(ctx, conn, "start", u.name, conn.StartUnitContext); err != nil {
@@ -290,16 +301,18 @@ func (u *unit) Online(ctx context.Context) error {
 			return err
 		}
 		if !u.ran.Load() {
-			warnings = append(warnings, u.name+" has done its work and runs nothing: no failure will be noticed")
+			warnings = append(warnings, u.name+" has exited and runs nothing: no failure will be noticed")
 		}
 		u.env.Status(strings.Join(warnings, "; "), 0)
 		return nil
 	})
 }
 
-// configure gives the unit a drop-in, which is gone after a restart of the machine: StartupParameters as an environment variable, and the order in which that
-// stops the unit: not before clusd, which stops its group from the top. The order alone is no reason to have a start wait until systemd has read all units again.
-// A unit that follows clusd keeps its own order: systemd breaks a cycle by dropping a job, which may be clusd's stop.
+// configure writes a drop-in for the unit, which lasts until the next reboot. The drop-in passes
+// StartupParameters as an environment variable. It also orders the unit before clusd, so that at
+// shutdown clusd stops the group in dependency order first. A start does not wait for a systemd
+// reload just for the ordering; a later poll adds it. A unit that is ordered after clusd keeps its
+// order, because systemd breaks a cycle by dropping a job, which may be clusd's stop.
 func (u *unit) configure(ctx context.Context, conn *dbus.Conn, started bool) error {
 	dir := filepath.Join(runsSystemd, u.name+".d")
 	file := filepath.Join(dir, "50-clusd.conf")
@@ -323,12 +336,13 @@ func (u *unit) configure(ctx context.Context, conn *dbus.Conn, started bool) err
 		return err
 	}
 	if err = conn.ReloadContext(ctx); err != nil {
-		return errors.Join(err, os.WriteFile(file, old, 0o644)) // which systemd still has: the next call tries again
+		// Systemd still has the old content, so the next call retries.
+		return errors.Join(err, os.WriteFile(file, old, 0o644))
 	}
 	return nil
 }
 
-// Offline stops what would start the unit again, and then the unit.
+// Offline stops the unit's triggers and then the unit.
 func (u *unit) Offline(ctx context.Context) error {
 	return u.with(ctx, func(conn *dbus.Conn) error {
 		triggers, err := related(ctx, conn, u.name, "TriggeredBy")
@@ -339,7 +353,7 @@ func (u *unit) Offline(ctx context.Context) error {
 	})
 }
 
-// Terminate kills the unit's processes, and stops it and what would start it again.
+// Terminate kills the unit's processes, and stops the unit and its triggers.
 func (u *unit) Terminate(ctx context.Context) error {
 	return u.with(ctx, func(conn *dbus.Conn) error {
 		for wait := time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
@@ -351,7 +365,7 @@ func (u *unit) Terminate(ctx context.Context) error {
 				return err
 			}
 			for _, name := range triggers {
-				_, _ = stop(conn)(ctx, name, "replace", nil) // the next round sees what came of it
+				_, _ = stop(conn)(ctx, name, "replace", nil) // the next iteration checks the result
 			}
 			result := make(chan string, 1)
 			if _, err := stop(conn)(ctx, u.name, "replace", result); err != nil {
@@ -368,11 +382,12 @@ func (u *unit) Terminate(ctx context.Context) error {
 	})
 }
 
-// runs is true in every state in which a process may run or be started by another unit, and while one does: a unit with KillMode=process leaves
-// some, as does one that failed to stop. A unit that systemd does not know has none.
+// runs reports whether a process of the unit exists, may exist, or may be started by a trigger.
+// Processes can remain in an inactive unit that has KillMode=process or failed to stop. A unit that
+// systemd does not know has none.
 func (u *unit) runs(ctx context.Context, conn *dbus.Conn) (active bool, err error) {
 	units, err := conn.ListUnitsByNamesContext(ctx, []string{u.name})
-	if err != nil || len(units) == 0 { // systemd leaves out a name that no unit can have
+	if err != nil || len(units) == 0 { // systemd omits invalid unit names
 		return false, err
 	}
 	triggers, err := related(ctx, conn, u.name, "TriggeredBy")
@@ -391,24 +406,27 @@ func (u *unit) runs(ctx context.Context, conn *dbus.Conn) (active bool, err erro
 	if err != nil || group == "" {
 		return false, err
 	}
-	b, err := os.ReadFile(filepath.Join(string(group), "cgroup.events")) // of those below it, too
+	b, err := os.ReadFile(filepath.Join(string(group), "cgroup.events")) // covers child cgroups too
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENODEV) {
 		return false, nil
 	}
 	return strings.Contains(string(b), "populated 1"), err
 }
 
-// alive also tells the end of what a script in /etc/init.d has started: systemd calls that active without a process, and does not know which one was
-// the main one. Where it knows, only a clean end leaves the unit active, and the unit says that this is well.
+// alive returns an error if the unit has failed. It also detects the exit of a daemon started by a
+// script in /etc/init.d: systemd does not know the main process of such a unit, and reports it as
+// active with no process left. If systemd does know the main process, the unit stays active only
+// after a clean exit that its configuration allows.
 func (u *unit) alive(ctx context.Context, conn *dbus.Conn, s dbus.UnitStatus) error {
 	failed := !up(s)
 	switch {
 	case s.SubState == "running":
 		u.ran.Store(true)
 	case s.SubState == "exited" && u.ran.Load():
-		process, err := conn.GetServicePropertyContext(ctx, u.name, "ExecMainPID") // also of one that has ended
+		// Also set after the process has exited.
+		process, err := conn.GetServicePropertyContext(ctx, u.name, "ExecMainPID")
 		if err != nil {
-			return fmt.Errorf("look at %s: %w", u.name, err)
+			return fmt.Errorf("query %s: %w", u.name, err)
 		}
 		failed = process.Value.Value() == uint32(0)
 	}
@@ -420,9 +438,10 @@ func (u *unit) alive(ctx context.Context, conn *dbus.Conn, s dbus.UnitStatus) er
 
 func up(s dbus.UnitStatus) bool { return s.ActiveState == "active" || s.ActiveState == "reloading" }
 
-// restarts tells whether somebody has systemd stop or start the unit, as upgrades of packages do. That is no failure for as long as Online and Offline
-// may take: after a failure it would be killed while it writes what it has in memory.
-func (u *unit) restarts(s dbus.UnitStatus) bool {
+// restarting reports whether an external job is stopping or starting the unit, as package upgrades
+// do. That is tolerated for up to PendingTimeout, because a failure would kill the unit while it is
+// writing its data to disk.
+func (u *unit) restarting(s dbus.UnitStatus) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	switch {
@@ -440,17 +459,17 @@ func (u *unit) LooksAlive(ctx context.Context) error { return u.IsAlive(ctx) }
 func (u *unit) IsAlive(ctx context.Context) error {
 	return u.with(ctx, func(conn *dbus.Conn) error {
 		s, err := u.state(ctx, conn)
-		if err != nil || u.restarts(s) {
+		if err != nil || u.restarting(s) {
 			return err
 		}
 		if err = u.alive(ctx, conn, s); err == nil {
-			_ = u.configure(ctx, conn, true) // the next poll tries again
+			_ = u.configure(ctx, conn, true) // the next poll retries
 		}
 		return err
 	})
 }
 
-// Active tells whether a process of the unit may run, whoever started it.
+// Active reports whether a process of the unit may be running, whoever started it.
 func (u *unit) Active(ctx context.Context) (active bool, err error) {
 	err = u.with(ctx, func(conn *dbus.Conn) error {
 		active, err = u.runs(ctx, conn)
@@ -461,9 +480,9 @@ func (u *unit) Active(ctx context.Context) (active bool, err error) {
 
 func (u *unit) Close() error { return nil }
 
-func orDefault(d, standard time.Duration) time.Duration {
+func orDefault(d, fallback time.Duration) time.Duration {
 	if d == 0 {
-		return standard
+		return fallback
 	}
 	return d
 }

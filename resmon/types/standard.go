@@ -23,32 +23,32 @@ func Generic() []Kind {
 	return kinds
 }
 
-// The poll intervals of the types that Windows has.
+// Default poll intervals, the same as for the built-in types of Windows.
 const (
 	DefaultLooksAlive = 5 * time.Second
 	DefaultIsAlive    = time.Minute
 )
 
-// Text is a property of the format SZ.
+// Text returns a property of the format SZ.
 func Text(name string) Property { return Property{Name: name, Format: SZ, Default: ""} }
 
-// Must is a property of the format SZ without which a resource cannot come online.
+// Must returns a property of the format SZ that a resource needs in order to come online.
 func Must(name string) Property {
 	return Property{Name: name, Format: SZ, Default: "", Required: true}
 }
 
-// YesNo is a property of the format DWORD that is 0 or 1, and 0 if it is not stored.
+// YesNo returns a property of the format DWORD that is 0 (the default) or 1.
 func YesNo(name string) Property {
 	return Property{Name: name, Format: DWORD, Default: uint32(0), Max: 1}
 }
 
-// Number is a property of the format DWORD that may have any value.
-func Number(name string, standard uint32) Property {
-	return Property{Name: name, Format: DWORD, Default: standard, Max: math.MaxUint32}
+// Number returns a property of the format DWORD that may have any value.
+func Number(name string, fallback uint32) Property {
+	return Property{Name: name, Format: DWORD, Default: fallback, Max: math.MaxUint32}
 }
 
-// List is a property of the format MULTI_SZ.
+// List returns a property of the format MULTI_SZ.
 func List(name string) Property { return Property{Name: name, Format: MultiSZ, Default: []string(nil)} }
 
-// Shown makes a property one that only the type sets.
+// Shown makes a property read-only: only the type sets it.
 func Shown(p Property) Property { p.ReadOnly = true; return p }

@@ -1,8 +1,9 @@
-// Package types holds the resource types and what every one of them must be able to do. The code of a type runs in a resource
-// host, a process that may be killed at any moment; the tables and the validation run in clusd too.
+// Package types defines the contract of resource types and implements the generic ones. A type's
+// code runs in a resource host, a process that may be killed at any moment. Its description and
+// validation are also used in clusd.
 //
-// A type must not know of clusters, owners or leases, and must not start a process or make a thing that outlives the host without
-// telling its Env first.
+// A type must not depend on clusters, owners or leases. It must go through its Env before it starts
+// a process or creates anything that outlives the host, such as a mount or an address.
 package types
 
 import (
@@ -14,19 +15,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Resource is all that a type and its host know of a resource.
+// Resource is the configuration of a resource, as its type and its host see it.
 type Resource struct {
-	ID   string // a GUID in lower case; names the resource's process group, so never a path
+	ID   string // a lower-case GUID; it names the resource's scope, so it is never a path
 	Name string
-	Type string // name of the type, compared without regard to case
+	Type string // type name, case-insensitive
 
-	Properties Properties // the private ones
+	Properties Properties // private properties
 
-	// Group is the ID of the resource's group. When the run lease ends, the guardian suspends or stops
-	// a group as a whole.
+	// Group is the ID of the resource's group. When the run lease ends, the guardian suspends or
+	// stops a group as a whole.
 	Group string
-	// StopTime is how long after the end of the run lease the group may run in order to stop cleanly.
-	// The other nodes must wait at least that long before they take it over. 0 is no clean stop.
+	// StopTime is how long after the end of the run lease the group may run in order to stop
+	// cleanly. The other nodes must wait at least that long before they take it over. 0 is no clean
+	// stop.
 	StopTime time.Duration
 
 	PendingTimeout  time.Duration // for Online and Offline; 0 = DefaultPendingTimeout
@@ -34,18 +36,19 @@ type Resource struct {
 	LooksAlive      time.Duration // poll interval; 0 = the type's (stored as 0xFFFFFFFF)
 	IsAlive         time.Duration // poll interval; 0 = the type's
 
-	SeparateMonitor bool   // a host of its own
+	SeparateMonitor bool   // run in a dedicated host
 	Maintenance     bool   // not polled, and no failure is reported
-	NetworkName     string // what UseNetworkName means: the name that a provider of this resource stands for, or ""
+	NetworkName     string // for UseNetworkName: the network name that this resource depends on, or ""
 
-	Providers []Provider // what this resource depends on
-	Networks  []Network  // of the cluster, with this node's part of each
+	Providers []Provider // the resources that this one depends on
+	Networks  []Network  // cluster networks, with this node's interface on each
 	Cluster   string     // name of the cluster
 	Node      string     // name of this node
 }
 
-// Provider is what is known of a resource that another depends on: itself, or by a Network Name, whose own providers follow it. So who
-// depends on a name hears of its addresses. Of nothing else are the providers of providers told.
+// Provider describes a resource that another one depends on. A Network Name is followed by its own
+// providers, so a resource that depends on a name also sees the name's addresses. No other indirect
+// providers are included.
 type Provider struct {
 	ID, Name, Type string
 	Properties     Properties
@@ -54,25 +57,26 @@ type Provider struct {
 // Network is a network of the cluster as this node sees it.
 type Network struct {
 	ID, Name   string
-	Prefix     string   // "192.0.2.0/24"; of IPv6 if it has only that
-	IPv6Prefix string   // of a network that has both
+	Prefix     string   // "192.0.2.0/24"; IPv6 if the network has no IPv4 prefix
+	IPv6Prefix string   // set on a dual-stack network
 	Role       uint32   // 0 none, 1 cluster, 2 client, 3 both
-	Address    string   // of this node's interface on it, "" if it has none
-	Adapter    string   // that interface: "eth0"
+	Address    string   // this node's address on the network, or ""
+	Adapter    string   // this node's interface: "eth0"
 	Nodes      []string // the addresses of all nodes on it
 }
 
-// The times that hold where neither a resource nor its type says otherwise.
+// Timeouts that apply when neither a resource nor its type sets one.
 const (
 	DefaultPendingTimeout  = 180 * time.Second
 	DefaultDeadlockTimeout = 300 * time.Second
 )
 
-// Properties are private properties by name. Values are string (SZ, EXPAND_SZ), uint32 (DWORD), int32 (LONG), uint64 (QWORD),
-// []string (MULTI_SZ) and []byte (BINARY). Names are compared without regard to case.
+// Properties are private properties by name. Values are string (SZ, EXPAND_SZ), uint32 (DWORD),
+// int32 (LONG), uint64 (QWORD), []string (MULTI_SZ) and []byte (BINARY). Names are
+// case-insensitive.
 type Properties map[string]any
 
-// Format is the form of a property, as CLUSPROP_FORMAT numbers it.
+// Format is the data type of a property, numbered as in CLUSPROP_FORMAT.
 type Format uint16
 
 // The formats of [MS-CMRP] 2.2.2.3 that private properties use.
@@ -90,7 +94,7 @@ const (
 type Property struct {
 	Name     string
 	Format   Format
-	Default  any // what counts when it is not stored, of the Go type of Format
+	Default  any // used when no value is stored; has the Go type of Format
 	Min, Max uint32
 	Required bool // a resource without it cannot come online
 	ReadOnly bool // set by the type only
@@ -103,51 +107,53 @@ type Info struct {
 	IsAlive    time.Duration
 	Properties []Property // a registry sorts them by name
 
-	// Contained says that whatever a resource of this type does is done by processes in its scope, so that an empty scope
-	// proves it stopped.
+	// Contained means that a resource of this type does all its work through processes in its
+	// scope, so an empty scope proves that it has stopped.
 	Contained bool
-	// Suspendable says that a resource of this type does nothing once its scope is frozen and, if its
-	// instance is a Suspender, Suspend has returned. See also AllowSuspend.
+	// Suspendable says that a resource of this type does nothing once its scope is frozen and, if
+	// its instance is a Suspender, Suspend has returned. See also AllowSuspend.
 	Suspendable bool
 
-	Check func(Properties) error // what holds for and between properties; nil is nothing
+	Check func(Properties) error // additional validation of the properties, or nil
 
-	// Of types that do not come with every cluster: what a client sees of them.
+	// What clients see of types that are not built in.
 	DisplayName string // "" = Name
-	File        string // where the code is: DllName
+	File        string // path of the code, shown as DllName
 	Version     string // changes when the code does
-	Unavailable string // why no node can have a resource of this type, in words; "" is the rule
+	Unavailable string // why no node can run this type; normally ""
 
-	// What counts for resources where neither they nor the cluster say otherwise; 0 is the constants above.
+	// Timeouts for resources when neither they nor the cluster set one. 0 selects the constants
+	// above.
 	PendingTimeout, DeadlockTimeout time.Duration
 }
 
-// ErrUnknownType is a resource type that this program has no code for.
+// ErrUnknownType reports a resource type that this process cannot run.
 var ErrUnknownType = errors.New("unknown resource type")
 
-// Retry says where another try to bring a resource online may succeed.
+// Retry says where another attempt to bring a resource online may succeed.
 type Retry string
 
-// Where that may be.
+// Values of Retry.
 const (
 	RetryHere      Retry = ""          // on this node, too
-	RetryElsewhere Retry = "elsewhere" // on others: this one lacks something
-	RetryNowhere   Retry = "nowhere"   // on none, as the resource is configured
+	RetryElsewhere Retry = "elsewhere" // on other nodes: this one lacks something
+	RetryNowhere   Retry = "nowhere"   // on no node, until the configuration changes
 )
 
-// Failure is an error of Online that knows where another try may succeed; any other error stands for RetryHere.
+// Failure is an Online error that says where another attempt may succeed. Any other error means
+// RetryHere.
 type Failure struct {
 	Retry Retry
 	Err   error
 }
 
-// Error is that of Err.
+// Error returns the text of Err.
 func (f *Failure) Error() string { return f.Err.Error() }
 
 // Unwrap returns Err.
 func (f *Failure) Unwrap() error { return f.Err }
 
-// RetryAfter says where another try may succeed after an error of Online.
+// RetryAfter returns where another attempt may succeed after Online returned err.
 func RetryAfter(err error) Retry {
 	var f *Failure
 	if errors.As(err, &f) {
@@ -156,74 +162,85 @@ func RetryAfter(err error) Retry {
 	return RetryHere
 }
 
-// Type makes the instances of a resource type. It is used by many goroutines at once.
+// Type creates the instances of a resource type. It must be safe for concurrent use.
 type Type interface {
-	// Open prepares a resource without starting anything. An instance is used by one goroutine at a time, but for Terminate,
-	// LooksAlive and IsAlive, which may be called while another call has not returned.
+	// Open prepares a resource without starting anything. Calls to the instance are serialized,
+	// except that Terminate, LooksAlive and IsAlive may be called while another call is in
+	// progress.
 	Open(env Env, r Resource) (Instance, error)
 }
 
-// Instance is an opened resource. Its calls end soon after ctx does; a host whose calls do not is killed. The error texts are
-// shown to administrators.
+// Instance is an opened resource. Its methods must return soon after ctx ends; otherwise the host
+// is killed. Error texts are shown to administrators.
 type Instance interface {
-	// Online returns when the resource can be used, or why it cannot: a Failure if another try here would be in vain.
+	// Online returns once the resource is usable. It returns a Failure if another attempt on this
+	// node would be pointless.
 	Online(ctx context.Context) error
-	// Offline stops the resource in an orderly way and returns when nothing of it runs.
+	// Offline stops the resource gracefully and returns once it has stopped completely.
 	Offline(ctx context.Context) error
-	// Terminate stops it at once, by force, whatever state it is in. nil is a proof that nothing of it runs.
+	// Terminate stops the resource by force, whatever its state. Returning nil guarantees that it
+	// has stopped completely.
 	Terminate(ctx context.Context) error
-	// LooksAlive is a cheap check, IsAlive a thorough one. nil is alive.
+	// LooksAlive is a cheap health check, and IsAlive a thorough one. nil means healthy.
 	LooksAlive(ctx context.Context) error
 	IsAlive(ctx context.Context) error
-	// Active tells whether anything of the resource runs on this node, whoever started it. A Failure with a Retry but RetryHere says that it
-	// cannot run here: then one that this node has not started counts as stopped.
+	// Active reports whether any part of the resource is running on this node, whoever started it.
+	// A Failure whose Retry is not RetryHere means that the resource cannot run here. It then
+	// counts as stopped, unless this node started it.
 	Active(ctx context.Context) (bool, error)
-	// Close frees what Open took.
+	// Close releases what Open acquired.
 	Close() error
 }
 
 // Controller is an instance that answers control codes of its own.
 type Controller interface {
-	// Control returns the output and a Win32 code; 1 (ERROR_INVALID_FUNCTION) leaves the code to the default.
+	// Control returns the output and a Win32 code. Code 1 (ERROR_INVALID_FUNCTION) selects the
+	// default handling.
 	Control(ctx context.Context, code uint32, in []byte) (out []byte, status uint32)
 }
 
-// Reloader is an instance that can take a changed configuration while it is online.
+// Reloader is an instance that can apply a changed configuration while it is online.
 type Reloader interface {
-	// Reload reports whether it has: then nothing else is done. Otherwise the resource is opened anew before it next comes online.
+	// Reload reports whether it applied the change. If not, the resource is reopened before it next
+	// comes online.
 	Reload(ctx context.Context, r Resource) (done bool, err error)
 }
 
 // TypeController is a type that answers control codes for the type as a whole.
 type TypeController interface {
-	// TypeControl is as Controller.Control.
+	// TypeControl works like Controller.Control.
 	TypeControl(ctx context.Context, code uint32, in []byte) (out []byte, status uint32)
 }
 
-// SignsOfLife are the bits of StatusInformation by which a resource says how the system inside it is: 0x80, it gives a heartbeat, and
-// 0x100, its application is ready (CLUSRES_STATUS_OS_HEARTBEAT and _APPLICATION_READY): group sets can wait for them. 0x2, its application has
-// failed (CLUSRES_STATUS_EMBEDDED_FAILURE): EmbeddedFailureAction says what follows, by default a restart.
+// SignsOfLife are the StatusInformation bits by which a resource reports the state of its guest:
+//   - 0x80 (CLUSRES_STATUS_OS_HEARTBEAT): the guest sends heartbeats.
+//   - 0x100 (CLUSRES_STATUS_APPLICATION_READY): its application is ready. Group sets can wait for
+//     this bit or the previous one.
+//   - 0x2 (CLUSRES_STATUS_EMBEDDED_FAILURE): its application has failed. EmbeddedFailureAction
+//     selects the response, by default a restart.
 const SignsOfLife = 0x182
 
-// Env is what a host gives to an instance. It may be used by any goroutine.
+// Env is the interface that a host offers to an instance. It is safe for concurrent use.
 type Env interface {
-	// Progress says that a pending Online or Offline is not stuck: PendingTimeout begins again. That of a Terminate keeps the node from being
-	// fenced. text may be "".
+	// Progress reports that a pending Online or Offline is not stuck, which restarts
+	// PendingTimeout. During Terminate, it keeps the node from being fenced. text may be "".
 	Progress(text string)
-	// Status sets the text that ResourceSpecificStatus shows, and the bits of StatusInformation. SignsOfLife among them end with the run.
+	// Status sets the text of ResourceSpecificStatus and the bits of StatusInformation. The
+	// SignsOfLife bits are cleared when the resource stops.
 	Status(text string, information uint64)
 	// Failed reports that an online resource has failed, at any time between polls.
 	Failed(reason string)
-	// Publish sets values of properties that only the type sets, for clients to see.
+	// Publish sets the values of read-only properties, which clients can then read.
 	Publish(Properties)
-	// PollLooksAlive switches the polls by LooksAlive off or on. Each Open begins with them on, and may switch them off: for a type that
-	// reports each failure by itself.
+	// PollLooksAlive turns LooksAlive polls off or on. They are on after each Open. A type that
+	// reports every failure by itself may turn them off.
 	PollLooksAlive(on bool)
-	// Scope is where the processes of the resource belong.
+	// Scope returns the scope for the resource's processes.
 	Scope() Scope
-	// Register tells the guardian of a thing that must not outlive the run lease, before it is made.
+	// Register tells the guardian about an address, mount or loop device that must not outlive the
+	// run lease. Call it before creating the object.
 	Register(kind, value string) error
-	// Input returns what the request that began the running Online or Offline carried, as its client sent it; nil is nothing.
+	// Input returns the client's unmodified input to the current Online or Offline, or nil.
 	Input() []byte
 	// Environ returns the environment for the processes of the resource.
 	Environ() []string
@@ -231,26 +248,28 @@ type Env interface {
 
 // Scope holds the processes of one resource and of nothing else.
 type Scope interface {
-	// Start runs a program in the scope; exited is called once, when it has ended and Command.Output has got all that it wrote, and gets
-	// nil for the exit status 0. It may be called before Start returns.
+	// Start runs a program in the scope. exited is called once, after the program has exited and
+	// Command.Output has received all its output, possibly before Start returns. Its argument is
+	// nil for exit status 0.
 	Start(c Command, exited func(error)) (Process, error)
 	// Signal sends signals to all processes of the scope.
 	Signal(...unix.Signal) error
 	// Kill kills all processes of the scope and returns when there are none.
 	Kill(ctx context.Context) error
-	// Empty reports whether there is none.
+	// Empty reports whether the scope has no processes.
 	Empty() (bool, error)
 }
 
-// Process is a running program. Its methods may be called after its end, and do nothing then.
+// Process is a running program. Its methods do nothing after the program has exited.
 type Process interface {
-	// Signal sends a signal to the program and those that it started, as far as they have stayed in its process group.
+	// Signal sends a signal to the program's process group.
 	Signal(unix.Signal)
-	// Left tells whether the program has left its scope, as su and sudo do when they open a session.
+	// Left reports whether the program has left its scope, as su and sudo do when they open a
+	// session.
 	Left() bool
 }
 
-// Exit is the error of a program that did not end with the exit status 0.
+// Exit is the error of a program that did not exit with status 0.
 type Exit struct {
 	Status int         // exit status
 	Signal unix.Signal // the signal that killed it, or 0
@@ -266,9 +285,11 @@ func (e *Exit) Error() string {
 
 // Command is a program to run.
 type Command struct {
-	Path   string
-	Args   []string // without the name of the program
-	Env    []string
-	Dir    string
-	Output func(line string) // gets each line of standard output and error, cut at 1 KiB, also of what it leaves running; nil throws them away
+	Path string
+	Args []string // without the name of the program
+	Env  []string
+	Dir  string
+	// Receives each line of standard output and error, split at 1 KiB, including that of processes
+	// the program leaves running; nil discards the output.
+	Output func(line string)
 }

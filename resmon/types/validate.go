@@ -8,23 +8,24 @@ import (
 	"unicode/utf16"
 )
 
-// Control codes by which clients ask about a path before they set it, [MS-CMRP] 3.1.4.3.2.23 and 24. Their input is the path.
+// Control codes by which clients check a path before they set it ([MS-CMRP] 3.1.4.3.2.23 and 24).
+// Their input is the path.
 const (
 	ValidatePath      = 0x02000231
 	validateDirectory = 0x02000239
 )
 
-// TypeControl says whether a program or a directory for one is there.
+// TypeControl checks that an executable or a working directory exists.
 func (application) TypeControl(_ context.Context, code uint32, in []byte) ([]byte, uint32) {
 	return nil, pathStatus(code, in)
 }
 
-// TypeControl says whether a script is there.
+// TypeControl checks that a script exists.
 func (script) TypeControl(_ context.Context, code uint32, in []byte) ([]byte, uint32) {
 	return nil, pathStatus(code, in)
 }
 
-// pathStatus looks at the path that a code is about.
+// pathStatus checks the path in a validation control code and returns a Win32 code.
 func pathStatus(code uint32, in []byte) uint32 {
 	const invalidFunction, fileNotFound, pathNotFound, invalidParameter = 1, 2, 3, 87
 	if code != ValidatePath && code != validateDirectory {
@@ -45,7 +46,7 @@ func pathStatus(code uint32, in []byte) uint32 {
 	return fileNotFound
 }
 
-// WideText reads a text in UTF-16 that ends with a zero or the octets.
+// WideText decodes a UTF-16 string that ends at a NUL or at the end of b.
 func WideText(b []byte) (text string, ok bool) {
 	var units []uint16
 	for ; len(b) >= 2; b = b[2:] {

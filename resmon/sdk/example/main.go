@@ -1,5 +1,6 @@
-// A resource type made with package sdk: an "Example Beacon" is a file that is there on the node where the resource is online, and
-// nowhere else. As the file outlives the process that wrote it, Terminate and Active look for it, whoever wrote it.
+// Command example is a resource type written with package sdk. An "Example Beacon" is a file that
+// exists only on the node where the resource is online. The file outlives the process that wrote
+// it, so Terminate and Active check the file instead of relying on memory.
 package main
 
 import (
@@ -15,7 +16,7 @@ import (
 	"clusd/resmon/types"
 )
 
-// version is set when the program is built, to show what an upgrade does.
+// version is set at build time, to demonstrate upgrades.
 var version = "development"
 
 func main() {
@@ -38,7 +39,8 @@ func main() {
 	})
 }
 
-// Codes of the user range ([MS-CMRP] 2.2.2.1: 0x00200000 is CLUSCTL_CONTROL_USER): one for the type, one for a resource.
+// Control codes in the user range ([MS-CMRP] 2.2.2.1: 0x00200000 is CLUSCTL_CONTROL_USER): one for
+// the type and one for a resource.
 const (
 	controlVersion = 0x02200001
 	controlContent = 0x01200001
@@ -46,7 +48,7 @@ const (
 
 func check(p sdk.Properties) error {
 	if path := p.Text("Path"); path != "" && !filepath.IsAbs(path) {
-		return fmt.Errorf("property Path: %q is no absolute path", path)
+		return fmt.Errorf("property Path: %q is not an absolute path", path)
 	}
 	return nil
 }
@@ -59,7 +61,7 @@ type beacon struct {
 
 func (b *beacon) path() string { return b.r.Properties.Text("Path") }
 
-// mine is the beginning of the file, by which it is known.
+// mine returns the first line of the file, which identifies its owner.
 func (b *beacon) mine() string { return b.r.ID + "\n" }
 
 func (b *beacon) Online(context.Context) error {
@@ -79,7 +81,7 @@ func (b *beacon) Online(context.Context) error {
 
 func (b *beacon) Offline(ctx context.Context) error { return b.Terminate(ctx) }
 
-// Terminate removes the file if it is this resource's.
+// Terminate removes the file if it belongs to this resource.
 func (b *beacon) Terminate(ctx context.Context) error {
 	burns, err := b.Active(ctx)
 	if err != nil || !burns {
@@ -96,7 +98,7 @@ func (b *beacon) LooksAlive(context.Context) error {
 func (b *beacon) IsAlive(ctx context.Context) error {
 	burns, err := b.Active(ctx)
 	if err == nil && !burns {
-		err = fmt.Errorf("%s is gone, or somebody else's", b.path())
+		err = fmt.Errorf("%s is missing or belongs to another resource", b.path())
 	}
 	return err
 }

@@ -51,7 +51,7 @@ func TestValidate(t *testing.T) {
 		{typeIPv4, p{}, ""},
 		{typeIPv4, p{"Address": "192.0.2.5", "SubnetMask": "255.255.255.0"}, ""},
 		{typeIPv4, p{"Address": "192.0.2.5", "SubnetMask": "255.255.255.254"}, ""},
-		{typeIPv4, p{"Address": "192.0.2"}, "no address"},
+		{typeIPv4, p{"Address": "192.0.2"}, "not an IP address"},
 		{typeIPv4, p{"Address": "192.0.2.0", "SubnetMask": "255.255.255.0"}, "of the subnet"},
 		{typeIPv4, p{"Address": "192.0.3.255", "SubnetMask": "255.255.254.0"}, "broadcast"},
 		{typeIPv4, p{"Address": "127.0.0.1"}, "cannot be"},
@@ -60,8 +60,8 @@ func TestValidate(t *testing.T) {
 		{typeIPv4, p{"Address": "224.0.0.1"}, "cannot be"},
 		{typeIPv4, p{"Address": "255.255.255.255"}, "cannot be"},
 		{typeIPv4, p{"Address": "2001:db8::1"}, "IPv6 Address"},
-		{typeIPv4, p{"SubnetMask": "255.0.255.0"}, "no mask"},
-		{typeIPv4, p{"SubnetMask": "24"}, "no mask"},
+		{typeIPv4, p{"SubnetMask": "255.0.255.0"}, "not a mask"},
+		{typeIPv4, p{"SubnetMask": "24"}, "not a mask"},
 		{typeIPv4, p{"EnableDhcp": uint32(1)}, ""},
 		{typeIPv4, p{"EnableDhcp": uint32(2)}, "0 to 1"},
 		{typeIPv4, p{"ProbePort": uint32(65536)}, "65535"},
@@ -160,7 +160,7 @@ func TestRival(t *testing.T) {
 			t.Fatal(err)
 		}
 		want := sender == ours || op == arp.OperationRequest && sender.IsUnspecified() && target == ours
-		if got := rival(b, ours); (got != nil) != want || want && got.String() != mac.String() {
+		if got := conflictingSender(b, ours); (got != nil) != want || want && got.String() != mac.String() {
 			t.Errorf("%s from %s for %s: rival %s, want one: %t", op, sender, target, got, want)
 		}
 	})
@@ -168,7 +168,7 @@ func TestRival(t *testing.T) {
 
 func FuzzRival(f *testing.F) {
 	f.Add([]byte{})
-	f.Fuzz(func(_ *testing.T, frame []byte) { _ = rival(frame, netip.MustParseAddr("192.0.2.5")) })
+	f.Fuzz(func(_ *testing.T, frame []byte) { _ = conflictingSender(frame, netip.MustParseAddr("192.0.2.5")) })
 }
 
 // What a server sends is taken only if it is complete.

@@ -15,14 +15,14 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4/nclient4"
 )
 
-// dhcpClient asks DHCP servers (RFC 2131) on a link for an address. It speaks through a packet socket: it has no address yet, and the node's own
-// client has the port.
+// dhcpClient requests an address from the DHCP servers on a link (RFC 2131). It uses a packet
+// socket, because it has no address yet and the node's own DHCP client holds the port.
 type dhcpClient struct {
 	link *link
-	id   []byte // option 61: servers know the resource by it, on whatever node it is
+	id   []byte // option 61: identifies the resource to servers, on any node
 }
 
-// lease is an address that a server has given away for some time.
+// lease is an address that a DHCP server has assigned for a limited time.
 type lease struct {
 	prefix   netip.Prefix
 	server   netip.Addr
@@ -32,22 +32,22 @@ type lease struct {
 
 func (l *lease) expires() time.Time { return l.obtained.Add(l.length) }
 
-// How long an answer is waited for, twice as long each time, and how often it is asked for. Servers look for a second whether an address is free
-// before they offer it.
+// The initial reply timeout, which doubles with each attempt, and the number of attempts. Servers
+// spend a second checking that an address is free before they offer it.
 const (
 	dhcpWait  = 1500 * time.Millisecond
 	dhcpTries = 3
 )
 
-// Errors of a DHCP server, or of there being none.
+// DHCP errors.
 var (
 	errNoDHCP  = fmt.Errorf("no DHCP server answers: %w", os.ErrDeadlineExceeded)
 	errRefused = errors.New("the DHCP server refuses the address")
 )
 
-// clientID makes a client identifier of a resource's GUID: RFC 4361 with a UUID (RFC 6355).
+// clientID builds a client identifier from a resource's GUID: RFC 4361 with a UUID (RFC 6355).
 func clientID(resource string) []byte {
-	id, _ := hex.DecodeString(strings.ReplaceAll(resource, "-", "")) // always is one
+	id, _ := hex.DecodeString(strings.ReplaceAll(resource, "-", "")) // a GUID is always valid hex
 	return append([]byte{255, 0, 0, 0, 0, 0, 4}, id...)
 }
 
@@ -60,8 +60,9 @@ func (c *dhcpClient) obtain(ctx context.Context, preferred netip.Addr) (*lease, 
 	return c.ask(ctx, dhcpv4.MessageTypeRequest, offer.prefix.Addr(), offer.server, dhcpv4.MessageTypeAck)
 }
 
-// renew has the server confirm a lease, which begins anew. It asks as after a restart (RFC 2131 4.3.2, INIT-REBOOT): that works by
-// broadcast, so with whatever server has the lease now, and needs no socket of the address.
+// renew asks the server to confirm and extend a lease. It uses the INIT-REBOOT request (RFC 2131
+// 4.3.2), which is broadcast: it reaches whichever server holds the lease, and needs no socket
+// bound to the address.
 func (c *dhcpClient) renew(ctx context.Context, l *lease) (*lease, error) {
 	fresh, err := c.ask(ctx, dhcpv4.MessageTypeRequest, l.prefix.Addr(), netip.Addr{}, dhcpv4.MessageTypeAck)
 	if err == nil && fresh.prefix.Addr() != l.prefix.Addr() {
@@ -70,7 +71,7 @@ func (c *dhcpClient) renew(ctx context.Context, l *lease) (*lease, error) {
 	return fresh, err
 }
 
-// tell sends a message that has no answer: an address is given back, or is in use by somebody else.
+// tell sends a message that has no reply: a release or a decline.
 func (c *dhcpClient) tell(kind dhcpv4.MessageType, l *lease) error {
 	m, err := c.message(kind, l.prefix.Addr(), l.server)
 	if err != nil {
@@ -87,7 +88,7 @@ func (c *dhcpClient) tell(kind dhcpv4.MessageType, l *lease) error {
 	return nil
 }
 
-// ask sends a message until a server answers it, with the kind that is expected or a refusal.
+// ask sends a message until a server replies with the expected message type or a refusal.
 func (c *dhcpClient) ask(ctx context.Context, kind dhcpv4.MessageType, addr, server netip.Addr, expected dhcpv4.MessageType) (*lease, error) {
 	m, err := c.message(kind, addr, server)
 	if err != nil {
@@ -102,7 +103,7 @@ func (c *dhcpClient) ask(ctx context.Context, kind dhcpv4.MessageType, addr, ser
 		return nil, fmt.Errorf("ask for DHCP on %s: %w", c.link.name, errors.Join(err, conn.Close()))
 	}
 	defer client.Close() //nolint:errcheck // what was sent is sent
-	begun := time.Now()  // a lease counts from here
+	begun := time.Now()  // the lease starts here
 	var l *lease
 	_, err = client.SendAndRead(ctx, nclient4.DefaultServers, m, func(answer *dhcpv4.DHCPv4) bool {
 		if answer.MessageType() == expected {
@@ -131,7 +132,7 @@ func (c *dhcpClient) open() (net.PacketConn, error) {
 	return conn, nil
 }
 
-// message makes a DHCP message. The address is the one that is wanted, declined or given back.
+// message builds a DHCP message. addr is the address to request, decline or release.
 func (c *dhcpClient) message(kind dhcpv4.MessageType, addr, server netip.Addr) (*dhcpv4.DHCPv4, error) {
 	with := []dhcpv4.Modifier{
 		dhcpv4.WithMessageType(kind), dhcpv4.WithHwAddr(c.link.mac), dhcpv4.WithBroadcast(true),
@@ -152,7 +153,7 @@ func (c *dhcpClient) message(kind dhcpv4.MessageType, addr, server netip.Addr) (
 	return dhcpv4.New(with...)
 }
 
-// leaseOf is what a server offers or confirms; nil when something is missing.
+// leaseOf returns the lease in an offer or acknowledgement, or nil if it is incomplete.
 func leaseOf(answer *dhcpv4.DHCPv4, obtained time.Time) *lease {
 	addr, _ := netip.AddrFromSlice(answer.YourIPAddr.To4())
 	server, ok := netip.AddrFromSlice(answer.ServerIdentifier().To4())

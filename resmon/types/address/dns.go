@@ -17,13 +17,13 @@ import (
 	"clusd/resmon/types"
 )
 
-// update is what DNS is to know of a name.
+// update holds the DNS records of a name and where to send them.
 type update struct {
 	servers []string // host:port, tried in turn
 	zone    string   // "example.com."
 	host    string   // "shop.example.com."
 	aliases []string // further names, as CNAME
-	keyFile string   // "" is an update without signature
+	keyFile string   // "" sends unsigned updates
 	ttl     uint32   // seconds
 	reverse bool     // PTR too
 	addrs   []netip.Addr
@@ -32,11 +32,11 @@ type update struct {
 const (
 	defaultTTL = 1200 // HostRecordTTL, in seconds
 	dnsPort    = "53"
-	dnsTimeout = 5 * time.Second // of a server
-	tsigFudge  = 300             // seconds that clocks may differ, RFC 8945
+	dnsTimeout = 5 * time.Second // per server
+	tsigFudge  = 300             // allowed clock skew in seconds, RFC 8945
 )
 
-// updateOf reads what the properties ask for.
+// updateOf builds the update from a resource's properties.
 func updateOf(r types.Resource) (update, error) {
 	p := r.Properties
 	u := update{keyFile: p.Text("DnsKeyFile"), ttl: defaultTTL, reverse: p.Number("PublishPTRRecords") == 1}
@@ -76,27 +76,27 @@ func withPort(server string) string {
 	return net.JoinHostPort(strings.Trim(server, "[]"), dnsPort)
 }
 
-// checkUpdate validates the properties about DNS.
+// checkUpdate validates the DNS properties.
 func checkUpdate(p types.Properties) error {
 	for _, s := range words(p.Text("DnsServer")) {
 		host, port, err := net.SplitHostPort(withPort(s))
 		_, numberErr := net.LookupPort("tcp", port)
 		if err != nil || host == "" || numberErr != nil {
-			return fmt.Errorf("property DnsServer: %q is no server such as 192.0.2.53 or ns.example.com:53", s)
+			return fmt.Errorf("property DnsServer: %q is not a server address such as 192.0.2.53 or ns.example.com:53", s)
 		}
 	}
 	if zone := p.Text("DnsZone"); zone != "" {
 		if _, ok := dns.IsDomainName(zone); !ok {
-			return fmt.Errorf("property DnsZone: %q is no domain name", zone)
+			return fmt.Errorf("property DnsZone: %q is not a domain name", zone)
 		}
 	}
 	if file := p.Text("DnsKeyFile"); file != "" && !strings.HasPrefix(file, "/") {
-		return fmt.Errorf("property DnsKeyFile: %q is no absolute path", file)
+		return fmt.Errorf("property DnsKeyFile: %q is not an absolute path", file)
 	}
 	return nil
 }
 
-// send replaces the records of the name at the first server that takes the update (RFC 2136).
+// send replaces the name's records on the first server that accepts the update (RFC 2136).
 func (u *update) send(ctx context.Context) error {
 	key, err := u.key()
 	if err != nil {
@@ -115,7 +115,8 @@ func (u *update) send(ctx context.Context) error {
 
 func (u *update) sendTo(ctx context.Context, server string, key *tsigKey) error {
 	err := exchange(ctx, server, key, u.forward(true))
-	if errors.Is(err, rcode(dns.RcodeRefused)) && len(u.aliases) == 0 { // the key may be for addresses alone
+	// The key may be limited to address records.
+	if errors.Is(err, rcode(dns.RcodeRefused)) && len(u.aliases) == 0 {
 		err = exchange(ctx, server, key, u.forward(false))
 	}
 	if err != nil {
@@ -132,13 +133,14 @@ func (u *update) sendTo(ctx context.Context, server string, key *tsigKey) error 
 	return nil
 }
 
-// reverseError is that of a reverse record. The name itself is registered, and many servers have no zone for addresses.
+// reverseError is a failure to update a PTR record. The name itself is registered, and many servers
+// have no reverse zone.
 type reverseError struct{ error }
 
 func (e *reverseError) Unwrap() error { return e.error }
 
-// forward replaces the records of the name; alias says whether also one that makes it an alias of another, as it may have been: beside that servers take
-// no address, and say nothing.
+// forward builds the update that replaces the name's records. If alias is set, it also removes a
+// CNAME record of that name, because servers silently ignore addresses added next to one.
 func (u *update) forward(alias bool) *dns.Msg {
 	header := func(name string, kind uint16) dns.RR_Header {
 		return dns.RR_Header{Name: name, Rrtype: kind, Class: dns.ClassINET, Ttl: u.ttl}
@@ -165,7 +167,7 @@ func (u *update) forward(alias bool) *dns.Msg {
 	return m
 }
 
-// sendReverse replaces the PTR record of an address, in the zone that the server has for it.
+// sendReverse replaces the PTR record of an address in the server's reverse zone.
 func (u *update) sendReverse(ctx context.Context, server string, key *tsigKey, a netip.Addr) error {
 	name, err := dns.ReverseAddr(a.String())
 	if err != nil {
@@ -200,7 +202,7 @@ func zoneOf(ctx context.Context, server, name string) (string, error) {
 	return "", fmt.Errorf("the server has no zone for %s: %w", name, rcode(in.Rcode))
 }
 
-// exchange sends an update, by TCP since a list of addresses may be long.
+// exchange sends an update. It uses TCP because the list of addresses may be long.
 func exchange(ctx context.Context, server string, key *tsigKey, m *dns.Msg) error {
 	c := dns.Client{Net: "tcp", Timeout: dnsTimeout}
 	if key != nil {
@@ -208,16 +210,17 @@ func exchange(ctx context.Context, server string, key *tsigKey, m *dns.Msg) erro
 		m.SetTsig(key.name, key.algorithm, tsigFudge, time.Now().Unix())
 	}
 	in, _, err := c.ExchangeContext(ctx, m, server)
-	if in != nil && in.Rcode != dns.RcodeSuccess { // says more than that the answer is not signed
+	// More informative than "the reply is not signed".
+	if in != nil && in.Rcode != dns.RcodeSuccess {
 		return rcode(in.Rcode).with(in)
 	}
 	return err
 }
 
-// rcode is a refusal of a DNS server.
+// rcode is an error code from a DNS server.
 type rcode int
 
-// with takes what the signature's error says, where there is one.
+// with returns the TSIG error of a reply if it has one, and otherwise its response code.
 func (rcode) with(in *dns.Msg) rcode {
 	if t := in.IsTsig(); t != nil && t.Error != dns.RcodeSuccess {
 		return rcode(t.Error)
@@ -226,12 +229,12 @@ func (rcode) with(in *dns.Msg) rcode {
 }
 
 func (r rcode) Error() string {
-	text := "it answers " + dns.RcodeToString[int(r)]
+	text := "the server answered " + dns.RcodeToString[int(r)]
 	if t, ok := map[int]string{
 		dns.RcodeRefused: "its policy does not let this key change the name",
 		dns.RcodeNotAuth: "it does not know the key, or is not the zone's master",
 		dns.RcodeNotZone: "the name is not in the zone",
-		dns.RcodeBadSig:  "the key's secret is another one there",
+		dns.RcodeBadSig:  "it has a different secret for the key",
 		dns.RcodeBadKey:  "it does not know the key",
 		dns.RcodeBadTime: "the clocks differ",
 	}[int(r)]; ok {
@@ -240,14 +243,14 @@ func (r rcode) Error() string {
 	return text
 }
 
-// Codes of StatusDNS ([MS-ERREF] 2.2): those of DNS begin here, in the order of its own.
+// Values of StatusDNS ([MS-ERREF] 2.2). A DNS response code is added to dnsErrorBase.
 const (
 	dnsErrorBase  = 9000
 	errorTimeout  = 1460
 	errorInternal = 1359
 )
 
-// win32 is the code for the outcome of an update.
+// win32 returns the Win32 code for the outcome of an update.
 func win32(err error) uint32 {
 	var r rcode
 	var n net.Error
@@ -267,7 +270,8 @@ type tsigKey struct{ name, algorithm, secret string }
 
 var keyStatement = regexp.MustCompile(`(?s)key\s+"?([^"\s{]+)"?\s*\{(.*?)\}`)
 
-// key reads the key file, which is as tsig-keygen, BIND and nsupdate -k have it; nil is none.
+// key reads the key file, which has the format of tsig-keygen, BIND and nsupdate -k. It returns nil
+// if no file is configured.
 func (u *update) key() (*tsigKey, error) {
 	if u.keyFile == "" {
 		return nil, nil
@@ -277,7 +281,7 @@ func (u *update) key() (*tsigKey, error) {
 		return nil, fmt.Errorf("property DnsKeyFile: %w: every node that may own the name needs this file", err)
 	}
 	if info.Mode().Perm()&0o007 != 0 {
-		return nil, fmt.Errorf("property DnsKeyFile: everybody may read %s: chmod 640 it", u.keyFile)
+		return nil, fmt.Errorf("property DnsKeyFile: %s is accessible to all users: chmod 640 it", u.keyFile)
 	}
 	text, err := os.ReadFile(u.keyFile)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 	"clusd/resmon/types"
 )
 
-// addressType is the code of IP Address and IPv6 Address.
+// addressType implements IP Address and IPv6 Address.
 type addressType struct{}
 
 // instance is one resource.
@@ -25,27 +25,28 @@ type instance struct {
 	env      types.Env
 	resource types.Resource
 
-	mu     sync.Mutex // guards what follows
-	tenant *tenant    // nil: no lease of a DHCP server
-	keeper *keeper    // nil: not online
-	probes *probes    // nil: no ProbePort
+	mu          sync.Mutex   // guards what follows
+	dhcpRenewer *dhcpRenewer // nil without a DHCP lease
+	keeper      *keeper      // nil: not online
+	probes      *probes      // nil: no ProbePort
 }
 
-// How an address is brought online. RFC 5227 waits seconds, for networks of 1982; a failover cannot, and switches answer at once.
+// Timing of duplicate address detection. RFC 5227 waits for seconds, which is too long for a
+// failover and unnecessary on switched networks.
 const (
 	probeCount = 3
 	probeEvery = 100 * time.Millisecond
-	// The kernel of a node on which everything was killed at once answers for its addresses until their lifetime is over: so a
-	// duplicate gets longer than that to go away.
-	duplicatePatience = 2 * lifetime
-	duplicatePause    = 500 * time.Millisecond
+	// If all clusd processes on a node are killed at once, its kernel answers for the addresses
+	// until their lifetime expires. So Online waits longer than that for a duplicate to disappear.
+	duplicateTimeout = 2 * lifetime
+	duplicatePause   = 500 * time.Millisecond
 )
 
 func (addressType) Open(env types.Env, r types.Resource) (types.Instance, error) {
 	return &instance{env: env, resource: r}, nil
 }
 
-// Online makes the address, when no other machine has it.
+// Online adds the address, unless another machine has it.
 func (i *instance) Online(ctx context.Context) error {
 	w, err := want(i.resource)
 	if err != nil {
@@ -56,19 +57,19 @@ func (i *instance) Online(ctx context.Context) error {
 		return err
 	}
 	if byDHCP(i.resource.Properties) {
-		t, rentErr := rent(ctx, l, i.resource, i.env)
-		if rentErr != nil {
-			return rentErr
+		t, leaseErr := acquireLease(ctx, l, i.resource, i.env)
+		if leaseErr != nil {
+			return leaseErr
 		}
 		i.mu.Lock()
-		i.tenant = t
+		i.dhcpRenewer = t
 		i.mu.Unlock()
 		w.prefix = t.lease.prefix
 	}
-	if w, err = l.beside(w); err != nil {
+	if w, err = l.narrowPrefix(w); err != nil {
 		return err
 	}
-	if err = enter(i.env, w); err != nil {
+	if err = registerAddress(i.env, w); err != nil {
 		return err
 	}
 	if err = i.claim(ctx, l, w); err != nil {
@@ -91,8 +92,9 @@ func (i *instance) keep(l *link, w wanted) error {
 	return nil
 }
 
-// enter tells the guardian of an address that is to be made, unless the node has that for another reason.
-func enter(env types.Env, w wanted) error {
+// registerAddress registers an address with the guardian before it is added. It fails if the node already has
+// the address and no resource added it.
+func registerAddress(env types.Env, w wanted) error {
 	_, foreign, err := holders(w.addr())
 	if err != nil {
 		return err
@@ -101,21 +103,21 @@ func enter(env types.Env, w wanted) error {
 		return fmt.Errorf("%s is on this node's interface %s already, and was not put there by a resource: give the resource an address of its own", w.addr(), foreign)
 	}
 	if err := env.Register("address", w.thing()); err != nil {
-		return fmt.Errorf("tell the guardian of %s: %w", w.prefix, err)
+		return fmt.Errorf("register %s with the guardian: %w", w.prefix, err)
 	}
 	return nil
 }
 
-// claim makes the address once nobody else has it.
+// claim adds the address once no other machine has it.
 func (i *instance) claim(ctx context.Context, l *link, w wanted) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, duplicatePatience, errPatience)
+	ctx, cancel := context.WithTimeoutCause(ctx, duplicateTimeout, errStillInUse)
 	defer cancel()
 	for {
 		holder, err := l.claim(ctx, w)
 		if err == nil && holder == "" {
 			return nil
 		}
-		if err != nil && !errors.Is(context.Cause(ctx), errPatience) {
+		if err != nil && !errors.Is(context.Cause(ctx), errStillInUse) {
 			return err
 		}
 		text := w.inUse(holder)
@@ -129,27 +131,30 @@ func (i *instance) claim(ctx context.Context, l *link, w wanted) error {
 	}
 }
 
-// decline has the DHCP server give this address to nobody, so that it has another one the next time.
+// decline tells the DHCP server that the address is in use, so that it offers another one next
+// time.
 func (i *instance) decline() {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if i.tenant != nil {
-		_ = i.tenant.client.tell(dhcpv4.MessageTypeDecline, i.tenant.lease) // that the address is in use says more
+	if i.dhcpRenewer != nil {
+		// The caller's "in use" error is more useful.
+		_ = i.dhcpRenewer.client.tell(dhcpv4.MessageTypeDecline, i.dhcpRenewer.lease)
 	}
 }
 
-var errPatience = errors.New("the address did not become free")
+var errStillInUse = errors.New("the address did not become free")
 
-// Offline ends the connections of the address and removes it.
+// Offline closes the connections of the address and removes it.
 func (i *instance) Offline(ctx context.Context) error { return i.Terminate(ctx) }
 
-// Terminate is Offline: there is no gentler way. It needs nothing that an Online of this instance has left.
+// Terminate does the same as Offline, since there is no gentler way to remove an address. It does
+// not rely on state from this instance's Online.
 func (i *instance) Terminate(context.Context) error {
 	i.mu.Lock()
-	k, probes, t := i.keeper, i.probes, i.tenant
-	i.keeper, i.probes, i.tenant = nil, nil, nil
+	k, probes, t := i.keeper, i.probes, i.dhcpRenewer
+	i.keeper, i.probes, i.dhcpRenewer = nil, nil, nil
 	i.mu.Unlock()
-	if t != nil { // the lease goes on: the next owner gets the same address by it
+	if t != nil { // the lease is not released, so the next owner gets the same address
 		t.stop()
 	}
 	if probes != nil {
@@ -165,19 +170,21 @@ func (i *instance) Terminate(context.Context) error {
 	return err
 }
 
-// addresses are those that the resource may have on this node.
+// addresses returns the addresses that the resource may have on this node.
 func (i *instance) addresses() ([]netip.Addr, error) {
-	addrs, err := labelled(labelOf(i.resource.ID)) // also when it was by DHCP until it was changed
+	addrs, err := labelled(labelOf(i.resource.ID)) // DHCP may have been enabled earlier
 	if byDHCP(i.resource.Properties) || err != nil {
 		return addrs, err
 	}
-	if addr, err := netip.ParseAddr(i.resource.Properties.Text("Address")); err == nil { // else it has never been anywhere
+	// An invalid address was never added.
+	if addr, err := netip.ParseAddr(i.resource.Properties.Text("Address")); err == nil {
 		addrs = append(addrs, addr)
 	}
 	return addrs, nil
 }
 
-// LooksAlive looks for the carrier: that costs next to nothing. For the address its keeper looks, more often than any check.
+// LooksAlive checks the carrier, which is very cheap. The keeper checks the address itself, more
+// often than any poll.
 func (i *instance) LooksAlive(context.Context) error {
 	i.mu.Lock()
 	k := i.keeper
@@ -189,7 +196,7 @@ func (i *instance) LooksAlive(context.Context) error {
 	return err
 }
 
-// IsAlive is LooksAlive, and counts itself among the checks without a probe.
+// IsAlive is LooksAlive, and also counts the polls since the last load balancer probe.
 func (i *instance) IsAlive(ctx context.Context) error {
 	if err := i.LooksAlive(ctx); err != nil {
 		return err
@@ -203,7 +210,7 @@ func (i *instance) IsAlive(ctx context.Context) error {
 	return probes.alive()
 }
 
-// Active tells whether the address is on this node, put there by a resource.
+// Active reports whether a resource has added the address on this node.
 func (i *instance) Active(context.Context) (bool, error) {
 	addrs, err := i.addresses()
 	for _, addr := range addrs {
@@ -224,8 +231,8 @@ func (i *instance) Close() error {
 	return nil
 }
 
-// Control renews the lease of a DHCP server or gives it back ([MS-CMRP] 3.1.4.3.1.40 and 41). Without its address the resource has failed: what
-// follows is up to its policy for restarts.
+// Control renews or releases the DHCP lease ([MS-CMRP] 3.1.4.3.1.40 and 41). A release fails the
+// resource, and its restart policy decides what follows.
 func (i *instance) Control(ctx context.Context, code uint32, _ []byte) (out []byte, status uint32) {
 	const (
 		renewLease, releaseLease = 0x014001be, 0x014001c2
@@ -233,7 +240,7 @@ func (i *instance) Control(ctx context.Context, code uint32, _ []byte) (out []by
 		invalidState             = 5023
 	)
 	i.mu.Lock()
-	t := i.tenant
+	t := i.dhcpRenewer
 	i.mu.Unlock()
 	switch {
 	case code != renewLease && code != releaseLease:
@@ -243,19 +250,20 @@ func (i *instance) Control(ctx context.Context, code uint32, _ []byte) (out []by
 	case code == renewLease:
 		return nil, win32(t.renew(ctx))
 	}
-	err := i.Terminate(ctx) // before the server may give the address to somebody else
+	err := i.Terminate(ctx) // before the server can reassign the address
 	if err == nil {
 		err = t.client.tell(dhcpv4.MessageTypeRelease, t.lease)
 	}
-	i.env.Failed("its lease was given back by a control code")
+	i.env.Failed("its DHCP lease was released by a control code")
 	return nil, win32(err)
 }
 
-// probes answers the health probes of a load balancer, which so finds the node that has the address: property ProbePort. It
-// listens on all addresses of the node, since it is the node that is probed.
+// probes answers the health probes by which a load balancer finds the node that has the address
+// (property ProbePort). It listens on all of the node's addresses, because the probes are sent to
+// the node.
 type probes struct {
 	l      net.Listener
-	most   uint32 // checks without any probe that are a failure; 0: never
+	limit  uint32 // fail after this many polls without a probe; 0 = never
 	silent atomic.Uint32
 	wg     sync.WaitGroup
 }
@@ -269,7 +277,7 @@ func listenProbes(p types.Properties) (*probes, error) {
 	if err != nil {
 		return nil, fmt.Errorf("property ProbePort: %w", err)
 	}
-	s := &probes{l: l, most: p.Number("ProbeFailureThreshold")}
+	s := &probes{l: l, limit: p.Number("ProbeFailureThreshold")}
 	s.wg.Go(func() {
 		for {
 			c, err := l.Accept()
@@ -285,9 +293,9 @@ func listenProbes(p types.Properties) (*probes, error) {
 	return s, nil
 }
 
-// alive counts checks between which no probe came.
+// alive counts a poll, and fails if too many have passed without a probe.
 func (s *probes) alive() error {
-	if n := s.silent.Add(1); s.most != 0 && n > s.most {
+	if n := s.silent.Add(1); s.limit != 0 && n > s.limit {
 		return fmt.Errorf("no probe came to port %s between the last %d checks", strings.TrimPrefix(s.l.Addr().String(), "[::]:"), n-1)
 	}
 	return nil

@@ -10,30 +10,34 @@ import (
 	"clusd/resmon/types"
 )
 
-// keeper keeps an address where it is: it announces it, and renews its lifetime, until stop.
+// keeper announces an address and renews its lifetime until stop is called.
 type keeper struct {
-	link   *link // for run only, once that has begun
+	link   *link // used only by run, once that has started
 	wanted wanted
 	env    types.Env
 	end    context.CancelFunc
 	wg     sync.WaitGroup
 
-	losses   int       // that came within lossTime of the one before; for run only, as what follows
+	// Losses, each within lossTime of the previous one; only run uses this field and the next.
+	losses   int
 	lastLoss time.Time // zero: none
 }
 
-// An address that is lost more often than this is not made again: something outside of the cluster does not want it there.
+// An address that is lost more often than this is not restored: something outside the cluster keeps
+// removing it.
 const (
-	lossMost = 3
-	lossTime = time.Minute
+	maxLosses = 3
+	lossTime  = time.Minute
 )
 
-// announceAfter is when an address is announced after the first time: what was busy or booting hears it too.
+// announceAfter returns the delays of the repeated announcements, for neighbours that were busy or
+// booting at the first one.
 func announceAfter() []time.Duration {
 	return []time.Duration{200 * time.Millisecond, time.Second, 3 * time.Second, 10 * time.Second}
 }
 
-// startKeeper announces the address before it returns, so that who is told that it is online can use it.
+// startKeeper announces the address before it returns, so the address is usable as soon as it is
+// reported online.
 func startKeeper(l *link, w wanted, env types.Env) *keeper {
 	ctx, end := context.WithCancel(context.Background())
 	k := &keeper{link: l, wanted: w, env: env, end: end}
@@ -42,7 +46,7 @@ func startKeeper(l *link, w wanted, env types.Env) *keeper {
 	return k
 }
 
-// announce does what it can: an address that could not be announced is still there, and neighbours ask.
+// announce is best effort: neighbours can still resolve an address that was not announced.
 func (k *keeper) announce() {
 	if err := k.link.announce(k.wanted.addr()); err != nil {
 		k.env.Status(err.Error(), 0)
@@ -75,7 +79,7 @@ func (k *keeper) run(ctx context.Context) {
 	}
 }
 
-// renew has the address live on, or makes it again.
+// renew extends the lifetime of the address, or restores the address if it is gone.
 func (k *keeper) renew(ctx context.Context) error {
 	list, _, err := holders(k.wanted.addr())
 	if err != nil {
@@ -89,9 +93,10 @@ func (k *keeper) renew(ctx context.Context) error {
 	return k.restore(ctx)
 }
 
-// restore makes an address that is gone: network managers remove what they do not know when they start, and the kernel does when the node has
-// stalled for longer than its lifetime. Meanwhile another machine may have got it. So it is made as the first time: the guardian is told, which refuses
-// when the run lease is over, and the link is asked.
+// restore adds an address that has disappeared. Network managers remove unknown addresses when they
+// start, and the kernel removes it if the node stalls for longer than its lifetime. Another machine
+// may have taken it meanwhile. So restore repeats the steps of Online: it registers the address
+// with the guardian, which refuses if the run lease has expired, and probes the link.
 func (k *keeper) restore(ctx context.Context) error {
 	lost := fmt.Sprintf("%s was no longer on %s: something outside of the cluster has removed it, or the node has stalled", k.wanted.addr(), k.link.name)
 	if time.Since(k.lastLoss) > lossTime {
@@ -99,14 +104,14 @@ func (k *keeper) restore(ctx context.Context) error {
 	}
 	k.losses++
 	k.lastLoss = time.Now()
-	if k.losses > lossMost {
+	if k.losses > maxLosses {
 		return fmt.Errorf("%s, %d times in a row", lost, k.losses)
 	}
 	holder := ""
 	l, err := connected(k.wanted.adapter)
 	if err == nil {
 		k.link = l
-		err = enter(k.env, k.wanted)
+		err = registerAddress(k.env, k.wanted)
 	}
 	if err == nil {
 		holder, err = k.link.claim(ctx, k.wanted)
@@ -118,7 +123,7 @@ func (k *keeper) restore(ctx context.Context) error {
 		return fmt.Errorf("%s: %w", lost, err)
 	}
 	k.announce()
-	k.env.Status(lost+"; it was made again", 0)
+	k.env.Status(lost+"; it was restored", 0)
 	return nil
 }
 

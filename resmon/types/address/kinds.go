@@ -1,8 +1,9 @@
-// Package address has the resource types that clients find a service by: IP Address and IPv6 Address, which move between the
-// interfaces of nodes, and Network Name and Distributed Network Name, which DNS knows.
+// Package address implements the resource types by which clients find a service: IP Address and
+// IPv6 Address, which move between the nodes' interfaces, and Network Name and Distributed Network
+// Name, which are registered in DNS.
 //
-// Goroutines: one for each address that is online, which keeps it there, one for each lease of a DHCP server, and one for each name that
-// is registered with a DNS server. Each ends before Offline, Terminate or Close of its instance returns.
+// It runs one goroutine for each online address, each DHCP lease and each name that is registered
+// in DNS. Each ends before Offline, Terminate or Close of its instance returns.
 package address
 
 import (
@@ -41,7 +42,7 @@ func Kinds() []types.Kind {
 	return kinds
 }
 
-// The types' names, as Windows has them.
+// The type names, the same as on Windows.
 const (
 	typeIPv4        = "IP Address"
 	typeIPv6        = "IPv6 Address"
@@ -49,10 +50,11 @@ const (
 	typeDistributed = "Distributed Network Name"
 )
 
-// unknown is the value of a status that nothing is known of.
+// unknown is the value of a status property that has not been determined.
 const unknown = math.MaxUint32
 
-// names are the properties that both types of names have. The last three are not Windows', where the directory answers them.
+// names returns the properties that both name types have. The last three do not exist on Windows,
+// where Active Directory supplies that information.
 func names() []types.Property {
 	return []types.Property{
 		types.Text("Aliases"), types.Text("DnsName"), types.Text("Name"),
@@ -65,11 +67,11 @@ func names() []types.Property {
 	}
 }
 
-func number(name string, standard, most uint32) types.Property {
-	return types.Property{Name: name, Format: types.DWORD, Default: standard, Max: most}
+func number(name string, fallback, limit uint32) types.Property {
+	return types.Property{Name: name, Format: types.DWORD, Default: fallback, Max: limit}
 }
 
-// time64 is a FILETIME.
+// time64 returns a property that holds a FILETIME.
 func time64(name string) types.Property {
 	return types.Property{Name: name, Format: types.QWORD, Default: uint64(0)}
 }

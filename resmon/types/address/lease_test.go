@@ -143,7 +143,7 @@ func TestDHCP(t *testing.T) {
 	}
 	control(0x014001be)
 	control(0x014001c2)
-	if e := n.Failure(ip); !strings.Contains(e.Reason, "given back") {
+	if e := n.Failure(ip); !strings.Contains(e.Reason, "released") {
 		t.Errorf("%+v", e)
 	}
 	typetest.Until(t, "the server has the address back", func() (string, bool) {

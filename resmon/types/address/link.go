@@ -20,7 +20,7 @@ import (
 type link struct {
 	name  string
 	index int
-	mac   net.HardwareAddr // empty: there are no neighbours to ask
+	mac   net.HardwareAddr // empty if the link has no neighbours to probe
 }
 
 func findLink(name string) (*link, error) {
@@ -36,7 +36,8 @@ func findLink(name string) (*link, error) {
 	return n, nil
 }
 
-// connected finds an interface that has a carrier. Network managers make VLANs, bonds and bridges anew: by its name it is found again.
+// connected finds an interface and checks its carrier. The lookup is by name, because network
+// managers recreate VLANs, bonds and bridges.
 func connected(name string) (*link, error) {
 	l, err := findLink(name)
 	if err != nil {
@@ -45,7 +46,7 @@ func connected(name string) (*link, error) {
 	return l, l.carrier()
 }
 
-// carrier says whether the interface is up and its cable is in.
+// carrier returns an error unless the interface is up and connected.
 func (l *link) carrier() error {
 	now, err := netlink.LinkByIndex(l.index)
 	if err != nil {
@@ -61,7 +62,8 @@ func carrier(now netlink.Link) error {
 		return fmt.Errorf("interface %s of this node is switched off", a.Name)
 	case a.RawFlags&unix.IFF_RUNNING == 0:
 		return fmt.Errorf("interface %s of this node has no carrier", a.Name)
-	case slices.Contains([]string{"vlan", "macvlan", "ipvlan"}, now.Type()) && a.NetNsID < 0: // a bridge below it has a carrier as long as a guest runs
+	case slices.Contains([]string{"vlan", "macvlan", "ipvlan"}, now.Type()) && a.NetNsID < 0:
+		// Check the parent: a bridge has a carrier whenever a guest is running.
 		if below, err := netlink.LinkByIndex(a.ParentIndex); err == nil {
 			return carrier(below)
 		}
@@ -73,30 +75,33 @@ func carrier(now netlink.Link) error {
 	if err == nil && !plugged(slices.DeleteFunc(all, func(p netlink.Link) bool { return p.Attrs().MasterIndex != a.Index })) {
 		return fmt.Errorf("no network card of the bridge %s of this node has a carrier", a.Name)
 	}
-	return nil // of what has changed meanwhile the next check tells
+	return nil // if the list changed meanwhile, the next poll checks again
 }
 
-// plugged tells whether one of the ports of a bridge that lead out of the machine has a carrier, if there are such. The bridge itself has one as long as a
-// guest runs.
+// plugged reports whether one of a bridge's external ports has a carrier, or the bridge has no such
+// port. The bridge itself has a carrier whenever a guest is running.
 func plugged(ports []netlink.Link) bool {
 	cards := slices.DeleteFunc(ports, func(p netlink.Link) bool { return slices.Contains([]string{"tuntap", "tun", "veth"}, p.Type()) })
 	return len(cards) == 0 || slices.ContainsFunc(cards, func(p netlink.Link) bool { return p.Attrs().RawFlags&unix.IFF_RUNNING != 0 })
 }
 
-// lifetime is how long the kernel keeps an address that is not renewed: what makes it go where everything was killed at once, the
-// guardian too. Long enough for a busy machine to renew it in time.
+// lifetime is how long the kernel keeps an address that is not renewed. It removes the address if
+// all clusd processes, including the guardian, are killed at once. It is long enough for a busy
+// machine to renew the address in time.
 const (
 	lifetime   = 5 * time.Second
 	renewEvery = time.Second
 )
 
-// ours tells whether an address was made by a resource: it has a lifetime, and is deprecated from the beginning, which also keeps
-// the node from using it for connections of its own. An administrator's or a DHCP client's is not like that.
+// ours reports whether a resource added the address. Unlike an administrator's or a DHCP client's,
+// such an address has a short lifetime and is deprecated from the start. Deprecation also keeps the
+// node from using it for its own outgoing connections.
 func ours(a *netlink.Addr) bool {
 	return a.PreferedLft == 0 && int64(a.ValidLft) <= int64(lifetime/time.Second)
 }
 
-// addresses is netlink.AddrList, again when addresses have changed meanwhile: what the kernel has told then may lack some.
+// addresses calls netlink.AddrList, and retries if a concurrent change may have left the list
+// incomplete.
 func addresses(l netlink.Link, family int) (list []netlink.Addr, err error) {
 	for range 10 {
 		if list, err = netlink.AddrList(l, family); !errors.Is(err, netlink.ErrDumpInterrupted) {
@@ -112,8 +117,8 @@ type held struct {
 	addr netlink.Addr
 }
 
-// holders finds an IP address on the interfaces of this machine: those put there by resources, and the name of one that has it
-// for another reason.
+// holders finds an IP address on this machine's interfaces. It returns the copies that resources
+// added, and the name of an interface that has the address for another reason.
 func holders(ip netip.Addr) (list []held, foreign string, err error) {
 	family := netlink.FAMILY_V4
 	if ip.Is6() {
@@ -141,14 +146,15 @@ func holders(ip netip.Addr) (list []held, foreign string, err error) {
 	return list, foreign, nil
 }
 
-// labelOf is what the kernel calls the address that a resource has by DHCP: by that it is found when nobody knows any more which it was.
+// labelOf returns the kernel label for a resource's DHCP address. The label finds the address after
+// its value has been forgotten.
 func labelOf(resource string) string {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(resource)) // never fails
 	return fmt.Sprintf("clusd-%08x", h.Sum32())
 }
 
-// labelled finds the addresses that resources have put there with a label.
+// labelled returns the addresses that resources have added with the given label.
 func labelled(label string) ([]netip.Addr, error) {
 	all, err := addresses(nil, netlink.FAMILY_V4)
 	if err != nil {
@@ -163,7 +169,7 @@ func labelled(label string) ([]netip.Addr, error) {
 	return list, nil
 }
 
-// add makes an address, or renews its lifetime.
+// add adds an address or renews its lifetime.
 func (l *link) add(w wanted) error {
 	p := w.prefix
 	a := &netlink.Addr{
@@ -175,7 +181,7 @@ func (l *link) add(w wanted) error {
 	if err != nil {
 		return err
 	}
-	if own { // the route to the subnet is there, and must not get a lifetime
+	if own { // the subnet route exists, and must not get a lifetime
 		a.Flags = unix.IFA_F_NOPREFIXROUTE
 	}
 	if err := netlink.AddrReplace(&netlink.GenericLink{LinkAttrs: netlink.LinkAttrs{Index: l.index}}, a); err != nil {
@@ -184,10 +190,11 @@ func (l *link) add(w wanted) error {
 	return nil
 }
 
-// beside gives an IPv4 address the full length where the interface has one of its subnet for another reason. So neither depends on the other: of
-// several with one length only the first has a route, and when that is taken away, as some network managers do while there is no carrier, it comes
-// back as a second one, without. IPv6 knows no first one.
-func (l *link) beside(w wanted) (wanted, error) {
+// narrowPrefix makes an IPv4 address a /32 if the interface has its own address in that subnet, so that
+// neither depends on the other. Among addresses with the same prefix only the primary has a route.
+// Some network managers remove the node's address while the carrier is down, and it would come back
+// as a secondary, without a route. IPv6 has no primary addresses.
+func (l *link) narrowPrefix(w wanted) (wanted, error) {
 	own, err := l.covers(w.prefix)
 	if own && w.addr().Is4() {
 		w.prefix = netip.PrefixFrom(w.addr(), w.addr().BitLen())
@@ -195,7 +202,8 @@ func (l *link) beside(w wanted) (wanted, error) {
 	return w, err
 }
 
-// covers tells whether the interface has an address of the subnet for another reason. One by DHCPv6 has the full length: the subnet's route is a router's.
+// covers reports whether the interface has an address in the subnet that no resource added. A
+// DHCPv6 address is a /128, and its subnet route comes from a router.
 func (l *link) covers(p netip.Prefix) (bool, error) {
 	family := netlink.FAMILY_V4
 	if p.Addr().Is6() {
@@ -216,10 +224,12 @@ func (l *link) covers(p netip.Prefix) (bool, error) {
 	return false, nil
 }
 
-// promote has the kernel keep the other addresses of a subnet when the first of them is removed: without, it removes them too, those of
-// other resources and the node's own.
+// promote makes the kernel keep the other addresses of a subnet when the primary is removed. By
+// default it removes them too, including those of other resources and the node's own.
 func (l *link) promote() error {
-	const promoteSecondaries = 20 // IPV4_DEVCONF_PROMOTE_SECONDARIES; by netlink, as files below /proc/sys are read-only in containers
+	// IPV4_DEVCONF_PROMOTE_SECONDARIES; set through netlink, because /proc/sys is read-only in
+	// containers.
+	const promoteSecondaries = 20
 	m := nl.NewIfInfomsg(unix.AF_UNSPEC)
 	m.Index = int32(l.index)
 	families := nl.NewRtAttr(unix.IFLA_AF_SPEC, nil)
@@ -233,7 +243,8 @@ func (l *link) promote() error {
 	return nil
 }
 
-// claim makes an address unless another machine has it: then holder says who, or is " ".
+// claim adds an address unless another machine has it. In that case, holder names the machine, or
+// is " " if it is unknown.
 func (l *link) claim(ctx context.Context, w wanted) (holder string, err error) {
 	if w.addr().Is4() {
 		mac, perr := l.probe(ctx, w.addr())
@@ -267,7 +278,7 @@ func (l *link) detect(ctx context.Context, w wanted) (unique bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		if len(list) == 0 { // the kernel takes away what it found to be a duplicate
+		if len(list) == 0 { // the kernel removes a duplicate
 			return false, nil
 		}
 		flags := list[0].addr.Flags
@@ -291,15 +302,16 @@ func (l *link) detect(ctx context.Context, w wanted) (unique bool, err error) {
 	}
 }
 
-// release ends the connections of an address and removes it, wherever a resource has put it.
+// release closes the connections of an address, and removes it from every interface to which a
+// resource added it.
 func release(ip netip.Addr) error {
 	list, _, err := holders(ip)
 	if err != nil || len(list) == 0 {
 		return err
 	}
-	cut(ip) // while its resets can still be sent
+	cut(ip) // while resets can still be sent
 	err = remove(list)
-	cut(ip) // what came in between
+	cut(ip) // connections made in between
 	return err
 }
 
@@ -313,15 +325,16 @@ func remove(list []held) (err error) {
 	return err
 }
 
-// cut ends the TCP connections of a local address, so that programs do not wait for peers who talk to another node now. Those of a kernel without
-// CONFIG_INET_DIAG_DESTROY have to find out by themselves: the address goes all the same, and that counts.
+// cut closes the TCP connections of a local address, so that programs do not wait for peers that
+// now talk to another node. It is best effort: without CONFIG_INET_DIAG_DESTROY the connections
+// stay until they fail, but the address is still removed.
 func cut(ip netip.Addr) {
 	families := []uint8{unix.AF_INET6}
 	if ip.Is4() {
-		families = append(families, unix.AF_INET) // a socket of IPv6 may have the address, too
+		families = append(families, unix.AF_INET) // an IPv6 socket may have the address too
 	}
 	for _, family := range families {
-		list, _ := netlink.SocketDiagTCP(family) // what it has told
+		list, _ := netlink.SocketDiagTCP(family) // a partial list is still useful
 		for _, s := range list {
 			const listening = 10 // TCP_LISTEN
 			local, _ := netip.AddrFromSlice(s.ID.Source)
@@ -330,18 +343,19 @@ func cut(ip netip.Addr) {
 			}
 			r := nl.NewNetlinkRequest(nl.SOCK_DESTROY, unix.NLM_F_ACK)
 			r.AddData(connection(s.ID))
-			_, _ = r.Execute(unix.NETLINK_INET_DIAG, 0) // it may have ended
+			_, _ = r.Execute(unix.NETLINK_INET_DIAG, 0) // it may be closed already
 		}
 	}
 }
 
-// connection is a TCP connection as the kernel wants it named, struct inet_diag_req_v2 of linux/inet_diag.h. The library names those of IPv4 only.
+// connection identifies a TCP connection to the kernel (struct inet_diag_req_v2 in
+// linux/inet_diag.h). The netlink library supports only IPv4 here.
 type connection netlink.SocketID
 
-// Len is the size of the struct.
+// Len returns the size of the struct.
 func (connection) Len() int { return 56 }
 
-// Serialize makes the struct.
+// Serialize encodes the struct.
 func (c connection) Serialize() []byte {
 	family, source, destination := byte(unix.AF_INET6), c.Source, c.Destination
 	if four := source.To4(); four != nil {

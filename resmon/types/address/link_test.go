@@ -98,7 +98,7 @@ ip netns add machine; ip link set other netns machine; ip -n machine link set ot
 		t.Helper()
 		shell(t, "ip addr del 203.0.113.80/32 dev eth8")
 	}
-	for range lossMost {
+	for range maxLosses {
 		remove()
 		typetest.Until(t, "it is there again", func() (string, bool) {
 			here, _, err := holders(netip.MustParseAddr("203.0.113.80"))

@@ -12,7 +12,8 @@ import (
 	"clusd/resmon/types"
 )
 
-// nameType is the code of Network Name and Distributed Network Name. A name is a rule that dependents go by, and records in DNS.
+// nameType implements Network Name and Distributed Network Name. A name consists of a setting that
+// dependents use, and of DNS records.
 type nameType struct{}
 
 // nameInstance is one resource.
@@ -21,14 +22,15 @@ type nameInstance struct {
 
 	mu        sync.Mutex // guards what follows
 	resource  types.Resource
-	registrar *registrar // nil: not online, or no DNS server to tell
+	registrar *registrar // nil when offline or without a DNS server
 }
 
 func (nameType) Open(env types.Env, r types.Resource) (types.Instance, error) {
 	return &nameInstance{env: env, resource: r}, nil
 }
 
-// Online checks the name and has it registered in DNS, which it waits for only if RequireDNS says so.
+// Online checks the name and starts registering it in DNS. It waits for the registration only if
+// RequireDNS is set.
 func (n *nameInstance) Online(ctx context.Context) error {
 	n.mu.Lock()
 	r := n.resource
@@ -75,12 +77,12 @@ func (n *nameInstance) Terminate(context.Context) error {
 	return nil
 }
 
-// Reload takes over changed networks, nodes and providers: the records follow.
+// Reload applies changed networks, nodes and providers, and updates the records.
 func (n *nameInstance) Reload(_ context.Context, r types.Resource) (done bool, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if hostName(r.Properties) != hostName(n.resource.Properties) {
-		return false, nil // dependents have the old one
+		return false, nil // dependents use the old name
 	}
 	u, err := updateOf(r)
 	if err != nil {
@@ -99,7 +101,8 @@ func (n *nameInstance) Reload(_ context.Context, r types.Resource) (done bool, e
 func (n *nameInstance) LooksAlive(context.Context) error     { return nil }
 func (n *nameInstance) Active(context.Context) (bool, error) { return false, nil }
 
-// IsAlive has the records in DNS follow the addresses. What comes of that never fails the name.
+// IsAlive updates the DNS records if the addresses have changed. A failed update never fails the
+// resource.
 func (n *nameInstance) IsAlive(context.Context) error {
 	n.mu.Lock()
 	g := n.registrar
@@ -131,7 +134,7 @@ func (n *nameInstance) Control(ctx context.Context, code uint32, _ []byte) (out 
 	return nil, win32(g.register(ctx))
 }
 
-// hostName is the label in DNS: DnsName, or else Name.
+// hostName returns the DNS label: DnsName, or else Name.
 func hostName(p types.Properties) string {
 	if name := p.Text("DnsName"); name != "" {
 		return name
@@ -139,8 +142,9 @@ func hostName(p types.Properties) string {
 	return p.Text("Name")
 }
 
-// addressesOf are those that the name stands for: of the providers, those on this node or all of them; of a distributed name, those
-// of all nodes on networks for clients.
+// addressesOf returns the addresses that the name resolves to. For a Network Name these are its
+// providers' addresses on this node, or all of them with RegisterAllProvidersIP. For a distributed
+// name they are the addresses of all nodes on client networks.
 func addressesOf(r types.Resource) ([]netip.Addr, error) {
 	var list []netip.Addr
 	add := func(text string) {
@@ -149,7 +153,7 @@ func addressesOf(r types.Resource) ([]netip.Addr, error) {
 		}
 	}
 	if strings.EqualFold(r.Type, typeDistributed) {
-		for _, n := range ofClients(r) {
+		for _, n := range clientNetworks(r) {
 			for _, a := range n.Nodes {
 				add(a)
 			}
@@ -175,8 +179,8 @@ func addressesOf(r types.Resource) ([]netip.Addr, error) {
 	return list, nil
 }
 
-// ofClients are the networks that the name may be used on: for clients, and not excluded by name or id.
-func ofClients(r types.Resource) []types.Network {
+// clientNetworks returns the client networks that are not excluded by name or ID.
+func clientNetworks(r types.Resource) []types.Network {
 	excluded := r.Properties.Texts("ExcludeNetworks")
 	if text := r.Properties.Text("ExcludeNetworks"); text != "" {
 		excluded = split(text)
@@ -188,14 +192,14 @@ func ofClients(r types.Resource) []types.Network {
 	})
 }
 
-// inUse are the ids of the networks on which the name's addresses are.
+// inUse returns the IDs of the networks that contain the name's addresses.
 func inUse(r types.Resource) []string {
 	addrs, err := addressesOf(r)
 	if err != nil {
 		return nil
 	}
 	var ids []string
-	for _, n := range ofClients(r) {
+	for _, n := range clientNetworks(r) {
 		if slices.ContainsFunc(addrs, func(a netip.Addr) bool { return subnetFor(n, a).Contains(a) }) {
 			ids = append(ids, n.ID)
 		}
@@ -203,8 +207,8 @@ func inUse(r types.Resource) []string {
 	return ids
 }
 
-// split takes a list apart at commas, semicolons and blanks, which none of its entries may have but names of networks: those are
-// separated by semicolons alone when there is one.
+// split splits a list of networks at semicolons or, if it has none, at commas. Network names may
+// contain spaces.
 func split(text string) []string {
 	if strings.Contains(text, ";") {
 		var list []string
@@ -216,19 +220,20 @@ func split(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' })
 }
 
-// checkName holds names to the rules of NetBIOS and of DNS host names, which clients of a cluster may use both, and the rest to what
-// an update of DNS needs.
+// checkName validates names by the rules of both NetBIOS and DNS, since clients may use either. It
+// also validates the DNS update properties.
 func checkName(p types.Properties) error {
 	short, long := p.Text("Name"), p.Text("DnsName")
-	if long != "" && len(short) == netBIOSName { // the beginning of a longer one, as Windows makes it, may end with a hyphen
+	// Windows truncates long names, so this one may end with a hyphen.
+	if long != "" && len(short) == netBIOSName {
 		short = strings.TrimRight(short, "-")
 	}
 	for _, c := range []struct {
 		key, name string
-		most      int
+		limit     int
 	}{{"Name", short, netBIOSName}, {"DnsName", long, dnsLabel}} {
 		if c.name != "" {
-			if err := label(c.name, c.most); err != nil {
+			if err := label(c.name, c.limit); err != nil {
 				return fmt.Errorf("property %s: %w", c.key, err)
 			}
 		}
@@ -241,16 +246,16 @@ func checkName(p types.Properties) error {
 	return checkUpdate(p)
 }
 
-// What a NetBIOS name and a label of DNS may have, in octets.
+// Maximum lengths of a NetBIOS name and a DNS label, in bytes.
 const (
 	netBIOSName = 15
 	dnsLabel    = 63
 )
 
-func label(name string, most int) error {
+func label(name string, limit int) error {
 	switch {
-	case len(name) > most:
-		return fmt.Errorf("%q is longer than %d characters", name, most)
+	case len(name) > limit:
+		return fmt.Errorf("%q is longer than %d characters", name, limit)
 	case strings.IndexFunc(name, notHostName) >= 0:
 		return fmt.Errorf("%q may hold only letters, digits and hyphens", name)
 	case strings.HasPrefix(name, "-"), strings.HasSuffix(name, "-"):
@@ -265,7 +270,7 @@ func notHostName(r rune) bool {
 	return r != '-' && (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z')
 }
 
-// words takes a list apart at commas, semicolons and blanks.
+// words splits a list at commas, semicolons and white space.
 func words(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(",; \t", r) })
 }

@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// probe asks the link for an IPv4 address (RFC 5227 2.1) and gives the hardware address of who has it, or claims it at the same
-// time; nil is nobody.
+// probe sends ARP probes for an IPv4 address (RFC 5227 2.1). It returns the hardware address of a
+// machine that has the address or is also probing for it, or nil.
 func (l *link) probe(ctx context.Context, ip netip.Addr) (net.HardwareAddr, error) {
 	if l.mac == nil {
 		return nil, nil
@@ -31,7 +31,7 @@ func (l *link) probe(ctx context.Context, ip netip.Addr) (net.HardwareAddr, erro
 		if err := l.sendARP(conn, arp.OperationRequest, netip.IPv4Unspecified(), ip); err != nil {
 			return nil, err
 		}
-		mac, err := l.hear(ctx, conn, ip, time.Now().Add(probeEvery))
+		mac, err := l.awaitConflict(ctx, conn, ip, time.Now().Add(probeEvery))
 		if mac != nil || err != nil {
 			return mac, err
 		}
@@ -39,8 +39,8 @@ func (l *link) probe(ctx context.Context, ip netip.Addr) (net.HardwareAddr, erro
 	return nil, nil
 }
 
-// hear reads ARP packets until one shows that another machine has or wants the address.
-func (l *link) hear(ctx context.Context, conn *packet.Conn, ip netip.Addr, until time.Time) (net.HardwareAddr, error) {
+// awaitConflict reads ARP packets until one shows that another machine has or wants the address.
+func (l *link) awaitConflict(ctx context.Context, conn *packet.Conn, ip netip.Addr, until time.Time) (net.HardwareAddr, error) {
 	if err := conn.SetReadDeadline(until); err != nil {
 		return nil, err
 	}
@@ -53,19 +53,20 @@ func (l *link) hear(ctx context.Context, conn *packet.Conn, ip netip.Addr, until
 		if err != nil {
 			return nil, fmt.Errorf("listen to ARP on %s: %w", l.name, err)
 		}
-		if mac := rival(buf[:n], ip); mac != nil && mac.String() != l.mac.String() {
+		if mac := conflictingSender(buf[:n], ip); mac != nil && mac.String() != l.mac.String() {
 			return mac, nil
 		}
 	}
 	return nil, context.Cause(ctx)
 }
 
-// rival reads a frame and gives the hardware address of its sender if that has the address, or probes for it.
-func rival(frame []byte, ip netip.Addr) net.HardwareAddr {
+// conflictingSender returns the hardware address of a frame's sender if the sender has the address or is
+// probing for it.
+func conflictingSender(frame []byte, ip netip.Addr) net.HardwareAddr {
 	var f ethernet.Frame
 	var p arp.Packet
 	if f.UnmarshalBinary(frame) != nil || f.EtherType != ethernet.EtherTypeARP || p.UnmarshalBinary(f.Payload) != nil {
-		return nil // not for us to judge
+		return nil // ignore other and malformed frames
 	}
 	probes := p.Operation == arp.OperationRequest && p.SenderIP.IsUnspecified() && p.TargetIP == ip
 	if p.SenderIP == ip || probes {
@@ -96,8 +97,9 @@ func (l *link) sendARP(conn *packet.Conn, op arp.Operation, sender, target netip
 	return nil
 }
 
-// announce tells the link that an address is here now: gratuitous ARP as request and as reply, since neighbours differ in which
-// they heed, or an unsolicited neighbour advertisement (RFC 4861 7.2.6).
+// announce tells neighbours that an address has moved here. For IPv4 it sends gratuitous ARP as
+// both request and reply, because neighbours differ in which they accept. For IPv6 it sends an
+// unsolicited neighbour advertisement (RFC 4861 7.2.6).
 func (l *link) announce(ip netip.Addr) error {
 	if l.mac == nil {
 		return nil

@@ -10,24 +10,26 @@ import (
 	"clusd/resmon/types"
 )
 
-// registrar keeps a name registered: it sends the records at once, again soon where that failed, and every day.
+// registrar keeps a name registered in DNS. It sends the records at once, retries after a failure,
+// and refreshes them daily.
 type registrar struct {
 	env  types.Env
-	poke chan struct{} // what is to be registered has changed
+	poke chan struct{} // signals that the records have changed
 
-	ctx context.Context // of run; ended by stop
+	ctx context.Context // for run; cancelled by stop
 	end context.CancelFunc
 	wg  sync.WaitGroup
 
 	mu       sync.Mutex // guards what follows
 	resource types.Resource
-	former   []types.Provider // its providers as they ran when it was changed
-	tried    []netip.Addr     // the addresses of the last update, whatever came of it
+	former   []types.Provider // the running providers at the time of the last change
+	tried    []netip.Addr     // addresses of the last update, successful or not
 
-	sending sync.Mutex // one update at a time, so that an older one is not the last
+	sending sync.Mutex // serializes updates, so that an older one cannot finish last
 }
 
-// How often records are sent: again where that failed, twice as late each time, and when all is well, as Windows does.
+// Failed updates are retried with exponential backoff. Successful ones are refreshed daily, as on
+// Windows.
 const (
 	retryFirst = time.Second
 	retryLast  = 15 * time.Minute
@@ -55,7 +57,8 @@ func (g *registrar) change(r types.Resource) {
 	g.again()
 }
 
-// now is the resource with its providers as they run: what was changed of one counts from its next Online on.
+// now returns the resource with its providers as they are running. A change to a provider takes
+// effect at that provider's next Online.
 func (g *registrar) now() types.Resource {
 	g.mu.Lock()
 	r, former := g.resource, g.former
@@ -69,7 +72,7 @@ func (g *registrar) now() types.Resource {
 	return r
 }
 
-// present tells whether the address of a provider is on this node.
+// present reports whether a provider's address is on this node.
 func present(p types.Provider) bool {
 	a, err := Of(p)
 	if err != nil || !a.IsValid() {
@@ -79,7 +82,7 @@ func present(p types.Provider) bool {
 	return err == nil && len(list) > 0
 }
 
-// again has the records sent without delay.
+// again triggers an immediate update.
 func (g *registrar) again() {
 	select {
 	case g.poke <- struct{}{}:
@@ -87,7 +90,8 @@ func (g *registrar) again() {
 	}
 }
 
-// follow sends the records again if the name has other addresses by now: a provider may come, fail or get another lease while it is online.
+// follow triggers an update if the name's addresses have changed. While the name is online, a
+// provider may start, fail or get another lease.
 func (g *registrar) follow() {
 	g.mu.Lock()
 	tried := g.tried
@@ -117,7 +121,7 @@ func (g *registrar) run() {
 	}
 }
 
-// register sends the records now, and shows what came of it.
+// register sends the records and publishes the result.
 func (g *registrar) register(ctx context.Context) error {
 	g.sending.Lock()
 	defer g.sending.Unlock()
@@ -129,7 +133,7 @@ func (g *registrar) register(ctx context.Context) error {
 		err = u.send(ctx)
 	}
 	if err != nil && g.ctx.Err() != nil {
-		return err // stopped, which says nothing of the server
+		return err // stopped, which is not a server failure
 	}
 	shown := types.Properties{"StatusDNS": win32(err)}
 	text := "registered in DNS as " + u.host
@@ -143,7 +147,7 @@ func (g *registrar) register(ctx context.Context) error {
 	return err
 }
 
-// fileTime is a time in 100 ns since 1601.
+// fileTime converts t to 100 ns units since 1601.
 func fileTime(t time.Time) uint64 {
 	const epoch = 116444736000000000 // 1970
 	return uint64(t.UnixNano()/100) + epoch

@@ -10,20 +10,20 @@ import (
 	"clusd/resmon/types"
 )
 
-// wanted is an address and where it is to be.
+// wanted is an address and the interface for it.
 type wanted struct {
-	prefix  netip.Prefix // of one by DHCP it is not known before there is a lease
-	adapter string       // of this node: "eth0"
+	prefix  netip.Prefix // with DHCP, unknown until there is a lease
+	adapter string       // this node's interface: "eth0"
 	network string       // name of the cluster's network
-	label   string       // by which the kernel knows it, "" for the interface's
+	label   string       // kernel label; "" uses the interface name
 }
 
 func (w wanted) addr() netip.Addr { return w.prefix.Addr() }
 
-// thing is what the guardian is told.
+// thing returns the value to register with the guardian.
 func (w wanted) thing() string { return w.adapter + " " + w.prefix.String() }
 
-// inUse says that another machine has the address; holder is what link.claim returns.
+// inUse returns the message for an address that another machine has. holder comes from link.claim.
 func (w wanted) inUse(holder string) string {
 	return fmt.Sprintf("%s is in use by another machine on %s%s", w.addr(), w.network, holder)
 }
@@ -31,11 +31,11 @@ func (w wanted) inUse(holder string) string {
 // clientRole is the bit of a network's role that lets clients use it.
 const clientRole = 2
 
-// want finds out what a resource asks for on this node.
+// want determines the address and interface that a resource needs on this node.
 func want(r types.Resource) (wanted, error) {
 	addr, err := netip.ParseAddr(r.Properties.Text("Address"))
 	if err != nil && !byDHCP(r.Properties) {
-		return wanted{}, fmt.Errorf("property Address: %q is no address", r.Properties.Text("Address"))
+		return wanted{}, fmt.Errorf("property Address: %q is not an IP address", r.Properties.Text("Address"))
 	}
 	n, err := NetworkOf(r)
 	if err != nil {
@@ -60,21 +60,23 @@ func want(r types.Resource) (wanted, error) {
 		bits = subnet.Bits()
 	}
 	if bits == 0 && addr.Is6() {
-		bits = 64 // what every subnet of hosts has, RFC 4291
+		bits = 64 // the standard for host subnets, RFC 4291
 	}
 	if bits == 0 {
 		return wanted{}, errors.New("property SubnetMask is not set")
 	}
-	if err := inside(addr, bits); err != nil { // the length may be the network's, which nobody knew when the address was set
+	// The length may come from the network, which was unknown when the address was validated.
+	if err := inside(addr, bits); err != nil {
 		return wanted{}, err
 	}
 	return wanted{prefix: netip.PrefixFrom(addr, bits), adapter: n.Adapter, network: n.Name}, nil
 }
 
-// byDHCP tells whether a resource has whatever address a DHCP server gives it.
+// byDHCP reports whether a resource gets its address from a DHCP server.
 func byDHCP(p types.Properties) bool { return p.Number("EnableDhcp") == 1 }
 
-// preferred is the address that a DHCP server is asked for: the last one, or that of property Address.
+// preferred returns the address to request from a DHCP server: the previous one, or else the
+// Address property.
 func preferred(p types.Properties) netip.Addr {
 	for _, name := range []string{"DhcpAddress", "Address"} {
 		if addr, err := netip.ParseAddr(p.Text(name)); err == nil && addr.Is4() {
@@ -84,7 +86,8 @@ func preferred(p types.Properties) netip.Addr {
 	return netip.Addr{}
 }
 
-// Of is the address that a resource which another depends on stands for on this node. It is not valid for one of another type, or that has none.
+// Of returns a provider's address on this node. The result is invalid if the provider is not an
+// address resource or has no address.
 func Of(p types.Provider) (netip.Addr, error) {
 	switch {
 	case !strings.EqualFold(p.Type, typeIPv4) && !strings.EqualFold(p.Type, typeIPv6):
@@ -93,14 +96,14 @@ func Of(p types.Provider) (netip.Addr, error) {
 		addr, _ := netip.ParseAddr(p.Properties.Text("Address")) // without one it cannot be online
 		return addr, nil
 	}
-	here, err := labelled(labelOf(p.ID)) // the database may be told of a new lease later
+	here, err := labelled(labelOf(p.ID)) // the database may not have the new lease yet
 	if len(here) > 0 {
 		return here[0], nil
 	}
 	return preferred(p.Properties), err
 }
 
-// subnetFor is the subnet of a network that is of the family of an address.
+// subnetFor returns the network's subnet in the address family of addr.
 func subnetFor(n types.Network, addr netip.Addr) netip.Prefix {
 	for _, text := range []string{n.Prefix, n.IPv6Prefix} {
 		if p, err := netip.ParsePrefix(text); err == nil && p.Addr().Is4() == addr.Is4() {
@@ -110,15 +113,17 @@ func subnetFor(n types.Network, addr netip.Addr) netip.Prefix {
 	return netip.Prefix{}
 }
 
-// NetworkOf is the network on which a resource has its address: the one that property Network names, by name or id, or else the one that holds it: a network that was removed may be there again
-// by another name. Of several it is the narrowest, as for a route: an interface whose mask is too wide has others' addresses in its subnet. An address that
-// need not be in the subnet of its network says nothing of that.
+// NetworkOf returns the network of a resource's address. That is the network that the Network
+// property names, by name or ID. Otherwise it is the network that contains the address, because a
+// removed network may have returned under another name. If several contain it, the longest prefix
+// wins, as in routing: an interface with too wide a mask covers other networks' addresses. With
+// OverrideAddressMatch, the address cannot stand in for a named network that is missing.
 func NetworkOf(r types.Resource) (types.Network, error) {
 	addr, _ := netip.ParseAddr(r.Properties.Text("Address")) // there may be none yet
 	name := r.Properties.Text("Network")
 	var known []string
 	var holds types.Network
-	narrowest := -1 // bits of the prefix of holds
+	narrowest := -1 // prefix length of holds
 	for _, n := range r.Networks {
 		if name != "" && (strings.EqualFold(n.Name, name) || strings.EqualFold(n.ID, name)) {
 			return n, nil
@@ -137,10 +142,10 @@ func NetworkOf(r types.Resource) (types.Network, error) {
 	if name == "" {
 		return types.Network{}, fmt.Errorf("no network of the cluster holds %s: set property Network to one of %s", addr, strings.Join(known, ", "))
 	}
-	return types.Network{}, fmt.Errorf("property Network: the cluster has no network %q, but %s", name, strings.Join(known, ", "))
+	return types.Network{}, fmt.Errorf("property Network: the cluster has no network %q, only %s", name, strings.Join(known, ", "))
 }
 
-// prefixLength is what SubnetMask or PrefixLength says; 0: nothing.
+// prefixLength returns the length given by SubnetMask or PrefixLength, or 0 if neither is set.
 func prefixLength(p types.Properties) int {
 	if mask, err := netip.ParseAddr(p.Text("SubnetMask")); err == nil && mask.Is4() {
 		ones, _ := net.IPMask(mask.AsSlice()).Size()
@@ -159,20 +164,21 @@ func checkIPv4(p types.Properties) error {
 			ones, bits = net.IPMask(a.AsSlice()).Size()
 		}
 		if bits == 0 || ones == 0 {
-			return fmt.Errorf("property SubnetMask: %q is no mask such as 255.255.255.0", mask)
+			return fmt.Errorf("property SubnetMask: %q is not a mask such as 255.255.255.0", mask)
 		}
 	}
-	addr, err := usable(p, p.Number("OverrideAddressMatch") == 1) // clusters in clouds have link-local addresses that nobody uses
+	// Cloud clusters use link-local addresses as placeholders.
+	addr, err := usable(p, p.Number("OverrideAddressMatch") == 1)
 	switch {
 	case err != nil || !addr.IsValid():
 		return err
 	case !addr.Is4():
-		return fmt.Errorf("property Address: %s is no IPv4 address: make the resource an %s", addr, typeIPv6)
+		return fmt.Errorf("property Address: %s is not an IPv4 address: make the resource an %s", addr, typeIPv6)
 	}
 	return inside(addr, prefixLength(p))
 }
 
-// inside refuses the address of an IPv4 subnet itself and its broadcast address.
+// inside rejects the network address and the broadcast address of an IPv4 subnet.
 func inside(addr netip.Addr, bits int) error {
 	if addr.Is6() || bits == 0 || bits > 30 {
 		return nil
@@ -196,12 +202,13 @@ func inside(addr netip.Addr, bits int) error {
 func checkIPv6(p types.Properties) error {
 	addr, err := usable(p, false)
 	if err == nil && addr.IsValid() && !addr.Is6() {
-		err = fmt.Errorf("property Address: %s is no IPv6 address: make the resource an %s", addr, typeIPv4)
+		err = fmt.Errorf("property Address: %s is not an IPv6 address: make the resource an %s", addr, typeIPv4)
 	}
 	return err
 }
 
-// usable parses the property Address, which may still be missing, and refuses what no host can have for its own, or what is link-local.
+// usable parses the Address property, which may be unset. It rejects addresses that a host cannot
+// own, and link-local ones unless linkLocal is set.
 func usable(p types.Properties, linkLocal bool) (netip.Addr, error) {
 	text := p.Text("Address")
 	if text == "" {
@@ -210,7 +217,7 @@ func usable(p types.Properties, linkLocal bool) (netip.Addr, error) {
 	addr, err := netip.ParseAddr(text)
 	switch {
 	case err != nil:
-		return addr, fmt.Errorf("property Address: %q is no address", text)
+		return addr, fmt.Errorf("property Address: %q is not an IP address", text)
 	case addr.Zone() != "" || addr.Is4In6() || addr.IsUnspecified() || addr.IsLoopback() || addr.IsMulticast() || addr.IsLinkLocalUnicast() && !linkLocal,
 		addr == netip.AddrFrom4([4]byte{255, 255, 255, 255}):
 		return addr, fmt.Errorf("property Address: %s cannot be the address of a service", text)

@@ -1,4 +1,5 @@
-// Package all puts the families of resource types together. It is the only place that knows all of them: a family is one line here.
+// Package all combines the families of resource types. It is the only package that imports all of
+// them.
 package all
 
 import (
@@ -11,18 +12,19 @@ import (
 	"clusd/resmon/types/storage"
 )
 
-// Folders are where types are found that do not come with clusd. "" is not looked at.
+// Folders are the directories that hold types not shipped with clusd. An empty path is skipped.
 type Folders struct {
-	OCF    string // agents, as PROVIDER/NAME below it
-	Plugin string // programs of third parties
+	OCF    string // OCF agents, as PROVIDER/NAME
+	Plugin string // third-party plugins
 }
 
-// Standard are the folders of a system.
+// Standard returns the default directories.
 func Standard() Folders {
 	return Folders{OCF: "/usr/lib/ocf/resource.d", Plugin: "/usr/lib/clusd/types"}
 }
 
-// What OCF agents and programs of third parties have said of themselves. It is the same for all nodes of a machine, and may be deleted at any time.
+// Caches for the self-descriptions of OCF agents and plugins. All nodes on a machine share them,
+// and they may be deleted at any time.
 const (
 	ocfCache    = "/var/cache/clusd/ocf"
 	pluginCache = "/var/cache/clusd/types"

@@ -16,7 +16,7 @@ import (
 	"clusd/resmon/types"
 )
 
-// Exit codes of an action, OCF Resource Agent API 1.1 and Pacemaker's 190 and 191.
+// Exit codes of an action: those of the OCF Resource Agent API 1.1, and Pacemaker's 190 and 191.
 const (
 	success          = 0
 	failed           = 1
@@ -32,7 +32,7 @@ const (
 	degradedPromoted = 191
 )
 
-// meanings are what the codes say, for people.
+// meanings describes the exit codes for administrators.
 var meanings = map[int]string{
 	failed: "failed", badArguments: "a property does not fit this node", unimplemented: "the agent does not know the action",
 	noPermission: "not allowed", notInstalled: "a program that the agent needs is not installed on this node",
@@ -40,26 +40,26 @@ var meanings = map[int]string{
 	failedPromoted: "failed while promoted", degraded: "runs, degraded", degradedPromoted: "runs promoted, degraded",
 }
 
-// retries are the codes after which another try on the node would fail again.
+// retries lists the exit codes after which another attempt on this node would fail again.
 var retries = map[int]types.Retry{
 	badArguments: types.RetryElsewhere, noPermission: types.RetryElsewhere, notInstalled: types.RetryElsewhere,
 	notConfigured: types.RetryNowhere,
 }
 
-// reasonPrefix begins the line of an agent that says why.
+// reasonPrefix starts the output line in which an agent gives the reason for a failure.
 const reasonPrefix = "ocf-exit-reason:"
 
-// runtimeDir is HA_RSCTMP, where agents keep what they know of a resource until the machine restarts.
+// runtimeDir is HA_RSCTMP, where agents keep resource state until the next reboot.
 const runtimeDir = "/run/resource-agents"
 
-// outcome is what became of an action.
+// outcome is the result of an action.
 type outcome struct {
 	action string
 	code   int
 	reason string // the agent's, or ""
 }
 
-// problem makes an error of an outcome that is not success.
+// problem converts an unsuccessful outcome to an error.
 func (o outcome) problem() error {
 	what := meanings[o.code]
 	if what == "" {
@@ -72,7 +72,7 @@ func (o outcome) problem() error {
 	return &types.Failure{Retry: retries[o.code], Err: err}
 }
 
-// standardEnv is what all actions get.
+// standardEnv returns the environment variables that are common to all actions.
 func standardEnv() []string {
 	env := []string{
 		"OCF_ROOT=/usr/lib/ocf", "OCF_RA_VERSION_MAJOR=1", "OCF_RA_VERSION_MINOR=1", "OCF_EXIT_REASON_PREFIX=" + reasonPrefix,
@@ -84,7 +84,7 @@ func standardEnv() []string {
 	return append(env, "HA_RSCTMP="+runtimeDir)
 }
 
-// environ is the environment of an action.
+// environ returns the environment of an action.
 func (i *instance) environ(action string, depth int, interval, limit time.Duration) []string {
 	overridden := func(v string) bool {
 		return strings.HasPrefix(v, "OCF_") || strings.HasPrefix(v, "HA_") || strings.HasPrefix(v, "LC_") || strings.HasPrefix(v, "PATH=")
@@ -105,7 +105,7 @@ func (i *instance) environ(action string, depth int, interval, limit time.Durati
 			env = append(env, "OCF_RESKEY_"+p.Name+"="+text)
 		}
 	}
-	for name, v := range i.resource.Properties { // parameters that meta-data does not tell of
+	for name, v := range i.resource.Properties { // parameters missing from the meta-data
 		if text, ok := v.(string); ok && !known[strings.ToLower(name)] && identifier(name) && !strings.HasPrefix(name, "CRM_") {
 			env = append(env, "OCF_RESKEY_"+name+"="+text)
 		}
@@ -113,13 +113,13 @@ func (i *instance) environ(action string, depth int, interval, limit time.Durati
 	return env
 }
 
-// words collects what an agent says of a failure.
-type words struct {
+// agentOutput collects the reason for a failure from an agent's output.
+type agentOutput struct {
 	mu           sync.Mutex // guards what follows
 	reason, last string
 }
 
-func (w *words) take(line string) {
+func (w *agentOutput) take(line string) {
 	line = strings.TrimSpace(line)
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -130,7 +130,7 @@ func (w *words) take(line string) {
 	}
 }
 
-func (w *words) why() string {
+func (w *agentOutput) why() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.reason != "" {
@@ -139,7 +139,8 @@ func (w *words) why() string {
 	return w.last
 }
 
-// run runs an action within a time, and kills it when that or ctx is over. The error says that it gave no exit code. i.turn is held.
+// run runs an action, and kills it when limit passes or ctx ends. An error means that there was no
+// exit code. i.turn is held.
 func (i *instance) run(ctx context.Context, action string, depth int, interval, limit time.Duration) (outcome, error) {
 	out := outcome{action: action}
 	if deadline, ok := ctx.Deadline(); ok {
@@ -152,11 +153,11 @@ func (i *instance) run(ctx context.Context, action string, depth int, interval, 
 			return out, err
 		}
 	}
-	said := &words{}
+	output := &agentOutput{}
 	ended := make(chan error, 1)
 	process, err := i.env.Scope().Start(types.Command{
 		Path: i.path, Args: []string{action}, Env: i.environ(action, depth, interval, limit), Dir: "/",
-		Output: said.take,
+		Output: output.take,
 	}, func(how error) { ended <- how })
 	if err != nil {
 		return out, fmt.Errorf("%s: %w", action, err)
@@ -167,7 +168,7 @@ func (i *instance) run(ctx context.Context, action string, depth int, interval, 
 	case <-ctx.Done():
 		process.Signal(unix.SIGKILL)
 		<-ended //nolint:errcheck // it was killed
-		if why := said.why(); why != "" {
+		if why := output.why(); why != "" {
 			return out, fmt.Errorf("%s: %w: %s", action, context.Cause(ctx), why)
 		}
 		return out, fmt.Errorf("%s: %w", action, context.Cause(ctx))
@@ -175,7 +176,7 @@ func (i *instance) run(ctx context.Context, action string, depth int, interval, 
 	if how == nil {
 		return out, nil
 	}
-	out.reason = said.why()
+	out.reason = output.why()
 	exit := (*types.Exit)(nil)
 	if errors.As(how, &exit) && exit.Signal == 0 {
 		out.code = exit.Status

@@ -21,19 +21,20 @@ import (
 	"clusd/resmon/types"
 )
 
-// DefaultFolder is where agents are, by the specification and in every distribution.
+// DefaultFolder is where the specification and all distributions put agents.
 const DefaultFolder = "/usr/lib/ocf/resource.d"
 
-// metadataTime bounds the run of an agent that is asked for its meta-data, and metadataRuns how many are asked at once.
+// metadataTime limits an agent's meta-data action, and metadataRuns limits how many run at once.
 const (
 	metadataTime = 20 * time.Second
 	metadataRuns = 2
 )
 
-// Agents are the agents in a folder: a family of resource types. It may be used by any goroutine.
+// Agents is the family of resource types for the agents in a directory. It is safe for concurrent
+// use.
 //
-// Meta-data is asked for once per version of an agent: what an agent says is kept in the cache folder under the hash of its file,
-// since a hundred shell scripts take seconds to ask.
+// Meta-data is read once per version of an agent and cached on disk under the hash of the agent's
+// file, because querying a hundred shell scripts takes seconds.
 type Agents struct {
 	folder, cache string
 
@@ -41,13 +42,13 @@ type Agents struct {
 	known map[string]known
 }
 
-// known is what was found out about a file.
+// known is the cached meta-data of a file.
 type known struct {
 	file  stamp
 	agent Agent
 }
 
-// stamp tells versions of a file apart without reading it.
+// stamp identifies the version of a file without reading it.
 type stamp struct {
 	inode    uint64
 	size     int64
@@ -56,13 +57,13 @@ type stamp struct {
 
 var _ types.Family = (*Agents)(nil)
 
-// Folder makes the family of the agents in folder/PROVIDER/NAME. cache is a folder of this program's own, made if it is not there;
-// "" keeps nothing.
+// Folder returns the family of the agents at folder/PROVIDER/NAME. cache is a private directory
+// that is created if needed; "" disables the disk cache.
 func Folder(folder, cache string) *Agents {
 	return &Agents{folder: folder, cache: cache, known: map[string]known{}}
 }
 
-// Find returns the type of a name.
+// Find returns the type with the given name.
 func (a *Agents) Find(name string) (types.Kind, error) {
 	provider, agent, ok := split(name)
 	if !ok {
@@ -78,7 +79,7 @@ func (a *Agents) Find(name string) (types.Kind, error) {
 	return a.kind(ctx, path)
 }
 
-// split takes the name of a type apart.
+// split parses a type name.
 func split(name string) (provider, agent string, ok bool) {
 	if len(name) < len(Prefix) || !strings.EqualFold(name[:len(Prefix)], Prefix) {
 		return "", "", false
@@ -87,12 +88,12 @@ func split(name string) (provider, agent string, ok bool) {
 	return provider, agent, ok && plainName(provider) && plainName(agent)
 }
 
-// plainName reports whether s can be a folder or file of an agent. Hidden ones are libraries.
+// plainName reports whether s is a valid provider or agent name. Hidden files are libraries.
 func plainName(s string) bool {
 	return s != "" && !strings.HasPrefix(s, ".") && !strings.ContainsAny(s, "/:\x00")
 }
 
-// path returns the file of an agent; names of types are compared without regard to case. "" is none.
+// path returns the file of an agent, or "" if there is none. Names are case-insensitive.
 func (a *Agents) path(provider, agent string) string {
 	if path := filepath.Join(a.folder, provider, agent); executable(path) {
 		return path
@@ -123,7 +124,7 @@ func (a *Agents) files() []string {
 	return files
 }
 
-// quote takes the meaning of the characters of a path in a pattern away.
+// quote escapes the glob metacharacters in a path.
 func quote(path string) string {
 	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(path)
 }
@@ -153,7 +154,7 @@ func (a *Agents) List(ctx context.Context) ([]types.Kind, error) {
 	return list, errors.Join(errs...)
 }
 
-// kind makes the type of an agent's file.
+// kind builds the type for an agent's file.
 func (a *Agents) kind(ctx context.Context, path string) (types.Kind, error) {
 	agent, err := a.load(ctx, path)
 	if err != nil {
@@ -212,12 +213,12 @@ func (a *Agents) loadFile(ctx context.Context, path string) (Agent, error) {
 	}
 	agent, err := ParseMetadata(provider, name, text)
 	if err == nil && kept != "" {
-		_ = keep(kept, text) // a cache that cannot be written is slow, not wrong
+		_ = keep(kept, text) // without the cache, loading is only slower
 	}
 	return agent, err
 }
 
-// keep writes a file of the cache in one piece.
+// keep writes a cache file atomically.
 func keep(path string, text []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
@@ -236,7 +237,7 @@ func keep(path string, text []byte) error {
 	return err
 }
 
-// askMetadata runs an agent with meta-data.
+// askMetadata runs an agent's meta-data action.
 func askMetadata(ctx context.Context, path string) ([]byte, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, metadataTime, fmt.Errorf("did not answer within %v", metadataTime))
 	defer cancel()
@@ -247,30 +248,30 @@ func askMetadata(ctx context.Context, path string) ([]byte, error) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return unix.Kill(-cmd.Process.Pid, unix.SIGKILL) }
 	cmd.WaitDelay = time.Second
-	out := limited{most: maxMetadata + 1}
-	said := limited{most: 1024}
-	cmd.Stdout, cmd.Stderr = &out, &said
+	out := limited{maxBytes: maxMetadata + 1}
+	output := limited{maxBytes: 1024}
+	cmd.Stdout, cmd.Stderr = &out, &output
 	err := cmd.Run()
 	switch {
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case err != nil && errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Errorf("its interpreter is not installed: %w", err)
-	case err != nil && len(bytes.TrimSpace(said.Bytes())) > 0:
-		return nil, fmt.Errorf("%w: %s", err, bytes.TrimSpace(said.Bytes()))
+	case err != nil && len(bytes.TrimSpace(output.Bytes())) > 0:
+		return nil, fmt.Errorf("%w: %s", err, bytes.TrimSpace(output.Bytes()))
 	case err != nil:
 		return nil, err
 	}
 	return out.Bytes(), nil
 }
 
-// limited keeps the first octets that are written, and takes the rest.
+// limited keeps the first bytes written to it and discards the rest.
 type limited struct {
 	bytes.Buffer
-	most int
+	maxBytes int
 }
 
 func (l *limited) Write(b []byte) (int, error) {
-	l.Buffer.Write(b[:min(len(b), l.most-l.Len())])
+	l.Buffer.Write(b[:min(len(b), l.maxBytes-l.Len())])
 	return len(b), nil
 }

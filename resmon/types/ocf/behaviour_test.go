@@ -41,14 +41,14 @@ esac
 exit 3
 `
 
-// told is the folder of that agent.
-type told string
+// advertised is the folder of that agent.
+type advertised string
 
-func newAgent(t *testing.T) told {
+func newAgent(t *testing.T) advertised {
 	t.Helper()
 	folder := t.TempDir()
 	t.Setenv(folderVariable, folder)
-	dir := told(filepath.Join(folder, "test"))
+	dir := advertised(filepath.Join(folder, "test"))
 	if err := os.MkdirAll(string(dir), 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func newAgent(t *testing.T) told {
 	return dir
 }
 
-func (dir told) write(t *testing.T, name, text string) {
+func (dir advertised) write(t *testing.T, name, text string) {
 	t.Helper()
 	if err := os.WriteFile(filepath.Join(string(dir), name), []byte(text), 0o755); err != nil {
 		t.Fatal(err)

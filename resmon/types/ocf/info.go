@@ -12,22 +12,22 @@ import (
 	"clusd/resmon/types"
 )
 
-// CheckLevel is a private property that every type has besides its parameters and types.AllowSuspend:
-// the depth of the monitor that IsAlive runs.
+// CheckLevel is the private property that sets the depth of the monitor action behind IsAlive.
+// Every OCF type has it, in addition to its parameters and types.AllowSuspend.
 const CheckLevel = "OCF_CHECK_LEVEL"
 
-// wider are parameters that take more than their meta-data says, so they stay texts.
-var wider = map[string]bool{
+// stringParameters lists parameters that accept more values than their meta-data says, so they remain strings.
+var stringParameters = map[string]bool{
 	"ocf:heartbeat:filesystem/force_unmount": true, // true, false, safe
 }
 
-// plain are agents that can be promoted, and run as one ordinary instance when they are not.
+// plain lists promotable agents that also work as a single ordinary instance.
 var plain = map[string]bool{
 	"ocf:heartbeat:db2": true, "ocf:heartbeat:mysql": true, "ocf:heartbeat:pgsql": true, "ocf:heartbeat:sapinstance": true,
 }
 
-// tied are agents that keep what they do in Pacemaker's database, and why there is no use for them here.
-var tied = map[string]string{
+// pacemakerOnly lists agents that work only with Pacemaker, each with the reason.
+var pacemakerOnly = map[string]string{
 	"ocf:heartbeat:clustermon":   "it shows the state of a Pacemaker cluster; use clusctl status",
 	"ocf:heartbeat:pingd":        "it sets node attributes of Pacemaker; an IP Address resource watches its network by itself",
 	"ocf:heartbeat:ctdb":         "it needs a Pacemaker clone on every node; use the resource type File Server",
@@ -44,10 +44,10 @@ var tied = map[string]string{
 	"ocf:pacemaker:remote":       "it is run by Pacemaker itself",
 }
 
-// Refused says why no resource of the agent can run here, or "".
+// Refused returns the reason why clusd cannot run the agent, or "".
 func (a Agent) Refused() string {
 	name := strings.ToLower(a.TypeName())
-	if why := tied[name]; why != "" {
+	if why := pacemakerOnly[name]; why != "" {
 		return fmt.Sprintf("%s works with Pacemaker only: %s", a.TypeName(), why)
 	}
 	if _, ok := a.action("promote", 0); ok && !plain[name] {
@@ -57,15 +57,15 @@ func (a Agent) Refused() string {
 	return ""
 }
 
-// Info makes the table entry of the resource type.
+// Info returns the description of the agent's resource type.
 func (a Agent) Info() types.Info {
 	info := types.Info{
 		Name: a.TypeName(), LooksAlive: 10 * time.Second, IsAlive: time.Minute, PendingTimeout: types.DefaultPendingTimeout,
 		Check: a.check, Unavailable: a.Refused(),
 	}
 	for _, name := range []string{"start", "stop"} {
-		told, _ := a.action(name, 0)
-		info.PendingTimeout = max(info.PendingTimeout, told.Timeout)
+		advertised, _ := a.action(name, 0)
+		info.PendingTimeout = max(info.PendingTimeout, advertised.Timeout)
 	}
 	if m, ok := a.action("monitor", 0); ok && m.Interval > 0 {
 		info.LooksAlive = m.Interval
@@ -79,10 +79,11 @@ func (a Agent) Info() types.Info {
 	return info
 }
 
-// property says in which format a parameter is stored. A number or truth value whose default is neither stays a text.
+// property returns the property for a parameter. An integer or boolean parameter remains a string
+// if its default is not of that type.
 func (a Agent) property(p Parameter) types.Property {
 	out := types.Property{Name: p.Name, Format: types.SZ, Default: p.Default, Required: p.Required}
-	if wider[strings.ToLower(a.TypeName()+"/"+p.Name)] {
+	if stringParameters[strings.ToLower(a.TypeName()+"/"+p.Name)] {
 		return out
 	}
 	switch p.Kind {
@@ -104,7 +105,7 @@ func (a Agent) property(p Parameter) types.Property {
 	return out
 }
 
-// check says what is wrong with properties beyond their formats.
+// check validates properties beyond their formats.
 func (a Agent) check(p types.Properties) error {
 	if why := a.Refused(); why != "" {
 		return fmt.Errorf("%s", why)
@@ -114,12 +115,13 @@ func (a Agent) check(p types.Properties) error {
 		if !stored || text == "" || len(parameter.Options) == 0 || slices.Contains(parameter.Options, text) {
 			continue
 		}
-		return fmt.Errorf("property %s: %q is none of %s", parameter.Name, text, strings.Join(parameter.Options, ", "))
+		return fmt.Errorf("property %s: %q is not one of %s", parameter.Name, text, strings.Join(parameter.Options, ", "))
 	}
 	return nil
 }
 
-// text returns the value that an agent gets of a parameter, and whether one is stored. Defaults are the agent's own business.
+// text returns the value to pass for a parameter, and whether one is stored. The agent applies its
+// own defaults.
 func (a Agent) text(parameter Parameter, p types.Properties) (string, bool) {
 	switch v := p.Get(parameter.Name).(type) {
 	case string:
@@ -139,10 +141,10 @@ func (a Agent) text(parameter Parameter, p types.Properties) (string, bool) {
 	return "", false
 }
 
-// word spells a truth value as the agent spells its default: some compare texts.
-func word(standard string, value bool) string {
+// word spells a boolean in the style of the agent's default, because some agents compare strings.
+func word(fallback string, value bool) string {
 	for _, pair := range [][2]string{{"no", "yes"}, {"0", "1"}, {"off", "on"}, {"NO", "YES"}} {
-		if standard == pair[0] || standard == pair[1] {
+		if fallback == pair[0] || fallback == pair[1] {
 			if value {
 				return pair[1]
 			}

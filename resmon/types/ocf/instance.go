@@ -11,10 +11,11 @@ import (
 	"clusd/resmon/types"
 )
 
-// shortest is the least time that an action gets: agents tell times for machines that have nothing else to do.
-const shortest = 20 * time.Second
+// minTimeout is the minimum timeout of an action. The timeouts that agents suggest assume an idle
+// machine.
+const minTimeout = 20 * time.Second
 
-// code is the code of the type of an agent.
+// code implements the resource type of an agent.
 type code struct {
 	agent Agent
 	path  string
@@ -28,25 +29,26 @@ type instance struct {
 
 	turn chan struct{} // holds a token while an action runs
 
-	mu       sync.Mutex // guards what follows; resource is written with the turn held, too
-	resource types.Resource
-	cancel   context.CancelCauseFunc // ends the action that runs, or nil
-	forced   int                     // Terminates that run or wait
-	stopped  bool                    // stop was successful, and nothing was started since
-	unwell   bool                    // the last monitor said degraded
+	mu          sync.Mutex // guards what follows; writing resource also requires turn
+	resource    types.Resource
+	cancel      context.CancelCauseFunc // cancels the running action, or nil
+	forced      int                     // running or waiting Terminate calls
+	stopped     bool                    // stop succeeded, and no start ran since
+	wasDegraded bool                    // the last monitor reported "degraded"
 }
 
 func (c code) Open(env types.Env, r types.Resource) (types.Instance, error) {
 	return &instance{env: env, agent: c.agent, path: c.path, resource: r, turn: make(chan struct{}, 1)}, nil
 }
 
-var errCut = errors.New("was cut short by a stop by force")
+var errInterrupted = errors.New("interrupted by a forced stop")
 
-// alone runs f when no other action of the resource runs. Only Terminate does not wait for others: it ends them.
-func (i *instance) alone(ctx context.Context, force bool, f func(context.Context) error) error {
+// exclusively runs f once no other action of the resource is running. With force, which only Terminate
+// uses, it cancels the other actions first.
+func (i *instance) exclusively(ctx context.Context, force bool, f func(context.Context) error) error {
 	if force {
-		i.cutOthers(1)
-		defer i.cutOthers(-1)
+		i.cancelOthers(1)
+		defer i.cancelOthers(-1)
 	}
 	select {
 	case i.turn <- struct{}{}:
@@ -60,7 +62,7 @@ func (i *instance) alone(ctx context.Context, force bool, f func(context.Context
 		i.mu.Lock()
 		i.cancel = cancel
 		if i.forced > 0 {
-			cancel(errCut)
+			cancel(errInterrupted)
 		}
 		i.mu.Unlock()
 		defer func() {
@@ -69,19 +71,21 @@ func (i *instance) alone(ctx context.Context, force bool, f func(context.Context
 			i.mu.Unlock()
 		}()
 	}
-	if ctx.Err() != nil { // a program that is started to be killed could do something before, and after a stop
+	// An agent that is started only to be killed could still act, possibly after a stop.
+	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	return f(ctx)
 }
 
-// cutOthers ends the action that runs, and those that begin before the end of the Terminate that calls it with 1 and -1.
-func (i *instance) cutOthers(n int) {
+// cancelOthers cancels the running action and any that start during a Terminate. Terminate calls it
+// with 1 on entry and -1 on return.
+func (i *instance) cancelOthers(n int) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.forced += n
 	if i.forced > 0 && i.cancel != nil {
-		i.cancel(errCut)
+		i.cancel(errInterrupted)
 	}
 }
 
@@ -91,10 +95,11 @@ func (i *instance) setStopped(stopped bool) {
 	i.stopped = stopped
 }
 
-// limit is how long an action may take: what the agent says, but for start and stop, which have what the resource gives them.
+// limit returns the timeout of an action, as suggested by the agent. Start and stop get at least
+// the resource's PendingTimeout.
 func (i *instance) limit(action string, depth int) time.Duration {
-	told, _ := i.agent.action(action, depth)
-	limit := max(told.Timeout, shortest)
+	advertised, _ := i.agent.action(action, depth)
+	limit := max(advertised.Timeout, minTimeout)
 	if action == "start" || action == "stop" {
 		limit = max(limit, i.resource.PendingTimeout)
 		if i.resource.PendingTimeout == 0 {
@@ -104,12 +109,12 @@ func (i *instance) limit(action string, depth int) time.Duration {
 	return limit
 }
 
-// Online runs start, and a monitor to see what came of it.
+// Online runs start, and then monitor to verify the result.
 func (i *instance) Online(ctx context.Context) error {
 	if why := i.agent.Refused(); why != "" {
 		return errors.New(why)
 	}
-	return i.alone(ctx, false, func(ctx context.Context) error {
+	return i.exclusively(ctx, false, func(ctx context.Context) error {
 		i.setStopped(false)
 		if err := i.remember(success); err != nil {
 			return err
@@ -128,13 +133,14 @@ func (i *instance) Online(ctx context.Context) error {
 	})
 }
 
-// How long, and how often, a resource is looked at after start: some agents return a moment before their program has written its pid.
+// How long and how often a resource is checked after start. Some agents return just before their
+// daemon has written its PID file.
 const (
 	settleTime = 10 * time.Second
 	settleStep = 200 * time.Millisecond
 )
 
-// settled runs monitors until one is successful.
+// settled repeats monitor until it succeeds or settleTime has passed.
 func (i *instance) settled(ctx context.Context) error {
 	for left := settleTime; ; left -= settleStep {
 		err := i.looksAlive(ctx)
@@ -149,13 +155,15 @@ func (i *instance) settled(ctx context.Context) error {
 	}
 }
 
-// Offline runs stop. What the agent leaves behind is killed.
+// Offline runs stop and kills any processes that the agent leaves behind.
 func (i *instance) Offline(ctx context.Context) error {
-	return i.alone(ctx, false, func(ctx context.Context) error { return i.stop(ctx, i.limit("stop", 0)) })
+	return i.exclusively(ctx, false, func(ctx context.Context) error { return i.stop(ctx, i.limit("stop", 0)) })
 }
 
-// stop takes an agent at its word that refuses to stop what it has refused to start. Unless both are for want of a program, Active must find that it
-// does not run. After a start that was successful that would be no proof: a probe may only look in the wrong place.
+// stop runs the stop action. It accepts a refusal to stop if the agent also refused the last start.
+// Active must then confirm that the resource is not running, unless both refusals were "not
+// installed". After a successful start, such a probe would prove nothing, because it may look in
+// the wrong place.
 func (i *instance) stop(ctx context.Context, limit time.Duration) error {
 	out, err := i.run(ctx, "stop", 0, 0, limit)
 	if err != nil {
@@ -172,19 +180,21 @@ func (i *instance) stop(ctx context.Context, limit time.Duration) error {
 	return nil
 }
 
-// secondStop is what the first stop of a Terminate leaves to the second: with its processes dead there is little to wait for.
+// secondStop is the time that Terminate reserves for its second stop action. By then the processes
+// are dead, so there is little to wait for.
 const secondStop = 5 * time.Second
 
-// Terminate ends whatever runs and runs stop, which an agent may do by force; once more when all processes are dead, if that fails.
+// Terminate cancels any running action and runs stop, which the agent may carry out by force. If
+// that fails, it kills all processes and runs stop again.
 func (i *instance) Terminate(ctx context.Context) error {
-	return i.alone(ctx, true, func(ctx context.Context) error {
+	return i.exclusively(ctx, true, func(ctx context.Context) error {
 		limit := i.limit("stop", 0)
 		if deadline, ok := ctx.Deadline(); ok {
 			left := time.Until(deadline)
 			limit = min(limit, left-min(left/2, secondStop))
 		}
 		stop := func(limit time.Duration) error {
-			defer types.KeepOn(ctx, i.env, "the agent stops it", limit)()
+			defer types.KeepOn(ctx, i.env, "waiting for the agent to stop the resource", limit)()
 			return i.stop(ctx, limit)
 		}
 		first := stop(limit)
@@ -195,48 +205,52 @@ func (i *instance) Terminate(ctx context.Context) error {
 			return errors.Join(first, err)
 		}
 		if err := stop(i.limit("stop", 0)); err != nil {
-			return fmt.Errorf("%w; and again with its processes dead: %w", first, err)
+			return fmt.Errorf("%w; and again after its processes were killed: %w", first, err)
 		}
 		return nil
 	})
 }
 
-// interval is what a monitor is told of how often it runs. 0 would make it a probe, to which agents answer more leniently.
-func interval(set, standard time.Duration) time.Duration {
+// interval returns the interval to pass to a monitor action. It is never 0, which would mean a
+// probe; agents answer probes more leniently.
+func interval(set, fallback time.Duration) time.Duration {
 	if set <= 0 {
-		return standard
+		return fallback
 	}
 	return max(set, time.Millisecond)
 }
 
-// depth is that of the monitor behind IsAlive. What an agent has beyond 0 is for those who ask for it: it may need parameters of its own.
+// depth returns the depth of the monitor action behind IsAlive. Depths above 0 are opt-in, because
+// they may need additional parameters.
 func (i *instance) depth() int {
 	return int(min(i.resource.Properties.Number(CheckLevel), 255))
 }
 
-func (i *instance) LooksAlive(ctx context.Context) error { return i.alone(ctx, false, i.looksAlive) }
+func (i *instance) LooksAlive(ctx context.Context) error {
+	return i.exclusively(ctx, false, i.looksAlive)
+}
 
-// looksAlive is called with the turn.
+// looksAlive requires i.turn to be held.
 func (i *instance) looksAlive(ctx context.Context) error {
 	return i.monitor(ctx, 0, interval(i.resource.LooksAlive, i.agent.Info().LooksAlive))
 }
 
 func (i *instance) IsAlive(ctx context.Context) error {
-	return i.alone(ctx, false, func(ctx context.Context) error {
+	return i.exclusively(ctx, false, func(ctx context.Context) error {
 		return i.monitor(ctx, i.depth(), interval(i.resource.IsAlive, i.agent.Info().IsAlive))
 	})
 }
 
-// monitor returns nil for a resource that runs, be it degraded, which is shown.
+// monitor returns nil if the resource is running. A degraded state only shows in the status text.
 func (i *instance) monitor(ctx context.Context, depth int, interval time.Duration) error {
 	out, err := i.run(ctx, "monitor", depth, interval, i.limit("monitor", depth))
 	if err != nil {
 		return err
 	}
 	i.mu.Lock()
-	before := i.unwell
-	i.unwell = out.code == degraded || out.code == degradedPromoted
-	now := i.unwell
+	before := i.wasDegraded
+	i.wasDegraded = out.code == degraded || out.code == degradedPromoted
+	now := i.wasDegraded
 	i.mu.Unlock()
 	switch {
 	case now:
@@ -251,11 +265,11 @@ func (i *instance) monitor(ctx context.Context, depth int, interval time.Duratio
 	return nil
 }
 
-// Active probes. An agent that cannot say is believed when its stop was successful: that is the proof that the contract of
-// agents knows.
+// Active runs a probe. An inconclusive probe counts as inactive after a successful stop, which is
+// the proof that the OCF specification defines.
 func (i *instance) Active(ctx context.Context) (bool, error) {
 	active := false
-	err := i.alone(ctx, false, func(ctx context.Context) error {
+	err := i.exclusively(ctx, false, func(ctx context.Context) error {
 		out, err := i.run(ctx, "monitor", 0, 0, i.limit("monitor", 0))
 		if err != nil {
 			return fmt.Errorf("cannot tell whether it is active: %w", err)
@@ -266,7 +280,7 @@ func (i *instance) Active(ctx context.Context) (bool, error) {
 		switch out.code {
 		case success, promoted, failedPromoted, degraded, degradedPromoted:
 			active = true
-		case notRunning, notInstalled: // without its program nothing of it runs
+		case notRunning, notInstalled: // it cannot run without its program
 		default:
 			if !stopped {
 				return fmt.Errorf("cannot tell whether it is active: %w", out.problem())
@@ -277,11 +291,11 @@ func (i *instance) Active(ctx context.Context) (bool, error) {
 	return active, err
 }
 
-// Reload brings changed properties into force while the resource is online, if the agent can; false says that they must wait for the
-// next Online.
+// Reload applies changed properties to an online resource if the agent supports that. It returns
+// false if they must wait for the next Online.
 func (i *instance) Reload(ctx context.Context, r types.Resource) (bool, error) {
 	done := false
-	err := i.alone(ctx, false, func(ctx context.Context) error {
+	err := i.exclusively(ctx, false, func(ctx context.Context) error {
 		verb := i.agent.reloadVerb(i.resource.Properties, r.Properties)
 		if verb == "" {
 			return nil
@@ -308,8 +322,8 @@ func (i *instance) setResource(r types.Resource) {
 	i.resource = r
 }
 
-// reloadVerb returns the action that brings the difference of two sets of properties into force, or "". Version 1.1 names the
-// parameters that can be reloaded; before it those that are not unique were taken for such.
+// reloadVerb returns the action that applies the difference between two sets of properties, or "".
+// OCF 1.1 marks parameters as reloadable; in earlier versions, all non-unique ones are.
 func (a Agent) reloadVerb(old, next types.Properties) string {
 	_, agent := a.action("reload-agent", 0)
 	_, legacy := a.action("reload", 0)

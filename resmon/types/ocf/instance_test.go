@@ -37,8 +37,8 @@ func TestReloadVerb(t *testing.T) {
 // What has waited for its turn does not begin while a Terminate runs.
 func TestBarred(t *testing.T) {
 	i := &instance{turn: make(chan struct{}, 1), forced: 1}
-	err := i.alone(t.Context(), false, func(context.Context) error { return nil })
-	if !errors.Is(err, errCut) {
+	err := i.exclusively(t.Context(), false, func(context.Context) error { return nil })
+	if !errors.Is(err, errInterrupted) {
 		t.Error(err)
 	}
 }

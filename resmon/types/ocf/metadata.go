@@ -1,8 +1,9 @@
-// Package ocf makes resource types of the resource agents of the Open Cluster Framework (OCF Resource Agent API 1.1), the programs
-// under /usr/lib/ocf/resource.d that Pacemaker runs too. An agent becomes the type ocf:PROVIDER:NAME; its meta-data says what its
-// private properties are.
+// Package ocf turns Open Cluster Framework resource agents (OCF Resource Agent API 1.1) into
+// resource types. These are the programs under /usr/lib/ocf/resource.d that Pacemaker also runs. An
+// agent becomes the type ocf:PROVIDER:NAME, and its meta-data defines the private properties.
 //
-// Agents are run in the scope of their resource, one action at a time. The package starts no goroutine that outlives a call.
+// Agents run in the scope of their resource, one action at a time. The package starts no goroutine
+// that outlives a call.
 package ocf
 
 import (
@@ -16,10 +17,10 @@ import (
 	"time"
 )
 
-// Agent is what the meta-data of an agent says.
+// Agent is the parsed meta-data of an agent.
 type Agent struct {
 	Provider, Name string
-	Version        string // of the agent
+	Version        string // the agent's version
 	Short, Long    string // descriptions
 	Parameters     []Parameter
 	Actions        []Action
@@ -28,28 +29,28 @@ type Agent struct {
 // Parameter is a parameter of an agent.
 type Parameter struct {
 	Name        string
-	Kind        string // "string", "integer", "boolean" or what else an agent calls it
+	Kind        string // "string", "integer", "boolean" or any other type name
 	Default     string
-	HasDefault  bool // an empty default is one too
+	HasDefault  bool // an empty default counts too
 	Required    bool
 	Unique      bool // no two resources of the type may have the same value
-	Reloadable  bool // reload-agent brings a new value into force
+	Reloadable  bool // reload-agent can apply a new value
 	Short, Long string
-	Options     []string // the only values, if any are listed
+	Options     []string // the allowed values, if any are listed
 }
 
-// Action is an action that an agent says it has.
+// Action is an action that an agent advertises.
 type Action struct {
 	Name     string
-	Depth    int // of a monitor
+	Depth    int // for monitor
 	Timeout  time.Duration
 	Interval time.Duration
 }
 
-// maxMetadata is the most that meta-data may be, in octets. The largest agent known says 60 KiB.
+// maxMetadata limits the size of meta-data in bytes. The largest known agent writes 60 KiB.
 const maxMetadata = 1 << 20
 
-// The form of the meta-data: ra-api-1.dtd, and what version 1.1 added to it.
+// The XML structure of meta-data: ra-api-1.dtd with the additions of version 1.1.
 type (
 	xmlAgent struct {
 		XMLName    xml.Name       `xml:"resource-agent"`
@@ -90,15 +91,17 @@ type (
 	}
 )
 
-// ParseMetadata reads what an agent writes on meta-data. Provider and name come from where the agent lies, not from what it says.
+// ParseMetadata parses the output of an agent's meta-data action. provider and name come from the
+// agent's path, not from that output.
 func ParseMetadata(provider, name string, text []byte) (Agent, error) {
 	a := Agent{Provider: provider, Name: name}
 	if len(text) > maxMetadata {
-		return a, fmt.Errorf("meta-data of %s: longer than %d octets", a.TypeName(), maxMetadata)
+		return a, fmt.Errorf("meta-data of %s: longer than %d bytes", a.TypeName(), maxMetadata)
 	}
 	var x xmlAgent
 	d := xml.NewDecoder(bytes.NewReader(text))
-	d.CharsetReader = func(_ string, in io.Reader) (io.Reader, error) { return in, nil } // some say an encoding and write ASCII
+	// Some declare an encoding but write ASCII.
+	d.CharsetReader = func(_ string, in io.Reader) (io.Reader, error) { return in, nil }
 	if err := d.Decode(&x); err != nil {
 		return a, fmt.Errorf("meta-data of %s: %w", a.TypeName(), err)
 	}
@@ -106,10 +109,10 @@ func ParseMetadata(provider, name string, text []byte) (Agent, error) {
 	seen := map[string]bool{}
 	for _, p := range x.Parameters {
 		if !identifier(p.Name) {
-			return a, fmt.Errorf("meta-data of %s: %q can be no parameter", a.TypeName(), p.Name)
+			return a, fmt.Errorf("meta-data of %s: invalid parameter name %q", a.TypeName(), p.Name)
 		}
 		if seen[strings.ToLower(p.Name)] {
-			continue // the first counts: properties differ in more than case
+			continue // the first wins: property names are case-insensitive
 		}
 		seen[strings.ToLower(p.Name)] = true
 		a.Parameters = append(a.Parameters, p.parameter())
@@ -128,10 +131,10 @@ func ParseMetadata(provider, name string, text []byte) (Agent, error) {
 	return a, nil
 }
 
-// errNoAgent is a program among the agents that is none, such as a helper of another.
-var errNoAgent = errors.New("this program runs nothing")
+// errNoAgent reports an executable in the agent directory that is not an agent, such as a helper.
+var errNoAgent = errors.New("not a resource agent")
 
-// TypeName is the name of the resource type.
+// TypeName returns the name of the resource type.
 func (a Agent) TypeName() string { return Prefix + a.Provider + ":" + a.Name }
 
 // Prefix begins the names of all types of this package.
@@ -172,13 +175,13 @@ func (x xmlAction) action() Action {
 	return Action{Name: strings.TrimSpace(x.Name), Depth: int(depth), Timeout: duration(x.Timeout), Interval: duration(x.Interval)}
 }
 
-// yes reads a boolean as shell agents do.
+// yes parses a boolean as shell agents do.
 func yes(s string) bool {
 	b, _ := truth(s)
 	return b
 }
 
-// truth reads a word for yes or no.
+// truth parses the common spellings of true and false.
 func truth(s string) (value, ok bool) {
 	switch strings.ToLower(strings.TrimSpace(s)) {
 	case "1", "true", "yes", "on":
@@ -189,7 +192,8 @@ func truth(s string) (value, ok bool) {
 	return false, false
 }
 
-// duration reads a time as agents write it: a number, and s, ms, us, m, min, h, hr or nothing for seconds. What cannot be read is 0.
+// duration parses a number with an optional unit: s (the default), ms, us, m, min, h or hr. It
+// returns 0 for invalid input.
 func duration(s string) time.Duration {
 	s = strings.TrimSpace(s)
 	number := strings.TrimRight(s, "abcdefghijklmnopqrstuvwxyz")
@@ -204,10 +208,10 @@ func duration(s string) time.Duration {
 	return min(time.Duration(n)*units[s[len(number):]], maxTime)
 }
 
-// maxTime bounds the times that agents give.
+// maxTime limits the durations in meta-data.
 const maxTime = 24 * time.Hour
 
-// identifier reports whether s can stand behind OCF_RESKEY_ in the name of an environment variable.
+// identifier reports whether s may follow OCF_RESKEY_ in the name of an environment variable.
 func identifier(s string) bool {
 	for _, r := range s {
 		if r != '_' && r != '-' && r != '.' && (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') {
@@ -217,14 +221,14 @@ func identifier(s string) bool {
 	return s != "" && len(s) <= 255
 }
 
-// action returns the action of a name; of a monitor, the one of that depth.
+// action returns the named action. For monitor, it selects the given depth.
 func (a Agent) action(name string, depth int) (Action, bool) {
 	for _, x := range a.Actions {
 		if x.Name == name && (name != "monitor" || x.Depth == depth) {
 			return x, true
 		}
 	}
-	for _, x := range a.Actions { // monitors of a depth that is not told of
+	for _, x := range a.Actions { // depth 0 falls back to any monitor
 		if x.Name == name && depth == 0 {
 			return x, true
 		}

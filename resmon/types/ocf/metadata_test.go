@@ -126,7 +126,7 @@ func TestParseMetadata(t *testing.T) {
 	if info.LooksAlive != 7*time.Second || info.IsAlive != time.Minute || info.PendingTimeout != 5*time.Minute {
 		t.Errorf("%v %v %v", info.LooksAlive, info.IsAlive, info.PendingTimeout)
 	}
-	if err := info.Validate(types.Properties{"level": "c"}); err == nil || !strings.Contains(err.Error(), "none of a, b") {
+	if err := info.Validate(types.Properties{"level": "c"}); err == nil || !strings.Contains(err.Error(), "not one of a, b") {
 		t.Error(err)
 	}
 	for _, bad := range []string{

@@ -8,15 +8,17 @@ import (
 	"strconv"
 )
 
-// refusals has a file for each resource whose last start was refused, with the exit code: for hosts that come later, until the machine restarts.
+// refusals holds a file with the exit code for each resource whose last start was refused. Later
+// resource hosts read it. It lasts until the next reboot.
 const refusals = "/run/clusd-ocf"
 
-// refuses tells whether an agent says by an exit code that it cannot work with what it is given, and so has done nothing.
+// refuses reports whether an exit code means that the agent cannot work with its configuration, and
+// so has done nothing.
 func refuses(code int) bool {
 	return code == badArguments || code == notInstalled || code == notConfigured
 }
 
-// remember notes how a start was refused; success: it was not, or is not known yet.
+// remember records the exit code of a refused start. The code success clears the record.
 func (i *instance) remember(code int) error {
 	file := filepath.Join(refusals, i.resource.ID)
 	if code == success {
@@ -31,9 +33,10 @@ func (i *instance) remember(code int) error {
 	return os.WriteFile(file, []byte(strconv.Itoa(code)), 0o600)
 }
 
-// refusal returns the exit code by which the last start was refused, or success.
+// refusal returns the exit code with which the last start was refused, or success.
 func (i *instance) refusal() int {
-	b, _ := os.ReadFile(filepath.Join(refusals, i.resource.ID)) // none, or one that cannot be read: what runs is not known
+	// Without a readable record, assume that the start was not refused.
+	b, _ := os.ReadFile(filepath.Join(refusals, i.resource.ID))
 	code, _ := strconv.Atoi(string(b))
 	return code
 }

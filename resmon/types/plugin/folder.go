@@ -1,5 +1,6 @@
-// Package plugin holds the resource types of third parties: programs in a folder, which speak pb/type.proto. Each resource has a
-// process of its own, in its own scope: whatever a program does, it does to its resource alone.
+// Package plugin runs third-party resource types: executables in a directory that implement
+// pb/type.proto. Each resource has its own process in its own scope, so a faulty plugin affects
+// only that resource.
 package plugin
 
 import (
@@ -24,17 +25,18 @@ import (
 	"clusd/resmon/types"
 )
 
-// Protocol is the version of pb/type.proto that this package speaks.
+// Protocol is the version of pb/type.proto that this package implements.
 const Protocol = 1
 
-// How long a program may take to describe itself or to check properties, and how much it may say.
+// Limits on the run time and the output of describe and validate.
 const (
-	briefly  = 10 * time.Second
-	saysMost = 1 << 20
+	commandTimeout = 10 * time.Second
+	maxOutputBytes = 1 << 20
 )
 
-// failureCounts is how long a program that could not describe itself is not asked again: less than the minute after which a node looks anew.
-const failureCounts = 50 * time.Second
+// describeRetryAfter is how long a failed describe is cached. It is less than the minute between a
+// node's scans for types.
+const describeRetryAfter = 50 * time.Second
 
 // folder is a types.Family.
 type folder struct {
@@ -44,25 +46,25 @@ type folder struct {
 	known map[string]entry
 }
 
-// entry is what is known of a file as it was at a time.
+// entry is the cached result for one version of a file.
 type entry struct {
 	size int64
 	time time.Time
 	kind types.Kind
 	err  error
-	till time.Time // when err no longer counts
+	till time.Time // when err expires
 }
 
-// Folder makes the family of the programs in a folder. What List hears from them is left in cache, a folder of this program's own, made if it is
-// not there, for the Find of other processes.
+// Folder returns the family of the plugins in dir. List saves their descriptions in the directory
+// cache, which it creates if needed, so that Find in other processes can use them.
 func Folder(dir, cache string) types.Family {
 	return &folder{dir: dir, cache: cache, known: map[string]entry{}}
 }
 
-// Find returns a type by its name. What is wrong with programs that cannot be used is told by List.
+// Find returns the type with the given name. Only List reports why a plugin is unusable.
 func (f *folder) Find(name string) (types.Kind, error) {
 	named := func(k types.Kind) bool { return strings.EqualFold(k.Name, name) }
-	kinds := f.heard()
+	kinds := f.cachedKinds()
 	if !slices.ContainsFunc(kinds, named) {
 		kinds, _ = f.List(context.Background())
 	}
@@ -93,9 +95,10 @@ func (f *folder) executables() (list []executable, err error) {
 	return list, err
 }
 
-// heard are the types that the cache has. So a host runs no program but that of its resource: another may hang.
-func (f *folder) heard() (kinds []types.Kind) {
-	files, _ := f.executables() // List tells what is wrong
+// cachedKinds returns the types in the cache. This lets a host avoid running unrelated plugins,
+// which may hang.
+func (f *folder) cachedKinds() (kinds []types.Kind) {
+	files, _ := f.executables() // List reports errors
 	for _, x := range files {
 		text, err := os.ReadFile(f.cached(x))
 		if err != nil || x.safe() != nil {
@@ -108,13 +111,13 @@ func (f *folder) heard() (kinds []types.Kind) {
 	return kinds
 }
 
-// cached is the file for what a version of a program says of itself.
+// cached returns the cache file for the description of this version of a plugin.
 func (f *folder) cached(x executable) string {
 	version := fmt.Appendf(nil, "%d %d %s", x.Size(), x.ModTime().UnixNano(), x.path)
 	return filepath.Join(f.cache, fmt.Sprintf("%x.json", sha256.Sum256(version)))
 }
 
-// List describes all programs. Those that have not changed are not run again.
+// List describes all plugins. It does not run unchanged ones again.
 func (f *folder) List(ctx context.Context) ([]types.Kind, error) {
 	files, err := f.executables()
 	if err != nil {
@@ -142,36 +145,37 @@ func (f *folder) List(ctx context.Context) ([]types.Kind, error) {
 	return list, errors.Join(errs...)
 }
 
-// look returns what is known of a program, and asks it if that is nothing. f.mu is held.
+// look returns the entry for a plugin, running describe unless a result is cached. f.mu is held.
 func (f *folder) look(ctx context.Context, x executable) entry {
-	if err := x.safe(); err != nil { // which may change while the file does not
+	if err := x.safe(); err != nil { // permissions can change without the file's content
 		return entry{err: err}
 	}
 	old, ok := f.known[x.path]
 	if ok && old.size == x.Size() && old.time.Equal(x.ModTime()) && (old.err == nil || time.Now().Before(old.till)) {
 		return old
 	}
-	e := entry{size: x.Size(), time: x.ModTime(), till: time.Now().Add(failureCounts)}
+	e := entry{size: x.Size(), time: x.ModTime(), till: time.Now().Add(describeRetryAfter)}
 	var text []byte
 	if e.kind, text, e.err = describe(ctx, x); e.err == nil {
 		_ = os.MkdirAll(f.cache, 0o700)
-		_ = os.WriteFile(f.cached(x), text, 0o600) // where that fails, or is not done yet, others ask the program
-	} else if ctx.Err() != nil { // it had no time
+		// Without this file, other processes run describe.
+		_ = os.WriteFile(f.cached(x), text, 0o600)
+	} else if ctx.Err() != nil { // cancelled, so do not cache the error
 		e.till = time.Time{}
 	}
 	return e
 }
 
-// safe refuses a program that is not root's alone.
+// safe rejects an executable that users other than root can modify.
 func (x executable) safe() error {
 	owner, ok := x.Sys().(*syscall.Stat_t)
 	if x.Mode()&0o022 != 0 || !ok || int(owner.Uid) != os.Geteuid() && owner.Uid != 0 {
-		return errors.New("others than root can write to it: it is not run")
+		return errors.New("not run, because users other than root can write to it")
 	}
 	return nil
 }
 
-// describe runs a program for what it says of itself, which is also returned as it is.
+// describe runs a plugin's describe command, and returns the parsed type and the raw output.
 func describe(ctx context.Context, x executable) (k types.Kind, text []byte, err error) {
 	if err = x.safe(); err != nil {
 		return k, nil, err
@@ -186,12 +190,12 @@ func describe(ctx context.Context, x executable) (k types.Kind, text []byte, err
 func parse(file string, text []byte) (types.Kind, error) {
 	d := &pb.Description{}
 	if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(text, d); err != nil {
-		return types.Kind{}, fmt.Errorf("what it describes cannot be read: %w", err)
+		return types.Kind{}, fmt.Errorf("invalid output from describe: %w", err)
 	}
 	return kindOf(file, d)
 }
 
-// kindOf makes a type of a description.
+// kindOf builds a type from its description.
 func kindOf(file string, d *pb.Description) (types.Kind, error) {
 	if !slices.Contains(d.GetProtocol(), Protocol) {
 		return types.Kind{}, fmt.Errorf("it speaks versions %v of the protocol, this clusd speaks %d", d.GetProtocol(), Protocol)
@@ -199,9 +203,9 @@ func kindOf(file string, d *pb.Description) (types.Kind, error) {
 	if name := d.GetName(); name == "" || len(name) > 255 || strings.ContainsAny(name, "\\\x00\n") {
 		return types.Kind{}, fmt.Errorf("%q cannot be the name of a type", name)
 	}
-	ms := func(n int64, standard time.Duration) time.Duration {
+	ms := func(n int64, fallback time.Duration) time.Duration {
 		if n <= 0 {
-			return standard
+			return fallback
 		}
 		return time.Duration(n) * time.Millisecond
 	}
@@ -231,7 +235,7 @@ func kindOf(file string, d *pb.Description) (types.Kind, error) {
 func propertyOf(p *pb.TypeProperty) (types.Property, error) {
 	q := types.Property{Name: p.GetName(), Min: p.GetMin(), Max: p.GetMax(), Required: p.GetRequired(), ReadOnly: p.GetReadOnly()}
 	if q.Name == "" || len(q.Name) > 255 || strings.ContainsAny(q.Name, "\\\x00\n") {
-		return q, errors.New("has no name that can be one")
+		return q, errors.New("invalid name")
 	}
 	for f := types.Binary; f <= types.Long; f++ {
 		if f.String() == p.GetFormat() {
@@ -239,7 +243,7 @@ func propertyOf(p *pb.TypeProperty) (types.Property, error) {
 		}
 	}
 	if q.Format == 0 {
-		return q, fmt.Errorf("no format is called %q", p.GetFormat())
+		return q, fmt.Errorf("unknown format %q", p.GetFormat())
 	}
 	if q.Format == types.DWORD && q.Max == 0 {
 		q.Max = ^uint32(0)
@@ -256,7 +260,7 @@ func propertyOf(p *pb.TypeProperty) (types.Property, error) {
 	return q, types.Info{Name: "type", Properties: []types.Property{q}}.Validate(types.Properties{q.Name: q.Default})
 }
 
-// validate has the program judge properties.
+// validate runs a plugin's validate command.
 func validate(file, name string, p types.Properties) error {
 	in, err := protojson.Marshal(pb.FromResource(types.Resource{Type: name, Properties: p}))
 	if err != nil {
@@ -264,7 +268,7 @@ func validate(file, name string, p types.Properties) error {
 	}
 	out, err := run(context.Background(), file, "validate", in)
 	if err != nil {
-		return fmt.Errorf("%s cannot judge the properties: %w", file, err)
+		return fmt.Errorf("%s failed to validate the properties: %w", file, err)
 	}
 	if text := strings.TrimSpace(string(out)); text != "" {
 		return errors.New(text[:min(len(text), 1024)])
@@ -272,37 +276,37 @@ func validate(file, name string, p types.Properties) error {
 	return nil
 }
 
-// run runs a program for a moment.
+// run runs a short plugin command and returns its output.
 func run(ctx context.Context, file, verb string, in []byte) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, briefly)
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, file, verb)
 	cmd.Dir, cmd.Env, cmd.Stdin = "/", []string{"PATH=" + os.Getenv("PATH"), "LC_ALL=C"}, bytes.NewReader(in)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	cmd.WaitDelay = time.Second // what it has started may hold the pipes
+	cmd.WaitDelay = time.Second // its children may hold the pipes open
 	var out, problems bounded
 	cmd.Stdout, cmd.Stderr = &out, &problems
 	err := cmd.Run()
 	switch {
 	case ctx.Err() != nil:
-		return nil, fmt.Errorf("%s did not end within %v", verb, briefly)
+		return nil, fmt.Errorf("%s did not end within %v", verb, commandTimeout)
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w: %s", verb, err, strings.TrimSpace(string(problems.b[:min(len(problems.b), 512)])))
 	case out.over:
-		return nil, fmt.Errorf("%s: says more than %d octets", verb, saysMost)
+		return nil, fmt.Errorf("%s: output exceeds %d bytes", verb, maxOutputBytes)
 	}
 	return out.b, nil
 }
 
-// bounded keeps the beginning of what is written.
+// bounded keeps the first maxOutputBytes bytes written to it.
 type bounded struct {
 	b    []byte
 	over bool
 }
 
 func (w *bounded) Write(b []byte) (int, error) {
-	n := min(len(b), saysMost-len(w.b))
+	n := min(len(b), maxOutputBytes-len(w.b))
 	w.b, w.over = append(w.b, b[:n]...), w.over || n < len(b)
 	return len(b), nil
 }

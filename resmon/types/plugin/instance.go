@@ -15,12 +15,12 @@ import (
 	"clusd/resmon/types"
 )
 
-// code is the code of a type: a file.
+// code implements a type by running its executable.
 type code struct {
 	file        string
 	info        types.Info
 	typeControl bool
-	defaults    types.Properties // that the program declares
+	defaults    types.Properties // declared by the plugin
 }
 
 func (c *code) Open(env types.Env, r types.Resource) (types.Instance, error) {
@@ -43,11 +43,12 @@ func (c *code) complete(p types.Properties) types.Properties {
 // leftToDefault is ERROR_INVALID_FUNCTION.
 const leftToDefault = 1
 
-// TypeControl carries out an upgrade, and asks a process that has no resource for the rest.
+// TypeControl handles the upgrade control code itself. It passes other codes to a plugin process
+// that has no resource.
 func (c *code) TypeControl(ctx context.Context, control uint32, in []byte) ([]byte, uint32) {
 	switch {
 	case control == upgradeDLL:
-		file, _ := types.WideText(in) // one that names none is refused
+		file, _ := types.WideText(in) // upgrade rejects an empty path
 		return nil, c.upgrade(ctx, file)
 	case !c.typeControl:
 		return nil, leftToDefault
@@ -82,27 +83,28 @@ func (p *program) control(ctx context.Context, in *pb.ControlRequest) ([]byte, u
 	return a.GetOut(), a.GetCode()
 }
 
-// instance is one resource. Its program runs while it is online, and while a call needs it.
+// instance is one resource. Its plugin process runs while the resource is online or a call needs
+// it.
 type instance struct {
 	*code
 	env      types.Env
 	resource types.Resource
 
-	starts sync.Mutex // held while a program is started, and while one that nothing needs is killed
+	starts sync.Mutex // held while starting a process or killing an idle one
 
 	mu      sync.Mutex // guards what follows
-	program *program   // the latest; nil before the first, and when it was killed here
-	users   int        // calls that need it
+	program *program   // the latest process; nil before the first start and after kill
+	users   int        // calls in progress
 	online  bool
-	quiet   *time.Timer // of the latest Terminate, or nil: see whileHeard
+	quiet   *time.Timer // timer of the latest Terminate, or nil; see whileProgressing
 }
 
-var errSilent = errors.New("the type's program did not answer in time")
+var errNoAnswer = errors.New("the type's program did not answer in time")
 
-// use has f called with a running program, started if there is none. Its context ends before the caller's deadline, at which the host is killed,
-// and all resources in it with it.
+// use calls f with a running plugin process, starting one if needed. The context of f ends before
+// the caller's deadline, because at that deadline the host is killed with all its resources.
 func (i *instance) use(ctx context.Context, f func(context.Context, *program) error) error {
-	ctx, cancel := types.Sooner(ctx, errSilent)
+	ctx, cancel := types.Sooner(ctx, errNoAnswer)
 	defer cancel()
 	i.mu.Lock()
 	i.users++
@@ -131,7 +133,7 @@ func (i *instance) running(ctx context.Context) (*program, error) {
 	if pending <= 0 {
 		pending = types.DefaultPendingTimeout
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, min(serveTimeout, pending/2), errMute)
+	ctx, cancel := context.WithTimeoutCause(ctx, min(serveTimeout, pending/2), errSlowStart)
 	defer cancel()
 	p, err := startProgram(ctx, i.file, i.env.Environ(), func(c types.Command, exited func(error)) error {
 		_, err := i.env.Scope().Start(c, exited)
@@ -159,19 +161,19 @@ func (i *instance) running(ctx context.Context) (*program, error) {
 	return p, nil
 }
 
-// await takes the end of a process, which is a failure of a resource that is online.
+// await waits for the process to exit, which fails the resource if it is online.
 func (i *instance) await(p *program) {
 	<-p.ended
 	i.mu.Lock()
 	failed := i.program == p && i.online
 	i.mu.Unlock()
-	_ = p.conn.Close() // nobody is there any more
+	_ = p.conn.Close() // the peer is gone
 	if failed {
 		i.env.Failed(p.ending().Error())
 	}
 }
 
-// release ends the program when nothing needs it.
+// release kills the plugin process if it is idle.
 func (i *instance) release() {
 	i.mu.Lock()
 	i.users--
@@ -179,13 +181,13 @@ func (i *instance) release() {
 	if !i.idle() {
 		return
 	}
-	i.starts.Lock() // a program that is started from now on must not be killed with this one
+	i.starts.Lock() // a newly started process must not be killed with this one
 	defer i.starts.Unlock()
 	if i.idle() {
-		// What is in the scope of a resource that is not online is the program, and what it should not have left.
-		ctx, cancel := context.WithTimeout(context.Background(), briefly)
+		// The scope of an offline resource holds only the plugin process and its leftovers.
+		ctx, cancel := context.WithTimeout(context.Background(), commandTimeout)
 		defer cancel()
-		_ = i.kill(ctx) // the proof that follows looks again
+		_ = i.kill(ctx) // the proof of the stop checks again
 	}
 }
 
@@ -195,7 +197,8 @@ func (i *instance) idle() bool {
 	return i.users == 0 && !i.online
 }
 
-// kill ends all that runs in the scope. The next call starts a program anew, even if it comes before the end of this one is known.
+// kill kills all processes in the scope. The next call starts a new plugin process, even if the
+// exit of the old one has not been seen yet.
 func (i *instance) kill(ctx context.Context) error {
 	i.mu.Lock()
 	i.program = nil
@@ -248,20 +251,22 @@ func (i *instance) Offline(ctx context.Context) error {
 	return i.kill(ctx)
 }
 
-// silence is how long Terminate may tell nothing before its program counts as hung: less than what has the node fenced.
+// silence is how long Terminate may go without reporting progress before the plugin counts as hung.
+// It is shorter than the time after which the node is fenced.
 var silence = 20 * time.Second
 
-// Terminate asks the program that runs, which is there at once. In the place of one that hangs a new one does it.
+// Terminate uses the running plugin process, which needs no start-up time. If that process hangs, a
+// new one takes over.
 func (i *instance) Terminate(ctx context.Context) error {
 	i.set(false)
 	var err error
 	if !i.info.Contained {
-		heard, end := i.whileHeard(ctx)
-		_, err = i.call(heard, pb.TypeCall_TERMINATE)
-		hangs := heard.Err() != nil && ctx.Err() == nil
+		progressing, end := i.whileProgressing(ctx)
+		_, err = i.call(progressing, pb.TypeCall_TERMINATE)
+		hangs := progressing.Err() != nil && ctx.Err() == nil
 		end()
 		if hangs {
-			i.env.Progress("the type's program hangs, and another one stops it")
+			i.env.Progress("the type's program hangs; stopping the resource with a new process")
 			if err = i.kill(ctx); err == nil {
 				_, err = i.call(ctx, pb.TypeCall_TERMINATE)
 			}
@@ -270,17 +275,18 @@ func (i *instance) Terminate(ctx context.Context) error {
 	return errors.Join(err, i.kill(ctx))
 }
 
-// whileHeard returns a context that ends when the program has told of no progress for silence.
-func (i *instance) whileHeard(ctx context.Context) (heard context.Context, end func()) {
-	heard, cancel := context.WithCancel(ctx)
+// whileProgressing returns a context that ends once the plugin has reported no progress for the
+// duration of silence.
+func (i *instance) whileProgressing(ctx context.Context) (progressing context.Context, end func()) {
+	progressing, cancel := context.WithCancel(ctx)
 	timer := time.AfterFunc(silence, cancel)
 	i.mu.Lock()
 	i.quiet = timer
 	i.mu.Unlock()
-	return heard, func() { timer.Stop(); cancel() }
+	return progressing, func() { timer.Stop(); cancel() }
 }
 
-// listener hears what a program tells.
+// listener passes on a plugin's events, and resets the silence timer on progress.
 type listener struct {
 	types.Env
 	of *instance
@@ -301,7 +307,7 @@ func (i *instance) LooksAlive(ctx context.Context) error {
 
 func (i *instance) IsAlive(ctx context.Context) error { return i.poll(ctx, pb.TypeCall_IS_ALIVE) }
 
-// poll asks the process that has brought the resource online, and no other.
+// poll calls the process that brought the resource online. It never starts a new one.
 func (i *instance) poll(ctx context.Context, entry pb.TypeCall_Entry) error {
 	p := i.latest()
 	if p == nil {
@@ -322,18 +328,18 @@ func (i *instance) Active(ctx context.Context) (bool, error) {
 	return i.call(ctx, pb.TypeCall_ACTIVE)
 }
 
-// Close has nothing to do with a program that does not run.
+// Close does nothing unless the plugin process is running.
 func (i *instance) Close() error {
 	if !i.latest().runs() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), briefly)
+	ctx, cancel := context.WithTimeout(context.Background(), commandTimeout)
 	defer cancel()
 	_, err := i.call(ctx, pb.TypeCall_CLOSE)
 	return err
 }
 
-// Control asks the program.
+// Control passes a control code to the plugin.
 func (i *instance) Control(ctx context.Context, control uint32, in []byte) (out []byte, status uint32) {
 	status = leftToDefault
 	err := i.use(ctx, func(ctx context.Context, p *program) error {

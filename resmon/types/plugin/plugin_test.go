@@ -209,7 +209,7 @@ func TestFolder(t *testing.T) {
 		"newer":    {describes(`{"protocol":[7],"name":"Newer"}`), 0o755, "[7]"},
 		"loose":    {describes(`{"protocol":[1],"name":"Loose"}`), 0o777, "write"},
 		"nameless": {describes(`{"protocol":[1]}`), 0o755, "name"},
-		"garbage":  {"echo }", 0o755, "cannot be read"},
+		"garbage":  {"echo }", 0o755, "invalid output"},
 		"fails":    {"echo no library >&2; exit 3", 0o755, "no library"},
 		"format":   {describes(`{"protocol":[1],"name":"F","properties":[{"name":"N","format":"FLOAT"}]}`), 0o755, "FLOAT"},
 		"hgood":    {describes(`{"protocol":[1],"name":"GOOD"}`), 0o755, "already"},

@@ -21,17 +21,17 @@ import (
 
 // program is a running process of a type.
 type program struct {
-	dir    string // of its socket
+	dir    string // holds the socket
 	conn   *grpc.ClientConn
 	client pb.ResourceTypeClient
 	ended  chan struct{} // closed when the process has ended
 
 	mu   sync.Mutex // guards what follows
 	how  error
-	last string // line of its output
+	last string // last line of output
 }
 
-// start is how the process of a program is started: in a scope, or without one.
+// start is a function that starts a plugin process, inside or outside a scope.
 type start func(c types.Command, exited func(error)) error
 
 // startProgram starts a process and returns when it answers.
@@ -53,11 +53,11 @@ func startProgram(ctx context.Context, file string, environ []string, begin star
 		close(p.ended)
 	})
 	if err != nil {
-		_ = os.RemoveAll(dir) // nothing is in it
+		_ = os.RemoveAll(dir) // it is empty
 		return nil, err
 	}
 	raw, err := p.dial(ctx, socket)
-	_ = os.RemoveAll(dir) // nobody else is to connect
+	_ = os.RemoveAll(dir) // no other client may connect
 	if err != nil {
 		return nil, err
 	}
@@ -97,14 +97,16 @@ func (p *program) dial(ctx context.Context, socket string) (net.Conn, error) {
 	}
 }
 
-// unfit is the error of a program that cannot serve a resource here: the node may lack what it needs.
+// unfit marks the error of a plugin that cannot serve a resource here. Another node may have what
+// it needs.
 func unfit(err error) error { return &types.Failure{Retry: types.RetryElsewhere, Err: err} }
 
-// serveTimeout is how long a program may take until it serves, and has taken its resource; half of PendingTimeout, if that is less: then there is
-// time left to say that the node cannot run it.
+// serveTimeout limits the time for a plugin to start serving and open its resource. Half of
+// PendingTimeout applies if that is shorter, which leaves time to report that this node cannot run
+// it.
 var serveTimeout = time.Minute
 
-var errMute = unfit(errors.New("it takes too long to begin"))
+var errSlowStart = unfit(errors.New("timed out during start-up"))
 
 func (p *program) output(line string) {
 	if line = strings.TrimSpace(line); line != "" {
@@ -114,7 +116,7 @@ func (p *program) output(line string) {
 	}
 }
 
-// runs reports whether the process is there and has not ended. p may be nil.
+// runs reports whether the process is running. p may be nil.
 func (p *program) runs() bool {
 	if p == nil {
 		return false
@@ -127,7 +129,7 @@ func (p *program) runs() bool {
 	}
 }
 
-// ending says how the process has ended.
+// ending returns an error that describes how the process exited.
 func (p *program) ending() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -141,7 +143,7 @@ func (p *program) ending() error {
 	return fmt.Errorf("the type's program %s", text)
 }
 
-// fault makes of a failed call what can be shown.
+// fault turns the error of a failed call into one that explains the cause.
 func (p *program) fault(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -149,9 +151,9 @@ func (p *program) fault(ctx context.Context, err error) error {
 	select {
 	case <-p.ended:
 		return p.ending()
-	case <-ctx.Done(): // whose timer is another one than that of the call
+	case <-ctx.Done(): // the call has its own deadline timer
 		return context.Cause(ctx)
-	case <-time.After(time.Second): // its connection ends first
+	case <-time.After(time.Second): // the connection closes before the exit is seen
 		return err
 	}
 }
@@ -168,12 +170,12 @@ func (p *program) call(ctx context.Context, entry pb.TypeCall_Entry, in []byte) 
 	return r, nil
 }
 
-// events passes on what the process tells, until it has ended.
+// events forwards the plugin's events until its process exits.
 func (p *program) events(stream grpc.ServerStreamingClient[pb.TypeEvent], env types.Env) {
 	for {
 		e, err := stream.Recv()
 		if err != nil {
-			return // the end of the process is met elsewhere
+			return // await handles the exit
 		}
 		switch e.GetWhat() {
 		case pb.TypeEvent_PROGRESS:
@@ -191,7 +193,7 @@ func (p *program) events(stream grpc.ServerStreamingClient[pb.TypeEvent], env ty
 			if err := env.Register(e.GetKind(), e.GetValue()); err != nil {
 				reply.Error = err.Error()
 			}
-			_, _ = p.client.Reply(stream.Context(), reply) // a process that is dead needs none
+			_, _ = p.client.Reply(stream.Context(), reply) // a dead process needs no reply
 		case pb.TypeEvent_WHAT_UNKNOWN:
 		}
 	}

@@ -1,5 +1,6 @@
-// Package typetest lets the tests of a family of resource types run real resources: a monitor with its guardian and hosts, in network
-// and mount namespaces of the test's own, and a look at what is left afterwards. It is imported by tests only.
+// Package typetest lets the tests of a family of resource types run real resources. It starts a
+// monitor with its guardian and hosts in private network and mount namespaces, and checks for
+// leftovers afterwards. Only tests import it.
 package typetest
 
 import (
@@ -27,14 +28,15 @@ import (
 	"clusd/resmon/types"
 )
 
-// Patience bounds every wait: nothing that works takes so long, on however busy a machine.
+// Patience is the timeout of every wait. It is long enough for a very busy machine.
 const Patience = 120 * time.Second
 
 // inside is set in the process that runs the tests in namespaces.
 const inside = "CLUSD_TYPETEST_INSIDE"
 
-// Main is what TestMain calls. The program is a guardian or a resource host when its first argument says so; otherwise it runs itself
-// again in a network and a mount namespace with an empty /run, and the tests there.
+// Main is called by TestMain. If the first argument says so, the test binary acts as a guardian or
+// a resource host. Otherwise it re-executes itself in new network and mount namespaces with an
+// empty /run, and runs the tests there.
 func Main(m *testing.M, registry func() (*types.Registry, error)) {
 	mode := ""
 	if len(os.Args) > 1 {
@@ -43,16 +45,16 @@ func Main(m *testing.M, registry func() (*types.Registry, error)) {
 	var err error
 	switch {
 	case mode == "guardian":
-		err = guard.Run(guard.Options{Reporter: func(string) (guard.Reporter, error) { return deaf{}, nil }, Reboot: func() {}})
+		err = guard.Run(guard.Options{Reporter: func(string) (guard.Reporter, error) { return nopReporter{}, nil }, Reboot: func() {}})
 	case mode == "resource-host":
 		var r *types.Registry
 		if r, err = registry(); err == nil {
 			err = host.Run(r)
 		}
 	case os.Getenv(inside) == "":
-		os.Exit(again())
+		os.Exit(reexec())
 	default:
-		if err = furnish(); err == nil {
+		if err = setUpNamespaces(); err == nil {
 			os.Exit(m.Run())
 		}
 	}
@@ -63,14 +65,14 @@ func Main(m *testing.M, registry func() (*types.Registry, error)) {
 	os.Exit(0)
 }
 
-// deaf is a guard.Reporter for a node that has no others.
-type deaf struct{}
+// nopReporter is a guard.Reporter for a single-node cluster.
+type nopReporter struct{}
 
-func (deaf) ServerDead(context.Context, uint64) error { return nil }
-func (deaf) Stopped(context.Context, uint64) error    { return nil }
+func (nopReporter) ServerDead(context.Context, uint64) error { return nil }
+func (nopReporter) Stopped(context.Context, uint64) error    { return nil }
 
-// again runs this program in namespaces and returns its exit status.
-func again() int {
+// reexec re-executes this binary in new namespaces and returns its exit status.
+func reexec() int {
 	cmd := exec.Command("/proc/self/exe", os.Args[1:]...)
 	cmd.Args[0] = os.Args[0]
 	cmd.Env = append(os.Environ(), inside+"=1")
@@ -80,7 +82,7 @@ func again() int {
 		fmt.Fprintln(os.Stderr, "run the tests in namespaces, which needs root:", err)
 		return 1
 	}
-	signals := make(chan os.Signal, 4) // go test asks for stacks by SIGQUIT
+	signals := make(chan os.Signal, 4) // go test requests stack dumps with SIGQUIT
 	signal.Notify(signals, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGINT)
 	go func() {
 		for s := range signals {
@@ -99,8 +101,8 @@ func again() int {
 	return 0
 }
 
-// furnish makes the namespaces a place to run programs in.
-func furnish() error {
+// setUpNamespaces sets up the mounts and the loopback interface of the new namespaces.
+func setUpNamespaces() error {
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		return fmt.Errorf("keep mounts private: %w", err)
 	}
@@ -110,7 +112,7 @@ func furnish() error {
 	if err := errors.Join(os.MkdirAll("/run/lock", 0o777), unix.Sethostname([]byte("test"))); err != nil {
 		return err
 	}
-	// What the kernel shows of network interfaces is that of the namespace in which sysfs was mounted.
+	// sysfs shows the network interfaces of the namespace in which it was mounted.
 	const fresh = "/run/.sys"
 	if err := os.Mkdir(fresh, 0o755); err != nil {
 		return err
@@ -130,7 +132,7 @@ func furnish() error {
 	return netlink.LinkSetUp(lo)
 }
 
-// Node is a monitor and what it has told.
+// Node is a monitor and the events that it has sent.
 type Node struct {
 	*resmon.Monitor
 	T   *testing.T
@@ -140,7 +142,7 @@ type Node struct {
 	number uint64
 }
 
-// Start starts a monitor that has a long lease, and checks at the end of the test that nothing is left.
+// Start starts a monitor with a long lease, and checks for leftovers when the test ends.
 func Start(t *testing.T, registry *types.Registry) *Node {
 	t.Helper()
 	dir, err := os.MkdirTemp("/tmp", "clusd-type-") //nolint:usetesting // t.TempDir is too long for a socket
@@ -178,7 +180,7 @@ func Start(t *testing.T, registry *types.Registry) *Node {
 	return n
 }
 
-// leftovers describes the mounts, addresses and busy loop devices that there are.
+// leftovers lists the current mounts, addresses and busy loop devices.
 func leftovers(t *testing.T) []string {
 	t.Helper()
 	b, err := os.ReadFile("/proc/self/mountinfo")
@@ -208,7 +210,8 @@ func leftovers(t *testing.T) []string {
 	return all
 }
 
-// scopesOf describes the control group of a node's scopes, which was not there before it, the processes in them, and its own.
+// scopesOf lists the root cgroup of a node's scopes, the processes in the scopes, and the node's
+// own processes.
 func scopesOf(dir string) []string {
 	var root scope.Root
 	mark := dir
@@ -251,7 +254,7 @@ func (n *Node) Do(k resmon.Kind, r types.Resource) uint64 {
 	return n.number
 }
 
-// Wait returns the first event that fits, and keeps the others for later waits.
+// Wait returns the first matching event, and keeps the others for later calls.
 func (n *Node) Wait(what string, fits func(resmon.Event) bool) resmon.Event {
 	n.T.Helper()
 	for i, e := range n.seen {
@@ -286,7 +289,7 @@ func (n *Node) End(k resmon.Kind, r types.Resource) resmon.Event {
 	})
 }
 
-// Run issues a command and returns the event that ends it, which must be of a kind.
+// Run issues a command and returns the event that ends it, which must be of kind want.
 func (n *Node) Run(k resmon.Kind, r types.Resource, want resmon.EventKind) resmon.Event {
 	n.T.Helper()
 	e := n.End(k, r)
@@ -296,7 +299,7 @@ func (n *Node) Run(k resmon.Kind, r types.Resource, want resmon.EventKind) resmo
 	return e
 }
 
-// Failure waits for the failure of an online resource, which must have been proved stopped since.
+// Failure waits for an online resource to fail, and checks that it was proved stopped.
 func (n *Node) Failure(r types.Resource) resmon.Event {
 	n.T.Helper()
 	e := n.Wait("the failure of "+r.Name, func(e resmon.Event) bool { return e.Kind == resmon.Failed && e.Resource == r.ID })

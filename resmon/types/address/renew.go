@@ -11,23 +11,23 @@ import (
 	"clusd/resmon/types"
 )
 
-// tenant keeps the lease of an address that a DHCP server has given away, until stop.
-type tenant struct {
+// dhcpRenewer renews a DHCP lease until stop is called.
+type dhcpRenewer struct {
 	client *dhcpClient
 	env    types.Env
 	end    context.CancelFunc
 	wg     sync.WaitGroup
 
-	mu    sync.Mutex // held while the server is asked; guards lease
+	mu    sync.Mutex // guards lease; held during requests
 	lease *lease
 }
 
-// rent gets an address for a resource, and keeps it.
-func rent(ctx context.Context, l *link, r types.Resource, env types.Env) (*tenant, error) {
+// acquireLease gets a DHCP lease for a resource and starts renewing it.
+func acquireLease(ctx context.Context, l *link, r types.Resource, env types.Env) (*dhcpRenewer, error) {
 	if l.mac == nil {
 		return nil, fmt.Errorf("property EnableDhcp: interface %s of this node has no Ethernet", l.name)
 	}
-	t := &tenant{client: &dhcpClient{link: l, id: clientID(r.ID)}, env: env}
+	t := &dhcpRenewer{client: &dhcpClient{link: l, id: clientID(r.ID)}, env: env}
 	var err error
 	if t.lease, err = t.client.obtain(ctx, preferred(r.Properties)); err != nil {
 		return nil, fmt.Errorf("property EnableDhcp: %w", err)
@@ -39,8 +39,8 @@ func rent(ctx context.Context, l *link, r types.Resource, env types.Env) (*tenan
 	return t, nil
 }
 
-// show tells clients of the lease; the mutex is held, or nobody else has the tenant yet.
-func (t *tenant) show() {
+// show publishes the lease to clients. t.mu is held, or t is not shared yet.
+func (t *dhcpRenewer) show() {
 	l := t.lease
 	t.env.Publish(types.Properties{
 		"DhcpAddress": l.prefix.Addr().String(), "DhcpServer": l.server.String(),
@@ -49,8 +49,8 @@ func (t *tenant) show() {
 	})
 }
 
-// run renews the lease when half of what is left of it is over (RFC 2131 4.4.5).
-func (t *tenant) run(ctx context.Context) {
+// run renews the lease when half of its remaining time has passed (RFC 2131 4.4.5).
+func (t *dhcpRenewer) run(ctx context.Context) {
 	for {
 		t.mu.Lock()
 		addr, expires := t.lease.prefix.Addr(), t.lease.expires()
@@ -62,18 +62,19 @@ func (t *tenant) run(ctx context.Context) {
 			return
 		case <-timer.C:
 		}
-		until := max(time.Until(expires), dhcpWait) // also on a machine that has slept
+		// At least one attempt, even after a machine suspend.
+		until := max(time.Until(expires), dhcpWait)
 		asking, enough := context.WithTimeoutCause(ctx, until, errNoDHCP)
 		err := t.renew(asking)
 		enough()
 		if err != nil && ctx.Err() == nil && (errors.Is(err, errRefused) || !time.Now().Before(expires)) {
-			t.env.Failed(fmt.Sprintf("the lease of %s is over: %s", addr, err))
+			t.env.Failed(fmt.Sprintf("the DHCP lease of %s has ended: %s", addr, err))
 			return
 		}
 	}
 }
 
-func (t *tenant) renew(ctx context.Context) error {
+func (t *dhcpRenewer) renew(ctx context.Context) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	l, err := t.client.renew(ctx, t.lease)
@@ -85,7 +86,7 @@ func (t *tenant) renew(ctx context.Context) error {
 	return nil
 }
 
-func (t *tenant) stop() {
+func (t *dhcpRenewer) stop() {
 	t.end()
 	t.wg.Wait()
 }

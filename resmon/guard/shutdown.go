@@ -11,29 +11,31 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// To unmount a file system is to write what is in memory for it. When the lease is over, another node may have mounted it by then. So it is cut off
-// before, as if the machine had lost power: what was synced is there, and the next mount repairs the rest from the journal.
+// Unmounting a file system writes its dirty data, but once the lease has expired another node may
+// have mounted it. So the guardian shuts the file system down first, with the effect of a power
+// loss: synced data is safe, and the next mount replays the file system's journal.
 const (
 	shutdownIoctl = 0x8004587d // FS_IOC_SHUTDOWN, of ext4, XFS and F2FS
-	noLogFlush    = 2          // nothing is written any more, not even to the journal
+	noLogFlush    = 2          // write nothing more, not even to the journal
 )
 
-// cutAhead is how long before the end of the lease what is still mounted is cut off, and cutTime how long that may keep the rest from being stopped.
+// shutdownAhead is how long before the end of the lease mounted file systems are shut down.
+// shutdownWait limits how long that may delay stopping the other resources.
 const (
-	cutAhead = 20 * time.Millisecond
-	cutTime  = 100 * time.Millisecond
+	shutdownAhead = 20 * time.Millisecond
+	shutdownWait  = 100 * time.Millisecond
 )
 
-// cut shuts down the file systems of the resources whose time is over. Until then, and on the only
-// node of a cluster, they are unmounted as usual.
-func (g *guardian) cut() {
+// shutDownMounts shuts down the file systems of the resources whose stop deadline has come. Before that
+// deadline, and in a single-node cluster, they are unmounted as usual.
+func (g *guardian) shutDownMounts() {
 	g.mu.Lock()
 	entries := slices.DeleteFunc(sorted(g.entries), func(e Entry) bool {
 		due, _ := g.due(e.ID)
-		return g.Alone || remaining(due) > cutAhead
+		return g.Alone || remaining(due) > shutdownAhead
 	})
-	if left := remaining(g.lease.Until) - cutAhead; left > 0 && g.stopping { // the lease was renewed meanwhile
-		time.AfterFunc(left, g.cut)
+	if left := remaining(g.lease.Until) - shutdownAhead; left > 0 && g.stopping { // the lease was renewed meanwhile
+		time.AfterFunc(left, g.shutDownMounts)
 	}
 	g.mu.Unlock()
 	var wg sync.WaitGroup
@@ -44,11 +46,11 @@ func (g *guardian) cut() {
 		}
 		wg.Go(func() {
 			for _, p := range points {
-				switch done, err := cutOff(p, points); {
+				switch done, err := shutDownMount(p, points); {
 				case err != nil:
-					g.logNew("error", "a file system cannot be cut off at the end of the run lease", p, map[string]string{"mount": p, "error": err.Error()})
+					g.logOnce("error", "failed to shut down a file system at the end of the run lease", p, map[string]string{"mount": p, "error": err.Error()})
 				case done:
-					g.logNew("warn", "a file system was cut off at the end of the run lease: what was not synced is lost", p, map[string]string{"mount": p})
+					g.logOnce("warn", "shut down a file system at the end of the run lease: unsynced data is lost", p, map[string]string{"mount": p})
 				}
 			}
 		})
@@ -57,11 +59,11 @@ func (g *guardian) cut() {
 	go func() { wg.Wait(); close(done) }()
 	select {
 	case <-done:
-	case <-time.After(cutTime): // its device may hang
+	case <-time.After(shutdownWait): // a device may hang
 	}
 }
 
-// mounts returns where the resource has registered mounts.
+// mounts returns the mount points that the resource has registered.
 func (e *Entry) mounts() (points []string) {
 	for _, t := range e.Things {
 		if t.Kind == "mount" {
@@ -71,8 +73,9 @@ func (e *Entry) mounts() (points []string) {
 	return points
 }
 
-// cutOff cuts off the file system that is mounted at point, if it is of a kind that can, and its resource, whose mounts are at points, has it alone.
-func cutOff(point string, points []string) (done bool, err error) {
+// shutDownMount shuts down the file system at point, if its type supports that and it is mounted only at
+// or below points, the resource's mount points.
+func shutDownMount(point string, points []string) (done bool, err error) {
 	f, err := os.OpenFile(point, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return false, ignoreMissing(err)
@@ -91,7 +94,8 @@ func cutOff(point string, points []string) (done bool, err error) {
 	if err = unix.Statx(int(f.Fd()), "", unix.AT_EMPTY_PATH|unix.AT_STATX_DONT_SYNC, unix.STATX_BASIC_STATS, &s); err != nil {
 		return false, err
 	}
-	// The tables of this process and of the machine: what a container has mounted it has from there.
+	// Check the mount tables of this process and of init. A container's mounts come from the
+	// latter.
 	for _, pid := range []string{"self", "1"} {
 		table, err := os.ReadFile("/proc/" + pid + "/mountinfo")
 		if err != nil {
@@ -111,7 +115,8 @@ func ignoreMissing(err error) error {
 	return err
 }
 
-// mountedAt tells whether a table of mounts has a file system at points, and nowhere but there and below.
+// mountedAt reports whether a mountinfo table has the device's file system at points (there), and
+// nowhere except at or below points (alone).
 func mountedAt(table, device string, points []string) (there, alone bool) {
 	escape := strings.NewReplacer(`\`, `\134`, " ", `\040`, "\t", `\011`, "\n", `\012`)
 	for line := range strings.Lines(table) {
