@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// Another resource may have the disk or the guest of one that is offline. To delete that one stops nothing.
+// Deleting an offline resource terminates nothing, because another resource may be using its disk
+// or guest.
 func TestCloseStopsNothing(t *testing.T) {
 	n := newNode(t, nil)
 	note := filepath.Join(n.dir, "note")
@@ -21,14 +22,14 @@ func TestCloseStopsNothing(t *testing.T) {
 	}
 }
 
-// Why an Offline that PendingTimeout has ended did not end by itself is shown, until the resource comes online again.
+// When an Offline times out, the status text shows why until the resource comes online again.
 func TestReasonOfTimeout(t *testing.T) {
 	n := newNode(t, nil)
 	r := faultyResource("r", "Offline", "complain")
 	n.run(Online, r, Onlined)
 	r.PendingTimeout = 200 * time.Millisecond
 	told := func(e Event) bool { return strings.Contains(e.Text, "told to be in use") }
-	if e := n.run(Offline, r, Stopped); !told(e) { // what is said and what is answered come by two ways
+	if e := n.run(Offline, r, Stopped); !told(e) { // the status and the reply travel separately
 		n.wait("the reason", told)
 	}
 	r.PendingTimeout, n.seen = patience, nil

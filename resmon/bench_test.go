@@ -12,8 +12,9 @@ import (
 	"clusd/resmon/guard"
 )
 
-// BenchmarkThousandApplications has 1,000 Generic Applications online with polls of 5 s, and measures what that costs: processor time
-// of guardian, host and monitor in percent of one core, and memory. CLUSD_BIN is the program to use as guardian and host.
+// BenchmarkThousandApplications runs 1,000 Generic Applications with 5 s polls. It measures the CPU
+// use (in percent of one core) and the memory of the guardian, the host and the monitor. CLUSD_BIN
+// is the binary to use as guardian and host.
 func BenchmarkThousandApplications(b *testing.B) {
 	dir, err := os.MkdirTemp("/tmp", "rm") //nolint:usetesting // sockets need a short name
 	if err != nil {
@@ -78,7 +79,7 @@ func BenchmarkThousandApplications(b *testing.B) {
 	}
 }
 
-// measure reports processor time over 20 s, and memory.
+// measure reports CPU time over 20 s, and memory.
 func measure(b *testing.B, processes map[string]int) {
 	b.Helper()
 	window := 20 * time.Second
@@ -102,7 +103,7 @@ func measure(b *testing.B, processes map[string]int) {
 	b.ReportMetric(sum, "all-%cpu")
 }
 
-// seconds returns the processor time that a process has used.
+// seconds returns the CPU time that a process has used.
 func seconds(pid int) float64 {
 	s, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	f := bytes.Fields(s[bytes.LastIndexByte(s, ')')+1:])
@@ -111,7 +112,7 @@ func seconds(pid int) float64 {
 	return float64(user+system) / 100
 }
 
-// field returns a figure in kB of a file of a process, in MB.
+// field reads a kB value from a process's /proc file and returns it in MB.
 func field(pid int, file, name string) float64 {
 	s, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
 	_, after, _ := bytes.Cut(s, []byte(name))

@@ -20,7 +20,8 @@ import (
 	"clusd/resmon/link"
 )
 
-// between has a function called before each request of the monitor to its guardian is passed on, and before its answer is. An error is the answer.
+// between calls f before each request from the monitor reaches the guardian, and again before the
+// reply is passed back. An error from f becomes the reply.
 func (n *node) between(f func(op string, answered bool) error) {
 	a, b := net.Pipe()
 	real, monitor := n.guardian, link.New(b)
@@ -33,7 +34,7 @@ func (n *node) between(f func(op string, answered bool) error) {
 			go func() {
 				var body json.RawMessage
 				var out any
-				if m.Op == guard.OpHost || m.Op == guard.OpStopAll { // the others have none
+				if m.Op == guard.OpHost || m.Op == guard.OpStopAll { // other replies have no body
 					out = &body
 				}
 				err := f(m.Op, false)
@@ -58,7 +59,8 @@ func (n *node) between(f func(op string, answered bool) error) {
 	})
 }
 
-// An answer of the guardian may come so late that the host it names is dead, and another has its name. Whoever gets it asks again.
+// The guardian's reply may arrive so late that the host it names has been replaced. The monitor
+// then asks again.
 func TestHostReplacedMeanwhile(t *testing.T) {
 	n := newNode(t, nil)
 	host := n.run(Online, app("first", "sleep"), Onlined).Host
@@ -84,7 +86,8 @@ func TestHostReplacedMeanwhile(t *testing.T) {
 	}
 }
 
-// Wherever the guardian stops everything while a resource comes online, what runs then ends with the next lease.
+// At whichever step of an Online a forced stop happens, anything that is running afterwards stops
+// at the end of the next lease.
 func TestStoppedWhileItComesOnline(t *testing.T) {
 	for _, op := range []string{guard.OpHost, guard.OpStart} {
 		for _, answered := range []bool{false, true} {
@@ -134,7 +137,8 @@ func TestGuardianDiesAtOnce(t *testing.T) {
 	n.run(Online, app("r", "sleep"), Onlined)
 }
 
-// bareHost returns a host without a process, of a monitor that has nothing else, and whose files are in a directory.
+// bareHost returns a host without a process, in an otherwise empty monitor that keeps its files in
+// dir.
 func bareHost(t *testing.T, dir string) *host {
 	t.Helper()
 	m := &Monitor{
@@ -147,7 +151,8 @@ func bareHost(t *testing.T, dir string) *host {
 	return h
 }
 
-// answeringGuardian returns a guardian without a process, which answers each request with what a function says.
+// answeringGuardian returns a guardian without a process, which replies to each request with the
+// result of answer.
 func answeringGuardian(t *testing.T, answer func(op string) error) *guardian {
 	t.Helper()
 	a, b := net.Pipe()
@@ -158,7 +163,7 @@ func answeringGuardian(t *testing.T, answer func(op string) error) *guardian {
 	return g
 }
 
-// Leases do not wait while a slow disk tells what a dead host was doing.
+// Leases are not delayed while a dead host's calls file is read from a slow disk.
 func TestHostDiesWhileDiskIsSlow(t *testing.T) {
 	h := bareHost(t, t.TempDir())
 	calls := guard.CallsFile(h.m.o.Dir, h.name)
@@ -167,7 +172,7 @@ func TestHostDiesWhileDiskIsSlow(t *testing.T) {
 	}
 	close(h.died)
 	go h.markLost()
-	slow, err := os.OpenFile(calls, os.O_WRONLY, 0) // returns when it is being read
+	slow, err := os.OpenFile(calls, os.O_WRONLY, 0) // returns once there is a reader
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -182,8 +187,9 @@ func TestHostDiesWhileDiskIsSlow(t *testing.T) {
 	<-h.gone
 }
 
-// While a killed host hangs in the kernel with code of a resource, nothing proves that stopped, but an empty scope where that is enough. Its other
-// resources, which ask for the host of that name as soon as they know, get another process.
+// While a killed host hangs in the kernel in a resource's code, that resource is not proved
+// stopped, unless it is contained. The host's other resources get a new process when they ask for
+// the same host name.
 func TestHungHost(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(guard.CallsFile(dir, guard.Shared), append([]byte("disk"), make([]byte, guard.CallSize)...), 0o600); err != nil {
@@ -220,7 +226,8 @@ func TestHungHost(t *testing.T) {
 	})
 }
 
-// Nobody is to blame for a host that the guardian has killed, though that is noticed when it has stopped everything.
+// No resource is blamed for a host that the guardian killed, even if the death is noticed only
+// after the forced stop.
 func TestKilledByGuardian(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(guard.CallsFile(dir, guard.Shared), append([]byte("app"), make([]byte, guard.CallSize)...), 0o600); err != nil {
@@ -245,7 +252,8 @@ func TestKilledByGuardian(t *testing.T) {
 	}
 }
 
-// What cannot be stopped at the end of the lease is stopped as soon as it can be, though no lease comes.
+// A resource that cannot be stopped at the end of the lease is stopped as soon as possible, even
+// without a new lease.
 func TestStoppedOnceItCanBe(t *testing.T) {
 	n := newNode(t, nil)
 	busy := filepath.Join(n.dir, "busy")
@@ -266,14 +274,15 @@ func TestStoppedOnceItCanBe(t *testing.T) {
 	})
 }
 
-// What is to be stopped while the guardian stops everything has crashed no host, and gets none of its own for it: that is a process each.
+// A resource that is terminated during a forced stop has not crashed a host, so it does not get a
+// dedicated one, which would cost a process.
 func TestStoppedWithTheRest(t *testing.T) {
 	n := newNode(t, nil)
 	busy := filepath.Join(n.dir, "busy")
 	if err := os.WriteFile(busy, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	slow := faultyResource("slow", "Terminate", "error", "While", busy) // so that the guardian takes its time
+	slow := faultyResource("slow", "Terminate", "error", "While", busy) // makes the forced stop slow
 	n.run(Online, slow, Onlined)
 	n.run(Online, app("app", "sleep"), Onlined)
 	n.Lease(1, 0)
@@ -293,8 +302,9 @@ func TestStoppedWithTheRest(t *testing.T) {
 	}
 }
 
-// However long the guardian takes to stop everything, a Terminate waits for it and says so: given up, it would have the node fenced. But a guardian
-// that takes longer than it has said may hang.
+// A Terminate waits for the guardian's forced stop and reports progress meanwhile, since giving up
+// would get the node fenced. It stops waiting when the guardian exceeds its announced time, because
+// the guardian may hang.
 func TestTerminateWaitsForGuardian(t *testing.T) {
 	for _, late := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -332,7 +342,8 @@ func TestTerminateWaitsForGuardian(t *testing.T) {
 	}
 }
 
-// While the guardian has no host to give, nobody is to blame for that: all share one again afterwards.
+// No resource is blamed while the guardian cannot provide a host, so all share one again
+// afterwards.
 func TestNoHostForAWhile(t *testing.T) {
 	n := newNode(t, nil)
 	list := []Resource{faultyResource("a"), faultyResource("b")}
@@ -358,8 +369,8 @@ func TestNoHostForAWhile(t *testing.T) {
 	}
 }
 
-// Of several resources that were busy when their host died, each gets a host of its own only until it has gone offline in an orderly way: also where
-// there was a reload meanwhile.
+// If several resources were busy when their host died, each keeps a dedicated host only until it
+// has gone offline gracefully, even across a reload.
 func TestSuspects(t *testing.T) {
 	for _, reload := range []bool{false, true} {
 		t.Run(fmt.Sprintf("reload %v", reload), func(t *testing.T) { suspects(t, reload) })
@@ -405,8 +416,8 @@ func suspects(t *testing.T, reload bool) {
 	}
 }
 
-// A Terminate that takes its time says so under its number, or the node would be fenced for it: also while it waits for the end of the stop that a
-// failure has begun.
+// A slow Terminate reports progress under its own number, so that the node is not fenced. This also
+// holds while it waits for a stop that a failure started.
 func TestTerminateProgress(t *testing.T) {
 	for _, fails := range []bool{false, true} {
 		t.Run(fmt.Sprintf("after a failure %v", fails), func(t *testing.T) {
@@ -431,7 +442,7 @@ terminate) while ! test -e enough; do echo progress: it goes on; sleep 0.05; don
 	}
 }
 
-// Progress is told under the number of the command that makes it, though another one waits for its end.
+// Progress carries the number of the running command, not that of a queued one.
 func TestProgressNumber(t *testing.T) {
 	n := newNode(t, nil)
 	r := faultyResource("s", "Online", "slow", "Offline", "slow")
@@ -449,7 +460,8 @@ func TestProgressNumber(t *testing.T) {
 	}
 }
 
-// Terminate does not wait for a new configuration that is being taken, or for a probe; but nothing that these do comes after its proof.
+// Terminate does not wait for a reload or a probe, but neither of them has any effect after its
+// proof.
 func TestTerminateDoesNotWait(t *testing.T) {
 	n := newNode(t, nil)
 	r := faultyResource("w")
@@ -459,7 +471,7 @@ func TestTerminateDoesNotWait(t *testing.T) {
 	n.wait("the reload", func(e Event) bool { return e.Kind == Published && e.Published["Told"] == "Reload" })
 	n.run(Terminate, r, Stopped)
 	n.wait("the end of Configure", func(e Event) bool { return e.Kind == Configured && e.Number == configure && e.Reason != "" })
-	n.run(Online, r, Onlined) // takes its turn after the reload
+	n.run(Online, r, Onlined) // runs after the reload
 	if p := n.inScope("w"); len(p) > 0 {
 		t.Errorf("started after the proof that nothing runs: %v", p)
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// An entry point that does not return costs its host, and nobody else anything.
+// An entry point that hangs costs its host, and has no other effect.
 func TestDeadlock(t *testing.T) {
 	for _, entry := range []string{"Open", "Online", "Terminate", "LooksAlive"} {
 		t.Run(entry, func(t *testing.T) {
@@ -16,7 +16,7 @@ func TestDeadlock(t *testing.T) {
 			r := faultyResource("h", entry, "hang", "Once", once)
 			r.DeadlockTimeout, r.LooksAlive = 2*time.Second, 20*time.Millisecond
 			switch entry {
-			case "Online": // what hangs may yet start it
+			case "Online": // the hung call may still start it
 				r.PendingTimeout = 200 * time.Millisecond
 				n.run(Online, r, OnlineFailed)
 				r.PendingTimeout = patience

@@ -17,7 +17,7 @@ import (
 	"clusd/resmon/guard"
 )
 
-// contextOf is a context for what is done at the end of a test, when the test's own has ended.
+// contextOf returns a context for cleanups, which run after the test's own context has ended.
 func contextOf(t *testing.T) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -25,14 +25,14 @@ func contextOf(t *testing.T) context.Context {
 	return ctx
 }
 
-// A clusd that is stopped for longer than its lease: everything has ended before the lease has. There is a second for that, and for a
-// machine that stalls.
+// If clusd is stopped for longer than its lease, all resources stop before the lease ends. The stop
+// budget is 1 s, to allow for a busy machine.
 func TestClusdStopped(t *testing.T) {
 	const lease = 3 * time.Second
 	t.Setenv(leaseEnv, lease.String())
 	p := newProc(t, shortDir(t), func(o *Options) { o.StopBudget = time.Second })
 	cgroup := p.apps()
-	// The last lease began at most now, so it is over at most 3 s from now.
+	// The last lease began no later than now, so it ends within 3 s.
 	p.signal(unix.SIGSTOP)
 	stopped := guard.Now()
 	end := p.emptied(cgroup)
@@ -48,7 +48,7 @@ func TestClusdStopped(t *testing.T) {
 			t.Errorf("%s is not proved stopped: %s", e.Resource, e.Reason)
 		}
 	}
-	// With a new incarnation it goes on.
+	// A new incarnation can start resources again.
 	p.send(toClusd{Lease: true})
 	until(t, "online again", func() (string, bool) {
 		p.number++
@@ -97,7 +97,7 @@ func TestGuardianKilled(t *testing.T) {
 	}
 }
 
-// A guardian that hangs keeps no promise, so clusd does away with it.
+// A hung guardian guarantees nothing, so clusd kills it.
 func TestGuardianStopped(t *testing.T) {
 	p := newProc(t, shortDir(t), nil)
 	cgroup := p.apps()
@@ -110,7 +110,7 @@ func TestGuardianStopped(t *testing.T) {
 	p.apps()
 }
 
-// Without both, the hosts end what they have started.
+// If clusd and the guardian both die, the hosts stop their resources.
 func TestBothKilled(t *testing.T) {
 	p := newProc(t, shortDir(t), nil)
 	cgroup := p.apps()
@@ -124,8 +124,8 @@ func TestBothKilled(t *testing.T) {
 	t.Logf("ended %v after SIGKILL of both", time.Duration(p.emptied(cgroup)-killed))
 }
 
-// Clusd, guardian and hosts killed at once: the kernel ends the programs that the hosts have started, and nothing else; the next start
-// ends the daemons, and says so.
+// If clusd, the guardian and the hosts are killed at once, the kernel kills only the programs that
+// the hosts started directly. The next start kills the daemons and reports them.
 func TestAllKilled(t *testing.T) {
 	p := newProc(t, shortDir(t), nil)
 	cgroup := p.apps()
@@ -169,8 +169,8 @@ func TestAllKilled(t *testing.T) {
 	}
 }
 
-// A restart that keeps resources running: the next clusd, another process, has the same guardian, hosts and programs, hears of their
-// failures, and is the one whose death ends them.
+// After a reload, the new clusd process has the same guardian, hosts and programs. It is told of
+// their failures, and its death stops them.
 func TestRestart(t *testing.T) {
 	t.Setenv(leaseEnv, "1h")
 	dir := shortDir(t)
@@ -206,8 +206,8 @@ func TestRestart(t *testing.T) {
 	p.report("stopped")
 }
 
-// What has failed, and was being stopped when clusd was replaced, has failed for the next one too: whether its host lives, or has died, and
-// another one stops it.
+// A failed resource that was being stopped during a reload counts as failed for the new clusd too,
+// whether its host is alive or has been replaced.
 func TestRestartWhileFailing(t *testing.T) {
 	t.Run("the host lives", func(t *testing.T) {
 		restartWhileFailing(t, func(n *node, r Resource, _ int) error {
@@ -220,7 +220,7 @@ func TestRestartWhileFailing(t *testing.T) {
 	})
 }
 
-// again starts a monitor that goes on with what the last one has left.
+// again starts a monitor that adopts the previous one's resources.
 func (n *node) again(hostArgs ...string) {
 	n.t.Helper()
 	var err error
@@ -231,12 +231,13 @@ func (n *node) again(hostArgs ...string) {
 	n.seen = nil
 }
 
-// After a reload with other folders, types are looked for there; what runs stays where it is, and leaves that when it comes online again.
+// After a reload with other type directories, types are looked up there. A running resource stays
+// in its host until it next comes online.
 func TestOtherFolders(t *testing.T) {
 	n := &node{t: t, dir: shortDir(t)}
 	n.again("--types=one")
 	closed := filepath.Join(n.dir, "closed")
-	old := faultyResource("old", "Close", "note", "Note", closed, "Terminate", "error") // which nothing needs
+	old := faultyResource("old", "Close", "note", "Note", closed, "Terminate", "error") // must never be called
 	n.run(Online, old, Onlined)
 	first := n.run(Online, app("a", "sleep"), Onlined).Host
 	if err := n.Detach(t.Context()); err != nil {
@@ -264,8 +265,9 @@ func TestOtherFolders(t *testing.T) {
 	nothingLeft(t, n.dir)
 }
 
-// What is online is found running by the next clusd, though there is nothing to find: of a name, or of what an administrator has stopped in
-// maintenance. And one that had a host of its own because it was configured so shares one when it no longer is.
+// The next clusd finds an online resource running even if a probe would not: a Network Name, or a
+// resource stopped during maintenance. A resource that no longer sets SeparateMonitor returns to
+// the shared host.
 func TestFoundByTheNext(t *testing.T) {
 	n := &node{t: t, dir: shortDir(t)}
 	n.again()
@@ -302,7 +304,7 @@ func TestFoundByTheNext(t *testing.T) {
 	nothingLeft(t, n.dir)
 }
 
-// The mark by which processes are found where there are no control groups lasts as long as they can.
+// Without cgroups, the process tag is kept for as long as tagged processes can exist.
 func TestOldRoot(t *testing.T) {
 	dir := t.TempDir()
 	root := filepath.Join(dir, guard.RootOf)
@@ -323,7 +325,7 @@ func TestOldRoot(t *testing.T) {
 	}
 }
 
-// What a resource says while there is no clusd is told by the next one.
+// The next clusd delivers the status that a resource reported during a reload.
 func TestSaidMeanwhile(t *testing.T) {
 	n := &node{t: t, dir: shortDir(t)}
 	n.again()
@@ -365,7 +367,7 @@ func restartWhileFailing(t *testing.T, fail func(n *node, r Resource, host int) 
 		t.Fatal(err)
 	}
 	n.again()
-	n.do(Check, r) // which comes after failures
+	n.do(Check, r) // runs after failures are handled
 	e := n.wait("the failure", func(e Event) bool { return e.Kind == Failed || e.Kind.ends() })
 	if e.Kind != Failed || !e.Proved || e.Number != online {
 		t.Errorf("got %+v, want the failure of Online %d, proved stopped", e, online)
@@ -376,8 +378,8 @@ func restartWhileFailing(t *testing.T, fail func(n *node, r Resource, host int) 
 	nothingLeft(t, n.dir)
 }
 
-// Clusd and guardian are stopped together and woken after the lease: things run on until the guardian has run. How long is what
-// is to be known here.
+// If clusd and the guardian are both stopped and resumed after the lease, resources run until the
+// guardian is scheduled. The test logs how long that takes.
 func TestBothStoppedAndWoken(t *testing.T) {
 	p := newProc(t, shortDir(t), nil)
 	cgroup := p.apps()
@@ -395,7 +397,8 @@ func TestBothStoppedAndWoken(t *testing.T) {
 		}
 	}
 	t.Logf("ended %v after they were woken", time.Duration(p.emptied(cgroup)-woken))
-	p.apps() // once clusd has done what it does then; it may replace the guardian, which its own end must not meet halfway
+	// Wait for clusd to recover, so that the test does not end while it is replacing the guardian.
+	p.apps()
 }
 
 func TestHostKilled(t *testing.T) {
@@ -429,7 +432,8 @@ func TestHostKilled(t *testing.T) {
 	}
 }
 
-// What cannot be stopped in time fences the node: the watchdog is no longer written to, and the machine is reset if that is set.
+// A resource that cannot be stopped in time fences the node: the guardian stops feeding the
+// watchdog, and resets the machine if so configured.
 func TestFence(t *testing.T) {
 	dir := shortDir(t)
 	device := filepath.Join(dir, "watchdog")
@@ -457,7 +461,7 @@ func TestFence(t *testing.T) {
 		return "", err == nil
 	})
 	last := size()
-	time.Sleep(4 * 250 * time.Millisecond) // it would have been petted three times: that nothing happens shows only in time
+	time.Sleep(4 * 250 * time.Millisecond) // long enough for three watchdog writes
 	if size() != last {
 		t.Error("the watchdog was petted after the node was fenced")
 	}
@@ -485,7 +489,8 @@ func TestWatchdogDisarmed(t *testing.T) {
 	}
 }
 
-// A node whose watchdog is not there runs all the same, and says so: after a power cut no node might have one.
+// A node with a missing watchdog still runs, and logs the problem. After a power cut, every node
+// might lack one.
 func TestWatchdogMissing(t *testing.T) {
 	dir := shortDir(t)
 	device := filepath.Join(dir, "watchdog")
@@ -509,7 +514,7 @@ func TestWatchdogMissing(t *testing.T) {
 	t.Error("nobody is told")
 }
 
-// A directory that is for the guardian alone goes with it, however clusd has ended.
+// A directory that only the guardian uses is removed when it exits, however clusd ended.
 func TestSpareDirectory(t *testing.T) {
 	for name, end := range map[string]func(*proc){
 		"stopped": func(p *proc) { p.send(toClusd{Stop: true}) },
@@ -528,7 +533,8 @@ func TestSpareDirectory(t *testing.T) {
 	}
 }
 
-// What one host could not stop, and another did, is not open in the first any more: the next clusd would take it for failed.
+// If one host failed to stop a resource and another succeeded, the resource is closed in the first.
+// Otherwise the next clusd would see it as failed.
 func TestStoppedElsewhere(t *testing.T) {
 	for _, then := range []Kind{Check, Online, Close} {
 		n := &node{t: t, dir: shortDir(t)}
@@ -542,13 +548,14 @@ func TestStoppedElsewhere(t *testing.T) {
 		if _, _, err := n.Control(t.Context(), ControlRequest{Resource: r, Code: 0x01000004}); err != nil {
 			t.Fatal(err)
 		}
-		n.wait("the failure", func(e Event) bool { return e.Kind == Failed && !e.Proved }) // also in a host of its own
+		// It fails in a dedicated host too.
+		n.wait("the failure", func(e Event) bool { return e.Kind == Failed && !e.Proved })
 		if err := os.Remove(refuse); err != nil {
 			t.Fatal(err)
 		}
 		n.run(Terminate, r, Stopped)
 		n.end(then, r)
-		for range 4 { // guardians tell of their hosts in any order
+		for range 4 { // the guardian lists its hosts in random order
 			if err := n.Detach(t.Context()); err != nil {
 				t.Fatal(err)
 			}

@@ -17,21 +17,23 @@ import (
 	"clusd/conformance/soak"
 )
 
-// chaos is a node with some resources, each of which has two processes while it is online and none otherwise.
+// chaos is a node with several resources, each of which has two processes while online and none
+// otherwise.
 type chaos struct {
 	*node
 	rng    *rand.Rand
 	names  []string
-	on     map[string]bool  // by the events
-	ended  map[uint64]Event // by the number of the command; an order within another may be the one that receives it
+	on     map[string]bool  // according to the events
+	ended  map[uint64]Event // by command number; a nested order may receive the event
 	lease  uint64
 	faults map[string]int
 	steps  int
-	tries  int  // to stop something, that proved nothing
-	halts  bool // the guardian stops everything
+	tries  int  // stop attempts that proved nothing
+	halts  bool // a forced stop is running
 }
 
-// TestFaults injects random faults, and after each compares what the events said with what runs.
+// TestFaults injects random faults, and after each one compares the events with the running
+// processes.
 func TestFaults(t *testing.T) {
 	seed := uint64(1)
 	if soak.Wanted() {
@@ -62,7 +64,8 @@ func TestFaults(t *testing.T) {
 	t.Logf("%v", c.faults)
 }
 
-// spec is the configuration of a resource: some with a host of their own, some Generic Applications.
+// spec returns the configuration of a resource. Some have a dedicated host, and some are Generic
+// Applications.
 func (c *chaos) spec(name string, pairs ...string) Resource {
 	r := faultyResource(name, pairs...)
 	r.Properties["Process"] = uint32(1)
@@ -75,7 +78,7 @@ func (c *chaos) spec(name string, pairs ...string) Resource {
 	return r
 }
 
-// take notes what an event says.
+// take records an event.
 func (c *chaos) take(e Event) {
 	if e.Kind.ends() {
 		c.ended[e.Number] = e
@@ -98,9 +101,9 @@ func (c *chaos) take(e Event) {
 	}
 }
 
-// unproved does what an engine does with a resource of which nothing is proved, if that was for want of time: the hosts of this test
-// are killed when they say nothing for half a second, which they may not manage on a machine that is busy. It is stopped again, once the
-// guardian has ended its own work: it may still look after what has no process left.
+// unproved handles a resource that was not proved stopped because of a timeout, as the engine
+// would. Hosts in this test are killed after 0.5 s of silence, which can happen on a busy machine.
+// The resource is terminated again once the guardian has finished its forced stop.
 func (c *chaos) unproved(e Event) {
 	c.t.Helper()
 	late := regexp.MustCompile("it was silent for|did not return within|timeout while waiting|deadline exceeded|everything is being stopped").MatchString(e.Reason)
@@ -111,7 +114,7 @@ func (c *chaos) unproved(e Event) {
 	for timeout := time.After(patience); c.halts; {
 		c.next(timeout, "the guardian has stopped everything")
 	}
-	c.order(Terminate, c.spec(e.Resource)) // which comes here again if it has to
+	c.order(Terminate, c.spec(e.Resource)) // calls unproved again if needed
 }
 
 // order issues a command and returns the event that ends it.
@@ -126,7 +129,7 @@ func (c *chaos) order(k Kind, r Resource) Event {
 	}
 }
 
-// next waits for an event and takes it.
+// next waits for an event and records it.
 func (c *chaos) next(timeout <-chan time.Time, what string) {
 	c.t.Helper()
 	select {
@@ -138,7 +141,7 @@ func (c *chaos) next(timeout <-chan time.Time, what string) {
 	}
 }
 
-// bring brings a resource online, however often that fails for faults that are still about.
+// bring brings a resource online, retrying while earlier faults make that fail.
 func (c *chaos) bring(name string) {
 	c.t.Helper()
 	until(c.t, name+" is online", func() (string, bool) {
@@ -147,7 +150,7 @@ func (c *chaos) bring(name string) {
 	})
 }
 
-// hear takes what the events have said by now.
+// hear records the events that have arrived so far.
 func (c *chaos) hear() {
 	c.t.Helper()
 	for {
@@ -160,7 +163,7 @@ func (c *chaos) hear() {
 	}
 }
 
-// settle waits until what the events said is what runs.
+// settle waits until the events match the running processes.
 func (c *chaos) settle(what string) {
 	c.t.Helper()
 	until(c.t, fmt.Sprintf("step %d: %s: the states are right", c.steps, what), func() (string, bool) {
@@ -174,7 +177,7 @@ func (c *chaos) settle(what string) {
 	})
 }
 
-// fault does something bad, and returns what.
+// fault injects a random fault and returns its description.
 func (c *chaos) fault() string {
 	hosts := c.Status().Hosts
 	switch dice := c.rng.IntN(20); {
@@ -211,7 +214,7 @@ func (c *chaos) fault() string {
 	return c.misbehave()
 }
 
-// misbehave has the code of one resource misbehave once, in one entry point.
+// misbehave makes one entry point of one resource misbehave once.
 func (c *chaos) misbehave() string {
 	name := c.names[c.rng.IntN(len(c.names))]
 	entry := []string{"Open", "Online", "Offline", "Terminate", "LooksAlive", "IsAlive", "Close"}[c.rng.IntN(7)]
@@ -229,7 +232,7 @@ func (c *chaos) misbehave() string {
 		c.order(Close, r)
 	case "LooksAlive", "IsAlive":
 		until(c.t, fmt.Sprintf("step %d: the poll", c.steps), func() (string, bool) {
-			c.hear() // its host may be lost before
+			c.hear() // its host may be lost first
 			_, err := os.Stat(once)
 			return "", err == nil || !c.on[name]
 		})

@@ -13,14 +13,22 @@ import (
 	"clusd/resmon/types"
 )
 
-// faulty is a resource type that misbehaves as its properties say: "Online", "Offline", "Terminate", "LooksAlive", "IsAlive",
-// "Active", "Open" and "Close" hold what the entry point of that name does: "", "error", "lack" (the node lacks something), "tell" (Told),
-// "say" (another Status, and make the file "Note"), "hang" (for ever), "wait" (until it is told to end), "read" (the pipe
-// "Pipe" to its end, and fail), "exit", "panic", "leak",
-// "flood", "note" (in the file "Note", how long it may take), "busy" (fails 30 times, which it counts there).
-// "Quiet" switches the polls by LooksAlive off at Open.
-// With "Once" set to a file, it happens only while that is not there, and makes it; with "While", only while that is there. It is active
-// while a program of it runs.
+// faulty is a resource type that misbehaves as its properties say. It is active while one of its
+// programs runs. The properties "Online", "Offline", "Terminate", "LooksAlive", "IsAlive",
+// "Active", "Open" and "Close" select what that entry point does:
+//   - "": succeed
+//   - "error", "exit", "panic", "leak", "flood": as named
+//   - "lack": fail because the node lacks something
+//   - "tell": publish the property Told
+//   - "say": set another status and create the file "Note"
+//   - "hang": never return
+//   - "wait": return when cancelled
+//   - "read": read the pipe "Pipe" to its end, and fail
+//   - "note": write its timeout to the file "Note"
+//   - "busy": fail 30 times, counted in the file "Note"
+//
+// "Quiet" turns LooksAlive polls off at Open. If "Once" names a file, the fault occurs only if that
+// file is missing, and creates it. If "While" names a file, the fault occurs only while it exists.
 type faulty struct{}
 
 type faultyInstance struct {
@@ -146,8 +154,9 @@ func (f *faultyInstance) Online(ctx context.Context) error {
 	return nil
 }
 
-// Reload takes a new configuration that says "yes", refuses "no" and leaves any other to the next Online. With "wait" it waits until
-// it is cut short, and then starts a program all the same, so late that a Terminate which did not wait for it would be over.
+// Reload applies a configuration with Reload=yes, rejects "no", and leaves any other to the next
+// Online. With "wait" it blocks until cancelled and then still starts a program, late enough to
+// escape a Terminate that did not wait for it.
 func (f *faultyInstance) Reload(ctx context.Context, r types.Resource) (bool, error) {
 	switch r.Properties.Text("Reload") {
 	case "yes":
@@ -207,7 +216,7 @@ func (f *faultyInstance) Control(_ context.Context, code uint32, in []byte) ([]b
 	return nil, 1
 }
 
-// talker is a type that answers control codes as a whole.
+// talker is a type that answers type-level control codes.
 type talker struct{ faulty }
 
 func (talker) TypeControl(_ context.Context, code uint32, in []byte) ([]byte, uint32) {

@@ -12,11 +12,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// On a disk that is full, or that the kernel has made read-only after an error, what runs can be stopped, also by hosts that start only for that.
+// Resources can be stopped, even by fresh hosts, when the disk is full or the kernel has made it
+// read-only.
 func TestDiskTakesNothing(t *testing.T) {
 	for name, spoil := range map[string]string{
-		"full":      `cat /dev/zero >"$0/fill"; i=0; while mkdir "$0/$i"; do i=$((i+1)); done`,
-		"read-only": `mount -t tmpfs -o ro none "$0/h"`, // the rest is open, which the kernel alone may make so
+		"full": `cat /dev/zero >"$0/fill"; i=0; while mkdir "$0/$i"; do i=$((i+1)); done`,
+		// The rest has open files, so only the kernel could make it read-only.
+		"read-only": `mount -t tmpfs -o ro none "$0/h"`,
 	} {
 		t.Run(name, func(t *testing.T) { stopOnDisk(t, spoil) })
 	}
@@ -27,7 +29,7 @@ func stopOnDisk(t *testing.T, spoil string) {
 	dir, beside := shortDir(t), shortDir(t)
 	mount := []string{"sh", "-c", `mount -t tmpfs -o size=1m,nr_inodes=100 none "$0" && exec "$@"`, dir}
 	p := newProcIn(t, dir, &syscall.SysProcAttr{Unshareflags: unix.CLONE_NEWNS}, mount, func(o *Options) { o.Peers = beside })
-	p.online(faultyResource("slow", "Terminate", "wait", "Once", filepath.Join(beside, "once"))) // of a fresh host it works
+	p.online(faultyResource("slow", "Terminate", "wait", "Once", filepath.Join(beside, "once"))) // it works in a fresh host
 	fill := exec.Command("nsenter", fmt.Sprintf("--mount=/proc/%d/ns/mnt", p.cmd.Process.Pid), "sh", "-c", spoil, dir)
 	if out, err := fill.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

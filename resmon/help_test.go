@@ -16,15 +16,16 @@ import (
 	"clusd/resmon/guard"
 )
 
-// patience bounds every wait: no test passes or fails by how fast the machine is.
+// patience is the timeout of every wait. It is long, so that results do not depend on the machine's
+// speed.
 const patience = 60 * time.Second
 
-// node is a monitor of a test, in the process of the test.
+// node is a monitor that runs in the test process.
 type node struct {
 	*Monitor
 	t      *testing.T
 	dir    string
-	seen   []Event // that nobody has waited for yet
+	seen   []Event // events not yet consumed
 	number uint64
 	stop   chan struct{}
 }
@@ -50,7 +51,7 @@ func shortDir(t *testing.T) string {
 	return dir
 }
 
-// newNode starts a monitor that has a long lease, and checks that nothing is left at the end.
+// newNode starts a monitor with a long lease, and checks for leftovers when the test ends.
 func newNode(t *testing.T, change func(*Options)) *node {
 	t.Helper()
 	n := &node{t: t, dir: shortDir(t), stop: make(chan struct{})}
@@ -74,7 +75,7 @@ func newNode(t *testing.T, change func(*Options)) *node {
 	return n
 }
 
-// nothingLeft waits until no process, zombie or control group of the directory's node is there.
+// nothingLeft waits until the node in dir has no processes, zombies or cgroups.
 func nothingLeft(t *testing.T, dir string) {
 	t.Helper()
 	until(t, "nothing is left", func() (string, bool) {
@@ -92,8 +93,8 @@ func nothingLeft(t *testing.T, dir string) {
 	})
 }
 
-// processesOf describes the processes that have the node's directory or mark in their environment or arguments, and zombies
-// whose parent is one of them or this process.
+// processesOf lists the processes that have the node's directory or tag in their environment or
+// arguments, and the zombies whose parent is one of them or this process.
 func processesOf(dir string) []string {
 	mark := []byte(dir)
 	if b, err := os.ReadFile(filepath.Join(dir, guard.RootOf)); err == nil {
@@ -142,7 +143,7 @@ func (n *node) do(k Kind, r Resource) uint64 {
 	return n.number
 }
 
-// wait returns the first event that fits, and keeps the others for later waits.
+// wait returns the first matching event, and keeps the others for later calls.
 func (n *node) wait(what string, fits func(Event) bool) Event {
 	n.t.Helper()
 	for i, e := range n.seen {
@@ -168,10 +169,10 @@ func (n *node) wait(what string, fits func(Event) bool) Event {
 	}
 }
 
-// ends says whether an event ends a command.
+// ends reports whether an event ends a command.
 func (k EventKind) ends() bool { return k >= Opened && k <= Configured }
 
-// run issues a command and returns the event that ends it, which must be of a kind.
+// run issues a command and returns the event that ends it, which must be of kind want.
 func (n *node) run(k Kind, r Resource, want EventKind) Event {
 	n.t.Helper()
 	e := n.end(k, r)
@@ -215,9 +216,9 @@ func faultyResource(id string, pairs ...string) Resource {
 	return r
 }
 
-// root returns the control group that holds those of the scopes.
+// root returns the parent cgroup of the scopes.
 func (n *node) root() string {
-	// The guardian may be being replaced, but its root is the same.
+	// The root stays the same even while the guardian is being replaced.
 	text, _ := os.ReadFile(filepath.Join(n.dir, guard.RootOf))
 	var root struct{ Cgroup string }
 	if err := json.Unmarshal(text, &root); err != nil {

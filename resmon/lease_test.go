@@ -18,13 +18,14 @@ import (
 	"clusd/resmon/link"
 )
 
-// detain keeps a process from ending when it is killed, as a device does that does not answer, until it is released.
+// detain keeps a killed process from exiting until release is called, as an unresponsive device
+// would.
 func detain(t *testing.T, pid int) (release func()) {
 	t.Helper()
 	begun, over, released := make(chan error), make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(released)
-		runtime.LockOSThread() // only the thread that traces may say how it goes on
+		runtime.LockOSThread() // only the tracing thread may make ptrace calls
 		defer runtime.UnlockOSThread()
 		_, _, e := unix.RawSyscall6(unix.SYS_PTRACE, unix.PTRACE_SEIZE, uintptr(pid), 0, unix.PTRACE_O_TRACEEXIT, 0, 0)
 		if e != 0 {
@@ -53,7 +54,7 @@ func detain(t *testing.T, pid int) (release func()) {
 	return func() { close(over); <-released }
 }
 
-// A resource whose Terminate takes too long ends within the lease all the same.
+// A resource whose Terminate is too slow still stops within the lease.
 func TestEndWithinLease(t *testing.T) {
 	for _, c := range []struct {
 		name            string
@@ -70,7 +71,7 @@ func TestEndWithinLease(t *testing.T) {
 			}
 			m.Lease(1, 1<<62)
 			n := &node{Monitor: m, t: t, dir: dir}
-			r := faultyResource("slow", "Terminate", "wait", "Once", filepath.Join(dir, "once")) // of a fresh host it works
+			r := faultyResource("slow", "Terminate", "wait", "Once", filepath.Join(dir, "once")) // it works in a fresh host
 			r.Properties["Process"] = uint32(1)
 			n.run(Online, r, Onlined)
 			release := func() {}
@@ -111,7 +112,7 @@ func TestEndWithinLease(t *testing.T) {
 	}
 }
 
-// Once clusd is dead, a slow stop has what is left of a long lease.
+// After clusd's death, a slow stop may use the rest of a long lease.
 func TestSlowStop(t *testing.T) {
 	t.Setenv(leaseEnv, "1h")
 	dir := shortDir(t)
@@ -125,7 +126,8 @@ func TestSlowStop(t *testing.T) {
 	})
 }
 
-// A clusd that stops, and renews its lease meanwhile, waits for what takes longer than the lease.
+// A clusd that is shutting down renews its lease and waits for a stop that takes longer than one
+// lease.
 func TestStopWaits(t *testing.T) {
 	t.Setenv(leaseEnv, "3s")
 	dir := shortDir(t)
@@ -140,7 +142,7 @@ func TestStopWaits(t *testing.T) {
 	}
 }
 
-// What a clusd that stops cannot stop fences the node when the lease is over.
+// A resource that cannot be stopped during shutdown fences the node when the lease ends.
 func TestStopFences(t *testing.T) {
 	p := newProc(t, shortDir(t), func(o *Options) { o.SelfFence = FenceReboot })
 	p.online(faultyResource("stubborn", "Terminate", "error"))
@@ -155,7 +157,8 @@ func TestStopFences(t *testing.T) {
 	}
 }
 
-// What a lost guardian leaves, and the next one cannot stop, fences the node at the end of the lease, also while that one is still being greeted.
+// A lost guardian's leftover that the next guardian cannot stop fences the node at the end of the
+// lease, even before that guardian has answered the hello.
 func TestLostGuardianFences(t *testing.T) {
 	for _, barred := range []bool{false, true} {
 		t.Run(fmt.Sprintf("barred %t", barred), func(t *testing.T) {
@@ -192,7 +195,8 @@ func TestLostGuardianFences(t *testing.T) {
 	}
 }
 
-// Programs that do not end when they are killed keep no other guardian from taking over, and count as running until they have ended, wherever they are.
+// Programs that survive being killed do not keep a new guardian from taking over. They count as
+// running until they exit, in whichever cgroup.
 func TestHungWhenGuardianIsLost(t *testing.T) {
 	left := strays(t)
 	n := newNode(t, nil)
@@ -201,7 +205,7 @@ func TestHungWhenGuardianIsLost(t *testing.T) {
 	n.run(Online, moved, Onlined)
 	until(t, "it has left its group", func() (string, bool) { return left(), started(left()) })
 	n.run(Online, app("hung", "sleep"), Onlined)
-	probe := exec.Command("sleep", "1000") // of a resource that is not online here, and so in no journal
+	probe := exec.Command("sleep", "1000") // a probe of a resource that is not in the journal
 	if err := probe.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -237,7 +241,8 @@ func TestHungWhenGuardianIsLost(t *testing.T) {
 	}
 }
 
-// What a script has started outside of its control group, as su does, has ended before it counts as stopped.
+// A process that a script started outside its cgroup, as su does, has exited before the resource
+// counts as stopped.
 func TestHelperOfLostGuardian(t *testing.T) {
 	left := strays(t)
 	n := newNode(t, nil)
@@ -256,7 +261,8 @@ terminate) rm -f on;;`)
 	}
 }
 
-// A new guardian is told that the lease is over, and so is one that is to go on without clusd. While none was told yet, neither hears of any.
+// Both a new guardian and one that is being detached are told that the lease has ended. Before the
+// first lease, neither is sent one.
 func TestToldThatItIsOver(t *testing.T) {
 	for incarnation, want := range []int{0, 1} {
 		a, b := net.Pipe()
@@ -284,7 +290,7 @@ func TestToldThatItIsOver(t *testing.T) {
 	}
 }
 
-// Whether the node is fenced is for its guardian to say, which may be older than the options.
+// The guardian, which may predate the options, determines whether the node is Unfenced.
 func TestUnfenced(t *testing.T) {
 	for _, c := range []struct {
 		welcome guard.Welcome
@@ -315,7 +321,7 @@ func TestStopBudget(t *testing.T) {
 	}
 }
 
-// While a new guardian stops what the last one has left, it is told how long the lease is by now.
+// A new guardian receives lease renewals while it is stopping leftovers.
 func TestLeaseWhileGreeting(t *testing.T) {
 	a, b := net.Pipe()
 	ours, theirs := link.New(a), link.New(b)
@@ -342,7 +348,8 @@ func TestLeaseWhileGreeting(t *testing.T) {
 	}
 }
 
-// A changed budget does not wait for the next lease, which may end before the last one and so never be told.
+// A changed stop budget is sent at once. The next lease may end before the current one, and so
+// never be sent.
 func TestStopBudgetToldAtOnce(t *testing.T) {
 	m := &Monitor{leases: make(chan guard.Lease, 1)}
 	m.StopBudget(time.Minute)
@@ -351,7 +358,7 @@ func TestStopBudgetToldAtOnce(t *testing.T) {
 	}
 	m.Lease(1, 2)
 	<-m.leases
-	for _, want := range []int{1, 0} { // the second time it is no news
+	for _, want := range []int{1, 0} { // the second call changes nothing
 		if m.StopBudget(time.Second); len(m.leases) != want {
 			t.Fatalf("%d leases are told, want %d", len(m.leases), want)
 		}

@@ -22,8 +22,8 @@ import (
 	"clusd/resmon/types/address"
 )
 
-// TestMain makes this program all that a node consists of: a guardian, a resource host, a clusd that does what its standard input
-// says, and an application.
+// TestMain lets the test binary play every part of a node: a guardian, a resource host, a clusd
+// controlled through standard input, and an application.
 func TestMain(m *testing.M) {
 	mode := ""
 	if len(os.Args) > 1 {
@@ -45,7 +45,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// runTests also has the race detector's findings in other processes than this one count.
+// runTests runs the tests, and also fails on race reports from child processes.
 func runTests(m *testing.M) int {
 	dir, err := os.MkdirTemp("", "race")
 	if err != nil {
@@ -72,7 +72,7 @@ func exit(err error) {
 	os.Exit(0)
 }
 
-// testTypes are the types that all processes of the tests know.
+// testTypes returns the types that all test processes use.
 func testTypes() *types.Registry {
 	r, err := types.NewRegistry(slices.Concat(types.Generic(), address.Kinds(), []types.Kind{{Info: types.Info{Name: "Faulty"}, Code: faulty{}}, {Info: types.Info{Name: "Talker"}, Code: talker{}}}))
 	if err != nil {
@@ -94,12 +94,12 @@ func (d reportDir) Stopped(_ context.Context, incarnation uint64) error {
 	return os.WriteFile(filepath.Join(string(d), "stopped"), fmt.Append(nil, incarnation), 0o600)
 }
 
-// pretendReboot stands for the reset of the machine.
+// pretendReboot stands in for resetting the machine.
 func pretendReboot() {
 	_ = os.WriteFile(os.Getenv("TEST_REBOOT_FILE"), []byte("reboot"), 0o600)
 }
 
-// What the test and the clusd that it has started say to each other, a line each.
+// The messages between a test and the clusd that it started, one per line.
 type (
 	toClusd struct {
 		Do     *Command `json:",omitempty"`
@@ -115,17 +115,17 @@ type (
 	}
 )
 
-// The lease that test-clusd renews, as a node does with 250 ms x 4.
+// The lease of test-clusd, like that of a node with 4 heartbeats of 250 ms.
 const (
 	testRenew = 250 * time.Millisecond
 	testLease = time.Second
 	testStop  = 250 * time.Millisecond
 )
 
-// leaseEnv is a longer lease, for tests in which nothing may end by chance.
+// leaseEnv sets a longer lease, for tests in which it must not expire by accident.
 const leaseEnv = "TEST_LEASE"
 
-// runClusd is a clusd as far as resources go.
+// runClusd is the part of clusd that deals with resources.
 func runClusd(options string) error {
 	signal.Ignore(syscall.SIGPIPE)
 	var o Options
@@ -171,7 +171,7 @@ func runClusd(options string) error {
 		for {
 			select {
 			case on = <-renew:
-				incarnation++ // the last one is Down, as that of a node whose lease has run out
+				incarnation++ // the old one is Down, as after an expired lease
 				until = guard.Now() + int64(length)
 			case <-tick.C:
 			}
@@ -208,24 +208,25 @@ func runClusd(options string) error {
 	}
 }
 
-// strayEnv names the list of processes of a control group that is none of clusd's.
+// strayEnv names the cgroup.procs file of a cgroup outside clusd's.
 const strayEnv = "TEST_STRAY"
 
-// runApp is an application: it writes its pid to a file, and does what the rest of its arguments say.
+// runApp is a test application. It writes its PID to a file and then acts on its remaining
+// arguments.
 func runApp(args []string) {
 	for _, a := range args {
 		switch a {
 		case "ignore-term":
 			signal.Ignore(unix.SIGTERM)
 		case "fork":
-			// A daemon: in a session of its own, its parent gone.
+			// A daemon has its own session and no parent.
 			start(os.Args[0], "test-app", "daemon")
 		case "daemon":
 			start(os.Args[0], "test-app", "sleep")
 			os.Exit(0)
 		case "exit":
 			os.Exit(3)
-		case "su": // in a control group of another, and what it runs has neither its environment nor its session
+		case "su": // move to another cgroup, and run a child without our environment or session
 			if err := os.WriteFile(os.Getenv(strayEnv), []byte("0"), 0); err != nil {
 				panic(err)
 			}

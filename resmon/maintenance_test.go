@@ -13,7 +13,8 @@ import (
 	"clusd/resmon/guard"
 )
 
-// In maintenance a resource is not polled, and what its type reports is no failure; afterwards both count again.
+// A resource in maintenance is not polled, and failures that its type reports are ignored. Both
+// resume afterwards.
 func TestMaintenance(t *testing.T) {
 	n := newNode(t, nil)
 	polled := func(id string) Resource {
@@ -25,13 +26,13 @@ func TestMaintenance(t *testing.T) {
 	r := polled("r")
 	r.Properties["IsAlive"], r.Properties["Process"], r.Maintenance = "error", uint32(1), true
 	n.run(Online, r, Onlined)
-	n.run(Online, polled("clock"), Onlined) // in the same host, as often
+	n.run(Online, polled("clock"), Onlined) // same host, same interval
 	until(t, "many intervals have passed", func() (string, bool) { return "", polls("clock") == 30 })
 	if _, _, err := n.Control(t.Context(), ControlRequest{Resource: r, Code: 0x01000004}); err != nil {
 		t.Fatal(err)
 	}
 	n.wait("what was told after the report", func(e Event) bool { return e.Kind == Published && e.Resource == "r" })
-	n.run(Check, r, Active) // after a failure, if that was one
+	n.run(Check, r, Active) // runs after any failure is handled
 	if slices.ContainsFunc(n.seen, func(e Event) bool { return e.Kind == Failing || e.Kind == Failed }) || len(n.inScope("r")) != 2 || polls("r") > 0 {
 		t.Errorf("%d polls, %v run, %+v", polls("r"), n.inScope("r"), n.seen)
 	}
@@ -40,7 +41,8 @@ func TestMaintenance(t *testing.T) {
 	n.wait("failure after maintenance", func(e Event) bool { return e.Kind == Failed && e.Resource == "r" && e.Proved })
 }
 
-// LooksAlive that fails since the resource is being stopped is not followed by IsAlive: that could start something after the proof.
+// A LooksAlive that fails because the resource is being stopped is not followed by IsAlive, which
+// could start a process after the proof.
 func TestStoppedWhileLooking(t *testing.T) {
 	n := newNode(t, nil)
 	pipe, note := filepath.Join(n.dir, "pipe"), filepath.Join(n.dir, "note")
@@ -50,7 +52,7 @@ func TestStoppedWhileLooking(t *testing.T) {
 	r := faultyResource("r", "LooksAlive", "read", "Pipe", pipe, "IsAlive", "note", "Note", note)
 	r.LooksAlive, r.IsAlive = 20*time.Millisecond, time.Hour
 	n.run(Online, r, Onlined)
-	looking, err := os.OpenFile(pipe, os.O_WRONLY, 0) // returns once somebody reads
+	looking, err := os.OpenFile(pipe, os.O_WRONLY, 0) // returns once there is a reader
 	if err != nil {
 		t.Fatal(err)
 	}

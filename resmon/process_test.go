@@ -19,7 +19,7 @@ import (
 	"clusd/resmon/guard"
 )
 
-// proc is a test-clusd: a process with a monitor that renews a lease of 1 s every 250 ms.
+// proc is a test-clusd: a process with a monitor that renews a 1 s lease every 250 ms.
 type proc struct {
 	t      *testing.T
 	dir    string
@@ -32,13 +32,14 @@ type proc struct {
 	seen   []Event
 }
 
-// newProc starts one; its guardian's reports go to the directory.
+// newProc starts a test-clusd. Its guardian writes reports to dir.
 func newProc(t *testing.T, dir string, change func(*Options)) *proc {
 	t.Helper()
 	return newProcIn(t, dir, nil, nil, change)
 }
 
-// newProcIn starts one with attributes, such as namespaces of its own, by a program that puts it where it belongs, or by none.
+// newProcIn is like newProc, with process attributes such as namespaces, and an optional wrapper
+// command.
 func newProcIn(t *testing.T, dir string, attr *syscall.SysProcAttr, by []string, change func(*Options)) *proc {
 	t.Helper()
 	o := Options{Dir: dir, Peers: dir, StopBudget: testStop, HostMemory: 256 << 20}
@@ -96,7 +97,7 @@ func newProcIn(t *testing.T, dir string, attr *syscall.SysProcAttr, by []string,
 	return p
 }
 
-// sweep does what the next start does: it stops what is left.
+// sweep stops leftovers, as the next start would.
 func (p *proc) sweep() {
 	p.t.Helper()
 	m, err := Start(p.t.Context(), Options{Dir: p.dir})
@@ -145,7 +146,7 @@ func (p *proc) send(m toClusd) {
 	}
 }
 
-// event waits for an event that fits.
+// event waits for a matching event.
 func (p *proc) event(what string, fits func(Event) bool) Event {
 	p.t.Helper()
 	for i, e := range p.seen {
@@ -166,7 +167,8 @@ func (p *proc) event(what string, fits func(Event) bool) Event {
 	}
 }
 
-// online brings a resource online. On a machine that is so busy that the lease has run out, a new incarnation tries again.
+// online brings a resource online. If the lease expires on a busy machine, it retries with a new
+// incarnation.
 func (p *proc) online(r Resource) {
 	p.t.Helper()
 	until(p.t, r.ID+" is online", func() (string, bool) {
@@ -181,7 +183,7 @@ func (p *proc) online(r Resource) {
 	})
 }
 
-// apps brings applications of several kinds online and returns the control group of all.
+// apps brings several kinds of application online and returns their root cgroup.
 func (p *proc) apps() (cgroup string) {
 	p.t.Helper()
 	separate := app("separate", "sleep")
@@ -206,14 +208,15 @@ func (p *proc) apps() (cgroup string) {
 			time.Sleep(2 * time.Millisecond)
 		}
 		for _, r := range all {
-			p.online(r) // one that runs stays as it is
+			p.online(r) // no effect on a running one
 		}
 		return "", false
 	})
 	return root.Cgroup
 }
 
-// settled tells whether the programs of apps are the six that stay: those that only make a daemon of another have ended.
+// settled reports whether only the six long-running programs of apps remain, without the
+// intermediate parents of daemons.
 func settled(pids []string) bool {
 	sleeping := 0
 	for _, pid := range pids {
@@ -235,8 +238,8 @@ func pidsBelow(cgroup string) []string {
 	return pids
 }
 
-// emptied waits until nothing is below the control group, and gives the instant of CLOCK_BOOTTIME at which something was seen there last: how late a
-// busy machine lets this process look again is no fault.
+// emptied waits until the cgroup is empty, and returns the CLOCK_BOOTTIME at which it was last seen
+// populated. A late check on a busy machine therefore does not count against the guardian.
 func (p *proc) emptied(cgroup string) int64 {
 	p.t.Helper()
 	last := guard.Now()
@@ -251,11 +254,12 @@ func (p *proc) emptied(cgroup string) int64 {
 	return last
 }
 
-// killAll kills clusd, the guardian and the hosts at once: all are stopped before the first is killed, so none can act on the death of
-// another.
+// killAll kills clusd, the guardian and the hosts at once. All are stopped before the first is
+// killed, so none can react to another's death.
 func (p *proc) killAll(undisturbed func() bool, again func()) {
 	p.t.Helper()
-	// The guardian last: its end would wake those of its process group that are stopped.
+	// The guardian comes last, because its death would wake the stopped members of its process
+	// group.
 	all := func() []int {
 		return append(append([]int{p.cmd.Process.Pid}, hostsOf(p.status.Guardian)...), p.status.Guardian)
 	}
@@ -268,7 +272,8 @@ func (p *proc) killAll(undisturbed func() bool, again func()) {
 	until(p.t, "the guardian has ended", func() (string, bool) { s := threads(p.status.Guardian); return s, strings.Trim(s, "ZX") == "" })
 }
 
-// pause stops processes by SIGSTOP. If the lease ran out before they were, which undisturbed tells, they are woken and again prepares anew.
+// pause stops processes with SIGSTOP. If undisturbed reports that the lease expired first, it
+// resumes them, calls again and retries.
 func (p *proc) pause(which func() []int, undisturbed func() bool, again func()) (pids []int) {
 	p.t.Helper()
 	until(p.t, "all are stopped while everything runs", func() (string, bool) {

@@ -57,7 +57,8 @@ offline) kill $(cat pid); while kill -0 $(cat pid) 2>/dev/null; do :; done;;`)
 	}
 }
 
-// A script without looksalive is not asked for it again; a failure has the last line as its reason.
+// A script without looksalive is not asked for it again. The last output line is the reason for a
+// failure.
 func TestScriptFails(t *testing.T) {
 	n := newNode(t, nil)
 	r := n.script(`online) touch on;;
@@ -80,7 +81,7 @@ isalive) test -e on && ! test -e bad || { echo it is bad; exit 1; };;`)
 	}
 }
 
-// One that stays alive whatever is done is not called stopped.
+// A script that stays alive whatever is done is not reported as stopped.
 func TestScriptStaysAlive(t *testing.T) {
 	n := newNode(t, nil)
 	r := n.script(`online|terminate) ;; isalive) ! test -e off;;`)
@@ -94,7 +95,8 @@ func TestScriptStaysAlive(t *testing.T) {
 	n.run(Terminate, r, Stopped)
 }
 
-// What a script has others run is not stopped when it hangs and nothing is in the scope. A host that does not know who had it started knows, too.
+// A hung external workload does not count as stopped just because the scope is empty, even in a
+// host that did not start it.
 func TestScriptOutside(t *testing.T) {
 	n := newNode(t, nil)
 	const rest = `online) touch on;; isalive) test -e on && ! test -e hung;;`
@@ -118,7 +120,7 @@ func TestScriptOutside(t *testing.T) {
 	n.run(Terminate, r, Stopped) // offline would fail now
 }
 
-// What a script has others run may come up later: it is stopped though it was never alive.
+// An external workload may come up late, so it is stopped even if it was never alive.
 func TestScriptNeverAlive(t *testing.T) {
 	n := newNode(t, nil)
 	r := n.script(`online) touch on; exit 1;; isalive) test -e ready;; offline) rm on;;`)
@@ -130,7 +132,7 @@ func TestScriptNeverAlive(t *testing.T) {
 	}
 }
 
-// The guardian runs the script's terminate when the lease ends, in a fresh host if it has to.
+// The guardian runs the script's terminate when the lease ends, in a fresh host if needed.
 func TestScriptAtTheEndOfTheLease(t *testing.T) {
 	for _, kill := range []bool{false, true} {
 		t.Run(fmt.Sprintf("host killed %v", kill), func(t *testing.T) {
@@ -157,7 +159,7 @@ func TestScriptAtTheEndOfTheLease(t *testing.T) {
 	}
 }
 
-// What runs is stopped as it was brought online, whatever its properties say by then.
+// A resource is stopped with the properties that it was started with, even if they have changed.
 func TestChangedWhileOnline(t *testing.T) {
 	for _, lease := range []bool{false, true} {
 		t.Run(fmt.Sprintf("the lease ends %v", lease), func(t *testing.T) {
@@ -184,7 +186,8 @@ func TestChangedWhileOnline(t *testing.T) {
 	}
 }
 
-// What hangs in Terminate at the end of the lease is killed before anything else is tried: a fresh host may take longer than there is time.
+// A script that hangs in Terminate at the end of the lease is killed first, because a fresh host
+// may take too long to start.
 func TestScriptHangsAtTheEndOfTheLease(t *testing.T) {
 	n := newNode(t, nil)
 	r := n.script(`open)

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A service of a system without systemd is a script with the verbs of the Linux Standard Base.
+// Without systemd, a service is a script with the verbs of the Linux Standard Base.
 func TestInitScript(t *testing.T) {
 	if _, err := os.Stat("/run/systemd/system"); err == nil {
 		t.Log("systemd runs here, so this does not test what it should")
@@ -43,7 +43,7 @@ esac
 	if e := n.run(Offline, r, Stopped); e.Reason != "" || len(n.inScope("svc")) > 0 {
 		t.Errorf("%+v", e)
 	}
-	// What its script does not stop is ended by its scope.
+	// Processes that the script does not stop are killed through the scope.
 	if err := os.WriteFile(filepath.Join(n.dir, "stubborn"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +52,7 @@ esac
 	if p := n.inScope("svc"); len(p) > 0 {
 		t.Errorf("%v run", p)
 	}
-	// Its end is a failure.
+	// Its exit is a failure.
 	r.IsAlive = 20e6
 	n.run(Online, r, Onlined)
 	for _, pid := range n.inScope("svc") {

@@ -16,7 +16,8 @@ import (
 	"clusd/resmon/scope"
 )
 
-// strays makes a control group to which programs go that open a session, and returns what tells who is in it.
+// strays creates the cgroup for programs that open a session, and returns a function that lists its
+// processes.
 func strays(t *testing.T) func() string {
 	t.Helper()
 	dir, err := scope.NewCgroup(fmt.Sprintf("test-stray-%d", os.Getpid()))
@@ -40,7 +41,8 @@ func strays(t *testing.T) func() string {
 	}
 }
 
-// started says whether what su has started runs among some processes. One that is just being made has the arguments of su yet.
+// started reports whether the child of su is among pids. A newly forked child still has the
+// arguments of su.
 func started(pids string) bool {
 	return slices.ContainsFunc(strings.Fields(pids), func(pid string) bool {
 		args, _ := os.ReadFile("/proc/" + pid + "/cmdline")
@@ -48,7 +50,7 @@ func started(pids string) bool {
 	})
 }
 
-// withMark returns the one of some processes that has the mark of a scope.
+// withMark returns the process among pids that has a scope tag.
 func withMark(t *testing.T, pids string) int {
 	t.Helper()
 	for pid := range strings.FieldsSeq(pids) {
@@ -61,7 +63,8 @@ func withMark(t *testing.T, pids string) int {
 	return 0
 }
 
-// su and sudo open a session, for which systemd takes them, and what they run, out of the control group of the resource. It ends with that all the same.
+// su and sudo open a session, so systemd moves them and their children out of the resource's
+// cgroup. They are still killed with the resource.
 func TestLeftItsGroup(t *testing.T) {
 	left := strays(t)
 	n := newNode(t, nil)
@@ -83,11 +86,12 @@ func TestLeftItsGroup(t *testing.T) {
 	}
 }
 
-// So it is when clusd has died, and at the end of a lease, though by then nothing but the guardian knows whose it was.
+// The same holds after clusd's death and at the end of a lease, when only the guardian can still
+// attribute them.
 func TestLeftItsGroupAndClusdDies(t *testing.T) {
 	for name, signal := range map[string]unix.Signal{"killed": unix.SIGKILL, "stopped": unix.SIGSTOP} {
 		t.Run(name, func(t *testing.T) {
-			t.Setenv(leaseEnv, "10s") // nobody starts it again if that ends too soon
+			t.Setenv(leaseEnv, "10s") // nothing restarts the resource if the lease expires early
 			left := strays(t)
 			p := newProc(t, shortDir(t), nil)
 			p.online(app("r", "su", "sleep"))

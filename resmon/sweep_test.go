@@ -14,8 +14,9 @@ func sweep(t *testing.T, dir string) {
 	}
 }
 
-// Clusd, guardian and hosts killed at once: what has detached from them need not wait for the next start. Where a guardian lives, with its clusd or
-// between two, that is left alone.
+// If clusd, the guardian and the hosts are killed at once, the sweep stops detached processes
+// without waiting for the next start. It does nothing while a guardian is alive, even during a
+// reload.
 func TestSweep(t *testing.T) {
 	t.Setenv(leaseEnv, "1h")
 	p := newProc(t, shortDir(t), func(o *Options) { o.Adopt = true })

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// thing registers a thing and makes it; "kind value".
+// thing registers and creates an object, given as "kind value".
 func (f *faultyInstance) thing(thing string) error {
 	kind, value, _ := strings.Cut(thing, " ")
 	if err := f.env.Register(kind, value); err != nil {
@@ -45,7 +45,8 @@ func (f *faultyInstance) thing(thing string) error {
 	return nil
 }
 
-// spaces are the network and mount namespaces of a process, which stay while this program has them open.
+// spaces are the network and mount namespaces of a process. They exist for as long as the test
+// holds them open.
 type spaces struct {
 	t     *testing.T
 	files []*os.File
@@ -65,13 +66,13 @@ func spacesOf(t *testing.T, pid int) *spaces {
 	return s
 }
 
-// enter is a command line that runs what follows it in the namespaces.
+// enter returns a command prefix that runs its arguments in the namespaces.
 func (s *spaces) enter() []string {
 	of := func(f *os.File) string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), f.Fd()) }
 	return []string{"nsenter", "--net=" + of(s.files[0]), "--mount=" + of(s.files[1])}
 }
 
-// left describes the addresses, mounts and loop devices in the namespaces that have the mark.
+// left lists the addresses, mounts and loop devices in the namespaces that match one of marks.
 func (s *spaces) left(marks ...string) string {
 	s.t.Helper()
 	cmd := exec.Command("nsenter", "--net=/proc/self/fd/3", "--mount=/proc/self/fd/4", "sh", "-c", "ip -o address show; cat /proc/self/mountinfo; losetup -a")
@@ -91,7 +92,8 @@ func (s *spaces) left(marks ...string) string {
 	return strings.Join(found, "\n")
 }
 
-// things brings a resource online that has addresses and mounts, and returns what marks those.
+// things brings online a resource with addresses and mounts, and returns strings that identify
+// them.
 func (p *proc) things(in *spaces, terminate string) (marks []string) {
 	p.t.Helper()
 	outer := filepath.Join(p.dir, "outer")
@@ -106,7 +108,7 @@ func (p *proc) things(in *spaces, terminate string) (marks []string) {
 	return marks
 }
 
-// Where everything was killed at once nothing is removed, until the next start.
+// If all processes are killed at once, the registered objects stay until the next start.
 func TestThingsAreFound(t *testing.T) {
 	t.Setenv(leaseEnv, "1h")
 	dir := shortDir(t)
@@ -123,8 +125,9 @@ func TestThingsAreFound(t *testing.T) {
 	}
 }
 
-// What hosts have registered is removed by the guardian, when neither clusd nor the type can do it any more: the type's Terminate
-// removes nothing, and in the second case fails. By whatever clusd and the guardian end, the next start finds the rest.
+// The guardian removes registered objects when neither clusd nor the type can: the type's Terminate
+// removes nothing, and in the second case fails. However clusd and the guardian end, the next start
+// removes the rest.
 func TestThingsAreRemoved(t *testing.T) {
 	for _, c := range []struct {
 		name, terminate string

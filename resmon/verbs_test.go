@@ -36,7 +36,8 @@ func TestApplication(t *testing.T) {
 	n.run(Close, a, Closed)
 }
 
-// What a host or guardian does about signals is not inherited: a program that ends on SIGTERM ends on Offline.
+// Programs do not inherit the signal handling of hosts and the guardian, so Offline can stop them
+// with SIGTERM.
 func TestApplicationEndsOnSIGTERM(t *testing.T) {
 	n := newNode(t, nil)
 	for _, line := range []string{"/bin/sleep 1000", "/bin/sh -c 'trap \"exit 0\" TERM; while :; do sleep 0.01; done'"} {
@@ -59,7 +60,7 @@ func TestApplicationEndsOnSIGTERM(t *testing.T) {
 	})
 }
 
-// What still saves when its shell, or the script that is to stop it, has ended is waited for.
+// Offline waits for a process that is still saving after its shell or stop script has exited.
 func TestOfflineWaits(t *testing.T) {
 	n := newNode(t, nil)
 	file := func(name string) string { return filepath.Join(n.dir, name) }
@@ -110,7 +111,7 @@ func TestApplicationFails(t *testing.T) {
 			t.Errorf("%s: %+v", name, e)
 		}
 	}
-	// Its end is noticed at once, and what it has left running is ended.
+	// The exit is noticed at once, and leftover processes are killed.
 	a := app("a2", "fork", "exit")
 	n.do(Online, a)
 	e := n.wait("failure", func(e Event) bool { return (e.Kind == Failed || e.Kind == OnlineFailed) && e.Resource == "a2" })
@@ -128,10 +129,11 @@ func TestUnknownType(t *testing.T) {
 	n.run(Open, r, OpenFailed)
 }
 
-// A node that cannot ask a resource is done with it, unless the resource may run: it was brought online here, or its type found it, or could not say.
+// A resource that cannot be probed counts as stopped, unless it was brought online here, a probe
+// found it, or a probe was inconclusive.
 func TestNeverRan(t *testing.T) {
 	gone := Resource{ID: "gone", Type: "Physical Disk"}
-	n := newNode(t, func(o *Options) { // before the machine restarted, it ran
+	n := newNode(t, func(o *Options) { // it ran before the last reboot
 		entry := filepath.Join(o.Dir, guard.JournalOf, gone.ID)
 		err := errors.Join(os.MkdirAll(filepath.Dir(entry), 0o700), os.MkdirAll(filepath.Join(o.Dir, "boot", "another"), 0o700),
 			os.WriteFile(entry, []byte(`{"ID":"gone","Resource":{"id":"gone","type":"Physical Disk"}}`), 0o600))
@@ -158,7 +160,8 @@ func TestNeverRan(t *testing.T) {
 	n.run(Terminate, lacks, Stopped)
 }
 
-// Below Resources a client may make keys that no resource can have: nothing of them runs, and they are no hosts either.
+// A client may create keys under Resources whose names are not valid IDs. They count as stopped,
+// and never become host names.
 func TestNoResource(t *testing.T) {
 	n := newNode(t, nil)
 	for _, r := range []Resource{{ID: "File Server"}, {ID: "../up", SeparateMonitor: true}, app("{1}", "sleep")} {
@@ -182,7 +185,7 @@ func TestNames(t *testing.T) {
 	n.run(Online, name, OnlineFailed)
 }
 
-// A number is carried out once, and its end told as often as it is asked for.
+// A command number runs once, and its result is repeated on request.
 func TestNumbers(t *testing.T) {
 	n := newNode(t, nil)
 	a := app("a1", "sleep")
@@ -204,7 +207,8 @@ func TestPendingTimeout(t *testing.T) {
 	if e := n.run(Online, r, OnlineFailed); !e.Proved || !strings.Contains(e.Reason, "PendingTimeout") {
 		t.Errorf("%+v", e)
 	}
-	// Progress puts it off: this takes 1 s, so without that it would fail always, and with it on a machine that stalls only.
+	// Progress reports extend the timeout. This Online takes 1 s, so it would always fail without
+	// them; with them it fails only on a stalled machine.
 	r = faultyResource("s", "Online", "slow")
 	r.PendingTimeout = 500 * time.Millisecond
 	until(t, "it is online", func() (string, bool) {
@@ -215,7 +219,7 @@ func TestPendingTimeout(t *testing.T) {
 	if e := n.wait("status", func(e Event) bool { return e.Kind == StatusText }); e.Text != "as told" || e.StatusInformation != 5 {
 		t.Errorf("%+v", e)
 	}
-	// An application that does not end on SIGTERM is killed then.
+	// An application that ignores SIGTERM is killed after the timeout.
 	a := app("a", "ignore-term", "fork")
 	n.run(Online, a, Onlined)
 	until(t, "it ignores SIGTERM", func() (string, bool) { return "", len(n.inScope("a")) == 2 })
@@ -225,7 +229,8 @@ func TestPendingTimeout(t *testing.T) {
 	}
 }
 
-// Terminate and Close cut short what runs and drop what waits; every command ends once.
+// Terminate and Close interrupt the running command and drop the queued ones. Every command ends
+// once.
 func TestCutShort(t *testing.T) {
 	n := newNode(t, nil)
 	for _, k := range []struct {
@@ -295,7 +300,7 @@ func TestHostDies(t *testing.T) {
 	}
 }
 
-// What floods standard error has to wait, and is cut; nobody else notices.
+// A flood on standard error is throttled and truncated, and has no other effect.
 func TestFlood(t *testing.T) {
 	lines := make(chan string, 100000)
 	n := newNode(t, func(o *Options) {
@@ -323,7 +328,7 @@ func TestPolls(t *testing.T) {
 	n := newNode(t, nil)
 	r := faultyResource("p", "LooksAlive", "error")
 	r.LooksAlive, r.IsAlive = 20*time.Millisecond, time.Hour
-	n.run(Online, r, Onlined) // LooksAlive fails, IsAlive says that all is well
+	n.run(Online, r, Onlined) // LooksAlive fails, but IsAlive succeeds
 	n.run(Check, r, Stopped)
 	r.Properties = Properties{"LooksAlive": "error", "IsAlive": "error"}
 	n.run(Configure, r, Configured)
@@ -336,7 +341,7 @@ func TestPolls(t *testing.T) {
 	n.wait("failing, before", func(e Event) bool { return e.Kind == Failing })
 }
 
-// A type that reports by itself switches LooksAlive off at Open; the next Open may leave it on.
+// A type that reports its own failures turns LooksAlive off at Open. The next Open may leave it on.
 func TestLooksAliveOff(t *testing.T) {
 	n := newNode(t, nil)
 	r := faultyResource("q", "LooksAlive", "tell", "IsAlive", "tell")
@@ -352,7 +357,7 @@ func TestLooksAliveOff(t *testing.T) {
 	n.wait("a poll by LooksAlive", func(e Event) bool { return e.Kind == Published && e.Published["Told"] == "LooksAlive" })
 }
 
-// A LooksAlive that takes longer than the interval of IsAlive does not keep that from running.
+// A LooksAlive that takes longer than the IsAlive interval does not starve IsAlive.
 func TestSlowLooksAlive(t *testing.T) {
 	n := newNode(t, nil)
 	r := faultyResource("slow", "LooksAlive", "slow", "IsAlive", "tell")
@@ -361,7 +366,7 @@ func TestSlowLooksAlive(t *testing.T) {
 	n.wait("a poll by IsAlive", func(e Event) bool { return e.Kind == Published && e.Published["Told"] == "IsAlive" })
 }
 
-// The guardian has its memory locked, and is the parent of whatever loses its own, which it does not leave as a zombie.
+// The guardian locks its memory, and adopts and reaps orphaned processes.
 func TestGuardianProcess(t *testing.T) {
 	n := newNode(t, nil)
 	s := n.Status()
@@ -413,7 +418,8 @@ func TestControl(t *testing.T) {
 	}
 }
 
-// Without a lease nothing comes online; when one ends everything is stopped, and the next one counts.
+// Nothing comes online without a lease. When a lease ends everything stops, and the next lease
+// allows starts again.
 func TestLease(t *testing.T) {
 	n := newNode(t, nil)
 	a := app("a", "fork")
@@ -427,7 +433,7 @@ func TestLease(t *testing.T) {
 	}
 	n.Lease(2, 1<<62)
 	n.run(Online, a, Onlined)
-	n.run(Check, a, Active) // not killed by what killed the last one
+	n.run(Check, a, Active) // the previous kill does not affect it
 	if err := n.StopAll(t.Context()); err != nil {
 		t.Error(err)
 	}
@@ -436,7 +442,7 @@ func TestLease(t *testing.T) {
 	n.run(Check, a, Active)
 }
 
-// A start that does not adopt stops what the last one left.
+// A start without Adopt stops the previous monitor's resources.
 func TestNotAdopted(t *testing.T) {
 	dir := shortDir(t)
 	m, err := Start(t.Context(), Options{Dir: dir})
@@ -492,7 +498,7 @@ func TestStopFails(t *testing.T) {
 	if s := n.Status(); len(s.Leftovers) != 1 {
 		t.Errorf("%+v", s)
 	}
-	// Other properties than it runs with prove nothing; a repaired one stops.
+	// Terminate with other properties proves nothing. It succeeds once the fault is repaired.
 	n.run(Terminate, faultyResource("bad"), NotStopped)
 	if err := os.Remove(fault); err != nil {
 		t.Fatal(err)
@@ -504,7 +510,8 @@ func TestStopFails(t *testing.T) {
 	nothingLeft(t, dir)
 }
 
-// What a request carries reaches the type; what the type publishes is told as a whole; a new configuration reaches it while online.
+// A request's input reaches the type, published properties are reported as a whole, and a new
+// configuration reaches an online resource.
 func TestInputPublishReload(t *testing.T) {
 	n := newNode(t, nil)
 	r := faultyResource("r", "Value", "old")
@@ -543,7 +550,8 @@ func TestInputPublishReload(t *testing.T) {
 	}
 }
 
-// What a type publishes is told anew by each Online: another node, or a client, may have changed it since.
+// Each Online reports the published properties again, because another node or a client may have
+// changed them.
 func TestPublishedAnew(t *testing.T) {
 	n := newNode(t, nil)
 	for range 2 {
@@ -553,7 +561,8 @@ func TestPublishedAnew(t *testing.T) {
 	}
 }
 
-// What could not begin because a property was wrong, and for the same reason cannot be stopped, is stopped once the property is repaired.
+// If a wrong property makes both start and stop fail, the resource can be stopped once the property
+// is corrected.
 func TestRepaired(t *testing.T) {
 	n := newNode(t, nil)
 	if e := n.run(Online, faultyResource("r", "Online", "lack", "Terminate", "lack"), OnlineFailed); e.Proved {
@@ -562,14 +571,14 @@ func TestRepaired(t *testing.T) {
 	n.run(Terminate, faultyResource("r"), Stopped)
 }
 
-// Resources come and go for months: of those that were deleted nothing is kept.
+// The monitor keeps no state for deleted resources, so it does not grow over time.
 func TestForgetsClosed(t *testing.T) {
 	n := newNode(t, nil)
 	for i := range 5 {
 		r := app(fmt.Sprint("r", i), "sleep")
 		n.run(Online, r, Onlined)
 		n.run(Close, r, Closed)
-		n.run(Close, app(fmt.Sprint("never", i)), Closed) // as on nodes that have not had it
+		n.run(Close, app(fmt.Sprint("never", i)), Closed) // as on a node that never had it
 	}
 	until(t, "nothing is kept", func() (string, bool) {
 		n.mu.Lock()

@@ -15,14 +15,14 @@ import (
 	"clusd/resmon/scope"
 )
 
-// A guardian that stops what the last one has left lets disks be written to for as long as clusd renews its lease, and no longer. What is left
-// then fences the node.
+// While a new guardian stops leftovers, their disks stay writable for as long as clusd renews its
+// lease, and no longer. Any remaining leftover then fences the node.
 func TestLeaseWhileGreeted(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "file") // no directory: to cut that off is an error, which is told
+	file := filepath.Join(t.TempDir(), "file") // not a directory, so shutting it down logs an error
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, left := range []time.Duration{200 * time.Millisecond, 0} { // 0: the incarnation is over
+	for _, left := range []time.Duration{200 * time.Millisecond, 0} { // 0: the incarnation has ended
 		ours, clusd := connect(t)
 		reset := make(chan int64, 1)
 		g := &guardian{
@@ -39,7 +39,7 @@ func TestLeaseWhileGreeted(t *testing.T) {
 			t.Fatal(err)
 		}
 		if left != 0 {
-			g.shutDownMounts() // at the end of the lease that the guardian has begun with
+			g.shutDownMounts() // as at the end of the guardian's initial lease
 		}
 		for entry := range g.logs {
 			if entry.Fields["mount"] == file {
@@ -55,7 +55,8 @@ func TestLeaseWhileGreeted(t *testing.T) {
 	}
 }
 
-// A machine that stood still until the lease was over is not fenced before the new guardian has had its time to stop what is left, or to hear of a newer lease.
+// A machine that was paused past the end of the lease is not fenced until the new guardian has had
+// time to stop the leftovers or to receive a newer lease.
 func TestStoodStillWhileGreeted(t *testing.T) {
 	const budget = 50 * time.Millisecond
 	for _, renewed := range []bool{false, true} {
@@ -66,7 +67,7 @@ func TestStoodStillWhileGreeted(t *testing.T) {
 		}
 		woken, earliest := make(chan int64, 1), int64(budget)
 		tell := func(until int64) { g.lease = Lease{Incarnation: 1, Until: until}; g.fenceInTime() }
-		g.mu.Lock() // nothing goes on
+		g.mu.Lock() // simulates the pause
 		tell(Now() + int64(2*budget))
 		if renewed {
 			earliest = int64(4 * budget)
@@ -86,7 +87,8 @@ func TestStoodStillWhileGreeted(t *testing.T) {
 	}
 }
 
-// A lease that is told while the greeting is on its way is newer than what that says, also when it is none.
+// A lease that arrives while the hello is being handled overrides the one in the hello, even if it
+// ends the incarnation.
 func TestToldBeforeGreeting(t *testing.T) {
 	held := Now() + int64(time.Hour)
 	for _, c := range []struct {
@@ -108,7 +110,8 @@ func TestToldBeforeGreeting(t *testing.T) {
 	}
 }
 
-// However much does not stop that the last guardian has left, clusd gets its answer in time. What was not tried counts as running.
+// clusd gets the reply to its hello in time, however many leftovers hang. Those that were not
+// attempted count as running.
 func TestManyHangAtStart(t *testing.T) {
 	for _, c := range []struct {
 		name           string
@@ -144,7 +147,8 @@ func TestManyHangAtStart(t *testing.T) {
 	}
 }
 
-// What hung when the last guardian was lost is looked for by its mark before it counts as stopped: its control group may be another by then.
+// A process that hung when the last guardian was lost is searched for by its tag before it counts
+// as stopped, because it may be in another cgroup.
 func TestHungIsFoundAgain(t *testing.T) {
 	j, err := openJournal(t.TempDir())
 	if err != nil {
@@ -172,7 +176,8 @@ func TestHungIsFoundAgain(t *testing.T) {
 	_ = moved.Wait()
 }
 
-// To look at somebody's process may hang. That keeps only those from being proved stopped that may have left their control group; the others do not wait.
+// A process scan may hang. That blocks only the proof for resources that may have left their
+// cgroup; the others do not wait.
 func TestLookHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j, err := openJournal(t.TempDir())

@@ -30,8 +30,8 @@ func connect(t *testing.T) (ours, theirs *link.Conn) {
 	return ours, theirs
 }
 
-// A guardian that has begun to tell the other nodes that nothing will start takes no new clusd: that would go on as the incarnation that
-// they are told is over.
+// Once a guardian has begun to tell the other nodes that nothing will start, it accepts no new
+// clusd, which would continue the incarnation that was reported as ended.
 func TestNoSuccessorAfterTheEnd(t *testing.T) {
 	for name, detached := range map[string]bool{"clusd has died": false, "the lease has ended while there was none": true} {
 		t.Run(name, func(t *testing.T) {
@@ -55,7 +55,8 @@ func TestNoSuccessorAfterTheEnd(t *testing.T) {
 	}
 }
 
-// What runs on where others may start it fences the node, by a watchdog too: that may take long.
+// A resource that still runs when other nodes may start it fences the node, even if there is a
+// watchdog, which may be slow.
 func TestFence(t *testing.T) {
 	now := Now()
 	for _, c := range []struct {
@@ -65,7 +66,8 @@ func TestFence(t *testing.T) {
 	}{
 		{"the lease holds", Lease{Incarnation: 1, Until: now + int64(time.Hour)}, false},
 		{"the lease is over", Lease{Incarnation: 1, Until: now}, true},
-		{"the incarnation is barred", Lease{Incarnation: 1}, true}, // as that of a machine that was paused, by whose clock the lease holds
+		// As on a paused machine, by whose clock the lease is still valid.
+		{"the incarnation is barred", Lease{Incarnation: 1}, true},
 		{"found at the start", Lease{}, true},
 		{"found by the next guardian of a clusd that lives", Lease{Until: now + int64(time.Hour)}, false},
 		{"found by that when the lease is over", Lease{Until: now}, true},
@@ -91,7 +93,8 @@ func TestFence(t *testing.T) {
 	}
 }
 
-// A clusd that takes over brings its own configuration of fencing. One that cannot be had leaves what there is.
+// An adopting clusd brings its own fencing configuration. If that cannot be applied, the old one
+// stays.
 func TestFenceAnew(t *testing.T) {
 	dir := t.TempDir()
 	first, second := filepath.Join(dir, "first"), filepath.Join(dir, "second")
@@ -128,7 +131,7 @@ func TestFenceAnew(t *testing.T) {
 	}
 }
 
-// A clusd that takes over may know other nodes than the one before it.
+// An adopting clusd may bring a different set of peers.
 func TestPeersAnew(t *testing.T) {
 	var told []string
 	g := &guardian{Settings: Settings{Dir: t.TempDir()}, begun: true, detached: true, server: -1, options: Options{Reporter: func(peers string) (Reporter, error) {
@@ -147,7 +150,7 @@ func TestPeersAnew(t *testing.T) {
 	if entry := <-g.logs; strings.Contains(entry.Text, "fencing") || !strings.Contains(entry.Fields["error"], "no certificate") {
 		t.Errorf("says %+v", entry)
 	}
-	for _, alone := range []bool{true, true, false, false} { // Sweep, too, has to know
+	for _, alone := range []bool{true, true, false, false} { // Sweep must know too
 		err := g.setPeers(Peers{Alone: alone})
 		if _, missing := os.Stat(filepath.Join(g.Dir, AloneOf)); err != nil || g.Alone != alone || (missing == nil) != alone {
 			t.Errorf("alone: %t, want %t: %v, %v", g.Alone, alone, err, missing)
@@ -155,7 +158,7 @@ func TestPeersAnew(t *testing.T) {
 	}
 }
 
-// stoppable is a host that is told to stop everything, and does not manage it.
+// stoppable is a host whose StopAll fails.
 type stoppable struct {
 	pb.HostClient
 	told func()
@@ -166,9 +169,10 @@ func (s stoppable) StopAll(context.Context, *pb.StopAllRequest, ...grpc.CallOpti
 	return nil, errors.New("killed")
 }
 
-// What the end of the lease has left is tried again each second. Only for what clusd stops in a host, which a try would kill, the pauses double.
+// Resources that outlive the lease are retried every second. The interval doubles only while clusd
+// is stopping one in a host that a retry would kill.
 func TestTriesAgain(t *testing.T) {
-	const process = 1 << 30 // there is none
+	const process = 1 << 30 // no such process
 	for _, c := range []struct {
 		name, runs string
 		hung       bool
@@ -227,12 +231,13 @@ func TestTriesAgain(t *testing.T) {
 	}
 }
 
-// What is stopped beside what clusd stops is told, and leaves the journal. Once a lease has come again, that is left alone: it may be online.
+// A resource that the guardian stops alongside clusd is reported and removed from the journal.
+// Under a new lease it is left alone, because it may be online.
 func TestStopOthers(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		lease time.Duration
-		want  int // that are left
+		want  int // remaining entries
 	}{{"the lease is over", 0, 1}, {"another has come", time.Hour, 2}} {
 		t.Run(c.name, func(t *testing.T) {
 			j, err := openJournal(t.TempDir())
@@ -267,7 +272,8 @@ func TestStopOthers(t *testing.T) {
 	}
 }
 
-// What has left its control group, and ends later than it is waited for at first, keeps no application from being proved stopped.
+// An escaped process that exits only after the first wait does not keep an application from being
+// proved stopped.
 func TestOrphanEndsLate(t *testing.T) {
 	j, err := openJournal(t.TempDir())
 	if err != nil {
@@ -277,7 +283,7 @@ func TestOrphanEndsLate(t *testing.T) {
 	if err = orphan.Start(); err != nil {
 		t.Fatal(err)
 	}
-	removers["late"] = func(context.Context, string) error { // after the first look
+	removers["late"] = func(context.Context, string) error { // after the first check
 		_ = orphan.Process.Kill()
 		_ = orphan.Wait()
 		return nil
@@ -291,7 +297,7 @@ func TestOrphanEndsLate(t *testing.T) {
 	g.clearing.Wait()
 }
 
-// Once clusd has asked for the end, no host starts that nobody would kill.
+// After clusd has asked the guardian to exit, no host starts, since nothing would kill it.
 func TestNoHostAfterTheEnd(t *testing.T) {
 	g := &guardian{over: true, hosts: map[string]*hosting{}, Settings: Settings{Program: []string{"/bin/false"}}}
 	if _, err := g.findHost(Shared); !errors.Is(err, errStopping) {
@@ -299,7 +305,7 @@ func TestNoHostAfterTheEnd(t *testing.T) {
 	}
 }
 
-// While the journal's disk does not answer, leases are taken, and their end comes.
+// While the journal's disk hangs, leases are still accepted and still expire.
 func TestJournalHangs(t *testing.T) {
 	j, err := openJournal(t.TempDir())
 	if err != nil {
@@ -326,7 +332,7 @@ func TestJournalHangs(t *testing.T) {
 		long := Entry{ID: "r", Resource: []byte(`"` + strings.Repeat("x", 1<<20) + `"`)} // more than a pipe holds
 		started <- clusd.Call(ctx, OpStart, long, nil)
 	}()
-	f, err := os.Open(disk) // returns when it is being written to
+	f, err := os.Open(disk) // returns once there is a writer
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -342,7 +348,8 @@ func TestJournalHangs(t *testing.T) {
 	}
 }
 
-// Once clusd is dead there is the rest of the lease to stop everything, and one try may take all but what others need.
+// After clusd's death, the stop may use the rest of the lease, and one attempt may use all of it
+// except the reserve.
 func TestDeadline(t *testing.T) {
 	clusd, _ := connect(t)
 	for _, c := range []struct {
@@ -372,7 +379,8 @@ func TestDeadline(t *testing.T) {
 	}
 }
 
-// The guardian promises enough time also where killed programs hang in the kernel: each is waited for.
+// The time that the guardian announces covers the wait for each killed program that hangs in the
+// kernel.
 func TestStopTime(t *testing.T) {
 	for _, bare := range []bool{false, true} {
 		entries := slices.Repeat([]Entry{{Bare: bare}}, 30)
@@ -383,7 +391,8 @@ func TestStopTime(t *testing.T) {
 	}
 }
 
-// The budget grows and shrinks with the leases; as long as clusd does not know that they are shorter, none is taken for over.
+// The stop budget follows the lease length. A short lease does not count as expired just because
+// clusd still sends the old, long budget.
 func TestStopBudget(t *testing.T) {
 	a, err := newAlarm()
 	if err != nil {
@@ -391,7 +400,7 @@ func TestStopBudget(t *testing.T) {
 	}
 	g := &guardian{alarm: a, Settings: Settings{StopBudget: int64(DefaultStop)}}
 	for i, c := range []struct{ length, budget, least, most time.Duration }{
-		{10 * time.Second, 0, DefaultStop, DefaultStop}, // of an older clusd
+		{10 * time.Second, 0, DefaultStop, DefaultStop}, // from an older clusd
 		{10 * time.Second, 2500 * time.Millisecond, 2500 * time.Millisecond, 2500 * time.Millisecond},
 		{time.Second, 2500 * time.Millisecond, DefaultStop, 500 * time.Millisecond},
 		{time.Second, DefaultStop, DefaultStop, DefaultStop},
@@ -405,7 +414,8 @@ func TestStopBudget(t *testing.T) {
 	}
 }
 
-// When leases become shorter, the last long one ends after the next ones: until they count again, only its stop budget changes.
+// When leases become shorter, the last long one ends after the next few. Until they overtake it,
+// only its stop budget changes.
 func TestStopBudgetOfLease(t *testing.T) {
 	a, err := newAlarm()
 	if err != nil {
@@ -437,7 +447,8 @@ func TestStopBudgetOfLease(t *testing.T) {
 	}
 }
 
-// A guardian that has stopped everything does not wait for the death of a clusd that lives: one that was replaced, but too late.
+// After stopping everything, a guardian does not wait for the death of a clusd that is still alive
+// because its reload came too late.
 func TestReplacedTooLate(t *testing.T) {
 	for name, c := range map[string]struct {
 		detached bool
@@ -460,13 +471,14 @@ func TestReplacedTooLate(t *testing.T) {
 	}
 }
 
-// silent is a Reporter whom no other node answers.
+// silent is a Reporter that gets no answer from other nodes.
 type silent struct{}
 
 func (silent) ServerDead(ctx context.Context, _ uint64) error { <-ctx.Done(); return ctx.Err() }
 func (silent) Stopped(ctx context.Context, _ uint64) error    { <-ctx.Done(); return ctx.Err() }
 
-// The guardian of a dead clusd makes way for the next one at once, though no other node was told: that one tells them itself.
+// The guardian of a dead clusd exits at once for a new clusd, even if its report has not got
+// through. The new clusd then reports.
 func TestMakesWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := &guardian{server: -1, reporter: silent{}, lease: Lease{Incarnation: 1}, quit: make(chan struct{})}
@@ -487,7 +499,8 @@ func TestMakesWay(t *testing.T) {
 	})
 }
 
-// Only a file system that a resource has alone is cut off: a mount may be of a directory of the machine's own.
+// Only a file system that a resource has to itself is shut down. A mount may be a bind mount of one
+// of the machine's own directories.
 func TestMountedAt(t *testing.T) {
 	const table = `22 1 8:1 / / rw - ext4 /dev/sda1 rw
 30 22 8:16 / /srv/my\040data rw - ext4 /dev/sdb rw

@@ -10,7 +10,8 @@ import (
 	"clusd/resmon/scope"
 )
 
-// Where there are no control groups, what an earlier guardian has left is found by its mark; one that leaves nothing leaves no mark.
+// Without cgroups, an earlier guardian's leftovers are found by its tag. A guardian that leaves
+// nothing removes the tag.
 func TestMarkKept(t *testing.T) {
 	for _, entries := range []map[string]*Entry{{"left": {}}, {}} {
 		g := &guardian{Settings: Settings{Dir: t.TempDir()}, reaper: &reaper{}, entries: entries}
@@ -31,7 +32,8 @@ func TestMarkKept(t *testing.T) {
 	}
 }
 
-// The place of an earlier guardian's control groups is used again only where something may be left: it may be in the session of an administrator.
+// An earlier guardian's root cgroup is reused only if there may be leftovers, because it may be in
+// an administrator's session.
 func TestPlaceKept(t *testing.T) {
 	for _, c := range []struct {
 		name              string

@@ -11,7 +11,7 @@ import (
 	"clusd/resmon/types"
 )
 
-// While the guardian waits for a host to stop everything, that does not look for what the guardian kills by itself.
+// StopAll skips contained resources, which the guardian kills itself.
 func TestStopAllLeavesScopes(t *testing.T) {
 	s := &server{resources: map[string]*resource{"app": {id: "app", info: types.Info{Contained: true}, phase: pb.Phase_ON}}}
 	out, err := s.StopAll(t.Context(), nil)
@@ -20,7 +20,7 @@ func TestStopAllLeavesScopes(t *testing.T) {
 	}
 }
 
-// used is an instance that takes its time to end, and tells when it has.
+// used is an instance that is slow to terminate, and reports when it has.
 type used struct {
 	polled
 	takes time.Duration
@@ -43,7 +43,7 @@ type empty struct{ types.Scope }
 func (empty) Kill(context.Context) error { return nil }
 func (empty) Empty() (bool, error)       { return true, nil }
 
-// What lies on a disk is stopped before that, but does not take all of the time.
+// A resource stops before the disk that it depends on, but cannot use up all the time.
 func TestStopAllInOrder(t *testing.T) {
 	for what, c := range map[string]struct {
 		time, takes time.Duration
@@ -73,7 +73,7 @@ func TestStopAllInOrder(t *testing.T) {
 	}
 }
 
-// late is an instance, and its scope, of which one call ends when its time does.
+// late is an instance and a scope in which one call blocks until its deadline.
 type late struct {
 	types.Instance
 	types.Scope
@@ -93,7 +93,8 @@ func (l late) Kill(ctx context.Context) error           { return l.wait(ctx, "Ki
 func (l late) Active(ctx context.Context) (bool, error) { return false, l.wait(ctx, "Active") }
 func (late) Empty() (bool, error)                       { return true, nil }
 
-// A Terminate that cannot finish says so before the time is over: then the host is killed, and with it all others that are open in it.
+// A Terminate that cannot finish fails before its deadline, at which the host would be killed with
+// all its resources.
 func TestLateTerminate(t *testing.T) {
 	for _, call := range []string{"Terminate", "Kill", "Active"} {
 		synctest.Test(t, func(t *testing.T) {
@@ -108,7 +109,7 @@ func TestLateTerminate(t *testing.T) {
 	}
 }
 
-// polled is a type, and its instance, that tells of each poll.
+// polled is a type and an instance that reports each poll.
 type polled struct {
 	types.Instance
 	told chan string
@@ -128,7 +129,7 @@ func (p polled) IsAlive(context.Context) error {
 	return nil
 }
 
-// A resource that is polled less often from now on puts off nobody else's polls, whichever of the two was next.
+// Lengthening one resource's poll interval does not delay another's polls, whichever was next.
 func TestLongerInterval(t *testing.T) {
 	for changed, other := range map[string]string{"a": "b", "b": "a"} {
 		synctest.Test(t, func(t *testing.T) {
@@ -159,7 +160,8 @@ func TestLongerInterval(t *testing.T) {
 	}
 }
 
-// After an upgrade of its type a resource that is open comes online with the new code: the old may prove it stopped in another way.
+// After its type is upgraded, an open resource comes online with the new code, because the old code
+// may prove a stop differently.
 func TestOtherCode(t *testing.T) {
 	for what, next := range map[string]types.Info{"contained": {Contained: true}, "file": {File: "/new"}, "version": {Version: "2"}} {
 		s := &server{resources: map[string]*resource{}, calls: &calls{}, poller: newPoller()}

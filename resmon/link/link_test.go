@@ -60,7 +60,7 @@ func TestCalls(t *testing.T) {
 	}
 }
 
-// Who does not read is cut off, and costs no more than Backlog.
+// A peer that does not read is disconnected, and costs at most Backlog bytes.
 func TestBacklog(t *testing.T) {
 	client, _ := pair(t)
 	text := strings.Repeat("x", 1<<20)
@@ -82,7 +82,7 @@ func TestTooLong(t *testing.T) {
 	}
 }
 
-// FuzzServe reads whatever there is.
+// FuzzServe feeds arbitrary input to Serve.
 func FuzzServe(f *testing.F) {
 	f.Add([]byte("{\"id\":1,\"op\":\"x\"}\n{\"id\":2}\n"))
 	f.Add([]byte("[]\n"))

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The end of a process is told once, although somebody else has its descriptor too: a child between fork and exec.
+// An exit is reported once, even if a child between fork and exec also holds the pidfd.
 func TestEndingHeldElsewhere(t *testing.T) {
 	e, err := newExitWatcher()
 	if err != nil {

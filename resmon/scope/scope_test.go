@@ -22,7 +22,7 @@ import (
 
 const patience = 60 * time.Second
 
-// roots returns one root with control groups and one without.
+// roots returns one root with cgroups and one without.
 func roots(t *testing.T) map[string]Root {
 	t.Helper()
 	mark := fmt.Sprintf("test-%d-%s", os.Getpid(), t.Name())
@@ -48,7 +48,8 @@ func launcher(t *testing.T, memory uint64) *Launcher {
 	return l
 }
 
-// What was killed and needs longer to end is known, so that it can be waited for while others are stopped.
+// KillOrphans returns the processes that are slow to exit, so that the caller can wait for them
+// while it stops others.
 func TestKillOrphans(t *testing.T) {
 	orphan := exec.Command("sleep", "1000")
 	if err := orphan.Start(); err != nil {
@@ -65,7 +66,8 @@ func TestKillOrphans(t *testing.T) {
 	}
 }
 
-// What a resource that was stopped has left behind for the whole machine is spared, with all below it; what one leaves that is to be stopped is not.
+// The leftovers of a resource that was stopped earlier are spared, with their descendants. Those of
+// a resource that is being stopped are not.
 func TestOrphansSpared(t *testing.T) {
 	root := roots(t)["cgroup"]
 	for id, spared := range map[string]bool{"stopped": true, "runs": false} {
@@ -100,7 +102,8 @@ func TestOrphansSpared(t *testing.T) {
 	}
 }
 
-// What was found by its mark counts until it has ended: one that was killed has none any more while it gives up its memory. Here it drops it.
+// A process that was found by its tag is tracked until it exits, because a killed process has no
+// readable tag while it frees its memory. Here it drops the tag itself.
 func TestMarkIsGone(t *testing.T) {
 	s, err := (Root{Mark: fmt.Sprintf("gone-%d", os.Getpid())}).Scope("r1", nil)
 	if err != nil {
@@ -146,8 +149,8 @@ func TestMarkIsGone(t *testing.T) {
 	}
 }
 
-// One that was killed before anybody looked for it has no mark any more while it ends. That is waited for all the same. Here it is the first process
-// of a namespace, which ends after all others there.
+// AwaitDying waits for an exiting process whose tag was never seen. Here that is the init of a PID
+// namespace, which exits after all other processes in it.
 func TestAwaitDying(t *testing.T) {
 	first, other := exec.Command("sleep", "1000"), exec.Command("sleep", "1000")
 	first.SysProcAttr = &unix.SysProcAttr{Cloneflags: unix.CLONE_NEWPID}
@@ -156,7 +159,7 @@ func TestAwaitDying(t *testing.T) {
 	}
 	started := make(chan error)
 	go func() {
-		runtime.LockOSThread() // it ends with the goroutine
+		runtime.LockOSThread() // the thread ends with the goroutine
 		namespace, err := os.Open(fmt.Sprintf("/proc/%d/ns/pid", first.Process.Pid))
 		if err == nil {
 			err = errors.Join(unix.Setns(int(namespace.Fd()), unix.CLONE_NEWPID), namespace.Close())
@@ -182,18 +185,19 @@ func TestAwaitDying(t *testing.T) {
 	if err = AwaitDying(over); !errors.Is(err, errLeft) {
 		t.Errorf("while it ends: %v", err)
 	}
-	_ = other.Wait() // until then it is there
+	_ = other.Wait() // it exists until it is reaped
 	if err = AwaitDying(ctx); err != nil {
 		t.Error(err)
 	}
 	_ = first.Wait()
 }
 
-// A program runs on when its first thread has ended, as one does that was killed while another of its threads waits for a device.
+// A process still counts as running after its main thread has exited, as happens when it is killed
+// while another thread waits for a device.
 func TestFirstThreadEnds(t *testing.T) {
 	const here = "FIRST_THREAD_ENDS"
 	if os.Getenv(here) != "" { // the program
-		for range 100 { // one of them is on the first thread, since no other is free
+		for range 100 { // one of them gets the main thread, since no other is free
 			go func() {
 				runtime.LockOSThread()
 				if unix.Gettid() == os.Getpid() {
@@ -234,7 +238,7 @@ func TestFirstThreadEnds(t *testing.T) {
 	_ = program.Wait()
 }
 
-// Programs that run cost no goroutine each, and the end of each is told.
+// Running programs do not cost a goroutine each, and every exit is reported.
 func TestManyPrograms(t *testing.T) {
 	const count = 100
 	s, err := roots(t)["cgroup"].Scope("many", launcher(t, 0))
@@ -267,9 +271,10 @@ func TestManyPrograms(t *testing.T) {
 	}
 }
 
-// A tree of processes that detach from each other in every way ends as a whole.
+// Kill ends a whole process tree, however its members have detached.
 func TestKill(t *testing.T) {
-	// A child; a daemon in a session of its own whose parent is gone; a child of that; one that ignores SIGTERM; one that is stopped.
+	// A child; a daemon in a session of its own whose parent is gone; a child of that; one that
+	// ignores SIGTERM; one that is stopped.
 	const tree = `sleep 1000 & (setsid sh -c 'sleep 1000 & sleep 1000' &) ; (trap "" TERM; sleep 1000) & sleep 1000 & kill -STOP $!; echo ready; wait`
 	for name, root := range roots(t) {
 		t.Run(name, func(t *testing.T) {
@@ -322,7 +327,7 @@ func TestKill(t *testing.T) {
 	}
 }
 
-// What starts in a scope that was killed lives.
+// A program that starts in a previously killed scope survives.
 func TestRenew(t *testing.T) {
 	for name, root := range roots(t) {
 		t.Run(name, func(t *testing.T) {
@@ -352,7 +357,7 @@ func TestRenew(t *testing.T) {
 	}
 }
 
-// What counts as running, since it does not end, keeps nobody from ending the rest.
+// A scope that cannot be emptied does not keep the others from being killed.
 func TestKillRest(t *testing.T) {
 	for name, root := range roots(t) {
 		t.Run(name, func(t *testing.T) {
@@ -424,7 +429,8 @@ func TestStart(t *testing.T) {
 	}
 }
 
-// The end of a program is told when all that it wrote has been handed over, however slowly. What it leaves running is read on.
+// An exit is reported only after all the program's output has been delivered, however slowly.
+// Output of processes that it leaves running is still read.
 func TestOutputBeforeEnd(t *testing.T) {
 	s, err := roots(t)["cgroup"].Scope("r1", launcher(t, 0))
 	if err != nil {
@@ -441,7 +447,7 @@ func TestOutputBeforeEnd(t *testing.T) {
 					for pid, _ := strconv.Atoi(line); last == "" && unix.Kill(pid, 0) == nil; {
 						time.Sleep(time.Millisecond) // until it has ended
 					}
-					if line == "y" || line == "" { // a cut line
+					if line == "y" || line == "" { // a split line
 						select {
 						case flood <- true:
 						default:
@@ -463,7 +469,7 @@ func TestOutputBeforeEnd(t *testing.T) {
 			if got := <-ended; !strings.HasPrefix(got, "reason") {
 				t.Errorf("the last line was %q", got)
 			}
-			for range strings.Count(left, "yes") * 2 { // one may be of before
+			for range strings.Count(left, "yes") * 2 { // one may predate the exit
 				<-flood
 			}
 			if err := s.Kill(t.Context()); err != nil {
@@ -473,7 +479,7 @@ func TestOutputBeforeEnd(t *testing.T) {
 	}
 }
 
-// A limit on this process's memory is not handed on.
+// Programs do not inherit this process's memory limit.
 func TestLimitIsNotInherited(t *testing.T) {
 	var r unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_DATA, &r); err != nil {
@@ -507,11 +513,11 @@ func TestIDs(t *testing.T) {
 	}
 }
 
-// What floods has to wait, whoever reads.
+// A writer that exceeds the rate has to wait.
 func TestPace(t *testing.T) {
 	var p Pace
 	begun := time.Now()
-	p.Wait(flow) // what may pass at once
+	p.Wait(flow) // the burst size
 	p.Wait(1)
 	p.Wait(flow / 10)
 	p.Wait(1)
@@ -543,11 +549,12 @@ func TestKillEach(t *testing.T) {
 	}
 }
 
-// What began with the machine is not taken for what was found before: on some, the first process began in tick 0.
+// A process with start time 0 is not mistaken for a previously found one. On some machines, init
+// starts in tick 0.
 func TestStraysAmong(t *testing.T) {
 	all := []proc{{pid: 1}, {pid: 7, parent: 1, began: 5}, {pid: 8, parent: 1, began: 6, marks: []string{"x"}}, {pid: 9, parent: 8, began: 7}}
 	var s strays
-	for _, want := range [][]int{{8, 9}, {9}, {}} { // 8 ends, then 9, whose number another gets
+	for _, want := range [][]int{{8, 9}, {9}, {}} { // 8 exits, then 9, whose PID is reused
 		if got := s.among(all, "x"); !slices.Equal(got, want) {
 			t.Errorf("found %v, want %v", got, want)
 		}

@@ -84,7 +84,7 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// What is quoted is split back into what it was.
+// Splitting quoted words returns the original words.
 func TestSplitCommandRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		words := rapid.SliceOfN(rapid.StringMatching(`[ -~é]{0,6}`), 1, 5).Draw(t, "words")
@@ -119,7 +119,7 @@ func TestSplitCommand(t *testing.T) {
 	}
 }
 
-// A variable is there once, with its last value.
+// A variable appears once, with its last value.
 func TestOverride(t *testing.T) {
 	got := Override([]string{"PATH=/bin", "LANG=C", "PATHS=1"}, "PATH=/x", "A=b", "PATH=/y=z")
 	if want := []string{"LANG=C", "PATHS=1", "A=b", "PATH=/y=z"}; !slices.Equal(got, want) {

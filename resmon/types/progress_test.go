@@ -11,7 +11,7 @@ import (
 	"clusd/resmon/types"
 )
 
-// listener hears of progress only.
+// listener records progress reports.
 type listener struct {
 	types.Env
 	said []string
@@ -19,7 +19,7 @@ type listener struct {
 
 func (l *listener) Progress(text string) { l.said = append(l.said, text) }
 
-// A long step says that it goes on until it is over.
+// KeepOn reports progress until the step ends.
 func TestKeepOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &listener{}
@@ -36,7 +36,7 @@ func TestKeepOn(t *testing.T) {
 	})
 }
 
-// Who waits in vain has a tenth of the time to say so, and 5 s at most.
+// Sooner leaves 10% of the time, and at most 5 s, to report a timeout.
 func TestSooner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, c := range []struct{ time, margin time.Duration }{{5 * time.Minute, 5 * time.Second}, {3 * time.Second, 300 * time.Millisecond}} {

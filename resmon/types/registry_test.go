@@ -10,10 +10,10 @@ import (
 	"testing"
 )
 
-// folder is a Family of what is in it now.
+// folder is a Family with changeable contents.
 type folder struct {
 	name  string
-	kinds map[string]error // nil is one that can be used
+	kinds map[string]error // nil for a usable type
 	asked int
 }
 
@@ -99,7 +99,7 @@ func TestRegistry(t *testing.T) {
 	}
 }
 
-// A LONG is stored as a DWORD, and reaches the code of a type as what it is.
+// A LONG is stored as a DWORD, and reaches the type as an int32.
 func TestAdapt(t *testing.T) {
 	i := Info{Name: "x", Properties: []Property{{Name: "Offset", Format: Long, Default: int32(0)}}}
 	stored := Properties{"offset": uint32(0xffffffff), "Other": uint32(1)}

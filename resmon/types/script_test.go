@@ -16,10 +16,10 @@ import (
 	"clusd/resmon/types"
 )
 
-// deaf is the scope of a script that does not know terminate, and never comes to the end of offline.
+// deaf is the scope of a script that does not implement terminate and hangs in offline.
 type deaf struct {
 	types.Env
-	said *atomic.Int32 // how often it said that it goes on
+	said *atomic.Int32 // number of progress reports
 }
 
 func (d deaf) Progress(string)           { d.said.Add(1) }
@@ -41,7 +41,7 @@ type gone struct{}
 func (gone) Signal(unix.Signal) {}
 func (gone) Left() bool         { return false }
 
-// The last offline has half of the time, and the node is not fenced meanwhile, for it says that it goes on.
+// The final offline gets half of the time, and reports progress so that the node is not fenced.
 func TestScriptLastOffline(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "script")
 	if err := os.WriteFile(path, nil, 0o700); err != nil {
@@ -84,7 +84,8 @@ func (able) Start(_ types.Command, exited func(error)) (types.Process, error) {
 	return gone{}, nil
 }
 
-// What a script has others run, and cannot stop since it is gone, may be stopped by hand: the reason says how clusd learns of that.
+// If a script is gone, its external workload can be stopped by hand. The error says how to tell
+// clusd.
 func TestScriptStoppedByHand(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "script")
 	if err := os.WriteFile(path, nil, 0o700); err != nil {

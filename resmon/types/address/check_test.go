@@ -138,7 +138,7 @@ func TestWant(t *testing.T) {
 	}
 }
 
-// A rival is who has the address or probes for it, in a well-formed ARP packet, and nobody else.
+// Only a well-formed ARP packet whose sender has the address or probes for it is a conflict.
 func TestRival(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		ours := netip.MustParseAddr("192.0.2.5")
@@ -171,7 +171,7 @@ func FuzzRival(f *testing.F) {
 	f.Fuzz(func(_ *testing.T, frame []byte) { _ = conflictingSender(frame, netip.MustParseAddr("192.0.2.5")) })
 }
 
-// What a server sends is taken only if it is complete.
+// A server's reply is accepted only if it is complete.
 func FuzzDHCP(f *testing.F) {
 	whole, err := dhcpv4.New(dhcpv4.WithYourIP(net.IPv4(192, 0, 2, 5)), dhcpv4.WithNetmask(net.CIDRMask(24, 32)), dhcpv4.WithLeaseTime(60),
 		dhcpv4.WithOption(dhcpv4.OptServerIdentifier(net.IPv4(192, 0, 2, 1))))
@@ -216,8 +216,8 @@ func FuzzParseKey(f *testing.F) {
 	})
 }
 
-// A name has the addresses of its providers that are on this node, or all; a distributed one those of all nodes, but for networks
-// that clients may not use.
+// A name has its providers' addresses on this node, or all of them. A distributed name has the
+// addresses of all nodes on client networks.
 func TestAddresses(t *testing.T) {
 	provider := func(kind, address string) types.Provider {
 		return types.Provider{Type: kind, Properties: types.Properties{"Address": address}}

@@ -15,7 +15,8 @@ import (
 	"clusd/resmon/types/typetest"
 )
 
-// nameServer takes each update, and gives the addresses that were in the last one.
+// nameServer starts a DNS server that accepts every update. last returns the addresses in the
+// latest one.
 func nameServer(t *testing.T) (address string, last func() []string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -29,12 +30,12 @@ func nameServer(t *testing.T) (address string, last func() []string) {
 		mu.Lock()
 		addrs = nil
 		for _, rr := range m.Ns {
-			if a, ok := rr.(*dns.A); ok && a.Hdr.Class == dns.ClassINET { // others are to be removed
+			if a, ok := rr.(*dns.A); ok && a.Hdr.Class == dns.ClassINET { // other classes are removals
 				addrs = append(addrs, a.A.String())
 			}
 		}
 		mu.Unlock()
-		_ = w.WriteMsg(new(dns.Msg).SetReply(m)) // who does not hear it asks again
+		_ = w.WriteMsg(new(dns.Msg).SetReply(m)) // the client retries
 	})
 	ended := make(chan error, 1)
 	go func() { ended <- s.ActivateAndServe() }()
@@ -49,7 +50,7 @@ func nameServer(t *testing.T) (address string, last func() []string) {
 	}
 }
 
-// While a name is online, DNS has those of its addresses that are there: without one that goes, and with one that comes later.
+// While a name is online, DNS follows its addresses as they go away and appear.
 func TestRecordsFollow(t *testing.T) {
 	r, err := registry()
 	if err != nil {
@@ -86,7 +87,8 @@ func TestRecordsFollow(t *testing.T) {
 	n.Run(resmon.Offline, second, resmon.Stopped)
 }
 
-// A changed address of a provider is not in DNS before it is online, also where addresses are that are on no interface of this node.
+// A provider's changed address is not published before it is online, even if addresses of other
+// nodes are published.
 func TestChangedAddressWaits(t *testing.T) {
 	l := anyLink(t, "eth8")
 	with := func(address string) types.Resource {

@@ -31,8 +31,9 @@ func shell(t *testing.T, text string, args ...any) {
 	}
 }
 
-// serveDHCP starts ISC's server on another machine of the link that eth7 is on, a network namespace of its own. It gives away two addresses for
-// a few seconds. It syncs each lease before it gives it: /run is in memory here, so no disk makes an address late.
+// serveDHCP starts the ISC DHCP server in its own network namespace, on the link of eth7. It leases
+// two addresses for a few seconds. The server syncs each lease before it replies, so its files are
+// in /run, which is in memory.
 func serveDHCP(t *testing.T) (server *exec.Cmd, leases string) {
 	t.Helper()
 	dir, err := os.MkdirTemp("/run", "dhcpd") //nolint:usetesting // which is on a disk
@@ -79,8 +80,8 @@ exec dhcpd -f -q -cf %[1]s/conf -lf %[1]s/leases -pf %[1]s/pid server`, dir))
 	return server, leases
 }
 
-// An address of a real DHCP server is there while its resource is online, in a fresh host too; the lease is renewed while there is a server,
-// and without one the resource fails.
+// An address from a real DHCP server exists while its resource is online, also as seen by a fresh
+// host. The lease is renewed while the server answers, and the resource fails when it does not.
 func TestDHCP(t *testing.T) {
 	r, err := registry()
 	if err != nil {
@@ -117,7 +118,7 @@ func TestDHCP(t *testing.T) {
 		return ok && expires > shown["LeaseExpiresTime"].(uint64)
 	})
 
-	// It gets the address again, whichever node asks for it next.
+	// The resource gets the same address again, on any node.
 	for _, end := range []resmon.Kind{resmon.Offline, resmon.Terminate} {
 		n.Run(end, ip, resmon.Stopped)
 		if left := here(); len(left) != 0 {
@@ -134,7 +135,7 @@ func TestDHCP(t *testing.T) {
 		t.Errorf("the server knows the resource by something else: %v: %s", err, b)
 	}
 
-	// Control codes renew the lease, and give it back.
+	// Control codes renew and release the lease.
 	control := func(code uint32) {
 		t.Helper()
 		if _, status, err := n.Control(t.Context(), resmon.ControlRequest{Resource: ip, Code: code}); err != nil || status != 0 {
@@ -152,7 +153,7 @@ func TestDHCP(t *testing.T) {
 		return last, err == nil && strings.Contains(last, "  binding state free")
 	})
 
-	// An address that another machine has is given to nobody.
+	// An address that another machine has is declined.
 	shell(t, "nsenter -t %d -n ip addr add %s/32 dev server", server.Process.Pid, first[0])
 	if e := n.Run(resmon.Online, ip, resmon.OnlineFailed); !strings.Contains(e.Reason, "in use by another machine") {
 		t.Errorf("%+v", e)
@@ -161,7 +162,8 @@ func TestDHCP(t *testing.T) {
 	if second := here(); len(second) != 1 || second[0] == first[0] {
 		t.Errorf("it has %v, and another machine %v", second, first)
 	}
-	if err := server.Process.Signal(syscall.SIGSTOP); err != nil { // with its end the link would go
+	// Killing it would remove the link.
+	if err := server.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
 	if e := n.Failure(ip); !strings.Contains(e.Reason, "no DHCP server answers") {

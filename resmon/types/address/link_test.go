@@ -34,14 +34,15 @@ func on(l *link, prefix string) wanted {
 	return wanted{prefix: netip.MustParsePrefix(prefix), adapter: l.name}
 }
 
-// Of several addresses of one subnet, each can go without the others: the kernel's first one, too, which may be the node's own.
+// Each of several addresses in a subnet can be removed without the others, even the primary, which
+// may be the node's own.
 func TestOthersStay(t *testing.T) {
 	l := anyLink(t, "eth8")
 	all := []wanted{on(l, "203.0.113.80/24"), on(l, "203.0.113.81/24"), on(l, "203.0.113.82/24")}
 	if holder, err := l.claim(t.Context(), all[0]); holder != "" || err != nil {
 		t.Fatal(holder, err)
 	}
-	for _, w := range all[1:] { // without asking the neighbours, so that the first does not end meanwhile
+	for _, w := range all[1:] { // without probing, so that the first does not expire meanwhile
 		if err := l.add(w); err != nil {
 			t.Fatal(err)
 		}
@@ -74,7 +75,8 @@ func online(t *testing.T, l *link, text string) (*typetest.Node, types.Resource)
 	return n, r
 }
 
-// The node's own address can go and come back, with the routes that need it, as it does when a network manager sees no carrier for a moment.
+// The node's own address can be removed and come back with its routes, as happens when a network
+// manager briefly sees no carrier.
 func TestOwnAddressComesBack(t *testing.T) {
 	l := anyLink(t, "eth8")
 	shell(t, "ip addr add 203.0.113.1/24 dev eth8")
@@ -87,7 +89,8 @@ ip route get 203.0.113.7 | grep "src 203.0.113.1 "
 	shell(t, "ip route get 203.0.113.7 | grep 'src 203.0.113.1 '")
 }
 
-// What a network manager removes is there again, but not when another machine has got it, or when it is removed again and again.
+// An address that a network manager removes is restored, unless another machine has taken it or it
+// is removed repeatedly.
 func TestRemovedAddressComesBack(t *testing.T) {
 	l := anyLink(t, "eth8")
 	shell(t, `ip addr add 203.0.113.1/24 dev eth8
@@ -122,13 +125,14 @@ ip netns add machine; ip link set other netns machine; ip -n machine link set ot
 	}
 }
 
-// deaf is the monitor of an address that is not a resource.
+// deaf is a stub Env for an address that is not a resource.
 type deaf struct{ types.Env }
 
 func (deaf) Register(string, string) error { return nil }
 func (deaf) Status(string, uint64)         {}
 
-// An interface that a network manager removes and makes again, as it does with VLANs and bonds, has the address again, too.
+// The address is restored after a network manager recreates the interface, as it does with VLANs
+// and bonds.
 func TestLinkComesBack(t *testing.T) {
 	l := anyLink(t, "eth8")
 	i := &instance{keeper: &keeper{link: l, wanted: on(l, "203.0.113.80/24"), env: deaf{}}}
@@ -149,7 +153,7 @@ func TestLinkComesBack(t *testing.T) {
 	}
 }
 
-// A bridge has lost its carrier when its network card has, though a guest runs.
+// A bridge counts as disconnected when its network card is, even if a guest is running.
 func TestBridgeCarrier(t *testing.T) {
 	shell(t, `ip link add br8 type bridge; ip link set br8 up
 ip link add guest8 type veth peer name inside8; ip link set guest8 master br8 up; ip link set inside8 up`)
@@ -180,7 +184,7 @@ ip link add guest8 type veth peer name inside8; ip link set guest8 master br8 up
 	expect(true)
 }
 
-// Both ends of a connection hear that the address has gone.
+// Both ends of a connection notice that the address was removed.
 func TestConnectionsEnd(t *testing.T) {
 	l := anyLink(t, "eth7")
 	for _, prefix := range []string{"203.0.113.90/24", "2001:db8:7::90/64"} {

@@ -9,7 +9,7 @@ import (
 	"clusd/resmon/types"
 )
 
-// What ProbeFailureThreshold counts are checks by IsAlive, and none of those that come between.
+// ProbeFailureThreshold counts IsAlive polls, not the LooksAlive polls in between.
 func TestProbes(t *testing.T) {
 	l := anyLink(t, "eth8")
 	w := on(l, "203.0.113.80/24")
@@ -21,7 +21,7 @@ func TestProbes(t *testing.T) {
 	i := &instance{keeper: &keeper{link: l, wanted: w}, probes: p}
 	check := func(f func(context.Context) error, alive bool) {
 		t.Helper()
-		if addErr := l.add(w); addErr != nil { // there is nobody who keeps it
+		if addErr := l.add(w); addErr != nil { // there is no keeper
 			t.Fatal(addErr)
 		}
 		if checkErr := f(t.Context()); (checkErr == nil) != alive {
@@ -37,7 +37,8 @@ func TestProbes(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if _, err := io.Copy(io.Discard, c); err != nil { // the end is told once the probe has counted
+	// The connection closes after the probe is counted.
+	if _, err := io.Copy(io.Discard, c); err != nil {
 		t.Fatal(err)
 	}
 	check(i.IsAlive, true)

@@ -14,7 +14,8 @@ import (
 	"clusd/resmon/types/typetest"
 )
 
-// agentCase is an agent with what it needs, and what makes its monitor fail. Both are shell commands; $D is a folder of the case.
+// agentCase is an agent, a shell command that sets it up, and one that makes its monitor fail. $D
+// is the case's directory.
 type agentCase struct {
 	name       string
 	setup      string
@@ -22,7 +23,7 @@ type agentCase struct {
 	spoil      string
 }
 
-// agents are those of Debian's resource-agents that are run. In texts, $D is replaced.
+// agents lists the agents from Debian's resource-agents that are tested. $D is expanded in strings.
 var agents = []agentCase{
 	{name: "Dummy", properties: types.Properties{"state": "$D/state"}, spoil: "rm $D/state"},
 	{name: "dummypy", properties: types.Properties{"state": "$D/state"}, spoil: "rm $D/state"},
@@ -51,14 +52,14 @@ var agents = []agentCase{
 	{name: "fio", properties: types.Properties{"args": "--name=x --filename=$D/f --size=1m --rw=randread --time_based --runtime=9999 --rate_iops=1"}, spoil: "pkill -9 -f filename=$D/[f]"},
 }
 
-// TestAgents runs start, monitor, stop and a monitor that fails of each.
+// TestAgents runs start, monitor, stop and a failing monitor for each agent.
 func TestAgents(t *testing.T) {
 	r, err := registry()
 	if err != nil {
 		t.Fatal(err)
 	}
 	n := typetest.Start(t, r)
-	if err := os.Chmod(n.Dir, 0o755); err != nil { // for programs that run as somebody else
+	if err := os.Chmod(n.Dir, 0o755); err != nil { // for programs that run as another user
 		t.Fatal(err)
 	}
 	run := agents

@@ -14,7 +14,7 @@ import (
 	"clusd/resmon/types/typetest"
 )
 
-// An agent that notes what it is asked, and does what files in its folder say.
+// scripted is an agent that logs its calls, and is controlled by files in its directory.
 const scripted = `#!/bin/sh
 D=$(dirname "$0")
 if [ "$1" = meta-data ]; then cat <<END
@@ -41,14 +41,14 @@ esac
 exit 3
 `
 
-// advertised is the folder of that agent.
-type advertised string
+// agentDir is the directory of that agent.
+type agentDir string
 
-func newAgent(t *testing.T) advertised {
+func newAgent(t *testing.T) agentDir {
 	t.Helper()
 	folder := t.TempDir()
 	t.Setenv(folderVariable, folder)
-	dir := advertised(filepath.Join(folder, "test"))
+	dir := agentDir(filepath.Join(folder, "test"))
 	if err := os.MkdirAll(string(dir), 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func newAgent(t *testing.T) advertised {
 	return dir
 }
 
-func (dir advertised) write(t *testing.T, name, text string) {
+func (dir agentDir) write(t *testing.T, name, text string) {
 	t.Helper()
 	if err := os.WriteFile(filepath.Join(string(dir), name), []byte(text), 0o755); err != nil {
 		t.Fatal(err)
@@ -89,7 +89,8 @@ func TestBehaviour(t *testing.T) {
 		typetest.Until(t, part, func() (string, bool) { return log(), strings.Contains(log(), part) })
 	}
 
-	// A failed start says why, and is proved stopped; one that is not installed needs no stop.
+	// A failed start gives its reason and is proved stopped. An agent that is not installed needs
+	// no stop.
 	for _, c := range []struct {
 		code, reason string
 		retry        types.Retry
@@ -112,7 +113,7 @@ func TestBehaviour(t *testing.T) {
 	untell("start")
 	untell("stop")
 
-	// What somebody has promoted runs.
+	// A promoted resource counts as running.
 	for _, code := range []string{"8", "9"} {
 		tell("monitor", code)
 		n.Run(resmon.Check, res, resmon.Active)
@@ -120,34 +121,35 @@ func TestBehaviour(t *testing.T) {
 		n.Run(resmon.Terminate, res, resmon.Stopped)
 	}
 
-	// Polls have their depths and intervals, probes have none; parameters are spelt as the agent spells them.
+	// Polls have a depth and an interval, and probes have neither. Parameters use the agent's
+	// spelling.
 	n.Run(resmon.Online, res, resmon.Onlined)
 	has("start level=0 interval=0 port=8080 flag=yes id=" + res.ID + " as=test:x ra=1.1 name=start timeout=")
 	has("monitor level=0 interval=50 ")
-	has("monitor level=0 interval=200 ") // the deeper one is for who asks for it
+	has("monitor level=0 interval=200 ") // a deeper check is opt-in
 	n.Run(resmon.Check, res, resmon.Active)
 	has("monitor level=0 interval=0 ")
 
-	// Degraded is alive, and is shown.
+	// A degraded resource is alive, and its status says so.
 	for _, code := range []string{"190", "191"} {
 		tell("monitor", code)
 		if e := n.Wait("degraded", func(e resmon.Event) bool { return e.Kind == resmon.StatusText && e.Text != "" }); !strings.Contains(e.Text, "degraded") || e.StatusInformation != 0 {
-			t.Errorf("%s: %+v", code, e) // 2 would have it restarted
+			t.Errorf("%s: %+v", code, e) // bit 2 would cause a restart
 		}
 		untell("monitor")
 		n.Wait("well", func(e resmon.Event) bool { return e.Kind == resmon.StatusText && e.Text == "" })
 	}
 
-	// What can be reloaded is, while the resource is online.
+	// Reloadable parameters apply while the resource is online.
 	res.Properties = types.Properties{"port": uint32(9090), "flag": uint32(1)}
 	n.Run(resmon.Configure, res, resmon.Configured)
 	has("reload-agent level=0 interval=0 port=9090 ")
 	has("monitor level=0 interval=50 port=9090 ")
-	// What cannot waits for the next Online.
+	// Other parameters wait for the next Online.
 	res.Properties = types.Properties{"port": uint32(7070), "flag": uint32(0), ocf.CheckLevel: uint32(10)}
 	n.Run(resmon.Configure, res, resmon.Configured)
 
-	// A stop that fails is no proof; one that works is.
+	// Only a successful stop is a proof.
 	tell("stop", "1")
 	tell("monitor", "0")
 	if e := n.Run(resmon.Offline, res, resmon.NotStopped); !strings.Contains(e.Reason, "as told") {
@@ -155,7 +157,7 @@ func TestBehaviour(t *testing.T) {
 	}
 	untell("stop")
 	untell("monitor")
-	// By force, it has nearly all the time that there is.
+	// In Terminate, stop gets nearly all of the available time.
 	res.DeadlockTimeout = time.Minute
 	n.Run(resmon.Terminate, res, resmon.Stopped)
 	_, last, _ := strings.Cut(log()[strings.LastIndex(log(), "\nstop "):], " timeout=")
@@ -164,7 +166,7 @@ func TestBehaviour(t *testing.T) {
 		t.Errorf("the stop of a Terminate that has a minute has %q ms", last)
 	}
 
-	// A start that hangs is killed by force; an orderly stop waits for the poll that runs.
+	// A hung start is killed by force. A graceful stop waits for the running poll.
 	hangs := func() {
 		t.Helper()
 		typetest.Until(t, "an action hangs", func() (string, bool) { _, err := os.Stat(filepath.Join(string(dir), "hung")); return log(), err == nil })
@@ -180,14 +182,14 @@ func TestBehaviour(t *testing.T) {
 	n.Run(resmon.Online, res, resmon.Onlined)
 	has("start level=0 interval=0 port=7070 flag=no ")
 	has("monitor level=10 interval=200 ")
-	has("as=test:x ra=1.1 name=monitor timeout=30000\n") // that of the depth 10
+	has("as=test:x ra=1.1 name=monitor timeout=30000\n") // the timeout of depth 10
 	tell("monitor-hangs", "")
 	hangs()
 	stop := n.Do(resmon.Offline, res)
 	untell("hung")
 	n.Wait("the stop", func(e resmon.Event) bool { return e.Kind == resmon.Stopped && e.Number == stop })
 
-	// A new version of the agent gets what the old one did not know of.
+	// A new version of the agent gets the parameters that the old one lacked.
 	res.Properties = types.Properties{"port": uint32(9090), "size": uint32(1)}
 	n.Run(resmon.Online, res, resmon.Onlined)
 	n.Run(resmon.Offline, res, resmon.Stopped)
@@ -200,7 +202,8 @@ func TestBehaviour(t *testing.T) {
 	}
 }
 
-// What an agent refuses to start and to stop is stopped when a probe says so, in a host that comes later, too. What it has started is not.
+// If an agent refuses both start and stop, a probe can prove the resource stopped, even in a later
+// host. After a successful start, it cannot.
 func TestRefused(t *testing.T) {
 	dir := newAgent(t)
 	r, err := registry()

@@ -8,7 +8,7 @@ import (
 	"clusd/resmon/types"
 )
 
-// Only a change of nothing but what the agent can reload is reloaded.
+// A change is reloaded only if all changed parameters are reloadable.
 func TestReloadVerb(t *testing.T) {
 	for _, c := range []struct {
 		name, change string
@@ -34,7 +34,7 @@ func TestReloadVerb(t *testing.T) {
 	}
 }
 
-// What has waited for its turn does not begin while a Terminate runs.
+// A queued action does not start while a Terminate is running.
 func TestBarred(t *testing.T) {
 	i := &instance{turn: make(chan struct{}, 1), forced: 1}
 	err := i.exclusively(t.Context(), false, func(context.Context) error { return nil })

@@ -9,12 +9,12 @@ import (
 	"clusd/resmon/types/typetest"
 )
 
-// debian is the folder of the agents of Debian's package resource-agents.
+// debian is the agent directory of Debian's resource-agents package.
 const debian = ocf.DefaultFolder
 
 func TestMain(m *testing.M) { typetest.Main(m, registry) }
 
-// folderVariable names another folder, for the test and its hosts.
+// folderVariable selects another agent directory for the test and its hosts.
 const folderVariable = "CLUSD_TEST_OCF"
 
 func registry() (*types.Registry, error) {

@@ -12,7 +12,7 @@ import (
 	"clusd/resmon/types/ocf"
 )
 
-// All agents of Debian's resource-agents are types, and what their meta-data says holds together.
+// Every agent in Debian's resource-agents becomes a type with consistent meta-data.
 func TestAgentsOfDebian(t *testing.T) {
 	cache := t.TempDir()
 	kinds, err := ocf.Folder(debian, cache).List(t.Context())
@@ -51,7 +51,7 @@ func TestAgentsOfDebian(t *testing.T) {
 	}
 }
 
-// What is needed of an agent is in its type.
+// An agent's type has the information from its meta-data.
 func TestInfo(t *testing.T) {
 	r, err := registry()
 	if err != nil {
@@ -86,7 +86,7 @@ func TestInfo(t *testing.T) {
 	}
 }
 
-// Meta-data in the forms that agents write, and what is none.
+// ParseMetadata accepts the forms that agents write, and rejects invalid input.
 func TestParseMetadata(t *testing.T) {
 	const text = `<?xml version="1.0"?><!DOCTYPE resource-agent SYSTEM "ra-api-1.dtd">
 <resource-agent name="Elsewhere" version="0.9"><version>1.1</version>
@@ -139,7 +139,7 @@ func TestParseMetadata(t *testing.T) {
 	}
 }
 
-// An agent that is broken, hangs or is none is told of, and the others are there.
+// A broken, hanging or invalid agent is reported, and the others are still listed.
 func TestBadAgents(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, body string) {

@@ -15,7 +15,7 @@ import (
 	"clusd/resmon/types/typetest"
 )
 
-// lateScope is a scope whose killed processes are gone long before anybody is told of their end.
+// lateScope is a scope that reports the exit of killed processes very late.
 type lateScope struct {
 	t       *testing.T
 	running map[*exec.Cmd]func(error)
@@ -41,7 +41,7 @@ func (s *lateScope) Start(c types.Command, exited func(error)) (types.Process, e
 
 func (s *lateScope) Kill(context.Context) error {
 	for cmd, exited := range s.running {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // Wait tells
+		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // Wait gives the result
 		how := cmd.Wait()
 		s.t.Cleanup(func() { exited(how) })
 		delete(s.running, cmd)
@@ -49,7 +49,7 @@ func (s *lateScope) Kill(context.Context) error {
 	return nil
 }
 
-// lateEnv has no use for most of what the type tells.
+// lateEnv ignores most of what the type reports.
 type lateEnv struct{ *lateScope }
 
 func (e lateEnv) Scope() types.Scope            { return e.lateScope }
@@ -62,7 +62,8 @@ func (e lateEnv) Publish(types.Properties)      {}
 func (e lateEnv) PollLooksAlive(bool)           {}
 func (e lateEnv) Register(string, string) error { return nil }
 
-// Each call after a stop has a program that runs, whether or not the end of the one before is known already.
+// Every call after a stop gets a running plugin process, whether or not the previous one's exit has
+// been seen.
 func TestCallsAfterEnd(t *testing.T) {
 	build(t)
 	k, err := Folder(folderOfTests, cacheOfTests).Find("Example Beacon")
@@ -90,10 +91,10 @@ func TestCallsAfterEnd(t *testing.T) {
 	}
 	for cmd, exited := range scope.running {
 		delete(scope.running, cmd)
-		_ = cmd.Process.Kill() // Wait tells
+		_ = cmd.Process.Kill() // Wait gives the result
 		exited(cmd.Wait())
 	}
-	// A poll that comes after it knows no less than the failure that the end of the program is.
+	// A later poll gives the same reason as the failure that the exit caused.
 	reason := <-scope.failed
 	if err := i.IsAlive(t.Context()); err == nil || err.Error() != reason || !strings.Contains(reason, "killed") {
 		t.Errorf("the program was killed: failed %q, is alive: %v", reason, err)
@@ -103,7 +104,8 @@ func TestCallsAfterEnd(t *testing.T) {
 	}
 }
 
-// A program that hangs in a control code is given up before the caller's deadline, and replaced by one that stops the resource.
+// A plugin that hangs in a control code is abandoned before the caller's deadline, and a new
+// process stops the resource.
 func TestHangsInTerminate(t *testing.T) {
 	defer func(was time.Duration) { silence = was }(silence)
 	silence = 2 * time.Second
@@ -141,7 +143,8 @@ func TestHangsInTerminate(t *testing.T) {
 	holds(t, path, "")
 }
 
-// TestMute: a program that never serves cannot run its resource on this node, which says so while there is time.
+// A plugin that never serves cannot run its resource on this node, and that is reported before the
+// timeout.
 func TestMute(t *testing.T) {
 	defer func(was time.Duration) { serveTimeout = was }(serveTimeout)
 	serveTimeout = 100 * time.Millisecond

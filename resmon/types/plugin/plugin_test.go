@@ -17,7 +17,7 @@ import (
 	"clusd/resmon/types/typetest"
 )
 
-// The folders of all processes of the tests, in the /run that is theirs alone.
+// The directories for all test processes, in their private /run.
 const (
 	folderOfTests = "/run/clusd-types"
 	cacheOfTests  = "/run/clusd-types-cache"
@@ -29,13 +29,13 @@ func registry() (*types.Registry, error) {
 	return types.NewRegistry(types.Generic(), Folder(folderOfTests, cacheOfTests))
 }
 
-// Versions of the example, of one length.
+// Versions of the example, of equal length.
 const (
 	oldVersion = "version-0001"
 	newVersion = "version-0002"
 )
 
-// build builds the example into the folder, and a newer version into another file.
+// build builds the example into the plugin directory, and a newer version into another file.
 func build(t *testing.T) (file, newer string) {
 	t.Helper()
 	if err := os.MkdirAll(folderOfTests, 0o755); err != nil {
@@ -57,7 +57,7 @@ func build(t *testing.T) (file, newer string) {
 	return file, newer
 }
 
-// install puts a script into the folder, and takes it out at the end.
+// install puts a script into the plugin directory until the test ends.
 func install(t *testing.T, name, script string, mode os.FileMode) {
 	t.Helper()
 	file := filepath.Join(folderOfTests, name)
@@ -82,7 +82,7 @@ func holds(t *testing.T, path, want string) {
 	}
 }
 
-// The example of the SDK as resources: online, polled, failed, controlled, upgraded, killed and stopped.
+// The SDK's example is brought online, polled, failed, controlled, upgraded, killed and stopped.
 func TestExample(t *testing.T) {
 	file, next := build(t)
 	r, err := registry()
@@ -149,7 +149,7 @@ func TestExample(t *testing.T) {
 	n.Run(resmon.Online, b, resmon.Onlined)
 	n.Wait("what the new one publishes", func(e resmon.Event) bool { return e.Kind == resmon.Published && e.Published["LitBy"] == newVersion })
 
-	// The death of the program is a failure, dealt with by another one.
+	// The death of the plugin process is a failure, which a new process cleans up.
 	for _, pid := range pids(t, file+"\x00serve") {
 		if p, err := os.FindProcess(pid); err == nil {
 			_ = p.Kill()
@@ -195,7 +195,7 @@ func pids(t *testing.T, args string) (list []int) {
 	return list
 }
 
-// What cannot be a type is refused by name, and hides no other.
+// An invalid plugin is rejected by name, and does not hide the others.
 func TestFolder(t *testing.T) {
 	describes := func(s string) string { return "echo '" + s + "'" }
 	install(t, "good", describes(`{"protocol":[1,2],"name":"Good","properties":[{"name":"N","format":"DWORD","min":3}],"someday":1}`), 0o755)
@@ -235,7 +235,7 @@ func TestFolder(t *testing.T) {
 	}
 }
 
-// To find a type runs no program once another process has listed them: not that of the type, nor any other, which may hang.
+// Once another process has listed the plugins, Find runs none of them, since any may hang.
 func TestFindAfterList(t *testing.T) {
 	ran := filepath.Join(t.TempDir(), "ran")
 	for _, name := range []string{"a", "b"} {
@@ -258,7 +258,7 @@ func TestFindAfterList(t *testing.T) {
 	}
 }
 
-// A program that cannot describe itself, and may have hung, is not run again by each who looks for a type.
+// A plugin whose describe failed, and may have hung, is not run again by every lookup.
 func TestDescribeFails(t *testing.T) {
 	ran := filepath.Join(t.TempDir(), "ran")
 	install(t, "fails", `echo -n x >>`+ran+`; exit 1`, 0o755)
@@ -284,7 +284,7 @@ func TestDescribeFails(t *testing.T) {
 	find("xxx")
 }
 
-// A program gets the defaults that it declares for what is not set.
+// A plugin gets its declared defaults for unset properties.
 func TestDefaults(t *testing.T) {
 	install(t, "speed", `[ $1 = validate ] && { grep -q fast || echo slow; exit; }
 echo '{"protocol":[1],"name":"Speed","validates":true,"properties":[{"name":"Mode","format":"SZ","standard":{"format":3,"text":"fast"}}]}'`, 0o755)
@@ -303,7 +303,8 @@ echo '{"protocol":[1],"name":"Speed","validates":true,"properties":[{"name":"Mod
 	}
 }
 
-// A program that does not serve says why. Its resource goes to another node: nothing was started that only this program could stop.
+// A plugin that does not serve gives the reason. Its resource may move to another node, because
+// nothing was started.
 func TestProgramFails(t *testing.T) {
 	install(t, "mute", `[ $1 = serve ] && { echo cannot find my key; exit 4; }; echo '{"protocol":[1],"name":"Mute"}'`, 0o755)
 	r, err := registry()
@@ -319,7 +320,8 @@ func TestProgramFails(t *testing.T) {
 	n.Run(resmon.Terminate, m, resmon.Stopped)
 }
 
-// What was online when its program ceased to serve is not taken for stopped, whatever is tried, until there is one that can stop it.
+// An online resource whose plugin can no longer serve does not count as stopped until a working
+// plugin stops it.
 func TestProgramFailsLater(t *testing.T) {
 	file, good := build(t)
 	r, err := registry()

@@ -13,7 +13,8 @@ import (
 	"clusd/resmon/types/typetest"
 )
 
-// A type in another language needs nothing but the contract: testdata/flag.py has what protoc and gRPC make of type.proto.
+// A type in another language needs only the protocol: testdata/flag.py uses the code that protoc
+// and gRPC generate from type.proto.
 func TestPython(t *testing.T) {
 	dir := t.TempDir()
 	protoc := exec.Command("protoc", "-I", "../..", "--python_out", dir, "pb/type.proto", "pb/host.proto")

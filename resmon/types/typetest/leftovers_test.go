@@ -13,7 +13,7 @@ import (
 	"clusd/resmon/scope"
 )
 
-// What a test may leave is seen: an address, and the control group of a node.
+// The leftover check sees an address and a node's cgroup.
 func TestLeftovers(t *testing.T) {
 	lo, err := netlink.LinkByName("lo")
 	if err != nil {

@@ -23,7 +23,7 @@ import (
 	"clusd/resmon/types/typetest"
 )
 
-// booted is set in the process that runs the tests on the machine that systemd has booted.
+// booted is set in the test process that runs inside the booted systemd.
 const booted = "CLUSD_TEST_BOOTED"
 
 func TestMain(m *testing.M) {
@@ -35,16 +35,17 @@ func TestMain(m *testing.M) {
 
 func registry() (*types.Registry, error) { return types.NewRegistry(types.Generic()) }
 
-// units is where systemd and its clients look for what is not installed, in the /run of these tests.
+// units is the directory for runtime units, in the tests' private /run.
 const units = "/run/systemd/system"
 
-// boot makes a shell the init of a machine: namespaces of processes, mounts and control groups, with this one's /run.
+// boot turns a shell into systemd as init of new PID, mount and cgroup namespaces, sharing this
+// process's /run.
 const boot = `mount -t proc proc /proc && umount -R -l /sys/fs/cgroup && mount -t cgroup2 cgroup2 /sys/fs/cgroup && mount -t tmpfs tmpfs /etc/systemd/system &&
 mkdir /etc/systemd/system/test.target.wants && ln -s ` + units + `/box.service /etc/systemd/system/test.target.wants/ &&
 exec /lib/systemd/systemd --system --unit=test.target --log-target=console --log-level=warning`
 
-// startSystemd boots a systemd that has units, by name, with the lines of their [Service], and returns its process and the control
-// group of its machine.
+// startSystemd boots a systemd with the given services, each a name and its [Service] lines. It
+// returns systemd's PID and cgroup.
 func startSystemd(t *testing.T, services map[string]string) (pid int, group string) {
 	t.Helper()
 	group, err := scope.NewCgroup(fmt.Sprintf("test-systemd-%d", os.Getpid()))
@@ -55,7 +56,7 @@ func startSystemd(t *testing.T, services map[string]string) (pid int, group stri
 	for name, lines := range services {
 		write(t, filepath.Join(units, name+".service"), "[Unit]\nDefaultDependencies=no\n[Install]\nWantedBy=test.target\n[Service]\n"+lines+"\n")
 	}
-	// The namespace of control groups begins at the one where its first process is, so that is made there.
+	// A cgroup namespace is rooted at its first process's cgroup, so start that process there.
 	cmd := inGroup(t, group, "unshare", "--cgroup", "--mount", "sh", "-c", boot)
 	cmd.Env = append(os.Environ(), "container=test", "SYSTEMD_UNIT_PATH=/etc/systemd/system:"+units, "SYSTEMD_GENERATOR_PATH=/nowhere")
 	cmd.SysProcAttr.Cloneflags = unix.CLONE_NEWPID
@@ -63,7 +64,7 @@ func startSystemd(t *testing.T, services map[string]string) (pid int, group stri
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill() // and with it all of its namespace
+		_ = cmd.Process.Kill() // kills its whole namespace
 		_ = cmd.Wait()
 		if err := errors.Join(scope.Root{Cgroup: group}.KillAll(context.Background()), os.RemoveAll("/run/systemd")); err != nil {
 			t.Error(err)
@@ -73,7 +74,7 @@ func startSystemd(t *testing.T, services map[string]string) (pid int, group stri
 	return cmd.Process.Pid, group
 }
 
-// inGroup prepares a program that begins its life in a control group and a session of its own.
+// inGroup returns a command that starts in the given cgroup and a new session.
 func inGroup(t *testing.T, group string, args ...string) *exec.Cmd {
 	t.Helper()
 	at, err := os.Open(group)
@@ -94,7 +95,7 @@ func write(t *testing.T, path, text string) {
 	}
 }
 
-// state returns what systemd says of a unit: "active", "inactive", "failed".
+// state returns a unit's state: "active", "inactive" or "failed".
 func state(unit string) string {
 	out, _ := exec.Command("systemctl", "is-active", unit).Output() // its exit status says the same
 	return strings.TrimSpace(string(out))
@@ -107,7 +108,7 @@ func systemctl(t *testing.T, args ...string) {
 	}
 }
 
-// TestUnit boots a systemd and runs TestUnitBooted on its machine, since it answers nobody else.
+// TestUnit boots a systemd and runs TestUnitBooted in its namespaces, since it answers only there.
 func TestUnit(t *testing.T) {
 	if os.Getenv(booted) != "" {
 		return
@@ -156,12 +157,12 @@ func stopped(t *testing.T, unit string) {
 	}
 }
 
-// quiet is for what has nothing but a status to tell.
+// quiet is a stub Env that discards the status.
 type quiet struct{ types.Env }
 
 func (quiet) Status(string, uint64) {}
 
-// opened returns an instance of this process, which can be called while it does something.
+// opened returns an instance in this process, so that the test can call it concurrently.
 func opened(t *testing.T, reg *types.Registry, r types.Resource) types.Instance {
 	t.Helper()
 	kind, err := reg.Find(r.Type)
@@ -175,7 +176,8 @@ func opened(t *testing.T, reg *types.Registry, r types.Resource) types.Instance 
 	return i
 }
 
-// staysAlive tests that a unit is alive while it does something that systemctl has asked for, if anything, until a file is there, and when it has done that.
+// staysAlive checks that a unit counts as alive during and after an optional systemctl job, which
+// lasts until a file exists.
 func staysAlive(t *testing.T, reg *types.Registry, r types.Resource, verb, until string, states ...string) {
 	t.Helper()
 	i := opened(t, reg, r)
@@ -201,7 +203,8 @@ func staysAlive(t *testing.T, reg *types.Registry, r types.Resource, verb, until
 	stopped(t, r.Name)
 }
 
-// upgraded tests that the end of a start is noticed though systemd has executed itself anew meanwhile, after which it tells nobody.
+// upgraded checks that the end of a start is noticed although systemd re-executed itself meanwhile
+// and so reports no result.
 func upgraded(t *testing.T, late types.Instance) {
 	t.Helper()
 	online := make(chan error, 1)
@@ -222,7 +225,8 @@ func upgraded(t *testing.T, late types.Instance) {
 	}
 }
 
-// shutDown tests that a machine which stops leaves a service to clusd, for as long as that stops, and that clusd can stop it then.
+// shutDown checks that systemd leaves a service running while clusd is shutting down, and that
+// clusd can stop it then.
 func shutDown(t *testing.T, i types.Instance) {
 	t.Helper()
 	systemctl(t, "start", "clusd", "called.socket")
@@ -245,7 +249,8 @@ func shutDown(t *testing.T, i types.Instance) {
 	write(t, "/run/over", "")
 }
 
-// ordered tests whether a unit that runs is made to stop after clusd. One that starts after it must not be: systemd breaks such a cycle by dropping a job.
+// ordered checks whether a running unit is ordered to stop after clusd. A unit that starts after
+// clusd must not be, because systemd breaks such a cycle by dropping a job.
 func ordered(t *testing.T, reg *types.Registry, r types.Resource, want bool) {
 	t.Helper()
 	r.Properties["StartupParameters"] = "some"
@@ -262,8 +267,8 @@ func ordered(t *testing.T, reg *types.Registry, r types.Resource, want bool) {
 	}
 }
 
-// suspended tests that a unit is frozen and resumed, and then killed while it is frozen. A unit that
-// systemd would restart is stopped instead.
+// suspended tests that a unit is frozen and resumed, and then killed while it is frozen. A unit
+// that systemd would restart is stopped instead.
 func suspended(t *testing.T, n *typetest.Node, writer, restarting types.Resource) {
 	t.Helper()
 	const budget = 4 * time.Second // for a busy machine
@@ -317,7 +322,7 @@ func TestUnitBooted(t *testing.T) {
 		}
 	}
 
-	// It is enabled, so it runs before anyone asked for it; a start of clusd stops it, and its Online warns.
+	// The unit is enabled, so it is already running. A starting clusd stops it, and Online warns.
 	box := service("box")
 	box.Properties["StartupParameters"] = `a "b" 5%`
 	n.Run(resmon.Check, box, resmon.Active)
@@ -335,27 +340,28 @@ func TestUnitBooted(t *testing.T) {
 		t.Errorf("offline: %+v, it is %s", e, state("box"))
 	}
 
-	// Its end is a failure, met by IsAlive.
+	// Its exit is a failure, which IsAlive detects.
 	n.Run(resmon.Online, box, resmon.Onlined)
 	systemctl(t, "kill", "--signal=KILL", "box")
 	if e := n.Failure(box); !strings.Contains(e.Reason, "box.service is failed (failed)") {
 		t.Errorf("failure: %+v", e)
 	}
 
-	// One that does not end on SIGTERM, and that systemd starts again when it is killed, is not called stopped before it is.
+	// A unit that ignores SIGTERM and that systemd restarts is not reported as stopped too early.
 	stubborn := service("stubborn")
 	n.Run(resmon.Online, stubborn, resmon.Onlined)
 	typetest.Until(t, "it ignores SIGTERM", func() (string, bool) { _, err := os.Stat("/run/deaf"); return "", err == nil })
 	n.Run(resmon.Terminate, stubborn, resmon.Stopped)
 	stopped(t, "stubborn")
 
-	// What one leaves when it stops is ended, too.
+	// Processes that a stopped unit leaves behind are killed too.
 	leaver := service("leaver")
 	n.Run(resmon.Online, leaver, resmon.Onlined)
 	n.Run(resmon.Offline, leaver, resmon.Stopped)
 	stopped(t, "leaver")
 
-	// One that systemd calls active without a process has failed when its last one has ended; one that never has any says so.
+	// A unit that systemd keeps active without a process fails when its last process exits. A unit
+	// that never has a process gets a warning.
 	forking := service("forking")
 	n.Run(resmon.Online, forking, resmon.Onlined)
 	systemctl(t, "kill", "--signal=KILL", "forking")
@@ -375,13 +381,13 @@ func TestUnitBooted(t *testing.T) {
 	ordered(t, reg, service("member"), true)
 	ordered(t, reg, service("last"), false)
 
-	// One that stands for others, which it does not watch, is refused before they are started.
+	// An umbrella unit is rejected before its parts are started.
 	if e := n.Run(resmon.Online, service("umbrella"), resmon.OnlineFailed); !strings.Contains(e.Reason, "use member.service") || e.Retry != types.RetryNowhere {
 		t.Errorf("a unit that runs nothing itself: %+v", e)
 	}
 	stopped(t, "member")
 
-	// What would start a service again stops with it, and is there again with it.
+	// A service's triggers stop and start with it.
 	called := service("called")
 	systemctl(t, "enable", "--now", "called.socket")
 	for _, end := range []resmon.Kind{resmon.Offline, resmon.Terminate} {
@@ -397,7 +403,8 @@ func TestUnitBooted(t *testing.T) {
 		stopped(t, "called")
 	}
 
-	// At the end of the lease the guardian has it stopped. It is enabled no more, and nothing says so.
+	// The guardian stops the unit at the end of the lease. The unit is disabled by now, so there is
+	// no warning.
 	systemctl(t, "disable", "box")
 	n.Run(resmon.Online, box, resmon.Onlined)
 	n.Wait("the warning is gone", func(e resmon.Event) bool { return e.Kind == resmon.StatusText && e.Resource == "box" && e.Text == "" })
