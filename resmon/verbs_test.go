@@ -100,10 +100,10 @@ func TestApplicationEnvironment(t *testing.T) {
 func TestApplicationFails(t *testing.T) {
 	n := newNode(t, nil)
 	for name, change := range map[string]func(Properties){
-		"not set":       func(p Properties) { delete(p, "CommandLine") },
-		"no such file":  func(p Properties) { p["CommandLine"] = "/nowhere/prog" },
-		"no directory":  func(p Properties) { p["CurrentDirectory"] = "/nowhere" },
-		"absolute path": func(p Properties) { p["CommandLine"] = "prog" },
+		"not set":         func(p Properties) { delete(p, "CommandLine") },
+		"no such file":    func(p Properties) { p["CommandLine"] = "/nowhere/prog" },
+		"not a directory": func(p Properties) { p["CurrentDirectory"] = "/nowhere" },
+		"absolute path":   func(p Properties) { p["CommandLine"] = "prog" },
 	} {
 		a := app("a1", "sleep")
 		change(a.Properties)
