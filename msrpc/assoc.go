@@ -15,7 +15,7 @@ import (
 // and without limits, for tests.
 type Assoc struct {
 	id         uint32
-	peer       *peer // only connections from there may join ([MS-RPCE] 3.3.1.5.7); has the budget of handles
+	peer       *peer // the only address that may join ([MS-RPCE] 3.3.1.5.7); also charged for the handles
 	maxHandles int
 	log        zerolog.Logger
 
@@ -23,19 +23,21 @@ type Assoc struct {
 
 	mu      sync.Mutex // protects the following
 	handles map[ndr.Handle]ctxHandle
-	account *peer // whose budget has the handles too; nil: nobody has logged on
+	account *peer // the account that is also charged for the handles; nil before any logon
 	ended   bool
 }
 
-// owner answers for the handles besides the address. The caller holds mu.
+// owner returns the quota holder that is charged for the handles in addition to the address. The
+// caller holds mu.
 func (a *Assoc) owner() *peer {
 	if a.account != nil {
 		return a.account
 	}
-	return a.peer.strangers
+	return a.peer.unauthed
 }
 
-// own has an account answer for the handles of the group, and returns true, unless one does already.
+// own charges the group's handles to account and returns true. It returns false if the group
+// already has an account.
 func (a *Assoc) own(account *peer) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -44,7 +46,7 @@ func (a *Assoc) own(account *peer) bool {
 	}
 	a.account = account
 	account.handles.used.Add(int64(len(a.handles)))
-	a.peer.strangers.handles.give(int64(len(a.handles)))
+	a.peer.unauthed.handles.release(int64(len(a.handles)))
 	return true
 }
 
@@ -58,8 +60,8 @@ type assocs struct {
 	byID map[uint32]*Assoc
 }
 
-// join returns the group id, or a new one if id is 0, with one more connection. It returns nil
-// when there is no such group or it belongs to another machine.
+// join adds a connection to the group with the given id, or to a new group if id is 0. It returns
+// nil if the group does not exist or belongs to another address.
 func (t *assocs) join(id uint32, from *peer) *Assoc {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -81,8 +83,9 @@ func (t *assocs) join(id uint32, from *peer) *Assoc {
 	return a
 }
 
-// leave takes a connection, whose calls have all ended, out of its group and runs the group down
-// if it was the last. Then it returns the account that had its handles, if any.
+// leave removes a connection from its group. All calls of the connection must have ended. If it was
+// the last connection, leave runs the group down and returns the account that was charged for its
+// handles, if any.
 func (t *assocs) leave(a *Assoc) *peer {
 	t.mu.Lock()
 	a.conns--
@@ -95,5 +98,5 @@ func (t *assocs) leave(a *Assoc) *peer {
 		return nil
 	}
 	a.Close()
-	return a.account // which nobody changes any more
+	return a.account // safe without mu: the group has no connections left
 }

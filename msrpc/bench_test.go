@@ -45,7 +45,7 @@ func benchmarkCalls(b *testing.B, op uint16, bind func() Bind, conns int) {
 	b.StopTimer()
 	syscall.Getrusage(syscall.RUSAGE_SELF, &after)
 	cpu := time.Duration(after.Utime.Nano() - before.Utime.Nano() + after.Stime.Nano() - before.Stime.Nano())
-	b.ReportMetric(float64(cpu.Nanoseconds())/float64(b.N), "cpu-ns/op") // of client and server
+	b.ReportMetric(float64(cpu.Nanoseconds())/float64(b.N), "cpu-ns/op") // client and server together
 }
 
 func sealedNTLM() Bind { return ntlm(auth.LevelPrivacy) }
@@ -79,7 +79,7 @@ func TestAllocations(t *testing.T) {
 	}{"reader": {opEcho, 2}, "worker": {opEchoWork, 12}} {
 		cl := f.bound(sealedNTLM())
 		stub := pattern(60)
-		got := testing.AllocsPerRun(1000, func() { // of client and server
+		got := testing.AllocsPerRun(1000, func() { // client and server together
 			if _, err := cl.Call(0, c.op, stub); err != nil {
 				t.Fatal(err)
 			}

@@ -41,8 +41,8 @@ const bindFeatures = 0x03
 type presContext struct {
 	id     uint16
 	iface  *Interface
-	format ndr.Format // byte order not set
-	minor  uint16     // minor version that the client named
+	format ndr.Format // BigEndian is not set
+	minor  uint16     // minor version that the client requested
 }
 
 func (p *presContext) abstract() SyntaxID {
@@ -60,13 +60,13 @@ func (p *presContext) transfer() SyntaxID {
 type secContext struct {
 	id        uint32
 	typ       uint8
-	level     auth.Level    // of protection
-	wireLevel auth.Level    // as the client put it
+	level     auth.Level    // effective protection level
+	wireLevel auth.Level    // level as the client sent it
 	acceptor  auth.Acceptor // nil once the handshake has ended
-	ctx       auth.Context  // nil until it has succeeded
-	account   *peer         // with ctx: what that account holds
-	stranger  *peer         // before, unless it costs nothing: who has its memory
-	checked   int64         // coarse time at which the logon still counted
+	ctx       auth.Context  // nil until the handshake has succeeded
+	account   *peer         // quotas of the account; set together with ctx
+	payer     *peer         // charged for this context until the logon completes; nil if it is free
+	checked   int64         // coarse time at which the logon was last validated
 	headers   bool          // signatures cover the headers
 }
 
@@ -76,7 +76,8 @@ func (s *secContext) failed() bool  { return s.acceptor == nil && s.ctx == nil }
 // protects reports whether PDUs carry signatures.
 func (s *secContext) protects() bool { return s != nil && s.level >= auth.LevelPkt }
 
-// ended tells why the logon of a caller no longer counts, or nil. It looks once in a tick of the clock, for that may cost a look at a file.
+// ended returns the reason why the logon is no longer valid, or nil. It checks at most once per
+// tick of the coarse clock, because a check may have to stat a file.
 func (s *secContext) ended(now int64) error {
 	if s == nil || s.checked == now {
 		return nil
@@ -106,7 +107,8 @@ func (c *conn) findContext(id uint16) *presContext {
 	return nil
 }
 
-// refusal is why a bind, alter_context or auth3 is refused: a bind_nak or a fault, by its type.
+// refusal is the reason for refusing a bind, alter_context or auth3. The type of the PDU decides
+// whether nak or fault is sent.
 type refusal struct {
 	nak   uint16
 	fault Fault
@@ -121,9 +123,9 @@ func (c *conn) bind(h *header, pdu []byte) error {
 	if err != nil {
 		return c.nak(h, nakVersion, err)
 	}
-	results, no := c.negotiate(h, &b)
-	if no != nil {
-		return c.nak(h, no.nak, no.why)
+	results, refused := c.negotiate(h, &b)
+	if refused != nil {
+		return c.nak(h, refused.nak, refused.why)
 	}
 	c.headerSign = h.has(flagHeaderSign)
 	group := c.s.groups.join(b.group, c.peer)
@@ -131,9 +133,9 @@ func (c *conn) bind(h *header, pdu []byte) error {
 		return c.nak(h, nakUnspecified, errors.New("no such association group"))
 	}
 	c.assoc.Store(group)
-	sec, token, no := c.authenticate(&tr, false)
-	if no != nil {
-		return c.nak(h, no.nak, no.why)
+	sec, token, refused := c.authenticate(&tr, false)
+	if refused != nil {
+		return c.nak(h, refused.nak, refused.why)
 	}
 	c.bound, c.bindSec = true, sec
 	c.mpx = h.has(flagConcMpx)
@@ -146,23 +148,23 @@ func (c *conn) bind(h *header, pdu []byte) error {
 
 func (c *conn) alter(h *header, pdu []byte) error {
 	if !c.bound {
-		return c.breach(h, 0, FaultProto, "alter_context before bind")
+		return c.protocolError(h, 0, FaultProto, "alter_context before bind")
 	}
 	tr, b, err := parseControl(h, pdu)
 	if err != nil {
-		return c.breach(h, 0, FaultProto, "alter_context: %w", err)
+		return c.protocolError(h, 0, FaultProto, "alter_context: %w", err)
 	}
 	if tr.present && tr.typ == auth.TypeNone {
-		return c.breach(h, 0, FaultAccessDenied, "alter_context with a token of no authentication type")
+		return c.protocolError(h, 0, FaultAccessDenied, "alter_context with a token of no authentication type")
 	}
-	results, no := c.negotiate(h, &b)
-	if no != nil {
-		return c.breach(h, 0, no.fault, "alter_context: %w", no.why)
+	results, refused := c.negotiate(h, &b)
+	if refused != nil {
+		return c.protocolError(h, 0, refused.fault, "alter_context: %w", refused.why)
 	}
 	c.headerSign = c.headerSign || h.has(flagHeaderSign)
-	sec, token, no := c.authenticate(&tr, true)
-	if no != nil {
-		return c.breach(h, 0, no.fault, "alter_context: %w", no.why)
+	sec, token, refused := c.authenticate(&tr, true)
+	if refused != nil {
+		return c.protocolError(h, 0, refused.fault, "alter_context: %w", refused.why)
 	}
 	if sec != nil && !sec.pending() && sec == c.bindSec {
 		c.times.ready.Store(true)
@@ -170,28 +172,28 @@ func (c *conn) alter(h *header, pdu []byte) error {
 	return c.acknowledge(h, ptAlterResp, results, sec, token)
 }
 
-// auth3 takes the last leg of a handshake. It is not answered; when it fails, the next request
-// is ([MS-RPCE] 3.3.1.5.2.1).
+// auth3 handles the last leg of a handshake. An auth3 has no response, so a failure is reported in
+// the response to the next request ([MS-RPCE] 3.3.1.5.2.1).
 func (c *conn) auth3(h *header, pdu []byte) error {
 	const fixed = headerSize + 4 // padding
 	tr, err := h.parseTrailer(pdu, headerSize)
 	if err != nil || !tr.present {
-		return c.breach(h, 0, FaultProto, "auth3 without a token")
+		return c.protocolError(h, 0, FaultProto, "auth3 without a token")
 	}
 	if tr.pad > max(tr.off-fixed, 0) {
-		return c.breach(h, 0, FaultNoMemory, "auth3 with auth_pad_length %d", tr.pad)
+		return c.protocolError(h, 0, FaultNoMemory, "auth3 with auth_pad_length %d", tr.pad)
 	}
 	sec := c.findSecurity(tr.ctxID)
 	if sec == nil || !sec.pending() {
-		return c.breach(h, 0, FaultProto, "auth3 for security context %d, which is not under way", tr.ctxID)
+		return c.protocolError(h, 0, FaultProto, "auth3 for security context %d, which has no pending handshake", tr.ctxID)
 	}
 	if tr.typ != sec.typ || tr.level != sec.wireLevel {
 		c.logRefused(errors.New("auth3 changes the authentication type or level"))
 		sec.acceptor = nil
 		return nil
 	}
-	_, no := c.step(sec, tr.token)
-	if no != nil || sec.pending() {
+	_, refused := c.step(sec, tr.token)
+	if refused != nil || sec.pending() {
 		sec.acceptor = nil // failed; step has logged why
 		return nil
 	}
@@ -214,8 +216,8 @@ func parseControl(h *header, pdu []byte) (secTrailer, bindPDU, error) {
 	return tr, b, err
 }
 
-// agreedSize is the size of fragments, both ways: what the client takes, within our bounds. A
-// proposal under the minimum of the protocol gets what Windows answers.
+// agreedSize returns the fragment size for both directions: the client's proposal, capped at
+// maxFragSize. For a proposal below the protocol's minimum it returns the same size as Windows.
 func agreedSize(xmit, recv uint16) int {
 	n := int(min(xmit, recv))
 	if n < minFragSize {
@@ -242,12 +244,13 @@ func (c *conn) negotiate(h *header, b *bindPDU) ([]result, *refusal) {
 	for range b.count {
 		p, err := b.next(h.order)
 		if err != nil {
-			return nil, bad("presentation contexts are cut off")
+			return nil, bad("presentation context list is truncated")
 		}
 		if p.count == 0 {
 			return nil, bad("no transfer syntax proposed")
 		}
-		p.ndr64 = p.offers(h.order, &SyntaxNDR64) // looked at once: others of many depend on it
+		// Computed once: betterOffer reads it for every other proposal.
+		p.ndr64 = p.offers(h.order, &SyntaxNDR64)
 		proposals = append(proposals, p)
 	}
 	results := make([]result, len(proposals))
@@ -265,14 +268,15 @@ func (c *conn) negotiate(h *header, b *bindPDU) ([]result, *refusal) {
 		}
 		r, ok := c.consider(h.order, p, proposals)
 		if !ok {
-			return nil, bad("presentation context changes its meaning")
+			return nil, bad("presentation context ID is already in use with another syntax")
 		}
 		results[i] = r
 	}
 	return results, nil
 }
 
-// consider decides on one proposal. It returns false when the context exists with another meaning.
+// consider accepts or rejects one proposal. It returns false if the context ID is already in use
+// for another interface or transfer syntax.
 func (c *conn) consider(o order, p *proposal, all []proposal) (result, bool) {
 	iface := c.s.lookup(&p.abstract)
 	old := c.findContext(p.id)
@@ -327,40 +331,41 @@ func betterOffer(p *proposal, all []proposal) bool {
 	return false
 }
 
-// authenticate takes the token of a bind or alter_context. It returns nil if there is none.
+// authenticate processes the token of a bind or alter_context. It returns the security context and
+// the reply token, or nil if the PDU has no token.
 func (c *conn) authenticate(tr *secTrailer, alter bool) (*secContext, []byte, *refusal) {
 	if !tr.present {
 		return nil, nil, nil
 	}
 	sec := c.findSecurity(tr.ctxID)
-	var no *refusal
+	var refused *refusal
 	if sec == nil {
-		sec, no = c.newSecurity(tr)
+		sec, refused = c.newSecurity(tr)
 	} else {
-		no = sec.check(tr)
+		refused = sec.check(tr)
 	}
-	if no != nil {
-		return nil, nil, no
+	if refused != nil {
+		return nil, nil, refused
 	}
-	token, no := c.step(sec, tr.token)
-	if no != nil {
-		return nil, nil, no
+	token, refused := c.step(sec, tr.token)
+	if refused != nil {
+		return nil, nil, refused
 	}
 	if alter && sec.pending() && len(token) == 0 {
-		return nil, nil, &refusal{fault: FaultSecPackage, why: errors.New("handshake is stuck")}
+		return nil, nil, &refusal{fault: FaultSecPackage, why: errors.New("handshake is incomplete but produced no token")}
 	}
 	return sec, token, nil
 }
 
-// check tells whether tr may continue the handshake of s.
+// check returns a refusal unless tr may continue the handshake of s.
 func (s *secContext) check(tr *secTrailer) *refusal {
 	switch {
 	case !s.pending():
-		return &refusal{fault: FaultAccessDenied, why: errors.New("second handshake of a security context")}
+		return &refusal{fault: FaultAccessDenied, why: errors.New("security context has already finished its handshake")}
 	case s.typ != tr.typ:
-		return &refusal{fault: FaultSecPackage, why: errors.New("handshake changes its type")}
+		return &refusal{fault: FaultSecPackage, why: errors.New("authentication type changed during the handshake")}
 	case s.wireLevel != tr.level:
-		return &refusal{fault: FaultAccessDenied, why: errors.New("handshake changes its level")}
+		return &refusal{fault: FaultAccessDenied, why: errors.New("authentication level changed during the handshake")}
 	}
 	return nil
 }
@@ -377,21 +382,22 @@ func (c *conn) newSecurity(tr *secTrailer) (*secContext, *refusal) {
 	if mech == nil {
 		return nil, &refusal{nak: nakUnknownAuth, fault: FaultAccessDenied, why: errors.New("unknown authentication type")}
 	}
-	var stranger *peer
-	if len(c.security) > 0 { // the first is part of the connection
-		stranger = c.stranger()
+	var payer *peer
+	if len(c.security) > 0 { // the first context is included in connCost
+		payer = c.handshakePayer()
 	}
-	if len(c.security) >= c.s.limits.Security || len(c.security) > 0 && !c.take(stranger, secCost) {
+	if len(c.security) >= c.s.limits.Security || len(c.security) > 0 && !c.take(payer, secCost) {
 		return nil, &refusal{nak: nakLocalLimit, fault: FaultProto, why: errors.New("too many security contexts")}
 	}
-	sec := &secContext{id: tr.ctxID, typ: tr.typ, level: level, wireLevel: tr.level, acceptor: auth.NewAcceptor(mech, level), stranger: stranger}
+	sec := &secContext{id: tr.ctxID, typ: tr.typ, level: level, wireLevel: tr.level, acceptor: auth.NewAcceptor(mech, level), payer: payer}
 	c.security = append(c.security, sec)
 	return sec, nil
 }
 
-// step hands a token to the acceptor of sec, whose handshake has ended if it is no longer pending.
+// step passes a token to the acceptor of sec and returns the reply token. The handshake has ended
+// if sec is no longer pending afterwards.
 func (c *conn) step(sec *secContext, token []byte) ([]byte, *refusal) {
-	c.pace(c.s.throttle.delay(c.host(), time.Now()))
+	c.delayLogon(c.s.throttle.delay(c.host(), time.Now()))
 	reply, done, err := sec.acceptor.Accept(token)
 	if err != nil {
 		sec.acceptor = nil
@@ -414,11 +420,11 @@ func (c *conn) step(sec *secContext, token []byte) ([]byte, *refusal) {
 		return nil, &refusal{nak: nakInvalidToken, fault: FaultSecPackage, why: err}
 	}
 	id := ctx.Identity()
-	if !c.pace(c.s.throttle.queue(c.at(accountKey(id.User)), time.Now())) {
-		return nil, &refusal{nak: nakLocalLimit, fault: FaultProto, why: errors.New("the connection ended while the logon waited")}
+	if !c.delayLogon(c.s.throttle.queue(c.at(accountKey(id.User)), time.Now())) {
+		return nil, &refusal{nak: nakLocalLimit, fault: FaultProto, why: errors.New("connection ended while the logon was delayed")}
 	}
-	if !c.enrol(sec, id.Account()) {
-		return nil, &refusal{nak: nakLocalLimit, fault: FaultProto, why: errors.New("too many security contexts of " + id.User)}
+	if !c.chargeAccount(sec, id.Account()) {
+		return nil, &refusal{nak: nakLocalLimit, fault: FaultProto, why: errors.New("too many security contexts for user " + id.User)}
 	}
 	ctx.SignHeaders(c.headerSign)
 	sec.headers = c.headerSign
@@ -432,7 +438,7 @@ func (c *conn) step(sec *secContext, token []byte) ([]byte, *refusal) {
 func (c *conn) logRefused(err error) {
 	line := c.s.audit.Warn().Err(err).Stringer("remote", c.remote)
 	if logon := (*auth.LogonError)(nil); errors.As(err, &logon) && logon.User != "" {
-		line.Str("user", strings.TrimPrefix(logon.Domain+`\`+logon.User, `\`)) // as the history of the cluster has it
+		line.Str("user", strings.TrimPrefix(logon.Domain+`\`+logon.User, `\`)) // same format as in the cluster's history
 	}
 	line.Msg("authentication refused")
 }
@@ -477,7 +483,7 @@ func (c *conn) acknowledge(h *header, t pduType, results []result, sec *secConte
 		pdu = binary.LittleEndian.AppendUint16(pdu, r.reason)
 		pdu = appendSyntax(pdu, &r.transfer)
 	}
-	if sec != nil { // a sec_trailer also without a token, as Windows
+	if sec != nil { // like Windows, send a sec_trailer even without a token
 		pdu = append(appendTrailer(pdu, 0, headerSize, controlAlign, sec), token...)
 	}
 	if len(pdu) > maxBindSize {

@@ -13,7 +13,7 @@ import (
 	"clusd/msrpc/ndr"
 )
 
-// features is a transfer syntax that stands for bind-time feature negotiation.
+// features returns the transfer syntax that requests bind-time feature negotiation.
 func features(mask byte) SyntaxID {
 	id := *uuid.MustParse("6cb71c2c-9812-4540-0000-000000000000")
 	id.ClockSeqHiAndReserved = mask
@@ -25,8 +25,8 @@ var unknownSyntax = SyntaxID{ID: *uuid.MustParse("99999999-0000-0000-0000-000000
 func rejected(reason uint16) Result { return Result{Result: resultReject, Reason: reason} }
 func accepted(s SyntaxID) Result    { return Result{Transfer: s} }
 
-// TestBindResults checks the answer to each proposed context. Rejections carry a zero transfer
-// syntax (rpc-runtime 3), features are found by prefix and answered NegotiateAck (4).
+// TestBindResults checks the result for each proposed context. Rejections carry a zero transfer
+// syntax. Feature negotiation is recognized by its UUID prefix and answered with negotiate_ack.
 func TestBindResults(t *testing.T) {
 	f := overTCP(t)
 	newer := testContext(3, SyntaxNDR)
@@ -77,7 +77,8 @@ func TestBindLimitOfContexts(t *testing.T) {
 	}
 }
 
-// TestBindRefused checks the reason of each bind_nak, the versions in it, and that it ends the connection.
+// TestBindRefused checks the reason of each bind_nak, the versions in it, and that it ends the
+// connection.
 func TestBindRefused(t *testing.T) {
 	f := overTCP(t)
 	one := Bind{Contexts: []Context{testContext(0, SyntaxNDR)}}
@@ -153,7 +154,7 @@ func TestBindAck(t *testing.T) {
 		{3199, 0xffff, 3192},
 		{0xffff, 1432, 1432}, // the minimum of the protocol
 		{1500, 1500, 1496},
-		{0, 0xffff, 2048}, // less than that: as Windows
+		{0, 0xffff, 2048}, // below the minimum: same as Windows
 		{1431, 0, 2048},
 	} {
 		t.Run(fmt.Sprint(c.xmit, c.recv), func(t *testing.T) {
@@ -196,8 +197,8 @@ func cutPort(addr string) (host, port string, ok bool) {
 	return addr, "", false
 }
 
-// TestAlterContext checks that contexts can be added, repeated, but not changed, and that sizes
-// and group do not change.
+// TestAlterContext checks that contexts can be added and repeated but not changed, and that
+// fragment sizes and the group stay the same.
 func TestAlterContext(t *testing.T) {
 	f := overTCP(t)
 	c := f.bound(Bind{MaxFrag: 4280})
@@ -270,7 +271,7 @@ type handlerFunc func(*Call) error
 func (h handlerFunc) Serve(c *Call) error { return h(c) }
 func (h handlerFunc) Blocks(uint16) bool  { return false }
 
-// TestLargeBind: tickets make binds large (rpc-runtime 8); the memory goes back.
+// TestLargeBind checks that a bind with a large ticket is accepted and its memory released.
 func TestLargeBind(t *testing.T) {
 	f := overTCP(t)
 	c := f.dial()
@@ -289,7 +290,7 @@ func TestLargeBind(t *testing.T) {
 	}
 	wantEcho(t, c)
 	if n := f.srv.memory.used.Load(); n != 0 {
-		t.Errorf("%d octets are charged after a large alter_context", n)
+		t.Errorf("%d bytes are charged after a large alter_context", n)
 	}
 	f = overTCP(t, withLimits(Limits{Memory: 10000}))
 	c = f.dial()
@@ -300,7 +301,7 @@ func TestLargeBind(t *testing.T) {
 	}
 }
 
-// TestBigEndian speaks big endian to the server, which answers little endian.
+// TestBigEndian sends big-endian PDUs. The server responds in little endian.
 func TestBigEndian(t *testing.T) {
 	f := overTCP(t)
 	c := f.dial()

@@ -19,16 +19,17 @@ type call struct {
 	drep [4]byte
 
 	orphaned bool // guarded by conn.mu
-	last     int  // where the stub of the last fragment begins
+	last     int  // offset in Stub of the last fragment's data
 
 	own     []byte  // memory of Stub when it does not alias the read buffer
-	charged int64   // what own has cost
+	charged int64   // bytes charged for own
 	in      *buffer // pooled memory of Stub
 
 	cancel context.CancelFunc
 }
 
-// screen decides at the first fragment whether the call may run at all: 0 or why not.
+// screen checks at the first fragment whether the call is allowed. It returns 0 or the fault to
+// send.
 func (cl *call) screen() Fault {
 	i := cl.Interface
 	switch {
@@ -40,14 +41,14 @@ func (cl *call) screen() Fault {
 	return 0
 }
 
-// admit decides whether a first fragment may follow what the connection is doing: 0 or why not.
+// admit checks whether the connection can start a new call. It returns 0 or the fault to send.
 func (c *conn) admit(callID uint32) Fault {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	busy := c.calls[callID] != nil
 	if !c.mpx {
 		for _, cl := range c.calls {
-			busy = busy || !cl.orphaned // orphaned ones may run on, but the client has done with them
+			busy = busy || !cl.orphaned // an orphaned call may still run, but the client has abandoned it
 		}
 	}
 	if busy {
@@ -59,7 +60,7 @@ func (c *conn) admit(callID uint32) Fault {
 	return 0
 }
 
-// dispatch runs a complete call: here if it does not block, else on a worker.
+// dispatch runs a fully received call: inline if it does not block, otherwise on a worker.
 func (c *conn) dispatch(cl *call) error {
 	c.s.stats.calls.Add(1)
 	c.begin()
@@ -78,7 +79,7 @@ func (c *conn) dispatch(cl *call) error {
 	c.mu.Lock()
 	if len(c.calls) >= c.s.limits.CallsPerConn {
 		c.mu.Unlock()
-		giveBoth(c.peer, cl.account(), callsOf, 1)
+		releaseBoth(c.peer, cl.account(), callsOf, 1)
 		c.peer.refused("calls of a connection")
 		return c.busy(cl)
 	}
@@ -86,7 +87,7 @@ func (c *conn) dispatch(cl *call) error {
 		moved := c.inline
 		cl = &moved
 		cl.in = c.s.bufs.get()
-		cl.Stub = cl.in.b[:copy(cl.in.b, cl.Stub)] // a fragment fits
+		cl.Stub = cl.in.b[:copy(cl.in.b, cl.Stub)] // one fragment always fits
 	}
 	cl.ctx, cl.cancel = context.WithCancel(c.ctx)
 	if c.calls == nil {
@@ -100,21 +101,22 @@ func (c *conn) dispatch(cl *call) error {
 	return nil
 }
 
-// busy refuses a call for which there is no room.
+// busy refuses a call that would exceed a limit on outstanding calls.
 func (c *conn) busy(cl *call) error {
 	defer c.end()
 	cl.release()
 	return c.fault(cl.ID, cl.pres.id, FaultServerTooBusy, false)
 }
 
-// begin has finish wait for a call.
+// begin counts a running call, so that finish keeps the connection open for it.
 func (c *conn) begin() {
 	c.mu.Lock()
 	c.running++
 	c.mu.Unlock()
 }
 
-// end is called when the answer is sent. The last one ends a connection that finish has left open.
+// end records that a call's response was sent. After finish, the last call to end closes the
+// connection.
 func (c *conn) end() {
 	c.mu.Lock()
 	c.running--
@@ -133,7 +135,7 @@ func (cl *call) work() {
 		c.abort(err.Error())
 	}
 	cl.cancel()
-	giveBoth(c.peer, cl.account(), callsOf, 1)
+	releaseBoth(c.peer, cl.account(), callsOf, 1)
 	c.end()
 }
 
@@ -148,13 +150,13 @@ func (c *conn) run(cl *call, worker bool) error {
 	}
 	cl.endTurn()
 	orphaned := false
-	if worker { // before the answer, after which the client may use the call_id again
+	if worker { // before responding: the client may then reuse the call_id
 		c.mu.Lock()
 		delete(c.calls, cl.ID)
 		orphaned = cl.orphaned
 		c.mu.Unlock()
 	}
-	defer cl.release() // after the answer, which may alias the stub
+	defer cl.release() // after responding: the response may alias the stub
 	if orphaned {
 		return nil
 	}
@@ -168,10 +170,10 @@ func (c *conn) run(cl *call, worker bool) error {
 	return fault
 }
 
-// release gives back the memory of the stub.
+// release frees the stub and returns its memory to the budgets.
 func (cl *call) release() {
 	if cl.charged > 0 {
-		cl.conn.give(cl.account(), cl.charged)
+		cl.conn.release(cl.account(), cl.charged)
 		cl.charged = 0
 	}
 	if cl.in != nil {
@@ -209,8 +211,8 @@ func (cl *call) serve() (fault error) {
 	return FaultUnspec
 }
 
-// cancelCall does what co_cancel and orphaned ask for. Calls that are not complete go on: their
-// remaining fragments are on the way.
+// cancelCall handles a co_cancel or orphaned PDU. It does not affect a request that is still being
+// received, because the remaining fragments are already in transit.
 func (c *conn) cancelCall(callID uint32, orphaned bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -220,7 +222,7 @@ func (c *conn) cancelCall(callID uint32, orphaned bool) {
 	}
 }
 
-// setSecurity notes who calls and how.
+// setSecurity records the caller's identity and authentication level.
 func (cl *call) setSecurity(sec *secContext) {
 	cl.sec, cl.Identity, cl.Level = sec, anonymous, auth.LevelNone
 	if sec != nil {
@@ -228,16 +230,18 @@ func (cl *call) setSecurity(sec *secContext) {
 	}
 }
 
-// account is what the caller's account holds, or who at its address has not logged on.
+// account returns the quotas of the caller's account. For an unauthenticated caller it returns the
+// quotas shared by all unauthenticated clients of its address.
 func (cl *call) account() *peer {
 	if cl.sec == nil {
-		return cl.conn.peer.strangers
+		return cl.conn.peer.unauthed
 	}
 	return cl.sec.account
 }
 
-// workers are goroutines that run blocking calls, one at a time each. There are never more than
-// outstanding calls, and those are limited. Idle ones end after a while, and with the server.
+// workers is a pool of goroutines that run blocking calls, one call at a time each. The limit on
+// outstanding calls bounds its size. A worker exits after workerIdle without work, or when the
+// server shuts down.
 type workers struct {
 	jobs chan *call
 	done <-chan struct{}
@@ -248,7 +252,7 @@ const workerIdle = 10 * time.Second
 
 func (w *workers) run(cl *call) {
 	select {
-	case w.jobs <- cl: // an idle worker: its stack has grown already
+	case w.jobs <- cl: // prefer an idle worker, whose stack has already grown
 	default:
 		w.wg.Go(func() { w.loop(cl) })
 	}

@@ -22,7 +22,7 @@ func TestEcho(t *testing.T) {
 					want := pattern(n)
 					got, err := c.Call(0, op, want)
 					if err != nil || !bytes.Equal(got, want) {
-						t.Fatalf("op %d: echo of %d octets: %d octets, %v", op, n, len(got), err)
+						t.Fatalf("op %d: echo of %d bytes: %d bytes, %v", op, n, len(got), err)
 					}
 				}
 			}
@@ -30,7 +30,7 @@ func TestEcho(t *testing.T) {
 	}
 }
 
-// TestManyCallsInFlight: answers of many calls, on workers and on the reader, do not mix.
+// Responses of many concurrent calls, inline and on workers, do not get mixed up.
 func TestManyCallsInFlight(t *testing.T) {
 	f := overTCP(t)
 	for name, b := range map[string]Bind{"plain": {}, "signed": ntlm(auth.LevelIntegrity), "sealed": spnego(auth.LevelPrivacy)} {
@@ -61,7 +61,7 @@ func TestManyCallsInFlight(t *testing.T) {
 			for range n {
 				id, got, err := c.ReceiveResponse()
 				if err != nil || seen[id] || !bytes.Equal(got, content(id-100)) {
-					t.Fatalf("answer %d: %d octets to call %d, %v", len(seen), len(got), id, err)
+					t.Fatalf("answer %d: %d bytes to call %d, %v", len(seen), len(got), id, err)
 				}
 				seen[id] = true
 				<-room
@@ -70,7 +70,8 @@ func TestManyCallsInFlight(t *testing.T) {
 	}
 }
 
-// TestOrphanedMakesRoom: an orphaned call does not keep an exclusive connection from the next, but counts while it runs.
+// An orphaned call does not block the next call on a connection without multiplexing, but it counts
+// against the limits while it runs.
 func TestOrphanedMakesRoom(t *testing.T) {
 	f := overTCP(t, withLimits(Limits{CallsPerConn: 2}))
 	defer close(f.test.gate)

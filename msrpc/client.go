@@ -18,7 +18,7 @@ import (
 // one call at a time and lets the caller send and receive PDUs of its own in between. It is not
 // safe for concurrent use.
 type Client struct {
-	// CallID is the call_id of the last PDU sent; Call adds one.
+	// CallID is the call_id of the last PDU sent. Call increments it.
 	CallID uint32
 	// Group is the association group, known after Bind.
 	Group uint32
@@ -26,9 +26,9 @@ type Client struct {
 	nc      net.Conn
 	sec     *secContext // protects calls; nil: none
 	maxXmit int
-	// headerSign is what the last answer to a bind or alter_context said.
+	// headerSign is the header-signing flag of the last bind_ack or alter_context_resp.
 	headerSign bool
-	in         []byte // received octets r to w are not yet handled
+	in         []byte // in[r:w] is received but not yet handled
 	r, w       int
 	out        []byte
 	stub       []byte
@@ -75,7 +75,8 @@ func (e *BindNak) Error() string { return fmt.Sprintf("bind refused, reason %d",
 
 // Dial connects to a TCP address.
 func Dial(ctx context.Context, addr string) (*Client, error) {
-	// Who waits for events, or for a group to stop, sends nothing, and is to hear in time that the other machine has lost power.
+	// A client that waits for events or for a group to stop sends nothing. TCP keepalives let it
+	// notice promptly that the server has lost power.
 	d := net.Dialer{KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: 2 * time.Second, Count: 3}}
 	nc, err := d.DialContext(ctx, "tcp", addr)
 	if err != nil {
@@ -84,7 +85,7 @@ func Dial(ctx context.Context, addr string) (*Client, error) {
 	return NewClient(nc), nil
 }
 
-// NewClient makes a client of a connection, which it then owns.
+// NewClient returns a client that uses nc and takes ownership of it.
 func NewClient(nc net.Conn) *Client {
 	return &Client{nc: nc, maxXmit: minFragSize, in: make([]byte, maxBindSize), out: make([]byte, 0, bufferSize)}
 }
@@ -92,16 +93,17 @@ func NewClient(nc net.Conn) *Client {
 // Close ends the connection.
 func (c *Client) Close() error { return c.nc.Close() }
 
-// Conn is the connection, for deadlines and for octets that are no PDU.
+// Conn returns the underlying connection, for setting deadlines or sending raw bytes.
 func (c *Client) Conn() net.Conn { return c.nc }
 
-// Send sends octets as they are.
+// Send writes pdu to the connection unchanged.
 func (c *Client) Send(pdu []byte) error {
 	_, err := c.nc.Write(pdu)
 	return err
 }
 
-// Receive returns the next PDU, valid until the next call of a method. Its protection is not removed.
+// Receive returns the next PDU without verifying or decrypting it. The result is valid until the
+// next method call.
 func (c *Client) Receive() ([]byte, error) {
 	for need := headerSize; ; {
 		if c.w-c.r >= need {
@@ -132,7 +134,7 @@ func (c *Client) Receive() ([]byte, error) {
 // if the server refuses.
 func (c *Client) Bind(b *Bind) ([]Result, error) { return c.bind(ptBind, b) }
 
-// Alter does the same with an alter_context, on a connection that is bound.
+// Alter is like Bind, but sends an alter_context on a connection that is already bound.
 func (c *Client) Alter(b *Bind) ([]Result, error) { return c.bind(ptAlter, b) }
 
 func (c *Client) bind(t pduType, b *Bind) ([]Result, error) {
@@ -181,7 +183,7 @@ func (c *Client) bind(t pduType, b *Bind) ([]Result, error) {
 	}
 }
 
-// bindAnswer reads the answer to a bind or alter_context: results and token.
+// bindAnswer reads the response to a bind or alter_context and returns its results and token.
 func (c *Client) bindAnswer() ([]Result, []byte, error) {
 	pdu, err := c.Receive()
 	if err != nil {
@@ -197,7 +199,7 @@ func (c *Client) bindAnswer() ([]Result, []byte, error) {
 	case h.ptype == ptFault && len(pdu) >= faultSize-4:
 		return nil, nil, Fault(h.order.u32(pdu[24:]))
 	case h.ptype != ptBindAck && h.ptype != ptAlterResp || len(pdu) < 26:
-		return nil, nil, fmt.Errorf("answered by PDU type %d of %d octets", h.ptype, len(pdu))
+		return nil, nil, fmt.Errorf("unexpected response: PDU type %d of %d bytes", h.ptype, len(pdu))
 	}
 	tr, err := h.parseTrailer(pdu, 26)
 	if err != nil {
@@ -253,8 +255,8 @@ func makeAuth3(callID uint32, sec *secContext, token []byte) []byte {
 	return dst
 }
 
-// Call makes a call in presentation context ctxID and returns the out stub, valid until the next
-// call of a method. A fault is returned as a Fault.
+// Call makes a call in presentation context ctxID and returns the output stub, which is valid until
+// the next method call. A fault is returned as a Fault.
 func (c *Client) Call(ctxID, opnum uint16, stub []byte) ([]byte, error) {
 	return c.CallObject(ctxID, opnum, nil, stub)
 }
@@ -267,7 +269,7 @@ func (c *Client) CallObject(ctxID, opnum uint16, object *uuid.UUID, stub []byte)
 	}
 	id, out, err := c.ReceiveResponse()
 	if err == nil && id != c.CallID {
-		return nil, fmt.Errorf("answer to call %d instead of %d", id, c.CallID)
+		return nil, fmt.Errorf("got a response to call %d, expected %d", id, c.CallID)
 	}
 	return out, err
 }
@@ -321,7 +323,7 @@ func (c *Client) appendRequest(dst []byte, flags uint8, callID uint32, ctxID, op
 	return append(dst[:start], c.sec.protect(dst[start:], body)...)
 }
 
-// ReceiveResponse reads all fragments of an answer, of whatever call comes first.
+// ReceiveResponse reads all fragments of the next response, whichever call it belongs to.
 func (c *Client) ReceiveResponse() (callID uint32, stub []byte, err error) {
 	c.stub = c.stub[:0]
 	for {
@@ -337,9 +339,9 @@ func (c *Client) ReceiveResponse() (callID uint32, stub []byte, err error) {
 		case h.ptype == ptFault && len(pdu) >= faultSize-4:
 			return h.callID, nil, Fault(h.order.u32(pdu[24:]))
 		case h.ptype == ptShutdown:
-			continue // the server takes no new calls; what it has begun it still answers
+			continue // the server refuses new calls but still answers running ones
 		case h.ptype != ptResponse:
-			return h.callID, nil, fmt.Errorf("answered by PDU type %d", h.ptype)
+			return h.callID, nil, fmt.Errorf("unexpected response: PDU type %d", h.ptype)
 		}
 		part, err := c.unprotect(&h, pdu)
 		if err != nil {

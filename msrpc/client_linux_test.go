@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A client that waits hears within 15 s that the machine at the other end has lost power.
+// A waiting client notices within 15 s that the server has lost power.
 func TestDialKeepsAlive(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

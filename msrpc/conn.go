@@ -16,7 +16,8 @@ import (
 	"clusd/msrpc/auth"
 )
 
-// conn is one connection of a client. Its reading goroutine owns all fields without another note.
+// conn is one client connection. The goroutine that reads it owns all fields unless noted
+// otherwise.
 type conn struct {
 	s             *Server
 	nc            net.Conn
@@ -25,43 +26,43 @@ type conn struct {
 	ctx           context.Context
 	cancel        context.CancelFunc
 
-	buf    []byte // octets r to w are received and not yet handled
-	r, w   int
-	borrow int64 // what buf has cost beyond its normal size
-	lender *peer // who has that, besides the address; may be nil
+	buf      []byte // buf[r:w] is received but not yet handled
+	r, w     int
+	bufExtra int64 // bytes charged for buf beyond its normal size
+	bufPayer *peer // charged for bufExtra in addition to the address; may be nil
 
 	bound      bool
 	mpx        bool // concurrent multiplexing was agreed
 	headerSign bool
-	maxXmit    int // octets of an answer's fragment
+	maxXmit    int // maximum size of a response fragment
 	contexts   []presContext
 	security   []*secContext
-	bindSec    *secContext // what protects requests without a sec_trailer; nil: nothing
-	partial    *call       // request of which fragments are missing
+	bindSec    *secContext // security context of requests without a sec_trailer; may be nil
+	partial    *call       // request whose fragments are still arriving
 	lastID     uint32      // highest call_id of a request
-	dropID     uint32      // fragments of this call are dropped, for it was answered with a fault
+	dropID     uint32      // call that was answered with a fault; its fragments are dropped
 	dropping   bool
 	inline     call // the non-blocking call being served
 
-	peer   *peer                 // all connections of the address; set before serve
+	peer   *peer                 // quotas of the client's address; set before serve
 	assoc  atomic.Pointer[Assoc] // set once by bind
 	authed atomic.Bool           // a security context is established
-	mem    atomic.Int64          // octets taken from the budget of the connection
+	mem    atomic.Int64          // bytes charged to this connection
 	times  connTimes
 
-	wmu sync.Mutex // held while an answer is protected and sent; security contexts count PDUs
+	wmu sync.Mutex // held while a response is protected and sent: security contexts count PDUs
 
 	mu        sync.Mutex // protects the following
 	calls     map[uint32]*call
-	running   int  // calls whose answer is not sent
+	running   int  // calls whose response has not been sent
 	finishing bool // close when running is 0
-	closing   bool // close is at work
+	closing   bool // close has been called
 	why       string
 
 	wg sync.WaitGroup // calls on workers
 }
 
-// connTimes are coarse times in ns, 0 for never, for the reaper.
+// connTimes holds the coarse timestamps that the reaper checks, in ns. 0 means unset.
 type connTimes struct {
 	start, recv, partial, write atomic.Int64
 	ready                       atomic.Bool // the first bind is complete
@@ -78,8 +79,8 @@ func newConn(s *Server, nc net.Conn, addr netip.Addr) *conn {
 	return c
 }
 
-// errClose ends a connection after an answer that the client should still get.
-var errClose = errors.New("connection is closed for a breach of the protocol")
+// errClose ends a connection after a response that the client should still be able to read.
+var errClose = errors.New("connection closed after a protocol error")
 
 // serve reads PDUs until the connection ends, then waits for its calls and leaves the group.
 func (c *conn) serve() {
@@ -88,13 +89,13 @@ func (c *conn) serve() {
 	c.log(err)
 	c.wg.Wait()
 	c.dropPartial()
-	c.repay()
+	c.releaseBufExtra()
 	var owner *peer
 	if a := c.assoc.Load(); a != nil {
 		owner = c.s.groups.leave(a)
 	}
-	c.peer.memory.give(c.mem.Swap(0))
-	c.s.forget(c, owner)
+	c.peer.memory.release(c.mem.Swap(0))
+	c.s.removeConn(c, owner)
 }
 
 func (c *conn) log(err error) {
@@ -112,7 +113,8 @@ func (c *conn) log(err error) {
 	}
 }
 
-// read reads until the connection ends. A panic of a mechanism or of ours ends this connection only.
+// read handles PDUs until the connection ends. A panic in a security mechanism or in this package
+// ends only this connection.
 func (c *conn) read() (err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -131,13 +133,16 @@ func (c *conn) read() (err error) {
 			return err
 		}
 		c.restoreBuffer()
-		if c.r < c.w { // the client sends on without waiting: many such would take a whole time slice each before anything else goes on
+		// More input is buffered, so this goroutine would not block before its time slice ends.
+		// Yield, or a few hundred pipelining clients, which need no account, could delay the
+		// goroutines that renew leases by several seconds.
+		if c.r < c.w {
 			runtime.Gosched()
 		}
 	}
 }
 
-// handle does what one whole PDU asks for. An error ends the connection.
+// handle processes one complete PDU. An error ends the connection.
 func (c *conn) handle(h *header, pdu []byte) error {
 	switch h.ptype {
 	case ptRequest:
@@ -156,11 +161,11 @@ func (c *conn) handle(h *header, pdu []byte) error {
 		return nil
 	case ptResponse, ptFault, ptBindAck, ptBindNak, ptAlterResp, ptShutdown: // only servers send these
 	}
-	return c.breach(h, 0, FaultProto, "unexpected PDU type %d", h.ptype)
+	return c.protocolError(h, 0, FaultProto, "unexpected PDU type %d", h.ptype)
 }
 
-// next returns the next PDU, which is valid until the next call. The header is set as far as it
-// was received when there is an error.
+// next returns the next PDU, which is valid until next is called again. On error it still returns
+// the header, if one was received.
 func (c *conn) next() ([]byte, header, error) {
 	if c.buf == nil {
 		c.buf = make([]byte, maxFragSize+headerSize)
@@ -176,11 +181,11 @@ func (c *conn) next() ([]byte, header, error) {
 		if h, err = parseHeader(c.buf[c.r:c.w]); err != nil {
 			return nil, h, err
 		}
-		most := maxFragSize
+		limit := maxFragSize
 		if h.ptype == ptBind || h.ptype == ptAlter || h.ptype == ptAuth3 {
-			most = maxBindSize
+			limit = maxBindSize
 		}
-		if h.fragLen > most {
+		if h.fragLen > limit {
 			return nil, h, fmt.Errorf("%w: frag_length %d", errTooLong, h.fragLen)
 		}
 		if c.w-c.r >= h.fragLen {
@@ -198,7 +203,7 @@ var (
 	errNoMemory = errors.New("memory limit reached")
 )
 
-// fill reads at least once, on the way to need octets.
+// fill reads from the connection once. If the buffer is full, it first grows it towards need bytes.
 func (c *conn) fill(need int) error {
 	if c.r > 0 {
 		c.w = copy(c.buf, c.buf[c.r:c.w])
@@ -221,61 +226,64 @@ func (c *conn) fill(need int) error {
 	return err
 }
 
-// grow makes room for more of a large bind: for as much as has arrived, and not for all that its length claims. It returns false without memory.
+// grow enlarges the read buffer for a large bind. It at most doubles the buffer, so memory follows
+// the bytes received and not the length claimed. It returns false if a memory budget is exhausted.
 func (c *conn) grow(need int) bool {
 	size := min(need, 2*len(c.buf))
 	extra := int64(size - len(c.buf))
-	if c.borrow == 0 && !c.authed.Load() {
-		c.lender = c.peer.binders
+	if c.bufExtra == 0 && !c.authed.Load() {
+		c.bufPayer = c.peer.largeBinds
 	}
-	if !c.take(c.lender, extra) {
+	if !c.take(c.bufPayer, extra) {
 		return false
 	}
-	c.borrow += extra
+	c.bufExtra += extra
 	grown := make([]byte, size)
 	copy(grown, c.buf)
 	c.buf = grown
 	return true
 }
 
-// restoreBuffer gives back the memory for a large bind.
+// restoreBuffer shrinks the read buffer after a large bind and releases the extra memory.
 func (c *conn) restoreBuffer() {
-	if c.borrow == 0 || c.w-c.r > maxFragSize {
+	if c.bufExtra == 0 || c.w-c.r > maxFragSize {
 		return
 	}
 	small := make([]byte, maxFragSize+headerSize)
 	c.w = copy(small, c.buf[c.r:c.w])
 	c.r = 0
 	c.buf = small
-	c.repay()
+	c.releaseBufExtra()
 }
 
-func (c *conn) repay() {
-	c.give(c.lender, c.borrow)
-	c.lender, c.borrow = nil, 0
+func (c *conn) releaseBufExtra() {
+	c.release(c.bufPayer, c.bufExtra)
+	c.bufPayer, c.bufExtra = nil, 0
 }
 
-// refuse answers octets that are no acceptable PDU, where they are a PDU at all.
+// refuse responds to input that is not an acceptable PDU. It sends nothing if the input is not
+// recognizable as a PDU.
 func (c *conn) refuse(h *header, err error) error {
 	switch {
 	case errors.Is(err, errTooLong):
-		return c.breach(h, 0, FaultProto, "%w", err)
+		return c.protocolError(h, 0, FaultProto, "%w", err)
 	case errors.Is(err, errNoMemory) && h.ptype == ptBind:
 		return c.nak(h, nakLocalLimit, err)
 	case errors.Is(err, errVersion) && h.ptype == ptBind:
 		return c.nak(h, nakVersion, err)
 	case errors.Is(err, errVersion) && h.fragLen >= headerSize && h.ptype <= ptOrphaned:
-		return c.breach(h, 0, FaultProto, "%w", err)
+		return c.protocolError(h, 0, FaultProto, "%w", err)
 	}
 	return err
 }
 
-// breach answers a breach of the protocol with a fault and ends the connection.
-func (c *conn) breach(h *header, ctxID uint16, f Fault, format string, args ...any) error {
-	return c.breachOf(h.callID, ctxID, f, h.ptype != ptRequest, format, args...)
+// protocolError sends a fault for a protocol violation and returns an error that ends the
+// connection.
+func (c *conn) protocolError(h *header, ctxID uint16, f Fault, format string, args ...any) error {
+	return c.protocolErrorFor(h.callID, ctxID, f, h.ptype != ptRequest, format, args...)
 }
 
-func (c *conn) breachOf(callID uint32, ctxID uint16, f Fault, unexecuted bool, format string, args ...any) error {
+func (c *conn) protocolErrorFor(callID uint32, ctxID uint16, f Fault, unexecuted bool, format string, args ...any) error {
 	why := fmt.Errorf(format, args...)
 	if err := c.fault(callID, ctxID, f, !unexecuted); err != nil {
 		return fmt.Errorf("%w (fault not sent: %w)", why, err)
@@ -291,7 +299,7 @@ func (c *conn) fault(callID uint32, ctxID uint16, f Fault, executed bool) error 
 	return c.write(appendFault(space[:0], callID, ctxID, f, executed))
 }
 
-// write sends PDUs; wmu is held.
+// write sends PDUs. The caller holds wmu.
 func (c *conn) write(pdus []byte) error {
 	c.times.write.Store(c.s.clock.Load())
 	_, err := c.nc.Write(pdus)
@@ -300,29 +308,30 @@ func (c *conn) write(pdus []byte) error {
 	return err
 }
 
-// close ends the connection and its calls, in this order: none of them answers any more. After a
-// breach it first lets the client read the last answer: closing a socket with unread input
-// resets the connection, which discards what the client has not read yet.
-func (c *conn) close(breach bool) {
-	const patience = time.Second
+// close closes the connection and then cancels its calls, so that none of them can respond. After a
+// protocol error it first gives the client time to read the last response: closing a socket with
+// unread input resets the connection, which discards data that the client has not read yet.
+func (c *conn) close(violation bool) {
+	const lingerTimeout = time.Second
 	tcp, ok := c.nc.(*net.TCPConn)
 	c.mu.Lock()
 	c.closing = true
-	linger := breach && ok && tcp.CloseWrite() == nil && tcp.SetReadDeadline(time.Now().Add(patience)) == nil
+	linger := violation && ok && tcp.CloseWrite() == nil && tcp.SetReadDeadline(time.Now().Add(lingerTimeout)) == nil
 	if !linger {
 		c.nc.Close()
 	}
 	c.mu.Unlock()
 	c.cancel()
 	if linger {
-		//nolint:errcheck // the client may go when it likes
+		//nolint:errcheck // the client may disconnect at any time
 		io.CopyBuffer(io.Discard, io.LimitReader(struct{ io.Reader }{tcp}, 1<<20), c.buf)
 		c.nc.Close()
 	}
 }
 
-// abort closes the connection from another goroutine, which may hold the server's mutex. None of its calls answers any more.
-// It leaves alone what close is closing, or the client could lose the last answer.
+// abort closes the connection from another goroutine, which may hold the server's mutex. No call
+// responds afterwards. abort does nothing once close has started, because the client could lose the
+// last response.
 func (c *conn) abort(why string) {
 	c.mu.Lock()
 	if c.closing {
@@ -337,7 +346,8 @@ func (c *conn) abort(why string) {
 	c.cancel()
 }
 
-// finish refuses new calls, sends a shutdown PDU and closes the connection once it has no calls left.
+// finish refuses new calls, sends a shutdown PDU and closes the connection once it has no calls
+// left.
 func (c *conn) finish() {
 	c.mu.Lock()
 	c.finishing = true
@@ -358,15 +368,15 @@ func (c *conn) finish() {
 	}
 }
 
-// overdue returns which time limit the connection has outstayed, or "".
+// overdue describes the timeout that the connection has exceeded, or returns "".
 func (c *conn) overdue(now int64) string {
 	l, t := &c.s.limits, &c.times
 	past := func(since int64, limit time.Duration) bool { return since != 0 && now-since > int64(limit) }
 	switch {
 	case past(t.write.Load(), l.Write):
-		return "client does not take its answers"
+		return "client is not reading responses"
 	case !t.ready.Load() && past(t.start.Load(), l.Handshake):
-		return "no complete bind in time"
+		return "bind not completed in time"
 	case past(t.partial.Load(), l.Fragment):
 		return "incomplete PDU or request"
 	case t.ready.Load() && past(t.recv.Load(), l.Idle) && c.isIdle():
@@ -379,13 +389,14 @@ func (c *conn) isIdle() bool {
 	c.mu.Lock()
 	busy := len(c.calls) > 0
 	c.mu.Unlock()
-	if a := c.assoc.Load(); a != nil && c.authed.Load() && a.holds() {
+	if a := c.assoc.Load(); a != nil && c.authed.Load() && a.hasHandles() {
 		return false
 	}
 	return !busy
 }
 
-// take charges n octets to the budgets of the connection, of its address and of the server, and to that of an account unless it is nil.
+// take charges n bytes to the budgets of the connection, its address, the server and, unless it is
+// nil, account. It returns false and charges nothing if a budget is exhausted.
 func (c *conn) take(account *peer, n int64) bool {
 	full := c.peer
 	if c.mem.Add(n) <= c.s.limits.ConnMemory {
@@ -398,9 +409,9 @@ func (c *conn) take(account *peer, n int64) bool {
 	return full == nil
 }
 
-func (c *conn) give(account *peer, n int64) {
+func (c *conn) release(account *peer, n int64) {
 	c.mem.Add(-n)
-	giveBoth(c.peer, account, memoryOf, n)
+	releaseBoth(c.peer, account, memoryOf, n)
 }
 
 // anonymous is the identity of callers that did not authenticate.

@@ -62,11 +62,11 @@ func TestMultiplexing(t *testing.T) {
 	}
 }
 
-// TestExclusive: without PFC_CONC_MPX a second outstanding call is a breach.
+// Without PFC_CONC_MPX, a second outstanding call is a protocol error.
 func TestExclusive(t *testing.T) {
 	f := overTCP(t)
 	c := f.bound(Bind{})
-	for range 50 { // the call_id is free as soon as the answer is there
+	for range 50 { // the call_id is free as soon as the response arrives
 		if _, err := c.Call(0, opEchoWork, nil); err != nil {
 			t.Fatal(err)
 		}
@@ -99,7 +99,8 @@ func control(t pduType, callID uint32) []byte {
 	return pdu
 }
 
-// TestCancel: co_cancel ends the context of its call, which answers with a fault; orphaned gets no answer.
+// TestCancel: co_cancel ends the context of its call, which answers with a fault; orphaned gets no
+// answer.
 func TestCancel(t *testing.T) {
 	f := overTCP(t)
 	c := f.bound(Bind{Flags: PFCConcMpx})
@@ -107,7 +108,7 @@ func TestCancel(t *testing.T) {
 		c.SendRequest(10+id, 0, opWait, nil, nil)
 		<-f.test.started
 	}
-	c.Send(control(ptCoCancel, 99)) // of no call: ignored
+	c.Send(control(ptCoCancel, 99)) // unknown call: ignored
 	c.Send(control(ptOrphaned, 98))
 	c.Send(control(ptCoCancel, 11))
 	if id := <-f.test.canceled; id != 11 {
@@ -125,7 +126,7 @@ func TestCancel(t *testing.T) {
 	if ids := collect(t, c, 1); ids[0] != 12 {
 		t.Errorf("answer to %d, want 12", ids[0])
 	}
-	// Calls that are not complete go on.
+	// A request that is still being received is not cancelled.
 	c.Send((&fragment{flags: flagFirst, callID: 60, stub: []byte("a")}).pdu(c))
 	c.Send(control(ptOrphaned, 60))
 	c.Send(control(ptCoCancel, 60))
@@ -146,7 +147,7 @@ func TestEndOfConnectionCancels(t *testing.T) {
 	}
 }
 
-// TestLimitsOfCalls: a call over a limit is refused, the connection goes on.
+// A call over a limit is refused, and the connection stays open.
 func TestLimitsOfCalls(t *testing.T) {
 	for name, limits := range map[string]Limits{"per connection": {CallsPerConn: 2}, "in total": {Calls: 2}} {
 		t.Run(name, func(t *testing.T) {
@@ -164,7 +165,7 @@ func TestLimitsOfCalls(t *testing.T) {
 			f.test.gate <- struct{}{}
 			f.test.gate <- struct{}{}
 			collect(t, c, 2)
-			f.waitFor("calls", 0, func() int { return int(f.srv.calls.used.Load()) }) // they count until their answers are out
+			f.waitFor("calls", 0, func() int { return int(f.srv.calls.used.Load()) }) // calls count until their responses are sent
 			if _, err = c.Call(0, opEchoWork, nil); err != nil {
 				t.Error(err)
 			}
@@ -193,8 +194,8 @@ func TestLimitsOfConnections(t *testing.T) {
 	}
 }
 
-// TestGroups: connections of a group share context handles; other groups do not see them, other
-// machines cannot join; the last connection's end runs them down.
+// The connections of a group share context handles. Other groups cannot use them, and other
+// machines cannot join. The handles are run down when the last connection ends.
 func TestGroups(t *testing.T) {
 	f := overTCP(t)
 	a := f.bound(Bind{})
@@ -298,7 +299,7 @@ func TestLimitsOfHandles(t *testing.T) {
 	}
 }
 
-// What one address may hold is less than all together, and its refusal is logged.
+// The quota of one address is below the server's total, and a refusal is logged.
 func TestQuotasOfAddress(t *testing.T) {
 	s, err := NewServer(Config{Limits: Limits{CallsPerAddr: 2, HandlesPerAddr: 3, MemoryPerAddr: 100, HandlesTotal: 4}})
 	if err != nil {
@@ -331,7 +332,7 @@ func TestQuotasOfAddress(t *testing.T) {
 	}
 }
 
-// half makes a client that has not finished its handshake.
+// half returns a function that creates a client with an unfinished handshake.
 func half(b Bind) func(*fixture) *Client {
 	return func(f *fixture) *Client {
 		b.Contexts = []Context{testContext(0, SyntaxNDR)}
@@ -345,7 +346,7 @@ func half(b Bind) func(*fixture) *Client {
 	}
 }
 
-// TestTimes: each time limit closes the connections that outstay it, and no others.
+// Each timeout closes the connections that exceed it, and no others.
 func TestTimes(t *testing.T) {
 	limits := Limits{Handshake: 10 * time.Second, Fragment: 20 * time.Second, Idle: time.Minute, Write: 20 * time.Second}
 	whole := (&fragment{flags: flagFirst | flagLast, callID: 50}).pdu(&Client{maxXmit: maxFragSize})
@@ -407,7 +408,7 @@ func TestTimes(t *testing.T) {
 	}
 }
 
-// TestSlowFragments: a request may take long as long as it goes on.
+// A request may take a long time as long as fragments keep arriving.
 func TestSlowFragments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := overPipes(t, withLimits(Limits{Fragment: 20 * time.Second}))
@@ -424,7 +425,7 @@ func TestSlowFragments(t *testing.T) {
 	})
 }
 
-// TestClientDoesNotRead: an answer that is not taken ends the connection.
+// The connection is closed if the client does not read a response.
 func TestClientDoesNotRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := overPipes(t, withLimits(Limits{Write: 20 * time.Second}))
@@ -441,8 +442,9 @@ func TestShutdown(t *testing.T) {
 		f := overPipes(t)
 		idle, busy := f.bound(Bind{}), f.bound(Bind{Flags: PFCConcMpx})
 		busy.SendRequest(10, 0, opWait, nil, []byte("x"))
-		// The gate releases calls in the order in which they wait, so this one must wait first. Otherwise
-		// plain's response queues on a mutex behind its unread shutdown PDU, and the fake clock stops.
+		// The gate releases calls in the order in which they wait, so this one must wait first.
+		// Otherwise plain's response queues on a mutex behind its unread shutdown PDU, and the fake
+		// clock stops.
 		synctest.Wait()
 		<-f.test.started
 		plain := f.bound(Bind{})
@@ -455,7 +457,7 @@ func TestShutdown(t *testing.T) {
 				t.Errorf("%x, %v, want a shutdown PDU", pdu, err)
 			}
 		}
-		synctest.Wait() // the one of plain is on its way, too
+		synctest.Wait() // plain's shutdown PDU is being written too
 		wantClosed(t, idle)
 		_, err := busy.Call(0, opEcho, nil)
 		wantFault(t, err, FaultServerTooBusy)
@@ -479,20 +481,20 @@ func TestShutdown(t *testing.T) {
 	})
 }
 
-// TestShutdownCancels: what runs too long is cancelled, and not answered: a client goes on elsewhere when the connection ends, but takes an
-// answer for its own.
+// Shutdown cancels calls that run too long and sends them no response. A client retries on another
+// node when the connection ends, but would treat a response as final.
 func TestShutdownCancels(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := overPipes(t)
 		const clients = 50
-		told := make(chan []byte, clients)
+		onRefused := make(chan []byte, clients)
 		for range clients {
 			c := f.bound(Bind{Flags: PFCConcMpx})
 			c.SendRequest(10, 0, opWait, nil, nil)
 			<-f.test.started
 			go func() {
 				b, _ := io.ReadAll(c.Conn())
-				told <- b
+				onRefused <- b
 			}()
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
@@ -508,7 +510,7 @@ func TestShutdownCancels(t *testing.T) {
 			if id := <-f.test.canceled; id != 10 {
 				t.Errorf("call %d was cancelled, want 10", id)
 			}
-			if b := <-told; !slices.Equal(b, control(ptShutdown, 0)) {
+			if b := <-onRefused; !slices.Equal(b, control(ptShutdown, 0)) {
 				t.Errorf("a client was told %x, want a shutdown PDU and nothing else", b)
 			}
 		}
@@ -540,7 +542,7 @@ type panicky struct{ auth.Acceptor }
 func (panicky) New() auth.Acceptor                        { return panicky{} }
 func (panicky) Accept([]byte) (_ []byte, _ bool, _ error) { panic("as asked") }
 
-// TestPanics: a panic of a mechanism ends its connection only, one of a rundown nothing.
+// A panic in a mechanism ends only its connection. A panic in a rundown affects nothing else.
 func TestPanics(t *testing.T) {
 	f := overTCP(t, func(c *Config) {
 		c.Mechanisms[auth.TypeKerberos] = panicky{}
@@ -580,8 +582,9 @@ func TestNewServerRefuses(t *testing.T) {
 	}
 }
 
-// A client that does not wait for answers does not keep a processor from others until its time slice ends.
-func TestOthersGoFirst(t *testing.T) {
+// A client that pipelines requests does not keep other goroutines off the CPU for a whole time
+// slice.
+func TestPipeliningClientYields(t *testing.T) {
 	f := overPipes(t)
 	const calls = 200
 	in := makeBind(ptBind, 1, &Bind{Contexts: contextsOfTest}, nil, nil)

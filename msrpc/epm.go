@@ -14,8 +14,8 @@ import (
 type Endpoint struct {
 	Interface    uuid.UUID
 	Major, Minor uint16
-	Object       uuid.UUID // zero: none, which matches every object that a client asks for
-	Annotation   string    // ASCII; cut to 63 octets
+	Object       uuid.UUID // zero matches every object that a client asks for
+	Annotation   string    // ASCII; truncated to 63 bytes
 	Port         uint16
 }
 
@@ -23,10 +23,10 @@ type Endpoint struct {
 // several goroutines.
 type Registry struct {
 	mu      sync.Mutex  // protects the following
-	entries []*Endpoint // replaced, never changed
+	entries []*Endpoint // copy on write
 }
 
-// Add registers endpoints; the function that it returns takes them out again.
+// Add registers endpoints and returns a function that unregisters them.
 func (r *Registry) Add(eps ...Endpoint) (remove func()) {
 	added := make([]*Endpoint, len(eps))
 	for i := range eps {
@@ -67,7 +67,7 @@ type epm struct {
 	registry *Registry
 }
 
-// The operations of the endpoint mapper; of the others Windows knows no more than we do.
+// The supported operations of the endpoint mapper. Windows does not support the others either.
 const (
 	eptLookup           = 2
 	eptMap              = 3
@@ -80,8 +80,8 @@ const (
 	eptNotRegistered = 0x16c9a0d6 // no (more) elements
 )
 
-// NewEndpointMapper returns the endpoint mapper interface ([C706] appendix O), which answers from r.
-// Serve it on port 135. It gives clients the address to which they connected.
+// NewEndpointMapper returns the endpoint mapper interface ([C706] appendix O), which answers from
+// r. Serve it on port 135. The towers it returns contain the address that the client connected to.
 func NewEndpointMapper(r *Registry) *Interface {
 	e := &epm{registry: r}
 	e.iface = &Interface{
@@ -97,7 +97,7 @@ type twr struct {
 }
 
 func newTwr(t *tcpTower) *twr {
-	b := t.octets()
+	b := t.marshal()
 	return &twr{Length: uint32(len(b)), Octets: b}
 }
 
@@ -161,17 +161,17 @@ func (e *epm) Serve(c *Call) error {
 	case eptLookupHandleFree:
 		return e.handleFree(c)
 	}
-	// ept_insert and others are for this machine only ([MS-RPCE] 2.2.1.2.6, note 28).
+	// ept_insert and the other operations are local only ([MS-RPCE] 2.2.1.2.6, note 28).
 	return FaultCantPerform
 }
 
-// search is the rest of a lookup or map, held by a context handle between calls.
+// search holds the remaining results of a lookup or map. A context handle keeps it between calls.
 type search struct {
 	left     []*Endpoint
 	transfer SyntaxID
 }
 
-// resume finds the search of a handle, or begins one with what find returns.
+// resume closes h and returns its search. For a null handle it starts a new search with find.
 func (e *epm) resume(c *Call, h ndr.Handle, find func() *search) (*search, error) {
 	if h == (ndr.Handle{}) {
 		return find(), nil
@@ -183,7 +183,7 @@ func (e *epm) resume(c *Call, h ndr.Handle, find func() *search) (*search, error
 	return obj.(*search), nil
 }
 
-// take removes up to n entries from s, and makes a handle for what is left.
+// take returns up to n entries of s, and a handle for the remaining entries if there are any.
 func (e *epm) take(c *Call, s *search, n int) ([]*Endpoint, ndr.Handle, error) {
 	n = min(n, len(s.left))
 	got := s.left[:n]
@@ -230,11 +230,11 @@ func (e *epm) lookup(c *Call) error {
 	return c.encode(&out)
 }
 
-// eptSmallWindow is the number of entries per call up to which the last entries of a lookup are
-// repeated to fill the window. The end of a lookup has two readings. Some clients (impacket, which
-// asks for 500 entries at a time) want status 0 and a null handle with the last entries; others
-// (Samba, which asks for 10) end at the first answer that is not full and want it to say that
-// there is nothing more, so it must hold nothing. Repeated entries mean nothing to either.
+// eptSmallWindow is the largest page size for which the last page of a lookup is padded with
+// repeated entries. Clients detect the end of a lookup in two ways. impacket asks for 500 entries
+// at a time and expects status 0 and a null handle with the last entries. Samba asks for 10, stops
+// at the first page that is not full and expects it to report "no more entries", so that page must
+// be empty. Repeated entries do no harm to either client.
 const eptSmallWindow = 16
 
 func fill(eps []*Endpoint, n int) []*Endpoint {
@@ -284,7 +284,7 @@ func (e *epm) handleFree(c *Call) error {
 	return c.encode(&eptHandleFreeOut{Status: statusOK})
 }
 
-// tower is the tower of ep at the address to which the client connected.
+// tower returns the tower of ep, with the address that the client connected to.
 func (ep *Endpoint) tower(c *Call, transfer SyntaxID) *tcpTower {
 	return &tcpTower{
 		iface:    SyntaxID{ID: ep.Interface, Major: ep.Major, Minor: ep.Minor},
@@ -292,7 +292,7 @@ func (ep *Endpoint) tower(c *Call, transfer SyntaxID) *tcpTower {
 	}
 }
 
-// The kinds of inquiry and the options on versions of ept_lookup ([MS-RPCE] 2.2.1.2.4).
+// The inquiry types and version options of ept_lookup ([MS-RPCE] 2.2.1.2.4).
 const (
 	inquireInterface = 1
 	inquireObject    = 2
@@ -304,8 +304,8 @@ const (
 	versUpTo       = 5
 )
 
-// matching returns the entries that a lookup asks for. An unknown kind of inquiry asks for all,
-// as with Windows (note 25).
+// matching returns the entries that a lookup asks for. As on Windows (note 25), an unknown inquiry
+// type matches all entries.
 func (r *Registry) matching(in *eptLookupIn) []*Endpoint {
 	all := r.snapshot()
 	byIface := in.InquiryType == inquireInterface || in.InquiryType == inquireBoth
@@ -343,8 +343,8 @@ func (ep *Endpoint) matches(id *ifID, option uint32) bool {
 	return true
 }
 
-// serving returns the entries that serve the tower of a map: its interface at a compatible
-// version, over TCP, in a syntax that servers here speak.
+// serving returns the entries that match the tower of an ept_map request: the same interface at a
+// compatible version, over TCP, in a supported transfer syntax.
 func (r *Registry) serving(in *eptMapIn) *search {
 	s := &search{}
 	if in.Tower == nil {

@@ -36,7 +36,7 @@ func invoke[Out any](t *testing.T, c *Client, ctx, op uint16, f ndr.Format, in a
 	out := new(Out)
 	n, err := ndr.Decode(got, f, out)
 	if err != nil || n != len(got) {
-		t.Fatalf("answer %x: %d octets read, %v", got, n, err)
+		t.Fatalf("answer %x: %d bytes read, %v", got, n, err)
 	}
 	return out, nil
 }
@@ -73,8 +73,8 @@ func annotations(entries []eptEntry) []string {
 	return a
 }
 
-// TestLookupWindows: with a window of all entries the first answer is final; with a small window the
-// last answer is full, and then there is one that says so (rpc-runtime, clients' habits).
+// If one page holds all entries, the first response is final. With a small page size, the last
+// entries fill a whole page, and the next response reports the end.
 func TestLookupWindows(t *testing.T) {
 	for _, syntax := range []SyntaxID{SyntaxNDR, SyntaxNDR64} {
 		for n := range 25 {
@@ -108,7 +108,7 @@ func TestLookupWindows(t *testing.T) {
 	}
 }
 
-// TestLookupInquiries checks the kinds of inquiry and the options on versions.
+// TestLookupInquiries checks the inquiry types and version options.
 func TestLookupInquiries(t *testing.T) {
 	c, f := dialMapper(t, testRegistry(6), SyntaxNDR)
 	object := *uuid.MustParse("00000000-0000-0000-0000-0000000000ff")
@@ -183,7 +183,7 @@ func TestMap(t *testing.T) {
 	}
 }
 
-// TestMapObject: an endpoint without object serves all, one with an object only that.
+// An endpoint without an object matches all objects; one with an object matches only that object.
 func TestMapObject(t *testing.T) {
 	object, other := *uuid.MustParse("00000000-0000-0000-0000-0000000000ff"), *uuid.MustParse("00000000-0000-0000-0000-0000000000fe")
 	var r Registry
@@ -231,7 +231,7 @@ func TestLookupHandles(t *testing.T) {
 	}
 }
 
-// TestMapperRefuses what is for this machine only, and what does not decode.
+// TestMapperRefuses checks that local-only operations and malformed stubs are refused.
 func TestMapperRefuses(t *testing.T) {
 	c, f := dialMapper(t, testRegistry(1), SyntaxNDR)
 	for _, op := range []uint16{0, 1, 5, 6} {
@@ -269,7 +269,7 @@ func TestTower(t *testing.T) {
 		1300 0d b2b87db9634ccf11bff608002be23f2f 0300 0200 0000
 		1300 0d 045d888aeb1cc9119fe808002b104860 0200 0200 0000
 		0100 0b 0200 0000  0100 07 0200 0087  0100 09 0400 c0000201`)
-	got := tower.octets()
+	got := tower.marshal()
 	if !bytes.Equal(got, want) {
 		t.Errorf("tower %x, want %x", got, want)
 	}
@@ -284,22 +284,22 @@ func TestTower(t *testing.T) {
 	if _, err := parseTower(tall); err == nil {
 		t.Error("7 floors parse")
 	}
-	for i := range got { // cut off anywhere
+	for i := range got { // truncated at every position
 		if _, err := parseTCPTower(got[:i]); err == nil {
-			t.Errorf("a tower of %d octets parses", i)
+			t.Errorf("a tower of %d bytes parses", i)
 		}
 	}
 	for name, edit := range map[string]func([]byte){
 		"7 floors":                 func(b []byte) { b[0] = 7 },
 		"65,535 floors":            func(b []byte) { b[0], b[1] = 0xff, 0xff },
 		"3 floors":                 func(b []byte) { b[0] = 3 },
-		"floor of 65,535 octets":   func(b []byte) { b[2], b[3] = 0xff, 0xff },
+		"floor of 65,535 bytes":   func(b []byte) { b[2], b[3] = 0xff, 0xff },
 		"floor 1 of another kind":  func(b []byte) { b[4] = 0x07 },
 		"floor 2 of another kind":  func(b []byte) { b[29] = 0x07 },
 		"named pipes":              func(b []byte) { b[61] = 0x0f },
 		"connectionless":           func(b []byte) { b[54] = 0x0a },
 		"floor without a protocol": func(b []byte) { b[52] = 0 },
-		"more than 2,000 octets":   nil,
+		"more than 2,000 bytes":   nil,
 	} {
 		b := slices.Clone(want)
 		if edit != nil {
@@ -381,7 +381,7 @@ func TestMgmt(t *testing.T) {
 	}
 }
 
-// A client finds the port of an interface that is registered, and is told of others that they are not.
+// A client finds the port of a registered interface, and gets ErrNotRegistered for any other.
 func TestMapEndpoint(t *testing.T) {
 	var r Registry
 	r.Add(Endpoint{Interface: testID, Major: 3, Minor: 1, Port: 49152})

@@ -12,11 +12,11 @@ const (
 	FaultBadStub         Fault = 0x000006f7 // RPC_X_BAD_STUB_DATA
 	FaultCantPerform     Fault = 0x000006d8 // EPT_S_CANT_PERFORM_OP
 	faultNoCallActive    Fault = 0x000006bd // RPC_S_NO_CALL_ACTIVE
-	FaultSecPackage      Fault = 0x00000721 // RPC_S_SEC_PKG_ERROR, the protection of a PDU does not check
+	FaultSecPackage      Fault = 0x00000721 // RPC_S_SEC_PKG_ERROR, a PDU failed verification
 	FaultInvalidTag      Fault = 0x1c000006 // nca_s_fault_invalid_tag, a union's discriminant
 	FaultCancel          Fault = 0x1c00000d // nca_s_fault_cancel, the client cancelled the call
 	FaultUnspec          Fault = 0x1c000012 // nca_s_fault_unspec, a handler failed or panicked
-	FaultContextMismatch Fault = 0x1c00001a // nca_s_fault_context_mismatch, no such context handle here
+	FaultContextMismatch Fault = 0x1c00001a // nca_s_fault_context_mismatch, unknown context handle
 	FaultNoMemory        Fault = 0x1c00001b // nca_s_fault_remote_no_memory, a memory limit is reached
 	FaultOpRange         Fault = 0x1c010002 // nca_s_op_rng_error, no such operation
 	FaultUnkIf           Fault = 0x1c010003 // nca_s_unk_if, no such interface or presentation context

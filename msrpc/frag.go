@@ -7,18 +7,18 @@ import (
 	"clusd/msrpc/auth"
 )
 
-// request takes a fragment of a request.
+// request handles one fragment of a request.
 func (c *conn) request(h *header, pdu []byte) error {
 	r, err := h.parseRequest(pdu)
 	if err != nil {
-		return c.breach(h, 0, FaultProto, "request: %w", err)
+		return c.protocolError(h, 0, FaultProto, "request: %w", err)
 	}
 	tr, err := h.parseTrailer(pdu, r.stubOff)
 	if err != nil {
-		return c.breach(h, 0, FaultProto, "request: %w", err)
+		return c.protocolError(h, 0, FaultProto, "request: %w", err)
 	}
 	if !c.bound || c.bindSec != nil && c.bindSec.pending() {
-		return c.breachOf(h.callID, 0, FaultProto, true, "request before the end of the bind")
+		return c.protocolErrorFor(h.callID, 0, FaultProto, true, "request before the bind completed")
 	}
 	switch {
 	case c.partial != nil:
@@ -29,14 +29,14 @@ func (c *conn) request(h *header, pdu []byte) error {
 	return c.stray(h, pdu, &r, &tr)
 }
 
-// first begins a call.
+// first handles the first fragment of a request.
 func (c *conn) first(h *header, pdu []byte, r *requestPDU, tr *secTrailer) error {
 	if h.has(flagPendingCancel) {
-		return c.breachOf(h.callID, 0, faultNoCallActive, true, "request cancelled before it began")
+		return c.protocolErrorFor(h.callID, 0, faultNoCallActive, true, "request cancelled before it began")
 	}
 	busy := c.admit(h.callID)
 	if busy == FaultProto {
-		return c.breach(h, r.ctxID, FaultProto, "request %d while others are outstanding", h.callID)
+		return c.protocolError(h, r.ctxID, FaultProto, "request %d while others are outstanding", h.callID)
 	}
 	c.lastID = max(c.lastID, h.callID)
 	pres := c.findContext(r.ctxID)
@@ -50,7 +50,7 @@ func (c *conn) first(h *header, pdu []byte, r *requestPDU, tr *secTrailer) error
 	if err = sec.ended(c.s.clock.Load()); err != nil {
 		id := sec.ctx.Identity()
 		c.s.audit.Info().Err(err).Str("user", id.User).Str("domain", id.Domain).Str("sid", id.SID).Stringer("remote", c.remote).Msg("logged off")
-		return c.breachOf(h.callID, r.ctxID, FaultSecPackage, true, "the logon has ended: %w", err) // at which clients log on anew
+		return c.protocolErrorFor(h.callID, r.ctxID, FaultSecPackage, true, "the logon has ended: %w", err) // this fault makes clients log on again
 	}
 	if pres == nil {
 		return c.reject(h, 0, FaultUnkIf)
@@ -73,39 +73,39 @@ func (c *conn) first(h *header, pdu []byte, r *requestPDU, tr *secTrailer) error
 		return c.complete(cl)
 	}
 	if int64(r.allocHint) > int64(cl.maxStub()) {
-		return c.breach(h, r.ctxID, FaultAccessDenied, "request of %d octets announced", r.allocHint)
+		return c.protocolError(h, r.ctxID, FaultAccessDenied, "request of %d bytes announced", r.allocHint)
 	}
 	moved := *cl
 	c.partial = &moved
 	return c.extend(h, r.ctxID, stub)
 }
 
-// reject answers a call that is not begun; the connection goes on.
+// reject sends a fault for a call that has not started. The connection stays open.
 func (c *conn) reject(h *header, ctxID uint16, f Fault) error {
 	c.dropping, c.dropID = !h.has(flagLast), h.callID
 	return c.fault(h.callID, ctxID, f, false)
 }
 
-// following takes a fragment while a call is being received. It can only belong to that call, whose
-// first fragment told all: context, opnum and sec_trailer of this one are not looked at, but
-// the signature must be of the same security context.
+// following handles a fragment that arrives while a request is being received. The fragment must
+// belong to that request. Its context, opnum and sec_trailer are ignored in favour of those of the
+// first fragment, but its signature must come from the same security context.
 func (c *conn) following(h *header, pdu []byte, r *requestPDU, tr *secTrailer) error {
 	p := c.partial
 	if h.callID != p.ID && c.mpx {
-		return c.breach(h, 0, FaultProto, "fragment of request %d among those of %d", h.callID, p.ID)
+		return c.protocolError(h, 0, FaultProto, "fragment of request %d interleaved with request %d", h.callID, p.ID)
 	}
 	if h.callID != p.ID || h.drep != p.drep || p.sec.protects() && !tr.present {
-		return c.breachOf(p.ID, p.pres.id, FaultProto, false, "fragments of request %d differ", p.ID)
+		return c.protocolErrorFor(p.ID, p.pres.id, FaultProto, false, "fragments of request %d differ", p.ID)
 	}
 	if tr.present && p.sec == nil {
-		return c.breach(h, p.pres.id, FaultAccessDenied, "fragments of request %d differ in protection", p.ID)
+		return c.protocolError(h, p.pres.id, FaultAccessDenied, "fragments of request %d differ in protection", p.ID)
 	}
 	stub, err := c.strip(h, pdu, p.pres.id, r, tr, p.sec)
 	if err != nil {
 		return err
 	}
 	if h.has(flagFirst) {
-		return c.breach(h, p.pres.id, FaultProto, "request %d begins twice", p.ID)
+		return c.protocolError(h, p.pres.id, FaultProto, "request %d has two first fragments", p.ID)
 	}
 	p.last = len(p.Stub)
 	if err = c.extend(h, p.pres.id, stub); err != nil || !h.has(flagLast) {
@@ -115,12 +115,13 @@ func (c *conn) following(h *header, pdu []byte, r *requestPDU, tr *secTrailer) e
 	return c.complete(p)
 }
 
-// stray takes a later fragment without a first one. Those of calls that were answered early are
-// dropped, as are those of old calls ([MS-RPCE] 3.3.3.5.6); both still count for their security context.
+// stray handles a continuation fragment that has no first fragment. It drops fragments of calls
+// that were already rejected and of old calls ([MS-RPCE] 3.3.3.5.6). Dropped fragments still
+// advance the sequence number of their security context.
 func (c *conn) stray(h *header, pdu []byte, r *requestPDU, tr *secTrailer) error {
-	const forgotten = 150
+	const oldCallWindow = 150
 	rejected := c.dropping && h.callID == c.dropID
-	if old := h.callID < c.lastID && c.lastID-h.callID < forgotten; rejected || old {
+	if old := h.callID < c.lastID && c.lastID-h.callID < oldCallWindow; rejected || old {
 		_, _, err := c.unprotect(h, pdu, r, tr)
 		if rejected && h.has(flagLast) {
 			c.dropping = false
@@ -128,7 +129,7 @@ func (c *conn) stray(h *header, pdu []byte, r *requestPDU, tr *secTrailer) error
 		return err
 	}
 	if !c.mpx {
-		return c.breach(h, 0, FaultProto, "fragment of request %d without its first", h.callID)
+		return c.protocolError(h, 0, FaultProto, "request %d has no first fragment", h.callID)
 	}
 	if c.findContext(r.ctxID) == nil {
 		return c.fault(h.callID, 0, FaultUnkIf, false)
@@ -136,11 +137,11 @@ func (c *conn) stray(h *header, pdu []byte, r *requestPDU, tr *secTrailer) error
 	if _, _, err := c.unprotect(h, pdu, r, tr); err != nil {
 		return err
 	}
-	return c.breach(h, r.ctxID, FaultProto, "fragment of request %d without its first", h.callID)
+	return c.protocolError(h, r.ctxID, FaultProto, "request %d has no first fragment", h.callID)
 }
 
-// unprotect checks and removes the protection of a request and tells who sent it. It has answered
-// when it returns an error.
+// unprotect verifies and decrypts a request fragment, and returns its stub and security context. If
+// it returns an error, it has already sent a fault.
 func (c *conn) unprotect(h *header, pdu []byte, r *requestPDU, tr *secTrailer) ([]byte, *secContext, error) {
 	if !tr.present {
 		sec := c.bindSec
@@ -148,19 +149,19 @@ func (c *conn) unprotect(h *header, pdu []byte, r *requestPDU, tr *secTrailer) (
 		case sec == nil:
 			return pdu[r.stubOff:], nil, nil
 		case sec.failed():
-			return nil, nil, c.breach(h, r.ctxID, FaultAccessDenied, "request after failed authentication")
+			return nil, nil, c.protocolError(h, r.ctxID, FaultAccessDenied, "request after failed authentication")
 		case sec.protects(), len(c.security) > 1:
-			return nil, nil, c.breach(h, r.ctxID, FaultAccessDenied, "unprotected request on a protected connection")
+			return nil, nil, c.protocolError(h, r.ctxID, FaultAccessDenied, "unprotected request on a protected connection")
 		}
 		return pdu[r.stubOff:], sec, nil
 	}
 	sec := c.findSecurity(tr.ctxID)
 	if sec == nil || sec.typ != tr.typ || sec.wireLevel != tr.level || sec.failed() {
-		return nil, nil, c.breach(h, r.ctxID, FaultAccessDenied,
+		return nil, nil, c.protocolError(h, r.ctxID, FaultAccessDenied,
 			"request with security context %d, type %d, level %d", tr.ctxID, tr.typ, tr.level)
 	}
 	if sec.pending() {
-		return nil, nil, c.breachOf(h.callID, 0, FaultProto, true, "request before the end of authentication")
+		return nil, nil, c.protocolErrorFor(h.callID, 0, FaultProto, true, "request before authentication completed")
 	}
 	stub, err := c.strip(h, pdu, r.ctxID, r, tr, sec)
 	return stub, sec, err
@@ -182,11 +183,11 @@ func (c *conn) strip(h *header, pdu []byte, ctxID uint16, r *requestPDU, tr *sec
 		}
 		if err != nil {
 			c.s.log.Warn().Err(err).Stringer("remote", c.remote).Str("user", sec.ctx.Identity().User).Msg("request refused")
-			return nil, c.breach(h, ctxID, FaultSecPackage, "request: %w", err)
+			return nil, c.protocolError(h, ctxID, FaultSecPackage, "request: %w", err)
 		}
 	}
 	if tr.pad > len(stub) {
-		return nil, c.breach(h, ctxID, FaultProto, "auth_pad_length %d exceeds the stub", tr.pad)
+		return nil, c.protocolError(h, ctxID, FaultProto, "auth_pad_length %d exceeds the stub", tr.pad)
 	}
 	return stub[:len(stub)-tr.pad], nil
 }
@@ -203,16 +204,16 @@ func (c *conn) extend(h *header, ctxID uint16, stub []byte) error {
 	p := c.partial
 	size := len(p.own) + len(stub)
 	if size > p.maxStub() {
-		return c.breach(h, ctxID, FaultAccessDenied, "request of more than %d octets", p.maxStub())
+		return c.protocolError(h, ctxID, FaultAccessDenied, "request of more than %d bytes", p.maxStub())
 	}
 	if size > cap(p.own) {
 		room := min(max(size, 2*cap(p.own), 2*maxFragSize), p.maxStub())
-		if !c.take(p.account(), int64(room)) { // beside the old memory, which goes after the copy
-			return c.breach(h, ctxID, FaultNoMemory, "request: %w", errNoMemory)
+		if !c.take(p.account(), int64(room)) { // the old buffer stays charged until the copy is done
+			return c.protocolError(h, ctxID, FaultNoMemory, "request: %w", errNoMemory)
 		}
 		grown := make([]byte, len(p.own), room)
 		copy(grown, p.own)
-		c.give(p.account(), p.charged)
+		c.release(p.account(), p.charged)
 		p.own, p.charged = grown, int64(room)
 	}
 	p.own = append(p.own, stub...)
@@ -228,7 +229,7 @@ func (c *conn) dropPartial() {
 	}
 }
 
-// complete runs a call of which all fragments are there.
+// complete checks the verification trailer of a fully received request and dispatches it.
 func (c *conn) complete(cl *call) error {
 	stub, err := c.checkVerification(cl)
 	if err != nil {
@@ -240,15 +241,15 @@ func (c *conn) complete(cl *call) error {
 	return c.dispatch(cl)
 }
 
-// reply sends the response of a call, whose Reply begins at requestSize in out if it has not
-// outgrown it. It returns a Fault if nothing could be sent, any other error ends the connection.
+// reply sends the response of a call. cl.Reply starts at offset requestSize of out, unless it has
+// outgrown that buffer. A Fault means that nothing was sent; any other error ends the connection.
 func (c *conn) reply(cl *call, out *buffer) error {
 	stub := cl.Reply
 	if extra := int64(cap(stub)) - bufferSize; extra > 0 {
 		if !c.take(cl.account(), extra) {
-			return fmt.Errorf("reply of %d octets: %w", len(stub), FaultNoMemory)
+			return fmt.Errorf("reply of %d bytes: %w", len(stub), FaultNoMemory)
 		}
-		defer c.give(cl.account(), extra)
+		defer c.release(cl.account(), extra)
 	}
 	sec := cl.sec
 	room := c.maxXmit - requestSize
@@ -277,8 +278,9 @@ func (c *conn) reply(cl *call, out *buffer) error {
 	}
 }
 
-// seal completes a fragment of a response, whose stub is in pdu from requestSize on: header,
-// sec_trailer, protection. pdu has room for them. hint is the length of the stub from here on.
+// seal adds the header, sec_trailer and protection to a response fragment whose stub starts at
+// pdu[requestSize]. pdu must have enough capacity for them. hint is the length of the stub from
+// this fragment on.
 func (cl *call) seal(pdu []byte, flags uint8, hint int) []byte {
 	b := appendHeader(pdu[:0], ptResponse, flags, cl.ID)
 	b = binary.LittleEndian.AppendUint32(b, uint32(hint)) //nolint:gosec // a reply is far from 4 GiB
@@ -292,7 +294,7 @@ func (cl *call) seal(pdu []byte, flags uint8, hint int) []byte {
 	return sec.protect(appendTrailer(pdu, 0, requestSize, stubAlign, sec), requestSize)
 }
 
-// protect signs or seals a PDU that is complete but for its lengths and its token.
+// protect signs or seals a PDU that is complete except for its length fields and token.
 func (s *secContext) protect(pdu []byte, body int) []byte {
 	end := len(pdu)
 	size := s.ctx.SignatureSize(s.level)

@@ -7,7 +7,7 @@ import (
 	"clusd/msrpc/auth"
 )
 
-// fragment is a hand-made fragment of a request.
+// fragment is a request fragment that a test builds field by field.
 type fragment struct {
 	flags  uint8
 	callID uint32
@@ -21,7 +21,7 @@ func (f *fragment) pdu(c *Client) []byte {
 	return c.appendRequest(nil, f.flags, f.callID, f.ctxID, f.opnum, int(f.hint), nil, f.stub)
 }
 
-// TestReassembly: what later fragments say of context, opnum and alloc_hint does not count.
+// The context, opnum and alloc_hint of later fragments are ignored.
 func TestReassembly(t *testing.T) {
 	f := overTCP(t)
 	for name, b := range map[string]Bind{"plain": {}, "sealed": ntlm(auth.LevelPrivacy)} {
@@ -46,7 +46,7 @@ func TestReassembly(t *testing.T) {
 	}
 }
 
-// TestFragmentMisuse checks the fault of each breach, and that it ends the connection.
+// TestFragmentMisuse checks the fault for each protocol violation, and that the connection ends.
 func TestFragmentMisuse(t *testing.T) {
 	f := overTCP(t, withLimits(Limits{AnonStubSize: 20000}))
 	mpx := Bind{Flags: PFCConcMpx}
@@ -99,7 +99,8 @@ func TestFragmentMisuse(t *testing.T) {
 	}
 }
 
-// wantFaultOf fails the test unless the next answer but responses is a fault of a call and context.
+// wantFaultOf skips responses and fails the test unless the next PDU is the given fault for the
+// given call and context.
 func wantFaultOf(t *testing.T, c *Client, want Fault, callID uint32, ctxID uint16) {
 	t.Helper()
 	pdu, err := c.Receive()
@@ -114,7 +115,7 @@ func wantFaultOf(t *testing.T, c *Client, want Fault, callID uint32, ctxID uint1
 	}
 }
 
-// TestProtectedFragmentMisuse: all fragments must be of one security context.
+// All fragments of a request must use the same security context.
 func TestProtectedFragmentMisuse(t *testing.T) {
 	f := overTCP(t)
 	two := func() (*Client, *secContext, *secContext) {
@@ -158,8 +159,8 @@ func TestProtectedFragmentMisuse(t *testing.T) {
 	}
 }
 
-// TestLateFragments: fragments of a call that was answered early are dropped, but they count for
-// the sequence numbers; so do those of old calls ([MS-RPCE] 3.3.3.5.6).
+// Fragments of a rejected call are dropped but still advance the sequence number. So do fragments
+// of old calls ([MS-RPCE] 3.3.3.5.6).
 func TestLateFragments(t *testing.T) {
 	f := overTCP(t)
 	for name, b := range map[string]Bind{"plain": {}, "signed": ntlm(auth.LevelIntegrity)} {
@@ -180,7 +181,8 @@ func TestLateFragments(t *testing.T) {
 	}
 }
 
-// TestMalformed: what is no PDU of a client ends the connection; with a fault if it is a PDU at all.
+// Input that is not a valid client PDU ends the connection, with a fault if it is recognizable as a
+// PDU.
 func TestMalformed(t *testing.T) {
 	f := overTCP(t)
 	request := (&fragment{flags: flagFirst | flagLast, callID: 50}).pdu(&Client{maxXmit: maxFragSize})
@@ -220,7 +222,7 @@ func TestMalformed(t *testing.T) {
 	}
 }
 
-// TestManyPDUsAtOnce: the boundaries of reads mean nothing.
+// PDUs are parsed the same way however they are split across reads.
 func TestManyPDUsAtOnce(t *testing.T) {
 	f := overTCP(t)
 	c := f.bound(ntlm(auth.LevelPrivacy))
@@ -238,7 +240,7 @@ func TestManyPDUsAtOnce(t *testing.T) {
 	}()
 	for id := range uint32(n) {
 		if got, stub, err := c.ReceiveResponse(); err != nil || got != 1000+id || !bytes.Equal(stub, pattern(int(id)*13)) {
-			t.Fatalf("call %d: answer to %d of %d octets, %v", 1000+id, got, len(stub), err)
+			t.Fatalf("call %d: answer to %d of %d bytes, %v", 1000+id, got, len(stub), err)
 		}
 	}
 }

@@ -55,7 +55,7 @@ func FuzzPDU(f *testing.F) {
 		if r, err := h.parseRequest(pdu); err == nil {
 			tr, err := h.parseTrailer(pdu, r.stubOff)
 			if err == nil && (tr.off < r.stubOff || tr.off > len(pdu) || tr.present && tr.off+trailerSize+len(tr.token) != len(pdu)) {
-				t.Errorf("trailer %+v of %d octets", tr, len(pdu))
+				t.Errorf("trailer %+v of %d bytes", tr, len(pdu))
 			}
 		}
 		if tr, body, err := parseControl(&h, pdu); err == nil {
@@ -65,17 +65,17 @@ func FuzzPDU(f *testing.F) {
 					break
 				}
 				if len(p.transfer) != p.count*syntaxSize {
-					t.Errorf("%d transfer syntaxes in %d octets", p.count, len(p.transfer))
+					t.Errorf("%d transfer syntaxes in %d bytes", p.count, len(p.transfer))
 				}
 			}
 			if len(body.rest) > tr.off {
-				t.Errorf("%d octets are left of %d", len(body.rest), tr.off)
+				t.Errorf("%d bytes are left of %d", len(body.rest), tr.off)
 			}
 		}
 	})
 }
 
-// fuzzConn is a net.Conn that gives the server fixed octets and keeps its answers.
+// fuzzConn is a net.Conn that feeds the server fixed input and records its responses.
 type fuzzConn struct {
 	net.Conn // nil: other methods are not called
 	in       *bytes.Reader
@@ -136,8 +136,8 @@ func fuzzServer(f *testing.F) *Server {
 	return s
 }
 
-// talk gives the octets of a whole connection to a server and checks that it answers in well-formed PDUs
-// and forgets everything.
+// talk feeds a server the input of a whole connection. It checks that the responses are well-formed
+// PDUs and that the server releases all state.
 func talk(t *testing.T, s *Server, in []byte, chunk int) {
 	t.Helper()
 	nc := &fuzzConn{in: bytes.NewReader(in), chunk: chunk}
@@ -145,7 +145,7 @@ func talk(t *testing.T, s *Server, in []byte, chunk int) {
 	c.times.begin(time.Now().UnixNano())
 	s.mu.Lock()
 	s.reaper = make(chan struct{})
-	s.remember(c)
+	s.addConn(c)
 	s.mu.Unlock()
 	c.serve()
 	for _, b := range []*budget{&s.memory, &s.calls, &s.groups.handles} {
@@ -170,7 +170,7 @@ func talk(t *testing.T, s *Server, in []byte, chunk int) {
 	}
 }
 
-// FuzzBind: one PDU that is made a bind or alter_context.
+// FuzzBind sends one PDU with its type forced to bind or alter_context.
 func FuzzBind(f *testing.F) {
 	for _, s := range seeds() {
 		f.Add(s, false)
@@ -193,7 +193,7 @@ func FuzzBind(f *testing.F) {
 	})
 }
 
-// FuzzConn: the octets of a whole connection, in chunks.
+// FuzzConn: the bytes of a whole connection, in chunks.
 func FuzzConn(f *testing.F) {
 	var all []byte
 	for _, s := range seeds() {
@@ -210,9 +210,9 @@ func FuzzConn(f *testing.F) {
 	})
 }
 
-// FuzzTower: a parsed tower says the same when it is built again.
+// FuzzTower checks that a parsed tower survives a round trip.
 func FuzzTower(f *testing.F) {
-	f.Add((&tcpTower{iface: SyntaxNDR64, transfer: SyntaxNDR, port: 1}).octets())
+	f.Add((&tcpTower{iface: SyntaxNDR64, transfer: SyntaxNDR, port: 1}).marshal())
 	f.Add([]byte{1, 0, 1, 0, 7, 0, 0})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		floors, err := parseTower(b)
@@ -223,13 +223,13 @@ func FuzzTower(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if back, err := parseTCPTower(tower.octets()); err != nil || back.iface != tower.iface || back.transfer != tower.transfer || back.port != tower.port {
+		if back, err := parseTCPTower(tower.marshal()); err != nil || back.iface != tower.iface || back.transfer != tower.transfer || back.port != tower.port {
 			t.Errorf("%+v becomes %+v, %v", tower, back, err)
 		}
 	})
 }
 
-// FuzzVerification: the verification trailer is cut off within the stub.
+// FuzzVerification checks that removing a verification trailer stays within the stub.
 func FuzzVerification(f *testing.F) {
 	f.Add([]byte{0x8a, 0xe3, 0x13, 0x71, 0x02, 0xf4, 0x36, 0x71, 1, 0x40, 4, 0, 1, 0, 0, 0}, 0)
 	c := &conn{}
@@ -245,7 +245,7 @@ func FuzzVerification(f *testing.F) {
 	})
 }
 
-// TestUnexpectedEnd: a connection that ends within a PDU says so in the log only.
+// A connection that ends in the middle of a PDU is only logged.
 func TestUnexpectedEnd(t *testing.T) {
 	c := &conn{nc: &fuzzConn{in: bytes.NewReader([]byte{5, 0, 11}), chunk: 100}, s: &Server{}}
 	if _, _, err := c.next(); !errors.Is(err, io.ErrUnexpectedEOF) {

@@ -14,13 +14,13 @@ type ctxHandle struct {
 	rundown func()
 }
 
-// NewHandle makes a context handle for obj, valid on all connections of the group and for
-// iface only. rundown (may be nil) runs once, after the last connection of the group and its last
-// call have ended, unless CloseHandle came first. It fails with FaultNoMemory when the group or
-// the server holds too many, and with FaultContextMismatch when the group has ended.
+// NewHandle creates a context handle for obj. The handle is valid on all connections of the group,
+// and only for iface. Unless CloseHandle is called first, rundown (which may be nil) runs once
+// after the group's last connection and last call have ended. NewHandle fails with FaultNoMemory if
+// a handle limit is reached, and with FaultContextMismatch if the group has ended.
 func (a *Assoc) NewHandle(iface *Interface, obj any, rundown func()) (ndr.Handle, error) {
 	var h ndr.Handle
-	if _, err := rand.Read(h[4:]); err != nil { // unguessable: the handle is all that a call shows
+	if _, err := rand.Read(h[4:]); err != nil { // must be unguessable: presenting it grants access
 		return ndr.Handle{}, err
 	}
 	a.mu.Lock()
@@ -45,8 +45,8 @@ func (a *Assoc) NewHandle(iface *Interface, obj any, rundown func()) (ndr.Handle
 	return h, nil
 }
 
-// FillHandle gives a handle that was made without an object its own, and its rundown. Who makes the handle first knows that there is room for
-// it before he does what cannot be undone.
+// FillHandle sets the object and rundown of a handle that was created without them. This lets a
+// handler reserve a handle before it does something that cannot be undone.
 func (a *Assoc) FillHandle(h ndr.Handle, obj any, rundown func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -66,8 +66,8 @@ func (a *Assoc) Handle(h ndr.Handle, iface *Interface) (any, bool) {
 	return e.obj, true
 }
 
-// CloseHandle removes h and returns its object; its rundown will not run. It returns false as
-// Handle does. Of several concurrent calls one gets the object.
+// CloseHandle removes h and returns its object. The rundown will not run. It returns false in the
+// same cases as Handle. If several calls race, exactly one gets the object.
 func (a *Assoc) CloseHandle(h ndr.Handle, iface *Interface) (any, bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -77,19 +77,19 @@ func (a *Assoc) CloseHandle(h ndr.Handle, iface *Interface) (any, bool) {
 	}
 	delete(a.handles, h)
 	if a.peer != nil {
-		giveBoth(a.peer, a.owner(), handlesOf, 1)
+		releaseBoth(a.peer, a.owner(), handlesOf, 1)
 	}
 	return e.obj, true
 }
 
-// Close runs down what handles are left and refuses new ones. The server calls it when the last
-// connection of the group has ended; tests that make an Assoc of their own may.
+// Close runs down the remaining handles and refuses new ones. The server calls it when the last
+// connection of the group has ended. Tests that create their own Assoc may call it too.
 func (a *Assoc) Close() {
 	a.mu.Lock()
 	handles := a.handles
 	a.handles, a.ended = nil, true
 	if a.peer != nil {
-		giveBoth(a.peer, a.owner(), handlesOf, int64(len(handles)))
+		releaseBoth(a.peer, a.owner(), handlesOf, int64(len(handles)))
 	}
 	a.mu.Unlock()
 	for _, e := range handles {
@@ -99,7 +99,7 @@ func (a *Assoc) Close() {
 	}
 }
 
-// runDown keeps a rundown that panics from harming the others.
+// runDown runs one rundown and recovers from a panic, so that the other rundowns still run.
 func (a *Assoc) runDown(e ctxHandle) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -109,8 +109,8 @@ func (a *Assoc) runDown(e ctxHandle) {
 	e.rundown()
 }
 
-// holds reports whether the group has context handles.
-func (a *Assoc) holds() bool {
+// hasHandles reports whether the group has context handles.
+func (a *Assoc) hasHandles() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return len(a.handles) > 0

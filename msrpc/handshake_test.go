@@ -9,8 +9,8 @@ import (
 	"clusd/msrpc/auth"
 )
 
-// stagedMech takes one token per octet of the first one, and gives contexts that do not reach
-// privacy when that begins with w.
+// stagedMech expects as many tokens as its first token has bytes. If that token starts with w, its
+// contexts do not support privacy.
 type stagedMech struct{}
 
 type staged struct {
@@ -38,8 +38,8 @@ func withStaged(c *Config) { c.Mechanisms[typeStaged] = stagedMech{} }
 
 var contextsOfTest = []Context{testContext(0, SyntaxNDR)}
 
-// TestWeakSecurity: the security negotiated must reach the level (rpc-runtime 9); how the client
-// learns it depends on the leg.
+// The negotiated security must support the requested level. How the client learns of the refusal
+// depends on the leg.
 func TestWeakSecurity(t *testing.T) {
 	f := overTCP(t, withStaged)
 	sec := &secContext{id: 3, typ: typeStaged, wireLevel: auth.LevelPrivacy}
@@ -69,7 +69,7 @@ func TestWeakSecurity(t *testing.T) {
 		wantClosed(t, c)
 	}
 
-	sec.wireLevel = auth.LevelIntegrity // is reached
+	sec.wireLevel = auth.LevelIntegrity // a supported level
 	c.Close()
 	c = f.dial()
 	c.Send(makeBind(ptBind, 1, b, sec, []byte("w")))
@@ -78,7 +78,7 @@ func TestWeakSecurity(t *testing.T) {
 	}
 }
 
-// TestHandshakeChanges: the legs of a handshake must agree on type and level, and auth3 be the last.
+// All legs of a handshake must have the same type and level, and auth3 must be the last.
 func TestHandshakeChanges(t *testing.T) {
 	f := overTCP(t, withStaged)
 	right := secContext{id: 3, typ: typeStaged, wireLevel: auth.LevelPrivacy}
@@ -130,7 +130,7 @@ func TestHandshakeChanges(t *testing.T) {
 	}
 }
 
-// TestOtherHandshake: only the handshake of the bind counts for the time until it must be complete.
+// The handshake timeout applies only to the handshake of the bind.
 func TestOtherHandshake(t *testing.T) {
 	for _, other := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -161,7 +161,8 @@ func TestOtherHandshake(t *testing.T) {
 	}
 }
 
-// TestPaddingExceedsStub: of a request without protection, for others the signature covers the length.
+// TestPaddingExceedsStub uses an unprotected request, because a signature would cover the padding
+// length.
 func TestPaddingExceedsStub(t *testing.T) {
 	c := overTCP(t).bound(ntlm(auth.LevelConnect))
 	pdu := c.appendRequest(nil, flagFirst|flagLast, 50, 0, opEcho, 0, nil, make([]byte, 16))

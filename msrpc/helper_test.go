@@ -23,7 +23,7 @@ import (
 	"github.com/oiweiwei/gokrb5.fork/v9/messages"
 	"github.com/oiweiwei/gokrb5.fork/v9/types"
 	"github.com/rs/zerolog"
-	"golang.org/x/crypto/md4" //nolint:staticcheck // NT hashes are made of it
+	"golang.org/x/crypto/md4" //nolint:staticcheck // NT hashes use MD4
 
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"
@@ -59,21 +59,21 @@ func testMechanisms() map[uint8]auth.Mechanism {
 
 // The operations of the test interface.
 const (
-	opEcho     = iota // on the reader
+	opEcho     = iota // echoes inline
 	opWait            // on a worker: waits for gate or the context, then echoes
 	opPanic           // panics
-	opFail            // fails with an error that is no fault
+	opFail            // fails with an error that is not a Fault
 	opFault           // fails with the fault in the stub
-	opOpen            // makes a context handle
+	opOpen            // creates a context handle
 	opUse             // finds it
 	opShut            // closes it
-	opLarge           // answers with as many octets as the stub says
+	opLarge           // returns as many bytes as the stub asks for
 	opWho             // answers with user, level, object and remote address
 	opEchoWork        // echoes on a worker
 	opStubborn        // on a worker: waits for gate only
-	opCompute         // the same, when it has a turn
-	opUnsure          // echoes on a worker, which it finds out late
-	opHeld            // waits for gate on the reader, as a handler must not
+	opCompute         // the same, after taking a turn
+	opUnsure          // returns ErrBlocks inline, then echoes on a worker
+	opHeld            // waits for gate inline, which a real handler must not do
 	numTestOps
 )
 
@@ -205,10 +205,10 @@ func (f *fixture) start(l net.Listener, opts ...option) {
 		f.srv.wg.Wait()
 		f.srv.workers.wg.Wait()
 		if n := f.srv.memory.used.Load(); n != 0 {
-			f.t.Errorf("%d octets of memory are still charged", n)
+			f.t.Errorf("%d bytes of memory are still charged", n)
 		}
 		if n, m, b := f.srv.anonMemory.used.Load(), f.srv.anonHandles.used.Load(), f.srv.bindMemory.used.Load(); n != 0 || m != 0 || b != 0 {
-			f.t.Errorf("%d octets, %d handles and %d octets of binds of strangers are still charged", n, m, b)
+			f.t.Errorf("%d bytes, %d handles and %d bytes of unauthenticated binds are still charged", n, m, b)
 		}
 		if n := f.srv.calls.used.Load(); n != 0 {
 			f.t.Errorf("%d calls are still counted", n)
@@ -234,7 +234,7 @@ func overTCP(tb testing.TB, opts ...option) *fixture {
 	return f
 }
 
-// overPipes serves on in-memory pipes, which tests in a bubble can wait for.
+// overPipes serves on in-memory pipes, which work inside a synctest bubble.
 func overPipes(tb testing.TB, opts ...option) *fixture {
 	tb.Helper()
 	f := &fixture{t: tb, pipes: &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}}
@@ -276,7 +276,7 @@ func (f *fixture) waitForConns(n int) {
 	})
 }
 
-// waitFor waits until the server counts n of something.
+// waitFor waits until count returns n.
 func (f *fixture) waitFor(what string, n int, count func() int) {
 	f.t.Helper()
 	for end := time.Now().Add(20 * time.Second); count() != n; runtime.Gosched() {
@@ -314,7 +314,7 @@ func spnego(level auth.Level) Bind {
 	return Bind{Auth: auth.NewSPNEGOClient(testUser, "WORKGROUP", testPassword), AuthType: auth.TypeSPNEGO, Level: level, AuthID: 7}
 }
 
-// testTicket is a ticket of the test user for a server with the option.
+// testTicket returns a ticket for the test user, and the option that makes a server accept it.
 func testTicket(tb testing.TB) (auth.ServiceTicket, option) {
 	tb.Helper()
 	const realm, service, version, kind = "CORP.EXAMPLE", auth.ClassCluster + "/node1", 1, etypeID.AES256_CTS_HMAC_SHA1_96

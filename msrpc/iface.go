@@ -30,8 +30,8 @@ type Interface struct {
 
 	Handler Handler
 
-	// Leave, unless it is nil, is called when Shutdown begins. It answers the calls that wait for something that may never come, or they would
-	// take up all the time that the others have to end.
+	// Leave, if not nil, is called when Shutdown begins. It must complete calls that could wait
+	// indefinitely, because they would otherwise use up the whole shutdown grace period.
 	Leave func()
 }
 
@@ -43,39 +43,40 @@ type Handler interface {
 	Serve(c *Call) error
 
 	// Blocks reports whether calls of opnum may wait for anything, such as I/O or another call.
-	// Those run on a worker; all others run on the goroutine that reads the connection, which
-	// is faster, and hold up whatever follows them on that connection. One that finds that it would have to wait after all,
-	// before it has done anything, returns ErrBlocks and is served again on a worker.
+	// Such calls run on a worker. All others run on the goroutine that reads the connection, which
+	// is faster but delays later requests on that connection. If such a call finds that it must
+	// wait, and has had no effect yet, it returns ErrBlocks and is run again on a worker.
 	Blocks(opnum uint16) bool
 }
 
-// ErrBlocks is what Serve returns for a call that has to wait and is Inline.
+// ErrBlocks is returned by Serve when an Inline call would have to wait.
 var ErrBlocks = errors.New("the call has to wait")
 
-// Call is one call being served. All fields but Reply are read-only.
+// Call is one call being served. All fields except Reply are read-only.
 type Call struct {
 	Opnum     uint16
 	ID        uint32     // call_id, unique among the calls outstanding on the connection
 	Object    uuid.UUID  // the object UUID of the request, or zero
 	Format    ndr.Format // of Stub; Reply has the same syntax but is always little endian
-	Stub      []byte     // the in stub, without padding and verification trailer
-	Reply     []byte     // append the out stub to it; what it holds at first is empty
+	Stub      []byte     // the input stub, without padding and verification trailer
+	Reply     []byte     // starts empty; the handler appends the output stub
 	Interface *Interface
 	Identity  *auth.Identity // never nil: Anonymous is set when the client did not authenticate
 	Level     auth.Level
-	Inline    bool // it must not wait: see Handler.Blocks
-	turn      bool // taken from turns; here it needs no room
+	Inline    bool // the handler must not wait: see Handler.Blocks
+	turn      bool // holds a slot of turns; placed here to fill struct padding
 	Assoc     *Assoc
 	Remote    net.Addr
 	Local     net.Addr
 
 	ctx   context.Context
-	turns chan struct{} // of the account; nil: calls that do not block, and those of tests, take none
+	turns chan struct{} // the account's semaphore; nil for non-blocking calls and in tests
 }
 
-// TakeTurn is for handlers that are about to compute or to collect much. It waits until only few calls of the same account do that, so
-// that one account takes neither the processors nor the memory from the others. The turn ends when Serve returns; while a handler has it, it
-// must not wait for other calls. The error is that of a context that ended before.
+// TakeTurn is for handlers that are about to use much CPU or memory. It waits until fewer than
+// Limits.Turns calls of the same account hold a turn, so that one account cannot starve the others.
+// The turn ends when Serve returns. A handler that holds a turn must not wait for other calls. If
+// the call's context ends first, TakeTurn returns its error.
 func (c *Call) TakeTurn() error {
 	if c.turns == nil || c.turn {
 		return nil
@@ -96,8 +97,9 @@ func (c *Call) endTurn() {
 	}
 }
 
-// Context is cancelled by co_cancel, orphaned, the end of the connection, and shutdown of the
-// server once its grace has passed. For a call that does not block only the latter two count.
+// Context returns the call's context. It is cancelled by co_cancel, by orphaned, when the
+// connection ends, and when the server's shutdown grace period expires. Only the last two apply to
+// a non-blocking call.
 func (c *Call) Context() context.Context {
 	if c.ctx == nil {
 		return context.Background()
@@ -105,10 +107,10 @@ func (c *Call) Context() context.Context {
 	return c.ctx
 }
 
-// SetContext replaces the context; for handlers tested without a server.
+// SetContext replaces the context. It is for testing handlers without a server.
 func (c *Call) SetContext(ctx context.Context) { c.ctx = ctx }
 
-// ReplyFormat is the format in which Reply must be encoded.
+// ReplyFormat returns the format in which Reply must be encoded.
 func (c *Call) ReplyFormat() ndr.Format {
 	f := c.Format
 	f.BigEndian = false

@@ -22,16 +22,16 @@ import (
 	"github.com/oiweiwei/go-msrpc/ssp/gssapi"
 )
 
-// octets is an operation of go-msrpc with raw octets both ways.
-type octets struct {
+// rawOp is a go-msrpc operation with raw bytes in both directions.
+type rawOp struct {
 	op      int
 	in, out []byte
 }
 
-func (o *octets) OpNum() int     { return o.op }
-func (o *octets) OpName() string { return "/test/v1/octets" }
+func (o *rawOp) OpNum() int     { return o.op }
+func (o *rawOp) OpName() string { return "/test/v1/bytes" }
 
-func (o *octets) MarshalNDRRequest(_ context.Context, w foreign.Writer) error {
+func (o *rawOp) MarshalNDRRequest(_ context.Context, w foreign.Writer) error {
 	for _, b := range o.in {
 		if err := w.WriteData(b); err != nil {
 			return err
@@ -40,7 +40,7 @@ func (o *octets) MarshalNDRRequest(_ context.Context, w foreign.Writer) error {
 	return nil
 }
 
-func (o *octets) UnmarshalNDRResponse(_ context.Context, r foreign.Reader) error {
+func (o *rawOp) UnmarshalNDRResponse(_ context.Context, r foreign.Reader) error {
 	for i := range o.out {
 		if err := r.ReadData(&o.out[i]); err != nil {
 			return err
@@ -49,11 +49,11 @@ func (o *octets) UnmarshalNDRResponse(_ context.Context, r foreign.Reader) error
 	return nil
 }
 
-func (o *octets) UnmarshalNDRRequest(context.Context, foreign.Reader) error { return nil }
-func (o *octets) MarshalNDRResponse(context.Context, foreign.Writer) error  { return nil }
+func (o *rawOp) UnmarshalNDRRequest(context.Context, foreign.Reader) error { return nil }
+func (o *rawOp) MarshalNDRResponse(context.Context, foreign.Writer) error  { return nil }
 
-// TestGoMSRPCClient has the client of go-msrpc make calls in both syntaxes, at all levels, with
-// verification trailers, large in fragments, and 20 in flight.
+// TestGoMSRPCClient makes calls with go-msrpc's client: in both syntaxes, at all levels, with
+// verification trailers, fragmented, and with 20 in flight.
 func TestGoMSRPCClient(t *testing.T) {
 	r := testRegistry(7)
 	f := overTCP(t, withMapper(r))
@@ -120,19 +120,19 @@ func TestGoMSRPCClient(t *testing.T) {
 func goMSRPCCalls(ctx context.Context, t *testing.T, cc dcerpc.Conn) {
 	t.Helper()
 	for _, n := range []int{4, 100, 20000} {
-		large := octets{op: opLarge, in: u32(uint32(n)), out: make([]byte, n)}
+		large := rawOp{op: opLarge, in: u32(uint32(n)), out: make([]byte, n)}
 		if err := cc.Invoke(ctx, &large); err != nil || !bytes.Equal(large.out, pattern(n)) {
-			t.Fatalf("answer of %d octets: %v", n, err)
+			t.Fatalf("answer of %d bytes: %v", n, err)
 		}
-		echo := octets{op: opEcho, in: pattern(n), out: make([]byte, n)}
+		echo := rawOp{op: opEcho, in: pattern(n), out: make([]byte, n)}
 		if err := cc.Invoke(ctx, &echo); err != nil || !bytes.Equal(echo.out, pattern(n)) {
-			t.Fatalf("echo of %d octets: %v", n, err)
+			t.Fatalf("echo of %d bytes: %v", n, err)
 		}
 	}
 }
 
-// goMSRPCInFlight makes 20 calls at once, each on a binding of its own to the same connection: the
-// client's bindings share a buffer among their calls.
+// goMSRPCInFlight makes 20 concurrent calls on one connection. Each uses its own binding, because
+// the calls of a go-msrpc binding share a buffer.
 func goMSRPCInFlight(ctx context.Context, t *testing.T, bind func() (dcerpc.Conn, error)) {
 	t.Helper()
 	const inFlight = 20
@@ -148,7 +148,7 @@ func goMSRPCInFlight(ctx context.Context, t *testing.T, bind func() (dcerpc.Conn
 		wg.Go(func() {
 			for k := range 5 {
 				in := pattern(8 + 4*(i+k))
-				call := octets{op: opEchoWork, in: in, out: make([]byte, len(in))}
+				call := rawOp{op: opEchoWork, in: in, out: make([]byte, len(in))}
 				if err := cc.Invoke(ctx, &call); err != nil || !bytes.Equal(call.out, in) {
 					t.Errorf("call %d of binding %d: %v", k, i, err)
 				}

@@ -6,36 +6,36 @@ import (
 	"time"
 )
 
-// Limits bound what clients can make a Server hold. DefaultLimits has the values used for
-// zero fields.
+// Limits bounds the resources that clients can make a Server hold. Zero fields take their values
+// from DefaultLimits.
 type Limits struct {
 	Conns          int   // connections in total
 	ConnsPerAddr   int   // connections per client address
 	Calls          int   // outstanding blocking calls in total
 	CallsPerAddr   int   // the same per client address, and per account
 	CallsPerConn   int   // outstanding blocking calls per connection
-	Turns          int   // calls of one account that compute for long at the same time (Call.TakeTurn)
+	Turns          int   // concurrent expensive calls per account (Call.TakeTurn)
 	Contexts       int   // presentation contexts per connection
 	Security       int   // security contexts per connection
 	Handles        int   // context handles per association group
 	HandlesTotal   int   // context handles in total
 	HandlesPerAddr int   // the same per client address, and per account
-	AnonHandles    int   // the same for all who have not logged on; one address may have half
-	StubSize       int   // octets of one request's stub
+	AnonHandles    int   // the same for all unauthenticated clients; half per address
+	StubSize       int   // bytes in one request's stub
 	AnonStubSize   int   // the same for callers that did not authenticate
-	ConnMemory     int64 // octets of requests, replies and security contexts held for one connection
+	ConnMemory     int64 // bytes of requests, replies and security contexts per connection
 	Memory         int64 // the same in total
 	MemoryPerAddr  int64 // the same per client address, and per account
-	AnonMemory     int64 // the same for all who have not logged on; one address may have half
-	BindMemory     int64 // the same for their large binds, which do not count there; one address may have a quarter
+	AnonMemory     int64 // the same for all unauthenticated clients; half per address
+	BindMemory     int64 // separate budget for their large binds; 25% per address
 
 	Handshake time.Duration // from accept to a complete bind, authentication included
-	Fragment  time.Duration // from the first octet of a PDU to its last, and between the fragments of a request
-	Idle      time.Duration // without calls; authenticated connections whose group holds context handles are exempt
-	Write     time.Duration // for the client to take an answer
+	Fragment  time.Duration // to receive one PDU, and between the fragments of a request
+	Idle      time.Duration // without calls, unless authenticated and holding context handles
+	Write     time.Duration // for the client to read a response
 }
 
-// DefaultLimits are the limits of a node.
+// DefaultLimits returns the limits that a node uses.
 func DefaultLimits() Limits {
 	return Limits{
 		Conns:          4096,
@@ -99,7 +99,7 @@ func (l Limits) withDefaults() Limits {
 	return l
 }
 
-// The fixed costs of MemoryBound, in octets.
+// The fixed costs of MemoryBound, in bytes.
 const (
 	connCost   = 40 << 10 // structures, read buffer, 64 presentation contexts, first security context, stack
 	callCost   = 32 << 10 // structures, reply buffer, stack of a worker
@@ -107,24 +107,25 @@ const (
 	secCost    = 8 << 10  // a security context beyond a connection's first, charged to the budgets
 )
 
-// MemoryBound is the number of octets that clients can make the server hold at most, without
-// what handlers hold themselves: the objects of context handles and what they compute.
+// MemoryBound returns the maximum number of bytes that clients can make the server hold. It
+// excludes memory held by handlers: the objects behind context handles, and working memory.
 func (l Limits) MemoryBound() int64 {
 	l = l.withDefaults()
 	return int64(l.Conns)*connCost + int64(l.Calls)*callCost + int64(l.HandlesTotal)*handleCost + l.Memory
 }
 
-// reapInterval is how often time limits are checked, and so their granularity.
+// reapInterval returns how often timeouts are checked, which is also their granularity.
 func (l *Limits) reapInterval() time.Duration {
 	shortest := min(l.Handshake, l.Fragment, l.Idle, l.Write)
 	return min(max(shortest/8, time.Millisecond), time.Second)
 }
 
-// budget counts something of which there is at most max, in the parent too. It is safe for concurrent use.
+// budget is a counter with an upper limit. Every charge also applies to the parent. It is safe for
+// concurrent use.
 type budget struct {
 	used   atomic.Int64
 	max    int64
-	parent *budget // or nil
+	parent *budget // may be nil
 }
 
 func (b *budget) take(n int64) bool {
@@ -135,10 +136,10 @@ func (b *budget) take(n int64) bool {
 	return true
 }
 
-func (b *budget) give(n int64) {
+func (b *budget) release(n int64) {
 	b.used.Add(-n)
 	if b.parent != nil {
-		b.parent.give(n)
+		b.parent.release(n)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"clusd/msrpc/auth"
 )
 
-// inUse is the memory of heap and stacks after a collection.
+// inUse returns the heap and stack memory in use after a garbage collection.
 func inUse() int64 {
 	runtime.GC()
 	var m runtime.MemStats
@@ -19,10 +19,10 @@ func inUse() int64 {
 	return int64(m.HeapInuse + m.StackInuse)
 }
 
-// clientCost is what a test's own end of a pipe and its goroutine may take.
+// clientCost is the memory allowed for the test's own end of a pipe and its goroutine.
 const clientCost = 48 << 10 // io.Copy has a buffer of 32 KiB
 
-// crowd opens n pipes and does something on each; the octets that follow are given away.
+// crowd opens n pipes and calls do for each. It discards the server's responses.
 func crowd(t *testing.T, f *fixture, n int, do func(write func([]byte))) {
 	t.Helper()
 	var wg sync.WaitGroup
@@ -37,7 +37,7 @@ func crowd(t *testing.T, f *fixture, n int, do func(write func([]byte))) {
 	wg.Wait()
 }
 
-// TestMemoryOfSilentConnections: 1,000 of them stay within the bound stated for connections.
+// 1,000 silent connections stay within the documented memory bound.
 func TestMemoryOfSilentConnections(t *testing.T) {
 	const n = 1000
 	f := overPipes(t, withLimits(Limits{Conns: n, ConnsPerAddr: n, Calls: 1, HandlesTotal: 1, Memory: 1}))
@@ -46,20 +46,20 @@ func TestMemoryOfSilentConnections(t *testing.T) {
 	f.waitForConns(n)
 	used := inUse() - before
 	bound := f.srv.limits.MemoryBound() + (n+100)*clientCost
-	t.Logf("%d octets per connection, %d of %d in all", used/n, used, bound)
+	t.Logf("%d bytes per connection, %d of %d in all", used/n, used, bound)
 	if used > bound {
-		t.Errorf("%d octets in use, bound %d", used, bound)
+		t.Errorf("%d bytes in use, bound %d", used, bound)
 	}
 }
 
-// TestMemoryOfHalfOpenFlood: half a bind of the largest length each, more than the budget allows.
+// Many connections each send half of a maximum-size bind, which together exceeds the budget.
 func TestMemoryOfHalfOpenFlood(t *testing.T) {
 	const n = 1000
 	f := overPipes(t, withLimits(Limits{Conns: n, ConnsPerAddr: n, Calls: 1, HandlesTotal: 1, Memory: 10 << 20, BindMemory: 40 << 20}))
 	pdu := append(appendHeader(nil, ptBind, flagFirst|flagLast, 1), make([]byte, 32<<10)...)
 	binary.LittleEndian.PutUint16(pdu[8:], 0xffff)
 	before := inUse()
-	var one sync.Mutex // or all could be refused at once, and the budget be free at the end
+	var one sync.Mutex // or all could be refused at once, leaving the budget unused
 	crowd(t, f, n, func(write func([]byte)) {
 		one.Lock()
 		defer one.Unlock()
@@ -67,16 +67,16 @@ func TestMemoryOfHalfOpenFlood(t *testing.T) {
 	})
 	used := inUse() - before
 	bound := f.srv.limits.MemoryBound() + n*clientCost
-	t.Logf("%d of %d octets, %d charged", used, bound, f.srv.memory.used.Load())
+	t.Logf("%d of %d bytes, %d charged", used, bound, f.srv.memory.used.Load())
 	if used > bound {
-		t.Errorf("%d octets in use, bound %d", used, bound)
+		t.Errorf("%d bytes in use, bound %d", used, bound)
 	}
 	if charged := f.srv.memory.used.Load(); charged > 10<<20 || charged < 9<<20 {
-		t.Errorf("%d octets charged", charged)
+		t.Errorf("%d bytes charged", charged)
 	}
 }
 
-// TestMemoryOfClaims: an alloc_hint of 4 GiB costs nothing, what is really sent is charged.
+// An alloc_hint of 4 GiB costs nothing; only the bytes received are charged.
 func TestMemoryOfClaims(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n = 200
@@ -99,15 +99,14 @@ func TestMemoryOfClaims(t *testing.T) {
 		synctest.Wait()
 		used := inUse() - before
 		bound := f.srv.limits.MemoryBound() + n*clientCost
-		t.Logf("%d of %d octets, %d charged", used, bound, f.srv.memory.used.Load())
+		t.Logf("%d of %d bytes, %d charged", used, bound, f.srv.memory.used.Load())
 		if used > bound {
-			t.Errorf("%d octets in use, bound %d", used, bound)
+			t.Errorf("%d bytes in use, bound %d", used, bound)
 		}
 	})
 }
 
-// TestMemoryBudgets: requests over the budget of the connection or in total are refused, and the
-// budget goes back.
+// Requests over the connection's or the server's budget are refused, and their memory is released.
 func TestMemoryBudgets(t *testing.T) {
 	for name, l := range map[string]Limits{"per connection": {ConnMemory: 50000}, "in total": {Memory: 50000}} {
 		t.Run(name, func(t *testing.T) {

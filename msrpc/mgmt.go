@@ -112,12 +112,12 @@ func (m *mgmt) inqIfIDs(c *Call) error {
 }
 
 func (m *mgmt) inqStats(c *Call) error {
-	const most = 50 // [MS-RPCE] 2.2.1.3.2
+	const limit = 50 // [MS-RPCE] 2.2.1.3.2
 	var in inqStatsIn
 	if err := c.decode(&in); err != nil {
 		return err
 	}
-	if in.Count > most {
+	if in.Count > limit {
 		return FaultBadStub
 	}
 	st := &m.s.stats // calls received and sent, PDUs received and sent
@@ -127,12 +127,12 @@ func (m *mgmt) inqStats(c *Call) error {
 }
 
 func (m *mgmt) inqPrincName(c *Call) error {
-	const most = 4096
+	const limit = 4096
 	var in inqPrincNameIn
 	if err := c.decode(&in); err != nil {
 		return err
 	}
-	if in.Size == 0 || in.Size > most {
+	if in.Size == 0 || in.Size > limit {
 		return FaultBadStub
 	}
 	out := inqPrincNameOut{Size: in.Size, Name: m.s.principal}

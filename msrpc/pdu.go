@@ -46,8 +46,8 @@ const (
 	faultSize    = 32
 	trailerSize  = 8
 	syntaxSize   = 20
-	maxFragSize  = 5840  // the largest request fragment taken and the largest answer sent, as Windows
-	minFragSize  = 1432  // every implementation receives this much ([C706] 12.6.3.1)
+	maxFragSize  = 5840  // largest fragment accepted or sent, as on Windows
+	minFragSize  = 1432  // every implementation must accept this size ([C706] 12.6.3.1)
 	maxBindSize  = 65535 // binds carry tickets; they cannot be fragmented
 	stubAlign    = 16    // of the sec_trailer in requests and responses ([MS-RPCE] 2.2.2.11)
 	controlAlign = 4     // of the sec_trailer in all other PDUs
@@ -100,7 +100,8 @@ type header struct {
 	callID  uint32
 }
 
-// parseHeader reads a common header. When the error is errVersion all fields are set, for the answer.
+// parseHeader reads a common header. With errVersion it still sets all fields, so that the caller
+// can respond.
 func parseHeader(b []byte) (header, error) {
 	if len(b) < headerSize {
 		return header{}, errShort
@@ -132,17 +133,17 @@ type secTrailer struct {
 	token   []byte // aliases the PDU
 }
 
-// parseTrailer finds the auth verifier of a whole PDU whose fixed part is min octets long. The
-// length of the padding is not checked: its bound depends on the type.
-func (h *header) parseTrailer(pdu []byte, least int) (secTrailer, error) {
-	if len(pdu) < least {
+// parseTrailer finds the auth verifier of a complete PDU whose fixed part is minSize bytes long. It
+// does not check the padding length, whose bound depends on the PDU type.
+func (h *header) parseTrailer(pdu []byte, minSize int) (secTrailer, error) {
+	if len(pdu) < minSize {
 		return secTrailer{}, errShort
 	}
 	if h.authLen == 0 {
 		return secTrailer{off: len(pdu)}, nil
 	}
 	off := len(pdu) - h.authLen - trailerSize
-	if off < least {
+	if off < minSize {
 		return secTrailer{}, fmt.Errorf("%w for auth_length %d", errShort, h.authLen)
 	}
 	return secTrailer{
@@ -211,7 +212,7 @@ type proposal struct {
 	id       uint16
 	abstract SyntaxID
 	count    int    // transfer syntaxes
-	transfer []byte // count times syntaxSize octets, aliases the PDU
+	transfer []byte // count times syntaxSize bytes, aliases the PDU
 	ndr64    bool   // NDR64 is among them
 }
 
@@ -277,8 +278,8 @@ func appendSyntax(dst []byte, s *SyntaxID) []byte {
 	return binary.LittleEndian.AppendUint32(dst, uint32(s.Major)|uint32(s.Minor)<<16)
 }
 
-// appendFault appends a fault PDU. It never carries an auth verifier: rpcclient and smbtorture
-// take the ciphertext of a protected one for the status.
+// appendFault appends a fault PDU. It never carries an auth verifier, because rpcclient and
+// smbtorture would read the ciphertext of a protected fault as its status.
 func appendFault(dst []byte, callID uint32, ctxID uint16, f Fault, executed bool) []byte {
 	flags := uint8(flagFirst | flagLast)
 	if !executed {
@@ -295,7 +296,7 @@ func appendFault(dst []byte, callID uint32, ctxID uint16, f Fault, executed bool
 	return dst
 }
 
-// appendBindNak appends a bind_nak that names the only version spoken here, 5.0.
+// appendBindNak appends a bind_nak that lists 5.0, the only supported protocol version.
 func appendBindNak(dst []byte, callID uint32, reason uint16) []byte {
 	start := len(dst)
 	dst = appendHeader(dst, ptBindNak, flagFirst|flagLast, callID)

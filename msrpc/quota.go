@@ -8,47 +8,56 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// peer is what the clients of one address, or those of one account wherever they are, hold together: so much that none can keep out all
-// others.
+// peer holds the quotas of one client address, or of one account across all addresses. They are
+// small enough that no single address or account can lock out all others.
 type peer struct {
-	kind, name string // remote, stranger or account, and which
+	kind, name string // for the log: "remote", "stranger" or "account", and its name
 	log        zerolog.Logger
-	told       func(quota string) // of each refusal; may be nil
-	conns      int                // of an account: its security contexts, and the groups whose handles it has; guarded by Server.mu
+	onRefused  func(quota string) // called for each refusal; may be nil
+	// conns counts the connections of an address. For an account it counts its security contexts
+	// and the groups whose handles are charged to it. Guarded by Server.mu.
+	conns int
 
 	calls, handles, memory budget
 
-	strangers *peer // of an address: what those hold who have not logged on, as if they were an account
-	binders   *peer // the same of their large binds: who logs on with a large ticket is a stranger until then
+	// unauthed holds the quotas that the unauthenticated clients of an address share, as if they
+	// were one account.
+	unauthed *peer
+	// largeBinds is a separate quota for their large binds, because a client with a large ticket is
+	// unauthenticated until its bind completes.
+	largeBinds *peer
 
-	turns chan struct{} // has one element for each call that computes for long
+	turns chan struct{} // semaphore for Call.TakeTurn
 
-	said atomic.Int64 // when a refusal was logged, in ns since 1970
+	lastLogged atomic.Int64 // when a refusal was last logged, in Unix ns
 }
 
-// newPeer makes the budgets of an address; what is taken from them is taken from those of the server, too.
+// newPeer creates the budgets of an address. Charges to them also count against the server's
+// budgets.
 func (s *Server) newPeer(addr netip.Addr) *peer {
 	p := s.newHolder("remote", addr.String())
 	p.calls.parent, p.handles.parent, p.memory.parent = &s.calls, &s.groups.handles, &s.memory
-	p.strangers = s.newHolder("stranger", addr.String())
-	p.strangers.handles.max, p.strangers.handles.parent = s.anonHandles.max/2, &s.anonHandles
-	p.strangers.memory.max, p.strangers.memory.parent = s.anonMemory.max/2, &s.anonMemory
-	p.binders = s.newHolder("stranger", addr.String())
-	p.binders.memory.max, p.binders.memory.parent = s.bindMemory.max/4, &s.bindMemory // four addresses can have all connections, too
+	p.unauthed = s.newHolder("stranger", addr.String())
+	p.unauthed.handles.max, p.unauthed.handles.parent = s.anonHandles.max/2, &s.anonHandles
+	p.unauthed.memory.max, p.unauthed.memory.parent = s.anonMemory.max/2, &s.anonMemory
+	p.largeBinds = s.newHolder("stranger", addr.String())
+	// It also takes four addresses to use up all connections.
+	p.largeBinds.memory.max, p.largeBinds.memory.parent = s.bindMemory.max/4, &s.bindMemory
 	return p
 }
 
 func (s *Server) newHolder(kind, name string) *peer {
 	return &peer{
-		kind: kind, name: name, log: s.log, told: s.refused,
+		kind: kind, name: name, log: s.log, onRefused: s.refused,
 		calls: budget{max: int64(s.limits.CallsPerAddr)}, handles: budget{max: int64(s.limits.HandlesPerAddr)},
 		memory: budget{max: s.limits.MemoryPerAddr}, turns: make(chan struct{}, s.limits.Turns),
 	}
 }
 
-// enrol counts a security context with the account that it is of, and the handles of the group with the first account that comes. It returns
-// false when the account has too many.
-func (c *conn) enrol(sec *secContext, account string) bool {
+// chargeAccount charges a security context to its account. The first account to log on in a group
+// is also charged for the group's handles. It returns false if the account's memory budget is
+// exhausted.
+func (c *conn) chargeAccount(sec *secContext, account string) bool {
 	c.s.mu.Lock()
 	a := c.s.accounts[account]
 	if a == nil {
@@ -60,27 +69,28 @@ func (c *conn) enrol(sec *secContext, account string) bool {
 		a.conns++
 	}
 	c.s.mu.Unlock()
-	if sec.stranger != nil {
-		sec.stranger.memory.give(secCost)
-		sec.stranger = nil
+	if sec.payer != nil {
+		sec.payer.memory.release(secCost)
+		sec.payer = nil
 	}
 	sec.account = a
-	if a.memory.used.Add(secCost) > a.memory.max { // strike gives it back, whatever comes of this
+	if a.memory.used.Add(secCost) > a.memory.max { // releaseAccounts undoes this, even on refusal
 		a.refused("octets")
 		return false
 	}
 	return true
 }
 
-// strike ends enrol for the contexts of a connection, and for its group if that has ended: then owner had the handles. The caller holds
-// Server.mu.
-func (c *conn) strike(owner *peer) {
+// releaseAccounts undoes chargeAccount for the security contexts of a connection. owner is the
+// account that was charged for the group's handles if the group has ended, and otherwise nil. The
+// caller holds Server.mu.
+func (c *conn) releaseAccounts(owner *peer) {
 	for _, sec := range c.security {
-		if sec.stranger != nil {
-			sec.stranger.memory.give(secCost)
+		if sec.payer != nil {
+			sec.payer.memory.release(secCost)
 		}
 		if sec.account != nil {
-			sec.account.memory.give(secCost)
+			sec.account.memory.release(secCost)
 			c.s.leave(sec.account)
 		}
 	}
@@ -89,40 +99,43 @@ func (c *conn) strike(owner *peer) {
 	}
 }
 
-// leave forgets an account with the last that counts with it. The caller holds mu.
+// leave drops a reference to an account, and removes the account with the last one. The caller
+// holds mu.
 func (s *Server) leave(a *peer) {
 	if a.conns--; a.conns == 0 {
 		delete(s.accounts, a.name)
 	}
 }
 
-// stranger answers for a logon that is not complete yet: who has logged on here before, or else all strangers together.
-func (c *conn) stranger() *peer {
+// handshakePayer returns the quota holder to charge for an incomplete logon: an account that has
+// already logged on over this connection, or else the unauthenticated clients of the address.
+func (c *conn) handshakePayer() *peer {
 	for _, sec := range c.security {
 		if sec.account != nil {
 			return sec.account
 		}
 	}
-	return c.peer.strangers
+	return c.peer.unauthed
 }
 
-// takeBoth takes n from the budgets of an address and of an account, which may be nil. It gives who has too much, or nil.
+// takeBoth charges n to the budgets of an address and of an account, which may be nil. It returns
+// the one whose budget is exhausted, or nil on success.
 func takeBoth(addr, account *peer, of func(*peer) *budget, n int64) *peer {
 	if !of(addr).take(n) {
 		return addr
 	}
 	if account != nil && !of(account).take(n) {
-		of(addr).give(n)
+		of(addr).release(n)
 		return account
 	}
 	return nil
 }
 
-// giveBoth gives n back.
-func giveBoth(addr, account *peer, of func(*peer) *budget, n int64) {
-	of(addr).give(n)
+// releaseBoth undoes takeBoth.
+func releaseBoth(addr, account *peer, of func(*peer) *budget, n int64) {
+	of(addr).release(n)
 	if account != nil {
-		of(account).give(n)
+		of(account).release(n)
 	}
 }
 
@@ -130,17 +143,18 @@ func callsOf(p *peer) *budget   { return &p.calls }
 func handlesOf(p *peer) *budget { return &p.handles }
 func memoryOf(p *peer) *budget  { return &p.memory }
 
-// refused counts that a client wanted more than it may have, and logs it once a while, since it may ask often.
+// refused counts a refusal caused by a quota. It logs at most one every 10 s, because a client may
+// retry often.
 func (p *peer) refused(what string) {
-	if p.told != nil {
-		p.told(what)
+	if p.onRefused != nil {
+		p.onRefused(what)
 	}
 	const pause = 10 * time.Second
-	now, last := time.Now().UnixNano(), p.said.Load()
-	if now-last < int64(pause) || !p.said.CompareAndSwap(last, now) {
+	now, last := time.Now().UnixNano(), p.lastLogged.Load()
+	if now-last < int64(pause) || !p.lastLogged.CompareAndSwap(last, now) {
 		return
 	}
 	p.log.Warn().Str(p.kind, p.name).Str("quota", what).Int64("calls", p.calls.used.Load()).Int64("handles", p.handles.used.Load()).
 		Int64("octets", p.memory.used.Load()).Int("most_calls", int(p.calls.max)).Int("most_handles", int(p.handles.max)).
-		Int64("most_octets", p.memory.max).Msg("refused: the client, or all together, hold too much")
+		Int64("most_octets", p.memory.max).Msg("refused: client or server quota exceeded")
 }

@@ -14,7 +14,7 @@ import (
 	"clusd/msrpc/auth"
 )
 
-// from binds at another address of this machine.
+// from binds from another local address.
 func (f *fixture) from(addr string, b Bind) *Client {
 	f.t.Helper()
 	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(addr)}}
@@ -30,7 +30,8 @@ func (f *fixture) from(addr string, b Bind) *Client {
 	return c
 }
 
-// threeClients are one account at two machines, and another at the second.
+// threeClients returns clients of one account on two machines, and of another account on the second
+// machine.
 func (f *fixture) threeClients() (here, there, other *Client) {
 	f.t.Helper()
 	nobody := ntlm(auth.LevelPrivacy)
@@ -38,7 +39,8 @@ func (f *fixture) threeClients() (here, there, other *Client) {
 	return f.from("127.0.0.2", ntlm(auth.LevelPrivacy)), f.from("127.0.0.3", ntlm(auth.LevelPrivacy)), f.from("127.0.0.3", nobody)
 }
 
-// Those who have not logged on share what they may hold, from however many addresses. The rest is for those who have.
+// Unauthenticated clients share one quota across all addresses. The rest is reserved for
+// authenticated clients.
 func TestQuotasOfStrangers(t *testing.T) {
 	f := overTCP(t, withLimits(Limits{HandlesTotal: 16, HandlesPerAddr: 12, AnonHandles: 8, Memory: 400_000, MemoryPerAddr: 300_000, AnonMemory: 200_000}))
 	for _, addr := range []string{"127.0.0.2", "127.0.0.3"} {
@@ -56,8 +58,8 @@ func TestQuotasOfStrangers(t *testing.T) {
 			wantFault(t, err, FaultNoMemory)
 		}
 	}
-	const kept = 200_000 / (2 * maxFragSize) // requests of which the rest never comes
-	f.waitFor("octets of strangers", kept/2*2*2*maxFragSize, func() int { return int(f.srv.anonMemory.used.Load()) })
+	const kept = 200_000 / (2 * maxFragSize) // requests that are never completed
+	f.waitFor("bytes of unauthenticated clients", kept/2*2*2*maxFragSize, func() int { return int(f.srv.anonMemory.used.Load()) })
 	c := f.from("127.0.0.2", ntlm(auth.LevelPrivacy))
 	if _, err := c.Call(0, opOpen, []byte("h")); err != nil {
 		t.Errorf("a handle: %v", err)
@@ -70,7 +72,7 @@ func TestQuotasOfStrangers(t *testing.T) {
 
 var largeBind = makeBind(ptBind, 1, &Bind{Contexts: contextsOfTest}, &secContext{typ: auth.TypeNTLM, wireLevel: auth.LevelPrivacy}, make([]byte, 65000))
 
-// wantTicketRead wants a large bind to be refused for its token, and not for want of memory.
+// wantTicketRead checks that a large bind is refused because of its token, not for lack of memory.
 func (f *fixture) wantTicketRead(c *Client) {
 	f.t.Helper()
 	c.Send(largeBind)
@@ -79,8 +81,9 @@ func (f *fixture) wantTicketRead(c *Client) {
 	}
 }
 
-// A bind costs what has arrived of it, not what it claims to be, and three addresses do not keep out the large ones of others.
-func TestLargeBindsOfStrangers(t *testing.T) {
+// A bind is charged for the bytes received, not for its claimed length. Three addresses cannot lock
+// out the large binds of others.
+func TestLargeBindsOfUnauthenticated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := overPipes(t, withLimits(Limits{BindMemory: 400_000}))
 		var flood []*Client
@@ -91,7 +94,7 @@ func TestLargeBindsOfStrangers(t *testing.T) {
 		}
 		synctest.Wait()
 		if n := f.srv.memory.used.Load(); n != 0 {
-			t.Errorf("%d octets are charged for claims", n)
+			t.Errorf("%d bytes are charged for claims", n)
 		}
 		for _, c := range flood {
 			go io.Copy(io.Discard, c.Conn()) // refusals, until it is closed
@@ -99,13 +102,14 @@ func TestLargeBindsOfStrangers(t *testing.T) {
 		}
 		synctest.Wait()
 		if n := f.srv.bindMemory.used.Load(); n < 3*50_000 {
-			t.Errorf("%d octets are charged for what has arrived", n)
+			t.Errorf("%d bytes are charged for what has arrived", n)
 		}
 		f.wantTicketRead(f.at("192.0.2.4"))
 	})
 }
 
-// One account may hold so much and no more, from however many machines; who has not logged on, or as somebody else, is not kept out.
+// An account's quota applies across all machines. It does not affect other accounts or
+// unauthenticated clients.
 func TestQuotasOfAccount(t *testing.T) {
 	var mu sync.Mutex
 	var refused []string
@@ -129,7 +133,7 @@ func TestQuotasOfAccount(t *testing.T) {
 	_, err := there.Call(0, opEchoWork, make([]byte, 40_000)) // in several fragments
 	wantFault(t, err, FaultServerTooBusy)
 	if now := held(); now != before {
-		t.Errorf("the refused call keeps %d octets", now-before)
+		t.Errorf("the refused call keeps %d bytes", now-before)
 	}
 	if _, err = other.Call(0, opEchoWork, nil); err != nil {
 		t.Errorf("another account: %v", err)
@@ -162,7 +166,8 @@ func TestQuotasOfAccount(t *testing.T) {
 	}
 }
 
-// What an account has the server keep at one machine is missing to it at the next: requests, answers and security contexts.
+// An account's requests, responses and security contexts from one machine reduce its memory quota
+// on all others.
 func TestMemoryOfAccount(t *testing.T) {
 	const most = 100_000
 	f := overTCP(t, withLimits(Limits{MemoryPerAddr: most}), func(c *Config) { c.Interfaces[0].AllowAnonymous = true })
@@ -179,12 +184,12 @@ func TestMemoryOfAccount(t *testing.T) {
 	}
 	close(f.test.gate)
 	collect(t, here, 1)
-	f.waitFor("octets", before, held) // a request is kept until its answer is out
+	f.waitFor("bytes", before, held) // a request is held until its response is sent
 	if _, err = there.Call(0, opLarge, u32(70_000)); err != nil {
 		t.Errorf("after the first call: %v", err)
 	}
 
-	for id := uint32(8); err == nil; id++ { // 7 is that of the bind
+	for id := uint32(8); err == nil; id++ { // the bind uses 7
 		if id > 8+most/secCost {
 			t.Fatalf("%d security contexts", id)
 		}
@@ -194,16 +199,17 @@ func TestMemoryOfAccount(t *testing.T) {
 		}
 		b := ntlm(auth.LevelIntegrity)
 		b.Contexts, b.AuthID = []Context{testContext(0, SyntaxNDR)}, id
-		if _, err = c.Alter(&b); err == nil { // whose last leg is not answered
+		if _, err = c.Alter(&b); err == nil { // the last leg has no response
 			_, err = c.Call(0, opEcho, nil)
 		}
 	}
-	wantFault(t, err, FaultProto) // already when it begins
+	wantFault(t, err, FaultProto) // refused at the first leg
 	wantEcho(t, other)
 }
 
-// TestStrangersGiveWay: machines that hold all connections open without logging on do not lock out others, nor those who have logged on.
-func TestStrangersGiveWay(t *testing.T) {
+// Machines that hold all connections open without logging on cannot lock out new clients or
+// displace authenticated ones.
+func TestUnauthenticatedAreEvicted(t *testing.T) {
 	f := overTCP(t, withLimits(Limits{Conns: 5, ConnsPerAddr: 2}))
 	first := f.from("127.0.0.4", ntlm(auth.LevelPrivacy))
 	for _, addr := range []string{"127.0.0.2", "127.0.0.2", "127.0.0.3", "127.0.0.3"} {
@@ -214,20 +220,20 @@ func TestStrangersGiveWay(t *testing.T) {
 	wantEcho(t, second)
 }
 
-// begun is a logon that is never completed.
-type begun struct{ auth.Initiator }
+// incompleteLogon is an initiator that never finishes its handshake.
+type incompleteLogon struct{ auth.Initiator }
 
 var errBegun = errors.New("that is all")
 
-func (b begun) Init(token []byte) ([]byte, bool, error) {
+func (b incompleteLogon) Init(token []byte) ([]byte, bool, error) {
 	if token != nil {
 		return nil, false, errBegun
 	}
 	return b.Initiator.Init(nil)
 }
 
-// Logons that somebody begins, who has logged on already, count with his account, from however many machines.
-func TestMemoryOfBegunLogons(t *testing.T) {
+// Incomplete logons on an authenticated connection are charged to its account, across all machines.
+func TestMemoryOfIncompleteLogons(t *testing.T) {
 	const most = 100_000
 	f := overTCP(t, withLimits(Limits{Memory: 2 * most, MemoryPerAddr: most}), func(c *Config) { c.Interfaces[0].AllowAnonymous = true })
 	here, there, _ := f.threeClients()
@@ -235,7 +241,7 @@ func TestMemoryOfBegunLogons(t *testing.T) {
 		err := errBegun
 		for id := uint32(8); errors.Is(err, errBegun) && id < 8+most*9/10/secCost; id++ {
 			b := ntlm(auth.LevelIntegrity)
-			b.Contexts, b.AuthID, b.Auth = []Context{testContext(0, SyntaxNDR)}, id, begun{b.Auth}
+			b.Contexts, b.AuthID, b.Auth = []Context{testContext(0, SyntaxNDR)}, id, incompleteLogon{b.Auth}
 			_, err = c.Alter(&b)
 		}
 	}
@@ -246,7 +252,8 @@ func TestMemoryOfBegunLogons(t *testing.T) {
 	}
 }
 
-// Few calls of an account compute at once. The others wait for that, unless they are cancelled; who is somebody else does not.
+// Only a few calls of an account hold a turn at once. The others wait unless they are cancelled.
+// Other accounts do not wait.
 func TestTurns(t *testing.T) {
 	f := overTCP(t, withLimits(Limits{Turns: 2}), func(c *Config) { c.Interfaces[0].AllowAnonymous = true })
 	here, there, other := f.threeClients()
@@ -275,7 +282,7 @@ func TestTurns(t *testing.T) {
 	}
 }
 
-// An account answers for the handles that it has opened also after it has left their group to others.
+// An account stays charged for its handles after its connections have left the group.
 func TestHandlesOutliveTheirOwner(t *testing.T) {
 	f := overTCP(t, withLimits(Limits{HandlesPerAddr: 3}), func(c *Config) { c.Interfaces[0].AllowAnonymous = true })
 	here, there, _ := f.threeClients()
@@ -294,7 +301,7 @@ func TestHandlesOutliveTheirOwner(t *testing.T) {
 		}
 	}
 	here.Close()
-	f.waitForConns(2) // that and the one of nobody
+	f.waitForConns(2) // that connection and the unauthenticated one
 	again := f.bound(ntlm(auth.LevelPrivacy))
 	_, err = again.Call(0, opOpen, []byte("h"))
 	wantFault(t, err, FaultNoMemory)
@@ -305,7 +312,7 @@ func TestHandlesOutliveTheirOwner(t *testing.T) {
 	}
 }
 
-// mappedMech has everybody in who names himself, with the SID of all.
+// mappedMech accepts any user name and gives all users the same SID.
 type mappedMech struct {
 	openMech
 	user string
@@ -324,7 +331,7 @@ func (m *mappedMech) Identity() *auth.Identity {
 	return &auth.Identity{User: m.user, Domain: "R", SID: "S-1-5-32-545", Shared: true}
 }
 
-// Those to whom the configuration gives one SID do not share the quotas of one account.
+// Users that the configuration maps to one SID still have separate quotas.
 func TestQuotasOfMapped(t *testing.T) {
 	const typeMapped = 97
 	f := overTCP(t, func(c *Config) { c.Mechanisms[typeMapped] = mappedMech{} })
@@ -360,7 +367,8 @@ func (f *fixture) at(addr string) *Client {
 	return c
 }
 
-// A machine has 2^64 addresses of IPv6, and uses new ones every day: what counts is the network.
+// IPv6 quotas are counted per /64 network, because a machine can use any address in it and changes
+// its address daily.
 func TestIPv6IsCountedByNetwork(t *testing.T) {
 	f := overPipes(t, withLimits(Limits{ConnsPerAddr: 2}))
 	from := func(addr string, group uint32) (uint32, error) {

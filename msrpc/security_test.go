@@ -13,8 +13,8 @@ import (
 	"clusd/msrpc/auth"
 )
 
-// TestFaultUnprotected: a fault never has a sec_trailer, for clients read the ciphertext as the
-// status (rpc-runtime 5), and a response has 24 octets of header (2).
+// TestLayouts checks that a response has a 24-byte header and that a fault has no sec_trailer,
+// because clients would read the ciphertext as the status.
 func TestLayouts(t *testing.T) {
 	f := overTCP(t)
 	c := f.bound(ntlm(auth.LevelPrivacy))
@@ -41,8 +41,8 @@ func TestLayouts(t *testing.T) {
 	}
 }
 
-// TestPadding: the stub of protected PDUs is padded to 16, the last fragment included, control
-// PDUs to 4 (rpc-runtime 6).
+// TestPadding: the stub of protected PDUs is padded to 16, the last fragment included, control PDUs
+// to 4.
 func TestPadding(t *testing.T) {
 	f := overTCP(t)
 	for _, level := range []auth.Level{auth.LevelIntegrity, auth.LevelPrivacy} {
@@ -59,13 +59,13 @@ func TestPadding(t *testing.T) {
 				h, _ := parseHeader(pdu)
 				tr, err := h.parseTrailer(pdu, requestSize)
 				if err != nil || !tr.present || (tr.off-requestSize)%16 != 0 || tr.pad > 15 || tr.level != level || tr.ctxID != 7 || tr.typ != auth.TypeNTLM {
-					t.Fatalf("%d octets: trailer %+v, %v", n, tr, err)
+					t.Fatalf("%d bytes: trailer %+v, %v", n, tr, err)
 				}
 				if h.has(flagFirst) != first {
-					t.Errorf("%d octets: flags %x", n, h.flags)
+					t.Errorf("%d bytes: flags %x", n, h.flags)
 				}
 				if hint := int(binary.LittleEndian.Uint32(pdu[16:])); hint != left {
-					t.Errorf("%d octets: alloc_hint %d, want %d", n, hint, left)
+					t.Errorf("%d bytes: alloc_hint %d, want %d", n, hint, left)
 				}
 				part, err := c.unprotect(&h, pdu)
 				if err != nil {
@@ -75,11 +75,11 @@ func TestPadding(t *testing.T) {
 					break
 				}
 				if tr.pad != 0 || len(pdu) > maxFragSize {
-					t.Errorf("fragment of %d octets with padding %d before the last", len(pdu), tr.pad)
+					t.Errorf("fragment of %d bytes with padding %d before the last", len(pdu), tr.pad)
 				}
 			}
 			if left != 0 {
-				t.Errorf("%d octets are missing", left)
+				t.Errorf("%d bytes are missing", left)
 			}
 		}
 	}
@@ -99,8 +99,8 @@ func TestPadding(t *testing.T) {
 	}
 }
 
-// TestFailedLogon: a failed auth3 is not answered, the first request is (rpc-runtime 7); a failed
-// alter_context is answered at once.
+// A failed auth3 is reported in the response to the first request. A failed alter_context is
+// reported at once.
 func TestFailedLogon(t *testing.T) {
 	f := overTCP(t)
 	b := ntlm(auth.LevelPrivacy)
@@ -138,7 +138,7 @@ func TestUnfinishedLogon(t *testing.T) {
 	wantClosed(t, c)
 }
 
-// TestEnforcement: the server enforces the level itself (rpc-runtime 9).
+// TestEnforcement: the server enforces the level itself.
 func TestEnforcement(t *testing.T) {
 	f := overTCP(t)
 	plain := func(c *Client) []byte {
@@ -172,7 +172,7 @@ func TestEnforcement(t *testing.T) {
 		{"other type in the request", ntlm(auth.LevelPrivacy), edited(0, auth.TypeSPNEGO), FaultAccessDenied},
 		{"unknown security context", ntlm(auth.LevelPrivacy), edited(4, 8), FaultAccessDenied},
 		{"changed padding length", ntlm(auth.LevelPrivacy), edited(2, 3), FaultSecPackage},
-		{"changed reserved octet", ntlm(auth.LevelPrivacy), edited(3, 1), FaultSecPackage},
+		{"changed reserved byte", ntlm(auth.LevelPrivacy), edited(3, 1), FaultSecPackage},
 		{"changed signature", ntlm(auth.LevelIntegrity), edited(trailerSize+5, 1), FaultSecPackage},
 		{"changed stub", ntlm(auth.LevelIntegrity), edited(-16, 'y'), FaultSecPackage},
 		{"changed header", ntlm(auth.LevelIntegrity), func(c *Client) []byte {
@@ -192,8 +192,8 @@ func TestEnforcement(t *testing.T) {
 	}
 }
 
-// TestReplay: a protected request that comes twice, too early or changed, and an answer that comes back, end the connection, with each
-// mechanism at each level.
+// A replayed, reordered, modified or reflected PDU ends the connection, with every mechanism at
+// every level.
 func TestReplay(t *testing.T) {
 	ticket, withKerberos := testTicket(t)
 	f := overTCP(t, withKerberos)
@@ -253,7 +253,8 @@ func TestReplay(t *testing.T) {
 	}
 }
 
-// TestMinLevel: calls under the interface's level are denied; the connection goes on, for other interfaces.
+// Calls below the interface's minimum level are denied. The connection stays usable for other
+// interfaces.
 func TestMinLevel(t *testing.T) {
 	f := overTCP(t, func(c *Config) { c.Interfaces[0].MinLevel = auth.LevelPrivacy })
 	both := []Context{testContext(0, SyntaxNDR), mgmtContext(1)}
@@ -265,7 +266,7 @@ func TestMinLevel(t *testing.T) {
 				_, err := c.Call(0, opEcho, make([]byte, n))
 				wantFault(t, err, FaultAccessDenied)
 			}
-			_, err := c.Call(0, 999, nil) // says nothing of the operations either
+			_, err := c.Call(0, 999, nil) // does not reveal which opnums exist
 			wantFault(t, err, FaultAccessDenied)
 			if _, err = c.Call(1, mgmtIsListening, nil); err != nil {
 				t.Errorf("mgmt: %v", err)
@@ -290,7 +291,7 @@ func TestAnonymous(t *testing.T) {
 	}
 }
 
-// TestSecurityContexts: several on one connection, by auth_context_id (rpc-runtime 10).
+// A connection can have several security contexts, selected by auth_context_id.
 func TestSecurityContexts(t *testing.T) {
 	f := overTCP(t)
 	c := f.bound(Bind{})
@@ -309,7 +310,7 @@ func TestSecurityContexts(t *testing.T) {
 	}{
 		{sealed, "user=admin anonymous=false level=6"},
 		{signed, "user=admin anonymous=false level=5"},
-		{bare, "user= anonymous=true level=1"}, // as the bind was
+		{bare, "user= anonymous=true level=1"}, // unauthenticated, like the bind
 		{sealed, "user=admin anonymous=false level=6"},
 	} {
 		c.sec = use.sec
@@ -340,7 +341,7 @@ func TestLimitOfSecurityContexts(t *testing.T) {
 		}
 	}
 	if n := f.srv.memory.used.Load(); n != 2*secCost {
-		t.Errorf("%d octets are charged for security contexts, want %d", n, 2*secCost)
+		t.Errorf("%d bytes are charged for security contexts, want %d", n, 2*secCost)
 	}
 }
 
@@ -357,8 +358,8 @@ func TestManySecurityContexts(t *testing.T) {
 	wantEcho(t, c)
 }
 
-// TestConnectLevel: without protection a token in requests is ignored, but with two security
-// contexts there must be one ([MS-RPCE] 3.3.1.5.4).
+// At connect level, a token in a request is ignored. With two security contexts, a request must
+// have one ([MS-RPCE] 3.3.1.5.4).
 func TestConnectLevel(t *testing.T) {
 	f := overTCP(t)
 	c := f.bound(ntlm(auth.LevelConnect))
@@ -417,8 +418,7 @@ func TestAuth3Refused(t *testing.T) {
 	}
 }
 
-// TestSurvivesFaults: a fault of a call does not end the connection, with or without protection
-// (rpc-runtime 11 has a client that ends it).
+// A faulted call does not end the connection, with or without protection.
 func TestSurvivesFaults(t *testing.T) {
 	f := overTCP(t)
 	for name, b := range map[string]Bind{"plain": {}, "sealed": ntlm(auth.LevelPrivacy)} {
@@ -431,7 +431,7 @@ func TestSurvivesFaults(t *testing.T) {
 			}{
 				{0, opFault, u32(uint32(FaultBadStub)), FaultBadStub},
 				{0, opFault, u32(uint32(FaultInvalidTag)), FaultInvalidTag},
-				{0, opFault, u32(0), FaultUnspec}, // 0 is no fault ([MS-RPCE] 3.3.3.5.1)
+				{0, opFault, u32(0), FaultUnspec}, // 0 is not a valid fault ([MS-RPCE] 3.3.3.5.1)
 				{0, opPanic, nil, FaultUnspec},
 				{0, opFail, nil, FaultUnspec},
 				{0, numTestOps, nil, FaultOpRange},
@@ -458,7 +458,8 @@ func TestErrorsOfFault(t *testing.T) {
 	}
 }
 
-// A logon ends with what it rests on, also on a connection that is kept open by a handle: the next call is refused, and not made.
+// A logon ends when its ticket or account does, even if a handle keeps the connection open. The
+// next call is refused without being executed.
 func TestLogonEnds(t *testing.T) {
 	const long = 3 * time.Second // more than a tick of the server's clock
 	for name, tt := range map[string]struct {

@@ -16,14 +16,14 @@ import (
 	"clusd/msrpc/auth"
 )
 
-// Config is what a Server is made of.
+// Config configures a Server.
 type Config struct {
 	Interfaces []*Interface
 	Mechanisms map[uint8]auth.Mechanism // by auth_type; without any only unauthenticated binds work
 	Limits     Limits                   // zero fields mean the default
 	Logger     zerolog.Logger
-	Audit      zerolog.Logger     // of who has logged on, and who was refused
-	Refused    func(quota string) // hears of each refusal by a quota; may be nil
+	Audit      zerolog.Logger     // records successful and refused logons
+	Refused    func(quota string) // called for each refusal caused by a quota; may be nil
 	Principal  string             // answered by rpc_mgmt_inq_princ_name, for example "host/node1"
 }
 
@@ -48,9 +48,10 @@ type Server struct {
 	began     time.Time
 	clock     atomic.Int64 // coarse time in ns since began, never 0, set by the reaper
 
-	anonHandles, anonMemory, bindMemory budget // of all who have not logged on, so that they cannot take all
+	// Budgets shared by all unauthenticated clients, so that they cannot exhaust the server's.
+	anonHandles, anonMemory, bindMemory budget
 
-	ctx    context.Context // of all calls; ended by Shutdown
+	ctx    context.Context // parent of all call contexts; cancelled by Shutdown
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // connections and the reaper
 
@@ -58,9 +59,9 @@ type Server struct {
 	closing   bool
 	listeners map[net.Listener]struct{}
 	conns     map[*conn]struct{}
-	peers     map[netip.Addr]*peer // that have connections
-	accounts  map[string]*peer     // the same, by SID
-	reaper    chan struct{}        // closed to end it; nil: none runs
+	peers     map[netip.Addr]*peer // addresses that have connections
+	accounts  map[string]*peer     // accounts in use, by SID
+	reaper    chan struct{}        // closed to stop the reaper; nil if none runs
 }
 
 type ifaceKey struct {
@@ -68,15 +69,15 @@ type ifaceKey struct {
 	major uint16
 }
 
-// stats are what rpc_mgmt_inq_stats tells.
+// stats holds the counters that rpc_mgmt_inq_stats reports.
 type stats struct {
 	calls, pktsIn, pktsOut atomic.Uint32
 }
 
-// ErrServerClosed is returned by Serve when the server was shut down before.
+// ErrServerClosed is returned by Serve if the server has already been shut down.
 var ErrServerClosed = errors.New("msrpc: server is shut down")
 
-// NewServer makes a server. The management interface is added to those in cfg.
+// NewServer creates a server for the interfaces in cfg and the management interface.
 func NewServer(cfg Config) (*Server, error) {
 	s := &Server{
 		log:       cfg.Logger,
@@ -144,7 +145,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 }
 
 func (s *Server) accept(ctx context.Context, l net.Listener) error {
-	const slowest = time.Second
+	const maxDelay = time.Second
 	delay := time.Duration(0)
 	for {
 		nc, err := l.Accept()
@@ -156,8 +157,9 @@ func (s *Server) accept(ctx context.Context, l net.Listener) error {
 		if errors.Is(err, net.ErrClosed) {
 			return err
 		}
-		// Such as too many open files, or no memory: a node must not end for a client that it cannot take.
-		delay = min(max(2*delay, 5*time.Millisecond), slowest)
+		// For example, too many open files or no memory. A node must not exit because it cannot
+		// accept one client.
+		delay = min(max(2*delay, 5*time.Millisecond), maxDelay)
 		s.log.Warn().Err(err).Dur("retry_in", delay).Msg("cannot accept connections")
 		select {
 		case <-time.After(delay):
@@ -172,7 +174,7 @@ func (s *Server) serveConn(nc net.Conn) {
 	addr := SiteOf(nc.RemoteAddr())
 	s.mu.Lock()
 	from := s.peers[addr]
-	full := from != nil && from.conns >= s.limits.ConnsPerAddr || len(s.conns) >= s.limits.Conns && !s.makeRoom(from)
+	full := from != nil && from.conns >= s.limits.ConnsPerAddr || len(s.conns) >= s.limits.Conns && !s.evictUnauthenticated(from)
 	if full || s.closing {
 		s.mu.Unlock()
 		nc.Close()
@@ -182,7 +184,7 @@ func (s *Server) serveConn(nc net.Conn) {
 		return
 	}
 	c := newConn(s, nc, addr)
-	s.remember(c)
+	s.addConn(c)
 	s.wg.Add(1)
 	if s.reaper == nil {
 		stop := make(chan struct{})
@@ -193,8 +195,9 @@ func (s *Server) serveConn(nc net.Conn) {
 	c.times.begin(s.clock.Load())
 	s.mu.Unlock()
 	if tcp, ok := nc.(*net.TCPConn); ok {
-		// Finds clients that vanished: context handles keep an idle connection open for ever.
-		tcp.SetKeepAliveConfig(net.KeepAliveConfig{ //nolint:errcheck // the connection works without
+		// Detect clients that have vanished: context handles keep an idle connection open
+		// indefinitely.
+		tcp.SetKeepAliveConfig(net.KeepAliveConfig{ //nolint:errcheck // keepalives are optional
 			Enable: true, Idle: 30 * time.Second, Interval: 10 * time.Second, Count: 3,
 		})
 	}
@@ -204,30 +207,31 @@ func (s *Server) serveConn(nc net.Conn) {
 	}()
 }
 
-// makeRoom ends a connection on which nobody has logged on, of the address with most of those, if it has more than that of the newcomer: machines that
-// hold all connections open lock nobody out. The caller holds mu.
-func (s *Server) makeRoom(from *peer) bool {
-	strangers := make(map[*peer][]*conn)
+// evictUnauthenticated closes one unauthenticated connection of the address that has the most of
+// them, provided that it has more than the address from. It reports whether it closed one. This
+// keeps machines that hold all connections open from locking out others. The caller holds mu.
+func (s *Server) evictUnauthenticated(from *peer) bool {
+	unauthed := make(map[*peer][]*conn)
 	for c := range s.conns {
 		if !c.authed.Load() && c.ctx.Err() == nil {
-			strangers[c.peer] = append(strangers[c.peer], c)
+			unauthed[c.peer] = append(unauthed[c.peer], c)
 		}
 	}
-	most := strangers[from]
-	for _, cs := range strangers {
-		if len(cs) > len(most) {
-			most = cs
+	largest := unauthed[from]
+	for _, cs := range unauthed {
+		if len(cs) > len(largest) {
+			largest = cs
 		}
 	}
-	if len(most) == len(strangers[from]) {
+	if len(largest) == len(unauthed[from]) {
 		return false
 	}
-	most[0].abort("others have no room, and nobody has logged on here")
+	largest[0].abort("unauthenticated connection evicted at the connection limit")
 	return true
 }
 
-// remember counts a connection. The caller holds mu.
-func (s *Server) remember(c *conn) {
+// addConn registers a connection. The caller holds mu.
+func (s *Server) addConn(c *conn) {
 	s.conns[c] = struct{}{}
 	if s.peers[c.addr] == nil {
 		s.peers[c.addr] = s.newPeer(c.addr)
@@ -236,12 +240,13 @@ func (s *Server) remember(c *conn) {
 	c.peer.conns++
 }
 
-// forget ends the bookkeeping of a connection, and of its group if owner had its handles until now.
-func (s *Server) forget(c *conn, owner *peer) {
+// removeConn unregisters a connection and releases its quotas. If its group has ended, owner is the
+// account that was charged for the group's handles.
+func (s *Server) removeConn(c *conn, owner *peer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.conns, c)
-	c.strike(owner)
+	c.releaseAccounts(owner)
 	if c.peer.conns--; c.peer.conns == 0 {
 		delete(s.peers, c.addr)
 	}
@@ -251,10 +256,10 @@ func (s *Server) forget(c *conn, owner *peer) {
 	}
 }
 
-// now is a time for limits, which setting the machine's clock does not change.
+// now returns the monotonic time used for timeouts. Setting the system clock does not affect it.
 func (s *Server) now() int64 { return int64(time.Since(s.began)) + 1 }
 
-// reap closes connections that outstayed a time limit. It runs while there are connections.
+// reap closes connections that have exceeded a timeout. It runs while there are connections.
 func (s *Server) reap(stop <-chan struct{}) {
 	tick := time.NewTicker(s.limits.reapInterval())
 	defer tick.Stop()
@@ -276,9 +281,10 @@ func (s *Server) reap(stop <-chan struct{}) {
 	}
 }
 
-// Shutdown stops accepting, tells clients with a shutdown PDU, refuses new calls, waits for
-// running calls until ctx ends, closes all connections and cancels what is left. It returns ctx's
-// error if calls had to be cancelled; their handlers may then still be returning.
+// Shutdown stops accepting connections, sends clients a shutdown PDU and refuses new calls. It
+// waits for running calls until ctx ends, then closes all connections and cancels the remaining
+// calls. It returns ctx's error if calls had to be cancelled; their handlers may then still be
+// running.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	s.closing = true
@@ -317,7 +323,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// lookup finds the interface of an abstract syntax: same major version, at least its minor.
+// lookup returns the interface that serves an abstract syntax, or nil. The major version must be
+// equal, and the interface's minor version at least the requested one.
 func (s *Server) lookup(abstract *SyntaxID) *Interface {
 	i := s.ifaces[ifaceKey{abstract.ID, abstract.Major}]
 	if i == nil || i.Minor < abstract.Minor {
@@ -333,10 +340,11 @@ func hostOf(a net.Addr) netip.Addr {
 	return netip.Addr{}
 }
 
-// SiteOf is what counts as one address: of IPv6 the first 64 bits, within which a machine changes its own as it likes.
+// SiteOf returns the address by which quotas are counted. For IPv6 that is the /64 prefix, because
+// a machine can change the remaining bits at will.
 func SiteOf(a net.Addr) netip.Addr {
 	addr := hostOf(a)
-	if wide, err := addr.Prefix(64); err == nil { // not of IPv4
+	if wide, err := addr.Prefix(64); err == nil { // fails for IPv4
 		return wide.Addr()
 	}
 	return addr

@@ -31,7 +31,7 @@ func (l *faulty) Accept() (net.Conn, error) {
 	return l.Listener.Accept()
 }
 
-// TestAcceptFails: whoever comes after a connection that could not be accepted is served.
+// The server keeps accepting connections after Accept fails.
 func TestAcceptFails(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -42,7 +42,7 @@ func TestAcceptFails(t *testing.T) {
 	wantEcho(t, f.bound(Bind{}))
 }
 
-// TestLimitsKeepTheirTime: time limits do not count by the machine's clock, which may be set.
+// Timeouts do not depend on the system clock, which may be set.
 func TestLimitsKeepTheirTime(t *testing.T) {
 	f := overTCP(t)
 	f.bound(Bind{})
@@ -51,7 +51,7 @@ func TestLimitsKeepTheirTime(t *testing.T) {
 	}
 }
 
-// TestRefusedLogonIsNamed: the audit log has whose account a refused logon was for where it has those of calls.
+// The audit log names the account of a refused logon in the same field as it does for calls.
 func TestRefusedLogonIsNamed(t *testing.T) {
 	var out bytes.Buffer // written before the client has its answer
 	f := overTCP(t, func(c *Config) { c.Audit = zerolog.New(&out) })
@@ -65,7 +65,8 @@ func TestRefusedLogonIsNamed(t *testing.T) {
 	}
 }
 
-// A call that is cancelled because the connection ends does not cut short the time that the client has to read why.
+// Cancelling a call when the connection ends does not shorten the time that the client has to read
+// the last fault.
 func TestLastFaultLingers(t *testing.T) {
 	var out bytes.Buffer
 	f := overTCP(t, func(c *Config) { c.Logger = zerolog.New(&out) })
@@ -85,12 +86,12 @@ func TestLastFaultLingers(t *testing.T) {
 	}
 	c.Close()
 	f.waitForConns(0)
-	if text := out.String(); !strings.Contains(text, "octets announced") {
+	if text := out.String(); !strings.Contains(text, "bytes announced") {
 		t.Errorf("the connection was closed early: %s", text)
 	}
 }
 
-// Shutdown lets calls end that do not block, as those on workers.
+// Shutdown waits for inline calls, as it does for calls on workers.
 func TestShutdownWaitsForReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := overPipes(t)
@@ -110,7 +111,8 @@ func TestShutdownWaitsForReader(t *testing.T) {
 	})
 }
 
-// An interface is told that the server ends, so that it answers the calls that would wait for ever.
+// Shutdown calls Interface.Leave, so that the interface can complete calls that would wait
+// indefinitely.
 func TestLeave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := overPipes(t, func(c *Config) {

@@ -9,32 +9,34 @@ import (
 	"clusd/msrpc/auth"
 )
 
-// How failed logons slow down those that follow. None is refused for them, or anyone could lock out the administrators of a cluster, unless it is for an
-// account whose password is being guessed at the same address, over so many connections that a queue forms: that one is not answered while it lasts.
+// Failed logons delay later ones but do not lock an account, because anyone could then lock out the
+// cluster's administrators. There is one exception. If an account's password is being guessed over
+// so many connections that a long queue forms, logons for that account from that address get no
+// response until the queue shrinks.
 const (
-	freeFailures  = 10                     // of an address or an account that cost nothing
-	failureDelay  = 100 * time.Millisecond // for each one more
-	slowest       = 2 * time.Second
-	failureMemory = time.Minute      // without another failure, after which all are forgotten
-	maxThrottled  = 16384            // addresses and accounts; past that the oldest are forgotten
-	longestQueue  = 10 * time.Second // well below Limits.Handshake, or no turn would come in time
-	never         = 24 * time.Hour   // see pace
+	freeFailures  = 10                     // failures per address or account before delays start
+	failureDelay  = 100 * time.Millisecond // added for each further failure
+	maxDelay      = 2 * time.Second
+	failureExpiry = time.Minute      // a count is reset after this long without a failure
+	maxThrottled  = 16384            // addresses and accounts tracked; the oldest are evicted
+	maxQueueWait  = 10 * time.Second // must be well below Limits.Handshake, or queued logons time out
+	never         = 24 * time.Hour   // see delayLogon
 )
 
 // throttle counts failed logons by address and by account. It is safe for concurrent use.
 type throttle struct {
 	mu    sync.Mutex
 	seen  map[string]*failures // by address, and by account; guarded by mu
-	order []string             // keys of seen, those that failed first in front; guarded by mu
+	order []string             // keys of seen, oldest first; guarded by mu
 }
 
 type failures struct {
 	count int
 	last  time.Time
-	turn  time.Time // of the last one in the queue
+	turn  time.Time // when the last queued logon may be answered
 }
 
-// delay is how long one logon must wait that comes from, or is of, key.
+// delay returns how long a logon for key, an address or an account, must wait.
 func (t *throttle) delay(key string, now time.Time) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -42,14 +44,16 @@ func (t *throttle) delay(key string, now time.Time) time.Duration {
 }
 
 func (f *failures) delay(now time.Time) time.Duration {
-	if f == nil || now.Sub(f.last) > failureMemory || f.count <= freeFailures {
+	if f == nil || now.Sub(f.last) > failureExpiry || f.count <= freeFailures {
 		return 0
 	}
-	return min(time.Duration(f.count-freeFailures)*failureDelay, slowest)
+	return min(time.Duration(f.count-freeFailures)*failureDelay, maxDelay)
 }
 
-// queue is how long the answer to a logon must wait that waits for those before it, too: so many at once are not faster than one after the other.
-// Who finds a long queue is not answered, right or wrong, and does not make it longer: it ends soon after the guessing does.
+// queue reserves the next slot in the queue for key and returns how long the response must wait, so
+// that parallel guesses are no faster than sequential ones. If the queue is too long it returns
+// never, whether or not the password is right, and reserves nothing. The queue therefore drains
+// soon after the guessing stops.
 func (t *throttle) queue(key string, now time.Time) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -61,7 +65,7 @@ func (t *throttle) queue(key string, now time.Time) time.Duration {
 	if f.turn.Before(now) {
 		f.turn = now
 	}
-	if f.turn.Sub(now) > longestQueue {
+	if f.turn.Sub(now) > maxQueueWait {
 		return never
 	}
 	f.turn = f.turn.Add(d)
@@ -85,15 +89,17 @@ func (t *throttle) failed(key string, now time.Time) {
 		t.seen[key] = f
 		t.order = append(t.order, key)
 	}
-	if now.Sub(f.last) > failureMemory {
+	if now.Sub(f.last) > failureExpiry {
 		f.count, f.turn = 0, time.Time{}
 	}
 	f.count++
 	f.last = now
 }
 
-// accountOf is the key of the account that a refused logon was for; "" when it names none. A logon that nobody could decide on says nothing of
-// who has the account: it counts apart, and holds up no right one. It waits like any other, or one would see which accounts are known here.
+// accountOf returns the throttle key of the account that a refused logon names, or "" if it names
+// none. Logons that no domain controller could decide are counted under a separate key, so that
+// they do not delay valid logons. They are still delayed themselves, because the timing would
+// otherwise reveal which accounts are local.
 func accountOf(err error) string {
 	var logon *auth.LogonError
 	if !errors.As(err, &logon) || logon.User == "" {
@@ -107,9 +113,9 @@ func accountOf(err error) string {
 
 func accountKey(user string) string { return "account " + strings.ToLower(user) }
 
-// pace makes a logon wait on the goroutine of its connection, as long as that lasts, and says whether it still does. Who has to wait for ever is thrown
-// out in the end.
-func (c *conn) pace(d time.Duration) bool {
+// delayLogon blocks the connection's goroutine for d and returns false if the connection has ended.
+// If d is never, it closes the connection after the handshake timeout.
+func (c *conn) delayLogon(d time.Duration) bool {
 	if d == 0 {
 		return true
 	}
@@ -120,27 +126,28 @@ func (c *conn) pace(d time.Duration) bool {
 		if d != never {
 			return true
 		}
-		c.abort("too many logons wait for the same account at the same address")
+		c.abort("too many queued logons for this account from this address")
 	case <-c.ctx.Done():
 	}
 	return false
 }
 
-// refusedLogon counts a failed logon against its address, its account, and the account at the address, and makes the answer wait for the latter
-// two.
+// refusedLogon counts a failed logon against its address, its account, and the pair of both. It
+// then delays the response according to the last two counts.
 func (c *conn) refusedLogon(err error) {
 	now := time.Now()
 	c.s.throttle.failed(c.host(), now)
 	if account := accountOf(err); account != "" {
 		c.s.throttle.failed(account, now)
 		c.s.throttle.failed(c.at(account), now)
-		c.pace(max(c.s.throttle.delay(account, now), c.s.throttle.queue(c.at(account), now)))
+		c.delayLogon(max(c.s.throttle.delay(account, now), c.s.throttle.queue(c.at(account), now)))
 	}
 }
 
-// host is the key of the client's own address: logons of its neighbours wait for its guesses only where they are for the same account.
+// host returns the throttle key of the client's full address. Its failures delay other machines in
+// the same IPv6 network only if they use the same account.
 func (c *conn) host() string { return "host " + hostOf(c.remote).String() }
 
-// at is the key of an account at the address of the client. Who guesses its password there learns the answers one after the other, right ones
-// too; others are not held up.
+// at returns the throttle key of an account at the client's address. Logons under this key are
+// answered one at a time, even successful ones. Other accounts and addresses are not affected.
 func (c *conn) at(account string) string { return c.addr.String() + " " + account }

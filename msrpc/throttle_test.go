@@ -29,28 +29,28 @@ func TestThrottleCounts(t *testing.T) {
 	for range 100 {
 		tr.failed("a", now)
 	}
-	if d := tr.delay("a", now); d != slowest {
-		t.Errorf("delay %s, want %s", d, slowest)
+	if d := tr.delay("a", now); d != maxDelay {
+		t.Errorf("delay %s, want %s", d, maxDelay)
 	}
 	if d := tr.delay("b", now); d != 0 {
 		t.Errorf("another waits %s", d)
 	}
-	later := now.Add(failureMemory + time.Second)
+	later := now.Add(failureExpiry + time.Second)
 	if d := tr.delay("a", later); d != 0 {
 		t.Errorf("delay %s after a quiet time", d)
 	}
 	if tr.failed("a", later); tr.delay("a", later) != 0 {
 		t.Error("old failures still count")
 	}
-	for range 1000 { // over as many connections at once
+	for range 1000 { // as if on 1,000 parallel connections
 		tr.failed("b", now)
 		tr.queue("b", now)
 	}
 	if d := tr.queue("b", now); d != never {
 		t.Errorf("behind a thousand guesses the answer comes after %s", d)
 	}
-	soon := now.Add(longestQueue)
-	if tr.failed("b", soon); tr.queue("b", soon) > 2*slowest {
+	soon := now.Add(maxQueueWait)
+	if tr.failed("b", soon); tr.queue("b", soon) > 2*maxDelay {
 		t.Error("the queue outlives the guesses")
 	}
 	for i := range maxThrottled {
@@ -61,7 +61,7 @@ func TestThrottleCounts(t *testing.T) {
 	}
 }
 
-// logon tells how long a logon took.
+// logon logs on and returns how long it took.
 func (f *fixture) logon(password string) (time.Duration, error) {
 	b := spnego(auth.LevelPrivacy)
 	b.Auth = auth.NewSPNEGOClient(testUser, "", password)
@@ -73,7 +73,7 @@ func (f *fixture) logon(password string) (time.Duration, error) {
 	return time.Since(began), err
 }
 
-// A right password is taken after any number of wrong ones, later.
+// The right password is accepted after any number of wrong ones, but with a delay.
 func TestFailedLogonsAreSlowed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := overPipes(t)
@@ -88,14 +88,15 @@ func TestFailedLogonsAreSlowed(t *testing.T) {
 		if took, err := f.logon(testPassword); err != nil || took < failureDelay {
 			t.Errorf("the right password took %s: %v", took, err)
 		}
-		time.Sleep(failureMemory + time.Second)
+		time.Sleep(failureExpiry + time.Second)
 		if took, err := f.logon(testPassword); err != nil || took != 0 {
 			t.Errorf("after a quiet time the right password took %s: %v", took, err)
 		}
 	})
 }
 
-// Behind a long queue of guesses no logon is answered, also on a connection that has one already, and none hangs there: each connection ends.
+// Behind a long queue of guesses, no logon gets a response, even on an authenticated connection.
+// Each such connection is eventually closed.
 func TestLongQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := overPipes(t)
@@ -120,14 +121,14 @@ func TestLongQueue(t *testing.T) {
 		if took := time.Since(began); err == nil || took > f.srv.limits.Handshake {
 			t.Errorf("another logon took %s: %v", took, err)
 		}
-		time.Sleep(failureMemory)
+		time.Sleep(failureExpiry)
 		if took, err := f.logon(testPassword); err != nil || took != 0 {
 			t.Errorf("a minute later the right password took %s: %v", took, err)
 		}
 	})
 }
 
-// Guesses at one account are slowed wherever they come from; whoever knows the password is not.
+// Wrong passwords for an account are delayed from any address. The right password is not.
 func TestGuessesAtAccountAreSlowed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := overPipes(t)
@@ -144,7 +145,8 @@ func TestGuessesAtAccountAreSlowed(t *testing.T) {
 	})
 }
 
-// Who guesses a password over many connections at once is not faster than over one, and holds up no other account of its address.
+// Guessing over many connections is no faster than over one, and does not delay other accounts at
+// the same address.
 func TestGuessesAtOnceQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := overPipes(t)
@@ -168,7 +170,7 @@ func TestGuessesAtOnceQueue(t *testing.T) {
 		b.Auth, b.Contexts = auth.NewSPNEGOClient("other", "", "wrong"), []Context{testContext(0, SyntaxNDR)}
 		c, asked := f.dial(), time.Now()
 		defer c.Close()
-		if _, err := c.Bind(&b); err == nil || time.Since(asked) > 2*slowest {
+		if _, err := c.Bind(&b); err == nil || time.Since(asked) > 2*maxDelay {
 			t.Errorf("another account waited %s: %v", time.Since(asked), err)
 		}
 		guesses.Wait()
@@ -178,7 +180,8 @@ func TestGuessesAtOnceQueue(t *testing.T) {
 	})
 }
 
-// unprotected is an NTLM client that wants neither signing nor sealing, whatever level it binds at, and asks for an answer to its last token.
+// unprotected is an NTLM client that requests neither signing nor sealing at any level, and asks
+// for a response to its last token.
 type unprotected struct{ auth.Initiator }
 
 func (u unprotected) Init(token []byte) ([]byte, bool, error) {
@@ -190,7 +193,8 @@ func (u unprotected) Init(token []byte) ([]byte, bool, error) {
 	return reply, false, err
 }
 
-// A logon that would fail with the right password too does not tell whether it was right, neither by its answer nor by when that comes.
+// If a logon would fail even with the right password, neither the response nor its timing reveals
+// whether the password was right.
 func TestUselessLogonsTellNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := overPipes(t)
@@ -212,22 +216,22 @@ func TestUselessLogonsTellNothing(t *testing.T) {
 	})
 }
 
-// absent is the domain of a node that reaches no controller.
-type absent struct{}
+// unreachableDomain is a domain whose controllers cannot be reached.
+type unreachableDomain struct{}
 
-func (absent) Logon(*auth.NetworkLogon) (*auth.Identity, [16]byte, error) {
+func (unreachableDomain) Logon(*auth.NetworkLogon) (*auth.Identity, [16]byte, error) {
 	return nil, [16]byte{}, errors.New("no controller answers")
 }
 
-// While no domain controller answers, guesses take as long for names that are known here as for others; and they hold up nobody who has a name
-// that only the domain knows.
+// While no domain controller answers, guesses take equally long for local and unknown names, and do
+// not delay domain users.
 func TestGuessesWithoutDomain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		took := map[string]time.Duration{}
 		for _, user := range []string{testUser, "stranger"} {
 			f := overPipes(t, func(c *Config) {
 				mech := auth.NewNTLM(newTestUsers(), auth.Target{NetBIOSName: "NODE1"})
-				mech.Authority = absent{}
+				mech.Authority = unreachableDomain{}
 				c.Mechanisms[auth.TypeSPNEGO] = auth.NewSPNEGO(mech)
 			})
 			began := time.Now()
@@ -250,7 +254,8 @@ func TestGuessesWithoutDomain(t *testing.T) {
 	})
 }
 
-// Neighbours in one IPv6 network share their quotas, and the guesses at one account, but nobody's other guesses.
+// Machines in one IPv6 network share quotas and the delays for one account, but not the delays for
+// other failed logons.
 func TestNeighbours(t *testing.T) {
 	var conns []*conn
 	for _, addr := range []string{"2001:db8::1", "2001:db8::2"} {

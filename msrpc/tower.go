@@ -16,11 +16,12 @@ const (
 )
 
 const (
-	maxTower  = 2000 // octets, [MS-RPCE] 2.2.1.2.2
+	maxTower  = 2000 // bytes, [MS-RPCE] 2.2.1.2.2
 	maxFloors = 6    // [MS-RPCE] 3.1.3.5.3
 )
 
-// floor is a floor of a protocol tower: what, and its parameters. Both alias the tower.
+// floor is one floor of a protocol tower: a protocol identifier (lhs) and its parameters (rhs).
+// Both alias the tower.
 type floor struct {
 	lhs, rhs []byte
 }
@@ -30,7 +31,7 @@ var errTower = errors.New("malformed tower")
 // parseTower splits a tower into its floors, of which there are at most maxFloors.
 func parseTower(b []byte) ([]floor, error) {
 	if len(b) < 2 || len(b) > maxTower {
-		return nil, fmt.Errorf("%w of %d octets", errTower, len(b))
+		return nil, fmt.Errorf("%w of %d bytes", errTower, len(b))
 	}
 	count := int(binary.LittleEndian.Uint16(b))
 	if count > maxFloors {
@@ -41,11 +42,11 @@ func parseTower(b []byte) ([]floor, error) {
 	for i := range floors {
 		for _, side := range []*[]byte{&floors[i].lhs, &floors[i].rhs} {
 			if len(b) < 2 {
-				return nil, fmt.Errorf("%w: floor %d is cut off", errTower, i+1)
+				return nil, fmt.Errorf("%w: floor %d is truncated", errTower, i+1)
 			}
 			n := int(binary.LittleEndian.Uint16(b))
 			if len(b) < 2+n {
-				return nil, fmt.Errorf("%w: floor %d is cut off", errTower, i+1)
+				return nil, fmt.Errorf("%w: floor %d is truncated", errTower, i+1)
 			}
 			*side, b = b[2:2+n], b[2+n:]
 		}
@@ -74,7 +75,8 @@ type tcpTower struct {
 	addr            netip.Addr // not IPv4: sent as 0.0.0.0
 }
 
-// parseTCPTower reads such a tower. Port and address may be missing or zero: clients ask for them.
+// parseTCPTower parses a TCP tower. The port and address may be missing or zero, as they are in a
+// client's query.
 func parseTCPTower(b []byte) (tcpTower, error) {
 	floors, err := parseTower(b)
 	if err != nil {
@@ -86,13 +88,13 @@ func parseTCPTower(b []byte) (tcpTower, error) {
 	var t tcpTower
 	var ok, ok2 bool
 	if t.iface, ok = floors[0].syntax(); !ok {
-		return tcpTower{}, fmt.Errorf("%w: floor 1 is no interface", errTower)
+		return tcpTower{}, fmt.Errorf("%w: floor 1 is not an interface", errTower)
 	}
 	if t.transfer, ok2 = floors[1].syntax(); !ok2 {
-		return tcpTower{}, fmt.Errorf("%w: floor 2 is no transfer syntax", errTower)
+		return tcpTower{}, fmt.Errorf("%w: floor 2 is not a transfer syntax", errTower)
 	}
 	if !floors[2].is(floorRPC) || !floors[3].is(floorTCP) {
-		return tcpTower{}, errors.New("tower of another protocol")
+		return tcpTower{}, errors.New("tower is not for RPC over TCP")
 	}
 	if len(floors[3].rhs) == 2 {
 		t.port = binary.BigEndian.Uint16(floors[3].rhs)
@@ -103,8 +105,8 @@ func parseTCPTower(b []byte) (tcpTower, error) {
 	return t, nil
 }
 
-// octets encodes the tower.
-func (t *tcpTower) octets() []byte {
+// marshal encodes the tower.
+func (t *tcpTower) marshal() []byte {
 	le := binary.LittleEndian
 	dst := le.AppendUint16(nil, 5)
 	for _, s := range []*SyntaxID{&t.iface, &t.transfer} {

@@ -10,7 +10,7 @@ import (
 const (
 	vtMagicLow  = 0x7113e38a
 	vtMagicHigh = 0x7136f402
-	vtSearch    = 512 // octets at the end of a stub in which the trailer begins
+	vtSearch    = 512 // the trailer must start within this many bytes of the stub's end
 
 	vtBitmask   = 1
 	vtPContext  = 2
@@ -21,8 +21,8 @@ const (
 	vtHeaderSig = 1 // bitmask: the client supports header signing
 )
 
-// checkVerification returns the stub of cl without its verification trailer, or why that trailer
-// tells of a request that was changed on the way.
+// checkVerification returns the stub of cl without its verification trailer. It returns an error if
+// the trailer shows that the request was modified in transit.
 func (c *conn) checkVerification(cl *call) ([]byte, error) {
 	stub := cl.Stub
 	// The trailer is aligned to 4 in the PDU, and so in the stub of the last fragment.
@@ -34,7 +34,7 @@ func (c *conn) checkVerification(cl *call) ([]byte, error) {
 			switch {
 			case found:
 				return stub[:cl.last+i], err
-			case cl.sec.protects() && !cl.sec.headers: // the length of the stub may have been changed to hide it
+			case cl.sec.protects() && !cl.sec.headers: // an attacker may have changed the stub's length to hide it
 				return nil, errors.New("verification trailer does not end the stub")
 			}
 		}
@@ -42,8 +42,9 @@ func (c *conn) checkVerification(cl *call) ([]byte, error) {
 	return stub, nil
 }
 
-// verify checks the commands of a verification trailer, which are always little endian. It returns false where b is data that only looks like
-// one: the last command of a trailer ends the stub.
+// verify checks the commands of a verification trailer, which are always little endian. found is
+// false if b is stub data that only resembles a trailer: the last command of a real trailer ends
+// the stub.
 func (c *conn) verify(cl *call, b []byte) (found bool, err error) {
 	for len(b) >= 4 {
 		cmd, size := binary.LittleEndian.Uint16(b), int(binary.LittleEndian.Uint16(b[2:]))
@@ -72,7 +73,7 @@ func (c *conn) verifyCommand(cl *call, cmd uint16, b []byte) error {
 		return nil
 	}
 	if len(b) != sizes[kind] {
-		return fmt.Errorf("verification trailer: command %d of %d octets", kind, len(b))
+		return fmt.Errorf("verification trailer: command %d of %d bytes", kind, len(b))
 	}
 	const little = order(false)
 	ok := true

@@ -9,7 +9,7 @@ import (
 	"clusd/msrpc/auth"
 )
 
-// TestVerificationTrailer ([MS-RPCE] 2.2.2.13): checked and removed.
+// A verification trailer ([MS-RPCE] 2.2.2.13) is checked and removed.
 func TestVerificationTrailer(t *testing.T) {
 	f := overTCP(t)
 	le := binary.LittleEndian
@@ -56,7 +56,7 @@ func TestVerificationTrailer(t *testing.T) {
 				cl.SendRequest(id, 0, opEcho, nil, append(padded, trailer...))
 				_, got, err := cl.ReceiveResponse()
 				if c.ok && (err != nil || !bytes.Equal(got, padded)) {
-					t.Errorf("%d octets: %d octets, %v", n, len(got), err)
+					t.Errorf("%d bytes: %d bytes, %v", n, len(got), err)
 				}
 				if !c.ok {
 					wantFault(t, err, FaultAccessDenied)
@@ -67,10 +67,10 @@ func TestVerificationTrailer(t *testing.T) {
 	}
 }
 
-// TestLikeVerificationTrailer: stub data may have all that a trailer has, but for its place at the end.
+// Stub data that resembles a trailer is treated as data unless it ends the stub.
 func TestLikeVerificationTrailer(t *testing.T) {
 	f := overTCP(t)
-	bare := f.bound(ntlm(auth.LevelIntegrity)) // its signatures leave out the headers
+	bare := f.bound(ntlm(auth.LevelIntegrity)) // its signatures do not cover the headers
 	bind := ntlm(auth.LevelIntegrity)
 	bind.Flags = PFCHeaderSign
 	cl := f.bound(bind)
@@ -92,7 +92,7 @@ func TestLikeVerificationTrailer(t *testing.T) {
 	wantFault(t, err, FaultAccessDenied)
 }
 
-// TestVerificationOfHeaderSigning: the client says that it supports header signing, but did not in the bind.
+// The trailer claims support for header signing, but the bind did not.
 func TestVerificationOfHeaderSigning(t *testing.T) {
 	cl := overTCP(t).bound(ntlm(auth.LevelIntegrity))
 	_, err := cl.Call(0, opEcho, unhex(t, "8ae3137102f43671 0140 0400 01000000"))

@@ -1,7 +1,7 @@
 //go:build wire
 
 // These tests run Samba's and impacket's clients against a server on port 135 of a loopback
-// address. They need the Debian packages samba-testsuite and python3-impacket, and to be root.
+// address. They need root and the Debian packages samba-testsuite and python3-impacket.
 
 package msrpc
 
@@ -23,7 +23,7 @@ import (
 
 const wireHost = "127.77.1.35"
 
-// policies is as much of lsarpc as smbtorture's rpc.bind wants: OpenPolicy2 and Close.
+// policies implements the part of lsarpc that smbtorture's rpc.bind uses: OpenPolicy2 and Close.
 type policies struct{ iface *Interface }
 
 type policyOut struct {
@@ -144,7 +144,8 @@ func TestImpacketDump(t *testing.T) {
 	}
 }
 
-// Why tests of Samba's raw protocol suite, which were made against Windows, do not pass here.
+// rawExpected lists the tests of Samba's raw protocol suite that fail here, with the reason. The
+// suite was written against Windows.
 var rawExpected = map[string]string{
 	`test_krb5_.*`: "no Kerberos mechanism",
 	`test_lsa_.*|test_assoc_group_(ok2|fail3)`:                   "no named pipes",

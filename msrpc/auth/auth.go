@@ -1,9 +1,9 @@
-// Package auth holds the security mechanisms of the DCE/RPC runtime: NTLMv2 and
-// SPNEGO on both sides, and the file of local accounts.
+// Package auth implements the security mechanisms of the DCE/RPC runtime: NTLMv2, Kerberos and
+// SPNEGO for both server and client, the Netlogon secure channel, and the file of local accounts.
 //
-// It starts no goroutines, opens no sockets and logs nothing. Callers feed it the
-// tokens of auth verifiers ([MS-RPCE] 2.2.1.1.7, [C706] 13.2.6) and get back tokens,
-// then a Context that protects PDUs. DESIGN.md has the reasons and the threats.
+// It starts no goroutines, opens no sockets and logs nothing. Callers pass it the tokens of auth
+// verifiers ([MS-RPCE] 2.2.1.1.7, [C706] 13.2.6) and receive reply tokens, then a Context that
+// protects PDUs. DESIGN.md explains the design and the threat model.
 package auth
 
 import (
@@ -42,32 +42,36 @@ const (
 	SIDAdministrators     = "S-1-5-32-544"
 )
 
-// Identity says who is at the other end of a Context. It does not change once made.
+// Identity describes the peer of a Context. It is immutable once created.
 type Identity struct {
 	// User and Domain are as the client spelled them; both are "" when Anonymous.
 	User, Domain string
-	// SID is the account's, SIDAnonymous when Anonymous, and "" on the client side.
+	// SID is the account's SID. It is SIDAnonymous when Anonymous is set, and "" on the client
+	// side.
 	SID string
 	// Groups are the SIDs of the account's groups and the well-known ones of a network logon.
 	Groups    []string
 	Anonymous bool
-	// Shared says that others have the SID, too: a line of the configuration gave it to them.
+	// Shared is set if the SID comes from a mapping in the configuration, so other users may have
+	// it too.
 	Shared bool
-	// Ended tells why the logon no longer counts, or nil; without it the logon counts for ever. It costs a look at a file at most.
+	// Ended returns the reason why the logon is no longer valid, or nil. If Ended is nil, the logon
+	// never expires. A call costs at most one check of a file.
 	Ended func() error
 }
 
-// endsAt has a logon count until then.
+// endsAt returns an Identity.Ended function for a logon that expires at end.
 func endsAt(end time.Time, now func() time.Time) func() error {
 	return func() error {
 		if now().After(end) {
-			return fmt.Errorf("the logon was good until %s", end.Format(time.RFC3339))
+			return fmt.Errorf("the logon expired at %s", end.Format(time.RFC3339))
 		}
 		return nil
 	}
 }
 
-// Account names whose quotas the identity uses up: the SID, and with one that is shared also the user.
+// Account returns the key under which the identity's quotas are counted: the SID, plus the user
+// name if the SID is shared.
 func (id *Identity) Account() string {
 	if id.Shared {
 		return id.SID + " " + id.User + "@" + id.Domain
@@ -91,9 +95,9 @@ func (id *Identity) Member(sid string) bool {
 // Acceptor is one security context being established for one auth_context_id. It is not
 // safe for concurrent use. It keeps no reference to the tokens it is given.
 type Acceptor interface {
-	// Accept takes the client's next token. The reply, if not empty, goes back to the client
-	// also when done. After an error the acceptor is dead: Accept always fails.
-	// An error wraps ErrLogonFailed or ErrToken; its text is for the log, never for the client.
+	// Accept processes the client's next token. A non-empty reply must be sent to the client, even
+	// when done is true. After an error, every later call fails. An error wraps ErrLogonFailed or
+	// ErrToken; its text is for the log and must not be sent to the client.
 	Accept(token []byte) (reply []byte, done bool, err error)
 	// Context returns the established context; nil until Accept has returned done.
 	Context() Context
@@ -101,32 +105,34 @@ type Acceptor interface {
 
 // Initiator is the client's side of an Acceptor. It is not safe for concurrent use.
 type Initiator interface {
-	// Init takes the server's token (nil at first) and returns the next one to send. A reply
-	// that comes with done goes into an auth3, one that comes without into an alter_context.
+	// Init processes the server's token (nil in the first call) and returns the next token to send.
+	// A later token goes into an auth3 if done is true, and otherwise into an alter_context.
 	Init(token []byte) (reply []byte, done bool, err error)
 	// Context returns the established context; nil until Init has returned done.
 	Context() Context
 }
 
 // Context protects PDUs after authentication. One goroutine may send (Seal, Sign) while another
-// receives (Unseal, Verify); each direction has its own sequence number, so PDUs must go through
-// in the order of the wire.
+// receives (Unseal, Verify). Each direction has its own sequence number, so PDUs must be processed
+// in wire order.
 //
-// pdu is a whole PDU from its common header through the eight octets of the sec_trailer;
-// pdu[stubOff:stubEnd] is the stub with its padding ([MS-RPCE] 2.2.2.11, 2.2.2.12).
-// The caller vouches for 0 <= stubOff <= stubEnd <= len(pdu).
+// pdu is a whole PDU, from its common header through the eight bytes of the sec_trailer.
+// pdu[stubOff:stubEnd] is the stub with its padding ([MS-RPCE] 2.2.2.11, 2.2.2.12). The caller must
+// ensure that 0 <= stubOff <= stubEnd <= len(pdu).
 type Context interface {
 	Identity() *Identity
-	// Allows reports whether the security negotiated reaches level. Protecting PDUs at a level
-	// that is not allowed is the caller's bug.
+	// Allows reports whether the negotiated security supports level. The caller must not protect
+	// PDUs at a level that is not allowed.
 	Allows(level Level) bool
-	// SignatureSize is the number of octets of each signature (auth_length of protected PDUs) at level.
+	// SignatureSize returns the size in bytes of a signature at level, which is the auth_length of
+	// protected PDUs.
 	SignatureSize(level Level) int
-	// SignHeaders says whether header signing was agreed on ([MS-RPCE] 2.2.2.3, PFC_SUPPORT_HEADER_SIGN). It is
-	// called at most once, before the first PDU; without it, and without a call, signatures cover what the mechanism
-	// has without that agreement: all of the PDU with NTLM, the stub with Kerberos.
+	// SignHeaders sets whether header signing was negotiated ([MS-RPCE] 2.2.2.3,
+	// PFC_SUPPORT_HEADER_SIGN). It is called at most once, before the first PDU. Without header
+	// signing, which is the default, NTLM signs the whole PDU and Kerberos only the stub.
 	SignHeaders(agreed bool)
-	// Seal encrypts the stub in place and appends the signature over the whole PDU to sig, which may be pdu itself.
+	// Seal encrypts the stub in place and appends the signature over the whole PDU to sig, which
+	// may be pdu itself.
 	Seal(sig, pdu []byte, stubOff, stubEnd int) []byte
 	// Sign appends the signature over the whole PDU to sig.
 	Sign(sig, pdu []byte, stubOff, stubEnd int) []byte
@@ -142,8 +148,9 @@ type Mechanism interface {
 	New() Acceptor
 }
 
-// NewAcceptor makes an acceptor for a level. One that can tell refuses clients whose security would not reach it before it looks at their
-// password: else the answer would say whether that was right.
+// NewAcceptor creates an acceptor for an authentication level. If the mechanism can tell early that
+// a client will not reach the level, it refuses the client before checking the password. The
+// response would otherwise reveal whether the password was right.
 func NewAcceptor(m Mechanism, level Level) Acceptor {
 	a := m.New()
 	if d, ok := a.(interface{ demand(Level) }); ok {
@@ -158,10 +165,12 @@ type Directory interface {
 	Lookup(user, domain string) (*Account, bool)
 }
 
-// Authority checks NTLM logons of accounts whose hashes are not here: those of a domain. It is safe for concurrent use.
+// Authority checks NTLM logons of domain accounts, whose hashes are not stored locally. It is safe
+// for concurrent use.
 type Authority interface {
-	// Logon returns what the authority knows of the user, and the SessionBaseKey ([MS-NLMP] 3.3.2). The error of a logon that it
-	// refused is a Reason, or wraps one; any other says that there was no decision.
+	// Logon returns the user's identity and the SessionBaseKey ([MS-NLMP] 3.3.2). If the authority
+	// refuses the logon, the error is or wraps a Reason. Any other error means that no decision was
+	// made.
 	Logon(l *NetworkLogon) (id *Identity, key [16]byte, err error)
 }
 
@@ -182,10 +191,10 @@ type Account struct {
 }
 
 var (
-	// ErrLogonFailed is wrapped by every refusal of a well-formed logon. Clients are told no more
-	// than this; errors.As with *LogonError has the reason.
+	// ErrLogonFailed is wrapped by every refusal of a well-formed logon. Clients learn nothing
+	// more. Use errors.As with *LogonError to get the reason.
 	ErrLogonFailed = errors.New("logon failed")
-	// ErrToken is wrapped when a token is malformed, out of place or of no mechanism known here.
+	// ErrToken is wrapped when a token is malformed, out of sequence or of an unknown mechanism.
 	ErrToken = errors.New("invalid security token")
 	// ErrSignature is wrapped when a protected PDU was changed, replayed or reordered.
 	ErrSignature = errors.New("message signature does not match")
@@ -199,23 +208,24 @@ func (r Reason) Error() string { return string(r) }
 // The reasons of a LogonError.
 const (
 	ReasonUnknownUser   Reason = "unknown user"
-	ReasonNoDomain      Reason = "unknown user; the client used NTLM, and those of a domain need Kerberos, or auth.domain"
+	ReasonNoDomain      Reason = "unknown user; the client used NTLM, but domain users need Kerberos unless auth.domain is set"
 	ReasonWrongPassword Reason = "wrong password"
 	ReasonDisabled      Reason = "account is disabled"
 	ReasonNTLMv1        Reason = "NTLMv1 or LM response refused"
 	ReasonAnonymous     Reason = "anonymous logon refused"
-	ReasonMIC           Reason = "handshake was changed on the way (wrong MIC)"
+	ReasonMIC           Reason = "handshake was modified in transit (wrong MIC)"
 	ReasonWeak          Reason = "client lacks 128-bit extended session security"
-	ReasonLevel         Reason = "security negotiated does not reach the authentication level"
+	ReasonLevel         Reason = "negotiated security does not support the authentication level"
 	ReasonMechanism     Reason = "no common mechanism"
 	ReasonNoMIC         Reason = "mechListMIC is missing"
 )
 
 // LogonError is a refused logon. It wraps ErrLogonFailed.
 type LogonError struct {
-	User, Domain, Workstation string // as the client sent them, cut to a bounded length
+	User, Domain, Workstation string // as the client sent them, truncated
 	Reason                    Reason
-	// Undecided says that nobody could tell whether the client is who it says: no domain controller answered.
+	// Undecided is set if the credentials could not be checked because no domain controller
+	// answered.
 	Undecided bool
 }
 

@@ -27,7 +27,7 @@ func BenchmarkHandshake(b *testing.B) {
 	}
 }
 
-// The server's half alone: the client's tokens are ready-made.
+// BenchmarkAccept measures only the server side: the client's tokens are prepared in advance.
 func BenchmarkAccept(b *testing.B) {
 	mech := testNTLM()
 	negotiate, challenge, last := unhex(b, "4e544c4d5353500001000000358288e0"), unhex(b, vectorChallenge), unhex(b, vectorAuthenticate)

@@ -17,8 +17,9 @@ type ntlmInitiator struct {
 	ctx          *ntlmContext
 }
 
-// NewNTLMClient makes an initiator for auth type TypeNTLM; it is anonymous without user and password.
-// It asks for signing and sealing. It is meant for tests and tools: it does not check who the server is.
+// NewNTLMClient creates an initiator for auth type TypeNTLM that requests signing and sealing. It
+// is anonymous if user and password are empty. It is meant for tests and tools: it does not
+// authenticate the server.
 func NewNTLMClient(user, domain, password string) Initiator {
 	return newNTLMInitiator(user, domain, password)
 }
@@ -54,7 +55,7 @@ func (c *ntlmInitiator) Init(token []byte) (reply []byte, done bool, err error) 
 		reply, err = c.answer(token)
 		c.state = ntlmDone
 	case ntlmDone, ntlmDead:
-		err = fmt.Errorf("%w: NTLM handshake is over", ErrToken)
+		err = fmt.Errorf("%w: NTLM handshake has already ended", ErrToken)
 	}
 	if err != nil {
 		c.state, c.ctx = ntlmDead, nil
@@ -63,7 +64,7 @@ func (c *ntlmInitiator) Init(token []byte) (reply []byte, done bool, err error) 
 	return reply, true, nil
 }
 
-// answer makes the AUTHENTICATE_MESSAGE, [MS-NLMP] 3.1.5.1.2.
+// answer builds the AUTHENTICATE_MESSAGE, [MS-NLMP] 3.1.5.1.2.
 func (c *ntlmInitiator) answer(token []byte) ([]byte, error) {
 	ch, err := parseChallenge(token)
 	if err != nil {
@@ -102,7 +103,7 @@ func (c *ntlmInitiator) answer(token []byte) ([]byte, error) {
 	return out, nil
 }
 
-// clientInfo is the server's list of AV pairs with the announcement of a MIC, and the time to use.
+// clientInfo returns the timestamp to use, and the server's AV pairs with the MIC flag added.
 func clientInfo(list []byte) (stamp uint64, out []byte, err error) {
 	v, err := avPair(list, avTimestamp)
 	if err != nil {
@@ -123,7 +124,7 @@ func clientInfo(list []byte) (stamp uint64, out []byte, err error) {
 	return stamp, appendAV(out, avEnd, nil), nil
 }
 
-// ntlmv2Response is the NT response and SessionBaseKey of ComputeResponse, [MS-NLMP] 3.3.2.
+// ntlmv2Response returns the NT response and SessionBaseKey of ComputeResponse, [MS-NLMP] 3.3.2.
 func ntlmv2Response(hash [16]byte, user, domain []byte, server, client [8]byte, stamp uint64, info []byte) ([]byte, [16]byte) {
 	temp := append(make([]byte, 0, clientChallengeHeader+len(info)+4), 1, 1, 0, 0, 0, 0, 0, 0)
 	temp = binary.LittleEndian.AppendUint64(temp, stamp)

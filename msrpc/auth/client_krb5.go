@@ -8,18 +8,18 @@ import (
 	"time"
 )
 
-// ServiceTicket is what a client has of a KDC for one service.
+// ServiceTicket is a ticket and session key that a client obtained from a KDC for one service.
 type ServiceTicket struct {
 	Ticket      []byte   // DER of the Ticket
-	Client      []string // parts of its owner's name
+	Client      []string // components of the client's principal name
 	ClientRealm string
 	EType       int32 // of the session key
 	Key         []byte
 	Now         func() time.Time // nil: time.Now
 }
 
-// krbInitiator is the client's side of Kerberos in DCE style. Like the other clients it is meant for tests and tools, but it does
-// find out whether the server knows the key of the service.
+// krbInitiator is the client side of DCE-style Kerberos. Like the other clients it is meant for
+// tests and tools, but it does verify that the server knows the service key.
 type krbInitiator struct {
 	t       ServiceTicket
 	key     krbKey
@@ -31,7 +31,8 @@ type krbInitiator struct {
 	auth    authenticator
 }
 
-// NewKerberosClient makes an initiator for auth type TypeKerberos. It asks for signing and sealing.
+// NewKerberosClient creates an initiator for auth type TypeKerberos. It asks for signing and
+// sealing.
 func NewKerberosClient(t ServiceTicket) Initiator { return newKrbInitiator(t) }
 
 func newKrbInitiator(t ServiceTicket) *krbInitiator {
@@ -57,7 +58,7 @@ func (c *krbInitiator) Init(token []byte) (reply []byte, done bool, err error) {
 		reply, err = c.confirm(token)
 		c.state = krbDone
 	case krbDone, krbDead:
-		err = fmt.Errorf("%w: Kerberos handshake is over", ErrToken)
+		err = fmt.Errorf("%w: Kerberos handshake has already ended", ErrToken)
 	}
 	if err != nil {
 		c.state, c.ctx = krbDead, nil
@@ -68,7 +69,7 @@ func (c *krbInitiator) Init(token []byte) (reply []byte, done bool, err error) {
 
 const krbClientFlags = gssMutual | gssReplay | gssSequence | gssConf | gssInteg | gssDCEStyle
 
-// request makes the AP-REQ.
+// request builds the AP-REQ.
 func (c *krbInitiator) request() ([]byte, error) {
 	var b [4]byte
 	rand.Read(b[:])
@@ -107,7 +108,7 @@ func (c *krbInitiator) confirm(token []byte) ([]byte, error) {
 		return nil, err
 	}
 	if !r.time.Equal(c.auth.time) || r.usec != c.auth.usec || r.subkey.value == nil {
-		return nil, fmt.Errorf("%w: the server's answer is to another request", ErrLogonFailed)
+		return nil, fmt.Errorf("%w: the server's response belongs to another request", ErrLogonFailed)
 	}
 	id := Identity{User: principal{1, c.t.Client}.String(), Domain: c.t.ClientRealm}
 	if c.ctx, err = newKrbContext(id, krbClientFlags, r.subkey, c.seq, r.seq, true, &c.scratch); err != nil {
@@ -145,9 +146,9 @@ func (a *authenticator) marshal() ([]byte, error) {
 	return b.Bytes()
 }
 
-// marshalAPReq makes an AP-REQ that asks for mutual authentication.
+// marshalAPReq builds an AP-REQ that asks for mutual authentication.
 func marshalAPReq(ticket []byte, enc encrypted) ([]byte, error) {
-	const mutual = 0x20 // of the first octet of ap-options
+	const mutual = 0x20 // of the first byte of ap-options
 	b := newBuilder()
 	b.in(appTag(tagAPReq), func(b builder) {
 		b.in(tagSequence, func(b builder) {

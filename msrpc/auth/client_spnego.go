@@ -17,7 +17,7 @@ func (c *krbInitiator) listContext() listContext  { return c.ctx }
 type spnegoInitiator struct {
 	inner   listInitiator
 	mechs   []string
-	own     []string // the names of the mechanism of inner
+	own     []string // OIDs of the inner mechanism
 	list    []byte
 	state   spnegoState
 	last    bool // the mechanism has nothing more to send
@@ -25,13 +25,15 @@ type spnegoInitiator struct {
 	sentMIC bool
 }
 
-// NewSPNEGOClient makes an initiator of NTLM within SPNEGO, for auth type TypeSPNEGO. See NewNTLMClient.
+// NewSPNEGOClient creates an initiator of NTLM within SPNEGO, for auth type TypeSPNEGO. See
+// NewNTLMClient.
 func NewSPNEGOClient(user, domain, password string) Initiator {
 	oids := []string{oidNTLM}
 	return &spnegoInitiator{inner: newNTLMInitiator(user, domain, password), mechs: oids, own: oids}
 }
 
-// NewSPNEGOKerberosClient makes an initiator of Kerberos within SPNEGO, which names it as Windows does. See NewKerberosClient.
+// NewSPNEGOKerberosClient creates an initiator for Kerberos within SPNEGO. It offers the same
+// Kerberos OIDs as Windows. See NewKerberosClient.
 func NewSPNEGOKerberosClient(t ServiceTicket) Initiator {
 	oids := []string{oidMSKrb5, oidKrb5}
 	return &spnegoInitiator{inner: newKrbInitiator(t), mechs: append(slices.Clone(oids), oidNTLM), own: oids}
@@ -54,7 +56,7 @@ func (c *spnegoInitiator) Init(token []byte) (reply []byte, done bool, err error
 	case c.state == spnegoChosen:
 		reply, err = c.next(token)
 	default:
-		err = fmt.Errorf("%w: SPNEGO handshake is over", ErrToken)
+		err = fmt.Errorf("%w: SPNEGO handshake has already ended", ErrToken)
 	}
 	if err != nil {
 		c.state = spnegoDead

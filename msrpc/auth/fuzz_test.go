@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// typed fails for errors that a server could not tell apart.
+// typed fails the test for an error that wraps none of the sentinel errors.
 func typed(t *testing.T, err error) {
 	t.Helper()
 	if err != nil && !errors.Is(err, ErrToken) && !errors.Is(err, ErrLogonFailed) {
@@ -16,7 +16,7 @@ func typed(t *testing.T, err error) {
 	}
 }
 
-// recorded calls f with each token pair of the recorded sessions.
+// recorded calls add for each recorded session.
 func recorded(f *testing.F, add func(s session)) {
 	f.Helper()
 	paths, err := filepath.Glob("testdata/sessions/*.txt")
@@ -35,7 +35,7 @@ func FuzzNTLMNegotiate(f *testing.F) {
 		reply, done, err := a.Accept(token)
 		typed(t, err)
 		if done || (err == nil) != (len(reply) > 0) || len(a.negotiateMsg) > maxNegotiate {
-			t.Fatalf("done %v, error %v, reply of %d octets", done, err, len(reply))
+			t.Fatalf("done %v, error %v, reply of %d bytes", done, err, len(reply))
 		}
 		if err == nil {
 			if _, err = parseChallenge(reply); err != nil {
@@ -56,7 +56,7 @@ func FuzzNTLMAuthenticate(f *testing.F) {
 		reply, done, err := a.Accept(token)
 		typed(t, err)
 		if done != (err == nil) || reply != nil || done != (a.Context() != nil) {
-			t.Fatalf("done %v, error %v, reply of %d octets", done, err, len(reply))
+			t.Fatalf("done %v, error %v, reply of %d bytes", done, err, len(reply))
 		}
 	})
 }
@@ -89,7 +89,7 @@ func FuzzSPNEGOInit(f *testing.F) {
 		reply, done, err := a.Accept(token)
 		typed(t, err)
 		if done || (err == nil) != (len(reply) > 0) || len(a.list) > maxMechList {
-			t.Fatalf("done %v, error %v, reply of %d octets", done, err, len(reply))
+			t.Fatalf("done %v, error %v, reply of %d bytes", done, err, len(reply))
 		}
 		if init, err := parseInit(token); err == nil {
 			again, err := marshalInit(init.list, init.token)
@@ -141,7 +141,8 @@ func FuzzUsersFile(f *testing.F) {
 	})
 }
 
-// What an unauthenticated client can make the server hold and allocate is bounded, whatever it claims.
+// The memory that an unauthenticated client can make the server hold or allocate is bounded,
+// whatever lengths it claims.
 func TestMemoryBeforeAuthentication(t *testing.T) {
 	mech := NewSPNEGO(testNTLM())
 	many := make([]string, maxMechs)
@@ -170,7 +171,7 @@ func TestMemoryBeforeAuthentication(t *testing.T) {
 		}
 		runtime.ReadMemStats(&after)
 		if per := (after.TotalAlloc - before.TotalAlloc) / n; per > c.bound {
-			t.Errorf("%s: %d octets for each connection, bound %d", name, per, c.bound)
+			t.Errorf("%s: %d bytes for each connection, bound %d", name, per, c.bound)
 		}
 		runtime.KeepAlive(keep)
 	}

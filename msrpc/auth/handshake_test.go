@@ -74,7 +74,7 @@ func exchange(t *testing.T, a, b Context) {
 			t.Fatal("Seal must encrypt the stub and nothing else")
 		}
 		if len(sig) != from.SignatureSize(LevelPrivacy) {
-			t.Fatalf("signature of %d octets, want %d", len(sig), from.SignatureSize(LevelPrivacy))
+			t.Fatalf("signature of %d bytes, want %d", len(sig), from.SignatureSize(LevelPrivacy))
 		}
 		if err := to.Unseal(pdu, 24, len(pdu)-8, sig); err != nil || !bytes.Equal(pdu, plain) {
 			t.Fatalf("message %d: unseal: %v, equal %v", i, err, bytes.Equal(pdu, plain))
@@ -113,7 +113,7 @@ func TestHandshakeOfOurOwnClient(t *testing.T) {
 	}
 }
 
-// preferring is a SPNEGO client that offers first before NTLM if it is not that.
+// preferring returns a SPNEGO client that offers the given mechanisms in order.
 func preferring(oids ...string) Initiator {
 	c := NewSPNEGOClient("Admin", "WORKGROUP", "Passw0rd!").(*spnegoInitiator)
 	c.mechs = oids

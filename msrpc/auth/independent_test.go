@@ -12,10 +12,11 @@ import (
 	"github.com/oiweiwei/go-msrpc/ssp/spnego"
 )
 
-// foreign is the client of go-msrpc as an Initiator and a Context: the independent check of the acceptors.
+// foreign adapts go-msrpc's client to Initiator and Context, as an independent check of the
+// acceptors.
 type foreign struct {
 	ctx context.Context
-	// once is false until the first token was made.
+	// once is false until the first token has been created.
 	once bool
 }
 
@@ -45,7 +46,7 @@ func (f *foreign) Init(token []byte) (reply []byte, done bool, err error) {
 	return tok.Payload, gssapi.IsComplete(f.ctx), nil
 }
 
-// parts is a PDU as the library wants it.
+// parts splits a PDU into the payloads that the library expects.
 func (f *foreign) parts(pdu []byte, stubOff, stubEnd int) []*gssapi.PayloadEx {
 	return []*gssapi.PayloadEx{
 		{Capabilities: gssapi.Integrity, Payload: pdu[:stubOff]},
@@ -63,7 +64,8 @@ func (f *foreign) seal(t *testing.T, pdu []byte, stubOff, stubEnd int) []byte {
 	return out.Signature
 }
 
-// unseal decrypts in place and returns the signature that the library expects: it does not compare (item 12).
+// unseal decrypts in place and returns the signature that the library expects, because the library
+// does not compare it.
 func (f *foreign) unseal(t *testing.T, pdu []byte, stubOff, stubEnd int, sig []byte) []byte {
 	t.Helper()
 	out, err := gssapi.UnwrapEx(f.ctx, &gssapi.MessageTokenEx{Payloads: f.parts(pdu, stubOff, stubEnd), Signature: bytes.Clone(sig)})
@@ -119,8 +121,8 @@ func foreignResponse(t *testing.T, client *foreign, server Context, i int) {
 	plain := bytes.Repeat([]byte{3, byte(i)}, 45)
 	pdu := bytes.Clone(plain)
 	sig := server.Seal(nil, pdu, 24, 80)
-	if due := client.unseal(t, pdu, 24, 80, sig); !bytes.Equal(due, sig) || !bytes.Equal(pdu, plain) {
-		t.Fatalf("response %d: signature %x, the library expects %x, equal %v", i, sig, due, bytes.Equal(pdu, plain))
+	if expected := client.unseal(t, pdu, 24, 80, sig); !bytes.Equal(expected, sig) || !bytes.Equal(pdu, plain) {
+		t.Fatalf("response %d: signature %x, the library expects %x, equal %v", i, sig, expected, bytes.Equal(pdu, plain))
 	}
 }
 

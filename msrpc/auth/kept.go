@@ -11,15 +11,16 @@ import (
 	"time"
 )
 
-// clockGrain is more than the coarsest clock that file systems stamp files with: a file changed less
-// than this before it was read may have changed again without another stamp.
-const clockGrain = 50 * time.Millisecond
+// timestampGranularity exceeds the coarsest timestamp resolution of file systems. A file that was
+// read within this time of its last change may have changed again without a new timestamp.
+const timestampGranularity = 50 * time.Millisecond
 
-// kept is what a private file holds. It is safe for concurrent use. Whoever asks sees the file as it is then; as long as a changed file
-// is not valid, the last valid one counts.
-type kept[T any] struct {
-	// OnReloadError, when set, is told why a changed file was not taken, once per change.
-	// Set it before use.
+// watchedFile caches the parsed contents of a file of secrets and reloads them when the file
+// changes. While a changed file is invalid, the last valid contents stay in effect. It is safe for
+// concurrent use.
+type watchedFile[T any] struct {
+	// OnReloadError, if set, is called once per change with the reason why a changed file was
+	// rejected. Set it before use.
 	OnReloadError func(error)
 
 	path string
@@ -28,9 +29,9 @@ type kept[T any] struct {
 	mu   sync.Mutex // one reload at a time
 }
 
-// version is what the file held at readAt. It is never changed.
+// version is an immutable snapshot of the file's contents at readAt.
 type version[T any] struct {
-	what   T
+	value  T
 	stamp  fileStamp // of the last file tried, valid or not; zero when there was none
 	readAt time.Time
 }
@@ -38,47 +39,48 @@ type version[T any] struct {
 // stale reports whether a file with this stamp may differ from the one read.
 func (v *version[T]) stale(stamp fileStamp) bool {
 	newest := max(stamp.mtime.Nano(), stamp.ctime.Nano())
-	return v.stamp != stamp || v.readAt.UnixNano()-newest < int64(clockGrain)
+	return v.stamp != stamp || v.readAt.UnixNano()-newest < int64(timestampGranularity)
 }
 
-func (k *kept[T]) read() (*version[T], error) {
+func (k *watchedFile[T]) read() (*version[T], error) {
 	v := &version[T]{readAt: time.Now()}
 	var err error
-	v.what, v.stamp, err = k.load(k.path)
+	v.value, v.stamp, err = k.load(k.path)
 	return v, err
 }
 
-// current is what the file holds now.
-func (k *kept[T]) current() T {
+// current returns the file's contents, reloading them if the file has changed.
+func (k *watchedFile[T]) current() T {
 	var stamp fileStamp // stays zero when the file is gone
 	if fi, err := os.Stat(k.path); err == nil {
 		stamp = stampOf(fi)
 	}
 	was := k.now.Load()
 	if !was.stale(stamp) {
-		return was.what
+		return was.value
 	}
 	k.mu.Lock()
 	was = k.now.Load()
 	if !was.stale(stamp) {
 		k.mu.Unlock()
-		return was.what
+		return was.value
 	}
 	fresh, err := k.read()
 	if err != nil {
-		fresh.what = was.what
+		fresh.value = was.value
 	}
 	k.now.Store(fresh)
 	k.mu.Unlock()
 	if err != nil && fresh.stamp != was.stamp && k.OnReloadError != nil {
 		k.OnReloadError(err)
 	}
-	return fresh.what
+	return fresh.value
 }
 
-// readPrivate reads a file of secrets, after checking that nobody else can read or own it. what names its kind in errors.
-func readPrivate(what, path string, most int) ([]byte, fileStamp, error) {
-	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // no waiting for the writer of a pipe
+// readPrivate reads a file of secrets of at most limit bytes, after checking its owner and mode.
+// what describes the file in errors.
+func readPrivate(what, path string, limit int) ([]byte, fileStamp, error) {
+	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // do not block on a FIFO
 	if err != nil {
 		return nil, fileStamp{}, fmt.Errorf("%s: %w", what, err)
 	}
@@ -91,12 +93,12 @@ func readPrivate(what, path string, most int) ([]byte, fileStamp, error) {
 	if err = checkPrivate(what, path, fi); err != nil {
 		return nil, stamp, err
 	}
-	data, err := io.ReadAll(io.LimitReader(file, int64(most)+1))
+	data, err := io.ReadAll(io.LimitReader(file, int64(limit)+1))
 	if err != nil {
 		return nil, stamp, fmt.Errorf("%s: %w", what, err)
 	}
-	if len(data) > most {
-		return nil, stamp, fmt.Errorf("%s %s is larger than %d octets", what, path, most)
+	if len(data) > limit {
+		return nil, stamp, fmt.Errorf("%s %s is larger than %d bytes", what, path, limit)
 	}
 	return data, stamp, nil
 }
@@ -110,13 +112,14 @@ func checkPrivate(what, path string, fi fs.FileInfo) error {
 		return fmt.Errorf("%s %s is open to other users (mode %04o): run chmod 600 %s", what, path, mode, path)
 	}
 	if owner, me := fi.Sys().(*syscall.Stat_t).Uid, os.Geteuid(); int(owner) != me {
-		return fmt.Errorf("%s %s belongs to user id %d, not %d that this program runs as: run chown %d %s, or run as its owner",
+		return fmt.Errorf("%s %s belongs to user id %d, but this process runs as %d: run chown %d %s, or run as its owner",
 			what, path, owner, me, me, path)
 	}
 	return nil
 }
 
-// fileStamp tells versions of a file apart, together with the age of the newest time in it.
+// fileStamp identifies a version of a file. It is only reliable once its newest timestamp is older
+// than timestampGranularity.
 type fileStamp struct {
 	dev, ino     uint64
 	mtime, ctime syscall.Timespec

@@ -12,7 +12,7 @@ import (
 
 const maxKeytab = 4 << 20
 
-// KeytabEntry is a key of a keytab without the key.
+// KeytabEntry describes one key of a keytab. The key itself is not exported.
 type KeytabEntry struct {
 	Parts   []string // of the principal, as in the file
 	Realm   string
@@ -23,19 +23,19 @@ type KeytabEntry struct {
 	key krbKey
 }
 
-// Principal is the name in its usual form: host/node1@EXAMPLE.COM.
+// Principal returns the name in its usual form: host/node1@EXAMPLE.COM.
 func (e *KeytabEntry) Principal() string { return strings.Join(e.Parts, "/") + "@" + e.Realm }
 
-// MachineAccount reports whether the entry is of an account of Active Directory itself ("CLUS1$"), whose keys are those of all
-// its service names.
+// MachineAccount reports whether the entry names an Active Directory machine account ("CLUS1$").
+// The keys of such an account are valid for all its service names.
 func (e *KeytabEntry) MachineAccount() bool {
 	return len(e.Parts) == 1 && strings.HasSuffix(e.Parts[0], "$")
 }
 
-// ETypeName is the name of the encryption type, or its number.
+// ETypeName returns the name of the encryption type, or its number.
 func (e *KeytabEntry) ETypeName() string { return etypeName(e.EType) }
 
-// NTHash gives the key of an rc4-hmac entry, which is the NT hash of the account's password.
+// NTHash returns the key of an rc4-hmac entry, which is the NT hash of the account's password.
 func (e *KeytabEntry) NTHash() (hash [16]byte, ok bool) {
 	if e.EType != etypeRC4 || len(e.key.value) != len(hash) {
 		return hash, false
@@ -43,20 +43,22 @@ func (e *KeytabEntry) NTHash() (hash [16]byte, ok bool) {
 	return [16]byte(e.key.value), true
 }
 
-// Keytab is a file of service keys as MIT, Heimdal and Samba write it. It is safe for concurrent use. Every logon sees the
-// file as it is then; as long as a changed file is not valid, the last valid one counts.
-type Keytab struct{ kept[[]KeytabEntry] }
+// Keytab is a file of service keys in the format of MIT, Heimdal and Samba. It is safe for
+// concurrent use. Every logon uses the current contents of the file. While a changed file is
+// invalid, the last valid contents stay in effect.
+type Keytab struct{ watchedFile[[]KeytabEntry] }
 
-// OpenKeytab makes a Keytab of a file that need not exist yet. The error, of a file that is there and not valid, is for
-// the log: the Keytab works, without keys until the file is.
+// OpenKeytab opens a keytab file, which need not exist yet. It returns an error if the file exists
+// but is invalid. The error is only for the log: the Keytab is still usable, and has no keys until
+// the file becomes valid.
 func OpenKeytab(path string) (*Keytab, error) {
-	k := &Keytab{kept[[]KeytabEntry]{path: path, load: loadKeytab}}
+	k := &Keytab{watchedFile[[]KeytabEntry]{path: path, load: loadKeytab}}
 	first, err := k.read()
 	k.now.Store(first)
 	return k, err
 }
 
-// Entries are the keys in the file as it is now, in its order. They must not be changed.
+// Entries returns the current entries in file order. The caller must not modify them.
 func (k *Keytab) Entries() []KeytabEntry { return k.current() }
 
 func loadKeytab(path string) ([]KeytabEntry, fileStamp, error) {
@@ -74,9 +76,10 @@ func loadKeytab(path string) ([]KeytabEntry, fileStamp, error) {
 	return entries, stamp, nil
 }
 
-var errKeytabShort = errors.New("damaged: an entry ends too early")
+var errKeytabShort = errors.New("damaged: an entry is truncated")
 
-// keytabReader reads the big-endian fields of an entry; after the first that is missing all are zero.
+// keytabReader reads the big-endian fields of an entry. After a short read, all fields read as
+// zero.
 type keytabReader struct {
 	b   []byte
 	bad bool
@@ -104,7 +107,7 @@ func (r *keytabReader) counted() []byte {
 	return r.take(n)
 }
 
-// parseKeytab reads a file of version 0x502, the only one that has been written for decades.
+// parseKeytab parses a keytab of version 0x502, the only version in use for decades.
 func parseKeytab(data []byte) ([]KeytabEntry, error) {
 	if len(data) < 2 || data[0] != 5 || data[1] != 2 {
 		return nil, errors.New("not a keytab of version 0x502")
@@ -148,7 +151,7 @@ func parseKeytabEntry(b []byte) (e KeytabEntry, err error) {
 	if r.bad || count > maxNameParts {
 		return e, errKeytabShort
 	}
-	if len(r.b) >= 4 { // 32 bits of the version, unless they are 0
+	if len(r.b) >= 4 { // a non-zero 32-bit version overrides the 8-bit one
 		if v := r.u32(); v != 0 {
 			e.Version = v
 		}
@@ -156,9 +159,12 @@ func parseKeytabEntry(b []byte) (e KeytabEntry, err error) {
 	return e, nil
 }
 
-// find returns the keys that may open a ticket: those of its service, or of machine accounts, in its realm, whatever their case, of its type and
-// version, and then those of other services that serves allows: an account has one key under all its names, and Windows' ktpass writes one of
-// them, maybe beside the keys of the machine. The error says what is wrong if none of the keys opens the ticket.
+// find returns the keys that may decrypt a ticket, and the error to report if none does. A key must
+// match the ticket's realm (ignoring case), encryption type and key version.
+//
+// Keys of the ticket's service and of machine accounts come first. Keys of other services that
+// serves allows follow: an account has one key for all its names, and Windows' ktpass writes only
+// one name, possibly into a keytab that also holds the machine's keys.
 func (k *Keytab) find(r *apRequest, serves func(parts []string) bool) (keys []krbKey, wrong error) {
 	var others []krbKey
 	named, typed, old := false, false, true
@@ -171,7 +177,7 @@ func (k *Keytab) find(r *apRequest, serves func(parts []string) bool) (keys []kr
 		if e.EType != r.ticket.etype {
 			continue
 		}
-		// Some writers keep 8 bits of the version.
+		// Some tools store only the low 8 bits of the version.
 		fits := r.ticket.kvno == 0 || r.ticket.kvno == e.Version || r.ticket.kvno&0xff == e.Version
 		switch {
 		case !own && fits:
@@ -186,12 +192,12 @@ func (k *Keytab) find(r *apRequest, serves func(parts []string) bool) (keys []kr
 	keys = append(keys, others...)
 	switch {
 	case fitting:
-		return keys, errors.New("it was made with another key than the keytab has: export the keytab anew")
+		return keys, errors.New("it was encrypted with another key than the keytab has: export the keytab again")
 	case typed && old:
-		return keys, fmt.Errorf("it is older than the last change of the password: the client needs a new one (klist purge, or kinit), or the keytab "+
+		return keys, fmt.Errorf("it is older than the last change of the password: the client needs a new ticket (klist purge, or kinit), or the keytab needs "+
 			"the key of version %d of %s@%s beside the new one", r.ticket.kvno, r.server, r.realm)
 	case typed:
-		return keys, fmt.Errorf("the keytab has no key of version %d of %s@%s: export it anew", r.ticket.kvno, r.server, r.realm)
+		return keys, fmt.Errorf("the keytab has no key of version %d of %s@%s: export the keytab again", r.ticket.kvno, r.server, r.realm)
 	case named:
 		return keys, fmt.Errorf("the keytab has no key of %s for %s@%s", etypeName(r.ticket.etype), r.server, r.realm)
 	}

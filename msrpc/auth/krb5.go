@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// The service classes whose tickets a node takes: Windows' cluster clients ask for the first, others for the second.
+// The service classes for which a node accepts tickets. Windows cluster clients use the first,
+// other clients the second.
 const (
 	ClassCluster = "MSServerClusterMgmtAPI"
 	ClassHost    = "host"
@@ -21,19 +22,20 @@ const (
 // defaultSkew is how far clocks may differ, RFC 4120 8.2.
 const defaultSkew = 5 * time.Minute
 
-// KerberosConfig is what a Kerberos mechanism is made of.
+// KerberosConfig configures a Kerberos mechanism.
 type KerberosConfig struct {
 	Keytab  *Keytab
 	Classes []string      // nil: ClassCluster and ClassHost
 	Skew    time.Duration // how far clocks may differ; 0: five minutes
-	// Principals gives SIDs to the users of realms without logon information, as those of an MIT KDC are. Without an
-	// entry their logons are refused.
+	// Principals maps users to SIDs if their tickets have no logon information, such as tickets
+	// from an MIT KDC. Such users are refused unless they have an entry.
 	Principals []PrincipalSID
 	Groups     LocalGroups
 	Now        func() time.Time // nil: time.Now
 }
 
-// PrincipalSID gives a SID to one principal ("alice@EXAMPLE.COM") or to all of a realm ("*@EXAMPLE.COM").
+// PrincipalSID gives a SID to one principal ("alice@EXAMPLE.COM") or to all of a realm
+// ("*@EXAMPLE.COM").
 type PrincipalSID struct {
 	Principal string
 	SID       string
@@ -50,7 +52,8 @@ func ParsePrincipalSID(s string) (PrincipalSID, error) {
 	return p, nil
 }
 
-// LocalGroups says who of a domain is in the groups of this machine, of which domain controllers know nothing.
+// LocalGroups lists the domain users and groups that belong to local groups, which domain
+// controllers do not know about.
 type LocalGroups []LocalGroup
 
 // LocalGroup puts a user or a group of a domain into a group of this machine. Both are SIDs.
@@ -68,7 +71,7 @@ func ParseLocalGroup(s string) (LocalGroup, error) {
 	return g, nil
 }
 
-// Join puts a user of a domain into the groups that it belongs to.
+// Join adds to id the local groups that the domain user belongs to.
 func (l LocalGroups) Join(id *Identity) {
 	for _, g := range l {
 		if id.Member(g.Member) {
@@ -77,15 +80,16 @@ func (l LocalGroups) Join(id *Identity) {
 	}
 }
 
-// Kerberos is the acceptor of Kerberos 5 in DCE style (RFC 4120, RFC 4121, RFC 4757, [MS-KILE] 3.4.5): three legs, mutual
-// authentication, keys of AES256, AES128 and RC4. It is safe for concurrent use.
+// Kerberos is the acceptor of Kerberos 5 in DCE style (RFC 4120, RFC 4121, RFC 4757,
+// [MS-KILE] 3.4.5): three legs, mutual authentication, keys of AES256, AES128 and RC4. It is safe
+// for concurrent use.
 type Kerberos struct {
 	cfg     KerberosConfig
 	replays replayCache
 	scratch sync.Pool // of *[]byte, for the messages of all contexts
 }
 
-// NewKerberos makes the mechanism of auth type TypeKerberos, which SPNEGO can choose too.
+// NewKerberos creates the mechanism of auth type TypeKerberos, which SPNEGO can choose too.
 func NewKerberos(cfg KerberosConfig) *Kerberos {
 	if cfg.Classes == nil {
 		cfg.Classes = []string{ClassCluster, ClassHost}
@@ -99,12 +103,12 @@ func NewKerberos(cfg KerberosConfig) *Kerberos {
 	return &Kerberos{cfg: cfg}
 }
 
-// New makes an acceptor of raw AP-REQ tokens, with or without a GSS header.
+// New creates an acceptor of raw AP-REQ tokens, with or without a GSS header.
 func (m *Kerberos) New() Acceptor { return &krbAcceptor{mech: m} }
 
 func (m *Kerberos) oids() []string { return []string{oidKrb5, oidMSKrb5} }
 
-// available: without a key for a service there is nothing to choose.
+// available reports whether the keytab has a key that could decrypt a service ticket.
 func (m *Kerberos) available() bool {
 	for _, e := range m.cfg.Keytab.Entries() {
 		if m.serves(e.Parts) || e.MachineAccount() {
@@ -153,7 +157,7 @@ func (a *krbAcceptor) Accept(token []byte) (reply []byte, done bool, err error) 
 		err = a.confirm(token)
 		a.state, a.ticket, a.sent = krbDone, krbKey{}, nil
 	case krbDone, krbDead:
-		err = fmt.Errorf("%w: Kerberos handshake is over", ErrToken)
+		err = fmt.Errorf("%w: Kerberos handshake has already ended", ErrToken)
 	}
 	if err != nil {
 		a.state, a.ctx = krbDead, nil
@@ -162,8 +166,9 @@ func (a *krbAcceptor) Accept(token []byte) (reply []byte, done bool, err error) 
 	return reply, a.state == krbDone, nil
 }
 
-// ungss takes away the GSS header of an initial token (RFC 4121 4.1), which DCE style leaves out and some clients send.
-func ungss(token []byte) []byte {
+// stripGSSHeader removes the GSS header of an initial token (RFC 4121 4.1). DCE style omits the
+// header, but some clients send it.
+func stripGSSHeader(token []byte) []byte {
 	d := newDER(token)
 	if !d.s.PeekASN1Tag(tagGSS) {
 		return token
@@ -177,7 +182,7 @@ func ungss(token []byte) []byte {
 
 // request checks an AP-REQ and answers with an AP-REP, RFC 4120 3.2.
 func (a *krbAcceptor) request(token []byte) ([]byte, error) {
-	r, err := parseAPReq(ungss(token))
+	r, err := parseAPReq(stripGSSHeader(token))
 	if err != nil {
 		return nil, err
 	}
@@ -186,7 +191,7 @@ func (a *krbAcceptor) request(token []byte) ([]byte, error) {
 		return &LogonError{Domain: clip(r.realm), Reason: Reason(fmt.Sprintf("ticket for %q: %v", clip(r.server.String()), why))}
 	}
 	if hasBit(r.options, apUseSessionKey) {
-		return nil, refuse(errors.New("user-to-user tickets are not taken"))
+		return nil, refuse(errors.New("user-to-user tickets are not supported"))
 	}
 	if !m.serves(r.server.parts) {
 		return nil, refuse(errors.New("it is for another service"))
@@ -218,7 +223,7 @@ func (a *krbAcceptor) request(token []byte) ([]byte, error) {
 	return reply, nil
 }
 
-// clip bounds a name for the log.
+// clip truncates a name and makes it valid UTF-8, for the log.
 func clip(s string) string {
 	if len(s) > maxName {
 		s = s[:maxName]
@@ -252,7 +257,8 @@ func (m *Kerberos) openTicket(r *apRequest) (krbKey, *encTicket, error) {
 	return krbKey{}, nil, wrong
 }
 
-// checkAuthenticator decrypts the authenticator and checks that it is the ticket owner's, of now, and new.
+// checkAuthenticator decrypts the authenticator and checks that it belongs to the ticket's owner,
+// is recent, and is not a replay.
 func (m *Kerberos) checkAuthenticator(r *apRequest, t *encTicket) (*authenticator, error) {
 	plain, err := t.key.decrypt(r.authenticator, usageAuthenticator)
 	if err != nil {
@@ -263,14 +269,14 @@ func (m *Kerberos) checkAuthenticator(r *apRequest, t *encTicket) (*authenticato
 		return nil, err
 	}
 	if !auth.client.equal(t.client) || auth.realm != t.realm {
-		return nil, fmt.Errorf("the ticket is not that of %q", clip(auth.client.String()+"@"+auth.realm))
+		return nil, fmt.Errorf("the ticket does not belong to %q", clip(auth.client.String()+"@"+auth.realm))
 	}
 	now, stamp := m.cfg.Now(), auth.time.Add(time.Duration(auth.usec)*time.Microsecond)
 	if d := now.Sub(stamp); d.Abs() > m.cfg.Skew {
-		return nil, fmt.Errorf("the clock of the client is %s off ours, more than %s", d.Round(time.Second), m.cfg.Skew)
+		return nil, fmt.Errorf("the clock of the client is %s off this node's clock, more than the allowed %s", d.Round(time.Second), m.cfg.Skew)
 	}
 	if !m.replays.first(r.authenticator.content, now, stamp.Add(m.cfg.Skew)) {
-		return nil, errors.New("the logon is a replay of another")
+		return nil, errors.New("the logon is a replay")
 	}
 	return auth, nil
 }
@@ -283,12 +289,12 @@ func (a *authenticator) gssFlags() (uint32, error) {
 	}
 	flags := binary.LittleEndian.Uint32(a.checksum[gssFlagsStart:])
 	if flags&gssDCEStyle == 0 {
-		return 0, errors.New("the client does not use the DCE style that RPC demands")
+		return 0, errors.New("the client does not use the DCE style that RPC requires")
 	}
 	return flags, nil
 }
 
-// reply makes the AP-REP, with a key for the messages that both sides have a part in.
+// reply builds the AP-REP, which carries a new subkey for protecting messages.
 func (a *krbAcceptor) reply(t *encTicket, auth *authenticator, flags uint32, id *Identity) ([]byte, error) {
 	base := t.key
 	if auth.subkey.value != nil {
@@ -300,7 +306,7 @@ func (a *krbAcceptor) reply(t *encTicket, auth *authenticator, flags uint32, id 
 	subkey := base.newSubkey()
 	var b [4]byte
 	rand.Read(b[:])
-	a.seq = binary.LittleEndian.Uint32(b[:]) >> 2 // some clients take the number for one with a sign
+	a.seq = binary.LittleEndian.Uint32(b[:]) >> 2 // some clients treat the number as signed
 	a.ticket = t.key
 	plain, err := (&apReply{time: auth.time, usec: auth.usec, subkey: subkey, seq: a.seq}).marshal()
 	if err != nil {
@@ -317,17 +323,18 @@ func (a *krbAcceptor) reply(t *encTicket, auth *authenticator, flags uint32, id 
 	return marshalAPRep(enc)
 }
 
-// confirm checks the third leg: an AP-REP that proves that the client has read ours, [MS-KILE] 3.4.5.1.
+// confirm checks the third leg: an AP-REP that proves that the client has read ours,
+// [MS-KILE] 3.4.5.1.
 func (a *krbAcceptor) confirm(token []byte) error {
-	enc, err := parseAPRep(ungss(token))
+	enc, err := parseAPRep(stripGSSHeader(token))
 	if err != nil {
 		return err
 	}
 	refuse := func(why string) error {
 		return &LogonError{User: clip(a.ctx.id.User), Domain: clip(a.ctx.id.Domain), Reason: Reason(why)}
 	}
-	if bytes.Equal(enc.content, a.sent) { // it is under the key and number that are due
-		return refuse("the third leg is our own answer")
+	if bytes.Equal(enc.content, a.sent) { // a reflected AP-REP has the expected key and number
+		return refuse("the third leg is a reflection of the server's AP-REP")
 	}
 	plain, err := a.ticket.decrypt(enc, usageAPRep)
 	if err != nil {
@@ -338,12 +345,12 @@ func (a *krbAcceptor) confirm(token []byte) error {
 		return err
 	}
 	if r.seq != a.seq {
-		return refuse("the third leg is of another handshake")
+		return refuse("the third leg belongs to another handshake")
 	}
 	return nil
 }
 
-// identify finds out who the owner of the ticket is.
+// identify returns the identity of the ticket's owner.
 func (m *Kerberos) identify(r *apRequest, t *encTicket, key krbKey) (*Identity, error) {
 	id := &Identity{User: t.client.String(), Domain: t.realm}
 	id.Groups = []string{SIDEveryone, SIDNetwork, SIDAuthenticatedUsers}
@@ -373,7 +380,7 @@ func (m *Kerberos) identify(r *apRequest, t *encTicket, key krbKey) (*Identity, 
 	return id, nil
 }
 
-// trusted checks a PAC and gives its logon information; nil when it has none.
+// trusted verifies a PAC and returns its logon information, or nil if it has none.
 func (m *Kerberos) trusted(pac []byte, t *encTicket, key krbKey) ([]byte, error) {
 	buffers, err := parsePAC(pac)
 	if err != nil {
@@ -385,7 +392,8 @@ func (m *Kerberos) trusted(pac []byte, t *encTicket, key krbKey) ([]byte, error)
 	return buffers[pacLogonInfo], checkClientInfo(buffers[pacClientInfo], t)
 }
 
-// mapped gives an identity the SID that the configuration names for it: a principal by name before a whole realm.
+// mapped sets the SID that the configuration assigns to id. An entry for the principal takes
+// precedence over one for its whole realm.
 func (m *Kerberos) mapped(id *Identity) (*Identity, error) {
 	name := id.User + "@" + id.Domain
 	for _, want := range []string{name, "*@" + id.Domain} {
@@ -399,8 +407,8 @@ func (m *Kerberos) mapped(id *Identity) (*Identity, error) {
 	return nil, fmt.Errorf("the ticket of %q has no logon information, and the configuration gives it no SID", clip(name))
 }
 
-// withLocalGroups adds the groups of this machine that groups of its domain belong to: Domain Admins are Administrators, as
-// on any machine that joins a domain.
+// withLocalGroups adds the local groups implied by domain groups: Domain Admins are Administrators,
+// as on any machine that joins a domain.
 func withLocalGroups(groups []string, domainSID string) []string {
 	const domainAdmins = 512
 	if slices.Contains(groups, child(domainSID, domainAdmins)) {

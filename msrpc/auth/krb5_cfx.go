@@ -13,13 +13,14 @@ import (
 	"sync"
 )
 
-// The per-message tokens of RFC 4121 4.2 for AES keys, in the DCE style of [MS-KILE] 3.4.5.4.1: the token stands
-// apart from the data, which is encrypted in place.
+// The per-message tokens of RFC 4121 4.2 for AES keys, in the DCE style of [MS-KILE] 3.4.5.4.1: the
+// token is separate from the data, which is encrypted in place.
 const (
 	cfxHeader   = 16
 	cfxMAC      = 12
 	cfxSignSize = cfxHeader + cfxMAC
-	// EC is 16 octets of filler; RRC counts the encrypted copy of the header and the MAC, and the filler turns with them.
+	// EC is 16 bytes of filler. RRC covers the encrypted copy of the header and the MAC, and the
+	// filler is rotated with them.
 	cfxEC       = aes.BlockSize
 	cfxRRC      = cfxHeader + cfxMAC
 	cfxSealSize = cfxHeader + cfxEC + cfxRRC + aes.BlockSize
@@ -29,19 +30,19 @@ const (
 	cfxSubkey       = 4
 )
 
-// cfxDirection is one way of a context with AES keys. One goroutine at a time.
+// cfxDirection is one direction of a context with AES keys. It is not safe for concurrent use.
 type cfxDirection struct {
 	block     cipher.Block
-	encrypter cbcMode // one of the two: send or receive
+	encrypter cbcMode // only one of the two is set: to send or to receive
 	decrypter cbcMode
 	seal      hash.Hash // with Ki
 	sign      hash.Hash // with Kc
 	flags     byte
 	seq       uint64
-	header    [cfxHeader]byte // here and not on the stack, from where calls by interface would move them to the heap
+	header    [cfxHeader]byte // a field, because a local would escape to the heap
 	mac       [sha1.Size]byte
 	random    [aes.BlockSize]byte
-	zero      [aes.BlockSize]byte // where every chain begins
+	zero      [aes.BlockSize]byte // the all-zero IV
 	swap      ctsSwap
 	scratch   *sync.Pool // of *[]byte
 }
@@ -49,13 +50,14 @@ type cfxDirection struct {
 // ctsSwap holds the last block of a message, encrypted and decrypted.
 type ctsSwap struct{ final, plain [aes.BlockSize]byte }
 
-// cbcMode is what crypto/aes gives for CBC: a mode whose chaining can be begun anew.
+// cbcMode is the CBC mode of crypto/aes, whose IV can be reset.
 type cbcMode interface {
 	cipher.BlockMode
 	SetIV(iv []byte)
 }
 
-// newCFX derives the keys of one direction once: per message they would cost more than the message.
+// newCFX derives the keys of one direction. It does so once, because the derivation costs more than
+// protecting a message.
 func newCFX(k krbKey, sealUsage, signUsage uint32, flags byte, seq uint32, sending bool, scratch *sync.Pool) (*cfxDirection, error) {
 	lib, err := cipherOf(k)
 	if err != nil {
@@ -87,12 +89,12 @@ func newCFX(k krbKey, sealUsage, signUsage uint32, flags byte, seq uint32, sendi
 		d.decrypter, ok = cipher.NewCBCDecrypter(d.block, zero[:]).(cbcMode)
 	}
 	if !ok {
-		return nil, fmt.Errorf("crypto/aes has no CBC mode that can begin anew")
+		return nil, fmt.Errorf("the CBC mode of crypto/aes does not support SetIV")
 	}
 	return d, nil
 }
 
-// begin makes the header of the next token.
+// begin builds the header of the next token.
 func (d *cfxDirection) begin(id [2]byte, flags byte, ec, rrc uint16) {
 	d.header = [cfxHeader]byte{id[0], id[1], flags, 0xff}
 	binary.BigEndian.PutUint16(d.header[4:], ec)
@@ -128,7 +130,8 @@ func (d *cfxDirection) checkMIC(data, sig []byte) error {
 	return nil
 }
 
-// sealMAC is the MAC of a sealed token: confounder, what is signed (of which the stub is a part), filler and header.
+// sealMAC computes the MAC of a sealed token over the confounder, the signed data (which includes
+// the stub), the filler and the header.
 func (d *cfxDirection) sealMAC(confounder, before, stub, after, tail []byte) {
 	d.seal.Reset()
 	d.seal.Write(confounder)
@@ -139,7 +142,8 @@ func (d *cfxDirection) sealMAC(confounder, before, stub, after, tail []byte) {
 	d.seal.Sum(d.mac[:0])
 }
 
-// appendSealed encrypts stub in place and appends the token of GSS_WrapEx. before and after are signed only.
+// appendSealed encrypts stub in place and appends the token of GSS_WrapEx. before and after are
+// signed only.
 func (d *cfxDirection) appendSealed(sig, before, stub, after []byte) []byte {
 	d.begin([2]byte{5, 4}, d.flags|cfxSealed, cfxEC, 0)
 	rand.Read(d.random[:])
@@ -154,7 +158,8 @@ func (d *cfxDirection) appendSealed(sig, before, stub, after []byte) []byte {
 	d.sealMAC(d.random[:], before, stub, after, text[n:])
 	text = encryptCTS(d.encrypter, d.zero[:], text)
 	*buf = text
-	copy(stub, text[aes.BlockSize:n]) // before sig, which it may be a part of, moves to a larger buffer
+	// Must precede the appends: stub may alias sig, which they may reallocate.
+	copy(stub, text[aes.BlockSize:n])
 	binary.BigEndian.PutUint16(d.header[6:], cfxRRC)
 	sig = append(sig, d.header[:]...)
 	sig = append(sig, text[n:]...) // filler and header
@@ -188,7 +193,7 @@ func (d *cfxDirection) openSealed(sig, before, stub, after []byte) error {
 	return nil
 }
 
-// take gives a buffer with room for n octets and a block more.
+// take returns a pooled buffer with capacity for n bytes plus one block.
 func (d *cfxDirection) take(n int) *[]byte {
 	buf, ok := d.scratch.Get().(*[]byte)
 	if !ok {
@@ -200,12 +205,12 @@ func (d *cfxDirection) take(n int) *[]byte {
 	return buf
 }
 
-// encryptCTS is CBC with ciphertext stealing, the last two blocks always swapped (RFC 3962 5). b has more than one block, and
-// room for another.
+// encryptCTS encrypts b with CBC and ciphertext stealing, always swapping the last two blocks
+// (RFC 3962 5). b must be longer than one block and have capacity for one more.
 func encryptCTS(mode cbcMode, zero, b []byte) []byte {
 	const size = aes.BlockSize
 	n := len(b)
-	last := (n - 1) / size * size // where the last block begins, whole or not
+	last := (n - 1) / size * size // offset of the last block, which may be partial
 	padded := b[:last+size]
 	clear(padded[n:])
 	mode.SetIV(zero)
@@ -217,13 +222,14 @@ func encryptCTS(mode cbcMode, zero, b []byte) []byte {
 	return b
 }
 
-// decryptCTS is its reverse.
+// decryptCTS is the inverse of encryptCTS.
 func decryptCTS(block cipher.Block, mode cbcMode, zero []byte, buf *ctsSwap, b []byte) []byte {
 	const size = aes.BlockSize
 	n := len(b)
 	last := (n - 1) / size * size
 	padded := b[:last+size]
-	// The last block as encrypted stands before its predecessor, of which the end may be missing: it is in the plaintext of the last.
+	// The last ciphertext block comes before its predecessor, which may be truncated. Decrypting
+	// the last block recovers the missing bytes.
 	copy(buf.final[:], padded[last-size:last])
 	block.Decrypt(buf.plain[:], buf.final[:])
 	copy(padded[last-size:n-size], padded[last:n])

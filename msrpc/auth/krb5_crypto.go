@@ -16,12 +16,12 @@ const (
 	etypeRC4    int32 = 23 // rc4-hmac, RFC 4757
 )
 
-// etypeNames are the names that MIT and Heimdal print, of the types that are known here.
+// etypeNames maps the supported encryption types to the names that MIT and Heimdal print.
 var etypeNames = map[int32]string{
 	etypeAES128: "aes128-cts-hmac-sha1-96", etypeAES256: "aes256-cts-hmac-sha1-96", etypeRC4: "rc4-hmac",
 }
 
-// etypeName is the name of an encryption type, or its number.
+// etypeName returns the name of an encryption type, or its number.
 func etypeName(id int32) string {
 	if name, ok := etypeNames[id]; ok {
 		return name
@@ -43,7 +43,7 @@ const (
 
 var errDecrypt = errors.New("cannot be decrypted")
 
-// cipherOf returns the primitives of an encryption type that is known here.
+// cipherOf returns the cryptographic primitives for k, after checking its type and length.
 func cipherOf(k krbKey) (etype.EType, error) {
 	if _, ok := etypeNames[k.etype]; !ok {
 		return nil, fmt.Errorf("%s is not supported", etypeName(k.etype))
@@ -53,12 +53,13 @@ func cipherOf(k krbKey) (etype.EType, error) {
 		return nil, err
 	}
 	if len(k.value) != e.GetKeyByteSize() {
-		return nil, fmt.Errorf("key of %d octets for %s", len(k.value), etypeName(k.etype))
+		return nil, fmt.Errorf("key of %d bytes for %s", len(k.value), etypeName(k.etype))
 	}
 	return e, nil
 }
 
-// decrypt checks and decrypts what a peer sent. The library takes the length for granted.
+// decrypt verifies and decrypts data from a peer. It checks the length first, because the library
+// does not.
 func (k krbKey) decrypt(e encrypted, usage uint32) ([]byte, error) {
 	c, err := cipherOf(k)
 	if err != nil {
@@ -83,7 +84,7 @@ func (k krbKey) encrypt(plain []byte, usage uint32) (encrypted, error) {
 	return encrypted{etype: k.etype, content: content}, err
 }
 
-// newSubkey makes a random key of the type of k.
+// newSubkey builds a random key of the type of k.
 func (k krbKey) newSubkey() krbKey {
 	sub := krbKey{etype: k.etype, value: make([]byte, len(k.value))}
 	rand.Read(sub.value)

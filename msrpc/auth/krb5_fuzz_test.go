@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// FuzzKerberosAccept: no octets of a stranger crash the acceptor or let one in, whether they reach the parser or, encrypted with
-// the right keys, what is behind it.
+// FuzzKerberosAccept checks that no input crashes the acceptor or authenticates a client. The input
+// goes to the outer parser or, encrypted with the right keys, to the inner ones.
 func FuzzKerberosAccept(f *testing.F) {
 	k := newTestKDC(etypeAES256, testService)
 	k.now = time.Unix(1_700_000_000, 0)

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// testKDC makes tickets as a domain controller does.
+// testKDC issues tickets like a domain controller.
 type testKDC struct {
 	realm    string
 	services map[string]krbKey // by principal without realm
@@ -73,7 +73,7 @@ func (k *testKDC) marshalKeytab(kvno byte) []byte {
 	return out
 }
 
-// ticketOptions are what a ticket has of its own.
+// ticketOptions customizes a test ticket.
 type ticketOptions struct {
 	client       string
 	session      int32 // type of the session key
@@ -168,7 +168,8 @@ func authData(tb testing.TB, kind int64, data []byte) []byte {
 	return mustBytes(tb, b)
 }
 
-// testLogon is a KERB_VALIDATION_INFO: user RID 1105 of a domain, in groups of it, of another domain and of a resource domain.
+// testLogon returns a KERB_VALIDATION_INFO for RID 1105, with groups in its own domain, another
+// domain and a resource domain.
 func testLogon(rids ...uint32) []byte {
 	le := binary.LittleEndian
 	b := append([]byte{1, 0x10, 8, 0, 0xcc, 0xcc, 0xcc, 0xcc}, make([]byte, 8)...)
@@ -244,7 +245,7 @@ func makePAC(tb testing.TB, logon []byte, client string, ticket *encTicket, key 
 	info = append(le.AppendUint16(info, uint16(2*len(client))), utf16le(client)...)
 	kind := map[int32]uint32{etypeRC4: 0xffffff76, etypeAES128: 15, etypeAES256: 16}[key.etype]
 	signature := append(le.AppendUint32(nil, kind), make([]byte, pacSignatures[kind].size)...)
-	const kdcKind, kdcSize = 20, 24 // of a domain whose own key is newer than that of the service
+	const kdcKind, kdcSize = 20, 24 // the domain's key has a newer type than the service's
 	buffers := []struct {
 		kind uint32
 		data []byte
@@ -274,7 +275,7 @@ func makePAC(tb testing.TB, logon []byte, client string, ticket *encTicket, key 
 		tb.Fatal(err)
 	}
 	copy(pac[at:], sum)
-	copy(pac[kdcAt:], bytes.Repeat([]byte{0xa5}, kdcSize)) // which the sum has as zeros
+	copy(pac[kdcAt:], bytes.Repeat([]byte{0xa5}, kdcSize)) // the checksum treats these bytes as zero
 	return pac
 }
 

@@ -43,10 +43,10 @@ func (p principal) equal(q principal) bool {
 	return p.String() == q.String() && len(p.parts) == len(q.parts)
 }
 
-// encrypted is an EncryptedData, RFC 4120 5.2.9. Octets of messages alias the token.
+// encrypted is an EncryptedData, RFC 4120 5.2.9. Byte slices in parsed messages alias the token.
 type encrypted struct {
 	etype   int32
-	kvno    uint32 // 0: not told
+	kvno    uint32 // 0 if absent
 	content []byte
 }
 
@@ -65,7 +65,7 @@ type apRequest struct {
 	authenticator encrypted
 }
 
-// encTicket is what a ticket holds, RFC 4120 5.3.
+// encTicket is the decrypted part of a ticket, RFC 4120 5.3.
 type encTicket struct {
 	flags                    uint32
 	key                      krbKey
@@ -83,7 +83,7 @@ type authenticator struct {
 	checksum     []byte
 	usec         int64
 	time         time.Time
-	subkey       krbKey // no value: none
+	subkey       krbKey // value is nil if absent
 	seq          uint32
 }
 
@@ -95,7 +95,8 @@ type apReply struct {
 	seq    uint32
 }
 
-// der reads DER with an error that sticks: after the first mistake all readers of a message give zero values.
+// der reads DER with a sticky error: after the first failure, all readers of a message return zero
+// values.
 type der struct {
 	s   cryptobyte.String
 	bad *bool
@@ -105,7 +106,7 @@ func newDER(b []byte) der { return der{b, new(bool)} }
 
 func (d *der) fail() { *d.bad = true }
 
-// sub is the content of the next element, which must have the tag.
+// sub returns the content of the next element, which must have the given tag.
 func (d *der) sub(tag asn1.Tag) der {
 	in := der{bad: d.bad}
 	if *d.bad || !d.s.ReadASN1(&in.s, tag) {
@@ -123,7 +124,7 @@ func (d *der) optional(n uint8) (der, bool) {
 	return d.explicit(n), true
 }
 
-// end demands that nothing follows.
+// end fails if any input remains.
 func (d *der) end() {
 	if !d.s.Empty() {
 		d.fail()
@@ -194,9 +195,9 @@ func (d *der) principal() (p principal) {
 func (d *der) encrypted() (e encrypted) {
 	seq := d.sub(asn1.SEQUENCE)
 	etype := seq.explicit(0)
-	e.etype = int32(etype.int()) //nolint:gosec // a number that is none is not found
+	e.etype = int32(etype.int()) //nolint:gosec // an invalid type matches no key
 	if kvno, ok := seq.optional(1); ok {
-		e.kvno = uint32(kvno.int()) //nolint:gosec // Windows sends 32 bits, of which some see a sign
+		e.kvno = uint32(kvno.int()) //nolint:gosec // Windows sends 32 bits, sometimes read as signed
 	}
 	content := seq.explicit(2)
 	e.content = content.octets()
@@ -206,7 +207,7 @@ func (d *der) encrypted() (e encrypted) {
 func (d *der) key() (k krbKey) {
 	seq := d.sub(asn1.SEQUENCE)
 	etype := seq.explicit(0)
-	k.etype = int32(etype.int()) //nolint:gosec // a number that is none is not found
+	k.etype = int32(etype.int()) //nolint:gosec // an invalid type matches no cipher
 	value := seq.explicit(1)
 	k.value = value.octets()
 	return k
@@ -256,7 +257,7 @@ func parseEncTicket(plain []byte) (*encTicket, error) {
 	t := &encTicket{}
 	flags, key, realm, client := seq.explicit(0), seq.explicit(1), seq.explicit(2), seq.explicit(3)
 	t.flags, t.key, t.realm, t.client = flags.bits(), key.key(), realm.text(), client.principal()
-	seq.explicit(4) // transited: for the domain controllers to judge
+	seq.explicit(4) // transited: domain controllers check it
 	authTime := seq.explicit(5)
 	t.authTime = authTime.stamp()
 	t.start = t.authTime
@@ -266,7 +267,7 @@ func parseEncTicket(plain []byte) (*encTicket, error) {
 	expires := seq.explicit(7)
 	t.expires = expires.stamp()
 	seq.optional(8) // renew-till
-	seq.optional(9) // caddr: clients behind NAT would not get in
+	seq.optional(9) // caddr: checking it would refuse clients behind NAT
 	if data, ok := seq.optional(10); ok {
 		list := data.sub(asn1.SEQUENCE)
 		t.authData = list.s
@@ -295,7 +296,7 @@ func parseAuthenticator(plain []byte) (*authenticator, error) {
 		a.subkey = key.key()
 	}
 	if number, ok := seq.optional(7); ok {
-		a.seq = uint32(number.int()) //nolint:gosec // old clients send it with a sign
+		a.seq = uint32(number.int()) //nolint:gosec // old clients send it signed
 	}
 	return a, d.err("authenticator")
 }
@@ -324,14 +325,15 @@ func parseEncAPRep(plain []byte) (*apReply, error) {
 		r.subkey = key.key()
 	}
 	if number, ok := seq.optional(3); ok {
-		r.seq = uint32(number.int()) //nolint:gosec // old clients send it with a sign
+		r.seq = uint32(number.int()) //nolint:gosec // old clients send it signed
 	}
 	return r, d.err("AP-REP")
 }
 
-// authEntry finds the first element of a type in AuthorizationData, also inside AD-IF-RELEVANT (RFC 4120 5.2.6).
+// authEntry finds the first element of a type in AuthorizationData, also inside AD-IF-RELEVANT
+// (RFC 4120 5.2.6).
 func authEntry(list cryptobyte.String, kind int64, depth int) ([]byte, error) {
-	const ifRelevant, deepest = 1, 3
+	const ifRelevant, maxDepth = 1, 3
 	d := der{list, new(bool)}
 	for !*d.bad && !d.s.Empty() {
 		seq := d.sub(asn1.SEQUENCE)
@@ -340,7 +342,7 @@ func authEntry(list cryptobyte.String, kind int64, depth int) ([]byte, error) {
 		if got == kind && !*d.bad {
 			return content, nil
 		}
-		if got == ifRelevant && depth < deepest {
+		if got == ifRelevant && depth < maxDepth {
 			in := der{content, d.bad}
 			inner := in.sub(asn1.SEQUENCE)
 			if found, err := authEntry(inner.s, kind, depth+1); found != nil || err != nil {
@@ -414,7 +416,7 @@ func (b builder) encrypted(n uint8, e encrypted) {
 	})
 }
 
-// marshalAPRep makes an AP-REP around an encrypted part.
+// marshalAPRep builds an AP-REP around an encrypted part.
 func marshalAPRep(e encrypted) ([]byte, error) {
 	b := newBuilder()
 	b.in(appTag(tagAPRep), func(b builder) {

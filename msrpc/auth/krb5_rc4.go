@@ -10,16 +10,17 @@ import (
 	"hash"
 )
 
-// The per-message tokens of RFC 4757 7, in DCE style: the length in the GSS header leaves out the data.
+// The per-message tokens of RFC 4757 7, in DCE style: the length in the GSS header excludes the
+// data.
 const (
 	rc4SignSize = 13 + 24
 	rc4SealSize = 13 + 32
 )
 
-// rc4Direction is one way of a context with an RC4 key. One goroutine at a time.
+// rc4Direction is one direction of a context with an RC4 key. It is not safe for concurrent use.
 type rc4Direction struct {
 	signKey           hash.Hash // HMAC with Ksign
-	seqKey, cryptKey  hash.Hash // HMACs that make the keys of a message out of its own part
+	seqKey, cryptKey  hash.Hash // HMACs that derive the per-message keys
 	fromInitiator     bool
 	seq               uint32
 	token             [rc4SealSize]byte
@@ -27,7 +28,7 @@ type rc4Direction struct {
 	cipher            rc4
 	sum, key          [md5.Size]byte
 	salt              [4]byte
-	confounder, whole [8]byte // the confounder in clear; sequence number and direction
+	confounder, whole [8]byte // plaintext confounder; sequence number and direction
 }
 
 func newRC4Direction(key []byte, fromInitiator bool, seq uint32) *rc4Direction {
@@ -71,7 +72,7 @@ func (d *rc4Direction) finish(salt byte, parts ...[]byte) {
 	d.signKey.Write(d.sum[:])
 	d.signKey.Sum(d.sum[:0])
 	copy(d.token[29:], d.sum[:8])
-	d.begun(d.seqKey, d.sum[:8]).crypt(d.token[21:29], d.whole[:])
+	d.deriveCipher(d.seqKey, d.sum[:8]).crypt(d.token[21:29], d.whole[:])
 }
 
 func (d *rc4Direction) appendMIC(sig, data []byte) []byte {
@@ -87,16 +88,16 @@ func (d *rc4Direction) checkMIC(data, sig []byte) error {
 	return d.compare(sig, d.token[:rc4SignSize])
 }
 
-func (d *rc4Direction) compare(sig, due []byte) error {
-	if subtle.ConstantTimeCompare(sig, due) != 1 {
+func (d *rc4Direction) compare(sig, expected []byte) error {
+	if subtle.ConstantTimeCompare(sig, expected) != 1 {
 		return fmt.Errorf("%w: message %d", ErrSignature, d.seq)
 	}
 	d.seq++
 	return nil
 }
 
-// begun is the cipher with the key that maker makes of part. There is one at a time.
-func (d *rc4Direction) begun(maker hash.Hash, part []byte) *rc4 {
+// deriveCipher returns a cipher whose key is the HMAC of part under maker.
+func (d *rc4Direction) deriveCipher(maker hash.Hash, part []byte) *rc4 {
 	maker.Reset()
 	maker.Write(part)
 	maker.Sum(d.key[:0])
@@ -104,8 +105,8 @@ func (d *rc4Direction) begun(maker hash.Hash, part []byte) *rc4 {
 	return &d.cipher
 }
 
-// stream is the cipher of this message, for confounder and data.
-func (d *rc4Direction) stream() *rc4 { return d.begun(d.cryptKey, d.whole[:4]) }
+// stream returns the cipher for the confounder and data of the current message.
+func (d *rc4Direction) stream() *rc4 { return d.deriveCipher(d.cryptKey, d.whole[:4]) }
 
 func (d *rc4Direction) appendSealed(sig, before, stub, after []byte) []byte {
 	rand.Read(d.confounder[:])

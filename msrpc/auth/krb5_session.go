@@ -14,21 +14,22 @@ const (
 	gssInteg      = 0x20
 	gssDCEStyle   = 0x1000
 	checksumGSS   = 0x8003
-	gssBindings   = 16 // octets of channel bindings
+	gssBindings   = 16 // bytes of channel bindings
 	gssFlagsStart = 4 + gssBindings
 )
 
-// krbDirection protects the messages of one way. Sequence numbers are part of what is compared, so replays, gaps,
-// reordering and reflection are refused.
+// krbDirection protects the messages of one direction. Sequence numbers are verified, so replayed,
+// missing, reordered and reflected messages are refused.
 type krbDirection interface {
 	appendMIC(sig, data []byte) []byte
 	checkMIC(data, sig []byte) error
-	// The stub is en- or decrypted in place; before and after are only signed.
+	// The stub is encrypted or decrypted in place; before and after are only signed.
 	appendSealed(sig, before, stub, after []byte) []byte
 	openSealed(sig, before, stub, after []byte) error
 }
 
-// krbContext is session security with Kerberos keys. Without header signing signatures cover the stub alone.
+// krbContext is session security with Kerberos keys. Without header signing signatures cover the
+// stub alone.
 type krbContext struct {
 	id            Identity
 	flags         uint32
@@ -37,7 +38,8 @@ type krbContext struct {
 	send, receive krbDirection
 }
 
-// newKrbContext makes the context of either side. key is the acceptor's subkey; the numbers are those of the first messages.
+// newKrbContext creates the context for either side. key is the acceptor's subkey. toServer and
+// toClient are the initial sequence numbers.
 func newKrbContext(id Identity, flags uint32, key krbKey, toServer, toClient uint32, client bool, scratch *sync.Pool) (*krbContext, error) {
 	c := &krbContext{id: id, flags: flags}
 	var up, down krbDirection
@@ -97,7 +99,7 @@ func (c *krbContext) parts(pdu []byte, stubOff, stubEnd int) (before, stub, afte
 	return pdu[:stubOff], pdu[stubOff:stubEnd], pdu[stubEnd:]
 }
 
-// signed is what a MIC is of.
+// signed returns the part of pdu that a MIC covers.
 func (c *krbContext) signed(pdu []byte, stubOff, stubEnd int) []byte {
 	if !c.signHeaders {
 		return pdu[stubOff:stubEnd]
@@ -123,11 +125,12 @@ func (c *krbContext) Verify(pdu []byte, stubOff, stubEnd int, sig []byte) error 
 	return c.receive.checkMIC(c.signed(pdu, stubOff, stubEnd), sig)
 }
 
-// The mechListMIC of SPNEGO is a message like any other.
+// listMIC returns the SPNEGO mechListMIC, which Kerberos signs like any other message.
 
 func (c *krbContext) listMIC(list []byte) []byte { return c.send.appendMIC(nil, list) }
 
 func (c *krbContext) checkListMIC(list, mic []byte) error { return c.receive.checkMIC(list, mic) }
 
-// listMICDue: the list is proved when the server asks for it, RFC 4178 5.
+// listMICDue returns false: with Kerberos, a mechListMIC is only needed if the server asks for it,
+// RFC 4178 5.
 func (c *krbContext) listMICDue() bool { return false }

@@ -56,8 +56,8 @@ func TestKerberosHandshake(t *testing.T) {
 	}
 }
 
-// A stub of any length, whether or not it fills the blocks of the cipher, is encrypted in the PDU that its token is appended to, also when
-// that has no room for the token.
+// A stub of any length is encrypted in place, whether or not it fills the cipher's blocks, and even
+// if appending the token reallocates the PDU.
 func TestKerberosLengths(t *testing.T) {
 	for _, session := range []int32{etypeAES256, etypeAES128, etypeRC4} {
 		k := newTestKDC(etypeAES256, testService)
@@ -71,7 +71,7 @@ func TestKerberosLengths(t *testing.T) {
 			sealed := client.Context().Seal(slices.Clip(pdu), pdu, 24, 24+n)
 			pdu, sig := sealed[:len(plain)], sealed[len(plain):]
 			if err := server.Context().Unseal(pdu, 24, 24+n, sig); err != nil || !bytes.Equal(pdu, plain) {
-				t.Fatalf("%s, %d octets: %v", etypeName(session), n, err)
+				t.Fatalf("%s, %d bytes: %v", etypeName(session), n, err)
 			}
 		}
 	}
@@ -104,7 +104,7 @@ func TestKerberosRefuses(t *testing.T) {
 		"no logon information":   {testService, ticketOptions{}, "has no logon information"},
 		"PAC of another": {testService, ticketOptions{pac: func(e *encTicket, key krbKey) []byte {
 			return makePAC(t, testLogon(512), "mallory", e, key)
-		}}, `the PAC is of "mallory"`},
+		}}, `the PAC belongs to "mallory"`},
 		"PAC signed by a stranger": {testService, ticketOptions{pac: func(e *encTicket, _ krbKey) []byte {
 			return makePAC(t, testLogon(512), "alice", e, stranger)
 		}}, "signature of the PAC is wrong"},
@@ -124,8 +124,9 @@ func TestKerberosRefuses(t *testing.T) {
 	}
 }
 
-// What is a fault at ten minutes is none at four, names count whatever their case, and a key under one name of an account serves all.
-func TestKerberosTakes(t *testing.T) {
+// A clock skew of four minutes is accepted, names are case-insensitive, and a key under one name of
+// an account serves all its names.
+func TestKerberosAccepts(t *testing.T) {
 	for name, o := range map[string]ticketOptions{
 		"clock fast":    {clientOffset: 4 * time.Minute},
 		"clock slow":    {clientOffset: -4 * time.Minute},
@@ -141,7 +142,8 @@ func TestKerberosTakes(t *testing.T) {
 	}
 }
 
-// The key of the cluster's account, under one of its names, opens tickets of the others beside whatever key the machine has of its own.
+// The cluster account's key, stored under one of its names, decrypts tickets for its other names
+// even if the keytab also has the machine's own keys.
 func TestKerberosBesideMachine(t *testing.T) {
 	k := newTestKDC(etypeAES256, testService)
 	for _, version := range []byte{1, 2, 3} {
@@ -159,7 +161,8 @@ func TestKerberosBesideMachine(t *testing.T) {
 	}
 }
 
-// The same AP-REQ is taken once; a third leg that is not the answer to our AP-REP ends the handshake.
+// An AP-REQ is accepted only once. A third leg that does not answer the server's AP-REP ends the
+// handshake.
 func TestKerberosReplay(t *testing.T) {
 	k := newTestKDC(etypeAES256, testService)
 	krb := testKerberos(t, k)
@@ -195,7 +198,7 @@ func TestKerberosPrincipals(t *testing.T) {
 		list = append(list, p)
 	}
 	krb := NewKerberos(KerberosConfig{Keytab: k.keytab(t), Principals: list, Now: func() time.Time { return k.now }})
-	accounts := map[string]bool{} // whose quotas they use
+	accounts := map[string]bool{} // quota keys
 	for _, tt := range []struct{ client, realm, sid string }{
 		{"alice", testRealm, SIDAdministrators}, {"bob", testRealm, "S-1-5-32-545"}, {"alice", "OTHER.EXAMPLE", ""}, {"alice/admin", testRealm, "S-1-5-32-545"},
 	} {
@@ -221,7 +224,8 @@ func TestKerberosPrincipals(t *testing.T) {
 	}
 }
 
-// Without a keytab a client that would rather use Kerberos is asked for NTLM; a keytab that comes later counts at once.
+// Without a keytab, a client that prefers Kerberos is asked to use NTLM. A keytab that appears
+// later takes effect at once.
 func TestKeytabReload(t *testing.T) {
 	k := newTestKDC(etypeAES256, testService)
 	path := t.TempDir() + "/krb5.keytab"
@@ -257,7 +261,8 @@ func TestKeytabReload(t *testing.T) {
 	}
 }
 
-// pairs of established contexts, one per mechanism and kind of key.
+// establishedPairs returns constructors of established context pairs, one per mechanism and key
+// type.
 func establishedPairs(tb testing.TB) map[string]func() (client, server Context) {
 	tb.Helper()
 	pairs := map[string]func() (client, server Context){"ntlm": func() (Context, Context) {
@@ -319,7 +324,7 @@ func TestContextsRefuse(t *testing.T) {
 					}
 					covered := headers || at >= off && at < end || at >= len(pdu)
 					if err := check(server, pdu, sig); (err == nil) == covered || err != nil && !errors.Is(err, ErrSignature) {
-						t.Fatalf("octet %d of %d changed: %v", at, whole, err)
+						t.Fatalf("byte %d of %d changed: %v", at, whole, err)
 					}
 				})
 				client, server := pair()
@@ -367,7 +372,8 @@ func TestReplayCacheForgets(t *testing.T) {
 	}
 }
 
-// Domain controllers do not know the groups of this machine: the configuration puts users and groups of domains into them.
+// The configuration adds domain users and groups to local groups, which domain controllers do not
+// know about.
 func TestLocalGroups(t *testing.T) {
 	var groups LocalGroups
 	for _, s := range []string{"S-1-5-21-1-2-3-1105=S-1-5-32-545", " S-1-5-21-4-5-6-1110 = S-1-5-32-551", "S-1-5-21-1-2-3-1106=S-1-5-32-544"} {

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// TimeRequest is an AS-REQ, as it goes to a KDC over TCP, for a principal that hardly exists: the refusal holds the KDC's time.
+// TimeRequest returns an AS-REQ, framed for TCP, for a principal that is unlikely to exist. The
+// KDC's error response contains its current time.
 func TimeRequest(realm string, now time.Time) ([]byte, error) {
 	const asReq, nonce = 10, 4711
 	b := newBuilder()
@@ -32,7 +33,7 @@ func TimeRequest(realm string, now time.Time) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return append(binary.BigEndian.AppendUint32(nil, uint32(len(msg))), msg...), nil //nolint:gosec // a few hundred octets
+	return append(binary.BigEndian.AppendUint32(nil, uint32(len(msg))), msg...), nil //nolint:gosec // a few hundred bytes
 }
 
 // TimeAnswer reads the time of a KRB-ERROR that came over TCP, RFC 4120 5.9.1.

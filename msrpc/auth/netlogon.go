@@ -11,14 +11,17 @@ import (
 	"fmt"
 )
 
-// TypeNetlogon is the authentication type of the secure channel between a member of a domain and its controllers ([MS-RPCE] 2.2.1.1.7).
+// TypeNetlogon is the authentication type of the secure channel between a member of a domain and
+// its controllers ([MS-RPCE] 2.2.1.1.7).
 const TypeNetlogon uint8 = 68
 
-// NetlogonKey is what a member and a controller have agreed on. Only AES is spoken: what controllers since Windows Server 2008 R2
-// and Samba 4 know, and all that they take today.
+// NetlogonKey is the session key that a domain member shares with a controller. Only AES is
+// supported. Controllers have offered it since Windows Server 2008 R2 and Samba 4, and current ones
+// accept nothing else.
 type NetlogonKey [16]byte
 
-// NewNetlogonKey makes the key out of the hash of the machine account's password and both challenges, [MS-NRPC] 3.1.4.3.1.
+// NewNetlogonKey derives the key from the hash of the machine account's password and both
+// challenges, [MS-NRPC] 3.1.4.3.1.
 func NewNetlogonKey(secret [16]byte, client, server [8]byte) NetlogonKey {
 	h := hmac.New(sha256.New, secret[:])
 	h.Write(client[:])
@@ -32,7 +35,7 @@ func (k NetlogonKey) Credential(challenge [8]byte) [8]byte {
 	return challenge
 }
 
-// cfb8 is AES-128 in CFB mode with 8 bits, in place; the parts count as one text.
+// cfb8 encrypts or decrypts parts in place, as one stream, with AES-128 in 8-bit CFB mode.
 func cfb8(key, iv [16]byte, encrypt bool, parts ...[]byte) {
 	block := newAES(key)
 	var out [16]byte
@@ -56,7 +59,8 @@ func newAES(key [16]byte) cipher.Block {
 	return block
 }
 
-// netlogonInitiator binds a connection to the channel, [MS-NRPC] 3.3.4.1.1: it proves nothing; messages under the key do.
+// netlogonInitiator binds a connection to the secure channel, [MS-NRPC] 3.3.4.1.1. The bind itself
+// proves nothing; only the messages protected with the key do.
 type netlogonInitiator struct {
 	domain, computer string
 	key              NetlogonKey
@@ -64,7 +68,7 @@ type netlogonInitiator struct {
 	ctx              *netlogonContext
 }
 
-// NewNetlogonClient makes an initiator for auth type TypeNetlogon. Both names are NetBIOS names.
+// NewNetlogonClient creates an initiator for auth type TypeNetlogon. Both names are NetBIOS names.
 func NewNetlogonClient(domain, computer string, key NetlogonKey) Initiator {
 	return &netlogonInitiator{domain: domain, computer: computer, key: key}
 }
@@ -84,21 +88,21 @@ func (c *netlogonInitiator) Init(token []byte) ([]byte, bool, error) {
 		return append(msg, c.domain+"\x00"+c.computer+"\x00"...), false, nil
 	}
 	if len(token) < 8 || binary.LittleEndian.Uint32(token) != 1 {
-		return nil, false, fmt.Errorf("%w: not the answer of a secure channel", ErrToken)
+		return nil, false, fmt.Errorf("%w: invalid response to the secure channel bind", ErrToken)
 	}
 	c.ctx = &netlogonContext{key: c.key, id: Identity{User: c.computer + "$", Domain: c.domain}}
 	return nil, true, nil
 }
 
-// netlogonContext protects the messages of a member, [MS-NRPC] 3.3.4.2. Both sides count all messages together, so it is for one call
-// at a time.
+// netlogonContext protects the messages of a domain member, [MS-NRPC] 3.3.4.2. Both directions
+// share one sequence number, so it supports only one call at a time.
 type netlogonContext struct {
 	key NetlogonKey
 	id  Identity
 	seq uint64
 }
 
-const netlogonSignatureSize = 56 // with the 24 octets that are reserved
+const netlogonSignatureSize = 56 // including 24 reserved bytes
 
 func (c *netlogonContext) Identity() *Identity     { return &c.id }
 func (c *netlogonContext) Allows(level Level) bool { return level == LevelPrivacy }
@@ -107,10 +111,12 @@ func (c *netlogonContext) SignatureSize(Level) int { return netlogonSignatureSiz
 // SignHeaders does nothing: only the stub is ever signed.
 func (c *netlogonContext) SignHeaders(bool) {}
 
-// netlogonHead is the start of NL_AUTH_SHA2_SIGNATURE, [MS-NRPC] 2.2.1.3.3: HMAC-SHA256, AES-128, padding, flags.
+// netlogonHead is the start of NL_AUTH_SHA2_SIGNATURE, [MS-NRPC] 2.2.1.3.3: HMAC-SHA256, AES-128,
+// padding, flags.
 var netlogonHead = [8]byte{0x13, 0, 0x1a, 0, 0xff, 0xff, 0, 0}
 
-// number gives the next sequence number as it is signed; that of a client has a bit more.
+// number returns the next sequence number in its wire form, with the client bit set if client is
+// true.
 func (c *netlogonContext) number(client bool) (out [8]byte) {
 	binary.BigEndian.PutUint32(out[:], uint32(c.seq))
 	binary.BigEndian.PutUint32(out[4:], uint32(c.seq>>32))
@@ -131,7 +137,7 @@ func (c *netlogonContext) checksum(confounder, stub []byte) [8]byte {
 
 func twice(b [8]byte) [16]byte { return [16]byte(append(b[:], b[:]...)) }
 
-// sealing is the key for what is encrypted.
+// sealing returns the encryption key.
 func (c *netlogonContext) sealing() (key [16]byte) {
 	for i, b := range c.key {
 		key[i] = b ^ 0xf0
@@ -156,7 +162,7 @@ func (c *netlogonContext) seal(sig, stub []byte, confounder [8]byte) []byte {
 
 func (c *netlogonContext) Unseal(pdu []byte, stubOff, stubEnd int, sig []byte) error {
 	if len(sig) < 32 || [8]byte(sig) != netlogonHead {
-		return fmt.Errorf("%w: not one of AES", ErrSignature)
+		return fmt.Errorf("%w: not an AES signature", ErrSignature)
 	}
 	stub, number, sum, confounder := pdu[stubOff:stubEnd], [8]byte(sig[8:]), [8]byte(sig[16:]), [8]byte(sig[24:])
 	cfb8(c.key, twice(sum), false, number[:])
@@ -164,13 +170,14 @@ func (c *netlogonContext) Unseal(pdu []byte, stubOff, stubEnd int, sig []byte) e
 		return fmt.Errorf("%w: out of sequence", ErrSignature)
 	}
 	cfb8(c.sealing(), twice(number), false, confounder[:], stub)
-	if due := c.checksum(confounder[:], stub); subtle.ConstantTimeCompare(due[:], sum[:]) != 1 {
+	if expected := c.checksum(confounder[:], stub); subtle.ConstantTimeCompare(expected[:], sum[:]) != 1 {
 		return ErrSignature
 	}
 	return nil
 }
 
-// Sign and Verify are never called: Allows knows privacy only, for controllers take nothing else.
+// Sign and Verify are never called: Allows permits only privacy, because controllers accept no
+// other level.
 
 func (c *netlogonContext) Sign(sig, _ []byte, _, _ int) []byte { return sig }
 

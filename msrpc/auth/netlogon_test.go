@@ -34,7 +34,7 @@ func TestNetlogonSample(t *testing.T) {
 	}
 }
 
-// What another implementation seals we read once, and nothing that was changed.
+// A message sealed by another implementation is accepted once, and never if it was modified.
 func TestNetlogonUnseals(t *testing.T) {
 	key := NetlogonKey(unhex(t, netlogonSampleKey))
 	stub := []byte("text of a controller")
@@ -54,7 +54,7 @@ func TestNetlogonUnseals(t *testing.T) {
 	if _, err := read(c, stub, sig); !errors.Is(err, ErrSignature) {
 		t.Errorf("replayed: %v", err)
 	}
-	const reserved = 32 // what follows counts for nothing
+	const reserved = 32 // bytes from here on are ignored
 	for at := range reserved + len(stub) {
 		text, wrong := bytes.Clone(stub), bytes.Clone(sig)
 		if at < reserved {
@@ -63,7 +63,7 @@ func TestNetlogonUnseals(t *testing.T) {
 			text[at-reserved] ^= 1
 		}
 		if _, err := read(&netlogonContext{key: key, seq: 1}, text, wrong); !errors.Is(err, ErrSignature) {
-			t.Errorf("octet %d changed: %v", at, err)
+			t.Errorf("byte %d changed: %v", at, err)
 		}
 	}
 	if _, err := read(&netlogonContext{key: key, seq: 1}, stub, sig[:reserved-1]); !errors.Is(err, ErrSignature) {
@@ -71,7 +71,7 @@ func TestNetlogonUnseals(t *testing.T) {
 	}
 }
 
-// What we seal, another implementation reads.
+// Another implementation can unseal our messages.
 func TestNetlogonSeals(t *testing.T) {
 	key := NewNetlogonKey([16]byte{1}, [8]byte{2}, [8]byte{3})
 	client := NewNetlogonClient("CORP", "NODE1", key)
@@ -87,12 +87,12 @@ func TestNetlogonSeals(t *testing.T) {
 		pdu := []byte("headstub of some lengthtrailer")
 		sig := c.Seal(nil, pdu, 4, 23)
 		if len(sig) != c.SignatureSize(LevelPrivacy) {
-			t.Errorf("signature of %d octets", len(sig))
+			t.Errorf("signature of %d bytes", len(sig))
 		}
 		sent := bytes.Clone(sig)
-		due, err := theirs.Unwrap(context.Background(), seq, [][]byte{pdu[4:23]}, [][]byte{pdu[4:23]}, sig)
-		if err != nil || string(pdu) != "headstub of some lengthtrailer" || !bytes.Equal(due[16:24], sent[16:24]) {
-			t.Errorf("%d: %v, %q, %x instead of %x", seq, err, pdu, sent, due)
+		expected, err := theirs.Unwrap(context.Background(), seq, [][]byte{pdu[4:23]}, [][]byte{pdu[4:23]}, sig)
+		if err != nil || string(pdu) != "headstub of some lengthtrailer" || !bytes.Equal(expected[16:24], sent[16:24]) {
+			t.Errorf("%d: %v, %q, %x instead of %x", seq, err, pdu, sent, expected)
 		}
 	}
 }

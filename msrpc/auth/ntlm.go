@@ -11,30 +11,30 @@ import (
 	"time"
 )
 
-// Target is what the server calls itself in the NTLM challenge ([MS-NLMP] 2.2.2.1).
+// Target holds the server's names for the NTLM challenge ([MS-NLMP] 2.2.2.1).
 type Target struct {
-	NetBIOSName   string // required: Windows clients refuse to sign without
-	NetBIOSDomain string // NetBIOSName when empty, as on a machine of no domain
-	// Left out when empty.
+	NetBIOSName   string // required: Windows clients refuse to sign without it
+	NetBIOSDomain string // defaults to NetBIOSName, as on a standalone machine
+	// Omitted from the challenge when empty.
 	DNSDomain, DNSName string
 }
 
 // NTLM is the NTLMv2 mechanism: it refuses NTLMv1 and LM responses, keys of less than 128 bits and
 // session security that is not extended. It is safe for concurrent use once set up.
 type NTLM struct {
-	// AllowAnonymous lets clients without a user name in, as Identity.Anonymous. Set it before use.
+	// AllowAnonymous accepts clients without a user name, as Identity.Anonymous. Set it before use.
 	AllowAnonymous bool
-	// Authority, when set, decides on users that have no account here, or another password. Set it before use.
+	// Authority, if set, checks logons that match no local account and password. Set it before use.
 	Authority Authority
 
 	users      Directory
 	domain     string   // NetBIOS name
 	targetName []byte   // UTF-16
-	targetInfo []byte   // AV pairs without time and end
-	dummy      [16]byte // hash that stands in for that of unknown users
+	targetInfo []byte   // AV pairs, without timestamp and terminator
+	dummy      [16]byte // random hash used for unknown users
 }
 
-// NewNTLM makes the mechanism of auth type TypeNTLM.
+// NewNTLM creates the mechanism of auth type TypeNTLM.
 func NewNTLM(users Directory, target Target) *NTLM {
 	if target.NetBIOSDomain == "" {
 		target.NetBIOSDomain = target.NetBIOSName
@@ -52,7 +52,7 @@ func NewNTLM(users Directory, target Target) *NTLM {
 	return m
 }
 
-// New makes an acceptor of raw NTLMSSP tokens.
+// New creates an acceptor of raw NTLMSSP tokens.
 func (m *NTLM) New() Acceptor { return &ntlmAcceptor{mech: m} }
 
 func (m *NTLM) oids() []string { return []string{oidNTLM} }
@@ -70,7 +70,7 @@ const (
 
 type ntlmAcceptor struct {
 	mech      *NTLM
-	level     Level // that the context must reach; 0: any
+	level     Level // required level; 0 for any
 	state     ntlmState
 	flags     uint32 // those of the challenge
 	challenge [8]byte
@@ -98,7 +98,7 @@ func (a *ntlmAcceptor) Accept(token []byte) (reply []byte, done bool, err error)
 		a.state = ntlmDone
 		a.negotiateMsg, a.challengeMsg = nil, nil
 	case ntlmDone, ntlmDead:
-		err = fmt.Errorf("%w: NTLM handshake is over", ErrToken)
+		err = fmt.Errorf("%w: NTLM handshake has already ended", ErrToken)
 	}
 	if err != nil {
 		a.state, a.ctx = ntlmDead, nil
@@ -130,7 +130,8 @@ func (a *ntlmAcceptor) negotiate(token []byte) ([]byte, error) {
 	return a.challengeMsg, nil
 }
 
-// strong reports whether flags have what session security needs here.
+// strong reports whether flags include extended session security and, if they request signing or
+// sealing, 128-bit keys.
 func strong(flags uint32) bool {
 	return flags&flagExtended != 0 && (flags&(flagSign|flagSeal) == 0 || flags&flag128 != 0)
 }
@@ -146,7 +147,8 @@ func (a *ntlmAcceptor) authenticate(token []byte) error {
 	refuse := func(reason Reason) error {
 		return &LogonError{User: id.User, Domain: id.Domain, Workstation: workstation, Reason: reason}
 	}
-	// Whatever can be refused without the password is refused first, so that no answer depends on both.
+	// Run all checks that do not need the password first, so that their result cannot reveal
+	// whether the password was right.
 	flags := a.flags & msg.flags
 	switch exchange := flags&flagKeyExchange != 0 && flags&(flagSign|flagSeal) != 0; {
 	case !strong(flags):
@@ -154,7 +156,7 @@ func (a *ntlmAcceptor) authenticate(token []byte) error {
 	case a.level != 0 && !reaches(flags, a.level):
 		return refuse(ReasonLevel)
 	case exchange && len(msg.key) != 16:
-		return fmt.Errorf("%w: NTLM session key of %d octets", ErrToken, len(msg.key))
+		return fmt.Errorf("%w: NTLM session key of %d bytes", ErrToken, len(msg.key))
 	}
 	var base [16]byte // SessionBaseKey
 	var mic bool
@@ -191,7 +193,7 @@ func (a *ntlmAcceptor) authenticate(token []byte) error {
 	return nil
 }
 
-// parseResponse checks the shape of an NTLMv2_RESPONSE and tells whether the message has a MIC.
+// parseResponse checks the structure of an NTLMv2_RESPONSE and reports whether it announces a MIC.
 func parseResponse(nt []byte) (mic bool, err error) {
 	if len(nt) < ntResponseMin || nt[16] != 1 || nt[17] != 1 {
 		return false, fmt.Errorf("%w: not an NTLMv2 response", ErrToken)
@@ -208,10 +210,14 @@ func (a *ntlmAcceptor) micMatches(sessionKey [16]byte, token []byte) bool {
 	return subtle.ConstantTimeCompare(mic[:], token[micOffset:authenticateHeader]) == 1
 }
 
-// logon finds out who the client is: first among the accounts here, whatever domain it names, for many name one of their own. Who has
-// the password of a local account may use that, so nobody gains by having the same name elsewhere. A wrong password of one is no guess at the
-// domain's account of that name, unless the client names the domain: scripts with an old password would lock that out. The error is a Reason
-// unless nobody could decide.
+// logon authenticates the client and returns its identity and SessionBaseKey. The error is a
+// Reason, unless no decision could be made.
+//
+// Local accounts are tried first, whatever domain the client names, because many clients name their
+// own. This needs the local password, so an account of the same name elsewhere gains nothing. A
+// wrong password for a local account is forwarded to the domain only if the client names the
+// domain. Otherwise a script with an old password would lock out the domain account of the same
+// name.
 func (a *ntlmAcceptor) logon(id *Identity, workstation string, msg *authenticate) (*Identity, [16]byte, error) {
 	account, key, reason := a.local(id, msg)
 	if reason == "" {
@@ -231,29 +237,31 @@ func (a *ntlmAcceptor) logon(id *Identity, workstation string, msg *authenticate
 	}
 	ask := &NetworkLogon{User: id.User, Domain: id.Domain, Workstation: workstation, Challenge: a.challenge, NT: msg.nt, LM: msg.lm}
 	if reason == ReasonWrongPassword && !ours && !strings.Contains(id.Domain, ".") {
-		ask.User = nobody
-		_, _, _ = domain.Logon(ask) // or the time of the answer would tell which accounts are known here
+		ask.User = impossibleUser
+		_, _, _ = domain.Logon(ask) // or the response time would reveal which accounts are local
 		return nil, key, reason
 	}
 	known, key, err := domain.Logon(ask)
 	switch decision := Reason(""); {
 	case err == nil:
-		known.Ended = endsAt(time.Now().Add(domainLogon), time.Now)
+		known.Ended = endsAt(time.Now().Add(domainLogonLifetime), time.Now)
 	case errors.Is(err, ReasonUnknownUser):
 		err = reason
 	case reason == ReasonWrongPassword && !errors.As(err, &decision):
-		err = Reason(fmt.Sprintf("%s, and %v", reason, err)) // for the account here that is a decision
+		err = Reason(fmt.Sprintf("%s, and %v", reason, err)) // still counts as a guess at the local password
 	}
 	return known, key, err
 }
 
-// nobody is a name that no account of a domain can have.
-const nobody = "*"
+// impossibleUser is a name that no domain account can have.
+const impossibleUser = "*"
 
-// domainLogon is how long the word of a domain controller counts: as long as a ticket of the domain does by default.
-const domainLogon = 10 * time.Hour
+// domainLogonLifetime is how long a logon approved by a domain controller stays valid. It equals
+// the default lifetime of a domain's Kerberos tickets.
+const domainLogonLifetime = 10 * time.Hour
 
-// changed ends the logon of an account that is removed, disabled, or has another password or other groups by now.
+// changed returns an Identity.Ended function that ends the logon once the account is removed or
+// disabled, or its password or groups change.
 func (m *NTLM) changed(was *Account, user, domain string) func() error {
 	return func() error {
 		now, known := m.users.Lookup(user, domain)
@@ -271,8 +279,8 @@ func (m *NTLM) changed(was *Account, user, domain string) func() error {
 	}
 }
 
-// local checks the response with the accounts here and returns the SessionBaseKey. It does the same work for
-// users that do not exist, with a hash that nobody knows a password of.
+// local checks the response against the local accounts and returns the account and SessionBaseKey.
+// For an unknown user it does the same work with a random hash.
 func (a *ntlmAcceptor) local(id *Identity, msg *authenticate) (*Account, [16]byte, Reason) {
 	account, known := a.mech.users.Lookup(id.User, id.Domain)
 	hash := a.mech.dummy
@@ -281,13 +289,13 @@ func (a *ntlmAcceptor) local(id *Identity, msg *authenticate) (*Account, [16]byt
 	}
 	proof, temp := msg.nt[:16], msg.nt[16:]
 	key := ntowfv2(hash, msg.user, msg.domain)
-	due := ntProof(key, a.challenge, temp)
-	if subtle.ConstantTimeCompare(due[:], proof) != 1 {
+	expected := ntProof(key, a.challenge, temp)
+	if subtle.ConstantTimeCompare(expected[:], proof) != 1 {
 		// Some clients leave the domain out of the key though they name one, [MS-NLMP] 3.2.5.1.2.
 		key = ntowfv2(hash, msg.user, nil)
-		due = ntProof(key, a.challenge, temp)
+		expected = ntProof(key, a.challenge, temp)
 	}
-	right := subtle.ConstantTimeCompare(due[:], proof) == 1
+	right := subtle.ConstantTimeCompare(expected[:], proof) == 1
 	switch {
 	case !known:
 		return nil, [16]byte{}, ReasonUnknownUser

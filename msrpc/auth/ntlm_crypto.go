@@ -50,8 +50,8 @@ func ntowfv2(hash [16]byte, user, domain []byte) [16]byte {
 	return hmacMD5(hash[:], upper, domain)
 }
 
-// upperRune is the simple upper-casing of Windows, which never leaves the BMP and leaves
-// alone the letters whose capital is another letter's, too.
+// upperRune applies Windows' simple upper-casing. It never maps outside the BMP, and it leaves a
+// letter unchanged if its capital is also the capital of another letter.
 func upperRune(r rune) rune {
 	switch {
 	case r == 0xb5 || r == 0x131 || r == 0x17f || r > 0xffff:
@@ -68,7 +68,8 @@ func upperRune(r rune) rune {
 	return r
 }
 
-// ntProof is the NTProofStr over temp, the client's NTLMv2_CLIENT_CHALLENGE with its end.
+// ntProof computes the NTProofStr over temp, the client's NTLMv2_CLIENT_CHALLENGE including its
+// trailing bytes.
 func ntProof(responseKey [16]byte, serverChallenge [8]byte, temp []byte) [16]byte {
 	return hmacMD5(responseKey[:], serverChallenge[:], temp)
 }
@@ -81,8 +82,8 @@ func rc4Key(key, in [16]byte) (out [16]byte) {
 	return out
 }
 
-// handshakeMIC is the MIC of [MS-NLMP] 3.1.5.1.2 over the three messages, the MIC field counting as zero.
-// authenticate has at least authenticateHeader octets.
+// handshakeMIC computes the MIC of [MS-NLMP] 3.1.5.1.2 over the three messages, with the MIC field
+// treated as zero. authenticate must have at least authenticateHeader bytes.
 func handshakeMIC(sessionKey [16]byte, negotiate, challenge, authenticate []byte) [16]byte {
 	var zero [16]byte
 	return hmacMD5(sessionKey[:], negotiate, challenge,

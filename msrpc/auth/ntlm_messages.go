@@ -45,9 +45,9 @@ const (
 	typeChallenge    uint32 = 2
 	typeAuthenticate uint32 = 3
 
-	// The first acceptor token is kept until the last one is checked; no client sends more.
+	// Limits the negotiate message, which is kept until the handshake ends. Real clients send less.
 	maxNegotiate = 2048
-	// In UTF-16 units. Windows names are far shorter.
+	// Limits names, in UTF-16 units. Windows names are far shorter.
 	maxName = 256
 
 	challengeHeader    = 56
@@ -68,19 +68,19 @@ func ntlmHeader(msg []byte, kind uint32, size int) error {
 		return fmt.Errorf("%w: not an NTLM message of type %d", ErrToken, kind)
 	}
 	if t := binary.LittleEndian.Uint32(msg[8:]); t != kind {
-		return fmt.Errorf("%w: NTLM message of type %d where %d is due", ErrToken, t, kind)
+		return fmt.Errorf("%w: NTLM message of type %d, expected %d", ErrToken, t, kind)
 	}
 	return nil
 }
 
-// parseNegotiate reads what matters of a NEGOTIATE_MESSAGE, [MS-NLMP] 2.2.1.1: the names in it are
-// of a character set that is not agreed on yet, and unauthenticated.
+// parseNegotiate returns the flags of a NEGOTIATE_MESSAGE, [MS-NLMP] 2.2.1.1. It ignores the names,
+// which are unauthenticated and in a character set that has not been negotiated yet.
 func parseNegotiate(msg []byte) (flags uint32, err error) {
 	if err = ntlmHeader(msg, typeNegotiate, 16); err != nil {
 		return 0, err
 	}
 	if len(msg) > maxNegotiate {
-		return 0, fmt.Errorf("%w: NTLM negotiate message of %d octets", ErrToken, len(msg))
+		return 0, fmt.Errorf("%w: NTLM negotiate message of %d bytes", ErrToken, len(msg))
 	}
 	return binary.LittleEndian.Uint32(msg[12:]), nil
 }
@@ -123,18 +123,18 @@ func parseAuthenticate(msg []byte) (*authenticate, error) {
 	}
 	for _, name := range [][]byte{a.domain, a.user, a.workstation} {
 		if len(name)%2 != 0 || len(name) > 2*maxName {
-			return nil, fmt.Errorf("%w: NTLM name of %d octets", ErrToken, len(name))
+			return nil, fmt.Errorf("%w: NTLM name of %d bytes", ErrToken, len(name))
 		}
 	}
 	return &a, nil
 }
 
-// anonymous is the test of [MS-NLMP] 3.2.5.1.2 for a null session.
+// anonymous reports whether the message requests a null session, [MS-NLMP] 3.2.5.1.2.
 func (a *authenticate) anonymous() bool {
 	return len(a.user) == 0 && len(a.nt) == 0 && (len(a.lm) == 0 || bytes.Equal(a.lm, []byte{0}))
 }
 
-// avPair finds the value of an AV pair. Lists that do not end within b are refused.
+// avPair returns the value of an AV pair. It fails if the list is not terminated within b.
 func avPair(b []byte, id uint16) (value []byte, err error) {
 	for len(b) >= 4 {
 		key, n := binary.LittleEndian.Uint16(b), int(binary.LittleEndian.Uint16(b[2:]))
@@ -149,7 +149,7 @@ func avPair(b []byte, id uint16) (value []byte, err error) {
 		}
 		b = b[4+n:]
 	}
-	return nil, fmt.Errorf("%w: NTLM target information does not end", ErrToken)
+	return nil, fmt.Errorf("%w: NTLM target information is not terminated", ErrToken)
 }
 
 func appendAV(dst []byte, id uint16, value []byte) []byte {
@@ -167,7 +167,8 @@ func avFlagBits(list []byte) (uint32, error) {
 	return binary.LittleEndian.Uint32(v), nil
 }
 
-// appendChallenge appends a CHALLENGE_MESSAGE, [MS-NLMP] 2.2.1.2. name is in UTF-16, info a list of AV pairs.
+// appendChallenge appends a CHALLENGE_MESSAGE, [MS-NLMP] 2.2.1.2. name is in UTF-16, info a list of
+// AV pairs.
 func appendChallenge(dst []byte, flags uint32, challenge [8]byte, name, info []byte) []byte {
 	dst = append(dst, ntlmSignature...)
 	dst = binary.LittleEndian.AppendUint32(dst, typeChallenge)
@@ -194,7 +195,8 @@ func appendVersion(dst []byte, flags uint32) []byte {
 	return append(dst, ntlmVersion[:]...)
 }
 
-// challengeMessage is what a client needs of a CHALLENGE_MESSAGE. info aliases the message.
+// challengeMessage holds the fields of a CHALLENGE_MESSAGE that a client needs. info aliases the
+// message.
 type challengeMessage struct {
 	flags     uint32
 	challenge [8]byte
@@ -211,7 +213,7 @@ func parseChallenge(msg []byte) (*challengeMessage, error) {
 	return c, err
 }
 
-// marshal makes the message, with room for the MIC.
+// marshal encodes the message, leaving space for the MIC.
 func (a *authenticate) marshal() []byte {
 	dst := binary.LittleEndian.AppendUint32([]byte(ntlmSignature), typeAuthenticate)
 	// Names first: their offsets must be even.
@@ -235,7 +237,7 @@ func (a *authenticate) marshal() []byte {
 	return dst
 }
 
-// filetime is a FILETIME, [MS-DTYP] 2.3.3: 100 ns since 1601.
+// filetime returns a FILETIME, [MS-DTYP] 2.3.3: 100 ns since 1601.
 func filetime(t time.Time) uint64 {
 	return uint64(t.Unix()+11644473600)*1e7 + uint64(t.Nanosecond()/100)
 }

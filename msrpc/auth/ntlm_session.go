@@ -11,23 +11,23 @@ import (
 
 const ntlmSignatureSize = 16
 
-// ntlmContext is session security with extended session security and 128-bit keys, [MS-NLMP] 3.4.
-// All of a PDU is signed, whatever was agreed on header signing: NTLMv2 leaves out nothing (3.4.6).
+// ntlmContext implements extended session security with 128-bit keys, [MS-NLMP] 3.4. NTLMv2 always
+// signs the whole PDU, whether or not header signing was negotiated (3.4.6).
 type ntlmContext struct {
 	id    Identity
 	flags uint32
-	// mic says that the client's last NTLM message had a MIC, which was right.
+	// mic is set if the client's last NTLM message had a valid MIC.
 	mic           bool
 	send, receive direction
 }
 
-// direction is the state of one way. One goroutine at a time.
+// direction is the state of one direction. It is not safe for concurrent use.
 type direction struct {
 	cipher      rc4
 	mac         hash.Hash
 	seq         uint32
 	keyExchange bool
-	buf         [16]byte // here and not on the stack, from where calls by interface would move it to the heap
+	buf         [16]byte // a field, because a local would escape to the heap
 }
 
 func newNTLMContext(id Identity, flags uint32, sessionKey [16]byte, client, mic bool) *ntlmContext {
@@ -50,7 +50,7 @@ func (d *direction) start(sessionKey [16]byte, signMagic, sealMagic string, keyE
 	d.keyExchange = keyExchange
 }
 
-// checksum is HMAC_MD5(SigningKey, SeqNum || msg), left in d.buf.
+// checksum computes HMAC_MD5(SigningKey, SeqNum || msg) into d.buf.
 func (d *direction) checksum(msg []byte) {
 	d.mac.Reset()
 	binary.LittleEndian.PutUint32(d.buf[:], d.seq)
@@ -69,11 +69,11 @@ func (d *direction) signature(sig []byte) []byte {
 	return binary.LittleEndian.AppendUint32(sig, d.seq)
 }
 
-// check compares sig with the one due now. The sequence number moves on only if it is right.
+// check compares sig with the expected signature. The sequence number advances only if they match.
 func (d *direction) check(sig []byte) error {
-	var due [ntlmSignatureSize]byte
-	d.signature(due[:0])
-	if subtle.ConstantTimeCompare(due[:], sig) != 1 {
+	var expected [ntlmSignatureSize]byte
+	d.signature(expected[:0])
+	if subtle.ConstantTimeCompare(expected[:], sig) != 1 {
 		return fmt.Errorf("%w: message %d", ErrSignature, d.seq)
 	}
 	d.seq++
@@ -88,7 +88,7 @@ func (c *ntlmContext) SignHeaders(bool) {}
 
 func (c *ntlmContext) Allows(level Level) bool { return reaches(c.flags, level) }
 
-// reaches tells whether the flags that both sides want allow a level.
+// reaches reports whether the negotiated flags support level.
 func reaches(flags uint32, level Level) bool {
 	switch level {
 	case LevelNone, LevelConnect:
@@ -131,7 +131,8 @@ func (c *ntlmContext) Verify(pdu []byte, _, _ int, sig []byte) error {
 	return d.check(sig)
 }
 
-// The mechListMIC of SPNEGO takes a sequence number but leaves the RC4 state as it was, [MS-SPNG] 3.2.5.1.
+// listMIC returns the SPNEGO mechListMIC. It uses up a sequence number but leaves the RC4 state
+// unchanged, [MS-SPNG] 3.2.5.1.
 
 func (c *ntlmContext) listMIC(list []byte) []byte {
 	saved := c.send.cipher
@@ -147,5 +148,6 @@ func (c *ntlmContext) checkListMIC(list, mic []byte) error {
 	return err
 }
 
-// listMICDue: a client that proves its NTLM messages unchanged also proves the list of mechanisms, [MS-SPNG] <8>.
+// listMICDue reports whether a mechListMIC is required. It is if the client sent an NTLM MIC,
+// [MS-SPNG] <8>.
 func (c *ntlmContext) listMICDue() bool { return c.mic }

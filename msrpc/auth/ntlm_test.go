@@ -100,7 +100,7 @@ func pair(t *testing.T) (client, server Context) {
 	return c.Context(), a.Context()
 }
 
-// Item 12: every changed bit is noticed, in the signature, the header, the stub and the trailer.
+// Every changed bit is noticed, in the signature, the header, the stub and the trailer.
 func TestTamperedMessage(t *testing.T) {
 	for _, seal := range []bool{true, false} {
 		for bit := 0; bit < 8*(24+40+8+16); bit++ {
@@ -125,7 +125,7 @@ func TestSignatureOfWrongLength(t *testing.T) {
 	sig := client.Sign(nil, pdu, 24, 32)
 	for _, bad := range [][]byte{nil, sig[:15], append(bytes.Clone(sig), 0), make([]byte, 16)} {
 		if err := server.Verify(pdu, 24, 32, bad); !errors.Is(err, ErrSignature) {
-			t.Errorf("signature of %d octets: %v", len(bad), err)
+			t.Errorf("signature of %d bytes: %v", len(bad), err)
 		}
 	}
 }
@@ -168,7 +168,7 @@ func TestReplayAndReorder(t *testing.T) {
 	}
 }
 
-// Item 6: the header is signed too, whether header signing was agreed on or not: there is no other mode.
+// The header is always signed, whether or not header signing was negotiated.
 func TestEmptyStubIsSealed(t *testing.T) {
 	client, server := pair(t)
 	for range 3 {
@@ -199,7 +199,7 @@ func tokens(tb testing.TB, mech *NTLM, user, domain, password string) (a *ntlmAc
 	return a, last
 }
 
-// Item 13: names count as the client spelled them, in any case and for any domain.
+// Names are used as the client spelled them, in any letter case and with any domain.
 func TestNamesAsTheClientSentThem(t *testing.T) {
 	for _, user := range []string{"admin", "ADMIN", "aDmIn"} {
 		for _, domain := range []string{"", "WORKGROUP", "demo", "NODE1", "ünbekannt"} {
@@ -214,7 +214,7 @@ func TestNamesAsTheClientSentThem(t *testing.T) {
 	}
 }
 
-// A client that names a domain but leaves it out of the key is let in, [MS-NLMP] 3.2.5.1.2.
+// A client that names a domain but leaves it out of the key is accepted, [MS-NLMP] 3.2.5.1.2.
 func TestDomainLeftOutOfTheKey(t *testing.T) {
 	a, _ := tokens(t, testNTLM(), "admin", "", "Passw0rd!")
 	user := utf16le("admin")
@@ -227,7 +227,7 @@ func TestDomainLeftOutOfTheKey(t *testing.T) {
 	}
 }
 
-// Item 14: offsets and lengths point anywhere without harm.
+// Arbitrary offsets and lengths do no harm.
 func TestOffsetsAreChecked(t *testing.T) {
 	for field := 12; field <= 52; field += 8 {
 		for _, v := range []struct {
@@ -238,19 +238,19 @@ func TestOffsetsAreChecked(t *testing.T) {
 			binary.LittleEndian.PutUint16(last[field:], v.n)
 			binary.LittleEndian.PutUint32(last[field+4:], v.off)
 			if _, _, err := a.Accept(last); !errors.Is(err, ErrToken) {
-				t.Errorf("field at %d: %d octets at %#x: %v", field, v.n, v.off, err)
+				t.Errorf("field at %d: %d bytes at %#x: %v", field, v.n, v.off, err)
 			}
 		}
 	}
 	for n := range 88 {
 		a, last := tokens(t, testNTLM(), "admin", "", "Passw0rd!")
 		if _, _, err := a.Accept(last[:n]); !errors.Is(err, ErrToken) {
-			t.Errorf("cut to %d octets: %v", n, err)
+			t.Errorf("cut to %d bytes: %v", n, err)
 		}
 	}
 }
 
-// Item 15: a MIC that was announced is checked; none is demanded (the sessions of impacket have none).
+// An announced MIC is checked, but a MIC is not required: impacket sends none.
 func TestMIC(t *testing.T) {
 	a, last := tokens(t, testNTLM(), "admin", "", "Passw0rd!")
 	last[micOffset] ^= 1
@@ -258,13 +258,13 @@ func TestMIC(t *testing.T) {
 	wantReason(t, err, ReasonMIC)
 
 	a, last = tokens(t, testNTLM(), "admin", "", "Passw0rd!")
-	a.negotiateMsg[13] ^= 0x20 // as if a flag was taken from the first message on its way
+	a.negotiateMsg[13] ^= 0x20 // as if a flag of the first message was changed in transit
 	_, _, err = a.Accept(last)
 	wantReason(t, err, ReasonMIC)
 
 	a, last = tokens(t, testNTLM(), "admin", "", "Passw0rd!")
 	at := bytes.Index(last, []byte{6, 0, 4, 0, 2, 0, 0, 0})
-	last[at+4] = 0 // the announcement itself is under the response
+	last[at+4] = 0 // the response covers the MIC flag
 	_, _, err = a.Accept(last)
 	wantReason(t, err, ReasonWrongPassword)
 }
@@ -278,13 +278,13 @@ func TestWeakSecurityRefused(t *testing.T) {
 		_, _, err := testNTLM().New().Accept(negotiate(clientFlags &^ without))
 		wantReason(t, err, ReasonWeak)
 	}
-	for _, without := range []uint32{flagExtended, flag128} { // taken back in the last message
+	for _, without := range []uint32{flagExtended, flag128} { // withdrawn in the last message
 		a, last := tokens(t, testNTLM(), "admin", "", "Passw0rd!")
 		binary.LittleEndian.PutUint32(last[60:], clientFlags&^without)
 		_, _, err := a.Accept(last)
 		wantReason(t, err, ReasonWeak)
 	}
-	// No more is allowed than both sides want.
+	// Only the features that both sides request are allowed.
 	a, last := tokens(t, testNTLM(), "admin", "", "Passw0rd!")
 	a.flags &^= flagSeal
 	if _, _, err := a.Accept(last); err != nil || a.Context().Allows(LevelPrivacy) {
@@ -301,7 +301,7 @@ func TestResponsesThatAreNotV2(t *testing.T) {
 		"LM only":           {make([]byte, 24), nil, ReasonNTLMv1},
 		"LMv2 only":         {bytes.Repeat([]byte{7}, 24), nil, ReasonNTLMv1},
 		"nothing":           {nil, nil, ReasonNTLMv1},
-		"one octet":         {nil, []byte{1}, ReasonNTLMv1},
+		"one byte":         {nil, []byte{1}, ReasonNTLMv1},
 		"short v2":          {nil, append(make([]byte, 16), 1, 1, 0, 0, 0, 0, 0, 0, 0), ""},
 		"v2 of version 2":   {nil, append(append(make([]byte, 16), 2, 1), make([]byte, 60)...), ""},
 		"v2 without an end": {nil, append(append(make([]byte, 16), 1, 1), bytes.Repeat([]byte{1}, 60)...), ""},
@@ -328,14 +328,14 @@ func TestResponsesThatAreNotV2(t *testing.T) {
 }
 
 func TestSessionKeyOfWrongLength(t *testing.T) {
-	for _, password := range []string{"Passw0rd!", "wrong"} { // which the answer does not tell
+	for _, password := range []string{"Passw0rd!", "wrong"} { // the result must be the same for both
 		for _, n := range []int{0, 8, 15, 17} {
 			a, _ := tokens(t, testNTLM(), "admin", "", password)
 			user := utf16le("admin")
 			nt, _ := ntlmv2Response(ntHash(password), user, nil, a.challenge, [8]byte{}, 0, appendAV(nil, avEnd, nil))
 			msg := authenticate{nt: nt, user: user, key: make([]byte, n), flags: a.flags}
 			if _, _, err := a.Accept(msg.marshal()); !errors.Is(err, ErrToken) {
-				t.Errorf("key of %d octets, password %s: %v", n, password, err)
+				t.Errorf("key of %d bytes, password %s: %v", n, password, err)
 			}
 		}
 	}
@@ -357,7 +357,7 @@ func TestLongTokensRefused(t *testing.T) {
 	}
 }
 
-// A client takes the server's challenge with the same care.
+// The client validates the server's challenge just as strictly.
 func TestClientChecksTheChallenge(t *testing.T) {
 	good := unhex(t, vectorChallenge)
 	for name, change := range map[string]func([]byte) []byte{
@@ -405,7 +405,8 @@ func TestSealAllocatesNothing(t *testing.T) {
 	}
 }
 
-// The same work is done for users that do not exist; allocations stand for it here, for clocks are noisy.
+// An unknown user costs the same work as a known one. The test counts allocations, because timing
+// is noisy.
 func TestUnknownUserCostsTheSame(t *testing.T) {
 	cost := func(user string) float64 {
 		a, last := tokens(t, testNTLM(), user, "DEMO", "wrong")
@@ -451,7 +452,7 @@ func TestBothDirectionsAtOnce(t *testing.T) {
 	wg.Wait()
 }
 
-// askedFor is a domain that knows alice, and notes whom it is asked for.
+// askedFor is a domain that knows alice and records the users it is asked about.
 type askedFor []string
 
 func (a *askedFor) Logon(l *NetworkLogon) (*Identity, [16]byte, error) {
@@ -463,11 +464,12 @@ func (a *askedFor) Logon(l *NetworkLogon) (*Identity, [16]byte, error) {
 	return &Identity{SID: "S-1-5-21-7-8-9-1105"}, hmacMD5(key[:], l.NT[:16]), nil
 }
 
-// A wrong password of an account here does not count against the domain's account of the same name, but takes as long as any other.
+// A wrong password for a local account does not count against the domain account of the same name,
+// but takes as long as any other.
 func TestWhomTheDomainIsAskedFor(t *testing.T) {
 	for _, tt := range []struct{ user, domain, password, asked string }{
-		{"admin", "", "old", nobody},
-		{"admin", "WORKGROUP", "old", nobody},
+		{"admin", "", "old", impossibleUser},
+		{"admin", "WORKGROUP", "old", impossibleUser},
 		{"admin", "NODE1", "old", ""},
 		{"admin", ".", "old", ""},
 		{"admin", "demo", "old", "admin"},
@@ -494,7 +496,7 @@ func TestWhomTheDomainIsAskedFor(t *testing.T) {
 	}
 }
 
-// Without a domain to ask, the log says what its users lack.
+// If no domain is configured, the logged reason explains what domain users need.
 func TestUserOfNoDomain(t *testing.T) {
 	for domain, want := range map[string]Reason{"CORP": ReasonNoDomain, "": ReasonUnknownUser, "node1": ReasonUnknownUser} {
 		a, last := tokens(t, testNTLM(), "alice", domain, "secret")

@@ -16,7 +16,7 @@ const (
 
 	adWin2kPAC = 128 // ad-type of a PAC, [MS-KILE] 2.2
 
-	// Bounds of what is kept; domain controllers allow 1,015 groups.
+	// Limits on a parsed PAC. Domain controllers allow 1,015 groups.
 	maxPACBuffers = 64
 	maxPACGroups  = 8192
 )
@@ -29,16 +29,17 @@ const (
 
 var errPAC = errors.New("malformed logon information")
 
-// logonInfo is what counts of KERB_VALIDATION_INFO, [MS-PAC] 2.5.
+// logonInfo holds the fields of KERB_VALIDATION_INFO that this package uses, [MS-PAC] 2.5.
 type logonInfo struct {
 	user, domain string
 	domainSID    string
 	sid          string   // of the user
-	groups       []string // SIDs: of the domain, of others, resource groups
+	groups       []string // SIDs of domain groups, extra SIDs and resource groups
 	key          [16]byte // UserSessionKey; zero in a PAC
 }
 
-// parsePAC finds the buffers of a PAC, [MS-PAC] 2.3. Of a type that occurs twice the first counts.
+// parsePAC returns the buffers of a PAC by type, [MS-PAC] 2.3. If a type occurs twice, the first
+// buffer is used.
 func parsePAC(pac []byte) (map[uint32][]byte, error) {
 	if len(pac) < 8 {
 		return nil, errPAC
@@ -61,7 +62,7 @@ func parsePAC(pac []byte) (map[uint32][]byte, error) {
 	return buffers, nil
 }
 
-// Signature types of PAC_SIGNATURE_DATA, [MS-PAC] 2.8, with the octets of each and the key that makes them.
+// Signature types of PAC_SIGNATURE_DATA, [MS-PAC] 2.8, with their size and key type.
 var pacSignatures = map[uint32]struct {
 	size  int
 	etype int32
@@ -69,11 +70,12 @@ var pacSignatures = map[uint32]struct {
 	0xffffff76: {16, etypeRC4}, // KERB_CHECKSUM_HMAC_MD5
 	15:         {12, etypeAES128},
 	16:         {12, etypeAES256},
-	19:         {16, 19}, // RFC 8009: only the domain's own key can be of these
+	19:         {16, 19}, // RFC 8009: only the domain's own key can have these types
 	20:         {24, 20},
 }
 
-// verifyPAC checks the server's signature with the key of the service. The PAC is changed for that and put back.
+// verifyPAC checks the server signature with the service key. It modifies pac temporarily and
+// restores it.
 func verifyPAC(pac []byte, buffers map[uint32][]byte, key krbKey) error {
 	const kdcSignature = 7
 	sig := buffers[pacServerSignature]
@@ -82,13 +84,13 @@ func verifyPAC(pac []byte, buffers map[uint32][]byte, key krbKey) error {
 	}
 	kind := pacSignatures[binary.LittleEndian.Uint32(sig)]
 	if kind.size == 0 || len(sig) < 4+kind.size || kind.etype != key.etype {
-		return fmt.Errorf("the PAC has a signature of another type than the service's key of %s", etypeName(key.etype))
+		return fmt.Errorf("the PAC's signature type does not match the service's %s key", etypeName(key.etype))
 	}
 	lib, err := cipherOf(key)
 	if err != nil {
 		return err
 	}
-	due := append([]byte(nil), sig[4:4+kind.size]...)
+	expected := append([]byte(nil), sig[4:4+kind.size]...)
 	clear(sig[4 : 4+kind.size])
 	if kdc := buffers[kdcSignature]; len(kdc) >= 4 {
 		if size := pacSignatures[binary.LittleEndian.Uint32(kdc)].size; len(kdc) >= 4+size {
@@ -97,15 +99,16 @@ func verifyPAC(pac []byte, buffers map[uint32][]byte, key krbKey) error {
 			defer copy(kdc[4:], saved)
 		}
 	}
-	right := lib.VerifyChecksum(key.value, pac, due, usagePAC)
-	copy(sig[4:], due)
+	right := lib.VerifyChecksum(key.value, pac, expected, usagePAC)
+	copy(sig[4:], expected)
 	if !right {
 		return errors.New("the signature of the PAC is wrong")
 	}
 	return nil
 }
 
-// checkClientInfo compares PAC_CLIENT_INFO with the ticket, [MS-PAC] 2.7: a PAC of another ticket is refused.
+// checkClientInfo compares PAC_CLIENT_INFO with the ticket, [MS-PAC] 2.7: a PAC of another ticket
+// is refused.
 func checkClientInfo(b []byte, t *encTicket) error {
 	if len(b) < 10 {
 		return errors.New("the PAC does not name its client")
@@ -116,16 +119,17 @@ func checkClientInfo(b []byte, t *encTicket) error {
 	}
 	name, stamp := utf16String(b[10:10+size]), binary.LittleEndian.Uint64(b)
 	if stamp != filetime(t.authTime) {
-		return errors.New("the PAC is of another logon")
+		return errors.New("the PAC belongs to another logon")
 	}
-	// Enterprise names stand there whole, and names of another realm with it.
+	// An enterprise name appears in full, and a name from another realm includes that realm.
 	if client := t.client.String(); name != client && name != client+"@"+t.realm {
-		return fmt.Errorf("the PAC is of %q", name)
+		return fmt.Errorf("the PAC belongs to %q", name)
 	}
 	return nil
 }
 
-// ndrReader reads the little-endian NDR of one structure. After the first mistake all readers give zero values.
+// ndrReader reads the little-endian NDR of one structure. After the first failure, all methods
+// return zero values.
 type ndrReader struct {
 	b   []byte
 	at  int
@@ -149,7 +153,7 @@ func (r *ndrReader) u32() uint32 {
 	return 0
 }
 
-// count reads the conformance of an array whose elements have at least size octets.
+// count reads the conformance of an array whose elements have at least size bytes.
 func (r *ndrReader) count(size int) int {
 	n := r.u32()
 	if n > maxPACGroups || int(n)*size > len(r.b)-r.at {
@@ -159,9 +163,9 @@ func (r *ndrReader) count(size int) int {
 	return int(n)
 }
 
-// text reads the octets of an RPC_UNICODE_STRING that has a referent.
-func (r *ndrReader) text(there bool) string {
-	if !there {
+// text reads the characters of an RPC_UNICODE_STRING, if its pointer was not NULL.
+func (r *ndrReader) text(present bool) string {
+	if !present {
 		return ""
 	}
 	r.u32() // max count
@@ -215,12 +219,14 @@ func parseLogonInfo(b []byte) (*logonInfo, error) {
 	return r.logonInfo(true)
 }
 
-// logonInfo reads KERB_VALIDATION_INFO, or what NETLOGON_VALIDATION_SAM_INFO4 ([MS-NRPC] 2.2.1.4.13) has of it: it ends
-// with other fields than the resource groups, which are then among the others.
+// logonInfo reads a KERB_VALIDATION_INFO or, if pac is false, the corresponding fields of a
+// NETLOGON_VALIDATION_SAM_INFO4 ([MS-NRPC] 2.2.1.4.13). The latter ends with different fields and
+// lists resource groups among the extra SIDs.
 func (r *ndrReader) logonInfo(pac bool) (*logonInfo, error) {
 	out := &logonInfo{}
-	r.take(6*8, 4)    // times
-	var names [6]bool // EffectiveName, FullName, LogonScript, ProfilePath, HomeDirectory, HomeDirectoryDrive
+	r.take(6*8, 4) // times
+	// EffectiveName, FullName, LogonScript, ProfilePath, HomeDirectory, HomeDirectoryDrive
+	var names [6]bool
 	for i := range names {
 		names[i] = r.unicode()
 	}
@@ -244,8 +250,8 @@ func (r *ndrReader) logonInfo(pac bool) (*logonInfo, error) {
 		r.take(12*8, 4) // DnsLogonDomainName, Upn, ExpansionStrings, whose characters come last
 	}
 	out.user = r.text(names[0])
-	for _, there := range names[1:] {
-		r.text(there)
+	for _, present := range names[1:] {
+		r.text(present)
 	}
 	var rids []uint32
 	if groups {
@@ -271,8 +277,9 @@ func (r *ndrReader) logonInfo(pac bool) (*logonInfo, error) {
 	return out, nil
 }
 
-// ParseValidation reads what a domain controller says of a user that it let in, a NETLOGON_VALIDATION_SAM_INFO4 ([MS-NRPC] 2.2.1.4.13),
-// with the UserSessionKey. domain is the NetBIOS name of this machine's domain, whose Domain Admins are Administrators here.
+// ParseValidation parses the NETLOGON_VALIDATION_SAM_INFO4 ([MS-NRPC] 2.2.1.4.13) that a domain
+// controller returns for a successful logon. It returns the identity and the UserSessionKey. domain
+// is the NetBIOS name of this machine's domain, whose Domain Admins are local Administrators.
 func ParseValidation(b []byte, domain string) (*Identity, [16]byte, error) {
 	info, err := (&ndrReader{b: b}).logonInfo(false)
 	if err != nil {
@@ -285,15 +292,15 @@ func ParseValidation(b []byte, domain string) (*Identity, [16]byte, error) {
 	return id, info.key, nil
 }
 
-// others reads the groups that are not of the account's domain.
+// others reads the extra SIDs and the resource groups.
 func (r *ndrReader) others(out *logonInfo, flags uint32, extra, resourceSID, resource bool) {
 	if extra {
-		there := make([]bool, r.count(8))
-		for i := range there {
-			there[i] = r.u32() != 0
+		present := make([]bool, r.count(8))
+		for i := range present {
+			present[i] = r.u32() != 0
 			r.u32() // attributes
 		}
-		for _, ok := range there {
+		for _, ok := range present {
 			if !ok {
 				continue
 			}
@@ -313,7 +320,8 @@ func (r *ndrReader) others(out *logonInfo, flags uint32, extra, resourceSID, res
 	}
 }
 
-// unicode reads an RPC_UNICODE_STRING but its characters: whether it has any.
+// unicode reads the fixed part of an RPC_UNICODE_STRING and reports whether characters follow
+// later.
 func (r *ndrReader) unicode() bool {
 	r.take(0, 4)
 	r.take(2*2, 2) // lengths

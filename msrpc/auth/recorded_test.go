@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// session is one recorded by a real client: tokens of both sides in turn, then protected requests.
+// session is a recording of a real client: the tokens of both sides in turn, then protected
+// requests.
 type session struct {
 	level          Level
 	client, server [][]byte
@@ -80,7 +81,8 @@ func (s *session) acceptor(t *testing.T) Acceptor {
 	return &spnegoAcceptor{state: spnegoChosen, inner: resume(t, testNTLM(), init.token, resp.token), list: init.list}
 }
 
-// Real clients: what they sent is accepted, and what we answer is what they accepted.
+// The recorded tokens of real clients are accepted, and our responses equal the ones that those
+// clients accepted.
 func TestRecordedSessions(t *testing.T) {
 	paths, err := filepath.Glob("testdata/sessions/*.txt")
 	if err != nil || len(paths) < 9 {

@@ -6,12 +6,14 @@ import (
 	"time"
 )
 
-// maxReplay bounds the replay cache: 64 octets each. Past it the oldest are forgotten: a replay of them still lacks the session
-// key, without which the third leg of a handshake cannot be made.
+// maxReplay limits the number of entries in the replay cache, of 64 bytes each. Beyond it the
+// oldest are evicted. That is safe because a replay still lacks the session key needed for the
+// third leg of the handshake.
 const maxReplay = 1 << 17
 
-// replayCache remembers the authenticators of the time in which they would be taken, RFC 4120 3.2.3. Only those that could be
-// decrypted get in, so it cannot be filled by strangers. It is safe for concurrent use.
+// replayCache remembers authenticators for as long as they would be accepted, RFC 4120 3.2.3. Only
+// authenticators that could be decrypted are added, so clients without a ticket cannot fill it. It
+// is safe for concurrent use.
 type replayCache struct {
 	mu    sync.Mutex
 	seen  map[[16]byte]struct{} // guarded by mu
@@ -23,7 +25,7 @@ type replayEntry struct {
 	until time.Time
 }
 
-// first reports whether an encrypted authenticator is seen for the first time; it is remembered until then.
+// first reports whether an encrypted authenticator is new, and remembers it until the given time.
 func (c *replayCache) first(authenticator []byte, now, until time.Time) bool {
 	sum := sha256.Sum256(authenticator)
 	id := [16]byte(sum[:])

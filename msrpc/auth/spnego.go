@@ -6,13 +6,13 @@ import (
 	"slices"
 )
 
-// Negotiable is a mechanism that SPNEGO can choose. Only this package has any: the acceptor's
-// Context must be a listContext.
+// Negotiable is a mechanism that SPNEGO can choose. Only this package can implement it, because the
+// acceptor's Context must be a listContext.
 type Negotiable interface {
 	Mechanism
-	// oids are the names of the mechanism, as DER contents.
+	// oids returns the mechanism's OIDs, as DER contents.
 	oids() []string
-	// available reports whether the mechanism is set up; else it is as if it were not among those of SPNEGO.
+	// available reports whether the mechanism is configured. SPNEGO ignores it otherwise.
 	available() bool
 }
 
@@ -25,15 +25,15 @@ type listContext interface {
 	listMICDue() bool
 }
 
-// SPNEGO is the negotiating mechanism of RFC 4178 with the changes of [MS-SPNG]. It is safe for concurrent use.
-// A client that offers none of those given is refused.
+// SPNEGO is the negotiation mechanism of RFC 4178 with the changes of [MS-SPNG]. It refuses a
+// client that offers none of its mechanisms. It is safe for concurrent use.
 type SPNEGO struct{ mechs []Negotiable }
 
-// NewSPNEGO makes the mechanism of auth type TypeSPNEGO out of mechs. The client's order of
-// preference counts. A bare NTLMSSP token is taken too when NTLM is among mechs.
+// NewSPNEGO creates the mechanism for auth type TypeSPNEGO. It chooses among mechs in the client's
+// order of preference. It also accepts a bare NTLMSSP token if mechs includes NTLM.
 func NewSPNEGO(mechs ...Negotiable) *SPNEGO { return &SPNEGO{mechs: mechs} }
 
-// New makes an acceptor of SPNEGO tokens.
+// New creates an acceptor of SPNEGO tokens.
 func (m *SPNEGO) New() Acceptor { return &spnegoAcceptor{mech: m} }
 
 func (m *SPNEGO) byOID(oid []byte) Negotiable {
@@ -57,7 +57,7 @@ const (
 
 type spnegoAcceptor struct {
 	mech    *SPNEGO
-	level   Level // that the context must reach; 0: any
+	level   Level // required level; 0 for any
 	state   spnegoState
 	inner   Acceptor
 	list    []byte // the client's MechTypeList
@@ -82,7 +82,7 @@ func (a *spnegoAcceptor) Accept(token []byte) (reply []byte, done bool, err erro
 	case spnegoChosen:
 		reply, done, err = a.next(token)
 	case spnegoDone, spnegoDead:
-		err = fmt.Errorf("%w: SPNEGO handshake is over", ErrToken)
+		err = fmt.Errorf("%w: SPNEGO handshake has already ended", ErrToken)
 	}
 	if err != nil {
 		a.state, a.inner, a.list = spnegoDead, nil, nil
@@ -117,12 +117,12 @@ func (a *spnegoAcceptor) start(token []byte) (reply []byte, done bool, err error
 	a.needMIC = choice > 0
 	resp := negTokenResp{state: stateIncomplete, mech: init.mechs[choice]}
 	if a.needMIC {
-		resp.state = stateRequestMIC // and the optimistic token is another mechanism's
+		resp.state = stateRequestMIC // the optimistic token is for another mechanism, so ignore it
 	} else if len(init.token) > 0 {
 		if resp.token, done, err = a.inner.Accept(init.token); err != nil {
 			return nil, false, err
 		}
-		if done { // no MIC is due for a first choice that needs one leg
+		if done { // a first choice that completes in one leg needs no MIC
 			resp.state = stateCompleted
 		}
 	}
@@ -153,8 +153,8 @@ func (a *spnegoAcceptor) next(token []byte) (reply []byte, done bool, err error)
 	return reply, done, err
 }
 
-// proveList checks the client's mechListMIC and returns ours, if there has to be one. With a
-// mechanism whose last token is the client's, the MIC must come with that token, RFC 4178 5.
+// proveList checks the client's mechListMIC and returns the server's, or nil if none is needed. If
+// the client sends the mechanism's last token, the MIC must accompany that token, RFC 4178 5.
 func (a *spnegoAcceptor) proveList(mic []byte) ([]byte, error) {
 	ctx, ok := a.inner.Context().(listContext)
 	if !ok {

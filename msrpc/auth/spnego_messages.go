@@ -25,7 +25,7 @@ const (
 )
 
 const (
-	// Bounds of what is kept of an initial token.
+	// Limits on the mechanism list of an initial token.
 	maxMechs    = 32
 	maxMechList = 1024
 )
@@ -47,7 +47,7 @@ func ctxTag(n uint8) asn1.Tag { return asn1.Tag(n).ContextSpecific().Constructed
 
 // negTokenInit is RFC 4178 4.2.1 or NegTokenInit2 of [MS-SPNG] 2.2.1. Its fields alias the token.
 type negTokenInit struct {
-	list  []byte   // MechTypeList as sent, tag and length included: what the MIC is of
+	list  []byte   // MechTypeList as sent, with tag and length; the MIC covers it
 	mechs [][]byte // contents of the OIDs
 	token []byte   // of the first mechanism; empty when absent
 }
@@ -72,7 +72,8 @@ func parseInit(token []byte) (*negTokenInit, error) {
 		}
 		t.mechs = append(t.mechs, oid)
 	}
-	// reqFlags [1] must be ignored ([MS-SPNG] 3.1.5.3); [3] and [4] are hints, or a MIC that proves nothing yet.
+	// reqFlags [1] must be ignored ([MS-SPNG] 3.1.5.3); [3] and [4] are hints, or a MIC that proves
+	// nothing yet.
 	var skipped cryptobyte.String
 	var present bool
 	if !seq.ReadOptionalASN1(&skipped, &present, ctxTag(1)) {
@@ -175,7 +176,7 @@ func (t *negTokenResp) marshal() ([]byte, error) {
 	return b.Bytes()
 }
 
-// mechList is the DER of a MechTypeList.
+// mechList returns the DER of a MechTypeList.
 func mechList(oids ...string) ([]byte, error) {
 	var b cryptobyte.Builder
 	b.AddASN1(asn1.SEQUENCE, func(b *cryptobyte.Builder) {
@@ -186,7 +187,8 @@ func mechList(oids ...string) ([]byte, error) {
 	return b.Bytes()
 }
 
-// marshalInit makes an initial token of a MechTypeList and the token of its first mechanism, if not nil.
+// marshalInit builds an initial token from a MechTypeList and an optional token for its first
+// mechanism.
 func marshalInit(list, token []byte) ([]byte, error) {
 	var b cryptobyte.Builder
 	b.AddASN1(tagGSS, func(b *cryptobyte.Builder) {

@@ -44,8 +44,8 @@ func accept(t *testing.T, a Acceptor, token []byte) *negTokenResp {
 	return resp
 }
 
-// Item 16: negState is there also when it is 0, and supportedMech is a bare OID. Decoded by
-// another library than the one that encodes.
+// negState is present even when it is 0, and supportedMech is a bare OID. The test decodes with a
+// different library than the encoder uses.
 func TestRespAsClientsReadIt(t *testing.T) {
 	type resp struct {
 		State asn1.Enumerated       `asn1:"explicit,tag:0"`
@@ -56,7 +56,7 @@ func TestRespAsClientsReadIt(t *testing.T) {
 	decode := func(b []byte) (r resp) {
 		t.Helper()
 		if rest, err := asn1.UnmarshalWithParams(b, &r, "explicit,tag:1"); err != nil || len(rest) != 0 {
-			t.Fatalf("%x: %v, %d octets more", b, err, len(rest))
+			t.Fatalf("%x: %v, %d bytes more", b, err, len(rest))
 		}
 		return r
 	}
@@ -87,7 +87,7 @@ func TestRespAsClientsReadIt(t *testing.T) {
 	}
 }
 
-// Item 17: tokens out of place are errors.
+// Tokens that arrive out of sequence are errors.
 func TestTokensOutOfPlace(t *testing.T) {
 	resp, err := (&negTokenResp{state: stateIncomplete, token: negotiateToken(t)}).marshal()
 	if err != nil {
@@ -120,11 +120,11 @@ func TestTokensOutOfPlace(t *testing.T) {
 	}
 }
 
-// Item 17: an optimistic token goes to the mechanism it is for or to none.
+// An optimistic token is only passed to the mechanism that it was created for.
 func TestOptimisticTokenOfAnotherMechanism(t *testing.T) {
 	for _, first := range []string{oidKrb5, oidMSKrb5, "\x2a\x03\x04"} {
 		a := spnegoAcceptorOf(testNTLM())
-		// The token would do for NTLM, but it was made for the other one.
+		// The token is valid for NTLM, but it was sent for the other mechanism.
 		resp := accept(t, a, initToken(t, negotiateToken(t), first, oidNTLM))
 		if resp.state != stateRequestMIC || string(resp.mech) != oidNTLM || resp.token != nil {
 			t.Errorf("answer %+v", resp)
@@ -171,7 +171,7 @@ func (t *negTokenResp) acceptedBy(a Acceptor) error {
 	return err
 }
 
-// A list of mechanisms that was changed on its way, or a MIC that was taken out, is noticed.
+// A modified mechanism list or a removed MIC is detected.
 func TestListMIC(t *testing.T) {
 	a, last := chosen(t, testNTLM(), NewSPNEGOClient("admin", "", "Passw0rd!"))
 	a.list[len(a.list)-1] ^= 1
@@ -259,7 +259,7 @@ func (a overwriting) Accept(token []byte) (reply []byte, done bool, err error) {
 	return reply, done, err
 }
 
-// Item 18: a MIC takes a sequence number and leaves the RC4 state as it was.
+// A mechListMIC uses up a sequence number and leaves the RC4 state unchanged.
 func TestStateAfterListMIC(t *testing.T) {
 	key := [16]byte{5}
 	flags := flagSign | flagSeal | flag128 | flagKeyExchange
@@ -283,13 +283,13 @@ func TestSPNEGOSyntax(t *testing.T) {
 	}
 	for n := range good {
 		if _, err := parseInit(good[:n]); !errors.Is(err, ErrToken) {
-			t.Errorf("init cut to %d octets: %v", n, err)
+			t.Errorf("init cut to %d bytes: %v", n, err)
 		}
 	}
 	if _, err := parseInit(append(bytes.Clone(good), 0)); !errors.Is(err, ErrToken) {
-		t.Errorf("init with an octet more: %v", err)
+		t.Errorf("init with a byte more: %v", err)
 	}
-	// reqFlags, hints and a MIC are passed over; [MS-SPNG] 2.2.1 NegTokenInit2.
+	// reqFlags, hints and a MIC are skipped; [MS-SPNG] 2.2.1 NegTokenInit2.
 	withFlags := []byte("\x60\x53\x06\x06" + oidSPNEGO + "\xa0\x49\x30\x47\xa0\x0e\x30\x0c\x06\x0a" + oidNTLM +
 		"\xa1\x04\x03\x02\x01\x02\xa2\x03\x04\x01A\xa3\x2a\x30\x28\xa0\x26\x1b\x24not_defined_in_RFC4178@please_ignore")
 	if init, err := parseInit(withFlags); err != nil || string(init.token) != "A" {
@@ -315,7 +315,7 @@ func TestSPNEGOSyntax(t *testing.T) {
 	}
 	for n := range resp {
 		if _, err := parseResp(resp[:n]); !errors.Is(err, ErrToken) {
-			t.Errorf("resp cut to %d octets: %v", n, err)
+			t.Errorf("resp cut to %d bytes: %v", n, err)
 		}
 	}
 	if _, err := parseResp(unhex(t, "a1073005a0030a0104")); !errors.Is(err, ErrToken) {
@@ -323,7 +323,7 @@ func TestSPNEGOSyntax(t *testing.T) {
 	}
 }
 
-// The client in SPNEGO does not take a server's word either.
+// The SPNEGO client verifies the server's responses too.
 func TestSPNEGOClientChecksTheServer(t *testing.T) {
 	for name, final := range map[string]negTokenResp{
 		"no MIC":     {state: stateCompleted},

@@ -17,15 +17,15 @@ var (
 	ErrUserExists = errors.New("user exists")
 )
 
-// Users is the file of local accounts: NT hashes, SIDs and groups as JSON, readable by its owner only. It is safe
-// for concurrent use, also by several processes. Every look-up sees the file as it is then; as long
-// as a changed file is not valid, the last valid one counts.
+// Users is the file of local accounts: NT hashes, SIDs and groups in JSON, readable only by its
+// owner. It is safe for concurrent use, even by several processes. Every lookup uses the current
+// contents of the file. While a changed file is invalid, the last valid contents stay in effect.
 type Users struct {
-	kept[map[string]*Account] // by folded name
+	watchedFile[map[string]*Account] // by folded name
 }
 
-// CreateUsers makes a file of mode 0600 with a machine SID of its own and no users. If it
-// exists, the error wraps fs.ErrExist.
+// CreateUsers creates a file of mode 0600 with a new machine SID and no users. If the file exists,
+// the error wraps fs.ErrExist.
 func CreateUsers(path string) (*Users, error) {
 	unlock, err := lockUsers(path)
 	if err != nil {
@@ -44,7 +44,7 @@ func CreateUsers(path string) (*Users, error) {
 // LoadUsers opens an existing file. Errors are one line that says what to do; they wrap
 // fs.ErrNotExist when there is no such file.
 func LoadUsers(path string) (*Users, error) {
-	u := &Users{kept[map[string]*Account]{path: path, load: loadAccounts}}
+	u := &Users{watchedFile[map[string]*Account]{path: path, load: loadAccounts}}
 	first, err := u.read()
 	if err != nil {
 		return nil, err
@@ -60,19 +60,19 @@ func loadAccounts(path string) (map[string]*Account, fileStamp, error) {
 	}
 	accounts, err := f.accounts()
 	if err != nil {
-		return nil, stamp, fmt.Errorf("users file %s is damaged, put back a good copy: %w", path, err)
+		return nil, stamp, fmt.Errorf("users file %s is damaged, restore a good copy: %w", path, err)
 	}
 	return accounts, stamp, nil
 }
 
-// Lookup finds a user by name, whatever its case. The domain does not count: clients name their own
-// workgroup, the server's name or nothing.
+// Lookup finds a user by name, ignoring case. It ignores the domain, because clients send their own
+// workgroup, the server's name or an empty string.
 func (u *Users) Lookup(user, _ string) (*Account, bool) {
 	a, ok := u.current()[foldName(user)]
 	return a, ok
 }
 
-// change rewrites the file under the lock of all writers.
+// change applies edit to the file and rewrites it, holding the writers' lock.
 func (u *Users) change(edit func(*usersFile) error) error {
 	unlock, err := lockUsers(u.path)
 	if err != nil {
@@ -92,7 +92,7 @@ func (u *Users) change(edit func(*usersFile) error) error {
 	return writeUsers(u.path, f)
 }
 
-// Add makes a user who belongs to groups (SIDs; SIDAdministrators is the usual one).
+// Add creates a user who belongs to groups, which are SIDs (usually SIDAdministrators).
 func (u *Users) Add(name, password string, groups []string) (*Account, error) {
 	if err := checkPassword(password); err != nil {
 		return nil, err

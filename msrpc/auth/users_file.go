@@ -35,7 +35,7 @@ const (
 type usersFile struct {
 	Version    int         `json:"version"`
 	MachineSID string      `json:"machine_sid"` // S-1-5-21-a-b-c
-	NextRID    uint32      `json:"next_rid"`    // above all RIDs that were given
+	NextRID    uint32      `json:"next_rid"`    // greater than every RID assigned so far
 	Users      []userEntry `json:"users"`
 }
 
@@ -60,8 +60,8 @@ func newUsersFile() *usersFile {
 	return &usersFile{Version: usersVersion, MachineSID: sid, NextRID: firstRID, Users: []userEntry{}}
 }
 
-// newRID draws the RID of a new account from 2^30, so that nobody ever has that of another: nodes have copies of one file, and backups of it,
-// and each of these would count on from the same number.
+// newRID picks the RID of a new account at random from 2^30 values. A counter would not be unique:
+// nodes have copies and backups of one file, and each copy would continue from the same number.
 func (f *usersFile) newRID() uint32 {
 	var b [4]byte
 	rand.Read(b[:])
@@ -82,10 +82,10 @@ func (f *usersFile) find(name string) (*userEntry, error) {
 	return nil, fmt.Errorf("user %q: %w", name, ErrNoUser)
 }
 
-// accounts checks the file and makes what Lookup serves, by folded name.
+// accounts validates the file and returns its accounts by case-folded name.
 func (f *usersFile) accounts() (map[string]*Account, error) {
 	if f.Version != usersVersion {
-		return nil, fmt.Errorf("version is %d, this program knows %d", f.Version, usersVersion)
+		return nil, fmt.Errorf("version is %d, but only version %d is supported", f.Version, usersVersion)
 	}
 	if !machinePattern.MatchString(f.MachineSID) {
 		return nil, fmt.Errorf("machine_sid %q is not of the form S-1-5-21-a-b-c", f.MachineSID)
@@ -107,7 +107,7 @@ func (f *usersFile) accounts() (map[string]*Account, error) {
 		}
 		key := foldName(u.Name)
 		if accounts[key] != nil {
-			return nil, fmt.Errorf("user %q is there twice", u.Name)
+			return nil, fmt.Errorf("user %q is listed twice", u.Name)
 		}
 		accounts[key] = a
 	}
@@ -132,27 +132,27 @@ func (u *userEntry) check() error {
 	return nil
 }
 
-// checkName allows what Windows allows for account names, and 64 characters instead of 20.
+// checkName applies Windows' rules for account names, but allows 64 characters instead of 20.
 func checkName(name string) error {
 	switch {
 	case name == "" || utf8.RuneCountInString(name) > 64:
-		return errors.New("user names have 1 to 64 characters")
+		return errors.New("user names must have 1 to 64 characters")
 	case !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) || strings.ContainsAny(name, `"/\[]:;|=,+*?<>@`):
-		return errors.New(`user names have no control characters and none of "/\[]:;|=,+*?<>@`)
+		return errors.New(`user names must not contain control characters or any of "/\[]:;|=,+*?<>@`)
 	case strings.TrimSpace(name) != name || strings.HasSuffix(name, "."):
-		return errors.New("user names do not begin or end with a space or end with a dot")
+		return errors.New("user names must not begin or end with a space or end with a dot")
 	}
 	return nil
 }
 
 func checkPassword(password string) error {
 	if n := len(utf16.Encode([]rune(password))); n == 0 || n > maxName || !utf8.ValidString(password) {
-		return fmt.Errorf("passwords have 1 to %d characters", maxName)
+		return fmt.Errorf("passwords must have 1 to %d characters", maxName)
 	}
 	return nil
 }
 
-// foldName is the key of a user name: case does not count.
+// foldName returns the case-insensitive key of a user name.
 func foldName(name string) string { return strings.Map(upperRune, name) }
 
 func parseUsers(data []byte) (*usersFile, error) {
@@ -163,7 +163,7 @@ func parseUsers(data []byte) (*usersFile, error) {
 		return nil, fmt.Errorf("line %d: %w", lineAt(data, err, dec.InputOffset()), err)
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("line %d: text after the end", lineAt(data, nil, dec.InputOffset()))
+		return nil, fmt.Errorf("line %d: unexpected text after the JSON object", lineAt(data, nil, dec.InputOffset()))
 	}
 	return &f, nil
 }
@@ -179,23 +179,23 @@ func lineAt(data []byte, err error, offset int64) int {
 	return 1 + bytes.Count(data[:min(offset, int64(len(data)))], []byte("\n"))
 }
 
-// readUsers reads the file after checking that nobody else can read or own it.
+// readUsers reads and parses the file, after checking its owner and mode.
 func readUsers(path string) (*usersFile, fileStamp, error) {
 	data, stamp, err := readPrivate("users file", path, maxUsersFile)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, stamp, fmt.Errorf("users file %s does not exist, add a user to make it: %w", path, fs.ErrNotExist)
+		return nil, stamp, fmt.Errorf("users file %s does not exist, add a user to create it: %w", path, fs.ErrNotExist)
 	}
 	if err != nil {
 		return nil, stamp, err
 	}
 	f, err := parseUsers(data)
 	if err != nil {
-		return nil, stamp, fmt.Errorf("users file %s is damaged, put back a good copy: %w", path, err)
+		return nil, stamp, fmt.Errorf("users file %s is damaged, restore a good copy: %w", path, err)
 	}
 	return f, stamp, nil
 }
 
-// writeUsers replaces the file in one step that survives a crash: either the old or the new one is there.
+// writeUsers replaces the file atomically: after a crash, either the old or the new version exists.
 func writeUsers(path string, f *usersFile) (err error) {
 	data, err := json.MarshalIndent(f, "", "  ")
 	if err != nil {
@@ -256,7 +256,7 @@ func lockUsers(path string) (unlock func(), err error) {
 			break
 		}
 		if time.Now().After(deadline) {
-			err = errors.New("another process has been changing it for too long, try again")
+			err = errors.New("timed out waiting for another process to release the lock, try again")
 			break
 		}
 	}

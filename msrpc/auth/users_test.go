@@ -63,7 +63,7 @@ func TestUsersLife(t *testing.T) {
 	if err = other.edit("bob", func(e *userEntry) { e.Groups = nil }); err != nil {
 		t.Fatal(err)
 	}
-	// The first one sees at once what the other has written.
+	// The first instance immediately sees the other's change.
 	if a, ok := u.Lookup("Admin", ""); !ok || a.NTHash != ntHash("three") || a.SID != admin.SID {
 		t.Error("changed password is not seen")
 	}
@@ -138,22 +138,22 @@ func TestUsersFileRefused(t *testing.T) {
 	}
 	const hash = `"nt_hash":"00112233445566778899aabbccddeeff"`
 	for want, text := range map[string]string{
-		"line 2: json: unknown field": "{\"version\":1,\n\"colour\":3}",
-		"line 3":                      "{\"version\":1,\n\"next_rid\":4,\n!}",
-		"line 1: EOF":                 "",
-		"text after the end":          string(good) + "{}",
-		"version is 2":                `{"version":2}`,
-		"machine_sid":                 `{"version":1,"machine_sid":"S-1-5-21-1-2","next_rid":1000,"users":[]}`,
-		"32 hexadecimal digits":       user(`{"name":"a","rid":1000,"nt_hash":"00","groups":[]}`),
-		"nt_hash: encoding/hex":       user(`{"name":"a","rid":1000,"nt_hash":"0011223344556677889900112233445g","groups":[]}`),
-		"rid 999":                     user(`{"name":"a","rid":999,` + hash + `,"groups":[]}`),
-		"rid 1002":                    user(`{"name":"a","rid":1002,` + hash + `,"groups":[]}`),
-		`user "A" is there twice`:     user(`{"name":"a","rid":1000,` + hash + `,"groups":[]},{"name":"A","rid":1001,` + hash + `,"groups":[]}`),
-		"rid 1000 is taken":           user(`{"name":"a","rid":1000,` + hash + `,"groups":[]},{"name":"b","rid":1000,` + hash + `,"groups":[]}`),
-		`group "admins" is not a SID`: user(`{"name":"a","rid":1000,` + hash + `,"groups":["admins"]}`),
-		"user names":                  user(`{"name":"a/b","rid":1000,` + hash + `,"groups":[]}`),
-		"cannot unmarshal number -1":  user(`{"name":"a","rid":-1,` + hash + `,"groups":[]}`),
-		"larger than":                 string(good) + strings.Repeat(" ", maxUsersFile),
+		"line 2: json: unknown field":           "{\"version\":1,\n\"colour\":3}",
+		"line 3":                                "{\"version\":1,\n\"next_rid\":4,\n!}",
+		"line 1: EOF":                           "",
+		"unexpected text after the JSON object": string(good) + "{}",
+		"version is 2":                          `{"version":2}`,
+		"machine_sid":                           `{"version":1,"machine_sid":"S-1-5-21-1-2","next_rid":1000,"users":[]}`,
+		"32 hexadecimal digits":                 user(`{"name":"a","rid":1000,"nt_hash":"00","groups":[]}`),
+		"nt_hash: encoding/hex":                 user(`{"name":"a","rid":1000,"nt_hash":"0011223344556677889900112233445g","groups":[]}`),
+		"rid 999":                               user(`{"name":"a","rid":999,` + hash + `,"groups":[]}`),
+		"rid 1002":                              user(`{"name":"a","rid":1002,` + hash + `,"groups":[]}`),
+		`user "A" is listed twice`:               user(`{"name":"a","rid":1000,` + hash + `,"groups":[]},{"name":"A","rid":1001,` + hash + `,"groups":[]}`),
+		"rid 1000 is taken":                     user(`{"name":"a","rid":1000,` + hash + `,"groups":[]},{"name":"b","rid":1000,` + hash + `,"groups":[]}`),
+		`group "admins" is not a SID`:           user(`{"name":"a","rid":1000,` + hash + `,"groups":["admins"]}`),
+		"user names":                            user(`{"name":"a/b","rid":1000,` + hash + `,"groups":[]}`),
+		"cannot unmarshal number -1":            user(`{"name":"a","rid":-1,` + hash + `,"groups":[]}`),
+		"larger than":                           string(good) + strings.Repeat(" ", maxUsersFile),
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -163,7 +163,7 @@ func TestUsersFileRefused(t *testing.T) {
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	refused("missing", "does not exist, add a user to make it")
+	refused("missing", "does not exist, add a user to create it")
 	if _, err := LoadUsers(path); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("missing: %v", err)
 	}
@@ -195,7 +195,7 @@ func TestCreateUsersKeepsWhatIsThere(t *testing.T) {
 	}
 }
 
-// A changed file that is not valid is reported once and does not lock everybody out.
+// An invalid change to the file is reported once and does not lock users out.
 func TestInvalidChange(t *testing.T) {
 	u, path := newUsers(t)
 	addUser(t, u, "admin", "pw")
@@ -241,14 +241,14 @@ func TestInvalidChange(t *testing.T) {
 	}
 }
 
-// Two versions that the file system gives the same stamp are told apart as long as they may differ.
+// A file with an unchanged stamp is reread while its timestamp is too recent to be reliable.
 func TestStaleWithinClockGrain(t *testing.T) {
 	at := time.Unix(1700000000, 0)
 	stamp := fileStamp{ino: 1, mtime: syscall.NsecToTimespec(at.UnixNano()), ctime: syscall.NsecToTimespec(at.UnixNano())}
 	for _, c := range []struct {
 		after time.Duration
 		want  bool
-	}{{0, true}, {clockGrain - 1, true}, {clockGrain, false}, {time.Hour, false}, {-time.Hour, true}} {
+	}{{0, true}, {timestampGranularity - 1, true}, {timestampGranularity, false}, {time.Hour, false}, {-time.Hour, true}} {
 		s := version[int]{stamp: stamp, readAt: at.Add(c.after)}
 		if s.stale(stamp) != c.want {
 			t.Errorf("read %v after the change: stale %v", c.after, !c.want)
@@ -323,7 +323,7 @@ func TestNamesAndPasswords(t *testing.T) {
 	}
 }
 
-// Two nodes have copies of one file, and each gets another account: these are not one to whoever grants access by SID.
+// Accounts added to two copies of one file get different SIDs.
 func TestAddedToCopies(t *testing.T) {
 	u, path := newUsers(t)
 	addUser(t, u, "admin", "pw")
@@ -344,7 +344,7 @@ func TestAddedToCopies(t *testing.T) {
 	}
 }
 
-// Against a model: whatever is done, what the file says is what was done.
+// After any sequence of operations, the file matches a model.
 func TestUsersModel(t *testing.T) {
 	dir := t.TempDir()
 	n := 0

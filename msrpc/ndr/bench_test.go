@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Requests and answers of the common calls, small, and a list of 1,000 entries.
+// benchmarks returns small requests and responses of common calls, and a list of 1,000 entries.
 func benchmarks() map[string]any {
 	list := enumList{Count: 1000}
 	for i := range list.Count {
@@ -62,7 +62,7 @@ func BenchmarkDecode(b *testing.B) {
 	}
 }
 
-// The hot path allocates nothing to encode, and to decode once for each string and slice.
+// Encoding allocates nothing. Decoding allocates once per string and slice.
 func TestAllocations(t *testing.T) {
 	f := Format{Version: 3}
 	v := &nameOut{Cluster: "CLUSTER1", Node: "NÖDE1"}

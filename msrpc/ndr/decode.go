@@ -9,11 +9,11 @@ import (
 	"unsafe"
 )
 
-// decoder reads one stub. The first error sticks: reads after it give zeroes.
+// decoder reads one stub. The first error is sticky: later reads return zero.
 type decoder struct {
 	b         []byte
 	off       int
-	owed      int // least octets of the referents of pointers already allocated, which are still to come
+	owed      int // minimum wire size of referents that are allocated but not yet read
 	big, wide bool
 	err       error
 	hoisted   uint64 // max count read before a conformant struct, until its array is reached
@@ -23,14 +23,14 @@ type decoder struct {
 
 func (d *decoder) fail(format string, args ...any) {
 	if d.err == nil {
-		d.err = fmt.Errorf("octet %d: "+format, append([]any{d.off}, args...)...)
+		d.err = fmt.Errorf("byte %d: "+format, append([]any{d.off}, args...)...)
 	}
 }
 
-// left is how many octets a count may still lay claim to.
+// left returns the number of unread bytes that are not reserved for pending referents.
 func (d *decoder) left() int { return len(d.b) - d.off - d.owed }
 
-// take returns the next n octets, which the caller must not keep, or nil after an error.
+// take returns the next n bytes, which the caller must not keep, or nil after an error.
 func (d *decoder) take(n, align int) []byte {
 	off := (d.off + align - 1) &^ (align - 1)
 	if d.err != nil || n > len(d.b)-off {
@@ -41,7 +41,7 @@ func (d *decoder) take(n, align int) []byte {
 	return d.b[off:d.off]
 }
 
-// align skips a gap, whose octets are ignored; at the end of the stub it may be missing.
+// align skips padding without checking its contents. Padding at the end of the stub may be missing.
 func (d *decoder) align(n int) { d.off = (d.off + n - 1) &^ (n - 1) }
 
 func (d *decoder) uint16() uint16 {
@@ -122,7 +122,7 @@ func (d *decoder) field(f *field, p unsafe.Pointer, read func(*node, unsafe.Poin
 	}
 }
 
-// whole reads a parameter or a referent: its part in place, then the referents in it.
+// whole reads a parameter or a referent: first its inline part, then its deferred referents.
 func (d *decoder) whole(n *node, p unsafe.Pointer) {
 	if n.conformant {
 		d.hoisted = d.count()
@@ -176,7 +176,7 @@ func (d *decoder) inPlace(n *node, p unsafe.Pointer) {
 	}
 }
 
-// handle reads a context handle; a big-endian one is turned to the canonical order.
+// handle reads a context handle and converts it to little endian.
 func (d *decoder) handle(h *Handle) {
 	b := d.take(len(h), 4)
 	copy(h[:], b)
@@ -205,8 +205,9 @@ func (d *decoder) elements(elem *node, p unsafe.Pointer, n int) {
 	}
 }
 
-// tally checks the count that the wire has against the field that dictates it, or sets that.
-func (d *decoder) tally(r *ref, p unsafe.Pointer, n uint64) {
+// checkCount compares the wire count n with the count field r. It first sets the field if r.set is
+// true.
+func (d *decoder) checkCount(r *ref, p unsafe.Pointer, n uint64) {
 	if r == nil {
 		return
 	}
@@ -226,7 +227,7 @@ func (d *decoder) slice(n *node, p unsafe.Pointer) {
 	case !n.hoisted:
 		size = d.count()
 	case d.wide:
-		d.align(n.align) // the gap comes after the last field that is not conformant
+		d.align(n.align) // padding follows the last non-conformant field
 	}
 	length := size
 	if n.length != nil {
@@ -236,11 +237,11 @@ func (d *decoder) slice(n *node, p unsafe.Pointer) {
 		if length = d.count(); length > size {
 			d.fail("%d of %d elements", length, size)
 		}
-		d.tally(n.length, p, length)
+		d.checkCount(n.length, p, length)
 	}
-	d.tally(n.size, p, size)
-	if length > uint64(max(0, d.left())/n.elem.least) {
-		d.fail("%d elements of at least %d octets, but %d octets are left", length, n.elem.least, d.left())
+	d.checkCount(n.size, p, size)
+	if length > uint64(max(0, d.left())/n.elem.minSize) {
+		d.fail("%d elements of at least %d bytes, but %d bytes are left", length, n.elem.minSize, d.left())
 	}
 	if d.err != nil || length == 0 {
 		return
@@ -254,17 +255,17 @@ func (d *decoder) slice(n *node, p unsafe.Pointer) {
 
 // text reads a string to p.
 func (d *decoder) text(n *node, p unsafe.Pointer) {
-	room := uint64(n.n)
-	if room == 0 {
-		room = d.count()
-		d.tally(n.size, p, room)
+	capacity := uint64(n.n)
+	if capacity == 0 {
+		capacity = d.count()
+		d.checkCount(n.size, p, capacity)
 	}
 	if offset := d.word(); offset != 0 {
 		d.fail("offset %d", offset)
 	}
 	units := d.count()
-	if units > room || units == 0 {
-		d.fail("string of %d characters in room for %d", units, room)
+	if units > capacity || units == 0 {
+		d.fail("string of %d characters does not fit max count %d", units, capacity)
 		return
 	}
 	var s string
@@ -280,13 +281,13 @@ func (d *decoder) text(n *node, p unsafe.Pointer) {
 	*(*string)(p) = s
 }
 
-// pendingText and pendingSlice stand in the memory of nil-able values whose
-// pointer was not NULL until the referent is read.
+// pendingText and pendingSlice are placeholders. They mark a string or slice whose pointer was not
+// NULL until its referent is read.
 const pendingText = "\x00"
 
 var pendingSlice = make([]struct{}, 0)
 
-// pointer reads the part of a pointer that is in place.
+// pointer reads the inline part of a pointer, its referent ID.
 func (d *decoder) pointer(n *node, p unsafe.Pointer) {
 	id := d.word()
 	if id == 0 || d.err != nil {
@@ -298,7 +299,7 @@ func (d *decoder) pointer(n *node, p unsafe.Pointer) {
 	}
 	switch {
 	case n.indirect:
-		if d.owed += n.elem.least; d.left() < 0 {
+		if d.owed += n.elem.minSize; d.left() < 0 {
 			d.fail("the stub ends before the referent")
 			return
 		}
@@ -310,7 +311,7 @@ func (d *decoder) pointer(n *node, p unsafe.Pointer) {
 	}
 }
 
-// repeated says whether a full pointer had this referent id before.
+// repeated records the referent ID of a full pointer and reports whether it occurred before.
 func (d *decoder) repeated(id uint64) bool {
 	const long = 16
 	if d.fullSet == nil {
@@ -367,7 +368,7 @@ func (d *decoder) referent(n *node, p unsafe.Pointer) {
 	switch {
 	case n.indirect:
 		if q := *(*unsafe.Pointer)(p); q != nil {
-			d.owed -= n.elem.least
+			d.owed -= n.elem.minSize
 			d.whole(n.elem, q)
 		}
 		return
@@ -375,11 +376,11 @@ func (d *decoder) referent(n *node, p unsafe.Pointer) {
 		d.whole(n.elem, p)
 		return
 	}
-	d.tally(n.elem.size, p, 0)
-	d.tally(n.elem.length, p, 0)
+	d.checkCount(n.elem.size, p, 0)
+	d.checkCount(n.elem.length, p, 0)
 }
 
-// load reads a count field of width octets.
+// load reads a count field of width bytes.
 func load(width uintptr, p unsafe.Pointer) uint64 {
 	switch width {
 	case 1:
@@ -393,7 +394,7 @@ func load(width uintptr, p unsafe.Pointer) uint64 {
 	}
 }
 
-// store writes a count field; what does not fit is found by a load that follows.
+// store writes a count field. The caller detects truncation by loading the field again.
 func store(width uintptr, p unsafe.Pointer, n uint64) {
 	switch width {
 	case 1:

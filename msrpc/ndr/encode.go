@@ -7,7 +7,7 @@ import (
 	"unsafe"
 )
 
-// encoder appends one stub. The first error sticks.
+// encoder appends one stub. The first error is sticky.
 type encoder struct {
 	b         []byte
 	start     int // where the stub begins in b
@@ -73,7 +73,7 @@ func (e *encoder) parameters(n *node, p unsafe.Pointer) {
 	}
 }
 
-// whole writes a parameter or a referent: its part in place, then the referents in it.
+// whole writes a parameter or a referent: first its inline part, then its deferred referents.
 func (e *encoder) whole(n *node, p unsafe.Pointer) {
 	if n.conformant {
 		e.word(maxCount(n, p))
@@ -84,7 +84,7 @@ func (e *encoder) whole(n *node, p unsafe.Pointer) {
 	}
 }
 
-// maxCount is the max count of the array that ends the conformant struct n.
+// maxCount returns the max count of the array that ends the conformant struct n.
 func maxCount(n *node, p unsafe.Pointer) uint64 {
 	for n.conformant {
 		f := &n.fields[len(n.fields)-1]
@@ -159,8 +159,8 @@ func (e *encoder) elements(elem *node, p unsafe.Pointer, n int) {
 	}
 }
 
-// tally checks n against the field that dictates it.
-func (e *encoder) tally(r *ref, p unsafe.Pointer, n int) {
+// checkCount fails unless n equals the count field r.
+func (e *encoder) checkCount(r *ref, p unsafe.Pointer, n int) {
 	if want := load(r.width, unsafe.Add(p, r.delta)); want != uint64(n) {
 		e.fail("has %d elements, but %s is %d", n, r.name, want)
 	}
@@ -177,12 +177,12 @@ func (e *encoder) slice(n *node, p unsafe.Pointer) {
 	case !n.hoisted:
 		e.word(size)
 	case e.wide:
-		e.align(n.align) // the gap comes after the last field that is not conformant
+		e.align(n.align) // padding follows the last non-conformant field
 	}
 	if n.length == nil {
-		e.tally(n.size, p, len(s))
+		e.checkCount(n.size, p, len(s))
 	} else {
-		e.tally(n.length, p, len(s))
+		e.checkCount(n.length, p, len(s))
 		if uint64(len(s)) > size {
 			e.fail("has %d elements, but %s is %d", len(s), n.size.name, size)
 		}
@@ -217,18 +217,18 @@ func (e *encoder) text(n *node, p unsafe.Pointer) {
 	if !n.ascii {
 		units /= 2
 	}
-	room := units
+	capacity := units
 	switch {
 	case n.size != nil:
-		room = load(n.size.width, unsafe.Add(p, n.size.delta))
+		capacity = load(n.size.width, unsafe.Add(p, n.size.delta))
 	case n.n > 0:
-		room = uint64(n.n)
+		capacity = uint64(n.n)
 	}
-	if units > room || room > math.MaxInt32 {
-		e.fail("string of %d characters in room for %d", units, room)
+	if units > capacity || capacity > math.MaxInt32 {
+		e.fail("string of %d characters does not fit max count %d", units, capacity)
 	}
 	if n.n == 0 {
-		e.patch(first, room)
+		e.patch(first, capacity)
 	}
 	e.patch(body, units)
 }
@@ -243,7 +243,7 @@ func (e *encoder) patch(end int, n uint64) {
 	e.b = all
 }
 
-// pointer writes the part of a pointer that is in place: the ids are those of Windows.
+// pointer writes the inline part of a pointer, with the same referent IDs as Windows.
 func (e *encoder) pointer(n *node, p unsafe.Pointer) {
 	switch {
 	case n.indirect && *(*unsafe.Pointer)(p) == nil, n.elem.kind == kindSlice && *(*[]struct{})(p) == nil:
@@ -299,8 +299,8 @@ func (e *encoder) referent(n *node, p unsafe.Pointer) {
 		e.whole(n.elem, p)
 		return
 	}
-	e.tally(n.elem.size, p, 0)
+	e.checkCount(n.elem.size, p, 0)
 	if n.elem.length != nil {
-		e.tally(n.elem.length, p, 0)
+		e.checkCount(n.elem.length, p, 0)
 	}
 }

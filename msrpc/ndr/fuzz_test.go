@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// FuzzDecode decodes anything as any of the types. What is accepted must survive another
-// round, and no stub may cost more memory than its length allows.
+// FuzzDecode decodes arbitrary input as each test type. Accepted input must survive a round trip,
+// and memory use must be proportional to the input's length.
 func FuzzDecode(f *testing.F) {
 	for i := range types {
 		for j := range formats {
@@ -38,13 +38,13 @@ func FuzzDecode(f *testing.F) {
 			n, err = Decode(stub, format, v)
 		})
 		if got > bound(len(stub)) {
-			t.Errorf("%v: %d octets allocated for %d", typ, got, len(stub))
+			t.Errorf("%v: %d bytes allocated for %d", typ, got, len(stub))
 		}
 		if err != nil {
 			return
 		}
 		if n > len(stub) {
-			t.Fatalf("%v: consumed %d of %d octets", typ, n, len(stub))
+			t.Fatalf("%v: consumed %d of %d bytes", typ, n, len(stub))
 		}
 		again, err := Append(nil, format, v)
 		if err != nil {

@@ -30,7 +30,7 @@ type gapIn struct {
 	Next uint16
 }
 
-// The vectors are worked out by hand from [C706] 14.3 and [MS-RPCE] 2.2.5.
+// The vectors are derived from [C706] 14.3 and [MS-RPCE] 2.2.5, not from the encoder's output.
 var golden = []struct {
 	name         string
 	format       Format
@@ -88,7 +88,7 @@ var golden = []struct {
 			0200000000000000 0000000000000000 0200000000000000 62000000 08000000 09000000`,
 	},
 	{
-		name: "20 octets are a handle only by name",
+		name: "20 bytes are a handle only by name",
 		v: &struct {
 			A uint8
 			B [20]byte
@@ -205,7 +205,7 @@ func TestGolden(t *testing.T) {
 			}
 			back := reflect.New(reflect.TypeOf(c.v).Elem()).Interface()
 			if n, err := Decode(want, f, back); err != nil || n != len(want) || !reflect.DeepEqual(back, c.v) {
-				t.Errorf("%s, syntax %d: %d of %d octets, %v: %+v", c.name, syntax, n, len(want), err, back)
+				t.Errorf("%s, syntax %d: %d of %d bytes, %v: %+v", c.name, syntax, n, len(want), err, back)
 			}
 		}
 	}

@@ -15,9 +15,9 @@ import (
 	other "github.com/oiweiwei/go-msrpc/ndr"
 )
 
-// sameOctets compares a stub of ours with one of theirs, which has as referent id of a pointer
-// the offset before its gap, plus one.
-func sameOctets(ours, theirs []byte, f Format) bool {
+// sameBytes compares our stub with go-msrpc's. go-msrpc's referent ID is the pointer's offset
+// before padding, plus one.
+func sameBytes(ours, theirs []byte, f Format) bool {
 	if len(ours) != len(theirs) {
 		return false
 	}
@@ -41,8 +41,9 @@ type theirMessage interface {
 	other.Unmarshaler
 }
 
-// The same parameters, ours and as github.com/oiweiwei/go-msrpc has them. Its strings are
-// ASCII only and not empty (it would send NULL), for its faults there.
+// pairs returns the same parameters as our structs and as those of github.com/oiweiwei/go-msrpc.
+// The strings are ASCII and not empty, to avoid that library's bugs: it sends an empty string as
+// NULL.
 func pairs() []struct {
 	ours   any
 	theirs theirMessage
@@ -135,8 +136,8 @@ func pairs() []struct {
 	}
 }
 
-// Our stubs are octet for octet those of an independent implementation, and each decodes
-// what the other encodes.
+// Our stubs are byte for byte those of an independent implementation, and each side decodes the
+// other's output.
 func TestAgainstGoMSRPC(t *testing.T) {
 	for _, p := range pairs() {
 		for _, f := range []Format{{}, {Syntax: NDR64}} {
@@ -148,7 +149,7 @@ func TestAgainstGoMSRPC(t *testing.T) {
 				t.Fatal(err)
 			}
 			ours, err := Append(nil, f, p.ours)
-			if err != nil || !sameOctets(ours, theirs, f) {
+			if err != nil || !sameBytes(ours, theirs, f) {
 				t.Errorf("%T, syntax %d: %v\n  ours %x\ntheirs %x", p.theirs, f.Syntax, err, ours, theirs)
 				continue
 			}

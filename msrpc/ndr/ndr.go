@@ -1,10 +1,10 @@
-// Package ndr encodes and decodes the stubs of DCE/RPC calls: NDR 2.0 and
-// NDR64 ([C706] chapter 14, [MS-RPCE] 2.2.5). One tagged Go struct per
-// direction is the codec; the tags are listed in tags.go.
+// Package ndr encodes and decodes the stubs of DCE/RPC calls in NDR 2.0 and NDR64 ([C706] chapter
+// 14, [MS-RPCE] 2.2.5). One tagged Go struct describes each direction of a call; tags.go lists the
+// tags.
 //
-// The package is pure: no goroutines, no I/O. All functions may be called
-// concurrently. Decoding never allocates more than a small constant times the
-// octets it was given, whatever a count in them claims.
+// The package starts no goroutines and does no I/O. All functions may be called concurrently.
+// Decoding never allocates more than a small multiple of the input size, whatever counts the input
+// claims.
 package ndr
 
 import (
@@ -30,15 +30,17 @@ type Format struct {
 	Version   uint16 // major version of the interface; picks fields tagged v2 or v3
 }
 
-// Handle is a context handle as it travels ([C706] 14.3.12 ndr_context_handle):
-// attributes (4 octets, 0) and a UUID. It is opaque; 20 octets, aligned to 4, in both syntaxes.
-// The octets are those of a little-endian stub; a big-endian stub is converted.
+// Handle is the wire form of a context handle ([C706] 14.3.12 ndr_context_handle): 4 bytes of
+// attributes (0) and a UUID. It is opaque. In both syntaxes it has 20 bytes and is aligned to 4. It
+// is always stored in little-endian order; a big-endian stub is converted.
 type Handle [20]byte
 
-// Uptr is a DWORD_PTR: 4 octets in NDR, 8 in NDR64. Encoding a value over 32 bits in NDR is an error.
+// Uptr is a DWORD_PTR: 4 bytes in NDR, 8 in NDR64. Encoding a value over 32 bits in NDR is an
+// error.
 type Uptr uint64
 
-// Enum is an IDL enum without v1_enum: 2 octets in NDR, 4 in NDR64. In NDR values over 0x7FFF are an error.
+// Enum is an IDL enum without v1_enum: 2 bytes in NDR, 4 in NDR64. In NDR values over 0x7FFF are an
+// error.
 type Enum uint32
 
 var errNotPointer = errors.New("ndr: not a non-nil pointer to a struct")
@@ -63,10 +65,9 @@ func Append(dst []byte, f Format, v any) ([]byte, error) {
 	return e.b, nil
 }
 
-// Decode reads a stub into v, a pointer to a zeroed tagged struct, and returns
-// the octets consumed. It applies the checks of target level 6.0
-// ([MS-RPCE] 3.1.1.5.3) except range. What it stores never aliases stub; on
-// error v holds an arbitrary part of it.
+// Decode reads a stub into v, a pointer to a zeroed tagged struct, and returns the number of bytes
+// consumed. It applies the checks of target level 6.0 ([MS-RPCE] 3.1.1.5.3) except range. Decoded
+// values never alias stub. After an error, v may be partly filled.
 //
 // Decoded strings are valid UTF-8 without NUL: an unpaired surrogate is an error.
 func Decode(stub []byte, f Format, v any) (int, error) {
@@ -82,8 +83,8 @@ func Decode(stub []byte, f Format, v any) (int, error) {
 	return min(d.off, len(stub)), nil
 }
 
-// Check says whether the struct that v points to is well tagged, for every
-// syntax and version. It is meant for table tests over wire structs.
+// Check returns an error unless the tags of the struct that v points to are valid for every syntax
+// and version. It is meant for table tests over wire structs.
 func Check(v any) error {
 	t := reflect.TypeOf(v)
 	if t == nil || t.Kind() != reflect.Pointer || t.Elem().Kind() != reflect.Struct {

@@ -32,26 +32,26 @@ const (
 	fullPointer
 )
 
-// node is the plan of one Go type in one place of one syntax and version.
+// node is the plan for one use of a Go type in one syntax and version.
 type node struct {
-	kind  kind
-	align int
-	least int  // fewest octets of its part in place and its hoisted count, without gaps
-	deep  bool // has pointers, whose referents follow later
-	typ   reflect.Type
-	goLen uintptr // size of typ in memory
+	kind    kind
+	align   int
+	minSize int  // minimum wire size of the inline part and hoisted count, without padding
+	deep    bool // has pointers, whose referents follow later
+	typ     reflect.Type
+	goLen   uintptr // size of typ in memory
 
 	elem     *node // of kindArray, kindSlice, kindPointer
-	n        int   // kindArray: elements; kindString: room if not conformant, else 0
+	n        int   // kindArray: elements; kindString: capacity, or 0 if conformant
 	indirect bool  // kindPointer: the Go value is a pointer too; else nil slices and "" are NULL
 	full     bool  // kindPointer: referent ids may not repeat
 
 	size, length *ref // kindSlice, kindString: the counts they must have
-	hoisted      bool // kindSlice: the max count stands before the outermost struct; align is the struct's
+	hoisted      bool // kindSlice: the max count precedes the outermost struct; align is the struct's
 	ascii        bool // kindString
 
 	fields     []field // kindStruct
-	conformant bool    // kindStruct: a hoisted max count stands before it
+	conformant bool    // kindStruct: a hoisted max count precedes it
 }
 
 type field struct {
@@ -61,15 +61,16 @@ type field struct {
 	verify bool // an array earlier on the wire set this count: it must agree
 }
 
-// ref is the count field of an array or string: where it lies from the array's own field.
+// ref locates the count field of an array or string, relative to the array's own field.
 type ref struct {
 	name  string
 	delta int
-	width uintptr // octets of that unsigned integer
-	set   bool    // decoding sets it: it is not on the wire, or later than its array
+	width uintptr // size of the count field in bytes
+	set   bool    // decoding sets it: it is not on the wire, or follows its array
 }
 
-// plans of one type: [syntax][edition]. If err is not nil there are none.
+// plans holds the plans of one type, indexed by syntax and edition. They are unusable if err is not
+// nil.
 type plans struct {
 	node [2][editions]*node
 	err  error
@@ -77,7 +78,7 @@ type plans struct {
 
 const editions = 3
 
-// edition is the index of the plan for a major version.
+// edition returns the index of the plan for a major version.
 func edition(version uint16) int {
 	switch version {
 	case 2:
@@ -88,8 +89,8 @@ func edition(version uint16) int {
 	return 0
 }
 
-// maxBlowUp bounds the octets of memory that one octet on the wire makes Decode allocate.
-const maxBlowUp = 16
+// maxExpansion limits the bytes of memory that Decode allocates per byte on the wire.
+const maxExpansion = 16
 
 var cache sync.Map // reflect.Type of a pointer to struct -> *plans
 
@@ -118,7 +119,7 @@ type compiler struct {
 	open    map[reflect.Type]bool // structs being compiled, to refuse recursion
 }
 
-// word is the size of pointers and counts.
+// word returns the size of pointers and counts.
 func (c *compiler) word() int {
 	if c.wide {
 		return 8
@@ -141,14 +142,15 @@ func integer(t reflect.Type) (kind, bool) {
 	return [...]kind{1: kindUint8, 2: kindUint16, 4: kindUint32, 8: kindUint64}[t.Size()], true
 }
 
-// value compiles a type without a tag. Handle has named twins, one per kind of object.
+// value compiles a type without a tag. Named types convertible to Handle, one per kind of object,
+// are treated as Handle.
 func (c *compiler) value(t reflect.Type) (*node, error) {
 	scalar := func(k kind, size int) (*node, error) {
-		return &node{kind: k, align: size, least: size, typ: t, goLen: t.Size()}, nil
+		return &node{kind: k, align: size, minSize: size, typ: t, goLen: t.Size()}, nil
 	}
 	switch {
 	case t.Name() != "" && t.Kind() == reflect.Array && t.ConvertibleTo(handleType):
-		return &node{kind: kindHandle, align: 4, least: 20, typ: t, goLen: t.Size()}, nil
+		return &node{kind: kindHandle, align: 4, minSize: 20, typ: t, goLen: t.Size()}, nil
 	case t == uptrType && !c.wide:
 		return scalar(kindUptr32, 4)
 	case t == enumType && !c.wide:
@@ -168,7 +170,7 @@ func (c *compiler) value(t reflect.Type) (*node, error) {
 		return nil, err
 	}
 	return &node{
-		kind: kindArray, align: elem.align, least: t.Len() * elem.least, deep: elem.deep,
+		kind: kindArray, align: elem.align, minSize: t.Len() * elem.minSize, deep: elem.deep,
 		typ: t, goLen: t.Size(), elem: elem, n: t.Len(),
 	}, nil
 }
@@ -199,16 +201,16 @@ func (c *compiler) pointerTo(t reflect.Type, p pointer) (*node, error) {
 // pointer wraps the referent elem; t is the Go type of the whole.
 func (c *compiler) pointer(elem *node, t reflect.Type, p pointer) (*node, error) {
 	n := &node{
-		kind: kindPointer, align: c.word(), least: c.word(), deep: true, typ: t, goLen: t.Size(),
+		kind: kindPointer, align: c.word(), minSize: c.word(), deep: true, typ: t, goLen: t.Size(),
 		elem: elem, indirect: t.Kind() == reflect.Pointer, full: p == fullPointer,
 	}
 	if n.indirect && !dense(elem) {
-		return nil, fmt.Errorf("%s takes over %d octets of memory for one on the wire", elem.typ, maxBlowUp)
+		return nil, fmt.Errorf("%s takes over %d bytes of memory per byte on the wire", elem.typ, maxExpansion)
 	}
 	return n, nil
 }
 
-func dense(n *node) bool { return n.least > 0 && n.goLen <= maxBlowUp*uintptr(n.least) }
+func dense(n *node) bool { return n.minSize > 0 && n.goLen <= maxExpansion*uintptr(n.minSize) }
 
 func (c *compiler) text(t reflect.Type, g tag) *node {
 	unit := 2
@@ -220,7 +222,7 @@ func (c *compiler) text(t reflect.Type, g tag) *node {
 		counts = 2
 	}
 	return &node{
-		kind: kindString, align: c.word(), least: counts*c.word() + unit, typ: t, goLen: t.Size(),
+		kind: kindString, align: c.word(), minSize: counts*c.word() + unit, typ: t, goLen: t.Size(),
 		ascii: g.ascii, n: g.max,
 	}
 }
@@ -240,10 +242,10 @@ func (c *compiler) slice(t reflect.Type, g tag) (*node, error) {
 		return nil, err
 	}
 	if !dense(elem) {
-		return nil, fmt.Errorf("%s takes over %d octets of memory for one on the wire", elem.typ, maxBlowUp)
+		return nil, fmt.Errorf("%s takes over %d bytes of memory per byte on the wire", elem.typ, maxExpansion)
 	}
 	n := &node{
-		kind: kindSlice, align: max(c.word(), elem.align), least: c.word(), deep: elem.deep,
+		kind: kindSlice, align: max(c.word(), elem.align), minSize: c.word(), deep: elem.deep,
 		typ: t, goLen: t.Size(), elem: elem,
 	}
 	return n, nil
@@ -274,7 +276,7 @@ func (c *compiler) structure(t reflect.Type, top bool) (*node, error) {
 		}
 		r.wire[sf.Name] = len(n.fields)
 		n.fields = append(n.fields, field{node: m, name: sf.Name, off: sf.Offset})
-		n.least += m.least
+		n.minSize += m.minSize
 		n.deep = n.deep || m.deep
 	}
 	if err := c.resolve(n, r, top); err != nil {
@@ -310,7 +312,7 @@ func (c *compiler) layout(n *node, top bool) error {
 	return nil
 }
 
-// field compiles one field: its type and its tag must fit.
+// field compiles one field and checks that its tag suits its type.
 func (c *compiler) field(sf reflect.StructField, g tag, top bool) (n *node, err error) {
 	t := sf.Type
 	if sf.Anonymous || !sf.IsExported() {
@@ -356,7 +358,7 @@ func (c *compiler) field(sf reflect.StructField, g tag, top bool) (n *node, err 
 	return c.pointer(n, t, g.ptr)
 }
 
-// refs is what is known of the count fields of one struct.
+// refs tracks the count fields of one struct.
 type refs struct {
 	t    reflect.Type
 	wire map[string]int  // index of the fields that are on the wire

@@ -24,7 +24,7 @@ type conformant struct {
 	A []byte `ndr:"size=N"`
 }
 
-// What Check must find; the error names the type and the field.
+// Check finds each kind of invalid struct, and its error names the type and the field.
 func TestCheckFinds(t *testing.T) {
 	for _, c := range []struct {
 		v    any
@@ -110,19 +110,19 @@ func TestCheckFinds(t *testing.T) {
 		{new(struct {
 			N uint32
 			A []struct{} `ndr:"size=N"`
-		}), "A: struct {} takes over 16 octets of memory for one on the wire"},
+		}), "A: struct {} takes over 16 bytes of memory per byte on the wire"},
 		{new(struct {
 			A *struct {
 				B [17]byte `ndr:"-"`
 				C uint8
 			} `ndr:"unique"`
-		}), "takes over 16 octets of memory for one on the wire"},
+		}), "takes over 16 bytes of memory per byte on the wire"},
 		{new(struct {
 			N uint32
 			A []struct {
 				B uint32 `ndr:"v3"`
 			} `ndr:"size=N"`
-		}), "takes over 16 octets of memory for one on the wire"},
+		}), "takes over 16 bytes of memory per byte on the wire"},
 		{new(struct {
 			S struct {
 				N uint32
@@ -150,8 +150,8 @@ func TestCheckFinds(t *testing.T) {
 	}
 }
 
-// A conformant array as the last parameter is no conformant struct, and a count that is of
-// another version is set as one tagged - is.
+// A conformant array as the last parameter does not make a conformant struct. A count field of
+// another version is set like one tagged -.
 func TestOtherVersion(t *testing.T) {
 	type in struct {
 		N uint32 `ndr:"v3"`
@@ -170,7 +170,7 @@ func TestOtherVersion(t *testing.T) {
 	}
 }
 
-// Plans are compiled by whoever comes first, also at once.
+// Plans are compiled on first use, which may be concurrent.
 func TestConcurrentFirstUse(t *testing.T) {
 	type fresh struct {
 		N uint32

@@ -135,10 +135,10 @@ func TestRoundTrip(t *testing.T) {
 		got := reflect.New(reflect.TypeOf(want).Elem()).Interface()
 		n, err := Decode(stub, f, got)
 		if err != nil || n != len(stub) {
-			t.Fatalf("%d of %d octets of %x: %v", n, len(stub), stub, err)
+			t.Fatalf("%d of %d bytes of %x: %v", n, len(stub), stub, err)
 		}
 		for i := range stub {
-			stub[i] = 0xff // would show in what aliases it
+			stub[i] = 0xff // would show up in any value that aliases the stub
 		}
 		if !reflect.DeepEqual(got, want) {
 			t.Fatalf("got %+v\nwant %+v", got, want)
@@ -146,8 +146,8 @@ func TestRoundTrip(t *testing.T) {
 	})
 }
 
-// A cut stub is refused, unless only the gap at the end is missing, whose octets would be
-// ignored: of these types one can end so, where the attributes have no descriptor.
+// A truncated stub is refused unless only trailing padding is missing. Among these types, that can
+// only happen to security attributes without a descriptor.
 func TestTruncated(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f, v := sample(t)
@@ -161,7 +161,7 @@ func TestTruncated(t *testing.T) {
 		in, ok := v.(*createKeyIn)
 		gap := ok && in.Attributes != nil && in.Attributes.Descriptor.SD == nil && f.Syntax == NDR64 && len(stub)-cut <= 4
 		if (err == nil) != gap || gap && n != cut {
-			t.Fatalf("%d of %d octets: %d, %v", cut, len(stub), n, err)
+			t.Fatalf("%d of %d bytes: %d, %v", cut, len(stub), n, err)
 		}
 	})
 }

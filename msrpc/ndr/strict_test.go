@@ -14,16 +14,16 @@ import (
 
 const handle0 = `00000000 00000000000000000000000000000000 `
 
-// Stubs that must be refused, and a part of the error that must say why.
+// refused lists invalid stubs, each with a fragment of the expected error.
 var refused = []struct {
 	name, stub string
 	format     Format
 	v          any
 	want       string
 }{
-	{"string without NUL", `02000000 00000000 02000000 41004200 00000000`, Format{}, openIn{}, "Name: octet 16: string without NUL"},
+	{"string without NUL", `02000000 00000000 02000000 41004200 00000000`, Format{}, openIn{}, "Name: byte 16: string without NUL"},
 	{"string with an offset", `02000000 01000000 01000000 0000 0000 00000000`, Format{}, openIn{}, "offset 1"},
-	{"string longer than its room", `01000000 00000000 02000000 41000000 00000000`, Format{}, openIn{}, "2 characters in room for 1"},
+	{"string longer than its room", `01000000 00000000 02000000 41000000 00000000`, Format{}, openIn{}, "2 characters does not fit max count 1"},
 	{"string without even a NUL", `01000000 00000000 00000000 00000000`, Format{}, openIn{}, "0 characters"},
 	{"string longer than the stub", `ffffff7f 00000000 ffffff7f 41000000`, Format{}, openIn{}, "the stub ends"},
 	{"string count over 2^31-1", `00000080 00000000 01000000 00000000`, Format{}, openIn{}, "count 2147483648"},
@@ -37,7 +37,7 @@ var refused = []struct {
 	{"high surrogate alone", `03000000 00000000 03000000 34d84100 0000 0000 00000000`, Format{}, openIn{}, "unpaired surrogate"},
 	{"low surrogate first", `03000000 00000000 03000000 1edd34d8 0000 0000 00000000`, Format{}, openIn{}, "unpaired surrogate"},
 	{"fixed string longer than its array", handle0 + `01000000 01000000 00000000 01000000 00000000000000000000000000000000
-		00000000 00000000 41000000 ` + strings.Repeat("00", 80), Format{}, lookupOut{}, "Entries: [0]: Annotation: octet 64: string of 65 characters in room for 64"},
+		00000000 00000000 41000000 ` + strings.Repeat("00", 80), Format{}, lookupOut{}, "Entries: [0]: Annotation: byte 64: string of 65 characters does not fit max count 64"},
 
 	{"size before", `02000000 03000000 00000000 00000000 00000000`, Format{}, orderIn{}, "count is 3, but Count is 2"},
 	{"size after", handle0 + `00000000 01000000 02000000 0000 0000 01000000 00000000`, Format{}, controlIn{}, "count is 1, the array has 2"},
@@ -49,7 +49,7 @@ var refused = []struct {
 			H Handle
 			A securityAttributes
 		}{},
-		"SD: octet 40: count is 0, but In is 1",
+		"SD: byte 40: count is 0, but In is 1",
 	},
 	{
 		"NULL, length", handle0 + `00000000 00000000 00000000 01000000 01000000`,
@@ -60,11 +60,11 @@ var refused = []struct {
 		}{},
 		"count is 0, but OutLen is 1",
 	},
-	{"hoisted size", `00000200 01000000 02000000 00000000 00000000`, Format{}, enumOut{}, "Enum: Entry: octet 12: count is 1, but Count is 2"},
+	{"hoisted size", `00000200 01000000 02000000 00000000 00000000`, Format{}, enumOut{}, "Enum: Entry: byte 12: count is 1, but Count is 2"},
 	{"length", `05000000 00000000 01000000 aa000000 02000000 00000000 00000000`, Format{}, controlOut{}, "count is 2, the array has 1"},
 	{"length over size", `01000000 00000000 02000000 aaaa0000 02000000 00000000 00000000`, Format{}, controlOut{}, "2 of 1 elements"},
 	{"array with an offset", `02000000 01000000 01000000 aa000000 01000000 00000000 00000000`, Format{}, controlOut{}, "offset 1"},
-	{"count that its field cannot hold", `00010000 00000100 0000 0000 00000000`, Format{}, statsOut{}, "Stats: octet 8: count is 65536, but Count is 256"},
+	{"count that its field cannot hold", `00010000 00000100 0000 0000 00000000`, Format{}, statsOut{}, "Stats: byte 8: count is 65536, but Count is 256"},
 	{
 		"set count that its field cannot hold", `03010000`,
 		Format{},
@@ -81,11 +81,11 @@ var refused = []struct {
 			N    uint32 `ndr:"-"`
 			A, B []byte `ndr:"size=N"`
 		}{},
-		"B: octet 12: count is 2, but N is 1",
+		"B: byte 12: count is 2, but N is 1",
 	},
-	{"more elements than octets", `ffffff7f ffffff7f 00000000`, Format{}, statsOut{}, "2147483647 elements of at least 4 octets, but 4 octets are left"},
+	{"more elements than bytes", `ffffff7f ffffff7f 00000000`, Format{}, statsOut{}, "2147483647 elements of at least 4 bytes, but 4 bytes are left"},
 	{"enum", `01000000 00000000 01000000 0000 0080 00000000`, Format{}, passwordIn{}, "enum 0x8000"},
-	{"repeated full pointer", `01000000 00000000000000000000000000000000 01000000 00000000`, Format{}, mapIn{}, "Tower: octet 24: referent id 0x1 repeats"},
+	{"repeated full pointer", `01000000 00000000000000000000000000000000 01000000 00000000`, Format{}, mapIn{}, "Tower: byte 24: referent id 0x1 repeats"},
 	{"nothing", ``, Format{}, closeIn{}, "the stub ends"},
 }
 
@@ -99,7 +99,7 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// Stubs that look odd and are right.
+// Unusual but valid stubs are accepted.
 func TestAccepted(t *testing.T) {
 	for _, c := range []struct {
 		name, stub string
@@ -118,12 +118,12 @@ func TestAccepted(t *testing.T) {
 			Format{Syntax: NDR64},
 			&createKeyIn{SubKey: "k", Attributes: &securityAttributes{Length: 3, Inherit: 1}},
 		},
-		{"octets that follow", `00000000 00000000 00000000 00000000 99`, Format{Version: 3}, &nameOut{}},
+		{"bytes that follow", `00000000 00000000 00000000 00000000 99`, Format{Version: 3}, &nameOut{}},
 	} {
 		stub := unhex(t, c.stub)
 		got := reflect.New(reflect.TypeOf(c.want).Elem()).Interface()
 		if n, err := Decode(stub, c.format, got); err != nil || n != len(stub)&^3 || !reflect.DeepEqual(got, c.want) {
-			t.Errorf("%s: %d of %d octets, %v: %+v", c.name, n, len(stub), err, got)
+			t.Errorf("%s: %d of %d bytes, %v: %+v", c.name, n, len(stub), err, got)
 		}
 	}
 }
@@ -151,8 +151,8 @@ func TestAppendRefuses(t *testing.T) {
 		{&openIn{Name: "\xff"}, "openIn: Name: string is not UTF-8"},
 		{&openIn{Name: "\xed\xa0\x80"}, "string is not UTF-8"},
 		{&princOut{Size: 9, Name: "€"}, "character over U+00FF"},
-		{&princOut{Size: 2, Name: "ab"}, "string of 3 characters in room for 2"},
-		{&princOut{Size: 1 << 31}, "room for 2147483648"},
+		{&princOut{Size: 2, Name: "ab"}, "string of 3 characters does not fit max count 2"},
+		{&princOut{Size: 1 << 31}, "max count 2147483648"},
 		{&passwordIn{Flags: 0x8000}, "Flags: enum 0x8000"},
 		{&notifyOut{Count: 1, Notifications: []notification{{Key: 1 << 32}}}, "Notifications: [0]: Key: 0x100000000"},
 		{&controlIn{InBufferSize: 1}, "InBuffer: has 0 elements, but InBufferSize is 1"},
@@ -180,24 +180,24 @@ func TestAppendRefuses(t *testing.T) {
 	}
 }
 
-// allocated is how many octets of memory f allocates, without what other goroutines do meanwhile.
+// allocated returns how many bytes f allocates, excluding allocations of other goroutines.
 func allocated(f func()) uint64 {
-	least := ^uint64(0)
+	minSize := ^uint64(0)
 	for range 3 {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		f()
 		runtime.ReadMemStats(&after)
-		least = min(least, after.TotalAlloc-before.TotalAlloc)
+		minSize = min(minSize, after.TotalAlloc-before.TotalAlloc)
 	}
-	return least
+	return minSize
 }
 
-// bound is what Decode may allocate for n octets: the plan's bound, doubled for the
-// rounding of slices, and what an error message takes.
-func bound(n int) uint64 { return uint64(2*maxBlowUp*n + 4096) }
+// bound returns how much Decode may allocate for n bytes: the plan's bound, doubled for slice
+// growth, plus an error message.
+func bound(n int) uint64 { return uint64(2*maxExpansion*n + 4096) }
 
-// A count in a stub that claims more than the stub has costs nothing.
+// A count that exceeds the stub's size causes no allocation.
 func TestClaims(t *testing.T) {
 	word := func(x uint32) []byte { return binary.LittleEndian.AppendUint32(nil, x) }
 	claim := word(1 << 30)
@@ -208,7 +208,7 @@ func TestClaims(t *testing.T) {
 		stub []byte
 	}{
 		"UTF-16 string":       {&openIn{}, str},
-		"one-octet string":    {&princOut{}, str},
+		"one-byte string":    {&princOut{}, str},
 		"array":               {&statsOut{}, bytes.Join([][]byte{claim, claim, make([]byte, 40)}, nil)},
 		"out buffer":          {&controlOut{}, str},
 		"conformant struct":   {&enumOut{}, bytes.Join([][]byte{word(1), claim, claim, make([]byte, 40)}, nil)},
@@ -226,12 +226,12 @@ func TestClaims(t *testing.T) {
 			}
 		})
 		if got > bound(len(c.stub)) {
-			t.Errorf("%s: %d octets allocated for %d", name, got, len(c.stub))
+			t.Errorf("%s: %d bytes allocated for %d", name, got, len(c.stub))
 		}
 	}
 }
 
-// One octet never makes more than maxBlowUp octets of memory where all that is claimed is there.
+// Even the densest valid input allocates at most maxExpansion bytes per input byte.
 func TestDensest(t *testing.T) {
 	type sparse struct {
 		Data []byte `ndr:"unique,size=N"`
@@ -251,11 +251,11 @@ func TestDensest(t *testing.T) {
 		}
 	})
 	if got > bound(len(stub)) || got < 2*uint64(len(stub)) {
-		t.Errorf("%d octets allocated for %d", got, len(stub))
+		t.Errorf("%d bytes allocated for %d", got, len(stub))
 	}
 }
 
-// Full pointers are told apart in linear time and memory.
+// Repeated full pointers are detected in linear time and memory.
 func TestManyFullPointers(t *testing.T) {
 	type full struct {
 		N uint32
@@ -279,7 +279,7 @@ func TestManyFullPointers(t *testing.T) {
 		}
 	})
 	if got > bound(len(distinct)) {
-		t.Errorf("%d octets allocated for %d", got, len(distinct))
+		t.Errorf("%d bytes allocated for %d", got, len(distinct))
 	}
 	for _, at := range []int{1, 14, 15, 16, 17, 40} {
 		repeats := stub(50, func(i int) int { return max(1, i%at+1) })
@@ -289,7 +289,7 @@ func TestManyFullPointers(t *testing.T) {
 	}
 }
 
-// Equal referent ids of different types, as a hostile ept_map may have them, are refused.
+// One referent ID used for two types, as in a hostile ept_map request, is refused.
 func TestAliasedTower(t *testing.T) {
 	stub, err := Append(nil, Format{}, &mapIn{Object: new(uuid.UUID), Tower: &tower{1, []byte{1}}, Max: 1})
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 //	            (tagged -, or of another version) decoding sets it.
 //	len=F       the actual count is F, likewise; the offset is 0.
 //	elem=unique the elements of a []string are unique pointers.
-//	ascii       one-octet chars; octets over 0x7F are U+0080 to U+00FF.
+//	ascii       one-byte chars; bytes over 0x7F are U+0080 to U+00FF.
 //	max=N       [string] char a[N]: varying, not conformant.
 //	-           not on the wire.
 //	v2, v3      on the wire only for major version 2 or 3.

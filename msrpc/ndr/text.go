@@ -27,14 +27,14 @@ func fromUTF16(b []byte, big bool) (string, error) {
 		}
 		return rune(binary.LittleEndian.Uint16(b[i:]))
 	}
-	size, end := 0, 0 // octets of UTF-8, and of UTF-16
+	size, end := 0, 0 // length in bytes as UTF-8 and as UTF-16
 	for ; ; end += 2 {
 		u := unit(end)
 		if u == 0 {
 			break
 		}
 		if utf16.IsSurrogate(u) {
-			end += 2 // the final NUL is no surrogate: end stays inside
+			end += 2 // stays in bounds: the final NUL is not a surrogate
 			if u = utf16.DecodeRune(u, unit(end)); u == utf8.RuneError {
 				return "", errSurrogate
 			}
@@ -57,7 +57,7 @@ func fromUTF16(b []byte, big bool) (string, error) {
 	return unsafe.String(unsafe.SliceData(s), len(s)), nil
 }
 
-// fromLatin1 converts one-octet characters that end with NUL, up to the first NUL.
+// fromLatin1 converts one-byte characters that end with NUL, up to the first NUL.
 func fromLatin1(b []byte) (string, error) {
 	if len(b) == 0 || b[len(b)-1] != 0 {
 		return "", errUnterminated
@@ -99,7 +99,7 @@ func appendUTF16(b []byte, s string, big bool) ([]byte, error) {
 	return append(b, 0, 0), nil
 }
 
-// appendLatin1 appends s and a NUL in one-octet characters.
+// appendLatin1 appends s and a NUL in one-byte characters.
 func appendLatin1(b []byte, s string) ([]byte, error) {
 	if !utf8.ValidString(s) {
 		return b, errNotUTF8

@@ -2,8 +2,8 @@ package ndr
 
 import "github.com/oiweiwei/go-msrpc/midl/uuid"
 
-// The parameter lists of these tests: of ClusAPI, the endpoint mapper and mgmt, and
-// some that only put a rule to the test.
+// The parameter lists for these tests: some from ClusAPI, the endpoint mapper and mgmt, and some
+// that only exercise a rule.
 type (
 	hRes Handle
 
@@ -202,7 +202,7 @@ type (
 		Status uint32
 	}
 
-	// nestedConf has a conformant struct as its last field: the count stands before all of it.
+	// nestedConf ends with a conformant struct, so the count precedes the outer struct.
 	nestedConf struct {
 		A uint16
 		L struct {
@@ -234,7 +234,7 @@ type (
 	}
 )
 
-// types is a zero of each of them.
+// types holds a zero value of each test type.
 var types = []any{
 	closeIn{},
 	nameOut{},
@@ -261,7 +261,7 @@ var types = []any{
 	oddOut{},
 }
 
-// formats are all that a peer may ask for, with all editions.
+// formats lists every format that a peer may request, in every edition.
 var formats = []Format{
 	{Syntax: NDR20, Version: 3},
 	{Syntax: NDR64, Version: 3},

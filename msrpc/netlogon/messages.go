@@ -13,17 +13,17 @@ const (
 	netrLogonSamLogonEx      = 39
 	workstationSecureChannel = 2 // NETLOGON_SECURE_CHANNEL_TYPE
 	logonNetwork             = 2 // NETLOGON_LOGON_INFO_CLASS
-	validationSamInfo4       = 6 // NETLOGON_VALIDATION_INFO_CLASS, in which the key of the session is not encrypted once more
+	validationSamInfo4       = 6 // NETLOGON_VALIDATION_INFO_CLASS; the session key has no extra encryption
 )
 
-// Options of [MS-NRPC] 3.1.4.2. A controller that lacks one of those demanded is refused.
+// Negotiable options, [MS-NRPC] 3.1.4.2. A controller that lacks a required option is refused.
 const (
 	optionSecureRPC = 1 << 30 // Y
 	optionAES       = 1 << 24 // W
 	optionStrongKey = 1 << 14 // O
 	optionInfo4     = 1 << 6  // G
-	demanded        = optionSecureRPC | optionAES
-	offered         = demanded | optionStrongKey | optionInfo4
+	requiredOptions = optionSecureRPC | optionAES
+	offeredOptions  = requiredOptions | optionStrongKey | optionInfo4
 )
 
 type challengeIn struct {
@@ -57,7 +57,7 @@ type logonIn struct {
 	Server     *string `ndr:"unique"`
 	Computer   *string `ndr:"unique"`
 	Level      uint16
-	Union      uint16       // the same again, as the arm of NETLOGON_LEVEL
+	Union      uint16       // repeats Level, as the discriminant of NETLOGON_LEVEL
 	Logon      *networkInfo `ndr:"unique"`
 	Validation uint16
 	Flags      uint32
@@ -71,17 +71,17 @@ type networkInfo struct {
 	User        unicodeString
 	Workstation unicodeString
 	Challenge   [8]byte
-	NT, LM      octets
+	NT, LM      byteString
 }
 
-// unicodeString is RPC_UNICODE_STRING, and octets STRING.
+// unicodeString is RPC_UNICODE_STRING, and byteString is STRING.
 type unicodeString struct {
 	Length, Room uint16
 	Units        []uint16 `ndr:"unique,size=Size,len=Count"`
 	Size, Count  uint32   `ndr:"-"`
 }
 
-type octets struct {
+type byteString struct {
 	Length, Room uint16
 	Octets       []byte `ndr:"unique,size=Size,len=Count"`
 	Size, Count  uint32 `ndr:"-"`
@@ -93,26 +93,27 @@ func newUnicode(s string) unicodeString {
 	return unicodeString{Length: n, Room: n, Units: u, Size: uint32(len(u)), Count: uint32(len(u))}
 }
 
-func newOctets(b []byte) octets {
+func newByteString(b []byte) byteString {
 	n := uint16(len(b))
-	return octets{Length: n, Room: n, Octets: b, Size: uint32(n), Count: uint32(n)}
+	return byteString{Length: n, Room: n, Octets: b, Size: uint32(n), Count: uint32(n)}
 }
 
-// reasons are the NTSTATUS codes by which a controller refuses a user ([MS-ERREF] 2.3.1). All others are trouble of the channel.
+// reasons maps the NTSTATUS codes with which a controller refuses a user ([MS-ERREF] 2.3.1). Any
+// other code is treated as a failure of the channel.
 var reasons = map[uint32]auth.Reason{
-	0xc000005e: "the controller does not know the domain that the client names, or reaches no controller of it",
+	0xc000005e: "the controller does not know the client's domain or cannot reach its controllers",
 	0xc0000064: auth.ReasonUnknownUser,
 	0xc000006a: auth.ReasonWrongPassword,
 	0xc000006d: "the domain refuses the name or the password",
 	0xc000006e: "the domain restricts the account",
-	0xc000006f: "not at this time of day",
-	0xc0000070: "not from this workstation",
+	0xc000006f: "logon is not allowed at this time of day",
+	0xc0000070: "logon is not allowed from this workstation",
 	0xc0000071: "the password has expired",
 	0xc0000072: auth.ReasonDisabled,
 	0xc000015b: "the domain does not grant this kind of logon",
 	0xc0000193: "the account has expired",
-	0xc0000199: "an account of a machine may not log on",
+	0xc0000199: "a machine account may not log on",
 	0xc0000224: "the password must be changed first",
 	0xc0000234: "the account is locked out",
-	0xc0000413: "the domain does not let the user in here",
+	0xc0000413: "the domain does not allow the user to log on to this machine",
 }

@@ -1,5 +1,6 @@
-// Package netlogon asks a domain controller who a user is that logs on with NTLM: only the domain has the hashes of its users. The
-// machine account of this computer has a secure channel for that ([MS-NRPC] 3.4, [MS-APDS] 3.1).
+// Package netlogon asks a domain controller to verify NTLM logons of domain users, whose password
+// hashes only the domain has. It uses the secure channel of this computer's machine account
+// ([MS-NRPC] 3.4, [MS-APDS] 3.1).
 package netlogon
 
 import (
@@ -22,35 +23,35 @@ import (
 	"clusd/msrpc/ndr"
 )
 
-// How long a logon waits for controllers, and for each of them.
+// Timeouts for a whole logon and for connecting to one controller.
 const (
 	logonTimeout   = 6 * time.Second
 	connectTimeout = 2 * time.Second
-	connectStagger = 200 * time.Millisecond // before the next one is tried beside it
+	connectStagger = 200 * time.Millisecond // delay before the next controller is tried in parallel
 )
 
-// Config says which domain is asked, and by whom. All fields are required.
+// Config identifies the domain and the machine account. All fields are required.
 type Config struct {
 	Domain   string // NetBIOS name
 	Computer string // NetBIOS name of the machine account, without its $
-	// Secret gives the NT hash of the account's password.
+	// Secret returns the NT hash of the account's password.
 	Secret func() ([16]byte, error)
-	// Controllers gives names or addresses of domain controllers, those to prefer first.
+	// Controllers returns names or addresses of domain controllers, in order of preference.
 	Controllers func(ctx context.Context) ([]string, error)
 }
 
-// Domain is an auth.Authority. It has one connection, which it makes when there is a logon to ask for.
+// Domain is an auth.Authority. It has one connection, which it opens when a logon needs it.
 type Domain struct {
 	cfg  Config
-	turn chan struct{} // holds one item; who has taken it owns the following
-	open *channel      // nil: none
-	good string        // controller that is asked first: it took the machine account last, and answered
-	bad  string        // controller that is asked last: it did not answer then
+	turn chan struct{} // a lock with one token; its holder owns the following fields
+	open *channel      // nil if not connected
+	good string        // controller to try first: the last one that worked
+	bad  string        // controller to try last: the last one that failed to answer
 
 	dial func(ctx context.Context, host string) (*channel, error)
 }
 
-// New makes a Domain. Nothing is connected yet.
+// New returns a Domain that is not yet connected.
 func New(cfg Config) *Domain {
 	d := &Domain{cfg: cfg, turn: make(chan struct{}, 1)}
 	d.dial = d.cfg.connect
@@ -68,7 +69,7 @@ func (d *Domain) Logon(l *auth.NetworkLogon) (*auth.Identity, [16]byte, error) {
 	case <-ctx.Done():
 		return nil, [16]byte{}, fmt.Errorf("domain %s: other logons are still waiting for a controller", d.cfg.Domain)
 	}
-	if d.open != nil { // maybe closed by the controller long ago
+	if d.open != nil { // the controller may have closed it long ago
 		half, stop := context.WithTimeout(ctx, logonTimeout/2)
 		id, key, err := d.ask(half, l)
 		stop()
@@ -79,7 +80,8 @@ func (d *Domain) Logon(l *auth.NetworkLogon) (*auth.Identity, [16]byte, error) {
 	return d.ask(ctx, l)
 }
 
-// ask asks the controller that is connected, or connects one. After an error that is no decision none is.
+// ask sends a logon to the connected controller, connecting first if necessary. Any error other
+// than a refusal of the user closes the connection.
 func (d *Domain) ask(ctx context.Context, l *auth.NetworkLogon) (*auth.Identity, [16]byte, error) {
 	fresh := d.open == nil
 	if fresh {
@@ -89,17 +91,18 @@ func (d *Domain) ask(ctx context.Context, l *auth.NetworkLogon) (*auth.Identity,
 	}
 	id, key, err := d.open.logon(ctx, l)
 	if reason := auth.Reason(""); err != nil && !errors.As(err, &reason) {
-		_ = d.open.Close() // nothing on it counts any more
+		_ = d.open.Close() // the connection is being discarded
 		d.open = nil
-		if fresh || !errors.Is(err, io.EOF) { // who closes an idle connection is no worse for that
+		if fresh || !errors.Is(err, io.EOF) { // do not demote a controller for closing an idle connection
 			d.good, d.bad = "", d.good
 		}
 	}
 	return id, key, err
 }
 
-// connect tries the controllers until one takes the machine account: the last good one first, and the next beside it when that takes long, since
-// in a large domain many may be out of reach.
+// connect tries controllers until one accepts the machine account, starting with the last good one.
+// It starts the next attempt in parallel every connectStagger, because many controllers of a large
+// domain may be unreachable.
 func (d *Domain) connect(ctx context.Context) error {
 	hosts, err := d.cfg.Controllers(ctx)
 	if err != nil {
@@ -142,7 +145,7 @@ func (d *Domain) connect(ctx context.Context) error {
 				next()
 			case r.err == nil && d.open == nil:
 				d.open, d.good, hosts = r.channel, r.host, nil
-				cancel() // the others
+				cancel() // stop the other attempts
 			case r.err == nil:
 				_ = r.Close()
 			}
@@ -154,7 +157,7 @@ func (d *Domain) connect(ctx context.Context) error {
 	return nil
 }
 
-// Check makes a secure channel with one controller and ends it.
+// Check opens and closes a secure channel to one controller.
 func (d *Domain) Check(ctx context.Context, host string) error {
 	c, err := d.cfg.connect(ctx, host)
 	if err != nil {
@@ -163,7 +166,7 @@ func (d *Domain) Check(ctx context.Context, host string) error {
 	return c.Close()
 }
 
-// channel is a connection on which the machine account asks.
+// channel is a secure-channel connection to one controller.
 type channel struct {
 	*msrpc.Client
 	cfg    *Config
@@ -181,7 +184,7 @@ func (cfg *Config) connect(ctx context.Context, host string) (*channel, error) {
 	}
 	port, err := msrpc.MapEndpoint(ctx, net.JoinHostPort(host, "135"), logonInterface)
 	if err != nil {
-		return nil, fmt.Errorf("ask for its port: %w", err)
+		return nil, fmt.Errorf("look up the Netlogon port: %w", err)
 	}
 	c := &channel{cfg: cfg, server: `\\` + host}
 	addr := net.JoinHostPort(host, fmt.Sprint(port))
@@ -210,18 +213,19 @@ func (c *channel) bind(ctx context.Context, b *msrpc.Bind) error {
 	b.Contexts = []msrpc.Context{{Abstract: logonInterface, Transfer: []msrpc.SyntaxID{msrpc.SyntaxNDR}}}
 	results, err := c.Bind(b)
 	if err == nil && (len(results) != 1 || results[0].Result != 0) {
-		err = fmt.Errorf("bind answered by %+v", results)
+		err = fmt.Errorf("bind rejected: %+v", results)
 	}
 	return err
 }
 
-// until ends what waits when ctx does; the function that it returns ends that.
+// until interrupts pending I/O on the connection when ctx ends, unless stop is called first.
 func (c *channel) until(ctx context.Context) (stop func()) {
 	end := context.AfterFunc(ctx, func() { _ = c.Conn().SetDeadline(time.Unix(1, 0)) })
 	return func() { end() }
 }
 
-// call makes a call whose structs are those of the method; the out stub is returned as well.
+// call encodes in, makes the call and decodes the response into out unless it is nil. It also
+// returns the raw output stub.
 func (c *channel) call(ctx context.Context, opnum uint16, in, out any) ([]byte, error) {
 	defer c.until(ctx)()
 	stub, err := ndr.Append(nil, ndr.Format{}, in)
@@ -238,7 +242,8 @@ func (c *channel) call(ctx context.Context, opnum uint16, in, out any) ([]byte, 
 	return stub, err
 }
 
-// authenticate agrees with the controller on a key, [MS-NRPC] 3.1.4.1: both prove that they know the secret.
+// authenticate negotiates a session key with the controller, [MS-NRPC] 3.1.4.1. Both sides prove
+// that they know the secret.
 func (c *channel) authenticate(ctx context.Context, secret [16]byte) (key auth.NetlogonKey, err error) {
 	if err = c.bind(ctx, &msrpc.Bind{}); err != nil {
 		return key, err
@@ -253,30 +258,30 @@ func (c *channel) authenticate(ctx context.Context, secret [16]byte) (key auth.N
 	var proof authenticateOut
 	_, err = c.call(ctx, netrServerAuthenticate3, &authenticateIn{
 		Server: &c.server, Account: c.cfg.Computer + "$", Kind: workstationSecureChannel, Computer: c.cfg.Computer,
-		Credential: key.Credential(ask.Challenge), Options: offered,
+		Credential: key.Credential(ask.Challenge), Options: offeredOptions,
 	}, &proof)
 	if err != nil {
 		return key, err
 	}
-	due := key.Credential(theirs.Challenge)
+	expected := key.Credential(theirs.Challenge)
 	switch {
 	case theirs.Status != 0 || proof.Status != 0:
-		return key, fmt.Errorf("it refuses the machine account %s$ (status 0x%08x): the domain has another password for it than the keytab, or no such account",
+		return key, fmt.Errorf("it refuses the machine account %s$ (status 0x%08x): the password in the keytab differs from the domain's, or the account does not exist",
 			c.cfg.Computer, theirs.Status|proof.Status)
-	case subtle.ConstantTimeCompare(due[:], proof.Credential[:]) != 1:
-		return key, errors.New("it does not know the password of the machine account, and is no controller")
-	case proof.Options&demanded != demanded:
-		return key, errors.New("it does not speak AES")
+	case subtle.ConstantTimeCompare(expected[:], proof.Credential[:]) != 1:
+		return key, errors.New("it does not know the password of the machine account, so it is not a genuine controller")
+	case proof.Options&requiredOptions != requiredOptions:
+		return key, errors.New("it does not support AES")
 	}
 	return key, nil
 }
 
-// logon asks who a user is, [MS-NRPC] 3.4.5.3.2.
+// logon asks the controller to verify a user's logon, [MS-NRPC] 3.4.5.3.2.
 func (c *channel) logon(ctx context.Context, l *auth.NetworkLogon) (*auth.Identity, [16]byte, error) {
-	const machinesToo = 0x820 // accounts of machines and controllers may log on as well, [MS-NRPC] 2.2.1.4.15
+	const machinesToo = 0x820 // also allow machine and controller accounts, [MS-NRPC] 2.2.1.4.15
 	info := &networkInfo{
 		Domain: newUnicode(l.Domain), Control: machinesToo, User: newUnicode(l.User), Workstation: newUnicode(l.Workstation),
-		Challenge: l.Challenge, NT: newOctets(l.NT), LM: newOctets(l.LM),
+		Challenge: l.Challenge, NT: newByteString(l.NT), LM: newByteString(l.LM),
 	}
 	stub, err := c.call(ctx, netrLogonSamLogonEx, &logonIn{
 		Server: &c.server, Computer: &c.cfg.Computer, Level: logonNetwork, Union: logonNetwork, Logon: info, Validation: validationSamInfo4,
@@ -287,18 +292,19 @@ func (c *channel) logon(ctx context.Context, l *auth.NetworkLogon) (*auth.Identi
 	return c.verdict(stub)
 }
 
-// verdict reads the out parameters: the union with what is known of the user, whether that is final, flags, and the status.
+// verdict parses the output parameters: the validation union, the authoritative flag, extra flags
+// and the status.
 func (c *channel) verdict(stub []byte) (*auth.Identity, [16]byte, error) {
-	const union, least = 8, 8 + 4 + 4 + 4
-	if len(stub) < least {
-		return nil, [16]byte{}, errors.New("the answer of the controller is cut off")
+	const union, minSize = 8, 8 + 4 + 4 + 4
+	if len(stub) < minSize {
+		return nil, [16]byte{}, errors.New("the controller's response is truncated")
 	}
 	status := binary.LittleEndian.Uint32(stub[len(stub)-4:])
 	if reason, ok := reasons[status]; ok {
 		return nil, [16]byte{}, reason
 	}
 	if status != 0 || binary.LittleEndian.Uint32(stub[4:]) == 0 {
-		return nil, [16]byte{}, fmt.Errorf("the controller refuses to say, status 0x%08x", status)
+		return nil, [16]byte{}, fmt.Errorf("the controller returned no logon decision, status 0x%08x", status)
 	}
 	return auth.ParseValidation(stub[union:], c.cfg.Domain)
 }

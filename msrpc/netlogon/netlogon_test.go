@@ -15,7 +15,8 @@ import (
 	"clusd/msrpc/auth"
 )
 
-// The one controller that can be reached is found within a logon's time, whichever it is, and asked first from then on.
+// The only reachable controller is found within the logon timeout, wherever it is in the list, and
+// is tried first afterwards.
 func TestControllersOutOfReach(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hosts := make([]string, 20)
@@ -30,7 +31,7 @@ func TestControllersOutOfReach(t *testing.T) {
 			if host == near {
 				return &channel{server: host}, nil
 			}
-			select { // what a firewall does with packets
+			select { // like a firewall that drops packets
 			case <-ctx.Done():
 			case <-time.After(connectTimeout):
 			}
@@ -48,7 +49,8 @@ func TestControllersOutOfReach(t *testing.T) {
 	})
 }
 
-// A controller that takes the machine account and answers no logon is asked last from then on. One that has closed an old connection is asked again.
+// A controller that accepts the machine account but answers no logon is tried last afterwards. One
+// that only closed an idle connection is tried again.
 func TestControllerWithoutAnswer(t *testing.T) {
 	hosts := []string{"dc0", "dc1"}
 	d := New(Config{Domain: "CORP", Controllers: func(context.Context) ([]string, error) { return hosts, nil }})

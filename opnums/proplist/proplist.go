@@ -1,5 +1,6 @@
-// Package proplist reads and writes the lists in which ClusAPI carries properties and values ([MS-CMRP] 2.2.3.10). It knows no
-// property by name, and nothing of the cluster, so that clients use it too. It has no state and starts no goroutines.
+// Package proplist encodes and decodes the property lists and value lists of ClusAPI
+// ([MS-CMRP] 2.2.3.10). It does not depend on particular properties or on the cluster, so clients
+// can use it too. It has no state and starts no goroutines.
 package proplist
 
 import (
@@ -8,10 +9,11 @@ import (
 	"fmt"
 )
 
-// ErrInvalid says that octets are no list: ERROR_INVALID_DATA.
+// ErrInvalid means that the input is not a valid list. It corresponds to ERROR_INVALID_DATA.
 var ErrInvalid = errors.New("malformed list")
 
-// Syntax is a CLUSTER_PROPERTY_SYNTAX: type in the upper half, format in the lower ([MS-CMRP] 2.2.2.3).
+// Syntax is a CLUSTER_PROPERTY_SYNTAX: type in the upper half, format in the lower
+// ([MS-CMRP] 2.2.2.3).
 type Syntax uint32
 
 // The syntaxes of names and of the values of properties.
@@ -46,8 +48,8 @@ const (
 	SyntaxPartitionInfoEx2 Syntax = 0x000e0001
 )
 
-// Size is the number of octets that a value of the syntax must have: 0 if it varies, -1 if there is
-// no such value.
+// Size returns the size in bytes of a value of this syntax: 0 if the size varies, and -1 if the
+// syntax is not that of a value.
 func (s Syntax) Size() int {
 	switch s {
 	case SyntaxWord:
@@ -77,14 +79,14 @@ type Property struct {
 	Values []Value // one to three
 }
 
-// One is a property with one value, which is the usual case.
+// One returns a property with a single value, which is the usual case.
 func One(name string, s Syntax, data []byte) Property {
 	return Property{name, []Value{{s, data}}}
 }
 
 const (
 	maxPropertyValues = 3
-	leastProperty     = 8 + 4 + 8 + 4 // octets of the shortest: one letter, an empty value, the end mark
+	minPropertySize   = 8 + 4 + 8 + 4 // one-letter name, empty value and end mark
 )
 
 // AppendValues appends a value list: the records and an end mark.
@@ -95,8 +97,8 @@ func AppendValues(dst []byte, values []Value) []byte {
 	return binary.LittleEndian.AppendUint32(dst, uint32(SyntaxEnd))
 }
 
-// Append appends a PROPERTY_LIST ([MS-CMRP] 2.2.3.10). Sizes leave the padding out. Like Windows', a list that is not empty ends with
-// an end mark of its own, which the specification does not have.
+// Append appends a PROPERTY_LIST ([MS-CMRP] 2.2.3.10). Sizes exclude padding. As on Windows, a
+// non-empty list ends with an extra end mark that the specification does not mention.
 func Append(dst []byte, list []Property) []byte {
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(list)))
 	for _, p := range list {
@@ -116,15 +118,15 @@ func appendRecord(dst []byte, s Syntax, data []byte) []byte {
 	return append(dst, make([]byte, -len(data)&3)...)
 }
 
-// Parse reads a PROPERTY_LIST. What follows the last property is ignored, since clients
-// may send a buffer that is larger than the list. The result shares b. An error is ErrInvalid.
+// Parse reads a PROPERTY_LIST. It ignores bytes after the last property, because clients may send a
+// buffer that is larger than the list. The result aliases b. Errors wrap ErrInvalid.
 func Parse(b []byte) ([]Property, error) {
 	if len(b) < 4 {
-		return nil, fmt.Errorf("property list of %d octets: %w", len(b), ErrInvalid)
+		return nil, fmt.Errorf("property list of %d bytes: %w", len(b), ErrInvalid)
 	}
 	count, b := binary.LittleEndian.Uint32(b), b[4:]
-	if uint64(count)*leastProperty > uint64(len(b)) {
-		return nil, fmt.Errorf("property list: %d properties in %d octets: %w", count, len(b), ErrInvalid)
+	if uint64(count)*minPropertySize > uint64(len(b)) {
+		return nil, fmt.Errorf("property list: %d properties in %d bytes: %w", count, len(b), ErrInvalid)
 	}
 	list := make([]Property, 0, count)
 	for i := range count {
@@ -158,10 +160,10 @@ func cutProperty(b []byte) (Property, []byte, error) {
 	return Property{Name: name, Values: values}, b, err
 }
 
-// ParseValues reads a value list up to its end mark. The result shares b. Data may carry up to three
-// octets of padding, since clients count it now and then (as the example in [MS-CMRP] 4.1 does). It may be missing:
-// clients reset a property so.
-// An error is ErrInvalid.
+// ParseValues reads a value list up to its end mark. The result aliases b. Data may include up to
+// three bytes of padding, because some clients count it in the size (as does the example in
+// [MS-CMRP] 4.1). Data may also be empty, which is how clients reset a property. Errors wrap
+// ErrInvalid.
 func ParseValues(b []byte) ([]Value, error) {
 	values, _, err := cutValues(b)
 	return values, err
@@ -188,11 +190,11 @@ func cutRecord(b []byte) (Value, []byte, error) {
 	b = b[8:]
 	padded := (n + 3) &^ 3
 	if padded > uint64(len(b)) {
-		return Value{}, nil, fmt.Errorf("%d octets of %d: %w", len(b), padded, ErrInvalid)
+		return Value{}, nil, fmt.Errorf("%d bytes of %d: %w", len(b), padded, ErrInvalid)
 	}
 	fixed := s.Size()
 	if fixed < 0 || fixed > 0 && n != 0 && n != uint64(fixed) && n != uint64(fixed+3)&^3 {
-		return Value{}, nil, fmt.Errorf("syntax %#x with %d octets: %w", uint32(s), n, ErrInvalid)
+		return Value{}, nil, fmt.Errorf("syntax %#x with %d bytes: %w", uint32(s), n, ErrInvalid)
 	}
 	if fixed > 0 && n > 0 {
 		n = uint64(fixed)
@@ -200,9 +202,10 @@ func cutRecord(b []byte) (Value, []byte, error) {
 	return Value{Syntax: s, Data: b[:n:n]}, b[padded:], nil
 }
 
-// WellFormed says whether data is a value of the syntax: strings are of whole letters and end with a NUL.
+// WellFormed reports whether data is a valid value of the syntax. A string must consist of whole
+// UTF-16 units and end with a NUL.
 func (s Syntax) WellFormed(data []byte) bool {
-	switch s { //nolint:exhaustive // the others are as long as they must be
+	switch s { //nolint:exhaustive // other syntaxes only need the size check
 	case SyntaxSZ, SyntaxExpandSZ, SyntaxExpandedSZ, SyntaxMultiSZ:
 		n := len(data)
 		return n >= 2 && n%2 == 0 && data[n-1] == 0 && data[n-2] == 0
@@ -210,5 +213,5 @@ func (s Syntax) WellFormed(data []byte) bool {
 	return s.Size() == 0 || s.Size() == len(data)
 }
 
-// FormatWord is the CLUSTER_PROPERTY_FORMAT of a syntax, as lists of formats have it.
+// FormatWord returns the CLUSTER_PROPERTY_FORMAT of a syntax, encoded as in a list of formats.
 func (s Syntax) FormatWord() []byte { return []byte{byte(s), byte(s >> 8)} }

@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// unhex reads octets as hexdumps write them; blanks do not count.
+// unhex decodes a hex dump, ignoring whitespace.
 func unhex(tb testing.TB, s string) []byte {
 	tb.Helper()
 	b, err := hex.DecodeString(strings.Join(strings.Fields(s), ""))
@@ -22,7 +22,8 @@ func unhex(tb testing.TB, s string) []byte {
 	return b
 }
 
-// Address = "10.1.2.3" and EnableDhcp = 0, with sizes that leave the padding out, and the end mark of the list.
+// Address = "10.1.2.3" and EnableDhcp = 0, with sizes that leave the padding out, and the end mark
+// of the list.
 const addressList = `
 	02 00 00 00 03 00 04 00 10 00 00 00 41 00 64 00
 	64 00 72 00 65 00 73 00 73 00 00 00 03 00 01 00
@@ -44,7 +45,7 @@ func TestPropertyListGolden(t *testing.T) {
 	if got := Append(nil, addressProperties()); !bytes.Equal(got, want) {
 		t.Errorf("wrote\n%s\nwant\n%s", hex.Dump(got), hex.Dump(want))
 	}
-	for _, b := range [][]byte{want, want[:len(want)-4]} { // who follows the specification leaves the last mark out
+	for _, b := range [][]byte{want, want[:len(want)-4]} { // the specification omits the final end mark
 		got, err := Parse(b)
 		if err != nil || !reflect.DeepEqual(got, addressProperties()) {
 			t.Errorf("read %+v, %v", got, err)
@@ -68,7 +69,7 @@ func TestFormatListGolden(t *testing.T) {
 	}
 }
 
-// [MS-CMRP] 4.1 has a client read a string whose size counts its padding: 20 instead of 18.
+// The example in [MS-CMRP] 4.1 has a string whose size includes its padding: 20 instead of 18.
 func TestPropertyListCountsPadding(t *testing.T) {
 	b := unhex(t, addressList)
 	b[32] = 0x14
@@ -77,12 +78,12 @@ func TestPropertyListCountsPadding(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s, _ := Text(got[0].Values[0].Data); s != "10.1.2.3" || len(got[0].Values[0].Data) != 20 {
-		t.Errorf("read %q from %d octets", s, len(got[0].Values[0].Data))
+		t.Errorf("read %q from %d bytes", s, len(got[0].Values[0].Data))
 	}
 	word := unhex(t, "0b000100 04000000 07001234 00000000")
 	values, err := ParseValues(word)
 	if err != nil || !bytes.Equal(values[0].Data, []byte{7, 0}) {
-		t.Errorf("word of 4 octets: %+v, %v", values, err)
+		t.Errorf("word of 4 bytes: %+v, %v", values, err)
 	}
 }
 
@@ -122,7 +123,7 @@ func TestPropertyListRefuses(t *testing.T) {
 		"no end mark":            "01000000" + name + dword + "ffffffff",
 		"ends before end mark":   "01000000" + name + dword,
 		"reserved syntax":        "01000000" + name + "0d000100 04000000 01000000 00000000",
-		"dword of 3 octets":      "01000000" + name + "02000100 03000000 01000000 00000000",
+		"dword of 3 bytes":      "01000000" + name + "02000100 03000000 01000000 00000000",
 		"value of 4 GiB":         "01000000" + name + "01000100 ffffffff 01000000 00000000",
 		"padding cut off":        "01000000" + name + "01000100 0d000000 010000000100000001000000 01",
 	} {
@@ -174,8 +175,8 @@ func sameValues(a, b []Value) bool {
 	return slices.EqualFunc(a, b, func(a, b Value) bool { return a.Syntax == b.Syntax && bytes.Equal(a.Data, b.Data) })
 }
 
-// FuzzPropList: no octets make the parser panic or allocate more than a small multiple of them,
-// and what it reads it also writes.
+// FuzzPropList checks that no input makes the parser panic or allocate more than a small multiple
+// of its size, and that parsed lists can be encoded again.
 func FuzzPropList(f *testing.F) {
 	f.Add(unhex(f, addressList))
 	f.Add([]byte{0, 0, 0, 0})

@@ -18,8 +18,8 @@ func AppendText(dst []byte, s string) []byte {
 	return append(dst, 0, 0)
 }
 
-// Text reads the UTF-16LE string at the front of b. n is its octets with the NUL, or 0 when there
-// is no NUL or a surrogate stands alone.
+// Text decodes the UTF-16LE string at the start of b. n is its size in bytes including the NUL, or
+// 0 if there is no NUL or there is an unpaired surrogate.
 func Text(b []byte) (s string, n int) {
 	out := make([]byte, 0, len(b)/2)
 	for n+2 <= len(b) {

@@ -26,7 +26,8 @@ type CreateBatchPortOut struct {
 	Status    uint32 `ndr:"status"`
 }
 
-// GetBatchNotificationIn is the request of ApiGetBatchNotification, opnum 115 ([MS-CMRP] 3.1.4.2.114).
+// GetBatchNotificationIn is the request of ApiGetBatchNotification, opnum 115
+// ([MS-CMRP] 3.1.4.2.114).
 type GetBatchNotificationIn struct {
 	BatchPort HBatchPort
 }

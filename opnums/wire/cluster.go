@@ -102,7 +102,8 @@ type GetClusterVersion2Out struct {
 	Status             uint32              `ndr:"status"`
 }
 
-// BackupClusterDatabaseIn is the request of ApiBackupClusterDatabase, opnum 104 ([MS-CMRP] 3.1.4.2.104).
+// BackupClusterDatabaseIn is the request of ApiBackupClusterDatabase, opnum 104
+// ([MS-CMRP] 3.1.4.2.104).
 type BackupClusterDatabaseIn struct {
 	PathName string
 }
@@ -135,16 +136,16 @@ type ClusterControlIn struct {
 // ClusterControlOut is the response of ApiClusterControl.
 type ClusterControlOut ControlResult
 
-// SetServiceAccountPasswordIn is the request of ApiSetServiceAccountPassword, opnum 108 ([MS-CMRP] 3.1.4.2.108).
-// StatusesSize is at most 65,536.
+// SetServiceAccountPasswordIn is the request of ApiSetServiceAccountPassword, opnum 108
+// ([MS-CMRP] 3.1.4.2.108). StatusesSize is at most 65,536.
 type SetServiceAccountPasswordIn struct {
 	NewPassword  string `audit:"-"`
 	Flags        ndr.Enum
 	StatusesSize uint32
 }
 
-// SetServiceAccountPasswordOut is the response of ApiSetServiceAccountPassword.
-// The sizes count elements; StatusesSize is that of the request.
+// SetServiceAccountPasswordOut is the response of ApiSetServiceAccountPassword. The sizes count
+// elements; StatusesSize comes from the request.
 type SetServiceAccountPasswordOut struct {
 	Statuses         []PasswordStatus `ndr:"size=StatusesSize,len=StatusesReturned"`
 	StatusesSize     uint32           `ndr:"-"`
@@ -180,8 +181,8 @@ type CreateEnumExOut struct {
 	Status    uint32 `ndr:"status"`
 }
 
-// ClusterNativeUpdateControlIn is the request of ApiClusterNativeUpdateControl, opnum 185 ([MS-CMRP] 3.1.4.2.167).
-// The IDL gives the buffer no size: one octet of it travels.
+// ClusterNativeUpdateControlIn is the request of ApiClusterNativeUpdateControl, opnum 185
+// ([MS-CMRP] 3.1.4.2.167). The IDL gives the buffer no size: only one byte of it is sent.
 type ClusterNativeUpdateControlIn struct {
 	InBuffer      uint8
 	InBufferSize  uint32

@@ -14,7 +14,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// converter makes go-msrpc's structs of ours: fields go by their order.
+// converter converts our structs to go-msrpc's, matching fields by position.
 type converter struct {
 	version uint16
 	null    bool // make "" behind unique pointers NULL
@@ -45,13 +45,13 @@ func (c converter) structure(dst, src reflect.Value) error {
 	return nil
 }
 
-// pairs returns which field of our struct is which of theirs.
+// pairs returns the indexes of corresponding fields in our struct and theirs.
 func pairs(ours, theirs reflect.Type, version uint16) (from, to []int, err error) {
 	var offWire []int
 	for i := range ours.NumField() {
 		switch f := ours.Field(i); {
 		case tagOf(f).absent(version), f.Name == "Reserved":
-		case tagOf(f).skip: // theirs begins with what it needs of the request
+		case tagOf(f).skip: // their struct starts with the request fields that it needs
 			offWire = append(offWire, i)
 		default:
 			from = append(from, i)

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// fieldTag is what the tests need of an ndr tag.
+// fieldTag holds the parts of an ndr tag that the tests use.
 type fieldTag struct {
 	size, length string
 	unique, skip bool
@@ -45,7 +45,7 @@ var limits = map[string]uint64{
 	"OutBufferSize": 0x7fffffff, // [range] of opnums 173 and 174
 	"StatusesSize":  64 * 1024,  // [range] of opnum 108
 
-	// What go-msrpc can hold.
+	// go-msrpc's types for these fields hold no larger values.
 	"Drain": 1, "Force": 1, "SetAttempted": 1, "TargetedAtObject": 1, "UseDomains": 1, "WatchSubTree": 1,
 	"Reserved": 0,
 }
@@ -110,7 +110,7 @@ func (d drawer) value(v reflect.Value, name string, unique bool) {
 		}
 		d.slice(v, name)
 		if !unique && v.Len() == 0 {
-			v.SetZero() // what decoding gives
+			v.SetZero() // as decoding returns it
 		}
 	}
 }
@@ -119,7 +119,7 @@ func (d drawer) slice(v reflect.Value, name string) {
 	switch v.Interface().(type) {
 	case []byte:
 		v.SetBytes(rapid.SliceOfN(rapid.Byte(), 0, 20).Draw(d.t, name))
-	case []uint16: // go-msrpc knows it as a MULTI_SZ only
+	case []uint16: // go-msrpc only supports it as a MULTI_SZ
 		var units []uint16
 		for _, s := range rapid.SliceOfN(rapid.StringMatching(`[a-z0-9]{1,5}`), 0, 3).Draw(d.t, name) {
 			for _, r := range s {

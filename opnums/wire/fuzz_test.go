@@ -25,8 +25,8 @@ func formatOf(flags byte) ndr.Format {
 	return f
 }
 
-// FuzzRequests decodes any octets as the request of any method: no panic, no more
-// memory than the octets justify, and what decodes survives encoding.
+// FuzzRequests decodes arbitrary input as the request of each method. Decoding must not panic,
+// memory use must be proportional to the input, and decoded values must survive a round trip.
 func FuzzRequests(f *testing.F) {
 	fuzzStructs(f, func(m *Method) any { return m.In })
 }
@@ -49,10 +49,10 @@ func fuzzStructs(f *testing.F, side func(*Method) any) {
 		v := reflect.New(reflect.TypeOf(prototype))
 		n, err := ndr.Decode(stub, format, v.Interface())
 		if n > len(stub) {
-			t.Fatalf("%d of %d octets consumed", n, len(stub))
+			t.Fatalf("%d of %d bytes consumed", n, len(stub))
 		}
 		if got := footprint(v.Elem()); got > footprintLimit(len(stub)) {
-			t.Fatalf("%T: %d octets of memory for a stub of %d", prototype, got, len(stub))
+			t.Fatalf("%T: %d bytes of memory for a stub of %d", prototype, got, len(stub))
 		}
 		if err != nil {
 			return
@@ -63,7 +63,7 @@ func fuzzStructs(f *testing.F, side func(*Method) any) {
 		}
 		w := reflect.New(reflect.TypeOf(prototype))
 		if n, err := ndr.Decode(again, format, w.Interface()); err != nil || n != len(again) {
-			t.Fatalf("%T: %+v\nencoded %x\ndecoded %d octets, %v", prototype, v.Interface(), again, n, err)
+			t.Fatalf("%T: %+v\nencoded %x\ndecoded %d bytes, %v", prototype, v.Interface(), again, n, err)
 		}
 		if !reflect.DeepEqual(v.Interface(), w.Interface()) {
 			t.Fatalf("%T: %+v came back as %+v", prototype, v.Interface(), w.Interface())

@@ -111,7 +111,8 @@ type MoveGroupToNodeIn struct {
 // MoveGroupToNodeOut is the response of ApiMoveGroupToNode.
 type MoveGroupToNodeOut Result
 
-// CreateGroupResourceEnumIn is the request of ApiCreateGroupResourceEnum, opnum 53 ([MS-CMRP] 3.1.4.2.54).
+// CreateGroupResourceEnumIn is the request of ApiCreateGroupResourceEnum, opnum 53
+// ([MS-CMRP] 3.1.4.2.54).
 type CreateGroupResourceEnumIn struct {
 	Group HGroup
 	Type  uint32
@@ -132,8 +133,8 @@ type SetGroupNodeListIn struct {
 	NodeListSize uint32
 }
 
-// SetGroupNodeListV2In is the request of the same method in version 2, where the
-// list is sent as octets ([MS-CMRP] 3.1.4.1.55).
+// SetGroupNodeListV2In is the request of the same method in version 2, where the list is sent as
+// bytes ([MS-CMRP] 3.1.4.1.55).
 type SetGroupNodeListV2In struct {
 	Group        HGroup
 	NodeList     []byte `ndr:"unique,size=NodeListSize"`
@@ -240,7 +241,8 @@ type MoveGroupToNodeExIn struct {
 // MoveGroupToNodeExOut is the response of ApiMoveGroupToNodeEx.
 type MoveGroupToNodeExOut Result
 
-// CancelClusterGroupOperationIn is the request of ApiCancelClusterGroupOperation, opnum 134 ([MS-CMRP] 3.1.4.2.133).
+// CancelClusterGroupOperationIn is the request of ApiCancelClusterGroupOperation, opnum 134
+// ([MS-CMRP] 3.1.4.2.133).
 type CancelClusterGroupOperationIn struct {
 	Group       HGroup
 	CancelFlags uint32
@@ -265,8 +267,8 @@ type CreateGroupEnumOut struct {
 	Status    uint32 `ndr:"status"`
 }
 
-// SetGroupDependencyExpressionIn is the request of ApiSetGroupDependencyExpression, opnum 175 ([MS-CMRP] 3.1.4.2.157).
-// The IDL leaves out [string] at the expression; LPCWSTR implies it.
+// SetGroupDependencyExpressionIn is the request of ApiSetGroupDependencyExpression, opnum 175
+// ([MS-CMRP] 3.1.4.2.157). The IDL omits [string] for the expression; LPCWSTR implies it.
 type SetGroupDependencyExpressionIn struct {
 	Group                HGroup
 	DependencyExpression string
@@ -275,7 +277,8 @@ type SetGroupDependencyExpressionIn struct {
 // SetGroupDependencyExpressionOut is the response of ApiSetGroupDependencyExpression.
 type SetGroupDependencyExpressionOut Result
 
-// RemoveClusterGroupDependencyIn is the request of ApiRemoveClusterGroupDependency, opnum 176 ([MS-CMRP] 3.1.4.2.158).
+// RemoveClusterGroupDependencyIn is the request of ApiRemoveClusterGroupDependency, opnum 176
+// ([MS-CMRP] 3.1.4.2.158).
 type RemoveClusterGroupDependencyIn struct {
 	Group     HGroup
 	DependsOn HGroup

@@ -52,7 +52,8 @@ type AddGroupToGroupSetIn struct {
 // AddGroupToGroupSetOut is the response of ApiAddGroupToGroupSet.
 type AddGroupToGroupSetOut Result
 
-// RemoveGroupFromGroupSetIn is the request of ApiRemoveGroupFromGroupSet, opnum 168 ([MS-CMRP] 3.1.4.2.151).
+// RemoveGroupFromGroupSetIn is the request of ApiRemoveGroupFromGroupSet, opnum 168
+// ([MS-CMRP] 3.1.4.2.151).
 type RemoveGroupFromGroupSetIn struct {
 	Group HGroup
 }
@@ -60,7 +61,8 @@ type RemoveGroupFromGroupSetIn struct {
 // RemoveGroupFromGroupSetOut is the response of ApiRemoveGroupFromGroupSet.
 type RemoveGroupFromGroupSetOut Result
 
-// MoveGroupToGroupSetIn is the request of ApiMoveGroupToGroupSet, opnum 169 ([MS-CMRP] 3.1.4.2.152).
+// MoveGroupToGroupSetIn is the request of ApiMoveGroupToGroupSet, opnum 169
+// ([MS-CMRP] 3.1.4.2.152).
 type MoveGroupToGroupSetIn struct {
 	GroupSet HGroupSet
 	Group    HGroup
@@ -69,7 +71,8 @@ type MoveGroupToGroupSetIn struct {
 // MoveGroupToGroupSetOut is the response of ApiMoveGroupToGroupSet.
 type MoveGroupToGroupSetOut Result
 
-// AddGroupSetDependencyIn is the request of ApiAddGroupSetDependency, opnum 171 ([MS-CMRP] 3.1.4.2.153).
+// AddGroupSetDependencyIn is the request of ApiAddGroupSetDependency, opnum 171
+// ([MS-CMRP] 3.1.4.2.153).
 type AddGroupSetDependencyIn struct {
 	DependentGroupSet HGroupSet
 	ProviderGroupSet  HGroupSet
@@ -78,7 +81,8 @@ type AddGroupSetDependencyIn struct {
 // AddGroupSetDependencyOut is the response of ApiAddGroupSetDependency.
 type AddGroupSetDependencyOut Result
 
-// AddGroupToGroupSetDependencyIn is the request of ApiAddGroupToGroupSetDependency, opnum 172 ([MS-CMRP] 3.1.4.2.154).
+// AddGroupToGroupSetDependencyIn is the request of ApiAddGroupToGroupSetDependency, opnum 172
+// ([MS-CMRP] 3.1.4.2.154).
 type AddGroupToGroupSetDependencyIn struct {
 	DependentGroup   HGroup
 	ProviderGroupSet HGroupSet
@@ -87,7 +91,8 @@ type AddGroupToGroupSetDependencyIn struct {
 // AddGroupToGroupSetDependencyOut is the response of ApiAddGroupToGroupSetDependency.
 type AddGroupToGroupSetDependencyOut Result
 
-// NodeGroupSetControlIn is the request of ApiNodeGroupSetControl, opnum 173 ([MS-CMRP] 3.1.4.2.155).
+// NodeGroupSetControlIn is the request of ApiNodeGroupSetControl, opnum 173
+// ([MS-CMRP] 3.1.4.2.155).
 type NodeGroupSetControlIn struct {
 	GroupSet      HGroupSet
 	Node          HNode
@@ -112,8 +117,8 @@ type GroupSetControlIn struct {
 // GroupSetControlOut is the response of ApiGroupSetControl.
 type GroupSetControlOut ControlResult
 
-// SetGroupSetDependencyExpressionIn is the request of ApiSetGroupSetDependencyExpression, opnum 177 ([MS-CMRP] 3.1.4.2.159).
-// The IDL leaves out [string] at the expression; LPCWSTR implies it.
+// SetGroupSetDependencyExpressionIn is the request of ApiSetGroupSetDependencyExpression, opnum 177
+// ([MS-CMRP] 3.1.4.2.159). The IDL omits [string] for the expression; LPCWSTR implies it.
 type SetGroupSetDependencyExpressionIn struct {
 	GroupSet             HGroupSet
 	DependencyExpression string
@@ -122,7 +127,8 @@ type SetGroupSetDependencyExpressionIn struct {
 // SetGroupSetDependencyExpressionOut is the response of ApiSetGroupSetDependencyExpression.
 type SetGroupSetDependencyExpressionOut Result
 
-// RemoveGroupSetDependencyIn is the request of ApiRemoveGroupSetDependency, opnum 178 ([MS-CMRP] 3.1.4.2.160).
+// RemoveGroupSetDependencyIn is the request of ApiRemoveGroupSetDependency, opnum 178
+// ([MS-CMRP] 3.1.4.2.160).
 type RemoveGroupSetDependencyIn struct {
 	GroupSet  HGroupSet
 	DependsOn HGroupSet
@@ -131,13 +137,15 @@ type RemoveGroupSetDependencyIn struct {
 // RemoveGroupSetDependencyOut is the response of ApiRemoveGroupSetDependency.
 type RemoveGroupSetDependencyOut Result
 
-// RemoveClusterGroupToGroupSetDependencyIn is the request of ApiRemoveClusterGroupToGroupSetDependency, opnum 179 ([MS-CMRP] 3.1.4.2.161).
+// RemoveClusterGroupToGroupSetDependencyIn is the request of
+// ApiRemoveClusterGroupToGroupSetDependency, opnum 179 ([MS-CMRP] 3.1.4.2.161).
 type RemoveClusterGroupToGroupSetDependencyIn struct {
 	Group     HGroup
 	DependsOn HGroupSet
 }
 
-// RemoveClusterGroupToGroupSetDependencyOut is the response of ApiRemoveClusterGroupToGroupSetDependency.
+// RemoveClusterGroupToGroupSetDependencyOut is the response of
+// ApiRemoveClusterGroupToGroupSetDependency.
 type RemoveClusterGroupToGroupSetDependencyOut Result
 
 // CreateGroupSetEnumIn is the request of ApiCreateGroupSetEnum, opnum 180 ([MS-CMRP] 3.1.4.2.162).
@@ -152,8 +160,8 @@ type CreateGroupSetEnumOut struct {
 	Status    uint32 `ndr:"status"`
 }
 
-// AddGroupToGroupSetExIn is the request of ApiAddGroupToGroupSetEx, opnum 183 ([MS-CMRP] 3.1.4.2.165).
-// Reserved is a reference pointer: its target travels.
+// AddGroupToGroupSetExIn is the request of ApiAddGroupToGroupSetEx, opnum 183
+// ([MS-CMRP] 3.1.4.2.165). Reserved is a reference pointer: only its target is sent.
 type AddGroupToGroupSetExIn struct {
 	GroupSet     HGroupSet
 	Group        HGroup

@@ -85,8 +85,8 @@ type QueryValueIn struct {
 	DataSize  uint32
 }
 
-// QueryValueOut is the response of ApiQueryValue. DataSize is that of the request:
-// the whole buffer travels, however little is used.
+// QueryValueOut is the response of ApiQueryValue. DataSize comes from the request: the whole buffer
+// is sent, even if only part of it is used.
 type QueryValueOut struct {
 	Type      uint32
 	Data      []byte `ndr:"size=DataSize"`
@@ -112,7 +112,7 @@ type EnumValueIn struct {
 	DataSize uint32
 }
 
-// EnumValueOut is the response of ApiEnumValue. The whole buffer of DataSize travels.
+// EnumValueOut is the response of ApiEnumValue. The whole buffer of DataSize bytes is sent.
 type EnumValueOut struct {
 	ValueName string `ndr:"unique"`
 	Type      uint32

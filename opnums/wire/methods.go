@@ -5,14 +5,14 @@ type Method struct {
 	Opnum   uint16
 	API     string // the name in [MS-CMRP]
 	Section uint8  // n of 3.1.4.2.n, and of 3.1.4.1.n for version 2
-	In, Out any    // structs that are zero
-	Only    uint16 // the one version it belongs to, or 0
+	In, Out any    // zero values of the request and response structs
+	Only    uint16 // the only version that has the method, or 0 for both
 }
 
-// v2Methods is how many opnums version 2 has; all of them are in version 3 too.
+// v2Methods is the number of opnums in version 2. Version 3 has all of them too.
 const v2Methods = 109
 
-// Versions are those of the interface that have the method.
+// Versions returns the interface versions that have the method.
 func (m *Method) Versions() []uint16 {
 	switch {
 	case m.Only != 0:
@@ -23,7 +23,8 @@ func (m *Method) Versions() []uint16 {
 	return []uint16{3}
 }
 
-// Methods lists the methods of both versions by opnum, for clients that call them all. It is not to be changed.
+// Methods lists the methods of both versions by opnum, for clients that call them all. It must not
+// be modified.
 func Methods() []Method { return methods }
 
 var methods = []Method{

@@ -23,7 +23,8 @@ type CloseNetInterfaceOut struct {
 	Status       uint32 `ndr:"status"`
 }
 
-// GetNetInterfaceStateIn is the request of ApiGetNetInterfaceState, opnum 94 ([MS-CMRP] 3.1.4.2.94).
+// GetNetInterfaceStateIn is the request of ApiGetNetInterfaceState, opnum 94
+// ([MS-CMRP] 3.1.4.2.94).
 type GetNetInterfaceStateIn struct {
 	NetInterface HNetInterface
 }
@@ -60,7 +61,8 @@ type GetNetInterfaceIDOut struct {
 	Status    uint32 `ndr:"status"`
 }
 
-// NodeNetInterfaceControlIn is the request of ApiNodeNetInterfaceControl, opnum 97 ([MS-CMRP] 3.1.4.2.97).
+// NodeNetInterfaceControlIn is the request of ApiNodeNetInterfaceControl, opnum 97
+// ([MS-CMRP] 3.1.4.2.97).
 type NodeNetInterfaceControlIn struct {
 	NetInterface  HNetInterface
 	Node          HNode
@@ -99,7 +101,8 @@ type OpenNetInterfaceExOut struct {
 	NetInterface  HNetInterface
 }
 
-// CreateNetInterfaceEnumIn is the request of ApiCreateNetInterfaceEnum, opnum 181 ([MS-CMRP] 3.1.4.2.163).
+// CreateNetInterfaceEnumIn is the request of ApiCreateNetInterfaceEnum, opnum 181
+// ([MS-CMRP] 3.1.4.2.163).
 type CreateNetInterfaceEnumIn struct {
 	Cluster     HCluster
 	NodeName    string

@@ -69,8 +69,8 @@ type GetNetworkIDOut struct {
 	Status    uint32 `ndr:"status"`
 }
 
-// SetNetworkPriorityOrderIn is the request of ApiSetNetworkPriorityOrder, opnum 87 ([MS-CMRP] 3.1.4.2.87).
-// NetworkCount is at most 1,000.
+// SetNetworkPriorityOrderIn is the request of ApiSetNetworkPriorityOrder, opnum 87
+// ([MS-CMRP] 3.1.4.2.87). NetworkCount is at most 1,000.
 type SetNetworkPriorityOrderIn struct {
 	NetworkCount uint32
 	NetworkIDs   []string `ndr:"size=NetworkCount,elem=unique"`

@@ -148,7 +148,8 @@ type PauseNodeExIn struct {
 // PauseNodeExOut is the response of ApiPauseNodeEx.
 type PauseNodeExOut Result
 
-// PauseNodeWithDrainTargetIn is the request of ApiPauseNodeWithDrainTarget, opnum 127 ([MS-CMRP] 3.1.4.2.126).
+// PauseNodeWithDrainTargetIn is the request of ApiPauseNodeWithDrainTarget, opnum 127
+// ([MS-CMRP] 3.1.4.2.126).
 type PauseNodeWithDrainTargetIn struct {
 	Node        HNode
 	PauseFlags  uint32

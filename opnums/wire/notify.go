@@ -169,7 +169,8 @@ type ReAddNotifyNetworkIn struct {
 // ReAddNotifyNetworkOut is the response of ApiReAddNotifyNetwork.
 type ReAddNotifyNetworkOut Result
 
-// AddNotifyNetInterfaceIn is the request of ApiAddNotifyNetInterface, opnum 99 ([MS-CMRP] 3.1.4.2.99).
+// AddNotifyNetInterfaceIn is the request of ApiAddNotifyNetInterface, opnum 99
+// ([MS-CMRP] 3.1.4.2.99).
 type AddNotifyNetInterfaceIn struct {
 	Notify       HNotify
 	NetInterface HNetInterface
@@ -184,7 +185,8 @@ type AddNotifyNetInterfaceOut struct {
 	Status        uint32 `ndr:"status"`
 }
 
-// ReAddNotifyNetInterfaceIn is the request of ApiReAddNotifyNetInterface, opnum 100 ([MS-CMRP] 3.1.4.2.100).
+// ReAddNotifyNetInterfaceIn is the request of ApiReAddNotifyNetInterface, opnum 100
+// ([MS-CMRP] 3.1.4.2.100).
 type ReAddNotifyNetInterfaceIn struct {
 	Notify        HNotify
 	NetInterface  HNetInterface
@@ -196,7 +198,8 @@ type ReAddNotifyNetInterfaceIn struct {
 // ReAddNotifyNetInterfaceOut is the response of ApiReAddNotifyNetInterface.
 type ReAddNotifyNetInterfaceOut Result
 
-// UnblockGetNotifyCallIn is the request of ApiUnblockGetNotifyCall, opnum 107 ([MS-CMRP] 3.1.4.2.107).
+// UnblockGetNotifyCallIn is the request of ApiUnblockGetNotifyCall, opnum 107
+// ([MS-CMRP] 3.1.4.2.107).
 type UnblockGetNotifyCallIn struct {
 	Notify HNotify
 }
@@ -254,8 +257,8 @@ type GetNotifyAsyncOut struct {
 	Status        uint32 `ndr:"status"`
 }
 
-// AddNotifyResourceTypeV2In is the request of ApiAddNotifyResourceTypeV2, opnum 155 ([MS-CMRP] 3.1.4.2.144).
-// The IDL leaves out [string] at the name; LPCWSTR implies it.
+// AddNotifyResourceTypeV2In is the request of ApiAddNotifyResourceTypeV2, opnum 155
+// ([MS-CMRP] 3.1.4.2.144). The IDL omits [string] for the name; LPCWSTR implies it.
 type AddNotifyResourceTypeV2In struct {
 	Notify    HNotify
 	Filter    uint64

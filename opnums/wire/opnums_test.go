@@ -14,7 +14,7 @@ import (
 	"clusd/msrpc/ndr"
 )
 
-// specified is a method, as a line of ../testdata/opnums.txt has it.
+// specified is one method, parsed from a line of ../testdata/opnums.txt.
 type specified struct {
 	opnum          uint16
 	api            string
@@ -74,8 +74,8 @@ func TestMethods(t *testing.T) {
 	}
 }
 
-// TestComments reads the sources: each method has its two structs, their comments
-// give opnum and section as the specification does, and no other struct claims to be one.
+// TestComments parses the source files. Each method must have its two structs, their comments must
+// give the specification's opnum and section, and no other struct may claim to be one of them.
 func TestComments(t *testing.T) {
 	docs := typeDocs(t)
 	for _, s := range readOpnums(t) {
@@ -99,7 +99,7 @@ func TestComments(t *testing.T) {
 	}
 }
 
-// goName is what a method is called here: without Api, and initialisms in capitals.
+// goName returns the Go name of a method: without the Api prefix, and with initialisms in capitals.
 func goName(api string) string {
 	name := strings.TrimPrefix(api, "Api")
 	if base, ok := strings.CutSuffix(name, "Id"); ok {

@@ -23,9 +23,9 @@ import (
 // fault, and TestReferenceFaults shows the fault to be there:
 //
 //	fault of the library                        values compared
-//	a string's length counts octets of UTF-8    ASCII only
+//	a string's length counts bytes of UTF-8    ASCII only
 //	"" behind a unique pointer is sent as NULL  passed to it as "\x00", which it sends as ""
-//	DWORD_PTR takes 4 octets in NDR64           below 2^32, so that the gap reads as the upper half
+//	DWORD_PTR takes 4 bytes in NDR64           below 2^32, so that the gap reads as the upper half
 //	LPCWSTR without [string] is sent without    passed to it with a NUL
 //	  NUL (opnums 155, 175, 177, 181)
 //
@@ -36,7 +36,7 @@ import (
 // referenceCall has the types of go-msrpc's two structs of one method.
 type referenceCall struct{ in, out reflect.Type }
 
-// referenceCalls finds them by opnum in the methods of the generated client.
+// referenceCalls finds go-msrpc's structs for each opnum, from the methods of the generated client.
 func referenceCalls(client reflect.Type) map[uint16]referenceCall {
 	calls := map[uint16]referenceCall{}
 	for i := range client.NumMethod() {
@@ -85,8 +85,8 @@ func eachReference(t *testing.T, f func(*Method, uint16, referenceCall)) {
 	}
 }
 
-// TestFieldNames finds fields that changed places with others of the same size, which
-// look alike on the wire: no field may have the name that the IDL gives another.
+// TestFieldNames detects swapped fields of the same size, which look alike on the wire: no field
+// may have the name that the IDL gives to another field.
 func TestFieldNames(t *testing.T) {
 	compared := 0
 	eachReference(t, func(m *Method, version uint16, call referenceCall) {
@@ -133,14 +133,15 @@ func compareNames(t *testing.T, ours, theirs reflect.Type, version uint16) int {
 
 var hungarian = regexp.MustCompile(`^(?:lp|pdw|pp|p)?(?:dw|sz|c|w|ft|b|h|n)?([A-Z])`)
 
-// idlName is a field's name in the IDL in small letters, without its prefix.
+// idlName returns a field's IDL name in lower case, without its prefix.
 func idlName(f reflect.StructField) string {
 	_, name, _ := strings.Cut(f.Tag.Get("idl"), "name:")
 	name, _, _ = strings.Cut(name, ";")
 	return strings.ToLower(hungarian.ReplaceAllString(name, "$1"))
 }
 
-// compare encodes ours here and as a struct of type theirs there, compares, and decodes.
+// compare encodes ours with package ndr and, converted to type theirs, with go-msrpc. It compares
+// the stubs and decodes them.
 func compare(t *rapid.T, f ndr.Format, ours any, theirs reflect.Type) {
 	c := converter{version: f.Version}
 	want, ids := marshal(t, f, c.convert(t, ours, theirs))
@@ -158,13 +159,13 @@ func compare(t *rapid.T, f ndr.Format, ours any, theirs reflect.Type) {
 	decodes(t, f, want, ours)
 }
 
-// decodes fails if stub is not the whole of want.
+// decodes fails unless the whole stub decodes to want.
 func decodes(t *rapid.T, f ndr.Format, stub []byte, want any) {
 	t.Helper()
 	got := reflect.New(reflect.TypeOf(want).Elem()).Interface()
 	n, err := ndr.Decode(stub, f, got)
 	if err != nil || n != len(stub) || !reflect.DeepEqual(got, want) {
-		t.Fatalf("%+v: decoding %x\ngave %+v, %d octets, %v\nwant %+v", f, stub, got, n, err, want)
+		t.Fatalf("%+v: decoding %x\ngave %+v, %d bytes, %v\nwant %+v", f, stub, got, n, err, want)
 	}
 }
 
@@ -177,7 +178,7 @@ func copyIDs(t *rapid.T, f ndr.Format, got, want []byte, ids []int) []byte {
 	for _, at := range ids {
 		id := got[at : at+size]
 		if seen[string(id)] {
-			t.Fatalf("referent id %x at octet %d is NULL or used twice: %x", id, at, got)
+			t.Fatalf("referent id %x at byte %d is NULL or used twice: %x", id, at, got)
 		}
 		seen[string(id)] = true
 		copy(id, want[at:])
@@ -239,7 +240,7 @@ func marshal(t rapid.TB, f ndr.Format, v reference.Marshaler) ([]byte, []int) {
 	return r.Bytes(), r.ids
 }
 
-// TestReferenceFaults shows the faults that TestReference steps around.
+// TestReferenceFaults demonstrates the go-msrpc bugs that TestReference avoids.
 func TestReferenceFaults(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -247,10 +248,10 @@ func TestReferenceFaults(t *testing.T) {
 		ours   any
 		theirs reference.Marshaler
 		at     int    // where they differ
-		want   string // what is right there
+		want   string // the correct bytes at that offset
 	}{
 		{
-			"length of a string in octets of UTF-8", ndr.NDR20,
+			"length of a string in bytes of UTF-8", ndr.NDR20,
 			&SetClusterNameIn{"ÄÖ"}, &clusapi3.SetClusterNameRequest{NewClusterName: "ÄÖ"},
 			0, "03000000" + "00000000" + "03000000" + "c400d6000000",
 		},
@@ -260,7 +261,7 @@ func TestReferenceFaults(t *testing.T) {
 			4, "01000000" + "00000000" + "01000000" + "0000",
 		},
 		{
-			"DWORD_PTR of 4 octets", ndr.NDR64,
+			"DWORD_PTR of 4 bytes", ndr.NDR64,
 			&GetNotifyV2Out{Notifications: []Notification{{NotifyKey: 1<<32 + 5}}, Count: 1},
 			&clusapi3.GetNotifyV2Response{
 				Notifications:       []*clusapi3.NotificationRPC{{NotifyKey: 1<<32 + 5}},
@@ -286,7 +287,7 @@ func TestReferenceFaults(t *testing.T) {
 				t.Fatal(err)
 			}
 			if !bytes.HasPrefix(got[c.at:], want) {
-				t.Errorf("%x, want %x from octet %d on", got, want, c.at)
+				t.Errorf("%x, want %x from byte %d on", got, want, c.at)
 			}
 			theirs, _ := marshal(t, f, c.theirs)
 			if bytes.HasPrefix(theirs[c.at:], want) {

@@ -105,7 +105,8 @@ type OfflineResourceIn struct {
 // OfflineResourceOut is the response of ApiOfflineResource.
 type OfflineResourceOut Result
 
-// AddResourceDependencyIn is the request of ApiAddResourceDependency, opnum 19 ([MS-CMRP] 3.1.4.2.20).
+// AddResourceDependencyIn is the request of ApiAddResourceDependency, opnum 19
+// ([MS-CMRP] 3.1.4.2.20).
 type AddResourceDependencyIn struct {
 	Resource  HRes
 	DependsOn HRes
@@ -114,7 +115,8 @@ type AddResourceDependencyIn struct {
 // AddResourceDependencyOut is the response of ApiAddResourceDependency.
 type AddResourceDependencyOut Result
 
-// RemoveResourceDependencyIn is the request of ApiRemoveResourceDependency, opnum 20 ([MS-CMRP] 3.1.4.2.21).
+// RemoveResourceDependencyIn is the request of ApiRemoveResourceDependency, opnum 20
+// ([MS-CMRP] 3.1.4.2.21).
 type RemoveResourceDependencyIn struct {
 	Resource  HRes
 	DependsOn HRes
@@ -123,7 +125,8 @@ type RemoveResourceDependencyIn struct {
 // RemoveResourceDependencyOut is the response of ApiRemoveResourceDependency.
 type RemoveResourceDependencyOut Result
 
-// CanResourceBeDependentIn is the request of ApiCanResourceBeDependent, opnum 21 ([MS-CMRP] 3.1.4.2.22).
+// CanResourceBeDependentIn is the request of ApiCanResourceBeDependent, opnum 21
+// ([MS-CMRP] 3.1.4.2.22).
 type CanResourceBeDependentIn struct {
 	Resource  HRes
 	Dependent HRes
@@ -197,7 +200,8 @@ type ResourceControlIn struct {
 // ResourceControlOut is the response of ApiResourceControl.
 type ResourceControlOut ControlResult
 
-// SetResourceDependencyExpressionIn is the request of ApiSetResourceDependencyExpression, opnum 109 ([MS-CMRP] 3.1.4.2.109).
+// SetResourceDependencyExpressionIn is the request of ApiSetResourceDependencyExpression, opnum 109
+// ([MS-CMRP] 3.1.4.2.109).
 type SetResourceDependencyExpressionIn struct {
 	Resource             HRes
 	DependencyExpression string `ndr:"unique"`
@@ -206,7 +210,8 @@ type SetResourceDependencyExpressionIn struct {
 // SetResourceDependencyExpressionOut is the response of ApiSetResourceDependencyExpression.
 type SetResourceDependencyExpressionOut Result
 
-// GetResourceDependencyExpressionIn is the request of ApiGetResourceDependencyExpression, opnum 110 ([MS-CMRP] 3.1.4.2.110).
+// GetResourceDependencyExpressionIn is the request of ApiGetResourceDependencyExpression, opnum 110
+// ([MS-CMRP] 3.1.4.2.110).
 type GetResourceDependencyExpressionIn struct {
 	Resource HRes
 }
@@ -218,7 +223,8 @@ type GetResourceDependencyExpressionOut struct {
 	Status               uint32 `ndr:"status"`
 }
 
-// GetResourceNetworkNameIn is the request of ApiGetResourceNetworkName, opnum 112 ([MS-CMRP] 3.1.4.2.111).
+// GetResourceNetworkNameIn is the request of ApiGetResourceNetworkName, opnum 112
+// ([MS-CMRP] 3.1.4.2.111).
 type GetResourceNetworkNameIn struct {
 	Resource HRes
 }
@@ -310,7 +316,8 @@ type ChangeCsvStateExIn struct {
 // ChangeCsvStateExOut is the response of ApiChangeCsvStateEx.
 type ChangeCsvStateExOut Result
 
-// ChangeResourceGroupExIn is the request of ApiChangeResourceGroupEx, opnum 184 ([MS-CMRP] 3.1.4.2.166).
+// ChangeResourceGroupExIn is the request of ApiChangeResourceGroupEx, opnum 184
+// ([MS-CMRP] 3.1.4.2.166).
 type ChangeResourceGroupExIn struct {
 	Resource HRes
 	Group    HGroup

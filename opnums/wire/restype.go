@@ -32,7 +32,8 @@ type DeleteResourceTypeIn struct {
 // DeleteResourceTypeOut is the response of ApiDeleteResourceType.
 type DeleteResourceTypeOut Result
 
-// NodeResourceTypeControlIn is the request of ApiNodeResourceTypeControl, opnum 74 ([MS-CMRP] 3.1.4.2.75).
+// NodeResourceTypeControlIn is the request of ApiNodeResourceTypeControl, opnum 74
+// ([MS-CMRP] 3.1.4.2.75).
 type NodeResourceTypeControlIn struct {
 	Cluster       HCluster
 	TypeName      string

@@ -11,10 +11,10 @@ import (
 	"pgregory.net/rapid"
 )
 
-// anyText are the strings that can travel: no NUL, no surrogates.
+// anyText generates the strings that NDR can carry: no NUL, no surrogates.
 var anyText = rapid.StringOfN(rapid.Rune().Filter(func(r rune) bool { return r != 0 && r != '\uFFFD' }), 0, 12, -1)
 
-// TestRoundTrip goes where go-msrpc cannot: any text, and big-endian clients.
+// TestRoundTrip covers cases that go-msrpc cannot: arbitrary text and big-endian clients.
 func TestRoundTrip(t *testing.T) {
 	eachStruct(func(m *Method, version uint16, prototype any) {
 		t.Run(reflect.TypeOf(prototype).Name(), rapid.MakeCheck(func(t *rapid.T) {
@@ -43,8 +43,8 @@ func eachStruct(f func(m *Method, version uint16, prototype any)) {
 	}
 }
 
-// TestLyingCounts puts a huge count at every place of valid stubs, and cuts them short
-// everywhere: memory stays in proportion to the octets that are there.
+// TestLyingCounts writes a huge count at every offset of valid stubs and truncates them at every
+// offset. Memory use must stay proportional to the input.
 func TestLyingCounts(t *testing.T) {
 	eachStruct(func(m *Method, version uint16, prototype any) {
 		for _, syntax := range []ndr.Syntax{ndr.NDR20, ndr.NDR64} {
@@ -63,21 +63,21 @@ func TestLyingCounts(t *testing.T) {
 				}
 				decodes += 2
 				for _, b := range [][]byte{bad, stub[:i]} {
-					// Whether it decodes depends on what stands there.
+					// Whether it decodes depends on the field that was overwritten.
 					_, _ = ndr.Decode(b, f, reflect.New(reflect.TypeOf(prototype)).Interface())
 				}
 			}
 			runtime.ReadMemStats(&after)
 			limit := uint64(decodes * (footprintLimit(len(stub)) + len(stub) + 4096))
 			if got := after.TotalAlloc - before.TotalAlloc; got > limit {
-				t.Errorf("%T, version %d, syntax %d: %d decodes of %d octets took %d octets of memory, over %d",
+				t.Errorf("%T, version %d, syntax %d: %d decodes of %d bytes took %d bytes of memory, over %d",
 					prototype, version, syntax, decodes, len(stub), got, limit)
 			}
 		}
 	})
 }
 
-// example is the stub of a struct with something in it.
+// example returns the stub of a non-empty value of the struct.
 func example(f ndr.Format, prototype any) []byte {
 	value := rapid.Custom(func(t *rapid.T) any {
 		rapid.Bool().Draw(t, "something, even for an empty struct")
@@ -96,10 +96,10 @@ func example(f ndr.Format, prototype any) []byte {
 	return longest
 }
 
-// footprintLimit is the most memory that what is decoded of n octets may hold.
+// footprintLimit returns the most memory that a value decoded from n bytes may hold.
 func footprintLimit(n int) int { return 32*n + 1024 }
 
-// footprint is the memory behind v.
+// footprint returns the memory that v refers to.
 func footprint(v reflect.Value) int {
 	switch k := v.Kind(); {
 	case k == reflect.String:

@@ -1,15 +1,14 @@
-// Package wire holds the request and response structs of each method of
-// clusapi ([MS-CMRP]) and the list of them, and nothing else.
+// Package wire defines the request and response structs of every clusapi method ([MS-CMRP]), and
+// the list of methods.
 //
-// One struct per direction serves versions 2 and 3 of the interface: a field
-// tagged v2 or v3 travels in that version only. The tags are those of package
-// ndr. Fields stand in wire order, the return value last ([C706] 14.2). Section
-// numbers are those of version 3; 3.1.4.1 describes the methods of version 2 under
-// the same last number.
+// One struct per direction serves versions 2 and 3 of the interface: a field tagged v2 or v3 is
+// sent only in that version. Package ndr defines the tags. Fields are in wire order, with the
+// return value last ([C706] 14.2). Section numbers refer to version 3; section 3.1.4.1 describes
+// the methods of version 2 under the same last number.
 //
-// Status is a Win32 code: the return value, or the [out] Status of a method that
-// returns a handle. RPCStatus is the runtime's and stays 0 in a server. Sizes are
-// in octets unless said otherwise; a Win32 BOOL is a uint32, true if not 0.
+// Status is a Win32 code: the return value, or the [out] Status of a method that returns a handle.
+// RPCStatus belongs to the RPC runtime, and a server leaves it 0. Sizes are in bytes unless noted
+// otherwise. A Win32 BOOL is a uint32 that is true if not 0.
 package wire
 
 import "clusd/msrpc/ndr"
@@ -41,7 +40,8 @@ type HNetInterface ndr.Handle
 // HBatchPort is a context handle of a port for batch notifications ([MS-CMRP] 2.2.1.9).
 type HBatchPort ndr.Handle
 
-// HGeneric is a context handle of an object of a kind that other arguments tell ([MS-CMRP] 2.2.1.10).
+// HGeneric is a context handle of an object whose kind is given by other arguments
+// ([MS-CMRP] 2.2.1.10).
 type HGeneric ndr.Handle
 
 // HGroupSet is a context handle of a group set ([MS-CMRP] 2.2.1.11).
@@ -53,8 +53,8 @@ type Result struct {
 	Status    uint32 `ndr:"status"`
 }
 
-// ControlResult is the response of the control methods. OutBufferSize is that of
-// the request; it travels as the size of OutBuffer even when nothing is sent.
+// ControlResult is the response of the control methods. OutBufferSize comes from the request. It is
+// sent as the max count of OutBuffer, even when the buffer is empty.
 type ControlResult struct {
 	OutBuffer     []byte `ndr:"size=OutBufferSize,len=BytesReturned"`
 	OutBufferSize uint32 `ndr:"-"`
@@ -70,8 +70,8 @@ type FileTime struct {
 	High uint32
 }
 
-// SecurityDescriptor is an RPC_SECURITY_DESCRIPTOR: a buffer of InSize octets of
-// which the first OutSize travel, a self-relative descriptor ([MS-CMRP] 2.2.3.1).
+// SecurityDescriptor is an RPC_SECURITY_DESCRIPTOR ([MS-CMRP] 2.2.3.1): a buffer of InSize bytes.
+// Only the first OutSize bytes are sent, and they hold a self-relative descriptor.
 type SecurityDescriptor struct {
 	Descriptor []byte `ndr:"unique,size=InSize,len=OutSize"`
 	InSize     uint32
