@@ -293,13 +293,13 @@ func TestTower(t *testing.T) {
 		"7 floors":                 func(b []byte) { b[0] = 7 },
 		"65,535 floors":            func(b []byte) { b[0], b[1] = 0xff, 0xff },
 		"3 floors":                 func(b []byte) { b[0] = 3 },
-		"floor of 65,535 bytes":   func(b []byte) { b[2], b[3] = 0xff, 0xff },
+		"floor of 65,535 bytes":    func(b []byte) { b[2], b[3] = 0xff, 0xff },
 		"floor 1 of another kind":  func(b []byte) { b[4] = 0x07 },
 		"floor 2 of another kind":  func(b []byte) { b[29] = 0x07 },
 		"named pipes":              func(b []byte) { b[61] = 0x0f },
 		"connectionless":           func(b []byte) { b[54] = 0x0a },
 		"floor without a protocol": func(b []byte) { b[52] = 0 },
-		"more than 2,000 bytes":   nil,
+		"more than 2,000 bytes":    nil,
 	} {
 		b := slices.Clone(want)
 		if edit != nil {

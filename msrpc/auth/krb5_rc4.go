@@ -4,6 +4,7 @@ import (
 	"crypto/hmac"
 	"crypto/md5"
 	"crypto/rand"
+	"crypto/rc4"
 	"crypto/subtle"
 	"encoding/binary"
 	"fmt"
@@ -25,7 +26,6 @@ type rc4Direction struct {
 	seq               uint32
 	token             [rc4SealSize]byte
 	digest            hash.Hash
-	cipher            rc4
 	sum, key          [md5.Size]byte
 	salt              [4]byte
 	confounder, whole [8]byte // plaintext confounder; sequence number and direction
@@ -72,7 +72,7 @@ func (d *rc4Direction) finish(salt byte, parts ...[]byte) {
 	d.signKey.Write(d.sum[:])
 	d.signKey.Sum(d.sum[:0])
 	copy(d.token[29:], d.sum[:8])
-	d.deriveCipher(d.seqKey, d.sum[:8]).crypt(d.token[21:29], d.whole[:])
+	d.deriveCipher(d.seqKey, d.sum[:8]).XORKeyStream(d.token[21:29], d.whole[:])
 }
 
 func (d *rc4Direction) appendMIC(sig, data []byte) []byte {
@@ -97,24 +97,23 @@ func (d *rc4Direction) compare(sig, expected []byte) error {
 }
 
 // deriveCipher returns a cipher whose key is the HMAC of part under maker.
-func (d *rc4Direction) deriveCipher(maker hash.Hash, part []byte) *rc4 {
+func (d *rc4Direction) deriveCipher(maker hash.Hash, part []byte) *rc4.Cipher {
 	maker.Reset()
 	maker.Write(part)
 	maker.Sum(d.key[:0])
-	d.cipher.start(&d.key)
-	return &d.cipher
+	return newRC4(d.key)
 }
 
 // stream returns the cipher for the confounder and data of the current message.
-func (d *rc4Direction) stream() *rc4 { return d.deriveCipher(d.cryptKey, d.whole[:4]) }
+func (d *rc4Direction) stream() *rc4.Cipher { return d.deriveCipher(d.cryptKey, d.whole[:4]) }
 
 func (d *rc4Direction) appendSealed(sig, before, stub, after []byte) []byte {
 	rand.Read(d.confounder[:])
 	d.begin(11+32, 2, [2]byte{0x10, 0})
 	d.finish(13, d.confounder[:], before, stub, after)
 	c := d.stream()
-	c.crypt(d.token[37:], d.confounder[:])
-	c.crypt(stub, stub)
+	c.XORKeyStream(d.token[37:], d.confounder[:])
+	c.XORKeyStream(stub, stub)
 	d.seq++
 	return append(sig, d.token[:]...)
 }
@@ -125,8 +124,8 @@ func (d *rc4Direction) openSealed(sig, before, stub, after []byte) error {
 	}
 	d.begin(11+32, 2, [2]byte{0x10, 0})
 	c := d.stream()
-	c.crypt(d.confounder[:], sig[37:])
-	c.crypt(stub, stub)
+	c.XORKeyStream(d.confounder[:], sig[37:])
+	c.XORKeyStream(stub, stub)
 	d.finish(13, d.confounder[:], before, stub, after)
 	copy(d.token[37:], sig[37:])
 	return d.compare(sig, d.token[:])

@@ -76,9 +76,7 @@ func ntProof(responseKey [16]byte, serverChallenge [8]byte, temp []byte) [16]byt
 
 // rc4Key encrypts or decrypts a session key (RC4K of [MS-NLMP] 6).
 func rc4Key(key, in [16]byte) (out [16]byte) {
-	var c rc4
-	c.start(&key)
-	c.crypt(out[:], in[:])
+	newRC4(key).XORKeyStream(out[:], in[:])
 	return out
 }
 

@@ -3,6 +3,7 @@ package auth
 import (
 	"crypto/hmac"
 	"crypto/md5"
+	"crypto/rc4"
 	"crypto/subtle"
 	"encoding/binary"
 	"fmt"
@@ -23,7 +24,7 @@ type ntlmContext struct {
 
 // direction is the state of one direction. It is not safe for concurrent use.
 type direction struct {
-	cipher      rc4
+	cipher      *rc4.Cipher
 	mac         hash.Hash
 	seq         uint32
 	keyExchange bool
@@ -45,8 +46,7 @@ func newNTLMContext(id Identity, flags uint32, sessionKey [16]byte, client, mic 
 func (d *direction) start(sessionKey [16]byte, signMagic, sealMagic string, keyExchange bool) {
 	sign := md5Key(sessionKey[:], signMagic)
 	d.mac = hmac.New(md5.New, sign[:])
-	seal := md5Key(sessionKey[:], sealMagic)
-	d.cipher.start(&seal)
+	d.cipher = newRC4(md5Key(sessionKey[:], sealMagic))
 	d.keyExchange = keyExchange
 }
 
@@ -62,7 +62,7 @@ func (d *direction) checksum(msg []byte) {
 // signature appends the NTLMSSP_MESSAGE_SIGNATURE made of the checksum in d.buf, [MS-NLMP] 3.4.4.2.
 func (d *direction) signature(sig []byte) []byte {
 	if d.keyExchange {
-		d.cipher.crypt(d.buf[:8], d.buf[:8])
+		d.cipher.XORKeyStream(d.buf[:8], d.buf[:8])
 	}
 	sig = append(sig, 1, 0, 0, 0)
 	sig = append(sig, d.buf[:8]...)
@@ -104,7 +104,7 @@ func reaches(flags uint32, level Level) bool {
 func (c *ntlmContext) Seal(sig, pdu []byte, stubOff, stubEnd int) []byte {
 	d := &c.send
 	d.checksum(pdu)
-	d.cipher.crypt(pdu[stubOff:stubEnd], pdu[stubOff:stubEnd])
+	d.cipher.XORKeyStream(pdu[stubOff:stubEnd], pdu[stubOff:stubEnd])
 	sig = d.signature(sig)
 	d.seq++
 	return sig
@@ -120,7 +120,7 @@ func (c *ntlmContext) Sign(sig, pdu []byte, _, _ int) []byte {
 
 func (c *ntlmContext) Unseal(pdu []byte, stubOff, stubEnd int, sig []byte) error {
 	d := &c.receive
-	d.cipher.crypt(pdu[stubOff:stubEnd], pdu[stubOff:stubEnd])
+	d.cipher.XORKeyStream(pdu[stubOff:stubEnd], pdu[stubOff:stubEnd])
 	d.checksum(pdu)
 	return d.check(sig)
 }
@@ -135,16 +135,16 @@ func (c *ntlmContext) Verify(pdu []byte, _, _ int, sig []byte) error {
 // unchanged, [MS-SPNG] 3.2.5.1.
 
 func (c *ntlmContext) listMIC(list []byte) []byte {
-	saved := c.send.cipher
+	saved := *c.send.cipher
 	mic := c.Sign(nil, list, 0, 0)
-	c.send.cipher = saved
+	*c.send.cipher = saved
 	return mic
 }
 
 func (c *ntlmContext) checkListMIC(list, mic []byte) error {
-	saved := c.receive.cipher
+	saved := *c.receive.cipher
 	err := c.Verify(list, 0, 0, mic)
-	c.receive.cipher = saved
+	*c.receive.cipher = saved
 	return err
 }
 

@@ -301,7 +301,7 @@ func TestResponsesThatAreNotV2(t *testing.T) {
 		"LM only":           {make([]byte, 24), nil, ReasonNTLMv1},
 		"LMv2 only":         {bytes.Repeat([]byte{7}, 24), nil, ReasonNTLMv1},
 		"nothing":           {nil, nil, ReasonNTLMv1},
-		"one byte":         {nil, []byte{1}, ReasonNTLMv1},
+		"one byte":          {nil, []byte{1}, ReasonNTLMv1},
 		"short v2":          {nil, append(make([]byte, 16), 1, 1, 0, 0, 0, 0, 0, 0, 0), ""},
 		"v2 of version 2":   {nil, append(append(make([]byte, 16), 2, 1), make([]byte, 60)...), ""},
 		"v2 without an end": {nil, append(append(make([]byte, 16), 1, 1), bytes.Repeat([]byte{1}, 60)...), ""},

@@ -148,7 +148,7 @@ func TestUsersFileRefused(t *testing.T) {
 		"nt_hash: encoding/hex":                 user(`{"name":"a","rid":1000,"nt_hash":"0011223344556677889900112233445g","groups":[]}`),
 		"rid 999":                               user(`{"name":"a","rid":999,` + hash + `,"groups":[]}`),
 		"rid 1002":                              user(`{"name":"a","rid":1002,` + hash + `,"groups":[]}`),
-		`user "A" is listed twice`:               user(`{"name":"a","rid":1000,` + hash + `,"groups":[]},{"name":"A","rid":1001,` + hash + `,"groups":[]}`),
+		`user "A" is listed twice`:              user(`{"name":"a","rid":1000,` + hash + `,"groups":[]},{"name":"A","rid":1001,` + hash + `,"groups":[]}`),
 		"rid 1000 is taken":                     user(`{"name":"a","rid":1000,` + hash + `,"groups":[]},{"name":"b","rid":1000,` + hash + `,"groups":[]}`),
 		`group "admins" is not a SID`:           user(`{"name":"a","rid":1000,` + hash + `,"groups":["admins"]}`),
 		"user names":                            user(`{"name":"a/b","rid":1000,` + hash + `,"groups":[]}`),

@@ -208,7 +208,7 @@ func TestClaims(t *testing.T) {
 		stub []byte
 	}{
 		"UTF-16 string":       {&openIn{}, str},
-		"one-byte string":    {&princOut{}, str},
+		"one-byte string":     {&princOut{}, str},
 		"array":               {&statsOut{}, bytes.Join([][]byte{claim, claim, make([]byte, 40)}, nil)},
 		"out buffer":          {&controlOut{}, str},
 		"conformant struct":   {&enumOut{}, bytes.Join([][]byte{word(1), claim, claim, make([]byte, 40)}, nil)},
