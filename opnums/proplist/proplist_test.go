@@ -123,7 +123,7 @@ func TestPropertyListRefuses(t *testing.T) {
 		"no end mark":            "01000000" + name + dword + "ffffffff",
 		"ends before end mark":   "01000000" + name + dword,
 		"reserved syntax":        "01000000" + name + "0d000100 04000000 01000000 00000000",
-		"dword of 3 bytes":      "01000000" + name + "02000100 03000000 01000000 00000000",
+		"dword of 3 bytes":       "01000000" + name + "02000100 03000000 01000000 00000000",
 		"value of 4 GiB":         "01000000" + name + "01000100 ffffffff 01000000 00000000",
 		"padding cut off":        "01000000" + name + "01000100 0d000000 010000000100000001000000 01",
 	} {
