@@ -47,7 +47,7 @@ func BenchmarkThousandApplications(b *testing.B) {
 		case Onlined:
 			on++
 			host = e.Host
-		case StatusText, Progress, Opened, Published, Halting, Halted: // it rehearses stopping
+		case StatusText, Progress, Opened, Published, Halting, Halted, Suspended, Resumed: // it rehearses stopping
 		case OpenFailed, OnlineFailed, Stopped, NotStopped, Closed, Active, Configured, Failed, Failing, HostLost, FoundLeft, Guardian:
 			b.Fatalf("%+v", e)
 		}

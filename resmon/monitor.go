@@ -154,7 +154,7 @@ func (m *Monitor) reportLeft(left []guard.Result) {
 func dropOldJournal(dir string) error {
 	id, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if err != nil {
-		return nil //nolint:nilerr // who cannot tell keeps the journal
+		return nil //nolint:nilerr // without a boot ID, keep the journal
 	}
 	at := filepath.Join(dir, "boot")
 	now := filepath.Join(at, strings.TrimSpace(string(id)))

@@ -57,12 +57,11 @@ func (n lapsingNode) shell(id, group, script string) Resource {
 }
 
 // writer brings online an application that appends to a file of its name for as long as it runs.
-func (n lapsingNode) writer(id, group string) Resource {
+func (n lapsingNode) writer(id, group string) {
 	n.t.Helper()
 	r := n.shell(id, group, "while :; do echo >>"+id+"; sleep 0.01; done")
 	n.run(Online, r, Onlined)
 	n.awaitWrite(id)
-	return r
 }
 
 func (n lapsingNode) read(name string) string {

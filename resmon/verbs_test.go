@@ -308,20 +308,20 @@ func TestFlood(t *testing.T) {
 	})
 	n.run(Online, faultyResource("f", "Online", "flood"), Onlined)
 	n.run(Online, app("b", "sleep"), Onlined)
-	octets := 0
+	logged := 0
 	for {
 		select {
 		case l := <-lines:
-			octets += len(l)
+			logged += len(l)
 			continue
 		default:
 		}
 		break
 	}
-	if octets > 1<<20 {
-		t.Errorf("%d octets of standard error went to the log", octets)
+	if logged > 1<<20 {
+		t.Errorf("%d bytes of standard error went to the log", logged)
 	}
-	t.Logf("%d octets logged", octets)
+	t.Logf("%d bytes logged", logged)
 }
 
 func TestPolls(t *testing.T) {

@@ -28,9 +28,9 @@ func TestEndingHeldElsewhere(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = unix.Close(held) })
-		signalled := make(chan error, 2)
-		e.add(&process{pid: pid, exited: func(how error) { signalled <- how }}, fd)
-		if how := <-signalled; how != nil {
+		exits := make(chan error, 2)
+		e.add(&process{pid: pid, exited: func(how error) { exits <- how }}, fd)
+		if how := <-exits; how != nil {
 			t.Errorf("it ended with %v", how)
 		}
 	}

@@ -81,7 +81,7 @@ func (s *Scope) Start(c types.Command, exited func(error)) (types.Process, error
 		if err != nil {
 			return nil, err
 		}
-		defer dir.Close() //nolint:errcheck // only a place
+		defer dir.Close() //nolint:errcheck // an O_PATH descriptor
 		attr.Sys.UseCgroupFD, attr.Sys.CgroupFD = true, int(dir.Fd())
 	}
 	null, err := os.OpenFile(os.DevNull, os.O_RDWR, 0)

@@ -102,7 +102,7 @@ func (c *dhcpClient) ask(ctx context.Context, kind dhcpv4.MessageType, addr, ser
 	if err != nil {
 		return nil, fmt.Errorf("ask for DHCP on %s: %w", c.link.name, errors.Join(err, conn.Close()))
 	}
-	defer client.Close() //nolint:errcheck // what was sent is sent
+	defer client.Close() //nolint:errcheck // closing cannot lose sent packets
 	begun := time.Now()  // the lease starts here
 	var l *lease
 	_, err = client.SendAndRead(ctx, nclient4.DefaultServers, m, func(answer *dhcpv4.DHCPv4) bool {

@@ -26,7 +26,7 @@ func (l *link) probe(ctx context.Context, ip netip.Addr) (net.HardwareAddr, erro
 	if err != nil {
 		return nil, fmt.Errorf("listen to ARP on %s: %w", l.name, err)
 	}
-	defer conn.Close() //nolint:errcheck // what was sent is sent
+	defer conn.Close() //nolint:errcheck // closing cannot lose sent packets
 	for range probeCount {
 		if err := l.sendARP(conn, arp.OperationRequest, netip.IPv4Unspecified(), ip); err != nil {
 			return nil, err
@@ -111,7 +111,7 @@ func (l *link) announce(ip netip.Addr) error {
 	if err != nil {
 		return fmt.Errorf("announce %s on %s: %w", ip, l.name, err)
 	}
-	defer conn.Close() //nolint:errcheck // what was sent is sent
+	defer conn.Close() //nolint:errcheck // closing cannot lose sent packets
 	return errors.Join(l.sendARP(conn, arp.OperationRequest, ip, ip), l.sendARP(conn, arp.OperationReply, ip, ip))
 }
 
@@ -124,7 +124,7 @@ func (l *link) advertise(ip netip.Addr) error {
 	if err != nil {
 		return fmt.Errorf("announce %s on %s: %w", ip, l.name, err)
 	}
-	defer conn.Close() //nolint:errcheck // what was sent is sent
+	defer conn.Close() //nolint:errcheck // closing cannot lose sent packets
 	m := &ndp.NeighborAdvertisement{
 		Override: true, TargetAddress: ip,
 		Options: []ndp.Option{&ndp.LinkLayerAddress{Direction: ndp.Target, Addr: l.mac}},
