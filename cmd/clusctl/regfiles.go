@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/clusdb/regfile"
 	"clusd/cmd/clusctl/capi"
-	"clusd/cmd/clusctl/regfile"
 )
 
 func (a *app) regExportCommand() *cobra.Command {
