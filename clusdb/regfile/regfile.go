@@ -1,4 +1,5 @@
-// Package regfile reads and writes registry files as Windows' regedit does: "Windows Registry Editor Version 5.00". It knows no cluster.
+// Package regfile reads and writes .reg files in the format of Windows' regedit ("Windows Registry
+// Editor Version 5.00"). It depends only on the standard library.
 package regfile
 
 import (
@@ -14,20 +15,20 @@ import (
 
 const (
 	header = "Windows Registry Editor Version 5.00"
-	hive   = `HKEY_LOCAL_MACHINE\Cluster` // where Windows has the cluster registry loaded
+	hive   = `HKEY_LOCAL_MACHINE\Cluster` // where Windows loads the cluster registry
 )
 
-// Types of values ([MS-RRP] 3.1.1.5) with a form of their own.
+// Value types ([MS-RRP] 3.1.1.5) that have their own syntax in a file.
 const (
 	typeString = 1
 	typeBinary = 3
 	typeDWord  = 4
 )
 
-// Key is a key of a file with what is said of it.
+// Key is one section of a file: a key to create, with its values, or a key to delete.
 type Key struct {
-	Path   string // from the root of the cluster registry
-	Delete bool   // with all below it
+	Path   string // relative to the root of the cluster registry
+	Delete bool   // delete the key and its subtree
 	Values []Value
 }
 
@@ -39,22 +40,59 @@ type Value struct {
 	Data   []byte
 }
 
-// Write writes keys in UTF-8, with the line ends of Windows.
+// Write writes a registry file that holds keys. The file is UTF-8 with CRLF line endings.
 func Write(w io.Writer, keys []Key) error {
-	b := bufio.NewWriter(w)
-	fmt.Fprint(b, header, "\r\n")
+	out := NewWriter(w)
 	for _, k := range keys {
-		minus := ""
-		if k.Delete {
-			minus = "-"
-		}
-		fmt.Fprintf(b, "\r\n[%s%s]\r\n", minus, strings.TrimSuffix(hive+`\`+k.Path, `\`))
-		for _, v := range k.Values {
-			fmt.Fprintf(b, "%s=%s\r\n", quoteName(v.Name), v.text())
+		if err := out.WriteKey(k); err != nil {
+			return err
 		}
 	}
-	return b.Flush()
+	return out.Flush()
 }
+
+// Writer writes a registry file piece by piece, so that a large registry need not be in memory.
+// The caller must call Flush at the end.
+type Writer struct {
+	// Hex selects the form hex(TYPE):BYTES for all values, including strings and numbers.
+	Hex bool
+
+	out *bufio.Writer
+}
+
+// NewWriter returns a Writer that has the file's header in its buffer.
+func NewWriter(w io.Writer) *Writer {
+	out := bufio.NewWriter(w)
+	_, _ = out.WriteString(header + "\r\n") // bufio repeats an error on every later call
+	return &Writer{out: out}
+}
+
+// WriteKey starts the section of a key and writes k.Values. WriteValue can add more values.
+func (w *Writer) WriteKey(k Key) error {
+	minus := ""
+	if k.Delete {
+		minus = "-"
+	}
+	path := strings.TrimSuffix(hive+`\`+k.Path, `\`)
+	if _, err := fmt.Fprintf(w.out, "\r\n[%s%s]\r\n", minus, path); err != nil {
+		return err
+	}
+	for _, v := range k.Values {
+		if err := w.WriteValue(v); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// WriteValue adds a value to the key that was written last.
+func (w *Writer) WriteValue(v Value) error {
+	_, err := fmt.Fprintf(w.out, "%s=%s\r\n", quoteName(v.Name), v.text(w.Hex))
+	return err
+}
+
+// Flush writes buffered data to the underlying writer.
+func (w *Writer) Flush() error { return w.out.Flush() }
 
 func quoteName(name string) string {
 	if name == "" {
@@ -67,30 +105,28 @@ func quote(s string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(s) + `"`
 }
 
-// text is the value as the file has it. A string that is not exactly one line of text is written as octets.
-func (v *Value) text() string {
+// text formats the part after the equals sign. A string is written in hex unless it is exactly one
+// line of text.
+func (v *Value) text(alwaysHex bool) string {
+	kind := fmt.Sprintf("hex(%x)", v.Type)
 	switch {
 	case v.Delete:
 		return "-"
+	case alwaysHex:
 	case v.Type == typeDWord && len(v.Data) == 4:
 		return fmt.Sprintf("dword:%08x", binary.LittleEndian.Uint32(v.Data))
 	case v.Type == typeString:
 		if s, ok := plain(v.Data); ok {
 			return quote(s)
 		}
+	case v.Type == typeBinary:
+		kind = "hex"
 	}
-	kind := "hex"
-	if v.Type != typeBinary {
-		kind = fmt.Sprintf("hex(%x)", v.Type)
-	}
-	parts := make([]string, len(v.Data))
-	for i, o := range v.Data {
-		parts[i] = hex.EncodeToString([]byte{o})
-	}
-	return kind + ":" + strings.Join(parts, ",")
+	return kind + ":" + strings.ReplaceAll(fmt.Sprintf("% x", v.Data), " ", ",")
 }
 
-// plain gives the text of a string with its NUL, if the file can have it between quotes.
+// plain decodes a NUL-terminated UTF-16 string. It reports false if the string cannot be written
+// between quotes.
 func plain(data []byte) (string, bool) {
 	units := make([]uint16, len(data)/2)
 	for i := range units {
@@ -106,15 +142,15 @@ func plain(data []byte) (string, bool) {
 	return s, true
 }
 
-// Read reads a file in UTF-8 or, with its mark, UTF-16. Its errors name the line.
+// Read parses a file in UTF-8, or in UTF-16 with a byte order mark. Errors include the line number.
 func Read(text []byte) ([]Key, error) {
 	s, err := decode(text)
 	if err != nil {
 		return nil, err
 	}
 	r := reader{lines: strings.Split(strings.ReplaceAll(s, "\r\n", "\n"), "\n")}
-	if first := strings.TrimSpace(r.next()); first != header { // REGEDIT4, the older form, has texts in some code page
-		return nil, fmt.Errorf("line 1: %q is not %q: save the file in that form", first, header)
+	if first := strings.TrimSpace(r.next()); first != header { // the older REGEDIT4 format uses an unknown code page
+		return nil, fmt.Errorf("line 1: %q is not %q: save the file in that format", first, header)
 	}
 	for len(r.lines) > 0 {
 		line := strings.TrimSpace(r.next())
@@ -148,7 +184,7 @@ type reader struct {
 	keys   []Key
 }
 
-// next takes a line with those that continue it.
+// next returns the next line, joined with its continuation lines.
 func (r *reader) next() string {
 	s := ""
 	for len(r.lines) > 0 {
@@ -168,7 +204,7 @@ func (r *reader) line(line string) error {
 	if opened, isKey := strings.CutPrefix(line, "["); isKey {
 		inner, ok := strings.CutSuffix(opened, "]")
 		if !ok {
-			return fmt.Errorf("%q has no ] at its end", line)
+			return fmt.Errorf("missing ] at the end of %q", line)
 		}
 		path, remove := strings.CutPrefix(inner, "-")
 		rest, ok := cutFold(path, hive)
@@ -204,7 +240,7 @@ func cutFold(s, prefix string) (string, bool) {
 	return s[len(prefix):], true
 }
 
-// cutName takes the name before the equals sign.
+// cutName splits a value line at the equals sign and unquotes the name.
 func cutName(line string) (name, rest string, err error) {
 	if after, unnamed := strings.CutPrefix(line, "@"); unnamed {
 		line = `""` + after
@@ -220,7 +256,7 @@ func cutName(line string) (name, rest string, err error) {
 	return name, strings.TrimSpace(rest), nil
 }
 
-// cutQuoted takes a text between quotes.
+// cutQuoted unquotes the string at the start of s and also returns the rest of s.
 func cutQuoted(s string) (text, rest string, err error) {
 	var b strings.Builder
 	if !strings.HasPrefix(s, `"`) {
@@ -237,7 +273,7 @@ func cutQuoted(s string) (text, rest string, err error) {
 			b.WriteByte(s[i])
 		}
 	}
-	return "", "", fmt.Errorf(`%q has no " at its end`, s)
+	return "", "", fmt.Errorf(`missing closing quote in %q`, s)
 }
 
 func (v *Value) parse(s string) error {
@@ -248,7 +284,7 @@ func (v *Value) parse(s string) error {
 	case strings.HasPrefix(s, `"`):
 		text, rest, err := cutQuoted(s)
 		if err == nil && rest != "" {
-			err = fmt.Errorf("%q stands after its end", rest)
+			err = fmt.Errorf("unexpected %q after the closing quote", rest)
 		}
 		v.Type = typeString
 		for _, u := range append(utf16.Encode([]rune(text)), 0) {
@@ -262,7 +298,7 @@ func (v *Value) parse(s string) error {
 	case "dword":
 		n, err := strconv.ParseUint(data, 16, 32)
 		if err != nil {
-			return fmt.Errorf("%q is no number of 32 bits in hex", data)
+			return fmt.Errorf("invalid 32-bit hex number %q", data)
 		}
 		v.Type, v.Data = typeDWord, binary.LittleEndian.AppendUint32(nil, uint32(n))
 		return nil
@@ -271,16 +307,16 @@ func (v *Value) parse(s string) error {
 	case "hex(" + number + ")":
 		n, err := strconv.ParseUint(number, 16, 32)
 		if err != nil {
-			return fmt.Errorf("%q is no type", kind)
+			return fmt.Errorf("invalid value type %q", kind)
 		}
 		v.Type = uint32(n)
 	default:
 		return fmt.Errorf(`%q: allowed: "text", dword:, hex:, hex(N): and -`, s)
 	}
-	octets := strings.NewReplacer(",", "", " ", "", "\t", "").Replace(data)
+	digits := strings.NewReplacer(",", "", " ", "", "\t", "").Replace(data)
 	var err error
-	if v.Data, err = hex.DecodeString(octets); err != nil {
-		return fmt.Errorf("%q are no octets in hex", data)
+	if v.Data, err = hex.DecodeString(digits); err != nil {
+		return fmt.Errorf("invalid hex data %q", data)
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package regfile
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"reflect"
 	"strings"
 	"testing"
@@ -11,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// What is written is read again, whatever it holds.
+// Read returns exactly the keys and values that Write was given.
 func TestRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.StringMatching(`[a-zäß "\\=@\[\];,日-]{0,12}`)
@@ -95,6 +96,32 @@ func TestRegedit(t *testing.T) {
 	}
 }
 
+// Backups use the hex form for every type.
+func TestWriterHex(t *testing.T) {
+	var b bytes.Buffer
+	w := NewWriter(&b)
+	w.Hex = true
+	err := errors.Join(
+		w.WriteKey(Key{}),
+		w.WriteValue(Value{Type: typeString, Data: []byte("a\x00\x00\x00")}),
+		w.WriteKey(Key{Path: `A\B`, Values: []Value{{Name: `"n"`, Type: typeDWord, Data: []byte{60, 0, 0, 0}}}}),
+		w.WriteValue(Value{Name: "empty", Type: typeBinary}),
+		w.Flush(),
+	)
+	want := strings.ReplaceAll(header+`
+
+[HKEY_LOCAL_MACHINE\Cluster]
+@=hex(1):61,00,00,00
+
+[HKEY_LOCAL_MACHINE\Cluster\A\B]
+"\"n\""=hex(4):3c,00,00,00
+"empty"=hex(3):
+`, "\n", "\r\n")
+	if err != nil || b.String() != want {
+		t.Errorf("got %q (%v), want %q", &b, err, want)
+	}
+}
+
 func TestErrors(t *testing.T) {
 	const head = header + "\n[HKEY_LOCAL_MACHINE\\Cluster\\A]\n"
 	for text, want := range map[string]string{
@@ -102,11 +129,11 @@ func TestErrors(t *testing.T) {
 		header + "\n\"a\"=\"b\"\n":            "line 2: a value before the first [key]",
 		"REGEDIT4\n":                          "line 1: \"REGEDIT4\" is not",
 		header + "\n[HKEY_CURRENT_USER\\A]\n": "allowed: HKEY_LOCAL_MACHINE\\Cluster",
-		head + "\"a\n":                        `line 3: "\"a" has no " at its end`,
+		head + "\"a\n":                        `line 3: missing closing quote in "\"a"`,
 		head + "\"a\"\n":                      "has no = after its name",
 		head + "\"a\"=word:1\n":               "allowed: \"text\", dword:",
-		head + "\"a\"=dword:xyz\n":            "is no number of 32 bits in hex",
-		head + "\"a\"=hex:1\n":                "are no octets in hex",
+		head + "\"a\"=dword:xyz\n":            "invalid 32-bit hex number",
+		head + "\"a\"=hex:1\n":                "invalid hex data",
 		head + "[-HKEY_LOCAL_MACHINE\\Cluster\\B]\n\"a\"=\"b\"\n": "a value of a key that is to be deleted",
 	} {
 		if _, err := Read([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
