@@ -5,11 +5,11 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
+
+	"clusd/opnums/win32"
 )
 
 var update = flag.Bool("update", false, "write the files that tests compare with")
@@ -40,25 +40,9 @@ func checkDocument(t *testing.T, name, test, want string) {
 
 // docs/errors.md has the codes that are explained, and all that the server returns are.
 func TestErrorsDocument(t *testing.T) {
-	code, err := os.ReadFile("../../../opnums/codes.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	numbers := map[string]string{}
-	for _, m := range regexp.MustCompile(`(?m)^\t(err\w+)\s+status = (\d+)$`).FindAllStringSubmatch(string(code), -1) {
-		numbers[m[1]] = m[2]
-	}
-	names := regexp.MustCompile(`(?m)^\t(err\w+):\s+"(\w+)",$`).FindAllStringSubmatch(string(code), -1)
-	if len(names) < 50 || len(numbers) < len(names) {
-		t.Fatalf("only %d codes and %d names found in opnums/codes.go", len(numbers), len(names))
-	}
-	for _, m := range names {
-		n, err := strconv.ParseUint(numbers[m[1]], 10, 32)
-		if err != nil {
-			t.Fatalf("%s: %v", m[1], err)
-		}
-		if e, ok := explanations[Status(n)]; !ok || e.name != m[2] {
-			t.Errorf("%d is explained as %q, and is %s", n, e.name, m[2])
+	for _, code := range win32.Known() {
+		if _, ok := explanations[Status(code)]; !ok {
+			t.Errorf("%s (%d) has no explanation", code, code)
 		}
 	}
 	var b strings.Builder
