@@ -13,7 +13,8 @@ import (
 	"clusd/resmon/types/typetest"
 )
 
-// unsynced brings a disk online, which may be mounted by hand already, with a file that is only in memory: nothing is written by itself.
+// unsynced brings a disk online, optionally mounted by hand first, and writes a file that stays
+// only in memory.
 func unsynced(t *testing.T, n *typetest.Node, byHand bool) (r types.Resource, device, point string) {
 	t.Helper()
 	device, point = image(t, n, "ext4"), filepath.Join(n.Dir, "mnt")
@@ -27,8 +28,9 @@ func unsynced(t *testing.T, n *typetest.Node, byHand bool) (r types.Resource, de
 	return r, device, point
 }
 
-// When the incarnation is over another node may have mounted the disk: what is in memory for it, as of a machine that was paused, is not written any more.
-// But it is if somebody has that file system mounted elsewhere, too, and where there is no other node.
+// Once the incarnation has ended, another node may have mounted the disk, so dirty data, as on a
+// paused machine, is not written. It is written if the file system is also mounted elsewhere on the
+// node, or if there is no other node.
 func TestDiskIsCutOff(t *testing.T) {
 	for _, c := range []struct {
 		name                  string
@@ -59,7 +61,8 @@ func TestDiskIsCutOff(t *testing.T) {
 	}
 }
 
-// A guardian that has died is replaced while the node has its lease: what takes longer to unmount than that lasted then is not cut off.
+// If the guardian is replaced while the node keeps its lease, a slow unmount is not shut down at
+// the end of the old lease.
 func TestDiskOfLostGuardian(t *testing.T) {
 	const length = 5 * time.Second
 	n := start(t)

@@ -13,16 +13,16 @@ import (
 	"clusd/resmon/types"
 )
 
-// How a disk is checked before it is mounted: the values of DiskRunChkDsk.
+// Values of DiskRunChkDsk, which selects how a disk is checked before it is mounted.
 const (
-	checkDirty  = 0 // repair what can be repaired without asking, if the file system says it was not unmounted
-	checkForced = 2 // look at everything, always
+	checkDirty  = 0 // repair automatically if the file system was not cleanly unmounted
+	checkForced = 2 // always run a full check
 	checkNever  = 4
-	refuseDirty = 5 // a file system that was not unmounted is not mounted
+	refuseDirty = 5 // refuse a file system that was not cleanly unmounted
 )
 
-// diskType is the code of Physical Disk: a block device, or a file that holds a file system, named so that every node finds the same
-// one, and mounted while the resource is online.
+// diskType implements Physical Disk: a block device or an image file that is mounted while the
+// resource is online. Its name must identify the same disk on every node.
 type diskType struct{}
 
 // disk is one resource.
@@ -37,7 +37,7 @@ func (diskType) Open(env types.Env, r types.Resource) (types.Instance, error) {
 	return &disk{env: env, resource: r, hold: hold{resource: r}}, nil
 }
 
-// checkDisk says what is wrong with the properties of a disk.
+// checkDisk validates the properties of a disk.
 func checkDisk(p types.Properties) error {
 	if err := checkDevice(p.Text("Device")); err != nil {
 		return err
@@ -46,15 +46,15 @@ func checkDisk(p types.Properties) error {
 		return err
 	}
 	if point := p.Text("MountPoint"); point == "/" {
-		return errors.New("property MountPoint: / is this node's own")
+		return errors.New("property MountPoint: / is the node's root file system")
 	}
 	for _, o := range strings.Split(p.Text("MountOptions"), ",") {
 		if strings.ContainsAny(o, " \t") || strings.HasPrefix(o, "-") || o == "remount" || o == "bind" || o == "rbind" {
-			return fmt.Errorf("property MountOptions: %q is no option of a disk", o)
+			return fmt.Errorf("property MountOptions: %q is not a valid mount option for a disk", o)
 		}
 	}
 	if kind := p.Text("FileSystem"); strings.ContainsAny(kind, " /,-") {
-		return fmt.Errorf("property FileSystem: %q is no type of file system", kind)
+		return fmt.Errorf("property FileSystem: %q is not a file system type", kind)
 	}
 	return nil
 }
@@ -66,7 +66,7 @@ func (d *disk) device() (string, error) {
 
 func (d *disk) point() string { return d.resource.Properties.Text("MountPoint") }
 
-// Online checks the file system, as far as the policy asks, and mounts it.
+// Online checks the file system as DiskRunChkDsk requires, and mounts it.
 func (d *disk) Online(ctx context.Context) error {
 	if err := findTags(ctx, d.env, d.resource); err != nil {
 		return err
@@ -98,17 +98,18 @@ func (d *disk) Online(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = d.env.Register("mount", point) // also of what somebody else has mounted there: it is cut off with the lease, too
+	// Also for an existing mount, so that it ends with the lease too.
+	err = d.env.Register("mount", point)
 	if err == nil && !there {
 		err = d.mount(ctx, device, point)
 	}
 	if err != nil {
 		return err
 	}
-	return d.LooksAlive(ctx) // mount(8) succeeds with a device that is write-protected, too
+	return d.LooksAlive(ctx) // mount(8) also succeeds on a write-protected device
 }
 
-// reserve keeps other nodes from writing to the disk, if it is to.
+// reserve takes a persistent reservation, if configured, so that other nodes cannot write.
 func (d *disk) reserve(device string) error {
 	if d.resource.Properties.Number("PersistentReservations") != 1 {
 		return nil
@@ -132,7 +133,8 @@ func (d *disk) check(ctx context.Context, device string) error {
 	case policy == refuseDirty && super.kind != "ext4":
 		return &types.Failure{Retry: types.RetryNowhere, Err: fmt.Errorf(
 			"DiskRunChkDsk is %d, and only ext2 to ext4 tell whether they were unmounted: set another policy for %s", refuseDirty, device)}
-	case policy == checkNever, super.kind == "btrfs", super.kind == "xfs": // those two repair themselves as they are mounted
+	case policy == checkNever, super.kind == "btrfs", super.kind == "xfs":
+		// Both recover when they are mounted.
 		return nil
 	case policy == refuseDirty && super.dirty:
 		return fmt.Errorf("the file system on %s was not unmounted, and DiskRunChkDsk is %d: check it by hand, or set another policy", device, refuseDirty)
@@ -148,12 +150,12 @@ func (d *disk) check(ctx context.Context, device string) error {
 		kind = super.kind
 	}
 	if kind == "" {
-		return nil // mount finds out what it is
+		return nil // mount detects the type
 	}
 	defer types.KeepOn(ctx, d.env, "checking the file system on "+device, 24*time.Hour)()
 	out, err := run(ctx, d.env, "fsck", "-t", kind, how, device)
-	if code := status(err); code < 0 || code&^3 != 0 { // 1 and 2 are repaired
-		return fmt.Errorf("the file system on %s has errors that need a person: run fsck: %w: %s", device, err, out)
+	if code := status(err); code < 0 || code&^3 != 0 { // 1 and 2 mean that errors were repaired
+		return fmt.Errorf("the file system on %s has errors that need manual repair: run fsck: %w: %s", device, err, out)
 	}
 	return nil
 }
@@ -164,7 +166,7 @@ func (d *disk) mount(ctx context.Context, device, point string) error {
 		options = strings.Split(o, ",")
 	}
 	if deviceNumber(device) == "" { // a file
-		options = append(options, "loop") // with which the loop device goes when the file system does
+		options = append(options, "loop") // the loop device is then freed on unmount
 	}
 	args := []string{"-o", strings.Join(options, ",")}
 	if kind := d.resource.Properties.Text("FileSystem"); kind != "" {
@@ -173,19 +175,19 @@ func (d *disk) mount(ctx context.Context, device, point string) error {
 	if _, err := run(ctx, d.env, "mount", append(args, "--", device, point)...); err != nil {
 		return fmt.Errorf("mount %s at %s: %w", device, point, err)
 	}
-	_, err := d.hold.active(ctx) // which keeps the block device in mind
+	_, err := d.hold.active(ctx) // records the block device
 	return err
 }
 
-// Offline unmounts the disk when nobody uses it any more.
+// Offline unmounts the disk once it is no longer in use.
 func (d *disk) Offline(ctx context.Context) error { return d.stop(ctx, false) }
 
-// Terminate kills those who use the disk.
+// Terminate kills the processes that use the disk, and unmounts it.
 func (d *disk) Terminate(ctx context.Context) error { return d.stop(ctx, true) }
 
 func (d *disk) stop(ctx context.Context, kill bool) error {
 	if kill {
-		if err := d.env.Scope().Kill(ctx); err != nil { // a mount or fsck that was cut short
+		if err := d.env.Scope().Kill(ctx); err != nil { // an interrupted mount or fsck
 			return err
 		}
 	}
@@ -215,7 +217,8 @@ func (d *disk) unreserve() {
 	}
 }
 
-// driverEnds waits for the driver of a file system in user space, such as NTFS. It is in the scope, and still writes when that was unmounted.
+// driverEnds waits for a user-space file system driver, such as that of NTFS, to exit. It runs in
+// the scope, and still writes after the unmount.
 func (d *disk) driverEnds(ctx context.Context) error {
 	for begun := time.Now(); ; {
 		if empty, err := d.env.Scope().Empty(); err != nil || empty {
@@ -229,13 +232,14 @@ func (d *disk) driverEnds(ctx context.Context) error {
 	}
 }
 
-// Active tells whether this node has the disk mounted, whoever did it.
+// Active reports whether the disk is mounted on this node, whoever mounted it.
 func (d *disk) Active(ctx context.Context) (bool, error) {
 	findMounted(ctx, d.env, d.resource)
 	return d.hold.active(ctx)
 }
 
-// LooksAlive looks at the table of mounts: the disk is there, and the kernel has not made it read-only after an error.
+// LooksAlive checks in the mount table that the disk is mounted, and that the kernel has not made
+// it read-only after an error.
 func (d *disk) LooksAlive(context.Context) error {
 	point := d.point()
 	if point == "" {
@@ -249,7 +253,7 @@ func (d *disk) LooksAlive(context.Context) error {
 	case !there:
 		return fmt.Errorf("nothing is mounted at %s any more", point)
 	case has(m.super, "ro") && !has(d.resource.Properties.Text("MountOptions"), "ro"):
-		return fmt.Errorf("%s is read-only: the device is write-protected, or the kernel has given it up after an error", point)
+		return fmt.Errorf("%s is read-only: the device is write-protected, or the kernel has made it read-only after an error", point)
 	}
 	return nil
 }
@@ -263,23 +267,25 @@ func has(options, want string) bool {
 	return false
 }
 
-// IsAlive reads from the disk itself, not from memory. A read that hangs is not begun again.
+// IsAlive reads from the disk, bypassing the cache. It starts no new read while an earlier one
+// hangs.
 func (d *disk) IsAlive(ctx context.Context) error {
 	if err := d.LooksAlive(ctx); err != nil {
 		return err
 	}
 	return d.reading.ask(ctx, d.resource.Properties.Text("Device"), func() error {
-		device, err := d.device() // a file may be on a file server
+		device, err := d.device() // may hang: an image file can be on a file server
 		if err != nil {
 			return err
 		}
-		return errors.Join(readDirect(device), d.writeNothing())
+		return errors.Join(readDirect(device), d.probeWrite())
 	})
 }
 
-// writeNothing makes a file without a name, which a file system that has failed cannot do: not each one shows as read-only then (ext4 does
-// not since Linux 6.12). A full disk works, and one that knows no such files.
-func (d *disk) writeNothing() error {
+// probeWrite creates an unnamed file to detect a failed file system, which does not always show
+// as read-only (ext4 does not since Linux 6.12). A full disk passes, as does a file system without
+// O_TMPFILE.
+func (d *disk) probeWrite() error {
 	point := d.point()
 	if point == "" || has(d.resource.Properties.Text("MountOptions"), "ro") {
 		return nil
@@ -294,13 +300,13 @@ func (d *disk) writeNothing() error {
 	return nil
 }
 
-// readSize is what a poll reads: no sector is larger.
+// readSize is the number of bytes that a poll reads. No sector is larger.
 const readSize = 4096
 
-// readDirect reads the beginning of a device past the cache.
+// readDirect reads the start of a device, bypassing the cache.
 func readDirect(device string) error {
 	fd, err := unix.Open(device, unix.O_RDONLY|unix.O_DIRECT|unix.O_CLOEXEC, 0)
-	if errors.Is(err, unix.EINVAL) { // a file on a file system that cannot
+	if errors.Is(err, unix.EINVAL) { // a file on a file system without O_DIRECT
 		fd, err = unix.Open(device, unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	}
 	if err != nil {

@@ -31,7 +31,7 @@ const (
 	getDirty          = 0x01000219
 )
 
-// Win32 codes that they end with.
+// Win32 result codes, and the syntaxes of the values in a reply.
 const (
 	statusOK            = 0
 	statusBadFunction   = 1
@@ -52,7 +52,7 @@ const (
 	syntaxPartitionEx2  = 0x000e0001
 )
 
-// Control answers what clients ask of a disk.
+// Control answers the control codes of a disk.
 func (d *disk) Control(_ context.Context, code uint32, in []byte) ([]byte, uint32) {
 	switch code {
 	case isPathValid:
@@ -73,7 +73,8 @@ func (d *disk) Control(_ context.Context, code uint32, in []byte) ([]byte, uint3
 		if err != nil {
 			return nil, statusReadFault
 		}
-		if _, mounted, _ := mountAt(d.point()); s.dirty && !mounted { // a mounted one says dirty all the time
+		// A mounted file system is always dirty.
+		if _, mounted, _ := mountAt(d.point()); s.dirty && !mounted {
 			return binary.LittleEndian.AppendUint32(nil, 1), statusOK
 		}
 		return nil, statusOK
@@ -84,8 +85,10 @@ func (d *disk) Control(_ context.Context, code uint32, in []byte) ([]byte, uint3
 	return d.info(device, code), statusOK
 }
 
-// pathValid says whether a path lies on the disk, which must be mounted: the directory below it is not the disk's, nor is a place that a
-// link leads away to, or a disk that is mounted further down. ERROR_FILE_NOT_FOUND would say that the path is on another disk, which is offline.
+// pathValid checks that a path is on the disk, which must be mounted. The directory under the mount
+// point, a symbolic link that leads elsewhere, and another disk mounted further down do not count.
+// It never returns ERROR_FILE_NOT_FOUND, which would mean that the path is on another disk that is
+// offline.
 func (d *disk) pathValid(in []byte) uint32 {
 	path, ok := types.WideText(in)
 	if !ok {
@@ -99,7 +102,7 @@ func (d *disk) pathValid(in []byte) uint32 {
 	if err != nil {
 		return statusPathNotFound
 	}
-	for _, m := range slices.Backward(all) { // the last that was mounted on the way to the path has it
+	for _, m := range slices.Backward(all) { // the latest mount along the path contains it
 		if path != m.point && !strings.HasPrefix(path, m.point+"/") {
 			continue
 		}
@@ -111,7 +114,7 @@ func (d *disk) pathValid(in []byte) uint32 {
 	return statusPathNotFound
 }
 
-// wide writes a zero-terminated UTF-16 text.
+// wide encodes a NUL-terminated UTF-16 string.
 func wide(s string) []byte {
 	var b []byte
 	for _, u := range utf16.Encode([]rune(s + "\x00")) {
@@ -120,7 +123,7 @@ func wide(s string) []byte {
 	return b
 }
 
-// multi writes a MULTI_SZ of the texts that are not "".
+// multi encodes the non-empty strings as a MULTI_SZ.
 func multi(texts ...string) []byte {
 	var b []byte
 	for _, s := range texts {
@@ -131,7 +134,7 @@ func multi(texts ...string) []byte {
 	return append(b, 0, 0)
 }
 
-// value appends a value of a value list: syntax, length, octets, padding to 4.
+// value appends an entry to a value list: syntax, length, data, and padding to 4 bytes.
 func value(list []byte, syntax uint32, data []byte) []byte {
 	list = binary.LittleEndian.AppendUint32(list, syntax)
 	list = binary.LittleEndian.AppendUint32(list, uint32(len(data)))
@@ -139,7 +142,7 @@ func value(list []byte, syntax uint32, data []byte) []byte {
 	return append(list, make([]byte, -len(data)&3)...)
 }
 
-// info makes the value list that tells of the disk, without what is not known of it.
+// info builds the value list that describes the disk, omitting unknown values.
 func (d *disk) info(device string, code uint32) []byte {
 	s, err := readSuper(device)
 	if err != nil {
@@ -182,11 +185,13 @@ func (d *disk) info(device string, code uint32) []byte {
 	return binary.LittleEndian.AppendUint32(list, syntaxEnd)
 }
 
-// table reads what the partition table says of the disk that a device is, or is a partition of: the GUID of a GPT, the header of which is the
-// disk's second block, or the signature of an MBR. Both are 0 when there is no table.
+// table reads the partition table of the disk that is or contains device. It returns the GUID from
+// a GPT header, which is the disk's second block, or the MBR signature. Both are 0 if there is no
+// table.
 func table(device string, id identity) (gpt [16]byte, mbr uint32) {
 	if id.partition != 0 {
-		at, _ := filepath.EvalSymlinks(filepath.Join(sysfs, "dev/block", deviceNumber(device))) // without it nothing is found below
+		// On failure, the Open below fails too.
+		at, _ := filepath.EvalSymlinks(filepath.Join(sysfs, "dev/block", deviceNumber(device)))
 		device = "/dev/" + strings.ReplaceAll(filepath.Base(filepath.Dir(at)), "!", "/")
 	}
 	f, err := os.Open(device)
@@ -207,8 +212,9 @@ func table(device string, id identity) (gpt [16]byte, mbr uint32) {
 	return gpt, 0
 }
 
-// signature stands for that of a disk without a table: 32 bits that all nodes see alike. They are made of the identifier of the file system,
-// or of the disk's serial number; 0 is that of a disk without one.
+// signature returns a substitute signature for a disk without a partition table: 32 bits that are
+// the same on all nodes. It is derived from the file system's UUID or the disk's serial number, and
+// is 0 if there is neither.
 func signature(s super, id identity) uint32 {
 	switch {
 	case s.uuid != [16]byte{}:
@@ -222,13 +228,14 @@ func signature(s super, id identity) uint32 {
 // Flags of a partition (CLUSPROP_PIFLAGS, [MS-CMRP] 2.2.3.9).
 const (
 	partitionUsable  = 4
-	partitionUnknown = 0x80000000 // what its file system is
+	partitionUnknown = 0x80000000 // the file system is unknown
 )
 
-// pathUnits is the length of paths and labels in the structures of partitions, in units of UTF-16.
+// pathUnits is the length of paths and labels in the partition structures, in UTF-16 units.
 const pathUnits = 260
 
-// partition makes a CLUS_PARTITION_INFO: flags, device name, volume label, serial number, longest name, flags of the file system, and its type.
+// partition encodes a CLUS_PARTITION_INFO: flags, device name, volume label, serial number, maximum
+// name length, file system flags and file system type.
 func (d *disk) partition(device string, s super) []byte {
 	const nameUnits, longestName = 32, 255
 	kind, flags := s.kind, uint32(partitionUsable)
@@ -247,13 +254,13 @@ func (d *disk) partition(device string, s super) []byte {
 	return append(b, fixed(kind, nameUnits)...)
 }
 
-// fixed writes a text into a field of a length in units of UTF-16, the last of which is 0.
+// fixed encodes text into a NUL-terminated field of the given number of UTF-16 units.
 func fixed(text string, units int) []byte {
 	b := wide(text)
 	return append(b[:min(len(b), 2*units-2)], make([]byte, 2*units)...)[:2*units]
 }
 
-// label reads that of a file system from its superblock; "" is none.
+// label reads a file system's label from its superblock. It returns "" if there is none.
 func label(device, kind string) string {
 	at, known := map[string]struct{ offset, size int64 }{
 		"ext4": {1024 + 0x78, 16}, "xfs": {0x6c, 12}, "btrfs": {64<<10 + 0x12b, 256},
@@ -271,7 +278,8 @@ func label(device, kind string) string {
 	return text
 }
 
-// space makes what CLUS_PARTITION_INFO_EX has besides: total and free octets, numbers of device and partition, and the volume's GUID.
+// space encodes the additional fields of CLUS_PARTITION_INFO_EX: total and free bytes, device and
+// partition number, and the volume's GUID.
 func (d *disk) space(size uint64, s super, id identity) []byte {
 	total, free := size, uint64(0)
 	var f unix.Statfs_t
@@ -289,36 +297,37 @@ func guidText(u [16]byte) string {
 	return fmt.Sprintf("{%x-%x-%x-%x-%x}", u[:4], u[4:6], u[6:8], u[8:10], u[10:])
 }
 
-// guid writes an identifier as a GUID, the first three numbers of which are little-endian.
+// guid encodes a UUID as a GUID, whose first three fields are little-endian.
 func guid(u [16]byte) []byte {
 	return append([]byte{u[3], u[2], u[1], u[0], u[5], u[4], u[7], u[6]}, u[8:]...)
 }
 
-// sysfs is where the kernel tells of devices.
+// sysfs is the mount point of sysfs.
 const sysfs = "/sys"
 
-// identity is what the kernel knows of a block device and of the disk that it lies on.
+// identity is the kernel's information about a block device and the disk that contains it.
 type identity struct {
 	known   bool   // it is a block device
-	number  uint32 // that this node has for the disk
-	size    uint64 // of the disk, in octets
-	sector  uint32 // likewise
-	serial  string // "": not known
-	address []byte // port, path, target and unit in SCSI; nil: not known
+	number  uint32 // this node's number for the disk
+	size    uint64 // size of the disk in bytes
+	sector  uint32 // sector size in bytes
+	serial  string // "" if unknown
+	address []byte // SCSI port, path, target and unit; nil if unknown
 
-	partition uint32   // number of the partition that the device is; 0: it is none
-	name      string   // in a table of the kind GPT
-	guid      [16]byte // likewise
+	partition uint32   // the device's partition number, or 0
+	name      string   // GPT partition name
+	guid      [16]byte // GPT partition GUID
 }
 
-// entry makes what CLUS_PARTITION_INFO_EX2 has besides: the partition's GUID and name, and flags that say that nothing is encrypted.
+// entry encodes the additional fields of CLUS_PARTITION_INFO_EX2: the partition's GUID and name,
+// and flags for "not encrypted".
 func (id identity) entry() []byte {
 	return append(append(guid(id.guid), fixed(id.name, pathUnits)...), 0, 0, 0, 0)
 }
 
 // identify finds a device by its major:minor.
 func identify(root, number string) identity {
-	const unit = 512 // in which the kernel counts, whatever the disk does
+	const unit = 512 // sysfs counts in this unit, whatever the sector size
 	id := identity{sector: unit}
 	at, err := filepath.EvalSymlinks(filepath.Join(root, "dev/block", number))
 	if number == "" || err != nil {
@@ -352,7 +361,7 @@ func identify(root, number string) identity {
 	return id
 }
 
-// attribute reads a file of sysfs; "" is none.
+// attribute reads a sysfs file. It returns "" on failure.
 func attribute(dir, name string) string {
 	b, err := os.ReadFile(filepath.Join(dir, name))
 	if err != nil {
@@ -361,7 +370,8 @@ func attribute(dir, name string) string {
 	return strings.TrimRight(string(b), " \n\x00")
 }
 
-// disksBelow returns the folders of the disks that one lies on, itself if it is real: that of a device mapper or a RAID has others below it.
+// disksBelow returns the sysfs directories of the physical disks under a device-mapper or RAID
+// device, or the disk itself if it is physical.
 func disksBelow(disk string) []string {
 	links, _ := filepath.Glob(filepath.Join(disk, "slaves/*")) // only a bad pattern is an error
 	if len(links) == 0 {
@@ -381,20 +391,22 @@ func disksBelow(disk string) []string {
 	return all
 }
 
-// agreed is what disks say if they all say the same, as the paths to one disk do, and those of a volume that spans several do not; or "".
+// agreed returns the value that all disks have in common, or "". The paths of a multipath disk
+// agree; the disks of a volume that spans several do not.
 func agreed(disks []string, say func(string) string) string {
-	said := ""
+	common := ""
 	for i, d := range disks {
 		s := say(d)
-		if i > 0 && s != said {
+		if i > 0 && s != common {
 			return ""
 		}
-		said = s
+		common = s
 	}
-	return said
+	return common
 }
 
-// serial returns the serial number of a disk: of SCSI from its page of vital product data, or else where virtio and NVMe have it.
+// serial returns a disk's serial number, from the SCSI vital product data or from the virtio or
+// NVMe attribute.
 func serial(disk string) string {
 	if page := attribute(disk, "device/vpd_pg80"); len(page) > 4 {
 		return strings.TrimSpace(page[4:])
@@ -402,7 +414,7 @@ func serial(disk string) string {
 	return cmp.Or(attribute(disk, "serial"), attribute(disk, "device/serial"))
 }
 
-// scsiName returns what the kernel calls a SCSI disk, such as 0:0:1:0.
+// scsiName returns the kernel's name for a SCSI disk, such as 0:0:1:0.
 func scsiName(disk string) string {
 	names, _ := filepath.Glob(filepath.Join(disk, "device/scsi_device/*"))
 	if len(names) != 1 {
@@ -411,7 +423,8 @@ func scsiName(disk string) string {
 	return filepath.Base(names[0])
 }
 
-// scsiAddress makes a CLUS_SCSI_ADDRESS; nil: there is none, or it has a number that does not fit.
+// scsiAddress encodes a CLUS_SCSI_ADDRESS. It returns nil if there is no address or a number does
+// not fit.
 func scsiAddress(name string) []byte {
 	var address []byte
 	for part := range strings.SplitSeq(name, ":") {
@@ -427,7 +440,7 @@ func scsiAddress(name string) []byte {
 	return address
 }
 
-// diskSize returns the octets of a device.
+// diskSize returns the size of a device in bytes.
 func diskSize(device string) uint64 {
 	f, err := os.Open(device)
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 	"clusd/resmon/types"
 )
 
-// values takes a value list apart, which ends with an end mark of four octets ([MS-CMRP] 2.2.3.10.1).
+// values takes a value list apart, which ends with an end mark of four bytes ([MS-CMRP]
+// 2.2.3.10.1).
 func values(t *testing.T, list []byte) map[uint32][]byte {
 	t.Helper()
 	all := map[uint32][]byte{}
@@ -35,8 +36,8 @@ func sizes(values map[uint32][]byte) map[uint32]int {
 	return n
 }
 
-// Each code tells of the partition in a structure of its own, which begins as the one before does. What of a disk is not known is left out: here a
-// file has no number, address or serial number.
+// Each control code has its own partition structure, which extends the previous one. Unknown values
+// are omitted: an image file has no number, address or serial number.
 func TestDiskInfo(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "disk")
 	shell(t, "truncate -s 16M %s && mkfs.ext4 -q -L Data -U 00112233-4455-6677-8899-aabbccddeeff %s", file, file)
@@ -79,8 +80,8 @@ func TestDiskInfo(t *testing.T) {
 	}
 }
 
-// What a partition table says of the disk is told first, also of a partition: the GUID of a GPT, wherever its sectors have it, and the signature of
-// an MBR.
+// The disk's identifier from the partition table comes first, for partitions too: the GUID of a
+// GPT, at any sector size, or the signature of an MBR.
 func TestDiskTable(t *testing.T) {
 	const guid = "\x33\x22\x11\x00\x55\x44\x77\x66\x88\x99\xaa\xbb\xcc\xdd\xee\xff"
 	for _, c := range []struct {
@@ -119,7 +120,7 @@ func TestDiskTable(t *testing.T) {
 	}
 }
 
-// Labels are where each kind of file system has them.
+// The label is found for each type of file system.
 func TestLabel(t *testing.T) {
 	for kind, size := range map[string]string{"ext4": "16M", "btrfs": "128M"} {
 		file := filepath.Join(t.TempDir(), kind)
@@ -137,7 +138,7 @@ func TestLabel(t *testing.T) {
 	}
 }
 
-// sysTree makes a sysfs of files, links and their contents.
+// sysTree creates a fake sysfs from files and links.
 func sysTree(t *testing.T, files, links map[string]string) string {
 	t.Helper()
 	root := t.TempDir()
@@ -162,8 +163,8 @@ func sysTree(t *testing.T, files, links map[string]string) string {
 	return root
 }
 
-// What is told of a device is that of the disk below it: of a partition, of a device mapper's, of SCSI, virtio and NVMe. What the disks of a volume
-// do not agree on is not known.
+// A partition or mapped device reports the identity of the disk below it, for SCSI, virtio and
+// NVMe. Values on which a volume's disks disagree are unknown.
 func TestIdentify(t *testing.T) {
 	page := func(serial string) string { return "\x00\x80\x00" + string(rune(len(serial))) + serial }
 	root := sysTree(t, map[string]string{
@@ -229,7 +230,8 @@ func TestIdentify(t *testing.T) {
 	}
 }
 
-// Clients ask about a disk before it is first online, and after its properties have changed: the answer is that of the disk as it is configured now.
+// Clients may query a disk before it is first online, and after its properties have changed. The
+// answer reflects the current configuration.
 func TestDiskInfoOffline(t *testing.T) {
 	n := start(t)
 	file := func(name string) string {
@@ -253,7 +255,7 @@ func TestDiskInfoOffline(t *testing.T) {
 	labelled(two, "two")
 }
 
-// A witness is asked about before it is made: a directory that can be written.
+// A witness path is validated before the resource is created. It must be a writable directory.
 func TestValidateWitness(t *testing.T) {
 	dir := t.TempDir()
 	for path, want := range map[string]uint32{dir: statusOK, dir + "/none": statusNotFound, `\\server\share`: statusNotFound, "": statusNotFound} {

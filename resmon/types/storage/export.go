@@ -18,15 +18,16 @@ import (
 	"clusd/resmon/types"
 )
 
-// exports has a file for each NFS Share that may have exported something on this node, from before it does until it does no more. So an export of
-// somebody else, of another share or in /etc/exports, is left alone. It has the directory, without links, and the clients, a line each.
+// exports holds a claim file for each NFS Share that may have an export on this node. The file
+// exists from before the export until after its removal, so exports of other shares or from
+// /etc/exports are left alone. It lists the resolved directory and then the clients, one per line.
 const exports = "/run/clusd-exports"
 
-// checkExport says what is wrong with the properties of an NFS share.
+// checkExport validates the properties of an NFS share.
 func checkExport(p types.Properties) error {
 	for _, c := range p.Texts("Clients") {
 		if c == "" || strings.ContainsAny(c, " \t()") || strings.HasPrefix(c, "-") {
-			return fmt.Errorf("property Clients: %q is no host, network or * for all", c)
+			return fmt.Errorf("property Clients: %q is not a host, a network or * for all", c)
 		}
 	}
 	if o := p.Text("Options"); strings.ContainsAny(o, " \t()") || strings.HasPrefix(o, "-") {
@@ -35,10 +36,11 @@ func checkExport(p types.Properties) error {
 	return absolute(p, "Path")
 }
 
-// exportOptions are what counts when Options is not set.
+// exportOptions is the default of Options.
 const exportOptions = "rw,sync,no_subtree_check"
 
-// export is NFS Share: a directory that the node's NFS server exports to some clients while the resource is online.
+// export implements NFS Share: a directory that the node's NFS server exports while the resource is
+// online.
 type export struct {
 	env           types.Env
 	path, options string
@@ -63,7 +65,7 @@ func newExport(env types.Env, r types.Resource) *steps {
 
 func (e *export) start(ctx context.Context) error {
 	if d, err := os.Stat(e.path); err != nil || !d.IsDir() {
-		return fmt.Errorf("property Path: %s is no directory on this node: make the share depend on the disk that has it", e.path)
+		return fmt.Errorf("property Path: %s is not a directory on this node: make the share depend on the disk that has it", e.path)
 	}
 	if threads() == 0 {
 		return errHalted
@@ -72,7 +74,7 @@ func (e *export) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	path := resolved(e.path) // as the NFS server calls it
+	path := resolved(e.path) // the name that the NFS server uses
 	others, err := e.exported(ctx, path, clients)
 	if err != nil {
 		return err
@@ -87,14 +89,15 @@ func (e *export) start(ctx context.Context) error {
 		return err
 	}
 	err = e.each(ctx, path, clients, "-o", e.options)
-	if err != nil { // the first on a node exports, but fails for want of the table that it then makes
+	// The first exportfs on a node exports, but fails because its table does not exist yet.
+	if err != nil {
 		err = e.each(ctx, path, clients, "-o", e.options)
 	}
 	return err
 }
 
-// addresses puts those of hosts in the place of their names. The exporter looks up each name in its table whenever it runs: while DNS does not answer
-// it neither shows nor removes what that host has.
+// addresses replaces host names by their addresses. exportfs resolves every name in its table on
+// each run, and neither lists nor removes a host's exports while DNS is down.
 func addresses(ctx context.Context, clients []string) ([]string, error) {
 	var all []string
 	for _, c := range clients {
@@ -105,7 +108,7 @@ func addresses(ctx context.Context, clients []string) ([]string, error) {
 				return nil, fmt.Errorf("property Clients: %w", err)
 			}
 		}
-		if len(hosts) == 0 { // the exporter may know a host that DNS does not
+		if len(hosts) == 0 { // exportfs may know a host that DNS does not
 			all = append(all, c)
 		}
 		for _, a := range hosts {
@@ -138,17 +141,18 @@ func (e *export) healthy(ctx context.Context) error {
 	return err
 }
 
-// errHalted says that clients would wait for ever.
+// errHalted reports a stopped NFS server, for which clients would wait forever.
 var errHalted = &types.Failure{Retry: types.RetryElsewhere, Err: errors.New("the NFS server of this node does not run: start nfs-server")}
 
-// threads returns how many threads of the kernel serve NFS, or -1 where the kernel has no such server: who exports there knows of another one. Where
-// it has one that nobody has started since the boot, there is no file that tells.
+// threads returns the number of kernel NFS server threads. It returns -1 if the kernel has no NFS
+// server, in which case another server is assumed. The threads file is missing until the server is
+// first started, so the module is checked too.
 func threads() int {
-	b, _ := os.ReadFile("/proc/fs/nfsd/threads") // what cannot be read is no number
+	b, _ := os.ReadFile("/proc/fs/nfsd/threads") // on failure, Atoi fails below
 	if n, err := strconv.Atoi(strings.TrimSpace(string(b))); err == nil {
 		return n
 	}
-	known, _ := os.ReadFile("/proc/filesystems") // a module is there when it was loaded
+	known, _ := os.ReadFile("/proc/filesystems") // lists a module only once it is loaded
 	var system unix.Utsname
 	_ = unix.Uname(&system) // always succeeds
 	modules := filepath.Join("/lib/modules", unix.ByteSliceToString(system.Release[:]), "kernel/fs/nfsd/nfsd.ko*")
@@ -158,7 +162,7 @@ func threads() int {
 	return -1
 }
 
-// each has a directory exported to clients, or no more.
+// each runs exportfs with args for each client, to export or unexport a directory.
 func (e *export) each(ctx context.Context, path string, clients []string, args ...string) error {
 	var errs []error
 	for _, c := range clients {
@@ -171,7 +175,8 @@ func (e *export) each(ctx context.Context, path string, clients []string, args .
 	return errors.Join(errs...)
 }
 
-// own returns which directory this resource exports to which clients, as the NFS server calls them, and how many there should be.
+// own returns the directory that this resource exports, its current clients as the NFS server names
+// them, and the expected number of clients.
 func (e *export) own(ctx context.Context) (path string, own []string, all int, err error) {
 	b, err := os.ReadFile(e.claim)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -186,7 +191,7 @@ func (e *export) own(ctx context.Context) (path string, own []string, all int, e
 	return path, slices.DeleteFunc(own, func(name string) bool { return at(clients, name) < 0 }), len(clients), err
 }
 
-// table returns to whom a directory is exported, whoever did that.
+// table returns all clients to which a directory is exported, by any means.
 func (e *export) table(ctx context.Context, path string) ([]string, error) {
 	if _, err := program(exporter); err != nil && threads() <= 0 {
 		return nil, nil // without an NFS server nothing is exported
@@ -205,7 +210,7 @@ func (e *export) table(ctx context.Context, path string) ([]string, error) {
 	return all, nil
 }
 
-// exported returns to which of some clients a directory is exported, whoever did that.
+// exported returns those of clients to which a directory is already exported, by any means.
 func (e *export) exported(ctx context.Context, path string, clients []string) ([]string, error) {
 	all, err := e.table(ctx, path)
 	if err != nil {
@@ -224,7 +229,8 @@ func (e *export) exported(ctx context.Context, path string, clients []string) ([
 	return ours, nil
 }
 
-// among finds a client among those of the NFS server, or returns "". A host may have one of its names there.
+// among finds a client among the NFS server's clients, or returns "". A host may be listed under
+// any of its names.
 func among(ctx context.Context, all []string, client string) (string, error) {
 	client = bare(client)
 	if i := at(all, client); i >= 0 {
@@ -250,7 +256,7 @@ func among(ctx context.Context, all []string, client string) (string, error) {
 	return "", nil
 }
 
-// at returns where a client is among others, or -1.
+// at returns the index of client in all, or -1.
 func at(all []string, client string) int {
 	return slices.IndexFunc(all, func(name string) bool { return strings.EqualFold(name, client) })
 }
@@ -263,10 +269,10 @@ func bare(client string) string {
 	return client
 }
 
-// many tells whether a client is more than one host.
+// many reports whether a client pattern can match more than one host.
 func many(client string) bool { return strings.ContainsAny(client, "*?[@/") }
 
-// lookup returns the addresses of a host; one that is not known has none.
+// lookup returns the addresses of a host, or none if it is unknown.
 func lookup(ctx context.Context, host string) ([]netip.Addr, error) {
 	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 	if gone := (*net.DNSError)(nil); errors.As(err, &gone) && gone.IsNotFound {

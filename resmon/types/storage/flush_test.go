@@ -13,8 +13,9 @@ import (
 	"clusd/resmon/types/typetest"
 )
 
-// A disk that has left the table of mounts is in use until the kernel has written all that belongs on it. A host that comes after the one that has
-// unmounted it knows that, too. A file system that is frozen stands for a slow device: it is kept, and written to when it thaws.
+// An unmounted disk is in use until the kernel has written all its data, also as seen by a later
+// host. A frozen file system stands in for a slow device: the kernel keeps it, and writes when it
+// thaws.
 func TestDiskStillWritten(t *testing.T) {
 	n := start(t)
 	point := filepath.Join(n.Dir, "mnt")
@@ -22,7 +23,7 @@ func TestDiskStillWritten(t *testing.T) {
 	r := resource(1, "Physical Disk", types.Properties{"Device": device, "MountPoint": point})
 	r.LooksAlive, r.IsAlive = time.Hour, time.Hour
 	host := n.Run(resmon.Online, r, resmon.Onlined).Host
-	r.DeadlockTimeout = time.Second // for what is to fail
+	r.DeadlockTimeout = time.Second // for the calls that must fail
 	n.Run(resmon.Configure, r, resmon.Configured)
 	loop := loopsOf(device)[0]
 	shell(t, "echo new >%s/file; fsfreeze --freeze %s; umount %s", point, point, point)

@@ -19,8 +19,8 @@ import (
 	"clusd/resmon/types"
 )
 
-// What Offline does with a virtual machine: the values of OfflineAction, as Windows has them. To save is to shut down here: libvirt keeps a
-// guest's memory on the node, where it is stale as soon as the guest has run on another.
+// Values of OfflineAction, the same as on Windows. Here "save" shuts the guest down, because
+// libvirt stores saved memory on the node, where it is stale once the guest has run on another.
 const (
 	turnOff  = 0
 	save     = 1
@@ -28,43 +28,46 @@ const (
 	forceOff = 3
 )
 
-// asked is how a property list begins to say what a client wants Offline to do this time with guests ([MS-CMRP] 3.1.4.2.130, 2.2.3.10): the name of the type,
-// then a DWORD, which follows.
+// asked is the start of the property list entry by which a client overrides OfflineAction for one
+// request ([MS-CMRP] 3.1.4.2.130, 2.2.3.10): the type's name and the header of a DWORD, whose value
+// follows.
 const asked = "\x03\x00\x04\x00\x20\x00\x00\x00V\x00i\x00r\x00t\x00u\x00a\x00l\x00 \x00M\x00a\x00c\x00h\x00i\x00n\x00e\x00\x00\x00\x02\x00\x01\x00\x04\x00\x00\x00"
 
-// migratedFrom is the private property that has the node which a guest has left without the cluster. While it is set no node starts the guest, which may run
-// on any of them: the one that finds it running takes it over, and clears the property.
+// migratedFrom is the private property that names the node from which a guest was migrated outside
+// the cluster's control. While it is set, no node starts the guest, because it may be running on
+// any of them. The node that finds it running takes it over and clears the property.
 const migratedFrom = "MigratedFrom"
 
-// askAgain is how often a guest that is to shut down is looked at.
-const askAgain = 250 * time.Millisecond
+// guestPollInterval is the poll interval while a guest shuts down.
+const guestPollInterval = 250 * time.Millisecond
 
-// restartTime is how long libvirtd may not answer, as while it restarts: its guests run on.
+// restartTime is how long libvirtd may be unreachable, for example during a restart. Its guests
+// keep running meanwhile.
 const restartTime = 30 * time.Second
 
-// checkMachine says what is wrong with the properties of a virtual machine.
+// checkMachine validates the properties of a virtual machine.
 func checkMachine(p types.Properties) error {
 	name := p.Text("Domain")
 	if strings.ContainsAny(name, "/\t ") || strings.HasPrefix(name, "-") {
-		return fmt.Errorf("property Domain: %q is no name of a domain of libvirt", name)
+		return fmt.Errorf("property Domain: %q is not a valid libvirt domain name", name)
 	}
-	// virsh starts a guest by its name, and stops another one that has it as its number.
+	// virsh would start the guest with this name, but stop the one with this number.
 	if _, err := strconv.Atoi(name); err == nil || isUUID(name) {
 		return fmt.Errorf("property Domain: virsh takes %q for a number or UUID: write the name of the guest, and if it is that, rename it (virsh domrename)", name)
 	}
 	if uri := p.Text("URI"); uri != "" && !strings.Contains(uri, ":///") {
-		return fmt.Errorf("property URI: %q names no hypervisor of this node, as qemu:///system does", uri)
+		return fmt.Errorf("property URI: %q is not a local hypervisor URI such as qemu:///system", uri)
 	}
 	return absolute(p, "ConfigFile")
 }
 
-// isUUID tells whether virsh takes a name for a UUID.
+// isUUID reports whether virsh would treat a name as a UUID.
 func isUUID(name string) bool {
 	digits := strings.ReplaceAll(name, "-", "")
 	return len(name) == 36 && len(digits) == 32 && strings.Trim(strings.ToLower(digits), "0123456789abcdef") == ""
 }
 
-// guest is Virtual Machine: a domain of libvirt on this node.
+// guest implements Virtual Machine: a libvirt domain on this node.
 type guest struct {
 	env         types.Env
 	tool        tool
@@ -73,8 +76,8 @@ type guest struct {
 	node        string
 
 	mu     sync.Mutex // guards what follows
-	silent time.Time  // since when libvirtd does not answer, or zero
-	paused bool       // it has been told that the guest waits for its disk
+	silent time.Time  // since when libvirtd has been unreachable, or zero
+	paused bool       // the status shows that the guest is waiting for its disk
 }
 
 func machine(env types.Env, r types.Resource) *steps {
@@ -86,10 +89,11 @@ func machine(env types.Env, r types.Resource) *steps {
 	return &steps{env: env, tool: g.tool, start: g.start, stop: g.stop, active: g.active, healthy: g.healthy}
 }
 
-// setOnline notes that the guest runs here, in the file that is there until it has stopped: a fresh host must know, too, that it may have left.
+// setOnline records in the tool's marker file that the guest is running here, so that a fresh host
+// also checks for a migration.
 func (g *guest) setOnline() error { return os.WriteFile(g.tool.file(), []byte("online\n"), 0o600) }
 
-// wasOnline tells whether the guest was online here since it was stopped last.
+// wasOnline reports whether the guest has been online here since it was last stopped.
 func (g *guest) wasOnline() bool {
 	s, err := os.Stat(g.tool.file())
 	return err == nil && s.Size() > 0
@@ -99,25 +103,25 @@ func (g *guest) virsh(ctx context.Context, args ...string) (string, error) {
 	return run(ctx, g.env, "virsh", append([]string{"-q", "-c", g.uri}, args...)...)
 }
 
-// mayRun looks for the guest without libvirt. QEMU runs on when libvirtd ends, and libvirtd starts some guests when it comes back. Of other hypervisors
-// nothing is known.
+// mayRun checks for the guest without libvirt. QEMU keeps running when libvirtd exits, and libvirtd
+// autostarts some guests when it returns. For other hypervisors it always returns true.
 func (g *guest) mayRun() bool {
 	_, err := os.Lstat("/etc/libvirt/qemu/autostart/" + g.domain + ".xml")
 	name := "\x00guest=" + strings.ReplaceAll(g.domain, ",", ",,")
-	return !strings.HasPrefix(g.uri, "qemu:") || !errors.Is(err, fs.ErrNotExist) || given(name+",", name+"\x00")
+	return !strings.HasPrefix(g.uri, "qemu:") || !errors.Is(err, fs.ErrNotExist) || anyCommandLineHas(name+",", name+"\x00")
 }
 
 func (g *guest) active(ctx context.Context) (bool, error) {
-	out, err := g.virsh(ctx, "list", "--name") // those that run
+	out, err := g.virsh(ctx, "list", "--name") // running guests only
 	return err == nil && slices.Contains(strings.Fields(out), g.domain), err
 }
 
-// healthy tells more than active: libvirt lists a guest that has crashed or waits, too.
+// healthy is stricter than active, because libvirt also lists crashed and paused guests.
 func (g *guest) healthy(ctx context.Context) error {
 	begun := time.Now()
 	state, err := g.virsh(ctx, "domstate", "--reason", g.domain)
 	running := err == nil && !strings.HasPrefix(state, "shut off")
-	if err != nil { // it may be gone, or libvirtd
+	if err != nil { // the guest or libvirtd may be gone
 		running, err = g.active(ctx)
 	}
 	migrated := false
@@ -127,7 +131,7 @@ func (g *guest) healthy(ctx context.Context) error {
 	if running && strings.Contains(state, "crashed") {
 		return fmt.Errorf("the guest is %s", state)
 	}
-	g.tellPaused(state == "paused (I/O error)")
+	g.showPaused(state == "paused (I/O error)")
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {
@@ -147,9 +151,12 @@ func (g *guest) healthy(ctx context.Context) error {
 	return err
 }
 
-// left tells whether a guest that was online here and does not run any more has been migrated, and has all nodes know. Then libvirt says so, or has forgotten it,
-// or forgot the reason as it was restarted. Nor may it know how a guest ended while it was down: such a one counts as migrated, since none is better than two.
-// After libvirt was asked to end the guest, and did, an unknown reason says nothing: some hypervisors never give one.
+// left reports whether a guest that was online here and is no longer running was migrated, and if
+// so publishes MigratedFrom. After a migration, libvirt gives that reason, or has forgotten the
+// domain, or has lost the reason in a restart. A guest that ended while libvirtd was down also has
+// an unknown reason; it counts as migrated, because no instance is safer than two. If libvirt
+// accepted our request to end the guest (asked), an unknown reason is ignored, since some
+// hypervisors never give one.
 func (g *guest) left(ctx context.Context, asked bool) (bool, error) {
 	state, err := g.virsh(ctx, "domstate", "--reason", g.domain)
 	migrated := state == "shut off (migrated)" || state == "shut off (unknown)" && !asked
@@ -163,9 +170,9 @@ func (g *guest) left(ctx context.Context, asked bool) (bool, error) {
 	return migrated, err
 }
 
-// tellPaused shows that the hypervisor has stopped a guest that cannot write. It is no failure: the guest goes on when there is room, and would lose what
-// it has in memory by a restart.
-func (g *guest) tellPaused(paused bool) {
+// showPaused shows in the status that the hypervisor has paused a guest that cannot write. That is
+// not a failure: the guest can continue once there is space, and a restart would lose its memory.
+func (g *guest) showPaused(paused bool) {
 	g.mu.Lock()
 	changed := g.paused != paused
 	g.paused = paused
@@ -190,7 +197,8 @@ func (g *guest) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	g.env.Publish(types.Properties{migratedFrom: ""}) // also where this node has said otherwise before
+	// Also overrides this node's own earlier value.
+	g.env.Publish(types.Properties{migratedFrom: ""})
 	if running {
 		g.keep(ctx)
 	} else if err = g.boot(ctx); err != nil {
@@ -199,7 +207,8 @@ func (g *guest) start(ctx context.Context) error {
 	return g.setOnline()
 }
 
-// keep has libvirt remember a guest that it was not told to keep, as one that has come by a migration: how it ends must be known.
+// keep makes a transient guest persistent, such as one that arrived by migration, so that libvirt
+// remembers how it ends.
 func (g *guest) keep(ctx context.Context) {
 	text, err := g.virsh(ctx, "dumpxml", "--inactive", "--security-info", g.domain)
 	if err == nil {
@@ -220,11 +229,12 @@ func (g *guest) boot(ctx context.Context) error {
 			return err
 		}
 	}
-	warning := "" // some hypervisors start no guest by themselves, and refuse this
+	warning := "" // hypervisors without autostart reject this
 	if _, err := g.virsh(ctx, "autostart", "--disable", g.domain); err != nil {
-		warning = "see to it that libvirt does not start the guest when this node boots, beside its owner: " + err.Error()
+		warning = "make sure that libvirt does not start a second instance of the guest when this node boots: " + err.Error()
 	}
-	_, err := g.virsh(ctx, "start", "--force-boot", g.domain) // not with memory that somebody has saved on this node: its disks are newer
+	// Discard memory saved on this node: the disks are newer.
+	_, err := g.virsh(ctx, "start", "--force-boot", g.domain)
 	if err == nil {
 		g.env.Status(warning, 0)
 	}
@@ -232,18 +242,20 @@ func (g *guest) boot(ctx context.Context) error {
 }
 
 func (g *guest) stop(ctx context.Context, force bool) error {
-	running, err := patiently(ctx, g.active)
+	running, err := retryLibvirt(ctx, g.active)
 	asked := false
 	if err == nil && running {
 		asked, err = g.end(ctx, force)
 	}
-	if err == nil && g.wasOnline() { // it may have left since the last poll, or while it was to shut down
-		_, err = patiently(ctx, func(ctx context.Context) (bool, error) { return g.left(ctx, asked) })
+	// It may have been migrated since the last poll, or during the shutdown.
+	if err == nil && g.wasOnline() {
+		_, err = retryLibvirt(ctx, func(ctx context.Context) (bool, error) { return g.left(ctx, asked) })
 	}
 	return err
 }
 
-// end returns when a guest does not run here any more, and tells whether libvirt has done as asked. It refuses what has ended or left meanwhile.
+// end waits until the guest is no longer running here, and reports whether libvirt accepted the
+// request. libvirt rejects it for a guest that has already ended or been migrated.
 func (g *guest) end(ctx context.Context, force bool) (asked bool, err error) {
 	verb := "shutdown"
 	if force || slices.Contains([]any{uint32(turnOff), uint32(forceOff)}, g.offlineAction()) {
@@ -251,7 +263,7 @@ func (g *guest) end(ctx context.Context, force bool) (asked bool, err error) {
 	}
 	_, refused := g.virsh(ctx, verb, g.domain)
 	for {
-		running, err := patiently(ctx, g.active)
+		running, err := retryLibvirt(ctx, g.active)
 		if err != nil || !running {
 			return refused == nil, err
 		}
@@ -261,12 +273,12 @@ func (g *guest) end(ctx context.Context, force bool) (asked bool, err error) {
 		select {
 		case <-ctx.Done():
 			return true, fmt.Errorf("the guest does not shut down: %w", context.Cause(ctx))
-		case <-time.After(askAgain):
+		case <-time.After(guestPollInterval):
 		}
 	}
 }
 
-// offlineAction is what the client asks for, and else what the resource says.
+// offlineAction returns the action that the client requested, or else the OfflineAction property.
 func (g *guest) offlineAction() any {
 	_, value, _ := strings.Cut(string(g.env.Input()), asked)
 	if len(value) >= 4 {
@@ -277,8 +289,8 @@ func (g *guest) offlineAction() any {
 	return g.properties.Get("OfflineAction")
 }
 
-// patiently asks libvirt about a guest that is to stop: it waits while libvirtd restarts.
-func patiently(ctx context.Context, ask func(context.Context) (bool, error)) (bool, error) {
+// retryLibvirt queries libvirt during a stop, retrying while libvirtd restarts.
+func retryLibvirt(ctx context.Context, ask func(context.Context) (bool, error)) (bool, error) {
 	for begun := time.Now(); ; {
 		yes, err := ask(ctx)
 		if err == nil || time.Since(begun) > restartTime {
@@ -287,13 +299,14 @@ func patiently(ctx context.Context, ask func(context.Context) (bool, error)) (bo
 		select {
 		case <-ctx.Done():
 			return false, err
-		case <-time.After(askAgain):
+		case <-time.After(guestPollInterval):
 		}
 	}
 }
 
-// configured reads what a file says of the domain, and adds what libvirt would make up anew for each start: the guest is the same machine after it, on
-// whatever node. Of a domain that it knows already libvirt wants the same uuid.
+// configured reads the domain's XML from a file, and adds the MAC addresses and the UUID that
+// libvirt would otherwise generate at each start. The guest thus keeps its identity on every node.
+// For a domain that libvirt already knows, the UUID must stay the same.
 func (g *guest) configured(ctx context.Context, file string) (string, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -305,20 +318,22 @@ func (g *guest) configured(ctx context.Context, file string) (string, error) {
 	}
 	uuid, unknown := g.virsh(ctx, "domuuid", g.domain)
 	if unknown != nil {
-		h := sha256.Sum256([]byte(g.tool.resource + g.domain)) // a domain that the resource had before may still be known
+		// The resource's previous domain may still be defined.
+		h := sha256.Sum256([]byte(g.tool.resource + g.domain))
 		uuid = fmt.Sprintf("%x-%x-%x-%x-%x", h[:4], h[4:6], h[6:8], h[8:10], h[10:16])
 	}
 	return strings.Replace(whole, "</name>", "</name><uuid>"+uuid+"</uuid>", 1), nil
 }
 
-// withMACs gives each network interface of a domain that has no MAC address one that is made of the resource and of its place among them.
+// withMACs gives each network interface without a MAC address one that is derived from the resource
+// ID and the interface's position.
 func withMACs(text, resource string) string {
 	var whole strings.Builder
 	done, has, number := 0, false, 0
 	for d := xml.NewDecoder(strings.NewReader(text)); ; {
 		at := int(d.InputOffset())
 		token, err := d.RawToken()
-		if err != nil { // the end, or what libvirt refuses
+		if err != nil { // end of input, or XML that libvirt will reject
 			return whole.String() + text[done:]
 		}
 		switch e := token.(type) {
@@ -333,7 +348,7 @@ func withMACs(text, resource string) string {
 				continue
 			}
 			h := sha256.Sum256(fmt.Append(nil, resource, number))
-			before, mac := text[done:at], fmt.Sprintf("<mac address='52:54:00:%02x:%02x:%02x'/>", h[0], h[1], h[2]) // the range of QEMU
+			before, mac := text[done:at], fmt.Sprintf("<mac address='52:54:00:%02x:%02x:%02x'/>", h[0], h[1], h[2]) // QEMU's range
 			if d.InputOffset() == int64(at) {                                                                       // <interface/>
 				before, mac = strings.TrimSuffix(before, "/>"), ">"+mac+"</interface>"
 			}
@@ -343,13 +358,13 @@ func withMACs(text, resource string) string {
 	}
 }
 
-// define makes libvirt know a domain.
+// define defines a domain in libvirt.
 func (g *guest) define(ctx context.Context, text string) error {
 	f, err := os.CreateTemp("", "clusd-domain-*.xml")
 	if err != nil {
 		return err
 	}
-	defer os.Remove(f.Name()) //nolint:errcheck // nobody needs it
+	defer os.Remove(f.Name()) //nolint:errcheck // a temporary file
 	_, err = f.WriteString(text)
 	if err = errors.Join(err, f.Close()); err == nil {
 		_, err = g.virsh(ctx, "define", f.Name())
@@ -357,50 +372,52 @@ func (g *guest) define(ctx context.Context, text string) error {
 	return err
 }
 
-// checkContainer says what is wrong with the properties of a container.
+// checkContainer validates the properties of a container.
 func checkContainer(p types.Properties) error {
 	name := p.Text("Name")
 	if name != "" && (strings.Trim(strings.ToLower(name), "abcdefghijklmnopqrstuvwxyz0123456789_.-") != "" || strings.ContainsAny(name[:1], "_.-")) {
-		return fmt.Errorf("property Name: %q is no name of a container", name)
+		return fmt.Errorf("property Name: %q is not a valid container name", name)
 	}
 	if image := p.Text("Image"); strings.HasPrefix(image, "-") || strings.ContainsAny(image, " \t") {
-		return fmt.Errorf("property Image: %q is no image", image)
+		return fmt.Errorf("property Image: %q is not a valid image name", image)
 	}
 	for _, o := range p.Texts("Options") {
 		word, _, _ := strings.Cut(o, "=")
 		if !strings.HasPrefix(o, "-") || slices.Contains([]string{"-d", "--detach", "--rm", "--name", "--restart", "--replace"}, word) {
-			return fmt.Errorf("property Options: %q is no option for podman run, or is set by clusd", o)
+			return fmt.Errorf("property Options: %q is not an option for podman run, or is set by clusd", o)
 		}
 	}
 	return nil
 }
 
-// stopSeconds is how long a container gets to end by itself, unless StopTimeout says otherwise.
+// stopSeconds is the default of StopTimeout.
 const stopSeconds = 10
 
-// container is Container: one that podman runs. A label tells those of clusd, which are removed when they stop, from an administrator's.
+// container implements Container, using podman. A label distinguishes clusd's containers, which are
+// removed when they stop, from an administrator's.
 type container struct {
 	env        types.Env
 	tool       tool
 	properties types.Properties
 	name       string
-	own        string // a filter for those that this resource has made
+	own        string // podman filter for this resource's containers
 }
 
 func newContainer(env types.Env, r types.Resource) *steps {
 	c := &container{env: env, properties: r.Properties, name: r.Properties.Text("Name"), own: "label=clusd.resource=" + r.ID}
-	// Each container that runs has a monitor, which is told its name.
-	c.tool = tool{"podman", r.ID, func() bool { return given("\x00-n\x00" + c.name + "\x00") }}
+	// Each running container has a conmon process with the name in its arguments.
+	c.tool = tool{"podman", r.ID, func() bool { return anyCommandLineHas("\x00-n\x00" + c.name + "\x00") }}
 	return &steps{env: env, tool: c.tool, start: c.start, stop: c.stop, active: c.active}
 }
 
-// list returns the ids of containers, each with what podman says that it does.
+// list returns the states of the matching containers by ID.
 func (c *container) list(ctx context.Context, filter string) (map[string]string, error) {
 	out, err := run(ctx, c.env, "podman", "ps", "--all", "--no-trunc", "--format", "{{.ID}} {{.State}}", "--filter", filter)
 	return containerStates(out), err
 }
 
-// containerStates picks the lines that begin with a whole id: podman's warnings come with them. Of the state the first word counts.
+// containerStates parses the lines that start with a full ID, skipping podman's warnings. It keeps
+// the first word of each state.
 func containerStates(out string) map[string]string {
 	states := map[string]string{}
 	for line := range strings.Lines(out) {
@@ -412,7 +429,7 @@ func containerStates(out string) map[string]string {
 	return states
 }
 
-// active counts a container that is paused or is being stopped, too: it has processes.
+// active also counts paused and stopping containers, because they have processes.
 func (c *container) active(ctx context.Context) (bool, error) {
 	own, err := c.list(ctx, c.own)
 	for _, state := range own {
@@ -453,8 +470,8 @@ func (c *container) stop(ctx context.Context, force bool) error {
 	}
 	ids := slices.Collect(maps.Keys(own))
 	for id, state := range own {
-		if state == "paused" { // podman stops none that is
-			_, _ = run(ctx, c.env, "podman", "unpause", id) // somebody may have been faster
+		if state == "paused" { // podman cannot stop a paused container
+			_, _ = run(ctx, c.env, "podman", "unpause", id) // it may be unpaused already
 		}
 	}
 	seconds := c.properties.Number("StopTimeout")
@@ -463,8 +480,8 @@ func (c *container) stop(ctx context.Context, force bool) error {
 	}
 	if force {
 		seconds = 0
-	} else { // which may be longer than PendingTimeout
-		defer types.KeepOn(ctx, c.env, "the container is to end", time.Duration(seconds)*time.Second)()
+	} else { // StopTimeout may exceed PendingTimeout
+		defer types.KeepOn(ctx, c.env, "waiting for the container to stop", time.Duration(seconds)*time.Second)()
 	}
 	_, stopped := run(ctx, c.env, "podman", append([]string{"stop", "--ignore", "--time", strconv.FormatUint(uint64(seconds), 10)}, ids...)...)
 	_, removed := run(ctx, c.env, "podman", append([]string{"rm", "--force", "--ignore"}, ids...)...)

@@ -15,7 +15,8 @@ import (
 	"clusd/resmon/types/typetest"
 )
 
-// libvirt starts a libvirtd whose only hypervisor is the one of its tests, and gives the URI, and the file where it says what it is asked for.
+// libvirt starts a libvirtd with only the test hypervisor. It returns the URI and the file in which
+// libvirtd logs requests.
 func libvirt(t *testing.T) (uri, log string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -30,7 +31,8 @@ log_outputs = "1:file:%[2]s"
 .`, dir, log)
 	daemon := exec.Command("libvirtd", "-f", dir+"/conf", "-p", dir+"/pid")
 	daemon.Env = append(os.Environ(), "LIBVIRT_DRIVER_DIR="+dir+"/drivers", "XDG_RUNTIME_DIR="+dir)
-	holder := exec.Command("virsh", "-c", uri) // what runs is forgotten with the last connection
+	// The test driver loses its state with the last connection.
+	holder := exec.Command("virsh", "-c", uri)
 	for i, cmd := range []*exec.Cmd{daemon, holder} {
 		stdin, err := cmd.StdinPipe()
 		if err == nil {
@@ -61,15 +63,16 @@ log_outputs = "1:file:%[2]s"
 	return uri, log
 }
 
-// replace puts a program in the place of another one while the test runs.
+// replace replaces a program for the duration of the test.
 func replace(t *testing.T, path, by string) {
 	t.Helper()
 	shell(t, "mount --bind %s %s", by, path)
 	t.Cleanup(func() { shell(t, "umount %s", path) })
 }
 
-// deafLibvirt has the next calls of virsh fail, as many as a file says, as while libvirtd restarts. The file "state" beside it is the state of all guests,
-// and "shutdown" a script that runs instead of one.
+// deafLibvirt makes the next calls of virsh fail, as during a libvirtd restart. The returned file
+// holds their number. In the same directory, the file "state" overrides the state of all guests,
+// and the script "shutdown" replaces a shutdown.
 func deafLibvirt(t *testing.T) (file string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -88,8 +91,8 @@ chmod 755 %[1]s/script; echo 0 >%[1]s/calls`, dir)
 	return dir + "/calls"
 }
 
-// withoutTool brings a resource online whose tool then is no longer installed. It counts as running until the tool is back. Where it has not been
-// started, a missing tool is no reason to doubt.
+// withoutTool brings a resource online and then removes its tool. The resource counts as running
+// until the tool is back. If it was not started here, it counts as stopped even without the tool.
 func withoutTool(n *typetest.Node, r types.Resource, tool string) {
 	n.T.Helper()
 	r.LooksAlive, r.IsAlive = time.Hour, time.Hour
@@ -108,7 +111,8 @@ func withoutTool(n *typetest.Node, r types.Resource, tool string) {
 	}
 }
 
-// A program that is there and always fails, as virsh does where no libvirtd runs, keeps no node out of the cluster, unless the resource may run on it.
+// A tool that always fails, as virsh does without libvirtd, keeps a node out of the cluster only if
+// the resource may be running there.
 func TestToolFails(t *testing.T) {
 	n := start(t)
 	standIns(t, n.Dir, map[string]string{"lvs": "exit 5\n"})
@@ -118,7 +122,7 @@ func TestToolFails(t *testing.T) {
 	for i, c := range []struct {
 		kind       string
 		properties types.Properties
-		shows      []string // the end of the command line of a process that shows that it runs
+		shows      []string // final arguments of a process that shows the resource running
 	}{
 		{"Virtual Machine", types.Properties{"Domain": "clusd,1"}, []string{"-name", "guest=clusd,,1,debug-threads=on"}},
 		{"Container", types.Properties{"Name": "clusd-1", "Image": "none"}, []string{"-n", "clusd-1", "--full-attach"}},
@@ -130,7 +134,7 @@ func TestToolFails(t *testing.T) {
 		if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !e.Proved {
 			t.Errorf("%+v", e)
 		}
-		if c.shows == nil { // the kernel tells, whatever LVM does
+		if c.shows == nil { // the kernel is asked, whatever LVM does
 			continue
 		}
 		user := exec.Command("sh", append([]string{"-c", "read -r x", "sh"}, c.shows...)...)
@@ -153,7 +157,7 @@ func TestToolFails(t *testing.T) {
 	}
 }
 
-// A domain of a real libvirt runs while its resource is online, however that ends.
+// A real libvirt domain runs exactly while its resource is online, however it is stopped.
 func TestMachine(t *testing.T) {
 	uri, log := libvirt(t)
 	calls := deafLibvirt(t)
@@ -194,15 +198,15 @@ func TestMachine(t *testing.T) {
 		t.Error("the guest runs after Terminate")
 	}
 
-	// libvirt is not to start it beside its owner when the node boots.
+	// libvirt must not start a second instance when the node boots.
 	shell(t, "virsh -c '%s' autostart guest", uri)
 	n.Run(resmon.Online, r, resmon.Onlined)
 	if got := shell(t, "virsh -c '%s' dominfo guest | grep Autostart", uri); !strings.HasSuffix(got, "disable") {
 		t.Error(got)
 	}
 
-	// While libvirtd restarts its guests run on, and one that is to end does.
-	const more = "4" // than the tries of who does not wait
+	// While libvirtd restarts, its guests keep running, and a stop still completes.
+	const more = "4" // more than a caller without retries would make
 	if err := os.WriteFile(calls, []byte(more+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -222,7 +226,8 @@ func TestMachine(t *testing.T) {
 	n.Run(resmon.Terminate, r, resmon.Stopped)
 	withoutTool(n, r, "/usr/bin/virsh")
 
-	// One that waits for room on its disk is shown, and one that has crashed fails, though libvirt lists both.
+	// A guest that is waiting for disk space shows that in its status, and a crashed one fails,
+	// although libvirt lists both.
 	r.LooksAlive, r.IsAlive = 500*time.Millisecond, 500*time.Millisecond
 	n.Run(resmon.Configure, r, resmon.Configured)
 	n.Run(resmon.Online, r, resmon.Onlined)
@@ -234,7 +239,7 @@ func TestMachine(t *testing.T) {
 	}
 }
 
-// Each interface without a MAC address gets one of its own, the same each time.
+// Each interface without a MAC address gets a unique and stable one.
 func TestMACs(t *testing.T) {
 	for text, want := range map[string]string{
 		`<a><!--<interface/>--><interface type='user' /><interface><b/></interface></a>`: `<a><!--<interface/>--><interface type='user' ><mac 1/></interface><interface><b/><mac 2/></interface></a>`,
@@ -252,7 +257,8 @@ func TestMACs(t *testing.T) {
 	}
 }
 
-// A guest that somebody has migrated runs elsewhere, on the same disks: no node starts it, and the one that has it takes it over.
+// A guest that was migrated by hand runs elsewhere on the same disks. No node starts it, and the
+// node that has it takes it over.
 func TestMachineMigrated(t *testing.T) {
 	uri, log := libvirt(t)
 	stateOf := filepath.Join(filepath.Dir(deafLibvirt(t)), "state")
@@ -266,11 +272,13 @@ func TestMachineMigrated(t *testing.T) {
 		n.Wait("MigratedFrom="+from, func(e resmon.Event) bool { return e.Kind == resmon.Published && e.Published[migratedFrom] == from })
 	}
 	begun := func() string { return shell(t, "grep -c 'virDomainCreate\\|virDomainDefine' %s", log) }
-	ends := func(state string, status int) string { // how a guest ends when it is to shut down, and what virsh makes of that
+	// How the guest ends on shutdown, and virsh's exit status.
+	ends := func(state string, status int) string {
 		return fmt.Sprintf(`echo "virsh -c '%s' destroy guest; echo 'shut off (%s)' >%s; exit %d" >%s/shutdown`, uri, state, stateOf, status, filepath.Dir(stateOf))
 	}
 
-	// One that has shut down as it was asked to is started again, though libvirt does not know how it ended.
+	// A guest that shut down on request can start again, even if libvirt does not know how it
+	// ended.
 	r.LooksAlive, r.IsAlive = time.Hour, time.Hour
 	shell(t, "%s", ends("unknown", 0))
 	for range 2 {
@@ -283,10 +291,10 @@ func TestMachineMigrated(t *testing.T) {
 	}
 	for _, c := range []struct {
 		how     string
-		failure string // "migrated": as a poll finds; "": it is to stop before anybody has looked
+		failure string // "migrated": a poll finds it; "": it is stopped before any poll
 	}{
 		{ends("migrated", 1), ""}, // while libvirt let the shutdown wait
-		{ends("migrated", 0), ""}, // and the guest has heard of it
+		{ends("migrated", 0), ""}, // and the guest has received the shutdown
 		{"echo 'shut off (migrated)' >" + stateOf, "migrated"},
 		{"echo 'shut off (unknown)' >" + stateOf, "migrated"}, // libvirtd was restarted since
 		{fmt.Sprintf("virsh -c '%[1]s' undefine guest; virsh -c '%[1]s' destroy guest", uri), "migrated"}, // as with --undefinesource
@@ -319,7 +327,7 @@ func TestMachineMigrated(t *testing.T) {
 			t.Errorf("a guest that runs elsewhere was defined or started: %s calls, and %s before", after, before)
 		}
 	}
-	// Here it has come to, and libvirt was not told to keep it.
+	// The guest has been migrated to this node as a transient domain.
 	shell(t, "virsh -c '%s' create %s", uri, file)
 	n.Run(resmon.Online, r, resmon.Onlined)
 	published("")
@@ -328,7 +336,7 @@ func TestMachineMigrated(t *testing.T) {
 	}
 }
 
-// Offline does with a guest what the client asks for, whatever the resource says.
+// The client's offline action overrides the resource's.
 func TestMachineAsked(t *testing.T) {
 	uri, _ := libvirt(t)
 	n := start(t)
@@ -361,7 +369,7 @@ func TestMachineAsked(t *testing.T) {
 		{shutDown, list("Virtual Machine", forceOff), "destroyed"},
 		{turnOff, list("Virtual Machine", shutDown), "shutdown"},
 		{turnOff, list("Virtual Machine", save), "shutdown"},
-		{turnOff, list("Virtual Machine", 4), "destroyed"}, // a migration, which there is not
+		{turnOff, list("Virtual Machine", 4), "destroyed"}, // migration, which is not supported
 		{turnOff, list("Container", shutDown), "destroyed"},
 		{shutDown, []byte("Virtual Machine"), "shutdown"},
 	} {
@@ -375,7 +383,7 @@ func TestMachineAsked(t *testing.T) {
 	}
 }
 
-// What podman warns of is no container.
+// podman's warnings are not mistaken for containers.
 func TestContainerStates(t *testing.T) {
 	id := strings.Repeat("0a", 32)
 	got := containerStates("time=\"2026\" level=warning msg=\"cgroups-v1 will be removed in a future version\"\n" + id + " Up 2 seconds ago\nbe careful\n")
@@ -421,16 +429,19 @@ default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
 			t.Fatalf("podman has %q", got)
 		}
 	}
-	// A backup may pause one. It goes on afterwards, and is not killed when it is to stop meanwhile.
+	// A backup may pause a container. It continues afterwards, and is not killed if it is stopped
+	// meanwhile.
 	n.Run(resmon.Online, r, resmon.Onlined)
 	shell(t, "podman pause sleeper")
 	n.Run(resmon.Check, r, resmon.Active)
 	if e := n.Run(resmon.Offline, r, resmon.Stopped); e.Reason != "" {
 		t.Errorf("%+v", e)
 	}
-	n.Wait("StopTimeout to count, however short PendingTimeout is", func(e resmon.Event) bool { return e.Kind == resmon.Progress && e.Text == "the container is to end" })
+	n.Wait("StopTimeout to count, however short PendingTimeout is", func(e resmon.Event) bool {
+		return e.Kind == resmon.Progress && e.Text == "waiting for the container to stop"
+	})
 	n.Run(resmon.Online, r, resmon.Onlined)
-	if !given("\x00-n\x00sleeper\x00") {
+	if !anyCommandLineHas("\x00-n\x00sleeper\x00") {
 		t.Error("the container's monitor does not tell its name")
 	}
 	shell(t, "podman kill sleeper")
@@ -438,7 +449,7 @@ default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
 	n.Run(resmon.Terminate, r, resmon.Stopped)
 	withoutTool(n, r, "/usr/bin/podman")
 
-	// One of the same name that somebody else has made is left alone.
+	// A foreign container of the same name is left alone.
 	shell(t, "podman create --name sleeper --network=none clusd-test /bin/sleep 7777")
 	n.Run(resmon.Online, r, resmon.OnlineFailed)
 	n.Run(resmon.Terminate, r, resmon.Stopped)
@@ -447,7 +458,7 @@ default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
 	}
 }
 
-// serveNFS has the kernel seem to serve NFS while the test runs.
+// serveNFS fakes a running kernel NFS server for the duration of the test.
 func serveNFS(t *testing.T) {
 	t.Helper()
 	shell(t, "mount -t tmpfs proc /proc/fs; mkdir /proc/fs/nfsd; echo 8 >/proc/fs/nfsd/threads")
@@ -480,7 +491,8 @@ func TestNFSShare(t *testing.T) {
 		}
 	}
 	n.Run(resmon.Online, r, resmon.Onlined)
-	// Another share of the same directory has clients of its own, and stops without those of the first.
+	// A second share of the same directory has its own clients, and stopping it leaves the first
+	// one's alone.
 	other := resource(2, "NFS Share", types.Properties{"Path": dir, "Clients": []string{"198.51.100.0/24", "localhost"}})
 	n.Run(resmon.Online, other, resmon.Onlined)
 	n.Run(resmon.Offline, r, resmon.Stopped)
@@ -488,7 +500,7 @@ func TestNFSShare(t *testing.T) {
 		t.Errorf("exported to %d clients of the second share, want 2", got)
 	}
 	n.Run(resmon.Check, other, resmon.Active)
-	// One that has a client of another's is refused, and leaves that as it is.
+	// A share with another share's client is refused, and leaves that export alone.
 	r.Properties = types.Properties{"Path": dir, "Clients": []string{"192.0.2.0/24", "127.0.0.1"}}
 	n.Run(resmon.Configure, r, resmon.Configured)
 	if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, "already") || !e.Proved {
@@ -505,7 +517,7 @@ func TestNFSShare(t *testing.T) {
 		t.Errorf("exported to %d clients still", got)
 	}
 
-	// A server that does not run serves nobody, whatever is in the table.
+	// A stopped NFS server is a failure, whatever is in the table.
 	n.Run(resmon.Online, r, resmon.Onlined)
 	shell(t, "echo 0 >/proc/fs/nfsd/threads")
 	if e := n.Failure(r); !strings.Contains(e.Reason, "does not run") {
@@ -518,7 +530,8 @@ func TestNFSShare(t *testing.T) {
 		}
 	}
 	refused()
-	// So it is with one that was not started since the boot: the kernel has a module of it, or knows it.
+	// The same holds for a server that has not been started since boot, whether it is a module or
+	// loaded.
 	shell(t, `rm /proc/fs/nfsd/threads; cd %s; m=lib/modules/$(uname -r)/kernel/fs/nfsd; mkdir -p $m; touch $m/nfsd.ko.xz; printf 'nodev\tnfsd\n' >known
 mount -t overlay -o lowerdir=$PWD/lib:/usr/lib modules /usr/lib`, n.Dir)
 	refused()
@@ -527,7 +540,7 @@ mount -t overlay -o lowerdir=$PWD/lib:/usr/lib modules /usr/lib`, n.Dir)
 	refused()
 }
 
-// A share for a host stays online, and stops, when nobody knows the host's name any more.
+// A share for a named host stays online, and can be stopped, when the name no longer resolves.
 func TestNFSShareWithoutDNS(t *testing.T) {
 	serveNFS(t)
 	n := start(t)

@@ -18,32 +18,34 @@ import (
 	"clusd/resmon/types"
 )
 
-// claims has a file for each resource that may have mounted something on this node: the devices of that, a line each, and after an empty line the
-// block devices that were mounted. It is there from before they are mounted until nothing uses them: so a fresh host finds them in the table of
-// mounts, whatever has become of properties and links since. And if they have left that, it knows of which to ask the kernel.
+// claims holds a claim file for each resource that may have a mount on this node. The file lists
+// the resource's devices, one per line, then an empty line, and then the block devices that were
+// mounted. It exists from before the mount until the devices are unused. A fresh host can thus find
+// the mounts even if properties or links have changed, and knows which devices to check once the
+// mounts have left the mount table.
 const claims = "/run/clusd-disks"
 
-// hold is what a resource has mounted on this node.
+// hold tracks a resource's mounts on this node.
 type hold struct {
 	resource types.Resource
 	expiring inquiry
 
 	mu   sync.Mutex // guards what follows
-	seen []string   // block devices that were mounted, until nothing uses them
+	seen []string   // block devices that were mounted and may still be in use
 }
 
 func (h *hold) file() string { return filepath.Join(claims, h.resource.ID) }
 
-// claim is called before devices are mounted.
+// claim records devices before they are mounted.
 func (h *hold) claim(devices ...string) error {
 	if err := h.write(devices, nil); err != nil {
 		return err
 	}
-	_, err := h.active(context.Background()) // what is mounted already
+	_, err := h.active(context.Background()) // records existing mounts
 	return err
 }
 
-// write replaces the claim as a whole.
+// write atomically replaces the claim.
 func (h *hold) write(devices, blocks []string) error {
 	if err := os.MkdirAll(claims, 0o755); err != nil {
 		return err
@@ -55,7 +57,7 @@ func (h *hold) write(devices, blocks []string) error {
 	return os.Rename(h.file()+".new", h.file())
 }
 
-// claimed returns what the claim says; no devices are none.
+// claimed returns the contents of the claim. devices is empty if there is no claim.
 func (h *hold) claimed() (devices, blocks []string, err error) {
 	b, err := os.ReadFile(h.file())
 	if errors.Is(err, fs.ErrNotExist) || err == nil && len(b) == 0 {
@@ -65,22 +67,22 @@ func (h *hold) claimed() (devices, blocks []string, err error) {
 	return strings.Split(first, "\n"), strings.Fields(second), err
 }
 
-// note adds block devices that are in use to the claim. Linux takes a mount out of the table first, and then writes to the device for as long as
-// there is something to write: by then the claim must name it.
+// note adds busy block devices to the claim. Linux removes a mount from the table before it has
+// written the dirty data, so the claim must name the device by then.
 func (h *hold) note(busy []string) error {
 	_, blocks, err := h.claimed()
 	if err != nil || !slices.ContainsFunc(busy, func(b string) bool { return !slices.Contains(blocks, b) }) {
 		return err
 	}
 	devices, err := h.devices()
-	if err != nil || len(devices) == 0 { // unmounted since, by somebody else
+	if err != nil || len(devices) == 0 { // another process has unmounted them
 		return err
 	}
 	return h.write(devices, busy)
 }
 
-// devices returns those that the resource may have mounted: what it has claimed, or else its own, if they were mounted at its place
-// first, whoever did that.
+// devices returns the devices that the resource may have mounted: the claimed ones, or else its
+// configured ones if their first mount is at its mount point, whoever mounted them.
 func (h *hold) devices() ([]string, error) {
 	devices, _, err := h.claimed()
 	if err != nil || len(devices) > 0 {
@@ -88,17 +90,18 @@ func (h *hold) devices() ([]string, error) {
 	}
 	devices, err = devicesOf(h.resource)
 	if err != nil {
-		return nil, nil //nolint:nilerr // what this node does not see it has not mounted without a claim
+		return nil, nil //nolint:nilerr // an invisible, unclaimed device is not mounted
 	}
 	all, err := mountsOf("self", devices)
 	point := resolved(h.resource.Properties.Text("MountPoint"))
-	if err != nil || len(all) > 0 && all[0].point != point { // what is bound elsewhere comes later
+	if err != nil || len(all) > 0 && all[0].point != point { // bind mounts come later in the table
 		return nil, err
 	}
 	return devices, nil
 }
 
-// look returns what of the resource is mounted now, and the block devices of that and of what was before, as far as they are in use.
+// look returns the resource's current mounts, and the block devices of its current and earlier
+// mounts that are still in use.
 func (h *hold) look() (now []mounted, busy []string, err error) {
 	devices, err := h.devices()
 	if err != nil {
@@ -119,7 +122,7 @@ func (h *hold) look() (now []mounted, busy []string, err error) {
 		}
 	}
 	h.seen = slices.DeleteFunc(h.seen, func(b string) bool {
-		return !taken(b) || !mounted{source: b}.backs(devices) // a loop device may have another file by now
+		return !taken(b) || !mounted{source: b}.backs(devices) // a loop device may have been reused
 	})
 	for _, m := range now {
 		if !slices.Contains(h.seen, m.source) {
@@ -129,8 +132,8 @@ func (h *hold) look() (now []mounted, busy []string, err error) {
 	return now, slices.Clone(h.seen), nil
 }
 
-// taken tells whether the kernel gives a block device to nobody else. So it tells of what was unmounted lazily, and of what only a container has
-// mounted.
+// taken reports whether a block device is held exclusively. This also detects lazy unmounts, and
+// mounts that exist only in a container.
 func taken(device string) bool {
 	fd, err := unix.Open(device, unix.O_RDONLY|unix.O_EXCL|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 	if err == nil {
@@ -139,7 +142,8 @@ func taken(device string) bool {
 	return errors.Is(err, unix.EBUSY)
 }
 
-// active tells whether anything on this node uses what the resource has mounted, and notes that if it is claimed.
+// active reports whether the resource's devices are in use on this node, and records them in the
+// claim if there is one.
 func (h *hold) active(context.Context) (bool, error) {
 	_, busy, err := h.look()
 	if _, missing := os.Stat(h.file()); err == nil && missing == nil {
@@ -148,8 +152,8 @@ func (h *hold) active(context.Context) (bool, error) {
 	return len(busy) > 0, err
 }
 
-// refuseUsed refuses devices that are mounted elsewhere on this node, and a place that has something else. That they are mounted there is
-// no error.
+// refuseUsed fails if the devices are mounted elsewhere on this node, or something else is mounted
+// at point. there reports that the devices are already mounted at point, which is not an error.
 func refuseUsed(point string, devices ...string) (there bool, err error) {
 	all, err := mounts("self")
 	if err != nil {
@@ -159,7 +163,7 @@ func refuseUsed(point string, devices ...string) (there bool, err error) {
 	for _, m := range all {
 		ours := m.backs(devices)
 		switch {
-		case ours && m.point != at: // so no other node may mount them either
+		case ours && m.point != at: // then no other node may mount them either
 			return false, &types.Failure{Retry: types.RetryNowhere, Err: fmt.Errorf("%s is mounted at %s already: unmount it, and take it out of /etc/fstab",
 				strings.Join(devices, ", "), m.point)}
 		case !ours && m.point == at:
@@ -170,18 +174,21 @@ func refuseUsed(point string, devices ...string) (there bool, err error) {
 	return there, nil
 }
 
-// unmountWait is the time between the first tries to unmount what is busy. Later ones are rarer, as each looks at all processes.
+// The initial and the maximum delay between attempts to unmount a busy file system. The delay grows
+// because each attempt scans all processes.
 const (
 	unmountWait    = 20 * time.Millisecond
 	unmountMaxWait = 500 * time.Millisecond
 )
 
-// elsewhereWait is how long somebody may have mounted a device in a namespace of their own after it was unmounted here. Such containers do not
-// know that they hold it, and never give it back.
+// elsewhereWait is how long a device may stay mounted in another mount namespace after it was
+// unmounted here, before the processes there are killed. Containers that inherited the mount are
+// unaware of it and never release it.
 const elsewhereWait = 2 * time.Second
 
-// release unmounts what the resource has mounted, wherever that is by now, and returns when nothing on this node uses it. With kill what others have
-// mounted on that goes, too, and those who use either are killed.
+// release unmounts all mounts of the resource's devices, and waits until the devices are unused.
+// With kill, it also unmounts other mounts on top of them, and kills the processes that use any of
+// these.
 func (h *hold) release(ctx context.Context, kill bool) error {
 	wait := unmountWait
 	for begun := time.Now(); ; wait = min(wait+wait/2, unmountMaxWait) {
@@ -190,18 +197,18 @@ func (h *hold) release(ctx context.Context, kill bool) error {
 			return err
 		}
 		free := len(now) > 0
-		_ = h.note(busy) // without a note it has to be unmounted, too
+		_ = h.note(busy) // unmount even if this fails
 		for _, m := range slices.Backward(now) {
 			if kill {
 				m.flush()
 			}
 			err = unix.Unmount(m.point, unix.UMOUNT_NOFOLLOW)
-			for _, letGo := range []func(mounted) bool{unlock, h.expireFor(ctx)} {
-				if errors.Is(err, unix.EBUSY) && letGo(m) {
+			for _, unblock := range []func(mounted) bool{unlock, h.expireFor(ctx)} {
+				if errors.Is(err, unix.EBUSY) && unblock(m) {
 					err = unix.Unmount(m.point, unix.UMOUNT_NOFOLLOW)
 				}
 			}
-			if err != nil && !errors.Is(err, unix.EBUSY) && !errors.Is(err, unix.EINVAL) { // EINVAL: somebody else has unmounted it
+			if err != nil && !errors.Is(err, unix.EBUSY) && !errors.Is(err, unix.EINVAL) { // EINVAL: already unmounted
 				return fmt.Errorf("unmount %s: %w", m.point, err)
 			}
 			free = free && err == nil
@@ -217,7 +224,7 @@ func (h *hold) release(ctx context.Context, kill bool) error {
 			others = uncover(others)
 		}
 		users := holders(busy, others...)
-		who := describe(users, others...) // before ctx ends: then somebody may kill them
+		who := describe(users, others...) // before ctx ends, after which they may be killed
 		if kill || len(now) == 0 && time.Since(begun) > elsewhereWait {
 			for _, pid := range users {
 				_ = unix.Kill(pid, unix.SIGKILL) // it may have ended
@@ -231,20 +238,21 @@ func (h *hold) release(ctx context.Context, kill bool) error {
 	}
 }
 
-// flush writes what is in memory for a mount that nobody uses, while it is there: what the kernel writes to one that has left the table, the guardian
-// cannot cut off when the lease ends.
+// flush syncs an unused mount while it is still mounted. Once a mount has left the table, the
+// guardian cannot shut down its writes at the end of the lease.
 func (m mounted) flush() {
-	if !errors.Is(unix.Unmount(m.point, unix.MNT_EXPIRE|unix.UMOUNT_NOFOLLOW), unix.EAGAIN) { // which only marks what is not in use
+	// EAGAIN means that the mount is unused.
+	if !errors.Is(unix.Unmount(m.point, unix.MNT_EXPIRE|unix.UMOUNT_NOFOLLOW), unix.EAGAIN) {
 		return
 	}
 	fd, err := unix.Open(m.point, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return
 	}
-	_ = errors.Join(unix.Syncfs(fd), unix.Close(fd)) // what could not be written the unmount does not write either
+	_ = errors.Join(unix.Syncfs(fd), unix.Close(fd)) // the unmount cannot write that data either
 }
 
-// uncover unmounts what others have mounted, the last first, and returns what is in use.
+// uncover unmounts foreign mounts, newest first, and returns the busy ones.
 func uncover(others []mounted) (left []mounted) {
 	for _, m := range slices.Backward(others) {
 		if unix.Unmount(m.point, unix.UMOUNT_NOFOLLOW) != nil {
@@ -254,17 +262,19 @@ func uncover(others []mounted) (left []mounted) {
 	return left
 }
 
-// nfsd is where the kernel's NFS server is told to forget who has what open or locked: it keeps that for clients that are gone, and when a
-// directory is exported no more.
+// nfsd is the control directory of the kernel's NFS server. The server keeps open files and locks
+// even for clients that are gone and directories that are no longer exported.
 var nfsd = "/proc/fs/nfsd"
 
-// unlock frees a mount from the NFS server, and reports whether there is one. The shares on it are offline by now.
-func unlock(m mounted) bool { return tell("unlock_filesystem", escapeMount(m.point)) }
+// unlock makes the NFS server release a mount, and reports whether the server accepted that. The
+// shares on the mount are offline by now.
+func unlock(m mounted) bool { return writeNFSControl("unlock_filesystem", escapeMount(m.point)) }
 
-// expireWait is how long the NFS server may take to forget a client before release goes on without it.
+// expireWait is how long release waits for the NFS server to expire a client.
 const expireWait = time.Second
 
-// expireFor is expire for who must not hang: the kernel has it wait while the server works for the client, also on another disk that is dead.
+// expireFor returns a version of expire that cannot hang. The kernel blocks expire while the server
+// is working for the client, even on another disk that is dead.
 func (h *hold) expireFor(ctx context.Context) func(mounted) bool {
 	return func(m mounted) bool {
 		limited, cancel := context.WithTimeout(ctx, expireWait)
@@ -278,8 +288,9 @@ func (h *hold) expireFor(ctx context.Context) func(mounted) bool {
 	}
 }
 
-// expire has the NFS server forget the clients of version 4 that have something open on a mount, and reports whether there are any. Before Linux
-// 6.9, unlock leaves them alone. They lose what they have locked on other file systems of this node, too, so it comes last.
+// expire makes the NFS server drop the NFSv4 clients that have a file open on a mount, and reports
+// whether there were any. Before Linux 6.9, unlock does not affect those clients. They also lose
+// their locks on this node's other file systems, so this is the last resort.
 func expire(m mounted) (told bool) {
 	var major, minor uint32
 	if _, err := fmt.Sscanf(m.device, "%d:%d", &major, &minor); err != nil {
@@ -290,14 +301,14 @@ func expire(m mounted) (told bool) {
 		dir := filepath.Join("clients", c.Name())
 		states, _ := os.ReadFile(filepath.Join(nfsd, dir, "states")) // it may be gone
 		if strings.Contains(string(states), fmt.Sprintf(`superblock: "%02x:%02x:`, major, minor)) {
-			told = tell(filepath.Join(dir, "ctl"), "expire") || told
+			told = writeNFSControl(filepath.Join(dir, "ctl"), "expire") || told
 		}
 	}
 	return told
 }
 
-// tell writes a line to a file of the NFS server, and reports whether that has heeded it.
-func tell(file, line string) bool {
+// writeNFSControl writes a line to a control file of the NFS server, and reports whether it was accepted.
+func writeNFSControl(file, line string) bool {
 	f, err := os.OpenFile(filepath.Join(nfsd, file), os.O_WRONLY, 0)
 	if err != nil {
 		return false
@@ -306,28 +317,32 @@ func tell(file, line string) bool {
 	return errors.Join(err, f.Close()) == nil
 }
 
-// holders returns the processes that have a file, a working or a root directory on block devices; or, when those are mounted here no more,
-// that have them mounted in a namespace of their own. Others are mounts whose users count, too, or what opened returns.
+// holders returns the processes that have an open file, working directory or root directory on the
+// devices. If the devices are no longer mounted here, it also returns those that have them mounted
+// in another namespace. others are further mounts, or results of opened, whose users count too.
 func holders(devices []string, others ...mounted) []int {
 	dirs, _ := filepath.Glob("/proc/[0-9]*") // only a bad pattern is an error
 	places := make([][]string, len(dirs))
 	for i, dir := range dirs {
 		places[i] = placesOf(dir)
 	}
-	here, err := mountsOf("self", devices) // after that, since the number of a mount that is gone may soon be another's
+	// After the scan, because the ID of a removed mount is soon reused.
+	here, err := mountsOf("self", devices)
 	if err != nil {
 		return nil
 	}
 	ours := map[string]bool{}
 	for _, m := range here {
 		ours[m.id] = true
-		// In other namespaces the mount has another number, and btrfs has a device of its own. The number is compared, since m may be gone by now.
+		// A mount has another ID in other namespaces, and btrfs has its own device number, so match
+		// that number too. Check the mount ID first, since m may be gone.
 		var s unix.Statx_t
 		if unix.Statx(unix.AT_FDCWD, m.point, unix.AT_STATX_DONT_SYNC, unix.STATX_MNT_ID, &s) == nil && strconv.FormatUint(s.Mnt_id, 10) == m.id {
 			ours[fmt.Sprintf("%d:%d", s.Dev_major, s.Dev_minor)] = true
 		}
 	}
-	for _, m := range others { // not by device: everybody uses one of the kernel's, such as proc
+	// Not by device: all processes share pseudo file systems such as proc.
+	for _, m := range others {
 		ours[m.id] = true
 	}
 	for _, d := range devices {
@@ -341,7 +356,7 @@ func holders(devices []string, others ...mounted) []int {
 		}
 		holds := slices.ContainsFunc(places[i], func(p string) bool { return ours[p] })
 		if !holds && len(here) == 0 {
-			theirs, _ := mountsOf(filepath.Base(dir), devices) // it may have ended
+			theirs, _ := mountsOf(filepath.Base(dir), devices) // it may have exited
 			holds = len(theirs) > 0
 		}
 		if holds {
@@ -351,7 +366,8 @@ func holders(devices []string, others ...mounted) []int {
 	return pids
 }
 
-// opened stands for block devices as files. Who has one open, as dd has, does not keep it from being unmounted, but LVM from taking it away.
+// opened returns entries for holders that match the device nodes themselves. An open device node,
+// as with dd, does not block an unmount, but does block LVM.
 func opened(devices []string) []mounted {
 	files := make([]mounted, len(devices))
 	for i, d := range devices {
@@ -360,11 +376,12 @@ func opened(devices []string) []mounted {
 	return files
 }
 
-// placesOf returns where the files of a process are, each by the number of its mount and that of its device: btrfs makes one of these up for
-// each subvolume, and Linux before 5.8 does not tell the other. Block devices are there as files, too.
+// placesOf returns the mount ID and the device number of each file that a process uses. Both are
+// needed: btrfs has a device number for each subvolume, and Linux before 5.8 reports no mount ID.
+// Open block devices are listed too.
 func placesOf(dir string) []string {
 	links := []string{"cwd", "root", "exe"}
-	entries, _ := os.ReadDir(filepath.Join(dir, "fd")) // it may have ended
+	entries, _ := os.ReadDir(filepath.Join(dir, "fd")) // it may have exited
 	for _, e := range entries {
 		links = append(links, "fd/"+e.Name())
 	}
@@ -391,7 +408,7 @@ func placesOf(dir string) []string {
 	return slices.Compact(places)
 }
 
-// describe names processes, and mounts of others, for people.
+// describe lists processes and foreign mounts for an error message.
 func describe(pids []int, others ...mounted) string {
 	var names []string
 	for _, pid := range pids[:min(len(pids), 5)] {

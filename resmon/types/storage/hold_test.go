@@ -20,8 +20,8 @@ import (
 	"clusd/resmon/types/typetest"
 )
 
-// A disk or a pool has its MountPoint behind a link. When that leads elsewhere, clients find nothing there: it fails, and is called stopped when it
-// is mounted nowhere.
+// The MountPoint of a disk or pool is behind a symbolic link. If the link changes, the resource
+// fails, and counts as stopped once it is not mounted anywhere.
 func TestMountPointBehindLink(t *testing.T) {
 	n := start(t)
 	mounts := func() string { return shell(t, "grep -c %s/ /proc/self/mountinfo || true", n.Dir) }
@@ -45,8 +45,8 @@ func TestMountPointBehindLink(t *testing.T) {
 	}
 }
 
-// The kernel's NFS server gives a disk free when it is told where that is mounted, or, of clients of version 4 before Linux 6.9, that they are
-// gone. A process that reads what it is told stands for it.
+// The kernel's NFS server releases a disk when it is given the mount point or, before Linux 6.9,
+// when the NFSv4 clients are expired. A process that reads the control files stands in for it.
 func TestNFSState(t *testing.T) {
 	n := start(t)
 	device, point := image(t, n, "ext4"), filepath.Join(n.Dir, "my data")
@@ -95,7 +95,8 @@ func TestNFSState(t *testing.T) {
 	}
 }
 
-// A client that the NFS server cannot forget, since it waits for another disk, keeps nobody from releasing this one. Nobody reads what is told of it.
+// A client that the NFS server cannot expire, because it is waiting for another disk, does not
+// block releasing this one. Here its control file has no reader.
 func TestNFSClientHangs(t *testing.T) {
 	n := start(t)
 	device, point := image(t, n, "ext4"), filepath.Join(n.Dir, "data")
@@ -132,12 +133,13 @@ func TestNFSClientHangs(t *testing.T) {
 	reader.Close()
 }
 
-// Who uses a disk is killed by force before it is called stopped, and nobody else is, wherever he has it.
+// A forced stop kills exactly the processes that use the disk, however they use it, before it
+// counts as stopped.
 func TestDiskUsers(t *testing.T) {
 	for i, c := range []struct {
 		name, kind, before, dir, after string
 		flags                          uintptr // of unshare
-		library                        bool    // it has only mapped one
+		library                        bool    // it has only mapped a library
 	}{
 		{name: "directory", kind: "ext4"},
 		{name: "unmounted lazily", kind: "ext4", after: "umount -l ."},
@@ -195,7 +197,7 @@ func TestDiskUsers(t *testing.T) {
 	}
 }
 
-// Who uses what a disk hides does not use the disk.
+// A mount that is hidden under the disk does not count as using the disk.
 func TestHiddenMount(t *testing.T) {
 	n := start(t)
 	device, point := image(t, n, "ext4"), filepath.Join(n.Dir, "mnt")

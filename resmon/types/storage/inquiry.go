@@ -6,20 +6,21 @@ import (
 	"sync"
 )
 
-// inquiry asks something that may hang in the kernel, such as a disk or a file server that is dead. While it hangs it is not begun again, so it
-// holds one goroutine.
+// inquiry runs a check that may hang in the kernel, for example on a dead disk or file server. It
+// starts no new check while one hangs, so it uses at most one goroutine.
 type inquiry struct {
 	mu      sync.Mutex // guards what follows
 	running *answer    // or nil
 }
 
-// answer is what comes of it: err counts once done is closed.
+// answer is the result of a check. err is valid once done is closed.
 type answer struct {
 	done chan struct{}
 	err  error
 }
 
-// ask returns what f does, or an error when ctx ends first. If an earlier f still runs, its answer counts.
+// ask returns the result of f, or an error if ctx ends first. If an earlier call is still running,
+// it waits for that result instead.
 func (i *inquiry) ask(ctx context.Context, whom string, f func() error) error {
 	i.mu.Lock()
 	a := i.running

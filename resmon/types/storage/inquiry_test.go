@@ -13,10 +13,12 @@ import (
 	"clusd/resmon/types/typetest"
 )
 
-// A witness on a file server that does not answer fails when its time is over, though whatever touches the share hangs.
+// A witness on an unresponsive file server fails at its timeout, although every access to the share
+// hangs.
 func TestWitnessHangs(t *testing.T) {
 	dir := t.TempDir()
-	server, err := unix.Open("/dev/fuse", unix.O_RDWR|unix.O_CLOEXEC, 0) // who reads from it would be the server
+	// Its reader would be the file server.
+	server, err := unix.Open("/dev/fuse", unix.O_RDWR|unix.O_CLOEXEC, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,11 +41,11 @@ func TestWitnessHangs(t *testing.T) {
 			t.Error("the check hangs, too")
 		}
 	}
-	if err = unix.Close(server); err != nil { // what hangs gets an error
+	if err = unix.Close(server); err != nil { // hung calls get an error
 		t.Fatal(err)
 	}
 	typetest.Until(t, "the share says why", func() (string, bool) {
 		err := w.IsAlive(t.Context())
-		return fmt.Sprint(err), err != nil && strings.Contains(err.Error(), "no directory")
+		return fmt.Sprint(err), err != nil && strings.Contains(err.Error(), "not a directory")
 	})
 }

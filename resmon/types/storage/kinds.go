@@ -10,8 +10,8 @@ import (
 
 // Kinds returns the types of this package.
 func Kinds() []types.Kind {
-	number := func(name string, standard, most uint32) types.Property {
-		return types.Property{Name: name, Format: types.DWORD, Default: standard, Max: most}
+	number := func(name string, fallback, limit uint32) types.Property {
+		return types.Property{Name: name, Format: types.DWORD, Default: fallback, Max: limit}
 	}
 	lacks := func(name string) string {
 		if _, err := program(name); err != nil {
@@ -49,7 +49,7 @@ func Kinds() []types.Kind {
 			types.Must("Name"), types.Must("Image"), types.List("Command"), types.List("Options"), number("StopTimeout", stopSeconds, math.MaxUint16),
 		}}},
 	}
-	for name, why := range meaningless() {
+	for name, why := range windowsOnlyTypes() {
 		kinds = append(kinds, types.Kind{Code: absent(name + " " + why), Info: types.Info{Name: name, Unavailable: name + " " + why}})
 	}
 	for i := range kinds {
@@ -58,8 +58,9 @@ func Kinds() []types.Kind {
 	return kinds
 }
 
-// meaningless are the types of Windows that mean nothing here, and what to use instead.
-func meaningless() map[string]string {
+// windowsOnlyTypes returns the Windows types that do not apply to Linux, each with the reason and any
+// alternative.
+func windowsOnlyTypes() map[string]string {
 	const (
 		windows = "is a part of Windows that Linux does not have"
 		service = "is a service of Windows: run what takes its place on Linux as a Generic Service or with an OCF agent, such as "
@@ -106,14 +107,14 @@ func meaningless() map[string]string {
 	}
 }
 
-// absent is the code of a type that no node can have: it says why.
+// absent implements a type that no node can run. Its value is the reason.
 type absent string
 
 func (a absent) Open(types.Env, types.Resource) (types.Instance, error) {
 	return absentInstance{a}, nil
 }
 
-// absentInstance is a resource of it, which can do nothing but be stopped.
+// absentInstance is a resource of such a type. It can only be stopped.
 type absentInstance struct{ why absent }
 
 func (a absentInstance) Online(context.Context) error       { return errors.New(string(a.why)) }

@@ -12,7 +12,7 @@ import (
 	"clusd/resmon/types"
 )
 
-// Each type says in words what is wrong with its properties before they are stored.
+// Each type explains what is wrong with its properties before they are stored.
 func TestCheck(t *testing.T) {
 	r, err := registry()
 	if err != nil {
@@ -49,15 +49,15 @@ func TestCheck(t *testing.T) {
 		{"Physical Disk", p{"Device": "sdb"}, "neither an absolute path"},
 		{"Physical Disk", p{"Device": "UUID="}, "neither an absolute path"},
 		{"Physical Disk", p{"MountPoint": "srv"}, "absolute"},
-		{"Physical Disk", p{"MountPoint": "/"}, "own"},
+		{"Physical Disk", p{"MountPoint": "/"}, "root file system"},
 		{"Physical Disk", p{"MountPoint": "/srv/../etc"}, "absolute"},
-		{"Physical Disk", p{"MountOptions": "noatime,bind"}, "no option"},
-		{"Physical Disk", p{"MountOptions": "-o x"}, "no option"},
-		{"Physical Disk", p{"FileSystem": "ext4,x"}, "no type"},
+		{"Physical Disk", p{"MountOptions": "noatime,bind"}, "not a valid mount option"},
+		{"Physical Disk", p{"MountOptions": "-o x"}, "not a valid mount option"},
+		{"Physical Disk", p{"FileSystem": "ext4,x"}, "not a file system type"},
 		{"Physical Disk", p{"DiskRunChkDsk": uint32(9)}, "0 to 6"},
 		{"Physical Disk", p{"DiskRunChkDsk": "9"}, "must be DWORD"},
 		{"Storage Pool", p{"VolumeGroup": "vg0"}, ""},
-		{"Storage Pool", p{"VolumeGroup": "-f"}, "no name"},
+		{"Storage Pool", p{"VolumeGroup": "-f"}, "not a valid"},
 		{"Storage Pool", p{"VolumeGroup": "vg0", "Devices": []string{"/dev/disk/by-id/a"}}, "either"},
 		{"Storage Pool", p{"Devices": []string{"/dev/sda"}}, "property Devices"},
 		{"File Server", p{"Options": []string{"log level = 1"}}, ""},
@@ -68,25 +68,25 @@ func TestCheck(t *testing.T) {
 		{"File Share", p{"ShareName": "data", "Path": "/srv/data", "Options": []string{"valid users = @staff"}}, ""},
 		{"File Share", p{"ShareName": strings.Repeat("盘", 80)}, ""},
 		{"File Share", p{"ShareName": strings.Repeat("盘", 81)}, "at most 80"},
-		{"File Share", p{"ShareName": "a/b"}, "can be no share"},
-		{"File Share", p{"ShareName": "Global"}, "can be no share"},
+		{"File Share", p{"ShareName": "a/b"}, "not a valid share name"},
+		{"File Share", p{"ShareName": "Global"}, "not a valid share name"},
 		{"File Share", p{"Path": "data"}, "absolute"},
 		{"File Share", p{permissions: []byte(everybody)}, ""},
-		{"File Share", p{permissions: []byte(everybody[:40])}, "no self-relative"},
+		{"File Share", p{permissions: []byte(everybody[:40])}, "not a self-relative"},
 		{"NFS Share", p{"Clients": []string{"192.0.2.0/24", "*"}, "Path": "/srv"}, ""},
-		{"NFS Share", p{"Clients": []string{"a (rw)"}}, "no host"},
+		{"NFS Share", p{"Clients": []string{"a (rw)"}}, "not a host"},
 		{"NFS Share", p{"Options": "rw sync"}, "form"},
 		{"File Share Witness", p{"SharePath": `\\server\share`}, "mount the share"},
 		{"Virtual Machine", p{"Domain": "web", "URI": "qemu:///system"}, ""},
-		{"Virtual Machine", p{"URI": "qemu+ssh://host/system"}, "this node"},
-		{"Virtual Machine", p{"Domain": "-c"}, "no name"},
+		{"Virtual Machine", p{"URI": "qemu+ssh://host/system"}, "not a local hypervisor"},
+		{"Virtual Machine", p{"Domain": "-c"}, "not a valid"},
 		{"Virtual Machine", p{"Domain": "101"}, "write the name"},
 		{"Virtual Machine", p{"Domain": "6695eb01-f6a4-8304-79aa-97f2502e193f"}, "write the name"},
 		{"Virtual Machine", p{"Domain": "web-101"}, ""},
 		{"Virtual Machine", p{"OfflineAction": uint32(4)}, "0 to 3"},
 		{"Container", p{"Name": "web", "Image": "docker.io/library/nginx", "Options": []string{"--publish=80:80"}}, ""},
-		{"Container", p{"Name": "_web"}, "no name"},
-		{"Container", p{"Image": "--privileged"}, "no image"},
+		{"Container", p{"Name": "_web"}, "not a valid"},
+		{"Container", p{"Image": "--privileged"}, "not a valid image"},
 		{"Container", p{"Options": []string{"--rm"}}, "set by clusd"},
 	} {
 		err := r.Validate(c.kind, c.properties)
@@ -110,7 +110,7 @@ func TestUnavailable(t *testing.T) {
 	}
 }
 
-// A disk answers what clients ask of it.
+// A disk answers its control codes.
 func TestDiskControl(t *testing.T) {
 	n := start(t)
 	point := filepath.Join(n.Dir, "mnt")
@@ -170,7 +170,7 @@ func TestParseMount(t *testing.T) {
 	}
 }
 
-// A claim that names no device is none on all of the node's mounts.
+// A claim without a device matches no mount.
 func TestNoDevice(t *testing.T) {
 	if (mounted{source: "/dev/sda1"}).backs([]string{""}) {
 		t.Error("a disk of the node is that of a claim without devices")

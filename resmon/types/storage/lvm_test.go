@@ -18,10 +18,13 @@ import (
 	"clusd/resmon/types/typetest"
 )
 
-// lvm are stand-ins for two commands of LVM, for one volume that is not to be activated as a node boots. They say what LVM 2.03 says. With a file
-// "unlisted" beside them, the list of devices does not have the disk; with "grown", it has one of two; without either, a disk outside of the list is dead.
-// A file "unused" is a script that tells whether the volume can be deactivated, "systemid" has the ID of the only machine that may use the group, and
-// "fails" is how lvs does.
+// lvm holds stand-ins for two LVM commands, with the output of LVM 2.03, for one volume without
+// autoactivation. Files in their directory control them:
+//   - "unlisted": the disk is not in the devices file.
+//   - "grown": one of two disks is in it. Without either file, a disk outside it is dead.
+//   - "unused": a script that says whether the volume can be deactivated.
+//   - "systemid": the ID of the only machine that may use the group.
+//   - "fails": how lvs fails.
 var lvm = map[string]string{
 	"vgchange": listed + `[ "$1 $3" = "--activate --" ] || { echo "  Invalid argument $*" >&2; exit 3; }
 [ "$4" = "$group" ] || { echo "  Volume group \"$4\" not found" >&2; exit 5; }
@@ -47,8 +50,8 @@ const listed = `group=%[2]s
 if [ "$1 $2" = '--config devices/use_devicesfile=0 devices/hints="none"' ]; then all=1; shift 2; elif [ -e %[1]s/unlisted ]; then group=; fi
 `
 
-// volumeGroupOfTest makes a volume group with a volume that is not active, or where the kernel has no device mapper, a directory of
-// stand-ins for LVM in the place of it.
+// volumeGroupOfTest creates a volume group with an inactive volume. If the kernel has no device
+// mapper, it installs the stand-ins instead.
 func volumeGroupOfTest(t *testing.T, dir string) (group string) {
 	t.Helper()
 	group = fmt.Sprint("clusdtest", os.Getpid())
@@ -65,7 +68,7 @@ func volumeGroupOfTest(t *testing.T, dir string) (group string) {
 	return group
 }
 
-// playLVM has the stand-ins at the place of LVM, and a directory at that of what the kernel tells of its volumes.
+// playLVM replaces LVM with the stand-ins, and /sys/block with an ordinary directory.
 func playLVM(t *testing.T, dir, group string) {
 	t.Helper()
 	shell(t, "mount -t tmpfs none /sys/block")
@@ -99,7 +102,8 @@ func standIns(t *testing.T, dir string, scripts map[string]string) {
 	})
 }
 
-// The volumes of a group are active while its resource is online, those too that are not activated as a node boots.
+// A group's volumes are active while its resource is online, including those without
+// autoactivation.
 func TestVolumeGroup(t *testing.T) {
 	n := start(t)
 	group := volumeGroupOfTest(t, n.Dir)
@@ -124,7 +128,8 @@ func TestVolumeGroup(t *testing.T) {
 	}
 }
 
-// A group comes online, and is proved stopped, on a node whose LVM does not have its disks, or not all of them, in the list of devices.
+// A group comes online and is proved stopped on a node whose devices file lacks some or all of its
+// disks.
 func TestVolumeGroupNotListed(t *testing.T) {
 	n := start(t)
 	playLVM(t, n.Dir, "vg0")
@@ -139,7 +144,8 @@ func TestVolumeGroupNotListed(t *testing.T) {
 	}
 }
 
-// An LVM that fails, for another group or altogether, is no failure of a group that the kernel has.
+// A failure of LVM, for another group or in general, does not fail a group that is active in the
+// kernel.
 func TestVolumeGroupLVMFails(t *testing.T) {
 	n := start(t)
 	playLVM(t, n.Dir, "vg0")
@@ -159,7 +165,8 @@ func TestVolumeGroupLVMFails(t *testing.T) {
 	n.Run(resmon.Offline, r, resmon.Stopped)
 }
 
-// useVolume mounts the volume of vg0, as a backup does with a snapshot, and has a process that has it open, as dd has. It can be deactivated when both are gone.
+// useVolume mounts the volume of vg0, as a backup does with a snapshot, and starts a process that
+// has it open, like dd. The volume can be deactivated when both are gone.
 func useVolume(t *testing.T, dir string) (reader *exec.Cmd, at string) {
 	t.Helper()
 	at = filepath.Join(dir, "snapshot")
@@ -186,7 +193,8 @@ func playVolume(t *testing.T, n *typetest.Node) {
 	playLVM(t, n.Dir, "vg0")
 }
 
-// LVM keeps a volume that somebody uses. Offline waits for him, and by force he goes.
+// LVM does not deactivate a volume that is in use. Offline waits for the process, and a forced stop
+// kills it.
 func TestVolumeGroupInUse(t *testing.T) {
 	n := start(t)
 	playVolume(t, n)
@@ -202,8 +210,9 @@ func TestVolumeGroupInUse(t *testing.T) {
 	<-ended
 }
 
-// What the machine has activated is not the resource's, though it has the name. Online takes it when nobody uses it, and no command does him harm.
-// A group that LVM shows to one machine only could not fail over: it is refused on that one, too.
+// A group that the machine itself activated does not belong to the resource of that name. Online
+// takes it over only if it is unused, and no command harms its users. A group with a system ID
+// cannot fail over, so it is refused even on its own machine.
 func TestVolumeGroupOfTheMachine(t *testing.T) {
 	n := start(t)
 	playVolume(t, n)
@@ -239,7 +248,8 @@ func TestVolumeGroupOfTheMachine(t *testing.T) {
 	n.Run(resmon.Offline, r, resmon.Stopped)
 }
 
-// LVM shows no volume of a group whose disks are lost, but the kernel has them, and writes to them when the disks are back.
+// LVM lists no volumes of a group whose disks are lost, but the kernel still has them, and writes
+// when the disks return.
 func TestVolumeGroupLost(t *testing.T) {
 	n := start(t)
 	standIns(t, n.Dir, map[string]string{

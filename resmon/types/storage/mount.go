@@ -15,16 +15,16 @@ import (
 // mounted is a line of /proc/self/mountinfo.
 type mounted struct {
 	id      string
-	parent  string // the mount that this one is on
+	parent  string // ID of the parent mount
 	device  string // major:minor of the file system
 	point   string
-	options string // of the mount
+	options string // mount options
 	kind    string
 	source  string
-	super   string // options of the file system
+	super   string // superblock options
 }
 
-// mounts returns what a process, or "self", sees mounted, in the order in which it was.
+// mounts returns the mount table of a process, or of "self", oldest first.
 func mounts(pid string) ([]mounted, error) {
 	f, err := os.Open(filepath.Join("/proc", pid, "mountinfo"))
 	if err != nil {
@@ -73,14 +73,15 @@ func escapeMount(s string) string {
 	return strings.NewReplacer(`\`, `\134`, " ", `\040`, "\t", `\011`, "\n", `\012`).Replace(s)
 }
 
-// mountsOf returns those mounts that are of devices or files.
+// mountsOf returns the mounts of the given devices or files.
 func mountsOf(pid string, devices []string) ([]mounted, error) {
 	all, err := mounts(pid)
 	return slices.DeleteFunc(all, func(m mounted) bool { return !m.backs(devices) }), err
 }
 
-// on returns what others have mounted on mounts, in the order in which it was: it keeps those from being unmounted, and no process has it. The path
-// does not tell: what was there before may be hidden below them.
+// on returns the foreign mounts on top of ours, oldest first. They block an unmount although no
+// process uses them. It follows parent IDs, not paths, because older mounts may be hidden under
+// ours.
 func on(ours []mounted) ([]mounted, error) {
 	all, err := mounts("self")
 	parents, are := map[string]string{}, map[string]bool{}
@@ -92,14 +93,16 @@ func on(ours []mounted) ([]mounted, error) {
 	}
 	return slices.DeleteFunc(all, func(m mounted) bool {
 		at := m.parent
-		for at != parents[at] && !are[at] { // the first of all is on itself, or on one that is not in the table
+		// The root mount is its own parent, or its parent is not in the table.
+		for at != parents[at] && !are[at] {
 			at = parents[at]
 		}
 		return are[m.id] || !are[at]
 	}), err
 }
 
-// resolved follows the links in a path, as mount(8) does: the table of mounts has none.
+// resolved follows the symbolic links in a path, as mount(8) does. Paths in the mount table contain
+// none.
 func resolved(path string) string {
 	if real, err := filepath.EvalSymlinks(path); err == nil {
 		return real
@@ -107,7 +110,7 @@ func resolved(path string) string {
 	return path
 }
 
-// mountAt returns what is mounted at a place, on top of whatever else is.
+// mountAt returns the topmost mount at a mount point.
 func mountAt(point string) (mounted, bool, error) {
 	all, err := mounts("self")
 	if err != nil {
@@ -122,14 +125,15 @@ func mountAt(point string) (mounted, bool, error) {
 	return mounted{}, false, nil
 }
 
-// backs reports whether a mount is of one of the devices or files: a file is behind a loop device.
+// backs reports whether the mount is of one of the devices, or of a loop device for one of the
+// files.
 func (m mounted) backs(devices []string) bool {
 	return slices.ContainsFunc(devices, func(d string) bool {
-		if d == "" { // what has no file behind it is not of that
+		if d == "" { // "" would match any device without a backing file
 			return false
 		}
 		n := deviceNumber(d)
-		return m.source == d || backing(m.source) == d || n != "" && (n == m.device || n == deviceNumber(m.source)) // btrfs makes up its own
+		return m.source == d || backing(m.source) == d || n != "" && (n == m.device || n == deviceNumber(m.source)) // btrfs has its own numbers
 	})
 }
 
@@ -151,7 +155,7 @@ func backing(device string) string {
 	return strings.TrimSuffix(strings.TrimSpace(string(b)), " (deleted)")
 }
 
-// place makes the directory of a mount, and returns its path without links.
+// place creates a mount point and returns its resolved path.
 func place(point string) (string, error) {
 	if err := os.MkdirAll(point, 0o755); err != nil {
 		return "", fmt.Errorf("property MountPoint: %w", err)

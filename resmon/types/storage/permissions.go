@@ -17,28 +17,30 @@ import (
 	"clusd/resmon/types"
 )
 
-// permissions is the property of a File Share that says who may use it: a security descriptor, as Windows' File Share has. Administrators may
-// set it from Windows at the server, too. Samba keeps it in a database of the node, and forgets it with the share.
+// permissions is the File Share property that controls access: a security descriptor, as on
+// Windows. Administrators may also set it on the server from Windows. Samba stores it in a
+// node-local database, and deletes it with the share.
 const permissions = "Security Descriptor"
 
-// access is what is known of the permissions of a share.
+// access tracks the permissions of a share.
 type access struct {
 	mu        sync.Mutex // guards what follows, and is held while Samba's database is read
-	known     []byte     // what the property is, or will be
+	known     []byte     // the property's current or pending value
 	database  string
-	looked    time.Time // when the database had changed last
-	following bool      // the share is there, and stays
+	looked    time.Time // last seen modification time of the database
+	following bool      // the share is online and not stopping
 	trouble   string
 }
 
-// follow begins to look after the permissions.
+// follow starts tracking the permissions.
 func (s *share) follow() {
 	s.access.mu.Lock()
 	defer s.access.mu.Unlock()
 	s.access.following = true
 }
 
-// look makes permissions that an administrator has set since the last time those of the resource, so that they follow it to other nodes.
+// look copies permissions that an administrator has changed on the server into the resource, so
+// that they follow it to other nodes.
 func (s *share) look(ctx context.Context, last bool) {
 	a := &s.access
 	a.mu.Lock()
@@ -57,7 +59,7 @@ func (s *share) look(ctx context.Context, last bool) {
 	}
 }
 
-// take publishes permissions that have changed. access.mu is held.
+// take publishes changed permissions. access.mu is held.
 func (s *share) take(ctx context.Context, always bool) error {
 	a := &s.access
 	if err := s.locate(ctx); err != nil {
@@ -84,7 +86,7 @@ func (s *share) take(ctx context.Context, always bool) error {
 	return nil
 }
 
-// restore gives the server the permissions of the resource.
+// restore writes the resource's permissions to the server.
 func (s *share) restore(ctx context.Context) error {
 	a := &s.access
 	a.mu.Lock()
@@ -92,7 +94,8 @@ func (s *share) restore(ctx context.Context) error {
 	if len(a.known) == 0 {
 		return nil
 	}
-	s.env.Publish(types.Properties{permissions: a.known}) // or the next change would be none if it were back to what was published last
+	// Otherwise a change back to the last published value would be missed.
+	s.env.Publish(types.Properties{permissions: a.known})
 	if err := s.locate(ctx); err != nil {
 		return err
 	}
@@ -101,13 +104,13 @@ func (s *share) restore(ctx context.Context) error {
 		return err
 	}
 	now, err := s.stored(ctx)
-	if err == nil && !bytes.Equal(now, a.known) { // the tool succeeds always
-		err = fmt.Errorf("property %s: Samba's database does not take it: %s", permissions, out)
+	if err == nil && !bytes.Equal(now, a.known) { // tdbtool always exits with 0
+		err = fmt.Errorf("property %s: Samba's database did not store it: %s", permissions, out)
 	}
 	return err
 }
 
-// locate finds the database of the server, once.
+// locate finds the server's database, once.
 func (s *share) locate(ctx context.Context) error {
 	const name = "share_info.tdb"
 	config := s.config()
@@ -120,7 +123,7 @@ func (s *share) locate(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		for line := range strings.Lines(out) { // among warnings
+		for line := range strings.Lines(out) { // the output may contain warnings
 			if filepath.IsAbs(line) {
 				s.access.database = filepath.Join(strings.TrimSpace(line), name)
 			}
@@ -129,10 +132,10 @@ func (s *share) locate(ctx context.Context) error {
 	return nil
 }
 
-// record is the name of the share's record in the database.
+// record returns the key of the share's record in the database.
 func (s *share) record() []byte { return []byte("SECDESC/" + strings.ToLower(s.name()) + "\x00") }
 
-// stored returns the permissions that the database has, or nothing.
+// stored returns the permissions in the database, which may be empty.
 func (s *share) stored(ctx context.Context) ([]byte, error) {
 	out, err := run(ctx, s.env, "tdbtool", s.access.database, "show", escaped(s.record()))
 	if err != nil {
@@ -141,7 +144,7 @@ func (s *share) stored(ctx context.Context) ([]byte, error) {
 	return parseRecord(out)
 }
 
-// escaped writes octets as tdbtool wants them.
+// escaped encodes bytes as a tdbtool argument.
 func escaped(b []byte) string {
 	var text strings.Builder
 	for _, c := range b {
@@ -150,9 +153,10 @@ func escaped(b []byte) string {
 	return text.String()
 }
 
-// parseRecord reads what tdbtool shows of a record: a line "data 20 bytes", and then lines such as "[010] 04 00 ... 14 00  .......".
+// parseRecord parses tdbtool's dump of a record: a line "data 20 bytes", and then lines such as
+// "[010] 04 00 ... 14 00  .......".
 func parseRecord(out string) ([]byte, error) {
-	const columns = 49 // of 16 octets, with a gap in the middle
+	const columns = 49 // 16 bytes, with a gap in the middle
 	b := []byte{}
 	if strings.Contains(out, "fetch failed") {
 		return b, nil
@@ -170,12 +174,13 @@ func parseRecord(out string) ([]byte, error) {
 		b = append(b, part...)
 	}
 	if len(b) != size {
-		return nil, fmt.Errorf("tdbtool shows %d of %d octets: %.200s", len(b), size, out)
+		return nil, fmt.Errorf("tdbtool shows %d of %d bytes: %.200s", len(b), size, out)
 	}
 	return b, nil
 }
 
-// isDescriptor tells whether Samba can read a security descriptor ([MS-DTYP] 2.4.6): when it cannot, it lets everybody in.
+// isDescriptor reports whether Samba can parse a security descriptor ([MS-DTYP] 2.4.6). If it
+// cannot, Samba grants access to everyone.
 func isDescriptor(b []byte) bool {
 	const header, selfRelative = 20, 0x8000
 	le := binary.LittleEndian

@@ -14,7 +14,8 @@ import (
 	"clusd/resmon/types/typetest"
 )
 
-// published waits for permissions that an administrator has set, and makes them those of the resource, as the cluster does.
+// published waits for permissions that an administrator has set, and stores them in the resource,
+// as the cluster would.
 func published(n *typetest.Node, r *types.Resource) {
 	n.T.Helper()
 	e := n.Wait("the permissions", func(e resmon.Event) bool { return e.Kind == resmon.Published && e.Resource == r.ID })
@@ -28,7 +29,8 @@ func published(n *typetest.Node, r *types.Resource) {
 	n.Run(resmon.Configure, *r, resmon.Configured)
 }
 
-// What an administrator lets a user of the server do from Windows holds when server and share come online again on a node that knows nothing of it.
+// Permissions that were set from Windows still apply when the server and the share come online on a
+// node without that state.
 func TestPermissions(t *testing.T) {
 	n := start(t)
 	dir := filepath.Join(n.Dir, "data")
@@ -77,7 +79,7 @@ srvsvc.srvsvc("ncacn_np:192.0.2.90", lp, c).NetShareSetInfo("192.0.2.90", "data"
 		t.Errorf("the user who may gets in: %v, the other one: %v", news, games)
 	}
 	n.Run(resmon.Offline, share, resmon.Stopped)
-	// They are the resource's, not those of the name.
+	// The permissions belong to the resource, not to the share name.
 	next := resource(3, "File Share", types.Properties{"ShareName": "data", "Path": dir})
 	next.Providers = share.Providers
 	n.Run(resmon.Online, next, resmon.Onlined)
@@ -86,7 +88,8 @@ srvsvc.srvsvc("ncacn_np:192.0.2.90", lp, c).NetShareSetInfo("192.0.2.90", "data"
 	}
 }
 
-// A share of the node's own Samba keeps its permissions, too, and leaves another one of its name alone.
+// A share of the node's own Samba keeps its permissions too, and leaves another share of the same
+// name alone.
 func TestOwnSamba(t *testing.T) {
 	shell(t, `mount -t tmpfs samba /etc/samba; mkdir /etc/samba/state
 printf '[global]\nregistry shares = yes\nstate directory = /etc/samba/state\nlock directory = /etc/samba/state\nprivate dir = /etc/samba/state\n' >/etc/samba/smb.conf`)
@@ -100,7 +103,8 @@ printf '[global]\nregistry shares = yes\nstate directory = /etc/samba/state\nloc
 	shell(t, `cp /usr/bin/net %[1]s; printf '#!/bin/sh\necho "$*" >>%[1]s/log\nexec %[1]s/net "$@"\n' >%[1]s/script; chmod 755 %[1]s/script`, n.Dir)
 	replace(t, "/usr/bin/net", n.Dir+"/script")
 	n.Run(resmon.Online, share, resmon.Onlined)
-	if got := shell(t, "grep -e addshare -e setparm %s/log | tail -n 1", n.Dir); !strings.Contains(got, "setparm data path") { // without which nobody gets in
+	// No client can connect before that.
+	if got := shell(t, "grep -e addshare -e setparm %s/log | tail -n 1", n.Dir); !strings.Contains(got, "setparm data path") {
 		t.Errorf("the last option of the share was set by %q", got)
 	}
 	shell(t, "sharesec data --setsddl='D:(A;;0x001f01ff;;;BA)'")
@@ -120,7 +124,7 @@ printf '[global]\nregistry shares = yes\nstate directory = /etc/samba/state\nloc
 	n.Run(resmon.Check, share, resmon.Active)
 }
 
-// tdbtool shows records in lines of sixteen octets.
+// tdbtool dumps records in lines of 16 bytes.
 func TestParseRecord(t *testing.T) {
 	const shown = "\nkey 13 bytes\nSECDESC/data\ndata 18 bytes\n[000] 01 00 04 80 00 00 00 00  00 00 00 00 00 00 00 00  ....... .......\n[010] 14 FF                                             .. "
 	want := append([]byte{1, 0, 4, 0x80}, append(make([]byte, 12), 0x14, 0xff)...)
@@ -137,15 +141,16 @@ func TestParseRecord(t *testing.T) {
 	}
 }
 
-// everybody is a descriptor that Samba has written: everybody may do everything.
+// everybody is a descriptor written by Samba that grants full access to everyone.
 const everybody = "\x01\x00\x04\x80\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x14\x00\x00\x00" +
 	"\x04\x00\x1c\x00\x01\x00\x00\x00\x00\x00\x14\x00\xff\x01\x1f\x00\x01\x01\x00\x00\x00\x00\x00\x01\x00\x00\x00\x00"
 
-// Samba lets everybody in when it cannot read a descriptor, so one that is cut anywhere is none.
+// Samba grants access to everyone if it cannot parse a descriptor, so every truncated one must be
+// rejected.
 func FuzzDescriptor(f *testing.F) {
 	for n := range everybody {
 		if isDescriptor([]byte(everybody[:n])) {
-			f.Errorf("the first %d octets are taken for a whole one", n)
+			f.Errorf("the first %d bytes are taken for a whole one", n)
 		}
 	}
 	f.Add([]byte(everybody))

@@ -14,11 +14,11 @@ import (
 	"clusd/resmon/types"
 )
 
-// checkPool says what is wrong with the properties of a pool.
+// checkPool validates the properties of a pool.
 func checkPool(p types.Properties) error {
 	group := p.Text("VolumeGroup")
 	if strings.ContainsAny(group, "/ \t") || strings.HasPrefix(group, "-") {
-		return fmt.Errorf("property VolumeGroup: %q is no name of a volume group of LVM", group)
+		return fmt.Errorf("property VolumeGroup: %q is not a valid LVM volume group name", group)
 	}
 	devices := p.Texts("Devices")
 	if group != "" && len(devices) > 0 {
@@ -32,8 +32,8 @@ func checkPool(p types.Properties) error {
 	return checkDisk(types.Properties{"MountPoint": p.Text("MountPoint"), "MountOptions": p.Text("MountOptions")})
 }
 
-// poolType is the code of Storage Pool: a volume group of LVM, whose volumes Physical Disk resources can mount, or a btrfs of several
-// devices that is mounted as a whole.
+// poolType implements Storage Pool: an LVM volume group, whose volumes Physical Disk resources can
+// mount, or a multi-device btrfs that is mounted as a whole.
 type poolType struct{}
 
 func (poolType) Open(env types.Env, r types.Resource) (types.Instance, error) {
@@ -44,7 +44,7 @@ func (poolType) Open(env types.Env, r types.Resource) (types.Instance, error) {
 	return &steps{env: env, start: p.start, stop: p.stop, active: p.active, healthy: (&disk{resource: r}).LooksAlive}, nil
 }
 
-// group is a pool of LVM: its volumes are activated on one node only.
+// group is an LVM pool. Its volumes are active on only one node.
 type group struct {
 	env      types.Env
 	tool     tool
@@ -59,14 +59,15 @@ func volumeGroup(env types.Env, r types.Resource) *steps {
 	}}
 }
 
-// volumes returns what LVM says of those of the group, and by which options it sees them. With prefixes those that are not active have a line, too:
-// disks outside of the list, which may hang, are read only when those in it have no volume of the group.
+// volumes returns the output of lvs for the group, and the options with which LVM found it. With
+// --nameprefixes, inactive volumes get a line too. Disks outside LVM's device list may hang, so
+// they are read only if the listed ones have no volume of the group.
 func (g *group) volumes(ctx context.Context, more ...string) (volumes string, options []string, err error) {
 	more = append(more, "--noheadings", "--nameprefixes", "-o", "lv_active,vg_systemid", "--select", "vg_name="+g.name)
 	for _, options = range [][]string{nil, unlisted()} {
 		volumes, err = run(ctx, g.env, "lvs", append(options, more...)...)
 		if strings.Contains(volumes, "LVM2_LV_ACTIVE=") {
-			return volumes, options, nil // if it has failed, then for another group
+			return volumes, options, nil // any failure was about another group
 		}
 		if err != nil {
 			return "", nil, err
@@ -75,7 +76,8 @@ func (g *group) volumes(ctx context.Context, more ...string) (volumes string, op
 	return "", nil, nil
 }
 
-// healthy tells whether LVM still finds the group. An LVM that fails says nothing of it.
+// healthy checks that LVM still finds the group. A failure of LVM itself is not a failure of the
+// group.
 func (g *group) healthy(ctx context.Context) error {
 	volumes, _, err := g.volumes(ctx)
 	switch {
@@ -96,11 +98,13 @@ func (g *group) start(ctx context.Context) error {
 		return fmt.Errorf("property VolumeGroup: LVM finds no volume of %s on this node", g.name)
 	}
 	_, owner, _ := strings.Cut(volumes, "LVM2_VG_SYSTEMID='")
-	if owner, _, _ = strings.Cut(owner, "'"); owner != "" { // LVM does not show it to other nodes: better refused here than when this one has failed
+	// Other nodes cannot see it, so fail now and not at a failover.
+	if owner, _, _ = strings.Cut(owner, "'"); owner != "" {
 		return &types.Failure{Retry: types.RetryNowhere, Err: fmt.Errorf("property VolumeGroup: only the machine with the system ID %s may use %s: "+
 			`run vgchange --setautoactivation n %[2]s there, then vgchange --systemid "" %[2]s`, owner, g.name)}
 	}
-	// What the machine has activated as it booted is not kept: another node may have changed the volumes since. LVM refuses if one is in use.
+	// Deactivate volumes that were activated at boot, because another node may have changed them
+	// since. LVM refuses if one is in use.
 	if err = g.deactivate(ctx); err != nil {
 		_, here, users := g.used()
 		return &types.Failure{Retry: types.RetryNowhere, Err: fmt.Errorf("property VolumeGroup: this node uses %s already%s: end that, and take it out of /etc/fstab: %w",
@@ -109,10 +113,11 @@ func (g *group) start(ctx context.Context) error {
 	if err = g.tool.begin(); err != nil {
 		return err
 	}
-	// Not "ay", which leaves out the volumes that are not to be activated as a node boots: those of a cluster are like that.
+	// Not "ay", which skips volumes with autoactivation turned off, as a cluster's volumes are.
 	activate := []string{"--activate", "y", "--", g.name}
 	_, err = run(ctx, g.env, "vgchange", append(options, activate...)...)
-	if err != nil && options == nil { // the list may have some of the disks only, as when the group has grown on another node
+	// The list may lack some disks, for example if the group was extended on another node.
+	if err != nil && options == nil {
 		_, err = run(ctx, g.env, "vgchange", append(unlisted(), activate...)...)
 	}
 	if _, missing := os.Stat("/dev/mapper/control"); err != nil && missing != nil {
@@ -135,17 +140,17 @@ func (g *group) deactivate(ctx context.Context) error {
 	return unmap(ctx, g.env, g.name)
 }
 
-// used returns the volumes that the kernel has, what is mounted of them, and who uses them.
+// used returns the group's active volumes, their mounts, and the processes that use them.
 func (g *group) used() (volumes []string, here []mounted, users []int) {
 	for _, v := range mapped(g.name) {
 		volumes = append(volumes, "/dev/mapper/"+v)
 	}
-	here, _ = mountsOf("self", volumes) // without the table, who uses them is looked for all the same
+	here, _ = mountsOf("self", volumes) // without the mount table, still look for the processes
 	return volumes, here, holders(volumes, opened(volumes)...)
 }
 
-// stop deactivates the group, which LVM refuses while anybody uses one of its volumes, as a backup does that has mounted a snapshot. By force he is
-// killed, and the mount goes.
+// stop deactivates the group. LVM refuses while a volume is in use, for example by a backup that
+// has mounted a snapshot. With force, stop kills such processes and unmounts the volumes.
 func (g *group) stop(ctx context.Context, force bool) error {
 	for begun, unused := time.Now(), false; ; {
 		err := g.deactivate(ctx)
@@ -153,12 +158,12 @@ func (g *group) stop(ctx context.Context, force bool) error {
 			return err
 		}
 		volumes, here, users := g.used()
-		if unused = len(here)+len(users) == 0; unused { // perhaps only since LVM has looked
+		if unused = len(here)+len(users) == 0; unused { // it may have become free since LVM checked
 			continue
 		}
 		if force {
 			for _, pid := range users {
-				_ = unix.Kill(pid, unix.SIGKILL) // it may have ended
+				_ = unix.Kill(pid, unix.SIGKILL) // it may have exited
 			}
 			h := hold{resource: g.resource}
 			if err = errors.Join(h.claim(volumes...), h.release(ctx, true), os.RemoveAll(h.file())); err != nil {
@@ -180,8 +185,8 @@ func unlisted() []string {
 	return []string{"--config", `devices/use_devicesfile=0 devices/hints="none"`}
 }
 
-// mapped returns the volumes of a group that the kernel has, by their names for it. LVM shows none of a group whose disks this node has lost, but they
-// are written to again when the disks come back.
+// mapped returns the device-mapper names of a group's active volumes. LVM lists no volumes if this
+// node has lost the disks, but the kernel resumes writing to them when the disks return.
 func mapped(group string) []string {
 	var volumes []string
 	all, _ := filepath.Glob("/sys/block/dm-*/dm") // only a bad pattern is an error
@@ -196,7 +201,8 @@ func mapped(group string) []string {
 	return volumes
 }
 
-// unmap removes the volumes of a group from the kernel without LVM. Those that others are made of go after these.
+// unmap removes a group's volumes from the kernel without LVM. It repeats, because volumes may be
+// built on others.
 func unmap(ctx context.Context, env types.Env, group string) error {
 	for left := mapped(group); len(left) > 0; {
 		var errs []error
@@ -213,7 +219,7 @@ func unmap(ctx context.Context, env types.Env, group string) error {
 	return nil
 }
 
-// btrfs is a pool of several devices. Files get loop devices.
+// btrfs is a multi-device btrfs pool. Image files get loop devices.
 type btrfs struct {
 	env      types.Env
 	resource types.Resource
@@ -275,11 +281,11 @@ func (b *btrfs) start(ctx context.Context) error {
 	if _, err = run(ctx, b.env, "mount", "-t", "btrfs", "-o", strings.Join(options, ","), "--", blocks[0], point); err != nil {
 		return err
 	}
-	_, err = b.hold.active(ctx) // which keeps the block device in mind
+	_, err = b.hold.active(ctx) // records the block device
 	return err
 }
 
-// attach returns the block device of a device or file, which gets a loop device if it has none.
+// attach returns the block device for a path, attaching a loop device to a file if needed.
 func (b *btrfs) attach(ctx context.Context, path string) (string, error) {
 	s, err := os.Stat(path)
 	if err != nil || !s.Mode().IsRegular() {
@@ -301,14 +307,15 @@ func (b *btrfs) attach(ctx context.Context, path string) (string, error) {
 		if err == nil {
 			return loop, nil
 		}
-		if backing(loop) == "" || ctx.Err() != nil { // not that somebody else was faster
+		// Retry only if another process took the device first.
+		if backing(loop) == "" || ctx.Err() != nil {
 			return "", err
 		}
 	}
 	return "", fmt.Errorf("attach %s: other programs take every free loop device", path)
 }
 
-// freeLoop returns a loop device that nobody used a moment ago.
+// freeLoop returns a loop device that was free a moment ago.
 func freeLoop() (string, error) {
 	control, err := os.OpenFile("/dev/loop-control", os.O_RDWR|unix.O_CLOEXEC, 0)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"clusd/resmon/types"
 )
 
-// The kernel's interface to persistent reservations, linux/pr.h: it serves SCSI-3 and NVMe alike.
+// The kernel's interface to persistent reservations (linux/pr.h), for both SCSI-3 and NVMe.
 const (
 	prRegister = 1<<30 | 24<<16 | 'p'<<8 | 200
 	prReserve  = 1<<30 | 16<<16 | 'p'<<8 | 201
@@ -23,7 +23,7 @@ const (
 	prClear    = 1<<30 | 16<<16 | 'p'<<8 | 205
 
 	prIgnoreKey            = 1
-	writeExclusiveRegister = 3 // those who have registered may write, nobody else
+	writeExclusiveRegister = 3 // only registrants may write
 )
 
 type prRegistration struct {
@@ -36,7 +36,7 @@ type prReservation struct {
 	kind, flags uint32
 }
 
-// errReserved is a reservation of somebody else.
+// errReserved reports a reservation conflict.
 var errReserved = errors.New("another node holds the reservation")
 
 // reservation is a node's claim on a device.
@@ -45,7 +45,7 @@ type reservation struct {
 	key    uint64
 }
 
-// reserver opens a device for reservations. Keys need only differ between nodes.
+// reserver opens a device for reservations. Keys only need to differ between nodes.
 func reserver(path, node, resource string) (*reservation, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -56,14 +56,16 @@ func reserver(path, node, resource string) (*reservation, error) {
 	return &reservation{f, h.Sum64() | 1}, nil
 }
 
-// checkCondition is the SCSI status of a disk that has something else to say first, such as that another node has cleared its reservations. Each
-// such notice comes once, and Linux does not repeat these requests by itself everywhere.
+// checkCondition is the SCSI status of a disk that has a pending notice, for example that another
+// node has cleared its reservations. Each notice is delivered once, and Linux does not always retry
+// the request itself.
 const checkCondition = 2
 
-// notices is how many a disk may have for a node.
+// notices is the number of pending notices that a request tolerates.
 const notices = 5
 
-// conflict tells whether a status is that of a reservation of somebody else. Up to Linux 6.1 it is the driver's own.
+// conflict reports whether a status means a reservation conflict. Up to Linux 6.1, the status is
+// specific to the driver.
 func conflict(n uintptr) bool {
 	const scsi, scsiOfLinux61, nvme, nvmeStatus = 0x18, 0x118, 0x83, 0x7ff
 	return n == scsi || n == scsiOfLinux61 || n&nvmeStatus == nvme
@@ -87,8 +89,8 @@ func (r *reservation) call(request uintptr, arg unsafe.Pointer) error {
 	return nil
 }
 
-// take makes this node the only one that can write. Whoever had the disk before is dead or stopped, as far as the cluster knows; if
-// it is not, its writes fail from here on.
+// take makes this node the only writer. The cluster considers the previous owner dead or stopped;
+// if it is not, its writes fail from now on.
 func (r *reservation) take() error {
 	if err := checkReservable(r.device.Name()); err != nil {
 		return &types.Failure{Retry: types.RetryNowhere, Err: err}
@@ -121,8 +123,9 @@ func checkReservable(device string) error {
 	return nil
 }
 
-// multipath tells whether a device, by its folder in sysfs, is one that the device mapper reaches by several paths, or lies on such, as a partition or a
-// volume does. The kernel registers the paths that there are, all or none, and nobody registers later ones.
+// multipath reports whether the device in a sysfs directory is a multipath device, or a partition
+// or volume on one. The kernel registers all current paths or none, and nothing registers paths
+// that appear later.
 func multipath(device string) bool {
 	below, _ := filepath.Glob(filepath.Join(device, "slaves/*")) // only a bad pattern is an error
 	return strings.Contains(attribute(device, "dm/uuid"), "mpath-") || slices.ContainsFunc(below, multipath)
@@ -137,7 +140,7 @@ func (r *reservation) claim() error {
 	return r.call(prReserve, unsafe.Pointer(&claim))
 }
 
-// release gives the disk up.
+// release releases the reservation and the registration.
 func (r *reservation) release() error {
 	claim := prReservation{key: r.key, kind: writeExclusiveRegister}
 	err := r.call(prRelease, unsafe.Pointer(&claim))

@@ -16,18 +16,19 @@ import (
 	"clusd/resmon/types"
 )
 
-// sharedDisk has the persistent reservations of a disk that several nodes see, with the rules of SPC-4 5.14 for write exclusive, registrants
-// only. Each node reaches it by a file of its own, whose file system (FUSE) is in this process: so what comes is what the kernel was asked.
+// sharedDisk emulates the persistent reservations of a shared disk, by the rules of SPC-4 5.14 for
+// "write exclusive, registrants only". Each node reaches it through its own FUSE file, served by
+// this process, so it receives the real ioctls.
 type sharedDisk struct {
-	conflict uint32 // how the kernel says that another node holds the reservation
+	conflict uint32 // the status for a reservation conflict
 
 	mu       sync.Mutex        // guards what follows
 	keys     map[string]uint64 // registered, by node
 	holder   string            // of the reservation
-	attended map[string]bool   // nodes that have no unit attention before them
+	attended map[string]bool   // nodes without a pending unit attention
 }
 
-// Operations of FUSE that are answered, and sizes, as linux/fuse.h has them.
+// The FUSE operations that are handled, and sizes, from linux/fuse.h.
 const (
 	fuseForget, fuseGetattr, fuseOpen, fuseRead, fuseRelease = 2, 3, 14, 15, 18
 	fuseInit, fuseInterrupt, fuseIoctl                       = 26, 36, 39
@@ -97,7 +98,7 @@ func (d *sharedDisk) answer(node string, op uint32, in []byte) (out []byte, errn
 	case fuseGetattr:
 		out = make([]byte, 104)
 		binary.NativeEndian.PutUint64(out[16:], 1)         // inode
-		binary.NativeEndian.PutUint64(out[24:], 1<<20)     // octets
+		binary.NativeEndian.PutUint64(out[24:], 1<<20)     // bytes
 		binary.NativeEndian.PutUint32(out[76:], 0o100_600) // a file
 		binary.NativeEndian.PutUint32(out[80:], 1)         // links
 	case fuseOpen:
@@ -114,7 +115,7 @@ func (d *sharedDisk) answer(node string, op uint32, in []byte) (out []byte, errn
 	return out, 0
 }
 
-// reserve carries out an ioctl of linux/pr.h and gives the status of SCSI.
+// reserve runs an ioctl of linux/pr.h and returns the SCSI status.
 func (d *sharedDisk) reserve(node string, request uint32, in []byte) (status uint32) {
 	const good, attention = 0, 2
 	d.mu.Lock()
@@ -156,7 +157,7 @@ func (d *sharedDisk) reserve(node string, request uint32, in []byte) (status uin
 	return good
 }
 
-// writers are the nodes that can write, the holder first.
+// writers lists the nodes that can write, the holder first.
 func (d *sharedDisk) writers() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -169,7 +170,8 @@ func (d *sharedDisk) writers() string {
 	return strings.Join(list, " ")
 }
 
-// A node that brings a disk online is the only one that can write to it, also when the one before has died with its reservation.
+// The node that brings a disk online is its only writer, even if the previous owner died holding
+// the reservation.
 func TestReservationMoves(t *testing.T) {
 	for name, conflict := range map[string]uint32{"SCSI": 0x18, "SCSI, Linux 6.1": 0x118, "NVMe, Linux 6.1": 0x83, "NVMe that says not to retry": 0x4083} {
 		t.Run(name, func(t *testing.T) { reservationMoves(t, conflict) })
@@ -197,7 +199,7 @@ func reservationMoves(t *testing.T, conflict uint32) {
 		{resmon.Online, two, resmon.Onlined, "NODE2"},
 		{resmon.Terminate, two, resmon.Stopped, ""},
 		{resmon.Online, one, resmon.Onlined, "NODE1"},
-		{resmon.Online, two, resmon.Onlined, "NODE2"}, // the first has not given it up
+		{resmon.Online, two, resmon.Onlined, "NODE2"}, // the first has not released it
 		{resmon.Terminate, one, resmon.Stopped, "NODE2"},
 		{resmon.Offline, two, resmon.Stopped, ""},
 	} {
@@ -208,7 +210,8 @@ func reservationMoves(t *testing.T, conflict uint32) {
 	}
 }
 
-// A disk with several paths is refused, and so is a volume on one: a path that comes later would not be registered.
+// A multipath disk is refused, as is a volume on one, because a path that appears later would not
+// be registered.
 func TestReservationMultipath(t *testing.T) {
 	n := start(t)
 	disk := loopOf(t, n, image(t, n, "ext4"))

@@ -1,8 +1,9 @@
-// Package storage holds the resource types that stand for data and what serves it: disks, pools of disks, shares, virtual machines
-// and containers.
+// Package storage implements the resource types for data and the services on it: disks, pools,
+// shares, virtual machines and containers.
 //
-// What a type makes outside of its scope (mounts, loop devices) is registered with the guardian before it is made. All of a type's
-// programs run in the scope of the resource. The package starts no goroutine that outlives a call, but for a read of a disk that hangs.
+// Mounts and loop devices are outside any scope, so they are registered with the guardian before
+// they are created. All programs run in the resource's scope. No goroutine outlives a call, except
+// for a check that hangs on a dead disk or server.
 package storage
 
 import (
@@ -19,16 +20,16 @@ import (
 	"clusd/resmon/types"
 )
 
-// exporter tells the NFS server what to serve.
+// exporter is the program that manages NFS exports.
 const exporter = "exportfs"
 
-// packages say what to install for a program.
+// packages maps each program to the package that provides it.
 var packages = map[string]string{
 	"mount": "mount", "fsck": "util-linux", "losetup": "mount", "blkid": "util-linux", "btrfs": "btrfs-progs", "vgchange": "lvm2", "lvs": "lvm2", "dmsetup": "dmsetup",
 	"smbd": "samba", "net": "samba-common-bin", "testparm": "samba-common-bin", "tdbtool": "tdb-tools", exporter: "nfs-kernel-server", "virsh": "libvirt-clients", "podman": "podman",
 }
 
-// searched is where programs are looked for.
+// searched lists the directories that are searched for programs.
 var searched = []string{"/usr/sbin", "/usr/bin", "/sbin", "/bin", "/usr/local/sbin", "/usr/local/bin"}
 
 // program finds a program.
@@ -43,10 +44,12 @@ func program(name string) (string, error) {
 		"%s is not installed on this node: install %s, or take the node out of the possible owners", name, packages[name])}
 }
 
-// maxOutput bounds what is kept of a program's output, in octets. Lists of thousands of exports or shares fit: what is not in one counts as gone.
+// maxOutput limits the retained output of a program, in bytes. It must fit lists of thousands of
+// exports or shares, because a missing entry counts as gone.
 const maxOutput = 4 << 20
 
-// run runs a program to its end in the scope of the resource and returns what it wrote. The error of one that fails holds its last line.
+// run runs a program in the resource's scope, waits for it, and returns its output. An error
+// includes the last output line.
 func run(ctx context.Context, env types.Env, name string, args ...string) (string, error) {
 	path, err := program(name)
 	if err != nil {
@@ -88,7 +91,7 @@ func run(ctx context.Context, env types.Env, name string, args ...string) (strin
 	return text, nil
 }
 
-// status returns the exit status of a program that run has run, or -1.
+// status returns the exit status in an error from run, or -1 if there is none.
 func status(err error) int {
 	exit := (*types.Exit)(nil)
 	switch {
@@ -100,11 +103,11 @@ func status(err error) int {
 	return -1
 }
 
-// absolute says what is wrong with a property that has to be an absolute path without "..".
+// absolute checks that a property is unset or a clean absolute path.
 func absolute(p types.Properties, name string) error {
 	path := p.Text(name)
 	if path != "" && (!filepath.IsAbs(path) || filepath.Clean(path) != path) {
-		return fmt.Errorf("property %s: %q is no absolute path in its shortest form", name, path)
+		return fmt.Errorf("property %s: %q is not an absolute path in its shortest form", name, path)
 	}
 	return nil
 }

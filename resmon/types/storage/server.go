@@ -22,8 +22,9 @@ import (
 	"clusd/resmon/types/address"
 )
 
-// serverType is the code of File Server: a Samba server of its own for the names and addresses that it depends on, with the shares that
-// File Share resources add. It runs in the scope of the resource, beside any other Samba on the node.
+// serverType implements File Server: a dedicated Samba server on the names and addresses that it
+// depends on, with the shares that File Share resources add. It runs in the resource's scope,
+// alongside any other Samba on the node.
 type serverType struct{}
 
 // server is one resource.
@@ -33,12 +34,12 @@ type server struct {
 
 	mu       sync.Mutex // guards what follows
 	process  types.Process
-	program  os.FileInfo // what it runs
-	upgraded bool        // it has been told that this is no longer what is installed
+	program  os.FileInfo // the executable that it runs
+	upgraded bool        // the status shows that a newer executable is installed
 	running  bool
-	wanted   bool // its end is a failure
+	wanted   bool // an exit counts as a failure
 	ended    chan struct{}
-	last     string   // line of its output
+	last     string   // last line of output
 	bound    []string // addresses that it listens on
 }
 
@@ -46,16 +47,16 @@ func (serverType) Open(env types.Env, r types.Resource) (types.Instance, error) 
 	return &server{env: env, resource: r}, nil
 }
 
-// runtimeDir holds what file servers need while they run.
+// runtimeDir holds the files of running file servers.
 const runtimeDir = "/run/clusd-fileserver"
 
-// serverDir is where the file server of a resource keeps its files on this node.
+// serverDir returns the directory of a resource's file server on this node.
 func serverDir(id string) string { return filepath.Join(runtimeDir, id) }
 
-// configOf is the configuration of the file server of a resource.
+// configOf returns the path of that server's smb.conf.
 func configOf(id string) string { return filepath.Join(serverDir(id), "smb.conf") }
 
-// checkServer says what is wrong with the properties of a file server.
+// checkServer validates the properties of a file server.
 func checkServer(p types.Properties) error {
 	for _, o := range p.Texts("Options") {
 		if err := sambaOption(o); err != nil {
@@ -63,7 +64,7 @@ func checkServer(p types.Properties) error {
 		}
 	}
 	if name := p.Text("Name"); name != "" && !netbios(name) {
-		return fmt.Errorf("property Name: %q is no NetBIOS name: 1 to 15 letters, digits and hyphens", name)
+		return fmt.Errorf("property Name: %q is not a NetBIOS name: 1 to 15 letters, digits and hyphens", name)
 	}
 	return nil
 }
@@ -85,7 +86,8 @@ func sambaOption(line string) error {
 	return nil
 }
 
-// addresses returns those on this node that clients find the server by: of the addresses that it depends on, itself or by a Network Name.
+// addresses returns the server's addresses on this node: those that it depends on, directly or
+// through a Network Name.
 func (s *server) addresses() ([]string, error) {
 	here, err := net.InterfaceAddrs()
 	if err != nil {
@@ -153,7 +155,8 @@ func (s *server) port() string {
 	return "445"
 }
 
-// passdb is where the passwords are: with the node's own Samba users, or where the property says, such as on a disk of the group.
+// passdb returns the password backend: the node's own Samba users, or the database named by
+// PasswordDatabase, for example on one of the group's disks.
 func (s *server) passdb() string {
 	if path := s.resource.Properties.Text("PasswordDatabase"); path != "" {
 		return "tdbsam:" + path
@@ -161,7 +164,8 @@ func (s *server) passdb() string {
 	return "tdbsam:/var/lib/samba/private/passdb.tdb"
 }
 
-// sidOf is the SID of a file server. Samba would make one up at each start, and permissions for its users would be nobody's then.
+// sidOf returns the SID of a file server. Samba would otherwise generate a new one at each start,
+// which would invalidate permissions for its users.
 func sidOf(id string) string {
 	h := sha256.Sum256([]byte(id))
 	part := func(i int) uint32 { return binary.LittleEndian.Uint32(h[i:]) }
@@ -191,7 +195,7 @@ func (s *server) Online(ctx context.Context) error {
 	s.mu.Unlock()
 	process, err := s.env.Scope().Start(types.Command{
 		Path: path, Args: []string{"--foreground", "--no-process-group", "-s", configOf(s.resource.ID)}, Env: s.env.Environ(), Dir: "/",
-		Output: s.said,
+		Output: s.recordOutput,
 	}, func(how error) { s.exited(ended, how) })
 	if err != nil {
 		return err
@@ -213,13 +217,14 @@ func (s *server) Online(ctx context.Context) error {
 	s.mu.Lock()
 	s.wanted = true
 	s.mu.Unlock()
-	s.tellUpgraded()
+	s.showUpgraded()
 	return s.LooksAlive(ctx)
 }
 
-// tellUpgraded shows that Samba was upgraded since the server started. That is no failure: who is connected can work on. But Samba loads modules when somebody
-// connects to a share, and the new ones do not go with the old program.
-func (s *server) tellUpgraded() {
+// showUpgraded shows in the status that Samba was upgraded after the server started. That is not a
+// failure, since connected clients can keep working. But Samba loads modules when a client connects
+// to a share, and the new modules do not match the old executable.
+func (s *server) showUpgraded() {
 	path, _ := program("smbd")
 	installed, err := os.Stat(path)
 	if err != nil { // it is being replaced
@@ -232,13 +237,13 @@ func (s *server) tellUpgraded() {
 	s.mu.Unlock()
 	switch {
 	case changed && upgraded:
-		s.env.Status(fmt.Sprintf("Samba was upgraded, and may refuse who connects from now on: clusctl resource restart %q", s.resource.Name), 0)
+		s.env.Status(fmt.Sprintf("Samba was upgraded, and may refuse new connections: clusctl resource restart %q", s.resource.Name), 0)
 	case changed:
 		s.env.Status("", 0)
 	}
 }
 
-func (s *server) said(line string) {
+func (s *server) recordOutput(line string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if line = strings.TrimSpace(line); line != "" {
@@ -257,14 +262,15 @@ func (s *server) exited(ended chan struct{}, how error) {
 	}
 }
 
-// listens tells whether the server itself has each of its addresses. The node's own Samba, which listens on whatever there is, would answer in its place.
+// listens reports whether the server has its own listening socket on each of its addresses.
+// Otherwise the node's Samba, which listens on all addresses, would answer in its place.
 func (s *server) listens() bool {
 	s.mu.Lock()
 	missing := slices.Clone(s.bound)
 	s.mu.Unlock()
 	for _, family := range []uint8{unix.AF_INET, unix.AF_INET6} {
 		all, err := netlink.SocketDiagTCP(family)
-		if err != nil && len(all) == 0 { // a kernel that does not tell
+		if err != nil && len(all) == 0 { // the kernel lacks sock_diag
 			return true
 		}
 		for _, socket := range all {
@@ -277,7 +283,8 @@ func (s *server) listens() bool {
 	return len(missing) == 0
 }
 
-// answers connects to each address of the server that is still on this node. One that has come since is served from the next start on.
+// answers connects to each of the server's addresses that is still on this node. An address that
+// was added later is served from the next start.
 func (s *server) answers(ctx context.Context) error {
 	addresses, err := s.addresses()
 	if err != nil {
@@ -299,7 +306,7 @@ func (s *server) answers(ctx context.Context) error {
 	return nil
 }
 
-// Offline ends the server, with time for its clients' files to be written.
+// Offline stops the server, giving it time to write its clients' files.
 func (s *server) Offline(ctx context.Context) error {
 	s.mu.Lock()
 	s.wanted = false
@@ -333,7 +340,7 @@ func (s *server) LooksAlive(context.Context) error {
 }
 
 func (s *server) IsAlive(ctx context.Context) error {
-	s.tellUpgraded()
+	s.showUpgraded()
 	return errors.Join(s.LooksAlive(ctx), s.answers(ctx))
 }
 

@@ -13,7 +13,8 @@ import (
 	"clusd/resmon/types"
 )
 
-// shareType is the code of File Share: a share in the registry of the Samba server that it depends on, or of the node's own.
+// shareType implements File Share: a share in the registry of the File Server that it depends on,
+// or of the node's own Samba.
 type shareType struct{}
 
 // share is one resource.
@@ -29,11 +30,11 @@ func (shareType) Open(env types.Env, r types.Resource) (types.Instance, error) {
 	return s, nil
 }
 
-// checkShare says what is wrong with the properties of a share.
+// checkShare validates the properties of a share.
 func checkShare(p types.Properties) error {
 	name := p.Text("ShareName")
 	if utf8.RuneCountInString(name) > 80 || strings.ContainsAny(name, `%<>*?|/\+=;:",[]`) || slices.Contains([]string{"global", "homes", "printers"}, strings.ToLower(name)) {
-		return fmt.Errorf("property ShareName: %q can be no share: at most 80 characters, none of %%<>*?|/\\+=;:\",[], and not global, homes or printers", name)
+		return fmt.Errorf("property ShareName: %q is not a valid share name: at most 80 characters, none of %%<>*?|/\\+=;:\",[], and not global, homes or printers", name)
 	}
 	if strings.HasPrefix(name, "-") {
 		return fmt.Errorf("property ShareName: %q begins with a hyphen", name)
@@ -47,7 +48,7 @@ func checkShare(p types.Properties) error {
 		}
 	}
 	if b, _ := p.Get(permissions).([]byte); len(b) > 0 && !isDescriptor(b) {
-		return fmt.Errorf("property %s: is no self-relative security descriptor", permissions)
+		return fmt.Errorf("property %s: is not a self-relative security descriptor", permissions)
 	}
 	return nil
 }
@@ -55,7 +56,7 @@ func checkShare(p types.Properties) error {
 // ownConfig is the configuration of the node's own Samba.
 const ownConfig = "/etc/samba/smb.conf"
 
-// config is the configuration of the server that this share belongs to.
+// config returns the configuration file of this share's server.
 func (s *share) config() string {
 	for _, p := range s.resource.Providers {
 		if strings.EqualFold(p.Type, "File Server") {
@@ -65,7 +66,7 @@ func (s *share) config() string {
 	return ownConfig
 }
 
-// net runs Samba's tool for shares in its registry.
+// net runs "net conf", Samba's tool for registry shares.
 func (s *share) net(ctx context.Context, args ...string) (string, error) {
 	config := s.config()
 	if _, err := os.Stat(config); err != nil {
@@ -74,7 +75,7 @@ func (s *share) net(ctx context.Context, args ...string) (string, error) {
 	return run(ctx, s.env, "net", append([]string{"-s", config, "--", "conf"}, args...)...) // a remark may begin with a hyphen
 }
 
-// errNoServer says that there is no server, so no share.
+// errNoServer reports that there is no Samba server, and so no share.
 var errNoServer = errors.New("no Samba is configured: make the share depend on a resource of the type File Server, or install samba")
 
 func (s *share) name() string { return s.resource.Properties.Text("ShareName") }
@@ -84,7 +85,7 @@ func (s *share) Online(ctx context.Context) error {
 	p := s.resource.Properties
 	path := p.Text("Path")
 	if d, err := os.Stat(path); err != nil || !d.IsDir() {
-		return fmt.Errorf("property Path: %s is no directory on this node: make the share depend on the disk that has it", path)
+		return fmt.Errorf("property Path: %s is not a directory on this node: make the share depend on the disk that has it", path)
 	}
 	if err := s.served(ctx); err != nil {
 		return err
@@ -95,12 +96,12 @@ func (s *share) Online(ctx context.Context) error {
 		return err
 	case there && !ours:
 		return fmt.Errorf("property ShareName: the server has a share %s already: of another resource, or made by hand", s.name())
-	case there: // left by a run that was cut short, whose permissions count no more
+	case there: // left by an interrupted run; its permissions are stale
 		if _, err := s.net(ctx, "delshare", s.name()); err != nil {
 			return err
 		}
 	}
-	if err := s.restore(ctx); err != nil { // first, so that nobody gets in meanwhile
+	if err := s.restore(ctx); err != nil { // first, so that the share is never unprotected
 		return err
 	}
 	yes := func(name string) string {
@@ -116,7 +117,8 @@ func (s *share) Online(ctx context.Context) error {
 	if n := p.Number("MaxUsers"); n != 0 && n != noLimit {
 		parameters = append(parameters, "max connections = "+strconv.FormatUint(uint64(n), 10))
 	}
-	// The path comes last, since Samba serves no share without one: who may use it is asked only as he connects.
+	// Set the path last. Samba serves no share without one, and checks access only when a client
+	// connects.
 	for _, o := range append(append(parameters, p.Texts("Options")...), "path = "+path) {
 		name, v, _ := strings.Cut(o, "=")
 		if _, err := s.net(ctx, "setparm", s.name(), strings.TrimSpace(name), strings.TrimSpace(v)); err != nil {
@@ -127,23 +129,25 @@ func (s *share) Online(ctx context.Context) error {
 	return s.IsAlive(ctx)
 }
 
-// served refuses a Samba that would show nobody the share. Of a File Server's own configuration that is known.
+// served rejects a node's Samba that would not serve registry shares. A File Server always serves
+// them.
 func (s *share) served(ctx context.Context) error {
 	if s.config() != ownConfig {
 		return nil
 	}
 	out, err := run(ctx, s.env, "testparm", "--suppress-prompt", "--parameter-name=registry shares", ownConfig)
-	if err != nil || !slices.Contains(strings.Split(out, "\n"), "No") { // among warnings
+	if err != nil || !slices.Contains(strings.Split(out, "\n"), "No") { // the output may contain warnings
 		return nil //nolint:nilerr // find says what is wrong, if it matters
 	}
 	return &types.Failure{Retry: types.RetryElsewhere, Err: fmt.Errorf(
 		"this node's Samba does not serve shares of its registry: set registry shares = yes in %s, or make the share depend on a File Server", ownConfig)}
 }
 
-// owner is a parameter that Samba does not know. It tells the share of this resource from another one of the same name.
+// owner is a custom Samba parameter that distinguishes this resource's share from another one of
+// the same name.
 const owner = "clusd:resource"
 
-// noLimit is what Windows stores for as many users as there may be.
+// noLimit is the value that Windows stores for an unlimited number of users.
 const noLimit = 0xffffffff
 
 func opposite(word string) string {
@@ -153,7 +157,8 @@ func opposite(word string) string {
 	return "yes"
 }
 
-// find tells whether the server has a share of the name, and whether that is of this resource.
+// find reports whether the server has a share of this name, and whether it belongs to this
+// resource.
 func (s *share) find(ctx context.Context) (there, ours bool, err error) {
 	all, err := s.net(ctx, "listshares")
 	if err != nil || !slices.ContainsFunc(strings.Split(all, "\n"), func(n string) bool { return strings.EqualFold(strings.TrimSpace(n), s.name()) }) {
@@ -171,7 +176,7 @@ func (s *share) find(ctx context.Context) (there, ours bool, err error) {
 	return true, has[owner] == s.resource.ID, nil
 }
 
-// present says whether the share is there. A server that is gone has taken its shares with it.
+// present reports whether this resource's share exists. Shares disappear with their server.
 func (s *share) present(ctx context.Context) (bool, error) {
 	_, ours, err := s.find(ctx)
 	if _, missing := program("net"); errors.Is(err, errNoServer) || err != nil && missing != nil {
@@ -182,7 +187,8 @@ func (s *share) present(ctx context.Context) (bool, error) {
 
 func (s *share) Offline(ctx context.Context) error { return s.Terminate(ctx) }
 
-// Terminate removes the share. Samba closes the files of clients when their connections are idle, and at once when its server ends.
+// Terminate removes the share. Samba closes the clients' files once their connections are idle, or
+// at once when the server exits.
 func (s *share) Terminate(ctx context.Context) error {
 	if err := s.env.Scope().Kill(ctx); err != nil {
 		return err
@@ -199,7 +205,7 @@ func (s *share) Terminate(ctx context.Context) error {
 func (s *share) LooksAlive(ctx context.Context) error {
 	s.look(ctx, false)
 	if d, err := os.Stat(s.resource.Properties.Text("Path")); err != nil || !d.IsDir() {
-		return fmt.Errorf("%s is no directory any more", s.resource.Properties.Text("Path"))
+		return fmt.Errorf("%s is not a directory any more", s.resource.Properties.Text("Path"))
 	}
 	return nil
 }

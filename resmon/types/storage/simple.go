@@ -12,14 +12,14 @@ import (
 	"clusd/resmon/types"
 )
 
-// steps are a resource that is brought online and offline by short programs or calls, and asked by one.
+// steps is an instance that is started, stopped and checked by short commands or calls.
 type steps struct {
 	env     types.Env
 	tool    tool // start calls its begin
 	start   func(context.Context) error
 	stop    func(ctx context.Context, force bool) error
 	active  func(context.Context) (bool, error)
-	healthy func(context.Context) error // nil: what is active is well
+	healthy func(context.Context) error // if nil, active means healthy
 }
 
 func (s *steps) Online(ctx context.Context) error {
@@ -44,7 +44,7 @@ func (s *steps) end(ctx context.Context, force bool) error {
 	}
 	if s.tool.idle() {
 		if _, err := s.active(ctx); err != nil {
-			return nil //nolint:nilerr // what does not answer here may never do so
+			return nil //nolint:nilerr // the tool may never work on this node
 		}
 	}
 	if err := s.stop(ctx, force); err != nil {
@@ -79,7 +79,7 @@ func (s *steps) Active(ctx context.Context) (bool, error) {
 
 func (s *steps) Close() error { return nil }
 
-// errGone says that what was online is not.
+// errGone reports that an online resource is no longer running.
 var errGone = errors.New("it does not run any more")
 
 // stepsType is a type whose instances are steps.
@@ -89,11 +89,11 @@ func (f stepsType) Open(env types.Env, r types.Resource) (types.Instance, error)
 	return f(env, r), nil
 }
 
-// checkWitness says what is wrong with the properties of a witness.
+// checkWitness validates the properties of a witness.
 func checkWitness(p types.Properties) error {
 	path := p.Text("SharePath")
 	if strings.HasPrefix(path, `\\`) || strings.HasPrefix(path, "//") {
-		return fmt.Errorf("property SharePath: %q is a name of Windows: mount the share on every node, and write where; for a vote, run clusd witness on a third machine instead", path)
+		return fmt.Errorf("property SharePath: %q is a UNC path: mount the share on every node, and give the mount point; for a vote, run clusd witness on a third machine instead", path)
 	}
 	return absolute(p, "SharePath")
 }
@@ -101,13 +101,13 @@ func checkWitness(p types.Properties) error {
 // shareTime is how long a file server may take to answer.
 const shareTime = 30 * time.Second
 
-// witness is File Share Witness: a directory on a share that all nodes have mounted. The vote itself is the cluster's business; the
-// resource shows whether the directory can be read and written.
+// witness implements File Share Witness: a directory on a share that all nodes have mounted. The
+// resource has no vote. It only shows whether the directory is writable.
 func witness(env types.Env, r types.Resource) *steps {
 	path := r.Properties.Text("SharePath")
 	write := func() error {
 		if d, err := os.Stat(path); err != nil || !d.IsDir() {
-			return fmt.Errorf("property SharePath: %s is no directory on this node: mount the share", path)
+			return fmt.Errorf("property SharePath: %s is not a directory on this node: mount the share", path)
 		}
 		f, err := os.CreateTemp(path, ".clusd-witness-*")
 		if err != nil {

@@ -19,7 +19,7 @@ func TestMain(m *testing.M) { typetest.Main(m, registry) }
 
 func registry() (*types.Registry, error) { return types.NewRegistry(Kinds()) }
 
-// start starts a node with a folder for disks.
+// start starts a node with a directory for disks.
 func start(t *testing.T) *typetest.Node {
 	t.Helper()
 	r, err := registry()
@@ -42,7 +42,7 @@ func resource(n int, kind string, p types.Properties) types.Resource {
 	return types.Resource{ID: fmt.Sprintf("00000000-0000-0000-0000-%012d", n), Name: kind, Type: kind, Properties: p, Node: "n1"}
 }
 
-// image makes a file with a file system of a kind.
+// image creates an image file with the given file system.
 func image(t *testing.T, n *typetest.Node, kind string) string {
 	t.Helper()
 	file := filepath.Join(n.Dir, kind+".img")
@@ -54,7 +54,8 @@ func image(t *testing.T, n *typetest.Node, kind string) string {
 	return file
 }
 
-// A disk of each file system is mounted, holds what was written, is unmounted, and fails when somebody unmounts it.
+// A disk with each file system is mounted, keeps its data, is unmounted, and fails if it is
+// unmounted by hand.
 func TestDisk(t *testing.T) {
 	for i, kind := range []string{"ext4", "btrfs"} {
 		t.Run(kind, func(t *testing.T) {
@@ -86,7 +87,8 @@ func TestDisk(t *testing.T) {
 	}
 }
 
-// The driver of a file system in user space is in the scope of its disk, and writes what it has when that was unmounted.
+// A user-space file system driver runs in the disk's scope, and may finish writing after the
+// unmount.
 func TestDiskDriver(t *testing.T) {
 	n := start(t)
 	written := filepath.Join(n.Dir, "written")
@@ -99,11 +101,12 @@ while mountpoint -q "$2"; do sleep 0.01; done >/dev/null && seq 900000 >` + writ
 	n.Run(resmon.Online, r, resmon.Onlined)
 	n.Run(resmon.Offline, r, resmon.Stopped)
 	if b, err := os.ReadFile(written); string(b) != "all\n" {
-		t.Errorf("the driver was killed when it had written %d octets: %v", len(b), err)
+		t.Errorf("the driver was killed when it had written %d bytes: %v", len(b), err)
 	}
 }
 
-// A file system that the kernel has given up has failed, though it can be read and need not be shown as read-only.
+// A file system that the kernel has aborted has failed, even if it is readable and not shown as
+// read-only.
 func TestDiskGivenUp(t *testing.T) {
 	n := start(t)
 	point := filepath.Join(n.Dir, "mnt")
@@ -118,7 +121,8 @@ func TestDiskGivenUp(t *testing.T) {
 	n.Run(resmon.Terminate, r, resmon.Stopped)
 }
 
-// A disk that is mounted elsewhere, and a place that has another, are refused, and left as they are. The disk is not tried on another node.
+// A disk that is mounted elsewhere, or a mount point that has another disk, is refused and left
+// unchanged. The disk is not tried on another node.
 func TestDiskRefused(t *testing.T) {
 	n := start(t)
 	point := filepath.Join(n.Dir, "mnt")
@@ -141,7 +145,7 @@ func TestDiskRefused(t *testing.T) {
 	}
 }
 
-// A device that is write-protected is refused, unless it is to be read only.
+// A write-protected device is refused unless it is mounted read-only.
 func TestDiskWriteProtected(t *testing.T) {
 	n := start(t)
 	link := loopOf(t, n, "--read-only "+image(t, n, "ext4"))
@@ -154,7 +158,7 @@ func TestDiskWriteProtected(t *testing.T) {
 	n.Run(resmon.Online, r, resmon.Onlined)
 }
 
-// What the policies do with a file system that was not unmounted.
+// Each DiskRunChkDsk policy handles a file system that was not cleanly unmounted.
 func TestDiskDirty(t *testing.T) {
 	n := start(t)
 	file := image(t, n, "ext4")
@@ -185,7 +189,8 @@ func TestDiskDirty(t *testing.T) {
 	}
 }
 
-// A disk that is mounted is unmounted when the lease ends, in a fresh host too, and by the guardian when clusd's host was killed.
+// A disk is unmounted when the lease ends, by a fresh host or the guardian if its own host was
+// killed.
 func TestDiskAtTheEndOfTheLease(t *testing.T) {
 	n := start(t)
 	point := filepath.Join(n.Dir, "mnt")
@@ -205,7 +210,8 @@ func TestDiskAtTheEndOfTheLease(t *testing.T) {
 	}
 }
 
-// loopOf gives a file a loop device while the test runs, and returns a link to it, since the name is none that a disk may have.
+// loopOf attaches a loop device to a file for the duration of the test. It returns a link, because
+// kernel names are not valid for Device.
 func loopOf(t *testing.T, n *typetest.Node, file string) (link string) {
 	t.Helper()
 	loop := shell(t, "losetup -f --show %s", file)
@@ -215,7 +221,7 @@ func loopOf(t *testing.T, n *typetest.Node, file string) (link string) {
 	return link
 }
 
-// Reservations are refused in words by what has none.
+// A device without reservations is refused with a clear reason.
 func TestReservation(t *testing.T) {
 	n := start(t)
 	file := image(t, n, "ext4")
@@ -263,7 +269,7 @@ func TestPool(t *testing.T) {
 	}
 }
 
-// freePort returns a port that nobody listens on, and that no program gets that lets the kernel choose.
+// freePort returns an unused port outside the ephemeral range.
 func freePort(t *testing.T) uint32 {
 	t.Helper()
 	first := 10_000 + os.Getpid()%10_000
@@ -277,12 +283,13 @@ func freePort(t *testing.T) uint32 {
 	return 0
 }
 
-// smbclient reads a file from a share, which is there with its resource only.
+// smbclient can read a file from a share only while its resource is online.
 func TestFileShare(t *testing.T) {
 	n := start(t)
 	dir := filepath.Join(n.Dir, "data")
 	shell(t, "chmod 755 %s; mkdir %s; echo served >%s/file", n.Dir, dir, dir)
-	shell(t, "ip addr add 192.0.2.90/32 dev lo; ip addr add 192.0.2.91/32 dev lo") // the second is of another group
+	// The second belongs to another group.
+	shell(t, "ip addr add 192.0.2.90/32 dev lo; ip addr add 192.0.2.91/32 dev lo")
 	defer shell(t, "ip addr del 192.0.2.90/32 dev lo; ip addr del 192.0.2.91/32 dev lo")
 	port := freePort(t)
 	server := resource(1, "File Server", types.Properties{"Name": "FILES", "Port": port, "PasswordDatabase": filepath.Join(n.Dir, "passdb.tdb")})
@@ -308,7 +315,8 @@ func TestFileShare(t *testing.T) {
 	if e := n.Run(resmon.Online, share, resmon.OnlineFailed); !strings.Contains(e.Reason, "no Samba is configured") {
 		t.Errorf("%+v", e)
 	}
-	// That another one answers on all addresses, as the node's own Samba does, does not bring it online.
+	// Another server that answers on all addresses, like the node's own Samba, does not make it
+	// count as online.
 	other, err := net.Listen("tcp4", fmt.Sprint(":", port))
 	if err != nil {
 		t.Fatal(err)
@@ -372,7 +380,7 @@ func TestWitness(t *testing.T) {
 	n.Failure(r)
 }
 
-// What is not installed or means nothing says so; stopping it is no trouble.
+// A type that is not installed or does not apply to Linux says so, and can be stopped.
 func TestAbsent(t *testing.T) {
 	n := start(t)
 	for i, c := range []struct {
@@ -382,7 +390,7 @@ func TestAbsent(t *testing.T) {
 		{resource(1, "DHCP Service", types.Properties{}), "ocf:heartbeat:dhcpd"},
 		{resource(2, "Virtual Machine Configuration", types.Properties{}), "libvirt"},
 		{resource(3, "Physical Disk", types.Properties{"Device": "UUID=none"}), "does not see"},
-		{resource(4, "NFS Share", types.Properties{"Path": "/nowhere", "Options": "rw"}), "no directory"},
+		{resource(4, "NFS Share", types.Properties{"Path": "/nowhere", "Options": "rw"}), "not a directory"},
 	} {
 		n.Run(resmon.Check, c.r, resmon.Stopped)
 		if e := n.Run(resmon.Online, c.r, resmon.OnlineFailed); !strings.Contains(e.Reason, c.want) || !e.Proved {

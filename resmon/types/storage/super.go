@@ -9,17 +9,17 @@ import (
 	"os"
 )
 
-// super is what the beginning of a disk says of its file system.
+// super is the information from a file system's superblock.
 type super struct {
 	kind  string // "ext4", "xfs", "btrfs", or "" for another
-	dirty bool   // was not unmounted, or has errors; of ext4 only
+	dirty bool   // not cleanly unmounted, or has errors; ext4 only
 	uuid  [16]byte
 }
 
-// superSize reaches over btrfs' superblock, which begins at 64 KiB.
+// superSize covers the btrfs superblock, which starts at 64 KiB.
 const superSize = 64<<10 + 256
 
-// readSuper looks at what is on a device.
+// readSuper reads the superblock of a device.
 func readSuper(device string) (super, error) {
 	f, err := os.Open(device)
 	if err != nil {
@@ -34,14 +34,15 @@ func readSuper(device string) (super, error) {
 	return parseSuper(b[:n]), nil
 }
 
-// parseSuper reads the superblocks of ext2 to ext4, xfs and btrfs, as the kernel's documentation has them.
+// parseSuper parses the superblocks of ext2 to ext4, XFS and btrfs, as described in the kernel's
+// documentation.
 func parseSuper(b []byte) super {
 	const ext, btrfs = 1024, 64 << 10
 	switch {
 	case len(b) >= ext+0x78 && binary.LittleEndian.Uint16(b[ext+0x38:]) == 0xef53:
 		s := super{kind: "ext4", uuid: [16]byte(b[ext+0x68:])}
 		state := binary.LittleEndian.Uint16(b[ext+0x3a:])        // 1 clean, 2 errors
-		incompatible := binary.LittleEndian.Uint32(b[ext+0x60:]) // 4 the journal has to be read
+		incompatible := binary.LittleEndian.Uint32(b[ext+0x60:]) // 4: the journal needs recovery
 		s.dirty = state&1 == 0 || state&2 != 0 || incompatible&4 != 0
 		return s
 	case len(b) >= 0x30 && bytes.HasPrefix(b, []byte("XFSB")):

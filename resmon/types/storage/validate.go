@@ -6,7 +6,8 @@ import (
 	"clusd/resmon/types"
 )
 
-// TypeControl says whether a path can be that of a witness: clients ask this of no other type of this kind ([MS-CMRP] 3.1.4.3.2.23).
+// TypeControl checks whether a path is usable for a witness. Clients send this code to no other
+// stepsType ([MS-CMRP] 3.1.4.3.2.23).
 func (stepsType) TypeControl(ctx context.Context, code uint32, in []byte) ([]byte, uint32) {
 	if code != types.ValidatePath {
 		return nil, statusBadFunction
