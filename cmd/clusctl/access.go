@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/clusdb/sd"
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 // accounts are names for those that every cluster knows.
@@ -25,8 +25,8 @@ which clusd user list and clusctl cluster access list show.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	list := &cobra.Command{Use: "list", Short: "List the accounts that are let in or kept out", Args: noArgs}
-	cmd.AddCommand(a.shows(list, func(c *capi.Client, _ []string) (view, error) { return accessList(c) }))
-	add := func(use, short string, access capi.Access, deny bool) {
+	cmd.AddCommand(a.shows(list, func(c *client.Client, _ []string) (view, error) { return accessList(c) }))
+	add := func(use, short string, access client.Access, deny bool) {
 		var yes bool
 		var read bool
 		sub := &cobra.Command{Use: use + " SID", Short: short, Args: takes("SID")}
@@ -51,23 +51,23 @@ which clusd user list and clusctl cluster access list show.`,
 			}
 			access := access
 			if read {
-				access = capi.AccessRead
+				access = client.AccessRead
 			}
-			return a.run(cmd.Context(), func(c *capi.Client) error { return c.SetAccess(args[0], access, deny) })
+			return a.run(cmd.Context(), func(c *client.Client) error { return c.SetAccess(args[0], access, deny) })
 		}
 		cmd.AddCommand(sub)
 	}
-	add("grant", "Let an account in", capi.AccessFull, false)
-	add("block", "Keep an account out, whatever groups it is in", capi.AccessFull, true)
-	add("rm", "Take an account out of the list", capi.AccessNone, false)
+	add("grant", "Let an account in", client.AccessFull, false)
+	add("block", "Keep an account out, whatever groups it is in", client.AccessFull, true)
+	add("rm", "Take an account out of the list", client.AccessNone, false)
 	cmd.AddCommand(a.sddlCommands(&securable{
 		what: "the cluster", rights: sd.ClusterMapping(),
-		open: func(c *capi.Client, _ []string) (secured, error) { return c, nil },
+		open: func(c *client.Client, _ []string) (secured, error) { return c, nil },
 	})...)
 	return cmd
 }
 
-func accessList(c *capi.Client) (*table, error) {
+func accessList(c *client.Client) (*table, error) {
 	t := &table{columns: []column{{"ACCOUNT", "account", false}, {"ACCESS", "access", false}, {"HOW", "how", false}, {"SID", "sid", true}}}
 	d, err := descriptor(c)
 	if err != nil {

@@ -19,7 +19,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 // app is what all commands share: where the cluster is, who asks, how answers look.
@@ -108,12 +108,12 @@ func (a *app) saveProfile(p *profile) (string, error) {
 }
 
 // config gathers what flags, environment and profile say, in this order.
-func (a *app) config(ctx context.Context) (capi.Config, error) {
+func (a *app) config(ctx context.Context) (client.Config, error) {
 	p, err := a.loadProfile()
 	if err != nil {
-		return capi.Config{}, err
+		return client.Config{}, err
 	}
-	cfg := capi.Config{Nodes: a.hosts, User: a.user, Timeout: a.timeout}
+	cfg := client.Config{Nodes: a.hosts, User: a.user, Timeout: a.timeout}
 	if env := a.getenv("CLUSCTL_HOST"); len(cfg.Nodes) == 0 && env != "" {
 		cfg.Nodes = strings.Split(env, ",")
 	}
@@ -141,7 +141,7 @@ func (p *profile) lists(hosts []string) bool {
 }
 
 // account says who asks: an account and its password, or whose Kerberos tickets are here.
-func (a *app) account(ctx context.Context, cfg *capi.Config, p *profile) (err error) {
+func (a *app) account(ctx context.Context, cfg *client.Config, p *profile) (err error) {
 	if a.kerberos && a.user != "" {
 		return usage("--kerberos takes the account of the tickets: leave out --user, or kinit %s", a.user)
 	}
@@ -153,8 +153,8 @@ func (a *app) account(ctx context.Context, cfg *capi.Config, p *profile) (err er
 		cfg.User = p.User
 	}
 	if cfg.User == "" {
-		cfg.Tickets, err = capi.LoadTickets(a.getenv)
-		if errors.Is(err, capi.ErrNoTickets) && !a.kerberos && !p.Kerberos {
+		cfg.Tickets, err = client.LoadTickets(a.getenv)
+		if errors.Is(err, client.ErrNoTickets) && !a.kerberos && !p.Kerberos {
 			return usage("no account named: give --user, set CLUSCTL_USER, run clusctl login, or log on to a domain with kinit")
 		}
 		if err != nil {
@@ -228,16 +228,16 @@ func typed(ctx context.Context, read func() (string, error)) (string, error) {
 }
 
 // run connects and does something, again at another node when that is lost.
-func (a *app) run(ctx context.Context, fn func(c *capi.Client) error) error {
+func (a *app) run(ctx context.Context, fn func(c *client.Client) error) error {
 	return a.connected(ctx, false, fn)
 }
 
 // repeat looks every so often, on one connection, until that is done or ctx ends. When it fails, which say is told, it goes on later, unless
 // that would be in vain.
-func (a *app) repeat(ctx context.Context, every time.Duration, say func(err error), look func(c *capi.Client) (done bool, err error)) error {
+func (a *app) repeat(ctx context.Context, every time.Duration, say func(err error), look func(c *client.Client) (done bool, err error)) error {
 	for {
 		done := false
-		err := a.connected(ctx, true, func(c *capi.Client) (err error) {
+		err := a.connected(ctx, true, func(c *client.Client) (err error) {
 			for {
 				if done, err = look(c); done || err != nil {
 					return err
@@ -265,7 +265,7 @@ func pause(ctx context.Context, most time.Duration) {
 }
 
 // connected connects and does something; to stay, the client finds out where else the cluster can be reached.
-func (a *app) connected(ctx context.Context, stay bool, fn func(c *capi.Client) error) error {
+func (a *app) connected(ctx context.Context, stay bool, fn func(c *client.Client) error) error {
 	if err := checkFormat(a.format); err != nil {
 		return err
 	}
@@ -274,7 +274,7 @@ func (a *app) connected(ctx context.Context, stay bool, fn func(c *capi.Client) 
 		return err
 	}
 	cfg.Stay = stay
-	c, err := capi.Dial(ctx, cfg)
+	c, err := client.Dial(ctx, cfg)
 	if err == nil {
 		a.hosts = c.Hosts() // for the next time: those that were given may be gone then
 		err = c.Do(ctx, func() error { return fn(c) })
@@ -286,11 +286,11 @@ func (a *app) connected(ctx context.Context, stay bool, fn func(c *capi.Client) 
 }
 
 // isStatus finds the Win32 code in an error.
-func isStatus(err error, s *capi.Status) bool { return errors.As(err, s) }
+func isStatus(err error, s *client.Status) bool { return errors.As(err, s) }
 
 // classify gives an error the exit code that belongs to it. Once ctx has ended, that is what is wrong.
 func classify(ctx context.Context, err error) error {
-	var s capi.Status
+	var s client.Status
 	var f *failure
 	var opErr *net.OpError
 	switch {
@@ -298,11 +298,11 @@ func classify(ctx context.Context, err error) error {
 		return err
 	case ctx.Err() != nil:
 		return fail(exitFailure, "%w; what the cluster was asked for goes on", context.Cause(ctx))
-	case capi.Refused(err):
+	case client.Refused(err):
 		return &failure{exitRefused, err}
 	case errors.As(err, &s) && s.NotFound():
 		return &failure{exitNotFound, err}
-	case errors.As(err, &opErr), errors.Is(err, context.DeadlineExceeded), capi.Unready(err):
+	case errors.As(err, &opErr), errors.Is(err, context.DeadlineExceeded), client.Unready(err):
 		return &failure{exitNoServer, err}
 	}
 	return err
@@ -323,7 +323,7 @@ logon to the domain has got.`,
 				return err
 			}
 			cfg.Stay = true // to know all nodes
-			c, err := capi.Dial(cmd.Context(), cfg)
+			c, err := client.Dial(cmd.Context(), cfg)
 			if err != nil {
 				return classify(cmd.Context(), err)
 			}

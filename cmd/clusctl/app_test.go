@@ -13,7 +13,7 @@ import (
 
 	"github.com/oiweiwei/gokrb5.fork/v9/test/testdata"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 // Scripts tell by the exit code what went wrong.
@@ -24,13 +24,13 @@ func TestExitCodes(t *testing.T) {
 	}{
 		{nil, 0},
 		{errors.New("?"), exitFailure},
-		{capi.Status(31), exitFailure},
+		{client.Status(31), exitFailure},
 		{usage("?"), exitUsage},
-		{capi.Status(5), exitRefused},
-		{capi.Status(5013), exitNotFound},
-		{capi.Status(2), exitNotFound},
+		{client.Status(5), exitRefused},
+		{client.Status(5013), exitNotFound},
+		{client.Status(2), exitNotFound},
 		{&net.OpError{Err: errors.New("?")}, exitNoServer},
-		{capi.Status(notReady), exitNoServer},
+		{client.Status(notReady), exitNoServer},
 		{fail(exitNotWell, "?"), exitNotWell},
 		{fail(exitTimeout, "?"), exitTimeout},
 	} {

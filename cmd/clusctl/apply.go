@@ -16,18 +16,18 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 // step is one change.
 type step struct {
 	group   string // what may be done at the same time as the steps of others
 	what    string
-	do      func(c *capi.Client) error
+	do      func(c *client.Client) error
 	phase   int
-	offline bool        // takes something offline
-	done    capi.Status // what a second try is told when the first one was heard, beside that something exists
-	early   capi.Status // what it is told as long as what was started before is not online
+	offline bool          // takes something offline
+	done    client.Status // what a second try is told when the first one was heard, beside that something exists
+	early   client.Status // what it is told as long as what was started before is not online
 }
 
 // The steps of one phase are done before those of the next.
@@ -52,7 +52,7 @@ are missing, then it asks. What the file does not name stays as it is; a second 
 				return err
 			}
 			var steps []step
-			if err := a.run(cmd.Context(), func(c *capi.Client) (err error) {
+			if err := a.run(cmd.Context(), func(c *client.Client) (err error) {
 				steps, err = plan(c, m)
 				return err
 			}); err != nil {
@@ -144,11 +144,11 @@ func chunksByGroup(steps []step) iter.Seq[[]step] {
 // work does the steps of one group after the other, on a connection of its own.
 func (a *app) work(ctx context.Context, work <-chan []step, p *progress) error {
 	var failed error // which run is not told: it would go on at another node, with the next group
-	err := a.run(ctx, func(c *capi.Client) error {
+	err := a.run(ctx, func(c *client.Client) error {
 		for steps := range work {
 			for i := range steps {
 				err := a.doStep(ctx, c, &steps[i])
-				if errors.Is(err, capi.Later) {
+				if errors.Is(err, client.Later) {
 					p.note(err)
 				} else if err != nil {
 					failed = err
@@ -163,23 +163,23 @@ func (a *app) work(ctx context.Context, work <-chan []step, p *progress) error {
 }
 
 // doStep does one step, again at another node when that is lost in it.
-func (a *app) doStep(ctx context.Context, c *capi.Client, s *step) error {
+func (a *app) doStep(ctx context.Context, c *client.Client, s *step) error {
 	began := time.Now()
 	heard := false // maybe: an answer was lost
 	try := func() error {
 		err := s.do(c)
-		if heard && (capi.Exists(err) || errors.Is(err, s.done)) {
+		if heard && (client.Exists(err) || errors.Is(err, s.done)) {
 			return nil
 		}
-		heard = heard || capi.Unready(err)
+		heard = heard || client.Unready(err)
 		return err
 	}
 	err := c.Do(ctx, try)
-	for err != nil && (capi.Unready(err) || errors.Is(err, capi.Busy) || errors.Is(err, s.early)) && time.Since(began) < a.patience && ctx.Err() == nil {
+	for err != nil && (client.Unready(err) || errors.Is(err, client.Busy) || errors.Is(err, s.early)) && time.Since(began) < a.patience && ctx.Err() == nil {
 		pause(ctx, a.patience/100)
 		err = c.Do(ctx, try)
 	}
-	if errors.Is(err, capi.Pending) {
+	if errors.Is(err, client.Pending) {
 		return nil
 	}
 	if err != nil {
@@ -219,7 +219,7 @@ func (p *progress) note(err error) {
 }
 
 // plan compares a manifest with the cluster: the steps that are missing, in an order in which they can be done.
-func plan(c *capi.Client, m *manifest) ([]step, error) {
+func plan(c *client.Client, m *manifest) ([]step, error) {
 	groups, err := c.GroupList()
 	if err != nil {
 		return nil, err
@@ -237,7 +237,7 @@ func plan(c *capi.Client, m *manifest) ([]step, error) {
 	for i := range resources {
 		name := strings.ToLower(resources[i].Name)
 		p.in[name], p.wanted[name] = resources[i].OwnerName, wanted[resources[i].Name]
-		if types[name], err = capi.Listed(&resources[i]); err != nil {
+		if types[name], err = client.Listed(&resources[i]); err != nil {
 			return nil, err
 		}
 	}
@@ -247,7 +247,7 @@ func plan(c *capi.Client, m *manifest) ([]step, error) {
 		state := "" // of one that is there
 		for i := range groups {
 			if strings.EqualFold(groups[i].Name, g.Name) {
-				state = capi.Groups.StateName(groups[i].State)
+				state = client.Groups.StateName(groups[i].State)
 			}
 		}
 		p.group(&g, state != "")
@@ -270,7 +270,7 @@ func plan(c *capi.Client, m *manifest) ([]step, error) {
 
 // planner gathers steps.
 type planner struct {
-	c      *capi.Client
+	c      *client.Client
 	steps  []step
 	states []step // that take groups online and offline
 	late   []step // of the group that it is at, after what brings that online
@@ -285,17 +285,17 @@ type planner struct {
 	along  map[string]string // what the file does not name and moves with them, as the step says it
 }
 
-func (p *planner) add(do func(c *capi.Client) error, format string, args ...any) {
+func (p *planner) add(do func(c *client.Client) error, format string, args ...any) {
 	p.steps = append(p.steps, step{group: p.at, what: fmt.Sprintf(format, args...), do: do})
 }
 
 // on makes a step of something done with an open object.
-func on(class *capi.Class, name string, do func(o *capi.Object) error) func(c *capi.Client) error {
-	return func(c *capi.Client) error { return c.With(class, name, do) }
+func on(class *client.Class, name string, do func(o *client.Object) error) func(c *client.Client) error {
+	return func(c *client.Client) error { return c.With(class, name, do) }
 }
 
 // look asks an object that exists about something.
-func (p *planner) look(class *capi.Class, name string, fn func(o *capi.Object) error) {
+func (p *planner) look(class *client.Class, name string, fn func(o *client.Object) error) {
 	if p.err == nil {
 		p.err = p.c.With(class, name, fn)
 	}
@@ -304,18 +304,18 @@ func (p *planner) look(class *capi.Class, name string, fn func(o *capi.Object) e
 func (p *planner) group(g *groupSpec, exists bool) {
 	if !exists {
 		kind, _ := strconv.ParseUint(g.Type, 10, 32) // checked when it was read
-		p.add(func(c *capi.Client) error { return c.CreateGroup(g.Name, uint32(kind)) }, "make group %q", g.Name)
+		p.add(func(c *client.Client) error { return c.CreateGroup(g.Name, uint32(kind)) }, "make group %q", g.Name)
 	}
-	p.properties(capi.Groups, g.Name, g.Properties, exists)
+	p.properties(client.Groups, g.Name, g.Properties, exists)
 	var owners []string
 	if exists {
-		p.look(capi.Groups, g.Name, func(o *capi.Object) (err error) {
+		p.look(client.Groups, g.Name, func(o *client.Object) (err error) {
 			owners, err = o.PreferredOwners()
 			return err
 		})
 	}
 	if g.PreferredOwners != nil && !slices.EqualFunc(owners, g.PreferredOwners, strings.EqualFold) {
-		p.add(on(capi.Groups, g.Name, func(o *capi.Object) error { return o.SetPreferredOwners(g.PreferredOwners) }),
+		p.add(on(client.Groups, g.Name, func(o *client.Object) error { return o.SetPreferredOwners(g.PreferredOwners) }),
 			"let group %q prefer %s", g.Name, strings.Join(g.PreferredOwners, ", "))
 	}
 }
@@ -323,17 +323,17 @@ func (p *planner) group(g *groupSpec, exists bool) {
 func (p *planner) resource(g *groupSpec, r *resourceSpec, group string) {
 	switch {
 	case group == "":
-		p.add(func(c *capi.Client) error { return c.CreateResource(g.Name, r.Name, r.Type) }, "make resource %q of type %s in %q", r.Name, r.Type, g.Name)
+		p.add(func(c *client.Client) error { return c.CreateResource(g.Name, r.Name, r.Type) }, "make resource %q of type %s in %q", r.Name, r.Type, g.Name)
 	case !strings.EqualFold(group, g.Name):
-		p.add(func(c *capi.Client) error {
-			err := c.With(capi.Resources, r.Name, func(o *capi.Object) error { return c.With(capi.Groups, g.Name, o.ChangeGroup) })
+		p.add(func(c *client.Client) error {
+			err := c.With(client.Resources, r.Name, func(o *client.Object) error { return c.With(client.Groups, g.Name, o.ChangeGroup) })
 			if errors.Is(err, existsAlready) {
 				return nil // it went along with one that it depends on, or the other way round
 			}
 			return err
 		}, "move resource %q from group %q to %q%s", r.Name, group, g.Name, p.along[strings.ToLower(r.Name)])
 	}
-	p.properties(capi.Resources, r.Name, r.Properties, group != "")
+	p.properties(client.Resources, r.Name, r.Properties, group != "")
 	if r.PossibleOwners != nil {
 		p.owners(r, group != "")
 	}
@@ -344,10 +344,10 @@ func (p *planner) owners(r *resourceSpec, exists bool) {
 	if p.err != nil {
 		return
 	}
-	have, err := p.c.Names(capi.Nodes)
+	have, err := p.c.Names(client.Nodes)
 	p.err = err
 	if exists {
-		p.look(capi.Resources, r.Name, func(o *capi.Object) (err error) {
+		p.look(client.Resources, r.Name, func(o *client.Object) (err error) {
 			have, err = o.Owners()
 			return err
 		})
@@ -355,39 +355,39 @@ func (p *planner) owners(r *resourceSpec, exists bool) {
 	has := func(list []string, name string) bool {
 		return slices.ContainsFunc(list, func(s string) bool { return strings.EqualFold(s, name) })
 	}
-	change := func(node, what string, do func(o, n *capi.Object) error) {
-		p.add(func(c *capi.Client) error {
-			return c.With(capi.Resources, r.Name, func(o *capi.Object) error {
-				return c.With(capi.Nodes, node, func(n *capi.Object) error { return do(o, n) })
+	change := func(node, what string, do func(o, n *client.Object) error) {
+		p.add(func(c *client.Client) error {
+			return c.With(client.Resources, r.Name, func(o *client.Object) error {
+				return c.With(client.Nodes, node, func(n *client.Object) error { return do(o, n) })
 			})
 		}, what, r.Name, node)
 	}
 	for _, n := range r.PossibleOwners {
 		if !has(have, n) {
-			change(n, "let resource %q run on %s", (*capi.Object).AddOwner)
+			change(n, "let resource %q run on %s", (*client.Object).AddOwner)
 		}
 	}
 	for _, n := range have {
 		if !has(r.PossibleOwners, n) {
-			change(n, "let resource %q not run on %s", (*capi.Object).RemoveOwner)
+			change(n, "let resource %q not run on %s", (*client.Object).RemoveOwner)
 			p.steps[len(p.steps)-1].done = noOwner
 		}
 	}
 }
 
-func (p *planner) properties(class *capi.Class, name string, want map[string]string, exists bool) {
-	ask := func(about func(o *capi.Object) ([]capi.Property, error)) (list []capi.Property) {
-		p.look(class, name, func(o *capi.Object) (err error) {
+func (p *planner) properties(class *client.Class, name string, want map[string]string, exists bool) {
+	ask := func(about func(o *client.Object) ([]client.Property, error)) (list []client.Property) {
+		p.look(class, name, func(o *client.Object) (err error) {
 			list, err = about(o)
 			return err
 		})
 		return list
 	}
-	var have []capi.Property
+	var have []client.Property
 	if exists {
-		have = ask((*capi.Object).Properties)
+		have = ask((*client.Object).Properties)
 	}
-	stored := func() []capi.Property { return ask((*capi.Object).Stored) }
+	stored := func() []client.Property { return ask((*client.Object).Stored) }
 	var settings []setting
 	var shown []string
 	for _, key := range slices.Sorted(maps.Keys(want)) {
@@ -396,7 +396,7 @@ func (p *planner) properties(class *capi.Class, name string, want map[string]str
 		}
 	}
 	if len(settings) > 0 {
-		p.add(on(class, name, func(o *capi.Object) error {
+		p.add(on(class, name, func(o *client.Object) error {
 			list, _, err := typedProperties(o, settings)
 			if err != nil {
 				return err
@@ -408,13 +408,13 @@ func (p *planner) properties(class *capi.Class, name string, want map[string]str
 
 // holds tells whether one of the properties that can be set has a value, which may be written in another way: high and 3000 are the same Priority,
 // and default is what is not stored.
-func holds(list []capi.Property, stored func() []capi.Property, key, value string) bool {
+func holds(list []client.Property, stored func() []client.Property, key, value string) bool {
 	name, kind, _ := cutType(key)
-	if _, err := capi.SyntaxOf(kind); err != nil {
+	if _, err := client.SyntaxOf(kind); err != nil {
 		name = key
 	}
-	named := func(p capi.Property) bool { return !p.ReadOnly && strings.EqualFold(p.Name, name) }
-	return slices.ContainsFunc(list, func(p capi.Property) bool {
+	named := func(p client.Property) bool { return !p.ReadOnly && strings.EqualFold(p.Name, name) }
+	return slices.ContainsFunc(list, func(p client.Property) bool {
 		now := p.Text()
 		return named(p) && p.SetText(value) == nil && (p.Text() == now || p.Data == nil && !slices.ContainsFunc(stored(), named))
 	})
@@ -423,7 +423,7 @@ func holds(list []capi.Property, stored func() []capi.Property, key, value strin
 // doubtful tells whether a group waits since a lost node may still write to its disks: to bring it online is to say that this is not so, which only
 // people know. It has that status also while none of its nodes is up.
 func (p *planner) doubtful(group string) (yes bool) {
-	p.look(capi.Groups, group, func(o *capi.Object) error {
+	p.look(client.Groups, group, func(o *client.Object) error {
 		text, err := o.Told("StatusInformation")
 		status, _ := strconv.ParseUint(text, 0, 64)
 		yes = status&groupLacksNode != 0
@@ -445,7 +445,7 @@ func (p *planner) online(g *groupSpec, state string) {
 	switch {
 	case len(g.Resources) == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(p.in)), within): // there is nothing to be online
 	case state != "" && state != "Online" && (partly || g.State == "online") && p.doubtful(g.Name):
-		p.add(func(*capi.Client) error { return nil }, "leave group %q as it is: its disks may be in use on a lost node; see clusctl why %[1]q", g.Name)
+		p.add(func(*client.Client) error { return nil }, "leave group %q as it is: its disks may be in use on a lost node; see clusctl why %[1]q", g.Name)
 	case partly:
 		p.possible(g)
 		p.partly(g)
@@ -462,14 +462,14 @@ func (p *planner) state(g *groupSpec, state string) {
 	}
 	switch {
 	case g.State == "online" && state != "Online" && state != "Pending":
-		p.states = append(p.states, p.change(capi.Groups, g.Name, "bring %s %q online", false, (*capi.Object).OnlineAtBest))
+		p.states = append(p.states, p.change(client.Groups, g.Name, "bring %s %q online", false, (*client.Object).OnlineAtBest))
 	case g.State == "offline" && (state != "Offline" && state != "" || wanted):
-		p.states = append(p.states, p.change(capi.Groups, g.Name, "take %s %q offline", true, (*capi.Object).Offline))
+		p.states = append(p.states, p.change(client.Groups, g.Name, "take %s %q offline", true, (*client.Object).Offline))
 	}
 }
 
 // change makes a step that takes something online or offline.
-func (p *planner) change(class *capi.Class, name, format string, offline bool, do func(o *capi.Object) error) step {
+func (p *planner) change(class *client.Class, name, format string, offline bool, do func(o *client.Object) error) step {
 	s := step{group: p.at, what: fmt.Sprintf(format, class.Noun, name), do: on(class, name, do), phase: switching, offline: offline, done: invalidState}
 	if offline {
 		s.early = invalidState // it may just be starting with its group
@@ -502,10 +502,10 @@ func (p *planner) partly(g *groupSpec) {
 	first := true
 	for _, r := range g.Resources {
 		running := p.runs(r.Name)
-		want := func(o *capi.Object) error { return setProperties(o, []string{"PersistentState=1"}) }
+		want := func(o *client.Object) error { return setProperties(o, []string{"PersistentState=1"}) }
 		switch {
 		case r.State == "offline" && (running || p.wanted[strings.ToLower(r.Name)]):
-			s := p.change(capi.Resources, r.Name, "take %s %q offline", true, (*capi.Object).Offline)
+			s := p.change(client.Resources, r.Name, "take %s %q offline", true, (*client.Object).Offline)
 			if len(p.late) == 0 {
 				p.states = append(p.states, s)
 				continue
@@ -514,10 +514,10 @@ func (p *planner) partly(g *groupSpec) {
 			p.late = append(p.late, s)
 		case r.State == "" && !running:
 			if first {
-				p.states = append(p.states, p.change(capi.Groups, g.Name, "want %s %q online", false, want))
+				p.states = append(p.states, p.change(client.Groups, g.Name, "want %s %q online", false, want))
 			}
 			first = false
-			p.states = append(p.states, p.change(capi.Resources, r.Name, "bring %s %q online", false, func(o *capi.Object) error {
+			p.states = append(p.states, p.change(client.Resources, r.Name, "bring %s %q online", false, func(o *client.Object) error {
 				err := want(o)
 				if err == nil {
 					err = o.OnlineAtBest()
@@ -534,7 +534,7 @@ func (p *planner) partly(g *groupSpec) {
 // runs tells whether a resource is online, or on its way there.
 func (p *planner) runs(name string) (yes bool) {
 	if p.in[strings.ToLower(name)] != "" {
-		p.look(capi.Resources, name, func(o *capi.Object) error {
+		p.look(client.Resources, name, func(o *client.Object) error {
 			state, _, err := o.State()
 			yes = strings.HasPrefix(state, "Online") // or OnlinePending
 			return err

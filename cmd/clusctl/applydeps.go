@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 	"clusd/opnums/wire"
 )
 
@@ -37,7 +37,7 @@ func (p *planner) part(m *manifest, resources []wire.ResourceEnumEntry) {
 	needs := map[string][]string{}
 	for i := range resources {
 		if r := &resources[i]; left[r.OwnerName] {
-			needs[r.Name] = slices.Concat(capi.Sets(p.dependsOn(r.Name), known)...)
+			needs[r.Name] = slices.Concat(client.Sets(p.dependsOn(r.Name), known)...)
 		}
 	}
 	for _, name := range moving {
@@ -108,7 +108,7 @@ func (p *planner) dependencies(g *groupSpec, r *resourceSpec) {
 }
 
 func (p *planner) dependsOn(name string) (expression string) {
-	p.look(capi.Resources, name, func(o *capi.Object) (err error) {
+	p.look(client.Resources, name, func(o *client.Object) (err error) {
 		expression, err = o.Dependencies()
 		return err
 	})
@@ -118,7 +118,7 @@ func (p *planner) dependsOn(name string) (expression string) {
 func (p *planner) depend(name, expression string) step {
 	return step{
 		group: p.at, what: fmt.Sprintf("let resource %q depend on %s", name, cmp.Or(expression, "nothing")),
-		do: on(capi.Resources, name, func(o *capi.Object) error { return o.SetDependencies(expression) }),
+		do: on(client.Resources, name, func(o *client.Object) error { return o.SetDependencies(expression) }),
 	}
 }
 

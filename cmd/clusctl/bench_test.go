@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"clusd/clusdb"
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 	"clusd/opnums/wire"
 )
 
@@ -79,18 +79,18 @@ func manyGroups(tb testing.TB, groups int) (path string) {
 }
 
 // fillGroups writes resources into the registry, a hundred groups at a time: much faster than one call for each.
-func fillGroups(c *capi.Client) error {
+func fillGroups(c *client.Client) error {
 	groups, err := c.GroupList()
 	if err != nil {
 		return err
 	}
 	groups = slices.DeleteFunc(groups, func(g wire.GroupEnumEntry) bool { return !strings.HasPrefix(g.Name, "G0") })
 	for part := range slices.Chunk(groups, 100) {
-		var batch []capi.Command
+		var batch []client.Command
 		add := func(key string, values ...clusdb.Value) {
-			batch = append(batch, capi.Command{Type: capi.BatchCreateKey, Name: key})
+			batch = append(batch, client.Command{Type: client.BatchCreateKey, Name: key})
 			for _, v := range values {
-				batch = append(batch, capi.Command{Type: capi.BatchSetValue, Name: v.Name, Kind: uint32(v.Type), Data: v.Data})
+				batch = append(batch, client.Command{Type: client.BatchSetValue, Name: v.Name, Kind: uint32(v.Type), Data: v.Data})
 			}
 		}
 		for i := range part {

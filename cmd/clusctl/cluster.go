@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 func (a *app) clusterCommand() *cobra.Command {
@@ -18,8 +18,8 @@ func (a *app) clusterCommand() *cobra.Command {
 	}
 	show := &cobra.Command{Use: "show", Aliases: []string{"properties"}, Short: "Show all properties of the cluster", Args: noArgs}
 	cmd.AddCommand(
-		a.shows(show, func(c *capi.Client, _ []string) (view, error) { return properties(c.Cluster()) }),
-		a.setCommand(capi.Clusters, "Set properties of the cluster, all or none"),
+		a.shows(show, func(c *client.Client, _ []string) (view, error) { return properties(c.Cluster()) }),
+		a.setCommand(client.Clusters, "Set properties of the cluster, all or none"),
 		a.timingCommand(), a.renameClusterCommand(), a.accessCommand(), a.shutdownCommand(),
 	)
 	return cmd
@@ -29,7 +29,7 @@ func (a *app) renameClusterCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "rename NAME", Short: "Give the cluster another name", Args: takes("NAME")}
 	dry := dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.run(cmd.Context(), func(c *capi.Client) error {
+		return a.run(cmd.Context(), func(c *client.Client) error {
 			if *dry {
 				now, _, err := c.ClusterName()
 				fmt.Fprintf(cmd.OutOrStdout(), "would rename cluster %s to %s\n", now, visible(args[0]))
@@ -52,7 +52,7 @@ func (a *app) shutdownCommand() *cobra.Command {
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		name := ""
-		err := a.run(cmd.Context(), func(c *capi.Client) (err error) {
+		err := a.run(cmd.Context(), func(c *client.Client) (err error) {
 			name, _, err = c.ClusterName()
 			return err
 		})
@@ -67,9 +67,9 @@ func (a *app) shutdownCommand() *cobra.Command {
 				return err
 			}
 		}
-		down := twice(shuttingDown, func(c *capi.Client, _ *capi.Object, _ []string) error { return c.Shutdown() })
+		down := twice(shuttingDown, func(c *client.Client, _ *client.Object, _ []string) error { return c.Shutdown() })
 		// The address of the cluster goes before the answer comes: the client has to know the nodes.
-		return a.connected(cmd.Context(), true, func(c *capi.Client) error { return down(c, nil, nil) })
+		return a.connected(cmd.Context(), true, func(c *client.Client) error { return down(c, nil, nil) })
 	}
 	return cmd
 }
@@ -82,11 +82,11 @@ func (a *app) depCommand() *cobra.Command {
 		Args:  noArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	show := &cobra.Command{Use: "show RESOURCE", Short: "Show what a resource depends on", Args: takes("RESOURCE"), ValidArgsFunction: a.complete(capi.Resources)}
+	show := &cobra.Command{Use: "show RESOURCE", Short: "Show what a resource depends on", Args: takes("RESOURCE"), ValidArgsFunction: a.complete(client.Resources)}
 	cmd.AddCommand(
-		a.shows(show, func(c *capi.Client, args []string) (view, error) {
+		a.shows(show, func(c *client.Client, args []string) (view, error) {
 			var e string
-			err := c.With(capi.Resources, args[0], func(o *capi.Object) (err error) {
+			err := c.With(client.Resources, args[0], func(o *client.Object) (err error) {
 				e, err = o.Dependencies()
 				return err
 			})
@@ -94,28 +94,28 @@ func (a *app) depCommand() *cobra.Command {
 				fmt.Fprintln(s, cmp.Or(visible(e), "It depends on nothing."))
 			}}, err
 		}),
-		a.depChange("set", "EXPRESSION", "Set all that it depends on, as in '[A] and ([B] or [C])'", func(_ *capi.Client, o *capi.Object, args []string) error {
+		a.depChange("set", "EXPRESSION", "Set all that it depends on, as in '[A] and ([B] or [C])'", func(_ *client.Client, o *client.Object, args []string) error {
 			return o.SetDependencies(args[0])
 		}),
-		a.depChange("add", "ON", "Let a resource depend on another one", toOther(dependsOnIt, capi.Resources, (*capi.Object).AddDependency)),
-		a.depChange("rm", "ON", "Let a resource depend on another one no more", toOther(noDependency, capi.Resources, (*capi.Object).RemoveDependency)),
+		a.depChange("add", "ON", "Let a resource depend on another one", toOther(dependsOnIt, client.Resources, (*client.Object).AddDependency)),
+		a.depChange("rm", "ON", "Let a resource depend on another one no more", toOther(noDependency, client.Resources, (*client.Object).RemoveDependency)),
 	)
 	return cmd
 }
 
 func (a *app) depChange(use, arg, short string, do work) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: use + " RESOURCE " + arg, Short: short, Args: takes("RESOURCE", arg), ValidArgsFunction: a.complete(capi.Resources, capi.Resources),
+		Use: use + " RESOURCE " + arg, Short: short, Args: takes("RESOURCE", arg), ValidArgsFunction: a.complete(client.Resources, client.Resources),
 	}
 	dry := dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.run(cmd.Context(), func(c *capi.Client) error {
-			return c.With(capi.Resources, args[0], func(o *capi.Object) error {
+		return a.run(cmd.Context(), func(c *client.Client) error {
+			return c.With(client.Resources, args[0], func(o *client.Object) error {
 				if !*dry {
 					return do(c, o, args[1:])
 				}
 				if arg != "EXPRESSION" {
-					if err := c.With(capi.Resources, args[1], there); err != nil {
+					if err := c.With(client.Resources, args[1], there); err != nil {
 						return err
 					}
 				}

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 // The front end for those who know Windows' cluster.exe: its grammar, its columns, and Win32 codes as exit codes.
@@ -25,7 +25,7 @@ func isCompat(args []string) bool {
 // compatNoun is a word for a class of objects with its options.
 type compatNoun struct {
 	word    string // the least of it in front of the bracket: res[ource]
-	class   *capi.Class
+	class   *client.Class
 	options []compatOption
 }
 
@@ -39,7 +39,7 @@ type compatOption struct {
 // compat is one call of cluster.exe.
 type compat struct {
 	app     *app
-	c       *capi.Client
+	c       *client.Client
 	out     io.Writer
 	noun    *compatNoun
 	object  string            // "": all
@@ -67,7 +67,7 @@ func runCompat(ctx context.Context, a *app, args []string, out, errs io.Writer) 
 	if err == nil {
 		return 0
 	}
-	var s capi.Status
+	var s client.Status
 	if isStatus(err, &s) {
 		fmt.Fprintf(errs, "\nSystem error %d has occurred (0x%08x).\n%s\n", uint32(s), uint32(s), err)
 		return int(min(uint32(s), 255)) // more does not fit into an exit code here
@@ -87,7 +87,7 @@ func (a *app) compat(ctx context.Context, args []string, out io.Writer) error {
 	if err := x.check(option); err != nil {
 		return err
 	}
-	return a.run(ctx, func(c *capi.Client) error {
+	return a.run(ctx, func(c *client.Client) error {
 		x.c = c
 		return option.do(x)
 	})
@@ -202,7 +202,7 @@ func (x *compat) check(o *compatOption) error {
 func (x *compat) usage() string {
 	var b strings.Builder
 	noun := strings.TrimRight(" "+fullWord(x.noun.word), " ")
-	if x.noun.class != capi.Clusters {
+	if x.noun.class != client.Clusters {
 		noun += " [OBJECT]"
 	}
 	fmt.Fprintf(&b, "The syntax is: cluster [/cluster:NAME]%s /OPTION\n", noun)
@@ -220,19 +220,19 @@ func (x *compat) usage() string {
 }
 
 // named is the object, which must be there.
-func (x *compat) named(do func(o *capi.Object) error) error {
-	if x.object == "" && x.noun.class != capi.Clusters {
+func (x *compat) named(do func(o *client.Object) error) error {
+	if x.object == "" && x.noun.class != client.Clusters {
 		return usage("This takes the name of a %s.\n%s", fullWord(x.noun.word), x.usage())
 	}
-	if x.noun.class == capi.Clusters {
+	if x.noun.class == client.Clusters {
 		return do(x.c.Cluster())
 	}
 	err := x.c.With(x.noun.class, x.object, do)
 	switch {
-	case errors.Is(err, capi.Pending):
+	case errors.Is(err, client.Pending):
 		return nil
-	case errors.Is(err, capi.Later):
-		fmt.Fprintf(x.out, "\nSystem warning %d (0x%08[1]x).\n%s\n", uint32(capi.Later), capi.Later)
+	case errors.Is(err, client.Later):
+		fmt.Fprintf(x.out, "\nSystem warning %d (0x%08[1]x).\n%s\n", uint32(client.Later), client.Later)
 		return nil
 	}
 	return err

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 func (x *compat) common() error  { return x.properties(false) }
@@ -21,22 +21,22 @@ func (x *compat) properties(private bool) error {
 		return err
 	}
 	if _, reset := x.given["usedefault"]; reset {
-		return x.named(func(o *capi.Object) error { return x.useDefault(o, private) })
+		return x.named(func(o *client.Object) error { return x.useDefault(o, private) })
 	}
 	if len(x.rest) > 0 {
-		return x.named(func(o *capi.Object) error { return x.set(o, private) })
+		return x.named(func(o *client.Object) error { return x.set(o, private) })
 	}
 	return x.listProperties(private)
 }
 
 func (x *compat) listProperties(private bool) (err error) {
-	class := map[*capi.Class]string{
-		capi.Clusters: "Cluster", capi.Nodes: "Node", capi.Groups: "Resource Group", capi.Resources: "Resource", capi.Types: "Resource Type",
-		capi.Networks: "Network", capi.Interfaces: "Network Interface",
+	class := map[*client.Class]string{
+		client.Clusters: "Cluster", client.Nodes: "Node", client.Groups: "Resource Group", client.Resources: "Resource", client.Types: "Resource Type",
+		client.Networks: "Network", client.Interfaces: "Network Interface",
 	}[x.noun.class]
 	names, all := []string{x.object}, false
 	switch {
-	case x.noun.class == capi.Clusters:
+	case x.noun.class == client.Clusters:
 		names[0], _, err = x.c.ClusterName()
 	case x.object == "":
 		all = true
@@ -47,7 +47,7 @@ func (x *compat) listProperties(private bool) (err error) {
 	}
 	var rows [][]string
 	for _, name := range names {
-		err := onObject(x.c, x.noun.class, []string{name}, func(o *capi.Object, _ []string) error {
+		err := onObject(x.c, x.noun.class, []string{name}, func(o *client.Object, _ []string) error {
 			list, err := o.Properties()
 			for i := range list {
 				if p := &list[i]; p.Private == private {
@@ -56,7 +56,7 @@ func (x *compat) listProperties(private bool) (err error) {
 			}
 			return err
 		})
-		if err != nil && (!all || !capi.Gone(err)) { // deleted meanwhile
+		if err != nil && (!all || !client.Gone(err)) { // deleted meanwhile
 			return err
 		}
 	}
@@ -87,7 +87,7 @@ func (x *compat) nodeInterface() (err error) {
 }
 
 // letter is the type of a property, and R if it is read-only.
-func letter(p *capi.Property) string {
+func letter(p *client.Property) string {
 	s := map[string]string{
 		"string": "S", "expand": "E", "expanded": "E", "list": "M", "dword": "D", "long": "L", "qword": "U", "qlong": "I", "word": "W", "time": "F",
 		"security": "X",
@@ -101,7 +101,7 @@ func letter(p *capi.Property) string {
 	return s
 }
 
-func compatText(p *capi.Property) string {
+func compatText(p *client.Property) string {
 	if p.Kind() == "dword" && len(p.Data) >= 4 {
 		n := binary.LittleEndian.Uint32(p.Data)
 		return fmt.Sprintf("%d (0x%x)", n, n)
@@ -116,7 +116,7 @@ var compatTypes = map[string]string{
 }
 
 // set takes NAME=VALUE[,VALUE...][:TYPE]. What the object's class or type knows keeps its own type.
-func (x *compat) set(o *capi.Object, private bool) error {
+func (x *compat) set(o *client.Object, private bool) error {
 	have, known, err := knownProperties(o)
 	if err != nil {
 		return err
@@ -125,7 +125,7 @@ func (x *compat) set(o *capi.Object, private bool) error {
 	if err != nil {
 		return err
 	}
-	var list []capi.Property
+	var list []client.Property
 	for _, arg := range x.rest {
 		name, value, ok := strings.Cut(arg, "=")
 		if !ok {
@@ -134,7 +134,7 @@ func (x *compat) set(o *capi.Object, private bool) error {
 		if i := strings.LastIndex(value, ":"); i >= 0 {
 			if kind, ok := compatTypes[strings.ToLower(value[i+1:])]; ok {
 				value = value[:i]
-				if !slices.ContainsFunc(formats, func(p capi.Property) bool { return strings.EqualFold(p.Name, name) }) {
+				if !slices.ContainsFunc(formats, func(p client.Property) bool { return strings.EqualFold(p.Name, name) }) {
 					name += ":" + kind
 				}
 			}
@@ -153,7 +153,7 @@ func (x *compat) set(o *capi.Object, private bool) error {
 }
 
 // useDefault takes values away: a property that is set without data has its default.
-func (x *compat) useDefault(o *capi.Object, private bool) error {
+func (x *compat) useDefault(o *client.Object, private bool) error {
 	if len(x.rest) == 0 {
 		return usage("/usedefault takes the names of properties.")
 	}
@@ -161,7 +161,7 @@ func (x *compat) useDefault(o *capi.Object, private bool) error {
 	if err != nil {
 		return err
 	}
-	var list []capi.Property
+	var list []client.Property
 	for name := range strings.SplitSeq(strings.Join(x.rest, ","), ",") {
 		p, err := find(name, append(have, known...))
 		if err != nil {

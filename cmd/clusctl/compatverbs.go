@@ -11,20 +11,20 @@ import (
 	"strings"
 	"time"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 // compatNouns is the grammar: the cluster itself first, then the classes. The first option of each is what happens without one.
 func compatNouns() []compatNoun {
 	own := []compatOption{{"prop[erties]", "usedefault", (*compat).common}, {"priv[properties]", "usedefault", (*compat).private}}
 	rename := compatOption{"ren[ame]", "", func(x *compat) error {
-		return x.gone(func(o *capi.Object) error { return o.Rename(x.value) })
+		return x.gone(func(o *client.Object) error { return o.Rename(x.value) })
 	}}
 	remove := compatOption{"del[ete]", "type", func(x *compat) error {
-		return x.gone((*capi.Object).Delete)
+		return x.gone((*client.Object).Delete)
 	}}
 	return []compatNoun{
-		{"", capi.Clusters, append(own[:2:2],
+		{"", client.Clusters, append(own[:2:2],
 			compatOption{"list", "", (*compat).clusters},
 			compatOption{"ver[sion]", "", (*compat).version},
 			compatOption{"ren[ame]", "", func(x *compat) error { return x.c.RenameCluster(x.value) }},
@@ -38,7 +38,7 @@ func compatNouns() []compatNoun {
 			elsewhere("unreg[admin]ext", "There are no extensions of administration tools here"),
 			elsewhere("changepass[word]", "The service has no account with a password", "skipdc", "force", "test", "quiet"),
 		)},
-		{"node", capi.Nodes, append([]compatOption{
+		{"node", client.Nodes, append([]compatOption{
 			{"stat[us]", "", (*compat).nodeStatus},
 			{"pause", "wait", (*compat).pause},
 			{"resume", "wait", (*compat).resume},
@@ -48,7 +48,7 @@ func compatNouns() []compatNoun {
 			elsewhere("stop", "The service is stopped there: systemctl stop clusd", "wait"),
 			{"listinter[faces]", "", (*compat).interfaces},
 		}, own...)},
-		{"group", capi.Groups, append([]compatOption{
+		{"group", client.Groups, append([]compatOption{
 			{"stat[us]", "node", (*compat).groupStatus},
 			{"create", "", func(x *compat) error { return x.made(x.c.CreateGroup(x.object, 0)) }},
 			remove, rename,
@@ -58,43 +58,43 @@ func compatNouns() []compatNoun {
 			{"listowners", "", (*compat).owners},
 			{"setowners", "", (*compat).setOwners},
 		}, own...)},
-		{"restype", capi.Types, append([]compatOption{
+		{"restype", client.Types, append([]compatOption{
 			{"list", "", (*compat).types},
 			{"listowners", "", (*compat).owners},
 			{"create", "dll[name] type isalive looksalive", (*compat).createType},
 			remove,
 		}, own...)},
-		{"res[ource]", capi.Resources, append([]compatOption{
+		{"res[ource]", client.Resources, append([]compatOption{
 			{"stat[us]", "", (*compat).resourceStatus},
 			{"create", "group type separate", (*compat).createResource},
 			remove, rename,
 			{"fail", "", works(once(fails))},
 			{"on[line]", "wait", (*compat).online},
 			{"off[line]", "wait", (*compat).offline},
-			{"move[to]", "", works(toOther(existsAlready, capi.Groups, (*capi.Object).ChangeGroup))},
+			{"move[to]", "", works(toOther(existsAlready, client.Groups, (*client.Object).ChangeGroup))},
 			{"maint[enancemode]", "", func(x *compat) error {
-				return x.named(func(o *capi.Object) error { return o.Maintenance(!strings.EqualFold(x.value, "off")) })
+				return x.named(func(o *client.Object) error { return o.Maintenance(!strings.EqualFold(x.value, "off")) })
 			}},
-			{"addowner", "", works(toOther(ownerAlready, capi.Nodes, (*capi.Object).AddOwner))},
-			{"removeowner", "", works(toOther(noOwner, capi.Nodes, (*capi.Object).RemoveOwner))},
+			{"addowner", "", works(toOther(ownerAlready, client.Nodes, (*client.Object).AddOwner))},
+			{"removeowner", "", works(toOther(noOwner, client.Nodes, (*client.Object).RemoveOwner))},
 			{"listowners", "", (*compat).owners},
 			{"listdep[endencies]", "", (*compat).dependencies},
-			{"adddep[endency]", "", works(toOther(dependsOnIt, capi.Resources, (*capi.Object).AddDependency))},
-			{"removedep[endency]", "", works(toOther(noDependency, capi.Resources, (*capi.Object).RemoveDependency))},
+			{"adddep[endency]", "", works(toOther(dependsOnIt, client.Resources, (*client.Object).AddDependency))},
+			{"removedep[endency]", "", works(toOther(noDependency, client.Resources, (*client.Object).RemoveDependency))},
 			{"check[points]", "", checkpoints(0xa9)},
 			{"cryptocheck[points]", "", checkpoints(0xb5)},
-			{"addcheck[points]", "", changeCheckpoint(0x4000a2, (*capi.Object).AddCheckpoint)},
-			{"removecheck[points]", "", changeCheckpoint(0x4000a6, (*capi.Object).Tell)},
-			{"addcryptocheck[points]", "", changeCheckpoint(0x4000ae, (*capi.Object).AddCheckpoint)},
-			{"removecryptocheck[points]", "", changeCheckpoint(0x4000b2, (*capi.Object).Tell)},
+			{"addcheck[points]", "", changeCheckpoint(0x4000a2, (*client.Object).AddCheckpoint)},
+			{"removecheck[points]", "", changeCheckpoint(0x4000a6, (*client.Object).Tell)},
+			{"addcryptocheck[points]", "", changeCheckpoint(0x4000ae, (*client.Object).AddCheckpoint)},
+			{"removecryptocheck[points]", "", changeCheckpoint(0x4000b2, (*client.Object).Tell)},
 		}, own...)},
-		{"netint[erface]", capi.Interfaces, []compatOption{
+		{"netint[erface]", client.Interfaces, []compatOption{
 			{"stat[us]", "node net[work]", (*compat).interfaces},
 			{"prop[erties]", "usedefault node net[work]", (*compat).common},
 			{"priv[properties]", "usedefault node net[work]", (*compat).private},
 		}},
-		{"net[work]", capi.Networks, append([]compatOption{{"stat[us]", "", (*compat).networkStatus}, rename, {"listinter[faces]", "", (*compat).interfaces}}, own...)},
-		{"log", capi.Clusters, []compatOption{
+		{"net[work]", client.Networks, append([]compatOption{{"stat[us]", "", (*compat).networkStatus}, rename, {"listinter[faces]", "", (*compat).interfaces}}, own...)},
+		{"log", client.Clusters, []compatOption{
 			{"g[enerate]", "copy span node size level", (*compat).log},
 			{"size", "level", setLog("size")},
 			{"level", "", setLog("level")},
@@ -110,13 +110,13 @@ func elsewhere(word, where string, with ...string) compatOption {
 // works makes an option of work with the object, whose argument is the option's.
 func works(do work) func(x *compat) error {
 	return func(x *compat) error {
-		return x.named(func(o *capi.Object) error { return do(x.c, o, []string{x.value}) })
+		return x.named(func(o *client.Object) error { return do(x.c, o, []string{x.value}) })
 	}
 }
 
 func checkpoints(function uint32) func(x *compat) error {
 	return func(x *compat) error {
-		return x.named(func(o *capi.Object) error {
+		return x.named(func(o *client.Object) error {
 			list, err := o.Texts(function)
 			for _, s := range list {
 				fmt.Fprintln(x.out, visible(s))
@@ -126,9 +126,9 @@ func checkpoints(function uint32) func(x *compat) error {
 	}
 }
 
-func changeCheckpoint(function uint32, change func(*capi.Object, uint32, string) error) func(x *compat) error {
+func changeCheckpoint(function uint32, change func(*client.Object, uint32, string) error) func(x *compat) error {
 	return func(x *compat) error {
-		return x.named(func(o *capi.Object) error { return change(o, function, x.value) })
+		return x.named(func(o *client.Object) error { return change(o, function, x.value) })
 	}
 }
 
@@ -162,11 +162,11 @@ func (x *compat) quorum() error {
 			[][]string{{q.Resource, q.Device, strconv.FormatUint(uint64(q.LogSize), 10)}})
 		return nil
 	}
-	size, err := strconv.ParseUint(cmp.Or(x.given["maxlogsize"], "1"), 10, 22) // 1 makes capi.WithWitness
+	size, err := strconv.ParseUint(cmp.Or(x.given["maxlogsize"], "1"), 10, 22) // 1 makes client.WithWitness
 	if err != nil {
 		return usage("/maxlogsize takes a number of kilobytes, not %q.", x.given["maxlogsize"])
 	}
-	return x.c.With(capi.Resources, x.value, func(o *capi.Object) error { return o.SetQuorumResource(x.given["path"], uint32(size)<<10) })
+	return x.c.With(client.Resources, x.value, func(o *client.Object) error { return o.SetQuorumResource(x.given["path"], uint32(size)<<10) })
 }
 
 func (x *compat) networkPriority() error {
@@ -208,7 +208,7 @@ func (x *compat) only(t *table, err error) ([][]string, error) {
 			return [][]string{r}, nil
 		}
 	}
-	return nil, x.named(func(o *capi.Object) error { // says that there is none
+	return nil, x.named(func(o *client.Object) error { // says that there is none
 		_, err := o.Properties()
 		return err
 	})
@@ -278,15 +278,15 @@ func (x *compat) interfaces() error {
 	}
 	node, network := x.given["node"], x.given["network"]
 	switch x.noun.class {
-	case capi.Nodes:
+	case client.Nodes:
 		node = x.object
-	case capi.Networks:
+	case client.Networks:
 		network = x.object
 	}
 	var rows [][]string
 	for _, r := range t.rows {
 		if (node == "" || strings.EqualFold(node, r[2])) && (network == "" || strings.EqualFold(network, r[3])) &&
-			(x.noun.class != capi.Interfaces || x.object == "" || strings.EqualFold(x.object, r[0])) {
+			(x.noun.class != client.Interfaces || x.object == "" || strings.EqualFold(x.object, r[0])) {
 			rows = append(rows, []string{r[2], r[3], r[1]})
 		}
 	}
@@ -324,18 +324,18 @@ func (x *compat) owners() error {
 }
 
 func (x *compat) setOwners() error {
-	return x.named(func(o *capi.Object) error { return o.SetPreferredOwners(strings.Split(x.value, ",")) })
+	return x.named(func(o *client.Object) error { return o.SetPreferredOwners(strings.Split(x.value, ",")) })
 }
 
 func (x *compat) dependencies() error {
-	return x.named(func(o *capi.Object) error {
-		names, err := x.c.Names(capi.Resources)
+	return x.named(func(o *client.Object) error {
+		names, err := x.c.Names(client.Resources)
 		if err != nil {
 			return err
 		}
 		e, err := o.Dependencies()
 		var rows [][]string
-		for _, name := range slices.Concat(capi.Sets(e, names)...) {
+		for _, name := range slices.Concat(client.Sets(e, names)...) {
 			rows = append(rows, []string{name})
 		}
 		if err == nil {
@@ -355,7 +355,7 @@ func (x *compat) createResource() error {
 	if _, separate := x.given["separate"]; !separate {
 		return nil
 	}
-	return x.named(func(o *capi.Object) error { return setProperties(o, []string{"SeparateMonitor=1"}) })
+	return x.named(func(o *client.Object) error { return setProperties(o, []string{"SeparateMonitor=1"}) })
 }
 
 func (x *compat) createType() error {
@@ -424,15 +424,15 @@ func (x *compat) log() error {
 
 // waiting does something and waits for a state: with /wait so many seconds, or with none for ever; without it as long as cluster.exe does, and
 // it is no failure when that was not long enough.
-func (x *compat) waiting(do func(o *capi.Object) error, until func(string) bool) (err error) {
+func (x *compat) waiting(do func(o *client.Object) error, until func(string) bool) (err error) {
 	text, wait := x.given["wait"]
-	seconds := map[*capi.Class]uint64{capi.Resources: 10, capi.Groups: 20}[x.noun.class]
+	seconds := map[*client.Class]uint64{client.Resources: 10, client.Groups: 20}[x.noun.class]
 	if text != "" {
 		if seconds, err = strconv.ParseUint(text, 10, 31); err != nil {
 			return usage("/wait takes seconds, not %q.", text)
 		}
 	}
-	err = x.named(func(o *capi.Object) error { return x.tries.note(do(o)) })
+	err = x.named(func(o *client.Object) error { return x.tries.note(do(o)) })
 	heard := x.tries.lost && errors.Is(err, invalidState) // the first try was
 	if err != nil && !heard {
 		return err
@@ -445,7 +445,7 @@ func (x *compat) waiting(do func(o *capi.Object) error, until func(string) bool)
 	}
 	for {
 		state := ""
-		err = x.named(func(o *capi.Object) (err error) {
+		err = x.named(func(o *client.Object) (err error) {
 			state, _, err = o.State()
 			return err
 		})
@@ -468,36 +468,36 @@ func (x *compat) online() error {
 		}
 	}
 	opnum := uint16(17)
-	if x.noun.class == capi.Groups {
+	if x.noun.class == client.Groups {
 		opnum = 49
 	}
-	return x.waiting(func(o *capi.Object) error { return o.Do(opnum) }, is("Online", "Failed", "PartialOnline"))
+	return x.waiting(func(o *client.Object) error { return o.Do(opnum) }, is("Online", "Failed", "PartialOnline"))
 }
 
 func (x *compat) offline() error {
-	return x.waiting((*capi.Object).Offline, is("Offline", "Failed"))
+	return x.waiting((*client.Object).Offline, is("Offline", "Failed"))
 }
 
 func (x *compat) move() error {
 	if x.moving == nil {
 		x.moving = moveGroup(0)
 	}
-	return x.waiting(func(o *capi.Object) error { return x.moving(x.c, o, strings.Fields(x.value)) }, is("Online", "Offline", "Failed", "PartialOnline"))
+	return x.waiting(func(o *client.Object) error { return x.moving(x.c, o, strings.Fields(x.value)) }, is("Online", "Offline", "Failed", "PartialOnline"))
 }
 
 func (x *compat) pause() error {
-	return x.waiting(func(o *capi.Object) error { return o.Pause(false) }, is("Paused"))
+	return x.waiting(func(o *client.Object) error { return o.Pause(false) }, is("Paused"))
 }
 
 func (x *compat) resume() error {
-	return x.waiting(func(o *capi.Object) error { return o.Resume(0) }, is("Up"))
+	return x.waiting(func(o *client.Object) error { return o.Resume(0) }, is("Up"))
 }
 
-func (x *compat) evict() error { return x.gone((*capi.Object).Evict) }
+func (x *compat) evict() error { return x.gone((*client.Object).Evict) }
 
 // gone does something after which there is no object of the name.
-func (x *compat) gone(do func(o *capi.Object) error) error {
-	err := x.named(func(o *capi.Object) error { return x.tries.note(do(o)) })
+func (x *compat) gone(do func(o *client.Object) error) error {
+	err := x.named(func(o *client.Object) error { return x.tries.note(do(o)) })
 	if x.tries.done(x.noun.class, err) {
 		return nil
 	}
@@ -506,7 +506,7 @@ func (x *compat) gone(do func(o *capi.Object) error) error {
 
 // made is the error of a call that makes something, unless an earlier try did so.
 func (x *compat) made(err error) error {
-	if x.tries.lost && capi.Exists(err) {
+	if x.tries.lost && client.Exists(err) {
 		return nil
 	}
 	return x.tries.note(err)

@@ -8,14 +8,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 // completeTimeout bounds what the shell waits for names.
 const completeTimeout = 3 * time.Second
 
 // complete gives the names of objects to the shell: of the first class for the first argument, and so on.
-func (a *app) complete(classes ...*capi.Class) cobra.CompletionFunc {
+func (a *app) complete(classes ...*client.Class) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		if len(args) >= len(classes) || classes[len(args)] == nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
@@ -25,7 +25,7 @@ func (a *app) complete(classes ...*capi.Class) cobra.CompletionFunc {
 }
 
 // namesLike asks the cluster for names that begin as typed. A shell that waits has no use for errors or for a question of a password.
-func (a *app) namesLike(ctx context.Context, class *capi.Class, typed string) []string {
+func (a *app) namesLike(ctx context.Context, class *client.Class, typed string) []string {
 	var names []string
 	if ctx == nil {
 		ctx = context.Background()
@@ -33,7 +33,7 @@ func (a *app) namesLike(ctx context.Context, class *capi.Class, typed string) []
 	ctx, cancel := context.WithTimeout(ctx, completeTimeout)
 	defer cancel()
 	a.quiet = true
-	_ = a.run(ctx, func(c *capi.Client) (err error) {
+	_ = a.run(ctx, func(c *client.Client) (err error) {
 		names, err = c.Names(class)
 		return err
 	})
@@ -41,24 +41,24 @@ func (a *app) namesLike(ctx context.Context, class *capi.Class, typed string) []
 }
 
 // completeFlag gives the names of objects as the value of a flag.
-func (a *app) completeFlag(cmd *cobra.Command, flag string, class *capi.Class) {
+func (a *app) completeFlag(cmd *cobra.Command, flag string, class *client.Class) {
 	_ = cmd.RegisterFlagCompletionFunc(flag, func(cmd *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
 		return a.namesLike(cmd.Context(), class, typed), cobra.ShellCompDirectiveNoFileComp
 	})
 }
 
 // completeProperties gives names, then the properties of the object named.
-func (a *app) completeProperties(class *capi.Class) cobra.CompletionFunc {
+func (a *app) completeProperties(class *client.Class) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-		if len(args) == 0 && class != capi.Clusters {
+		if len(args) == 0 && class != client.Clusters {
 			return a.namesLike(cmd.Context(), class, typed), cobra.ShellCompDirectiveNoFileComp
 		}
 		var names []string
 		ctx, cancel := context.WithTimeout(cmd.Context(), completeTimeout)
 		defer cancel()
 		a.quiet = true
-		_ = a.run(ctx, func(c *capi.Client) error {
-			return onObject(c, class, args, func(o *capi.Object, _ []string) error {
+		_ = a.run(ctx, func(c *client.Client) error {
+			return onObject(c, class, args, func(o *client.Object, _ []string) error {
 				have, known, err := knownProperties(o)
 				for _, p := range append(have, known...) {
 					if !p.ReadOnly && strings.HasPrefix(strings.ToLower(p.Name), strings.ToLower(typed)) {

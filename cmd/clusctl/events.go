@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 func (a *app) eventsCommand() *cobra.Command {
@@ -26,19 +26,19 @@ says that events between may be missing. What has happened before is in clusctl 
 	}
 	f := cmd.Flags()
 	f.BoolVarP(&follow, "follow", "f", false, "wait for events; there is no other way")
-	f.StringSliceVar(&only, "only", nil, "classes of objects: "+strings.Join(capi.EventNouns(), ", "))
+	f.StringSliceVar(&only, "only", nil, "classes of objects: "+strings.Join(client.EventNouns(), ", "))
 	f.IntVar(&count, "count", 0, "end after so many events")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !follow {
 			return usage("events are shown as they happen: say --follow; what was decided before is in clusctl history")
 		}
 		for _, word := range only {
-			if !slices.Contains(capi.EventNouns(), word) {
-				return usage("--only: %q is no class of events; allowed: %s", word, strings.Join(capi.EventNouns(), ", "))
+			if !slices.Contains(client.EventNouns(), word) {
+				return usage("--only: %q is no class of events; allowed: %s", word, strings.Join(client.EventNouns(), ", "))
 			}
 		}
 		e := &follower{app: a, out: a.screen(cmd), errs: cmd.ErrOrStderr(), only: only, left: count, endless: count == 0}
-		if err := a.run(cmd.Context(), func(*capi.Client) error { return nil }); err != nil {
+		if err := a.run(cmd.Context(), func(*client.Client) error { return nil }); err != nil {
 			return err // later it is patient
 		}
 		return a.repeat(cmd.Context(), time.Second, func(err error) { fmt.Fprintln(e.errs, "clusctl:", err) }, e.follow)
@@ -58,10 +58,10 @@ type follower struct {
 }
 
 // follow writes the events that one node tells. It is done when there are as many as wanted, or the node does not know how to tell them.
-func (f *follower) follow(c *capi.Client) (done bool, err error) {
+func (f *follower) follow(c *client.Client) (done bool, err error) {
 	port, err := c.OpenPort(f.only)
 	if err != nil {
-		return !capi.Unready(err), err
+		return !client.Unready(err), err
 	}
 	if f.began {
 		fmt.Fprintf(f.errs, "clusctl: went on at %s; events between may be missing\n", c.Node())
@@ -86,11 +86,11 @@ func (f *follower) follow(c *capi.Client) (done bool, err error) {
 }
 
 // write writes one event as a line, or as a document of the format.
-func (f *follower) write(e *capi.PortEvent) error {
+func (f *follower) write(e *client.PortEvent) error {
 	at := time.Now()
 	timed := struct {
-		Time           time.Time `json:"time" yaml:"time"`
-		capi.PortEvent `yaml:",inline"`
+		Time             time.Time `json:"time" yaml:"time"`
+		client.PortEvent `yaml:",inline"`
 	}{at, *e}
 	switch f.format {
 	case "json":

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 func (a *app) exportCommand() *cobra.Command {
@@ -18,7 +18,7 @@ func (a *app) exportCommand() *cobra.Command {
 		Long:  "Write a file for apply from the running cluster: the groups named, or all but the cluster's own.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			m := &manifest{}
-			err := a.run(cmd.Context(), func(c *capi.Client) (err error) {
+			err := a.run(cmd.Context(), func(c *client.Client) (err error) {
 				m.Groups, err = exportGroups(c, args)
 				return err
 			})
@@ -35,16 +35,16 @@ func (a *app) exportCommand() *cobra.Command {
 }
 
 // exportGroups begins again when something is deleted or renamed meanwhile: a file with gaps would do harm.
-func exportGroups(c *capi.Client, names []string) (groups []groupSpec, err error) {
+func exportGroups(c *client.Client, names []string) (groups []groupSpec, err error) {
 	for range 10 {
-		if groups, err = exportOnce(c, names); !capi.Gone(err) {
+		if groups, err = exportOnce(c, names); !client.Gone(err) {
 			break
 		}
 	}
 	return groups, err
 }
 
-func exportOnce(c *capi.Client, names []string) ([]groupSpec, error) {
+func exportOnce(c *client.Client, names []string) ([]groupSpec, error) {
 	all := len(names) == 0
 	if all {
 		list, err := c.GroupList()
@@ -61,7 +61,7 @@ func exportOnce(c *capi.Client, names []string) ([]groupSpec, error) {
 	}
 	var groups []groupSpec
 	for _, name := range names {
-		err := c.With(capi.Groups, name, func(o *capi.Object) error {
+		err := c.With(client.Groups, name, func(o *client.Object) error {
 			if own, err := o.Core(); err != nil || own && all {
 				return err
 			}
@@ -77,11 +77,11 @@ func exportOnce(c *capi.Client, names []string) ([]groupSpec, error) {
 }
 
 // wantedOnline tells which resources are to be online, whatever their states are at the moment.
-func wantedOnline(c *capi.Client) (map[string]bool, error) {
+func wantedOnline(c *client.Client) (map[string]bool, error) {
 	list, err := c.ResourceList("PersistentState")
 	wanted := map[string]bool{}
 	for i := range list {
-		state, e := capi.Listed(&list[i])
+		state, e := client.Listed(&list[i])
 		if e != nil {
 			return nil, e
 		}
@@ -90,7 +90,7 @@ func wantedOnline(c *capi.Client) (map[string]bool, error) {
 	return wanted, err
 }
 
-func exportGroup(c *capi.Client, o *capi.Object, wanted map[string]bool) (g groupSpec, err error) {
+func exportGroup(c *client.Client, o *client.Object, wanted map[string]bool) (g groupSpec, err error) {
 	g.Name = o.Name
 	if g.Type, err = o.Told("GroupType"); err != nil {
 		return g, err
@@ -117,14 +117,14 @@ func exportGroup(c *capi.Client, o *capi.Object, wanted map[string]bool) (g grou
 	if slices.ContainsFunc(members, func(m string) bool { return wanted[m] }) {
 		g.State = "online"
 	}
-	nodes, err := c.Names(capi.Nodes)
+	nodes, err := c.Names(client.Nodes)
 	if err != nil {
 		return g, err
 	}
 	for _, name := range members {
 		r := resourceSpec{Name: name}
-		err := c.With(capi.Resources, name, func(o *capi.Object) (err error) {
-			if r.Type, err = o.Text(capi.GetResourceType); err != nil {
+		err := c.With(client.Resources, name, func(o *client.Object) (err error) {
+			if r.Type, err = o.Text(client.GetResourceType); err != nil {
 				return err
 			}
 			if r.Properties, err = stored(o); err != nil {
@@ -174,7 +174,7 @@ func starved(resources []resourceSpec, known []string) (needed, by *resourceSpec
 		if r.State != "" || r.DependsOn == nil {
 			continue
 		}
-		for _, set := range capi.Sets(*r.DependsOn, known) {
+		for _, set := range client.Sets(*r.DependsOn, known) {
 			if !slices.ContainsFunc(set, func(name string) bool { return off[strings.ToLower(name)] == nil }) {
 				return off[strings.ToLower(set[0])], r
 			}
@@ -184,7 +184,7 @@ func starved(resources []resourceSpec, known []string) (needed, by *resourceSpec
 }
 
 // stored are the properties that were given values, as apply takes them.
-func stored(o *capi.Object) (map[string]string, error) {
+func stored(o *client.Object) (map[string]string, error) {
 	list, err := o.Stored()
 	if err != nil {
 		return nil, err

@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 func (a *app) logCommand() *cobra.Command {
@@ -40,7 +40,7 @@ name of the node. A node keeps the last 4 MiB since it started; what was before 
 	f.DurationVar(&span, "span", 0, "only what is not older, such as 15m")
 	f.StringVar(&dir, "dir", "", "directory for a file NODE_cluster.log of each node")
 	f.StringSliceVar(&nodes, "node", nil, "only these nodes")
-	a.completeFlag(cmd, "node", capi.Nodes)
+	a.completeFlag(cmd, "node", client.Nodes)
 	return a.plain(cmd)
 }
 
@@ -65,11 +65,11 @@ func (a *app) showLogs(ctx context.Context, out, errs io.Writer, span time.Durat
 }
 
 // gatherLogs asks each host of the cluster. A node that does not answer, or is not ready, is said, and is no reason to fail as long as one answers.
-func (a *app) gatherLogs(ctx context.Context, errs io.Writer, minutes float64, nodes []string) ([]*capi.NodeLog, error) {
+func (a *app) gatherLogs(ctx context.Context, errs io.Writer, minutes float64, nodes []string) ([]*client.NodeLog, error) {
 	var hosts, names []string
-	err := a.connected(ctx, true, func(c *capi.Client) (err error) {
+	err := a.connected(ctx, true, func(c *client.Client) (err error) {
 		hosts = c.Hosts()
-		names, err = c.Names(capi.Nodes)
+		names, err = c.Names(client.Nodes)
 		return err
 	})
 	if err != nil {
@@ -84,17 +84,17 @@ func (a *app) gatherLogs(ctx context.Context, errs io.Writer, minutes float64, n
 	}
 	missing := slices.Clone(names)
 	reason := "it does not answer, or is not ready"
-	var logs []*capi.NodeLog
+	var logs []*client.NodeLog
 	for _, host := range hosts {
 		if len(missing) == 0 {
 			break
 		}
 		cfg.Nodes = []string{host}
 		l, e := logOf(ctx, cfg, missing, minutes)
-		if s := capi.Status(0); isStatus(e, &s) && (s == invalidFunction || capi.Refused(e)) { // as at all others
+		if s := client.Status(0); isStatus(e, &s) && (s == invalidFunction || client.Refused(e)) { // as at all others
 			return nil, classify(ctx, e)
 		}
-		if capi.Refused(e) {
+		if client.Refused(e) {
 			reason = "it does not answer, is not ready, or does not know the account, see clusd user there"
 		}
 		err = errors.Join(err, e)
@@ -112,11 +112,11 @@ func (a *app) gatherLogs(ctx context.Context, errs io.Writer, minutes float64, n
 	return logs, nil
 }
 
-const invalidFunction = capi.Status(1) // ERROR_INVALID_FUNCTION
+const invalidFunction = client.Status(1) // ERROR_INVALID_FUNCTION
 
 // logOf asks one host, if it is one of the nodes wanted.
-func logOf(ctx context.Context, cfg capi.Config, wanted []string, minutes float64) (*capi.NodeLog, error) {
-	c, err := capi.Dial(ctx, cfg)
+func logOf(ctx context.Context, cfg client.Config, wanted []string, minutes float64) (*client.NodeLog, error) {
+	c, err := client.Dial(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -144,7 +144,7 @@ var components = map[string]string{"clusdb": "DM", "detect": "NM", "failover": "
 var levels = map[string]string{"trace": "DBG  ", "debug": "DBG  ", "info": "INFO ", "warn": "WARN ", "error": "ERR  ", "fatal": "ERR  ", "panic": "ERR  "}
 
 // linesOf writes the lines of a node's log as cluster.log has them.
-func linesOf(l *capi.NodeLog, named bool) []logLine {
+func linesOf(l *client.NodeLog, named bool) []logLine {
 	var list []logLine
 	for _, fields := range l.Log {
 		word := func(name string) (s string) {
@@ -190,7 +190,7 @@ func compact(raw json.RawMessage) string {
 	return s
 }
 
-func writeLogs(out io.Writer, dir string, logs []*capi.NodeLog) error {
+func writeLogs(out io.Writer, dir string, logs []*client.NodeLog) error {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return err
 	}

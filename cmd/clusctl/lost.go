@@ -4,28 +4,28 @@ import (
 	"errors"
 	"strings"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 // twice makes a verb of a call that may be made twice: its answer is lost with the connection when the address of the cluster, which the client
 // talks to, moves with the groups. Done is what the second call is told when the first one was heard.
-func twice(done capi.Status, call work) work {
+func twice(done client.Status, call work) work {
 	asked := false
-	return func(c *capi.Client, o *capi.Object, args []string) error {
+	return func(c *client.Client, o *client.Object, args []string) error {
 		err := call(c, o, args)
 		if asked && errors.Is(err, done) {
 			return nil
 		}
-		asked = asked || capi.Lost(err)
+		asked = asked || client.Lost(err)
 		return err
 	}
 }
 
 // once makes work of a call that does more when it is made twice. When its answer was lost, it is not made again; that it was heard shows while the
 // object is on its way.
-func once(call func(o *capi.Object) error) work {
+func once(call func(o *client.Object) error) work {
 	var lost, done bool
-	return func(_ *capi.Client, o *capi.Object, _ []string) error {
+	return func(_ *client.Client, o *client.Object, _ []string) error {
 		if done {
 			return nil
 		}
@@ -37,7 +37,7 @@ func once(call func(o *capi.Object) error) work {
 			return err
 		}
 		err := call(o)
-		lost, done = capi.Lost(err), err == nil || errors.Is(err, capi.Pending)
+		lost, done = client.Lost(err), err == nil || errors.Is(err, client.Pending)
 		return err
 	}
 }
@@ -46,29 +46,29 @@ func once(call func(o *capi.Object) error) work {
 type removal struct{ lost bool }
 
 func (r *removal) note(err error) error {
-	r.lost = r.lost || capi.Lost(err)
+	r.lost = r.lost || client.Lost(err)
 	return err
 }
 
-func (r *removal) done(class *capi.Class, err error) bool { return r.lost && class.Missing(err) }
+func (r *removal) done(class *client.Class, err error) bool { return r.lost && class.Missing(err) }
 
 const (
-	existsAlready  = capi.Status(183)  // ERROR_ALREADY_EXISTS, also of a resource that is in the group already
-	noDependency   = capi.Status(5002) // ERROR_DEPENDENCY_NOT_FOUND
-	dependsOnIt    = capi.Status(5003) // ERROR_DEPENDENCY_ALREADY_EXISTS
-	noResource     = capi.Status(5007) // ERROR_RESOURCE_NOT_FOUND
-	shuttingDown   = capi.Status(5008) // ERROR_SHUTDOWN_CLUSTER
-	ownerAlready   = capi.Status(5010) // ERROR_OBJECT_ALREADY_EXISTS
-	resourceOnline = capi.Status(5019) // ERROR_RESOURCE_ONLINE, also of one that would depend on what is not online
-	invalidState   = capi.Status(5023) // ERROR_INVALID_STATE, of what is pending
-	noOwner        = capi.Status(5042) // ERROR_CLUSTER_NODE_NOT_FOUND, also of a node that is no possible owner
-	notPaused      = capi.Status(5058) // ERROR_CLUSTER_NODE_NOT_PAUSED
-	draining       = capi.Status(5962) // ERROR_CLUSTER_NODE_EVACUATION_IN_PROGRESS
+	existsAlready  = client.Status(183)  // ERROR_ALREADY_EXISTS, also of a resource that is in the group already
+	noDependency   = client.Status(5002) // ERROR_DEPENDENCY_NOT_FOUND
+	dependsOnIt    = client.Status(5003) // ERROR_DEPENDENCY_ALREADY_EXISTS
+	noResource     = client.Status(5007) // ERROR_RESOURCE_NOT_FOUND
+	shuttingDown   = client.Status(5008) // ERROR_SHUTDOWN_CLUSTER
+	ownerAlready   = client.Status(5010) // ERROR_OBJECT_ALREADY_EXISTS
+	resourceOnline = client.Status(5019) // ERROR_RESOURCE_ONLINE, also of one that would depend on what is not online
+	invalidState   = client.Status(5023) // ERROR_INVALID_STATE, of what is pending
+	noOwner        = client.Status(5042) // ERROR_CLUSTER_NODE_NOT_FOUND, also of a node that is no possible owner
+	notPaused      = client.Status(5058) // ERROR_CLUSTER_NODE_NOT_PAUSED
+	draining       = client.Status(5962) // ERROR_CLUSTER_NODE_EVACUATION_IN_PROGRESS
 )
 
 // toOther makes work of a call with the object and another one, which the argument names; done is as twice takes it.
-func toOther(done capi.Status, class *capi.Class, do func(o, other *capi.Object) error) work {
-	return twice(done, func(c *capi.Client, o *capi.Object, args []string) error {
-		return c.With(class, args[0], func(x *capi.Object) error { return do(o, x) })
+func toOther(done client.Status, class *client.Class, do func(o, other *client.Object) error) work {
+	return twice(done, func(c *client.Client, o *client.Object, args []string) error {
+		return c.With(class, args[0], func(x *client.Object) error { return do(o, x) })
 	})
 }

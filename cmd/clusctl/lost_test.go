@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"clusd/clusdb"
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 	"clusd/opnums/proplist"
 	"clusd/opnums/wire"
 )
@@ -423,7 +423,7 @@ func TestHosts(t *testing.T) {
 		},
 	}}
 	host := s.start(t)
-	c, err := capi.Dial(t.Context(), capi.Config{Nodes: []string{host}, User: clusterUser, Password: clusterPassword, Stay: true})
+	c, err := client.Dial(t.Context(), client.Config{Nodes: []string{host}, User: clusterUser, Password: clusterPassword, Stay: true})
 	if err != nil {
 		t.Fatal(err)
 	}

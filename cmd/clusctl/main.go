@@ -1,5 +1,5 @@
 // Command clusctl administers a failover cluster from a terminal, over clusapi ([MS-CMRP]) alone: clusd's
-// clusters and Windows'. This package holds commands, output and exit codes; what travels is in package capi.
+// clusters and Windows'. This package holds commands, output and exit codes; what travels is in package opnums/client.
 package main
 
 import (

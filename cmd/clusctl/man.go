@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 // manCommand writes manual pages, for packages.
@@ -68,7 +68,7 @@ func page(w io.Writer, cmd *cobra.Command) {
 		}
 		fmt.Fprint(w, "# ENVIRONMENT\n**CLUSCTL_HOST**, **CLUSCTL_USER**, **CLUSCTL_PASSWORD**\n: instead of the flags and the profile\n\n"+
 			"**CLUSCTL_PROFILE**\n: path of the profile\n\n**NO_COLOR**\n: no colours\n\n# ERRORS\n")
-		for _, e := range capi.Explanations() {
+		for _, e := range client.Explanations() {
 			fmt.Fprintf(w, "**%s** (%d)\n: %s\n\n", e.Name, e.Code, strings.TrimSuffix(e.Means+": "+e.Next, ": "))
 		}
 	}

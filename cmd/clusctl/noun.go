@@ -5,35 +5,35 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 // noun is a class of objects and what can be done with them.
 type noun struct {
-	class *capi.Class
+	class *client.Class
 	plain string // in help texts
-	list  func(c *capi.Client) (*table, error)
+	list  func(c *client.Client) (*table, error)
 	verbs []verb
 }
 
 // work is done with an open object and the arguments after its name.
-type work func(c *capi.Client, o *capi.Object, args []string) error
+type work func(c *client.Client, o *client.Object, args []string) error
 
 // verb does something with objects that are named.
 type verb struct {
 	use, short string
 	alias      string
-	args       []string                                             // after the object's name
-	do         work                                                 // for each object
-	other      *other                                               // another way to do it
-	always     bool                                                 // it waits without --wait
-	removes    bool                                                 // there is no object of its name afterwards
-	ask        string                                               // a question before service is taken away
-	classes    []*capi.Class                                        // of what stands after the object's name
-	forecast   func(c *capi.Client, o *capi.Object) (view, error)   // what --dry-run adds
-	until      func(state string) bool                              // what --wait waits for
-	then       work                                                 // what --wait looks at then
-	state      func(c *capi.Client, o *capi.Object) (string, error) // that --wait looks at; nil: the object's
+	args       []string                                                 // after the object's name
+	do         work                                                     // for each object
+	other      *other                                                   // another way to do it
+	always     bool                                                     // it waits without --wait
+	removes    bool                                                     // there is no object of its name afterwards
+	ask        string                                                   // a question before service is taken away
+	classes    []*client.Class                                          // of what stands after the object's name
+	forecast   func(c *client.Client, o *client.Object) (view, error)   // what --dry-run adds
+	until      func(state string) bool                                  // what --wait waits for
+	then       work                                                     // what --wait looks at then
+	state      func(c *client.Client, o *client.Object) (string, error) // that --wait looks at; nil: the object's
 }
 
 // other is a flag, and what is done in the place of verb.do when it is given.
@@ -44,12 +44,12 @@ type other struct {
 
 func nouns() []noun {
 	return []noun{
-		{capi.Groups, "groups", listGroups, groupVerbs()},
-		{capi.Resources, "resources", listResources, resourceVerbs()},
-		{capi.Nodes, "nodes", listNodes, nodeVerbs()},
-		{capi.Networks, "cluster networks", listNetworks, []verb{renameVerb()}},
-		{capi.Interfaces, "network interfaces", listInterfaces, nil},
-		{capi.Types, "resource types", listTypes, []verb{deleteVerb("Delete a resource type that no resource is of")}},
+		{client.Groups, "groups", listGroups, groupVerbs()},
+		{client.Resources, "resources", listResources, resourceVerbs()},
+		{client.Nodes, "nodes", listNodes, nodeVerbs()},
+		{client.Networks, "cluster networks", listNetworks, []verb{renameVerb()}},
+		{client.Interfaces, "network interfaces", listInterfaces, nil},
+		{client.Types, "resource types", listTypes, []verb{deleteVerb("Delete a resource type that no resource is of")}},
 	}
 }
 
@@ -66,10 +66,10 @@ func (a *app) nounCommand(n noun) *cobra.Command {
 		Use: "show NAME", Short: "Show all properties of one of the " + n.plain, Args: takes("NAME"), ValidArgsFunction: a.complete(n.class),
 	}
 	cmd.AddCommand(
-		a.shows(list, func(c *capi.Client, _ []string) (view, error) { return n.list(c) }),
-		a.shows(show, func(c *capi.Client, args []string) (view, error) {
+		a.shows(list, func(c *client.Client, _ []string) (view, error) { return n.list(c) }),
+		a.shows(show, func(c *client.Client, args []string) (view, error) {
 			var t *table
-			err := c.With(n.class, args[0], func(o *capi.Object) (err error) {
+			err := c.With(n.class, args[0], func(o *client.Object) (err error) {
 				t, err = properties(o)
 				return err
 			})
@@ -85,47 +85,47 @@ func (a *app) nounCommand(n noun) *cobra.Command {
 }
 
 // ownCommands are those that one class has alone.
-func (a *app) ownCommands(class *capi.Class) []*cobra.Command {
+func (a *app) ownCommands(class *client.Class) []*cobra.Command {
 	switch class {
-	case capi.Groups:
+	case client.Groups:
 		return []*cobra.Command{a.createGroupCommand(), a.ownersCommand(class)}
-	case capi.Resources:
+	case client.Resources:
 		return []*cobra.Command{a.createResourceCommand(), a.ownersCommand(class)}
-	case capi.Types:
+	case client.Types:
 		return []*cobra.Command{a.createTypeCommand(), a.ownersCommand(class)}
 	}
 	return nil
 }
 
-func listGroups(c *capi.Client) (*table, error) {
+func listGroups(c *client.Client) (*table, error) {
 	t := &table{columns: []column{{"NAME", "name", false}, {"STATE", "state", false}, {"OWNER", "owner", false}, {"ID", "id", true}}}
 	list, err := c.GroupList()
 	for i := range list {
 		g := &list[i]
-		t.add(g.Name, capi.Groups.StateName(g.State), g.Owner, g.ID)
+		t.add(g.Name, client.Groups.StateName(g.State), g.Owner, g.ID)
 	}
 	return t, err
 }
 
-func listResources(c *capi.Client) (*table, error) {
+func listResources(c *client.Client) (*table, error) {
 	t := &table{columns: []column{
 		{"NAME", "name", false}, {"STATE", "state", false}, {"GROUP", "group", false}, {"NODE", "node", false}, {"TYPE", "type", false}, {"ID", "id", true},
 	}}
 	list, err := c.Resources()
 	for i := range list {
 		r := &list[i]
-		t.add(r.Name, capi.Resources.StateName(r.State), r.Group, r.Node, r.Type, r.ID)
+		t.add(r.Name, client.Resources.StateName(r.State), r.Group, r.Node, r.Type, r.ID)
 	}
 	return t, err
 }
 
-func listNodes(c *capi.Client) (*table, error) { return listStates(capi.Nodes)(c) }
+func listNodes(c *client.Client) (*table, error) { return listStates(client.Nodes)(c) }
 
 // listStates lists names, states and ids.
-func listStates(class *capi.Class) func(c *capi.Client) (*table, error) {
-	return func(c *capi.Client) (*table, error) {
-		t := &table{columns: []column{{"NAME", "name", false}, {"STATE", "state", false}, {"ID", "id", class != capi.Nodes}}}
-		return t, c.Each(class, func(o *capi.Object) error {
+func listStates(class *client.Class) func(c *client.Client) (*table, error) {
+	return func(c *client.Client) (*table, error) {
+		t := &table{columns: []column{{"NAME", "name", false}, {"STATE", "state", false}, {"ID", "id", class != client.Nodes}}}
+		return t, c.Each(class, func(o *client.Object) error {
 			state, _, err := o.State()
 			if err != nil {
 				return err
@@ -140,9 +140,9 @@ func listStates(class *capi.Class) func(c *capi.Client) (*table, error) {
 }
 
 // listDetails lists names, states, ids and some properties.
-func listDetails(c *capi.Client, class *capi.Class, props []column) (*table, error) {
+func listDetails(c *client.Client, class *client.Class, props []column) (*table, error) {
 	t := &table{columns: append(append([]column{{"NAME", "name", false}, {"STATE", "state", false}}, props...), column{"ID", "id", true})}
-	return t, c.Each(class, func(o *capi.Object) error {
+	return t, c.Each(class, func(o *client.Object) error {
 		state, _, err := o.State()
 		if err != nil {
 			return err
@@ -165,7 +165,7 @@ func listDetails(c *capi.Client, class *capi.Class, props []column) (*table, err
 }
 
 // valueOf is the text of a property, "" when there is none of that name.
-func valueOf(list []capi.Property, name string) string {
+func valueOf(list []client.Property, name string) string {
 	for i := range list {
 		if strings.EqualFold(list[i].Name, name) {
 			return list[i].Text()
@@ -177,8 +177,8 @@ func valueOf(list []capi.Property, name string) string {
 // The roles of networks ([MS-CMRP] 3.1.1.7).
 var networkRoles = map[string]string{"0": "none", "1": "cluster", "2": "clients", "3": "cluster and clients"}
 
-func listNetworks(c *capi.Client) (*table, error) {
-	t, err := listDetails(c, capi.Networks, []column{
+func listNetworks(c *client.Client) (*table, error) {
+	t, err := listDetails(c, client.Networks, []column{
 		{"USE", "role", false}, {"ADDRESS", "address", false}, {"MASK", "addressMask", false}, {"METRIC", "metric", true},
 	})
 	if err != nil {
@@ -193,19 +193,19 @@ func listNetworks(c *capi.Client) (*table, error) {
 	return t, nil
 }
 
-func listInterfaces(c *capi.Client) (*table, error) {
-	return listDetails(c, capi.Interfaces, []column{
+func listInterfaces(c *client.Client) (*table, error) {
+	return listDetails(c, client.Interfaces, []column{
 		{"NODE", "node", false}, {"NETWORK", "network", false}, {"ADDRESS", "address", false}, {"ADAPTER", "adapter", true},
 	})
 }
 
-func listTypes(c *capi.Client) (*table, error) {
+func listTypes(c *client.Client) (*table, error) {
 	t := &table{columns: []column{{"NAME", "name", false}, {"NODES", "nodes", false}, {"DISPLAYNAME", "displayName", true}, {"HANDLER", "handler", true}}}
-	nodes, err := c.Names(capi.Nodes)
+	nodes, err := c.Names(client.Nodes)
 	if err != nil {
 		return nil, err
 	}
-	return t, c.Each(capi.Types, func(o *capi.Object) error {
+	return t, c.Each(client.Types, func(o *client.Object) error {
 		have, err := o.Properties()
 		if err != nil {
 			return err
@@ -227,7 +227,7 @@ func listTypes(c *capi.Client) (*table, error) {
 }
 
 // properties are the properties of an object as a table.
-func properties(o *capi.Object) (*table, error) {
+func properties(o *client.Object) (*table, error) {
 	t := &table{columns: []column{{"PROPERTY", "property", false}, {"VALUE", "value", false}, {"TYPE", "type", true}, {"NOTE", "note", true}}}
 	list, err := o.Properties()
 	for i := range list {

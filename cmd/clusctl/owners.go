@@ -8,20 +8,20 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 // ownersCommand shows and sets the nodes that something may, or had better, run on.
-func (a *app) ownersCommand(class *capi.Class) *cobra.Command {
+func (a *app) ownersCommand(class *client.Class) *cobra.Command {
 	use, short := "owners NAME", "Show the nodes that can run resources of the type"
 	switch class {
-	case capi.Groups:
+	case client.Groups:
 		use, short = "owners NAME [NODE...]", "Show the nodes that a group prefers, or set them, the best one first; - for none"
-	case capi.Resources:
+	case client.Resources:
 		use, short = "owners NAME [NODE...]", "Show the nodes that may run a resource, or set them"
 	}
-	cmd := &cobra.Command{Use: use, Short: short, ValidArgsFunction: a.complete(class, capi.Nodes, capi.Nodes, capi.Nodes)}
-	a.shows(cmd, func(c *capi.Client, args []string) (view, error) {
+	cmd := &cobra.Command{Use: use, Short: short, ValidArgsFunction: a.complete(class, client.Nodes, client.Nodes, client.Nodes)}
+	a.shows(cmd, func(c *client.Client, args []string) (view, error) {
 		t := &table{columns: []column{{"NODE", "node", false}}, empty: "No node is preferred."}
 		names, err := owners(c, class, args[0])
 		for _, n := range names {
@@ -30,12 +30,12 @@ func (a *app) ownersCommand(class *capi.Class) *cobra.Command {
 		return t, err
 	})
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
-		if len(args) == 0 || len(args) > 1 && class == capi.Types {
+		if len(args) == 0 || len(args) > 1 && class == client.Types {
 			return takes("NAME")(cmd, args)
 		}
 		return nil
 	}
-	if class == capi.Types {
+	if class == client.Types {
 		return cmd
 	}
 	dry := dryRun(cmd)
@@ -44,7 +44,7 @@ func (a *app) ownersCommand(class *capi.Class) *cobra.Command {
 		if len(args) == 1 {
 			return show(cmd, args)
 		}
-		return a.run(cmd.Context(), func(c *capi.Client) error {
+		return a.run(cmd.Context(), func(c *client.Client) error {
 			if *dry {
 				return wouldOwn(c, cmd.OutOrStdout(), class, args[0], args[1:])
 			}
@@ -55,52 +55,52 @@ func (a *app) ownersCommand(class *capi.Class) *cobra.Command {
 }
 
 // there is all that a dry run does with what is named: With opens it.
-func there(*capi.Object) error { return nil }
+func there(*client.Object) error { return nil }
 
 // wouldOwn says what setOwners would do, if all that is named is there.
-func wouldOwn(c *capi.Client, out io.Writer, class *capi.Class, name string, nodes []string) error {
+func wouldOwn(c *client.Client, out io.Writer, class *client.Class, name string, nodes []string) error {
 	err := c.With(class, name, there)
 	for _, n := range nodes {
-		if err == nil && (n != "-" || class == capi.Resources) {
-			err = c.With(capi.Nodes, n, there)
+		if err == nil && (n != "-" || class == client.Resources) {
+			err = c.With(client.Nodes, n, there)
 		}
 	}
 	if err == nil {
-		will := map[*capi.Class]string{capi.Groups: "prefer", capi.Resources: "run on"}[class]
+		will := map[*client.Class]string{client.Groups: "prefer", client.Resources: "run on"}[class]
 		fmt.Fprintln(out, visible(fmt.Sprintf("would let %s %q %s %s", class.Noun, name, will, strings.Join(nodes, ", "))))
 	}
 	return err
 }
 
-func owners(c *capi.Client, class *capi.Class, name string) (names []string, err error) {
-	if class == capi.Types {
+func owners(c *client.Client, class *client.Class, name string) (names []string, err error) {
+	if class == client.Types {
 		return c.TypeOwners(name)
 	}
-	err = c.With(class, name, func(o *capi.Object) error {
+	err = c.With(class, name, func(o *client.Object) error {
 		names, err = o.Owners()
 		return err
 	})
 	return names, err
 }
 
-func setOwners(c *capi.Client, class *capi.Class, name string, nodes []string) error {
-	if class == capi.Groups {
+func setOwners(c *client.Client, class *client.Class, name string, nodes []string) error {
+	if class == client.Groups {
 		if len(nodes) == 1 && nodes[0] == "-" {
 			nodes = nil
 		}
-		return c.With(class, name, func(o *capi.Object) error { return o.SetPreferredOwners(nodes) })
+		return c.With(class, name, func(o *client.Object) error { return o.SetPreferredOwners(nodes) })
 	}
 	have, err := owners(c, class, name)
 	if err != nil {
 		return err
 	}
-	change := func(list, other []string, do func(o, n *capi.Object) error) error {
+	change := func(list, other []string, do func(o, n *client.Object) error) error {
 		for _, node := range list {
 			if slices.ContainsFunc(other, func(s string) bool { return strings.EqualFold(s, node) }) {
 				continue
 			}
-			err := c.With(class, name, func(o *capi.Object) error {
-				return c.With(capi.Nodes, node, func(n *capi.Object) error { return do(o, n) })
+			err := c.With(class, name, func(o *client.Object) error {
+				return c.With(client.Nodes, node, func(n *client.Object) error { return do(o, n) })
 			})
 			if err != nil {
 				return err
@@ -108,8 +108,8 @@ func setOwners(c *capi.Client, class *capi.Class, name string, nodes []string) e
 		}
 		return nil
 	}
-	if err := change(nodes, have, (*capi.Object).AddOwner); err != nil {
+	if err := change(nodes, have, (*client.Object).AddOwner); err != nil {
 		return err
 	}
-	return change(have, nodes, (*capi.Object).RemoveOwner)
+	return change(have, nodes, (*client.Object).RemoveOwner)
 }

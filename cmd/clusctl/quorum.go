@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 // votes is what quorum shows.
@@ -29,12 +29,12 @@ func (a *app) quorumCommand() *cobra.Command {
 		Short: "Show who has a vote, the witness, and which node may be lost next; change votes and witness",
 		Args:  noArgs,
 	}
-	a.shows(cmd, func(c *capi.Client, _ []string) (view, error) { return lookVotes(c) })
+	a.shows(cmd, func(c *client.Client, _ []string) (view, error) { return lookVotes(c) })
 	cmd.AddCommand(a.voteCommand(), a.witnessCommand())
 	return cmd
 }
 
-func lookVotes(c *capi.Client) (*votes, error) {
+func lookVotes(c *client.Client) (*votes, error) {
 	v := &votes{Mode: "majority of nodes"}
 	q, err := c.QuorumResource()
 	if err != nil {
@@ -47,7 +47,7 @@ func lookVotes(c *capi.Client) (*votes, error) {
 	if v.Witness = q.Resource; v.Witness != "" || valueOf(list, "WitnessDynamicWeight") == "1" { // or a machine, see clusd witness
 		v.Mode = "majority of nodes and witness"
 	}
-	return v, c.Each(capi.Nodes, func(o *capi.Object) error {
+	return v, c.Each(client.Nodes, func(o *client.Object) error {
 		n := vote{Node: o.Name, Survives: "-"}
 		list, err := o.Properties()
 		if err != nil {
@@ -62,7 +62,7 @@ func lookVotes(c *capi.Client) (*votes, error) {
 			if err != nil {
 				return err
 			}
-			ok, err := c.Survives(capi.CheckVoterDown, id)
+			ok, err := c.Survives(client.CheckVoterDown, id)
 			if err != nil {
 				return err
 			}
@@ -106,15 +106,15 @@ func (v *votes) print(s *screen, format string) error {
 
 func (a *app) voteCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "vote NODE on|off", Short: "Let a node have a vote, or none", Args: takes("NODE", "on|off"), ValidArgsFunction: a.complete(capi.Nodes),
+		Use: "vote NODE on|off", Short: "Let a node have a vote, or none", Args: takes("NODE", "on|off"), ValidArgsFunction: a.complete(client.Nodes),
 	}
 	dry := dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if args[1] != "on" && args[1] != "off" {
 			return usage("a vote is on or off, not %q", args[1])
 		}
-		return a.run(cmd.Context(), func(c *capi.Client) error {
-			return c.With(capi.Nodes, args[0], func(o *capi.Object) error {
+		return a.run(cmd.Context(), func(c *client.Client) error {
+			return c.With(client.Nodes, args[0], func(o *client.Object) error {
 				return changeProperties(cmd.OutOrStdout(), o, []string{"NodeWeight=" + args[1]}, *dry)
 			})
 		})
@@ -129,21 +129,21 @@ func (a *app) witnessCommand() *cobra.Command {
 		Long: `Make a resource the witness (its type must be able to), or with - let the nodes alone have votes. A witness that is a machine of its own
 is not a resource: see clusd witness.`,
 		Args:              takes("RESOURCE"),
-		ValidArgsFunction: a.complete(capi.Resources),
+		ValidArgsFunction: a.complete(client.Resources),
 	}
 	dry := dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.run(cmd.Context(), func(c *capi.Client) error {
+		return a.run(cmd.Context(), func(c *client.Client) error {
 			if *dry {
 				if args[0] != "-" {
-					if err := c.With(capi.Resources, args[0], there); err != nil {
+					if err := c.With(client.Resources, args[0], there); err != nil {
 						return err
 					}
 				}
 				fmt.Fprintln(cmd.OutOrStdout(), visible("would make the witness "+args[0]))
 				return nil
 			}
-			name, log := args[0], uint32(capi.WithWitness)
+			name, log := args[0], uint32(client.WithWitness)
 			if name == "-" {
 				now, err := c.QuorumResource()
 				if err != nil || now.Resource == "" {
@@ -151,7 +151,7 @@ is not a resource: see clusd witness.`,
 				}
 				name, log = now.Resource, 0
 			}
-			return c.With(capi.Resources, name, func(o *capi.Object) error { return o.SetQuorumResource("", log) })
+			return c.With(client.Resources, name, func(o *client.Object) error { return o.SetQuorumResource("", log) })
 		})
 	}
 	return cmd

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/clusdb/sd"
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 func (a *app) regCommand() *cobra.Command {
@@ -32,7 +32,7 @@ func (a *app) regListCommand() *cobra.Command {
 		Short: "List sub-keys and values of a key",
 		Args:  upTo("KEY"),
 	}
-	return a.shows(cmd, func(c *capi.Client, args []string) (view, error) {
+	return a.shows(cmd, func(c *client.Client, args []string) (view, error) {
 		t := &table{columns: []column{{"NAME", "name", false}, {"TYPE", "type", false}, {"VALUE", "value", false}}}
 		k, err := c.OpenKey(keyPath(strings.Join(args, "")))
 		if err != nil {
@@ -63,7 +63,7 @@ func (a *app) regGetCommand() *cobra.Command {
 		Short: "Print a value",
 		Args:  takes("KEY", "VALUE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.run(cmd.Context(), func(c *capi.Client) error {
+			return a.run(cmd.Context(), func(c *client.Client) error {
 				k, err := c.OpenKey(keyPath(args[0]))
 				if err != nil {
 					return err
@@ -79,7 +79,7 @@ func (a *app) regGetCommand() *cobra.Command {
 }
 
 // valueNamed finds the value that the arguments KEY VALUE name.
-func valueNamed(k *capi.Key, args []string) (*capi.Value, error) {
+func valueNamed(k *client.Key, args []string) (*client.Value, error) {
 	values, err := k.Values()
 	if err != nil {
 		return nil, err
@@ -105,14 +105,14 @@ func (a *app) regSetCommand() *cobra.Command {
 			return takes("KEY", "VALUE", "DATA")(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var v *capi.Value
+			var v *client.Value
 			if len(args) > 1 { // what is wrong makes no key either
 				var err error
-				if v, err = capi.ValueOf(args[1], kind, args[2]); err != nil {
+				if v, err = client.ValueOf(args[1], kind, args[2]); err != nil {
 					return &failure{exitUsage, err}
 				}
 			}
-			return a.run(cmd.Context(), func(c *capi.Client) error {
+			return a.run(cmd.Context(), func(c *client.Client) error {
 				if dry {
 					fmt.Fprintln(cmd.OutOrStdout(), visible("would set "+strings.Join(args, " ")))
 					return nil
@@ -147,7 +147,7 @@ func (a *app) regRemoveCommand() *cobra.Command {
 					return err
 				}
 			}
-			return a.run(cmd.Context(), func(c *capi.Client) error {
+			return a.run(cmd.Context(), func(c *client.Client) error {
 				if len(args) == 1 && !dry {
 					return c.DeleteKey(keyPath(args[0]))
 				}
@@ -182,7 +182,7 @@ func (a *app) regAccessCommand() *cobra.Command {
 	}
 	cmd.AddCommand(a.sddlCommands(&securable{
 		what: "key", args: []string{"KEY"}, rights: sd.KeyMapping(),
-		open: func(c *capi.Client, args []string) (secured, error) { return c.OpenKey(keyPath(args[0])) },
+		open: func(c *client.Client, args []string) (secured, error) { return c.OpenKey(keyPath(args[0])) },
 	})...)
 	return cmd
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/clusdb/regfile"
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 func (a *app) regExportCommand() *cobra.Command {
@@ -27,7 +27,7 @@ func (a *app) regExportCommand() *cobra.Command {
 				path = keyPath(args[0])
 			}
 			var b bytes.Buffer
-			err := a.run(cmd.Context(), func(c *capi.Client) error {
+			err := a.run(cmd.Context(), func(c *client.Client) error {
 				t, err := c.ReadTree(path)
 				if err != nil {
 					return err
@@ -48,7 +48,7 @@ func (a *app) regExportCommand() *cobra.Command {
 }
 
 // keysOf flattens a tree.
-func keysOf(keys []regfile.Key, t *capi.Tree) []regfile.Key {
+func keysOf(keys []regfile.Key, t *client.Tree) []regfile.Key {
 	k := regfile.Key{Path: t.Path}
 	for _, v := range t.Values {
 		k.Values = append(k.Values, regfile.Value{Name: v.Name, Type: v.Type, Data: v.Data})
@@ -95,7 +95,7 @@ stays. The keys of objects are imported as they are: use apply to make groups an
 			return err
 		}
 		var d regDiff
-		if err := a.run(cmd.Context(), func(c *capi.Client) (err error) {
+		if err := a.run(cmd.Context(), func(c *client.Client) (err error) {
 			d, err = compare(c, keys, false)
 			return err
 		}); err != nil {
@@ -113,7 +113,7 @@ stays. The keys of objects are imported as they are: use apply to make groups an
 				return err
 			}
 		}
-		return a.run(cmd.Context(), func(c *capi.Client) error { return c.Batch(d.commands) })
+		return a.run(cmd.Context(), func(c *client.Client) error { return c.Batch(d.commands) })
 	}
 	return cmd
 }
@@ -131,7 +131,7 @@ registry, + in the registry and not in the file, ~ in both but not the same. The
 				return err
 			}
 			var d regDiff
-			if err := a.run(cmd.Context(), func(c *capi.Client) (err error) {
+			if err := a.run(cmd.Context(), func(c *client.Client) (err error) {
 				d, err = compare(c, keys, true)
 				return err
 			}); err != nil {
@@ -153,7 +153,7 @@ registry, + in the registry and not in the file, ~ in both but not the same. The
 // regDiff is what must change for the registry to be as a file says, for people and as commands.
 type regDiff struct {
 	lines    []regLine
-	commands []capi.Command
+	commands []client.Command
 	at       string // the key that commands are at
 	there    bool   // at is one
 }
@@ -184,14 +184,14 @@ func (d *regDiff) print(w io.Writer) {
 }
 
 // compare looks at each key of a file. exact: also at what the file's topmost keys hold besides.
-func compare(c *capi.Client, keys []regfile.Key, exact bool) (d regDiff, err error) {
-	have := map[string]*capi.Tree{}
+func compare(c *client.Client, keys []regfile.Key, exact bool) (d regDiff, err error) {
+	have := map[string]*client.Tree{}
 	for _, k := range keys {
 		if _, seen := have[strings.ToLower(k.Path)]; seen && !k.Delete {
 			continue
 		}
 		t, err := c.ReadTree(k.Path)
-		if capi.Gone(err) {
+		if client.Gone(err) {
 			have[strings.ToLower(k.Path)] = nil
 			continue
 		}
@@ -218,7 +218,7 @@ func compare(c *capi.Client, keys []regfile.Key, exact bool) (d regDiff, err err
 	return d, nil
 }
 
-func remember(have map[string]*capi.Tree, t *capi.Tree) {
+func remember(have map[string]*client.Tree, t *client.Tree) {
 	have[strings.ToLower(t.Path)] = t
 	for _, sub := range t.Keys {
 		remember(have, sub)
@@ -236,7 +236,7 @@ func sortedKeys[V any](m map[string]V) []string {
 
 // key adds what a key of the file takes. It keeps have as the commands so far leave the registry: a file may name a key more than once, and often
 // deletes one to make it anew.
-func (d *regDiff) key(have map[string]*capi.Tree, k *regfile.Key, exact bool) {
+func (d *regDiff) key(have map[string]*client.Tree, k *regfile.Key, exact bool) {
 	if k.Delete {
 		d.remove(have, k.Path)
 		return
@@ -246,7 +246,7 @@ func (d *regDiff) key(have map[string]*capi.Tree, k *regfile.Key, exact bool) {
 	if t == nil {
 		d.lines = append(d.lines, regLine{mark: '+', key: k.Path})
 		d.goTo(k.Path)
-		t = &capi.Tree{Path: k.Path}
+		t = &client.Tree{Path: k.Path}
 		have[path] = t
 	}
 	for i := range k.Values {
@@ -263,13 +263,13 @@ func (d *regDiff) key(have map[string]*capi.Tree, k *regfile.Key, exact bool) {
 	}
 }
 
-func shown(v *capi.Value) string {
+func shown(v *client.Value) string {
 	p := v.Property()
 	return p.Kind() + " " + p.Text()
 }
 
-func (d *regDiff) setValue(t *capi.Tree, k *regfile.Key, v *regfile.Value) {
-	i := slices.IndexFunc(t.Values, func(w capi.Value) bool { return strings.EqualFold(w.Name, v.Name) })
+func (d *regDiff) setValue(t *client.Tree, k *regfile.Key, v *regfile.Value) {
+	i := slices.IndexFunc(t.Values, func(w client.Value) bool { return strings.EqualFold(w.Name, v.Name) })
 	line := regLine{mark: '+', key: k.Path, value: &v.Name}
 	if i >= 0 {
 		line.mark, line.old = '~', shown(&t.Values[i])
@@ -280,16 +280,16 @@ func (d *regDiff) setValue(t *capi.Tree, k *regfile.Key, v *regfile.Value) {
 		}
 		line.mark = '-'
 		d.goTo(k.Path)
-		d.commands = append(d.commands, capi.Command{Type: capi.BatchDeleteValue, Name: v.Name})
+		d.commands = append(d.commands, client.Command{Type: client.BatchDeleteValue, Name: v.Name})
 		t.Values = slices.Delete(t.Values, i, i+1)
 	} else {
 		if i >= 0 && t.Values[i].Type == v.Type && bytes.Equal(t.Values[i].Data, v.Data) {
 			return
 		}
-		line.new = shown(&capi.Value{Type: v.Type, Data: v.Data})
+		line.new = shown(&client.Value{Type: v.Type, Data: v.Data})
 		d.goTo(k.Path)
-		d.commands = append(d.commands, capi.Command{Type: capi.BatchSetValue, Name: v.Name, Kind: v.Type, Data: v.Data})
-		now := capi.Value{Name: v.Name, Type: v.Type, Data: v.Data}
+		d.commands = append(d.commands, client.Command{Type: client.BatchSetValue, Name: v.Name, Kind: v.Type, Data: v.Data})
+		now := client.Value{Name: v.Name, Type: v.Type, Data: v.Data}
 		if i >= 0 {
 			t.Values[i] = now
 		} else {
@@ -305,11 +305,11 @@ func (d *regDiff) goTo(path string) {
 		return
 	}
 	d.at, d.there = path, true
-	d.commands = append(d.commands, capi.Command{Type: capi.BatchCreateKey, Name: path})
+	d.commands = append(d.commands, client.Command{Type: client.BatchCreateKey, Name: path})
 }
 
 // remove deletes a key and what is below it, the deepest first.
-func (d *regDiff) remove(have map[string]*capi.Tree, path string) {
+func (d *regDiff) remove(have map[string]*client.Tree, path string) {
 	path = strings.ToLower(path)
 	for _, at := range slices.Backward(sortedKeys(have)) {
 		t := have[at]
@@ -318,7 +318,7 @@ func (d *regDiff) remove(have map[string]*capi.Tree, path string) {
 		}
 		delete(have, at)
 		d.lines = append(d.lines, regLine{mark: '-', key: t.Path})
-		d.commands = append(d.commands, capi.Command{Type: capi.BatchDeleteKey, Name: t.Path})
+		d.commands = append(d.commands, client.Command{Type: client.BatchDeleteKey, Name: t.Path})
 		d.at, d.there = "", false
 	}
 }

@@ -18,8 +18,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"clusd/cmd/clusctl/capi"
 	"clusd/msrpc/auth"
+	"clusd/opnums/client"
 )
 
 func TestMain(m *testing.M) {
@@ -170,12 +170,12 @@ func startCluster(tb testing.TB, dir string) string {
 func bearWithDisk(tb testing.TB, program, dir string, hosts []string) {
 	tb.Helper()
 	set := func() error {
-		c, err := capi.Dial(tb.Context(), capi.Config{Nodes: hosts, User: clusterUser, Password: clusterPassword})
+		c, err := client.Dial(tb.Context(), client.Config{Nodes: hosts, User: clusterUser, Password: clusterPassword})
 		if err != nil {
 			return err
 		}
 		const number = 4
-		err = c.Batch([]capi.Command{{Type: capi.BatchSetValue, Name: "SameSubnetThreshold", Kind: number, Data: []byte{120, 0, 0, 0}}})
+		err = c.Batch([]client.Command{{Type: client.BatchSetValue, Name: "SameSubnetThreshold", Kind: number, Data: []byte{120, 0, 0, 0}}})
 		return errors.Join(err, c.Close())
 	}
 	for limit := time.Now().Add(time.Minute); ; {

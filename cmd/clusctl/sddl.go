@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/clusdb/sd"
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 const sddlHelp = `
@@ -31,7 +31,7 @@ type securable struct {
 	what   string
 	args   []string   // that name one
 	rights sd.Mapping // what GR and the like mean for it
-	open   func(c *capi.Client, args []string) (secured, error)
+	open   func(c *client.Client, args []string) (secured, error)
 }
 
 // sddlCommands show and set a whole security descriptor as text.
@@ -40,7 +40,7 @@ func (a *app) sddlCommands(s *securable) []*cobra.Command {
 		Use: strings.Join(append([]string{"show"}, s.args...), " "), Short: "Show the security descriptor as SDDL",
 		Long: "Show the security descriptor as SDDL.\n" + sddlHelp, Args: takes(s.args...), ValidArgsFunction: a.complete(),
 	}
-	a.shows(show, func(c *capi.Client, args []string) (view, error) {
+	a.shows(show, func(c *client.Client, args []string) (view, error) {
 		o, err := s.open(c, args)
 		if err != nil {
 			return nil, err
@@ -70,7 +70,7 @@ func (a *app) sddlCommands(s *securable) []*cobra.Command {
 				return err
 			}
 		}
-		return a.run(cmd.Context(), func(c *capi.Client) error {
+		return a.run(cmd.Context(), func(c *client.Client) error {
 			o, err := s.open(c, args)
 			if err != nil {
 				return err

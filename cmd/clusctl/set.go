@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 	"clusd/opnums/proplist"
 )
 
@@ -21,17 +21,17 @@ as 2006-01-02T15:04:05Z. --list shows them all with their types. A new one is na
 Types: string, expand, list, dword, long, word, qword, binary.`
 
 // onObject does something with the object that the first argument names, and the other arguments. The cluster has no name.
-func onObject(c *capi.Client, class *capi.Class, args []string, do func(o *capi.Object, args []string) error) error {
-	if class == capi.Clusters {
+func onObject(c *client.Client, class *client.Class, args []string, do func(o *client.Object, args []string) error) error {
+	if class == client.Clusters {
 		return do(c.Cluster(), args)
 	}
-	return c.With(class, args[0], func(o *capi.Object) error { return do(o, args[1:]) })
+	return c.With(class, args[0], func(o *client.Object) error { return do(o, args[1:]) })
 }
 
-func (a *app) setCommand(class *capi.Class, short string) *cobra.Command {
+func (a *app) setCommand(class *client.Class, short string) *cobra.Command {
 	var list, dry bool
 	names, object := 1, "NAME "
-	if class == capi.Clusters {
+	if class == client.Clusters {
 		names, object = 0, ""
 	}
 	cmd := &cobra.Command{
@@ -47,8 +47,8 @@ func (a *app) setCommand(class *capi.Class, short string) *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var t *table
-			err := a.run(cmd.Context(), func(c *capi.Client) error {
-				return onObject(c, class, args, func(o *capi.Object, args []string) (err error) {
+			err := a.run(cmd.Context(), func(c *client.Client) error {
+				return onObject(c, class, args, func(o *client.Object, args []string) (err error) {
 					if list {
 						t, err = settable(o)
 						return err
@@ -68,30 +68,30 @@ func (a *app) setCommand(class *capi.Class, short string) *cobra.Command {
 }
 
 // settable lists what can be set.
-func settable(o *capi.Object) (*table, error) {
+func settable(o *client.Object) (*table, error) {
 	t := &table{columns: []column{
 		{"PROPERTY", "property", false}, {"TYPE", "type", false}, {"VALUE", "value", false}, {"WORDS", "words", false}, {"MEANING", "meaning", false},
 	}}
 	have, known, err := knownProperties(o)
 	for _, p := range append(have, known...) {
 		if !p.ReadOnly {
-			t.add(p.Name, p.Kind(), p.Text(), p.Words(), capi.Meaning(o.Class, p.Name))
+			t.add(p.Name, p.Kind(), p.Text(), p.Words(), client.Meaning(o.Class, p.Name))
 		}
 	}
 	return t, err
 }
 
 // knownProperties are those that an object has, and those that its class and type know besides.
-func knownProperties(o *capi.Object) (have, known []capi.Property, err error) {
+func knownProperties(o *client.Object) (have, known []client.Property, err error) {
 	if have, err = o.Properties(); err != nil {
 		return nil, nil, err
 	}
 	formats, err := o.Formats()
-	if o.Class == capi.Groups { // the server lists it only when it is set
-		formats = append(formats, capi.Property{Name: "CleanStopTime", Private: true, Syntax: proplist.SyntaxDWord})
+	if o.Class == client.Groups { // the server lists it only when it is set
+		formats = append(formats, client.Property{Name: "CleanStopTime", Private: true, Syntax: proplist.SyntaxDWord})
 	}
 	for _, f := range formats {
-		if !slices.ContainsFunc(have, func(p capi.Property) bool { return strings.EqualFold(p.Name, f.Name) }) {
+		if !slices.ContainsFunc(have, func(p client.Property) bool { return strings.EqualFold(p.Name, f.Name) }) {
 			known = append(known, f)
 		}
 	}
@@ -102,7 +102,7 @@ func knownProperties(o *capi.Object) (have, known []capi.Property, err error) {
 type setting struct{ name, value string }
 
 // parseProperties reads NAME=VALUE arguments by the types that the object's properties have.
-func parseProperties(o *capi.Object, args []string) (list, have []capi.Property, err error) {
+func parseProperties(o *client.Object, args []string) (list, have []client.Property, err error) {
 	var settings []setting
 	for _, arg := range args {
 		name, value, ok := strings.Cut(arg, "=")
@@ -114,7 +114,7 @@ func parseProperties(o *capi.Object, args []string) (list, have []capi.Property,
 	return typedProperties(o, settings)
 }
 
-func typedProperties(o *capi.Object, settings []setting) (list, have []capi.Property, err error) {
+func typedProperties(o *client.Object, settings []setting) (list, have []client.Property, err error) {
 	have, known, err := knownProperties(o)
 	if err != nil {
 		return nil, nil, err
@@ -133,7 +133,7 @@ func typedProperties(o *capi.Object, settings []setting) (list, have []capi.Prop
 }
 
 // setProperties sets what NAME=VALUE arguments say.
-func setProperties(o *capi.Object, args []string) error {
+func setProperties(o *client.Object, args []string) error {
 	list, _, err := parseProperties(o, args)
 	if err != nil {
 		return err
@@ -142,7 +142,7 @@ func setProperties(o *capi.Object, args []string) error {
 }
 
 // changeProperties is setProperties for a user, or with dry only says what would change.
-func changeProperties(out io.Writer, o *capi.Object, args []string, dry bool) error {
+func changeProperties(out io.Writer, o *client.Object, args []string, dry bool) error {
 	if !dry {
 		return noteLater(out, setProperties(o, args))
 	}
@@ -164,8 +164,8 @@ func changeProperties(out io.Writer, o *capi.Object, args []string, dry bool) er
 
 // noteLater says that something is stored and not used yet, which is no failure.
 func noteLater(out io.Writer, err error) error {
-	if errors.Is(err, capi.Later) {
-		fmt.Fprintln(out, capi.Later)
+	if errors.Is(err, client.Later) {
+		fmt.Fprintln(out, client.Later)
 		return nil
 	}
 	return err
@@ -180,7 +180,7 @@ func cutType(name string) (bare, kind string, typed bool) {
 	return name[:i], name[i+1:], true
 }
 
-func find(name string, have []capi.Property) (*capi.Property, error) {
+func find(name string, have []client.Property) (*client.Property, error) {
 	var names []string
 	readOnly := ""
 	for _, p := range have {
@@ -189,7 +189,7 @@ func find(name string, have []capi.Property) (*capi.Property, error) {
 				readOnly = p.Name
 				continue
 			}
-			return &capi.Property{Name: p.Name, Private: p.Private, Syntax: p.Syntax}, nil
+			return &client.Property{Name: p.Name, Private: p.Private, Syntax: p.Syntax}, nil
 		}
 		names = append(names, p.Name)
 	}
@@ -200,11 +200,11 @@ func find(name string, have []capi.Property) (*capi.Property, error) {
 	if !typed {
 		return nil, usage("there is no property %s%s; to add one name its type, as in %s:string=VALUE", name, similar(name, names), name)
 	}
-	syntax, err := capi.SyntaxOf(kind)
+	syntax, err := client.SyntaxOf(kind)
 	if err != nil {
 		return nil, &failure{exitUsage, err}
 	}
-	return &capi.Property{Name: bare, Private: true, Syntax: syntax}, nil
+	return &client.Property{Name: bare, Private: true, Syntax: syntax}, nil
 }
 
 // similar suggests names that hold what was written, or are held by it.
@@ -234,31 +234,31 @@ func (a *app) createGroupCommand() *cobra.Command {
 		if len(args) == 0 {
 			return usage("%s takes a name; see %s --help", cmd.CommandPath(), cmd.CommandPath())
 		}
-		return a.create(cmd, capi.Groups, args, *dry, nil, func(c *capi.Client) error { return c.CreateGroup(args[0], 0) })
+		return a.create(cmd, client.Groups, args, *dry, nil, func(c *client.Client) error { return c.CreateGroup(args[0], 0) })
 	}
 	return cmd
 }
 
 // create makes an object and sets its properties, or does neither. look, if there is one, finds out for a dry run whether what it takes is there.
-func (a *app) create(cmd *cobra.Command, class *capi.Class, args []string, dry bool, look, do func(c *capi.Client) error) error {
+func (a *app) create(cmd *cobra.Command, class *client.Class, args []string, dry bool, look, do func(c *client.Client) error) error {
 	tries, free := 0, false // free: there was none of that name
-	return a.run(cmd.Context(), func(c *capi.Client) error {
+	return a.run(cmd.Context(), func(c *client.Client) error {
 		if dry {
 			return wouldCreate(c, cmd.OutOrStdout(), class, args[0], look)
 		}
 		if tries++; tries == 1 {
-			free = capi.Gone(c.With(class, args[0], func(o *capi.Object) error {
+			free = client.Gone(c.With(class, args[0], func(o *client.Object) error {
 				_, err := o.Properties()
 				return err
 			}))
 		}
-		if err := do(c); err != nil && (tries == 1 || !free || !capi.Exists(err)) { // else an earlier try has made it, and was lost then
+		if err := do(c); err != nil && (tries == 1 || !free || !client.Exists(err)) { // else an earlier try has made it, and was lost then
 			return err
 		}
 		if len(args) == 1 {
 			return nil
 		}
-		return c.With(class, args[0], func(o *capi.Object) error {
+		return c.With(class, args[0], func(o *client.Object) error {
 			err := setProperties(o, args[1:])
 			if err == nil {
 				return nil
@@ -271,7 +271,7 @@ func (a *app) create(cmd *cobra.Command, class *capi.Class, args []string, dry b
 	})
 }
 
-func wouldCreate(c *capi.Client, out io.Writer, class *capi.Class, name string, look func(c *capi.Client) error) error {
+func wouldCreate(c *client.Client, out io.Writer, class *client.Class, name string, look func(c *client.Client) error) error {
 	names, err := c.Names(class)
 	if err == nil && slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, name) }) {
 		err = fail(exitFailure, "%s %q exists already", class.Noun, name)
@@ -296,21 +296,21 @@ func (a *app) createResourceCommand() *cobra.Command {
 		if len(args) == 0 || group == "" || kind == "" {
 			return usage("%s takes a name, --group and --type; see %s --help", cmd.CommandPath(), cmd.CommandPath())
 		}
-		look := func(c *capi.Client) error {
-			if err := c.With(capi.Groups, group, there); err != nil {
+		look := func(c *client.Client) error {
+			if err := c.With(client.Groups, group, there); err != nil {
 				return err
 			}
-			return c.With(capi.Types, kind, func(o *capi.Object) error {
+			return c.With(client.Types, kind, func(o *client.Object) error {
 				_, err := o.Properties()
 				return err
 			})
 		}
-		return a.create(cmd, capi.Resources, args, *dry, look, func(c *capi.Client) error { return c.CreateResource(group, args[0], kind) })
+		return a.create(cmd, client.Resources, args, *dry, look, func(c *client.Client) error { return c.CreateResource(group, args[0], kind) })
 	}
 	cmd.Flags().StringVar(&group, "group", "", "group that it becomes a part of")
 	cmd.Flags().StringVar(&kind, "type", "", "resource type, see clusctl type list")
-	a.completeFlag(cmd, "group", capi.Groups)
-	a.completeFlag(cmd, "type", capi.Types)
+	a.completeFlag(cmd, "group", client.Groups)
+	a.completeFlag(cmd, "type", client.Types)
 	return cmd
 }
 
@@ -330,7 +330,7 @@ func (a *app) createTypeCommand() *cobra.Command {
 		if display == "" {
 			display = args[0]
 		}
-		return a.create(cmd, capi.Types, args, *dry, nil, func(c *capi.Client) error { return c.CreateType(args[0], display, library, looks, is) })
+		return a.create(cmd, client.Types, args, *dry, nil, func(c *client.Client) error { return c.CreateType(args[0], display, library, looks, is) })
 	}
 	f := cmd.Flags()
 	f.StringVar(&library, "handler", "", "what handles its resources, DllName of the type")

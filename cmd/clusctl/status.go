@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 // report is what status finds.
@@ -45,20 +45,20 @@ type survives struct {
 }
 
 // advice says what to do about a state that is not well. States that are not here are well.
-var advice = map[*capi.Class]map[string]string{
-	capi.Nodes: {
+var advice = map[*client.Class]map[string]string{
+	client.Nodes: {
 		"Down":   "restart clusd there; if it is gone for good: clusctl node evict %s",
 		"Paused": "clusctl node resume %s",
 	},
-	capi.Groups: {
+	client.Groups: {
 		"Failed":        "mend that, then: clusctl group online %s",
 		"PartialOnline": "mend that, then: clusctl group online %s",
 		"Offline":       "clusctl group online %s",
 	},
-	capi.Networks: {
+	client.Networks: {
 		"Down": "look at cables and addresses", "Partitioned": "look at cables and switches", "Unavailable": "all its nodes are down",
 	},
-	capi.Interfaces: {
+	client.Interfaces: {
 		"Failed":      "no other node hears it: look at its cable, its address, and the firewall (ports 3343 and 3344)",
 		"Unreachable": "look at the network between the nodes",
 	},
@@ -72,14 +72,14 @@ func (a *app) statusCommand() *cobra.Command {
 			"The exit code is %d when something is not well.", exitNotWell),
 		Args: noArgs,
 	}
-	return a.shows(cmd, func(c *capi.Client, _ []string) (view, error) { return look(c) })
+	return a.shows(cmd, func(c *client.Client, _ []string) (view, error) { return look(c) })
 }
 
 // examined is what is looked at, in this order: what has failed on a node often fails because of the node.
-var examined = []*capi.Class{capi.Nodes, capi.Groups, capi.Networks, capi.Interfaces}
+var examined = []*client.Class{client.Nodes, client.Groups, client.Networks, client.Interfaces}
 
 // look asks the cluster about everything.
-func look(c *capi.Client) (*report, error) {
+func look(c *client.Client) (*report, error) {
 	r := &report{Tables: map[string][]object{}, Problems: []string{}}
 	var err error
 	if r.Cluster, r.Node, err = c.ClusterName(); err != nil {
@@ -92,7 +92,7 @@ func look(c *capi.Client) (*report, error) {
 	r.Version = fmt.Sprintf("%d.%d.%d", v.MajorVersion, v.MinorVersion, v.BuildNumber)
 	r.Timing, _ = readTiming(c) // omitted if the server has no valid heartbeat properties
 	for _, class := range examined {
-		if class == capi.Groups {
+		if class == client.Groups {
 			err = r.groups(c)
 		} else {
 			err = r.states(c, class)
@@ -111,9 +111,9 @@ func look(c *capi.Client) (*report, error) {
 }
 
 // noteUnsuspendable adds one note for all groups that a short outage would kill.
-func (r *report) noteUnsuspendable(c *capi.Client) error {
-	answer, err := c.Ask(&capi.Question{Kind: "unsuspendable"})
-	if s := capi.Status(0); isStatus(err, &s) { // another server, or an earlier version
+func (r *report) noteUnsuspendable(c *client.Client) error {
+	answer, err := c.Ask(&client.Question{Kind: "unsuspendable"})
+	if s := client.Status(0); isStatus(err, &s) { // another server, or an earlier version
 		return nil
 	}
 	if err != nil || len(answer.Unsuspendable) == 0 {
@@ -147,15 +147,15 @@ func unsuspendableNote(resources map[string]string) string {
 		" (such a group is killed when its node loses the lease: set its CleanStopTime, or AllowSuspend of the resource)"
 }
 
-func (r *report) states(c *capi.Client, class *capi.Class) error {
+func (r *report) states(c *client.Client, class *client.Class) error {
 	t, err := listStates(class)(c)
 	if err != nil {
 		return err
 	}
 	for _, row := range t.rows {
 		r.note(class, object{Name: row[0], State: row[1]}, "")
-		if class == capi.Nodes && row[1] != "Down" {
-			ok, e := c.Survives(capi.CheckVoterDown, row[2])
+		if class == client.Nodes && row[1] != "Down" {
+			ok, e := c.Survives(client.CheckVoterDown, row[2])
 			if e != nil {
 				return fmt.Errorf("quorum without %s: %w", row[0], e)
 			}
@@ -165,7 +165,7 @@ func (r *report) states(c *capi.Client, class *capi.Class) error {
 	return nil
 }
 
-func (r *report) groups(c *capi.Client) error {
+func (r *report) groups(c *client.Client) error {
 	groups, err := c.GroupList()
 	if err != nil {
 		return err
@@ -173,11 +173,11 @@ func (r *report) groups(c *capi.Client) error {
 	lacking := sync.OnceValues(func() (map[string]bool, error) { return incomplete(c) })
 	for i := range groups {
 		g := &groups[i]
-		o := object{g.Name, capi.Groups.StateName(g.State), g.Owner}
-		_, bad := advice[capi.Groups][o.State]
+		o := object{g.Name, client.Groups.StateName(g.State), g.Owner}
+		_, bad := advice[client.Groups][o.State]
 		switch o.State {
 		case "Offline": // as an empty group is, and one that somebody took offline: nothing is wrong with them
-			err = c.With(capi.Groups, g.ID, func(o *capi.Object) (err error) {
+			err = c.With(client.Groups, g.ID, func(o *client.Object) (err error) {
 				bad, err = o.Missed()
 				return err
 			})
@@ -190,23 +190,23 @@ func (r *report) groups(c *capi.Client) error {
 		if bad && err == nil && len(r.Problems) < mostProblems {
 			why, err = reasons(c, g.ID)
 		}
-		if capi.Gone(err) {
+		if client.Gone(err) {
 			continue // it was deleted meanwhile
 		}
 		if err != nil {
 			return err
 		}
 		if bad {
-			r.note(capi.Groups, o, why)
+			r.note(client.Groups, o, why)
 		} else {
-			r.Tables[capi.Groups.Noun] = append(r.Tables[capi.Groups.Noun], o)
+			r.Tables[client.Groups.Noun] = append(r.Tables[client.Groups.Noun], o)
 		}
 	}
 	return nil
 }
 
 // incomplete finds the groups in which a resource is not online that should be, or has failed.
-func incomplete(c *capi.Client) (map[string]bool, error) {
+func incomplete(c *client.Client) (map[string]bool, error) {
 	wanted, err := wantedOnline(c)
 	if err != nil {
 		return nil, err
@@ -215,7 +215,7 @@ func incomplete(c *capi.Client) (map[string]bool, error) {
 	groups := map[string]bool{}
 	for i := range list {
 		r := &list[i]
-		if state := capi.Resources.StateName(r.State); state == "Failed" || wanted[r.Name] && state != "Online" {
+		if state := client.Resources.StateName(r.State); state == "Failed" || wanted[r.Name] && state != "Online" {
 			groups[r.Group] = true
 		}
 	}
@@ -223,9 +223,9 @@ func incomplete(c *capi.Client) (map[string]bool, error) {
 }
 
 // reasons says why a group is not online, as far as the server tells.
-func reasons(c *capi.Client, group string) (string, error) {
-	answer, err := c.Ask(&capi.Question{Kind: "why", Group: group})
-	if s := capi.Status(0); isStatus(err, &s) {
+func reasons(c *client.Client, group string) (string, error) {
+	answer, err := c.Ask(&client.Question{Kind: "why", Group: group})
+	if s := client.Status(0); isStatus(err, &s) {
 		return "see clusctl resource list", nil
 	}
 	if err != nil || len(answer.Failed) == 0 {
@@ -242,7 +242,7 @@ func reasons(c *capi.Client, group string) (string, error) {
 }
 
 // note takes an object into the report, and what is wrong with it and why.
-func (r *report) note(class *capi.Class, o object, why string) {
+func (r *report) note(class *client.Class, o object, why string) {
 	r.Tables[class.Noun] = append(r.Tables[class.Noun], o)
 	do, bad := advice[class][o.State]
 	if !bad {
@@ -258,7 +258,7 @@ func (r *report) note(class *capi.Class, o object, why string) {
 }
 
 // rank orders what does not fit on the screen: first what is not well, last what is off.
-func rank(class *capi.Class, o object) int {
+func rank(class *client.Class, o object) int {
 	if o.State == "Offline" {
 		return 2
 	}
@@ -282,7 +282,7 @@ func shellQuote(s string) string {
 // nextFailure says which single node may die, and what to do when that is not any.
 func (r *report) nextFailure() string {
 	var fatal, hosts, down []string
-	for _, n := range r.Tables[capi.Nodes.Noun] {
+	for _, n := range r.Tables[client.Nodes.Noun] {
 		switch n.State {
 		case "Up":
 			hosts = append(hosts, n.Name)
@@ -368,11 +368,11 @@ func (r *report) text(s *screen, wide bool) {
 	}
 	for _, class := range examined {
 		list := r.Tables[class.Noun]
-		if len(list) == 0 || class == capi.Interfaces && !wide && !slices.ContainsFunc(list, func(o object) bool { return advice[class][o.State] != "" }) {
+		if len(list) == 0 || class == client.Interfaces && !wide && !slices.ContainsFunc(list, func(o object) bool { return advice[class][o.State] != "" }) {
 			continue
 		}
 		t := &table{columns: []column{{strings.ToUpper(class.Noun), "", false}, {"STATE", "state", false}}}
-		if class == capi.Groups {
+		if class == client.Groups {
 			t.columns = append(t.columns, column{"OWNER", "", false})
 		}
 		more := 0

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 // What is said of the next failure follows who is up, who would be missed, and what can be done about it.
@@ -25,7 +25,7 @@ func TestNextFailure(t *testing.T) {
 		for i, word := range strings.Fields(nodes) {
 			state, fatal := strings.CutSuffix(word, "!")
 			name := fmt.Sprint("NODE", i+1)
-			r.Tables[capi.Nodes.Noun] = append(r.Tables[capi.Nodes.Noun], object{Name: name, State: state})
+			r.Tables[client.Nodes.Noun] = append(r.Tables[client.Nodes.Noun], object{Name: name, State: state})
 			if state != "Down" {
 				r.Survives = append(r.Survives, survives{name, !fatal})
 			}
@@ -40,10 +40,10 @@ func TestNextFailure(t *testing.T) {
 func TestStatusFits(t *testing.T) {
 	r := &report{Tables: map[string][]object{}}
 	for i := range 1000 {
-		r.note(capi.Groups, object{fmt.Sprint("G", i), "Online", "NODE1"}, "")
+		r.note(client.Groups, object{fmt.Sprint("G", i), "Online", "NODE1"}, "")
 	}
 	for i := range 30 {
-		r.note(capi.Groups, object{fmt.Sprint("Bad", i), "Failed", "NODE1"}, "it rains")
+		r.note(client.Groups, object{fmt.Sprint("Bad", i), "Failed", "NODE1"}, "it rains")
 	}
 	for wide, most := range map[bool]int{false: 60, true: 1100} {
 		var out strings.Builder

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/capi"
 	"clusd/internal/timing"
+	"clusd/opnums/client"
 )
 
 // clusterTiming describes the heartbeat settings in force.
@@ -42,7 +42,7 @@ func timingProperties(v *timing.Values) []timingProperty {
 }
 
 // readTiming reads the heartbeat settings of the cluster.
-func readTiming(c *capi.Client) (*clusterTiming, error) {
+func readTiming(c *client.Client) (*clusterTiming, error) {
 	have, err := c.Cluster().Properties()
 	if err != nil {
 		return nil, err
@@ -77,9 +77,9 @@ func readTiming(c *capi.Client) (*clusterTiming, error) {
 }
 
 // crossesSubnets reports whether two nodes share no network.
-func crossesSubnets(c *capi.Client) (bool, error) {
+func crossesSubnets(c *client.Client) (bool, error) {
 	networks := timing.Networks[string]{}
-	err := c.Each(capi.Interfaces, func(o *capi.Object) error {
+	err := c.Each(client.Interfaces, func(o *client.Object) error {
 		have, err := o.Properties()
 		if node, network := valueOf(have, "Node"), valueOf(have, "Network"); node != "" && network != "" {
 			networks.Add(node, network)
@@ -136,13 +136,13 @@ func (a *app) timingCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			err = a.run(cmd.Context(), func(c *capi.Client) error { return changeProperties(cmd.OutOrStdout(), c.Cluster(), settings, *dry) })
+			err = a.run(cmd.Context(), func(c *client.Client) error { return changeProperties(cmd.OutOrStdout(), c.Cluster(), settings, *dry) })
 			if err != nil || *dry {
 				return err
 			}
 		}
 		var t *clusterTiming
-		err := a.run(cmd.Context(), func(c *capi.Client) (err error) {
+		err := a.run(cmd.Context(), func(c *client.Client) (err error) {
 			t, err = readTiming(c)
 			return err
 		})

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 func (a *app) topCommand() *cobra.Command {
@@ -34,7 +34,7 @@ func (a *app) topCommand() *cobra.Command {
 		}
 		if once {
 			var l *load
-			err := a.run(cmd.Context(), func(c *capi.Client) (err error) {
+			err := a.run(cmd.Context(), func(c *client.Client) (err error) {
 				l, err = lookLoad(c)
 				return err
 			})
@@ -64,7 +64,7 @@ func (a *app) live(cmd *cobra.Command, s *screen, interval time.Duration) error 
 	fmt.Fprint(s, enter)
 	defer fmt.Fprint(s, leave)
 	say := func(err error) { draw(s, func(s *screen) { fmt.Fprintln(s, "No node answers:", err) }) }
-	return a.repeat(cmd.Context(), interval, say, func(c *capi.Client) (done bool, err error) {
+	return a.repeat(cmd.Context(), interval, say, func(c *client.Client) (done bool, err error) {
 		l, err := lookLoad(c)
 		if err == nil {
 			draw(a.screen(cmd), func(s *screen) { l.text(s, height()) })
@@ -92,10 +92,10 @@ type load struct {
 
 type topGroup struct {
 	name, state, owner string
-	resources          []capi.ResourceInfo
+	resources          []client.ResourceInfo
 }
 
-func lookLoad(c *capi.Client) (*load, error) {
+func lookLoad(c *client.Client) (*load, error) {
 	l := &load{at: time.Now(), count: map[string]int{}}
 	var err error
 	if l.cluster, l.node, err = c.ClusterName(); err != nil {
@@ -111,7 +111,7 @@ func lookLoad(c *capi.Client) (*load, error) {
 	}
 	owned := map[string]int{}
 	for i := range groups {
-		g := topGroup{name: groups[i].Name, state: capi.Groups.StateName(groups[i].State), owner: groups[i].Owner}
+		g := topGroup{name: groups[i].Name, state: client.Groups.StateName(groups[i].State), owner: groups[i].Owner}
 		owned[g.owner]++
 		for _, r := range resources {
 			if strings.EqualFold(r.Group, g.name) {
@@ -122,7 +122,7 @@ func lookLoad(c *capi.Client) (*load, error) {
 	}
 	running := map[string]int{}
 	for i := range resources {
-		state := capi.Resources.StateName(resources[i].State)
+		state := client.Resources.StateName(resources[i].State)
 		l.count[state]++
 		if state == "Online" {
 			running[resources[i].Node]++
@@ -170,7 +170,7 @@ func (l *load) text(s *screen, lines int) {
 		}
 		var parts []string
 		for _, r := range g.resources {
-			parts = append(parts, r.Name+mark(capi.Resources.StateName(r.State)))
+			parts = append(parts, r.Name+mark(client.Resources.StateName(r.State)))
 		}
 		t.add(g.name, g.state, g.owner, strings.Join(parts, " "))
 	}

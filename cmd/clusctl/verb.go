@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 	"clusd/opnums/wire"
 )
 
@@ -31,19 +31,19 @@ func is(states ...string) func(string) bool {
 
 // method makes a verb's work of a method that takes only the object.
 func method(opnum uint16) work {
-	return func(_ *capi.Client, o *capi.Object, _ []string) error { return o.Do(opnum) }
+	return func(_ *client.Client, o *client.Object, _ []string) error { return o.Do(opnum) }
 }
 
 func renameVerb() verb {
 	return verb{
 		use: "rename NAME NEWNAME", short: "Give it another name", args: []string{"NEWNAME"}, removes: true,
-		do: func(_ *capi.Client, o *capi.Object, args []string) error { return o.Rename(args[0]) },
+		do: func(_ *client.Client, o *client.Object, args []string) error { return o.Rename(args[0]) },
 	}
 }
 
 // control makes a verb's work of a control code without input.
 func control(function uint32) work {
-	return func(_ *capi.Client, o *capi.Object, _ []string) error {
+	return func(_ *client.Client, o *client.Object, _ []string) error {
 		_, err := o.Control(function, nil)
 		return err
 	}
@@ -52,7 +52,7 @@ func control(function uint32) work {
 func deleteVerb(short string) verb {
 	return verb{
 		use: "rm NAME", alias: "delete", short: short, ask: "Delete", removes: true,
-		do: func(_ *capi.Client, o *capi.Object, _ []string) error { return o.Delete() },
+		do: func(_ *client.Client, o *client.Object, _ []string) error { return o.Delete() },
 	}
 }
 
@@ -60,14 +60,14 @@ func deleteVerb(short string) verb {
 func waitVerb() verb {
 	return verb{
 		use: "wait NAME", short: "Wait until nothing is pending, whoever asked for it",
-		do:    func(*capi.Client, *capi.Object, []string) error { return nil },
+		do:    func(*client.Client, *client.Object, []string) error { return nil },
 		until: func(state string) bool { return !strings.HasSuffix(state, "Pending") }, always: true,
 	}
 }
 
 func groupVerbs() []verb {
 	remove := deleteVerb("Delete a group that holds no resource, or with --resources all of it")
-	remove.other = &other{"resources", "take the group offline and delete its resources first", func(c *capi.Client, o *capi.Object, _ []string) error {
+	remove.other = &other{"resources", "take the group offline and delete its resources first", func(c *client.Client, o *client.Object, _ []string) error {
 		return c.DeleteWhole(o)
 	}}
 	remove.forecast = inGroup
@@ -81,13 +81,13 @@ func groupVerbs() []verb {
 			do: restartGroup(), until: is("Online", "Offline", "Failed", "PartialOnline"),
 		},
 		{
-			use: "move NAME [NODE]", short: "Move a group to the best other node, or to the one named", ask: "Move", classes: []*capi.Class{capi.Nodes},
-			do: twice(invalidState, moveGroup(0)), other: &other{"queue", "when that is not possible now, do it as soon as it is", twice(invalidState, moveGroup(capi.MoveQueue))},
+			use: "move NAME [NODE]", short: "Move a group to the best other node, or to the one named", ask: "Move", classes: []*client.Class{client.Nodes},
+			do: twice(invalidState, moveGroup(0)), other: &other{"queue", "when that is not possible now, do it as soon as it is", twice(invalidState, moveGroup(client.MoveQueue))},
 			until: is("Online", "Offline", "Failed", "PartialOnline"), then: arrived,
 		},
 		{
 			use: "cancel NAME", short: "Give up a move that waits, as one with --queue does",
-			do: twice(invalidState, func(_ *capi.Client, o *capi.Object, _ []string) error { return o.CancelMove() }),
+			do: twice(invalidState, func(_ *client.Client, o *client.Object, _ []string) error { return o.CancelMove() }),
 		},
 	}
 }
@@ -96,16 +96,16 @@ func groupVerbs() []verb {
 // one resource goes along with that; what has a choice may stay up, and is restarted by itself, last.
 func restartGroup() work {
 	asked := map[string]work{}
-	return func(c *capi.Client, o *capi.Object, _ []string) error {
+	return func(c *client.Client, o *client.Object, _ []string) error {
 		members, err := o.Members()
 		if err != nil {
 			return err
 		}
 		var first, last []string
 		for _, name := range members {
-			err = c.With(capi.Resources, name, func(r *capi.Object) error {
+			err = c.With(client.Resources, name, func(r *client.Object) error {
 				on, e := r.Dependencies()
-				switch sets := capi.Sets(on, members); {
+				switch sets := client.Sets(on, members); {
 				case len(sets) == 0:
 					first = append(first, name)
 				case !slices.ContainsFunc(sets, func(set []string) bool { return len(set) == 1 }):
@@ -119,9 +119,9 @@ func restartGroup() work {
 		}
 		for _, name := range append(first, last...) {
 			if asked[name] == nil {
-				asked[name] = once((*capi.Object).Restart)
+				asked[name] = once((*client.Object).Restart)
 			}
-			err = c.With(capi.Resources, name, func(r *capi.Object) error { return asked[name](c, r, nil) })
+			err = c.With(client.Resources, name, func(r *client.Object) error { return asked[name](c, r, nil) })
 			if err != nil && !errors.Is(err, invalidState) {
 				return err
 			}
@@ -131,16 +131,16 @@ func restartGroup() work {
 }
 
 // restartState is the state of a resource that is restarted. It is online still while those that depend on it go offline.
-func restartState(c *capi.Client, o *capi.Object) (string, error) {
+func restartState(c *client.Client, o *client.Object) (string, error) {
 	now, err := o.ResourceState()
 	if err != nil {
 		return "", err
 	}
-	state := capi.Resources.StateName(now.State)
+	state := client.Resources.StateName(now.State)
 	if state != "Online" && state != "Offline" {
 		return state, nil
 	}
-	err = c.With(capi.Groups, now.GroupName, func(g *capi.Object) error {
+	err = c.With(client.Groups, now.GroupName, func(g *client.Object) error {
 		whole, _, e := g.State()
 		if whole == "Pending" {
 			state = "Restarting"
@@ -151,7 +151,7 @@ func restartState(c *capi.Client, o *capi.Object) (string, error) {
 }
 
 // inGroup lists the resources of a group, without which it is not deleted.
-func inGroup(_ *capi.Client, o *capi.Object) (view, error) {
+func inGroup(_ *client.Client, o *client.Object) (view, error) {
 	t := &table{columns: []column{{"GOES WITH --resources ONLY", "resource", false}}, empty: "It holds no resource."}
 	members, err := o.Members()
 	for _, m := range members {
@@ -163,9 +163,9 @@ func inGroup(_ *capi.Client, o *capi.Object) (view, error) {
 // moveGroup moves a group to a node that is named, or away from where it is: when it has left since the last call, that was heard.
 func moveGroup(flags uint32) work {
 	from := ""
-	return func(c *capi.Client, o *capi.Object, args []string) error {
+	return func(c *client.Client, o *client.Object, args []string) error {
 		if len(args) > 0 {
-			return c.With(capi.Nodes, args[0], func(n *capi.Object) error { return o.MoveGroup(n, flags) })
+			return c.With(client.Nodes, args[0], func(n *client.Object) error { return o.MoveGroup(n, flags) })
 		}
 		now, err := o.GroupState()
 		if err != nil || from != "" && !strings.EqualFold(from, now.NodeName) {
@@ -177,7 +177,7 @@ func moveGroup(flags uint32) work {
 }
 
 // arrived looks whether a group is on the node that it was sent to: it may have failed there, and gone on.
-func arrived(c *capi.Client, o *capi.Object, args []string) error {
+func arrived(c *client.Client, o *client.Object, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
@@ -187,23 +187,23 @@ func arrived(c *capi.Client, o *capi.Object, args []string) error {
 	}
 	there, err := sameNode(c, state.NodeName, args[0])
 	if err == nil && !there {
-		err = fail(exitFailure, "it is %s on %s, not on %s: clusctl why %s says why", capi.Groups.StateName(state.State), state.NodeName, args[0], shellQuote(o.Name))
+		err = fail(exitFailure, "it is %s on %s, not on %s: clusctl why %s says why", client.Groups.StateName(state.State), state.NodeName, args[0], shellQuote(o.Name))
 	}
 	return err
 }
 
 // sameNode tells whether two names or ids are of one node.
-func sameNode(c *capi.Client, a, b string) (bool, error) {
-	first, err := idOf(c, capi.Nodes, a)
+func sameNode(c *client.Client, a, b string) (bool, error) {
+	first, err := idOf(c, client.Nodes, a)
 	if err != nil {
 		return false, err
 	}
-	second, err := idOf(c, capi.Nodes, b)
+	second, err := idOf(c, client.Nodes, b)
 	return first == second, err
 }
 
 // removeOwner keeps the last possible owner: a resource without any may run on every node.
-func removeOwner(c *capi.Client, o *capi.Object, args []string) error {
+func removeOwner(c *client.Client, o *client.Object, args []string) error {
 	owners, err := o.Owners()
 	if err == nil && len(owners) == 1 {
 		var last bool
@@ -214,12 +214,12 @@ func removeOwner(c *capi.Client, o *capi.Object, args []string) error {
 	if err != nil {
 		return err
 	}
-	return c.With(capi.Nodes, args[0], o.RemoveOwner)
+	return c.With(client.Nodes, args[0], o.RemoveOwner)
 }
 
-func offline(_ *capi.Client, o *capi.Object, _ []string) error { return o.Offline() }
+func offline(_ *client.Client, o *client.Object, _ []string) error { return o.Offline() }
 
-func fails(o *capi.Object) error { return o.Do(16) }
+func fails(o *client.Object) error { return o.Do(16) }
 
 func resourceVerbs() []verb {
 	return []verb{
@@ -231,19 +231,19 @@ func resourceVerbs() []verb {
 		},
 		{
 			use: "restart NAME", short: "Take a resource offline, with what depends on it, and all of that back online", ask: "Restart",
-			do:    once((*capi.Object).Restart),
+			do:    once((*client.Object).Restart),
 			until: is("Online", "Offline", "Failed"), state: restartState,
 		},
 		{use: "fail NAME", short: "Make a resource fail, to see what the cluster does", do: once(fails), ask: "Fail"},
 		{
-			use: "regroup NAME GROUP", short: "Put a resource into another group", args: []string{"GROUP"}, classes: []*capi.Class{capi.Groups},
-			do: toOther(existsAlready, capi.Groups, (*capi.Object).ChangeGroup),
+			use: "regroup NAME GROUP", short: "Put a resource into another group", args: []string{"GROUP"}, classes: []*client.Class{client.Groups},
+			do: toOther(existsAlready, client.Groups, (*client.Object).ChangeGroup),
 		},
 		{
-			use: "add-owner NAME NODE", short: "Let a node be an owner", args: []string{"NODE"}, classes: []*capi.Class{capi.Nodes},
-			do: toOther(ownerAlready, capi.Nodes, (*capi.Object).AddOwner),
+			use: "add-owner NAME NODE", short: "Let a node be an owner", args: []string{"NODE"}, classes: []*client.Class{client.Nodes},
+			do: toOther(ownerAlready, client.Nodes, (*client.Object).AddOwner),
 		},
-		{use: "rm-owner NAME NODE", short: "Let a node be no owner any more", args: []string{"NODE"}, classes: []*capi.Class{capi.Nodes}, do: twice(noOwner, removeOwner)},
+		{use: "rm-owner NAME NODE", short: "Let a node be no owner any more", args: []string{"NODE"}, classes: []*client.Class{client.Nodes}, do: twice(noOwner, removeOwner)},
 		{
 			use: "maintenance NAME on|off", short: "Stop watching a disk while it is being worked on, or go on with it", args: []string{"on|off"},
 			do: maintenance, forecast: inMaintenance,
@@ -255,26 +255,26 @@ func nodeVerbs() []verb {
 	return []verb{
 		{
 			use: "pause NAME", short: "Keep a node from taking over groups", until: is("Paused"),
-			do: func(_ *capi.Client, o *capi.Object, _ []string) error { return o.Pause(false) },
+			do: func(_ *client.Client, o *client.Object, _ []string) error { return o.Pause(false) },
 		},
 		{
 			use: "drain NAME", short: "Pause a node and move its groups away", ask: "Drain", until: is("Paused", "Drain failed"), state: drainState, forecast: drainForecast,
-			do: twice(draining, func(_ *capi.Client, o *capi.Object, _ []string) error { return o.Pause(true) }),
+			do: twice(draining, func(_ *client.Client, o *client.Object, _ []string) error { return o.Pause(true) }),
 		},
 		{
 			use: "resume NAME", short: "Let a paused node work again, and get its groups back", until: is("Up"),
-			do: twice(notPaused, func(_ *capi.Client, o *capi.Object, _ []string) error { return o.Resume(1) }),
+			do: twice(notPaused, func(_ *client.Client, o *client.Object, _ []string) error { return o.Resume(1) }),
 		},
-		{use: "evict NAME", short: "Remove a node from the cluster", do: evict, ask: "Evict", removes: true, forecast: survival(capi.CheckVoterEvict)},
+		{use: "evict NAME", short: "Remove a node from the cluster", do: evict, ask: "Evict", removes: true, forecast: survival(client.CheckVoterEvict)},
 		{use: "cancel-drain NAME", short: "Stop a drain: what has not left stays, and the node stays paused (clusd only)", do: control(0x600406)},
 		{use: "clear-quarantine NAME", short: "Let a node that failed too often host groups again (clusd only)", do: control(0x600402)},
 	}
 }
 
-func evict(_ *capi.Client, o *capi.Object, _ []string) error { return o.Evict() }
+func evict(_ *client.Client, o *client.Object, _ []string) error { return o.Evict() }
 
 // drainState is the state of a node that is drained. Windows' clusters tell by NodeDrainStatus how far that is.
-func drainState(_ *capi.Client, o *capi.Object) (string, error) {
+func drainState(_ *client.Client, o *client.Object) (string, error) {
 	state, _, err := o.State()
 	if err != nil || state != "Paused" {
 		return state, err
@@ -290,13 +290,13 @@ func drainState(_ *capi.Client, o *capi.Object) (string, error) {
 }
 
 // drainForecast asks what a drain would move; only clusd can tell.
-func drainForecast(c *capi.Client, o *capi.Object) (view, error) {
+func drainForecast(c *client.Client, o *client.Object) (view, error) {
 	return whatif(c, o.Name, drainEvent)
 }
 
 // survival says whether the cluster would go on.
-func survival(function uint32) func(c *capi.Client, o *capi.Object) (view, error) {
-	return func(c *capi.Client, o *capi.Object) (view, error) {
+func survival(function uint32) func(c *client.Client, o *client.Object) (view, error) {
+	return func(c *client.Client, o *client.Object) (view, error) {
 		id, err := o.ID()
 		if err != nil {
 			return nil, err
@@ -310,7 +310,7 @@ func survival(function uint32) func(c *capi.Client, o *capi.Object) (view, error
 	}
 }
 
-func maintenance(_ *capi.Client, o *capi.Object, args []string) error {
+func maintenance(_ *client.Client, o *client.Object, args []string) error {
 	switch args[0] {
 	case "on", "off":
 		return o.Maintenance(args[0] == "on")
@@ -319,7 +319,7 @@ func maintenance(_ *capi.Client, o *capi.Object, args []string) error {
 }
 
 // inMaintenance says how it is now.
-func inMaintenance(_ *capi.Client, o *capi.Object) (view, error) {
+func inMaintenance(_ *client.Client, o *client.Object) (view, error) {
 	on, err := o.InMaintenance()
 	text := "It is not in maintenance now."
 	if on {
@@ -348,7 +348,7 @@ func (a *app) verbCommand(n noun, v verb) *cobra.Command {
 			return takes(append([]string{"NAME"}, v.args...)...)(cmd, args)
 		},
 		RunE:              func(cmd *cobra.Command, args []string) error { return a.doVerb(cmd, n, &v, f, args) },
-		ValidArgsFunction: a.complete(append([]*capi.Class{n.class}, v.classes...)...),
+		ValidArgsFunction: a.complete(append([]*client.Class{n.class}, v.classes...)...),
 	}
 	if v.until != nil && !v.always {
 		cmd.Flags().BoolVar(&f.wait, "wait", false, "wait until it is done")
@@ -382,9 +382,9 @@ func (a *app) doVerb(cmd *cobra.Command, n noun, v *verb, f *verbFlags, args []s
 		do = v.other.do
 	}
 	var tries removal
-	err := a.run(cmd.Context(), func(c *capi.Client) error {
-		err := c.With(n.class, args[0], func(o *capi.Object) error { return tries.note(do(c, o, args[1:])) })
-		if errors.Is(err, capi.Pending) || v.removes && tries.done(n.class, err) {
+	err := a.run(cmd.Context(), func(c *client.Client) error {
+		err := c.With(n.class, args[0], func(o *client.Object) error { return tries.note(do(c, o, args[1:])) })
+		if errors.Is(err, client.Pending) || v.removes && tries.done(n.class, err) {
 			return nil
 		}
 		return err
@@ -395,24 +395,24 @@ func (a *app) doVerb(cmd *cobra.Command, n noun, v *verb, f *verbFlags, args []s
 	if err = a.wait(cmd.Context(), n.class, args[0], v, f.most); err != nil || v.then == nil {
 		return err
 	}
-	return a.run(cmd.Context(), func(c *capi.Client) error {
-		return c.With(n.class, args[0], func(o *capi.Object) error { return v.then(c, o, args[1:]) })
+	return a.run(cmd.Context(), func(c *client.Client) error {
+		return c.With(n.class, args[0], func(o *client.Object) error { return v.then(c, o, args[1:]) })
 	})
 }
 
 // dryVerb looks whether what is named is there, and says what would be done.
 func (a *app) dryVerb(cmd *cobra.Command, n noun, v *verb, args []string) error {
-	return a.run(cmd.Context(), func(c *capi.Client) error {
-		return c.With(n.class, args[0], func(o *capi.Object) error {
+	return a.run(cmd.Context(), func(c *client.Client) error {
+		return c.With(n.class, args[0], func(o *client.Object) error {
 			for i, class := range v.classes {
 				if i+1 < len(args) {
-					if err := c.With(class, args[i+1], func(*capi.Object) error { return nil }); err != nil {
+					if err := c.With(class, args[i+1], func(*client.Object) error { return nil }); err != nil {
 						return err
 					}
 				}
 			}
 			state := ""
-			if n.class == capi.Types { // which has no state, and is not opened: this says whether it is there
+			if n.class == client.Types { // which has no state, and is not opened: this says whether it is there
 				if _, err := o.Properties(); err != nil {
 					return err
 				}
@@ -462,20 +462,20 @@ func confirm(ctx context.Context, question string) error {
 }
 
 // triedAgain tells whether a group or resource that has failed is tried again before a time has passed. Servers that are not clusd's do not say.
-func triedAgain(c *capi.Client, o *capi.Object, within time.Duration) (bool, error) {
+func triedAgain(c *client.Client, o *client.Object, within time.Duration) (bool, error) {
 	id, err := o.ID()
 	group := id
-	if err == nil && o.Class == capi.Resources {
+	if err == nil && o.Class == client.Resources {
 		var now *wire.GetResourceStateOut
 		if now, err = o.ResourceState(); err == nil {
-			group, err = idOf(c, capi.Groups, now.GroupName)
+			group, err = idOf(c, client.Groups, now.GroupName)
 		}
 	}
 	if err != nil {
 		return false, err
 	}
-	answer, err := c.Ask(&capi.Question{Kind: "why", Group: group})
-	if s := capi.Status(0); isStatus(err, &s) && !capi.Unready(err) {
+	answer, err := c.Ask(&client.Question{Kind: "why", Group: group})
+	if s := client.Status(0); isStatus(err, &s) && !client.Unready(err) {
 		return false, nil
 	}
 	for r, f := range answer.Failed {
@@ -487,7 +487,7 @@ func triedAgain(c *capi.Client, o *capi.Object, within time.Duration) (bool, err
 }
 
 // wait follows the state of an object, and says each new one. One that has failed is followed as long as it is tried again in time.
-func (a *app) wait(ctx context.Context, class *capi.Class, name string, v *verb, most time.Duration) error {
+func (a *app) wait(ctx context.Context, class *client.Class, name string, v *verb, most time.Duration) error {
 	const interval = 100 * time.Millisecond
 	limited, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
@@ -501,8 +501,8 @@ func (a *app) wait(ctx context.Context, class *capi.Class, name string, v *verb,
 		}
 	}
 	reached := false
-	err := a.repeat(limited, interval, func(error) { say("out of reach") }, func(c *capi.Client) (bool, error) {
-		err := c.With(class, name, func(o *capi.Object) (err error) {
+	err := a.repeat(limited, interval, func(error) { say("out of reach") }, func(c *client.Client) (bool, error) {
+		err := c.With(class, name, func(o *client.Object) (err error) {
 			state := ""
 			if v.state != nil {
 				state, err = v.state(c, o)
@@ -520,14 +520,14 @@ func (a *app) wait(ctx context.Context, class *capi.Class, name string, v *verb,
 			}
 			return err
 		})
-		return reached || err != nil && !capi.Unready(err), err
+		return reached || err != nil && !client.Unready(err), err
 	})
 	switch failed := last == "Failed" || last == "Drain failed"; {
 	case err != nil, reached && !failed:
 		return err
 	case reached:
 		look := "clusctl history"
-		if class == capi.Groups {
+		if class == client.Groups {
 			look = "clusctl why " + shellQuote(name)
 		}
 		return fail(exitFailure, "%s %q has failed: %s says why", class.Noun, name, look)

@@ -7,11 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 // shows makes a command one that shows what fetch finds: once, or with --watch whenever it has changed.
-func (a *app) shows(cmd *cobra.Command, fetch func(c *capi.Client, args []string) (view, error)) *cobra.Command {
+func (a *app) shows(cmd *cobra.Command, fetch func(c *client.Client, args []string) (view, error)) *cobra.Command {
 	var interval time.Duration
 	cmd.Flags().DurationVarP(&interval, "watch", "w", 0, "show it again whenever it has changed, looking every so often")
 	cmd.Flags().Lookup("watch").NoOptDefVal = "2s"
@@ -23,7 +23,7 @@ func (a *app) shows(cmd *cobra.Command, fetch func(c *capi.Client, args []string
 			return a.watch(cmd, interval, args, fetch)
 		}
 		var v view
-		err := a.run(cmd.Context(), func(c *capi.Client) (err error) {
+		err := a.run(cmd.Context(), func(c *client.Client) (err error) {
 			v, err = fetch(c, args)
 			return err
 		})
@@ -36,14 +36,14 @@ func (a *app) shows(cmd *cobra.Command, fetch func(c *capi.Client, args []string
 }
 
 // watch shows something until the user ends it. A cluster that cannot be reached is said, and asked again.
-func (a *app) watch(cmd *cobra.Command, interval time.Duration, args []string, fetch func(c *capi.Client, args []string) (view, error)) error {
+func (a *app) watch(cmd *cobra.Command, interval time.Duration, args []string, fetch func(c *client.Client, args []string) (view, error)) error {
 	s := a.screen(cmd)
 	first, last := true, ""
 	say := func(err error) {
 		fmt.Fprintln(cmd.ErrOrStderr(), "clusctl:", err)
 		last = "" // what comes next is shown, so that the error is not the last word
 	}
-	return a.repeat(cmd.Context(), interval, say, func(c *capi.Client) (done bool, err error) {
+	return a.repeat(cmd.Context(), interval, say, func(c *client.Client) (done bool, err error) {
 		v, err := fetch(c, args)
 		if err != nil {
 			return false, err

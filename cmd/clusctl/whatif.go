@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 func (a *app) whatifCommand() *cobra.Command {
@@ -19,23 +19,23 @@ func (a *app) whatifCommand() *cobra.Command {
 		Args:  noArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	add := func(use, short string, event func(node uint32) *capi.Event) {
-		sub := &cobra.Command{Use: use + " NODE", Short: short, Args: takes("NODE"), ValidArgsFunction: a.complete(capi.Nodes)}
-		cmd.AddCommand(a.shows(sub, func(c *capi.Client, args []string) (view, error) { return whatif(c, args[0], event) }))
+	add := func(use, short string, event func(node uint32) *client.Event) {
+		sub := &cobra.Command{Use: use + " NODE", Short: short, Args: takes("NODE"), ValidArgsFunction: a.complete(client.Nodes)}
+		cmd.AddCommand(a.shows(sub, func(c *client.Client, args []string) (view, error) { return whatif(c, args[0], event) }))
 	}
-	add("down", "if a node died", func(n uint32) *capi.Event { return &capi.Event{Kind: "node-down", Node: n} })
+	add("down", "if a node died", func(n uint32) *client.Event { return &client.Event{Kind: "node-down", Node: n} })
 	add("drain", "if a node were drained", drainEvent)
 	cmd.AddCommand(a.whatifSetCommand())
 	return cmd
 }
 
-func drainEvent(n uint32) *capi.Event {
-	return &capi.Event{Kind: "request", Request: &capi.WhatRequest{ID: "whatif", Kind: "pause-node", Node: n, Drain: true}}
+func drainEvent(n uint32) *client.Event {
+	return &client.Event{Kind: "request", Request: &client.WhatRequest{ID: "whatif", Kind: "pause-node", Node: n, Drain: true}}
 }
 
 // whatif asks what an event of a node would lead to.
-func whatif(c *capi.Client, node string, event func(uint32) *capi.Event) (view, error) {
-	id, err := idOf(c, capi.Nodes, node)
+func whatif(c *client.Client, node string, event func(uint32) *client.Event) (view, error) {
+	id, err := idOf(c, client.Nodes, node)
 	if err != nil {
 		return nil, err
 	}
@@ -43,11 +43,11 @@ func whatif(c *capi.Client, node string, event func(uint32) *capi.Event) (view, 
 	if err != nil {
 		return nil, fmt.Errorf("id of node %s: %w", node, err)
 	}
-	return forecast(c, &capi.Question{Event: event(uint32(number))})
+	return forecast(c, &client.Question{Event: event(uint32(number))})
 }
 
 // steering are the classes whose properties decide where groups are.
-var steering = []*capi.Class{capi.Clusters, capi.Groups, capi.Nodes, capi.Resources, capi.Types}
+var steering = []*client.Class{client.Clusters, client.Groups, client.Nodes, client.Resources, client.Types}
 
 func (a *app) whatifSetCommand() *cobra.Command {
 	var nouns []string
@@ -64,7 +64,7 @@ The class is one of %s; the cluster has no name.`, strings.Join(nouns, ", ")),
 		switch {
 		case len(args) > 0 && !slices.Contains(nouns, args[0]):
 			return usage("%q is no class whose properties move groups; allowed: %s", args[0], strings.Join(nouns, ", "))
-		case len(args) < 2 || args[0] != capi.Clusters.Noun && len(args) < 3:
+		case len(args) < 2 || args[0] != client.Clusters.Noun && len(args) < 3:
 			return usage("%s takes CLASS [NAME] PROPERTY=VALUE; see %[1]s --help", cmd.CommandPath())
 		}
 		return nil
@@ -75,9 +75,9 @@ The class is one of %s; the cluster has no name.`, strings.Join(nouns, ", ")),
 		}
 		return a.completeProperties(steering[max(0, slices.Index(nouns, args[0]))])(cmd, args[1:], typed)
 	}
-	return a.shows(cmd, func(c *capi.Client, args []string) (view, error) {
-		q := &capi.Question{}
-		err := onObject(c, steering[slices.Index(nouns, args[0])], args[1:], func(o *capi.Object, args []string) error {
+	return a.shows(cmd, func(c *client.Client, args []string) (view, error) {
+		q := &client.Question{}
+		err := onObject(c, steering[slices.Index(nouns, args[0])], args[1:], func(o *client.Object, args []string) error {
 			list, _, err := parseProperties(o, args)
 			if err == nil {
 				q.Set, err = o.Suppose(list)
@@ -92,7 +92,7 @@ The class is one of %s; the cluster has no name.`, strings.Join(nouns, ", ")),
 }
 
 // forecast asks which groups would move, or change their state.
-func forecast(c *capi.Client, q *capi.Question) (view, error) {
+func forecast(c *client.Client, q *client.Question) (view, error) {
 	q.Kind = "whatif"
 	n, err := namesOf(c)
 	if err != nil {
@@ -128,7 +128,7 @@ func forecast(c *capi.Client, q *capi.Question) (view, error) {
 		if s, changes := f.States[g]; changes {
 			state = s
 		}
-		t.add(nameOr(n.groups, g), from, to, capi.Groups.StateName(state), why[g])
+		t.add(nameOr(n.groups, g), from, to, client.Groups.StateName(state), why[g])
 	}
 	return t, nil
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 	"clusd/opnums/wire"
 )
 
@@ -18,7 +18,7 @@ type names struct {
 	now                      map[string]wire.GroupEnumEntry // groups by their ids
 }
 
-func namesOf(c *capi.Client) (*names, error) {
+func namesOf(c *client.Client) (*names, error) {
 	n := &names{map[string]string{}, map[string]string{}, map[string]string{}, map[string]wire.GroupEnumEntry{}}
 	groups, err := c.GroupList()
 	if err != nil {
@@ -64,23 +64,23 @@ func (a *app) whyCommand() *cobra.Command {
 		Use:               "why GROUP",
 		Short:             "Say why a group is where it is, and as it is",
 		Args:              takes("GROUP"),
-		ValidArgsFunction: a.complete(capi.Groups),
+		ValidArgsFunction: a.complete(client.Groups),
 	}
-	return a.shows(cmd, func(c *capi.Client, args []string) (view, error) {
+	return a.shows(cmd, func(c *client.Client, args []string) (view, error) {
 		n, err := namesOf(c)
 		if err != nil {
 			return nil, err
 		}
-		id, err := idOf(c, capi.Groups, args[0])
+		id, err := idOf(c, client.Groups, args[0])
 		if err != nil {
 			return nil, err
 		}
-		answer, err := c.Ask(&capi.Question{Kind: "why", Group: id})
+		answer, err := c.Ask(&client.Question{Kind: "why", Group: id})
 		if err != nil {
 			return nil, err
 		}
 		return &document{answer, args[0], func(s *screen, _ bool) {
-			fmt.Fprintf(s, "Group %q is %s on %s.\n", visible(nameOr(n.groups, id)), capi.Groups.StateName(answer.State), n.node(answer.Owner))
+			fmt.Fprintf(s, "Group %q is %s on %s.\n", visible(nameOr(n.groups, id)), client.Groups.StateName(answer.State), n.node(answer.Owner))
 			for _, r := range slices.Sorted(maps.Keys(answer.Failed)) {
 				fmt.Fprintf(s, "Resource %q failed: %s.\n", visible(nameOr(n.resources, r)), visible(answer.Failed[r].String()))
 			}
@@ -103,8 +103,8 @@ func (a *app) whyCommand() *cobra.Command {
 	})
 }
 
-func idOf(c *capi.Client, class *capi.Class, name string) (id string, err error) {
-	err = c.With(class, name, func(o *capi.Object) error {
+func idOf(c *client.Client, class *client.Class, name string) (id string, err error) {
+	err = c.With(class, name, func(o *client.Object) error {
 		id, err = o.ID()
 		return err
 	})
@@ -118,17 +118,17 @@ func (a *app) historyCommand() *cobra.Command {
 		Short:             "List what was decided, newest first, and why",
 		Long:              "List what was decided, newest first, and why. Times are those of this machine's time zone, and in JSON and YAML say which that is; clusctl log has UTC.",
 		Args:              upTo("GROUP"),
-		ValidArgsFunction: a.complete(capi.Groups),
+		ValidArgsFunction: a.complete(client.Groups),
 	}
 	cmd.Flags().IntVar(&limit, "limit", 50, "how many at most")
-	return a.shows(cmd, func(c *capi.Client, args []string) (view, error) {
+	return a.shows(cmd, func(c *client.Client, args []string) (view, error) {
 		n, err := namesOf(c)
 		if err != nil {
 			return nil, err
 		}
-		q := &capi.Question{Kind: "history", Limit: limit}
+		q := &client.Question{Kind: "history", Limit: limit}
 		if len(args) > 0 {
-			if q.Group, err = idOf(c, capi.Groups, args[0]); err != nil {
+			if q.Group, err = idOf(c, client.Groups, args[0]); err != nil {
 				return nil, err
 			}
 		}
@@ -150,7 +150,7 @@ func (a *app) historyCommand() *cobra.Command {
 }
 
 // what tells an action in words.
-func (n *names) what(x *capi.Action) string {
+func (n *names) what(x *client.Action) string {
 	s := x.Kind
 	if x.Resource != "" {
 		s += " " + nameOr(n.resources, x.Resource)

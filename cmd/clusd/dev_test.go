@@ -20,7 +20,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 // devRun is a clusd dev under way.
@@ -261,7 +261,7 @@ func TestDevDies(t *testing.T) {
 func TestDevAsAsked(t *testing.T) {
 	address := testAddress(3)
 	startDev(t, "--addr", address, "--user", "bob", "--password", "Of-bob's-own", "--persona", "2016")
-	c, err := capi.Dial(t.Context(), capi.Config{Nodes: []string{address}, User: "bob", Password: "Of-bob's-own"})
+	c, err := client.Dial(t.Context(), client.Config{Nodes: []string{address}, User: "bob", Password: "Of-bob's-own"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"clusd/cmd/clusctl/capi"
 	"clusd/conformance/mutants"
 	"clusd/conformance/suite"
+	"clusd/opnums/client"
 )
 
 // quickMutants are tried in every run, one of each sort; MUTANTS=all has them all, and another pattern those that match.
@@ -85,7 +85,7 @@ func busy(t *testing.T, address string) {
 				ended <- nil
 				return
 			case now := <-tick.C:
-				err := key.Set(capi.Value{Name: "now", Type: regBinary, Data: []byte(now.String())})
+				err := key.Set(client.Value{Name: "now", Type: regBinary, Data: []byte(now.String())})
 				if err != nil && ctx.Err() == nil { // the connection ends with the test
 					ended <- err
 					return

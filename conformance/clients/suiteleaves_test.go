@@ -13,14 +13,14 @@ import (
 	"syscall"
 	"testing"
 
-	"clusd/cmd/clusctl/capi"
 	"clusd/conformance/suite"
+	"clusd/opnums/client"
 )
 
 // admin is a client that works on a cluster beside the suite.
-func admin(t *testing.T, address string) *capi.Client {
+func admin(t *testing.T, address string) *client.Client {
 	t.Helper()
-	c, err := capi.Dial(t.Context(), capi.Config{Nodes: []string{address}, User: user, Password: password})
+	c, err := client.Dial(t.Context(), client.Config{Nodes: []string{address}, User: user, Password: password})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +29,7 @@ func admin(t *testing.T, address string) *capi.Client {
 }
 
 // with does something with an object, which must succeed.
-func with(t *testing.T, c *capi.Client, class *capi.Class, name string, do func(o *capi.Object) error) {
+func with(t *testing.T, c *client.Client, class *client.Class, name string, do func(o *client.Object) error) {
 	t.Helper()
 	if err := c.With(class, name, do); err != nil {
 		t.Fatal(err)
@@ -37,9 +37,9 @@ func with(t *testing.T, c *capi.Client, class *capi.Class, name string, do func(
 }
 
 // wantState checks the state of an object, in words.
-func wantState(t *testing.T, c *capi.Client, class *capi.Class, name, want string) {
+func wantState(t *testing.T, c *client.Client, class *client.Class, name, want string) {
 	t.Helper()
-	with(t, c, class, name, func(o *capi.Object) error {
+	with(t, c, class, name, func(o *client.Object) error {
 		got, _, err := o.State()
 		if err == nil && got != want {
 			t.Errorf("%s is %s, want %s", name, got, want)
@@ -98,7 +98,7 @@ func TestSuiteInterrupted(t *testing.T) {
 	wantLines(t, report.String(), "<testsuite", "</testsuite>")
 	wantLines(t, said.String(), "Ending: ", "context canceled")
 	c := admin(t, demo.address)
-	wantState(t, c, capi.Nodes, nodeName, "Up")
+	wantState(t, c, client.Nodes, nodeName, "Up")
 	groups, err := c.GroupList()
 	if err != nil {
 		t.Fatal(err)
@@ -120,21 +120,21 @@ func TestSuiteMindsOthers(t *testing.T) {
 	if err := c.CreateGroup(group, 0); err != nil {
 		t.Fatal(err)
 	}
-	defer with(t, c, capi.Groups, group, (*capi.Object).Delete)
+	defer with(t, c, client.Groups, group, (*client.Object).Delete)
 	passes(t, demo.address, harmless)
 
-	with(t, c, capi.Nodes, nodeName, func(o *capi.Object) error { return o.Pause(false) })
+	with(t, c, client.Nodes, nodeName, func(o *client.Object) error { return o.Pause(false) })
 	if _, err := pick(t, demo.address, harmless, false); err == nil || !strings.Contains(err.Error(), nodeName+" is paused") {
 		t.Errorf("with a paused node: %v", err)
 	}
 
 	var id, network string
-	names, err := c.Names(capi.Networks)
+	names, err := c.Names(client.Networks)
 	if err != nil {
 		t.Fatal(err)
 	}
 	network = names[0]
-	with(t, c, capi.Networks, network, func(o *capi.Object) (err error) {
+	with(t, c, client.Networks, network, func(o *client.Object) (err error) {
 		if id, err = o.ID(); err != nil {
 			return err
 		}
@@ -146,7 +146,7 @@ func TestSuiteMindsOthers(t *testing.T) {
 	}
 	key, err := c.CreateKey("clusd-conformance")
 	if err == nil {
-		err = key.Set(capi.Value{Name: "value", Type: regBinary, Data: note})
+		err = key.Set(client.Value{Name: "value", Type: regBinary, Data: note})
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -157,10 +157,10 @@ func TestSuiteMindsOthers(t *testing.T) {
 	if _, err := pick(t, demo.address, harmless, true); err != nil {
 		t.Errorf("after a run that was killed: %v", err)
 	}
-	wantState(t, c, capi.Nodes, nodeName, "Up")
-	with(t, c, capi.Networks, network, func(*capi.Object) error { return nil })
+	wantState(t, c, client.Nodes, nodeName, "Up")
+	with(t, c, client.Networks, network, func(*client.Object) error { return nil })
 	passes(t, demo.address, harmless)
-	with(t, c, capi.Groups, group, func(*capi.Object) error { return nil })
+	with(t, c, client.Groups, group, func(*client.Object) error { return nil })
 }
 
 // Where the name of the cluster is offline the cluster may be called otherwise, and is not in the end.
@@ -168,11 +168,11 @@ func TestSuiteNameOffline(t *testing.T) {
 	demo.settled(t)
 	const name, online, offline = "Cluster Name", 17, 18
 	c := admin(t, demo.address)
-	with(t, c, capi.Resources, name, func(o *capi.Object) error { return o.Do(offline) })
+	with(t, c, client.Resources, name, func(o *client.Object) error { return o.Do(offline) })
 	defer demo.settled(t)
-	defer with(t, c, capi.Resources, name, func(o *capi.Object) error { return o.Do(online) })
+	defer with(t, c, client.Resources, name, func(o *client.Object) error { return o.Do(online) })
 	until(t, func() error {
-		return c.With(capi.Resources, name, func(o *capi.Object) error {
+		return c.With(client.Resources, name, func(o *client.Object) error {
 			state, _, err := o.State()
 			if err == nil && state != "Offline" {
 				err = errors.New(state)
@@ -202,15 +202,15 @@ func TestSuiteTwoNodes(t *testing.T) {
 	if err := c.CreateGroup(group, 0); err != nil {
 		t.Fatal(err)
 	}
-	owner := func(o *capi.Object) (string, error) {
+	owner := func(o *client.Object) (string, error) {
 		s, err := o.GroupState()
 		if err != nil {
 			return "", err
 		}
 		return s.NodeName, nil
 	}
-	with(t, c, capi.Nodes, other, func(node *capi.Object) error {
-		with(t, c, capi.Groups, group, func(o *capi.Object) error {
+	with(t, c, client.Nodes, other, func(node *client.Object) error {
+		with(t, c, client.Groups, group, func(o *client.Object) error {
 			if now, err := owner(o); err != nil || now == other {
 				return err
 			}
@@ -229,8 +229,8 @@ func TestSuiteTwoNodes(t *testing.T) {
 	if _, err := pick(t, two.address, "is down", false); err != nil {
 		t.Error(err)
 	}
-	wantState(t, c, capi.Nodes, other, "Paused")
-	with(t, c, capi.Groups, group, func(o *capi.Object) error {
+	wantState(t, c, client.Nodes, other, "Paused")
+	with(t, c, client.Groups, group, func(o *client.Object) error {
 		if now, err := owner(o); err != nil || now != other {
 			t.Errorf("%s is at %s: %v", group, now, err)
 		}

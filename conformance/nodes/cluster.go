@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 // Options say what a cluster is to be like. The zero value is three nodes on two interconnects.
@@ -34,7 +34,7 @@ type Options struct {
 type Cluster struct {
 	Network *Network
 	Nodes   []*Node
-	client  *capi.Client
+	client  *client.Client
 }
 
 // The account that clients use.
@@ -103,11 +103,11 @@ func (c *Cluster) join(i int, n *Node, o Options) error {
 	if err := Poll(context.Background(), Patience, c.active); err != nil { // tokens are made by one that serves
 		return err
 	}
-	number := func(name string, value uint32) capi.Command {
+	number := func(name string, value uint32) client.Command {
 		const dword = 4
-		return capi.Command{Type: capi.BatchSetValue, Name: name, Kind: dword, Data: binary.LittleEndian.AppendUint32(nil, value)}
+		return client.Command{Type: client.BatchSetValue, Name: name, Kind: dword, Data: binary.LittleEndian.AppendUint32(nil, value)}
 	}
-	lenient := []capi.Command{
+	lenient := []client.Command{
 		number("QuarantineThreshold", math.MaxUint32), // tests lose nodes over and over, and want groups back on them
 	}
 	if o.Timing == "" {
@@ -115,7 +115,7 @@ func (c *Cluster) join(i int, n *Node, o Options) error {
 		// each loss of a whole node takes a lease.
 		lenient = append(lenient, number("SameSubnetThreshold", cmp.Or(o.Threshold, 24)))
 	}
-	return Poll(context.Background(), Patience, func() error { return c.Do(func(cl *capi.Client) error { return cl.Batch(lenient) }) })
+	return Poll(context.Background(), Patience, func() error { return c.Do(func(cl *client.Client) error { return cl.Batch(lenient) }) })
 }
 
 // active says which node that runs is not Up. Where all run, each must also have its vote back (of an even number, one is without): until
@@ -174,9 +174,9 @@ func (c *Cluster) end(tb testing.TB) {
 }
 
 // Do makes calls on the cluster, at another node when one is lost, and again while no node takes calls. So they must be safe to do twice.
-func (c *Cluster) Do(fn func(*capi.Client) error) (err error) {
+func (c *Cluster) Do(fn func(*client.Client) error) (err error) {
 	unready := Poll(context.Background(), Patience, func() error {
-		if err = c.once(fn); capi.Unready(err) {
+		if err = c.once(fn); client.Unready(err) {
 			return err
 		}
 		return nil
@@ -184,7 +184,7 @@ func (c *Cluster) Do(fn func(*capi.Client) error) (err error) {
 	return cmp.Or(unready, err)
 }
 
-func (c *Cluster) once(fn func(*capi.Client) error) error {
+func (c *Cluster) once(fn func(*client.Client) error) error {
 	return c.Network.Do(func() error { // where connections are made, too
 		if c.client == nil {
 			var hosts []string
@@ -192,13 +192,13 @@ func (c *Cluster) once(fn func(*capi.Client) error) error {
 				hosts = append(hosts, n.Host.Address(0).Addr().String())
 			}
 			var err error
-			if c.client, err = capi.Dial(context.Background(), capi.Config{Nodes: hosts, User: User, Password: Password, Timeout: callTimeout}); err != nil {
+			if c.client, err = client.Dial(context.Background(), client.Config{Nodes: hosts, User: User, Password: Password, Timeout: callTimeout}); err != nil {
 				c.client = nil
 				return err
 			}
 		}
 		err := c.client.Do(context.Background(), func() error { return fn(c.client) })
-		if s := capi.Status(0); err != nil && !errors.As(err, &s) {
+		if s := client.Status(0); err != nil && !errors.As(err, &s) {
 			_ = c.client.Close()
 			c.client = nil
 		}
@@ -210,7 +210,7 @@ func (c *Cluster) once(fn func(*capi.Client) error) error {
 const callTimeout = 20 * time.Second
 
 // Must is Do for tests: it is tried again until it succeeds.
-func (c *Cluster) Must(tb testing.TB, fn func(*capi.Client) error) {
+func (c *Cluster) Must(tb testing.TB, fn func(*client.Client) error) {
 	tb.Helper()
 	Wait(tb, func() error { return c.Do(fn) })
 }

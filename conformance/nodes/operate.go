@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 // Opnums of methods that take an object and nothing else, and codes that the helpers below know ([MS-CMRP] 3.1.4.2, [MS-ERREF] 2.2).
@@ -17,10 +17,10 @@ const (
 	opOffline        = 18
 	opOnlineGroup    = 49
 	opOfflineGroup   = 50
-	ioPending        = capi.Status(997)
-	alreadyExists    = capi.Status(5010)
-	dependencyExists = capi.Status(5003)
-	storedOnly       = capi.Status(5024) // what is online takes them at its next start, unless its type knows better
+	ioPending        = client.Status(997)
+	alreadyExists    = client.Status(5010)
+	dependencyExists = client.Status(5003)
+	storedOnly       = client.Status(5024) // what is online takes them at its next start, unless its type knows better
 )
 
 // Resource is a resource to make. Properties are "Name=value"; numbers in decimal, lists with commas.
@@ -33,7 +33,7 @@ type Resource struct {
 // Group makes a group of resources, and does not bring it online.
 func (c *Cluster) Group(tb testing.TB, name string, resources ...Resource) {
 	tb.Helper()
-	c.Must(tb, func(cl *capi.Client) error { return unless(cl.CreateGroup(name, 0), alreadyExists) })
+	c.Must(tb, func(cl *client.Client) error { return unless(cl.CreateGroup(name, 0), alreadyExists) })
 	for _, r := range resources {
 		r.Group = name
 		c.Create(tb, r)
@@ -43,40 +43,42 @@ func (c *Cluster) Group(tb testing.TB, name string, resources ...Resource) {
 // Create makes a resource.
 func (c *Cluster) Create(tb testing.TB, r Resource) {
 	tb.Helper()
-	c.Must(tb, func(cl *capi.Client) error { return unless(cl.CreateResource(r.Group, r.Name, r.Type), alreadyExists) })
+	c.Must(tb, func(cl *client.Client) error {
+		return unless(cl.CreateResource(r.Group, r.Name, r.Type), alreadyExists)
+	})
 	if len(r.Properties) > 0 {
 		if err := c.Set(r.Name, r.Properties...); err != nil {
 			tb.Fatal(err)
 		}
 	}
 	for _, on := range r.DependsOn {
-		c.Must(tb, func(cl *capi.Client) error {
-			return cl.With(capi.Resources, r.Name, func(o *capi.Object) error {
-				return cl.With(capi.Resources, on, func(p *capi.Object) error { return unless(o.AddDependency(p), dependencyExists) })
+		c.Must(tb, func(cl *client.Client) error {
+			return cl.With(client.Resources, r.Name, func(o *client.Object) error {
+				return cl.With(client.Resources, on, func(p *client.Object) error { return unless(o.AddDependency(p), dependencyExists) })
 			})
 		})
 	}
 }
 
-func unless(err error, codes ...capi.Status) error {
-	if s := capi.Status(0); errors.As(err, &s) && slices.Contains(codes, s) {
+func unless(err error, codes ...client.Status) error {
+	if s := client.Status(0); errors.As(err, &s) && slices.Contains(codes, s) {
 		return nil
 	}
 	return err
 }
 
-// Set sets properties of a resource, "Name=value" each. A refusal is a capi.Status.
+// Set sets properties of a resource, "Name=value" each. A refusal is a client.Status.
 func (c *Cluster) Set(resource string, properties ...string) error {
-	return c.Do(func(cl *capi.Client) error {
-		return cl.With(capi.Resources, resource, func(o *capi.Object) error {
+	return c.Do(func(cl *client.Client) error {
+		return cl.With(client.Resources, resource, func(o *client.Object) error {
 			known, err := o.Formats()
 			if err != nil {
 				return err
 			}
-			var set []capi.Property
+			var set []client.Property
 			for _, p := range properties {
 				name, value, _ := strings.Cut(p, "=")
-				at := slices.IndexFunc(known, func(k capi.Property) bool { return strings.EqualFold(k.Name, name) })
+				at := slices.IndexFunc(known, func(k client.Property) bool { return strings.EqualFold(k.Name, name) })
 				if at < 0 {
 					return fmt.Errorf("resource %s has no property %s", resource, name)
 				}
@@ -93,8 +95,8 @@ func (c *Cluster) Set(resource string, properties ...string) error {
 
 // Property is a property of a resource, as clusctl shows it.
 func (c *Cluster) Property(resource, name string) (value string, err error) {
-	err = c.Do(func(cl *capi.Client) error {
-		return cl.With(capi.Resources, resource, func(o *capi.Object) error {
+	err = c.Do(func(cl *client.Client) error {
+		return cl.With(client.Resources, resource, func(o *client.Object) error {
 			list, lerr := o.Properties()
 			for _, p := range list {
 				if strings.EqualFold(p.Name, name) {
@@ -123,25 +125,25 @@ func (c *Cluster) WaitProperty(tb testing.TB, resource, name string, is func(val
 // Online asks for a resource to come online, and Offline to go offline; they do not wait.
 func (c *Cluster) Online(tb testing.TB, resource string) {
 	tb.Helper()
-	c.ask(tb, capi.Resources, resource, opOnline)
+	c.ask(tb, client.Resources, resource, opOnline)
 }
 
 // Offline is the contrary.
 func (c *Cluster) Offline(tb testing.TB, resource string) {
 	tb.Helper()
-	c.ask(tb, capi.Resources, resource, opOffline)
+	c.ask(tb, client.Resources, resource, opOffline)
 }
 
 // Fail lets a resource fail.
 func (c *Cluster) Fail(tb testing.TB, resource string) {
 	tb.Helper()
-	c.ask(tb, capi.Resources, resource, opFail)
+	c.ask(tb, client.Resources, resource, opFail)
 }
 
 // OnlineGroup asks for a group to come online, and waits until something comes of it.
 func (c *Cluster) OnlineGroup(tb testing.TB, group string) {
 	tb.Helper()
-	c.ask(tb, capi.Groups, group, opOnlineGroup)
+	c.ask(tb, client.Groups, group, opOnlineGroup)
 	Wait(tb, func() error {
 		state, _, err := c.Owner(group)
 		if err == nil && state == "Offline" {
@@ -154,22 +156,22 @@ func (c *Cluster) OnlineGroup(tb testing.TB, group string) {
 // OfflineGroup asks for a group to go offline.
 func (c *Cluster) OfflineGroup(tb testing.TB, group string) {
 	tb.Helper()
-	c.ask(tb, capi.Groups, group, opOfflineGroup)
+	c.ask(tb, client.Groups, group, opOfflineGroup)
 }
 
-func (c *Cluster) ask(tb testing.TB, class *capi.Class, name string, opnum uint16) {
+func (c *Cluster) ask(tb testing.TB, class *client.Class, name string, opnum uint16) {
 	tb.Helper()
-	c.Must(tb, func(cl *capi.Client) error {
-		return unless(cl.With(class, name, func(o *capi.Object) error { return o.Do(opnum) }), ioPending)
+	c.Must(tb, func(cl *client.Client) error {
+		return unless(cl.With(class, name, func(o *client.Object) error { return o.Do(opnum) }), ioPending)
 	})
 }
 
 // Move asks for a group to move to a node, and does not wait.
 func (c *Cluster) Move(tb testing.TB, group string, to *Node) {
 	tb.Helper()
-	c.Must(tb, func(cl *capi.Client) error {
-		return unless(cl.With(capi.Groups, group, func(g *capi.Object) error {
-			return cl.With(capi.Nodes, to.Name, func(n *capi.Object) error { return g.MoveGroup(n, 0) })
+	c.Must(tb, func(cl *client.Client) error {
+		return unless(cl.With(client.Groups, group, func(g *client.Object) error {
+			return cl.With(client.Nodes, to.Name, func(n *client.Object) error { return g.MoveGroup(n, 0) })
 		}), ioPending)
 	})
 }
@@ -184,13 +186,13 @@ func (n *Node) String() string {
 
 // Owner gives state and owner of a group; nil is a node that is not of the cluster.
 func (c *Cluster) Owner(group string) (state string, owner *Node, err error) {
-	err = c.Do(func(cl *capi.Client) error {
-		return cl.With(capi.Groups, group, func(o *capi.Object) error {
+	err = c.Do(func(cl *client.Client) error {
+		return cl.With(client.Groups, group, func(o *client.Object) error {
 			out, oerr := o.GroupState()
 			if oerr != nil {
 				return oerr
 			}
-			state, owner = capi.Groups.StateName(out.State), c.node(out.NodeName)
+			state, owner = client.Groups.StateName(out.State), c.node(out.NodeName)
 			return nil
 		})
 	})
@@ -248,8 +250,8 @@ func (c *Cluster) WaitGroup(tb testing.TB, group, want string) {
 
 // State is the state of a resource, in a word.
 func (c *Cluster) State(resource string) (state string, err error) {
-	err = c.Do(func(cl *capi.Client) error {
-		return cl.With(capi.Resources, resource, func(o *capi.Object) error {
+	err = c.Do(func(cl *client.Client) error {
+		return cl.With(client.Resources, resource, func(o *client.Object) error {
 			state, _, err = o.State()
 			return err
 		})
@@ -271,8 +273,8 @@ func (c *Cluster) WaitState(tb testing.TB, resource, want string) {
 
 // Why is what the cluster says of the last decisions about a resource, and why it made them.
 func (c *Cluster) Why(resource string) (text string) {
-	err := c.Do(func(cl *capi.Client) error {
-		return cl.With(capi.Resources, resource, func(o *capi.Object) error {
+	err := c.Do(func(cl *client.Client) error {
+		return cl.With(client.Resources, resource, func(o *client.Object) error {
 			id, err := o.ID()
 			if err != nil {
 				return err
@@ -281,12 +283,12 @@ func (c *Cluster) Why(resource string) (text string) {
 			if err != nil {
 				return err
 			}
-			return cl.With(capi.Groups, out.GroupName, func(g *capi.Object) error {
+			return cl.With(client.Groups, out.GroupName, func(g *client.Object) error {
 				group, err := g.ID()
 				if err != nil {
 					return err
 				}
-				a, err := cl.Ask(&capi.Question{Kind: "why", Group: group})
+				a, err := cl.Ask(&client.Question{Kind: "why", Group: group})
 				if err == nil {
 					text = fmt.Sprint(a.Resources[id], "; its group: ", a.Why)
 				}
@@ -303,8 +305,8 @@ func (c *Cluster) Why(resource string) (text string) {
 // explain is Why for all members of a group.
 func (c *Cluster) explain(group string) string {
 	var members []string
-	err := c.Do(func(cl *capi.Client) error {
-		return cl.With(capi.Groups, group, func(o *capi.Object) (err error) {
+	err := c.Do(func(cl *client.Client) error {
+		return cl.With(client.Groups, group, func(o *client.Object) (err error) {
 			members, err = o.Members()
 			return err
 		})

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/cmd/clusctl/capi"
+	"clusd/opnums/client"
 )
 
 // TestMain also acts as the client for sealedRate, because that client must run in the namespace.
@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 // sealed is an authentication method and the CPU time that its calls have used.
 type sealed struct {
 	name   string
-	client *capi.Client
+	client *client.Client
 	spent  time.Duration
 }
 
@@ -42,16 +42,16 @@ func compareRates(node int) error {
 	const calls, rounds, least = 3000, 20, 0.7
 	kinds := []*sealed{{name: "NTLM"}, {name: "Kerberos with AES"}, {name: "Kerberos with RC4"}}
 	for i, conf := range []string{"", "/etc/krb5.conf", os.Getenv("RC4_CONF")} {
-		cfg := capi.Config{Nodes: []string{nodeHost}, User: localUser, Password: password}
+		cfg := client.Config{Nodes: []string{nodeHost}, User: localUser, Password: password}
 		if conf != "" {
 			var err error
-			if cfg.Tickets, err = capi.LoadTickets(func(name string) string {
+			if cfg.Tickets, err = client.LoadTickets(func(name string) string {
 				return map[string]string{"KRB5CCNAME": os.Getenv("KRB5CCNAME"), "KRB5_CONFIG": conf}[name]
 			}); err != nil {
 				return err
 			}
 		}
-		c, err := capi.Dial(context.Background(), cfg)
+		c, err := client.Dial(context.Background(), cfg)
 		if err != nil {
 			return fmt.Errorf("%s: %w", kinds[i].name, err)
 		}

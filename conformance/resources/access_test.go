@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/cmd/clusctl/capi"
 	"clusd/conformance/nodes"
+	"clusd/opnums/client"
 
 	"clusd/conformance/soak"
 )
@@ -28,9 +28,9 @@ func TestAccessPoint(t *testing.T) {
 	seen := nodes.Record(t, c.Network)
 	const group = "Cluster Group"
 	owner := c.WaitOnline(t, group, nil)
-	var stays *capi.Client // which knows no other address
+	var stays *client.Client // which knows no other address
 	if err := c.Network.Do(func() (err error) {
-		stays, err = capi.Dial(t.Context(), capi.Config{Nodes: []string{ip.Addr().String()}, User: nodes.User, Password: nodes.Password})
+		stays, err = client.Dial(t.Context(), client.Config{Nodes: []string{ip.Addr().String()}, User: nodes.User, Password: nodes.Password})
 		return err
 	}); err != nil {
 		t.Fatal(err)
@@ -66,8 +66,8 @@ func TestAccessPoint(t *testing.T) {
 	answers()
 
 	var got []string
-	c.Must(t, func(cl *capi.Client) error {
-		return cl.With(capi.Groups, group, func(o *capi.Object) (err error) {
+	c.Must(t, func(cl *client.Client) error {
+		return cl.With(client.Groups, group, func(o *client.Object) (err error) {
 			got, err = o.Members()
 			return err
 		})
@@ -82,8 +82,10 @@ func TestAccessPoint(t *testing.T) {
 	}
 	c.OfflineGroup(t, group)
 	c.WaitGroup(t, group, "Offline")
-	const core = capi.Status(5026) // ERROR_CORE_RESOURCE
-	if err := c.Do(func(cl *capi.Client) error { return cl.With(capi.Resources, "Cluster Name", (*capi.Object).Delete) }); !errors.Is(err, core) {
+	const core = client.Status(5026) // ERROR_CORE_RESOURCE
+	if err := c.Do(func(cl *client.Client) error {
+		return cl.With(client.Resources, "Cluster Name", (*client.Object).Delete)
+	}); !errors.Is(err, core) {
 		t.Errorf("the cluster's name is deleted: %v", err)
 	}
 	c.OnlineGroup(t, group)

@@ -14,8 +14,8 @@ import (
 	"github.com/mdlayher/packet"
 	"golang.org/x/sys/unix"
 
-	"clusd/cmd/clusctl/capi"
 	"clusd/conformance/nodes"
+	"clusd/opnums/client"
 
 	"clusd/conformance/soak"
 )
@@ -194,7 +194,7 @@ func TestAddressRefused(t *testing.T) {
 		}
 	}
 	for _, set := range []string{"EnableDhcp=2", "Address=10.79.0.255", "SubnetMask=255.0.255.0", "Address=127.0.0.1"} {
-		const invalid = capi.Status(87)
+		const invalid = client.Status(87)
 		if err := c.Set("Own IP", set); !errors.Is(err, invalid) {
 			t.Errorf("%s: %v, want %v", set, err, invalid)
 		}

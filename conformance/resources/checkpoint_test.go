@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/cmd/clusctl/capi"
 	"clusd/conformance/nodes"
+	"clusd/opnums/client"
 )
 
 // ownDisk gives each node a file system of its own at a place, as real machines have.
@@ -53,8 +53,8 @@ func TestCheckpoints(t *testing.T) {
 	change(t, first, dir, "key", "secret one\n", 0o600, 0)
 	const addFile, addKey = 0x4000a2, 0x4000ae
 	add := func(code uint32, path string) error {
-		return c.Do(func(cl *capi.Client) error {
-			return cl.With(capi.Resources, "Server", func(o *capi.Object) error { return o.AddCheckpoint(code, path) })
+		return c.Do(func(cl *client.Client) error {
+			return cl.With(client.Resources, "Server", func(o *client.Object) error { return o.AddCheckpoint(code, path) })
 		})
 	}
 	if err := errors.Join(add(addFile, conf), add(addKey, key)); err != nil {
@@ -125,8 +125,8 @@ func change(t *testing.T, n *nodes.Node, dir, path, text string, mode os.FileMod
 // stored gives what the database has of all checkpoints: sealed, so it can only be compared.
 func stored(t *testing.T, c *nodes.Cluster) map[string][]byte {
 	t.Helper()
-	var all *capi.Tree
-	c.Must(t, func(cl *capi.Client) (err error) { all, err = cl.ReadTree("Checkpoints"); return err })
+	var all *client.Tree
+	c.Must(t, func(cl *client.Client) (err error) { all, err = cl.ReadTree("Checkpoints"); return err })
 	list := map[string][]byte{}
 	for _, r := range all.Keys {
 		for _, v := range r.Values {

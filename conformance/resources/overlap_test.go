@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"clusd/cmd/clusctl/capi"
 	"clusd/conformance/nodes"
 	"clusd/conformance/soak"
+	"clusd/opnums/client"
 )
 
 // everywhere makes a directory that all nodes see, and all users.
@@ -34,7 +34,7 @@ func everywhere(t *testing.T) string {
 func everyNodeHas(t *testing.T, c *nodes.Cluster, kind string) {
 	t.Helper()
 	nodes.Wait(t, func() error {
-		return c.Do(func(cl *capi.Client) error {
+		return c.Do(func(cl *client.Client) error {
 			owners, err := cl.TypeOwners(kind)
 			if err == nil && len(owners) != len(c.Nodes) {
 				err = fmt.Errorf("%s is on %q", kind, owners)

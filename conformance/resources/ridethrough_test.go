@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/cmd/clusctl/capi"
 	"clusd/conformance/nodes"
+	"clusd/opnums/client"
 	"clusd/opnums/proplist"
 )
 
@@ -246,10 +246,10 @@ func TestCleanStopWhenCutOff(t *testing.T) {
 	slow, other := newService(t, c, 2, 5*time.Second), newService(t, c, 1, 0)
 	owner := c.Nodes[2]
 	c.Move(t, other.name, owner)
-	c.Must(t, func(cl *capi.Client) error {
-		return cl.With(capi.Groups, slow.name, func(g *capi.Object) error {
-			p := capi.Property{Name: "CleanStopTime", Private: true, Syntax: proplist.SyntaxDWord}
-			return errors.Join(p.SetText("8000"), g.SetProperties([]capi.Property{p}))
+	c.Must(t, func(cl *client.Client) error {
+		return cl.With(client.Groups, slow.name, func(g *client.Object) error {
+			p := client.Property{Name: "CleanStopTime", Private: true, Syntax: proplist.SyntaxDWord}
+			return errors.Join(p.SetText("8000"), g.SetProperties([]client.Property{p}))
 		})
 	})
 	c.WaitOnline(t, other.name, owner)

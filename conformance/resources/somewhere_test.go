@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/cmd/clusctl/capi"
 	"clusd/conformance/nodes"
+	"clusd/opnums/client"
 )
 
 // beacon is an OCF agent that lights a file for the host that it runs on.
@@ -51,7 +51,7 @@ func TestTypeOnSomeNodes(t *testing.T) {
 	}})
 	const kind = "ocf:test:beacon"
 	nodes.Wait(t, func() error {
-		return c.Do(func(cl *capi.Client) error {
+		return c.Do(func(cl *client.Client) error {
 			owners, err := cl.TypeOwners(kind)
 			if slices.Sort(owners); err == nil && !slices.Equal(owners, []string{"NODE1", "NODE2"}) {
 				err = fmt.Errorf("%s is on %q", kind, owners)
@@ -70,12 +70,12 @@ func TestTypeOnSomeNodes(t *testing.T) {
 		}
 	}
 	lit(1)
-	refused := c.Do(func(cl *capi.Client) error {
-		return cl.With(capi.Groups, "Coast", func(g *capi.Object) error {
-			return cl.With(capi.Nodes, without.Name, func(n *capi.Object) error { return g.MoveGroup(n, 0) })
+	refused := c.Do(func(cl *client.Client) error {
+		return cl.With(client.Groups, "Coast", func(g *client.Object) error {
+			return cl.With(client.Nodes, without.Name, func(n *client.Object) error { return g.MoveGroup(n, 0) })
 		})
 	})
-	if s := capi.Status(0); !errors.As(refused, &s) || s == 997 {
+	if s := client.Status(0); !errors.As(refused, &s) || s == 997 {
 		t.Errorf("moved to a node without the type: %v", refused)
 	}
 	other := c.Nodes[0]

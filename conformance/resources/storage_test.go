@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"clusd/cmd/clusctl/capi"
 	"clusd/conformance/nodes"
+	"clusd/opnums/client"
 )
 
 // sharedDisk makes a file with a file system, which all nodes can reach as they would a disk, and a place to mount it at.
@@ -72,8 +72,8 @@ func mountedOn(n *nodes.Node, point string) bool {
 func sharePermissions(t *testing.T, c *nodes.Cluster, server, option string) string {
 	t.Helper()
 	var id string
-	err := c.Do(func(cl *capi.Client) error {
-		return cl.With(capi.Resources, server, func(o *capi.Object) (err error) {
+	err := c.Do(func(cl *client.Client) error {
+		return cl.With(client.Resources, server, func(o *client.Object) (err error) {
 			id, err = o.ID()
 			return err
 		})
@@ -187,7 +187,7 @@ func TestAgents(t *testing.T) {
 	seen := nodes.Record(t, c.Network)
 	address := nodes.Free(0, 111)
 	nodes.Wait(t, func() error { // until the nodes have told what agents they have
-		return c.Do(func(cl *capi.Client) error {
+		return c.Do(func(cl *client.Client) error {
 			return unlessThere(cl.CreateGroup("Agents", 0), cl.CreateResource("Agents", "Address", "ocf:heartbeat:IPaddr2"))
 		})
 	})
@@ -228,7 +228,7 @@ func TestAgents(t *testing.T) {
 // unlessThere is the first error that is not that something is there already.
 func unlessThere(errs ...error) error {
 	for _, err := range errs {
-		if s := capi.Status(0); err != nil && (!errors.As(err, &s) || s != 5010) {
+		if s := client.Status(0); err != nil && (!errors.As(err, &s) || s != 5010) {
 			return err
 		}
 	}

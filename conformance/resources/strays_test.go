@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/cmd/clusctl/capi"
 	"clusd/conformance/nodes"
+	"clusd/opnums/client"
 )
 
 // serviceScript controls one process on each node, and logs to the file events when that starts and
@@ -43,7 +43,7 @@ func scriptResource(name, path string) nodes.Resource {
 func waitProblems(t *testing.T, c *nodes.Cluster, n int, texts ...string) {
 	t.Helper()
 	nodes.Wait(t, func() error {
-		return c.Do(func(cl *capi.Client) error {
+		return c.Do(func(cl *client.Client) error {
 			remarks, err := cl.Remarks()
 			found := slices.DeleteFunc(slices.Clone(remarks.Problems), func(line string) bool {
 				return slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(line, text) })
@@ -132,7 +132,7 @@ func TestStubScriptsBlockNoNode(t *testing.T) {
 	c.OnlineGroup(t, "Fixed")
 	c.WaitGroup(t, "Fixed", "Failed")
 
-	c.Must(t, func(cl *capi.Client) error { return cl.With(capi.Resources, "deleted", (*capi.Object).Delete) })
+	c.Must(t, func(cl *client.Client) error { return cl.With(client.Resources, "deleted", (*client.Object).Delete) })
 	writeScript(t, fixed, serviceScript)
 	c.WaitOnline(t, "Fixed", nil)
 	waitProblems(t, c, 0, "may run on")

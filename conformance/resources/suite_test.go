@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/cmd/clusctl/capi"
 	"clusd/conformance/nodes"
+	"clusd/opnums/client"
 )
 
 // adapter is an adapter on a network of its own, whose link is at the other end.
@@ -53,8 +53,8 @@ func TestSuite(t *testing.T) {
 // typeSpeaks hears what the code of a type tells clients, which no request of theirs brings about.
 func typeSpeaks(t *testing.T, c *nodes.Cluster, r nodes.Resource) {
 	t.Helper()
-	var port *capi.Port
-	c.Must(t, func(cl *capi.Client) (err error) {
+	var port *client.Port
+	c.Must(t, func(cl *client.Client) (err error) {
 		port, err = cl.OpenPort([]string{"type", "resource"})
 		return err
 	})
@@ -62,7 +62,7 @@ func typeSpeaks(t *testing.T, c *nodes.Cluster, r nodes.Resource) {
 	c.Online(t, r.Name)
 	c.WaitProperty(t, r.Name, "LitBy", func(by string) bool { return by != "" })
 	c.Offline(t, r.Name)
-	c.Must(t, func(*capi.Client) error {
+	c.Must(t, func(*client.Client) error {
 		told := false
 		for {
 			events, err := port.Next()

@@ -1,4 +1,4 @@
-package capi
+package client
 
 import (
 	"cmp"
@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/oiweiwei/gokrb5.fork/v9/client"
+	krbclient "github.com/oiweiwei/gokrb5.fork/v9/client"
 	"github.com/oiweiwei/gokrb5.fork/v9/config"
 	"github.com/oiweiwei/gokrb5.fork/v9/credentials"
 	"github.com/oiweiwei/gokrb5.fork/v9/iana/errorcode"
@@ -27,7 +27,7 @@ var ErrNoTickets = errors.New("there are no Kerberos tickets")
 
 // Tickets are what a user has logged on to a Kerberos realm with, as kinit keeps it.
 type Tickets struct {
-	client    *client.Client
+	client    *krbclient.Client
 	principal []string // parts of the user's name
 	realm     string
 }
@@ -63,7 +63,7 @@ func LoadTickets(getenv func(string) string) (*Tickets, error) {
 	if err != nil {
 		return nil, err
 	}
-	if t.client, err = client.NewFromCCache(cache, conf); err != nil {
+	if t.client, err = krbclient.NewFromCCache(cache, conf); err != nil {
 		return nil, fmt.Errorf("Kerberos tickets in %s: %w", path, err) //nolint:staticcheck // it is a name
 	}
 	return t, nil

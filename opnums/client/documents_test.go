@@ -1,4 +1,4 @@
-package capi
+package client
 
 import (
 	"encoding/csv"
@@ -17,12 +17,12 @@ var update = flag.Bool("update", false, "write the files that tests compare with
 // checkDocument compares the part of a document between its marks with what it should be.
 func checkDocument(t *testing.T, name, test, want string) {
 	t.Helper()
-	path := "../../../docs/" + name
+	path := "../../docs/" + name
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	begin, end := "<!-- made from the code: go test ./cmd/clusctl/capi -run "+test+" -update -->\n", "<!-- end -->\n"
+	begin, end := "<!-- made from the code: go test ./opnums/client -run "+test+" -update -->\n", "<!-- end -->\n"
 	before, rest, ok1 := strings.Cut(string(text), begin)
 	_, after, ok2 := strings.Cut(rest, end)
 	if !ok1 || !ok2 {
@@ -34,7 +34,7 @@ func checkDocument(t *testing.T, name, test, want string) {
 			t.Fatal(err)
 		}
 	} else if want != string(text) {
-		t.Errorf("%s is not current: run go test ./cmd/clusctl/capi -run %s -update", path, test)
+		t.Errorf("%s is not current: run go test ./opnums/client -run %s -update", path, test)
 	}
 }
 
@@ -58,7 +58,10 @@ func TestErrorsDocument(t *testing.T) {
 
 // docs/properties.md has the properties of opnums' schema, with what is known of their meaning.
 func TestPropertiesDocument(t *testing.T) {
-	f, err := os.Open("../../../opnums/properties.csv")
+	f, err := os.Open("../property/properties.csv")
+	if os.IsNotExist(err) {
+		f, err = os.Open("../properties.csv")
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

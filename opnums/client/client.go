@@ -1,6 +1,6 @@
-// Package capi is a client of clusapi, the protocol of failover clusters ([MS-CMRP]). It knows what travels, and
+// Package client is a client of clusapi, the protocol of failover clusters ([MS-CMRP]). It knows what travels, and
 // nothing of terminals. It works with every server of version 3 of the protocol, Windows' among them.
-package capi
+package client
 
 import (
 	"context"

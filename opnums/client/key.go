@@ -1,4 +1,4 @@
-package capi
+package client
 
 import (
 	"fmt"
