@@ -26,9 +26,12 @@ type Options struct {
 	OwnMounts     bool              // each node mounts what nobody else sees
 	Furnish       string            // with OwnMounts: lines of the shell that a node begins with
 	Threshold     uint32            // SameSubnetThreshold, by which leases last; 0: 24, for 6 s
-	Timing        string            // timing profile; if set, Threshold is ignored
+	Timing        string            // timing profile; a named profile overrides Threshold
 	Before        func(*Node) error // called before a node forms or joins
 }
+
+// NoTiming as Options.Timing forms the cluster without --timing, for a binary that lacks the flag.
+const NoTiming = "none"
 
 // Cluster is a formed cluster of running nodes. One goroutine drives it.
 type Cluster struct {
@@ -80,7 +83,10 @@ func (c *Cluster) join(i int, n *Node, o Options) error {
 			return err
 		}
 	}
-	args := append([]string{"form", "--name", "TESTS", "--timing", cmp.Or(o.Timing, "fast")}, o.Form...)
+	args := append([]string{"form", "--name", "TESTS"}, o.Form...)
+	if o.Timing != NoTiming {
+		args = append(args, "--timing", cmp.Or(o.Timing, "fast"))
+	}
 	if i > 0 {
 		token, err := c.Nodes[0].Clusd("", "token", "create")
 		if err != nil {
@@ -110,7 +116,7 @@ func (c *Cluster) join(i int, n *Node, o Options) error {
 	lenient := []client.Command{
 		number("QuarantineThreshold", math.MaxUint32), // tests lose nodes over and over, and want groups back on them
 	}
-	if o.Timing == "" {
+	if o.Timing == "" || o.Timing == NoTiming {
 		// A busy machine may starve a node for most of a short lease, and its groups would move. But
 		// each loss of a whole node takes a lease.
 		lenient = append(lenient, number("SameSubnetThreshold", cmp.Or(o.Threshold, 24)))

@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,9 @@ type Node struct {
 	Host *Host
 	Dir  string // of its files: configuration and log, and clusd's own below
 
+	// Program is the path of the node's clusd binary. The default is Clusd().
+	Program string
+
 	ownMounts bool
 	furnish   string
 
@@ -32,6 +36,8 @@ type Node struct {
 // Config is the node's configuration file.
 func (n *Node) Config() string  { return filepath.Join(n.Dir, "clusd.yaml") }
 func (n *Node) logFile() string { return filepath.Join(n.Dir, "clusd.log") }
+
+func (n *Node) program() string { return cmp.Or(n.Program, Clusd()) }
 
 func (n *Node) writeConfig(more string) error {
 	if !strings.Contains(more, "resources:") {
@@ -45,7 +51,7 @@ func (n *Node) writeConfig(more string) error {
 // Clusd runs a command of clusd on the node and gives what it printed.
 func (n *Node) Clusd(input string, args ...string) (out string, err error) {
 	err = n.Host.Do(func() error {
-		out, err = Output(input, Clusd(), append(args, "--config", n.Config())...)
+		out, err = Output(input, n.program(), append(args, "--config", n.Config())...)
 		return err
 	})
 	return out, err
@@ -63,7 +69,7 @@ func (n *Node) Start() error {
 		return err
 	}
 	defer group.Close() //nolint:errcheck // only a place
-	cmd := exec.Command("sh", "-ec", n.furnish+"\nexec \"$@\"", "sh", Clusd(), "run", "--config", n.Config())
+	cmd := exec.Command("sh", "-ec", n.furnish+"\nexec \"$@\"", "sh", n.program(), "run", "--config", n.Config())
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true, UseCgroupFD: true, CgroupFD: int(group.Fd())}
 	if n.ownMounts {

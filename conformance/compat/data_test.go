@@ -1,0 +1,74 @@
+package compat
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"clusd/cmd/clusctl/capi"
+	"clusd/conformance/nodes"
+)
+
+// The data directory of the previous release opens with every key and value, and its groups return
+// to their states. The cluster has one node, so no peer can supply what the directory lacks.
+func TestDataDirectory(t *testing.T) {
+	for name, end := range map[string]func(*nodes.Node) error{
+		"clean stop": (*nodes.Node).Stop,
+		"kill -9":    (*nodes.Node).KillAll,
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := startReleased(t, 1)
+			n := c.Nodes[0]
+			wantReleased(t, n, true)
+			app := startApplication(t, c)
+			populate(t, c)
+			before := readRegistry(t, c, n, "")
+			w := startWriter(t, c)
+			w.progress(t)
+			check(t, end(n))
+			w.stop()
+
+			check(t, install(n, nodes.Clusd()))
+			// The second start reads what the first one wrote on top of the old data.
+			for start := range 2 {
+				if start > 0 {
+					check(t, end(n))
+				}
+				check(t, n.Restart())
+				c.WaitActive(t)
+				wantReleased(t, n, false)
+				app.runsOn(t, n)
+				c.WaitGroup(t, "Idle", "Offline")
+				w.verify(t, c)
+				after := readRegistry(t, c, n, "")
+				for path, want := range before {
+					if got := after[path]; got != want {
+						t.Errorf("%s is %.200q, want %.200q", path, got, want)
+					}
+				}
+				c.Group(t, fmt.Sprint("New", start))
+			}
+		})
+	}
+}
+
+// populate stores an offline group, and registry values of every type and of several sizes.
+func populate(t *testing.T, c *nodes.Cluster) {
+	t.Helper()
+	c.Group(t, "Idle",
+		nodes.Resource{Name: "First", Type: "Generic Application", Properties: []string{"CommandLine=/bin/sleep 600", "RestartThreshold=7"}},
+		nodes.Resource{Name: "Second", Type: "Generic Application", DependsOn: []string{"First"}})
+	batch := []capi.Command{{Type: capi.BatchCreateKey, Name: `Data\Größe\Deep`}}
+	for kind, text := range map[string]string{
+		"string": "Grüße", "expand": "%HOME%", "list": "a,b", "dword": "7", "qword": "1099511627776", "binary": "00ff",
+	} {
+		v, err := capi.ValueOf(kind, kind, text)
+		check(t, err)
+		batch = append(batch, capi.Command{Type: capi.BatchSetValue, Name: v.Name, Kind: v.Type, Data: v.Data})
+	}
+	for _, size := range []int{0, 1, 4 << 10, 200 << 10} {
+		data := bytes.Repeat([]byte{0xa5}, size)
+		batch = append(batch, capi.Command{Type: capi.BatchSetValue, Name: fmt.Sprint("size ", size), Kind: regBinary, Data: data})
+	}
+	c.Must(t, func(cl *capi.Client) error { return cl.Batch(batch) })
+}

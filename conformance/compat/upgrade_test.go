@@ -1,0 +1,83 @@
+package compat
+
+import (
+	"slices"
+	"testing"
+
+	"clusd/conformance/nodes"
+)
+
+// Each node is stopped while it runs the application, and started with the new binary. The leader
+// goes first, so that nodes of both versions take part in elections.
+func TestUpgradeByRestart(t *testing.T) {
+	upgradeCluster(t, true, func(app *application, n *nodes.Node) {
+		app.moveTo(t, n)
+		check(t, n.Stop())
+		app.runsOn(t, app.cluster.WaitElsewhere(t, group, n))
+		check(t, n.Start())
+	})
+}
+
+// Each node is reloaded while it runs the application, which must keep its process. The guardian
+// and the resource hosts keep the old version. The leader goes last, so that it leads new nodes.
+func TestUpgradeByReload(t *testing.T) {
+	upgradeCluster(t, false, func(app *application, n *nodes.Node) {
+		before := app.moveTo(t, n)
+		out, err := n.Clusd("", "reload")
+		check(t, err)
+		app.cluster.WaitActive(t)
+		if after := app.runsOn(t, n); after != before {
+			t.Errorf("the reload of %s replaced process %s of the application by %s: %s", n, before, after, out)
+		}
+	})
+}
+
+// upgradeCluster upgrades three nodes one by one under a writing client. After each node, the
+// application must move to every node and fail over from a node that is killed.
+func upgradeCluster(t *testing.T, leaderFirst bool, upgrade func(*application, *nodes.Node)) {
+	t.Helper()
+	c := startReleased(t, 3)
+	app, w := startApplication(t, c), startWriter(t, c)
+	w.progress(t)
+	for old := slices.Clone(c.Nodes); len(old) > 0; {
+		leader := leaderOf(t, c)
+		next := max(0, slices.IndexFunc(old, func(n *nodes.Node) bool { return (n.Name == leader) == leaderFirst }))
+		n := old[next]
+		old = slices.Delete(old, next, next+1)
+		t.Logf("upgrading %s; the leader is %s", n, leader)
+
+		wantReleased(t, n, true)
+		check(t, install(n, nodes.Clusd()))
+		upgrade(app, n)
+		c.WaitActive(t)
+		wantReleased(t, n, false)
+		w.progress(t)
+
+		for _, to := range c.Nodes {
+			app.moveTo(t, to)
+		}
+		victim := n
+		if len(old) == 2 {
+			victim = old[1] // the remaining majority needs one node of each version
+		}
+		app.moveTo(t, victim)
+		check(t, victim.Kill())
+		app.runsOn(t, c.WaitElsewhere(t, group, victim))
+		w.progress(t)
+		check(t, victim.Start())
+		c.WaitActive(t)
+	}
+	w.stop()
+	w.verify(t, c)
+}
+
+// leaderOf returns the name of the leader, or "" during an election.
+func leaderOf(t *testing.T, c *nodes.Cluster) string {
+	t.Helper()
+	for _, replica := range statusOf(t, c.Nodes[0]).Copies {
+		if replica.Role == "leader" {
+			return replica.Name
+		}
+	}
+	return ""
+}
