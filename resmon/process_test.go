@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/skip"
 	"clusd/resmon/guard"
 )
 
@@ -42,6 +43,10 @@ func newProc(t *testing.T, dir string, change func(*Options)) *proc {
 // command.
 func newProcIn(t *testing.T, dir string, attr *syscall.SysProcAttr, by []string, change func(*Options)) *proc {
 	t.Helper()
+	if attr != nil && attr.Unshareflags != 0 {
+		skip.UnlessRoot(t, "to create namespaces")
+		skip.UnlessInstalled(t, "ip", "losetup", "mount", "nsenter")
+	}
 	o := Options{Dir: dir, Peers: dir, StopBudget: testStop, HostMemory: 256 << 20}
 	if change != nil {
 		change(&o)

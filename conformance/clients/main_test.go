@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"clusd/internal/skip"
 )
 
 // demo is the cluster that all tests ask.
@@ -45,7 +47,8 @@ func TestMain(m *testing.M) {
 // runTests is TestMain with its clean-up deferred.
 func runTests(m *testing.M) (code int, err error) {
 	if err = checkTools(); err != nil {
-		return 1, err
+		skip.All(err.Error())
+		return 0, nil
 	}
 	dir, err := os.MkdirTemp("", "clusd-clients-")
 	if err != nil {

@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"clusd/internal/skip"
 )
 
 // The names and addresses inside a namespace. Alias is another name of the node.
@@ -42,6 +44,8 @@ type world struct {
 
 func newWorld(t *testing.T, name string) *world {
 	t.Helper()
+	skip.UnlessRoot(t, "to create a network namespace")
+	skip.UnlessInstalled(t, "ip", "krb5kdc", "kinit", "samba-tool")
 	w := &world{t: t, ns: fmt.Sprintf("clusd-%s-%d", name, os.Getpid()), dir: t.TempDir()}
 	etc := filepath.Join("/etc/netns", w.ns)
 	t.Cleanup(func() {

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/clusdb"
+	"clusd/internal/skip"
 	"clusd/resmon"
 )
 
@@ -39,9 +40,7 @@ func (n *node) dies() {
 // What lies below a mount point is not the resource's, be it nothing or something old: neither when the volume goes while it is online, nor when it died
 // there. When the volume is back, what is on it may be the older one.
 func TestNotMounted(t *testing.T) {
-	if os.Getuid() != 0 {
-		return
-	}
+	skip.UnlessRoot(t, "to mount")
 	for _, left := range []string{"", "old"} {
 		n := newNode(t)
 		dir := filepath.Dir(n.file)
@@ -96,9 +95,7 @@ func TestEmptied(t *testing.T) {
 
 // A mount point cannot be renamed. What can be read of it gets a copy; else the resource does not start there.
 func TestMountPointKept(t *testing.T) {
-	if os.Getuid() != 0 {
-		return
-	}
+	skip.UnlessRoot(t, "to mount")
 	for _, c := range []struct{ large, copied string }{{"", "mine"}, {strings.Repeat("x", maxOctets), ""}} {
 		n := newNode(t)
 		dir := filepath.Dir(n.file)
@@ -125,9 +122,7 @@ func TestMountPointKept(t *testing.T) {
 
 // What is mounted below a path does not follow, and is never emptied.
 func TestMountedBelow(t *testing.T) {
-	if os.Getuid() != 0 {
-		return
-	}
+	skip.UnlessRoot(t, "to mount")
 	n := newNode(t)
 	dir := filepath.Dir(n.file)
 	below := filepath.Join(dir, "shared")
@@ -256,9 +251,7 @@ func TestSetAsideOnce(t *testing.T) {
 
 // The same for a mount point, which keeps its files until others take their place.
 func TestCopiedOnce(t *testing.T) {
-	if os.Getuid() != 0 {
-		return
-	}
+	skip.UnlessRoot(t, "to mount")
 	n := newNode(t)
 	dir := filepath.Dir(n.file)
 	n.must(unix.Mount("tmpfs", dir, "tmpfs", 0, ""))

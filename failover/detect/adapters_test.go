@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"net/netip"
-	"os"
 	"os/exec"
 	"runtime"
 	"slices"
@@ -14,6 +13,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"clusd/internal/skip"
 )
 
 // TestCheckAfterEvents checks that a continuous stream of changes is processed, in batches.
@@ -70,9 +71,8 @@ func TestAdapterSubnet(t *testing.T) {
 
 // TestWatchAdapters checks that a new address is reported and a resource's address is not.
 func TestWatchAdapters(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("needs root for a network of its own")
-	}
+	skip.UnlessRoot(t, "to create a network namespace")
+	skip.UnlessInstalled(t, "ip")
 	for _, there := range []string{"10.0.0.100/32", "10.0.0.100/24"} { // a resource's address; with /24 the node's own address is secondary
 		t.Run(there, func(t *testing.T) { watchAdapters(t, there) })
 	}
@@ -80,9 +80,8 @@ func TestWatchAdapters(t *testing.T) {
 
 // TestIdleBridge checks that a bridge is listed until its last port is removed.
 func TestIdleBridge(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("needs root for a network of its own")
-	}
+	skip.UnlessRoot(t, "to create a network namespace")
+	skip.UnlessInstalled(t, "ip")
 	runtime.LockOSThread() // never unlocked, as in watchAdapters
 	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 		t.Fatal(err)

@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/skip"
 	"clusd/resmon/types"
 )
 
@@ -152,6 +153,7 @@ func TestMarkIsGone(t *testing.T) {
 // AwaitDying waits for an exiting process whose tag was never seen. Here that is the init of a PID
 // namespace, which exits after all other processes in it.
 func TestAwaitDying(t *testing.T) {
+	skip.UnlessRoot(t, "to create a PID namespace")
 	first, other := exec.Command("sleep", "1000"), exec.Command("sleep", "1000")
 	first.SysProcAttr = &unix.SysProcAttr{Cloneflags: unix.CLONE_NEWPID}
 	if err := first.Start(); err != nil {

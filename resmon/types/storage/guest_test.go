@@ -465,11 +465,9 @@ func serveNFS(t *testing.T) {
 	t.Cleanup(func() { shell(t, "umount /proc/fs") })
 }
 
-// A directory is in the table of a real NFS server while its resource is online.
-func TestNFSShare(t *testing.T) {
-	if kernel, err := os.ReadFile("/proc/filesystems"); err != nil || !strings.Contains(string(kernel), "nfsd") {
-		t.Logf("this kernel has no NFS server: nothing is mounted, only the table of exports is looked at (%v)", err)
-	}
+// A directory is in the real export table while its resource is online. The kernel's NFS server is
+// a stand-in, and nothing is mounted: `make test-vm` covers that.
+func TestNFSShareWithStandInServer(t *testing.T) {
 	shell(t, "mount -t tmpfs exports /var/lib/nfs") // as on a node that has never exported anything
 	serveNFS(t)
 	n := start(t)

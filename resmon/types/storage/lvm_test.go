@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/skip"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -50,22 +51,17 @@ const listed = `group=%[2]s
 if [ "$1 $2" = '--config devices/use_devicesfile=0 devices/hints="none"' ]; then all=1; shift 2; elif [ -e %[1]s/unlisted ]; then group=; fi
 `
 
-// volumeGroupOfTest creates a volume group with an inactive volume. If the kernel has no device
-// mapper, it installs the stand-ins instead.
-func volumeGroupOfTest(t *testing.T, dir string) (group string) {
+// createVolumeGroup creates a real volume group with an inactive volume, or skips the test.
+func createVolumeGroup(t *testing.T, dir, group string) {
 	t.Helper()
-	group = fmt.Sprint("clusdtest", os.Getpid())
-	_, dm := os.Stat("/dev/mapper/control")
-	if _, err := exec.LookPath("vgcreate"); err == nil && dm == nil {
-		file := filepath.Join(dir, "disk")
-		loop := shell(t, "truncate -s 64M %s && losetup -f --show %s", file, file)
-		t.Cleanup(func() { shell(t, "vgremove -ff -y %s; losetup -d %s", group, loop) })
-		shell(t, "vgcreate %s %s && lvcreate -an -Wn --setautoactivation n -n data -l 100%%FREE %s", group, loop, group)
-		return group
+	skip.UnlessInstalled(t, "vgcreate")
+	if _, err := os.Stat("/dev/mapper/control"); err != nil {
+		t.Skipf("needs a kernel with the device mapper: %v", err)
 	}
-	t.Log("this machine has no LVM or device mapper: they are played by scripts")
-	playLVM(t, dir, group)
-	return group
+	file := filepath.Join(dir, "disk")
+	loop := shell(t, "truncate -s 64M %s && losetup -f --show %s", file, file)
+	t.Cleanup(func() { shell(t, "vgremove -ff -y %s; losetup -d %s", group, loop) })
+	shell(t, "vgcreate %s %s && lvcreate -an -Wn --setautoactivation n -n data -l 100%%FREE %s", group, loop, group)
 }
 
 // playLVM replaces LVM with the stand-ins, and /sys/block with an ordinary directory.
@@ -105,8 +101,14 @@ func standIns(t *testing.T, dir string, scripts map[string]string) {
 // A group's volumes are active while its resource is online, including those without
 // autoactivation.
 func TestVolumeGroup(t *testing.T) {
-	n := start(t)
-	group := volumeGroupOfTest(t, n.Dir)
+	t.Run("real LVM", func(t *testing.T) { testVolumeGroup(t, createVolumeGroup) })
+	t.Run("stand-in LVM", func(t *testing.T) { testVolumeGroup(t, playLVM) })
+}
+
+func testVolumeGroup(t *testing.T, create func(t *testing.T, dir, group string)) {
+	t.Helper()
+	n, group := start(t), fmt.Sprint("clusdtest", os.Getpid())
+	create(t, n.Dir, group)
 	r := resource(1, "Storage Pool", types.Properties{"VolumeGroup": group})
 	n.Run(resmon.Check, r, resmon.Stopped)
 	for _, end := range []resmon.Kind{resmon.Offline, resmon.Terminate} {

@@ -21,6 +21,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/skip"
 	"clusd/resmon"
 	"clusd/resmon/guard"
 	"clusd/resmon/host"
@@ -36,7 +37,7 @@ const inside = "CLUSD_TYPETEST_INSIDE"
 
 // Main is called by TestMain. If the first argument says so, the test binary acts as a guardian or
 // a resource host. Otherwise it re-executes itself in new network and mount namespaces with an
-// empty /run, and runs the tests there.
+// empty /run, and runs the tests there. Without root it skips all tests.
 func Main(m *testing.M, registry func() (*types.Registry, error)) {
 	mode := ""
 	if len(os.Args) > 1 {
@@ -51,6 +52,8 @@ func Main(m *testing.M, registry func() (*types.Registry, error)) {
 		if r, err = registry(); err == nil {
 			err = host.Run(r)
 		}
+	case os.Geteuid() != 0:
+		skip.All("needs root to create namespaces")
 	case os.Getenv(inside) == "":
 		os.Exit(reexec())
 	default:
