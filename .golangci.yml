@@ -27,15 +27,15 @@ linters:
     - usetesting
   settings:
     depguard:
-      rules: # the import order of docs/architecture.md, one rule per folder
+      rules: # the import order of docs/architecture.md
         msrpc:
           files: ["**/msrpc/**"]
           deny:
-            - {pkg: clusd/opnums, desc: msrpc knows no cluster}
-            - {pkg: clusd/clusdb, desc: msrpc knows no cluster}
-            - {pkg: clusd/resmon, desc: msrpc knows no cluster}
-            - {pkg: clusd/failover, desc: msrpc knows no cluster}
-            - {pkg: clusd/conformance, desc: msrpc knows no cluster}
+            - {pkg: clusd/opnums, desc: msrpc is independent of the cluster}
+            - {pkg: clusd/clusdb, desc: msrpc is independent of the cluster}
+            - {pkg: clusd/resmon, desc: msrpc is independent of the cluster}
+            - {pkg: clusd/failover, desc: msrpc is independent of the cluster}
+            - {pkg: clusd/conformance, desc: msrpc is independent of the cluster}
         clusdb:
           files: ["**/clusdb/**"]
           list-mode: lax
@@ -45,7 +45,17 @@ linters:
             - {pkg: clusd/resmon, desc: clusdb is a leaf}
             - {pkg: clusd/failover, desc: clusdb is a leaf}
             - {pkg: clusd/conformance, desc: clusdb is a leaf}
-          allow: [clusd/conformance/soak] # counts of long tests
+          allow: [clusd/conformance/soak] # the iteration counts of long tests
+        clusdb-base:
+          files: ["**/clusdb/registry/**", "**/clusdb/quorum/**"]
+          deny:
+            - {pkg: clusd/clusdb$, desc: registry and quorum are below the rest of clusdb}
+            - {pkg: clusd/clusdb/schema, desc: registry and quorum are below the rest of clusdb}
+            - {pkg: clusd/clusdb/internal/raftlog, desc: registry and quorum are below the rest of clusdb}
+            - {pkg: clusd/clusdb/internal/store, desc: registry and quorum are below the rest of clusdb}
+        clusdb-parts:
+          files: ["**/clusdb/schema/**", "**/clusdb/internal/**", "!$test"]
+          deny: [{pkg: clusd/clusdb$, desc: clusdb imports its parts}]
         resmon:
           files: ["**/resmon/**"]
           list-mode: lax
@@ -78,22 +88,42 @@ linters:
             - {pkg: clusd/conformance, desc: wire structs have no behaviour}
         proplist:
           files: ["**/opnums/proplist/**"]
-          deny: [{pkg: clusd, desc: clients use it too}]
+          deny: [{pkg: clusd, desc: proplist is shared with clients}]
+        without-rpc:
+          files: ["**/opnums/admin/**", "**/opnums/property/**", "**/opnums/notify/**", "!$test"]
+          deny:
+            - {pkg: clusd/msrpc, desc: the cluster's rules must be callable without RPC}
+            - {pkg: clusd/opnums/wire, desc: the cluster's rules must be callable without RPC}
+            - {pkg: clusd/opnums$, desc: the cluster's rules must be callable without RPC}
+            - {pkg: clusd/resmon, desc: operations reach monitors through the engine}
+        admin:
+          files: ["**/opnums/admin/**", "!$test"]
+          deny: [{pkg: clusd/opnums/notify, desc: notify imports admin}]
+        property:
+          files: ["**/opnums/property/**", "!$test"]
+          deny:
+            - {pkg: clusd/opnums/admin, desc: admin and notify import property}
+            - {pkg: clusd/opnums/notify, desc: admin and notify import property}
+        cmd:
+          files: ["$all", "!**/cmd/**"]
+          list-mode: lax
+          deny: [{pkg: clusd/cmd, desc: only the programs import packages below cmd}]
+          allow: [clusd/cmd/clusctl/capi]
         opnums:
-          files: ["**/opnums/*.go", "!$test"] # tests script the monitor
+          files: ["**/opnums/*.go", "!$test"] # tests use a scripted monitor
           deny:
             - {pkg: clusd/resmon, desc: handlers reach monitors through the engine}
             - {pkg: clusd/conformance, desc: handlers reach monitors through the engine}
         conformance:
           files: ["**/conformance/**"]
           deny:
-            - {pkg: clusd/opnums$, desc: conformance sees only the wire}
-            - {pkg: clusd/clusdb, desc: conformance sees only the wire}
-            - {pkg: clusd/resmon, desc: conformance sees only the wire}
-            - {pkg: clusd/failover, desc: conformance sees only the wire}
+            - {pkg: clusd/opnums$, desc: conformance tests use only the network protocol}
+            - {pkg: clusd/clusdb, desc: conformance tests use only the network protocol}
+            - {pkg: clusd/resmon, desc: conformance tests use only the network protocol}
+            - {pkg: clusd/failover, desc: conformance tests use only the network protocol}
     errcheck:
-      exclude-functions: # and what is closed there was only read, or fails already
-        - fmt.Fprint # to standard output, whose loss nobody could be told of
+      exclude-functions: # these Close calls follow a read or an earlier error
+        - fmt.Fprint # a failed write to standard output cannot be reported
         - fmt.Fprintf
         - fmt.Fprintln
         - (net.Conn).Close
@@ -106,12 +136,12 @@ linters:
       analyze-types: true
       forbid:
         - pattern: ^time\.(Now|Since|Until|Sleep|After|AfterFunc|NewTimer|NewTicker|Tick)$
-          msg: time enters as data (Event.At, Command.At)
+          msg: replayed code must be deterministic; take the time from Event.At or Command.At
         - pattern: ^rand\..*$
-          msg: randomness enters as data
+          msg: replayed code must be deterministic; take random values from the input
     govet:
       enable: [nilness, shadow]
-    misspell: {ignore-rules: [exportfs]} # a program
+    misspell: {ignore-rules: [exportfs]} # the name of a program
     nestif: {min-complexity: 6}
     revive:
       rules:
@@ -130,11 +160,9 @@ linters:
   exclusions:
     generated: lax
     rules:
-      - linters: [forbidigo] # the clock is free everywhere but in replayed code
-        text: enters as data
-        path-except: (^failover/[^/]+\.go$|^clusdb/(apply|command)[^/]*\.go$)
-      - linters: [forbidigo] # it sees only the wire
-        path: ^conformance/
+      - linters: [forbidigo] # only replayed code must avoid the clock and randomness
+        text: must be deterministic
+        path-except: (^failover/[^/]+\.go$|^clusdb/(registry/)?(apply|command)[^/]*\.go$)
       - linters: [forbidigo, errcheck]
         path: _test\.go$
 issues: {max-same-issues: 0, max-issues-per-linter: 0}

@@ -1,5 +1,5 @@
-# clusd: `make run` starts a cluster to try out, `make test` checks everything.
-# `make help` lists the targets.
+# `make run` starts a demo cluster, `make install` installs clusd, and `make test` runs the tests
+# that need only Go. `make help` lists all targets.
 
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
@@ -15,10 +15,20 @@ VULN_VERSION := v1.1.4
 LINT := .cache/bin/golangci-lint-$(LINT_VERSION)
 
 NFPM_VERSION := 2.43.0
-# Of the tag, such as 1.2.0; before the first one 0.0.0 and the commit.
+APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
+APIDIFF := .cache/bin/apidiff-$(APIDIFF_VERSION)
+
+# The previous release. conformance/compat names the same commit.
+RELEASE := fc78f50
+
+PREFIX ?= /usr/local
+# The architectures and formats that `make package` builds.
+ARCH := amd64 arm64
+FORMATS := deb rpm
+# The version of the packages, from the last tag. Without a tag it is 0.0.0 plus the commit.
 DEB_VERSION ?= $(shell git describe --tags --match 'v[0-9]*' 2>/dev/null | sed 's/^v//; s/-/+/' | grep . || echo 0.0.0+$$(git rev-list --count HEAD).$$(git rev-parse --short HEAD))
 
-# What the tests on the wire use, as Debian 12 packages.
+# The Debian 12 packages that the system tests need.
 DEBS := gcc libc6-dev systemd git ca-certificates samba-testsuite smbclient tshark wireshark-common \
 	python3-impacket libhivex-bin nftables iproute2 curl tmux e2fsprogs mount util-linux etcd-server bind9 nginx \
 	resource-agents net-tools procps kmod iputils-ping bridge-utils iptables bind9-host ldap-utils netcat-openbsd \
@@ -26,25 +36,36 @@ DEBS := gcc libc6-dev systemd git ca-certificates samba-testsuite smbclient tsha
 	krb5-kdc krb5-admin-server krb5-user samba-ad-provision samba-dsdb-modules samba-vfs-modules python3-samba faketime \
 	podman runc libvirt-daemon libvirt-clients nfs-kernel-server python3-grpcio python3-protobuf protobuf-compiler
 
-# What `make test-vm` uses instead.
+# The Debian 12 packages that `make test-vm` needs.
 VM_DEBS := qemu-system-x86 qemu-utils debootstrap e2fsprogs util-linux xz-utils faketime
 
-# Packages whose code is concurrent: `make race`.
+# packages-with lists the packages that have a test file which matches the pattern $1.
+packages-with = $(sort $(shell grep -rlE --include='*_test.go' --exclude-dir=.cache '$1' . | sed -E 's,^\.(.*)/.*,clusd\1,'))
+
+# Packages with concurrent code: `make race`.
 RACE := ./msrpc/... ./opnums/... ./cmd/... ./clusdb/... ./resmon/... ./failover/detect/... ./failover/engine/...
-# Everything but the tests that need a built clusd and other people's programs: `make counts`.
-COUNTS = $(shell go list ./... | grep -v -E '/conformance/(clients|faults|realms|rpcfuzz|resources|vm)')
-# Of these, what starts no hosts: `make unit`.
+# All packages except the suites that have a target of their own: `make counts`.
+COUNTS = $(shell go list ./... | grep -v -E '/conformance/(bench|clients|compat|faults|realms|rpcfuzz|resources|vm)')
+# Those of COUNTS that start no resource hosts: `make unit`.
 UNIT = $(filter-out clusd/resmon clusd/resmon/types/% clusd/failover/engine,$(COUNTS))
 
-# Tests that look at what single commands print, at documents or at one packet after the other: the race detector finds nothing there.
+# The tiers divide COUNTS in three. The tests of ROOTED all need root, and only `make test-system`
+# runs them. In MIXED some tests need root or another program: `make test` runs these packages with
+# -short, and `make test-system` runs them in full. `make test` runs PLAIN in full.
+ROOTED = $(call packages-with,(typetest|nodes)\.Main)
+NEEDS_SYSTEM := skip\.Unless|Gete?uid|LookPath|Cgroup
+MIXED = $(filter-out $(ROOTED),$(filter $(call packages-with,$(NEEDS_SYSTEM)),$(COUNTS)))
+PLAIN = $(filter-out $(ROOTED) $(MIXED),$(COUNTS))
+
+# Tests that check the output of separate processes, in which the race detector would find nothing.
 PROCESSES := ^Test(Scripts|Document.*|Tshark.*|Mutants)$$
 
-# Packages of RACE whose tests are the same there: none has a smaller count with -short, goes without the race detector or is of PROCESSES.
-# In make test the race detector has them to itself.
-FEWER = testing\.Short\(\)|^//go:build !race|^func Test(Scripts|Document|Tshark|Mutants)
-RACED = $(filter-out $(shell grep -rlE --include='*_test.go' '$(FEWER)' . | sed -E 's,^\.(.*)/.*,clusd\1,'),$(shell go list $(RACE)))
+# The packages that `make race-packages` runs in full, so that `make test-system` need not run them
+# twice. They have no test that -short reduces, that excludes the race detector or is in PROCESSES.
+FEWER := testing\.Short\(\)|^//go:build !race|^func Test(Scripts|Document|Tshark|Mutants)
+RACED = $(filter-out $(call packages-with,$(FEWER)),$(shell go list $(RACE)))
 
-# What the tests on the wire need; make test has done that before them, once.
+# The prerequisites of a system test. `make test-system` sets IN_TEST and has made them already.
 READY = $(if $(IN_TEST),,build deps)
 
 TIME ?= 10s
@@ -54,66 +75,95 @@ ARGS ?=
 PKG ?= ./...
 CASE ?=
 
-##@ Try it
+##@ Build and install
 
 build: ## compile the programs into bin/
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o bin/ ./cmd/...
 
-run: build ## start a throw-away cluster and say how to connect (ARGS="--cluster DEMO")
+run: build ## start a temporary cluster and print how to connect (ARGS="--cluster DEMO")
 	@bin/clusd dev $(ARGS)
 
-package: build ## a Debian package of both programs, manual pages and completion in dist/
-	@rm -rf packaging/build && mkdir -p packaging/build/completion dist
+install: generated ## install the programs, the systemd unit, documentation and shell completion (PREFIX, DESTDIR)
+	@packaging/install '$(DESTDIR)' '$(PREFIX)'
+
+package: generated ## build packages in dist/ (ARCH="amd64 arm64", FORMATS="deb rpm")
+	@mkdir -p dist
 	@sed 's|/usr/local/bin/|/usr/bin/|' cmd/clusd/clusd.service > packaging/build/clusd.service
+	@for arch in $(ARCH); do \
+		CGO_ENABLED=0 GOOS=linux GOARCH=$$arch go build -trimpath -ldflags '$(LDFLAGS)' -o packaging/build/bin/ ./cmd/clusd ./cmd/clusctl; \
+		for format in $(FORMATS); do \
+			version='$(DEB_VERSION)'; [ $$format = deb ] || version=$${version//-/.}; \
+			ARCH=$$arch VERSION=$$version go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v$(NFPM_VERSION) package -p $$format -f packaging/nfpm.yaml -t dist/; \
+		done; \
+	done
+
+# The manual pages and shell completions, which the programs generate.
+generated: build
+	@rm -rf packaging/build && mkdir -p packaging/build/completion
 	@bin/clusctl man packaging/build/man && bin/clusd man | go run github.com/cpuguy83/go-md2man/v2 > packaging/build/man/clusd.1
 	@for shell in bash zsh fish; do bin/clusctl completion $$shell > packaging/build/completion/$$shell; done
-	@ARCH=$$(go env GOARCH) VERSION=$(DEB_VERSION) go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v$(NFPM_VERSION) package -p deb -f packaging/nfpm.yaml -t dist/
 
-session: build ## play a failover on three nodes and draw the terminal: docs/session.svg
+cross: ## build clusctl for Windows and macOS in dist/
+	@for target in windows/amd64 darwin/amd64 darwin/arm64; do \
+		CGO_ENABLED=0 GOOS=$${target%/*} GOARCH=$${target#*/} go build -trimpath -ldflags '$(LDFLAGS)' -o dist/$${target/\//-}/ ./cmd/clusctl; \
+	done
+
+session: build ## record a failover on three nodes in docs/session.svg
 	@go run ./conformance/session -bin bin -out docs/session.svg
 
-##@ Check it
+##@ Test
 
-package-test: ## the package installs, starts, upgrades and purges in a fresh Debian root (root, debootstrap)
-	@rm -rf dist
-	@$(MAKE) package DEB_VERSION=0.1.0 && $(MAKE) package DEB_VERSION=0.2.0
-	@packaging/test dist/clusd_0.1.0_*.deb dist/clusd_0.2.0_*.deb
-
-test-vm: ## watchdogs, self-fencing, SCSI reservations, LVM and NFS on Debian's kernel in QEMU guests (root; CASE=regexp)
-	@$(MAKE) deps DEBS='$(VM_DEBS)'
-	@$(MAKE) package DEB_VERSION=0.0.0+vm
-	@conformance/vm/build-image .cache/vm dist/clusd_0.0.0+vm_amd64.deb
-	@VM_IMAGE=$(CURDIR)/.cache/vm go test -v -count=1 -timeout 2h -run 'TestGuests/($(CASE))' ./conformance/vm
-
-test: ## everything: lint, all packages, race, tests on the wire with real clients, faults
+test: ## lint, vet and the tests that need only Go; needs no root and installs no system package
 	@start=$$SECONDS; mkdir -p .cache/test; \
-	$(MAKE) -j2 step-faults step-resources; \
+	$(MAKE) -j1 step-lint step-vet step-cross step-portable; \
 	echo "== make test: all passed, $$((SECONDS - start)) s"
 
-# What comes before what in make test. Two steps run beside each other: first those that compute, and when they are done those that mostly
-# wait, because the leases of their clusters need processors that have time for them.
+test-system: ## the race detector, real clients, faults and upgrades (root; installs Debian packages)
+	@[ "$$(id -u)" = 0 ] || { echo "make test-system needs root, on a machine that you can discard afterwards" >&2; exit 1; }
+	@start=$$SECONDS; mkdir -p .cache/test; \
+	$(MAKE) -j2 step-faults step-resources; \
+	echo "== make test-system: all passed, $$((SECONDS - start)) s"
+
+# The order of the steps of `make test-system`, which runs two at a time. The steps that load the
+# CPUs come first. faults and resources come last, because a node that gets no CPU loses its lease.
 step-build: step-deps
 step-counts step-race-clients: step-build
 step-race-packages: step-counts
 step-clients: step-race-clients
 step-realms: step-clients
-step-lint: step-realms
-step-faults step-resources: step-race-packages step-lint
+step-apidiff: step-realms
+step-compat: step-apidiff
+step-faults step-resources: step-race-packages step-compat
 
-# The output of a step is in .cache/test while it runs, and shown in one piece when it has ended.
+# A step writes its output to .cache/test, and prints it in one piece when it ends.
 step-%:
 	@echo "== make $*"; t=$$SECONDS; end=ok; \
 	$(MAKE) $* IN_TEST=1 > .cache/test/$* 2>&1 || end=FAILED; \
 	cat .cache/test/$*; echo "== make $*: $$end, $$((SECONDS - t)) s"; [ $$end = ok ]
 
-# Tests of databases wait for the disk: more packages at once than there are processors. Garbage is collected late, by the linker too.
-unit: ## tests that need nothing but Go (aim: < 60 s on 2 cores)
+test-vm: ## test watchdogs, self-fencing, SCSI reservations, LVM and NFS in QEMU guests (root; CASE=regexp)
+	@$(MAKE) deps DEBS='$(VM_DEBS)'
+	@$(MAKE) package ARCH=amd64 FORMATS=deb DEB_VERSION=0.0.0+vm
+	@conformance/vm/build-image .cache/vm dist/clusd_0.0.0+vm_amd64.deb
+	@VM_IMAGE=$(CURDIR)/.cache/vm go test -v -count=1 -timeout 2h -run 'TestGuests/($(CASE))' ./conformance/vm
+
+package-test: ## install, start, upgrade and purge the package in a fresh Debian root (root, debootstrap)
+	@arch=$$(go env GOARCH); \
+	for version in 0.1.0 0.2.0; do $(MAKE) package ARCH=$$arch FORMATS=deb DEB_VERSION=$$version; done; \
+	packaging/test dist/clusd_0.1.0_$$arch.deb dist/clusd_0.2.0_$$arch.deb
+
+portable: ## the tests of `make test`, without lint, vet and the cross builds
+	@go test -timeout 12m $(PLAIN)
+	@go test -short -timeout 12m $(MIXED)
+
+# Database tests wait for the disk, so more packages run at once than there are CPUs.
+unit: ## a quick subset of `make test`
 	@GOGC=300 go test -short -p 3 $(UNIT)
 
-counts: ## the tests of all packages with their whole counts, without the race detector
-	@go test -timeout 12m $(if $(IN_TEST),$(filter-out $(RACED),$(COUNTS)),$(COUNTS))
+counts: ## the tests of all packages without -short and without the race detector
+	@go test -timeout 12m $(if $(IN_TEST),$(filter-out $(RACED) $(PLAIN),$(COUNTS)),$(COUNTS))
 
-race: race-packages race-clients ## the concurrent packages under the race detector, and a node under it with real clients
+race: race-packages race-clients ## run the concurrent packages, and a node with real clients, under the race detector
 
 race-packages: deps
 	@CGO_ENABLED=1 go test -race -short -timeout 12m -skip '$(PROCESSES)' $(RACE)
@@ -122,45 +172,55 @@ race-clients: deps
 	@CGO_ENABLED=1 go build -race -o .cache/race/clusd ./cmd/clusd
 	@CLUSD_BIN=$(CURDIR)/.cache/race/clusd go test -count=1 -timeout 12m -skip '$(PROCESSES)' ./conformance/clients
 
-# Tests find what hangs by limits of their own. The packages that take minutes have 40, for machines that are slow that day.
+# The tests detect hangs with their own timeouts, so -timeout can be generous for slow machines.
 
-# In make test the race detector has watched the other clients already.
+# In `make test-system`, race-clients has already run the client tests outside PROCESSES.
 clients: $(READY) ## real clients against bin/clusd: rpcclient, smbtorture, impacket, go-msrpc, tshark
 	@go test -count=1 -timeout 15m -tags wire ./msrpc
 	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 40m $(if $(IN_TEST),-run '$(PROCESSES)') ./conformance/clients
 	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 40m ./conformance/rpcfuzz
 	@go run ./conformance/session -bin bin -out /dev/null
 
-smbtorture: build deps ## Samba's 72 tests of clusapi, with NTLM and SPNEGO, NDR and NDR64, and how many passed
+smbtorture: build deps ## run Samba's clusapi tests with NTLM, SPNEGO, NDR and NDR64, and count the passes
 	@SMBTORTURE=all CLUSD_BIN=$(CURDIR)/bin/clusd go test -v -count=1 -timeout 15m -run '^TestSmbtortureClusAPI$$' ./conformance/clients | grep -E 'passed,|FAIL|^ok'
 
 faults: $(READY) ## kill, cut off and starve nodes under load, and check what clients saw (root)
 	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 40m ./conformance/faults/...
 
-resources: $(READY) ## resource types on machines of three nodes: addresses, names in DNS, disks, services (root)
+resources: $(READY) ## test addresses, DNS names, disks and services on three nodes (root)
 	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 40m ./conformance/resources/...
 
-realms: $(READY) ## Kerberos: a KDC of MIT, a domain controller of Samba, and their clients (root)
+realms: $(READY) ## test Kerberos with an MIT KDC and a Samba domain controller (root)
 	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 15m ./conformance/realms
 
-fuzz-rpc: build ## call every method of three real nodes with arguments that make no sense, for TIME (30m) (root, or a free port 135)
+compat: $(READY) ## open the data of the previous release, and upgrade a running cluster from it (root)
+	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 20m -v ./conformance/compat
+
+apidiff: $(APIDIFF) ## fail if the exported Go API is incompatible with the previous release
+	@conformance/compat/apidiff $(CURDIR)/$(APIDIFF) $(RELEASE)
+
+$(APIDIFF):
+	@GOBIN=$(CURDIR)/.cache/bin go install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
+	@mv .cache/bin/apidiff $@
+
+fuzz-rpc: build ## call every method on three nodes with random arguments for TIME (30m) (root, or a free port 135)
 	@RPC_FUZZ=$(if $(filter file,$(origin TIME)),30m,$(TIME)) CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 12h -run '^TestFuzzRPC$$' ./conformance/rpcfuzz
 
-vuln: ## known faults of what is built in, where the database of govulncheck can be reached
+vuln: ## check the dependencies for known vulnerabilities, if the govulncheck database is reachable
 	@if [[ "$$(go run golang.org/x/vuln/cmd/govulncheck@$(VULN_VERSION) -version)" == *'DB updated'* ]]; then \
 		go run golang.org/x/vuln/cmd/govulncheck@$(VULN_VERSION) ./...; \
 	else \
 		echo "make vuln: skipped, the database of govulncheck cannot be reached"; \
 	fi
 
-conformance: build deps ## which methods there are, the conformance suite against bin/clusd, and docs/conformance.md from what it finds
+conformance: build deps ## list the methods, run the conformance suite and regenerate docs/conformance.md
 	@bin/clusd coverage
 	@UPDATE=1 CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 15m -v -run 'TestSuite$$|TestNodes$$' ./conformance/clients | grep -v -e ' INF ' -e ' WRN '
 
-mutants: deps ## break the server in some hundred ways, and list which case of the conformance suite notices each
+mutants: deps ## inject bugs into the server, and list the conformance case that detects each
 	@MUTANTS=all go test -count=1 -timeout 15m -v -run '^TestMutants$$' ./conformance/clients
 
-fuzz: ## each fuzz target for TIME (10s)
+fuzz: ## run each fuzz target for TIME (10s)
 	@for pkg in $$(go list ./...); do \
 		for f in $$(go test -list '$(FUZZ)' $$pkg | grep '^Fuzz' || true); do \
 			echo "== $$pkg $$f"; \
@@ -168,35 +228,38 @@ fuzz: ## each fuzz target for TIME (10s)
 		done; \
 	done
 
-bench: build ## all benchmarks (BENCH=regexp), and the load generator over the wire
+bench: build ## run all benchmarks (BENCH=regexp) and the load generator
 	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -run '^$$' -bench '$(BENCH)' -benchmem -timeout 1h ./...
-	@nice -n -10 go run ./conformance/loadgen -bin bin/clusd # as clusd runs, or it would keep its clients from running
+	@nice -n -10 go run ./conformance/loadgen -bin bin/clusd # at clusd's priority, or clusd would starve it
 
-bench-failover: build ## how long a group is out when its node is killed, cut off, or left: medians of 10 (root)
+bench-failover: build ## measure how long a group is down when its node is killed, cut off or drained (root)
 	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -run '^$$' -bench 'BenchmarkFailover$$' -benchtime 1x -timeout 30m -v ./conformance/faults
 
-soak: build deps ## the long counts: hours, or FOR=2m for each long test; what was done is in .cache/soak.log (root)
+soak: build deps ## run the long tests for hours, or each for FOR=2m; the log is .cache/soak.log (root)
 	@mkdir -p .cache
 	@SOAK=$(or $(FOR),1) CLUSD_BIN=$(CURDIR)/bin/clusd go test -v -count=1 -p 1 -timeout 24h $(PKG) > .cache/soak.log 2>&1; status=$$?; \
 		grep -E '^(=== RUN|--- |ok|FAIL|panic)|soak: ' .cache/soak.log | grep -B1 -E '^(ok|FAIL|panic|--- FAIL)|soak: ' | grep -v -e '^--$$' -e '--- PASS'; exit $$status
 
-cover: ## statement coverage per function in .cache/cover.html
+cover: ## write the statement coverage to .cache/cover.html
 	@mkdir -p .cache
 	@go test -coverprofile .cache/cover.out -coverpkg ./... $(UNIT)
 	@go tool cover -html .cache/cover.out -o .cache/cover.html
 	@go tool cover -func .cache/cover.out | tail -1
 
-##@ Write it
+##@ Develop
 
-lint: $(LINT) ## golangci-lint, with the import order of the folders
+lint: $(LINT) ## run golangci-lint, which also checks the import order
 	@$(LINT) config verify
 	@$(LINT) run ./...
 
-fix: $(LINT) ## format, and apply what the linters can mend
+vet: ## run go vet
+	@go vet ./...
+
+fix: $(LINT) ## format the code and apply the linters' fixes
 	@$(LINT) fmt ./...
 	@$(LINT) run --fix ./...
 
-# A golangci-lint of this version on PATH saves compiling it (1 to 2 minutes).
+# golangci-lint is compiled only if this version is not on PATH.
 $(LINT):
 	@mkdir -p $(@D)
 	@if golangci-lint version 2>/dev/null | grep -q 'version $(LINT_VERSION) '; then \
@@ -208,7 +271,7 @@ $(LINT):
 		mv .cache/bin/golangci-lint $@; \
 	fi
 
-deps: ## the Debian packages that the tests use: installed when root, named otherwise
+deps: ## install the Debian packages of the system tests; without root, list the missing ones
 	@missing=$$(comm -23 <(printf '%s\n' $(DEBS) | sort) \
 		<(dpkg-query -W -f '$${Package} $${Status}\n' $(DEBS) 2>/dev/null | sed -n 's/ install ok installed$$//p' | sort) | tr '\n' ' '); \
 	if [ -z "$$missing" ]; then exit 0; fi; \
@@ -223,9 +286,11 @@ deps: ## the Debian packages that the tests use: installed when root, named othe
 		echo "missing Debian packages; as root: apt-get install -y $$missing" >&2; exit 1; \
 	fi
 
-help: ## this list
+help: ## print this list
 	@awk 'BEGIN {FS = ":.*## "} \
 		/^##@/ {printf "\n%s\n", substr($$0, 5)} \
-		/^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+		/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-.PHONY: realms race-packages race-clients fuzz-rpc vuln build run session package package-test test test-vm smbtorture unit counts race clients faults resources conformance mutants fuzz bench bench-failover soak cover lint fix deps help
+.PHONY: apidiff bench bench-failover build clients compat conformance counts cover cross deps faults fix fuzz fuzz-rpc \
+	generated help install lint mutants package package-test portable race race-clients race-packages realms resources \
+	run session smbtorture soak test test-system test-vm unit vet vuln

@@ -1,4 +1,4 @@
-# The Debian package, for nfpm: `make package`. What is below build/ is made there first.
+# The Debian and RPM packages. `make package` fills packaging/build and passes this file to nfpm.
 name: clusd
 arch: ${ARCH}
 platform: linux
@@ -9,22 +9,27 @@ priority: optional
 maintainer: clusd developers <clusd@localhost>
 description: |
   failover cluster service that speaks MS-CMRP
-  clusd joins machines into a failover cluster: it runs applications as
-  resources in groups, which move to another machine when theirs fails. It
-  is administered over the protocol of Windows' failover clusters. clusctl
-  is its command line.
+  clusd joins machines into a failover cluster. It runs applications as
+  resources in groups, and moves a group to another machine when its machine
+  fails. It is managed with clusctl, over the management protocol of Windows
+  failover clusters.
 license: Apache-2.0
-recommends: [chrony | time-daemon]
 suggests: [resource-agents]
+overrides:
+  deb: {recommends: [chrony | time-daemon]}
+  rpm: {recommends: [chrony]}
 contents:
-  - {src: bin/clusd, dst: /usr/bin/clusd, file_info: {mode: 0755}}
-  - {src: bin/clusctl, dst: /usr/bin/clusctl, file_info: {mode: 0755}}
-  - {src: clusctl, dst: /usr/bin/cluster.exe, type: symlink} # graphviz has a cluster
-  - {src: packaging/build/clusd.service, dst: /lib/systemd/system/clusd.service, file_info: {mode: 0644}}
-  - {src: packaging/build/man/, dst: /usr/share/man/man1/, type: tree}
+  - {src: packaging/build/bin/clusd, dst: /usr/bin/clusd, file_info: {mode: 0755}}
+  - {src: packaging/build/bin/clusctl, dst: /usr/bin/clusctl, file_info: {mode: 0755}}
+  - {src: clusctl, dst: /usr/bin/cluster.exe, type: symlink} # graphviz owns /usr/bin/cluster
+  - {src: packaging/build/clusd.service, dst: /lib/systemd/system/clusd.service, file_info: {mode: 0644}, packager: deb}
+  - {src: packaging/build/clusd.service, dst: /usr/lib/systemd/system/clusd.service, file_info: {mode: 0644}, packager: rpm}
+  - {src: packaging/build/man/*.1, dst: /usr/share/man/man1/, file_info: {mode: 0644}}
   - {src: packaging/build/completion/bash, dst: /usr/share/bash-completion/completions/clusctl, file_info: {mode: 0644}}
-  - {src: packaging/build/completion/zsh, dst: /usr/share/zsh/vendor-completions/_clusctl, file_info: {mode: 0644}}
+  - {src: packaging/build/completion/zsh, dst: /usr/share/zsh/vendor-completions/_clusctl, file_info: {mode: 0644}, packager: deb}
+  - {src: packaging/build/completion/zsh, dst: /usr/share/zsh/site-functions/_clusctl, file_info: {mode: 0644}, packager: rpm}
   - {src: packaging/build/completion/fish, dst: /usr/share/fish/vendor_completions.d/clusctl.fish, file_info: {mode: 0644}}
+  - {dst: /usr/share/doc/clusd, type: dir, file_info: {mode: 0755}}
   - {src: docs/, dst: /usr/share/doc/clusd/docs/, type: tree}
   - {src: README.md, dst: /usr/share/doc/clusd/README.md, file_info: {mode: 0644}}
   - {src: CONTRIBUTING.md, dst: /usr/share/doc/clusd/CONTRIBUTING.md, file_info: {mode: 0644}}
