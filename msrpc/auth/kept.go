@@ -3,7 +3,6 @@ package auth
 import (
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -103,30 +102,10 @@ func readPrivate(what, path string, limit int) ([]byte, fileStamp, error) {
 	return data, stamp, nil
 }
 
-// checkPrivate refuses a file of secrets that others can read or that belongs to someone else.
-func checkPrivate(what, path string, fi fs.FileInfo) error {
-	if !fi.Mode().IsRegular() {
-		return fmt.Errorf("%s %s is not a regular file", what, path)
-	}
-	if mode := fi.Mode().Perm(); mode&0o077 != 0 {
-		return fmt.Errorf("%s %s is open to other users (mode %04o): run chmod 600 %s", what, path, mode, path)
-	}
-	if owner, me := fi.Sys().(*syscall.Stat_t).Uid, os.Geteuid(); int(owner) != me {
-		return fmt.Errorf("%s %s belongs to user id %d, but this process runs as %d: run chown %d %s, or run as its owner",
-			what, path, owner, me, me, path)
-	}
-	return nil
-}
-
 // fileStamp identifies a version of a file. It is only reliable once its newest timestamp is older
 // than timestampGranularity.
 type fileStamp struct {
 	dev, ino     uint64
 	mtime, ctime syscall.Timespec
 	size         int64
-}
-
-func stampOf(fi fs.FileInfo) fileStamp {
-	st := fi.Sys().(*syscall.Stat_t)
-	return fileStamp{dev: st.Dev, ino: st.Ino, mtime: st.Mtim, ctime: st.Ctim, size: st.Size}
 }

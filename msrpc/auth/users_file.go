@@ -15,7 +15,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 	"unicode"
 	"unicode/utf16"
@@ -238,28 +237,4 @@ func syncDir(dir string) error {
 		err = closeErr
 	}
 	return err
-}
-
-// lockUsers keeps other writers out until unlock is called. The lock file stays: removing it would
-// let two writers hold locks on two files of the same name.
-func lockUsers(path string) (unlock func(), err error) {
-	lock, err := os.OpenFile(path+".lock", os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return nil, fmt.Errorf("users file: %w", err)
-	}
-	for deadline := time.Now().Add(lockTimeout); ; time.Sleep(lockInterval) {
-		err = syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-		if err == nil {
-			return func() { _ = lock.Close() }, nil
-		}
-		if !errors.Is(err, syscall.EWOULDBLOCK) && !errors.Is(err, syscall.EINTR) {
-			break
-		}
-		if time.Now().After(deadline) {
-			err = errors.New("timed out waiting for another process to release the lock, try again")
-			break
-		}
-	}
-	_ = lock.Close()
-	return nil, fmt.Errorf("users file %s: %w", path, err)
 }
