@@ -52,7 +52,7 @@ func TestBounds(t *testing.T) {
 // limitsOf reads the least and greatest values of a class's properties, by their names in lower case.
 func limitsOf(t *testing.T, class string) map[string][2]uint64 {
 	t.Helper()
-	f, err := os.Open("../opnums/properties.csv")
+	f, err := os.Open("../opnums/property/properties.csv")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,8 @@ import (
 	"clusd/clusdb/sd"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
+	"clusd/opnums/admin"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -29,17 +31,17 @@ func TestReadOnlyState(t *testing.T) {
 	if err := left.db.Close(); err != nil {
 		t.Fatal(err)
 	}
-	for s, want := range map[*server][2]status{
-		joining: {errClusterNodeNotReady, errSharingPaused},
-		left:    {errClusterNodeShuttingDown, errClusterNodeShuttingDown},
+	for s, want := range map[*server][2]win32.Status{
+		joining: {win32.ErrClusterNodeNotReady, win32.ErrSharingPaused},
+		left:    {win32.ErrClusterNodeShuttingDown, win32.ErrClusterNodeShuttingDown},
 	} {
 		c := s.client(administrator())
 		wantStatus(t, "name", must[wire.GetClusterNameOut](t, c, 3, wire.GetClusterNameIn{}).Status, want[0])
-		wantStatus(t, "nodes", must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: enumNode}).Status, want[0])
-		wantStatus(t, "groups", must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: enumGroup}).Status, want[0])
+		wantStatus(t, "nodes", must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: admin.EnumNode}).Status, want[0])
+		wantStatus(t, "groups", must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: admin.EnumGroup}).Status, want[0])
 		wantStatus(t, "open", must[wire.OpenGroupOut](t, c, 41, wire.OpenGroupIn{GroupName: "x"}).Status, want[0])
 		wantStatus(t, "create", must[wire.CreateGroupOut](t, c, 42, wire.CreateGroupIn{GroupName: "x"}).Status, want[1])
-		wantStatus(t, "version", must[wire.GetClusterVersionOut](t, c, 4, wire.GetClusterVersionIn{}).Status, errCallNotImplemented)
+		wantStatus(t, "version", must[wire.GetClusterVersionOut](t, c, 4, wire.GetClusterVersionIn{}).Status, win32.ErrCallNotImplemented)
 	}
 }
 
@@ -56,27 +58,27 @@ func TestLevels(t *testing.T) {
 	for _, c := range []struct {
 		sddl  string
 		token *sd.Token
-		want  level
+		want  admin.Level
 	}{
-		{sd.DefaultClusterSDDL, token(user, "S-1-5-32-544"), levelAll},
-		{sd.DefaultClusterSDDL, token("S-1-5-18"), levelAll},
-		{sd.DefaultClusterSDDL, token(user), levelNone},
-		{sd.DefaultClusterSDDL, token(user, "S-1-5-32-551"), levelBackup},
-		{sd.DefaultClusterSDDL, token(""), levelNone},
-		{"D:(A;;CC;;;AU)", token(user), levelRead},
-		{"D:(A;;CC;;;AU)", token(user, "S-1-5-32-551"), levelBackup},
-		{"D:(A;;DC;;;AU)", token(user), levelNone}, // Change without Read is nothing
-		{"D:(A;;GA;;;AU)", token(user), levelAll},
-		{"D:(A;;GR;;;AU)", token(user), levelRead},
-		{"D:(D;;DC;;;AU)(A;;GA;;;AU)", token(user), levelRead},
-		{"D:(A;;GR;;;AU)", token(""), levelNone},
-		{"D:NO_ACCESS_CONTROL", token(""), levelAll},
+		{sd.DefaultClusterSDDL, token(user, "S-1-5-32-544"), admin.LevelAll},
+		{sd.DefaultClusterSDDL, token("S-1-5-18"), admin.LevelAll},
+		{sd.DefaultClusterSDDL, token(user), admin.LevelNone},
+		{sd.DefaultClusterSDDL, token(user, "S-1-5-32-551"), admin.LevelBackup},
+		{sd.DefaultClusterSDDL, token(""), admin.LevelNone},
+		{"D:(A;;CC;;;AU)", token(user), admin.LevelRead},
+		{"D:(A;;CC;;;AU)", token(user, "S-1-5-32-551"), admin.LevelBackup},
+		{"D:(A;;DC;;;AU)", token(user), admin.LevelNone}, // Change without Read is nothing
+		{"D:(A;;GA;;;AU)", token(user), admin.LevelAll},
+		{"D:(A;;GR;;;AU)", token(user), admin.LevelRead},
+		{"D:(D;;DC;;;AU)(A;;GA;;;AU)", token(user), admin.LevelRead},
+		{"D:(A;;GR;;;AU)", token(""), admin.LevelNone},
+		{"D:NO_ACCESS_CONTROL", token(""), admin.LevelAll},
 	} {
 		d, err := sd.ParseSDDL(c.sddl)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := levelOf(d, c.token); got != c.want {
+		if got := admin.LevelOf(d, c.token); got != c.want {
 			t.Errorf("%s for %v: level %d, want %d", c.sddl, c.token.User, got, c.want)
 		}
 	}
@@ -90,7 +92,7 @@ func TestVersion2WantsAll(t *testing.T) {
 	c := s.client(nobody())
 	wantStatus(t, "version 3", must[wire.GetClusterNameOut](t, c, 3, wire.GetClusterNameIn{}).Status, 0)
 	c.format.Version = 2
-	wantStatus(t, "version 2", must[wire.GetClusterNameOut](t, c, 3, wire.GetClusterNameIn{}).Status, errAccessDenied)
+	wantStatus(t, "version 2", must[wire.GetClusterNameOut](t, c, 3, wire.GetClusterNameIn{}).Status, win32.ErrAccessDenied)
 	_, err := c.raw(t.Context(), 117, []byte{1, 0, 0, 0})
 	wantFault(t, "OpenClusterEx in version 2", err, msrpc.FaultOpRange)
 }
@@ -106,7 +108,7 @@ func TestDamagedDescriptor(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantStatus(t, "administrator", must[wire.OpenClusterOut](t, s.client(administrator()), 0, wire.OpenClusterIn{}).Status, 0)
-	wantStatus(t, "nobody", must[wire.OpenClusterExOut](t, s.client(nobody()), 117, wire.OpenClusterExIn{DesiredAccess: 1}).Status, errAccessDenied)
+	wantStatus(t, "nobody", must[wire.OpenClusterExOut](t, s.client(nobody()), 117, wire.OpenClusterExIn{DesiredAccess: 1}).Status, win32.ErrAccessDenied)
 }
 
 // Whoever writes the cluster's descriptor to the registry keeps All by it, as by the property: however it is written, and however its name
@@ -116,33 +118,33 @@ func TestRegistryKeepsAdministrator(t *testing.T) {
 	s := newServer(t)
 	const own = "O:BAG:BAD:(A;;CCDC;;;AU)"
 	s.setSecurity(t, own)
-	admin := s.client(administrator())
-	root := rootKey(t, admin)
-	guest := *admin // shares the handle of the key
+	adm := s.client(administrator())
+	root := rootKey(t, adm)
+	guest := *adm // shares the handle of the key
 	guest.id = nobody()
 	const name = "security DESCRIPTOR"
 	for what, write := range map[string]func(c *client, data []byte) uint32{
 		"set":   func(c *client, data []byte) uint32 { return set(t, c, root, name, 3, data) },
 		"batch": func(c *client, data []byte) uint32 { return execute(t, c, root, setCommand(name, string(data))).Status },
 	} {
-		for sddl, want := range map[string]status{"O:BAG:BAD:(A;;CCDC;;;SY)": errInvalidParameter, "O:BAG:BAD:(A;;CC;;;AU)": errInvalidParameter, own: 0} {
+		for sddl, want := range map[string]win32.Status{"O:BAG:BAD:(A;;CCDC;;;SY)": win32.ErrInvalidParameter, "O:BAG:BAD:(A;;CC;;;AU)": win32.ErrInvalidParameter, own: 0} {
 			wantStatus(t, what+" "+sddl, write(&guest, sddlOctets(t, sddl)), want)
 		}
-		wantStatus(t, what+" what is none", write(&guest, []byte{1, 2}), errInvalidSecurityDescr)
-		wantStatus(t, what+" nothing", write(&guest, nil), errInvalidParameter)
+		wantStatus(t, what+" what is none", write(&guest, []byte{1, 2}), win32.ErrInvalidSecurityDescr)
+		wantStatus(t, what+" nothing", write(&guest, nil), win32.ErrInvalidParameter)
 	}
 	remove := func(c *client) uint32 {
 		return must[wire.DeleteValueOut](t, c, 33, wire.DeleteValueIn{Key: root, ValueName: name}).Status
 	}
 	removeAll := BatchCommand{Type: BatchDeleteValue, Name: name, Data: sddlOctets(t, own)} // the data says nothing
-	wantStatus(t, "delete", remove(&guest), errInvalidParameter)
-	wantStatus(t, "batch delete", execute(t, &guest, root, removeAll).Status, errInvalidParameter)
-	if got := query(t, admin, root, name, roomy); !bytes.Equal(got.Data[:got.Required], sddlOctets(t, own)) {
+	wantStatus(t, "delete", remove(&guest), win32.ErrInvalidParameter)
+	wantStatus(t, "batch delete", execute(t, &guest, root, removeAll).Status, win32.ErrInvalidParameter)
+	if got := query(t, adm, root, name, roomy); !bytes.Equal(got.Data[:got.Required], sddlOctets(t, own)) {
 		t.Errorf("after all refusals: % x", got.Data[:got.Required])
 	}
-	mustSet(t, &guest, mustCreate(t, admin, root, "Elsewhere"), name, 3, []byte{1, 2})
-	wantStatus(t, "delete by an administrator", execute(t, admin, root, removeAll).Status, 0)
-	wantStatus(t, "delete what is not there", remove(admin), errFileNotFound)
+	mustSet(t, &guest, mustCreate(t, adm, root, "Elsewhere"), name, 3, []byte{1, 2})
+	wantStatus(t, "delete by an administrator", execute(t, adm, root, removeAll).Status, 0)
+	wantStatus(t, "delete what is not there", remove(adm), win32.ErrFileNotFound)
 }
 
 // A token is made once for each logon, and ends with it.
@@ -186,15 +188,15 @@ func TestStatusOf(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		err   error
-		want  status
+		want  win32.Status
 		known bool
 	}{
 		{nil, 0, true},
-		{errMoreData, errMoreData, true},
-		{fmt.Errorf("read: %w", clusdb.ErrKeyDeleted), errKeyDeleted, true},
-		{&clusdb.OpError{Op: 3, Err: clusdb.ErrKeyDeleted}, errKeyDeleted, true},
-		{sd.ErrDenied, errAccessDenied, true},
-		{errors.New("disk on fire"), errGenFailure, false},
+		{win32.ErrMoreData, win32.ErrMoreData, true},
+		{fmt.Errorf("read: %w", clusdb.ErrKeyDeleted), win32.ErrKeyDeleted, true},
+		{&clusdb.OpError{Op: 3, Err: clusdb.ErrKeyDeleted}, win32.ErrKeyDeleted, true},
+		{sd.ErrDenied, win32.ErrAccessDenied, true},
+		{errors.New("disk on fire"), win32.ErrGenFailure, false},
 	} {
 		if got, known := statusOf(c.err); got != c.want || known != c.known {
 			t.Errorf("%v: %v, %v", c.err, got, known)
@@ -213,10 +215,10 @@ func TestStatusOf(t *testing.T) {
 			t.Errorf("%v: fault %v", err, f)
 		}
 	}
-	if s := errAccessDenied.Error(); s != "ERROR_ACCESS_DENIED (5)" {
+	if s := win32.ErrAccessDenied.Error(); s != "ERROR_ACCESS_DENIED (5)" {
 		t.Error(s)
 	}
-	if s := status(7).Error(); s != "Win32 error 7" {
+	if s := win32.Status(7).Error(); s != "Win32 error 7" {
 		t.Error(s)
 	}
 }

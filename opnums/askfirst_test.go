@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"clusd/opnums/admin"
 	"clusd/resmon"
 )
 
@@ -15,7 +16,7 @@ func TestNewDiskAnswers(t *testing.T) {
 	c := s.client(administrator())
 	for i := range 20 {
 		name := fmt.Sprint("disk ", i)
-		disk := c.makeResource(t, c.makeGroup(t, name), name, typePhysicalDisk)
+		disk := c.makeResource(t, c.makeGroup(t, name), name, admin.TypePhysicalDisk)
 		if got := string(c.ask(t, disk, 0x01000191, nil)); got != name {
 			t.Errorf("%s: %q", name, got)
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/opnums/win32"
 )
 
 // auditText bounds what a client can write into a line.
@@ -13,14 +14,14 @@ const auditText = 256
 
 // audit writes down who has changed something, or was refused it, from where, and what it was about. What a call did to the database is in
 // the history of that.
-func (c *call) audit(f framed, code status) {
+func (c *call) audit(f framed, code win32.Status) {
 	var line *zerolog.Event
 	switch {
-	case code == errAccessDenied:
+	case code == win32.ErrAccessDenied:
 		line = c.record.Warn().Str("outcome", "denied")
 	case !c.changes:
 		return
-	case code == 0 && c.gone != nil: // a warning, which the node keeps: nothing else can tell the names any more
+	case code == 0 && c.session.Deleted() != nil: // a warning, which the node keeps: nothing else can tell the names any more
 		line = c.record.Warn().Str("outcome", "changed")
 	case code == 0:
 		line = c.record.Info().Str("outcome", "done")
@@ -30,14 +31,14 @@ func (c *call) audit(f framed, code status) {
 	if !line.Enabled() {
 		return
 	}
-	who := c.who()
+	who := c.Who()
 	line = line.Str("user", who.User).Str("sid", who.SID).Str("remote", who.Remote).Str("method", c.op.name)
 	for _, arg := range c.args {
 		if o, ok := arg.(interface{ self() *object }); ok {
-			line = line.Str(auditKey(o.self().class), o.self().id)
+			line = line.Str(auditKey(o.self().Class), o.self().ID)
 		}
 	}
-	names := c.gone
+	names := c.session.Deleted()
 	if names == nil {
 		in := reflect.ValueOf(f.request()).Elem()
 		for _, i := range c.op.shape.texts {

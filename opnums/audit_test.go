@@ -9,6 +9,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/msrpc/ndr"
+	"clusd/opnums/admin"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -19,7 +21,7 @@ func TestAudit(t *testing.T) {
 	var log bytes.Buffer
 	service := s.iface.Handler.(*service)
 	service.record = zerolog.New(&log)
-	admin, guest := s.client(administrator()), s.client(nobody())
+	adm, guest := s.client(administrator()), s.client(nobody())
 	wantLine := func(want map[string]any) {
 		t.Helper()
 		var got map[string]any
@@ -36,28 +38,28 @@ func TestAudit(t *testing.T) {
 			}
 		}
 	}
-	must[wire.GetClusterNameOut](t, admin, 3, wire.GetClusterNameIn{})
+	must[wire.GetClusterNameOut](t, adm, 3, wire.GetClusterNameIn{})
 	if log.Len() > 0 {
 		t.Errorf("a read is logged: %s", log.String())
 	}
-	group := must[wire.CreateGroupOut](t, admin, 42, wire.CreateGroupIn{GroupName: "Shop"}).Group
+	group := must[wire.CreateGroupOut](t, adm, 42, wire.CreateGroupIn{GroupName: "Shop"}).Group
 	wantLine(map[string]any{"level": "info", "outcome": "done", "method": "CreateGroup", "user": `DEMO\admin`, "sid": "S-1-5-21-1-2-3-1000", "remote": "127.0.0.1:4000"})
-	must[wire.CreateGroupOut](t, admin, 42, wire.CreateGroupIn{GroupName: "shop"})
-	wantLine(map[string]any{"outcome": "failed", "code": float64(errObjectAlreadyExists)})
-	obj, ok := admin.assoc.Handle(ndr.Handle(group), admin.iface)
+	must[wire.CreateGroupOut](t, adm, 42, wire.CreateGroupIn{GroupName: "shop"})
+	wantLine(map[string]any{"outcome": "failed", "code": float64(win32.ErrObjectAlreadyExists)})
+	obj, ok := adm.assoc.Handle(ndr.Handle(group), adm.iface)
 	if !ok {
 		t.Fatal("no handle")
 	}
-	id := obj.(interface{ self() *object }).self().id
-	must[wire.DeleteGroupOut](t, admin, 43, wire.DeleteGroupIn{Group: group})
+	id := obj.(interface{ self() *object }).self().ID
+	must[wire.DeleteGroupOut](t, adm, 43, wire.DeleteGroupIn{Group: group})
 	wantLine(map[string]any{"level": "warn", "outcome": "changed", "method": "DeleteGroup", "group": id, "names": "Shop"})
 	must[wire.CreateGroupOut](t, guest, 42, wire.CreateGroupIn{GroupName: "x"})
 	wantLine(map[string]any{"level": "warn", "outcome": "denied", "method": "CreateGroup", "user": "guest"})
 	must[wire.GetClusterNameOut](t, guest, 3, wire.GetClusterNameIn{})
 	wantLine(map[string]any{"outcome": "denied", "method": "GetClusterName"})
-	open := must[wire.OpenClusterOut](t, admin, 0, wire.OpenClusterIn{})
-	for code, lines := range map[uint32]int{modifies: 1, 0: 0} {
-		must[wire.ClusterControlOut](t, admin, 106, wire.ClusterControlIn{Cluster: open.Cluster, ControlCode: 0x07000000 | code, OutBufferSize: 16})
+	open := must[wire.OpenClusterOut](t, adm, 0, wire.OpenClusterIn{})
+	for code, lines := range map[uint32]int{admin.ControlModifies: 1, 0: 0} {
+		must[wire.ClusterControlOut](t, adm, 106, wire.ClusterControlIn{Cluster: open.Cluster, ControlCode: 0x07000000 | code, OutBufferSize: 16})
 		if n := strings.Count(log.String(), `"method":"ClusterControl"`); n != lines {
 			t.Errorf("control code with %#x: %d lines, want %d", code, n, lines)
 		}

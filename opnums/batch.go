@@ -8,6 +8,8 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/sd"
+	"clusd/opnums/property"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -43,7 +45,7 @@ func (p *pointer) move(id clusdb.KeyID) error {
 	if err != nil {
 		return err
 	}
-	token, err := p.c.token()
+	token, err := p.c.session.KeyToken()
 	if err != nil {
 		return err
 	}
@@ -89,7 +91,7 @@ func (p *pointer) execute(cmd *BatchCommand, number int) error {
 		}
 		return p.move(id)
 	case BatchDeleteKey:
-		p.none = errInvalidParameter
+		p.none = win32.ErrInvalidParameter
 		return p.deleteKey(cmd.Name)
 	case BatchSetValue, BatchDeleteValue:
 		if err := p.may(sd.KeySetValue); err != nil {
@@ -100,12 +102,12 @@ func (p *pointer) execute(cmd *BatchCommand, number int) error {
 	case BatchExists, BatchNotExists, BatchEqual, BatchNotEqual, BatchGreater, BatchLess, BatchKeyExists, BatchKeyNotExists:
 		return p.condition(cmd)
 	case BatchValueDeleted, BatchReadKey, BatchReadValue, BatchReadError:
-		return errInvalidParameter
+		return win32.ErrInvalidParameter
 	default:
-		return errInvalidParameter
+		return win32.ErrInvalidParameter
 	}
 	if cmd.Type == BatchDeleteValue { // whatever data it has
-		err := p.c.mayWrite(p.tx, p.id, cmd.Name, nil)
+		err := p.c.session.PrepareValueWrite(p.tx, p.id, cmd.Name, nil)
 		if err == nil {
 			err = p.tx.DeleteValue(p.id, cmd.Name)
 		}
@@ -115,9 +117,9 @@ func (p *pointer) execute(cmd *BatchCommand, number int) error {
 		return err
 	}
 	if !storable(cmd.ValueType, p.c.rpc.Format.Version) {
-		return errInvalidParameter
+		return win32.ErrInvalidParameter
 	}
-	if err := p.c.mayWrite(p.tx, p.id, cmd.Name, cmd.Data); err != nil {
+	if err := p.c.session.PrepareValueWrite(p.tx, p.id, cmd.Name, cmd.Data); err != nil {
 		return err
 	}
 	if p.id == p.base && p.blind == 0 {
@@ -129,7 +131,7 @@ func (p *pointer) execute(cmd *BatchCommand, number int) error {
 // may says whether there is a current key, and the caller has a right on it.
 func (p *pointer) may(right sd.Mask) error {
 	if p.none == nil && p.rights&right == 0 {
-		return errAccessDenied
+		return win32.ErrAccessDenied
 	}
 	return p.none
 }
@@ -160,13 +162,13 @@ func (p *pointer) condition(cmd *BatchCommand) error {
 		holds = !there || !bytes.Equal(v.Data, cmd.Data)
 	case BatchGreater, BatchLess:
 		if there && (v.Type != clusdb.TypeDWord && v.Type != clusdb.TypeQWord || len(v.Data) != len(cmd.Data)) {
-			return errNotSupported // nothing says how other values are ordered
+			return win32.ErrNotSupported // nothing says how other values are ordered
 		}
-		order := cmp.Compare(numberOf(v.Data), numberOf(cmd.Data))
+		order := cmp.Compare(property.Number(v.Data), property.Number(cmd.Data))
 		holds = there && (order > 0) == (cmd.Type == BatchGreater) && order != 0
 	}
 	if !holds {
-		return errTransactionalConflict
+		return win32.ErrTransactionalConflict
 	}
 	return nil
 }
@@ -174,7 +176,7 @@ func (p *pointer) condition(cmd *BatchCommand) error {
 // deleteKey deletes a key with all that is below it, unlike ApiDeleteKey.
 func (p *pointer) deleteKey(path string) error {
 	if path == "" {
-		return errInvalidParameter
+		return win32.ErrInvalidParameter
 	}
 	id, err := p.tx.OpenKey(p.base, path)
 	if errors.Is(err, clusdb.ErrNotFound) {
@@ -238,7 +240,7 @@ func (c *call) readBatch(in []byte) (out []byte, err error) {
 				return fmt.Errorf("read batch: command %d: %w", i+1, rerr)
 			}
 			if len(out)+len(result.Data) > maxBatchResult {
-				return fmt.Errorf("read batch: result of over %d octets: %w", maxBatchResult, errNotEnoughMemory)
+				return fmt.Errorf("read batch: result of over %d octets: %w", maxBatchResult, win32.ErrNotEnoughMemory)
 			}
 			out = result.append(out)
 		}
@@ -258,11 +260,11 @@ func (p *pointer) read(cmd *BatchCommand) (BatchCommand, error) {
 	case BatchReadValue:
 		err = p.readValue(&result)
 	case BatchControl, BatchExists, BatchNotExists, BatchEqual, BatchNotEqual, BatchGreater, BatchLess, BatchKeyExists, BatchKeyNotExists:
-		return result, errNotSupported // nothing says what they do here
+		return result, win32.ErrNotSupported // nothing says what they do here
 	case BatchSetValue, BatchCreateKey, BatchDeleteKey, BatchDeleteValue, BatchValueDeleted, BatchReadError:
-		return result, errInvalidParameter
+		return result, win32.ErrInvalidParameter
 	default:
-		return result, errInvalidParameter
+		return result, win32.ErrInvalidParameter
 	}
 	code, known := statusOf(err)
 	if !known {

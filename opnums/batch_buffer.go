@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 )
 
 // BatchType is a CLUSTER_REG_BATCH_COMMAND ([MS-CMRP] 2.2.2.8).
@@ -69,7 +70,7 @@ func (c *BatchCommand) append(dst []byte) []byte {
 // ERROR_INVALID_PARAMETER, it holds the commands before the faulty one.
 func ParseBatch(b []byte) ([]BatchCommand, error) {
 	if len(b) < 4 || binary.LittleEndian.Uint32(b) != batchVersion {
-		return nil, fmt.Errorf("batch of unknown version: %w", errInvalidParameter)
+		return nil, fmt.Errorf("batch of unknown version: %w", win32.ErrInvalidParameter)
 	}
 	var commands []BatchCommand
 	for b = b[4:]; len(b) > 0; {
@@ -84,22 +85,22 @@ func ParseBatch(b []byte) ([]BatchCommand, error) {
 
 func cutCommand(b []byte) (c BatchCommand, rest []byte, err error) {
 	if len(b) < leastCommand {
-		return c, nil, fmt.Errorf("ends early: %w", errInvalidParameter)
+		return c, nil, fmt.Errorf("ends early: %w", win32.ErrInvalidParameter)
 	}
 	c.Type = BatchType(binary.LittleEndian.Uint32(b))
 	c.ValueType = binary.LittleEndian.Uint32(b[4:])
 	size := uint64(binary.LittleEndian.Uint32(b[8:]))
 	if b = b[12:]; size < 2 || size%2 != 0 || size+4 > uint64(len(b)) {
-		return c, nil, fmt.Errorf("name of %d octets: %w", size, errInvalidParameter)
+		return c, nil, fmt.Errorf("name of %d octets: %w", size, win32.ErrInvalidParameter)
 	}
 	name, n := proplist.Text(b[:size])
 	if uint64(n) != size {
-		return c, nil, fmt.Errorf("name is no string: %w", errInvalidParameter)
+		return c, nil, fmt.Errorf("name is no string: %w", win32.ErrInvalidParameter)
 	}
 	c.Name = name
 	size, b = uint64(binary.LittleEndian.Uint32(b[size:])), b[size+4:]
 	if size > uint64(len(b)) {
-		return c, nil, fmt.Errorf("data of %d octets: %w", size, errInvalidParameter)
+		return c, nil, fmt.Errorf("data of %d octets: %w", size, win32.ErrInvalidParameter)
 	}
 	c.Data, b = b[:size:size], b[size:]
 	return c, b[min(size&1, uint64(len(b))):], nil // padding at the very end may be missing

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"clusd/opnums/win32"
 )
 
 // CREATE_KEY App\Cfg; SET Port = DWORD 3306; SET B = BINARY aa bb cc.
@@ -62,7 +64,7 @@ func TestBatchRefuses(t *testing.T) {
 		"data one octet less": {"01000000 01000000 03000000 02000000 0000 03000000 aabb", 0},
 	} {
 		got, err := ParseBatch(unhex(t, c.text))
-		if !errors.Is(err, errInvalidParameter) || len(got) != c.ahead {
+		if !errors.Is(err, win32.ErrInvalidParameter) || len(got) != c.ahead {
 			t.Errorf("%s: %d commands, %v", what, len(got), err)
 		}
 	}
@@ -100,7 +102,7 @@ func FuzzBatch(f *testing.F) {
 	f.Add([]byte{1, 0, 0, 0})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		commands, err := ParseBatch(b)
-		if err != nil && !errors.Is(err, errInvalidParameter) {
+		if err != nil && !errors.Is(err, win32.ErrInvalidParameter) {
 			t.Fatalf("error %v", err)
 		}
 		if again, err := ParseBatch(AppendBatch(nil, commands)); err != nil || !sameCommands(again, commands) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"clusd/clusdb"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -15,12 +16,12 @@ func execute(tb testing.TB, c *client, h wire.HKey, commands ...BatchCommand) *w
 	return must[wire.ExecuteBatchOut](tb, c, 113, wire.ExecuteBatchIn{Key: h, Data: b, DataSize: uint32(len(b))})
 }
 
-func readBatchEx(tb testing.TB, c *client, h wire.HKey, commands ...BatchCommand) ([]BatchCommand, status) {
+func readBatchEx(tb testing.TB, c *client, h wire.HKey, commands ...BatchCommand) ([]BatchCommand, win32.Status) {
 	tb.Helper()
 	b := AppendBatch(nil, commands)
 	out := must[wire.ExecuteReadBatchExOut](tb, c, 157, wire.ExecuteReadBatchExIn{Key: h, InData: b, InDataSize: uint32(len(b)), Flags: 2})
 	if out.Status != 0 {
-		return nil, status(out.Status)
+		return nil, win32.Status(out.Status)
 	}
 	got, err := ParseBatch(out.OutData)
 	if err != nil {
@@ -30,12 +31,12 @@ func readBatchEx(tb testing.TB, c *client, h wire.HKey, commands ...BatchCommand
 }
 
 // readBatch reads by both methods, which must agree.
-func readBatch(tb testing.TB, c *client, h wire.HKey, commands ...BatchCommand) ([]BatchCommand, status) {
+func readBatch(tb testing.TB, c *client, h wire.HKey, commands ...BatchCommand) ([]BatchCommand, win32.Status) {
 	tb.Helper()
 	got, code := readBatchEx(tb, c, h, commands...)
 	b := AppendBatch(nil, commands)
 	plain := must[wire.ExecuteReadBatchOut](tb, c, 145, wire.ExecuteReadBatchIn{Key: h, InData: b, InDataSize: uint32(len(b))})
-	if status(plain.Status) != code || code == 0 && !bytes.Equal(plain.OutData, AppendBatch(nil, got)) {
+	if win32.Status(plain.Status) != code || code == 0 && !bytes.Equal(plain.OutData, AppendBatch(nil, got)) {
 		tb.Errorf("145 gives %+v, 157 gives %v, %+v", *plain, code, got)
 	}
 	return got, code
@@ -133,24 +134,24 @@ func TestExecuteBatchFails(t *testing.T) {
 	for what, step := range map[string]struct {
 		commands []BatchCommand
 		failed   int32
-		want     status
+		want     win32.Status
 	}{
-		"set after delete key":    {[]BatchCommand{first, dropCommand("q"), setCommand("v", "1")}, 3, errInvalidParameter},
-		"delete after delete key": {[]BatchCommand{first, dropCommand("q"), deleteCommand("first")}, 3, errInvalidParameter},
-		"protected sub-key":       {[]BatchCommand{first, dropCommand("full")}, 2, errAccessDenied},
-		"delete the key itself":   {[]BatchCommand{first, dropCommand("")}, 2, errInvalidParameter},
-		"leading backslash":       {[]BatchCommand{first, createCommand(`\x`)}, 2, errInvalidName},
-		"REG_NONE":                {[]BatchCommand{first, first, {Type: BatchSetValue, Name: "v"}}, 3, errInvalidParameter},
-		"read command":            {[]BatchCommand{first, {Type: BatchReadValue, Name: "v"}}, 2, errInvalidParameter},
-		"no command":              {[]BatchCommand{{Type: 5}}, 1, errInvalidParameter},
-		"unknown command":         {[]BatchCommand{{Type: 19}}, 1, errInvalidParameter},
-		"condition":               {[]BatchCommand{first, {Type: BatchExists, Name: "second"}}, 2, errTransactionalConflict},
-		"condition on no key":     {[]BatchCommand{first, dropCommand("q"), {Type: BatchExists, Name: "first"}}, 3, errInvalidParameter},
-		"order of octets":         {[]BatchCommand{first, {Type: BatchGreater, Name: "first", Data: []byte("0")}}, 2, errNotSupported},
-		"1 MiB and more":          {[]BatchCommand{first, setCommand("v", strings.Repeat("x", clusdb.MaxValueSize+1))}, 2, errNoSystemResources},
+		"set after delete key":    {[]BatchCommand{first, dropCommand("q"), setCommand("v", "1")}, 3, win32.ErrInvalidParameter},
+		"delete after delete key": {[]BatchCommand{first, dropCommand("q"), deleteCommand("first")}, 3, win32.ErrInvalidParameter},
+		"protected sub-key":       {[]BatchCommand{first, dropCommand("full")}, 2, win32.ErrAccessDenied},
+		"delete the key itself":   {[]BatchCommand{first, dropCommand("")}, 2, win32.ErrInvalidParameter},
+		"leading backslash":       {[]BatchCommand{first, createCommand(`\x`)}, 2, win32.ErrInvalidName},
+		"REG_NONE":                {[]BatchCommand{first, first, {Type: BatchSetValue, Name: "v"}}, 3, win32.ErrInvalidParameter},
+		"read command":            {[]BatchCommand{first, {Type: BatchReadValue, Name: "v"}}, 2, win32.ErrInvalidParameter},
+		"no command":              {[]BatchCommand{{Type: 5}}, 1, win32.ErrInvalidParameter},
+		"unknown command":         {[]BatchCommand{{Type: 19}}, 1, win32.ErrInvalidParameter},
+		"condition":               {[]BatchCommand{first, {Type: BatchExists, Name: "second"}}, 2, win32.ErrTransactionalConflict},
+		"condition on no key":     {[]BatchCommand{first, dropCommand("q"), {Type: BatchExists, Name: "first"}}, 3, win32.ErrInvalidParameter},
+		"order of octets":         {[]BatchCommand{first, {Type: BatchGreater, Name: "first", Data: []byte("0")}}, 2, win32.ErrNotSupported},
+		"1 MiB and more":          {[]BatchCommand{first, setCommand("v", strings.Repeat("x", clusdb.MaxValueSize+1))}, 2, win32.ErrNoSystemResources},
 	} {
 		out := execute(t, c, h, step.commands...)
-		if out.FailedCommand != step.failed || status(out.Status) != step.want {
+		if out.FailedCommand != step.failed || win32.Status(out.Status) != step.want {
 			t.Errorf("%s: %+v, want command %d, %v", what, *out, step.failed, step.want)
 		}
 		if got := tree(t, s.db, "Fail"); got != before {
@@ -160,7 +161,7 @@ func TestExecuteBatchFails(t *testing.T) {
 	short := AppendBatch(nil, []BatchCommand{first, first})
 	short = short[:len(short)-3]
 	out := must[wire.ExecuteBatchOut](t, c, 113, wire.ExecuteBatchIn{Key: h, Data: short, DataSize: uint32(len(short))})
-	if out.FailedCommand != 2 || status(out.Status) != errInvalidParameter {
+	if out.FailedCommand != 2 || win32.Status(out.Status) != win32.ErrInvalidParameter {
 		t.Errorf("buffer cut short: %+v", *out)
 	}
 }
@@ -207,7 +208,7 @@ func TestBatchConditions(t *testing.T) {
 			BatchCommand{Type: x.kind, Name: x.name, Data: x.data}, setCommand("done", "1"))
 		want := wire.ExecuteBatchOut{}
 		if !x.holds {
-			want = wire.ExecuteBatchOut{FailedCommand: 4, Status: uint32(errTransactionalConflict)}
+			want = wire.ExecuteBatchOut{FailedCommand: 4, Status: uint32(win32.ErrTransactionalConflict)}
 		}
 		if done := strings.Contains(tree(t, s.db, "If"), "done"); *out != want || done != x.holds {
 			t.Errorf("condition %d of %q, % x: %+v, done: %v", x.kind, x.name, x.data, *out, done)
@@ -219,7 +220,7 @@ func TestBatchConditions(t *testing.T) {
 	mustSet(t, c, h, "n", 4, dword(1))
 	next := []BatchCommand{{Type: BatchEqual, Name: "n", Data: dword(1)}, {Type: BatchSetValue, ValueType: 4, Name: "n", Data: dword(2)}}
 	wantStatus(t, "the first", execute(t, c, h, next...).Status, 0)
-	wantStatus(t, "the second", execute(t, c, h, next...).Status, errTransactionalConflict)
+	wantStatus(t, "the second", execute(t, c, h, next...).Status, win32.ErrTransactionalConflict)
 }
 
 // A value is set without a look at its key, so that the key is gone shows late; the command is
@@ -236,7 +237,7 @@ func TestBatchOnDeletedKey(t *testing.T) {
 		"delete":   {deleteCommand("v")},
 		"create":   {createCommand("x")},
 	} {
-		if out := execute(t, c, h, commands...); status(out.Status) != errKeyDeleted || out.FailedCommand != 1 {
+		if out := execute(t, c, h, commands...); win32.Status(out.Status) != win32.ErrKeyDeleted || out.FailedCommand != 1 {
 			t.Errorf("%s: %+v", what, *out)
 		}
 	}
@@ -269,11 +270,11 @@ func TestExecuteReadBatch(t *testing.T) {
 		t.Errorf("nothing: %v, %+v", code, got)
 	}
 	for _, typ := range []BatchType{0, 1, 2, 3, 4, 5, 6, 9, 19} {
-		if _, code := readBatch(t, c, h, BatchCommand{Type: typ, ValueType: 3, Name: "x"}); code != errInvalidParameter {
+		if _, code := readBatch(t, c, h, BatchCommand{Type: typ, ValueType: 3, Name: "x"}); code != win32.ErrInvalidParameter {
 			t.Errorf("command %d: %v", typ, code)
 		}
 	}
-	if _, code := readBatch(t, c, h, BatchCommand{Type: 11, Name: "v"}); code != errNotSupported {
+	if _, code := readBatch(t, c, h, BatchCommand{Type: 11, Name: "v"}); code != win32.ErrNotSupported {
 		t.Errorf("condition: %v", code)
 	}
 }
@@ -291,7 +292,7 @@ func TestReadBatchIsBounded(t *testing.T) {
 	if _, code := readBatch(t, c, h, commands[:7]...); code != 0 {
 		t.Errorf("7 MiB: %v", code)
 	}
-	if _, code := readBatch(t, c, h, commands...); code != errNotEnoughMemory {
+	if _, code := readBatch(t, c, h, commands...); code != win32.ErrNotEnoughMemory {
 		t.Errorf("9 MiB: %v", code)
 	}
 }

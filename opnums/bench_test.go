@@ -7,6 +7,7 @@ import (
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -84,7 +85,7 @@ func BenchmarkEnumKey(b *testing.B) {
 			for i := uint32(0); b.Loop(); i++ {
 				out := must[wire.EnumKeyOut](b, c, 31, wire.EnumKeyIn{Key: h, Index: i % uint32(n)})
 				if out.Status != 0 {
-					b.Fatal(status(out.Status))
+					b.Fatal(win32.Status(out.Status))
 				}
 			}
 		})

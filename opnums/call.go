@@ -4,11 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"clusd/clusdb"
 	"clusd/msrpc"
 	"clusd/msrpc/ndr"
+	"clusd/opnums/admin"
+	"clusd/opnums/win32"
 )
 
 // maxHandles is the most handles that one request has.
@@ -24,11 +25,9 @@ type call struct {
 	opened any                    // the object of the handle to return
 	room   ndr.Handle             // that handle, until it has its object
 	kept   bool                   // the out parameters stand in spite of the error
-	whole  *clusdb.Tx             // what all of a call sees that must not wait
 
-	updating bool     // in the function of an Update
-	changes  bool     // it was let in to change something
-	gone     []string // names of the objects that it has deleted
+	session admin.Session // runs the operations of the call
+	changes bool          // the call was admitted to change the cluster
 }
 
 // arg is the object of the i'th handle of the request. Dispatch has checked its kind.
@@ -45,71 +44,11 @@ func (c *call) keep(err error) error {
 
 func (c *call) context() context.Context { return c.rpc.Context() }
 
-// view reads what is complete; on a node that is not active, some methods may read what it had.
-func (c *call) view(fn func(tx *clusdb.Tx) error) error {
-	if c.whole != nil {
-		return fn(c.whole)
-	}
-	if c.op.access == lists && c.db.State() == clusdb.StateReadOnly {
-		return c.db.Local(fn)
-	}
-	return c.db.View(c.context(), fn)
-}
+// view runs fn on a snapshot of the database.
+func (c *call) view(fn func(tx *clusdb.Tx) error) error { return c.session.View(fn) }
 
-// maxStale bounds how often an update reads a catalog anew. Each time another change went through.
-const maxStale = 64
-
-// queueStale has updates that met a stale catalog go on one after the other: together, each would read it for nothing but to see it change
-// again, and some would never get through. It is for fairness alone, so one that hangs keeps the others only for a moment.
-func (c *call) queueStale() (end func()) {
-	const most = 3 * time.Second
-	limit := time.NewTimer(most)
-	defer limit.Stop()
-	select {
-	case c.stale <- struct{}{}:
-		return func() { <-c.stale }
-	case <-limit.C:
-	case <-c.context().Done():
-	}
-	return func() {}
-}
-
-// update makes one change. fn may run several times.
-func (c *call) update(fn func(tx *clusdb.Tx) error) error {
-	end := func() {}
-	defer func() { end() }()
-	for try := range maxStale {
-		err := c.db.Update(c.context(), c.who(), func(tx *clusdb.Tx) error {
-			c.updating, c.kept, c.gone = true, false, nil
-			defer func() { c.updating = false }()
-			return fn(tx)
-		})
-		var stale errStale
-		if !errors.As(err, &stale) {
-			return err
-		}
-		if try == 0 {
-			end = c.queueStale()
-		}
-		if err = c.view(stale.read); err != nil {
-			return err
-		}
-	}
-	return clusdb.ErrConflict
-}
-
-// who tells the history who asked.
-func (c *call) who() clusdb.Who {
-	id := c.rpc.Identity
-	who := clusdb.Who{SID: id.SID, User: id.User, Call: c.op.name}
-	if id.Domain != "" {
-		who.User = id.Domain + `\` + id.User
-	}
-	if c.rpc.Remote != nil {
-		who.Remote = c.rpc.Remote.String()
-	}
-	return who
-}
+// update commits the writes of fn as one change. fn may run several times.
+func (c *call) update(fn func(tx *clusdb.Tx) error) error { return c.session.Update(fn) }
 
 // closeHandle is every Close method: the handle in the response is null already.
 func closeHandle[In, Out any](c *call, _ *In, _ *Out) error {
@@ -137,7 +76,10 @@ func (s *service) Serve(rpc *msrpc.Call) error {
 	}
 	f := o.frame()
 	c := f.base()
-	*c = call{service: s, rpc: rpc, op: o, whole: whole}
+	*c = call{service: s, rpc: rpc, op: o}
+	c.session = s.cluster.ClientSession(rpc.Context(), c, admin.Options{
+		Snapshot: whole, AllowStale: o.access == lists, Version2: c.second(),
+	})
 	if _, err := ndr.Decode(rpc.Stub, rpc.Format, f.request()); err != nil {
 		s.log.Debug().Err(err).Str("method", o.name).Msg("bad stub")
 		return msrpc.FaultBadStub
@@ -174,7 +116,7 @@ func (c *call) resolve(f framed) error {
 	for i, h := range c.op.shape.handles {
 		c.raw[i] = h.get(f.request())
 		if c.op.access == release && c.raw[i] == (ndr.Handle{}) {
-			return errInvalidHandle
+			return win32.ErrInvalidHandle
 		}
 		obj, ok := c.rpc.Assoc.Handle(c.raw[i], c.rpc.Interface)
 		if !ok || !h.fits(obj) {
@@ -207,7 +149,7 @@ func (c *call) answer(f framed, err error) error {
 	if c.second() {
 		code = v2Codes(c.op.opnum, code)
 	}
-	if said := status(0); errors.As(err, &said) && err.Error() != said.Error() { // there are words around it
+	if said := win32.Status(0); errors.As(err, &said) && err.Error() != said.Error() { // there are words around it
 		c.log.Info().Err(err).Str("method", c.op.name).Str("user", c.rpc.Identity.User).Msg("refused")
 	}
 	if !known {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"clusd/clusdb"
+	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/wire"
 )
@@ -92,7 +93,7 @@ func TestDynamicQuorumHasTwoNames(t *testing.T) {
 }
 
 func formatName(s proplist.Syntax) string {
-	for name, syntax := range formatNames {
+	for name, syntax := range property.FormatNames {
 		if syntax == s {
 			return name
 		}

@@ -9,7 +9,9 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -24,14 +26,14 @@ func TestCheckpoints(t *testing.T) {
 		path := func(s string) []byte { return proplist.AppendText(nil, s) }
 		c.ask(t, o.res, k.add, path(`Software\A`))
 		c.ask(t, o.res, k.add, path(`Software\B`))
-		wantStatus(t, "twice", c.ctl(t, o.res, k.add, path(`SOFTWARE\a`), 0).Status, errAlreadyExists)
-		wantStatus(t, "empty", c.ctl(t, o.res, k.add, path(""), 0).Status, errInvalidParameter)
-		wantStatus(t, "none", c.ctl(t, o.res, k.add, nil, 0).Status, errInvalidData)
+		wantStatus(t, "twice", c.ctl(t, o.res, k.add, path(`SOFTWARE\a`), 0).Status, win32.ErrAlreadyExists)
+		wantStatus(t, "empty", c.ctl(t, o.res, k.add, path(""), 0).Status, win32.ErrInvalidParameter)
+		wantStatus(t, "none", c.ctl(t, o.res, k.add, nil, 0).Status, win32.ErrInvalidData)
 		if got := clusdb.DecodeMultiSZ(c.ask(t, o.res, k.list, nil)); !slices.Equal(got, []string{`Software\A`, `Software\B`}) {
 			t.Errorf("list %q", got)
 		}
 		c.ask(t, o.res, k.remove, path(`software\a`))
-		wantStatus(t, "gone", c.ctl(t, o.res, k.remove, path(`software\a`), 0).Status, errFileNotFound)
+		wantStatus(t, "gone", c.ctl(t, o.res, k.remove, path(`software\a`), 0).Status, win32.ErrFileNotFound)
 		c.ask(t, o.res, k.add, path(`Software\C`))
 		if got := clusdb.DecodeMultiSZ(c.ask(t, o.res, k.list, nil)); !slices.Equal(got, []string{`Software\B`, `Software\C`}) {
 			t.Errorf("list %q", got)
@@ -53,7 +55,7 @@ func TestCheckpointsOfFiles(t *testing.T) {
 	c.ask(t, one, add, path("/srv/app"))
 	c.ask(t, two, 0x014000ae, path("/srv/App")) // paths know case
 	for _, taken := range []string{"/srv/app", "/srv/app/conf", "/srv", "/srv//app/", "/srv/x/../app", "/"} {
-		wantStatus(t, taken, c.ctl(t, two, add, path(taken), 0).Status, errAlreadyExists)
+		wantStatus(t, taken, c.ctl(t, two, add, path(taken), 0).Status, win32.ErrAlreadyExists)
 	}
 	c.ask(t, two, add, path("/srv/application"))
 	id := must[wire.GetResourceIDOut](t, c, 14, wire.GetResourceIDIn{Resource: one}).ID
@@ -82,7 +84,7 @@ func TestCheckpointsOfFiles(t *testing.T) {
 		})
 	}
 	keep("/srv/app", "/srv/other")
-	wantStatus(t, "another file", c.ctl(t, one, remove, path("/srv/APP"), 0).Status, errFileNotFound)
+	wantStatus(t, "another file", c.ctl(t, one, remove, path("/srv/APP"), 0).Status, win32.ErrFileNotFound)
 	if n := contents(); n != 2 {
 		t.Errorf("%d contents are left of a file that was not meant, want 2", n)
 	}
@@ -112,7 +114,7 @@ func TestCheckpointsOfFiles(t *testing.T) {
 
 // slowNode is an engine whose node does something else before it answers.
 type slowNode struct {
-	noEngine
+	admin.NoEngine
 	first func()
 }
 
@@ -137,5 +139,5 @@ func TestCheckpointRace(t *testing.T) {
 	}
 	slow := (&server{s.db, ifaces[0], s.dir}).client(administrator())
 	one := must[wire.OpenResourceOut](t, slow, 8, wire.OpenResourceIn{ResourceName: "One"}).Resource
-	wantStatus(t, "the slower one", slow.ctl(t, one, add, file, 0).Status, errAlreadyExists)
+	wantStatus(t, "the slower one", slow.ctl(t, one, add, file, 0).Status, win32.ErrAlreadyExists)
 }

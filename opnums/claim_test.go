@@ -6,7 +6,10 @@ import (
 	"testing"
 
 	"clusd/clusdb"
+	"clusd/failover"
+	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -29,7 +32,7 @@ func private(list ...string) []byte {
 func TestClaims(t *testing.T) {
 	t.Parallel()
 	const set, validate, getPrivate = 0x01400086, 0x01000089, 0x01000081
-	const disk, pool, machine = typePhysicalDisk, typeStoragePool, "Virtual Machine"
+	const disk, pool, machine = admin.TypePhysicalDisk, admin.TypeStoragePool, "Virtual Machine"
 	w := newWorld(t)
 	c, a, b := w.client, w.group(), w.group()
 	first := map[string]wire.HRes{}
@@ -89,11 +92,11 @@ func TestClaims(t *testing.T) {
 		{b, "Generic Service", []string{"MountPoint=/srv/b", "Device=UUID=6ab3"}, ""},
 	} {
 		r, in := c.makeResource(t, x.group, fmt.Sprint("second ", i), x.kind), private(x.properties...)
-		want := status(0)
+		want := win32.Status(0)
 		if x.holder != "" {
-			want = errInvalidParameter
+			want = win32.ErrInvalidParameter
 		}
-		why := clusdb.DecodeSZ(c.ask(t, r, 0x01000000|controlExplainPrivate, in))
+		why := clusdb.DecodeSZ(c.ask(t, r, 0x01000000|admin.ControlExplainPrivate, in))
 		if (why != "") != (want != 0) || !strings.Contains(why, x.holder) {
 			t.Errorf("%s %q: explained by %q", x.kind, x.properties, why)
 		}
@@ -109,24 +112,24 @@ func TestClaims(t *testing.T) {
 func TestClaimHandedOver(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	set := func(what string, r wire.HRes, device string, want status) {
+	set := func(what string, r wire.HRes, device string, want win32.Status) {
 		t.Helper()
 		wantStatus(t, what, w.ctl(t, r, 0x01400086, private("Device="+device, "MountPoint=/srv"), 0).Status, want)
 	}
-	a, b := w.makeResource(t, w.group(), "A", typePhysicalDisk), w.makeResource(t, w.group(), "B", typePhysicalDisk)
+	a, b := w.makeResource(t, w.group(), "A", admin.TypePhysicalDisk), w.makeResource(t, w.group(), "B", admin.TypePhysicalDisk)
 	set("first", a, "LABEL=x", 0)
 	w.online(a)
-	set("another for later", a, "LABEL=y", errResourcePropertiesStored)
-	set("a third", a, "LABEL=z", errResourcePropertiesStored)
-	set("what is stored", b, "LABEL=z", errInvalidParameter)
+	set("another for later", a, "LABEL=y", win32.ErrResourcePropertiesStored)
+	set("a third", a, "LABEL=z", win32.ErrResourcePropertiesStored)
+	set("what is stored", b, "LABEL=z", win32.ErrInvalidParameter)
 	set("what never ran", b, "LABEL=y", 0)
-	set("what runs", b, "LABEL=x", errInvalidParameter)
+	set("what runs", b, "LABEL=x", win32.ErrInvalidParameter)
 	must[wire.OfflineResourceOut](t, w.client, 18, wire.OfflineResourceIn{Resource: a})
-	w.until(t, "offline", a, resourceOffline)
+	w.until(t, "offline", a, failover.ResourceOffline)
 	set("what ran", b, "LABEL=x", 0)
 	set("both at first", a, "LABEL=x", 0)
 	set("exchanged", b, "LABEL=z", 0)
 	w.online(a)
-	set("online again", b, "LABEL=x", errInvalidParameter)
+	set("online again", b, "LABEL=x", win32.ErrInvalidParameter)
 	set("what was stored", b, "LABEL=y", 0)
 }

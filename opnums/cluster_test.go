@@ -16,7 +16,9 @@ import (
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"
+	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 	"clusd/resmon"
 	"clusd/resmon/types"
@@ -45,18 +47,18 @@ func TestGetClusterVersion(t *testing.T) {
 		t.Errorf("%+v", *out)
 	}
 	wantStatus(t, "BackupClusterDatabase",
-		must[wire.BackupClusterDatabaseOut](t, c, 104, wire.BackupClusterDatabaseIn{PathName: `c:\x`}).Status, errCallNotImplemented)
+		must[wire.BackupClusterDatabaseOut](t, c, 104, wire.BackupClusterDatabaseIn{PathName: `c:\x`}).Status, win32.ErrCallNotImplemented)
 	wantStatus(t, "SetNetworkPriorityOrder",
-		must[wire.SetNetworkPriorityOrderOut](t, c, 87, wire.SetNetworkPriorityOrderIn{}).Status, errCallNotImplemented)
+		must[wire.SetNetworkPriorityOrderOut](t, c, 87, wire.SetNetworkPriorityOrderIn{}).Status, win32.ErrCallNotImplemented)
 	password := must[wire.SetServiceAccountPasswordOut](t, c, 108, wire.SetServiceAccountPasswordIn{StatusesSize: 3})
-	wantStatus(t, "SetServiceAccountPassword", password.Status, errCallNotImplemented)
+	wantStatus(t, "SetServiceAccountPassword", password.Status, win32.ErrCallNotImplemented)
 	if password.StatusesSize != 3 {
 		t.Errorf("room for %d statuses, not the 3 of the request", password.StatusesSize)
 	}
 	_, err := invoke[wire.SetServiceAccountPasswordIn, wire.SetServiceAccountPasswordOut](c, 108, wire.SetServiceAccountPasswordIn{StatusesSize: 1 << 31})
 	wantFault(t, "room for 2^31 statuses", err, msrpc.FaultNoMemory)
 	wantStatus(t, "ClusterNativeUpdateControl",
-		must[wire.ClusterNativeUpdateControlOut](t, c, 185, wire.ClusterNativeUpdateControlIn{}).Status, errNotSupported)
+		must[wire.ClusterNativeUpdateControlOut](t, c, 185, wire.ClusterNativeUpdateControlIn{}).Status, win32.ErrNotSupported)
 }
 
 func TestGetClusterVersion2(t *testing.T) {
@@ -93,7 +95,7 @@ func TestMixedVersions(t *testing.T) {
 		t.Errorf("operational version %+v", info)
 	}
 	other := must[wire.OpenNodeOut](t, c, 66, wire.OpenNodeIn{NodeName: "node2"})
-	if out := must[wire.GetNodeStateOut](t, c, 68, wire.GetNodeStateIn{Node: other.Node}); *out != (wire.GetNodeStateOut{State: nodeDown}) {
+	if out := must[wire.GetNodeStateOut](t, c, 68, wire.GetNodeStateIn{Node: other.Node}); *out != (wire.GetNodeStateOut{State: admin.NodeDown}) {
 		t.Errorf("state of the other node: %+v", *out)
 	}
 }
@@ -113,7 +115,7 @@ func TestOpenCluster(t *testing.T) {
 	_, err := invoke[wire.CloseClusterIn, wire.CloseClusterOut](c, 1, wire.CloseClusterIn{Cluster: out.Cluster})
 	wantFault(t, "closed twice", err, msrpc.FaultContextMismatch)
 	null := must[wire.CloseClusterOut](t, c, 1, wire.CloseClusterIn{})
-	wantStatus(t, "null handle", null.Status, errInvalidHandle)
+	wantStatus(t, "null handle", null.Status, win32.ErrInvalidHandle)
 
 	denied := must[wire.OpenClusterOut](t, s.client(nobody()), 0, wire.OpenClusterIn{})
 	if *denied != (wire.OpenClusterOut{Status: 5}) {
@@ -183,13 +185,13 @@ func TestCreateEnum(t *testing.T) {
 		bit  uint32
 		name string
 	}{
-		{enumNode, testNode},
-		{enumRestype, "Generic Service"},
-		{enumResource, "Cluster Name"},
-		{enumGroup, "Cluster Group"},
-		{enumNetwork, "Cluster Network 1"},
-		{enumNetInterface, testNode + " - Ethernet"},
-		{enumInternalNetwork, "Cluster Network 1"},
+		{admin.EnumNode, testNode},
+		{admin.EnumResourceType, "Generic Service"},
+		{admin.EnumResource, "Cluster Name"},
+		{admin.EnumGroup, "Cluster Group"},
+		{admin.EnumNetwork, "Cluster Network 1"},
+		{admin.EnumNetInterface, testNode + " - Ethernet"},
+		{admin.EnumInternalNetwork, "Cluster Network 1"},
 	}
 	var all []wire.EnumEntry
 	for _, k := range kinds {
@@ -202,19 +204,19 @@ func TestCreateEnum(t *testing.T) {
 				t.Errorf("type %#x: entry %+v", k.bit, e)
 			}
 		}
-		if k.bit&enumTogether != 0 {
+		if k.bit&admin.EnumCombinable != 0 {
 			all = append(all, out.Enum.Entries...)
 		}
 	}
-	if out := must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: enumTogether}); !slices.Equal(out.Enum.Entries, all) {
+	if out := must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: admin.EnumCombinable}); !slices.Equal(out.Enum.Entries, all) {
 		t.Errorf("together: %v, one by one: %v", out.Enum.Entries, all)
 	}
-	for _, none := range []uint32{enumSharedVolume, enumSharedVolumeGroup} {
+	for _, none := range []uint32{admin.EnumSharedVolume, admin.EnumSharedVolumeGroup} {
 		if out := must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: none}); out.Status != 0 || len(out.Enum.Entries) != 0 {
 			t.Errorf("shared volumes, type %#x: %+v", none, out)
 		}
 	}
-	for _, bad := range []uint32{0, 0x40, 0x80, 0x100, 0x41, enumSharedVolume | enumNode, enumInternalNetwork | enumNetwork, 0xffffffff} {
+	for _, bad := range []uint32{0, 0x40, 0x80, 0x100, 0x41, admin.EnumSharedVolume | admin.EnumNode, admin.EnumInternalNetwork | admin.EnumNetwork, 0xffffffff} {
 		out := must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: bad})
 		if *out != (wire.CreateEnumOut{Status: 87}) {
 			t.Errorf("type %#x: %+v", bad, *out)
@@ -256,12 +258,12 @@ func TestOpenClusterEx(t *testing.T) {
 	for _, c := range []struct {
 		who     *auth.Identity
 		desired uint32
-		status  status
+		status  win32.Status
 		granted uint32
 	}{
 		{administrator(), 1, 0, readOnly},
 		{administrator(), 3, 0, all},
-		{administrator(), 2, errInvalidParameter, 0},
+		{administrator(), 2, win32.ErrInvalidParameter, 0},
 		{administrator(), 2 | r, 0, all},
 		{administrator(), 2 | w, 0, all},
 		{administrator(), r, 0, readOnly},
@@ -272,21 +274,21 @@ func TestOpenClusterEx(t *testing.T) {
 		{administrator(), maximum | 1, 0, all},
 		{administrator(), 0, 0, readOnly},
 		{administrator(), 1 | 0x40000, 0, readOnly}, // WRITE_DAC, which the descriptor grants
-		{administrator(), 1 | 4, errAccessDenied, 0},
+		{administrator(), 1 | 4, win32.ErrAccessDenied, 0},
 		{nobody(), 1, 0, readOnly}, // through Authenticated Users
-		{nobody(), 3, errAccessDenied, 0},
-		{nobody(), 2, errInvalidParameter, 0},
-		{nobody(), w, errAccessDenied, 0},
+		{nobody(), 3, win32.ErrAccessDenied, 0},
+		{nobody(), 2, win32.ErrInvalidParameter, 0},
+		{nobody(), w, win32.ErrAccessDenied, 0},
 		{nobody(), maximum, 0, readOnly},
-		{nobody(), maximum | 3, errAccessDenied, 0},
-		{nobody(), 1 | 0x40000, errAccessDenied, 0},
-		{stranger, 1, errAccessDenied, 0},
-		{stranger, 0, errAccessDenied, 0},
-		{stranger, maximum, errAccessDenied, 0},
+		{nobody(), maximum | 3, win32.ErrAccessDenied, 0},
+		{nobody(), 1 | 0x40000, win32.ErrAccessDenied, 0},
+		{stranger, 1, win32.ErrAccessDenied, 0},
+		{stranger, 0, win32.ErrAccessDenied, 0},
+		{stranger, maximum, win32.ErrAccessDenied, 0},
 		{backupOperator(), maximum, 0, readOnly},
 	} {
 		out := must[wire.OpenClusterExOut](t, s.client(c.who), 117, wire.OpenClusterExIn{DesiredAccess: c.desired})
-		if status(out.Status) != c.status || out.GrantedAccess != c.granted || (out.Cluster == (wire.HCluster{})) != (c.status != 0) {
+		if win32.Status(out.Status) != c.status || out.GrantedAccess != c.granted || (out.Cluster == (wire.HCluster{})) != (c.status != 0) {
 			t.Errorf("%s asks for %#x: %+v, want status %d, granted %#x", c.who.User, c.desired, *out, c.status, c.granted)
 		}
 	}
@@ -333,17 +335,17 @@ func TestNamesThatCanBeOnline(t *testing.T) {
 	name := c.clusterName(t)
 	for _, x := range []struct {
 		name string
-		want status
+		want win32.Status
 	}{
-		{"web-production-eu", 0}, {"münchen", errInvalidName}, {"2026", errInvalidName}, {"123456789012345-a", errInvalidName},
+		{"web-production-eu", 0}, {"münchen", win32.ErrInvalidName}, {"2026", win32.ErrInvalidName}, {"123456789012345-a", win32.ErrInvalidName},
 	} {
 		wantStatus(t, x.name, must[wire.SetClusterNameOut](t, c, 2, wire.SetClusterNameIn{NewClusterName: x.name}).Status, x.want)
-		wantStatus(t, x.name+", asked", c.ctl(t, typeNetworkName, 0x02000235, clusdb.EncodeSZ(x.name), 0).Status, x.want)
+		wantStatus(t, x.name+", asked", c.ctl(t, admin.TypeNetworkName, 0x02000235, clusdb.EncodeSZ(x.name), 0).Status, x.want)
 	}
-	wantStatus(t, "long", c.ctl(t, typeNetworkName, 0x02000235, clusdb.EncodeSZ(strings.Repeat("a", 70)), 0).Status, errInvalidName)
+	wantStatus(t, "long", c.ctl(t, admin.TypeNetworkName, 0x02000235, clusdb.EncodeSZ(strings.Repeat("a", 70)), 0).Status, win32.ErrInvalidName)
 	domain := func(s string) uint32 { return c.ctl(t, c.cluster(t), 0x0740030a, clusdb.EncodeSZ(s), 0).Status }
 	wantStatus(t, "domain", domain("example.org"), 0)
-	wantStatus(t, "no domain", domain("example..org"), errInvalidParameter)
+	wantStatus(t, "no domain", domain("example..org"), win32.ErrInvalidParameter)
 	list, err := proplist.Parse(c.ask(t, name, 0x01000081, nil))
 	if err != nil {
 		t.Fatal(err)

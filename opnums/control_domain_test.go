@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"clusd/clusdb"
+	"clusd/failover"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -45,7 +47,7 @@ func TestNodesInDomain(t *testing.T) {
 		}
 	}
 	for _, room := range []uint32{0, 7, 9} {
-		if out := c.ctl(t, r, code, dword(1000), room); status(out.Status) != errMoreData || out.Required != 8 || out.BytesReturned != 0 {
+		if out := c.ctl(t, r, code, dword(1000), room); win32.Status(out.Status) != win32.ErrMoreData || out.Required != 8 || out.BytesReturned != 0 {
 			t.Errorf("room for %d: %+v", room, out)
 		}
 	}
@@ -61,9 +63,9 @@ func TestSetTwoProperties(t *testing.T) {
 	set := func(list ...proplist.Property) uint32 {
 		return c.ctl(t, g, 0x03402d86, proplist.Append(nil, list), 0).Status
 	}
-	wantStatus(t, "one", set(one), errInvalidParameter)
+	wantStatus(t, "one", set(one), win32.ErrInvalidParameter)
 	wantStatus(t, "two", set(one, two), 0)
-	wantStatus(t, "two, one of them unknown", set(one, proplist.One("No such", proplist.SyntaxDWord, dword(1))), errInvalidParameter)
+	wantStatus(t, "two, one of them unknown", set(one, proplist.One("No such", proplist.SyntaxDWord, dword(1))), win32.ErrInvalidParameter)
 }
 
 // Common properties of what is online count at once, but for the process that it runs in; private ones from the next start on.
@@ -73,28 +75,28 @@ func TestPropertiesStored(t *testing.T) {
 	c := l.client(administrator())
 	r := c.makeResource(t, c.makeGroup(t, "G"), "R", "Generic Service")
 	wantStatus(t, "online", settled[wire.OnlineResourceOut](t, c, 17, wire.OnlineResourceIn{Resource: r}), 0)
-	c.until(t, "R", r, resourceOnline)
+	c.until(t, "R", r, failover.ResourceOnline)
 	set := func(code uint32, p ...proplist.Property) uint32 {
 		return c.ctl(t, r, code, proplist.Append(nil, p), 0).Status
 	}
 	wantStatus(t, "description", set(0x0140005e, proplist.One("Description", proplist.SyntaxSZ, clusdb.EncodeSZ("x"))), 0)
-	wantStatus(t, "monitor", set(0x0140005e, proplist.One("SeparateMonitor", proplist.SyntaxDWord, dword(1))), errResourcePropertiesStored)
+	wantStatus(t, "monitor", set(0x0140005e, proplist.One("SeparateMonitor", proplist.SyntaxDWord, dword(1))), win32.ErrResourcePropertiesStored)
 	all, err := proplist.Parse(c.ask(t, r, 0x01000059, nil))
 	if err != nil {
 		t.Fatal(err)
 	}
 	wantStatus(t, "all that there are, as they are", set(0x0140005e, all...), 0)
-	wantStatus(t, "monitor, by default", set(0x0140005e, proplist.One("SeparateMonitor", proplist.SyntaxDWord, nil)), errResourcePropertiesStored)
+	wantStatus(t, "monitor, by default", set(0x0140005e, proplist.One("SeparateMonitor", proplist.SyntaxDWord, nil)), win32.ErrResourcePropertiesStored)
 	wantStatus(t, "monitor, by default again", set(0x0140005e, proplist.One("SeparateMonitor", proplist.SyntaxDWord, nil)), 0)
 	for _, p := range []proplist.Property{ // with a schema and without
 		proplist.One("StartupParameters", proplist.SyntaxSZ, clusdb.EncodeSZ("x")), proplist.One("Anything", proplist.SyntaxDWord, dword(1)),
 	} {
-		wantStatus(t, p.Name, set(0x01400086, p), errResourcePropertiesStored)
+		wantStatus(t, p.Name, set(0x01400086, p), win32.ErrResourcePropertiesStored)
 		if all, err = proplist.Parse(c.ask(t, r, 0x01000081, nil)); err != nil {
 			t.Fatal(err)
 		}
 		wantStatus(t, "all private ones, as they are", set(0x01400086, all...), 0)
-		wantStatus(t, p.Name+", by default", set(0x01400086, proplist.One(p.Name, p.Values[0].Syntax, nil)), errResourcePropertiesStored)
+		wantStatus(t, p.Name+", by default", set(0x01400086, proplist.One(p.Name, p.Values[0].Syntax, nil)), win32.ErrResourcePropertiesStored)
 		wantStatus(t, p.Name+", by default again", set(0x01400086, proplist.One(p.Name, p.Values[0].Syntax, nil)), 0)
 	}
 	for _, p := range []struct { // two octets short of whole words
@@ -104,7 +106,7 @@ func TestPropertiesStored(t *testing.T) {
 	}{
 		{"StartupParameters", proplist.SyntaxSZ, clusdb.EncodeSZ("xy")}, {"List", proplist.SyntaxMultiSZ, clusdb.EncodeMultiSZ([]string{"a"})},
 	} {
-		wantStatus(t, p.name, set(0x01400086, proplist.One(p.name, p.syntax, p.data)), errResourcePropertiesStored)
+		wantStatus(t, p.name, set(0x01400086, proplist.One(p.name, p.syntax, p.data)), win32.ErrResourcePropertiesStored)
 		for _, padding := range []string{"\x00\x00", "\xff\xff"} {
 			padded := append(slices.Clone(p.data), padding...)
 			wantStatus(t, "the same, with the padding counted", set(0x01400086, proplist.One(p.name, p.syntax, padded)), 0)
@@ -126,7 +128,7 @@ func TestPersistentStateByDefault(t *testing.T) {
 	g := c.makeGroup(t, "G")
 	r := c.makeResource(t, g, "R", "Generic Service")
 	must[wire.OnlineGroupOut](t, c, 49, wire.OnlineGroupIn{Group: g})
-	c.until(t, "R", r, resourceOnline)
+	c.until(t, "R", r, failover.ResourceOnline)
 	must[wire.OfflineResourceOut](t, c, 18, wire.OfflineResourceIn{Resource: r})
 	c.ask(t, r, 0x0140005e, proplist.Append(nil, []proplist.Property{proplist.One(clusdb.ValPersistentState, proplist.SyntaxDWord, nil)}))
 	if got := l.persistent(t, clusdb.KeyResources, "R"); got != clusdb.PersistentOffline {
@@ -146,10 +148,10 @@ func TestGroupWhereItWasMade(t *testing.T) {
 	}
 	here := must[wire.OpenGroupOut](t, w.client, 41, wire.OpenGroupIn{GroupName: "there"}).Group
 	r := there.makeResource(t, g, "r", "Generic Service")
-	if got := status(must[wire.OnlineGroupOut](t, w.client, 49, wire.OnlineGroupIn{Group: here}).Status); got != 0 && !errors.Is(got, errIOPending) {
+	if got := win32.Status(must[wire.OnlineGroupOut](t, w.client, 49, wire.OnlineGroupIn{Group: here}).Status); got != 0 && !errors.Is(got, win32.ErrIOPending) {
 		t.Errorf("online: %v", got)
 	}
-	there.until(t, "r", r, resourceOnline)
+	there.until(t, "r", r, failover.ResourceOnline)
 	if state = must[wire.GetGroupStateOut](t, w.client, 45, wire.GetGroupStateIn{Group: here}); state.NodeName != "NODE2" {
 		t.Errorf("online on %s", state.NodeName)
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 	"clusd/resmon"
 )
@@ -34,12 +35,12 @@ func TestControlOfNamedNode(t *testing.T) {
 		answer := func(what string, got *wire.ControlResult, code, node uint32, of string) {
 			t.Helper()
 			if want := fmt.Sprintf("%#x of Generic Service%s at %d: in", code, of, node); got.Status != 0 || string(got.OutBuffer) != want {
-				t.Errorf("%s, asked at %d: %v, %q, want %q", what, at, status(got.Status), got.OutBuffer, want)
+				t.Errorf("%s, asked at %d: %v, %q, want %q", what, at, win32.Status(got.Status), got.OutBuffer, want)
 			}
 		}
 		answer("resource", c.ctl(t, r, ofResource, []byte("in"), size), ofResource, owner, id)
 		answer("type", c.ctl(t, "Generic Service", ofType, []byte("in"), size), ofType, at, "")
-		wantStatus(t, fmt.Sprint("program, asked at ", at), c.ctl(t, r, upgrade, path, 0).Status, status(at))
+		wantStatus(t, fmt.Sprint("program, asked at ", at), c.ctl(t, r, upgrade, path, 0).Status, win32.Status(at))
 		for node := range uint32(2) {
 			node++
 			n := must[wire.OpenNodeOut](t, c, 66, wire.OpenNodeIn{NodeName: fmt.Sprint("NODE", node)}).Node
@@ -51,7 +52,7 @@ func TestControlOfNamedNode(t *testing.T) {
 			})), ofType, node, "")
 			wantStatus(t, fmt.Sprintf("program on node %d, asked at %d", node, at), must[wire.NodeResourceControlOut](t, c, 72, wire.NodeResourceControlIn{
 				Resource: r, Node: n, ControlCode: upgrade, InBuffer: path, InBufferSize: uint32(len(path)),
-			}).Status, status(node))
+			}).Status, win32.Status(node))
 		}
 	}
 	there := w.other.client(administrator())
@@ -95,13 +96,13 @@ func TestControlOfMakers(t *testing.T) {
 			if x.ofType {
 				h = kind
 			}
-			want := errInvalidFunction
+			want := win32.ErrInvalidFunction
 			if kind == foreign || x.ours {
 				want = 0
 			}
 			got := c.ctl(t, h, x.code, dword(1), roomy)
-			if status(got.Status) != want || want == 0 && string(got.OutBuffer) != fmt.Sprintf("%#x", x.code) {
-				t.Errorf("%s: %s: %v, %q", kind, x.what, status(got.Status), got.OutBuffer)
+			if win32.Status(got.Status) != want || want == 0 && string(got.OutBuffer) != fmt.Sprintf("%#x", x.code) {
+				t.Errorf("%s: %s: %v, %q", kind, x.what, win32.Status(got.Status), got.OutBuffer)
 			}
 		}
 	}
@@ -152,7 +153,7 @@ func TestControlOfAnyNode(t *testing.T) {
 		want := string(c.ask(t, x.object, uint32(objectByte(x.object))<<24|common, nil))
 		for _, n := range []wire.HNode{w.node, w.down} {
 			if got := x.on(n); got.Status != 0 || string(got.OutBuffer) != want || want == "" {
-				t.Errorf("%T: %v, % x, want % x", x.object, status(got.Status), got.OutBuffer, want)
+				t.Errorf("%T: %v, % x, want % x", x.object, win32.Status(got.Status), got.OutBuffer, want)
 			}
 		}
 	}

@@ -13,7 +13,11 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/sd"
+	"clusd/failover"
+	"clusd/opnums/admin"
+	"clusd/opnums/property"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 	"clusd/resmon"
 )
@@ -47,11 +51,14 @@ func TestControlTable(t *testing.T) {
 	}
 	classes := map[string]clusdb.Class{}
 	for class := clusdb.Class(0); class < clusdb.ClassAffinityRule; class++ {
-		classes[className(class)] = class
+		classes[property.ClassName(class)] = class
 	}
 	list = append(list, // the regular values of what the specification prints with others
 		[]string{"resourcetype", "0x02000229", "RESOURCE_TYPE_STORAGE_IS_CSV_FILE"}, []string{"cluster", "0x09402ddd", "CLUSTER_ENUM_AFFINITY_RULE_NAMES"})
-	table := newControlTable().rows
+	var table [clusdb.ClassAffinityRule]map[uint32]admin.ControlInfo
+	for class := range table {
+		table[class] = admin.Controls(clusdb.Class(class))
+	}
 	for _, line := range list[1:] {
 		code, err := strconv.ParseUint(line[1], 0, 32)
 		if err != nil {
@@ -59,14 +66,14 @@ func TestControlTable(t *testing.T) {
 		}
 		rows, name := table[classes[line[0]]], line[2]
 		row, have := rows[uint32(code)]
-		if have == slices.Contains(noControls(), name) || have && (row.name == "" || !strings.HasSuffix(name, row.name)) {
-			t.Errorf("%s: in the table: %v, called %q", name, have, row.name)
+		if have == slices.Contains(noControls(), name) || have && (row.Name == "" || !strings.HasSuffix(name, row.Name)) {
+			t.Errorf("%s: in the table: %v, called %q", name, have, row.Name)
 		}
 		delete(rows, uint32(code))
 	}
 	for class, rows := range table {
 		for code := range rows {
-			if code&user == 0 {
+			if code&userCodeBit == 0 {
 				t.Errorf("class %d: %#08x is no code", class, code)
 			}
 		}
@@ -146,7 +153,7 @@ func (c *client) ask(tb testing.TB, h any, code uint32, in []byte) []byte {
 	tb.Helper()
 	out := c.ctl(tb, h, code, in, roomy)
 	if out.Status != 0 {
-		tb.Fatalf("%#08x: %v", code, status(out.Status))
+		tb.Fatalf("%#08x: %v", code, win32.Status(out.Status))
 	}
 	return out.OutBuffer
 }
@@ -170,17 +177,16 @@ func TestControlBuffers(t *testing.T) {
 	c := s.client(administrator())
 	o := openAllObjects(t, c)
 	g := c.makeGroup(t, "G")
-	disk, address := c.makeResource(t, g, "disk", typePhysicalDisk), c.makeResource(t, g, "address", "IP Address")
+	disk, address := c.makeResource(t, g, "disk", admin.TypePhysicalDisk), c.makeResource(t, g, "address", "IP Address")
 	must[wire.OnlineGroupOut](t, c, 49, wire.OnlineGroupIn{Group: g})
-	c.until(t, "group", g, groupOnline)
-	inputs := map[uint32][]byte{ControlAsk: []byte(`{"kind":"why","group":"` + must[wire.GetGroupIDOut](t, c, 47, wire.GetGroupIDIn{Group: g}).ID + `"}`), 0x074000ce: dword(upgradePerform)}
-	table := newControlTable().rows
+	c.until(t, "group", g, failover.GroupOnline)
+	inputs := map[uint32][]byte{admin.ControlAsk: []byte(`{"kind":"why","group":"` + must[wire.GetGroupIDOut](t, c, 47, wire.GetGroupIDIn{Group: g}).ID + `"}`), 0x074000ce: dword(upgradePerform)}
 	for class, list := range map[clusdb.Class][]any{ //nolint:exhaustive // no method opens an affinity rule
 		0: {o.cluster}, clusdb.ClassNode: {o.node}, clusdb.ClassGroup: {o.group}, clusdb.ClassResource: {o.res, disk, address},
 		clusdb.ClassNetwork: {o.net}, clusdb.ClassNetInterface: {o.iface}, clusdb.ClassGroupSet: {o.set},
-		clusdb.ClassResourceType: {typePhysicalDisk, "Generic Application"},
+		clusdb.ClassResourceType: {admin.TypePhysicalDisk, "Generic Application"},
 	} {
-		for code, row := range table[class] {
+		for code, row := range admin.Controls(class) {
 			if slices.Contains(mute(), code&0xffffff) {
 				continue
 			}
@@ -191,18 +197,18 @@ func TestControlBuffers(t *testing.T) {
 				}
 			}
 		}
-		codes := []uint32{0, 1, 0x7fffffff &^ modifies, uint32(objectOf(class))<<24 | 0xfffd}
+		codes := []uint32{0, 1, 0x7fffffff &^ admin.ControlModifies, uint32(admin.ControlObject(class))<<24 | 0xfffd}
 		if class != clusdb.ClassResource && class != clusdb.ClassResourceType { // which have those of makers
-			codes = append(codes, 0xffffffff&^modifies)
+			codes = append(codes, 0xffffffff&^admin.ControlModifies)
 		}
 		for _, code := range codes {
-			wantStatus(t, fmt.Sprintf("class %d, code %#x", class, code), c.ctl(t, list[0], code, nil, 0).Status, errInvalidFunction)
+			wantStatus(t, fmt.Sprintf("class %d, code %#x", class, code), c.ctl(t, list[0], code, nil, 0).Status, win32.ErrInvalidFunction)
 		}
 	}
 }
 
 // fillsBuffers asks for the output of a code with buffers of several sizes; false: the code has none for h.
-func (c *client) fillsBuffers(t *testing.T, name string, h any, code uint32, in []byte, row controlRow) bool {
+func (c *client) fillsBuffers(t *testing.T, name string, h any, code uint32, in []byte, row admin.ControlInfo) bool {
 	t.Helper()
 	room := uint32(roomy)
 	if code == 0x010001e1 { // QUERY_MAINTENANCE_MODE, which has a short answer for short buffers
@@ -210,16 +216,16 @@ func (c *client) fillsBuffers(t *testing.T, name string, h any, code uint32, in 
 	}
 	big := c.ctl(t, h, code, in, room)
 	need := big.Required
-	if need == 0 || big.Status != 0 && !row.fits {
+	if need == 0 || big.Status != 0 && !row.ExactBuffer {
 		return false
 	}
 	exact := c.ctl(t, h, code, in, need)
-	if exact.Status != 0 || exact.BytesReturned != need || uint32(len(exact.OutBuffer)) != need || !row.fits && !bytes.Equal(exact.OutBuffer, big.OutBuffer) {
+	if exact.Status != 0 || exact.BytesReturned != need || uint32(len(exact.OutBuffer)) != need || !row.ExactBuffer && !bytes.Equal(exact.OutBuffer, big.OutBuffer) {
 		t.Errorf("%s %#08x with room for %d: %+v", name, code, need, exact)
 	}
 	for _, room := range []uint32{need - 1, 0} {
-		want := wire.ControlResult{Required: need, Status: uint32(errMoreData)}
-		if room == 0 && row.lax {
+		want := wire.ControlResult{Required: need, Status: uint32(win32.ErrMoreData)}
+		if room == 0 && row.EmptyBuffer {
 			want = wire.ControlResult{}
 		}
 		if got := c.ctl(t, h, code, in, room); !sameResult(got, &want) {
@@ -240,15 +246,15 @@ func TestControlAccess(t *testing.T) {
 	c := s.client(backupOperator())
 	res := must[wire.OpenResourceExOut](t, c, 120, wire.OpenResourceExIn{ResourceName: "Cluster Name", DesiredAccess: 1}).Resource
 	empty := proplist.Append(nil, nil)
-	for code, want := range map[uint32]status{
-		0x01000059: 0, 0x01000061: 0, 0x0140005e: errAccessDenied, 0x014000a2: errAccessDenied, 0x01400000: errAccessDenied, 0x01000001: errInvalidFunction,
-		0x01000185: errAccessDenied,
+	for code, want := range map[uint32]win32.Status{
+		0x01000059: 0, 0x01000061: 0, 0x0140005e: win32.ErrAccessDenied, 0x014000a2: win32.ErrAccessDenied, 0x01400000: win32.ErrAccessDenied, 0x01000001: win32.ErrInvalidFunction,
+		0x01000185: win32.ErrAccessDenied,
 	} {
 		wantStatus(t, fmt.Sprintf("%#x with Read", code), c.ctl(t, res, code, empty, roomy).Status, want)
 	}
 	cluster := must[wire.OpenClusterExOut](t, c, 117, wire.OpenClusterExIn{DesiredAccess: 1}).Cluster
 	wantStatus(t, "names of affinity rules with Read", c.ctl(t, cluster, 0x07002ddd, nil, roomy).Status, 0)
-	wantStatus(t, "shutdown with Read", c.ctl(t, cluster, 0x0700004d, nil, 0).Status, errAccessDenied)
+	wantStatus(t, "shutdown with Read", c.ctl(t, cluster, 0x0700004d, nil, 0).Status, win32.ErrAccessDenied)
 	c = s.client(administrator())
 	full := must[wire.OpenResourceOut](t, c, 8, wire.OpenResourceIn{ResourceName: "Cluster Name"}).Resource
 	own := must[wire.OpenNodeExOut](t, c, 118, wire.OpenNodeExIn{NodeName: testNode, DesiredAccess: 1}).Node
@@ -259,7 +265,7 @@ func TestControlAccess(t *testing.T) {
 		}).Status
 	}
 	wantStatus(t, "read by a node handle with Read", onNode(own, 0x01000059), 0)
-	wantStatus(t, "change by a node handle with Read", onNode(own, 0x0140005e), errAccessDenied)
+	wantStatus(t, "change by a node handle with Read", onNode(own, 0x0140005e), win32.ErrAccessDenied)
 	wantStatus(t, "change", onNode(all, 0x0140005e), 0)
 }
 
@@ -272,7 +278,7 @@ func TestControlOfDownNode(t *testing.T) {
 	o := openAllObjects(t, c)
 	down := must[wire.OpenNodeOut](t, c, 66, wire.OpenNodeIn{NodeName: "NODE2"}).Node
 	out := must[wire.NodeGroupControlOut](t, c, 76, wire.NodeGroupControlIn{Group: o.group, Node: down, ControlCode: 0x03000029, OutBufferSize: 100})
-	wantStatus(t, "name of a group", out.Status, errHostNodeNotAvailable)
+	wantStatus(t, "name of a group", out.Status, win32.ErrHostNodeNotAvailable)
 	own := must[wire.NodeNodeControlOut](t, c, 78, wire.NodeNodeControlIn{Node: down, HostNode: o.node, ControlCode: 0x04000029, OutBufferSize: 100})
 	if own.Status != 0 || clusdb.DecodeSZ(own.OutBuffer) != "NODE2" {
 		t.Errorf("name of a node that is down, from one that is up: %+v", own)
@@ -368,21 +374,21 @@ func TestControlsThatTellNumbers(t *testing.T) {
 			t.Errorf("%v %#08x: % x, want % x", k.h, k.code, got, want)
 		}
 	}
-	wantStatus(t, "arbitration of a type without quorum", c.ctl(t, "Generic Script", 0x02000015, nil, roomy).Status, errInvalidFunction)
-	wantStatus(t, "unknown type", c.ctl(t, "None", 0x02000005, nil, roomy).Status, errClusterResourceTypeNotFound)
-	wantStatus(t, "type without handler, code of its own", c.ctl(t, "MSMQ", 0, nil, roomy).Status, errClusterRestypeNotSupported)
+	wantStatus(t, "arbitration of a type without quorum", c.ctl(t, "Generic Script", 0x02000015, nil, roomy).Status, win32.ErrInvalidFunction)
+	wantStatus(t, "unknown type", c.ctl(t, "None", 0x02000005, nil, roomy).Status, win32.ErrClusterResourceTypeNotFound)
+	wantStatus(t, "type without handler, code of its own", c.ctl(t, "MSMQ", 0, nil, roomy).Status, win32.ErrClusterRestypeNotSupported)
 	wantStatus(t, "type without handler, code of the cluster", c.ctl(t, "MSMQ", 0x02000059, nil, roomy).Status, 0)
-	wantStatus(t, "letters of another type", c.ctl(t, "Generic Script", 0x020001ed, nil, roomy).Status, errInvalidFunction)
+	wantStatus(t, "letters of another type", c.ctl(t, "Generic Script", 0x020001ed, nil, roomy).Status, win32.ErrInvalidFunction)
 	wantStatus(t, "release a disk", c.ctl(t, "Physical Disk", 0x0240020e, dword(1), 0).Status, 0)
-	wantStatus(t, "migrate what is no virtual machine", c.ctl(t, o.res, 0x01600004, nil, 0).Status, errInvalidFunction)
+	wantStatus(t, "migrate what is no virtual machine", c.ctl(t, o.res, 0x01600004, nil, 0).Status, win32.ErrInvalidFunction)
 	needs := c.ask(t, "Network File System", 0x02000011, nil)
 	want := proplist.AppendValues(nil, []proplist.Value{{Syntax: proplist.SyntaxResClass, Data: append(dword(1), dword(0)...)}, {Syntax: proplist.SyntaxName, Data: proplist.AppendText(nil, "Network Name")}})
 	if string(needs) != string(want) {
 		t.Errorf("required dependencies % x, want % x", needs, want)
 	}
-	wantStatus(t, "good host", c.ctl(t, typeNetworkName, 0x02000235, proplist.AppendText(nil, "web-1"), roomy).Status, 0)
-	wantStatus(t, "bad host", c.ctl(t, typeNetworkName, 0x02000235, proplist.AppendText(nil, "web 1"), roomy).Status, errInvalidName)
-	wantStatus(t, "no string", c.ctl(t, typeNetworkName, 0x02000235, []byte{1}, roomy).Status, errInvalidData)
+	wantStatus(t, "good host", c.ctl(t, admin.TypeNetworkName, 0x02000235, proplist.AppendText(nil, "web-1"), roomy).Status, 0)
+	wantStatus(t, "bad host", c.ctl(t, admin.TypeNetworkName, 0x02000235, proplist.AppendText(nil, "web 1"), roomy).Status, win32.ErrInvalidName)
+	wantStatus(t, "no string", c.ctl(t, admin.TypeNetworkName, 0x02000235, []byte{1}, roomy).Status, win32.ErrInvalidData)
 }
 
 // What others have stored as flags of an object is told ([MS-CMRP] 2.2.2.5).
@@ -457,7 +463,7 @@ func TestCheckVoter(t *testing.T) {
 	answer("the only node goes down", voter(down, "1"), quorumLost)
 	answer("the only node is evicted", voter(evict, "1"), quorumLost)
 	answer("nobody goes", c.ctl(t, o.cluster, down, nil, 4), quorumMaintained)
-	wantStatus(t, "no node", voter(down, "7").Status, errInvalidParameter)
+	wantStatus(t, "no node", voter(down, "7").Status, win32.ErrInvalidParameter)
 	s.addNode(t, "NODE2") // which is down
 	answer("the one that votes", voter(down, "1"), quorumLost)
 	answer("the other is evicted", voter(evict, "2"), quorumMaintained)
@@ -501,38 +507,38 @@ func TestSetAccountAccess(t *testing.T) {
 		return c.ctl(t, o.cluster, 0x074000f2, list, 0).Status
 	}
 	name := func() uint32 { return must[wire.GetClusterNameOut](t, guest, 3, wire.GetClusterNameIn{}).Status }
-	wantStatus(t, "before", name(), errAccessDenied)
+	wantStatus(t, "before", name(), win32.ErrAccessDenied)
 	wantStatus(t, "allow", set(nobody().SID, 1, 0), 0)
 	wantStatus(t, "allowed", name(), 0)
 	wantStatus(t, "allow changes", set(nobody().SID, 2, 0), 0)
 	wantStatus(t, "allowed changes, so to look too", name(), 0)
 	wantStatus(t, "delete, which needs no mask", set(nobody().SID, 0, 2), 0)
-	wantStatus(t, "deleted without a mask", name(), errAccessDenied)
+	wantStatus(t, "deleted without a mask", name(), win32.ErrAccessDenied)
 	wantStatus(t, "deny", set(nobody().SID, 3, 1), 0)
-	wantStatus(t, "denied", name(), errAccessDenied)
+	wantStatus(t, "denied", name(), win32.ErrAccessDenied)
 	wantStatus(t, "delete", set(nobody().SID, 3, 2), 0)
-	wantStatus(t, "deleted", name(), errAccessDenied)
+	wantStatus(t, "deleted", name(), win32.ErrAccessDenied)
 	const authenticated = "S-1-5-11" // of which the guest is one
 	wantStatus(t, "allow all", set(authenticated, 1, 0), 0)
 	wantStatus(t, "allowed with all", name(), 0)
 	wantStatus(t, "deny by no access", set(nobody().SID, 4, 1), 0)
-	wantStatus(t, "denied by no access", name(), errAccessDenied)
-	wantStatus(t, "lock out", set("S-1-5-32-544", 3, 1), errInvalidParameter)
-	wantStatus(t, "lock out by no access", set("S-1-5-32-544", 4, 1), errInvalidParameter)
+	wantStatus(t, "denied by no access", name(), win32.ErrAccessDenied)
+	wantStatus(t, "lock out", set("S-1-5-32-544", 3, 1), win32.ErrInvalidParameter)
+	wantStatus(t, "lock out by no access", set("S-1-5-32-544", 4, 1), win32.ErrInvalidParameter)
 	wantStatus(t, "still there", must[wire.GetClusterNameOut](t, c, 3, wire.GetClusterNameIn{}).Status, 0)
-	wantStatus(t, "no account", set("S-nonsense", 1, 0), errInvalidData)
-	wantStatus(t, "no mask", set(nobody().SID, 0, 0), errInvalidParameter)
-	wantStatus(t, "no type", set(nobody().SID, 1, 3), errInvalidParameter)
-	wantStatus(t, "no list", c.ctl(t, o.cluster, 0x074000f2, nil, 0).Status, errInvalidData)
+	wantStatus(t, "no account", set("S-nonsense", 1, 0), win32.ErrInvalidData)
+	wantStatus(t, "no mask", set(nobody().SID, 0, 0), win32.ErrInvalidParameter)
+	wantStatus(t, "no type", set(nobody().SID, 1, 3), win32.ErrInvalidParameter)
+	wantStatus(t, "no list", c.ctl(t, o.cluster, 0x074000f2, nil, 0).Status, win32.ErrInvalidData)
 	raw, err := sd.DefaultCluster().Marshal()
 	if err != nil {
 		t.Fatal(err)
 	}
-	property := func(data []byte) []byte {
+	prop := func(data []byte) []byte {
 		return proplist.Append(nil, []proplist.Property{proplist.One(clusdb.ValSecurity, proplist.SyntaxBinary, data)})
 	}
-	wantStatus(t, "descriptor", c.ctl(t, o.cluster, 0x0740005e, property(raw), 0).Status, 0)
-	wantStatus(t, "no descriptor", c.ctl(t, o.cluster, 0x0740005e, property([]byte{1, 2}), 0).Status, errInvalidSecurityDescr)
+	wantStatus(t, "descriptor", c.ctl(t, o.cluster, 0x0740005e, prop(raw), 0).Status, 0)
+	wantStatus(t, "no descriptor", c.ctl(t, o.cluster, 0x0740005e, prop([]byte{1, 2}), 0).Status, win32.ErrInvalidSecurityDescr)
 	d, err := sd.ParseSDDL("O:BAG:BAD:(A;;CCDC;;;SY)")
 	if err != nil {
 		t.Fatal(err)
@@ -540,5 +546,18 @@ func TestSetAccountAccess(t *testing.T) {
 	if raw, err = d.Marshal(); err != nil {
 		t.Fatal(err)
 	}
-	wantStatus(t, "lock out by a property", c.ctl(t, o.cluster, 0x0740005e, property(raw), 0).Status, errInvalidParameter)
+	wantStatus(t, "lock out by a property", c.ctl(t, o.cluster, 0x0740005e, prop(raw), 0).Status, win32.ErrInvalidParameter)
 }
+
+// Values from [MS-CMRP] that the tests of control codes send or expect.
+const (
+	userCodeBit      = 0x00200000
+	upgradePerform   = 2
+	quorumMaintained = 0
+	quorumLost       = 1
+
+	maintenanceUncluster  = 3
+	maintenanceInfo       = 4
+	maintenanceInfoEx     = 16
+	maintenanceExtendedID = 0xabbaf00f
+)

@@ -5,6 +5,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 	"clusd/resmon"
 )
@@ -18,9 +19,9 @@ func TestUpgradeDLL(t *testing.T) {
 		path, _ := proplist.Text(r.In)
 		switch {
 		case r.Code != code || r.Resource.ID != "" || r.Resource.Type != "Generic Script":
-			return nil, uint32(errInvalidFunction)
+			return nil, uint32(win32.ErrInvalidFunction)
 		case path != "/opt/new/box":
-			return nil, uint32(errInvalidParameter)
+			return nil, uint32(win32.ErrInvalidParameter)
 		}
 		return nil, 0
 	})
@@ -51,9 +52,9 @@ func TestUpgradeDLL(t *testing.T) {
 			t.Errorf("event %+v, want %+v of node 1", got, e)
 		}
 	}
-	wantStatus(t, "another name", c.ctl(t, r, code, path("/opt/new/bag"), 0).Status, errInvalidParameter)
-	wantStatus(t, "empty", c.ctl(t, r, code, path(""), 0).Status, errInvalidParameter)
-	wantStatus(t, "nothing", c.ctl(t, r, code, nil, 0).Status, errInvalidData)
+	wantStatus(t, "another name", c.ctl(t, r, code, path("/opt/new/bag"), 0).Status, win32.ErrInvalidParameter)
+	wantStatus(t, "empty", c.ctl(t, r, code, path(""), 0).Status, win32.ErrInvalidParameter)
+	wantStatus(t, "nothing", c.ctl(t, r, code, nil, 0).Status, win32.ErrInvalidData)
 }
 
 func TestUpgrade(t *testing.T) {
@@ -62,20 +63,20 @@ func TestUpgrade(t *testing.T) {
 	c := s.client(administrator())
 	o := openAllObjects(t, c)
 	const upgrade, ready = 0x074000ce, 0x070000d5
-	wantStatus(t, "not ready", c.ctl(t, o.cluster, ready, nil, 0).Status, errClusterUpgradeIncompatible)
+	wantStatus(t, "not ready", c.ctl(t, o.cluster, ready, nil, 0).Status, win32.ErrClusterUpgradeIncompatible)
 	wantStatus(t, "nothing to check", c.ctl(t, o.cluster, upgrade, dword(1), 4).Status, 0)
 	if got := c.ask(t, o.cluster, upgrade, dword(2)); string(got) != string(dword(0xb)) {
 		t.Errorf("nothing to do: % x", got)
 	}
 	s.setHighest(t, 1, 0xc0006)
 	s.addNode(t, "NODE2")
-	wantStatus(t, "one node", c.ctl(t, o.cluster, upgrade, dword(1), 4).Status, errClusterUpgradeIncompatible)
-	wantStatus(t, "one node", c.ctl(t, o.cluster, upgrade, dword(2), 4).Status, errClusterUpgradeIncompatible)
+	wantStatus(t, "one node", c.ctl(t, o.cluster, upgrade, dword(1), 4).Status, win32.ErrClusterUpgradeIncompatible)
+	wantStatus(t, "one node", c.ctl(t, o.cluster, upgrade, dword(2), 4).Status, win32.ErrClusterUpgradeIncompatible)
 	s.setHighest(t, 2, 0xc0006)
 	wantStatus(t, "ready", c.ctl(t, o.cluster, ready, nil, 0).Status, 0)
-	wantStatus(t, "other request", c.ctl(t, o.cluster, upgrade, dword(3), 4).Status, errInvalidParameter)
-	wantStatus(t, "no request", c.ctl(t, o.cluster, upgrade, nil, 4).Status, errInvalidData)
-	if got := c.ctl(t, o.cluster, upgrade, dword(2), 3); !sameResult(got, &wire.ControlResult{Required: 4, Status: uint32(errMoreData)}) {
+	wantStatus(t, "other request", c.ctl(t, o.cluster, upgrade, dword(3), 4).Status, win32.ErrInvalidParameter)
+	wantStatus(t, "no request", c.ctl(t, o.cluster, upgrade, nil, 4).Status, win32.ErrInvalidData)
+	if got := c.ctl(t, o.cluster, upgrade, dword(2), 3); !sameResult(got, &wire.ControlResult{Required: 4, Status: uint32(win32.ErrMoreData)}) {
 		t.Errorf("no room for the answer: %+v", got)
 	}
 	wantStatus(t, "ready after what had no room", c.ctl(t, o.cluster, ready, nil, 0).Status, 0)

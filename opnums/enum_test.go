@@ -7,9 +7,12 @@ import (
 	"unicode/utf16"
 
 	"clusd/clusdb"
+	"clusd/failover"
 	"clusd/failover/detect"
 	"clusd/failover/engine"
+	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -34,22 +37,22 @@ func TestCreateEnumEx(t *testing.T) {
 	for name, f := range formats() {
 		c.format = f
 		for kind, want := range map[uint32]string{
-			enumNode: "1=" + testNode, enumRestype: "=Generic Service", enumGroup: id + "=Cluster Group", enumNode | enumGroup: id + "=Cluster Group",
+			admin.EnumNode: "1=" + testNode, admin.EnumResourceType: "=Generic Service", admin.EnumGroup: id + "=Cluster Group", admin.EnumNode | admin.EnumGroup: id + "=Cluster Group",
 		} {
 			out := must[wire.CreateEnumExOut](t, c, 125, wire.CreateEnumExIn{Cluster: h, Type: kind})
 			if got := pairs(out.IDEnum, out.NameEnum); out.Status != 0 || !slices.Contains(got, want) {
-				t.Errorf("%s, type %#x: %v, %q", name, kind, status(out.Status), got)
+				t.Errorf("%s, type %#x: %v, %q", name, kind, win32.Status(out.Status), got)
 			}
 		}
 	}
-	for _, kind := range []uint32{enumResource, enumNetwork, enumNetInterface, enumInternalNetwork, enumSharedVolume, enumTogether} {
+	for _, kind := range []uint32{admin.EnumResource, admin.EnumNetwork, admin.EnumNetInterface, admin.EnumInternalNetwork, admin.EnumSharedVolume, admin.EnumCombinable} {
 		plain := must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: kind})
 		out := must[wire.CreateEnumExOut](t, c, 125, wire.CreateEnumExIn{Cluster: h, Type: kind})
 		if out.Status != 0 || !slices.Equal(out.NameEnum.Entries, plain.Enum.Entries) || len(out.IDEnum.Entries) != len(plain.Enum.Entries) {
 			t.Errorf("type %#x: %+v, by ApiCreateEnum %+v", kind, out, plain)
 		}
 	}
-	for _, bad := range []wire.CreateEnumExIn{{Cluster: h}, {Cluster: h, Type: 0x40}, {Cluster: h, Type: enumNode, Options: 1}, {Cluster: h, Type: enumInternalNetwork | 1}} {
+	for _, bad := range []wire.CreateEnumExIn{{Cluster: h}, {Cluster: h, Type: 0x40}, {Cluster: h, Type: admin.EnumNode, Options: 1}, {Cluster: h, Type: admin.EnumInternalNetwork | 1}} {
 		if out := must[wire.CreateEnumExOut](t, c, 125, bad); *out != (wire.CreateEnumExOut{Status: 87}) {
 			t.Errorf("%+v: %+v", bad, *out)
 		}
@@ -63,7 +66,7 @@ func TestInternalNetworks(t *testing.T) {
 	c := s.client(administrator())
 	o := openAllObjects(t, c)
 	c.ask(t, o.net, 0x0540005e, proplist.Append(nil, []proplist.Property{proplist.One("Role", proplist.SyntaxDWord, dword(2))}))
-	if out := must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: enumInternalNetwork}); len(out.Enum.Entries) != 0 {
+	if out := must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: admin.EnumInternalNetwork}); len(out.Enum.Entries) != 0 {
 		t.Errorf("for clients only: %q", names(out.Enum))
 	}
 }
@@ -83,24 +86,24 @@ func TestObjectsOfNodesAndNetworks(t *testing.T) {
 		kind uint32
 		want []string
 	}{
-		{o.node, enumNodeInterfaces, []string{port}},
-		{o.node, 0x80 | enumNodeGroups, []string{"Available Storage", "Cluster Group"}},
+		{o.node, admin.EnumNodeInterfaces, []string{port}},
+		{o.node, 0x80 | admin.EnumNodeGroups, []string{"Available Storage", "Cluster Group"}},
 		{o.node, 0x80, nil},
-		{down, enumNodeInterfaces | enumNodeGroups, nil},
-		{down, enumPreferringGroups, []string{"Cluster Group"}},
-		{o.node, enumPreferringGroups, nil},
+		{down, admin.EnumNodeInterfaces | admin.EnumNodeGroups, nil},
+		{down, admin.EnumPreferringGroups, []string{"Cluster Group"}},
+		{o.node, admin.EnumPreferringGroups, nil},
 	} {
 		out := must[wire.CreateNodeEnumOut](t, c, 101, wire.CreateNodeEnumIn{Node: x.node, Type: x.kind})
 		got := names(out.Enum)
 		slices.Sort(got)
 		if out.Status != 0 || !slices.Equal(got, x.want) {
-			t.Errorf("type %#x: %v, %q", x.kind, status(out.Status), got)
+			t.Errorf("type %#x: %v, %q", x.kind, win32.Status(out.Status), got)
 		}
 	}
-	both := must[wire.CreateNodeEnumExOut](t, c, 124, wire.CreateNodeEnumExIn{Node: o.node, Type: enumNodeInterfaces | enumNodeGroups})
+	both := must[wire.CreateNodeEnumExOut](t, c, 124, wire.CreateNodeEnumExIn{Node: o.node, Type: admin.EnumNodeInterfaces | admin.EnumNodeGroups})
 	ids := pairs(both.IDEnum, both.NameEnum)
-	preferring := must[wire.CreateNodeEnumExOut](t, c, 124, wire.CreateNodeEnumExIn{Node: down, Type: enumNodeGroups | enumPreferringGroups})
-	if preferring.Status != 0 || !slices.Equal(names(preferring.NameEnum), []string{"Cluster Group"}) || preferring.NameEnum.Entries[0].Type != enumPreferringGroups {
+	preferring := must[wire.CreateNodeEnumExOut](t, c, 124, wire.CreateNodeEnumExIn{Node: down, Type: admin.EnumNodeGroups | admin.EnumPreferringGroups})
+	if preferring.Status != 0 || !slices.Equal(names(preferring.NameEnum), []string{"Cluster Group"}) || preferring.NameEnum.Entries[0].Type != admin.EnumPreferringGroups {
 		t.Errorf("groups that prefer a node: %+v", preferring)
 	}
 	if both.Status != 0 || len(ids) != 3 || len(ids[0]) != 36+1+len(port) || len(both.IDEnum.Entries[1].Name) != 36 {
@@ -120,24 +123,24 @@ func TestObjectsOfNodesAndNetworks(t *testing.T) {
 	}
 	for _, x := range []struct {
 		node, network string
-		single, list  status
+		single, list  win32.Status
 	}{
 		{"node1", "cluster network 1", 0, 0},
-		{"none", "Cluster Network 1", errClusterNodeNotFound, errClusterNodeNotFound},
-		{"NODE1", "none", errClusterNetinterfaceNotFound, errClusterNetworkNotFound},
-		{"NODE2", "Cluster Network 1", errClusterNetinterfaceNotFound, 0},
-		{"", "Cluster Network 1", errClusterNodeNotFound, 0}, // the list does without a name, and without both
-		{"NODE1", "", errClusterNetinterfaceNotFound, 0},
-		{"", "", errClusterNodeNotFound, 0},
-		{"", "none", errClusterNodeNotFound, errClusterNetworkNotFound},
-		{"none", "", errClusterNodeNotFound, errClusterNodeNotFound},
+		{"none", "Cluster Network 1", win32.ErrClusterNodeNotFound, win32.ErrClusterNodeNotFound},
+		{"NODE1", "none", win32.ErrClusterNetinterfaceNotFound, win32.ErrClusterNetworkNotFound},
+		{"NODE2", "Cluster Network 1", win32.ErrClusterNetinterfaceNotFound, 0},
+		{"", "Cluster Network 1", win32.ErrClusterNodeNotFound, 0}, // the list does without a name, and without both
+		{"NODE1", "", win32.ErrClusterNetinterfaceNotFound, 0},
+		{"", "", win32.ErrClusterNodeNotFound, 0},
+		{"", "none", win32.ErrClusterNodeNotFound, win32.ErrClusterNetworkNotFound},
+		{"none", "", win32.ErrClusterNodeNotFound, win32.ErrClusterNodeNotFound},
 	} {
 		one := must[wire.GetNetInterfaceOut](t, c, 95, wire.GetNetInterfaceIn{NodeName: x.node, NetworkName: x.network})
-		if status(one.Status) != x.single || x.single == 0 && one.InterfaceName != port {
+		if win32.Status(one.Status) != x.single || x.single == 0 && one.InterfaceName != port {
 			t.Errorf("%s on %s: %+v", x.node, x.network, *one)
 		}
 		all := must[wire.CreateNetInterfaceEnumOut](t, c, 181, wire.CreateNetInterfaceEnumIn{Cluster: o.cluster, NodeName: x.node, NetworkName: x.network})
-		if status(all.Status) != x.list || x.list == 0 && slices.Equal(names(all.Enum), []string{port}) != (x.node != "NODE2") {
+		if win32.Status(all.Status) != x.list || x.list == 0 && slices.Equal(names(all.Enum), []string{port}) != (x.node != "NODE2") {
 			t.Errorf("%s on %s: %+v", x.node, x.network, all)
 		}
 	}
@@ -221,7 +224,7 @@ func TestEnumerationsWithProperties(t *testing.T) {
 			t.Fatalf("%s: %+v", name, out)
 		}
 		e := out.List.Entries[i]
-		if e.State != groupOffline || e.Owner != testNode || e.Flags != 1 || len(e.ID) != 36 || e.PropertiesSize+e.RoPropertiesSize != 0 {
+		if e.State != failover.GroupOffline || e.Owner != testNode || e.Flags != 1 || len(e.ID) != 36 || e.PropertiesSize+e.RoPropertiesSize != 0 {
 			t.Errorf("%s: %+v", name, e)
 		}
 		g := must[wire.OpenGroupOut](t, c, 41, wire.OpenGroupIn{GroupName: "Cluster Group"}).Group
@@ -267,14 +270,14 @@ func TestSetClusterName(t *testing.T) {
 	long := fmt.Sprintf("%063d", 0)
 	for _, x := range []struct {
 		name string
-		want status
+		want win32.Status
 	}{
-		{"node1", errInvalidName},
-		{"", errInvalidName},
-		{"a b", errInvalidName},
-		{"-a", errInvalidName},
-		{"a.b", errInvalidName},
-		{long + "0", errStringTooLong},
+		{"node1", win32.ErrInvalidName},
+		{"", win32.ErrInvalidName},
+		{"a b", win32.ErrInvalidName},
+		{"-a", win32.ErrInvalidName},
+		{"a.b", win32.ErrInvalidName},
+		{long + "0", win32.ErrStringTooLong},
 		{long, 0},
 		{"demo", 0},
 		{"a-cluster-with-a-long-name", 0},

@@ -15,7 +15,9 @@ import (
 	"clusd/clusdb"
 	"clusd/failover"
 	"clusd/failover/engine/fakemon"
+	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 	"clusd/resmon"
 )
@@ -109,7 +111,7 @@ func (w *world) release() {
 func (w *world) online(r wire.HRes) wire.HRes {
 	w.t.Helper()
 	must[wire.OnlineResourceOut](w.t, w.client, 17, wire.OnlineResourceIn{Resource: r})
-	w.until(w.t, "online", r, resourceOnline)
+	w.until(w.t, "online", r, failover.ResourceOnline)
 	return r
 }
 
@@ -124,8 +126,8 @@ func (w *world) pending() wire.HRes {
 func (w *world) begin(r wire.HRes) {
 	w.t.Helper()
 	ask := failover.Request{Kind: failover.RequestOnlineResource, Object: w.nameOf(r)}
-	if code, err := w.live.engine.Do(w.t.Context(), clusdb.Who{}, ask); err != nil || status(code) != errIOPending {
-		w.t.Fatalf("begin: %v, %v", status(code), err)
+	if code, err := w.live.engine.Do(w.t.Context(), clusdb.Who{}, ask); err != nil || win32.Status(code) != win32.ErrIOPending {
+		w.t.Fatalf("begin: %v, %v", win32.Status(code), err)
 	}
 }
 
@@ -134,7 +136,7 @@ func (w *world) failed() wire.HRes {
 	r := w.hold(w.res(), 0)
 	w.ask(w.t, r, 0x0140005e, proplist.Append(nil, []proplist.Property{proplist.One("RestartAction", proplist.SyntaxDWord, dword(0))}))
 	must[wire.OnlineResourceOut](w.t, w.client, 17, wire.OnlineResourceIn{Resource: r})
-	w.until(w.t, "failed", r, resourceFailed)
+	w.until(w.t, "failed", r, failover.ResourceFailed)
 	return r
 }
 
@@ -153,7 +155,7 @@ func (w *world) pendingGroup() wire.HGroup {
 }
 
 // lock puts a resource into locked mode.
-func (w *world) lock(r wire.HRes) { w.ask(w.t, r, ControlSetLocked, dword(1)) }
+func (w *world) lock(r wire.HRes) { w.ask(w.t, r, admin.ControlSetLocked, dword(1)) }
 
 func (w *world) depend(r, on wire.HRes) {
 	w.t.Helper()
@@ -234,7 +236,7 @@ func (w *world) antiAffine() wire.HGroup {
 // errorCase provokes a code: request makes what is sent, but for null handles, which fill replaces. For code 0, ERROR_IO_PENDING will do.
 type errorCase struct {
 	opnum   uint16
-	code    status
+	code    win32.Status
 	request func(w *world) any
 }
 
@@ -295,7 +297,7 @@ func TestErrorCodes(t *testing.T) {
 	var late sync.WaitGroup // the pending ones wait for seconds
 	for _, c := range errorCases() {
 		have[[2]int{int(c.opnum), int(c.code)}] = true
-		if c.code == errIOPending {
+		if c.code == win32.ErrIOPending {
 			request := c.request(w)
 			late.Go(func() { w.live.client(administrator()).relay(w.client).expect(t, tab[c.opnum], request, c.code) })
 			continue
@@ -326,11 +328,11 @@ func TestErrorCodes(t *testing.T) {
 			var code int
 			fmt.Sscan(f, &code)
 			listed[[2]int{opnum, code}] = true
-			if have[[2]int{opnum, code}] || why[[2]int{opnum, code}] != "" || why[[2]int{0, code}] != "" || goneCode(tab[opnum], status(code)) ||
-				status(code) == errSharingPaused && tab[opnum].access.rule().state == clusdb.StateReadWrite { // TestReadOnlyNode
+			if have[[2]int{opnum, code}] || why[[2]int{opnum, code}] != "" || why[[2]int{0, code}] != "" || goneCode(tab[opnum], win32.Status(code)) ||
+				win32.Status(code) == win32.ErrSharingPaused && tab[opnum].access.rule().state == clusdb.StateReadWrite { // TestReadOnlyNode
 				continue
 			}
-			t.Errorf("opnum %d %s: no case for %v", opnum, tab[opnum].name, status(code))
+			t.Errorf("opnum %d %s: no case for %v", opnum, tab[opnum].name, win32.Status(code))
 		}
 	}
 	for of := range why {
@@ -373,22 +375,22 @@ func (w *world) provoke(o *op, c errorCase) {
 	}
 }
 
-func (c *client) expect(t *testing.T, o *op, request any, want status) {
+func (c *client) expect(t *testing.T, o *op, request any, want win32.Status) {
 	t.Helper()
 	got, err := c.answerTo(t, o, request)
-	if err != nil || got != want && (want != 0 || got != errIOPending) {
+	if err != nil || got != want && (want != 0 || got != win32.ErrIOPending) {
 		t.Errorf("%s: %v, %v, want %v", o.name, got, err, want)
 	}
 }
 
 // goneCode says whether a code tells that the object of a handle of the method is gone: TestDeletedObjects has those.
-func goneCode(o *op, code status) bool {
+func goneCode(o *op, code win32.Status) bool {
 	for _, h := range o.shape.handles {
 		if h.object == nil {
 			continue
 		}
 		for class := clusdb.ClassNode; class <= clusdb.ClassGroupSet; class++ {
-			if class != clusdb.ClassResourceType && reflect.TypeOf(object{class: class}.handle()) == h.object && missingOf(class).gone == code {
+			if class != clusdb.ClassResourceType && reflect.TypeOf(object{Class: class}.handle()) == h.object && admin.MissingStatus(class).Deleted == code {
 				return true
 			}
 		}

@@ -9,13 +9,15 @@ import (
 
 	"clusd/clusdb"
 	"clusd/failover"
+	"clusd/opnums/admin"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 	"clusd/resmon"
 )
 
 // vacater is an engine that stops what a client wants to be rid of, after which something goes wrong.
 type vacater struct {
-	Engine
+	admin.Engine
 	asked []failover.RequestKind
 	last  failover.Request
 	wrong func() (uint32, error)
@@ -43,7 +45,7 @@ func TestEvictionGivenUp(t *testing.T) {
 			[]failover.RequestKind{failover.RequestEvictNode, failover.RequestCancelDrain},
 		},
 		"refused": {
-			func() (uint32, error) { return uint32(errInvalidState), nil },
+			func() (uint32, error) { return uint32(win32.ErrInvalidState), nil },
 			[]failover.RequestKind{failover.RequestEvictNode},
 		},
 	} {
@@ -94,13 +96,13 @@ func TestEviction(t *testing.T) {
 	remove := wire.RemoveResourceNodeIn{Resource: r, Node: w.node}
 	wantStatus(t, "only there", must[wire.RemoveResourceNodeOut](t, w.client, 24, remove).Status, 0)
 	wantStatus(t, "evict", must[wire.EvictNodeOut](t, w.client, 71, wire.EvictNodeIn{Node: w.down}).Status, 0)
-	wantStatus(t, "it is gone", must[wire.OpenNodeOut](t, w.client, 66, wire.OpenNodeIn{NodeName: "NODE2"}).Status, errClusterNodeNotFound)
+	wantStatus(t, "it is gone", must[wire.OpenNodeOut](t, w.client, 66, wire.OpenNodeIn{NodeName: "NODE2"}).Status, win32.ErrClusterNodeNotFound)
 	w.wait("the group is here", w.at(g, w.node))
 	online := wire.OnlineResourceIn{Resource: r}
-	wantStatus(t, "online", must[wire.OnlineResourceOut](t, w.client, 17, online).Status, errNodeCantHostResource)
+	wantStatus(t, "online", must[wire.OnlineResourceOut](t, w.client, 17, online).Status, win32.ErrNodeCantHostResource)
 	wantStatus(t, "allow", must[wire.AddResourceNodeOut](t, w.client, 23, wire.AddResourceNodeIn{Resource: r, Node: w.node}).Status, 0)
 	must[wire.OnlineResourceOut](t, w.client, 17, online)
-	w.until(t, "online", r, resourceOnline)
+	w.until(t, "online", r, failover.ResourceOnline)
 }
 
 // A resource that has failed and may still run is neither deleted nor taken to another node, where it could run beside itself. A group that is
@@ -117,10 +119,10 @@ func TestFailedButRunning(t *testing.T) {
 	if w.hold(r, resmon.Terminate); !w.live.monitor.Fail(w.nameOf(r), "it hangs") {
 		t.Fatal("it does not run")
 	}
-	w.until(t, "failed", r, resourceFailed)
-	wantStatus(t, "delete", must[wire.DeleteResourceOut](t, w.client, 10, wire.DeleteResourceIn{Resource: r}).Status, errResourceOnline)
+	w.until(t, "failed", r, failover.ResourceFailed)
+	wantStatus(t, "delete", must[wire.DeleteResourceOut](t, w.client, 10, wire.DeleteResourceIn{Resource: r}).Status, win32.ErrResourceOnline)
 	move := wire.ChangeResourceGroupIn{Resource: r, Group: other}
-	wantStatus(t, "to a group on another node", must[wire.ChangeResourceGroupOut](t, w.client, 25, move).Status, errResourceOnline)
+	wantStatus(t, "to a group on another node", must[wire.ChangeResourceGroupOut](t, w.client, 25, move).Status, win32.ErrResourceOnline)
 	v := new(vacater)
 	v.wrong = func() (uint32, error) { // nothing is: it can be stopped now
 		w.release()
@@ -136,7 +138,7 @@ func TestFailedButRunning(t *testing.T) {
 
 // phoenix is an engine whose resource comes back just after somebody has seen it stopped, until its group is held.
 type phoenix struct {
-	noEngine
+	admin.NoEngine
 	looks int
 	held  bool
 }
@@ -150,7 +152,7 @@ func (p *phoenix) ViewResource(*clusdb.Tx, string) (*failover.ResourceLive, erro
 	if p.looks++; p.looks == 1 || p.held {
 		return nil, nil
 	}
-	return &failover.ResourceLive{State: resourceOnlinePending}, nil
+	return &failover.ResourceLive{State: failover.ResourceOnlinePending}, nil
 }
 
 // A group is deleted by force also when a member restarts at that moment.

@@ -8,7 +8,9 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 )
 
 // The type of a resource judges private properties before they are stored, together with those that are there; a list of which one is
@@ -31,19 +33,19 @@ func TestTypeJudgesProperties(t *testing.T) {
 	for _, x := range []struct {
 		what string
 		list []proplist.Property
-		want status
+		want win32.Status
 		why  string
 	}{
-		{"relative program", []proplist.Property{text("CommandLine", "sleep 1")}, errInvalidParameter, `"sleep" is not an absolute path`},
-		{"one of two", []proplist.Property{text("CurrentDirectory", "/tmp"), text("CommandLine", "'")}, errInvalidParameter, "CommandLine"},
-		{"another format", []proplist.Property{proplist.One("CommandLine", proplist.SyntaxDWord, dword(1))}, errInvalidData, "another format"},
-		{"common", []proplist.Property{text("Description", "x")}, errInvalidParameter, "is a common property"},
+		{"relative program", []proplist.Property{text("CommandLine", "sleep 1")}, win32.ErrInvalidParameter, `"sleep" is not an absolute path`},
+		{"one of two", []proplist.Property{text("CurrentDirectory", "/tmp"), text("CommandLine", "'")}, win32.ErrInvalidParameter, "CommandLine"},
+		{"another format", []proplist.Property{proplist.One("CommandLine", proplist.SyntaxDWord, dword(1))}, win32.ErrInvalidData, "another format"},
+		{"common", []proplist.Property{text("Description", "x")}, win32.ErrInvalidParameter, "is a common property"},
 		{"good", []proplist.Property{text("CommandLine", "/bin/sleep 1"), text("Own", "anything")}, 0, ""},
 		{"type's own default", []proplist.Property{proplist.One("CommandLine", proplist.SyntaxSZ, nil)}, 0, ""},
 	} {
 		in := proplist.Append(nil, x.list)
 		log.Reset()
-		why := clusdb.DecodeSZ(c.ask(t, r, 0x01000000|controlExplainPrivate, in))
+		why := clusdb.DecodeSZ(c.ask(t, r, 0x01000000|admin.ControlExplainPrivate, in))
 		if (why == "") != (x.want == 0) || !strings.Contains(why, x.why) {
 			t.Errorf("%s: explained by %q", x.what, why)
 		}
@@ -57,7 +59,7 @@ func TestTypeJudgesProperties(t *testing.T) {
 			t.Errorf("%s: logged %s", x.what, quoted)
 		}
 	}
-	if why := clusdb.DecodeSZ(c.ask(t, r, 0x01000000|controlExplainCommon, proplist.Append(nil, []proplist.Property{
+	if why := clusdb.DecodeSZ(c.ask(t, r, 0x01000000|admin.ControlExplainCommon, proplist.Append(nil, []proplist.Property{
 		proplist.One("RestartAction", proplist.SyntaxDWord, dword(9)),
 	}))); !strings.Contains(why, "RestartAction: 9 is not from 0 to 2") {
 		t.Errorf("common: %q", why)

@@ -9,6 +9,7 @@ import (
 	"clusd/clusdb/sd"
 	"clusd/msrpc"
 	"clusd/msrpc/ndr"
+	"clusd/opnums/admin"
 	"clusd/opnums/wire"
 )
 
@@ -81,7 +82,7 @@ func patchHandles(t *testing.T, c *client, o *op, objects []object, id clusdb.Ke
 		if len(stub) < 20*(i+1) || stub[20*i]%16 == 15 { // now and then leave it
 			return
 		}
-		var obj any = &cluster{levelAll}
+		var obj any = &cluster{admin.LevelAll}
 		if h.object == reflect.TypeFor[*key]() {
 			obj = &key{id: id, rights: sd.KeyAllAccess}
 		}

@@ -5,7 +5,9 @@ import (
 	"testing"
 
 	"clusd/clusdb"
+	"clusd/opnums/property"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -63,8 +65,8 @@ func TestGroupSetMembers(t *testing.T) {
 	}
 	wantStatus(t, "add", w.add("S", "a"), 0)
 	wantStatus(t, "add", w.add("S", "b"), 0)
-	wantStatus(t, "twice", w.add("S", "a"), errAlreadyExists)
-	wantStatus(t, "to two sets", w.add("T", "a"), errInvalidState)
+	wantStatus(t, "twice", w.add("S", "a"), win32.ErrAlreadyExists)
+	wantStatus(t, "to two sets", w.add("T", "a"), win32.ErrInvalidState)
 	w.wantGroups("S", "a", "b")
 	wantStatus(t, "move", move("T", "a"), 0)
 	wantStatus(t, "move to the same", move("T", "a"), 0)
@@ -72,7 +74,7 @@ func TestGroupSetMembers(t *testing.T) {
 	w.wantGroups("S", "b")
 	w.wantGroups("T", "a", "c")
 	wantStatus(t, "remove", remove("a"), 0)
-	wantStatus(t, "twice", remove("a"), errInvalidState)
+	wantStatus(t, "twice", remove("a"), win32.ErrInvalidState)
 	w.wantGroups("T", "c")
 	ex := func(use uint32) uint32 {
 		return must[wire.AddGroupToGroupSetExOut](t, w.client, 183, wire.AddGroupToGroupSetExIn{
@@ -80,9 +82,11 @@ func TestGroupSetMembers(t *testing.T) {
 		}).Status
 	}
 	wantStatus(t, "with domains", ex(1), 0)
-	wantStatus(t, "twice", ex(0), errAlreadyExists)
+	wantStatus(t, "twice", ex(0), win32.ErrAlreadyExists)
 	list, err := proplist.Parse(w.ask(t, w.groups["a"], 0x03000059, nil))
-	if err != nil || !slices.ContainsFunc(list, func(p proplist.Property) bool { return p.Name == "FaultDomain" && numberOf(p.Values[0].Data) == 2 }) {
+	if err != nil || !slices.ContainsFunc(list, func(p proplist.Property) bool {
+		return p.Name == "FaultDomain" && property.Number(p.Values[0].Data) == 2
+	}) {
 		t.Errorf("domains: %+v, %v", list, err)
 	}
 	out := must[wire.CreateGroupSetEnumOut](t, w.client, 180, wire.CreateGroupSetEnumIn{
@@ -113,27 +117,27 @@ func TestGroupSetDependencies(t *testing.T) {
 	group := func(of, e string) uint32 {
 		return must[wire.SetGroupDependencyExpressionOut](t, w.client, 175, wire.SetGroupDependencyExpressionIn{Group: w.groups[of], DependencyExpression: e}).Status
 	}
-	wantStatus(t, "of empty sets", depend("R", "S"), errInvalidParameter)
+	wantStatus(t, "of empty sets", depend("R", "S"), win32.ErrInvalidParameter)
 	for set, group := range map[string]string{"R": "a", "S": "b", "T": "c"} {
 		wantStatus(t, "add", w.add(set, group), 0)
 	}
 	wantStatus(t, "depend", depend("R", "S"), 0)
-	wantStatus(t, "twice", depend("R", "S"), errDependencyAlreadyExists)
-	wantStatus(t, "itself", depend("S", "S"), errInvalidParameter)
-	wantStatus(t, "a group on one that waits for its set", group("b", "[a]"), errInvalidParameter)
-	wantStatus(t, "global, though it waits for one that would wait for it", global("R"), errInvalidParameter)
+	wantStatus(t, "twice", depend("R", "S"), win32.ErrDependencyAlreadyExists)
+	wantStatus(t, "itself", depend("S", "S"), win32.ErrInvalidParameter)
+	wantStatus(t, "a group on one that waits for its set", group("b", "[a]"), win32.ErrInvalidParameter)
+	wantStatus(t, "global, though it waits for one that would wait for it", global("R"), win32.ErrInvalidParameter)
 	wantStatus(t, "depend", depend("S", "T"), 0)
-	wantStatus(t, "circle", depend("T", "R"), errInvalidParameter)
+	wantStatus(t, "circle", depend("T", "R"), win32.ErrInvalidParameter)
 	if got := w.list(w.sets["R"], 0x08002d79); !slices.Equal(got, []string{"S"}) {
 		t.Errorf("providers of R: %q", got)
 	}
-	wantStatus(t, "delete a provider", must[wire.DeleteGroupSetOut](t, w.client, 166, wire.DeleteGroupSetIn{GroupSet: w.sets["S"]}).Status, errDirNotEmpty)
+	wantStatus(t, "delete a provider", must[wire.DeleteGroupSetOut](t, w.client, 166, wire.DeleteGroupSetIn{GroupSet: w.sets["S"]}).Status, win32.ErrDirNotEmpty)
 	wantStatus(t, "remove", remove("S", "T"), 0)
-	wantStatus(t, "twice", remove("S", "T"), errDependencyNotFound)
+	wantStatus(t, "twice", remove("S", "T"), win32.ErrDependencyNotFound)
 	wantStatus(t, "no circle any more", depend("T", "R"), 0)
-	wantStatus(t, "expression", express("R", "[T] and [S]"), errInvalidParameter) // T depends on R
-	wantStatus(t, "expression with or", express("R", "[S] or [T]"), errInvalidParameter)
-	wantStatus(t, "expression with another", express("R", "[nobody]"), errGroupsetNotFound)
+	wantStatus(t, "expression", express("R", "[T] and [S]"), win32.ErrInvalidParameter) // T depends on R
+	wantStatus(t, "expression with or", express("R", "[S] or [T]"), win32.ErrInvalidParameter)
+	wantStatus(t, "expression with another", express("R", "[nobody]"), win32.ErrGroupsetNotFound)
 	wantStatus(t, "clear", express("T", ""), 0)
 	wantStatus(t, "expression", express("R", "([T] and ([s]))"), 0)
 	if got := w.list(w.sets["R"], 0x08002d79); !slices.Equal(got, []string{"T", "S"}) {
@@ -141,9 +145,9 @@ func TestGroupSetDependencies(t *testing.T) {
 	}
 	wantStatus(t, "global", global("T"), 0)
 	wantStatus(t, "global again", global("T"), 0)
-	wantStatus(t, "a group of a global set on one that waits for it", group("c", "[b]"), errInvalidParameter)
-	wantStatus(t, "global on one that is not", depend("T", "S"), errInvalidParameter)
-	wantStatus(t, "global on one that is not, by an expression", express("T", "[S]"), errInvalidParameter)
+	wantStatus(t, "a group of a global set on one that waits for it", group("c", "[b]"), win32.ErrInvalidParameter)
+	wantStatus(t, "global on one that is not", depend("T", "S"), win32.ErrInvalidParameter)
+	wantStatus(t, "global on one that is not, by an expression", express("T", "[S]"), win32.ErrInvalidParameter)
 }
 
 // Groups of a global set wait for no other global one. One that leaves it does, so it may not while a global set waits for it.
@@ -169,17 +173,17 @@ func TestLeaveGlobalSets(t *testing.T) {
 		wantStatus(t, "global", w.global(x.set, dword(1)), 0)
 	}
 	wantStatus(t, "a set on a set", onSet("S", "[T]"), 0)
-	wantStatus(t, "not global, though a global one depends on it", w.global("T", dword(0)), errInvalidParameter)
-	wantStatus(t, "the same by default", w.global("T", nil), errInvalidParameter)
+	wantStatus(t, "not global, though a global one depends on it", w.global("T", dword(0)), win32.ErrInvalidParameter)
+	wantStatus(t, "the same by default", w.global("T", nil), win32.ErrInvalidParameter)
 	wantStatus(t, "a set on none", onSet("S", ""), 0)
 
 	wantStatus(t, "a group on another of its set", onGroup("b", "[a]"), 0)
-	wantStatus(t, "a group out of the set that waits for it", remove("a"), errDirNotEmpty)
+	wantStatus(t, "a group out of the set that waits for it", remove("a"), win32.ErrDirNotEmpty)
 	wantStatus(t, "a group out of the set for which nobody waits", remove("b"), 0)
 
 	wantStatus(t, "a group on one of another set", onGroup("c", "[a]"), 0)
-	wantStatus(t, "a set not global any more", w.global("S", dword(0)), errInvalidParameter)
-	wantStatus(t, "a set deleted", drop("S"), errDirNotEmpty)
+	wantStatus(t, "a set not global any more", w.global("S", dword(0)), win32.ErrInvalidParameter)
+	wantStatus(t, "a set deleted", drop("S"), win32.ErrDirNotEmpty)
 	wantStatus(t, "a group on none", onGroup("c", ""), 0)
 	wantStatus(t, "a set that nobody waits for not global any more", w.global("S", dword(0)), 0)
 	wantStatus(t, "a set deleted that nobody waits for", drop("S"), 0)
@@ -208,26 +212,26 @@ func TestGroupDependencies(t *testing.T) {
 	if got := w.list(w.groups["a"], 0x08002d7d); !slices.Equal(got, []string{"b", "c"}) {
 		t.Errorf("providers of a: %q", got)
 	}
-	wantStatus(t, "circle", express("b", "[a]"), errInvalidParameter)
-	wantStatus(t, "itself", express("b", "[b]"), errInvalidParameter)
-	wantStatus(t, "or", express("b", "[a] or [c]"), errInvalidParameter)
+	wantStatus(t, "circle", express("b", "[a]"), win32.ErrInvalidParameter)
+	wantStatus(t, "itself", express("b", "[b]"), win32.ErrInvalidParameter)
+	wantStatus(t, "or", express("b", "[a] or [c]"), win32.ErrInvalidParameter)
 	wantStatus(t, "remove", remove("a", "b"), 0)
-	wantStatus(t, "twice", remove("a", "b"), errDependencyNotFound)
+	wantStatus(t, "twice", remove("a", "b"), win32.ErrDependencyNotFound)
 	wantStatus(t, "no circle any more", express("b", "[a]"), 0)
 	wantStatus(t, "clear", express("b", ""), 0)
 
 	wantStatus(t, "add", w.add("S", "a"), 0)
-	wantStatus(t, "on a set that it is in", onSet("a", "S"), errInvalidParameter)
-	wantStatus(t, "on a set whose group depends on it", onSet("c", "S"), errInvalidParameter)
+	wantStatus(t, "on a set that it is in", onSet("a", "S"), win32.ErrInvalidParameter)
+	wantStatus(t, "on a set whose group depends on it", onSet("c", "S"), win32.ErrInvalidParameter)
 	wantStatus(t, "on a set", onSet("b", "S"), 0)
-	wantStatus(t, "on a second", onSet("b", "T"), errInvalidParameter)
+	wantStatus(t, "on a second", onSet("b", "T"), win32.ErrInvalidParameter)
 	if got := w.list(w.groups["b"], 0x08002d81); !slices.Equal(got, []string{"S"}) {
 		t.Errorf("provider sets of b: %q", got)
 	}
-	wantStatus(t, "circle through the set", express("a", "[b]"), errInvalidParameter)
-	wantStatus(t, "delete the set", must[wire.DeleteGroupSetOut](t, w.client, 166, wire.DeleteGroupSetIn{GroupSet: w.sets["S"]}).Status, errDirNotEmpty)
-	wantStatus(t, "off another set", offSet("b", "T"), errDependencyNotFound)
+	wantStatus(t, "circle through the set", express("a", "[b]"), win32.ErrInvalidParameter)
+	wantStatus(t, "delete the set", must[wire.DeleteGroupSetOut](t, w.client, 166, wire.DeleteGroupSetIn{GroupSet: w.sets["S"]}).Status, win32.ErrDirNotEmpty)
+	wantStatus(t, "off another set", offSet("b", "T"), win32.ErrDependencyNotFound)
 	wantStatus(t, "off the set", offSet("b", "S"), 0)
-	wantStatus(t, "twice", offSet("b", "S"), errDependencyNotFound)
+	wantStatus(t, "twice", offSet("b", "S"), win32.ErrDependencyNotFound)
 	wantStatus(t, "delete the set", must[wire.DeleteGroupSetOut](t, w.client, 166, wire.DeleteGroupSetIn{GroupSet: w.sets["S"]}).Status, 0)
 }

@@ -16,6 +16,8 @@ import (
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"
+	"clusd/opnums/admin"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -157,10 +159,10 @@ func must[Out, In any](tb testing.TB, c *client, opnum uint16, in In) *Out {
 }
 
 // wantStatus compares the status of an answer.
-func wantStatus(tb testing.TB, what string, got uint32, want status) {
+func wantStatus(tb testing.TB, what string, got uint32, want win32.Status) {
 	tb.Helper()
-	if status(got) != want {
-		tb.Errorf("%s: got %v, want %v", what, status(got), want)
+	if win32.Status(got) != want {
+		tb.Errorf("%s: got %v, want %v", what, win32.Status(got), want)
 	}
 }
 
@@ -188,7 +190,7 @@ func (s *server) someObjects(tb testing.TB) []object {
 			if err != nil {
 				return err
 			}
-			list = append(list, object{levelAll, class, all[0].Key, all[0].ID})
+			list = append(list, object{admin.LevelAll, class, all[0].Key, all[0].ID})
 		}
 		return nil
 	})

@@ -6,6 +6,8 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/sd"
+	"clusd/opnums/property"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -78,7 +80,7 @@ func (c *call) openKey(tx *clusdb.Tx, id clusdb.KeyID, desired uint32) error {
 	if err != nil {
 		return err
 	}
-	token, err := c.token()
+	token, err := c.session.KeyToken()
 	if err != nil {
 		return err
 	}
@@ -103,7 +105,7 @@ func rightsOn(d *sd.Descriptor, t *sd.Token) sd.Mask {
 func (c *call) need(rights sd.Mask) (*key, error) {
 	k := arg[key](c, 0)
 	if k.rights&rights != rights {
-		return nil, errAccessDenied
+		return nil, win32.ErrAccessDenied
 	}
 	return k, nil
 }
@@ -211,7 +213,7 @@ func queryInfoKey(c *call, _ *wire.QueryInfoKeyIn, out *wire.QueryInfoKeyOut) er
 // deleteKey is ApiDeleteKey ([MS-CMRP] 3.1.4.2.36).
 func deleteKey(c *call, in *wire.DeleteKeyIn, _ *wire.DeleteKeyOut) error {
 	if in.SubKey == "" {
-		return errInvalidParameter
+		return win32.ErrInvalidParameter
 	}
 	return c.update(func(tx *clusdb.Tx) error {
 		parent := arg[key](c, 0).id
@@ -228,7 +230,6 @@ func deleteKey(c *call, in *wire.DeleteKeyIn, _ *wire.DeleteKeyOut) error {
 
 // fileTime is t as a FILETIME ([MS-DTYP] 2.3.3).
 func fileTime(t time.Time) wire.FileTime {
-	const epoch = 11644473600 // seconds from 1601 to 1970
-	n := uint64(t.Unix()+epoch)*1e7 + uint64(t.Nanosecond())/100
+	n := property.FileTime(t)
 	return wire.FileTime{Low: uint32(n), High: uint32(n >> 32)}
 }

@@ -7,6 +7,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/sd"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -37,7 +38,7 @@ func (c *call) demandKey(tx *clusdb.Tx, id clusdb.KeyID, rights sd.Mask) error {
 	if err != nil {
 		return err
 	}
-	token, err := c.token()
+	token, err := c.session.KeyToken()
 	if err != nil {
 		return err
 	}
@@ -52,7 +53,7 @@ func createKey(c *call, in *wire.CreateKeyIn, out *wire.CreateKeyOut) error {
 	if err != nil {
 		return err
 	}
-	token, err := c.token()
+	token, err := c.session.KeyToken()
 	if err != nil {
 		return err
 	}
@@ -122,7 +123,7 @@ func (c *call) attach(tx *clusdb.Tx, id, parent clusdb.KeyID, path string, creat
 			return err
 		}
 	}
-	token, err := c.token()
+	token, err := c.session.KeyToken()
 	if err != nil {
 		return err
 	}
@@ -153,9 +154,9 @@ func creatorDescriptor(a *wire.SecurityAttributes) (*sd.Descriptor, error) {
 func setKeySecurity(c *call, in *wire.SetKeySecurityIn, _ *wire.SetKeySecurityOut) error {
 	changed, err := sd.Parse(in.Descriptor.Descriptor)
 	if err != nil {
-		return errInvalidParameter
+		return win32.ErrInvalidParameter
 	}
-	token, err := c.token()
+	token, err := c.session.KeyToken()
 	if err != nil {
 		return err
 	}
@@ -170,7 +171,7 @@ func setKeySecurity(c *call, in *wire.SetKeySecurityIn, _ *wire.SetKeySecurityOu
 		}
 		d, err := sd.Merge(old, changed, info, token, sd.KeyMapping())
 		if errors.Is(err, sd.ErrInvalid) {
-			return errInvalidParameter
+			return win32.ErrInvalidParameter
 		}
 		if err != nil {
 			return err
@@ -197,7 +198,7 @@ func getKeySecurity(c *call, in *wire.GetKeySecurityIn, out *wire.GetKeySecurity
 		}
 		if size := uint32(len(raw)); size > in.Descriptor.InSize {
 			out.Descriptor = wire.SecurityDescriptor{Descriptor: []byte{}, InSize: size}
-			return c.keep(errInsufficientBuffer)
+			return c.keep(win32.ErrInsufficientBuffer)
 		}
 		out.Descriptor = wire.SecurityDescriptor{
 			Descriptor: raw, InSize: in.Descriptor.InSize, OutSize: uint32(len(raw)),

@@ -8,6 +8,7 @@ import (
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -33,12 +34,12 @@ func keySDDL(tb testing.TB, c *client, h wire.HKey, info uint32) string {
 	tb.Helper()
 	in := wire.GetKeySecurityIn{Key: h, SecurityInformation: info}
 	out := must[wire.GetKeySecurityOut](tb, c, 40, in)
-	if status(out.Status) != errInsufficientBuffer || out.Descriptor.OutSize != 0 {
+	if win32.Status(out.Status) != win32.ErrInsufficientBuffer || out.Descriptor.OutSize != 0 {
 		tb.Fatalf("size: %+v", *out)
 	}
 	size := out.Descriptor.InSize
 	in.Descriptor = wire.SecurityDescriptor{Descriptor: []byte{}, InSize: size - 1}
-	if out = must[wire.GetKeySecurityOut](tb, c, 40, in); status(out.Status) != errInsufficientBuffer || out.Descriptor.InSize != size {
+	if out = must[wire.GetKeySecurityOut](tb, c, 40, in); win32.Status(out.Status) != win32.ErrInsufficientBuffer || out.Descriptor.InSize != size {
 		tb.Fatalf("one octet less: %+v", *out)
 	}
 	in.Descriptor.InSize = size + 10
@@ -66,9 +67,9 @@ func TestKeySecurity(t *testing.T) {
 	}
 	h := mustCreate(t, c, root, "Sec")
 	child := mustCreate(t, c, h, "Child")
-	set := func(info uint32, sddl string) status {
+	set := func(info uint32, sddl string) win32.Status {
 		in := wire.SetKeySecurityIn{Key: h, SecurityInformation: info, Descriptor: wireDescriptor(sddlOctets(t, sddl))}
-		return status(must[wire.SetKeySecurityOut](t, c, 39, in).Status)
+		return win32.Status(must[wire.SetKeySecurityOut](t, c, 39, in).Status)
 	}
 	if got := set(4, "O:SYD:(A;CI;KA;;;BA)(A;CI;KR;;;AU)"); got != 0 {
 		t.Fatal(got)
@@ -85,12 +86,12 @@ func TestKeySecurity(t *testing.T) {
 	if got := keySDDL(t, c, h, 1); got != "O:SY" {
 		t.Errorf("owner %s", got)
 	}
-	if got := set(2, "O:SY"); got != errInvalidParameter {
+	if got := set(2, "O:SY"); got != win32.ErrInvalidParameter {
 		t.Errorf("group without a group: %v", got)
 	}
 	for what, raw := range map[string][]byte{"nothing": nil, "no descriptor": {1, 2, 3}, "absolute": {1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}} {
 		in := wire.SetKeySecurityIn{Key: h, SecurityInformation: 4, Descriptor: wireDescriptor(raw)}
-		wantStatus(t, what, must[wire.SetKeySecurityOut](t, c, 39, in).Status, errInvalidParameter)
+		wantStatus(t, what, must[wire.SetKeySecurityOut](t, c, 39, in).Status, win32.ErrInvalidParameter)
 	}
 }
 
@@ -148,7 +149,7 @@ func TestCreateKeySecurity(t *testing.T) {
 	if out := createWith(t, c, h, "bad", []byte{1, 2, 3}, maximumAllowed); *out != (wire.CreateKeyOut{Status: 1338}) {
 		t.Errorf("bad descriptor: %+v", *out)
 	}
-	if out := must[wire.OpenKeyOut](t, c, 30, wire.OpenKeyIn{Key: h, SubKey: "bad", DesiredAccess: 1}); status(out.Status) != errFileNotFound {
+	if out := must[wire.OpenKeyOut](t, c, 30, wire.OpenKeyIn{Key: h, SubKey: "bad", DesiredAccess: 1}); win32.Status(out.Status) != win32.ErrFileNotFound {
 		t.Errorf("the key was made: %+v", *out)
 	}
 	none := must[wire.CreateKeyOut](t, c, 29, wire.CreateKeyIn{
@@ -165,20 +166,20 @@ func TestDesiredAccessOfKeys(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	s.setSecurity(t, "O:BAG:BAD:(A;;CCDC;;;BA)(A;;CCDC;;;AU)") // everyone is an administrator of the cluster
-	admin := s.client(administrator())
-	root := rootKey(t, admin)
-	own := must[wire.SetKeySecurityOut](t, admin, 39, wire.SetKeySecurityIn{
+	adm := s.client(administrator())
+	root := rootKey(t, adm)
+	own := must[wire.SetKeySecurityOut](t, adm, 39, wire.SetKeySecurityIn{
 		Key: root, SecurityInformation: 4, Descriptor: wireDescriptor(sddlOctets(t, "D:(A;CI;KA;;;BA)")),
 	})
 	wantStatus(t, "the root's own descriptor", own.Status, 0) // with the default one they would have all rights
-	created := createWith(t, admin, root, "Lock", sddlOctets(t, "D:P(A;CI;KA;;;BA)(A;CI;KR;;;AU)"), maximumAllowed)
+	created := createWith(t, adm, root, "Lock", sddlOctets(t, "D:P(A;CI;KA;;;BA)(A;CI;KR;;;AU)"), maximumAllowed)
 	if created.Status != 0 {
 		t.Fatalf("%+v", *created)
 	}
-	mustSet(t, admin, created.Key, "v", 3, nil)
-	mustCreate(t, admin, created.Key, "sub")
-	closed := createWith(t, admin, root, "Closed", sddlOctets(t, "D:P(A;CI;KA;;;BA)"), maximumAllowed)
-	mustCreate(t, admin, closed.Key, "sub")
+	mustSet(t, adm, created.Key, "v", 3, nil)
+	mustCreate(t, adm, created.Key, "sub")
+	closed := createWith(t, adm, root, "Closed", sddlOctets(t, "D:P(A;CI;KA;;;BA)"), maximumAllowed)
+	mustCreate(t, adm, closed.Key, "sub")
 
 	c := s.client(nobody())
 	if out := must[wire.GetRootKeyOut](t, c, 28, wire.GetRootKeyIn{DesiredAccess: keyRead}); *out != (wire.GetRootKeyOut{Status: 5}) {
@@ -194,21 +195,21 @@ func TestDesiredAccessOfKeys(t *testing.T) {
 	for _, o := range []struct {
 		path    string
 		desired uint32
-		want    status
+		want    win32.Status
 	}{
 		{"Lock", keyRead, 0},
 		{"Lock", 0x80000000, 0}, // GENERIC_READ
 		{"Lock", maximumAllowed, 0},
 		{"Lock", keyRead | 0x100, 0}, // KEY_WOW64_64KEY says nothing here
-		{"Lock", keyRead | 2, errAccessDenied},
-		{"Lock", 0x40000000, errAccessDenied},
-		{"Lock", 0x10000000, errAccessDenied},
-		{"Lock", 0xf003f, errAccessDenied},
-		{"Closed", 1, errAccessDenied},
-		{"Closed", maximumAllowed, errAccessDenied},
-		{`Closed\sub`, 1, errAccessDenied},
+		{"Lock", keyRead | 2, win32.ErrAccessDenied},
+		{"Lock", 0x40000000, win32.ErrAccessDenied},
+		{"Lock", 0x10000000, win32.ErrAccessDenied},
+		{"Lock", 0xf003f, win32.ErrAccessDenied},
+		{"Closed", 1, win32.ErrAccessDenied},
+		{"Closed", maximumAllowed, win32.ErrAccessDenied},
+		{`Closed\sub`, 1, win32.ErrAccessDenied},
 	} {
-		if out := open(o.path, o.desired); status(out.Status) != o.want || (out.Key == (wire.HKey{})) != (o.want != 0) {
+		if out := open(o.path, o.desired); win32.Status(out.Status) != o.want || (out.Key == (wire.HKey{})) != (o.want != 0) {
 			t.Errorf("open %s for %#x: %+v", o.path, o.desired, *out)
 		}
 	}
@@ -235,7 +236,7 @@ func TestDesiredAccessOfKeys(t *testing.T) {
 		"info above":   must[wire.QueryInfoKeyOut](t, c, 38, wire.QueryInfoKeyIn{Key: above.Key}).Status,
 		"sec above":    must[wire.GetKeySecurityOut](t, c, 40, wire.GetKeySecurityIn{Key: above.Key, SecurityInformation: 4}).Status,
 	} {
-		wantStatus(t, what, got, errAccessDenied)
+		wantStatus(t, what, got, win32.ErrAccessDenied)
 	}
 	for what, got := range map[string]uint32{
 		"query": query(t, c, h, "v", 0).Status,
@@ -268,15 +269,15 @@ func TestDesiredAccessOfKeys(t *testing.T) {
 func TestRegistryDenied(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
-	admin := s.client(administrator())
-	h := mustCreate(t, admin, rootKey(t, admin), "Denied")
-	mustCreate(t, admin, h, "sub")
-	mustSet(t, admin, h, "v", 3, []byte{1})
+	adm := s.client(administrator())
+	h := mustCreate(t, adm, rootKey(t, adm), "Denied")
+	mustCreate(t, adm, h, "sub")
+	mustSet(t, adm, h, "v", 3, []byte{1})
 	batch := AppendBatch(nil, []BatchCommand{{Type: BatchDeleteValue, Name: "v"}})
 	reads := AppendBatch(nil, []BatchCommand{{Type: BatchReadValue, Name: "v"}})
 
 	for _, who := range []*auth.Identity{nobody(), {Anonymous: true, SID: auth.SIDAnonymous}} {
-		c := *admin // shares the association, and so the handles
+		c := *adm // shares the association, and so the handles
 		c.id = who
 		for what, got := range map[string]uint32{
 			"root":       must[wire.GetRootKeyOut](t, &c, 28, wire.GetRootKeyIn{}).Status,
@@ -297,10 +298,10 @@ func TestRegistryDenied(t *testing.T) {
 			"version":    must[wire.GetClusterVersion2Out](t, &c, 102, wire.GetClusterVersion2In{}).Status,
 			"list":       must[wire.CreateEnumOut](t, &c, 7, wire.CreateEnumIn{Type: 1}).Status,
 		} {
-			wantStatus(t, who.User+" "+what, got, errAccessDenied)
+			wantStatus(t, who.User+" "+what, got, win32.ErrAccessDenied)
 		}
 	}
-	if out := query(t, admin, h, "v", 1); out.Status != 0 || out.Data[0] != 1 {
+	if out := query(t, adm, h, "v", 1); out.Status != 0 || out.Data[0] != 1 {
 		t.Errorf("after all: %+v", *out)
 	}
 }
@@ -309,12 +310,12 @@ func TestRegistryDenied(t *testing.T) {
 func TestKeysFollowTheCluster(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
-	admin := s.client(administrator())
-	mustSet(t, admin, mustCreate(t, admin, rootKey(t, admin), `Above\Below`), "v", 3, nil)
-	createWith(t, admin, rootKey(t, admin), "Closed", sddlOctets(t, "D:P(A;CI;KA;;;BA)(A;CI;KA;;;SY)"), maximumAllowed)
-	createWith(t, admin, rootKey(t, admin), "Narrow", sddlOctets(t, "D:P(A;;KA;;;BA)"), maximumAllowed) // hands nothing down
+	adm := s.client(administrator())
+	mustSet(t, adm, mustCreate(t, adm, rootKey(t, adm), `Above\Below`), "v", 3, nil)
+	createWith(t, adm, rootKey(t, adm), "Closed", sddlOctets(t, "D:P(A;CI;KA;;;BA)(A;CI;KA;;;SY)"), maximumAllowed)
+	createWith(t, adm, rootKey(t, adm), "Narrow", sddlOctets(t, "D:P(A;;KA;;;BA)"), maximumAllowed) // hands nothing down
 	for _, path := range []string{`Closed\Below`, `Narrow\Below`} {
-		mustCreate(t, admin, rootKey(t, admin), path)
+		mustCreate(t, adm, rootKey(t, adm), path)
 	}
 
 	s.setSecurity(t, "O:BAG:BAD:(A;;CCDC;;;BA)(A;;CC;;;AU)")
@@ -325,19 +326,19 @@ func TestKeysFollowTheCluster(t *testing.T) {
 		return must[wire.OpenKeyOut](t, c, 30, wire.OpenKeyIn{Key: root, SubKey: path, DesiredAccess: desired}).Status
 	}
 	wantStatus(t, "reader reads", open(`Above\Below`, keyRead), 0)
-	wantStatus(t, "reader wants to write", open(`Above\Below`, keyRead|2), errAccessDenied)
+	wantStatus(t, "reader wants to write", open(`Above\Below`, keyRead|2), win32.ErrAccessDenied)
 	wantStatus(t, "reader queries", query(t, c, root, "ClusterName", 100).Status, 0)
-	wantStatus(t, "reader sets", set(t, c, root, "v", 3, nil), errAccessDenied)
+	wantStatus(t, "reader sets", set(t, c, root, "v", 3, nil), win32.ErrAccessDenied)
 	closed := func(who string) {
 		t.Helper()
 		for _, path := range []string{"Closed", `Closed\Below`, "Narrow", `Narrow\Below`} {
-			wantStatus(t, who+" opens "+path, open(path, 1), errAccessDenied)
+			wantStatus(t, who+" opens "+path, open(path, 1), win32.ErrAccessDenied)
 		}
 	}
 	closed("reader")
 
 	s.setSecurity(t, "O:BAG:BAD:(A;;CCDC;;;BA)(A;;CCDC;;;AU)")
-	wantStatus(t, "an old handle sets", set(t, c, root, "v", 3, nil), errAccessDenied)
+	wantStatus(t, "an old handle sets", set(t, c, root, "v", 3, nil), win32.ErrAccessDenied)
 	root = rootKey(t, c)
 	wantStatus(t, "all rights", open(`Above\Below`, 0xf003f), 0)
 	mustSet(t, c, mustCreate(t, c, root, "New"), "v", 3, nil)
@@ -345,5 +346,5 @@ func TestKeysFollowTheCluster(t *testing.T) {
 	closed("who has all rights")
 
 	s.setSecurity(t, "O:BAG:BAD:(A;;CCDC;;;BA)")
-	wantStatus(t, "without access", must[wire.GetRootKeyOut](t, c, 28, wire.GetRootKeyIn{DesiredAccess: keyRead}).Status, errAccessDenied)
+	wantStatus(t, "without access", must[wire.GetRootKeyOut](t, c, 28, wire.GetRootKeyIn{DesiredAccess: keyRead}).Status, win32.ErrAccessDenied)
 }

@@ -10,6 +10,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/msrpc"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -22,7 +23,7 @@ func rootKey(tb testing.TB, c *client) wire.HKey {
 	tb.Helper()
 	out := must[wire.GetRootKeyOut](tb, c, 28, wire.GetRootKeyIn{DesiredAccess: maximumAllowed})
 	if out.Status != 0 {
-		tb.Fatalf("root key: %v", status(out.Status))
+		tb.Fatalf("root key: %v", win32.Status(out.Status))
 	}
 	return out.Key
 }
@@ -31,7 +32,7 @@ func mustCreate(tb testing.TB, c *client, h wire.HKey, path string) wire.HKey {
 	tb.Helper()
 	out := must[wire.CreateKeyOut](tb, c, 29, wire.CreateKeyIn{Key: h, SubKey: path, DesiredAccess: maximumAllowed})
 	if out.Status != 0 {
-		tb.Fatalf("create %q: %v", path, status(out.Status))
+		tb.Fatalf("create %q: %v", path, win32.Status(out.Status))
 	}
 	return out.Key
 }
@@ -76,9 +77,9 @@ func TestRegistry(t *testing.T) {
 			t.Errorf("%s: query: %+v", name, *out)
 		}
 		wantStatus(t, "delete value", must[wire.DeleteValueOut](t, c, 33, wire.DeleteValueIn{Key: top.Key, ValueName: "GRÖßE"}).Status, 0)
-		wantStatus(t, "delete value again", must[wire.DeleteValueOut](t, c, 33, wire.DeleteValueIn{Key: top.Key, ValueName: "GRÖßE"}).Status, errFileNotFound)
+		wantStatus(t, "delete value again", must[wire.DeleteValueOut](t, c, 33, wire.DeleteValueIn{Key: top.Key, ValueName: "GRÖßE"}).Status, win32.ErrFileNotFound)
 		wantStatus(t, "delete key", must[wire.DeleteKeyOut](t, c, 35, wire.DeleteKeyIn{Key: root, SubKey: name + `\Ä €`}).Status, 0)
-		wantStatus(t, "deleted key", query(t, c, again.Key, "x", 0).Status, errKeyDeleted)
+		wantStatus(t, "deleted key", query(t, c, again.Key, "x", 0).Status, win32.ErrKeyDeleted)
 		if out := must[wire.CloseKeyOut](t, c, 37, wire.CloseKeyIn{Key: again.Key}); *out != (wire.CloseKeyOut{}) {
 			t.Errorf("%s: close: %+v", name, *out)
 		}
@@ -92,9 +93,9 @@ func TestValueTypes(t *testing.T) {
 	h := mustCreate(t, c, rootKey(t, c), "Types")
 	for typ := range uint32(14) {
 		data := bytes.Repeat([]byte{byte(typ)}, int(typ))
-		want := status(0)
+		want := win32.Status(0)
 		if !slices.Contains([]uint32{1, 2, 3, 4, 7, 11}, typ) {
-			want = errInvalidParameter
+			want = win32.ErrInvalidParameter
 		}
 		wantStatus(t, fmt.Sprintf("type %d", typ), set(t, c, h, "", typ, data), want)
 		if want != 0 {
@@ -147,18 +148,18 @@ func TestValueSizes(t *testing.T) {
 	if out := query(t, c, h, "largest", clusdb.MaxValueSize); out.Status != 0 || !bytes.Equal(out.Data, largest) {
 		t.Errorf("1 MiB: status %d, %d octets", out.Status, len(out.Data))
 	}
-	wantStatus(t, "more than 1 MiB", set(t, c, h, "more", 3, append(largest, 1)), errNoSystemResources)
+	wantStatus(t, "more than 1 MiB", set(t, c, h, "more", 3, append(largest, 1)), win32.ErrNoSystemResources)
 }
 
 func enumValues(tb testing.TB, c *client, h wire.HKey) (list []string) {
 	tb.Helper()
 	for i := uint32(0); ; i++ {
 		out := must[wire.EnumValueOut](tb, c, 36, wire.EnumValueIn{Key: h, Index: i, DataSize: 64})
-		if status(out.Status) == errNoMoreItems {
+		if win32.Status(out.Status) == win32.ErrNoMoreItems {
 			return list
 		}
 		if out.Status != 0 {
-			tb.Fatalf("index %d: %v", i, status(out.Status))
+			tb.Fatalf("index %d: %v", i, win32.Status(out.Status))
 		}
 		list = append(list, fmt.Sprintf("%s=%d:%x", out.ValueName, out.Type, out.Data))
 	}
@@ -168,11 +169,11 @@ func enumKeys(tb testing.TB, c *client, h wire.HKey) (list []string) {
 	tb.Helper()
 	for i := uint32(0); ; i++ {
 		out := must[wire.EnumKeyOut](tb, c, 31, wire.EnumKeyIn{Key: h, Index: i})
-		if status(out.Status) == errNoMoreItems {
+		if win32.Status(out.Status) == win32.ErrNoMoreItems {
 			return list
 		}
 		if out.Status != 0 {
-			tb.Fatalf("index %d: %v", i, status(out.Status))
+			tb.Fatalf("index %d: %v", i, win32.Status(out.Status))
 		}
 		list = append(list, out.KeyName)
 	}
@@ -252,7 +253,7 @@ func TestEnumValueSizes(t *testing.T) {
 			t.Errorf("in %d octets: %+v", size, *got)
 		}
 	}
-	if out := must[wire.EnumValueOut](t, c, 36, wire.EnumValueIn{Key: h, Index: 1}); status(out.Status) != errNoMoreItems {
+	if out := must[wire.EnumValueOut](t, c, 36, wire.EnumValueIn{Key: h, Index: 1}); win32.Status(out.Status) != win32.ErrNoMoreItems {
 		t.Errorf("past the end: %+v", *out)
 	}
 }
@@ -305,20 +306,20 @@ func TestKeyNames(t *testing.T) {
 	root := rootKey(t, c)
 	h := mustCreate(t, c, root, "Names")
 	long := strings.Repeat("n", clusdb.MaxKeyName)
-	for name, want := range map[string]status{
-		`\Names`: errInvalidName, `Names\`: errInvalidName, `Names\\x`: errInvalidName, `\`: errInvalidName,
-		long + "n": errInvalidName, "Names": 0, "names": 0, "": 0, long: errFileNotFound, "other": errFileNotFound,
+	for name, want := range map[string]win32.Status{
+		`\Names`: win32.ErrInvalidName, `Names\`: win32.ErrInvalidName, `Names\\x`: win32.ErrInvalidName, `\`: win32.ErrInvalidName,
+		long + "n": win32.ErrInvalidName, "Names": 0, "names": 0, "": 0, long: win32.ErrFileNotFound, "other": win32.ErrFileNotFound,
 	} {
 		out := must[wire.OpenKeyOut](t, c, 30, wire.OpenKeyIn{Key: root, SubKey: name, DesiredAccess: maximumAllowed})
-		if status(out.Status) != want || (out.Key == (wire.HKey{})) != (want != 0) {
+		if win32.Status(out.Status) != want || (out.Key == (wire.HKey{})) != (want != 0) {
 			t.Errorf("open %q: %+v, want %v", name, *out, want)
 		}
 	}
-	for name, want := range map[string]status{
-		`\New`: errInvalidName, `New\`: errInvalidName, `New\\x`: errInvalidName, long + "n": errInvalidName, long: 0,
+	for name, want := range map[string]win32.Status{
+		`\New`: win32.ErrInvalidName, `New\`: win32.ErrInvalidName, `New\\x`: win32.ErrInvalidName, long + "n": win32.ErrInvalidName, long: 0,
 	} {
 		out := must[wire.CreateKeyOut](t, c, 29, wire.CreateKeyIn{Key: h, SubKey: name, DesiredAccess: maximumAllowed})
-		if status(out.Status) != want || (out.Key == (wire.HKey{})) != (want != 0) {
+		if win32.Status(out.Status) != want || (out.Key == (wire.HKey{})) != (want != 0) {
 			t.Errorf("create %q: %+v, want %v", name, *out, want)
 		}
 	}
@@ -332,7 +333,7 @@ func TestKeyNames(t *testing.T) {
 		t.Errorf("200 deep: %+v", *out)
 	}
 	tooDeep := strings.Repeat(`d\`, clusdb.MaxDepth) + "d"
-	if out := must[wire.CreateKeyOut](t, c, 29, wire.CreateKeyIn{Key: h, SubKey: tooDeep}); status(out.Status) != errInvalidParameter {
+	if out := must[wire.CreateKeyOut](t, c, 29, wire.CreateKeyIn{Key: h, SubKey: tooDeep}); win32.Status(out.Status) != win32.ErrInvalidParameter {
 		t.Errorf("too deep: %+v", *out)
 	}
 }
@@ -344,15 +345,15 @@ func TestDeleteKey(t *testing.T) {
 	mustCreate(t, c, h, `a\b`)
 	for _, step := range []struct {
 		name string
-		want status
+		want win32.Status
 	}{
-		{"a", errAccessDenied}, // has a sub-key
-		{`\a`, errInvalidName},
-		{"", errInvalidParameter},
-		{"none", errFileNotFound},
+		{"a", win32.ErrAccessDenied}, // has a sub-key
+		{`\a`, win32.ErrInvalidName},
+		{"", win32.ErrInvalidParameter},
+		{"none", win32.ErrFileNotFound},
 		{`a\b`, 0},
 		{"A", 0},
-		{"a", errFileNotFound},
+		{"a", win32.ErrFileNotFound},
 	} {
 		out := must[wire.DeleteKeyOut](t, c, 35, wire.DeleteKeyIn{Key: h, SubKey: step.name})
 		wantStatus(t, "delete "+step.name, out.Status, step.want)
@@ -386,7 +387,7 @@ func TestDeletedKey(t *testing.T) {
 		"get sec":  must[wire.GetKeySecurityOut](t, c, 40, wire.GetKeySecurityIn{Key: h, SecurityInformation: 4}).Status,
 		"batch":    must[wire.ExecuteBatchOut](t, c, 113, wire.ExecuteBatchIn{Key: h, Data: batch, DataSize: uint32(len(batch))}).Status,
 	} {
-		wantStatus(t, what, got, errKeyDeleted)
+		wantStatus(t, what, got, win32.ErrKeyDeleted)
 	}
 	read := must[wire.ExecuteReadBatchOut](t, c, 145, wire.ExecuteReadBatchIn{Key: h, InData: reads, InDataSize: uint32(len(reads))})
 	if got, err := ParseBatch(read.OutData); err != nil || !sameCommands(got, []BatchCommand{{Type: BatchReadKey, Name: "x"}, {Type: BatchReadError, ValueType: 1018, Name: "v"}}) {

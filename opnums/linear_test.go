@@ -10,6 +10,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -76,7 +77,7 @@ func (r registryCall) do(tb testing.TB, c *client, h wire.HKey) string {
 		return fmt.Sprint(must[wire.DeleteValueOut](tb, c, 33, wire.DeleteValueIn{Key: h, ValueName: "v"}).Status)
 	case "query w":
 		out := query(tb, c, h, "w", 16)
-		if status(out.Status) == errFileNotFound {
+		if win32.Status(out.Status) == win32.ErrFileNotFound {
 			return "-"
 		}
 		return string(out.Data[:out.Required])

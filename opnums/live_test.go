@@ -15,6 +15,8 @@ import (
 	"clusd/failover"
 	"clusd/failover/engine"
 	"clusd/failover/engine/fakemon"
+	"clusd/opnums/admin"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 	"clusd/resmon"
 )
@@ -31,7 +33,7 @@ func newLiveServer(tb testing.TB) *liveServer {
 	tb.Helper()
 	l := startLive(tb, nil)
 	c := l.client(administrator())
-	c.until(tb, "the cluster's name", c.clusterName(tb), resourceOnline)
+	c.until(tb, "the cluster's name", c.clusterName(tb), failover.ResourceOnline)
 	return l
 }
 
@@ -81,10 +83,10 @@ func TestActionBeforeProof(t *testing.T) {
 	s := startLive(t, func(c resmon.Command) fakemon.Behaviour { return fakemon.Behaviour{Hold: c.Kind == resmon.Check} })
 	c := s.client(administrator())
 	name := c.clusterName(t)
-	c.until(t, "the cluster's name, as planned", name, resourceOnlinePending)
+	c.until(t, "the cluster's name, as planned", name, failover.ResourceOnlinePending)
 	s.monitor.Script(nil)
 	s.monitor.Release()
-	c.until(t, "the cluster's name", name, resourceOnline)
+	c.until(t, "the cluster's name", name, failover.ResourceOnline)
 }
 
 // stateOf asks for the state of a resource or group.
@@ -129,8 +131,8 @@ func settled[Out, In any](tb testing.TB, c *client, opnum uint16, in In) (code u
 	for limit := time.Now().Add(time.Minute); time.Now().Before(limit); <-time.After(50 * time.Millisecond) {
 		began := time.Now()
 		code = uint32(reflect.ValueOf(must[Out](tb, c, opnum, in)).Elem().FieldByName("Status").Uint())
-		pending := status(code) == errIOPending && time.Since(began) >= settleTime
-		if late = late || pending; !pending && (!late || status(code) != errInvalidState) {
+		pending := win32.Status(code) == win32.ErrIOPending && time.Since(began) >= admin.SettleTime
+		if late = late || pending; !pending && (!late || win32.Status(code) != win32.ErrInvalidState) {
 			break
 		}
 	}
@@ -178,20 +180,20 @@ func TestResourceStates(t *testing.T) {
 	}
 	fail := func() uint32 { return must[wire.FailResourceOut](t, c, 16, wire.FailResourceIn{Resource: r}).Status }
 
-	wantStatus(t, "fail of what is offline", fail(), errInvalidState)
+	wantStatus(t, "fail of what is offline", fail(), win32.ErrInvalidState)
 	wantStatus(t, "offline of what is offline", offline(), 0)
 	wantStatus(t, "online", online(), 0)
 	if got := s.persistent(t, clusdb.KeyResources, "R"); got != clusdb.PersistentOnline {
 		t.Errorf("persistent state %d", got)
 	}
-	c.until(t, "R", r, resourceOnline)
-	c.until(t, "G", g, groupOnline)
-	wantStatus(t, "delete of what is online", must[wire.DeleteResourceOut](t, c, 10, wire.DeleteResourceIn{Resource: r}).Status, errResourceOnline)
+	c.until(t, "R", r, failover.ResourceOnline)
+	c.until(t, "G", g, failover.GroupOnline)
+	wantStatus(t, "delete of what is online", must[wire.DeleteResourceOut](t, c, 10, wire.DeleteResourceIn{Resource: r}).Status, win32.ErrResourceOnline)
 	wantStatus(t, "online again", online(), 0)
 	wantStatus(t, "fail", fail(), 0)
-	c.until(t, "R restarts", r, resourceOnline)
+	c.until(t, "R restarts", r, failover.ResourceOnline)
 	wantStatus(t, "restart", must[wire.RestartResourceOut](t, c, 146, wire.RestartResourceIn{Resource: r}).Status, 0)
-	c.until(t, "R is back", r, resourceOnline)
+	c.until(t, "R is back", r, failover.ResourceOnline)
 	wantStatus(t, "offline", offline(), 0)
 	if got := s.persistent(t, clusdb.KeyResources, "R"); got != clusdb.PersistentOffline {
 		t.Errorf("persistent state %d", got)
@@ -207,7 +209,7 @@ func TestResourceStates(t *testing.T) {
 		"online flags":  must[wire.OnlineResourceExOut](t, c, 135, wire.OnlineResourceExIn{Resource: r, OnlineFlags: 0x40}).Status,
 		"offline flags": must[wire.OfflineResourceExOut](t, c, 136, wire.OfflineResourceExIn{Resource: r, OfflineFlags: 8}).Status,
 	} {
-		wantStatus(t, what, got, errInvalidParameter)
+		wantStatus(t, what, got, win32.ErrInvalidParameter)
 	}
 }
 
@@ -223,19 +225,19 @@ func TestGroupStates(t *testing.T) {
 		t.Errorf("persistent state %d", got)
 	}
 	for _, r := range []wire.HRes{one, two} {
-		if got := c.stateOf(t, r); got != resourceOnline {
+		if got := c.stateOf(t, r); got != failover.ResourceOnline {
 			t.Errorf("a member is in state %d", got)
 		}
 	}
 	wantStatus(t, "offline of a member", settled[wire.OfflineResourceOut](t, c, 18, wire.OfflineResourceIn{Resource: two}), 0)
-	c.until(t, "a part of it", g, groupPartialOnline)
+	c.until(t, "a part of it", g, failover.GroupPartialOnline)
 	wantStatus(t, "offline", settled[wire.OfflineGroupOut](t, c, 50, wire.OfflineGroupIn{Group: g}), 0)
 	wantStatus(t, "online again", settled[wire.OnlineGroupExOut](t, c, 130, wire.OnlineGroupExIn{Group: g}), 0)
 
-	wantStatus(t, "delete", must[wire.DeleteGroupOut](t, c, 43, wire.DeleteGroupIn{Group: g}).Status, errDirNotEmpty)
+	wantStatus(t, "delete", must[wire.DeleteGroupOut](t, c, 43, wire.DeleteGroupIn{Group: g}).Status, win32.ErrDirNotEmpty)
 	wantStatus(t, "delete by force", must[wire.DeleteGroupOut](t, c, 43, wire.DeleteGroupIn{Group: g, Force: 1}).Status, 0)
-	wantStatus(t, "it is gone", must[wire.GetGroupStateOut](t, c, 45, wire.GetGroupStateIn{Group: g}).Status, errGroupNotAvailable)
-	wantStatus(t, "and its members", must[wire.GetResourceStateOut](t, c, 12, wire.GetResourceStateIn{Resource: one}).Status, errResourceNotAvailable)
+	wantStatus(t, "it is gone", must[wire.GetGroupStateOut](t, c, 45, wire.GetGroupStateIn{Group: g}).Status, win32.ErrGroupNotAvailable)
+	wantStatus(t, "and its members", must[wire.GetResourceStateOut](t, c, 12, wire.GetResourceStateIn{Resource: one}).Status, win32.ErrResourceNotAvailable)
 	if left := s.monitor.Running(); len(left) != 1 { // the cluster's name
 		t.Errorf("runs: %v", left)
 	}
@@ -254,18 +256,18 @@ func TestPausedNode(t *testing.T) {
 	for range 2 { // to pause again is no error
 		wantStatus(t, "pause", must[wire.PauseNodeOut](t, c, 69, wire.PauseNodeIn{Node: n}).Status, 0)
 	}
-	if got := state(); got != nodePaused {
+	if got := state(); got != admin.NodePaused {
 		t.Errorf("state %d", got)
 	}
 	online := wire.OnlineResourceIn{Resource: r}
-	wantStatus(t, "online", must[wire.OnlineResourceOut](t, c, 17, online).Status, errSharingPaused)
-	wantStatus(t, "drain to nowhere", must[wire.PauseNodeExOut](t, c, 126, wire.PauseNodeExIn{Node: n, Drain: 1}).Status, errClusterNodeDown)
+	wantStatus(t, "online", must[wire.OnlineResourceOut](t, c, 17, online).Status, win32.ErrSharingPaused)
+	wantStatus(t, "drain to nowhere", must[wire.PauseNodeExOut](t, c, 126, wire.PauseNodeExIn{Node: n, Drain: 1}).Status, win32.ErrClusterNodeDown)
 	wantStatus(t, "resume", must[wire.ResumeNodeExOut](t, c, 128, wire.ResumeNodeExIn{Node: n}).Status, 0)
-	if got := state(); got != nodeUp {
+	if got := state(); got != admin.NodeUp {
 		t.Errorf("state %d", got)
 	}
-	wantStatus(t, "resume again", must[wire.ResumeNodeOut](t, c, 70, wire.ResumeNodeIn{Node: n}).Status, errClusterNodeNotPaused)
-	c.until(t, "what was asked for meanwhile", r, resourceOnline)
+	wantStatus(t, "resume again", must[wire.ResumeNodeOut](t, c, 70, wire.ResumeNodeIn{Node: n}).Status, win32.ErrClusterNodeNotPaused)
+	c.until(t, "what was asked for meanwhile", r, failover.ResourceOnline)
 }
 
 // Questions about decisions come through a control code; what is no question is refused.
@@ -275,9 +277,9 @@ func TestAsk(t *testing.T) {
 	c := s.client(administrator())
 	o := openAllObjects(t, c)
 	id := must[wire.GetGroupIDOut](t, c, 47, wire.GetGroupIDIn{Group: o.group}).ID
-	answer := string(c.ask(t, o.cluster, ControlAsk, []byte(`{"kind":"why","group":"`+id+`"}`)))
+	answer := string(c.ask(t, o.cluster, admin.ControlAsk, []byte(`{"kind":"why","group":"`+id+`"}`)))
 	if !strings.Contains(answer, `"rule"`) {
 		t.Errorf("answer %s", answer)
 	}
-	wantStatus(t, "no question", c.ctl(t, o.cluster, ControlAsk, []byte("?"), roomy).Status, errInvalidParameter)
+	wantStatus(t, "no question", c.ctl(t, o.cluster, admin.ControlAsk, []byte("?"), roomy).Status, win32.ErrInvalidParameter)
 }

@@ -6,7 +6,9 @@ import (
 
 	"clusd/clusdb"
 	"clusd/failover"
+	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -17,9 +19,9 @@ func TestMaintenanceModes(t *testing.T) {
 	s := newLiveServer(t)
 	c := s.client(administrator())
 	g := c.makeGroup(t, "G")
-	disk := c.makeResource(t, g, "disk", typePhysicalDisk)
+	disk := c.makeResource(t, g, "disk", admin.TypePhysicalDisk)
 	must[wire.OnlineGroupOut](t, c, 49, wire.OnlineGroupIn{Group: g})
-	c.until(t, "disk", disk, resourceOnline)
+	c.until(t, "disk", disk, failover.ResourceOnline)
 	long := func(mode, state uint32) []byte {
 		return slices.Concat(dword(min(mode, 1)), dword(mode), dword(state), dword(maintenanceExtendedID))
 	}
@@ -32,12 +34,12 @@ func TestMaintenanceModes(t *testing.T) {
 		if got := c.property(t, disk, 0x01000081, "MaintenanceMode"); !slices.Equal(got, dword(now)) {
 			t.Errorf("mode %d: the property is % x", mode, got)
 		}
-		if wrong := set(1 - now); wrong != uint32(errInvalidParameter) {
-			t.Errorf("mode %d: the property is set to the other mode, which nothing carries out: %v", mode, status(wrong))
+		if wrong := set(1 - now); wrong != uint32(win32.ErrInvalidParameter) {
+			t.Errorf("mode %d: the property is set to the other mode, which nothing carries out: %v", mode, win32.Status(wrong))
 		}
 		for _, room := range []uint32{maintenanceInfo, maintenanceInfoEx} {
 			got := c.ctl(t, disk, 0x010001e1, nil, room)
-			if want := long(now, resourceOnline)[:room]; got.Status != 0 || !slices.Equal(got.OutBuffer, want) {
+			if want := long(now, failover.ResourceOnline)[:room]; got.Status != 0 || !slices.Equal(got.OutBuffer, want) {
 				t.Errorf("mode %d, room for %d: % x, want % x", mode, room, got.OutBuffer, want)
 			}
 		}
@@ -45,13 +47,13 @@ func TestMaintenanceModes(t *testing.T) {
 	const offline = 2
 	for _, step := range []struct {
 		mode uint32
-		want status
+		want win32.Status
 	}{
-		{offline, errInvalidFunction},
-		{maintenanceUncluster, errInvalidFunction},
-		{maintenanceNoHealth, 0},
-		{offline, errInvalidFunction},
-		{maintenanceUncluster, errInvalidFunction},
+		{offline, win32.ErrInvalidFunction},
+		{maintenanceUncluster, win32.ErrInvalidFunction},
+		{admin.MaintenanceNoHealth, 0},
+		{offline, win32.ErrInvalidFunction},
+		{maintenanceUncluster, win32.ErrInvalidFunction},
 		{0, 0},
 	} {
 		wantStatus(t, "set", c.ctl(t, disk, 0x014001e6, long(step.mode, 0), 0).Status, step.want)
@@ -67,18 +69,18 @@ func TestMaintenanceModes(t *testing.T) {
 			tells(on)
 		}
 	}
-	wantStatus(t, "without the signature", c.ctl(t, disk, 0x014001e6, slices.Concat(long(offline, 0)[:12], dword(0)), 0).Status, errInvalidData)
-	wantStatus(t, "mode 4", c.ctl(t, disk, 0x014001e6, long(4, 0), 0).Status, errInvalidParameter)
-	wantStatus(t, "too short", c.ctl(t, disk, 0x014001e6, make([]byte, 3), 0).Status, errInvalidData)
+	wantStatus(t, "without the signature", c.ctl(t, disk, 0x014001e6, slices.Concat(long(offline, 0)[:12], dword(0)), 0).Status, win32.ErrInvalidData)
+	wantStatus(t, "mode 4", c.ctl(t, disk, 0x014001e6, long(4, 0), 0).Status, win32.ErrInvalidParameter)
+	wantStatus(t, "too short", c.ctl(t, disk, 0x014001e6, make([]byte, 3), 0).Status, win32.ErrInvalidData)
 
-	wantStatus(t, "property", set(maintenanceUncluster), errInvalidParameter)
+	wantStatus(t, "property", set(maintenanceUncluster), win32.ErrInvalidParameter)
 
 	// An earlier version has left a disk in a mode that it did not carry out.
 	id := clusdb.DecodeSZ(c.ask(t, disk, 0x01000039, nil))
 	if code, err := s.engine.Do(t.Context(), clusdb.Who{}, failover.Request{Kind: failover.RequestSetMaintenance, Object: id, Value: maintenanceUncluster}); code != 0 || err != nil {
 		t.Fatal(code, err)
 	}
-	now = maintenanceNoHealth
+	now = admin.MaintenanceNoHealth
 	tells(maintenanceUncluster)
 	wantStatus(t, "end", c.ctl(t, disk, 0x014001e6, long(0, 0), 0).Status, 0)
 	now = 0

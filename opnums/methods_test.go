@@ -8,6 +8,8 @@ import (
 	"clusd/clusdb/sd"
 	"clusd/msrpc"
 	"clusd/msrpc/ndr"
+	"clusd/opnums/admin"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -15,18 +17,18 @@ import (
 func requests() map[uint16]any {
 	return map[uint16]any{
 		2:   &wire.SetClusterNameIn{NewClusterName: "OTHER"},
-		7:   &wire.CreateEnumIn{Type: enumNode},
+		7:   &wire.CreateEnumIn{Type: admin.EnumNode},
 		9:   &wire.CreateResourceIn{ResourceName: "r", ResourceType: "Generic Service"},
 		13:  &wire.SetResourceNameIn{ResourceName: "new"},
-		22:  &wire.CreateResEnumIn{Type: enumProviders},
+		22:  &wire.CreateResEnumIn{Type: admin.EnumProviders},
 		26:  &wire.CreateResourceTypeIn{TypeName: "t"},
 		35:  &wire.DeleteKeyIn{SubKey: "k"},
 		42:  &wire.CreateGroupIn{GroupName: "g"},
 		46:  &wire.SetGroupNameIn{GroupName: "new"},
 		84:  &wire.SetNetworkNameIn{NetworkName: "new"},
 		113: &wire.ExecuteBatchIn{Data: AppendBatch(nil, nil), DataSize: 4},
-		124: &wire.CreateNodeEnumExIn{Type: enumNodeGroups},
-		125: &wire.CreateEnumExIn{Type: enumNode},
+		124: &wire.CreateNodeEnumExIn{Type: admin.EnumNodeGroups},
+		125: &wire.CreateEnumExIn{Type: admin.EnumNode},
 		129: &wire.CreateGroupExIn{GroupName: "g"},
 		145: &wire.ExecuteReadBatchIn{InData: AppendBatch(nil, nil), InDataSize: 4},
 		157: &wire.ExecuteReadBatchExIn{InData: AppendBatch(nil, nil), InDataSize: 4},
@@ -35,7 +37,7 @@ func requests() map[uint16]any {
 }
 
 // send calls a method with the given objects behind the handles of a request, and gives its status.
-func (c *client) send(tb testing.TB, o *op, objects []any) (status, error) {
+func (c *client) send(tb testing.TB, o *op, objects []any) (win32.Status, error) {
 	tb.Helper()
 	request := requests()[o.opnum]
 	if request == nil {
@@ -52,7 +54,7 @@ func (c *client) send(tb testing.TB, o *op, objects []any) (status, error) {
 	return c.answerTo(tb, o, request)
 }
 
-func (c *client) answerTo(tb testing.TB, o *op, request any) (status, error) {
+func (c *client) answerTo(tb testing.TB, o *op, request any) (win32.Status, error) {
 	tb.Helper()
 	stub, err := ndr.Append(nil, c.format, request)
 	if err != nil {
@@ -66,7 +68,7 @@ func (c *client) answerTo(tb testing.TB, o *op, request any) (status, error) {
 	if n, err := ndr.Decode(reply, c.format, answer); err != nil || n != len(reply) {
 		tb.Fatalf("%s: answer % x: read %d octets: %v", o.name, reply, n, err)
 	}
-	return status(reflect.ValueOf(answer).Elem().Field(o.shape.status).Uint()), nil
+	return win32.Status(reflect.ValueOf(answer).Elem().Field(o.shape.status).Uint()), nil
 }
 
 // eachMethod runs a test for all methods.
@@ -84,7 +86,7 @@ func eachMethod(t *testing.T, test func(t *testing.T, o *op)) {
 }
 
 // stand gives objects for the handles of a method: those of list, whose levels and ids may be wrong on purpose.
-func stand(t *testing.T, o *op, list []object, held level) []any {
+func stand(t *testing.T, o *op, list []object, held admin.Level) []any {
 	t.Helper()
 	var objects []any
 	for _, h := range o.shape.handles {
@@ -96,7 +98,7 @@ func stand(t *testing.T, o *op, list []object, held level) []any {
 			obj = p
 		}
 		for _, x := range list {
-			x.level = held
+			x.Level = held
 			if made := x.handle(); reflect.TypeOf(made) == h.object {
 				obj = made
 			}
@@ -120,14 +122,14 @@ func TestWrongHandles(t *testing.T) {
 				if h.object == nil {
 					continue
 				}
-				objects := stand(t, o, list, levelAll)
+				objects := stand(t, o, list, admin.LevelAll)
 				objects[i] = &struct{ group }{}
 				_, err := c.send(t, o, objects)
 				wantFault(t, name+": wrong kind", err, msrpc.FaultContextMismatch)
 
 				request := o.frame().request()
 				for j, at := range o.shape.handles {
-					handle, herr := c.assoc.NewHandle(c.iface, stand(t, o, list, levelAll)[j], nil)
+					handle, herr := c.assoc.NewHandle(c.iface, stand(t, o, list, admin.LevelAll)[j], nil)
 					if herr != nil {
 						t.Fatal(herr)
 					}
@@ -142,7 +144,7 @@ func TestWrongHandles(t *testing.T) {
 				h.set(request, ndr.Handle{})
 				got, err := c.answerTo(t, o, request)
 				if o.access == release {
-					wantStatus(t, name+": null", uint32(got), errInvalidHandle)
+					wantStatus(t, name+": null", uint32(got), win32.ErrInvalidHandle)
 				} else {
 					wantFault(t, name+": null", err, msrpc.FaultContextMismatch)
 				}
@@ -161,10 +163,10 @@ func TestAccessOfMethods(t *testing.T) {
 	type caller struct {
 		who  string
 		c    *client
-		held level
+		held admin.Level
 	}
-	stranger, admin := caller{"nobody", s.client(nobody()), levelNone}, caller{"All", s.client(administrator()), levelAll}
-	readers := []caller{{"Read", s.client(reader()), levelRead}, {"Read with Backup Privilege", s.client(backupOperator()), levelBackup}}
+	stranger, adm := caller{"nobody", s.client(nobody()), admin.LevelNone}, caller{"All", s.client(administrator()), admin.LevelAll}
+	readers := []caller{{"Read", s.client(reader()), admin.LevelRead}, {"Read with Backup Privilege", s.client(backupOperator()), admin.LevelBackup}}
 	eachMethod(t, func(t *testing.T, o *op) {
 		t.Helper()
 		check := func(denied bool, callers ...caller) {
@@ -179,7 +181,7 @@ func TestAccessOfMethods(t *testing.T) {
 				if err != nil {
 					t.Fatalf("%s: %v", x.who, err)
 				}
-				if (got == errAccessDenied) != denied {
+				if (got == win32.ErrAccessDenied) != denied {
 					t.Errorf("%s: %v", x.who, got)
 				}
 			}
@@ -191,7 +193,7 @@ func TestAccessOfMethods(t *testing.T) {
 		case change, openAll:
 			check(true, readers...)
 		}
-		check(false, admin)
+		check(false, adm)
 	})
 }
 
@@ -201,9 +203,9 @@ func TestDeletedObjects(t *testing.T) {
 	s := newServer(t)
 	c := s.client(administrator())
 	list := s.someObjects(t)
-	gone := map[[2]int]status{ // by opnum and handle; else as missingOf
-		{9, 0}: errGroupNotFound, {52, 1}: errClusterNodeNotFound, {133, 1}: errClusterNodeNotFound, {127, 1}: errHostNodeNotAvailable,
-		{177, 0}: errGroupsetNotFound,
+	gone := map[[2]int]win32.Status{ // by opnum and handle; else as missingOf
+		{9, 0}: win32.ErrGroupNotFound, {52, 1}: win32.ErrClusterNodeNotFound, {133, 1}: win32.ErrClusterNodeNotFound, {127, 1}: win32.ErrHostNodeNotAvailable,
+		{177, 0}: win32.ErrGroupsetNotFound,
 	}
 	eachMethod(t, func(t *testing.T, o *op) {
 		t.Helper()
@@ -211,15 +213,15 @@ func TestDeletedObjects(t *testing.T) {
 			return
 		}
 		for i := range o.shape.handles {
-			objects := stand(t, o, list, levelAll)
+			objects := stand(t, o, list, admin.LevelAll)
 			obj, ok := objects[i].(interface{ self() *object })
 			if !ok {
 				continue // of a key, or the cluster, which never goes
 			}
-			obj.self().key, obj.self().id = 1<<40, "gone"
+			obj.self().Key, obj.self().ID = 1<<40, "gone"
 			want, special := gone[[2]int{int(o.opnum), i}]
 			if !special {
-				want = missingOf(obj.self().class).gone
+				want = admin.MissingStatus(obj.self().Class).Deleted
 			}
 			got, err := c.send(t, o, objects)
 			if err != nil || got != want {

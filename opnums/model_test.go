@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"clusd/msrpc/ndr"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -66,15 +67,15 @@ func (k *modelKey) create(path string) (*modelKey, bool) {
 	return k, created
 }
 
-func (k *modelKey) remove(path string) status {
+func (k *modelKey) remove(path string) win32.Status {
 	s := k.find(path)
 	switch {
 	case path == "":
-		return errInvalidParameter
+		return win32.ErrInvalidParameter
 	case s == nil:
-		return errFileNotFound
+		return win32.ErrFileNotFound
 	case len(s.subs) > 0:
-		return errAccessDenied
+		return win32.ErrAccessDenied
 	}
 	s.gone = true
 	s.parent.subs = slices.DeleteFunc(s.parent.subs, func(x *modelKey) bool { return x == s })
@@ -82,7 +83,7 @@ func (k *modelKey) remove(path string) status {
 }
 
 // drop removes a key with all that is below it.
-func (k *modelKey) drop(path string) status {
+func (k *modelKey) drop(path string) win32.Status {
 	if s := k.find(path); s != nil && path != "" {
 		for len(s.subs) > 0 {
 			s.drop(s.subs[0].name)
@@ -103,10 +104,10 @@ func (k *modelKey) set(name string, typ uint32, data string) {
 	k.values = append(k.values, modelValue{name, typ, data})
 }
 
-func (k *modelKey) unset(name string) status {
+func (k *modelKey) unset(name string) win32.Status {
 	i := k.value(name)
 	if i < 0 {
-		return errFileNotFound
+		return win32.ErrFileNotFound
 	}
 	k.values = slices.Delete(k.values, i, i+1)
 	return 0
@@ -149,18 +150,18 @@ func (m *registryModel) pick(t *rapid.T) modelHandle {
 	return m.handles[rapid.IntRange(0, len(m.handles)-1).Draw(t, "handle")]
 }
 
-func expect(t *rapid.T, what string, got uint32, want status) bool {
+func expect(t *rapid.T, what string, got uint32, want win32.Status) bool {
 	t.Helper()
-	if status(got) != want {
-		t.Fatalf("%s: got %v, want %v", what, status(got), want)
+	if win32.Status(got) != want {
+		t.Fatalf("%s: got %v, want %v", what, win32.Status(got), want)
 	}
 	return want == 0
 }
 
 // orGone is want, unless the key of the handle is deleted.
-func (h modelHandle) orGone(want status) status {
+func (h modelHandle) orGone(want win32.Status) win32.Status {
 	if h.key.gone {
-		return errKeyDeleted
+		return win32.ErrKeyDeleted
 	}
 	return want
 }
@@ -181,9 +182,9 @@ func (m *registryModel) create(t *rapid.T) {
 func (m *registryModel) open(t *rapid.T) {
 	h, path := m.pick(t), drawPath(t)
 	out := mustCall[wire.OpenKeyOut](t, m.c, 30, wire.OpenKeyIn{Key: h.h, SubKey: path, DesiredAccess: keyRead})
-	key, want := h.key.find(path), status(0)
+	key, want := h.key.find(path), win32.Status(0)
 	if key == nil {
-		want = errFileNotFound
+		want = win32.ErrFileNotFound
 	}
 	if expect(t, "open", out.Status, h.orGone(want)) {
 		m.handles = append(m.handles, modelHandle{out.Key, key})
@@ -203,7 +204,7 @@ func (m *registryModel) close(t *rapid.T) {
 func (m *registryModel) remove(t *rapid.T) {
 	h, path := m.pick(t), drawPath(t)
 	out := mustCall[wire.DeleteKeyOut](t, m.c, 35, wire.DeleteKeyIn{Key: h.h, SubKey: path})
-	want := errInvalidParameter
+	want := win32.ErrInvalidParameter
 	if path != "" {
 		want = h.orGone(h.key.remove(path))
 	}
@@ -235,12 +236,12 @@ func (m *registryModel) query(t *rapid.T) {
 	out := mustCall[wire.QueryValueOut](t, m.c, 34, wire.QueryValueIn{Key: h.h, ValueName: name, DataSize: 3})
 	i := h.key.value(name)
 	if i < 0 {
-		expect(t, "query", out.Status, h.orGone(errFileNotFound))
+		expect(t, "query", out.Status, h.orGone(win32.ErrFileNotFound))
 		return
 	}
 	v, want := h.key.values[i], h.orGone(0)
 	if want == 0 && len(v.data) > 3 {
-		want = errMoreData
+		want = win32.ErrMoreData
 	}
 	if !expect(t, "query", out.Status, want) {
 		return
@@ -264,7 +265,7 @@ func (m *registryModel) enumerate(t *rapid.T) {
 	for ; i <= len(h.key.subs); i++ {
 		out := mustCall[wire.EnumKeyOut](t, m.c, 31, wire.EnumKeyIn{Key: h.h, Index: uint32(i)})
 		if i == len(h.key.subs) {
-			expect(t, "end of keys", out.Status, errNoMoreItems)
+			expect(t, "end of keys", out.Status, win32.ErrNoMoreItems)
 		} else if expect(t, "enum key", out.Status, 0); out.KeyName != h.key.subs[i].name {
 			t.Fatalf("key %d: %q, want %q", i, out.KeyName, h.key.subs[i].name)
 		}
@@ -273,7 +274,7 @@ func (m *registryModel) enumerate(t *rapid.T) {
 	for ; i <= len(h.key.values); i++ {
 		out := mustCall[wire.EnumValueOut](t, m.c, 36, wire.EnumValueIn{Key: h.h, Index: uint32(i), DataSize: 8})
 		if i == len(h.key.values) {
-			expect(t, "end of values", out.Status, errNoMoreItems)
+			expect(t, "end of values", out.Status, win32.ErrNoMoreItems)
 		} else if got := (modelValue{out.ValueName, out.Type, string(out.Data)}); got != h.key.values[i] {
 			t.Fatalf("value %d: %+v, want %+v", i, got, h.key.values[i])
 		}
@@ -309,7 +310,7 @@ func (m *registryModel) batch(t *rapid.T) {
 	to := make(map[*modelKey]*modelKey)
 	copied := m.root.clone(nil, to)
 	want := modelBatch(to[h.key], commands)
-	if want.failed != int(out.FailedCommand) || status(out.Status) != want.code {
+	if want.failed != int(out.FailedCommand) || win32.Status(out.Status) != want.code {
 		t.Fatalf("batch %+v: %+v, want command %d, %v", commands, *out, want.failed, want.code)
 	}
 	if want.code != 0 {
@@ -325,23 +326,23 @@ func (m *registryModel) batch(t *rapid.T) {
 
 type batchResult struct {
 	failed int
-	code   status
+	code   win32.Status
 }
 
 func modelBatch(base *modelKey, commands []BatchCommand) batchResult {
 	at := base
 	for i, c := range commands {
-		var code status
+		var code win32.Status
 		switch {
 		case c.Type == BatchCreateKey:
 			at, _ = base.create(c.Name)
 		case c.Type == BatchDeleteKey:
 			at = nil
-			if code = base.drop(c.Name); code == errFileNotFound {
+			if code = base.drop(c.Name); code == win32.ErrFileNotFound {
 				code = 0
 			}
 		case at == nil || c.Type == BatchSetValue && c.ValueType == 0:
-			code = errInvalidParameter
+			code = win32.ErrInvalidParameter
 		case c.Type == BatchDeleteValue:
 			at.unset(c.Name)
 		default:
@@ -367,7 +368,7 @@ func (m *registryModel) readBatch(t *rapid.T) {
 	key := h.key.find(path)
 	switch {
 	case h.key.gone:
-		want[1].ValueType = uint32(errKeyDeleted)
+		want[1].ValueType = uint32(win32.ErrKeyDeleted)
 	case key == nil:
 	case key.value(name) >= 0:
 		v := key.values[key.value(name)]

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"clusd/clusdb"
+	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
 	"clusd/opnums/wire"
 )
@@ -23,7 +24,7 @@ func TestOneNameGiven(t *testing.T) {
 		{"both", "SHOP", "shop-1", "example.com", "SHOP", "shop-1.example.com"},
 		{"a suffix as it was registered", "SHOP", "", "example.com.", "SHOP", "SHOP.example.com"},
 	} {
-		r := c.makeResource(t, g, x.title, typeNetworkName)
+		r := c.makeResource(t, g, x.title, admin.TypeNetworkName)
 		var list []proplist.Property
 		for name, value := range map[string]string{clusdb.ValName: x.name, clusdb.ValDNSName: x.dnsName} {
 			if value != "" {
@@ -55,8 +56,8 @@ func TestOneNameGiven(t *testing.T) {
 func TestNameOfType(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())
-	r := c.makeResource(t, c.makeGroup(t, "G"), "R", typeNetworkName)
-	c.ask(t, typeNetworkName, 0x02400086, proplist.Append(nil, []proplist.Property{proplist.One(clusdb.ValName, proplist.SyntaxSZ, clusdb.EncodeSZ("SHOP"))}))
+	r := c.makeResource(t, c.makeGroup(t, "G"), "R", admin.TypeNetworkName)
+	c.ask(t, admin.TypeNetworkName, 0x02400086, proplist.Append(nil, []proplist.Property{proplist.One(clusdb.ValName, proplist.SyntaxSZ, clusdb.EncodeSZ("SHOP"))}))
 	if got := clusdb.DecodeSZ(c.ask(t, r, 0x01000169, nil)); got != "SHOP" {
 		t.Errorf("name %q", got)
 	}

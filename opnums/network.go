@@ -1,15 +1,61 @@
 package opnums
 
 import (
-	"cmp"
-	"errors"
-	"fmt"
 	"strings"
 
 	"clusd/clusdb"
-	"clusd/failover/engine"
 	"clusd/opnums/wire"
 )
+
+// netifaceOps are the methods of network interfaces.
+func netifaceOps() []op {
+	return []op{
+		do(92, "OpenNetInterface", openAll, openNetInterface),
+		do(93, "CloseNetInterface", release, closeHandle[wire.CloseNetInterfaceIn, wire.CloseNetInterfaceOut]),
+		do(94, "GetNetInterfaceState", read, getNetInterfaceState),
+		do(95, "GetNetInterface", read, getNetInterface),
+		do(96, "GetNetInterfaceId", read, getNetInterfaceID),
+		do(97, "NodeNetInterfaceControl", control, nodeNetInterfaceControl),
+		do(98, "NetInterfaceControl", control, netInterfaceControl),
+		do(122, "OpenNetInterfaceEx", open, openNetInterfaceEx),
+		do(181, "CreateNetInterfaceEnum", scan, createNetInterfaceEnum),
+	}
+}
+
+// openNetInterface is ApiOpenNetInterface ([MS-CMRP] 3.1.4.2.92).
+func openNetInterface(c *call, in *wire.OpenNetInterfaceIn, _ *wire.OpenNetInterfaceOut) error {
+	return c.openByName(clusdb.ClassNetInterface, in.NetInterfaceName)
+}
+
+// openNetInterfaceEx is ApiOpenNetInterfaceEx ([MS-CMRP] 3.1.4.2.121).
+func openNetInterfaceEx(c *call, in *wire.OpenNetInterfaceExIn, out *wire.OpenNetInterfaceExOut) error {
+	return c.openEx(clusdb.ClassNetInterface, in.NetInterfaceName, in.DesiredAccess, &out.GrantedAccess)
+}
+
+// getNetInterfaceState is ApiGetNetInterfaceState ([MS-CMRP] 3.1.4.2.94).
+func getNetInterfaceState(c *call, _ *wire.GetNetInterfaceStateIn, out *wire.GetNetInterfaceStateOut) (err error) {
+	out.State, err = c.session.InterfaceState(c.object(0))
+	return err
+}
+
+// getNetInterface is ApiGetNetInterface ([MS-CMRP] 3.1.4.2.95).
+func getNetInterface(c *call, in *wire.GetNetInterfaceIn, out *wire.GetNetInterfaceOut) (err error) {
+	out.InterfaceName, err = c.session.FindInterface(in.NodeName, in.NetworkName)
+	return err
+}
+
+// getNetInterfaceID is ApiGetNetInterfaceId ([MS-CMRP] 3.1.4.2.96).
+func getNetInterfaceID(c *call, _ *wire.GetNetInterfaceIDIn, out *wire.GetNetInterfaceIDOut) error {
+	return c.getID(&out.ID)
+}
+
+// createNetInterfaceEnum is ApiCreateNetInterfaceEnum ([MS-CMRP] 3.1.4.2.163). Of ClusterNetInterfaceOpenEnum, which calls it, both names are
+// optional. They cannot travel as NULL, so an empty one leaves its condition out.
+func createNetInterfaceEnum(c *call, in *wire.CreateNetInterfaceEnumIn, out *wire.CreateNetInterfaceEnumOut) error {
+	e, err := c.session.Interfaces(in.NodeName, in.NetworkName)
+	out.Enum = nameList(e)
+	return err
+}
 
 // networkOps are the methods of networks.
 func networkOps() []op {
@@ -29,7 +75,7 @@ func networkOps() []op {
 
 // openNetwork is ApiOpenNetwork ([MS-CMRP] 3.1.4.2.81).
 func openNetwork(c *call, in *wire.OpenNetworkIn, _ *wire.OpenNetworkOut) error {
-	return c.openByName(clusdb.ClassNetwork, in.NetworkName, levelAll)
+	return c.openByName(clusdb.ClassNetwork, in.NetworkName)
 }
 
 // openNetworkEx is ApiOpenNetworkEx ([MS-CMRP] 3.1.4.2.120).
@@ -38,107 +84,14 @@ func openNetworkEx(c *call, in *wire.OpenNetworkExIn, out *wire.OpenNetworkExOut
 }
 
 // getNetworkState is ApiGetNetworkState ([MS-CMRP] 3.1.4.2.83).
-func getNetworkState(c *call, _ *wire.GetNetworkStateIn, out *wire.GetNetworkStateOut) error {
-	return c.view(func(tx *clusdb.Tx) error {
-		n, err := c.entry(tx, 0)
-		if err != nil {
-			return err
-		}
-		out.State, err = c.stateOfNetwork(tx, n)
-		return err
-	})
+func getNetworkState(c *call, _ *wire.GetNetworkStateIn, out *wire.GetNetworkStateOut) (err error) {
+	out.State, err = c.session.NetworkState(c.object(0))
+	return err
 }
 
 // setNetworkName is ApiSetNetworkName ([MS-CMRP] 3.1.4.2.84). Blanks around the name are left out (note 86).
 func setNetworkName(c *call, in *wire.SetNetworkNameIn, _ *wire.SetNetworkNameOut) error {
-	return c.rename(strings.Trim(in.NetworkName, " "))
-}
-
-// followNetwork gives the private properties that name a network its new name, those of resource types too: with the old one an address
-// does not come online again, and a name is registered where it must not be.
-func (c *call) followNetwork(tx *clusdb.Tx, from, to string) error {
-	var lists []*catalog
-	for _, class := range []clusdb.Class{clusdb.ClassResource, clusdb.ClassResourceType} { // before the first change
-		cat, err := c.catalog(tx, class)
-		if err != nil {
-			return err
-		}
-		lists = append(lists, cat)
-	}
-	for _, cat := range lists {
-		for i := range cat.list {
-			e := &cat.list[i]
-			private := c.schemas.private(className(clusdb.ClassResource), cmp.Or(e.kind, e.id))
-			for _, name := range []string{clusdb.ValNetwork, "ExcludeNetworks"} {
-				if _, ok := private.find(name); !ok {
-					continue
-				}
-				if err := renameWithin(tx, e.key, name, from, to); err != nil {
-					return err
-				}
-			}
-		}
-	}
-	return nil
-}
-
-// renameWithin changes a name in a private property, which is one name, a list of strings, or names between semicolons or commas.
-func renameWithin(tx *clusdb.Tx, object clusdb.KeyID, property, from, to string) error {
-	key, err := tx.OpenKey(object, clusdb.KeyParameters)
-	if errors.Is(err, clusdb.ErrNotFound) {
-		return nil
-	}
-	follow := func(list []string) []string {
-		for i, name := range list {
-			if clusdb.SameName(strings.TrimSpace(name), from) {
-				list[i] = to
-			}
-		}
-		return list
-	}
-	if err == nil {
-		err = changeList(tx, key, property, follow)
-	}
-	if err != nil {
-		return err
-	}
-	old, err := tx.String(key, property)
-	between := ","
-	switch {
-	case property == clusdb.ValNetwork:
-		between = "\x00" // it is one name
-	case strings.Contains(old, ";"):
-		between = ";"
-	}
-	if now := strings.Join(follow(strings.Split(old, between)), between); err == nil && now != old {
-		err = tx.SetString(key, property, now)
-	}
-	return err
-}
-
-// mayLackClients refuses a role that takes the clients off a network while resources have addresses there: on no node would these come online again.
-func (x *controlled) mayLackClients(role uint32) error {
-	const clients = clusdb.RoleInternalAndClient &^ clusdb.RoleInternal
-	was, err := x.tx.DWord(x.key, clusdb.ValRole, clusdb.RoleInternalAndClient)
-	if err != nil || role&clients != 0 || was&clients == 0 {
-		return err
-	}
-	resources, err := x.catalog(x.tx, clusdb.ClassResource)
-	if err != nil {
-		return err
-	}
-	var addresses []string
-	for _, r := range resources.list {
-		if kind := x.types.of(r.kind).Name; kind == "IP Address" || kind == "IPv6 Address" {
-			addresses = append(addresses, r.id)
-		}
-	}
-	id, err := engine.OnNetwork(x.tx, x.id, addresses)
-	if r, ok := resources.find(id); err == nil && ok {
-		err = fmt.Errorf("the address of resource %q is on this network, and would not come online again: set its property Network to another one first: %w",
-			r.name, errClusterNetworkHasDependents)
-	}
-	return err
+	return c.session.Rename(c.object(0), strings.Trim(in.NetworkName, " "))
 }
 
 // getNetworkID is ApiGetNetworkId ([MS-CMRP] 3.1.4.2.86).

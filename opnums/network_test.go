@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"clusd/clusdb"
+	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -48,12 +50,12 @@ func TestNetworkHasDependents(t *testing.T) {
 		{"IP Address", []string{"Address=203.0.113.205", "Network=FRONT"}, true},
 		{"Generic Service", []string{"Network=FRONT"}, false},
 	} {
-		r, want := c.makeResource(t, g, "web", x.kind), status(0)
+		r, want := c.makeResource(t, g, "web", x.kind), win32.Status(0)
 		if x.properties != nil {
 			wantStatus(t, "properties", c.ctl(t, r, 0x01400086, private(x.properties...), 0).Status, 0)
 		}
 		if x.on {
-			want = errClusterNetworkHasDependents
+			want = win32.ErrClusterNetworkHasDependents
 		}
 		for _, n := range []uint32{2, 0, 1} {
 			now := want
@@ -64,7 +66,7 @@ func TestNetworkHasDependents(t *testing.T) {
 				wantStatus(t, x.kind+" "+strings.Join(x.properties, " "), c.ctl(t, front, code, role(n), 0).Status, now)
 			}
 		}
-		if why := clusdb.DecodeSZ(c.ask(t, front, 0x05000000|controlExplainCommon, role(1))); x.on != strings.Contains(why, `"web"`) {
+		if why := clusdb.DecodeSZ(c.ask(t, front, 0x05000000|admin.ControlExplainCommon, role(1))); x.on != strings.Contains(why, `"web"`) {
 			t.Errorf("%s %q: explained by %q", x.kind, x.properties, why)
 		}
 		must[wire.DeleteResourceOut](t, c, 10, wire.DeleteResourceIn{Resource: r})
@@ -86,5 +88,5 @@ func TestNetworkHasDependents(t *testing.T) {
 	c.ask(t, front, set, role(1))
 	c.ask(t, front, set, role(3))
 	c.ask(t, c.makeResource(t, g, "other", "IP Address"), 0x01400086, private("Address=198.51.100.5"))
-	wantStatus(t, "property of the type", c.ctl(t, front, set, role(1), 0).Status, errClusterNetworkHasDependents)
+	wantStatus(t, "property of the type", c.ctl(t, front, set, role(1), 0).Status, win32.ErrClusterNetworkHasDependents)
 }

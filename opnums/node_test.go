@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"clusd/clusdb"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -11,7 +12,7 @@ func openTestNode(t *testing.T, c *client, desired uint32) wire.HNode {
 	t.Helper()
 	out := must[wire.OpenNodeExOut](t, c, 118, wire.OpenNodeExIn{NodeName: testNode, DesiredAccess: desired})
 	if out.Status != 0 {
-		t.Fatalf("open node: %v", status(out.Status))
+		t.Fatalf("open node: %v", win32.Status(out.Status))
 	}
 	return out.Node
 }
@@ -71,7 +72,7 @@ func TestLevelStaysWithHandle(t *testing.T) {
 	h := openTestNode(t, c, 1)
 	s.setSecurity(t, "O:BAG:BAD:(A;;CCDC;;;BA)")
 	wantStatus(t, "state by the handle", must[wire.GetNodeStateOut](t, c, 68, wire.GetNodeStateIn{Node: h}).Status, 0)
-	wantStatus(t, "name without", must[wire.GetClusterNameOut](t, c, 3, wire.GetClusterNameIn{}).Status, errAccessDenied)
+	wantStatus(t, "name without", must[wire.GetClusterNameOut](t, c, 3, wire.GetClusterNameIn{}).Status, win32.ErrAccessDenied)
 }
 
 // A handle outlives its node.

@@ -8,6 +8,8 @@ import (
 
 	"clusd/clusdb"
 	"clusd/msrpc"
+	"clusd/opnums/admin"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -89,7 +91,7 @@ func unblockGetNotifyCall(c *call, _ *wire.UnblockGetNotifyCallIn, _ *wire.Unblo
 func (c *call) port(version int) (*port, error) {
 	p := arg[notifyPort](c, 0).port
 	if p.version != version {
-		return nil, errInvalidParameter
+		return nil, win32.ErrInvalidParameter
 	}
 	return p, nil
 }
@@ -114,7 +116,7 @@ func addNotifyCluster(c *call, in *wire.AddNotifyClusterIn, _ *wire.AddNotifyClu
 		return err
 	}
 	if in.Filter&changeClientMade != 0 {
-		return errInvalidParameter
+		return win32.ErrInvalidParameter
 	}
 	registry, deep := registryFlags(uint64(in.Filter)&(changeRegistry|changeRegSubtree), changeRegistry, changeRegSubtree)
 	return c.hub.watch(&filter{port: p, key: in.NotifyKey, slots: append(
@@ -139,7 +141,7 @@ func addNotifyKey(c *call, in *wire.AddNotifyKeyIn, _ *wire.AddNotifyKeyOut) err
 		return err
 	}
 	if in.Filter&^uint32(changeRegistry|changeRegSubtree) != 0 {
-		return errInvalidParameter
+		return win32.ErrInvalidParameter
 	}
 	flags, deep := registryFlags(uint64(in.Filter), changeRegistry, changeRegSubtree)
 	at := slot{version: 1, key: arg[key](c, 1).id, deep: deep || in.WatchSubTree != 0}
@@ -152,16 +154,18 @@ func (c *call) watch(f *filter) error {
 	if err := c.hub.watch(f); err != nil {
 		return err
 	}
-	err := c.view(func(tx *clusdb.Tx) (err error) {
-		switch o := c.args[1].(type) {
-		case *cluster:
-		case *key:
-			_, err = tx.Key(o.id)
-		default:
-			_, err = c.entry(tx, 1)
-		}
-		return err
-	})
+	var err error
+	switch o := c.args[1].(type) {
+	case *cluster:
+		err = c.checkServing()
+	case *key:
+		err = c.view(func(tx *clusdb.Tx) error {
+			_, kerr := tx.Key(o.id)
+			return kerr
+		})
+	default:
+		_, err = c.session.ID(c.object(1))
+	}
 	if err != nil {
 		c.hub.unwatch(f)
 	}
@@ -248,10 +252,10 @@ func (c *call) watchObject(flags, notifyKey uint32) (*port, *event, error) {
 		return nil, nil, err
 	}
 	if flags&changeClientMade != 0 {
-		return nil, nil, errInvalidParameter
+		return nil, nil, win32.ErrInvalidParameter
 	}
 	o := c.object(1)
-	f := &filter{port: p, key: notifyKey, slots: slotsOf(slot{version: 1, key: o.key}, uint64(flags))}
+	f := &filter{port: p, key: notifyKey, slots: slotsOf(slot{version: 1, key: o.Key}, uint64(flags))}
 	if err = c.hub.watch(f); err != nil {
 		return nil, nil, err
 	}
@@ -263,65 +267,15 @@ func (c *call) watchObject(flags, notifyKey uint32) (*port, *event, error) {
 	return p, e, nil
 }
 
-// stateEvent is the event of version 1 that tells the state of an object as it is now.
-func (c *call) stateEvent(o *object) (e *event, err error) {
-	e = &event{v1: faces[o.class].state, typ: faces[o.class].typ, key: o.key}
-	err = c.view(func(tx *clusdb.Tx) error {
-		x, xerr := c.entry(tx, 1)
-		if xerr != nil {
-			return xerr
-		}
-		e.name1 = x.name
-		e.sequence, xerr = c.sequence(tx, o.class, x)
-		return xerr
-	})
+// stateEvent returns the version 1 event that reports the current state of an object.
+func (c *call) stateEvent(o admin.Object) (e *event, err error) {
+	e = &event{v1: faces[o.Class].state, typ: faces[o.Class].typ, key: o.Key}
+	e.name1, e.sequence, err = c.session.StateSequence(o)
 	return e, err
 }
 
-// sequence is the number of an object's state, the same as in its events (mirror.member, mirror.volatile).
-func (c *call) sequence(tx *clusdb.Tx, class clusdb.Class, x *entry) (uint32, error) {
-	switch class { //nolint:exhaustive // the others have none
-	case clusdb.ClassGroup:
-		live, err := c.liveGroup(tx, x)
-		return uint32(live.Sequence), err
-	case clusdb.ClassResource:
-		live, err := c.liveResource(tx, x)
-		return uint32(live.Sequence), err
-	case clusdb.ClassNode:
-		return nodeSequence(tx, x)
-	}
-	name := clusdb.VolatileNetwork
-	if class == clusdb.ClassNetInterface {
-		name = clusdb.VolatileInterface
-	}
-	for v, err := range tx.Volatiles(name + x.id) {
-		if err != nil {
-			return 0, err
-		}
-		if v.Name == name+x.id && len(v.Data) == 1 {
-			return uint32(v.Changed), nil
-		}
-	}
-	return 0, nil
-}
-
-func nodeSequence(tx *clusdb.Tx, x *entry) (uint32, error) {
-	paused, err := tx.DWord(x.key, clusdb.ValPaused, 0)
-	if err != nil {
-		return 0, err
-	}
-	states, err := tx.NodeStates()
-	if err != nil {
-		return 0, err
-	}
-	t := thing{class: clusdb.ClassNode}
-	for _, n := range states {
-		if n.Node == number32(x.id) {
-			new(mirror).member(nil, &t, n.Up, paused != 0, n.Incarnation)
-		}
-	}
-	return t.sequence, nil
-}
+// checkServing returns an error if this node cannot serve reads.
+func (c *call) checkServing() error { return c.view(func(*clusdb.Tx) error { return nil }) }
 
 // getNotify is ApiGetNotify ([MS-CMRP] 3.1.4.2.66). Version 2 waits Timeout at most.
 func getNotify(c *call, in *wire.GetNotifyIn, out *wire.GetNotifyOut) error {
@@ -341,7 +295,7 @@ func getNotify(c *call, in *wire.GetNotifyIn, out *wire.GetNotifyOut) error {
 		list, err = c.take(ctx, p, 1)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return errWaitTimeout
+		return win32.ErrWaitTimeout
 	}
 	if err != nil {
 		return err
@@ -358,7 +312,7 @@ const lookAround = 5 * time.Second
 // another one ([MS-CMRP] 3.2.4.6).
 func (c *call) take(ctx context.Context, p *port, most int) (list []item, err error) {
 	seen := p.begin()
-	defer func() { p.done(seen, errors.Is(err, errInvalidFunction)) }()
+	defer func() { p.done(seen, errors.Is(err, win32.ErrInvalidFunction)) }()
 	for {
 		wait, cancel := context.WithTimeout(ctx, lookAround)
 		list, err = p.next(wait, most, seen)
@@ -366,7 +320,7 @@ func (c *call) take(ctx context.Context, p *port, most int) (list []item, err er
 		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
 			return list, err
 		}
-		if err = c.view(func(*clusdb.Tx) error { return nil }); err != nil {
+		if err = c.checkServing(); err != nil {
 			return nil, err
 		}
 	}

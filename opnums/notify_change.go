@@ -5,12 +5,15 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"clusd/clusdb"
 	"clusd/clusdb/sd"
 	"clusd/failover"
 	"clusd/failover/engine"
 	"clusd/msrpc/ndr"
+	"clusd/opnums/admin"
+	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/wire"
 )
@@ -43,6 +46,24 @@ func announce(tx *clusdb.Tx, list ...announcement) error {
 		}
 	}
 	return nil
+}
+
+// AnnounceUpgrade adds the events of a replaced resource type binary to the change of tx. Use it
+// as admin.Config.OnUpgrade.
+func announceUpgrade(tx *clusdb.Tx, u admin.Upgrade) error {
+	by := textBuffer(strconv.FormatUint(uint64(u.Node), 10))
+	return announce(tx,
+		announcement{
+			Type: typeResource, Flag: v2ResUpgraded, Key: u.Resource.Key, ID: u.Resource.ID, Parent: u.GroupID,
+			Name: u.Name, Kind: u.TypeName, Buffer: by,
+		},
+		announcement{Type: typeResourceType, Flag: v2TypeUpgraded, Key: u.Type.Key, Name: u.Type.ID, Buffer: by},
+	)
+}
+
+// contains reports whether list has name, ignoring case.
+func contains(list []string, name string) bool {
+	return slices.ContainsFunc(list, func(s string) bool { return clusdb.SameName(s, name) })
 }
 
 // touches gathers what one change does to each object, in the order in which it first touches them.
@@ -204,11 +225,11 @@ func (m *mirror) value(t *touches, o *clusdb.ChangeOp) {
 	}
 	d := t.of(x)
 	if o.Key == x.params {
-		d.private = append(d.private, m.propertyOf(m.schemas.private(className(x.class), x.kind), v, set, true)...)
+		d.private = append(d.private, m.propertyOf(m.schemas.Private(property.ClassName(x.class), x.kind), v, set, true)...)
 		return
 	}
 	as, given := m.shownAs(x, v, set)
-	d.common = append(d.common, m.propertyOf(m.schemas.common(className(x.class)), as, given, false)...)
+	d.common = append(d.common, m.propertyOf(m.schemas.Common(property.ClassName(x.class)), as, given, false)...)
 	for _, r := range meanings {
 		if r.class == x.class && clusdb.SameName(r.value, v.Name) {
 			r.note(m, t, d, v)
@@ -245,22 +266,22 @@ func (m *mirror) shownAs(x *thing, v clusdb.Value, set bool) (clusdb.Value, bool
 
 // propertyOf shows a value as a property list has it; one that is deleted, or not shown, as its default. Values of no schema are no common
 // properties, and private ones of their own.
-func (*mirror) propertyOf(s *schema, v clusdb.Value, set, private bool) []proplist.Property {
-	row, known := s.find(v.Name)
+func (*mirror) propertyOf(s *property.Schema, v clusdb.Value, set, private bool) []proplist.Property {
+	row, known := s.Find(v.Name)
 	if s != nil && !known && !private {
 		return nil
 	}
 	name, syntax, def := v.Name, proplist.SyntaxBinary, []byte(nil)
 	if known {
-		name, syntax, def = row.name, row.syntax, row.def
-	} else if own, ok := syntaxOf(v); ok {
+		name, syntax, def = row.Name, row.Syntax, row.Default
+	} else if own, ok := property.SyntaxOf(v); ok {
 		syntax = own
 	}
-	data, ok := shown(v, syntax)
+	data, ok := property.Normalize(v, syntax)
 	if !set || !ok {
 		data = def
 	}
-	return []proplist.Property{{Name: name, Values: listValues(syntax, data)}}
+	return []proplist.Property{{Name: name, Values: property.ListValues(syntax, data)}}
 }
 
 // meaning is a value of an object that says more than a property.
@@ -299,11 +320,11 @@ var meanings = []meaning{
 	{clusdb.ClassResourceType, clusdb.ValDeadlockTimeout, noteTime},
 	{clusdb.ClassResource, clusdb.ValDependencies, func(m *mirror, t *touches, d *delta, v clusdb.Value) {
 		d.expression = valueText(v)
-		e, err := parseExpression(d.expression)
+		e, err := admin.ParseExpression(d.expression)
 		if err != nil {
 			e = nil // a client wrote it to the registry
 		}
-		m.depend(t, d, e.members())
+		m.depend(t, d, e.Members())
 	}},
 	{clusdb.ClassGroupSet, clusdb.ValDependsOn, func(m *mirror, t *touches, d *delta, v clusdb.Value) { m.depend(t, d, valueTexts(v)) }},
 	{clusdb.ClassGroup, clusdb.ValDependsOnSet, func(m *mirror, t *touches, d *delta, v clusdb.Value) { m.depend(t, d, []string{valueText(v)}) }},

@@ -15,6 +15,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/failover"
+	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 )
 
@@ -221,7 +222,7 @@ func showBuffer(b []byte) string {
 // TestEvents runs changes of testdata/events through a mirror. All payloads of the specification must occur.
 func TestEvents(t *testing.T) {
 	t.Parallel()
-	all, err := loadSchemas()
+	all, err := property.Load()
 	if err != nil {
 		t.Fatal(err)
 	}

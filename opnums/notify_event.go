@@ -164,6 +164,8 @@ func (e *event) size() int {
 	return 128 + len(e.name1) + len(e.id) + len(e.parent) + len(e.name) + len(e.kind) + len(e.buffer)
 }
 
-func dwordBuffer(n uint32) []byte     { return binary.LittleEndian.AppendUint32(nil, n) }
-func textBuffer(s string) []byte      { return proplist.AppendText(nil, s) }
+func dwordBuffer(n uint32) []byte { return binary.LittleEndian.AppendUint32(nil, n) }
+
+func textBuffer(s string) []byte { return proplist.AppendText(nil, s) }
+
 func listBuffer(list []string) []byte { return clusdb.EncodeMultiSZ(list) }

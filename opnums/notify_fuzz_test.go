@@ -4,12 +4,13 @@ import (
 	"testing"
 
 	"clusd/clusdb"
+	"clusd/opnums/property"
 )
 
 // FuzzChange makes changes of any octets: whatever clients write into the registry and whoever writes volatile records, the mirror
 // stands it, and tells its events in the same way twice.
 func FuzzChange(f *testing.F) {
-	all, err := loadSchemas()
+	all, err := property.Load()
 	if err != nil {
 		f.Fatal(err)
 	}

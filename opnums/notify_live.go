@@ -8,6 +8,8 @@ import (
 	"clusd/failover"
 	"clusd/failover/detect"
 	"clusd/failover/engine"
+	"clusd/opnums/admin"
+	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 )
 
@@ -76,12 +78,12 @@ func noteNode(m *mirror, t *touches, x *thing, data []byte, _ uint64) {
 	}
 	m.show(t, x, "NodeDrainStatus", dwordBuffer(live.Drain))
 	m.show(t, x, "NodeDrainTarget", target)
-	x.bits = uint64(nodeBits(&live, 0))
+	x.bits = uint64(admin.NodeStatusBits(&live, 0))
 	m.show(t, x, "StatusInformation", dwordBuffer(uint32(x.bits)|x.heard))
 }
 
 func noteHeard(m *mirror, t *touches, x *thing, data []byte, _ uint64) {
-	x.heard = heardBits(data)
+	x.heard = admin.GossipStatusBits(data)
 	m.show(t, x, "StatusInformation", dwordBuffer(uint32(x.bits)|x.heard))
 }
 
@@ -91,7 +93,7 @@ func noteGroup(m *mirror, t *touches, x *thing, data []byte, _ uint64) {
 		return
 	}
 	m.live(t, x, live.State, uint32(live.Sequence), live.Owner)
-	m.show(t, x, "StatusInformation", wide(uint64(live.Status)))
+	m.show(t, x, "StatusInformation", property.EncodeUint64(uint64(live.Status)))
 }
 
 func noteResource(m *mirror, t *touches, x *thing, data []byte, _ uint64) {
@@ -100,9 +102,9 @@ func noteResource(m *mirror, t *touches, x *thing, data []byte, _ uint64) {
 		return
 	}
 	m.live(t, x, live.State, uint32(live.Sequence), failover.NodeNone)
-	m.show(t, x, "LastOperationStatusCode", wide(uint64(live.Code)))
-	m.show(t, x, "MaintenanceMode", dwordBuffer(min(live.Maintenance, maintenanceNoHealth)))
-	x.bits, x.at = resourceBits(&live), failover.Place{}
+	m.show(t, x, "LastOperationStatusCode", property.EncodeUint64(uint64(live.Code)))
+	m.show(t, x, "MaintenanceMode", dwordBuffer(min(live.Maintenance, admin.MaintenanceNoHealth)))
+	x.bits, x.at = admin.ResourceStatusBits(&live), failover.Place{}
 	if live.At != nil {
 		x.at = *live.At
 	}
@@ -119,8 +121,8 @@ func noteStatus(m *mirror, t *touches, x *thing, data []byte, _ uint64) {
 
 // said shows what the engine and the host say of a resource.
 func (m *mirror) said(t *touches, x *thing) {
-	host := saidAt(x.status, &x.at)
-	m.show(t, x, "StatusInformation", wide(x.bits|host.Information))
+	host := admin.CurrentHostStatus(x.status, &x.at)
+	m.show(t, x, "StatusInformation", property.EncodeUint64(x.bits|host.Information))
 	m.show(t, x, "MonitorProcessId", dwordBuffer(uint32(host.Host)))
 	m.show(t, x, "ResourceSpecificStatus", clusdb.EncodeSZ(host.Text))
 }
@@ -133,26 +135,26 @@ func noteOctet(m *mirror, t *touches, x *thing, data []byte, index uint64) {
 	}
 	state := uint32(data[0])
 	if x.class == clusdb.ClassNetInterface {
-		state = interfaceNumber[detect.InterfaceState(data[0])]
+		state = admin.InterfaceNumber[detect.InterfaceState(data[0])]
 	}
 	m.live(t, x, state, uint32(index), failover.NodeNone)
 }
 
 // show notes a property that follows from a live record; nil: it has its default.
 func (m *mirror) show(t *touches, x *thing, name string, data []byte) {
-	row, common := m.schemas.common(className(x.class)).find(name)
+	row, common := m.schemas.Common(property.ClassName(x.class)).Find(name)
 	if !common {
 		var private bool
-		if row, private = m.schemas.private(className(x.class), x.kind).find(name); !private {
+		if row, private = m.schemas.Private(property.ClassName(x.class), x.kind).Find(name); !private {
 			return
 		}
 	}
 	if data == nil {
-		data = row.def
+		data = row.Default
 	}
 	was, ok := x.shown[name]
 	if !ok {
-		was = string(row.def)
+		was = string(row.Default)
 	}
 	if was == string(data) {
 		return
@@ -161,10 +163,10 @@ func (m *mirror) show(t *touches, x *thing, name string, data []byte) {
 		x.shown = make(map[string]string)
 	}
 	x.shown[name] = string(data)
-	if string(data) == string(row.def) {
+	if string(data) == string(row.Default) {
 		delete(x.shown, name)
 	}
-	d, p := t.of(x), proplist.One(row.name, row.syntax, data)
+	d, p := t.of(x), proplist.One(row.Name, row.Syntax, data)
 	if common {
 		d.common = append(d.common, p)
 	} else {

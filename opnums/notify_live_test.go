@@ -7,7 +7,9 @@ import (
 
 	"clusd/clusdb"
 	"clusd/failover"
+	"clusd/opnums/property"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -30,8 +32,8 @@ func TestNotifyEngine(t *testing.T) {
 	wantStatus(t, "add", must[wire.AddNotifyV2Out](t, c, 138, v2).Status, 0)
 
 	online := must[wire.OnlineResourceOut](t, c, 17, wire.OnlineResourceIn{Resource: made.Resource})
-	if online.Status != 0 && status(online.Status) != errIOPending {
-		t.Fatalf("online: %v", status(online.Status))
+	if online.Status != 0 && win32.Status(online.Status) != win32.ErrIOPending {
+		t.Fatalf("online: %v", win32.Status(online.Status))
 	}
 	last := res.StateSequence
 	for {
@@ -40,7 +42,7 @@ func TestNotifyEngine(t *testing.T) {
 			t.Fatalf("after number %d: %+v", last, out)
 		}
 		last = out.StateSequence
-		if must[wire.GetResourceStateOut](t, c, 12, wire.GetResourceStateIn{Resource: made.Resource}).State == resourceOnline {
+		if must[wire.GetResourceStateOut](t, c, 12, wire.GetResourceStateIn{Resource: made.Resource}).State == failover.ResourceOnline {
 			break
 		}
 	}
@@ -51,7 +53,7 @@ func TestNotifyEngine(t *testing.T) {
 			if n.Data.Name != "live" || n.Data.ParentID != "1" || n.NotifyKey != 5 {
 				t.Fatalf("got %+v", n)
 			}
-			over = slices.Equal(n.Data.Buffer, dwordBuffer(groupOnline))
+			over = slices.Equal(n.Data.Buffer, dwordBuffer(failover.GroupOnline))
 		}
 	}
 	again := must[wire.AddNotifyResourceOut](t, c, 60, wire.AddNotifyResourceIn{Notify: h1, Resource: made.Resource, Filter: changeResDeleted, NotifyKey: 6})
@@ -86,9 +88,9 @@ func TestSequenceOfChangedGroup(t *testing.T) {
 	from, to := c.makeGroup(t, "From"), c.makeGroup(t, "To")
 	r := c.makeResource(t, from, "app", "Generic Application")
 	must[wire.OnlineResourceOut](t, c, 17, wire.OnlineResourceIn{Resource: r})
-	c.until(t, "online", r, resourceOnline)
+	c.until(t, "online", r, failover.ResourceOnline)
 	must[wire.OfflineResourceOut](t, c, 18, wire.OfflineResourceIn{Resource: r})
-	c.until(t, "offline", r, resourceOffline)
+	c.until(t, "offline", r, failover.ResourceOffline)
 	h := c.port1(t)
 	number := func() uint32 {
 		return must[wire.AddNotifyResourceOut](t, c, 60, wire.AddNotifyResourceIn{Notify: h, Resource: r, Filter: changeResState}).StateSequence
@@ -112,7 +114,7 @@ func TestNotifyDrain(t *testing.T) {
 		Version: 2, TargetedAtObject: 1,
 	}).Status, 0)
 	drain := must[wire.PauseNodeExOut](t, w.client, 126, wire.PauseNodeExIn{Node: w.node, Drain: 1})
-	wantStatus(t, "drain", drain.Status, errIOPending)
+	wantStatus(t, "drain", drain.Status, win32.ErrIOPending)
 	for over := false; !over; {
 		out := soon(t, later[wire.GetNotifyV2Out](t, w.client, 139, wire.GetNotifyV2In{Notify: h}))
 		wantStatus(t, "get events", out.Status, 0)
@@ -122,7 +124,7 @@ func TestNotifyDrain(t *testing.T) {
 				t.Fatal(err)
 			}
 			over = over || slices.ContainsFunc(list, func(p proplist.Property) bool {
-				return p.Name == "NodeDrainStatus" && numberOf(p.Values[0].Data) == uint64(failover.DrainCompleted)
+				return p.Name == "NodeDrainStatus" && property.Number(p.Values[0].Data) == uint64(failover.DrainCompleted)
 			})
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"clusd/failover"
 	"clusd/failover/detect"
 	"clusd/failover/engine"
+	"clusd/opnums/admin"
+	"clusd/opnums/property"
 )
 
 // mirror is what events say about objects, as of one index: names, places and states. It is kept beside the database because
@@ -17,7 +19,7 @@ import (
 //
 // It is a function of the changes alone: mirrors of all nodes make the same events of the same change, in the same order.
 type mirror struct {
-	schemas    schemas
+	schemas    property.Schemas
 	containers map[clusdb.KeyID]clusdb.Class
 	byKey      map[clusdb.KeyID]*thing                         // also by the key of the private properties
 	byID       [clusdb.ClassAffinityRule + 1]map[string]*thing // folded ids
@@ -60,7 +62,7 @@ type thing struct {
 	heard       uint32 // the StatusInformation that gossip gives it
 }
 
-func newMirror(s schemas) *mirror {
+func newMirror(s property.Schemas) *mirror {
 	m := &mirror{
 		schemas: s, containers: make(map[clusdb.KeyID]clusdb.Class), byKey: make(map[clusdb.KeyID]*thing), holders: map[string]string{},
 	}
@@ -73,7 +75,7 @@ func newMirror(s schemas) *mirror {
 }
 
 // loadMirror reads the mirror from the database as it is at the index of tx.
-func loadMirror(tx *clusdb.Tx, s schemas) (*mirror, error) {
+func loadMirror(tx *clusdb.Tx, s property.Schemas) (*mirror, error) {
 	m := newMirror(s)
 	err := m.replayKey(tx, clusdb.Root, nil, func(name string) bool { return classOf(name) != 0 || m.isOther(name) }, 0)
 	if err != nil {
@@ -225,15 +227,15 @@ func (m *mirror) note(t *touches, o *clusdb.ChangeOp, index uint64) {
 func (x *thing) restState() uint32 {
 	switch x.class { //nolint:exhaustive // the others have none
 	case clusdb.ClassGroup:
-		return groupOffline
+		return failover.GroupOffline
 	case clusdb.ClassResource:
-		return resourceOffline
+		return failover.ResourceOffline
 	case clusdb.ClassNetwork:
-		return networkUp
+		return admin.NetworkUp
 	case clusdb.ClassNetInterface:
-		return interfaceNumber[detect.InterfaceUp]
+		return admin.InterfaceNumber[detect.InterfaceUp]
 	case clusdb.ClassNode:
-		return nodeDown
+		return admin.NodeDown
 	}
 	return 0
 }
@@ -293,17 +295,13 @@ func (m *mirror) deleted(t *touches, o *clusdb.ChangeOp) {
 func (m *mirror) member(t *touches, x *thing, up, paused bool, incarnation uint64) {
 	was := x.up
 	x.up, x.paused, x.incarnation = up, paused, incarnation
-	state := uint32(nodeUp)
-	x.sequence = uint32(incarnation) << 2
+	state := uint32(admin.NodeUp)
+	x.sequence = admin.NodeSequence(up, paused, incarnation)
 	switch {
 	case !up:
-		state = nodeDown
+		state = admin.NodeDown
 	case paused:
-		state = nodePaused
-		x.sequence |= 2
-	}
-	if up {
-		x.sequence |= 1
+		state = admin.NodePaused
 	}
 	if state != x.state || was != up {
 		t.of(x).restated = true

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/opnums/property"
+	"clusd/opnums/win32"
 )
 
 // Bounds of what a port keeps for a client that does not ask. What comes after them is lost, and the client is told.
@@ -105,7 +107,7 @@ func (p *port) unblock() {
 }
 
 // close ends the port: its waiters get ERROR_NO_MORE_ITEMS, and it hears of nothing more.
-func (p *port) close() { p.end(errNoMoreItems) }
+func (p *port) close() { p.end(win32.ErrNoMoreItems) }
 
 // end closes the port for a reason, which its waiters get.
 func (p *port) end(reason error) {
@@ -155,7 +157,7 @@ func (p *port) next(ctx context.Context, most int, seen uint64) ([]item, error) 
 			return nil, p.closed
 		case p.unblocks != seen:
 			p.mu.Unlock()
-			return nil, errInvalidFunction
+			return nil, win32.ErrInvalidFunction
 		case len(p.queue) > 0:
 			list := slices.Clone(p.queue[:min(most, len(p.queue))])
 			p.queue = slices.Delete(p.queue, 0, len(list))
@@ -203,7 +205,7 @@ const everyObject clusdb.KeyID = 0
 // are ports; the service owns it, and it ends with the last port or with the database.
 type hub struct {
 	db      *clusdb.DB
-	schemas schemas
+	schemas property.Schemas
 	broken  func(error) // hears why the goroutine ended early
 
 	starting sync.Mutex // held while a port is added, before mu
@@ -254,7 +256,7 @@ func (h *hub) add(ctx context.Context, p *port) error {
 // enter lets a port hear of changes from now on, unless its account has too many. The caller holds mu.
 func (h *hub) enter(p *port) error {
 	if h.left {
-		return errClusterNodeShuttingDown
+		return win32.ErrClusterNodeShuttingDown
 	}
 	if err := h.mayOwn(p.owner); err != nil {
 		return err
@@ -313,10 +315,10 @@ func (h *hub) watch(f *filter) error {
 	defer h.mu.Unlock()
 	p := f.port
 	if _, ok := h.ports[p]; !ok {
-		return errInvalidHandle
+		return win32.ErrInvalidHandle
 	}
 	if len(p.filters) >= maxFilters || !p.account.room(f.size()) {
-		return errNotEnoughMemory
+		return win32.ErrNotEnoughMemory
 	}
 	p.account.bytes.Add(int64(f.size()))
 	f.after = h.db.Stable()
@@ -431,7 +433,7 @@ func (h *hub) leave() {
 	ports := slices.Collect(maps.Keys(h.ports))
 	h.mu.Unlock()
 	for _, p := range ports {
-		p.end(errClusterNodeShuttingDown)
+		p.end(win32.ErrClusterNodeShuttingDown)
 	}
 }
 

@@ -3,6 +3,8 @@ package opnums
 import (
 	"fmt"
 	"sync/atomic"
+
+	"clusd/opnums/win32"
 )
 
 // Bounds of what the notification ports of one account hold together.
@@ -24,7 +26,7 @@ func (h *holder) room(n int) bool { return h.bytes.Load()+int64(n) <= maxHeldByt
 // mayOwn refuses an account more ports than it can have any use for: each may hold much that nobody fetches. The caller holds mu.
 func (h *hub) mayOwn(owner string) error {
 	if a := h.holders[owner]; a != nil && a.ports >= maxPorts {
-		return fmt.Errorf("%s has %d notification ports, the most there may be: close some: %w", owner, a.ports, errNotEnoughMemory)
+		return fmt.Errorf("%s has %d notification ports, the most there may be: close some: %w", owner, a.ports, win32.ErrNotEnoughMemory)
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"clusd/clusdb"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -12,17 +13,17 @@ import (
 func TestQuotaOfPorts(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
-	admin, reader := s.client(administrator()), s.client(backupOperator())
+	adm, reader := s.client(administrator()), s.client(backupOperator())
 	for i := range maxPorts {
-		if out := must[wire.CreateNotifyOut](t, admin, 55, wire.CreateNotifyIn{}); out.Status != 0 {
-			t.Fatalf("port %d: %v", i, status(out.Status))
+		if out := must[wire.CreateNotifyOut](t, adm, 55, wire.CreateNotifyIn{}); out.Status != 0 {
+			t.Fatalf("port %d: %v", i, win32.Status(out.Status))
 		}
 	}
-	last := must[wire.CreateNotifyV2Out](t, admin, 137, wire.CreateNotifyV2In{})
-	wantStatus(t, "one more", last.Status, errNotEnoughMemory)
+	last := must[wire.CreateNotifyV2Out](t, adm, 137, wire.CreateNotifyV2In{})
+	wantStatus(t, "one more", last.Status, win32.ErrNotEnoughMemory)
 	other := must[wire.CreateNotifyOut](t, reader, 55, wire.CreateNotifyIn{})
 	wantStatus(t, "another account", other.Status, 0)
-	admin.assoc.Close()
+	adm.assoc.Close()
 	again := s.client(administrator())
 	wantStatus(t, "after they were closed", must[wire.CreateNotifyOut](t, again, 55, wire.CreateNotifyIn{}).Status, 0)
 	again.assoc.Close()
@@ -33,7 +34,7 @@ func TestQuotaOfPorts(t *testing.T) {
 func TestQuotaOfEvents(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
-	admin, reader := s.client(administrator()), s.client(backupOperator())
+	adm, reader := s.client(administrator()), s.client(backupOperator())
 	large, small := &event{buffer: make([]byte, 1<<20)}, &event{name: "x"}
 	queued := func(p *port, e *event) bool {
 		before := p.bytes
@@ -41,14 +42,14 @@ func TestQuotaOfEvents(t *testing.T) {
 		return p.bytes-before == e.size()
 	}
 	var ports []*port
-	for p := admin.portOf(t, admin.port1(t)); queued(p, large); p = admin.portOf(t, admin.port1(t)) {
+	for p := adm.portOf(t, adm.port1(t)); queued(p, large); p = adm.portOf(t, adm.port1(t)) {
 		for queued(p, large) {
 		}
 		if ports = append(ports, p); len(ports) > maxHeldBytes>>20 {
 			t.Fatalf("%d ports hold %d octets", len(ports), p.account.bytes.Load())
 		}
 	}
-	fetched := admin.portOf(t, admin.port1(t))
+	fetched := adm.portOf(t, adm.port1(t))
 	if !queued(fetched, small) || queued(fetched, large) {
 		t.Error("a port that holds nothing takes no small event, or a large one")
 	}
@@ -67,7 +68,7 @@ func TestQuotaOfEvents(t *testing.T) {
 		t.Errorf("when something was fetched there is no room, %v", err)
 	}
 	account := fetched.account
-	admin.assoc.Close()
+	adm.assoc.Close()
 	if n := account.bytes.Load(); n != 0 {
 		t.Errorf("%d octets are still counted", n)
 	}

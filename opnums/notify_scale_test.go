@@ -30,7 +30,7 @@ func TestManyPorts(t *testing.T) {
 	for i := range groups {
 		handles[i] = c.newGroup(t, fmt.Sprintf("g%d", i))
 		obj, _ := c.assoc.Handle([20]byte(handles[i]), c.iface)
-		groups[i] = obj.(*group).key
+		groups[i] = obj.(*group).Key
 	}
 	before := heap()
 	var all []wire.HNotify

@@ -5,6 +5,8 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/sd"
+	"clusd/opnums/admin"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -20,7 +22,7 @@ func addNotifyV2(c *call, in *wire.AddNotifyV2In, _ *wire.AddNotifyV2Out) error 
 	typ := objectType(in.Filter.ObjectType)
 	allowed, known := filterable(typ)
 	if !known || in.Version != notifyVersion || in.Filter.FilterFlags&^allowed != 0 {
-		return errInvalidParameter
+		return win32.ErrInvalidParameter
 	}
 	at, err := target(c.args[1], typ, in.TargetedAtObject != 0)
 	if err != nil {
@@ -53,11 +55,11 @@ func target(obj any, typ objectType, aimed bool) (clusdb.KeyID, error) {
 			return o.id, nil
 		}
 	case interface{ self() *object }:
-		if aimed && faces[o.self().class].typ == typ {
-			return o.self().key, nil
+		if aimed && faces[o.self().Class].typ == typ {
+			return o.self().Key, nil
 		}
 	}
-	return 0, errInvalidParameter
+	return 0, win32.ErrInvalidParameter
 }
 
 // addNotifyResourceTypeV2 is ApiAddNotifyResourceTypeV2 ([MS-CMRP] 3.1.4.2.144).
@@ -68,20 +70,14 @@ func addNotifyResourceTypeV2(c *call, in *wire.AddNotifyResourceTypeV2In, _ *wir
 	}
 	allowed, _ := filterable(typeResourceType)
 	if in.Version != notifyVersion || in.Filter&^allowed != 0 {
-		return errInvalidParameter
+		return win32.ErrInvalidParameter
 	}
-	f := &filter{port: p, key: in.NotifyKey}
-	err = c.view(func(tx *clusdb.Tx) error {
-		e, lerr := c.lookup(tx, clusdb.ClassResourceType, in.TypeName)
-		if lerr == nil {
-			f.slots = slotsOf(slot{version: 2, typ: typeResourceType, kind: clusdb.FoldName(e.id)}, in.Filter)
-		}
-		return lerr
-	})
+	kind, err := c.session.Open(clusdb.ClassResourceType, in.TypeName, admin.LevelRead)
 	if err != nil {
 		return err
 	}
-	return c.hub.watch(f)
+	at := slot{version: 2, typ: typeResourceType, kind: clusdb.FoldName(kind.ID)}
+	return c.hub.watch(&filter{port: p, key: in.NotifyKey, slots: slotsOf(at, in.Filter)})
 }
 
 // getNotifyV2 is ApiGetNotifyV2 ([MS-CMRP] 3.1.4.2.138).
@@ -132,7 +128,7 @@ func getBatchNotification(c *call, _ *wire.GetBatchNotificationIn, out *wire.Get
 			return err
 		}
 		if list[0].lost() {
-			const errNotifyEnumDir status = 1022 // what happened must be looked up
+			const errNotifyEnumDir win32.Status = 1022 // what happened must be looked up
 			return errNotifyEnumDir
 		}
 		err = c.view(func(tx *clusdb.Tx) error {

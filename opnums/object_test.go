@@ -11,14 +11,16 @@ import (
 	"clusd/clusdb"
 	"clusd/msrpc"
 	"clusd/msrpc/ndr"
+	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
 // kind is a class of objects with its methods, for tests that are alike for all of them. A nil function: there is no such method.
 type kind struct {
 	name          string // of one that is there
-	unknown       status
+	unknown       win32.Status
 	open          func(*client, string) (uint32, ndr.Handle)
 	openEx        func(*client, string, uint32) (uint32, uint32, ndr.Handle)
 	id            func(*client, ndr.Handle) (uint32, string)
@@ -26,7 +28,7 @@ type kind struct {
 	closed        func(*client, ndr.Handle) (uint32, ndr.Handle, error)
 	create        func(*client, string) (uint32, ndr.Handle)
 	remove        func(*client, ndr.Handle) uint32
-	alreadyExists status // of create
+	alreadyExists win32.Status // of create
 }
 
 // objectKinds are the classes of objects that have handles.
@@ -34,7 +36,7 @@ func objectKinds(t *testing.T) map[string]kind {
 	t.Helper()
 	return map[string]kind{
 		"group": {
-			name: "Cluster Group", unknown: errGroupNotFound, alreadyExists: errObjectAlreadyExists,
+			name: "Cluster Group", unknown: win32.ErrGroupNotFound, alreadyExists: win32.ErrObjectAlreadyExists,
 			open: func(c *client, name string) (uint32, ndr.Handle) {
 				out := must[wire.OpenGroupOut](t, c, 41, wire.OpenGroupIn{GroupName: name})
 				return out.Status, ndr.Handle(out.Group)
@@ -66,7 +68,7 @@ func objectKinds(t *testing.T) map[string]kind {
 			},
 		},
 		"resource": {
-			name: "Cluster Name", unknown: errResourceNotFound, alreadyExists: errObjectAlreadyExists,
+			name: "Cluster Name", unknown: win32.ErrResourceNotFound, alreadyExists: win32.ErrObjectAlreadyExists,
 			open: func(c *client, name string) (uint32, ndr.Handle) {
 				out := must[wire.OpenResourceOut](t, c, 8, wire.OpenResourceIn{ResourceName: name})
 				return out.Status, ndr.Handle(out.Resource)
@@ -99,7 +101,7 @@ func objectKinds(t *testing.T) map[string]kind {
 			},
 		},
 		"network": {
-			name: "Cluster Network 1", unknown: errClusterNetworkNotFound,
+			name: "Cluster Network 1", unknown: win32.ErrClusterNetworkNotFound,
 			open: func(c *client, name string) (uint32, ndr.Handle) {
 				out := must[wire.OpenNetworkOut](t, c, 81, wire.OpenNetworkIn{NetworkName: name})
 				return out.Status, ndr.Handle(out.Network)
@@ -124,7 +126,7 @@ func objectKinds(t *testing.T) map[string]kind {
 			},
 		},
 		"interface": {
-			name: testNode + " - Ethernet", unknown: errClusterNetinterfaceNotFound,
+			name: testNode + " - Ethernet", unknown: win32.ErrClusterNetinterfaceNotFound,
 			open: func(c *client, name string) (uint32, ndr.Handle) {
 				out := must[wire.OpenNetInterfaceOut](t, c, 92, wire.OpenNetInterfaceIn{NetInterfaceName: name})
 				return out.Status, ndr.Handle(out.NetInterface)
@@ -146,7 +148,7 @@ func objectKinds(t *testing.T) map[string]kind {
 			},
 		},
 		"group set": {
-			unknown: errGroupsetNotFound, alreadyExists: errObjectAlreadyExists,
+			unknown: win32.ErrGroupsetNotFound, alreadyExists: win32.ErrObjectAlreadyExists,
 			open: func(c *client, name string) (uint32, ndr.Handle) {
 				out := must[wire.OpenGroupSetOut](t, c, 164, wire.OpenGroupSetIn{GroupSetName: name})
 				return out.Status, ndr.Handle(out.GroupSet)
@@ -186,29 +188,29 @@ func TestOpenObjects(t *testing.T) {
 				if known == "" {
 					known = "Set in " + name
 					if code, _ := k.create(c, known); code != 0 {
-						t.Fatal(status(code))
+						t.Fatal(win32.Status(code))
 					}
 				}
 				code, h := k.open(c, strings.ToUpper(known))
 				if code != 0 || h == (ndr.Handle{}) {
-					t.Fatalf("%s: open: %v, %v", name, status(code), h)
+					t.Fatalf("%s: open: %v, %v", name, win32.Status(code), h)
 				}
 				code, id := k.id(c, h)
 				if code != 0 || len(id) != 36 {
-					t.Errorf("%s: id: %v, %q", name, status(code), id)
+					t.Errorf("%s: id: %v, %q", name, win32.Status(code), id)
 				}
 				if again, h2 := k.open(c, strings.ToUpper(id)); again != 0 || h2 == h {
-					t.Errorf("%s: open by id: %v", name, status(again))
+					t.Errorf("%s: open by id: %v", name, win32.Status(again))
 				}
 				code, null, err := k.closed(c, h)
 				if err != nil || code != 0 || null != (ndr.Handle{}) {
-					t.Errorf("%s: close: %v, %v, %v", name, status(code), null, err)
+					t.Errorf("%s: close: %v, %v, %v", name, win32.Status(code), null, err)
 				}
 				_, _, err = k.closed(c, h)
 				wantFault(t, "closed twice", err, msrpc.FaultContextMismatch)
 				for _, bad := range []string{"", "none", known + "x"} {
-					if code, h := k.open(c, bad); status(code) != k.unknown || h != (ndr.Handle{}) {
-						t.Errorf("%s: open %q: %v, %v", name, bad, status(code), h)
+					if code, h := k.open(c, bad); win32.Status(code) != k.unknown || h != (ndr.Handle{}) {
+						t.Errorf("%s: open %q: %v, %v", name, bad, win32.Status(code), h)
 					}
 				}
 			}
@@ -230,21 +232,21 @@ func TestOpenObjectsEx(t *testing.T) {
 				who     *client
 				name    string
 				want    uint32
-				code    status
+				code    win32.Status
 				granted uint32
 			}{
 				{s.client(administrator()), k.name, maximum, 0, genericAll},
 				{s.client(administrator()), k.name, 1, 0, genericRead},
 				{s.client(administrator()), k.name, 3, 0, genericAll},
-				{s.client(administrator()), k.name, 2, errInvalidParameter, 0},
+				{s.client(administrator()), k.name, 2, win32.ErrInvalidParameter, 0},
 				{s.client(administrator()), "none", maximum, k.unknown, 0},
 				{s.client(backupOperator()), k.name, maximum, 0, genericRead},
-				{s.client(backupOperator()), k.name, 3, errAccessDenied, 0},
-				{s.client(nobody()), k.name, 1, errAccessDenied, 0},
+				{s.client(backupOperator()), k.name, 3, win32.ErrAccessDenied, 0},
+				{s.client(nobody()), k.name, 1, win32.ErrAccessDenied, 0},
 			} {
 				code, granted, h := k.openEx(x.who, x.name, x.want)
-				if status(code) != x.code || granted != x.granted || (h == ndr.Handle{}) != (x.code != 0) {
-					t.Errorf("%s for %#x: %v, granted %#x, %v", x.who.id.User, x.want, status(code), granted, h)
+				if win32.Status(code) != x.code || granted != x.granted || (h == ndr.Handle{}) != (x.code != 0) {
+					t.Errorf("%s for %#x: %v, granted %#x, %v", x.who.id.User, x.want, win32.Status(code), granted, h)
 				}
 			}
 		})
@@ -264,35 +266,35 @@ func TestNamesOfObjects(t *testing.T) {
 			_, a := k.create(c, "Ä one")
 			_, idA := k.id(c, a)
 			for _, taken := range []string{"Ä one", "ä ONE", idA, strings.ToUpper(idA)} {
-				if code, h := k.create(c, taken); status(code) != k.alreadyExists || h != (ndr.Handle{}) {
-					t.Errorf("create %q: %v", taken, status(code))
+				if code, h := k.create(c, taken); win32.Status(code) != k.alreadyExists || h != (ndr.Handle{}) {
+					t.Errorf("create %q: %v", taken, win32.Status(code))
 				}
 			}
 			for _, empty := range []string{"", " ", "\t \r\n"} {
-				if code, _ := k.create(c, empty); status(code) != errInvalidName {
-					t.Errorf("create %q: %v", empty, status(code))
+				if code, _ := k.create(c, empty); win32.Status(code) != win32.ErrInvalidName {
+					t.Errorf("create %q: %v", empty, win32.Status(code))
 				}
 			}
 			if k.rename != nil {
 				_, b := k.create(c, "two")
 				_, idB := k.id(c, b)
-				for name, want := range map[string]status{
-					"": errInvalidName, "ä one": errAlreadyExists, idA: errAlreadyExists, "TWO": 0, idB: 0, "three": 0,
+				for name, want := range map[string]win32.Status{
+					"": win32.ErrInvalidName, "ä one": win32.ErrAlreadyExists, idA: win32.ErrAlreadyExists, "TWO": 0, idB: 0, "three": 0,
 				} {
 					wantStatus(t, "rename to "+name, k.rename(c, b, name), want)
 				}
 				wantStatus(t, "rename", k.rename(c, b, "three"), 0)
 				wantStatus(t, "the old name is free", k.rename(c, a, "two"), 0)
-				if code, _ := k.open(c, "Ä one"); status(code) != k.unknown {
-					t.Errorf("open by the old name: %v", status(code))
+				if code, _ := k.open(c, "Ä one"); win32.Status(code) != k.unknown {
+					t.Errorf("open by the old name: %v", win32.Status(code))
 				}
 			}
 			wantStatus(t, "delete", k.remove(c, a), 0)
-			if code, _ := k.open(c, idA); status(code) != k.unknown {
-				t.Errorf("open what was deleted: %v", status(code))
+			if code, _ := k.open(c, idA); win32.Status(code) != k.unknown {
+				t.Errorf("open what was deleted: %v", win32.Status(code))
 			}
 			if code, h := k.create(c, "two "); code != 0 || h == (ndr.Handle{}) {
-				t.Errorf("create once more: %v", status(code))
+				t.Errorf("create once more: %v", win32.Status(code))
 			}
 		})
 	}
@@ -307,9 +309,9 @@ func TestNetworkNames(t *testing.T) {
 	_, id := k.id(c, h)
 	wantStatus(t, "blanks around", k.rename(c, h, "  Public  "), 0)
 	if code, _ := k.open(c, "public"); code != 0 {
-		t.Errorf("open: %v", status(code))
+		t.Errorf("open: %v", win32.Status(code))
 	}
-	wantStatus(t, "blanks only", k.rename(c, h, "   "), errInvalidName)
+	wantStatus(t, "blanks only", k.rename(c, h, "   "), win32.ErrInvalidName)
 	s.edit(t, func(tx *clusdb.Tx) error {
 		key, _, err := tx.CreateKey(clusdb.Root, `Networks\another`, nil)
 		if err != nil {
@@ -317,8 +319,8 @@ func TestNetworkNames(t *testing.T) {
 		}
 		return tx.SetString(key, clusdb.ValName, "Private")
 	})
-	wantStatus(t, "of another", k.rename(c, h, "private "), errAlreadyExists)
-	wantStatus(t, "id of another", k.rename(c, h, "ANOTHER"), errAlreadyExists)
+	wantStatus(t, "of another", k.rename(c, h, "private "), win32.ErrAlreadyExists)
+	wantStatus(t, "id of another", k.rename(c, h, "ANOTHER"), win32.ErrAlreadyExists)
 	wantStatus(t, "own id", k.rename(c, h, id), 0)
 }
 
@@ -341,8 +343,8 @@ func TestRenamedNetworkIsFollowed(t *testing.T) {
 	all := []property{
 		of("IP Address", "Network", sz, clusdb.EncodeSZ("cluster network 1"), clusdb.EncodeSZ("Public, old")),
 		of("IPv6 Address", "Network", sz, clusdb.EncodeSZ("Cluster Network 10"), clusdb.EncodeSZ("Cluster Network 10")),
-		of(typeNetworkName, "ExcludeNetworks", list, clusdb.EncodeMultiSZ([]string{"x", old}), clusdb.EncodeMultiSZ([]string{"x", "Public, old"})),
-		of(typeDistributedName, "ExcludeNetworks", sz, clusdb.EncodeSZ("x; "+old+";y"), clusdb.EncodeSZ("x;Public, old;y")),
+		of(admin.TypeNetworkName, "ExcludeNetworks", list, clusdb.EncodeMultiSZ([]string{"x", old}), clusdb.EncodeMultiSZ([]string{"x", "Public, old"})),
+		of(admin.TypeDistributedName, "ExcludeNetworks", sz, clusdb.EncodeSZ("x; "+old+";y"), clusdb.EncodeSZ("x;Public, old;y")),
 		of("Generic Application", "Network", sz, clusdb.EncodeSZ(old), clusdb.EncodeSZ(old)),
 		{"IP Address", "Network", sz, clusdb.EncodeSZ(old), clusdb.EncodeSZ("Public, old")},
 	}
@@ -374,7 +376,7 @@ func TestObjectsModel(t *testing.T) {
 				wantStatus(t, "clean up", k.remove(c, h), 0)
 			}
 		}()
-		first := must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: enumGroup})
+		first := must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: admin.EnumGroup})
 		before := names(first.Enum)
 		draw := func(what string) string {
 			return rapid.SampledFrom([]string{"a", "A", "b", "B", "c"}).Draw(rt, what)
@@ -385,7 +387,7 @@ func TestObjectsModel(t *testing.T) {
 				code, h := k.create(c, name)
 				_, taken := model[strings.ToUpper(name)]
 				if (code == 0) == taken {
-					rt.Fatalf("create %s: %v", name, status(code))
+					rt.Fatalf("create %s: %v", name, win32.Status(code))
 				}
 				if code == 0 {
 					model[strings.ToUpper(name)] = h
@@ -400,7 +402,7 @@ func TestObjectsModel(t *testing.T) {
 				_, taken := model[strings.ToUpper(to)]
 				taken = taken && !strings.EqualFold(from, to)
 				if code := k.rename(c, h, to); (code == 0) == taken {
-					rt.Fatalf("rename %s to %s: %v", from, to, status(code))
+					rt.Fatalf("rename %s to %s: %v", from, to, win32.Status(code))
 				}
 				if !taken {
 					delete(model, from)
@@ -423,13 +425,13 @@ func TestObjectsModel(t *testing.T) {
 				name := strings.ToUpper(draw("name"))
 				if h, ok := model[name]; ok {
 					if code := k.remove(c, h); code != 0 {
-						rt.Fatalf("delete %s: %v", name, status(code))
+						rt.Fatalf("delete %s: %v", name, win32.Status(code))
 					}
 					delete(model, name)
 				}
 			},
 			"": func(rt *rapid.T) {
-				out := must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: enumGroup})
+				out := must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: admin.EnumGroup})
 				want := slices.Clone(before)
 				for name := range model {
 					want = append(want, name)
@@ -447,7 +449,7 @@ func TestObjectsModel(t *testing.T) {
 				}
 				for name := range model {
 					if code, _ := k.open(c, name); code != 0 {
-						rt.Fatalf("open %s: %v", name, status(code))
+						rt.Fatalf("open %s: %v", name, win32.Status(code))
 					}
 				}
 			},
@@ -477,10 +479,10 @@ func TestNameRace(t *testing.T) {
 		}
 		winners := 0
 		for range clients {
-			code := status(<-won)
+			code := win32.Status(<-won)
 			if code == 0 {
 				winners++
-			} else if code != errObjectAlreadyExists && code != errAlreadyExists {
+			} else if code != win32.ErrObjectAlreadyExists && code != win32.ErrAlreadyExists {
 				t.Errorf("lost with %v", code)
 			}
 		}

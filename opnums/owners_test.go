@@ -6,6 +6,8 @@ import (
 	"unicode/utf16"
 
 	"clusd/clusdb"
+	"clusd/opnums/admin"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -22,17 +24,17 @@ func TestPossibleOwners(t *testing.T) {
 		return must[wire.RemoveResourceNodeOut](t, c, 24, wire.RemoveResourceNodeIn{Resource: r, Node: n}).Status
 	}
 	owners := func() []string {
-		return names(must[wire.CreateResEnumOut](t, c, 22, wire.CreateResEnumIn{Resource: r, Type: enumPossibleOwners}).Enum)
+		return names(must[wire.CreateResEnumOut](t, c, 22, wire.CreateResEnumIn{Resource: r, Type: admin.EnumPossibleOwners}).Enum)
 	}
-	wantStatus(t, "a new resource has all", add(r, one), errObjectAlreadyExists)
+	wantStatus(t, "a new resource has all", add(r, one), win32.ErrObjectAlreadyExists)
 	s.addNode(t, "NODE2")
 	two := must[wire.OpenNodeOut](t, c, 66, wire.OpenNodeIn{NodeName: "NODE2"}).Node
-	wantStatus(t, "those to come too", add(r, two), errObjectAlreadyExists)
+	wantStatus(t, "those to come too", add(r, two), win32.ErrObjectAlreadyExists)
 	wantStatus(t, "remove", remove(two), 0)
 	if got := owners(); !slices.Equal(got, []string{testNode}) {
 		t.Errorf("owners %q", got)
 	}
-	wantStatus(t, "twice", remove(two), errClusterNodeNotFound)
+	wantStatus(t, "twice", remove(two), win32.ErrClusterNodeNotFound)
 	wantStatus(t, "the last", remove(one), 0)
 	if got := owners(); !slices.Equal(got, []string{testNode, "NODE2"}) {
 		t.Errorf("nobody excluded: %q", got)
@@ -43,7 +45,7 @@ func TestPossibleOwners(t *testing.T) {
 	}
 	wantStatus(t, "the last again", remove(two), 0)
 	wantStatus(t, "add", add(r, two), 0)
-	wantStatus(t, "twice", add(r, two), errObjectAlreadyExists)
+	wantStatus(t, "twice", add(r, two), win32.ErrObjectAlreadyExists)
 	if got := owners(); !slices.Equal(got, []string{"NODE2"}) {
 		t.Errorf("owners %q", got)
 	}
@@ -56,7 +58,7 @@ func TestPossibleOwners(t *testing.T) {
 		}
 		return tx.SetStrings(key, clusdb.ValPossibleOwners, nil)
 	})
-	wantStatus(t, "no node has the handler", add(mine, one), errClusterRestypeNotSupported)
+	wantStatus(t, "no node has the handler", add(mine, one), win32.ErrClusterRestypeNotSupported)
 	s.edit(t, func(tx *clusdb.Tx) error {
 		key, err := tx.OpenKey(clusdb.Root, `ResourceTypes\Mine`)
 		if err != nil {
@@ -64,7 +66,7 @@ func TestPossibleOwners(t *testing.T) {
 		}
 		return tx.SetStrings(key, clusdb.ValPossibleNodes, []string{"2"})
 	})
-	wantStatus(t, "this node has it not", add(mine, one), errClusterRestypeNotSupported)
+	wantStatus(t, "this node has it not", add(mine, one), win32.ErrClusterRestypeNotSupported)
 	wantStatus(t, "that node has it", add(mine, two), 0)
 }
 
@@ -80,7 +82,7 @@ func TestPreferredOwners(t *testing.T) {
 		return must[wire.SetGroupNodeListOut](t, c, 54, wire.SetGroupNodeListIn{Group: g, NodeList: units, NodeListSize: uint32(len(units))}).Status
 	}
 	get := func() []string {
-		out := must[wire.CreateGroupResourceEnumOut](t, c, 53, wire.CreateGroupResourceEnumIn{Group: g, Type: enumPreferredOwners | 0x80})
+		out := must[wire.CreateGroupResourceEnumOut](t, c, 53, wire.CreateGroupResourceEnumIn{Group: g, Type: admin.EnumPreferredOwners | 0x80})
 		wantStatus(t, "get", out.Status, 0)
 		return names(out.Enum)
 	}
@@ -89,15 +91,15 @@ func TestPreferredOwners(t *testing.T) {
 	}
 	for _, x := range []struct {
 		list string
-		code status
+		code win32.Status
 		want []string
 	}{
 		{"3\x001\x00\x00", 0, []string{"NODE3", "NODE1"}}, // and not the rest
 		{"2\x002\x00\x00", 0, []string{"NODE2"}},
 		{"2\x00", 0, []string{"NODE2"}}, // one NUL is enough
-		{"1\x00x", errInvalidParameter, []string{"NODE2"}},
-		{"9\x00\x00", errAssertionFailure, []string{"NODE2"}},
-		{"NODE1\x00\x00", errAssertionFailure, []string{"NODE2"}},
+		{"1\x00x", win32.ErrInvalidParameter, []string{"NODE2"}},
+		{"9\x00\x00", win32.ErrAssertionFailure, []string{"NODE2"}},
+		{"NODE1\x00\x00", win32.ErrAssertionFailure, []string{"NODE2"}},
 		{"\x00", 0, nil},
 		{"1\x00\x00", 0, []string{"NODE1"}},
 		{"", 0, nil},
@@ -131,7 +133,7 @@ func TestOthersAreNotPreferred(t *testing.T) {
 		}
 		return err
 	})
-	shown := names(must[wire.CreateGroupResourceEnumOut](t, c, 53, wire.CreateGroupResourceEnumIn{Group: g, Type: enumPreferredOwners}).Enum)
+	shown := names(must[wire.CreateGroupResourceEnumOut](t, c, 53, wire.CreateGroupResourceEnumIn{Group: g, Type: admin.EnumPreferredOwners}).Enum)
 	if want := []string{"NODE2"}; !slices.Equal(shown, want) {
 		t.Errorf("shown %q, want %q", shown, want)
 	}

@@ -18,6 +18,7 @@ import (
 	"clusd/clusdb"
 	"clusd/failover/engine"
 	"clusd/failover/engine/fakemon"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 	"clusd/resmon"
 )
@@ -117,8 +118,8 @@ func (w *world) onNode(n wire.HNode) (wire.HGroup, wire.HRes) {
 func (w *world) moved(g wire.HGroup, n wire.HNode) {
 	w.t.Helper()
 	out := must[wire.MoveGroupToNodeOut](w.t, w.client, 52, wire.MoveGroupToNodeIn{Group: g, Node: n})
-	if out.Status != 0 && status(out.Status) != errIOPending {
-		w.t.Fatalf("move: %v", status(out.Status))
+	if out.Status != 0 && win32.Status(out.Status) != win32.ErrIOPending {
+		w.t.Fatalf("move: %v", win32.Status(out.Status))
 	}
 	w.wait("the move", w.at(g, n))
 }
@@ -205,50 +206,50 @@ func pairErrors() []errorCase {
 		}
 	}
 	return []errorCase{
-		{25, errResourceOnline, func(w *world) any {
+		{25, win32.ErrResourceOnline, func(w *world) any {
 			r, g := apart(w)
 			return &wire.ChangeResourceGroupIn{Resource: r, Group: g}
 		}},
-		{184, errResourceOnline, func(w *world) any {
+		{184, win32.ErrResourceOnline, func(w *world) any {
 			r, g := apart(w)
 			return &wire.ChangeResourceGroupExIn{Resource: r, Group: g}
 		}},
-		{25, errHostNodeNotResourceOwner, func(w *world) any {
+		{25, win32.ErrHostNodeNotResourceOwner, func(w *world) any {
 			r, g := elsewhere(w)
 			return &wire.ChangeResourceGroupIn{Resource: r, Group: g}
 		}},
-		{184, errHostNodeNotResourceOwner, func(w *world) any {
+		{184, win32.ErrHostNodeNotResourceOwner, func(w *world) any {
 			r, g := elsewhere(w)
 			return &wire.ChangeResourceGroupExIn{Resource: r, Group: g}
 		}},
-		{17, errSharingPaused, paused(func(_ wire.HGroup, r wire.HRes) any { return &wire.OnlineResourceIn{Resource: r} })},
-		{135, errSharingPaused, paused(func(_ wire.HGroup, r wire.HRes) any { return &wire.OnlineResourceExIn{Resource: r} })},
-		{49, errSharingPaused, paused(func(g wire.HGroup, _ wire.HRes) any { return &wire.OnlineGroupIn{Group: g} })},
-		{130, errSharingPaused, paused(func(g wire.HGroup, _ wire.HRes) any { return &wire.OnlineGroupExIn{Group: g} })},
-		{172, errClusterGroupMoving, func(w *world) any {
+		{17, win32.ErrSharingPaused, paused(func(_ wire.HGroup, r wire.HRes) any { return &wire.OnlineResourceIn{Resource: r} })},
+		{135, win32.ErrSharingPaused, paused(func(_ wire.HGroup, r wire.HRes) any { return &wire.OnlineResourceExIn{Resource: r} })},
+		{49, win32.ErrSharingPaused, paused(func(g wire.HGroup, _ wire.HRes) any { return &wire.OnlineGroupIn{Group: g} })},
+		{130, win32.ErrSharingPaused, paused(func(g wire.HGroup, _ wire.HRes) any { return &wire.OnlineGroupExIn{Group: g} })},
+		{172, win32.ErrClusterGroupMoving, func(w *world) any {
 			set, _ := w.full()
 			g := w.stuck()
 			must[wire.MoveGroupToNodeOut](w.t, w.client, 52, wire.MoveGroupToNodeIn{Group: g, Node: w.down})
 			return &wire.AddGroupToGroupSetDependencyIn{DependentGroup: g, ProviderGroupSet: set}
 		}},
-		{51, errIOPending, func(w *world) any { return &wire.MoveGroupIn{Group: w.stuck()} }},
-		{132, errIOPending, func(w *world) any { return &wire.MoveGroupExIn{Group: w.stuck()} }},
-		{52, errIOPending, func(w *world) any { return &wire.MoveGroupToNodeIn{Group: w.stuck(), Node: w.down} }},
-		{133, errIOPending, func(w *world) any { return &wire.MoveGroupToNodeExIn{Group: w.stuck(), Node: w.down} }},
-		{126, errIOPending, func(w *world) any { // the groups that are stuck are on this node
+		{51, win32.ErrIOPending, func(w *world) any { return &wire.MoveGroupIn{Group: w.stuck()} }},
+		{132, win32.ErrIOPending, func(w *world) any { return &wire.MoveGroupExIn{Group: w.stuck()} }},
+		{52, win32.ErrIOPending, func(w *world) any { return &wire.MoveGroupToNodeIn{Group: w.stuck(), Node: w.down} }},
+		{133, win32.ErrIOPending, func(w *world) any { return &wire.MoveGroupToNodeExIn{Group: w.stuck(), Node: w.down} }},
+		{126, win32.ErrIOPending, func(w *world) any { // the groups that are stuck are on this node
 			w.stuck()
 			return &wire.PauseNodeExIn{Node: w.node, Drain: 1}
 		}},
-		{126, errClusterNodeEvacuationInProgress, func(w *world) any { return &wire.PauseNodeExIn{Node: w.node, Drain: 1} }},
-		{127, errClusterNodeEvacuationInProgress, func(w *world) any {
+		{126, win32.ErrClusterNodeEvacuationInProgress, func(w *world) any { return &wire.PauseNodeExIn{Node: w.node, Drain: 1} }},
+		{127, win32.ErrClusterNodeEvacuationInProgress, func(w *world) any {
 			return &wire.PauseNodeWithDrainTargetIn{Node: w.node, DrainTarget: w.down}
 		}},
-		{52, errSharingPaused, func(w *world) any { // this node is paused now
+		{52, win32.ErrSharingPaused, func(w *world) any { // this node is paused now
 			g := w.group()
 			w.moved(g, w.down)
 			return &wire.MoveGroupToNodeIn{Group: g, Node: w.node}
 		}},
-		{133, errSharingPaused, func(w *world) any {
+		{133, win32.ErrSharingPaused, func(w *world) any {
 			g := w.group()
 			w.moved(g, w.down)
 			return &wire.MoveGroupToNodeExIn{Group: g, Node: w.node}
@@ -259,7 +260,7 @@ func pairErrors() []errorCase {
 // Another pair drains at the wish of the method with a target.
 func pairDrains() []errorCase {
 	return []errorCase{
-		{127, errIOPending, func(w *world) any {
+		{127, win32.ErrIOPending, func(w *world) any {
 			w.stuck()
 			return &wire.PauseNodeWithDrainTargetIn{Node: w.node, DrainTarget: w.down}
 		}},

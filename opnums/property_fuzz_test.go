@@ -7,6 +7,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 )
 
 // FuzzSetProperties: any octets as a list of properties are refused, or stored so that what is told then can be set again and
@@ -39,11 +40,11 @@ func FuzzSetProperties(f *testing.F) {
 		}
 		valid := c.ctl(t, o.group, validate, list, 0).Status
 		stored := c.ctl(t, o.group, set, list, 0).Status
-		if allowed := []status{0, errInvalidData, errInvalidParameter, errInvalidName, errNoSystemResources}; !slices.Contains(allowed, status(stored)) {
-			t.Errorf("set: %v", status(stored))
+		if allowed := []win32.Status{0, win32.ErrInvalidData, win32.ErrInvalidParameter, win32.ErrInvalidName, win32.ErrNoSystemResources}; !slices.Contains(allowed, win32.Status(stored)) {
+			t.Errorf("set: %v", win32.Status(stored))
 		}
-		if (valid == 0) != (stored == 0) && status(stored) != errInvalidName && status(stored) != errNoSystemResources {
-			t.Errorf("validate: %v, set: %v", status(valid), status(stored))
+		if (valid == 0) != (stored == 0) && win32.Status(stored) != win32.ErrInvalidName && win32.Status(stored) != win32.ErrNoSystemResources {
+			t.Errorf("validate: %v, set: %v", win32.Status(valid), win32.Status(stored))
 		}
 		told := c.ctl(t, o.group, get, nil, 8<<20).OutBuffer
 		wantStatus(t, "set what was told", c.ctl(t, o.group, set, told, 0).Status, 0)

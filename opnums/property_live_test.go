@@ -14,13 +14,16 @@ import (
 	"clusd/failover"
 	"clusd/failover/detect"
 	"clusd/failover/engine"
+	"clusd/opnums/admin"
+	"clusd/opnums/property"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
 // quarantine is an engine that keeps every node in quarantine until a cluster time.
 type quarantine struct {
-	noEngine
+	admin.NoEngine
 	until time.Duration
 }
 
@@ -33,7 +36,7 @@ func TestStatusInformationOfQuarantine(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	s.edit(t, func(tx *clusdb.Tx) error { return tx.AdvanceClusterTime(2 * time.Hour) })
-	for hours, want := range map[int]uint32{0: 0, 1: 0, 3: nodeQuarantined} {
+	for hours, want := range map[int]uint32{0: 0, 1: 0, 3: admin.NodeQuarantined} {
 		ifaces, err := New(Config{DB: s.db, Engine: quarantine{until: time.Duration(hours) * time.Hour}, NodeName: testNode, Logger: zerolog.Nop()})
 		if err != nil {
 			t.Fatal(err)
@@ -88,7 +91,7 @@ func TestStatusInformationOfIsolation(t *testing.T) {
 
 // toldOf is an engine for which every resource runs at one place, or nowhere, and has a status.
 type toldOf struct {
-	noEngine
+	admin.NoEngine
 	at     *failover.Place
 	status *engine.Status
 }
@@ -117,7 +120,7 @@ func TestStatusOfHost(t *testing.T) {
 		t.Helper()
 		for _, r := range both {
 			got := [][]byte{c.property(t, r, getReadOnly, "MonitorProcessId"), c.property(t, r, getReadOnly, "StatusInformation"), c.property(t, r, get, "ResourceSpecificStatus")}
-			if want := [][]byte{dword(process), wide(bits), clusdb.EncodeSZ(text)}; !reflect.DeepEqual(got, want) {
+			if want := [][]byte{dword(process), property.EncodeUint64(bits), clusdb.EncodeSZ(text)}; !reflect.DeepEqual(got, want) {
 				t.Errorf("%s: % x, want % x", what, got, want)
 			}
 		}
@@ -145,15 +148,15 @@ func TestHeartbeatProperties(t *testing.T) {
 	cluster := c.cluster(t)
 	explain := func(list []proplist.Property) string {
 		in := proplist.Append(nil, list)
-		why := clusdb.DecodeSZ(c.ask(t, cluster, 0x07000000|controlExplainCommon, in))
-		want := status(0)
+		why := clusdb.DecodeSZ(c.ask(t, cluster, 0x07000000|admin.ControlExplainCommon, in))
+		want := win32.Status(0)
 		if why != "" {
-			want = errInvalidParameter
+			want = win32.ErrInvalidParameter
 		}
 		wantStatus(t, fmt.Sprintf("%+v", list), c.ctl(t, cluster, 0x07000061, in, 0).Status, want)
 		return why
 	}
-	schemas, err := loadSchemas()
+	schemas, err := property.Load()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -161,13 +164,13 @@ func TestHeartbeatProperties(t *testing.T) {
 	for corner := range 1 << len(names) {
 		var list []proplist.Property
 		for i, name := range names {
-			row, ok := schemas.common(className(0)).find(name)
+			row, ok := schemas.Common(property.ClassName(0)).Find(name)
 			if !ok {
 				t.Fatalf("no %s", name)
 			}
-			n := row.min
+			n := row.Min
 			if corner>>i&1 != 0 {
-				n = row.max
+				n = row.Max
 			}
 			list = append(list, proplist.One(name, proplist.SyntaxDWord, dword(uint32(n))))
 		}

@@ -12,7 +12,9 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"clusd/clusdb"
+	"clusd/opnums/property"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -132,7 +134,7 @@ func outcome(code uint32) string {
 	if code == 0 {
 		return "ok"
 	}
-	return status(code).Error()
+	return win32.Status(code).Error()
 }
 
 // chosen gives the lines that begin with one of the words after the object; all lines when there are none; their number for "count".
@@ -206,7 +208,7 @@ func showProperty(p proplist.Property) string {
 		case proplist.SyntaxMultiSZ:
 			fmt.Fprintf(&b, " %#x %q", uint32(v.Syntax), clusdb.DecodeMultiSZ(v.Data))
 		case proplist.SyntaxDWord, proplist.SyntaxULarge, proplist.SyntaxWord:
-			fmt.Fprintf(&b, " %#x %d", uint32(v.Syntax), numberOf(v.Data))
+			fmt.Fprintf(&b, " %#x %d", uint32(v.Syntax), property.Number(v.Data))
 		default:
 			fmt.Fprintf(&b, " %#x %x", uint32(v.Syntax), v.Data)
 		}

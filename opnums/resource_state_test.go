@@ -13,7 +13,9 @@ import (
 	"clusd/clusdb"
 	"clusd/failover"
 	"clusd/failover/engine"
+	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 	"clusd/resmon"
 )
@@ -60,9 +62,9 @@ func TestRestartAndFailure(t *testing.T) {
 	} {
 		w.hold(r, resmon.Online) // so that it stays on its way back
 		wantStatus(t, x.what, x.ask(), 0)
-		w.until(t, x.what+": on its way back", r, resourceOnlinePending)
+		w.until(t, x.what+": on its way back", r, failover.ResourceOnlinePending)
 		w.release()
-		w.until(t, x.what+": back", r, resourceOnline)
+		w.until(t, x.what+": back", r, failover.ResourceOnline)
 		if want = append(want, x.stop, resmon.Online); !slices.Equal(commands(), want) {
 			t.Errorf("%s: commands %v, want %v", x.what, commands(), want)
 		}
@@ -86,20 +88,20 @@ func TestPersistentStateOfGroups(t *testing.T) {
 	for _, x := range []struct {
 		what string
 		got  func() uint32
-		code status
+		code win32.Status
 		want uint32
 	}{
 		{"49", func() uint32 { return settled[wire.OnlineGroupOut](t, c, 49, wire.OnlineGroupIn{Group: g}) }, 0, clusdb.PersistentOnline},
 		{"50", func() uint32 { return settled[wire.OfflineGroupOut](t, c, 50, wire.OfflineGroupIn{Group: g}) }, 0, clusdb.PersistentOffline},
 		{"130, refused", func() uint32 {
 			return must[wire.OnlineGroupExOut](t, c, 130, wire.OnlineGroupExIn{Group: g, OnlineFlags: unknown}).Status
-		}, errInvalidParameter, clusdb.PersistentOffline},
+		}, win32.ErrInvalidParameter, clusdb.PersistentOffline},
 		{"130", func() uint32 {
 			return settled[wire.OnlineGroupExOut](t, c, 130, wire.OnlineGroupExIn{Group: g, OnlineFlags: failover.OnlineGroupSynchronous})
 		}, 0, clusdb.PersistentOnline},
 		{"131, refused", func() uint32 {
 			return must[wire.OfflineGroupExOut](t, c, 131, wire.OfflineGroupExIn{Group: g, OfflineFlags: unknown}).Status
-		}, errInvalidParameter, clusdb.PersistentOnline},
+		}, win32.ErrInvalidParameter, clusdb.PersistentOnline},
 		{"131", func() uint32 { return settled[wire.OfflineGroupExOut](t, c, 131, wire.OfflineGroupExIn{Group: g}) }, 0, clusdb.PersistentOffline},
 	} {
 		wantStatus(t, x.what, x.got(), x.code)
@@ -111,7 +113,7 @@ func TestPersistentStateOfGroups(t *testing.T) {
 
 // storyteller is an engine in which the state of everything changed at a cluster time, and which has a history.
 type storyteller struct {
-	noEngine
+	admin.NoEngine
 	since   time.Duration
 	history []engine.Entry
 }
@@ -184,7 +186,7 @@ func TestStateChangeTimeOfEngine(t *testing.T) {
 		func() { w.online(r) },
 		func() {
 			wantStatus(t, "offline", settled[wire.OfflineGroupOut](t, w.client, 50, wire.OfflineGroupIn{Group: g}), 0)
-			w.until(t, "offline", g, groupOffline)
+			w.until(t, "offline", g, failover.GroupOffline)
 		},
 	} {
 		before := time.Now().Add(-time.Second) // clocks are set now and then

@@ -6,7 +6,11 @@ import (
 	"testing"
 
 	"clusd/clusdb"
+	"clusd/failover"
+	"clusd/opnums/admin"
+	"clusd/opnums/property"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -15,7 +19,7 @@ func (c *client) makeGroup(tb testing.TB, name string) wire.HGroup {
 	tb.Helper()
 	out := must[wire.CreateGroupOut](tb, c, 42, wire.CreateGroupIn{GroupName: name})
 	if out.Status != 0 {
-		tb.Fatalf("create group %s: %v", name, status(out.Status))
+		tb.Fatalf("create group %s: %v", name, win32.Status(out.Status))
 	}
 	return out.Group
 }
@@ -25,7 +29,7 @@ func (c *client) makeResource(tb testing.TB, g wire.HGroup, name, kind string) w
 	tb.Helper()
 	out := must[wire.CreateResourceOut](tb, c, 9, wire.CreateResourceIn{Group: g, ResourceName: name, ResourceType: kind})
 	if out.Status != 0 {
-		tb.Fatalf("create resource %s: %v", name, status(out.Status))
+		tb.Fatalf("create resource %s: %v", name, win32.Status(out.Status))
 	}
 	return out.Resource
 }
@@ -33,9 +37,9 @@ func (c *client) makeResource(tb testing.TB, g wire.HGroup, name, kind string) w
 // members lists a group's resources.
 func (c *client) members(tb testing.TB, g wire.HGroup) []string {
 	tb.Helper()
-	out := must[wire.CreateGroupResourceEnumOut](tb, c, 53, wire.CreateGroupResourceEnumIn{Group: g, Type: enumContains})
+	out := must[wire.CreateGroupResourceEnumOut](tb, c, 53, wire.CreateGroupResourceEnumIn{Group: g, Type: admin.EnumContains})
 	if out.Status != 0 {
-		tb.Fatalf("members: %v", status(out.Status))
+		tb.Fatalf("members: %v", win32.Status(out.Status))
 	}
 	return names(out.Enum)
 }
@@ -47,14 +51,14 @@ func TestCreateResource(t *testing.T) {
 	g := c.makeGroup(t, "G")
 	r := c.makeResource(t, g, "R", "GENERIC service")
 	state := must[wire.GetResourceStateOut](t, c, 12, wire.GetResourceStateIn{Resource: r})
-	if *state != (wire.GetResourceStateOut{State: resourceOffline, NodeName: testNode, GroupName: "G"}) {
+	if *state != (wire.GetResourceStateOut{State: failover.ResourceOffline, NodeName: testNode, GroupName: "G"}) {
 		t.Errorf("state %+v", *state)
 	}
 	if kind := must[wire.GetResourceTypeOut](t, c, 15, wire.GetResourceTypeIn{Resource: r}); *kind != (wire.GetResourceTypeOut{ResourceType: "Generic Service"}) {
 		t.Errorf("type %+v", *kind)
 	}
-	owners := must[wire.CreateResEnumOut](t, c, 22, wire.CreateResEnumIn{Resource: r, Type: enumPossibleOwners})
-	if owners.Status != 0 || !slices.Equal(names(owners.Enum), []string{testNode}) || owners.Enum.Entries[0].Type != enumPossibleOwners {
+	owners := must[wire.CreateResEnumOut](t, c, 22, wire.CreateResEnumIn{Resource: r, Type: admin.EnumPossibleOwners})
+	if owners.Status != 0 || !slices.Equal(names(owners.Enum), []string{testNode}) || owners.Enum.Entries[0].Type != admin.EnumPossibleOwners {
 		t.Errorf("possible owners %+v", owners)
 	}
 	if got := c.members(t, g); !slices.Equal(got, []string{"R"}) {
@@ -62,18 +66,18 @@ func TestCreateResource(t *testing.T) {
 	}
 	for what, x := range map[string]struct {
 		in   wire.CreateResourceIn
-		want status
+		want win32.Status
 	}{
-		"flags":   {wire.CreateResourceIn{Group: g, ResourceName: "x", ResourceType: "Generic Service", Flags: 2}, errInvalidParameter},
-		"no type": {wire.CreateResourceIn{Group: g, ResourceName: "x", ResourceType: "None"}, errClusterResourceTypeNotFound},
-		"taken":   {wire.CreateResourceIn{Group: g, ResourceName: "cluster name", ResourceType: "Generic Service"}, errObjectAlreadyExists},
+		"flags":   {wire.CreateResourceIn{Group: g, ResourceName: "x", ResourceType: "Generic Service", Flags: 2}, win32.ErrInvalidParameter},
+		"no type": {wire.CreateResourceIn{Group: g, ResourceName: "x", ResourceType: "None"}, win32.ErrClusterResourceTypeNotFound},
+		"taken":   {wire.CreateResourceIn{Group: g, ResourceName: "cluster name", ResourceType: "Generic Service"}, win32.ErrObjectAlreadyExists},
 	} {
 		if out := must[wire.CreateResourceOut](t, c, 9, x.in); *out != (wire.CreateResourceOut{Status: uint32(x.want)}) {
 			t.Errorf("%s: %+v", what, *out)
 		}
 	}
 	if out := must[wire.CreateResourceOut](t, c, 9, wire.CreateResourceIn{Group: g, ResourceName: "S", ResourceType: "Generic Service", Flags: 1}); out.Status != 0 {
-		t.Errorf("separate monitor: %v", status(out.Status))
+		t.Errorf("separate monitor: %v", win32.Status(out.Status))
 	}
 }
 
@@ -87,13 +91,13 @@ func TestSingletons(t *testing.T) {
 		return must[wire.CreateResourceOut](t, c, 9, wire.CreateResourceIn{Group: g, ResourceName: name, ResourceType: kind}).Status
 	}
 	wantStatus(t, "first", create(one, "a", "DHCP Service"), 0)
-	wantStatus(t, "second in the cluster", create(two, "b", "DHCP Service"), errClusterSingletonResource)
+	wantStatus(t, "second in the cluster", create(two, "b", "DHCP Service"), win32.ErrClusterSingletonResource)
 	wantStatus(t, "first", create(one, "c", "File Server"), 0)
-	wantStatus(t, "second in the group", create(one, "d", "File Server"), errClusterGroupSingletonResource)
+	wantStatus(t, "second in the group", create(one, "d", "File Server"), win32.ErrClusterGroupSingletonResource)
 	wantStatus(t, "in another group", create(two, "e", "File Server"), 0)
 	e := must[wire.OpenResourceOut](t, c, 8, wire.OpenResourceIn{ResourceName: "e"}).Resource
 	move := must[wire.ChangeResourceGroupOut](t, c, 25, wire.ChangeResourceGroupIn{Resource: e, Group: one})
-	wantStatus(t, "moved to the group", move.Status, errClusterGroupSingletonResource)
+	wantStatus(t, "moved to the group", move.Status, win32.ErrClusterGroupSingletonResource)
 }
 
 func TestDeleteResource(t *testing.T) {
@@ -108,14 +112,14 @@ func TestDeleteResource(t *testing.T) {
 	remove := func(r wire.HRes) uint32 {
 		return must[wire.DeleteResourceOut](t, c, 10, wire.DeleteResourceIn{Resource: r}).Status
 	}
-	wantStatus(t, "with a dependent", remove(a), errDependentResourceExists)
+	wantStatus(t, "with a dependent", remove(a), win32.ErrDependentResourceExists)
 	wantStatus(t, "the dependent", remove(b), 0)
 	wantStatus(t, "alone", remove(a), 0)
-	wantStatus(t, "twice", remove(a), errResourceNotAvailable)
+	wantStatus(t, "twice", remove(a), win32.ErrResourceNotAvailable)
 	core := must[wire.OpenResourceOut](t, c, 8, wire.OpenResourceIn{ResourceName: "Cluster Name"}).Resource
-	wantStatus(t, "core", remove(core), errCoreResource)
+	wantStatus(t, "core", remove(core), win32.ErrCoreResource)
 	s.addNode(t, "NODE2")
-	wantStatus(t, "with a node down", remove(dtc), errAllNodesNotAvailable)
+	wantStatus(t, "with a node down", remove(dtc), win32.ErrAllNodesNotAvailable)
 	if got := c.members(t, g); !slices.Equal(got, []string{"D"}) {
 		t.Errorf("members %q", got)
 	}
@@ -134,11 +138,11 @@ func TestDeleteGroup(t *testing.T) {
 	wantStatus(t, "add", must[wire.AddGroupToGroupSetOut](t, c, 167, wire.AddGroupToGroupSetIn{GroupSet: set, Group: g}).Status, 0)
 	needs := must[wire.SetGroupDependencyExpressionOut](t, c, 175, wire.SetGroupDependencyExpressionIn{Group: other, DependencyExpression: "[g]"})
 	wantStatus(t, "depend", needs.Status, 0)
-	wantStatus(t, "with a resource", remove(g, 0), errDirNotEmpty)
+	wantStatus(t, "with a resource", remove(g, 0), win32.ErrDirNotEmpty)
 	wantStatus(t, "by force", remove(g, 1), 0)
-	wantStatus(t, "twice", remove(g, 1), errGroupNotAvailable)
-	if out := must[wire.OpenResourceOut](t, c, 8, wire.OpenResourceIn{ResourceName: "A"}); status(out.Status) != errResourceNotFound {
-		t.Errorf("its resource: %v", status(out.Status))
+	wantStatus(t, "twice", remove(g, 1), win32.ErrGroupNotAvailable)
+	if out := must[wire.OpenResourceOut](t, c, 8, wire.OpenResourceIn{ResourceName: "A"}); win32.Status(out.Status) != win32.ErrResourceNotFound {
+		t.Errorf("its resource: %v", win32.Status(out.Status))
 	}
 	for _, h := range []any{set, other} {
 		code := uint32(0x08002d71)
@@ -151,8 +155,8 @@ func TestDeleteGroup(t *testing.T) {
 	}
 	for _, name := range []string{"Cluster Group", "Available Storage"} {
 		core := must[wire.OpenGroupOut](t, c, 41, wire.OpenGroupIn{GroupName: name}).Group
-		wantStatus(t, name, remove(core, 0), errCoreResource)
-		wantStatus(t, name, remove(core, 1), errCoreResource)
+		wantStatus(t, name, remove(core, 0), win32.ErrCoreResource)
+		wantStatus(t, name, remove(core, 1), win32.ErrCoreResource)
 	}
 }
 
@@ -161,7 +165,7 @@ func TestCreateGroup(t *testing.T) {
 	s := newServer(t)
 	c := s.client(administrator())
 	g := c.makeGroup(t, "G")
-	if out := must[wire.GetGroupStateOut](t, c, 45, wire.GetGroupStateIn{Group: g}); *out != (wire.GetGroupStateOut{State: groupOffline, NodeName: testNode}) {
+	if out := must[wire.GetGroupStateOut](t, c, 45, wire.GetGroupStateIn{Group: g}); *out != (wire.GetGroupStateOut{State: failover.GroupOffline, NodeName: testNode}) {
 		t.Errorf("state %+v", *out)
 	}
 	create := func(name string, info *wire.CreateGroupInfo) *wire.CreateGroupExOut {
@@ -175,13 +179,13 @@ func TestCreateGroup(t *testing.T) {
 		}
 		list, err := proplist.Parse(c.ask(t, out.Group, 0x03000055, nil))
 		if err != nil || out.Status != 0 || !slices.ContainsFunc(list, func(p proplist.Property) bool {
-			return p.Name == "GroupType" && numberOf(p.Values[0].Data) == uint64(want)
+			return p.Name == "GroupType" && property.Number(p.Values[0].Data) == uint64(want)
 		}) {
 			t.Errorf("type %d: %+v, %v, %+v", want, *out, err, list)
 		}
 	}
 	for _, info := range []*wire.CreateGroupInfo{{Version: 2, GroupType: 9999}, {Version: 1, GroupType: 1}, {Version: 1, GroupType: 4}} {
-		if out := create("x", info); *out != (wire.CreateGroupExOut{Status: uint32(errInvalidParameter)}) {
+		if out := create("x", info); *out != (wire.CreateGroupExOut{Status: uint32(win32.ErrInvalidParameter)}) {
 			t.Errorf("%+v: %+v", *info, *out)
 		}
 	}
@@ -200,21 +204,21 @@ func TestDependencies(t *testing.T) {
 	for _, x := range []struct {
 		opnum   uint16 // 19 add, 20 remove, 21 may it be added
 		of, on  string
-		want    status
+		want    win32.Status
 		comment string
 	}{
-		{19, "a", "a", errInvalidParameter, "itself"},
-		{21, "a", "a", errInvalidParameter, "itself"},
-		{19, "a", "name", errInvalidParameter, "of another group"},
-		{21, "a", "name", errInvalidParameter, "of another group"},
-		{20, "a", "b", errDependencyNotFound, "there is none"},
+		{19, "a", "a", win32.ErrInvalidParameter, "itself"},
+		{21, "a", "a", win32.ErrInvalidParameter, "itself"},
+		{19, "a", "name", win32.ErrInvalidParameter, "of another group"},
+		{21, "a", "name", win32.ErrInvalidParameter, "of another group"},
+		{20, "a", "b", win32.ErrDependencyNotFound, "there is none"},
 		{21, "a", "b", 0, ""},
 		{19, "a", "b", 0, ""},
-		{19, "a", "b", errDependencyAlreadyExists, "twice"},
-		{21, "a", "b", errDependencyAlreadyExists, "twice"},
+		{19, "a", "b", win32.ErrDependencyAlreadyExists, "twice"},
+		{21, "a", "b", win32.ErrDependencyAlreadyExists, "twice"},
 		{19, "b", "c", 0, ""},
-		{19, "c", "a", errCircularDependency, "a circle"},
-		{21, "c", "a", errCircularDependency, "a circle"},
+		{19, "c", "a", win32.ErrCircularDependency, "a circle"},
+		{21, "c", "a", win32.ErrCircularDependency, "a circle"},
 		{20, "a", "b", 0, ""},
 		{19, "c", "a", 0, "no circle any more"},
 	} {
@@ -234,18 +238,18 @@ func TestDependencies(t *testing.T) {
 		wantStatus(t, "enumerate", out.Status, 0)
 		return names(out.Enum)
 	}
-	if got := list("b", enumProviders); !slices.Equal(got, []string{"c"}) {
+	if got := list("b", admin.EnumProviders); !slices.Equal(got, []string{"c"}) {
 		t.Errorf("providers of b: %q", got)
 	}
-	if got := list("a", enumDependents); !slices.Equal(got, []string{"c"}) {
+	if got := list("a", admin.EnumDependents); !slices.Equal(got, []string{"c"}) {
 		t.Errorf("dependents of a: %q", got)
 	}
-	if got := list("c", enumProviders|enumDependents|enumPossibleOwners); !slices.Equal(got, []string{"a", "b", testNode}) {
+	if got := list("c", admin.EnumProviders|admin.EnumDependents|admin.EnumPossibleOwners); !slices.Equal(got, []string{"a", "b", testNode}) {
 		t.Errorf("all of c: %q", got)
 	}
 	for _, bad := range []uint32{0, 8, 9, 0xffffffff} {
 		out := must[wire.CreateResEnumOut](t, c, 22, wire.CreateResEnumIn{Resource: r["a"], Type: bad})
-		wantStatus(t, fmt.Sprintf("type %#x", bad), out.Status, errInvalidParameter)
+		wantStatus(t, fmt.Sprintf("type %#x", bad), out.Status, win32.ErrInvalidParameter)
 	}
 }
 
@@ -276,13 +280,13 @@ func TestDependencyExpressions(t *testing.T) {
 	if got := get(a); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	for e, code := range map[string]status{
-		"[a]": errInvalidParameter, "[Cluster Name]": errInvalidParameter, "[nobody]": errInvalidParameter, "b": errInvalidParameter,
-		"[b] and [B]": errDependencyAlreadyExists, "([b] or [" + ids["b"] + "])": errDependencyAlreadyExists,
+	for e, code := range map[string]win32.Status{
+		"[a]": win32.ErrInvalidParameter, "[Cluster Name]": win32.ErrInvalidParameter, "[nobody]": win32.ErrInvalidParameter, "b": win32.ErrInvalidParameter,
+		"[b] and [B]": win32.ErrDependencyAlreadyExists, "([b] or [" + ids["b"] + "])": win32.ErrDependencyAlreadyExists,
 	} {
 		wantStatus(t, e, set(a, e), code)
 	}
-	wantStatus(t, "circle", set(d, "[b] and [a]"), errCircularDependency)
+	wantStatus(t, "circle", set(d, "[b] and [a]"), win32.ErrCircularDependency)
 	if got := get(a); got != want {
 		t.Errorf("after refusals: %q", got)
 	}
@@ -308,19 +312,19 @@ func TestDependencyDepth(t *testing.T) {
 	add := func(of, on wire.HRes) uint32 {
 		return must[wire.AddResourceDependencyOut](t, c, 19, wire.AddResourceDependencyIn{Resource: of, DependsOn: on}).Status
 	}
-	for i := range maxDependencyDepth + 1 {
+	for i := range admin.MaxDependencyDepth + 1 {
 		chain = append(chain, c.makeResource(t, g, fmt.Sprint("r", i), "Generic Service"))
 		if i > 0 {
 			if code := add(chain[i], chain[i-1]); code != 0 {
-				t.Fatalf("step %d: %v", i, status(code))
+				t.Fatalf("step %d: %v", i, win32.Status(code))
 			}
 		}
 	}
 	more := c.makeResource(t, g, "more", "Generic Service")
-	wantStatus(t, "above", add(more, chain[maxDependencyDepth]), errDependencyTreeTooComplex)
-	wantStatus(t, "below", add(chain[0], more), errDependencyTreeTooComplex)
-	probe := must[wire.CanResourceBeDependentOut](t, c, 21, wire.CanResourceBeDependentIn{Resource: more, Dependent: chain[maxDependencyDepth]})
-	wantStatus(t, "probe", probe.Status, errDependencyTreeTooComplex)
+	wantStatus(t, "above", add(more, chain[admin.MaxDependencyDepth]), win32.ErrDependencyTreeTooComplex)
+	wantStatus(t, "below", add(chain[0], more), win32.ErrDependencyTreeTooComplex)
+	probe := must[wire.CanResourceBeDependentOut](t, c, 21, wire.CanResourceBeDependentIn{Resource: more, Dependent: chain[admin.MaxDependencyDepth]})
+	wantStatus(t, "probe", probe.Status, win32.ErrDependencyTreeTooComplex)
 	wantStatus(t, "elsewhere", add(more, chain[3]), 0)
 }
 
@@ -347,19 +351,19 @@ func TestQuorumResource(t *testing.T) {
 	if out := must[wire.GetQuorumResourceOut](t, c, 5, wire.GetQuorumResourceIn{}); *out != (wire.GetQuorumResourceOut{ResourceName: "W", MaxQuorumLogSize: 0x400}) {
 		t.Errorf("witness: %+v", *out)
 	}
-	wantStatus(t, "depend on it", must[wire.AddResourceDependencyOut](t, c, 19, wire.AddResourceDependencyIn{Resource: other, DependsOn: witness}).Status, errDependencyNotAllowed)
-	wantStatus(t, "let it depend", must[wire.CanResourceBeDependentOut](t, c, 21, wire.CanResourceBeDependentIn{Resource: witness, Dependent: other}).Status, errDependencyNotAllowed)
+	wantStatus(t, "depend on it", must[wire.AddResourceDependencyOut](t, c, 19, wire.AddResourceDependencyIn{Resource: other, DependsOn: witness}).Status, win32.ErrDependencyNotAllowed)
+	wantStatus(t, "let it depend", must[wire.CanResourceBeDependentOut](t, c, 21, wire.CanResourceBeDependentIn{Resource: witness, Dependent: other}).Status, win32.ErrDependencyNotAllowed)
 	e := must[wire.SetResourceDependencyExpressionOut](t, c, 109, wire.SetResourceDependencyExpressionIn{Resource: other, DependencyExpression: "[W]"})
-	wantStatus(t, "depend on it by an expression", e.Status, errDependencyNotAllowed)
+	wantStatus(t, "depend on it by an expression", e.Status, win32.ErrDependencyNotAllowed)
 	storage := must[wire.OpenGroupOut](t, c, 41, wire.OpenGroupIn{GroupName: "Available Storage"}).Group
 	moved := must[wire.ChangeResourceGroupOut](t, c, 25, wire.ChangeResourceGroupIn{Resource: witness, Group: storage})
-	wantStatus(t, "move to the storage", moved.Status, errQuorumNotAllowedInThisGroup)
+	wantStatus(t, "move to the storage", moved.Status, win32.ErrQuorumNotAllowedInThisGroup)
 	movedEx := must[wire.ChangeResourceGroupExOut](t, c, 184, wire.ChangeResourceGroupExIn{Resource: witness, Group: storage})
-	wantStatus(t, "move to the storage, with flags", movedEx.Status, errQuorumNotAllowedInThisGroup)
+	wantStatus(t, "move to the storage, with flags", movedEx.Status, win32.ErrQuorumNotAllowedInThisGroup)
 	majority := func(r wire.HRes) uint32 {
 		return must[wire.SetQuorumResourceOut](t, c, 6, wire.SetQuorumResourceIn{Resource: r}).Status
 	}
-	wantStatus(t, "majority, by another resource", majority(other), errNotQuorumCapable)
+	wantStatus(t, "majority, by another resource", majority(other), win32.ErrNotQuorumCapable)
 	wantStatus(t, "majority", majority(witness), 0)
 	if out := must[wire.GetQuorumResourceOut](t, c, 5, wire.GetQuorumResourceIn{}); *out != (wire.GetQuorumResourceOut{}) {
 		t.Errorf("majority: %+v", *out)
@@ -381,7 +385,7 @@ func TestChangeResourceGroup(t *testing.T) {
 	move := func(name string, g wire.HGroup) uint32 {
 		return must[wire.ChangeResourceGroupOut](t, c, 25, wire.ChangeResourceGroupIn{Resource: r[name], Group: g}).Status
 	}
-	wantStatus(t, "to its own", move("a", from), errAlreadyExists)
+	wantStatus(t, "to its own", move("a", from), win32.ErrAlreadyExists)
 	wantStatus(t, "move", move("a", to), 0)
 	if got := c.members(t, to); !slices.Equal(got, []string{"a", "b", "c", "d"}) {
 		t.Errorf("moved: %q", got)
@@ -395,8 +399,8 @@ func TestChangeResourceGroup(t *testing.T) {
 	ex := func(flags uint64) uint32 {
 		return must[wire.ChangeResourceGroupExOut](t, c, 184, wire.ChangeResourceGroupExIn{Resource: r["e"], Group: to, Flags: flags}).Status
 	}
-	wantStatus(t, "to shared volumes", ex(1), errClusterInvalidRequest)
-	wantStatus(t, "other flags", ex(2), errInvalidParameter)
+	wantStatus(t, "to shared volumes", ex(1), win32.ErrClusterInvalidRequest)
+	wantStatus(t, "other flags", ex(2), win32.ErrInvalidParameter)
 	wantStatus(t, "no flags", ex(0), 0)
 }
 
@@ -414,7 +418,7 @@ func TestGetResourceNetworkName(t *testing.T) {
 	g := c.makeGroup(t, "G")
 	name, mid := c.makeResource(t, g, "N", "Network Name"), c.makeResource(t, g, "M", "File Server")
 	top := c.makeResource(t, g, "T", "File Share")
-	if out := get(top); *out != (wire.GetResourceNetworkNameOut{Status: uint32(errDependencyNotFound)}) {
+	if out := get(top); *out != (wire.GetResourceNetworkNameOut{Status: uint32(win32.ErrDependencyNotFound)}) {
 		t.Errorf("without: %+v", *out)
 	}
 	c.ask(t, name, 0x01400086, proplist.Append(nil, []proplist.Property{proplist.One("Name", proplist.SyntaxSZ, proplist.AppendText(nil, "FILES"))}))
@@ -439,12 +443,12 @@ func TestResourceTypes(t *testing.T) {
 		return must[wire.DeleteResourceTypeOut](t, c, 27, wire.DeleteResourceTypeIn{TypeName: name}).Status
 	}
 	wantStatus(t, "create", create("Mine"), 0)
-	wantStatus(t, "twice", create("MINE"), errAlreadyExists)
-	wantStatus(t, "empty", create(" "), errInvalidName)
-	wantStatus(t, "no name of a key", create(`a\b`), errInvalidName)
+	wantStatus(t, "twice", create("MINE"), win32.ErrAlreadyExists)
+	wantStatus(t, "empty", create(" "), win32.ErrInvalidName)
+	wantStatus(t, "no name of a key", create(`a\b`), win32.ErrInvalidName)
 	list, err := proplist.Parse(c.ask(t, "mine", 0x02000059, nil))
 	if err != nil || !slices.ContainsFunc(list, func(p proplist.Property) bool {
-		return p.Name == "IsAlivePollInterval" && numberOf(p.Values[0].Data) == 70000
+		return p.Name == "IsAlivePollInterval" && property.Number(p.Values[0].Data) == 70000
 	}) {
 		t.Errorf("properties %+v, %v", list, err)
 	}
@@ -462,20 +466,20 @@ func TestResourceTypes(t *testing.T) {
 		kind uint32
 		want []string
 	}{
-		{"Mine", enumHosts | enumInstances, []string{"R"}},
-		{"Generic Service", enumHosts, []string{testNode}},
-		{"MSMQ", enumHosts, nil},
+		{"Mine", admin.EnumHosts | admin.EnumInstances, []string{"R"}},
+		{"Generic Service", admin.EnumHosts, []string{testNode}},
+		{"MSMQ", admin.EnumHosts, nil},
 		{"Mine", 0x40, nil},
-		{"Network Name", enumInstances | 0x100, []string{"Cluster Name"}},
+		{"Network Name", admin.EnumInstances | 0x100, []string{"Cluster Name"}},
 	} {
 		if got, code := enum(x.name, x.kind); code != 0 || !slices.Equal(got, x.want) {
-			t.Errorf("%s, %#x: %v, %q", x.name, x.kind, status(code), got)
+			t.Errorf("%s, %#x: %v, %q", x.name, x.kind, win32.Status(code), got)
 		}
 	}
-	_, code := enum("None", enumHosts)
-	wantStatus(t, "unknown type", code, errClusterResourceTypeNotFound)
-	wantStatus(t, "in use", remove("Mine"), errDirNotEmpty)
+	_, code := enum("None", admin.EnumHosts)
+	wantStatus(t, "unknown type", code, win32.ErrClusterResourceTypeNotFound)
+	wantStatus(t, "in use", remove("Mine"), win32.ErrDirNotEmpty)
 	wantStatus(t, "free it", must[wire.DeleteResourceOut](t, c, 10, wire.DeleteResourceIn{Resource: r}).Status, 0)
 	wantStatus(t, "delete", remove("mine"), 0)
-	wantStatus(t, "twice", remove("mine"), errClusterResourceTypeNotFound)
+	wantStatus(t, "twice", remove("mine"), win32.ErrClusterResourceTypeNotFound)
 }

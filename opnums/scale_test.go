@@ -6,6 +6,9 @@ import (
 	"testing"
 
 	"clusd/clusdb"
+	"clusd/failover"
+	"clusd/opnums/admin"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -47,7 +50,7 @@ func BenchmarkScale(b *testing.B) {
 	c := s.client(administrator())
 	last := must[wire.OpenGroupOut](b, c, 41, wire.OpenGroupIn{GroupName: "group 999"}).Group
 	must[wire.OnlineGroupOut](b, c, 49, wire.OnlineGroupIn{Group: last}) // so the engine knows them all
-	c.until(b, "the last group", last, groupOnline)
+	c.until(b, "the last group", last, failover.GroupOnline)
 	root := rootKey(b, c)
 	cluster := must[wire.OpenClusterOut](b, c, 0, wire.OpenClusterIn{}).Cluster
 	r := must[wire.OpenResourceOut](b, c, 8, wire.OpenResourceIn{ResourceName: "resource 5 of 500"}).Resource
@@ -66,7 +69,7 @@ func BenchmarkScale(b *testing.B) {
 			return out.Status
 		},
 		"CreateEnum": func() uint32 {
-			return must[wire.CreateEnumOut](b, c, 7, wire.CreateEnumIn{Type: enumTogether}).Status
+			return must[wire.CreateEnumOut](b, c, 7, wire.CreateEnumIn{Type: admin.EnumCombinable}).Status
 		},
 		"CreateGroupEnum": func() uint32 {
 			return must[wire.CreateGroupEnumOut](b, c, 143, wire.CreateGroupEnumIn{
@@ -93,7 +96,7 @@ func BenchmarkScale(b *testing.B) {
 					prepare()
 					b.StartTimer()
 					if code := call(); code != 0 {
-						b.Fatal(status(code))
+						b.Fatal(win32.Status(code))
 					}
 				}
 			})

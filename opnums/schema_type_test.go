@@ -10,14 +10,17 @@ import (
 
 	"clusd/clusdb"
 	"clusd/failover/engine"
+	"clusd/opnums/admin"
+	"clusd/opnums/property"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 	"clusd/resmon/types"
 	"clusd/resmon/types/all"
 )
 
 // agents is an engine whose node has one type that no table knows.
-type agents struct{ noEngine }
+type agents struct{ admin.NoEngine }
 
 func (agents) FindType(name string) (engine.TypeInfo, error) {
 	if !clusdb.SameName(name, "ocf:test:Dummy") {
@@ -71,9 +74,9 @@ func TestSchemaOfCode(t *testing.T) {
 	if err != nil || len(formats) != 3 || !reflect.DeepEqual(formats[1], proplist.One("hosts", proplist.SyntaxWord, []byte{5, 0})) {
 		t.Errorf("formats %+v, %v", formats, err)
 	}
-	wantStatus(t, "too much", set(proplist.One("delay", proplist.SyntaxDWord, dword(11))), errInvalidParameter)
-	wantStatus(t, "read-only", set(proplist.One("version", proplist.SyntaxSZ, clusdb.EncodeSZ("2"))), errInvalidParameter)
-	wantStatus(t, "another format", set(proplist.One("state", proplist.SyntaxDWord, dword(1))), errInvalidData)
+	wantStatus(t, "too much", set(proplist.One("delay", proplist.SyntaxDWord, dword(11))), win32.ErrInvalidParameter)
+	wantStatus(t, "read-only", set(proplist.One("version", proplist.SyntaxSZ, clusdb.EncodeSZ("2"))), win32.ErrInvalidParameter)
+	wantStatus(t, "another format", set(proplist.One("state", proplist.SyntaxDWord, dword(1))), win32.ErrInvalidData)
 	wantStatus(t, "good", set(proplist.One("DELAY", proplist.SyntaxDWord, dword(10))), 0)
 	if got := list(0x01000081); len(got) != 2 || !reflect.DeepEqual(got[0], proplist.One("delay", proplist.SyntaxDWord, dword(10))) {
 		t.Errorf("stored %+v", got)
@@ -91,12 +94,12 @@ func TestNamesOfForeignSchema(t *testing.T) {
 	name := proplist.One("name", proplist.SyntaxSZ, clusdb.EncodeSZ("pingd"))
 	for _, x := range []struct {
 		h    any
-		want status
+		want win32.Status
 	}{
 		{c.makeResource(t, g, "agent", kind), 0},
 		{kind, 0},
-		{c.makeResource(t, g, "service", "Generic Service"), errInvalidParameter},
-		{c.makeResource(t, g, "health", "Health Service"), errInvalidParameter},
+		{c.makeResource(t, g, "service", "Generic Service"), win32.ErrInvalidParameter},
+		{c.makeResource(t, g, "health", "Health Service"), win32.ErrInvalidParameter},
 	} {
 		object := uint32(objectByte(x.h)) << 24
 		wantStatus(t, fmt.Sprint(x.h), c.ctl(t, x.h, object|0x400086, proplist.Append(nil, []proplist.Property{name}), 0).Status, x.want)
@@ -117,24 +120,24 @@ func TestTableHasPropertiesOfCode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	table, err := loadSchemas()
+	table, err := property.Load()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, k := range kinds {
-		known := table.private("resource", k.Name)
+		known := table.Private("resource", k.Name)
 		if known == nil {
 			continue // the code is its schema
 		}
-		for _, p := range schemaOf(k).rows {
-			row, ok := known.find(p.name)
+		for _, p := range property.SchemaOf(k).Rows {
+			row, ok := known.Find(p.Name)
 			if !ok {
-				t.Errorf("%s has no %s", k.Name, p.name)
+				t.Errorf("%s has no %s", k.Name, p.Name)
 				continue
 			}
-			want, _ := registryType(p.syntax)
-			if got, _ := registryType(row.syntax); got != want || row.readOnly != p.readOnly {
-				t.Errorf("%s %s: type %d, read-only %t", k.Name, p.name, got, row.readOnly)
+			want, _ := property.RegistryType(p.Syntax)
+			if got, _ := property.RegistryType(row.Syntax); got != want || row.ReadOnly != p.ReadOnly {
+				t.Errorf("%s %s: type %d, read-only %t", k.Name, p.Name, got, row.ReadOnly)
 			}
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/opnums/admin"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -32,19 +34,19 @@ func TestReadOnlyNode(t *testing.T) {
 		t.Fatalf("state %v", got)
 	}
 	c := s.client(administrator())
-	list := must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: enumNode})
+	list := must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: admin.EnumNode})
 	if list.Status != 0 || len(names(list.Enum)) != 1 {
 		t.Errorf("nodes: %+v", list)
 	}
-	wantStatus(t, "groups", must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: enumGroup}).Status, errSharingPaused)
-	o := &object{levelAll, clusdb.ClassGroup, 1, "x"}
+	wantStatus(t, "groups", must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: admin.EnumGroup}).Status, win32.ErrSharingPaused)
+	o := &object{admin.LevelAll, clusdb.ClassGroup, 1, "x"}
 	eachMethod(t, func(t *testing.T, m *op) {
 		t.Helper()
 		if m.access.rule().state != clusdb.StateReadWrite {
 			return
 		}
-		got, err := c.send(t, m, stand(t, m, allClasses(o), levelAll))
-		if err != nil || got != errSharingPaused {
+		got, err := c.send(t, m, stand(t, m, allClasses(o), admin.LevelAll))
+		if err != nil || got != win32.ErrSharingPaused {
 			t.Errorf("%v, %v", got, err)
 		}
 	})
@@ -58,17 +60,17 @@ func TestLeavingNode(t *testing.T) {
 	if err := s.db.Close(); err != nil {
 		t.Fatal(err)
 	}
-	o := &object{levelAll, clusdb.ClassGroup, 1, "x"}
+	o := &object{admin.LevelAll, clusdb.ClassGroup, 1, "x"}
 	eachMethod(t, func(t *testing.T, m *op) {
 		t.Helper()
 		if m.access == free || strings.Contains(m.name, "Notif") || strings.Contains(m.name, "BatchPort") { // whose ports went with the database
 			return
 		}
-		want := errClusterNodeShuttingDown
+		want := win32.ErrClusterNodeShuttingDown
 		if m.access == release {
 			want = 0
 		}
-		got, err := c.send(t, m, stand(t, m, allClasses(o), levelAll))
+		got, err := c.send(t, m, stand(t, m, allClasses(o), admin.LevelAll))
 		if err != nil || got != want {
 			t.Errorf("%v, %v", got, err)
 		}
@@ -82,7 +84,7 @@ func allClasses(o *object) []object {
 		clusdb.ClassNode, clusdb.ClassGroup, clusdb.ClassResource, clusdb.ClassNetwork, clusdb.ClassNetInterface, clusdb.ClassGroupSet,
 	} {
 		x := *o
-		x.class = class
+		x.Class = class
 		list = append(list, x)
 	}
 	return list

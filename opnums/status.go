@@ -3,57 +3,50 @@ package opnums
 import (
 	"context"
 	"errors"
-	"strconv"
 
 	"clusd/clusdb"
 	"clusd/clusdb/sd"
 	"clusd/msrpc"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 )
-
-func (s status) Error() string {
-	if name, ok := statusNames[s]; ok {
-		return name + " (" + strconv.Itoa(int(s)) + ")"
-	}
-	return "Win32 error " + strconv.Itoa(int(s))
-}
 
 // statusTable maps the errors of other packages, first match wins.
 var statusTable = []struct {
 	err  error
-	code status
+	code win32.Status
 }{
-	{clusdb.ErrNotFound, errFileNotFound},
-	{clusdb.ErrKeyDeleted, errKeyDeleted},
-	{clusdb.ErrHasSubKeys, errAccessDenied}, // [MS-CMRP] 3.1.4.2.36
-	{clusdb.ErrNoMore, errNoMoreItems},
-	{clusdb.ErrInvalidName, errInvalidName},
-	{clusdb.ErrTooDeep, errInvalidParameter},
-	{clusdb.ErrTooLarge, errNoSystemResources}, // as a Windows registry
-	{clusdb.ErrNotReady, errClusterNodeNotReady},
-	{clusdb.ErrClosed, errClusterNodeShuttingDown},
-	{clusdb.ErrConflict, errBusy},
-	{clusdb.ErrNoSpace, errDiskFull},
-	{clusdb.ErrNotLeader, errClusterNodeNotReady}, // nothing has happened
-	{clusdb.ErrRefused, errInvalidState},
-	{clusdb.ErrOldNodes, errClusterIncompatibleVersions},
-	{clusdb.ErrLastNode, errCantEvictActiveNode},
-	{clusdb.ErrQuorum, errClusterNoQuorum},
-	{sd.ErrDenied, errAccessDenied},
-	{sd.ErrInvalidOwner, errInvalidOwner},
-	{sd.ErrInvalid, errInvalidSecurityDescr},
-	{sd.ErrUnsupported, errInvalidSecurityDescr},
-	{sd.ErrTooLarge, errInvalidSecurityDescr},
-	{proplist.ErrInvalid, errInvalidData},
+	{clusdb.ErrNotFound, win32.ErrFileNotFound},
+	{clusdb.ErrKeyDeleted, win32.ErrKeyDeleted},
+	{clusdb.ErrHasSubKeys, win32.ErrAccessDenied}, // [MS-CMRP] 3.1.4.2.36
+	{clusdb.ErrNoMore, win32.ErrNoMoreItems},
+	{clusdb.ErrInvalidName, win32.ErrInvalidName},
+	{clusdb.ErrTooDeep, win32.ErrInvalidParameter},
+	{clusdb.ErrTooLarge, win32.ErrNoSystemResources}, // as a Windows registry
+	{clusdb.ErrNotReady, win32.ErrClusterNodeNotReady},
+	{clusdb.ErrClosed, win32.ErrClusterNodeShuttingDown},
+	{clusdb.ErrConflict, win32.ErrBusy},
+	{clusdb.ErrNoSpace, win32.ErrDiskFull},
+	{clusdb.ErrNotLeader, win32.ErrClusterNodeNotReady}, // nothing has happened
+	{clusdb.ErrRefused, win32.ErrInvalidState},
+	{clusdb.ErrOldNodes, win32.ErrClusterIncompatibleVersions},
+	{clusdb.ErrLastNode, win32.ErrCantEvictActiveNode},
+	{clusdb.ErrQuorum, win32.ErrClusterNoQuorum},
+	{sd.ErrDenied, win32.ErrAccessDenied},
+	{sd.ErrInvalidOwner, win32.ErrInvalidOwner},
+	{sd.ErrInvalid, win32.ErrInvalidSecurityDescr},
+	{sd.ErrUnsupported, win32.ErrInvalidSecurityDescr},
+	{sd.ErrTooLarge, win32.ErrInvalidSecurityDescr},
+	{proplist.ErrInvalid, win32.ErrInvalidData},
 }
 
 // statusOf gives the Win32 code of a handler's error; known is false for errors that no client can
 // cause, which the caller should log.
-func statusOf(err error) (_ status, known bool) {
+func statusOf(err error) (_ win32.Status, known bool) {
 	if err == nil {
 		return 0, true
 	}
-	var code status
+	var code win32.Status
 	if errors.As(err, &code) {
 		return code, true
 	}
@@ -62,7 +55,7 @@ func statusOf(err error) (_ status, known bool) {
 			return row.code, true
 		}
 	}
-	return errGenFailure, false
+	return win32.ErrGenFailure, false
 }
 
 // faultOf gives the fault that must replace an answer with a status. A change whose outcome is

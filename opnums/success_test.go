@@ -4,7 +4,9 @@ import (
 	"reflect"
 
 	"clusd/clusdb"
+	"clusd/failover"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -91,42 +93,42 @@ func successes() []errorCase {
 		}},
 		{18, 0, func(w *world) any {
 			_, r := online(w)
-			return w.afterwards(w.is(r, resourceOffline), &wire.OfflineResourceIn{Resource: r})
+			return w.afterwards(w.is(r, failover.ResourceOffline), &wire.OfflineResourceIn{Resource: r})
 		}},
 		{136, 0, func(w *world) any {
 			_, r := online(w)
-			return w.afterwards(w.is(r, resourceOffline), &wire.OfflineResourceExIn{Resource: r})
+			return w.afterwards(w.is(r, failover.ResourceOffline), &wire.OfflineResourceExIn{Resource: r})
 		}},
 		{50, 0, func(w *world) any {
 			g, _ := online(w)
-			return w.afterwards(w.is(g, groupOffline), &wire.OfflineGroupIn{Group: g})
+			return w.afterwards(w.is(g, failover.GroupOffline), &wire.OfflineGroupIn{Group: g})
 		}},
 		{131, 0, func(w *world) any {
 			g, _ := online(w)
-			return w.afterwards(w.is(g, groupOffline), &wire.OfflineGroupExIn{Group: g})
+			return w.afterwards(w.is(g, failover.GroupOffline), &wire.OfflineGroupExIn{Group: g})
 		}},
 		{17, 0, func(w *world) any {
 			r := w.res()
-			return w.afterwards(w.is(r, resourceOnline), &wire.OnlineResourceIn{Resource: r})
+			return w.afterwards(w.is(r, failover.ResourceOnline), &wire.OnlineResourceIn{Resource: r})
 		}},
 		{135, 0, func(w *world) any {
 			r := w.res()
-			return w.afterwards(w.is(r, resourceOnline), &wire.OnlineResourceExIn{Resource: r})
+			return w.afterwards(w.is(r, failover.ResourceOnline), &wire.OnlineResourceExIn{Resource: r})
 		}},
 		{49, 0, func(w *world) any {
 			g, _ := w.groupOf1()
-			return w.afterwards(w.is(g, groupOnline), &wire.OnlineGroupIn{Group: g})
+			return w.afterwards(w.is(g, failover.GroupOnline), &wire.OnlineGroupIn{Group: g})
 		}},
 		{130, 0, func(w *world) any {
 			g, _ := w.groupOf1()
-			return w.afterwards(w.is(g, groupOnline), &wire.OnlineGroupExIn{Group: g})
+			return w.afterwards(w.is(g, failover.GroupOnline), &wire.OnlineGroupExIn{Group: g})
 		}},
 		{134, 0, func(w *world) any { // there is no other node yet
 			in := wire.MoveGroupExIn{Group: w.group(), MoveFlags: 4}
-			if got := must[wire.MoveGroupExOut](w.t, w.client, 132, in); status(got.Status) != errIOPending {
-				w.t.Errorf("queued: %v", status(got.Status))
+			if got := must[wire.MoveGroupExOut](w.t, w.client, 132, in); win32.Status(got.Status) != win32.ErrIOPending {
+				w.t.Errorf("queued: %v", win32.Status(got.Status))
 			}
-			return w.afterwards(w.is(in.Group, groupOffline), &wire.CancelClusterGroupOperationIn{Group: in.Group})
+			return w.afterwards(w.is(in.Group, failover.GroupOffline), &wire.CancelClusterGroupOperationIn{Group: in.Group})
 		}},
 
 		{19, 0, func(w *world) any {

@@ -7,6 +7,7 @@ import (
 	"clusd/clusdb"
 	"clusd/msrpc"
 	"clusd/msrpc/ndr"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -86,11 +87,15 @@ type frame[In, Out any] struct {
 	h    func(*call, *In, *Out) error
 }
 
-func (f *frame[In, Out]) base() *call   { return &f.call }
-func (f *frame[In, Out]) request() any  { return &f.in }
+func (f *frame[In, Out]) base() *call { return &f.call }
+
+func (f *frame[In, Out]) request() any { return &f.in }
+
 func (f *frame[In, Out]) response() any { return &f.out }
+
 func (f *frame[In, Out]) handle() error { return f.h(&f.call, &f.in, &f.out) }
-func (f *frame[In, Out]) reset()        { f.out = *new(Out) }
+
+func (f *frame[In, Out]) reset() { f.out = *new(Out) }
 
 // shape is what dispatch must know about a method's structs. It is computed once per row.
 type shape struct {
@@ -218,7 +223,7 @@ func (sh *shape) guard(f framed) error {
 }
 
 // finish sets what every response has: the status and the sizes.
-func (sh *shape) finish(f framed, code status) {
+func (sh *shape) finish(f framed, code win32.Status) {
 	out := reflect.ValueOf(f.response()).Elem()
 	out.Field(sh.status).SetUint(uint64(code))
 	for _, e := range sh.echoes {

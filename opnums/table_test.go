@@ -158,11 +158,11 @@ func TestFaultsWithoutHandler(t *testing.T) {
 func TestBlocks(t *testing.T) {
 	t.Parallel()
 	alone := newServer(t).iface.Handler
-	unready := &service{db: new(clusdb.DB)}
-	var err error
-	if unready.table, err = rows(); err != nil {
+	ifaces, err := New(Config{DB: new(clusdb.DB), NodeName: testNode})
+	if err != nil {
 		t.Fatal(err)
 	}
+	unready := ifaces[0].Handler
 	for opnum, want := range map[uint16][2]bool{ // blocks; and finds out that it has to, where nothing is complete
 		3: {false, true}, 0: {false, true}, 117: {false, true}, 34: {false, true}, // read little
 		7: {true, false}, 145: {true, false}, // read much

@@ -1,15 +1,16 @@
 package opnums
 
 import (
+	"cmp"
 	"encoding/binary"
-	"errors"
 	"slices"
 	"unicode/utf16"
 
 	"clusd/clusdb"
-	"clusd/failover"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
+	"clusd/opnums/admin"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -28,9 +29,7 @@ func v2Ops() []op {
 		do(2, "SetClusterName", change, setClusterNameV2),
 		do(4, "GetClusterVersion", read, getClusterVersion),
 		do(7, "CreateEnum", lists, createEnumV2),
-		do(25, "ChangeResourceGroup", change, changeResourceGroupV2),
 		do(29, "CreateKey", change, createKeyV2),
-		do(45, "GetGroupState", read, getGroupStateV2),
 		do(54, "SetGroupNodeList", change, setGroupNodeListV2),
 		do(55, "CreateNotify", change, createNotify),
 		do(87, "SetNetworkPriorityOrder", change, setNetworkPriorityOrder),
@@ -64,14 +63,14 @@ var controlsOfV3 = []uint32{
 }
 
 // v2Codes are codes of version 3 for which version 2 has others, by opnum.
-func v2Codes(opnum uint16, code status) status {
+func v2Codes(opnum uint16, code win32.Status) win32.Status {
 	switch {
-	case opnum == 6 && code == errInvalidState:
-		return errClusterInvalidRequest
-	case opnum == 16 && code == errInvalidState:
-		return errResmonInvalidState
-	case opnum == 84 && code == errAlreadyExists:
-		return errObjectAlreadyExists
+	case opnum == 6 && code == win32.ErrInvalidState:
+		return win32.ErrClusterInvalidRequest
+	case opnum == 16 && code == win32.ErrInvalidState:
+		return win32.ErrResmonInvalidState
+	case opnum == 84 && code == win32.ErrAlreadyExists:
+		return win32.ErrObjectAlreadyExists
 	}
 	return code
 }
@@ -82,19 +81,16 @@ const maxNameV2 = 16
 // setClusterNameV2 is ApiSetClusterName ([MS-CMRP] 3.1.4.1.3).
 func setClusterNameV2(c *call, in *wire.SetClusterNameIn, out *wire.SetClusterNameOut) error {
 	if len(utf16.Encode([]rune(in.NewClusterName)))+1 > maxNameV2 {
-		return errStringTooLong
+		return win32.ErrStringTooLong
 	}
-	err := c.view(func(tx *clusdb.Tx) error {
-		nodes, err := c.allNodes(tx)
-		for _, n := range nodes {
-			if clusdb.SameName(n.Name, in.NewClusterName) {
-				return errDupName
-			}
-		}
-		return err
-	})
+	nodes, err := c.session.Nodes()
 	if err != nil {
 		return err
+	}
+	for _, n := range nodes {
+		if clusdb.SameName(n.Name, in.NewClusterName) {
+			return win32.ErrDupName
+		}
 	}
 	return setClusterName(c, in, out)
 }
@@ -112,190 +108,57 @@ func getClusterVersion(c *call, _ *wire.GetClusterVersionIn, out *wire.GetCluste
 
 // createEnumV2 is ApiCreateEnum ([MS-CMRP] 3.1.4.1.8): internal networks come in the order in which nodes use them.
 func createEnumV2(c *call, in *wire.CreateEnumIn, out *wire.CreateEnumOut) error {
-	if err := createEnum(c, in, out); err != nil || in.Type != enumInternalNetwork || out.Enum == nil {
+	if err := createEnum(c, in, out); err != nil || in.Type != admin.EnumInternalNetwork || out.Enum == nil {
 		return err
 	}
-	return c.view(func(tx *clusdb.Tx) error {
-		rank := make(map[string]uint32, len(out.Enum.Entries))
-		for _, e := range out.Enum.Entries {
-			x, err := c.lookup(tx, clusdb.ClassNetwork, e.Name)
-			if err != nil {
-				return err
-			}
-			if rank[e.Name], err = tx.DWord(x.key, clusdb.ValMetric, 0); err != nil {
-				return err
-			}
-		}
-		slices.SortStableFunc(out.Enum.Entries, func(a, b wire.EnumEntry) int { return int(rank[a.Name]) - int(rank[b.Name]) })
-		return nil
-	})
+	var names []string
+	for _, e := range out.Enum.Entries {
+		names = append(names, e.Name)
+	}
+	metric, err := c.session.NetworkMetrics(names)
+	slices.SortStableFunc(out.Enum.Entries, func(a, b wire.EnumEntry) int { return cmp.Compare(metric[a.Name], metric[b.Name]) })
+	return err
 }
 
 // setNetworkPriorityOrder is ApiSetNetworkPriorityOrder ([MS-CMRP] 3.1.4.1.87). The list must have every internal network, once. Nodes use
 // the networks with the smallest metrics first.
 func setNetworkPriorityOrder(c *call, in *wire.SetNetworkPriorityOrderIn, _ *wire.SetNetworkPriorityOrderOut) error {
-	return c.update(func(tx *clusdb.Tx) error {
-		networks, err := c.catalog(tx, clusdb.ClassNetwork)
-		if err != nil {
-			return err
-		}
-		missing := make(map[clusdb.KeyID]bool)
-		for _, n := range networks.list {
-			role, err := tx.DWord(n.key, clusdb.ValRole, clusdb.RoleInternalAndClient)
-			if err != nil {
-				return err
-			}
-			if role&clusdb.RoleInternal != 0 {
-				missing[n.key] = true
-			}
-		}
-		for i, id := range in.NetworkIDs {
-			n, ok := networks.id(id)
-			if !ok || !missing[n.key] {
-				return errInvalidParameter
-			}
-			delete(missing, n.key)
-			if err := errors.Join(tx.SetDWord(n.key, clusdb.ValAutoMetric, 0), tx.SetDWord(n.key, clusdb.ValMetric, uint32(i+1))); err != nil {
-				return err
-			}
-		}
-		if len(missing) > 0 {
-			return errInvalidParameter
-		}
-		return nil
-	})
-}
-
-// changeResourceGroupV2 is ApiChangeResourceGroup ([MS-CMRP] 3.1.4.1.26): both groups must be on the same node.
-func changeResourceGroupV2(c *call, in *wire.ChangeResourceGroupIn, out *wire.ChangeResourceGroupOut) error {
-	err := c.view(func(tx *clusdb.Tx) error {
-		r, err := c.entry(tx, 0)
-		if err != nil {
-			return err
-		}
-		to, err := c.entry(tx, 1)
-		if err != nil {
-			return err
-		}
-		from, err := c.groupOf(tx, r)
-		if err != nil {
-			return err
-		}
-		a, err := c.owner(tx, from)
-		if err != nil {
-			return err
-		}
-		b, err := c.owner(tx, to)
-		if err == nil && a.ID != b.ID {
-			err = errHostNodeNotGroupOwner
-		}
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	return changeResourceGroup(c, in, out)
+	return c.session.SetNetworkOrder(in.NetworkIDs)
 }
 
 // createKeyV2 is ApiCreateKey ([MS-CMRP] 3.1.4.1.30).
 func createKeyV2(c *call, in *wire.CreateKeyIn, out *wire.CreateKeyOut) error {
 	if in.Options != 0 {
-		return errInvalidParameter
+		return win32.ErrInvalidParameter
 	}
 	return createKey(c, in, out)
-}
-
-// getGroupStateV2 is ApiGetGroupState ([MS-CMRP] 3.1.4.1.46), where every resource counts, not only those at the top.
-func getGroupStateV2(c *call, in *wire.GetGroupStateIn, out *wire.GetGroupStateOut) error {
-	if err := getGroupState(c, in, out); err != nil {
-		return err
-	}
-	return c.view(func(tx *clusdb.Tx) error {
-		g, err := c.entry(tx, 0)
-		if err == nil {
-			out.State, err = c.groupStateV2(tx, g, out.State)
-		}
-		return err
-	})
-}
-
-// groupStateV2 is what version 2 calls the state of a group that is in a state of version 3.
-func (c *call) groupStateV2(tx *clusdb.Tx, g *entry, state uint32) (uint32, error) {
-	if state == failover.GroupPending || state == failover.GroupFailed {
-		return state, nil
-	}
-	resources, err := c.catalog(tx, clusdb.ClassResource)
-	if err != nil {
-		return 0, err
-	}
-	var all, online int
-	for _, id := range g.members {
-		r, ok := resources.id(id)
-		if !ok {
-			continue
-		}
-		state, err := c.resourceState(tx, r)
-		if err != nil {
-			return 0, err
-		}
-		all++
-		if state == resourceOnline {
-			online++
-		}
-	}
-	switch {
-	case online == 0:
-		return groupOffline, nil
-	case online < all:
-		return groupPartialOnline, nil
-	}
-	return groupOnline, nil
-}
-
-// busyV2 says whether a group is not offline, if the caller speaks version 2, which asks for that here and there.
-func (c *call) busyV2(tx *clusdb.Tx, g *entry) (bool, error) {
-	if !c.second() {
-		return false, nil
-	}
-	live, err := c.liveGroup(tx, g)
-	if err != nil {
-		return false, err
-	}
-	state, err := c.groupStateV2(tx, g, live.State)
-	return state != groupOffline, err
 }
 
 // setGroupNodeListV2 is ApiSetGroupNodeList ([MS-CMRP] 3.1.4.1.55), whose list is octets and must be there and be whole.
 // Ids of no node are left out.
 func setGroupNodeListV2(c *call, in *wire.SetGroupNodeListV2In, _ *wire.SetGroupNodeListOut) error {
 	if len(in.NodeList) == 0 || len(in.NodeList)%2 != 0 {
-		return errInvalidParameter
+		return win32.ErrInvalidParameter
 	}
 	units := make([]uint16, len(in.NodeList)/2)
 	for i := range units {
 		units[i] = binary.LittleEndian.Uint16(in.NodeList[2*i:])
 	}
 	if n := len(units); units[n-1] != 0 || n > 1 && units[n-2] != 0 {
-		return errInvalidParameter
+		return win32.ErrInvalidParameter
 	}
 	ids, err := splitNodeList(units)
 	if err != nil {
 		return err
 	}
-	known := []uint16{0}
-	err = c.view(func(tx *clusdb.Tx) error {
-		nodes, nerr := c.allNodes(tx)
-		for _, id := range slices.Backward(ids) {
-			if slices.ContainsFunc(nodes, func(n clusdb.Node) bool { return nodeNumber(n) == id }) {
-				known = append(utf16.Encode([]rune(id+"\x00")), known...)
-			}
-		}
-		return nerr
-	})
+	nodes, err := c.session.Nodes()
 	if err != nil {
 		return err
 	}
-	return setGroupNodeList(c, &wire.SetGroupNodeListIn{Group: in.Group, NodeList: known, NodeListSize: uint32(len(known))}, nil)
+	ids = slices.DeleteFunc(ids, func(id string) bool {
+		return !slices.ContainsFunc(nodes, func(n admin.NodeStatus) bool { return admin.NodeNumber(n.Node) == id })
+	})
+	return c.session.SetPreferredOwners(c.object(0), ids)
 }
 
 // ignoreDownNodes is IDL_CLUSTER_SET_PASSWORD_IGNORE_DOWN_NODES ([MS-CMRP] 2.2.2.9).
@@ -307,31 +170,25 @@ func setServiceAccountPassword(c *call, in *wire.SetServiceAccountPasswordIn, ou
 	if c.rpc.Level < auth.LevelPrivacy {
 		return msrpc.FaultAccessDenied
 	}
-	return c.view(func(tx *clusdb.Tx) error {
-		nodes, err := c.allNodes(tx)
-		if err != nil {
-			return err
+	nodes, err := c.session.Nodes()
+	if err != nil {
+		return err
+	}
+	for _, n := range nodes {
+		if n.Active {
+			out.Statuses = append(out.Statuses, wire.PasswordStatus{NodeID: n.ID, ReturnStatus: uint32(win32.ErrNotSupported)})
+		} else if in.Flags&ignoreDownNodes == 0 {
+			return win32.ErrAllNodesNotAvailable
 		}
-		for _, n := range nodes {
-			here, aerr := c.active(tx, n)
-			if aerr != nil {
-				return aerr
-			}
-			if here {
-				out.Statuses = append(out.Statuses, wire.PasswordStatus{NodeID: n.ID, ReturnStatus: uint32(errNotSupported)})
-			} else if in.Flags&ignoreDownNodes == 0 {
-				return errAllNodesNotAvailable
-			}
-		}
-		out.StatusesExpected = uint32(len(out.Statuses))
-		switch {
-		case in.StatusesSize == 0:
-			out.Statuses = nil
-		case in.StatusesSize < out.StatusesExpected:
-			out.Statuses = nil
-			return c.keep(errMoreData)
-		}
-		out.StatusesReturned = uint32(len(out.Statuses))
-		return nil
-	})
+	}
+	out.StatusesExpected = uint32(len(out.Statuses))
+	switch {
+	case in.StatusesSize == 0:
+		out.Statuses = nil
+	case in.StatusesSize < out.StatusesExpected:
+		out.Statuses = nil
+		return c.keep(win32.ErrMoreData)
+	}
+	out.StatusesReturned = uint32(len(out.Statuses))
+	return nil
 }

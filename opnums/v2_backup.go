@@ -1,15 +1,15 @@
 package opnums
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
 
 	"clusd/clusdb"
+	"clusd/clusdb/regfile"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -18,29 +18,25 @@ import (
 // registry editors write it, of one state of the database.
 func backupClusterDatabase(c *call, in *wire.BackupClusterDatabaseIn, _ *wire.BackupClusterDatabaseOut) error {
 	if c.backupDir == "" {
-		return errNotSupported
+		return win32.ErrNotSupported
 	}
 	name := in.PathName[strings.LastIndexAny(in.PathName, `\/`)+1:]
 	if name == "" || strings.HasPrefix(name, ".") || strings.ContainsAny(name, ":*?\"<>|\x00") {
-		return errInvalidName
+		return win32.ErrInvalidName
 	}
 	if err := os.MkdirAll(c.backupDir, 0o700); err != nil {
 		return fmt.Errorf("back up: %w", err)
 	}
 	f, err := os.OpenFile(filepath.Join(c.backupDir, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, os.ErrExist) {
-		return errAlreadyExists
+		return win32.ErrAlreadyExists
 	}
 	if err != nil {
 		return fmt.Errorf("back up: %w", err)
 	}
-	w := bufio.NewWriter(f)
-	err = c.view(func(tx *clusdb.Tx) error {
-		if _, werr := io.WriteString(w, "Windows Registry Editor Version 5.00\r\n"); werr != nil {
-			return werr
-		}
-		return writeKey(w, tx, clusdb.Root, `HKEY_LOCAL_MACHINE\Cluster`)
-	})
+	w := regfile.NewWriter(f)
+	w.Hex = true
+	err = c.view(func(tx *clusdb.Tx) error { return writeKey(w, tx, clusdb.Root, "") })
 	err = errors.Join(err, w.Flush(), f.Sync(), f.Close())
 	if err != nil {
 		err = errors.Join(fmt.Errorf("back up: %w", err), os.Remove(f.Name()))
@@ -48,22 +44,16 @@ func backupClusterDatabase(c *call, in *wire.BackupClusterDatabaseIn, _ *wire.Ba
 	return err
 }
 
-// writeKey writes a key and what is below it. All data is in hexadecimal.
-func writeKey(w io.Writer, tx *clusdb.Tx, id clusdb.KeyID, path string) error {
-	if _, err := fmt.Fprintf(w, "\r\n[%s]\r\n", path); err != nil {
+// writeKey writes a key and its subtree. path is relative to the root.
+func writeKey(w *regfile.Writer, tx *clusdb.Tx, id clusdb.KeyID, path string) error {
+	if err := w.WriteKey(regfile.Key{Path: path}); err != nil {
 		return err
 	}
-	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 	for v, err := range tx.Values(id) {
 		if err != nil {
 			return err
 		}
-		name := "@"
-		if v.Name != "" {
-			name = `"` + quote.Replace(v.Name) + `"`
-		}
-		data := strings.ReplaceAll(fmt.Sprintf("% x", v.Data), " ", ",")
-		if _, err := fmt.Fprintf(w, "%s=hex(%x):%s\r\n", name, uint32(v.Type), data); err != nil {
+		if err := w.WriteValue(regfile.Value{Name: v.Name, Type: uint32(v.Type), Data: v.Data}); err != nil {
 			return err
 		}
 	}
@@ -71,7 +61,7 @@ func writeKey(w io.Writer, tx *clusdb.Tx, id clusdb.KeyID, path string) error {
 		if err != nil {
 			return err
 		}
-		if err := writeKey(w, tx, k.ID, path+`\`+k.Name); err != nil {
+		if err := writeKey(w, tx, k.ID, strings.TrimPrefix(path+`\`+k.Name, `\`)); err != nil {
 			return err
 		}
 	}

@@ -15,9 +15,12 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/failover"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"
+	"clusd/opnums/admin"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -68,11 +71,11 @@ func TestVersion2Access(t *testing.T) {
 			t.Errorf("%s is not written", m.Name)
 			continue
 		}
-		want := errAccessDenied
+		want := win32.ErrAccessDenied
 		if o.access == release {
 			want = 0
 		}
-		if got, err := reader.send(t, o, stand(t, o, list, levelRead)); err != nil || got != want {
+		if got, err := reader.send(t, o, stand(t, o, list, admin.LevelRead)); err != nil || got != want {
 			t.Errorf("%s for a caller with Read: %v, %v", m.Name, got, err)
 		}
 	}
@@ -88,8 +91,8 @@ func TestVersion2Names(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	c, _ := s.version2(t, administrator())
-	for name, want := range map[string]status{
-		strings.Repeat("n", 16): errStringTooLong, testNode: errDupName, strings.Repeat("n", 15): 0,
+	for name, want := range map[string]win32.Status{
+		strings.Repeat("n", 16): win32.ErrStringTooLong, testNode: win32.ErrDupName, strings.Repeat("n", 15): 0,
 	} {
 		out := must[wire.SetClusterNameOut](t, c, 2, wire.SetClusterNameIn{NewClusterName: name})
 		wantStatus(t, name, out.Status, want)
@@ -99,7 +102,7 @@ func TestVersion2Names(t *testing.T) {
 		t.Errorf("version %+v", v)
 	}
 	wantStatus(t, "options of a key", must[wire.CreateKeyOut](t, c, 29,
-		wire.CreateKeyIn{Key: c.rootKey(t), SubKey: "k", Options: 1, DesiredAccess: 0xf003f}).Status, errInvalidParameter)
+		wire.CreateKeyIn{Key: c.rootKey(t), SubKey: "k", Options: 1, DesiredAccess: 0xf003f}).Status, win32.ErrInvalidParameter)
 }
 
 func TestVersion2Groups(t *testing.T) {
@@ -115,9 +118,9 @@ func TestVersion2Groups(t *testing.T) {
 	}
 	for what, x := range map[string]struct {
 		data []byte
-		want status
+		want win32.Status
 	}{
-		"none": {nil, errInvalidParameter}, "odd": {list("1\x00\x00")[:5], errInvalidParameter}, "no end": {list("1\x00"), errInvalidParameter},
+		"none": {nil, win32.ErrInvalidParameter}, "odd": {list("1\x00\x00")[:5], win32.ErrInvalidParameter}, "no end": {list("1\x00"), win32.ErrInvalidParameter},
 		"one NUL": {list("\x00"), 0}, "good": {list("1\x00\x00"), 0}, "unknown": {list("77\x00\x00"), 0},
 	} {
 		in := wire.SetGroupNodeListV2In{Group: g, NodeList: x.data, NodeListSize: uint32(len(x.data))}
@@ -125,37 +128,24 @@ func TestVersion2Groups(t *testing.T) {
 	}
 	r := must[wire.CreateResourceOut](t, c, 9, wire.CreateResourceIn{Group: g, ResourceName: "r", ResourceType: "Generic Application"})
 	wantStatus(t, "create a resource", r.Status, 0)
-	wantStatus(t, "fail it", must[wire.FailResourceOut](t, c, 16, wire.FailResourceIn{Resource: r.Resource}).Status, v2FailCode(c))
-	if state := must[wire.GetGroupStateOut](t, c, 45, wire.GetGroupStateIn{Group: g}); state.Status != 0 || state.State != groupOffline {
+	wantStatus(t, "fail it", must[wire.FailResourceOut](t, c, 16, wire.FailResourceIn{Resource: r.Resource}).Status, win32.ErrNotSupported) // the server has no engine
+	if state := must[wire.GetGroupStateOut](t, c, 45, wire.GetGroupStateIn{Group: g}); state.Status != 0 || state.State != failover.GroupOffline {
 		t.Errorf("state %+v", state)
 	}
-	wantStatus(t, "delete a group with a resource", must[wire.DeleteGroupOut](t, c, 43, wire.DeleteGroupIn{Group: g}).Status, errDirNotEmpty)
+	wantStatus(t, "delete a group with a resource", must[wire.DeleteGroupOut](t, c, 43, wire.DeleteGroupIn{Group: g}).Status, win32.ErrDirNotEmpty)
 	wantStatus(t, "delete an empty group", must[wire.DeleteGroupOut](t, c, 43, wire.DeleteGroupIn{Group: other}).Status, 0)
-}
-
-// v2FailCode is what the engine of the test says of a resource that is not online.
-func v2FailCode(c *client) status {
-	if !c.hasEngineV2() {
-		return errNotSupported
-	}
-	return errResmonInvalidState
-}
-
-func (c *client) hasEngineV2() bool {
-	_, none := c.iface.Handler.(version2).engine.(noEngine)
-	return !none
 }
 
 func TestVersion2Codes(t *testing.T) {
 	t.Parallel()
 	for _, x := range []struct {
 		opnum     uint16
-		code, two status
+		code, two win32.Status
 	}{
-		{6, errInvalidState, errClusterInvalidRequest},
-		{16, errInvalidState, errResmonInvalidState},
-		{84, errAlreadyExists, errObjectAlreadyExists},
-		{13, errAlreadyExists, errAlreadyExists},
+		{6, win32.ErrInvalidState, win32.ErrClusterInvalidRequest},
+		{16, win32.ErrInvalidState, win32.ErrResmonInvalidState},
+		{84, win32.ErrAlreadyExists, win32.ErrObjectAlreadyExists},
+		{13, win32.ErrAlreadyExists, win32.ErrAlreadyExists},
 		{16, 0, 0},
 	} {
 		if got := v2Codes(x.opnum, x.code); got != x.two {
@@ -166,13 +156,13 @@ func TestVersion2Codes(t *testing.T) {
 	c, _ := s.version2(t, administrator())
 	var networks []object
 	for _, o := range s.someObjects(t) {
-		if o.class == clusdb.ClassNetwork {
+		if o.Class == clusdb.ClassNetwork {
 			networks = append(networks, o)
 		}
 	}
-	open := must[wire.OpenNetworkOut](t, c, 81, wire.OpenNetworkIn{NetworkName: networks[0].id})
+	open := must[wire.OpenNetworkOut](t, c, 81, wire.OpenNetworkIn{NetworkName: networks[0].ID})
 	wantStatus(t, "no name", must[wire.SetNetworkNameOut](t, c, 84,
-		wire.SetNetworkNameIn{Network: open.Network, NetworkName: " "}).Status, errInvalidName)
+		wire.SetNetworkNameIn{Network: open.Network, NetworkName: " "}).Status, win32.ErrInvalidName)
 }
 
 // Version 2 is stricter about the states of resources, and knows fewer control codes.
@@ -185,29 +175,29 @@ func TestVersion2States(t *testing.T) {
 	first, second, third := w.in(g), w.in(g), w.in(g)
 	w.depend(first, second)
 	w.online(second)
-	if s := must[wire.GetGroupStateOut](t, two, 45, wire.GetGroupStateIn{Group: g}); s.Status != 0 || s.State != groupPartialOnline {
+	if s := must[wire.GetGroupStateOut](t, two, 45, wire.GetGroupStateIn{Group: g}); s.Status != 0 || s.State != failover.GroupPartialOnline {
 		t.Errorf("a group of which only a provider is online: %+v", s)
 	}
-	depends := func(r, on wire.HRes) status {
-		return status(must[wire.AddResourceDependencyOut](t, two, 19, wire.AddResourceDependencyIn{Resource: r, DependsOn: on}).Status)
+	depends := func(r, on wire.HRes) win32.Status {
+		return win32.Status(must[wire.AddResourceDependencyOut](t, two, 19, wire.AddResourceDependencyIn{Resource: r, DependsOn: on}).Status)
 	}
-	remove := func(r, on wire.HRes) status {
-		return status(must[wire.RemoveResourceDependencyOut](t, two, 20, wire.RemoveResourceDependencyIn{Resource: r, DependsOn: on}).Status)
+	remove := func(r, on wire.HRes) win32.Status {
+		return win32.Status(must[wire.RemoveResourceDependencyOut](t, two, 20, wire.RemoveResourceDependencyIn{Resource: r, DependsOn: on}).Status)
 	}
-	quorum := func(r wire.HRes) status {
-		return status(must[wire.SetQuorumResourceOut](t, two, 6, wire.SetQuorumResourceIn{Resource: r}).Status)
+	quorum := func(r wire.HRes) win32.Status {
+		return win32.Status(must[wire.SetQuorumResourceOut](t, two, 6, wire.SetQuorumResourceIn{Resource: r}).Status)
 	}
-	owner := func(r wire.HRes) status {
-		return status(must[wire.RemoveResourceNodeOut](t, two, 24, wire.RemoveResourceNodeIn{Resource: r, Node: w.node}).Status)
+	owner := func(r wire.HRes) win32.Status {
+		return win32.Status(must[wire.RemoveResourceNodeOut](t, two, 24, wire.RemoveResourceNodeIn{Resource: r, Node: w.node}).Status)
 	}
 	share := w.makeResource(t, w.group(), w.name("share"), "File Share Witness")
-	for what, x := range map[string][2]status{
-		"depend, online":             {depends(second, third), errResourceOnline},
+	for what, x := range map[string][2]win32.Status{
+		"depend, online":             {depends(second, third), win32.ErrResourceOnline},
 		"depend on what is online":   {depends(third, second), 0},
-		"remove, the other online":   {remove(first, second), errInvalidState},
-		"remove what is not there":   {remove(first, third), errDependencyNotFound},
-		"owner, the group is online": {owner(third), errInvalidState},
-		"quorum of a share":          {quorum(share), errNotQuorumClass},
+		"remove, the other online":   {remove(first, second), win32.ErrInvalidState},
+		"remove what is not there":   {remove(first, third), win32.ErrDependencyNotFound},
+		"owner, the group is online": {owner(third), win32.ErrInvalidState},
+		"quorum of a share":          {quorum(share), win32.ErrNotQuorumClass},
 	} {
 		if x[0] != x[1] {
 			t.Errorf("%s: %v, want %v", what, x[0], x[1])
@@ -215,9 +205,9 @@ func TestVersion2States(t *testing.T) {
 	}
 	on := map[uint32]any{1: first, 2: "Physical Disk", 3: g, 7: w.cluster}
 	for _, code := range controlsOfV3 {
-		wantStatus(t, fmt.Sprintf("control code %#x", code), two.ctl(t, on[code>>24], code, nil, 0).Status, errInvalidFunction)
+		wantStatus(t, fmt.Sprintf("control code %#x", code), two.ctl(t, on[code>>24], code, nil, 0).Status, win32.ErrInvalidFunction)
 	}
-	wantStatus(t, "name of a resource", two.ctl(t, first, 0x01000029, nil, 0).Status, errMoreData)
+	wantStatus(t, "name of a resource", two.ctl(t, first, 0x01000029, nil, 0).Status, win32.ErrMoreData)
 }
 
 // The order of networks is that of all internal ones. It shows in the enumeration, and in the metrics by which nodes choose.
@@ -243,16 +233,16 @@ func TestVersion2NetworkOrder(t *testing.T) {
 	order := []string{mixed, first, internal}
 	for _, x := range []struct {
 		list []string
-		want status
+		want win32.Status
 	}{
 		{order, 0},
-		{nil, errInvalidParameter},
-		{[]string{internal, first}, errInvalidParameter},
-		{[]string{internal, first, first}, errInvalidParameter},
-		{[]string{internal, first, mixed, internal}, errInvalidParameter},
-		{[]string{internal, first, "clients"}, errInvalidParameter},
-		{[]string{internal, first, mixed, "none"}, errInvalidParameter},
-		{[]string{internal, first, "unknown"}, errInvalidParameter},
+		{nil, win32.ErrInvalidParameter},
+		{[]string{internal, first}, win32.ErrInvalidParameter},
+		{[]string{internal, first, first}, win32.ErrInvalidParameter},
+		{[]string{internal, first, mixed, internal}, win32.ErrInvalidParameter},
+		{[]string{internal, first, "clients"}, win32.ErrInvalidParameter},
+		{[]string{internal, first, mixed, "none"}, win32.ErrInvalidParameter},
+		{[]string{internal, first, "unknown"}, win32.ErrInvalidParameter},
 		{[]string{internal, mixed, first}, 0},
 		{[]string{first, internal, mixed}, 0},
 	} {
@@ -264,7 +254,7 @@ func TestVersion2NetworkOrder(t *testing.T) {
 		if x.want == 0 {
 			order = x.list
 		}
-		enum := must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: enumInternalNetwork})
+		enum := must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: admin.EnumInternalNetwork})
 		if got := names(enum.Enum); !slices.Equal(got, order) {
 			t.Errorf("after %q: %q, want %q", x.list, got, order)
 		}
@@ -287,7 +277,7 @@ func TestVersion2Password(t *testing.T) {
 	c.iface.Handler.(version2).record = zerolog.New(&log)
 	in := wire.SetServiceAccountPasswordIn{NewPassword: "s3cret", StatusesSize: 4}
 	out := must[wire.SetServiceAccountPasswordOut](t, c, 108, in)
-	want := []wire.PasswordStatus{{NodeID: 1, ReturnStatus: uint32(errNotSupported)}}
+	want := []wire.PasswordStatus{{NodeID: 1, ReturnStatus: uint32(win32.ErrNotSupported)}}
 	if out.Status != 0 || !reflect.DeepEqual(out.Statuses, want) {
 		t.Errorf("got %+v", out)
 	}
@@ -309,7 +299,7 @@ func TestVersion2GetNotifyTimeout(t *testing.T) {
 	c, _ := s.version2(t, administrator())
 	h := c.port1(t)
 	c.portOf(t, h).push(item{key: 1}) // that events were lost is not told
-	wantStatus(t, "nothing to get", must[wire.GetNotifyOut](t, c, 65, wire.GetNotifyIn{Notify: h, Timeout: 1}).Status, errWaitTimeout)
+	wantStatus(t, "nothing to get", must[wire.GetNotifyOut](t, c, 65, wire.GetNotifyIn{Notify: h, Timeout: 1}).Status, win32.ErrWaitTimeout)
 	must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: h, Cluster: c.cluster(t), Filter: changeGroupAdded, NotifyKey: 1})
 	got := later[wire.GetNotifyOut](t, c, 65, wire.GetNotifyIn{Notify: h, Timeout: 0xffffffff})
 	c.newGroup(t, "g")
@@ -324,10 +314,10 @@ func TestVersion2Backup(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	c, dir := s.version2(t, administrator())
-	for path, want := range map[string]status{`C:\backup\one.reg`: 0, `\\host\share\`: errInvalidName, `..`: errInvalidName} {
+	for path, want := range map[string]win32.Status{`C:\backup\one.reg`: 0, `\\host\share\`: win32.ErrInvalidName, `..`: win32.ErrInvalidName} {
 		wantStatus(t, path, must[wire.BackupClusterDatabaseOut](t, c, 104, wire.BackupClusterDatabaseIn{PathName: path}).Status, want)
 	}
-	wantStatus(t, "again", must[wire.BackupClusterDatabaseOut](t, c, 104, wire.BackupClusterDatabaseIn{PathName: "one.reg"}).Status, errAlreadyExists)
+	wantStatus(t, "again", must[wire.BackupClusterDatabaseOut](t, c, 104, wire.BackupClusterDatabaseIn{PathName: "one.reg"}).Status, win32.ErrAlreadyExists)
 	b, err := os.ReadFile(filepath.Join(dir, "one.reg"))
 	if err != nil || !strings.HasPrefix(string(b), "Windows Registry Editor") || !strings.Contains(string(b), "\r\n[HKEY_LOCAL_MACHINE\\Cluster\\Groups\\") {
 		t.Errorf("%v\n%.300s", err, b)

@@ -4,7 +4,9 @@ import (
 	"testing"
 
 	"clusd/clusdb"
+	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
 	"clusd/resmon"
 )
 
@@ -19,7 +21,7 @@ func TestValidatePath(t *testing.T) {
 		if clusdb.DecodeSZ(r.In) == "/there" {
 			return nil, 0
 		}
-		return nil, uint32(errFileNotFound)
+		return nil, uint32(win32.ErrFileNotFound)
 	})
 	sz := clusdb.EncodeSZ
 	list := func(properties ...string) []byte {
@@ -33,24 +35,24 @@ func TestValidatePath(t *testing.T) {
 		kind string
 		code uint32
 		in   []byte
-		want status
+		want win32.Status
 	}{
 		{"Generic Application", path, sz("/there"), 0},
-		{"Generic Application", path, sz("/gone"), errFileNotFound},
-		{"Generic Application", path, nil, errInvalidData},
+		{"Generic Application", path, sz("/gone"), win32.ErrFileNotFound},
+		{"Generic Application", path, nil, win32.ErrInvalidData},
 		{"Generic Application", directory, sz("/there"), 0},
 		{"Generic Script", path, sz("/there"), 0},
-		{"Generic Script", directory, sz("/there"), errInvalidFunction},
-		{typeWitness, path, list("SharePath"), 0},
-		{typeWitness, path, list("sharepath"), 0},
-		{typeWitness, path, sz("/there"), errInvalidData},
-		{typeWitness, path, list("Path"), errInvalidParameter},
-		{typeWitness, path, list("SharePath", "Path"), errInvalidParameter},
-		{typeWitness, path, proplist.Append(nil, []proplist.Property{proplist.One("SharePath", proplist.SyntaxDWord, dword(1))}), errInvalidParameter},
-		{"IP Address", path, sz("/there"), errInvalidFunction},
-		{typePhysicalDisk, 0x02000205, sz("/there"), errInvalidFunction},
+		{"Generic Script", directory, sz("/there"), win32.ErrInvalidFunction},
+		{admin.TypeWitness, path, list("SharePath"), 0},
+		{admin.TypeWitness, path, list("sharepath"), 0},
+		{admin.TypeWitness, path, sz("/there"), win32.ErrInvalidData},
+		{admin.TypeWitness, path, list("Path"), win32.ErrInvalidParameter},
+		{admin.TypeWitness, path, list("SharePath", "Path"), win32.ErrInvalidParameter},
+		{admin.TypeWitness, path, proplist.Append(nil, []proplist.Property{proplist.One("SharePath", proplist.SyntaxDWord, dword(1))}), win32.ErrInvalidParameter},
+		{"IP Address", path, sz("/there"), win32.ErrInvalidFunction},
+		{admin.TypePhysicalDisk, 0x02000205, sz("/there"), win32.ErrInvalidFunction},
 	} {
-		if got := status(c.ctl(t, x.kind, x.code, x.in, 0).Status); got != x.want {
+		if got := win32.Status(c.ctl(t, x.kind, x.code, x.in, 0).Status); got != x.want {
 			t.Errorf("%s %#x % x: %v, want %v", x.kind, x.code, x.in, got, x.want)
 		}
 	}

@@ -3,6 +3,7 @@ package opnums
 import (
 	"clusd/clusdb"
 	"clusd/clusdb/sd"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -20,15 +21,6 @@ func storable(t uint32, version uint16) bool {
 	return false
 }
 
-// mayWrite is for clients that change a value of the registry; no data stands for deleting it. The cluster's descriptor is guarded as
-// the property is that shows it, and the catalogs learn what is theirs.
-func (c *call) mayWrite(tx *clusdb.Tx, key clusdb.KeyID, name string, data []byte) error {
-	if key == clusdb.Root && clusdb.SameName(name, clusdb.ValSecurity) {
-		return c.mayProtect(data)
-	}
-	return touched(tx, key, name)
-}
-
 // setValue is ApiSetValue ([MS-CMRP] 3.1.4.2.33).
 func setValue(c *call, in *wire.SetValueIn, _ *wire.SetValueOut) error {
 	k, err := c.need(sd.KeySetValue)
@@ -36,10 +28,10 @@ func setValue(c *call, in *wire.SetValueIn, _ *wire.SetValueOut) error {
 		return err
 	}
 	if !storable(in.Type, c.rpc.Format.Version) {
-		return errInvalidParameter
+		return win32.ErrInvalidParameter
 	}
 	return c.update(func(tx *clusdb.Tx) error {
-		if err := c.mayWrite(tx, k.id, in.ValueName, in.Data); err != nil {
+		if err := c.session.PrepareValueWrite(tx, k.id, in.ValueName, in.Data); err != nil {
 			return err
 		}
 		return tx.SetValue(k.id, in.ValueName, clusdb.ValueType(in.Type), in.Data)
@@ -53,7 +45,7 @@ func deleteValue(c *call, in *wire.DeleteValueIn, _ *wire.DeleteValueOut) error 
 		return err
 	}
 	return c.update(func(tx *clusdb.Tx) error {
-		if err := c.mayWrite(tx, k.id, in.ValueName, nil); err != nil {
+		if err := c.session.PrepareValueWrite(tx, k.id, in.ValueName, nil); err != nil {
 			return err
 		}
 		return tx.DeleteValue(k.id, in.ValueName)
@@ -73,7 +65,7 @@ func queryValue(c *call, in *wire.QueryValueIn, out *wire.QueryValueOut) error {
 		}
 		out.Type, out.Required = uint32(v.Type), uint32(len(v.Data)) // also for who asks for no more, with no buffer
 		if out.Required > in.DataSize {
-			return c.keep(errMoreData)
+			return c.keep(win32.ErrMoreData)
 		}
 		out.Data = append(make([]byte, 0, in.DataSize), v.Data...)[:in.DataSize]
 		return nil
@@ -94,7 +86,7 @@ func enumValue(c *call, in *wire.EnumValueIn, out *wire.EnumValueOut) error {
 		}
 		out.ValueName, out.Type, out.TotalSize = v.Name, uint32(v.Type), uint32(len(v.Data))
 		if out.TotalSize > in.DataSize {
-			return c.keep(errMoreData)
+			return c.keep(win32.ErrMoreData)
 		}
 		out.Data = append([]byte(nil), v.Data...)
 		out.DataSize = out.TotalSize

@@ -1,0 +1,195 @@
+package admin
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"strings"
+
+	"clusd/clusdb"
+	"clusd/failover/checkpoint"
+	"clusd/failover/engine"
+	"clusd/opnums/win32"
+)
+
+// checkpoints is RESOURCE_GET_{REGISTRY,CRYPTO}_CHECKPOINTS: the list that is kept in a key, one numbered value each.
+func checkpoints(key string) func(*controlled) ([]byte, error) {
+	return func(x *controlled) ([]byte, error) {
+		list, _, err := x.numbered(key)
+		all := make([]string, len(list))
+		for i, v := range list {
+			all[i] = clusdb.DecodeSZ(v.Data)
+		}
+		return clusdb.EncodeMultiSZ(all), err
+	}
+}
+
+// numbered reads the values of a key below the object; the key is 0 when there is none.
+func (x *controlled) numbered(name string) ([]clusdb.Value, clusdb.KeyID, error) {
+	key, err := x.tx.OpenKey(x.key, name)
+	if errors.Is(err, clusdb.ErrNotFound) {
+		return nil, 0, nil
+	}
+	if err != nil {
+		return nil, 0, err
+	}
+	var list []clusdb.Value
+	for v, err := range x.tx.Values(key) {
+		if err != nil {
+			return nil, 0, err
+		}
+		list = append(list, v)
+	}
+	return list, key, nil
+}
+
+// isFile tells files and directories from keys of Windows' registry.
+func isFile(name string) bool { return strings.HasPrefix(name, "/") }
+
+// sameCheckpoint compares two of them: files know case, and may be spelled in more than one way.
+func sameCheckpoint(a, b string) bool {
+	if isFile(a) && isFile(b) {
+		return path.Clean(a) == path.Clean(b)
+	}
+	return clusdb.SameName(a, b)
+}
+
+// holds says whether a directory has a file below it, or is it. Both are clean.
+func holds(dir, file string) bool { return dir == "/" || strings.HasPrefix(file+"/", dir+"/") }
+
+// addCheckpoint is RESOURCE_ADD_{REGISTRY,CRYPTO}_CHECKPOINT. A file or directory follows the resource from then on, see package
+// checkpoint; what has no leading slash is a key of Windows' registry, which is listed and nothing else.
+func addCheckpoint(key string) controlRow {
+	return controlRow{
+		run: func(x *controlled) ([]byte, error) {
+			name, err := x.text()
+			if err == nil && name == "" {
+				err = win32.ErrInvalidParameter
+			}
+			if err == nil {
+				err = x.ownFiles(name)
+			}
+			return nil, err
+		},
+		then: func(x *controlled) ([]byte, error) {
+			name, err := x.text()
+			if err == nil && isFile(name) {
+				name = path.Clean(name)
+				var why []byte
+				if why, err = speaksAgainst(x); err == nil && clusdb.DecodeSZ(why) != "" {
+					err = fmt.Errorf("%s: %w", clusdb.DecodeSZ(why), win32.ErrInvalidParameter)
+				}
+			}
+			if err != nil {
+				return nil, err
+			}
+			return nil, x.Update(func(tx *clusdb.Tx) error {
+				x.tx = tx
+				if err := x.ownFiles(name); err != nil { // which another resource may have got while the node was asked
+					return err
+				}
+				return x.listCheckpoint(key, name)
+			})
+		},
+	}
+}
+
+// speaksAgainst asks the node that has the resource why a path cannot be a checkpoint; "": it can, or is looked at when the resource
+// comes online.
+func speaksAgainst(x *controlled) ([]byte, error) {
+	why, code, err := x.engine.Control(x.ctx, 0, x.id, x.kind, checkpoint.CheckCode, x.in)
+	if errors.Is(err, engine.ErrNoOwner) || code != 0 {
+		return clusdb.EncodeSZ(""), nil
+	}
+	return why, err
+}
+
+// ownFiles refuses a checkpoint that would have two resources write the same files.
+func (x *controlled) ownFiles(name string) error {
+	if !isFile(name) {
+		return nil
+	}
+	name = path.Clean(name)
+	all, err := x.catalog(x.tx, clusdb.ClassResource)
+	if err != nil {
+		return err
+	}
+	for i := range all.list {
+		r := &all.list[i]
+		taken, _, err := clusdb.Checkpoints(x.tx, r.id)
+		if err != nil {
+			return err
+		}
+		for _, t := range taken {
+			if t = path.Clean(t); holds(t, name) || holds(name, t) {
+				return fmt.Errorf("%s follows resource %s: %w", t, r.name, win32.ErrAlreadyExists)
+			}
+		}
+	}
+	return nil
+}
+
+// listCheckpoint adds a checkpoint to those that are listed in a key.
+func (x *controlled) listCheckpoint(in, name string) error {
+	list, _, err := x.numbered(in)
+	if err != nil {
+		return err
+	}
+	taken := make(map[string]bool)
+	for _, v := range list {
+		taken[v.Name] = true
+		if sameCheckpoint(clusdb.DecodeSZ(v.Data), name) {
+			return win32.ErrAlreadyExists
+		}
+	}
+	key, _, err := x.tx.CreateKey(x.key, in, nil)
+	if err != nil {
+		return err
+	}
+	return x.tx.SetString(key, freeNumber(taken), name)
+}
+
+// freeNumber is the first name of eight digits that is not taken.
+func freeNumber(taken map[string]bool) string {
+	for n := uint32(1); ; n++ {
+		name := fmt.Sprintf("%08x", n)
+		if !taken[name] {
+			return name
+		}
+	}
+}
+
+// deleteCheckpoint is RESOURCE_DELETE_{REGISTRY,CRYPTO}_CHECKPOINT.
+func deleteCheckpoint(in string) func(*controlled) ([]byte, error) {
+	return func(x *controlled) ([]byte, error) {
+		name, err := x.text()
+		if err != nil {
+			return nil, err
+		}
+		list, key, err := x.numbered(in)
+		if err != nil {
+			return nil, err
+		}
+		for _, v := range list {
+			if has := clusdb.DecodeSZ(v.Data); sameCheckpoint(has, name) {
+				return nil, errors.Join(x.tx.DeleteValue(key, v.Name), x.forgetContents(has))
+			}
+		}
+		return nil, win32.ErrFileNotFound
+	}
+}
+
+// forgetContents deletes what the database has of a checkpoint: it must not come back with a later one of the same name.
+func (x *controlled) forgetContents(name string) error {
+	key, err := x.tx.OpenKey(clusdb.Root, clusdb.ContentsKey(x.id))
+	if err == nil {
+		err = x.tx.DeleteTree(clusdb.Root, clusdb.RefusalsKey(x.id, name))
+	}
+	if err == nil {
+		err = x.tx.DeleteValue(key, clusdb.ContentsValue(name))
+	}
+	if errors.Is(err, clusdb.ErrNotFound) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,124 @@
+package admin
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"unicode/utf16"
+
+	"clusd/clusdb"
+	"clusd/failover"
+	"clusd/failover/engine"
+	"clusd/opnums/win32"
+)
+
+// Name returns the name of the cluster.
+func (s *Session) Name() (name string, err error) {
+	err = s.read(func(tx *clusdb.Tx) (rerr error) {
+		name, rerr = s.name.at(tx, clusdb.ClusterName)
+		return rerr
+	})
+	return name, err
+}
+
+// OperationalVersion is the version at which the cluster operates.
+type OperationalVersion struct {
+	Number uint32 // the functional level in the high 16 bits, the upgrade version in the low 16
+	Mixed  bool   // the nodes support different versions
+}
+
+// OperationalVersion returns the version at which the cluster operates.
+func (s *Session) OperationalVersion() (v OperationalVersion, err error) {
+	err = s.read(func(tx *clusdb.Tx) (rerr error) {
+		v, rerr = s.operational.at(tx, readOperational)
+		return rerr
+	})
+	return v, err
+}
+
+func readOperational(tx *clusdb.Tx) (v OperationalVersion, err error) {
+	nodes, err := clusdb.Nodes(tx)
+	if err != nil {
+		return v, err
+	}
+	v.Mixed = slices.ContainsFunc(nodes, func(n clusdb.Node) bool { return n.Highest != nodes[0].Highest })
+	level, err := tx.DWord(clusdb.Root, clusdb.ValFunctionalLevel, 0)
+	if err != nil {
+		return v, err
+	}
+	upgrade, err := tx.DWord(clusdb.Root, clusdb.ValUpgradeVersion, 0)
+	v.Number = level<<16 | upgrade
+	return v, err
+}
+
+// maxClusterName is the most letters of a cluster's name, the NUL not among them.
+const maxClusterName = 63
+
+// SetName renames the cluster. While the cluster name resource is online, only the case of the name
+// can change, and the result is ERROR_RESOURCE_PROPERTIES_STORED.
+func (s *Session) SetName(name string) error {
+	if err := s.requireAll(); err != nil {
+		return err
+	}
+	online := false
+	err := s.Update(func(tx *clusdb.Tx) error {
+		if err := s.mayNameCluster(tx, name); err != nil {
+			return err
+		}
+		old, err := clusdb.ClusterName(tx)
+		if err != nil {
+			return err
+		}
+		r, err := s.coreName(tx)
+		if err != nil {
+			return err
+		}
+		state, err := s.resourceState(tx, r)
+		if err != nil {
+			return err
+		}
+		if online = state == failover.ResourceOnline || state == failover.ResourceOnlinePending; online && !clusdb.SameName(old, name) {
+			return win32.ErrResourceOnline
+		}
+		return nameCluster(tx, r, name)
+	})
+	if err == nil && online {
+		return win32.ErrResourcePropertiesStored
+	}
+	return err
+}
+
+// mayNameCluster says whether the cluster can have a name.
+func (s *Session) mayNameCluster(tx *clusdb.Tx, name string) error {
+	switch {
+	case len(utf16.Encode([]rune(name))) > maxClusterName:
+		return win32.ErrStringTooLong
+	case !s.takesName(name):
+		return win32.ErrInvalidName
+	}
+	if _, err := s.lookup(tx, clusdb.ClassNode, name); !errors.Is(err, win32.ErrClusterNodeNotFound) {
+		return cmp.Or(err, error(win32.ErrInvalidName))
+	}
+	return nil
+}
+
+// takesName says whether a resource can have a name on the network. Its type judges both forms, so that it will also come online with them.
+func (s *Session) takesName(name string) bool {
+	return validHost(name) && s.engine.Validate(TypeNetworkName, []clusdb.Value{
+		{Name: clusdb.ValName, Type: clusdb.TypeSZ, Data: clusdb.EncodeSZ(engine.NetBIOSName(name))},
+		{Name: clusdb.ValDNSName, Type: clusdb.TypeSZ, Data: clusdb.EncodeSZ(name)},
+	}) == nil
+}
+
+// nameCluster writes the cluster's name wherever it stands: at the root and with the resource that has it on the network.
+func nameCluster(tx *clusdb.Tx, r *entry, name string) error {
+	key, _, err := tx.CreateKey(r.key, clusdb.KeyParameters, nil)
+	if err != nil {
+		return err
+	}
+	return errors.Join(
+		tx.SetString(clusdb.Root, clusdb.ValClusterName, name),
+		tx.SetString(key, clusdb.ValName, engine.NetBIOSName(name)),
+		tx.SetString(key, clusdb.ValDNSName, name),
+	)
+}

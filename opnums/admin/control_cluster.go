@@ -1,0 +1,299 @@
+package admin
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"strconv"
+	"unicode/utf16"
+
+	"clusd/clusdb"
+	"clusd/clusdb/sd"
+	"clusd/failover"
+	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
+)
+
+func clusterControls() []controlRow {
+	return []controlRow{
+		request(failover.RequestShutdown, nil).at(0x0700004d, "CLUSTER_SHUTDOWN").forAll(),
+		{code: ControlAsk, run: none, then: askEngine},
+		{code: 0x0700003d, name: "CLUSTER_GET_FQDN", run: said(clusterFullName)},
+		{code: 0x07000045, name: "CLUSTER_CHECK_VOTER_EVICT", run: counted(voter(true))},
+		{code: 0x07000049, name: "CLUSTER_CHECK_VOTER_DOWN", run: counted(voter(false))},
+		{code: 0x07000291, name: "CLUSTER_GET_SHARED_VOLUME_ID", run: refuse(win32.ErrClusterNotSharedVolume)},
+		{code: 0x07002101, name: "CLUSTER_GET_OS_AND_OS_VERSION_INFO", run: systemVersion},
+		{code: 0x070000d5, name: "CLUSTER_IS_READY_FOR_UPGRADE", run: readyForUpgrade},
+		{code: 0x074000ce, name: "CLUSTER_UPGRADE_CLUSTER_VERSION", run: upgradeVersion},
+		{code: 0x074000d2, name: "CLUSTER_CLEAR_UPGRADE_IN_PROGRESS", run: none}, // an upgrade is done when it is told
+		{code: 0x074000f2, name: "CLUSTER_SET_ACCOUNT_ACCESS", run: setAccountAccess},
+		{code: 0x0740030a, name: "CLUSTER_SET_DNS_DOMAIN", run: setDNSDomain},
+		{code: 0x07002ddd, name: "CLUSTER_ENUM_AFFINITY_RULE_NAMES", run: ruleNames}, // as in clusapi.h
+		{code: 0x09402ddd, name: "CLUSTER_ENUM_AFFINITY_RULE_NAMES", run: ruleNames},
+	}
+}
+
+// coreName is the resource that has the name of the cluster.
+func (s *Session) coreName(tx *clusdb.Tx) (*entry, error) {
+	id, err := tx.String(clusdb.Root, clusdb.ValNameResource)
+	if err != nil {
+		return nil, err
+	}
+	return s.lookup(tx, clusdb.ClassResource, id)
+}
+
+// clusterFullName is CLUSTER_GET_FQDN.
+func clusterFullName(x *controlled) (string, error) {
+	name, err := clusdb.ClusterName(x.tx)
+	if err != nil {
+		return "", err
+	}
+	r, err := x.coreName(x.tx)
+	if errors.Is(err, win32.ErrResourceNotFound) {
+		return name, nil
+	}
+	if err != nil {
+		return "", err
+	}
+	return x.qualified(x.tx, r, name)
+}
+
+// Answers of CHECK_VOTER (CLUSTER_QUORUM_VALUE, [MS-CMRP] 2.2.2.10).
+const (
+	quorumMaintained = 0
+	quorumLost       = 1
+)
+
+// voter is CLUSTER_CHECK_VOTER_EVICT, and without gone CLUSTER_CHECK_VOTER_DOWN: would the cluster go on without a node or the
+// quorum resource? Who names neither is told whether it does now.
+func voter(gone bool) func(*controlled) (uint32, error) {
+	return func(x *controlled) (uint32, error) {
+		var id string
+		if len(x.in) > 0 {
+			var err error
+			if id, err = x.text(); err != nil {
+				return 0, err
+			}
+		}
+		if q, err := readQuorum(x.tx); err != nil || q.resource != "" && clusdb.SameName(id, q.resource) {
+			id = "" // the nodes alone remain
+			if err != nil {
+				return 0, err
+			}
+		}
+		votes, err := x.db.Quorum()
+		if err != nil {
+			return 0, err
+		}
+		ok := votes.Has()
+		if id != "" {
+			nodes, err := x.catalog(x.tx, clusdb.ClassNode)
+			if err != nil {
+				return 0, err
+			}
+			n, known := nodes.id(id)
+			if !known {
+				return 0, win32.ErrInvalidParameter
+			}
+			if ok, err = survives(votes, n.id, gone); err != nil {
+				return 0, err
+			}
+		}
+		if ok {
+			return quorumMaintained, nil
+		}
+		return quorumLost, nil
+	}
+}
+
+// survives says whether the cluster goes on without a node.
+func survives(q clusdb.Quorum, id string, gone bool) (bool, error) {
+	n, err := strconv.ParseUint(id, 10, 32)
+	if err != nil {
+		return false, win32.ErrInvalidParameter
+	}
+	if gone {
+		return q.SurvivesEvict(uint32(n)), nil
+	}
+	return q.SurvivesDown(uint32(n)), nil
+}
+
+// systemVersion is CLUSTER_GET_OS_AND_OS_VERSION_INFO: an OS_AND_OS_VERSION_INFO ([MS-CMRP] 2.2.3.43) of the system that this server
+// stands for.
+func systemVersion(x *controlled) ([]byte, error) {
+	name := "Windows Server"
+	for year, v := range clusdb.Personas() {
+		if v == x.version {
+			name = "Windows Server " + strconv.FormatUint(uint64(year), 10)
+		}
+	}
+	version := fmt.Sprintf("%d.%d.%d", x.version.Major, x.version.Minor, x.version.Build)
+	out := binary.LittleEndian.AppendUint32(nil, uint32(len(utf16.Encode([]rune(name)))))
+	out = binary.LittleEndian.AppendUint32(out, uint32(len(version)))
+	return proplist.AppendText(proplist.AppendText(out, name), version), nil
+}
+
+// upgradable says whether any node, and whether all nodes could work by the next major version.
+func (x *controlled) upgradable() (level uint32, some, all bool, err error) {
+	nodes, err := x.allNodes(x.tx)
+	if err != nil {
+		return 0, false, false, err
+	}
+	if level, err = x.tx.DWord(clusdb.Root, clusdb.ValFunctionalLevel, 0); err != nil {
+		return 0, false, false, err
+	}
+	all = len(nodes) > 0
+	for _, n := range nodes {
+		can := n.Highest>>16 > level
+		some, all = some || can, all && can
+	}
+	return level, some, all, nil
+}
+
+// readyForUpgrade is CLUSTER_IS_READY_FOR_UPGRADE.
+func readyForUpgrade(x *controlled) ([]byte, error) {
+	_, _, all, err := x.upgradable()
+	if err == nil && !all {
+		err = win32.ErrClusterUpgradeIncompatible
+	}
+	return nil, err
+}
+
+// What CLUSTER_UPGRADE_CLUSTER_VERSION is asked for.
+const (
+	upgradeCheck   = 1
+	upgradePerform = 2
+)
+
+// upgradeVersion is CLUSTER_UPGRADE_CLUSTER_VERSION.
+func upgradeVersion(x *controlled) ([]byte, error) {
+	if len(x.in) < 4 {
+		return nil, win32.ErrInvalidData
+	}
+	want := binary.LittleEndian.Uint32(x.in)
+	if want != upgradeCheck && want != upgradePerform {
+		return nil, win32.ErrInvalidParameter
+	}
+	level, some, all, err := x.upgradable()
+	switch {
+	case err != nil:
+		return nil, err
+	case some && !all:
+		return nil, win32.ErrClusterUpgradeIncompatible
+	case want == upgradeCheck:
+		return nil, nil
+	case !some:
+		return clusdb.EncodeDWord(level), nil
+	}
+	nodes, err := x.allNodes(x.tx)
+	if err != nil {
+		return nil, err
+	}
+	level++
+	major := clusdb.EncodeDWord(level)
+	if x.room < 4 { // the client is told so, and asks again
+		return major, nil
+	}
+	minor := uint32(0xffff)
+	for _, n := range nodes {
+		if n.Highest>>16 == level {
+			minor = min(minor, n.Highest&0xffff)
+		}
+	}
+	if minor == 0xffff { // every node is of a still later version: its minor number is not known here
+		minor = 0
+	}
+	return major, errors.Join(
+		x.tx.SetDWord(clusdb.Root, clusdb.ValFunctionalLevel, level), x.tx.SetDWord(clusdb.Root, clusdb.ValUpgradeVersion, minor))
+}
+
+// setAccountAccess is CLUSTER_SET_ACCOUNT_ACCESS.
+func setAccountAccess(x *controlled) ([]byte, error) {
+	list, err := proplist.Parse(x.in)
+	if err != nil {
+		return nil, err
+	}
+	account, mask, how, err := accountAccess(list)
+	if err != nil {
+		return nil, err
+	}
+	d, err := x.readSecurity(x.tx)
+	if err != nil {
+		return nil, err
+	}
+	raw, err := sd.SetAccount(d, account, mask, how).Marshal()
+	if err != nil {
+		return nil, err
+	}
+	if err := x.mayProtect(raw); err != nil {
+		return nil, err
+	}
+	return nil, x.tx.SetValue(clusdb.Root, clusdb.ValSecurity, clusdb.TypeBinary, raw)
+}
+
+// accountAccess reads the three properties of CLUSTER_SET_ACCOUNT_ACCESS ([MS-CMRP] 3.1.4.3.7.21).
+func accountAccess(list []proplist.Property) (account sd.SID, mask sd.Mask, how sd.ACEType, err error) {
+	const noAccess = 4
+	words := map[string]uint32{}
+	var name string
+	for _, p := range list {
+		switch v := p.Values[0]; {
+		case v.Syntax == proplist.SyntaxDWord && len(v.Data) == 4:
+			words[clusdb.FoldName(p.Name)] = binary.LittleEndian.Uint32(v.Data)
+		case v.Syntax == proplist.SyntaxSZ && clusdb.SameName(p.Name, "AccountSID"):
+			name = clusdb.DecodeSZ(v.Data)
+		}
+	}
+	access, okAccess := words[clusdb.FoldName("AccountAccessMask")]
+	kind, okKind := words[clusdb.FoldName("AccountAccessType")]
+	account, err = sd.ParseSID(name)
+	if err != nil || !okAccess || !okKind {
+		return account, 0, 0, win32.ErrInvalidData
+	}
+	mask = sd.Mask(access) & sd.ClusterAll
+	const deleteEntries = 2 // any type that SetAccount does not know
+	switch {
+	case kind > deleteEntries, kind != deleteEntries && (access == 0 || access > noAccess):
+		return account, 0, 0, win32.ErrInvalidParameter
+	case kind == 0 && access != noAccess:
+		return account, mask | sd.ClusterRead, sd.Allow, nil // Change without Read would be no access at all
+	case kind == 1:
+		return account, cmp.Or(mask, sd.ClusterAll), sd.Deny, nil // no access is denying all
+	}
+	return account, 0, sd.Audit, nil
+}
+
+// setDNSDomain is CLUSTER_SET_DNS_DOMAIN. The resource's type shows DnsZone as DnsSuffix whenever it comes online, so it is both.
+func setDNSDomain(x *controlled) ([]byte, error) {
+	suffix, err := x.text()
+	if err != nil {
+		return nil, err
+	}
+	r, err := x.coreName(x.tx)
+	if err != nil {
+		return nil, err
+	}
+	const zone = "DnsZone"
+	if err = x.engine.Validate(r.kind, []clusdb.Value{{Name: zone, Type: clusdb.TypeSZ, Data: clusdb.EncodeSZ(suffix)}}); err != nil {
+		return nil, fmt.Errorf("%w: %w", err, win32.ErrInvalidParameter)
+	}
+	key, _, err := x.tx.CreateKey(r.key, clusdb.KeyParameters, nil)
+	if err != nil {
+		return nil, err
+	}
+	return nil, errors.Join(x.tx.SetString(key, zone, suffix), x.tx.SetString(key, clusdb.ValDNSSuffix, suffix))
+}
+
+// ruleNames is CLUSTER_ENUM_AFFINITY_RULE_NAMES.
+func ruleNames(x *controlled) ([]byte, error) {
+	cat, err := x.catalog(x.tx, clusdb.ClassAffinityRule)
+	if err != nil {
+		return nil, err
+	}
+	var list []string
+	for _, e := range cat.list {
+		list = append(list, e.name)
+	}
+	return clusdb.EncodeMultiSZ(list), nil
+}

@@ -1,0 +1,370 @@
+package admin
+
+import (
+	"encoding/binary"
+	"errors"
+	"strings"
+
+	"clusd/clusdb"
+	"clusd/failover"
+	"clusd/failover/checkpoint"
+	"clusd/failover/engine"
+	"clusd/opnums/property"
+	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
+)
+
+// ownControls are the codes that not all classes have. Codes of which the table of a method prints another value than is regular are
+// there with both.
+func ownControls(class clusdb.Class) []controlRow {
+	name := said(func(x *controlled) (string, error) { return x.name, nil })
+	nothing := counted(func(*controlled) (uint32, error) { return 0, nil })
+	switch class {
+	case clusdb.ClassResource:
+		return resourceControls(name)
+	case clusdb.ClassResourceType:
+		return restypeControls()
+	case clusdb.ClassGroup:
+		return []controlRow{
+			{code: 0x03000005, name: "GROUP_GET_CHARACTERISTICS", run: nothing},
+			{code: 0x03000009, name: "GROUP_GET_FLAGS", run: counted(flags)},
+			{code: 0x03000029, name: "GROUP_GET_NAME", run: name},
+			{code: 0x0300228d, name: "GROUP_CHECK_FOR_STABLE_ONLINE_OR_TERMINAL_FAILED", run: counted(stability)},
+			{code: 0x03002d5d, name: "GROUP_GET_STATE_CHANGE_TIME", run: none, then: stateChangeTime},
+			// In clusapi.h these two have the octet of group sets.
+			{code: 0x08002d7d, name: "GROUP_GET_PROVIDER_GROUPS", run: listNames(clusdb.ClassGroup, providers)},
+			{code: 0x08002d81, name: "GROUP_GET_PROVIDER_GROUPSETS", run: listNames(clusdb.ClassGroupSet, providerSet)},
+			{code: 0x03402d86, name: "GROUP_SET_CCF_FROM_MASTER", run: setTwoProperties},
+		}
+	case clusdb.ClassNode:
+		return []controlRow{
+			{code: 0x04000005, name: "NODE_GET_CHARACTERISTICS", run: nothing},
+			{code: 0x04000009, name: "NODE_GET_FLAGS", run: counted(flags)},
+			{code: 0x04000029, name: "NODE_GET_NAME", run: name},
+			{code: 0x04000041, name: "NODE_GET_CLUSTER_SERVICE_ACCOUNT_NAME", run: said(func(*controlled) (string, error) { return "LocalSystem", nil })},
+			request(failover.RequestClearQuarantine, nil).at(ControlClearQuarantine, ""),
+			request(failover.RequestCancelDrain, nil).at(ControlCancelDrain, ""),
+		}
+	case clusdb.ClassNetwork:
+		return []controlRow{
+			{code: 0x05000005, name: "NETWORK_GET_CHARACTERISTICS", run: nothing},
+			{code: 0x05000009, name: "NETWORK_GET_FLAGS", run: counted(flags)},
+			{code: 0x05000029, name: "NETWORK_GET_NAME", run: name},
+		}
+	case clusdb.ClassNetInterface:
+		return []controlRow{
+			{code: 0x06000005, name: "NETINTERFACE_GET_CHARACTERISTICS", run: nothing},
+			{code: 0x06000009, name: "NETINTERFACE_GET_FLAGS", run: counted(flags)},
+			{code: 0x06000029, name: "NETINTERFACE_GET_NAME", run: name},
+			{code: 0x06000031, name: "NETINTERFACE_GET_NODE", run: said(behind(clusdb.ValNode, clusdb.ClassNode))},
+			{code: 0x06000035, name: "NETINTERFACE_GET_NETWORK", run: said(behind(clusdb.ValNetwork, clusdb.ClassNetwork))},
+		}
+	case clusdb.ClassGroupSet:
+		return []controlRow{
+			{code: 0x08002d71, name: "GROUPSET_GET_GROUPS", run: listNames(clusdb.ClassGroup, func(_ *clusdb.Tx, e *entry) ([]string, error) { return e.members, nil })},
+			{code: 0x08002d75, name: "GROUPSET_GET_PROVIDER_GROUPS", run: listNames(clusdb.ClassGroup, noProviders)},
+			{code: 0x08002d79, name: "GROUPSET_GET_PROVIDER_GROUPSETS", run: listNames(clusdb.ClassGroupSet, providers)},
+		}
+	case clusdb.ClassAffinityRule:
+		return nil
+	}
+	return clusterControls()
+}
+
+func resourceControls(name func(*controlled) ([]byte, error)) []controlRow {
+	return []controlRow{
+		{code: 0x01000005, name: "RESOURCE_GET_CHARACTERISTICS", run: counted(characteristics), lax: true},
+		{code: 0x01000009, name: "RESOURCE_GET_FLAGS", run: counted(flags), lax: true},
+		{code: 0x0100000d, name: "RESOURCE_GET_CLASS_INFO", run: classInfo, lax: true},
+		{code: 0x01000011, name: "RESOURCE_GET_REQUIRED_DEPENDENCIES", run: requiredDependencies},
+		{code: 0x01000029, name: "RESOURCE_GET_NAME", run: name},
+		{code: 0x0100002d, name: "RESOURCE_GET_RESOURCE_TYPE", run: said(func(x *controlled) (string, error) { return x.kind, nil })},
+		{code: 0x010000a9, name: "RESOURCE_GET_REGISTRY_CHECKPOINTS", run: checkpoints(clusdb.KeyRegSync)},
+		{code: 0x010000b5, name: "RESOURCE_GET_CRYPTO_CHECKPOINTS", run: checkpoints(clusdb.KeyCryptoSync)},
+		addCheckpoint(clusdb.KeyRegSync).at(0x014000a2, "RESOURCE_ADD_REGISTRY_CHECKPOINT"),
+		{code: 0x014000a6, name: "RESOURCE_DELETE_REGISTRY_CHECKPOINT", run: deleteCheckpoint(clusdb.KeyRegSync)},
+		addCheckpoint(clusdb.KeyCryptoSync).at(0x014000ae, "RESOURCE_ADD_CRYPTO_CHECKPOINT"),
+		{code: 0x014000b2, name: "RESOURCE_DELETE_CRYPTO_CHECKPOINT", run: deleteCheckpoint(clusdb.KeyCryptoSync)},
+		addCheckpoint(clusdb.KeyRegSync).at(0x014000be, "RESOURCE_ADD_REGISTRY_CHECKPOINT_64BIT"), // there is one registry, of any width
+		addCheckpoint(clusdb.KeyRegSync).at(0x014000c2, "RESOURCE_ADD_REGISTRY_CHECKPOINT_32BIT"),
+		{code: checkpoint.CheckCode, run: none, then: speaksAgainst, all: true},
+		upgradeDLL(),
+		{code: 0x01000169, name: "RESOURCE_GET_NETWORK_NAME", run: said(networkName)},
+		{code: 0x01000175, name: "RESOURCE_GET_DNS_NAME", run: said(dnsName)},
+		{code: 0x010001e1, name: "RESOURCE_QUERY_MAINTENANCE_MODE", run: queryMaintenance},
+		{code: 0x01002d5d, name: "RESOURCE_GET_STATE_CHANGE_TIME", run: none, then: stateChangeTime},
+		{code: 0x01001fad, name: "RESOURCE_GET_RELATED_RESOURCE_NAMES", run: relatedResources},
+		{code: 0x01002de1, name: "RESOURCE_GET_NODES_IN_FD", run: nodesInDomain, fits: true},
+		{code: 0x07002125, name: "RESOURCE_NETNAME_CHECK_AD_STATE", run: directoryState},
+		{code: 0x01000185, name: "RESOURCE_NETNAME_RESET_VCO", run: refuse(win32.ErrInvalidFunction), all: true}, // names have no accounts
+		request(failover.RequestSetMaintenance, setMaintenance).at(0x014001e6, "RESOURCE_SET_MAINTENANCE_MODE"),
+		request(failover.RequestSetLocked, setLocked).at(ControlSetLocked, ""),
+		// Migrations of virtual machines, of Windows Server 2008 R2 alone. Makers who count their codes from 1 have the same.
+		handled(foreignType).at(0x01600004, "RESOURCE_VM_START_MIGRATION"),
+		handled(foreignType).at(0x01600008, "RESOURCE_VM_CANCEL_MIGRATION"),
+
+		handled(netNameType).at(0x01000172, "RESOURCE_NETNAME_REGISTER_DNS_RECORDS"),
+		handled(networkType).at(0x014001be, "RESOURCE_IPADDRESS_RENEW_LEASE"),
+		handled(networkType).at(0x014001c2, "RESOURCE_IPADDRESS_RELEASE_LEASE"),
+		handled(storageType).at(0x01000191, "RESOURCE_STORAGE_GET_DISK_INFO"),
+		handled(storageType).at(0x01000199, "RESOURCE_STORAGE_IS_PATH_VALID"),
+		handled(storageType).at(0x010001a1, "RESOURCE_STORAGE_GET_DISK_NUMBER_INFO"),
+		handled(storageType).at(0x010001f1, "RESOURCE_STORAGE_GET_DISK_INFO_EX"),
+		handled(storageType).at(0x010001f9, "RESOURCE_STORAGE_GET_DISK_INFO_EX2"),
+		handled(storageType).at(0x01000211, "RESOURCE_STORAGE_GET_MOUNTPOINTS"),
+		handled(storageType).at(0x01000219, "RESOURCE_STORAGE_GET_DIRTY"),
+	}
+}
+
+func restypeControls() []controlRow {
+	return []controlRow{
+		{code: 0x02000005, name: "RESOURCE_TYPE_GET_CHARACTERISTICS", run: counted(characteristics), lax: true},
+		{code: 0x02000009, name: "RESOURCE_TYPE_GET_FLAGS", run: counted(flags)},
+		{code: 0x0200000d, name: "RESOURCE_TYPE_GET_CLASS_INFO", run: classInfo, lax: true},
+		{code: 0x02000011, name: "RESOURCE_TYPE_GET_REQUIRED_DEPENDENCIES", run: requiredDependencies},
+		{code: 0x02000015, name: "RESOURCE_TYPE_GET_ARB_TIMEOUT", run: counted(arbitrationTimeout)},
+		{code: 0x02000069, name: "RESOURCE_TYPE_GET_COMMON_RESOURCE_PROPERTY_FMTS", run: resourceFormats(commonOfResources)},
+		{code: 0x02000091, name: "RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS", run: resourceFormats(privateOfResources)},
+		{code: 0x02000195, name: "RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS", run: noDisks},
+		{code: 0x020001f5, name: "RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS_EX", run: noDisks},
+		{code: 0x020001ed, name: "RESOURCE_TYPE_STORAGE_GET_DRIVELETTERS", run: ofStorage(counted(func(*controlled) (uint32, error) { return freeLetters, nil }))},
+		{code: 0x02000201, name: "RESOURCE_TYPE_STORAGE_REMAP_DRIVELETTER", run: refuse(win32.ErrInvalidFunction), all: true}, // no disk has a letter to change
+		{code: 0x0240020e, name: "RESOURCE_TYPE_STORAGE_RELEASE_OWNERSHIP", run: ofStorage(none)},                             // nothing here keeps programs off a disk
+		{code: 0x02000229, name: "RESOURCE_TYPE_STORAGE_IS_CSV_FILE", run: refuse(win32.ErrClusterNotSharedVolume)},
+		{code: 0x01000229, name: "RESOURCE_TYPE_STORAGE_IS_CSV_FILE", run: refuse(win32.ErrClusterNotSharedVolume)},
+		{code: 0x02000235, name: "RESOURCE_TYPE_NETNAME_VALIDATE_NETNAME", run: validateNetworkName},
+		{code: 0x02000205, name: "RESOURCE_TYPE_STORAGE_GET_DISKID", run: refuse(win32.ErrInvalidFunction)},     // no disk is offered,
+		{code: 0x02000209, name: "RESOURCE_TYPE_STORAGE_IS_CLUSTERABLE", run: refuse(win32.ErrInvalidFunction)}, // so none has an id by which to ask for it
+		validated(validatedType).at(0x02000231, "RESOURCE_TYPE_VALIDATE_PATH"),
+		validated(genericAppType).at(0x02000239, "RESOURCE_TYPE_GEN_APP_VALIDATE_DIRECTORY"),
+	}
+}
+
+// characteristics is {RESOURCE,RESOURCE_TYPE}_GET_CHARACTERISTICS.
+func characteristics(x *controlled) (uint32, error) {
+	return x.types.of(x.typeName()).Characteristics, nil
+}
+
+// typeName is the type that the object is, or is of.
+func (x *controlled) typeName() string {
+	if x.class == clusdb.ClassResourceType {
+		return x.id
+	}
+	return x.kind
+}
+
+// flags is GET_FLAGS of what has some.
+func flags(x *controlled) (uint32, error) { return x.tx.DWord(x.key, clusdb.ValFlags, 0) }
+
+// classInfo is {RESOURCE,RESOURCE_TYPE}_GET_CLASS_INFO: a CLUS_RESOURCE_CLASS_INFO ([MS-CMRP] 2.2.3.7).
+func classInfo(x *controlled) ([]byte, error) {
+	t := x.types.of(x.typeName())
+	return classOctets(t.Class, t.Subclass), nil
+}
+
+func classOctets(class, subclass uint32) []byte {
+	return binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(nil, class), subclass)
+}
+
+// requiredDependencies is {RESOURCE,RESOURCE_TYPE}_GET_REQUIRED_DEPENDENCIES.
+func requiredDependencies(x *controlled) ([]byte, error) {
+	const anySubclass = 0
+	needs := x.types.of(x.typeName()).needs
+	var list []proplist.Value
+	for _, class := range needs.classes {
+		list = append(list, proplist.Value{Syntax: proplist.SyntaxResClass, Data: classOctets(class, anySubclass)})
+	}
+	for _, name := range needs.types {
+		list = append(list, proplist.Value{Syntax: proplist.SyntaxName, Data: clusdb.EncodeSZ(name)})
+	}
+	return proplist.AppendValues(nil, list), nil
+}
+
+// arbitrationTimeout is RESOURCE_TYPE_GET_ARB_TIMEOUT, in seconds.
+func arbitrationTimeout(x *controlled) (uint32, error) {
+	if x.types.of(x.id).Characteristics&charQuorum == 0 {
+		return 0, win32.ErrInvalidFunction
+	}
+	const byDefault = 20
+	return x.tx.DWord(clusdb.Root, "QuorumArbitrationTimeMax", byDefault)
+}
+
+// resourceFormats is RESOURCE_TYPE_GET_{COMMON,PRIVATE}_RESOURCE_PROPERTY_FMTS.
+func resourceFormats(of func(*controlled) *property.Schema) func(*controlled) ([]byte, error) {
+	return func(x *controlled) ([]byte, error) { return property.Formats(of(x).Writable()), nil }
+}
+
+func commonOfResources(x *controlled) *property.Schema { return x.schemas.Common("resource") }
+
+func privateOfResources(x *controlled) *property.Schema { return x.privateOf(x.id) }
+
+// noDisks is RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS: this server offers none.
+func noDisks(x *controlled) ([]byte, error) {
+	return ofStorage(func(*controlled) ([]byte, error) { return proplist.AppendValues(nil, nil), nil })(x)
+}
+
+// freeLetters is what RESOURCE_TYPE_STORAGE_GET_DRIVELETTERS says where no disk has a letter: A is the lowest bit.
+const freeLetters = 1<<26 - 1
+
+// ofStorage makes a code of resource types one of those of disks.
+func ofStorage(run func(*controlled) ([]byte, error)) func(*controlled) ([]byte, error) {
+	return func(x *controlled) ([]byte, error) {
+		if !storageType(x.types.of(x.id)) {
+			return nil, win32.ErrInvalidFunction
+		}
+		return run(x)
+	}
+}
+
+// relatedResources is RESOURCE_GET_RELATED_RESOURCE_NAMES: which others are validated with this one. None is.
+func relatedResources(x *controlled) ([]byte, error) {
+	state, err := x.resourceState(x.tx, x.entry)
+	if err == nil && state != failover.ResourceOnline {
+		err = win32.ErrResourceNotOnline
+	}
+	return clusdb.EncodeMultiSZ(nil), err
+}
+
+// directoryState is RESOURCE_NETNAME_CHECK_AD_STATE: names are in DNS, and no directory is asked about them.
+func directoryState(x *controlled) ([]byte, error) {
+	const noDirectory = 1 // NETNAME_CHECK_AD_STATE_FLAGS_NO_DCS
+	if !netNameType(x.types.of(x.kind)) {
+		return nil, win32.ErrInvalidFunction
+	}
+	return clusdb.EncodeDWord(noDirectory), nil
+}
+
+// setTwoProperties is GROUP_SET_CCF_FROM_MASTER: SET_COMMON_PROPERTIES of exactly two.
+func setTwoProperties(x *controlled) ([]byte, error) {
+	list, err := proplist.Parse(x.in)
+	if err == nil && len(list) != 2 {
+		err = win32.ErrInvalidParameter
+	}
+	if err != nil {
+		return nil, err
+	}
+	return setProperties(property.Common)(x)
+}
+
+// validateNetworkName is RESOURCE_TYPE_NETNAME_VALIDATE_NETNAME.
+func validateNetworkName(x *controlled) ([]byte, error) {
+	if !clusdb.SameName(x.id, TypeNetworkName) {
+		return nil, win32.ErrInvalidFunction
+	}
+	name, err := x.text()
+	if err == nil && !x.takesName(name) {
+		err = win32.ErrInvalidName
+	}
+	return nil, err
+}
+
+// validHost says whether a name can be that of a host: a label of DNS, of any letters.
+func validHost(name string) bool {
+	return name != "" && !strings.ContainsAny(name, " .,~:!@#$%^&'(){}_\"/\\[]|;<>+=?*\t\r\n\x00") &&
+		!strings.HasPrefix(name, "-") && !strings.HasSuffix(name, "-")
+}
+
+// stability is GROUP_CHECK_FOR_STABLE_ONLINE_OR_TERMINAL_FAILED. The text prints the number of ERROR_RESMON_ONLINE_FAILED for
+// ERROR_IO_PENDING, too.
+func stability(x *controlled) (uint32, error) {
+	const onlineFailed = 0x139a
+	live, err := x.liveGroup(x.tx, x.entry)
+	switch live.State {
+	case failover.GroupOnline, failover.GroupPartialOnline:
+		return 0, err
+	case failover.GroupPending:
+		return uint32(win32.ErrIOPending), err
+	}
+	return onlineFailed, err
+}
+
+// listNames makes a code of a function that gives ids: their names, as a list of strings.
+func listNames(class clusdb.Class, of func(*clusdb.Tx, *entry) ([]string, error)) func(*controlled) ([]byte, error) {
+	return func(x *controlled) ([]byte, error) {
+		ids, err := of(x.tx, x.entry)
+		if err != nil {
+			return nil, err
+		}
+		cat, err := x.catalog(x.tx, class)
+		if err != nil {
+			return nil, err
+		}
+		var list []string
+		for _, id := range ids {
+			if o, ok := cat.id(id); ok {
+				list = append(list, o.name)
+			}
+		}
+		return clusdb.EncodeMultiSZ(list), nil
+	}
+}
+
+// noProviders is what groups a group set depends on: sets depend on sets.
+func noProviders(*clusdb.Tx, *entry) ([]string, error) { return nil, nil }
+
+// behind makes a string of the id in a value: the name of the object.
+func behind(value string, class clusdb.Class) func(*controlled) (string, error) {
+	return func(x *controlled) (string, error) { return x.nameBehind(x.tx, x.entry, value, class) }
+}
+
+// networkName is RESOURCE_GET_NETWORK_NAME.
+func networkName(x *controlled) (string, error) {
+	if !clusdb.SameName(x.kind, TypeNetworkName) {
+		return "", win32.ErrInvalidFunction
+	}
+	return x.shortName(x.tx, x.entry)
+}
+
+// dnsName is RESOURCE_GET_DNS_NAME.
+func dnsName(x *controlled) (string, error) {
+	if !clusdb.SameName(x.kind, TypeNetworkName) && !clusdb.SameName(x.kind, TypeDistributedName) {
+		return "", win32.ErrInvalidFunction
+	}
+	return x.fullName(x.tx, x.entry)
+}
+
+// netName gives a private value of a Network Name resource, or else that of its type.
+func (*Cluster) netName(tx *clusdb.Tx, r *entry, value string) (string, error) {
+	for _, object := range []string{clusdb.KeyResources + `\` + r.id, clusdb.KeyResourceTypes + `\` + r.kind} {
+		key, err := tx.OpenKey(clusdb.Root, object+`\`+clusdb.KeyParameters)
+		var name string
+		if err == nil {
+			name, err = tx.String(key, value)
+		}
+		if err != nil && !errors.Is(err, clusdb.ErrNotFound) || name != "" {
+			return name, err
+		}
+	}
+	return "", nil
+}
+
+// shortName gives the NetBIOS name of a Network Name resource. Clients may set but one of the two names that it has.
+func (c *Cluster) shortName(tx *clusdb.Tx, r *entry) (string, error) {
+	name, err := c.netName(tx, r, clusdb.ValName)
+	if err != nil || name != "" {
+		return name, err
+	}
+	name, err = c.netName(tx, r, clusdb.ValDNSName)
+	return engine.NetBIOSName(name), err
+}
+
+// fullName gives the name of a Network Name resource in DNS, as it is registered there.
+func (c *Cluster) fullName(tx *clusdb.Tx, r *entry) (string, error) {
+	name, err := c.netName(tx, r, clusdb.ValDNSName)
+	if err == nil && name == "" {
+		name, err = c.netName(tx, r, clusdb.ValName)
+	}
+	if err != nil || name == "" {
+		return "", err
+	}
+	return c.qualified(tx, r, name)
+}
+
+// qualified gives a name with the suffix that a Network Name resource has in DNS, which may end with the dot of the root.
+func (c *Cluster) qualified(tx *clusdb.Tx, r *entry, name string) (string, error) {
+	suffix, err := c.netName(tx, r, clusdb.ValDNSSuffix)
+	if suffix = strings.TrimSuffix(suffix, "."); err != nil || suffix == "" {
+		return name, err
+	}
+	return name + "." + suffix, nil
+}

@@ -1,0 +1,442 @@
+package admin
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"clusd/clusdb"
+	"clusd/clusdb/sd"
+	"clusd/failover"
+	"clusd/failover/engine"
+	"clusd/opnums/property"
+	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
+)
+
+// Properties returns the writable or the read-only properties of an object in one scope. The zero
+// Object is the cluster.
+func (s *Session) Properties(o Object, scope property.Scope, readOnly bool) ([]proplist.Property, error) {
+	code := controlGetCommon
+	switch {
+	case scope == property.Common && readOnly:
+		code = controlGetReadOnlyCommon
+	case readOnly:
+		code = controlGetReadOnlyPrivate
+	case scope == property.Private:
+		code = controlGetPrivate
+	}
+	out, err := s.Control(ControlRequest{Target: o, Code: uint32(ControlObject(o.Class))<<24 | code})
+	if err != nil {
+		return nil, err
+	}
+	return proplist.Parse(out)
+}
+
+// SetProperties validates and stores properties of an object, all of them or none. It returns
+// ERROR_RESOURCE_PROPERTIES_STORED if they were stored but take effect only when the resource next
+// comes online.
+func (s *Session) SetProperties(o Object, scope property.Scope, list []proplist.Property) error {
+	code := controlSetCommon
+	if scope == property.Private {
+		code = controlSetPrivate
+	}
+	_, err := s.Control(ControlRequest{Target: o, Code: uint32(ControlObject(o.Class))<<24 | code, Input: proplist.Append(nil, list)})
+	return err
+}
+
+// Control codes for properties, without the byte that names the class.
+const (
+	controlGetReadOnlyCommon  uint32 = 0x00000055
+	controlGetCommon          uint32 = 0x00000059
+	controlSetCommon          uint32 = 0x0040005e
+	controlGetReadOnlyPrivate uint32 = 0x0000007d
+	controlGetPrivate         uint32 = 0x00000081
+	controlSetPrivate         uint32 = 0x00400086
+)
+
+// properties is the object of a code for the property engine.
+func (x *controlled) properties() (*property.Object, error) {
+	if x.entry == nil {
+		p := &property.Object{Tx: x.tx, Key: clusdb.Root, Common: x.schemas.Common(property.ClassName(0))}
+		p.Computed = func(name string) ([]byte, bool, error) { return clusterValue(x.tx, name) }
+		return p, nil
+	}
+	return x.propertiesOf(x.tx, x.class, x.entry)
+}
+
+// propertiesOf is an object of a class for the property engine.
+func (s *Session) propertiesOf(tx *clusdb.Tx, class clusdb.Class, e *entry) (*property.Object, error) {
+	name := property.ClassName(class)
+	p := &property.Object{Tx: tx, Class: class, Key: e.key, Common: s.schemas.Common(name), Computed: s.computedOf(tx, class, e)}
+	switch class { //nolint:exhaustive // the others have no private properties
+	case clusdb.ClassResource:
+		p.Private = s.privateOf(e.kind)
+		p.Foreign = p.Private == nil && s.types.of(e.kind).Name == ""
+		types, err := s.catalog(tx, clusdb.ClassResourceType)
+		if err != nil {
+			return nil, err
+		}
+		if t, ok := types.id(e.kind); ok {
+			above := property.Object{Tx: tx, Key: t.key}
+			if p.TypeParameters, err = above.Parameters(); err != nil {
+				return nil, err
+			}
+		}
+	case clusdb.ClassGroup:
+		p.Guards = property.GroupGuards
+	case clusdb.ClassResourceType: // its own private properties are values for those of its resources
+		p.Guards = s.privateOf(e.id)
+		p.Foreign = p.Guards == nil && s.types.of(e.id).Name == ""
+	}
+	return p, nil
+}
+
+// interfaceValue gives the properties of an interface that name other objects: stored are their ids.
+func (s *Session) interfaceValue(tx *clusdb.Tx, e *entry, name string) ([]byte, bool, error) {
+	class := clusdb.ClassNode
+	switch name {
+	case clusdb.ValNode:
+	case clusdb.ValNetwork:
+		class = clusdb.ClassNetwork
+	default:
+		return nil, false, nil
+	}
+	value, err := s.nameBehind(tx, e, name, class)
+	return clusdb.EncodeSZ(value), true, err
+}
+
+// nameBehind gives the name of the object whose id is a value of e; "" when there is none.
+func (s *Session) nameBehind(tx *clusdb.Tx, e *entry, value string, class clusdb.Class) (string, error) {
+	id, err := tx.String(e.key, value)
+	if err != nil {
+		return "", err
+	}
+	cat, err := s.catalog(tx, class)
+	if err != nil {
+		return "", err
+	}
+	if o, ok := cat.id(id); ok {
+		return o.name, nil
+	}
+	return "", nil
+}
+
+// clusterValue gives the descriptor that holds while none is stored.
+func clusterValue(tx *clusdb.Tx, name string) ([]byte, bool, error) {
+	if name != clusdb.ValSecurity {
+		return nil, false, nil
+	}
+	if raw, err := clusdb.ClusterSecurity(tx); err == nil && len(raw) > 0 {
+		return raw, true, nil
+	}
+	raw, err := sd.DefaultCluster().Marshal()
+	return raw, true, err
+}
+
+// commonControls are the codes that are alike for all classes.
+func commonControls(class clusdb.Class) []controlRow {
+	object := uint32(ControlObject(class)) << 24
+	rows := []controlRow{
+		{code: controlGetReadOnlyCommon, name: "GET_RO_COMMON_PROPERTIES", run: getProperties(property.Common, true)},
+		{code: controlGetCommon, name: "GET_COMMON_PROPERTIES", run: getProperties(property.Common, false)},
+		{code: controlSetCommon, name: "SET_COMMON_PROPERTIES", run: setProperties(property.Common)},
+		{code: 0x00000039, name: "GET_ID", run: said(func(x *controlled) (string, error) { return x.id, nil })},
+	}
+	if class != clusdb.ClassGroupSet { // which has no more
+		rows = append(rows, []controlRow{
+			{code: 0x00000000, name: "UNKNOWN", run: none},
+			{code: 0x00000051, name: "ENUM_COMMON_PROPERTIES", run: propertyLists(property.Common, property.Names)},
+			{code: 0x00000061, name: "VALIDATE_COMMON_PROPERTIES", run: validateProperties(property.Common)},
+			{code: 0x00000065, name: "GET_COMMON_PROPERTY_FMTS", run: propertyLists(property.Common, property.Formats)},
+			{code: 0x00000079, name: "ENUM_PRIVATE_PROPERTIES", run: propertyLists(property.Private, property.Names)},
+			{code: controlGetReadOnlyPrivate, name: "GET_RO_PRIVATE_PROPERTIES", run: getProperties(property.Private, true)},
+			{code: controlGetPrivate, name: "GET_PRIVATE_PROPERTIES", run: getProperties(property.Private, false)},
+			{code: controlSetPrivate, name: "SET_PRIVATE_PROPERTIES", run: setProperties(property.Private)},
+			{code: 0x00000089, name: "VALIDATE_PRIVATE_PROPERTIES", run: validateProperties(property.Private)},
+			{code: 0x0000008d, name: "GET_PRIVATE_PROPERTY_FMTS", run: propertyLists(property.Private, property.Formats)},
+			{code: ControlExplainCommon, run: explain(property.Common)},
+			{code: ControlExplainPrivate, run: explain(property.Private)},
+		}...)
+	}
+	var kept []controlRow
+	for _, r := range rows {
+		if r.code == 0x39 && (class == 0 || class == clusdb.ClassResourceType) || r.code == 0x65 && class == clusdb.ClassResourceType {
+			continue // the cluster and types have no ids; no server tells the formats of a type's properties
+		}
+		r.code |= object
+		kept = append(kept, r)
+	}
+	return kept
+}
+
+// ControlObject is the octet of a code that tells what it is for (CLUSTER_CONTROL_OBJECT).
+func ControlObject(class clusdb.Class) byte {
+	switch class {
+	case clusdb.ClassResource:
+		return 1
+	case clusdb.ClassResourceType:
+		return 2
+	case clusdb.ClassGroup:
+		return 3
+	case clusdb.ClassNode:
+		return 4
+	case clusdb.ClassNetwork:
+		return 5
+	case clusdb.ClassNetInterface:
+		return 6
+	case clusdb.ClassGroupSet:
+		return 8
+	case clusdb.ClassAffinityRule:
+		return 9
+	}
+	return 7 // the cluster
+}
+
+// getProperties is GET_[RO_]{COMMON,PRIVATE}_PROPERTIES.
+func getProperties(s property.Scope, readOnly bool) func(*controlled) ([]byte, error) {
+	return func(x *controlled) ([]byte, error) {
+		p, err := x.properties()
+		if err != nil {
+			return nil, err
+		}
+		list, err := p.Read(s, readOnly)
+		return proplist.Append(nil, list), err
+	}
+}
+
+// propertyLists is ENUM_{COMMON,PRIVATE}_PROPERTIES and GET_{COMMON,PRIVATE}_PROPERTY_FMTS.
+func propertyLists(s property.Scope, write func([]proplist.Property) []byte) func(*controlled) ([]byte, error) {
+	return func(x *controlled) ([]byte, error) {
+		p, err := x.properties()
+		if err != nil {
+			return nil, err
+		}
+		list, err := p.Writable(s)
+		return write(list), err
+	}
+}
+
+// validateProperties is VALIDATE_{COMMON,PRIVATE}_PROPERTIES.
+func validateProperties(s property.Scope) func(*controlled) ([]byte, error) {
+	return func(x *controlled) ([]byte, error) {
+		_, _, err := x.checked(s)
+		return nil, err
+	}
+}
+
+// setProperties is SET_{COMMON,PRIVATE}_PROPERTIES: all or nothing.
+func setProperties(s property.Scope) func(*controlled) ([]byte, error) {
+	return func(x *controlled) ([]byte, error) {
+		p, list, err := x.checked(s)
+		if err != nil {
+			return nil, err
+		}
+		if x.late, err = x.storedOnly(p, s, list); err != nil {
+			return nil, err
+		}
+		if err = p.Write(s, list); err != nil || s == property.Common {
+			return nil, err
+		}
+		if err = x.renamed(list); err == nil && x.runsWith != "" {
+			err = x.tx.SetString(x.key, valueRunsWith, x.runsWith)
+		}
+		return nil, err
+	}
+}
+
+// storedOnly tells the client that an online resource shows some of its new properties from its next start on: the private ones, and those
+// common ones of which the table says so, if they are to change: clients send whole lists back.
+func (x *controlled) storedOnly(p *property.Object, s property.Scope, list []property.Assignment) (late, err error) {
+	if x.class != clusdb.ClassResource {
+		return nil, nil
+	}
+	changes, err := p.ChangesAtNextStart(s, list)
+	if !changes || err != nil {
+		return nil, err
+	}
+	state, err := x.resourceState(x.tx, x.entry)
+	if err == nil && (state == failover.ResourceOnline || state == failover.ResourceOnlinePending) {
+		late = win32.ErrResourcePropertiesStored
+	}
+	return late, err
+}
+
+// checked reads and checks the properties in the input.
+func (x *controlled) checked(s property.Scope) (*property.Object, []property.Assignment, error) {
+	wanted, err := proplist.Parse(x.in)
+	if err != nil {
+		return nil, nil, err
+	}
+	p, err := x.properties()
+	if err != nil {
+		return nil, nil, err
+	}
+	list, err := p.Check(s, wanted)
+	if err == nil && s == property.Private && x.class == clusdb.ClassResource {
+		if err = x.suits(p, list); err == nil {
+			err = x.claim(list)
+		}
+	}
+	if err != nil || s == property.Private {
+		return p, list, err
+	}
+	if x.class == 0 {
+		if err = x.heartbeat(list); err != nil {
+			return nil, nil, err
+		}
+	}
+	for i, a := range list {
+		switch {
+		case x.class == 0 && a.Name == clusdb.ValSecurity:
+			err = x.mayProtect(a.Data)
+		case x.class == clusdb.ClassResource && a.Name == clusdb.ValPersistentState && a.Data == nil: // without one it would go with its group
+			list[i].Data = clusdb.EncodeDWord(clusdb.PersistentOffline)
+		case x.class == clusdb.ClassResource && a.Name == "ResourceSpecificStatus": // it is its handler's: who sends a list back has it in there
+			list[i].Data = nil
+		case x.class == clusdb.ClassGroupSet && a.Name == clusdb.ValIsGlobal:
+			err = x.mayBeGlobal(x.tx, x.entry, property.Number(a.Data) != 0)
+		case x.class == clusdb.ClassNetwork && a.Name == clusdb.ValRole && a.Data != nil:
+			err = x.mayLackClients(uint32(property.Number(a.Data)))
+		case x.class == clusdb.ClassNetwork && a.Name == "Metric" && a.Data != nil: // so it shall not be automatic
+			list = append([]property.Assignment{{Name: "AutoMetric", Type: clusdb.TypeDWord, Data: clusdb.EncodeDWord(0)}}, list...)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	return p, list, nil
+}
+
+// renamed makes new private properties of the resource that has the cluster's name the name of the cluster: DnsName is that, and where only
+// Name is new, it is both. Clients send whole lists back, so what is as it was counts for nothing.
+func (x *controlled) renamed(list []property.Assignment) error {
+	if x.class != clusdb.ClassResource {
+		return nil
+	}
+	old, err := clusdb.ClusterName(x.tx)
+	if err != nil {
+		return err
+	}
+	var short, full string
+	for _, a := range list {
+		switch given := clusdb.DecodeSZ(a.Data); {
+		case a.Name == clusdb.ValName && given != engine.NetBIOSName(old):
+			short = given
+		case a.Name == clusdb.ValDNSName && given != old:
+			full = given
+		}
+	}
+	name := cmp.Or(full, short)
+	if name == "" {
+		return nil
+	}
+	r, err := x.coreName(x.tx)
+	if errors.Is(err, win32.ErrResourceNotFound) || err == nil && r.key != x.key {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if err := x.mayNameCluster(x.tx, name); err != nil {
+		return err
+	}
+	return nameCluster(x.tx, r, name)
+}
+
+// heartbeat refuses properties of the cluster that would break an inequality of the leases. No values within the ranges do; one that a
+// client wrote to the registry may.
+func (x *controlled) heartbeat(list []property.Assignment) error {
+	h, err := clusdb.ReadHeartbeat(x.tx)
+	if err != nil {
+		return err
+	}
+	def := clusdb.DefaultHeartbeat()
+	changed := false
+	for _, p := range []struct {
+		name   string
+		to     *uint32
+		absent uint32
+	}{
+		{clusdb.ValSameSubnetDelay, &h.SameSubnetDelay, def.SameSubnetDelay},
+		{clusdb.ValSameSubnetThreshold, &h.SameSubnetThreshold, def.SameSubnetThreshold},
+		{clusdb.ValCrossSubnetDelay, &h.CrossSubnetDelay, def.CrossSubnetDelay},
+		{clusdb.ValCrossSubnetThreshold, &h.CrossSubnetThreshold, def.CrossSubnetThreshold},
+	} {
+		for _, a := range list {
+			if a.Name != p.name {
+				continue
+			}
+			changed, *p.to = true, p.absent
+			if len(a.Data) == 4 {
+				*p.to = binary.LittleEndian.Uint32(a.Data)
+			}
+		}
+	}
+	if !changed || h.Check() == nil {
+		return nil
+	}
+	return errors.Join(win32.ErrInvalidParameter, h.Check()) // the status is the client's, the inequality the log's
+}
+
+// suits asks the type of a resource whether it can work with the private properties that there would be. What it says is for people:
+// the client gets ERROR_INVALID_PARAMETER, the log the words, and who asks by a code of explain the words, too.
+func (x *controlled) suits(p *property.Object, list []property.Assignment) error {
+	key, err := p.Parameters()
+	if err != nil {
+		return err
+	}
+	merged := map[string]clusdb.Value{}
+	for _, from := range []clusdb.KeyID{p.TypeParameters, key} {
+		if from == 0 {
+			continue
+		}
+		for v, err := range x.tx.Values(from) {
+			if err != nil {
+				return err
+			}
+			merged[clusdb.FoldName(v.Name)] = v
+		}
+	}
+	for _, a := range list {
+		delete(merged, clusdb.FoldName(a.Name))
+		if a.Data != nil {
+			merged[clusdb.FoldName(a.Name)] = clusdb.Value{Name: a.Name, Type: a.Type, Data: a.Data}
+		}
+	}
+	if err := x.engine.Validate(x.kind, slices.Collect(maps.Values(merged))); err != nil {
+		return fmt.Errorf("%w: %w", err, win32.ErrInvalidParameter)
+	}
+	return nil
+}
+
+// explain answers with the reason in words for which SET_{COMMON,PRIVATE}_PROPERTIES would refuse the same input; "": it would not.
+func explain(s property.Scope) func(*controlled) ([]byte, error) {
+	return said(func(x *controlled) (string, error) {
+		_, _, err := x.checked(s)
+		var refused win32.Status
+		switch {
+		case err == nil:
+			return "", nil
+		case errors.As(err, &refused), errors.Is(err, proplist.ErrInvalid):
+			return err.Error(), nil
+		}
+		return "", err
+	})
+}
+
+// privateOf gives the private properties that resources of a type have: those of the table, or for a type that it does not have, such
+// as an OCF agent's, what this node knows of the type; nil: unknown properties only.
+func (c *Cluster) privateOf(kind string) *property.Schema {
+	if p := c.schemas.Private(property.ClassName(clusdb.ClassResource), kind); p != nil || kind == "" {
+		return p
+	}
+	info, err := c.engine.FindType(kind)
+	if err != nil || len(info.Properties) == 0 {
+		return nil // another node may have the type: the properties are stored as they come
+	}
+	return property.SchemaOf(info)
+}

@@ -1,0 +1,320 @@
+package admin
+
+import (
+	"clusd/clusdb"
+	"clusd/failover"
+	"clusd/opnums/win32"
+)
+
+// dependencies reads who depends on whom among the resources of a group.
+func (s *Session) dependencies(tx *clusdb.Tx, g *entry) (*graph, error) {
+	resources, err := s.catalog(tx, clusdb.ClassResource)
+	if err != nil {
+		return nil, err
+	}
+	deps := newGraph()
+	for _, id := range g.members {
+		r, ok := resources.id(id)
+		if !ok {
+			continue
+		}
+		value, err := tx.String(r.key, clusdb.ValDependencies)
+		if err != nil {
+			return nil, err
+		}
+		e, err := ParseExpression(value)
+		if err != nil { // a client wrote it to the registry
+			e = nil
+		}
+		deps.set(r.id, e)
+	}
+	return deps, nil
+}
+
+// member is a resource with what matters for changing its dependencies.
+type member struct {
+	*entry
+	group *entry
+	deps  *graph // of its group
+}
+
+// member finds the resource of the i'th handle.
+func (s *Session) member(tx *clusdb.Tx, resource Object) (m member, err error) {
+	if m.entry, err = s.entry(tx, resource); err != nil {
+		return m, err
+	}
+	if m.group, err = s.groupOf(tx, m.entry); err != nil {
+		return m, err
+	}
+	m.deps, err = s.dependencies(tx, m.group)
+	return m, err
+}
+
+// groupOf finds the group of a resource.
+func (s *Session) groupOf(tx *clusdb.Tx, r *entry) (*entry, error) {
+	g, ok, err := s.holder(tx, clusdb.ClassGroup, r.id)
+	if err != nil {
+		return nil, err
+	}
+	if !ok {
+		return nil, win32.ErrResourceNotAvailable // only half of it is there: a client took it out of the registry
+	}
+	return g, nil
+}
+
+// depend checks and writes new dependencies of a resource.
+func (s *Session) depend(tx *clusdb.Tx, m member, e Expression) error {
+	m.deps.set(m.id, e)
+	if err := m.deps.check(); err != nil {
+		return err
+	}
+	return tx.SetString(m.key, clusdb.ValDependencies, e.String())
+}
+
+// mayDepend checks all but states of a dependency that does not exist yet.
+func (s *Session) mayDepend(tx *clusdb.Tx, m, on member) error {
+	switch {
+	case m.key == on.key, m.group.key != on.group.key:
+		return win32.ErrInvalidParameter
+	case m.deps.providers(m.id).has(on.id):
+		return win32.ErrDependencyAlreadyExists
+	}
+	return s.notQuorum(tx, m.entry, on.entry)
+}
+
+// notQuorum refuses the quorum resource, which can have no dependencies.
+func (s *Session) notQuorum(tx *clusdb.Tx, list ...*entry) error {
+	q, err := readQuorum(tx)
+	if err != nil {
+		return err
+	}
+	for _, r := range list {
+		if q.resource != "" && clusdb.SameName(r.id, q.resource) {
+			return win32.ErrDependencyNotAllowed
+		}
+	}
+	return nil
+}
+
+// AddDependency makes a resource depend on another resource of its group. It returns
+// ERROR_CIRCULAR_DEPENDENCY if that would create a cycle.
+func (s *Session) AddDependency(resource, provider Object) error {
+	return s.change(func(tx *clusdb.Tx) error {
+		m, on, err := s.pair(tx, resource, provider)
+		if err != nil {
+			return err
+		}
+		if err = s.mayDepend(tx, m, on); err != nil {
+			return err
+		}
+		state, other, err := s.states(tx, m, on)
+		if err != nil {
+			return err
+		}
+		if state == failover.ResourceOnlinePending || state == failover.ResourceOnline && other != failover.ResourceOnline || s.opts.Version2 && !stopped(state) {
+			return win32.ErrResourceOnline
+		}
+		return s.depend(tx, m, append(m.deps.providers(m.id), []string{on.id}))
+	}, resource, provider)
+}
+
+// pair finds the two resources of a request.
+func (s *Session) pair(tx *clusdb.Tx, a, b Object) (first, second member, err error) {
+	if first, err = s.member(tx, a); err != nil {
+		return first, second, err
+	}
+	second, err = s.member(tx, b)
+	return first, second, err
+}
+
+// states gives the live states of two resources.
+func (s *Session) states(tx *clusdb.Tx, m, on member) (first, second uint32, err error) {
+	if first, err = s.resourceState(tx, m.entry); err != nil {
+		return 0, 0, err
+	}
+	second, err = s.resourceState(tx, on.entry)
+	return first, second, err
+}
+
+// RemoveDependency removes the dependency of a resource on another.
+func (s *Session) RemoveDependency(resource, provider Object) error {
+	return s.change(func(tx *clusdb.Tx) error {
+		m, on, err := s.pair(tx, resource, provider)
+		if err != nil {
+			return err
+		}
+		old := m.deps.providers(m.id)
+		if !old.has(on.id) {
+			return win32.ErrDependencyNotFound
+		}
+		state, other, err := s.states(tx, m, on)
+		if err != nil {
+			return err
+		}
+		if s.opts.Version2 && (!stopped(state) || !stopped(other)) {
+			return win32.ErrInvalidState
+		}
+		for _, set := range old {
+			if len(set) > 1 && contains(set, on.id) && !stopped(state) && other == failover.ResourceOnline {
+				return win32.ErrResourceOnline
+			}
+		}
+		return s.depend(tx, m, old.without(on.id))
+	}, resource, provider)
+}
+
+// CheckDependency returns nil if a resource could depend on provider. Unlike AddDependency it
+// refuses two online resources, as [MS-CMRP] 3.1.4.2.22 demands.
+func (s *Session) CheckDependency(resource, provider Object) error {
+	return s.read(func(tx *clusdb.Tx) error {
+		m, on, err := s.pair(tx, resource, provider)
+		if err != nil {
+			return err
+		}
+		if err = s.mayDepend(tx, m, on); err != nil {
+			return err
+		}
+		state, other, err := s.states(tx, m, on)
+		if err != nil {
+			return err
+		}
+		if state == failover.ResourceOnlinePending || state == failover.ResourceOnline && other == failover.ResourceOnline {
+			return win32.ErrResourceOnline
+		}
+		m.deps.set(m.id, append(m.deps.providers(m.id), []string{on.id}))
+		return m.deps.check()
+	}, resource, provider)
+}
+
+// SetDependencies replaces the dependencies of a resource with an expression such as "([a] or [b])
+// and [c]". A provider that is in both the old and the new expression is not a duplicate. If the
+// resource is online, each "or" set needs an online provider; the specification asks for only one
+// in the whole expression.
+func (s *Session) SetDependencies(resource Object, expression string) error {
+	if err := s.requireAll(resource); err != nil {
+		return err
+	}
+	asked, err := ParseExpression(expression)
+	if err != nil {
+		return err
+	}
+	return s.Update(func(tx *clusdb.Tx) error {
+		m, err := s.member(tx, resource)
+		if err != nil {
+			return err
+		}
+		e, providers, err := s.resolveExpression(tx, m, asked)
+		if err != nil {
+			return err
+		}
+		if err = s.notQuorum(tx, providers...); err != nil {
+			return err
+		}
+		state, err := s.resourceState(tx, m.entry)
+		if err != nil {
+			return err
+		}
+		served, err := s.served(tx, e)
+		if err != nil {
+			return err
+		}
+		if state == failover.ResourceOnlinePending || state == failover.ResourceOnline && !served {
+			return win32.ErrResourceOnline
+		}
+		return s.depend(tx, m, e)
+	})
+}
+
+// served says whether a resource from each set of an expression is online: without one, what depends on them is taken offline.
+func (s *Session) served(tx *clusdb.Tx, e Expression) (bool, error) {
+	for _, set := range e {
+		online := false
+		for _, id := range set {
+			live, err := s.engine.ViewResource(tx, id)
+			if err != nil {
+				return false, err
+			}
+			online = online || live != nil && live.State == failover.ResourceOnline
+		}
+		if !online {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// resolveExpression replaces the names in an expression by ids, and gives the resources.
+func (s *Session) resolveExpression(tx *clusdb.Tx, m member, e Expression) (Expression, []*entry, error) {
+	resources, err := s.catalog(tx, clusdb.ClassResource)
+	if err != nil {
+		return nil, nil, err
+	}
+	var ids Expression
+	var list []*entry
+	for _, set := range e {
+		var known []string
+		for _, name := range set {
+			r, ok := resources.find(name)
+			if !ok || r.key == m.key || !contains(m.group.members, r.id) {
+				return nil, nil, win32.ErrInvalidParameter
+			}
+			if ids.has(r.id) || contains(known, r.id) {
+				return nil, nil, win32.ErrDependencyAlreadyExists
+			}
+			known, list = append(known, r.id), append(list, r)
+		}
+		ids = append(ids, known)
+	}
+	return ids, list, nil
+}
+
+// Dependencies returns the dependency expression of a resource. It contains IDs, which stay valid
+// when a resource is renamed.
+func (s *Session) Dependencies(resource Object) (expression string, err error) {
+	if err = s.requireRead(resource); err != nil {
+		return expression, err
+	}
+	err = s.View(func(tx *clusdb.Tx) error {
+		m, err := s.member(tx, resource)
+		if err != nil {
+			return err
+		}
+		expression = m.deps.providers(m.id).String()
+		return nil
+	})
+	return expression, err
+}
+
+// NetworkName returns the NetBIOS name of the nearest Network Name resource among a resource and
+// its direct and indirect providers.
+func (s *Session) NetworkName(resource Object) (name string, err error) {
+	if err = s.requireRead(resource); err != nil {
+		return name, err
+	}
+	err = s.View(func(tx *clusdb.Tx) error {
+		m, err := s.member(tx, resource)
+		if err != nil {
+			return err
+		}
+		resources, err := s.catalog(tx, clusdb.ClassResource)
+		if err != nil {
+			return err
+		}
+		chain, seen := []string{m.id}, map[string]bool{}
+		for len(chain) > 0 {
+			r, ok := resources.id(chain[0])
+			chain = chain[1:]
+			if !ok || seen[r.id] {
+				continue
+			}
+			if clusdb.SameName(r.kind, TypeNetworkName) {
+				name, err = s.shortName(tx, r)
+				return err
+			}
+			seen[r.id] = true
+			chain = append(chain, m.deps.providers(r.id).Members()...)
+		}
+		return win32.ErrDependencyNotFound
+	})
+	return name, err
+}

@@ -1,0 +1,320 @@
+package admin
+
+import (
+	"errors"
+
+	"clusd/clusdb"
+	"clusd/opnums/win32"
+)
+
+// The types of ApiCreateEnum ([MS-CMRP] 3.1.4.2.8).
+const (
+	EnumNode              = 0x00000001
+	EnumResourceType      = 0x00000002
+	EnumResource          = 0x00000004
+	EnumGroup             = 0x00000008
+	EnumNetwork           = 0x00000010
+	EnumNetInterface      = 0x00000020
+	EnumSharedVolumeGroup = 0x20000000 // only alone; not in the specification, but in clusapi.h, for all versions that there are personas of
+	EnumSharedVolume      = 0x40000000 // only alone
+	EnumInternalNetwork   = 0x80000000 // only alone
+
+	EnumCombinable = EnumNode | EnumResourceType | EnumResource | EnumGroup | EnumNetwork | EnumNetInterface
+)
+
+// The types of the enumerations of one object; their bits mean something else in each.
+const (
+	EnumProviders        = 1 // of a resource: CLUSTER_RESOURCE_ENUM_DEPENDS
+	EnumDependents       = 2 // CLUSTER_RESOURCE_ENUM_PROVIDES
+	EnumPossibleOwners   = 4 // CLUSTER_RESOURCE_ENUM_NODES
+	EnumContains         = 1 // of a group
+	EnumPreferredOwners  = 2
+	EnumHosts            = 1 // of a resource type
+	EnumInstances        = 2
+	EnumNodeInterfaces   = 1 // of a node
+	EnumNodeGroups       = 2
+	EnumPreferringGroups = 4 // not in the specification, but in clusapi.h: CLUSTER_NODE_ENUM_PREFERRED_GROUPS
+	EnumNetworkInterface = 1 // of a network
+)
+
+// Enumeration collects what an enumeration answers.
+type Enumeration struct {
+	Items []Item
+}
+
+type Item struct {
+	Kind     uint32
+	ID, Name string
+}
+
+func (e *Enumeration) entries(kind uint32, list ...*entry) {
+	for _, o := range list {
+		e.Items = append(e.Items, Item{kind, o.id, o.name})
+	}
+}
+
+func (e *Enumeration) nodes(kind uint32, list ...clusdb.Node) {
+	for _, n := range list {
+		e.Items = append(e.Items, Item{kind, NodeNumber(n), n.Name})
+	}
+}
+
+// ids adds the objects of ids, in their order.
+func (e *Enumeration) ids(kind uint32, cat *catalog, ids []string) {
+	for _, id := range ids {
+		if o, ok := cat.id(id); ok {
+			e.entries(kind, o)
+		}
+	}
+}
+
+// groups adds the groups of which is says so; kind 0: none.
+func (e *Enumeration) groups(kind uint32, cat *catalog, is func(*entry) (bool, error)) error {
+	for i := range cat.list {
+		if kind == 0 {
+			break
+		}
+		yes, err := is(&cat.list[i])
+		if err != nil {
+			return err
+		}
+		if yes {
+			e.entries(kind, &cat.list[i])
+		}
+	}
+	return nil
+}
+
+// Enum lists the objects of the cluster. kinds is a combination of EnumNode and the related bits.
+// The result is ordered by kind, and within a kind as in the database.
+func (s *Session) Enum(kinds uint32) (e Enumeration, err error) {
+	if err = s.requireRead(); err != nil {
+		return e, err
+	}
+	if kinds != EnumNode {
+		if err = s.checkState(clusdb.StateReadWrite); err != nil {
+			return e, err
+		}
+	}
+	if kinds == 0 || kinds&^EnumCombinable != 0 && kinds != EnumSharedVolumeGroup && kinds != EnumSharedVolume && kinds != EnumInternalNetwork {
+		return e, win32.ErrInvalidParameter
+	}
+	err = s.View(func(tx *clusdb.Tx) error {
+		for _, k := range []struct {
+			bit   uint32
+			class clusdb.Class
+		}{
+			{EnumNode, clusdb.ClassNode},
+			{EnumResourceType, clusdb.ClassResourceType},
+			{EnumResource, clusdb.ClassResource},
+			{EnumGroup, clusdb.ClassGroup},
+			{EnumNetwork, clusdb.ClassNetwork},
+			{EnumNetInterface, clusdb.ClassNetInterface},
+			{EnumInternalNetwork, clusdb.ClassNetwork},
+		} { // there are no shared volumes
+			if kinds&k.bit == 0 {
+				continue
+			}
+			if cerr := s.enumClass(tx, &e, k.bit, k.class); cerr != nil {
+				return cerr
+			}
+		}
+		return nil
+	})
+	return e, err
+}
+
+func (s *Session) enumClass(tx *clusdb.Tx, e *Enumeration, bit uint32, class clusdb.Class) error {
+	if class == clusdb.ClassNode {
+		nodes, err := s.allNodes(tx) // in order of their numbers
+		e.nodes(bit, nodes...)
+		return err
+	}
+	cat, err := s.catalog(tx, class)
+	if err != nil {
+		return err
+	}
+	for i := range cat.list {
+		o := &cat.list[i]
+		if bit == EnumInternalNetwork {
+			role, err := tx.DWord(o.key, clusdb.ValRole, clusdb.RoleInternalAndClient)
+			if err != nil {
+				return err
+			}
+			if role&clusdb.RoleInternal == 0 {
+				continue
+			}
+		}
+		if bit == EnumResourceType { // which has no id ([MS-CMRP] 3.1.4.2.124)
+			o = &entry{name: o.name}
+		}
+		e.entries(bit, o)
+	}
+	return nil
+}
+
+// EnumOfResource lists the objects related to a resource: EnumProviders, EnumDependents and
+// EnumPossibleOwners.
+func (s *Session) EnumOfResource(resource Object, kinds uint32) (e Enumeration, err error) {
+	if err = s.requireRead(resource); err != nil {
+		return e, err
+	}
+	if kinds == 0 || kinds&^(EnumProviders|EnumDependents|EnumPossibleOwners) != 0 {
+		return e, win32.ErrInvalidParameter
+	}
+	err = s.View(func(tx *clusdb.Tx) error {
+		m, err := s.member(tx, resource)
+		if err != nil {
+			return err
+		}
+		resources, err := s.catalog(tx, clusdb.ClassResource)
+		if err != nil {
+			return err
+		}
+		if kinds&EnumProviders != 0 {
+			e.ids(EnumProviders, resources, m.deps.providers(m.id).Members())
+		}
+		if kinds&EnumDependents != 0 {
+			e.ids(EnumDependents, resources, m.deps.dependents(m.id))
+		}
+		if kinds&EnumPossibleOwners == 0 {
+			return nil
+		}
+		owners, err := s.possibleOwners(tx, m.entry)
+		e.nodes(EnumPossibleOwners, owners...)
+		return err
+	})
+	return e, err
+}
+
+// EnumOfGroup lists the objects related to a group: EnumContains and EnumPreferredOwners. Unknown
+// bits are ignored.
+func (s *Session) EnumOfGroup(group Object, kinds uint32) (e Enumeration, err error) {
+	if err = s.requireRead(group); err != nil {
+		return e, err
+	}
+	err = s.View(func(tx *clusdb.Tx) error {
+		g, err := s.entry(tx, group)
+		if err != nil {
+			return err
+		}
+		if kinds&EnumContains != 0 {
+			resources, rerr := s.catalog(tx, clusdb.ClassResource)
+			if rerr != nil {
+				return rerr
+			}
+			e.ids(EnumContains, resources, g.members)
+		}
+		if kinds&EnumPreferredOwners == 0 {
+			return nil
+		}
+		ids, err := tx.Strings(g.key, clusdb.ValPreferredOwners)
+		if err != nil {
+			return err
+		}
+		nodes, err := s.catalog(tx, clusdb.ClassNode)
+		if err != nil {
+			return err
+		}
+		e.ids(EnumPreferredOwners, nodes, ids)
+		return nil
+	})
+	return e, err
+}
+
+// EnumOfType lists the objects related to a resource type: EnumHosts and EnumInstances. Unknown
+// bits are ignored.
+func (s *Session) EnumOfType(typeName string, kinds uint32) (e Enumeration, err error) {
+	if err = s.requireRead(); err != nil {
+		return e, err
+	}
+	err = s.View(func(tx *clusdb.Tx) error {
+		kind, err := s.lookup(tx, clusdb.ClassResourceType, typeName)
+		if err != nil {
+			return err
+		}
+		if kinds&EnumHosts != 0 {
+			nodes, rerr := s.hosts(tx, kind)
+			if rerr != nil {
+				return rerr
+			}
+			e.nodes(EnumHosts, nodes...)
+		}
+		if kinds&EnumInstances == 0 {
+			return nil
+		}
+		resources, err := s.catalog(tx, clusdb.ClassResource)
+		if err != nil {
+			return err
+		}
+		for i := range resources.list {
+			if r := &resources.list[i]; clusdb.SameName(r.kind, kind.id) {
+				e.entries(EnumInstances, r)
+			}
+		}
+		return nil
+	})
+	return e, err
+}
+
+// EnumOfNode lists the objects related to a node: EnumNodeInterfaces, EnumNodeGroups and
+// EnumPreferringGroups. Unknown bits are ignored.
+func (s *Session) EnumOfNode(node Object, kinds uint32) (e Enumeration, err error) {
+	if err = s.requireRead(node); err != nil {
+		return e, err
+	}
+	err = s.View(func(tx *clusdb.Tx) error {
+		n, err := s.node(tx, node)
+		if err != nil {
+			return err
+		}
+		if kinds&EnumNodeInterfaces != 0 {
+			list, rerr := s.interfaces(tx, NodeNumber(n), "")
+			if rerr != nil {
+				return rerr
+			}
+			e.entries(EnumNodeInterfaces, list...)
+		}
+		if kinds&(EnumNodeGroups|EnumPreferringGroups) == 0 {
+			return nil
+		}
+		groups, err := s.catalog(tx, clusdb.ClassGroup)
+		if err != nil {
+			return err
+		}
+		hosted := func(g *entry) (bool, error) {
+			host, err := s.owner(tx, g)
+			return host.ID == n.ID, err
+		}
+		preferring := func(g *entry) (bool, error) {
+			owners, err := tx.Strings(g.key, clusdb.ValPreferredOwners)
+			return contains(owners, NodeNumber(n)), err
+		}
+		return errors.Join(e.groups(kinds&EnumNodeGroups, groups, hosted), e.groups(kinds&EnumPreferringGroups, groups, preferring))
+	})
+	return e, err
+}
+
+// EnumOfNetwork lists the interfaces on a network if kinds has EnumNetworkInterface. Unknown bits
+// are ignored.
+func (s *Session) EnumOfNetwork(network Object, kinds uint32) (e Enumeration, err error) {
+	if err = s.requireRead(network); err != nil {
+		return e, err
+	}
+	err = s.View(func(tx *clusdb.Tx) error {
+		n, err := s.entry(tx, network)
+		if err != nil || kinds&EnumNetworkInterface == 0 {
+			return err
+		}
+		list, err := s.interfaces(tx, "", n.id)
+		e.entries(EnumNetworkInterface, list...)
+		return err
+	})
+	return e, err
+}
+
+// GroupSets lists the group sets.
+func (s *Session) GroupSets() (e Enumeration, err error) {
+	err = s.read(func(tx *clusdb.Tx) error { return s.enumClass(tx, &e, 0, clusdb.ClassGroupSet) })
+	return e, err
+}

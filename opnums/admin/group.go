@@ -1,0 +1,257 @@
+package admin
+
+import (
+	"errors"
+
+	"clusd/clusdb"
+	"clusd/failover"
+	"clusd/opnums/win32"
+)
+
+// GroupStatus is the current state of a group.
+type GroupStatus struct {
+	State uint32 // failover.GroupOnline or another group state
+	Node  string // the name of the node that hosts the group
+}
+
+// GroupState returns the state of a group and its host.
+func (s *Session) GroupState(group Object) (status GroupStatus, err error) {
+	err = s.readEntry(group, func(tx *clusdb.Tx, g *entry) error {
+		live, rerr := s.liveGroup(tx, g)
+		if rerr != nil {
+			return rerr
+		}
+		n, rerr := s.hostOf(tx, g, live)
+		status = GroupStatus{live.State, n.Name}
+		if rerr == nil && s.opts.Version2 {
+			status.State, rerr = s.groupStateV2(tx, g, live.State)
+		}
+		return rerr
+	})
+	return status, err
+}
+
+// OnlineGroup brings a group online. It returns ERROR_IO_PENDING if the request was accepted but
+// the group is not online within SettleTime.
+func (s *Session) OnlineGroup(group Object, a Action) error {
+	return s.settle(failover.Request{Kind: failover.RequestOnlineGroup, Flags: a.Flags, Input: a.Input}, group, failover.GroupOnline)
+}
+
+// OfflineGroup takes a group offline. It returns ERROR_IO_PENDING if the request was accepted but
+// the group is not offline within SettleTime.
+func (s *Session) OfflineGroup(group Object, a Action) error {
+	return s.settle(failover.Request{Kind: failover.RequestOfflineGroup, Flags: a.Flags, Input: a.Input}, group, failover.GroupOffline)
+}
+
+// MoveGroup moves a group to a node that the engine chooses.
+func (s *Session) MoveGroup(group Object, a Action) error {
+	return s.request(failover.Request{Kind: failover.RequestMoveGroup, Flags: a.Flags, Input: a.Input}, group)
+}
+
+// MoveGroupTo moves a group to the given node.
+func (s *Session) MoveGroupTo(group, node Object, a Action) error {
+	return s.request(failover.Request{Kind: failover.RequestMoveGroupTo, Flags: a.Flags, Input: a.Input}, group, node)
+}
+
+// CancelGroupOperation cancels the pending move of a group.
+func (s *Session) CancelGroupOperation(group Object) error {
+	return s.request(failover.Request{Kind: failover.RequestCancelGroup}, group)
+}
+
+// CreateGroup creates an empty, offline group on this node. It returns ERROR_OBJECT_ALREADY_EXISTS
+// if name matches the name or ID of another group.
+func (s *Session) CreateGroup(name string, groupType uint32) (Object, error) {
+	if err := s.requireAll(); err != nil {
+		return Object{}, err
+	}
+	switch groupType {
+	case 1, 2, 4, 5: // reserved
+		return Object{}, win32.ErrInvalidParameter
+	}
+	if !validName(name) {
+		return Object{}, win32.ErrInvalidName
+	}
+	id := clusdb.NewID()
+	return s.create(func(tx *clusdb.Tx) (Object, error) {
+		groups, err := s.catalog(tx, clusdb.ClassGroup)
+		if err != nil {
+			return Object{}, err
+		}
+		if groups.taken(name, id) {
+			return Object{}, win32.ErrObjectAlreadyExists
+		}
+		o, err := createObject(tx, clusdb.ClassGroup, id, name)
+		return o, errors.Join(err,
+			tx.SetDWord(o.Key, clusdb.ValPersistentState, clusdb.PersistentOffline),
+			tx.SetDWord(o.Key, failover.ValueDefaultOwner, s.db.NodeID()), // it is hosted where the client is connected
+			tx.SetDWord(o.Key, clusdb.ValGroupType, groupType))
+	})
+}
+
+// DeleteGroup deletes a group. Without force the group must be empty. With force its resources are
+// stopped and deleted too.
+func (s *Session) DeleteGroup(group Object, force bool) error {
+	if err := s.requireAll(group); err != nil {
+		return err
+	}
+	err := s.Update(s.dropGroup(group, force))
+	if !force || !errors.Is(err, win32.ErrResourceOnline) {
+		return err
+	}
+	err = s.request(failover.Request{Kind: failover.RequestHoldGroup}, group) // all is stopped when this is answered, and stays so
+	if refused := win32.Status(0); errors.As(err, &refused) {
+		return err // another client may be deleting it: that is not ours to take back
+	}
+	if err == nil {
+		err = s.Update(s.dropGroup(group, force))
+	}
+	if err != nil {
+		s.undo(failover.Request{Kind: failover.RequestHoldGroup, Object: group.ID, Forget: true}, group, "its resources stay stopped: delete the group")
+	}
+	return err
+}
+
+// withMembers finds the group of the first handle with its resources.
+func (s *Session) withMembers(tx *clusdb.Tx, group Object) (g *entry, members []*entry, err error) {
+	if g, err = s.entry(tx, group); err != nil {
+		return nil, nil, err
+	}
+	resources, err := s.catalog(tx, clusdb.ClassResource)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, id := range g.members {
+		if r, ok := resources.id(id); ok {
+			members = append(members, r)
+		}
+	}
+	return g, members, nil
+}
+
+// dropGroup deletes a group with its resources.
+func (s *Session) dropGroup(group Object, force bool) func(tx *clusdb.Tx) error {
+	return func(tx *clusdb.Tx) error {
+		g, members, err := s.withMembers(tx, group)
+		if err != nil {
+			return err
+		}
+		if err := s.mayDeleteGroup(tx, g, members, force); err != nil {
+			return err
+		}
+		if err := s.forgetGroup(tx, g.id); err != nil {
+			return err
+		}
+		for _, r := range members {
+			if err := s.dropResource(tx, r); err != nil {
+				return err
+			}
+		}
+		return s.dropObject(tx, clusdb.ClassGroup, g)
+	}
+}
+
+func (s *Session) mayDeleteGroup(tx *clusdb.Tx, g *entry, members []*entry, force bool) error {
+	for _, e := range append([]*entry{g}, members...) {
+		core, err := isCore(tx, e)
+		if err != nil {
+			return err
+		}
+		if core {
+			return win32.ErrCoreResource
+		}
+	}
+	if len(members) > 0 && !force {
+		return win32.ErrDirNotEmpty
+	}
+	for _, r := range members {
+		if err := s.mustBeStopped(tx, r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// forgetGroup takes a group out of group sets, affinity rules and the dependencies of other groups.
+func (s *Session) forgetGroup(tx *clusdb.Tx, id string) error {
+	out := func(list []string) []string { return without(list, id) }
+	for _, from := range []struct {
+		class clusdb.Class
+		value string
+	}{
+		{clusdb.ClassGroupSet, clusdb.ValGroups},
+		{clusdb.ClassAffinityRule, clusdb.ValGroups},
+		{clusdb.ClassGroup, clusdb.ValDependsOn},
+	} {
+		cat, err := s.catalog(tx, from.class)
+		if err != nil {
+			return err
+		}
+		for _, e := range cat.list {
+			if err := changeList(tx, e.key, from.value, out); err != nil {
+				return err
+			}
+		}
+		if err := clusdb.Touch(tx, from.class); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isCore says whether an object belongs to the cluster itself.
+func isCore(tx *clusdb.Tx, e *entry) (bool, error) {
+	flags, err := tx.DWord(e.key, clusdb.ValFlags, 0)
+	return flags&clusdb.FlagCore != 0, err
+}
+
+// dropObject deletes the key of an object.
+func (s *Session) dropObject(tx *clusdb.Tx, class clusdb.Class, e *entry) error {
+	s.deleted = append(s.deleted, e.name)
+	return tx.DeleteTree(clusdb.Root, class.Container()+`\`+e.id)
+}
+
+// groupStateV2 is what version 2 calls the state of a group that is in a state of version 3.
+func (s *Session) groupStateV2(tx *clusdb.Tx, g *entry, state uint32) (uint32, error) {
+	if state == failover.GroupPending || state == failover.GroupFailed {
+		return state, nil
+	}
+	resources, err := s.catalog(tx, clusdb.ClassResource)
+	if err != nil {
+		return 0, err
+	}
+	var all, online int
+	for _, id := range g.members {
+		r, ok := resources.id(id)
+		if !ok {
+			continue
+		}
+		state, err := s.resourceState(tx, r)
+		if err != nil {
+			return 0, err
+		}
+		all++
+		if state == failover.ResourceOnline {
+			online++
+		}
+	}
+	switch {
+	case online == 0:
+		return failover.GroupOffline, nil
+	case online < all:
+		return failover.GroupPartialOnline, nil
+	}
+	return failover.GroupOnline, nil
+}
+
+// busyV2 says whether a group is not offline, if the caller speaks version 2, which asks for that here and there.
+func (s *Session) busyV2(tx *clusdb.Tx, g *entry) (bool, error) {
+	if !s.opts.Version2 {
+		return false, nil
+	}
+	live, err := s.liveGroup(tx, g)
+	if err != nil {
+		return false, err
+	}
+	state, err := s.groupStateV2(tx, g, live.State)
+	return state != failover.GroupOffline, err
+}

@@ -1,0 +1,354 @@
+package admin
+
+import (
+	"errors"
+	"slices"
+
+	"clusd/clusdb"
+	"clusd/opnums/win32"
+)
+
+// Domains places a group of a group set in a fault domain and an update domain.
+type Domains struct{ Fault, Update uint32 }
+
+// AddToGroupSet adds a group that is in no set to a set. domains may be nil. Read access to the
+// group is enough, because a set is always opened with LevelAll.
+func (s *Session) AddToGroupSet(set, group Object, domains *Domains) error {
+	if err := s.require(clusdb.StateReadWrite, LevelRead, set, group); err != nil {
+		return err
+	}
+	return s.addToSet(set, group, false, domains)
+}
+
+// MoveToGroupSet adds a group to a set and removes it from its previous set.
+func (s *Session) MoveToGroupSet(set, group Object) error {
+	if err := s.requireAll(set, group); err != nil {
+		return err
+	}
+	return s.addToSet(set, group, true, nil)
+}
+
+// CreateGroupSet creates an empty group set.
+func (s *Session) CreateGroupSet(name string) (Object, error) {
+	if err := s.requireAll(); err != nil {
+		return Object{}, err
+	}
+	if !validName(name) {
+		return Object{}, win32.ErrInvalidName
+	}
+	id := clusdb.NewID()
+	return s.create(func(tx *clusdb.Tx) (Object, error) {
+		sets, err := s.catalog(tx, clusdb.ClassGroupSet)
+		if err != nil {
+			return Object{}, err
+		}
+		if sets.taken(name, id) {
+			return Object{}, win32.ErrObjectAlreadyExists
+		}
+		return createObject(tx, clusdb.ClassGroupSet, id, name)
+	})
+}
+
+// DeleteGroupSet deletes a group set, unless another set or a group depends on it.
+func (s *Session) DeleteGroupSet(set Object) error {
+	return s.change(func(tx *clusdb.Tx) error {
+		gs, err := s.entry(tx, set)
+		if err != nil {
+			return err
+		}
+		order, err := s.startOrder(tx)
+		if err != nil {
+			return err
+		}
+		id := clusdb.FoldName(gs.id)
+		for _, needs := range order.needs {
+			if slices.Contains(needs, id) {
+				return win32.ErrDirNotEmpty
+			}
+		}
+		order.global = without(order.global, id)
+		groups := foldAll(gs.members)
+		for _, g := range groups {
+			order.take(g)
+		}
+		if err := order.mayLeave(groups); err != nil {
+			return err
+		}
+		return s.dropObject(tx, clusdb.ClassGroupSet, gs)
+	}, set)
+}
+
+// addToSet adds a group to a set. If move is true, the group may be in a set already, and leaves
+// it.
+func (s *Session) addToSet(set, group Object, move bool, domains *Domains) error {
+	if err := requireClass(set, clusdb.ClassGroupSet); err != nil {
+		return err
+	}
+	return s.Update(func(tx *clusdb.Tx) error {
+		gs, err := s.entry(tx, set)
+		if err != nil {
+			return err
+		}
+		g, err := s.entry(tx, group)
+		if err != nil {
+			return err
+		}
+		sets, err := s.catalog(tx, clusdb.ClassGroupSet)
+		if err != nil {
+			return err
+		}
+		order, err := s.startOrder(tx)
+		if err != nil {
+			return err
+		}
+		if old, ok := sets.holderOf(g.id); ok {
+			switch {
+			case move:
+			case old.key == gs.key:
+				return win32.ErrAlreadyExists
+			default:
+				return win32.ErrInvalidState
+			}
+			if err := changeList(tx, old.key, clusdb.ValGroups, func(l []string) []string { return without(l, g.id) }); err != nil {
+				return err
+			}
+		}
+		id := clusdb.FoldName(g.id)
+		order.put(id, clusdb.FoldName(gs.id))
+		if order.mayJoin([]string{id}) != nil {
+			return inCircle(win32.ErrInvalidState)
+		}
+		if domains != nil {
+			if err := errors.Join(tx.SetDWord(g.key, "FaultDomain", domains.Fault), tx.SetDWord(g.key, "UpdateDomain", domains.Update)); err != nil {
+				return err
+			}
+		}
+		return errors.Join(
+			changeList(tx, gs.key, clusdb.ValGroups, func(l []string) []string { return append(l, g.id) }),
+			clusdb.Touch(tx, clusdb.ClassGroupSet),
+		)
+	})
+}
+
+// RemoveFromGroupSet removes a group from its group set.
+func (s *Session) RemoveFromGroupSet(group Object) error {
+	return s.change(func(tx *clusdb.Tx) error {
+		g, err := s.entry(tx, group)
+		if err != nil {
+			return err
+		}
+		sets, err := s.catalog(tx, clusdb.ClassGroupSet)
+		if err != nil {
+			return err
+		}
+		gs, ok := sets.holderOf(g.id)
+		if !ok {
+			return win32.ErrInvalidState
+		}
+		order, err := s.startOrder(tx)
+		if err != nil {
+			return err
+		}
+		id := clusdb.FoldName(g.id)
+		order.take(id)
+		if err := order.mayLeave([]string{id}); err != nil {
+			return err
+		}
+		return errors.Join(
+			changeList(tx, gs.key, clusdb.ValGroups, func(l []string) []string { return without(l, g.id) }),
+			clusdb.Touch(tx, clusdb.ClassGroupSet),
+		)
+	}, group)
+}
+
+// providers reads which groups a group depends on, or which sets a set.
+func providers(tx *clusdb.Tx, e *entry) ([]string, error) {
+	return tx.Strings(e.key, clusdb.ValDependsOn)
+}
+
+// providerSet reads which group set a group depends on: none or one.
+func providerSet(tx *clusdb.Tx, g *entry) ([]string, error) {
+	id, err := tx.String(g.key, clusdb.ValDependsOnSet)
+	if id == "" {
+		return nil, err
+	}
+	return []string{id}, err
+}
+
+// setNeeds writes what a group or a set depends on in addition to what it contains. Circles are ERROR_INVALID_PARAMETER.
+func (s *Session) setNeeds(tx *clusdb.Tx, o *entry, class clusdb.Class, needs []string) error {
+	waiting := []string{o.id}
+	if class == clusdb.ClassGroupSet {
+		waiting = append(waiting, o.members...)
+		if err := s.mayNeed(tx, o, needs); err != nil {
+			return err
+		}
+	}
+	order, err := s.startOrder(tx)
+	if err != nil {
+		return err
+	}
+	if err = order.mayWait(foldAll(waiting), foldAll(needs)); err != nil {
+		return err
+	}
+	return tx.SetStrings(o.key, clusdb.ValDependsOn, needs)
+}
+
+// mayNeed refuses that a global set depends on one that is not.
+func (s *Session) mayNeed(tx *clusdb.Tx, gs *entry, needs []string) error {
+	global, err := tx.DWord(gs.key, clusdb.ValIsGlobal, 0)
+	if err != nil || global == 0 {
+		return err
+	}
+	sets, err := s.catalog(tx, clusdb.ClassGroupSet)
+	if err != nil {
+		return err
+	}
+	for _, id := range needs {
+		p, ok := sets.id(id)
+		if !ok {
+			continue
+		}
+		global, err := tx.DWord(p.key, clusdb.ValIsGlobal, 0)
+		if err != nil {
+			return err
+		}
+		if global == 0 {
+			return win32.ErrInvalidParameter
+		}
+	}
+	return nil
+}
+
+// twoObjects finds the objects of both handles.
+func (s *Session) twoObjects(tx *clusdb.Tx, a, b Object) (first, second *entry, err error) {
+	if first, err = s.entry(tx, a); err != nil {
+		return nil, nil, err
+	}
+	second, err = s.entry(tx, b)
+	return first, second, err
+}
+
+// AddGroupSetDependency makes a group set depend on another. Neither set may be empty.
+func (s *Session) AddGroupSetDependency(set, provider Object) error {
+	return s.change(func(tx *clusdb.Tx) error {
+		gs, on, err := s.twoObjects(tx, set, provider)
+		if err != nil {
+			return err
+		}
+		if len(gs.members) == 0 || len(on.members) == 0 {
+			return win32.ErrInvalidParameter
+		}
+		needs, err := providers(tx, gs)
+		if err != nil {
+			return err
+		}
+		if contains(needs, on.id) {
+			return win32.ErrDependencyAlreadyExists
+		}
+		return s.setNeeds(tx, gs, clusdb.ClassGroupSet, append(needs, on.id))
+	}, set, provider)
+}
+
+// AddGroupDependencyOnSet makes a group depend on a group set. A group can depend on at most one
+// set.
+func (s *Session) AddGroupDependencyOnSet(group, set Object) error {
+	return s.change(func(tx *clusdb.Tx) error {
+		g, on, err := s.twoObjects(tx, group, set)
+		if err != nil {
+			return err
+		}
+		live, err := s.liveGroup(tx, g)
+		if err != nil {
+			return err
+		}
+		if live.Move != nil {
+			return win32.ErrClusterGroupMoving
+		}
+		old, err := providerSet(tx, g)
+		if err != nil {
+			return err
+		}
+		if len(old) > 0 {
+			return win32.ErrInvalidParameter
+		}
+		order, err := s.startOrder(tx)
+		if err != nil {
+			return err
+		}
+		if err = order.mayWait(foldAll([]string{g.id}), foldAll([]string{on.id})); err != nil {
+			return err
+		}
+		return tx.SetString(g.key, clusdb.ValDependsOnSet, on.id)
+	}, group, set)
+}
+
+// SetProviders replaces the groups that a group depends on, or the sets that a group set depends
+// on. The expression has the form "[a] and [b]".
+func (s *Session) SetProviders(dependent Object, expression string) error {
+	if err := s.requireAll(dependent); err != nil {
+		return err
+	}
+	names, err := parseConjunction(expression)
+	if err != nil {
+		return err
+	}
+	class := dependent.Class
+	return s.Update(func(tx *clusdb.Tx) error {
+		o, err := s.entry(tx, dependent)
+		if err != nil {
+			return err
+		}
+		cat, err := s.catalog(tx, class)
+		if err != nil {
+			return err
+		}
+		var ids []string
+		for _, name := range names {
+			p, ok := cat.find(name)
+			if !ok {
+				return MissingStatus(class).Unknown
+			}
+			if !contains(ids, p.id) {
+				ids = append(ids, p.id)
+			}
+		}
+		return s.setNeeds(tx, o, class, ids)
+	})
+}
+
+// RemoveProvider removes the dependency of a group on a group, or of a group set on a group set.
+func (s *Session) RemoveProvider(dependent, provider Object) error {
+	return s.change(func(tx *clusdb.Tx) error {
+		o, on, err := s.twoObjects(tx, dependent, provider)
+		if err != nil {
+			return err
+		}
+		needs, err := providers(tx, o)
+		if err != nil {
+			return err
+		}
+		if !contains(needs, on.id) {
+			return win32.ErrDependencyNotFound
+		}
+		return tx.SetStrings(o.key, clusdb.ValDependsOn, without(needs, on.id))
+	}, dependent, provider)
+}
+
+// RemoveGroupDependencyOnSet removes the dependency of a group on a group set.
+func (s *Session) RemoveGroupDependencyOnSet(group, set Object) error {
+	return s.change(func(tx *clusdb.Tx) error {
+		g, on, err := s.twoObjects(tx, group, set)
+		if err != nil {
+			return err
+		}
+		needs, err := providerSet(tx, g)
+		if err != nil {
+			return err
+		}
+		if !contains(needs, on.id) {
+			return win32.ErrDependencyNotFound
+		}
+		return tx.DeleteValue(g.key, clusdb.ValDependsOnSet)
+	}, group, set)
+}

@@ -1,0 +1,100 @@
+package admin
+
+import (
+	"errors"
+
+	"clusd/clusdb"
+	"clusd/opnums/win32"
+)
+
+// InterfaceState returns the state of a network interface, numbered as in InterfaceNumber.
+func (s *Session) InterfaceState(iface Object) (number uint32, err error) {
+	err = s.readEntry(iface, func(tx *clusdb.Tx, i *entry) error {
+		state, rerr := s.interfaceState(tx, i)
+		number = InterfaceNumber[state]
+		return rerr
+	})
+	return number, err
+}
+
+// FindInterface returns the name of a node's interface on a network.
+func (s *Session) FindInterface(nodeName, networkName string) (name string, err error) {
+	if err = s.requireRead(); err != nil {
+		return name, err
+	}
+	err = s.View(func(tx *clusdb.Tx) error {
+		node, err := s.lookup(tx, clusdb.ClassNode, nodeName)
+		if err != nil {
+			return err
+		}
+		network, err := s.lookup(tx, clusdb.ClassNetwork, networkName)
+		if errors.Is(err, win32.ErrClusterNetworkNotFound) {
+			return win32.ErrClusterNetinterfaceNotFound
+		}
+		if err != nil {
+			return err
+		}
+		list, err := s.interfaces(tx, node.id, network.id)
+		if err != nil {
+			return err
+		}
+		if len(list) == 0 {
+			return win32.ErrClusterNetinterfaceNotFound
+		}
+		name = list[0].name
+		return nil
+	})
+	return name, err
+}
+
+// Interfaces lists the network interfaces of a node on a network. An empty name matches all.
+func (s *Session) Interfaces(nodeName, networkName string) (e Enumeration, err error) {
+	if err = s.requireRead(); err != nil {
+		return e, err
+	}
+	err = s.View(func(tx *clusdb.Tx) error {
+		var node, network string
+		for _, x := range []struct {
+			class clusdb.Class
+			name  string
+			id    *string
+		}{{clusdb.ClassNode, nodeName, &node}, {clusdb.ClassNetwork, networkName, &network}} {
+			if x.name == "" {
+				continue
+			}
+			o, err := s.lookup(tx, x.class, x.name)
+			if err != nil {
+				return err
+			}
+			*x.id = o.id
+		}
+		list, err := s.interfaces(tx, node, network)
+		e.entries(EnumNetInterface, list...)
+		return err
+	})
+	return e, err
+}
+
+// interfaces lists the interfaces of a node on a network, by their ids; "" leaves the condition out.
+func (s *Session) interfaces(tx *clusdb.Tx, node, network string) ([]*entry, error) {
+	cat, err := s.catalog(tx, clusdb.ClassNetInterface)
+	if err != nil {
+		return nil, err
+	}
+	var list []*entry
+	for i := range cat.list {
+		e := &cat.list[i]
+		of, err := tx.String(e.key, clusdb.ValNode)
+		if err != nil {
+			return nil, err
+		}
+		on, err := tx.String(e.key, clusdb.ValNetwork)
+		if err != nil {
+			return nil, err
+		}
+		if (node == "" || clusdb.SameName(of, node)) && (network == "" || clusdb.SameName(on, network)) {
+			list = append(list, e)
+		}
+	}
+	return list, nil
+}

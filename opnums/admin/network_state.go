@@ -1,0 +1,92 @@
+package admin
+
+import (
+	"errors"
+	"strconv"
+
+	"clusd/clusdb"
+	"clusd/failover/detect"
+)
+
+// NetworkUp is the state of a network that nothing is said of ([MS-CMRP] 3.1.4.2.83).
+const NetworkUp = uint32(detect.NetworkUp)
+
+// InterfaceNumber is how clients number the states of a network interface: as clusapi.h does (CLUSTER_NETINTERFACE_STATE), which all of
+// them are built with. The table of [MS-CMRP] 3.1.4.2.94, which detect has, gives the first three other numbers.
+var InterfaceNumber = map[detect.InterfaceState]uint32{
+	detect.InterfaceUnavailable: 0,
+	detect.InterfaceFailed:      1,
+	detect.InterfaceUnreachable: 2,
+	detect.InterfaceUp:          3,
+}
+
+// interfaceState is the live state of a network interface ([MS-CMRP] 3.1.4.2.94): what the leader made of the nodes' reports,
+// but Unavailable as soon as its node is not active.
+func (s *Session) interfaceState(tx *clusdb.Tx, i *entry) (detect.InterfaceState, error) {
+	id, err := tx.String(i.key, clusdb.ValNode)
+	if err != nil {
+		return 0, err
+	}
+	nodes, err := s.allNodes(tx)
+	if err != nil {
+		return 0, err
+	}
+	for _, n := range nodes {
+		if NodeNumber(n) != id {
+			continue
+		}
+		here, err := s.active(tx, n)
+		if err != nil {
+			return 0, err
+		}
+		if here {
+			value, err := octet(tx, clusdb.VolatileInterface+i.id, byte(detect.InterfaceUp))
+			if value == byte(detect.InterfaceUnavailable) { // not the word of the reports: the node has come since
+				value = byte(detect.InterfaceUp)
+			}
+			return detect.InterfaceState(value), err
+		}
+	}
+	return detect.InterfaceUnavailable, nil
+}
+
+// stateOfNetwork is the live state of a network ([MS-CMRP] 3.1.4.2.83).
+func (s *Session) stateOfNetwork(tx *clusdb.Tx, n *entry) (uint32, error) {
+	list, err := s.interfaces(tx, "", n.id)
+	if err != nil {
+		return 0, err
+	}
+	states := make([]detect.InterfaceState, len(list))
+	for i, e := range list {
+		if states[i], err = s.interfaceState(tx, e); err != nil {
+			return 0, err
+		}
+	}
+	return uint32(detect.StateOfNetwork(states)), nil
+}
+
+// heardStatus is what gossip says of a node that is not active, as bits of CLUSTER_NODE_STATUS.
+func heardStatus(tx *clusdb.Tx, node uint32) (uint32, error) {
+	s, err := octet(tx, clusdb.VolatileNodeStatus+strconv.FormatUint(uint64(node), 10), 0)
+	return GossipStatusBits([]byte{s}), err
+}
+
+// GossipStatusBits are those of a record of gossip that are for clients.
+func GossipStatusBits(data []byte) uint32 {
+	if len(data) != 1 {
+		return 0
+	}
+	return uint32(detect.Status(data[0]) & detect.NodeIsolated)
+}
+
+// octet reads a volatile record of one octet.
+func octet(tx *clusdb.Tx, name string, absent byte) (byte, error) {
+	b, err := tx.Volatile(name)
+	if errors.Is(err, clusdb.ErrNotFound) || err == nil && len(b) != 1 {
+		return absent, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	return b[0], nil
+}

@@ -1,0 +1,232 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strconv"
+	"time"
+
+	"clusd/clusdb"
+	"clusd/failover"
+	"clusd/opnums/win32"
+)
+
+// Node states ([MS-CMRP] 3.1.4.2.69).
+const (
+	NodeUp      = 0
+	NodeDown    = 1
+	NodePaused  = 2
+	NodeJoining = 3
+)
+
+// NodeStatus is a node with its current state.
+type NodeStatus struct {
+	clusdb.Node
+	Active bool // the node is up, whether paused or not
+}
+
+// Nodes lists the nodes, ordered by their numbers.
+func (s *Session) Nodes() (list []NodeStatus, err error) {
+	err = s.read(func(tx *clusdb.Tx) error {
+		nodes, rerr := s.allNodes(tx)
+		if rerr != nil {
+			return rerr
+		}
+		for _, n := range nodes {
+			active, aerr := s.active(tx, n)
+			if aerr != nil {
+				return aerr
+			}
+			list = append(list, NodeStatus{n, active})
+		}
+		return nil
+	})
+	return list, err
+}
+
+// NodeID returns the number of a node in decimal. It fails if the node has been evicted.
+func (s *Session) NodeID(node Object) (id string, err error) {
+	err = s.read(func(tx *clusdb.Tx) error {
+		n, rerr := s.node(tx, node)
+		id = NodeNumber(n)
+		return rerr
+	}, node)
+	return id, err
+}
+
+// NodeState returns NodeUp, NodeDown, NodePaused or NodeJoining.
+func (s *Session) NodeState(node Object) (state uint32, err error) {
+	err = s.read(func(tx *clusdb.Tx) error {
+		n, rerr := s.node(tx, node)
+		if rerr == nil {
+			state, rerr = s.nodeState(tx, n)
+		}
+		return rerr
+	}, node)
+	return state, err
+}
+
+// PauseNode stops groups from being placed on a node. The groups that it hosts stay there.
+func (s *Session) PauseNode(node Object) error {
+	return s.request(failover.Request{Kind: failover.RequestPauseNode}, node)
+}
+
+// DrainNode pauses a node and moves its groups to other nodes.
+func (s *Session) DrainNode(node Object, flags uint32) error {
+	return s.request(failover.Request{Kind: failover.RequestPauseNode, Drain: true, Flags: flags}, node)
+}
+
+// DrainNodeTo pauses a node and moves its groups to target.
+func (s *Session) DrainNodeTo(node, target Object, flags uint32) error {
+	return s.request(failover.Request{Kind: failover.RequestPauseNode, Drain: true, Flags: flags}, node, target)
+}
+
+// ResumeNodeWithFailback resumes a node that is up. failback is a
+// CLUSTER_NODE_RESUME_FAILBACK_TYPE and says whether the drained groups return.
+func (s *Session) ResumeNodeWithFailback(node Object, failback uint32) error {
+	return s.request(failover.Request{Kind: failover.RequestResumeNode, Flags: failover.ResumeEx, Value: failback}, node)
+}
+
+// node gives the node of the i'th handle as it is now; it may have been evicted since it was opened.
+func (s *Session) node(tx *clusdb.Tx, o Object) (clusdb.Node, error) {
+	nodes, err := s.allNodes(tx)
+	if err != nil {
+		return clusdb.Node{}, err
+	}
+	for _, n := range nodes {
+		if n.Key == o.Key {
+			return n, nil
+		}
+	}
+	return clusdb.Node{}, win32.ErrNodeNotAvailable
+}
+
+// allNodes lists the nodes in order of their numbers.
+func (s *Session) allNodes(tx *clusdb.Tx) ([]clusdb.Node, error) {
+	if s.updating {
+		return clusdb.Nodes(tx)
+	}
+	return s.nodes.at(tx, clusdb.Nodes)
+}
+
+// NodeNumber is the id of a node as clients know it.
+func NodeNumber(n clusdb.Node) string { return strconv.FormatUint(uint64(n.ID), 10) }
+
+// nodeID is the number of a node.
+func nodeID(e *entry) (uint32, error) {
+	n, err := strconv.ParseUint(e.id, 10, 32)
+	if err != nil {
+		return 0, win32.ErrNodeNotAvailable // a client made its key
+	}
+	return uint32(n), nil
+}
+
+// nodeState is the live state of a node, as tx sees it. This one knows of itself that it is joining.
+func (s *Session) nodeState(tx *clusdb.Tx, n clusdb.Node) (uint32, error) {
+	here := clusdb.SameName(n.Name, s.nodeName)
+	if here && s.db.State() < clusdb.StateReadWrite {
+		return NodeJoining, nil
+	}
+	up, err := s.upNodes(tx)
+	switch {
+	case err != nil:
+		return 0, err
+	case !here && !up[n.ID]:
+		return NodeDown, nil
+	case n.Paused:
+		return NodePaused, nil
+	}
+	return NodeUp, nil
+}
+
+// upNodes says of each node whether it is Up.
+func (s *Session) upNodes(tx *clusdb.Tx) (map[uint32]bool, error) {
+	if s.updating {
+		return readUp(tx)
+	}
+	return s.ups.at(tx, readUp)
+}
+
+func readUp(tx *clusdb.Tx) (map[uint32]bool, error) {
+	states, err := tx.NodeStates()
+	up := make(map[uint32]bool, len(states))
+	for _, s := range states {
+		up[s.Node] = s.Up
+	}
+	return up, err
+}
+
+// ResumeNode lets a paused node host groups again. The node may be down. Like Windows, it returns
+// an error for a node that is not paused, although the specification lists none.
+func (s *Session) ResumeNode(node Object) error {
+	if err := s.requireAll(node); err != nil {
+		return err
+	}
+	err := s.View(func(tx *clusdb.Tx) error {
+		n, err := s.node(tx, node)
+		if err == nil && !n.Paused {
+			err = win32.ErrClusterNodeNotPaused
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return s.request(failover.Request{Kind: failover.RequestResumeNode}, node)
+}
+
+// errTried ends an update that shall not be made.
+var errTried = errors.New("it would succeed")
+
+// EvictNode removes a node from the cluster. The node's groups are moved away first. That cannot be
+// undone, so a dry run checks beforehand that the node may be evicted.
+func (s *Session) EvictNode(node Object) error {
+	if err := s.requireAll(node); err != nil {
+		return err
+	}
+	id := uint32(0)
+	evict := func(tx *clusdb.Tx) error {
+		n, err := s.node(tx, node)
+		if err != nil {
+			return err
+		}
+		id, s.deleted = n.ID, []string{n.Name}
+		return clusdb.EvictNode(tx, id)
+	}
+	err := s.Update(func(tx *clusdb.Tx) error { return cmp.Or(evict(tx), errTried) })
+	if !errors.Is(err, errTried) {
+		return err
+	}
+	err = s.request(failover.Request{Kind: failover.RequestEvictNode}, node)
+	if refused := win32.Status(0); errors.As(err, &refused) {
+		return err
+	}
+	if err == nil {
+		if err = s.Update(evict); errors.Is(err, win32.ErrNodeNotAvailable) {
+			return nil // another client was quicker
+		}
+	}
+	if err != nil {
+		s.undo(failover.Request{Kind: failover.RequestCancelDrain, Node: id}, node, "not evicted, and stays empty: cancel the drain of the node")
+		return err
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, undoTime)
+	defer cancel()
+	if verr := s.db.Voteless(ctx, id); verr != nil { // who is told that it is gone may destroy its machine
+		s.log.Warn().Err(verr).Uint32("node", id).Msg("evicted, but it still has a vote: its machine is needed until clusd status shows none of it")
+	}
+	return nil
+}
+
+// undoTime bounds how long a request whose purpose has failed is taken back.
+const undoTime = 30 * time.Second
+
+// undo takes back a request whose purpose has failed, also when the client is gone; left says what is so if that fails too.
+func (s *Session) undo(r failover.Request, o Object, left string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx), undoTime)
+	defer cancel()
+	if _, err := s.engine.Do(ctx, s.client.Who(), r); err != nil {
+		s.log.Warn().Err(err).Str("object", o.ID).Msg(left)
+	}
+}

@@ -1,0 +1,207 @@
+package admin
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"clusd/clusdb"
+	"clusd/opnums/win32"
+)
+
+// Object refers to a cluster object, together with the access level at which it was opened. It
+// stays valid after the object is renamed. After the object is deleted, operations return the
+// error that MissingStatus reports. Obtain one from Session.Open or from a Create method.
+type Object struct {
+	Level Level
+	Class clusdb.Class
+	Key   clusdb.KeyID
+	ID    string
+}
+
+// Open finds an object by its name or ID. The caller must have the given level. A group set can
+// only be opened with LevelAll.
+func (s *Session) Open(class clusdb.Class, name string, level Level) (o Object, err error) {
+	if class == clusdb.ClassGroupSet {
+		level = LevelAll
+	}
+	if err = s.require(clusdb.StateReadOnly, max(level, LevelRead)); err != nil {
+		return o, err
+	}
+	err = s.View(func(tx *clusdb.Tx) error {
+		e, lerr := s.lookup(tx, class, name)
+		if lerr == nil {
+			o = Object{level, class, e.key, e.id}
+		}
+		return lerr
+	})
+	return o, err
+}
+
+// ID returns the ID of an object. It fails if the object has been deleted.
+func (s *Session) ID(o Object) (id string, err error) {
+	err = s.readEntry(o, func(_ *clusdb.Tx, e *entry) error {
+		id = e.id
+		return nil
+	})
+	return id, err
+}
+
+// entry returns the current catalog entry of an object.
+func (s *Session) entry(tx *clusdb.Tx, o Object) (*entry, error) {
+	e, err := s.known(tx, o.Class, o.Key, o.ID)
+	if err == nil && e == nil {
+		err = MissingStatus(o.Class).Deleted
+	}
+	return e, err
+}
+
+// readEntry checks that the caller may read an object, then passes its current entry to fn.
+func (s *Session) readEntry(o Object, fn func(tx *clusdb.Tx, e *entry) error) error {
+	return s.read(func(tx *clusdb.Tx) error {
+		e, err := s.entry(tx, o)
+		if err != nil {
+			return err
+		}
+		return fn(tx, e)
+	}, o)
+}
+
+// createObject creates the key of a new object and stores its name.
+func createObject(tx *clusdb.Tx, class clusdb.Class, id, name string) (Object, error) {
+	key, _, err := tx.CreateKey(clusdb.Root, class.Container()+`\`+id, nil)
+	if err != nil {
+		return Object{}, err
+	}
+	if _, _, err := tx.CreateKey(key, clusdb.KeyParameters, nil); err != nil {
+		return Object{}, err
+	}
+	return Object{LevelAll, class, key, id}, tx.SetString(key, clusdb.ValName, name)
+}
+
+// create runs an update that creates an object, and returns the object once it is committed.
+func (s *Session) create(fn func(tx *clusdb.Tx) (Object, error)) (o Object, err error) {
+	err = s.Update(func(tx *clusdb.Tx) (ferr error) {
+		o, ferr = fn(tx)
+		return ferr
+	})
+	if err != nil {
+		return Object{}, err
+	}
+	return o, nil
+}
+
+// requireClass rejects an object of another class than an operation expects.
+func requireClass(o Object, classes ...clusdb.Class) error {
+	if !slices.Contains(classes, o.Class) {
+		return win32.ErrInvalidHandle
+	}
+	return nil
+}
+
+// Missing says how methods tell that an object is not there.
+type Missing struct {
+	Unknown win32.Status // no object has that name
+	Deleted win32.Status // the object of the handle has been deleted
+}
+
+func MissingStatus(class clusdb.Class) Missing {
+	switch class {
+	case clusdb.ClassNode:
+		return Missing{win32.ErrClusterNodeNotFound, win32.ErrNodeNotAvailable}
+	case clusdb.ClassGroup:
+		return Missing{win32.ErrGroupNotFound, win32.ErrGroupNotAvailable}
+	case clusdb.ClassResource:
+		return Missing{win32.ErrResourceNotFound, win32.ErrResourceNotAvailable}
+	case clusdb.ClassNetwork:
+		return Missing{win32.ErrClusterNetworkNotFound, win32.ErrNetworkNotAvailable}
+	case clusdb.ClassNetInterface:
+		return Missing{win32.ErrClusterNetinterfaceNotFound, win32.ErrClusterNetinterfaceNotFound}
+	case clusdb.ClassGroupSet:
+		return Missing{win32.ErrGroupsetNotFound, win32.ErrGroupsetNotAvailable}
+	case clusdb.ClassResourceType, clusdb.ClassAffinityRule:
+	}
+	return Missing{win32.ErrClusterResourceTypeNotFound, win32.ErrClusterResourceTypeNotFound}
+}
+
+// lookup finds an object by its name or id.
+func (s *Session) lookup(tx *clusdb.Tx, class clusdb.Class, name string) (*entry, error) {
+	cat, err := s.catalog(tx, class)
+	if err != nil {
+		return nil, err
+	}
+	if e, ok := cat.find(name); ok {
+		return e, nil
+	}
+	return nil, MissingStatus(class).Unknown
+}
+
+// validName says whether a name may be given to an object ([MS-CMRP] 3.1.1.1.4).
+func validName(name string) bool { return strings.Trim(name, " \t\r\n") != "" }
+
+// Rename renames a group, a resource or a network. The name must not match the name or ID of
+// another object of the class.
+func (s *Session) Rename(o Object, name string) error {
+	if err := s.requireAll(o); err != nil {
+		return err
+	}
+	if err := requireClass(o, clusdb.ClassGroup, clusdb.ClassResource, clusdb.ClassNetwork); err != nil {
+		return err
+	}
+	if !validName(name) {
+		return win32.ErrInvalidName
+	}
+	return s.Update(func(tx *clusdb.Tx) error {
+		e, err := s.entry(tx, o)
+		if err != nil {
+			return err
+		}
+		class := o.Class
+		cat, err := s.catalog(tx, class)
+		if err != nil {
+			return err
+		}
+		if cat.taken(name, e.id) {
+			return win32.ErrAlreadyExists
+		}
+		if class == clusdb.ClassNetwork {
+			if err := s.followNetwork(tx, e.name, name); err != nil {
+				return err
+			}
+		}
+		return errors.Join(tx.SetString(e.key, clusdb.ValName, name), clusdb.Touch(tx, class))
+	})
+}
+
+// changeList rewrites a list of names of an object; nothing is written when it stays as it is.
+func changeList(tx *clusdb.Tx, key clusdb.KeyID, value string, change func([]string) []string) error {
+	old, err := tx.Strings(key, value)
+	if err != nil {
+		return err
+	}
+	list := change(append([]string(nil), old...))
+	if len(list) == len(old) && strings.Join(list, "\x00") == strings.Join(old, "\x00") {
+		return nil
+	}
+	return tx.SetStrings(key, value, list)
+}
+
+// without gives list without the names that are equal to one.
+func without(list []string, name string) []string {
+	kept := list[:0]
+	for _, s := range list {
+		if !clusdb.SameName(s, name) {
+			kept = append(kept, s)
+		}
+	}
+	return kept
+}
+
+func contains(list []string, name string) bool {
+	for _, s := range list {
+		if clusdb.SameName(s, name) {
+			return true
+		}
+	}
+	return false
+}

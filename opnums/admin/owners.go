@@ -1,0 +1,196 @@
+package admin
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"clusd/clusdb"
+	"clusd/opnums/win32"
+)
+
+// ownerSet reads which nodes may host a resource, by number. Absent, it has all nodes, those to come too; once a client
+// has changed it, it is a list. An empty list excludes nobody either.
+func ownerSet(tx *clusdb.Tx, r *entry) (list []string, stored bool, err error) {
+	_, err = tx.Value(r.key, clusdb.ValPossibleOwners)
+	if errors.Is(err, clusdb.ErrNotFound) {
+		return nil, false, nil
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	list, err = tx.Strings(r.key, clusdb.ValPossibleOwners)
+	return list, true, err
+}
+
+// possibleOwners lists the nodes that may host a resource.
+func (s *Session) possibleOwners(tx *clusdb.Tx, r *entry) ([]clusdb.Node, error) {
+	nodes, err := s.allNodes(tx)
+	if err != nil {
+		return nil, err
+	}
+	list, _, err := ownerSet(tx, r)
+	if err != nil || len(list) == 0 {
+		return nodes, err
+	}
+	return slices.DeleteFunc(slices.Clone(nodes), func(n clusdb.Node) bool { return !contains(list, NodeNumber(n)) }), nil
+}
+
+// canHost says whether a node is a possible owner of a resource, and has the handler of its type.
+func (s *Session) canHost(tx *clusdb.Tx, n clusdb.Node, r *entry) (bool, error) {
+	is := func(x clusdb.Node) bool { return x.ID == n.ID }
+	owners, err := s.possibleOwners(tx, r)
+	if err != nil || !slices.ContainsFunc(owners, is) {
+		return false, err
+	}
+	kind, err := s.lookup(tx, clusdb.ClassResourceType, r.kind)
+	if err != nil {
+		return false, err
+	}
+	able, err := s.hosts(tx, kind)
+	return slices.ContainsFunc(able, is), err
+}
+
+// hosts lists the nodes that have the handler of a type: those that the type names, none of which may be left; where it names
+// none because every node has it, all, but for types that clients made.
+func (s *Session) hosts(tx *clusdb.Tx, kind *entry) ([]clusdb.Node, error) {
+	nodes, err := s.allNodes(tx)
+	if err != nil {
+		return nil, err
+	}
+	list, err := tx.Strings(kind.key, clusdb.ValPossibleNodes)
+	if err != nil {
+		return nil, err
+	}
+	_, err = tx.Value(kind.key, clusdb.ValPossibleNodes)
+	if err != nil && !errors.Is(err, clusdb.ErrNotFound) {
+		return nil, err
+	}
+	if err != nil { // not there
+		if t := s.types.of(kind.id); t.Name == "" || !t.present {
+			return nil, nil
+		}
+		return nodes, nil
+	}
+	return slices.DeleteFunc(slices.Clone(nodes), func(n clusdb.Node) bool { return !contains(list, NodeNumber(n)) }), nil
+}
+
+// AddPossibleOwner allows a node to host a resource.
+func (s *Session) AddPossibleOwner(resource, node Object) error {
+	return s.changeOwners(resource, node, func(tx *clusdb.Tx, r *entry, n clusdb.Node, list []string) ([]string, error) {
+		if contains(list, NodeNumber(n)) {
+			return nil, win32.ErrObjectAlreadyExists
+		}
+		kind, err := s.lookup(tx, clusdb.ClassResourceType, r.kind)
+		if err != nil {
+			return nil, err
+		}
+		able, err := s.hosts(tx, kind)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.ContainsFunc(able, func(h clusdb.Node) bool { return h.ID == n.ID }) {
+			return nil, win32.ErrClusterRestypeNotSupported
+		}
+		return append(list, NodeNumber(n)), nil
+	})
+}
+
+// RemovePossibleOwner forbids a node to host a resource. The resource must not be running there.
+func (s *Session) RemovePossibleOwner(resource, node Object) error {
+	return s.changeOwners(resource, node, func(tx *clusdb.Tx, r *entry, n clusdb.Node, list []string) ([]string, error) {
+		if len(list) == 0 { // it excludes nobody yet
+			var err error
+			if list, err = s.everyNode(tx); err != nil {
+				return nil, err
+			}
+		}
+		if !contains(list, NodeNumber(n)) {
+			return nil, win32.ErrClusterNodeNotFound
+		}
+		g, err := s.groupOf(tx, r)
+		if err != nil {
+			return nil, err
+		}
+		host, err := s.owner(tx, g)
+		if err != nil {
+			return nil, err
+		}
+		state, err := s.resourceState(tx, r)
+		if err != nil {
+			return nil, err
+		}
+		if busy, err := s.busyV2(tx, g); err != nil || host.ID == n.ID && (!stopped(state) || busy) {
+			return nil, cmp.Or(err, error(win32.ErrInvalidState))
+		}
+		return without(list, NodeNumber(n)), nil
+	})
+}
+
+// everyNode lists the numbers of all nodes.
+func (s *Session) everyNode(tx *clusdb.Tx) ([]string, error) {
+	nodes, err := s.allNodes(tx)
+	list := make([]string, len(nodes))
+	for i, n := range nodes {
+		list[i] = NodeNumber(n)
+	}
+	return list, err
+}
+
+// changeOwners replaces the possible owners of a resource with the list that fn derives from the
+// current one.
+func (s *Session) changeOwners(resource, node Object, fn func(tx *clusdb.Tx, r *entry, n clusdb.Node, list []string) ([]string, error)) error {
+	return s.change(func(tx *clusdb.Tx) error {
+		r, err := s.entry(tx, resource)
+		if err != nil {
+			return err
+		}
+		n, err := s.node(tx, node)
+		if err != nil {
+			return err
+		}
+		list, stored, err := ownerSet(tx, r)
+		if err != nil {
+			return err
+		}
+		if !stored {
+			if list, err = s.everyNode(tx); err != nil {
+				return err
+			}
+		}
+		if list, err = fn(tx, r, n, list); err != nil {
+			return err
+		}
+		return tx.SetStrings(r.key, clusdb.ValPossibleOwners, list)
+	}, resource, node)
+}
+
+// SetPreferredOwners sets the preferred owners of a group, by node number. [MS-CMRP] 3.1.4.2.55
+// says that a server should append the remaining nodes, but clusd does not: clients write back the
+// list that they read, and a group with failback would then move to a node that no administrator
+// chose.
+func (s *Session) SetPreferredOwners(group Object, ids []string) error {
+	return s.change(func(tx *clusdb.Tx) error {
+		g, err := s.entry(tx, group)
+		if err != nil {
+			return err
+		}
+		nodes, err := s.allNodes(tx)
+		if err != nil {
+			return err
+		}
+		var rest, list []string
+		for _, n := range nodes {
+			rest = append(rest, NodeNumber(n))
+		}
+		for _, id := range ids {
+			switch {
+			case contains(rest, id):
+				rest, list = without(rest, id), append(list, id)
+			case !contains(list, id):
+				return win32.ErrAssertionFailure
+			}
+		}
+		return tx.SetStrings(g.key, clusdb.ValPreferredOwners, list)
+	}, group)
+}

@@ -1,0 +1,170 @@
+package admin
+
+import (
+	"errors"
+	"time"
+
+	"clusd/clusdb"
+	"clusd/failover"
+	"clusd/failover/engine"
+	"clusd/opnums/property"
+)
+
+// Bits of a node's StatusInformation (CLUSTER_NODE_STATUS); the others are gossip's.
+const (
+	NodeQuarantined = 2
+	nodeDraining    = 4
+	nodeDrained     = 8
+	nodeDrainFailed = 16
+)
+
+// Bits of a resource's StatusInformation (CLUSRES_STATUS).
+const (
+	resourceLocked          = 1
+	resourceEmbeddedFailure = 2
+)
+
+// computedOf gives the common properties of an object that are not stored as they are shown; nil: there are none.
+func (s *Session) computedOf(tx *clusdb.Tx, class clusdb.Class, e *entry) func(name string) ([]byte, bool, error) {
+	switch class { //nolint:exhaustive // the others have none
+	case clusdb.ClassNetInterface:
+		return func(name string) ([]byte, bool, error) { return s.interfaceValue(tx, e, name) }
+	case clusdb.ClassGroup:
+		return func(name string) ([]byte, bool, error) {
+			if name != "StatusInformation" {
+				return nil, false, nil
+			}
+			live, err := s.liveGroup(tx, e)
+			return property.EncodeUint64(uint64(live.Status)), true, err
+		}
+	case clusdb.ClassNode:
+		return func(name string) ([]byte, bool, error) { return s.nodeValue(tx, e, name) }
+	case clusdb.ClassResource:
+		return s.resourceValues(tx, e)
+	}
+	return nil
+}
+
+func (s *Session) nodeValue(tx *clusdb.Tx, e *entry, name string) ([]byte, bool, error) {
+	switch name {
+	case "NodeDrainStatus", "NodeDrainTarget", "StatusInformation":
+	default:
+		return nil, false, nil
+	}
+	id, err := nodeID(e)
+	if err != nil {
+		return nil, false, err
+	}
+	live, err := s.engine.ViewNode(tx, id)
+	if err != nil {
+		return nil, false, err
+	}
+	if live == nil {
+		live = new(failover.NodeLive)
+	}
+	switch name {
+	case "NodeDrainStatus":
+		return clusdb.EncodeDWord(live.Drain), true, nil
+	case "NodeDrainTarget":
+		if live.DrainTarget == failover.NodeNone {
+			return nil, false, nil
+		}
+		return clusdb.EncodeDWord(live.DrainTarget), true, nil
+	}
+	bits, err := heardStatus(tx, id)
+	now, terr := tx.ClusterTime()
+	return clusdb.EncodeDWord(bits | NodeStatusBits(live, now)), true, errors.Join(err, terr)
+}
+
+// NodeStatusBits is what the engine knows of a node's StatusInformation.
+func NodeStatusBits(live *failover.NodeLive, now time.Duration) uint32 {
+	bits := map[uint32]uint32{
+		failover.DrainInProgress: nodeDraining, failover.DrainCompleted: nodeDrained, failover.DrainFailed: nodeDrainFailed,
+	}[live.Drain]
+	if live.Quarantine > now {
+		bits |= NodeQuarantined
+	}
+	return bits
+}
+
+// resourceValues gives what is not stored of a resource. Its records are read once, when they are first asked for.
+func (s *Session) resourceValues(tx *clusdb.Tx, e *entry) func(name string) ([]byte, bool, error) {
+	var live *failover.ResourceLive
+	var host engine.Status
+	read := func() error {
+		if live != nil {
+			return nil
+		}
+		said, err := s.engine.ViewStatus(tx, e.id)
+		if err != nil {
+			return err
+		}
+		if live, err = s.liveResource(tx, e); said != nil {
+			host = CurrentHostStatus(*said, live.At)
+		}
+		return err
+	}
+	return func(name string) ([]byte, bool, error) {
+		switch name {
+		case "MaintenanceMode":
+			if !storageType(s.types.of(e.kind)) {
+				return nil, false, nil
+			}
+		case clusdb.ValPendingTimeout, clusdb.ValDeadlockTimeout:
+			return s.timeOfType(tx, e, name)
+		case "LastOperationStatusCode", "MonitorProcessId", "ResourceSpecificStatus", "StatusInformation":
+		default:
+			return nil, false, nil
+		}
+		if err := read(); err != nil {
+			return nil, false, err
+		}
+		switch name {
+		case "MaintenanceMode":
+			return clusdb.EncodeDWord(min(live.Maintenance, MaintenanceNoHealth)), true, nil
+		case "LastOperationStatusCode":
+			return property.EncodeUint64(uint64(live.Code)), true, nil
+		case "MonitorProcessId":
+			return clusdb.EncodeDWord(uint32(host.Host)), true, nil
+		case "ResourceSpecificStatus":
+			return clusdb.EncodeSZ(host.Text), true, nil
+		}
+		return property.EncodeUint64(host.Information | ResourceStatusBits(live)), true, nil
+	}
+}
+
+// CurrentHostStatus is what a host said of a resource, if the resource is there still: a node that dies takes nothing back.
+func CurrentHostStatus(host engine.Status, at *failover.Place) engine.Status {
+	if at == nil || host.Node != at.Node || host.Incarnation != at.Incarnation {
+		return engine.Status{}
+	}
+	return host
+}
+
+// ResourceStatusBits is what the engine knows of a resource's StatusInformation.
+func ResourceStatusBits(live *failover.ResourceLive) (bits uint64) {
+	if live.Locked {
+		bits |= resourceLocked
+	}
+	if live.Embedded {
+		bits |= resourceEmbeddedFailure
+	}
+	return bits
+}
+
+// timeOfType gives a time that a resource has from its type, if the type has one and the resource none of its own: it is what counts.
+func (s *Session) timeOfType(tx *clusdb.Tx, r *entry, name string) ([]byte, bool, error) {
+	if _, err := tx.Value(r.key, name); !errors.Is(err, clusdb.ErrNotFound) {
+		return nil, false, err
+	}
+	types, err := s.catalog(tx, clusdb.ClassResourceType)
+	if err != nil {
+		return nil, false, err
+	}
+	kind, ok := types.id(r.kind)
+	if !ok {
+		return nil, false, nil
+	}
+	ms, err := tx.DWord(kind.key, name, 0)
+	return clusdb.EncodeDWord(ms), ms != 0, err
+}

@@ -1,0 +1,138 @@
+package admin
+
+import (
+	"errors"
+	"fmt"
+
+	"clusd/clusdb"
+	"clusd/failover"
+	"clusd/opnums/win32"
+)
+
+// Quorum is the quorum configuration as clients see it.
+type Quorum struct {
+	Resource string // the name of the quorum resource; empty for a majority of the nodes
+	Path     string // a path on the quorum disk; empty for a witness
+	LogSize  uint32 // 0 for a majority, 0x400 with a disk or a witness, otherwise a disk alone
+}
+
+// Quorum returns the quorum configuration.
+func (s *Session) Quorum() (config Quorum, err error) {
+	err = s.read(func(tx *clusdb.Tx) error {
+		q, rerr := readQuorum(tx)
+		if rerr != nil || q.resource == "" {
+			return rerr
+		}
+		r, rerr := s.lookup(tx, clusdb.ClassResource, q.resource)
+		if rerr == nil {
+			config = Quorum{r.name, q.path, q.logSize}
+		}
+		return rerr
+	})
+	return config, err
+}
+
+// quorum is how the cluster decides who goes on ([MS-CMRP] 3.1.1.10).
+type quorum struct {
+	resource string // id; "": a majority of the nodes
+	path     string // on a disk; "" for a witness
+	logSize  uint32 // 0 majority, 0x400 with a disk or a witness, else a disk alone
+}
+
+func readQuorum(tx *clusdb.Tx) (q quorum, err error) {
+	key, err := tx.OpenKey(clusdb.Root, clusdb.KeyQuorum)
+	if errors.Is(err, clusdb.ErrNotFound) {
+		return quorum{}, nil
+	}
+	if err != nil {
+		return q, err
+	}
+	if q.resource, err = tx.String(key, clusdb.ValQuorumResource); err != nil || q.resource == "" {
+		return quorum{}, err
+	}
+	if q.path, err = tx.String(key, clusdb.ValQuorumPath); err != nil {
+		return q, err
+	}
+	q.logSize, err = tx.DWord(key, clusdb.ValQuorumLogSize, 0)
+	return q, err
+}
+
+// quorumWithWitness is the dwMaxQuorumLogSize of a quorum of nodes with a disk or a witness; 0 is one of nodes alone.
+const quorumWithWitness = 0x400
+
+// SetQuorum with logSize 0 switches to a majority of the nodes; resource is then the former quorum
+// resource. Every other request fails, and the error says what to do instead. Only database
+// replicas vote, on nodes and on a witness machine. If clusd accepted a quorum resource, an
+// administrator would wrongly expect a two-node cluster to survive the loss of a node.
+func (s *Session) SetQuorum(resource Object, path string, logSize uint32) error {
+	if err := s.requireAll(resource); err != nil {
+		return err
+	}
+	if logSize != 0 || s.opts.Version2 { // in version 2, nothing is a size too
+		return s.View(func(tx *clusdb.Tx) error {
+			m, err := s.member(tx, resource)
+			if err == nil {
+				err = s.mayDecide(tx, m, path, logSize)
+			}
+			if err == nil {
+				err = fmt.Errorf("resource %s cannot vote: run clusd witness on a third machine instead: %w", m.name, win32.ErrNotQuorumCapable)
+			}
+			return err
+		})
+	}
+	if err := s.checkDescriptor(LevelAll); err != nil {
+		return err
+	}
+	return s.Update(func(tx *clusdb.Tx) error {
+		r, err := s.entry(tx, resource)
+		if err != nil {
+			return err
+		}
+		q, err := readQuorum(tx)
+		if err != nil {
+			return err
+		}
+		if !clusdb.SameName(q.resource, r.id) {
+			return win32.ErrNotQuorumCapable
+		}
+		key, err := tx.OpenKey(clusdb.Root, clusdb.KeyQuorum)
+		if err != nil {
+			return err
+		}
+		return errors.Join(dropCore(tx, r),
+			tx.SetString(key, clusdb.ValQuorumResource, ""), tx.SetString(key, clusdb.ValQuorumPath, ""),
+			tx.SetDWord(key, clusdb.ValQuorumLogSize, 0))
+	})
+}
+
+// mayDecide says whether a resource may take part in the quorum.
+func (s *Session) mayDecide(tx *clusdb.Tx, m member, path string, logSize uint32) error {
+	kind := s.types.of(m.kind)
+	live, err := s.liveResource(tx, m.entry)
+	switch {
+	case err != nil:
+		return err
+	case kind.Characteristics&charQuorum == 0:
+		return win32.ErrNotQuorumCapable
+	case kind.Class != classStorage && s.opts.Version2:
+		return win32.ErrNotQuorumClass
+	case kind.Class != classStorage && (logSize != quorumWithWitness || path != ""):
+		return win32.ErrInvalidParameter // a witness has no path, and never decides alone
+	case live.State != failover.ResourceOnline:
+		return win32.ErrResourceNotOnline
+	case live.Maintenance != 0:
+		return win32.ErrInvalidState
+	case len(m.deps.dependents(m.id)) > 0:
+		return win32.ErrDependencyNotAllowed
+	}
+	return nil
+}
+
+// dropCore makes a resource one that is not of the core.
+func dropCore(tx *clusdb.Tx, r *entry) error {
+	flags, err := tx.DWord(r.key, clusdb.ValFlags, 0)
+	if err != nil {
+		return err
+	}
+	return tx.SetDWord(r.key, clusdb.ValFlags, flags&^clusdb.FlagCore)
+}

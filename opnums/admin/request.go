@@ -1,0 +1,112 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"clusd/clusdb"
+	"clusd/failover"
+	"clusd/opnums/win32"
+)
+
+// SettleTime is how long methods that bring something online or take it offline wait for the outcome, before they leave the client
+// with ERROR_IO_PENDING. Clients that were written for resource types which are quick rely on ERROR_SUCCESS.
+const SettleTime = 2 * time.Second
+
+// Action holds the optional arguments of a request to bring online, take offline or move.
+type Action struct {
+	Flags uint32 // the CLUSAPI_* flags of the request
+	Input []byte // a property list for the resources
+}
+
+// request sends the engine a request about some objects. The engine commits the effects, such as
+// the persistent state or a paused node, together with its decision, so nothing is written here.
+func (s *Session) request(r failover.Request, objects ...Object) error {
+	if err := s.requireAll(objects...); err != nil {
+		return err
+	}
+	if err := s.View(func(tx *clusdb.Tx) error { return s.fillRequest(tx, &r, objects) }); err != nil {
+		return err
+	}
+	return s.do(r)
+}
+
+func (s *Session) do(r failover.Request) error {
+	code, err := s.engine.Do(s.ctx, s.client.Who(), r)
+	if err == nil && code != 0 {
+		err = win32.Status(code)
+	}
+	return err
+}
+
+// fillRequest puts the objects of the handles into a request: a node in the second one is where something shall go.
+func (s *Session) fillRequest(tx *clusdb.Tx, r *failover.Request, objects []Object) error {
+	for i, o := range objects {
+		if o.Class != clusdb.ClassNode {
+			e, err := s.entry(tx, o)
+			if err != nil {
+				return err
+			}
+			r.Object = e.id
+			continue
+		}
+		n, err := s.node(tx, o)
+		switch {
+		case err == nil && r.Kind == failover.RequestPauseNode && i > 0:
+			r.Target = n.ID
+		case err == nil:
+			r.Node = n.ID
+		case i > 0 && r.Kind == failover.RequestPauseNode && errors.Is(err, win32.ErrNodeNotAvailable):
+			return win32.ErrHostNodeNotAvailable
+		case i > 0 && errors.Is(err, win32.ErrNodeNotAvailable):
+			return win32.ErrClusterNodeNotFound
+		default:
+			return err
+		}
+	}
+	return nil
+}
+
+// settle is request for what ends in a state of the object of the first handle. It waits a moment for that.
+func (s *Session) settle(r failover.Request, o Object, want uint32) error {
+	changes := s.db.Watch(0)
+	defer changes.Close()
+	err := s.request(r, o)
+	if !errors.Is(err, win32.ErrIOPending) {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, SettleTime)
+	defer cancel()
+	for {
+		state, pending, serr := s.progress(o)
+		if serr == nil && state == want {
+			return nil
+		}
+		if serr != nil || !pending {
+			return err // it was accepted, and what became of it is for the client to see
+		}
+		if _, werr := changes.Next(ctx); werr != nil && !errors.Is(werr, clusdb.ErrLost) {
+			return err
+		}
+	}
+}
+
+// progress is the live state of the object of the first handle, a resource or a group, and whether it will change by itself.
+func (s *Session) progress(o Object) (state uint32, pending bool, err error) {
+	err = s.View(func(tx *clusdb.Tx) error {
+		e, verr := s.entry(tx, o)
+		if verr != nil {
+			return verr
+		}
+		if o.Class == clusdb.ClassGroup {
+			live, gerr := s.liveGroup(tx, e)
+			state, pending = live.State, live.State == failover.GroupPending
+			return gerr
+		}
+		state, verr = s.resourceState(tx, e)
+		pending = state == failover.ResourceOnlinePending || state == failover.ResourceOfflinePending
+		return verr
+	})
+	return state, pending, err
+}

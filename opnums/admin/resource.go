@@ -1,0 +1,278 @@
+package admin
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"clusd/clusdb"
+	"clusd/opnums/win32"
+)
+
+const separateMonitor = 1 // CLUSTER_RESOURCE_SEPARATE_MONITOR
+
+// CreateResource creates an offline resource in a group. flags is 0, or 1 to run the resource in a
+// resource host of its own. It returns ERROR_OBJECT_ALREADY_EXISTS if name matches the name or ID
+// of another resource.
+func (s *Session) CreateResource(group Object, name, typeName string, flags uint32) (Object, error) {
+	if err := s.requireAll(group); err != nil {
+		return Object{}, err
+	}
+	if flags&^separateMonitor != 0 {
+		return Object{}, win32.ErrInvalidParameter
+	}
+	if !validName(name) {
+		return Object{}, win32.ErrInvalidName
+	}
+	id := clusdb.NewID()
+	// Checked outside the update, which would otherwise conflict with each resource that comes online.
+	if err := s.View(func(tx *clusdb.Tx) error { return s.groupStays(tx, group) }); err != nil {
+		return Object{}, err
+	}
+	return s.create(func(tx *clusdb.Tx) (Object, error) {
+		g, err := s.groupForNew(tx, group)
+		if err != nil {
+			return Object{}, err
+		}
+		resources, err := s.catalog(tx, clusdb.ClassResource)
+		if err != nil {
+			return Object{}, err
+		}
+		if resources.taken(name, id) {
+			return Object{}, win32.ErrObjectAlreadyExists
+		}
+		kind, err := s.lookup(tx, clusdb.ClassResourceType, typeName)
+		if err != nil {
+			return Object{}, err
+		}
+		if err = s.mayHave(resources, g, kind.id, true); err != nil {
+			return Object{}, err
+		}
+		o, err := createObject(tx, clusdb.ClassResource, id, name)
+		if err != nil {
+			return Object{}, err
+		}
+		return o, errors.Join(
+			tx.SetString(o.Key, clusdb.ValType, kind.id),
+			tx.SetDWord(o.Key, clusdb.ValPersistentState, clusdb.PersistentOffline),
+			tx.SetDWord(o.Key, clusdb.ValSeparate, flags),
+			changeList(tx, g.key, clusdb.ValContains, func(l []string) []string { return append(l, id) }),
+			clusdb.Touch(tx, clusdb.ClassGroup),
+		)
+	})
+}
+
+// groupForNew finds the group that a resource is made in.
+func (s *Session) groupForNew(tx *clusdb.Tx, group Object) (*entry, error) {
+	g, err := s.entry(tx, group)
+	if errors.Is(err, win32.ErrGroupNotAvailable) {
+		return nil, win32.ErrGroupNotFound
+	}
+	return g, err
+}
+
+// groupStays refuses a group that is being deleted for a new resource, which would go with it.
+func (s *Session) groupStays(tx *clusdb.Tx, group Object) error {
+	g, err := s.groupForNew(tx, group)
+	if err != nil {
+		return err
+	}
+	return s.stays(tx, g)
+}
+
+// mayHave says whether a group may get a resource of a type; fresh: one that the cluster does not have yet.
+func (s *Session) mayHave(resources *catalog, g *entry, kind string, fresh bool) error {
+	traits := s.types.of(kind).Characteristics
+	for _, r := range resources.list {
+		switch {
+		case !clusdb.SameName(r.kind, kind):
+		case fresh && traits&charSingleClusterInstance != 0:
+			return win32.ErrClusterSingletonResource
+		case traits&charSingleGroupInstance != 0 && contains(g.members, r.id):
+			return win32.ErrClusterGroupSingletonResource
+		}
+	}
+	return nil
+}
+
+// DeleteResource deletes a resource. It must be stopped, must have no dependents and must not be a
+// core resource.
+func (s *Session) DeleteResource(resource Object) error {
+	return s.change(func(tx *clusdb.Tx) error {
+		m, err := s.member(tx, resource)
+		if err != nil {
+			return err
+		}
+		if err = s.mustBeStopped(tx, m.entry); err != nil {
+			return err
+		}
+		if len(m.deps.dependents(m.id)) > 0 {
+			return win32.ErrDependentResourceExists
+		}
+		core, err := isCore(tx, m.entry)
+		if err != nil {
+			return err
+		}
+		if core {
+			return win32.ErrCoreResource
+		}
+		if s.types.of(m.kind).Characteristics&charDeleteRequiresAllNodes != 0 {
+			if err = s.allNodesUp(tx); err != nil {
+				return err
+			}
+		}
+		err = changeList(tx, m.group.key, clusdb.ValContains, func(l []string) []string { return without(l, m.id) })
+		return errors.Join(err, s.dropResource(tx, m.entry), clusdb.Touch(tx, clusdb.ClassGroup))
+	}, resource)
+}
+
+func (s *Session) allNodesUp(tx *clusdb.Tx) error {
+	nodes, err := s.allNodes(tx)
+	if err != nil {
+		return err
+	}
+	for _, n := range nodes {
+		if here, err := s.active(tx, n); err != nil || !here {
+			return cmp.Or(err, error(win32.ErrAllNodesNotAvailable))
+		}
+	}
+	return nil
+}
+
+// dropResource deletes the key of a resource.
+func (s *Session) dropResource(tx *clusdb.Tx, r *entry) error {
+	if err := tx.DeleteTree(clusdb.Root, clusdb.ContentsKey(r.id)); err != nil {
+		return err
+	}
+	return s.dropObject(tx, clusdb.ClassResource, r)
+}
+
+// MoveResource moves a resource to another group, together with all resources that are connected to
+// it by dependencies.
+func (s *Session) MoveResource(resource, group Object) error {
+	if err := s.requireAll(resource, group); err != nil {
+		return err
+	}
+	if s.opts.Version2 {
+		if err := s.requireSameHost(resource, group); err != nil {
+			return err
+		}
+	}
+	return s.Update(func(tx *clusdb.Tx) error {
+		m, err := s.member(tx, resource)
+		if err != nil {
+			return err
+		}
+		to, err := s.entry(tx, group)
+		if err != nil {
+			return err
+		}
+		if to.key == m.group.key {
+			return win32.ErrAlreadyExists
+		}
+		resources, err := s.catalog(tx, clusdb.ClassResource)
+		if err != nil {
+			return err
+		}
+		moved := m.deps.tree(m.id)
+		if err := s.mayMove(tx, resources, moved, m.group, to); err != nil {
+			return err
+		}
+		leave := func(l []string) []string {
+			return slices.DeleteFunc(l, func(id string) bool { return contains(moved, id) })
+		}
+		return errors.Join(
+			changeList(tx, m.group.key, clusdb.ValContains, leave),
+			changeList(tx, to.key, clusdb.ValContains, func(l []string) []string { return append(l, moved...) }),
+			clusdb.Touch(tx, clusdb.ClassGroup),
+		)
+	})
+}
+
+func (s *Session) mayMove(tx *clusdb.Tx, resources *catalog, moved []string, from, to *entry) error {
+	q, err := readQuorum(tx)
+	if err != nil {
+		return err
+	}
+	kind, err := tx.DWord(to.key, clusdb.ValGroupType, clusdb.GroupTypeUnknown)
+	if err != nil {
+		return err
+	}
+	if kind == clusdb.GroupTypeStorage && q.resource != "" && contains(moved, q.resource) {
+		return win32.ErrQuorumNotAllowedInThisGroup
+	}
+	if err = cmp.Or(s.notLocked(tx, resources, from, to), s.stays(tx, to)); err != nil {
+		return err
+	}
+	was, err := s.owner(tx, from)
+	if err != nil {
+		return err
+	}
+	will, err := s.owner(tx, to)
+	if err != nil {
+		return err
+	}
+	for _, id := range moved {
+		r, ok := resources.id(id)
+		if !ok {
+			return win32.ErrResourceNotAvailable
+		}
+		if err := s.mayHave(resources, to, r.kind, false); err != nil {
+			return err
+		}
+		if was.ID == will.ID {
+			continue
+		}
+		if err := s.mustBeStopped(tx, r); err != nil {
+			return err
+		}
+		if able, err := s.canHost(tx, will, r); err != nil || !able {
+			return cmp.Or(err, error(win32.ErrHostNodeNotResourceOwner))
+		}
+	}
+	return nil
+}
+
+// notLocked refuses groups of which a resource is in locked mode ([MS-CMRP] 3.1.1.1.4).
+func (s *Session) notLocked(tx *clusdb.Tx, resources *catalog, groups ...*entry) error {
+	for _, g := range groups {
+		for _, id := range g.members {
+			r, ok := resources.id(id)
+			if !ok {
+				continue
+			}
+			if live, err := s.liveResource(tx, r); err != nil || live.Locked {
+				return cmp.Or(err, error(win32.ErrClusterResourceLockedStatus))
+			}
+		}
+	}
+	return nil
+}
+
+// requireSameHost checks that a resource and a group are on the same node, as version 2 demands for
+// a move ([MS-CMRP] 3.1.4.1.26).
+func (s *Session) requireSameHost(resource, group Object) error {
+	return s.View(func(tx *clusdb.Tx) error {
+		r, err := s.entry(tx, resource)
+		if err != nil {
+			return err
+		}
+		to, err := s.entry(tx, group)
+		if err != nil {
+			return err
+		}
+		from, err := s.groupOf(tx, r)
+		if err != nil {
+			return err
+		}
+		a, err := s.owner(tx, from)
+		if err != nil {
+			return err
+		}
+		b, err := s.owner(tx, to)
+		if err == nil && a.ID != b.ID {
+			err = win32.ErrHostNodeNotGroupOwner
+		}
+		return err
+	})
+}

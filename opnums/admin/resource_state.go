@@ -1,0 +1,158 @@
+package admin
+
+import (
+	"errors"
+
+	"clusd/clusdb"
+	"clusd/failover"
+	"clusd/opnums/win32"
+)
+
+// ResourceStatus is the current state of a resource.
+type ResourceStatus struct {
+	State uint32 // failover.ResourceOnline or another resource state
+	Group string // the name of its group
+	Node  string // the name of the node that hosts the group
+}
+
+// ResourceState returns the state of a resource, its group and its host.
+func (s *Session) ResourceState(resource Object) (status ResourceStatus, err error) {
+	err = s.readEntry(resource, func(tx *clusdb.Tx, r *entry) error {
+		g, rerr := s.groupOf(tx, r)
+		if rerr != nil {
+			return rerr
+		}
+		state, rerr := s.resourceState(tx, r)
+		if rerr != nil {
+			return rerr
+		}
+		n, rerr := s.owner(tx, g)
+		status = ResourceStatus{state, g.name, n.Name}
+		return rerr
+	})
+	return status, err
+}
+
+// OnlineResource brings a resource online. It returns ERROR_IO_PENDING if the request was accepted
+// but the resource is not online within SettleTime.
+func (s *Session) OnlineResource(resource Object, a Action) error {
+	return s.settle(failover.Request{Kind: failover.RequestOnlineResource, Flags: a.Flags, Input: a.Input}, resource, failover.ResourceOnline)
+}
+
+// OfflineResource takes a resource offline. It returns ERROR_IO_PENDING if the request was
+// accepted but the resource is not offline within SettleTime.
+func (s *Session) OfflineResource(resource Object, a Action) error {
+	return s.settle(failover.Request{Kind: failover.RequestOfflineResource, Flags: a.Flags, Input: a.Input}, resource, failover.ResourceOffline)
+}
+
+// FailResource makes the cluster treat a resource as failed.
+func (s *Session) FailResource(resource Object) error {
+	return s.request(failover.Request{Kind: failover.RequestFailResource}, resource)
+}
+
+// RestartResource restarts a resource. It succeeds as soon as the restart has begun.
+func (s *Session) RestartResource(resource Object) error {
+	err := s.request(failover.Request{Kind: failover.RequestRestartResource}, resource)
+	if errors.Is(err, win32.ErrIOPending) {
+		return nil
+	}
+	return err
+}
+
+// StateSequence returns the name of an object and the sequence number of its state. The number
+// changes whenever the state does, and notifications carry the same number.
+func (s *Session) StateSequence(o Object) (name string, sequence uint32, err error) {
+	err = s.readEntry(o, func(tx *clusdb.Tx, e *entry) (rerr error) {
+		name = e.name
+		sequence, rerr = s.sequence(tx, o.Class, e)
+		return rerr
+	})
+	return name, sequence, err
+}
+
+// NodeSequence returns the sequence number of a node's state. It depends only on the state,
+// because each run of a node has its own incarnation.
+func NodeSequence(up, paused bool, incarnation uint64) uint32 {
+	sequence := uint32(incarnation) << 2
+	switch {
+	case up && paused:
+		return sequence | 3
+	case up:
+		return sequence | 1
+	}
+	return sequence
+}
+
+func readNodeSequence(tx *clusdb.Tx, node *entry) (uint32, error) {
+	paused, err := tx.DWord(node.key, clusdb.ValPaused, 0)
+	if err != nil {
+		return 0, err
+	}
+	states, err := tx.NodeStates()
+	if err != nil {
+		return 0, err
+	}
+	id, _ := nodeID(node) // 0, which matches no node, if a client created the key
+	for _, n := range states {
+		if n.Node == id {
+			return NodeSequence(n.Up, paused != 0, n.Incarnation), nil
+		}
+	}
+	return 0, nil
+}
+
+// sequence is the number of an object's state, the same as in its events (mirror.member, mirror.volatile).
+func (s *Session) sequence(tx *clusdb.Tx, class clusdb.Class, x *entry) (uint32, error) {
+	switch class { //nolint:exhaustive // the others have none
+	case clusdb.ClassGroup:
+		live, err := s.liveGroup(tx, x)
+		return uint32(live.Sequence), err
+	case clusdb.ClassResource:
+		live, err := s.liveResource(tx, x)
+		return uint32(live.Sequence), err
+	case clusdb.ClassNode:
+		return readNodeSequence(tx, x)
+	}
+	name := clusdb.VolatileNetwork
+	if class == clusdb.ClassNetInterface {
+		name = clusdb.VolatileInterface
+	}
+	for v, err := range tx.Volatiles(name + x.id) {
+		if err != nil {
+			return 0, err
+		}
+		if v.Name == name+x.id && len(v.Data) == 1 {
+			return uint32(v.Changed), nil
+		}
+	}
+	return 0, nil
+}
+
+// SetSharedVolume handles a request to share (1) or stop sharing (0) the volumes of a disk. It
+// always fails, because clusd has no shared volumes (EnableSharedVolumes is FALSE).
+func (s *Session) SetSharedVolume(resource Object, want uint32) error {
+	if err := s.requireAll(resource); err != nil {
+		return err
+	}
+	if want > 1 {
+		return win32.ErrInvalidParameter
+	}
+	return s.View(func(tx *clusdb.Tx) error {
+		r, err := s.entry(tx, resource)
+		if err != nil {
+			return err
+		}
+		state, err := s.resourceState(tx, r)
+		switch {
+		case err != nil:
+			return err
+		case want == 0:
+			return win32.ErrClusterInvalidRequest // it is not shared
+		case !clusdb.SameName(r.kind, TypePhysicalDisk):
+			return win32.ErrClusterRestypeNotSupported
+		case state != failover.ResourceOnline:
+			return win32.ErrResourceNotOnline
+		}
+		return win32.ErrClusterInvalidRequest
+	})
+}

@@ -1,0 +1,154 @@
+package admin
+
+import (
+	"errors"
+	"strings"
+
+	"clusd/clusdb"
+	"clusd/opnums/win32"
+)
+
+// ResourceType describes a resource type to create.
+type ResourceType struct {
+	Name, DisplayName   string
+	DLLName             string // the handler of the type
+	LooksAlive, IsAlive uint32 // default intervals of the two health checks, in milliseconds
+}
+
+// TypeOf returns the name of a resource's type.
+func (s *Session) TypeOf(resource Object) (name string, err error) {
+	err = s.readEntry(resource, func(_ *clusdb.Tx, r *entry) error {
+		name = r.kind
+		return nil
+	})
+	return name, err
+}
+
+// TypeNetworkName is the type of resources that have a name on the network.
+const TypeNetworkName = "Network Name"
+
+// Characteristics of resource types (CLUS_CHARACTERISTICS, [MS-CMRP] 2.2.2.4).
+const (
+	charQuorum                 = 0x01
+	charDeleteRequiresAllNodes = 0x02
+	charSingleClusterInstance  = 0x40
+	charSingleGroupInstance    = 0x80
+)
+
+// Names of types that mean something here.
+const (
+	TypePhysicalDisk    = "Physical Disk"
+	TypeStoragePool     = "Storage Pool"
+	TypeDistributedName = "Distributed Network Name"
+	TypeWitness         = "File Share Witness"
+)
+
+// Classes of resources (CLUSTER_RESOURCE_CLASS).
+const (
+	classStorage = 1
+	classNetwork = 2
+)
+
+// knownType is what this server knows of a resource type; nothing of those that clients make.
+type knownType struct {
+	clusdb.ResourceType
+	present bool // its handler can be there
+	needs   requirements
+}
+
+// requirements are the types and classes that a resource of a type must depend on.
+type requirements struct {
+	types   []string
+	classes []uint32
+}
+
+// required has the requirements of the types that come with a cluster.
+var required = map[string]requirements{
+	"IPv6 Tunnel Address":                 {types: []string{"IP Address"}},
+	TypeNetworkName:                       {classes: []uint32{classNetwork}},
+	"File Server":                         {types: []string{TypeNetworkName}},
+	"Scale Out File Server":               {types: []string{"Distributed Network Name"}},
+	"Network File System":                 {types: []string{TypeNetworkName}, classes: []uint32{classStorage}},
+	"NFS Share":                           {types: []string{TypeNetworkName}, classes: []uint32{classStorage}},
+	"Distributed File System":             {types: []string{TypeNetworkName}, classes: []uint32{classStorage}},
+	"DFS Replicated Folder":               {classes: []uint32{classStorage}},
+	"DHCP Service":                        {classes: []uint32{classStorage}},
+	"WINS Service":                        {types: []string{"IP Address"}, classes: []uint32{classStorage}},
+	"Distributed Transaction Coordinator": {types: []string{TypeNetworkName}, classes: []uint32{classStorage}},
+	"MSMQ":                                {types: []string{"Distributed Transaction Coordinator", TypeNetworkName}, classes: []uint32{classStorage}},
+	"MSMQTriggers":                        {types: []string{"MSMQ"}},
+	"Print Spooler":                       {types: []string{TypeNetworkName}, classes: []uint32{classStorage}},
+	"Microsoft iSNS":                      {classes: []uint32{classStorage}},
+	"Virtual Machine Replication Broker":  {types: []string{TypeNetworkName}},
+	"Storage Replica":                     {types: []string{"Physical Disk"}},
+	"Volume Shadow Copy Service Task":     {classes: []uint32{classStorage}},
+}
+
+// typeTable finds types by their folded names.
+type typeTable map[string]knownType
+
+func newTypeTable() (typeTable, error) {
+	list, err := clusdb.DefaultTypes()
+	if err != nil {
+		return nil, err
+	}
+	t := make(typeTable, len(list))
+	for _, d := range list {
+		// Message queues are no part of a server unless somebody installs them.
+		t[clusdb.FoldName(d.Name)] = knownType{d, !strings.HasPrefix(d.Name, "MSMQ"), required[d.Name]}
+	}
+	return t, nil
+}
+
+func (t typeTable) of(name string) knownType { return t[clusdb.FoldName(name)] }
+
+// CreateResourceType registers a resource type.
+func (s *Session) CreateResourceType(t ResourceType) error {
+	if err := s.requireAll(); err != nil {
+		return err
+	}
+	if !validName(t.Name) {
+		return win32.ErrInvalidName
+	}
+	return s.Update(func(tx *clusdb.Tx) error {
+		types, err := s.catalog(tx, clusdb.ClassResourceType)
+		if err != nil {
+			return err
+		}
+		if _, ok := types.find(t.Name); ok {
+			return win32.ErrAlreadyExists
+		}
+		if strings.Contains(t.Name, `\`) {
+			return win32.ErrInvalidName
+		}
+		o, err := createObject(tx, clusdb.ClassResourceType, t.Name, t.DisplayName)
+		if err != nil {
+			return err
+		}
+		return errors.Join(
+			tx.SetString(o.Key, clusdb.ValDLLName, t.DLLName),
+			tx.SetDWord(o.Key, clusdb.ValLooksAlive, t.LooksAlive),
+			tx.SetDWord(o.Key, clusdb.ValIsAlive, t.IsAlive),
+		)
+	})
+}
+
+// DeleteResourceType deletes a resource type that has no resources.
+func (s *Session) DeleteResourceType(name string) error {
+	return s.change(func(tx *clusdb.Tx) error {
+		kind, err := s.lookup(tx, clusdb.ClassResourceType, name)
+		if err != nil {
+			return err
+		}
+		resources, err := s.catalog(tx, clusdb.ClassResource)
+		if err != nil {
+			return err
+		}
+		for _, r := range resources.list {
+			if clusdb.SameName(r.kind, kind.id) {
+				return win32.ErrDirNotEmpty
+			}
+		}
+		return s.dropObject(tx, clusdb.ClassResourceType, kind)
+	})
+}

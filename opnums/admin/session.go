@@ -1,0 +1,155 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"clusd/clusdb"
+	"clusd/clusdb/sd"
+	"clusd/opnums/win32"
+)
+
+// Caller is the authenticated user on whose behalf an operation runs.
+type Caller struct {
+	Who   clusdb.Who // recorded in the history
+	Token *sd.Token  // checked against the cluster's security descriptor
+}
+
+// Client is a Caller whose details are computed on demand. A protocol server implements it because
+// most of its requests are reads through a handle, which need neither Who nor Token.
+type Client interface {
+	Who() clusdb.Who
+	Token() (*sd.Token, error)
+
+	// TakeTurn blocks until the client may start a CPU-intensive computation.
+	TakeTurn() error
+}
+
+// directClient adapts a Caller to the Client interface.
+type directClient struct{ by Caller }
+
+func (d directClient) Who() clusdb.Who { return d.by.Who }
+func (directClient) TakeTurn() error   { return nil }
+
+func (d directClient) Token() (*sd.Token, error) {
+	if d.by.Token == nil {
+		return nil, win32.ErrAccessDenied
+	}
+	return d.by.Token, nil
+}
+
+// Options changes how a Session reads and which rules it applies.
+type Options struct {
+	// Snapshot, if set, is used for every read, so that the session never blocks. Such a session
+	// must not write.
+	Snapshot *clusdb.Tx
+
+	// AllowStale lets a node that is not serving yet answer from its local replica.
+	AllowStale bool
+
+	// Version2 selects the stricter rules of protocol version 2 ([MS-CMRP] 3.1.4.1).
+	Version2 bool
+}
+
+// Session runs operations for one caller during one request. It is not safe for concurrent use.
+type Session struct {
+	*Cluster
+	ctx    context.Context
+	client Client
+	opts   Options
+
+	admittedLevel Level        // the access level that Admit or Grant has verified
+	admittedState clusdb.State // the node state that Admit has verified
+
+	updating bool     // true while the function passed to Update runs
+	deleted  []string // names of the objects that the last update deleted
+}
+
+// Session starts a session whose operations run on behalf of by and end when ctx is done.
+func (c *Cluster) Session(ctx context.Context, by Caller) *Session {
+	s := c.ClientSession(ctx, directClient{by}, Options{})
+	return &s
+}
+
+// ClientSession starts a session for a client of a protocol server. It returns a value so that the
+// server can store it in its own request without another allocation.
+func (c *Cluster) ClientSession(ctx context.Context, client Client, opts Options) Session {
+	return Session{Cluster: c, ctx: ctx, client: client, opts: opts}
+}
+
+// Deleted returns the names of the objects that the last update deleted, for an audit log.
+func (s *Session) Deleted() []string { return s.deleted }
+
+// View runs fn on a linearizable snapshot, or as the session's Options say. It does not check
+// access.
+func (s *Session) View(fn func(tx *clusdb.Tx) error) error {
+	if s.opts.Snapshot != nil {
+		return fn(s.opts.Snapshot)
+	}
+	if s.opts.AllowStale && s.db.State() == clusdb.StateReadOnly {
+		return s.db.Local(fn)
+	}
+	return s.db.View(s.ctx, fn)
+}
+
+// maxStaleRetries limits how often an update reloads a stale catalog. Each retry means that
+// another change was committed.
+const maxStaleRetries = 64
+
+// Update commits the writes of fn as one change and records the caller in the history. fn may run
+// several times. Update does not check access.
+func (s *Session) Update(fn func(tx *clusdb.Tx) error) error {
+	end := func() {}
+	defer func() { end() }()
+	for try := range maxStaleRetries {
+		err := s.db.Update(s.ctx, s.client.Who(), func(tx *clusdb.Tx) error {
+			s.updating, s.deleted = true, nil
+			defer func() { s.updating = false }()
+			return fn(tx)
+		})
+		var stale errStale
+		if !errors.As(err, &stale) {
+			return err
+		}
+		if try == 0 {
+			end = s.queueStale()
+		}
+		if err = s.View(stale.read); err != nil {
+			return err
+		}
+	}
+	return clusdb.ErrConflict
+}
+
+// queueStale serializes the updates that found a stale catalog. Concurrent updates would keep
+// invalidating the catalog for each other, and some would starve. The queue exists only for
+// fairness, so an update waits at most 3 s for one that hangs.
+func (s *Session) queueStale() (end func()) {
+	const maxWait = 3 * time.Second
+	limit := time.NewTimer(maxWait)
+	defer limit.Stop()
+	select {
+	case s.stale <- struct{}{}:
+		return func() { <-s.stale }
+	case <-limit.C:
+	case <-s.ctx.Done():
+	}
+	return func() {}
+}
+
+// read checks that the caller may read the objects, then runs fn on a snapshot.
+func (s *Session) read(fn func(tx *clusdb.Tx) error, objects ...Object) error {
+	if err := s.requireRead(objects...); err != nil {
+		return err
+	}
+	return s.View(fn)
+}
+
+// change checks that the caller may change the objects, then runs fn as an update.
+func (s *Session) change(fn func(tx *clusdb.Tx) error, objects ...Object) error {
+	if err := s.requireAll(objects...); err != nil {
+		return err
+	}
+	return s.Update(fn)
+}

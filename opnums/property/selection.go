@@ -1,0 +1,45 @@
+package property
+
+import (
+	"slices"
+
+	"clusd/clusdb"
+	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
+)
+
+// Selection is which common properties of each object an enumeration shall have ([MS-CMRP] 3.1.4.2.139).
+type Selection struct {
+	asked bool
+	rows  map[string]bool // folded names
+}
+
+// Select reads a list of names, or "*" for all that are writable, or read-only.
+func Select(s *Schema, wanted []string, readOnly bool) (Selection, error) {
+	sel := Selection{rows: make(map[string]bool)}
+	if len(wanted) == 0 {
+		return sel, nil
+	}
+	sel.asked = true
+	all := len(wanted) == 1 && wanted[0] == "*"
+	for i := range s.Rows {
+		if r := &s.Rows[i]; r.ReadOnly == readOnly && (all || slices.ContainsFunc(wanted, func(name string) bool { return clusdb.SameName(name, r.Name) })) {
+			sel.rows[r.Name] = true
+		}
+	}
+	for _, name := range wanted {
+		if r, ok := s.Find(name); !all && (!ok || r.ReadOnly != readOnly) {
+			return sel, win32.ErrInvalidParameter
+		}
+	}
+	return sel, nil
+}
+
+// List gives the chosen properties of an object; nothing when none were asked for.
+func (s Selection) List(p *Object) ([]byte, error) {
+	if !s.asked {
+		return nil, nil
+	}
+	list, err := p.rows(p.Common, p.Key, 0, func(r *Definition) bool { return s.rows[r.Name] })
+	return proplist.Append(nil, list), err
+}
