@@ -67,7 +67,7 @@ func (a access) reads() bool {
 // admit checks the state of this node and then the caller's access level.
 func (c *call) admit() error {
 	rule := c.op.access.rule()
-	if rule.level == admin.LevelRead && c.second() {
+	if rule.level == admin.LevelRead && c.isV2() {
 		rule.level = admin.LevelAll // version 2 has no other level
 	}
 	if err := c.admitAt(rule.state, rule.level); err != nil {

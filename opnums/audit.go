@@ -10,7 +10,7 @@ import (
 )
 
 // auditText bounds what a client can write into a line.
-const auditText = 256
+const maxAuditNameLen = 256
 
 // audit writes down who has changed something, or was refused it, from where, and what it was about. What a call did to the database is in
 // the history of that.
@@ -18,15 +18,15 @@ func (c *call) audit(f framed, code win32.Status) {
 	var line *zerolog.Event
 	switch {
 	case code == win32.ErrAccessDenied:
-		line = c.record.Warn().Str("outcome", "denied")
+		line = c.auditLog.Warn().Str("outcome", "denied")
 	case !c.changes:
 		return
 	case code == 0 && c.session.Deleted() != nil: // a warning, which the node keeps: nothing else can tell the names any more
-		line = c.record.Warn().Str("outcome", "changed")
+		line = c.auditLog.Warn().Str("outcome", "changed")
 	case code == 0:
-		line = c.record.Info().Str("outcome", "done")
+		line = c.auditLog.Info().Str("outcome", "done")
 	default:
-		line = c.record.Info().Str("outcome", "failed").Uint32("code", uint32(code))
+		line = c.auditLog.Info().Str("outcome", "failed").Uint32("code", uint32(code))
 	}
 	if !line.Enabled() {
 		return
@@ -43,7 +43,7 @@ func (c *call) audit(f framed, code win32.Status) {
 		in := reflect.ValueOf(f.request()).Elem()
 		for _, i := range c.op.shape.texts {
 			if text := reflect.Indirect(in.Field(i)); text.IsValid() && text.Len() > 0 {
-				names = append(names, text.String()[:min(text.Len(), auditText)])
+				names = append(names, text.String()[:min(text.Len(), maxAuditNameLen)])
 			}
 		}
 	}

@@ -20,7 +20,7 @@ func TestAudit(t *testing.T) {
 	s := newServer(t)
 	var log bytes.Buffer
 	service := s.iface.Handler.(*service)
-	service.record = zerolog.New(&log)
+	service.auditLog = zerolog.New(&log)
 	adm, guest := s.client(administrator()), s.client(nobody())
 	wantLine := func(want map[string]any) {
 		t.Helper()

@@ -8,6 +8,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/sd"
+	"clusd/opnums/notify"
 	"clusd/opnums/property"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
@@ -23,24 +24,24 @@ func batchOps() []op {
 
 // pointer is the current key of a batch. Names of keys are relative to the key of the request, not
 // to the pointer: only that gives a meaning to a CREATE_KEY after a DELETE_KEY, which clears it.
-type pointer struct {
-	c      *call
-	tx     *clusdb.Tx
-	base   clusdb.KeyID
-	id     clusdb.KeyID
-	rights sd.Mask
-	none   error // why there is no current key: what commands about values answer
-	blind  int   // the first command that set a value of the key of the request, which may be deleted
+type batchCursor struct {
+	c              *call
+	tx             *clusdb.Tx
+	base           clusdb.KeyID
+	id             clusdb.KeyID
+	rights         sd.Mask
+	noKey          error // why there is no current key: what commands about values answer
+	firstBaseWrite int   // the first command that set a value of the key of the request, which may be deleted
 }
 
 // start points to the key of the request.
-func (c *call) start(tx *clusdb.Tx) pointer {
+func (c *call) start(tx *clusdb.Tx) batchCursor {
 	k := arg[key](c, 0)
-	return pointer{c: c, tx: tx, base: k.id, id: k.id, rights: k.rights}
+	return batchCursor{c: c, tx: tx, base: k.id, id: k.id, rights: k.rights}
 }
 
 // move points to a key that exists.
-func (p *pointer) move(id clusdb.KeyID) error {
+func (p *batchCursor) move(id clusdb.KeyID) error {
 	d, err := keyDescriptor(p.tx, id)
 	if err != nil {
 		return err
@@ -49,7 +50,7 @@ func (p *pointer) move(id clusdb.KeyID) error {
 	if err != nil {
 		return err
 	}
-	p.id, p.rights, p.none = id, rightsOn(d, token), nil
+	p.id, p.rights, p.noKey = id, rightsOn(d, token), nil
 	return nil
 }
 
@@ -60,7 +61,7 @@ func executeBatch(c *call, in *wire.ExecuteBatchIn, out *wire.ExecuteBatchOut) e
 		out.FailedCommand = int32(len(commands) + 1)
 		return c.keep(err)
 	}
-	var p pointer
+	var p batchCursor
 	note, err := c.noteBatch(arg[key](c, 0).id, commands)
 	if err != nil {
 		return err
@@ -77,12 +78,12 @@ func executeBatch(c *call, in *wire.ExecuteBatchIn, out *wire.ExecuteBatchOut) e
 		return note(tx)
 	})
 	if late := (*clusdb.OpError)(nil); errors.As(err, &late) {
-		out.FailedCommand = int32(p.blind)
+		out.FailedCommand = int32(p.firstBaseWrite)
 	}
 	return c.keep(err)
 }
 
-func (p *pointer) execute(cmd *BatchCommand, number int) error {
+func (p *batchCursor) execute(cmd *BatchCommand, number int) error {
 	switch cmd.Type {
 	case BatchCreateKey:
 		id, _, err := p.c.create(p.tx, p.base, cmd.Name)
@@ -91,7 +92,7 @@ func (p *pointer) execute(cmd *BatchCommand, number int) error {
 		}
 		return p.move(id)
 	case BatchDeleteKey:
-		p.none = win32.ErrInvalidParameter
+		p.noKey = win32.ErrInvalidParameter
 		return p.deleteKey(cmd.Name)
 	case BatchSetValue, BatchDeleteValue:
 		if err := p.may(sd.KeySetValue); err != nil {
@@ -122,23 +123,23 @@ func (p *pointer) execute(cmd *BatchCommand, number int) error {
 	if err := p.c.session.PrepareValueWrite(p.tx, p.id, cmd.Name, cmd.Data); err != nil {
 		return err
 	}
-	if p.id == p.base && p.blind == 0 {
-		p.blind = number
+	if p.id == p.base && p.firstBaseWrite == 0 {
+		p.firstBaseWrite = number
 	}
 	return p.tx.SetValue(p.id, cmd.Name, clusdb.ValueType(cmd.ValueType), cmd.Data)
 }
 
 // may says whether there is a current key, and the caller has a right on it.
-func (p *pointer) may(right sd.Mask) error {
-	if p.none == nil && p.rights&right == 0 {
+func (p *batchCursor) may(right sd.Mask) error {
+	if p.noKey == nil && p.rights&right == 0 {
 		return win32.ErrAccessDenied
 	}
-	return p.none
+	return p.noKey
 }
 
 // condition lets a batch go on if what it says holds. What it reads is guarded, so it holds still when the changes happen. The specification
 // does not say how a batch fails whose condition does not hold.
-func (p *pointer) condition(cmd *BatchCommand) error {
+func (p *batchCursor) condition(cmd *BatchCommand) error {
 	var v clusdb.Value
 	var err error
 	if cmd.Type == BatchKeyExists || cmd.Type == BatchKeyNotExists {
@@ -174,7 +175,7 @@ func (p *pointer) condition(cmd *BatchCommand) error {
 }
 
 // deleteKey deletes a key with all that is below it, unlike ApiDeleteKey.
-func (p *pointer) deleteKey(path string) error {
+func (p *batchCursor) deleteKey(path string) error {
 	if path == "" {
 		return win32.ErrInvalidParameter
 	}
@@ -240,9 +241,9 @@ func (c *call) readBatch(in []byte) (out []byte, err error) {
 				return fmt.Errorf("read batch: command %d: %w", i+1, rerr)
 			}
 			if len(out)+len(result.Data) > maxBatchResult {
-				return fmt.Errorf("read batch: result of over %d octets: %w", maxBatchResult, win32.ErrNotEnoughMemory)
+				return fmt.Errorf("read batch: result of over %d bytes: %w", maxBatchResult, win32.ErrNotEnoughMemory)
 			}
-			out = result.append(out)
+			out = result.Append(out)
 		}
 		return nil
 	})
@@ -251,7 +252,7 @@ func (c *call) readBatch(in []byte) (out []byte, err error) {
 
 // read executes one command. What cannot be read is a result too, with the status that ApiQueryValue would give. Clients take each error for that
 // of a value, so that of a key that cannot be opened comes with its values.
-func (p *pointer) read(cmd *BatchCommand) (BatchCommand, error) {
+func (p *batchCursor) read(cmd *BatchCommand) (BatchCommand, error) {
 	result := BatchCommand{Type: cmd.Type, Name: cmd.Name}
 	var err error
 	switch cmd.Type {
@@ -276,20 +277,35 @@ func (p *pointer) read(cmd *BatchCommand) (BatchCommand, error) {
 	return result, nil
 }
 
-func (p *pointer) readKey(path string) error {
+func (p *batchCursor) readKey(path string) error {
 	id, err := p.tx.OpenKey(p.base, path)
 	if err == nil {
 		err = p.move(id)
 	}
-	p.none = err // no values from another key than the one named
+	p.noKey = err // no values from another key than the one named
 	return err
 }
 
-func (p *pointer) readValue(result *BatchCommand) error {
+func (p *batchCursor) readValue(result *BatchCommand) error {
 	if err := p.may(sd.KeyQueryValue); err != nil {
 		return err
 	}
 	v, err := p.tx.Value(p.id, result.Name)
 	result.ValueType, result.Data = uint32(v.Type), v.Data
 	return err
+}
+
+// noteBatch returns a function that records a batch for batch ports as part of its change. It
+// reads the key's path before the update, because a path never changes and a read in the update
+// would become a precondition. A deleted key gets no record, because the batch will fail.
+func (c *call) noteBatch(base clusdb.KeyID, commands []BatchCommand) (func(tx *clusdb.Tx) error, error) {
+	var path string
+	err := c.view(func(tx *clusdb.Tx) (err error) {
+		path, err = tx.Path(base)
+		return err
+	})
+	if errors.Is(err, clusdb.ErrKeyDeleted) {
+		return func(*clusdb.Tx) error { return nil }, nil
+	}
+	return func(tx *clusdb.Tx) error { return notify.RecordBatch(tx, path, commands) }, err
 }

@@ -18,13 +18,13 @@ const maxHandles = 2
 // call is one call being served. It lives until the answer is encoded.
 type call struct {
 	*service
-	rpc    *msrpc.Call
-	op     *op
-	args   [maxHandles]any        // the objects of the request's handles, in order
-	raw    [maxHandles]ndr.Handle // the handles themselves
-	opened any                    // the object of the handle to return
-	room   ndr.Handle             // that handle, until it has its object
-	kept   bool                   // the out parameters stand in spite of the error
+	rpc        *msrpc.Call
+	op         *op
+	args       [maxHandles]any        // the objects of the request's handles, in order
+	raw        [maxHandles]ndr.Handle // the handles themselves
+	opened     any                    // the object of the handle to return
+	reserved   ndr.Handle             // that handle, until it has its object
+	keepOutput bool                   // the out parameters stand in spite of the error
 
 	session admin.Session // runs the operations of the call
 	changes bool          // the call was admitted to change the cluster
@@ -38,7 +38,7 @@ func (c *call) open(obj any) { c.opened = obj }
 
 // keep is err for a method that sets out parameters although it fails; all others are zeroed.
 func (c *call) keep(err error) error {
-	c.kept = true
+	c.keepOutput = true
 	return err
 }
 
@@ -78,7 +78,7 @@ func (s *service) Serve(rpc *msrpc.Call) error {
 	c := f.base()
 	*c = call{service: s, rpc: rpc, op: o}
 	c.session = s.cluster.ClientSession(rpc.Context(), c, admin.Options{
-		Snapshot: whole, AllowStale: o.access == lists, Version2: c.second(),
+		Snapshot: whole, AllowStale: o.access == lists, Version2: c.isV2(),
 	})
 	if _, err := ndr.Decode(rpc.Stub, rpc.Format, f.request()); err != nil {
 		s.log.Debug().Err(err).Str("method", o.name).Msg("bad stub")
@@ -92,22 +92,22 @@ func (s *service) Serve(rpc *msrpc.Call) error {
 		err = c.admit()
 	}
 	if err == nil && o.shape.returned != nil && o.access != release { // before the handler makes something of which the client would not hear
-		c.room, err = rpc.Assoc.NewHandle(rpc.Interface, nil, nil)
-		defer c.leaveRoom()
+		c.reserved, err = rpc.Assoc.NewHandle(rpc.Interface, nil, nil)
+		defer c.releaseReserved()
 	}
 	if err == nil {
 		err = f.handle()
 	}
 	if whole != nil && whole.Err() != nil { // the method may have taken a failed read for an absent value
-		err, c.kept = whole.Err(), false
+		err, c.keepOutput = whole.Err(), false
 	}
 	return c.answer(f, err)
 }
 
 // leaveRoom gives back the handle that the method did not need.
-func (c *call) leaveRoom() {
-	if c.room != (ndr.Handle{}) {
-		c.rpc.Assoc.CloseHandle(c.room, c.rpc.Interface)
+func (c *call) releaseReserved() {
+	if c.reserved != (ndr.Handle{}) {
+		c.rpc.Assoc.CloseHandle(c.reserved, c.rpc.Interface)
 	}
 }
 
@@ -133,7 +133,7 @@ func (c *call) answer(f framed, err error) error {
 		return fault
 	}
 	sh := c.op.shape
-	if err != nil && !c.kept {
+	if err != nil && !c.keepOutput {
 		f.reset()
 	}
 	if err == nil && c.opened != nil {
@@ -141,12 +141,12 @@ func (c *call) answer(f framed, err error) error {
 		if r, ok := c.opened.(interface{ rundown() }); ok {
 			rundown = r.rundown
 		}
-		c.rpc.Assoc.FillHandle(c.room, c.opened, rundown)
-		sh.returned.set(f.response(), c.room)
-		c.room = ndr.Handle{}
+		c.rpc.Assoc.FillHandle(c.reserved, c.opened, rundown)
+		sh.returned.set(f.response(), c.reserved)
+		c.reserved = ndr.Handle{}
 	}
 	code, known := statusOf(err)
-	if c.second() {
+	if c.isV2() {
 		code = v2Codes(c.op.opnum, code)
 	}
 	if said := win32.Status(0); errors.As(err, &said) && err.Error() != said.Error() { // there are words around it

@@ -13,7 +13,7 @@ import (
 // typeName, or on the cluster (class 0). A second handle names the node that must answer.
 func (c *call) control(class clusdb.Class, typeName string, in controlRequest, out *wire.ControlResult) error {
 	info, known := c.controls[class][in.code]
-	if known && c.second() && slices.Contains(controlsOfV3, in.code) {
+	if known && c.isV2() && slices.Contains(controlsOfV3, in.code) {
 		return win32.ErrInvalidFunction
 	}
 	if in.code&admin.ControlModifies != 0 || info.NeedsAll {
@@ -21,7 +21,7 @@ func (c *call) control(class clusdb.Class, typeName string, in controlRequest, o
 			return err
 		}
 	}
-	r := admin.ControlRequest{Target: admin.Object{Class: class, ID: typeName}, Code: in.code, Input: in.data, OutputSize: in.room}
+	r := admin.ControlRequest{Target: admin.Object{Class: class, ID: typeName}, Code: in.code, Input: in.data, OutputSize: in.outputSize}
 	if class != 0 && class != clusdb.ClassResourceType {
 		r.Target = c.object(0)
 	}
@@ -30,7 +30,7 @@ func (c *call) control(class clusdb.Class, typeName string, in controlRequest, o
 		r.Node = &node
 	}
 	data, err := c.session.Control(r)
-	size, room := uint64(len(data)), uint64(in.room)
+	size, room := uint64(len(data)), uint64(in.outputSize)
 	switch {
 	case err != nil:
 		return err
@@ -45,9 +45,9 @@ func (c *call) control(class clusdb.Class, typeName string, in controlRequest, o
 
 // controlRequest is what the requests of all control methods have.
 type controlRequest struct {
-	code uint32
-	data []byte
-	room uint32 // octets of the client's buffer
+	code       uint32
+	data       []byte
+	outputSize uint32 // octets of the client's buffer
 }
 
 // The methods: all are control with another object.

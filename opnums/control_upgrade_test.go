@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"clusd/clusdb"
+	"clusd/opnums/notify"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
@@ -30,12 +31,12 @@ func TestUpgradeDLL(t *testing.T) {
 	r := c.makeResource(t, group, "box", "Generic Script")
 	path := func(s string) []byte { return proplist.AppendText(nil, s) }
 	events := []struct {
-		typ        objectType
+		typ        notify.ObjectType
 		flag       uint64
 		name, kind string
 	}{
-		{typeResource, v2ResUpgraded, "box", "Generic Script"},
-		{typeResourceType, v2TypeUpgraded, "Generic Script", ""},
+		{notify.TypeResource, notify.V2ResUpgraded, "box", "Generic Script"},
+		{notify.TypeResourceType, notify.V2TypeUpgraded, "Generic Script", ""},
 	}
 	ports := make([]wire.HNotify, len(events))
 	for i, e := range events {

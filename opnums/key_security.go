@@ -12,7 +12,7 @@ import (
 )
 
 // errStored hides what is wrong with a descriptor of ours: it is no fault of the client's.
-var errStored = errors.New("stored security descriptor is damaged")
+var errDamagedDescriptor = errors.New("stored security descriptor is damaged")
 
 // keyDescriptor gives the descriptor that holds for a key: its own or what it inherits.
 func keyDescriptor(tx *clusdb.Tx, id clusdb.KeyID) (*sd.Descriptor, error) {
@@ -22,7 +22,7 @@ func keyDescriptor(tx *clusdb.Tx, id clusdb.KeyID) (*sd.Descriptor, error) {
 	}
 	d, err := sd.Parse(raw)
 	if err != nil {
-		return nil, fmt.Errorf("%w: of key %d: %s", errStored, id, err.Error())
+		return nil, fmt.Errorf("%w: of key %d: %s", errDamagedDescriptor, id, err.Error())
 	}
 	untouched := from <= clusdb.Root && d.IsDefaultKey()
 	if from != id {

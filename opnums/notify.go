@@ -3,12 +3,12 @@ package opnums
 import (
 	"context"
 	"errors"
-	"math/bits"
 	"time"
 
 	"clusd/clusdb"
 	"clusd/msrpc"
 	"clusd/opnums/admin"
+	"clusd/opnums/notify"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
@@ -45,12 +45,13 @@ func notifyOps() []op {
 
 // notifyPort and batchPort are the objects of HNotify and HBatchPort.
 type (
-	notifyPort struct{ *port }
-	batchPort  struct{ *port }
+	notifyPort struct{ *notify.Port }
+	batchPort  struct{ *notify.Port }
 )
 
-// rundown ends a port whose client is gone.
-func (p *port) rundown() { p.close() }
+// rundown closes the port when its client has gone.
+func (p *notifyPort) rundown() { p.Close() }
+func (p *batchPort) rundown()  { p.Close() }
 
 // createNotify is ApiCreateNotify ([MS-CMRP] 3.1.4.2.56).
 func createNotify(c *call, _ *wire.CreateNotifyIn, _ *wire.CreateNotifyOut) error {
@@ -63,8 +64,8 @@ func createNotifyV2(c *call, _ *wire.CreateNotifyV2In, _ *wire.CreateNotifyV2Out
 }
 
 func (c *call) createPort(version int) error {
-	p := &port{version: version, owner: c.rpc.Identity.Account()}
-	if err := c.hub.add(c.context(), p); err != nil {
+	p := &notify.Port{Version: version, Owner: c.rpc.Identity.Account()}
+	if err := c.hub.Add(c.context(), p); err != nil {
 		return err
 	}
 	c.open(&notifyPort{p})
@@ -83,30 +84,17 @@ func closePort[In, Out any](c *call, _ *In, _ *Out) error {
 
 // unblockGetNotifyCall is ApiUnblockGetNotifyCall ([MS-CMRP] 3.1.4.2.107).
 func unblockGetNotifyCall(c *call, _ *wire.UnblockGetNotifyCallIn, _ *wire.UnblockGetNotifyCallOut) error {
-	arg[notifyPort](c, 0).unblock()
+	arg[notifyPort](c, 0).Unblock()
 	return nil
 }
 
 // port is the port of the first handle, if it is of the version.
-func (c *call) port(version int) (*port, error) {
-	p := arg[notifyPort](c, 0).port
-	if p.version != version {
+func (c *call) port(version int) (*notify.Port, error) {
+	p := arg[notifyPort](c, 0).Port
+	if p.Version != version {
 		return nil, win32.ErrInvalidParameter
 	}
 	return p, nil
-}
-
-// slotsOf lists the slots of a filter, one like s for each of its bits, and that of the end of the object that it is aimed at.
-func slotsOf(s slot, flags uint64) []slot {
-	slots := make([]slot, 0, 1+bits.OnesCount64(flags))
-	if s.key != everyObject && s.key != clusdb.Root {
-		slots = append(slots, slot{key: s.key})
-	}
-	for ; flags != 0; flags &= flags - 1 {
-		s.flag = flags & -flags
-		slots = append(slots, s)
-	}
-	return slots
 }
 
 // addNotifyCluster is ApiAddNotifyCluster ([MS-CMRP] 3.1.4.2.58). Its registry events are those of the root key.
@@ -115,13 +103,13 @@ func addNotifyCluster(c *call, in *wire.AddNotifyClusterIn, _ *wire.AddNotifyClu
 	if err != nil {
 		return err
 	}
-	if in.Filter&changeClientMade != 0 {
+	if in.Filter&notify.ChangeClientMade != 0 {
 		return win32.ErrInvalidParameter
 	}
-	registry, deep := registryFlags(uint64(in.Filter)&(changeRegistry|changeRegSubtree), changeRegistry, changeRegSubtree)
-	return c.hub.watch(&filter{port: p, key: in.NotifyKey, slots: append(
-		slotsOf(slot{version: 1}, uint64(in.Filter)&^(changeRegistry|changeRegSubtree)),
-		slotsOf(slot{version: 1, key: clusdb.Root, deep: deep}, registry)...,
+	registry, deep := registryFlags(uint64(in.Filter)&(notify.ChangeRegistry|notify.ChangeRegSubtree), notify.ChangeRegistry, notify.ChangeRegSubtree)
+	return c.hub.Watch(&notify.Filter{Port: p, Key: in.NotifyKey, Slots: append(
+		notify.SlotsOf(notify.Slot{Version: 1}, uint64(in.Filter)&^(notify.ChangeRegistry|notify.ChangeRegSubtree)),
+		notify.SlotsOf(notify.Slot{Version: 1, Key: clusdb.Root, Subtree: deep}, registry)...,
 	)})
 }
 
@@ -140,18 +128,18 @@ func addNotifyKey(c *call, in *wire.AddNotifyKeyIn, _ *wire.AddNotifyKeyOut) err
 	if err != nil {
 		return err
 	}
-	if in.Filter&^uint32(changeRegistry|changeRegSubtree) != 0 {
+	if in.Filter&^uint32(notify.ChangeRegistry|notify.ChangeRegSubtree) != 0 {
 		return win32.ErrInvalidParameter
 	}
-	flags, deep := registryFlags(uint64(in.Filter), changeRegistry, changeRegSubtree)
-	at := slot{version: 1, key: arg[key](c, 1).id, deep: deep || in.WatchSubTree != 0}
-	return c.watch(&filter{port: p, key: in.NotifyKey, slots: slotsOf(at, flags)})
+	flags, deep := registryFlags(uint64(in.Filter), notify.ChangeRegistry, notify.ChangeRegSubtree)
+	at := notify.Slot{Version: 1, Key: arg[key](c, 1).id, Subtree: deep || in.WatchSubTree != 0}
+	return c.watch(&notify.Filter{Port: p, Key: in.NotifyKey, Slots: notify.SlotsOf(at, flags)})
 }
 
 // watch adds a filter that is aimed at what the second handle stands for, and then sees whether that is still there: so its end
 // does not fall between the two.
-func (c *call) watch(f *filter) error {
-	if err := c.hub.watch(f); err != nil {
+func (c *call) watch(f *notify.Filter) error {
+	if err := c.hub.Watch(f); err != nil {
 		return err
 	}
 	var err error
@@ -167,7 +155,7 @@ func (c *call) watch(f *filter) error {
 		_, err = c.session.ID(c.object(1))
 	}
 	if err != nil {
-		c.hub.unwatch(f)
+		c.hub.Unwatch(f)
 	}
 	return err
 }
@@ -233,44 +221,44 @@ func (c *call) addNotify(flags, key uint32) (uint32, error) {
 	if err != nil {
 		return 0, err
 	}
-	return e.sequence, nil
+	return e.Sequence, nil
 }
 
 // reAddNotify is addNotify for a client that has seen the object before: if its state has changed since, the client is told.
 func (c *call) reAddNotify(flags, key, sequence uint32) error {
 	p, e, err := c.watchObject(flags, key)
-	if err == nil && e.sequence != sequence {
-		p.push(item{event: e, key: key})
+	if err == nil && e.Sequence != sequence {
+		p.Push(notify.Item{Event: e, Key: key})
 	}
 	return err
 }
 
 // watchObject adds the filter, and then reads the state as an event: so no change falls between the two.
-func (c *call) watchObject(flags, notifyKey uint32) (*port, *event, error) {
+func (c *call) watchObject(flags, notifyKey uint32) (*notify.Port, *notify.Event, error) {
 	p, err := c.port(1)
 	if err != nil {
 		return nil, nil, err
 	}
-	if flags&changeClientMade != 0 {
+	if flags&notify.ChangeClientMade != 0 {
 		return nil, nil, win32.ErrInvalidParameter
 	}
 	o := c.object(1)
-	f := &filter{port: p, key: notifyKey, slots: slotsOf(slot{version: 1, key: o.Key}, uint64(flags))}
-	if err = c.hub.watch(f); err != nil {
+	f := &notify.Filter{Port: p, Key: notifyKey, Slots: notify.SlotsOf(notify.Slot{Version: 1, Key: o.Key}, uint64(flags))}
+	if err = c.hub.Watch(f); err != nil {
 		return nil, nil, err
 	}
 	e, err := c.stateEvent(o)
 	if err != nil {
-		c.hub.unwatch(f)
+		c.hub.Unwatch(f)
 		return nil, nil, err
 	}
 	return p, e, nil
 }
 
 // stateEvent returns the version 1 event that reports the current state of an object.
-func (c *call) stateEvent(o admin.Object) (e *event, err error) {
-	e = &event{v1: faces[o.Class].state, typ: faces[o.Class].typ, key: o.Key}
-	e.name1, e.sequence, err = c.session.StateSequence(o)
+func (c *call) stateEvent(o admin.Object) (e *notify.Event, err error) {
+	e = notify.StateEvent(o)
+	e.NameV1, e.Sequence, err = c.session.StateSequence(o)
 	return e, err
 }
 
@@ -291,7 +279,7 @@ func getNotify(c *call, in *wire.GetNotifyIn, out *wire.GetNotifyOut) error {
 		defer cancel()
 	}
 	list, err := c.take(ctx, p, 1)
-	for err == nil && c.second() && list[0].lost() { // there is no such event ([MS-CMRP] 3.1.4.1.66)
+	for err == nil && c.isV2() && list[0].Lost() { // there is no such event ([MS-CMRP] 3.1.4.1.66)
 		list, err = c.take(ctx, p, 1)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
@@ -300,22 +288,22 @@ func getNotify(c *call, in *wire.GetNotifyIn, out *wire.GetNotifyOut) error {
 	if err != nil {
 		return err
 	}
-	out.NotifyKey = list[0].key
-	out.Filter, out.StateSequence, out.Name = list[0].version1()
+	out.NotifyKey = list[0].Key
+	out.Filter, out.StateSequence, out.Name = list[0].Version1()
 	return nil
 }
 
 // lookAround is how often a call that waits sees whether this node still serves the cluster.
-const lookAround = 5 * time.Second
+const servingCheckInterval = 5 * time.Second
 
 // take waits for events. On a node that is cut off from the others nothing happens any more: its clients are told, and so find
 // another one ([MS-CMRP] 3.2.4.6).
-func (c *call) take(ctx context.Context, p *port, most int) (list []item, err error) {
-	seen := p.begin()
-	defer func() { p.done(seen, errors.Is(err, win32.ErrInvalidFunction)) }()
+func (c *call) take(ctx context.Context, p *notify.Port, most int) (list []notify.Item, err error) {
+	seen := p.Begin()
+	defer func() { p.Done(seen, errors.Is(err, win32.ErrInvalidFunction)) }()
 	for {
-		wait, cancel := context.WithTimeout(ctx, lookAround)
-		list, err = p.next(wait, most, seen)
+		wait, cancel := context.WithTimeout(ctx, servingCheckInterval)
+		list, err = p.Next(wait, most, seen)
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
 			return list, err
@@ -326,16 +314,8 @@ func (c *call) take(ctx context.Context, p *port, most int) (list []item, err er
 	}
 }
 
-// version1 shows an item to a version 1 port.
-func (i *item) version1() (filter, sequence uint32, name string) {
-	if i.lost() {
-		return changeReconnect, 0, ""
-	}
-	return i.event.v1, i.event.sequence, i.event.name1
-}
-
 // maxBatch is how many events one answer has at most.
-const maxBatch = 512
+const maxEventsPerReply = 512
 
 // getNotifyAsync is ApiGetNotifyAsync ([MS-CMRP] 3.1.4.2.143).
 func getNotifyAsync(c *call, _ *wire.GetNotifyAsyncIn, out *wire.GetNotifyAsyncOut) error {
@@ -343,13 +323,13 @@ func getNotifyAsync(c *call, _ *wire.GetNotifyAsyncIn, out *wire.GetNotifyAsyncO
 	if err != nil {
 		return err
 	}
-	list, err := c.take(c.context(), p, maxBatch)
+	list, err := c.take(c.context(), p, maxEventsPerReply)
 	if err != nil {
 		return err
 	}
 	for i := range list {
-		n := wire.NotificationAsync{NotifyKey: list[i].key}
-		n.Filter, _, n.Name = list[i].version1()
+		n := wire.NotificationAsync{NotifyKey: list[i].Key}
+		n.Filter, _, n.Name = list[i].Version1()
 		out.Notifications = append(out.Notifications, n)
 	}
 	out.Count = uint32(len(list))

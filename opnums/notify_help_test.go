@@ -7,6 +7,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/msrpc/ndr"
+	"clusd/opnums/notify"
 	"clusd/opnums/wire"
 )
 
@@ -18,9 +19,9 @@ func standPort(o *op, kind reflect.Type) any {
 	}
 	switch kind {
 	case reflect.TypeFor[*notifyPort]():
-		return &notifyPort{&port{version: version}}
+		return &notifyPort{&notify.Port{Version: version}}
 	case reflect.TypeFor[*batchPort]():
-		return &batchPort{&port{}}
+		return &batchPort{&notify.Port{}}
 	}
 	return nil
 }
@@ -28,25 +29,26 @@ func standPort(o *op, kind reflect.Type) any {
 // attach connects a port of standPort with the server.
 func (c *client) attach(tb testing.TB, obj any) {
 	tb.Helper()
-	var p *port
+	var p *notify.Port
 	switch o := obj.(type) {
 	case *notifyPort:
-		p = o.port
+		p = o.Port
 	case *batchPort:
-		p = o.port
+		p = o.Port
 	default:
 		return
 	}
-	if p.hub != nil {
+	if p.Owner != "" { // already added
 		return
 	}
-	if err := c.hub().add(tb.Context(), p); err != nil {
+	p.Owner = c.id.Account()
+	if err := c.hub().Add(tb.Context(), p); err != nil {
 		tb.Fatal(err)
 	}
-	tb.Cleanup(p.close)
+	tb.Cleanup(p.Close)
 }
 
-func (s *server) hub() *hub {
+func (s *server) hub() *notify.Hub {
 	if v2, ok := s.iface.Handler.(version2); ok {
 		return v2.hub
 	}
@@ -83,13 +85,10 @@ func soon[Out any](tb testing.TB, ch <-chan *Out) *Out {
 }
 
 // waiting returns when somebody waits for the port.
-func waiting(tb testing.TB, p *port) {
+func waiting(tb testing.TB, p *notify.Port) {
 	tb.Helper()
 	for end := time.Now().Add(waits); time.Now().Before(end); time.Sleep(time.Millisecond) {
-		p.mu.Lock()
-		there := p.wake != nil
-		p.mu.Unlock()
-		if there {
+		if p.Stats().Waiting {
 			return
 		}
 	}
@@ -97,13 +96,13 @@ func waiting(tb testing.TB, p *port) {
 }
 
 // portOf is the port behind a handle.
-func (c *client) portOf(tb testing.TB, h wire.HNotify) *port {
+func (c *client) portOf(tb testing.TB, h wire.HNotify) *notify.Port {
 	tb.Helper()
 	obj, ok := c.assoc.Handle(ndr.Handle(h), c.iface)
 	if !ok {
 		tb.Fatal("no port")
 	}
-	return obj.(*notifyPort).port
+	return obj.(*notifyPort).Port
 }
 
 // port1 and port2 make ports.

@@ -1,12 +1,15 @@
 package opnums
 
 import (
+	"encoding/json"
+	"errors"
 	"slices"
 	"testing"
 	"time"
 
 	"clusd/clusdb"
 	"clusd/failover"
+	"clusd/opnums/notify"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -23,10 +26,10 @@ func TestNotifyEngine(t *testing.T) {
 	made := must[wire.CreateResourceOut](t, c, 9, wire.CreateResourceIn{Group: g, ResourceName: "app", ResourceType: "Generic Application"})
 	wantStatus(t, "create a resource", made.Status, 0)
 	h1, h2 := c.port1(t), c.port2(t)
-	res := must[wire.AddNotifyResourceOut](t, c, 60, wire.AddNotifyResourceIn{Notify: h1, Resource: made.Resource, Filter: changeResState, NotifyKey: 4})
+	res := must[wire.AddNotifyResourceOut](t, c, 60, wire.AddNotifyResourceIn{Notify: h1, Resource: made.Resource, Filter: notify.ChangeResState, NotifyKey: 4})
 	wantStatus(t, "add", res.Status, 0)
 	v2 := wire.AddNotifyV2In{
-		Notify: h2, Object: wire.HGeneric(g), Filter: wire.NotifyFilter{ObjectType: uint32(typeGroup), FilterFlags: v2GroupState},
+		Notify: h2, Object: wire.HGeneric(g), Filter: wire.NotifyFilter{ObjectType: uint32(notify.TypeGroup), FilterFlags: notify.V2GroupState},
 		NotifyKey: 5, Version: 2, TargetedAtObject: 1,
 	}
 	wantStatus(t, "add", must[wire.AddNotifyV2Out](t, c, 138, v2).Status, 0)
@@ -38,7 +41,7 @@ func TestNotifyEngine(t *testing.T) {
 	last := res.StateSequence
 	for {
 		out := c.get1(t, h1)
-		if out.Filter != changeResState || out.Name != "app" || out.NotifyKey != 4 || out.StateSequence <= last {
+		if out.Filter != notify.ChangeResState || out.Name != "app" || out.NotifyKey != 4 || out.StateSequence <= last {
 			t.Fatalf("after number %d: %+v", last, out)
 		}
 		last = out.StateSequence
@@ -53,13 +56,13 @@ func TestNotifyEngine(t *testing.T) {
 			if n.Data.Name != "live" || n.Data.ParentID != "1" || n.NotifyKey != 5 {
 				t.Fatalf("got %+v", n)
 			}
-			over = slices.Equal(n.Data.Buffer, dwordBuffer(failover.GroupOnline))
+			over = slices.Equal(n.Data.Buffer, clusdb.EncodeDWord(failover.GroupOnline))
 		}
 	}
-	again := must[wire.AddNotifyResourceOut](t, c, 60, wire.AddNotifyResourceIn{Notify: h1, Resource: made.Resource, Filter: changeResDeleted, NotifyKey: 6})
-	in := wire.ReAddNotifyResourceIn{Notify: c.port1(t), Resource: made.Resource, Filter: changeResState, NotifyKey: 7, StateSequence: res.StateSequence}
+	again := must[wire.AddNotifyResourceOut](t, c, 60, wire.AddNotifyResourceIn{Notify: h1, Resource: made.Resource, Filter: notify.ChangeResDeleted, NotifyKey: 6})
+	in := wire.ReAddNotifyResourceIn{Notify: c.port1(t), Resource: made.Resource, Filter: notify.ChangeResState, NotifyKey: 7, StateSequence: res.StateSequence}
 	wantStatus(t, "re-add", must[wire.ReAddNotifyResourceOut](t, c, 64, in).Status, 0)
-	if out := c.get1(t, in.Notify); out.NotifyKey != 7 || out.StateSequence != again.StateSequence || out.Filter != changeResState {
+	if out := c.get1(t, in.Notify); out.NotifyKey != 7 || out.StateSequence != again.StateSequence || out.Filter != notify.ChangeResState {
 		t.Errorf("got %+v, want number %d", out, again.StateSequence)
 	}
 }
@@ -69,14 +72,18 @@ func TestLiveRecords(t *testing.T) {
 	t.Parallel()
 	l := newLiveServer(t)
 	c := l.client(administrator())
-	m, _, err := l.hub().load(t.Context())
+	core := must[wire.OpenGroupOut](t, c, 41, wire.OpenGroupIn{GroupName: "Cluster Group"})
+	id := must[wire.GetGroupIDOut](t, c, 47, wire.GetGroupIDIn{Group: core.Group}).ID
+	var x failover.GroupLive
+	err := l.db.View(t.Context(), func(tx *clusdb.Tx) error {
+		data, verr := tx.Volatile(notify.LiveGroupRecord + id)
+		return errors.Join(verr, json.Unmarshal(data, &x))
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	core := must[wire.OpenGroupOut](t, c, 41, wire.OpenGroupIn{GroupName: "Cluster Group"})
-	id := must[wire.GetGroupIDOut](t, c, 47, wire.GetGroupIDIn{Group: core.Group}).ID
-	add := must[wire.AddNotifyGroupOut](t, c, 59, wire.AddNotifyGroupIn{Notify: c.port1(t), Group: core.Group, Filter: changeGroupState})
-	if x := m.find(clusdb.ClassGroup, id); x == nil || x.owner == failover.NodeNone || x.sequence == 0 || add.StateSequence < x.sequence {
+	add := must[wire.AddNotifyGroupOut](t, c, 59, wire.AddNotifyGroupIn{Notify: c.port1(t), Group: core.Group, Filter: notify.ChangeGroupState})
+	if x.Owner == failover.NodeNone || x.Sequence == 0 || add.StateSequence < uint32(x.Sequence) {
 		t.Errorf("%+v; number in the answer %d", x, add.StateSequence)
 	}
 }
@@ -93,7 +100,7 @@ func TestSequenceOfChangedGroup(t *testing.T) {
 	c.until(t, "offline", r, failover.ResourceOffline)
 	h := c.port1(t)
 	number := func() uint32 {
-		return must[wire.AddNotifyResourceOut](t, c, 60, wire.AddNotifyResourceIn{Notify: h, Resource: r, Filter: changeResState}).StateSequence
+		return must[wire.AddNotifyResourceOut](t, c, 60, wire.AddNotifyResourceIn{Notify: h, Resource: r, Filter: notify.ChangeResState}).StateSequence
 	}
 	before := number()
 	wantStatus(t, "change the group", must[wire.ChangeResourceGroupOut](t, c, 25, wire.ChangeResourceGroupIn{Resource: r, Group: to}).Status, 0)
@@ -110,7 +117,7 @@ func TestNotifyDrain(t *testing.T) {
 	w := newPair(t)
 	h := w.port2(t)
 	wantStatus(t, "add", must[wire.AddNotifyV2Out](t, w.client, 138, wire.AddNotifyV2In{
-		Notify: h, Object: wire.HGeneric(w.node), Filter: wire.NotifyFilter{ObjectType: uint32(typeNode), FilterFlags: v2NodeCommon},
+		Notify: h, Object: wire.HGeneric(w.node), Filter: wire.NotifyFilter{ObjectType: uint32(notify.TypeNode), FilterFlags: notify.V2NodeCommon},
 		Version: 2, TargetedAtObject: 1,
 	}).Status, 0)
 	drain := must[wire.PauseNodeExOut](t, w.client, 126, wire.PauseNodeExIn{Node: w.node, Drain: 1})
@@ -137,11 +144,11 @@ func TestNotifyTypeMadeAgain(t *testing.T) {
 	h := c.port2(t)
 	create := wire.CreateResourceTypeIn{TypeName: "Mine", DisplayName: "Mine", DLLName: "/opt/mine"}
 	wantStatus(t, "create", must[wire.CreateResourceTypeOut](t, other, 26, create).Status, 0)
-	in := wire.AddNotifyResourceTypeV2In{Notify: h, Filter: v2GroupDeleted, TypeName: "mine", Version: 2}
+	in := wire.AddNotifyResourceTypeV2In{Notify: h, Filter: notify.V2GroupDeleted, TypeName: "mine", Version: 2}
 	wantStatus(t, "add", must[wire.AddNotifyResourceTypeV2Out](t, c, 155, in).Status, 0)
 	for range 2 {
 		wantStatus(t, "delete", must[wire.DeleteResourceTypeOut](t, other, 27, wire.DeleteResourceTypeIn{TypeName: "Mine"}).Status, 0)
-		if n := c.get2(t, h, v2GroupDeleted); n.Data.Name != "Mine" {
+		if n := c.get2(t, h, notify.V2GroupDeleted); n.Data.Name != "Mine" {
 			t.Errorf("got %+v", n)
 		}
 		wantStatus(t, "create again", must[wire.CreateResourceTypeOut](t, other, 26, create).Status, 0)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"clusd/clusdb"
+	"clusd/opnums/notify"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
@@ -14,7 +15,7 @@ func TestQuotaOfPorts(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	adm, reader := s.client(administrator()), s.client(backupOperator())
-	for i := range maxPorts {
+	for i := range notify.MaxPorts {
 		if out := must[wire.CreateNotifyOut](t, adm, 55, wire.CreateNotifyIn{}); out.Status != 0 {
 			t.Fatalf("port %d: %v", i, win32.Status(out.Status))
 		}
@@ -35,18 +36,18 @@ func TestQuotaOfEvents(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	adm, reader := s.client(administrator()), s.client(backupOperator())
-	large, small := &event{buffer: make([]byte, 1<<20)}, &event{name: "x"}
-	queued := func(p *port, e *event) bool {
-		before := p.bytes
-		p.push(item{event: e})
-		return p.bytes-before == e.size()
+	large, small := &notify.Event{Buffer: make([]byte, 1<<20)}, &notify.Event{Name: "x"}
+	queued := func(p *notify.Port, e *notify.Event) bool {
+		before := p.Stats().Bytes
+		p.Push(notify.Item{Event: e})
+		return p.Stats().Bytes-before == e.Size()
 	}
-	var ports []*port
+	var ports []*notify.Port
 	for p := adm.portOf(t, adm.port1(t)); queued(p, large); p = adm.portOf(t, adm.port1(t)) {
 		for queued(p, large) {
 		}
-		if ports = append(ports, p); len(ports) > maxHeldBytes>>20 {
-			t.Fatalf("%d ports hold %d octets", len(ports), p.account.bytes.Load())
+		if ports = append(ports, p); len(ports) > notify.MaxHeldBytes>>20 {
+			t.Fatalf("%d ports hold %d octets", len(ports), p.Stats().AccountBytes)
 		}
 	}
 	fetched := adm.portOf(t, adm.port1(t))
@@ -56,20 +57,19 @@ func TestQuotaOfEvents(t *testing.T) {
 	if other := reader.portOf(t, reader.port1(t)); !queued(other, large) {
 		t.Error("the port of another account takes nothing")
 	}
-	filters := &filter{port: fetched, slots: make([]slot, 10_000)} // more than what is left beside large events
-	if err := fetched.hub.watch(filters); err == nil {
+	filters := &notify.Filter{Port: fetched, Slots: make([]notify.Slot, 10_000)} // more than what is left beside large events
+	if err := s.hub().Watch(filters); err == nil {
 		t.Error("there is room for a filter")
 	}
-	if _, err := ports[0].next(t.Context(), 1, 0); err != nil {
+	if _, err := ports[0].Next(t.Context(), 1, 0); err != nil {
 		t.Fatal(err)
 	}
-	ports[1].close()
-	if err := fetched.hub.watch(filters); err != nil || !queued(fetched, large) {
+	ports[1].Close()
+	if err := s.hub().Watch(filters); err != nil || !queued(fetched, large) {
 		t.Errorf("when something was fetched there is no room, %v", err)
 	}
-	account := fetched.account
 	adm.assoc.Close()
-	if n := account.bytes.Load(); n != 0 {
+	if n := fetched.Stats().AccountBytes; n != 0 {
 		t.Errorf("%d octets are still counted", n)
 	}
 	reader.assoc.Close()
@@ -87,11 +87,11 @@ func TestBatchOfLargeValues(t *testing.T) {
 		batch = append(batch, BatchCommand{Type: BatchDeleteValue, Name: large.Name})
 	}
 	h := c.port1(t)
-	must[wire.AddNotifyKeyOut](t, c, 61, wire.AddNotifyKeyIn{Notify: h, Key: k, Filter: changeRegValue})
+	must[wire.AddNotifyKeyOut](t, c, 61, wire.AddNotifyKeyIn{Notify: h, Key: k, Filter: notify.ChangeRegValue})
 	port := must[wire.CreateBatchPortOut](t, c, 114, wire.CreateBatchPortIn{Key: k}).BatchPort
 	wantStatus(t, "delete", execute(t, c, k, batch...).Status, 0)
 	for range batch {
-		if out := c.get1(t, h); out.Filter != changeRegValue {
+		if out := c.get1(t, h); out.Filter != notify.ChangeRegValue {
 			t.Fatalf("got %+v", out)
 		}
 	}
@@ -106,13 +106,13 @@ func TestFilterOfClosedPort(t *testing.T) {
 	s := newServer(t)
 	c := s.client(administrator())
 	other, p := c.portOf(t, c.port1(t)), c.portOf(t, c.port1(t))
-	f := &filter{port: p, slots: slotsOf(slot{version: 1}, 1)}
-	if err := p.hub.watch(f); err != nil {
+	f := &notify.Filter{Port: p, Slots: notify.SlotsOf(notify.Slot{Version: 1}, 1)}
+	if err := s.hub().Watch(f); err != nil {
 		t.Fatal(err)
 	}
-	p.close()
-	p.hub.unwatch(f)
-	if n := other.account.bytes.Load(); n != 0 {
+	p.Close()
+	s.hub().Unwatch(f)
+	if n := other.Stats().AccountBytes; n != 0 {
 		t.Errorf("%d octets are counted", n)
 	}
 	c.assoc.Close()

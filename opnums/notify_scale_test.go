@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/opnums/notify"
 	"clusd/opnums/wire"
 )
 
@@ -37,9 +38,9 @@ func TestManyPorts(t *testing.T) {
 	for i := range ports {
 		h := c.port1(t)
 		for f := range filters {
-			in := wire.AddNotifyGroupIn{Notify: h, Group: handles[(i+f)%len(groups)], Filter: changeGroupDeleted, NotifyKey: uint32(f)}
+			in := wire.AddNotifyGroupIn{Notify: h, Group: handles[(i+f)%len(groups)], Filter: notify.ChangeGroupDeleted, NotifyKey: uint32(f)}
 			if f == 0 {
-				in.Filter = changeGroupProperty
+				in.Filter = notify.ChangeGroupProperty
 			}
 			if out := must[wire.AddNotifyGroupOut](t, c, 59, in); out.Status != 0 {
 				t.Fatalf("add: %+v", out)
@@ -57,7 +58,7 @@ func TestManyPorts(t *testing.T) {
 			group := i % len(groups)
 			for n := group; n < changes; n += len(groups) {
 				out, err := invoke[wire.GetNotifyIn, wire.GetNotifyOut](c, 65, wire.GetNotifyIn{Notify: h})
-				if err != nil || out.Status != 0 || out.Name != fmt.Sprint("g", group) || out.Filter != changeGroupProperty {
+				if err != nil || out.Status != 0 || out.Name != fmt.Sprint("g", group) || out.Filter != notify.ChangeGroupProperty {
 					t.Errorf("port %d: %+v, %v", i, out, err)
 					return
 				}
@@ -105,21 +106,21 @@ func TestFloodOfFilters(t *testing.T) {
 	c := s.client(administrator())
 	below := mustCreate(t, c, rootKey(t, c), "App")
 	for _, deep := range []bool{true, false} {
-		for range maxHeldBytes / 2 / maxFilters / 256 {
-			p := &port{version: 1, owner: reader().Account()}
-			if err := s.hub().add(t.Context(), p); err != nil {
+		for range notify.MaxHeldBytes / 2 / notify.MaxFilters / 256 {
+			p := &notify.Port{Version: 1, Owner: reader().Account()}
+			if err := s.hub().Add(t.Context(), p); err != nil {
 				t.Fatal(err)
 			}
-			defer p.close()
-			for range maxFilters {
-				if err := s.hub().watch(&filter{port: p, slots: slotsOf(slot{version: 1, key: clusdb.Root, deep: deep}, changeRegValue)}); err != nil {
+			defer p.Close()
+			for range notify.MaxFilters {
+				if err := s.hub().Watch(&notify.Filter{Port: p, Slots: notify.SlotsOf(notify.Slot{Version: 1, Key: clusdb.Root, Subtree: deep}, notify.ChangeRegValue)}); err != nil {
 					t.Fatal(err)
 				}
 			}
 		}
 	}
 	h := c.port1(t)
-	must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: h, Cluster: c.cluster(t), Filter: changeGroupAdded})
+	must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: h, Cluster: c.cluster(t), Filter: notify.ChangeGroupAdded})
 	var batch []BatchCommand
 	for i := range 1000 {
 		batch = append(batch, setCommand(fmt.Sprint(i), ""))
@@ -139,19 +140,19 @@ func BenchmarkClosePorts(b *testing.B) {
 	c := newServer(b).client(administrator())
 	for b.Loop() {
 		b.StopTimer()
-		var ports []*port
+		var ports []*notify.Port
 		for range 16 {
 			p := c.portOf(b, c.port1(b))
 			ports = append(ports, p)
-			for range maxFilters {
-				if err := p.hub.watch(&filter{port: p, slots: slotsOf(slot{version: 1}, 1)}); err != nil {
+			for range notify.MaxFilters {
+				if err := c.hub().Watch(&notify.Filter{Port: p, Slots: notify.SlotsOf(notify.Slot{Version: 1}, 1)}); err != nil {
 					b.Fatal(err)
 				}
 			}
 		}
 		b.StartTimer()
 		for _, p := range ports {
-			p.close()
+			p.Close()
 		}
 	}
 	c.assoc.Close()

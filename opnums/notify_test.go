@@ -14,6 +14,7 @@ import (
 	"clusd/failover"
 	"clusd/msrpc"
 	"clusd/msrpc/ndr"
+	"clusd/opnums/notify"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
@@ -23,15 +24,15 @@ func TestNotifyCluster(t *testing.T) {
 	c, other := newServer(t).newClients()
 	h := c.port1(t)
 	other.newGroup(t, "before")
-	add := must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: h, Cluster: c.cluster(t), Filter: changeGroupAdded, NotifyKey: 7})
+	add := must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: h, Cluster: c.cluster(t), Filter: notify.ChangeGroupAdded, NotifyKey: 7})
 	wantStatus(t, "add", add.Status, 0)
 	got := later[wire.GetNotifyOut](t, c, 65, wire.GetNotifyIn{Notify: h})
 	other.newGroup(t, "after")
-	if out := soon(t, got); out.Name != "after" || out.Filter != changeGroupAdded || out.NotifyKey != 7 || out.Status != 0 {
+	if out := soon(t, got); out.Name != "after" || out.Filter != notify.ChangeGroupAdded || out.NotifyKey != 7 || out.Status != 0 {
 		t.Errorf("got %+v", out)
 	}
-	for _, bad := range []uint32{changeClusterState, changeReconnect, changeHandleClose} {
-		in := wire.AddNotifyClusterIn{Notify: h, Cluster: c.cluster(t), Filter: bad | changeGroupAdded}
+	for _, bad := range []uint32{notify.ChangeClusterState, notify.ChangeReconnect, notify.ChangeHandleClose} {
+		in := wire.AddNotifyClusterIn{Notify: h, Cluster: c.cluster(t), Filter: bad | notify.ChangeGroupAdded}
 		wantStatus(t, "events that clients make", must[wire.AddNotifyClusterOut](t, c, 57, in).Status, win32.ErrInvalidParameter)
 	}
 	wantStatus(t, "as a port of version 2", must[wire.GetNotifyV2Out](t, c, 139, wire.GetNotifyV2In{Notify: h}).Status, win32.ErrInvalidParameter)
@@ -43,28 +44,26 @@ func TestFiltersEnd(t *testing.T) {
 	c, other := newServer(t).newClients()
 	h := c.port1(t)
 	p := c.portOf(t, h)
-	must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: h, Cluster: c.cluster(t), Filter: changeGroupAdded})
-	held := p.account.bytes.Load()
+	must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: h, Cluster: c.cluster(t), Filter: notify.ChangeGroupAdded})
+	held := p.Stats().AccountBytes
 	for _, name := range []string{"first", "second"} {
 		g := other.newGroup(t, name)
-		if out := c.get1(t, h); out.Filter != changeGroupAdded {
+		if out := c.get1(t, h); out.Filter != notify.ChangeGroupAdded {
 			t.Errorf("got %+v", out)
 		}
 		for range 2 {
-			in := wire.AddNotifyGroupIn{Notify: h, Group: must[wire.OpenGroupOut](t, c, 41, wire.OpenGroupIn{GroupName: name}).Group, Filter: changeGroupDeleted}
+			in := wire.AddNotifyGroupIn{Notify: h, Group: must[wire.OpenGroupOut](t, c, 41, wire.OpenGroupIn{GroupName: name}).Group, Filter: notify.ChangeGroupDeleted}
 			wantStatus(t, "add", must[wire.AddNotifyGroupOut](t, c, 59, in).Status, 0)
 		}
 		wantStatus(t, "delete", must[wire.DeleteGroupOut](t, other, 43, wire.DeleteGroupIn{Group: g}).Status, 0)
 		for range 2 {
-			if out := c.get1(t, h); out.Filter != changeGroupDeleted || out.Name != name {
+			if out := c.get1(t, h); out.Filter != notify.ChangeGroupDeleted || out.Name != name {
 				t.Errorf("got %+v", out)
 			}
 		}
-		p.hub.mu.Lock()
-		if n := p.account.bytes.Load(); len(p.filters) != 1 || len(p.hub.slots) != 1 || n != held {
-			t.Errorf("%d filters in %d slots, %d octets, want 1, 1, %d", len(p.filters), len(p.hub.slots), n, held)
+		if n := p.Stats().AccountBytes; p.Stats().Filters != 1 || c.hub().Stats().Slots != 1 || n != held {
+			t.Errorf("%d filters in %d slots, %d octets, want 1, 1, %d", p.Stats().Filters, c.hub().Stats().Slots, n, held)
 		}
-		p.hub.mu.Unlock()
 	}
 	c.assoc.Close()
 }
@@ -75,12 +74,12 @@ func TestNotifyEachFilter(t *testing.T) {
 	c, other := newServer(t).newClients()
 	h, cluster := c.port1(t), c.cluster(t)
 	for key := range uint32(3) {
-		must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: h, Cluster: cluster, Filter: changeGroupAdded, NotifyKey: key})
+		must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: h, Cluster: cluster, Filter: notify.ChangeGroupAdded, NotifyKey: key})
 	}
 	other.newGroup(t, "g")
 	var got, want []wire.NotificationAsync
 	for key := range uint32(3) {
-		want = append(want, wire.NotificationAsync{NotifyKey: key, Filter: changeGroupAdded, Name: "g"})
+		want = append(want, wire.NotificationAsync{NotifyKey: key, Filter: notify.ChangeGroupAdded, Name: "g"})
 	}
 	for len(got) < len(want) { // a call may answer between two events
 		out := soon(t, later[wire.GetNotifyAsyncOut](t, c, 147, wire.GetNotifyAsyncIn{Notify: h}))
@@ -102,14 +101,14 @@ func TestNotifySequence(t *testing.T) {
 	g, another := c.newGroup(t, "g"), other.newGroup(t, "another")
 	id := must[wire.GetGroupIDOut](t, c, 47, wire.GetGroupIDIn{Group: g}).ID
 	live := func(seq uint64, state uint32) {
-		s.set(t, liveGroupRecord+id, encoded(failover.GroupLive{Owner: 1, State: state, Sequence: seq}))
+		s.set(t, notify.LiveGroupRecord+id, encoded(failover.GroupLive{Owner: 1, State: state, Sequence: seq}))
 	}
 	live(41, failover.GroupOffline)
-	add := must[wire.AddNotifyGroupOut](t, c, 59, wire.AddNotifyGroupIn{Notify: h, Group: g, Filter: changeGroupState | changeGroupProperty, NotifyKey: 3})
+	add := must[wire.AddNotifyGroupOut](t, c, 59, wire.AddNotifyGroupIn{Notify: h, Group: g, Filter: notify.ChangeGroupState | notify.ChangeGroupProperty, NotifyKey: 3})
 	wantStatus(t, "add", add.Status, 0)
 	must[wire.SetGroupNameOut](t, other, 46, wire.SetGroupNameIn{Group: another, GroupName: "other"})
 	live(42, failover.GroupOnline)
-	if out := c.get1(t, h); out.Filter != changeGroupState || out.StateSequence != 42 || out.Name != "g" || out.NotifyKey != 3 {
+	if out := c.get1(t, h); out.Filter != notify.ChangeGroupState || out.StateSequence != 42 || out.Name != "g" || out.NotifyKey != 3 {
 		t.Errorf("got %+v", out)
 	}
 }
@@ -121,15 +120,15 @@ func TestReAddNotify(t *testing.T) {
 	c, _ := s.newClients()
 	h := c.port1(t)
 	n := must[wire.OpenNodeOut](t, c, 66, wire.OpenNodeIn{NodeName: testNode}).Node
-	add := must[wire.AddNotifyNodeOut](t, c, 58, wire.AddNotifyNodeIn{Notify: h, Node: n, Filter: changeNodeState, NotifyKey: 1})
+	add := must[wire.AddNotifyNodeOut](t, c, 58, wire.AddNotifyNodeIn{Notify: h, Node: n, Filter: notify.ChangeNodeState, NotifyKey: 1})
 	if add.StateSequence == 0 {
 		t.Error("a node that is up has sequence number 0")
 	}
-	in := wire.ReAddNotifyNodeIn{Notify: h, Node: n, Filter: changeNodeState, NotifyKey: 2, StateSequence: add.StateSequence}
+	in := wire.ReAddNotifyNodeIn{Notify: h, Node: n, Filter: notify.ChangeNodeState, NotifyKey: 2, StateSequence: add.StateSequence}
 	wantStatus(t, "re-add", must[wire.ReAddNotifyNodeOut](t, c, 62, in).Status, 0)
 	in.StateSequence, in.NotifyKey = add.StateSequence+1, 3
 	wantStatus(t, "re-add", must[wire.ReAddNotifyNodeOut](t, c, 62, in).Status, 0)
-	if out := c.get1(t, h); out.NotifyKey != 3 || out.Filter != changeNodeState || out.StateSequence != add.StateSequence || out.Name != testNode {
+	if out := c.get1(t, h); out.NotifyKey != 3 || out.Filter != notify.ChangeNodeState || out.StateSequence != add.StateSequence || out.Name != testNode {
 		t.Errorf("got %+v", out)
 	}
 }
@@ -147,11 +146,11 @@ func TestNotifyNetwork(t *testing.T) {
 		}
 	}
 	open := must[wire.OpenNetworkOut](t, c, 81, wire.OpenNetworkIn{NetworkName: list[0].ID})
-	add := must[wire.AddNotifyNetworkOut](t, c, 90, wire.AddNotifyNetworkIn{Notify: h, Network: open.Network, Filter: changeNetState})
+	add := must[wire.AddNotifyNetworkOut](t, c, 90, wire.AddNotifyNetworkIn{Notify: h, Network: open.Network, Filter: notify.ChangeNetState})
 	wantStatus(t, "add", add.Status, 0)
 	s.set(t, clusdb.VolatileNetwork+list[0].ID, []byte{2})
 	out := c.get1(t, h)
-	again := must[wire.AddNotifyNetworkOut](t, c, 90, wire.AddNotifyNetworkIn{Notify: h, Network: open.Network, Filter: changeNetState})
+	again := must[wire.AddNotifyNetworkOut](t, c, 90, wire.AddNotifyNetworkIn{Notify: h, Network: open.Network, Filter: notify.ChangeNetState})
 	if add.StateSequence != 0 || out.StateSequence == 0 || out.StateSequence != again.StateSequence {
 		t.Errorf("sequence %d, then %d in the event and %d in the answer", add.StateSequence, out.StateSequence, again.StateSequence)
 	}
@@ -178,7 +177,7 @@ func TestNotifyKey(t *testing.T) {
 	app := c.createKey(t, c.rootKey(t), "App")
 	below := c.createKey(t, app, "Below")
 	for key, deep := range []uint32{0, 1} {
-		in := wire.AddNotifyKeyIn{Notify: h, Key: app, NotifyKey: uint32(key), Filter: changeRegistry, WatchSubTree: deep}
+		in := wire.AddNotifyKeyIn{Notify: h, Key: app, NotifyKey: uint32(key), Filter: notify.ChangeRegistry, WatchSubTree: deep}
 		wantStatus(t, "add", must[wire.AddNotifyKeyOut](t, c, 61, in).Status, 0)
 	}
 	root := other.rootKey(t)
@@ -220,7 +219,7 @@ func TestUnblockAndClose(t *testing.T) {
 	wantStatus(t, "unblock", must[wire.UnblockGetNotifyCallOut](t, c, 107, wire.UnblockGetNotifyCallIn{Notify: h}).Status, 0)
 	wantStatus(t, "unblocked", soon(t, got).Status, win32.ErrInvalidFunction)
 
-	must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: h, Cluster: c.cluster(t), Filter: changeGroupAdded})
+	must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: h, Cluster: c.cluster(t), Filter: notify.ChangeGroupAdded})
 	other.newGroup(t, "still")
 	if out := c.get1(t, h); out.Name != "still" {
 		t.Errorf("after unblock: %+v", out)
@@ -237,16 +236,16 @@ func TestUnblockAndClose(t *testing.T) {
 	wantStatus(t, "waiter of a closed port", soon(t, async).Status, win32.ErrNoMoreItems)
 	c.assoc.Close() // as the end of the client's connections
 	wantStatus(t, "waiter when the client is gone", soon(t, v2).Status, win32.ErrNoMoreItems)
-	if n := len(c.hub().ports); n != 0 {
+	if n := c.hub().Stats().Ports; n != 0 {
 		t.Errorf("%d ports are left", n)
 	}
 	select {
-	case <-c.hub().done:
+	case <-c.hub().Stats().Stopped:
 	case <-time.After(waits):
 		t.Error("the goroutine outlives the ports")
 	}
 	again := other.port1(t) // the goroutine begins anew
-	must[wire.AddNotifyClusterOut](t, other, 57, wire.AddNotifyClusterIn{Notify: again, Cluster: other.cluster(t), Filter: changeGroupAdded})
+	must[wire.AddNotifyClusterOut](t, other, 57, wire.AddNotifyClusterIn{Notify: again, Cluster: other.cluster(t), Filter: notify.ChangeGroupAdded})
 	other.newGroup(t, "anew")
 	if out := other.get1(t, again); out.Name != "anew" {
 		t.Errorf("after a pause: %+v", out)
@@ -267,26 +266,12 @@ func TestLeaveEndsPorts(t *testing.T) {
 	wantStatus(t, "a new port", must[wire.CreateNotifyOut](t, c, 55, wire.CreateNotifyIn{}).Status, win32.ErrClusterNodeShuttingDown)
 }
 
-// When the last port closes while lost changes are read again, nothing is wrong, and there may be new ports.
-func TestPortsEndInRecovery(t *testing.T) {
-	t.Parallel()
-	s := newServer(t)
-	c, _ := s.newClients()
-	h := s.hub()
-	h.broken = func(err error) { t.Errorf("notifications have ended: %v", err) }
-	ctx, stop := context.WithCancel(t.Context())
-	stop()
-	h.run(ctx, make(chan struct{}), nil, s.db.Watch(1)) // what was there when the database was opened is lost
-	c.port1(t)
-	c.assoc.Close()
-}
-
 // An unblock that overtakes its GetNotify, or comes between two, ends the next one, and no other.
 func TestUnblockComesFirst(t *testing.T) {
 	t.Parallel()
 	c, other := newServer(t).newClients()
 	h := c.port1(t)
-	must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: h, Cluster: c.cluster(t), Filter: changeGroupAdded})
+	must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: h, Cluster: c.cluster(t), Filter: notify.ChangeGroupAdded})
 	for range 2 { // ends one call all the same
 		wantStatus(t, "unblock", must[wire.UnblockGetNotifyCallOut](t, c, 107, wire.UnblockGetNotifyCallIn{Notify: h}).Status, 0)
 	}
@@ -296,9 +281,9 @@ func TestUnblockComesFirst(t *testing.T) {
 		t.Errorf("the one after it: %+v", out)
 	}
 	p := c.portOf(t, h)
-	seen := p.begin() // of a call that has its event already
-	p.unblock()
-	p.done(seen, false)
+	seen := p.Begin() // of a call that has its event already
+	p.Unblock()
+	p.Done(seen, false)
 	wantStatus(t, "the call after that", soon(t, later[wire.GetNotifyOut](t, c, 65, wire.GetNotifyIn{Notify: h})).Status, win32.ErrInvalidFunction)
 }
 
@@ -336,34 +321,34 @@ func TestLostNotifications(t *testing.T) {
 	c, other := newServer(t).newClients()
 	h1, h2 := c.port1(t), c.port2(t)
 	cluster := c.cluster(t)
-	must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: h1, Cluster: cluster, Filter: changeGroupAdded, NotifyKey: 5})
+	must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: h1, Cluster: cluster, Filter: notify.ChangeGroupAdded, NotifyKey: 5})
 	v2 := wire.AddNotifyV2In{
-		Notify: h2, Object: wire.HGeneric(cluster), Filter: wire.NotifyFilter{ObjectType: uint32(typeCluster), FilterFlags: v2GroupAdded},
+		Notify: h2, Object: wire.HGeneric(cluster), Filter: wire.NotifyFilter{ObjectType: uint32(notify.TypeCluster), FilterFlags: notify.V2GroupAdded},
 		NotifyKey: 6, Version: 2,
 	}
 	wantStatus(t, "add", must[wire.AddNotifyV2Out](t, c, 138, v2).Status, 0)
 	for _, h := range []wire.HNotify{h1, h2} {
 		p := c.portOf(t, h)
-		for range maxQueued + 10 {
-			p.push(item{event: &event{v1: changeGroupAdded, typ: typeCluster, v2: v2GroupAdded, name: "x", name1: "x"}, key: 9})
+		for range notify.MaxQueued + 10 {
+			p.Push(notify.Item{Event: &notify.Event{V1: notify.ChangeGroupAdded, Type: notify.TypeCluster, V2: notify.V2GroupAdded, Name: "x", NameV1: "x"}, Key: 9})
 		}
 	}
-	for i := range maxQueued {
-		if out := c.get1(t, h1); out.Filter != changeGroupAdded {
+	for i := range notify.MaxQueued {
+		if out := c.get1(t, h1); out.Filter != notify.ChangeGroupAdded {
 			t.Fatalf("event %d: %+v", i, out)
 		}
 	}
-	if out := c.get1(t, h1); out.Filter != changeReconnect {
+	if out := c.get1(t, h1); out.Filter != notify.ChangeReconnect {
 		t.Errorf("after the queue: %+v", out)
 	}
-	if n := c.get2(t, h2, v2Lost); n.Data.Filter.ObjectType != uint32(typeCluster) {
+	if n := c.get2(t, h2, notify.V2Lost); n.Data.Filter.ObjectType != uint32(notify.TypeCluster) {
 		t.Errorf("after the queue: %+v", n)
 	}
 	other.newGroup(t, "more")
-	if out := c.get1(t, h1); out.Filter != changeGroupAdded || out.Name != "more" {
+	if out := c.get1(t, h1); out.Filter != notify.ChangeGroupAdded || out.Name != "more" {
 		t.Errorf("afterwards: %+v", out)
 	}
-	if n := c.get2(t, h2, v2GroupAdded); n.Data.Name != "more" || n.NotifyKey != 6 {
+	if n := c.get2(t, h2, notify.V2GroupAdded); n.Data.Name != "more" || n.NotifyKey != 6 {
 		t.Errorf("afterwards: %+v", n)
 	}
 }
@@ -373,14 +358,14 @@ func TestLostWithoutFilter(t *testing.T) {
 	t.Parallel()
 	c, _ := newServer(t).newClients()
 	h1, h2, with := c.port1(t), c.port2(t), c.port1(t)
-	must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: with, Cluster: c.cluster(t), Filter: changeGroupAdded, NotifyKey: 5})
-	c.hub().lose()
+	must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: with, Cluster: c.cluster(t), Filter: notify.ChangeGroupAdded, NotifyKey: 5})
+	c.hub().ReportLoss()
 	for _, h := range []wire.HNotify{h1, h2} {
-		if p := c.portOf(t, h); len(p.queue) != 0 {
-			t.Errorf("a port without a filter has %+v", p.queue)
+		if p := c.portOf(t, h); p.Stats().Queued != 0 {
+			t.Errorf("a port without a filter has %+v", p.Stats())
 		}
 	}
-	if out := c.get1(t, with); out.Filter != changeReconnect || out.NotifyKey != 5 {
+	if out := c.get1(t, with); out.Filter != notify.ChangeReconnect || out.NotifyKey != 5 {
 		t.Errorf("%+v", out)
 	}
 }
@@ -392,7 +377,7 @@ func TestNotifyWrongFilters(t *testing.T) {
 	h1, h2 := c.port1(t), c.port2(t)
 	cluster, g := c.cluster(t), c.newGroup(t, "g")
 	good := wire.AddNotifyV2In{
-		Notify: h2, Object: wire.HGeneric(g), Filter: wire.NotifyFilter{ObjectType: uint32(typeGroup), FilterFlags: v2GroupState},
+		Notify: h2, Object: wire.HGeneric(g), Filter: wire.NotifyFilter{ObjectType: uint32(notify.TypeGroup), FilterFlags: notify.V2GroupState},
 		Version: 2, TargetedAtObject: 1,
 	}
 	for _, bad := range []struct {
@@ -403,16 +388,16 @@ func TestNotifyWrongFilters(t *testing.T) {
 		{"good", func(*wire.AddNotifyV2In) {}, 0},
 		{"all groups", func(in *wire.AddNotifyV2In) { in.Object, in.TargetedAtObject = wire.HGeneric(cluster), 0 }, 0},
 		{"all of resources", func(in *wire.AddNotifyV2In) {
-			in.Object, in.TargetedAtObject, in.Filter = wire.HGeneric(cluster), 0, wire.NotifyFilter{ObjectType: uint32(typeResource), FilterFlags: 0x5ff}
+			in.Object, in.TargetedAtObject, in.Filter = wire.HGeneric(cluster), 0, wire.NotifyFilter{ObjectType: uint32(notify.TypeResource), FilterFlags: 0x5ff}
 		}, 0},
 		{"all of shared volumes", func(in *wire.AddNotifyV2In) {
-			in.Object, in.TargetedAtObject, in.Filter = wire.HGeneric(cluster), 0, wire.NotifyFilter{ObjectType: uint32(typeSharedVolume), FilterFlags: 7}
+			in.Object, in.TargetedAtObject, in.Filter = wire.HGeneric(cluster), 0, wire.NotifyFilter{ObjectType: uint32(notify.TypeSharedVolume), FilterFlags: 7}
 		}, 0},
 		{"port of version 1", func(in *wire.AddNotifyV2In) { in.Notify = h1 }, win32.ErrInvalidParameter},
 		{"version", func(in *wire.AddNotifyV2In) { in.Version = 1 }, win32.ErrInvalidParameter},
 		{"flags", func(in *wire.AddNotifyV2In) { in.Filter.FilterFlags = 0x200 }, win32.ErrInvalidParameter},
 		{"type", func(in *wire.AddNotifyV2In) { in.Filter.ObjectType = 99 }, win32.ErrInvalidParameter},
-		{"other type", func(in *wire.AddNotifyV2In) { in.Filter.ObjectType = uint32(typeResource) }, win32.ErrInvalidParameter},
+		{"other type", func(in *wire.AddNotifyV2In) { in.Filter.ObjectType = uint32(notify.TypeResource) }, win32.ErrInvalidParameter},
 		{"cluster for a group", func(in *wire.AddNotifyV2In) { in.Object = wire.HGeneric(cluster) }, win32.ErrInvalidParameter},
 		{"group for all groups", func(in *wire.AddNotifyV2In) { in.TargetedAtObject = 0 }, win32.ErrInvalidParameter},
 	} {
@@ -420,9 +405,9 @@ func TestNotifyWrongFilters(t *testing.T) {
 		bad.change(&in)
 		wantStatus(t, bad.what, must[wire.AddNotifyV2Out](t, c, 138, in).Status, bad.want)
 	}
-	typ := wire.AddNotifyResourceTypeV2In{Notify: h2, Filter: v2TypeOwners, TypeName: "No Such Type", Version: 2}
+	typ := wire.AddNotifyResourceTypeV2In{Notify: h2, Filter: notify.V2TypeOwners, TypeName: "No Such Type", Version: 2}
 	wantStatus(t, "no such type", must[wire.AddNotifyResourceTypeV2Out](t, c, 155, typ).Status, win32.ErrClusterResourceTypeNotFound)
-	key := wire.AddNotifyKeyIn{Notify: h1, Key: c.rootKey(t), Filter: changeGroupState}
+	key := wire.AddNotifyKeyIn{Notify: h1, Key: c.rootKey(t), Filter: notify.ChangeGroupState}
 	wantStatus(t, "group events of a key", must[wire.AddNotifyKeyOut](t, c, 61, key).Status, win32.ErrInvalidParameter)
 }
 
@@ -434,16 +419,16 @@ func TestNotifyOfDeleted(t *testing.T) {
 	g, k := c.newGroup(t, "g"), c.createKey(t, c.rootKey(t), "App")
 	must[wire.DeleteGroupOut](t, other, 43, wire.DeleteGroupIn{Group: must[wire.OpenGroupOut](t, other, 41, wire.OpenGroupIn{GroupName: "g"}).Group})
 	must[wire.DeleteKeyOut](t, other, 35, wire.DeleteKeyIn{Key: other.rootKey(t), SubKey: "App"})
-	add := func(object wire.HGeneric, typ objectType) uint32 {
+	add := func(object wire.HGeneric, typ notify.ObjectType) uint32 {
 		in := wire.AddNotifyV2In{Notify: h2, Object: object, Filter: wire.NotifyFilter{ObjectType: uint32(typ), FilterFlags: 1}, Version: 2, TargetedAtObject: 1}
 		return must[wire.AddNotifyV2Out](t, c, 138, in).Status
 	}
-	wantStatus(t, "group", add(wire.HGeneric(g), typeGroup), win32.ErrGroupNotAvailable)
-	wantStatus(t, "key", add(wire.HGeneric(k), typeRegistry), win32.ErrKeyDeleted)
-	key := wire.AddNotifyKeyIn{Notify: h1, Key: k, Filter: changeRegValue}
+	wantStatus(t, "group", add(wire.HGeneric(g), notify.TypeGroup), win32.ErrGroupNotAvailable)
+	wantStatus(t, "key", add(wire.HGeneric(k), notify.TypeRegistry), win32.ErrKeyDeleted)
+	key := wire.AddNotifyKeyIn{Notify: h1, Key: k, Filter: notify.ChangeRegValue}
 	wantStatus(t, "key, version 1", must[wire.AddNotifyKeyOut](t, c, 61, key).Status, win32.ErrKeyDeleted)
 	wantStatus(t, "batches of a key", must[wire.CreateBatchPortOut](t, c, 114, wire.CreateBatchPortIn{Key: k}).Status, win32.ErrKeyDeleted)
-	if n := len(c.portOf(t, h1).filters) + len(c.portOf(t, h2).filters); n != 0 {
+	if n := c.portOf(t, h1).Stats().Filters + c.portOf(t, h2).Stats().Filters; n != 0 {
 		t.Errorf("%d filters are left", n)
 	}
 }
@@ -459,7 +444,7 @@ func TestBatchNotification(t *testing.T) {
 		wantStatus(t, "create a batch port", out.Status, 0)
 		ports = append(ports, out.BatchPort)
 	}
-	world, universe := textBuffer("hello world"), textBuffer("hello universe")
+	world, universe := clusdb.EncodeSZ("hello world"), clusdb.EncodeSZ("hello universe")
 	batch := AppendBatch(nil, []BatchCommand{
 		{Type: BatchCreateKey, Name: "Sub"},
 		{Type: BatchNotExists, Name: "NotifyTest"}, // ports do not tell conditions
@@ -490,11 +475,11 @@ func TestBatchNotification(t *testing.T) {
 		t.Errorf("from the root: % x", got.Data)
 	}
 	full, _ := c.assoc.Handle(ndr.Handle(ports[1]), c.iface)
-	full.(*batchPort).push(item{})
+	full.(*batchPort).Push(notify.Item{})
 	wantStatus(t, "what a full port had no room for", must[wire.GetBatchNotificationOut](t, c, 115, wire.GetBatchNotificationIn{BatchPort: ports[1]}).Status, 1022)
 	waiter := later[wire.GetBatchNotificationOut](t, c, 115, wire.GetBatchNotificationIn{BatchPort: ports[0]})
 	obj, _ := c.assoc.Handle(ndr.Handle(ports[0]), c.iface)
-	waiting(t, obj.(*batchPort).port)
+	waiting(t, obj.(*batchPort).Port)
 	must[wire.CloseBatchPortOut](t, c, 116, wire.CloseBatchPortIn{BatchPort: ports[0]})
 	wantStatus(t, "closed", soon(t, waiter).Status, win32.ErrNoMoreItems)
 }
@@ -519,7 +504,7 @@ func TestBatchNotificationOfKeys(t *testing.T) {
 		wantStatus(t, "batch", must[wire.ExecuteBatchOut](t, adm, 113, wire.ExecuteBatchIn{Key: root, Data: data, DataSize: uint32(len(data))}).Status, 0)
 	}
 	in := func(key string) BatchCommand { return BatchCommand{Type: BatchCreateKey, Name: key} }
-	old, drop := textBuffer("old"), BatchCommand{Type: BatchDeleteValue, Name: "x"}
+	old, drop := clusdb.EncodeSZ("old"), BatchCommand{Type: BatchDeleteValue, Name: "x"}
 	run(in("B"), BatchCommand{Type: BatchSetValue, ValueType: 1, Name: "x", Data: old})
 	const keyRead = 0x20019
 	below := must[wire.GetRootKeyOut](t, c, 28, wire.GetRootKeyIn{DesiredAccess: keyRead}).Key
@@ -552,7 +537,7 @@ func TestBatchNotificationOfKeys(t *testing.T) {
 	run(in(`A\Sub\Secret`))
 	told := later[wire.GetBatchNotificationOut](t, c, 115, wire.GetBatchNotificationIn{BatchPort: port})
 	obj, _ := c.assoc.Handle(ndr.Handle(port), c.iface)
-	waiting(t, obj.(*batchPort).port)
+	waiting(t, obj.(*batchPort).Port)
 	must[wire.CloseBatchPortOut](t, c, 116, wire.CloseBatchPortIn{BatchPort: port})
 	wantStatus(t, "told of a key that the client may not read", soon(t, told).Status, win32.ErrNoMoreItems)
 }
@@ -573,11 +558,11 @@ func TestAnnounce(t *testing.T) {
 	c, _ := s.newClients()
 	h := c.port2(t)
 	in := wire.AddNotifyV2In{
-		Notify: h, Object: wire.HGeneric(c.cluster(t)), Filter: wire.NotifyFilter{ObjectType: uint32(typeSharedVolume), FilterFlags: 1}, Version: 2,
+		Notify: h, Object: wire.HGeneric(c.cluster(t)), Filter: wire.NotifyFilter{ObjectType: uint32(notify.TypeSharedVolume), FilterFlags: 1}, Version: 2,
 	}
 	wantStatus(t, "add", must[wire.AddNotifyV2Out](t, c, 138, in).Status, 0)
 	err := s.db.Update(t.Context(), clusdb.Who{}, func(tx *clusdb.Tx) error {
-		return announce(tx, announcement{Type: typeSharedVolume, Flag: 1, ID: "id", Name: "Volume", Buffer: []byte{1, 2}})
+		return notify.Announce(tx, notify.Announcement{Type: notify.TypeSharedVolume, Flag: 1, ID: "id", Name: "Volume", Buffer: []byte{1, 2}})
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -2,10 +2,13 @@ package opnums
 
 import (
 	"errors"
+	"slices"
 
 	"clusd/clusdb"
 	"clusd/clusdb/sd"
+	"clusd/msrpc/ndr"
 	"clusd/opnums/admin"
+	"clusd/opnums/notify"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
@@ -19,8 +22,8 @@ func addNotifyV2(c *call, in *wire.AddNotifyV2In, _ *wire.AddNotifyV2Out) error 
 	if err != nil {
 		return err
 	}
-	typ := objectType(in.Filter.ObjectType)
-	allowed, known := filterable(typ)
+	typ := notify.ObjectType(in.Filter.ObjectType)
+	allowed, known := notify.Filterable(typ)
 	if !known || in.Version != notifyVersion || in.Filter.FilterFlags&^allowed != 0 {
 		return win32.ErrInvalidParameter
 	}
@@ -29,33 +32,33 @@ func addNotifyV2(c *call, in *wire.AddNotifyV2In, _ *wire.AddNotifyV2Out) error 
 		return err
 	}
 	flags, deep := in.Filter.FilterFlags, false
-	if typ == typeRegistry {
-		flags, deep = registryFlags(flags, allowed&^v2RegSubtree, v2RegSubtree)
-		if at == everyObject {
+	if typ == notify.TypeRegistry {
+		flags, deep = registryFlags(flags, allowed&^notify.V2RegSubtree, notify.V2RegSubtree)
+		if at == notify.EveryObject {
 			at = clusdb.Root
 		}
 	}
-	return c.watch(&filter{port: p, key: in.NotifyKey, slots: slotsOf(slot{version: 2, typ: typ, key: at, deep: deep}, flags)})
+	return c.watch(&notify.Filter{Port: p, Key: in.NotifyKey, Slots: notify.SlotsOf(notify.Slot{Version: 2, Type: typ, Key: at, Subtree: deep}, flags)})
 }
 
 // target finds what a filter is aimed at. The handle must be that of an object of the type, or of the cluster: for types whose
 // objects have no handles, and for all objects of a type.
-func target(obj any, typ objectType, aimed bool) (clusdb.KeyID, error) {
+func target(obj any, typ notify.ObjectType, aimed bool) (clusdb.KeyID, error) {
 	switch o := obj.(type) {
 	case *cluster:
 		if !aimed {
-			return everyObject, nil
+			return notify.EveryObject, nil
 		}
 		switch typ { //nolint:exhaustive // the others have handles of their own
-		case typeCluster, typeQuorum, typeResourceType, typeSharedVolume, typeSpacePort, typeUpgrade:
-			return everyObject, nil
+		case notify.TypeCluster, notify.TypeQuorum, notify.TypeResourceType, notify.TypeSharedVolume, notify.TypeSpacePort, notify.TypeUpgrade:
+			return notify.EveryObject, nil
 		}
 	case *key:
-		if typ == typeRegistry {
+		if typ == notify.TypeRegistry {
 			return o.id, nil
 		}
 	case interface{ self() *object }:
-		if aimed && faces[o.self().Class].typ == typ {
+		if aimed && notify.TypeOf(o.self().Class) == typ {
 			return o.self().Key, nil
 		}
 	}
@@ -68,7 +71,7 @@ func addNotifyResourceTypeV2(c *call, in *wire.AddNotifyResourceTypeV2In, _ *wir
 	if err != nil {
 		return err
 	}
-	allowed, _ := filterable(typeResourceType)
+	allowed, _ := notify.Filterable(notify.TypeResourceType)
 	if in.Version != notifyVersion || in.Filter&^allowed != 0 {
 		return win32.ErrInvalidParameter
 	}
@@ -76,8 +79,8 @@ func addNotifyResourceTypeV2(c *call, in *wire.AddNotifyResourceTypeV2In, _ *wir
 	if err != nil {
 		return err
 	}
-	at := slot{version: 2, typ: typeResourceType, kind: clusdb.FoldName(kind.ID)}
-	return c.hub.watch(&filter{port: p, key: in.NotifyKey, slots: slotsOf(at, in.Filter)})
+	at := notify.Slot{Version: 2, Type: notify.TypeResourceType, TypeName: clusdb.FoldName(kind.ID)}
+	return c.hub.Watch(&notify.Filter{Port: p, Key: in.NotifyKey, Slots: notify.SlotsOf(at, in.Filter)})
 }
 
 // getNotifyV2 is ApiGetNotifyV2 ([MS-CMRP] 3.1.4.2.138).
@@ -86,16 +89,16 @@ func getNotifyV2(c *call, _ *wire.GetNotifyV2In, out *wire.GetNotifyV2Out) error
 	if err != nil {
 		return err
 	}
-	list, err := c.take(c.context(), p, maxBatch)
+	list, err := c.take(c.context(), p, maxEventsPerReply)
 	if err != nil {
 		return err
 	}
 	for _, i := range list {
-		e := i.event
-		if i.lost() {
-			e = &event{typ: typeCluster, v2: v2Lost}
+		e := i.Event
+		if i.Lost() {
+			e = &notify.Event{Type: notify.TypeCluster, V2: notify.V2Lost}
 		}
-		out.Notifications = append(out.Notifications, e.notification(i.key))
+		out.Notifications = append(out.Notifications, notification(e, i.Key))
 	}
 	out.Count = uint32(len(list))
 	return nil
@@ -103,15 +106,15 @@ func getNotifyV2(c *call, _ *wire.GetNotifyV2In, out *wire.GetNotifyV2Out) error
 
 // createBatchPort is ApiCreateBatchPort ([MS-CMRP] 3.1.4.2.113).
 func createBatchPort(c *call, _ *wire.CreateBatchPortIn, _ *wire.CreateBatchPortOut) error {
-	p := &port{owner: c.rpc.Identity.Account()}
+	p := &notify.Port{Owner: c.rpc.Identity.Account()}
 	err := c.view(func(tx *clusdb.Tx) (err error) {
-		p.batches, err = tx.Path(arg[key](c, 0).id)
+		p.BatchPath, err = tx.Path(arg[key](c, 0).id)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	if err := c.hub.add(c.context(), p); err != nil {
+	if err := c.hub.Add(c.context(), p); err != nil {
 		return err
 	}
 	c.open(&batchPort{p})
@@ -121,19 +124,19 @@ func createBatchPort(c *call, _ *wire.CreateBatchPortIn, _ *wire.CreateBatchPort
 // getBatchNotification is ApiGetBatchNotification ([MS-CMRP] 3.1.4.2.114). When batches were lost, the client gets an error once.
 // A batch with keys that the caller may not read is left out.
 func getBatchNotification(c *call, _ *wire.GetBatchNotificationIn, out *wire.GetBatchNotificationOut) error {
-	port := arg[batchPort](c, 0).port
+	port := arg[batchPort](c, 0).Port
 	for {
 		list, err := c.take(c.context(), port, 1)
 		if err != nil {
 			return err
 		}
-		if list[0].lost() {
+		if list[0].Lost() {
 			const errNotifyEnumDir win32.Status = 1022 // what happened must be looked up
 			return errNotifyEnumDir
 		}
 		err = c.view(func(tx *clusdb.Tx) error {
-			keys := list[0].keys
-			if id, oerr := tx.OpenKey(clusdb.Root, port.batches); oerr == nil { // it may be another one than when the port was made
+			keys := list[0].Keys
+			if id, oerr := tx.OpenKey(clusdb.Root, port.BatchPath); oerr == nil { // it may be another one than when the port was made
 				keys = append(keys[:len(keys):len(keys)], id)
 			}
 			return c.mayReadAll(tx, keys)
@@ -141,7 +144,7 @@ func getBatchNotification(c *call, _ *wire.GetBatchNotificationIn, out *wire.Get
 		if errors.Is(err, sd.ErrDenied) {
 			continue
 		}
-		out.Data, out.DataSize = list[0].batch, uint32(len(list[0].batch))
+		out.Data, out.DataSize = list[0].Batch, uint32(len(list[0].Batch))
 		return err
 	}
 }
@@ -154,4 +157,13 @@ func (c *call) mayReadAll(tx *clusdb.Tx, keys []clusdb.KeyID) error {
 		}
 	}
 	return nil
+}
+
+// notification shows an event to a version 2 port.
+func notification(e *notify.Event, key uint32) wire.Notification {
+	return wire.Notification{NotifyKey: ndr.Uptr(key), Data: wire.NotificationData{
+		Filter: wire.NotifyFilter{ObjectType: uint32(e.Type), FilterFlags: e.V2},
+		Buffer: slices.Clone(e.Buffer), BufferSize: uint32(len(e.Buffer)),
+		ObjectID: e.ID, ParentID: e.Parent, Name: e.Name, Type: e.TypeName,
+	}}
 }

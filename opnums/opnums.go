@@ -20,6 +20,7 @@ import (
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/opnums/admin"
+	"clusd/opnums/notify"
 )
 
 // Config is what the methods work on.
@@ -40,15 +41,15 @@ const InterfaceID = "b97db8b2-4c63-11cf-bff6-08002be23f2f"
 
 // service handles the calls of both interface versions.
 type service struct {
-	db      *clusdb.DB
-	cluster *admin.Cluster
-	log     zerolog.Logger
-	record  zerolog.Logger // the audit log
-	table   *table
+	db       *clusdb.DB
+	cluster  *admin.Cluster
+	log      zerolog.Logger
+	auditLog zerolog.Logger // the audit log
+	table    *table
 
 	backupDir string
 
-	hub      *hub // delivers events to notification ports
+	hub      *notify.Hub // delivers events to notification ports
 	controls [clusdb.ClassAffinityRule]map[uint32]admin.ControlInfo
 	tokens   tokens
 }
@@ -57,7 +58,7 @@ type service struct {
 func New(cfg Config) ([]*msrpc.Interface, error) {
 	objects, err := admin.New(admin.Config{
 		DB: cfg.DB, Engine: cfg.Engine, NodeName: cfg.NodeName, Version: cfg.Version, Logger: cfg.Logger,
-		OnUpgrade: announceUpgrade,
+		OnUpgrade: notify.AnnounceUpgrade,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("opnums: %w", err)
@@ -66,13 +67,13 @@ func New(cfg Config) ([]*msrpc.Interface, error) {
 	if err != nil {
 		return nil, fmt.Errorf("opnums: %w", err)
 	}
-	s := &service{db: cfg.DB, cluster: objects, log: cfg.Logger, record: cfg.Audit, table: t, backupDir: cfg.BackupDir}
+	s := &service{db: cfg.DB, cluster: objects, log: cfg.Logger, auditLog: cfg.Audit, table: t, backupDir: cfg.BackupDir}
 	for class := range s.controls {
 		s.controls[class] = admin.Controls(clusdb.Class(class))
 	}
-	s.hub = &hub{db: s.db, schemas: objects.Schemas(), broken: func(err error) {
+	s.hub = notify.NewHub(s.db, objects.Schemas(), func(err error) {
 		s.log.Error().Err(err).Msg("notifications have ended")
-	}}
+	})
 	interfaces := []*msrpc.Interface{{
 		Name:     "clusapi",
 		ID:       *uuid.MustParse(InterfaceID),
@@ -80,7 +81,7 @@ func New(cfg Config) ([]*msrpc.Interface, error) {
 		MinLevel: auth.LevelPrivacy,
 		NumOps:   numOps,
 		Handler:  s,
-		Leave:    s.hub.leave,
+		Leave:    s.hub.Leave,
 	}}
 	if cfg.Version2 {
 		interfaces = append(interfaces, &msrpc.Interface{
@@ -104,5 +105,5 @@ func rows() (*table, error) {
 	if err != nil {
 		return nil, err
 	}
-	return t.withDialect(v2Ops())
+	return t.withV2(v2Ops())
 }

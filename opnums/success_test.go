@@ -5,6 +5,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/failover"
+	"clusd/opnums/notify"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
@@ -217,19 +218,19 @@ func notifySuccesses() []errorCase {
 		}
 	}
 	return []errorCase{
-		{62, 0, again(changeNodeState, func(h wire.HNotify, filter, key, sequence uint32) any {
+		{62, 0, again(notify.ChangeNodeState, func(h wire.HNotify, filter, key, sequence uint32) any {
 			return &wire.ReAddNotifyNodeIn{Notify: h, Filter: filter, NotifyKey: key, StateSequence: sequence}
 		})},
-		{63, 0, again(changeGroupState, func(h wire.HNotify, filter, key, sequence uint32) any {
+		{63, 0, again(notify.ChangeGroupState, func(h wire.HNotify, filter, key, sequence uint32) any {
 			return &wire.ReAddNotifyGroupIn{Notify: h, Filter: filter, NotifyKey: key, StateSequence: sequence}
 		})},
-		{64, 0, again(changeResState, func(h wire.HNotify, filter, key, sequence uint32) any {
+		{64, 0, again(notify.ChangeResState, func(h wire.HNotify, filter, key, sequence uint32) any {
 			return &wire.ReAddNotifyResourceIn{Notify: h, Filter: filter, NotifyKey: key, StateSequence: sequence}
 		})},
-		{91, 0, again(changeNetState, func(h wire.HNotify, filter, key, sequence uint32) any {
+		{91, 0, again(notify.ChangeNetState, func(h wire.HNotify, filter, key, sequence uint32) any {
 			return &wire.ReAddNotifyNetworkIn{Notify: h, Filter: filter, NotifyKey: key, StateSequence: sequence}
 		})},
-		{100, 0, again(changeIfState, func(h wire.HNotify, filter, key, sequence uint32) any {
+		{100, 0, again(notify.ChangeIfState, func(h wire.HNotify, filter, key, sequence uint32) any {
 			return &wire.ReAddNotifyNetInterfaceIn{Notify: h, Filter: filter, NotifyKey: key, StateSequence: sequence}
 		})},
 		{99, 0, func(w *world) any {
@@ -242,12 +243,12 @@ func notifySuccesses() []errorCase {
 					}
 					return tx.SetString(all[0].Key, "Description", "changed")
 				})
-				return w.get1(w.t, h).Filter == changeIfProperty
-			}, &wire.AddNotifyNetInterfaceIn{Notify: h, Filter: changeIfProperty})
+				return w.get1(w.t, h).Filter == notify.ChangeIfProperty
+			}, &wire.AddNotifyNetInterfaceIn{Notify: h, Filter: notify.ChangeIfProperty})
 		}},
 		{138, 0, func(w *world) any {
 			return &wire.AddNotifyV2In{
-				Notify: w.port2(w.t), Object: wire.HGeneric(w.group()), Filter: wire.NotifyFilter{ObjectType: uint32(typeGroup), FilterFlags: v2GroupState},
+				Notify: w.port2(w.t), Object: wire.HGeneric(w.group()), Filter: wire.NotifyFilter{ObjectType: uint32(notify.TypeGroup), FilterFlags: notify.V2GroupState},
 				Version: 2, TargetedAtObject: 1,
 			}
 		}},
@@ -255,8 +256,8 @@ func notifySuccesses() []errorCase {
 			h := w.port2(w.t)
 			return w.afterwards(func() bool {
 				w.ask(w.t, "Generic Service", 0x0240005e, proplist.Append(nil, []proplist.Property{proplist.One("Description", proplist.SyntaxSZ, clusdb.EncodeSZ(w.name("text")))}))
-				return w.get2(w.t, h, v2GroupCommon).Data.Name == "Generic Service"
-			}, &wire.AddNotifyResourceTypeV2In{Notify: h, Filter: v2GroupCommon, TypeName: "Generic Service", Version: 2})
+				return w.get2(w.t, h, notify.V2GroupCommon).Data.Name == "Generic Service"
+			}, &wire.AddNotifyResourceTypeV2In{Notify: h, Filter: notify.V2GroupCommon, TypeName: "Generic Service", Version: 2})
 		}},
 	}
 }

@@ -21,7 +21,7 @@ type op struct {
 	access access
 	shape  *shape
 	frame  func() framed
-	second *op   // the row of version 2, if it has one of its own
+	v2     *op   // the row of version 2, if it has one of its own
 	err    error // what is wrong with the row
 }
 
@@ -64,8 +64,8 @@ func (t *table) find(opnum, version uint16) *op {
 		return nil
 	}
 	o := t[opnum]
-	if version == 2 && o != nil && o.second != nil {
-		return o.second
+	if version == 2 && o != nil && o.v2 != nil {
+		return o.v2
 	}
 	return o
 }

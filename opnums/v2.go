@@ -39,21 +39,21 @@ func v2Ops() []op {
 }
 
 // withDialect puts the rows of version 2 beside those of version 3.
-func (t *table) withDialect(list []op) (*table, error) {
+func (t *table) withV2(list []op) (*table, error) {
 	v2, err := newTable(list)
 	if err != nil {
 		return nil, err
 	}
 	for i, o := range v2 {
 		if o != nil {
-			t[i].second = o
+			t[i].v2 = o
 		}
 	}
 	return t, nil
 }
 
 // second says whether the caller speaks version 2.
-func (c *call) second() bool { return c.rpc.Format.Version == 2 }
+func (c *call) isV2() bool { return c.rpc.Format.Version == 2 }
 
 // controlsOfV3 are the control codes that version 2 does not have ([MS-CMRP] 3.1.4.3).
 var controlsOfV3 = []uint32{

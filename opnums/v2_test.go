@@ -20,6 +20,7 @@ import (
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"
 	"clusd/opnums/admin"
+	"clusd/opnums/notify"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
@@ -274,7 +275,7 @@ func TestVersion2Password(t *testing.T) {
 	s := newServer(t)
 	c, _ := s.version2(t, administrator())
 	var log bytes.Buffer
-	c.iface.Handler.(version2).record = zerolog.New(&log)
+	c.iface.Handler.(version2).auditLog = zerolog.New(&log)
 	in := wire.SetServiceAccountPasswordIn{NewPassword: "s3cret", StatusesSize: 4}
 	out := must[wire.SetServiceAccountPasswordOut](t, c, 108, in)
 	want := []wire.PasswordStatus{{NodeID: 1, ReturnStatus: uint32(win32.ErrNotSupported)}}
@@ -298,9 +299,9 @@ func TestVersion2GetNotifyTimeout(t *testing.T) {
 	s := newServer(t)
 	c, _ := s.version2(t, administrator())
 	h := c.port1(t)
-	c.portOf(t, h).push(item{key: 1}) // that events were lost is not told
+	c.portOf(t, h).Push(notify.Item{Key: 1}) // that events were lost is not told
 	wantStatus(t, "nothing to get", must[wire.GetNotifyOut](t, c, 65, wire.GetNotifyIn{Notify: h, Timeout: 1}).Status, win32.ErrWaitTimeout)
-	must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: h, Cluster: c.cluster(t), Filter: changeGroupAdded, NotifyKey: 1})
+	must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: h, Cluster: c.cluster(t), Filter: notify.ChangeGroupAdded, NotifyKey: 1})
 	got := later[wire.GetNotifyOut](t, c, 65, wire.GetNotifyIn{Notify: h, Timeout: 0xffffffff})
 	c.newGroup(t, "g")
 	if out := soon(t, got); out.Status != 0 || out.Name != "g" {

@@ -200,7 +200,7 @@ func (s *Session) KeyToken() (*sd.Token, error) {
 
 // mayProtect refuses a descriptor for the cluster which is none, or which would leave its author without All: the last administrator
 // cannot lock everybody out. No descriptor stands for the default.
-func (s *Session) mayProtect(raw []byte) error {
+func (s *Session) checkNewDescriptor(raw []byte) error {
 	d := sd.DefaultCluster()
 	if len(raw) > 0 {
 		var err error
@@ -222,7 +222,7 @@ func (s *Session) mayProtect(raw []byte) error {
 // the property is that shows it, and the catalogs learn what is theirs.
 func (s *Session) PrepareValueWrite(tx *clusdb.Tx, key clusdb.KeyID, name string, data []byte) error {
 	if key == clusdb.Root && clusdb.SameName(name, clusdb.ValSecurity) {
-		return s.mayProtect(data)
+		return s.checkNewDescriptor(data)
 	}
-	return touched(tx, key, name)
+	return invalidateCatalog(tx, key, name)
 }

@@ -178,7 +178,7 @@ func readEntry(tx *clusdb.Tx, class clusdb.Class, k clusdb.SubKey) (e entry, err
 }
 
 // listed says whether catalogs keep a value of objects.
-func listed(value string) bool {
+func inCatalog(value string) bool {
 	for _, v := range []string{clusdb.ValName, clusdb.ValNodeName, clusdb.ValType, clusdb.ValContains, clusdb.ValGroups} {
 		if clusdb.SameName(v, value) {
 			return true
@@ -188,8 +188,8 @@ func listed(value string) bool {
 }
 
 // touched is for clients that write to the registry: if key is an object and a catalog has the value, the catalog is read anew.
-func touched(tx *clusdb.Tx, key clusdb.KeyID, value string) error {
-	if !listed(value) {
+func invalidateCatalog(tx *clusdb.Tx, key clusdb.KeyID, value string) error {
+	if !inCatalog(value) {
 		return nil
 	}
 	info, err := tx.Key(key)

@@ -13,8 +13,8 @@ import (
 )
 
 // checkpoints is RESOURCE_GET_{REGISTRY,CRYPTO}_CHECKPOINTS: the list that is kept in a key, one numbered value each.
-func checkpoints(key string) func(*controlled) ([]byte, error) {
-	return func(x *controlled) ([]byte, error) {
+func checkpoints(key string) func(*controlOp) ([]byte, error) {
+	return func(x *controlOp) ([]byte, error) {
 		list, _, err := x.numbered(key)
 		all := make([]string, len(list))
 		for i, v := range list {
@@ -25,7 +25,7 @@ func checkpoints(key string) func(*controlled) ([]byte, error) {
 }
 
 // numbered reads the values of a key below the object; the key is 0 when there is none.
-func (x *controlled) numbered(name string) ([]clusdb.Value, clusdb.KeyID, error) {
+func (x *controlOp) numbered(name string) ([]clusdb.Value, clusdb.KeyID, error) {
 	key, err := x.tx.OpenKey(x.key, name)
 	if errors.Is(err, clusdb.ErrNotFound) {
 		return nil, 0, nil
@@ -55,28 +55,28 @@ func sameCheckpoint(a, b string) bool {
 }
 
 // holds says whether a directory has a file below it, or is it. Both are clean.
-func holds(dir, file string) bool { return dir == "/" || strings.HasPrefix(file+"/", dir+"/") }
+func containsPath(dir, file string) bool { return dir == "/" || strings.HasPrefix(file+"/", dir+"/") }
 
 // addCheckpoint is RESOURCE_ADD_{REGISTRY,CRYPTO}_CHECKPOINT. A file or directory follows the resource from then on, see package
 // checkpoint; what has no leading slash is a key of Windows' registry, which is listed and nothing else.
 func addCheckpoint(key string) controlRow {
 	return controlRow{
-		run: func(x *controlled) ([]byte, error) {
+		run: func(x *controlOp) ([]byte, error) {
 			name, err := x.text()
 			if err == nil && name == "" {
 				err = win32.ErrInvalidParameter
 			}
 			if err == nil {
-				err = x.ownFiles(name)
+				err = x.checkFileOverlap(name)
 			}
 			return nil, err
 		},
-		then: func(x *controlled) ([]byte, error) {
+		then: func(x *controlOp) ([]byte, error) {
 			name, err := x.text()
 			if err == nil && isFile(name) {
 				name = path.Clean(name)
 				var why []byte
-				if why, err = speaksAgainst(x); err == nil && clusdb.DecodeSZ(why) != "" {
+				if why, err = checkpointObjection(x); err == nil && clusdb.DecodeSZ(why) != "" {
 					err = fmt.Errorf("%s: %w", clusdb.DecodeSZ(why), win32.ErrInvalidParameter)
 				}
 			}
@@ -85,7 +85,7 @@ func addCheckpoint(key string) controlRow {
 			}
 			return nil, x.Update(func(tx *clusdb.Tx) error {
 				x.tx = tx
-				if err := x.ownFiles(name); err != nil { // which another resource may have got while the node was asked
+				if err := x.checkFileOverlap(name); err != nil { // which another resource may have got while the node was asked
 					return err
 				}
 				return x.listCheckpoint(key, name)
@@ -96,7 +96,7 @@ func addCheckpoint(key string) controlRow {
 
 // speaksAgainst asks the node that has the resource why a path cannot be a checkpoint; "": it can, or is looked at when the resource
 // comes online.
-func speaksAgainst(x *controlled) ([]byte, error) {
+func checkpointObjection(x *controlOp) ([]byte, error) {
 	why, code, err := x.engine.Control(x.ctx, 0, x.id, x.kind, checkpoint.CheckCode, x.in)
 	if errors.Is(err, engine.ErrNoOwner) || code != 0 {
 		return clusdb.EncodeSZ(""), nil
@@ -105,7 +105,7 @@ func speaksAgainst(x *controlled) ([]byte, error) {
 }
 
 // ownFiles refuses a checkpoint that would have two resources write the same files.
-func (x *controlled) ownFiles(name string) error {
+func (x *controlOp) checkFileOverlap(name string) error {
 	if !isFile(name) {
 		return nil
 	}
@@ -121,7 +121,7 @@ func (x *controlled) ownFiles(name string) error {
 			return err
 		}
 		for _, t := range taken {
-			if t = path.Clean(t); holds(t, name) || holds(name, t) {
+			if t = path.Clean(t); containsPath(t, name) || containsPath(name, t) {
 				return fmt.Errorf("%s follows resource %s: %w", t, r.name, win32.ErrAlreadyExists)
 			}
 		}
@@ -130,7 +130,7 @@ func (x *controlled) ownFiles(name string) error {
 }
 
 // listCheckpoint adds a checkpoint to those that are listed in a key.
-func (x *controlled) listCheckpoint(in, name string) error {
+func (x *controlOp) listCheckpoint(in, name string) error {
 	list, _, err := x.numbered(in)
 	if err != nil {
 		return err
@@ -160,8 +160,8 @@ func freeNumber(taken map[string]bool) string {
 }
 
 // deleteCheckpoint is RESOURCE_DELETE_{REGISTRY,CRYPTO}_CHECKPOINT.
-func deleteCheckpoint(in string) func(*controlled) ([]byte, error) {
-	return func(x *controlled) ([]byte, error) {
+func deleteCheckpoint(in string) func(*controlOp) ([]byte, error) {
+	return func(x *controlOp) ([]byte, error) {
 		name, err := x.text()
 		if err != nil {
 			return nil, err
@@ -180,7 +180,7 @@ func deleteCheckpoint(in string) func(*controlled) ([]byte, error) {
 }
 
 // forgetContents deletes what the database has of a checkpoint: it must not come back with a later one of the same name.
-func (x *controlled) forgetContents(name string) error {
+func (x *controlOp) forgetContents(name string) error {
 	key, err := x.tx.OpenKey(clusdb.Root, clusdb.ContentsKey(x.id))
 	if err == nil {
 		err = x.tx.DeleteTree(clusdb.Root, clusdb.RefusalsKey(x.id, name))

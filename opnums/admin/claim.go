@@ -17,7 +17,7 @@ import (
 
 // claiming has, by type, the properties that say what a resource writes to: a disk, a volume group, a guest. Two that have the same may be online
 // on two nodes at once, and neither node sees the other.
-var claiming = map[string][]string{
+var claimProperties = map[string][]string{
 	TypePhysicalDisk:  {"Device", "MountPoint", "MountOptions", "FileSystem"},
 	TypeStoragePool:   {"Devices", "VolumeGroup", "MountOptions"},
 	"Virtual Machine": {"Domain", "URI"},
@@ -25,8 +25,8 @@ var claiming = map[string][]string{
 
 // claims are what a resource writes to.
 type claims struct {
-	things map[string]string // what people call them, by the form that equal ones share
-	shared bool              // with others that share them, too: they only read, or the file system is made for it
+	targets map[string]string // what people call them, by the form that equal ones share
+	shared  bool              // with others that share them, too: they only read, or the file system is made for it
 }
 
 // valueRunsWith is the value of a resource that got another disk or guest while it ran: the number of that run, and what it has until that ends.
@@ -34,8 +34,8 @@ const valueRunsWith = "RunsWith"
 
 // claim refuses private properties by which the resource would write to what another one has that runs, or is to run. Of two that are offline
 // nobody can say yet whether they are a mistake: one may get another disk, or other possible owners, in the next step of clusctl apply.
-func (x *controlled) claim(list []property.Assignment) error {
-	names := claiming[x.types.of(x.kind).Name]
+func (x *controlOp) claim(list []property.Assignment) error {
+	names := claimProperties[x.types.of(x.kind).Name]
 	switch {
 	case x.compared || !slices.ContainsFunc(list, func(a property.Assignment) bool { return contains(names, a.Name) }):
 		return nil
@@ -49,16 +49,16 @@ func (x *controlled) claim(list []property.Assignment) error {
 	}}
 }
 
-func (x *controlled) compare(tx *clusdb.Tx, list []property.Assignment) error {
+func (x *controlOp) compare(tx *clusdb.Tx, list []property.Assignment) error {
 	has, err := x.claimsOf(tx, x.entry, nil)
 	if err != nil {
 		return err
 	}
 	wants, err := x.claimsOf(tx, x.entry, list)
-	if err != nil || maps.Equal(has.things, wants.things) && has.shared == wants.shared { // clients send whole lists back
+	if err != nil || maps.Equal(has.targets, wants.targets) && has.shared == wants.shared { // clients send whole lists back
 		return err
 	}
-	if x.runsWith, err = x.keeps(tx, has); err != nil {
+	if x.runsWith, err = x.runsWithValue(tx, has); err != nil {
 		return err
 	}
 	g, err := x.groupOf(tx, x.entry)
@@ -71,18 +71,18 @@ func (x *controlled) compare(tx *clusdb.Tx, list []property.Assignment) error {
 	}
 	for i := range cat.list {
 		r := &cat.list[i]
-		if claiming[x.types.of(r.kind).Name] == nil || contains(g.members, r.id) { // a group is on one node at a time
+		if claimProperties[x.types.of(r.kind).Name] == nil || contains(g.members, r.id) { // a group is on one node at a time
 			continue
 		}
 		other, err := x.claimsOf(tx, r, nil)
 		if err != nil {
 			return fmt.Errorf("properties of %s: %w", r.name, err)
 		}
-		for what, name := range wants.things {
-			if other.things[what] == "" || other.shared && wants.shared {
+		for what, name := range wants.targets {
+			if other.targets[what] == "" || other.shared && wants.shared {
 				continue
 			}
-			if both, err := x.bothRun(tx, r); err != nil {
+			if both, err := x.couldRunApart(tx, r); err != nil {
 				return err
 			} else if both {
 				return fmt.Errorf("%s is that of the resource %q, and the two could be online on two nodes at once: take that one offline first, or name another: %w",
@@ -94,12 +94,12 @@ func (x *controlled) compare(tx *clusdb.Tx, list []property.Assignment) error {
 }
 
 // keeps gives valueRunsWith for a resource that runs; "": it does not, or there is nothing to note. A btrfs can lose a device while it is online.
-func (x *controlled) keeps(tx *clusdb.Tx, has claims) (string, error) {
+func (x *controlOp) runsWithValue(tx *clusdb.Tx, has claims) (string, error) {
 	live, err := x.liveResource(tx, x.entry)
-	if err != nil || live.At == nil || has.shared || len(has.things) != 1 || isType(x.types.of(x.kind), TypeStoragePool) {
+	if err != nil || live.At == nil || has.shared || len(has.targets) != 1 || isType(x.types.of(x.kind), TypeStoragePool) {
 		return "", err
 	}
-	for what := range has.things {
+	for what := range has.targets {
 		return strconv.FormatUint(live.Run, 10) + " " + what, nil
 	}
 	return "", nil
@@ -107,7 +107,7 @@ func (x *controlled) keeps(tx *clusdb.Tx, has claims) (string, error) {
 
 // bothRun says whether another resource runs, or is to run, and there are two nodes that could have it and this one. Where they share fewer, each
 // may mean a disk of its node's own.
-func (x *controlled) bothRun(tx *clusdb.Tx, r *entry) (bool, error) {
+func (x *controlOp) couldRunApart(tx *clusdb.Tx, r *entry) (bool, error) {
 	live, err := x.liveResource(tx, r)
 	if err != nil || live.At == nil && live.Writer == 0 && live.Persistent != failover.WishOnline {
 		return false, err
@@ -133,7 +133,7 @@ func (s *Session) claimsOf(tx *clusdb.Tx, r *entry, list []property.Assignment) 
 		return claims{}, err
 	}
 	values := map[string][]byte{}
-	for _, name := range claiming[s.types.of(r.kind).Name] {
+	for _, name := range claimProperties[s.types.of(r.kind).Name] {
 		if key != 0 {
 			v, err := tx.Value(key, name)
 			if err != nil && !errors.Is(err, clusdb.ErrNotFound) {
@@ -149,8 +149,8 @@ func (s *Session) claimsOf(tx *clusdb.Tx, r *entry, list []property.Assignment) 
 	}
 	text := func(name string) string { return clusdb.DecodeSZ(values[name]) }
 	has := claims{
-		things: map[string]string{},
-		shared: slices.Contains(strings.Split(text("MountOptions"), ","), "ro") || slices.Contains([]string{"gfs2", "ocfs2"}, text("FileSystem")),
+		targets: map[string]string{},
+		shared:  slices.Contains(strings.Split(text("MountOptions"), ","), "ro") || slices.Contains([]string{"gfs2", "ocfs2"}, text("FileSystem")),
 	}
 	devices := clusdb.DecodeMultiSZ(values["Devices"])
 	if text("MountPoint") != "" { // else the disk is only watched
@@ -158,14 +158,14 @@ func (s *Session) claimsOf(tx *clusdb.Tx, r *entry, list []property.Assignment) 
 	}
 	for _, device := range devices {
 		if device != "" {
-			has.things[sameDevice(device)] = "the disk " + device
+			has.targets[canonicalDevice(device)] = "the disk " + device
 		}
 	}
 	if group := text("VolumeGroup"); group != "" {
-		has.things["group "+group] = "the volume group " + group
+		has.targets["group "+group] = "the volume group " + group
 	}
 	if domain := text("Domain"); domain != "" {
-		has.things["guest "+domain+" "+cmp.Or(text("URI"), "qemu:///system")] = "the guest " + domain
+		has.targets["guest "+domain+" "+cmp.Or(text("URI"), "qemu:///system")] = "the guest " + domain
 	}
 	if list != nil {
 		return has, nil
@@ -182,13 +182,13 @@ func (s *Session) addRunning(tx *clusdb.Tx, r *entry, has *claims) error {
 	}
 	live, err := s.liveResource(tx, r)
 	if err == nil && run == strconv.FormatUint(live.Run, 10) {
-		has.things[what], has.shared = what, false
+		has.targets[what], has.shared = what, false
 	}
 	return err
 }
 
 // sameDevice gives of the names that udev and LVM have for a device always the same one, as far as names tell: the server looks at no device.
-func sameDevice(name string) string {
+func canonicalDevice(name string) string {
 	if by, value, ok := strings.Cut(name, "="); ok && !strings.Contains(by, "/") { // UUID= and the like
 		return "/dev/disk/by-" + strings.ToLower(by) + "/" + value
 	}

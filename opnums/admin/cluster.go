@@ -93,7 +93,7 @@ func (s *Session) mayNameCluster(tx *clusdb.Tx, name string) error {
 	switch {
 	case len(utf16.Encode([]rune(name))) > maxClusterName:
 		return win32.ErrStringTooLong
-	case !s.takesName(name):
+	case !s.validNetworkName(name):
 		return win32.ErrInvalidName
 	}
 	if _, err := s.lookup(tx, clusdb.ClassNode, name); !errors.Is(err, win32.ErrClusterNodeNotFound) {
@@ -103,7 +103,7 @@ func (s *Session) mayNameCluster(tx *clusdb.Tx, name string) error {
 }
 
 // takesName says whether a resource can have a name on the network. Its type judges both forms, so that it will also come online with them.
-func (s *Session) takesName(name string) bool {
+func (s *Session) validNetworkName(name string) bool {
 	return validHost(name) && s.engine.Validate(TypeNetworkName, []clusdb.Value{
 		{Name: clusdb.ValName, Type: clusdb.TypeSZ, Data: clusdb.EncodeSZ(engine.NetBIOSName(name))},
 		{Name: clusdb.ValDNSName, Type: clusdb.TypeSZ, Data: clusdb.EncodeSZ(name)},

@@ -24,7 +24,7 @@ type ControlInfo struct {
 func Controls(class clusdb.Class) map[uint32]ControlInfo {
 	codes := make(map[uint32]ControlInfo)
 	for _, r := range append(commonControls(class), ownControls(class)...) {
-		codes[r.code] = ControlInfo{r.name, r.all, r.lax, r.fits}
+		codes[r.code] = ControlInfo{r.name, r.all, r.emptyBuffer, r.exactBuffer}
 	}
 	return codes
 }
@@ -54,14 +54,14 @@ func (s *Session) Control(r ControlRequest) ([]byte, error) {
 		return nil, win32.ErrInvalidFunction
 	}
 	row, known := s.controls.rows[class][r.Code]
-	if !known && (class == clusdb.ClassResource || class == clusdb.ClassResourceType) && forMakers(class, r.Code) {
-		row, known = handled(anyType), true
+	if !known && (class == clusdb.ClassResource || class == clusdb.ClassResourceType) && isVendorCode(class, r.Code) {
+		row, known = handledByType(anyType), true
 	}
 	if err := s.requireControl(&r, r.Code&ControlModifies != 0 || row.all); err != nil {
 		return nil, err
 	}
 	var data []byte
-	x := controlled{Session: s, target: r.Target, via: r.Node, code: r.Code, in: r.Input, room: r.OutputSize, class: class}
+	x := controlOp{Session: s, target: r.Target, via: r.Node, code: r.Code, in: r.Input, outputSize: r.OutputSize, class: class}
 	run := func(tx *clusdb.Tx) error {
 		x.tx = tx
 		var err error
@@ -84,7 +84,7 @@ func (s *Session) Control(r ControlRequest) ([]byte, error) {
 		x.tx = nil
 		data, err = row.then(&x)
 	}
-	if err = cmp.Or(err, x.late); err != nil {
+	if err = cmp.Or(err, x.warning); err != nil {
 		return nil, err
 	}
 	return data, nil
@@ -110,43 +110,43 @@ func (s *Session) requireControl(r *ControlRequest, all bool) error {
 }
 
 // controlled is one control code at work: the call and what it is about.
-type controlled struct {
+type controlOp struct {
 	*Session
 	target Object  // the object as the caller opened it
 	via    *Object // the node that must answer; nil if any may
 
-	tx     *clusdb.Tx
-	code   uint32
-	in     []byte
-	room   uint32       // octets of the client's buffer
-	*entry              // the object; nil: the cluster
-	class  clusdb.Class // of the object; 0: the cluster
+	tx         *clusdb.Tx
+	code       uint32
+	in         []byte
+	outputSize uint32       // octets of the client's buffer
+	*entry                  // the object; nil: the cluster
+	class      clusdb.Class // of the object; 0: the cluster
 
 	compared bool   // with other resources, which have nothing that the new properties claim
 	runsWith string // valueRunsWith to write; "": none
 
-	late error             // what the client is told although all went well; nil: nothing
-	ask  *failover.Request // what the engine shall do
-	host uint32            // id of the node whose handler shall answer; 0: any that can
+	warning error             // what the client is told although all went well; nil: nothing
+	request *failover.Request // what the engine shall do
+	host    uint32            // id of the node whose handler shall answer; 0: any that can
 }
 
 // controlRow is what a control code of a class does. It reads, unless its code modifies; then it has an Update. What it
 // returns is the output.
 type controlRow struct {
-	code uint32
-	name string // in the specification, after CLUSCTL_, and without the class where all have the code; "": it is this server's own
-	run  func(*controlled) ([]byte, error)
-	then func(*controlled) ([]byte, error) // after run, without the transaction; its output counts. nil: nothing
-	all  bool                              // takes All although the code does not modify
-	lax  bool                              // succeeds with a buffer of no octets
-	fits bool                              // wants a buffer of the size of the output, and no larger one
+	code        uint32
+	name        string // in the specification, after CLUSCTL_, and without the class where all have the code; "": it is this server's own
+	run         func(*controlOp) ([]byte, error)
+	then        func(*controlOp) ([]byte, error) // after run, without the transaction; its output counts. nil: nothing
+	all         bool                             // takes All although the code does not modify
+	emptyBuffer bool                             // succeeds with a buffer of no octets
+	exactBuffer bool                             // wants a buffer of the size of the output, and no larger one
 }
 
 // controlTable has the rows of each class; 0 is the cluster.
 type controlTable struct {
 	rows [clusdb.ClassAffinityRule]map[uint32]controlRow
 
-	told toldTimes
+	times reportedTimes
 }
 
 func newControlTable() *controlTable {
@@ -190,7 +190,7 @@ func (s *Session) controlTarget(tx *clusdb.Tx, r *ControlRequest, known bool) (*
 }
 
 // text gives the input of a code that takes a string.
-func (x *controlled) text() (string, error) {
+func (x *controlOp) text() (string, error) {
 	s, n := proplist.Text(x.in)
 	if n == 0 {
 		return "", win32.ErrInvalidData
@@ -199,24 +199,24 @@ func (x *controlled) text() (string, error) {
 }
 
 // none is the answer of codes that say nothing but that they were done.
-func none(*controlled) ([]byte, error) { return nil, nil }
+func none(*controlOp) ([]byte, error) { return nil, nil }
 
 // refuse is the answer of codes for what this cluster does not have.
-func refuse(with win32.Status) func(*controlled) ([]byte, error) {
-	return func(*controlled) ([]byte, error) { return nil, with }
+func refuse(with win32.Status) func(*controlOp) ([]byte, error) {
+	return func(*controlOp) ([]byte, error) { return nil, with }
 }
 
 // said makes a code of a function that gives a string.
-func said(of func(*controlled) (string, error)) func(*controlled) ([]byte, error) {
-	return func(x *controlled) ([]byte, error) {
+func stringOutput(of func(*controlOp) (string, error)) func(*controlOp) ([]byte, error) {
+	return func(x *controlOp) ([]byte, error) {
 		s, err := of(x)
 		return clusdb.EncodeSZ(s), err
 	}
 }
 
 // counted makes a code of a function that gives a number.
-func counted(of func(*controlled) (uint32, error)) func(*controlled) ([]byte, error) {
-	return func(x *controlled) ([]byte, error) {
+func dwordOutput(of func(*controlOp) (uint32, error)) func(*controlOp) ([]byte, error) {
+	return func(x *controlOp) ([]byte, error) {
 		n, err := of(x)
 		return clusdb.EncodeDWord(n), err
 	}

@@ -19,9 +19,9 @@ func clusterControls() []controlRow {
 	return []controlRow{
 		request(failover.RequestShutdown, nil).at(0x0700004d, "CLUSTER_SHUTDOWN").forAll(),
 		{code: ControlAsk, run: none, then: askEngine},
-		{code: 0x0700003d, name: "CLUSTER_GET_FQDN", run: said(clusterFullName)},
-		{code: 0x07000045, name: "CLUSTER_CHECK_VOTER_EVICT", run: counted(voter(true))},
-		{code: 0x07000049, name: "CLUSTER_CHECK_VOTER_DOWN", run: counted(voter(false))},
+		{code: 0x0700003d, name: "CLUSTER_GET_FQDN", run: stringOutput(clusterFullName)},
+		{code: 0x07000045, name: "CLUSTER_CHECK_VOTER_EVICT", run: dwordOutput(voter(true))},
+		{code: 0x07000049, name: "CLUSTER_CHECK_VOTER_DOWN", run: dwordOutput(voter(false))},
 		{code: 0x07000291, name: "CLUSTER_GET_SHARED_VOLUME_ID", run: refuse(win32.ErrClusterNotSharedVolume)},
 		{code: 0x07002101, name: "CLUSTER_GET_OS_AND_OS_VERSION_INFO", run: systemVersion},
 		{code: 0x070000d5, name: "CLUSTER_IS_READY_FOR_UPGRADE", run: readyForUpgrade},
@@ -44,7 +44,7 @@ func (s *Session) coreName(tx *clusdb.Tx) (*entry, error) {
 }
 
 // clusterFullName is CLUSTER_GET_FQDN.
-func clusterFullName(x *controlled) (string, error) {
+func clusterFullName(x *controlOp) (string, error) {
 	name, err := clusdb.ClusterName(x.tx)
 	if err != nil {
 		return "", err
@@ -67,8 +67,8 @@ const (
 
 // voter is CLUSTER_CHECK_VOTER_EVICT, and without gone CLUSTER_CHECK_VOTER_DOWN: would the cluster go on without a node or the
 // quorum resource? Who names neither is told whether it does now.
-func voter(gone bool) func(*controlled) (uint32, error) {
-	return func(x *controlled) (uint32, error) {
+func voter(gone bool) func(*controlOp) (uint32, error) {
+	return func(x *controlOp) (uint32, error) {
 		var id string
 		if len(x.in) > 0 {
 			var err error
@@ -121,7 +121,7 @@ func survives(q clusdb.Quorum, id string, gone bool) (bool, error) {
 
 // systemVersion is CLUSTER_GET_OS_AND_OS_VERSION_INFO: an OS_AND_OS_VERSION_INFO ([MS-CMRP] 2.2.3.43) of the system that this server
 // stands for.
-func systemVersion(x *controlled) ([]byte, error) {
+func systemVersion(x *controlOp) ([]byte, error) {
 	name := "Windows Server"
 	for year, v := range clusdb.Personas() {
 		if v == x.version {
@@ -135,7 +135,7 @@ func systemVersion(x *controlled) ([]byte, error) {
 }
 
 // upgradable says whether any node, and whether all nodes could work by the next major version.
-func (x *controlled) upgradable() (level uint32, some, all bool, err error) {
+func (x *controlOp) upgradable() (level uint32, some, all bool, err error) {
 	nodes, err := x.allNodes(x.tx)
 	if err != nil {
 		return 0, false, false, err
@@ -152,7 +152,7 @@ func (x *controlled) upgradable() (level uint32, some, all bool, err error) {
 }
 
 // readyForUpgrade is CLUSTER_IS_READY_FOR_UPGRADE.
-func readyForUpgrade(x *controlled) ([]byte, error) {
+func readyForUpgrade(x *controlOp) ([]byte, error) {
 	_, _, all, err := x.upgradable()
 	if err == nil && !all {
 		err = win32.ErrClusterUpgradeIncompatible
@@ -167,7 +167,7 @@ const (
 )
 
 // upgradeVersion is CLUSTER_UPGRADE_CLUSTER_VERSION.
-func upgradeVersion(x *controlled) ([]byte, error) {
+func upgradeVersion(x *controlOp) ([]byte, error) {
 	if len(x.in) < 4 {
 		return nil, win32.ErrInvalidData
 	}
@@ -192,7 +192,7 @@ func upgradeVersion(x *controlled) ([]byte, error) {
 	}
 	level++
 	major := clusdb.EncodeDWord(level)
-	if x.room < 4 { // the client is told so, and asks again
+	if x.outputSize < 4 { // the client is told so, and asks again
 		return major, nil
 	}
 	minor := uint32(0xffff)
@@ -209,7 +209,7 @@ func upgradeVersion(x *controlled) ([]byte, error) {
 }
 
 // setAccountAccess is CLUSTER_SET_ACCOUNT_ACCESS.
-func setAccountAccess(x *controlled) ([]byte, error) {
+func setAccountAccess(x *controlOp) ([]byte, error) {
 	list, err := proplist.Parse(x.in)
 	if err != nil {
 		return nil, err
@@ -226,7 +226,7 @@ func setAccountAccess(x *controlled) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := x.mayProtect(raw); err != nil {
+	if err := x.checkNewDescriptor(raw); err != nil {
 		return nil, err
 	}
 	return nil, x.tx.SetValue(clusdb.Root, clusdb.ValSecurity, clusdb.TypeBinary, raw)
@@ -265,7 +265,7 @@ func accountAccess(list []proplist.Property) (account sd.SID, mask sd.Mask, how 
 }
 
 // setDNSDomain is CLUSTER_SET_DNS_DOMAIN. The resource's type shows DnsZone as DnsSuffix whenever it comes online, so it is both.
-func setDNSDomain(x *controlled) ([]byte, error) {
+func setDNSDomain(x *controlOp) ([]byte, error) {
 	suffix, err := x.text()
 	if err != nil {
 		return nil, err
@@ -286,7 +286,7 @@ func setDNSDomain(x *controlled) ([]byte, error) {
 }
 
 // ruleNames is CLUSTER_ENUM_AFFINITY_RULE_NAMES.
-func ruleNames(x *controlled) ([]byte, error) {
+func ruleNames(x *controlOp) ([]byte, error) {
 	cat, err := x.catalog(x.tx, clusdb.ClassAffinityRule)
 	if err != nil {
 		return nil, err

@@ -14,7 +14,7 @@ var faultDomains = map[uint32]string{1000: "Site", 2000: "Rack", 3000: "Chassis"
 
 // nodesInDomain is RESOURCE_GET_NODES_IN_FD: the nodes in the fault domain of the one that hosts the resource, as bits; all nodes where
 // that is in no domain of the kind.
-func nodesInDomain(x *controlled) ([]byte, error) {
+func nodesInDomain(x *controlOp) ([]byte, error) {
 	if len(x.in) != 4 || binary.LittleEndian.Uint32(x.in) == 0 {
 		return property.EncodeUint64(math.MaxUint64), nil
 	}

@@ -32,20 +32,20 @@ const (
 )
 
 // user is the bit of codes that the specification leaves to users.
-const user = 0x00200000
+const userCodeBit = 0x00200000
 
 // forMakers says whether the handler of a resource or type is free to define a code. Such are made by CLUSCTL_USER_CODE of clusapi.h: for any
 // object from CLUS_OBJECT_USER on, or for the one that is asked with the bit of users, which the macro of older SDKs shifts by two.
-func forMakers(class clusdb.Class, code uint32) bool {
+func isVendorCode(class clusdb.Class, code uint32) bool {
 	const objectUser = 0x80
 	object := code >> 24
-	return object >= objectUser || object == uint32(ControlObject(class)) && code&(user|user<<2) != 0
+	return object >= objectUser || object == uint32(ControlObject(class)) && code&(userCodeBit|userCodeBit<<2) != 0
 }
 
 // request makes a code of a request to the engine; fill says of the input what it asks for, nil: nothing.
-func request(kind failover.RequestKind, fill func(*controlled, *failover.Request) error) controlRow {
+func request(kind failover.RequestKind, fill func(*controlOp, *failover.Request) error) controlRow {
 	return controlRow{
-		run: func(x *controlled) ([]byte, error) {
+		run: func(x *controlOp) ([]byte, error) {
 			r := failover.Request{Kind: kind}
 			switch {
 			case x.class == clusdb.ClassNode:
@@ -57,21 +57,21 @@ func request(kind failover.RequestKind, fill func(*controlled, *failover.Request
 			case x.entry != nil:
 				r.Object = x.id
 			}
-			x.ask = &r
+			x.request = &r
 			if fill == nil {
 				return nil, nil
 			}
 			return nil, fill(x, &r)
 		},
-		then: func(x *controlled) ([]byte, error) { return nil, x.do(*x.ask) },
+		then: func(x *controlOp) ([]byte, error) { return nil, x.do(*x.request) },
 	}
 }
 
 // handled makes a code of one that the handler of a resource or type answers, for types that can have such a code. Those of third parties may
 // have any.
-func handled(fits func(knownType) bool) controlRow {
+func handledByType(fits func(knownType) bool) controlRow {
 	return controlRow{
-		run: func(x *controlled) ([]byte, error) {
+		run: func(x *controlOp) ([]byte, error) {
 			if t := x.types.of(x.typeName()); t.Name != "" && !fits(t) {
 				return nil, win32.ErrInvalidFunction
 			}
@@ -91,7 +91,7 @@ func handled(fits func(knownType) bool) controlRow {
 			x.host = n.ID
 			return nil, err
 		},
-		then: func(x *controlled) ([]byte, error) {
+		then: func(x *controlOp) ([]byte, error) {
 			resource := ""
 			if x.class == clusdb.ClassResource {
 				resource = x.id
@@ -113,9 +113,9 @@ func handled(fits func(knownType) bool) controlRow {
 // validated is RESOURCE_TYPE_VALIDATE_PATH and RESOURCE_TYPE_GEN_APP_VALIDATE_DIRECTORY: the code of the type looks at the path, on the node
 // that answers. That of a witness comes in a list of properties ([MS-CMRP] 3.1.4.3.2.23).
 func validated(fits func(knownType) bool) controlRow {
-	row := handled(fits)
+	row := handledByType(fits)
 	node := row.run
-	row.run = func(x *controlled) ([]byte, error) {
+	row.run = func(x *controlOp) ([]byte, error) {
 		if _, err := node(x); err != nil {
 			return nil, err
 		}
@@ -169,7 +169,7 @@ func genericAppType(t knownType) bool { return isType(t, "Generic Application") 
 func isType(t knownType, names ...string) bool { return contains(names, t.Name) }
 
 // stateChangeTime is {RESOURCE,GROUP}_GET_STATE_CHANGE_TIME: when the state last changed.
-func stateChangeTime(x *controlled) ([]byte, error) {
+func stateChangeTime(x *controlOp) ([]byte, error) {
 	var since, now time.Duration
 	err := x.View(func(tx *clusdb.Tx) (err error) {
 		if now, err = tx.ClusterTime(); err != nil {
@@ -192,19 +192,19 @@ func stateChangeTime(x *controlled) ([]byte, error) {
 }
 
 // toldTimes has the times that clients were told, by cluster time: a client may compare them to see whether a state has changed.
-type toldTimes struct {
+type reportedTimes struct {
 	mu   sync.Mutex // guards the following
 	m    map[time.Duration]time.Time
 	past []engine.Entry // newest first, as they were when last asked for
 }
 
 // maxToldTimes bounds the cache.
-const maxToldTimes = 4096
+const maxReportedTimes = 4096
 
 // clockAt is what clocks showed at a cluster time. Cluster time stands still without a leader, so it is counted from the last decision
 // before, of which the history has both times. now is a cluster time that has passed, for a cluster that has decided nothing yet.
 func (s *Session) clockAt(at, now time.Duration) (time.Time, error) {
-	told := &s.controls.told
+	told := &s.controls.times
 	told.mu.Lock()
 	t, ok := told.m[at]
 	past := told.past
@@ -234,7 +234,7 @@ func (s *Session) clockAt(at, now time.Duration) (time.Time, error) {
 	if t, ok = told.m[at]; ok { // another call was faster
 		return t, nil
 	}
-	if told.m == nil || len(told.m) >= maxToldTimes {
+	if told.m == nil || len(told.m) >= maxReportedTimes {
 		told.m = make(map[time.Duration]time.Time)
 	}
 	told.m[at], told.past = near.Time.Add(at-near.At), past
@@ -252,7 +252,7 @@ const (
 
 // queryMaintenance is RESOURCE_QUERY_MAINTENANCE_MODE: the size of the client's buffer says which structure it wants. Earlier versions stored
 // modes that they did not carry out: what holds is the one that there is.
-func queryMaintenance(x *controlled) ([]byte, error) {
+func queryMaintenance(x *controlOp) ([]byte, error) {
 	if !storageType(x.types.of(x.kind)) {
 		return nil, win32.ErrInvalidFunction
 	}
@@ -262,7 +262,7 @@ func queryMaintenance(x *controlled) ([]byte, error) {
 	}
 	mode := min(live.Maintenance, MaintenanceNoHealth)
 	out := binary.LittleEndian.AppendUint32(nil, mode) // which is also the number for yes
-	if x.room < maintenanceInfoEx {
+	if x.outputSize < maintenanceInfoEx {
 		return out, nil
 	}
 	for _, n := range []uint32{mode, live.State, maintenanceExtendedID} {
@@ -273,7 +273,7 @@ func queryMaintenance(x *controlled) ([]byte, error) {
 
 // setMaintenance is RESOURCE_SET_MAINTENANCE_MODE. The modes that unmount the disk below a resource that stays online are refused, as by a disk
 // that does not support them: who was told that it is unmounted would write to it.
-func setMaintenance(x *controlled, r *failover.Request) error {
+func setMaintenance(x *controlOp, r *failover.Request) error {
 	if !storageType(x.types.of(x.kind)) {
 		return win32.ErrInvalidFunction
 	}
@@ -298,7 +298,7 @@ func setMaintenance(x *controlled, r *failover.Request) error {
 }
 
 // setLocked reads the input of ControlSetLocked.
-func setLocked(x *controlled, r *failover.Request) error {
+func setLocked(x *controlOp, r *failover.Request) error {
 	if len(x.in) != 4 {
 		return win32.ErrInvalidData
 	}
@@ -315,7 +315,7 @@ func (s *Session) question(q []byte) ([]byte, error) {
 }
 
 // askEngine is ControlAsk.
-func askEngine(x *controlled) ([]byte, error) {
+func askEngine(x *controlOp) ([]byte, error) {
 	answer, err := x.question(x.in)
 	if errors.Is(err, engine.ErrQuestion) {
 		err = win32.ErrInvalidParameter

@@ -17,8 +17,8 @@ import (
 // ownControls are the codes that not all classes have. Codes of which the table of a method prints another value than is regular are
 // there with both.
 func ownControls(class clusdb.Class) []controlRow {
-	name := said(func(x *controlled) (string, error) { return x.name, nil })
-	nothing := counted(func(*controlled) (uint32, error) { return 0, nil })
+	name := stringOutput(func(x *controlOp) (string, error) { return x.name, nil })
+	nothing := dwordOutput(func(*controlOp) (uint32, error) { return 0, nil })
 	switch class {
 	case clusdb.ClassResource:
 		return resourceControls(name)
@@ -27,9 +27,9 @@ func ownControls(class clusdb.Class) []controlRow {
 	case clusdb.ClassGroup:
 		return []controlRow{
 			{code: 0x03000005, name: "GROUP_GET_CHARACTERISTICS", run: nothing},
-			{code: 0x03000009, name: "GROUP_GET_FLAGS", run: counted(flags)},
+			{code: 0x03000009, name: "GROUP_GET_FLAGS", run: dwordOutput(flags)},
 			{code: 0x03000029, name: "GROUP_GET_NAME", run: name},
-			{code: 0x0300228d, name: "GROUP_CHECK_FOR_STABLE_ONLINE_OR_TERMINAL_FAILED", run: counted(stability)},
+			{code: 0x0300228d, name: "GROUP_CHECK_FOR_STABLE_ONLINE_OR_TERMINAL_FAILED", run: dwordOutput(stability)},
 			{code: 0x03002d5d, name: "GROUP_GET_STATE_CHANGE_TIME", run: none, then: stateChangeTime},
 			// In clusapi.h these two have the octet of group sets.
 			{code: 0x08002d7d, name: "GROUP_GET_PROVIDER_GROUPS", run: listNames(clusdb.ClassGroup, providers)},
@@ -39,25 +39,25 @@ func ownControls(class clusdb.Class) []controlRow {
 	case clusdb.ClassNode:
 		return []controlRow{
 			{code: 0x04000005, name: "NODE_GET_CHARACTERISTICS", run: nothing},
-			{code: 0x04000009, name: "NODE_GET_FLAGS", run: counted(flags)},
+			{code: 0x04000009, name: "NODE_GET_FLAGS", run: dwordOutput(flags)},
 			{code: 0x04000029, name: "NODE_GET_NAME", run: name},
-			{code: 0x04000041, name: "NODE_GET_CLUSTER_SERVICE_ACCOUNT_NAME", run: said(func(*controlled) (string, error) { return "LocalSystem", nil })},
+			{code: 0x04000041, name: "NODE_GET_CLUSTER_SERVICE_ACCOUNT_NAME", run: stringOutput(func(*controlOp) (string, error) { return "LocalSystem", nil })},
 			request(failover.RequestClearQuarantine, nil).at(ControlClearQuarantine, ""),
 			request(failover.RequestCancelDrain, nil).at(ControlCancelDrain, ""),
 		}
 	case clusdb.ClassNetwork:
 		return []controlRow{
 			{code: 0x05000005, name: "NETWORK_GET_CHARACTERISTICS", run: nothing},
-			{code: 0x05000009, name: "NETWORK_GET_FLAGS", run: counted(flags)},
+			{code: 0x05000009, name: "NETWORK_GET_FLAGS", run: dwordOutput(flags)},
 			{code: 0x05000029, name: "NETWORK_GET_NAME", run: name},
 		}
 	case clusdb.ClassNetInterface:
 		return []controlRow{
 			{code: 0x06000005, name: "NETINTERFACE_GET_CHARACTERISTICS", run: nothing},
-			{code: 0x06000009, name: "NETINTERFACE_GET_FLAGS", run: counted(flags)},
+			{code: 0x06000009, name: "NETINTERFACE_GET_FLAGS", run: dwordOutput(flags)},
 			{code: 0x06000029, name: "NETINTERFACE_GET_NAME", run: name},
-			{code: 0x06000031, name: "NETINTERFACE_GET_NODE", run: said(behind(clusdb.ValNode, clusdb.ClassNode))},
-			{code: 0x06000035, name: "NETINTERFACE_GET_NETWORK", run: said(behind(clusdb.ValNetwork, clusdb.ClassNetwork))},
+			{code: 0x06000031, name: "NETINTERFACE_GET_NODE", run: stringOutput(referencedName(clusdb.ValNode, clusdb.ClassNode))},
+			{code: 0x06000035, name: "NETINTERFACE_GET_NETWORK", run: stringOutput(referencedName(clusdb.ValNetwork, clusdb.ClassNetwork))},
 		}
 	case clusdb.ClassGroupSet:
 		return []controlRow{
@@ -71,14 +71,14 @@ func ownControls(class clusdb.Class) []controlRow {
 	return clusterControls()
 }
 
-func resourceControls(name func(*controlled) ([]byte, error)) []controlRow {
+func resourceControls(name func(*controlOp) ([]byte, error)) []controlRow {
 	return []controlRow{
-		{code: 0x01000005, name: "RESOURCE_GET_CHARACTERISTICS", run: counted(characteristics), lax: true},
-		{code: 0x01000009, name: "RESOURCE_GET_FLAGS", run: counted(flags), lax: true},
-		{code: 0x0100000d, name: "RESOURCE_GET_CLASS_INFO", run: classInfo, lax: true},
+		{code: 0x01000005, name: "RESOURCE_GET_CHARACTERISTICS", run: dwordOutput(characteristics), emptyBuffer: true},
+		{code: 0x01000009, name: "RESOURCE_GET_FLAGS", run: dwordOutput(flags), emptyBuffer: true},
+		{code: 0x0100000d, name: "RESOURCE_GET_CLASS_INFO", run: classInfo, emptyBuffer: true},
 		{code: 0x01000011, name: "RESOURCE_GET_REQUIRED_DEPENDENCIES", run: requiredDependencies},
 		{code: 0x01000029, name: "RESOURCE_GET_NAME", run: name},
-		{code: 0x0100002d, name: "RESOURCE_GET_RESOURCE_TYPE", run: said(func(x *controlled) (string, error) { return x.kind, nil })},
+		{code: 0x0100002d, name: "RESOURCE_GET_RESOURCE_TYPE", run: stringOutput(func(x *controlOp) (string, error) { return x.kind, nil })},
 		{code: 0x010000a9, name: "RESOURCE_GET_REGISTRY_CHECKPOINTS", run: checkpoints(clusdb.KeyRegSync)},
 		{code: 0x010000b5, name: "RESOURCE_GET_CRYPTO_CHECKPOINTS", run: checkpoints(clusdb.KeyCryptoSync)},
 		addCheckpoint(clusdb.KeyRegSync).at(0x014000a2, "RESOURCE_ADD_REGISTRY_CHECKPOINT"),
@@ -87,47 +87,47 @@ func resourceControls(name func(*controlled) ([]byte, error)) []controlRow {
 		{code: 0x014000b2, name: "RESOURCE_DELETE_CRYPTO_CHECKPOINT", run: deleteCheckpoint(clusdb.KeyCryptoSync)},
 		addCheckpoint(clusdb.KeyRegSync).at(0x014000be, "RESOURCE_ADD_REGISTRY_CHECKPOINT_64BIT"), // there is one registry, of any width
 		addCheckpoint(clusdb.KeyRegSync).at(0x014000c2, "RESOURCE_ADD_REGISTRY_CHECKPOINT_32BIT"),
-		{code: checkpoint.CheckCode, run: none, then: speaksAgainst, all: true},
+		{code: checkpoint.CheckCode, run: none, then: checkpointObjection, all: true},
 		upgradeDLL(),
-		{code: 0x01000169, name: "RESOURCE_GET_NETWORK_NAME", run: said(networkName)},
-		{code: 0x01000175, name: "RESOURCE_GET_DNS_NAME", run: said(dnsName)},
+		{code: 0x01000169, name: "RESOURCE_GET_NETWORK_NAME", run: stringOutput(networkName)},
+		{code: 0x01000175, name: "RESOURCE_GET_DNS_NAME", run: stringOutput(dnsName)},
 		{code: 0x010001e1, name: "RESOURCE_QUERY_MAINTENANCE_MODE", run: queryMaintenance},
 		{code: 0x01002d5d, name: "RESOURCE_GET_STATE_CHANGE_TIME", run: none, then: stateChangeTime},
 		{code: 0x01001fad, name: "RESOURCE_GET_RELATED_RESOURCE_NAMES", run: relatedResources},
-		{code: 0x01002de1, name: "RESOURCE_GET_NODES_IN_FD", run: nodesInDomain, fits: true},
+		{code: 0x01002de1, name: "RESOURCE_GET_NODES_IN_FD", run: nodesInDomain, exactBuffer: true},
 		{code: 0x07002125, name: "RESOURCE_NETNAME_CHECK_AD_STATE", run: directoryState},
 		{code: 0x01000185, name: "RESOURCE_NETNAME_RESET_VCO", run: refuse(win32.ErrInvalidFunction), all: true}, // names have no accounts
 		request(failover.RequestSetMaintenance, setMaintenance).at(0x014001e6, "RESOURCE_SET_MAINTENANCE_MODE"),
 		request(failover.RequestSetLocked, setLocked).at(ControlSetLocked, ""),
 		// Migrations of virtual machines, of Windows Server 2008 R2 alone. Makers who count their codes from 1 have the same.
-		handled(foreignType).at(0x01600004, "RESOURCE_VM_START_MIGRATION"),
-		handled(foreignType).at(0x01600008, "RESOURCE_VM_CANCEL_MIGRATION"),
+		handledByType(foreignType).at(0x01600004, "RESOURCE_VM_START_MIGRATION"),
+		handledByType(foreignType).at(0x01600008, "RESOURCE_VM_CANCEL_MIGRATION"),
 
-		handled(netNameType).at(0x01000172, "RESOURCE_NETNAME_REGISTER_DNS_RECORDS"),
-		handled(networkType).at(0x014001be, "RESOURCE_IPADDRESS_RENEW_LEASE"),
-		handled(networkType).at(0x014001c2, "RESOURCE_IPADDRESS_RELEASE_LEASE"),
-		handled(storageType).at(0x01000191, "RESOURCE_STORAGE_GET_DISK_INFO"),
-		handled(storageType).at(0x01000199, "RESOURCE_STORAGE_IS_PATH_VALID"),
-		handled(storageType).at(0x010001a1, "RESOURCE_STORAGE_GET_DISK_NUMBER_INFO"),
-		handled(storageType).at(0x010001f1, "RESOURCE_STORAGE_GET_DISK_INFO_EX"),
-		handled(storageType).at(0x010001f9, "RESOURCE_STORAGE_GET_DISK_INFO_EX2"),
-		handled(storageType).at(0x01000211, "RESOURCE_STORAGE_GET_MOUNTPOINTS"),
-		handled(storageType).at(0x01000219, "RESOURCE_STORAGE_GET_DIRTY"),
+		handledByType(netNameType).at(0x01000172, "RESOURCE_NETNAME_REGISTER_DNS_RECORDS"),
+		handledByType(networkType).at(0x014001be, "RESOURCE_IPADDRESS_RENEW_LEASE"),
+		handledByType(networkType).at(0x014001c2, "RESOURCE_IPADDRESS_RELEASE_LEASE"),
+		handledByType(storageType).at(0x01000191, "RESOURCE_STORAGE_GET_DISK_INFO"),
+		handledByType(storageType).at(0x01000199, "RESOURCE_STORAGE_IS_PATH_VALID"),
+		handledByType(storageType).at(0x010001a1, "RESOURCE_STORAGE_GET_DISK_NUMBER_INFO"),
+		handledByType(storageType).at(0x010001f1, "RESOURCE_STORAGE_GET_DISK_INFO_EX"),
+		handledByType(storageType).at(0x010001f9, "RESOURCE_STORAGE_GET_DISK_INFO_EX2"),
+		handledByType(storageType).at(0x01000211, "RESOURCE_STORAGE_GET_MOUNTPOINTS"),
+		handledByType(storageType).at(0x01000219, "RESOURCE_STORAGE_GET_DIRTY"),
 	}
 }
 
 func restypeControls() []controlRow {
 	return []controlRow{
-		{code: 0x02000005, name: "RESOURCE_TYPE_GET_CHARACTERISTICS", run: counted(characteristics), lax: true},
-		{code: 0x02000009, name: "RESOURCE_TYPE_GET_FLAGS", run: counted(flags)},
-		{code: 0x0200000d, name: "RESOURCE_TYPE_GET_CLASS_INFO", run: classInfo, lax: true},
+		{code: 0x02000005, name: "RESOURCE_TYPE_GET_CHARACTERISTICS", run: dwordOutput(characteristics), emptyBuffer: true},
+		{code: 0x02000009, name: "RESOURCE_TYPE_GET_FLAGS", run: dwordOutput(flags)},
+		{code: 0x0200000d, name: "RESOURCE_TYPE_GET_CLASS_INFO", run: classInfo, emptyBuffer: true},
 		{code: 0x02000011, name: "RESOURCE_TYPE_GET_REQUIRED_DEPENDENCIES", run: requiredDependencies},
-		{code: 0x02000015, name: "RESOURCE_TYPE_GET_ARB_TIMEOUT", run: counted(arbitrationTimeout)},
+		{code: 0x02000015, name: "RESOURCE_TYPE_GET_ARB_TIMEOUT", run: dwordOutput(arbitrationTimeout)},
 		{code: 0x02000069, name: "RESOURCE_TYPE_GET_COMMON_RESOURCE_PROPERTY_FMTS", run: resourceFormats(commonOfResources)},
 		{code: 0x02000091, name: "RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS", run: resourceFormats(privateOfResources)},
 		{code: 0x02000195, name: "RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS", run: noDisks},
 		{code: 0x020001f5, name: "RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS_EX", run: noDisks},
-		{code: 0x020001ed, name: "RESOURCE_TYPE_STORAGE_GET_DRIVELETTERS", run: ofStorage(counted(func(*controlled) (uint32, error) { return freeLetters, nil }))},
+		{code: 0x020001ed, name: "RESOURCE_TYPE_STORAGE_GET_DRIVELETTERS", run: ofStorage(dwordOutput(func(*controlOp) (uint32, error) { return freeLetters, nil }))},
 		{code: 0x02000201, name: "RESOURCE_TYPE_STORAGE_REMAP_DRIVELETTER", run: refuse(win32.ErrInvalidFunction), all: true}, // no disk has a letter to change
 		{code: 0x0240020e, name: "RESOURCE_TYPE_STORAGE_RELEASE_OWNERSHIP", run: ofStorage(none)},                             // nothing here keeps programs off a disk
 		{code: 0x02000229, name: "RESOURCE_TYPE_STORAGE_IS_CSV_FILE", run: refuse(win32.ErrClusterNotSharedVolume)},
@@ -141,12 +141,12 @@ func restypeControls() []controlRow {
 }
 
 // characteristics is {RESOURCE,RESOURCE_TYPE}_GET_CHARACTERISTICS.
-func characteristics(x *controlled) (uint32, error) {
+func characteristics(x *controlOp) (uint32, error) {
 	return x.types.of(x.typeName()).Characteristics, nil
 }
 
 // typeName is the type that the object is, or is of.
-func (x *controlled) typeName() string {
+func (x *controlOp) typeName() string {
 	if x.class == clusdb.ClassResourceType {
 		return x.id
 	}
@@ -154,25 +154,25 @@ func (x *controlled) typeName() string {
 }
 
 // flags is GET_FLAGS of what has some.
-func flags(x *controlled) (uint32, error) { return x.tx.DWord(x.key, clusdb.ValFlags, 0) }
+func flags(x *controlOp) (uint32, error) { return x.tx.DWord(x.key, clusdb.ValFlags, 0) }
 
 // classInfo is {RESOURCE,RESOURCE_TYPE}_GET_CLASS_INFO: a CLUS_RESOURCE_CLASS_INFO ([MS-CMRP] 2.2.3.7).
-func classInfo(x *controlled) ([]byte, error) {
+func classInfo(x *controlOp) ([]byte, error) {
 	t := x.types.of(x.typeName())
-	return classOctets(t.Class, t.Subclass), nil
+	return classBytes(t.Class, t.Subclass), nil
 }
 
-func classOctets(class, subclass uint32) []byte {
+func classBytes(class, subclass uint32) []byte {
 	return binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(nil, class), subclass)
 }
 
 // requiredDependencies is {RESOURCE,RESOURCE_TYPE}_GET_REQUIRED_DEPENDENCIES.
-func requiredDependencies(x *controlled) ([]byte, error) {
+func requiredDependencies(x *controlOp) ([]byte, error) {
 	const anySubclass = 0
 	needs := x.types.of(x.typeName()).needs
 	var list []proplist.Value
 	for _, class := range needs.classes {
-		list = append(list, proplist.Value{Syntax: proplist.SyntaxResClass, Data: classOctets(class, anySubclass)})
+		list = append(list, proplist.Value{Syntax: proplist.SyntaxResClass, Data: classBytes(class, anySubclass)})
 	}
 	for _, name := range needs.types {
 		list = append(list, proplist.Value{Syntax: proplist.SyntaxName, Data: clusdb.EncodeSZ(name)})
@@ -181,7 +181,7 @@ func requiredDependencies(x *controlled) ([]byte, error) {
 }
 
 // arbitrationTimeout is RESOURCE_TYPE_GET_ARB_TIMEOUT, in seconds.
-func arbitrationTimeout(x *controlled) (uint32, error) {
+func arbitrationTimeout(x *controlOp) (uint32, error) {
 	if x.types.of(x.id).Characteristics&charQuorum == 0 {
 		return 0, win32.ErrInvalidFunction
 	}
@@ -190,25 +190,25 @@ func arbitrationTimeout(x *controlled) (uint32, error) {
 }
 
 // resourceFormats is RESOURCE_TYPE_GET_{COMMON,PRIVATE}_RESOURCE_PROPERTY_FMTS.
-func resourceFormats(of func(*controlled) *property.Schema) func(*controlled) ([]byte, error) {
-	return func(x *controlled) ([]byte, error) { return property.Formats(of(x).Writable()), nil }
+func resourceFormats(of func(*controlOp) *property.Schema) func(*controlOp) ([]byte, error) {
+	return func(x *controlOp) ([]byte, error) { return property.Formats(of(x).Writable()), nil }
 }
 
-func commonOfResources(x *controlled) *property.Schema { return x.schemas.Common("resource") }
+func commonOfResources(x *controlOp) *property.Schema { return x.schemas.Common("resource") }
 
-func privateOfResources(x *controlled) *property.Schema { return x.privateOf(x.id) }
+func privateOfResources(x *controlOp) *property.Schema { return x.privateOf(x.id) }
 
 // noDisks is RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS: this server offers none.
-func noDisks(x *controlled) ([]byte, error) {
-	return ofStorage(func(*controlled) ([]byte, error) { return proplist.AppendValues(nil, nil), nil })(x)
+func noDisks(x *controlOp) ([]byte, error) {
+	return ofStorage(func(*controlOp) ([]byte, error) { return proplist.AppendValues(nil, nil), nil })(x)
 }
 
 // freeLetters is what RESOURCE_TYPE_STORAGE_GET_DRIVELETTERS says where no disk has a letter: A is the lowest bit.
 const freeLetters = 1<<26 - 1
 
 // ofStorage makes a code of resource types one of those of disks.
-func ofStorage(run func(*controlled) ([]byte, error)) func(*controlled) ([]byte, error) {
-	return func(x *controlled) ([]byte, error) {
+func ofStorage(run func(*controlOp) ([]byte, error)) func(*controlOp) ([]byte, error) {
+	return func(x *controlOp) ([]byte, error) {
 		if !storageType(x.types.of(x.id)) {
 			return nil, win32.ErrInvalidFunction
 		}
@@ -217,7 +217,7 @@ func ofStorage(run func(*controlled) ([]byte, error)) func(*controlled) ([]byte,
 }
 
 // relatedResources is RESOURCE_GET_RELATED_RESOURCE_NAMES: which others are validated with this one. None is.
-func relatedResources(x *controlled) ([]byte, error) {
+func relatedResources(x *controlOp) ([]byte, error) {
 	state, err := x.resourceState(x.tx, x.entry)
 	if err == nil && state != failover.ResourceOnline {
 		err = win32.ErrResourceNotOnline
@@ -226,7 +226,7 @@ func relatedResources(x *controlled) ([]byte, error) {
 }
 
 // directoryState is RESOURCE_NETNAME_CHECK_AD_STATE: names are in DNS, and no directory is asked about them.
-func directoryState(x *controlled) ([]byte, error) {
+func directoryState(x *controlOp) ([]byte, error) {
 	const noDirectory = 1 // NETNAME_CHECK_AD_STATE_FLAGS_NO_DCS
 	if !netNameType(x.types.of(x.kind)) {
 		return nil, win32.ErrInvalidFunction
@@ -235,7 +235,7 @@ func directoryState(x *controlled) ([]byte, error) {
 }
 
 // setTwoProperties is GROUP_SET_CCF_FROM_MASTER: SET_COMMON_PROPERTIES of exactly two.
-func setTwoProperties(x *controlled) ([]byte, error) {
+func setTwoProperties(x *controlOp) ([]byte, error) {
 	list, err := proplist.Parse(x.in)
 	if err == nil && len(list) != 2 {
 		err = win32.ErrInvalidParameter
@@ -247,12 +247,12 @@ func setTwoProperties(x *controlled) ([]byte, error) {
 }
 
 // validateNetworkName is RESOURCE_TYPE_NETNAME_VALIDATE_NETNAME.
-func validateNetworkName(x *controlled) ([]byte, error) {
+func validateNetworkName(x *controlOp) ([]byte, error) {
 	if !clusdb.SameName(x.id, TypeNetworkName) {
 		return nil, win32.ErrInvalidFunction
 	}
 	name, err := x.text()
-	if err == nil && !x.takesName(name) {
+	if err == nil && !x.validNetworkName(name) {
 		err = win32.ErrInvalidName
 	}
 	return nil, err
@@ -266,7 +266,7 @@ func validHost(name string) bool {
 
 // stability is GROUP_CHECK_FOR_STABLE_ONLINE_OR_TERMINAL_FAILED. The text prints the number of ERROR_RESMON_ONLINE_FAILED for
 // ERROR_IO_PENDING, too.
-func stability(x *controlled) (uint32, error) {
+func stability(x *controlOp) (uint32, error) {
 	const onlineFailed = 0x139a
 	live, err := x.liveGroup(x.tx, x.entry)
 	switch live.State {
@@ -279,8 +279,8 @@ func stability(x *controlled) (uint32, error) {
 }
 
 // listNames makes a code of a function that gives ids: their names, as a list of strings.
-func listNames(class clusdb.Class, of func(*clusdb.Tx, *entry) ([]string, error)) func(*controlled) ([]byte, error) {
-	return func(x *controlled) ([]byte, error) {
+func listNames(class clusdb.Class, of func(*clusdb.Tx, *entry) ([]string, error)) func(*controlOp) ([]byte, error) {
+	return func(x *controlOp) ([]byte, error) {
 		ids, err := of(x.tx, x.entry)
 		if err != nil {
 			return nil, err
@@ -303,12 +303,12 @@ func listNames(class clusdb.Class, of func(*clusdb.Tx, *entry) ([]string, error)
 func noProviders(*clusdb.Tx, *entry) ([]string, error) { return nil, nil }
 
 // behind makes a string of the id in a value: the name of the object.
-func behind(value string, class clusdb.Class) func(*controlled) (string, error) {
-	return func(x *controlled) (string, error) { return x.nameBehind(x.tx, x.entry, value, class) }
+func referencedName(value string, class clusdb.Class) func(*controlOp) (string, error) {
+	return func(x *controlOp) (string, error) { return x.referencedName(x.tx, x.entry, value, class) }
 }
 
 // networkName is RESOURCE_GET_NETWORK_NAME.
-func networkName(x *controlled) (string, error) {
+func networkName(x *controlOp) (string, error) {
 	if !clusdb.SameName(x.kind, TypeNetworkName) {
 		return "", win32.ErrInvalidFunction
 	}
@@ -316,7 +316,7 @@ func networkName(x *controlled) (string, error) {
 }
 
 // dnsName is RESOURCE_GET_DNS_NAME.
-func dnsName(x *controlled) (string, error) {
+func dnsName(x *controlOp) (string, error) {
 	if !clusdb.SameName(x.kind, TypeNetworkName) && !clusdb.SameName(x.kind, TypeDistributedName) {
 		return "", win32.ErrInvalidFunction
 	}

@@ -59,7 +59,7 @@ const (
 )
 
 // properties is the object of a code for the property engine.
-func (x *controlled) properties() (*property.Object, error) {
+func (x *controlOp) properties() (*property.Object, error) {
 	if x.entry == nil {
 		p := &property.Object{Tx: x.tx, Key: clusdb.Root, Common: x.schemas.Common(property.ClassName(0))}
 		p.Computed = func(name string) ([]byte, bool, error) { return clusterValue(x.tx, name) }
@@ -105,12 +105,12 @@ func (s *Session) interfaceValue(tx *clusdb.Tx, e *entry, name string) ([]byte, 
 	default:
 		return nil, false, nil
 	}
-	value, err := s.nameBehind(tx, e, name, class)
+	value, err := s.referencedName(tx, e, name, class)
 	return clusdb.EncodeSZ(value), true, err
 }
 
 // nameBehind gives the name of the object whose id is a value of e; "" when there is none.
-func (s *Session) nameBehind(tx *clusdb.Tx, e *entry, value string, class clusdb.Class) (string, error) {
+func (s *Session) referencedName(tx *clusdb.Tx, e *entry, value string, class clusdb.Class) (string, error) {
 	id, err := tx.String(e.key, value)
 	if err != nil {
 		return "", err
@@ -144,7 +144,7 @@ func commonControls(class clusdb.Class) []controlRow {
 		{code: controlGetReadOnlyCommon, name: "GET_RO_COMMON_PROPERTIES", run: getProperties(property.Common, true)},
 		{code: controlGetCommon, name: "GET_COMMON_PROPERTIES", run: getProperties(property.Common, false)},
 		{code: controlSetCommon, name: "SET_COMMON_PROPERTIES", run: setProperties(property.Common)},
-		{code: 0x00000039, name: "GET_ID", run: said(func(x *controlled) (string, error) { return x.id, nil })},
+		{code: 0x00000039, name: "GET_ID", run: stringOutput(func(x *controlOp) (string, error) { return x.id, nil })},
 	}
 	if class != clusdb.ClassGroupSet { // which has no more
 		rows = append(rows, []controlRow{
@@ -197,8 +197,8 @@ func ControlObject(class clusdb.Class) byte {
 }
 
 // getProperties is GET_[RO_]{COMMON,PRIVATE}_PROPERTIES.
-func getProperties(s property.Scope, readOnly bool) func(*controlled) ([]byte, error) {
-	return func(x *controlled) ([]byte, error) {
+func getProperties(s property.Scope, readOnly bool) func(*controlOp) ([]byte, error) {
+	return func(x *controlOp) ([]byte, error) {
 		p, err := x.properties()
 		if err != nil {
 			return nil, err
@@ -209,8 +209,8 @@ func getProperties(s property.Scope, readOnly bool) func(*controlled) ([]byte, e
 }
 
 // propertyLists is ENUM_{COMMON,PRIVATE}_PROPERTIES and GET_{COMMON,PRIVATE}_PROPERTY_FMTS.
-func propertyLists(s property.Scope, write func([]proplist.Property) []byte) func(*controlled) ([]byte, error) {
-	return func(x *controlled) ([]byte, error) {
+func propertyLists(s property.Scope, write func([]proplist.Property) []byte) func(*controlOp) ([]byte, error) {
+	return func(x *controlOp) ([]byte, error) {
 		p, err := x.properties()
 		if err != nil {
 			return nil, err
@@ -221,27 +221,27 @@ func propertyLists(s property.Scope, write func([]proplist.Property) []byte) fun
 }
 
 // validateProperties is VALIDATE_{COMMON,PRIVATE}_PROPERTIES.
-func validateProperties(s property.Scope) func(*controlled) ([]byte, error) {
-	return func(x *controlled) ([]byte, error) {
+func validateProperties(s property.Scope) func(*controlOp) ([]byte, error) {
+	return func(x *controlOp) ([]byte, error) {
 		_, _, err := x.checked(s)
 		return nil, err
 	}
 }
 
 // setProperties is SET_{COMMON,PRIVATE}_PROPERTIES: all or nothing.
-func setProperties(s property.Scope) func(*controlled) ([]byte, error) {
-	return func(x *controlled) ([]byte, error) {
+func setProperties(s property.Scope) func(*controlOp) ([]byte, error) {
+	return func(x *controlOp) ([]byte, error) {
 		p, list, err := x.checked(s)
 		if err != nil {
 			return nil, err
 		}
-		if x.late, err = x.storedOnly(p, s, list); err != nil {
+		if x.warning, err = x.storedWarning(p, s, list); err != nil {
 			return nil, err
 		}
 		if err = p.Write(s, list); err != nil || s == property.Common {
 			return nil, err
 		}
-		if err = x.renamed(list); err == nil && x.runsWith != "" {
+		if err = x.applyClusterName(list); err == nil && x.runsWith != "" {
 			err = x.tx.SetString(x.key, valueRunsWith, x.runsWith)
 		}
 		return nil, err
@@ -250,7 +250,7 @@ func setProperties(s property.Scope) func(*controlled) ([]byte, error) {
 
 // storedOnly tells the client that an online resource shows some of its new properties from its next start on: the private ones, and those
 // common ones of which the table says so, if they are to change: clients send whole lists back.
-func (x *controlled) storedOnly(p *property.Object, s property.Scope, list []property.Assignment) (late, err error) {
+func (x *controlOp) storedWarning(p *property.Object, s property.Scope, list []property.Assignment) (late, err error) {
 	if x.class != clusdb.ClassResource {
 		return nil, nil
 	}
@@ -266,7 +266,7 @@ func (x *controlled) storedOnly(p *property.Object, s property.Scope, list []pro
 }
 
 // checked reads and checks the properties in the input.
-func (x *controlled) checked(s property.Scope) (*property.Object, []property.Assignment, error) {
+func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assignment, error) {
 	wanted, err := proplist.Parse(x.in)
 	if err != nil {
 		return nil, nil, err
@@ -277,7 +277,7 @@ func (x *controlled) checked(s property.Scope) (*property.Object, []property.Ass
 	}
 	list, err := p.Check(s, wanted)
 	if err == nil && s == property.Private && x.class == clusdb.ClassResource {
-		if err = x.suits(p, list); err == nil {
+		if err = x.validateWithType(p, list); err == nil {
 			err = x.claim(list)
 		}
 	}
@@ -285,14 +285,14 @@ func (x *controlled) checked(s property.Scope) (*property.Object, []property.Ass
 		return p, list, err
 	}
 	if x.class == 0 {
-		if err = x.heartbeat(list); err != nil {
+		if err = x.checkHeartbeat(list); err != nil {
 			return nil, nil, err
 		}
 	}
 	for i, a := range list {
 		switch {
 		case x.class == 0 && a.Name == clusdb.ValSecurity:
-			err = x.mayProtect(a.Data)
+			err = x.checkNewDescriptor(a.Data)
 		case x.class == clusdb.ClassResource && a.Name == clusdb.ValPersistentState && a.Data == nil: // without one it would go with its group
 			list[i].Data = clusdb.EncodeDWord(clusdb.PersistentOffline)
 		case x.class == clusdb.ClassResource && a.Name == "ResourceSpecificStatus": // it is its handler's: who sends a list back has it in there
@@ -300,7 +300,7 @@ func (x *controlled) checked(s property.Scope) (*property.Object, []property.Ass
 		case x.class == clusdb.ClassGroupSet && a.Name == clusdb.ValIsGlobal:
 			err = x.mayBeGlobal(x.tx, x.entry, property.Number(a.Data) != 0)
 		case x.class == clusdb.ClassNetwork && a.Name == clusdb.ValRole && a.Data != nil:
-			err = x.mayLackClients(uint32(property.Number(a.Data)))
+			err = x.checkClientRole(uint32(property.Number(a.Data)))
 		case x.class == clusdb.ClassNetwork && a.Name == "Metric" && a.Data != nil: // so it shall not be automatic
 			list = append([]property.Assignment{{Name: "AutoMetric", Type: clusdb.TypeDWord, Data: clusdb.EncodeDWord(0)}}, list...)
 		}
@@ -313,7 +313,7 @@ func (x *controlled) checked(s property.Scope) (*property.Object, []property.Ass
 
 // renamed makes new private properties of the resource that has the cluster's name the name of the cluster: DnsName is that, and where only
 // Name is new, it is both. Clients send whole lists back, so what is as it was counts for nothing.
-func (x *controlled) renamed(list []property.Assignment) error {
+func (x *controlOp) applyClusterName(list []property.Assignment) error {
 	if x.class != clusdb.ClassResource {
 		return nil
 	}
@@ -349,7 +349,7 @@ func (x *controlled) renamed(list []property.Assignment) error {
 
 // heartbeat refuses properties of the cluster that would break an inequality of the leases. No values within the ranges do; one that a
 // client wrote to the registry may.
-func (x *controlled) heartbeat(list []property.Assignment) error {
+func (x *controlOp) checkHeartbeat(list []property.Assignment) error {
 	h, err := clusdb.ReadHeartbeat(x.tx)
 	if err != nil {
 		return err
@@ -384,7 +384,7 @@ func (x *controlled) heartbeat(list []property.Assignment) error {
 
 // suits asks the type of a resource whether it can work with the private properties that there would be. What it says is for people:
 // the client gets ERROR_INVALID_PARAMETER, the log the words, and who asks by a code of explain the words, too.
-func (x *controlled) suits(p *property.Object, list []property.Assignment) error {
+func (x *controlOp) validateWithType(p *property.Object, list []property.Assignment) error {
 	key, err := p.Parameters()
 	if err != nil {
 		return err
@@ -414,8 +414,8 @@ func (x *controlled) suits(p *property.Object, list []property.Assignment) error
 }
 
 // explain answers with the reason in words for which SET_{COMMON,PRIVATE}_PROPERTIES would refuse the same input; "": it would not.
-func explain(s property.Scope) func(*controlled) ([]byte, error) {
-	return said(func(x *controlled) (string, error) {
+func explain(s property.Scope) func(*controlOp) ([]byte, error) {
+	return stringOutput(func(x *controlOp) (string, error) {
 		_, _, err := x.checked(s)
 		var refused win32.Status
 		switch {

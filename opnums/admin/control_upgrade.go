@@ -17,7 +17,7 @@ type Upgrade struct {
 }
 
 // reportUpgrade passes an Upgrade to Config.OnUpgrade.
-func (x *controlled) reportUpgrade(tx *clusdb.Tx) error {
+func (x *controlOp) reportUpgrade(tx *clusdb.Tx) error {
 	g, err := x.groupOf(tx, x.entry)
 	if err != nil {
 		return err
@@ -36,8 +36,8 @@ func (x *controlled) reportUpgrade(tx *clusdb.Tx) error {
 // upgradeDLL is CLUSCTL_RESOURCE_UPGRADE_DLL ([MS-CMRP] 3.1.4.3.1.27): the program of a third-party type is replaced on the node that is
 // asked, or the one that the call names, whether or not it hosts the resource. Types that come with the server are upgraded with it.
 func upgradeDLL() controlRow {
-	row := handled(anyType)
-	row.run = func(x *controlled) ([]byte, error) {
+	row := handledByType(anyType)
+	row.run = func(x *controlOp) ([]byte, error) {
 		file, err := x.text()
 		if err == nil && file == "" {
 			err = win32.ErrInvalidParameter
@@ -49,7 +49,7 @@ func upgradeDLL() controlRow {
 		x.host = n.ID
 		return nil, err
 	}
-	row.then = func(x *controlled) ([]byte, error) {
+	row.then = func(x *controlOp) ([]byte, error) {
 		_, code, err := x.engine.Control(x.ctx, x.host, "", x.typeName(), x.code, x.in)
 		if err == nil && code != 0 {
 			err = win32.Status(code)

@@ -214,7 +214,7 @@ func (s *Session) SetDependencies(resource Object, expression string) error {
 		if err != nil {
 			return err
 		}
-		served, err := s.served(tx, e)
+		served, err := s.providersOnline(tx, e)
 		if err != nil {
 			return err
 		}
@@ -226,7 +226,7 @@ func (s *Session) SetDependencies(resource Object, expression string) error {
 }
 
 // served says whether a resource from each set of an expression is online: without one, what depends on them is taken offline.
-func (s *Session) served(tx *clusdb.Tx, e Expression) (bool, error) {
+func (s *Session) providersOnline(tx *clusdb.Tx, e Expression) (bool, error) {
 	for _, set := range e {
 		online := false
 		for _, id := range set {

@@ -116,7 +116,7 @@ func (s *Session) addToSet(set, group Object, move bool, domains *Domains) error
 		id := clusdb.FoldName(g.id)
 		order.put(id, clusdb.FoldName(gs.id))
 		if order.mayJoin([]string{id}) != nil {
-			return inCircle(win32.ErrInvalidState)
+			return cycleError(win32.ErrInvalidState)
 		}
 		if domains != nil {
 			if err := errors.Join(tx.SetDWord(g.key, "FaultDomain", domains.Fault), tx.SetDWord(g.key, "UpdateDomain", domains.Update)); err != nil {

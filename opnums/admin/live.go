@@ -54,7 +54,7 @@ func (s *Session) liveGroup(tx *clusdb.Tx, g *entry) (*failover.GroupLive, error
 }
 
 // stays refuses a group that is being emptied to be deleted: what comes to it now would be deleted too.
-func (s *Session) stays(tx *clusdb.Tx, g *entry) error {
+func (s *Session) checkNotDeleting(tx *clusdb.Tx, g *entry) error {
 	live, err := s.liveGroup(tx, g)
 	if err == nil && live.Deleting != "" {
 		err = win32.ErrGroupNotAvailable

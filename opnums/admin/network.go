@@ -42,7 +42,7 @@ func (s *Session) NetworkMetrics(names []string) (map[string]uint32, error) {
 
 // followNetwork gives the private properties that name a network its new name, those of resource types too: with the old one an address
 // does not come online again, and a name is registered where it must not be.
-func (s *Session) followNetwork(tx *clusdb.Tx, from, to string) error {
+func (s *Session) renameNetworkReferences(tx *clusdb.Tx, from, to string) error {
 	var lists []*catalog
 	for _, class := range []clusdb.Class{clusdb.ClassResource, clusdb.ClassResourceType} { // before the first change
 		cat, err := s.catalog(tx, class)
@@ -103,7 +103,7 @@ func renameWithin(tx *clusdb.Tx, object clusdb.KeyID, prop, from, to string) err
 }
 
 // mayLackClients refuses a role that takes the clients off a network while resources have addresses there: on no node would these come online again.
-func (x *controlled) mayLackClients(role uint32) error {
+func (x *controlOp) checkClientRole(role uint32) error {
 	const clients = clusdb.RoleInternalAndClient &^ clusdb.RoleInternal
 	was, err := x.tx.DWord(x.key, clusdb.ValRole, clusdb.RoleInternalAndClient)
 	if err != nil || role&clients != 0 || was&clients == 0 {

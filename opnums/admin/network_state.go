@@ -40,7 +40,7 @@ func (s *Session) interfaceState(tx *clusdb.Tx, i *entry) (detect.InterfaceState
 			return 0, err
 		}
 		if here {
-			value, err := octet(tx, clusdb.VolatileInterface+i.id, byte(detect.InterfaceUp))
+			value, err := volatileByte(tx, clusdb.VolatileInterface+i.id, byte(detect.InterfaceUp))
 			if value == byte(detect.InterfaceUnavailable) { // not the word of the reports: the node has come since
 				value = byte(detect.InterfaceUp)
 			}
@@ -66,8 +66,8 @@ func (s *Session) stateOfNetwork(tx *clusdb.Tx, n *entry) (uint32, error) {
 }
 
 // heardStatus is what gossip says of a node that is not active, as bits of CLUSTER_NODE_STATUS.
-func heardStatus(tx *clusdb.Tx, node uint32) (uint32, error) {
-	s, err := octet(tx, clusdb.VolatileNodeStatus+strconv.FormatUint(uint64(node), 10), 0)
+func gossipStatus(tx *clusdb.Tx, node uint32) (uint32, error) {
+	s, err := volatileByte(tx, clusdb.VolatileNodeStatus+strconv.FormatUint(uint64(node), 10), 0)
 	return GossipStatusBits([]byte{s}), err
 }
 
@@ -80,7 +80,7 @@ func GossipStatusBits(data []byte) uint32 {
 }
 
 // octet reads a volatile record of one octet.
-func octet(tx *clusdb.Tx, name string, absent byte) (byte, error) {
+func volatileByte(tx *clusdb.Tx, name string, absent byte) (byte, error) {
 	b, err := tx.Volatile(name)
 	if errors.Is(err, clusdb.ErrNotFound) || err == nil && len(b) != 1 {
 		return absent, nil

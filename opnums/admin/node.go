@@ -177,7 +177,7 @@ func (s *Session) ResumeNode(node Object) error {
 }
 
 // errTried ends an update that shall not be made.
-var errTried = errors.New("it would succeed")
+var errDryRun = errors.New("it would succeed")
 
 // EvictNode removes a node from the cluster. The node's groups are moved away first. That cannot be
 // undone, so a dry run checks beforehand that the node may be evicted.
@@ -194,8 +194,8 @@ func (s *Session) EvictNode(node Object) error {
 		id, s.deleted = n.ID, []string{n.Name}
 		return clusdb.EvictNode(tx, id)
 	}
-	err := s.Update(func(tx *clusdb.Tx) error { return cmp.Or(evict(tx), errTried) })
-	if !errors.Is(err, errTried) {
+	err := s.Update(func(tx *clusdb.Tx) error { return cmp.Or(evict(tx), errDryRun) })
+	if !errors.Is(err, errDryRun) {
 		return err
 	}
 	err = s.request(failover.Request{Kind: failover.RequestEvictNode}, node)
@@ -211,7 +211,7 @@ func (s *Session) EvictNode(node Object) error {
 		s.undo(failover.Request{Kind: failover.RequestCancelDrain, Node: id}, node, "not evicted, and stays empty: cancel the drain of the node")
 		return err
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, undoTime)
+	ctx, cancel := context.WithTimeout(s.ctx, undoTimeout)
 	defer cancel()
 	if verr := s.db.Voteless(ctx, id); verr != nil { // who is told that it is gone may destroy its machine
 		s.log.Warn().Err(verr).Uint32("node", id).Msg("evicted, but it still has a vote: its machine is needed until clusd status shows none of it")
@@ -220,11 +220,11 @@ func (s *Session) EvictNode(node Object) error {
 }
 
 // undoTime bounds how long a request whose purpose has failed is taken back.
-const undoTime = 30 * time.Second
+const undoTimeout = 30 * time.Second
 
 // undo takes back a request whose purpose has failed, also when the client is gone; left says what is so if that fails too.
 func (s *Session) undo(r failover.Request, o Object, left string) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx), undoTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx), undoTimeout)
 	defer cancel()
 	if _, err := s.engine.Do(ctx, s.client.Who(), r); err != nil {
 		s.log.Warn().Err(err).Str("object", o.ID).Msg(left)

@@ -165,7 +165,7 @@ func (s *Session) Rename(o Object, name string) error {
 			return win32.ErrAlreadyExists
 		}
 		if class == clusdb.ClassNetwork {
-			if err := s.followNetwork(tx, e.name, name); err != nil {
+			if err := s.renameNetworkReferences(tx, e.name, name); err != nil {
 				return err
 			}
 		}

@@ -71,7 +71,7 @@ func (s *Session) nodeValue(tx *clusdb.Tx, e *entry, name string) ([]byte, bool,
 		}
 		return clusdb.EncodeDWord(live.DrainTarget), true, nil
 	}
-	bits, err := heardStatus(tx, id)
+	bits, err := gossipStatus(tx, id)
 	now, terr := tx.ClusterTime()
 	return clusdb.EncodeDWord(bits | NodeStatusBits(live, now)), true, errors.Join(err, terr)
 }
@@ -111,7 +111,7 @@ func (s *Session) resourceValues(tx *clusdb.Tx, e *entry) func(name string) ([]b
 				return nil, false, nil
 			}
 		case clusdb.ValPendingTimeout, clusdb.ValDeadlockTimeout:
-			return s.timeOfType(tx, e, name)
+			return s.inheritedTimeout(tx, e, name)
 		case "LastOperationStatusCode", "MonitorProcessId", "ResourceSpecificStatus", "StatusInformation":
 		default:
 			return nil, false, nil
@@ -153,7 +153,7 @@ func ResourceStatusBits(live *failover.ResourceLive) (bits uint64) {
 }
 
 // timeOfType gives a time that a resource has from its type, if the type has one and the resource none of its own: it is what counts.
-func (s *Session) timeOfType(tx *clusdb.Tx, r *entry, name string) ([]byte, bool, error) {
+func (s *Session) inheritedTimeout(tx *clusdb.Tx, r *entry, name string) ([]byte, bool, error) {
 	if _, err := tx.Value(r.key, name); !errors.Is(err, clusdb.ErrNotFound) {
 		return nil, false, err
 	}

@@ -72,7 +72,7 @@ func (s *Session) SetQuorum(resource Object, path string, logSize uint32) error 
 		return s.View(func(tx *clusdb.Tx) error {
 			m, err := s.member(tx, resource)
 			if err == nil {
-				err = s.mayDecide(tx, m, path, logSize)
+				err = s.checkQuorumResource(tx, m, path, logSize)
 			}
 			if err == nil {
 				err = fmt.Errorf("resource %s cannot vote: run clusd witness on a third machine instead: %w", m.name, win32.ErrNotQuorumCapable)
@@ -106,7 +106,7 @@ func (s *Session) SetQuorum(resource Object, path string, logSize uint32) error 
 }
 
 // mayDecide says whether a resource may take part in the quorum.
-func (s *Session) mayDecide(tx *clusdb.Tx, m member, path string, logSize uint32) error {
+func (s *Session) checkQuorumResource(tx *clusdb.Tx, m member, path string, logSize uint32) error {
 	kind := s.types.of(m.kind)
 	live, err := s.liveResource(tx, m.entry)
 	switch {

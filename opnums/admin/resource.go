@@ -26,7 +26,7 @@ func (s *Session) CreateResource(group Object, name, typeName string, flags uint
 	}
 	id := clusdb.NewID()
 	// Checked outside the update, which would otherwise conflict with each resource that comes online.
-	if err := s.View(func(tx *clusdb.Tx) error { return s.groupStays(tx, group) }); err != nil {
+	if err := s.View(func(tx *clusdb.Tx) error { return s.checkGroupForNew(tx, group) }); err != nil {
 		return Object{}, err
 	}
 	return s.create(func(tx *clusdb.Tx) (Object, error) {
@@ -45,7 +45,7 @@ func (s *Session) CreateResource(group Object, name, typeName string, flags uint
 		if err != nil {
 			return Object{}, err
 		}
-		if err = s.mayHave(resources, g, kind.id, true); err != nil {
+		if err = s.checkSingleton(resources, g, kind.id, true); err != nil {
 			return Object{}, err
 		}
 		o, err := createObject(tx, clusdb.ClassResource, id, name)
@@ -72,16 +72,16 @@ func (s *Session) groupForNew(tx *clusdb.Tx, group Object) (*entry, error) {
 }
 
 // groupStays refuses a group that is being deleted for a new resource, which would go with it.
-func (s *Session) groupStays(tx *clusdb.Tx, group Object) error {
+func (s *Session) checkGroupForNew(tx *clusdb.Tx, group Object) error {
 	g, err := s.groupForNew(tx, group)
 	if err != nil {
 		return err
 	}
-	return s.stays(tx, g)
+	return s.checkNotDeleting(tx, g)
 }
 
 // mayHave says whether a group may get a resource of a type; fresh: one that the cluster does not have yet.
-func (s *Session) mayHave(resources *catalog, g *entry, kind string, fresh bool) error {
+func (s *Session) checkSingleton(resources *catalog, g *entry, kind string, fresh bool) error {
 	traits := s.types.of(kind).Characteristics
 	for _, r := range resources.list {
 		switch {
@@ -201,7 +201,7 @@ func (s *Session) mayMove(tx *clusdb.Tx, resources *catalog, moved []string, fro
 	if kind == clusdb.GroupTypeStorage && q.resource != "" && contains(moved, q.resource) {
 		return win32.ErrQuorumNotAllowedInThisGroup
 	}
-	if err = cmp.Or(s.notLocked(tx, resources, from, to), s.stays(tx, to)); err != nil {
+	if err = cmp.Or(s.notLocked(tx, resources, from, to), s.checkNotDeleting(tx, to)); err != nil {
 		return err
 	}
 	was, err := s.owner(tx, from)
@@ -217,7 +217,7 @@ func (s *Session) mayMove(tx *clusdb.Tx, resources *catalog, moved []string, fro
 		if !ok {
 			return win32.ErrResourceNotAvailable
 		}
-		if err := s.mayHave(resources, to, r.kind, false); err != nil {
+		if err := s.checkSingleton(resources, to, r.kind, false); err != nil {
 			return err
 		}
 		if was.ID == will.ID {

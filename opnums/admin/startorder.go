@@ -97,7 +97,7 @@ func (o *startOrder) mayWait(waiting, others []string) error {
 		id := todo[len(todo)-1]
 		todo = todo[:len(todo)-1]
 		if slices.Contains(waiting, id) {
-			return inCircle(win32.ErrInvalidParameter)
+			return cycleError(win32.ErrInvalidParameter)
 		}
 		if !seen[id] {
 			seen[id] = true
@@ -120,13 +120,13 @@ func (o *startOrder) mayJoin(groups []string) error {
 // mayLeave is mayJoin for groups that leave a global set, with the one code that fits of those that the methods have.
 func (o *startOrder) mayLeave(groups []string) error {
 	if o.mayJoin(groups) != nil {
-		return inCircle(win32.ErrDirNotEmpty)
+		return cycleError(win32.ErrDirNotEmpty)
 	}
 	return nil
 }
 
 // inCircle refuses with the code that a method has for it.
-func inCircle(code win32.Status) error {
+func cycleError(code win32.Status) error {
 	return fmt.Errorf("groups would wait for each other when they start: %w", code)
 }
 

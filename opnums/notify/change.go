@@ -1,4 +1,4 @@
-package opnums
+package notify
 
 import (
 	"encoding/binary"
@@ -11,11 +11,9 @@ import (
 	"clusd/clusdb/sd"
 	"clusd/failover"
 	"clusd/failover/engine"
-	"clusd/msrpc/ndr"
 	"clusd/opnums/admin"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
-	"clusd/opnums/wire"
 )
 
 // Volatile records through which a change tells ports what the registry does not show. They are written over and over.
@@ -25,8 +23,8 @@ const (
 )
 
 // announcement is an event that follows from no stored change, committed so that all nodes tell it in its place.
-type announcement struct {
-	Type             objectType
+type Announcement struct {
+	Type             ObjectType
 	Flag             uint64
 	Key              clusdb.KeyID // of the object
 	ID, Parent, Name string
@@ -35,7 +33,7 @@ type announcement struct {
 }
 
 // announce makes events part of the change of tx.
-func announce(tx *clusdb.Tx, list ...announcement) error {
+func Announce(tx *clusdb.Tx, list ...Announcement) error {
 	for i, a := range list {
 		data, err := json.Marshal(a)
 		if err == nil {
@@ -50,14 +48,14 @@ func announce(tx *clusdb.Tx, list ...announcement) error {
 
 // AnnounceUpgrade adds the events of a replaced resource type binary to the change of tx. Use it
 // as admin.Config.OnUpgrade.
-func announceUpgrade(tx *clusdb.Tx, u admin.Upgrade) error {
+func AnnounceUpgrade(tx *clusdb.Tx, u admin.Upgrade) error {
 	by := textBuffer(strconv.FormatUint(uint64(u.Node), 10))
-	return announce(tx,
-		announcement{
-			Type: typeResource, Flag: v2ResUpgraded, Key: u.Resource.Key, ID: u.Resource.ID, Parent: u.GroupID,
+	return Announce(tx,
+		Announcement{
+			Type: TypeResource, Flag: V2ResUpgraded, Key: u.Resource.Key, ID: u.Resource.ID, Parent: u.GroupID,
 			Name: u.Name, Kind: u.TypeName, Buffer: by,
 		},
-		announcement{Type: typeResourceType, Flag: v2TypeUpgraded, Key: u.Type.Key, Name: u.Type.ID, Buffer: by},
+		Announcement{Type: TypeResourceType, Flag: V2TypeUpgraded, Key: u.Type.Key, Name: u.Type.ID, Buffer: by},
 	)
 }
 
@@ -67,11 +65,11 @@ func contains(list []string, name string) bool {
 }
 
 // touches gathers what one change does to each object, in the order in which it first touches them.
-type touches struct {
+type changeSet struct {
 	index      uint64
 	order      []*delta
-	byThing    map[*thing]*delta
-	registry   []*event
+	byObject   map[*mirrorObject]*delta
+	registry   []*Event
 	announced  [][]byte
 	batch      []byte // batchNote
 	membership bool
@@ -79,11 +77,11 @@ type touches struct {
 
 // delta is what a change does to one object.
 type delta struct {
-	*thing
+	*mirrorObject
 	created, deleted bool
 	renamed          bool
 	common, private  []proplist.Property
-	restated         bool     // its state or the number of it changed
+	stateChanged     bool     // its state or the number of it changed
 	gained, lost     []string // members
 	regrouped        bool     // of a resource
 	preferred        []string
@@ -97,14 +95,14 @@ type delta struct {
 }
 
 // of gives the delta of an object. While the mirror is loaded nobody looks at it.
-func (t *touches) of(x *thing) *delta {
+func (t *changeSet) of(x *mirrorObject) *delta {
 	if t == nil {
-		return &delta{thing: x}
+		return &delta{mirrorObject: x}
 	}
-	d := t.byThing[x]
+	d := t.byObject[x]
 	if d == nil {
-		d = &delta{thing: x}
-		t.byThing[x] = d
+		d = &delta{mirrorObject: x}
+		t.byObject[x] = d
 		t.order = append(t.order, d)
 	}
 	return d
@@ -112,8 +110,8 @@ func (t *touches) of(x *thing) *delta {
 
 // apply brings the mirror forward by a change and gives its events: what happened to the registry, then to objects, in the order
 // in which the change touches them.
-func (m *mirror) apply(c *clusdb.Change) (events []*event, batch *batchEvent) {
-	t := &touches{index: c.Index, byThing: make(map[*thing]*delta)}
+func (m *mirror) apply(c *clusdb.Change) (events []*Event, batch *batchEvent) {
+	t := &changeSet{index: c.Index, byObject: make(map[*mirrorObject]*delta)}
 	for i := range c.Ops {
 		o := &c.Ops[i]
 		if !isTouch(o) {
@@ -122,7 +120,7 @@ func (m *mirror) apply(c *clusdb.Change) (events []*event, batch *batchEvent) {
 		m.note(t, o, c.Index)
 	}
 	if t.membership { // groups that were placed nowhere yet may have another host
-		for _, g := range m.things(clusdb.ClassGroup) {
+		for _, g := range m.objects(clusdb.ClassGroup) {
 			if g.owner == failover.NodeNone {
 				t.of(g)
 			}
@@ -136,17 +134,17 @@ func (m *mirror) apply(c *clusdb.Change) (events []*event, batch *batchEvent) {
 		}
 	}
 	if t.membership {
-		events = append(events, &event{typ: typeCluster, v2: v2Membership, key: clusdb.Root, buffer: m.membership()})
+		events = append(events, &Event{Type: TypeCluster, V2: V2Membership, Key: clusdb.Root, Buffer: m.membership()})
 	}
 	for _, data := range t.announced {
-		var a announcement
+		var a Announcement
 		if json.Unmarshal(data, &a) == nil {
-			events = append(events, &event{
-				typ: a.Type, v2: a.Flag, key: a.Key, id: a.ID, parent: a.Parent, name: a.Name, kind: a.Kind, buffer: a.Buffer,
+			events = append(events, &Event{
+				Type: a.Type, V2: a.Flag, Key: a.Key, ID: a.ID, Parent: a.Parent, Name: a.Name, TypeName: a.Kind, Buffer: a.Buffer,
 			})
 		}
 	}
-	m.once(events)
+	m.dedupeV1(events)
 	for _, e := range events {
 		e.index = c.Index
 	}
@@ -162,39 +160,39 @@ func isTouch(o *clusdb.ChangeOp) bool {
 }
 
 // manyInOne are the events of version 1 that stand for several of version 2.
-const manyInOne = changeNodeProperty | changeNodeState | changeResProperty | changeResState | changeGroupProperty | changeGroupState |
-	changeTypeProperty | changeNetProperty | changeIfProperty | changeCluster | changeQuorumState
+const mergedInV1 = ChangeNodeProperty | ChangeNodeState | ChangeResProperty | ChangeResState | ChangeGroupProperty | ChangeGroupState |
+	ChangeTypeProperty | ChangeNetProperty | ChangeIfProperty | ChangeCluster | ChangeQuorumState
 
 // once takes an event of version 1 out that the same change has made of the same object already: several events of version 2 are
 // one of version 1.
-func (*mirror) once(events []*event) {
+func (*mirror) dedupeV1(events []*Event) {
 	type mark struct {
 		key clusdb.KeyID
 		bit uint32
 	}
 	seen := make(map[mark]bool)
 	for _, e := range events {
-		if e.v1&manyInOne == 0 {
+		if e.V1&mergedInV1 == 0 {
 			continue
 		}
-		k := mark{e.key, e.v1}
+		k := mark{e.Key, e.V1}
 		if seen[k] {
-			e.v1 = 0
+			e.V1 = 0
 		}
 		seen[k] = true
 	}
 }
 
 // registryEvent tells what an operation did to the registry.
-func (t *touches) registryEvent(o *clusdb.ChangeOp) {
-	e := &event{typ: typeRegistry, key: o.Key, above: o.Ancestors, name: o.Path, name1: o.Path}
+func (t *changeSet) registryEvent(o *clusdb.ChangeOp) {
+	e := &Event{Type: TypeRegistry, Key: o.Key, above: o.Ancestors, Name: o.Path, NameV1: o.Path}
 	switch o.Kind { //nolint:exhaustive // the others are not of the registry
 	case clusdb.KeyCreated, clusdb.KeyDeleted:
-		e.v1, e.v2 = changeRegName, v2RegName
+		e.V1, e.V2 = ChangeRegName, V2RegName
 	case clusdb.ValueSet, clusdb.ValueDeleted:
-		e.v1, e.v2, e.id = changeRegValue, v2RegValue, o.Value.Name
+		e.V1, e.V2, e.ID = ChangeRegValue, V2RegValue, o.Value.Name
 	case clusdb.SecuritySet:
-		e.v1, e.v2 = changeRegAttributes, v2RegAttributes
+		e.V1, e.V2 = ChangeRegAttributes, V2RegAttributes
 	default:
 		return
 	}
@@ -202,7 +200,7 @@ func (t *touches) registryEvent(o *clusdb.ChangeOp) {
 }
 
 // value notes a value of an object or of the key of the quorum.
-func (m *mirror) value(t *touches, o *clusdb.ChangeOp) {
+func (m *mirror) value(t *changeSet, o *clusdb.ChangeOp) {
 	v := o.Value
 	set := o.Kind == clusdb.ValueSet
 	if !set {
@@ -230,7 +228,7 @@ func (m *mirror) value(t *touches, o *clusdb.ChangeOp) {
 	}
 	as, given := m.shownAs(x, v, set)
 	d.common = append(d.common, m.propertyOf(m.schemas.Common(property.ClassName(x.class)), as, given, false)...)
-	for _, r := range meanings {
+	for _, r := range valueHandlers {
 		if r.class == x.class && clusdb.SameName(r.value, v.Name) {
 			r.note(m, t, d, v)
 		}
@@ -238,7 +236,7 @@ func (m *mirror) value(t *touches, o *clusdb.ChangeOp) {
 }
 
 // shownAs gives for a common value what clients see instead (call.computedOf): a name for an id, and for none what holds then.
-func (m *mirror) shownAs(x *thing, v clusdb.Value, set bool) (clusdb.Value, bool) {
+func (m *mirror) shownAs(x *mirrorObject, v clusdb.Value, set bool) (clusdb.Value, bool) {
 	is := func(class clusdb.Class, name string) bool { return x.class == class && clusdb.SameName(v.Name, name) }
 	behind := func(class clusdb.Class) {
 		name := ""
@@ -285,40 +283,40 @@ func (*mirror) propertyOf(s *property.Schema, v clusdb.Value, set, private bool)
 }
 
 // meaning is a value of an object that says more than a property.
-type meaning struct {
+type valueHandler struct {
 	class clusdb.Class
 	value string
-	note  func(m *mirror, t *touches, d *delta, v clusdb.Value)
+	note  func(m *mirror, t *changeSet, d *delta, v clusdb.Value)
 }
 
 // meanings of values. What they do to the mirror must depend on nothing but the mirror and the value.
-var meanings = []meaning{
+var valueHandlers = []valueHandler{
 	{0, clusdb.ValClusterName, noteName},
-	{0, clusdb.ValFunctionalLevel, func(_ *mirror, _ *touches, d *delta, v clusdb.Value) { d.level, d.upgraded = valueNumber(v), true }},
-	{0, clusdb.ValUpgradeVersion, func(_ *mirror, _ *touches, d *delta, v clusdb.Value) { d.minor = valueNumber(v) }},
+	{0, clusdb.ValFunctionalLevel, func(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) { d.level, d.upgraded = valueNumber(v), true }},
+	{0, clusdb.ValUpgradeVersion, func(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) { d.minor = valueNumber(v) }},
 	{clusdb.ClassNode, clusdb.ValNodeName, noteName},
-	{clusdb.ClassNode, clusdb.ValPaused, func(m *mirror, t *touches, d *delta, v clusdb.Value) {
-		m.member(t, d.thing, d.up, valueNumber(v) != 0, d.incarnation)
+	{clusdb.ClassNode, clusdb.ValPaused, func(m *mirror, t *changeSet, d *delta, v clusdb.Value) {
+		m.member(t, d.mirrorObject, d.up, valueNumber(v) != 0, d.incarnation)
 	}},
 	{clusdb.ClassGroup, clusdb.ValName, noteName},
 	{clusdb.ClassResource, clusdb.ValName, noteName},
 	{clusdb.ClassNetwork, clusdb.ValName, noteName},
 	{clusdb.ClassNetInterface, clusdb.ValName, noteName},
 	{clusdb.ClassGroupSet, clusdb.ValName, noteName},
-	{clusdb.ClassNetInterface, clusdb.ValNode, func(_ *mirror, _ *touches, d *delta, v clusdb.Value) { d.holder = valueText(v) }},
-	{clusdb.ClassResource, clusdb.ValType, func(_ *mirror, _ *touches, d *delta, v clusdb.Value) { d.kind = valueText(v) }},
-	{clusdb.ClassGroup, clusdb.ValGroupType, func(_ *mirror, _ *touches, d *delta, v clusdb.Value) { d.groupType = valueNumber(v) }},
-	{clusdb.ClassGroup, failover.ValueDefaultOwner, func(_ *mirror, _ *touches, d *delta, v clusdb.Value) { d.home = valueNumber(v) }},
+	{clusdb.ClassNetInterface, clusdb.ValNode, func(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) { d.holder = valueText(v) }},
+	{clusdb.ClassResource, clusdb.ValType, func(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) { d.kind = valueText(v) }},
+	{clusdb.ClassGroup, clusdb.ValGroupType, func(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) { d.groupType = valueNumber(v) }},
+	{clusdb.ClassGroup, failover.ValueDefaultOwner, func(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) { d.home = valueNumber(v) }},
 	{clusdb.ClassGroup, clusdb.ValContains, noteMembers},
 	{clusdb.ClassGroupSet, clusdb.ValGroups, noteMembers},
-	{clusdb.ClassGroup, clusdb.ValPreferredOwners, func(_ *mirror, _ *touches, d *delta, v clusdb.Value) {
+	{clusdb.ClassGroup, clusdb.ValPreferredOwners, func(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) {
 		d.preferred, d.listed = valueTexts(v), true
 	}},
 	{clusdb.ClassResource, clusdb.ValPossibleOwners, noteOwners},
 	{clusdb.ClassResourceType, clusdb.ValPossibleNodes, noteOwners},
 	{clusdb.ClassResourceType, clusdb.ValPendingTimeout, noteTime},
 	{clusdb.ClassResourceType, clusdb.ValDeadlockTimeout, noteTime},
-	{clusdb.ClassResource, clusdb.ValDependencies, func(m *mirror, t *touches, d *delta, v clusdb.Value) {
+	{clusdb.ClassResource, clusdb.ValDependencies, func(m *mirror, t *changeSet, d *delta, v clusdb.Value) {
 		d.expression = valueText(v)
 		e, err := admin.ParseExpression(d.expression)
 		if err != nil {
@@ -326,17 +324,17 @@ var meanings = []meaning{
 		}
 		m.depend(t, d, e.Members())
 	}},
-	{clusdb.ClassGroupSet, clusdb.ValDependsOn, func(m *mirror, t *touches, d *delta, v clusdb.Value) { m.depend(t, d, valueTexts(v)) }},
-	{clusdb.ClassGroup, clusdb.ValDependsOnSet, func(m *mirror, t *touches, d *delta, v clusdb.Value) { m.depend(t, d, []string{valueText(v)}) }},
+	{clusdb.ClassGroupSet, clusdb.ValDependsOn, func(m *mirror, t *changeSet, d *delta, v clusdb.Value) { m.depend(t, d, valueTexts(v)) }},
+	{clusdb.ClassGroup, clusdb.ValDependsOnSet, func(m *mirror, t *changeSet, d *delta, v clusdb.Value) { m.depend(t, d, []string{valueText(v)}) }},
 }
 
-func noteName(_ *mirror, _ *touches, d *delta, v clusdb.Value) {
+func noteName(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) {
 	d.renamed = true
 	d.name = valueText(v)
 }
 
 // noteTime notes a time that resources have from their type.
-func noteTime(_ *mirror, _ *touches, d *delta, v clusdb.Value) {
+func noteTime(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) {
 	if d.times == nil {
 		d.times = make(map[string]uint32)
 	}
@@ -344,19 +342,19 @@ func noteTime(_ *mirror, _ *touches, d *delta, v clusdb.Value) {
 }
 
 // noteOwners notes who may own a resource. No list means every node, and so does an empty one of a resource.
-func noteOwners(m *mirror, _ *touches, d *delta, v clusdb.Value) {
+func noteOwners(m *mirror, _ *changeSet, d *delta, v clusdb.Value) {
 	d.listed = true
 	d.owners = valueTexts(v)
 	if v.Type == 0 || d.class == clusdb.ClassResource && len(d.owners) == 0 {
 		d.owners = nil
-		for _, n := range m.things(clusdb.ClassNode) {
+		for _, n := range m.objects(clusdb.ClassNode) {
 			d.owners = append(d.owners, n.id)
 		}
 	}
 }
 
 // noteMembers notes what a group or group set contains.
-func noteMembers(m *mirror, t *touches, d *delta, v clusdb.Value) {
+func noteMembers(m *mirror, t *changeSet, d *delta, v clusdb.Value) {
 	list := valueTexts(v)
 	before, after := foldedSet(d.list), foldedSet(list)
 	for _, id := range d.list {
@@ -375,7 +373,7 @@ func noteMembers(m *mirror, t *touches, d *delta, v clusdb.Value) {
 }
 
 // enter notes that a resource is in a group now.
-func (m *mirror) enter(t *touches, d *delta, id string) {
+func (m *mirror) enter(t *changeSet, d *delta, id string) {
 	if d.class != clusdb.ClassGroup {
 		return
 	}
@@ -403,7 +401,7 @@ func foldedSet(list []string) map[string]bool {
 
 // depend notes what an object depends on now, and marks those that it began or ceased to depend on. Of groups that is a group set: on whom
 // else they depend no event tells.
-func (m *mirror) depend(t *touches, d *delta, needs []string) {
+func (m *mirror) depend(t *changeSet, d *delta, needs []string) {
 	class := d.class
 	if d.depends = true; class == clusdb.ClassGroup {
 		class, d.depends = clusdb.ClassGroupSet, false
@@ -419,10 +417,10 @@ func (m *mirror) depend(t *touches, d *delta, needs []string) {
 }
 
 // dependentsOf lists the ids of the objects that depend on one.
-func (m *mirror) dependentsOf(x *thing) []string {
-	all := m.things(x.class)
+func (m *mirror) dependentsOf(x *mirrorObject) []string {
+	all := m.objects(x.class)
 	if x.class == clusdb.ClassGroupSet {
-		all = append(all, m.things(clusdb.ClassGroup)...)
+		all = append(all, m.objects(clusdb.ClassGroup)...)
 	}
 	var list []string
 	for _, y := range all {
@@ -437,19 +435,10 @@ func (m *mirror) dependentsOf(x *thing) []string {
 // [MS-CMRP] 2.2.3.42 draws. A node that can tell it has quorum.
 func (m *mirror) membership() []byte {
 	var up []byte
-	for _, n := range m.things(clusdb.ClassNode) {
+	for _, n := range m.objects(clusdb.ClassNode) {
 		if n.up {
 			up = append(up, byte(number32(n.id)))
 		}
 	}
 	return append(binary.LittleEndian.AppendUint32(dwordBuffer(1), uint32(len(up))), up...)
-}
-
-// notification shows an event to a version 2 port.
-func (e *event) notification(key uint32) wire.Notification {
-	return wire.Notification{NotifyKey: ndr.Uptr(key), Data: wire.NotificationData{
-		Filter: wire.NotifyFilter{ObjectType: uint32(e.typ), FilterFlags: e.v2},
-		Buffer: slices.Clone(e.buffer), BufferSize: uint32(len(e.buffer)),
-		ObjectID: e.id, ParentID: e.parent, Name: e.name, Type: e.kind,
-	}}
 }

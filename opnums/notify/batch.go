@@ -1,13 +1,13 @@
-package opnums
+package notify
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"clusd/clusdb"
+	"clusd/opnums/internal/regbatch"
 )
 
 // batchNote tells, beside the operations of a batch, what its commands were: those that had nothing to do left no operation.
@@ -16,48 +16,33 @@ type batchNote struct {
 	Commands []byte // the batch without data, and without what changes nothing
 }
 
-// noteBatch makes what adds the note of a batch to its change. It reads where the key is before that, since what an update reads
-// is guarded, and where a key is never changes. A key that is gone has no note: the batch will fail.
-func (c *call) noteBatch(base clusdb.KeyID, commands []BatchCommand) (func(tx *clusdb.Tx) error, error) {
-	bare := slices.DeleteFunc(slices.Clone(commands), func(cmd BatchCommand) bool { return cmd.Type >= BatchControl })
+// RecordBatch adds the commands of a batch on the key at path to the change of tx, so that the
+// batch ports of every node can report them.
+func RecordBatch(tx *clusdb.Tx, path string, commands []regbatch.BatchCommand) error {
+	bare := slices.DeleteFunc(slices.Clone(commands), func(cmd regbatch.BatchCommand) bool { return cmd.Type >= regbatch.BatchControl })
 	for i := range bare {
 		bare[i].Data = nil
 	}
-	n := batchNote{Commands: AppendBatch(nil, bare)}
-	err := c.view(func(tx *clusdb.Tx) (err error) {
-		n.Path, err = tx.Path(base)
-		return err
-	})
-	if errors.Is(err, clusdb.ErrKeyDeleted) {
-		return func(*clusdb.Tx) error { return nil }, nil
+	data, err := json.Marshal(batchNote{Path: path, Commands: regbatch.AppendBatch(nil, bare)})
+	for i := 0; err == nil && len(data) > 0; i++ {
+		size := min(len(data), clusdb.MaxVolatileSize)
+		err = tx.SetVolatile(fmt.Sprintf("%s/%d", batchRecord, i), data[:size])
+		data = data[size:]
 	}
-	if err != nil {
-		return nil, err
-	}
-	data, err := json.Marshal(n)
-	return func(tx *clusdb.Tx) error {
-		for i, rest := 0, data; len(rest) > 0; i++ {
-			size := min(len(rest), clusdb.MaxVolatileSize)
-			if serr := tx.SetVolatile(fmt.Sprintf("%s/%d", batchRecord, i), rest[:size]); serr != nil {
-				return serr
-			}
-			rest = rest[size:]
-		}
-		return nil
-	}, err
+	return err
 }
 
 // batchEvent is a batch as batch ports tell it ([MS-CMRP] 3.1.4.2.114). It is shared by ports: nobody changes it.
 type batchEvent struct {
 	index    uint64
 	path     string
-	commands []toldCommand
+	commands []reportedCommand
 	partial  bool // it lacks old values: who would be told gets an error instead
 }
 
 // toldCommand is a command of a batch with what it was for.
-type toldCommand struct {
-	BatchCommand
+type reportedCommand struct {
+	regbatch.BatchCommand
 	path string       // of the key that it names, or whose value
 	key  clusdb.KeyID // that key, if the command tells what a value is or was
 }
@@ -69,7 +54,7 @@ func readBatchNote(data []byte, c *clusdb.Change) *batchEvent {
 	if json.Unmarshal(data, &n) != nil {
 		return nil
 	}
-	bare, err := ParseBatch(n.Commands)
+	bare, err := regbatch.ParseBatch(n.Commands)
 	if err != nil {
 		return nil
 	}
@@ -81,19 +66,19 @@ func readBatchNote(data []byte, c *clusdb.Change) *batchEvent {
 	for _, cmd := range bare {
 		var want clusdb.ChangeKind
 		switch cmd.Type { //nolint:exhaustive // a batch that was executed has no others
-		case BatchCreateKey, BatchDeleteKey:
+		case regbatch.BatchCreateKey, regbatch.BatchDeleteKey:
 			path = strings.Trim(n.Path+`\`+cmd.Name, `\`)
-		case BatchSetValue:
+		case regbatch.BatchSetValue:
 			want = clusdb.ValueSet
-		case BatchDeleteValue:
+		case regbatch.BatchDeleteValue:
 			want = clusdb.ValueDeleted
 		}
-		told := toldCommand{BatchCommand: cmd, path: path}
+		told := reportedCommand{BatchCommand: cmd, path: path}
 		if len(ops) > 0 && ops[0].Kind == want && clusdb.SameName(ops[0].Path, path) && clusdb.SameName(ops[0].Value.Name, cmd.Name) {
 			told.key, told.Data = ops[0].Key, ops[0].Value.Data
 			if old := ops[0].Old; old != nil {
-				was := BatchCommand{BatchValueDeleted, uint32(old.Type), cmd.Name, old.Data}
-				ev.commands = append(ev.commands, toldCommand{was, path, told.key})
+				was := regbatch.BatchCommand{Type: regbatch.BatchValueDeleted, ValueType: uint32(old.Type), Name: cmd.Name, Data: old.Data}
+				ev.commands = append(ev.commands, reportedCommand{was, path, told.key})
 			}
 			ops = ops[1:]
 		}
@@ -104,20 +89,20 @@ func readBatchNote(data []byte, c *clusdb.Change) *batchEvent {
 
 // seenFrom gives what a batch did to the key at a path and below it, with names relative to that, and the keys whose values it tells.
 func (b *batchEvent) seenFrom(base string) (data []byte, keys []clusdb.KeyID, ok bool) {
-	var commands []BatchCommand
+	var commands []regbatch.BatchCommand
 	begin, ok := within(b.path, base)
 	if begin != "" {
-		commands = append(commands, BatchCommand{Type: BatchCreateKey, Name: begin})
+		commands = append(commands, regbatch.BatchCommand{Type: regbatch.BatchCreateKey, Name: begin})
 	}
 	for _, c := range b.commands {
 		name, in := within(c.path, base)
-		if !in && c.Type == BatchDeleteKey {
+		if !in && c.Type == regbatch.BatchDeleteKey {
 			_, in = within(base, c.path) // with all that is below it
 		}
 		if !in {
 			continue
 		}
-		if c.Type == BatchCreateKey || c.Type == BatchDeleteKey {
+		if c.Type == regbatch.BatchCreateKey || c.Type == regbatch.BatchDeleteKey {
 			c.Name = name
 		}
 		if c.key != 0 && !slices.Contains(keys, c.key) {
@@ -125,7 +110,7 @@ func (b *batchEvent) seenFrom(base string) (data []byte, keys []clusdb.KeyID, ok
 		}
 		commands, ok = append(commands, c.BatchCommand), true
 	}
-	return AppendBatch(nil, commands), keys, ok
+	return regbatch.AppendBatch(nil, commands), keys, ok
 }
 
 // within gives what is left of a path below a base, if it is the base or below it.

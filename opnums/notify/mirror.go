@@ -1,4 +1,4 @@
-package opnums
+package notify
 
 import (
 	"fmt"
@@ -21,16 +21,16 @@ import (
 type mirror struct {
 	schemas    property.Schemas
 	containers map[clusdb.KeyID]clusdb.Class
-	byKey      map[clusdb.KeyID]*thing                         // also by the key of the private properties
-	byID       [clusdb.ClassAffinityRule + 1]map[string]*thing // folded ids
-	holders    map[string]string                               // folded id of a resource: id of its group
-	root       thing                                           // the cluster itself
+	byKey      map[clusdb.KeyID]*mirrorObject                         // also by the key of the private properties
+	byID       [clusdb.ClassAffinityRule + 1]map[string]*mirrorObject // folded ids
+	holders    map[string]string                                      // folded id of a resource: id of its group
+	root       mirrorObject                                           // the cluster itself
 	quorumKey  clusdb.KeyID
 	quorum     string // id of the quorum resource
 }
 
 // thing is an object of the mirror.
-type thing struct {
+type mirrorObject struct {
 	class       clusdb.Class // 0: the cluster
 	key, params clusdb.KeyID
 	id, name    string
@@ -59,17 +59,17 @@ type thing struct {
 	// Of a node.
 	up, paused  bool
 	incarnation uint64
-	heard       uint32 // the StatusInformation that gossip gives it
+	gossipBits  uint32 // the StatusInformation that gossip gives it
 }
 
 func newMirror(s property.Schemas) *mirror {
 	m := &mirror{
-		schemas: s, containers: make(map[clusdb.KeyID]clusdb.Class), byKey: make(map[clusdb.KeyID]*thing), holders: map[string]string{},
+		schemas: s, containers: make(map[clusdb.KeyID]clusdb.Class), byKey: make(map[clusdb.KeyID]*mirrorObject), holders: map[string]string{},
 	}
 	for class := range m.byID {
-		m.byID[class] = map[string]*thing{}
+		m.byID[class] = map[string]*mirrorObject{}
 	}
-	m.root = thing{key: clusdb.Root}
+	m.root = mirrorObject{key: clusdb.Root}
 	m.byKey[clusdb.Root] = &m.root
 	return m
 }
@@ -150,17 +150,17 @@ func classOf(name string) clusdb.Class {
 // lastName is the last part of a path.
 func lastName(path string) string { return path[strings.LastIndexByte(path, '\\')+1:] }
 
-func (m *mirror) find(class clusdb.Class, id string) *thing {
+func (m *mirror) find(class clusdb.Class, id string) *mirrorObject {
 	return m.byID[class][clusdb.FoldName(id)]
 }
 
 // things lists the objects of a class in order of their ids.
-func (m *mirror) things(class clusdb.Class) []*thing {
-	var list []*thing
+func (m *mirror) objects(class clusdb.Class) []*mirrorObject {
+	var list []*mirrorObject
 	for _, t := range m.byID[class] {
 		list = append(list, t)
 	}
-	slices.SortFunc(list, func(a, b *thing) int {
+	slices.SortFunc(list, func(a, b *mirrorObject) int {
 		if class == clusdb.ClassNode { // their ids are numbers
 			return int(number32(a.id)) - int(number32(b.id))
 		}
@@ -175,7 +175,7 @@ func number32(s string) uint32 {
 }
 
 // host is the id of the node that hosts a group, as opnum 45 tells it.
-func (m *mirror) host(g *thing) string {
+func (m *mirror) host(g *mirrorObject) string {
 	if g == nil {
 		return ""
 	}
@@ -185,7 +185,7 @@ func (m *mirror) host(g *thing) string {
 	if n := m.find(clusdb.ClassNode, strconv.FormatUint(uint64(g.home), 10)); n != nil && n.up {
 		return n.id
 	}
-	nodes := m.things(clusdb.ClassNode)
+	nodes := m.objects(clusdb.ClassNode)
 	for _, n := range nodes {
 		if n.up {
 			return n.id
@@ -199,7 +199,7 @@ func (m *mirror) host(g *thing) string {
 
 // note brings the mirror forward by one operation of a change. What an object event needs is gathered in t; nil: the mirror is
 // being loaded.
-func (m *mirror) note(t *touches, o *clusdb.ChangeOp, index uint64) {
+func (m *mirror) note(t *changeSet, o *clusdb.ChangeOp, index uint64) {
 	switch o.Kind {
 	case clusdb.KeyCreated:
 		m.created(t, o)
@@ -212,7 +212,7 @@ func (m *mirror) note(t *touches, o *clusdb.ChangeOp, index uint64) {
 		m.volatile(t, o, index)
 	case clusdb.VolatilesCleared:
 		for _, r := range liveRecords {
-			for _, x := range m.things(r.class) {
+			for _, x := range m.objects(r.class) {
 				r.note(m, t, x, nil, 0)
 			}
 		}
@@ -224,7 +224,7 @@ func (m *mirror) note(t *touches, o *clusdb.ChangeOp, index uint64) {
 }
 
 // restState is the state of an object that has no live record.
-func (x *thing) restState() uint32 {
+func (x *mirrorObject) defaultState() uint32 {
 	switch x.class { //nolint:exhaustive // the others have none
 	case clusdb.ClassGroup:
 		return failover.GroupOffline
@@ -240,7 +240,7 @@ func (x *thing) restState() uint32 {
 	return 0
 }
 
-func (m *mirror) created(t *touches, o *clusdb.ChangeOp) {
+func (m *mirror) created(t *changeSet, o *clusdb.ChangeOp) {
 	name := lastName(o.Path)
 	switch above := o.Ancestors; {
 	case len(above) == 1 && clusdb.SameName(name, clusdb.KeyQuorum):
@@ -251,8 +251,8 @@ func (m *mirror) created(t *touches, o *clusdb.ChangeOp) {
 	case len(above) == 1 && classOf(name) != 0:
 		m.containers[o.Key] = classOf(name)
 	case len(above) == 2 && m.containers[above[0]] != 0:
-		x := &thing{class: m.containers[above[0]], key: o.Key, id: name}
-		x.state = x.restState()
+		x := &mirrorObject{class: m.containers[above[0]], key: o.Key, id: name}
+		x.state = x.defaultState()
 		if x.class == clusdb.ClassResourceType {
 			x.name = name // the value Name is for people
 		}
@@ -269,7 +269,7 @@ func (m *mirror) created(t *touches, o *clusdb.ChangeOp) {
 	}
 }
 
-func (m *mirror) deleted(t *touches, o *clusdb.ChangeOp) {
+func (m *mirror) deleted(t *changeSet, o *clusdb.ChangeOp) {
 	delete(m.containers, o.Key)
 	x := m.byKey[o.Key]
 	if x == nil || x == &m.root {
@@ -292,7 +292,7 @@ func (m *mirror) deleted(t *touches, o *clusdb.ChangeOp) {
 }
 
 // member notes the state of a node. Its sequence number follows from the state alone: a run of a node has one incarnation.
-func (m *mirror) member(t *touches, x *thing, up, paused bool, incarnation uint64) {
+func (m *mirror) member(t *changeSet, x *mirrorObject, up, paused bool, incarnation uint64) {
 	was := x.up
 	x.up, x.paused, x.incarnation = up, paused, incarnation
 	state := uint32(admin.NodeUp)
@@ -304,7 +304,7 @@ func (m *mirror) member(t *touches, x *thing, up, paused bool, incarnation uint6
 		state = admin.NodePaused
 	}
 	if state != x.state || was != up {
-		t.of(x).restated = true
+		t.of(x).stateChanged = true
 		x.state = state
 	}
 	if was != up && t != nil {

@@ -1,8 +1,10 @@
-package opnums
+package notify
 
 import (
+	"context"
 	_ "embed"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -11,10 +13,13 @@ import (
 	"time"
 
 	"github.com/cockroachdb/datadriven"
+	"github.com/rs/zerolog"
 	"pgregory.net/rapid"
 
 	"clusd/clusdb"
+	"clusd/clusdb/sd"
 	"clusd/failover"
+	"clusd/opnums/admin"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 )
@@ -115,7 +120,7 @@ func (f *forge) op(verb string, w []string) ([]clusdb.ChangeOp, error) {
 			return nil, err
 		}
 		flag, err := strconv.ParseUint(w[1], 0, 64)
-		a := announcement{Type: objectType(typ), Flag: flag, Key: f.keys[w[2]], ID: lastName(w[2]), Buffer: []byte(w[3])}
+		a := Announcement{Type: ObjectType(typ), Flag: flag, Key: f.keys[w[2]], ID: lastName(w[2]), Buffer: []byte(w[3])}
 		return []clusdb.ChangeOp{{Kind: clusdb.VolatileSet, Value: clusdb.Value{Name: announceRecord, Data: encoded(a)}}}, err
 	}
 	return nil, fmt.Errorf("verb %q", verb)
@@ -174,7 +179,7 @@ func (*forge) live(w []string) ([]clusdb.ChangeOp, error) {
 	if _, err := fmt.Sscanf(strings.Join(w[2:], " "), "state=%d seq=%d owner=%d", &state, &seq, &owner); err != nil {
 		return nil, err
 	}
-	v := clusdb.Value{Name: liveGroupRecord + w[1], Data: encoded(failover.GroupLive{State: state, Sequence: seq, Owner: owner})}
+	v := clusdb.Value{Name: LiveGroupRecord + w[1], Data: encoded(failover.GroupLive{State: state, Sequence: seq, Owner: owner})}
 	if w[0] == "resource" {
 		v = clusdb.Value{Name: liveResourceRecord + w[1], Data: encoded(failover.ResourceLive{State: state, Sequence: seq})}
 	}
@@ -182,24 +187,24 @@ func (*forge) live(w []string) ([]clusdb.ChangeOp, error) {
 }
 
 // String writes an event as the test files have it; what is empty is left out.
-func (e *event) String() string {
-	s := fmt.Sprintf("%d/%#x", e.typ, e.v2)
-	if e.v2 == 0 {
+func (e *Event) String() string {
+	s := fmt.Sprintf("%d/%#x", e.Type, e.V2)
+	if e.V2 == 0 {
 		s = "-"
 	}
-	if e.v1 != 0 {
-		s += fmt.Sprintf(" v1=%#x/%d", e.v1, e.sequence)
-		if e.name1 != e.name {
-			s += fmt.Sprintf("/%s", e.name1)
+	if e.V1 != 0 {
+		s += fmt.Sprintf(" v1=%#x/%d", e.V1, e.Sequence)
+		if e.NameV1 != e.Name {
+			s += fmt.Sprintf("/%s", e.NameV1)
 		}
 	}
-	for _, f := range []struct{ name, value string }{{"id", e.id}, {"parent", e.parent}, {"name", e.name}, {"kind", e.kind}} {
+	for _, f := range []struct{ name, value string }{{"id", e.ID}, {"parent", e.Parent}, {"name", e.Name}, {"kind", e.TypeName}} {
 		if f.value != "" {
 			s += fmt.Sprintf(" %s=%q", f.name, f.value)
 		}
 	}
-	if e.buffer != nil {
-		s += " " + showBuffer(e.buffer)
+	if e.Buffer != nil {
+		s += " " + showBuffer(e.Buffer)
 	}
 	return s
 }
@@ -239,8 +244,8 @@ func TestEvents(t *testing.T) {
 			events, _ := m.apply(c)
 			var b strings.Builder
 			for _, e := range events {
-				seen[fmt.Sprintf("%d/%#x", e.typ, e.v2)] = true
-				if e.typ == typeRegistry && d.Cmd != "registry" {
+				seen[fmt.Sprintf("%d/%#x", e.Type, e.V2)] = true
+				if e.Type == TypeRegistry && d.Cmd != "registry" {
 					continue
 				}
 				b.WriteString(e.String() + "\n")
@@ -269,35 +274,41 @@ var payloads string
 // node, tells the same.
 func TestMirrorLoads(t *testing.T) {
 	t.Parallel()
-	s := newServer(t)
-	c := s.client(administrator())
+	h, s := newHub(t)
+	set := func(name string, data []byte) {
+		succeed(t, s.Update(func(tx *clusdb.Tx) error { return tx.SetVolatile(name, data) }))
+	}
 	load := func() *mirror {
-		m, _, err := s.hub().load(t.Context())
+		m, _, err := h.load(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
 		return m
 	}
-	followed, w := load(), s.db.Watch(0)
+	followed, w := load(), h.db.Watch(0)
 	rapid.Check(t, func(rt *rapid.T) {
 		steps := rapid.SliceOfN(rapid.IntRange(0, 5), 1, 6).Draw(rt, "steps")
 		for i, step := range steps {
 			name := fmt.Sprintf("g%d-%d", i, step)
 			switch step {
 			case 0, 1:
-				c.newGroup(t, clusdb.NewID())
+				_, err := s.CreateGroup(clusdb.NewID(), clusdb.GroupTypeUnknown)
+				succeed(t, err)
 			case 2:
-				s.set(t, clusdb.VolatileNetwork+someID(t, s, clusdb.ClassNetwork), []byte{byte(i % 4)})
+				set(clusdb.VolatileNetwork+someID(t, h, clusdb.ClassNetwork), []byte{byte(i % 4)})
 			case 3:
-				s.set(t, liveGroupRecord+someID(t, s, clusdb.ClassGroup), encoded(failover.GroupLive{State: uint32(i), Sequence: uint64(i), Owner: 1}))
+				set(LiveGroupRecord+someID(t, h, clusdb.ClassGroup), encoded(failover.GroupLive{State: uint32(i), Sequence: uint64(i), Owner: 1}))
 			case 4:
-				c.createKey(t, c.rootKey(t), name)
+				succeed(t, s.Update(func(tx *clusdb.Tx) error {
+					_, _, err := tx.CreateKey(clusdb.Root, name, nil)
+					return err
+				}))
 			case 5:
-				s.set(t, liveGroupRecord+someID(t, s, clusdb.ClassGroup), nil)
+				set(LiveGroupRecord+someID(t, h, clusdb.ClassGroup), nil)
 			}
 		}
 		loaded := load()
-		s.set(t, "end of the steps", []byte{1})
+		set("end of the steps", []byte{1})
 		for over := false; !over; {
 			change, err := w.Next(t.Context())
 			if err != nil {
@@ -313,9 +324,9 @@ func TestMirrorLoads(t *testing.T) {
 }
 
 // someID is the id of the first object of a class.
-func someID(t *testing.T, s *server, class clusdb.Class) (id string) {
+func someID(t *testing.T, h *Hub, class clusdb.Class) (id string) {
 	t.Helper()
-	err := s.db.Local(func(tx *clusdb.Tx) error {
+	err := h.db.Local(func(tx *clusdb.Tx) error {
 		all, err := clusdb.Objects(tx, class)
 		if err == nil {
 			id = all[0].ID
@@ -333,11 +344,58 @@ func (m *mirror) dump() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%+v\nquorum %d %q\n", m.root, m.quorumKey, m.quorum)
 	for class := range m.byID {
-		for _, x := range m.things(clusdb.Class(class)) {
+		for _, x := range m.objects(clusdb.Class(class)) {
 			y := *x
 			fmt.Fprintf(&b, "%+v\n", y)
 		}
 	}
 	fmt.Fprintf(&b, "%v %v\n", m.containers, m.holders)
 	return b.String()
+}
+
+// encoded is how live records are written.
+func encoded(v any) []byte {
+	b, err := json.Marshal(v)
+	if err != nil {
+		panic(err)
+	}
+	return b
+}
+
+func succeed(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// newHub returns a hub on a new one-node database, and an administrator's session on it.
+func newHub(t *testing.T) (*Hub, *admin.Session) {
+	t.Helper()
+	dir := t.TempDir()
+	form := clusdb.FormOptions{Cluster: "DEMO", Node: "NODE1", Version: clusdb.Personas()[clusdb.DefaultPersona]}
+	succeed(t, clusdb.Form(dir, form))
+	db, err := clusdb.Open(clusdb.Options{Dir: dir, Logger: zerolog.Nop()})
+	succeed(t, err)
+	t.Cleanup(func() { succeed(t, db.Close()) })
+	succeed(t, db.WaitReady(t.Context()))
+	c, err := admin.New(admin.Config{DB: db, NodeName: form.Node, Logger: zerolog.Nop()})
+	succeed(t, err)
+	token, err := sd.NewToken("S-1-5-21-1-2-3-1000", "S-1-5-32-544")
+	succeed(t, err)
+	h := NewHub(db, c.Schemas(), func(err error) { t.Errorf("notifications have ended: %v", err) })
+	return h, c.Session(t.Context(), admin.Caller{Token: token})
+}
+
+// If the last port closes while the hub recovers from lost changes, that is not an error, and new
+// ports can be added.
+func TestPortsEndInRecovery(t *testing.T) {
+	t.Parallel()
+	h, _ := newHub(t)
+	ctx, stop := context.WithCancel(t.Context())
+	stop()
+	h.run(ctx, make(chan struct{}), nil, h.db.Watch(1)) // the changes before the database was opened are lost
+	p := &Port{Version: 1}
+	succeed(t, h.Add(t.Context(), p))
+	p.Close()
 }

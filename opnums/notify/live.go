@@ -1,4 +1,4 @@
-package opnums
+package notify
 
 import (
 	"encoding/json"
@@ -16,7 +16,7 @@ import (
 // The engine's volatile records, whose names end with the id of the object (package engine).
 const (
 	liveNodeRecord     = "f/n/"
-	liveGroupRecord    = "f/g/"
+	LiveGroupRecord    = "f/g/"
 	liveResourceRecord = "f/r/"
 	liveStatusRecord   = "f/s/" // what the host of a resource says
 )
@@ -25,19 +25,19 @@ const (
 var liveRecords = []struct {
 	prefix string
 	class  clusdb.Class
-	note   func(m *mirror, t *touches, x *thing, data []byte, index uint64)
+	note   func(m *mirror, t *changeSet, x *mirrorObject, data []byte, index uint64)
 }{
 	{liveNodeRecord, clusdb.ClassNode, noteNode},
-	{liveGroupRecord, clusdb.ClassGroup, noteGroup},
+	{LiveGroupRecord, clusdb.ClassGroup, noteGroup},
 	{liveResourceRecord, clusdb.ClassResource, noteResource},
 	{liveStatusRecord, clusdb.ClassResource, noteStatus},
-	{clusdb.VolatileNodeStatus, clusdb.ClassNode, noteHeard},
-	{clusdb.VolatileNetwork, clusdb.ClassNetwork, noteOctet},
-	{clusdb.VolatileInterface, clusdb.ClassNetInterface, noteOctet},
+	{clusdb.VolatileNodeStatus, clusdb.ClassNode, noteGossipStatus},
+	{clusdb.VolatileNetwork, clusdb.ClassNetwork, noteNetworkState},
+	{clusdb.VolatileInterface, clusdb.ClassNetInterface, noteNetworkState},
 }
 
 // volatile notes a volatile record.
-func (m *mirror) volatile(t *touches, o *clusdb.ChangeOp, index uint64) {
+func (m *mirror) volatile(t *changeSet, o *clusdb.ChangeOp, index uint64) {
 	name, data := o.Value.Name, o.Value.Data
 	if o.Kind == clusdb.VolatileDeleted {
 		data = nil
@@ -67,7 +67,7 @@ func decodeLive(data []byte, into any) bool {
 }
 
 // noteNode takes a quarantine to last until the engine has cleared it: no change tells the time.
-func noteNode(m *mirror, t *touches, x *thing, data []byte, _ uint64) {
+func noteNode(m *mirror, t *changeSet, x *mirrorObject, data []byte, _ uint64) {
 	var live failover.NodeLive
 	if !decodeLive(data, &live) {
 		return
@@ -79,16 +79,16 @@ func noteNode(m *mirror, t *touches, x *thing, data []byte, _ uint64) {
 	m.show(t, x, "NodeDrainStatus", dwordBuffer(live.Drain))
 	m.show(t, x, "NodeDrainTarget", target)
 	x.bits = uint64(admin.NodeStatusBits(&live, 0))
-	m.show(t, x, "StatusInformation", dwordBuffer(uint32(x.bits)|x.heard))
+	m.show(t, x, "StatusInformation", dwordBuffer(uint32(x.bits)|x.gossipBits))
 }
 
-func noteHeard(m *mirror, t *touches, x *thing, data []byte, _ uint64) {
-	x.heard = admin.GossipStatusBits(data)
-	m.show(t, x, "StatusInformation", dwordBuffer(uint32(x.bits)|x.heard))
+func noteGossipStatus(m *mirror, t *changeSet, x *mirrorObject, data []byte, _ uint64) {
+	x.gossipBits = admin.GossipStatusBits(data)
+	m.show(t, x, "StatusInformation", dwordBuffer(uint32(x.bits)|x.gossipBits))
 }
 
-func noteGroup(m *mirror, t *touches, x *thing, data []byte, _ uint64) {
-	live := failover.GroupLive{State: x.restState()}
+func noteGroup(m *mirror, t *changeSet, x *mirrorObject, data []byte, _ uint64) {
+	live := failover.GroupLive{State: x.defaultState()}
 	if !decodeLive(data, &live) {
 		return
 	}
@@ -96,8 +96,8 @@ func noteGroup(m *mirror, t *touches, x *thing, data []byte, _ uint64) {
 	m.show(t, x, "StatusInformation", property.EncodeUint64(uint64(live.Status)))
 }
 
-func noteResource(m *mirror, t *touches, x *thing, data []byte, _ uint64) {
-	live := failover.ResourceLive{State: x.restState()}
+func noteResource(m *mirror, t *changeSet, x *mirrorObject, data []byte, _ uint64) {
+	live := failover.ResourceLive{State: x.defaultState()}
 	if !decodeLive(data, &live) {
 		return
 	}
@@ -108,19 +108,19 @@ func noteResource(m *mirror, t *touches, x *thing, data []byte, _ uint64) {
 	if live.At != nil {
 		x.at = *live.At
 	}
-	m.said(t, x)
+	m.showHostStatus(t, x)
 }
 
-func noteStatus(m *mirror, t *touches, x *thing, data []byte, _ uint64) {
+func noteStatus(m *mirror, t *changeSet, x *mirrorObject, data []byte, _ uint64) {
 	var host engine.Status
 	if decodeLive(data, &host) {
 		x.status = host
-		m.said(t, x)
+		m.showHostStatus(t, x)
 	}
 }
 
 // said shows what the engine and the host say of a resource.
-func (m *mirror) said(t *touches, x *thing) {
+func (m *mirror) showHostStatus(t *changeSet, x *mirrorObject) {
 	host := admin.CurrentHostStatus(x.status, &x.at)
 	m.show(t, x, "StatusInformation", property.EncodeUint64(x.bits|host.Information))
 	m.show(t, x, "MonitorProcessId", dwordBuffer(uint32(host.Host)))
@@ -128,9 +128,9 @@ func (m *mirror) said(t *touches, x *thing) {
 }
 
 // noteOctet notes the state of a network or interface.
-func noteOctet(m *mirror, t *touches, x *thing, data []byte, index uint64) {
+func noteNetworkState(m *mirror, t *changeSet, x *mirrorObject, data []byte, index uint64) {
 	if len(data) != 1 {
-		m.live(t, x, x.restState(), 0, failover.NodeNone)
+		m.live(t, x, x.defaultState(), 0, failover.NodeNone)
 		return
 	}
 	state := uint32(data[0])
@@ -141,7 +141,7 @@ func noteOctet(m *mirror, t *touches, x *thing, data []byte, index uint64) {
 }
 
 // show notes a property that follows from a live record; nil: it has its default.
-func (m *mirror) show(t *touches, x *thing, name string, data []byte) {
+func (m *mirror) show(t *changeSet, x *mirrorObject, name string, data []byte) {
 	row, common := m.schemas.Common(property.ClassName(x.class)).Find(name)
 	if !common {
 		var private bool
@@ -175,8 +175,8 @@ func (m *mirror) show(t *touches, x *thing, name string, data []byte) {
 }
 
 // live notes the state of an object.
-func (*mirror) live(t *touches, x *thing, state, sequence, owner uint32) {
+func (*mirror) live(t *changeSet, x *mirrorObject, state, sequence, owner uint32) {
 	d := t.of(x)
-	d.restated = d.restated || x.state != state || x.sequence != sequence
+	d.stateChanged = d.stateChanged || x.state != state || x.sequence != sequence
 	x.state, x.sequence, x.owner = state, sequence, owner
 }

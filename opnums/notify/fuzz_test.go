@@ -1,9 +1,10 @@
-package opnums
+package notify
 
 import (
 	"testing"
 
 	"clusd/clusdb"
+	"clusd/opnums/internal/regbatch"
 	"clusd/opnums/property"
 )
 
@@ -15,7 +16,7 @@ func FuzzChange(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add([]byte("\x01\x00Groups\x00"), "f/g/x", []byte(`{"state":1}`))
-	f.Add([]byte("\x01\x01\x02\x03\x04\x05\x06\x07\x08\x09\x0a"), batchRecord+"/0", encoded(batchNote{Commands: AppendBatch(nil, []BatchCommand{{Type: BatchSetValue, Name: "x"}})}))
+	f.Add([]byte("\x01\x01\x02\x03\x04\x05\x06\x07\x08\x09\x0a"), batchRecord+"/0", encoded(batchNote{Commands: regbatch.AppendBatch(nil, []regbatch.BatchCommand{{Type: regbatch.BatchSetValue, Name: "x"}})}))
 	f.Fuzz(func(t *testing.T, ops []byte, name string, data []byte) {
 		a, b := newMirror(all), newMirror(all)
 		for len(ops) > 0 {
@@ -29,9 +30,6 @@ func FuzzChange(f *testing.F) {
 			for i := range x {
 				if x[i].String() != y[i].String() {
 					t.Fatalf("%v, then %v", x[i], y[i])
-				}
-				if x[i].v2 != 0 {
-					x[i].notification(1)
 				}
 			}
 			if bx != nil {

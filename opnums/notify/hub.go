@@ -1,0 +1,386 @@
+// Package notify turns the changes of the database into the events of [MS-CMRP] notification
+// ports, and queues them for clients. It does not use RPC.
+//
+// A Hub watches the database and applies each change to a mirror of the cluster's objects, which
+// yields the events. A Filter subscribes a Port to some of them. See ../DESIGN.md.
+package notify
+
+import (
+	"context"
+	"maps"
+	"math/bits"
+	"slices"
+	"sync"
+	"time"
+
+	"clusd/clusdb"
+	"clusd/opnums/property"
+	"clusd/opnums/win32"
+)
+
+// slot is one kind of event of one object that filters wait for. With nothing but a key it has all filters that end with the object.
+type Slot struct {
+	Version  int
+	Type     ObjectType // of version 2
+	flag     uint64     // one bit
+	Key      clusdb.KeyID
+	Subtree  bool   // of the registry: also what happens below the key
+	TypeName string // folded name of a resource type, which may be deleted and made again
+}
+
+// audience is the filters of one port in a slot.
+type subscription struct {
+	port    *Port
+	filters []*Filter
+}
+
+// everyObject stands for the key of the slots of filters that are aimed at no object.
+const EveryObject clusdb.KeyID = 0
+
+// hub turns the changes of the database into events and gives them to the ports that asked. One goroutine does it, while there
+// are ports; the service owns it, and it ends with the last port or with the database.
+type Hub struct {
+	db      *clusdb.DB
+	schemas property.Schemas
+	onError func(error) // hears why the goroutine ended early
+
+	starting sync.Mutex // held while a port is added, before mu
+
+	mu       sync.Mutex // protects the following
+	ports    map[*Port]struct{}
+	accounts map[string]*accountUsage // by account, of those with ports
+	slots    map[Slot][]*subscription
+	stop     context.CancelFunc // nil: no goroutine
+	done     chan struct{}      // closed when it has ended
+	closed   bool               // there will be no more ports
+}
+
+// NewHub returns a hub for the changes of db. onError is called if the hub stops because of an
+// error while the database is still running.
+func NewHub(db *clusdb.DB, schemas property.Schemas, onError func(error)) *Hub {
+	return &Hub{db: db, schemas: schemas, onError: onError}
+}
+
+// HubStats describes the state of a hub.
+type HubStats struct {
+	Ports, Slots int
+	Stopped      <-chan struct{} // closed when the latest goroutine has ended; nil before the first
+}
+
+// Stats returns the state of the hub.
+func (h *Hub) Stats() HubStats {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return HubStats{len(h.ports), len(h.slots), h.done}
+}
+
+// add makes a port and sees to it that the goroutine runs.
+func (h *Hub) Add(ctx context.Context, p *Port) error {
+	h.starting.Lock()
+	defer h.starting.Unlock()
+	h.mu.Lock()
+	running := h.stop != nil
+	done := h.done
+	var err error
+	if running {
+		err = h.enter(p)
+	}
+	h.mu.Unlock()
+	if running {
+		return err
+	}
+	if done != nil {
+		<-done // it has nothing left to do
+	}
+	m, w, err := h.load(ctx)
+	if err != nil {
+		return err
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if err = h.enter(p); err != nil {
+		w.Close()
+		return err
+	}
+	run, stop := context.WithCancel(context.Background())
+	h.stop, h.done = stop, make(chan struct{})
+	go h.run(run, h.done, m, w)
+	return nil
+}
+
+// enter lets a port hear of changes from now on, unless its account has too many. The caller holds mu.
+func (h *Hub) enter(p *Port) error {
+	if h.closed {
+		return win32.ErrClusterNodeShuttingDown
+	}
+	if err := h.checkPortQuota(p.Owner); err != nil {
+		return err
+	}
+	if h.ports == nil {
+		h.ports, h.accounts, h.slots = make(map[*Port]struct{}), make(map[string]*accountUsage), make(map[Slot][]*subscription)
+	}
+	p.hub, p.after = h, h.db.Stable()
+	h.ports[p] = struct{}{}
+	h.hold(p)
+	return nil
+}
+
+// drop takes a port out; the goroutine ends with the last.
+func (h *Hub) drop(p *Port) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.ports, p)
+	h.release(p)
+	h.remove(p.filters)
+	if len(h.ports) == 0 && h.stop != nil {
+		h.stop()
+		h.stop = nil
+	}
+}
+
+// remove takes out filters, all at once: many may be in one slot, which has those of others too. The caller holds mu.
+func (h *Hub) remove(list []*Filter) {
+	over := func(f *Filter) bool { return f.removed }
+	slots, ports := make(map[Slot]struct{}), make(map[*Port]struct{})
+	for _, f := range list {
+		f.removed = true
+		f.Port.account.bytes.Add(-int64(f.size()))
+		ports[f.Port] = struct{}{}
+		for _, s := range f.Slots {
+			slots[s] = struct{}{}
+		}
+	}
+	for s := range slots {
+		h.slots[s] = slices.DeleteFunc(h.slots[s], func(a *subscription) bool {
+			a.filters = slices.DeleteFunc(a.filters, over)
+			return len(a.filters) == 0
+		})
+		if len(h.slots[s]) == 0 {
+			delete(h.slots, s)
+		}
+	}
+	for p := range ports {
+		p.filters = slices.DeleteFunc(p.filters, over)
+	}
+}
+
+// watch adds a filter with its slots. The filter gets what is committed from now on: the goroutine cannot be past that.
+func (h *Hub) Watch(f *Filter) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	p := f.Port
+	if _, ok := h.ports[p]; !ok {
+		return win32.ErrInvalidHandle
+	}
+	if len(p.filters) >= MaxFilters || !p.account.hasRoom(f.size()) {
+		return win32.ErrNotEnoughMemory
+	}
+	p.account.bytes.Add(int64(f.size()))
+	f.after = h.db.Stable()
+	p.filters = append(p.filters, f)
+	for _, s := range f.Slots {
+		at := slices.IndexFunc(h.slots[s], func(a *subscription) bool { return a.port == p })
+		if at < 0 {
+			at = len(h.slots[s])
+			h.slots[s] = append(h.slots[s], &subscription{port: p})
+		}
+		a := h.slots[s][at]
+		a.filters = append(a.filters, f)
+	}
+	return nil
+}
+
+// unwatch takes out a filter that was just added, unless its port was closed meanwhile.
+func (h *Hub) Unwatch(f *Filter) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !f.removed {
+		h.remove([]*Filter{f})
+	}
+}
+
+// load reads a mirror, and gives a watcher of what follows.
+func (h *Hub) load(ctx context.Context) (m *mirror, w *clusdb.Watcher, err error) {
+	defer h.db.Watch(0).Close() // it keeps what changes meanwhile
+	var index uint64
+	err = h.db.View(ctx, func(tx *clusdb.Tx) (err error) {
+		index = tx.Index()
+		m, err = loadMirror(tx, h.schemas)
+		return err
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	return m, h.db.Watch(index), nil
+}
+
+// run is the goroutine.
+func (h *Hub) run(ctx context.Context, done chan struct{}, m *mirror, w *clusdb.Watcher) {
+	defer close(done)
+	for {
+		c, err := w.Next(ctx)
+		if err == nil {
+			events, batch := m.apply(c)
+			h.deliver(c, events, batch)
+			continue
+		}
+		w.Close()
+		if m, w, err = h.recover(ctx, err); err != nil {
+			if ctx.Err() == nil { // else the last port has closed
+				h.end(err)
+			}
+			return
+		}
+	}
+}
+
+// recoverEvery is how often a node that does not serve looks whether it does.
+const recoverInterval = 100 * time.Millisecond
+
+// recover begins anew after changes were lost, and has all clients told.
+func (h *Hub) recover(ctx context.Context, err error) (*mirror, *clusdb.Watcher, error) {
+	if err != clusdb.ErrLost { //nolint:errorlint // Next gives it as it is
+		return nil, nil, err
+	}
+	for {
+		m, w, err := h.load(ctx)
+		if err == nil {
+			h.ReportLoss()
+			return m, w, nil
+		}
+		select { // until this node has a lease again
+		case <-ctx.Done():
+			return nil, nil, ctx.Err()
+		case <-time.After(recoverInterval):
+		}
+		if err := h.db.WaitReady(ctx); err != nil {
+			return nil, nil, err
+		}
+	}
+}
+
+// lose tells all ports that events were lost, but for those without a filter, to which nothing is sent ([MS-CMRP] 3.1.4.2.56). Batch ports have none.
+func (h *Hub) ReportLoss() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for p := range h.ports {
+		switch {
+		case len(p.filters) > 0:
+			p.Push(Item{Key: p.filters[0].Key})
+		case p.Version == 0:
+			p.Push(Item{})
+		}
+	}
+}
+
+// end is leave for a database that has ended.
+func (h *Hub) end(err error) {
+	h.Leave()
+	if h.db.State() != clusdb.StateNone {
+		h.onError(err)
+	}
+}
+
+// leave closes all ports for good: their clients look for another node.
+func (h *Hub) Leave() {
+	h.mu.Lock()
+	h.closed = true
+	ports := slices.Collect(maps.Keys(h.ports))
+	h.mu.Unlock()
+	for _, p := range ports {
+		p.end(win32.ErrClusterNodeShuttingDown)
+	}
+}
+
+// deliver gives the events of one change to those who want them. The filters of what it has deleted will have no more: no key gets an id
+// twice.
+func (h *Hub) deliver(c *clusdb.Change, events []*Event, batch *batchEvent) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, e := range events {
+		h.match(e, Slot{Version: 1, flag: uint64(e.V1)})
+		h.match(e, Slot{Version: 2, Type: e.Type, flag: e.V2})
+	}
+	var over []*Filter
+	for i := range c.Ops {
+		if c.Ops[i].Kind == clusdb.KeyDeleted {
+			for _, a := range h.slots[Slot{Key: c.Ops[i].Key}] {
+				over = append(over, a.filters...)
+			}
+		}
+	}
+	h.remove(over)
+	if batch == nil {
+		return
+	}
+	for p := range h.ports {
+		if p.Version != 0 || p.after >= batch.index {
+			continue
+		}
+		data, keys, ok := batch.seenFrom(p.BatchPath)
+		switch {
+		case ok && batch.partial:
+			p.Push(Item{})
+		case ok:
+			p.Push(Item{Batch: data, Keys: keys})
+		}
+	}
+}
+
+// match queues an event for the filters of a slot, of the same slot of its object, and for registry filters further up.
+func (h *Hub) match(e *Event, s Slot) {
+	if s.flag == 0 {
+		return
+	}
+	if e.Type != TypeRegistry {
+		h.queue(e, s)
+	}
+	if e.Type == TypeResourceType {
+		s.TypeName = clusdb.FoldName(e.Name)
+		h.queue(e, s)
+		return
+	}
+	s.Key = e.Key
+	h.queue(e, s)
+	if e.Type != TypeRegistry {
+		return
+	}
+	s.Subtree = true
+	h.queue(e, s)
+	for i, key := range e.above {
+		if s.Key = key; i == 0 && e.V1 == ChangeRegName { // the names below a key change when a sub-key comes or goes
+			s.Subtree = false
+			h.queue(e, s)
+			s.Subtree = true
+		}
+		h.queue(e, s)
+	}
+}
+
+// queue queues an event for the filters of a slot. A port that has lost events costs nothing more: an account may have many filters, and a change
+// many events, while nobody else hears of anything.
+func (h *Hub) queue(e *Event, s Slot) {
+	for _, a := range h.slots[s] {
+		if a.port.overflowed.Load() {
+			continue
+		}
+		for _, f := range a.filters {
+			if f.after < e.index {
+				a.port.Push(Item{Event: e, Key: f.Key})
+			}
+		}
+	}
+}
+
+// slotsOf lists the slots of a filter, one like s for each of its bits, and that of the end of the object that it is aimed at.
+func SlotsOf(s Slot, flags uint64) []Slot {
+	slots := make([]Slot, 0, 1+bits.OnesCount64(flags))
+	if s.Key != EveryObject && s.Key != clusdb.Root {
+		slots = append(slots, Slot{Key: s.Key})
+	}
+	for ; flags != 0; flags &= flags - 1 {
+		s.flag = flags & -flags
+		slots = append(slots, s)
+	}
+	return slots
+}
