@@ -130,14 +130,14 @@ func (m *Monitor) listen(g *guardian) {
 func (m *Monitor) replaceIfEnded(g *guardian) {
 	if m.guardian == g && g.ended && !m.closing {
 		m.guardian = nil
-		m.halting(guard.Ending{Reason: g.why()})
+		m.halting(guard.ForcedStop{Ending: guard.Ending{Reason: g.why()}})
 		m.wg.Go(func() { m.replaceGuardian(g) })
 	}
 }
 
 // halting records why everything is being stopped, so that no resource or host is blamed. m.mu is
 // held.
-func (m *Monitor) halting(e guard.Ending) {
+func (m *Monitor) halting(e guard.ForcedStop) {
 	m.ending, m.endsBy = e.Reason, time.Now().Add(time.Duration(e.Within))
 	for _, h := range m.hosts { // their deaths may be noticed only after the stop
 		if !slices.Contains(e.SparedHosts, h.name) {
@@ -160,7 +160,7 @@ func (m *Monitor) fromGuardian(_ *guardian, msg link.Message) {
 			}
 		}
 	case guard.OpEnding:
-		var e guard.Ending
+		var e guard.ForcedStop
 		if msg.Decode(&e) == nil {
 			m.mu.Lock()
 			m.halting(e)

@@ -168,7 +168,7 @@ func (g *guardian) handOver() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	ended := Ended{Reason: g.doomReason()}
-	ending := Ending{Reason: ended.Reason, SparedHosts: slices.Collect(maps.Keys(g.hosts))}
+	ending := ForcedStop{Ending: Ending{Reason: ended.Reason}, SparedHosts: slices.Collect(maps.Keys(g.hosts))}
 	for id := range g.entries {
 		if h := g.holds[id]; h != nil && h.fate == doomed && !h.reported {
 			h.reported = true

@@ -23,7 +23,7 @@ const (
 	OpStopAll   = "stopall"             // C request: stop everything; reply Ended
 	OpStop      = "stop"                // C request: like OpStopAll, and then the guardian exits
 	OpExited    = "exited"              // G notification: Exited. A host has exited
-	OpEnding    = "ending"              // G notification: Ending. A forced stop has begun
+	OpEnding    = "ending"              // G notification: ForcedStop. A forced stop has begun
 	OpEnded     = "ended"               // G notification: Ended. The results of that stop
 	OpSuspended = "suspended"           // G notification: Held. Resources are frozen
 	OpResumed   = "resumed"             // G notification: Held. They are running again
@@ -133,8 +133,13 @@ type Exited struct {
 // Ending gives the reason for a forced stop, and its maximum duration in nanoseconds. Within is 0
 // from an older guardian, and when the guardian was lost.
 type Ending struct {
-	Reason      string
-	Within      int64
+	Reason string
+	Within int64
+}
+
+// ForcedStop is an Ending together with what the stop leaves running.
+type ForcedStop struct {
+	Ending
 	Spared      []string `json:",omitempty"` // resources that are not stopped
 	SparedHosts []string `json:",omitempty"` // hosts that are not killed
 }

@@ -34,7 +34,7 @@ func (g *guardian) beginPurge(reason string, deadline int64) *purge {
 		g.holds[e.ID].reported = true
 		p.holds[e.ID] = *g.holds[e.ID]
 	}
-	ending := Ending{Reason: reason, Within: int64(stopTime(p.entries, deadline))}
+	ending := ForcedStop{Ending: Ending{Reason: reason, Within: int64(stopTime(p.entries, deadline))}}
 	for id, e := range g.entries {
 		if !g.spared(id) {
 			continue
