@@ -86,16 +86,17 @@ linters:
             - {pkg: clusd/resmon, desc: wire structs have no behaviour}
             - {pkg: clusd/failover, desc: wire structs have no behaviour}
             - {pkg: clusd/conformance, desc: wire structs have no behaviour}
-        proplist:
-          files: ["**/opnums/proplist/**"]
-          deny: [{pkg: clusd, desc: proplist is shared with clients}]
+        shared:
+          files: ["**/opnums/proplist/**", "**/opnums/win32/**", "**/clusdb/regfile/**", "**/failover/query/**"]
+          deny: [{pkg: clusd, desc: clients use this package too}]
         without-rpc:
-          files: ["**/opnums/admin/**", "**/opnums/property/**", "**/opnums/notify/**", "!$test"]
+          files: ["**/opnums/admin/**", "**/opnums/property/**", "**/opnums/notify/**", "**/opnums/internal/regbatch/**", "!$test"]
           deny:
             - {pkg: clusd/msrpc, desc: the cluster's rules must be callable without RPC}
             - {pkg: clusd/opnums/wire, desc: the cluster's rules must be callable without RPC}
             - {pkg: clusd/opnums$, desc: the cluster's rules must be callable without RPC}
             - {pkg: clusd/resmon, desc: operations reach monitors through the engine}
+            - {pkg: clusd/conformance, desc: only tests import conformance}
         admin:
           files: ["**/opnums/admin/**", "!$test"]
           deny: [{pkg: clusd/opnums/notify, desc: notify imports admin}]
@@ -106,9 +107,23 @@ linters:
             - {pkg: clusd/opnums/notify, desc: admin and notify import property}
         cmd:
           files: ["$all", "!**/cmd/**"]
-          list-mode: lax
           deny: [{pkg: clusd/cmd, desc: only the programs import packages below cmd}]
-          allow: [clusd/cmd/clusctl/capi]
+        daemon:
+          files: ["**/cmd/clusd/internal/**"]
+          deny: [{pkg: github.com/spf13, desc: flags stay in cmd/clusd}]
+        daemon-parts:
+          files: ["**/cmd/clusd/internal/{buildinfo,config,exit,logging,logon,metrics,status}/**"]
+          deny: [{pkg: clusd/cmd/clusd/internal/node, desc: node imports its parts}]
+        netmon:
+          files: ["**/internal/netmon/**"]
+          deny:
+            - {pkg: clusd/opnums, desc: netmon does not use RPC}
+            - {pkg: clusd/msrpc, desc: netmon does not use RPC}
+        client:
+          files: ["**/opnums/client/**", "!$test"]
+          list-mode: lax
+          deny: [{pkg: clusd, desc: the client must not depend on the server}]
+          allow: [clusd/msrpc, clusd/opnums/wire, clusd/opnums/proplist, clusd/opnums/win32, clusd/failover/query]
         opnums:
           files: ["**/opnums/*.go", "!$test"] # tests use a scripted monitor
           deny:

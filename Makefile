@@ -43,7 +43,7 @@ VM_DEBS := qemu-system-x86 qemu-utils debootstrap e2fsprogs util-linux xz-utils 
 packages-with = $(sort $(shell grep -rlE --include='*_test.go' --exclude-dir=.cache '$1' . | sed -E 's,^\.(.*)/.*,clusd\1,'))
 
 # Packages with concurrent code: `make race`.
-RACE := ./msrpc/... ./opnums/... ./cmd/... ./clusdb/... ./resmon/... ./failover/detect/... ./failover/engine/...
+RACE := ./msrpc/... ./opnums/... ./cmd/... ./clusdb/... ./resmon/... ./failover/detect/... ./failover/engine/... ./internal/...
 # All packages except the suites that have a target of their own: `make counts`.
 COUNTS = $(shell go list ./... | grep -v -E '/conformance/(bench|clients|compat|faults|realms|rpcfuzz|resources|vm)')
 # Those of COUNTS that start no resource hosts: `make unit`.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"clusd/cmd/clusctl/capi"
 	"clusd/conformance/nodes"
+	"clusd/opnums/client"
 )
 
 // The data directory of the previous release opens with every key and value, and its groups return
@@ -58,17 +58,17 @@ func populate(t *testing.T, c *nodes.Cluster) {
 	c.Group(t, "Idle",
 		nodes.Resource{Name: "First", Type: "Generic Application", Properties: []string{"CommandLine=/bin/sleep 600", "RestartThreshold=7"}},
 		nodes.Resource{Name: "Second", Type: "Generic Application", DependsOn: []string{"First"}})
-	batch := []capi.Command{{Type: capi.BatchCreateKey, Name: `Data\Größe\Deep`}}
+	batch := []client.Command{{Type: client.BatchCreateKey, Name: `Data\Größe\Deep`}}
 	for kind, text := range map[string]string{
 		"string": "Grüße", "expand": "%HOME%", "list": "a,b", "dword": "7", "qword": "1099511627776", "binary": "00ff",
 	} {
-		v, err := capi.ValueOf(kind, kind, text)
+		v, err := client.ValueOf(kind, kind, text)
 		check(t, err)
-		batch = append(batch, capi.Command{Type: capi.BatchSetValue, Name: v.Name, Kind: v.Type, Data: v.Data})
+		batch = append(batch, client.Command{Type: client.BatchSetValue, Name: v.Name, Kind: v.Type, Data: v.Data})
 	}
 	for _, size := range []int{0, 1, 4 << 10, 200 << 10} {
 		data := bytes.Repeat([]byte{0xa5}, size)
-		batch = append(batch, capi.Command{Type: capi.BatchSetValue, Name: fmt.Sprint("size ", size), Kind: regBinary, Data: data})
+		batch = append(batch, client.Command{Type: client.BatchSetValue, Name: fmt.Sprint("size ", size), Kind: regBinary, Data: data})
 	}
-	c.Must(t, func(cl *capi.Client) error { return cl.Batch(batch) })
+	c.Must(t, func(cl *client.Client) error { return cl.Batch(batch) })
 }

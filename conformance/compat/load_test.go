@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"clusd/cmd/clusctl/capi"
 	"clusd/conformance/nodes"
+	"clusd/opnums/client"
 )
 
 // group is the name of the group that contains the application and its address.
@@ -110,7 +110,7 @@ func startWriter(t *testing.T, c *nodes.Cluster) *writer {
 		for turn := 0; ctx.Err() == nil; turn++ {
 			n := c.Nodes[turn%len(c.Nodes)]
 			// Errors are expected while a node is down. The test notices a lasting one in progress.
-			_ = withClient(ctx, c, n, func(cl *capi.Client) error { return w.write(ctx, cl) })
+			_ = withClient(ctx, c, n, func(cl *client.Client) error { return w.write(ctx, cl) })
 			time.Sleep(10 * time.Millisecond)
 		}
 	})
@@ -120,13 +120,13 @@ func startWriter(t *testing.T, c *nodes.Cluster) *writer {
 // writesPerTurn is how many values a writer sends to one node before it turns to the next.
 const writesPerTurn = 10
 
-func (w *writer) write(ctx context.Context, cl *capi.Client) error {
+func (w *writer) write(ctx context.Context, cl *client.Client) error {
 	for i := 0; i < writesPerTurn && ctx.Err() == nil; i++ {
 		number := w.acknowledged.Load()
 		name := fmt.Sprint(number)
-		err := cl.Batch([]capi.Command{
-			{Type: capi.BatchCreateKey, Name: fmt.Sprintf(`%s\%d`, writesKey, number/100)},
-			{Type: capi.BatchSetValue, Name: name, Kind: regBinary, Data: []byte(name)},
+		err := cl.Batch([]client.Command{
+			{Type: client.BatchCreateKey, Name: fmt.Sprintf(`%s\%d`, writesKey, number/100)},
+			{Type: client.BatchSetValue, Name: name, Kind: regBinary, Data: []byte(name)},
 		})
 		if err != nil {
 			return err
@@ -165,9 +165,9 @@ func (w *writer) verify(t *testing.T, c *nodes.Cluster) {
 }
 
 // withClient calls fn with a new connection to n.
-func withClient(ctx context.Context, c *nodes.Cluster, n *nodes.Node, fn func(*capi.Client) error) error {
+func withClient(ctx context.Context, c *nodes.Cluster, n *nodes.Node, fn func(*client.Client) error) error {
 	return c.Network.Do(func() error {
-		cl, err := capi.Dial(ctx, capi.Config{
+		cl, err := client.Dial(ctx, client.Config{
 			Nodes: []string{n.Host.Address(0).Addr().String()}, User: nodes.User, Password: nodes.Password, Timeout: 20 * time.Second,
 		})
 		if err != nil {
@@ -185,15 +185,15 @@ func valueText(kind uint32, data []byte) string { return fmt.Sprintf("type %d, %
 // readRegistry returns the keys ("path") and values ("path:name") that n has at and below a key.
 func readRegistry(t *testing.T, c *nodes.Cluster, n *nodes.Node, path string) map[string]string {
 	t.Helper()
-	var root *capi.Tree
+	var root *client.Tree
 	nodes.Wait(t, func() error {
-		return withClient(t.Context(), c, n, func(cl *capi.Client) (err error) {
+		return withClient(t.Context(), c, n, func(cl *client.Client) (err error) {
 			root, err = cl.ReadTree(path)
 			return err
 		})
 	})
 	all := map[string]string{}
-	for keys := []*capi.Tree{root}; len(keys) > 0; keys = append(keys[1:], keys[0].Keys...) {
+	for keys := []*client.Tree{root}; len(keys) > 0; keys = append(keys[1:], keys[0].Keys...) {
 		all[keys[0].Path] = "key"
 		for _, v := range keys[0].Values {
 			all[keys[0].Path+":"+v.Name] = valueText(v.Type, v.Data)
