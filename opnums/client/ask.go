@@ -5,25 +5,21 @@ import (
 	"fmt"
 	"math"
 	"time"
+
+	"clusd/failover/query"
 )
 
-// Question is what clusd's clusters answer beyond the protocol, through a control code of the user range; others say that they do not know it.
-type Question struct {
-	Kind  string    `json:"kind"` // why, history, whatif, remarks
-	Group string    `json:"group,omitempty"`
-	Limit int       `json:"limit,omitempty"`
-	Event *Event    `json:"event,omitempty"`
-	Set   []Setting `json:"set,omitempty"`
-}
-
-// Setting is a property that a whatif question supposes to have another value, as the registry has it.
-type Setting struct {
-	Object string `json:"object"` // the key that the object's own lies in; "" is the cluster
-	ID     string `json:"id,omitempty"`
-	Name   string `json:"name"`
-	Type   uint32 `json:"type"`
-	Data   []byte `json:"data,omitempty"` // none: its default
-}
+// The types of a question are shared with the server.
+type (
+	// Question asks about failover decisions. Only clusd answers questions.
+	Question = query.Question
+	// Setting is a hypothetical property value in a whatif question.
+	Setting = query.Setting
+	// Event is a hypothetical event in a whatif question.
+	Event = query.Event
+	// WhatRequest is a hypothetical client request in a whatif question.
+	WhatRequest = query.Request
+)
 
 // Suppose puts properties of an object into a question.
 func (o *Object) Suppose(props []Property) ([]Setting, error) {
@@ -48,21 +44,6 @@ func (o *Object) Suppose(props []Property) ([]Setting, error) {
 		list = append(list, s)
 	}
 	return list, nil
-}
-
-// Event is what a whatif question supposes.
-type Event struct {
-	Kind    string       `json:"kind"`
-	Node    uint32       `json:"node,omitempty"`
-	Request *WhatRequest `json:"request,omitempty"`
-}
-
-// WhatRequest is a request that a whatif question supposes.
-type WhatRequest struct {
-	ID    string `json:"id"`
-	Kind  string `json:"kind"`
-	Node  uint32 `json:"node,omitempty"`
-	Drain bool   `json:"drain,omitempty"`
 }
 
 // Answer is what comes back; only the fields of the question's kind are set.

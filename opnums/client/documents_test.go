@@ -41,7 +41,7 @@ func checkDocument(t *testing.T, name, test, want string) {
 // docs/errors.md has the codes that are explained, and all that the server returns are.
 func TestErrorsDocument(t *testing.T) {
 	for _, code := range win32.Known() {
-		if _, ok := explanations[Status(code)]; !ok {
+		if _, ok := explanations[code]; !ok {
 			t.Errorf("%s (%d) has no explanation", code, code)
 		}
 	}

@@ -5,17 +5,18 @@ import (
 	"slices"
 
 	"clusd/msrpc/ndr"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
-// Class is a kind of object of a cluster: how it is called and which methods it has. The methods of all classes have the
-// same few shapes, so that a row of numbers is all there is to a class.
+// Class is a kind of object of a cluster: how it is called and which methods it has. The methods of
+// all classes have the same few shapes, so that a row of numbers is all there is to a class.
 type Class struct {
 	Noun   string
-	enum   uint32 // for ApiCreateEnum
-	object uint32 // of its control codes: the uppermost octet
-	fault  Status // ERROR_..._NOT_FOUND
-	key    string // of the registry, that holds those of its objects
+	enum   uint32       // for ApiCreateEnum
+	object uint32       // of its control codes: the uppermost octet
+	fault  win32.Status // ERROR_..._NOT_FOUND
+	key    string       // of the registry, that holds those of its objects
 
 	open, close, state, id, control, rename uint16 // opnums; 0: there is none
 	create, remove                          uint16
@@ -27,24 +28,24 @@ type Class struct {
 var (
 	Clusters = &Class{Noun: "cluster", object: 7, control: 106}
 	Nodes    = &Class{
-		Noun: "node", enum: 1, object: 4, fault: 5042, key: "Nodes", open: 118, close: 67, state: 68, id: 48, control: 79,
+		Noun: "node", enum: 1, object: 4, fault: win32.ErrClusterNodeNotFound, key: "Nodes", open: 118, close: 67, state: 68, id: 48, control: 79,
 		states: map[uint32]string{0: "Up", 1: "Down", 2: "Paused", 3: "Joining"},
 	}
-	Types     = &Class{Noun: "type", enum: 2, object: 2, fault: 5078, key: "ResourceTypes", control: 75, remove: 27}
+	Types     = &Class{Noun: "type", enum: 2, object: 2, fault: win32.ErrClusterResourceTypeNotFound, key: "ResourceTypes", control: 75, remove: 27}
 	Resources = &Class{
-		Noun: "resource", enum: 4, object: 1, fault: 5007, key: "Resources", open: 120, close: 11, state: 12, id: 14, control: 73, rename: 13, remove: 10,
+		Noun: "resource", enum: 4, object: 1, fault: win32.ErrResourceNotFound, key: "Resources", open: 120, close: 11, state: 12, id: 14, control: 73, rename: 13, remove: 10,
 		states: map[uint32]string{1: "Initializing", 2: "Online", 3: "Offline", 4: "Failed", 0x81: "OnlinePending", 0x82: "OfflinePending"},
 	}
 	Groups = &Class{
-		Noun: "group", enum: 8, object: 3, fault: 5013, key: "Groups", open: 119, close: 44, state: 45, id: 47, control: 77, rename: 46, create: 42, remove: 43,
+		Noun: "group", enum: 8, object: 3, fault: win32.ErrGroupNotFound, key: "Groups", open: 119, close: 44, state: 45, id: 47, control: 77, rename: 46, create: 42, remove: 43,
 		states: map[uint32]string{0: "Online", 1: "Offline", 2: "Failed", 3: "PartialOnline", 4: "Pending"},
 	}
 	Networks = &Class{
-		Noun: "network", enum: 0x10, object: 5, fault: 5045, open: 121, close: 82, state: 83, id: 86, control: 89, rename: 84,
+		Noun: "network", enum: 0x10, object: 5, fault: win32.ErrClusterNetworkNotFound, open: 121, close: 82, state: 83, id: 86, control: 89, rename: 84,
 		states: map[uint32]string{0: "Unavailable", 1: "Down", 2: "Partitioned", 3: "Up"},
 	}
 	Interfaces = &Class{
-		Noun: "interface", enum: 0x20, object: 6, fault: 5047, open: 122, close: 93, state: 94, id: 96, control: 98,
+		Noun: "interface", enum: 0x20, object: 6, fault: win32.ErrClusterNetinterfaceNotFound, open: 122, close: 93, state: 94, id: 96, control: 98,
 		states: map[uint32]string{0: "Unavailable", 1: "Failed", 2: "Unreachable", 3: "Up"},
 	}
 )
@@ -67,8 +68,9 @@ type Object struct {
 	h     ndr.Handle
 }
 
-// The shapes that methods of all classes have. Objects, and the cluster, are opened with as much access as the account has: those who may only
-// look are refused by the older methods, which take all access for granted.
+// The shapes that methods of all classes have. Objects, and the cluster, are opened with as much
+// access as the account has: those who may only look are refused by the older methods, which take
+// all access for granted.
 type (
 	nameIn   struct{ Name string }
 	handleIn struct{ Handle ndr.Handle }
@@ -269,7 +271,8 @@ func (o *Object) Delete() error {
 	return o.Do(o.Class.remove)
 }
 
-// Control runs a control code of the object's class, with as large a buffer as it turns out to take.
+// Control runs a control code of the object's class, with as large a buffer as it turns out to
+// take.
 func (o *Object) Control(function uint32, in []byte) ([]byte, error) {
 	code := o.Class.object<<24 | function
 	for size := uint32(4096); ; {
