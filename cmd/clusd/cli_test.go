@@ -20,6 +20,10 @@ import (
 
 	"github.com/cpuguy83/go-md2man/v2/md2man"
 	"golang.org/x/sys/unix"
+
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/cmd/clusd/internal/node"
+	"clusd/internal/testnode"
 )
 
 // program is clusd, built once for the tests that look at it from outside.
@@ -40,20 +44,6 @@ func testMain(m *testing.M) int {
 		panic(fmt.Sprintf("build clusd: %v\n%s", err, out))
 	}
 	return m.Run()
-}
-
-// long is for tests that start nodes: `make unit` goes without them, and the race detector, which does not look into program.
-func long(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("left to make counts")
-	}
-}
-
-// testAddress is a loopback address that no other test uses, here or in a
-// test process at the same time.
-func testAddress(n int) string {
-	return fmt.Sprintf("127.%d.%d.%d", 10+os.Getpid()>>8%80, 1+os.Getpid()%250, n)
 }
 
 // clusd runs the program to its end, which must come within a minute.
@@ -107,7 +97,7 @@ func formedNode(t *testing.T, address string) (configPath, dir string) {
 }
 
 func TestUsageErrors(t *testing.T) {
-	config, _ := testNode(t, testAddress(1))
+	config, _ := testNode(t, testnode.Address(1))
 	for _, tt := range []struct {
 		message string
 		args    []string
@@ -123,25 +113,25 @@ func TestUsageErrors(t *testing.T) {
 		{`--force-quorum, --prevent-quorum: one or the other`, []string{"run", "--force-quorum", "--prevent-quorum", "--config", config}},
 		{`--nodes: 10 is not allowed; allowed: 1 to 9`, []string{"dev", "--nodes", "10"}},
 		{`--addr: "10.0.0.1" is not allowed; allowed: a loopback address, .*`, []string{"dev", "--addr", "10.0.0.1"}},
-		{`--persona: 2012 is not allowed; allowed: 2016, 2019, 2022, 2025`, []string{"dev", "--persona", "2012", "--addr", testAddress(1)}},
+		{`--persona: 2012 is not allowed; allowed: 2016, 2019, 2022, 2025`, []string{"dev", "--persona", "2012", "--addr", testnode.Address(1)}},
 		{`--name: "" is not allowed; allowed: 1 to 15 letters.*`, []string{"form", "--config", config}},
 		{`--timing: "quick" is not allowed; allowed: fast, standard, tolerant`, []string{"form", "--config", config, "--name", "c1", "--timing", "quick"}},
 		{`--name: the cluster cannot have the name of its node, N1`, []string{"form", "--config", config, "--name", "n1"}},
 	} {
-		wantFailure(t, exitUsage, tt.message, tt.args...)
+		wantFailure(t, exit.Usage, tt.message, tt.args...)
 	}
 }
 
 func TestConfigErrors(t *testing.T) {
 	missing := filepath.Join(t.TempDir(), "no.yaml")
 	for _, command := range [][]string{{"run"}, {"form", "--name", "c1"}, {"user", "list"}} {
-		wantFailure(t, exitConfig, missing+`: no such file: clusd form and clusd join write it, with --node and --addr; for a node that has its database write one line: .*`, append(command, "--config", missing)...)
+		wantFailure(t, exit.Config, missing+`: no such file: clusd form and clusd join write it, with --node and --addr; for a node that has its database write one line: .*`, append(command, "--config", missing)...)
 	}
 	bad := filepath.Join(t.TempDir(), "bad.yaml")
-	if err := os.WriteFile(bad, []byte(minimal+"rpc: {port: x}\n"), 0o600); err != nil {
+	if err := os.WriteFile(bad, []byte(testnode.MinimalConfig+"rpc: {port: x}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	wantFailure(t, exitConfig, bad+`:4: rpc.port: "x" is not allowed; allowed: 0 \(any free port\) to 65535`, "run", "--config", bad)
+	wantFailure(t, exit.Config, bad+`:4: rpc.port: "x" is not allowed; allowed: 0 \(any free port\) to 65535`, "run", "--config", bad)
 }
 
 // The manual page has each command that --help lists, with its flags.
@@ -151,7 +141,7 @@ func TestManual(t *testing.T) {
 		t.Fatal(stderr)
 	}
 	page := strings.ReplaceAll(string(md2man.Render([]byte(text))), `\-`, "-")
-	for _, part := range []string{"form --config FILE --name CLUSTER", "token create", "--prevent-quorum", "user add NAME", "EXIT STATUS", exitCodes[exitInUse]} {
+	for _, part := range []string{"form --config FILE --name CLUSTER", "token create", "--prevent-quorum", "user add NAME", "EXIT STATUS", exit.Descriptions[exit.InUse]} {
 		if !strings.Contains(page, part) {
 			t.Errorf("the page does not have %s", part)
 		}
@@ -159,19 +149,19 @@ func TestManual(t *testing.T) {
 }
 
 func TestNothingFormed(t *testing.T) {
-	config, dir := testNode(t, testAddress(1))
+	config, dir := testNode(t, testnode.Address(1))
 	const missing = `/db: no cluster database there: clusd form makes a cluster, clusd join and clusd witness HOST enter one; if dir was changed, .*`
 	for _, command := range [][]string{{"run"}, {"witness"}, {"user", "list"}, {"user", "add", "ann"}} {
-		wantFailure(t, exitDatabase, dir+missing, append(command, "--config", config)...)
+		wantFailure(t, exit.Database, dir+missing, append(command, "--config", config)...)
 	}
 
-	config, dir = formedNode(t, testAddress(1))
-	wantFailure(t, exitDatabase, dir+`/db holds a cluster already; run it, or remove that directory to begin anew`,
+	config, dir = formedNode(t, testnode.Address(1))
+	wantFailure(t, exit.Database, dir+`/db holds a cluster already; run it, or remove that directory to begin anew`,
 		"form", "--config", config, "--name", "c2")
 	if err := os.RemoveAll(filepath.Join(dir, "db")); err != nil {
 		t.Fatal(err)
 	}
-	wantFailure(t, exitDatabase, dir+missing, "run", "--config", config)
+	wantFailure(t, exit.Database, dir+missing, "run", "--config", config)
 }
 
 // TestMountedDatabase: a disk at db/ itself is refused while it is easy to mount it elsewhere.
@@ -179,15 +169,15 @@ func TestMountedDatabase(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("needs root to mount")
 	}
-	config, dir := testNode(t, testAddress(1))
+	config, dir := testNode(t, testnode.Address(1))
 	db := filepath.Join(dir, "db")
 	if err := os.MkdirAll(db, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	for _, args := range [][]string{{"form", "--name", "c1"}, {"join", testAddress(1), "--token", "x"}} {
+	for _, args := range [][]string{{"form", "--name", "c1"}, {"join", testnode.Address(1), "--token", "x"}} {
 		args = append([]string{"--mount", "sh", "-c", `mount -t tmpfs none "$0" && mkdir "$0/lost+found" && exec "$@"`, db, program}, args...)
 		out, err := exec.CommandContext(t.Context(), "unshare", append(args, "--config", config)...).CombinedOutput()
-		if exit := (*exec.ExitError)(nil); !errors.As(err, &exit) || exit.ExitCode() != exitDatabase ||
+		if exitErr := (*exec.ExitError)(nil); !errors.As(err, &exitErr) || exitErr.ExitCode() != exit.Database ||
 			!strings.Contains(string(out), db+" is a mount point, where a database cannot be set aside: mount that disk at "+dir) {
 			t.Errorf("%v: %s", err, out)
 		}
@@ -196,19 +186,19 @@ func TestMountedDatabase(t *testing.T) {
 
 // The name of the node in the configuration must be one of the database.
 func TestOtherNode(t *testing.T) {
-	config, dir := formedNode(t, testAddress(1))
-	text := strings.Replace(readFile(t, config), "n1", "n2", 1)
+	config, dir := formedNode(t, testnode.Address(1))
+	text := strings.Replace(testnode.ReadFile(t, config), "n1", "n2", 1)
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	wantFailure(t, exitConfig, `node.name: N2 is not the name of this node in cluster C1, whose database is in `+dir+`/db`, "run", "--config", config)
+	wantFailure(t, exit.Config, `node.name: N2 is not the name of this node in cluster C1, whose database is in `+dir+`/db`, "run", "--config", config)
 }
 
 // moved is a node whose configuration names an address that this machine does not have.
 func moved(t *testing.T) (configPath string) {
 	t.Helper()
-	config, _ := formedNode(t, testAddress(1))
-	text := strings.Replace(readFile(t, config), testAddress(1), "192.0.2.1", 1)
+	config, _ := formedNode(t, testnode.Address(1))
+	text := strings.Replace(testnode.ReadFile(t, config), testnode.Address(1), "192.0.2.1", 1)
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -216,18 +206,18 @@ func moved(t *testing.T) (configPath string) {
 }
 
 func TestNoSuchAddress(t *testing.T) {
-	wantFailure(t, exitConfig, `192.0.2.1 is no address of this machine \(ip addr shows them\): set node.address in clusd.yaml to one`, "run", "--config", moved(t))
-	wantFailure(t, exitAccess, `the node .* is not running: 192.0.2.1 is no address of this machine .*`, "status", "--config", moved(t))
+	wantFailure(t, exit.Config, `192.0.2.1 is no address of this machine \(ip addr shows them\): set node.address in clusd.yaml to one`, "run", "--config", moved(t))
+	wantFailure(t, exit.Access, `the node .* is not running: 192.0.2.1 is no address of this machine .*`, "status", "--config", moved(t))
 }
 
 // TestMovedFiles: who changes dir alone is told that the files have to move, before a restart stops the node for good.
 func TestMovedFiles(t *testing.T) {
-	config, dir := formedNode(t, testAddress(1))
-	text := strings.Replace(readFile(t, config), "dir: "+dir, "dir: "+t.TempDir(), 1)
+	config, dir := formedNode(t, testnode.Address(1))
+	text := strings.Replace(testnode.ReadFile(t, config), "dir: "+dir, "dir: "+t.TempDir(), 1)
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	wantFailure(t, exitAccess, `the node .* is not running: no cluster database there: .* if dir was changed, stop clusd, move all its files, and start it`, "reload", "--config", config)
+	wantFailure(t, exit.Access, `the node .* is not running: no cluster database there: .* if dir was changed, stop clusd, move all its files, and start it`, "reload", "--config", config)
 }
 
 // TestAddressComes: a node that was started as a service waits for its address, as after a power cut, and can be stopped meanwhile.
@@ -247,7 +237,7 @@ func TestAddressComes(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer manager.Close()
-		cmd.Env = append(os.Environ(), notifySocket+"="+socket)
+		cmd.Env = append(os.Environ(), node.NotifySocket+"="+socket)
 		said := map[string]int{}
 		follow(t, cmd, func(line logLine) {
 			said[line.Message]++
@@ -278,23 +268,23 @@ func TestAddressComes(t *testing.T) {
 }
 
 func TestPortInUse(t *testing.T) {
-	l, err := net.Listen("tcp", testAddress(2)+":0")
+	l, err := net.Listen("tcp", testnode.Address(2)+":0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	config, _ := formedNode(t, testAddress(2))
-	port := portOf(l)
-	text := strings.Replace(readFile(t, config), "endpoint_mapper_port: 0", fmt.Sprintf("endpoint_mapper_port: %d", port), 1)
+	config, _ := formedNode(t, testnode.Address(2))
+	port := testnode.Port(l)
+	text := strings.Replace(testnode.ReadFile(t, config), "endpoint_mapper_port: 0", fmt.Sprintf("endpoint_mapper_port: %d", port), 1)
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	wantFailure(t, exitInUse, fmt.Sprintf(`port %d of %s is in use by another program \(ss -ltnp shows which\): `+
-		`stop it, or set rpc.endpoint_mapper_port to another port`, port, testAddress(2)), "run", "--config", config)
+	wantFailure(t, exit.InUse, fmt.Sprintf(`port %d of %s is in use by another program \(ss -ltnp shows which\): `+
+		`stop it, or set rpc.endpoint_mapper_port to another port`, port, testnode.Address(2)), "run", "--config", config)
 }
 
 func TestDamagedDatabase(t *testing.T) {
-	config, dir := formedNode(t, testAddress(1))
+	config, dir := formedNode(t, testnode.Address(1))
 	err := filepath.Walk(filepath.Join(dir, "db"), func(path string, info os.FileInfo, err error) error {
 		if err != nil || info.IsDir() || info.Size() == 0 {
 			return err
@@ -304,13 +294,13 @@ func TestDamagedDatabase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantFailure(t, exitDatabase, `.*: remove `+dir+`/db and join the cluster again with clusd join HOST --replace, or clusd witness HOST --replace if .*; only that of a cluster of one may be restored .*`, "run", "--config", config)
-	wantFailure(t, exitDatabase, `force quorum: .*damaged.*`, "run", "--force-quorum", "--confirm", "n1", "--config", config)
+	wantFailure(t, exit.Database, `.*: remove `+dir+`/db and join the cluster again with clusd join HOST --replace, or clusd witness HOST --replace if .*; only that of a cluster of one may be restored .*`, "run", "--config", config)
+	wantFailure(t, exit.Database, `force quorum: .*damaged.*`, "run", "--force-quorum", "--confirm", "n1", "--config", config)
 }
 
 // Who may not read the database is not told that there is none.
 func TestForceQuorumUnprivileged(t *testing.T) {
-	config, dir := formedNode(t, testAddress(1))
+	config, dir := formedNode(t, testnode.Address(1))
 	if err := os.Chmod(dir, 0); err != nil {
 		t.Fatal(err)
 	}
@@ -321,14 +311,14 @@ func TestForceQuorumUnprivileged(t *testing.T) {
 	}
 	out, err := exec.Command(args[0], args[1:]...).CombinedOutput()
 	want := "clusd: only root may read the database in " + dir + "/db: use sudo\n"
-	if exit := (*exec.ExitError)(nil); !errors.As(err, &exit) || exit.ExitCode() != exitAccess || string(out) != want {
-		t.Errorf("%v\n%s\nwant %d\n%s", err, out, exitAccess, want)
+	if exitErr := (*exec.ExitError)(nil); !errors.As(err, &exitErr) || exitErr.ExitCode() != exit.Access || string(out) != want {
+		t.Errorf("%v\n%s\nwant %d\n%s", err, out, exit.Access, want)
 	}
 }
 
 // TestNoKey: a database that lacks only its key is not called damaged, nor does a new epoch begin that could not run.
 func TestNoKey(t *testing.T) {
-	config, dir := formedNode(t, testAddress(1))
+	config, dir := formedNode(t, testnode.Address(1))
 	key := filepath.Join(dir, "db.key")
 	for _, spoil := range []func() error{
 		func() error { return os.Chmod(key, 0o644) },
@@ -340,8 +330,8 @@ func TestNoKey(t *testing.T) {
 			t.Fatal(err)
 		}
 		const message = `the key of the cluster's secrets cannot be read: .*/db.key.*: the database needs this file, .*`
-		wantFailure(t, exitAccess, message, "run", "--config", config)
-		wantFailure(t, exitAccess, message, "run", "--force-quorum", "--confirm", "n1", "--config", config)
+		wantFailure(t, exit.Access, message, "run", "--config", config)
+		wantFailure(t, exit.Access, message, "run", "--force-quorum", "--confirm", "n1", "--config", config)
 	}
 	if aside, err := filepath.Glob(filepath.Join(dir, "db.old*")); err != nil || aside != nil {
 		t.Errorf("quorum was forced: %v, %v", aside, err)
@@ -350,7 +340,7 @@ func TestNoKey(t *testing.T) {
 
 // TestFormUnlinks: who kept the key elsewhere is told that that of the new cluster is on the disk.
 func TestFormUnlinks(t *testing.T) {
-	config, dir := testNode(t, testAddress(1))
+	config, dir := testNode(t, testnode.Address(1))
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -364,24 +354,24 @@ func TestFormUnlinks(t *testing.T) {
 
 // TestDatabaseNotOpened: what may pass ends with a code after which the service is started again.
 func TestDatabaseNotOpened(t *testing.T) {
-	config, dir := formedNode(t, testAddress(1))
+	config, dir := formedNode(t, testnode.Address(1))
 	if err := os.MkdirAll(filepath.Join(dir, "db", "lock"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	wantFailure(t, exitFailure, `open the database: .*/lock: is a directory`, "run", "--config", config)
+	wantFailure(t, exit.Failure, `open the database: .*/lock: is a directory`, "run", "--config", config)
 }
 
 func TestAccountsFileMode(t *testing.T) {
-	config, dir := formedNode(t, testAddress(1))
+	config, dir := formedNode(t, testnode.Address(1))
 	if err := os.Chmod(filepath.Join(dir, "users.json"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	wantFailure(t, exitAccess, `.*users.json.*chmod.*`, "run", "--config", config)
-	wantFailure(t, exitAccess, `.*users.json.*chmod.*`, "user", "list", "--config", config)
+	wantFailure(t, exit.Access, `.*users.json.*chmod.*`, "run", "--config", config)
+	wantFailure(t, exit.Access, `.*users.json.*chmod.*`, "user", "list", "--config", config)
 }
 
 func TestUserCommands(t *testing.T) {
-	config, dir := formedNode(t, testAddress(1))
+	config, dir := formedNode(t, testnode.Address(1))
 	user := func(stdin string, args ...string) string {
 		t.Helper()
 		out, stderr, code := clusd(t, stdin, append([]string{"user", "--config", config}, args...)...)
@@ -402,25 +392,25 @@ func TestUserCommands(t *testing.T) {
 		!regexp.MustCompile(`(?m)^bob\s+S-1-5-21-\S+\s+S-1-5-32-545,S-1-5-32-547\s*$`).MatchString(list) {
 		t.Errorf("list:\n%s", list)
 	}
-	before := readFile(t, filepath.Join(dir, "users.json"))
+	before := testnode.ReadFile(t, filepath.Join(dir, "users.json"))
 	user("secret-3\n", "passwd", "ann")
-	if readFile(t, filepath.Join(dir, "users.json")) == before {
+	if testnode.ReadFile(t, filepath.Join(dir, "users.json")) == before {
 		t.Error("passwd changed nothing")
 	}
 	user("", "rm", "bob")
 	if list := user("", "list"); strings.Contains(list, "bob") || !strings.Contains(list, "Ann") {
 		t.Errorf("after rm:\n%s", list)
 	}
-	if strings.Contains(readFile(t, filepath.Join(dir, "users.json")), "secret") {
+	if strings.Contains(testnode.ReadFile(t, filepath.Join(dir, "users.json")), "secret") {
 		t.Error("the accounts file holds a password")
 	}
-	wantFailure(t, exitFailure, `.*users.json: .*bob.*`, "user", "rm", "bob", "--config", config)
-	wantFailure(t, exitFailure, `.*users.json: .*bob.*`, "user", "passwd", "bob", "--config", config)
-	wantFailure(t, exitFailure, `.*users.json: .*ann.*`, "user", "add", "ann", "--config", config)
+	wantFailure(t, exit.Failure, `.*users.json: .*bob.*`, "user", "rm", "bob", "--config", config)
+	wantFailure(t, exit.Failure, `.*users.json: .*bob.*`, "user", "passwd", "bob", "--config", config)
+	wantFailure(t, exit.Failure, `.*users.json: .*ann.*`, "user", "add", "ann", "--config", config)
 	if err := os.Remove(filepath.Join(dir, "users.json")); err != nil {
 		t.Fatal(err)
 	}
-	wantFailure(t, exitDatabase, `.*users.json: no such file; clusd user add NAME makes it anew`, "run", "--config", config)
+	wantFailure(t, exit.Database, `.*users.json: no such file; clusd user add NAME makes it anew`, "run", "--config", config)
 	user("secret-4\n", "add", "ann")
 	if list := user("", "list"); !strings.Contains(list, "ann") {
 		t.Errorf("in a new file:\n%s", list)
@@ -429,8 +419,8 @@ func TestUserCommands(t *testing.T) {
 
 // TestInterrupted: Ctrl-C ends a command that asks on a terminal, and nothing has happened.
 func TestInterrupted(t *testing.T) {
-	config, dir := formedNode(t, testAddress(1))
-	before := readFile(t, filepath.Join(dir, "users.json"))
+	config, dir := formedNode(t, testnode.Address(1))
+	before := testnode.ReadFile(t, filepath.Join(dir, "users.json"))
 	for _, asks := range []struct {
 		prompt string
 		args   []string
@@ -461,11 +451,11 @@ func TestInterrupted(t *testing.T) {
 		}
 		err := cmd.Wait()
 		kill.Stop()
-		if code := cmd.ProcessState.ExitCode(); code <= exitOK {
+		if code := cmd.ProcessState.ExitCode(); code <= exit.OK {
 			t.Errorf("clusd %q: exit code %d, %v\n%s", asks.args, code, err, said)
 		}
 	}
-	if readFile(t, filepath.Join(dir, "users.json")) != before {
+	if testnode.ReadFile(t, filepath.Join(dir, "users.json")) != before {
 		t.Error("an account was made")
 	}
 	if aside, err := filepath.Glob(filepath.Join(dir, "db.old*")); err != nil || aside != nil {
@@ -505,8 +495,8 @@ func TestVersionAndCoverage(t *testing.T) {
 
 // The manual lists the exit codes.
 func TestExitCodesDocumented(t *testing.T) {
-	manual := readFile(t, "../../docs/configuration.md")
-	for code, when := range exitCodes {
+	manual := testnode.ReadFile(t, "../../docs/configuration.md")
+	for code, when := range exit.Descriptions {
 		if row := fmt.Sprintf("\n| %d | %s |\n", code, when); !strings.Contains(manual, row) {
 			t.Errorf("docs/configuration.md does not have%s", row)
 		}
@@ -546,7 +536,7 @@ func follow(t *testing.T, cmd *exec.Cmd, see func(logLine)) {
 // Without a terminal the log is JSON, with the subsystem of each line, and a
 // node needs nobody to watch it.
 func TestRunLogsJSON(t *testing.T) {
-	config, _ := formedNode(t, testAddress(8))
+	config, _ := formedNode(t, testnode.Address(8))
 	cmd := exec.Command(program, "run", "--config", config)
 	seen := map[string]bool{}
 	follow(t, cmd, func(line logLine) {

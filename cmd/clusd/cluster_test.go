@@ -14,6 +14,10 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/testnode"
 )
 
 // statusUntil asks a node until its status matches, and gives what does: all of it, then each group.
@@ -35,14 +39,14 @@ func statusUntil(t *testing.T, config, want string) []string {
 
 // clusd dev makes three nodes; a killed one is seen as down, and a stopped cluster comes up again.
 func TestDevThreeNodes(t *testing.T) {
-	long(t)
+	testnode.SkipIfShort(t)
 	dir := t.TempDir()
 	config := func(i string) string { return filepath.Join(dir, "node"+i, "clusd.yaml") }
-	d := startDev(t, "--nodes", "3", "--dir", dir, "--addr", testAddress(31))
+	d := startDev(t, "--nodes", "3", "--dir", dir, "--addr", testnode.Address(31))
 	// With the votes of all three one may die.
 	statusUntil(t, config("3"), `(?s)NODE3: active,.*1 +NODE1 +1 +up +true +yes.*2 +NODE2 +2 +up +true +yes.*3 +NODE3 +3 +up +true +yes`)
 	statusUntil(t, config("1"), `(?m)^unfenced: NODE1 NODE2 NODE3 \(.*set fence\.watchdog\)$`)
-	wantFailure(t, exitDatabase, `.*this node is a member of a cluster already.*`, "join", testAddress(31), "--token", "x", "--config", config("2"))
+	wantFailure(t, exit.Database, `.*this node is a member of a cluster already.*`, "join", testnode.Address(31), "--token", "x", "--config", config("2"))
 	if err := syscall.Kill(d.nodePID(t), syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +56,7 @@ func TestDevThreeNodes(t *testing.T) {
 	}
 	d.end() // not well: one of its nodes was killed
 	// One alone has no majority: all that are there are started.
-	d = startDev(t, "--dir", dir, "--addr", testAddress(31))
+	d = startDev(t, "--dir", dir, "--addr", testnode.Address(31))
 	statusUntil(t, config("1"), `(?s)NODE1: active,.*1 +NODE1 +1 +up +true.*2 +NODE2 +2 +up +true.*3 +NODE3 +3 +up +true`)
 	if err := d.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
@@ -64,14 +68,14 @@ func TestDevThreeNodes(t *testing.T) {
 
 // TestHeardWhileStopping: a node that takes its time to stop what runs on it is heard meanwhile, and no network looks broken.
 func TestHeardWhileStopping(t *testing.T) {
-	long(t)
+	testnode.SkipIfShort(t)
 	dir, clusctl := t.TempDir(), filepath.Join(filepath.Dir(program), "clusctl")
 	slow := filepath.Join(dir, "slow")
 	script := "#!/bin/sh\ntrap 'trap \"\" TERM; sleep 8; exit' TERM\nwhile :; do sleep 0.1; done\n"
 	if err := os.WriteFile(slow, []byte(script), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	startDev(t, "--nodes", "2", "--dir", dir, "--addr", testAddress(35))
+	startDev(t, "--nodes", "2", "--dir", dir, "--addr", testnode.Address(35))
 	file := func(node, name string) string { return filepath.Join(dir, "node"+node, name) }
 	run := func(args ...string) error {
 		cmd := exec.Command(args[0], args[1:]...)
@@ -106,8 +110,8 @@ func TestHeardWhileStopping(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	before := len(readFile(t, file(leader, "clusd.log")))
-	pid, err := strconv.Atoi(strings.TrimSpace(readFile(t, file(leaver, "clusd.pid"))))
+	before := len(testnode.ReadFile(t, file(leader, "clusd.log")))
+	pid, err := strconv.Atoi(strings.TrimSpace(testnode.ReadFile(t, file(leaver, "clusd.pid"))))
 	if err == nil {
 		err = syscall.Kill(pid, syscall.SIGTERM)
 	}
@@ -115,36 +119,36 @@ func TestHeardWhileStopping(t *testing.T) {
 		t.Fatal(err)
 	}
 	statusUntil(t, file(leader, "clusd.yaml"), `(?m)^`+leaver+` .* down `)
-	if log := readFile(t, file(leader, "clusd.log"))[before:]; strings.Contains(log, "is Failed") {
+	if log := testnode.ReadFile(t, file(leader, "clusd.log"))[before:]; strings.Contains(log, "is Failed") {
 		t.Errorf("the leader says\n%s", log)
 	}
 }
 
 // The flags of form and join name the node that the configuration is of, and make one that is not there.
 func TestNodeFlags(t *testing.T) {
-	enter := func(*config) error { return nil }
-	config, dir := testNode(t, testAddress(33))
-	form := []string{"form", "--name", "c1", "--config", config}
-	wantFailure(t, exitConfig, `--node: n2 is not node.name of `+config+`, N1`, append(form, "--node", "n2")...)
-	wantFailure(t, exitConfig, `--addr: 127.0.0.9 is not node.address of `+config+`, .*`, append(form, "--addr", "127.0.0.9")...)
-	if _, stderr, code := clusd(t, "", append(form, "--node", "n1", "--addr", testAddress(33))...); code != 0 {
+	enter := func(*config.Config) error { return nil }
+	configPath, dir := testNode(t, testnode.Address(33))
+	form := []string{"form", "--name", "c1", "--config", configPath}
+	wantFailure(t, exit.Config, `--node: n2 is not node.name of `+configPath+`, N1`, append(form, "--node", "n2")...)
+	wantFailure(t, exit.Config, `--addr: 127.0.0.9 is not node.address of `+configPath+`, .*`, append(form, "--addr", "127.0.0.9")...)
+	if _, stderr, code := clusd(t, "", append(form, "--node", "n1", "--addr", testnode.Address(33))...); code != 0 {
 		t.Fatal(stderr)
 	}
-	wantFailure(t, exitAccess, `the node with its state in `+dir+` is not running: systemctl restart clusd, or clusd run`, "status", "--config", config)
+	wantFailure(t, exit.Access, `the node with its state in `+dir+` is not running: systemctl restart clusd, or clusd run`, "status", "--config", configPath)
 	missing := filepath.Join(t.TempDir(), "etc", "clusd.yaml")
-	wantFailure(t, exitUsage, `(?s).*node.name: "-x" is not allowed.*`, "form", "--name", "c1", "--config", missing, "--node", "-x", "--addr", "127.0.0.9")
+	wantFailure(t, exit.Usage, `(?s).*node.name: "-x" is not allowed.*`, "form", "--name", "c1", "--config", missing, "--node", "-x", "--addr", "127.0.0.9")
 	// What fails leaves no file that the right command would then not agree with.
 	made := []string{"form", "--config", missing, "--node", "n7", "--addr"}
-	wantFailure(t, exitUsage, `--name: "" is not allowed.*`, append(made, "127.0.0.9")...)
-	wantFailure(t, exitConfig, `192.0.2.1 is no address of this machine .*`, append(made, "192.0.2.1", "--name", "c1")...)
+	wantFailure(t, exit.Usage, `--name: "" is not allowed.*`, append(made, "127.0.0.9")...)
+	wantFailure(t, exit.Config, `192.0.2.1 is no address of this machine .*`, append(made, "192.0.2.1", "--name", "c1")...)
 	if _, err := os.Stat(missing); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a configuration is left: %v", err)
 	}
-	if err := enterWith(missing, "n7", "127.0.0.9", enter); err != nil {
+	if err := withNodeConfig(missing, "n7", "127.0.0.9", enter); err != nil {
 		t.Fatal(err)
 	}
-	c, err := loadConfig(missing)
-	if err != nil || c.nodeName != "N7" || c.nodeAddress.String() != "127.0.0.9" || c.nodePort != 3344 {
+	c, err := config.Load(missing)
+	if err != nil || c.NodeName != "N7" || c.NodeAddress.String() != "127.0.0.9" || c.NodePort != 3344 {
 		t.Errorf("made %+v, %v", c, err)
 	}
 }

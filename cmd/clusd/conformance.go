@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/cmd/clusd/internal/exit"
 	"clusd/conformance/suite"
 )
 
@@ -86,14 +87,14 @@ func (c *conformance) run(cmd *cobra.Command) (err error) {
 	write := reportFormats[c.format]
 	switch {
 	case c.target.Host == "" || c.admin == "":
-		return fail(exitUsage, "--target and --user must be given; see %s --help", cmd.CommandPath())
+		return exit.Errorf(exit.Usage, "--target and --user must be given; see %s --help", cmd.CommandPath())
 	case (c.spare == "") != (c.command == ""):
-		return fail(exitUsage, "--spare and --spare-command must be given together")
+		return exit.Errorf(exit.Usage, "--spare and --spare-command must be given together")
 	case write == nil:
-		return fail(exitUsage, "--format %s: there are text, junit, markdown and html", c.format)
+		return exit.Errorf(exit.Usage, "--format %s: there are text, junit, markdown and html", c.format)
 	}
 	if c.opts.Match, err = regexp.Compile(c.match); err != nil {
-		return fail(exitUsage, "--run: %w", err)
+		return exit.Errorf(exit.Usage, "--run: %w", err)
 	}
 	c.target.Admin = account(c.admin)
 	for given, to := range map[string]**suite.Account{c.reader: &c.target.Reader, c.nobody: &c.target.Nobody} {
@@ -140,7 +141,7 @@ func (c *conformance) conclude(to io.Writer, write func(*suite.Report, io.Writer
 	}
 	file, err := os.Create(c.out)
 	if err != nil {
-		return errors.Join(fail(exitAccess, "write the report: %w", err), wrong)
+		return errors.Join(exit.Errorf(exit.Access, "write the report: %w", err), wrong)
 	}
 	return errors.Join(write(report, file), file.Close(), wrong)
 }

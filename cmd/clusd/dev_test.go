@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,6 +19,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/testnode"
 	"clusd/opnums/client"
 )
 
@@ -41,7 +42,7 @@ func startDev(t *testing.T, args ...string) *devRun {
 
 func startDevAs(t *testing.T, cmd *exec.Cmd) *devRun {
 	t.Helper()
-	long(t)
+	testnode.SkipIfShort(t)
 	d := &devRun{cmd: cmd}
 	out, err := d.cmd.StdoutPipe()
 	if err != nil {
@@ -86,7 +87,7 @@ func (d *devRun) end() int {
 // nodePID is the process of node 1, from its file.
 func (d *devRun) nodePID(t *testing.T) int {
 	t.Helper()
-	pid, err := strconv.Atoi(strings.TrimSpace(readFile(t, filepath.Join(d.dir, "node1", "clusd.pid"))))
+	pid, err := strconv.Atoi(strings.TrimSpace(testnode.ReadFile(t, filepath.Join(d.dir, "node1", "clusd.pid"))))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -95,7 +96,7 @@ func (d *devRun) nodePID(t *testing.T) int {
 
 func TestDevStops(t *testing.T) {
 	for _, sig := range []os.Signal{syscall.SIGINT, syscall.SIGTERM} {
-		d := startDev(t, "--addr", testAddress(3))
+		d := startDev(t, "--addr", testnode.Address(3))
 		pid := d.nodePID(t)
 		if err := d.cmd.Process.Signal(sig); err != nil {
 			t.Fatal(err)
@@ -114,12 +115,12 @@ func TestDevStops(t *testing.T) {
 
 // Whoever may not bind port 135 gets another, and is told.
 func TestDevWithoutPrivilege(t *testing.T) {
-	args := []string{program, "dev", "--addr", testAddress(7)}
+	args := []string{program, "dev", "--addr", testnode.Address(7)}
 	if os.Getuid() == 0 {
 		args = append([]string{"setpriv", "--bounding-set=-net_bind_service"}, args...)
 	}
 	d := startDevAs(t, exec.Command(args[0], args[1:]...))
-	first, err := strconv.Atoi(strings.TrimSpace(readFile(t, "/proc/sys/net/ipv4/ip_unprivileged_port_start")))
+	first, err := strconv.Atoi(strings.TrimSpace(testnode.ReadFile(t, "/proc/sys/net/ipv4/ip_unprivileged_port_start")))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,13 +139,13 @@ func TestDevWithoutPrivilege(t *testing.T) {
 // A directory that the user named stays, and runs again as it was.
 func TestDevKeepsDirectory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "demo")
-	d := startDev(t, "--addr", testAddress(4), "--dir", dir, "--cluster", "mine", "--password", "p")
+	d := startDev(t, "--addr", testnode.Address(4), "--dir", dir, "--cluster", "mine", "--password", "p")
 	if !strings.Contains(d.ready, "cluster=MINE ") {
 		t.Errorf("got %s", d.ready)
 	}
 	// The database is this process's alone.
 	config := filepath.Join(dir, "node1", "clusd.yaml")
-	wantFailure(t, exitInUse, fmt.Sprintf(`the database in %s/node1/db is open in process %d: stop that first`, dir, d.nodePID(t)),
+	wantFailure(t, exit.InUse, fmt.Sprintf(`the database in %s/node1/db is open in process %d: stop that first`, dir, d.nodePID(t)),
 		"run", "--config", config)
 	_ = d.cmd.Process.Signal(syscall.SIGTERM)
 	if code := d.end(); code != 0 {
@@ -158,80 +159,29 @@ func TestDevKeepsDirectory(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(dir, "node1", "clusd.pid")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("clusd.pid is still there (%v)", err)
 	}
-	wantFailure(t, exitUsage, `--dir: `+dir+` holds a cluster already: leave out --cluster and --persona, or name another directory`,
-		"dev", "--addr", testAddress(4), "--dir", dir, "--cluster", "other")
-	d = startDev(t, "--addr", testAddress(4), "--dir", dir)
+	wantFailure(t, exit.Usage, `--dir: `+dir+` holds a cluster already: leave out --cluster and --persona, or name another directory`,
+		"dev", "--addr", testnode.Address(4), "--dir", dir, "--cluster", "other")
+	d = startDev(t, "--addr", testnode.Address(4), "--dir", dir)
 	if !strings.Contains(d.ready, "cluster=MINE ") {
 		t.Errorf("run again: %s", d.ready)
-	}
-}
-
-// clusctl finds the cluster by the user's own profile, which goes with the cluster; one that somebody else has written stays.
-func TestDevProfile(t *testing.T) {
-	const foreign = "hosts: [192.0.2.1]\n"
-	tests := []struct{ name, address, before, meanwhile, during, after string }{
-		{"there was none", devAddress, "", "", "made", ""},
-		{"one of clusd dev", devAddress, devMark + "hosts: []\n", "", "made", ""},
-		{"somebody else's", devAddress, foreign, "", foreign, foreign},
-		{"replaced while it runs", devAddress, "", foreign, "made", foreign},
-		{"not where clusters are tried first", "127.0.0.2", "", "", "", ""},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			home := t.TempDir()
-			t.Setenv("HOME", home)
-			t.Setenv("XDG_CONFIG_HOME", "")
-			own := filepath.Join(home, ".config", "clusd", "clusctl.yaml")
-			write := func(text string) {
-				if text == "" {
-					return
-				}
-				if err := errors.Join(os.MkdirAll(filepath.Dir(own), 0o700), os.WriteFile(own, []byte(text), 0o600)); err != nil {
-					t.Fatal(err)
-				}
-			}
-			write(tt.before)
-			d := &devCluster{dir: t.TempDir(), addr: tt.address, user: "admin", password: "p", ready: []map[string]string{{notifyEPM: "135"}, {notifyEPM: "1135"}}}
-			forget, err := d.writeProfiles(netip.MustParseAddr(tt.address))
-			if err != nil {
-				t.Fatal(err)
-			}
-			made := readFile(t, d.profile())
-			if want := devMark + "hosts:\n- " + tt.address + "\n- " + netip.MustParseAddr(tt.address).Next().String() + ":1135\nuser: admin\npassword: p\n"; made != want {
-				t.Errorf("the profile is\n%s\nwant\n%s", made, want)
-			}
-			check := func(when, want string) {
-				t.Helper()
-				if want == "made" {
-					want = made
-				}
-				if text, err := os.ReadFile(own); string(text) != want || errors.Is(err, os.ErrNotExist) != (want == "") {
-					t.Errorf("%s the user's profile is %q, %v", when, text, err)
-				}
-			}
-			check("while it runs", tt.during)
-			write(tt.meanwhile)
-			forget()
-			check("at the end", tt.after)
-		})
 	}
 }
 
 // The death of a node is told with the end of its log, and can be mended by hand.
 func TestDevNodeDies(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "demo")
-	d := startDev(t, "--addr", testAddress(5), "--dir", dir)
+	d := startDev(t, "--addr", testnode.Address(5), "--dir", dir)
 	if err := syscall.Kill(d.nodePID(t), syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	if code := d.end(); code != exitFailure {
-		t.Errorf("exit code %d, want %d", code, exitFailure)
+	if code := d.end(); code != exit.Failure {
+		t.Errorf("exit code %d, want %d", code, exit.Failure)
 	}
 	want := `clusd: the node in ` + dir + `/node1 has ended (signal: killed); the end of its log:`
 	if got := d.stderr.String(); !strings.Contains(got, want) || !strings.Contains(got, "serving") {
 		t.Errorf("got\n%s\nwant\n%s\n... serving ...", got, want)
 	}
-	if again := startDev(t, "--addr", testAddress(5), "--dir", dir); !strings.Contains(again.ready, "cluster=DEMO ") {
+	if again := startDev(t, "--addr", testnode.Address(5), "--dir", dir); !strings.Contains(again.ready, "cluster=DEMO ") {
 		t.Errorf("after kill -9: %s", again.ready)
 	}
 }
@@ -239,7 +189,7 @@ func TestDevNodeDies(t *testing.T) {
 // Nodes must not outlive the process that started them.
 func TestDevDies(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "demo")
-	d := startDev(t, "--addr", testAddress(6), "--dir", dir)
+	d := startDev(t, "--addr", testnode.Address(6), "--dir", dir)
 	node, err := unix.PidfdOpen(d.nodePID(t), 0)
 	if err != nil {
 		t.Fatal(err)
@@ -259,7 +209,7 @@ func TestDevDies(t *testing.T) {
 
 // TestDevAsAsked: clients see the account and the version of Windows that were asked for.
 func TestDevAsAsked(t *testing.T) {
-	address := testAddress(3)
+	address := testnode.Address(3)
 	startDev(t, "--addr", address, "--user", "bob", "--password", "Of-bob's-own", "--persona", "2016")
 	c, err := client.Dial(t.Context(), client.Config{Nodes: []string{address}, User: "bob", Password: "Of-bob's-own"})
 	if err != nil {
@@ -273,7 +223,7 @@ func TestDevAsAsked(t *testing.T) {
 
 // TestLogFormat: lines for people on a terminal, and for programs elsewhere.
 func TestLogFormat(t *testing.T) {
-	config, _ := formedNode(t, testAddress(3))
+	config, _ := formedNode(t, testnode.Address(3))
 	for _, onTerminal := range []bool{true, false} {
 		keys, tty := terminal(t)
 		read, write, err := os.Pipe()

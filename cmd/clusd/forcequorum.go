@@ -10,6 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/clusdb"
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/cmd/clusd/internal/node"
 )
 
 const forceWarning = `Forcing quorum makes the database of %s the cluster's, and this node the only one that
@@ -21,38 +24,29 @@ everything a second time: so start each with clusd run --prevent-quorum the firs
 `
 
 // forceQuorum starts a new epoch once the operator has typed the name of the node.
-func forceQuorum(cmd *cobra.Command, c *config, confirm string) error {
-	switch there, err := clusdb.Exists(c.databaseDir()); {
+func forceQuorum(cmd *cobra.Command, c *config.Config, confirm string) error {
+	switch there, err := clusdb.Exists(c.DatabaseDir()); {
 	case errors.Is(err, fs.ErrPermission): // must not sound as if this copy were lost too
-		return fail(exitAccess, "only root may read the database in %s: use sudo", c.databaseDir())
+		return exit.Errorf(exit.Access, "only root may read the database in %s: use sudo", c.DatabaseDir())
 	case !there:
-		return fail(exitDatabase, "no cluster database in %s", c.databaseDir())
+		return exit.Errorf(exit.Database, "no cluster database in %s", c.DatabaseDir())
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), forceWarning, c.nodeName)
+	fmt.Fprintf(cmd.ErrOrStderr(), forceWarning, c.NodeName)
 	if confirm == "" {
 		fmt.Fprintln(cmd.ErrOrStderr(), "Type the name of this node if all others are off:")
-		line, err := typed(cmd.Context(), bufio.NewReader(cmd.InOrStdin()))
+		line, err := readLine(cmd.Context(), bufio.NewReader(cmd.InOrStdin()))
 		if confirm = strings.TrimSpace(line); err != nil && confirm == "" {
-			return fail(exitUsage, "quorum not forced: nothing was typed; --confirm NODE answers in a script")
+			return exit.Errorf(exit.Usage, "quorum not forced: nothing was typed; --confirm NODE answers in a script")
 		}
 	}
-	if !strings.EqualFold(confirm, c.nodeName) {
-		return fail(exitUsage, "quorum not forced: %q is not the name of this node, %s", confirm, c.nodeName)
+	if !strings.EqualFold(confirm, c.NodeName) {
+		return exit.Errorf(exit.Usage, "quorum not forced: %q is not the name of this node, %s", confirm, c.NodeName)
 	}
-	f, err := newEpoch(c)
+	f, err := node.ForceQuorum(c)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "cluster %s goes on in epoch %d, from change %d; the old database is in %s\n"+
 		"start each other node, and the witness, with: clusd run --prevent-quorum\n", f.Cluster, clusdb.EpochGeneration(f.Epoch), f.Applied, f.Aside)
 	return nil
-}
-
-// newEpoch makes the database of this node the cluster's.
-func newEpoch(c *config) (clusdb.Forced, error) {
-	f, err := clusdb.ForceQuorum(c.databaseDir(), newLogs(c).of("clusdb"))
-	if err != nil {
-		err = databaseError(c, "force quorum", err)
-	}
-	return f, err
 }

@@ -1,13 +1,13 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 
 	"github.com/spf13/cobra"
 
-	"clusd/clusdb"
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/node"
 )
 
 func gossipKeyCommand() *cobra.Command {
@@ -25,12 +25,12 @@ node was evicted.`,
 	}
 	path := configFlag(rotate.Flags())
 	rotate.RunE = func(cmd *cobra.Command, _ []string) error {
-		c, err := loadConfig(*path)
+		c, err := config.Load(*path)
 		if err != nil {
 			return err
 		}
 		var version uint64
-		if err := askNode(cmd.Context(), c, http.MethodPost, "/gossip-key", nil, &version); err != nil {
+		if err := node.Call(cmd.Context(), c, http.MethodPost, "/gossip-key", nil, &version); err != nil {
 			return err
 		}
 		fmt.Fprintf(cmd.OutOrStdout(), "a new key takes the place of version %d\n", version)
@@ -38,17 +38,4 @@ node was evicted.`,
 	}
 	cmd.AddCommand(rotate)
 	return cmd
-}
-
-// rotateKeys asks the leader for a new key; version is that of the present ones.
-func rotateKeys(ctx context.Context, db *clusdb.DB) (version uint64, err error) {
-	err = db.Update(ctx, clusdb.Who{User: "root", Call: "gossip-key rotate"}, func(tx *clusdb.Tx) error {
-		k, readErr := readKeys(tx)
-		if readErr != nil {
-			return readErr
-		}
-		k.Wanted, version = true, k.Version
-		return writeKeys(tx, k)
-	})
-	return version, err
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/clusdb"
+	"clusd/cmd/clusd/internal/node"
 	"clusd/resmon/guard"
 )
 
@@ -15,7 +16,7 @@ func guardianCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "guardian", Hidden: true, Args: noArgs,
 		RunE: func(*cobra.Command, []string) error {
-			setAutogroup(niceService) // it has the priority of its clusd, but a session of its own
+			node.SetAutogroup(node.NiceService) // it has the priority of its clusd, but a session of its own
 			return guard.Run(guard.Options{Reporter: newReporter})
 		},
 	}

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"clusd/internal/testnode"
 )
 
 // systemd is what the recipe of docs/security.md needs of it, below $ROOT. $FAILS names a step that does not work.
@@ -30,7 +32,7 @@ systemctl() {
 
 // TestKeyPutAway pastes the recipe that has a TPM keep the key of the database. Whatever fails, the key is not lost.
 func TestKeyPutAway(t *testing.T) {
-	blocks := regexp.MustCompile("(?ms)^```sh # takes a TPM\n(.*?)^```$").FindAllStringSubmatch(readFile(t, "../../docs/security.md"), -1)
+	blocks := regexp.MustCompile("(?ms)^```sh # takes a TPM\n(.*?)^```$").FindAllStringSubmatch(testnode.ReadFile(t, "../../docs/security.md"), -1)
 	if len(blocks) != 2 {
 		t.Fatalf("docs/security.md has %d blocks for a TPM", len(blocks))
 	}
@@ -54,8 +56,8 @@ func TestKeyPutAway(t *testing.T) {
 				cmd.Stdin = strings.NewReader(systemd + strings.NewReplacer(" /", " "+root+"/", ":/", ":"+root+"/").Replace(block))
 				out, _ := cmd.CombinedOutput()
 				_, err := os.Readlink(key)
-				if readFile(t, key) != "the key" || away != (err == nil) {
-					t.Errorf("the key is %q, and away: %t\n%s", readFile(t, key), err == nil, out)
+				if testnode.ReadFile(t, key) != "the key" || away != (err == nil) {
+					t.Errorf("the key is %q, and away: %t\n%s", testnode.ReadFile(t, key), err == nil, out)
 				}
 			}
 			paste(putBack, fails, false) // it has not been put away

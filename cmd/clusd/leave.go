@@ -4,6 +4,9 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/node"
 )
 
 func leaveCommand() *cobra.Command {
@@ -18,11 +21,11 @@ while end clusd run instead: systemctl stop clusd.`,
 	}
 	path := configFlag(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		c, err := loadConfig(*path)
+		c, err := config.Load(*path)
 		if err != nil {
 			return err
 		}
-		e, err := takeOut(cmd.Context(), c, cmd.ErrOrStderr(), "")
+		e, err := node.Evict(cmd.Context(), c, cmd.ErrOrStderr(), "")
 		if err != nil {
 			return err
 		}

@@ -1,6 +1,5 @@
-// Command clusd is the cluster service: it runs one node of a cluster, makes
-// clusters and keeps their local accounts. This package holds flags, wiring,
-// signals and exit codes; what a node does is in the packages that it wires.
+// Command clusd is the cluster service. It runs one node of a cluster, creates clusters and manages
+// local accounts. This package holds flags, wiring and signals. The node is in internal/node.
 package main
 
 import (
@@ -14,12 +13,17 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"clusd/cmd/clusd/internal/buildinfo"
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/cmd/clusd/internal/logging"
 )
 
 func main() {
 	// Child processes are told of the death of the thread that started them;
 	// a locked main goroutine makes that the death of the process.
 	runtime.LockOSThread()
+	buildinfo.Version = version
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	program, _ := os.Executable() // before another one takes its place
 	err := rootCommand().ExecuteContext(ctx)
@@ -29,10 +33,10 @@ func main() {
 		err = next.execute(program, stopped)
 	}
 	if err != nil {
-		fmt.Fprintln(standardError, "clusd:", err)
+		fmt.Fprintln(logging.Stderr, "clusd:", err)
 	}
-	standardError.flush(logEnd)
-	os.Exit(exitCode(err))
+	logging.Stderr.Flush(logging.ExitFlushTimeout)
+	os.Exit(exit.Code(err))
 }
 
 func rootCommand() *cobra.Command {
@@ -45,7 +49,7 @@ func rootCommand() *cobra.Command {
 		SilenceUsage:  true,
 	}
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return fail(exitUsage, "%w; see %s --help", err, cmd.CommandPath())
+		return exit.Errorf(exit.Usage, "%w; see %s --help", err, cmd.CommandPath())
 	})
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.AddCommand(devCommand(), runCommand(), formCommand(), joinCommand(), tokenCommand(),
@@ -57,7 +61,7 @@ func rootCommand() *cobra.Command {
 
 func noArgs(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return fail(exitUsage, "%q is no command or argument of %s; see %s --help", args[0], cmd.Name(), cmd.CommandPath())
+		return exit.Errorf(exit.Usage, "%q is no command or argument of %s; see %s --help", args[0], cmd.Name(), cmd.CommandPath())
 	}
 	return nil
 }
@@ -65,7 +69,7 @@ func noArgs(cmd *cobra.Command, args []string) error {
 // oneName is for commands that take one argument, a name.
 func oneName(cmd *cobra.Command, args []string) error {
 	if len(args) != 1 {
-		return fail(exitUsage, "%s takes one name; see %s --help", cmd.Name(), cmd.CommandPath())
+		return exit.Errorf(exit.Usage, "%s takes one name; see %s --help", cmd.Name(), cmd.CommandPath())
 	}
 	return nil
 }

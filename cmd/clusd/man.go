@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"clusd/cmd/clusd/internal/exit"
 )
 
 // manCommand prints the manual page, for packages. They convert it: the tables of a converter would be in the memory of every daemon.
@@ -46,7 +48,7 @@ func manual(root *cobra.Command) []byte {
 	}
 	describe(root)
 	b.WriteString("# EXIT STATUS\n")
-	for code, when := range exitCodes {
+	for code, when := range exit.Descriptions {
 		fmt.Fprintf(&b, "**%d**\n: %s\n\n", code, when)
 	}
 	b.WriteString("# FILES\n/etc/clusd/clusd.yaml, /var/lib/clusd, /usr/share/doc/clusd\n\n# SEE ALSO\n**clusctl**(1)\n")

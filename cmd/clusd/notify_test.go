@@ -16,6 +16,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/testnode"
 )
 
 // notified starts a command on a machine and gives what waits for a message of it to the service manager, by sd_notify(3).
@@ -42,8 +44,8 @@ func (m *machine) notified(args ...string) (until func(want string)) {
 	}
 }
 
-// patient gives a cluster that is not running leases of 30 s, which also a busy machine renews in time.
-func (m *machine) patient() {
+// useLongLeases gives a cluster that is not running leases of 30 s, which also a busy machine renews in time.
+func (m *machine) useLongLeases() {
 	m.t.Helper()
 	m.change(func(tx *clusdb.Tx) error { return tx.SetDWord(clusdb.Root, clusdb.ValSameSubnetThreshold, 120) })
 }
@@ -64,24 +66,24 @@ func (m *machine) change(fn func(tx *clusdb.Tx) error) {
 	}
 }
 
-// keepsOn has a node that runs refuse to be reloaded with what the next program could not run with.
-func (m *machine) keepsOn() {
+// checkReloadRefusals has a node that runs refuse to be reloaded with what the next program could not run with.
+func (m *machine) checkReloadRefusals() {
 	m.t.Helper()
-	text, wrong := readFile(m.t, m.config), m.config+".wrong"
+	text, wrong := testnode.ReadFile(m.t, m.config), m.config+".wrong"
 	taken, err := net.Listen("tcp", m.address+":0")
 	if err != nil {
 		m.t.Fatal(err)
 	}
 	defer taken.Close()
-	port := strconv.Itoa(int(portOf(taken)))
+	port := strconv.Itoa(int(testnode.Port(taken)))
 	for _, change := range []struct {
 		code              int
 		from, to, message string
 	}{
-		{exitConfig, "name: n1", "name: n9", `node.name: N9 is not the name of this node, N1`},
-		{exitConfig, "address: " + m.address, "address: 192.0.2.1", `192.0.2.1 is no address of this machine .*`},
-		{exitInUse, "rpc: {", "rpc: {port: " + port + ", ", `port ` + port + ` of .* is in use by another program .* set rpc.port to another port`},
-		{exitInUse, "node: {", "node: {port: " + port + ", ", `port ` + port + ` of .* is in use by another program .* set node.port to another port`},
+		{exit.Config, "name: n1", "name: n9", `node.name: N9 is not the name of this node, N1`},
+		{exit.Config, "address: " + m.address, "address: 192.0.2.1", `192.0.2.1 is no address of this machine .*`},
+		{exit.InUse, "rpc: {", "rpc: {port: " + port + ", ", `port ` + port + ` of .* is in use by another program .* set rpc.port to another port`},
+		{exit.InUse, "node: {", "node: {port: " + port + ", ", `port ` + port + ` of .* is in use by another program .* set node.port to another port`},
 	} {
 		if err := os.WriteFile(wrong, []byte(strings.Replace(text, change.from, change.to, 1)), 0o600); err != nil {
 			m.t.Fatal(err)
@@ -92,7 +94,7 @@ func (m *machine) keepsOn() {
 	if err := os.Rename(key, key+".away"); err != nil {
 		m.t.Fatal(err)
 	}
-	wantFailure(m.t, exitDatabase, `.*not reloaded, all goes on: the key of the cluster's secrets cannot be read.*`, "reload", "--config", m.config)
+	wantFailure(m.t, exit.Database, `.*not reloaded, all goes on: the key of the cluster's secrets cannot be read.*`, "reload", "--config", m.config)
 	if err := os.Rename(key+".away", key); err != nil {
 		m.t.Fatal(err)
 	}
@@ -100,7 +102,7 @@ func (m *machine) keepsOn() {
 	if err := os.Chmod(accounts, 0o644); err != nil {
 		m.t.Fatal(err)
 	}
-	wantFailure(m.t, exitAccess, `.*users.json.*chmod.*`, "reload", "--config", m.config)
+	wantFailure(m.t, exit.Access, `.*users.json.*chmod.*`, "reload", "--config", m.config)
 	if err := os.Chmod(accounts, 0o600); err != nil {
 		m.t.Fatal(err)
 	}
@@ -108,12 +110,12 @@ func (m *machine) keepsOn() {
 
 // TestNotify: a node and a witness say when they serve, and when they begin to stop.
 func TestNotify(t *testing.T) {
-	node, witness := newMachine(t, "n1", testAddress(46)), newMachine(t, "w", testAddress(47))
+	node, witness := newMachine(t, "n1", testnode.Address(46)), newMachine(t, "w", testnode.Address(47))
 	node.do("form", "--name", "c1", "--timing", "fast")
-	node.patient() // or a busy machine takes longer to reload than the lease lasts
+	node.useLongLeases() // or a busy machine takes longer to reload than the lease lasts
 	nodeSays := node.notified("run")
 	nodeSays("READY=1")
-	node.keepsOn()
+	node.checkReloadRefusals()
 	node.do("reload")
 	nodeSays("READY=1") // it has not stopped in between
 	witnessSays := witness.notified("witness", node.address, "--token", node.token())

@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"clusd/internal/testnode"
 )
 
 // All threads of a node run before applications do. What a resource host starts is an application.
@@ -15,7 +17,7 @@ func TestPriority(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Log("not root: the priority stays as it is")
 	}
-	d := startDev(t, "--dir", t.TempDir(), "--addr", testAddress(61))
+	d := startDev(t, "--dir", t.TempDir(), "--addr", testnode.Address(61))
 	wrong := "nobody has looked"
 	for limit := time.Now().Add(time.Minute); wrong != "" && time.Now().Before(limit); { // a process has its priority when it has begun
 		wrong = wrongPriority(t)

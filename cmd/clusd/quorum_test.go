@@ -15,6 +15,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/testnode"
 )
 
 // machine is one that a node or a witness runs on.
@@ -73,7 +75,7 @@ func (m *machine) start(args ...string) {
 		_ = cmd.Process.Signal(syscall.SIGTERM)
 		m.wait(done)
 		if m.t.Failed() {
-			m.t.Logf("log of %s:\n%s", m.config, lastLines(m.logFile(), 40))
+			m.t.Logf("log of %s:\n%s", m.config, testnode.ReadFile(m.t, m.logFile()))
 		}
 	})
 }
@@ -119,8 +121,8 @@ func (m *machine) token() string { m.t.Helper(); return strings.TrimSpace(m.do("
 
 // Two nodes with a witness survive the loss of any one of the three; the witness is evicted, a node leaves, and comes back as another.
 func TestPairWithWitness(t *testing.T) {
-	long(t)
-	a, b, w := newMachine(t, "n1", testAddress(41)), newMachine(t, "n2", testAddress(42)), newMachine(t, "w", testAddress(43))
+	testnode.SkipIfShort(t)
+	a, b, w := newMachine(t, "n1", testnode.Address(41)), newMachine(t, "n2", testnode.Address(42)), newMachine(t, "w", testnode.Address(43))
 	a.do("form", "--name", "c1", "--timing", "fast")
 	a.start("run")
 	a.until(`N1: active`)
@@ -129,7 +131,7 @@ func TestPairWithWitness(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, stderr, code := clusd(t, "", "join", a.address, "--token", a.token(), "--config", b.config)
-	if code != exitOK || !strings.Contains(stderr, key+" was a link, and has the key itself now") {
+	if code != exit.OK || !strings.Contains(stderr, key+" was a link, and has the key itself now") {
 		t.Fatalf("join: exit code %d\n%s", code, stderr)
 	}
 	b.start("run")
@@ -152,7 +154,7 @@ func TestPairWithWitness(t *testing.T) {
 		}
 	}
 	a.until(`(?s): active.*` + all + `.*witness`)
-	wantFailure(t, exitDatabase, `the node says: cluster C1 has no node with the name n9`, "evict", "n9", "--config", a.config)
+	wantFailure(t, exit.Database, `the node says: cluster C1 has no node with the name n9`, "evict", "n9", "--config", a.config)
 	w.kill()
 	if out := a.do("evict", "w"); out != "W is no longer part of cluster C1\n" {
 		t.Errorf("evict prints %q", out)
@@ -170,7 +172,7 @@ func TestPairWithWitness(t *testing.T) {
 	}
 	leaver.leaves()
 	stays.until(`(?s): active.*quorum: 1 of 1 votes needed; survives no failure`)
-	wantFailure(t, exitDatabase, `the node says: .*the only node of the cluster cannot be evicted; to give the cluster up: systemctl disable --now clusd, and remove `+stays.dir+`/db`, "leave", "--config", stays.config)
+	wantFailure(t, exit.Database, `the node says: .*the only node of the cluster cannot be evicted; to give the cluster up: systemctl disable --now clusd, and remove `+stays.dir+`/db`, "leave", "--config", stays.config)
 	leaver.do("join", stays.address, "--token", stays.token())
 	leaver.start("run")
 	leaver.until(`(?s): active.*(?m)^3 +N`)
@@ -178,7 +180,7 @@ func TestPairWithWitness(t *testing.T) {
 
 // A node that is not let in says why, and how to help it.
 func TestJoinRefused(t *testing.T) {
-	addr := testAddress(50)
+	addr := testnode.Address(50)
 	dir := filepath.Join(t.TempDir(), "db")
 	if err := clusdb.Form(dir, clusdb.FormOptions{Cluster: "C1", Node: "N1", Addresses: []string{addr + ":3344"}}); err != nil {
 		t.Fatal(err)
@@ -202,55 +204,55 @@ func TestJoinRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := newMachine(t, "n2", testAddress(51))
+	m := newMachine(t, "n2", testnode.Address(51))
 	for _, c := range [][]string{
 		{"join", addr, "--token", token},
 		{"witness", addr, "--token", token},
 	} {
-		wantFailure(t, exitDatabase, `join at .*: clocks differ too much: that of N2 is ahead by -10m\d+s, allowed are 5m0s either way`, append(c, "--config", m.config)...)
+		wantFailure(t, exit.Database, `join at .*: clocks differ too much: that of N2 is ahead by -10m\d+s, allowed are 5m0s either way`, append(c, "--config", m.config)...)
 	}
 	for _, command := range []string{"join", "witness"} { // a token may come by standard input
-		if _, stderr, code := clusd(t, token+"\n", command, addr, "--config", m.config); code != exitDatabase || !strings.Contains(stderr, "clocks differ too much") {
+		if _, stderr, code := clusd(t, token+"\n", command, addr, "--config", m.config); code != exit.Database || !strings.Contains(stderr, "clocks differ too much") {
 			t.Errorf("%s without --token: exit code %d\n%s", command, code, stderr)
 		}
-		wantFailure(t, exitFailure, `join cluster: not a join token, or not all of it`, command, addr, "--config", m.config)
+		wantFailure(t, exit.Failure, `join cluster: not a join token, or not all of it`, command, addr, "--config", m.config)
 	}
-	wantFailure(t, exitFailure, `join cluster: not a join token, or not all of it`, "join", addr, "--token", "clusd1.x", "--config", m.config)
-	wantFailure(t, exitFailure, `join at .*:1: .* connection refused: does clusd run there, and is this port open\?`, "join", addr+":1", "--token", token, "--config", m.config)
+	wantFailure(t, exit.Failure, `join cluster: not a join token, or not all of it`, "join", addr, "--token", "clusd1.x", "--config", m.config)
+	wantFailure(t, exit.Failure, `join at .*:1: .* connection refused: does clusd run there, and is this port open\?`, "join", addr+":1", "--token", token, "--config", m.config)
 	for _, alone := range [][]string{{"--token", token}, {"--replace"}} {
-		wantFailure(t, exitUsage, `witness takes one host, and --token and --replace with it alone; see clusd witness --help`,
+		wantFailure(t, exit.Usage, `witness takes one host, and --token and --replace with it alone; see clusd witness --help`,
 			append([]string{"witness", "--config", m.config}, alone...)...)
 	}
 }
 
 // A node of three goes on alone in a new epoch; the others come back and join it.
 func TestForceQuorum(t *testing.T) {
-	long(t)
+	testnode.SkipIfShort(t)
 	dir := t.TempDir()
-	d := startDev(t, "--nodes", "3", "--dir", dir, "--addr", testAddress(45))
+	d := startDev(t, "--nodes", "3", "--dir", dir, "--addr", testnode.Address(45))
 	nodes := make([]*machine, 3)
 	for i := range nodes {
 		nodes[i] = &machine{t: t, dir: filepath.Join(dir, fmt.Sprint("node", i+1)), config: filepath.Join(dir, fmt.Sprint("node", i+1), "clusd.yaml")}
 	}
 	nodes[0].until(`quorum: 2 of 3 votes`)
-	wantFailure(t, exitInUse, `the database in .* is open in process \d+: stop that first`, "run", "--force-quorum", "--confirm", "NODE3", "--config", nodes[2].config)
+	wantFailure(t, exit.InUse, `the database in .* is open in process \d+: stop that first`, "run", "--force-quorum", "--confirm", "NODE3", "--config", nodes[2].config)
 	if err := d.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	d.end()
 	copied := nodes[2].config + ".copied"
-	if err := os.WriteFile(copied, []byte(strings.Replace(readFile(t, nodes[2].config), "NODE3", "NODE1", 1)), 0o600); err != nil {
+	if err := os.WriteFile(copied, []byte(strings.Replace(testnode.ReadFile(t, nodes[2].config), "NODE3", "NODE1", 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	wantFailure(t, exitConfig, `node.name: NODE1 is not the name of this node in cluster DEMO, .*`, "run", "--config", copied)
-	wantFailure(t, exitUsage, `quorum not forced: "a password" is not the name of this node, NODE3`, "run", "--force-quorum", "--config", nodes[2].config)
+	wantFailure(t, exit.Config, `node.name: NODE1 is not the name of this node in cluster DEMO, .*`, "run", "--config", copied)
+	wantFailure(t, exit.Usage, `quorum not forced: "a password" is not the name of this node, NODE3`, "run", "--force-quorum", "--config", nodes[2].config)
 	said, warned, _ := clusd(t, "\n", "run", "--force-quorum", "--config", nodes[2].config)
 	if !strings.Contains(said+warned, "all other nodes must be OFF") || !strings.Contains(said+warned, "changes that they made without this node are LOST") {
 		t.Errorf("forcing quorum warns of\n%s%s", said, warned)
 	}
 	nodes[0].start("run", "--prevent-quorum")
 	nodes[0].until(`NODE1: waiting for a cluster that runs`)
-	wantFailure(t, exitInactive, `NODE1 is not active: waiting for a cluster that runs.*`, "status", "--active", "--config", nodes[0].config)
+	wantFailure(t, exit.Inactive, `NODE1 is not active: waiting for a cluster that runs.*`, "status", "--active", "--config", nodes[0].config)
 	nodes[2].start("run", "--force-quorum", "--confirm", "node3")
 	nodes[2].until(`(?s)NODE3: active.*epoch 2`)
 	nodes[1].start("run", "--prevent-quorum")

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/cmd/clusd/internal/exit"
 	"clusd/failover/engine"
 )
 
@@ -21,14 +22,14 @@ The exit code is 1 when this version decides otherwise.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f, err := os.Open(args[0])
 			if err != nil {
-				return fail(exitAccess, "%w", err)
+				return exit.Errorf(exit.Access, "%w", err)
 			}
 			defer func() { _ = f.Close() }() // it was only read
 			if err := engine.Replay(f, cmd.OutOrStdout()); err != nil {
 				if errors.Is(err, engine.ErrReplay) {
 					return err
 				}
-				return fail(exitUsage, "%s: %w", args[0], err)
+				return exit.Errorf(exit.Usage, "%s: %w", args[0], err)
 			}
 			return nil
 		},

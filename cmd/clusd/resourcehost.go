@@ -3,24 +3,19 @@ package main
 import (
 	"github.com/spf13/cobra"
 
+	"clusd/cmd/clusd/internal/node"
 	"clusd/resmon/host"
 	"clusd/resmon/types/all"
-)
-
-// By these flags a resource host knows the folders of its node.
-const (
-	ocfFlag   = "ocf"
-	typesFlag = "types"
 )
 
 // resourceHostCommand is a resource host, which the guardian starts.
 func resourceHostCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "resource-host NAME", Hidden: true, Args: cobra.ExactArgs(1)}
 	var folders all.Folders
-	cmd.Flags().StringVar(&folders.OCF, ocfFlag, "", "folder of OCF agents")
-	cmd.Flags().StringVar(&folders.Plugin, typesFlag, "", "folder of third-party resource types")
+	cmd.Flags().StringVar(&folders.OCF, node.OCFFlag, "", "folder of OCF agents")
+	cmd.Flags().StringVar(&folders.Plugin, node.TypesFlag, "", "folder of third-party resource types")
 	cmd.RunE = func(*cobra.Command, []string) error {
-		if err := setPriority(niceApplication); err != nil {
+		if err := node.SetPriority(node.NiceApplication); err != nil {
 			return err
 		}
 		registry, err := all.New(folders)

@@ -1,14 +1,15 @@
 package main
 
 import (
-	"context"
 	"fmt"
-	"net/http"
-	"net/netip"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/cmd/clusd/internal/node"
 )
 
 func tokenCommand() *cobra.Command {
@@ -28,14 +29,14 @@ it secret until it is used.`,
 	path := configFlag(create.Flags())
 	create.Flags().DurationVar(&life, "life", time.Hour, "how long the token can be used")
 	create.RunE = func(cmd *cobra.Command, _ []string) error {
-		c, err := loadConfig(*path)
+		c, err := config.Load(*path)
 		if err != nil {
 			return err
 		}
 		if life < time.Second || life > 365*24*time.Hour {
-			return fail(exitUsage, "--life: %s is not allowed; allowed: 1s to 8760h", life)
+			return exit.Errorf(exit.Usage, "--life: %s is not allowed; allowed: 1s to 8760h", life)
 		}
-		token, err := createToken(cmd.Context(), c, life)
+		token, err := node.CreateToken(cmd.Context(), c, life)
 		if err != nil {
 			return err
 		}
@@ -44,11 +45,6 @@ it secret until it is used.`,
 	}
 	cmd.AddCommand(create)
 	return cmd
-}
-
-func createToken(ctx context.Context, c *config, life time.Duration) (token string, err error) {
-	addr := netip.AddrPortFrom(c.nodeAddress, c.nodePort).String()
-	return token, askNode(ctx, c, http.MethodPost, "/token", tokenRequest{life, addr}, &token)
 }
 
 func tokenFlag(f *pflag.FlagSet, token *string) {

@@ -1,22 +1,22 @@
 package main
 
 import (
-	"io/fs"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/testnode"
 )
 
 // The unit file runs a command that there is, and gives up on exit codes that mean what it says of them.
 func TestUnitFile(t *testing.T) {
 	unit := map[string]string{}
-	for line := range strings.Lines(readFile(t, "clusd.service")) {
+	for line := range strings.Lines(testnode.ReadFile(t, "clusd.service")) {
 		line = strings.TrimSpace(line)
 		key, value, ok := strings.Cut(line, "=")
 		switch {
@@ -41,7 +41,7 @@ func TestUnitFile(t *testing.T) {
 	if cmd, rest, err = rootCommand().Find(sweep[1:]); err != nil || cmd.Name() != "sweep" || cmd.ParseFlags(rest) != nil || sweep[0] != args[0] {
 		t.Errorf("ExecStopPost=%s: %v", unit["ExecStopPost"], err)
 	}
-	if c, err := parseConfig("x.yaml", []byte(minimal)); err != nil || unit["RequiresMountsFor"] != c.dir {
+	if c, err := config.Parse("x.yaml", []byte(testnode.MinimalConfig)); err != nil || unit["RequiresMountsFor"] != c.Dir {
 		t.Errorf("RequiresMountsFor=%s, but the database is not there: %v", unit["RequiresMountsFor"], err)
 	}
 	// What applications need is theirs alone.
@@ -52,7 +52,7 @@ func TestUnitFile(t *testing.T) {
 		switch n, err := strconv.Atoi(code); {
 		case err != nil:
 			t.Error(err)
-		case n != exitConfig && n != exitDatabase && n != exitAccess: // nor exitUsage, with which Go ends a program that crashes
+		case n != exit.Config && n != exit.Database && n != exit.Access: // nor exitUsage, with which Go ends a program that crashes
 			t.Errorf("exit code %d may come from something that passes", n)
 		}
 	}
@@ -91,7 +91,7 @@ func TestUnitFile(t *testing.T) {
 			t.Errorf("SystemCallFilter=%s allows %s", filter, call)
 		}
 	}
-	document := readFile(t, "../../docs/security.md")
+	document := testnode.ReadFile(t, "../../docs/security.md")
 	for _, c := range strings.Fields(unit["CapabilityBoundingSet"]) {
 		if !strings.Contains(document, "\n| `"+c+"` | ") {
 			t.Errorf("docs/security.md does not say what %s is for", c)
@@ -106,17 +106,6 @@ func TestUnitFile(t *testing.T) {
 		for line := range strings.Lines(string(out)) {
 			if !strings.Contains(line, "is not executable") {
 				t.Error(line)
-			}
-		}
-	}
-}
-
-// TestFullDisk: the service is started again until there is space, wherever that was missing.
-func TestFullDisk(t *testing.T) {
-	for _, full := range []error{clusdb.ErrNoSpace, &fs.PathError{Op: "write", Path: "clusd.pid", Err: syscall.ENOSPC}} {
-		for _, code := range []int{exitDatabase, exitAccess} {
-			if got := exitCode(fail(code, "%w: make space", full)); got != exitFailure {
-				t.Errorf("%v ends with exit code %d", full, got)
 			}
 		}
 	}

@@ -15,6 +15,10 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/cmd/clusd/internal/logging"
+	"clusd/cmd/clusd/internal/node"
 	"clusd/msrpc/auth"
 )
 
@@ -37,21 +41,21 @@ else it is the first line of standard input.`,
 }
 
 // withUsers gives fn the accounts file that a configuration file names.
-func withUsers(configPath string, fn func(*config, *auth.Users) error) error {
-	c, err := loadConfig(configPath)
+func withUsers(configPath string, fn func(*config.Config, *auth.Users) error) error {
+	c, err := config.Load(configPath)
 	if err != nil {
 		return err
 	}
-	users, err := loadUsers(c)
+	users, err := node.LoadUsers(c)
 	if err != nil {
 		return err
 	}
 	err = fn(c, users)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return fail(exitAccess, "%s: %w", c.usersFile(), err)
+		return exit.Errorf(exit.Access, "%s: %w", c.UsersFile(), err)
 	case err != nil: // such as an account that is there already
-		return fmt.Errorf("%s: %w", c.usersFile(), err)
+		return fmt.Errorf("%s: %w", c.UsersFile(), err)
 	}
 	return nil
 }
@@ -59,39 +63,14 @@ func withUsers(configPath string, fn func(*config, *auth.Users) error) error {
 // changeUser is withUsers for a command that changes the account it is given. The node may be down, so the command itself writes down for
 // clusd audit what fn says that it has done.
 func changeUser(cmd *cobra.Command, configPath string, fn func(*auth.Users) (done string, err error)) error {
-	return withUsers(configPath, func(c *config, users *auth.Users) error {
+	return withUsers(configPath, func(c *config.Config, users *auth.Users) error {
 		done, err := fn(users)
 		if err != nil {
 			return err
 		}
-		logs := newLogs(c)
-		log := logs.audit.Output(logs.accounts)
-		log.Warn().Str("user", cmp.Or(os.Getenv("SUDO_USER"), "root")).Str("method", "user "+cmd.Name()).
-			Str("outcome", outcomeChanged).Strs("names", []string{done}).Send()
+		logging.New(c).AuditAccountChange(cmp.Or(os.Getenv("SUDO_USER"), "root"), "user "+cmd.Name(), done)
 		return nil
 	})
-}
-
-// makeUsers makes the accounts file, without accounts, unless it is there.
-func makeUsers(c *config) error {
-	if _, err := auth.CreateUsers(c.usersFile()); err != nil && !errors.Is(err, fs.ErrExist) {
-		return fail(exitAccess, "make the accounts file: %w", err)
-	}
-	return nil
-}
-
-func loadUsers(c *config) (*auth.Users, error) {
-	users, err := auth.LoadUsers(c.usersFile())
-	if errors.Is(err, fs.ErrNotExist) {
-		if !formed(c) {
-			return nil, fail(exitDatabase, "%s: %w", c.databaseDir(), errNoDatabase)
-		}
-		return nil, fail(exitDatabase, "%s: no such file; clusd user add NAME makes it anew", c.usersFile())
-	}
-	if err != nil {
-		return nil, fail(exitAccess, "%w", err)
-	}
-	return users, nil
 }
 
 func userAdd(path *string) *cobra.Command {
@@ -102,9 +81,9 @@ func userAdd(path *string) *cobra.Command {
 	}
 	groups := cmd.Flags().StringSlice("group", []string{auth.SIDAdministrators}, "SIDs of the account's groups")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := loadConfig(*path)
-		if err == nil && formed(c) { // the file may be lost
-			err = makeUsers(c)
+		c, err := config.Load(*path)
+		if err == nil && node.HasDatabase(c) { // the file may be lost
+			err = node.CreateUsers(c)
 		}
 		if err != nil {
 			return err
@@ -142,7 +121,7 @@ func userPasswd(path *string) *cobra.Command {
 func userList(path *string) *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the accounts", Args: noArgs}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return withUsers(*path, func(_ *config, users *auth.Users) error {
+		return withUsers(*path, func(_ *config.Config, users *auth.Users) error {
 			list, err := users.List()
 			if err != nil {
 				return err
@@ -169,8 +148,8 @@ func userRemove(path *string) *cobra.Command {
 	return cmd
 }
 
-// typed is the next line of r. When ctx ends, which is by Ctrl-C, nobody waits for it.
-func typed(ctx context.Context, r *bufio.Reader) (string, error) {
+// readLine is the next line of r. When ctx ends, which is by Ctrl-C, nobody waits for it.
+func readLine(ctx context.Context, r *bufio.Reader) (string, error) {
 	var line string
 	var err error
 	read := make(chan struct{})
@@ -195,8 +174,8 @@ func readPassword(cmd *cobra.Command) (string, error) {
 // readSecret asks on a terminal, once by each prompt; else it reads one line.
 func readSecret(cmd *cobra.Command, what string, prompts ...string) (secret string, err error) {
 	in, ok := cmd.InOrStdin().(*os.File)
-	if !ok || !isTerminal(in) {
-		secret, err = typed(cmd.Context(), bufio.NewReader(cmd.InOrStdin()))
+	if !ok || !logging.IsTerminal(in) {
+		secret, err = readLine(cmd.Context(), bufio.NewReader(cmd.InOrStdin()))
 		if err != nil && !errors.Is(err, io.EOF) {
 			return "", fmt.Errorf("read the %s: %w", what, err)
 		}
@@ -229,7 +208,7 @@ func promptSilently(ctx context.Context, tty *os.File, r *bufio.Reader, out io.W
 		return "", err
 	}
 	fmt.Fprint(out, prompt)
-	line, err := typed(ctx, r)
+	line, err := readLine(ctx, r)
 	fmt.Fprintln(out)
 	if back := unix.IoctlSetTermios(fd, unix.TCSETSF, was); err == nil {
 		err = back

@@ -1,0 +1,267 @@
+// Package config reads and validates clusd.yaml, the configuration file of one node.
+package config
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/goccy/go-yaml"
+	"github.com/goccy/go-yaml/ast"
+	"github.com/goccy/go-yaml/parser"
+	"github.com/rs/zerolog"
+
+	"clusd/cmd/clusd/internal/buildinfo"
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/netmon"
+	"clusd/msrpc/auth"
+	"clusd/resmon"
+	"clusd/resmon/types/all"
+)
+
+// Config is what one node must know before it can open its database; all
+// else is kept in the cluster database. configKeys has its keys in the file.
+type Config struct {
+	Dir           string
+	NodeName      string
+	NodeAddress   netip.Addr
+	NodePort      uint16 // for other nodes
+	gossipPort    uint16
+	adapterLabel  string // of this node's interfaces; "": the names of the adapters
+	RPCPort       uint16 // 0: any free port
+	EPMPort       uint16 // 0: any free port
+	Policy        string // auth.policy
+	Keytab        string
+	Principals    []auth.PrincipalSID
+	Groups        []auth.LocalGroup
+	Domain        string   // auth.domain; "": NTLM with local accounts only
+	machine       string   // auth.machine_account, without its $; "": the node's name
+	Controllers   []string // empty: those that DNS names
+	Version2      bool     // offer version 2 of ClusAPI too
+	ResourceDirs  all.Folders
+	Watchdog      string // device; "": none
+	SelfFence     resmon.FenceAction
+	SuspendLimit  time.Duration  // negative: resources are not suspended
+	MetricsListen netip.AddrPort // port 0: metrics are not served
+	LogFormat     string
+	LogLevel      zerolog.Level
+	LogLevels     map[string]zerolog.Level // by subsystem
+}
+
+func (c *Config) UsersFile() string { return filepath.Join(c.Dir, "users.json") }
+
+func (c *Config) DatabaseDir() string { return filepath.Join(c.Dir, "db") }
+
+func (c *Config) BackupDir() string { return filepath.Join(c.Dir, "backup") }
+
+func (c *Config) PIDFile() string { return filepath.Join(c.Dir, "clusd.pid") }
+
+// Load reads a configuration file. Its error has a line for each
+// mistake, with file, line, key and what is allowed.
+func Load(path string) (*Config, error) {
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, exit.Errorf(exit.Config, "%s: no such file: clusd form and clusd join write it, with --node and --addr; "+
+			"for a node that has its database write one line: node: {name: NODE, address: ADDRESS}", path)
+	}
+	if err != nil {
+		return nil, exit.Errorf(exit.Config, "read configuration: %w", err)
+	}
+	c, err := Parse(path, text)
+	if err != nil {
+		return nil, exit.Errorf(exit.Config, "%w", err)
+	}
+	return c, nil
+}
+
+// Parse is loadConfig of a text; path is for messages only.
+func Parse(path string, text []byte) (*Config, error) {
+	file, err := parser.ParseBytes(bytes.TrimPrefix(text, []byte("\ufeff")), 0) // which Windows' editors put first
+	if err != nil {
+		if y := yaml.Error(nil); errors.As(err, &y) && y.GetToken() != nil {
+			return nil, fmt.Errorf("%s:%d: %s", path, y.GetToken().Position.Line, y.GetMessage())
+		}
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	r := reader{path: path, keys: allKeys(), c: &Config{LogLevels: map[string]zerolog.Level{}}}
+	for _, k := range r.keys {
+		if !k.required {
+			k.set(r.c, k.fallback)
+		}
+	}
+	for i, doc := range file.Docs {
+		switch {
+		case i > 0 && doc.Body != nil:
+			r.errorf(doc.Body, "a second document; allowed: one")
+		case doc.Body != nil:
+			r.mapping("", doc.Body)
+		}
+	}
+	for _, k := range r.keys {
+		if k.required && !slices.Contains(r.seen, k.name) {
+			r.errs = append(r.errs, fmt.Errorf("%s: %s: missing; allowed: %s", path, k.name, k.allowed))
+		}
+	}
+	ports := r.c.Ports()
+	if l := r.c.MetricsListen; slices.Contains(r.seen, "metrics.listen") { // without its initial port a node runs, too
+		ports = append(ports, Listener{"metrics.listen", l.Addr(), l.Port()})
+	}
+	for i, p := range ports {
+		same := slices.IndexFunc(ports[:i], func(o Listener) bool {
+			return o.Port == p.Port && (o.Addr == p.Addr || o.Addr.IsUnspecified() || p.Addr.IsUnspecified())
+		})
+		if same >= 0 && p.Port != 0 {
+			r.errs = append(r.errs, fmt.Errorf("%s: %s: %d is not allowed, %s has it; allowed: a port of its own", path, p.Key, p.Port, ports[same].Key))
+		}
+	}
+	return r.c, errors.Join(r.errs...)
+}
+
+// reader walks the syntax tree of a configuration file.
+type reader struct {
+	path string
+	keys []key
+	c    *Config
+	seen []string // names of keys that were set
+	errs []error
+}
+
+func (r *reader) errorf(at ast.Node, format string, args ...any) {
+	line := at.GetToken().Position.Line
+	r.errs = append(r.errs, fmt.Errorf("%s:%d: %s", r.path, line, fmt.Sprintf(format, args...)))
+}
+
+// mapping reads the keys below prefix, which is "" or ends in a dot.
+func (r *reader) mapping(prefix string, node ast.Node) {
+	m, ok := node.(ast.MapNode)
+	if !ok {
+		where := strings.TrimSuffix(prefix, ".")
+		if where == "" {
+			where = "the file"
+		}
+		r.errorf(node, "%s: not a mapping; allowed keys: %s", where, r.allowedKeys(prefix))
+		return
+	}
+	for it := m.MapRange(); it.Next(); {
+		name := prefix + it.Key().GetToken().Value
+		i := slices.IndexFunc(r.keys, func(k key) bool { return k.name == name })
+		switch {
+		case i >= 0:
+			r.scalar(r.keys[i], it.Key(), it.Value())
+		case r.allowedKeys(name+".") != "":
+			r.mapping(name+".", it.Value())
+		default:
+			r.errorf(it.Key(), "%s: unknown key; allowed keys: %s", name, r.allowedKeys(prefix))
+		}
+	}
+}
+
+func (r *reader) scalar(k key, at, value ast.Node) {
+	r.seen = append(r.seen, k.name)
+	text := ""
+	switch value.(type) {
+	case *ast.StringNode, *ast.IntegerNode, *ast.FloatNode, *ast.BoolNode:
+		text = value.GetToken().Value
+	case *ast.NullNode:
+	default:
+		r.errorf(at, "%s: not a plain value; allowed: %s", k.name, k.allowed)
+		return
+	}
+	if text == "" && !strings.Contains(k.allowed, "or nothing") || !k.set(r.c, text) {
+		r.errorf(at, "%s: %q is not allowed; allowed: %s", k.name, text, k.allowed)
+	}
+}
+
+// allowedKeys lists the names that may follow prefix.
+func (r *reader) allowedKeys(prefix string) string {
+	var names []string
+	for _, k := range r.keys {
+		if rest, ok := strings.CutPrefix(k.name, prefix); ok {
+			if name, _, _ := strings.Cut(rest, "."); !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+// Network returns the settings of the network monitor.
+func (c *Config) Network() netmon.Config {
+	return netmon.Config{
+		Address: c.NodeAddress, PeerPort: c.NodePort, GossipPort: c.gossipPort,
+		AdapterLabel: c.adapterLabel, Version: buildinfo.Version,
+	}
+}
+
+// The control socket is how the other commands reach a running node: HTTP and
+// JSON on a Unix socket that only the owner of the node's directory can open.
+
+func (c *Config) ControlFile() string { return filepath.Join(c.Dir, "control.sock") }
+
+// MachineName is what this node is called in its domain.
+func (c *Config) MachineName() string {
+	if c.machine != "" {
+		return c.machine
+	}
+	return c.NodeName
+}
+
+// Listener is a port that a node listens on, with the key that sets it.
+type Listener struct {
+	Key  string
+	Addr netip.Addr
+	Port uint16 // 0: any
+}
+
+func (c *Config) Ports() []Listener {
+	peers := netip.IPv4Unspecified()
+	if c.NodeAddress.IsLoopback() {
+		peers = c.NodeAddress
+	}
+	return []Listener{
+		{"node.port", peers, c.NodePort},
+		{"node.gossip_port", c.NodeAddress, c.gossipPort},
+		{"rpc.port", c.NodeAddress, c.RPCPort},
+		{"rpc.endpoint_mapper_port", c.NodeAddress, c.EPMPort},
+	}
+}
+
+// PeerListen is where this node listens for others.
+func (c *Config) PeerListen() string {
+	if c.NodeAddress.IsLoopback() {
+		return netip.AddrPortFrom(c.NodeAddress, c.NodePort).String()
+	}
+	return net.JoinHostPort("", strconv.Itoa(int(c.NodePort)))
+}
+
+func (c *Config) HandoverFile() string { return filepath.Join(c.Dir, "succession.json") }
+
+// Salvage is what can be read of a configuration that is wrong: at least where the node has its state, if a line says so.
+func Salvage(path string) *Config {
+	const node = "node: {name: NODE, address: 127.0.0.1}\n"
+	text, _ := os.ReadFile(path)
+	if c, _ := Parse(path, text); c != nil && filepath.IsAbs(c.Dir) {
+		return c
+	}
+	for line := range strings.Lines(string(text)) {
+		if strings.HasPrefix(line, "dir:") {
+			if c, err := Parse(path, []byte(node+line)); err == nil {
+				return c
+			}
+		}
+	}
+	c, err := Parse(path, []byte(node))
+	if err != nil {
+		panic(err) // it is right
+	}
+	return c
+}

@@ -1,0 +1,299 @@
+// Package devcluster runs the temporary cluster of `clusd dev`, with one child process per node.
+package devcluster
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/cmd/clusd/internal/node"
+	"clusd/internal/timing"
+	"clusd/msrpc/auth"
+)
+
+// stopGrace is more than a node takes to stop when all goes wrong.
+const stopGrace = node.MaxStopTime + 5*time.Second
+
+// Cluster is a throw-away cluster: its nodes are child processes.
+type Cluster struct {
+	Nodes    int
+	Dir      string
+	Addr     string
+	Name     string
+	User     string
+	Password string
+	Persona  int
+	Version2 bool
+
+	IdentityGiven bool // --cluster or --persona was given
+	temporary     bool // dir is ours to remove
+
+	running []*process
+	ready   []map[string]string // what they said, in the same order
+}
+
+const maxNodes = 9
+
+// DefaultAddress is where a cluster is tried first.
+const DefaultAddress = "127.0.0.1"
+
+// Run makes the cluster, runs it until ctx ends or no node is left, and cleans up.
+func (d *Cluster) Run(ctx context.Context, out io.Writer) (err error) {
+	addr, err := d.check()
+	if err != nil {
+		return err
+	}
+	if err = d.makeDir(); err != nil {
+		return err
+	}
+	defer func() {
+		if d.temporary {
+			err = errors.Join(err, os.RemoveAll(d.Dir))
+		}
+	}()
+	defer func() { err = errors.Join(err, d.stop()) }()
+	if err = d.start(ctx, addr); err != nil || ctx.Err() != nil {
+		return err
+	}
+	forget, err := d.writeProfiles(addr)
+	if err != nil {
+		return err
+	}
+	defer forget()
+	d.printHelp(out, addr)
+	for _, n := range d.running {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-n.done: // the others go on
+		}
+	}
+	return nil
+}
+
+// start brings all nodes up. Those that are of the cluster already start
+// together, because it takes most of them to be active; then the others join.
+func (d *Cluster) start(ctx context.Context, addr netip.Addr) error {
+	for d.Nodes < maxNodes && node.HasDatabase(&config.Config{Dir: d.nodeDir(d.Nodes + 1)}) { // without it the others may have no majority
+		d.Nodes++
+	}
+	var configs []*config.Config
+	for i := range d.Nodes {
+		c, path, err := d.prepareNode(i+1, addr)
+		if err != nil {
+			return err
+		}
+		configs = append(configs, c)
+		if addr = addr.Next(); i > 0 && !node.HasDatabase(c) {
+			continue
+		}
+		if err := d.startNode(path); err != nil {
+			return err
+		}
+	}
+	if err := d.waitReady(ctx); err != nil || ctx.Err() != nil {
+		return err
+	}
+	for i, c := range configs[len(d.running):] {
+		token, err := node.CreateToken(ctx, configs[0], time.Minute)
+		if err != nil {
+			return err
+		}
+		if _, err := node.Join(ctx, c, configs[0].PeerListen(), node.JoinOptions{Token: token}); err != nil {
+			return err
+		}
+		if err := d.setAccount(c); err != nil {
+			return err
+		}
+		if err := d.startNode(filepath.Join(c.Dir, "clusd.yaml")); err != nil {
+			return err
+		}
+		if err := d.waitReady(ctx); err != nil || ctx.Err() != nil {
+			return fmt.Errorf("node %d: %w", i+2, err)
+		}
+	}
+	return nil
+}
+
+func (d *Cluster) startNode(configPath string) error {
+	n, err := startProcess(configPath)
+	if err == nil {
+		d.running = append(d.running, n)
+	}
+	return err
+}
+
+// waitReady waits until each running node has said that it serves.
+func (d *Cluster) waitReady(ctx context.Context) error {
+	for _, n := range d.running[len(d.ready):] {
+		ready, err := n.waitReady(ctx)
+		if err != nil || ready == nil {
+			return err
+		}
+		d.ready = append(d.ready, ready)
+	}
+	return nil
+}
+
+// stop ends the nodes.
+func (d *Cluster) stop() error {
+	errs := make([]error, len(d.running))
+	var wg sync.WaitGroup
+	for i, n := range d.running {
+		wg.Go(func() { errs[i] = n.stop(stopGrace) })
+	}
+	wg.Wait()
+	return errors.Join(errs...)
+}
+
+// check looks at the flags and gives the address of the first node.
+func (d *Cluster) check() (netip.Addr, error) {
+	addr, err := netip.ParseAddr(d.Addr)
+	switch {
+	case d.Nodes < 1 || d.Nodes > maxNodes:
+		return addr, exit.Errorf(exit.Usage, "--nodes: %d is not allowed; allowed: 1 to %d", d.Nodes, maxNodes)
+	case err != nil || !addr.Is4() || !addr.IsLoopback():
+		return addr, exit.Errorf(exit.Usage, "--addr: %q is not allowed; allowed: a loopback address, 127.0.0.1 to 127.255.255.254", d.Addr)
+	case d.User == "":
+		return addr, exit.Errorf(exit.Usage, "--user: an empty name is not allowed")
+	}
+	if d.Password == "" {
+		d.Password = rand.Text()[:16]
+	}
+	return addr, nil
+}
+
+func (d *Cluster) makeDir() error {
+	var err error
+	if d.Dir == "" {
+		d.temporary = true
+		d.Dir, err = os.MkdirTemp("", "clusd-dev-")
+	} else if d.Dir, err = filepath.Abs(d.Dir); err == nil {
+		err = os.MkdirAll(d.Dir, 0o700)
+	}
+	if err != nil {
+		return exit.Errorf(exit.Access, "make the directory of the cluster: %w", err)
+	}
+	return nil
+}
+
+func (d *Cluster) nodeDir(i int) string { return filepath.Join(d.Dir, fmt.Sprintf("node%d", i)) }
+
+// prepareNode makes the files of node i, as far as they are not there, and
+// returns its configuration. The first node's database and account are made too.
+func (d *Cluster) prepareNode(i int, addr netip.Addr) (*config.Config, string, error) {
+	dir := d.nodeDir(i)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, "", exit.Errorf(exit.Access, "make the node's directory: %w", err)
+	}
+	text := fmt.Sprintf(`# made by clusd dev
+dir: %q
+node:
+  name: NODE%d
+  address: %s
+rpc:
+  endpoint_mapper_port: %d
+  version2: %t
+metrics:
+  listen: %s:3345
+log:
+  format: console
+`, dir, i, addr, mapperPort(addr), d.Version2, addr)
+	path := filepath.Join(dir, "clusd.yaml")
+	c, err := config.Parse(path, []byte(text))
+	if err != nil {
+		return nil, "", err
+	}
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		return nil, "", exit.Errorf(exit.Access, "write the node's configuration: %w", err)
+	}
+	switch {
+	case i > 1 && node.HasDatabase(c), i == 1 && node.HasDatabase(c) && !d.IdentityGiven:
+		return c, path, d.setAccount(c)
+	case i > 1:
+		return c, path, nil
+	case node.HasDatabase(c):
+		return nil, "", exit.Errorf(exit.Usage, "--dir: %s holds a cluster already: leave out --cluster and --persona, or name another directory", d.Dir)
+	}
+	if err := node.Form(c, d.Name, "", timing.Fast, d.Persona); err != nil {
+		return nil, "", err
+	}
+	return c, path, d.setAccount(c)
+}
+
+// mapperPort is 135, or 0 (any) when this process may not bind that.
+func mapperPort(addr netip.Addr) int {
+	l, err := net.Listen("tcp", netip.AddrPortFrom(addr, 135).String())
+	if errors.Is(err, syscall.EACCES) {
+		return 0
+	}
+	if err == nil {
+		_ = l.Close()
+	}
+	return 135
+}
+
+// setAccount makes the account of the flags, or gives it the password.
+func (d *Cluster) setAccount(c *config.Config) error {
+	users, err := node.LoadUsers(c)
+	if err != nil {
+		return err
+	}
+	if _, ok := users.Lookup(d.User, ""); ok {
+		err = users.SetPassword(d.User, d.Password)
+	} else {
+		_, err = users.Add(d.User, d.Password, []string{auth.SIDAdministrators})
+	}
+	if err != nil {
+		return exit.Errorf(exit.Access, "make the account %s: %w", d.User, err)
+	}
+	return nil
+}
+
+// printHelp prints commands to try and, last, the READY line. Without the first one clusctl may go to a cluster that the user has logged in to.
+func (d *Cluster) printHelp(out io.Writer, addr netip.Addr) {
+	ready := d.ready[0]
+	fmt.Fprintf(out, "Cluster %s runs on %s, with its state in %s.\nUser %s, password %s. End it with Ctrl-C.\n",
+		ready[node.NotifyCluster], addr, d.Dir, d.User, d.Password)
+	login := strings.ReplaceAll(d.User+"%"+d.Password, "'", `'\''`)
+	if ready[node.NotifyEPM] == "135" {
+		fmt.Fprintf(out, `To try, in another terminal:
+
+  export CLUSCTL_HOST= CLUSCTL_USER= CLUSCTL_PASSWORD= CLUSCTL_PROFILE=%[3]s
+  %[4]s status
+  rpcclient 'ncacn_ip_tcp:%[1]s[seal,ntlm]' -U '%[2]s' -c clusapi_get_cluster_name
+  rpcclient 'ncacn_ip_tcp:%[1]s[seal,spnego]' -U '%[2]s' -c clusapi_get_cluster_version2
+  smbtorture 'ncacn_ip_tcp:%[1]s[seal]' -U '%[2]s' rpc.clusapi.cluster.GetClusterName
+`, addr, login, d.profile(), clusctlPath())
+	} else {
+		fmt.Fprintf(out, `Port 135 takes root or CAP_NET_BIND_SERVICE, so the endpoint mapper is on port %[3]s, where rpcclient
+and Windows do not look for it. To try, in another terminal, with clients that take another port:
+
+  export CLUSCTL_HOST= CLUSCTL_USER= CLUSCTL_PASSWORD= CLUSCTL_PROFILE=%[5]s
+  %[6]s status
+  smbtorture 'ncacn_ip_tcp:%[1]s[%[4]s,seal]' -U '%[2]s' rpc.clusapi.cluster.GetClusterName
+`, addr, login, ready[node.NotifyEPM], ready[node.NotifyRPC], d.profile(), clusctlPath())
+	}
+	fmt.Fprintln(out)
+	for i, r := range d.ready[1:] {
+		a := addr
+		for range i + 1 {
+			a = a.Next()
+		}
+		fmt.Fprintf(out, "NODE node=NODE%d address=%s epm=%s rpc=%s dir=%s\n", i+2, a, r[node.NotifyEPM], r[node.NotifyRPC], d.running[i+1].dir)
+	}
+	fmt.Fprintf(out, "READY cluster=%s node=NODE1 address=%s epm=%s rpc=%s dir=%s\n",
+		ready[node.NotifyCluster], addr, ready[node.NotifyEPM], ready[node.NotifyRPC], d.Dir)
+}

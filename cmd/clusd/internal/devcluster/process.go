@@ -1,0 +1,128 @@
+package devcluster
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/cmd/clusd/internal/node"
+)
+
+// process is one node of a throw-away cluster: a process that runs clusd run.
+type process struct {
+	dir    string
+	cmd    *exec.Cmd
+	notify *net.UnixConn
+	done   chan struct{} // closed when the process has ended
+}
+
+// startProcess starts a node, whose output goes to clusd.log beside its
+// configuration. The process gets SIGTERM if this one dies.
+func startProcess(configPath string) (*process, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, fmt.Errorf("find this program: %w", err)
+	}
+	n := &process{dir: filepath.Dir(configPath), done: make(chan struct{})}
+	log, err := os.OpenFile(n.logFile(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	if err != nil {
+		return nil, exit.Errorf(exit.Access, "open the node's log: %w", err)
+	}
+	defer func() { _ = log.Close() }() // the child has its own
+	socket := "@clusd-dev-" + rand.Text()
+	n.notify, err = net.ListenUnixgram("unixgram", &net.UnixAddr{Name: socket, Net: "unixgram"})
+	if err != nil {
+		return nil, fmt.Errorf("listen to the node: %w", err)
+	}
+	n.cmd = exec.Command(self, "run", "--config", configPath)
+	n.cmd.Env = append(os.Environ(), node.NotifySocket+"="+socket)
+	n.cmd.Stdout, n.cmd.Stderr = log, log
+	n.cmd.SysProcAttr = &syscall.SysProcAttr{
+		Setpgid:   true, // Ctrl-C is for this process, which passes it on
+		Pdeathsig: syscall.SIGTERM,
+	}
+	if err := n.cmd.Start(); err != nil {
+		_ = n.notify.Close()
+		return nil, fmt.Errorf("start a node: %w", err)
+	}
+	go func() {
+		// How it ended is in cmd.ProcessState.
+		_ = n.cmd.Wait()
+		_ = n.notify.Close()
+		close(n.done)
+	}()
+	return n, nil
+}
+
+func (n *process) logFile() string { return filepath.Join(n.dir, "clusd.log") }
+
+// waitReady returns what the node reports when it serves; nil if ctx ends before.
+func (n *process) waitReady(ctx context.Context) (map[string]string, error) {
+	defer context.AfterFunc(ctx, func() { _ = n.notify.Close() })()
+	buf := make([]byte, 4096)
+	for {
+		size, err := n.notify.Read(buf)
+		if ctx.Err() != nil {
+			return nil, nil
+		}
+		if errors.Is(err, net.ErrClosed) {
+			<-n.done
+			return nil, n.exitError()
+		}
+		if err != nil {
+			return nil, fmt.Errorf("listen to the node: %w", err)
+		}
+		if vars := node.ParseNotify(buf[:size]); vars != nil {
+			go func() { _, _ = io.Copy(io.Discard, n.notify) }() // until the process ends: it would wait for a reader
+			return vars, nil
+		}
+	}
+}
+
+// exitError describes an end that was not asked for, or not a good one.
+func (n *process) exitError() error {
+	code := n.cmd.ProcessState.ExitCode()
+	if code <= 0 { // a signal, or an end without a reason
+		code = exit.Failure
+	}
+	return exit.Errorf(code, "the node in %s has ended (%s); the end of its log:\n%s", n.dir, n.cmd.ProcessState, lastLines(n.logFile(), 10))
+}
+
+// stop asks the process to end and returns once it has. After the grace it is
+// killed. It is an error when it did not end as it should.
+func (n *process) stop(grace time.Duration) error {
+	// These fail only when the process has ended.
+	_ = n.cmd.Process.Signal(syscall.SIGTERM)
+	select {
+	case <-n.done:
+	case <-time.After(grace):
+		_ = n.cmd.Process.Kill()
+		<-n.done
+	}
+	if !n.cmd.ProcessState.Success() {
+		return n.exitError()
+	}
+	return nil
+}
+
+// lastLines gives the last lines of a file, as far as it can be read.
+func lastLines(path string, count int) string {
+	const most = 16 << 10
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err.Error()
+	}
+	text = bytes.TrimSpace(text[max(0, len(text)-most):])
+	lines := bytes.Split(text, []byte("\n"))
+	return string(bytes.Join(lines[max(0, len(lines)-count):], []byte("\n")))
+}

@@ -1,0 +1,84 @@
+package devcluster
+
+import (
+	"bytes"
+	"errors"
+	"io/fs"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/goccy/go-yaml"
+
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/cmd/clusd/internal/node"
+)
+
+// profileMarker is the first line of a profile that clusd dev has written, and may replace and remove.
+const profileMarker = "# made by clusd dev\n"
+
+// profile is the path of the throw-away cluster's own profile for clusctl.
+func (d *Cluster) profile() string { return filepath.Join(d.Dir, "clusctl.yaml") }
+
+// writeProfiles lets clusctl find the cluster: by a profile in its directory, and, for the cluster on the address where clusters are tried
+// first, by the user's own profile, as long as there is none that somebody else wrote. forget removes that one.
+func (d *Cluster) writeProfiles(addr netip.Addr) (forget func(), err error) {
+	p := struct {
+		Hosts    []string `yaml:"hosts"`
+		User     string   `yaml:"user"`
+		Password string   `yaml:"password"`
+	}{User: d.User, Password: d.Password}
+	for _, r := range d.ready {
+		host := addr.String()
+		if r[node.NotifyEPM] != "135" {
+			host = net.JoinHostPort(host, r[node.NotifyEPM])
+		}
+		p.Hosts = append(p.Hosts, host)
+		addr = addr.Next()
+	}
+	text, err := yaml.Marshal(p)
+	if err != nil {
+		return nil, err
+	}
+	text = append([]byte(profileMarker), text...)
+	if err = os.WriteFile(d.profile(), text, 0o600); err != nil {
+		return nil, exit.Errorf(exit.Access, "write a profile for clusctl: %w", err)
+	}
+	forget = func() {}
+	dir, err := os.UserConfigDir()
+	if err != nil || d.Addr != DefaultAddress {
+		return forget, nil
+	}
+	own := filepath.Join(dir, "clusd", "clusctl.yaml")
+	if old, err := os.ReadFile(own); !errors.Is(err, fs.ErrNotExist) && !bytes.HasPrefix(old, []byte(profileMarker)) {
+		return forget, nil
+	}
+	if errors.Join(os.MkdirAll(filepath.Dir(own), 0o700), os.WriteFile(own, text, 0o600)) != nil {
+		return forget, nil // it is a convenience
+	}
+	return func() {
+		if now, err := os.ReadFile(own); err == nil && bytes.Equal(now, text) {
+			_ = os.Remove(own)
+		}
+	}, nil
+}
+
+// clusctlPath is how the clusctl that lies beside this program is called from here.
+func clusctlPath() string {
+	self, err := os.Executable()
+	if err != nil {
+		return "clusctl"
+	}
+	path := filepath.Join(filepath.Dir(self), "clusctl")
+	if _, err := os.Stat(path); err != nil {
+		return "clusctl"
+	}
+	if here, err := os.Getwd(); err == nil {
+		if short, ok := strings.CutPrefix(path, here+"/"); ok && strings.Contains(short, "/") {
+			return short
+		}
+	}
+	return path
+}

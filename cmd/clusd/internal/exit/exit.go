@@ -1,0 +1,61 @@
+// Package exit defines the exit codes of clusd and the error type that carries one.
+package exit
+
+import (
+	"errors"
+	"fmt"
+	"syscall"
+
+	"clusd/clusdb"
+)
+
+// The exit codes.
+const (
+	OK       = iota
+	Failure  // anything that has no code of its own
+	Usage    // wrong flags or arguments
+	Config   // the configuration file is missing or wrong
+	InUse    // the database is open in another process, or a port is taken
+	Database // the database is missing, damaged or of another version
+	Access   // the accounts file or a right of the system stands in the way
+	Inactive // clusd status --active says so
+)
+
+// Descriptions tell users when the program ends with which, in the manual page as in docs/configuration.md.
+var Descriptions = [...]string{
+	OK:       "it did what it was asked, or was stopped by SIGTERM or SIGINT",
+	Failure:  "any other error, and a disk that is full or cannot be read",
+	Usage:    "wrong flags or arguments; or the program crashed, as it may when a disk gets full",
+	Config:   "the configuration is missing or wrong, or does not fit the machine or the database",
+	InUse:    "something is in use: the database by another process, or a port",
+	Database: "the database is missing, damaged, or there already where one was to be made",
+	Access:   "a file or port may not be used: no permission, accounts or a key that others may read, or no key; or the node that was asked does not run",
+	Inactive: "`clusd status --active`: the node runs, but is not active in its cluster",
+}
+
+// Error is an error with the exit code that it leads to.
+type Error struct {
+	code int
+	err  error
+}
+
+func (f *Error) Error() string { return f.err.Error() }
+
+func (f *Error) Unwrap() error { return f.err }
+
+func Errorf(code int, format string, args ...any) error {
+	return &Error{code, fmt.Errorf(format, args...)}
+}
+
+func Code(err error) int {
+	f := (*Error)(nil)
+	switch {
+	case err == nil:
+		return OK
+	case errors.Is(err, clusdb.ErrNoSpace), errors.Is(err, syscall.ENOSPC):
+		return Failure // wherever that was met: it passes, and the service is not started again after most other codes
+	case errors.As(err, &f):
+		return f.code
+	}
+	return Failure
+}

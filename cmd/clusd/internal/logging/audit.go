@@ -1,0 +1,187 @@
+package logging
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+	"unicode"
+
+	"clusd/clusdb"
+)
+
+// AuditQuery picks entries; zero fields pick all.
+type AuditQuery struct {
+	clusdb.HistoryFilter
+	Refused bool // these alone
+	Limit   int
+}
+
+// Outcomes of what was done, and not only asked for, and of a call that was not allowed.
+const (
+	outcomeChanged = "changed"
+	outcomeDenied  = "denied"
+)
+
+// AuditEntry is one thing that somebody has done, or was refused.
+type AuditEntry struct {
+	Time    time.Time
+	Who     clusdb.Who
+	Outcome string // changed, asked (of the cluster, whose log and `clusctl why` tell what came of it), denied or refused
+	What    string
+}
+
+func PrintAudit(out io.Writer, list []AuditEntry) error {
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "TIME\tUSER\tFROM\tCALL\tOUTCOME\tWHAT")
+	for _, e := range list {
+		cells := []string{
+			e.Time.Local().Format(time.DateTime),
+			cmp.Or(e.Who.User, e.Who.SID, "-"), cmp.Or(e.Who.Remote, "-"), cmp.Or(e.Who.Call, "-"), e.Outcome, e.What,
+		}
+		for i := range cells {
+			cells[i] = strings.Map(printable, cells[i])
+		}
+		fmt.Fprintln(w, strings.Join(cells, "\t"))
+	}
+	return w.Flush()
+}
+
+// printable keeps the names that a client has sent from making lines of their own, or acting on the terminal.
+func printable(r rune) rune {
+	if unicode.IsPrint(r) {
+		return r
+	}
+	return unicode.ReplacementChar
+}
+
+// QueryAudit returns the entries that match q, newest first. They come from the history in the
+// database and from this node's audit files.
+func (l *Loggers) QueryAudit(ctx context.Context, db *clusdb.DB, q *AuditQuery) (list []AuditEntry, err error) {
+	if q.Limit < 1 {
+		return nil, errors.New("limit: at least 1")
+	}
+	if !q.Refused {
+		if list, err = readHistory(ctx, db, q); err != nil {
+			return nil, err
+		}
+	}
+	if q.Path == "" { // the files record no registry paths
+		for _, file := range []*auditFile{l.refused, l.changes, l.accounts} {
+			lines, err := file.since(q.Since)
+			if err != nil {
+				return nil, err
+			}
+			list = append(list, parseAuditLines(lines, q)...)
+		}
+	}
+	slices.SortStableFunc(list, func(a, b AuditEntry) int { return b.Time.Compare(a.Time) })
+	return list[:min(len(list), q.Limit)], nil
+}
+
+// AuditAccountChange records that user has changed a local account with the given command.
+func (l *Loggers) AuditAccountChange(user, command, change string) {
+	log := l.Audit.Output(l.accounts)
+	log.Warn().Str("user", user).Str("method", command).
+		Str("outcome", outcomeChanged).Strs("names", []string{change}).Send()
+}
+
+// readHistory reads the history of the database.
+func readHistory(ctx context.Context, db *clusdb.DB, q *AuditQuery) ([]AuditEntry, error) {
+	events, err := db.History(ctx, q.HistoryFilter, q.Limit)
+	if err != nil {
+		return nil, err
+	}
+	list := make([]AuditEntry, len(events))
+	err = db.View(ctx, func(tx *clusdb.Tx) (err error) {
+		for i := range events {
+			if list[i], err = entryOf(tx, &events[i]); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return list, err
+}
+
+// entryOf tells of an event, with the names of the objects that are still there.
+func entryOf(tx *clusdb.Tx, e *clusdb.Event) (AuditEntry, error) {
+	verbs := [clusdb.Asked + 1]string{
+		clusdb.KeyCreated: "new ", clusdb.KeyDeleted: "deleted ", clusdb.ValueDeleted: "deleted ", clusdb.SecuritySet: "security of ",
+	}
+	var what, names []string
+	outcome := "asked"
+	for _, o := range e.Ops {
+		if o.Kind != clusdb.Asked {
+			outcome = outcomeChanged
+		}
+		text := verbs[min(int(o.Kind), len(verbs)-1)] + o.Path
+		if o.Name != "" {
+			text += ": " + o.Name
+		}
+		what = append(what, text)
+		name, err := objectName(tx, o.Path)
+		if err != nil {
+			return AuditEntry{}, err
+		}
+		if name != "" && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	if e.More > 0 {
+		what = append(what, fmt.Sprintf("and %d more", e.More))
+	}
+	text := strings.Join(what, ", ")
+	if len(names) > 0 {
+		text += " (" + strings.Join(names, ", ") + ")"
+	}
+	return AuditEntry{e.Time, e.Who, outcome, text}, nil
+}
+
+// objectName gives the name of the object with the key at path or above it; "" without such an object, or when it is gone.
+func objectName(tx *clusdb.Tx, path string) (string, error) {
+	container, rest, _ := strings.Cut(path, `\`)
+	id, _, _ := strings.Cut(rest, `\`)
+	value := clusdb.ValName
+	if clusdb.SameName(container, clusdb.KeyNodes) {
+		value = clusdb.ValNodeName
+	}
+	key, err := tx.OpenKey(clusdb.Root, container+`\`+id)
+	if id == "" || errors.Is(err, clusdb.ErrNotFound) {
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	return tx.String(key, value)
+}
+
+// parseAuditLines are the lines of the trail: denied calls, refused logons, changes of accounts, and what the history does not tell.
+func parseAuditLines(lines []json.RawMessage, q *AuditQuery) (list []AuditEntry) {
+	for _, text := range lines {
+		var line struct {
+			Time                                      time.Time
+			User, SID, Remote, Method, Outcome, Error string
+			Names                                     []string
+			Times                                     int
+		}
+		if json.Unmarshal(text, &line) != nil {
+			continue
+		}
+		who := clusdb.Who{SID: line.SID, User: line.User, Remote: line.Remote, Call: cmp.Or(line.Method, "logon")}
+		what := cmp.Or(line.Error, strings.Join(line.Names, ", "))
+		if line.Times > 0 {
+			what += fmt.Sprintf(" (and others: %d denied in that minute)", line.Times)
+		}
+		if (q.Who == "" || who.Is(q.Who)) && (!q.Refused || line.Outcome != outcomeChanged) {
+			list = append(list, AuditEntry{line.Time, who, cmp.Or(line.Outcome, "refused"), what})
+		}
+	}
+	return list
+}

@@ -1,0 +1,301 @@
+package logon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/oiweiwei/gokrb5.fork/v9/client"
+	krbconfig "github.com/oiweiwei/gokrb5.fork/v9/config"
+	"github.com/oiweiwei/gokrb5.fork/v9/keytab"
+	"github.com/oiweiwei/gokrb5.fork/v9/krberror"
+
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/msrpc/auth"
+)
+
+// CheckKeytab prints what is right and wrong in the Kerberos setup, and returns an error if
+// anything is wrong. names holds the node's name and, if known, the cluster's. If kdc is "", the
+// domain controller is looked up in DNS.
+func CheckKeytab(ctx context.Context, c *config.Config, out io.Writer, names []string, kdc string) error {
+	k := keytabCheck{setupCheck: setupCheck{c: c, out: out}, names: names, kdc: kdc, lookup: net.DefaultResolver.LookupHost}
+	return k.run(ctx)
+}
+
+// setupCheck tells what is right and wrong in the set-up of a node.
+type setupCheck struct {
+	c        *config.Config
+	out      io.Writer
+	failures int
+}
+
+// keytabCheck looks at what Kerberos needs.
+type keytabCheck struct {
+	setupCheck
+	names  []string // of the node and, if known, the cluster
+	kdc    string
+	lookup func(ctx context.Context, host string) ([]string, error)
+}
+
+func (k *setupCheck) report(ok bool, format string, args ...any) {
+	mark := "ok   "
+	if !ok {
+		mark = "WRONG"
+		k.failures++
+	}
+	fmt.Fprintf(k.out, "%s  %s\n", mark, fmt.Sprintf(format, args...))
+}
+
+func (k *keytabCheck) run(ctx context.Context) error {
+	if k.c.Policy == config.PolicyLocal {
+		k.report(false, "auth.policy is local: nobody logs on with Kerberos; set it to negotiate or kerberos")
+	}
+	if _, err := os.Stat(k.c.Keytab); err != nil {
+		return exit.Errorf(exit.Access, "%w: export the keys of the cluster's account there, as the page Active Directory shows", err)
+	}
+	tab, err := auth.OpenKeytab(k.c.Keytab)
+	if err != nil {
+		return exit.Errorf(exit.Access, "%w", err)
+	}
+	entries := tab.Entries()
+	if err := k.list(entries); err != nil {
+		return err
+	}
+	realms := k.services(entries)
+	k.dns(ctx)
+	for _, realm := range realms {
+		host := k.controller(ctx, realm)
+		if host == "" {
+			k.report(true, "DNS names no domain controller of %s: neither clock nor keys were compared; name one with --kdc", realm)
+			continue
+		}
+		if k.clock(ctx, host, realm) {
+			k.login(host, slices.DeleteFunc(slices.Clone(entries), func(e auth.KeytabEntry) bool { return e.Realm != realm }))
+		}
+	}
+	return k.result()
+}
+
+// result is an error if anything was wrong.
+func (k *setupCheck) result() error {
+	if k.failures > 0 {
+		return exit.Errorf(exit.Access, "%d of the above must be put right", k.failures)
+	}
+	return nil
+}
+
+func (k *keytabCheck) list(entries []auth.KeytabEntry) error {
+	w := tabwriter.NewWriter(k.out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "PRINCIPAL\tVERSION\tKEY")
+	for i := range entries {
+		e := &entries[i]
+		fmt.Fprintf(w, "%s\t%d\t%s\n", e.Principal(), e.Version, e.ETypeName())
+	}
+	return w.Flush()
+}
+
+// services compares the principals with the names that clients use, and gives the realms.
+func (k *keytabCheck) services(entries []auth.KeytabEntry) (realms []string) {
+	machine, weak := false, true
+	for i := range entries {
+		e := &entries[i]
+		machine = machine || e.MachineAccount()
+		weak = weak && e.ETypeName() == "rc4-hmac"
+		if !slices.Contains(realms, e.Realm) {
+			realms = append(realms, e.Realm)
+		}
+	}
+	switch {
+	case len(entries) == 0:
+		k.report(false, "the keytab is empty")
+		return realms
+	case machine:
+		k.report(true, "keys of a machine account: they serve all its service names; the domain must have them (samba-tool spn list, setspn -L)")
+	}
+	if weak {
+		k.report(false, "only rc4-hmac keys: domains that refuse RC4 will issue no tickets; allow AES for the account and export anew")
+	}
+	if machine {
+		return realms
+	}
+	for _, name := range k.names {
+		for _, class := range []string{auth.ClassCluster, auth.ClassHost} {
+			have := slices.ContainsFunc(entries, func(e auth.KeytabEntry) bool {
+				if len(e.Parts) != 2 || !strings.EqualFold(e.Parts[0], class) {
+					return false
+				}
+				host, _, _ := strings.Cut(e.Parts[1], ".")
+				return strings.EqualFold(host, name)
+			})
+			if class == auth.ClassCluster || have {
+				k.report(have, "%s/%s", class, name)
+			}
+		}
+	}
+	return realms
+}
+
+// dns asks what the names of node and cluster mean.
+func (k *keytabCheck) dns(ctx context.Context) {
+	for i, name := range k.names {
+		addrs, err := k.lookup(ctx, strings.ToLower(name))
+		switch {
+		case err != nil:
+			k.report(true, "%s is not known to DNS from here: clients must find it by the name in their tickets", name)
+		case i == 0 && !k.c.NodeAddress.IsLoopback() && !slices.ContainsFunc(addrs, notLoopback): // as Debian's installer writes it
+			k.report(true, "%s is this machine itself, by its /etc/hosts: what DNS tells clients was not compared", name)
+		case i == 0 && !slices.Contains(addrs, k.c.NodeAddress.String()):
+			k.report(false, "%s is %s, not node.address %s", name, strings.Join(addrs, ", "), k.c.NodeAddress)
+		default:
+			k.report(true, "%s is %s", name, strings.Join(addrs, ", "))
+		}
+	}
+}
+
+// notLoopback tells of an address that other machines can mean, too.
+func notLoopback(addr string) bool {
+	ip, err := netip.ParseAddr(addr)
+	return err != nil || !ip.IsLoopback()
+}
+
+const kdcTimeout = 5 * time.Second
+
+// controller is a domain controller of the realm; "" when none is known.
+func (k *keytabCheck) controller(ctx context.Context, realm string) string {
+	if k.kdc != "" {
+		return k.kdc
+	}
+	ctx, cancel := context.WithTimeout(ctx, kdcTimeout)
+	defer cancel()
+	_, found, err := net.DefaultResolver.LookupSRV(ctx, "kerberos", "tcp", realm)
+	if err != nil || len(found) == 0 {
+		return ""
+	}
+	return found[0].Target
+}
+
+// clock compares this clock with a domain controller's.
+func (k *keytabCheck) clock(ctx context.Context, host, realm string) (good bool) {
+	const allowed = 5 * time.Minute
+	ctx, cancel := context.WithTimeout(ctx, kdcTimeout)
+	defer cancel()
+	before := time.Now()
+	theirs, err := askKDC(ctx, net.JoinHostPort(host, "88"), realm)
+	if err != nil {
+		k.report(false, "ask %s for its time: %v", host, err)
+		return false
+	}
+	diff := before.Sub(theirs).Round(time.Second)
+	good = diff.Abs() < allowed
+	k.report(good, "this clock differs from that of %s by %s, allowed are %s", host, diff, allowed)
+	return good
+}
+
+// login logs on as the first principal of a realm. That fails when the domain has another key by now.
+func (k *keytabCheck) login(host string, entries []auth.KeytabEntry) {
+	keys, err := keytab.Load(k.c.Keytab)
+	if err != nil {
+		k.report(false, "%v", err)
+		return
+	}
+	who, newest := entries[0].Principal(), uint32(0)
+	for i := range entries {
+		if entries[i].Principal() == who {
+			newest = max(newest, entries[i].Version)
+		}
+	}
+	keys.Entries = slices.DeleteFunc(keys.Entries, func(e keytab.Entry) bool { return e.KVNO != newest }) // those before it serve old tickets
+	conf := krbconfig.New()
+	conf.LibDefaults.UDPPreferenceLimit = 1 // TCP
+	conf.LibDefaults.DefaultTktEnctypeIDs = nil
+	for i := range entries {
+		if entries[i].Principal() == who && entries[i].Version == newest {
+			conf.LibDefaults.DefaultTktEnctypeIDs = append(conf.LibDefaults.DefaultTktEnctypeIDs, entries[i].EType)
+		}
+	}
+	conf.Realms = []krbconfig.Realm{{Realm: entries[0].Realm, KDC: []string{net.JoinHostPort(host, "88")}}}
+	err = client.NewWithKeytab(strings.Join(entries[0].Parts, "/"), entries[0].Realm, keys, conf, client.DisablePAFXFAST(true)).Login()
+	var cause krberror.Krberror
+	switch {
+	case err == nil:
+		k.report(true, "%s has the same key for %s", host, who)
+	case strings.Contains(err.Error(), "KDC_ERR_PREAUTH_FAILED"), errors.As(err, &cause) && cause.RootCause == krberror.DecryptingError:
+		k.report(false, "%s has another key for %s: the password was changed after the export; export the keytab anew", host, who)
+	case strings.Contains(err.Error(), "KDC_ERR_WRONG_REALM"):
+		k.report(false, "%s is not a domain controller of %s", host, entries[0].Realm)
+	default: // a domain lets accounts log on, not the names of their services
+		k.report(true, "%s lets nobody log on as %s: the key was not compared", host, who)
+	}
+}
+
+// askKDC gets the time of a KDC from its refusal of a request that it cannot grant.
+func askKDC(ctx context.Context, addr, realm string) (time.Time, error) {
+	request, err := auth.TimeRequest(realm, time.Now())
+	if err != nil {
+		return time.Time{}, err
+	}
+	var d net.Dialer
+	conn, err := d.DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return time.Time{}, err
+	}
+	defer conn.Close()
+	if deadline, ok := ctx.Deadline(); ok {
+		if err = conn.SetDeadline(deadline); err != nil {
+			return time.Time{}, err
+		}
+	}
+	if _, err = conn.Write(request); err != nil {
+		return time.Time{}, err
+	}
+	const most = 64 << 10
+	answer := make([]byte, most)
+	n, err := io.ReadAtLeast(conn, answer, 5)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return auth.TimeAnswer(answer[:n])
+}
+
+// CheckDomain prints what is right and wrong in the setup for NTLM logons of domain users, and
+// returns an error if anything is wrong.
+func CheckDomain(ctx context.Context, c *config.Config, out io.Writer) error {
+	k := &setupCheck{c: c, out: out}
+	const timeout = 15 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	k.report(k.c.Domain != "", "auth.domain is %q: the NetBIOS name of the domain whose users may log on with NTLM", k.c.Domain)
+	k.report(k.c.Policy == config.PolicyNegotiate, "auth.policy is %s: domain users log on with NTLM only under %s", k.c.Policy, config.PolicyNegotiate)
+	keytab, err := auth.OpenKeytab(k.c.Keytab)
+	if err != nil {
+		return exit.Errorf(exit.Access, "%w", err)
+	}
+	m := &domainMember{k.c, keytab}
+	e, _, err := m.entry()
+	if err != nil {
+		k.report(false, "%v", err)
+		return k.result()
+	}
+	k.report(true, "the keytab has the key of %s, version %d", e.Principal(), e.Version)
+	hosts, err := m.controllers(ctx)
+	if err != nil {
+		k.report(false, "find the domain controllers: %v", err)
+	}
+	for _, host := range hosts {
+		if err = m.authority().Check(ctx, host); err != nil {
+			k.report(false, "controller %s: %v", host, err)
+			continue
+		}
+		k.report(true, "controller %s has a secure channel with %s$", host, k.c.MachineName())
+	}
+	return k.result()
+}

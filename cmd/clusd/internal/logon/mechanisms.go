@@ -1,0 +1,102 @@
+// Package logon builds the authentication mechanisms from the configuration, and checks the
+// Kerberos and domain setup of a node.
+package logon
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strings"
+
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/logging"
+	"clusd/msrpc/auth"
+	"clusd/msrpc/netlogon"
+)
+
+// domainUsers are an authority's, and in the groups of this node that the configuration names.
+type domainUsers struct {
+	auth.Authority
+	groups auth.LocalGroups
+}
+
+func (d domainUsers) Logon(l *auth.NetworkLogon) (*auth.Identity, [16]byte, error) {
+	id, key, err := d.Authority.Logon(l)
+	if err == nil {
+		d.groups.Join(id)
+	}
+	return id, key, err
+}
+
+// Mechanisms are the ways to log on that the policy allows.
+func Mechanisms(c *config.Config, users *auth.Users, logs *logging.Loggers) map[uint8]auth.Mechanism {
+	log := logs.For("msrpc")
+	ntlm := auth.NewNTLM(users, auth.Target{NetBIOSName: c.MachineName(), NetBIOSDomain: c.Domain})
+	if c.Policy == config.PolicyLocal {
+		return map[uint8]auth.Mechanism{auth.TypeNTLM: ntlm, auth.TypeSPNEGO: auth.NewSPNEGO(ntlm)}
+	}
+	keytab, err := auth.OpenKeytab(c.Keytab)
+	if err != nil {
+		log.Error().Err(err).Msg("keytab not taken: clusd keytab check explains the set-up")
+	}
+	keytab.OnReloadError = func(err error) { log.Error().Err(err).Msg("keytab not taken, the last good one counts") }
+	kerberos := auth.NewKerberos(auth.KerberosConfig{Keytab: keytab, Principals: c.Principals, Groups: c.Groups})
+	if c.Policy == config.PolicyKerberos {
+		return map[uint8]auth.Mechanism{auth.TypeKerberos: kerberos, auth.TypeSPNEGO: auth.NewSPNEGO(kerberos)}
+	}
+	if c.Domain != "" {
+		ntlm.Authority = domainUsers{(&domainMember{c, keytab}).authority(), c.Groups}
+	}
+	return map[uint8]auth.Mechanism{
+		auth.TypeNTLM: ntlm, auth.TypeKerberos: kerberos, auth.TypeSPNEGO: auth.NewSPNEGO(ntlm, kerberos),
+	}
+}
+
+// domainMember is this node in its domain, with the keytab that has the key of the machine account.
+type domainMember struct {
+	c      *config.Config
+	keytab *auth.Keytab
+}
+
+func (m *domainMember) authority() *netlogon.Domain {
+	return netlogon.New(netlogon.Config{Domain: m.c.Domain, Computer: m.c.MachineName(), Secret: m.secret, Controllers: m.controllers})
+}
+
+// entry finds the newest key of the machine account that can make a secure channel.
+func (m *domainMember) entry() (best auth.KeytabEntry, hash [16]byte, err error) {
+	found := false
+	for _, e := range m.keytab.Entries() {
+		if h, ok := e.NTHash(); ok && e.MachineAccount() && strings.EqualFold(e.Parts[0], m.c.MachineName()+"$") && (!found || e.Version >= best.Version) {
+			best, hash, found = e, h, true
+		}
+	}
+	if !found {
+		err = fmt.Errorf("the keytab %s has no rc4-hmac key of %s$, which makes the secure channel to the domain: export it too", m.c.Keytab, m.c.MachineName())
+	}
+	return best, hash, err
+}
+
+func (m *domainMember) secret() ([16]byte, error) {
+	_, hash, err := m.entry()
+	return hash, err
+}
+
+// controllers are those of the configuration, or else those that DNS names.
+func (m *domainMember) controllers(ctx context.Context) ([]string, error) {
+	if len(m.c.Controllers) > 0 {
+		return m.c.Controllers, nil
+	}
+	e, _, err := m.entry()
+	if err != nil {
+		return nil, err
+	}
+	_, found, err := net.DefaultResolver.LookupSRV(ctx, "ldap", "tcp", "dc._msdcs."+strings.ToLower(e.Realm))
+	if err != nil {
+		return nil, fmt.Errorf("%w: name them in auth.domain_controllers", err)
+	}
+	hosts := make([]string, len(found))
+	for i, srv := range found {
+		hosts[i] = strings.TrimSuffix(srv.Target, ".")
+	}
+	return hosts, nil
+}

@@ -1,0 +1,162 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/rs/zerolog"
+	"github.com/vishvananda/netlink"
+
+	"clusd/clusdb"
+	"clusd/clusdb/tick"
+	"clusd/failover/engine"
+	"clusd/resmon/types/address"
+)
+
+// accessPoint has the RPC servers listen on the addresses of the cluster's name too, while this node has them. It is told of by the
+// kernel: whoever is told that the resource is online may call at once.
+type accessPoint struct {
+	db      *clusdb.DB
+	servers []*rpcServer
+	log     zerolog.Logger
+	wg      sync.WaitGroup
+
+	// owned by run
+	open   map[netip.Addr]context.CancelFunc
+	wanted []netip.Addr // as the database said
+	index  uint64       // at this index
+}
+
+// addressPollInterval is how often addresses are compared with what is listened on though the kernel said nothing: what it had to say may be lost,
+// and a listener may fail.
+const addressPollInterval = time.Second
+
+// startAccessPoint begins; the function that it returns ends it, before the servers are stopped.
+func startAccessPoint(ctx context.Context, db *clusdb.DB, log zerolog.Logger, servers ...*rpcServer) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	a := &accessPoint{db: db, servers: servers, log: log, open: map[netip.Addr]context.CancelFunc{}}
+	a.wg.Go(func() { a.run(ctx) })
+	return func() {
+		cancel()
+		a.wg.Wait()
+	}
+}
+
+func (a *accessPoint) run(ctx context.Context) {
+	updates := make(chan netlink.AddrUpdate)
+	if err := netlink.AddrSubscribe(updates, ctx.Done()); err != nil {
+		a.log.Warn().Err(err).Msg("addresses are looked at every second only")
+		updates = nil
+	}
+	again := tick.New(addressPollInterval)
+	defer again.Stop()
+	for {
+		if err := a.reconcile(ctx); err != nil && ctx.Err() == nil {
+			a.log.Debug().Err(err).Msg("addresses of the cluster not known")
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case _, ok := <-updates:
+			if !ok {
+				updates = nil
+			}
+		case <-again.C:
+		}
+	}
+}
+
+// reconcile listens where an address has come, and no longer where one has gone.
+func (a *accessPoint) reconcile(ctx context.Context) error {
+	if err := a.db.Local(a.read); err != nil || len(a.wanted)+len(a.open) == 0 {
+		return err
+	}
+	here, err := net.InterfaceAddrs()
+	if err != nil {
+		return err
+	}
+	present := map[netip.Addr]bool{}
+	for _, h := range here {
+		if p, err := netip.ParsePrefix(h.String()); err == nil {
+			present[p.Addr()] = true
+		}
+	}
+	// One that is no longer wanted is served until those that are have come: another Address counts from the next start of its resource on, and who has set
+	// that may be connected here.
+	settled := !slices.ContainsFunc(a.wanted, func(addr netip.Addr) bool { return !present[addr] })
+	for addr, end := range a.open {
+		if !present[addr] || settled && !slices.Contains(a.wanted, addr) {
+			end()
+			delete(a.open, addr)
+			a.log.Info().Stringer("address", addr).Msg("the cluster's address has left this node")
+		}
+	}
+	for _, addr := range a.wanted {
+		if present[addr] && a.open[addr] == nil {
+			a.listen(ctx, addr)
+		}
+	}
+	return nil
+}
+
+// read finds the addresses of the resources that the cluster's name depends on, if anything has changed.
+func (a *accessPoint) read(tx *clusdb.Tx) error {
+	if tx.Index() == a.index {
+		return nil
+	}
+	var depends [][]string
+	name, err := tx.String(clusdb.Root, clusdb.ValNameResource)
+	if err == nil && name != "" {
+		_, depends, err = engine.Provider(tx, name)
+	}
+	var list []netip.Addr
+	for _, id := range slices.Concat(depends...) {
+		p, _, lost := engine.Provider(tx, id)
+		if !errors.Is(lost, clusdb.ErrNotFound) {
+			err = errors.Join(err, lost)
+		}
+		addr, lost := address.Of(p)
+		if err = errors.Join(err, lost); addr.IsValid() {
+			list = append(list, addr)
+		}
+	}
+	if err == nil {
+		a.wanted, a.index = list, tx.Index()
+	}
+	return err
+}
+
+// listen serves on an address that is here. One that cannot be listened on yet, as one of IPv6 that may be a duplicate, is
+// tried again.
+func (a *accessPoint) listen(ctx context.Context, addr netip.Addr) {
+	var listeners []net.Listener
+	for _, s := range a.servers {
+		l, err := net.Listen("tcp", netip.AddrPortFrom(addr, s.port).String())
+		if err != nil {
+			for _, open := range listeners {
+				open.Close()
+			}
+			if !errors.Is(err, syscall.EADDRNOTAVAIL) {
+				a.log.Warn().Err(err).Stringer("address", addr).Msg("cannot serve on the cluster's address, trying again")
+			}
+			return
+		}
+		listeners = append(listeners, l)
+	}
+	ctx, end := context.WithCancel(ctx)
+	a.open[addr] = end
+	for i, l := range listeners {
+		a.wg.Go(func() {
+			if err := a.servers[i].server.Serve(ctx, l); err != nil && ctx.Err() == nil {
+				a.log.Warn().Err(err).Stringer("address", addr).Msg("no longer serving on the cluster's address")
+			}
+		})
+	}
+	a.log.Info().Stringer("address", addr).Msg("serving on the cluster's address")
+}

@@ -1,0 +1,68 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"testing"
+
+	"github.com/rs/zerolog"
+
+	"clusd/clusdb"
+	"clusd/internal/testnode"
+)
+
+// TestAccessAddress: the servers listen on the address of the cluster's name, on a leased one too, and stay there while the machine has it: another one
+// that is set counts from the next start of the resource on.
+func TestAccessAddress(t *testing.T) {
+	db := testnode.OpenDB(t)
+	a := &accessPoint{db: db, log: zerolog.Nop(), open: map[netip.Addr]context.CancelFunc{}}
+	here := netip.MustParseAddr("127.0.0.1")
+	var ip, key clusdb.KeyID
+	testnode.Update(t, db, func(tx *clusdb.Tx) error {
+		name, err := tx.String(clusdb.Root, clusdb.ValNameResource)
+		if err != nil {
+			return err
+		}
+		key, _, err = tx.CreateKey(clusdb.Root, clusdb.KeyResources+`\`+name, nil)
+		if err != nil {
+			return err
+		}
+		address, _, err := tx.CreateKey(clusdb.Root, clusdb.KeyResources+`\ip`, nil)
+		if err != nil {
+			return err
+		}
+		ip, _, err = tx.CreateKey(address, clusdb.KeyParameters, nil)
+		return errors.Join(err, tx.SetString(key, clusdb.ValDependencies, "([ip])"), tx.SetString(address, clusdb.ValType, "IP Address"))
+	})
+	for _, c := range []struct {
+		dhcp            uint32
+		address, leased string
+		open            bool
+	}{
+		{0, "240.0.0.1", "127.0.0.1", false},
+		{1, "240.0.0.1", "127.0.0.1", true},
+		{1, "240.0.0.1", "240.0.0.2", true},
+		{0, "240.0.0.1", "240.0.0.2", true},
+	} {
+		testnode.Update(t, db, func(tx *clusdb.Tx) error {
+			return errors.Join(tx.SetDWord(ip, "EnableDhcp", c.dhcp), tx.SetString(ip, "DhcpAddress", c.leased), tx.SetString(ip, clusdb.ValAddress, c.address))
+		})
+		if err := a.reconcile(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if open := a.open[here] != nil; open != c.open || len(a.open) > 1 {
+			t.Errorf("%+v: it listens on %v", c, a.open)
+		}
+	}
+	gone := netip.MustParseAddr("240.0.0.9")
+	ended := false
+	a.open[gone] = func() { ended = true }
+	if err := a.reconcile(t.Context()); err != nil || !ended || a.open[gone] != nil {
+		t.Errorf("%v: it listens on an address that the machine has no more", err)
+	}
+	testnode.Update(t, db, func(tx *clusdb.Tx) error { return tx.SetString(key, clusdb.ValDependencies, "") })
+	if err := a.reconcile(t.Context()); err != nil || len(a.open) > 0 {
+		t.Errorf("%v: it listens on %v, which is not the cluster's any more", err, a.open)
+	}
+}

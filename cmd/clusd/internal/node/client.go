@@ -1,0 +1,98 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"net/http"
+	"net/netip"
+	"syscall"
+	"time"
+
+	"clusd/clusdb"
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/exit"
+)
+
+// requestTimeout is how long a node may take to answer; a change waits for a leader.
+const requestTimeout = 15 * time.Second
+
+// Call asks the node that runs with this configuration.
+func Call(ctx context.Context, c *config.Config, method, path string, in, out any) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	answer, err := send(ctx, c, method, path, in)
+	if err != nil {
+		return err
+	}
+	defer answer.Close()
+	text, err := io.ReadAll(answer)
+	if err != nil {
+		return fmt.Errorf("ask the node: %w", err)
+	}
+	return json.Unmarshal(text, out)
+}
+
+// whyDown says what to do about a node that does not run.
+func whyDown(c *config.Config) error {
+	if clusdb.Vacant(c.DatabaseDir()) {
+		return errNoDatabase
+	}
+	if err := checkAddress(c.NodeAddress); err != nil {
+		return err
+	}
+	return errors.New("systemctl restart clusd, or clusd run")
+}
+
+// send sends the node that runs with this configuration a request, and gives its answer while that is still coming.
+func send(ctx context.Context, c *config.Config, method, path string, in any) (io.ReadCloser, error) {
+	body, err := json.Marshal(in)
+	if err != nil {
+		return nil, err
+	}
+	req, err := http.NewRequestWithContext(ctx, method, "http://clusd"+path, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	var d net.Dialer
+	client := http.Client{Transport: &http.Transport{
+		DisableKeepAlives: true,
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			dir, short, e := shortPath(c.ControlFile())
+			if e != nil {
+				return nil, e
+			}
+			defer func() { _ = dir.Close() }() // only named by it
+			return d.DialContext(ctx, "unix", short)
+		},
+	}}
+	resp, err := client.Do(req)
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		return nil, exit.Errorf(exit.Access, "only root may ask this node, whose state is in %s: use sudo", c.Dir)
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
+		return nil, exit.Errorf(exit.Access, "the node with its state in %s is not running: %w", c.Dir, whyDown(c))
+	case errors.Is(err, context.DeadlineExceeded):
+		return nil, exit.Errorf(exit.Database, "the node with its state in %s has not answered within %s", c.Dir, requestTimeout)
+	case err != nil:
+		return nil, fmt.Errorf("ask the node: %w", err)
+	case resp.StatusCode == http.StatusOK:
+		return resp.Body, nil
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	if err != nil {
+		return nil, fmt.Errorf("ask the node: %w", err)
+	}
+	return nil, exit.Errorf(exit.Database, "the node says: %s", bytes.TrimSpace(text))
+}
+
+func CreateToken(ctx context.Context, c *config.Config, life time.Duration) (token string, err error) {
+	addr := netip.AddrPortFrom(c.NodeAddress, c.NodePort).String()
+	return token, Call(ctx, c, http.MethodPost, "/token", tokenRequest{life, addr}, &token)
+}

@@ -1,0 +1,126 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+
+	"clusd/clusdb"
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/cmd/clusd/internal/logging"
+	"clusd/cmd/clusd/internal/status"
+	"clusd/failover/engine"
+	"clusd/internal/netmon"
+)
+
+// tokenRequest asks for a join token.
+type tokenRequest struct {
+	Life time.Duration
+	Addr string // host:port that goes into the token
+}
+
+// controlGrace is how long answers may take when the node ends.
+const controlGrace = 100 * time.Millisecond
+
+// controlServer is the served socket.
+type controlServer struct {
+	server *http.Server
+	done   chan struct{}
+	path   string
+}
+
+// shortPath gives a path of a socket for bind and connect, which take 107 octets at most. It holds while dir is open.
+func shortPath(path string) (dir *os.File, short string, err error) {
+	dir, err = os.Open(filepath.Dir(path))
+	if err != nil {
+		return nil, "", err
+	}
+	return dir, fmt.Sprintf("/proc/self/fd/%d/%s", dir.Fd(), filepath.Base(path)), nil
+}
+
+func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *logging.Loggers) (*controlServer, error) {
+	if err := os.Remove(c.ControlFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, exit.Errorf(exit.Access, "remove the old control socket: %w", err)
+	}
+	dir, short, err := shortPath(c.ControlFile())
+	if err != nil {
+		return nil, exit.Errorf(exit.Access, "listen on the control socket: %w", err)
+	}
+	ln, err := net.Listen("unix", short)
+	if err == nil {
+		ln.(*net.UnixListener).SetUnlinkOnClose(false) // stop does, by a path that stays
+		err = os.Chmod(c.ControlFile(), 0o600)
+	}
+	if err = errors.Join(err, dir.Close()); err != nil {
+		return nil, exit.Errorf(exit.Access, "listen on the control socket: %w", err)
+	}
+	var eng *engine.Engine // a witness has none
+	if node != nil {
+		eng = node.engine
+	}
+	mux := http.NewServeMux()
+	mux.HandleFunc("POST /reload", func(w http.ResponseWriter, r *http.Request) { reply(w, nil, node.reload(r.Context(), c)) })
+	mux.HandleFunc("GET /status", func(w http.ResponseWriter, _ *http.Request) {
+		s, err := status.Collect(db, eng)
+		s.Sockets = ownSockets()
+		reply(w, s, err)
+	})
+	mux.HandleFunc("POST /token", func(w http.ResponseWriter, r *http.Request) {
+		var req tokenRequest
+		err := json.NewDecoder(r.Body).Decode(&req)
+		text := ""
+		if err == nil {
+			text, err = db.CreateToken(r.Context(), clusdb.Who{User: "root", Call: "token create"}, req.Life, req.Addr)
+		}
+		reply(w, text, err)
+	})
+	mux.HandleFunc("POST /evict", evictHandler(db, c.DatabaseDir(), eng, logs.For("clusdb")))
+	mux.HandleFunc("POST /audit", func(w http.ResponseWriter, r *http.Request) {
+		var q logging.AuditQuery
+		var list []logging.AuditEntry
+		err := json.NewDecoder(r.Body).Decode(&q)
+		if err == nil {
+			list, err = logs.QueryAudit(r.Context(), db, &q)
+		}
+		reply(w, list, err)
+	})
+	mux.HandleFunc("POST /gossip-key", func(w http.ResponseWriter, r *http.Request) {
+		var v uint64
+		err := db.Patiently(r.Context(), func() (err error) { v, err = netmon.RotateKeys(r.Context(), db); return err })
+		reply(w, v, err)
+	})
+	s := &controlServer{server: &http.Server{Handler: mux, ReadHeaderTimeout: time.Second}, done: make(chan struct{}), path: c.ControlFile()}
+	go func() {
+		defer close(s.done)
+		_ = s.server.Serve(ln) // ends with stop
+	}()
+	return s, nil
+}
+
+// stop lets answers that are under way out.
+func (s *controlServer) stop() {
+	ctx, cancel := context.WithTimeout(context.Background(), controlGrace)
+	defer cancel()
+	if s.server.Shutdown(ctx) != nil {
+		_ = s.server.Close()
+	}
+	_ = os.Remove(s.path) // what is left of it says "refused"
+	<-s.done
+}
+
+func reply(w http.ResponseWriter, v any, err error) {
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(v) // the client may have gone
+}

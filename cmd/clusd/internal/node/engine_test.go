@@ -1,0 +1,57 @@
+package node
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"clusd/clusdb"
+	"clusd/cmd/clusd/internal/config"
+	"clusd/internal/testnode"
+	"clusd/resmon/guard"
+)
+
+// The guardian has a quarter of a lease to stop everything, also when the properties of the cluster make leases longer.
+func TestStopBudget(t *testing.T) {
+	db := testnode.OpenDB(t)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	told, ended := make(chan time.Duration), make(chan struct{})
+	go func() {
+		defer close(ended)
+		keepStopBudget(ctx, db, func(d time.Duration) {
+			select {
+			case told <- d:
+			case <-ctx.Done():
+			}
+		})
+	}()
+	defer func() { cancel(); <-ended }()
+	for _, want := range []time.Duration{250 * time.Millisecond, 2500 * time.Millisecond} {
+		testnode.Update(t, db, func(tx *clusdb.Tx) error {
+			return tx.SetDWord(clusdb.Root, clusdb.ValSameSubnetDelay, uint32(want/time.Millisecond)) // four of them are a lease
+		})
+		for got := time.Duration(0); got != want; {
+			select {
+			case got = <-told:
+			case <-ctx.Done():
+				t.Fatalf("told %v, want %v", got, want)
+			}
+		}
+	}
+}
+
+// Where the node's directory has a long name, a service has its guardian's where nothing is removed because of its age.
+func TestGuardDir(t *testing.T) {
+	c := &config.Config{Dir: filepath.Join(t.TempDir(), strings.Repeat("long", guard.MaxDir/4))}
+	dir, err := guardDir(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.Remove(dir)
+	if len(dir) > guard.MaxDir || strings.HasPrefix(dir, "/run/") != (os.Getuid() == 0) {
+		t.Error(dir)
+	}
+}

@@ -1,0 +1,271 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"clusd/clusdb"
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/failover"
+	"clusd/failover/engine"
+)
+
+// awaitStopped waits until the node has stopped, which may take the rest of its lease, and has set its database aside, of which the key goes last.
+func awaitStopped(ctx context.Context, c *config.Config, longest time.Duration) error {
+	limit := time.Now().Add(longest)
+	for time.Now().Before(limit) {
+		if _, err := os.Lstat(clusdb.SecretsFile(c.DatabaseDir())); errors.Is(err, os.ErrNotExist) {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(50 * time.Millisecond):
+		}
+	}
+	return exit.Errorf(exit.Database, "this node is no longer part of the cluster, but has not stopped within %s: see its log", longest)
+}
+
+// EvictionProgress is one of the answer to POST /evict, which comes for as long as that takes: what is waited for, and at the end, without More,
+// how it went.
+type EvictionProgress struct {
+	Node    string
+	Cluster string
+	Waits   string        `json:",omitempty"`
+	Out     bool          // the node is no longer part of the cluster, and does not come back by giving up
+	More    bool          // another line follows; the version before sends one line without it
+	Error   string        `json:",omitempty"`
+	Lease   time.Duration `json:",omitempty"` // of this node, if it is the one that goes: it may run for so long
+}
+
+// progressDelay is how long a command waits before it says what for.
+const progressDelay = 3 * time.Second
+
+// Evict has the running node evict one, itself with name "", and tells on progress what that waits for.
+func Evict(ctx context.Context, c *config.Config, progress io.Writer, name string) (e EvictionProgress, err error) {
+	asking, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	silence := time.AfterFunc(requestTimeout, func() {
+		cancel(exit.Errorf(exit.Database, "the node with its state in %s has not answered for %s", c.Dir, requestTimeout))
+	})
+	defer silence.Stop()
+	answer, err := send(asking, c, http.MethodPost, "/evict", name)
+	if silent := (*exit.Error)(nil); err != nil && errors.As(context.Cause(asking), &silent) {
+		return e, silent
+	} else if err != nil {
+		return e, err
+	}
+	defer answer.Close()
+	lines, told, begun := json.NewDecoder(answer), "", time.Now()
+	for e.More = true; e.More; {
+		e.More = false
+		if err = lines.Decode(&e); err != nil {
+			return e, interrupted(asking, &e)
+		}
+		silence.Reset(requestTimeout)
+		if e.Waits != "" && e.Waits != told && time.Since(begun) > progressDelay {
+			fmt.Fprintf(progress, "waiting for: %s\n", e.Waits)
+			told = e.Waits
+		}
+		e.Waits = ""
+	}
+	switch {
+	case e.Error != "":
+		err = exit.Errorf(exit.Database, "the node says: %s", e.Error)
+	case e.Lease > 0:
+		err = awaitStopped(ctx, c, e.Lease+2*requestTimeout)
+	}
+	return e, err
+}
+
+// interrupted says how things stand when the answer ends early.
+func interrupted(ctx context.Context, last *EvictionProgress) error {
+	switch cause := context.Cause(ctx); {
+	case cause == nil:
+		return exit.Errorf(exit.Database, "the node ended before it had answered: clusd status on another one says whether %s is still there", last.Node)
+	case errors.As(cause, new(*exit.Error)): // silence
+		return cause
+	case last.Out:
+		return exit.Errorf(exit.Failure, "%s is evicted; its machine is still needed while clusd status shows a vote of it", last.Node)
+	}
+	return exit.Errorf(exit.Failure, "given up: clusd status says whether %s is still in cluster %s", last.Node, last.Cluster)
+}
+
+// Of an eviction: how often it says what it waits for, and how long other nodes may take to get the vote of the one that went.
+const (
+	progressInterval = time.Second
+	voteTimeout      = 30 * time.Second
+)
+
+// eviction takes one node, or the witness, out of the cluster.
+type eviction struct {
+	db      *clusdb.DB
+	eng     *engine.Engine
+	replica clusdb.CopyStatus
+	line    EvictionProgress
+	self    bool
+	out     atomic.Bool
+}
+
+// evictor is who the history says it was.
+func evictor() clusdb.Who { return clusdb.Who{User: "root", Call: "evict"} }
+
+// evictHandler answers POST /evict, of which the body is a name; "" is this node. When the client hangs up before the node is out, the node stays.
+// dir is where the database is.
+func evictHandler(db *clusdb.DB, dir string, eng *engine.Engine, log zerolog.Logger) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var name string
+		err := json.NewDecoder(r.Body).Decode(&name)
+		e := &eviction{db: db, eng: eng}
+		if err == nil {
+			err = e.find(r.Context(), name)
+		}
+		if err != nil {
+			reply(w, nil, err)
+			return
+		}
+		ended := make(chan error, 1)
+		go func() { ended <- e.run(r.Context()) }()
+		tick := time.NewTicker(progressInterval)
+		defer tick.Stop()
+		for line := e.line; ; {
+			_ = json.NewEncoder(w).Encode(line) // the client may have gone
+			_ = http.NewResponseController(w).Flush()
+			if !line.More {
+				return
+			}
+			select {
+			case err = <-ended:
+				if errors.Is(err, clusdb.ErrLastNode) {
+					err = fmt.Errorf("%w; to give the cluster up: systemctl disable --now clusd, and remove %s", err, dir)
+				}
+				if line.More, line.Out, line.Waits = false, e.out.Load(), ""; err != nil {
+					line.Error = err.Error()
+					log.Warn().Err(err).Str("of", line.Node).Msg("eviction")
+				}
+			case <-tick.C:
+				line.Out, line.Waits = e.out.Load(), e.waitingFor()
+			}
+		}
+	}
+}
+
+// find looks for the copy of the database that is to go.
+func (e *eviction) find(ctx context.Context, name string) error {
+	if e.db.Witness() {
+		return errors.New("this is the witness: evict it on a node")
+	}
+	_ = e.db.Current(ctx) // a node that does not serve goes by what it has
+	s, err := e.db.Status()
+	if err != nil {
+		return err
+	}
+	for _, n := range s.Copies {
+		if !n.Leaving && (name == "" && n.Copy == s.Copy || clusdb.SameName(n.Name, name)) {
+			e.replica, e.self = n, n.Copy == s.Copy
+			if e.line = (EvictionProgress{Node: n.Name, Cluster: s.Cluster, More: true}); e.self {
+				e.line.Lease = s.Constants.Length
+			}
+			return nil
+		}
+	}
+	return fmt.Errorf("cluster %s has no node with the name %s", s.Cluster, name)
+}
+
+// errDryRun ends an update that was only to be tried.
+var errDryRun = errors.New("tried")
+
+// run moves what the node hosts to others, evicts it, and returns when nobody needs its vote any more.
+func (e *eviction) run(ctx context.Context) error {
+	node := e.replica.Node
+	evict := func() error { return e.db.Evict(ctx, evictor(), node) }
+	if node != clusdb.WitnessNode {
+		err := e.db.Patiently(ctx, func() error { // a refusal must come before groups move
+			return e.db.Update(ctx, evictor(), func(tx *clusdb.Tx) error { return cmp.Or(clusdb.EvictNode(tx, node), errDryRun) })
+		})
+		if !errors.Is(err, errDryRun) {
+			return err
+		}
+		code, err := e.eng.Do(ctx, evictor(), failover.Request{Kind: failover.RequestEvictNode, Node: node})
+		switch {
+		case err != nil:
+			return e.cancelDrain(ctx, err)
+		case code == failover.CodeInvalidState:
+			return fmt.Errorf("%s is stopping or being evicted already, or that was given up", e.replica.Name)
+		case code != failover.CodeOK:
+			return fmt.Errorf("no other node can take the groups of %s: code %d", e.replica.Name, code)
+		}
+	}
+	if err := e.db.Patiently(ctx, evict); err != nil {
+		return e.cancelDrain(ctx, err)
+	}
+	e.out.Store(true)
+	return e.awaitVoteTransfer(ctx)
+}
+
+// cancelDrain lets a node host groups again that could not be evicted; why is the reason.
+func (e *eviction) cancelDrain(ctx context.Context, why error) error {
+	if e.replica.Node == clusdb.WitnessNode {
+		return why
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
+	defer cancel()
+	err := e.db.Patiently(ctx, func() error {
+		_, err := e.eng.Do(ctx, evictor(), failover.Request{Kind: failover.RequestCancelDrain, Node: e.replica.Node})
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("%w; %s hosts no groups until clusctl node cancel-drain %s: %w", why, e.replica.Name, e.replica.Name, err)
+	}
+	return why
+}
+
+// awaitVoteTransfer waits until a node that went has no vote any more.
+func (e *eviction) awaitVoteTransfer(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, voteTimeout)
+	defer cancel()
+	if err := e.db.Voteless(ctx, e.replica.Node); err != nil && !e.self {
+		return fmt.Errorf("%s is evicted, but still has a vote after %s: its machine is needed until clusd status shows none of it", e.replica.Name, voteTimeout)
+	}
+	return nil
+}
+
+// waitingFor says what the eviction waits for; "" is an answer of the others.
+func (e *eviction) waitingFor() string {
+	if e.out.Load() {
+		return "another node to take over the vote of " + e.replica.Name
+	}
+	var groups []string
+	_ = e.db.Local(func(tx *clusdb.Tx) error { // what cannot be read is not told
+		all, err := clusdb.Objects(tx, clusdb.ClassResource)
+		for _, r := range all {
+			live, viewErr := e.eng.ViewResource(tx, r.ID)
+			if viewErr != nil || live == nil || live.At == nil || live.At.Node != e.replica.Node {
+				continue
+			}
+			key, keyErr := tx.OpenKey(clusdb.Root, clusdb.KeyGroups+`\`+live.Group)
+			name, nameErr := tx.String(key, clusdb.ValName)
+			if keyErr == nil && nameErr == nil && !slices.Contains(groups, name) {
+				groups = append(groups, name)
+			}
+		}
+		return err
+	})
+	if groups == nil {
+		return ""
+	}
+	return fmt.Sprintf("group %s on %s (Ctrl-C gives up, and the node stays)", strings.Join(groups, ", "), e.replica.Name)
+}

@@ -1,0 +1,166 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"clusd/clusdb"
+	"clusd/clusdb/peer"
+	"clusd/cmd/clusd/internal/buildinfo"
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/netmon"
+	"clusd/internal/timing"
+	"clusd/msrpc/auth"
+)
+
+// AllowedPersonas lists the Windows versions that a cluster can report.
+func AllowedPersonas() string {
+	years := slices.Sorted(maps.Keys(clusdb.Personas()))
+	return strings.Trim(strings.ReplaceAll(fmt.Sprint(years), " ", ", "), "[]")
+}
+
+// Form makes the database and an accounts file without accounts.
+func Form(c *config.Config, cluster, access, profile string, persona int) error {
+	version, ok := clusdb.Personas()[persona]
+	if !ok {
+		return exit.Errorf(exit.Usage, "--persona: %d is not allowed; allowed: %s", persona, AllowedPersonas())
+	}
+	heartbeat, err := timing.Profile(profile)
+	if err != nil {
+		return exit.Errorf(exit.Usage, "--timing: %w", err)
+	}
+	if !config.ValidName(cluster) {
+		return exit.Errorf(exit.Usage, "--name: %q is not allowed; allowed: %s", cluster, config.AllowedName)
+	}
+	if strings.EqualFold(cluster, c.NodeName) {
+		return exit.Errorf(exit.Usage, "--name: the cluster cannot have the name of its node, %s", c.NodeName)
+	}
+	if err = checkAddress(c.NodeAddress); err != nil {
+		return err
+	}
+	if err = clusdb.CheckPlace(c.DatabaseDir()); err != nil {
+		return exit.Errorf(exit.Database, "%w", err)
+	}
+	if HasDatabase(c) {
+		return exit.Errorf(exit.Database, "%s holds a cluster already; run it, or remove that directory to begin anew", c.DatabaseDir())
+	}
+	if err = os.MkdirAll(c.Dir, 0o700); err != nil {
+		return exit.Errorf(exit.Access, "make the node's directory: %w", err)
+	}
+	adapters, err := c.Network().Adapters()
+	if err != nil {
+		return err
+	}
+	cards := netmon.ToInterfaces(adapters, c.Network().Label())
+	point, err := parseAccessPoint(c, access, cards)
+	if err != nil {
+		return err
+	}
+	o := clusdb.FormOptions{
+		Cluster: strings.ToUpper(cluster), Node: c.NodeName, Version: version, Interfaces: cards,
+		Addresses: c.Network().PeerAddresses(adapters), AccessPoint: point, Heartbeat: clusdb.Heartbeat(heartbeat),
+	}
+	if err := clusdb.Form(c.DatabaseDir(), o); err != nil {
+		return exit.Errorf(exit.Database, "form the cluster: %w", err)
+	}
+	return CreateUsers(c)
+}
+
+// parseAccessPoint reads the address of the cluster that --ip asks for. It must be in a network of the node, and no node's own.
+func parseAccessPoint(c *config.Config, text string, cards []clusdb.Interface) (netip.Prefix, error) {
+	if text == "" {
+		return netip.Prefix{}, nil
+	}
+	p, err := netip.ParsePrefix(text)
+	if err != nil || p.Addr().IsUnspecified() || p.Addr().IsMulticast() || p == p.Masked() {
+		return p, exit.Errorf(exit.Usage, "--ip: %q is not allowed; allowed: an address with the length of its prefix, such as 192.0.2.10/24", text)
+	}
+	if c.NodeAddress.IsLoopback() {
+		return p, exit.Errorf(exit.Usage, "--ip: a node on the loopback, %s, has no network on which an address could move", c.NodeAddress)
+	}
+	var networks []string
+	for _, card := range cards {
+		for _, own := range card.Prefixes {
+			switch {
+			case own.Addr() == p.Addr():
+				return p, exit.Errorf(exit.Usage, "--ip: %s is this node's own address, on %s: the cluster needs one of its own", p.Addr(), card.Name)
+			case own.Contains(p.Addr()):
+				return p, nil
+			}
+			networks = append(networks, own.Masked().String())
+		}
+	}
+	return p, exit.Errorf(exit.Usage, "--ip: %s is in no network of this node: it has %s", p.Addr(), strings.Join(networks, ", "))
+}
+
+// JoinOptions says how to join a cluster.
+type JoinOptions struct {
+	Token            string
+	Replace, Witness bool
+}
+
+// Join makes the node's identity and its accounts file.
+func Join(ctx context.Context, c *config.Config, host string, j JoinOptions) (clusdb.Joined, error) {
+	if err := checkAddress(c.NodeAddress); err != nil {
+		return clusdb.Joined{}, err
+	}
+	if err := clusdb.CheckPlace(c.DatabaseDir()); err != nil {
+		return clusdb.Joined{}, exit.Errorf(exit.Database, "%w", err)
+	}
+	if _, _, err := net.SplitHostPort(host); err != nil {
+		host = net.JoinHostPort(strings.Trim(host, "[]"), strconv.Itoa(clusdb.PeerPort))
+	}
+	adapters, err := c.Network().Adapters()
+	if err != nil {
+		return clusdb.Joined{}, err
+	}
+	if err = os.MkdirAll(c.Dir, 0o700); err != nil {
+		return clusdb.Joined{}, exit.Errorf(exit.Access, "make the node's directory: %w", err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	joined, err := clusdb.Join(ctx, c.DatabaseDir(), clusdb.JoinOptions{
+		Host: host, Token: j.Token, Node: c.NodeName, Interfaces: netmon.ToInterfaces(adapters, c.Network().Label()), Addresses: c.Network().PeerAddresses(adapters),
+		Program: buildinfo.Version, Replace: j.Replace, Witness: j.Witness,
+	})
+	if refused := (*peer.Refused)(nil); errors.As(err, &refused) {
+		return joined, exit.Errorf(exit.Database, "%w", err)
+	}
+	if err != nil {
+		return joined, err
+	}
+	return joined, CreateUsers(c)
+}
+
+// CreateUsers makes the accounts file, without accounts, unless it is there.
+func CreateUsers(c *config.Config) error {
+	if _, err := auth.CreateUsers(c.UsersFile()); err != nil && !errors.Is(err, fs.ErrExist) {
+		return exit.Errorf(exit.Access, "make the accounts file: %w", err)
+	}
+	return nil
+}
+
+func LoadUsers(c *config.Config) (*auth.Users, error) {
+	users, err := auth.LoadUsers(c.UsersFile())
+	if errors.Is(err, fs.ErrNotExist) {
+		if !HasDatabase(c) {
+			return nil, exit.Errorf(exit.Database, "%s: %w", c.DatabaseDir(), errNoDatabase)
+		}
+		return nil, exit.Errorf(exit.Database, "%s: no such file; clusd user add NAME makes it anew", c.UsersFile())
+	}
+	if err != nil {
+		return nil, exit.Errorf(exit.Access, "%w", err)
+	}
+	return users, nil
+}

@@ -1,0 +1,202 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"os"
+	"os/exec"
+	"slices"
+	"time"
+
+	"clusd/clusdb"
+	"clusd/clusdb/peer"
+	"clusd/cmd/clusd/internal/buildinfo"
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/cmd/clusd/internal/status"
+	"clusd/failover/engine"
+)
+
+// A reload replaces the program of a running node, and reads its configuration anew, while its resources run on under the guardian: the
+// process makes itself dispensable, leaves a succession in the node's directory, and executes the program that is there now.
+
+// handover is what the next program needs of this one.
+type handover struct {
+	Guardian int // process id: only under the same one did everything run on
+	Database *clusdb.Succession
+	Engine   *engine.Succession
+}
+
+// takeHandover reads what a former program has left, once; nil: this is a start like any other.
+func takeHandover(c *config.Config) *handover {
+	data, err := os.ReadFile(c.HandoverFile())
+	if err != nil || os.Remove(c.HandoverFile()) != nil {
+		return nil
+	}
+	s := &handover{}
+	if json.Unmarshal(data, s) != nil || s.Database == nil || s.Engine == nil {
+		return nil
+	}
+	return s
+}
+
+func (s *handover) save(c *config.Config) error {
+	data, err := json.Marshal(s)
+	if err == nil {
+		err = os.WriteFile(c.HandoverFile(), data, 0o600)
+	}
+	return err
+}
+
+// ErrReload ends a node whose place the next program takes.
+var ErrReload = errors.New("the node is being reloaded")
+
+// Of a reload: how long it waits for resources that are coming online or going offline, and for calls that run, and how long the next program
+// may take until it is active.
+const (
+	settleTimeout = 10 * time.Second
+	reloadGrace   = 500 * time.Millisecond
+	reloadTimeout = 60 * time.Second
+)
+
+// reload asks the node to make itself dispensable, and returns when it is about to, or why it is not. A witness has no engine.
+func (n *nodeEngine) reload(ctx context.Context, c *config.Config) error {
+	if n == nil {
+		return errors.New("a witness runs no groups that a reload would spare: systemctl restart clusd")
+	}
+	if _, err := peer.ReadSecret(clusdb.SecretsFile(c.DatabaseDir())); err != nil { // here, since the next program sees what this one does
+		return fmt.Errorf("not reloaded, all goes on: %w: %w: put the file back, or, if it is a link to a credential of the service, which has "+
+			"that from its next start on, systemctl restart clusd", clusdb.ErrNoKey, err)
+	}
+	if program, err := os.Executable(); err == nil {
+		if _, err = exec.LookPath(program); err != nil {
+			return fmt.Errorf("not reloaded, all goes on: the next program has to be where this one was: %w", err)
+		}
+	}
+	if err := n.db.Reopens(); err != nil { // a busy node goes on with less than it takes to start
+		return fmt.Errorf("not reloaded, all goes on: %w", err)
+	}
+	answer := make(chan error, 1)
+	select {
+	case n.reloads <- answer:
+		return <-answer
+	case <-ctx.Done():
+		return errors.New("the node is not active yet, or it is stopping")
+	}
+}
+
+// yield ends what the engine does for the resources; nil: the process may go.
+func (n *nodeEngine) yield(ctx context.Context) (err error) {
+	n.db.Shorten(ctx)
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
+	defer cancel()
+	if n.next, err = n.engine.Yield(ctx); err != nil {
+		return fmt.Errorf("not reloaded, all goes on: %w, for %s by now: try again when that is done", err, settleTimeout)
+	}
+	return nil
+}
+
+// handOver ends the node's part in the cluster for the next program.
+func (n *nodeEngine) handOver(c *config.Config) {
+	guardian := n.monitor.Status().Guardian
+	n.cancel()
+	n.wg.Wait()
+	ctx, cancel := context.WithTimeout(context.Background(), settleTimeout)
+	defer cancel()
+	previous, err := n.db.Yield(ctx, func() error { return n.monitor.Detach(ctx) })
+	if err == nil {
+		err = (&handover{guardian, previous, n.next}).save(c)
+	}
+	if err != nil {
+		n.log.Error().Err(err).Msg("the next program cannot go on with what runs: it begins anew")
+	}
+}
+
+// Reload asks the running node to reload, waits until it is active again, and returns the
+// version that it runs then. It returns an error if the groups were restarted on the way.
+func Reload(ctx context.Context, c *config.Config) (version string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, reloadTimeout)
+	defer cancel()
+	var before status.Node
+	if err = Call(ctx, c, http.MethodGet, "/status", nil, &before); err == nil {
+		err = checkReloadable(c, &before)
+	}
+	if err == nil {
+		err = Call(ctx, c, http.MethodPost, "/reload", nil, new(any))
+	}
+	if err != nil {
+		return "", err
+	}
+	now, err := awaitProgram(ctx, c, before.Started)
+	if err != nil {
+		return "", err
+	}
+	if now.Incarnation != before.Incarnation {
+		return "", exit.Errorf(exit.Failure, "%s runs clusd %s, but it took longer than the lease: its groups were stopped and started again", c.NodeName, now.Program)
+	}
+	return now.Program, nil
+}
+
+// checkReloadable says why the next program would end at once with this configuration, and so would the groups of the node that runs.
+func checkReloadable(c *config.Config, running *status.Node) error {
+	if len(running.Copies) > 0 && running.Version > clusdb.KnownVersion { // else the node does not know yet
+		return exit.Errorf(exit.Database, "clusd %s is too old for the changes that this cluster makes by now: install at least the version that runs, %s", buildinfo.Version, running.Program)
+	}
+	if err := checkAddress(c.NodeAddress); err != nil {
+		return err
+	}
+	if _, err := LoadUsers(c); err != nil {
+		return err
+	}
+	if err := checkPortsFree(c, running.Sockets); err != nil {
+		return err
+	}
+	for _, n := range running.Copies {
+		if n.Copy == running.Copy && n.Name != "" && !clusdb.SameName(n.Name, c.NodeName) {
+			return exit.Errorf(exit.Config, "node.name: %s is not the name of this node, %s", c.NodeName, n.Name)
+		}
+	}
+	return nil
+}
+
+// checkPortsFree says which port another program has. The running node leaves those of its own sockets; one of an earlier version does not tell them.
+func checkPortsFree(c *config.Config, own []netip.AddrPort) error {
+	for _, p := range c.Ports() {
+		leaves := func(a netip.AddrPort) bool {
+			return a.Port() == p.Port && (a.Addr() == p.Addr || a.Addr().IsUnspecified() || p.Addr.IsUnspecified())
+		}
+		if own == nil || slices.ContainsFunc(own, leaves) {
+			continue
+		}
+		l, err := listen(p.Addr, p.Port, p.Key)
+		if err == nil {
+			err = l.Close()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitProgram waits until the node is active with another program than the one that was started at before. By the clock, which may have been
+// set, the new one can be the older.
+func awaitProgram(ctx context.Context, c *config.Config, before time.Time) (s status.Node, err error) {
+	tick := time.NewTicker(20 * time.Millisecond)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return s, exit.Errorf(exit.Database, "%s is not active again within %s: its log says why", c.NodeName, reloadTimeout)
+		case <-tick.C:
+		}
+		s = status.Node{}
+		if Call(ctx, c, http.MethodGet, "/status", nil, &s) == nil && !s.Started.Equal(before) && s.Serving {
+			return s, nil
+		}
+	}
+}

@@ -1,0 +1,236 @@
+// Package node creates, starts, reloads and stops a node or a witness. It connects the database,
+// the failover engine and the RPC servers, and contains both ends of the control socket.
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"clusd/clusdb"
+	"clusd/cmd/clusd/internal/buildinfo"
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/cmd/clusd/internal/logging"
+	"clusd/cmd/clusd/internal/metrics"
+	"clusd/cmd/clusd/internal/status"
+	"clusd/failover/engine"
+	"clusd/internal/netmon"
+	"clusd/msrpc"
+	"clusd/opnums"
+)
+
+// How long a node waits at the end for running calls, and then for its database.
+const (
+	stopTimeout  = 5 * time.Second
+	closeTimeout = 20 * time.Second
+)
+
+// MaxStopTime is the longest that a node takes to stop, if every step runs into its timeout.
+const MaxStopTime = stopTimeout + leaveTimeout + haltTimeout + closeTimeout
+
+// runNode serves until ctx ends.
+func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
+	logs := logging.New(c)
+	if err = checkAddress(c.NodeAddress); err != nil {
+		return err
+	}
+	users, err := LoadUsers(c)
+	if err != nil {
+		return err
+	}
+	log := logs.For("msrpc")
+	users.OnReloadError = func(err error) { log.Error().Err(err).Msg("accounts file not taken, the last good one counts") }
+
+	previous := takeHandover(c)
+	db, err := openDatabase(c, logs, previous, svc.options.PreventQuorum)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, closeDatabase(db)) }()
+	node, err := startFailover(ctx, c, db, logs, previous)
+	if err != nil {
+		return err
+	}
+	stopNetmon := sync.OnceFunc(netmon.Start(ctx, c.Network(), db, node.monitor, logs.For("detect")))
+	defer func() {
+		defer stopNetmon()
+		if node.next == nil { // else the engine does nothing more
+			node.leave()
+		}
+		if node.next == nil || ctx.Err() != nil { // it stops, also when that was asked for while it made way
+			err = errors.Join(err, node.stop(stopNetmon))
+			return
+		}
+		stopNetmon()
+		svc.close()
+		node.handOver(c)
+	}()
+	defer metrics.Start(c, db, node.engine, node.monitor.Status, svc.metrics, logs.For("clusdb")).Stop()
+	ctl, err := startControl(c, db, node, logs)
+	if err != nil {
+		return err
+	}
+	defer ctl.stop()
+
+	if err = writePID(c.PIDFile()); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.Remove(c.PIDFile())) }()
+	if err = svc.open(c, users, logs); err != nil {
+		return err
+	}
+	return serve(ctx, c, db, node, svc, logs)
+}
+
+// serve answers RPC until ctx ends or something breaks.
+func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngine, svc *Service, logs *logging.Loggers) error {
+	log := logs.For("msrpc")
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	self, cluster, err := identify(ctx, c, db)
+	if ctx.Err() != nil {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	interfaces, err := newInterfaces(c, db, node.engine, self, logs)
+	if err != nil {
+		return err
+	}
+	if err = svc.metrics.Instrument(interfaces); err != nil {
+		return err
+	}
+	readmit := func(ctx context.Context) { clearQuarantine(ctx, node.engine, self, log) }
+	defer svc.service.Run(db, stop, readmit)()
+	rpc, err := startServer(c, c.RPCPort, "rpc.port", msrpc.Config{
+		Interfaces: interfaces,
+		Mechanisms: svc.mechanisms, Logger: log, Audit: logs.Audit, Refused: svc.metrics.CountRefusal,
+		Principal: "MSServerClusterMgmtAPI/" + c.NodeName,
+	})
+	if err != nil {
+		return err
+	}
+	defer rpc.stop()
+	defer register(&svc.endpoints, rpc.port, interfaces)()
+	epm := svc.epm
+	defer startAccessPoint(ctx, db, log, epm, rpc)()
+
+	log.Info().Str("version", buildinfo.Version).Stringer("address", c.NodeAddress).
+		Uint16("endpoint_mapper_port", epm.port).Uint16("rpc_port", rpc.port).Msg("serving")
+	return supervise(ctx, node, epm, rpc, log, func() {
+		err := notifyReady(map[string]string{
+			NotifyCluster: cluster,
+			NotifyEPM:     strconv.Itoa(int(epm.port)),
+			NotifyRPC:     strconv.Itoa(int(rpc.port)),
+		})
+		if err != nil {
+			log.Warn().Err(err).Msg("nobody knows that this node serves")
+		}
+		svc.ready(ctx, node.engine, self, log)
+	})
+}
+
+// newInterfaces makes the interfaces of the cluster.
+func newInterfaces(c *config.Config, db *clusdb.DB, eng *engine.Engine, self clusdb.Node, logs *logging.Loggers) ([]*msrpc.Interface, error) {
+	ask := &queryEngine{eng, self.Name, logs.Recent, os.Getpid(), time.Now, func() (status.Node, error) {
+		return status.Collect(db, eng)
+	}}
+	interfaces, err := opnums.New(opnums.Config{
+		DB: db, Engine: ask, NodeName: self.Name, Version: self.Version, Logger: logs.For("opnums"), Audit: logs.Audit,
+		Version2: c.Version2, BackupDir: c.BackupDir(),
+	})
+	if err != nil {
+		return nil, fmt.Errorf("set up the methods: %w", err)
+	}
+	enableMutants(interfaces)
+	return interfaces, nil
+}
+
+// supervise returns when ctx ends, something breaks or the next program is to take over. It calls ready when the node is active.
+func supervise(ctx context.Context, node *nodeEngine, epm, rpc *rpcServer, log zerolog.Logger, ready func()) error {
+	active := make(chan error, 1)
+	go func() { active <- node.db.WaitReady(ctx) }()
+	for {
+		select {
+		case <-ctx.Done():
+			log.Info().Msg("stopping")
+			return nil
+		case <-node.engine.Halted():
+			log.Info().Msg("the cluster was stopped: this node ends, as all others do")
+			return nil
+		case <-node.db.Done():
+			return fmt.Errorf("the database has stopped: %w", node.db.Err())
+		case answer := <-node.reloads:
+			err := node.yield(ctx)
+			answer <- err
+			if err == nil {
+				log.Info().Msg("making way for the next program")
+				rpc.grace = reloadGrace
+				return ErrReload
+			}
+		case err := <-node.failed:
+			return fmt.Errorf("failover has stopped: %w", err)
+		case err := <-epm.failed:
+			return err
+		case err := <-rpc.failed:
+			return err
+		case err := <-active:
+			if err == nil { // else ctx or the database has ended
+				ready()
+			}
+		}
+	}
+}
+
+// identify finds this node and the name of its cluster in the database. A node
+// that has just joined receives the database first.
+func identify(ctx context.Context, c *config.Config, db *clusdb.DB) (self clusdb.Node, cluster string, err error) {
+	err = db.Local(func(tx *clusdb.Tx) error { cluster, err = clusdb.ClusterName(tx); return err })
+	if err != nil || cluster == "" {
+		if err = db.WaitReady(ctx); err != nil {
+			return self, "", err
+		}
+	}
+	find := func(tx *clusdb.Tx) (err error) {
+		if cluster, err = clusdb.ClusterName(tx); err != nil {
+			return err
+		}
+		nodes, err := clusdb.Nodes(tx)
+		if err != nil {
+			return err
+		}
+		for _, n := range nodes {
+			if n.ID == db.NodeID() && strings.EqualFold(n.Name, c.NodeName) { // not another's, as in a file that was copied from there
+				self = n
+				return nil
+			}
+		}
+		return exit.Errorf(exit.Config, "node.name: %s is not the name of this node in cluster %s, whose database is in %s", c.NodeName, cluster, c.DatabaseDir())
+	}
+	err = db.Patiently(ctx, func() error { return db.Local(find) }) // the store may be being rebuilt
+	if err != nil && isLeaving(db) {                                // the others may need its vote yet
+		select {
+		case <-db.Done():
+			err = db.Err()
+		case <-ctx.Done():
+			err = ctx.Err()
+		}
+	}
+	return self, cluster, err
+}
+
+// isLeaving says whether this node has been evicted, which takes it out of the list of nodes at once.
+func isLeaving(db *clusdb.DB) bool {
+	s, err := db.Status()
+	return err == nil && slices.ContainsFunc(s.Copies, func(c clusdb.CopyStatus) bool { return c.Copy == s.Copy && c.Leaving })
+}

@@ -1,0 +1,175 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/rs/zerolog"
+
+	"clusd/clusdb"
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/exit"
+	"clusd/cmd/clusd/internal/logging"
+	"clusd/cmd/clusd/internal/logon"
+	"clusd/cmd/clusd/internal/metrics"
+	"clusd/failover"
+	"clusd/failover/engine"
+	"clusd/msrpc"
+	"clusd/msrpc/auth"
+	"clusd/opnums/svcctl"
+)
+
+// Service answers clients who look for this machine's interfaces, or at its node as the service ClusSvc. It opens with the first
+// run of the node, and stays open when a client has stopped that: so a client can have the node started again.
+type Service struct {
+	stay       bool // else the process ends with the node
+	metrics    *metrics.RPC
+	endpoints  msrpc.Registry
+	mechanisms map[uint8]auth.Mechanism // to log on, for all servers
+	epm        *rpcServer               // nil: not open yet
+	service    *svcctl.Service
+	starts     chan svcctl.Options // gets one when a client starts the node
+	options    svcctl.Options      // of the run that begins, or how the first was asked for
+}
+
+// NewService returns a service that has not started yet. With stay, the process keeps running
+// after a client has stopped the node. With preventQuorum, the node only joins a running cluster.
+func NewService(stay, preventQuorum bool) *Service {
+	return &Service{stay: stay, options: svcctl.Options{PreventQuorum: preventQuorum}}
+}
+
+// PreventsQuorum reports whether the node still waits to join a running cluster.
+func (s *Service) PreventsQuorum() bool { return s.options.PreventQuorum }
+
+// open opens the endpoint mapper's port, unless it is open.
+func (s *Service) open(c *config.Config, users *auth.Users, logs *logging.Loggers) error {
+	if s.epm != nil {
+		return nil
+	}
+	path, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("find this program: %w", err)
+	}
+	s.mechanisms = logon.Mechanisms(c, users, logs)
+	s.starts = make(chan svcctl.Options, 1)
+	s.service = svcctl.New(svcctl.Config{
+		Node: c.NodeName, Path: path, Process: uint32(os.Getpid()), Start: func(o svcctl.Options) { s.starts <- o },
+		Logger: logs.For("opnums"), Audit: logs.Audit,
+	})
+	interfaces := []*msrpc.Interface{msrpc.NewEndpointMapper(&s.endpoints), s.service.Interface}
+	if err = s.metrics.Instrument(interfaces); err != nil {
+		return err
+	}
+	s.epm, err = startServer(c, c.EPMPort, "rpc.endpoint_mapper_port", msrpc.Config{
+		Interfaces: interfaces, Mechanisms: s.mechanisms, Logger: logs.For("msrpc"), Audit: logs.Audit, Refused: s.metrics.CountRefusal,
+	})
+	if err == nil {
+		register(&s.endpoints, s.epm.port, interfaces)
+	}
+	return err
+}
+
+func (s *Service) close() {
+	if s.epm != nil {
+		s.epm.stop()
+		s.epm = nil
+	}
+}
+
+// wait returns when a client wants the stopped node to start; false: the process shall end.
+func (s *Service) wait(ctx context.Context, log zerolog.Logger) (bool, error) {
+	if !s.stay || s.epm == nil || ctx.Err() != nil {
+		return false, nil
+	}
+	log.Info().Msg("the node is stopped; a client can have it started, as can a restart of this process")
+	s.service.Stopped()
+	select {
+	case <-ctx.Done():
+		return false, nil
+	case err := <-s.epm.failed:
+		return false, err
+	case s.options = <-s.starts:
+		return true, nil
+	}
+}
+
+// ready does what the client who started the node asked for besides.
+func (s *Service) ready(ctx context.Context, eng *engine.Engine, self clusdb.Node, log zerolog.Logger) {
+	s.options.PreventQuorum = false // it has joined
+	if s.options.ClearQuarantine {
+		clearQuarantine(ctx, eng, self, log)
+	}
+}
+
+func clearQuarantine(ctx context.Context, eng *engine.Engine, self clusdb.Node, log zerolog.Logger) {
+	code, err := eng.Do(ctx, clusdb.Who{Call: "svcctl start"}, failover.Request{Kind: failover.RequestClearQuarantine, Node: self.ID})
+	if err != nil || code != 0 {
+		log.Warn().Err(err).Uint32("code", code).Msg("quarantine not cleared")
+	}
+}
+
+// Run runs what this machine is of the cluster, a node or its witness, until ctx ends or the cluster has no place for it. A copy of
+// the database that the cluster has left behind is set aside. When a client has stopped the node, the process stays if it is to.
+func (s *Service) Run(ctx context.Context, c *config.Config) error {
+	if err := errors.Join(SetPriority(NiceService), dropCapabilities()); err != nil {
+		return err
+	}
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // the reader of the log may end; not Ignore, which programs would inherit
+	defer notifyStop(ctx)()
+	log := logging.New(c).For("clusdb")
+	s.metrics = metrics.NewRPC()
+	defer s.close()
+	for {
+		run := func() error { return runNode(ctx, c, s) }
+		if witness, err := clusdb.IsWitness(c.DatabaseDir()); err == nil && witness {
+			run = func() error { return runWitness(ctx, c, s.options.PreventQuorum) }
+		}
+		err := run()
+		old, absent := (*clusdb.OldEpochError)(nil), (*missingAddressError)(nil)
+		switch {
+		case errors.As(err, &absent) && absent.worthWaiting():
+			_ = notify("STATUS=waiting: " + absent.Error() + "\n") // for systemctl status: systemctl start only waits, too
+			log.Warn().Err(absent).Msg("no adapter has node.address: waiting for it")
+			if absent.wait(ctx); ctx.Err() != nil {
+				return nil
+			}
+			_ = notify("STATUS=\n")
+		case errors.As(err, &old):
+			aside, e := clusdb.Rejoin(c.DatabaseDir(), old)
+			if e != nil {
+				return exit.Errorf(exit.Database, "join the new epoch of the cluster: %w", e)
+			}
+			log.Warn().Str("aside", aside).Uint64("epoch", clusdb.EpochGeneration(old.Epoch)).
+				Msg("quorum was forced on another node: the database of the old epoch is set aside, this node gets that of the new one")
+		case errors.Is(err, clusdb.ErrEvicted):
+			aside, e := clusdb.SetAside(c.DatabaseDir(), "evicted")
+			if e == nil { // its key too: that of the next cluster takes the same place
+				e = os.Rename(clusdb.SecretsFile(c.DatabaseDir()), clusdb.SecretsFile(aside))
+			}
+			if e != nil {
+				return exit.Errorf(exit.Database, "this node is no longer part of its cluster: %w", e)
+			}
+			log.Warn().Str("aside", aside).Msg("this node is no longer part of its cluster; its database is set aside, and it can join one again")
+			return notifyReady(nil) // or systemd would call it a failure, and start it again
+		case errors.Is(err, clusdb.ErrSetBack):
+			return exit.Errorf(exit.Database, "%w: remove %s and join the cluster again with --replace", err, c.DatabaseDir())
+		case err != nil:
+			return err
+		default:
+			if again, err := s.wait(ctx, log); !again {
+				return err
+			}
+			if s.options.ForceQuorum {
+				f, err := ForceQuorum(c)
+				if err != nil {
+					return err
+				}
+				log.Warn().Str("aside", f.Aside).Uint64("epoch", clusdb.EpochGeneration(f.Epoch)).Msg("a client has forced quorum")
+			}
+		}
+	}
+}

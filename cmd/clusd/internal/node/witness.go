@@ -1,0 +1,42 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"clusd/cmd/clusd/internal/buildinfo"
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/logging"
+)
+
+// runWitness votes until ctx ends or something breaks.
+func runWitness(ctx context.Context, c *config.Config, prevent bool) (err error) {
+	logs := logging.New(c)
+	db, err := openDatabase(c, logs, nil, prevent)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, closeDatabase(db)) }()
+	ctl, err := startControl(c, db, nil, logs)
+	if err != nil {
+		return err
+	}
+	defer ctl.stop()
+	if err = writePID(c.PIDFile()); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.Remove(c.PIDFile())) }()
+	log := logs.For("clusdb")
+	log.Info().Str("version", buildinfo.Version).Msg("witness")
+	if err := notifyReady(nil); err != nil {
+		return err
+	}
+	select {
+	case <-ctx.Done():
+		return nil
+	case <-db.Done():
+		return fmt.Errorf("the database has stopped: %w", db.Err())
+	}
+}

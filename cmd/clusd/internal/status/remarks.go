@@ -1,0 +1,82 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"clusd/clusdb"
+)
+
+// Remarks say of nodes what a table of states does not.
+type Remarks struct {
+	Problems []string `json:"problems"`
+	Notes    []string `json:"notes"` // what is well as long as nothing worse happens
+}
+
+func nodeRemarks(nodes []nodeNote) (r Remarks) {
+	for _, note := range []struct {
+		list *[]string
+		is   func(n nodeNote) bool
+		text string
+	}{
+		{&r.Problems, func(n nodeNote) bool { return n.Isolated }, "isolated: %s (heard, but without a lease: look at its connection to the others on port 3344, and at its log)"},
+		{&r.Problems, func(n nodeNote) bool { return n.Incompatible }, "incompatible: %s (heard, but of another version: bring all nodes to the same one)"},
+		{&r.Problems, func(n nodeNote) bool { return n.Quarantined }, "quarantined: %s (lost too often, so a group is placed there only when no other node can take it: find out why, then clusctl node clear-quarantine)"},
+		{&r.Notes, func(n nodeNote) bool { return n.Unfenced && len(nodes) > 1 }, "unfenced: %s (when such a node is lost, its disks wait for it, and what else it could not stop in time may run twice: set fence.watchdog)"},
+	} {
+		var names []string
+		for _, n := range nodes {
+			if note.is(n) {
+				names = append(names, n.Name)
+			}
+		}
+		if names != nil {
+			*note.list = append(*note.list, fmt.Sprintf(note.text, strings.Join(names, " ")))
+		}
+	}
+	var suspended []string
+	for _, n := range nodes {
+		if n.SuspendedFor != 0 {
+			suspended = append(suspended, fmt.Sprintf("%s for %v", n.Name, n.SuspendedFor))
+		}
+		r.Problems = append(r.Problems, n.Blocked...)
+		for _, why := range n.Refused {
+			r.Problems = append(r.Problems, fmt.Sprintf("files only on %s: %s (other nodes start it with older ones: make them fit, or take them along by hand)", n.Name, why))
+		}
+	}
+	if suspended != nil {
+		r.Notes = append(r.Notes, "suspended within the last hour: "+strings.Join(suspended, ", ")+
+			" (resources were frozen while the node had no run lease: check its network and load)")
+	}
+	return r
+}
+
+// repairShownFor is how long status mentions a repair.
+const repairShownFor = 24 * time.Hour
+
+// Remarks returns all remarks on a status: those on nodes, and those on their stores.
+func (s Node) Remarks(now time.Time) Remarks {
+	r := nodeRemarks(s.Nodes)
+	for _, c := range s.Copies {
+		name, h := cmp.Or(c.Name, fmt.Sprint("node ", c.Node)), c.Store // a damaged store tells no names
+		switch h.Condition {
+		case clusdb.StoreRebuilding:
+			r.Problems = append(r.Problems, fmt.Sprintf(
+				"store damaged: %s (%s; it answers no client until it has rebuilt its store, and its resources keep running)", name, h.Cause))
+		case clusdb.StoreFileDamaged:
+			r.Problems = append(r.Problems, fmt.Sprintf(
+				"database file damaged: %s (%s; do not stop this node before it has replaced the file: see its log)", name, h.Cause))
+		case clusdb.StoreDisputed:
+			r.Problems = append(r.Problems, fmt.Sprintf(
+				"store disputed: %s (%s; start the nodes that are down, or join the node that is wrong again with clusd join --replace)", name, h.Cause))
+		case clusdb.StoreIntact:
+			if h.Cause != "" && now.Sub(h.Time) < repairShownFor {
+				r.Notes = append(r.Notes, fmt.Sprintf(
+					"store repaired: %s (at %s: %s; check its disk and memory)", name, h.Time.UTC().Format(time.RFC3339), h.Cause))
+			}
+		}
+	}
+	return r
+}

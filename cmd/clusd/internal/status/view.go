@@ -1,0 +1,163 @@
+package status
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"clusd/clusdb"
+	"clusd/clusdb/lease"
+)
+
+// View is a status for programs.
+type View struct {
+	Node    string        `json:"node"`
+	Cluster string        `json:"cluster"`
+	State   string        `json:"state"`
+	Active  bool          `json:"active"`
+	Program string        `json:"program"`
+	Term    uint64        `json:"term"`
+	Applied uint64        `json:"applied"`
+	Stable  uint64        `json:"stable"`
+	Quorum  string        `json:"quorum"`
+	Copies  []replicaView `json:"copies"`
+	Remarks
+}
+
+// replicaView is a copy of the database, which is a node or the witness.
+type replicaView struct {
+	Node      uint32   `json:"node"`
+	Name      string   `json:"name"`
+	Copy      uint64   `json:"copy"`
+	State     string   `json:"state"`
+	Serving   bool     `json:"serving"`
+	Vote      bool     `json:"vote"`
+	Role      string   `json:"role"`
+	Witness   bool     `json:"witness"`
+	Addresses []string `json:"addresses"`
+}
+
+func NewView(name string, node Node) View {
+	s := node.Status
+	v := View{
+		Node: name, Cluster: s.Cluster, State: StateText(s), Active: IsActive(s), Program: node.Program,
+		Term: s.Term, Applied: s.Applied, Stable: s.Stable, Quorum: quorumText(s), Remarks: node.Remarks(time.Now()),
+	}
+	if len(node.Suspended) > 0 {
+		v.Problems = append(v.Problems, "suspended now: "+strings.Join(node.Suspended, ", ")+" (they resume when this node has a run lease again)")
+	}
+	for _, n := range s.Copies {
+		row := replicaView{n.Node, n.Name, n.Copy, replicaState(node, n), n.Lease.Since != 0, n.Voter, "member", n.Witness, n.Addresses}
+		switch {
+		case n.Copy == s.Leader:
+			row.Role = "leader"
+		case n.Witness:
+			row.Role = "witness"
+		case n.Leaving:
+			row.Role = "leaving"
+		}
+		v.Copies = append(v.Copies, row)
+	}
+	return v
+}
+
+func Print(out io.Writer, name string, node Node) error {
+	s, v := node.Status, NewView(name, node)
+	fmt.Fprintf(out, "%s: %s, term %d, applied %d, stable %d, lease %s renewed every %s\n",
+		name, v.State, s.Term, s.Applied, s.Stable, s.Constants.Length, s.Constants.Renew)
+	fmt.Fprintf(out, "times: election after %s to %s, resources stopped %s before the end of a lease, clocks within %g %%, epoch %d\n",
+		s.Constants.Election, 2*s.Constants.Election, s.Constants.Stop, float64(s.Constants.Drift)/1e4, clusdb.EpochGeneration(s.Epoch))
+	fmt.Fprintln(out, v.Quorum)
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "NODE\tNAME\tCOPY\tSTATE\tSERVING\tVOTE\tROLE\tADDRESSES")
+	for _, n := range v.Copies {
+		id, vote := strconv.FormatUint(uint64(n.Node), 10), "no"
+		if n.Witness {
+			id = "-"
+		}
+		if n.Vote {
+			vote = "yes"
+		}
+		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%t\t%s\t%s\t%s\n", id, n.Name, n.Copy, n.State, n.Serving, vote, n.Role, strings.Join(n.Addresses, " "))
+	}
+	if err := w.Flush(); err != nil {
+		return err
+	}
+	for _, remark := range slices.Concat(v.Problems, v.Notes) {
+		fmt.Fprintln(out, remark)
+	}
+	return nil
+}
+
+// replicaState says how it stands with the node of a copy, as far as this one knows. One that is heard is not called down.
+func replicaState(s Node, n clusdb.CopyStatus) string {
+	there := n.Copy == s.Copy || slices.ContainsFunc(s.Quorum.Votes, func(v clusdb.Vote) bool { return v.Copy == n.Copy && v.Up })
+	var note nodeNote
+	if i := slices.IndexFunc(s.Nodes, func(o nodeNote) bool { return clusdb.SameName(o.Name, n.Name) }); i >= 0 && !n.Leaving {
+		note = s.Nodes[i]
+	}
+	switch {
+	case n.Lease.Up && note.Quarantined:
+		return "quarantined"
+	case n.Lease.Up:
+		return "up"
+	case n.Witness && (there || n.Copy == s.Leader):
+		return "up"
+	case n.Witness && s.Leader == s.Copy:
+		return "down"
+	case n.Witness:
+		return "not known here"
+	case note.Incompatible:
+		return "incompatible"
+	case n.Lease.Role == lease.Learner, there && !n.Leaving:
+		return "joining"
+	case note.Isolated:
+		return "isolated"
+	}
+	return "down (" + n.Lease.Reason.String() + ")"
+}
+
+// quorumText says how many votes there are, and which failures the cluster survives next.
+func quorumText(s clusdb.Status) string {
+	votes := 0
+	for _, v := range s.Quorum.Votes {
+		if v.Votes {
+			votes++
+		}
+	}
+	switch {
+	case s.Cluster == "":
+		return "quorum: not known yet, the database is being received or rebuilt"
+	case s.Leader == 0:
+		return fmt.Sprintf("quorum: %d of %d votes needed, no leader known", s.Quorum.Need(), votes)
+	}
+	return fmt.Sprintf("quorum: %d of %d votes needed; %s", s.Quorum.Need(), votes, s.Quorum.NextFailure())
+}
+
+// IsActive tells whether this machine does now what it is in the cluster for.
+func IsActive(s clusdb.Status) bool {
+	if s.Witness {
+		return s.Leader != 0
+	}
+	return s.Serving && s.State == clusdb.StateReadWrite && !s.Prevented
+}
+
+func StateText(s clusdb.Status) string {
+	switch {
+	case s.Prevented:
+		return "waiting for a cluster that runs, and forms none (--prevent-quorum)"
+	case s.Witness:
+		return "witness"
+	case s.State == clusdb.StateReadOnly:
+		return "joining, not active in the cluster yet (read-only)"
+	case slices.ContainsFunc(s.Copies, func(c clusdb.CopyStatus) bool { return c.Copy == s.Copy && c.Store.Condition == clusdb.StoreRebuilding }):
+		return "rebuilding its damaged store"
+	case !s.Serving:
+		return "active, but without a lease at the moment"
+	}
+	return "active"
+}

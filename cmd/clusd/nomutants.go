@@ -1,8 +1,0 @@
-//go:build !mutants
-
-package main
-
-import "clusd/msrpc"
-
-// letMutants does nothing but in the build of `make mutants`.
-func letMutants([]*msrpc.Interface) {}

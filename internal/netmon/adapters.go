@@ -1,0 +1,68 @@
+package netmon
+
+import (
+	"net/netip"
+
+	"clusd/clusdb"
+	"clusd/failover/detect"
+)
+
+func (c Config) loopback() []detect.Adapter {
+	return []detect.Adapter{{Name: "lo", Up: true, Prefixes: []netip.Prefix{netip.PrefixFrom(c.Address, 8)}}}
+}
+
+// Label is what the node's adapters are called after its name; "": by their own names. One on the loopback is called as most
+// are on Windows.
+func (c Config) Label() string {
+	if c.AdapterLabel == "" && c.Address.IsLoopback() {
+		return "Ethernet"
+	}
+	return c.AdapterLabel
+}
+
+// Adapters are the machine's, for the node's first entry in the database.
+func (c Config) Adapters() ([]detect.Adapter, error) {
+	if c.Address.IsLoopback() {
+		return c.loopback(), nil
+	}
+	return detect.Adapters()
+}
+
+func ToInterfaces(list []detect.Adapter, label string) []clusdb.Interface {
+	out := make([]clusdb.Interface, len(list))
+	for i, a := range list {
+		out[i] = clusdb.Interface{
+			Name: a.Name, Label: label, Prefixes: a.Prefixes, Gateway: a.Gateway, Speed: a.Speed, DHCP: a.DHCP, Down: !a.Up,
+		}
+		if label == "" {
+			out[i].Label = a.Name
+		}
+	}
+	return out
+}
+
+// Config describes the local node.
+type Config struct {
+	Address      netip.Addr // node.address
+	PeerPort     uint16
+	GossipPort   uint16
+	AdapterLabel string // "": interfaces are named after their adapters
+	Version      string // of the binary, announced to the other nodes
+}
+
+// PeerAddresses are where other nodes reach this one: the node's address and, unless that is a loopback address, those of all adapters with
+// a link, because each network of the cluster is an interconnect. Adapters leave out what is there for a resource: other nodes have it next.
+func (c Config) PeerAddresses(adapters []detect.Adapter) []string {
+	addrs := []string{netip.AddrPortFrom(c.Address, c.PeerPort).String()}
+	if c.Address.IsLoopback() {
+		return addrs
+	}
+	for _, a := range adapters {
+		for _, p := range a.Prefixes {
+			if a.Up && p.Addr() != c.Address {
+				addrs = append(addrs, netip.AddrPortFrom(p.Addr(), c.PeerPort).String())
+			}
+		}
+	}
+	return addrs
+}

@@ -1,0 +1,41 @@
+package netmon
+
+import (
+	"context"
+	"encoding/json"
+
+	"clusd/clusdb"
+	"clusd/failover/detect"
+)
+
+// gossipSecret is the secret with the detect.Keys.
+const gossipSecret = "gossip"
+
+func readKeys(tx *clusdb.Tx) (k detect.Keys, err error) {
+	b, err := tx.Secret(gossipSecret)
+	if err != nil || b == nil {
+		return k, err
+	}
+	return k, json.Unmarshal(b, &k)
+}
+
+func writeKeys(tx *clusdb.Tx, k detect.Keys) error {
+	b, err := json.Marshal(k)
+	if err != nil {
+		return err
+	}
+	return tx.SetSecret(gossipSecret, b)
+}
+
+// RotateKeys asks the leader for a new key; version is that of the present ones.
+func RotateKeys(ctx context.Context, db *clusdb.DB) (version uint64, err error) {
+	err = db.Update(ctx, clusdb.Who{User: "root", Call: "gossip-key rotate"}, func(tx *clusdb.Tx) error {
+		k, readErr := readKeys(tx)
+		if readErr != nil {
+			return readErr
+		}
+		k.Wanted, version = true, k.Version
+		return writeKeys(tx, k)
+	})
+	return version, err
+}

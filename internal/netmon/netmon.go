@@ -1,0 +1,426 @@
+// Package netmon connects the gossip failure detector to the cluster database.
+//
+// Every node publishes a report of its adapters and of the nodes that it can reach. The leader
+// derives networks, interface states and peer addresses from the reports, and rotates the gossip
+// keys.
+package netmon
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"clusd/clusdb"
+	"clusd/clusdb/tick"
+	"clusd/failover/detect"
+	"clusd/resmon"
+)
+
+// monitor joins the detector to the database: it tells the detector who the others are, and the others what it hears. On the
+// node that leads it also keeps networks, interfaces and their states in step with what the nodes publish.
+type monitor struct {
+	c         Config
+	db        *clusdb.DB
+	resources *resmon.Monitor
+	log       zerolog.Logger
+	delay     time.Duration
+	detector  *detect.Detector
+
+	wake    chan struct{} // something has changed: publish
+	changes atomic.Uint64 // how often
+	wg      sync.WaitGroup
+
+	mu       sync.Mutex // protects what follows
+	adapters []detect.Adapter
+	keys     uint64 // version that the detector has
+}
+
+// Start starts it; stop ends it, before the database is closed. The end of ctx does not: the node has groups to move off then.
+func Start(ctx context.Context, c Config, db *clusdb.DB, resources *resmon.Monitor, log zerolog.Logger) (stop func()) {
+	m := &monitor{c: c, db: db, resources: resources, log: log, wake: make(chan struct{}, 1)}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	m.wg.Go(func() {
+		if err := m.run(ctx); err != nil && ctx.Err() == nil {
+			m.log.Error().Err(err).Msg("nothing is heard of other nodes: states of networks are not known")
+		}
+	})
+	return func() {
+		cancel()
+		m.wg.Wait()
+	}
+}
+
+func (m *monitor) run(ctx context.Context) error {
+	status, err := m.waitStatus(ctx)
+	if err != nil {
+		return err
+	}
+	m.delay = status.Constants.Renew
+	delay, threshold := gossipTiming(status)
+	m.wg.Go(func() { m.watchAdapters(ctx) })
+	m.wg.Go(func() { m.every(ctx, nil, skipUnchanged(m.databaseStamp, m.updateNetworks)) })
+	keys, err := m.waitKeys(ctx)
+	if err != nil {
+		return err
+	}
+	m.detector, err = detect.New(detect.Config{
+		Node: m.db.NodeID(), Cluster: m.db.ClusterID(), Keys: keys.Keys, Meta: m.meta(),
+		Delay: delay, Threshold: threshold,
+		OnChange: m.changed, OnSilent: m.db.Silent, Logger: m.log,
+	})
+	if err != nil {
+		return err
+	}
+	m.wg.Go(func() { m.every(ctx, m.wake, skipUnchanged(m.reportStamp, m.publish)) })
+	m.wg.Go(func() { m.every(ctx, nil, m.detectorSyncer()) })
+	return m.detector.Run(ctx)
+}
+
+// gossipTiming is that of the leases: SameSubnetDelay and SameSubnetThreshold.
+func gossipTiming(s clusdb.Status) (delay time.Duration, threshold int) {
+	return s.Constants.Renew, max(2, int(s.Constants.Length/s.Constants.Renew))
+}
+
+// every calls f at each delay, and when poked, until ctx ends. An error of f is logged once, and only at level debug, since
+// f is called again.
+func (m *monitor) every(ctx context.Context, poke <-chan struct{}, f func(context.Context) error) {
+	next := tick.New(m.delay)
+	defer next.Stop()
+	last := ""
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-poke:
+		case <-next.C:
+		}
+		now := ""
+		if err := f(ctx); err != nil && ctx.Err() == nil {
+			now = err.Error()
+			if now != last {
+				m.log.Debug().Err(err).Msg("tried again")
+			}
+		}
+		last = now
+	}
+}
+
+// maxSkippedCalls is after how many calls seldom lets one through though its stamp is the same: time alone may have changed something.
+const maxSkippedCalls = 16
+
+// skipUnchanged leaves f out while stamp says the same as when f had no complaint last, but not for ever.
+func skipUnchanged(stamp func() [2]uint64, f func(context.Context) error) func(context.Context) error {
+	seen, left := [2]uint64{}, 0
+	return func(ctx context.Context) error {
+		now := stamp()
+		if left--; now == seen && left > 0 {
+			return nil
+		}
+		err := f(ctx)
+		if seen, left = now, maxSkippedCalls; err != nil {
+			left = 0
+		}
+		return err
+	}
+}
+
+// databaseStamp says how far the database is, and who leads: updateNetworks goes by nothing else but the time.
+func (m *monitor) databaseStamp() [2]uint64 {
+	index := uint64(0) // while there is no database
+	_ = m.db.Local(func(tx *clusdb.Tx) error { index = tx.Index(); return nil })
+	term, _ := m.db.Leads()
+	return [2]uint64{index, term}
+}
+
+// reportStamp changes when there may be something to publish.
+func (m *monitor) reportStamp() [2]uint64 {
+	incarnation, _ := m.db.RunLease()
+	return [2]uint64{incarnation, m.changes.Load()}
+}
+
+func (m *monitor) changed() {
+	m.changes.Add(1)
+	select {
+	case m.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (m *monitor) meta() detect.Meta {
+	incarnation, _ := m.db.RunLease()
+	return detect.Meta{Format: detect.Format, Incarnation: incarnation, Program: m.c.Version}
+}
+
+// watchAdapters follows the machine's addresses. A node on the loopback, as of clusd dev, has one adapter that never changes.
+func (m *monitor) watchAdapters(ctx context.Context) {
+	if m.c.Address.IsLoopback() {
+		m.setAdapters(m.c.loopback())
+		return
+	}
+	for ctx.Err() == nil {
+		if err := detect.WatchAdapters(ctx, m.setAdapters); err != nil {
+			m.log.Warn().Err(err).Msg("watching them anew")
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(time.Second):
+		}
+	}
+}
+
+func (m *monitor) setAdapters(list []detect.Adapter) {
+	m.mu.Lock()
+	m.adapters = list
+	m.mu.Unlock()
+	m.changed()
+}
+
+// waitStatus waits until the database can be asked.
+func (m *monitor) waitStatus(ctx context.Context) (clusdb.Status, error) {
+	tick := time.NewTicker(100 * time.Millisecond)
+	defer tick.Stop()
+	for {
+		s, err := m.db.Status()
+		if err == nil {
+			return s, nil
+		}
+		select {
+		case <-ctx.Done():
+			return s, err
+		case <-tick.C:
+		}
+	}
+}
+
+// waitKeys waits until the database has the keys. A new node has to receive it first, and cannot be read until then.
+func (m *monitor) waitKeys(ctx context.Context) (k detect.Keys, err error) {
+	tick := time.NewTicker(m.delay)
+	defer tick.Stop()
+	for len(k.Keys) == 0 {
+		select {
+		case <-ctx.Done():
+			return k, ctx.Err()
+		case <-tick.C:
+		}
+		if err = m.db.Local(func(tx *clusdb.Tx) (err error) { k, err = readKeys(tx); return err }); err != nil {
+			m.log.Debug().Err(err).Msg("no keys yet")
+		}
+	}
+	m.mu.Lock()
+	m.keys = k.Version
+	m.mu.Unlock()
+	return k, nil
+}
+
+// detectorSyncer gives the goroutine's function that tells the detector what the database says of the others.
+func (m *monitor) detectorSyncer() func(context.Context) error {
+	seen := uint64(0)
+	return func(context.Context) error {
+		m.detector.SetMeta(m.meta())
+		index, err := m.syncDetector(seen)
+		if err == nil {
+			seen = index
+		}
+		return err
+	}
+}
+
+// syncDetector tells it, unless the database is still at the index seen.
+func (m *monitor) syncDetector(seen uint64) (index uint64, err error) {
+	var peers []detect.Peer
+	var keys detect.Keys
+	err = m.db.Local(func(tx *clusdb.Tx) (err error) {
+		if index = tx.Index(); index == seen {
+			return nil
+		}
+		if keys, err = readKeys(tx); err != nil {
+			return err
+		}
+		peers, err = m.peers(tx)
+		return err
+	})
+	if err != nil || index == seen {
+		return index, err
+	}
+	m.detector.SetPeers(peers)
+	status, err := m.db.Status()
+	if err != nil {
+		return index, err
+	}
+	if err = m.detector.SetTiming(gossipTiming(status)); err != nil {
+		return index, err
+	}
+	m.mu.Lock()
+	same := m.keys == keys.Version
+	m.mu.Unlock()
+	if same || len(keys.Keys) == 0 {
+		return index, nil
+	}
+	if err := m.detector.SetKeys(keys.Keys); err != nil {
+		return index, err
+	}
+	m.mu.Lock()
+	m.keys = keys.Version
+	m.mu.Unlock()
+	m.changed()
+	return index, nil
+}
+
+// peers lists the other nodes, each with a link for every network that it shares with this one.
+func (m *monitor) peers(tx *clusdb.Tx) ([]detect.Peer, error) {
+	nodes, err := clusdb.Nodes(tx)
+	if err != nil {
+		return nil, err
+	}
+	reports, err := readReports(tx, nodes)
+	if err != nil {
+		return nil, err
+	}
+	list, err := clusdb.NetworkInterfaces(tx)
+	if err != nil {
+		return nil, err
+	}
+	self := m.db.NodeID()
+	links := make(map[uint32][]detect.Link)
+	for _, own := range list {
+		if own.Node != self || own.Role&clusdb.RoleInternal == 0 {
+			continue
+		}
+		for _, other := range list {
+			if other.Node == self || other.Network != own.Network {
+				continue
+			}
+			local, remote, ok := addressPair(own.Addresses, other.Addresses)
+			if !ok {
+				continue
+			}
+			port := reports[other.Node].Port
+			if port == 0 {
+				port = m.c.GossipPort
+			}
+			links[other.Node] = append(links[other.Node], detect.Link{
+				Own: own.ID, Peer: other.ID,
+				Local: netip.AddrPortFrom(local, m.c.GossipPort), Remote: netip.AddrPortFrom(remote, port),
+			})
+		}
+	}
+	states, err := tx.NodeStates()
+	if err != nil {
+		return nil, err
+	}
+	var peers []detect.Peer
+	for _, n := range nodes {
+		if n.ID == self {
+			continue
+		}
+		p := detect.Peer{Node: n.ID, Links: links[n.ID]}
+		for _, s := range states {
+			if s.Node == n.ID && s.Up {
+				p.Incarnation = s.Incarnation
+			}
+		}
+		peers = append(peers, p)
+	}
+	return peers, nil
+}
+
+// addressPair gives the first address of one interface from which one of another can be reached: an interface may be without IPv4 for a while. Bridges for
+// containers have the same address on each machine, where nobody is reached.
+func addressPair(from, to []netip.Addr) (a, b netip.Addr, ok bool) {
+	for _, a = range from {
+		for _, b = range to {
+			if a.Is4() == b.Is4() && a != b {
+				return a, b, true
+			}
+		}
+	}
+	return a, b, false
+}
+
+// report is what this node has to say now.
+func (m *monitor) report() (r detect.Report) {
+	m.mu.Lock()
+	r = detect.Report{Port: m.c.GossipPort, Keys: m.keys, Label: m.c.Label(), Adapters: m.adapters}
+	m.mu.Unlock()
+	r.Unfenced = m.resources.Status().Unfenced
+	r.Incarnation, _ = m.db.RunLease()
+	r.Lost = m.detector.Lost()
+	alive, incompatible := m.detector.Members()
+	r.Alive, r.Incompatible = slices.Sorted(maps.Keys(alive)), incompatible
+	r.Addresses = m.c.PeerAddresses(r.Adapters)
+	return r
+}
+
+// publish writes the report when it differs from what is there.
+func (m *monitor) publish(ctx context.Context) error {
+	if m.db.State() != clusdb.StateReadWrite {
+		return nil
+	}
+	r := m.report()
+	if r.Incarnation == 0 || len(r.Adapters) == 0 {
+		return nil
+	}
+	want, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	name := reportName(m.db.NodeID())
+	same := false
+	err = m.db.Local(func(tx *clusdb.Tx) error {
+		there, readErr := volatile(tx, name)
+		same = readErr == nil && bytes.Equal(there, want)
+		return readErr
+	})
+	if err != nil || same {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, updateTimeout)
+	defer cancel()
+	return m.db.Update(ctx, clusdb.Who{Call: "publish"}, func(tx *clusdb.Tx) error { return tx.SetVolatile(name, want) })
+}
+
+var errUnchanged = errors.New("nothing to change")
+
+// updateNetworks is what the leader does: networks, addresses, states and keys follow the reports.
+func (m *monitor) updateNetworks(ctx context.Context) error {
+	term, leads := m.db.Leads()
+	if !leads {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, updateTimeout)
+	defer cancel()
+	var news []string
+	err := m.db.Update(ctx, clusdb.Who{Call: "networks"}, func(tx *clusdb.Tx) error {
+		now, err := tx.ClusterTime()
+		if err != nil {
+			return err
+		}
+		u := networkUpdate{tx: tx, now: now}
+		if err := u.run(); err != nil {
+			return err
+		}
+		if news = u.transitions; !u.changed {
+			return errUnchanged
+		}
+		return tx.RequireTerm(term)
+	})
+	if errors.Is(err, errUnchanged) || errors.Is(err, clusdb.ErrNotLeader) {
+		return nil
+	}
+	if err == nil && news != nil {
+		m.log.Info().Strs("changes", news).Msg("states of network interfaces")
+	}
+	return err
+}
+
+// updateTimeout limits a write to the database, which may have to wait for a leader.
+const updateTimeout = 15 * time.Second

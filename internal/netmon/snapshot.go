@@ -1,0 +1,73 @@
+package netmon
+
+import (
+	"encoding/json"
+	"errors"
+	"strconv"
+
+	"clusd/clusdb"
+	"clusd/failover/detect"
+)
+
+func reportName(node uint32) string { return detect.RecordsAt + nodeID(node) }
+
+// volatile reads a record; nil: absent.
+func volatile(tx *clusdb.Tx, name string) ([]byte, error) {
+	b, err := tx.Volatile(name)
+	if errors.Is(err, clusdb.ErrNotFound) {
+		return nil, nil
+	}
+	return b, err
+}
+
+// readReports reads what the nodes have published.
+func readReports(tx *clusdb.Tx, nodes []clusdb.Node) (map[uint32]detect.Report, error) {
+	reports := make(map[uint32]detect.Report)
+	for _, n := range nodes {
+		b, err := volatile(tx, reportName(n.ID))
+		if err != nil {
+			return nil, err
+		}
+		var r detect.Report
+		if b != nil && json.Unmarshal(b, &r) == nil { // of another version, perhaps
+			reports[n.ID] = r
+		}
+	}
+	return reports, nil
+}
+
+// nodeID is the name of a node's key.
+func nodeID(n uint32) string { return strconv.FormatUint(uint64(n), 10) }
+
+// snapshot is what the database records about the nodes at one moment.
+type snapshot struct {
+	Nodes   []clusdb.Node
+	Active  map[uint32]bool
+	Reports map[uint32]detect.Report // of active nodes
+}
+
+// LoadSnapshot reads the nodes and their reports. It omits the reports of nodes that are down
+// and of earlier incarnations.
+func LoadSnapshot(tx *clusdb.Tx) (s snapshot, err error) {
+	if s.Nodes, err = clusdb.Nodes(tx); err != nil {
+		return s, err
+	}
+	if s.Reports, err = readReports(tx, s.Nodes); err != nil {
+		return s, err
+	}
+	states, err := tx.NodeStates()
+	if err != nil {
+		return s, err
+	}
+	s.Active = make(map[uint32]bool)
+	incarnations := make(map[uint32]uint64)
+	for _, state := range states {
+		s.Active[state.Node], incarnations[state.Node] = state.Up, state.Incarnation
+	}
+	for n, r := range s.Reports {
+		if !s.Active[n] || r.Incarnation != incarnations[n] {
+			delete(s.Reports, n)
+		}
+	}
+	return s, nil
+}

@@ -1,0 +1,232 @@
+package netmon
+
+import (
+	"cmp"
+	"crypto/rand"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"clusd/clusdb"
+	"clusd/failover/detect"
+)
+
+// networkUpdate is one run of what the leader does with the reports, in one transaction.
+type networkUpdate struct {
+	tx          *clusdb.Tx
+	now         time.Duration // cluster time
+	changed     bool
+	transitions []string // states of interfaces that change, in words
+
+	snapshot
+}
+
+func (u *networkUpdate) run() (err error) {
+	if u.snapshot, err = LoadSnapshot(u.tx); err != nil {
+		return err
+	}
+	var nodes []clusdb.Adapters
+	adapters := make(map[uint32][]clusdb.Interface)
+	for _, n := range u.Nodes {
+		if r, ok := u.Reports[n.ID]; ok {
+			adapters[n.ID] = ToInterfaces(r.Adapters, r.Label)
+			nodes = append(nodes, clusdb.Adapters{Node: n.ID, Name: n.Name, List: adapters[n.ID]})
+		}
+	}
+	changed, err := clusdb.SetInterfaces(u.tx, nodes...)
+	if err != nil {
+		return err
+	}
+	narrowed, err := clusdb.NarrowNetworks(u.tx, adapters)
+	if err != nil {
+		return err
+	}
+	u.changed = u.changed || changed || narrowed
+	list, err := clusdb.NetworkInterfaces(u.tx)
+	if err != nil {
+		return err
+	}
+	for _, n := range u.Nodes {
+		r, ok := u.Reports[n.ID]
+		if !ok || len(r.Addresses) == 0 {
+			continue
+		}
+		addresses := slices.Concat(orderByMetric(r.Addresses, n.ID, list), linkDownAddresses(r.Addresses, n.ID, list))
+		changed, err := clusdb.SetPeerAddresses(u.tx, n.ID, addresses)
+		if err != nil {
+			return err
+		}
+		u.changed = u.changed || changed
+	}
+	if err := u.writeStates(list); err != nil {
+		return err
+	}
+	return u.advanceKeys()
+}
+
+// orderByMetric gives the addresses of a node in the order in which others are to try them: by the networks' metrics. Networks that
+// the cluster is not to use are left out, unless there is no other.
+func orderByMetric(addresses []string, node uint32, list []clusdb.NetworkInterface) []string {
+	place := func(address string) int {
+		host, _, _ := net.SplitHostPort(address)
+		a, err := netip.ParseAddr(host)
+		if err != nil {
+			return len(list)
+		}
+		for i, n := range list {
+			switch {
+			case n.Node != node || !slices.Contains(n.Addresses, a):
+			case n.Role&clusdb.RoleInternal == 0:
+				return -1
+			default:
+				return i
+			}
+		}
+		return len(list)
+	}
+	usable := slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return place(a) < 0 })
+	if len(usable) == 0 {
+		return addresses
+	}
+	slices.SortStableFunc(usable, func(a, b string) int { return cmp.Compare(place(a), place(b)) })
+	return usable
+}
+
+// linkDownAddresses gives the other addresses that a node is known to have, on adapters without a link. When that comes back first, after the networks that were
+// left have gone too, there is no other way to the node, and no other way to hear of it.
+func linkDownAddresses(addresses []string, node uint32, list []clusdb.NetworkInterface) (more []string) {
+	at, err := netip.ParseAddrPort(addresses[0])
+	if err != nil || at.Addr().IsLoopback() {
+		return nil
+	}
+	for _, n := range list {
+		if n.Node != node || n.Role&clusdb.RoleInternal == 0 {
+			continue
+		}
+		for _, a := range n.Addresses {
+			if s := netip.AddrPortFrom(a, at.Port()).String(); !slices.Contains(addresses, s) {
+				more = append(more, s)
+			}
+		}
+	}
+	return more
+}
+
+// writeStates writes the states of interfaces, networks and nodes that have changed.
+func (u *networkUpdate) writeStates(list []clusdb.NetworkInterface) error {
+	interfaces := make([]detect.Interface, len(list))
+	for i, n := range list {
+		interfaces[i] = detect.Interface{ID: n.ID, Network: n.Network, Node: n.Node, Active: u.Active[n.Node], Broken: u.broken(n)}
+	}
+	states := detect.States(interfaces, detect.AllLost(u.Reports))
+	networks := make(map[string][]detect.InterfaceState)
+	for _, n := range list {
+		s := states[n.ID]
+		networks[n.Network] = append(networks[n.Network], s)
+		changed, err := u.record(clusdb.VolatileInterface+n.ID, byte(s), byte(detect.InterfaceUp))
+		if err != nil {
+			return err
+		}
+		if changed {
+			u.transitions = append(u.transitions, n.Name+" is "+s.String())
+		}
+	}
+	for id, s := range networks {
+		if _, err := u.record(clusdb.VolatileNetwork+id, byte(detect.StateOfNetwork(s)), byte(detect.NetworkUp)); err != nil {
+			return err
+		}
+	}
+	for _, n := range u.Nodes {
+		s := detect.NodeStatus(n.ID, u.Active[n.ID], u.Reports)
+		if _, err := u.record(clusdb.VolatileNodeStatus+nodeID(n.ID), byte(s), 0); err != nil {
+			return err
+		}
+	}
+	return u.removeStale(states, networks)
+}
+
+// broken says whether the adapter of an interface has no link or no address.
+func (u *networkUpdate) broken(n clusdb.NetworkInterface) bool {
+	r, ok := u.Reports[n.Node]
+	if !ok {
+		return false
+	}
+	i := slices.IndexFunc(r.Adapters, func(a detect.Adapter) bool { return a.Name == n.Adapter })
+	return i < 0 || !r.Adapters[i].Up || len(r.Adapters[i].Prefixes) == 0
+}
+
+// record writes one octet, unless it is there; absent is what no record says.
+func (u *networkUpdate) record(name string, v, absent byte) (changed bool, err error) {
+	old, err := volatile(u.tx, name)
+	if err != nil || len(old) == 1 && old[0] == v || old == nil && v == absent {
+		return false, err
+	}
+	u.changed = true
+	return true, u.tx.SetVolatile(name, []byte{v})
+}
+
+// removeStale removes the states of what is gone.
+func (u *networkUpdate) removeStale(interfaces map[string]detect.InterfaceState, networks map[string][]detect.InterfaceState) error {
+	for prefix, there := range map[string]func(id string) bool{
+		clusdb.VolatileInterface:  func(id string) bool { _, ok := interfaces[id]; return ok },
+		clusdb.VolatileNetwork:    func(id string) bool { return networks[id] != nil },
+		clusdb.VolatileNodeStatus: u.isNode,
+		detect.RecordsAt:          func(id string) bool { return u.isNode(id) || u.isActive(id) },
+	} {
+		var gone []string
+		for v, err := range u.tx.Volatiles(prefix) {
+			if err != nil {
+				return err
+			}
+			if !there(v.Name[len(prefix):]) {
+				gone = append(gone, v.Name)
+			}
+		}
+		for _, name := range gone {
+			u.changed = true
+			if err := u.tx.SetVolatile(name, nil); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (u *networkUpdate) isNode(id string) bool {
+	return slices.ContainsFunc(u.Nodes, func(n clusdb.Node) bool { return nodeID(n.ID) == id })
+}
+
+// isActive says whether an evicted node is still there to publish.
+func (u *networkUpdate) isActive(id string) bool {
+	for n, active := range u.Active {
+		if active && nodeID(n) == id {
+			return true
+		}
+	}
+	return false
+}
+
+// advanceKeys takes the next step of a change of the gossip's keys.
+func (u *networkUpdate) advanceKeys() error {
+	k, err := readKeys(u.tx)
+	if err != nil {
+		return err
+	}
+	var nodes []uint32
+	var known []uint64
+	for _, n := range u.Nodes {
+		nodes = append(nodes, n.ID)
+		if u.Active[n.ID] {
+			known = append(known, u.Reports[n.ID].Keys) // 0: has not said anything yet
+		}
+	}
+	fresh := make([]byte, detect.KeySize)
+	_, _ = rand.Read(fresh) // never fails
+	next, changed := k.Next(u.now, nodes, known, fresh)
+	if !changed {
+		return nil
+	}
+	u.changed = true
+	return writeKeys(u.tx, next)
+}

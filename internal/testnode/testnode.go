@@ -1,0 +1,73 @@
+// Package testnode has helpers for tests that need a node address, configuration or database.
+package testnode
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"testing"
+
+	"github.com/rs/zerolog"
+
+	"clusd/clusdb"
+)
+
+// SkipIfShort is for tests that start nodes: `make unit` goes without them, and the race detector, which does not look into program.
+func SkipIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("left to make counts")
+	}
+}
+
+// Address is a loopback address that no other test uses, here or in a
+// test process at the same time.
+func Address(n int) string {
+	return fmt.Sprintf("127.%d.%d.%d", 10+os.Getpid()>>8%80, 1+os.Getpid()%250, n)
+}
+
+// Port returns the port of a TCP listener.
+func Port(l net.Listener) uint16 { return l.Addr().(*net.TCPAddr).AddrPort().Port() }
+
+const MinimalConfig = "node:\n  name: n1\n  address: 127.0.0.1\n"
+
+func ReadFile(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// OpenDB forms cluster C1 with the single node N1 and opens its database until the test ends.
+// It listens on no port.
+func OpenDB(t *testing.T, interfaces ...clusdb.Interface) *clusdb.DB {
+	t.Helper()
+	dir := t.TempDir()
+	o := clusdb.FormOptions{Cluster: "C1", Node: "N1", Interfaces: interfaces, Addresses: []string{"10.0.0.1:3344"}}
+	if err := clusdb.Form(dir, o); err != nil {
+		t.Fatal(err)
+	}
+	db, err := clusdb.Open(clusdb.Options{Dir: dir, Logger: zerolog.Nop(), Reserve: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := db.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	if err := db.WaitReady(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	return db
+}
+
+// Update runs a transaction that must succeed.
+func Update(t *testing.T, db *clusdb.DB, fn func(tx *clusdb.Tx) error) {
+	t.Helper()
+	if err := db.Update(t.Context(), clusdb.Who{}, fn); err != nil {
+		t.Fatal(err)
+	}
+}
