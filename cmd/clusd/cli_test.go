@@ -210,7 +210,8 @@ func TestNoSuchAddress(t *testing.T) {
 	wantFailure(t, exit.Access, `the node .* is not running: 192.0.2.1 is no address of this machine .*`, "status", "--config", moved(t))
 }
 
-// TestMovedFiles: who changes dir alone is told that the files have to move, before a restart stops the node for good.
+// TestMovedFiles: who changes dir alone is told that the files have to move, before a restart stops
+// the node for good.
 func TestMovedFiles(t *testing.T) {
 	config, dir := formedNode(t, testnode.Address(1))
 	text := strings.Replace(testnode.ReadFile(t, config), "dir: "+dir, "dir: "+t.TempDir(), 1)
@@ -220,7 +221,8 @@ func TestMovedFiles(t *testing.T) {
 	wantFailure(t, exit.Access, `the node .* is not running: no cluster database there: .* if dir was changed, stop clusd, move all its files, and start it`, "reload", "--config", config)
 }
 
-// TestAddressComes: a node that was started as a service waits for its address, as after a power cut, and can be stopped meanwhile.
+// TestAddressComes: a node that was started as a service waits for its address, as after a power
+// cut, and can be stopped meanwhile.
 func TestAddressComes(t *testing.T) {
 	const absent, advice = "no adapter has node.address: waiting for it", "set node.address in clusd.yaml"
 	for _, last := range []string{absent, "serving"} {
@@ -316,7 +318,8 @@ func TestForceQuorumUnprivileged(t *testing.T) {
 	}
 }
 
-// TestNoKey: a database that lacks only its key is not called damaged, nor does a new epoch begin that could not run.
+// TestNoKey: a database that lacks only its key is not called damaged, nor does a new epoch begin
+// that could not run.
 func TestNoKey(t *testing.T) {
 	config, dir := formedNode(t, testnode.Address(1))
 	key := filepath.Join(dir, "db.key")

@@ -20,7 +20,8 @@ import (
 	"clusd/internal/testnode"
 )
 
-// statusUntil asks a node until its status matches, and gives what does: all of it, then each group.
+// statusUntil asks a node until its status matches, and gives what does: all of it, then each
+// group.
 func statusUntil(t *testing.T, config, want string) []string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -66,7 +67,8 @@ func TestDevThreeNodes(t *testing.T) {
 	}
 }
 
-// TestHeardWhileStopping: a node that takes its time to stop what runs on it is heard meanwhile, and no network looks broken.
+// TestHeardWhileStopping: a node that takes its time to stop what runs on it is heard meanwhile,
+// and no network looks broken.
 func TestHeardWhileStopping(t *testing.T) {
 	testnode.SkipIfShort(t)
 	dir, clusctl := t.TempDir(), filepath.Join(filepath.Dir(program), "clusctl")
@@ -89,7 +91,8 @@ func TestHeardWhileStopping(t *testing.T) {
 	if err := run("go", "build", "-o", clusctl, "../clusctl"); err != nil {
 		t.Fatal(err)
 	}
-	// A busy machine may keep a node from being heard for a second, and all nodes from taking calls.
+	// A busy machine may keep a node from being heard for a second, and all nodes from taking
+	// calls.
 	patient := []string{clusctl, "cluster", "set", "SameSubnetThreshold=12"}
 	limit := time.Now().Add(time.Minute)
 	for err := run(patient...); err != nil; err = run(patient...) {
@@ -124,7 +127,8 @@ func TestHeardWhileStopping(t *testing.T) {
 	}
 }
 
-// The flags of form and join name the node that the configuration is of, and make one that is not there.
+// The flags of form and join name the node that the configuration is of, and make one that is not
+// there.
 func TestNodeFlags(t *testing.T) {
 	enter := func(*config.Config) error { return nil }
 	configPath, dir := testNode(t, testnode.Address(33))

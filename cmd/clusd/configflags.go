@@ -20,8 +20,9 @@ func nodeFlags(flags *pflag.FlagSet, node, addr *string) {
 	flags.StringVar(addr, "addr", "", "address of this node, which must be node.address of the configuration")
 }
 
-// withNodeConfig has a node enter a cluster with its configuration, which flags may name too, so that a copied configuration file does no harm.
-// Without the file they must; it is made then, and stays if the node has entered.
+// withNodeConfig loads the configuration and calls enter, which forms or joins a cluster. If node
+// or addr is set, it must match the file; this catches a file copied from another node. If the file
+// is missing, it is created from node and addr, and removed again if enter fails.
 func withNodeConfig(path, node, addr string, enter func(*config.Config) error) error {
 	made := false
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) && node != "" && addr != "" {

@@ -16,7 +16,7 @@ import (
 	"clusd/conformance/suite"
 )
 
-// conformance is what the command of that name is told.
+// conformance holds the flags of clusd conformance.
 type conformance struct {
 	target         suite.Target
 	opts           suite.Options
@@ -29,7 +29,7 @@ type conformance struct {
 	upgrade        string
 }
 
-// reportFormats are the writers of reports by the names of --format.
+// reportFormats maps the values of --format to report writers.
 var reportFormats = map[string]func(*suite.Report, io.Writer) error{
 	"text": (*suite.Report).WriteText, "junit": (*suite.Report).WriteJUnit,
 	"markdown": (*suite.Report).WriteMarkdown, "html": (*suite.Report).WriteHTML,
@@ -120,7 +120,8 @@ func (c *conformance) run(cmd *cobra.Command) (err error) {
 	return c.conclude(cmd.OutOrStdout(), write, report, err)
 }
 
-// conclude writes the report, also that of a run that ended early or has left something, and gives what was wrong.
+// conclude writes the report, even if the run ended early or left objects behind, and returns the
+// errors of the run.
 func (c *conformance) conclude(to io.Writer, write func(*suite.Report, io.Writer) error, report *suite.Report, wrong error) error {
 	switch {
 	case errors.Is(wrong, suite.ErrClaimed):
@@ -146,17 +147,18 @@ func (c *conformance) conclude(to io.Writer, write func(*suite.Report, io.Writer
 	return errors.Join(write(report, file), file.Close(), wrong)
 }
 
-// shell gives what has a command do something with a thing.
+// shell returns a function that runs command with a verb as its last argument.
 func shell(command, thing string, say io.Writer) func(ctx context.Context, verb string) error {
 	return func(ctx context.Context, verb string) error {
 		fmt.Fprintf(say, "%s %s\n", verb, thing)
-		do := exec.CommandContext(ctx, "/bin/sh", "-c", "trap '' INT; "+command+" "+verb) // Ctrl-C is for this process, which still has to bring the node back
+		// The command ignores Ctrl-C, because the node must still be restored after an interrupt.
+		do := exec.CommandContext(ctx, "/bin/sh", "-c", "trap '' INT; "+command+" "+verb)
 		do.Stdout, do.Stderr = say, say
 		return do.Run()
 	}
 }
 
-// progress says how far a run is at each tenth, and names what fails at once.
+// progress returns a callback that prints each failure at once, and the progress every 10%.
 func progress(w io.Writer) func(done, of int, r *suite.Result) {
 	return func(done, of int, r *suite.Result) {
 		if len(r.Faults) > 0 && r.Known == "" {

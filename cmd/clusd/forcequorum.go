@@ -26,7 +26,7 @@ everything a second time: so start each with clusd run --prevent-quorum the firs
 // forceQuorum starts a new epoch once the operator has typed the name of the node.
 func forceQuorum(cmd *cobra.Command, c *config.Config, confirm string) error {
 	switch there, err := clusdb.Exists(c.DatabaseDir()); {
-	case errors.Is(err, fs.ErrPermission): // must not sound as if this copy were lost too
+	case errors.Is(err, fs.ErrPermission): // do not suggest that this replica is lost too
 		return exit.Errorf(exit.Access, "only root may read the database in %s: use sudo", c.DatabaseDir())
 	case !there:
 		return exit.Errorf(exit.Database, "no cluster database in %s", c.DatabaseDir())

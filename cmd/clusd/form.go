@@ -39,7 +39,7 @@ func formCommand() *cobra.Command {
 			if err := node.Form(c, name, access, profile, persona); err != nil {
 				return err
 			}
-			if noLink == nil { // the key of a new cluster is always another one
+			if noLink == nil { // a new cluster always has a new key
 				warnKeyUnlinked(cmd, c)
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "formed cluster %s with node %s in %s; next: %s\n",
@@ -50,7 +50,8 @@ func formCommand() *cobra.Command {
 	return cmd
 }
 
-// nextSteps says what a new node still takes. What fences it is for its administrator to choose, since it resets the machine.
+// nextSteps lists the remaining setup steps of a new node. Fencing is left to the administrator,
+// because it resets the machine.
 func nextSteps(c *config.Config, path string) string {
 	steps := "clusd user add NAME, systemctl enable --now clusd"
 	if c.Watchdog == "" {

@@ -11,18 +11,19 @@ import (
 	"clusd/resmon/guard"
 )
 
-// guardianCommand is the guardian, which a node starts. People do not.
+// guardianCommand runs the guardian. Only a node starts it.
 func guardianCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "guardian", Hidden: true, Args: noArgs,
 		RunE: func(*cobra.Command, []string) error {
-			node.SetAutogroup(node.NiceService) // it has the priority of its clusd, but a session of its own
+			node.SetAutogroup(node.NiceService) // the nice value is inherited, but the session is new
 			return guard.Run(guard.Options{Reporter: newReporter})
 		},
 	}
 }
 
-// newReporter makes what tells the other nodes that this one has stopped; peers is a clusdb.GuardianInfo.
+// newReporter creates the reporter that notifies the other nodes when this node has stopped. peers
+// is a clusdb.GuardianInfo in JSON.
 func newReporter(peers string) (guard.Reporter, error) {
 	var info clusdb.GuardianInfo
 	if err := json.Unmarshal([]byte(peers), &info); err != nil {

@@ -46,7 +46,7 @@ takes part, and receives the database, when it runs.`,
 	return cmd
 }
 
-// joinInteractively has a person watch join, and asks for the token if need be.
+// joinInteractively joins a cluster, prints progress, and prompts for the token if necessary.
 func joinInteractively(cmd *cobra.Command, c *config.Config, host string, j node.JoinOptions) (joined clusdb.Joined, err error) {
 	if j.Token, err = readToken(cmd, j.Token); err != nil {
 		return joined, err
@@ -63,7 +63,8 @@ func joinInteractively(cmd *cobra.Command, c *config.Config, host string, j node
 	return joined, err
 }
 
-// warnKeyUnlinked says that the key of the cluster's secrets is on the disk of the database now.
+// warnKeyUnlinked warns that the key of the cluster's secrets has been written to the same disk as
+// the database.
 func warnKeyUnlinked(cmd *cobra.Command, c *config.Config) {
 	fmt.Fprintf(cmd.ErrOrStderr(), "%s was a link, and has the key itself now: to protect a stolen disk, put it away again as docs/security.md says\n",
 		clusdb.SecretsFile(c.DatabaseDir()))

@@ -11,7 +11,8 @@ import (
 	"clusd/internal/testnode"
 )
 
-// systemd is what the recipe of docs/security.md needs of it, below $ROOT. $FAILS names a step that does not work.
+// systemd is what the recipe of docs/security.md needs of it, below $ROOT. $FAILS names a step that
+// does not work.
 const systemd = `
 systemd-creds() {
 	[ "$FAILS" != "$1" ] || return 1
@@ -30,7 +31,8 @@ systemctl() {
 }
 `
 
-// TestKeyPutAway pastes the recipe that has a TPM keep the key of the database. Whatever fails, the key is not lost.
+// TestKeyPutAway pastes the recipe that has a TPM keep the key of the database. Whatever fails, the
+// key is not lost.
 func TestKeyPutAway(t *testing.T) {
 	blocks := regexp.MustCompile("(?ms)^```sh # takes a TPM\n(.*?)^```$").FindAllStringSubmatch(testnode.ReadFile(t, "../../docs/security.md"), -1)
 	if len(blocks) != 2 {

@@ -49,7 +49,8 @@ func TestErrorWithBlockedStderr(t *testing.T) {
 	}
 }
 
-// TestNodeWithBlockedStderr: a node lives, runs its groups and is reloaded while nobody reads its log, and does not end with the reader.
+// TestNodeWithBlockedStderr: a node lives, runs its groups and is reloaded while nobody reads its
+// log, and does not end with the reader.
 func TestNodeWithBlockedStderr(t *testing.T) {
 	testnode.SkipIfShort(t)
 	m := newMachine(t, "n1", testnode.Address(53))

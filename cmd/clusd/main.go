@@ -20,12 +20,12 @@ import (
 )
 
 func main() {
-	// Child processes are told of the death of the thread that started them;
-	// a locked main goroutine makes that the death of the process.
+	// The kernel sends the parent-death signal when the thread that started a child exits. Locking
+	// the main goroutine keeps that thread alive as long as the process.
 	runtime.LockOSThread()
 	buildinfo.Version = version
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	program, _ := os.Executable() // before another one takes its place
+	program, _ := os.Executable() // before an upgrade replaces the file
 	err := rootCommand().ExecuteContext(ctx)
 	stopped := ctx.Err() != nil
 	stop()
@@ -66,7 +66,7 @@ func noArgs(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// oneName is for commands that take one argument, a name.
+// oneName validates the arguments of commands that take exactly one name.
 func oneName(cmd *cobra.Command, args []string) error {
 	if len(args) != 1 {
 		return exit.Errorf(exit.Usage, "%s takes one name; see %s --help", cmd.Name(), cmd.CommandPath())

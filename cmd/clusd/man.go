@@ -10,7 +10,8 @@ import (
 	"clusd/cmd/clusd/internal/exit"
 )
 
-// manCommand prints the manual page, for packages. They convert it: the tables of a converter would be in the memory of every daemon.
+// manCommand prints the manual page as Markdown. Packaging converts it, so that the daemon need not
+// link a converter.
 func manCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:    "man",
@@ -24,7 +25,7 @@ func manCommand() *cobra.Command {
 	}
 }
 
-// manual is one page in Markdown with all commands.
+// manual returns a Markdown page that describes all commands.
 func manual(root *cobra.Command) []byte {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "%% \"CLUSD\" \"1\" \"\" \"clusd %s\" \"clusd\"\n\n# NAME\nclusd - %s\n\n# SYNOPSIS\n**clusd** *COMMAND*\n\n# COMMANDS\n", version, root.Short)

@@ -13,8 +13,8 @@ import (
 	"clusd/clusdb"
 )
 
-// TestPeerAddresses: other nodes look for this one at the addresses of its adapters, not at one that is there for a resource and may be theirs
-// next, nor at that of an adapter without a link.
+// TestPeerAddresses: other nodes look for this one at the addresses of its adapters, not at one
+// that is there for a resource and may be theirs next, nor at that of an adapter without a link.
 func TestPeerAddresses(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("needs root for a network of its own")

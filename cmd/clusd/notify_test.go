@@ -20,7 +20,8 @@ import (
 	"clusd/internal/testnode"
 )
 
-// notified starts a command on a machine and gives what waits for a message of it to the service manager, by sd_notify(3).
+// notified starts a command on a machine and gives what waits for a message of it to the service
+// manager, by sd_notify(3).
 func (m *machine) notified(args ...string) (until func(want string)) {
 	m.t.Helper()
 	socket := "@clusd-test-" + rand.Text()
@@ -44,7 +45,8 @@ func (m *machine) notified(args ...string) (until func(want string)) {
 	}
 }
 
-// useLongLeases gives a cluster that is not running leases of 30 s, which also a busy machine renews in time.
+// useLongLeases gives a cluster that is not running leases of 30 s, which also a busy machine
+// renews in time.
 func (m *machine) useLongLeases() {
 	m.t.Helper()
 	m.change(func(tx *clusdb.Tx) error { return tx.SetDWord(clusdb.Root, clusdb.ValSameSubnetThreshold, 120) })
@@ -66,7 +68,8 @@ func (m *machine) change(fn func(tx *clusdb.Tx) error) {
 	}
 }
 
-// checkReloadRefusals has a node that runs refuse to be reloaded with what the next program could not run with.
+// checkReloadRefusals has a node that runs refuse to be reloaded with what the next program could
+// not run with.
 func (m *machine) checkReloadRefusals() {
 	m.t.Helper()
 	text, wrong := testnode.ReadFile(m.t, m.config), m.config+".wrong"

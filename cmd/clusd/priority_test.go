@@ -49,7 +49,8 @@ func ownThreads(t *testing.T) (list [][]string) {
 	return list
 }
 
-// wrongPriority describes a thread of a node that has not the priority that it should have, or what does not run.
+// wrongPriority describes a thread of a node that has not the priority that it should have, or what
+// does not run.
 func wrongPriority(t *testing.T) string {
 	t.Helper()
 	seen := map[string]int{}
@@ -69,7 +70,8 @@ func wrongPriority(t *testing.T) string {
 	return ""
 }
 
-// wantAutogroup looks at the session of a process of ours that leads one, where the kernel groups tasks by session.
+// wantAutogroup looks at the session of a process of ours that leads one, where the kernel groups
+// tasks by session.
 func wantAutogroup(t *testing.T, command string) {
 	t.Helper()
 	if _, err := os.Stat("/proc/self/autogroup"); err != nil || os.Getuid() != 0 {

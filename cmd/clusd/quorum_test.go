@@ -119,7 +119,8 @@ func (m *machine) until(want string) {
 
 func (m *machine) token() string { m.t.Helper(); return strings.TrimSpace(m.do("token", "create")) }
 
-// Two nodes with a witness survive the loss of any one of the three; the witness is evicted, a node leaves, and comes back as another.
+// Two nodes with a witness survive the loss of any one of the three; the witness is evicted, a node
+// leaves, and comes back as another.
 func TestPairWithWitness(t *testing.T) {
 	testnode.SkipIfShort(t)
 	a, b, w := newMachine(t, "n1", testnode.Address(41)), newMachine(t, "n2", testnode.Address(42)), newMachine(t, "w", testnode.Address(43))

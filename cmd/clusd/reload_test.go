@@ -30,7 +30,8 @@ func (m *machine) application(line string) {
 	})
 }
 
-// TestStopIsPatient: a node that is stopped lets its resources end by themselves, though that takes longer than a lease and a poll.
+// TestStopIsPatient: a node that is stopped lets its resources end by themselves, though that takes
+// longer than a lease and a poll.
 func TestStopIsPatient(t *testing.T) {
 	testnode.SkipIfShort(t)
 	m := newMachine(t, "n1", testnode.Address(52))
@@ -53,7 +54,8 @@ func TestStopIsPatient(t *testing.T) {
 	}
 }
 
-// TestReloadTooLate: a next program that finds the incarnation over stops what runs, and starts it again.
+// TestReloadTooLate: a next program that finds the incarnation over stops what runs, and starts it
+// again.
 func TestReloadTooLate(t *testing.T) {
 	testnode.SkipIfShort(t)
 	m := newMachine(t, "n1", testnode.Address(48))

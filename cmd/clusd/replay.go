@@ -24,7 +24,7 @@ The exit code is 1 when this version decides otherwise.`,
 			if err != nil {
 				return exit.Errorf(exit.Access, "%w", err)
 			}
-			defer func() { _ = f.Close() }() // it was only read
+			defer func() { _ = f.Close() }() // read-only
 			if err := engine.Replay(f, cmd.OutOrStdout()); err != nil {
 				if errors.Is(err, engine.ErrReplay) {
 					return err

@@ -8,7 +8,7 @@ import (
 	"clusd/resmon/types/all"
 )
 
-// resourceHostCommand is a resource host, which the guardian starts.
+// resourceHostCommand runs a resource host. Only the guardian starts it.
 func resourceHostCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "resource-host NAME", Hidden: true, Args: cobra.ExactArgs(1)}
 	var folders all.Folders

@@ -38,9 +38,11 @@ func runCommand() *cobra.Command {
 			return err
 		}
 		svc := node.NewService(*stay, *prevent)
-		if err = svc.Run(cmd.Context(), c); errors.Is(err, node.ErrReload) { // quorum is forced once, and prevented until the node is active
+		// Quorum is forced only once, but stays prevented until the node is active.
+		if err = svc.Run(cmd.Context(), c); errors.Is(err, node.ErrReload) {
 			args := []string{"run", "--config=" + *path, "--stay=" + strconv.FormatBool(*stay)}
-			if svc.PreventsQuorum() { // the next program may be of an earlier version, which does not know it
+			// The new binary may be an older version without this flag, so pass it only if needed.
+			if svc.PreventsQuorum() {
 				args = append(args, "--prevent-quorum")
 			}
 			return &nextProgram{args}
@@ -50,13 +52,13 @@ func runCommand() *cobra.Command {
 	return cmd
 }
 
-// nextProgram is errReload for main, with the command line.
+// nextProgram is the error by which the run command asks main to execute the new binary with args.
 type nextProgram struct{ args []string }
 
 func (*nextProgram) Error() string { return node.ErrReload.Error() }
 
-// execute replaces this process by the program that has its place now; path is where it was started from. When the service was stopped
-// meanwhile there is none: the guardian, which is alone now, stops what runs before the lease ends.
+// execute replaces this process with the binary at path. It does nothing if the service was stopped
+// in the meantime. The guardian then stops the resources before the lease expires.
 func (n *nextProgram) execute(path string, stopped bool) error {
 	if stopped {
 		return nil

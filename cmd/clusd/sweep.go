@@ -11,13 +11,14 @@ import (
 	"clusd/resmon/guard"
 )
 
-// sweepCommand stops what runs when clusd was killed with all its processes. systemd runs it when the service has ended; people need not.
+// sweepCommand stops leftover resources after all clusd processes were killed. systemd runs it when
+// the service has ended.
 func sweepCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "sweep", Hidden: true, Args: noArgs}
 	path := configFlag(cmd.Flags())
 	cmd.RunE = func(*cobra.Command, []string) error {
 		c, wrong := config.Load(*path)
-		if wrong != nil { // what runs has to stop all the same
+		if wrong != nil { // resources must be stopped even with an invalid configuration
 			c = config.Salvage(*path)
 		}
 		options, err := node.MonitorOptions(c)

@@ -51,7 +51,7 @@ func tokenFlag(f *pflag.FlagSet, token *string) {
 	f.StringVar(token, "token", "", "what clusd token create has printed (default: it is asked for)")
 }
 
-// readToken gives the token of the command line, or asks for it.
+// readToken returns the token from the command line, or prompts for it.
 func readToken(cmd *cobra.Command, given string) (string, error) {
 	if given != "" {
 		return given, nil

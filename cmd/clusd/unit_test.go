@@ -13,7 +13,8 @@ import (
 	"clusd/internal/testnode"
 )
 
-// The unit file runs a command that there is, and gives up on exit codes that mean what it says of them.
+// The unit file runs a command that there is, and gives up on exit codes that mean what it says of
+// them.
 func TestUnitFile(t *testing.T) {
 	unit := map[string]string{}
 	for line := range strings.Lines(testnode.ReadFile(t, "clusd.service")) {
@@ -71,7 +72,8 @@ func TestUnitFile(t *testing.T) {
 	if !slices.Contains(strings.Fields(unit["Wants"]), "virt-guest-shutdown.target") {
 		t.Error("guests of libvirt wait for a target that is not there")
 	}
-	// Without a bounding set the service has all capabilities; these it must not have, and without those it does not work.
+	// Without a bounding set the service has all capabilities; these it must not have, and without
+	// those it does not work.
 	for _, c := range []string{"CAP_SYS_TIME", "CAP_BPF", "CAP_PERFMON", "CAP_SYSLOG", "CAP_MAC_OVERRIDE", "CAP_LINUX_IMMUTABLE", "~"} {
 		if set := unit["CapabilityBoundingSet"]; set == "" || strings.Contains(set, c) {
 			t.Errorf("capabilities %q, and %s is among them", set, c)

@@ -40,7 +40,7 @@ else it is the first line of standard input.`,
 	return cmd
 }
 
-// withUsers gives fn the accounts file that a configuration file names.
+// withUsers calls fn with the accounts file of the configured node.
 func withUsers(configPath string, fn func(*config.Config, *auth.Users) error) error {
 	c, err := config.Load(configPath)
 	if err != nil {
@@ -54,14 +54,14 @@ func withUsers(configPath string, fn func(*config.Config, *auth.Users) error) er
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		return exit.Errorf(exit.Access, "%s: %w", c.UsersFile(), err)
-	case err != nil: // such as an account that is there already
+	case err != nil: // for example, the account already exists
 		return fmt.Errorf("%s: %w", c.UsersFile(), err)
 	}
 	return nil
 }
 
-// changeUser is withUsers for a command that changes the account it is given. The node may be down, so the command itself writes down for
-// clusd audit what fn says that it has done.
+// changeUser is withUsers for commands that change an account. The node may be down, so the command
+// itself writes the audit record that fn returns.
 func changeUser(cmd *cobra.Command, configPath string, fn func(*auth.Users) (done string, err error)) error {
 	return withUsers(configPath, func(c *config.Config, users *auth.Users) error {
 		done, err := fn(users)
@@ -148,7 +148,7 @@ func userRemove(path *string) *cobra.Command {
 	return cmd
 }
 
-// readLine is the next line of r. When ctx ends, which is by Ctrl-C, nobody waits for it.
+// readLine reads a line from r. It returns early when ctx is done, as after Ctrl-C.
 func readLine(ctx context.Context, r *bufio.Reader) (string, error) {
 	var line string
 	var err error
@@ -171,7 +171,8 @@ func readPassword(cmd *cobra.Command) (string, error) {
 	return readSecret(cmd, "password", "password: ", "once more: ")
 }
 
-// readSecret asks on a terminal, once by each prompt; else it reads one line.
+// readSecret shows each prompt in turn if standard input is a terminal, and requires equal answers.
+// Otherwise it reads one line.
 func readSecret(cmd *cobra.Command, what string, prompts ...string) (secret string, err error) {
 	in, ok := cmd.InOrStdin().(*os.File)
 	if !ok || !logging.IsTerminal(in) {

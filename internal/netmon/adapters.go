@@ -11,8 +11,8 @@ func (c Config) loopback() []detect.Adapter {
 	return []detect.Adapter{{Name: "lo", Up: true, Prefixes: []netip.Prefix{netip.PrefixFrom(c.Address, 8)}}}
 }
 
-// Label is what the node's adapters are called after its name; "": by their own names. One on the loopback is called as most
-// are on Windows.
+// Label returns the text that follows the node name in interface names. "" means the adapter's own
+// name. A loopback node uses "Ethernet", the usual name on Windows.
 func (c Config) Label() string {
 	if c.AdapterLabel == "" && c.Address.IsLoopback() {
 		return "Ethernet"
@@ -20,7 +20,7 @@ func (c Config) Label() string {
 	return c.AdapterLabel
 }
 
-// Adapters are the machine's, for the node's first entry in the database.
+// Adapters lists the machine's adapters, for the node's initial record in the database.
 func (c Config) Adapters() ([]detect.Adapter, error) {
 	if c.Address.IsLoopback() {
 		return c.loopback(), nil
@@ -50,8 +50,10 @@ type Config struct {
 	Version      string // of the binary, announced to the other nodes
 }
 
-// PeerAddresses are where other nodes reach this one: the node's address and, unless that is a loopback address, those of all adapters with
-// a link, because each network of the cluster is an interconnect. Adapters leave out what is there for a resource: other nodes have it next.
+// PeerAddresses returns the addresses at which other nodes reach this node. Every cluster network
+// is an interconnect, so these are node.address and, unless that is a loopback address, the
+// addresses of all adapters with a link. Adapters do not list the addresses of resources, which can
+// move to other nodes.
 func (c Config) PeerAddresses(adapters []detect.Adapter) []string {
 	addrs := []string{netip.AddrPortFrom(c.Address, c.PeerPort).String()}
 	if c.Address.IsLoopback() {

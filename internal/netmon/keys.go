@@ -8,7 +8,7 @@ import (
 	"clusd/failover/detect"
 )
 
-// gossipSecret is the secret with the detect.Keys.
+// gossipSecret is the name of the database secret that holds the detect.Keys.
 const gossipSecret = "gossip"
 
 func readKeys(tx *clusdb.Tx) (k detect.Keys, err error) {
@@ -27,7 +27,7 @@ func writeKeys(tx *clusdb.Tx, k detect.Keys) error {
 	return tx.SetSecret(gossipSecret, b)
 }
 
-// RotateKeys asks the leader for a new key; version is that of the present ones.
+// RotateKeys asks the leader for a new gossip key and returns the version of the current keys.
 func RotateKeys(ctx context.Context, db *clusdb.DB) (version uint64, err error) {
 	err = db.Update(ctx, clusdb.Who{User: "root", Call: "gossip-key rotate"}, func(tx *clusdb.Tx) error {
 		k, readErr := readKeys(tx)

@@ -25,8 +25,9 @@ import (
 	"clusd/resmon"
 )
 
-// monitor joins the detector to the database: it tells the detector who the others are, and the others what it hears. On the
-// node that leads it also keeps networks, interfaces and their states in step with what the nodes publish.
+// monitor passes the list of peers from the database to the detector, and publishes what the
+// detector observes. On the leader it also updates networks, interfaces and their states from the
+// reports of all nodes.
 type monitor struct {
 	c         Config
 	db        *clusdb.DB
@@ -35,16 +36,17 @@ type monitor struct {
 	delay     time.Duration
 	detector  *detect.Detector
 
-	wake    chan struct{} // something has changed: publish
+	wake    chan struct{} // triggers publishing
 	changes atomic.Uint64 // how often
 	wg      sync.WaitGroup
 
-	mu       sync.Mutex // protects what follows
+	mu       sync.Mutex // guards the fields below
 	adapters []detect.Adapter
-	keys     uint64 // version that the detector has
+	keys     uint64 // version of the keys in the detector
 }
 
-// Start starts it; stop ends it, before the database is closed. The end of ctx does not: the node has groups to move off then.
+// Start starts the network monitor. Call stop before closing the database. The monitor outlives
+// ctx, because a stopping node still has to move its groups off.
 func Start(ctx context.Context, c Config, db *clusdb.DB, resources *resmon.Monitor, log zerolog.Logger) (stop func()) {
 	m := &monitor{c: c, db: db, resources: resources, log: log, wake: make(chan struct{}, 1)}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -85,13 +87,14 @@ func (m *monitor) run(ctx context.Context) error {
 	return m.detector.Run(ctx)
 }
 
-// gossipTiming is that of the leases: SameSubnetDelay and SameSubnetThreshold.
+// gossipTiming derives the gossip timing from the lease timing (SameSubnetDelay and
+// SameSubnetThreshold).
 func gossipTiming(s clusdb.Status) (delay time.Duration, threshold int) {
 	return s.Constants.Renew, max(2, int(s.Constants.Length/s.Constants.Renew))
 }
 
-// every calls f at each delay, and when poked, until ctx ends. An error of f is logged once, and only at level debug, since
-// f is called again.
+// every calls f periodically and on each signal, until ctx is done. Because f is retried, an error
+// is logged only at debug level and only if it differs from the previous one.
 func (m *monitor) every(ctx context.Context, poke <-chan struct{}, f func(context.Context) error) {
 	next := tick.New(m.delay)
 	defer next.Stop()
@@ -114,10 +117,12 @@ func (m *monitor) every(ctx context.Context, poke <-chan struct{}, f func(contex
 	}
 }
 
-// maxSkippedCalls is after how many calls seldom lets one through though its stamp is the same: time alone may have changed something.
+// maxSkippedCalls makes skipUnchanged call its function at least every 16th time, because the
+// passing of time alone can require a change.
 const maxSkippedCalls = 16
 
-// skipUnchanged leaves f out while stamp says the same as when f had no complaint last, but not for ever.
+// skipUnchanged wraps f so that it is skipped while stamp is unchanged since the last successful
+// call, up to maxSkippedCalls times.
 func skipUnchanged(stamp func() [2]uint64, f func(context.Context) error) func(context.Context) error {
 	seen, left := [2]uint64{}, 0
 	return func(ctx context.Context) error {
@@ -133,7 +138,8 @@ func skipUnchanged(stamp func() [2]uint64, f func(context.Context) error) func(c
 	}
 }
 
-// databaseStamp says how far the database is, and who leads: updateNetworks goes by nothing else but the time.
+// databaseStamp returns the applied index and the leader term. Apart from time, updateNetworks
+// depends on nothing else.
 func (m *monitor) databaseStamp() [2]uint64 {
 	index := uint64(0) // while there is no database
 	_ = m.db.Local(func(tx *clusdb.Tx) error { index = tx.Index(); return nil })
@@ -160,7 +166,8 @@ func (m *monitor) meta() detect.Meta {
 	return detect.Meta{Format: detect.Format, Incarnation: incarnation, Program: m.c.Version}
 }
 
-// watchAdapters follows the machine's addresses. A node on the loopback, as of clusd dev, has one adapter that never changes.
+// watchAdapters tracks the machine's adapters. A node on a loopback address, as in clusd dev, has
+// one fixed adapter.
 func (m *monitor) watchAdapters(ctx context.Context) {
 	if m.c.Address.IsLoopback() {
 		m.setAdapters(m.c.loopback())
@@ -184,7 +191,7 @@ func (m *monitor) setAdapters(list []detect.Adapter) {
 	m.changed()
 }
 
-// waitStatus waits until the database can be asked.
+// waitStatus waits until the database returns its status.
 func (m *monitor) waitStatus(ctx context.Context) (clusdb.Status, error) {
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
@@ -201,7 +208,8 @@ func (m *monitor) waitStatus(ctx context.Context) (clusdb.Status, error) {
 	}
 }
 
-// waitKeys waits until the database has the keys. A new node has to receive it first, and cannot be read until then.
+// waitKeys waits until the database contains the gossip keys. A new node must receive the database
+// before it can read them.
 func (m *monitor) waitKeys(ctx context.Context) (k detect.Keys, err error) {
 	tick := time.NewTicker(m.delay)
 	defer tick.Stop()
@@ -221,7 +229,8 @@ func (m *monitor) waitKeys(ctx context.Context) (k detect.Keys, err error) {
 	return k, nil
 }
 
-// detectorSyncer gives the goroutine's function that tells the detector what the database says of the others.
+// detectorSyncer returns a function, for use by one goroutine, that updates the detector from the
+// database.
 func (m *monitor) detectorSyncer() func(context.Context) error {
 	seen := uint64(0)
 	return func(context.Context) error {
@@ -234,7 +243,8 @@ func (m *monitor) detectorSyncer() func(context.Context) error {
 	}
 }
 
-// syncDetector tells it, unless the database is still at the index seen.
+// syncDetector passes peers, timing and keys to the detector, unless the database is still at index
+// seen.
 func (m *monitor) syncDetector(seen uint64) (index uint64, err error) {
 	var peers []detect.Peer
 	var keys detect.Keys
@@ -333,8 +343,9 @@ func (m *monitor) peers(tx *clusdb.Tx) ([]detect.Peer, error) {
 	return peers, nil
 }
 
-// addressPair gives the first address of one interface from which one of another can be reached: an interface may be without IPv4 for a while. Bridges for
-// containers have the same address on each machine, where nobody is reached.
+// addressPair returns the first pair of distinct addresses of the same IP family. An interface may
+// temporarily lack IPv4. Equal addresses are skipped: container bridges have the same address on
+// every machine and reach no other node.
 func addressPair(from, to []netip.Addr) (a, b netip.Addr, ok bool) {
 	for _, a = range from {
 		for _, b = range to {
@@ -346,7 +357,7 @@ func addressPair(from, to []netip.Addr) (a, b netip.Addr, ok bool) {
 	return a, b, false
 }
 
-// report is what this node has to say now.
+// report returns this node's current report.
 func (m *monitor) report() (r detect.Report) {
 	m.mu.Lock()
 	r = detect.Report{Port: m.c.GossipPort, Keys: m.keys, Label: m.c.Label(), Adapters: m.adapters}
@@ -360,7 +371,7 @@ func (m *monitor) report() (r detect.Report) {
 	return r
 }
 
-// publish writes the report when it differs from what is there.
+// publish writes this node's report to the database if it has changed.
 func (m *monitor) publish(ctx context.Context) error {
 	if m.db.State() != clusdb.StateReadWrite {
 		return nil
@@ -390,7 +401,8 @@ func (m *monitor) publish(ctx context.Context) error {
 
 var errUnchanged = errors.New("nothing to change")
 
-// updateNetworks is what the leader does: networks, addresses, states and keys follow the reports.
+// updateNetworks updates networks, addresses, states and keys from the reports. It does nothing
+// unless this node is the leader.
 func (m *monitor) updateNetworks(ctx context.Context) error {
 	term, leads := m.db.Leads()
 	if !leads {

@@ -111,7 +111,8 @@ func (n *networkNode) keys() (k detect.Keys) {
 	return k
 }
 
-// TestNetworkUpdate: the leader makes keys, follows a report, and changes nothing when nothing has changed.
+// TestNetworkUpdate: the leader makes keys, follows a report, and changes nothing when nothing has
+// changed.
 func TestNetworkUpdate(t *testing.T) {
 	n := newNetworkNode(t, "")
 	if !n.updateNetworks() || n.updateNetworks() {
@@ -181,7 +182,8 @@ func (n *networkNode) interfaces() (list []clusdb.NetworkInterface) {
 	return list
 }
 
-// TestAdapterLabel: interfaces have the names that the configuration gives them, those of adapters that come later too.
+// TestAdapterLabel: interfaces have the names that the configuration gives them, those of adapters
+// that come later too.
 func TestAdapterLabel(t *testing.T) {
 	for _, tt := range []struct {
 		label string
@@ -219,8 +221,8 @@ func (n *networkNode) addSecondNode(adapters []detect.Adapter) {
 	})
 }
 
-// TestNetworkPreference: other nodes are to reach this one, and it sends heartbeats and gossip to them, on the networks that are for nodes, in
-// the order of their metrics.
+// TestNetworkPreference: other nodes are to reach this one, and it sends heartbeats and gossip to
+// them, on the networks that are for nodes, in the order of their metrics.
 func TestNetworkPreference(t *testing.T) {
 	n := newNetworkNode(t, "")
 	other := testAdapters(true)
@@ -271,7 +273,8 @@ func TestNetworkPreference(t *testing.T) {
 	}
 }
 
-// TestBridges: where all machines have a bridge with the same address, nobody sends to himself and calls the others lost.
+// TestBridges: where all machines have a bridge with the same address, nobody sends to himself and
+// calls the others lost.
 func TestBridges(t *testing.T) {
 	n := newNetworkNode(t, "")
 	own, other := testAdapters(true), testAdapters(true)
@@ -287,7 +290,8 @@ func TestBridges(t *testing.T) {
 	}
 }
 
-// startDetector runs the detector of a node, which loses patience with others only when it is told to.
+// startDetector runs the detector of a node, which loses patience with others only when it is told
+// to.
 func (n *networkNode) startDetector(node uint32, keys [][]byte) *detect.Detector {
 	n.t.Helper()
 	d, err := detect.New(detect.Config{
@@ -307,8 +311,9 @@ func (n *networkNode) startDetector(node uint32, keys [][]byte) *detect.Detector
 	return d
 }
 
-// TestDetectorFollowsDatabase: the detector takes the keys and the times that the database has, and what it hears is in the status, as is that the
-// guardian has no watchdog, though the configuration names one.
+// TestDetectorFollowsDatabase: the detector takes the keys and the times that the database has, and
+// what it hears is in the status, as is that the guardian has no watchdog, though the configuration
+// names one.
 func TestDetectorFollowsDatabase(t *testing.T) {
 	c := Config{Address: netip.MustParseAddr(testnode.Address(70)), GossipPort: 3343}
 	here, there := netip.AddrPortFrom(c.Address, c.GossipPort), netip.AddrPortFrom(c.Address.Next(), c.GossipPort)

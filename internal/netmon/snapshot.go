@@ -11,7 +11,7 @@ import (
 
 func reportName(node uint32) string { return detect.RecordsAt + nodeID(node) }
 
-// volatile reads a record; nil: absent.
+// volatile reads a volatile record. It returns nil if the record does not exist.
 func volatile(tx *clusdb.Tx, name string) ([]byte, error) {
 	b, err := tx.Volatile(name)
 	if errors.Is(err, clusdb.ErrNotFound) {
@@ -20,7 +20,7 @@ func volatile(tx *clusdb.Tx, name string) ([]byte, error) {
 	return b, err
 }
 
-// readReports reads what the nodes have published.
+// readReports reads the reports that the nodes have published.
 func readReports(tx *clusdb.Tx, nodes []clusdb.Node) (map[uint32]detect.Report, error) {
 	reports := make(map[uint32]detect.Report)
 	for _, n := range nodes {
@@ -29,14 +29,14 @@ func readReports(tx *clusdb.Tx, nodes []clusdb.Node) (map[uint32]detect.Report, 
 			return nil, err
 		}
 		var r detect.Report
-		if b != nil && json.Unmarshal(b, &r) == nil { // of another version, perhaps
+		if b != nil && json.Unmarshal(b, &r) == nil { // skip reports in an unknown format
 			reports[n.ID] = r
 		}
 	}
 	return reports, nil
 }
 
-// nodeID is the name of a node's key.
+// nodeID formats a node ID as it appears in registry keys and record names.
 func nodeID(n uint32) string { return strconv.FormatUint(uint64(n), 10) }
 
 // snapshot is what the database records about the nodes at one moment.

@@ -12,12 +12,12 @@ import (
 	"clusd/failover/detect"
 )
 
-// networkUpdate is one run of what the leader does with the reports, in one transaction.
+// networkUpdate is one reconciliation pass of the leader, in one transaction.
 type networkUpdate struct {
 	tx          *clusdb.Tx
 	now         time.Duration // cluster time
 	changed     bool
-	transitions []string // states of interfaces that change, in words
+	transitions []string // interface state changes, for the log
 
 	snapshot
 }
@@ -65,8 +65,8 @@ func (u *networkUpdate) run() (err error) {
 	return u.advanceKeys()
 }
 
-// orderByMetric gives the addresses of a node in the order in which others are to try them: by the networks' metrics. Networks that
-// the cluster is not to use are left out, unless there is no other.
+// orderByMetric sorts a node's addresses by network metric, which is the order in which peers try
+// them. It omits networks that the cluster must not use, unless no address would remain.
 func orderByMetric(addresses []string, node uint32, list []clusdb.NetworkInterface) []string {
 	place := func(address string) int {
 		host, _, _ := net.SplitHostPort(address)
@@ -93,8 +93,9 @@ func orderByMetric(addresses []string, node uint32, list []clusdb.NetworkInterfa
 	return usable
 }
 
-// linkDownAddresses gives the other addresses that a node is known to have, on adapters without a link. When that comes back first, after the networks that were
-// left have gone too, there is no other way to the node, and no other way to hear of it.
+// linkDownAddresses returns the node's other known addresses, which are on adapters without a link.
+// If all networks fail and such an adapter recovers first, it is the only way to reach the node,
+// and the node could not announce it.
 func linkDownAddresses(addresses []string, node uint32, list []clusdb.NetworkInterface) (more []string) {
 	at, err := netip.ParseAddrPort(addresses[0])
 	if err != nil || at.Addr().IsLoopback() {
@@ -146,7 +147,7 @@ func (u *networkUpdate) writeStates(list []clusdb.NetworkInterface) error {
 	return u.removeStale(states, networks)
 }
 
-// broken says whether the adapter of an interface has no link or no address.
+// broken reports whether the adapter of an interface has no link or no address.
 func (u *networkUpdate) broken(n clusdb.NetworkInterface) bool {
 	r, ok := u.Reports[n.Node]
 	if !ok {
@@ -156,7 +157,8 @@ func (u *networkUpdate) broken(n clusdb.NetworkInterface) bool {
 	return i < 0 || !r.Adapters[i].Up || len(r.Adapters[i].Prefixes) == 0
 }
 
-// record writes one octet, unless it is there; absent is what no record says.
+// record writes a one-byte record if its value has changed. A missing record stands for the value
+// absent.
 func (u *networkUpdate) record(name string, v, absent byte) (changed bool, err error) {
 	old, err := volatile(u.tx, name)
 	if err != nil || len(old) == 1 && old[0] == v || old == nil && v == absent {
@@ -166,7 +168,7 @@ func (u *networkUpdate) record(name string, v, absent byte) (changed bool, err e
 	return true, u.tx.SetVolatile(name, []byte{v})
 }
 
-// removeStale removes the states of what is gone.
+// removeStale deletes the records of interfaces, networks and nodes that have been removed.
 func (u *networkUpdate) removeStale(interfaces map[string]detect.InterfaceState, networks map[string][]detect.InterfaceState) error {
 	for prefix, there := range map[string]func(id string) bool{
 		clusdb.VolatileInterface:  func(id string) bool { _, ok := interfaces[id]; return ok },
@@ -197,7 +199,7 @@ func (u *networkUpdate) isNode(id string) bool {
 	return slices.ContainsFunc(u.Nodes, func(n clusdb.Node) bool { return nodeID(n.ID) == id })
 }
 
-// isActive says whether an evicted node is still there to publish.
+// isActive reports whether a node is up. An evicted node may still be up and publish reports.
 func (u *networkUpdate) isActive(id string) bool {
 	for n, active := range u.Active {
 		if active && nodeID(n) == id {
@@ -207,7 +209,7 @@ func (u *networkUpdate) isActive(id string) bool {
 	return false
 }
 
-// advanceKeys takes the next step of a change of the gossip's keys.
+// advanceKeys performs the next step of gossip key rotation, if one is due.
 func (u *networkUpdate) advanceKeys() error {
 	k, err := readKeys(u.tx)
 	if err != nil {
@@ -218,7 +220,7 @@ func (u *networkUpdate) advanceKeys() error {
 	for _, n := range u.Nodes {
 		nodes = append(nodes, n.ID)
 		if u.Active[n.ID] {
-			known = append(known, u.Reports[n.ID].Keys) // 0: has not said anything yet
+			known = append(known, u.Reports[n.ID].Keys) // 0 if the node has not reported yet
 		}
 	}
 	fresh := make([]byte, detect.KeySize)

@@ -12,7 +12,8 @@ import (
 	"clusd/clusdb"
 )
 
-// SkipIfShort is for tests that start nodes: `make unit` goes without them, and the race detector, which does not look into program.
+// SkipIfShort is for tests that start nodes: `make unit` goes without them, and the race detector,
+// which does not look into program.
 func SkipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {

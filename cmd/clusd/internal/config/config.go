@@ -28,15 +28,15 @@ import (
 	"clusd/resmon/types/all"
 )
 
-// Config is what one node must know before it can open its database; all
-// else is kept in the cluster database. configKeys has its keys in the file.
+// Config holds the settings that a node needs before it can open its database. All other settings
+// are in the cluster database. allKeys lists the keys of the file.
 type Config struct {
 	Dir           string
 	NodeName      string
 	NodeAddress   netip.Addr
 	NodePort      uint16 // for other nodes
 	gossipPort    uint16
-	adapterLabel  string // of this node's interfaces; "": the names of the adapters
+	adapterLabel  string // "": interfaces are named after their adapters
 	RPCPort       uint16 // 0: any free port
 	EPMPort       uint16 // 0: any free port
 	Policy        string // auth.policy
@@ -45,7 +45,7 @@ type Config struct {
 	Groups        []auth.LocalGroup
 	Domain        string   // auth.domain; "": NTLM with local accounts only
 	machine       string   // auth.machine_account, without its $; "": the node's name
-	Controllers   []string // empty: those that DNS names
+	Controllers   []string // empty: look them up in DNS
 	Version2      bool     // offer version 2 of ClusAPI too
 	ResourceDirs  all.Folders
 	Watchdog      string // device; "": none
@@ -65,8 +65,8 @@ func (c *Config) BackupDir() string { return filepath.Join(c.Dir, "backup") }
 
 func (c *Config) PIDFile() string { return filepath.Join(c.Dir, "clusd.pid") }
 
-// Load reads a configuration file. Its error has a line for each
-// mistake, with file, line, key and what is allowed.
+// Load reads a configuration file. The error has one line per problem, with the file, line, key and
+// allowed values.
 func Load(path string) (*Config, error) {
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -83,9 +83,10 @@ func Load(path string) (*Config, error) {
 	return c, nil
 }
 
-// Parse is loadConfig of a text; path is for messages only.
+// Parse is like Load, but reads text. The path is used only in messages.
 func Parse(path string, text []byte) (*Config, error) {
-	file, err := parser.ParseBytes(bytes.TrimPrefix(text, []byte("\ufeff")), 0) // which Windows' editors put first
+	// Windows editors start a file with a byte order mark.
+	file, err := parser.ParseBytes(bytes.TrimPrefix(text, []byte("\ufeff")), 0)
 	if err != nil {
 		if y := yaml.Error(nil); errors.As(err, &y) && y.GetToken() != nil {
 			return nil, fmt.Errorf("%s:%d: %s", path, y.GetToken().Position.Line, y.GetMessage())
@@ -112,7 +113,8 @@ func Parse(path string, text []byte) (*Config, error) {
 		}
 	}
 	ports := r.c.Ports()
-	if l := r.c.MetricsListen; slices.Contains(r.seen, "metrics.listen") { // without its initial port a node runs, too
+	// A node runs even if the default metrics port is taken, so only check an explicit one.
+	if l := r.c.MetricsListen; slices.Contains(r.seen, "metrics.listen") {
 		ports = append(ports, Listener{"metrics.listen", l.Addr(), l.Port()})
 	}
 	for i, p := range ports {
@@ -207,7 +209,7 @@ func (c *Config) Network() netmon.Config {
 
 func (c *Config) ControlFile() string { return filepath.Join(c.Dir, "control.sock") }
 
-// MachineName is what this node is called in its domain.
+// MachineName returns the name of this node's machine account, without the $.
 func (c *Config) MachineName() string {
 	if c.machine != "" {
 		return c.machine
@@ -235,7 +237,7 @@ func (c *Config) Ports() []Listener {
 	}
 }
 
-// PeerListen is where this node listens for others.
+// PeerListen returns the address on which this node listens for other nodes.
 func (c *Config) PeerListen() string {
 	if c.NodeAddress.IsLoopback() {
 		return netip.AddrPortFrom(c.NodeAddress, c.NodePort).String()
@@ -245,7 +247,8 @@ func (c *Config) PeerListen() string {
 
 func (c *Config) HandoverFile() string { return filepath.Join(c.Dir, "succession.json") }
 
-// Salvage is what can be read of a configuration that is wrong: at least where the node has its state, if a line says so.
+// Salvage returns the usable parts of an invalid configuration file: at least dir, if a line sets
+// it.
 func Salvage(path string) *Config {
 	const node = "node: {name: NODE, address: 127.0.0.1}\n"
 	text, _ := os.ReadFile(path)
@@ -261,7 +264,7 @@ func Salvage(path string) *Config {
 	}
 	c, err := Parse(path, []byte(node))
 	if err != nil {
-		panic(err) // it is right
+		panic(err) // the constant is valid
 	}
 	return c
 }

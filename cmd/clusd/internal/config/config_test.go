@@ -126,7 +126,8 @@ func FuzzConfig(f *testing.F) {
 	})
 }
 
-// TestSalvage: what was killed with its node is stopped though the configuration is wrong: where it is, one line may tell.
+// TestSalvage: what was killed with its node is stopped though the configuration is wrong: where it
+// is, one line may tell.
 func TestSalvage(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "clusd.yaml")
 	initial := Salvage(path).Dir

@@ -20,12 +20,12 @@ import (
 
 // The values of auth.policy.
 const (
-	PolicyKerberos  = "kerberos"  // nobody logs on with a password hash
+	PolicyKerberos  = "kerberos"  // no NTLM
 	PolicyNegotiate = "negotiate" // Kerberos where there is a keytab, and NTLM
-	PolicyLocal     = "local"     // local accounts alone
+	PolicyLocal     = "local"     // local accounts only
 )
 
-// authKeys are the keys of the configuration that say who may log on, and how.
+// authKeys returns the configuration keys for authentication.
 func authKeys() []key {
 	return append(domainKeys(), []key{
 		{
@@ -48,7 +48,7 @@ func authKeys() []key {
 	}...)
 }
 
-// setList reads items with commas between them.
+// setList parses a comma-separated list.
 func setList[T any](list *[]T, v string, parse func(string) (T, error)) bool {
 	*list = nil
 	for item := range strings.SplitSeq(v, ",") {
@@ -64,15 +64,15 @@ func setList[T any](list *[]T, v string, parse func(string) (T, error)) bool {
 	return true
 }
 
-// subsystems are the parts of clusd whose log level can be set alone.
+// subsystems are the parts of clusd that have their own log level.
 var subsystems = []string{"audit", "clusdb", "detect", "failover", "msrpc", "opnums", "resmon"}
 
 // key is one key of the configuration file.
 type key struct {
 	name     string // dotted path of the key
-	fallback string // its value when the file leaves it out
-	required bool   // it may not be left out
-	allowed  string // what it may be, in words
+	fallback string // default value
+	required bool
+	allowed  string // description of the valid values, for error messages
 	set      func(c *Config, value string) bool
 }
 
@@ -170,8 +170,8 @@ const (
 	allowedLevel = "trace, debug, info, warn, error, off"
 )
 
-// ValidName tells whether s can name a node or a cluster: a DNS label that is
-// also a NetBIOS name, as Windows' clients expect.
+// ValidName reports whether s is a valid node or cluster name: a DNS label that is also a NetBIOS
+// name, as Windows clients expect.
 func ValidName(s string) bool {
 	if s == "" || len(s) > 15 || s[0] == '-' || s[len(s)-1] == '-' {
 		return false
@@ -207,7 +207,7 @@ func setLevel(level *zerolog.Level, v string) bool {
 	return err == nil
 }
 
-// domainKeys are the keys of the configuration for NTLM with accounts of a domain.
+// domainKeys returns the configuration keys for NTLM with domain accounts.
 func domainKeys() []key {
 	return []key{
 		{"auth.domain", "", false, "the NetBIOS name of a domain, or nothing", func(c *Config, v string) bool {
@@ -225,7 +225,7 @@ func domainKeys() []key {
 	}
 }
 
-// metricsKeys are the keys of the configuration file about it.
+// metricsKeys returns the configuration keys for metrics.
 func metricsKeys() []key {
 	return []key{{"metrics.listen", "127.0.0.1:3345", false, "ADDRESS:PORT with an address of this machine, or off", func(c *Config, v string) bool {
 		c.MetricsListen = netip.AddrPort{}

@@ -23,10 +23,10 @@ import (
 	"clusd/msrpc/auth"
 )
 
-// stopGrace is more than a node takes to stop when all goes wrong.
+// stopGrace exceeds the worst-case stop time of a node.
 const stopGrace = node.MaxStopTime + 5*time.Second
 
-// Cluster is a throw-away cluster: its nodes are child processes.
+// Cluster is a temporary cluster whose nodes are child processes.
 type Cluster struct {
 	Nodes    int
 	Dir      string
@@ -38,18 +38,18 @@ type Cluster struct {
 	Version2 bool
 
 	IdentityGiven bool // --cluster or --persona was given
-	temporary     bool // dir is ours to remove
+	temporary     bool // remove Dir on exit
 
 	running []*process
-	ready   []map[string]string // what they said, in the same order
+	ready   []map[string]string // readiness variables of each running node
 }
 
 const maxNodes = 9
 
-// DefaultAddress is where a cluster is tried first.
+// DefaultAddress is the default address of the first node.
 const DefaultAddress = "127.0.0.1"
 
-// Run makes the cluster, runs it until ctx ends or no node is left, and cleans up.
+// Run creates the cluster, runs it until ctx is done or all nodes have exited, and cleans up.
 func (d *Cluster) Run(ctx context.Context, out io.Writer) (err error) {
 	addr, err := d.check()
 	if err != nil {
@@ -77,16 +77,17 @@ func (d *Cluster) Run(ctx context.Context, out io.Writer) (err error) {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-n.done: // the others go on
+		case <-n.done: // the other nodes keep running
 		}
 	}
 	return nil
 }
 
-// start brings all nodes up. Those that are of the cluster already start
-// together, because it takes most of them to be active; then the others join.
+// start starts all nodes. Existing members start together, because they need a majority to become
+// active. New nodes join afterwards.
 func (d *Cluster) start(ctx context.Context, addr netip.Addr) error {
-	for d.Nodes < maxNodes && node.HasDatabase(&config.Config{Dir: d.nodeDir(d.Nodes + 1)}) { // without it the others may have no majority
+	// Start every existing member, or the others may lack a majority.
+	for d.Nodes < maxNodes && node.HasDatabase(&config.Config{Dir: d.nodeDir(d.Nodes + 1)}) {
 		d.Nodes++
 	}
 	var configs []*config.Config
@@ -135,7 +136,7 @@ func (d *Cluster) startNode(configPath string) error {
 	return err
 }
 
-// waitReady waits until each running node has said that it serves.
+// waitReady waits until each running node has reported readiness.
 func (d *Cluster) waitReady(ctx context.Context) error {
 	for _, n := range d.running[len(d.ready):] {
 		ready, err := n.waitReady(ctx)
@@ -147,7 +148,7 @@ func (d *Cluster) waitReady(ctx context.Context) error {
 	return nil
 }
 
-// stop ends the nodes.
+// stop stops all nodes in parallel.
 func (d *Cluster) stop() error {
 	errs := make([]error, len(d.running))
 	var wg sync.WaitGroup
@@ -158,7 +159,7 @@ func (d *Cluster) stop() error {
 	return errors.Join(errs...)
 }
 
-// check looks at the flags and gives the address of the first node.
+// check validates the flags and returns the address of the first node.
 func (d *Cluster) check() (netip.Addr, error) {
 	addr, err := netip.ParseAddr(d.Addr)
 	switch {
@@ -191,8 +192,8 @@ func (d *Cluster) makeDir() error {
 
 func (d *Cluster) nodeDir(i int) string { return filepath.Join(d.Dir, fmt.Sprintf("node%d", i)) }
 
-// prepareNode makes the files of node i, as far as they are not there, and
-// returns its configuration. The first node's database and account are made too.
+// prepareNode writes the configuration of node i and returns it with its path. It creates the
+// database of the first node if necessary, and sets the account on nodes that have a database.
 func (d *Cluster) prepareNode(i int, addr netip.Addr) (*config.Config, string, error) {
 	dir := d.nodeDir(i)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -245,7 +246,7 @@ func mapperPort(addr netip.Addr) int {
 	return 135
 }
 
-// setAccount makes the account of the flags, or gives it the password.
+// setAccount creates the account named by the flags, or sets its password if it exists.
 func (d *Cluster) setAccount(c *config.Config) error {
 	users, err := node.LoadUsers(c)
 	if err != nil {
@@ -262,7 +263,8 @@ func (d *Cluster) setAccount(c *config.Config) error {
 	return nil
 }
 
-// printHelp prints commands to try and, last, the READY line. Without the first one clusctl may go to a cluster that the user has logged in to.
+// printHelp prints example commands and, last, the READY line. The export command keeps clusctl
+// from using another cluster that the user has logged in to.
 func (d *Cluster) printHelp(out io.Writer, addr netip.Addr) {
 	ready := d.ready[0]
 	fmt.Fprintf(out, "Cluster %s runs on %s, with its state in %s.\nUser %s, password %s. End it with Ctrl-C.\n",

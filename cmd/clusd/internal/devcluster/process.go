@@ -18,7 +18,7 @@ import (
 	"clusd/cmd/clusd/internal/node"
 )
 
-// process is one node of a throw-away cluster: a process that runs clusd run.
+// process is one node of the cluster: a child process that runs clusd run.
 type process struct {
 	dir    string
 	cmd    *exec.Cmd
@@ -38,7 +38,7 @@ func startProcess(configPath string) (*process, error) {
 	if err != nil {
 		return nil, exit.Errorf(exit.Access, "open the node's log: %w", err)
 	}
-	defer func() { _ = log.Close() }() // the child has its own
+	defer func() { _ = log.Close() }() // the child has its own descriptor
 	socket := "@clusd-dev-" + rand.Text()
 	n.notify, err = net.ListenUnixgram("unixgram", &net.UnixAddr{Name: socket, Net: "unixgram"})
 	if err != nil {
@@ -56,7 +56,7 @@ func startProcess(configPath string) (*process, error) {
 		return nil, fmt.Errorf("start a node: %w", err)
 	}
 	go func() {
-		// How it ended is in cmd.ProcessState.
+		// The exit status is in cmd.ProcessState.
 		_ = n.cmd.Wait()
 		_ = n.notify.Close()
 		close(n.done)
@@ -66,7 +66,8 @@ func startProcess(configPath string) (*process, error) {
 
 func (n *process) logFile() string { return filepath.Join(n.dir, "clusd.log") }
 
-// waitReady returns what the node reports when it serves; nil if ctx ends before.
+// waitReady returns the variables of the node's readiness notification, or nil if ctx is done
+// first.
 func (n *process) waitReady(ctx context.Context) (map[string]string, error) {
 	defer context.AfterFunc(ctx, func() { _ = n.notify.Close() })()
 	buf := make([]byte, 4096)
@@ -83,23 +84,24 @@ func (n *process) waitReady(ctx context.Context) (map[string]string, error) {
 			return nil, fmt.Errorf("listen to the node: %w", err)
 		}
 		if vars := node.ParseNotify(buf[:size]); vars != nil {
-			go func() { _, _ = io.Copy(io.Discard, n.notify) }() // until the process ends: it would wait for a reader
+			// Discard later notifications, or the node would block on sending them.
+			go func() { _, _ = io.Copy(io.Discard, n.notify) }()
 			return vars, nil
 		}
 	}
 }
 
-// exitError describes an end that was not asked for, or not a good one.
+// exitError describes an unexpected or unsuccessful exit, with the end of the node's log.
 func (n *process) exitError() error {
 	code := n.cmd.ProcessState.ExitCode()
-	if code <= 0 { // a signal, or an end without a reason
+	if code <= 0 { // killed by a signal, or an unexpected exit with code 0
 		code = exit.Failure
 	}
 	return exit.Errorf(code, "the node in %s has ended (%s); the end of its log:\n%s", n.dir, n.cmd.ProcessState, lastLines(n.logFile(), 10))
 }
 
-// stop asks the process to end and returns once it has. After the grace it is
-// killed. It is an error when it did not end as it should.
+// stop sends SIGTERM, and SIGKILL after the grace period. It waits for the process and returns an
+// error unless it exited with code 0.
 func (n *process) stop(grace time.Duration) error {
 	// These fail only when the process has ended.
 	_ = n.cmd.Process.Signal(syscall.SIGTERM)
@@ -115,7 +117,7 @@ func (n *process) stop(grace time.Duration) error {
 	return nil
 }
 
-// lastLines gives the last lines of a file, as far as it can be read.
+// lastLines returns the last lines of a file, or the error text if it cannot be read.
 func lastLines(path string, count int) string {
 	const most = 16 << 10
 	text, err := os.ReadFile(path)

@@ -16,14 +16,16 @@ import (
 	"clusd/cmd/clusd/internal/node"
 )
 
-// profileMarker is the first line of a profile that clusd dev has written, and may replace and remove.
+// profileMarker is the first line of a profile that clusd dev has written, and may replace and
+// remove.
 const profileMarker = "# made by clusd dev\n"
 
-// profile is the path of the throw-away cluster's own profile for clusctl.
+// profile returns the path of the cluster's own clusctl profile.
 func (d *Cluster) profile() string { return filepath.Join(d.Dir, "clusctl.yaml") }
 
-// writeProfiles lets clusctl find the cluster: by a profile in its directory, and, for the cluster on the address where clusters are tried
-// first, by the user's own profile, as long as there is none that somebody else wrote. forget removes that one.
+// writeProfiles writes a clusctl profile into the cluster's directory. On DefaultAddress it also
+// writes the user's default profile, unless one exists that clusd dev did not write. forget removes
+// the default profile again.
 func (d *Cluster) writeProfiles(addr netip.Addr) (forget func(), err error) {
 	p := struct {
 		Hosts    []string `yaml:"hosts"`
@@ -56,7 +58,7 @@ func (d *Cluster) writeProfiles(addr netip.Addr) (forget func(), err error) {
 		return forget, nil
 	}
 	if errors.Join(os.MkdirAll(filepath.Dir(own), 0o700), os.WriteFile(own, text, 0o600)) != nil {
-		return forget, nil // it is a convenience
+		return forget, nil // the default profile is optional
 	}
 	return func() {
 		if now, err := os.ReadFile(own); err == nil && bytes.Equal(now, text) {
@@ -65,7 +67,8 @@ func (d *Cluster) writeProfiles(addr netip.Addr) (forget func(), err error) {
 	}, nil
 }
 
-// clusctlPath is how the clusctl that lies beside this program is called from here.
+// clusctlPath returns the command that runs the clusctl next to this binary, or "clusctl" if there
+// is none.
 func clusctlPath() string {
 	self, err := os.Executable()
 	if err != nil {

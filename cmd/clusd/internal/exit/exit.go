@@ -12,16 +12,16 @@ import (
 // The exit codes.
 const (
 	OK       = iota
-	Failure  // anything that has no code of its own
+	Failure  // any error without a more specific code
 	Usage    // wrong flags or arguments
 	Config   // the configuration file is missing or wrong
 	InUse    // the database is open in another process, or a port is taken
 	Database // the database is missing, damaged or of another version
-	Access   // the accounts file or a right of the system stands in the way
-	Inactive // clusd status --active says so
+	Access   // missing permission, unusable accounts file or key
+	Inactive // from clusd status --active
 )
 
-// Descriptions tell users when the program ends with which, in the manual page as in docs/configuration.md.
+// Descriptions explains each exit code. The manual page and docs/configuration.md use these texts.
 var Descriptions = [...]string{
 	OK:       "it did what it was asked, or was stopped by SIGTERM or SIGINT",
 	Failure:  "any other error, and a disk that is full or cannot be read",
@@ -33,7 +33,7 @@ var Descriptions = [...]string{
 	Inactive: "`clusd status --active`: the node runs, but is not active in its cluster",
 }
 
-// Error is an error with the exit code that it leads to.
+// Error is an error that determines the exit code of the process.
 type Error struct {
 	code int
 	err  error
@@ -53,7 +53,8 @@ func Code(err error) int {
 	case err == nil:
 		return OK
 	case errors.Is(err, clusdb.ErrNoSpace), errors.Is(err, syscall.ENOSPC):
-		return Failure // wherever that was met: it passes, and the service is not started again after most other codes
+		// A full disk is temporary, and most other codes keep systemd from restarting the service.
+		return Failure
 	case errors.As(err, &f):
 		return f.code
 	}

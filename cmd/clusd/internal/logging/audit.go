@@ -16,24 +16,24 @@ import (
 	"clusd/clusdb"
 )
 
-// AuditQuery picks entries; zero fields pick all.
+// AuditQuery selects audit entries. A zero filter field matches everything.
 type AuditQuery struct {
 	clusdb.HistoryFilter
-	Refused bool // these alone
+	Refused bool // only refusals
 	Limit   int
 }
 
-// Outcomes of what was done, and not only asked for, and of a call that was not allowed.
+// The outcomes of a completed change and of a denied call.
 const (
 	outcomeChanged = "changed"
 	outcomeDenied  = "denied"
 )
 
-// AuditEntry is one thing that somebody has done, or was refused.
+// AuditEntry is one change, request or refusal.
 type AuditEntry struct {
 	Time    time.Time
 	Who     clusdb.Who
-	Outcome string // changed, asked (of the cluster, whose log and `clusctl why` tell what came of it), denied or refused
+	Outcome string // changed, denied, refused or asked (`clusctl why` shows the result)
 	What    string
 }
 
@@ -53,7 +53,8 @@ func PrintAudit(out io.Writer, list []AuditEntry) error {
 	return w.Flush()
 }
 
-// printable keeps the names that a client has sent from making lines of their own, or acting on the terminal.
+// printable replaces control characters, so that names sent by clients cannot forge lines or
+// control the terminal.
 func printable(r rune) rune {
 	if unicode.IsPrint(r) {
 		return r
@@ -110,7 +111,7 @@ func readHistory(ctx context.Context, db *clusdb.DB, q *AuditQuery) ([]AuditEntr
 	return list, err
 }
 
-// entryOf tells of an event, with the names of the objects that are still there.
+// entryOf converts a history event, and adds the names of the objects that still exist.
 func entryOf(tx *clusdb.Tx, e *clusdb.Event) (AuditEntry, error) {
 	verbs := [clusdb.Asked + 1]string{
 		clusdb.KeyCreated: "new ", clusdb.KeyDeleted: "deleted ", clusdb.ValueDeleted: "deleted ", clusdb.SecuritySet: "security of ",
@@ -144,7 +145,7 @@ func entryOf(tx *clusdb.Tx, e *clusdb.Event) (AuditEntry, error) {
 	return AuditEntry{e.Time, e.Who, outcome, text}, nil
 }
 
-// objectName gives the name of the object with the key at path or above it; "" without such an object, or when it is gone.
+// objectName returns the name of the object whose key is or contains path, or "" if there is none.
 func objectName(tx *clusdb.Tx, path string) (string, error) {
 	container, rest, _ := strings.Cut(path, `\`)
 	id, _, _ := strings.Cut(rest, `\`)
@@ -162,7 +163,7 @@ func objectName(tx *clusdb.Tx, path string) (string, error) {
 	return tx.String(key, value)
 }
 
-// parseAuditLines are the lines of the trail: denied calls, refused logons, changes of accounts, and what the history does not tell.
+// parseAuditLines converts the lines of an audit file that match q.
 func parseAuditLines(lines []json.RawMessage, q *AuditQuery) (list []AuditEntry) {
 	for _, text := range lines {
 		var line struct {

@@ -16,7 +16,8 @@ import (
 	"clusd/internal/testnode"
 )
 
-// What was refused is known after a restart, within bounds, however little is logged, and nobody else can read it.
+// What was refused is known after a restart, within bounds, however little is logged, and nobody
+// else can read it.
 func TestRefusalsSurvive(t *testing.T) {
 	c := &config.Config{Dir: t.TempDir(), NodeName: "N1", LogFormat: "json", LogLevel: zerolog.ErrorLevel}
 	logged, err := os.Create(filepath.Join(c.Dir, "stderr"))
@@ -74,8 +75,9 @@ func TestRefusalsSurvive(t *testing.T) {
 	}
 }
 
-// TestDeniedCallsStayFew: whoever makes calls that are denied, as fast as can be, pushes out neither what others were denied nor changes,
-// and it is told how many there were. Whoever deletes as much does not push out who has changed accounts.
+// TestDeniedCallsStayFew: whoever makes calls that are denied, as fast as can be, pushes out
+// neither what others were denied nor changes, and it is told how many there were. Whoever deletes
+// as much does not push out who has changed accounts.
 func TestDeniedCallsStayFew(t *testing.T) {
 	logs := New(&config.Config{Dir: t.TempDir(), NodeName: "N1", LogFormat: "json", LogLevel: zerolog.Disabled})
 	changes := logs.Audit.Output(logs.accounts)

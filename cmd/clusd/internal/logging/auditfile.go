@@ -21,19 +21,20 @@ import (
 	"clusd/msrpc"
 )
 
-// auditFile keeps warnings of the audit log in two files of the node's directory, so that a restart does not lose them. Refusals, changes
-// by clients and those of accounts have files of their own, so that nobody can push out one with another. It is a writer of the logger; any goroutine may use it.
+// auditFile is a writer that stores audit warnings in a pair of rotating files, so that they
+// survive a restart. Refusals, client changes and account changes each have their own pair, so a
+// flood of one kind cannot displace another. It is safe for concurrent use.
 type auditFile struct {
 	dir, name string
-	changes   *auditFile // takes what clients have changed; nil: this one does
+	changes   *auditFile // if set, receives the lines about changes
 
-	mu     sync.Mutex     // protects what follows, and is held while a line is added
-	minute time.Time      // that calls are counted in
-	denied map[string]int // calls of each account
+	mu     sync.Mutex     // guards the fields below; held while a line is written
+	minute time.Time      // the minute that denied refers to
+	denied map[string]int // denials per account or address
 }
 
-// Names of the logs, what one file may hold, which is some ten thousand refusals, and how many denied calls of
-// an account are kept of one minute. Beyond that, only a call that makes their number a power of two is.
+// File names and limits. One file holds roughly 10,000 refusals. Once an account exceeds
+// maxDeniedPerMinute, a denial is stored only if the count is a power of two.
 const (
 	fileRefused        = "refused"
 	fileChanges        = "trail-clients"
@@ -42,14 +43,15 @@ const (
 	maxDeniedPerMinute = 16
 )
 
-// file is the path of the newer one, 0, or the older one, 1.
+// file returns the path of the current (0) or the previous (1) file.
 func (l *auditFile) file(n int) string {
 	return filepath.Join(l.dir, fmt.Sprintf("%s-%d.jsonl", l.name, n))
 }
 
-func (l *auditFile) Write(line []byte) (int, error) { return len(line), nil } // has no level
+func (l *auditFile) Write(line []byte) (int, error) { return len(line), nil } // lines without a level are ignored
 
-// WriteLevel adds a line. The file is opened for each, since there are few and nobody would close it.
+// WriteLevel appends a warning. It opens the file for each line, because lines are rare and the
+// logger is never closed.
 func (l *auditFile) WriteLevel(level zerolog.Level, line []byte) (int, error) {
 	if level != zerolog.WarnLevel {
 		return len(line), nil
@@ -77,16 +79,17 @@ func (l *auditFile) WriteLevel(level zerolog.Level, line []byte) (int, error) {
 	return len(line), errors.Join(err, f.Close())
 }
 
-// auditLine is what matters here of a line.
+// auditLine holds the fields that decide where and whether a line is stored.
 type auditLine struct{ SID, User, Outcome, Remote string }
 
-// rateLimit gives what is to be kept of a line: nil for most calls of an account that is denied many, and for most logons that are refused to one address,
-// or they would push out what others were refused. l.mu is held.
+// rateLimit returns the text to store for a line, or nil. It drops most denials of an account, and
+// most refused logons from an address, that exceeds the limit. They would otherwise displace the
+// refusals of other clients. The caller holds l.mu.
 func (l *auditFile) rateLimit(line []byte, call auditLine) []byte {
 	account := cmp.Or(call.SID, call.User)
 	switch call.Outcome {
 	case outcomeDenied:
-	case "": // a logon: its names are what the client says
+	case "": // a refused logon: the client chose the name, so count by address
 		from, err := netip.ParseAddrPort(call.Remote)
 		if err != nil {
 			return line
@@ -108,7 +111,7 @@ func (l *auditFile) rateLimit(line []byte, call auditLine) []byte {
 	return nil
 }
 
-// since gives the lines that are not older, the oldest first.
+// since returns the lines logged at or after t, oldest first.
 func (l *auditFile) since(t time.Time) ([]json.RawMessage, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

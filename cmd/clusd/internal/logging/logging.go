@@ -16,18 +16,19 @@ import (
 	"clusd/cmd/clusd/internal/config"
 )
 
-// Loggers makes the loggers of the subsystems. They write to standardError.
+// Loggers creates the loggers of the subsystems. They write to Stderr.
 type Loggers struct {
 	base     zerolog.Logger
 	levels   map[string]zerolog.Level
 	Recent   *Recent
-	Audit    zerolog.Logger // who did what: logons and calls
-	refused  *auditFile     // what was refused of it
-	changes  *auditFile     // what clients have done that the history does not tell
-	accounts *auditFile     // how they were changed
+	Audit    zerolog.Logger // logons and calls
+	refused  *auditFile     // refused logons and calls
+	changes  *auditFile     // changes by clients that the database history does not record
+	accounts *auditFile     // changes to local accounts
 }
 
-// configureGlobals sets what packages have for the whole process, before anything is logged. They would write to os.Stderr themselves.
+// configureGlobals configures the process-wide state of the logging libraries, which would
+// otherwise write to os.Stderr directly.
 var configureGlobals = sync.OnceFunc(func() {
 	zerolog.TimeFieldFormat = time.RFC3339Nano
 	zerolog.ErrorHandler = func(err error) { fmt.Fprintln(Stderr, "zerolog: could not write event:", err) }
@@ -60,11 +61,12 @@ func New(c *config.Config) *Loggers {
 		level = c.LogLevel
 	}
 	logged := &zerolog.FilteredLevelWriter{Writer: zerolog.LevelWriterAdapter{Writer: out}, Level: level}
-	l.Audit = to(logged, l.refused).Level(min(level, zerolog.WarnLevel)).With().Str("sub", audit).Logger() // refusals are kept in any case
+	// Refusals are recorded at every log level.
+	l.Audit = to(logged, l.refused).Level(min(level, zerolog.WarnLevel)).With().Str("sub", audit).Logger()
 	return l
 }
 
-// For gives the logger of a subsystem, at its own level if it has one.
+// For returns the logger of a subsystem, with the subsystem's level if one is configured.
 func (l *Loggers) For(subsystem string) zerolog.Logger {
 	log := l.base.With().Str("sub", subsystem).Logger()
 	if level, ok := l.levels[subsystem]; ok {

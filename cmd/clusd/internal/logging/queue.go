@@ -9,33 +9,36 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// Queue keeps whoever logs from waiting for the reader of a file: of a pipe, of a terminal that stands still, of a journal whose disk hangs.
-// A line is written when Write returns, so that a crash loses none. But that takes logPatience at most: from then on nobody waits until the reader
-// has caught up, but for one who finds logQueueSize used up. If that is in vain, too, lines are lost until half of it is read, and one in their place
-// says how many. Any goroutine may use it. Its own runs only while there is something to write.
+// Queue is a writer that keeps a stalled reader (a pipe, a paused terminal, a journal on a hung
+// disk) from blocking goroutines that log. Normally a line has been written when Write returns, so
+// a crash loses nothing. Write waits at most writeTimeout. After a timeout, writers do not wait
+// until the reader has caught up, unless the queue holds maxQueuedBytes. If that wait times out
+// too, lines are dropped until half of the queue has been read, and one line reports their number.
+// A Queue is safe for concurrent use. Its goroutine runs only while data is queued.
 type Queue struct {
 	file io.Writer
 
-	mu       sync.Mutex     // guards what follows
-	log      zerolog.Logger // tells of lost lines; it writes to file
+	mu       sync.Mutex     // guards the fields below
+	log      zerolog.Logger // reports dropped lines; writes directly to file
 	lines    []*chunk       // the first is being written
-	size     int            // octets of their text
-	behind   bool           // somebody has waited in vain for the reader
-	dropping bool           // and there was no room
+	size     int            // queued bytes
+	behind   bool           // a write has timed out
+	dropping bool           // a write has timed out with the queue full
 }
 
-// chunk is what is written at once: lines, or one that tells how many were lost in its place.
+// chunk is the data of one write: either log lines or the count of lines dropped at this position.
 type chunk struct {
 	text    []byte
 	dropped int
-	written chan struct{} // closed when it is
+	written chan struct{} // closed after the write
 }
 
-// maxChunkBytes is up to how many octets lines share a system call: a pipe takes so many in one piece, also where other processes write to it.
+// maxChunkBytes limits the lines that share one system call. A pipe write of this size is atomic,
+// even if other processes write to the same pipe.
 const maxChunkBytes = 4096
 
-// How much is kept for the reader, and how long he is waited for: by a goroutine that logs, which may have a lease to answer; at the end of the
-// process; and before the next program takes its place, which has to be there before the lease ends.
+// The size of the queue, and limits on waiting for the reader. A goroutine that logs may have a
+// lease to renew, and a reload must finish before the lease expires, so both wait only briefly.
 const (
 	maxQueuedBytes     = 1 << 20
 	writeTimeout       = 100 * time.Millisecond
@@ -43,10 +46,10 @@ const (
 	ReloadFlushTimeout = 100 * time.Millisecond
 )
 
-// Stderr is one for the process, as the file is. What a node writes there goes through it.
+// Stderr is the queue for os.Stderr. All log output of a node goes through it.
 var Stderr = &Queue{file: os.Stderr}
 
-// Write never fails: nobody could be told of it.
+// Write queues a line. It never fails, because a logging error could not be reported anywhere.
 func (q *Queue) Write(line []byte) (int, error) {
 	l, wait := q.add(line)
 	if wait && !l.await(writeTimeout) {
@@ -58,7 +61,7 @@ func (q *Queue) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// add queues a line, and says whether to wait for it.
+// add queues a line and reports whether the caller should wait for it to be written.
 func (q *Queue) add(line []byte) (l *chunk, wait bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -74,7 +77,8 @@ func (q *Queue) add(line []byte) (l *chunk, wait bool) {
 	return l, wait
 }
 
-// last gives the last that is queued, or another one behind it when that is being written or does not fit. The caller holds mu.
+// last returns the last chunk, or appends a new one if the last is being written or fits rejects
+// it. The caller holds mu.
 func (q *Queue) last(fits func(*chunk) bool) *chunk {
 	if n := len(q.lines); n > 1 && fits(q.lines[n-1]) {
 		return q.lines[n-1]
@@ -86,7 +90,7 @@ func (q *Queue) last(fits func(*chunk) bool) *chunk {
 	return l
 }
 
-// drain writes until nothing is left.
+// drain writes chunks until the queue is empty.
 func (q *Queue) drain() {
 	for l, log := q.next(nil); l != nil; l, log = q.next(l) {
 		if l.dropped > 0 {
@@ -98,7 +102,7 @@ func (q *Queue) drain() {
 	}
 }
 
-// next takes away what is done, if anything, and gives what to write now.
+// next removes the finished chunk, if any, and returns the next one to write.
 func (q *Queue) next(done *chunk) (*chunk, zerolog.Logger) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -115,14 +119,14 @@ func (q *Queue) next(done *chunk) (*chunk, zerolog.Logger) {
 	return q.lines[0], q.log
 }
 
-// setDropLogger sets the logger for lost lines.
+// setDropLogger sets the logger that reports dropped lines.
 func (q *Queue) setDropLogger(log zerolog.Logger) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.log = log
 }
 
-// Flush waits until all is written, at most for limit.
+// Flush waits up to limit for the queued lines to be written.
 func (q *Queue) Flush(limit time.Duration) {
 	q.mu.Lock()
 	var last *chunk
@@ -135,7 +139,7 @@ func (q *Queue) Flush(limit time.Duration) {
 	}
 }
 
-// await says whether it was written within limit.
+// await reports whether the chunk was written within limit.
 func (l *chunk) await(limit time.Duration) bool {
 	select {
 	case <-l.written:

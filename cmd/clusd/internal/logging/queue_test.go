@@ -20,7 +20,8 @@ func queuedLineOf(n int) string {
 	return fmt.Sprintf("%04d %s\n", n, strings.Repeat("x", maxQueuedBytes/linesPerQueue-len("0000 \n")))
 }
 
-// TestLogQueue: a line is written when Write returns, unless nobody reads. Then two waits are all that it costs, and what does not fit is counted.
+// TestLogQueue: a line is written when Write returns, unless nobody reads. Then two waits are all
+// that it costs, and what does not fit is counted.
 func TestLogQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out, file := io.Pipe() // has no buffer

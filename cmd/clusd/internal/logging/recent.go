@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// Recent keeps the latest lines of the log of this process, as JSON, for clients that ask for the cluster log. It is a writer of the
-// logger; any goroutine may use it.
+// Recent is a writer that keeps the latest JSON log lines for clients that request the cluster log.
+// It is safe for concurrent use.
 type Recent struct {
-	mu    sync.Mutex // of what follows
+	mu    sync.Mutex // guards the fields below
 	lines []string
-	size  int // octets of lines
+	size  int // total bytes in lines
 }
 
-// maxRecentBytes bounds what is kept: some hours at level info.
+// maxRecentBytes limits the buffer. It holds several hours of lines at level info.
 const maxRecentBytes = 4 << 20
 
 func (r *Recent) Write(line []byte) (int, error) {
@@ -29,7 +29,7 @@ func (r *Recent) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// Since gives the lines that are not older, the oldest first.
+// Since returns the lines logged at or after t, oldest first.
 func (r *Recent) Since(t time.Time) []json.RawMessage {
 	r.mu.Lock()
 	lines := r.lines[:len(r.lines):len(r.lines)]
@@ -37,7 +37,7 @@ func (r *Recent) Since(t time.Time) []json.RawMessage {
 	return linesSince(lines, t)
 }
 
-// linesSince picks the lines of a log in JSON that are not older.
+// linesSince returns the JSON log lines whose time is t or later.
 func linesSince(lines []string, t time.Time) []json.RawMessage {
 	list := []json.RawMessage{}
 	for _, line := range lines {

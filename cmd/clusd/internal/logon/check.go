@@ -31,14 +31,14 @@ func CheckKeytab(ctx context.Context, c *config.Config, out io.Writer, names []s
 	return k.run(ctx)
 }
 
-// setupCheck tells what is right and wrong in the set-up of a node.
+// setupCheck prints the findings of a setup check and counts the failures.
 type setupCheck struct {
 	c        *config.Config
 	out      io.Writer
 	failures int
 }
 
-// keytabCheck looks at what Kerberos needs.
+// keytabCheck checks the prerequisites of Kerberos.
 type keytabCheck struct {
 	setupCheck
 	names  []string // of the node and, if known, the cluster
@@ -103,7 +103,7 @@ func (k *keytabCheck) list(entries []auth.KeytabEntry) error {
 	return w.Flush()
 }
 
-// services compares the principals with the names that clients use, and gives the realms.
+// services compares the principals with the names that clients use, and returns the realms.
 func (k *keytabCheck) services(entries []auth.KeytabEntry) (realms []string) {
 	machine, weak := false, true
 	for i := range entries {
@@ -144,7 +144,7 @@ func (k *keytabCheck) services(entries []auth.KeytabEntry) (realms []string) {
 	return realms
 }
 
-// dns asks what the names of node and cluster mean.
+// dns checks how the names of the node and the cluster resolve.
 func (k *keytabCheck) dns(ctx context.Context) {
 	for i, name := range k.names {
 		addrs, err := k.lookup(ctx, strings.ToLower(name))
@@ -161,7 +161,7 @@ func (k *keytabCheck) dns(ctx context.Context) {
 	}
 }
 
-// notLoopback tells of an address that other machines can mean, too.
+// notLoopback reports whether addr is anything other than a loopback address.
 func notLoopback(addr string) bool {
 	ip, err := netip.ParseAddr(addr)
 	return err != nil || !ip.IsLoopback()
@@ -169,7 +169,7 @@ func notLoopback(addr string) bool {
 
 const kdcTimeout = 5 * time.Second
 
-// controller is a domain controller of the realm; "" when none is known.
+// controller returns a domain controller of the realm, or "" if none is known.
 func (k *keytabCheck) controller(ctx context.Context, realm string) string {
 	if k.kdc != "" {
 		return k.kdc
@@ -200,7 +200,7 @@ func (k *keytabCheck) clock(ctx context.Context, host, realm string) (good bool)
 	return good
 }
 
-// login logs on as the first principal of a realm. That fails when the domain has another key by now.
+// login logs on as the first principal of a realm. This fails if the key in the domain has changed.
 func (k *keytabCheck) login(host string, entries []auth.KeytabEntry) {
 	keys, err := keytab.Load(k.c.Keytab)
 	if err != nil {
@@ -213,7 +213,7 @@ func (k *keytabCheck) login(host string, entries []auth.KeytabEntry) {
 			newest = max(newest, entries[i].Version)
 		}
 	}
-	keys.Entries = slices.DeleteFunc(keys.Entries, func(e keytab.Entry) bool { return e.KVNO != newest }) // those before it serve old tickets
+	keys.Entries = slices.DeleteFunc(keys.Entries, func(e keytab.Entry) bool { return e.KVNO != newest }) // older keys only serve old tickets
 	conf := krbconfig.New()
 	conf.LibDefaults.UDPPreferenceLimit = 1 // TCP
 	conf.LibDefaults.DefaultTktEnctypeIDs = nil
@@ -232,7 +232,7 @@ func (k *keytabCheck) login(host string, entries []auth.KeytabEntry) {
 		k.report(false, "%s has another key for %s: the password was changed after the export; export the keytab anew", host, who)
 	case strings.Contains(err.Error(), "KDC_ERR_WRONG_REALM"):
 		k.report(false, "%s is not a domain controller of %s", host, entries[0].Realm)
-	default: // a domain lets accounts log on, not the names of their services
+	default: // only accounts can log on, not service principals
 		k.report(true, "%s lets nobody log on as %s: the key was not compared", host, who)
 	}
 }

@@ -14,7 +14,8 @@ import (
 	"clusd/msrpc/auth"
 )
 
-// Each policy takes the mechanisms that configuration.md says, and no other, also within SPNEGO. Only negotiate asks a domain about NTLM.
+// Each policy takes the mechanisms that configuration.md says, and no other, also within SPNEGO.
+// Only negotiate asks a domain about NTLM.
 func TestPolicies(t *testing.T) {
 	users, err := auth.CreateUsers(filepath.Join(t.TempDir(), "users.json"))
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"clusd/msrpc/netlogon"
 )
 
-// domainUsers are an authority's, and in the groups of this node that the configuration names.
+// domainUsers adds the configured local groups to the users that a domain authenticates.
 type domainUsers struct {
 	auth.Authority
 	groups auth.LocalGroups
@@ -28,7 +28,7 @@ func (d domainUsers) Logon(l *auth.NetworkLogon) (*auth.Identity, [16]byte, erro
 	return id, key, err
 }
 
-// Mechanisms are the ways to log on that the policy allows.
+// Mechanisms returns the authentication mechanisms that auth.policy allows.
 func Mechanisms(c *config.Config, users *auth.Users, logs *logging.Loggers) map[uint8]auth.Mechanism {
 	log := logs.For("msrpc")
 	ntlm := auth.NewNTLM(users, auth.Target{NetBIOSName: c.MachineName(), NetBIOSDomain: c.Domain})
@@ -62,7 +62,7 @@ func (m *domainMember) authority() *netlogon.Domain {
 	return netlogon.New(netlogon.Config{Domain: m.c.Domain, Computer: m.c.MachineName(), Secret: m.secret, Controllers: m.controllers})
 }
 
-// entry finds the newest key of the machine account that can make a secure channel.
+// entry returns the newest key of the machine account that can establish a secure channel.
 func (m *domainMember) entry() (best auth.KeytabEntry, hash [16]byte, err error) {
 	found := false
 	for _, e := range m.keytab.Entries() {
@@ -81,7 +81,7 @@ func (m *domainMember) secret() ([16]byte, error) {
 	return hash, err
 }
 
-// controllers are those of the configuration, or else those that DNS names.
+// controllers returns the configured domain controllers or, if there are none, those found in DNS.
 func (m *domainMember) controllers(ctx context.Context) ([]string, error) {
 	if len(m.c.Controllers) > 0 {
 		return m.c.Controllers, nil

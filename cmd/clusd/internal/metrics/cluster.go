@@ -19,15 +19,16 @@ import (
 	"clusd/resmon/guard"
 )
 
-// clusterMetrics tells states when it is asked. Of the cluster as a whole every node tells the same, as far as it knows.
+// clusterMetrics collects the cluster state on each scrape. Every node reports the whole cluster,
+// as seen in its own replica.
 type clusterMetrics struct {
 	node    string
 	db      *clusdb.DB
 	eng     *engine.Engine
 	monitor func() resmon.Status
 
-	mu      sync.Mutex            // of what follows
-	counted time.Duration         // up to this cluster time moves were counted, or are of before
+	mu      sync.Mutex            // guards the fields below
+	counted time.Duration         // moves up to this cluster time are not counted again
 	moves   map[[2]string]float64 // by group and kind
 }
 
@@ -35,13 +36,14 @@ func newClusterMetrics(node string, db *clusdb.DB, eng *engine.Engine, monitor f
 	return &clusterMetrics{node: node, db: db, eng: eng, monitor: monitor, counted: math.MaxInt64, moves: map[[2]string]float64{}}
 }
 
-// startCountingMoves has moves counted from the moment that this node is active. Its copy of the database has all earlier ones then. Wall clocks do not tell: they are
-// set, and each node has its own.
+// startCountingMoves sets the cluster time from which moves are counted to the moment when this
+// node becomes active. Its replica has all earlier moves by then. Wall clocks are unsuitable,
+// because they can be set and differ between nodes.
 func (m *clusterMetrics) startCountingMoves(ctx context.Context) {
 	if m.db.WaitReady(ctx) != nil {
-		return // nobody is told anything
+		return // the node is stopping
 	}
-	_ = m.db.Patiently(ctx, func() error { // without it there are no moves, which is what is told then
+	_ = m.db.Patiently(ctx, func() error { // on failure no moves are counted
 		return m.db.View(ctx, func(tx *clusdb.Tx) error {
 			now, err := tx.ClusterTime()
 			if err == nil {
@@ -54,7 +56,7 @@ func (m *clusterMetrics) startCountingMoves(ctx context.Context) {
 	})
 }
 
-// metric is one family of metrics: its name, what it says, and its labels.
+// metric describes one metric family.
 type metric struct {
 	name, help string
 	labels     []string
@@ -62,7 +64,7 @@ type metric struct {
 
 func (m *metric) desc() *prometheus.Desc { return prometheus.NewDesc(m.name, m.help, m.labels, nil) }
 
-// The families of metrics. docs/metrics.md is made of them.
+// The metric families. The table in docs/metrics.md is generated from them.
 var (
 	metricInfo          = metric{"clusd_build_info", "1, with the version of the program and the name of the cluster.", []string{"version", "cluster", "node"}}
 	metricServing       = metric{"clusd_serving", "1 when this node answers clients.", nil}
@@ -141,7 +143,7 @@ func (g gauges) setBool(m metric, ok bool, labels ...string) {
 	g.set(m, value, labels...)
 }
 
-// setState sets the gauge of the state that something is in, and clears those of the others.
+// setState sets the gauge of the current state to 1 and those of the other states to 0.
 func (g gauges) setState(m metric, states []string, state string, labels ...string) {
 	for _, s := range states {
 		g.setBool(m, s == state, append(append([]string(nil), labels...), s)...)
@@ -164,7 +166,7 @@ func (m *clusterMetrics) Collect(ch chan<- prometheus.Metric) {
 	g.setBool(metricErrors, err != nil || failed != nil)
 }
 
-// status tells what the database says of itself.
+// status collects the metrics of raft, quorum and leases.
 func (m *clusterMetrics) status(g gauges) error {
 	s, err := m.db.Status()
 	if err != nil {
@@ -193,7 +195,7 @@ func (m *clusterMetrics) status(g gauges) error {
 	return nil
 }
 
-// objects tells the states of nodes, groups, resources, interfaces and networks.
+// objects collects the states of nodes, groups, resources, interfaces and networks.
 func (m *clusterMetrics) objects(tx *clusdb.Tx, g gauges) error {
 	nodes, err := clusdb.Nodes(tx)
 	if err != nil {
@@ -224,7 +226,7 @@ func (m *clusterMetrics) objects(tx *clusdb.Tx, g gauges) error {
 	return networks(tx, g, up)
 }
 
-// networks tells the states of interfaces, and of the networks that these make.
+// networks collects the states of interfaces and of their networks.
 func networks(tx *clusdb.Tx, g gauges, up map[uint32]bool) error {
 	interfaces, err := clusdb.NetworkInterfaces(tx)
 	if err != nil {
@@ -235,7 +237,7 @@ func networks(tx *clusdb.Tx, g gauges, up map[uint32]bool) error {
 		state := detect.InterfaceUnavailable
 		if up[i.Node] {
 			state = detect.InterfaceUp
-			// That it is unavailable may be older than its node.
+			// A stored Unavailable may date from before the node came up.
 			if b, e := tx.Volatile(clusdb.VolatileInterface + i.ID); e == nil && len(b) == 1 && b[0] < byte(detect.InterfaceUnavailable) {
 				state = detect.InterfaceState(b[0])
 			}
@@ -268,7 +270,8 @@ func (m *clusterMetrics) groups(tx *clusdb.Tx, g gauges, nodes map[uint32]string
 		}
 		owned[owner]++
 		g.setState(metricGroup, groupStates, state, o.Name)
-		if name, ok := nodes[owner]; ok { // the others would be as many as groups times nodes
+		// Only the owner gets a series, to avoid one for each pair of group and node.
+		if name, ok := nodes[owner]; ok {
 			g.set(metricOwner, 1, o.Name, name)
 		}
 	}
@@ -301,9 +304,9 @@ func groupNames(tx *clusdb.Tx, names map[string]string) error {
 	return err
 }
 
-// collectMoves counts the changes of owners since it was asked last; the first time those since begin.
+// collectMoves counts the owner changes since the last scrape and sends the totals.
 func (m *clusterMetrics) collectMoves(ch chan<- prometheus.Metric, names map[string]string) {
-	list, err := recentDecisions(m.eng) // without quorum there are none
+	list, err := recentDecisions(m.eng) // fails without quorum
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err == nil {
@@ -329,7 +332,7 @@ func (m *clusterMetrics) count(list []engine.Entry, names map[string]string) {
 	}
 }
 
-// recentDecisions asks for the changes of owners that were decided, newest first.
+// recentDecisions returns the engine's latest decisions, newest first.
 func recentDecisions(eng *engine.Engine) ([]engine.Entry, error) {
 	const most, patience = 1000, 5 * time.Second
 	ctx, cancel := context.WithTimeout(context.Background(), patience)

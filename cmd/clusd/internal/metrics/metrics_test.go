@@ -113,7 +113,8 @@ func (c pipeListener) Close() error { return nil }
 
 func (c pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
 
-// Whoever asks for metrics and keeps the connection gets no more than the places that there are, and not for long.
+// Whoever asks for metrics and keeps the connection gets no more than the places that there are,
+// and not for long.
 func TestMetricsConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, door := boundedServer(http.NotFoundHandler()), make(pipeListener)
@@ -205,7 +206,8 @@ func TestRPCMetrics(t *testing.T) {
 	}
 }
 
-// A change of owner is counted once, and none of before the node was active, whatever the wall clock said.
+// A change of owner is counted once, and none of before the node was active, whatever the wall
+// clock said.
 func TestMovesMetric(t *testing.T) {
 	m := newClusterMetrics("NODE1", nil, nil, nil)
 	entry := func(seconds int, kind failover.MoveKind) engine.Entry {

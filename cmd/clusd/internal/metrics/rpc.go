@@ -12,7 +12,7 @@ import (
 	"clusd/opnums"
 )
 
-// RPC counts the calls of RPC methods, and what quotas refuse.
+// RPC counts RPC calls and requests refused by quotas.
 type RPC struct {
 	calls   *prometheus.CounterVec
 	seconds *prometheus.HistogramVec
@@ -47,7 +47,7 @@ func (m *RPC) Collect(ch chan<- prometheus.Metric) {
 // CountRefusal counts a refusal by a quota.
 func (m *RPC) CountRefusal(quota string) { m.refused.WithLabelValues(quota).Inc() }
 
-// Instrument lets the calls of interfaces be counted.
+// Instrument wraps the handlers of the interfaces so that their calls are counted.
 func (m *RPC) Instrument(interfaces []*msrpc.Interface) error {
 	coverage, err := opnums.Coverage()
 	if err != nil {
@@ -78,22 +78,23 @@ type measuredHandler struct {
 	methods []method // by opnum
 }
 
-// method is where the calls of a method are counted, from the first one on.
+// method holds the metrics of one RPC method. They are created on its first call.
 type method struct {
 	name      string
 	once      sync.Once
 	ok, fault prometheus.Counter
-	seconds   prometheus.Observer // nil: it returns when something happens
+	seconds   prometheus.Observer // nil for waitingMethods
 }
 
-// waitingMethods are methods that return when something happens.
+// waitingMethods block until an event occurs, so their duration is not recorded.
 var waitingMethods = map[string]bool{"GetNotify": true, "GetNotifyV2": true, "GetNotifyAsync": true, "GetBatchNotification": true}
 
 func (h *measuredHandler) Serve(c *msrpc.Call) error {
-	began, m := time.Now(), &h.methods[c.Opnum] // the server refuses others
+	// The server has already rejected opnums that are out of range.
+	began, m := time.Now(), &h.methods[c.Opnum]
 	err := h.Handler.Serve(c)
 	if errors.Is(err, msrpc.ErrBlocks) {
-		return err // it comes again
+		return err // the server repeats the call
 	}
 	m.once.Do(func() {
 		m.ok, m.fault = h.m.calls.WithLabelValues(h.iface, m.name, "ok"), h.m.calls.WithLabelValues(h.iface, m.name, "fault")

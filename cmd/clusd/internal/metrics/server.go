@@ -30,7 +30,8 @@ type Server struct {
 	wg     sync.WaitGroup
 }
 
-// Start serves metrics. That the port is taken is no reason for a node not to run: it is said in the log.
+// Start starts the HTTP server. If the port is in use, it logs a warning and the node runs without
+// metrics.
 func Start(c *config.Config, db *clusdb.DB, eng *engine.Engine, monitor func() resmon.Status, rpc *RPC, log zerolog.Logger) *Server {
 	ctx, end := context.WithCancel(context.Background())
 	m := &Server{end: end}
@@ -59,16 +60,17 @@ func Start(c *config.Config, db *clusdb.DB, eng *engine.Engine, monitor func() r
 	return m
 }
 
-// Bounds for the clients of the port, who need no account: each connection takes a descriptor and memory that the node needs for its
-// database, and each look at the metrics reads all objects.
+// Limits for HTTP clients, which are not authenticated. Each connection uses a file descriptor and
+// memory that the database needs, and each scrape reads all cluster objects.
 const (
 	maxConnections = 64
 	maxScrapes     = 4
 	maxHeaderBytes = 16 << 10         // octets
-	clientTimeout  = 30 * time.Second // for a request, for its answer, and between two
+	clientTimeout  = 30 * time.Second // for reading, for writing and for idle connections
 )
 
-// boundedServer closes connections beyond the limit at once, so that nobody waits for a place that may not come free.
+// boundedServer returns a server that closes connections above the limit at once. Queued clients
+// could wait forever.
 func boundedServer(h http.Handler) *http.Server {
 	var connections atomic.Int64
 	return &http.Server{
@@ -89,12 +91,13 @@ func (m *Server) Stop() {
 	m.wg.Wait()
 }
 
-// errorLog passes on what could not be collected.
+// errorLog logs errors from collecting metrics.
 type errorLog struct{ log zerolog.Logger }
 
 func (e errorLog) Println(v ...any) { e.log.Warn().Msg(fmt.Sprint(v...)) }
 
-// health says in JSON how this node is. It is healthy when its database works, and ready when it serves clients.
+// health writes the node's health as JSON. A node is healthy if its database works, and ready if it
+// serves clients.
 func health(w http.ResponseWriter, db *clusdb.DB, ready bool) {
 	s, err := db.Status()
 	answer := struct {
@@ -116,5 +119,5 @@ func health(w http.ResponseWriter, db *clusdb.DB, ready bool) {
 	if !answer.Healthy || ready && !answer.Ready {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}
-	_ = json.NewEncoder(w).Encode(answer) // the client may have gone
+	_ = json.NewEncoder(w).Encode(answer) // the client may have disconnected
 }

@@ -19,8 +19,9 @@ import (
 	"clusd/resmon/types/address"
 )
 
-// accessPoint has the RPC servers listen on the addresses of the cluster's name too, while this node has them. It is told of by the
-// kernel: whoever is told that the resource is online may call at once.
+// accessPoint makes the RPC servers also listen on the addresses of the cluster name while this
+// node holds them. It subscribes to kernel address events, because a client may connect as soon as
+// the resource is online.
 type accessPoint struct {
 	db      *clusdb.DB
 	servers []*rpcServer
@@ -29,15 +30,15 @@ type accessPoint struct {
 
 	// owned by run
 	open   map[netip.Addr]context.CancelFunc
-	wanted []netip.Addr // as the database said
+	wanted []netip.Addr // read from the database
 	index  uint64       // at this index
 }
 
-// addressPollInterval is how often addresses are compared with what is listened on though the kernel said nothing: what it had to say may be lost,
-// and a listener may fail.
+// addressPollInterval is how often listeners are reconciled without a kernel event. Events can be
+// lost, and listening can fail.
 const addressPollInterval = time.Second
 
-// startAccessPoint begins; the function that it returns ends it, before the servers are stopped.
+// startAccessPoint starts the access point. Call stop before stopping the servers.
 func startAccessPoint(ctx context.Context, db *clusdb.DB, log zerolog.Logger, servers ...*rpcServer) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	a := &accessPoint{db: db, servers: servers, log: log, open: map[netip.Addr]context.CancelFunc{}}
@@ -72,7 +73,7 @@ func (a *accessPoint) run(ctx context.Context) {
 	}
 }
 
-// reconcile listens where an address has come, and no longer where one has gone.
+// reconcile opens listeners on new addresses and closes those on removed ones.
 func (a *accessPoint) reconcile(ctx context.Context) error {
 	if err := a.db.Local(a.read); err != nil || len(a.wanted)+len(a.open) == 0 {
 		return err
@@ -87,8 +88,9 @@ func (a *accessPoint) reconcile(ctx context.Context) error {
 			present[p.Addr()] = true
 		}
 	}
-	// One that is no longer wanted is served until those that are have come: another Address counts from the next start of its resource on, and who has set
-	// that may be connected here.
+	// Keep serving an obsolete address until all wanted ones are present. A new Address takes
+	// effect when its resource restarts, and the client that set it may be connected to the old
+	// one.
 	settled := !slices.ContainsFunc(a.wanted, func(addr netip.Addr) bool { return !present[addr] })
 	for addr, end := range a.open {
 		if !present[addr] || settled && !slices.Contains(a.wanted, addr) {
@@ -105,7 +107,8 @@ func (a *accessPoint) reconcile(ctx context.Context) error {
 	return nil
 }
 
-// read finds the addresses of the resources that the cluster's name depends on, if anything has changed.
+// read finds the addresses of the resources that the cluster's name depends on, if anything has
+// changed.
 func (a *accessPoint) read(tx *clusdb.Tx) error {
 	if tx.Index() == a.index {
 		return nil
@@ -132,8 +135,8 @@ func (a *accessPoint) read(tx *clusdb.Tx) error {
 	return err
 }
 
-// listen serves on an address that is here. One that cannot be listened on yet, as one of IPv6 that may be a duplicate, is
-// tried again.
+// listen serves on a local address. If the address is not usable yet, as during IPv6 duplicate
+// address detection, the next pass retries.
 func (a *accessPoint) listen(ctx context.Context, addr netip.Addr) {
 	var listeners []net.Listener
 	for _, s := range a.servers {

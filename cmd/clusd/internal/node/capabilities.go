@@ -10,13 +10,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// serviceCapabilities are all that the process needs which the network reaches: its ports below 1024, also on addresses that come later, and
-// checkpoints of files, which keep their owners and modes.
+// serviceCapabilities are the capabilities that the network-facing process keeps. It binds ports
+// below 1024, also on addresses added later, and restores checkpoint files with their owners and
+// modes.
 const serviceCapabilities = 1<<unix.CAP_NET_BIND_SERVICE |
 	1<<unix.CAP_DAC_OVERRIDE | 1<<unix.CAP_CHOWN | 1<<unix.CAP_FOWNER | 1<<unix.CAP_FSETID
 
-// dropCapabilities leaves all threads of this process with serviceCapabilities. The guardian and the resource hosts, being programs that root
-// starts, begin with what the service may have (CapabilityBoundingSet= of the unit). Where they would not, nothing is dropped.
+// dropCapabilities limits all threads of this process to serviceCapabilities. The guardian and the
+// resource hosts regain the unit's CapabilityBoundingSet= when root executes them. If they would
+// not regain it, nothing is dropped.
 func dropCapabilities() error {
 	noNew, err1 := unix.PrctlRetInt(unix.PR_GET_NO_NEW_PRIVS, 0, 0, 0, 0)
 	secure, err2 := unix.PrctlRetInt(unix.PR_GET_SECUREBITS, 0, 0, 0, 0)
@@ -32,7 +34,7 @@ func dropCapabilities() error {
 	set[1].Permitted = 0
 	set[0].Effective, set[1].Effective = set[0].Permitted, 0
 	_, _, errno := syscall.AllThreadsSyscall(unix.SYS_CAPSET, uintptr(unsafe.Pointer(&header)), uintptr(unsafe.Pointer(&set[0])), 0)
-	if errno != 0 && !errors.Is(errno, syscall.ENOTSUP) { // which programs with C in them get
+	if errno != 0 && !errors.Is(errno, syscall.ENOTSUP) { // binaries that use cgo get ENOTSUP
 		return fmt.Errorf("drop capabilities: %w", errno)
 	}
 	return nil

@@ -19,10 +19,10 @@ import (
 	"clusd/cmd/clusd/internal/exit"
 )
 
-// requestTimeout is how long a node may take to answer; a change waits for a leader.
+// requestTimeout limits a request on the control socket. A write may have to wait for a leader.
 const requestTimeout = 15 * time.Second
 
-// Call asks the node that runs with this configuration.
+// Call sends a request to the running node's control socket and decodes the reply into out.
 func Call(ctx context.Context, c *config.Config, method, path string, in, out any) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -38,7 +38,7 @@ func Call(ctx context.Context, c *config.Config, method, path string, in, out an
 	return json.Unmarshal(text, out)
 }
 
-// whyDown says what to do about a node that does not run.
+// whyDown returns the likely reason why the node is not running, or how to start it.
 func whyDown(c *config.Config) error {
 	if clusdb.Vacant(c.DatabaseDir()) {
 		return errNoDatabase
@@ -49,7 +49,7 @@ func whyDown(c *config.Config) error {
 	return errors.New("systemctl restart clusd, or clusd run")
 }
 
-// send sends the node that runs with this configuration a request, and gives its answer while that is still coming.
+// send sends a request to the running node's control socket and returns the reply as a stream.
 func send(ctx context.Context, c *config.Config, method, path string, in any) (io.ReadCloser, error) {
 	body, err := json.Marshal(in)
 	if err != nil {
@@ -67,7 +67,7 @@ func send(ctx context.Context, c *config.Config, method, path string, in any) (i
 			if e != nil {
 				return nil, e
 			}
-			defer func() { _ = dir.Close() }() // only named by it
+			defer func() { _ = dir.Close() }() // opened only to shorten the path
 			return d.DialContext(ctx, "unix", short)
 		},
 	}}

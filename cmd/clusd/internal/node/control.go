@@ -27,17 +27,19 @@ type tokenRequest struct {
 	Addr string // host:port that goes into the token
 }
 
-// controlGrace is how long answers may take when the node ends.
+// controlGrace is how long running requests may take to finish when the node stops.
 const controlGrace = 100 * time.Millisecond
 
-// controlServer is the served socket.
+// controlServer serves the control socket, through which the other commands reach a running node.
+// The protocol is JSON over HTTP on a Unix socket that only the node's user can open.
 type controlServer struct {
 	server *http.Server
 	done   chan struct{}
 	path   string
 }
 
-// shortPath gives a path of a socket for bind and connect, which take 107 octets at most. It holds while dir is open.
+// shortPath returns an alias of path that fits the 107-byte limit of bind and connect. The alias is
+// valid while dir is open.
 func shortPath(path string) (dir *os.File, short string, err error) {
 	dir, err = os.Open(filepath.Dir(path))
 	if err != nil {
@@ -56,7 +58,7 @@ func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *loggi
 	}
 	ln, err := net.Listen("unix", short)
 	if err == nil {
-		ln.(*net.UnixListener).SetUnlinkOnClose(false) // stop does, by a path that stays
+		ln.(*net.UnixListener).SetUnlinkOnClose(false) // stop removes the socket by its real path
 		err = os.Chmod(c.ControlFile(), 0o600)
 	}
 	if err = errors.Join(err, dir.Close()); err != nil {
@@ -105,14 +107,14 @@ func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *loggi
 	return s, nil
 }
 
-// stop lets answers that are under way out.
+// stop closes the socket. Running requests may finish within controlGrace.
 func (s *controlServer) stop() {
 	ctx, cancel := context.WithTimeout(context.Background(), controlGrace)
 	defer cancel()
 	if s.server.Shutdown(ctx) != nil {
 		_ = s.server.Close()
 	}
-	_ = os.Remove(s.path) // what is left of it says "refused"
+	_ = os.Remove(s.path) // a leftover socket only refuses connections
 	<-s.done
 }
 
@@ -122,5 +124,5 @@ func reply(w http.ResponseWriter, v any, err error) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(v) // the client may have gone
+	_ = json.NewEncoder(w).Encode(v) // the client may have disconnected
 }

@@ -13,7 +13,7 @@ import (
 	"clusd/cmd/clusd/internal/logging"
 )
 
-// ForceQuorum makes the database of this node the cluster's.
+// ForceQuorum starts a new epoch in which this node's database is authoritative.
 func ForceQuorum(c *config.Config) (clusdb.Forced, error) {
 	f, err := clusdb.ForceQuorum(c.DatabaseDir(), logging.New(c).For("clusdb"))
 	if err != nil {
@@ -22,13 +22,14 @@ func ForceQuorum(c *config.Config) (clusdb.Forced, error) {
 	return f, err
 }
 
-// HasDatabase tells whether the node has a database, or what is left of one.
+// HasDatabase reports whether the node has a database, or the remains of one.
 func HasDatabase(c *config.Config) bool {
 	ok, err := clusdb.Exists(c.DatabaseDir())
 	return ok && err == nil || !clusdb.Vacant(c.DatabaseDir())
 }
 
-// errNoDatabase is of a machine that is no node yet, or whose files are where dir was before.
+// errNoDatabase means that the machine has not joined a cluster, or that dir was changed without
+// moving the files.
 var errNoDatabase = errors.New("no cluster database there: clusd form makes a cluster, clusd join and clusd witness HOST enter one; " +
 	"if dir was changed, stop clusd, move all its files, and start it")
 
@@ -47,7 +48,7 @@ func openDatabase(c *config.Config, logs *logging.Loggers, previous *handover, p
 		return db, nil
 	case errors.Is(err, syscall.EADDRINUSE):
 		return nil, exit.Errorf(exit.InUse, "node.port: %w", err)
-	case errors.Is(err, clusdb.ErrNoKey): // may be a file that is not there, and yet no damage
+	case errors.Is(err, clusdb.ErrNoKey): // a missing key file is not damage
 	case errors.Is(err, clusdb.ErrDamaged), errors.Is(err, fs.ErrNotExist):
 		return nil, exit.Errorf(exit.Database, "%w: remove %s and join the cluster again with clusd join HOST --replace, or clusd witness HOST --replace if this is "+
 			"the witness; only that of a cluster of one may be restored from a backup, for an old copy undoes changes on all nodes", err, c.DatabaseDir())
@@ -55,7 +56,7 @@ func openDatabase(c *config.Config, logs *logging.Loggers, previous *handover, p
 	return nil, databaseError(c, "open the database", err)
 }
 
-// databaseError says what to do about a database that is of no use now.
+// databaseError adds advice and an exit code to an error from opening the database.
 func databaseError(c *config.Config, doing string, err error) error {
 	switch {
 	case errors.Is(err, clusdb.ErrInUse):
@@ -66,11 +67,13 @@ func databaseError(c *config.Config, doing string, err error) error {
 	case errors.Is(err, clusdb.ErrDamaged):
 		return exit.Errorf(exit.Database, "%s: %w", doing, err)
 	}
-	return fmt.Errorf("%s: %w", doing, err) // without exitDatabase: it may pass, and Badger does not tell a full disk from the rest
+	// Not exit.Database, which prevents a restart: the error may be temporary, and Badger does not
+	// distinguish a full disk from other errors.
+	return fmt.Errorf("%s: %w", doing, err)
 }
 
-// closeDatabase gives up in time: a database on a disk that is gone or full may
-// never close. Nothing acknowledged is lost by that.
+// closeDatabase closes db, with a timeout because a database on a full or missing disk may never
+// close. Giving up loses no acknowledged change.
 func closeDatabase(db *clusdb.DB) error {
 	closed := make(chan error, 1)
 	go func() { closed <- db.Close() }()

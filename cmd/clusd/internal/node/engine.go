@@ -25,8 +25,9 @@ import (
 	"clusd/resmon/types/all"
 )
 
-// How long a node takes at most to find what was left running, to empty itself, as long as somebody decides about its groups, and to stop by force
-// what it runs at the end. A guest or a database may need minutes to end by itself, and systemd gives the service five.
+// Limits on finding leftover resources at startup, on moving groups off (with and without a
+// leader), and on stopping the remaining resources by force. A virtual machine or a database may
+// need minutes to shut down, and systemd allows the service five minutes.
 const (
 	guardTimeout   = 60 * time.Second
 	leaveTimeout   = 210 * time.Second
@@ -34,22 +35,23 @@ const (
 	haltTimeout    = guard.LastStop + 10*time.Second
 )
 
-// nodeEngine is the monitor of this node's resources with the engine that works it.
+// nodeEngine combines this node's resource monitor with the failover engine that drives it.
 type nodeEngine struct {
 	db          *clusdb.DB
-	tempDir     string // directory outside of the node's, to be removed at a clean end; or ""
+	tempDir     string // guardian directory to remove after a clean stop, or ""
 	engine      *engine.Engine
 	monitor     *resmon.Monitor
 	log         zerolog.Logger
 	reloads     chan chan error
-	next        *engine.Succession // not nil: the next program goes on with what runs
-	failed      chan error         // gets the result of Run when that ends by itself
+	next        *engine.Succession // set during a reload: state for the next process
+	failed      chan error         // receives the error if the engine fails
 	cancel      context.CancelFunc
 	wg          sync.WaitGroup
-	checkpoints sync.WaitGroup // the checkpoints, which end after the monitor
+	checkpoints sync.WaitGroup // ends after the monitor has stopped
 }
 
-// startFailover starts the guardian, which stops what an earlier run has left, and the engine.
+// startFailover starts the guardian and the engine. The guardian stops resources left by an earlier
+// run, unless this process adopts them after a reload.
 func startFailover(ctx context.Context, c *config.Config, db *clusdb.DB, logs *logging.Loggers, previous *handover) (*nodeEngine, error) {
 	n := &nodeEngine{db: db, log: logs.For("failover"), failed: make(chan error, 1), reloads: make(chan chan error)}
 	peers, changed, err := guardianPeers(db)
@@ -69,7 +71,7 @@ func startFailover(ctx context.Context, c *config.Config, db *clusdb.DB, logs *l
 	case err != nil || previous == nil:
 	case db.Succeed(n.monitor.Status().Guardian == previous.Guardian):
 		next = previous.Engine
-	default: // the incarnation is over: nothing of it may run on
+	default: // the incarnation has ended, so its resources must stop
 		if err = n.monitor.Detach(begin); err == nil {
 			options.Adopt = false
 			n.monitor, err = resmon.Start(begin, options)
@@ -86,7 +88,8 @@ func startFailover(ctx context.Context, c *config.Config, db *clusdb.DB, logs *l
 	if options.Spare {
 		n.tempDir = options.Dir
 	}
-	run, end := context.WithCancel(context.WithoutCancel(ctx)) // the end of ctx begins an orderly one
+	// The engine must outlive ctx, because it moves groups off during an orderly stop.
+	run, end := context.WithCancel(context.WithoutCancel(ctx))
 	n.cancel = end
 	n.checkpoints.Go(func() { files.Run(run) })
 	n.wg.Go(func() {
@@ -100,7 +103,7 @@ func startFailover(ctx context.Context, c *config.Config, db *clusdb.DB, logs *l
 	return n, nil
 }
 
-// MonitorOptions are those that the configuration gives.
+// MonitorOptions derives the options of the resource monitor from the configuration.
 func MonitorOptions(c *config.Config) (resmon.Options, error) {
 	dir, err := guardDir(c)
 	if err != nil {
@@ -113,8 +116,9 @@ func MonitorOptions(c *config.Config) (resmon.Options, error) {
 	}, err
 }
 
-// leave has the node's groups go elsewhere; when the cluster was stopped there are none, and nobody might be left to decide it. A node
-// without a database, such as one that was evicted, has no say.
+// leave moves this node's groups to other nodes. It does nothing if the whole cluster was stopped,
+// because no groups run and no leader may remain. It also does nothing if the database has stopped,
+// as after an eviction.
 func (n *nodeEngine) leave() {
 	select {
 	case <-n.engine.Halted():
@@ -134,7 +138,8 @@ func (n *nodeEngine) leave() {
 	}
 }
 
-// awaitLeaseLoss returns when this node has had no run lease for a while: then no leader decides about its groups.
+// awaitLeaseLoss returns when this node has had no run lease for noLeaseTimeout, which means that
+// no leader can move its groups.
 func (n *nodeEngine) awaitLeaseLoss(ctx context.Context) {
 	look := time.NewTicker(time.Second)
 	defer look.Stop()
@@ -150,8 +155,10 @@ func (n *nodeEngine) awaitLeaseLoss(ctx context.Context) {
 	}
 }
 
-// stop stops what runs yet, to start elsewhere, and says so: then the database can leave the cluster cleanly. Just before that it calls stopNetmon:
-// a node that is Up and not heard makes networks look broken, and one that is Down and heard looks isolated.
+// stop stops the remaining resources and reports that to the cluster, so that they can start
+// elsewhere and the database can leave cleanly. It calls stopNetmon just before the report: a node
+// that is Up but sends no gossip makes networks look broken, and a node that is Down but still
+// sends gossip looks isolated.
 func (n *nodeEngine) stop(stopNetmon func()) error {
 	inc, _ := n.db.RunLease()
 	n.cancel()
@@ -163,18 +170,19 @@ func (n *nodeEngine) stop(stopNetmon func()) error {
 	}
 	n.checkpoints.Wait()
 	stopNetmon()
-	n.db.ReportLeft(inc) // closing the database follows
+	n.db.ReportLeft(inc) // the caller closes the database next
 	if n.tempDir == "" {
 		return nil
 	}
 	return os.RemoveAll(n.tempDir)
 }
 
-// peersRetryInterval is when a guardian that could not be told is told again.
+// peersRetryInterval is the delay before a failed update of the guardian's peers is retried.
 const peersRetryInterval = time.Second
 
-// keepPeers tells the guardian where the other nodes are, as soon as that changes: a leader that dies before its guardian knows a new
-// node costs a lease.
+// keepPeers sends the addresses of the other nodes to the guardian as soon as they change. If a
+// leader dies before its guardian knows of a new node, failover has to wait for the lease to
+// expire.
 func (n *nodeEngine) keepPeers(ctx context.Context, told guard.Peers, changed <-chan struct{}) {
 	for ctx.Err() == nil {
 		select {
@@ -200,10 +208,12 @@ func (n *nodeEngine) keepPeers(ctx context.Context, told guard.Peers, changed <-
 	}
 }
 
-// stopBudgetInterval is how often a node checks whether the properties of the cluster have changed the leases.
+// stopBudgetInterval is how often a node checks whether the properties of the cluster have changed
+// the leases.
 const stopBudgetInterval = time.Second
 
-// keepStopBudget tells the guardian how long before the end of a lease it has to begin to stop everything.
+// keepStopBudget keeps the guardian informed of how long before lease expiry it must begin to stop
+// resources.
 func keepStopBudget(ctx context.Context, db *clusdb.DB, tell func(time.Duration)) {
 	next := tick.New(stopBudgetInterval)
 	defer next.Stop()
@@ -217,16 +227,18 @@ func keepStopBudget(ctx context.Context, db *clusdb.DB, tell func(time.Duration)
 	}
 }
 
-// guardianPeers is what the guardian needs to tell the other nodes that this one has stopped, and a channel that is closed when
-// it may have changed.
+// guardianPeers returns the data that the guardian needs to notify the other nodes that this node
+// has stopped, and a channel that is closed when the data may have changed.
 func guardianPeers(db *clusdb.DB) (guard.Peers, <-chan struct{}, error) {
 	info, changed := db.GuardianInfo()
 	data, err := json.Marshal(info)
 	return guard.Peers{Peers: string(data), Alone: info.Alone}, changed, err
 }
 
-// guardDir is where the guardian has its sockets, whose paths must be short: in the node's directory or, if that has a long name, in
-// one of its own that nobody else can have made. That of root is not in /tmp, from which systemd removes what was not used for ten days.
+// guardDir returns the directory for the guardian's sockets, whose paths must be short. It is
+// inside the node's directory unless that path is too long. In that case it is a separate
+// directory, which must belong to this user alone. Root uses /run, because systemd removes files
+// from /tmp after ten days without use.
 func guardDir(c *config.Config) (string, error) {
 	dir := filepath.Join(c.Dir, "run")
 	if len(dir) <= guard.MaxDir {
@@ -252,7 +264,7 @@ func guardDir(c *config.Config) (string, error) {
 	return dir, nil
 }
 
-// monitorLog writes what the monitor has to say.
+// monitorLog adapts log to the logging callback of the resource monitor.
 func monitorLog(log zerolog.Logger) func(level, text string, fields map[string]string) {
 	return func(level, text string, fields map[string]string) {
 		l, err := zerolog.ParseLevel(level)
@@ -267,7 +279,7 @@ func monitorLog(log zerolog.Logger) func(level, text string, fields map[string]s
 	}
 }
 
-// By these flags a resource host knows the folders of its node.
+// The flags that pass the resource type directories to a resource host.
 const (
 	OCFFlag   = "ocf"
 	TypesFlag = "types"

@@ -14,7 +14,8 @@ import (
 	"clusd/resmon/guard"
 )
 
-// The guardian has a quarter of a lease to stop everything, also when the properties of the cluster make leases longer.
+// The guardian has a quarter of a lease to stop everything, also when the properties of the cluster
+// make leases longer.
 func TestStopBudget(t *testing.T) {
 	db := testnode.OpenDB(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -43,7 +44,8 @@ func TestStopBudget(t *testing.T) {
 	}
 }
 
-// Where the node's directory has a long name, a service has its guardian's where nothing is removed because of its age.
+// Where the node's directory has a long name, a service has its guardian's where nothing is removed
+// because of its age.
 func TestGuardDir(t *testing.T) {
 	c := &config.Config{Dir: filepath.Join(t.TempDir(), strings.Repeat("long", guard.MaxDir/4))}
 	dir, err := guardDir(c)

@@ -23,7 +23,8 @@ import (
 	"clusd/failover/engine"
 )
 
-// awaitStopped waits until the node has stopped, which may take the rest of its lease, and has set its database aside, of which the key goes last.
+// awaitStopped waits until the evicted node has stopped, which may take the rest of its lease, and
+// has renamed its database. The key file is renamed last.
 func awaitStopped(ctx context.Context, c *config.Config, longest time.Duration) error {
 	limit := time.Now().Add(longest)
 	for time.Now().Before(limit) {
@@ -39,22 +40,23 @@ func awaitStopped(ctx context.Context, c *config.Config, longest time.Duration) 
 	return exit.Errorf(exit.Database, "this node is no longer part of the cluster, but has not stopped within %s: see its log", longest)
 }
 
-// EvictionProgress is one of the answer to POST /evict, which comes for as long as that takes: what is waited for, and at the end, without More,
-// how it went.
+// EvictionProgress is one line of the streamed reply to POST /evict. The last line has More unset
+// and carries the result.
 type EvictionProgress struct {
 	Node    string
 	Cluster string
 	Waits   string        `json:",omitempty"`
-	Out     bool          // the node is no longer part of the cluster, and does not come back by giving up
-	More    bool          // another line follows; the version before sends one line without it
+	Out     bool          // the node is evicted; cancelling cannot undo that
+	More    bool          // another line follows; older versions send a single line
 	Error   string        `json:",omitempty"`
-	Lease   time.Duration `json:",omitempty"` // of this node, if it is the one that goes: it may run for so long
+	Lease   time.Duration `json:",omitempty"` // set if the answering node is evicted: how long it may still run
 }
 
-// progressDelay is how long a command waits before it says what for.
+// progressDelay is how long Evict waits before it prints progress.
 const progressDelay = 3 * time.Second
 
-// Evict has the running node evict one, itself with name "", and tells on progress what that waits for.
+// Evict asks the running node to evict the named node, or itself if name is "". It writes to
+// progress what the eviction is waiting for.
 func Evict(ctx context.Context, c *config.Config, progress io.Writer, name string) (e EvictionProgress, err error) {
 	asking, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -91,7 +93,7 @@ func Evict(ctx context.Context, c *config.Config, progress io.Writer, name strin
 	return e, err
 }
 
-// interrupted says how things stand when the answer ends early.
+// interrupted returns the error for a reply that ended early.
 func interrupted(ctx context.Context, last *EvictionProgress) error {
 	switch cause := context.Cause(ctx); {
 	case cause == nil:
@@ -104,7 +106,8 @@ func interrupted(ctx context.Context, last *EvictionProgress) error {
 	return exit.Errorf(exit.Failure, "given up: clusd status says whether %s is still in cluster %s", last.Node, last.Cluster)
 }
 
-// Of an eviction: how often it says what it waits for, and how long other nodes may take to get the vote of the one that went.
+// How often an eviction reports progress, and how long the transfer of the evicted node's vote may
+// take.
 const (
 	progressInterval = time.Second
 	voteTimeout      = 30 * time.Second
@@ -120,11 +123,11 @@ type eviction struct {
 	out     atomic.Bool
 }
 
-// evictor is who the history says it was.
+// evictor returns the user that the history records for an eviction.
 func evictor() clusdb.Who { return clusdb.Who{User: "root", Call: "evict"} }
 
-// evictHandler answers POST /evict, of which the body is a name; "" is this node. When the client hangs up before the node is out, the node stays.
-// dir is where the database is.
+// evictHandler serves POST /evict. The body is a node name, or "" for this node. If the client
+// disconnects before the node is evicted, the node stays. dir is the database directory.
 func evictHandler(db *clusdb.DB, dir string, eng *engine.Engine, log zerolog.Logger) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var name string
@@ -142,7 +145,7 @@ func evictHandler(db *clusdb.DB, dir string, eng *engine.Engine, log zerolog.Log
 		tick := time.NewTicker(progressInterval)
 		defer tick.Stop()
 		for line := e.line; ; {
-			_ = json.NewEncoder(w).Encode(line) // the client may have gone
+			_ = json.NewEncoder(w).Encode(line) // the client may have disconnected
 			_ = http.NewResponseController(w).Flush()
 			if !line.More {
 				return
@@ -163,12 +166,12 @@ func evictHandler(db *clusdb.DB, dir string, eng *engine.Engine, log zerolog.Log
 	}
 }
 
-// find looks for the copy of the database that is to go.
+// find looks up the replica to evict.
 func (e *eviction) find(ctx context.Context, name string) error {
 	if e.db.Witness() {
 		return errors.New("this is the witness: evict it on a node")
 	}
-	_ = e.db.Current(ctx) // a node that does not serve goes by what it has
+	_ = e.db.Current(ctx) // a node that is not serving uses its local state
 	s, err := e.db.Status()
 	if err != nil {
 		return err
@@ -185,10 +188,10 @@ func (e *eviction) find(ctx context.Context, name string) error {
 	return fmt.Errorf("cluster %s has no node with the name %s", s.Cluster, name)
 }
 
-// errDryRun ends an update that was only to be tried.
+// errDryRun aborts a transaction that only checks whether the eviction is allowed.
 var errDryRun = errors.New("tried")
 
-// run moves what the node hosts to others, evicts it, and returns when nobody needs its vote any more.
+// run moves the node's groups off, evicts it, and returns when its vote is not needed any more.
 func (e *eviction) run(ctx context.Context) error {
 	node := e.replica.Node
 	evict := func() error { return e.db.Evict(ctx, evictor(), node) }
@@ -216,7 +219,8 @@ func (e *eviction) run(ctx context.Context) error {
 	return e.awaitVoteTransfer(ctx)
 }
 
-// cancelDrain lets a node host groups again that could not be evicted; why is the reason.
+// cancelDrain lets a node host groups again after a failed eviction. It returns why, the cause of
+// the failure.
 func (e *eviction) cancelDrain(ctx context.Context, why error) error {
 	if e.replica.Node == clusdb.WitnessNode {
 		return why
@@ -233,7 +237,7 @@ func (e *eviction) cancelDrain(ctx context.Context, why error) error {
 	return why
 }
 
-// awaitVoteTransfer waits until a node that went has no vote any more.
+// awaitVoteTransfer waits until the evicted node has no vote.
 func (e *eviction) awaitVoteTransfer(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, voteTimeout)
 	defer cancel()
@@ -243,13 +247,14 @@ func (e *eviction) awaitVoteTransfer(ctx context.Context) error {
 	return nil
 }
 
-// waitingFor says what the eviction waits for; "" is an answer of the others.
+// waitingFor describes what the eviction is waiting for. It returns "" while it only waits for
+// other nodes to reply.
 func (e *eviction) waitingFor() string {
 	if e.out.Load() {
 		return "another node to take over the vote of " + e.replica.Name
 	}
 	var groups []string
-	_ = e.db.Local(func(tx *clusdb.Tx) error { // what cannot be read is not told
+	_ = e.db.Local(func(tx *clusdb.Tx) error { // progress is best effort
 		all, err := clusdb.Objects(tx, clusdb.ClassResource)
 		for _, r := range all {
 			live, viewErr := e.eng.ViewResource(tx, r.ID)

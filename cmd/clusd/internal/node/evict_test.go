@@ -67,8 +67,8 @@ type progressLines chan string
 
 func (c progressLines) Write(p []byte) (int, error) { c <- string(p); return len(p), nil }
 
-// An eviction goes on for as long as a group needs to leave, and says so. Who gives up gets the node back; when it ends well, the node has no
-// vote any more, though it had the only one.
+// An eviction goes on for as long as a group needs to leave, and says so. Who gives up gets the
+// node back; when it ends well, the node has no vote any more, though it had the only one.
 func TestEvictWaits(t *testing.T) {
 	testnode.SkipIfShort(t)
 	dir, first, second := t.TempDir(), testnode.Address(60), testnode.Address(61)

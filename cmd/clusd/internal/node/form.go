@@ -30,7 +30,7 @@ func AllowedPersonas() string {
 	return strings.Trim(strings.ReplaceAll(fmt.Sprint(years), " ", ", "), "[]")
 }
 
-// Form makes the database and an accounts file without accounts.
+// Form creates the database of a new cluster and an empty accounts file.
 func Form(c *config.Config, cluster, access, profile string, persona int) error {
 	version, ok := clusdb.Personas()[persona]
 	if !ok {
@@ -77,7 +77,8 @@ func Form(c *config.Config, cluster, access, profile string, persona int) error 
 	return CreateUsers(c)
 }
 
-// parseAccessPoint reads the address of the cluster that --ip asks for. It must be in a network of the node, and no node's own.
+// parseAccessPoint parses the value of --ip. The address must be in one of the node's networks and
+// must not be the node's own.
 func parseAccessPoint(c *config.Config, text string, cards []clusdb.Interface) (netip.Prefix, error) {
 	if text == "" {
 		return netip.Prefix{}, nil
@@ -104,13 +105,13 @@ func parseAccessPoint(c *config.Config, text string, cards []clusdb.Interface) (
 	return p, exit.Errorf(exit.Usage, "--ip: %s is in no network of this node: it has %s", p.Addr(), strings.Join(networks, ", "))
 }
 
-// JoinOptions says how to join a cluster.
+// JoinOptions are the options of Join.
 type JoinOptions struct {
 	Token            string
 	Replace, Witness bool
 }
 
-// Join makes the node's identity and its accounts file.
+// Join joins the cluster of host, and creates the node's identity and accounts file.
 func Join(ctx context.Context, c *config.Config, host string, j JoinOptions) (clusdb.Joined, error) {
 	if err := checkAddress(c.NodeAddress); err != nil {
 		return clusdb.Joined{}, err
@@ -143,7 +144,7 @@ func Join(ctx context.Context, c *config.Config, host string, j JoinOptions) (cl
 	return joined, CreateUsers(c)
 }
 
-// CreateUsers makes the accounts file, without accounts, unless it is there.
+// CreateUsers creates an empty accounts file unless one exists.
 func CreateUsers(c *config.Config) error {
 	if _, err := auth.CreateUsers(c.UsersFile()); err != nil && !errors.Is(err, fs.ErrExist) {
 		return exit.Errorf(exit.Access, "make the accounts file: %w", err)

@@ -18,7 +18,7 @@ import (
 	"clusd/cmd/clusd/internal/exit"
 )
 
-// listen opens a TCP port of this node; key is the one that sets it.
+// listen opens a TCP port. key names its configuration key, for error messages.
 func listen(addr netip.Addr, port uint16, key string) (net.Listener, error) {
 	l, err := net.Listen("tcp", netip.AddrPortFrom(addr, port).String())
 	switch {
@@ -36,7 +36,7 @@ func listen(addr netip.Addr, port uint16, key string) (net.Listener, error) {
 	return l, nil
 }
 
-// ownSockets gives the addresses that this process has ports of, whatever opened them.
+// ownSockets returns the local addresses of all IP sockets of this process.
 func ownSockets() (own []netip.AddrPort) {
 	files, _ := os.ReadDir("/proc/self/fd")
 	for _, f := range files {
@@ -48,22 +48,22 @@ func ownSockets() (own []netip.AddrPort) {
 		case *unix.SockaddrInet6:
 			at = netip.AddrPortFrom(netip.AddrFrom16(a.Addr).Unmap(), uint16(a.Port))
 		}
-		if at.IsValid() && !slices.Contains(own, at) { // those that were accepted have that of the listener
+		if at.IsValid() && !slices.Contains(own, at) { // accepted sockets repeat the listener's address
 			own = append(own, at)
 		}
 	}
 	return own
 }
 
-// missingAddressError is node.address when this machine does not have it.
+// missingAddressError reports that this machine does not have node.address.
 type missingAddressError struct{ netip.Addr }
 
 func (a *missingAddressError) Error() string {
 	return fmt.Sprintf("%s is no address of this machine (ip addr shows them): set node.address in clusd.yaml to one", a.Addr)
 }
 
-// worthWaiting says whether the address is worth waiting for: a service starts with its machine, at times before the network does. Who starts a
-// node by hand rather hears that it is wrong, and those of the loopback do not come later.
+// worthWaiting reports whether to wait for the address. A service may start before the network is
+// up. A node started by hand should fail at once, and loopback addresses do not appear later.
 func (a *missingAddressError) worthWaiting() bool {
 	return os.Getenv(NotifySocket) != "" && !a.IsLoopback()
 }
@@ -82,7 +82,7 @@ func (a *missingAddressError) wait(ctx context.Context) {
 	}
 }
 
-// checkAddress refuses an address that is not of this machine, before anything is opened on its account.
+// checkAddress returns an error if this machine does not have addr.
 func checkAddress(addr netip.Addr) error {
 	l, err := listen(addr, 0, "node.address")
 	if err != nil {
@@ -102,7 +102,7 @@ func writePID(path string) error {
 	return nil
 }
 
-// readPID gives the process id in path for a message: "process 4711".
+// readPID describes the process in the PID file for a message, such as "process 4711".
 func readPID(path string) string {
 	text, err := os.ReadFile(path)
 	if err != nil {

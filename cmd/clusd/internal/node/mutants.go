@@ -7,5 +7,5 @@ import (
 	"clusd/msrpc"
 )
 
-// enableMutants makes the server wrong for clients that ask for it: see `make mutants`.
+// enableMutants injects bugs for clients that request them. See `make mutants`.
 func enableMutants(interfaces []*msrpc.Interface) { mutants.Let(interfaces) }

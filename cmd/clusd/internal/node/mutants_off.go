@@ -4,5 +4,5 @@ package node
 
 import "clusd/msrpc"
 
-// enableMutants does nothing but in the build of `make mutants`.
+// enableMutants does nothing. Only `make mutants` builds the real version.
 func enableMutants([]*msrpc.Interface) {}

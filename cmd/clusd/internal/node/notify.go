@@ -8,18 +8,18 @@ import (
 	"strings"
 )
 
-// The variables that a node reports when it serves, beside READY=1, in the
-// protocol of sd_notify(3). systemd ignores them; clusd dev reads them.
+// Variables that a node sends with READY=1, in the protocol of sd_notify(3). systemd ignores them,
+// and clusd dev reads them.
 const (
 	NotifyCluster = "X_CLUSD_CLUSTER"
 	NotifyEPM     = "X_CLUSD_EPM"
 	NotifyRPC     = "X_CLUSD_RPC"
 )
 
-// NotifySocket is the variable that names the socket of whoever started this process and waits until it serves.
+// NotifySocket is the environment variable that names the service manager's socket.
 const NotifySocket = "NOTIFY_SOCKET"
 
-// notifyReady tells whoever started this process that it serves now.
+// notifyReady notifies the service manager that this process is serving.
 func notifyReady(vars map[string]string) error {
 	var msg strings.Builder
 	msg.WriteString("READY=1\n")
@@ -29,12 +29,13 @@ func notifyReady(vars map[string]string) error {
 	return notify(msg.String())
 }
 
-// notifyStop tells them at the end of ctx that the process is stopping, unless done was called before; done waits until it is told.
+// notifyStop sends STOPPING=1 when ctx is done, unless done was called first. done waits for a
+// notification in progress.
 func notifyStop(ctx context.Context) (done func()) {
 	told := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		defer close(told)
-		_ = notify("STOPPING=1\n") // it stops all the same
+		_ = notify("STOPPING=1\n") // the node stops regardless
 	})
 	return func() {
 		if !stop() {
@@ -59,7 +60,7 @@ func notify(msg string) error {
 	return nil
 }
 
-// ParseNotify takes a datagram of notifyReady apart; nil unless it says READY=1.
+// ParseNotify parses a notification. It returns nil unless the message contains READY=1.
 func ParseNotify(msg []byte) map[string]string {
 	vars := map[string]string{}
 	for line := range strings.Lines(string(msg)) {

@@ -9,17 +9,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The scheduling priorities (nice values) of the service, and of what it runs. A node that does not get the processor for as
-// long as a run lease must stop its resources; so applications that take all of it must not keep clusd from it.
+// The nice values of the service and of the applications that it runs. A node that gets no CPU time
+// for a whole run lease must stop its resources, so busy applications must not starve clusd.
 const (
 	NiceService     = -10
 	NiceApplication = 0
 )
 
-// SetPriority gives all threads of this process a nice value, which their later threads and children inherit.
-// Without the right to it the process stays as it is.
+// SetPriority sets the nice value of all threads of this process. New threads and child processes
+// inherit it. Without permission it does nothing.
 func SetPriority(nice int) error {
-	const rounds = 3 // in a row that find nothing to change: a thread may just be made by one that had the old value
+	// Stop after this many passes in a row without a change: a thread with the old value may be
+	// creating another thread.
+	const rounds = 3
 	for right := 0; right < rounds; right++ {
 		tasks, err := os.ReadDir("/proc/self/task")
 		if err != nil {
@@ -30,7 +32,8 @@ func SetPriority(nice int) error {
 			if err != nil {
 				continue
 			}
-			if have, _ := unix.Getpriority(unix.PRIO_PROCESS, id); have == 20-nice { // the system call gives 1 to 40, or nothing
+			// The system call returns 20 minus the nice value.
+			if have, _ := unix.Getpriority(unix.PRIO_PROCESS, id); have == 20-nice {
 				continue
 			}
 			right = -1
@@ -48,11 +51,12 @@ func SetPriority(nice int) error {
 	return nil
 }
 
-// SetAutogroup does the same for the session that this process leads. Where the kernel groups tasks by session (autogroup, sched(7)), nice
-// values count within a session only, and a service has one of its own. A session that somebody else leads is not ours to change.
+// SetAutogroup sets the nice value of the session, if this process leads it. With autogroup (see
+// sched(7)), the nice values of threads count only within a session, and a service has its own
+// session.
 func SetAutogroup(nice int) {
 	if leader, err := unix.Getsid(0); err == nil && leader == os.Getpid() {
-		// A kernel without such groups, or that does not let us, leaves the session as it is.
+		// This fails harmlessly without autogroup or without permission.
 		_ = os.WriteFile("/proc/self/autogroup", []byte(strconv.Itoa(nice)), 0)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"clusd/failover/engine"
 )
 
-// queryEngine is the engine with what this process can say besides.
+// queryEngine extends the engine's Ask with queries that only this process can answer.
 type queryEngine struct {
 	*engine.Engine
 	node   string
@@ -21,11 +21,11 @@ type queryEngine struct {
 	status func() (status.Node, error)
 }
 
-// logQuestion asks for the log of the last minutes; logAnswer is what comes back. clusctl knows both.
+// logQuestion requests the recent log, and logAnswer is the reply. clusctl uses the same format.
 type (
 	logQuestion struct {
 		Kind    string  `json:"kind"`
-		Minutes float64 `json:"minutes"` // 0: all that is kept
+		Minutes float64 `json:"minutes"` // 0: the whole buffer
 	}
 	logAnswer struct {
 		Node    string            `json:"node"`
@@ -34,7 +34,7 @@ type (
 	}
 )
 
-// Ask answers questions about the log and for remarks on nodes here; all others are the engine's.
+// Ask answers queries for the log and for status remarks, and passes all others to the engine.
 func (a *queryEngine) Ask(ctx context.Context, question []byte) ([]byte, error) {
 	var q logQuestion
 	if err := json.Unmarshal(question, &q); err != nil {

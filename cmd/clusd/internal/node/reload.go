@@ -21,17 +21,18 @@ import (
 	"clusd/failover/engine"
 )
 
-// A reload replaces the program of a running node, and reads its configuration anew, while its resources run on under the guardian: the
-// process makes itself dispensable, leaves a succession in the node's directory, and executes the program that is there now.
+// A reload replaces the binary of a running node and rereads its configuration while the guardian
+// keeps the resources running. The process yields its duties, writes a handover file to the node's
+// directory, and executes the installed binary.
 
-// handover is what the next program needs of this one.
+// handover is the state that a reloading process passes to the next one.
 type handover struct {
-	Guardian int // process id: only under the same one did everything run on
+	Guardian int // process ID; resources have kept running only if it is unchanged
 	Database *clusdb.Succession
 	Engine   *engine.Succession
 }
 
-// takeHandover reads what a former program has left, once; nil: this is a start like any other.
+// takeHandover reads and removes the handover file. It returns nil on an ordinary start.
 func takeHandover(c *config.Config) *handover {
 	data, err := os.ReadFile(c.HandoverFile())
 	if err != nil || os.Remove(c.HandoverFile()) != nil {
@@ -52,23 +53,25 @@ func (s *handover) save(c *config.Config) error {
 	return err
 }
 
-// ErrReload ends a node whose place the next program takes.
+// ErrReload is returned by Service.Run when the caller must execute the new binary.
 var ErrReload = errors.New("the node is being reloaded")
 
-// Of a reload: how long it waits for resources that are coming online or going offline, and for calls that run, and how long the next program
-// may take until it is active.
+// Limits of a reload: on waiting for pending resources, on waiting for running calls, and on the
+// time until the new process is active.
 const (
 	settleTimeout = 10 * time.Second
 	reloadGrace   = 500 * time.Millisecond
 	reloadTimeout = 60 * time.Second
 )
 
-// reload asks the node to make itself dispensable, and returns when it is about to, or why it is not. A witness has no engine.
+// reload asks the node to hand over. It returns nil when the handover is about to begin, or the
+// reason for refusing. On a witness n is nil.
 func (n *nodeEngine) reload(ctx context.Context, c *config.Config) error {
 	if n == nil {
 		return errors.New("a witness runs no groups that a reload would spare: systemctl restart clusd")
 	}
-	if _, err := peer.ReadSecret(clusdb.SecretsFile(c.DatabaseDir())); err != nil { // here, since the next program sees what this one does
+	// Check in this process, because the new binary inherits its view of the file system.
+	if _, err := peer.ReadSecret(clusdb.SecretsFile(c.DatabaseDir())); err != nil {
 		return fmt.Errorf("not reloaded, all goes on: %w: %w: put the file back, or, if it is a link to a credential of the service, which has "+
 			"that from its next start on, systemctl restart clusd", clusdb.ErrNoKey, err)
 	}
@@ -77,7 +80,7 @@ func (n *nodeEngine) reload(ctx context.Context, c *config.Config) error {
 			return fmt.Errorf("not reloaded, all goes on: the next program has to be where this one was: %w", err)
 		}
 	}
-	if err := n.db.Reopens(); err != nil { // a busy node goes on with less than it takes to start
+	if err := n.db.Reopens(); err != nil { // a running node needs less disk space than a starting one
 		return fmt.Errorf("not reloaded, all goes on: %w", err)
 	}
 	answer := make(chan error, 1)
@@ -89,7 +92,7 @@ func (n *nodeEngine) reload(ctx context.Context, c *config.Config) error {
 	}
 }
 
-// yield ends what the engine does for the resources; nil: the process may go.
+// yield stops the engine from acting on resources. If it returns nil, the process may hand over.
 func (n *nodeEngine) yield(ctx context.Context) (err error) {
 	n.db.Shorten(ctx)
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
@@ -100,7 +103,7 @@ func (n *nodeEngine) yield(ctx context.Context) (err error) {
 	return nil
 }
 
-// handOver ends the node's part in the cluster for the next program.
+// handOver detaches from the cluster and the guardian, and saves the state for the next process.
 func (n *nodeEngine) handOver(c *config.Config) {
 	guardian := n.monitor.Status().Guardian
 	n.cancel()
@@ -141,9 +144,11 @@ func Reload(ctx context.Context, c *config.Config) (version string, err error) {
 	return now.Program, nil
 }
 
-// checkReloadable says why the next program would end at once with this configuration, and so would the groups of the node that runs.
+// checkReloadable returns an error if the new process would exit at once with this configuration,
+// which would stop the node's groups.
 func checkReloadable(c *config.Config, running *status.Node) error {
-	if len(running.Copies) > 0 && running.Version > clusdb.KnownVersion { // else the node does not know yet
+	// A node without replicas does not know the cluster's version yet.
+	if len(running.Copies) > 0 && running.Version > clusdb.KnownVersion {
 		return exit.Errorf(exit.Database, "clusd %s is too old for the changes that this cluster makes by now: install at least the version that runs, %s", buildinfo.Version, running.Program)
 	}
 	if err := checkAddress(c.NodeAddress); err != nil {
@@ -163,7 +168,9 @@ func checkReloadable(c *config.Config, running *status.Node) error {
 	return nil
 }
 
-// checkPortsFree says which port another program has. The running node leaves those of its own sockets; one of an earlier version does not tell them.
+// checkPortsFree returns an error if another process uses a configured port. Ports in own belong to
+// the running node, which releases them. Older versions do not report own, so nothing is checked
+// for them.
 func checkPortsFree(c *config.Config, own []netip.AddrPort) error {
 	for _, p := range c.Ports() {
 		leaves := func(a netip.AddrPort) bool {
@@ -183,8 +190,8 @@ func checkPortsFree(c *config.Config, own []netip.AddrPort) error {
 	return nil
 }
 
-// awaitProgram waits until the node is active with another program than the one that was started at before. By the clock, which may have been
-// set, the new one can be the older.
+// awaitProgram waits until the node is active and reports a start time other than before. The new
+// time can be earlier if the clock was set back.
 func awaitProgram(ctx context.Context, c *config.Config, before time.Time) (s status.Node, err error) {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()

@@ -17,7 +17,8 @@ import (
 	"clusd/internal/testnode"
 )
 
-// TestReloadAfterClockWasSet: the next program is known though, by the clock, it was started before the one that it replaces.
+// TestReloadAfterClockWasSet: the next program is known though, by the clock, it was started before
+// the one that it replaces.
 func TestReloadAfterClockWasSet(t *testing.T) {
 	c := &config.Config{Dir: t.TempDir()}
 	l, err := net.Listen("unix", c.ControlFile())
@@ -40,7 +41,8 @@ func TestReloadAfterClockWasSet(t *testing.T) {
 	}
 }
 
-// TestReloadPorts: the next program may have each port that this one has, whatever for, but none of another program at a new address.
+// TestReloadPorts: the next program may have each port that this one has, whatever for, but none of
+// another program at a new address.
 func TestReloadPorts(t *testing.T) {
 	here, there := netip.MustParseAddr(testnode.Address(49)), netip.MustParseAddr(testnode.Address(50))
 	own, err := listen(here, 0, "")
@@ -62,7 +64,8 @@ func TestReloadPorts(t *testing.T) {
 	}
 }
 
-// TestReloadOlder: a program that does not know what the nodes write by now would end with the first of it, and again at each start.
+// TestReloadOlder: a program that does not know what the nodes write by now would end with the
+// first of it, and again at each start.
 func TestReloadOlder(t *testing.T) {
 	c := &config.Config{NodeAddress: netip.MustParseAddr("127.0.0.1")}
 	running := &status.Node{Program: "9.0"}

@@ -9,7 +9,7 @@ import (
 	"clusd/msrpc"
 )
 
-// register enters interfaces that a port serves in the endpoint map, until remove is called.
+// register adds the interfaces served on port to the endpoint map, until remove is called.
 func register(endpoints *msrpc.Registry, port uint16, interfaces []*msrpc.Interface) (remove func()) {
 	list := make([]msrpc.Endpoint, len(interfaces))
 	for n, i := range interfaces {
@@ -22,7 +22,7 @@ func register(endpoints *msrpc.Registry, port uint16, interfaces []*msrpc.Interf
 type rpcServer struct {
 	server *msrpc.Server
 	port   uint16
-	failed <-chan error // gets the result of Serve, then is closed
+	failed <-chan error // receives the result of Serve, then is closed
 	grace  time.Duration
 }
 
@@ -44,11 +44,11 @@ func startServer(c *config.Config, port uint16, key string, cfg msrpc.Config) (*
 	return &rpcServer{server, portOf(l), failed, stopTimeout}, nil
 }
 
-// stop gives running calls the grace to end.
+// stop shuts the server down. Running calls may finish within the grace period.
 func (r *rpcServer) stop() {
 	ctx, cancel := context.WithTimeout(context.Background(), r.grace)
 	defer cancel()
-	// Its error says that calls were cut off: there is nobody to tell.
+	// The error only means that calls were aborted.
 	_ = r.server.Shutdown(ctx)
 	for range r.failed { // until Serve has returned
 	}

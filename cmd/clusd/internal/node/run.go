@@ -28,7 +28,7 @@ import (
 	"clusd/opnums"
 )
 
-// How long a node waits at the end for running calls, and then for its database.
+// Limits on how long a stopping node waits for running calls, and then for its database to close.
 const (
 	stopTimeout  = 5 * time.Second
 	closeTimeout = 20 * time.Second
@@ -37,7 +37,7 @@ const (
 // MaxStopTime is the longest that a node takes to stop, if every step runs into its timeout.
 const MaxStopTime = stopTimeout + leaveTimeout + haltTimeout + closeTimeout
 
-// runNode serves until ctx ends.
+// runNode starts all parts of a node and serves until ctx is done or a part fails.
 func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 	logs := logging.New(c)
 	if err = checkAddress(c.NodeAddress); err != nil {
@@ -63,10 +63,11 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 	stopNetmon := sync.OnceFunc(netmon.Start(ctx, c.Network(), db, node.monitor, logs.For("detect")))
 	defer func() {
 		defer stopNetmon()
-		if node.next == nil { // else the engine does nothing more
+		if node.next == nil { // during a reload the engine has already yielded
 			node.leave()
 		}
-		if node.next == nil || ctx.Err() != nil { // it stops, also when that was asked for while it made way
+		// A stop request takes precedence over a reload in progress.
+		if node.next == nil || ctx.Err() != nil {
 			err = errors.Join(err, node.stop(stopNetmon))
 			return
 		}
@@ -91,7 +92,7 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 	return serve(ctx, c, db, node, svc, logs)
 }
 
-// serve answers RPC until ctx ends or something breaks.
+// serve answers RPC calls until ctx is done or a part of the node fails.
 func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngine, svc *Service, logs *logging.Loggers) error {
 	log := logs.For("msrpc")
 	ctx, stop := context.WithCancel(ctx)
@@ -140,7 +141,7 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 	})
 }
 
-// newInterfaces makes the interfaces of the cluster.
+// newInterfaces creates the RPC interfaces of the cluster.
 func newInterfaces(c *config.Config, db *clusdb.DB, eng *engine.Engine, self clusdb.Node, logs *logging.Loggers) ([]*msrpc.Interface, error) {
 	ask := &queryEngine{eng, self.Name, logs.Recent, os.Getpid(), time.Now, func() (status.Node, error) {
 		return status.Collect(db, eng)
@@ -156,7 +157,8 @@ func newInterfaces(c *config.Config, db *clusdb.DB, eng *engine.Engine, self clu
 	return interfaces, nil
 }
 
-// supervise returns when ctx ends, something breaks or the next program is to take over. It calls ready when the node is active.
+// supervise returns when ctx is done, a part of the node fails or a reload begins. It calls ready
+// when the node becomes active.
 func supervise(ctx context.Context, node *nodeEngine, epm, rpc *rpcServer, log zerolog.Logger, ready func()) error {
 	active := make(chan error, 1)
 	go func() { active <- node.db.WaitReady(ctx) }()
@@ -185,7 +187,7 @@ func supervise(ctx context.Context, node *nodeEngine, epm, rpc *rpcServer, log z
 		case err := <-rpc.failed:
 			return err
 		case err := <-active:
-			if err == nil { // else ctx or the database has ended
+			if err == nil { // otherwise another case ends the loop
 				ready()
 			}
 		}
@@ -210,7 +212,8 @@ func identify(ctx context.Context, c *config.Config, db *clusdb.DB) (self clusdb
 			return err
 		}
 		for _, n := range nodes {
-			if n.ID == db.NodeID() && strings.EqualFold(n.Name, c.NodeName) { // not another's, as in a file that was copied from there
+			// Compare the ID too: the configuration may be a copy from another node.
+			if n.ID == db.NodeID() && strings.EqualFold(n.Name, c.NodeName) {
 				self = n
 				return nil
 			}
@@ -218,7 +221,7 @@ func identify(ctx context.Context, c *config.Config, db *clusdb.DB) (self clusdb
 		return exit.Errorf(exit.Config, "node.name: %s is not the name of this node in cluster %s, whose database is in %s", c.NodeName, cluster, c.DatabaseDir())
 	}
 	err = db.Patiently(ctx, func() error { return db.Local(find) }) // the store may be being rebuilt
-	if err != nil && isLeaving(db) {                                // the others may need its vote yet
+	if err != nil && isLeaving(db) {                                // the other nodes may still need its vote
 		select {
 		case <-db.Done():
 			err = db.Err()
@@ -229,7 +232,8 @@ func identify(ctx context.Context, c *config.Config, db *clusdb.DB) (self clusdb
 	return self, cluster, err
 }
 
-// isLeaving says whether this node has been evicted, which takes it out of the list of nodes at once.
+// isLeaving reports whether this node has been evicted. Eviction removes it from the node list at
+// once.
 func isLeaving(db *clusdb.DB) bool {
 	s, err := db.Status()
 	return err == nil && slices.ContainsFunc(s.Copies, func(c clusdb.CopyStatus) bool { return c.Copy == s.Copy && c.Leaving })

@@ -23,17 +23,18 @@ import (
 	"clusd/opnums/svcctl"
 )
 
-// Service answers clients who look for this machine's interfaces, or at its node as the service ClusSvc. It opens with the first
-// run of the node, and stays open when a client has stopped that: so a client can have the node started again.
+// Service runs a node, and serves the endpoint mapper and the Windows service ClusSvc. Their port
+// opens when the node first starts and stays open after a client has stopped it, so that a client
+// can start it again.
 type Service struct {
-	stay       bool // else the process ends with the node
+	stay       bool // keep the process running when the node stops
 	metrics    *metrics.RPC
 	endpoints  msrpc.Registry
-	mechanisms map[uint8]auth.Mechanism // to log on, for all servers
+	mechanisms map[uint8]auth.Mechanism // shared by all servers
 	epm        *rpcServer               // nil: not open yet
 	service    *svcctl.Service
-	starts     chan svcctl.Options // gets one when a client starts the node
-	options    svcctl.Options      // of the run that begins, or how the first was asked for
+	starts     chan svcctl.Options // receives a client's start request
+	options    svcctl.Options      // options of the current or next start
 }
 
 // NewService returns a service that has not started yet. With stay, the process keeps running
@@ -80,7 +81,7 @@ func (s *Service) close() {
 	}
 }
 
-// wait returns when a client wants the stopped node to start; false: the process shall end.
+// wait waits for a client to start the stopped node. It returns false if the process should exit.
 func (s *Service) wait(ctx context.Context, log zerolog.Logger) (bool, error) {
 	if !s.stay || s.epm == nil || ctx.Err() != nil {
 		return false, nil
@@ -97,7 +98,7 @@ func (s *Service) wait(ctx context.Context, log zerolog.Logger) (bool, error) {
 	}
 }
 
-// ready does what the client who started the node asked for besides.
+// ready applies the start options that need an active node.
 func (s *Service) ready(ctx context.Context, eng *engine.Engine, self clusdb.Node, log zerolog.Logger) {
 	s.options.PreventQuorum = false // it has joined
 	if s.options.ClearQuarantine {
@@ -112,13 +113,15 @@ func clearQuarantine(ctx context.Context, eng *engine.Engine, self clusdb.Node, 
 	}
 }
 
-// Run runs what this machine is of the cluster, a node or its witness, until ctx ends or the cluster has no place for it. A copy of
-// the database that the cluster has left behind is set aside. When a client has stopped the node, the process stays if it is to.
+// Run runs the node or witness until ctx is done or it is evicted. It renames a database that is
+// obsolete after an eviction or a forced quorum. If a client stops the node and stay is set, it
+// waits for a client to start the node again.
 func (s *Service) Run(ctx context.Context, c *config.Config) error {
 	if err := errors.Join(SetPriority(NiceService), dropCapabilities()); err != nil {
 		return err
 	}
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // the reader of the log may end; not Ignore, which programs would inherit
+	// Survive the exit of the log reader. Child processes would inherit signal.Ignore.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	defer notifyStop(ctx)()
 	log := logging.New(c).For("clusdb")
 	s.metrics = metrics.NewRPC()
@@ -132,7 +135,7 @@ func (s *Service) Run(ctx context.Context, c *config.Config) error {
 		old, absent := (*clusdb.OldEpochError)(nil), (*missingAddressError)(nil)
 		switch {
 		case errors.As(err, &absent) && absent.worthWaiting():
-			_ = notify("STATUS=waiting: " + absent.Error() + "\n") // for systemctl status: systemctl start only waits, too
+			_ = notify("STATUS=waiting: " + absent.Error() + "\n") // shown by systemctl status
 			log.Warn().Err(absent).Msg("no adapter has node.address: waiting for it")
 			if absent.wait(ctx); ctx.Err() != nil {
 				return nil
@@ -147,14 +150,14 @@ func (s *Service) Run(ctx context.Context, c *config.Config) error {
 				Msg("quorum was forced on another node: the database of the old epoch is set aside, this node gets that of the new one")
 		case errors.Is(err, clusdb.ErrEvicted):
 			aside, e := clusdb.SetAside(c.DatabaseDir(), "evicted")
-			if e == nil { // its key too: that of the next cluster takes the same place
+			if e == nil { // move the key too: the next cluster's key uses the same path
 				e = os.Rename(clusdb.SecretsFile(c.DatabaseDir()), clusdb.SecretsFile(aside))
 			}
 			if e != nil {
 				return exit.Errorf(exit.Database, "this node is no longer part of its cluster: %w", e)
 			}
 			log.Warn().Str("aside", aside).Msg("this node is no longer part of its cluster; its database is set aside, and it can join one again")
-			return notifyReady(nil) // or systemd would call it a failure, and start it again
+			return notifyReady(nil) // otherwise systemd sees a failure and restarts the service
 		case errors.Is(err, clusdb.ErrSetBack):
 			return exit.Errorf(exit.Database, "%w: remove %s and join the cluster again with --replace", err, c.DatabaseDir())
 		case err != nil:

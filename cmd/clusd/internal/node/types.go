@@ -8,13 +8,15 @@ import (
 	"clusd/failover/engine"
 )
 
-// typesInterval is how often a node looks whether types were installed or removed, typesRetry how soon it tries to tell again.
+// How often a node checks for installed or removed resource types, and how soon it retries a failed
+// publication.
 const (
 	typesInterval      = time.Minute
 	typesRetryInterval = time.Second
 )
 
-// publishTypes tells the cluster what resource types this node has, as soon as it can and whenever that changes.
+// publishTypes publishes this node's resource types once the database is ready, and whenever they
+// change.
 func (n *nodeEngine) publishTypes(ctx context.Context) {
 	if n.db.WaitReady(ctx) != nil {
 		return // it ends
@@ -28,7 +30,7 @@ func (n *nodeEngine) publishTypes(ctx context.Context) {
 			if errors.Is(err, engine.ErrNotPublished) {
 				wait = typesRetryInterval
 			}
-			if ctx.Err() == nil && text != said { // once, not each time
+			if ctx.Err() == nil && text != said { // log each error once
 				n.log.Warn().Err(err).Msg("resource types")
 			}
 		}

@@ -11,7 +11,7 @@ import (
 	"clusd/cmd/clusd/internal/logging"
 )
 
-// runWitness votes until ctx ends or something breaks.
+// runWitness runs a witness until ctx is done or its database fails.
 func runWitness(ctx context.Context, c *config.Config, prevent bool) (err error) {
 	logs := logging.New(c)
 	db, err := openDatabase(c, logs, nil, prevent)

@@ -9,10 +9,10 @@ import (
 	"clusd/clusdb"
 )
 
-// Remarks say of nodes what a table of states does not.
+// Remarks describes conditions that the table of states does not show.
 type Remarks struct {
 	Problems []string `json:"problems"`
-	Notes    []string `json:"notes"` // what is well as long as nothing worse happens
+	Notes    []string `json:"notes"` // conditions that matter only if something else fails
 }
 
 func nodeRemarks(nodes []nodeNote) (r Remarks) {
@@ -60,7 +60,7 @@ const repairShownFor = 24 * time.Hour
 func (s Node) Remarks(now time.Time) Remarks {
 	r := nodeRemarks(s.Nodes)
 	for _, c := range s.Copies {
-		name, h := cmp.Or(c.Name, fmt.Sprint("node ", c.Node)), c.Store // a damaged store tells no names
+		name, h := cmp.Or(c.Name, fmt.Sprint("node ", c.Node)), c.Store // a damaged store has no node names
 		switch h.Condition {
 		case clusdb.StoreRebuilding:
 			r.Problems = append(r.Problems, fmt.Sprintf(

@@ -17,25 +17,25 @@ import (
 	"clusd/internal/netmon"
 )
 
-// started is when this program was.
+// started is the start time of this process, or of the last reload.
 var started = time.Now()
 
-// Node is what a node tells of itself and the others.
+// Node is a node's view of itself and the cluster, as sent over the control socket.
 type Node struct {
 	clusdb.Status
 	Program   string           // its version
-	Started   time.Time        // when the program was
-	Nodes     []nodeNote       // of active nodes and of those that are heard
+	Started   time.Time        // start time, which a reload resets
+	Nodes     []nodeNote       // one for each node of the cluster
 	Sockets   []netip.AddrPort // of its own
 	Suspended []string         // names of its resources that are suspended now
 }
 
-// nodeNote is what is said of a node beside its state.
+// nodeNote holds the conditions of a node that its state does not show.
 type nodeNote struct {
 	Name                             string
 	Unfenced, Isolated, Incompatible bool
 	Quarantined                      bool
-	Refused                          []string      // its files that should follow a resource and could not be stored, and why
+	Refused                          []string      // checkpoint files that could not be stored, with the reasons
 	Blocked                          []string      // resources that are not proved stopped on it: name, cause and way out
 	SuspendedFor                     time.Duration // length of its last suspension, if that ended within suspensionNoted
 }
@@ -45,7 +45,7 @@ const suspensionShownFor = time.Hour
 
 func Collect(db *clusdb.DB, eng *engine.Engine) (s Node, err error) {
 	s.Program, s.Started = buildinfo.Version, started
-	if s.Status, err = db.Status(); err != nil || s.Cluster == "" { // being received
+	if s.Status, err = db.Status(); err != nil || s.Cluster == "" { // the database is still being received
 		return s, err
 	}
 	err = db.Local(func(tx *clusdb.Tx) error {
@@ -70,7 +70,8 @@ func Collect(db *clusdb.DB, eng *engine.Engine) (s Node, err error) {
 			} else if v != nil {
 				live = v
 			}
-			dead := slices.ContainsFunc(s.Copies, func(c clusdb.CopyStatus) bool { // its guardian says so; it may be heard of for a while
+			// The guardian has reported the node stopped. Gossip may list it a while longer.
+			dead := slices.ContainsFunc(s.Copies, func(c clusdb.CopyStatus) bool {
 				return c.Node == n.ID && !c.Lease.Up && c.Lease.Reason == lease.AllStopped
 			})
 			if now-live.Resumed >= suspensionShownFor {

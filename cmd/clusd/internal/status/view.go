@@ -13,7 +13,7 @@ import (
 	"clusd/clusdb/lease"
 )
 
-// View is a status for programs.
+// View is the status as printed with --output json.
 type View struct {
 	Node    string        `json:"node"`
 	Cluster string        `json:"cluster"`
@@ -28,7 +28,7 @@ type View struct {
 	Remarks
 }
 
-// replicaView is a copy of the database, which is a node or the witness.
+// replicaView describes one replica of the database: a node or the witness.
 type replicaView struct {
 	Node      uint32   `json:"node"`
 	Name      string   `json:"name"`
@@ -93,7 +93,8 @@ func Print(out io.Writer, name string, node Node) error {
 	return nil
 }
 
-// replicaState says how it stands with the node of a copy, as far as this one knows. One that is heard is not called down.
+// replicaState returns the state of a replica's node, as far as this node knows. A node that still
+// sends gossip is not shown as down.
 func replicaState(s Node, n clusdb.CopyStatus) string {
 	there := n.Copy == s.Copy || slices.ContainsFunc(s.Quorum.Votes, func(v clusdb.Vote) bool { return v.Copy == n.Copy && v.Up })
 	var note nodeNote
@@ -121,7 +122,7 @@ func replicaState(s Node, n clusdb.CopyStatus) string {
 	return "down (" + n.Lease.Reason.String() + ")"
 }
 
-// quorumText says how many votes there are, and which failures the cluster survives next.
+// quorumText describes the votes and which further failures the cluster survives.
 func quorumText(s clusdb.Status) string {
 	votes := 0
 	for _, v := range s.Quorum.Votes {
@@ -138,7 +139,7 @@ func quorumText(s clusdb.Status) string {
 	return fmt.Sprintf("quorum: %d of %d votes needed; %s", s.Quorum.Need(), votes, s.Quorum.NextFailure())
 }
 
-// IsActive tells whether this machine does now what it is in the cluster for.
+// IsActive reports whether a node serves reads and writes, or a witness knows a leader.
 func IsActive(s clusdb.Status) bool {
 	if s.Witness {
 		return s.Leader != 0
