@@ -54,7 +54,7 @@ func rootCommand() *cobra.Command {
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.AddCommand(devCommand(), runCommand(), formCommand(), joinCommand(), tokenCommand(),
 		statusCommand(), reloadCommand(), evictCommand(), leaveCommand(), witnessCommand(), gossipKeyCommand(), userCommand(), keytabCommand(), domainCommand(),
-		auditCommand(), coverageCommand(), conformanceCommand(), versionCommand(), manCommand(),
+		auditCommand(), profileCommand(), coverageCommand(), conformanceCommand(), versionCommand(), manCommand(),
 		guardianCommand(), resourceHostCommand(), sweepCommand(), replayCommand())
 	return root
 }

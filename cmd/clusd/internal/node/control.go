@@ -33,9 +33,10 @@ const controlGrace = 100 * time.Millisecond
 // controlServer serves the control socket, through which the other commands reach a running node.
 // The protocol is JSON over HTTP on a Unix socket that only the node's user can open.
 type controlServer struct {
-	server *http.Server
-	done   chan struct{}
-	path   string
+	server   *http.Server
+	done     chan struct{}
+	path     string
+	profiler *profiler
 }
 
 // shortPath returns an alias of path that fits the 107-byte limit of bind and connect. The alias is
@@ -99,7 +100,11 @@ func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *loggi
 		err := db.Patiently(r.Context(), func() (err error) { v, err = netmon.RotateKeys(r.Context(), db); return err })
 		reply(w, v, err)
 	})
-	s := &controlServer{server: &http.Server{Handler: mux, ReadHeaderTimeout: time.Second}, done: make(chan struct{}), path: c.ControlFile()}
+	s := &controlServer{
+		server: &http.Server{Handler: mux, ReadHeaderTimeout: time.Second},
+		done:   make(chan struct{}), path: c.ControlFile(), profiler: &profiler{},
+	}
+	mux.Handle("POST /profile", s.profiler)
 	go func() {
 		defer close(s.done)
 		_ = s.server.Serve(ln) // ends with stop
@@ -116,6 +121,7 @@ func (s *controlServer) stop() {
 	}
 	_ = os.Remove(s.path) // a leftover socket only refuses connections
 	<-s.done
+	s.profiler.close()
 }
 
 func reply(w http.ResponseWriter, v any, err error) {
