@@ -29,6 +29,9 @@ import (
 // program is clusd, built once for the tests that look at it from outside.
 var program string
 
+// testVersion is the version that program is built with.
+const testVersion = "1.2.3-test"
+
 func TestMain(m *testing.M) { os.Exit(testMain(m)) }
 
 func testMain(m *testing.M) int {
@@ -38,7 +41,7 @@ func testMain(m *testing.M) int {
 	}
 	defer os.RemoveAll(dir)
 	program = filepath.Join(dir, "clusd")
-	build := exec.Command("go", "build", "-ldflags", "-s -w", "-o", program, ".")
+	build := exec.Command("go", "build", "-ldflags", "-s -w -X main.version="+testVersion, "-o", program, ".")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0") // as make does
 	if out, err := build.CombinedOutput(); err != nil {
 		panic(fmt.Sprintf("build clusd: %v\n%s", err, out))
@@ -488,8 +491,10 @@ func terminal(t *testing.T) (keys, tty *os.File) {
 }
 
 func TestVersionAndCoverage(t *testing.T) {
-	if out, _, code := clusd(t, "", "version"); code != 0 || !strings.HasPrefix(out, "clusd ") {
-		t.Errorf("version: %d %q", code, out)
+	for _, arg := range []string{"version", "--version"} {
+		if out, _, code := clusd(t, "", arg); code != 0 || !strings.HasPrefix(out, "clusd "+testVersion+", go") {
+			t.Errorf("%s: %d %q", arg, code, out)
+		}
 	}
 	if out, _, code := clusd(t, "", "coverage"); code != 0 || !strings.Contains(out, "GetClusterName") {
 		t.Errorf("coverage: %d\n%s", code, out)

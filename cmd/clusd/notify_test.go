@@ -126,6 +126,9 @@ func TestNotify(t *testing.T) {
 	if out := node.do("status", "--active", "--output", "json"); !strings.Contains(out, `"active": true`) || !json.Valid([]byte(out)) {
 		t.Error(out)
 	}
+	if out := node.do("status", "--output", "json"); !strings.Contains(out, `"program": "`+testVersion+`"`) {
+		t.Errorf("the node does not report its version: %s", out)
+	}
 	for _, end := range []struct {
 		m    *machine
 		says func(string)
