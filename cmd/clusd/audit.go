@@ -15,20 +15,22 @@ import (
 func auditCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "audit --config FILE",
-		Short: "Tell who has changed what in the cluster, and who was refused here",
-		Long: `Tell who has changed what or asked the cluster for it, from where, newest first: the last 8,192 changes and requests, which every node
-knows; and the changes of this node's accounts by clusd user, the calls and logons that it has refused, and the names of what was deleted through
-it with when a client had it stopped or started, of which it keeps 4 to 8 MB each.
-The log (sub is audit) has the calls and refusals as well, and each logon.`,
+		Short: "Show who changed the cluster and whom this node refused",
+		Long: `Show who changed the cluster or requested an operation, and from where, newest
+first. Every node knows the last 8,192 changes and requests. This node also keeps
+4 to 8 MB of each of the following: changes made with clusd user; calls and logons
+that it refused; and the names of objects deleted through it, together with the
+times at which clients stopped or started it.
+The log (sub=audit) also contains the calls, the refusals and every logon.`,
 		Args: noArgs,
 	}
 	path := configFlag(cmd.Flags())
 	q := logging.AuditQuery{HistoryFilter: clusdb.HistoryFilter{Asked: true}}
-	cmd.Flags().StringVar(&q.Who, "who", "", "of this user or SID alone")
-	cmd.Flags().StringVar(&q.Path, "key", "", `changes of this key of the cluster's registry and those below, such as Groups`)
-	since := cmd.Flags().Duration("since", 0, "of the last while alone, such as 24h")
-	cmd.Flags().BoolVar(&q.Refused, "refused", false, "refusals alone")
-	cmd.Flags().IntVar(&q.Limit, "limit", 100, "how many at most")
+	cmd.Flags().StringVar(&q.Who, "who", "", "show only this user or SID")
+	cmd.Flags().StringVar(&q.Path, "key", "", `show only changes to this cluster registry key and its subkeys, such as Groups`)
+	since := cmd.Flags().Duration("since", 0, "show only entries newer than this, such as 24h")
+	cmd.Flags().BoolVar(&q.Refused, "refused", false, "show only refusals")
+	cmd.Flags().IntVar(&q.Limit, "limit", 100, "maximum number of entries")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		c, err := config.Load(*path)
 		if err != nil {

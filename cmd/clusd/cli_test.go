@@ -105,15 +105,15 @@ func TestUsageErrors(t *testing.T) {
 		message string
 		args    []string
 	}{
-		{`"fly" is no command or argument of clusd; see clusd --help`, []string{"fly"}},
-		{`"x" is no command or argument of run; see clusd run --help`, []string{"run", "x"}},
-		{`"fly" is no command or argument of user; see clusd user --help`, []string{"user", "fly"}},
+		{`unknown command or argument "fly" for clusd; see clusd --help`, []string{"fly"}},
+		{`unknown command or argument "x" for run; see clusd run --help`, []string{"run", "x"}},
+		{`unknown command or argument "fly" for user; see clusd user --help`, []string{"user", "fly"}},
 		{`--target and --user must be given; see clusd conformance --help`, []string{"conformance"}},
 		{`--spare and --spare-command must be given together`, []string{"conformance", "--target", "x", "--user", "x", "--spare", "x"}},
-		{`--format fly: there are .*`, []string{"conformance", "--target", "x", "--user", "x", "--format", "fly"}},
+		{`--format: "fly" is not allowed; .*`, []string{"conformance", "--target", "x", "--user", "x", "--format", "fly"}},
 		{`unknown flag: --fly; see clusd dev --help`, []string{"dev", "--fly"}},
 		{`add takes one name; see clusd user add --help`, []string{"user", "add"}},
-		{`--force-quorum, --prevent-quorum: one or the other`, []string{"run", "--force-quorum", "--prevent-quorum", "--config", config}},
+		{`--force-quorum and --prevent-quorum cannot be combined`, []string{"run", "--force-quorum", "--prevent-quorum", "--config", config}},
 		{`--nodes: 10 is not allowed; allowed: 1 to 9`, []string{"dev", "--nodes", "10"}},
 		{`--addr: "10.0.0.1" is not allowed; allowed: a loopback address, .*`, []string{"dev", "--addr", "10.0.0.1"}},
 		{`--persona: 2012 is not allowed; allowed: 2016, 2019, 2022, 2025`, []string{"dev", "--persona", "2012", "--addr", testnode.Address(1)}},
@@ -153,13 +153,13 @@ func TestManual(t *testing.T) {
 
 func TestNothingFormed(t *testing.T) {
 	config, dir := testNode(t, testnode.Address(1))
-	const missing = `/db: no cluster database there: clusd form makes a cluster, clusd join and clusd witness HOST enter one; if dir was changed, .*`
+	const missing = `/db: no cluster database there: create a cluster with clusd form, or join one with clusd join or clusd witness HOST; if dir was changed, .*`
 	for _, command := range [][]string{{"run"}, {"witness"}, {"user", "list"}, {"user", "add", "ann"}} {
 		wantFailure(t, exit.Database, dir+missing, append(command, "--config", config)...)
 	}
 
 	config, dir = formedNode(t, testnode.Address(1))
-	wantFailure(t, exit.Database, dir+`/db holds a cluster already; run it, or remove that directory to begin anew`,
+	wantFailure(t, exit.Database, dir+`/db holds a cluster already; run it, or remove that directory to start over`,
 		"form", "--config", config, "--name", "c2")
 	if err := os.RemoveAll(filepath.Join(dir, "db")); err != nil {
 		t.Fatal(err)
@@ -209,8 +209,8 @@ func moved(t *testing.T) (configPath string) {
 }
 
 func TestNoSuchAddress(t *testing.T) {
-	wantFailure(t, exit.Config, `192.0.2.1 is no address of this machine \(ip addr shows them\): set node.address in clusd.yaml to one`, "run", "--config", moved(t))
-	wantFailure(t, exit.Access, `the node .* is not running: 192.0.2.1 is no address of this machine .*`, "status", "--config", moved(t))
+	wantFailure(t, exit.Config, `192.0.2.1 is not an address of this machine \(ip addr shows them\): set node.address in clusd.yaml to one`, "run", "--config", moved(t))
+	wantFailure(t, exit.Access, `the node .* is not running: 192.0.2.1 is not an address of this machine .*`, "status", "--config", moved(t))
 }
 
 // TestMovedFiles: who changes dir alone is told that the files have to move, before a restart stops
@@ -299,7 +299,7 @@ func TestDamagedDatabase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantFailure(t, exit.Database, `.*: remove `+dir+`/db and join the cluster again with clusd join HOST --replace, or clusd witness HOST --replace if .*; only that of a cluster of one may be restored .*`, "run", "--config", config)
+	wantFailure(t, exit.Database, `.*: remove `+dir+`/db and join the cluster again with clusd join HOST --replace, or clusd witness HOST --replace if .*; restore this directory from a backup only in a single-node cluster, .*`, "run", "--config", config)
 	wantFailure(t, exit.Database, `force quorum: .*damaged.*`, "run", "--force-quorum", "--confirm", "n1", "--config", config)
 }
 
@@ -416,7 +416,7 @@ func TestUserCommands(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, "users.json")); err != nil {
 		t.Fatal(err)
 	}
-	wantFailure(t, exit.Database, `.*users.json: no such file; clusd user add NAME makes it anew`, "run", "--config", config)
+	wantFailure(t, exit.Database, `.*users.json: no such file; clusd user add NAME recreates it`, "run", "--config", config)
 	user("secret-4\n", "add", "ann")
 	if list := user("", "list"); !strings.Contains(list, "ann") {
 		t.Errorf("in a new file:\n%s", list)

@@ -144,7 +144,7 @@ func TestNodeFlags(t *testing.T) {
 	// What fails leaves no file that the right command would then not agree with.
 	made := []string{"form", "--config", missing, "--node", "n7", "--addr"}
 	wantFailure(t, exit.Usage, `--name: "" is not allowed.*`, append(made, "127.0.0.9")...)
-	wantFailure(t, exit.Config, `192.0.2.1 is no address of this machine .*`, append(made, "192.0.2.1", "--name", "c1")...)
+	wantFailure(t, exit.Config, `192.0.2.1 is not an address of this machine .*`, append(made, "192.0.2.1", "--name", "c1")...)
 	if _, err := os.Stat(missing); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a configuration is left: %v", err)
 	}

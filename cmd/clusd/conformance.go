@@ -39,34 +39,34 @@ func conformanceCommand() *cobra.Command {
 	c := &conformance{}
 	cmd := &cobra.Command{
 		Use:   "conformance --target HOST --user USER%PASSWORD",
-		Short: "Check how well a server, of clusd or Windows, obeys MS-CMRP",
-		Long: `Check how well a server, of clusd or Windows, obeys MS-CMRP.
+		Short: "Test a clusd or Windows server for conformance to MS-CMRP",
+		Long: `Test a clusd or Windows server for conformance to MS-CMRP.
 
 The cases create groups, resources, resource types, group sets and registry keys
-whose names start with "` + suite.Prefix + `", pause the node that is asked
-for moments, and leave the cluster as it was, also when the run is ended with
-Ctrl-C. Accounts are written USER%PASSWORD or DOMAIN\USER%PASSWORD. Cases for which
-the target lacks something are left out, and counted. What clusd is known to do
-otherwise is listed with the reason. The exit code is 1 if another case fails.`,
+whose names start with "` + suite.Prefix + `", and briefly pause the target node.
+They undo their changes, even after Ctrl-C. Write accounts as USER%PASSWORD or
+DOMAIN\USER%PASSWORD. Cases that need something the target lacks are skipped and
+counted. Known deviations of clusd are listed with their reasons. The exit code
+is 1 if any other case fails.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return c.run(cmd) },
 	}
 	f := cmd.Flags()
 	f.StringVar(&c.target.Host, "target", "", "a node of the cluster, with the port of its endpoint mapper if that is not 135")
 	f.StringVar(&c.admin, "user", "", "account with all rights; the password may come from CLUSD_PASSWORD")
-	f.StringVar(&c.reader, "reader", "", "account that may only read")
+	f.StringVar(&c.reader, "reader", "", "account with read-only access")
 	f.StringVar(&c.nobody, "nobody", "", "account without rights on the cluster")
 	f.StringVar(&c.target.Program, "program", "", `command line of a program that runs until it is ended, such as "/bin/sleep 1000000"`)
-	f.StringVar(&c.match, "run", "", "play only the cases that match this regular expression")
-	f.StringVar(&c.format, "format", "text", "of the report: text, junit, markdown or html")
+	f.StringVar(&c.match, "run", "", "run only the cases that match this regular expression")
+	f.StringVar(&c.format, "format", "text", "report format: text, junit, markdown or html")
 	f.StringVar(&c.out, "out", "", "file for the report (default: standard output)")
-	f.StringVar(&c.spare, "spare", "", "node that the cluster can do without: it is stopped, evicted and has to join again")
-	f.StringVar(&c.command, "spare-command", "", "shell command that does so; it is run with one more argument: stop, start or join")
-	f.StringVar(&c.target.Script, "script", "", "path of a script for Generic Script resources that does not end when it is told offline")
-	f.StringVar(&c.adapter, "adapter-command", "", "shell command for an adapter of a node on a network of its own; it is run with one more argument: add, cut or remove")
-	f.StringVar(&c.upgrade, "upgrade", "", `resource type of a third party and its program on the node that is asked, such as "Acme Box=/usr/lib/clusd/types/box"`)
-	f.BoolVar(&c.opts.Force, "force", false, "remove what an earlier run has left that was killed; no other one may be under way")
-	f.IntVar(&c.opts.Workers, "workers", 0, "cases that are played at the same time (default 8)")
+	f.StringVar(&c.spare, "spare", "", "expendable node, which the tests stop, evict and join again")
+	f.StringVar(&c.command, "spare-command", "", "shell command that controls the spare node; it gets one more argument: stop, start or join")
+	f.StringVar(&c.target.Script, "script", "", "path of a script for Generic Script resources whose offline action never returns")
+	f.StringVar(&c.adapter, "adapter-command", "", "shell command that controls a node's adapter on a separate network; it gets one more argument: add, cut or remove")
+	f.StringVar(&c.upgrade, "upgrade", "", `third-party resource type and its program on the target node, such as "Acme Box=/usr/lib/clusd/types/box"`)
+	f.BoolVar(&c.opts.Force, "force", false, "remove the leftovers of a killed run; no other run may be in progress")
+	f.IntVar(&c.opts.Workers, "workers", 0, "number of cases to run in parallel (default 8)")
 	return cmd
 }
 
@@ -91,7 +91,7 @@ func (c *conformance) run(cmd *cobra.Command) (err error) {
 	case (c.spare == "") != (c.command == ""):
 		return exit.Errorf(exit.Usage, "--spare and --spare-command must be given together")
 	case write == nil:
-		return exit.Errorf(exit.Usage, "--format %s: there are text, junit, markdown and html", c.format)
+		return exit.Errorf(exit.Usage, "--format: %q is not allowed; allowed: text, junit, markdown, html", c.format)
 	}
 	if c.opts.Match, err = regexp.Compile(c.match); err != nil {
 		return exit.Errorf(exit.Usage, "--run: %w", err)
@@ -114,7 +114,7 @@ func (c *conformance) run(cmd *cobra.Command) (err error) {
 	fmt.Fprintf(say, "Creates objects called %s... on the cluster of %s, and removes them.\n", suite.Prefix, c.target.Host)
 	c.opts.Progress = progress(say)
 	defer context.AfterFunc(cmd.Context(), func() {
-		fmt.Fprintln(say, "Ending: the cases that are under way go on until they have put back what they changed.")
+		fmt.Fprintln(say, "Ending: waiting for the running cases to undo their changes.")
 	})()
 	report, err := suite.Run(cmd.Context(), c.target, c.opts)
 	return c.conclude(cmd.OutOrStdout(), write, report, err)
@@ -127,7 +127,7 @@ func (c *conformance) conclude(to io.Writer, write func(*suite.Report, io.Writer
 	case errors.Is(wrong, suite.ErrClaimed):
 		wrong = fmt.Errorf("%s: %w; if that run has ended, --force removes what it left", c.target.Host, wrong)
 	case errors.Is(wrong, suite.ErrLeft):
-		wrong = fmt.Errorf("%s: %w; a run with --force puts it back", c.target.Host, wrong)
+		wrong = fmt.Errorf("%s: %w; a run with --force cleans up", c.target.Host, wrong)
 	case wrong != nil:
 		wrong = fmt.Errorf("%s: %w", c.target.Host, wrong)
 	}

@@ -9,7 +9,7 @@ import (
 func coverageCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "coverage",
-		Short: "Print which methods of MS-CMRP are served",
+		Short: "List the MS-CMRP methods and whether each is implemented",
 		Args:  noArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return opnums.WriteCoverage(cmd.OutOrStdout()) },
 	}

@@ -10,15 +10,16 @@ import (
 func domainCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "domain",
-		Short: "NTLM for domain users: check the set-up of this node",
+		Short: "Check this node's NTLM setup for domain users",
 		Args:  noArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	check := &cobra.Command{
 		Use:   "check",
-		Short: "Tell whether domain users can log on here with NTLM, and what is missing",
-		Long: `Looks for the key of the machine account (auth.machine_account) in the keytab, for the domain controllers, and makes a secure
-channel with each of them, as a logon with NTLM of a domain user does. The exit code is 6 when something is wrong.`,
+		Short: "Check whether domain users can log on with NTLM",
+		Long: `Check that the keytab has the key of the machine account (auth.machine_account),
+find the domain controllers, and establish a secure channel with each, as the
+NTLM logon of a domain user does. The exit code is 6 if a check fails.`,
 		Args: noArgs,
 	}
 	path := configFlag(check.Flags())

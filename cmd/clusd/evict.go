@@ -12,13 +12,13 @@ import (
 func evictCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "evict NODE --config FILE",
-		Short: "Take a node, or the witness, out of the cluster for good",
-		Long: `Take a node, or the witness, out of the cluster for good, also one that is down.
-Its groups go to other nodes first, for as long as that takes; Ctrl-C gives up. When
-this command has ended well nobody needs the machine any more. Its certificate is
-refused; once it hears of that it stops, sets its database aside, and can join a
-cluster again. The node with this configuration must be running and active; it may
-be the one that goes.`,
+		Short: "Permanently remove a node or the witness from the cluster",
+		Long: `Permanently remove a node or the witness from the cluster, even if it is down.
+The node's groups first move to other nodes, with no time limit; Ctrl-C cancels.
+Once the command has succeeded, the cluster does not need the machine. The cluster
+rejects its certificate. When the machine learns of that, it stops, renames its
+database, and can join a cluster again. The local node must be running and active;
+it may be the node to remove.`,
 		Args: oneName,
 	}
 	path := configFlag(cmd.Flags())

@@ -15,12 +15,12 @@ import (
 	"clusd/cmd/clusd/internal/node"
 )
 
-const forceWarning = `Forcing quorum makes the database of %s the cluster's, and this node the only one that
-votes. Only for when a majority of the nodes is lost for good:
-  - all other nodes must be OFF, for what they run they may be running still, on the same disks and addresses;
-  - changes that they made without this node are LOST. They are kept on those nodes, beside their databases.
-Each other node gets this node's database and rejoins by itself when it reaches this one. Where it does not, it may run
-everything a second time: so start each with clusd run --prevent-quorum the first time.
+const forceWarning = `Forcing quorum makes the database of %s authoritative, and makes this node the only voter.
+Do this only if a majority of the nodes is permanently lost:
+  - all other nodes must be OFF, or they may still run resources on the same disks and addresses;
+  - changes that they made without this node are LOST. They remain on those nodes, next to their databases.
+Each other node receives this node's database and rejoins automatically when it reaches this node. A node that
+cannot reach it may start every resource a second time, so start each with clusd run --prevent-quorum the first time.
 `
 
 // forceQuorum starts a new epoch once the operator has typed the name of the node.

@@ -24,15 +24,15 @@ func formCommand() *cobra.Command {
 	var persona int
 	cmd := &cobra.Command{
 		Use:   "form --config FILE --name CLUSTER",
-		Short: "Make a new cluster of which this node is the only one",
+		Short: "Create a new cluster with this node as its only member",
 		Args:  noArgs,
 	}
 	path := configFlag(cmd.Flags())
 	cmd.Flags().StringVar(&name, "name", "", "name of the cluster")
-	cmd.Flags().StringVar(&access, "ip", "", "address of the cluster, with the length of its prefix, such as 192.0.2.10/24: it moves with the cluster's name")
+	cmd.Flags().StringVar(&access, "ip", "", "address of the cluster with its prefix length, such as 192.0.2.10/24; it fails over with the cluster name")
 	nodeFlags(cmd.Flags(), &nodeName, &addr)
 	personaFlag(cmd.Flags(), &persona)
-	cmd.Flags().StringVar(&profile, "timing", timing.Standard, "how long a node may be silent before it is replaced: "+strings.Join(timing.Names(), ", "))
+	cmd.Flags().StringVar(&profile, "timing", timing.Standard, "how long a node may be unresponsive before its groups fail over: "+strings.Join(timing.Names(), ", "))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return withNodeConfig(*path, nodeName, addr, func(c *config.Config) error {
 			_, noLink := os.Readlink(clusdb.SecretsFile(c.DatabaseDir()))

@@ -12,15 +12,15 @@ import (
 
 func gossipKeyCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "gossip-key", Short: "Change the key by which nodes gossip", Args: noArgs,
+		Use: "gossip-key", Short: "Manage the key that encrypts gossip between nodes", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	rotate := &cobra.Command{
 		Use:   "rotate --config FILE",
-		Short: "Make a new key, which all nodes use within seconds",
-		Long: `Make a new key for the gossip of the nodes. They change to it without loss, once
-all that are up know it. The cluster does so by itself every week, and when a
-node was evicted.`,
+		Short: "Create a new key, which all nodes adopt within seconds",
+		Long: `Create a new key for the gossip between nodes. The nodes switch to it without
+losing messages, once all running nodes know it. The cluster also rotates the key
+automatically every week and after an eviction.`,
 		Args: noArgs,
 	}
 	path := configFlag(rotate.Flags())
@@ -33,7 +33,7 @@ node was evicted.`,
 		if err := node.Call(cmd.Context(), c, http.MethodPost, "/gossip-key", nil, &version); err != nil {
 			return err
 		}
-		fmt.Fprintf(cmd.OutOrStdout(), "a new key takes the place of version %d\n", version)
+		fmt.Fprintf(cmd.OutOrStdout(), "a new key will replace version %d\n", version)
 		return nil
 	}
 	cmd.AddCommand(rotate)

@@ -27,7 +27,7 @@ func guardianCommand() *cobra.Command {
 func newReporter(peers string) (guard.Reporter, error) {
 	var info clusdb.GuardianInfo
 	if err := json.Unmarshal([]byte(peers), &info); err != nil {
-		return nil, fmt.Errorf("read what to tell the other nodes: %w", err)
+		return nil, fmt.Errorf("decode the guardian's peer list: %w", err)
 	}
 	return clusdb.NewReporter(info)
 }

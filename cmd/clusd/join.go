@@ -16,12 +16,12 @@ func joinCommand() *cobra.Command {
 	var j node.JoinOptions
 	cmd := &cobra.Command{
 		Use:   "join HOST [--token TOKEN] --config FILE",
-		Short: "Make this machine a node of a cluster",
-		Long: `Make this machine a node of the cluster that HOST (a name or address, with :PORT
-if it is not 3344) is of. The token comes from clusd token create on a node of
-that cluster; without --token it is asked for, or the first line of standard
-input, so that nobody reads it in the list of processes or in a log. The node
-takes part, and receives the database, when it runs.`,
+		Short: "Join this machine to a cluster as a node",
+		Long: `Join this machine to the cluster that HOST belongs to. HOST is a name or address,
+followed by :PORT if the port is not 3344. Get the token from clusd token create
+on a node of that cluster. Without --token, the command prompts for it or reads
+the first line of standard input, which keeps it out of process lists and logs.
+The node receives the database and becomes active when you start it.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return exit.Errorf(exit.Usage, "join takes one host; see %s --help", cmd.CommandPath())
@@ -32,7 +32,7 @@ takes part, and receives the database, when it runs.`,
 	path := configFlag(cmd.Flags())
 	tokenFlag(cmd.Flags(), &j.Token)
 	nodeFlags(cmd.Flags(), &nodeName, &addr)
-	cmd.Flags().BoolVar(&j.Replace, "replace", false, "take the place of the node of this name, which is down and whose database is lost or damaged")
+	cmd.Flags().BoolVar(&j.Replace, "replace", false, "replace the node with the same name, which must be down, after its database was lost or damaged")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return withNodeConfig(*path, nodeName, addr, func(c *config.Config) error {
 			joined, err := joinInteractively(cmd, c, args[0], j)
@@ -66,6 +66,6 @@ func joinInteractively(cmd *cobra.Command, c *config.Config, host string, j node
 // warnKeyUnlinked warns that the key of the cluster's secrets has been written to the same disk as
 // the database.
 func warnKeyUnlinked(cmd *cobra.Command, c *config.Config) {
-	fmt.Fprintf(cmd.ErrOrStderr(), "%s was a link, and has the key itself now: to protect a stolen disk, put it away again as docs/security.md says\n",
+	fmt.Fprintf(cmd.ErrOrStderr(), "%s was a link and now contains the key itself: to protect against disk theft, move the key off the disk again as docs/security.md describes\n",
 		clusdb.SecretsFile(c.DatabaseDir()))
 }

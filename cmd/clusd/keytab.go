@@ -14,21 +14,23 @@ import (
 func keytabCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "keytab",
-		Short: "Kerberos: check the set-up of this node",
+		Short: "Check this node's Kerberos setup",
 		Args:  noArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	check := &cobra.Command{
 		Use:   "check",
-		Short: "Tell whether clients of a domain can log on here, and what is missing",
-		Long: `Looks at the keytab (auth.keytab): which services it has keys for, of which types and versions, and which of the names of
-this node and its cluster are missing; at the names in DNS; at the clock, which must be within five minutes of the
-domain controller's; and whether that has the same keys. The exit code is 6 when something is wrong.`,
+		Short: "Check whether domain clients can log on with Kerberos",
+		Long: `Check the Kerberos setup. The command lists the services, key types and key
+versions in the keytab (auth.keytab), and reports missing names of this node and
+its cluster. It checks these names in DNS, that the clock is within five minutes
+of the domain controller's, and that the controller has the same keys. The exit
+code is 6 if a check fails.`,
 		Args: noArgs,
 	}
 	path := configFlag(check.Flags())
-	cluster := check.Flags().String("cluster", "", "name of the cluster, when the node does not run")
-	kdc := check.Flags().String("kdc", "", "address of a domain controller, when DNS does not tell")
+	cluster := check.Flags().String("cluster", "", "name of the cluster, if the node is not running")
+	kdc := check.Flags().String("kdc", "", "address of a domain controller, if DNS lists none")
 	check.RunE = func(cmd *cobra.Command, _ []string) error {
 		c, err := config.Load(*path)
 		if err != nil {

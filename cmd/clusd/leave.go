@@ -12,11 +12,11 @@ import (
 func leaveCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "leave --config FILE",
-		Short: "Take this node out of its cluster for good",
-		Long: `Take this node, which must be running and active, out of its cluster for good.
-Its groups go to other nodes, for as long as that takes (Ctrl-C gives up). It hands
-leadership and its vote over, stops, and sets its database aside. To stop it for a
-while end clusd run instead: systemctl stop clusd.`,
+		Short: "Permanently remove this node from its cluster",
+		Long: `Permanently remove this node from its cluster. The node must be running and active.
+Its groups move to other nodes, with no time limit; Ctrl-C cancels. The node then
+hands over leadership and its vote, stops, and renames its database. To stop a
+node temporarily, use systemctl stop clusd instead.`,
 		Args: noArgs,
 	}
 	path := configFlag(cmd.Flags())

@@ -42,7 +42,7 @@ func main() {
 func rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "clusd",
-		Short:         "A failover cluster service that speaks the protocol of Windows' clusters",
+		Short:         "A failover cluster service that implements the Windows cluster management protocol",
 		Version:       version,
 		Args:          noArgs,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -64,7 +64,7 @@ func rootCommand() *cobra.Command {
 
 func noArgs(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return exit.Errorf(exit.Usage, "%q is no command or argument of %s; see %s --help", args[0], cmd.Name(), cmd.CommandPath())
+		return exit.Errorf(exit.Usage, "unknown command or argument %q for %s; see %s --help", args[0], cmd.Name(), cmd.CommandPath())
 	}
 	return nil
 }

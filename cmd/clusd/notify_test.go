@@ -84,7 +84,7 @@ func (m *machine) checkReloadRefusals() {
 		from, to, message string
 	}{
 		{exit.Config, "name: n1", "name: n9", `node.name: N9 is not the name of this node, N1`},
-		{exit.Config, "address: " + m.address, "address: 192.0.2.1", `192.0.2.1 is no address of this machine .*`},
+		{exit.Config, "address: " + m.address, "address: 192.0.2.1", `192.0.2.1 is not an address of this machine .*`},
 		{exit.InUse, "rpc: {", "rpc: {port: " + port + ", ", `port ` + port + ` of .* is in use by another program .* set rpc.port to another port`},
 		{exit.InUse, "node: {", "node: {port: " + port + ", ", `port ` + port + ` of .* is in use by another program .* set node.port to another port`},
 	} {
@@ -97,7 +97,7 @@ func (m *machine) checkReloadRefusals() {
 	if err := os.Rename(key, key+".away"); err != nil {
 		m.t.Fatal(err)
 	}
-	wantFailure(m.t, exit.Database, `.*not reloaded, all goes on: the key of the cluster's secrets cannot be read.*`, "reload", "--config", m.config)
+	wantFailure(m.t, exit.Database, `.*reload refused, the node keeps running: the key of the cluster's secrets cannot be read.*`, "reload", "--config", m.config)
 	if err := os.Rename(key+".away", key); err != nil {
 		m.t.Fatal(err)
 	}

@@ -132,7 +132,7 @@ func TestPairWithWitness(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, stderr, code := clusd(t, "", "join", a.address, "--token", a.token(), "--config", b.config)
-	if code != exit.OK || !strings.Contains(stderr, key+" was a link, and has the key itself now") {
+	if code != exit.OK || !strings.Contains(stderr, key+" was a link and now contains the key itself") {
 		t.Fatalf("join: exit code %d\n%s", code, stderr)
 	}
 	b.start("run")
@@ -173,7 +173,7 @@ func TestPairWithWitness(t *testing.T) {
 	}
 	leaver.leaves()
 	stays.until(`(?s): active.*quorum: 1 of 1 votes needed; survives no failure`)
-	wantFailure(t, exit.Database, `the node says: .*the only node of the cluster cannot be evicted; to give the cluster up: systemctl disable --now clusd, and remove `+stays.dir+`/db`, "leave", "--config", stays.config)
+	wantFailure(t, exit.Database, `the node says: .*the only node of the cluster cannot be evicted; to dissolve the cluster: systemctl disable --now clusd, and remove `+stays.dir+`/db`, "leave", "--config", stays.config)
 	leaver.do("join", stays.address, "--token", stays.token())
 	leaver.start("run")
 	leaver.until(`(?s): active.*(?m)^3 +N`)
@@ -221,7 +221,7 @@ func TestJoinRefused(t *testing.T) {
 	wantFailure(t, exit.Failure, `join cluster: not a join token, or not all of it`, "join", addr, "--token", "clusd1.x", "--config", m.config)
 	wantFailure(t, exit.Failure, `join at .*:1: .* connection refused: does clusd run there, and is this port open\?`, "join", addr+":1", "--token", token, "--config", m.config)
 	for _, alone := range [][]string{{"--token", token}, {"--replace"}} {
-		wantFailure(t, exit.Usage, `witness takes one host, and --token and --replace with it alone; see clusd witness --help`,
+		wantFailure(t, exit.Usage, `witness takes at most one host, and --token and --replace require it; see clusd witness --help`,
 			append([]string{"witness", "--config", m.config}, alone...)...)
 	}
 }
@@ -252,8 +252,8 @@ func TestForceQuorum(t *testing.T) {
 		t.Errorf("forcing quorum warns of\n%s%s", said, warned)
 	}
 	nodes[0].start("run", "--prevent-quorum")
-	nodes[0].until(`NODE1: waiting for a cluster that runs`)
-	wantFailure(t, exit.Inactive, `NODE1 is not active: waiting for a cluster that runs.*`, "status", "--active", "--config", nodes[0].config)
+	nodes[0].until(`NODE1: waiting for a running cluster`)
+	wantFailure(t, exit.Inactive, `NODE1 is not active: waiting for a running cluster.*`, "status", "--active", "--config", nodes[0].config)
 	nodes[2].start("run", "--force-quorum", "--confirm", "node3")
 	nodes[2].until(`(?s)NODE3: active.*epoch 2`)
 	nodes[1].start("run", "--prevent-quorum")

@@ -12,12 +12,12 @@ import (
 func reloadCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reload --config FILE",
-		Short: "Replace the running node's program and configuration while its groups run on",
-		Long: `Replace the program of the running node by the one that is installed now, and
-read its configuration anew. Groups stay online, and the node stays up; clients
-connect again. A configuration that does not fit the node is refused. Should the
-new program not be there before the run lease ends, everything stops and starts
-again, here or elsewhere, as after a crash.`,
+		Short: "Reload the node's binary and configuration without stopping its groups",
+		Long: `Replace the running node's binary with the installed one, and reread its
+configuration. Groups stay online and the node stays up; clients reconnect. A
+configuration that does not match the node is refused. If the new process is not
+running before the run lease expires, the node's groups stop and restart, here
+or on another node, as after a crash.`,
 		Args: noArgs,
 	}
 	path := configFlag(cmd.Flags())

@@ -86,7 +86,7 @@ func TestReloadTooLate(t *testing.T) {
 	if err := os.Remove(installed); err != nil {
 		t.Fatal(err)
 	}
-	wantFailure(t, exit.Database, `.*not reloaded, all goes on: the next program has to be where this one was: .*`, "reload", "--config", m.config)
+	wantFailure(t, exit.Database, `.*reload refused, the node keeps running: the new binary must be at the path of the running one: .*`, "reload", "--config", m.config)
 	if err := os.WriteFile(installed, []byte(next), 0o755); err != nil {
 		t.Fatal(err)
 	}

@@ -13,11 +13,11 @@ import (
 func replayCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "replay FILE",
-		Short: "Decide again what a node that led has decided, from its trace, and compare",
-		Long: `Decide again what a node has decided while it led the cluster, and compare. FILE is
-trace-0.jsonl or trace-1.jsonl in the directory of the node: the last steps of
-failover, newest in trace-0. Each event is printed with the actions that it led to.
-The exit code is 1 when this version decides otherwise.`,
+		Short: "Replay a leader's failover decisions from its trace and compare the results",
+		Long: `Replay the failover decisions that a node made as leader, and compare the results
+with the recorded ones. FILE is trace-0.jsonl (newest) or trace-1.jsonl in the
+node's directory. Each event is printed with the actions that it caused. The exit
+code is 1 if this version decides differently.`,
 		Args: oneName,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f, err := os.Open(args[0])

@@ -12,8 +12,8 @@ import (
 func resourceHostCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "resource-host NAME", Hidden: true, Args: cobra.ExactArgs(1)}
 	var folders all.Folders
-	cmd.Flags().StringVar(&folders.OCF, node.OCFFlag, "", "folder of OCF agents")
-	cmd.Flags().StringVar(&folders.Plugin, node.TypesFlag, "", "folder of third-party resource types")
+	cmd.Flags().StringVar(&folders.OCF, node.OCFFlag, "", "directory of OCF agents")
+	cmd.Flags().StringVar(&folders.Plugin, node.TypesFlag, "", "directory of third-party resource types")
 	cmd.RunE = func(*cobra.Command, []string) error {
 		if err := node.SetPriority(node.NiceApplication); err != nil {
 			return err

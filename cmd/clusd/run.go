@@ -22,13 +22,13 @@ func runCommand() *cobra.Command {
 		Args:  noArgs,
 	}
 	path := configFlag(cmd.Flags())
-	force := cmd.Flags().Bool("force-quorum", false, "first make this node's database the cluster's, when a majority of the nodes is lost for good")
-	confirm := cmd.Flags().String("confirm", "", "name of this node, which confirms --force-quorum without a question: all other nodes are off")
-	prevent := cmd.Flags().Bool("prevent-quorum", false, "join a cluster that runs, or wait for one: how nodes come back after quorum was forced on another")
-	stay := cmd.Flags().Bool("stay", false, "when a client has stopped the node, stay and let clients start it again")
+	force := cmd.Flags().Bool("force-quorum", false, "make this node's database authoritative before starting; only for a permanently lost majority of nodes")
+	confirm := cmd.Flags().String("confirm", "", "name of this node; confirms for --force-quorum, without a prompt, that all other nodes are off")
+	prevent := cmd.Flags().Bool("prevent-quorum", false, "only join a running cluster, waiting for one if necessary; use it after quorum was forced on another node")
+	stay := cmd.Flags().Bool("stay", false, "keep running after a client has stopped the node, so that a client can start it again")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *force && *prevent {
-			return exit.Errorf(exit.Usage, "--force-quorum, --prevent-quorum: one or the other")
+			return exit.Errorf(exit.Usage, "--force-quorum and --prevent-quorum cannot be combined")
 		}
 		c, err := config.Load(*path)
 		if err == nil && *force {
@@ -65,5 +65,5 @@ func (n *nextProgram) execute(path string, stopped bool) error {
 	}
 	logging.Stderr.Flush(logging.ReloadFlushTimeout)
 	err := syscall.Exec(path, append([]string{os.Args[0]}, n.args...), os.Environ())
-	return fmt.Errorf("start %s in place of this program: %w", path, err)
+	return fmt.Errorf("execute %s for the reload: %w", path, err)
 }

@@ -14,10 +14,10 @@ import (
 )
 
 func statusCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "status --config FILE", Short: "Show the running node and what it knows of the others", Args: noArgs}
+	cmd := &cobra.Command{Use: "status --config FILE", Short: "Show the state of the running node and its view of the cluster", Args: noArgs}
 	path := configFlag(cmd.Flags())
 	format := cmd.Flags().StringP("output", "o", "table", "table or json")
-	active := cmd.Flags().Bool("active", false, fmt.Sprintf("end with exit code %d unless the node is active", exit.Inactive))
+	active := cmd.Flags().Bool("active", false, fmt.Sprintf("exit with code %d unless the node is active", exit.Inactive))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *format != "table" && *format != "json" {
 			return exit.Errorf(exit.Usage, "--output: %q is not allowed; allowed: table, json", *format)

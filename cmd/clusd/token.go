@@ -14,16 +14,16 @@ import (
 
 func tokenCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "token", Short: "Make tokens by which nodes join", Args: noArgs,
+		Use: "token", Short: "Manage join tokens", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	var life time.Duration
 	create := &cobra.Command{
 		Use:   "create --config FILE",
-		Short: "Print a token by which one node can join, once",
-		Long: `Print a token by which one node can join, once, before it expires. The node with
-this configuration must be running and active. Who has the token can join: keep
-it secret until it is used.`,
+		Short: "Print a single-use token that lets one node join",
+		Long: `Print a single-use token that lets one node join before the token expires. This
+node must be running and active. Anyone who has the token can join, so keep it
+secret until it is used.`,
 		Args: noArgs,
 	}
 	path := configFlag(create.Flags())
@@ -48,7 +48,7 @@ it secret until it is used.`,
 }
 
 func tokenFlag(f *pflag.FlagSet, token *string) {
-	f.StringVar(token, "token", "", "what clusd token create has printed (default: it is asked for)")
+	f.StringVar(token, "token", "", "join token from clusd token create (default: prompt for it)")
 }
 
 // readToken returns the token from the command line, or prompts for it.

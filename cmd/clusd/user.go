@@ -26,12 +26,12 @@ func userCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "user",
 		Short: "Local accounts: add, passwd, list, rm",
-		Long: `Local accounts, for clients that log on with NTLM. They are kept in users.json
-of the node's directory, which holds NT hashes and no passwords. A running node
-takes changes at once, and clusd audit tells who made them. Each node has
-accounts of its own: one that is added on each has another SID on each, unless
-the nodes have copies of one users.json. A password is asked for on a terminal,
-else it is the first line of standard input.`,
+		Long: `Manage local accounts for clients that log on with NTLM. The accounts are stored
+in users.json in the node's directory, as NT hashes and not as passwords. A running
+node applies changes at once, and clusd audit shows who made them. Each node has
+its own accounts: an account added on each node has a different SID on each,
+unless the nodes have copies of the same users.json. On a terminal the commands
+prompt for the password; otherwise they read the first line of standard input.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -76,7 +76,7 @@ func changeUser(cmd *cobra.Command, configPath string, fn func(*auth.Users) (don
 func userAdd(path *string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add NAME",
-		Short: "Make an account with all rights, or with the groups named",
+		Short: "Create an account with full rights or with the given groups",
 		Args:  oneName,
 	}
 	groups := cmd.Flags().StringSlice("group", []string{auth.SIDAdministrators}, "SIDs of the account's groups")
@@ -168,7 +168,7 @@ func readLine(ctx context.Context, r *bufio.Reader) (string, error) {
 }
 
 func readPassword(cmd *cobra.Command) (string, error) {
-	return readSecret(cmd, "password", "password: ", "once more: ")
+	return readSecret(cmd, "password", "password: ", "repeat password: ")
 }
 
 // readSecret shows each prompt in turn if standard input is a terminal, and requires equal answers.

@@ -16,14 +16,15 @@ func witnessCommand() *cobra.Command {
 	j := node.JoinOptions{Witness: true}
 	cmd := &cobra.Command{
 		Use:   "witness [HOST [--token TOKEN] [--replace]] --config FILE",
-		Short: "Run a witness, which votes and does nothing else, on a third machine",
-		Long: `Run a witness in the foreground: a machine that has a vote in the cluster, so that
-two nodes survive the loss of either, but runs no groups and answers no clients.
-The first time it joins the cluster that HOST is of, with a token from
-clusd token create, which is asked for without --token; later it takes no arguments.`,
+		Short: "Run a witness, which only votes, on a third machine",
+		Long: `Run a witness in the foreground. A witness has a vote, so that a two-node cluster
+survives the loss of either node. It runs no groups and serves no clients.
+On the first start, give HOST to join that host's cluster with a token from
+clusd token create; without --token the command prompts for it. Later starts
+need no arguments.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 || len(args) == 0 && (j.Token != "" || j.Replace) {
-				return exit.Errorf(exit.Usage, "witness takes one host, and --token and --replace with it alone; see %s --help", cmd.CommandPath())
+				return exit.Errorf(exit.Usage, "witness takes at most one host, and --token and --replace require it; see %s --help", cmd.CommandPath())
 			}
 			return nil
 		},
@@ -31,7 +32,7 @@ clusd token create, which is asked for without --token; later it takes no argume
 	path := configFlag(cmd.Flags())
 	tokenFlag(cmd.Flags(), &j.Token)
 	nodeFlags(cmd.Flags(), &nodeName, &addr)
-	cmd.Flags().BoolVar(&j.Replace, "replace", false, "take the place of a witness that is lost")
+	cmd.Flags().BoolVar(&j.Replace, "replace", false, "replace a lost witness")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var c *config.Config
 		err := withNodeConfig(*path, nodeName, addr, func(entering *config.Config) (err error) {

@@ -52,7 +52,7 @@ func Start(ctx context.Context, c Config, db *clusdb.DB, resources *resmon.Monit
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	m.wg.Go(func() {
 		if err := m.run(ctx); err != nil && ctx.Err() == nil {
-			m.log.Error().Err(err).Msg("nothing is heard of other nodes: states of networks are not known")
+			m.log.Error().Err(err).Msg("network monitor failed: network states are unknown")
 		}
 	})
 	return func() {
@@ -110,7 +110,7 @@ func (m *monitor) every(ctx context.Context, poke <-chan struct{}, f func(contex
 		if err := f(ctx); err != nil && ctx.Err() == nil {
 			now = err.Error()
 			if now != last {
-				m.log.Debug().Err(err).Msg("tried again")
+				m.log.Debug().Err(err).Msg("network monitor step failed; retrying")
 			}
 		}
 		last = now
@@ -175,7 +175,7 @@ func (m *monitor) watchAdapters(ctx context.Context) {
 	}
 	for ctx.Err() == nil {
 		if err := detect.WatchAdapters(ctx, m.setAdapters); err != nil {
-			m.log.Warn().Err(err).Msg("watching them anew")
+			m.log.Warn().Err(err).Msg("failed to watch network adapters; retrying")
 		}
 		select {
 		case <-ctx.Done():
@@ -220,7 +220,7 @@ func (m *monitor) waitKeys(ctx context.Context) (k detect.Keys, err error) {
 		case <-tick.C:
 		}
 		if err = m.db.Local(func(tx *clusdb.Tx) (err error) { k, err = readKeys(tx); return err }); err != nil {
-			m.log.Debug().Err(err).Msg("no keys yet")
+			m.log.Debug().Err(err).Msg("failed to read the gossip keys; retrying")
 		}
 	}
 	m.mu.Lock()
@@ -429,7 +429,7 @@ func (m *monitor) updateNetworks(ctx context.Context) error {
 		return nil
 	}
 	if err == nil && news != nil {
-		m.log.Info().Strs("changes", news).Msg("states of network interfaces")
+		m.log.Info().Strs("changes", news).Msg("network interface states changed")
 	}
 	return err
 }

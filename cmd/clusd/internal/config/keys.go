@@ -39,10 +39,10 @@ func authKeys() []key {
 			c.Keytab = v
 			return strings.HasPrefix(v, "/")
 		}},
-		{"auth.principals", "", false, "user@REALM=SID or *@REALM=SID, several with commas between them", func(c *Config, v string) bool {
+		{"auth.principals", "", false, "user@REALM=SID or *@REALM=SID, or a comma-separated list of them", func(c *Config, v string) bool {
 			return setList(&c.Principals, v, auth.ParsePrincipalSID)
 		}},
-		{"auth.groups", "", false, "SID=SID, several with commas between them", func(c *Config, v string) bool {
+		{"auth.groups", "", false, "SID=SID, or a comma-separated list of them", func(c *Config, v string) bool {
 			return setList(&c.Groups, v, auth.ParseLocalGroup)
 		}},
 	}...)
@@ -165,7 +165,7 @@ func allKeys() []key {
 
 const (
 	AllowedName  = "1 to 15 letters, digits and hyphens, neither starting nor ending with a hyphen, not digits only"
-	allowedDir   = "an absolute path, or nothing: no folder is looked at"
+	allowedDir   = "an absolute path, or nothing to disable the lookup"
 	allowedPort  = "0 (any free port) to 65535"
 	allowedLevel = "trace, debug, info, warn, error, off"
 )
@@ -214,11 +214,11 @@ func domainKeys() []key {
 			c.Domain = strings.ToUpper(v)
 			return v == "" || ValidName(v)
 		}},
-		{"auth.machine_account", "", false, "the name of an account of a machine, such as CLUS1$, or nothing", func(c *Config, v string) bool {
+		{"auth.machine_account", "", false, "the name of a machine account, such as CLUS1$, or nothing", func(c *Config, v string) bool {
 			c.machine = strings.ToUpper(strings.TrimSuffix(v, "$"))
 			return v == "" || ValidName(c.machine)
 		}},
-		{"auth.domain_controllers", "", false, "names or addresses with commas between them, or nothing", func(c *Config, v string) bool {
+		{"auth.domain_controllers", "", false, "comma-separated names or addresses, or nothing", func(c *Config, v string) bool {
 			c.Controllers = strings.FieldsFunc(v, func(r rune) bool { return r == ',' || r == ' ' })
 			return !strings.ContainsAny(v, "/:[]")
 		}},

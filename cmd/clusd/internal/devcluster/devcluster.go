@@ -185,7 +185,7 @@ func (d *Cluster) makeDir() error {
 		err = os.MkdirAll(d.Dir, 0o700)
 	}
 	if err != nil {
-		return exit.Errorf(exit.Access, "make the directory of the cluster: %w", err)
+		return exit.Errorf(exit.Access, "create the cluster's directory: %w", err)
 	}
 	return nil
 }
@@ -197,7 +197,7 @@ func (d *Cluster) nodeDir(i int) string { return filepath.Join(d.Dir, fmt.Sprint
 func (d *Cluster) prepareNode(i int, addr netip.Addr) (*config.Config, string, error) {
 	dir := d.nodeDir(i)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, "", exit.Errorf(exit.Access, "make the node's directory: %w", err)
+		return nil, "", exit.Errorf(exit.Access, "create the node's directory: %w", err)
 	}
 	text := fmt.Sprintf(`# made by clusd dev
 dir: %q
@@ -258,7 +258,7 @@ func (d *Cluster) setAccount(c *config.Config) error {
 		_, err = users.Add(d.User, d.Password, []string{auth.SIDAdministrators})
 	}
 	if err != nil {
-		return exit.Errorf(exit.Access, "make the account %s: %w", d.User, err)
+		return exit.Errorf(exit.Access, "create the account %s: %w", d.User, err)
 	}
 	return nil
 }
@@ -280,8 +280,8 @@ func (d *Cluster) printHelp(out io.Writer, addr netip.Addr) {
   smbtorture 'ncacn_ip_tcp:%[1]s[seal]' -U '%[2]s' rpc.clusapi.cluster.GetClusterName
 `, addr, login, d.profile(), clusctlPath())
 	} else {
-		fmt.Fprintf(out, `Port 135 takes root or CAP_NET_BIND_SERVICE, so the endpoint mapper is on port %[3]s, where rpcclient
-and Windows do not look for it. To try, in another terminal, with clients that take another port:
+		fmt.Fprintf(out, `Port 135 requires root or CAP_NET_BIND_SERVICE, so the endpoint mapper is on port %[3]s, where rpcclient
+and Windows do not look for it. To try, in another terminal, with clients that accept another port:
 
   export CLUSCTL_HOST= CLUSCTL_USER= CLUSCTL_PASSWORD= CLUSCTL_PROFILE=%[5]s
   %[6]s status

@@ -23,13 +23,13 @@ const (
 
 // Descriptions explains each exit code. The manual page and docs/configuration.md use these texts.
 var Descriptions = [...]string{
-	OK:       "it did what it was asked, or was stopped by SIGTERM or SIGINT",
-	Failure:  "any other error, and a disk that is full or cannot be read",
-	Usage:    "wrong flags or arguments; or the program crashed, as it may when a disk gets full",
-	Config:   "the configuration is missing or wrong, or does not fit the machine or the database",
-	InUse:    "something is in use: the database by another process, or a port",
-	Database: "the database is missing, damaged, or there already where one was to be made",
-	Access:   "a file or port may not be used: no permission, accounts or a key that others may read, or no key; or the node that was asked does not run",
+	OK:       "success, or stopped by SIGTERM or SIGINT",
+	Failure:  "any other error, including a full or unreadable disk",
+	Usage:    "invalid flags or arguments, or a crash, which a full disk can cause",
+	Config:   "the configuration is missing or invalid, or does not match the machine or the database",
+	InUse:    "another process is using the database or a port",
+	Database: "the database is missing or damaged, or already exists where one was to be created",
+	Access:   "no permission for a file or port, the accounts file or key is readable by others, the key is missing, or the node is not running",
 	Inactive: "`clusd status --active`: the node runs, but is not active in its cluster",
 }
 

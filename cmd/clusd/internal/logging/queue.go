@@ -94,7 +94,7 @@ func (q *Queue) last(fits func(*chunk) bool) *chunk {
 func (q *Queue) drain() {
 	for l, log := q.next(nil); l != nil; l, log = q.next(l) {
 		if l.dropped > 0 {
-			log.Warn().Int("lines", l.dropped).Msg("nobody read the log: these lines of it are lost")
+			log.Warn().Int("lines", l.dropped).Msg("log lines were dropped because the log was not being read")
 		} else {
 			_, _ = q.file.Write(l.text)
 		}

@@ -57,7 +57,7 @@ func (k *setupCheck) report(ok bool, format string, args ...any) {
 
 func (k *keytabCheck) run(ctx context.Context) error {
 	if k.c.Policy == config.PolicyLocal {
-		k.report(false, "auth.policy is local: nobody logs on with Kerberos; set it to negotiate or kerberos")
+		k.report(false, "auth.policy is local: Kerberos is disabled; set it to negotiate or kerberos")
 	}
 	if _, err := os.Stat(k.c.Keytab); err != nil {
 		return exit.Errorf(exit.Access, "%w: export the keys of the cluster's account there, as the page Active Directory shows", err)
@@ -88,7 +88,7 @@ func (k *keytabCheck) run(ctx context.Context) error {
 // result is an error if anything was wrong.
 func (k *setupCheck) result() error {
 	if k.failures > 0 {
-		return exit.Errorf(exit.Access, "%d of the above must be put right", k.failures)
+		return exit.Errorf(exit.Access, "%d of the checks above failed", k.failures)
 	}
 	return nil
 }
@@ -122,7 +122,7 @@ func (k *keytabCheck) services(entries []auth.KeytabEntry) (realms []string) {
 		k.report(true, "keys of a machine account: they serve all its service names; the domain must have them (samba-tool spn list, setspn -L)")
 	}
 	if weak {
-		k.report(false, "only rc4-hmac keys: domains that refuse RC4 will issue no tickets; allow AES for the account and export anew")
+		k.report(false, "only rc4-hmac keys: domains that refuse RC4 will issue no tickets; allow AES for the account and export the keytab again")
 	}
 	if machine {
 		return realms
@@ -152,7 +152,7 @@ func (k *keytabCheck) dns(ctx context.Context) {
 		case err != nil:
 			k.report(true, "%s is not known to DNS from here: clients must find it by the name in their tickets", name)
 		case i == 0 && !k.c.NodeAddress.IsLoopback() && !slices.ContainsFunc(addrs, notLoopback): // as Debian's installer writes it
-			k.report(true, "%s is this machine itself, by its /etc/hosts: what DNS tells clients was not compared", name)
+			k.report(true, "%s is this machine itself, by its /etc/hosts: the DNS record that clients use was not checked", name)
 		case i == 0 && !slices.Contains(addrs, k.c.NodeAddress.String()):
 			k.report(false, "%s is %s, not node.address %s", name, strings.Join(addrs, ", "), k.c.NodeAddress)
 		default:
@@ -229,7 +229,7 @@ func (k *keytabCheck) login(host string, entries []auth.KeytabEntry) {
 	case err == nil:
 		k.report(true, "%s has the same key for %s", host, who)
 	case strings.Contains(err.Error(), "KDC_ERR_PREAUTH_FAILED"), errors.As(err, &cause) && cause.RootCause == krberror.DecryptingError:
-		k.report(false, "%s has another key for %s: the password was changed after the export; export the keytab anew", host, who)
+		k.report(false, "%s has another key for %s: the password was changed after the export; export the keytab again", host, who)
 	case strings.Contains(err.Error(), "KDC_ERR_WRONG_REALM"):
 		k.report(false, "%s is not a domain controller of %s", host, entries[0].Realm)
 	default: // only accounts can log on, not service principals

@@ -37,9 +37,9 @@ func Mechanisms(c *config.Config, users *auth.Users, logs *logging.Loggers) map[
 	}
 	keytab, err := auth.OpenKeytab(c.Keytab)
 	if err != nil {
-		log.Error().Err(err).Msg("keytab not taken: clusd keytab check explains the set-up")
+		log.Error().Err(err).Msg("failed to load the keytab; run clusd keytab check")
 	}
-	keytab.OnReloadError = func(err error) { log.Error().Err(err).Msg("keytab not taken, the last good one counts") }
+	keytab.OnReloadError = func(err error) { log.Error().Err(err).Msg("failed to reload the keytab; using the last valid version") }
 	kerberos := auth.NewKerberos(auth.KerberosConfig{Keytab: keytab, Principals: c.Principals, Groups: c.Groups})
 	if c.Policy == config.PolicyKerberos {
 		return map[uint8]auth.Mechanism{auth.TypeKerberos: kerberos, auth.TypeSPNEGO: auth.NewSPNEGO(kerberos)}

@@ -68,7 +68,7 @@ func TestMetricsDocument(t *testing.T) {
 			t.Fatal(err)
 		}
 	} else if want != string(text) {
-		t.Errorf("%s is not current: run go test ./cmd/clusd -run TestMetricsDocument -update", metricsDocument)
+		t.Errorf("%s is not current: run go test ./cmd/clusd/internal/metrics -run TestMetricsDocument -update", metricsDocument)
 	}
 }
 

@@ -52,7 +52,7 @@ func Start(c *config.Config, db *clusdb.DB, eng *engine.Engine, monitor func() r
 	}
 	l, err := net.Listen("tcp", c.MetricsListen.String())
 	if err != nil {
-		log.Warn().Err(err).Msg("no metrics are served: set metrics.listen to another address, or to off")
+		log.Warn().Err(err).Msg("failed to serve metrics: set metrics.listen to another address, or to off")
 		return m
 	}
 	m.wg.Go(func() { cluster.startCountingMoves(ctx) })

@@ -52,14 +52,14 @@ func startAccessPoint(ctx context.Context, db *clusdb.DB, log zerolog.Logger, se
 func (a *accessPoint) run(ctx context.Context) {
 	updates := make(chan netlink.AddrUpdate)
 	if err := netlink.AddrSubscribe(updates, ctx.Done()); err != nil {
-		a.log.Warn().Err(err).Msg("addresses are looked at every second only")
+		a.log.Warn().Err(err).Msg("failed to subscribe to address changes; polling every second")
 		updates = nil
 	}
 	again := tick.New(addressPollInterval)
 	defer again.Stop()
 	for {
 		if err := a.reconcile(ctx); err != nil && ctx.Err() == nil {
-			a.log.Debug().Err(err).Msg("addresses of the cluster not known")
+			a.log.Debug().Err(err).Msg("failed to determine the cluster's addresses")
 		}
 		select {
 		case <-ctx.Done():

@@ -74,7 +74,7 @@ func send(ctx context.Context, c *config.Config, method, path string, in any) (i
 	resp, err := client.Do(req)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return nil, exit.Errorf(exit.Access, "only root may ask this node, whose state is in %s: use sudo", c.Dir)
+		return nil, exit.Errorf(exit.Access, "only root may access this node, whose state is in %s: use sudo", c.Dir)
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
 		return nil, exit.Errorf(exit.Access, "the node with its state in %s is not running: %w", c.Dir, whyDown(c))
 	case errors.Is(err, context.DeadlineExceeded):

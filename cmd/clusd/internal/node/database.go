@@ -30,7 +30,7 @@ func HasDatabase(c *config.Config) bool {
 
 // errNoDatabase means that the machine has not joined a cluster, or that dir was changed without
 // moving the files.
-var errNoDatabase = errors.New("no cluster database there: clusd form makes a cluster, clusd join and clusd witness HOST enter one; " +
+var errNoDatabase = errors.New("no cluster database there: create a cluster with clusd form, or join one with clusd join or clusd witness HOST; " +
 	"if dir was changed, stop clusd, move all its files, and start it")
 
 // openDatabase opens the database. The node need not be active yet.
@@ -51,7 +51,7 @@ func openDatabase(c *config.Config, logs *logging.Loggers, previous *handover, p
 	case errors.Is(err, clusdb.ErrNoKey): // a missing key file is not damage
 	case errors.Is(err, clusdb.ErrDamaged), errors.Is(err, fs.ErrNotExist):
 		return nil, exit.Errorf(exit.Database, "%w: remove %s and join the cluster again with clusd join HOST --replace, or clusd witness HOST --replace if this is "+
-			"the witness; only that of a cluster of one may be restored from a backup, for an old copy undoes changes on all nodes", err, c.DatabaseDir())
+			"the witness; restore this directory from a backup only in a single-node cluster, because an old copy undoes changes on all nodes", err, c.DatabaseDir())
 	}
 	return nil, databaseError(c, "open the database", err)
 }
@@ -63,7 +63,7 @@ func databaseError(c *config.Config, doing string, err error) error {
 		return exit.Errorf(exit.InUse, "the database in %s is open in %s: stop that first", c.DatabaseDir(), readPID(c.PIDFile()))
 	case errors.Is(err, clusdb.ErrNoKey):
 		return exit.Errorf(exit.Access, "%w: the database needs this file, which is the same on all nodes; "+
-			"one that a TPM protects is there for the service alone until it is decrypted", err)
+			"if a TPM protects it, only the service can read it until you decrypt it", err)
 	case errors.Is(err, clusdb.ErrDamaged):
 		return exit.Errorf(exit.Database, "%s: %w", doing, err)
 	}

@@ -199,7 +199,7 @@ func (n *nodeEngine) keepPeers(ctx context.Context, told guard.Peers, changed <-
 			continue
 		}
 		if ctx.Err() == nil {
-			n.log.Warn().Err(err).Msg("the guardian does not know where the other nodes are")
+			n.log.Warn().Err(err).Msg("failed to send the addresses of the other nodes to the guardian")
 		}
 		select {
 		case <-ctx.Done():
@@ -252,14 +252,14 @@ func guardDir(c *config.Config) (string, error) {
 	}
 	dir = fmt.Sprintf("%s/clusd-guard-%d-%x", base, os.Getuid(), h.Sum64())
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
-		return "", fmt.Errorf("make the directory of the guardian: %w", err)
+		return "", fmt.Errorf("create the guardian's directory: %w", err)
 	}
 	info, err := os.Lstat(dir)
 	if err != nil {
 		return "", err
 	}
 	if s, ok := info.Sys().(*syscall.Stat_t); !ok || !info.IsDir() || int(s.Uid) != os.Getuid() || info.Mode().Perm() != 0o700 {
-		return "", fmt.Errorf("%s is not ours alone: it cannot hold the sockets of the guardian", dir)
+		return "", fmt.Errorf("cannot use %s for the guardian's sockets: it must be a directory of this user with mode 0700", dir)
 	}
 	return dir, nil
 }

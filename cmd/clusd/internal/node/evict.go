@@ -97,13 +97,13 @@ func Evict(ctx context.Context, c *config.Config, progress io.Writer, name strin
 func interrupted(ctx context.Context, last *EvictionProgress) error {
 	switch cause := context.Cause(ctx); {
 	case cause == nil:
-		return exit.Errorf(exit.Database, "the node ended before it had answered: clusd status on another one says whether %s is still there", last.Node)
+		return exit.Errorf(exit.Database, "the node exited before it answered: clusd status on another node shows whether %s is still a member", last.Node)
 	case errors.As(cause, new(*exit.Error)): // silence
 		return cause
 	case last.Out:
-		return exit.Errorf(exit.Failure, "%s is evicted; its machine is still needed while clusd status shows a vote of it", last.Node)
+		return exit.Errorf(exit.Failure, "%s is evicted; keep its machine running while clusd status shows that it has a vote", last.Node)
 	}
-	return exit.Errorf(exit.Failure, "given up: clusd status says whether %s is still in cluster %s", last.Node, last.Cluster)
+	return exit.Errorf(exit.Failure, "eviction cancelled: clusd status shows whether %s is still in cluster %s", last.Node, last.Cluster)
 }
 
 // How often an eviction reports progress, and how long the transfer of the evicted node's vote may
@@ -153,11 +153,11 @@ func evictHandler(db *clusdb.DB, dir string, eng *engine.Engine, log zerolog.Log
 			select {
 			case err = <-ended:
 				if errors.Is(err, clusdb.ErrLastNode) {
-					err = fmt.Errorf("%w; to give the cluster up: systemctl disable --now clusd, and remove %s", err, dir)
+					err = fmt.Errorf("%w; to dissolve the cluster: systemctl disable --now clusd, and remove %s", err, dir)
 				}
 				if line.More, line.Out, line.Waits = false, e.out.Load(), ""; err != nil {
 					line.Error = err.Error()
-					log.Warn().Err(err).Str("of", line.Node).Msg("eviction")
+					log.Warn().Err(err).Str("of", line.Node).Msg("eviction failed")
 				}
 			case <-tick.C:
 				line.Out, line.Waits = e.out.Load(), e.waitingFor()
@@ -207,7 +207,7 @@ func (e *eviction) run(ctx context.Context) error {
 		case err != nil:
 			return e.cancelDrain(ctx, err)
 		case code == failover.CodeInvalidState:
-			return fmt.Errorf("%s is stopping or being evicted already, or that was given up", e.replica.Name)
+			return fmt.Errorf("%s is already stopping or being evicted, or the eviction was cancelled", e.replica.Name)
 		case code != failover.CodeOK:
 			return fmt.Errorf("no other node can take the groups of %s: code %d", e.replica.Name, code)
 		}
@@ -242,7 +242,7 @@ func (e *eviction) awaitVoteTransfer(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, voteTimeout)
 	defer cancel()
 	if err := e.db.Voteless(ctx, e.replica.Node); err != nil && !e.self {
-		return fmt.Errorf("%s is evicted, but still has a vote after %s: its machine is needed until clusd status shows none of it", e.replica.Name, voteTimeout)
+		return fmt.Errorf("%s is evicted, but still has a vote after %s: keep its machine running until clusd status shows that it has none", e.replica.Name, voteTimeout)
 	}
 	return nil
 }
@@ -272,5 +272,5 @@ func (e *eviction) waitingFor() string {
 	if groups == nil {
 		return ""
 	}
-	return fmt.Sprintf("group %s on %s (Ctrl-C gives up, and the node stays)", strings.Join(groups, ", "), e.replica.Name)
+	return fmt.Sprintf("group %s on %s (Ctrl-C cancels, and the node stays in the cluster)", strings.Join(groups, ", "), e.replica.Name)
 }

@@ -162,7 +162,7 @@ func TestEvictWaits(t *testing.T) {
 	ended := evict(ctx)
 	until("node 1 is being emptied", emptied)
 	interrupt()
-	if err = <-ended; err == nil || err.Error() != "given up: clusd status says whether N1 is still in cluster C1" {
+	if err = <-ended; err == nil || err.Error() != "eviction cancelled: clusd status shows whether N1 is still in cluster C1" {
 		t.Errorf("interrupted: %v", err)
 	}
 	until("node 1 hosts groups again", func() bool { return !emptied() })

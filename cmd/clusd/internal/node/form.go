@@ -53,10 +53,10 @@ func Form(c *config.Config, cluster, access, profile string, persona int) error 
 		return exit.Errorf(exit.Database, "%w", err)
 	}
 	if HasDatabase(c) {
-		return exit.Errorf(exit.Database, "%s holds a cluster already; run it, or remove that directory to begin anew", c.DatabaseDir())
+		return exit.Errorf(exit.Database, "%s holds a cluster already; run it, or remove that directory to start over", c.DatabaseDir())
 	}
 	if err = os.MkdirAll(c.Dir, 0o700); err != nil {
-		return exit.Errorf(exit.Access, "make the node's directory: %w", err)
+		return exit.Errorf(exit.Access, "create the node's directory: %w", err)
 	}
 	adapters, err := c.Network().Adapters()
 	if err != nil {
@@ -88,7 +88,7 @@ func parseAccessPoint(c *config.Config, text string, cards []clusdb.Interface) (
 		return p, exit.Errorf(exit.Usage, "--ip: %q is not allowed; allowed: an address with the length of its prefix, such as 192.0.2.10/24", text)
 	}
 	if c.NodeAddress.IsLoopback() {
-		return p, exit.Errorf(exit.Usage, "--ip: a node on the loopback, %s, has no network on which an address could move", c.NodeAddress)
+		return p, exit.Errorf(exit.Usage, "--ip: a node on a loopback address (%s) cannot have a cluster address", c.NodeAddress)
 	}
 	var networks []string
 	for _, card := range cards {
@@ -127,7 +127,7 @@ func Join(ctx context.Context, c *config.Config, host string, j JoinOptions) (cl
 		return clusdb.Joined{}, err
 	}
 	if err = os.MkdirAll(c.Dir, 0o700); err != nil {
-		return clusdb.Joined{}, exit.Errorf(exit.Access, "make the node's directory: %w", err)
+		return clusdb.Joined{}, exit.Errorf(exit.Access, "create the node's directory: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -147,7 +147,7 @@ func Join(ctx context.Context, c *config.Config, host string, j JoinOptions) (cl
 // CreateUsers creates an empty accounts file unless one exists.
 func CreateUsers(c *config.Config) error {
 	if _, err := auth.CreateUsers(c.UsersFile()); err != nil && !errors.Is(err, fs.ErrExist) {
-		return exit.Errorf(exit.Access, "make the accounts file: %w", err)
+		return exit.Errorf(exit.Access, "create the accounts file: %w", err)
 	}
 	return nil
 }
@@ -158,7 +158,7 @@ func LoadUsers(c *config.Config) (*auth.Users, error) {
 		if !HasDatabase(c) {
 			return nil, exit.Errorf(exit.Database, "%s: %w", c.DatabaseDir(), errNoDatabase)
 		}
-		return nil, exit.Errorf(exit.Database, "%s: no such file; clusd user add NAME makes it anew", c.UsersFile())
+		return nil, exit.Errorf(exit.Database, "%s: no such file; clusd user add NAME recreates it", c.UsersFile())
 	}
 	if err != nil {
 		return nil, exit.Errorf(exit.Access, "%w", err)

@@ -59,7 +59,7 @@ func ownSockets() (own []netip.AddrPort) {
 type missingAddressError struct{ netip.Addr }
 
 func (a *missingAddressError) Error() string {
-	return fmt.Sprintf("%s is no address of this machine (ip addr shows them): set node.address in clusd.yaml to one", a.Addr)
+	return fmt.Sprintf("%s is not an address of this machine (ip addr shows them): set node.address in clusd.yaml to one", a.Addr)
 }
 
 // worthWaiting reports whether to wait for the address. A service may start before the network is

@@ -68,20 +68,20 @@ const (
 // reason for refusing. On a witness n is nil.
 func (n *nodeEngine) reload(ctx context.Context, c *config.Config) error {
 	if n == nil {
-		return errors.New("a witness runs no groups that a reload would spare: systemctl restart clusd")
+		return errors.New("a witness has no groups and cannot be reloaded: use systemctl restart clusd")
 	}
 	// Check in this process, because the new binary inherits its view of the file system.
 	if _, err := peer.ReadSecret(clusdb.SecretsFile(c.DatabaseDir())); err != nil {
-		return fmt.Errorf("not reloaded, all goes on: %w: %w: put the file back, or, if it is a link to a credential of the service, which has "+
-			"that from its next start on, systemctl restart clusd", clusdb.ErrNoKey, err)
+		return fmt.Errorf("reload refused, the node keeps running: %w: %w: restore the file; if it is a link to a service credential, which is "+
+			"loaded only at startup, use systemctl restart clusd", clusdb.ErrNoKey, err)
 	}
 	if program, err := os.Executable(); err == nil {
 		if _, err = exec.LookPath(program); err != nil {
-			return fmt.Errorf("not reloaded, all goes on: the next program has to be where this one was: %w", err)
+			return fmt.Errorf("reload refused, the node keeps running: the new binary must be at the path of the running one: %w", err)
 		}
 	}
 	if err := n.db.Reopens(); err != nil { // a running node needs less disk space than a starting one
-		return fmt.Errorf("not reloaded, all goes on: %w", err)
+		return fmt.Errorf("reload refused, the node keeps running: %w", err)
 	}
 	answer := make(chan error, 1)
 	select {
@@ -98,7 +98,7 @@ func (n *nodeEngine) yield(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
 	if n.next, err = n.engine.Yield(ctx); err != nil {
-		return fmt.Errorf("not reloaded, all goes on: %w, for %s by now: try again when that is done", err, settleTimeout)
+		return fmt.Errorf("reload refused, the node keeps running: %w (waited %s): try again when that has finished", err, settleTimeout)
 	}
 	return nil
 }
@@ -115,7 +115,7 @@ func (n *nodeEngine) handOver(c *config.Config) {
 		err = (&handover{guardian, previous, n.next}).save(c)
 	}
 	if err != nil {
-		n.log.Error().Err(err).Msg("the next program cannot go on with what runs: it begins anew")
+		n.log.Error().Err(err).Msg("reload handover failed: the new process will restart the resources")
 	}
 }
 
@@ -139,7 +139,7 @@ func Reload(ctx context.Context, c *config.Config) (version string, err error) {
 		return "", err
 	}
 	if now.Incarnation != before.Incarnation {
-		return "", exit.Errorf(exit.Failure, "%s runs clusd %s, but it took longer than the lease: its groups were stopped and started again", c.NodeName, now.Program)
+		return "", exit.Errorf(exit.Failure, "%s runs clusd %s, but the reload took longer than the lease: its groups were stopped and started again", c.NodeName, now.Program)
 	}
 	return now.Program, nil
 }
@@ -149,7 +149,7 @@ func Reload(ctx context.Context, c *config.Config) (version string, err error) {
 func checkReloadable(c *config.Config, running *status.Node) error {
 	// A node without replicas does not know the cluster's version yet.
 	if len(running.Copies) > 0 && running.Version > clusdb.KnownVersion {
-		return exit.Errorf(exit.Database, "clusd %s is too old for the changes that this cluster makes by now: install at least the version that runs, %s", buildinfo.Version, running.Program)
+		return exit.Errorf(exit.Database, "clusd %s is too old for this cluster's command version: install at least the running version, %s", buildinfo.Version, running.Program)
 	}
 	if err := checkAddress(c.NodeAddress); err != nil {
 		return err
@@ -198,7 +198,7 @@ func awaitProgram(ctx context.Context, c *config.Config, before time.Time) (s st
 	for {
 		select {
 		case <-ctx.Done():
-			return s, exit.Errorf(exit.Database, "%s is not active again within %s: its log says why", c.NodeName, reloadTimeout)
+			return s, exit.Errorf(exit.Database, "%s did not become active within %s: see its log", c.NodeName, reloadTimeout)
 		case <-tick.C:
 		}
 		s = status.Node{}

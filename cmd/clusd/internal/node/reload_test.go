@@ -74,7 +74,7 @@ func TestReloadOlder(t *testing.T) {
 		t.Errorf("a node that has not got its database yet: %v", err)
 	}
 	running.Copies = make([]clusdb.CopyStatus, 1)
-	if err := checkReloadable(c, running); exit.Code(err) != exit.Database || !strings.Contains(err.Error(), "install at least the version that runs, 9.0") {
+	if err := checkReloadable(c, running); exit.Code(err) != exit.Database || !strings.Contains(err.Error(), "install at least the running version, 9.0") {
 		t.Errorf("%v", err)
 	}
 }

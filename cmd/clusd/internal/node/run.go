@@ -48,7 +48,9 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 		return err
 	}
 	log := logs.For("msrpc")
-	users.OnReloadError = func(err error) { log.Error().Err(err).Msg("accounts file not taken, the last good one counts") }
+	users.OnReloadError = func(err error) {
+		log.Error().Err(err).Msg("failed to reload the accounts file; using the last valid version")
+	}
 
 	previous := takeHandover(c)
 	db, err := openDatabase(c, logs, previous, svc.options.PreventQuorum)
@@ -135,7 +137,7 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 			NotifyRPC:     strconv.Itoa(int(rpc.port)),
 		})
 		if err != nil {
-			log.Warn().Err(err).Msg("nobody knows that this node serves")
+			log.Warn().Err(err).Msg("failed to send readiness notification")
 		}
 		svc.ready(ctx, node.engine, self, log)
 	})
@@ -151,7 +153,7 @@ func newInterfaces(c *config.Config, db *clusdb.DB, eng *engine.Engine, self clu
 		Version2: c.Version2, BackupDir: c.BackupDir(),
 	})
 	if err != nil {
-		return nil, fmt.Errorf("set up the methods: %w", err)
+		return nil, fmt.Errorf("set up the RPC methods: %w", err)
 	}
 	enableMutants(interfaces)
 	return interfaces, nil
@@ -168,7 +170,7 @@ func supervise(ctx context.Context, node *nodeEngine, epm, rpc *rpcServer, log z
 			log.Info().Msg("stopping")
 			return nil
 		case <-node.engine.Halted():
-			log.Info().Msg("the cluster was stopped: this node ends, as all others do")
+			log.Info().Msg("the cluster was stopped; stopping this node")
 			return nil
 		case <-node.db.Done():
 			return fmt.Errorf("the database has stopped: %w", node.db.Err())
@@ -176,7 +178,7 @@ func supervise(ctx context.Context, node *nodeEngine, epm, rpc *rpcServer, log z
 			err := node.yield(ctx)
 			answer <- err
 			if err == nil {
-				log.Info().Msg("making way for the next program")
+				log.Info().Msg("reloading: handing over to the new process")
 				rpc.grace = reloadGrace
 				return ErrReload
 			}

@@ -86,7 +86,7 @@ func (s *Service) wait(ctx context.Context, log zerolog.Logger) (bool, error) {
 	if !s.stay || s.epm == nil || ctx.Err() != nil {
 		return false, nil
 	}
-	log.Info().Msg("the node is stopped; a client can have it started, as can a restart of this process")
+	log.Info().Msg("the node is stopped; start it from a client or restart this process")
 	s.service.Stopped()
 	select {
 	case <-ctx.Done():
@@ -109,7 +109,7 @@ func (s *Service) ready(ctx context.Context, eng *engine.Engine, self clusdb.Nod
 func clearQuarantine(ctx context.Context, eng *engine.Engine, self clusdb.Node, log zerolog.Logger) {
 	code, err := eng.Do(ctx, clusdb.Who{Call: "svcctl start"}, failover.Request{Kind: failover.RequestClearQuarantine, Node: self.ID})
 	if err != nil || code != 0 {
-		log.Warn().Err(err).Uint32("code", code).Msg("quarantine not cleared")
+		log.Warn().Err(err).Uint32("code", code).Msg("failed to clear quarantine")
 	}
 }
 
@@ -147,7 +147,7 @@ func (s *Service) Run(ctx context.Context, c *config.Config) error {
 				return exit.Errorf(exit.Database, "join the new epoch of the cluster: %w", e)
 			}
 			log.Warn().Str("aside", aside).Uint64("epoch", clusdb.EpochGeneration(old.Epoch)).
-				Msg("quorum was forced on another node: the database of the old epoch is set aside, this node gets that of the new one")
+				Msg("quorum was forced on another node: renamed the database of the old epoch; this node will receive the new one")
 		case errors.Is(err, clusdb.ErrEvicted):
 			aside, e := clusdb.SetAside(c.DatabaseDir(), "evicted")
 			if e == nil { // move the key too: the next cluster's key uses the same path

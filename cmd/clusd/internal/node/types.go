@@ -31,7 +31,7 @@ func (n *nodeEngine) publishTypes(ctx context.Context) {
 				wait = typesRetryInterval
 			}
 			if ctx.Err() == nil && text != said { // log each error once
-				n.log.Warn().Err(err).Msg("resource types")
+				n.log.Warn().Err(err).Msg("failed to publish resource types")
 			}
 		}
 		said = text

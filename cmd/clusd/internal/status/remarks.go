@@ -21,10 +21,10 @@ func nodeRemarks(nodes []nodeNote) (r Remarks) {
 		is   func(n nodeNote) bool
 		text string
 	}{
-		{&r.Problems, func(n nodeNote) bool { return n.Isolated }, "isolated: %s (heard, but without a lease: look at its connection to the others on port 3344, and at its log)"},
-		{&r.Problems, func(n nodeNote) bool { return n.Incompatible }, "incompatible: %s (heard, but of another version: bring all nodes to the same one)"},
-		{&r.Problems, func(n nodeNote) bool { return n.Quarantined }, "quarantined: %s (lost too often, so a group is placed there only when no other node can take it: find out why, then clusctl node clear-quarantine)"},
-		{&r.Notes, func(n nodeNote) bool { return n.Unfenced && len(nodes) > 1 }, "unfenced: %s (when such a node is lost, its disks wait for it, and what else it could not stop in time may run twice: set fence.watchdog)"},
+		{&r.Problems, func(n nodeNote) bool { return n.Isolated }, "isolated: %s (reachable by gossip, but without a lease: check its log and its connection to the other nodes on port 3344)"},
+		{&r.Problems, func(n nodeNote) bool { return n.Incompatible }, "incompatible: %s (reachable by gossip, but runs an incompatible version: install the same version on all nodes)"},
+		{&r.Problems, func(n nodeNote) bool { return n.Quarantined }, "quarantined: %s (failed too often, so it gets a group only if no other node can host it: find the cause, then run clusctl node clear-quarantine)"},
+		{&r.Notes, func(n nodeNote) bool { return n.Unfenced && len(nodes) > 1 }, "unfenced: %s (if such a node is lost, its disks do not fail over, and other resources that it could not stop in time may run twice: set fence.watchdog)"},
 	} {
 		var names []string
 		for _, n := range nodes {
@@ -43,7 +43,7 @@ func nodeRemarks(nodes []nodeNote) (r Remarks) {
 		}
 		r.Problems = append(r.Problems, n.Blocked...)
 		for _, why := range n.Refused {
-			r.Problems = append(r.Problems, fmt.Sprintf("files only on %s: %s (other nodes start it with older ones: make them fit, or take them along by hand)", n.Name, why))
+			r.Problems = append(r.Problems, fmt.Sprintf("files only on %s: %s (other nodes would start the resource with older files: fix the cause, or copy the files by hand)", n.Name, why))
 		}
 	}
 	if suspended != nil {

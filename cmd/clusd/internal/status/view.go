@@ -150,7 +150,7 @@ func IsActive(s clusdb.Status) bool {
 func StateText(s clusdb.Status) string {
 	switch {
 	case s.Prevented:
-		return "waiting for a cluster that runs, and forms none (--prevent-quorum)"
+		return "waiting for a running cluster, will not form one (--prevent-quorum)"
 	case s.Witness:
 		return "witness"
 	case s.State == clusdb.StateReadOnly:
