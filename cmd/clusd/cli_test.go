@@ -23,6 +23,7 @@ import (
 
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/node"
+	"clusd/internal/skip"
 	"clusd/internal/testnode"
 )
 
@@ -169,9 +170,8 @@ func TestNothingFormed(t *testing.T) {
 
 // TestMountedDatabase: a disk at db/ itself is refused while it is easy to mount it elsewhere.
 func TestMountedDatabase(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("needs root to mount")
-	}
+	skip.UnlessRoot(t, "to mount")
+	skip.UnlessInstalled(t, "unshare", "mount")
 	config, dir := testNode(t, testnode.Address(1))
 	db := filepath.Join(dir, "db")
 	if err := os.MkdirAll(db, 0o700); err != nil {
@@ -229,8 +229,9 @@ func TestMovedFiles(t *testing.T) {
 func TestAddressComes(t *testing.T) {
 	const absent, advice = "no adapter has node.address: waiting for it", "set node.address in clusd.yaml"
 	for _, last := range []string{absent, "serving"} {
-		if last != absent && os.Getuid() != 0 {
-			t.Skip("needs root for a network of its own")
+		if last != absent {
+			skip.UnlessRoot(t, "to create a network namespace")
+			skip.UnlessInstalled(t, "ip", "unshare", "nsenter")
 		}
 		cmd := exec.Command(program, "run", "--config", moved(t))
 		if last != absent {
@@ -312,6 +313,7 @@ func TestForceQuorumUnprivileged(t *testing.T) {
 	t.Cleanup(func() { _ = os.Chmod(dir, 0o700) }) // to be removed
 	args := []string{program, "run", "--force-quorum", "--confirm", "n1", "--config", config}
 	if os.Getuid() == 0 {
+		skip.UnlessInstalled(t, "setpriv")
 		args = append([]string{"setpriv", "--bounding-set=-dac_override,-dac_read_search"}, args...)
 	}
 	out, err := exec.Command(args[0], args[1:]...).CombinedOutput()

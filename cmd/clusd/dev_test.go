@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/skip"
 	"clusd/internal/testnode"
 	"clusd/opnums/client"
 )
@@ -117,6 +118,7 @@ func TestDevStops(t *testing.T) {
 func TestDevWithoutPrivilege(t *testing.T) {
 	args := []string{program, "dev", "--addr", testnode.Address(7)}
 	if os.Getuid() == 0 {
+		skip.UnlessInstalled(t, "setpriv")
 		args = append([]string{"setpriv", "--bounding-set=-net_bind_service"}, args...)
 	}
 	d := startDevAs(t, exec.Command(args[0], args[1:]...))

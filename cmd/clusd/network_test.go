@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -11,14 +10,14 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/internal/skip"
 )
 
 // TestPeerAddresses: other nodes look for this one at the addresses of its adapters, not at one
 // that is there for a resource and may be theirs next, nor at that of an adapter without a link.
 func TestPeerAddresses(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("needs root for a network of its own")
-	}
+	skip.UnlessRoot(t, "to create a network namespace")
+	skip.UnlessInstalled(t, "ip", "unshare")
 	config, dir := testNode(t, "10.0.0.1")
 	const script = `ip link add eth0 type veth peer name far0 && ip link set far0 up && ip link set eth0 up
 ip addr add 10.0.0.1/24 dev eth0 && ip addr add 10.0.0.100/32 dev eth0 preferred_lft 0

@@ -9,14 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"clusd/internal/skip"
 	"clusd/internal/testnode"
 )
 
 // All threads of a node run before applications do. What a resource host starts is an application.
 func TestPriority(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Log("not root: the priority stays as it is")
-	}
+	skip.UnlessRoot(t, "to raise priorities")
+	skip.UnlessInstalled(t, "ps")
 	d := startDev(t, "--dir", t.TempDir(), "--addr", testnode.Address(61))
 	wrong := "nobody has looked"
 	for limit := time.Now().Add(time.Minute); wrong != "" && time.Now().Before(limit); { // a process has its priority when it has begun
@@ -25,7 +25,7 @@ func TestPriority(t *testing.T) {
 	if wrong != "" {
 		t.Error(wrong)
 	}
-	wantAutogroup(t, "guardian")
+	t.Run("autogroup", func(t *testing.T) { wantAutogroup(t, "guardian") })
 	if err := d.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
@@ -56,9 +56,6 @@ func wrongPriority(t *testing.T) string {
 	seen := map[string]int{}
 	for _, f := range ownThreads(t) {
 		want := map[string]string{"run": "-10", "guardian": "-10", "resource-host": "0"}[f[3]]
-		if os.Getuid() != 0 {
-			want = "0"
-		}
 		if f[1] != want {
 			return fmt.Sprintf("a thread has nice %s, want %s: %s", f[1], want, f)
 		}
@@ -74,9 +71,8 @@ func wrongPriority(t *testing.T) string {
 // tasks by session.
 func wantAutogroup(t *testing.T, command string) {
 	t.Helper()
-	if _, err := os.Stat("/proc/self/autogroup"); err != nil || os.Getuid() != 0 {
-		t.Logf("no groups by session, or not root: %v", err)
-		return
+	if _, err := os.Stat("/proc/self/autogroup"); err != nil {
+		t.Skipf("the kernel has no autogroups: %v", err)
 	}
 	out, err := exec.Command("ps", "-eo", "pid,args").Output()
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/skip"
 	"clusd/internal/testnode"
 )
 
@@ -102,15 +103,16 @@ func TestUnitFile(t *testing.T) {
 	if said, set := strings.Count(document, "\n| `CAP_"), len(strings.Fields(unit["CapabilityBoundingSet"])); said != set {
 		t.Errorf("docs/security.md has %d capabilities, the unit %d", said, set)
 	}
-	if path, err := exec.LookPath("systemd-analyze"); err == nil {
+	t.Run("systemd-analyze", func(t *testing.T) {
+		skip.UnlessInstalled(t, "systemd-analyze")
 		// It says what is wrong even where it goes on; the program is not installed here.
-		out, _ := exec.Command(path, "verify", "--man=no", "clusd.service").CombinedOutput()
+		out, _ := exec.Command("systemd-analyze", "verify", "--man=no", "clusd.service").CombinedOutput()
 		for line := range strings.Lines(string(out)) {
 			if !strings.Contains(line, "is not executable") {
 				t.Error(line)
 			}
 		}
-	}
+	})
 }
 
 // TestStoppedDuringReload: a service that was stopped while it made way starts no other program.
