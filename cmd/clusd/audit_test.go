@@ -7,8 +7,8 @@ import (
 	"clusd/internal/testnode"
 )
 
-// clusd audit tells who has changed accounts, also while the node was down, and does not count that
-// as a refusal.
+// clusd audit shows account changes, even those made while the node was down, and does not list
+// them as refusals.
 func TestAccountsAudited(t *testing.T) {
 	t.Setenv("SUDO_USER", "carol")
 	m := newMachine(t, "n1", testnode.Address(9))

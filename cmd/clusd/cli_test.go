@@ -27,7 +27,7 @@ import (
 	"clusd/internal/testnode"
 )
 
-// program is clusd, built once for the tests that look at it from outside.
+// program is the path of the clusd binary, which TestMain builds once for the black-box tests.
 var program string
 
 // testVersion is the version that program is built with.
@@ -50,7 +50,7 @@ func testMain(m *testing.M) int {
 	return m.Run()
 }
 
-// clusd runs the program to its end, which must come within a minute.
+// clusd runs the binary and waits up to a minute for it to exit.
 func clusd(t *testing.T, stdin string, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -67,8 +67,8 @@ func clusd(t *testing.T, stdin string, args ...string) (stdout, stderr string, c
 	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
 }
 
-// wantFailure runs the program, which must end with code and one line on
-// standard error that matches the regular expression.
+// wantFailure runs the binary and checks its exit code. The last line of standard error must match
+// message, a regular expression.
 func wantFailure(t *testing.T, code int, message string, args ...string) {
 	t.Helper()
 	_, stderr, got := clusd(t, "a password\n", args...)
@@ -168,7 +168,7 @@ func TestNothingFormed(t *testing.T) {
 	wantFailure(t, exit.Database, dir+missing, "run", "--config", config)
 }
 
-// TestMountedDatabase: a disk at db/ itself is refused while it is easy to mount it elsewhere.
+// A disk mounted directly on db/ is refused at setup, while it is still easy to mount it elsewhere.
 func TestMountedDatabase(t *testing.T) {
 	skip.UnlessRoot(t, "to mount")
 	skip.UnlessInstalled(t, "unshare", "mount")
@@ -187,7 +187,7 @@ func TestMountedDatabase(t *testing.T) {
 	}
 }
 
-// The name of the node in the configuration must be one of the database.
+// The configured node name must match the database.
 func TestOtherNode(t *testing.T) {
 	config, dir := formedNode(t, testnode.Address(1))
 	text := strings.Replace(testnode.ReadFile(t, config), "n1", "n2", 1)
@@ -197,7 +197,7 @@ func TestOtherNode(t *testing.T) {
 	wantFailure(t, exit.Config, `node.name: N2 is not the name of this node in cluster C1, whose database is in `+dir+`/db`, "run", "--config", config)
 }
 
-// moved is a node whose configuration names an address that this machine does not have.
+// moved returns the configuration of a node whose address this machine does not have.
 func moved(t *testing.T) (configPath string) {
 	t.Helper()
 	config, _ := formedNode(t, testnode.Address(1))
@@ -213,8 +213,7 @@ func TestNoSuchAddress(t *testing.T) {
 	wantFailure(t, exit.Access, `the node .* is not running: 192.0.2.1 is not an address of this machine .*`, "status", "--config", moved(t))
 }
 
-// TestMovedFiles: who changes dir alone is told that the files have to move, before a restart stops
-// the node for good.
+// After dir was changed, reload explains that the files must move, before a restart would fail.
 func TestMovedFiles(t *testing.T) {
 	config, dir := formedNode(t, testnode.Address(1))
 	text := strings.Replace(testnode.ReadFile(t, config), "dir: "+dir, "dir: "+t.TempDir(), 1)
@@ -224,8 +223,8 @@ func TestMovedFiles(t *testing.T) {
 	wantFailure(t, exit.Access, `the node .* is not running: no cluster database there: .* if dir was changed, stop clusd, move all its files, and start it`, "reload", "--config", config)
 }
 
-// TestAddressComes: a node that was started as a service waits for its address, as after a power
-// cut, and can be stopped meanwhile.
+// A node started as a service waits for its address, as after a power failure, and can be stopped
+// while it waits.
 func TestAddressComes(t *testing.T) {
 	const absent, advice = "no adapter has node.address: waiting for it", "set node.address in clusd.yaml"
 	for _, last := range []string{absent, "serving"} {
@@ -304,7 +303,7 @@ func TestDamagedDatabase(t *testing.T) {
 	wantFailure(t, exit.Database, `force quorum: .*damaged.*`, "run", "--force-quorum", "--confirm", "n1", "--config", config)
 }
 
-// Who may not read the database is not told that there is none.
+// A user without permission gets a permission error, not a claim that the database is missing.
 func TestForceQuorumUnprivileged(t *testing.T) {
 	config, dir := formedNode(t, testnode.Address(1))
 	if err := os.Chmod(dir, 0); err != nil {
@@ -323,8 +322,7 @@ func TestForceQuorumUnprivileged(t *testing.T) {
 	}
 }
 
-// TestNoKey: a database that lacks only its key is not called damaged, nor does a new epoch begin
-// that could not run.
+// A database that only lacks its key is not reported as damaged, and quorum is not forced on it.
 func TestNoKey(t *testing.T) {
 	config, dir := formedNode(t, testnode.Address(1))
 	key := filepath.Join(dir, "db.key")
@@ -346,7 +344,7 @@ func TestNoKey(t *testing.T) {
 	}
 }
 
-// TestFormUnlinks: who kept the key elsewhere is told that that of the new cluster is on the disk.
+// If the key file was a link, form warns that the new key is on the local disk.
 func TestFormUnlinks(t *testing.T) {
 	config, dir := testNode(t, testnode.Address(1))
 	if err := os.Mkdir(dir, 0o700); err != nil {
@@ -360,7 +358,7 @@ func TestFormUnlinks(t *testing.T) {
 	}
 }
 
-// TestDatabaseNotOpened: what may pass ends with a code after which the service is started again.
+// An error that may be temporary produces an exit code after which systemd restarts the service.
 func TestDatabaseNotOpened(t *testing.T) {
 	config, dir := formedNode(t, testnode.Address(1))
 	if err := os.MkdirAll(filepath.Join(dir, "db", "lock"), 0o700); err != nil {
@@ -425,7 +423,7 @@ func TestUserCommands(t *testing.T) {
 	}
 }
 
-// TestInterrupted: Ctrl-C ends a command that asks on a terminal, and nothing has happened.
+// Ctrl-C at a prompt ends the command without any change.
 func TestInterrupted(t *testing.T) {
 	config, dir := formedNode(t, testnode.Address(1))
 	before := testnode.ReadFile(t, filepath.Join(dir, "users.json"))
@@ -471,7 +469,7 @@ func TestInterrupted(t *testing.T) {
 	}
 }
 
-// terminal opens one, and what stands for its keyboard and screen.
+// terminal opens a pseudo-terminal and returns both of its ends.
 func terminal(t *testing.T) (keys, tty *os.File) {
 	t.Helper()
 	keys, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
@@ -516,7 +514,8 @@ func TestExitCodesDocumented(t *testing.T) {
 // logLine is a line of the log as JSON.
 type logLine struct{ Level, Time, Node, Sub, Message, Error string }
 
-// follow runs a node, which must end well within a minute, and shows what it logs.
+// follow runs a node, which must exit successfully within a minute, and passes each log line to
+// see.
 func follow(t *testing.T, cmd *exec.Cmd, see func(logLine)) {
 	t.Helper()
 	out, err := cmd.StderrPipe()
@@ -543,8 +542,8 @@ func follow(t *testing.T, cmd *exec.Cmd, see func(logLine)) {
 	}
 }
 
-// Without a terminal the log is JSON, with the subsystem of each line, and a
-// node needs nobody to watch it.
+// Without a terminal the log is JSON and names the subsystem of each line. A node runs without a
+// service manager.
 func TestRunLogsJSON(t *testing.T) {
 	config, _ := formedNode(t, testnode.Address(8))
 	cmd := exec.Command(program, "run", "--config", config)

@@ -20,8 +20,7 @@ import (
 	"clusd/internal/testnode"
 )
 
-// statusUntil asks a node until its status matches, and gives what does: all of it, then each
-// group.
+// statusUntil polls a node until its status matches, and returns the match and its groups.
 func statusUntil(t *testing.T, config, want string) []string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -55,8 +54,8 @@ func TestDevThreeNodes(t *testing.T) {
 	if err := d.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	d.end() // not well: one of its nodes was killed
-	// One alone has no majority: all that are there are started.
+	d.end() // it fails because a node was killed
+	// A single node has no majority, so all existing nodes are started.
 	d = startDev(t, "--dir", dir, "--addr", testnode.Address(31))
 	statusUntil(t, config("1"), `(?s)NODE1: active,.*1 +NODE1 +1 +up +true.*2 +NODE2 +2 +up +true.*3 +NODE3 +3 +up +true`)
 	if err := d.cmd.Process.Signal(syscall.SIGTERM); err != nil {
@@ -67,8 +66,7 @@ func TestDevThreeNodes(t *testing.T) {
 	}
 }
 
-// TestHeardWhileStopping: a node that takes its time to stop what runs on it is heard meanwhile,
-// and no network looks broken.
+// A node keeps sending gossip while it slowly stops its resources, so no network appears to fail.
 func TestHeardWhileStopping(t *testing.T) {
 	testnode.SkipIfShort(t)
 	dir, clusctl := t.TempDir(), filepath.Join(filepath.Dir(program), "clusctl")
@@ -91,8 +89,7 @@ func TestHeardWhileStopping(t *testing.T) {
 	if err := run("go", "build", "-o", clusctl, "../clusctl"); err != nil {
 		t.Fatal(err)
 	}
-	// A busy machine may keep a node from being heard for a second, and all nodes from taking
-	// calls.
+	// A busy machine may delay gossip for a second, and may make all nodes refuse calls.
 	patient := []string{clusctl, "cluster", "set", "SameSubnetThreshold=12"}
 	limit := time.Now().Add(time.Minute)
 	for err := run(patient...); err != nil; err = run(patient...) {
@@ -127,8 +124,7 @@ func TestHeardWhileStopping(t *testing.T) {
 	}
 }
 
-// The flags of form and join name the node that the configuration is of, and make one that is not
-// there.
+// --node and --addr must match the configuration file, and create it if it is missing.
 func TestNodeFlags(t *testing.T) {
 	enter := func(*config.Config) error { return nil }
 	configPath, dir := testNode(t, testnode.Address(33))
@@ -141,7 +137,7 @@ func TestNodeFlags(t *testing.T) {
 	wantFailure(t, exit.Access, `the node with its state in `+dir+` is not running: systemctl restart clusd, or clusd run`, "status", "--config", configPath)
 	missing := filepath.Join(t.TempDir(), "etc", "clusd.yaml")
 	wantFailure(t, exit.Usage, `(?s).*node.name: "-x" is not allowed.*`, "form", "--name", "c1", "--config", missing, "--node", "-x", "--addr", "127.0.0.9")
-	// What fails leaves no file that the right command would then not agree with.
+	// A failed command leaves no file behind that would conflict with the corrected command.
 	made := []string{"form", "--config", missing, "--node", "n7", "--addr"}
 	wantFailure(t, exit.Usage, `--name: "" is not allowed.*`, append(made, "127.0.0.9")...)
 	wantFailure(t, exit.Config, `192.0.2.1 is not an address of this machine .*`, append(made, "192.0.2.1", "--name", "c1")...)

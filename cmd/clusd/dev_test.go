@@ -25,7 +25,7 @@ import (
 	"clusd/opnums/client"
 )
 
-// devRun is a clusd dev under way.
+// devRun is a running clusd dev.
 type devRun struct {
 	cmd    *exec.Cmd
 	out    *bufio.Reader
@@ -76,11 +76,11 @@ func startDevAs(t *testing.T, cmd *exec.Cmd) *devRun {
 	}
 }
 
-// end waits for the end and gives the exit code.
+// end waits for the process and returns its exit code.
 func (d *devRun) end() int {
 	kill := time.AfterFunc(time.Minute, func() { _ = d.cmd.Process.Kill() })
 	defer kill.Stop()
-	// The code says all that the error would.
+	// The exit code carries the same information as the error.
 	_ = d.cmd.Wait()
 	return d.cmd.ProcessState.ExitCode()
 }
@@ -114,7 +114,7 @@ func TestDevStops(t *testing.T) {
 	}
 }
 
-// Whoever may not bind port 135 gets another, and is told.
+// Without permission for port 135, clusd dev uses another port and prints it.
 func TestDevWithoutPrivilege(t *testing.T) {
 	args := []string{program, "dev", "--addr", testnode.Address(7)}
 	if os.Getuid() == 0 {
@@ -138,14 +138,14 @@ func TestDevWithoutPrivilege(t *testing.T) {
 	}
 }
 
-// A directory that the user named stays, and runs again as it was.
+// A directory given with --dir is kept, and its cluster can be started again.
 func TestDevKeepsDirectory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "demo")
 	d := startDev(t, "--addr", testnode.Address(4), "--dir", dir, "--cluster", "mine", "--password", "p")
 	if !strings.Contains(d.ready, "cluster=MINE ") {
 		t.Errorf("got %s", d.ready)
 	}
-	// The database is this process's alone.
+	// The running node has locked the database.
 	config := filepath.Join(dir, "node1", "clusd.yaml")
 	wantFailure(t, exit.InUse, fmt.Sprintf(`the database in %s/node1/db is open in process %d: stop that first`, dir, d.nodePID(t)),
 		"run", "--config", config)
@@ -169,7 +169,7 @@ func TestDevKeepsDirectory(t *testing.T) {
 	}
 }
 
-// The death of a node is told with the end of its log, and can be mended by hand.
+// When a node dies, clusd dev prints the end of its log. The cluster can be started again.
 func TestDevNodeDies(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "demo")
 	d := startDev(t, "--addr", testnode.Address(5), "--dir", dir)
@@ -223,7 +223,7 @@ func TestDevAsAsked(t *testing.T) {
 	}
 }
 
-// TestLogFormat: lines for people on a terminal, and for programs elsewhere.
+// The log is in console format on a terminal, and JSON elsewhere.
 func TestLogFormat(t *testing.T) {
 	config, _ := formedNode(t, testnode.Address(3))
 	for _, onTerminal := range []bool{true, false} {
@@ -244,13 +244,13 @@ func TestLogFormat(t *testing.T) {
 			t.Errorf("on a terminal %v: %q, %v", onTerminal, line, err)
 		}
 		_ = cmd.Process.Signal(syscall.SIGTERM)
-		go io.Copy(io.Discard, out) // or it would wait for room there
+		go io.Copy(io.Discard, out) // otherwise the node blocks on its log
 		_ = cmd.Wait()
 		_ = read.Close()
 	}
 }
 
-// TestMissingPackages: who may not install what the tests need is told its names.
+// Without root, make deps names the missing packages.
 func TestMissingPackages(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "id"), []byte("#!/bin/sh\necho 1000\n"), 0o700); err != nil {

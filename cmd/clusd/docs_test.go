@@ -9,7 +9,7 @@ import (
 	"clusd/internal/testnode"
 )
 
-// The documents name files and folders that are there.
+// Every path that the documents mention exists.
 func TestDocumentsNameFiles(t *testing.T) {
 	documents, err := filepath.Glob("../../docs/*.md")
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"clusd/internal/testnode"
 )
 
-// systemd is what the recipe of docs/security.md needs of it, below $ROOT. $FAILS names a step that
-// does not work.
+// systemd simulates, below $ROOT, the systemd commands that the recipe in docs/security.md uses.
+// $FAILS names a step that fails.
 const systemd = `
 systemd-creds() {
 	[ "$FAILS" != "$1" ] || return 1
@@ -31,8 +31,8 @@ systemctl() {
 }
 `
 
-// TestKeyPutAway pastes the recipe that has a TPM keep the key of the database. Whatever fails, the
-// key is not lost.
+// TestKeyPutAway runs the recipe that protects the database key with a TPM. No failure loses the
+// key.
 func TestKeyPutAway(t *testing.T) {
 	blocks := regexp.MustCompile("(?ms)^```sh # takes a TPM\n(.*?)^```$").FindAllStringSubmatch(testnode.ReadFile(t, "../../docs/security.md"), -1)
 	if len(blocks) != 2 {

@@ -20,7 +20,7 @@ import (
 	"clusd/internal/testnode"
 )
 
-// fullPipe makes one that takes nothing before it is read.
+// fullPipe returns a pipe that is full, so that writes block until it is read.
 func fullPipe(t *testing.T) (read, write *os.File) {
 	t.Helper()
 	read, write, err := os.Pipe()
@@ -38,7 +38,7 @@ func fullPipe(t *testing.T) (read, write *os.File) {
 	return read, write
 }
 
-// TestErrorWithBlockedStderr: what fails ends all the same.
+// A failing command exits even if standard error is blocked.
 func TestErrorWithBlockedStderr(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -49,8 +49,7 @@ func TestErrorWithBlockedStderr(t *testing.T) {
 	}
 }
 
-// TestNodeWithBlockedStderr: a node lives, runs its groups and is reloaded while nobody reads its
-// log, and does not end with the reader.
+// A node runs its groups and reloads while its log is blocked, and survives the exit of the reader.
 func TestNodeWithBlockedStderr(t *testing.T) {
 	testnode.SkipIfShort(t)
 	m := newMachine(t, "n1", testnode.Address(53))
@@ -81,7 +80,7 @@ func TestNodeWithBlockedStderr(t *testing.T) {
 	for in, msg := bufio.NewReader(read), ""; msg != "serving"; {
 		line, err := in.ReadBytes('\n')
 		var l struct{ Message string }
-		if err == nil && len(line) > 1 { // else it is of what filled the pipe
+		if err == nil && len(line) > 1 { // skip the filler
 			err = json.Unmarshal(line, &l)
 		}
 		if err != nil {

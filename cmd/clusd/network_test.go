@@ -13,8 +13,8 @@ import (
 	"clusd/internal/skip"
 )
 
-// TestPeerAddresses: other nodes look for this one at the addresses of its adapters, not at one
-// that is there for a resource and may be theirs next, nor at that of an adapter without a link.
+// A node announces the addresses of its adapters, except for resource addresses and adapters
+// without a link.
 func TestPeerAddresses(t *testing.T) {
 	skip.UnlessRoot(t, "to create a network namespace")
 	skip.UnlessInstalled(t, "ip", "unshare")

@@ -20,8 +20,7 @@ import (
 	"clusd/internal/testnode"
 )
 
-// notified starts a command on a machine and gives what waits for a message of it to the service
-// manager, by sd_notify(3).
+// notified starts a command and returns a function that waits for its next sd_notify(3) message.
 func (m *machine) notified(args ...string) (until func(want string)) {
 	m.t.Helper()
 	socket := "@clusd-test-" + rand.Text()
@@ -45,8 +44,8 @@ func (m *machine) notified(args ...string) (until func(want string)) {
 	}
 }
 
-// useLongLeases gives a cluster that is not running leases of 30 s, which also a busy machine
-// renews in time.
+// useLongLeases sets the leases of a stopped cluster to 30 s, which even a busy machine renews in
+// time.
 func (m *machine) useLongLeases() {
 	m.t.Helper()
 	m.change(func(tx *clusdb.Tx) error { return tx.SetDWord(clusdb.Root, clusdb.ValSameSubnetThreshold, 120) })
@@ -68,8 +67,8 @@ func (m *machine) change(fn func(tx *clusdb.Tx) error) {
 	}
 }
 
-// checkReloadRefusals has a node that runs refuse to be reloaded with what the next program could
-// not run with.
+// checkReloadRefusals checks that a running node refuses a reload that the new process would not
+// survive.
 func (m *machine) checkReloadRefusals() {
 	m.t.Helper()
 	text, wrong := testnode.ReadFile(m.t, m.config), m.config+".wrong"
@@ -111,7 +110,7 @@ func (m *machine) checkReloadRefusals() {
 	}
 }
 
-// TestNotify: a node and a witness say when they serve, and when they begin to stop.
+// A node and a witness notify the service manager when they are ready and when they begin to stop.
 func TestNotify(t *testing.T) {
 	node, witness := newMachine(t, "n1", testnode.Address(46)), newMachine(t, "w", testnode.Address(47))
 	node.do("form", "--name", "c1", "--timing", "fast")

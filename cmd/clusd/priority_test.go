@@ -13,13 +13,14 @@ import (
 	"clusd/internal/testnode"
 )
 
-// All threads of a node run before applications do. What a resource host starts is an application.
+// All threads of a node have a higher priority than applications. Resource hosts run at application
+// priority.
 func TestPriority(t *testing.T) {
 	skip.UnlessRoot(t, "to raise priorities")
 	skip.UnlessInstalled(t, "ps")
 	d := startDev(t, "--dir", t.TempDir(), "--addr", testnode.Address(61))
 	wrong := "nobody has looked"
-	for limit := time.Now().Add(time.Minute); wrong != "" && time.Now().Before(limit); { // a process has its priority when it has begun
+	for limit := time.Now().Add(time.Minute); wrong != "" && time.Now().Before(limit); { // a process sets its priority after it has started
 		wrong = wrongPriority(t)
 	}
 	if wrong != "" {
@@ -49,8 +50,8 @@ func ownThreads(t *testing.T) (list [][]string) {
 	return list
 }
 
-// wrongPriority describes a thread of a node that has not the priority that it should have, or what
-// does not run.
+// wrongPriority describes a thread with the wrong priority or a missing process. It returns "" if
+// there is none.
 func wrongPriority(t *testing.T) string {
 	t.Helper()
 	seen := map[string]int{}
@@ -67,8 +68,7 @@ func wrongPriority(t *testing.T) string {
 	return ""
 }
 
-// wantAutogroup looks at the session of a process of ours that leads one, where the kernel groups
-// tasks by session.
+// wantAutogroup checks the nice value of the session that a process leads.
 func wantAutogroup(t *testing.T, command string) {
 	t.Helper()
 	if _, err := os.Stat("/proc/self/autogroup"); err != nil {
@@ -86,7 +86,7 @@ func wantAutogroup(t *testing.T, command string) {
 		}
 		group, err := os.ReadFile("/proc/" + f[0] + "/autogroup")
 		if err != nil {
-			continue // it has ended: that of an earlier test
+			continue // a process of an earlier test has exited
 		}
 		if found = true; !strings.HasSuffix(strings.TrimSpace(string(group)), "nice -10") {
 			t.Errorf("the session of %s has %s", command, group)

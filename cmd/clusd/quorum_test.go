@@ -19,7 +19,7 @@ import (
 	"clusd/internal/testnode"
 )
 
-// machine is one that a node or a witness runs on.
+// machine simulates a machine that runs a node or a witness.
 type machine struct {
 	t                    *testing.T
 	config, dir, address string
@@ -28,7 +28,7 @@ type machine struct {
 	done                 chan struct{} // closed when the process has ended
 }
 
-// newMachine makes one whose directory has a long name, as a socket's cannot be.
+// newMachine returns a machine whose directory path is too long for a socket.
 func newMachine(t *testing.T, name, address string) *machine {
 	t.Helper()
 	m := &machine{t: t, dir: filepath.Join(t.TempDir(), strings.Repeat("long/", 25)+name), config: filepath.Join(t.TempDir(), name+".yaml"), address: address}
@@ -51,7 +51,7 @@ func (m *machine) do(args ...string) string {
 	return out
 }
 
-// start runs a command that goes on.
+// start starts a long-running command.
 func (m *machine) start(args ...string) {
 	m.t.Helper()
 	log, err := os.OpenFile(m.logFile(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
@@ -96,7 +96,7 @@ func (m *machine) kill() {
 	<-m.done
 }
 
-// leaves waits for an end that is a good one, with the database set aside.
+// leaves waits for a successful exit and checks that the database was renamed.
 func (m *machine) leaves() {
 	m.t.Helper()
 	m.wait(m.done)
@@ -119,8 +119,8 @@ func (m *machine) until(want string) {
 
 func (m *machine) token() string { m.t.Helper(); return strings.TrimSpace(m.do("token", "create")) }
 
-// Two nodes with a witness survive the loss of any one of the three; the witness is evicted, a node
-// leaves, and comes back as another.
+// Two nodes with a witness survive the loss of any one of the three. Then the witness is evicted,
+// and a node leaves and rejoins with a new ID.
 func TestPairWithWitness(t *testing.T) {
 	testnode.SkipIfShort(t)
 	a, b, w := newMachine(t, "n1", testnode.Address(41)), newMachine(t, "n2", testnode.Address(42)), newMachine(t, "w", testnode.Address(43))
@@ -160,7 +160,7 @@ func TestPairWithWitness(t *testing.T) {
 	if out := a.do("evict", "w"); out != "W is no longer part of cluster C1\n" {
 		t.Errorf("evict prints %q", out)
 	}
-	w.notified("witness")("READY=1") // systemd takes an end before that for a failure
+	w.notified("witness")("READY=1") // systemd treats an exit before READY as a failure
 	w.leaves()
 	a.until(`quorum: 1 of 1 votes`)
 	// The only voter leaves: the other node gets the vote.
@@ -179,7 +179,7 @@ func TestPairWithWitness(t *testing.T) {
 	leaver.until(`(?s): active.*(?m)^3 +N`)
 }
 
-// A node that is not let in says why, and how to help it.
+// A refused join explains the cause and the remedy.
 func TestJoinRefused(t *testing.T) {
 	addr := testnode.Address(50)
 	dir := filepath.Join(t.TempDir(), "db")
@@ -226,7 +226,7 @@ func TestJoinRefused(t *testing.T) {
 	}
 }
 
-// A node of three goes on alone in a new epoch; the others come back and join it.
+// One of three nodes continues alone in a new epoch, and the others rejoin it.
 func TestForceQuorum(t *testing.T) {
 	testnode.SkipIfShort(t)
 	dir := t.TempDir()

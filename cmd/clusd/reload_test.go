@@ -30,8 +30,7 @@ func (m *machine) application(line string) {
 	})
 }
 
-// TestStopIsPatient: a node that is stopped lets its resources end by themselves, though that takes
-// longer than a lease and a poll.
+// A stopping node lets its resources shut down, even if that takes longer than a lease and a poll.
 func TestStopIsPatient(t *testing.T) {
 	testnode.SkipIfShort(t)
 	m := newMachine(t, "n1", testnode.Address(52))
@@ -54,8 +53,7 @@ func TestStopIsPatient(t *testing.T) {
 	}
 }
 
-// TestReloadTooLate: a next program that finds the incarnation over stops what runs, and starts it
-// again.
+// If the incarnation has ended during a reload, the new process restarts the resources.
 func TestReloadTooLate(t *testing.T) {
 	testnode.SkipIfShort(t)
 	m := newMachine(t, "n1", testnode.Address(48))

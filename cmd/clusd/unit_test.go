@@ -14,8 +14,7 @@ import (
 	"clusd/internal/testnode"
 )
 
-// The unit file runs a command that there is, and gives up on exit codes that mean what it says of
-// them.
+// The unit runs commands that exist, and prevents a restart only for permanent errors.
 func TestUnitFile(t *testing.T) {
 	unit := map[string]string{}
 	for line := range strings.Lines(testnode.ReadFile(t, "clusd.service")) {
@@ -46,7 +45,7 @@ func TestUnitFile(t *testing.T) {
 	if c, err := config.Parse("x.yaml", []byte(testnode.MinimalConfig)); err != nil || unit["RequiresMountsFor"] != c.Dir {
 		t.Errorf("RequiresMountsFor=%s, but the database is not there: %v", unit["RequiresMountsFor"], err)
 	}
-	// What applications need is theirs alone.
+	// The limits must leave room for the applications.
 	if unit["TasksMax"] != "infinity" || !strings.HasSuffix(unit["LimitNOFILE"], ":524288") {
 		t.Errorf("TasksMax=%s LimitNOFILE=%s", unit["TasksMax"], unit["LimitNOFILE"])
 	}
@@ -54,14 +53,14 @@ func TestUnitFile(t *testing.T) {
 		switch n, err := strconv.Atoi(code); {
 		case err != nil:
 			t.Error(err)
-		case n != exit.Config && n != exit.Database && n != exit.Access: // nor exitUsage, with which Go ends a program that crashes
+		case n != exit.Config && n != exit.Database && n != exit.Access: // not exit.Usage, which is also the code of a Go panic
 			t.Errorf("exit code %d may come from something that passes", n)
 		}
 	}
 	if unit["Type"] != "notify" || unit["KillMode"] != "process" || unit["Delegate"] != "yes" || unit["StartLimitIntervalSec"] != "0" {
 		t.Errorf("%v", unit)
 	}
-	// A machine that stops takes none of these from resources that still run.
+	// At shutdown these units must outlast the resources that depend on them.
 	for _, u := range []string{
 		"nfs-server.service", "open-iscsi.service", "iscsi.service", "iscsi-shutdown.service", "multipathd.service", "blk-availability.service",
 		"libvirtd.service", "virtqemud.service", "libvirt-guests.service", "virt-guest-shutdown.target",
@@ -73,8 +72,8 @@ func TestUnitFile(t *testing.T) {
 	if !slices.Contains(strings.Fields(unit["Wants"]), "virt-guest-shutdown.target") {
 		t.Error("guests of libvirt wait for a target that is not there")
 	}
-	// Without a bounding set the service has all capabilities; these it must not have, and without
-	// those it does not work.
+	// Without a bounding set the service has all capabilities. It must not have those of the first
+	// list, and needs those of the second.
 	for _, c := range []string{"CAP_SYS_TIME", "CAP_BPF", "CAP_PERFMON", "CAP_SYSLOG", "CAP_MAC_OVERRIDE", "CAP_LINUX_IMMUTABLE", "~"} {
 		if set := unit["CapabilityBoundingSet"]; set == "" || strings.Contains(set, c) {
 			t.Errorf("capabilities %q, and %s is among them", set, c)
@@ -82,7 +81,7 @@ func TestUnitFile(t *testing.T) {
 	}
 	for _, c := range []string{
 		"CAP_NET_BIND_SERVICE", "CAP_NET_ADMIN", "CAP_SYS_ADMIN", "CAP_KILL", "CAP_SETUID", "CAP_IPC_LOCK",
-		"CAP_SYS_MODULE", "CAP_MAC_ADMIN", // without which agents and podman start what they have started since the boot, and nothing else
+		"CAP_SYS_MODULE", "CAP_MAC_ADMIN", // to load modules and AppArmor profiles on first use
 	} {
 		if !slices.Contains(strings.Fields(unit["CapabilityBoundingSet"]), c) {
 			t.Errorf("%s is missing", c)
@@ -105,7 +104,7 @@ func TestUnitFile(t *testing.T) {
 	}
 	t.Run("systemd-analyze", func(t *testing.T) {
 		skip.UnlessInstalled(t, "systemd-analyze")
-		// It says what is wrong even where it goes on; the program is not installed here.
+		// systemd-analyze prints problems even if it succeeds. The binary is not installed here.
 		out, _ := exec.Command("systemd-analyze", "verify", "--man=no", "clusd.service").CombinedOutput()
 		for line := range strings.Lines(string(out)) {
 			if !strings.Contains(line, "is not executable") {
@@ -115,7 +114,7 @@ func TestUnitFile(t *testing.T) {
 	})
 }
 
-// TestStoppedDuringReload: a service that was stopped while it made way starts no other program.
+// A service that is stopped during a reload does not execute the new binary.
 func TestStoppedDuringReload(t *testing.T) {
 	next := &nextProgram{}
 	if err := next.execute("/nowhere", true); err != nil {

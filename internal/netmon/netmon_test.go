@@ -28,7 +28,7 @@ func TestOrderedAddresses(t *testing.T) {
 	}
 	for _, tt := range []struct{ have, want []string }{
 		{[]string{"10.0.0.1:1", "10.1.0.1:1"}, []string{"10.1.0.1:1", "10.0.0.1:1"}},
-		{[]string{"10.7.0.1:1", "10.9.0.1:1", "10.0.0.1:1"}, []string{"10.0.0.1:1", "10.7.0.1:1"}}, // on no network, and on one not to use
+		{[]string{"10.7.0.1:1", "10.9.0.1:1", "10.0.0.1:1"}, []string{"10.0.0.1:1", "10.7.0.1:1"}}, // an unknown network and a disabled one
 		{[]string{"10.9.0.1:1"}, []string{"10.9.0.1:1"}},                                           // better than none
 		{[]string{"name:1", "10.1.0.1:1"}, []string{"10.1.0.1:1", "name:1"}},
 	} {
@@ -61,7 +61,7 @@ func (n *networkNode) update(fn func(tx *clusdb.Tx) error) {
 	testnode.Update(n.t, n.db, fn)
 }
 
-// report publishes what the node has to say.
+// report publishes r as the node's report.
 func (n *networkNode) report(r detect.Report) {
 	n.t.Helper()
 	r.Incarnation, _ = n.db.RunLease()
@@ -74,7 +74,7 @@ func (n *networkNode) report(r detect.Report) {
 	})
 }
 
-// updateNetworks runs one and says whether it changed anything.
+// updateNetworks runs one reconciliation pass and reports whether it changed anything.
 func (n *networkNode) updateNetworks() (changed bool) {
 	n.t.Helper()
 	n.update(func(tx *clusdb.Tx) error {
@@ -89,7 +89,7 @@ func (n *networkNode) updateNetworks() (changed bool) {
 	return changed
 }
 
-// records gives the volatile records with a prefix.
+// records returns the first byte of each volatile record with the prefix.
 func (n *networkNode) records(prefix string) (out map[string]byte) {
 	n.t.Helper()
 	out = make(map[string]byte)
@@ -111,8 +111,7 @@ func (n *networkNode) keys() (k detect.Keys) {
 	return k
 }
 
-// TestNetworkUpdate: the leader makes keys, follows a report, and changes nothing when nothing has
-// changed.
+// The leader creates the keys and applies a report. A repeated pass changes nothing.
 func TestNetworkUpdate(t *testing.T) {
 	n := newNetworkNode(t, "")
 	if !n.updateNetworks() || n.updateNetworks() {
@@ -149,7 +148,7 @@ func TestNetworkUpdate(t *testing.T) {
 	})
 }
 
-// TestKeysRotate: asked for a new key, it goes on as the nodes say what they know.
+// A key rotation advances as the nodes report which keys they have.
 func TestKeysRotate(t *testing.T) {
 	n := newNetworkNode(t, "")
 	n.updateNetworks()
@@ -182,8 +181,7 @@ func (n *networkNode) interfaces() (list []clusdb.NetworkInterface) {
 	return list
 }
 
-// TestAdapterLabel: interfaces have the names that the configuration gives them, those of adapters
-// that come later too.
+// Interfaces use the configured label, including those of adapters added later.
 func TestAdapterLabel(t *testing.T) {
 	for _, tt := range []struct {
 		label string
@@ -221,8 +219,7 @@ func (n *networkNode) addSecondNode(adapters []detect.Adapter) {
 	})
 }
 
-// TestNetworkPreference: other nodes are to reach this one, and it sends heartbeats and gossip to
-// them, on the networks that are for nodes, in the order of their metrics.
+// Nodes use the networks that allow cluster traffic, in the order of their metrics.
 func TestNetworkPreference(t *testing.T) {
 	n := newNetworkNode(t, "")
 	other := testAdapters(true)
@@ -241,7 +238,7 @@ func TestNetworkPreference(t *testing.T) {
 		{clusdb.ValMetric, 1, []string{eth1, eth0}},
 		{clusdb.ValMetric, 99999, []string{eth0, eth1}},
 		{clusdb.ValRole, 0, []string{eth0}},
-		{clusdb.ValRole, 2, []string{eth0}}, // for clients alone
+		{clusdb.ValRole, 2, []string{eth0}}, // clients only
 		{clusdb.ValRole, 3, []string{eth0, eth1}},
 		{clusdb.ValMetric, 1, []string{eth1, eth0}},
 	} {
@@ -273,8 +270,8 @@ func TestNetworkPreference(t *testing.T) {
 	}
 }
 
-// TestBridges: where all machines have a bridge with the same address, nobody sends to himself and
-// calls the others lost.
+// If all machines have a bridge with the same address, a node does not send gossip to itself over
+// it.
 func TestBridges(t *testing.T) {
 	n := newNetworkNode(t, "")
 	own, other := testAdapters(true), testAdapters(true)
@@ -290,8 +287,8 @@ func TestBridges(t *testing.T) {
 	}
 }
 
-// startDetector runs the detector of a node, which loses patience with others only when it is told
-// to.
+// startDetector runs the detector of a node. Its threshold is so high that it loses no peer until
+// its timing is changed.
 func (n *networkNode) startDetector(node uint32, keys [][]byte) *detect.Detector {
 	n.t.Helper()
 	d, err := detect.New(detect.Config{
@@ -311,9 +308,8 @@ func (n *networkNode) startDetector(node uint32, keys [][]byte) *detect.Detector
 	return d
 }
 
-// TestDetectorFollowsDatabase: the detector takes the keys and the times that the database has, and
-// what it hears is in the status, as is that the guardian has no watchdog, though the configuration
-// names one.
+// The detector uses the keys and timing from the database. The report lists incompatible nodes and
+// a missing watchdog.
 func TestDetectorFollowsDatabase(t *testing.T) {
 	c := Config{Address: netip.MustParseAddr(testnode.Address(70)), GossipPort: 3343}
 	here, there := netip.AddrPortFrom(c.Address, c.GossipPort), netip.AddrPortFrom(c.Address.Next(), c.GossipPort)
@@ -347,11 +343,11 @@ func TestDetectorFollowsDatabase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	until(1, 0) // by the key
+	until(1, 0) // the key was updated
 	if err = other.SetKeys(old); err != nil {
 		t.Fatal(err)
 	}
-	until(0, 0) // by the times
+	until(0, 0) // the timing was updated
 	other.SetMeta(detect.Meta{Format: detect.Format + 1})
 	if err = other.SetKeys(now); err != nil {
 		t.Fatal(err)

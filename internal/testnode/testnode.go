@@ -12,8 +12,7 @@ import (
 	"clusd/clusdb"
 )
 
-// SkipIfShort is for tests that start nodes: `make unit` goes without them, and the race detector,
-// which does not look into program.
+// SkipIfShort skips a test that starts nodes when the tests run with -short.
 func SkipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
@@ -21,8 +20,8 @@ func SkipIfShort(t *testing.T) {
 	}
 }
 
-// Address is a loopback address that no other test uses, here or in a
-// test process at the same time.
+// Address returns the nth loopback address of this test process. Concurrent test processes use
+// different ranges.
 func Address(n int) string {
 	return fmt.Sprintf("127.%d.%d.%d", 10+os.Getpid()>>8%80, 1+os.Getpid()%250, n)
 }

@@ -24,7 +24,7 @@ func TestConfigDefaults(t *testing.T) {
 	}
 }
 
-// The example must be a valid file that sets every key, or shows it in a comment.
+// The example file must be valid and mention every key.
 func TestConfigExample(t *testing.T) {
 	c, err := Load("../../../../docs/clusd.yaml")
 	if err != nil {
@@ -49,7 +49,7 @@ func TestConfigExample(t *testing.T) {
 	}
 }
 
-// Letters of all languages count as one each.
+// The length of a label counts characters, not bytes.
 func TestConfigAdapterLabel(t *testing.T) {
 	label := strings.Repeat("ü", 61) + "-1"
 	if c, err := Parse("x.yaml", []byte(testnode.MinimalConfig+"  adapter_label: "+label+"\n")); err != nil || c.Network().Label() != label {
@@ -57,7 +57,7 @@ func TestConfigAdapterLabel(t *testing.T) {
 	}
 }
 
-// Editors of Windows put a mark before the text.
+// Windows editors write a byte order mark and CRLF.
 func TestConfigOfWindows(t *testing.T) {
 	if c, err := Parse("x.yaml", []byte("\ufeff"+strings.ReplaceAll(testnode.MinimalConfig, "\n", "\r\n"))); err != nil || c.NodeName != "N1" {
 		t.Errorf("got %+v, %v", c, err)
@@ -105,7 +105,7 @@ func TestConfigMistakes(t *testing.T) {
 	}
 }
 
-// All mistakes are told at once.
+// All errors in a file are reported together.
 func TestConfigAllMistakes(t *testing.T) {
 	_, err := Parse("x.yaml", []byte("dir: a\nfoo: b\n"))
 	if err == nil {
@@ -126,8 +126,8 @@ func FuzzConfig(f *testing.F) {
 	})
 }
 
-// TestSalvage: what was killed with its node is stopped though the configuration is wrong: where it
-// is, one line may tell.
+// The state directory is recovered from an invalid configuration, so that sweep can stop leftover
+// resources.
 func TestSalvage(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "clusd.yaml")
 	initial := Salvage(path).Dir

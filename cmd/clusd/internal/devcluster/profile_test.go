@@ -11,8 +11,8 @@ import (
 	"clusd/internal/testnode"
 )
 
-// clusctl finds the cluster by the user's own profile, which goes with the cluster; one that
-// somebody else has written stays.
+// clusd dev writes the user's default profile and removes it on exit. It never touches a profile
+// that it did not write.
 func TestDevProfile(t *testing.T) {
 	const foreign = "hosts: [192.0.2.1]\n"
 	tests := []struct{ name, address, before, meanwhile, during, after string }{

@@ -8,7 +8,7 @@ import (
 	"clusd/clusdb"
 )
 
-// TestFullDisk: the service is started again until there is space, wherever that was missing.
+// A full disk always produces an exit code after which systemd restarts the service.
 func TestFullDisk(t *testing.T) {
 	for _, full := range []error{clusdb.ErrNoSpace, &fs.PathError{Op: "write", Path: "clusd.pid", Err: syscall.ENOSPC}} {
 		for _, code := range []int{Database, Access} {

@@ -16,8 +16,7 @@ import (
 	"clusd/internal/testnode"
 )
 
-// What was refused is known after a restart, within bounds, however little is logged, and nobody
-// else can read it.
+// Refusals survive a restart at any log level. Their files are private and limited in size.
 func TestRefusalsSurvive(t *testing.T) {
 	c := &config.Config{Dir: t.TempDir(), NodeName: "N1", LogFormat: "json", LogLevel: zerolog.ErrorLevel}
 	logged, err := os.Create(filepath.Join(c.Dir, "stderr"))
@@ -75,9 +74,8 @@ func TestRefusalsSurvive(t *testing.T) {
 	}
 }
 
-// TestDeniedCallsStayFew: whoever makes calls that are denied, as fast as can be, pushes out
-// neither what others were denied nor changes, and it is told how many there were. Whoever deletes
-// as much does not push out who has changed accounts.
+// A flood of denied calls displaces neither changes nor the denials of other users, and its size is
+// recorded. A flood of changes does not displace account changes.
 func TestDeniedCallsStayFew(t *testing.T) {
 	logs := New(&config.Config{Dir: t.TempDir(), NodeName: "N1", LogFormat: "json", LogLevel: zerolog.Disabled})
 	changes := logs.Audit.Output(logs.accounts)
@@ -96,7 +94,7 @@ func TestDeniedCallsStayFew(t *testing.T) {
 	for range 3 * maxFileBytes / 256 {
 		denied("mallory")
 	}
-	for n := range 3 * maxFileBytes / 256 { // as a stranger does who makes up names
+	for n := range 3 * maxFileBytes / 256 { // an unauthenticated client with random names
 		logs.Audit.Warn().Str("user", strconv.Itoa(n)+pad[0]).Str("remote", "192.0.2.9:"+strconv.Itoa(1024+n%60000)).Msg("authentication refused")
 	}
 	count, most := map[string]int{}, 0
@@ -118,7 +116,7 @@ func TestDeniedCallsStayFew(t *testing.T) {
 	}
 }
 
-// TestForgedName: a name that a client has made up is one cell of one line, and moves no cursor.
+// A name chosen by a client stays in one cell and cannot control the terminal.
 func TestForgedName(t *testing.T) {
 	var out strings.Builder
 	forged := "x\n2026-01-01 10:00:00\tadmin\t10.0.0.9\tDeleteGroup\tchanged\tShop\x1b[A\u202e"

@@ -25,7 +25,7 @@ func TestConfigLevels(t *testing.T) {
 	}
 }
 
-// The newest lines are kept, and a question gets those that are not too old.
+// The buffer keeps the newest lines and filters them by time.
 func TestRecentLog(t *testing.T) {
 	r := &Recent{}
 	start := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)

@@ -13,15 +13,15 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// linesPerQueue is how many lines of these tests logQueueSize has room for.
+// linesPerQueue is how many test lines fit into maxQueuedBytes.
 const linesPerQueue = 1024
 
 func queuedLineOf(n int) string {
 	return fmt.Sprintf("%04d %s\n", n, strings.Repeat("x", maxQueuedBytes/linesPerQueue-len("0000 \n")))
 }
 
-// TestLogQueue: a line is written when Write returns, unless nobody reads. Then two waits are all
-// that it costs, and what does not fit is counted.
+// A line has been written when Write returns, unless the reader stalls. A stall costs two timeouts,
+// and dropped lines are counted.
 func TestLogQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out, file := io.Pipe() // has no buffer
@@ -80,7 +80,7 @@ func TestLogQueue(t *testing.T) {
 	})
 }
 
-// TestLogQueueLosesNothing: a reader that was away for a moment gets all, however much is logged.
+// A reader that stalls briefly receives every line.
 func TestLogQueueLosesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out, file := io.Pipe()
@@ -102,7 +102,7 @@ func TestLogQueueLosesNothing(t *testing.T) {
 	})
 }
 
-// TestLogQueueEnd: a process may end just when its last line was written.
+// flush is safe while the last line is being written.
 func TestLogQueueEnd(t *testing.T) {
 	q := &Queue{file: io.Discard}
 	for range 20_000 {
@@ -113,7 +113,7 @@ func TestLogQueueEnd(t *testing.T) {
 	}
 }
 
-// BenchmarkLog says what a line costs whoever logs it, when it is read.
+// BenchmarkLog measures the cost of writing a line while the reader keeps up.
 func BenchmarkLog(b *testing.B) {
 	read, write, err := os.Pipe()
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"clusd/msrpc/auth"
 )
 
-// Each policy takes the mechanisms that configuration.md says, and no other, also within SPNEGO.
-// Only negotiate asks a domain about NTLM.
+// Each policy accepts exactly the documented mechanisms, also within SPNEGO. Only negotiate passes
+// NTLM logons to a domain.
 func TestPolicies(t *testing.T) {
 	users, err := auth.CreateUsers(filepath.Join(t.TempDir(), "users.json"))
 	if err != nil {
@@ -45,7 +45,7 @@ func TestPolicies(t *testing.T) {
 	}
 }
 
-// What a machine calls itself in its /etc/hosts is no fault of DNS.
+// A loopback entry for the node in /etc/hosts is not reported as a DNS error.
 func TestKeytabCheckNames(t *testing.T) {
 	for addr, want := range map[string]string{
 		"127.0.1.1":  "ok     NODE1 is this machine itself",

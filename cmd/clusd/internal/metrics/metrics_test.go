@@ -34,7 +34,7 @@ var update = flag.Bool("update", false, "write the files that tests compare with
 
 const metricsDocument = "../../../../docs/metrics.md"
 
-// docs/metrics.md lists exactly the metrics that there are. -update writes it.
+// docs/metrics.md lists exactly the existing metrics. -update regenerates its table.
 func TestMetricsDocument(t *testing.T) {
 	text, err := os.ReadFile(metricsDocument)
 	if err != nil {
@@ -54,7 +54,7 @@ func TestMetricsDocument(t *testing.T) {
 	ch := make(chan *prometheus.Desc, 10)
 	NewRPC().Describe(ch)
 	close(ch)
-	for d := range ch { // their names and helps are only in their text
+	for d := range ch { // a Desc exposes its name and help only through String
 		var name, help, labels string
 		s := d.String()
 		if _, err := fmt.Sscanf(s, "Desc{fqName: %q, help: %q, unit: \"\", constLabels: {}, variableLabels: %s", &name, &help, &labels); err != nil {
@@ -78,7 +78,7 @@ func TestHealth(t *testing.T) {
 	if err := clusdb.Form(dir, clusdb.FormOptions{Cluster: "C1", Node: "N1", Addresses: []string{listen}}); err != nil {
 		t.Fatal(err)
 	}
-	// Its guardian never says that it may serve.
+	// No guardian allows this node to serve.
 	db, err := clusdb.Open(clusdb.Options{Dir: dir, Logger: zerolog.Nop(), Listen: []string{listen}, Guarded: true})
 	if err != nil {
 		t.Fatal(err)
@@ -99,7 +99,7 @@ func TestHealth(t *testing.T) {
 	check(false, http.StatusServiceUnavailable, `{"healthy":false,"ready":false,"state":"stopped",`)
 }
 
-// pipeListener is a listener whose connections are made in memory.
+// pipeListener is a listener for in-memory connections.
 type pipeListener chan net.Conn
 
 func (c pipeListener) Accept() (net.Conn, error) {
@@ -113,8 +113,7 @@ func (c pipeListener) Close() error { return nil }
 
 func (c pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
 
-// Whoever asks for metrics and keeps the connection gets no more than the places that there are,
-// and not for long.
+// The server limits the number of connections and closes idle ones.
 func TestMetricsConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, door := boundedServer(http.NotFoundHandler()), make(pipeListener)
@@ -163,7 +162,7 @@ func (h *fakeHandler) Serve(*msrpc.Call) error { return h.err }
 
 func (h *fakeHandler) Blocks(uint16) bool { return false }
 
-// Calls are counted by the names of methods, with how they ended.
+// Calls are counted by method name and outcome.
 func TestRPCMetrics(t *testing.T) {
 	m := NewRPC()
 	h := &fakeHandler{}
@@ -206,8 +205,8 @@ func TestRPCMetrics(t *testing.T) {
 	}
 }
 
-// A change of owner is counted once, and none of before the node was active, whatever the wall
-// clock said.
+// Each change of owner is counted once. Changes from before the node became active are ignored,
+// regardless of the wall clock.
 func TestMovesMetric(t *testing.T) {
 	m := newClusterMetrics("NODE1", nil, nil, nil)
 	entry := func(seconds int, kind failover.MoveKind) engine.Entry {

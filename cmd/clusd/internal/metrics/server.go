@@ -65,7 +65,7 @@ func Start(c *config.Config, db *clusdb.DB, eng *engine.Engine, monitor func() r
 const (
 	maxConnections = 64
 	maxScrapes     = 4
-	maxHeaderBytes = 16 << 10         // octets
+	maxHeaderBytes = 16 << 10
 	clientTimeout  = 30 * time.Second // for reading, for writing and for idle connections
 )
 

@@ -12,9 +12,8 @@ import (
 	"clusd/internal/testnode"
 )
 
-// TestAccessAddress: the servers listen on the address of the cluster's name, on a leased one too,
-// and stay there while the machine has it: another one that is set counts from the next start of
-// the resource on.
+// The servers listen on the static or leased address of the cluster name for as long as the machine
+// has it. A new address takes effect when the resource restarts.
 func TestAccessAddress(t *testing.T) {
 	db := testnode.OpenDB(t)
 	a := &accessPoint{db: db, log: zerolog.Nop(), open: map[netip.Addr]context.CancelFunc{}}

@@ -14,8 +14,8 @@ import (
 	"clusd/resmon/guard"
 )
 
-// The guardian has a quarter of a lease to stop everything, also when the properties of the cluster
-// make leases longer.
+// The guardian has a quarter of a lease to stop all resources, even after the lease has been
+// lengthened.
 func TestStopBudget(t *testing.T) {
 	db := testnode.OpenDB(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -32,7 +32,7 @@ func TestStopBudget(t *testing.T) {
 	defer func() { cancel(); <-ended }()
 	for _, want := range []time.Duration{250 * time.Millisecond, 2500 * time.Millisecond} {
 		testnode.Update(t, db, func(tx *clusdb.Tx) error {
-			return tx.SetDWord(clusdb.Root, clusdb.ValSameSubnetDelay, uint32(want/time.Millisecond)) // four of them are a lease
+			return tx.SetDWord(clusdb.Root, clusdb.ValSameSubnetDelay, uint32(want/time.Millisecond)) // a lease is four delays
 		})
 		for got := time.Duration(0); got != want; {
 			select {
@@ -44,8 +44,8 @@ func TestStopBudget(t *testing.T) {
 	}
 }
 
-// Where the node's directory has a long name, a service has its guardian's where nothing is removed
-// because of its age.
+// If the node's directory has a long path, root's guardian directory is in /run, which systemd does
+// not clean by age.
 func TestGuardDir(t *testing.T) {
 	c := &config.Config{Dir: filepath.Join(t.TempDir(), strings.Repeat("long", guard.MaxDir/4))}
 	dir, err := guardDir(c)

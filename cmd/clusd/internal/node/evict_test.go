@@ -62,13 +62,13 @@ func startMember(t *testing.T, dir, address string) *member {
 	return m
 }
 
-// progressLines passes on what is told while something goes on.
+// progressLines is a writer that sends each write to a channel.
 type progressLines chan string
 
 func (c progressLines) Write(p []byte) (int, error) { c <- string(p); return len(p), nil }
 
-// An eviction goes on for as long as a group needs to leave, and says so. Who gives up gets the
-// node back; when it ends well, the node has no vote any more, though it had the only one.
+// An eviction waits for a group to move and reports that. Cancelling it keeps the node. After it
+// succeeds the node has no vote, even if it was the only voter.
 func TestEvictWaits(t *testing.T) {
 	testnode.SkipIfShort(t)
 	dir, first, second := t.TempDir(), testnode.Address(60), testnode.Address(61)
@@ -146,7 +146,7 @@ func TestEvictWaits(t *testing.T) {
 		case terr := <-ended:
 			t.Fatalf("ended while the group is still there: %v", terr)
 		}
-		select { // it may have said so before anything went offline
+		select { // progress may be reported before anything goes offline
 		case <-held:
 		case <-time.After(time.Minute):
 			t.Fatal("the group does not go offline")
@@ -175,7 +175,8 @@ func TestEvictWaits(t *testing.T) {
 	for a.db.Err() == nil && !isLeaving(a.db) {
 		<-time.After(time.Millisecond)
 	}
-	again, stop := context.WithTimeout(t.Context(), 100*time.Millisecond) // as when it is started again now: it stays until its lease is over
+	// If the node is restarted now, it must stay until its lease has expired.
+	again, stop := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer stop()
 	if _, _, err = identify(again, &config.Config{NodeName: "N1"}, a.db); !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, clusdb.ErrEvicted) {
 		t.Errorf("the evicted node says: %v", err)

@@ -17,8 +17,7 @@ import (
 	"clusd/internal/testnode"
 )
 
-// TestReloadAfterClockWasSet: the next program is known though, by the clock, it was started before
-// the one that it replaces.
+// The new process is recognised even if its start time is earlier than that of the old one.
 func TestReloadAfterClockWasSet(t *testing.T) {
 	c := &config.Config{Dir: t.TempDir()}
 	l, err := net.Listen("unix", c.ControlFile())
@@ -41,8 +40,8 @@ func TestReloadAfterClockWasSet(t *testing.T) {
 	}
 }
 
-// TestReloadPorts: the next program may have each port that this one has, whatever for, but none of
-// another program at a new address.
+// A reload may reuse the ports of the running node, but not a port that another process has at a
+// new address.
 func TestReloadPorts(t *testing.T) {
 	here, there := netip.MustParseAddr(testnode.Address(49)), netip.MustParseAddr(testnode.Address(50))
 	own, err := listen(here, 0, "")
@@ -64,8 +63,8 @@ func TestReloadPorts(t *testing.T) {
 	}
 }
 
-// TestReloadOlder: a program that does not know what the nodes write by now would end with the
-// first of it, and again at each start.
+// A binary that is too old for the cluster's command version is refused, because it would exit at
+// every start.
 func TestReloadOlder(t *testing.T) {
 	c := &config.Config{NodeAddress: netip.MustParseAddr("127.0.0.1")}
 	running := &status.Node{Program: "9.0"}

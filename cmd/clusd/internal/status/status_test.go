@@ -16,7 +16,7 @@ import (
 	"clusd/internal/testnode"
 )
 
-// What a state does not say is said in remarks, with what to do about it.
+// Remarks report conditions that the state does not show, with advice.
 func TestRemarks(t *testing.T) {
 	r := nodeRemarks([]nodeNote{
 		{Name: "NODE1", Unfenced: true},
@@ -39,7 +39,7 @@ func TestRemarks(t *testing.T) {
 	}
 }
 
-// TestStates: the state of a node that is up, or that others hear, is not that it is down.
+// A node that is up or still sends gossip is not shown as down.
 func TestStates(t *testing.T) {
 	s := Node{Status: clusdb.Status{Cluster: "C1"}}
 	tests := []struct {
@@ -99,7 +99,7 @@ func TestCollectReadsReports(t *testing.T) {
 	}
 }
 
-// A suspension that is over is a note. One that lasts is shown by the node itself.
+// A past suspension is a note. A current one is a problem, reported by the node itself.
 func TestStatusShowsSuspensions(t *testing.T) {
 	s := Node{Nodes: []nodeNote{{Name: "NODE1"}, {Name: "NODE2", SuspendedFor: 7900 * time.Millisecond}}}
 	if r := nodeRemarks(s.Nodes); len(r.Problems) != 0 || len(r.Notes) != 1 || !strings.HasPrefix(r.Notes[0], "suspended within the last hour: NODE2 for 7.9s") {
