@@ -43,6 +43,7 @@ type nodeNote struct {
 // suspensionShownFor is how long status mentions a suspension.
 const suspensionShownFor = time.Hour
 
+// Collect returns the status of the local node. On a witness eng is nil.
 func Collect(db *clusdb.DB, eng *engine.Engine) (s Node, err error) {
 	s.Program, s.Started = buildinfo.Version, started
 	if s.Status, err = db.Status(); err != nil || s.Cluster == "" { // the database is still being received
@@ -58,7 +59,9 @@ func Collect(db *clusdb.DB, eng *engine.Engine) (s Node, err error) {
 		if readErr != nil {
 			return readErr
 		}
-		s.Suspended = eng.Suspended(tx)
+		if eng != nil {
+			s.Suspended = eng.Suspended(tx)
+		}
 		blocked, readErr := eng.Blocked(tx)
 		if readErr != nil {
 			return readErr

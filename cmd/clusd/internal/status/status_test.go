@@ -77,7 +77,8 @@ func TestStates(t *testing.T) {
 	}
 }
 
-// The report that a node has published is reflected in the status.
+// The report that a node has published is reflected in the status, even without an engine, as on
+// a witness.
 func TestCollectReadsReports(t *testing.T) {
 	db := testnode.OpenDB(t)
 	report := detect.Report{Unfenced: true, Incompatible: []uint32{2}}
