@@ -28,6 +28,8 @@ func (c Config) Adapters() ([]detect.Adapter, error) {
 	return detect.Adapters()
 }
 
+// ToInterfaces converts adapters to database records. If label is "", the interfaces are named
+// after their adapters.
 func ToInterfaces(list []detect.Adapter, label string) []clusdb.Interface {
 	out := make([]clusdb.Interface, len(list))
 	for i, a := range list {

@@ -29,8 +29,10 @@ func Address(n int) string {
 // Port returns the port of a TCP listener.
 func Port(l net.Listener) uint16 { return l.Addr().(*net.TCPAddr).AddrPort().Port() }
 
+// MinimalConfig is the smallest valid clusd.yaml.
 const MinimalConfig = "node:\n  name: n1\n  address: 127.0.0.1\n"
 
+// ReadFile returns the contents of a file that must exist.
 func ReadFile(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(path)

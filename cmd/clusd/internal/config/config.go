@@ -57,12 +57,16 @@ type Config struct {
 	LogLevels     map[string]zerolog.Level // by subsystem
 }
 
+// UsersFile returns the path of the accounts file.
 func (c *Config) UsersFile() string { return filepath.Join(c.Dir, "users.json") }
 
+// DatabaseDir returns the directory of the cluster database.
 func (c *Config) DatabaseDir() string { return filepath.Join(c.Dir, "db") }
 
+// BackupDir returns the directory for backups that clients request.
 func (c *Config) BackupDir() string { return filepath.Join(c.Dir, "backup") }
 
+// PIDFile returns the path of the file with the running node's process ID.
 func (c *Config) PIDFile() string { return filepath.Join(c.Dir, "clusd.pid") }
 
 // Load reads a configuration file. The error has one line per problem, with the file, line, key and
@@ -207,6 +211,7 @@ func (c *Config) Network() netmon.Config {
 // The control socket is how the other commands reach a running node: HTTP and
 // JSON on a Unix socket that only the owner of the node's directory can open.
 
+// ControlFile returns the path of the control socket.
 func (c *Config) ControlFile() string { return filepath.Join(c.Dir, "control.sock") }
 
 // MachineName returns the name of this node's machine account, without the $.
@@ -224,6 +229,7 @@ type Listener struct {
 	Port uint16 // 0: any
 }
 
+// Ports lists the ports that a node must be able to open.
 func (c *Config) Ports() []Listener {
 	peers := netip.IPv4Unspecified()
 	if c.NodeAddress.IsLoopback() {
@@ -245,6 +251,7 @@ func (c *Config) PeerListen() string {
 	return net.JoinHostPort("", strconv.Itoa(int(c.NodePort)))
 }
 
+// HandoverFile returns the path of the state that a reload passes to the next process.
 func (c *Config) HandoverFile() string { return filepath.Join(c.Dir, "succession.json") }
 
 // Salvage returns the usable parts of an invalid configuration file: at least dir, if a line sets

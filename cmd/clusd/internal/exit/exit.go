@@ -43,10 +43,12 @@ func (f *Error) Error() string { return f.err.Error() }
 
 func (f *Error) Unwrap() error { return f.err }
 
+// Errorf returns an error, formatted as by fmt.Errorf, that makes the process exit with code.
 func Errorf(code int, format string, args ...any) error {
 	return &Error{code, fmt.Errorf(format, args...)}
 }
 
+// Code returns the exit code for err.
 func Code(err error) int {
 	f := (*Error)(nil)
 	switch {

@@ -37,6 +37,7 @@ type AuditEntry struct {
 	What    string
 }
 
+// PrintAudit prints audit entries as a table.
 func PrintAudit(out io.Writer, list []AuditEntry) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "TIME\tUSER\tFROM\tCALL\tOUTCOME\tWHAT")

@@ -35,6 +35,7 @@ var configureGlobals = sync.OnceFunc(func() {
 	stdlog.SetOutput(Stderr) // for net/http
 })
 
+// New returns the loggers for a configuration.
 func New(c *config.Config) *Loggers {
 	configureGlobals()
 	format := func(w io.Writer) io.Writer { return w }
@@ -75,6 +76,7 @@ func (l *Loggers) For(subsystem string) zerolog.Logger {
 	return log
 }
 
+// IsTerminal reports whether f is a terminal.
 func IsTerminal(f *os.File) bool {
 	_, err := unix.IoctlGetTermios(int(f.Fd()), unix.TCGETS)
 	return err == nil

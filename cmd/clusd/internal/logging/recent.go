@@ -17,6 +17,7 @@ type Recent struct {
 // maxRecentBytes limits the buffer. It holds several hours of lines at level info.
 const maxRecentBytes = 4 << 20
 
+// Write stores a line and discards the oldest lines above maxRecentBytes.
 func (r *Recent) Write(line []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -19,6 +19,7 @@ type RPC struct {
 	refused *prometheus.CounterVec
 }
 
+// NewRPC returns RPC metrics without any series.
 func NewRPC() *RPC {
 	return &RPC{
 		prometheus.NewCounterVec(prometheus.CounterOpts{Name: "clusd_rpc_calls_total", Help: "RPC calls by interface, method and outcome: ok, or fault."}, []string{"interface", "method", "outcome"}),
@@ -32,12 +33,14 @@ func NewRPC() *RPC {
 	}
 }
 
+// Describe implements prometheus.Collector.
 func (m *RPC) Describe(ch chan<- *prometheus.Desc) {
 	m.calls.Describe(ch)
 	m.seconds.Describe(ch)
 	m.refused.Describe(ch)
 }
 
+// Collect implements prometheus.Collector.
 func (m *RPC) Collect(ch chan<- prometheus.Metric) {
 	m.calls.Collect(ch)
 	m.seconds.Collect(ch)

@@ -85,6 +85,7 @@ func boundedServer(h http.Handler) *http.Server {
 	}
 }
 
+// Stop closes the server and its connections.
 func (m *Server) Stop() {
 	m.end()
 	_ = m.server.Close()

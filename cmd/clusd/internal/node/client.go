@@ -92,6 +92,7 @@ func send(ctx context.Context, c *config.Config, method, path string, in any) (i
 	return nil, exit.Errorf(exit.Database, "the node says: %s", bytes.TrimSpace(text))
 }
 
+// CreateToken asks the running node for a join token that is valid for life.
 func CreateToken(ctx context.Context, c *config.Config, life time.Duration) (token string, err error) {
 	addr := netip.AddrPortFrom(c.NodeAddress, c.NodePort).String()
 	return token, Call(ctx, c, http.MethodPost, "/token", tokenRequest{life, addr}, &token)

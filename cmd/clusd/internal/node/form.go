@@ -152,6 +152,7 @@ func CreateUsers(c *config.Config) error {
 	return nil
 }
 
+// LoadUsers opens the node's accounts file.
 func LoadUsers(c *config.Config) (*auth.Users, error) {
 	users, err := auth.LoadUsers(c.UsersFile())
 	if errors.Is(err, fs.ErrNotExist) {

@@ -41,6 +41,7 @@ type replicaView struct {
 	Addresses []string `json:"addresses"`
 }
 
+// NewView returns the view of a status. name is the name of the local node.
 func NewView(name string, node Node) View {
 	s := node.Status
 	v := View{
@@ -65,6 +66,7 @@ func NewView(name string, node Node) View {
 	return v
 }
 
+// Print prints a status as text. name is the name of the local node.
 func Print(out io.Writer, name string, node Node) error {
 	s, v := node.Status, NewView(name, node)
 	fmt.Fprintf(out, "%s: %s, term %d, applied %d, stable %d, lease %s renewed every %s\n",
@@ -147,6 +149,7 @@ func IsActive(s clusdb.Status) bool {
 	return s.Serving && s.State == clusdb.StateReadWrite && !s.Prevented
 }
 
+// StateText describes the state of the local node.
 func StateText(s clusdb.Status) string {
 	switch {
 	case s.Prevented:
