@@ -51,8 +51,11 @@ linters:
           deny:
             - {pkg: clusd/clusdb$, desc: registry and quorum are below the rest of clusdb}
             - {pkg: clusd/clusdb/schema, desc: registry and quorum are below the rest of clusdb}
-            - {pkg: clusd/clusdb/internal/raftlog, desc: registry and quorum are below the rest of clusdb}
-            - {pkg: clusd/clusdb/internal/store, desc: registry and quorum are below the rest of clusdb}
+        clusdb-internal:
+          files: ["**/clusdb/internal/**", "!$test"]
+          deny:
+            - {pkg: clusd/clusdb/registry, desc: the registry applies commands to the store}
+            - {pkg: clusd/clusdb/schema, desc: the schema is above the registry}
         clusdb-parts:
           files: ["**/clusdb/schema/**", "**/clusdb/internal/**", "!$test"]
           deny: [{pkg: clusd/clusdb$, desc: clusdb imports its parts}]

@@ -49,10 +49,10 @@ COUNTS = $(shell go list ./... | grep -v -E '/conformance/(bench|clients|compat|
 # Those of COUNTS that start no resource hosts: `make unit`.
 UNIT = $(filter-out clusd/resmon clusd/resmon/types/% clusd/failover/engine,$(COUNTS))
 
-# The tiers divide COUNTS in three. The tests of ROOTED all need root, and only `make test-system`
+# The tiers divide COUNTS in three. The tests of ROOTED depend on root, and only `make test-system`
 # runs them. In MIXED some tests need root or another program: `make test` runs these packages with
 # -short, and `make test-system` runs them in full. `make test` runs PLAIN in full.
-ROOTED = $(call packages-with,(typetest|nodes)\.Main)
+ROOTED = clusd/resmon $(call packages-with,(typetest|nodes)\.Main)
 NEEDS_SYSTEM := skip\.Unless|Gete?uid|LookPath|Cgroup
 MIXED = $(filter-out $(ROOTED),$(filter $(call packages-with,$(NEEDS_SYSTEM)),$(COUNTS)))
 PLAIN = $(filter-out $(ROOTED) $(MIXED),$(COUNTS))

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/internal/skip"
 	"clusd/resmon/guard"
 )
 
@@ -218,6 +219,7 @@ func faultyResource(id string, pairs ...string) Resource {
 
 // root returns the parent cgroup of the scopes.
 func (n *node) root() string {
+	skip.UnlessRoot(n.t, "to create cgroups")
 	// The root stays the same even while the guardian is being replaced.
 	text, _ := os.ReadFile(filepath.Join(n.dir, guard.RootOf))
 	var root struct{ Cgroup string }

@@ -191,6 +191,7 @@ func (p *proc) online(r Resource) {
 // apps brings several kinds of application online and returns their root cgroup.
 func (p *proc) apps() (cgroup string) {
 	p.t.Helper()
+	skip.UnlessRoot(p.t, "to create cgroups")
 	separate := app("separate", "sleep")
 	separate.SeparateMonitor = true
 	all := []Resource{app("plain", "sleep"), app("daemon", "fork"), app("stubborn", "ignore-term", "fork"), separate}

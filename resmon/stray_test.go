@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/skip"
 	"clusd/resmon/scope"
 )
 
@@ -20,6 +21,7 @@ import (
 // processes.
 func strays(t *testing.T) func() string {
 	t.Helper()
+	skip.UnlessRoot(t, "to create cgroups")
 	dir, err := scope.NewCgroup(fmt.Sprintf("test-stray-%d", os.Getpid()))
 	if err != nil {
 		t.Fatal(err)

@@ -316,7 +316,7 @@ func TestNodeDied(t *testing.T) {
 		n.write(c.left)
 		if c.elsewhere {
 			n.edit(func(tx *clusdb.Tx) error {
-				return write(tx, id, 7, []contents{{path: n.file, files: []file{{Name: ".", Mode: 0o600, Data: []byte("theirs")}}}}, 7)
+				return write(tx, id, 7, []contents{{path: n.file, files: []file{{Name: ".", Mode: 0o600, UID: os.Getuid(), GID: os.Getgid(), Data: []byte("theirs")}}}}, 7)
 			})
 		}
 		n.start()

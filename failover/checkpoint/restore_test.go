@@ -22,7 +22,7 @@ import (
 func (n *node) theirs(text string) {
 	n.t.Helper()
 	n.edit(func(tx *clusdb.Tx) error {
-		return write(tx, id, 7, []contents{{path: n.file, files: []file{{Name: ".", Mode: 0o600, Data: []byte(text)}}}}, 7)
+		return write(tx, id, 7, []contents{{path: n.file, files: []file{{Name: ".", Mode: 0o600, UID: os.Getuid(), GID: os.Getgid(), Data: []byte(text)}}}}, 7)
 	})
 }
 
@@ -215,7 +215,7 @@ func TestRefusedSetAside(t *testing.T) {
 		}
 		n.write(left)
 		n.edit(func(tx *clusdb.Tx) error {
-			return write(tx, id, 7, []contents{{path: n.file, files: []file{{Name: ".", Mode: 0o600, Data: []byte("theirs")}}}}, 7)
+			return write(tx, id, 7, []contents{{path: n.file, files: []file{{Name: ".", Mode: 0o600, UID: os.Getuid(), GID: os.Getgid(), Data: []byte("theirs")}}}}, 7)
 		})
 		n.want(n.do(resmon.Online), resmon.Onlined, "theirs", 1)
 		if b, err := os.ReadFile(n.file + ".clusd-1"); string(b) != left {
@@ -238,7 +238,7 @@ func TestSetAsideOnce(t *testing.T) {
 	n.do(resmon.Online)
 	n.do(resmon.Offline)
 	n.edit(func(tx *clusdb.Tx) error {
-		theirs := []file{{Name: ".", Mode: 0o600, Data: []byte("theirs")}}
+		theirs := []file{{Name: ".", Mode: 0o600, UID: os.Getuid(), GID: os.Getgid(), Data: []byte("theirs")}}
 		return write(tx, id, 7, []contents{{path: n.file, files: theirs}, {path: beside, files: theirs}}, 7)
 	})
 	for range 3 {

@@ -26,10 +26,11 @@ const patience = 60 * time.Second
 // roots returns one root with cgroups and one without.
 func roots(t *testing.T) map[string]Root {
 	t.Helper()
+	skip.UnlessRoot(t, "to create cgroups")
 	mark := fmt.Sprintf("test-%d-%s", os.Getpid(), t.Name())
 	dir, err := NewCgroup("clusd-" + mark)
 	if err != nil {
-		t.Fatalf("the tests want a unified control group hierarchy that they may write: %v", err)
+		t.Skipf("needs a writable cgroup v2 hierarchy: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := (Root{Cgroup: dir}).RemoveAll(); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/skip"
 	"clusd/resmon/types"
 )
 
@@ -87,6 +88,7 @@ func (able) Start(_ types.Command, exited func(error)) (types.Process, error) {
 // If a script is gone, its external workload can be stopped by hand. The error says how to tell
 // clusd.
 func TestScriptStoppedByHand(t *testing.T) {
+	skip.UnlessRoot(t, "to write the marker file")
 	path := filepath.Join(t.TempDir(), "script")
 	if err := os.WriteFile(path, nil, 0o700); err != nil {
 		t.Fatal(err)
