@@ -1,15 +1,19 @@
-// Package checkpoint has files and directories follow resources from node to node: what a resource's registry and crypto checkpoints
-// name ([MS-CMRP] 3.1.1.1.1.1) is what it was when the resource ran last, whichever node it comes online on.
+// Package checkpoint replicates a resource's files and directories through the cluster database, so
+// that they follow the resource from node to node. The resource's registry and crypto checkpoints
+// ([MS-CMRP] 3.1.1.1.1.1) name the paths.
 //
-// It stands between the engine and the monitor. Before an Online it restores the files from the cluster database; while the resource
-// is online it stores what has changed, each second; and when the resource is proved stopped it stores the last of it before the engine
-// hears of that, so before another node may begin.
+// The package sits between the engine and the resource monitor. Before an Online, it restores the
+// files from the database. While the resource is online, it checks them every second and stores
+// changes. Once the resource is confirmed stopped, it stores their final state before it reports
+// the stop to the engine, and thus before another node can start the resource.
 //
-// A node that dies takes with it what was not stored yet: another node begins with what the database has. But when the resource comes
-// online again where it died, the files of that node are the newer ones, and count.
+// If a node crashes, its unstored changes are unavailable, and another node starts with the version
+// in the database. If the resource instead restarts on the node that crashed, that node's files are
+// newer and are kept.
 //
-// Files that the database never had are on one node only: they could not be stored, or were changed or made while the resource was not online there. The
-// database knows what each node had when both were the same; a restore sets aside what is something else.
+// Some files exist on only one node, because they could not be stored or were changed while the
+// resource was not online there. To recognize them, the database records what each node had when it
+// was last in sync. A restore renames any other files to PATH.clusd-N instead of overwriting them.
 package checkpoint
 
 import (
@@ -31,64 +35,66 @@ import (
 	"clusd/resmon"
 )
 
-// CheckCode is the control code that asks the node of a resource what speaks against a path as a checkpoint.
+// CheckCode is the control code that asks a resource's node whether a path can be a checkpoint.
 const CheckCode = 0x01a00411
 
-// Monitor is the monitor of a node's resources whose files follow them.
+// Monitor wraps a resource monitor and replicates the checkpoint files of its resources.
 type Monitor struct {
-	engine.Monitor // what runs them
+	engine.Monitor // the wrapped monitor
 
 	db      *clusdb.DB
 	local   func(func(tx *clusdb.Tx) error) error                      // db.Local
 	sync    func(ctx context.Context, at string, was, is []file) error // syncFiles
 	log     zerolog.Logger
-	storing context.Context // ends when it is too late to store anything
+	storing context.Context // cancelled when nothing more may be stored
 	tooLate context.CancelFunc
 	out     chan resmon.Event
-	own     chan resmon.Event // events that no monitor made, on their way to out
-	done    chan struct{}     // closed when nothing is handed on any more
+	own     chan resmon.Event // events from this package, to be sent to out
+	done    chan struct{}     // closed when Run stops forwarding events
 	wg      sync.WaitGroup    // of the followers
 	settled chan string       // resources whose last files are stored
 
-	// of Run's goroutine, by resource
-	said   map[string]status         // what its monitor has told last
-	behind map[string][]resmon.Event // what waits until its last files are stored, from its stop on
+	// Owned by Run's goroutine, and keyed by resource.
+	lastStatus map[string]status         // last status that the wrapped monitor reported
+	held       map[string][]resmon.Event // events held until the final files are stored, starting with the stop
 
-	mu        sync.Mutex           // guards what follows
+	mu        sync.Mutex           // guards the fields below
 	at        map[string]*follower // by resource: from its Online until the next one, or until it is closed
-	restoring map[string]bool      // resources whose files are being restored, also if nobody waits for that any more
+	restoring map[string]bool      // resources with a restore in progress, even an abandoned one
 }
 
-// status is the part of events that says how a resource is.
+// status holds the status fields of a resource's events.
 type status struct {
 	host        int
 	text        string
 	information uint64
 }
 
-// follower looks after the files of one resource, on a goroutine of its own and, when that has ended, on that of settle.
+// follower replicates the files of one resource. It is used by its own goroutine and, after that
+// has ended, by settle.
 type follower struct {
 	id     string
-	number uint64 // of the Online; 0 when the resource was online before
+	number uint64 // number of the Online command; 0 if the resource was already online
 	cancel context.CancelFunc
 	over   chan struct{} // closed when its goroutine has ended
 
 	// guarded by Monitor.mu
-	ready   bool             // the files are restored, and the monitor has the Online
-	queue   []resmon.Command // what was asked for before
-	stopped bool             // the resource is, so its files here are no longer the newest
+	ready   bool             // the files are restored and the Online was forwarded
+	queue   []resmon.Command // commands received before ready
+	stopped bool             // the resource has stopped, so the local files are not authoritative
 
-	listed  uint64            // when the paths were listed that the stamps are of
-	stamps  map[string]stamp  // of what was compared with the database
-	refused string            // why it has not the newest
-	noted   map[string]string // by path: what the database has of that
+	listed  uint64            // version of the path list that stamps refers to
+	stamps  map[string]stamp  // state of each path when it was last compared with the database
+	refused string            // why the database lacks the newest files
+	noted   map[string]string // the reasons recorded in the database, by path
 }
 
-// New makes a Monitor over another one, whose events nobody else takes. Run must run.
+// New returns a Monitor that wraps m and must be the only consumer of m's events. The caller must
+// call Run.
 func New(m engine.Monitor, db *clusdb.DB, log zerolog.Logger) *Monitor {
 	f := &Monitor{
-		Monitor: m, db: db, local: db.Local, sync: syncFiles, log: log, at: map[string]*follower{}, restoring: map[string]bool{}, said: map[string]status{},
-		behind: map[string][]resmon.Event{}, settled: make(chan string), out: make(chan resmon.Event), own: make(chan resmon.Event), done: make(chan struct{}),
+		Monitor: m, db: db, local: db.Local, sync: syncFiles, log: log, at: map[string]*follower{}, restoring: map[string]bool{}, lastStatus: map[string]status{},
+		held: map[string][]resmon.Event{}, settled: make(chan string), out: make(chan resmon.Event), own: make(chan resmon.Event), done: make(chan struct{}),
 	}
 	f.storing, f.tooLate = context.WithCancel(context.Background())
 	return f
@@ -97,19 +103,19 @@ func New(m engine.Monitor, db *clusdb.DB, log zerolog.Logger) *Monitor {
 // Events implements engine.Monitor.
 func (m *Monitor) Events() <-chan resmon.Event { return m.out }
 
-// lastStore is how long files may be stored after the end of the engine, and how long the last state of a resource's files is waited for: a file
-// system may hang.
+// lastStore limits how long files may still be stored after the engine has stopped, and how long a
+// stop waits to read a resource's final files. The file system may hang.
 const lastStore = 5 * time.Second
 
-// Run hands on events until the monitor has given its last one. After the end of ctx nobody takes them any more, but files
-// are still stored.
+// Run forwards events until the wrapped monitor closes its channel. After ctx ends, events are
+// discarded but files are still stored.
 func (m *Monitor) Run(ctx context.Context) {
 	defer m.tooLate()
 	defer m.await()
 	defer close(m.done)
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(lastStore, m.tooLate) })()
 	in := m.Monitor.Events()
-	for in != nil || len(m.behind) > 0 {
+	for in != nil || len(m.held) > 0 {
 		select {
 		case e, ok := <-in:
 			if ok {
@@ -118,8 +124,8 @@ func (m *Monitor) Run(ctx context.Context) {
 				in = nil
 			}
 		case id := <-m.settled:
-			waited := m.behind[id]
-			delete(m.behind, id)
+			waited := m.held[id]
+			delete(m.held, id)
 			m.pass(ctx, waited[0])
 			for _, e := range waited[1:] {
 				m.take(ctx, e)
@@ -135,11 +141,11 @@ func (m *Monitor) Run(ctx context.Context) {
 	close(m.out)
 }
 
-// take hands on an event of the monitor. That a resource is stopped waits until its files are stored, and so does what it says after that; other
-// resources do not.
+// take forwards an event of the wrapped monitor. A stop event, and later events of the same
+// resource, are held until its files are stored. Other resources are not delayed.
 func (m *Monitor) take(ctx context.Context, e resmon.Event) {
-	if waits, ok := m.behind[e.Resource]; ok {
-		m.behind[e.Resource] = append(waits, e)
+	if waits, ok := m.held[e.Resource]; ok {
+		m.held[e.Resource] = append(waits, e)
 		return
 	}
 	f := m.stopped(e)
@@ -147,7 +153,7 @@ func (m *Monitor) take(ctx context.Context, e resmon.Event) {
 		m.pass(ctx, e)
 		return
 	}
-	m.behind[f.id] = []resmon.Event{e}
+	m.held[f.id] = []resmon.Event{e}
 	m.wg.Go(func() {
 		m.settle(f)
 		m.settled <- f.id
@@ -166,7 +172,7 @@ func (m *Monitor) hand(ctx context.Context, e resmon.Event) {
 	}
 }
 
-// await waits for the followers, but not for long for one that hangs.
+// await waits for the followers, for at most lastStore.
 func (m *Monitor) await() {
 	defer time.AfterFunc(lastStore, m.tooLate).Stop()
 	over := make(chan struct{})
@@ -180,26 +186,26 @@ func (m *Monitor) await() {
 	}
 }
 
-// note keeps what a monitor says of a resource's status: it says nothing twice.
+// note remembers a resource's status, because the wrapped monitor reports only changes.
 func (m *Monitor) note(e resmon.Event) {
-	s := m.said[e.Resource]
+	s := m.lastStatus[e.Resource]
 	if e.Host != 0 {
 		s.host = e.Host
 	}
-	switch e.Kind { //nolint:exhaustive // the others do not bear the status
+	switch e.Kind { //nolint:exhaustive // other events carry no status
 	case resmon.Closed:
-		delete(m.said, e.Resource)
+		delete(m.lastStatus, e.Resource)
 		return
 	case resmon.Onlined, resmon.StatusText:
 		s.text, s.information = e.Text, e.StatusInformation
 	}
-	m.said[e.Resource] = s
+	m.lastStatus[e.Resource] = s
 }
 
-// complete adds to a text about checkpoints the rest of the resource's status, which the engine would take for changed. No text stands
-// for the resource's own.
+// complete fills in the other status fields of a checkpoint status event, which the engine would
+// otherwise treat as cleared. An empty text is replaced by the resource's own.
 func (m *Monitor) complete(e resmon.Event) resmon.Event {
-	s := m.said[e.Resource]
+	s := m.lastStatus[e.Resource]
 	e.Host, e.StatusInformation = s.host, s.information
 	if e.Text == "" {
 		e.Text = s.text
@@ -207,7 +213,7 @@ func (m *Monitor) complete(e resmon.Event) resmon.Event {
 	return e
 }
 
-// abandon ends the followers whose resources nobody tells of any more.
+// abandon cancels all followers, once no more events can arrive.
 func (m *Monitor) abandon() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -216,7 +222,7 @@ func (m *Monitor) abandon() {
 	}
 }
 
-// tell hands on an event that no monitor made.
+// tell sends an event that originates in this package.
 func (m *Monitor) tell(e resmon.Event) {
 	select {
 	case m.own <- e:
@@ -231,7 +237,7 @@ func (m *Monitor) Do(c resmon.Command) {
 	m.do(c)
 }
 
-// do is Do; m.mu is held.
+// do implements Do. The caller holds m.mu.
 func (m *Monitor) do(c resmon.Command) {
 	f := m.at[c.Resource.ID]
 	if f != nil && f.stopped && (c.Kind == resmon.Online || c.Kind == resmon.Close) {
@@ -255,16 +261,17 @@ func (m *Monitor) do(c resmon.Command) {
 	m.Monitor.Do(c)
 }
 
-// names tells whether a resource has files that follow it.
+// names reports whether a resource has any checkpoint paths.
 func (m *Monitor) names(id string) bool {
 	paths, _, err := m.paths(id)
 	if err != nil {
-		m.log.Error().Err(err).Str("resource", id).Msg("checkpoints not read")
+		m.log.Error().Err(err).Str("resource", id).Msg("failed to read checkpoint paths")
 	}
 	return len(paths) > 0
 }
 
-// begin starts a follower with an Online, or for a resource that is online. m.mu is held.
+// begin starts a follower, for an Online command or for a resource that is already online. The
+// caller holds m.mu.
 func (m *Monitor) begin(c resmon.Command, online bool) {
 	ctx, cancel := context.WithCancel(context.Background())
 	f := &follower{id: c.Resource.ID, cancel: cancel, over: make(chan struct{}), ready: online, stamps: map[string]stamp{}}
@@ -281,34 +288,35 @@ func (m *Monitor) begin(c resmon.Command, online bool) {
 	})
 }
 
-// lookEvery is how often files are looked at. A path that was stored has a rest in proportion to what that wrote on each node: a program may change
-// one small file of it all the time.
+// Files are polled every pollInterval. After a path is stored, polling pauses in proportion to its
+// size, because every node writes the whole path and a process may change one small file
+// constantly.
 const (
-	lookEvery   = time.Second
-	restPer     = 16_000 // octets for each second of the rest
-	longestRest = time.Minute
+	pollInterval        = time.Second
+	pauseBytesPerSecond = 16_000 // bytes stored per second of pause
+	maxPause            = time.Minute
 )
 
-func (c *contents) rest() time.Duration {
-	octets := 0
+func (c *contents) pollPause() time.Duration {
+	size := 0
 	for _, f := range c.files {
-		octets += len(f.Name) + len(f.Data)
+		size += len(f.Name) + len(f.Data)
 	}
-	return min(time.Duration(octets)*time.Second/restPer, longestRest)
+	return min(time.Duration(size)*time.Second/pauseBytesPerSecond, maxPause)
 }
 
-// follow stores what changes until the resource is stopped.
+// follow stores changes until the resource stops.
 func (m *Monitor) follow(ctx context.Context, f *follower) {
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
-	said := ""
+	lastStatus := ""
 	for {
 		switch err := m.keep(ctx, f, false); {
 		case err == nil:
-			said = ""
-		case err.Error() != said && ctx.Err() == nil: // a database may be full for days
-			said = err.Error()
-			m.log.Warn().Err(err).Str("resource", f.id).Msg("changed files not stored")
+			lastStatus = ""
+		case err.Error() != lastStatus && ctx.Err() == nil: // log once: a database may stay full for days
+			lastStatus = err.Error()
+			m.log.Warn().Err(err).Str("resource", f.id).Msg("failed to store changed checkpoint files")
 		}
 		select {
 		case <-ctx.Done():
@@ -318,14 +326,15 @@ func (m *Monitor) follow(ctx context.Context, f *follower) {
 	}
 }
 
-// changes are files that have changed since they were stored last.
+// changes holds the paths that have changed since they were last stored.
 type changes struct {
 	list    []contents
 	now     map[string]stamp
 	refused map[string]string // by path: why it cannot be stored
 }
 
-// keep stores the files that have changed since they were stored last, and that this node has newer ones from now on. restored: they have just been.
+// keep stores the changed files, and records this node as the holder of the newest ones. restored
+// means that the files have just been restored.
 func (m *Monitor) keep(ctx context.Context, f *follower, restored bool) error {
 	c, err := m.changes(ctx, f, restored, false)
 	if err != nil {
@@ -334,15 +343,16 @@ func (m *Monitor) keep(ctx context.Context, f *follower, restored bool) error {
 	return m.save(ctx, f, c, m.db.NodeID(), restored)
 }
 
-// changes reads them. last: the resource is stopped. Then, and after a restore, files are compared with the database, not only with what the file system
-// said of them. A path that is gone stays in the database: it comes back.
+// changes reads the changed files. last means that the resource has stopped. In that case and after
+// a restore, contents are compared with the database even if the file metadata is unchanged. A path
+// that was deleted stays in the database and will be restored.
 func (m *Monitor) changes(ctx context.Context, f *follower, restored, last bool) (c changes, err error) {
 	whole := last || restored
 	paths, listed, err := m.paths(f.id)
 	if err != nil {
 		return c, err
 	}
-	if listed != f.listed { // what was removed and added again is not in the database
+	if listed != f.listed { // a path that was removed and added again is not in the database
 		f.listed, f.stamps = listed, map[string]stamp{}
 	}
 	c.now, c.refused = map[string]stamp{}, map[string]string{}
@@ -351,14 +361,14 @@ func (m *Monitor) changes(ctx context.Context, f *follower, restored, last bool)
 			continue
 		}
 		files, is, err := scan(path, whole)
-		if err == nil && !whole && is.looks != f.stamps[path].looks {
+		if err == nil && !whole && is.metaHash != f.stamps[path].metaHash {
 			files, is, err = scan(path, true)
 		}
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 		case err != nil:
 			c.refused[path] = err.Error()
-		case is.looks != f.stamps[path].looks || whole:
+		case is.metaHash != f.stamps[path].metaHash || whole:
 			if err := m.compare(ctx, f.id, contents{path: path, files: files}, is, &c); err != nil {
 				return c, err
 			}
@@ -374,19 +384,20 @@ func (m *Monitor) changes(ctx context.Context, f *follower, restored, last bool)
 	return c, nil
 }
 
-// syncChanged is for files of a node that count as the newest when the resource starts there after a power cut: they must not be older than what the
-// database has. A busy disk may take long for that, and is not waited for after the end of ctx.
+// syncChanged syncs changed files to disk. If the resource restarts on this node after a power
+// failure, the local files are used, so they must not be older than the database. Syncing can be
+// slow on a busy disk; syncChanged stops waiting when ctx ends.
 func (m *Monitor) syncChanged(ctx context.Context, list []contents) {
 	over := make(chan struct{})
 	m.wg.Go(func() {
 		defer close(over)
 		for i := range list {
-			c := &list[i] // the rest of it may be written meanwhile
+			c := &list[i] // its other fields may be written concurrently
 			if c.files == nil || ctx.Err() != nil {
 				continue
 			}
 			if err := m.sync(ctx, c.path, c.was, c.files); err != nil && ctx.Err() == nil {
-				m.log.Warn().Err(err).Str("path", c.path).Msg("files of a checkpoint not synced")
+				m.log.Warn().Err(err).Str("path", c.path).Msg("failed to sync checkpoint files")
 			}
 		}
 	})
@@ -396,7 +407,7 @@ func (m *Monitor) syncChanged(ctx context.Context, list []contents) {
 	}
 }
 
-// compare adds what is at a path to the changes, if the database has something else.
+// compare adds a path to the changes if its files differ from those in the database.
 func (m *Monitor) compare(ctx context.Context, id string, here contents, is stamp, c *changes) error {
 	list, _, err := m.load(id, []string{here.path})
 	if err != nil {
@@ -406,7 +417,7 @@ func (m *Monitor) compare(ctx context.Context, id string, here contents, is stam
 	if len(list) > 0 {
 		has = list[0]
 	}
-	here.was, here.mark = has.files, mark{is.holds, has.version, is.mounts}
+	here.was, here.mark = has.files, mark{is.contentHash, has.version, is.mounts}
 	switch {
 	case here.mark == has.mark:
 	case reflect.DeepEqual(here.files, has.files):
@@ -421,20 +432,21 @@ func (m *Monitor) compare(ctx context.Context, id string, here contents, is stam
 			return nil
 		}
 		c.list = append(c.list, here)
-		is.next = time.Now().Add(here.rest())
+		is.next = time.Now().Add(here.pollPause())
 	}
 	c.now[here.path] = is
 	return nil
 }
 
-// copyNewer keeps what the database has of a path when a volume is mounted there that was missing: its files may be old, and are to be stored now.
+// copyNewer saves the database's version of a path to PATH.clusd-N when a missing volume has been
+// mounted there again. The volume's files may be older, and are about to replace that version.
 func (m *Monitor) copyNewer(ctx context.Context, has *contents, here []file, is stamp) error {
 	if has.mark == (mark{}) || is.mounts <= has.mark.mounts || !loses(has.files, here) {
 		return nil
 	}
-	to, there, err := aside(has.path, has.files)
+	to, there, err := backupPath(has.path, has.files)
 	if err == nil && !there {
-		m.log.Warn().Str("path", has.path).Str("to", to).Msg("a volume was mounted there: its files take the place of those in the copy")
+		m.log.Warn().Str("path", has.path).Str("to", to).Msg("a volume was mounted there: its files replace the stored ones, which are saved in a copy")
 		err = restore(ctx, to, has.files)
 	}
 	return err
@@ -442,10 +454,10 @@ func (m *Monitor) copyNewer(ctx context.Context, has *contents, here []file, is 
 
 func (m *Monitor) save(ctx context.Context, f *follower, c changes, holder uint32, mark bool) error {
 	if len(c.refused) > 0 && holder == 0 {
-		holder = m.db.NodeID() // what the database lacks is not replaced here by what it has
+		holder = m.db.NodeID() // keep the unstored local files if the resource restarts here
 	}
-	whatever := func(string, string) bool { return true } // a reason may name another file each second
-	if len(c.list) > 0 || mark || !maps.EqualFunc(c.refused, f.noted, whatever) {
+	ignoreReason := func(string, string) bool { return true } // compare only paths: a reason may name a different file each second
+	if len(c.list) > 0 || mark || !maps.EqualFunc(c.refused, f.noted, ignoreReason) {
 		if err := m.store(ctx, f.id, c, holder, mark); err != nil {
 			return err
 		}
@@ -455,7 +467,8 @@ func (m *Monitor) save(ctx context.Context, f *follower, c changes, holder uint3
 	return nil
 }
 
-// refuse says in the resource's status why its files do not follow it, and when they do again.
+// refuse reports in the resource's status why its files cannot be stored, and clears the report
+// once they can.
 func (m *Monitor) refuse(f *follower, why map[string]string) {
 	text := strings.Join(slices.Sorted(maps.Values(why)), "\n")
 	if text != "" {
@@ -469,9 +482,9 @@ func (m *Monitor) refuse(f *follower, why map[string]string) {
 	m.wg.Go(func() { m.tell(resmon.Event{Kind: resmon.StatusText, Number: f.number, Resource: f.id, Text: text}) })
 }
 
-// stopped gives the follower of a resource that an event says is stopped, once.
+// stopped returns the resource's follower if e is the first event to confirm that it has stopped.
 func (m *Monitor) stopped(e resmon.Event) *follower {
-	switch e.Kind { //nolint:exhaustive // the others do not say that a resource is stopped
+	switch e.Kind { //nolint:exhaustive // other events do not report a stop
 	case resmon.Stopped, resmon.Closed:
 	case resmon.Failed, resmon.OnlineFailed:
 		if !e.Proved {
@@ -486,19 +499,20 @@ func (m *Monitor) stopped(e resmon.Event) *follower {
 	if f == nil || !f.ready || f.stopped || e.Number < f.number {
 		return nil
 	}
-	f.stopped = true // and known as such: its properties may change still
+	f.stopped = true // keep the entry, because a Configure may still arrive
 	return f
 }
 
-// settle stores the last state of the files of a resource that is stopped, before anybody hears of that. It does not wait for ever for a file system that
-// hangs; what is read after that is not stored, since the resource may run elsewhere by then.
+// settle stores the final files of a stopped resource before the stop is reported. It waits at most
+// lastStore for the file system. Files read after that are not stored, because the resource may be
+// running elsewhere by then.
 func (m *Monitor) settle(f *follower) {
 	f.cancel()
 	read := make(chan changes, 1)
 	failed := make(chan error, 1)
 	m.wg.Go(func() {
 		<-f.over
-		ctx, cancel := context.WithTimeout(m.storing, lastStore/2) // what is not synced by then is stored all the same
+		ctx, cancel := context.WithTimeout(m.storing, lastStore/2) // files that are not synced by then are stored anyway
 		defer cancel()
 		if c, err := m.changes(ctx, f, false, true); err != nil {
 			failed <- err
@@ -517,11 +531,11 @@ func (m *Monitor) settle(f *follower) {
 		err = m.unread(f.id, fmt.Sprintf("could not be read within %v: is its file system there?", lastStore))
 	}
 	if err != nil {
-		m.log.Error().Err(err).Str("resource", f.id).Msg("the last state of the checkpoints was not stored: it counts only if the resource comes back to this node")
+		m.log.Error().Err(err).Str("resource", f.id).Msg("failed to store the final checkpoint files: they are used only if the resource restarts on this node")
 	}
 }
 
-// unread notes that this node may have newer files of all paths.
+// unread records that this node may have newer files for all paths.
 func (m *Monitor) unread(id, why string) error {
 	paths, _, err := m.paths(id)
 	c := changes{refused: map[string]string{}}
@@ -531,10 +545,11 @@ func (m *Monitor) unread(id, why string) error {
 	if err == nil {
 		err = m.store(m.storing, id, c, m.db.NodeID(), true)
 	}
-	return errors.Join(errors.New("they "+why), err)
+	return errors.Join(errors.New("the files "+why), err)
 }
 
-// Control implements engine.Monitor. The answer to CheckCode is a string; "": nothing.
+// Control implements engine.Monitor. The response to CheckCode is a string that describes the
+// problem with the path, or is empty.
 func (m *Monitor) Control(ctx context.Context, r resmon.ControlRequest) (out []byte, code uint32, err error) {
 	if r.Code != CheckCode {
 		return m.Monitor.Control(ctx, r)

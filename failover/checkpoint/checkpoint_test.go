@@ -19,17 +19,17 @@ import (
 	"clusd/resmon"
 )
 
-// limit is how long a test waits for what must happen.
+// limit is the timeout for every wait in these tests.
 const limit = 60 * time.Second
 
-// node is a cluster of one, whose monitor runs nothing.
+// node is a single-node cluster with a fake monitor.
 type node struct {
 	t     *testing.T
 	db    *clusdb.DB
 	run   *fakemon.Monitor
 	m     *Monitor
 	last  uint64
-	began []string // what was in the file when the resource came online
+	began []string // the file's contents at each Online
 	file  string
 }
 
@@ -40,7 +40,7 @@ func newNode(t *testing.T) *node {
 	return newNodeWith(t, 1)
 }
 
-// newNodeWith has a reserve of free octets below which the database takes only what failover needs.
+// newNodeWith sets the free-space reserve below which the database accepts only failover writes.
 func newNodeWith(t *testing.T, reserve int64) *node {
 	t.Helper()
 	n := &node{t: t, file: filepath.Join(t.TempDir(), "conf")}
@@ -64,7 +64,7 @@ func (n *node) must(err error) {
 	}
 }
 
-// start begins a run of the monitors; the last one has died without a word.
+// start starts new monitors, as if the previous ones had crashed.
 func (n *node) start() {
 	run := fakemon.New(nil, nil)
 	run.Script(func(c resmon.Command) fakemon.Behaviour {
@@ -111,7 +111,7 @@ func (n *node) write(text string) {
 	n.must(os.WriteFile(n.file, []byte(text), 0o600))
 }
 
-// do has a command carried out and gives the event that ends it.
+// do sends a command and returns its completion event.
 func (n *node) do(kind resmon.Kind) resmon.Event {
 	n.t.Helper()
 	return n.end(n.ask(kind))
@@ -138,7 +138,7 @@ func (n *node) end(number uint64) resmon.Event {
 	}
 }
 
-// until waits for what no event tells of.
+// until polls for a condition that no event reports.
 func (n *node) until(what string, so func() bool) {
 	n.t.Helper()
 	for end := time.Now().Add(limit); !so(); time.Sleep(time.Millisecond) {
@@ -155,7 +155,7 @@ func (n *node) paths() []string {
 	return paths
 }
 
-// stored is what the database has of the file.
+// stored returns the file's contents and holder from the database.
 func (n *node) stored() (text string, holder uint32) {
 	n.t.Helper()
 	list, holder, err := n.m.load(id, n.paths())
@@ -166,7 +166,7 @@ func (n *node) stored() (text string, holder uint32) {
 	return string(list[0].files[0].Data), holder
 }
 
-// sealed is the value that the registry has of the file.
+// sealed returns the file's encrypted registry value.
 func (n *node) sealed() (v clusdb.Value) {
 	n.t.Helper()
 	n.must(n.db.View(n.t.Context(), func(tx *clusdb.Tx) error {
@@ -186,7 +186,8 @@ func (n *node) want(e resmon.Event, kind resmon.EventKind, text string, holder u
 	}
 }
 
-// The last change before the stop is in the database when that is told, and on the node before the resource comes online again.
+// TestFollows checks that the last change is stored before the stop is reported, and is restored
+// before the resource comes online again.
 func TestFollows(t *testing.T) {
 	n := newNode(t)
 	n.name(n.file)
@@ -207,14 +208,15 @@ func TestFollows(t *testing.T) {
 		t.Fatalf("%+v", e)
 	}
 	n.want(n.end(n.last), resmon.Failed, "failed", 0)
-	// A file that is gone comes back.
+	// A deleted file is restored.
 	n.must(os.Remove(n.file))
 	n.do(resmon.Online)
 	n.must(os.Remove(n.file))
 	n.want(n.do(resmon.Terminate), resmon.Stopped, "failed", 0)
 }
 
-// An import of the registry brings back files of an earlier day; the last state of the newer ones is stored all the same.
+// TestImported checks that the final files are stored even after a registry import has brought back
+// an older version.
 func TestImported(t *testing.T) {
 	n := newNode(t)
 	n.name(n.file)
@@ -231,7 +233,8 @@ func TestImported(t *testing.T) {
 	n.want(n.do(resmon.Offline), resmon.Stopped, "new", 0)
 }
 
-// What is configured of a resource that is stopped, or could not start, does not make this node's files the newest.
+// TestConfiguredWhileStopped checks that configuring a stopped or failed resource does not make
+// this node's files the newest.
 func TestConfiguredWhileStopped(t *testing.T) {
 	n := newNode(t)
 	n.name(n.file)
@@ -260,7 +263,7 @@ func TestConfiguredWhileStopped(t *testing.T) {
 	n.want(n.do(resmon.Terminate), resmon.Stopped, "one", 0)
 }
 
-// status waits for a status that fits.
+// status waits for a matching status event.
 func (n *node) status(fits func(resmon.Event) bool) resmon.Event {
 	n.t.Helper()
 	for late := time.After(limit); ; {
@@ -270,19 +273,19 @@ func (n *node) status(fits func(resmon.Event) bool) resmon.Event {
 				return e
 			}
 		case <-late:
-			n.t.Fatal("nobody says so")
+			n.t.Fatal("no matching status event")
 		}
 	}
 }
 
-// What is said of checkpoints takes nothing away from what the resource says of itself.
+// TestStatusKept checks that checkpoint status events preserve the resource's own status.
 func TestStatusKept(t *testing.T) {
 	n := newNode(t)
 	n.do(resmon.Online)
 	n.run.Say(id, 0x300)
 	n.status(func(e resmon.Event) bool { return e.StatusInformation == 0x300 })
 	n.name(filepath.Dir(n.file))
-	n.must(os.Symlink("conf", n.file)) // cannot follow
+	n.must(os.Symlink("conf", n.file)) // a link cannot be stored
 	n.ask(resmon.Configure)
 	if e := n.status(func(e resmon.Event) bool { return e.Text != "" }); !strings.HasPrefix(e.Text, "checkpoint not taken: ") || e.StatusInformation != 0x300 {
 		t.Errorf("%+v", e)
@@ -298,7 +301,8 @@ func TestStatusKept(t *testing.T) {
 	}
 }
 
-// When a node dies, its files are the newest if the resource comes back to it, and only then; but for those that the power cut has emptied.
+// TestNodeDied checks that a crashed node's files are kept only if the resource restarts there
+// without running elsewhere, and only if a power failure has not emptied them.
 func TestNodeDied(t *testing.T) {
 	n := newNode(t)
 	n.name(n.file)
@@ -308,7 +312,7 @@ func TestNodeDied(t *testing.T) {
 		left, want string
 		elsewhere  bool
 	}{{"newer", "newer", false}, {"", "newer", false}, {"newest", "theirs", true}} {
-		n.m.mu.Lock() // it dies before it has looked
+		n.m.mu.Lock() // crash before the next poll
 		f := n.m.at[id]
 		n.m.mu.Unlock()
 		f.cancel()
@@ -327,28 +331,29 @@ func TestNodeDied(t *testing.T) {
 	}
 }
 
-// What the database could not take is still there when the resource comes online again on the node that has it.
+// TestRefusedStays checks that a file too large to store survives a restart on the same node.
 func TestRefusedStays(t *testing.T) {
 	n := newNode(t)
 	n.write("small")
 	n.name(n.file)
 	n.do(resmon.Online)
-	large := strings.Repeat("x", maxOctets+1)
+	large := strings.Repeat("x", maxBytes+1)
 	n.must(os.WriteFile(n.file+".new", []byte(large), 0o600))
-	n.must(os.Rename(n.file+".new", n.file)) // nobody sees a part of it
+	n.must(os.Rename(n.file+".new", n.file)) // atomic, so that no poll sees a partial file
 	n.do(resmon.Offline)
 	n.want(n.do(resmon.Online), resmon.Onlined, "small", n.db.NodeID())
 	if got := n.began[1]; got != large {
-		t.Errorf("it came online with %d octets, want %d", len(got), len(large))
+		t.Errorf("it came online with %d bytes, want %d", len(got), len(large))
 	}
 }
 
-// A large path that changes all the time is not written each time that it is looked at, but its last state is. A small one is.
+// TestRest checks that a small path is stored at every poll, that a large one is not, and that the
+// final state of both is stored.
 func TestRest(t *testing.T) {
 	for _, c := range []struct {
-		octets int
-		want   string // in the database after the second change
-	}{{restPer - 1, "b"}, {restPer * 50, "a"}} {
+		size int
+		want string // in the database after the second change
+	}{{pauseBytesPerSecond - 1, "b"}, {pauseBytesPerSecond * 50, "a"}} {
 		n := newNode(t)
 		n.name(n.file)
 		n.write("first")
@@ -356,33 +361,33 @@ func TestRest(t *testing.T) {
 		n.m.mu.Lock()
 		f := n.m.at[id]
 		n.m.mu.Unlock()
-		f.cancel() // the test looks instead
+		f.cancel() // the test polls instead
 		<-f.over
 		stored := func() string {
 			text, _ := n.stored()
 			return text[:1]
 		}
 		for _, text := range []string{"a", "b"} {
-			n.write(strings.Repeat(text, c.octets))
+			n.write(strings.Repeat(text, c.size))
 			n.must(n.m.keep(t.Context(), f, false))
 			is := f.stamps[n.file]
-			is.next = is.next.Add(-lookEvery) // as if that had passed
+			is.next = is.next.Add(-pollInterval) // as if that had passed
 			f.stamps[n.file] = is
 		}
 		if got := stored(); got != c.want {
-			t.Errorf("%d octets: the database has %q, want %q", c.octets, got, c.want)
+			t.Errorf("%d bytes: the database has %q, want %q", c.size, got, c.want)
 		}
 		n.do(resmon.Offline)
 		if got := stored(); got != "b" {
-			t.Errorf("%d octets: the database has %q after the stop", c.octets, got)
+			t.Errorf("%d bytes: the database has %q after the stop", c.size, got)
 		}
 	}
-	if got := (&contents{files: []file{{Data: make([]byte, maxOctets)}}}).rest(); got != longestRest {
+	if got := (&contents{files: []file{{Data: make([]byte, maxBytes)}}}).pollPause(); got != maxPause {
 		t.Errorf("the longest rest is %v", got)
 	}
 }
 
-// A checkpoint that is added while the resource is online is taken then. What changes is stored without a stop.
+// TestAddedLater checks that a checkpoint added to an online resource is stored and kept current.
 func TestAddedLater(t *testing.T) {
 	n := newNode(t)
 	n.do(resmon.Online)
@@ -404,7 +409,8 @@ func TestAddedLater(t *testing.T) {
 	n.want(n.do(resmon.Offline), resmon.Stopped, "last", 0)
 }
 
-// What cannot be restored keeps the resource offline, and says why. A stop does not wait for it.
+// TestNotRestored checks that a failed restore keeps the resource offline, reports why, and does
+// not block a stop.
 func TestNotRestored(t *testing.T) {
 	n := newNode(t)
 	n.name(n.file)
@@ -424,7 +430,7 @@ func TestNotRestored(t *testing.T) {
 	n.want(n.do(resmon.Online), resmon.Onlined, "one", 1)
 }
 
-// No client can read a checkpoint: neither its text nor its path are in the registry.
+// TestSealed checks that a checkpoint's contents do not appear in the registry as plain text.
 func TestSealed(t *testing.T) {
 	n := newNode(t)
 	n.name(n.file)
@@ -435,7 +441,7 @@ func TestSealed(t *testing.T) {
 	}
 }
 
-// A file belongs to the account of the same name on each node, whatever its number is there.
+// TestOwnersByName checks that owners are restored by account name, not by numeric ID.
 func TestOwnersByName(t *testing.T) {
 	n := newNode(t)
 	n.name(n.file)
@@ -467,7 +473,7 @@ func TestOwnersByName(t *testing.T) {
 	}
 }
 
-// While a received snapshot replaces the database, files are neither forgotten at a start nor lost at a stop.
+// TestDatabaseReplaced checks that files are restored and stored while a snapshot is installed.
 func TestDatabaseReplaced(t *testing.T) {
 	n := newNode(t)
 	var away atomic.Int32

@@ -20,35 +20,37 @@ import (
 	"clusd/clusdb"
 )
 
-// The limits of one checkpoint: with what is said of each file it must fit into one value of the database.
+// Limits of one checkpoint. Together with the file metadata, it must fit in one database value.
 const (
-	maxFiles  = 1000
-	maxOctets = 1_000_000 // of names and contents together
+	maxFiles = 1000
+	maxBytes = 1_000_000 // of names and contents together
 )
 
 // file is a file or directory of a checkpoint.
 type file struct {
-	Name     string // below the path of the checkpoint; "." is that itself
+	Name     string // relative to the checkpoint path; "." is the path itself
 	Mode     fs.FileMode
 	UID, GID int
 	Data     []byte
 }
 
-// stamp tells whether something of a checkpoint has changed.
+// stamp summarizes a checkpoint path, to detect changes.
 type stamp struct {
-	looks  [sha256.Size]byte // of what the file system says of the files; cheap
-	holds  [sha256.Size]byte // of the files
-	mounts uint8             // how many mount points were on its path when it was read
-	next   time.Time         // when it is looked at again; zero: at once
+	metaHash    [sha256.Size]byte // hash of the file metadata; cheap to compute
+	contentHash [sha256.Size]byte // hash of the names, modes, owners and contents
+	mounts      uint8             // how many mount points were on its path when it was read
+	next        time.Time         // time of the next poll; zero means immediately
 }
 
-// errMounted is said of what is on another file system than the path that it is below. What is removed there may be missing elsewhere.
-var errMounted = errors.New("another file system is mounted there, and such cannot follow a resource")
+// errMounted reports a mount point below a checkpoint path. Its files must not be touched, because
+// deleting them could affect other users of that file system.
+var errMounted = errors.New("another file system is mounted there, which a checkpoint cannot include")
 
-// look opens what is at a name in a directory (nil: at an absolute path), without reading it, and follows no symbolic link: what is at
-// its end is the link itself. resolve may forbid more. The account of an application can exchange its files for links at any moment, so what is said of a file
-// and what is read of it both come from what was opened.
-func look(dir *os.File, name string, resolve uint64) (*os.File, error) {
+// openPath opens name in dir (or an absolute path if dir is nil) with O_PATH. It follows no
+// symbolic links; a final link is opened itself. resolve adds further restrictions. An
+// application's account can replace its files with links at any time, so both metadata and contents
+// must come from this descriptor.
+func openPath(dir *os.File, name string, resolve uint64) (*os.File, error) {
 	from, at := unix.AT_FDCWD, name
 	if dir != nil {
 		from, at = int(dir.Fd()), path.Join(dir.Name(), name)
@@ -64,84 +66,85 @@ func look(dir *os.File, name string, resolve uint64) (*os.File, error) {
 	return os.NewFile(uintptr(fd), at), nil
 }
 
-// again opens for reading what look has opened, whatever has that name now.
-func again(f *os.File) (*os.File, error) {
-	fd, err := unix.Open(itself(f), unix.O_RDONLY|unix.O_CLOEXEC, 0)
+// reopen opens a file from openPath for reading, even if its name now refers to another file.
+func reopen(f *os.File) (*os.File, error) {
+	fd, err := unix.Open(procPath(f), unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return nil, &fs.PathError{Op: "read", Path: f.Name(), Err: err}
 	}
 	return os.NewFile(uintptr(fd), f.Name()), nil
 }
 
-// itself is a path that leads to an open file, whatever its name is now.
-func itself(f *os.File) string { return fmt.Sprintf("/proc/self/fd/%d", f.Fd()) }
+// procPath returns a path that refers to an open file regardless of its current name.
+func procPath(f *os.File) string { return fmt.Sprintf("/proc/self/fd/%d", f.Fd()) }
 
-// parent opens the directory that a path is in, and gives the name there.
+// parent opens the directory that contains a path, and returns it with the base name.
 func parent(at string) (*os.File, string, error) {
 	if !path.IsAbs(at) || path.Clean(at) != at || at == "/" {
 		return nil, "", fmt.Errorf("%q is not the plain absolute path of a file or directory", at)
 	}
 	dir, name := path.Split(at)
-	d, err := look(nil, dir, 0)
+	d, err := openPath(nil, dir, 0)
 	switch {
 	case errors.Is(err, unix.ELOOP):
-		return nil, "", fmt.Errorf("a symbolic link leads to %s: name the directory that it stands for", dir)
+		return nil, "", fmt.Errorf("a symbolic link leads to %s: use the path of the link's target", dir)
 	case err != nil:
 		return nil, "", fmt.Errorf("the directory of %s: %w", at, err)
 	}
 	return d, name, nil
 }
 
-// scan visits what is at a path, and reads it if whole is set. Nothing there is fs.ErrNotExist; what cannot be in a checkpoint is an
-// error in words.
+// scan lists the files at a path, and reads their contents if whole is set. It returns
+// fs.ErrNotExist if the path does not exist, and a descriptive error if it cannot be a checkpoint.
 func scan(at string, whole bool) (list []file, is stamp, err error) {
 	dir, base, err := parent(at)
 	if err != nil {
 		return nil, stamp{}, err
 	}
 	defer dir.Close() //nolint:errcheck // nothing was written
-	looks, holds := sha256.New(), sha256.New()
-	octets := 0
+	metaHash, contentHash := sha256.New(), sha256.New()
+	size := 0
 	err = walk(dir, base, func(found *os.File, info fs.FileInfo) (err error) {
 		s, ok := info.Sys().(*syscall.Stat_t)
 		if kind := info.Mode().Type(); kind != 0 && kind != fs.ModeDir || !ok {
-			return fmt.Errorf("%s is neither file nor directory (%s): such things cannot follow a resource", found.Name(), info.Mode())
+			return fmt.Errorf("%s is neither file nor directory (%s): a checkpoint cannot include it", found.Name(), info.Mode())
 		}
-		if whole && len(aclsOf(found)) > 0 { // setting one changes the looks
-			return fmt.Errorf("%s has an access control list (see getfacl): only owner, group and mode can follow a resource", found.Name())
+		if whole && len(aclsOf(found)) > 0 { // setting an ACL changes ctime, so polling notices it
+			return fmt.Errorf("%s has an access control list (see getfacl): a checkpoint stores only the owner, group and mode", found.Name())
 		}
 		name := "." + strings.TrimPrefix(found.Name(), at)
-		fmt.Fprintln(looks, name, s.Ino, s.Size, s.Ctim)
+		fmt.Fprintln(metaHash, name, s.Ino, s.Size, s.Ctim)
 		f := file{Name: name, Mode: info.Mode(), UID: int(s.Uid), GID: int(s.Gid)}
-		octets += len(name)
+		size += len(name)
 		if !info.IsDir() {
-			octets += int(min(s.Size, maxOctets+1))
+			size += int(min(s.Size, maxBytes+1))
 		}
-		if whole && !info.IsDir() && octets <= maxOctets {
+		if whole && !info.IsDir() && size <= maxBytes {
 			if f.Data, err = read(found, s.Size); err != nil {
 				return err
 			}
 		}
-		// Marks have this on the disk: with another text, each node would take all that it has for never stored.
-		fmt.Fprintf(holds, "%q %d %d %d %q", f.Name, f.Mode, f.UID, f.GID, f.Data)
+		// This hash is stored in marks. Changing its format would make every node treat its files
+		// as never stored.
+		fmt.Fprintf(contentHash, "%q %d %d %d %q", f.Name, f.Mode, f.UID, f.GID, f.Data)
 		list = append(list, f)
 		switch {
 		case len(list) > maxFiles:
 			return fmt.Errorf("%s holds more than %d files and directories, which is the limit of a checkpoint", at, maxFiles)
-		case octets > maxOctets:
-			return fmt.Errorf("%s holds more than %d octets, which is the limit of a checkpoint", at, maxOctets)
+		case size > maxBytes:
+			return fmt.Errorf("%s holds more than %d bytes, which is the limit of a checkpoint", at, maxBytes)
 		}
 		return nil
 	})
 	if whole && err == nil {
 		is.mounts = mounts(at)
 	}
-	looks.Sum(is.looks[:0])
-	holds.Sum(is.holds[:0])
+	metaHash.Sum(is.metaHash[:0])
+	contentHash.Sum(is.contentHash[:0])
 	return list, is, err
 }
 
-// mounts counts the mount points on the way to a path, below the root directory.
+// mounts counts the mount points along a path, excluding the root directory.
 func mounts(at string) (n uint8) {
 	for ; at != "/"; at = path.Dir(at) {
 		var s unix.Statx_t
@@ -153,14 +156,15 @@ func mounts(at string) (n uint8) {
 	return n
 }
 
-// walk visits what is at a name in a directory and all below it, parents first, by name. What is gone when its turn comes is passed over.
-// fs.SkipDir of visit leaves out what is below. The path itself may be a mount point, and nothing below it.
+// walk visits name in dir and everything below it, parents first and sorted by name. It skips files
+// that disappear during the walk. If visit returns fs.SkipDir, the children are skipped. The path
+// itself may be a mount point, but nothing below it may.
 func walk(dir *os.File, name string, visit func(found *os.File, info fs.FileInfo) error) error {
 	return step(dir, name, 0, visit)
 }
 
 func step(dir *os.File, name string, resolve uint64, visit func(found *os.File, info fs.FileInfo) error) error {
-	found, err := look(dir, name, resolve)
+	found, err := openPath(dir, name, resolve)
 	if err != nil {
 		return err
 	}
@@ -175,7 +179,7 @@ func step(dir *os.File, name string, resolve uint64, visit func(found *os.File, 
 	if err != nil || !info.IsDir() {
 		return err
 	}
-	list, err := again(found)
+	list, err := reopen(found)
 	if err != nil {
 		return err
 	}
@@ -192,21 +196,22 @@ func step(dir *os.File, name string, resolve uint64, visit func(found *os.File, 
 	return nil
 }
 
-// acls are the attributes with access control lists. With one, the group's bits of a mode are not the rights of the group.
+// acls names the extended attributes that hold POSIX ACLs. If a file has an ACL, the group bits of
+// its mode are not the group's rights.
 var acls = [...]string{"system.posix_acl_access", "system.posix_acl_default"}
 
 func aclsOf(f *os.File) (list []string) {
 	for _, name := range acls {
-		if n, err := unix.Getxattr(itself(f), name, nil); err == nil && n > 0 {
+		if n, err := unix.Getxattr(procPath(f), name, nil); err == nil && n > 0 {
 			list = append(list, name)
 		}
 	}
 	return list
 }
 
-// read gives the contents of a file that was so large when it was looked at, nil when it is empty.
+// read returns up to size bytes of a file, or nil if it is empty.
 func read(found *os.File, size int64) ([]byte, error) {
-	f, err := again(found)
+	f, err := reopen(found)
 	if err != nil {
 		return nil, err
 	}
@@ -218,32 +223,34 @@ func read(found *os.File, size int64) ([]byte, error) {
 	return b, err
 }
 
-// temporary is the name of a file that is to take the place of another, in the same directory. Several resources may have files there, and be restored
-// at once.
+// temporary returns the name of the temporary file that will replace at. The name depends on the
+// path, because several resources may be restoring files in one directory at the same time.
 func temporary(at string) string { return ".clusd-checkpoint-" + clusdb.ContentsValue(at) }
 
-// place is where something is to be written: a name in a directory that no symbolic link has led to.
+// place is a name in a directory that was opened without following symbolic links.
 type place struct {
 	*os.Root
 	name string
 }
 
-// open gives the place of a path. Only the plain name may be used there: os.Root follows links that do not lead out of it.
+// open returns the place of a path. Use only base names with it, because os.Root follows links that
+// stay inside the root.
 func open(at string) (place, error) {
 	dir, name, err := parent(at)
 	if err != nil {
 		return place{}, err
 	}
 	defer dir.Close() //nolint:errcheck // nothing was written
-	root, err := os.OpenRoot(itself(dir))
+	root, err := os.OpenRoot(procPath(dir))
 	return place{root, name}, err
 }
 
-// errStopped ends a restore of a resource that is to stop.
-var errStopped = errors.New("stopped before all were restored")
+// errStopped ends a restore when the resource is asked to stop.
+var errStopped = errors.New("stopped before all files were restored")
 
-// restore makes what is at a path what it was in the checkpoint. Each file is replaced as a whole, and a directory that is not there appears as a
-// whole; what is right stays as it is. After the end of ctx no further one is touched.
+// restore makes the files at a path match the checkpoint. Each file is replaced atomically, a
+// missing directory appears atomically, and files that already match are left alone. After ctx
+// ends, no further file is touched.
 func restore(ctx context.Context, at string, want []file) error {
 	p, err := open(at)
 	if err != nil {
@@ -257,9 +264,9 @@ func restore(ctx context.Context, at string, want []file) error {
 	case errors.Is(bad, errMounted):
 		return bad
 	case bad != nil:
-		have = nil // a part of it, or without contents
+		have = nil // the list is incomplete or lacks contents
 	}
-	if err = p.RemoveAll(temporary(at)); err != nil { // of one that was killed
+	if err = p.RemoveAll(temporary(at)); err != nil { // left by a restore that was killed
 		return err
 	}
 	wrong := others(want, have)
@@ -267,7 +274,7 @@ func restore(ctx context.Context, at string, want []file) error {
 		return nil
 	}
 	to := at
-	if errors.Is(bad, fs.ErrNotExist) && len(wrong) > 1 { // a part of them would count as all, if the resource died here
+	if errors.Is(bad, fs.ErrNotExist) && len(wrong) > 1 { // after a crash here, a partial directory would look complete
 		to = path.Join(path.Dir(at), temporary(at))
 		defer p.RemoveAll(temporary(at)) //nolint:errcheck // the next restore does so, too
 	}
@@ -282,7 +289,7 @@ func restore(ctx context.Context, at string, want []file) error {
 			return fmt.Errorf("restore %s: %w", path.Join(at, f.Name), err)
 		}
 	}
-	err = syncAll(context.WithoutCancel(ctx), to, directories(to, have, want)) // the next restore finds nothing to do there
+	err = syncAll(context.WithoutCancel(ctx), to, directories(to, have, want)) // not cancellable: the next restore would not sync these
 	if err != nil || to == at {
 		return err
 	}
@@ -292,7 +299,7 @@ func restore(ctx context.Context, at string, want []file) error {
 	return p.sync()
 }
 
-// others gives the files of a list that are not so in another one.
+// others returns the files in list that are missing from than or differ there.
 func others(list, than []file) []file {
 	by := map[string]file{}
 	for _, f := range than {
@@ -304,7 +311,8 @@ func others(list, than []file) []file {
 	})
 }
 
-// directories names those in which something of a path differs: when they are synced, it lasts which files it has now.
+// directories returns the directories whose entries differ between was and is. Syncing them makes
+// the current set of files durable.
 func directories(at string, was, is []file) map[string]bool {
 	names := map[string]bool{}
 	for _, f := range slices.Concat(others(is, was), others(was, is)) {
@@ -313,8 +321,8 @@ func directories(at string, was, is []file) map[string]bool {
 	return names
 }
 
-// syncFiles makes it last which files a path has now, and what is in them. A file that a node has is taken for newer than what the database has when it is
-// the one that the resource ran on.
+// syncFiles makes the changed files and their directory entries durable. This is needed because the
+// files of the node that last ran the resource take precedence over the database.
 func syncFiles(ctx context.Context, at string, was, is []file) error {
 	names := directories(at, was, is)
 	for _, f := range others(is, was) {
@@ -323,7 +331,8 @@ func syncFiles(ctx context.Context, at string, was, is []file) error {
 	return syncAll(ctx, at, names)
 }
 
-// syncAll syncs what has one of the names, at a path, below it, or as the directory that it is in. After the end of ctx it begins with no further one.
+// syncAll syncs the files and directories in names. They may be the path itself, its parent, or
+// anything below it. After ctx ends, no further sync is started.
 func syncAll(ctx context.Context, at string, names map[string]bool) error {
 	dir, name, err := parent(at)
 	if err != nil {
@@ -352,15 +361,16 @@ func syncNamed(names map[string]bool, found *os.File, info fs.FileInfo) error {
 	if !names[path.Clean(found.Name())] || !info.IsDir() && !info.Mode().IsRegular() {
 		return nil
 	}
-	f, err := again(found)
+	f, err := reopen(found)
 	if err != nil {
 		return err
 	}
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// aside gives the name under which files of a path are kept: the next free one, or that of a copy which has them already.
-func aside(at string, files []file) (to string, there bool, err error) {
+// backupPath returns the first unused name of the form PATH.clusd-N. If an existing backup already
+// contains files, it returns that name instead, with there set.
+func backupPath(at string, files []file) (to string, there bool, err error) {
 	for n := 1; ; n++ {
 		to = fmt.Sprintf("%s.clusd-%d", at, n)
 		if _, err = os.Lstat(to); errors.Is(err, fs.ErrNotExist) {
@@ -378,15 +388,16 @@ func aside(at string, files []file) (to string, there bool, err error) {
 	}
 }
 
-// setAside renames what is at a path, and gives the new name. A mount point keeps its name: a copy of its files gets the new one. What has a copy already
-// stays. files: nil if they could not be read.
+// setAside renames a path to its backup name and returns that name. A mount point cannot be
+// renamed, so its files are copied. If a backup with these files exists, nothing changes. files is
+// nil if they could not be read.
 func setAside(ctx context.Context, at string, files []file) (string, error) {
 	p, err := open(at)
 	if err != nil {
 		return "", err
 	}
 	defer p.Close() //nolint:errcheck // what was written is synced
-	to, there, err := aside(at, files)
+	to, there, err := backupPath(at, files)
 	switch {
 	case err != nil || there:
 		return to, err
@@ -400,7 +411,7 @@ func setAside(ctx context.Context, at string, files []file) (string, error) {
 	return to, errors.Join(err, p.sync())
 }
 
-// prune removes what is no part of the checkpoint, or is of another kind there.
+// prune removes files that are not in the checkpoint or have a different type there.
 func prune(ctx context.Context, at string, want []file) error {
 	kinds := map[string]fs.FileMode{}
 	for _, f := range want {
@@ -434,7 +445,7 @@ func prune(ctx context.Context, at string, want []file) error {
 	return err
 }
 
-// put writes one file, or makes one directory. Its parent is there, and is to be synced after it.
+// put writes one file or creates one directory. The parent must exist, and the caller must sync it.
 func put(at string, f file) error {
 	p, err := open(at)
 	if err != nil {
@@ -466,7 +477,7 @@ func put(at string, f file) error {
 	return nil
 }
 
-// own gives an open file or directory its owner and mode, and nobody else what the directory that it is in has to hand down.
+// own sets the owner and mode of an open file or directory, and removes inherited ACLs.
 func (f *file) own(w *os.File) error {
 	err := w.Chown(f.UID, f.GID)
 	for _, name := range aclsOf(w) {
@@ -475,21 +486,21 @@ func (f *file) own(w *os.File) error {
 	return errors.Join(err, w.Chmod(f.Mode))
 }
 
-// ownDirectory does so with the directory at a path, and with nothing else that may be there.
+// ownDirectory calls own for the directory at a path. It fails if the path is not a directory.
 func (f *file) ownDirectory(at string) error {
-	found, err := look(nil, at+"/", 0)
+	found, err := openPath(nil, at+"/", 0)
 	if err != nil {
 		return err
 	}
 	defer found.Close() //nolint:errcheck // nothing was written
-	d, err := again(found)
+	d, err := reopen(found)
 	if err != nil {
 		return err
 	}
 	return errors.Join(f.own(d), d.Close())
 }
 
-// sync makes the names of the directory last.
+// sync makes the directory's entries durable.
 func (p place) sync() error {
 	d, err := p.Open(".")
 	if err != nil {

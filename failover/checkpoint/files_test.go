@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// lay makes files below a directory: "name" with contents, "name/" as a directory, "name@" as a symbolic link.
+// lay creates files under dir: "name" is a file, "name/" a directory and "name@" a symbolic link.
 func lay(t *testing.T, dir string, files map[string]string) {
 	t.Helper()
 	for name, text := range files {
@@ -37,7 +37,7 @@ func lay(t *testing.T, dir string, files map[string]string) {
 	}
 }
 
-// tree lists what is below a directory: with modes, owners and contents.
+// tree lists the files under dir with their modes, owners and contents.
 func tree(t *testing.T, dir string) (list []string) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(at string, d fs.DirEntry, err error) error {
@@ -72,7 +72,7 @@ func take(t *testing.T, path string) []file {
 	return list
 }
 
-// What is restored is what was taken, with owners and modes, and nothing beside it changes.
+// TestRestore checks that files, owners and modes are restored, and that nothing else changes.
 func TestRestore(t *testing.T) {
 	one, two := t.TempDir(), t.TempDir()
 	lay(t, one, map[string]string{"app/conf": "first", "app/empty": "", "app/sub/deep": "x", "app/none/": "", "app.conf": "single"})
@@ -89,7 +89,7 @@ func TestRestore(t *testing.T) {
 	outside := map[string]string{"beside": "mine", "app.conf.old": "old"}
 	lay(t, one, outside)
 	lay(t, two, outside)
-	// All that can be in the way: other contents, kinds and links, and what a killed restore has left.
+	// Obstacles: different contents, different types, links, and leftovers of a killed restore.
 	lay(t, two, map[string]string{
 		"app/conf/was/a": "directory", "app/sub": "was a file", "app/more/a": "x", "app/link@": "../beside", "app/empty@": "../beside",
 		"app.conf/": "", "app/" + temporary(two+"/app/conf"): "left", temporary(two + "/app.conf"): "left",
@@ -102,7 +102,7 @@ func TestRestore(t *testing.T) {
 	if want, got := tree(t, one), tree(t, two); !reflect.DeepEqual(got, want) {
 		t.Errorf("restored\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
-	// What is right already is not written again.
+	// Files that already match are not rewritten.
 	_, before, err := scan(two+"/app", false)
 	if err = errors.Join(err, restore(t.Context(), two+"/app", take(t, one+"/app"))); err != nil {
 		t.Fatal(err)
@@ -123,7 +123,7 @@ func TestRestore(t *testing.T) {
 	}
 }
 
-// A directory that is not there appears with all its files, or not at all.
+// TestRestoredWhole checks that a missing directory appears with all its files or not at all.
 func TestRestoredWhole(t *testing.T) {
 	dir := t.TempDir()
 	want := []file{{Name: ".", Mode: fs.ModeDir | 0o700}, {Name: "a", Mode: 0o600}, {Name: strings.Repeat("x", 300), Mode: 0o600}}
@@ -138,7 +138,7 @@ func TestRestoredWhole(t *testing.T) {
 	}
 }
 
-// What was given up, because its file system hung, changes nothing once that goes on.
+// TestGivenUp checks that an abandoned restore changes nothing when its file system recovers.
 func TestGivenUp(t *testing.T) {
 	dir := t.TempDir()
 	lay(t, dir, map[string]string{"app/conf": "x"})
@@ -155,7 +155,7 @@ func TestGivenUp(t *testing.T) {
 	}
 }
 
-// Two resources may have a file each in one directory: each gets its own.
+// TestRestoreAtOnce restores two resources' files concurrently in one directory.
 func TestRestoreAtOnce(t *testing.T) {
 	dir := t.TempDir()
 	for round := range 50 {
@@ -173,12 +173,12 @@ func TestRestoreAtOnce(t *testing.T) {
 	}
 }
 
-// What cannot follow is refused, in words that say which limit or which file it is.
+// TestRefused checks that the error for an unsupported path names the limit or the file.
 func TestRefused(t *testing.T) {
 	dir := t.TempDir()
 	lay(t, dir, map[string]string{
-		"real/conf": "x", "alias@": "real", "file@": "real/conf", "in/link@": "/etc/passwd", "large/a": strings.Repeat("x", maxOctets),
-		"fits": strings.Repeat("x", maxOctets-1),
+		"real/conf": "x", "alias@": "real", "file@": "real/conf", "in/link@": "/etc/passwd", "large/a": strings.Repeat("x", maxBytes),
+		"fits": strings.Repeat("x", maxBytes-1),
 	})
 	if err := syscall.Mkfifo(dir+"/real/pipe", 0o600); err != nil {
 		t.Fatal(err)
@@ -188,17 +188,17 @@ func TestRefused(t *testing.T) {
 	}
 	for path, want := range map[string]string{
 		"/alias/conf": "symbolic link leads to", "/file": "neither file nor directory", "/in": "link is neither file nor directory",
-		"/real": "pipe is neither file nor directory", "/large": "more than 1000000 octets", "/many": "more than 1000 files",
+		"/real": "pipe is neither file nor directory", "/large": "more than 1000000 bytes", "/many": "more than 1000 files",
 		"/none/../real": "plain absolute path", "/gone/conf": "the directory of",
 	} {
 		if _, _, err := scan(dir+path, true); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", path, err, want)
 		}
 	}
-	if got := take(t, dir+"/fits"); len(got) != 1 || len(got[0].Data) != maxOctets-1 {
+	if got := take(t, dir+"/fits"); len(got) != 1 || len(got[0].Data) != maxBytes-1 {
 		t.Errorf("a file at the limit was not taken")
 	}
-	// A link in the way of the directory is not followed.
+	// A link in a parent directory is not followed.
 	if err := restore(t.Context(), dir+"/alias/conf", take(t, dir+"/fits")); err == nil {
 		t.Error("restored through a symbolic link")
 	}
@@ -207,7 +207,8 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// The account of an application may exchange its files for links at any moment: none is followed, and what is read is what was looked at.
+// TestLinksNotFollowed replaces a file with a link during a walk. The link must not be followed,
+// and the original file must be read.
 func TestLinksNotFollowed(t *testing.T) {
 	dir := t.TempDir()
 	lay(t, dir, map[string]string{"secret": "root's", "app/own": "mine", "app/way@": ".."})
@@ -238,7 +239,7 @@ func TestLinksNotFollowed(t *testing.T) {
 	}
 }
 
-// What a mode cannot say is refused, and not handed down to what is restored.
+// TestAccessControlLists checks that ACLs are rejected, and are not inherited by restored files.
 func TestAccessControlLists(t *testing.T) {
 	dir := t.TempDir()
 	lay(t, dir, map[string]string{"plain/sub/a": "x", "listed/a": "x", "down/b": "x"})

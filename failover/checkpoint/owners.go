@@ -5,13 +5,13 @@ import (
 	"strconv"
 )
 
-// owners are the names of the accounts that files belong to, by their numbers on the node that has stored them. Other nodes may have
-// given these numbers to others: those of system accounts depend on what was installed first.
+// owners maps the user and group IDs on the node that stored the files to account names. IDs can
+// differ between nodes, because those of system accounts depend on the order of installation.
 type owners struct {
 	Users, Groups map[int]string // "" is an account without a name
 }
 
-// ownersOf names the owners of files of this node.
+// ownersOf looks up the names of the files' owners on this node.
 func ownersOf(files []file) owners {
 	o := owners{map[int]string{}, map[int]string{}}
 	for _, f := range files {
@@ -31,13 +31,14 @@ func ownersOf(files []file) owners {
 	return o
 }
 
-// here gives files the numbers that their owners have on this node. Who has no name, or none that is known here, keeps the number.
+// here translates the files' owners to this node's IDs. An ID whose name is empty or unknown here
+// stays unchanged.
 func (o owners) here(files []file) {
 	users, groups := map[int]int{}, map[int]int{}
 	for id, name := range o.Users {
 		users[id] = id
 		if u, err := user.Lookup(name); err == nil {
-			users[id], _ = strconv.Atoi(u.Uid) // a number wherever there is /etc/passwd
+			users[id], _ = strconv.Atoi(u.Uid) // always numeric on Unix
 		}
 	}
 	for id, name := range o.Groups {

@@ -12,7 +12,8 @@ import (
 	"clusd/resmon"
 )
 
-// bringOnline restores the files, and has the monitor do what it was asked for meanwhile.
+// bringOnline restores the files, then forwards the Online and the commands queued in the meantime.
+// It reports whether the restore succeeded.
 func (m *Monitor) bringOnline(ctx context.Context, f *follower, c resmon.Command) bool {
 	err := m.tryRestore(ctx, f)
 	if err != nil {
@@ -27,17 +28,19 @@ func (m *Monitor) bringOnline(ctx context.Context, f *follower, c resmon.Command
 	}
 	queue := f.queue
 	f.queue, f.ready = nil, true
-	for _, q := range queue { // the next Online may be among them, if this one has failed
+	for _, q := range queue { // if this Online failed, the queue may hold the next one
 		m.do(q)
 	}
 	return err == nil
 }
 
-// errHangs says why a resource is not started: the last restore of its files may still write some.
-var errHangs = errors.New("their file system does not answer on this node")
+// errHangs means that a resource cannot start because an earlier restore is still blocked and may
+// yet write files.
+var errHangs = errors.New("their file system is not responding on this node")
 
-// tryRestore does not wait for ever for a file system that hangs, once the resource is to stop: nothing of it was started. Until that restore has ended, there is
-// no other one.
+// tryRestore runs a restore. If the resource is asked to stop, it waits at most lastStore for a
+// hung file system; that is safe because the resource has not been started. No other restore of the
+// resource starts until the abandoned one has ended.
 func (m *Monitor) tryRestore(ctx context.Context, f *follower) error {
 	m.mu.Lock()
 	hangs := m.restoring[f.id]
@@ -69,7 +72,8 @@ func (m *Monitor) tryRestore(ctx context.Context, f *follower) error {
 	}
 }
 
-// restore makes the files of this node those that the resource had last, and this node the one that has the newest.
+// restore brings this node's files up to the resource's latest state, and records this node as the
+// holder of the newest files.
 func (m *Monitor) restore(ctx context.Context, f *follower) error {
 	paths, listed, err := m.paths(f.id)
 	if err != nil {
@@ -87,10 +91,10 @@ func (m *Monitor) restore(ctx context.Context, f *follower) error {
 			return errStopped
 		}
 		if there := !errors.Is(bad, fs.ErrNotExist); there {
-			if holder == m.db.NodeID() && (bad != nil || is.mounts >= c.mark.mounts && !emptied(files, c.files)) { // the resource died here, and ran nowhere since
+			if holder == m.db.NodeID() && (bad != nil || is.mounts >= c.mark.mounts && !emptied(files, c.files)) { // it last ran here, so the local files are the newest
 				continue
 			}
-			if err = m.spare(ctx, f.id, c, files, is, bad); err != nil {
+			if err = m.preserve(ctx, f.id, c, files, is, bad); err != nil {
 				return err
 			}
 		}
@@ -105,32 +109,33 @@ func (m *Monitor) restore(ctx context.Context, f *follower) error {
 	return err
 }
 
-// loses says whether files are here whose contents are not among those that take their place.
+// loses reports whether replacing here with stored would lose the contents of any file.
 func loses(here, stored []file) bool {
 	return slices.ContainsFunc(here, func(f file) bool {
 		return len(f.Data) > 0 && !slices.ContainsFunc(stored, func(s file) bool { return s.Name == f.Name && bytes.Equal(s.Data, f.Data) })
 	})
 }
 
-// spare keeps what was found at a path from being replaced, if the database never had it.
-func (m *Monitor) spare(ctx context.Context, id string, c *contents, files []file, is stamp, bad error) error {
+// preserve backs up the files at a path if the database never had them.
+func (m *Monitor) preserve(ctx context.Context, id string, c *contents, files []file, is stamp, bad error) error {
 	switch {
-	case errors.Is(bad, errMounted): // neither replaced nor renamed with what is below
-		return fmt.Errorf("unmount it, the files of the checkpoint are to be restored: %w", bad)
+	case errors.Is(bad, errMounted): // a path with a mount below it is neither replaced nor renamed
+		return fmt.Errorf("cannot restore the checkpoint until this is unmounted: %w", bad)
 	case bad != nil:
-		files = nil // a part of them
-	case is.holds == c.mark.holds || !loses(files, c.files):
+		files = nil // the list is incomplete
+	case is.contentHash == c.mark.contentHash || !loses(files, c.files):
 		return nil
 	}
 	to, err := setAside(ctx, c.path, files)
 	if err != nil {
-		return fmt.Errorf("%s has files that were never stored, and others are to take their place: move them away: %w", c.path, err)
+		return fmt.Errorf("%s has files that were never stored and would be overwritten: move them away: %w", c.path, err)
 	}
 	m.log.Warn().Str("resource", id).Str("path", c.path).Str("to", to).Msg("files that were never stored were set aside, others take their place")
 	return nil
 }
 
-// emptied says whether a file is empty that was not when it was stored: so a power cut leaves one that was not synced.
+// emptied reports whether a file that had contents when it was stored is now empty. A power failure
+// does that to unsynced files.
 func emptied(now, stored []file) bool {
 	return slices.ContainsFunc(stored, func(f file) bool {
 		i := slices.IndexFunc(now, func(n file) bool { return n.Name == f.Name })

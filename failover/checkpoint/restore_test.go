@@ -18,7 +18,7 @@ import (
 	"clusd/resmon"
 )
 
-// theirs puts into the database what another node has stored.
+// theirs stores the file in the database as if another node had written it.
 func (n *node) theirs(text string) {
 	n.t.Helper()
 	n.edit(func(tx *clusdb.Tx) error {
@@ -26,7 +26,7 @@ func (n *node) theirs(text string) {
 	})
 }
 
-// dies ends what looks at the files, and begins anew.
+// dies simulates a crash: it stops the follower and starts new monitors.
 func (n *node) dies() {
 	n.t.Helper()
 	n.m.mu.Lock()
@@ -37,8 +37,9 @@ func (n *node) dies() {
 	n.start()
 }
 
-// What lies below a mount point is not the resource's, be it nothing or something old: neither when the volume goes while it is online, nor when it died
-// there. When the volume is back, what is on it may be the older one.
+// TestNotMounted checks that the files hidden under a mount point are never mistaken for the
+// resource's, whether the volume disappears while it is online or before a restart. When the volume
+// returns, its files may be older, so the newer ones must be backed up.
 func TestNotMounted(t *testing.T) {
 	skip.UnlessRoot(t, "to mount")
 	for _, left := range []string{"", "old"} {
@@ -78,7 +79,7 @@ func TestNotMounted(t *testing.T) {
 	}
 }
 
-// A directory that a resource has emptied stays empty.
+// TestEmptied checks that a directory that the resource has emptied stays empty.
 func TestEmptied(t *testing.T) {
 	n := newNode(t)
 	n.name(filepath.Dir(n.file))
@@ -93,10 +94,11 @@ func TestEmptied(t *testing.T) {
 	}
 }
 
-// A mount point cannot be renamed. What can be read of it gets a copy; else the resource does not start there.
+// TestMountPointKept checks that a mount point, which cannot be renamed, is backed up by copying.
+// If its files cannot be read, the resource must not start.
 func TestMountPointKept(t *testing.T) {
 	skip.UnlessRoot(t, "to mount")
-	for _, c := range []struct{ large, copied string }{{"", "mine"}, {strings.Repeat("x", maxOctets), ""}} {
+	for _, c := range []struct{ large, copied string }{{"", "mine"}, {strings.Repeat("x", maxBytes), ""}} {
 		n := newNode(t)
 		dir := filepath.Dir(n.file)
 		n.must(unix.Mount("tmpfs", dir, "tmpfs", 0, ""))
@@ -120,7 +122,7 @@ func TestMountPointKept(t *testing.T) {
 	}
 }
 
-// What is mounted below a path does not follow, and is never emptied.
+// TestMountedBelow checks that a file system mounted below a path is neither stored nor emptied.
 func TestMountedBelow(t *testing.T) {
 	skip.UnlessRoot(t, "to mount")
 	n := newNode(t)
@@ -143,7 +145,7 @@ func TestMountedBelow(t *testing.T) {
 	if b, err := os.ReadFile(below + "/only"); string(b) != "copy" {
 		t.Errorf("what was mounted has %q: %v", b, err)
 	}
-	// The path itself may be one: it keeps its name, and its files get a copy.
+	// The path itself may be a mount point. It keeps its name, and its files are copied.
 	n.must(os.WriteFile(below+"/only", []byte("copy"), 0o600))
 	to, err := setAside(t.Context(), below, take(t, below))
 	if b, _ := os.ReadFile(below + ".clusd-1/only"); err != nil || to != below+".clusd-1" || string(b) != "copy" {
@@ -151,7 +153,8 @@ func TestMountedBelow(t *testing.T) {
 	}
 }
 
-// Files that the database never had are set aside when others take their place. Those that it had are replaced.
+// TestNeverStored checks that a restore backs up files that were never stored and overwrites
+// others.
 func TestNeverStored(t *testing.T) {
 	for name, c := range map[string]struct {
 		before func(n *node)
@@ -187,7 +190,7 @@ func TestNeverStored(t *testing.T) {
 			if c.kept == "" {
 				return
 			}
-			// What puts the same there after each move gets no second copy.
+			// The same files do not get a second backup.
 			n.do(resmon.Offline)
 			n.write(c.kept)
 			n.do(resmon.Online)
@@ -198,17 +201,17 @@ func TestNeverStored(t *testing.T) {
 	}
 }
 
-// What could not be stored survives that the resource ran elsewhere, with older files, and comes back; also when somebody has made it smaller meanwhile. Until
-// then the cluster knows who has it.
+// TestRefusedSetAside checks that a file too large to store is backed up when the resource returns
+// from another node, even if it has been shrunk since. Until then, the database names its node.
 func TestRefusedSetAside(t *testing.T) {
-	for _, left := range []string{strings.Repeat("x", maxOctets+1), "cut by hand"} {
+	for _, left := range []string{strings.Repeat("x", maxBytes+1), "cut by hand"} {
 		n := newNode(t)
 		n.resource()
 		n.write("small")
 		n.name(n.file)
 		n.do(resmon.Online)
-		n.must(os.WriteFile(n.file+".new", make([]byte, maxOctets+1), 0o600))
-		n.must(os.Rename(n.file+".new", n.file)) // nobody sees a part of it
+		n.must(os.WriteFile(n.file+".new", make([]byte, maxBytes+1), 0o600))
+		n.must(os.Rename(n.file+".new", n.file)) // atomic, so that no poll sees a partial file
 		n.do(resmon.Offline)
 		if got := n.refusals(); len(got["1"]) != 1 || !strings.Contains(got["1"][0], `resource "Shop": `+n.file+" holds more than") {
 			t.Errorf("refused are %q", got)
@@ -219,7 +222,7 @@ func TestRefusedSetAside(t *testing.T) {
 		})
 		n.want(n.do(resmon.Online), resmon.Onlined, "theirs", 1)
 		if b, err := os.ReadFile(n.file + ".clusd-1"); string(b) != left {
-			t.Errorf("%d octets are left of %d: %v", len(b), len(left), err)
+			t.Errorf("%d bytes are left of %d: %v", len(b), len(left), err)
 		}
 		if got := n.refusals(); len(got) != 0 {
 			t.Errorf("refused are still %q", got)
@@ -227,14 +230,14 @@ func TestRefusedSetAside(t *testing.T) {
 	}
 }
 
-// What was set aside stays one copy, however often the resource does not start for another reason.
+// TestSetAsideOnce checks that repeated failed starts create only one backup.
 func TestSetAsideOnce(t *testing.T) {
 	n := newNode(t)
 	n.resource()
 	beside := filepath.Join(n.file+".no", "directory") // can be restored only once that is there
 	n.must(os.WriteFile(n.file+".no", nil, 0o600))
 	n.name(n.file, beside)
-	n.write(strings.Repeat("x", maxOctets+1))
+	n.write(strings.Repeat("x", maxBytes+1))
 	n.do(resmon.Online)
 	n.do(resmon.Offline)
 	n.edit(func(tx *clusdb.Tx) error {
@@ -249,7 +252,7 @@ func TestSetAsideOnce(t *testing.T) {
 	}
 }
 
-// The same for a mount point, which keeps its files until others take their place.
+// TestCopiedOnce checks the same for a mount point, which keeps its files until they are replaced.
 func TestCopiedOnce(t *testing.T) {
 	skip.UnlessRoot(t, "to mount")
 	n := newNode(t)
@@ -278,7 +281,7 @@ func (n *node) refusals() (list map[string][]string) {
 	return list
 }
 
-// resource gives it a name, which is told with what is said of its files.
+// resource gives the resource a name, which appears in messages about its files.
 func (n *node) resource() {
 	n.t.Helper()
 	n.edit(func(tx *clusdb.Tx) error {
@@ -287,7 +290,8 @@ func (n *node) resource() {
 	})
 }
 
-// A file system that hangs holds up the resource whose files are there, and that not for ever; the failures of others are heard meanwhile.
+// TestHangingFiles checks that a hung file system delays only the affected resource, for a limited
+// time.
 func TestHangingFiles(t *testing.T) {
 	n := newNode(t)
 	n.resource()
@@ -324,7 +328,8 @@ func TestHangingFiles(t *testing.T) {
 	close(f.over)
 }
 
-// The same when the resource starts: nothing of it runs, so it is stopped at once. What was held up writes nothing any more.
+// TestHangingStart checks that a resource whose restore hangs can be stopped, and that the
+// abandoned restore writes nothing afterwards.
 func TestHangingStart(t *testing.T) {
 	n := newNode(t)
 	n.name(n.file)
@@ -360,7 +365,7 @@ func TestHangingStart(t *testing.T) {
 	n.want(n.do(resmon.Online), resmon.Onlined, "theirs", 1)
 }
 
-// A file is on the disk before the database has it, as long as this node's files count after a power cut.
+// TestSynced checks that a file is synced before it is stored, while this node is the holder.
 func TestSynced(t *testing.T) {
 	n := newNode(t)
 	n.name(n.file)
@@ -382,9 +387,10 @@ func TestSynced(t *testing.T) {
 	}
 }
 
-// A stop does not wait until a busy disk has the files: neither those that were to be stored before, nor the last ones when another path is too large.
+// TestStoppedWhileSyncing checks that a stop waits neither for an earlier sync nor for the final
+// one, which runs when another path is too large.
 func TestStoppedWhileSyncing(t *testing.T) {
-	for holder, other := range []string{"small", strings.Repeat("x", maxOctets+1)} {
+	for holder, other := range []string{"small", strings.Repeat("x", maxBytes+1)} {
 		n := newNode(t)
 		begun, hangs := make(chan struct{}, 9), make(chan struct{})
 		n.m.sync = func(_ context.Context, _ string, _, is []file) error {
@@ -407,7 +413,7 @@ func TestStoppedWhileSyncing(t *testing.T) {
 	}
 }
 
-// The last state is stored also when the disk of the database is full, as the move that follows is.
+// TestFullDisk checks that the final files are stored even when the database's disk is full.
 func TestFullDisk(t *testing.T) {
 	n := newNodeWith(t, 1<<62)
 	n.name(n.file)

@@ -16,38 +16,40 @@ import (
 	"clusd/clusdb"
 )
 
-// What the database has of the checkpoints of a resource: the files of each path, sealed, and the node that follows them.
+// The database holds the encrypted files of each checkpoint path, and the holder: the node that may
+// have newer files.
 const (
-	secretName = "checkpoints" // the key, which no client can read
-	valHolder  = "Node"        // the node whose files are newer than these, if it has died; absent: none
+	secretName = "checkpoints" // the encryption key, which no client can read
+	valHolder  = "Node"        // the node that may have newer files; absent if none
 	caller     = "checkpoint"
 )
 
-// contents are the files of a path as the database keeps them.
+// contents holds the files of one path.
 type contents struct {
 	path    string
-	files   []file // nil: those that the database has already
-	was     []file // what it has until these are stored
+	files   []file // nil if the database already has them
+	was     []file // the files in the database before this change
 	owners  owners
-	version [sha256.Size]byte // of what the database has
+	version [sha256.Size]byte // hash of the database value
 	mark    mark              // of this node
 }
 
-// mark says what a node had of a path when the database had the same.
+// mark records the state of a path on a node when it was last in sync with the database.
 type mark struct {
-	holds   [sha256.Size]byte // as in stamp
-	version [sha256.Size]byte // as in contents; an import of the registry may bring back an older one
-	mounts  uint8             // as in stamp: with fewer, something is not mounted, and what lies below is not the resource's
+	contentHash [sha256.Size]byte // as in stamp
+	version     [sha256.Size]byte // as in contents; an import of the registry may bring back an older one
+	mounts      uint8             // as in stamp; fewer mounts mean that a volume is missing
 }
 
-// stored is what a value of the database has of a path, before it is sealed. Other nodes may know more fields, or fewer.
+// stored is the gob-encoded value for a path, before encryption. Nodes of other versions may know
+// more or fewer fields.
 type stored struct {
 	Files  []file
 	Owners owners
 }
 
-// read reads this node's copy of the database, and waits while a received snapshot replaces that: without it a resource would start with old files, or its
-// last ones would be lost.
+// read runs fn on the local replica, and waits while a snapshot is being installed. Failing instead
+// would start a resource with old files, or lose its final ones.
 func (m *Monitor) read(fn func(tx *clusdb.Tx) error) error {
 	for {
 		err := m.local(fn)
@@ -64,14 +66,14 @@ func (m *Monitor) read(fn func(tx *clusdb.Tx) error) error {
 	}
 }
 
-// paths lists what follows a resource; changed is as clusdb.Checkpoints has it.
+// paths returns a resource's checkpoint paths and their version, as clusdb.Checkpoints does.
 func (m *Monitor) paths(id string) (list []string, changed uint64, err error) {
 	err = m.read(func(tx *clusdb.Tx) (err error) { list, changed, err = clusdb.Checkpoints(tx, id); return err })
 	return list, changed, err
 }
 
-// load reads what this node's copy of the database has for paths of a resource, with the owners' numbers of this node, and which
-// node has newer ones.
+// load reads the stored files of a resource's paths from the local replica, with owners translated
+// to this node's IDs. It also returns the holder.
 func (m *Monitor) load(id string, paths []string) (list []contents, holder uint32, err error) {
 	err = m.read(func(tx *clusdb.Tx) (err error) { list, holder, err = m.contents(tx, id, paths); return err })
 	for _, c := range list {
@@ -117,8 +119,8 @@ func (m *Monitor) contents(tx *clusdb.Tx, id string, paths []string) (list []con
 			err = gob.NewDecoder(bytes.NewReader(plain)).Decode(&is)
 			c.files, c.owners = is.Files, is.Owners
 		}
-		if err != nil { // of another cluster, from an export of its registry
-			m.log.Warn().Err(err).Str("resource", id).Str("path", path).Msg("what the database has of a checkpoint cannot be read, this node's files count")
+		if err != nil { // for example, imported from another cluster's registry
+			m.log.Warn().Err(err).Str("resource", id).Str("path", path).Msg("failed to decode a stored checkpoint, using this node's files")
 			continue
 		}
 		list = append(list, c)
@@ -126,7 +128,7 @@ func (m *Monitor) contents(tx *clusdb.Tx, id string, paths []string) (list []con
 	return list, holder, nil
 }
 
-// sealer encrypts for whoever has the secret: all nodes of the cluster, and none of its clients.
+// sealer returns the cipher for checkpoint data. All nodes have the secret, and no client does.
 func sealer(secret []byte) (cipher.AEAD, error) {
 	block, err := aes.NewCipher(secret)
 	if err != nil {
@@ -135,11 +137,12 @@ func sealer(secret []byte) (cipher.AEAD, error) {
 	return cipher.NewGCMWithRandomNonce(block)
 }
 
-// atOnce is how many paths one command can take.
-const atOnce = clusdb.MaxCommandBytes/clusdb.MaxValueSize - 1
+// pathsPerCommand is the number of paths that fit in one database command.
+const pathsPerCommand = clusdb.MaxCommandBytes/clusdb.MaxValueSize - 1
 
-// store writes what has changed, and then which node has newer files from now on; 0: none. vital: also on a full disk, as the move that this is part of. What
-// other nodes do after that, they do with a later state of the database.
+// store writes the changes and then the holder, which is 0 if no node has newer files. If vital is
+// set, the write proceeds even when the disk is nearly full, like the move that it belongs to. Any
+// later action of another node sees this write.
 func (m *Monitor) store(ctx context.Context, id string, c changes, holder uint32, vital bool) error {
 	update := m.db.Update
 	if vital {
@@ -149,11 +152,11 @@ func (m *Monitor) store(ctx context.Context, id string, c changes, holder uint32
 	for i := range list {
 		list[i].owners = ownersOf(list[i].files)
 	}
-	for len(list) > atOnce {
-		if err := m.commit(ctx, update, func(tx *clusdb.Tx) error { return write(tx, id, m.db.NodeID(), list[:atOnce], m.db.NodeID()) }); err != nil {
+	for len(list) > pathsPerCommand {
+		if err := m.commit(ctx, update, func(tx *clusdb.Tx) error { return write(tx, id, m.db.NodeID(), list[:pathsPerCommand], m.db.NodeID()) }); err != nil {
 			return err
 		}
-		list = list[atOnce:]
+		list = list[pathsPerCommand:]
 	}
 	return m.commit(ctx, update, func(tx *clusdb.Tx) error {
 		if err := write(tx, id, m.db.NodeID(), list, holder); err != nil {
@@ -163,7 +166,8 @@ func (m *Monitor) store(ctx context.Context, id string, c changes, holder uint32
 	})
 }
 
-// writeRefused notes of which paths a node has files that could not be stored, and why; of the others it has none.
+// writeRefused records the paths that a node could not store, with the reasons, and clears the
+// node's record for all other paths.
 func writeRefused(tx *clusdb.Tx, id string, node uint32, why map[string]string) error {
 	paths, _, err := clusdb.Checkpoints(tx, id)
 	if err != nil {
@@ -179,23 +183,24 @@ func writeRefused(tx *clusdb.Tx, id string, node uint32, why map[string]string) 
 		} else if key, err = tx.OpenKey(clusdb.Root, clusdb.RefusalsKey(id, path)); err == nil {
 			err = tx.DeleteValue(key, name)
 		}
-		if err != nil && !errors.Is(err, clusdb.ErrNotFound) { // it has none already
+		if err != nil && !errors.Is(err, clusdb.ErrNotFound) { // there was no record to clear
 			return err
 		}
 	}
 	return nil
 }
 
-// write stores what a node has.
+// write stores a node's files and the holder.
 func write(tx *clusdb.Tx, id string, node uint32, list []contents, holder uint32) error {
 	if _, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\`+id); err != nil {
-		return err // deleted: so are its checkpoints
+		return err // the resource was deleted, along with its checkpoints
 	}
 	key, _, err := tx.CreateKey(clusdb.Root, clusdb.ContentsKey(id), nil)
 	if err != nil {
 		return err
 	}
-	// Each command reads and writes this value, so none has an effect that comes later than its successor.
+	// Every command reads and writes this value, so a delayed command cannot take effect after its
+	// successor.
 	if _, err = tx.DWord(key, valHolder, 0); err == nil {
 		err = tx.SetDWord(key, valHolder, holder)
 	}
@@ -241,16 +246,16 @@ func (c *contents) write(tx *clusdb.Tx, key clusdb.KeyID, seal cipher.AEAD, id s
 	if err != nil {
 		return err
 	}
-	plain := slices.Concat(c.mark.holds[:], c.mark.version[:], []byte{c.mark.mounts})
+	plain := slices.Concat(c.mark.contentHash[:], c.mark.version[:], []byte{c.mark.mounts})
 	return tx.SetValue(marks, fmt.Sprint(node), clusdb.TypeBinary, seal.Seal(nil, nil, plain, markOf(id, c.path, node)))
 }
 
-// markOf is what a mark is sealed with.
+// markOf returns the additional authenticated data for a mark.
 func markOf(id, path string, node uint32) []byte {
 	return fmt.Appendf(nil, "%s%s mark %d", id, path, node)
 }
 
-// readMark gives the mark of a node, an empty one if it has none.
+// readMark returns a node's mark, or the zero mark if it has none.
 func readMark(tx *clusdb.Tx, seal cipher.AEAD, id, path string, node uint32) (is mark, err error) {
 	var v clusdb.Value
 	key, err := tx.OpenKey(clusdb.Root, clusdb.MarksKey(id, path))
@@ -269,13 +274,14 @@ func readMark(tx *clusdb.Tx, seal cipher.AEAD, id, path string, node uint32) (is
 	return is, nil
 }
 
-// pause is the time before the next try to read or to commit.
+// pause is the delay before a read or commit is retried.
 const pause = 50 * time.Millisecond
 
 // updater is Update or Commit of the database.
 type updater func(context.Context, clusdb.Who, func(*clusdb.Tx) error) error
 
-// commit makes a change, unless this node is found to be no part of the cluster any more: then others may run the resource.
+// commit retries a change until it succeeds or fails permanently. It gives up if this node loses
+// its run lease, because another node may then run the resource.
 func (m *Monitor) commit(ctx context.Context, update updater, change func(*clusdb.Tx) error) error {
 	inc, _ := m.db.RunLease()
 	for {
@@ -286,7 +292,7 @@ func (m *Monitor) commit(ctx context.Context, update updater, change func(*clusd
 			}
 		}
 		if now, _ := m.db.RunLease(); now != inc || inc == 0 || ctx.Err() != nil {
-			return fmt.Errorf("this node runs nothing any more: %w", err)
+			return fmt.Errorf("this node is no longer running resources: %w", err)
 		}
 		time.Sleep(pause)
 	}
