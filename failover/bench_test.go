@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// threeNodes has groups of resources, each of which depends on the one before, online on the first of three nodes.
+// threeNodes returns a three-node cluster whose groups are online on the first node. Each resource
+// depends on the previous one.
 func threeNodes(groups, each int) *State {
 	c := Config{
 		Cluster: DefaultCluster(), Nodes: map[uint32]*NodeConfig{1: {}, 2: {}, 3: {}}, Groups: map[string]*GroupConfig{},
@@ -33,7 +34,7 @@ func threeNodes(groups, each int) *State {
 	return s
 }
 
-// settle answers all actions well, in the order of their numbers, and counts the records of groups that change.
+// settle answers all actions with success, in order, and counts the changed group records.
 func settle(s *State) (changed int) {
 	for e, ok := goodResult(s); ok || s.Live.Cluster.Unfinished; e, ok = goodResult(s) {
 		if !ok {
@@ -45,7 +46,8 @@ func settle(s *State) (changed int) {
 	return changed
 }
 
-// A group that waits for others of higher priority is not written anew with each of them that comes online.
+// The record of a group that waits for higher-priority groups is not rewritten each time one of
+// them comes online.
 func TestWaitingRecords(t *testing.T) {
 	s := threeNodes(1000, 1)
 	c := s.Config.clone()
@@ -59,8 +61,9 @@ func TestWaitingRecords(t *testing.T) {
 	}
 }
 
-// The last node stops its groups one after the other, and each step asks for each of them whether a node could take it. That has to be quick when there is
-// none: to weigh nodes takes a look at all groups, and a node with a thousand took three minutes to stop. Allocations stand for the work.
+// The last node stops its groups one by one, and each step looks for a new owner for each of them.
+// That must be cheap when no node is left, although ranking nodes scans all groups. Allocations
+// serve as the measure of work.
 func TestNowhereToGo(t *testing.T) {
 	const groups = 200
 	s := threeNodes(groups, 1)
@@ -81,7 +84,8 @@ func TestNowhereToGo(t *testing.T) {
 	}
 }
 
-// BenchmarkNodeLoss is 500 groups of three dependent resources that leave a lost node, until all are online elsewhere.
+// BenchmarkNodeLoss moves 500 groups of three dependent resources off a lost node, until all are
+// online elsewhere.
 func BenchmarkNodeLoss(b *testing.B) {
 	start := threeNodes(500, 3)
 	for b.Loop() {

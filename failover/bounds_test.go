@@ -12,17 +12,18 @@ import (
 	"github.com/cockroachdb/datadriven"
 )
 
-// properties are the names of those that steer failover, by their names in the configuration, where these differ.
+// properties maps configuration fields to their property names, where these differ.
 var properties = map[string]string{
 	"enforcedAntiAffinity": "ClusterEnforcedAntiAffinity", "groupWaitDelay": "ClusterGroupWaitDelay", "shutdownTimeout": "ShutdownTimeoutInMinutes",
 	"ignorePersistentStateOnStart": "IgnorePersistentStateOnStartup", "autoFailback": "AutoFailbackType", "startDelay": "GroupStartDelay",
 	"coldStart": "ColdStartSetting", "online": "PersistentState", "global": "IsGlobal", "stopTime": ValueCleanStopTime,
 }
 
-// notProperties are the numbers of the configuration that no client sets as a property.
+// notProperties are the configuration fields that clients cannot set as properties.
 var notProperties = map[string]bool{"core": true, "special": true, "maintenance": true, "writer": true, "chains": true, "strays": true, "adopts": true}
 
-// TestBounds wants, of each property that steers failover, a case at its least and at its greatest value: one whose first line names it.
+// TestBounds requires a case for the minimum and the maximum of each failover property. The first
+// line of the case must name the property.
 func TestBounds(t *testing.T) {
 	titles := casesByValue(t)
 	for class, c := range map[string]any{"cluster": ClusterConfig{}, "group": GroupConfig{}, "resource": ResourceConfig{}, "groupset": SetConfig{}} {
@@ -49,7 +50,7 @@ func TestBounds(t *testing.T) {
 	}
 }
 
-// limitsOf reads the least and greatest values of a class's properties, by their names in lower case.
+// limitsOf returns the minimum and maximum of a class's properties, by lower-case name.
 func limitsOf(t *testing.T, class string) map[string][2]uint64 {
 	t.Helper()
 	f, err := os.Open("../opnums/property/properties.csv")
@@ -61,12 +62,13 @@ func limitsOf(t *testing.T, class string) map[string][2]uint64 {
 	if err != nil {
 		t.Fatal(err)
 	}
-	limits := map[string][2]uint64{strings.ToLower(ValueCleanStopTime): {0, MaxStopTime}} // a private one, which the table lacks
+	// A private property, which the table lacks.
+	limits := map[string][2]uint64{strings.ToLower(ValueCleanStopTime): {0, MaxStopTime}}
 	for _, row := range rows {
 		if row[0] != class || row[1] != "" || row[3] != "DWORD" {
 			continue
 		}
-		least, _ := strconv.ParseUint(row[5], 10, 32) // none, or another property: 0
+		least, _ := strconv.ParseUint(row[5], 10, 32) // 0 if absent or the name of another property
 		greatest, err := strconv.ParseUint(row[6], 10, 32)
 		if err != nil {
 			greatest = Infinite
@@ -76,7 +78,7 @@ func limitsOf(t *testing.T, class string) map[string][2]uint64 {
 	return limits
 }
 
-// casesByValue gives the first lines of the cases that have a number of the configuration at a value.
+// casesByValue returns the first lines of the cases, by the configuration values that they use.
 func casesByValue(t *testing.T) map[string]string {
 	t.Helper()
 	titles := map[string]string{}

@@ -2,14 +2,19 @@ package failover
 
 import "slices"
 
-// A chain is a row of actions that a node carries out one after the other by itself: dependents go offline before their providers, and
-// providers come online before their dependents, without a commit between any two. An action names in Op.After those that must have
-// succeeded before the node begins it. When one of them fails the node begins none that follow it: the result of a failed action proves
-// that for all that wait for it. If an action is given up without a result, those that follow may have begun, and have to be stopped.
+// A chain is a sequence of actions that a node carries out without a commit in between. Dependents
+// go offline before their providers, and providers come online before their dependents. Op.After
+// names the actions that must succeed before the node begins an action.
+//
+// When an action fails, the node begins none of its followers, so the failure result proves that
+// they never began. If an action is abandoned without a result, its followers may have begun and
+// must be stopped.
 
-// ahead gives the actions after which r may come online: providers that are on their way online at the same place. nil: it has to wait.
-func (s *State) ahead(r string, place Place, stop map[string]bool) map[string]uint64 {
-	if !s.Config.Cluster.Chains || s.Live.Resources[r].RestartAt != 0 { // a try that counts is made when it can be
+// startsAfter returns the Online actions of providers at the same place to which the start of r can
+// be chained. It returns nil if r must wait.
+func (s *State) startsAfter(r string, place Place, stop map[string]bool) map[string]uint64 {
+	if !s.Config.Cluster.Chains || s.Live.Resources[r].RestartAt != 0 {
+		// A restart is counted, so order it only when it can run.
 		return nil
 	}
 	after := map[string]uint64{}
@@ -18,7 +23,8 @@ func (s *State) ahead(r string, place Place, stop map[string]bool) map[string]ui
 			continue
 		}
 		p := set[0]
-		if len(set) > 1 || stop[p] || !s.doing(p, ActionOnline, place) { // of several, another may be the first to be there
+		if len(set) > 1 || stop[p] || !s.doing(p, ActionOnline, place) {
+			// In an OR set, another provider may come online first.
 			return nil
 		}
 		after[p] = s.Live.Resources[p].Op.Number
@@ -26,8 +32,9 @@ func (s *State) ahead(r string, place Place, stop map[string]bool) map[string]ui
 	return after
 }
 
-// behind gives the actions after which r may go offline: all that keep it are on their way offline at its place. nil: it has to wait.
-func (s *State) behind(r string, keepers []string) map[string]uint64 {
+// stopsAfter returns the Offline actions of keepers, the dependents that need r, to which the stop
+// of r can be chained. It returns nil if r must wait.
+func (s *State) stopsAfter(r string, keepers []string) map[string]uint64 {
 	l := s.Live.Resources[r]
 	if !s.Config.Cluster.Chains || l.Op != nil || l.Force || l.State != ResourceOnline && l.State != ResourceOfflinePending {
 		return nil
@@ -47,13 +54,13 @@ func (s *State) doing(r string, kind ActionKind, place Place) bool {
 	return l != nil && l.Op != nil && l.Op.Kind == kind && l.Op.Place == place
 }
 
-// follows says whether the action of r begins only after that of p, which is still under way.
+// follows reports whether the action of r is chained to the pending action of p.
 func (s *State) follows(r, p string) bool {
 	l, m := s.Live.Resources[r], s.Live.Resources[p]
 	return l != nil && m != nil && l.Op != nil && m.Op != nil && l.Op.After[p] == m.Op.Number
 }
 
-// release notes that the action of p has succeeded: what waited only for it has begun.
+// release records that the action of p has succeeded. Actions that waited only for it have begun.
 func (s *State) release(p string) {
 	for _, r := range s.Live.Resources[p].Op.Next {
 		if !s.follows(r, p) {
@@ -67,16 +74,17 @@ func (s *State) release(p string) {
 	}
 }
 
-// disband ends what waits for an action of p that ends without success. unbegun: the node has said so, and so has begun none of them.
-func (s *State) disband(p string, unbegun bool) {
+// cancelFollowers cancels the actions chained to the unsuccessful action of p. unbegun is true if
+// the node reported the failure, which proves that it began none of them.
+func (s *State) cancelFollowers(p string, unbegun bool) {
 	for _, r := range s.Live.Resources[p].Op.Next {
 		if !s.follows(r, p) {
 			continue
 		}
-		s.disband(r, unbegun)
+		s.cancelFollowers(r, unbegun)
 		l := s.editResource(r)
 		switch {
-		case !unbegun: // stops for sure, and then is what it shall be
+		case !unbegun: // it may have begun: stop it, then plan it again
 			l.Bounce, l.Force = true, l.Op.Kind == ActionOnline
 		case l.Op.Kind == ActionOnline:
 			l.At, l.Run = nil, 0
@@ -85,7 +93,8 @@ func (s *State) disband(p string, unbegun bool) {
 	}
 }
 
-// Succeeded says whether an outcome is what an action was for: then the node goes on with those that follow it.
+// Succeeded reports whether o is the successful outcome for this kind of action. Only then does the
+// node continue the chain.
 func (k ActionKind) Succeeded(o Outcome) bool {
 	return o == OutcomeOnline && k == ActionOnline || o == OutcomeStopped && (k == ActionOffline || k == ActionTerminate)
 }

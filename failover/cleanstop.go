@@ -17,7 +17,8 @@ func (s *State) stopTime(g string) uint32 {
 }
 
 // planStopTimes passes a changed stop time to the running members of a group, and ends the waits
-// that have expired. StopWait only grows here: the node uses the old time until it confirms the new.
+// that have expired. StopWait only grows here: the node uses the old time until it confirms the
+// new.
 func (s *State) planStopTimes(g string) {
 	want := s.stopTime(g)
 	for _, r := range s.members(g) {

@@ -26,7 +26,7 @@ const (
 	NodePaused uint32 = 2
 )
 
-// NodeDrainStatus.
+// Values of NodeDrainStatus.
 const (
 	DrainNone       uint32 = 0
 	DrainInProgress uint32 = 1
@@ -47,20 +47,20 @@ const (
 	StatusWaitingForProvider uint32 = 0x1000
 )
 
-// Signs of life that a resource gives: bits of its StatusInformation (CLUSRES_STATUS).
+// Readiness signals of a resource: bits of its StatusInformation (CLUSRES_STATUS).
 const (
-	SignHeartbeat uint32 = 0x080 // of the operating system inside
-	SignReady     uint32 = 0x100 // of the application inside: it is ready
+	SignHeartbeat uint32 = 0x080 // the guest operating system is alive
+	SignReady     uint32 = 0x100 // the application inside is ready
 	Signs                = SignHeartbeat | SignReady
-	SignEmbedded  uint32 = 0x002 // the application inside has failed: what follows is EmbeddedFailureAction's
+	SignEmbedded  uint32 = 0x002 // the application inside has failed; see EmbeddedFailureAction
 )
 
-// What StartupSetting and ReadySetting of a set wait for (SDK: GROUPSET_READY_SETTING).
+// Conditions for the StartupSetting and ReadySetting of a set (SDK: GROUPSET_READY_SETTING).
 const (
 	SetDelay     uint32 = 1 // StartupDelay after the start
-	SetOnline    uint32 = 2 // the groups are online; so for the following two, and
-	SetHeartbeat uint32 = 3 // a resource of each gives SignHeartbeat
-	SetReady     uint32 = 4 // a resource of each gives SignReady
+	SetOnline    uint32 = 2 // the groups are online
+	SetHeartbeat uint32 = 3 // they are online, and a resource of each signals SignHeartbeat
+	SetReady     uint32 = 4 // they are online, and a resource of each signals SignReady
 )
 
 // Flags of the Ex methods, as on the wire.

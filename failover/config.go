@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// onConfig takes the new configuration, and makes and deletes records as objects came and went.
+// onConfig applies a new configuration. It creates and deletes the records of added and removed
+// objects.
 func (s *State) onConfig(c *Config) {
 	s.Config = c.clone()
-	s.Config.untangle()
+	s.Config.dropInvalidDependencies()
 	s.index = newIndex(&s.Config)
 	s.all = true
 	if s.Live.Groups == nil {
@@ -27,7 +28,7 @@ func (s *State) onConfig(c *Config) {
 		}
 		for _, r := range s.members(g) {
 			s.adopt(r, g)
-			s.goOn(r)
+			s.keepRunState(r)
 		}
 	}
 	for _, n := range slices.Sorted(maps.Keys(s.Live.Nodes)) {
@@ -40,12 +41,13 @@ func (s *State) onConfig(c *Config) {
 	if s.Config.Cluster.UnfencedDiskTakeover {
 		trusted = sortedKeys(s.Live.Resources)
 	}
-	s.trust(NodeNone, trusted) // also without any: a group may have lost the disk that it waited for
+	s.unblockDisks(NodeNone, trusted) // even if empty: a group may have lost the disk that it waited for
 }
 
-// untangle leaves out of the dependencies what cannot be heeded: resources that are not there or in another group, and relations
-// that close a circle. The methods of [MS-CMRP] refuse all of these, but a client can write them to the registry.
-func (c *Config) untangle() {
+// dropInvalidDependencies removes dependencies on missing resources, dependencies on other groups'
+// resources, and those that close a cycle. The [MS-CMRP] methods refuse all of these, but a client
+// can write them to the registry.
+func (c *Config) dropInvalidDependencies() {
 	done := map[string]bool{} // false: its providers are being visited
 	var visit func(id string)
 	visit = func(id string) {
@@ -75,7 +77,7 @@ func (c *Config) untangle() {
 	}
 }
 
-// adopt gives a new resource a record, and counts a change of group as a transition.
+// adopt creates the record of a new resource. A change of group counts as a state transition.
 func (s *State) adopt(r, g string) {
 	l, c := s.Live.Resources[r], s.Config.Resources[r]
 	switch {
@@ -103,12 +105,12 @@ func (s *State) adopt(r, g string) {
 		}
 		l.Group = g
 		s.editResource(r).Sequence++
-		ran := l.At != nil || from != nil && from.Started != 0 && !from.idle() // also what is being restarted, or waits for that
+		ran := l.At != nil || from != nil && from.Started != 0 && !from.idle() // includes a pending restart
 		if ran && l.Wish == WishNone && c.Online && s.Live.Groups[g].idle() {
-			l.Wish = WishOnline // it runs on in a group that does not start by itself
+			l.Wish = WishOnline // keep it running in a group that does not start automatically
 		}
 	}
-	if l.Writer != c.Writer { // a client has brought back an old registry, or an earlier version did not note it
+	if l.Writer != c.Writer { // a client restored an old registry, or an older version did not store it
 		s.setWriter(r, l.Writer)
 	}
 	if !maps.Equal(c.MayRunOn, s.mayRunOn(r)) {
@@ -119,9 +121,10 @@ func (s *State) adopt(r, g string) {
 	}
 }
 
-// goOn has a resource stay as it is when a client has stored another persistent state, alone or in a list of properties that it writes back. That
-// says what becomes of the resource when its group moves or the cluster starts; only Online and Offline change what is.
-func (s *State) goOn(r string) {
+// keepRunState leaves a resource running or stopped when a client writes a different persistent
+// state as a property, often as part of a whole property list. The new value applies at the next
+// move or cold start. Only Online and Offline requests change the current state.
+func (s *State) keepRunState(r string) {
 	l, online := s.Live.Resources[r], s.Config.Resources[r].Online
 	if l.Persistent == persistent(online) {
 		return
@@ -129,13 +132,13 @@ func (s *State) goOn(r string) {
 	l = s.editResource(r)
 	g := s.Live.Groups[l.Group]
 	restarts := func(r string) bool { return s.Live.Resources[r].RestartAt != 0 }
-	runs := l.At != nil || l.State == ResourceOnlinePending || restarts(r) || l.Persistent == WishOnline && slices.ContainsFunc(s.below(r), restarts)
-	starts := !runs && g.Start != nil // when its group does
+	runs := l.At != nil || l.State == ResourceOnlinePending || restarts(r) || l.Persistent == WishOnline && slices.ContainsFunc(s.allProviders(r), restarts)
+	starts := !runs && g.Start != nil // it will start with its group
 	if l.Persistent != WishNone && l.Wish == WishNone && runs != online && !starts && !g.idle() {
 		l.Wish = persistent(runs)
 	}
 	if l.Wish == WishStayOffline {
-		l.Wish = WishOffline // returns with the next move
+		l.Wish = WishOffline // the next move restores the persistent state
 	}
 	l.Persistent = persistent(online)
 }
@@ -147,8 +150,9 @@ func persistent(online bool) Wish {
 	return WishOffline
 }
 
-// firstSequence begins the count of an object's states above what any client has seen, also when all nodes were down meanwhile: a client that comes
-// back compares the number ([MS-CMRP] 3.2.4.6). No state lasts less than a millisecond on average.
+// firstSequence returns the first state sequence number of an object. It must exceed every number
+// that a client has seen, even across a cold start, because a reconnecting client compares them
+// ([MS-CMRP] 3.2.4.6). This assumes that a state lasts at least 1 ms on average.
 func (s *State) firstSequence() uint64 { return uint64(s.Now / time.Millisecond) }
 
 func (s *State) dropGroup(g string) {
@@ -162,7 +166,7 @@ func (s *State) dropGroup(g string) {
 	delete(s.Live.Groups, g)
 }
 
-// planOrphans stops what runs of deleted resources, and forgets them once they are proved stopped.
+// planOrphans stops deleted resources, and removes their records once they are proved stopped.
 func (s *State) planOrphans() {
 	var orphans []string
 	if s.all {
@@ -206,7 +210,7 @@ func (c *Config) clone() Config {
 	return d
 }
 
-// cloneMap copies a map and its values; deep copies what a value refers to.
+// cloneMap copies a map and its values. It calls deep to copy the data that a value points to.
 func cloneMap[K comparable, V any](m map[K]*V, deep func(*V)) map[K]*V {
 	d := make(map[K]*V, len(m))
 	for k, v := range m {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// After an outage of all nodes, states are counted on from above what clients have seen.
+// After an outage of all nodes, sequence numbers continue above those that clients have seen.
 func TestSequencesAfterOutage(t *testing.T) {
 	s := &State{}
 	c := &Config{Groups: map[string]*GroupConfig{"G": {}}, Resources: map[string]*ResourceConfig{"R": {Group: "G"}}}

@@ -1,6 +1,6 @@
 package failover
 
-// DefaultCluster is a cluster with the default of every property.
+// DefaultCluster returns a cluster configuration with every property at its default.
 func DefaultCluster() ClusterConfig {
 	return ClusterConfig{
 		QuarantineThreshold: 3, QuarantineDuration: 7200, GroupDependencyTimeout: 600, GroupWaitDelay: 120, ShutdownTimeout: 20,
@@ -8,7 +8,7 @@ func DefaultCluster() ClusterConfig {
 	}
 }
 
-// DefaultGroup is a group with the default of every property.
+// DefaultGroup returns a group configuration with every property at its default.
 func DefaultGroup() GroupConfig {
 	return GroupConfig{
 		Priority: 2000, FailoverThreshold: Infinite, FailoverPeriod: 6, FailbackWindowStart: Infinite, FailbackWindowEnd: Infinite,
@@ -16,7 +16,8 @@ func DefaultGroup() GroupConfig {
 	}
 }
 
-// DefaultResource is a resource with the default of every property; the type may have another PendingTimeout.
+// DefaultResource returns a resource configuration with every property at its default. The resource
+// type may override PendingTimeout.
 func DefaultResource() ResourceConfig {
 	return ResourceConfig{
 		RestartAction: 2, RestartThreshold: 1, RestartPeriod: 900_000, RestartDelay: 500, RetryPeriodOnFailure: 3_600_000,
@@ -24,7 +25,7 @@ func DefaultResource() ResourceConfig {
 	}
 }
 
-// DefaultSet is a group set with the default of every property.
+// DefaultSet returns a group set configuration with every property at its default.
 func DefaultSet() SetConfig {
 	return SetConfig{StartupSetting: 1, StartupCount: Infinite, StartupDelay: 20}
 }

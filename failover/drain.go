@@ -1,12 +1,13 @@
 package failover
 
-// planNodes ends quarantines, moves groups off the nodes that are to be vacated, and says when that is done.
+// planNodes ends quarantines, moves groups off nodes that are being vacated, and reports when a
+// node is empty.
 func (s *State) planNodes() {
 	for _, n := range s.index.nodes {
 		l := s.Live.Nodes[n]
 		if l != nil && l.Quarantine != 0 && !s.quarantined(n) {
 			l = s.editNode(n)
-			l.Quarantine = 0 // for clients that wait for the end
+			l.Quarantine = 0 // notifies clients that wait for the quarantine to end
 		}
 		if l == nil || l.Vacate == nil {
 			continue
@@ -33,10 +34,11 @@ func (s *State) planNodes() {
 	}
 }
 
-// emptied says whether a node was emptied to be evicted, and waits for that. Who asked for it may have died since.
+// emptied reports whether the node is empty and waits to be evicted. The requester may have died
+// since.
 func (v *Vacate) emptied() bool { return v.Kind == MoveEvict && v.Request == "" }
 
-// vacate starts the moves off a node. It gives how many groups are on their way, and how many stay.
+// vacate starts the moves off a node. It returns how many groups are moving and how many stay.
 func (s *State) vacate(n uint32, v *Vacate) (moving, staying int) {
 	for _, g := range s.index.groups {
 		l := s.Live.Groups[g]
@@ -48,11 +50,11 @@ func (s *State) vacate(n uint32, v *Vacate) (moving, staying int) {
 			continue
 		}
 		if s.Live.Cluster.Shutdown != nil || v.Kind == MoveLeave && !s.Config.Cluster.DrainOnShutdown {
-			staying++ // is stopped here, and moved when the node is down
+			staying++ // it stops here, and moves when the node is down
 			continue
 		}
 		if l.Move == nil || l.Move.Kind != v.Kind && (l.Move.To == NodeNone || !s.available(l.Move.To)) {
-			to, considered := s.refuge(g, n, v)
+			to, considered := s.vacateTarget(g, n, v)
 			if to == NodeNone {
 				if l.Move != nil {
 					s.stay(g, s.reason("no node can take the group", considered))
@@ -71,9 +73,10 @@ func (s *State) vacate(n uint32, v *Vacate) (moving, staying int) {
 	return moving, staying
 }
 
-// refuge finds the node that takes a group from one that is vacated. A group that policy forbids to move is moved anyway, to stay
-// offline there, unless it may remain ([MS-CMRP] 3.1.4.2.125).
-func (s *State) refuge(g string, n uint32, v *Vacate) (to uint32, considered string) {
+// vacateTarget chooses the new owner of a group whose node is being vacated. A group that policy
+// forbids to move is moved anyway and stays offline there, unless v.Remain is set ([MS-CMRP]
+// 3.1.4.2.125).
+func (s *State) vacateTarget(g string, n uint32, v *Vacate) (to uint32, considered string) {
 	if v.Remain && (s.locked(g) || s.Config.Groups[g].LockedFromMoving) {
 		return NodeNone, "locked"
 	}
@@ -89,8 +92,9 @@ func (s *State) refuge(g string, n uint32, v *Vacate) (to uint32, considered str
 	return s.choose(choice{group: g, not: n, run: v.Remain, active: true})
 }
 
-// cleared says whether nothing runs on a node. One that stops does not wait for what cannot be stopped, nor for what can only stop after that: its
-// guardian stops them at the end.
+// cleared reports whether nothing runs on a node. For a node that is leaving, it ignores resources
+// that cannot be stopped and those that wait for them. The guardian stops these when the node
+// exits.
 func (s *State) cleared(n uint32, kind MoveKind) bool {
 	for _, l := range s.Live.Resources {
 		if l.At == nil || l.At.Node != n {
@@ -108,16 +112,16 @@ func (s *State) drained(n uint32, staying int) {
 	l := s.editNode(n)
 	why := s.reason("all groups have left the drained node", "")
 	l.Drain, l.Vacate = DrainCompleted, nil
-	s.all = true // the node can take groups again: those of nodes that went down meanwhile, too
+	s.all = true // the node can take groups again, including those of nodes lost meanwhile
 	if staying > 0 {
 		l.Drain = DrainFailed
 		why.Rule = "groups remain on the drained node: " + itoa(uint32(staying))
-		s.strand(n)
+		s.relocateWaiting(n)
 	}
 	s.out = append(s.out, Action{Kind: ActionNote, Node: n, Text: "drain ended", Reason: why})
 }
 
-// endDrain gives up a drain: what has not left yet stays.
+// endDrain abandons a drain. Groups that have not moved yet stay.
 func (s *State) endDrain(n uint32) {
 	l := s.Live.Nodes[n]
 	if l == nil || l.Vacate == nil || l.Vacate.Kind != MoveDrain {
@@ -128,7 +132,7 @@ func (s *State) endDrain(n uint32) {
 	s.endMoves(n, MoveDrain, "the drain was given up")
 }
 
-// endMoves lets stay what has not left a node yet.
+// endMoves abandons the unfinished moves of one kind off a node.
 func (s *State) endMoves(n uint32, kind MoveKind, rule string) {
 	for _, g := range s.index.groups {
 		if group := s.Live.Groups[g]; group.Owner == n && group.Move != nil && group.Move.Kind == kind {
@@ -137,8 +141,9 @@ func (s *State) endMoves(n uint32, kind MoveKind, rule string) {
 	}
 }
 
-// planShutdown answers the request to stop the cluster when everything is stopped; ShutdownTimeoutInMinutes later it is terminated. If something
-// cannot be stopped even so, the cluster runs on.
+// planShutdown answers a request to stop the cluster once all resources are stopped. It terminates
+// those that still run after ShutdownTimeoutInMinutes. If that fails too, the cluster keeps
+// running.
 func (s *State) planShutdown() {
 	d := s.Live.Cluster.Shutdown
 	if d == nil || d.Done {
@@ -165,14 +170,14 @@ func (s *State) planShutdown() {
 	case stuck == "":
 		s.editCluster().Shutdown.Done = true
 		s.reply(d.Request, CodeOK, s.reason("everything is stopped", ""))
-	case s.Now >= s.shutdownDeadline(): // the next cold start would know nothing of what still runs
+	case s.Now >= s.shutdownDeadline(): // a cold start would not know what still runs
 		s.editCluster().Shutdown = nil
 		s.all = true
 		why := s.reason("the cluster runs on when something cannot be stopped by force either", s.resourceName(stuck))
 		s.note(s.Live.Resources[stuck].Group, "the cluster is not stopped", why)
 		s.reply(d.Request, CodeTimeout, why)
 		for _, g := range s.index.groups {
-			s.runOn(g)
+			s.resumeGroup(g)
 			if s.stopped(g) && s.Live.Groups[g].Start == nil { // in the usual order
 				s.editGroup(g).Start = &Start{Since: s.Now, Priority: true, Providers: true, Planned: true}
 			}

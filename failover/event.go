@@ -2,29 +2,31 @@ package failover
 
 import "time"
 
-// Event is something that happened. The fields beside Kind, At and Local that have a meaning depend on the kind.
+// Event is an input of Step. Kind, At and Local are always set; the other fields depend on Kind.
 type Event struct {
 	Kind  EventKind     `json:"kind"`
 	At    time.Duration `json:"at"`    // cluster time, never decreasing
-	Local int           `json:"local"` // minute of the day of the leader's wall clock
+	Local int           `json:"local"` // minute of the day on the leader's wall clock
 
-	Node        uint32 `json:"node,omitempty"`        // of node events, results and health
-	Incarnation uint64 `json:"incarnation,omitempty"` // "
-	Clean       bool   `json:"clean,omitempty"`       // EventNodeDown: it left by itself, no reason for quarantine
+	Node        uint32 `json:"node,omitempty"`        // node events, results and health
+	Incarnation uint64 `json:"incarnation,omitempty"` // as for Node
+	Clean       bool   `json:"clean,omitempty"`       // EventNodeDown: a clean exit, not counted for quarantine
 	OK          bool   `json:"ok,omitempty"`          // EventLease: renewed again
 
-	// EventNodeDown: disks that the node may still write to. Its lease is over, but nothing proves that it has stopped them, and nothing fences it.
+	// Writes lists, for EventNodeDown, the disks that the node may still write to. Its lease has
+	// expired, but it is not fenced and has not proved them stopped.
 	Writes []string `json:"writes,omitempty"`
-	// EventNodeDown: only the end of its lease is known, so groups with a stop time may still be stopping.
+	// Expired means, for EventNodeDown, that lease expiry is the only evidence. Groups with a stop
+	// time may still be stopping.
 	Expired bool `json:"expired,omitempty"`
 
-	Resource string  `json:"resource,omitempty"` // of results and health
-	Number   uint64  `json:"number,omitempty"`   // of results: of the action; of health: of the Online that the resource runs by
+	Resource string  `json:"resource,omitempty"` // results and health
+	Number   uint64  `json:"number,omitempty"`   // results: the action; health: the Online action
 	Outcome  Outcome `json:"outcome,omitempty"`
 	Code     uint32  `json:"code,omitempty"`  // Win32 code of a failure
-	Text     string  `json:"text,omitempty"`  // of a failure, for the reasons
-	Retry    Retry   `json:"retry,omitempty"` // of an Online that failed
-	Signs    uint32  `json:"signs,omitempty"` // OutcomeSigns: all that it gives now
+	Text     string  `json:"text,omitempty"`  // cause of a failure, quoted in reasons
+	Retry    Retry   `json:"retry,omitempty"` // set for a failed Online
+	Signs    uint32  `json:"signs,omitempty"` // OutcomeSigns: all current signals
 
 	Unconfirmed bool   `json:"unconfirmed,omitempty"` // EventStray: see Stray
 	StopVersion uint64 `json:"stopVersion,omitempty"` // OutcomeStopTime: the version that the node uses
@@ -32,7 +34,7 @@ type Event struct {
 	Count    int           `json:"count,omitempty"`    // EventResumed
 	Duration time.Duration `json:"duration,omitempty"` // EventResumed
 
-	Config  *Config  `json:"config,omitempty"`  // EventConfig: the new configuration as a whole
+	Config  *Config  `json:"config,omitempty"`  // EventConfig: the whole new configuration
 	Request *Request `json:"request,omitempty"` // EventRequest
 }
 
@@ -41,108 +43,117 @@ type EventKind string
 
 // The kinds of events.
 const (
-	EventConfig   EventKind = "config"    // the configuration changed
-	EventRequest  EventKind = "request"   // a client asks
-	EventResult   EventKind = "result"    // what became of an action
-	EventHealth   EventKind = "health"    // a resource that was online failed, or reports
-	EventNodeUp   EventKind = "node-up"   // a node runs and holds a run lease; without ClusterConfig.Strays it has no stray
+	EventConfig  EventKind = "config"  // the configuration changed
+	EventRequest EventKind = "request" // a client made a request
+	EventResult  EventKind = "result"  // an action ended or made progress
+	EventHealth  EventKind = "health"  // an online resource failed or changed its status
+	// A node holds a run lease; without ClusterConfig.Strays it has no strays.
+	EventNodeUp   EventKind = "node-up"
 	EventNodeDown EventKind = "node-down" // nothing of that incarnation runs any more
-	EventLease    EventKind = "lease"     // a node's run lease seems to end (OK: was renewed after all); a hint
-	EventTick     EventKind = "tick"      // time has passed: State.Next said when
+	EventLease    EventKind = "lease"     // a hint that a run lease is about to expire or, with OK, was renewed
+	EventTick     EventKind = "tick"      // the time returned by State.Next has come
 	EventStray    EventKind = "stray"     // a node cannot prove a resource stopped; Text says why
-	EventAbsent   EventKind = "absent"    // a node has proved it stopped; Number is of the probe, Text is set if a copy ran
-	EventResumed  EventKind = "resumed"   // a node had suspended Count resources for Duration
-	EventChecked  EventKind = "checked"   // a new incarnation has reported all its strays
+	// A node proved a resource stopped; Number is the probe's, and Text is set if a copy ran.
+	EventAbsent  EventKind = "absent"
+	EventResumed EventKind = "resumed" // a node had suspended Count resources for Duration
+	EventChecked EventKind = "checked" // a new incarnation has reported all its strays
 )
 
-// Outcome says what became of an action, or what a resource reports.
+// Outcome is the result of an action, or the content of a health report.
 type Outcome string
 
-// The outcomes of actions and reports of health.
+// Outcomes of actions and health reports.
 const (
 	OutcomeOnline     Outcome = "online"      // Online: it runs
-	OutcomeFailed     Outcome = "failed"      // Online or Offline failed; health: it failed. Not proved stopped
+	OutcomeFailed     Outcome = "failed"      // the action or the resource failed; it is not proved stopped
 	OutcomeStopped    Outcome = "stopped"     // Offline or Terminate: proved stopped
 	OutcomeNotStopped Outcome = "not-stopped" // Terminate could not stop it
-	OutcomeProgress   Outcome = "progress"    // works on it: PendingTimeout counts anew
-	OutcomeHalted     Outcome = "halted"      // the node stopped everything because its run lease seemed to end: no fault of the resource
+	OutcomeProgress   Outcome = "progress"    // still working: PendingTimeout restarts
+	OutcomeHalted     Outcome = "halted"      // stopped because the run lease was expiring; not a failure
 	OutcomeEmbedded   Outcome = "embedded"    // health: the application inside failed (EmbeddedFailureAction)
 	OutcomeRecovered  Outcome = "recovered"   // health: the application inside works again
-	OutcomeSigns      Outcome = "signs"       // health: other signs of life than before
+	OutcomeSigns      Outcome = "signs"       // health: the readiness signals changed
 	OutcomeStopTime   Outcome = "stop-time"   // health: the node uses a changed stop time
 )
 
 // Retry says where another try to bring a resource online may succeed.
 type Retry string
 
-// Where that may be.
+// Values of Retry.
 const (
-	RetryHere      Retry = ""          // on the same node, too
-	RetryElsewhere Retry = "elsewhere" // on others: the node lacks something
-	RetryNowhere   Retry = "nowhere"   // on none, as the resource is configured
+	RetryHere      Retry = ""          // on any node, including this one
+	RetryElsewhere Retry = "elsewhere" // on other nodes only
+	RetryNowhere   Retry = "nowhere"   // on no node with the current configuration
 )
 
-// Request is what a client asks for.
+// Request is a client's request.
 type Request struct {
-	ID     string      `json:"id"` // opaque, named by the Reply
+	ID     string      `json:"id"` // opaque; ActionReply repeats it
 	Kind   RequestKind `json:"kind"`
-	Who    string      `json:"who,omitempty"`    // for the reasons
+	Who    string      `json:"who,omitempty"`    // the user, quoted in reasons
 	Object string      `json:"object,omitempty"` // id of the group or resource
-	Node   uint32      `json:"node,omitempty"`   // node that it is about, or target of RequestMoveGroupTo
-	Flags  uint32      `json:"flags,omitempty"`  // of the method, as on the wire
+	Node   uint32      `json:"node,omitempty"`   // the node, or the target of RequestMoveGroupTo
+	Flags  uint32      `json:"flags,omitempty"`  // the method's flags, as on the wire
 	Input  []byte      `json:"input,omitempty"`  // lpInBuffer
 	Drain  bool        `json:"drain,omitempty"`  // RequestPauseNode: bDrainNode
 	Target uint32      `json:"target,omitempty"` // RequestPauseNode: drain target, NodeNone: none
 	Value  uint32      `json:"value,omitempty"`  // RequestResumeNode: failback type; RequestSetLocked, RequestSetMaintenance: the mode
-	Forget bool        `json:"forget,omitempty"` // RequestHold: give up the deletion instead
+	Forget bool        `json:"forget,omitempty"` // RequestHoldGroup: abandon the deletion instead
 }
 
 // RequestKind is a kind of request.
 type RequestKind string
 
-// The kinds of requests, with the methods of [MS-CMRP] that they serve. Every request is answered by exactly one Reply.
+// Kinds of requests, with the opnums of the [MS-CMRP] methods that they serve. Every request is
+// answered by exactly one ActionReply.
 const (
-	RequestOnlineGroup     RequestKind = "online-group"     // 49, 130
-	RequestOfflineGroup    RequestKind = "offline-group"    // 50, 131
-	RequestMoveGroup       RequestKind = "move-group"       // 51, 132
-	RequestMoveGroupTo     RequestKind = "move-group-to"    // 52, 133: Node
-	RequestCancelGroup     RequestKind = "cancel-group"     // 134
-	RequestHoldGroup       RequestKind = "hold-group"       // 43 with force: stop all and keep it stopped; answered when it is, then delete it
+	RequestOnlineGroup  RequestKind = "online-group"  // 49, 130
+	RequestOfflineGroup RequestKind = "offline-group" // 50, 131
+	RequestMoveGroup    RequestKind = "move-group"    // 51, 132
+	RequestMoveGroupTo  RequestKind = "move-group-to" // 52, 133: Node
+	RequestCancelGroup  RequestKind = "cancel-group"  // 134
+	// Opnum 43 with force: stop all members for deletion; answered when they are stopped.
+	RequestHoldGroup       RequestKind = "hold-group"
 	RequestOnlineResource  RequestKind = "online-resource"  // 17, 135
 	RequestOfflineResource RequestKind = "offline-resource" // 18, 136
 	RequestFailResource    RequestKind = "fail-resource"    // 16
 	RequestRestartResource RequestKind = "restart-resource" // 146
-	RequestSetLocked       RequestKind = "set-locked"       // locked mode of a resource: Value 0 or 1
+	RequestSetLocked       RequestKind = "set-locked"       // sets a resource's locked mode to Value, 0 or 1
 	RequestSetMaintenance  RequestKind = "set-maintenance"  // Value: MAINTENANCE_MODE_TYPE, 0 ends it
 	RequestPauseNode       RequestKind = "pause-node"       // 69; 126 and 127 with Drain, Flags, Target
 	RequestResumeNode      RequestKind = "resume-node"      // 70 (Flags 0, Value 0, no 13C2); 128 with Flags ResumeEx and Value
 	RequestCancelDrain     RequestKind = "cancel-drain"     // ends a drain, the node stays paused
-	RequestEvictNode       RequestKind = "evict-node"       // 71: moves everything off first; answered when the node may be removed
-	RequestLeaveNode       RequestKind = "leave-node"       // the node wants to stop: answered when nothing runs there that can be stopped
-	RequestClearQuarantine RequestKind = "clear-quarantine" //
-	RequestShutdown        RequestKind = "shutdown"         // stops everything, answered when all is stopped
+	// Opnum 71: answered when the node is empty and may be removed.
+	RequestEvictNode RequestKind = "evict-node"
+	// The node is shutting down: answered when all that can be stopped there is stopped.
+	RequestLeaveNode       RequestKind = "leave-node"
+	RequestClearQuarantine RequestKind = "clear-quarantine"
+	RequestShutdown        RequestKind = "shutdown" // stops all resources; answered when they are stopped
 )
 
-// ResumeEx in the Flags of a RequestResumeNode asks for the checks of ApiResumeNodeEx: 13C2 when it is not paused.
+// ResumeEx in the Flags of a RequestResumeNode selects the checks of ApiResumeNodeEx, which returns
+// CodeNodeNotPaused if the node is not paused.
 const ResumeEx = 1
 
-// Action is something to be done as part of the step's command.
+// Action is an output of Step. It is committed in the same command as the changed state.
 type Action struct {
 	Kind ActionKind `json:"kind"`
 
-	// Of the actions that a node carries out. Online, Offline and Terminate are answered by an EventResult with the same number.
-	// A new action for a resource makes all earlier ones for it void, and NodeDown those of the incarnation.
+	// Number, Place and Resource identify an action that a node carries out. An EventResult with
+	// the same number answers Online, Offline and Terminate. A new action supersedes all earlier
+	// ones for the resource. NodeDown cancels all actions of the incarnation.
 	Number   uint64 `json:"number,omitempty"`
 	Place    Place  `json:"place,omitzero"`
 	Resource string `json:"resource,omitempty"`
 	Input    []byte `json:"input,omitempty"`    // lpInBuffer for the resource type
 	StopTime uint32 `json:"stopTime,omitempty"` // ActionOnline: ResourceLive.StopTime
 
-	// Actions that must have succeeded before the node begins this one, by resource. If one does not, this one is never begun.
+	// After holds, by resource, the actions that must succeed before the node begins this one. If
+	// one of them fails, this action never begins.
 	After map[string]uint64 `json:"after,omitempty"`
 
-	Group   string  `json:"group,omitempty"`   // of ActionMoved, ActionNote and ActionPersist
-	Node    uint32  `json:"node,omitempty"`    // of ActionPersist, ActionNote, ActionRemoveNode
+	Group   string  `json:"group,omitempty"`   // ActionMoved, ActionNote, ActionPersist
+	Node    uint32  `json:"node,omitempty"`    // ActionPersist, ActionNote
 	Name    string  `json:"name,omitempty"`    // ActionPersist: name of the value
 	Value   uint32  `json:"value,omitempty"`   // ActionPersist
 	Request string  `json:"request,omitempty"` // ActionReply
@@ -152,7 +163,7 @@ type Action struct {
 	Move    *Record `json:"move,omitempty"` // ActionMoved
 }
 
-// Record is a change of owner that happened, for the history.
+// Record is a completed change of owner, as the history stores it.
 type Record struct {
 	From uint32   `json:"from"`
 	To   uint32   `json:"to"`
@@ -165,14 +176,15 @@ type ActionKind string
 // The kinds of actions.
 const (
 	ActionOnline    ActionKind = "online"    // open the resource if it is not open, and bring it online
-	ActionOffline   ActionKind = "offline"   // take it offline; deadlines are watched here
+	ActionOffline   ActionKind = "offline"   // take it offline; the planner enforces the timeout
 	ActionTerminate ActionKind = "terminate" // stop it at once, in a fresh host if need be
-	ActionClose     ActionKind = "close"     // the resource was deleted: forget it; no result is awaited
-	ActionFence     ActionKind = "fence"     // a resource cannot be stopped: the node should fence itself if it may; no result
-	ActionPersist   ActionKind = "persist"   // set a DWORD of a group, resource or node in the registry
-	ActionReply     ActionKind = "reply"     // answer a request
-	ActionMoved     ActionKind = "moved"     // a group has another owner: for the history
-	ActionNote      ActionKind = "note"      // a decision that is no other action: for the history
+	ActionClose     ActionKind = "close"     // close a deleted resource; has no result
+	// The node should fence itself if it can, because a resource cannot be stopped; has no result.
+	ActionFence   ActionKind = "fence"
+	ActionPersist ActionKind = "persist" // set a DWORD of a group, resource or node in the registry
+	ActionReply   ActionKind = "reply"   // answer a request
+	ActionMoved   ActionKind = "moved"   // record a change of owner in the history
+	ActionNote    ActionKind = "note"    // record any other decision in the history
 )
 
 // Names of the values that ActionPersist sets.

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// offerFailback notes that a node came up, for the groups that prefer it to their owner (AutoFailbackType 1).
+// offerFailback schedules a failback to node n, which has come up, for the groups that prefer it to
+// their owner (AutoFailbackType 1).
 func (s *State) offerFailback(n uint32) {
 	for _, g := range s.index.groups {
 		if s.Config.Groups[g].AutoFailback && s.Live.Groups[g].Owner != n && s.better(g, n) {
@@ -15,7 +16,7 @@ func (s *State) offerFailback(n uint32) {
 	}
 }
 
-// noteFailback has a group go to a node when it may.
+// noteFailback adds a node to the failback targets of a group, in order of preference.
 func (s *State) noteFailback(g string, n uint32) {
 	if l, c := s.Live.Groups[g], s.Config.Groups[g]; !slices.Contains(l.Failback, n) {
 		list := append(slices.Clone(l.Failback), n)
@@ -24,7 +25,7 @@ func (s *State) noteFailback(g string, n uint32) {
 	}
 }
 
-// dropFailback forgets nodes to which a group was to go back.
+// dropFailback removes the failback targets for which drop returns true.
 func (s *State) dropFailback(g string, drop func(n uint32) bool) {
 	old := s.Live.Groups[g].Failback
 	if !slices.ContainsFunc(old, drop) {
@@ -37,13 +38,14 @@ func (s *State) dropFailback(g string, drop func(n uint32) bool) {
 	s.editGroup(g).Failback = list
 }
 
-// better says whether a group prefers a node to its owner.
+// better reports whether a group prefers a node to its owner.
 func (s *State) better(g string, n uint32) bool {
 	c := s.Config.Groups[g]
 	return rank(c, n) < rank(c, s.Live.Groups[g].Owner) && s.hostable(g, n)
 }
 
-// tryFailback moves a group to the best of the better owners that came up, once its window is open and it is at rest.
+// tryFailback moves a group to its best failback target once its window is open and no member is
+// pending.
 func (s *State) tryFailback(g string) {
 	if s.Live.Groups[g].Move != nil {
 		return
@@ -55,7 +57,8 @@ func (s *State) tryFailback(g string) {
 	}
 }
 
-// failbackTarget is the better owner to which a group goes back once it is at rest; NodeNone: there is none, or it may not go yet.
+// failbackTarget returns the node that a group fails back to once no member is pending. It returns
+// NodeNone if there is no target or the group may not move yet.
 func (s *State) failbackTarget(g string) uint32 {
 	l, c := s.Live.Groups[g], s.Config.Groups[g]
 	ready := slices.IndexFunc(l.Failback, func(n uint32) bool {
@@ -67,13 +70,13 @@ func (s *State) failbackTarget(g string) uint32 {
 	return l.Failback[ready]
 }
 
-// maintained says whether a group does not fail back for now, as somebody works on a member that is in maintenance mode.
+// maintained reports whether a member is in maintenance mode, which postpones failback.
 func (s *State) maintained(g string) bool {
 	return slices.ContainsFunc(s.members(g), func(r string) bool { return s.Live.Resources[r].Maintenance != 0 })
 }
 
-// windowOpen says whether the hour is in [FailbackWindowStart, FailbackWindowEnd), which may span midnight. A bound that is no
-// hour, or two equal ones, mean any time.
+// windowOpen reports whether the current hour is in [FailbackWindowStart, FailbackWindowEnd), which
+// may span midnight. The window is always open if a bound exceeds 23 or both are equal.
 func (s *State) windowOpen(c *GroupConfig) bool {
 	start, end, hour := c.FailbackWindowStart, c.FailbackWindowEnd, uint32(s.Local/60)
 	switch {
@@ -85,16 +88,17 @@ func (s *State) windowOpen(c *GroupConfig) bool {
 	return hour >= start || hour < end
 }
 
-// windowOpens is when the failback window of a group opens next, if the wall clock runs on as it does.
+// windowOpens returns when the failback window of a group next opens, assuming that the wall clock
+// does not jump.
 func (s *State) windowOpens(c *GroupConfig) time.Duration {
 	const day = 24 * 60
 	minutes := (int(c.FailbackWindowStart)*60 - s.Local + day) % day
 	return s.Now + time.Duration(minutes)*time.Minute
 }
 
-// resumeFailback moves groups to a node that is resumed ([MS-CMRP] 3.1.4.2.127): with FailbackImmediate those that a drain took
-// from it or that prefer it, whatever their settings; with FailbackPolicy those that prefer it and may fail back, at any hour,
-// and those of paused nodes.
+// resumeFailback moves groups to a resumed node ([MS-CMRP] 3.1.4.2.127). FailbackImmediate moves
+// the groups that were drained from it or prefer it, regardless of their settings. FailbackPolicy
+// moves the groups that prefer it and allow failback, at any hour, and the groups of paused nodes.
 func (s *State) resumeFailback(n, kind uint32) {
 	for _, g := range s.index.groups {
 		c, l := s.Config.Groups[g], s.Live.Groups[g]
@@ -116,9 +120,9 @@ func (s *State) resumeFailback(n, kind uint32) {
 		switch {
 		case rule == "":
 		case kind == FailbackPolicy && (s.locked(g) || c.LockedFromMoving):
-			s.noteFailback(g, n) // when it is unlocked
+			s.noteFailback(g, n) // it moves once it is unlocked
 		case s.busy(g) || s.stuck(g) != "" || kind == FailbackPolicy && s.maintained(g):
-			if l.Queued == nil || l.Queued.Kind == MoveFailback { // what a client has queued outlives it
+			if l.Queued == nil || l.Queued.Kind == MoveFailback { // never replace a client's queued move
 				s.queue(g, &Move{Kind: MoveFailback, To: n, Reason: s.reason(rule, "")})
 			}
 		default:

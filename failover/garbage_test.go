@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// TestGarbage gives Step configurations that no method would accept but a registry can hold, and events about anything: it must not
-// panic, and every step must come to an end that leaves nothing to do.
+// TestGarbage gives Step arbitrary events, and invalid configurations that a registry can hold.
+// Step must not panic, and must leave no work undone.
 func TestGarbage(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 9))
@@ -17,7 +17,7 @@ func TestGarbage(t *testing.T) {
 		for i := range 60 {
 			e := garbageEvent(r, s, i)
 			e.At = s.Now + time.Duration(r.IntN(100_000))*time.Millisecond
-			Step(s, Event{Kind: EventTick, At: e.At}) // as Next asks for when it is time
+			Step(s, Event{Kind: EventTick, At: e.At}) // the tick that Next requests
 			Step(s, e)
 			if err := check.deep(snapshot{records: encodeRecords(s)}, e, s); err != nil {
 				t.Fatalf("seed %d, event %d (%+v): %v", seed, i, e, err)

@@ -5,13 +5,14 @@ import (
 	"time"
 )
 
-// refresh works out the visible state of a group, which follows from its members', and counts its transitions.
+// refresh derives the visible state of a group from its members, and counts its transitions.
 func (s *State) refresh(g string) {
 	l := s.Live.Groups[g]
 	state, online := s.groupState(s.members(g)), s.groupOnline(g)
 	shown := state
-	if l.Queued != nil && state != GroupFailed && (l.Queued.Kind != MoveFailback || !s.maintained(g)) { // a maintenance may last for months
-		shown = GroupPending // or nobody could cancel the move
+	if l.Queued != nil && state != GroupFailed && (l.Queued.Kind != MoveFailback || !s.maintained(g)) {
+		// Maintenance may last for months.
+		shown = GroupPending // otherwise clients could not cancel the move
 	}
 	if l.State != shown {
 		l = s.editGroup(g)
@@ -31,20 +32,21 @@ func (s *State) refresh(g string) {
 	if l.Started != 0 && state == GroupOffline {
 		s.editGroup(g).Started = 0
 	}
-	if (l.Tried != nil || l.ReturnTo != NodeNone) && l.Start == nil && l.Move == nil && s.content(g) {
+	if (l.Tried != nil || l.ReturnTo != NodeNone) && l.Start == nil && l.Move == nil && s.satisfied(g) {
 		l = s.editGroup(g)
 		before := slices.DeleteFunc(slices.Clone(l.Earlier), func(n uint32) bool { return slices.Contains(l.Tried, n) })
 		l.Earlier, l.Tried, l.ReturnTo = append(before, l.Tried...), nil, NodeNone
 	}
 }
 
-// failovers are those of a group that still count.
+// failovers returns the times of a group's failovers within FailoverPeriod.
 func (s *State) failovers(g string) []time.Duration {
 	return recent(s.Live.Groups[g].Failovers, s.Now, time.Duration(s.Config.Groups[g].FailoverPeriod)*time.Hour, false)
 }
 
-// content says whether something is wanted online of a group, and all of it is, but for providers that cannot run here and for which others do.
-func (s *State) content(g string) bool {
+// satisfied reports whether a group has wanted members and all of them are online. It ignores
+// providers that cannot run here if others replace them.
+func (s *State) satisfied(g string) bool {
 	want := s.wants(g)
 	owner := s.Live.Groups[g].Owner
 	fits := s.hostable(g, owner)
@@ -59,7 +61,7 @@ func (s *State) content(g string) bool {
 	return any
 }
 
-// groupState is the state of a group as it follows from its members' ([MS-CMRP] 3.1.4.2.46).
+// groupState computes the state of a group from its members ([MS-CMRP] 3.1.4.2.46).
 func (s *State) groupState(members []string) uint32 {
 	has := func(states ...uint32) bool {
 		return slices.ContainsFunc(members, func(r string) bool { return slices.Contains(states, s.Live.Resources[r].State) })
@@ -98,7 +100,7 @@ func (s *State) groupStatus(g string) uint32 {
 	}{
 		{s.locked(g), StatusLocked},
 		{l.Queued != nil, StatusQueued},
-		{!s.up(l.Owner) || s.doubtful(g), StatusNoNode},
+		{!s.up(l.Owner) || s.hasBlockedDisk(g), StatusNoNode},
 		{slices.ContainsFunc(s.members(g), func(r string) bool { return s.Live.Resources[r].Embedded }), StatusEmbeddedFailure},
 		{s.signSince(g, SignHeartbeat) != 0, StatusHeartbeat},
 		{s.signSince(g, SignReady) != 0, StatusReady},
@@ -136,13 +138,15 @@ func (s *State) answerWaiters() {
 	}
 }
 
-// deletionHeld in GroupLive.Deleting: the request was answered, the group waits for its deletion.
+// deletionHeld is the value of GroupLive.Deleting once the request is answered and the group waits
+// to be deleted.
 const deletionHeld = "held"
 
-// holdTime is how long a group waits for its deletion. Who asked for it needs a moment, or has died since.
+// holdTime limits how long a stopped group waits for its deletion, or an emptied node for its
+// eviction. The requester may have died.
 const holdTime = time.Minute
 
-// abandonDeletion lets a group run again that nobody came to delete.
+// abandonDeletion lets a group run again if it was not deleted within holdTime.
 func (s *State) abandonDeletion(g string) {
 	if l := s.Live.Groups[g]; l.Deleting == deletionHeld && s.Now >= l.Held+holdTime {
 		s.endDeletion(g)
@@ -152,20 +156,20 @@ func (s *State) abandonDeletion(g string) {
 func (s *State) endDeletion(g string) {
 	l := s.editGroup(g)
 	l.Deleting, l.Held = "", 0
-	s.runOn(g)
+	s.resumeGroup(g)
 }
 
-// settled says whether a group has come to rest, and with what code.
+// settled reports whether a group has reached a stable state, and the code for waiting requests.
 func (s *State) settled(g string) (code uint32, ok bool) {
 	l := s.Live.Groups[g]
-	if s.content(g) {
+	if s.satisfied(g) {
 		return CodeOK, true
 	}
 	if l.Move != nil || s.busy(g) || s.stopsElsewhere(g) {
 		return 0, false
 	}
 	if l.Start != nil && l.Start.Status == StatusAntiAffinity && s.antiAffine(g, l.Owner, s.lasts) != "" {
-		return CodeCantHostResource, true // for days perhaps
+		return CodeCantHostResource, true // the wait could last for days
 	}
 	if s.up(l.Owner) && (s.Live.Nodes[l.Owner].Suspect || l.Start != nil && !s.Config.Nodes[l.Owner].Paused) {
 		return 0, false
@@ -183,13 +187,14 @@ func (s *State) settled(g string) (code uint32, ok bool) {
 			return CodeResourceFailed, true
 		}
 		if want[r] && m.State == ResourceFailed || m.Bounce {
-			return 0, false // is restarted in a moment
+			return 0, false // it is about to restart
 		}
 	}
 	return CodeInvalidState, true
 }
 
-// lasts says whether a group keeps others off a node until somebody moves or stops it: it is online there, or cannot be stopped.
+// lasts reports whether a group keeps anti-affine groups off a node indefinitely, because it is
+// online there or cannot be stopped.
 func (s *State) lasts(g string, n uint32) bool {
 	return s.onlineOn(g, n) || s.runsOn(g, n) && s.stuck(g) != ""
 }

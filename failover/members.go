@@ -8,12 +8,13 @@ import (
 	"time"
 )
 
-// terminateTimeout is how long a Terminate may take without a report of progress before it is asked for again and the node is fenced. Most need a
-// fraction of a second. The agent of a database stops as slowly by force as else, and says that it goes on.
+// terminateTimeout limits how long a Terminate may go without a result or progress report. It is
+// then repeated, and the node is fenced. Most take under a second. A database agent may be slow
+// even when forced, but reports progress.
 const terminateTimeout = 30 * time.Second
 
-// planMembers brings the members of a group to what is wanted of them: dependents stop before their providers, providers start
-// before their dependents, and whatever does not depend on each other goes at once.
+// planMembers starts and stops the members of a group. Dependents stop before their providers,
+// providers start before their dependents, and independent members proceed in parallel.
 func (s *State) planMembers(g string) {
 	s.expire(g)
 	s.planStopTimes(g)
@@ -26,12 +27,12 @@ func (s *State) planMembers(g string) {
 	s.startMembers(g, want, stop)
 }
 
-// expire ends what has taken longer than PendingTimeout, and what runs with a failed application inside.
+// expire fails actions that have passed their deadline, and resources with an embedded failure.
 func (s *State) expire(g string) {
 	for _, r := range s.members(g) {
 		l := s.Live.Resources[r]
 		if l.Embedded && s.online(r) && l.Maintenance == 0 && s.Config.Resources[r].EmbeddedFailureAction == 2 &&
-			(l.State == ResourceOnline || s.wants(g)[r]) { // or it was to be stopped, and is not after all
+			(l.State == ResourceOnline || s.wants(g)[r]) { // its stop was called off
 			s.fail(r, CodeResourceFailed, "the application inside failed")
 		}
 		op := l.Op
@@ -50,7 +51,7 @@ func (s *State) expire(g string) {
 	}
 }
 
-// wants says which members of a group shall be online.
+// wants returns the members of a group that should be online.
 func (s *State) wants(g string) map[string]bool {
 	want := map[string]bool{}
 	if s.holdsDown(g) {
@@ -61,7 +62,7 @@ func (s *State) wants(g string) map[string]bool {
 		if want[r] = want[r] || s.wanted(r); !want[r] {
 			continue
 		}
-		want[r] = !s.Live.Resources[r].Bounce // its providers stay
+		want[r] = !s.Live.Resources[r].Bounce // its providers stay online
 		for _, set := range s.Config.Resources[r].Providers {
 			if p := s.pickProvider(g, set, want); p != "" {
 				want[p] = true
@@ -71,7 +72,7 @@ func (s *State) wants(g string) map[string]bool {
 	return want
 }
 
-// holdsDown says whether the group as a whole has to be offline where it is.
+// holdsDown reports whether the whole group must be offline on its current owner.
 func (s *State) holdsDown(g string) bool {
 	l := s.Live.Groups[g]
 	if l.Move != nil || l.Deleting != "" || s.Live.Cluster.Shutdown != nil || !s.up(l.Owner) {
@@ -81,7 +82,7 @@ func (s *State) holdsDown(g string) bool {
 	return v != nil && v.Kind != MoveDrain
 }
 
-// wanted says whether a resource shall be online for its own sake.
+// wanted reports whether a resource should be online in its own right, not just as a provider.
 func (s *State) wanted(r string) bool {
 	l := s.Live.Resources[r]
 	switch l.Wish {
@@ -94,9 +95,10 @@ func (s *State) wanted(r string) bool {
 	return s.Config.Resources[r].Online && !s.Live.Groups[s.Config.Resources[r].Group].idle()
 }
 
-// pickProvider chooses the member of an OR set that is to be online: the one that serves, best one that is wanted anyway, else of those that can run
-// here one that is wanted, else one that runs, else the first that has not failed, best one that no client took offline, else the one that is restarted
-// first. Without any it is the first.
+// pickProvider chooses the provider of an OR set that should be online. In order, it prefers one
+// that is online and wanted, is online, is wanted and can run here, may be running, can start and
+// was not taken offline by a client, or can start. Otherwise it picks the one that restarts first,
+// or the first of the set.
 func (s *State) pickProvider(g string, set []string, want map[string]bool) string {
 	owner := s.Live.Groups[g].Owner
 	restart := func(p string) time.Duration {
@@ -105,7 +107,8 @@ func (s *State) pickProvider(g string, set []string, want map[string]bool) strin
 		}
 		return 1<<63 - 1 // never
 	}
-	serves := func(p string) bool { return s.online(p) && !s.Live.Resources[p].Bounce } // stays until another one is online
+	// It stays until another is online.
+	serves := func(p string) bool { return s.online(p) && !s.Live.Resources[p].Bounce }
 	ready := func(p string) bool {
 		return s.Live.Resources[p].State != ResourceFailed && !s.hopeless(p) && s.fits(p, owner)
 	}
@@ -130,13 +133,14 @@ func (s *State) pickProvider(g string, set []string, want map[string]bool) strin
 	return ""
 }
 
-// givenUp says whether a resource has failed and is not about to start again in this very step.
+// givenUp reports whether a resource has failed and does not restart in this step.
 func (s *State) givenUp(r string) bool {
 	l := s.Live.Resources[r]
 	return l.State == ResourceFailed && (l.RestartAt == 0 || l.RestartAt > s.Now)
 }
 
-// hopeless says whether a resource stays down where it is: it was given up, or all providers of one of its sets were.
+// hopeless reports whether a resource stays down on this node, because it or all providers of one
+// of its sets were given up.
 func (s *State) hopeless(r string) bool {
 	c := s.Config.Resources[r]
 	return c == nil || s.givenUp(r) || slices.ContainsFunc(c.Providers, func(set []string) bool {
@@ -144,8 +148,8 @@ func (s *State) hopeless(r string) bool {
 	})
 }
 
-// mustStop says which running members have to stop: told so already, not wanted, failed, in the wrong place, or without their
-// providers.
+// mustStop returns the running members that must stop. These are already stopping, unwanted,
+// failed, on the wrong node, or without their providers.
 func (s *State) mustStop(g string, want map[string]bool) map[string]bool {
 	place, _ := s.place(g)
 	stop := map[string]bool{}
@@ -157,7 +161,8 @@ func (s *State) mustStop(g string, want map[string]bool) map[string]bool {
 	return stop
 }
 
-// provided says whether of each set of providers one is online, or will be when r begins, and is not about to stop.
+// provided reports whether each provider set of r has a member that is not about to stop and is
+// online, or will be when the action of r begins.
 func (s *State) provided(r string, stop map[string]bool) bool {
 	for _, set := range s.Config.Resources[r].Providers {
 		if !slices.ContainsFunc(set, func(p string) bool { return (s.online(p) || s.follows(r, p)) && !stop[p] }) {
@@ -167,25 +172,26 @@ func (s *State) provided(r string, stop map[string]bool) bool {
 	return true
 }
 
-// online says whether a resource is online, or would be again if nothing more happened.
+// online reports whether a resource is online. That includes an OfflinePending resource whose stop
+// has not been ordered yet.
 func (s *State) online(r string) bool {
 	l := s.Live.Resources[r]
 	return l != nil && l.At != nil && l.Op == nil && (l.State == ResourceOnline || l.State == ResourceOfflinePending)
 }
 
-// relies says whether d needs r to stay: r is the last of one of its sets that will be online.
+// relies reports whether r is the last provider that stays online in one of the sets of d.
 func (s *State) relies(d, r string, stop map[string]bool) bool {
 	return s.needs(d, r, func(p string) bool { return s.online(p) && !stop[p] })
 }
 
-// needs says whether in one of the sets of d nothing stands in for r.
+// needs reports whether d has a provider set that contains r and no substitute for it.
 func (s *State) needs(d, r string, standsIn func(p string) bool) bool {
 	return slices.ContainsFunc(s.Config.Resources[d].Providers, func(set []string) bool {
 		return slices.Contains(set, r) && !slices.ContainsFunc(set, func(p string) bool { return p != r && standsIn(p) })
 	})
 }
 
-// sole says whether r is all there is of one of the sets of d.
+// sole reports whether r is the only member of one of the provider sets of d.
 func (s *State) sole(d, r string, _ map[string]bool) bool {
 	return s.needs(d, r, func(string) bool { return true })
 }
@@ -199,11 +205,12 @@ func (s *State) stopMembers(g string, want, stop map[string]bool) {
 			l := s.Live.Resources[d]
 			return l == nil || l.At == nil || s.Config.Resources[d].Group != g || !s.relies(d, r, stop)
 		})
-		if len(keepers) == 0 || s.doing(r, ActionTerminate, *s.Live.Resources[r].At) { // by force already: is asked for again when it is time
+		if len(keepers) == 0 || s.doing(r, ActionTerminate, *s.Live.Resources[r].At) {
+			// Halt repeats an overdue Terminate.
 			s.halt(r, false, s.stopRule(g, r, want))
 			continue
 		}
-		after := s.behind(r, keepers)
+		after := s.stopsAfter(r, keepers)
 		if s.Live.Resources[r].State == ResourceOnline {
 			s.setState(r, ResourceOfflinePending)
 		}
@@ -213,7 +220,7 @@ func (s *State) stopMembers(g string, want, stop map[string]bool) {
 	}
 }
 
-// stopRule says why a member stops.
+// stopRule returns the reason why a member stops.
 func (s *State) stopRule(g, r string, want map[string]bool) string {
 	l, group := s.Live.Resources[r], s.Live.Groups[g]
 	switch {
@@ -235,7 +242,8 @@ func (s *State) stopRule(g, r string, want map[string]bool) string {
 	return "a resource does not run without its providers"
 }
 
-// halt stops a resource: Offline where it is online, Terminate where that failed, took too long, or is asked for.
+// halt stops a resource. It orders Offline for an online resource, and Terminate if that failed or
+// timed out, or if force is requested.
 func (s *State) halt(r string, terminate bool, rule string) {
 	l := s.Live.Resources[r]
 	kind := ActionTerminate
@@ -257,7 +265,8 @@ func (s *State) halt(r string, terminate bool, rule string) {
 	s.act(r, kind, *l.At, nil, s.reason(rule, ""))
 }
 
-// act has a node do something with a resource, after other actions if there are such. It makes all earlier actions for the resource void.
+// act orders an action on a node, chained to the actions in after. It supersedes all earlier
+// actions for the resource.
 func (s *State) act(r string, kind ActionKind, at Place, after map[string]uint64, why Reason) {
 	c := s.editCluster()
 	c.Number++
@@ -277,25 +286,25 @@ func (s *State) act(r string, kind ActionKind, at Place, after map[string]uint64
 	})
 }
 
-// dropOp ends the action of a resource, if one is under way, whatever becomes of it.
+// dropOp abandons the pending action of a resource, if any, without waiting for its result.
 func (s *State) dropOp(r string) *ResourceLive {
 	l := s.editResource(r)
 	if l.Op != nil {
-		s.disband(r, false)
+		s.cancelFollowers(r, false)
 		l.Op = nil
 	}
 	return l
 }
 
-// startClock sets how long the action of a resource may take from now on.
+// startClock starts the timeout of a resource's action.
 func (s *State) startClock(r string) {
 	op := s.editResource(r).Op
 	op.Since, op.Deadline = s.Now, 0
-	s.putOff(r)
+	s.extendDeadline(r)
 }
 
-// putOff gives what is under way its whole time again.
-func (s *State) putOff(r string) {
+// extendDeadline restarts the timeout of a resource's action.
+func (s *State) extendDeadline(r string) {
 	op := s.editResource(r).Op
 	switch timeout := s.pendingTimeout(r); {
 	case op.Kind == ActionTerminate:
@@ -305,7 +314,7 @@ func (s *State) putOff(r string) {
 	}
 }
 
-// pendingTimeout is how long Online and Offline may take; 0 means for ever.
+// pendingTimeout returns how long Online and Offline may take, or 0 for no limit.
 func (s *State) pendingTimeout(r string) time.Duration {
 	c := s.Config.Resources[r]
 	if c == nil || c.PendingTimeout == Infinite {
@@ -314,7 +323,8 @@ func (s *State) pendingTimeout(r string) time.Duration {
 	return max(millis(c.PendingTimeout), time.Millisecond)
 }
 
-// block notes that a resource cannot be stopped. Its group stays where it is until it is, or until the node is down; the other members run on.
+// block records that a resource cannot be stopped. Its group cannot move until the resource stops
+// or the node is down. The other members keep running.
 func (s *State) block(r, text string) {
 	l := s.editResource(r)
 	first := l.Blocked == ""
@@ -337,7 +347,7 @@ func (s *State) startMembers(g string, want, stop map[string]bool) {
 		switch {
 		case l.At != nil:
 			if !stop[r] && l.Op == nil && l.State == ResourceOfflinePending {
-				s.setState(r, ResourceOnline) // it was to be stopped, but was not told yet
+				s.setState(r, ResourceOnline) // its stop was called off before it was ordered
 			}
 			coming[r] = !stop[r]
 		case !held && want[r] && s.refusal(r) != "":
@@ -349,7 +359,7 @@ func (s *State) startMembers(g string, want, stop map[string]bool) {
 			s.launch(g, r, place, nil)
 			coming[r] = true
 		case s.providersComing(r, coming):
-			if after := s.ahead(r, place, stop); after != nil && !probing {
+			if after := s.startsAfter(r, place, stop); after != nil && !probing {
 				s.launch(g, r, place, after)
 			} else {
 				s.setState(r, ResourceOnlinePending)
@@ -361,7 +371,7 @@ func (s *State) startMembers(g string, want, stop map[string]bool) {
 	}
 }
 
-// giveUpWaiting takes a resource that waited for its providers back to Offline.
+// giveUpWaiting returns a resource that waited for its providers to Offline.
 func (s *State) giveUpWaiting(r string, code uint32) {
 	if s.Live.Resources[r].State != ResourceOnlinePending {
 		return
@@ -381,27 +391,28 @@ func (s *State) providersComing(r string, coming map[string]bool) bool {
 	return true
 }
 
-// mayStart says whether a resource may go online on a node: a possible owner whose lease is being renewed. On a paused node
-// only the quorum resource may ([MS-CMRP] 3.1.4.2.70). A disk that a lost node may still write to starts nowhere,
-// nor does a resource of which a copy may run.
+// mayStart reports whether a resource may go online on a node. The node must be a possible owner
+// that renews its lease. Only the quorum resource starts on a paused node ([MS-CMRP] 3.1.4.2.70). A
+// disk that a lost node may still write to starts nowhere, nor does a resource of which a copy may
+// run.
 func (s *State) mayStart(r string, node uint32) bool {
-	return s.possible(r, node) && !s.Live.Nodes[node].Suspect && !s.closed(r, node) && s.Live.Resources[r].Writer == NodeNone &&
+	return s.possible(r, node) && !s.Live.Nodes[node].Suspect && !s.pausedFor(r, node) && s.Live.Resources[r].Writer == NodeNone &&
 		s.refusal(r) == ""
 }
 
-// closed says whether a node is paused for a resource.
-func (s *State) closed(r string, node uint32) bool {
+// pausedFor reports whether a node's pause keeps a resource from starting there.
+func (s *State) pausedFor(r string, node uint32) bool {
 	n := s.Config.Nodes[node]
 	return n != nil && n.Paused && r != s.Config.Cluster.QuorumResource
 }
 
-// possible says whether a node is a possible owner of a resource.
+// possible reports whether a node is a possible owner of a resource.
 func (s *State) possible(r string, node uint32) bool {
 	owners := s.Config.Resources[r].PossibleOwners
 	return owners == nil || slices.Contains(owners, node)
 }
 
-// fits says whether a resource can run on a node, and of each set of its providers one.
+// fits reports whether a resource, and one member of each of its provider sets, can run on a node.
 func (s *State) fits(r string, node uint32) bool {
 	c := s.Config.Resources[r]
 	return c != nil && s.possible(r, node) && !slices.ContainsFunc(c.Providers, func(set []string) bool {
@@ -415,13 +426,13 @@ func (s *State) launch(g, r string, place Place, after map[string]uint64) {
 	if l.RestartAt != 0 {
 		l.RestartAt = 0
 		used := recent(l.Restarts, s.Now, millis(c.RestartPeriod), c.RestartPeriod == Infinite)
-		if l.Retried { // in the place of the oldest, as the threshold is used up: such tries go on for months
+		if l.Retried { // these retries may go on for months, so each replaces the oldest entry
 			used = used[min(len(used), 1):]
 		}
 		l.Restarts = remember(used, s.Now)
 		if c.RestartAction != 0 && !l.Retried {
 			why.Rule = "a failed resource is restarted RestartThreshold times within RestartPeriod"
-			if c.RestartThreshold <= mostFailures {
+			if c.RestartThreshold <= maxFailures {
 				why.Rule += fmt.Sprintf(": %d of %d", len(l.Restarts), c.RestartThreshold)
 			}
 		}
@@ -429,7 +440,7 @@ func (s *State) launch(g, r string, place Place, after map[string]uint64) {
 	l.At = &place
 	l.StopTime, l.StopWait, l.StopVersion = s.stopTime(g), s.stopTime(g), 0
 	if !s.wanted(r) && slices.ContainsFunc(s.above(r, s.sole), s.wanted) {
-		l.Wish = WishOnline // it comes for another one, and stays when that goes: a dependency is an order, not a command
+		l.Wish = WishOnline // a provider started for a dependent stays online when that stops
 	}
 	s.setState(r, ResourceOnlinePending)
 	s.act(r, ActionOnline, place, after, why)

@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// mutants are rules left out: what a rule looks at is hidden from Step, and put back after it.
-// The simulation has to notice each.
+// mutants disable one rule each, by hiding its input during Step. The simulation must notice each.
 var mutants = map[string]func(*State) func(){
 	"a resource may be started while it may run elsewhere": func(s *State) func() {
 		for _, l := range s.Live.Resources {
@@ -183,7 +182,7 @@ func hideNodes(s *State, hide func(*NodeConfig), restore func(n, old *NodeConfig
 	}
 }
 
-// TestMutants shows that the simulation would notice a rule that was left out.
+// TestMutants shows that the simulation notices a missing rule.
 func TestMutants(t *testing.T) {
 	for name, blind := range mutants {
 		t.Run(name, func(t *testing.T) {

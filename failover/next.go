@@ -2,8 +2,8 @@ package failover
 
 import "time"
 
-// Next is the cluster time at which Step wants an EventTick; ok is false when only another event can change anything.
-// It is later than s.Now.
+// Next returns the cluster time, later than s.Now, at which Step needs an EventTick. ok is false if
+// no timer is pending.
 func (s *State) Next() (at time.Duration, ok bool) {
 	add := func(t time.Duration) {
 		if t > s.Now && (!ok || t < at) {

@@ -13,7 +13,7 @@ const quarantineWindow = time.Hour
 // outageWindow is the time within which the losses of all nodes count as one outage.
 const outageWindow = 30 * time.Second
 
-// onNodeUp takes a node as a new incarnation.
+// onNodeUp records a new incarnation of a node.
 func (s *State) onNodeUp(n uint32, incarnation uint64) {
 	old := s.Live.Nodes[n]
 	if old != nil && incarnation <= old.Incarnation {
@@ -31,7 +31,8 @@ func (s *State) onNodeUp(n uint32, incarnation uint64) {
 	if s.Live.Cluster.Started == 0 {
 		s.editCluster().Started = max(s.Now, 1)
 	}
-	if d := s.Live.Cluster.Shutdown; d != nil && d.Done { // somebody starts the cluster again before the last node has ended
+	if d := s.Live.Cluster.Shutdown; d != nil && d.Done {
+		// The cluster is restarted before its last node has exited.
 		s.editCluster().Shutdown = nil
 	}
 	s.all = true
@@ -52,7 +53,8 @@ func (s *State) onNodeUp(n uint32, incarnation uint64) {
 	s.offerFailback(n)
 }
 
-// onNodeDown takes the proof that nothing of an incarnation runs any more, but for what the event names.
+// onNodeDown applies the proof that nothing of an incarnation runs any more. e.Writes and e.Expired
+// state the exceptions.
 func (s *State) onNodeDown(e Event) {
 	n, incarnation := e.Node, e.Incarnation
 	l := s.Live.Nodes[n]
@@ -62,7 +64,7 @@ func (s *State) onNodeDown(e Event) {
 	for _, r := range slices.Sorted(maps.Keys(s.Live.Resources)) {
 		if at := s.Live.Resources[r].At; at != nil && at.Node == n && at.Incarnation <= incarnation {
 			if slices.Contains(e.Writes, r) {
-				s.distrust(n, r)
+				s.blockDisk(n, r)
 			}
 			if e.Expired {
 				s.awaitCleanStop(r)
@@ -96,17 +98,18 @@ func incarnationOf(l *NodeLive) uint64 {
 	return l.Incarnation
 }
 
-// lost notes that a resource went down with its node.
+// lost records that a resource went down with its node.
 func (s *State) lost(r string) {
 	failed := s.Live.Resources[r].State == ResourceFailed
-	s.wentAway(r)
+	s.markStopped(r)
 	if failed {
 		s.setState(r, ResourceFailed)
 	}
 }
 
-// distrust keeps a disk offline that a node which is down may still write to, and its group: two that write ruin what is on it.
-func (s *State) distrust(n uint32, disk string) {
+// blockDisk keeps a disk and its group offline because a lost node may still write to it. Two
+// writers would corrupt the disk.
+func (s *State) blockDisk(n uint32, disk string) {
 	g := s.Live.Resources[disk].Group
 	if s.Live.Groups[g] == nil || s.Config.Cluster.UnfencedDiskTakeover {
 		return
@@ -115,14 +118,17 @@ func (s *State) distrust(n uint32, disk string) {
 	l := s.editGroup(g)
 	l.Waits = true
 	for _, r := range s.members(g) {
-		if s.Live.Resources[r].Wish == WishOnline { // who asked did not know of this
+		if s.Live.Resources[r].Wish == WishOnline {
+			// That request predates the loss, so it must not start the member.
 			s.editResource(r).Wish = WishNone
-			l.NoStart = l.NoStart && s.Config.Groups[g].Priority == 0 // but wanted it to run
+			// But the group should start once it is unblocked.
+			l.NoStart = l.NoStart && s.Config.Groups[g].Priority == 0
 		}
 	}
 }
 
-// ValueWriter is the value of a disk that a lost node may still write to, for when no other node is left to know.
+// ValueWriter names the registry value that keeps ResourceLive.Writer of a disk across a cold
+// start.
 const ValueWriter = "UnfencedWriter"
 
 func (s *State) setWriter(disk string, n uint32) {
@@ -136,15 +142,16 @@ func (s *State) setWriter(disk string, n uint32) {
 	}
 }
 
-// trust lets disks start again that a node kept offline, or that any did (NodeNone), and groups that wait for none any more.
-func (s *State) trust(n uint32, disks []string) {
+// unblockDisks releases those of disks that node n blocks, or that any node blocks if n is
+// NodeNone. It then starts the groups that have no blocked disk left.
+func (s *State) unblockDisks(n uint32, disks []string) {
 	for _, r := range disks {
 		if l := s.Live.Resources[r]; l.Writer != NodeNone && (n == NodeNone || n == l.Writer) {
 			s.setWriter(r, NodeNone)
 		}
 	}
 	for _, g := range s.index.groups {
-		if l := s.Live.Groups[g]; l.Waits && !s.doubtful(g) {
+		if l := s.Live.Groups[g]; l.Waits && !s.hasBlockedDisk(g) {
 			l = s.editGroup(g)
 			l.Waits, l.Start = false, &Start{Since: s.Now, Priority: true, Providers: true, Planned: true}
 			l.Parked = s.misplaced(g) // its node may have been paused meanwhile
@@ -152,13 +159,14 @@ func (s *State) trust(n uint32, disks []string) {
 	}
 }
 
-// doubtful says whether a node that is down may still write to a disk of a group.
-func (s *State) doubtful(g string) bool {
+// hasBlockedDisk reports whether a lost node may still write to a disk of a group.
+func (s *State) hasBlockedDisk(g string) bool {
 	return slices.ContainsFunc(s.members(g), func(r string) bool { return s.Live.Resources[r].Writer != NodeNone })
 }
 
-// countLoss puts a node in quarantine that was lost QuarantineThreshold times within an hour: it may join, but for
-// QuarantineDuration it gets a group only if no other node can take it.
+// countLoss records the loss of a node, and quarantines it after QuarantineThreshold losses within
+// an hour. It may still join, but for QuarantineDuration it gets a group only if no other node can
+// take it.
 func (s *State) countLoss(n uint32) {
 	l := s.editNode(n)
 	l.Losses = append(recent(l.Losses, s.Now, quarantineWindow, false), s.Now)
@@ -182,8 +190,8 @@ func (s *State) quarantineEnd(losses []time.Duration) time.Duration {
 }
 
 // forgiveOutage takes back the latest loss of each node if no node has outlived the losses within
-// outageWindow, and reports whether it did. The planner learns of a total outage one node at a time,
-// and the first nodes may be up again before the last one is declared down.
+// outageWindow, and reports whether it did. The planner learns of a total outage one node at a
+// time, and the first nodes may be up again before the last one is declared down.
 func (s *State) forgiveOutage() bool {
 	var lost []uint32
 	first, longestUp := s.Now, s.Now+1
@@ -230,7 +238,7 @@ func (s *State) onResumed(e Event) {
 	})
 }
 
-// onLease takes the hint that a node's run lease is not being renewed, or is again.
+// onLease applies the hint that a node has stopped or resumed renewing its run lease.
 func (s *State) onLease(n uint32, incarnation uint64, ok bool) {
 	if l := s.Live.Nodes[n]; l != nil && l.Up && l.Incarnation == incarnation && l.Suspect == ok {
 		s.editNode(n).Suspect = !ok

@@ -2,7 +2,7 @@ package failover
 
 import "slices"
 
-// planOwner decides where a group belongs: it finds an owner for a group that has none, and carries moves forward.
+// planOwner finds an owner for a group that has none, and advances its moves.
 func (s *State) planOwner(g string) {
 	if s.Live.Cluster.Shutdown != nil {
 		return
@@ -21,7 +21,8 @@ func (s *State) planOwner(g string) {
 	switch {
 	case l.Move != nil:
 		s.finishMove(g)
-	case l.Start != nil && l.Start.Awaits != NodeNone && !s.inviting(g, l.Start.Awaits): // its owners were changed meanwhile, or who it has to keep from is there
+	case l.Start != nil && l.Start.Awaits != NodeNone && !s.worthAwaiting(g, l.Start.Awaits):
+		// The owner list changed, or an anti-affine group is there.
 		start := s.editGroup(g).Start
 		start.Awaits, start.NotBefore = NodeNone, start.Since+millis(s.Config.Groups[g].StartDelay)
 		s.awaitPreferred(g, l.Owner)
@@ -32,12 +33,12 @@ func (s *State) planOwner(g string) {
 	}
 }
 
-// inviting says whether a preferred owner is still worth waiting for.
-func (s *State) inviting(g string, n uint32) bool {
+// worthAwaiting reports whether a preferred owner is still worth waiting for.
+func (s *State) worthAwaiting(g string, n uint32) bool {
 	return s.better(g, n) && (!s.available(n) || !s.crowds(g, n))
 }
 
-// dropStaleMoves gives up a move whose named target can no longer take the group: it went down, was paused, or leaves.
+// dropStaleMoves abandons moves whose named target went down, was paused or is being vacated.
 func (s *State) dropStaleMoves(g string) {
 	l := s.Live.Groups[g]
 	if m := l.Move; m != nil && m.Named && (!s.active(m.To) || !s.available(m.To)) {
@@ -47,7 +48,8 @@ func (s *State) dropStaleMoves(g string) {
 	case m == nil || !m.Named:
 	case s.Config.Nodes[m.To] == nil:
 		s.dropQueued(g, "the target of a move must exist")
-	case m.Flags&MoveQueue == 0 && (!s.active(m.To) || !s.available(m.To)): // a failback, or the move of a client who did not mean to wait for a node
+	case m.Flags&MoveQueue == 0 && (!s.active(m.To) || !s.available(m.To)):
+		// Only a move with MoveQueue waits for its target.
 		s.dropQueued(g, "the target of a move must be Up")
 	}
 	s.dropFailback(g, func(n uint32) bool { return !s.up(n) || n == l.Owner })
@@ -58,12 +60,12 @@ func (s *State) dropQueued(g, rule string) {
 	s.note(g, "queued move given up", s.reason(rule, ""))
 }
 
-// startMove begins a move: from now on the members go offline.
+// startMove begins a move, which takes the members offline.
 func (s *State) startMove(g string, m *Move) {
 	l := s.editGroup(g)
 	m.From, m.Since = l.Owner, s.Now
 	l.Move = m
-	s.dropFailback(g, func(n uint32) bool { // a drain or a rescue is no reason to forget it, and a still better owner may have come up
+	s.dropFailback(g, func(n uint32) bool { // other targets survive a drain or a rescue; they may be better still
 		return n == m.To || m.Kind == MoveClient || m.Kind == MoveFailover || m.Kind == MoveReturn
 	})
 	if m.Input != nil {
@@ -75,7 +77,7 @@ func (s *State) startMove(g string, m *Move) {
 	}
 }
 
-// finishMove gives the group, all of whose members are proved stopped, to its new owner.
+// finishMove gives a group to its new owner. All members must be proved stopped.
 func (s *State) finishMove(g string) {
 	m := s.Live.Groups[g].Move
 	to := m.To
@@ -91,27 +93,29 @@ func (s *State) finishMove(g string) {
 	s.transfer(g, to, m)
 }
 
-// stay gives up a move. On a paused node what was stopped cannot start again, so another has to be found for it.
+// stay abandons a move. Stopped members cannot restart on a paused node, so the group then looks
+// for another node.
 func (s *State) stay(g string, why Reason) {
 	l := s.editGroup(g)
 	if l.Move.Kind == MoveFailover && len(l.Failovers) > 0 {
-		l.Failovers = l.Failovers[:len(l.Failovers)-1] // there was none
+		l.Failovers = l.Failovers[:len(l.Failovers)-1] // no failover took place
 	}
 	l.Move = nil
 	s.note(g, "the group stays where it is", why)
-	s.runOn(g)
+	s.resumeGroup(g)
 }
 
-// runOn decides anew about a group that was to be stopped, and is not after all.
-func (s *State) runOn(g string) {
+// resumeGroup plans a group again after its move, deletion or shutdown was called off.
+func (s *State) resumeGroup(g string) {
 	if parked := s.misplaced(g); s.Live.Groups[g].Parked != parked {
 		s.editGroup(g).Parked = parked
 	}
-	s.decideAnew(g)
+	s.reconsiderFailures(g)
 }
 
-// postpone gives up a deletion or move that cannot end for now, the move if what was stopped for it can run where it is. What nobody would decide
-// anew is queued.
+// postpone abandons a deletion or move that cannot finish because a member cannot be stopped. It
+// abandons a move only if the stopped members can restart on the owner. Client moves and failbacks
+// are queued, because no rule would trigger them again.
 func (s *State) postpone(g string) {
 	l := s.Live.Groups[g]
 	switch {
@@ -123,7 +127,7 @@ func (s *State) postpone(g string) {
 	case l.Move != nil && s.active(l.Owner) && s.available(l.Owner):
 		switch m := l.Move; {
 		case m.Kind == MoveFailback && s.Config.Groups[g].AutoFailback && s.better(g, m.To):
-			s.noteFailback(g, m.To) // in its window
+			s.noteFailback(g, m.To) // it moves in its window
 		case l.Queued == nil && (m.Kind == MoveClient || m.Kind == MoveFailback):
 			s.queue(g, m)
 		}
@@ -131,7 +135,7 @@ func (s *State) postpone(g string) {
 	}
 }
 
-// queue has a group move as soon as policy lets it.
+// queue makes a group move as soon as policy allows.
 func (s *State) queue(g string, m *Move) {
 	l := s.editGroup(g)
 	m.From, m.Since = l.Owner, s.Now
@@ -139,15 +143,16 @@ func (s *State) queue(g string, m *Move) {
 	l.Queued = m
 }
 
-// misplaced says whether a group cannot run where it is, or has failed there for want of another node.
+// misplaced reports whether a group cannot run on its owner, or failed there when no other node was
+// available.
 func (s *State) misplaced(g string) bool {
 	owner := s.Live.Groups[g].Owner
 	return !s.hostable(g, owner) || !s.active(owner) || s.stranded(g)
 }
 
-// homeless says whether a member that shall run does not, and cannot start where the group is: its possible owners were changed meanwhile. What runs
-// there runs on, and what was given up stays so.
-func (s *State) homeless(g string) bool {
+// cannotRestartHere reports whether a failed member awaits a restart but its possible owners have
+// changed to exclude the owner. Running members and those that were given up do not count.
+func (s *State) cannotRestartHere(g string) bool {
 	owner := s.Live.Groups[g].Owner
 	return slices.ContainsFunc(s.members(g), func(r string) bool {
 		l := s.Live.Resources[r]
@@ -155,7 +160,7 @@ func (s *State) homeless(g string) bool {
 	})
 }
 
-// choiceOf says what a node must offer to be the target of a move.
+// choiceOf returns the requirements for the target of a move.
 func (s *State) choiceOf(g string, m *Move) choice {
 	c := choice{group: g, not: m.From, ignoreAffinity: m.Flags&MoveIgnoreAffinity != 0, crowded: !s.wantsOnline(g)}
 	switch m.Kind {
@@ -180,7 +185,8 @@ func (s *State) findOwner(g string) {
 		rule = "a group leaves a node that is down, but waits as long as that may still write to its disks (UnfencedDiskTakeover)"
 	}
 	to, considered := s.choose(choice{group: g, not: NodeNone, fallback: c.DefaultOwner})
-	if l.Owner == NodeNone && s.Live.Cluster.Started < s.Now && s.available(c.DefaultOwner) { // no cold start: it was made just now
+	if l.Owner == NodeNone && s.Live.Cluster.Started < s.Now && s.available(c.DefaultOwner) {
+		// Not a cold start: the group is new.
 		to, rule = c.DefaultOwner, "a new group is hosted by the node that its client was connected to ([MS-CMRP] 3.1.4.2.43)"
 	}
 	if to == NodeNone {
@@ -193,13 +199,14 @@ func (s *State) findOwner(g string) {
 	}
 }
 
-// transfer makes a node the owner of a group, and decides whether and when the members may start there.
+// transfer makes a node the owner of a group, and decides whether and when the members may start
+// there.
 func (s *State) transfer(g string, to uint32, m *Move) {
 	l := s.editGroup(g)
 	from := l.Owner
 	l.Owner, l.Move, l.Started, l.Online, l.Start = to, nil, 0, 0, nil
 	if q := l.Queued; q != nil && (q.To == to || !q.Named && from != to) {
-		l.Queued = nil // this move does for it
+		l.Queued = nil // this move satisfies the queued one
 	}
 	if m.Kind == MoveClient {
 		l.Failback = nil
@@ -213,10 +220,10 @@ func (s *State) transfer(g string, to uint32, m *Move) {
 	if m.Kind == MoveDrain {
 		l.DrainedBy = m.From
 	}
-	for _, r := range s.members(g) { // providers first: whether they stay offline is known then
+	for _, r := range s.members(g) { // providers first, so that lacks sees their result
 		wish := s.Live.Resources[r].Wish
 		runsOn := l.idle() && (!startRules[m.Kind].auto || s.Config.Groups[g].Priority != 0) &&
-			wish == WishOnline && s.Config.Resources[r].Online // what a client started in a group that does not start by itself
+			wish == WishOnline && s.Config.Resources[r].Online // a client started it in a group that does not start automatically
 		stays := (m.Kind != MoveClient || m.Keep) && (wish == WishStayOffline || wish == WishOffline && s.lacks(r, to))
 		if s.arrive(r); runsOn || stays {
 			s.Live.Resources[r].Wish = wish
@@ -228,7 +235,7 @@ func (s *State) transfer(g string, to uint32, m *Move) {
 		s.note(g, "starts again", m.Reason)
 		return
 	}
-	l.Sequence++ // clients get the owner with the state, and know by the number whether they have seen both
+	l.Sequence++ // the sequence number covers the owner as well as the state
 	s.out = append(s.out, Action{Kind: ActionMoved, Group: g, Reason: m.Reason, Move: &Record{From: from, To: to, Kind: m.Kind}})
 	if c := s.Config.Groups[g]; c.DefaultOwner != to {
 		c.DefaultOwner = to
@@ -239,14 +246,15 @@ func (s *State) transfer(g string, to uint32, m *Move) {
 	}
 }
 
-// lacks says whether a resource stays offline on a node as a client took offline what it needs, and nothing there stands in for that.
+// lacks reports whether a resource must stay offline on a node because a client took its provider
+// offline and no substitute can run there.
 func (s *State) lacks(r string, node uint32) bool {
 	return slices.ContainsFunc(s.Config.Resources[r].Providers, func(set []string) bool {
 		return slices.ContainsFunc(set, s.takenOffline) && !slices.ContainsFunc(set, func(p string) bool { return !s.takenOffline(p) && s.fits(p, node) })
 	})
 }
 
-// takenOffline says whether a client took a resource offline, or what it needs.
+// takenOffline reports whether a client took a resource or one of its providers offline.
 func (s *State) takenOffline(r string) bool {
 	l := s.Live.Resources[r]
 	return l != nil && (l.Wish == WishOffline || l.Wish == WishStayOffline)
@@ -259,7 +267,7 @@ func (s *State) moveText(from, to uint32, kind MoveKind) string {
 	return string(kind) + " " + s.nodeName(from) + " -> " + s.nodeName(to)
 }
 
-// setReturn notes where the group goes when it fails on its new owner.
+// setReturn records the node that the group returns to if it fails on its new owner.
 func (s *State) setReturn(l *GroupLive, m *Move) {
 	switch {
 	case m.Kind == MoveClient && m.Flags&(MoveReturnOnError|MoveFailbackOnFail) != 0:
@@ -269,21 +277,23 @@ func (s *State) setReturn(l *GroupLive, m *Move) {
 	}
 }
 
-// arrive makes a member ready for a new owner: each returns to its persistent state, with its failures forgotten.
+// arrive resets a member for a new owner. It returns to its persistent state, and its failures are
+// cleared.
 func (s *State) arrive(r string) {
 	s.setState(r, ResourceOffline)
 	l := s.editResource(r)
 	l.Wish, l.Bounce, l.Force, l.Restarts, l.RestartAt, l.Retried, l.Embedded = WishNone, false, false, nil, 0, false, false
 }
 
-// tryQueued begins a queued move as soon as policy lets it.
+// tryQueued begins a queued move if policy allows it.
 func (s *State) tryQueued(g string) {
 	l := s.Live.Groups[g]
 	m := l.Queued
 	if m == nil || s.busy(g) {
 		return
 	}
-	if m.Kind == MoveFailback && (s.locked(g) || s.Config.Groups[g].LockedFromMoving || !s.hostable(g, m.To) || s.crowds(g, m.To)) { // nobody waits for it
+	if m.Kind == MoveFailback && (s.locked(g) || s.Config.Groups[g].LockedFromMoving || !s.hostable(g, m.To) || s.crowds(g, m.To)) {
+		// No client waits for a failback.
 		s.dropQueued(g, "a queued failback moves no group that is locked, and none to where it cannot run or is kept apart from another")
 		return
 	}
@@ -298,7 +308,8 @@ func (s *State) tryQueued(g string) {
 	}
 }
 
-// queuedTarget is where the queued move of a group takes it once it is at rest; NodeNone: policy holds it back, or there is none.
+// queuedTarget returns the target of a group's queued move. It returns NodeNone if no move is
+// queued or policy holds it back.
 func (s *State) queuedTarget(g string) uint32 {
 	l := s.Live.Groups[g]
 	m := l.Queued
@@ -315,8 +326,9 @@ func (s *State) queuedTarget(g string) uint32 {
 	return to
 }
 
-// leaves says whether a group moves as soon as it is at rest. What is stopped of it starts on the other node: if it started here, a group of which
-// one member stops slowly and another starts slowly would never be at rest.
+// leaves reports whether a group moves as soon as no member is pending. Its stopped members must
+// then not start here. Otherwise one slow stop and one slow start could keep the group pending
+// forever.
 func (s *State) leaves(g string) bool {
 	if !s.busy(g) {
 		return false
@@ -325,15 +337,15 @@ func (s *State) leaves(g string) bool {
 	return to != NodeNone && to != s.Live.Groups[g].Owner || s.failbackTarget(g) != NodeNone
 }
 
-// tryRescue moves a group that cannot run where it is, as soon as another node can run it: it had to go there, has failed there, or is held
-// back by enforced anti-affinity.
+// tryRescue moves a group that cannot run on its owner as soon as another node can run it. The
+// group may have had no better node, have failed there, or be held back by enforced anti-affinity.
 func (s *State) tryRescue(g string) {
 	l := s.Live.Groups[g]
-	if parked := (l.Parked || s.homeless(g)) && s.misplaced(g); parked != l.Parked {
+	if parked := (l.Parked || s.cannotRestartHere(g)) && s.misplaced(g); parked != l.Parked {
 		s.editGroup(g).Parked = parked
 	}
 	held := l.Start != nil && l.Start.Status == StatusAntiAffinity
-	if !l.Parked && !held || l.Move != nil || s.busy(g) || !s.wantsOnline(g) || s.content(g) {
+	if !l.Parked && !held || l.Move != nil || s.busy(g) || !s.wantsOnline(g) || s.satisfied(g) {
 		return
 	}
 	to, considered := s.choose(choice{group: g, not: l.Owner, run: true})
@@ -343,12 +355,12 @@ func (s *State) tryRescue(g string) {
 	s.startMove(g, &Move{Kind: MoveRescue, To: to, Reason: s.reason("a group does not stay where it cannot run, beside a node that can run it", considered)})
 }
 
-// wantsOnline says whether anything of a group is persistently Online and may start by itself.
+// wantsOnline reports whether a member is persistently Online and the group starts automatically.
 func (s *State) wantsOnline(g string) bool {
 	return slices.ContainsFunc(s.members(g), func(r string) bool { return s.Config.Resources[r].Online }) && !s.Live.Groups[g].idle()
 }
 
-// busy says whether a member of the group is on its way online or offline.
+// busy reports whether a member of the group is OnlinePending or OfflinePending.
 func (s *State) busy(g string) bool {
 	return slices.ContainsFunc(s.members(g), func(r string) bool {
 		state := s.Live.Resources[r].State

@@ -6,31 +6,32 @@ import (
 	"strings"
 )
 
-// choice is a question for the best node.
+// choice holds the requirements for choosing the owner of a group.
 type choice struct {
 	group          string
-	not            uint32 // this node is out of the question
-	run            bool   // it must be able to run the group: Up, not paused, a possible owner, no barring group there
-	crowded        bool   // but a barring group may be there
-	active         bool   // it must not be paused
+	not            uint32 // this node is excluded
+	run            bool   // the node must be up, not paused, a possible owner and free of barring groups
+	crowded        bool   // with run: allow barring groups
+	active         bool   // the node must not be paused
 	ignoreAffinity bool
 	fallback       uint32 // DefaultOwner, after the preferred owners
 }
 
-// criterion is one respect in which nodes are compared; a lower cost is better, and an earlier criterion weighs more than all later ones.
+// criterion compares nodes by one cost. A lower cost is better, and an earlier criterion outweighs
+// all later ones.
 type criterion struct {
 	name string // what a cost above zero means
 	cost func(node uint32) int
 }
 
-// criteria are the respects in which nodes are compared as owners of a group.
+// criteria returns the criteria for choosing the owner of a group, most important first.
 func (s *State) criteria(c choice) []criterion {
 	g := s.Config.Groups[c.group]
 	tried, earlier := s.Live.Groups[c.group].Tried, s.Live.Groups[c.group].Earlier
 	if len(s.failovers(c.group)) == 0 {
 		earlier = nil
 	}
-	load := map[uint32]int{} // groups by node; of no account at a cold start, when few nodes are there yet
+	load := map[uint32]int{} // groups by node; ignored at a cold start, when few nodes are up
 	if s.Live.Groups[c.group].Owner != NodeNone {
 		for _, other := range s.index.groups {
 			if other != c.group {
@@ -63,7 +64,8 @@ func (s *State) criteria(c choice) []criterion {
 	}
 }
 
-// rank is a node's place among the preferred owners; those that are not listed come after them ([MS-CMRP] 3.1.4.2.54).
+// rank returns a node's position among the preferred owners. Unlisted nodes come last ([MS-CMRP]
+// 3.1.4.2.54).
 func rank(g *GroupConfig, n uint32) int {
 	if i := slices.Index(g.PreferredOwners, n); i >= 0 {
 		return i
@@ -71,7 +73,8 @@ func rank(g *GroupConfig, n uint32) int {
 	return len(g.PreferredOwners)
 }
 
-// siteRank is the place of a node's site among those that a group prefers, or else the cluster. With none preferred all are alike.
+// siteRank returns the position of a node's site among the preferred sites of the group, or else of
+// the cluster. Without preferred sites, all nodes rank equally.
 func (s *State) siteRank(g *GroupConfig, n uint32) int {
 	sites := g.PreferredSites
 	if len(sites) == 0 && s.Config.Cluster.PreferredSite != "" {
@@ -84,20 +87,22 @@ func (s *State) siteRank(g *GroupConfig, n uint32) int {
 	return at
 }
 
-// farFrom says whether two nodes are in different sites, as far as it is known.
+// farFrom reports whether two nodes are known to be in different sites.
 func (s *State) farFrom(a, b uint32) bool {
 	from := s.Config.Nodes[a]
 	return from != nil && from.Site != "" && !strings.EqualFold(from.Site, s.Config.Nodes[b].Site)
 }
 
-// choose finds the best node for a group, and says why the others were not.
+// choose returns the best node for a group, and the reasons against the other nodes.
 func (s *State) choose(c choice) (node uint32, considered string) {
 	type candidate struct {
 		node  uint32
 		costs []int
 	}
 	var list []candidate
-	var criteria []criterion // they take a look at all groups, and where no node is left each step asks again for each group
+	// Built lazily, because that scans all groups, and every step calls choose for each group that
+	// has no node.
+	var criteria []criterion
 	var words []string
 	for _, n := range s.index.nodes {
 		if why := s.excluded(c, n); why != "" {
@@ -114,7 +119,7 @@ func (s *State) choose(c choice) (node uint32, considered string) {
 		list = append(list, candidate{n, costs})
 	}
 	if len(list) == 0 {
-		return NodeNone, few(words)
+		return NodeNone, joinConsidered(words)
 	}
 	best := slices.MinFunc(list, func(a, b candidate) int { return slices.Compare(a.costs, b.costs) })
 	for _, x := range list {
@@ -125,11 +130,12 @@ func (s *State) choose(c choice) (node uint32, considered string) {
 			}
 		}
 	}
-	return best.node, few(words)
+	return best.node, joinConsidered(words)
 }
 
-// few joins what was considered. Of many nodes only some are named: each decision is stored with its group.
-func few(words []string) string {
+// joinConsidered joins the reasons against other nodes. It shortens a long list, because each
+// decision is stored in the group's record.
+func joinConsidered(words []string) string {
 	const most = 8
 	if more := len(words) - most; more > 1 {
 		words = append(words[:most:most], itoa(uint32(more))+" other nodes") //nolint:gosec // there are at most 64
@@ -137,7 +143,7 @@ func few(words []string) string {
 	return strings.Join(words, "; ")
 }
 
-// excluded says why a node is out of the question; "" when it is not.
+// excluded returns why a node does not meet the requirements, or "" if it does.
 func (s *State) excluded(c choice, n uint32) string {
 	switch {
 	case n == c.not:
@@ -160,22 +166,22 @@ func (s *State) excluded(c choice, n uint32) string {
 	return ""
 }
 
-// available says whether anything new may be placed on a node.
+// available reports whether anything new may be placed on a node.
 func (s *State) available(n uint32) bool {
 	l := s.Live.Nodes[n]
 	return s.up(n) && l.Vacate == nil
 }
 
-// hostable says whether a node is a possible owner of all that the group wants online.
+// hostable reports whether a node is a possible owner of all members that should be online.
 func (s *State) hostable(g string, n uint32) bool { return s.impossible(g, n) == 0 }
 
-// impossible counts the members that are wanted online and cannot run on a node. Of several providers of which one is enough, one has to be
-// able to. In a group of which nothing is wanted online all members count.
+// impossible counts the members that should be online but cannot run on a node. One provider of an
+// OR set is enough. If no member should be online, all members count.
 func (s *State) impossible(g string, n uint32) int {
 	members := s.members(g)
 	asked := slices.ContainsFunc(members, func(r string) bool { return s.Config.Resources[r].Online })
 	runs := func(p string) bool { return s.fits(p, n) }
-	sole, spare := map[string]bool{}, map[string]bool{} // the only provider of something; one for which another can stand in
+	sole, spare := map[string]bool{}, map[string]bool{} // sole: a required provider; spare: a replaceable one
 	count := 0
 	for _, r := range slices.Backward(members) {
 		c := s.Config.Resources[r]
@@ -201,7 +207,8 @@ func (s *State) impossible(g string, n uint32) int {
 	return count
 }
 
-// antiAffine names a group with which this one shares a class of AntiAffinityClassNames, and which is on a node in the sense of there.
+// antiAffine returns the name of a group that shares an AntiAffinityClassNames entry with g and for
+// which there(other, n) is true, or "".
 func (s *State) antiAffine(g string, n uint32, there func(other string, n uint32) bool) string {
 	classes := s.Config.Groups[g].AntiAffinity
 	if len(classes) == 0 {
@@ -215,16 +222,18 @@ func (s *State) antiAffine(g string, n uint32, there func(other string, n uint32
 	return ""
 }
 
-// belongs says whether a node has a group, or will have it after its move.
+// belongs reports whether a node owns a group, or will after its move.
 func (s *State) belongs(g string, n uint32) bool { return s.whereabouts(g) == n }
 
-// onlineOn says whether a member of a group that belongs on a node is online ([MS-CMRP] 3.1.4.2.50).
+// onlineOn reports whether a member of a group that belongs on a node is online ([MS-CMRP]
+// 3.1.4.2.50).
 func (s *State) onlineOn(g string, n uint32) bool { return s.belongs(g, n) && s.anyOnline(g) }
 
-// runsOn says whether something of a group may be running on a node.
+// runsOn reports whether a member of a group may be running on a node.
 func (s *State) runsOn(g string, n uint32) bool { return s.Live.Groups[g].Owner == n && !s.stopped(g) }
 
-// occupies says whether something of a group may be running on a node, or starts again there in a moment.
+// occupies reports whether a member of a group may be running on a node, or is about to restart
+// there.
 func (s *State) occupies(g string, n uint32) bool {
 	group := s.Live.Groups[g]
 	if s.runsOn(g, n) {
@@ -243,14 +252,16 @@ func (s *State) occupies(g string, n uint32) bool {
 	})
 }
 
-// claims says whether a node runs something of a group, or will when the group has come there or may start.
+// claims reports whether a node runs a member of a group, or will once the group has arrived and
+// may start.
 func (s *State) claims(g string, n uint32) bool {
 	return s.occupies(g, n) || s.belongs(g, n) && slices.ContainsFunc(s.members(g), func(r string) bool {
 		return s.wanted(r) && s.fits(r, n) && (s.Live.Groups[g].Move != nil || !s.hopeless(r))
 	})
 }
 
-// barring names the group for which ClusterEnforcedAntiAffinity would not let another one start on a node.
+// barring returns the name of a group that keeps g from starting on a node under
+// ClusterEnforcedAntiAffinity, or "".
 func (s *State) barring(g string, n uint32) string {
 	if !s.Config.Cluster.EnforcedAntiAffinity {
 		return ""
@@ -258,7 +269,8 @@ func (s *State) barring(g string, n uint32) string {
 	return s.antiAffine(g, n, s.claims)
 }
 
-// forbidden says why a client may not move a group to a node: for an affinity rule, or as ClusterEnforcedAntiAffinity would not let what runs start there.
+// forbidden returns why a client may not move a group to a node, or "". The cause is an affinity
+// rule, or ClusterEnforcedAntiAffinity if the group is online.
 func (s *State) forbidden(g string, n, flags uint32) string {
 	if n == NodeNone || flags&MoveIgnoreAffinity != 0 {
 		return ""
@@ -272,8 +284,10 @@ func (s *State) forbidden(g string, n, flags uint32) string {
 	return ""
 }
 
-// disturbs names the group beside which a client may not start another one on a node ([MS-CMRP] 3.1.4.2.50). While nodes are away that would keep them
-// apart, it may, unless ClusterEnforcedAntiAffinity forbids it: the cluster itself starts both there (3.1.1.1.4: "if possible").
+// disturbs returns the name of an anti-affine group that keeps a client from starting g on a node
+// ([MS-CMRP] 3.1.4.2.50), or "". The start is allowed while the nodes that could separate the
+// groups are unavailable, unless ClusterEnforcedAntiAffinity is set. The cluster itself would start
+// both there (3.1.1.1.4: "if possible").
 func (s *State) disturbs(g string, at uint32) string {
 	if !s.up(at) || s.anyOnline(g) {
 		return ""
@@ -289,13 +303,15 @@ func (s *State) disturbs(g string, at uint32) string {
 	return other
 }
 
-// crowds says whether a group could not start on a node beside others, or would join some that it is kept apart from where it is.
+// crowds reports whether a group would be barred on a node, or would violate an anti-affinity there
+// that it satisfies on its owner.
 func (s *State) crowds(g string, n uint32) bool {
 	owner := s.Live.Groups[g].Owner
 	return s.barring(g, n) != "" || s.apart(g, n) && s.up(owner) && !s.apart(g, owner)
 }
 
-// apart says whether a group is to be kept from those that belong on a node. Rules that want groups together do not count: these follow each other.
+// apart reports whether a group should be kept apart from a group that belongs on a node. Rules
+// that keep groups together are ignored, because such groups follow each other.
 func (s *State) apart(g string, n uint32) bool {
 	return s.antiAffine(g, n, s.belongs) != "" || slices.ContainsFunc(sortedKeys(s.Config.Rules), func(name string) bool {
 		rule := s.Config.Rules[name]
@@ -303,7 +319,7 @@ func (s *State) apart(g string, n uint32) bool {
 	})
 }
 
-// whereabouts is the node where a group is, or will be after its move.
+// whereabouts returns the owner of a group, or the target of its move.
 func (s *State) whereabouts(g string) uint32 {
 	l := s.Live.Groups[g]
 	if l.Move != nil && l.Move.To != NodeNone {
@@ -316,7 +332,7 @@ func (s *State) anyOnline(g string) bool {
 	return slices.ContainsFunc(s.members(g), func(r string) bool { return s.Live.Resources[r].State == ResourceOnline })
 }
 
-// ruleConflict names an affinity rule that a group would break on a node.
+// ruleConflict returns the name of an affinity rule that a group would break on a node, or "".
 func (s *State) ruleConflict(g string, n uint32) string {
 	for _, name := range sortedKeys(s.Config.Rules) {
 		rule := s.Config.Rules[name]
@@ -346,7 +362,7 @@ func (s *State) breaks(rule *RuleConfig, g string, n uint32) bool {
 	return together
 }
 
-// near says whether two nodes are the same in the sense of a rule.
+// near reports whether two nodes are the same node or, for a fault domain rule, in the same domain.
 func (s *State) near(rule *RuleConfig, a, b uint32) bool {
 	if a == b {
 		return true

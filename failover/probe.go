@@ -15,8 +15,8 @@ type Probe struct {
 	Since    time.Duration `json:"since"`
 }
 
-// probeTimeout limits how long a resource is OnlinePending for a probe. It then counts as
-// refused, and starts when the last node has answered or is down.
+// probeTimeout limits how long a resource is OnlinePending for a probe. It then counts as refused,
+// and starts when the last node has answered or is down.
 const probeTimeout = time.Minute
 
 // identity returns a value that changes whenever a resource must be probed again. It is empty for a

@@ -2,7 +2,7 @@ package failover
 
 import "strconv"
 
-// maxDecisions bounds the history in a group's record.
+// maxDecisions limits the history in a group's record.
 const maxDecisions = 16
 
 func itoa(n uint32) string { return strconv.FormatUint(uint64(n), 10) }
@@ -11,12 +11,12 @@ func (s *State) reason(rule, considered string) Reason {
 	return Reason{Rule: rule, Cause: s.cause, Considered: considered}
 }
 
-// note records a decision about a group that is no other action.
+// note adds a decision about a group to the history.
 func (s *State) note(g, text string, why Reason) {
 	s.out = append(s.out, Action{Kind: ActionNote, Group: g, Text: text, Reason: why})
 }
 
-// decide keeps a decision in the group's record.
+// decide stores a decision in the group's record.
 func (s *State) decide(g, what string, why Reason) {
 	l := s.editGroup(g)
 	l.Why = append([]Decision{{At: s.Now, What: what, Reason: why}}, l.Why[:min(len(l.Why), maxDecisions-1)]...)

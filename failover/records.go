@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// The edit functions give a record to be changed, and note that it was. They are called only when something does change:
-// a plan ends with the round in which nothing was edited.
+// The edit functions return a record for modification and mark it as changed. Call them only for a
+// real change, because planning ends with the first pass that edits nothing.
 
 func (s *State) editGroup(id string) *GroupLive {
 	s.edits++
@@ -20,7 +20,7 @@ func (s *State) editResource(id string) *ResourceLive {
 	s.Changed.Resources[id] = true
 	l := s.Live.Resources[id]
 	if s.Live.Groups[l.Group] != nil {
-		s.Changed.Groups[l.Group] = true // its state and its plan follow from its members'
+		s.Changed.Groups[l.Group] = true // the group's state and plan depend on its members
 	}
 	return l
 }
@@ -37,7 +37,8 @@ func (s *State) editCluster() *ClusterLive {
 	return &s.Live.Cluster
 }
 
-// setState makes a state transition of a resource, which counts ([MS-CMRP] 3.1.1.1.1: sequence number).
+// setState changes the state of a resource and increments its sequence number ([MS-CMRP]
+// 3.1.1.1.1).
 func (s *State) setState(id string, state uint32) {
 	if l := s.Live.Resources[id]; l.State != state {
 		l = s.editResource(id)
@@ -46,11 +47,11 @@ func (s *State) setState(id string, state uint32) {
 	}
 }
 
-// index holds what follows from the configuration alone.
+// index holds data derived from the configuration.
 type index struct {
 	groups     []string            // by priority, then name
-	members    map[string][]string // of a group, providers before dependents
-	dependents map[string][]string // of a resource
+	members    map[string][]string // by group, providers before dependents
+	dependents map[string][]string // by resource
 	nodes      []uint32
 }
 
@@ -67,7 +68,7 @@ func newIndex(c *Config) *index {
 	return x
 }
 
-// add puts a resource behind its providers.
+// add appends a resource to its group's members, after its providers.
 func (x *index) add(c *Config, id string, seen map[string]bool) {
 	r := c.Resources[id]
 	if r == nil || seen[id] {
@@ -106,18 +107,18 @@ func (s *State) resourceName(id string) string {
 	return id
 }
 
-// up says whether a node runs and holds its lease, as far as it is known.
+// up reports whether a node runs and holds its lease, as far as the planner knows.
 func (s *State) up(n uint32) bool {
 	l := s.Live.Nodes[n]
 	return l != nil && l.Up && s.Config.Nodes[n] != nil
 }
 
-// active says whether a node is in the state ClusterNodeUp: it runs and is not paused.
+// active reports whether a node is in the state ClusterNodeUp: it runs and is not paused.
 func (s *State) active(n uint32) bool { return s.up(n) && !s.Config.Nodes[n].Paused }
 
 func (s *State) quarantined(n uint32) bool { return s.Live.Nodes[n].Quarantine > s.Now }
 
-// place is where the members of a group run now, if its owner is up.
+// place returns the current incarnation of a group's owner, if that is up.
 func (s *State) place(g string) (Place, bool) {
 	owner := s.Live.Groups[g].Owner
 	if !s.up(owner) {
@@ -126,7 +127,7 @@ func (s *State) place(g string) (Place, bool) {
 	return Place{owner, s.Live.Nodes[owner].Incarnation}, true
 }
 
-// stopped says whether every member of a group is proved stopped.
+// stopped reports whether every member of a group is proved stopped.
 func (s *State) stopped(g string) bool {
 	for _, r := range s.members(g) {
 		if s.Live.Resources[r].At != nil {
@@ -136,8 +137,8 @@ func (s *State) stopped(g string) bool {
 	return true
 }
 
-// stuck names a member of a group that cannot be stopped. Until it is, or its node is down, no move of the group can end, so none begins that
-// would only stop the others.
+// stuck returns the name of a member that cannot be stopped, or "". No move can finish until that
+// member stops or its node is down. So none begins, as it would only stop the other members.
 func (s *State) stuck(g string) string {
 	for _, r := range s.members(g) {
 		if s.Live.Resources[r].Blocked != "" {
@@ -147,7 +148,7 @@ func (s *State) stuck(g string) string {
 	return ""
 }
 
-// locked says whether a group is in locked mode: one of its members is.
+// locked reports whether a group is in locked mode: one of its members is.
 func (s *State) locked(g string) bool {
 	return slices.ContainsFunc(s.members(g), func(r string) bool { return s.Live.Resources[r].Locked })
 }

@@ -3,7 +3,7 @@ package failover
 // later is the code of a request that is answered by a later step.
 const later uint32 = 0xFFFFFFFE
 
-// onRequest does what a client asks, or refuses it with the code of [MS-CMRP].
+// onRequest carries out a client's request, or refuses it with the [MS-CMRP] code.
 func (s *State) onRequest(r *Request) {
 	if r == nil {
 		return
@@ -14,7 +14,7 @@ func (s *State) onRequest(r *Request) {
 	}
 }
 
-// answer is what becomes of a request: a Win32 code and the rule behind it.
+// answer is the outcome of a request: a Win32 code and the rule behind it.
 type answer struct {
 	code uint32
 	rule string
@@ -30,7 +30,7 @@ func (s *State) dispatch(r *Request) (code uint32, rule string) {
 	return CodeInvalidParameter, "no such request"
 }
 
-// requestRow says who serves a kind of request.
+// requestRow maps a kind of request to its handler.
 type requestRow struct {
 	kind RequestKind
 	do   func(*Request) answer
@@ -60,13 +60,13 @@ func (s *State) requests() []requestRow {
 	}
 }
 
-// check is a condition under which a request is refused. The first that holds decides.
+// check is a condition under which a request is refused.
 type check struct {
 	refuse bool
 	answer answer
 }
 
-// refusal is the answer of the first check that refuses.
+// refusal returns the answer of the first check that refuses.
 func refusal(checks ...check) (answer, bool) {
 	for _, c := range checks {
 		if c.refuse {

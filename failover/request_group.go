@@ -2,7 +2,7 @@ package failover
 
 import "slices"
 
-// ofGroup makes the checks that all requests about groups have in common.
+// ofGroup wraps a handler with the checks common to all group requests.
 func (s *State) ofGroup(f func(g string, r *Request) answer) func(*Request) answer {
 	return func(r *Request) answer {
 		if a, refused := refusal(
@@ -22,7 +22,7 @@ func (s *State) onlineGroup(g string, r *Request) answer {
 	const known = OnlineGroupIgnoreLock | OnlineGroupSynchronous | OnlineGroupBestNode | OnlineGroupIgnoreAffinity
 	ignoreAffinity := r.Flags&OnlineGroupIgnoreAffinity != 0
 	to := NodeNone
-	if r.Flags&OnlineGroupBestNode != 0 && s.stopped(g) || !s.up(l.Owner) { // what runs stays where it is
+	if r.Flags&OnlineGroupBestNode != 0 && s.stopped(g) || !s.up(l.Owner) { // a running group is not moved
 		to, _ = s.choose(choice{group: g, run: true, ignoreAffinity: ignoreAffinity, fallback: l.Owner})
 	}
 	moves, at := to != NodeNone && to != l.Owner, l.Owner
@@ -38,22 +38,23 @@ func (s *State) onlineGroup(g string, r *Request) answer {
 	); refused {
 		return a
 	}
-	if moves || s.active(l.Owner) && s.runsAnywhere(g) { // who is told that it cannot run has not vouched for its disks
-		s.vouch(s.members(g))
+	if moves || s.active(l.Owner) && s.runsAnywhere(g) { // a failed request confirms nothing about the disks
+		s.confirmStopped(s.members(g))
 	}
 	s.persistGroup(g, true)
 	for _, m := range s.members(g) {
 		s.persistResource(m, true)
-		s.seek(m, WishNone, r.Input)
+		s.requestOnline(m, WishNone, r.Input)
 	}
 	l = s.editGroup(g)
 	l.NoStart, l.Anywhere = false, ignoreAffinity
-	misplaced := s.up(l.Owner) && s.stopped(g) && !s.hostable(g, l.Owner) // its members may have come after the node was chosen
+	// Members may have been added after placement.
+	misplaced := s.up(l.Owner) && s.stopped(g) && !s.hostable(g, l.Owner)
 	l.Parked = l.Parked || misplaced
 	if l.Started == 0 {
 		was := l.Start
 		l.Start = &Start{Since: s.Now, Providers: true}
-		if was != nil && was.Status == StatusWaitingForProvider { // who asks again does not wait longer
+		if was != nil && was.Status == StatusWaitingForProvider { // a repeated request does not extend the wait
 			l.Start.Since, l.Start.Planned = was.Since, was.Planned
 		}
 	}
@@ -66,11 +67,11 @@ func (s *State) onlineGroup(g string, r *Request) answer {
 	switch {
 	case !s.up(l.Owner) && to == NodeNone:
 		return answer{CodeHostNotAvailable, "no node can run the group"}
-	case l.Move == nil && s.up(l.Owner) && s.Config.Nodes[l.Owner].Paused && !s.content(g):
+	case l.Move == nil && s.up(l.Owner) && s.Config.Nodes[l.Owner].Paused && !s.satisfied(g):
 		return answer{CodeSharingPaused, "nothing goes online on a paused node"}
 	case misplaced && l.Move == nil && !s.runsAnywhere(g):
 		return answer{CodeNotResourceOwner, "no node that is up is a possible owner of any of its members"}
-	case s.content(g) || len(s.members(g)) == 0:
+	case s.satisfied(g) || len(s.members(g)) == 0:
 		return answer{CodeOK, "it is online"}
 	case r.Flags&OnlineGroupSynchronous != 0:
 		l.Waiters = append(l.Waiters, Waiter{Request: r.ID, Online: true})
@@ -79,7 +80,8 @@ func (s *State) onlineGroup(g string, r *Request) answer {
 	return answer{CodeIOPending, "accepted"}
 }
 
-// runsAnywhere says whether a member of a group can run where the group is, or all of them elsewhere.
+// runsAnywhere reports whether the owner can run a member of a group, or another node can run all
+// of them.
 func (s *State) runsAnywhere(g string) bool {
 	owner := s.Live.Groups[g].Owner
 	if slices.ContainsFunc(s.members(g), func(m string) bool { return s.fits(m, owner) }) {
@@ -89,15 +91,15 @@ func (s *State) runsAnywhere(g string) bool {
 	return to != NodeNone
 }
 
-// pending says whether a group is in a state in which it takes no requests.
+// pending reports whether a group is in a state in which it accepts no requests.
 func (s *State) pending(g string) bool {
 	l := s.Live.Groups[g]
 	return l.Deleting != "" || l.Move != nil || s.busy(g)
 }
 
-// seek has a resource tried afresh: what held it back is forgotten.
-func (s *State) seek(r string, wish Wish, input []byte) {
-	s.afresh(r)
+// requestOnline clears the failures of a resource, and stores the client's wish and buffer.
+func (s *State) requestOnline(r string, wish Wish, input []byte) {
+	s.resetFailures(r)
 	l := s.Live.Resources[r]
 	if l.Wish != wish {
 		s.editResource(r).Wish = wish
@@ -127,7 +129,7 @@ func (s *State) offlineGroup(g string, r *Request) answer {
 			s.editResource(m).Input = r.Input
 		}
 		if live := s.Live.Resources[m]; live.State == ResourceFailed {
-			s.layDown(m)
+			s.offlineWhenStopped(m)
 		}
 	}
 	if s.stopped(g) {
@@ -136,7 +138,7 @@ func (s *State) offlineGroup(g string, r *Request) answer {
 	return answer{CodeIOPending, "accepted"}
 }
 
-// giveUp ends what was under way to bring a resource back.
+// giveUp cancels the pending restarts of a resource and sets its wish.
 func (s *State) giveUp(r string, wish Wish) {
 	l := s.Live.Resources[r]
 	if l.Wish != wish || l.RestartAt != 0 || l.Retried || l.Bounce {
@@ -147,7 +149,8 @@ func (s *State) giveUp(r string, wish Wish) {
 
 var notPossibleOwner = answer{CodeNotResourceOwner, "the node is not a possible owner"}
 
-// moveGroup is ApiMoveGroup(ToNode)(Ex), [MS-CMRP] 3.1.4.2.52, 3.1.4.2.53, 3.1.4.2.131 and 3.1.4.2.132.
+// moveGroup is ApiMoveGroup(ToNode)(Ex), [MS-CMRP] 3.1.4.2.52, 3.1.4.2.53, 3.1.4.2.131 and
+// 3.1.4.2.132.
 func (s *State) moveGroup(g string, r *Request) answer {
 	const known = MoveIgnoreLock | MoveReturnOnError | MoveQueue | MoveStartFirst | MoveFailbackOnFail | MoveIgnoreAffinity
 	l, named := s.Live.Groups[g], r.Kind == RequestMoveGroupTo
@@ -160,7 +163,7 @@ func (s *State) moveGroup(g string, r *Request) answer {
 		check{l.Deleting != "", answer{CodeInvalidState, "the group is being deleted"}},
 	); refused {
 		if a.code == CodeOK && l.Queued != nil {
-			s.editGroup(g).Queued = nil // it shall not leave any more
+			s.editGroup(g).Queued = nil // the client wants it to stay here
 		}
 		return a
 	}
@@ -194,7 +197,8 @@ func (s *State) clearReturn(g string) {
 	}
 }
 
-// moveBlocked says what stands against a move now; a queued move waits until nothing does. It fills in the target.
+// moveBlocked returns the answer that refuses a move now, if any. A queued move waits until there
+// is none. It also sets m.To.
 func (s *State) moveBlocked(g string, r *Request, m *Move) (answer, bool) {
 	c := s.Config.Groups[g]
 	checks := []check{
@@ -228,7 +232,7 @@ func (s *State) moveBlocked(g string, r *Request, m *Move) (answer, bool) {
 	return refusal(append(checks, check{why != "", answer{CodeCantHostResource, why}})...)
 }
 
-// stuckAnswer refuses what needs the whole group stopped.
+// stuckAnswer is the refusal for a request that needs the whole group stopped.
 func (s *State) stuckAnswer(g string) answer {
 	return answer{CodeInvalidState, s.stuck(g) + " cannot be stopped, so the group stays until that is done or its node is down"}
 }
@@ -246,7 +250,8 @@ func (s *State) cancelGroup(g string, r *Request) answer {
 	return answer{CodeOK, "the queued move is cancelled"}
 }
 
-// holdGroup stops a group for its deletion with force (ApiDeleteGroupEx, [MS-CMRP] 3.1.4.2.44), or gives that up.
+// holdGroup stops a group for a forced deletion (ApiDeleteGroupEx, [MS-CMRP] 3.1.4.2.44), or
+// abandons the deletion.
 func (s *State) holdGroup(g string, r *Request) answer {
 	l := s.Live.Groups[g]
 	switch {

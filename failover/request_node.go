@@ -1,6 +1,6 @@
 package failover
 
-// ofNode makes the check that all requests about nodes have in common.
+// ofNode wraps a handler with the check common to all node requests.
 func (s *State) ofNode(f func(n uint32, r *Request) answer) func(*Request) answer {
 	return func(r *Request) answer {
 		if s.Config.Nodes[r.Node] == nil {
@@ -11,7 +11,7 @@ func (s *State) ofNode(f func(n uint32, r *Request) answer) func(*Request) answe
 	}
 }
 
-// cancelDrain gives up a drain, or an eviction of which nothing came.
+// cancelDrain abandons a drain or an unfinished eviction.
 func (s *State) cancelDrain(n uint32, _ *Request) answer {
 	l := s.Live.Nodes[n]
 	switch {
@@ -41,7 +41,8 @@ func (s *State) clearQuarantine(n uint32, _ *Request) answer {
 	return answer{CodeOK, "the node is in no quarantine"}
 }
 
-// pauseNode is ApiPauseNode(Ex) and ApiPauseNodeWithDrainTarget, [MS-CMRP] 3.1.4.2.70, 3.1.4.2.125 and 3.1.4.2.126.
+// pauseNode is ApiPauseNode(Ex) and ApiPauseNodeWithDrainTarget, [MS-CMRP] 3.1.4.2.70, 3.1.4.2.125
+// and 3.1.4.2.126.
 func (s *State) pauseNode(n uint32, r *Request) answer {
 	paused := s.Config.Nodes[n].Paused
 	if a, refused := refusal(
@@ -52,7 +53,7 @@ func (s *State) pauseNode(n uint32, r *Request) answer {
 	}
 	if !r.Drain {
 		s.setPaused(n, true)
-		s.strand(n)
+		s.relocateWaiting(n)
 		return answer{CodeOK, "the node is paused"}
 	}
 	l := s.Live.Nodes[n]
@@ -72,8 +73,9 @@ func (s *State) pauseNode(n uint32, r *Request) answer {
 	return answer{CodeIOPending, "the node is paused and being drained"}
 }
 
-// strand has what was about to start on a node that is paused now look for another one.
-func (s *State) strand(n uint32) {
+// relocateWaiting makes groups that were about to start on a newly paused node look for another
+// node.
+func (s *State) relocateWaiting(n uint32) {
 	for _, g := range s.index.groups {
 		l := s.Live.Groups[g]
 		if l.Owner != n || l.Move != nil || l.Deleting != "" {
@@ -84,7 +86,7 @@ func (s *State) strand(n uint32) {
 			m := s.Live.Resources[r]
 			if m.State == ResourceFailed && m.RestartAt != 0 {
 				s.editResource(r).Retried = false // it may restart or fail over as after its first failure
-				s.remedy(r, RetryHere)
+				s.decideRecovery(r, RetryHere)
 			}
 			waits = waits || m.Bounce || m.State == ResourceOnlinePending && m.At == nil
 		}
@@ -106,7 +108,7 @@ func (s *State) setPaused(n uint32, paused bool) {
 	})
 }
 
-// otherActive says whether another node is Up.
+// otherActive reports whether another node is Up.
 func (s *State) otherActive(n uint32) bool {
 	for _, other := range s.index.nodes {
 		if other != n && s.active(other) && s.available(other) {
@@ -143,7 +145,8 @@ func (s *State) resumeNode(n uint32, r *Request) answer {
 	return answer{CodeOK, "the node is resumed"}
 }
 
-// leave moves everything off a node that is evicted or stops ([MS-CMRP] 3.1.4.2.72), and answers when nothing runs there.
+// leave moves all groups off a node that is evicted or shuts down ([MS-CMRP] 3.1.4.2.72). The
+// request is answered when nothing runs there.
 func (s *State) leave(n uint32, kind MoveKind, r *Request) answer {
 	l := s.Live.Nodes[n]
 	if a, refused := refusal(

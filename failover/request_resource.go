@@ -2,7 +2,7 @@ package failover
 
 import "slices"
 
-// ofResource makes the checks that all requests about resources have in common.
+// ofResource wraps a handler with the checks common to all resource requests.
 func (s *State) ofResource(f func(id string, r *Request) answer) func(*Request) answer {
 	return func(r *Request) answer {
 		c := s.Config.Resources[r.Object]
@@ -22,10 +22,11 @@ func (s *State) setLocked(id string, r *Request) answer {
 	return answer{CodeOK, "locked mode is set"}
 }
 
-// ValueMaintenance is the value of a resource that keeps its maintenance mode while the cluster is off.
+// ValueMaintenance names the registry value that keeps a resource's maintenance mode across a cold
+// start.
 const ValueMaintenance = "MaintenanceMode"
 
-// setMaintenance is RESOURCE_SET_MAINTENANCE_MODE: nonvolatile, [MS-CMRP] 3.1.1.1.1.2.
+// setMaintenance is RESOURCE_SET_MAINTENANCE_MODE. The mode is nonvolatile ([MS-CMRP] 3.1.1.1.1.2).
 func (s *State) setMaintenance(id string, r *Request) answer {
 	if state := s.Live.Resources[id].State; r.Value != 0 && (state == ResourceOffline || state == ResourceFailed) {
 		return answer{CodeInvalidState, "only what is online can be put into maintenance: nobody would think of it when it starts some day"}
@@ -41,8 +42,9 @@ func (s *State) setMaintenance(id string, r *Request) answer {
 	return answer{CodeOK, "maintenance mode is set"}
 }
 
-// onlineResource is ApiOnlineResource(Ex), [MS-CMRP] 3.1.4.2.18 and 3.1.4.2.134. The persistent state is set even if the attempt
-// fails; not if it is refused for the state or the lock.
+// onlineResource is ApiOnlineResource(Ex), [MS-CMRP] 3.1.4.2.18 and 3.1.4.2.134. It sets the
+// persistent state even if the attempt fails, but not if the request is refused for the state or a
+// lock.
 func (s *State) onlineResource(id string, r *Request) answer {
 	c := s.Config.Resources[id]
 	group := s.Live.Groups[c.Group]
@@ -74,7 +76,7 @@ func (s *State) onlineResource(id string, r *Request) answer {
 	a := s.onlineHere(id, group.Owner)
 	accepted := moves || a.code == CodeOK || a.code == CodeIOPending
 	if accepted {
-		s.vouch(append(s.below(id), id)) // nothing else writes to it, the client says
+		s.confirmStopped(append(s.allProviders(id), id)) // the request asserts that no lost node uses them
 	}
 	wish := WishNone
 	if r.Flags&OnlineResourceKeepPersistent != 0 || group.idle() {
@@ -83,12 +85,12 @@ func (s *State) onlineResource(id string, r *Request) answer {
 	if r.Flags&OnlineResourceKeepPersistent == 0 {
 		s.persistResource(id, true)
 	}
-	s.seek(id, wish, r.Input)
+	s.requestOnline(id, wish, r.Input)
 	want := s.wants(c.Group)
-	for _, p := range s.below(id) {
-		s.afresh(p)
+	for _, p := range s.allProviders(id) {
+		s.resetFailures(p)
 		if want[p] && s.Live.Resources[p].Wish == WishStayOffline {
-			s.editResource(p).Wish = WishNone // the client has asked for what needs it
+			s.editResource(p).Wish = WishNone // the client has requested a dependent
 		}
 		if s.Live.Resources[p].State != ResourceOnline && r.Input != nil {
 			s.editResource(p).Input = r.Input
@@ -97,7 +99,7 @@ func (s *State) onlineResource(id string, r *Request) answer {
 	if group.Start != nil || ignoreAffinity {
 		group = s.editGroup(c.Group)
 		group.Anywhere = group.Anywhere || ignoreAffinity
-		if start := group.Start; start != nil { // its providers come first all the same
+		if start := group.Start; start != nil { // the group still waits for its providers
 			group.Start = &Start{Since: start.Since, Providers: start.Providers, Planned: start.Planned}
 		}
 	}
@@ -109,19 +111,19 @@ func (s *State) onlineResource(id string, r *Request) answer {
 		return answer{CodeIOPending, "accepted"}
 	}
 	if wish != WishNone && !accepted {
-		s.editResource(id).Wish = WishNone // a wish that does not last is for this attempt
+		s.editResource(id).Wish = WishNone // the wish applied to this attempt only
 	}
 	return a
 }
 
 var onPaused = answer{CodeSharingPaused, "nothing goes online on a paused node but the quorum resource"}
 
-// onlineHere says what a resource that was asked to come online can do where its group is.
+// onlineHere returns the answer to an Online request for a resource on its group's owner.
 func (s *State) onlineHere(id string, owner uint32) answer {
 	a, refused := refusal(
 		check{s.Live.Resources[id].State == ResourceOnline, answer{CodeOK, "it is online"}},
 		check{!s.up(owner), answer{CodeHostNotAvailable, "no node can run the group"}},
-		check{s.closed(id, owner), onPaused},
+		check{s.pausedFor(id, owner), onPaused},
 		check{!s.possible(id, owner), answer{CodeCantHostResource, "the node is not a possible owner"}},
 		check{!s.fits(id, owner), answer{CodeProviderFailed, "a provider cannot run on the node"}},
 	)
@@ -131,14 +133,14 @@ func (s *State) onlineHere(id string, owner uint32) answer {
 	return answer{CodeIOPending, "accepted"}
 }
 
-// unsettled says whether a resource is on its way.
+// unsettled reports whether a resource is pending or being restarted.
 func (s *State) unsettled(id string) bool {
 	l := s.Live.Resources[id]
 	return l.State == ResourceOnlinePending || l.State == ResourceOfflinePending || l.Bounce && l.State != ResourceFailed
 }
 
-// below gives all that a resource depends on, directly or not, sorted.
-func (s *State) below(id string) []string {
+// allProviders returns the direct and indirect providers of a resource, sorted.
+func (s *State) allProviders(id string) []string {
 	seen := map[string]bool{}
 	var visit func(string)
 	visit = func(r string) {
@@ -155,9 +157,9 @@ func (s *State) below(id string) []string {
 	return sortedKeys(seen)
 }
 
-// lockedBelow says whether a resource or one of its providers is in locked mode.
+// lockedBelow reports whether a resource or one of its providers is in locked mode.
 func (s *State) lockedBelow(id string) bool {
-	return s.Live.Resources[id].Locked || slices.ContainsFunc(s.below(id), func(p string) bool { return s.Live.Resources[p].Locked })
+	return s.Live.Resources[id].Locked || slices.ContainsFunc(s.allProviders(id), func(p string) bool { return s.Live.Resources[p].Locked })
 }
 
 // offlineResource is ApiOfflineResource(Ex), [MS-CMRP] 3.1.4.2.19 and 3.1.4.2.135.
@@ -183,7 +185,7 @@ func (s *State) offlineResource(id string, r *Request) answer {
 		wish = WishStayOffline
 	}
 	s.giveUp(id, wish)
-	if group.Queued != nil { // from before
+	if group.Queued != nil { // an earlier queued move must not undo this request
 		queued := *group.Queued
 		queued.Keep = true
 		s.editGroup(c.Group).Queued = &queued
@@ -191,18 +193,18 @@ func (s *State) offlineResource(id string, r *Request) answer {
 	lasting := s.above(id, s.loses)
 	for _, d := range above {
 		if slices.Contains(lasting, d) {
-			s.giveUp(d, max(s.Live.Resources[d].Wish, WishOffline)) // a client may have named it before
+			s.giveUp(d, max(s.Live.Resources[d].Wish, WishOffline)) // keeps WishStayOffline
 			if s.Live.Resources[d].State == ResourceFailed {
-				s.layDown(d)
+				s.offlineWhenStopped(d)
 			}
-		} else { // starts again with another provider
+		} else { // the dependent restarts with another provider
 			s.editResource(id).Bounce = l.At != nil
 		}
 		s.pass(d, r.Input)
 	}
 	switch l.State {
 	case ResourceFailed:
-		s.layDown(id)
+		s.offlineWhenStopped(id)
 		return answer{CodeResourceFailed, "it has failed; it is not recovered"}
 	case ResourceOffline:
 		return answer{CodeOK, "it is offline"}
@@ -214,14 +216,14 @@ func (s *State) offlineResource(id string, r *Request) answer {
 	return answer{CodeIOPending, "accepted"}
 }
 
-// pass gives the client's buffer to a resource that goes offline.
+// pass attaches the client's buffer to a resource that goes offline.
 func (s *State) pass(r string, input []byte) {
 	if input != nil && s.Live.Resources[r].State == ResourceOnline {
 		s.editResource(r).Input = input
 	}
 }
 
-// loses says whether nothing that is wanted online will stand in for r, a provider of d.
+// loses reports whether d has no online or wanted substitute for its provider r.
 func (s *State) loses(d, r string, gone map[string]bool) bool {
 	owner := s.Live.Groups[s.Config.Resources[d].Group].Owner
 	return s.needs(d, r, func(p string) bool {
@@ -229,7 +231,8 @@ func (s *State) loses(d, r string, gone map[string]bool) bool {
 	})
 }
 
-// above gives the dependents that a resource takes along, directly or not, sorted: needs says which do not do without what is gone.
+// above returns the direct and indirect dependents that stop with a resource, sorted. needs reports
+// whether d cannot do without r, given the resources that are gone.
 func (s *State) above(id string, needs func(d, r string, gone map[string]bool) bool) []string {
 	gone := map[string]bool{id: true}
 	var visit func(string)
@@ -246,7 +249,7 @@ func (s *State) above(id string, needs func(d, r string, gone map[string]bool) b
 	return sortedKeys(gone)
 }
 
-// failResource is ApiFailResource, [MS-CMRP] 3.1.4.2.17: as if a check of its health had failed.
+// failResource is ApiFailResource, [MS-CMRP] 3.1.4.2.17. It acts like a failed health check.
 func (s *State) failResource(id string, _ *Request) answer {
 	switch s.Live.Resources[id].State {
 	case ResourceOnline, ResourceOnlinePending, ResourceOfflinePending:
@@ -256,23 +259,24 @@ func (s *State) failResource(id string, _ *Request) answer {
 	return answer{CodeInvalidState, "only a resource that is online or pending can be failed"}
 }
 
-// restartResource is ApiRestartResource, [MS-CMRP] 3.1.4.2.142: offline, and back to the persistent state.
+// restartResource is ApiRestartResource, [MS-CMRP] 3.1.4.2.142. It takes the resource offline and
+// then returns it to its persistent state.
 func (s *State) restartResource(id string, _ *Request) answer {
 	l, c := s.Live.Resources[id], s.Config.Resources[id]
 	group := s.Live.Groups[c.Group]
 	if a, refused := refusal(
 		check{s.unsettled(id) || group.Deleting != "" || group.Move != nil, answer{CodeInvalidState, "it is pending"}},
 		check{s.lockedBelow(id), answer{CodeResourceLocked, "the resource or one of its providers is in locked mode"}},
-		check{s.closed(id, group.Owner) && s.wants(c.Group)[id], onPaused}, // it would not come back
+		check{s.pausedFor(id, group.Owner) && s.wants(c.Group)[id], onPaused}, // it could not start again
 		check{!s.possible(id, group.Owner) && s.wants(c.Group)[id], answer{CodeCantHostResource, "the node is not a possible owner any more: move the group"}},
 	); refused {
 		return a
 	}
 	wish := WishNone
 	if group.idle() && c.Online && l.Wish == WishOnline {
-		wish = WishOnline // what a client started in a group that does not start by itself
+		wish = WishOnline // a client started it in a group that does not start automatically
 	}
-	s.seek(id, wish, nil)
+	s.requestOnline(id, wish, nil)
 	if l.At != nil {
 		s.editResource(id).Bounce = true
 		return answer{CodeIOPending, "accepted"}

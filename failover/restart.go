@@ -13,21 +13,21 @@ type failure struct {
 	live  *ResourceLive
 	group *GroupLive
 	retry Retry
-	rule  string // whose condition is being looked at
+	rule  string // the rule being evaluated
 }
 
 // fail marks a resource as failed and decides how it recovers.
 func (s *State) fail(r string, code uint32, text string) { s.failFor(r, RetryHere, code, text) }
 
-// failFor is fail for an Online that may have told where another try is in vain.
+// failFor is like fail, for an Online action that says where a retry may succeed.
 func (s *State) failFor(r string, retry Retry, code uint32, text string) {
 	s.dropOp(r)
 	s.setFailed(r, code, text)
-	s.remedy(r, retry)
+	s.decideRecovery(r, retry)
 }
 
-// remedy decides how a failed resource recovers.
-func (s *State) remedy(r string, retry Retry) {
+// decideRecovery applies the first matching recovery rule to a failed resource.
+func (s *State) decideRecovery(r string, retry Retry) {
 	c := s.Config.Resources[r]
 	if c == nil || s.Live.Groups[c.Group] == nil {
 		return
@@ -35,7 +35,7 @@ func (s *State) remedy(r string, retry Retry) {
 	f := &failure{r: r, g: c.Group, cfg: c, live: s.editResource(r), group: s.Live.Groups[c.Group], retry: retry}
 	f.live.RestartAt = 0
 	retried := f.live.Retried
-	if retry == RetryHere && s.closed(r, f.group.Owner) {
+	if retry == RetryHere && s.pausedFor(r, f.group.Owner) {
 		f.retry = RetryElsewhere
 	}
 	for _, rule := range s.recoveries() {
@@ -45,7 +45,7 @@ func (s *State) remedy(r string, retry Retry) {
 				rule.do(f, why)
 			}
 			if retried && f.live.RestartAt != 0 {
-				return // the same again: what stays down for months would fill the history
+				return // repeated retries would fill the history
 			}
 			s.note(f.g, s.resourceName(r)+": "+rule.what, why)
 			return
@@ -53,29 +53,30 @@ func (s *State) remedy(r string, retry Retry) {
 	}
 }
 
-// decideAnew decides again about what has failed in a group, when the move that was the answer to it, or its deletion, is given up.
-func (s *State) decideAnew(g string) {
+// reconsiderFailures decides the recovery of a group's failed members again, after its move or
+// deletion was abandoned.
+func (s *State) reconsiderFailures(g string) {
 	for _, r := range s.members(g) {
 		if l := s.Live.Resources[r]; l.State == ResourceFailed && l.RestartAt == 0 && !l.Bounce && !l.Refused {
-			s.remedy(r, RetryHere)
+			s.decideRecovery(r, RetryHere)
 		}
 	}
 }
 
-// recovery is a rule: the first one whose condition holds decides.
+// recovery is a rule for failed resources. The first rule whose condition holds decides.
 type recovery struct {
 	name, what string
 	when       func(*failure) bool
 	do         func(*failure, Reason)
 }
 
-// recoveries are the rules of recovery, in their order.
+// recoveries returns the recovery rules in order.
 func (s *State) recoveries() []recovery {
 	return []recovery{
 		{
 			"a group on its way offline needs no recovery", "no recovery",
 			func(f *failure) bool { return s.holdsDown(f.g) },
-			func(f *failure, _ Reason) { s.layDown(f.r) }, // if the group stays after all, it starts again
+			func(f *failure, _ Reason) { s.offlineWhenStopped(f.r) }, // if the group stays after all, it starts again
 		},
 		{
 			"nobody wants it online: persistent state Offline", "no recovery",
@@ -115,8 +116,8 @@ func (s *State) recoveries() []recovery {
 			func(f *failure) bool { return f.cfg.RetryPeriodOnFailure != Infinite },
 			func(f *failure, _ Reason) {
 				wait := millis(f.cfg.RetryPeriodOnFailure)
-				if f.live.Retried || len(recent(f.live.Restarts, s.Now, leastRetry, false)) > 0 {
-					wait = max(wait, leastRetry)
+				if f.live.Retried || len(recent(f.live.Restarts, s.Now, minRetryInterval, false)) > 0 {
+					wait = max(wait, minRetryInterval)
 				}
 				f.live.RestartAt, f.live.Retried = max(s.Now+wait, 1), true
 			},
@@ -128,8 +129,8 @@ func (s *State) recoveries() []recovery {
 	}
 }
 
-// layDown has a failed resource be Offline as soon as it is proved stopped.
-func (s *State) layDown(r string) {
+// offlineWhenStopped makes a failed resource Offline as soon as it is proved stopped.
+func (s *State) offlineWhenStopped(r string) {
 	if l := s.editResource(r); l.At == nil {
 		s.setState(r, ResourceOffline)
 	} else {
@@ -137,10 +138,11 @@ func (s *State) layDown(r string) {
 	}
 }
 
-// leastRetry is the least time between two tries of what has nothing else left: with a RetryPeriodOnFailure of 0 they would never pause.
-const leastRetry = time.Minute
+// minRetryInterval is the minimum time between retries after RetryPeriodOnFailure. A period of 0
+// would otherwise cause a busy loop.
+const minRetryInterval = time.Minute
 
-// restartsLeft says whether the resource may be restarted where it is.
+// restartsLeft reports whether the resource may be restarted on the current owner.
 func (s *State) restartsLeft(f *failure) bool {
 	c := f.cfg
 	if c.RestartAction == 0 || f.live.Retried || !s.possible(f.r, f.group.Owner) {
@@ -150,20 +152,22 @@ func (s *State) restartsLeft(f *failure) bool {
 	return !usedUp(used, c.RestartThreshold)
 }
 
-// mayReturn says whether the last move wants the group to go back when it fails here, and can be obeyed.
+// mayReturn reports whether the last move asked for a return on failure, and the group can return.
 func (s *State) mayReturn(f *failure) bool {
 	to := f.group.ReturnTo
 	return to != NodeNone && s.matters(f) && s.excluded(choice{group: f.g, not: f.group.Owner, run: true}, to) == ""
 }
 
-// failOver begins a failover unless RestartAction or the limits of the group forbid it, or no node can take it. After a try that followed
-// RetryPeriodOnFailure it takes others that are online only where the group has not failed yet: else what no node can run would stop them for ever.
+// failOver begins a failover and reports whether it did. It does not if RestartAction or the
+// group's limits forbid it, or no node can take the group. After a failed RetryPeriodOnFailure
+// retry, a group with online members moves only to a node where it has not failed yet. Otherwise a
+// resource that no node can run would keep interrupting them.
 func (s *State) failOver(f *failure) bool {
 	if f.cfg.RestartAction != 2 || !s.matters(f) {
 		return false
 	}
 	stay := func(rule, considered string) bool {
-		if !f.live.Retried { // else it was said before
+		if !f.live.Retried { // a retry would repeat the note
 			s.note(f.g, "no failover", s.reason(rule, considered))
 		}
 		return false
@@ -183,12 +187,12 @@ func (s *State) failOver(f *failure) bool {
 	}
 	to, considered := s.choose(choice{group: f.g, not: owner, run: true})
 	fresh := func(n uint32) bool { return s.hostable(f.g, n) && !slices.Contains(f.group.Tried, n) }
-	if f.live.Retried && s.anyOnline(f.g) && !s.closed(f.r, owner) && (to != NodeNone && !fresh(to) || !slices.ContainsFunc(s.index.nodes, fresh)) {
+	if f.live.Retried && s.anyOnline(f.g) && !s.pausedFor(f.r, owner) && (to != NodeNone && !fresh(to) || !slices.ContainsFunc(s.index.nodes, fresh)) {
 		return false
 	}
 	if to == NodeNone {
 		f.live.Stranded = true
-		s.editGroup(f.g).Parked = true // goes to the first node that can run it
+		s.editGroup(f.g).Parked = true // move to the first node that can run it
 		return stay("no other node can run the group", considered)
 	}
 	if g.Priority == 0 {
@@ -201,13 +205,15 @@ func (s *State) failOver(f *failure) bool {
 	return true
 }
 
-// matters says whether a group may move for a resource that has failed: not when another one serves, nor when nothing would start it on the other node.
+// matters reports whether a failure justifies moving the group. It does not if another provider
+// replaces the resource, or if the resource would not start on the new owner.
 func (s *State) matters(f *failure) bool {
 	always := func(string, string, map[string]bool) bool { return true }
 	return !s.spared(f.r) && (f.cfg.Online || slices.ContainsFunc(s.above(f.r, always), s.wanted))
 }
 
-// spared says whether all that depends on a resource has another provider that is online or on its way: the group does not move for this one.
+// spared reports whether every dependent of a resource has another provider that is online or
+// starting. The group then does not move for this resource.
 func (s *State) spared(r string) bool {
 	above := s.index.dependents[r]
 	return len(above) > 0 && !slices.ContainsFunc(above, func(d string) bool {
@@ -215,7 +221,7 @@ func (s *State) spared(r string) bool {
 	})
 }
 
-// stranded says whether something of a group has failed that fails over as soon as there is a node for it.
+// stranded reports whether a group has a failed member whose failover waits for an available node.
 func (s *State) stranded(g string) bool {
 	want := s.wants(g)
 	return slices.ContainsFunc(s.members(g), func(r string) bool {
@@ -224,7 +230,8 @@ func (s *State) stranded(g string) bool {
 	})
 }
 
-// failoverThreshold is how often a group may fail over within its period; the default is once for each other node.
+// failoverThreshold returns how often a group may fail over within its period. The default is once
+// for each other node.
 func (s *State) failoverThreshold(g string) uint32 {
 	if limit := s.Config.Groups[g].FailoverThreshold; limit != Infinite {
 		return limit
@@ -232,8 +239,8 @@ func (s *State) failoverThreshold(g string) uint32 {
 	return uint32(max(len(s.Config.Nodes)-1, 0))
 }
 
-// afresh forgets the failures of a resource: a client asks for it, or it has come to another node.
-func (s *State) afresh(r string) {
+// resetFailures clears the failure history of a resource, so that it is tried again.
+func (s *State) resetFailures(r string) {
 	l := s.Live.Resources[r]
 	if l.Restarts == nil && !l.Retried && (l.State != ResourceFailed || l.RestartAt != 0 && l.RestartAt <= s.Now) {
 		return
@@ -247,18 +254,18 @@ func (s *State) afresh(r string) {
 	}
 }
 
-// mostFailures is how many restarts of a resource, and failovers of a group, are remembered. A threshold above it is no limit: their times would
-// outgrow the record, and no step with such a record is ever committed.
-const mostFailures = 1000
+// maxFailures limits how many restarts of a resource, and failovers of a group, are recorded. A
+// higher threshold means no limit. More entries could make the record too large to commit.
+const maxFailures = 1000
 
-// usedUp says whether a threshold allows no further restart or failover after those that still count.
+// usedUp reports whether the recorded restarts or failovers have reached a threshold.
 func usedUp(times []time.Duration, threshold uint32) bool {
-	return threshold <= mostFailures && uint32(len(times)) >= threshold
+	return threshold <= maxFailures && uint32(len(times)) >= threshold
 }
 
-// remember adds a time to those that still count, in the place of the oldest if they are too many.
+// remember appends now to times, and drops the oldest entries beyond maxFailures.
 func remember(times []time.Duration, now time.Duration) []time.Duration {
-	return append(times[max(len(times)+1-mostFailures, 0):], now)
+	return append(times[max(len(times)+1-maxFailures, 0):], now)
 }
 
 // recent drops the times that are at least a period old.

@@ -2,13 +2,15 @@ package failover
 
 import "time"
 
-// onResult takes what became of an action. Answers to earlier actions, and of earlier incarnations, are dropped.
+// onResult applies the result of an action. It ignores results of superseded actions and of earlier
+// incarnations.
 func (s *State) onResult(e Event) {
 	l := s.Live.Resources[e.Resource]
 	if l == nil || l.Op == nil || l.Op.Number != e.Number || l.Op.Place != (Place{e.Node, e.Incarnation}) {
 		return
 	}
-	for _, p := range sortedKeys(l.Op.After) { // this one was begun, so they have succeeded, though their answers are late or lost
+	for _, p := range sortedKeys(l.Op.After) {
+		// This action began, so its predecessors succeeded, even if their results are late or lost.
 		first := e
 		first.Resource, first.Number, first.Outcome = p, l.Op.After[p], OutcomeStopped
 		if l.Op.Kind == ActionOnline {
@@ -20,11 +22,11 @@ func (s *State) onResult(e Event) {
 	case l.Op.Kind.Succeeded(e.Outcome):
 		s.release(e.Resource)
 	case e.Outcome != OutcomeProgress:
-		s.disband(e.Resource, true)
+		s.cancelFollowers(e.Resource, true)
 	}
 	switch e.Outcome {
 	case OutcomeProgress:
-		s.putOff(e.Resource)
+		s.extendDeadline(e.Resource)
 	case OutcomeOnline:
 		if l.Op.Kind == ActionOnline {
 			s.cameOnline(e.Resource)
@@ -33,14 +35,14 @@ func (s *State) onResult(e Event) {
 		if l.Op.Kind == ActionOnline {
 			s.fail(e.Resource, e.Code, e.Text) // it stopped by itself
 		}
-		s.wentAway(e.Resource)
+		s.markStopped(e.Resource)
 	case OutcomeFailed:
 		s.opFailed(e)
 	case OutcomeHalted:
 		s.halted(e)
 	case OutcomeNotStopped:
 		s.block(e.Resource, or(e.Text, "Terminate could not stop it"))
-	case OutcomeEmbedded, OutcomeRecovered, OutcomeSigns, OutcomeStopTime: // of health only
+	case OutcomeEmbedded, OutcomeRecovered, OutcomeSigns, OutcomeStopTime: // health reports only
 	}
 }
 
@@ -60,8 +62,8 @@ func (s *State) cameOnline(r string) {
 	s.setState(r, ResourceOnline)
 }
 
-// wentAway notes that a resource is proved stopped.
-func (s *State) wentAway(r string) {
+// markStopped records that a resource is proved stopped.
+func (s *State) markStopped(r string) {
 	l := s.editResource(r)
 	l.At, l.Op, l.Run, l.Blocked, l.Force, l.Heartbeat, l.Ready, l.Embedded = nil, nil, 0, "", false, 0, 0, false
 	l.StopTime, l.StopWait, l.StopVersion = 0, 0, 0
@@ -70,7 +72,7 @@ func (s *State) wentAway(r string) {
 	}
 	g := s.Live.Groups[l.Group]
 	if known := g != nil && s.Config.Resources[r] != nil; known && !s.fits(r, g.Owner) && (l.Bounce || l.State == ResourceOffline && s.wants(l.Group)[r]) {
-		s.editGroup(l.Group).Parked = true // it is to start again, and its possible owners were changed meanwhile
+		s.editGroup(l.Group).Parked = true // it should restart, but its possible owners have changed
 	}
 	l.Bounce = false
 	if g == nil || g.Move == nil {
@@ -78,7 +80,8 @@ func (s *State) wentAway(r string) {
 	}
 }
 
-// opFailed takes the failure of an action. A failed Terminate is asked for again; nothing else proves that anything stopped.
+// opFailed handles a failed action. A failure never proves that the resource stopped. A failed
+// Terminate is repeated.
 func (s *State) opFailed(e Event) {
 	kind := s.Live.Resources[e.Resource].Op.Kind
 	if kind == ActionTerminate {
@@ -93,12 +96,13 @@ func (s *State) opFailed(e Event) {
 	s.failFor(e.Resource, e.Retry, e.Code, e.Text)
 }
 
-// halted takes back what a node stopped because it could not renew its lease, and then did after all. Nothing is wrong with the
-// resource: it is proved stopped and starts again, and neither RestartThreshold nor FailoverThreshold counts it, as they do not
-// count the loss of a node.
+// halted handles a resource that the node stopped because its run lease was expiring, when the
+// lease was then renewed. The resource is proved stopped and restarted. Like the loss of a node,
+// this counts against neither RestartThreshold nor FailoverThreshold.
 func (s *State) halted(e Event) {
 	l := s.Live.Resources[e.Resource]
-	if l.Op != nil && l.Op.Kind != ActionOnline && l.Op.After == nil { // a stop that was not begun may be given up
+	if l.Op != nil && l.Op.Kind != ActionOnline && l.Op.After == nil {
+		// A chained stop that has not begun may still be cancelled.
 		return // it is being stopped anyway
 	}
 	l = s.dropOp(e.Resource)
@@ -116,8 +120,8 @@ func (s *State) setFailed(r string, code uint32, text string) {
 	s.setState(r, ResourceFailed)
 }
 
-// stopFailed marks a resource as failed that did not go offline. What had to stop only for its group or its providers has no fault to recover
-// from: once it is proved stopped it starts again when these do.
+// stopFailed marks a resource as failed because it did not go offline. If it was stopping only for
+// its group or its providers, it needs no recovery. Once proved stopped, it restarts with them.
 func (s *State) stopFailed(r string, code uint32, text string) {
 	s.setFailed(r, code, text)
 	if c := s.Config.Resources[r]; c != nil && s.Live.Groups[c.Group] != nil && (s.holdsDown(c.Group) || s.wants(c.Group)[r]) {
@@ -125,7 +129,7 @@ func (s *State) stopFailed(r string, code uint32, text string) {
 	}
 }
 
-// onHealth takes what a resource reports while it is online. Reports of earlier runs are dropped.
+// onHealth applies a health report of a running resource. It ignores reports of earlier runs.
 func (s *State) onHealth(e Event) {
 	l := s.Live.Resources[e.Resource]
 	if l == nil || l.At == nil || *l.At != (Place{e.Node, e.Incarnation}) || l.Run != e.Number || l.State == ResourceFailed {
@@ -135,7 +139,9 @@ func (s *State) onHealth(e Event) {
 		return // it is being stopped anyway
 	}
 	switch e.Outcome {
-	case OutcomeFailed, OutcomeStopped: // also in maintenance mode: nothing is polled then, but a node may hear of that too late, and has stopped it
+	case OutcomeFailed, OutcomeStopped:
+		// Even in maintenance mode: the node may have stopped the resource before it learned of the
+		// mode.
 		s.fail(e.Resource, e.Code, e.Text)
 	case OutcomeHalted:
 		s.halted(e)
@@ -149,11 +155,11 @@ func (s *State) onHealth(e Event) {
 		s.signs(e)
 	case OutcomeStopTime:
 		s.stopTimeConfirmed(e)
-	case OutcomeOnline, OutcomeNotStopped, OutcomeProgress: // of results only
+	case OutcomeOnline, OutcomeNotStopped, OutcomeProgress: // results only
 	}
 }
 
-// signs notes since when a resource gives its signs of life.
+// signs records when each readiness signal of a resource began.
 func (s *State) signs(e Event) {
 	since := func(before time.Duration, sign uint32) time.Duration {
 		switch {
@@ -172,7 +178,8 @@ func (s *State) signs(e Event) {
 	}
 }
 
-// embeddedFailure follows EmbeddedFailureAction: 0 nothing, 1 shows it, 2 recovers as from a failed check (expire), when nothing is under way.
+// embeddedFailure applies EmbeddedFailureAction: 0 ignores the failure, and 1 shows it. With 2,
+// expire fails the resource once no action is pending.
 func (s *State) embeddedFailure(e Event) {
 	action := s.Config.Resources[e.Resource].EmbeddedFailureAction
 	if action == 0 {

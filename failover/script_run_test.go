@@ -6,7 +6,8 @@ import (
 	"github.com/cockroachdb/datadriven"
 )
 
-// TestScripts runs the cases of testdata. Run with -rewrite to write down what Step does now, and read every line of the diff.
+// TestScripts runs the cases in testdata. Use -rewrite to record the current behaviour, and review
+// every line of the diff.
 func TestScripts(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		t.Helper()

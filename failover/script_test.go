@@ -135,7 +135,7 @@ func (x *script) line(tb testing.TB, d *datadriven.TestData, b *strings.Builder,
 	x.step(b, e)
 }
 
-// settle answers all that is under way, in the order of the numbers, until nothing is.
+// settle answers pending actions in order until none is left.
 func (x *script) settle(b *strings.Builder) {
 	for range 1000 {
 		e, ok := goodResult(x.s)
@@ -356,7 +356,7 @@ func (x *script) format(a Action) string {
 	return text
 }
 
-// summary shows the state: a line for each group, and for nodes where there is something to tell.
+// summary prints a line for each group, and for each node in an unusual state.
 func (s *State) summary() string {
 	var b strings.Builder
 	for _, g := range s.index.groups {
@@ -433,7 +433,7 @@ func ids(nodes []uint32) []string {
 	return list
 }
 
-// reload is what a change of leader does to a state.
+// reload encodes and decodes a state, as a change of leader does.
 func reload(tb testing.TB, s *State) *State {
 	tb.Helper()
 	data, err := json.Marshal(s)

@@ -84,7 +84,7 @@ func configureNodes(c *Config, w []string) error {
 	return nil
 }
 
-// short names of fields that cases set often.
+// short holds abbreviations of frequently set fields.
 var short = map[string]string{
 	"preferred": "preferredOwners", "failback": "autoFailback", "owners": "possibleOwners", "restart": "restartAction",
 	"threshold": "restartThreshold", "period": "restartPeriod", "delay": "restartDelay", "retry": "retryPeriodOnFailure",

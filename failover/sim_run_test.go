@@ -13,7 +13,7 @@ import (
 	"clusd/conformance/soak"
 )
 
-// TestSimulation runs seeded worlds: 300 of four virtual hours, with SOAK=1 5,000 of 24.
+// TestSimulation runs seeded clusters: 300 for 4 virtual hours, or 5,000 for 24 with SOAK=1.
 func TestSimulation(t *testing.T) {
 	hours := soak.Count(4, 24)
 	seeds := make(chan uint64)
@@ -42,7 +42,8 @@ func TestSimulation(t *testing.T) {
 	t.Logf("%d seeds, %d virtual hours each, %d steps", done.Load(), hours, steps.Load())
 }
 
-// replay gives Step the events again, and what the checker says. The engine's faults and the nodes are not needed for that.
+// replay runs the events through Step again, without simulated nodes or engine faults, and returns
+// the checker's verdict.
 func replay(events []Event) error {
 	s, c := &State{}, newChecker()
 	for _, e := range events {
@@ -54,7 +55,7 @@ func replay(events []Event) error {
 	return nil
 }
 
-// caseFile is a failed run as a file for testdata: the shortest part of the events found that the checker still objects to.
+// caseFile formats a failed run for testdata, shrunk to the fewest events found that still fail.
 func caseFile(seed uint64, w *world) string {
 	events := shrink(w.trace)
 	var b strings.Builder
@@ -70,11 +71,12 @@ func caseFile(seed uint64, w *world) string {
 	return b.String()
 }
 
-// shrink leaves out events, in halves, quarters and so on, as long as the replay still fails in the same way.
+// shrink removes events, in halves, quarters and so on, as long as the replay fails in the same
+// way.
 func shrink(events []Event) []Event {
 	first := replay(events)
 	if first == nil {
-		return events // what was wrong is seen only from outside, or only at the end
+		return events // the failure is visible only to the simulated nodes, or only at the end
 	}
 	fails := func(events []Event) bool {
 		err := replay(events)

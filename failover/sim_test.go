@@ -22,20 +22,20 @@ type world struct {
 	s       *State
 	nodes   map[uint32]*simNode
 	check   *checker
-	trace   []Event // all that Step was fed
+	trace   []Event // every event given to Step
 	calm    bool    // faults have stopped
 	request int
-	blind   func(*State) func() // of a mutation: hides something from Step; gives what undoes that
+	blind   func(*State) func() // a mutant: hides an input from Step and returns the undo function
 	err     error
 }
 
-// simNode is what a node really does.
+// simNode is the real state of a simulated node.
 type simNode struct {
 	id        uint32
 	alive     bool
 	connected bool
-	inc       uint64            // of the present or last run
-	run       int               // counts deaths: what was under way before is void
+	inc       uint64            // the current or last incarnation
+	run       int               // counts deaths, which cancel pending work
 	running   map[string]bool   // what really runs here
 	number    map[string]uint64 // of the latest action for a resource
 	row       Row
@@ -62,14 +62,14 @@ func (q *timeline) Pop() any {
 	return last
 }
 
-// leaseTime is how long a node that is cut off may run resources.
+// leaseTime is how long a partitioned node may run resources.
 const leaseTime = time.Second
 
 func newWorld(seed uint64) *world {
 	w := &world{r: rand.New(rand.NewPCG(seed, 8)), s: &State{}, nodes: map[uint32]*simNode{}, check: newChecker()}
 	w.check.onReply = w.answered
 	if seed%4 == 0 {
-		w.s.Most = 1 + int(seed%3) // steps that are full at once
+		w.s.Most = 1 + int(seed%3) // steps that reach their limit at once
 	}
 	c := w.randomConfig()
 	c.Cluster.Strays = seed%3 != 0
@@ -83,13 +83,14 @@ func newWorld(seed uint64) *world {
 	return w
 }
 
-// run lets the world go on for some hours with faults, then without, until everything must have settled.
+// run simulates some hours with faults, then continues without faults until the cluster must have
+// settled.
 func (w *world) run(hours int) error {
 	until := time.Duration(hours) * time.Hour
 	w.after(w.upTo(time.Minute), w.mischief)
 	w.advance(until)
 	w.calm = true
-	for _, restore := range []func(){w.mend, w.calmDown} { // first with what is paused, quarantined and locked
+	for _, restore := range []func(){w.mend, w.calmDown} { // first with pauses, quarantines and locks in place
 		restore()
 		until += 4 * time.Hour
 		if w.advance(until); w.err == nil {
@@ -102,9 +103,11 @@ func (w *world) run(hours int) error {
 	return w.err
 }
 
-// everythingOnline asks for every group once more: without faults, all that can run must run then.
+// everythingOnline brings every group online again. Without faults, every resource that can run
+// must then run.
 func (w *world) everythingOnline(until time.Duration) error {
-	for _, at := range []time.Duration{until - time.Hour, until} { // one that was just moving has refused
+	for _, at := range []time.Duration{until - time.Hour, until} {
+		// A group that was moving refused the first request.
 		for _, g := range sortedKeys(w.s.Config.Groups) {
 			w.ask(&Request{Kind: RequestOnlineGroup, Object: g, Flags: OnlineGroupIgnoreLock | OnlineGroupIgnoreAffinity | OnlineGroupBestNode})
 		}
@@ -116,7 +119,7 @@ func (w *world) everythingOnline(until time.Duration) error {
 	return w.check.allOnline(w.s)
 }
 
-// truthful wants that what counts as online really runs.
+// truthful checks that every resource shown as online really runs.
 func (w *world) truthful() error {
 	for _, r := range sortedKeys(w.s.Live.Resources) {
 		if l := w.s.Live.Resources[r]; l.State == ResourceOnline && !w.nodes[l.At.Node].running[r] {
@@ -142,7 +145,7 @@ func (w *world) after(d time.Duration, f func()) {
 
 func (w *world) upTo(d time.Duration) time.Duration { return time.Duration(w.r.Int64N(int64(d))) }
 
-// chance is true with a probability of percent, as long as there are faults.
+// chance returns true with the given probability, and false once faults have stopped.
 func (w *world) chance(percent int) bool { return !w.calm && w.r.IntN(100) < percent }
 
 func (w *world) sortedNodes() []*simNode {
@@ -153,8 +156,8 @@ func (w *world) sortedNodes() []*simNode {
 	return list
 }
 
-// feed is the engine: it gives Step an event and sends its actions out. Now and then the leader changes, so that the state comes from
-// its encoding, or a plan is refused and made again.
+// feed acts as the engine: it passes an event to Step and dispatches the actions. Sometimes it
+// simulates a leader change by encoding and decoding the state, or a refused plan.
 func (w *world) feed(e Event) {
 	if w.err != nil {
 		return
@@ -211,7 +214,8 @@ func (w *world) carryOut(a Action) {
 	}
 }
 
-// begin is a node that takes up an action: only of its own run, under its lease, and of the highest number so far.
+// begin starts an action on a node, if it is for the current incarnation, the lease is valid, and
+// its number is the highest so far.
 func (w *world) begin(n *simNode, a Action) {
 	if !n.alive || n.inc != a.Place.Incarnation || n.number[a.Resource] >= a.Number {
 		return
@@ -239,7 +243,7 @@ func (w *world) work(n *simNode, a Action) {
 	run := n.run
 	w.after(took, func() {
 		if n.run != run || n.number[a.Resource] != a.Number {
-			return // died, or was told otherwise meanwhile
+			return // the node died, or the action was superseded
 		}
 		w.finish(n, a)
 	})
@@ -278,7 +282,7 @@ func (w *world) finish(n *simNode, a Action) {
 	w.goOn(n)
 }
 
-// signs is a resource that says how far the application inside is.
+// signs makes a resource report the readiness of its application.
 func (w *world) signs(n *simNode, a Action) {
 	if n.running[a.Resource] && n.inc == a.Place.Incarnation && n.number[a.Resource] == a.Number {
 		w.tell(n, Event{
@@ -288,7 +292,7 @@ func (w *world) signs(n *simNode, a Action) {
 	}
 }
 
-// startReally is the moment of truth: nothing may run in two places.
+// startReally starts a resource on a node, and checks that it runs nowhere else.
 func (w *world) startReally(n *simNode, r string) {
 	for _, other := range w.sortedNodes() {
 		if other != n && (other.running[r] || other.stopping[r] > w.now) && w.err == nil {
@@ -298,7 +302,8 @@ func (w *world) startReally(n *simNode, r string) {
 	n.running[r] = true
 }
 
-// tell brings a node's report to the engine: late, sometimes after the node was barred. Results are sometimes lost; health is told until it is heard.
+// tell delivers a node's report late, sometimes after the incarnation was revoked. Results are
+// sometimes lost. Health reports are repeated until they arrive.
 func (w *world) tell(n *simNode, e Event) {
 	if e.Kind == EventResult && w.chance(2) {
 		return
@@ -315,7 +320,7 @@ func (w *world) boot(n *simNode) {
 		return
 	}
 	if l := w.s.Live.Nodes[n.id]; l != nil && l.Up {
-		w.after(time.Second, func() { w.boot(n) }) // its former run is not barred yet
+		w.after(time.Second, func() { w.boot(n) }) // its previous incarnation is not revoked yet
 		return
 	}
 	n.inc++
@@ -325,7 +330,7 @@ func (w *world) boot(n *simNode) {
 	w.rejoin(n)
 }
 
-// crash kills a node with all that runs on it. The cluster learns of it when its lease is over.
+// crash kills a node and its resources. The cluster learns of it when the lease expires.
 func (w *world) crash(n *simNode) {
 	if !n.alive {
 		return
@@ -340,7 +345,8 @@ func (w *world) dies(n *simNode) {
 	clear(n.running)
 }
 
-// cut separates or suspends a node: it runs on until its lease ends, then its guardian stops everything.
+// cut partitions or suspends a node. Its resources run until the lease expires and the guardian
+// stops them.
 func (w *world) cut(n *simNode) {
 	if !n.alive || !n.connected {
 		return
@@ -372,7 +378,8 @@ func (w *world) barred(n *simNode, after time.Duration) {
 	w.after(back, func() { w.boot(n) })
 }
 
-// writes lists the disks that a node may still write to when its lease is over: nothing fences those with odd numbers.
+// writes returns the disks that a node may still write to after its lease. Nodes with odd numbers
+// are not fenced.
 func (w *world) writes(n *simNode, inc uint64) []string {
 	var list []string
 	for _, r := range sortedKeys(w.s.Live.Resources) {
@@ -383,10 +390,10 @@ func (w *world) writes(n *simNode, inc uint64) []string {
 	return list
 }
 
-// isDisk says which resources of the simulation are disks.
+// isDisk reports whether a simulated resource is a disk.
 func isDisk(r string) bool { return strings.HasSuffix(r, "r0") || strings.HasSuffix(r, "r1") }
 
-// mischief is one random fault, change or request, and the next one later.
+// mischief injects one random fault, change or request, and schedules the next.
 func (w *world) mischief() {
 	if w.calm || w.err != nil {
 		return
@@ -415,12 +422,12 @@ func (w *world) mischief() {
 	}
 	pause := 6 * time.Minute
 	if w.r.IntN(3) == 0 {
-		pause = 5 * time.Second // things come together
+		pause = 5 * time.Second // makes events overlap
 	}
 	w.after(w.upTo(pause), w.mischief)
 }
 
-// falseAlarm is a node that misses some renewals.
+// falseAlarm makes a node miss some renewals.
 func (w *world) falseAlarm(n *simNode) {
 	if !n.alive || !n.connected {
 		return
@@ -433,7 +440,7 @@ func (w *world) falseAlarm(n *simNode) {
 	w.after(w.upTo(5*time.Second), func() { w.feed(Event{Kind: EventLease, Node: n.id, Incarnation: inc, OK: true}) })
 }
 
-// halts is a guardian that stops everything because the lease seems to end, though it is renewed in the last moment.
+// halts makes a guardian stop all resources just before the lease is renewed.
 func (w *world) halts(n *simNode) {
 	for _, r := range sortedKeys(n.running) {
 		e := Event{Kind: EventHealth, Node: n.id, Incarnation: n.inc, Resource: r, Outcome: OutcomeHalted}
@@ -465,7 +472,7 @@ func (w *world) healthFails(n *simNode) {
 	w.tell(n, e)
 }
 
-// mend ends all faults: the nodes come up. One at least is not paused.
+// mend ends all faults and starts all nodes. At least one node is not paused.
 func (w *world) mend() {
 	for _, n := range w.sortedNodes() {
 		w.after(10*time.Second, func() { w.boot(n) })
@@ -479,7 +486,7 @@ func (w *world) mend() {
 	w.after(3*time.Minute, func() { w.ask(&Request{Kind: RequestResumeNode, Node: uint32(1 + w.r.IntN(len(w.nodes)))}) })
 }
 
-// calmDown has the nodes resumed, and ends the modes that hold things back.
+// calmDown resumes the nodes, and ends the modes that hold groups back.
 func (w *world) calmDown() {
 	for _, n := range w.sortedNodes() {
 		w.after(2*time.Minute, func() {

@@ -9,29 +9,34 @@ import (
 	"time"
 )
 
-// checker judges every step by what went in and came out, with its own notes: it does not trust the records of the state.
+// checker verifies each step from its event and actions. It keeps its own bookkeeping and does not
+// trust the records of the state.
 type checker struct {
-	places    map[string]map[Place]bool // where a resource may be running: told to go online, not proved stopped since
-	up        map[uint32]uint64         // incarnations
-	suspect   map[uint32]bool
-	restarts  map[string][]time.Duration // on the present owner
-	allowed   map[string]uint32          // as many, since the last start: a restart may have been decided before a client allowed fewer
+	places   map[string]map[Place]bool // where a resource was ordered online and is not proved stopped
+	up       map[uint32]uint64         // incarnations
+	suspect  map[uint32]bool
+	restarts map[string][]time.Duration // on the present owner
+	// The highest threshold since the last start: a restart may predate a lower one.
+	allowed   map[string]uint32
 	failovers map[string][]time.Duration
 	open      map[string]bool // requests without an answer
 	answered  map[string]bool
 	number    uint64
 	latest    map[string]uint64  // number of the last action for a resource
-	good      map[string]Outcome // what that action is for
+	good      map[string]Outcome // the successful outcome of that action
 	chained   map[string]Action  // that action, which may wait for others on its node
-	remedies  map[string]string  // how the rules of recovery answered the last failure of a resource
+	remedies  map[string]string  // the recovery chosen for a resource's last failure
 	asked     map[string]*Request
-	promised  map[string]bool    // resources that a client has brought online or restarted, with success, and nobody has stopped since
-	refused   map[string]bool    // groups that stay where they are: a client was told that nothing starts there, or FailoverThreshold is used up
-	stays     map[string]bool    // groups whose move was given up in this step
-	written   map[string]uint32  // disks that a node which is down may still write to, and no client has brought online since
-	kept      map[string]bool    // resources that a client took offline with all that depends on them, and none has asked for since
-	strays    map[simCopy]uint64 // copies that nodes have reported, with the incarnation
-	onReply   func(r *Request, code uint32)
+	// Resources that a client started or restarted successfully, and has not stopped since.
+	promised map[string]bool
+	// Groups that may stay put: a client's start was refused, or FailoverThreshold is used up.
+	refused map[string]bool
+	stays   map[string]bool   // groups whose move was given up in this step
+	written map[string]uint32 // disks that a lost node may still write to, until a client brings them online
+	// Resources that a client took offline with their dependents, and has not requested since.
+	kept    map[string]bool
+	strays  map[simCopy]uint64 // copies that nodes have reported, with the incarnation
+	onReply func(r *Request, code uint32)
 }
 
 func newChecker() *checker {
@@ -43,7 +48,7 @@ func newChecker() *checker {
 	}
 }
 
-// snapshot is what is kept of the state before a step.
+// snapshot is the part of the state that is saved before a step.
 type snapshot struct {
 	owners  map[string]uint32
 	moves   map[string]MoveKind
@@ -52,7 +57,7 @@ type snapshot struct {
 	noStart map[string]bool
 	deep    bool
 	records map[string]string // encoded; only if deep
-	tick    time.Duration     // when one was wanted; 0: not
+	tick    time.Duration     // when a tick was due; 0 for none
 }
 
 func (c *checker) snapshot(s *State, deep bool) snapshot {
@@ -98,7 +103,7 @@ func encodeRecords(s *State) map[string]string {
 	return m
 }
 
-// step judges one step.
+// step verifies one step.
 func (c *checker) step(before snapshot, e Event, s *State, actions []Action) error {
 	c.note(e, s)
 	c.noteStrays(e)
@@ -116,7 +121,8 @@ func (c *checker) step(before snapshot, e Event, s *State, actions []Action) err
 		return err
 	}
 	for g, l := range s.Live.Groups {
-		asked := e.Kind == EventRequest || e.Kind == EventNodeDown && l.Waits // for what starts with the return of the node
+		// The group starts when the node returns.
+		asked := e.Kind == EventRequest || e.Kind == EventNodeDown && l.Waits
 		if before.noStart[g] && !l.NoStart && !asked && !slices.ContainsFunc(actions, func(a Action) bool {
 			return a.Kind == ActionMoved && a.Group == g && a.Move.Kind == MoveClient
 		}) {
@@ -129,7 +135,7 @@ func (c *checker) step(before snapshot, e Event, s *State, actions []Action) err
 	return nil
 }
 
-// note keeps what the event proves.
+// note records what the event proves.
 func (c *checker) note(e Event, s *State) {
 	switch e.Kind {
 	case EventNodeUp:
@@ -139,7 +145,7 @@ func (c *checker) note(e Event, s *State) {
 		}
 		for g, l := range s.Live.Groups {
 			if l.Owner == e.Node {
-				c.forgive(s, g) // it could go nowhere else, and starts anew
+				c.forgive(s, g) // it had no other node, and starts again
 				c.forget(s, g)
 			}
 		}
@@ -185,7 +191,8 @@ func (c *checker) note(e Event, s *State) {
 	}
 }
 
-// vouch notes that a client brings disks online: nothing else writes to them, it says.
+// vouch records that a client brings disks online, and so asserts that no other node writes to
+// them.
 func (c *checker) vouch(r *Request, s *State, actions []Action) {
 	refusals := []uint32{
 		CodeInvalidParameter, CodeSpecialGroup, CodeInvalidState, CodeResourceLocked, CodeCantHostResource, CodeSharingPaused, CodeHostNotAvailable,
@@ -202,7 +209,7 @@ func (c *checker) vouch(r *Request, s *State, actions []Action) {
 	case RequestOnlineGroup:
 		disks = s.members(r.Object)
 	case RequestOnlineResource:
-		disks = append(s.below(r.Object), r.Object)
+		disks = append(s.allProviders(r.Object), r.Object)
 	}
 	c.vouchStrays(disks)
 	for _, d := range disks {
@@ -210,7 +217,7 @@ func (c *checker) vouch(r *Request, s *State, actions []Action) {
 	}
 }
 
-// wake notes that a client asks for something again, or decides about the whole group.
+// wake records that a client requests a resource again, or makes a request for the whole group.
 func (c *checker) wake(r *Request, s *State) {
 	switch r.Kind { //nolint:exhaustive // a move does so when it is made
 	case RequestOnlineGroup, RequestOfflineGroup:
@@ -219,14 +226,14 @@ func (c *checker) wake(r *Request, s *State) {
 		}
 	case RequestOnlineResource, RequestRestartResource:
 		if s.Config.Resources[r.Object] != nil { // else in a shortened run
-			for _, p := range append(s.below(r.Object), r.Object) {
+			for _, p := range append(s.allProviders(r.Object), r.Object) {
 				delete(c.kept, p)
 			}
 		}
 	}
 }
 
-// begun notes that those that an action waited for have succeeded: its node has begun it.
+// begun records that an action has begun, so its predecessors have succeeded.
 func (c *checker) begun(a Action) {
 	for p, number := range a.After {
 		if a.Kind == ActionOffline && number == c.latest[p] {
@@ -238,7 +245,7 @@ func (c *checker) begun(a Action) {
 	}
 }
 
-// unbegun notes that the node begins none of the starts that wait for one which has failed.
+// unbegun records that the starts chained to a failed action never begin.
 func (c *checker) unbegun(p string, number uint64) {
 	for _, r := range sortedKeys(c.chained) {
 		if a := c.chained[r]; a.After[p] == number && a.Number == c.latest[r] {
@@ -279,9 +286,10 @@ func (c *checker) action(a Action, s *State) error {
 		delete(c.refused, a.Group)
 		for _, m := range s.members(a.Group) {
 			c.kept[m] = c.kept[m] && a.Move.Kind != MoveClient
-			if s.Live.Resources[m].Wish == WishOffline && !slices.ContainsFunc(s.below(m), func(p string) bool {
+			if s.Live.Resources[m].Wish == WishOffline && !slices.ContainsFunc(s.allProviders(m), func(p string) bool {
 				wish := s.Live.Resources[p].Wish
-				return wish == WishStayOffline || wish == WishOnline // it comes at this very moment for another one, which a client has asked for
+				// It is starting as a provider of a requested resource.
+				return wish == WishStayOffline || wish == WishOnline
 			}) {
 				return fmt.Errorf("%s stays offline, and no client took offline what it needs", m)
 			}
@@ -306,7 +314,7 @@ func (c *checker) action(a Action, s *State) error {
 	return nil
 }
 
-// goesOnline judges the start of a resource.
+// goesOnline verifies the start of a resource.
 func (c *checker) goesOnline(a Action, s *State) error {
 	r, n := s.Config.Resources[a.Resource], a.Place.Node
 	switch {
@@ -358,7 +366,7 @@ func (c *checker) goesOnline(a Action, s *State) error {
 	return err
 }
 
-// crowded judges the first start of a group beside others: ClusterEnforcedAntiAffinity may forbid it.
+// crowded verifies the first start of a group against ClusterEnforcedAntiAffinity.
 func (c *checker) crowded(g string, at Place, s *State) error {
 	runs := func(g string) bool {
 		return slices.ContainsFunc(s.members(g), func(r string) bool { return c.places[r][at] })
@@ -372,7 +380,7 @@ func (c *checker) crowded(g string, at Place, s *State) error {
 	return nil
 }
 
-// foe names a group that runs somewhere and shares a class of AntiAffinityClassNames with another one.
+// foe returns a group that runs at a place and shares an AntiAffinityClassNames entry with g.
 func (c *checker) foe(g string, at Place, s *State) string {
 	for _, other := range s.index.groups {
 		if other != g && slices.ContainsFunc(s.members(other), func(r string) bool { return c.places[r][at] }) &&
@@ -385,7 +393,7 @@ func (c *checker) foe(g string, at Place, s *State) string {
 	return ""
 }
 
-// restarted counts the restarts that the rules of recovery made.
+// restarted counts the restarts ordered by the recovery rules.
 func (c *checker) restarted(a Action, r *ResourceConfig, s *State) error {
 	if !strings.HasPrefix(a.Reason.Rule, "a failed resource is restarted") {
 		return nil
@@ -399,14 +407,14 @@ func (c *checker) restarted(a Action, r *ResourceConfig, s *State) error {
 	return nil
 }
 
-// forgive forgets the restarts of a group: a client's request starts the count anew.
+// forgive resets the restart counts of a group, as a client's request does.
 func (c *checker) forgive(s *State, g string) {
 	for _, r := range s.members(g) {
 		c.restarts[r] = nil
 	}
 }
 
-// moved judges a change of owner: everything must be proved stopped.
+// moved verifies that all members are proved stopped when the owner changes.
 func (c *checker) moved(a Action, s *State) error {
 	for _, r := range s.members(a.Group) {
 		for p := range c.places[r] {
@@ -468,7 +476,8 @@ func (c *checker) failsOver(g string, s *State) error {
 	return nil
 }
 
-// deep judges what costs more: the records that changed are named, and the step left nothing to do.
+// deep runs the expensive checks: Changed names every changed record, and the step left no work
+// undone.
 func (c *checker) deep(before snapshot, e Event, s *State) error {
 	changed := map[string]bool{"c": s.Changed.Cluster}
 	for g := range s.Changed.Groups {
@@ -494,7 +503,8 @@ func (c *checker) deep(before snapshot, e Event, s *State) error {
 	again := mustReload(s)
 	actions := Step(again, Event{Kind: EventTick, At: e.At, Local: e.Local})
 	unfinished := s.Live.Cluster.Unfinished || again.Live.Cluster.Unfinished
-	if before.tick != 0 && before.tick <= e.At && e.Kind != EventTick { // this event came first: what was left may be the tick's, which was just done
+	if before.tick != 0 && before.tick <= e.At && e.Kind != EventTick {
+		// This event overtook a tick, so leftover work may belong to that tick.
 		actions = Step(again, Event{Kind: EventTick, At: e.At, Local: e.Local})
 	}
 	if len(actions) > 0 && !unfinished {

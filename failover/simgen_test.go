@@ -11,7 +11,7 @@ import (
 
 func pick[T any](r *rand.Rand, list ...T) T { return list[r.IntN(len(list))] }
 
-// randomConfig makes a cluster of two to four nodes with groups that use all that steers failover.
+// randomConfig returns a cluster of two to four nodes whose groups use all failover properties.
 func (w *world) randomConfig() *Config {
 	r := w.r
 	c := &Config{
@@ -125,7 +125,7 @@ func (w *world) changeResource(c *Config, d *ResourceConfig) {
 	}
 }
 
-// someNodes is a shuffled part of the nodes, at least one.
+// someNodes returns a shuffled, non-empty subset of the nodes.
 func (w *world) someNodes(c *Config) []uint32 {
 	nodes := slices.Sorted(maps.Keys(c.Nodes))
 	w.r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
@@ -184,12 +184,12 @@ func (w *world) randomRequest() {
 		q.Value = uint32(r.IntN(3))
 	case RequestLeaveNode, RequestCancelDrain, RequestEvictNode, RequestClearQuarantine, RequestShutdown:
 	}
-	if q.Kind != RequestLeaveNode || w.nodes[q.Node].alive { // a node asks for that itself
+	if q.Kind != RequestLeaveNode || w.nodes[q.Node].alive { // only the node itself makes this request
 		w.ask(q)
 	}
 }
 
-// answered stops a node that is told that it may leave, and has it come back.
+// answered stops a node whose leave request was granted, and restarts it later.
 func (w *world) answered(r *Request, code uint32) {
 	n := w.nodes[r.Node]
 	if r.Kind != RequestLeaveNode || code != CodeOK || !n.alive {

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// rested judges the state long after the last fault: everything is answered, nothing is under way, and what is wanted runs, but
-// for what the rules gave up.
+// rested verifies the state long after the last fault. All requests are answered, nothing is
+// pending, and every wanted resource runs unless the rules gave it up.
 func (c *checker) rested(s *State) error {
 	for id := range c.open {
 		return fmt.Errorf("request %s was never answered", id)
@@ -17,7 +17,7 @@ func (c *checker) rested(s *State) error {
 		if !s.up(l.Owner) {
 			return fmt.Errorf("%s has no owner that is up", g)
 		}
-		if l.Waits || s.doubtful(g) {
+		if l.Waits || s.hasBlockedDisk(g) {
 			return fmt.Errorf("%s waits for a node, and all are back", g)
 		}
 		if l.Move != nil {
@@ -48,8 +48,9 @@ func (c *checker) restedResource(s *State, r string, want bool) error {
 		}
 	case l.State == ResourceOnline:
 	case l.State == ResourceFailed && l.RestartAt == 0 && c.remedies[r] == "given up":
-	case l.State == ResourceFailed && l.RestartAt > s.Now && l.RestartAt <= s.Now+time.Hour: // is tried again, at last after RetryPeriodOnFailure
-	case !s.mayStart(r, g.Owner) || !s.provided(r, nil): // served asks why
+	case l.State == ResourceFailed && l.RestartAt > s.Now && l.RestartAt <= s.Now+time.Hour:
+		// It is retried, at the latest after RetryPeriodOnFailure.
+	case !s.mayStart(r, g.Owner) || !s.provided(r, nil): // served checks the reason
 	case g.Start != nil && g.Start.Status == StatusAntiAffinity:
 	default:
 		return fmt.Errorf("%s is %s, and should be online (start %+v, op %+v)", r, resourceStateName(l.State), g.Start, l.Op)
@@ -57,7 +58,7 @@ func (c *checker) restedResource(s *State, r string, want bool) error {
 	return nil
 }
 
-// allOnline judges the state after every group was asked for once more without faults.
+// allOnline verifies the state after every group was brought online again without faults.
 func (c *checker) allOnline(s *State) error {
 	for _, g := range s.index.groups {
 		owner := s.Live.Groups[g].Owner
@@ -73,7 +74,7 @@ func (c *checker) allOnline(s *State) error {
 	return nil
 }
 
-// promise keeps what the answer to a client means for later.
+// promise records what the answer to a client guarantees.
 func (c *checker) promise(r *Request, code uint32, s *State) {
 	g := r.Object
 	if m := s.Config.Resources[r.Object]; m != nil {
@@ -96,7 +97,8 @@ func (c *checker) promise(r *Request, code uint32, s *State) {
 	case RequestOfflineResource:
 		if (accepted || code == CodeResourceFailed) && r.Flags&OfflineResourceKeepPersistent == 0 {
 			all := s.above(r.Object, func(string, string, map[string]bool) bool { return true })
-			c.kept[r.Object] = len(all) == len(s.above(r.Object, s.sole)) // none has another provider, for want of which this one would come back
+			// No dependent has another provider whose absence would bring this one back.
+			c.kept[r.Object] = len(all) == len(s.above(r.Object, s.sole))
 		}
 		fallthrough
 	case RequestOfflineGroup, RequestHoldGroup, RequestMoveGroup, RequestMoveGroupTo:
@@ -111,21 +113,22 @@ func (c *checker) promise(r *Request, code uint32, s *State) {
 	}
 }
 
-// forget ends the promises about a group: another owner goes by persistent states, and a client may have wanted them Offline.
+// forget ends the promises for a group. A new owner follows the persistent states, which a client
+// may have set to Offline.
 func (c *checker) forget(s *State, g string) {
 	for _, r := range s.members(g) {
 		delete(c.promised, r)
 	}
 }
 
-// served judges whether a group runs as well as it can: what is persistently Online or was promised is online, or has a reason that the checker
-// finds in the configuration and in its own notes; and when that is the node, no other one would do.
+// served verifies that each persistently Online or promised member is online, or that the checker's
+// own data explains why not. If the reason is the node, no other node may be suitable.
 func (c *checker) served(s *State, g string) error {
 	l := s.Live.Groups[g]
 	if l.Deleting != "" {
 		return nil
 	}
-	stuck, decided := false, false // decided: by a client who took something offline, or by the rules of recovery, which a group may not have
+	stuck, decided := false, false // decided: by a client's Offline, or by the recovery rules
 	for _, r := range s.members(g) {
 		m := s.Live.Resources[r]
 		offline := m.Wish == WishOffline || m.Wish == WishStayOffline
@@ -151,13 +154,13 @@ func (c *checker) served(s *State, g string) error {
 	return nil
 }
 
-// The excuses of a resource that is not online.
+// Reasons why a resource is not online.
 const (
 	onNode    = "its node cannot run it"
 	hasFailed = "it has failed"
 )
 
-// excuse says why a resource is not online where its group is; "": for nothing that the checker knows of.
+// excuse returns why a resource is not online on its owner, or "" if the checker knows no reason.
 func (c *checker) excuse(s *State, r string) string {
 	l, cfg := s.Live.Resources[r], s.Config.Resources[r]
 	owner := s.Live.Groups[cfg.Group].Owner
@@ -187,7 +190,7 @@ func (c *checker) excuse(s *State, r string) string {
 	return ""
 }
 
-// free says whether a node could run all that is wanted of a group.
+// free reports whether a node could run all wanted members of a group.
 func (c *checker) free(s *State, g string, n uint32) bool {
 	return c.up[n] != 0 && !c.suspect[n] && !s.Config.Nodes[n].Paused && s.Live.Nodes[n].Vacate == nil && s.hostable(g, n) &&
 		(!s.Config.Cluster.EnforcedAntiAffinity || c.foe(g, Place{n, c.up[n]}, s) == "")

@@ -13,7 +13,7 @@ type simStrays struct {
 	foreign  map[string]bool          // copies that the cluster has not started
 	reported map[string]bool          // of these, the ones that the node could not stop
 	probes   map[string]uint64        // the last probe that the node has seen, by resource
-	stop     map[string]simStop       // of what runs
+	stop     map[string]simStop       // by running resource
 	stopping map[string]time.Duration // until when a resource runs on after the lease
 	lastSent time.Duration            // when the node's last report arrives
 }
@@ -67,7 +67,7 @@ func (w *world) changeStopTime(g string) {
 	}
 }
 
-// watch shows the nodes the records that a step has changed.
+// watch passes the records that a step has changed to the nodes.
 func (w *world) watch() {
 	for _, r := range sortedKeys(w.s.Changed.Resources) {
 		l := w.s.Live.Resources[r]
@@ -94,7 +94,7 @@ func (w *world) configure(n *simNode, r string, next simStop) {
 	}
 }
 
-// sweep has a node look for a copy and stop it. That may take long, or fail for a while.
+// sweep makes a node probe for a copy and stop it. That may be slow, or fail for a while.
 func (w *world) sweep(n *simNode, r string) {
 	took, run := w.upTo(time.Second), n.run
 	if w.chance(10) {
@@ -115,7 +115,7 @@ func (w *world) sweep(n *simNode, r string) {
 	})
 }
 
-// rejoin is what a node reports when it has come up. It has finished its clean stops by then.
+// rejoin sends the reports of a node that has come up. It has finished its clean stops by then.
 func (w *world) rejoin(n *simNode) {
 	clear(n.stopping)
 	if !w.s.Config.Cluster.Strays {
@@ -129,7 +129,7 @@ func (w *world) rejoin(n *simNode) {
 	w.report(n, Event{Kind: EventChecked})
 }
 
-// stopCleanly lets what has a stop time run on for all of it after the lease has ended.
+// stopCleanly lets resources run for their whole stop time after the lease has expired.
 func (w *world) stopCleanly(n *simNode, leaseEnd time.Duration) {
 	for r := range n.running {
 		n.stopping[r] = leaseEnd + n.stop[r].time

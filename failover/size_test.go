@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// TestSizeOfSteps: 10,000 resources start, and lose their node, in steps that fit into one command of the database each (4 MiB).
+// TestSizeOfSteps checks that each step fits into one database command (4 MiB) when 10,000
+// resources start and lose their node.
 func TestSizeOfSteps(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -52,7 +53,7 @@ func TestSizeOfSteps(t *testing.T) {
 		}
 		for id := range s.Changed.Resources {
 			r := *s.Live.Resources[id]
-			r.Why = nil // the engine leaves out what is past when a step is large
+			r.Why = nil // the engine drops past decisions from large steps
 			add(r)
 		}
 		steps++
@@ -72,7 +73,8 @@ func TestSizeOfSteps(t *testing.T) {
 		t.Errorf("%d of %d have started", started, groups*each)
 	}
 	step(Event{Kind: EventNodeDown, Node: 1, Incarnation: 1})
-	step(Event{Kind: EventResult, Node: 2, Incarnation: 1, Resource: "late"}) // what comes between does not end it
+	// An unrelated event does not end the deferred work.
+	step(Event{Kind: EventResult, Node: 2, Incarnation: 1, Resource: "late"})
 	settle()
 	if started != 2*groups*each {
 		t.Errorf("%d of %d have started elsewhere", started-groups*each, groups*each)
@@ -83,7 +85,8 @@ func TestSizeOfSteps(t *testing.T) {
 	}
 }
 
-// TestSizeOfFailures: what fails again and again, with no limit to its restarts or failovers, does not outgrow its record (512 KiB).
+// TestSizeOfFailures checks that a record stays below 512 KiB under unlimited restarts and
+// failovers.
 func TestSizeOfFailures(t *testing.T) {
 	const failures, limit = 3000, 32 << 10
 	c := Config{
@@ -129,7 +132,8 @@ func TestSizeOfFailures(t *testing.T) {
 	}
 }
 
-// TestSizeOfTries: the record of what is tried after each RetryPeriodOnFailure, in vain, stays as it is: that may go on for months.
+// TestSizeOfTries checks that failed RetryPeriodOnFailure retries, which may go on for months, do
+// not grow the record.
 func TestSizeOfTries(t *testing.T) {
 	g, r := DefaultGroup(), DefaultResource()
 	r.Group, r.Online, r.RestartPeriod = "g", true, Infinite

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// How the kinds of moves start a group on its new owner.
+// startRules defines how a group starts on its new owner after each kind of move.
 var startRules = map[MoveKind]struct {
-	auto     bool // not planned by anyone: Priority 0 does not start, GroupStartDelay counts
+	auto     bool // unplanned: Priority 0 does not start, and GroupStartDelay applies
 	priority bool // higher priorities start first
 }{
 	MoveClient:    {},
@@ -23,10 +23,10 @@ var startRules = map[MoveKind]struct {
 	MoveLeave:     {priority: true},
 }
 
-// idle says whether a group does not start by itself.
+// idle reports whether a group does not start automatically.
 func (l *GroupLive) idle() bool { return l.NoStart || l.Waits }
 
-// holdStart decides what a group that has come to a node waits for before it starts.
+// holdStart sets the conditions that a group waits for before it starts on a new owner.
 func (s *State) holdStart(g string, m *Move) {
 	l, c := s.Live.Groups[g], s.Config.Groups[g]
 	rule := startRules[m.Kind]
@@ -43,7 +43,8 @@ func (s *State) holdStart(g string, m *Move) {
 	}
 }
 
-// awaitPreferred lets a group wait for a preferred owner for ClusterGroupWaitDelay after the cluster has started.
+// awaitPreferred lets a group wait for a preferred owner for ClusterGroupWaitDelay after the
+// cluster has started.
 func (s *State) awaitPreferred(g string, owner uint32) {
 	l, c := s.Live.Groups[g], s.Config.Groups[g]
 	until := s.Live.Cluster.Started + seconds(s.Config.Cluster.GroupWaitDelay)
@@ -54,14 +55,16 @@ func (s *State) awaitPreferred(g string, owner uint32) {
 		if n == owner {
 			return
 		}
-		if node := s.Config.Nodes[n]; node != nil && !node.Paused && !s.available(n) && s.hostable(g, n) { // one that is here was not wanted
+		if node := s.Config.Nodes[n]; node != nil && !node.Paused && !s.available(n) && s.hostable(g, n) {
+			// An available one was already rejected.
 			l.Start.Awaits, l.Start.NotBefore = n, max(l.Start.NotBefore, until)
 			return
 		}
 	}
 }
 
-// held says whether a group may not start yet, and notes what for. What runs of it already is left alone.
+// held reports whether a group may not start yet, and records the reason. Running members are not
+// affected.
 func (s *State) held(g string, want map[string]bool) bool {
 	l := s.Live.Groups[g]
 	enforced := s.Config.Cluster.EnforcedAntiAffinity && !l.Anywhere
@@ -72,14 +75,14 @@ func (s *State) held(g string, want map[string]bool) bool {
 	switch {
 	case l.Start == nil && (!starts || s.antiAffine(g, l.Owner, s.runsOn) == ""):
 		return false
-	case l.Start == nil: // it was stopped for a restart, and another one has started since
+	case l.Start == nil: // an anti-affine group started while this one was restarting
 		s.editGroup(g).Start = &Start{Since: s.Now}
-	case !starts && s.stopped(g): // a member that runs came from another group, and the others wait on
+	case !starts && s.stopped(g): // a running member may come from another group; the others then keep waiting
 		s.editGroup(g).Start = nil
 		return false
 	}
 	reason, status := s.holdReason(g, l)
-	if reason == "" && s.active(l.Owner) && !s.Live.Nodes[l.Owner].Suspect { // else it has not started yet
+	if reason == "" && s.active(l.Owner) && !s.Live.Nodes[l.Owner].Suspect { // otherwise it cannot start yet
 		s.editGroup(g).Start = nil
 		return false
 	}
@@ -115,8 +118,9 @@ func (s *State) holdReason(g string, l *GroupLive) (reason string, status uint32
 	return "", 0
 }
 
-// higherPriority names a group of higher priority on the same node that is still on its way online: the last one, which is most often the last to
-// come online, so that the records of all that wait do not change with each that does.
+// higherPriority returns the name of a higher-priority group that is still starting on the same
+// node, or "". It picks the last one, which usually finishes last, so that the records of waiting
+// groups change rarely.
 func (s *State) higherPriority(g string) string {
 	higher, _ := slices.BinarySearchFunc(s.index.groups, s.Config.Groups[g].Priority, func(other string, mine uint32) int {
 		return cmp.Compare(mine, s.Config.Groups[other].Priority)
@@ -136,7 +140,8 @@ func (s *State) higherPriority(g string) string {
 	return ""
 }
 
-// missingProvider names a group or set that has to be ready before this group starts ([MS-CMRP] 3.1.1.11).
+// missingProvider names a group or set that must become ready before this group starts ([MS-CMRP]
+// 3.1.1.11), or returns "".
 func (s *State) missingProvider(g string) string {
 	c := s.Config.Groups[g]
 	for _, p := range c.DependsOn {
@@ -154,7 +159,8 @@ func (s *State) missingProvider(g string) string {
 	return ""
 }
 
-// providerSets are the sets that a group waits for: the one that it depends on itself, those of its own set, and the global ones.
+// providerSets returns the sets that a group waits for: its own provider set, the providers of its
+// set, and the global sets.
 func (s *State) providerSets(g string) []string {
 	var list []string
 	if id := s.Config.Groups[g].DependsOnSet; id != "" {
@@ -175,8 +181,9 @@ func (s *State) providerSets(g string) []string {
 	return list
 }
 
-// counts says whether a group waits for a provider: one that ran before and was only moved does not wait for what nobody wants online.
-// Members that others depend on do not make a group Online.
+// counts reports whether a group waits for a provider group. A group that was running before its
+// move does not wait for a provider that is not wanted online. Only members without dependents are
+// considered, because only they make a group Online.
 func (s *State) counts(g, provider string) bool {
 	start := s.Live.Groups[g].Start
 	return start == nil || !start.Planned || slices.ContainsFunc(s.members(provider), func(r string) bool {
@@ -184,8 +191,9 @@ func (s *State) counts(g, provider string) bool {
 	})
 }
 
-// groupOnline says whether a group is online now, for those that wait for it; its record may be older. A failed provider for which another one serves
-// keeps nobody waiting, as an address of the other subnet always fails here; nor does a member that nobody wants online.
+// groupOnline reports whether a group counts as online for its dependents. Its record may be out of
+// date. Unwanted members are ignored. So are failed providers that have a substitute, such as an
+// address of another subnet, which always fails here.
 func (s *State) groupOnline(g string) bool {
 	idle := s.Live.Groups[g].Waits
 	serving := slices.DeleteFunc(slices.Clone(s.members(g)), func(r string) bool {
@@ -195,7 +203,7 @@ func (s *State) groupOnline(g string) bool {
 	return s.up(s.Live.Groups[g].Owner) && s.groupState(serving) == GroupOnline
 }
 
-// readySince is when a group met what a set waits for; its record may not say so yet.
+// readySince returns when a group met the condition of a set. Its record may be out of date.
 func (s *State) readySince(g string, setting uint32) (at time.Duration, ok bool) {
 	if !s.groupOnline(g) {
 		return 0, false
@@ -211,7 +219,7 @@ func (s *State) readySince(g string, setting uint32) (at time.Duration, ok bool)
 	return max(at, given), given != 0
 }
 
-// signSince is since when a member of a group gives a sign of life; 0: none does.
+// signSince returns when the first member of a group raised a readiness signal, or 0 if none has.
 func (s *State) signSince(g string, sign uint32) time.Duration {
 	first := time.Duration(0)
 	for _, r := range s.members(g) {
@@ -226,8 +234,9 @@ func (s *State) signSince(g string, sign uint32) time.Duration {
 	return first
 }
 
-// setReady says whether the groups that depend on a set may start. If only time is missing, at says when they may.
-// SetDelay counts groups that started StartupDelay ago; the others count groups that have met the condition since ReadyDelay.
+// setReady reports whether the dependents of a set may start. If they only wait for a delay, at is
+// its end. SetDelay counts the groups that started at least StartupDelay ago. The other settings
+// count the groups that have met the condition for ReadyDelay.
 func (s *State) setReady(dependent string, set *SetConfig) (ready bool, at time.Duration) {
 	var since []time.Duration
 	groups := len(set.Groups)

@@ -6,13 +6,14 @@ import (
 	"time"
 )
 
-// Step changes the state by one event and says what must be done, in order. See the package comment for what it must not do.
+// Step applies one event to the state and returns the actions to carry out, in order. It is
+// deterministic; see the package comment.
 //
-// First the event changes what it is about (happen), then everything else follows from the state as a whole (plan): what is
-// wanted is compared with what is, so a decision that other events overtake is simply made anew.
+// The event first changes the objects that it concerns (applyEvent). Then plan compares the wanted
+// state with the actual one, so a decision that later events have outdated is simply made again.
 func Step(s *State, e Event) []Action {
 	s.begin(e)
-	s.happen(e)
+	s.applyEvent(e)
 	s.plan()
 	return s.out
 }
@@ -22,7 +23,7 @@ func (s *State) begin(e Event) {
 	s.Changed = Changed{Groups: map[string]bool{}, Resources: map[string]bool{}, Nodes: map[uint32]bool{}}
 	if e.At > s.Now {
 		at, ok := s.Next()
-		s.all = s.all || ok && at <= e.At // the event has overtaken a tick, for which Next does not ask again
+		s.all = s.all || ok && at <= e.At // a tick was due, and Next will not request it again
 	}
 	s.Now, s.Local = max(s.Now, e.At), e.Local
 	if s.index == nil {
@@ -31,7 +32,7 @@ func (s *State) begin(e Event) {
 	s.cause = s.describe(e)
 }
 
-func (s *State) happen(e Event) {
+func (s *State) applyEvent(e Event) {
 	switch e.Kind {
 	case EventConfig:
 		s.onConfig(e.Config)
@@ -60,16 +61,18 @@ func (s *State) happen(e Event) {
 	}
 }
 
-// maxRounds bounds the rounds of a plan. A round follows another only when that changed something; four are the usual most.
+// maxRounds limits the planning passes of a step. A pass is repeated only if it changed something.
+// Four are usually enough.
 const maxRounds = 100
 
-// plan makes the state and the actions agree with what is wanted.
+// plan emits the actions that lead to the wanted state.
 func (s *State) plan() {
 	for range maxRounds {
 		before := s.edits
 		s.planNodes()
 		s.eachConcerned(s.abandonDeletion)
-		s.eachConcerned(s.unlessFull(s.planOwner)) // of all, before any starts: the starts of groups depend on each other
+		// All owners come first, because the starts of groups depend on each other.
+		s.eachConcerned(s.unlessFull(s.planOwner))
 		s.eachConcerned(s.unlessFull(s.planMembers))
 		s.planOrphans()
 		s.planShutdown()
@@ -79,7 +82,7 @@ func (s *State) plan() {
 		}
 	}
 	s.persistStrays()
-	if !s.rest { // what is left may be what they wait for
+	if !s.rest { // they may be waiting for the deferred work
 		s.answerWaiters()
 	}
 	if s.rest != s.Live.Cluster.Unfinished {
@@ -87,11 +90,13 @@ func (s *State) plan() {
 	}
 }
 
-// DefaultMost is State.Most where that is 0. Twice as many records still fit into one command of the database.
+// DefaultMost is the default of State.Most. Twice as many records still fit into one database
+// command.
 const DefaultMost = 2000
 
-// full says whether the step has changed so much that the rest is left to the next, which goes on whatever its event is, and for which Next
-// asks at once: the engine commits each step as one command, and the death of a node may concern thousands of groups.
+// full reports whether the step has reached its limit of changed records. The next step then
+// continues the work, whatever its event, and Next requests it at once. The engine commits each
+// step as one command, and a node loss may affect thousands of groups.
 func (s *State) full() bool {
 	if len(s.Changed.Groups)+len(s.Changed.Resources) < cmp.Or(s.Most, DefaultMost) {
 		return false
@@ -109,7 +114,7 @@ func (s *State) eachConcerned(f func(g string)) {
 	}
 }
 
-// unlessFull is f until the step is full.
+// unlessFull wraps f so that it does nothing once the step is full.
 func (s *State) unlessFull(f func(g string)) func(g string) {
 	return func(g string) {
 		if !s.full() {
@@ -118,14 +123,15 @@ func (s *State) unlessFull(f func(g string)) func(g string) {
 	}
 }
 
-// concerned says whether this step may change a group: the event is about it, or it waits for others.
+// concerned reports whether this step may change a group: the event is about it, or it waits for
+// others.
 func (s *State) concerned(g string) bool {
 	l := s.Live.Groups[g]
 	return l != nil && (s.all || s.Changed.Groups[g] || l.Start != nil || l.Queued != nil || l.Move != nil || l.Failback != nil ||
 		l.Parked)
 }
 
-// describe puts an event into words.
+// describe returns the text of an event for Reason.Cause.
 func (s *State) describe(e Event) string {
 	switch e.Kind {
 	case EventConfig:

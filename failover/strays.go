@@ -11,12 +11,12 @@ import (
 // The resource starts nowhere while it has one.
 type Stray struct {
 	Node        uint32 `json:"node"`
-	Incarnation uint64 `json:"incarnation,omitempty"` // that reported it; 0 after a cold start
+	Incarnation uint64 `json:"incarnation,omitempty"` // the reporter; 0 after a cold start
 	Reason      string `json:"reason,omitempty"`      // why it is not proved stopped
 	// Unconfirmed means that the probe failed or hangs, so nothing shows that the copy exists.
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
-	// StopTime, in milliseconds, and Until are set if a lost node is stopping the copy cleanly.
-	// The node has killed it by Until.
+	// StopTime, in milliseconds, and Until are set if a lost node is stopping the copy cleanly. The
+	// node has killed it by Until.
 	StopTime uint32        `json:"stopTime,omitempty"`
 	Until    time.Duration `json:"until,omitempty"`
 }
@@ -82,7 +82,7 @@ func (s *State) forgetEarlier(at Place) {
 	for _, r := range resources {
 		s.dropStrays(r, func(x Stray) bool { return x.Node == at.Node && x.Incarnation < at.Incarnation })
 	}
-	s.trust(at.Node, resources)
+	s.unblockDisks(at.Node, resources)
 }
 
 // awaitsReport reports whether starts wait for a node that has not listed its strays yet.
@@ -93,13 +93,13 @@ func (s *State) awaitsReport() bool {
 	})
 }
 
-// vouch applies a client's request to bring resources online: the client asserts that no node
-// which is down still runs them. A clean stop is not cut short, because it ends by itself.
-func (s *State) vouch(resources []string) {
+// confirmStopped applies a client's request to bring resources online: the client asserts that no
+// node which is down still runs them. A clean stop is not cut short, because it ends by itself.
+func (s *State) confirmStopped(resources []string) {
 	for _, r := range resources {
 		s.dropStrays(r, func(x Stray) bool { return x.Until == 0 && !s.up(x.Node) })
 	}
-	s.trust(NodeNone, resources)
+	s.unblockDisks(NodeNone, resources)
 }
 
 // Blocks reports whether the stray keeps a resource from starting. A failed probe on a node that is

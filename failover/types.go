@@ -1,35 +1,42 @@
 // Package failover decides, as a pure function, what the cluster must do next.
 //
-// Step takes the state of the cluster and one event, changes the state, and says what must be done. It reads no clock, starts
-// no goroutine, does no I/O, and ranges over no map in an order that matters: the same state and event give the same actions on
-// every machine. The engine (failover/engine) feeds it, commits state and actions as one command, and carries the actions out.
-// DESIGN.md tells the rules; the package must never learn of the database, of RPC or of processes.
+// Step applies one event to the cluster state and returns the actions to carry out. It reads no
+// clock, starts no goroutine, does no I/O and does not depend on map order. The same state and
+// event therefore give the same actions on every machine. Package engine supplies the events,
+// commits state and actions as one command, and carries the actions out.
+//
+// This package must not depend on the database, RPC or processes. DESIGN.md explains the rules.
 package failover
 
 import "time"
 
-// State is everything that Step knows. It is plain data: it survives encoding as JSON between any two steps.
+// State is the complete state of Step. It can be encoded as JSON and restored between any two
+// steps.
 type State struct {
 	Config Config        `json:"config"`
 	Live   Live          `json:"live"`
-	Now    time.Duration `json:"now"`   // cluster time of the last event
-	Local  int           `json:"local"` // minute of the day, 0-1439, of the leader's wall clock at the last event; for failback windows
+	Now    time.Duration `json:"now"` // cluster time of the last event
+	// The leader's wall clock at the last event, in minutes of the day (0-1439), for failback
+	// windows.
+	Local int `json:"local"`
 
 	// Changed names the records that the last Step has changed, created or deleted. Never encoded.
 	Changed Changed `json:"-"`
 
-	// Most is how many groups and resources a Step may change before it leaves the rest to the next one; 0: DefaultMost.
+	// Most limits how many groups and resources a Step changes before it defers the rest to the
+	// next one. 0 means DefaultMost.
 	Most int `json:"most,omitempty"`
 
-	index *index   // of Config; nil: to be made
-	out   []Action // of the step that is under way
-	cause string   // the event of the step that is under way, in words
-	edits int      // changes of records in the step that is under way
+	index *index   // derived from Config; nil until it is built
+	out   []Action // actions of the current step
+	cause string   // description of the current event
+	edits int      // record edits in the current step
 	all   bool     // the step concerns every group
-	rest  bool     // something was left to the next step
+	rest  bool     // work was deferred to the next step
 }
 
-// Changed is the set of records that a Step has touched. A record that is named here and absent from the state was deleted.
+// Changed is the set of records that a Step has touched. A record that is named here and absent
+// from the state was deleted.
 type Changed struct {
 	Groups    map[string]bool
 	Resources map[string]bool
@@ -37,8 +44,8 @@ type Changed struct {
 	Cluster   bool // Live.Cluster
 }
 
-// Config is what the registry says, with all defaults filled in (see the Default functions).
-// Step changes what it persists (see ActionPersist) here, too, so that state and registry agree after the commit.
+// Config is the configuration in the registry, with defaults filled in. When Step emits an
+// ActionPersist, it also updates Config, so that both agree after the commit.
 type Config struct {
 	Cluster   ClusterConfig              `json:"cluster"`
 	Nodes     map[uint32]*NodeConfig     `json:"nodes"`
@@ -48,7 +55,7 @@ type Config struct {
 	Rules     map[string]*RuleConfig     `json:"rules"`     // affinity rules by name
 }
 
-// ClusterConfig holds the cluster's properties that steer failover.
+// ClusterConfig holds the cluster properties that control failover.
 type ClusterConfig struct {
 	QuarantineThreshold    uint32 `json:"quarantineThreshold"`          // unexpected losses of a node within an hour; 0 and 0xFFFFFFFF: never
 	QuarantineDuration     uint32 `json:"quarantineDuration"`           // seconds
@@ -59,17 +66,18 @@ type ClusterConfig struct {
 	IgnorePersistentState  bool   `json:"ignorePersistentStateOnStart"` // IgnorePersistentStateOnStartup: a cold start starts nothing
 	DrainOnShutdown        bool   `json:"drainOnShutdown"`
 	UnfencedDiskTakeover   bool   `json:"unfencedDiskTakeover"` // disks start at once although their last node may still write to them
-	PreferredSite          string `json:"preferredSite"`        // for groups without one of their own
+	PreferredSite          string `json:"preferredSite"`        // for groups without a PreferredSite
 	QuorumResource         string `json:"quorumResource"`       // id; may go online on a paused node
-	Chains                 bool   `json:"chains"`               // every node heeds Action.After: it does several actions in a row
-	Strays                 bool   `json:"strays"`               // every node reports strays, answers probes and heeds stop times
+	Chains                 bool   `json:"chains"`               // every node supports Action.After
+	// Every node supports strays, probes and stop times.
+	Strays bool `json:"strays"`
 }
 
 // NodeConfig is a node of the cluster (not a witness).
 type NodeConfig struct {
 	Name        string `json:"name"`
 	Paused      bool   `json:"paused"`      // its persistent state
-	Site        string `json:"site"`        // of its FaultDomain; "" is none
+	Site        string `json:"site"`        // from its FaultDomain; may be empty
 	FaultDomain string `json:"faultDomain"` // for the affinity rules; "" counts as a domain of its own
 }
 
@@ -78,8 +86,8 @@ type GroupConfig struct {
 	Name                string   `json:"name"`
 	Online              bool     `json:"online"`          // PersistentState
 	PreferredOwners     []uint32 `json:"preferredOwners"` // most preferred first
-	PreferredSites      []string `json:"preferredSites"`  // PreferredSite, "
-	Priority            uint32   `json:"priority"`        // 3000, 2000, 1000; 0: is not started by itself
+	PreferredSites      []string `json:"preferredSites"`  // PreferredSite, most preferred first
+	Priority            uint32   `json:"priority"`        // 3000, 2000 or 1000; 0 disables automatic starts
 	FailoverThreshold   uint32   `json:"failoverThreshold"`
 	FailoverPeriod      uint32   `json:"failoverPeriod"`      // hours
 	AutoFailback        bool     `json:"autoFailback"`        // AutoFailbackType
@@ -96,7 +104,8 @@ type GroupConfig struct {
 	StopTime            uint32   `json:"stopTime"` // CleanStopTime, milliseconds
 }
 
-// ResourceConfig is a resource. Millisecond values keep the units of the properties; poll intervals are the monitor's business.
+// ResourceConfig is a resource. Durations are in milliseconds, like the properties. Poll intervals
+// are absent, because only the monitor uses them.
 type ResourceConfig struct {
 	Name                  string     `json:"name"`
 	Group                 string     `json:"group"`
@@ -107,13 +116,13 @@ type ResourceConfig struct {
 	PossibleOwners        []uint32   `json:"possibleOwners"` // intersected with the type's PossibleNodes; nil: all nodes, empty: none
 	RestartAction         uint32     `json:"restartAction"`
 	RestartThreshold      uint32     `json:"restartThreshold"`
-	RestartPeriod         uint32     `json:"restartPeriod"`        // ms; 0xFFFFFFFF: for ever
+	RestartPeriod         uint32     `json:"restartPeriod"`        // ms; 0xFFFFFFFF: forever
 	RestartDelay          uint32     `json:"restartDelay"`         // ms
 	RetryPeriodOnFailure  uint32     `json:"retryPeriodOnFailure"` // ms; 0xFFFFFFFF: never
 	PendingTimeout        uint32     `json:"pendingTimeout"`       // ms; the type's where the resource has none; 0xFFFFFFFF: none
 	EmbeddedFailureAction uint32     `json:"embeddedFailureAction"`
-	Maintenance           uint32     `json:"maintenance"` // MAINTENANCE_MODE_TYPE that a resource has which was not known yet
-	Writer                uint32     `json:"writer"`      // ResourceLive.Writer, likewise, of a cold start
+	Maintenance           uint32     `json:"maintenance"` // initial value of ResourceLive.Maintenance
+	Writer                uint32     `json:"writer"`      // initial value of ResourceLive.Writer at a cold start
 
 	Identity string            `json:"identity"`           // digest of the properties that say what runs; "": no probe is needed
 	Adopts   bool              `json:"adopts"`             // its Online takes over a copy that already runs on the same node
@@ -148,13 +157,14 @@ const (
 	RuleDifferentNode        = 4
 )
 
-// Infinite stands in a DWORD property for "no limit", "all" or "never".
+// Infinite means "no limit", "all" or "never" in a DWORD property.
 const Infinite = 0xFFFFFFFF
 
-// NodeNone is no node.
+// NodeNone is the id that stands for no node.
 const NodeNone uint32 = 0
 
-// Live is the volatile state: one record per object, so that only what changed needs to be committed.
+// Live is the volatile state: one record per object, so that only what changed needs to be
+// committed.
 type Live struct {
 	Cluster   ClusterLive              `json:"cluster"`
 	Nodes     map[uint32]*NodeLive     `json:"nodes"`
@@ -164,21 +174,21 @@ type Live struct {
 
 // ClusterLive is the volatile state of the cluster as a whole.
 type ClusterLive struct {
-	Number   uint64        `json:"number"`             // of the last action
+	Number   uint64        `json:"number"`             // number of the last action or probe
 	Started  time.Duration `json:"started"`            // when the first node came up
 	Shutdown *Shutdown     `json:"shutdown,omitempty"` // the cluster is being stopped
 
-	Unfinished bool `json:"unfinished,omitempty"` // the last step was full: the next one goes on
+	Unfinished bool `json:"unfinished,omitempty"` // the last step deferred work
 }
 
-// Shutdown is a stop of the whole cluster that is under way.
+// Shutdown is a shutdown of the whole cluster in progress.
 type Shutdown struct {
 	Request string        `json:"request"` // answered when all is stopped
 	Since   time.Duration `json:"since"`
 	Done    bool          `json:"done,omitempty"` // all was stopped; nothing starts until a node comes up
 }
 
-// Place is one run of a node: what ran there ended with the incarnation.
+// Place identifies one incarnation of a node.
 type Place struct {
 	Node        uint32 `json:"node"`
 	Incarnation uint64 `json:"incarnation"`
@@ -186,9 +196,10 @@ type Place struct {
 
 // NodeLive is the volatile state of a node.
 type NodeLive struct {
-	Up          bool            `json:"up"`
-	Incarnation uint64          `json:"incarnation"`           // of the last run that was Up
-	Suspect     bool            `json:"suspect,omitempty"`     // its run lease seems to end: nothing starts there, and groups go there last
+	Up          bool   `json:"up"`
+	Incarnation uint64 `json:"incarnation"` // the latest one that was up
+	// Its run lease is about to expire: nothing starts there, and placement avoids it.
+	Suspect     bool            `json:"suspect,omitempty"`
 	Drain       uint32          `json:"drain,omitempty"`       // NodeDrainStatus
 	DrainTarget uint32          `json:"drainTarget,omitempty"` // NodeNone: the best node for each group
 	Vacate      *Vacate         `json:"vacate,omitempty"`      // its groups are being moved off
@@ -201,7 +212,7 @@ type NodeLive struct {
 	SuspendedFor time.Duration `json:"suspendedFor,omitempty"` // how long that suspension took
 }
 
-// Vacate is the wish to have no group on a node.
+// Vacate is a request to move all groups off a node.
 type Vacate struct {
 	Kind    MoveKind      `json:"kind"`              // MoveDrain, MoveEvict or MoveLeave
 	Target  uint32        `json:"target,omitempty"`  // NodeNone: the best node for each group
@@ -212,39 +223,45 @@ type Vacate struct {
 
 // GroupLive is the volatile state of a group.
 type GroupLive struct {
-	Owner     uint32          `json:"owner"`           // NodeNone: never placed
-	State     uint32          `json:"state"`           // CLUSTER_GROUP_STATE
-	Since     time.Duration   `json:"since,omitempty"` // when State last changed
-	Sequence  uint64          `json:"sequence"`
-	Status    uint32          `json:"status,omitempty"`    // CLUSGRP_STATUS bits
-	Move      *Move           `json:"move,omitempty"`      // under way: members go offline, then the owner changes
-	Queued    *Move           `json:"queued,omitempty"`    // waits until policy allows it
-	Start     *Start          `json:"start,omitempty"`     // placed, but may not start yet
-	Parked    bool            `json:"parked,omitempty"`    // it is on a node that cannot run it, for want of another
-	NoStart   bool            `json:"noStart,omitempty"`   // stays offline until a client asks (Priority 0, cold start settings)
-	Waits     bool            `json:"waits,omitempty"`     // lost its node, which may still write to a disk of it: stays offline until no member has a Writer, or a client asks
-	Anywhere  bool            `json:"anywhere,omitempty"`  // IGNORE_AFFINITY_RULE was given: affinity does not hold it back here
-	ReturnTo  uint32          `json:"returnTo,omitempty"`  // where it goes when it fails here (move flags 2 and 0x10)
-	Failback  []uint32        `json:"failbacks,omitempty"` // better owners that came up, the best first: go to one when the window opens
-	DrainedBy uint32          `json:"drainedBy,omitempty"` // node that it left by a drain
-	Tried     []uint32        `json:"tried,omitempty"`     // nodes on which it failed since it was last online
-	Earlier   []uint32        `json:"earlier,omitempty"`   // nodes on which it failed before that, the last one last; they count within FailoverPeriod
+	Owner    uint32        `json:"owner"`           // NodeNone: never placed
+	State    uint32        `json:"state"`           // CLUSTER_GROUP_STATE
+	Since    time.Duration `json:"since,omitempty"` // when State last changed
+	Sequence uint64        `json:"sequence"`
+	Status   uint32        `json:"status,omitempty"` // CLUSGRP_STATUS bits
+	Move     *Move         `json:"move,omitempty"`   // in progress: members stop, then the owner changes
+	Queued   *Move         `json:"queued,omitempty"` // waits until policy allows it
+	Start    *Start        `json:"start,omitempty"`  // placed, but may not start yet
+	// The owner cannot run it, and it waits for a node that can.
+	Parked  bool `json:"parked,omitempty"`
+	NoStart bool `json:"noStart,omitempty"` // stays offline until a client asks (Priority 0, cold start settings)
+	// Stays offline until no member has a Writer, or a client starts it.
+	Waits    bool `json:"waits,omitempty"`
+	Anywhere bool `json:"anywhere,omitempty"` // IGNORE_AFFINITY_RULE applies on this owner
+	// The node to return to on failure (move flags 2 and 0x10).
+	ReturnTo uint32 `json:"returnTo,omitempty"`
+	// Failback targets, best first; they wait for the window.
+	Failback  []uint32 `json:"failbacks,omitempty"`
+	DrainedBy uint32   `json:"drainedBy,omitempty"` // the node that it was drained from
+	Tried     []uint32 `json:"tried,omitempty"`     // nodes on which it failed since it was last online
+	// Nodes on which it failed before that, oldest first; they count within FailoverPeriod.
+	Earlier   []uint32        `json:"earlier,omitempty"`
 	Failovers []time.Duration `json:"failovers,omitempty"` // attempts within FailoverPeriod
-	Online    time.Duration   `json:"online,omitempty"`    // since when it is online
-	Started   time.Duration   `json:"started,omitempty"`   // since when it is not offline
-	Deleting  string          `json:"deleting,omitempty"`  // request that is answered when all is stopped; then a client deletes it
-	Held      time.Duration   `json:"held,omitempty"`      // since when it waits for that
-	Waiters   []Waiter        `json:"waiters,omitempty"`   // requests that are answered when the group has settled
-	Why       []Decision      `json:"why,omitempty"`       // how it came where it is, newest first, at most 16
+	Online    time.Duration   `json:"online,omitempty"`    // when it came online
+	Started   time.Duration   `json:"started,omitempty"`   // when it began to start
+	// Request to answer when all members are stopped for deletion.
+	Deleting string        `json:"deleting,omitempty"`
+	Held     time.Duration `json:"held,omitempty"`    // when that request was answered
+	Waiters  []Waiter      `json:"waiters,omitempty"` // requests that are answered when the group has settled
+	Why      []Decision    `json:"why,omitempty"`     // placement decisions, newest first, at most 16
 }
 
 // Waiter is a request that is answered when a group or node has settled.
 type Waiter struct {
 	Request string `json:"request"`
-	Online  bool   `json:"online"` // good when the group is online; else when it is offline
+	Online  bool   `json:"online"` // success means online, not offline
 }
 
-// Start holds a group back that was placed but did not start.
+// Start holds the conditions that a placed group waits for before it starts.
 type Start struct {
 	Since     time.Duration `json:"since"`
 	NotBefore time.Duration `json:"notBefore,omitempty"` // GroupStartDelay, ClusterGroupWaitDelay
@@ -275,69 +292,79 @@ const (
 
 // Move is a change of owner.
 type Move struct {
-	Kind   MoveKind      `json:"kind"`
-	From   uint32        `json:"from"`
-	To     uint32        `json:"to,omitempty"`    // NodeNone: the best when all is stopped
-	Named  bool          `json:"named,omitempty"` // no node but To will do: a client named it, or a queued failback is for it
-	Flags  uint32        `json:"flags,omitempty"` // CLUSAPI_GROUP_MOVE_FLAGS
-	Input  []byte        `json:"input,omitempty"` // lpInBuffer
-	Keep   bool          `json:"keep,omitempty"`  // a client asked for it, but not for what one took offline
+	Kind MoveKind `json:"kind"`
+	From uint32   `json:"from"`
+	To   uint32   `json:"to,omitempty"` // NodeNone: the best when all is stopped
+	// Only To is acceptable: a client named it, or this is a queued failback.
+	Named bool   `json:"named,omitempty"`
+	Flags uint32 `json:"flags,omitempty"` // CLUSAPI_GROUP_MOVE_FLAGS
+	Input []byte `json:"input,omitempty"` // lpInBuffer
+	// A client's move that leaves members offline which a client took offline.
+	Keep   bool          `json:"keep,omitempty"`
 	Since  time.Duration `json:"since"`
 	Reason Reason        `json:"reason"`
 }
 
 // ResourceLive is the volatile state of a resource.
 type ResourceLive struct {
-	State       uint32          `json:"state"`           // CLUSTER_RESOURCE_STATE
-	Since       time.Duration   `json:"since,omitempty"` // when State last changed
-	Sequence    uint64          `json:"sequence"`
-	Group       string          `json:"group,omitempty"`       // at the last step, for the sequence number
-	At          *Place          `json:"at,omitempty"`          // where it may be running: set with Online, cleared when it is proved stopped
-	Run         uint64          `json:"run,omitempty"`         // number of the Online that it runs by
-	Op          *Op             `json:"op,omitempty"`          // under way
-	Writer      uint32          `json:"writer,omitempty"`      // node that is down and may still write to this disk: it starts nowhere until that is back, or a client vouches for it
-	Persistent  Wish            `json:"persistent,omitempty"`  // the persistent state that was known last; WishNone: an earlier version did not note it
-	Wish        Wish            `json:"wish,omitempty"`        // stands over the persistent state, most until the group moves
+	State    uint32        `json:"state"`           // CLUSTER_RESOURCE_STATE
+	Since    time.Duration `json:"since,omitempty"` // when State last changed
+	Sequence uint64        `json:"sequence"`
+	Group    string        `json:"group,omitempty"` // at the last step, for the sequence number
+	// Where it may be running: set with the Online action, cleared when it is proved stopped.
+	At  *Place `json:"at,omitempty"`
+	Run uint64 `json:"run,omitempty"` // number of the Online action of this run
+	Op  *Op    `json:"op,omitempty"`  // the pending action
+	// A lost node that may still write to this disk; it blocks starts until it returns or a client
+	// overrides it.
+	Writer uint32 `json:"writer,omitempty"`
+	// The last known persistent state; WishNone in records of older versions.
+	Persistent Wish `json:"persistent,omitempty"`
+	// Overrides the persistent state, usually until the group moves.
+	Wish        Wish            `json:"wish,omitempty"`
 	Bounce      bool            `json:"bounce,omitempty"`      // go offline once, then back to the persistent state
 	Force       bool            `json:"force,omitempty"`       // stop by Terminate
 	Locked      bool            `json:"locked,omitempty"`      // locked mode ([MS-CMRP] 3.1.1.1.1)
 	Maintenance uint32          `json:"maintenance,omitempty"` // MAINTENANCE_MODE_TYPE; 0: none
 	Embedded    bool            `json:"embedded,omitempty"`    // the application inside has failed
-	Heartbeat   time.Duration   `json:"heartbeat,omitempty"`   // since when it gives SignHeartbeat; 0: it does not
-	Ready       time.Duration   `json:"ready,omitempty"`       // the same of SignReady
+	Heartbeat   time.Duration   `json:"heartbeat,omitempty"`   // when SignHeartbeat was raised; 0 if it is not
+	Ready       time.Duration   `json:"ready,omitempty"`       // likewise for SignReady
 	Restarts    []time.Duration `json:"restarts,omitempty"`    // on this node, within RestartPeriod
-	RestartAt   time.Duration   `json:"restartAt,omitempty"`   // when a failed resource is tried again; 0: not
-	Retried     bool            `json:"retried,omitempty"`     // only tries after RetryPeriodOnFailure are left, for which no client waits
-	Stranded    bool            `json:"stranded,omitempty"`    // when it failed last, no other node could take the group
-	Code        uint32          `json:"code,omitempty"`        // Win32 code of the last operation
-	Failure     string          `json:"failure,omitempty"`     // what was said when it failed last
-	Blocked     string          `json:"blocked,omitempty"`     // why it cannot be stopped
-	Input       []byte          `json:"input,omitempty"`       // lpInBuffer of the request that is being carried out
-	Why         *Decision       `json:"why,omitempty"`         // of the last action
+	RestartAt   time.Duration   `json:"restartAt,omitempty"`   // time of the next restart; 0 for none
+	// Only RetryPeriodOnFailure retries remain; clients do not wait for them.
+	Retried  bool      `json:"retried,omitempty"`
+	Stranded bool      `json:"stranded,omitempty"` // when it failed last, no other node could take the group
+	Code     uint32    `json:"code,omitempty"`     // Win32 code of the last operation
+	Failure  string    `json:"failure,omitempty"`  // cause of the last failure
+	Blocked  string    `json:"blocked,omitempty"`  // why it cannot be stopped
+	Input    []byte    `json:"input,omitempty"`    // lpInBuffer of the current request
+	Why      *Decision `json:"why,omitempty"`      // reason for the last action
 
 	Strays  []Stray `json:"strays,omitempty"`  // at most one per node, in the order of the nodes
 	Probe   *Probe  `json:"probe,omitempty"`   // kept until the resource is online
 	Refused bool    `json:"refused,omitempty"` // it is Failed only because a copy may run somewhere
 	Probed  string  `json:"probed,omitempty"`  // identity that needs no further probe
 
-	// Of the run at At, in milliseconds.
-	StopTime    uint32 `json:"stopTime,omitempty"`    // the stop time that the node shall use
+	// These describe the run at At. Times are in milliseconds.
+	StopTime    uint32 `json:"stopTime,omitempty"`    // the stop time that the node should use
 	StopWait    uint32 `json:"stopWait,omitempty"`    // the longest one that it may be using
 	StopVersion uint64 `json:"stopVersion,omitempty"` // counts the changes of StopTime
 }
 
-// Wish is what a client wants of a resource in spite of its persistent state.
+// Wish is a client's request that overrides the persistent state of a resource.
 type Wish uint8
 
-// The wishes.
+// Values of Wish.
 const (
 	WishNone Wish = iota
 	WishOnline
-	WishOffline     // when the group moves, only as long as it lacks what a client took offline
-	WishStayOffline // also when the group moves, unless a client has moved it: who took a disk offline may be repairing it. The persistent state is Offline
+	WishOffline // survives a move only while a provider that a client took offline is missing
+	// Survives every move that no client requested, because an administrator may be repairing the
+	// disk. The persistent state is Offline.
+	WishStayOffline
 )
 
-// Op is an action that a node carries out; its result carries the number.
+// Op is an action that a node is carrying out. Its result carries the same number.
 type Op struct {
 	Number   uint64        `json:"number"`
 	Kind     ActionKind    `json:"kind"`
@@ -345,8 +372,8 @@ type Op struct {
 	Since    time.Duration `json:"since"`
 	Deadline time.Duration `json:"deadline,omitempty"` // 0: none
 
-	After map[string]uint64 `json:"after,omitempty"` // the node begins it when these have succeeded: numbers by resource
-	Next  []string          `json:"next,omitempty"`  // resources whose action names this one there
+	After map[string]uint64 `json:"after,omitempty"` // predecessors in the chain: action numbers by resource
+	Next  []string          `json:"next,omitempty"`  // resources whose action is chained to this one
 }
 
 // Decision is a reason with its time.
@@ -356,7 +383,8 @@ type Decision struct {
 	Reason Reason        `json:"reason"`
 }
 
-// Reason says why something is done: the rule, the event that brought it up, and what else was considered.
+// Reason says why something is done: the rule, the event that brought it up, and what else was
+// considered.
 type Reason struct {
 	Rule       string `json:"rule"`
 	Cause      string `json:"cause"`

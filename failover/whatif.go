@@ -6,22 +6,23 @@ import (
 	"time"
 )
 
-// Forecast says what events would lead to, if every action succeeded at once.
+// Forecast predicts the effect of events, assuming that every action succeeds at once.
 type Forecast struct {
 	Actions []Action             `json:"actions"` // in order
 	Moves   map[string][2]uint32 `json:"moves"`   // groups whose owner would change: from, to
-	States  map[string]uint32    `json:"states"`  // groups whose state would change: to what
-	Settled bool                 `json:"settled"` // false: it was still busy at the end
+	States  map[string]uint32    `json:"states"`  // the new state of each group that would change
+	Settled bool                 `json:"settled"` // false if work was still pending at the end
 }
 
-// horizon bounds how far WhatIf looks ahead.
+// Limits on how far WhatIf looks ahead.
 const (
 	horizon  = time.Hour
 	maxSteps = 100_000
 )
 
-// WhatIf tells what would happen after some events, without doing it: Step on a copy of the state. A state with much to do takes many steps;
-// before each it asks whether that was enough, unless enough is nil, and then ends there, not settled.
+// WhatIf predicts the effect of events by running Step on a copy of the state. That may take many
+// steps. If enough is not nil, WhatIf calls it before each follow-up step, and returns an unsettled
+// forecast when it returns true.
 func WhatIf(s *State, enough func() bool, events ...Event) *Forecast {
 	t := s.Clone()
 	f := &Forecast{Moves: map[string][2]uint32{}, States: map[string]uint32{}}
@@ -62,7 +63,7 @@ func WhatIf(s *State, enough func() bool, events ...Event) *Forecast {
 	return f
 }
 
-// goodResult is the success of the action with the lowest number that is under way.
+// goodResult returns a successful result for the pending action with the lowest number.
 func goodResult(s *State) (Event, bool) {
 	var best *ResourceLive
 	var id string
@@ -102,7 +103,7 @@ func goodReport(s *State) (Event, bool) {
 	return Event{}, false
 }
 
-// Clone is a deep copy of a state.
+// Clone returns a deep copy of the state.
 func (s *State) Clone() *State {
 	t := &State{Config: s.Config.clone(), Now: s.Now, Local: s.Local}
 	t.Live.Cluster = s.Live.Cluster

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Who asked may go: the forecast ends with the step that it is at.
+// A cancelled forecast ends at the current step.
 func TestWhatIfEnds(t *testing.T) {
 	c := Config{Cluster: DefaultCluster(), Nodes: map[uint32]*NodeConfig{1: {}}, Groups: map[string]*GroupConfig{}, Resources: map[string]*ResourceConfig{}}
 	for i := range 10 {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// whyText tells why a group is where it is: its latest decisions, newest first, and what each of its members waits for.
+// whyText prints a group's latest decisions, newest first, and what each member waits for.
 func whyText(s *State, group string) string {
 	g, l := s.Config.Groups[group], s.Live.Groups[group]
 	if g == nil || l == nil {
@@ -92,7 +92,7 @@ func groupStateName(state uint32) string {
 	return "state " + itoa(state)
 }
 
-// words puts a forecast from a state into words.
+// words formats a forecast as text.
 func (f *Forecast) words(s *State) string {
 	var b strings.Builder
 	for _, a := range f.Actions {

@@ -1,11 +1,14 @@
-// Package engine feeds what happens in the cluster to the decision of package failover, commits its plan, and carries it out.
+// Package engine feeds cluster events to package failover, commits the resulting plan, and carries
+// it out.
 //
-// Every node runs one Engine. On the node that leads raft it plans: requests, results, failures and deaths of nodes are records
-// and entries of the database; it steps the state by them and commits one command that holds what has changed, the actions, the
-// replies, and the removal of what was dealt with. On every node it carries out the committed actions that name this node and
-// incarnation, through a Monitor, and commits what became of them.
+// Every node runs one Engine. On the raft leader, the planner reads requests, reports and node
+// states from the database and passes them to failover.Step. It commits the changed state, the
+// actions, the replies and the removal of the inputs as one command. On every node, the executor
+// passes the committed actions for this node and incarnation to a Monitor, and reports their
+// results.
 //
-// DESIGN.md has the records, the goroutines and the proof. The package decides nothing by itself and speaks no RPC.
+// The package makes no failover decisions and serves no RPC. DESIGN.md describes the records, the
+// goroutines and the proof.
 package engine
 
 import (
@@ -25,24 +28,25 @@ import (
 
 // Monitor runs the resources of this node: resmon.Monitor, or fakemon.Monitor in tests.
 type Monitor interface {
-	// Do carries out a command without blocking; one event ends it.
+	// Do starts a command without blocking. Exactly one event ends it.
 	Do(c resmon.Command)
-	// Events gives what became of commands and resources, in order.
+	// Events delivers command results and resource events, in order.
 	Events() <-chan resmon.Event
-	// Lease says until when, in nanoseconds of CLOCK_BOOTTIME, resources may run as an incarnation. It does not block.
+	// Lease sets the end of an incarnation's run lease, in nanoseconds of CLOCK_BOOTTIME. It does
+	// not block.
 	Lease(incarnation uint64, until int64)
-	// Control asks the code of a resource or type.
+	// Control sends a control code to a resource or type.
 	Control(ctx context.Context, r resmon.ControlRequest) (out []byte, code uint32, err error)
-	// FindType gives what this node knows of a resource type.
+	// FindType returns this node's description of a resource type.
 	FindType(name string) (resmon.TypeInfo, error)
-	// Validate says in words what is wrong with the private properties of a resource of a type; nil also for types that this node does
-	// not have.
+	// Validate checks the private properties of a resource. It returns nil if this node does not
+	// have the type.
 	Validate(typeName string, p resmon.Properties) error
-	// Status is what can be shown of it.
+	// Status returns the state of the monitor.
 	Status() resmon.Status
 }
 
-// Config is what an Engine works with.
+// Config holds the dependencies and settings of an Engine.
 type Config struct {
 	DB      *clusdb.DB
 	Monitor Monitor
@@ -50,31 +54,33 @@ type Config struct {
 	Wall    func() time.Time // for failback windows and cluster time; default time.Now
 	Logger  zerolog.Logger
 	Trace   string // directory for the last steps, for replay; "" keeps none
-	// Former is of the process whose incarnation this one goes on as; nil: a start like any other.
+	// Former is the state handed over by the previous process in a reload, or nil for a normal
+	// start.
 	Former *Succession
 }
 
-// Engine is one node's part in failover. Its methods may be called by any goroutine, while Run runs.
+// Engine is one node's part in failover. Its methods are safe for concurrent use while Run is
+// running.
 type Engine struct {
-	db       *clusdb.DB
-	mon      Monitor
-	node     uint32
-	wall     func() time.Time
-	log      zerolog.Logger
-	waiting  waiters       // of Do and Control
-	numbers  atomic.Uint64 // of requests
-	hearsay  hearsay
-	trace    *trace
-	executor *executor
-	stopped  chan struct{}   // closed by halted
-	stop     sync.Once       // closes it
-	ended    <-chan struct{} // Run's context: nobody waits any more
+	db            *clusdb.DB
+	mon           Monitor
+	node          uint32
+	wall          func() time.Time
+	log           zerolog.Logger
+	waiting       waiters       // callers of Do and Control
+	numbers       atomic.Uint64 // the last request number
+	directReports directReports
+	trace         *trace
+	executor      *executor
+	stopped       chan struct{}   // closed by halted
+	stop          sync.Once       // closes stopped
+	ended         <-chan struct{} // closed when Run's context ends
 
 	ending func(node uint32, incarnation uint64) bool // clusdb's LeaseEnding
-	hook   func(point) error                          // of tests: what fails at a point
+	hook   func(point) error                          // injects failures in tests
 }
 
-// New makes an Engine. Nothing happens before Run.
+// New returns an Engine. It does nothing until Run is called.
 func New(c Config) (*Engine, error) {
 	if c.DB == nil || c.Monitor == nil || c.NodeID == 0 {
 		return nil, errors.New("engine: database, monitor and node id are required")
@@ -83,7 +89,7 @@ func New(c Config) (*Engine, error) {
 		c.Wall = time.Now
 	}
 	e := &Engine{db: c.DB, mon: c.Monitor, node: c.NodeID, wall: c.Wall, log: c.Logger, ending: c.DB.LeaseEnding}
-	e.hearsay = hearsay{planning: newInbox(), last: map[uint32]*reportBatch{}}
+	e.directReports = directReports{planning: newInbox(), last: map[uint32]*reportBatch{}}
 	e.trace = &trace{dir: c.Trace}
 	e.executor, e.stopped = newExecutor(e), make(chan struct{})
 	if c.Former != nil {
@@ -92,29 +98,32 @@ func New(c Config) (*Engine, error) {
 	return e, nil
 }
 
-// Errors that callers branch on. Errors of clusdb.DB's Update come as they are.
+// Errors that callers can test for. Errors of clusdb.DB.Update are passed through.
 var (
 	ErrNoOwner  = errors.New("no active node owns the resource")
 	ErrQuestion = errors.New("question not understood")
 )
 
-// ViewGroup reads the live state of a group in the caller's transaction. nil: nothing has planned for it yet, so it is offline
-// and owned by nobody. In an update, a later change of it conflicts.
+// ViewGroup reads the live state of a group in the caller's transaction. It returns nil for a group
+// that has not been planned yet, which is offline and has no owner. In an update, a later change of
+// the record causes a conflict.
 func (*Engine) ViewGroup(tx *clusdb.Tx, id string) (*failover.GroupLive, error) {
 	return view[failover.GroupLive](tx, groupRecord(id))
 }
 
-// ViewResource reads the live state of a resource. nil: it has never been online, so it is offline.
+// ViewResource reads the live state of a resource. It returns nil for a resource that has no record
+// yet, which is offline.
 func (*Engine) ViewResource(tx *clusdb.Tx, id string) (*failover.ResourceLive, error) {
 	return view[failover.ResourceLive](tx, resourceRecord(id))
 }
 
-// ViewNode reads what the plan knows of a node: drain, quarantine, whether it runs resources. nil: it was never Up.
+// ViewNode reads the planner's state of a node, such as drain and quarantine. It returns nil for a
+// node that was never up.
 func (*Engine) ViewNode(tx *clusdb.Tx, id uint32) (*failover.NodeLive, error) {
 	return view[failover.NodeLive](tx, nodeRecord(id))
 }
 
-// Status is what the host of a resource says about it.
+// Status is the status that a resource host reports for a resource.
 type Status struct {
 	Node        uint32 `json:"node"`
 	Incarnation uint64 `json:"incarnation"`
@@ -123,14 +132,15 @@ type Status struct {
 	Information uint64 `json:"information,omitempty"` // StatusInformation
 }
 
-// ViewStatus reads what the host of a resource says; nil: nothing.
+// ViewStatus reads the reported status of a resource. It returns nil if there is none.
 func (*Engine) ViewStatus(tx *clusdb.Tx, id string) (*Status, error) {
 	return view[Status](tx, statusRecord(id))
 }
 
-// Do has a request decided and returns its Win32 code; 997 (ERROR_IO_PENDING) says that what was asked is under way. The
-// request's ID and Who are set here. It returns when no node answers without the decision. When ctx ends the request may still be
-// decided: clusdb.ErrOutcomeUnknown.
+// Do submits a request and returns its Win32 code. 997 (ERROR_IO_PENDING) means that the operation
+// is in progress. Do sets the request's ID and Who. It returns once the decision is visible to
+// reads on every node. If ctx ends first, the error is clusdb.ErrOutcomeUnknown, and the request
+// may still take effect.
 func (e *Engine) Do(ctx context.Context, who clusdb.Who, r failover.Request) (code uint32, err error) {
 	code, err = e.request(ctx, who, r)
 	if err != nil {
@@ -139,9 +149,10 @@ func (e *Engine) Do(ctx context.Context, who clusdb.Who, r failover.Request) (co
 	return code, nil
 }
 
-// Control passes a control code to the code of a resource or, with resource "", of a type, in a host of a node. node 0 is the
-// owner of the resource, or this node for a type. status is a Win32 code; 1 (ERROR_INVALID_FUNCTION) leaves the code to the
-// caller. ErrNoOwner.
+// Control sends a control code to a resource on a node, or to a type if resource is "". Node 0
+// means the owner of the resource, or this node for a type. status is a Win32 code; 1
+// (ERROR_INVALID_FUNCTION) means that the caller should handle the control code. The error wraps
+// ErrNoOwner if the node is not up.
 func (e *Engine) Control(
 	ctx context.Context, node uint32, resource, typeName string, code uint32, in []byte,
 ) (out []byte, status uint32, err error) {
@@ -152,21 +163,25 @@ func (e *Engine) Control(
 	return out, status, nil
 }
 
-// Ask answers a Question in JSON with an Answer in JSON: why, what if, history. ErrQuestion.
+// Ask answers a JSON Question with a JSON Answer. The error wraps ErrQuestion if the question is
+// invalid.
 func (e *Engine) Ask(ctx context.Context, question []byte) (answer []byte, err error) {
 	return e.ask(ctx, question)
 }
 
-// Halted is closed when the cluster was stopped (CLUSTER_SHUTDOWN), and this run of this node with it: everything is offline, and
-// the node is to end. Leave need not be called then.
+// Halted returns a channel that is closed when a cluster shutdown (CLUSTER_SHUTDOWN) that includes
+// this incarnation has finished. All resources are then offline, and the daemon should exit. It
+// need not call Leave.
 func (e *Engine) Halted() <-chan struct{} { return e.stopped }
 
-// Leave empties this node for a clean end: groups move away, or go offline where none may take them. ctx bounds it. Run must
-// still run; end it afterwards, then stop the monitor, then close the database.
+// Leave empties this node for a clean exit. Groups move away, or go offline if no node can take
+// them. Run must still be running. Afterwards, end Run, stop the monitor and close the database, in
+// that order.
 func (e *Engine) Leave(ctx context.Context) error {
 	_, err := e.Do(ctx, clusdb.Who{Call: "leave"}, failover.Request{Kind: failover.RequestLeaveNode, Node: e.node})
 	return err
 }
 
-// Run plans and acts until ctx ends or the database does; then nothing of the Engine runs any more. Resources are left as they are.
+// Run plans and executes until ctx ends or the database closes. It returns after all its goroutines
+// have ended, and does not stop any resource.
 func (e *Engine) Run(ctx context.Context) error { return e.run(ctx) }

@@ -31,15 +31,15 @@ type Setting struct {
 	Data   []byte           `json:"data,omitempty"` // as in the registry; absent: the property has its default
 }
 
-// changed names an object in loader.instead.
+// changed returns the key of an object in loader.instead.
 func changed(container, id string) string { return clusdb.FoldName(container + `\` + id) }
 
-// instead checks the settings of a question.
+// instead validates the settings of a question and groups them by object.
 func instead(set []Setting) (map[string][]clusdb.Value, error) {
 	m := map[string][]clusdb.Value{}
 	for _, s := range set {
-		if s.Name == "" || !steers(s.Object+`\`+s.ID) && s.Object != "" {
-			return nil, fmt.Errorf("%w: no property %q of %q steers failover", ErrQuestion, s.Name, s.Object)
+		if s.Name == "" || !affectsFailover(s.Object+`\`+s.ID) && s.Object != "" {
+			return nil, fmt.Errorf("%w: property %q of %q does not affect failover", ErrQuestion, s.Name, s.Object)
 		}
 		at := changed(s.Object, s.ID)
 		m[at] = append(m[at], clusdb.Value{Name: s.Name, Type: s.Type, Data: s.Data})
@@ -47,19 +47,21 @@ func instead(set []Setting) (map[string][]clusdb.Value, error) {
 	return m, nil
 }
 
-// Answer is what Ask says. Only the fields of the question's kind are set.
+// Answer is the result of Ask. Only the fields for the question's kind are set.
 type Answer struct {
 	Owner     uint32                       `json:"owner,omitempty"`
 	State     uint32                       `json:"state,omitempty"`
-	Why       []failover.Decision          `json:"why,omitempty"`       // how the group came where it is, newest first
+	Why       []failover.Decision          `json:"why,omitempty"`       // placement decisions, newest first
 	Resources map[string]failover.Decision `json:"resources,omitempty"` // the last action for each of its resources
-	Failed    map[string]Failure           `json:"failed,omitempty"`    // of its resources
+	Failed    map[string]Failure           `json:"failed,omitempty"`    // its failed resources
 	Waits     string                       `json:"waits,omitempty"`     // why it does not start yet
 	History   []Entry                      `json:"history,omitempty"`   // newest first
 	Forecast  *failover.Forecast           `json:"forecast,omitempty"`
-	Trace     string                       `json:"trace,omitempty"` // of this node, for clusd replay; "" when it has not led
+	// This node's trace, for clusd replay; "" if it has not led.
+	Trace string `json:"trace,omitempty"`
 
-	// Unsuspendable names, by the id of a running group without a stop time, a resource that cannot be suspended.
+	// Unsuspendable names, by the id of a running group without a stop time, a resource that cannot
+	// be suspended.
 	Unsuspendable map[string]string `json:"unsuspendable,omitempty"`
 }
 
@@ -67,7 +69,7 @@ type Answer struct {
 type Failure struct {
 	Code  uint32        `json:"code"` // Win32
 	Text  string        `json:"text,omitempty"`
-	Again time.Duration `json:"again,omitempty"` // until it is tried again; 0: it is not
+	Again time.Duration `json:"again,omitempty"` // time until the next retry; 0 for none
 }
 
 // Entry is one decision in the history.
@@ -83,7 +85,7 @@ func (e *Engine) ask(ctx context.Context, question []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %w", ErrQuestion, err)
 	}
 	var a Answer
-	var supposed *supposition
+	var supposed *scenario
 	var running map[string][]types.Provider
 	err := e.db.View(ctx, func(tx *clusdb.Tx) (err error) {
 		switch q.Kind {
@@ -96,7 +98,7 @@ func (e *Engine) ask(ctx context.Context, question []byte) ([]byte, error) {
 		case "history":
 			a.History, err = history(tx, q.Group, q.Limit)
 		case "whatif":
-			supposed, err = e.suppose(tx, q)
+			supposed, err = e.loadScenario(tx, q)
 		case "trace":
 			a.Trace = e.trace.read()
 		default:
@@ -108,7 +110,7 @@ func (e *Engine) ask(ctx context.Context, question []byte) ([]byte, error) {
 		return nil, err
 	}
 	a.Unsuspendable = e.unsuspendable(running)
-	if supposed != nil { // without the transaction, which would hold up the database as long as that takes
+	if supposed != nil { // outside of the transaction, so that a long forecast does not block the database
 		a.Forecast = failover.WhatIf(supposed.state, func() bool { return ctx.Err() != nil }, supposed.events...)
 		if err = ctx.Err(); err != nil {
 			return nil, err
@@ -117,7 +119,7 @@ func (e *Engine) ask(ctx context.Context, question []byte) ([]byte, error) {
 	return json.Marshal(a)
 }
 
-// why tells how a group and its resources came to be as they are.
+// why explains the current state of a group and its resources.
 func (e *Engine) why(tx *clusdb.Tx, group string, a *Answer) error {
 	g, err := e.ViewGroup(tx, group)
 	if err != nil || g == nil {
@@ -150,7 +152,7 @@ func (e *Engine) why(tx *clusdb.Tx, group string, a *Answer) error {
 		if err != nil {
 			return err
 		}
-		a.Waits = cmp.Or(e.hostless(c.Resources[id]), doubt(c, id, r.Writer), node, a.Waits)
+		a.Waits = cmp.Or(e.noHostReason(c.Resources[id]), doubt(c, id, r.Writer), node, a.Waits)
 		if r.Why != nil {
 			a.Resources[id] = *r.Why
 		}
@@ -161,31 +163,31 @@ func (e *Engine) why(tx *clusdb.Tx, group string, a *Answer) error {
 	return nil
 }
 
-// waits says why a group does not start yet; "": it has started, or nothing keeps it.
+// waits returns why a group has not started, or "".
 func waits(g *failover.GroupLive) string {
 	switch {
 	case g.Start != nil:
 		return g.Start.Reason
 	case g.NoStart && g.State == failover.GroupOffline: // a client may have brought its resources online
-		return "its priority is 0, or cold start settings keep it: it starts when somebody brings it online"
+		return "its priority is 0, or cold start settings keep it: it starts when a client brings it online"
 	}
 	return ""
 }
 
-// doubt says which lost node keeps a disk offline; "": none does.
+// doubt explains which lost node keeps a disk offline, or returns "".
 func doubt(c *failover.Config, disk string, writer uint32) string {
 	r, n := c.Resources[disk], c.Nodes[writer]
 	switch {
 	case writer == failover.NodeNone || r == nil:
 		return ""
-	case n == nil: // joins as another one, if at all
+	case n == nil: // if it rejoins, it gets a new id
 		return "a node that was evicted was not fenced, and may still write to " + r.Name + ": make sure that it is off, then bring the group online"
 	}
 	return n.Name + " was lost without being fenced, and may still write to " + r.Name + ": start it, or make sure that it is off, then bring the group online"
 }
 
-// hostless says why no node can run a resource; "": one can.
-func (e *Engine) hostless(r *failover.ResourceConfig) string {
+// noHostReason returns why no node can run a resource, or "" if one can.
+func (e *Engine) noHostReason(r *failover.ResourceConfig) string {
 	if r == nil || r.PossibleOwners == nil || len(r.PossibleOwners) > 0 {
 		return ""
 	}
@@ -197,7 +199,7 @@ func (e *Engine) hostless(r *failover.ResourceConfig) string {
 	return "no node can run " + r.Name + ": " + why
 }
 
-// history reads the ring of decisions.
+// history returns the latest entries of the decision ring, newest first.
 func history(tx *clusdb.Tx, group string, limit int) ([]Entry, error) {
 	if limit <= 0 {
 		limit = 100
@@ -219,20 +221,20 @@ func history(tx *clusdb.Tx, group string, limit int) ([]Entry, error) {
 	return list, nil
 }
 
-// supposition is the present state, and what a question supposes to happen then.
-type supposition struct {
+// scenario is the current state and the hypothetical events of a what-if question.
+type scenario struct {
 	state  *failover.State
 	events []failover.Event
 }
 
-// suppose reads what a forecast begins with. Its configuration is that of the cluster, but for some properties: the work is no more than the
-// cluster has itself.
-func (e *Engine) suppose(tx *clusdb.Tx, q Question) (*supposition, error) {
+// loadScenario builds the input of a forecast. A question can override properties but not supply a
+// whole configuration, so a forecast costs no more than planning the real cluster.
+func (e *Engine) loadScenario(tx *clusdb.Tx, q Question) (*scenario, error) {
 	switch {
 	case q.Event == nil && len(q.Set) == 0:
-		return nil, fmt.Errorf("%w: what if what?", ErrQuestion)
+		return nil, fmt.Errorf("%w: a whatif question needs an event or a property to set", ErrQuestion)
 	case q.Event != nil && (q.Event.Kind == failover.EventConfig || q.Event.Config != nil):
-		return nil, fmt.Errorf("%w: properties are supposed by set", ErrQuestion)
+		return nil, fmt.Errorf("%w: use set to change properties in a whatif question", ErrQuestion)
 	}
 	other, err := instead(q.Set)
 	if err != nil {
@@ -251,7 +253,7 @@ func (e *Engine) suppose(tx *clusdb.Tx, q Question) (*supposition, error) {
 	strays := e.db.AllKnow(clusdb.RideThroughVersion)
 	c.Cluster.Strays = strays
 	failover.Step(p.state, failover.Event{Kind: failover.EventConfig, At: p.state.Now, Local: p.state.Local, Config: c})
-	s := &supposition{state: p.state}
+	s := &scenario{state: p.state}
 	if len(q.Set) > 0 {
 		l := loader{instead: other}
 		if c, _, err = l.config(tx); err != nil {

@@ -9,7 +9,7 @@ import (
 	"clusd/failover"
 )
 
-// A group that does not start by itself waits only while it is offline.
+// A group that does not start automatically is shown as waiting only while it is offline.
 func TestWaits(t *testing.T) {
 	for _, c := range []struct {
 		g     failover.GroupLive
@@ -26,7 +26,8 @@ func TestWaits(t *testing.T) {
 	}
 }
 
-// The return of a lost node frees its disks. One that was evicted comes back as another node, so nobody is told to start it.
+// The return of a lost node releases its disks. An evicted node returns with a new id, so the
+// explanation does not suggest starting it.
 func TestDoubt(t *testing.T) {
 	c := &failover.Config{Nodes: map[uint32]*failover.NodeConfig{1: {Name: "NODE1"}}, Resources: map[string]*failover.ResourceConfig{"r": {Name: "disk"}}}
 	for writer, want := range []string{
@@ -40,8 +41,8 @@ func TestDoubt(t *testing.T) {
 	}
 }
 
-// Who may only read can ask as often as it likes: a question works on the configuration of the cluster and no other, outside of its
-// transaction, and ends with its client.
+// Read-only clients can ask any number of questions. So a question uses only the cluster's own
+// configuration, runs outside of its transaction, and ends when its client does.
 func TestQuestionsAreBounded(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 1)
@@ -56,7 +57,7 @@ func TestQuestionsAreBounded(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	asked := func() time.Time { // the clock is read when the question has its state
+	asked := func() time.Time { // the clock is read after the state is loaded
 		cancel()
 		return time.Now()
 	}

@@ -13,8 +13,8 @@ import (
 
 // This file explains strays, probes and clean stops to administrators.
 
-// Blocked returns, by node, a line for each resource that may run there outside of the plan. Each line
-// names the resource, the node, the cause and a way out.
+// Blocked returns, by node, a line for each resource that may run there outside of the plan. Each
+// line names the resource, the node, the cause and a way out.
 func (*Engine) Blocked(tx *clusdb.Tx) (map[uint32][]string, error) {
 	blocked := map[string]*failover.ResourceLive{}
 	for v, err := range tx.Volatiles(resourcesAt) {
@@ -77,7 +77,7 @@ func strayLines(tx *clusdb.Tx, c *failover.Config, id string, l *failover.Resour
 	return lines, nil
 }
 
-// awaited says which node a stopped resource waits for, or returns "".
+// awaited explains which node a stopped resource waits for, or returns "".
 func awaited(tx *clusdb.Tx, c *failover.Config, id string, l *failover.ResourceLive) (string, error) {
 	r := c.Resources[id]
 	if r == nil || l.At != nil {

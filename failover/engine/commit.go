@@ -17,32 +17,33 @@ import (
 	"clusd/failover"
 )
 
-// batch is the command that a few steps amount to.
+// batch collects the results of several steps into one command.
 type batch struct {
-	p        *planner
-	next     plan
-	names    []string          // in order of their first change
-	writes   map[string][]byte // by record; nil: deleted
-	persists []failover.Action
-	touched  map[string]bool // groups and resources whose configuration must not have changed
-	size     int             // octets of writes, roughly
-	steps    []traced
-	now      time.Duration // cluster time
-	wall     time.Time
-	worth    bool // to be committed at all
-	chained  bool // has actions that follow others
-	strays   bool // has records that only planners of clusdb.RideThroughVersion understand
+	p           *planner
+	next        plan
+	names       []string          // in order of their first change
+	writes      map[string][]byte // by record name; nil deletes
+	persists    []failover.Action
+	touched     map[string]bool // groups and resources whose configuration must not have changed
+	size        int             // approximate size of writes in bytes
+	steps       []traced
+	now         time.Duration // cluster time
+	wall        time.Time
+	needsCommit bool // something has changed
+	chained     bool // has chained actions
+	strays      bool // has records that only planners of clusdb.RideThroughVersion understand
 }
 
-// Sizes of commands, in octets; the database takes clusdb.MaxCommandBytes. A step is one command. Package failover bounds how much one
-// changes, but the death of a node with very many resources can still be large: from full on, decisions of the past are left out.
+// Size limits of a batch, below clusdb.MaxCommandBytes. A step cannot be split across commands.
+// Package failover limits its size, but the loss of a node with very many resources can still be
+// large. Above trimHistoryAtBytes, past decisions are dropped from the records.
 const (
-	roomy = 1 << 20
-	full  = 2 << 20
-	past  = 3 // decisions that a group keeps then
+	batchSoftLimitBytes = 1 << 20
+	trimHistoryAtBytes  = 2 << 20
+	trimmedHistoryLen   = 3 // decisions that a trimmed group keeps
 )
 
-// step deals with inputs, as one command.
+// step runs failover.Step for the inputs and commits the results as one command.
 func (p *planner) step(ctx context.Context, inputs []input) error {
 	now, term, ok := p.e.db.ClusterNow()
 	if !ok || term != p.term {
@@ -51,16 +52,16 @@ func (p *planner) step(ctx context.Context, inputs []input) error {
 	b := newBatch(p, now)
 	p.e.trace.begin(p.state)
 	for i, in := range inputs {
-		if i > 0 && b.size > roomy { // the rest is for the next command
+		if i > 0 && b.size > batchSoftLimitBytes { // leave the rest to the next command
 			rest := slices.DeleteFunc(slices.Clone(inputs[i:]), func(in input) bool { return in.name == "" })
-			p.inputs, p.nodesStale = append(rest, p.inputs...), true // the others are found again
+			p.inputs, p.nodesStale = append(rest, p.inputs...), true // inputs without a record are derived again
 			break
 		}
-		if err := b.deal(ctx, in); err != nil {
+		if err := b.stepInput(ctx, in); err != nil {
 			return err
 		}
 	}
-	if b.worth { // else the state has taken them all the same
+	if b.needsCommit { // otherwise the inputs changed only the in-memory state
 		err := b.commit(ctx)
 		if errors.Is(err, clusdb.ErrTooLarge) && (len(inputs) == 1 || p.oneAtATime) {
 			err = b.tooLarge(ctx, err, inputs[len(inputs)-1])
@@ -82,18 +83,19 @@ func newBatch(p *planner, now time.Duration) *batch {
 	return b
 }
 
-// deal has an input decided on, unless it was already, and notes what follows from it.
-func (b *batch) deal(ctx context.Context, in input) error {
+// stepInput runs failover.Step for an input, unless it is a duplicate, and adds the results to the
+// batch.
+func (b *batch) stepInput(ctx context.Context, in input) error {
 	if in.name != "" {
 		b.set(in.name, nil)
-		b.worth = true
+		b.needsCommit = true
 	}
 	e := in.event
 	if in.num > 0 && b.repeated(e, in.num) {
 		return nil
 	}
 	if in.from != 0 {
-		b.worth = true // the node waits for a plan that has seen it
+		b.needsCommit = true // the node waits for a plan that acknowledges it
 		for id, s := range in.states {
 			if err := b.json(statusRecord(id), s); err != nil {
 				return err
@@ -109,14 +111,15 @@ func (b *batch) deal(ctx context.Context, in input) error {
 	return b.take(e, actions)
 }
 
-// errDecide is a mistake in package failover.
-var errDecide = errors.New("a decision failed")
+// errDecide indicates a bug in package failover.
+var errDecide = errors.New("failover planning failed")
 
-// decide is Step. A panic there would otherwise end the leader, and then the next one.
+// decide calls failover.Step and turns a panic into an error. The panic would otherwise crash each
+// leader in turn.
 func (p *planner) decide(e failover.Event) (actions []failover.Action, err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			e.Config = nil // it is long, and in the database
+			e.Config = nil // too long to log, and available in the database
 			err = fmt.Errorf("%w: %s: %v\n%s", errDecide, describe(e), r, debug.Stack())
 		}
 	}()
@@ -129,9 +132,10 @@ func (p *planner) decide(e failover.Event) (actions []failover.Action, err error
 // codeInternal is ERROR_INTERNAL_ERROR.
 const codeInternal = 1359
 
-// reject removes a record that cannot be dealt with, so that the others are. The state is of no use any more.
+// reject deletes an input that cannot be processed, so that it does not block the others. The
+// planner must then reload its state.
 func (p *planner) reject(ctx context.Context, in input) error {
-	p.e.hearsay.forget(in.from)
+	p.e.directReports.forget(in.from)
 	if in.name == "" {
 		return nil
 	}
@@ -144,23 +148,26 @@ func (p *planner) reject(ctx context.Context, in input) error {
 	})
 }
 
-// tooLarge deals with an input whose plan no command takes. A request that has a buffer is refused. With others it is the buffers of earlier ones that go:
-// that of a request which was accepted, and had to wait, is given to each member of the group later, and nothing else in a plan is without bounds.
+// tooLarge handles an input whose plan exceeds the command size. A request with a buffer is
+// refused. For any other input, the buffers of earlier requests are dropped, if there are any. The
+// buffer of a delayed request is copied to every member of the group, and is the only unbounded
+// part of a plan.
 func (b *batch) tooLarge(ctx context.Context, err error, in input) error {
 	most := slices.MaxFunc(b.names, func(a, c string) int { return cmp.Compare(len(b.writes[a]), len(b.writes[c])) })
-	err = fmt.Errorf("%w: %d octets, %d of them in the record %s", err, b.size, len(b.writes[most]), most)
+	err = fmt.Errorf("%w: %d bytes, %d of them in the record %s", err, b.size, len(b.writes[most]), most)
 	if r := in.event.Request; r == nil || r.Input == nil {
-		if lighter, failed := b.lighten(ctx); lighter || failed != nil {
-			b.p.e.log.Error().Err(err).Msg("what clients have sent along for resources is left out")
+		if dropped, failed := b.dropBuffers(ctx); dropped || failed != nil {
+			b.p.e.log.Error().Err(err).Msg("dropped client input buffers because the plan is too large")
 			return errors.Join(err, failed)
 		}
 	}
 	return errors.Join(err, b.p.reject(ctx, in))
 }
 
-// lighten removes the buffers of requests from the committed records of what the batch has touched, and says whether there were any.
-func (b *batch) lighten(ctx context.Context) (bool, error) {
-	lighter := false
+// dropBuffers removes request buffers from the committed records of the objects that the batch
+// touches. It reports whether there were any.
+func (b *batch) dropBuffers(ctx context.Context) (bool, error) {
+	dropped := false
 	err := b.p.e.db.Commit(ctx, clusdb.Who{Call: planCall}, func(tx *clusdb.Tx) error {
 		changed := map[string]any{}
 		for id := range b.touched {
@@ -179,17 +186,17 @@ func (b *batch) lighten(ctx context.Context) (bool, error) {
 				r.Input, changed[resourceRecord(id)] = nil, r
 			}
 		}
-		lighter = len(changed) > 0
+		dropped = len(changed) > 0
 		errs := []error{tx.RequireTerm(b.p.term)}
 		for name, v := range changed {
 			errs = append(errs, put(tx, name, v))
 		}
 		return errors.Join(errs...)
 	})
-	return lighter, err
+	return dropped, err
 }
 
-// repeated says whether a report was stepped already, and notes that it is now.
+// repeated reports whether a report was already stepped, and otherwise marks it as stepped.
 func (b *batch) repeated(e failover.Event, number uint64) bool {
 	s := b.next.Seen[e.Node]
 	if e.Incarnation < s.Incarnation || e.Incarnation == s.Incarnation && number <= s.Number {
@@ -216,11 +223,11 @@ func (b *batch) json(name string, v any) error {
 	return nil
 }
 
-// take notes what a step has changed and wants.
+// take adds the changed records and the actions of a step to the batch.
 func (b *batch) take(e failover.Event, actions []failover.Action) error {
 	p := b.p
 	c := p.state.Changed
-	b.worth = b.worth || len(actions) > 0 || c.Cluster
+	b.needsCommit = b.needsCommit || len(actions) > 0 || c.Cluster
 	errs := []error{
 		records(b, groupsAt, c.Groups, p.state.Live.Groups),
 		records(b, resourcesAt, c.Resources, p.state.Live.Resources),
@@ -241,13 +248,13 @@ func (b *batch) take(e failover.Event, actions []failover.Action) error {
 		} else {
 			b.set(nodeRecord(id), nil)
 		}
-		b.worth = true
+		b.needsCommit = true
 	}
 	if e.Kind == failover.EventNodeDown {
-		for name := range p.spares[e.Incarnation] {
+		for name := range p.cleanup[e.Incarnation] {
 			b.set(name, nil)
 		}
-		delete(p.spares, e.Incarnation)
+		delete(p.cleanup, e.Incarnation)
 		b.set(fenceRecord(failover.Place{Node: e.Node, Incarnation: e.Incarnation}), nil)
 	}
 	for _, a := range actions {
@@ -256,8 +263,9 @@ func (b *batch) take(e failover.Event, actions []failover.Action) error {
 	return errors.Join(errs...)
 }
 
-// forgetPast makes the records of groups and resources small. No decision depends on what it drops.
-func (b *batch) forgetPast() error {
+// trimHistory drops past decisions from group and resource records to shrink the batch. Step does
+// not depend on them.
+func (b *batch) trimHistory() error {
 	for id, r := range b.p.state.Live.Resources {
 		if b.writes[resourceRecord(id)] == nil || r.Why == nil {
 			continue
@@ -268,10 +276,10 @@ func (b *batch) forgetPast() error {
 		}
 	}
 	for id, g := range b.p.state.Live.Groups {
-		if !b.touched[id] || len(g.Why) <= past {
+		if !b.touched[id] || len(g.Why) <= trimmedHistoryLen {
 			continue
 		}
-		g.Why = g.Why[:past:past]
+		g.Why = g.Why[:trimmedHistoryLen:trimmedHistoryLen]
 		if err := b.json(groupRecord(id), g); err != nil {
 			return err
 		}
@@ -281,7 +289,7 @@ func (b *batch) forgetPast() error {
 
 func records[V any](b *batch, at string, changed map[string]bool, live map[string]*V) error {
 	for id := range changed {
-		b.worth = true
+		b.needsCommit = true
 		b.touched[id] = true
 		l := live[id]
 		if l == nil {
@@ -295,7 +303,7 @@ func records[V any](b *batch, at string, changed map[string]bool, live map[strin
 	return nil
 }
 
-// forget deletes the record of an action that is over.
+// forget deletes the record of a finished action.
 func (b *batch) forget(resource string) {
 	if b.p.orders[resource] {
 		b.set(actionRecord(resource), nil)
@@ -303,7 +311,7 @@ func (b *batch) forget(resource string) {
 	}
 }
 
-// action notes one action.
+// action adds one action to the batch.
 func (b *batch) action(a failover.Action) error {
 	switch a.Kind {
 	case failover.ActionOnline, failover.ActionOffline, failover.ActionTerminate:
@@ -327,7 +335,7 @@ func (b *batch) action(a failover.Action) error {
 	return nil
 }
 
-// listens says whether an incarnation is there to read its reply.
+// listens reports whether an incarnation is up, and so can read its reply.
 func (b *batch) listens(inc uint64) bool {
 	for _, n := range b.p.state.Live.Nodes {
 		if n.Up && n.Incarnation == inc {
@@ -343,11 +351,11 @@ func (b *batch) history(a failover.Action) error {
 	return b.json(name, Entry{Time: b.wall, At: b.now, Action: a})
 }
 
-// commit makes a command of it.
+// commit commits the batch as one command.
 func (b *batch) commit(ctx context.Context) error {
 	p := b.p
-	if b.size > full {
-		if err := b.forgetPast(); err != nil {
+	if b.size > trimHistoryAtBytes {
+		if err := b.trimHistory(); err != nil {
 			return err
 		}
 	}
@@ -364,7 +372,8 @@ func (b *batch) commit(ctx context.Context) error {
 	return p.e.at(afterCommit)
 }
 
-// write is the transaction of the command. It fails when something that the plan builds on has changed.
+// write is the transaction of the command. It fails if the data that the plan is based on has
+// changed.
 func (b *batch) write(tx *clusdb.Tx) error {
 	p := b.p
 	if err := tx.RequireTerm(p.term); err != nil {
@@ -375,7 +384,7 @@ func (b *batch) write(tx *clusdb.Tx) error {
 		return err
 	}
 	if was != nil && was.Version != p.plan.Version || was == nil && p.plan.Version != 0 {
-		return fmt.Errorf("%w: plan version", errAnew)
+		return fmt.Errorf("%w: plan version", errReload)
 	}
 	if err := b.current(tx); err != nil {
 		return err
@@ -399,7 +408,8 @@ func (b *batch) write(tx *clusdb.Tx) error {
 	return tx.AdvanceClusterTime(b.now)
 }
 
-// current checks that the registry has of the touched objects what the plan was made with, and lets a later change conflict.
+// current checks that the configuration of the touched objects is the one that was planned with.
+// Reading their keys makes a later change conflict.
 func (b *batch) current(tx *clusdb.Tx) error {
 	for id := range b.touched {
 		key, ok := b.p.keys[id]
@@ -408,7 +418,7 @@ func (b *batch) current(tx *clusdb.Tx) error {
 		}
 		info, err := tx.Key(key)
 		if errors.Is(err, clusdb.ErrKeyDeleted) {
-			return fmt.Errorf("%w: %s was deleted", errAnew, id)
+			return fmt.Errorf("%w: %s was deleted", errReload, id)
 		}
 		if err != nil {
 			return err
@@ -421,13 +431,14 @@ func (b *batch) current(tx *clusdb.Tx) error {
 			return err
 		}
 		if !same {
-			return fmt.Errorf("%w: %s was changed", errAnew, id)
+			return fmt.Errorf("%w: %s was changed", errReload, id)
 		}
 	}
 	return nil
 }
 
-// same says whether a changed object is to failover what it was. A script that writes descriptions must not hold up the plan for a lost node.
+// same reports whether a changed object still has the same failover configuration. A script that
+// keeps writing descriptions must not delay the plan for a lost node.
 func (p *planner) same(tx *clusdb.Tx, now clusdb.KeyInfo) (bool, error) {
 	was := p.loader.seen[now.ID]
 	if was == nil || was.changed != p.known[now.ID] { // a plan has written to it since it was read
@@ -445,7 +456,7 @@ func (p *planner) same(tx *clusdb.Tx, now clusdb.KeyInfo) (bool, error) {
 	return reflect.DeepEqual(is, was), nil
 }
 
-// persist writes a value of the registry.
+// persist writes the registry value of an ActionPersist.
 func (b *batch) persist(tx *clusdb.Tx, a failover.Action) error {
 	var path string
 	switch {
@@ -458,7 +469,7 @@ func (b *batch) persist(tx *clusdb.Tx, a failover.Action) error {
 	}
 	key, err := tx.OpenKey(clusdb.Root, path)
 	if errors.Is(err, clusdb.ErrNotFound) {
-		return fmt.Errorf("%w: %s was deleted", errAnew, path)
+		return fmt.Errorf("%w: %s was deleted", errReload, path)
 	}
 	if err != nil {
 		return err

@@ -17,8 +17,8 @@ func (e *Engine) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	e.ended = ctx.Done()
-	planning, acting := e.hearsay.planning, newInbox()
-	e.db.OnTold(e.hearsay.put)
+	planning, acting := e.directReports.planning, newInbox()
+	e.db.OnTold(e.directReports.put)
 	watcher := e.db.WatchCommitted(0)
 	defer watcher.Close()
 	e.lookUp()
@@ -50,7 +50,7 @@ func (e *Engine) run(ctx context.Context) error {
 	}
 }
 
-// point is a place where a test can let something fail.
+// point is a place where tests can inject a failure.
 type point string
 
 const (
@@ -69,14 +69,14 @@ func (e *Engine) at(p point) error {
 	return e.hook(p)
 }
 
-// inbox queues the changes of the database for one goroutine, without bound: a planner that waits for a commit must not stop the
-// watch, which is what tells callers their replies.
+// inbox queues database changes for one goroutine. It is unbounded, because a planner that waits
+// for a commit must not block the watch, which delivers replies to callers.
 type inbox struct {
-	ready chan struct{} // has one element when there may be something
+	ready chan struct{} // signals that there may be changes
 
 	mu      sync.Mutex // protects the following
 	changes []*clusdb.Change
-	lost    bool // some were dropped: read everything anew
+	lost    bool // changes were dropped: reload everything
 }
 
 func newInbox() *inbox { return &inbox{ready: make(chan struct{}, 1)} }
@@ -115,11 +115,11 @@ func (b *inbox) take() (changes []*clusdb.Change, lost bool) {
 type waiters struct {
 	mu    sync.Mutex // protects the following
 	at    map[string]waiter
-	spent []string // records that were taken: the next command of this node deletes them
+	spent []string // consumed records, which this node's next request deletes
 }
 
 type waiter struct {
-	from uint64 // incarnation that answers; 0: the planner, wherever it is
+	from uint64 // the answering incarnation; 0 for the planner
 	c    chan arrival
 }
 
@@ -128,7 +128,8 @@ type arrival struct {
 	err  error
 }
 
-// expect makes the channel that gets the record of a name, or an error when the incarnation that waits, or the one that answers, is over.
+// expect returns a channel that receives the named record. It receives an error instead if the
+// waiting or the answering incarnation goes down.
 func (w *waiters) expect(name string, from uint64) <-chan arrival {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -146,7 +147,8 @@ func (w *waiters) forget(name string) {
 	delete(w.at, name)
 }
 
-// give hands a record to whom it is for, if that is somebody of this incarnation. One who no longer waits leaves it to be deleted.
+// give delivers a record to its waiter and schedules its deletion. A record for this incarnation is
+// deleted even if its caller has stopped waiting.
 func (w *waiters) give(name string, data []byte, incarnation uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -161,24 +163,25 @@ func (w *waiters) give(name string, data []byte, incarnation uint64) {
 	}
 }
 
-// spend has records deleted.
+// spend schedules records for deletion.
 func (w *waiters) spend(names ...string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.spent = append(w.spent, names...)
 }
 
-// ownerOf is the incarnation that a reply or answer is for: all their places have names of the same length.
+// ownerOf returns the incarnation that a reply or answer is for. Both prefixes have the same
+// length.
 func ownerOf(name string) uint64 { return incarnationOf(name[len(repliesAt):], "") }
 
-// names lists what is waited for.
+// names returns the names of the awaited records.
 func (w *waiters) names() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Collect(maps.Keys(w.at))
 }
 
-// over ends the waits of incarnations that are over: nobody replies to them any more, and they reply to nobody.
+// over fails the waits whose waiting or answering incarnation has ended.
 func (w *waiters) over(is func(incarnation uint64) bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -186,7 +189,7 @@ func (w *waiters) over(is func(incarnation uint64) bool) {
 		var err error
 		switch {
 		case is(ownerOf(n)):
-			err = fmt.Errorf("%w: this node was barred", clusdb.ErrOutcomeUnknown)
+			err = fmt.Errorf("%w: this node's incarnation was revoked", clusdb.ErrOutcomeUnknown)
 		case to.from != 0 && is(to.from):
 			err = fmt.Errorf("%w: the node that was asked went down", clusdb.ErrOutcomeUnknown)
 		default:
@@ -197,7 +200,7 @@ func (w *waiters) over(is func(incarnation uint64) bool) {
 	}
 }
 
-// takeSpent gives the records to delete.
+// takeSpent returns and clears the list of records to delete.
 func (w *waiters) takeSpent() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -206,10 +209,10 @@ func (w *waiters) takeSpent() []string {
 	return s
 }
 
-// wake gives replies and answers to those who wait for them.
+// wake delivers the replies and answers in a change to their waiters.
 func (e *Engine) wake(c *clusdb.Change) {
 	for i := range c.Ops {
-		switch o := &c.Ops[i]; o.Kind { //nolint:exhaustive // the rest is nobody's reply
+		switch o := &c.Ops[i]; o.Kind { //nolint:exhaustive // no other change is a reply
 		case clusdb.VolatileSet:
 			if strings.HasPrefix(o.Value.Name, repliesAt) || strings.HasPrefix(o.Value.Name, answersAt) {
 				inc, _ := e.db.RunLease()
@@ -227,7 +230,7 @@ func (e *Engine) wake(c *clusdb.Change) {
 	}
 }
 
-// lookUp reads, after changes were lost, what callers wait for.
+// lookUp reads the awaited records from the database, after the watch has lost changes.
 func (e *Engine) lookUp() {
 	err := e.read(func(tx *clusdb.Tx) error {
 		for _, name := range e.waiting.names() {
@@ -257,6 +260,6 @@ func (e *Engine) lookUp() {
 		return err
 	})
 	if err != nil {
-		e.log.Warn().Err(err).Msg("replies not read")
+		e.log.Warn().Err(err).Msg("failed to read pending replies")
 	}
 }

@@ -22,7 +22,7 @@ import (
 	"clusd/resmon/types"
 )
 
-// story takes a group through what can happen to it without a death: all of its steps are decided anew each time.
+// story takes a group through a repeatable series of operations, without any node loss.
 func (w *world) story() {
 	w.t.Helper()
 	a, b := w.list[0], w.list[1]
@@ -38,11 +38,11 @@ func (w *world) story() {
 	b.until(failover.GroupOffline, 0)
 }
 
-// A leader change, or a loss of changes, at any point of the story neither repeats nor forgets an action.
+// A leader change or lost changes at any point of the story neither repeat nor drop an action.
 func TestLeaderChangeAtEachStep(t *testing.T) {
 	w := newWorld(t, 2)
 	w.group("g", "r1", "r2")
-	w.story() // so that the group begins each one where it ends
+	w.story() // so that each run begins in the state in which it ends
 	before := w.commands()
 	w.story()
 	want := since(w.commands(), before)
@@ -77,7 +77,7 @@ func TestLeaderChangeAtEachStep(t *testing.T) {
 	}
 }
 
-// A group leaves a node that dies, leader or not, after the end of the dead node's lease; the node comes back empty.
+// A group leaves a dead node, leader or not, after its lease has expired. The node returns empty.
 func TestNodeDies(t *testing.T) {
 	w := newHastyWorld(t, 3)
 	w.group("g", "r1", "r2", "r3")
@@ -109,7 +109,7 @@ func TestNodeDies(t *testing.T) {
 	}
 }
 
-// owner gives the node on which the group g is online, as m has it; 0: none.
+// owner returns the node on which group g is online according to m, or 0.
 func (m *machine) owner() (owner uint32, err error) {
 	err = m.db.View(m.w.t.Context(), func(tx *clusdb.Tx) error {
 		g, verr := m.e.ViewGroup(tx, "g")
@@ -121,7 +121,7 @@ func (m *machine) owner() (owner uint32, err error) {
 	return owner, err
 }
 
-// settle has the group g moved to a node until it is there: on a slow machine a lease may end meanwhile.
+// settle moves group g to a node, and retries, because a lease may expire on a slow machine.
 func (m *machine) settle(on uint32) {
 	m.w.t.Helper()
 	deadline := time.Now().Add(limit)
@@ -144,14 +144,16 @@ func (m *machine) settle(on uint32) {
 	}
 }
 
-// What is found running before a node is Up is stopped, and the node stays out of the cluster until it is.
+// A resource that is found running before a node is Up is stopped. The node stays out of the
+// cluster until then.
 func TestProbe(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "r1", "r2")
 	m := w.list[0]
-	w.must(m.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error { // clients may write anything: it keeps no node away
+	w.must(m.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
+		// Invalid registry data must not keep a node out.
 		bad, _, err := tx.CreateKey(clusdb.Root, clusdb.KeyResources+`\bad`, nil)
-		r1, rerr := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\r1`) // of which only a part can be read, and which is found all the same
+		r1, rerr := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\r1`) // only partly readable, but still found
 		return errors.Join(err, rerr, tx.SetDWord(bad, clusdb.ValName, 1), tx.SetString(r1, clusdb.ValDependencies, `([\])`))
 	}))
 	m.die()
@@ -196,7 +198,7 @@ func TestProbe(t *testing.T) {
 	}
 }
 
-// A failed resource is restarted, and what its failures led to is told.
+// A failed resource is restarted, and Ask explains what followed from its failures.
 func TestFailureAndQuestions(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "r1", "r2")
@@ -204,7 +206,8 @@ func TestFailureAndQuestions(t *testing.T) {
 	m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
 	m.until(failover.GroupOnline, 1)
 	before := w.commands()
-	w.must(m.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error { // the trace has to know that, though it is no reason for a plan
+	w.must(m.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
+		// The trace must record this change, although it causes no plan.
 		r2, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\r2`)
 		return errors.Join(err, tx.SetDWord(r2, "RestartDelay", 100))
 	}))
@@ -258,7 +261,7 @@ func TestFailureAndQuestions(t *testing.T) {
 	}
 }
 
-// A resource that says that its node cannot run it is not tried there again: the group goes to another.
+// A resource that reports that its node cannot run it is not retried there. Its group moves.
 func TestFailsHere(t *testing.T) {
 	w := newWorld(t, 2)
 	w.group("g", "r1")
@@ -274,7 +277,8 @@ func TestFailsHere(t *testing.T) {
 	}
 }
 
-// What a guardian stops and may go on is started again where it is, however often, and a failure after that counts as the first.
+// Resources that the guardian halts restart in place any number of times. A later failure counts as
+// the first.
 func TestHalted(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "r1", "r2")
@@ -297,7 +301,7 @@ func TestHalted(t *testing.T) {
 	for range 3 { // RestartThreshold is 1
 		again(m.mon.Halt)
 	}
-	for range 3 { // what may not start for want of a lease has not failed either
+	for range 3 { // a start refused for lack of a lease is not a failure either
 		again(func() {
 			if !m.mon.Fail("r2", "refused: "+guard.LeaseOver) {
 				t.Fatal("r2 does not run")
@@ -311,7 +315,8 @@ func TestHalted(t *testing.T) {
 	})
 }
 
-// A node that cannot stop a resource has its guardian end the lease, if that can fence it; no renewal brings the lease back.
+// A node that cannot stop a resource lets its lease expire, if it can be fenced. No renewal
+// restores the lease.
 func TestFence(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "r1")
@@ -349,7 +354,7 @@ func TestFence(t *testing.T) {
 	await(true, "the node does not run anything again")
 }
 
-// A control code that a node does not answer because it dies is answered by its death.
+// A pending control code fails when its target node dies.
 func TestControlOfDead(t *testing.T) {
 	w := newHastyWorld(t, 3)
 	asked, block := make(chan struct{}), make(chan struct{})
@@ -375,7 +380,7 @@ func TestControlOfDead(t *testing.T) {
 	dead.stop()
 }
 
-// A decision that panics takes no node down: the request is answered, and the next one is decided.
+// A panic in Step crashes no node. The request is answered, and the next one is decided.
 func TestPanic(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "r1")
@@ -421,7 +426,8 @@ func TestControl(t *testing.T) {
 	}
 }
 
-// Whoever loses changes reads all again: a control code that is being carried out is not begun anew, and what runs gets its new properties.
+// After lost changes, a node reads all records again. A control code in progress is not repeated,
+// and running resources get their new properties.
 func TestLostChanges(t *testing.T) {
 	w := newWorld(t, 2)
 	w.group("g", "r1")
@@ -433,7 +439,7 @@ func TestLostChanges(t *testing.T) {
 	var asked atomic.Int32
 	held, over := make(chan struct{}), make(chan error, 1)
 	release := sync.OnceFunc(func() { close(held) })
-	defer release() // the node waits for it at its end
+	defer release() // the node waits for it when it stops
 	b.mon.Answer(func(r resmon.ControlRequest) ([]byte, uint32) {
 		if r.Code == slow {
 			asked.Add(1)
@@ -474,7 +480,8 @@ func TestLostChanges(t *testing.T) {
 	w.must(<-over)
 }
 
-// What runs hears of new properties of what it depends on, as a name does of another address.
+// A running resource receives the changed properties of its providers, such as the new address of a
+// name.
 func TestChangedProvider(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "r1", "r2")
@@ -513,8 +520,8 @@ func TestLeave(t *testing.T) {
 	a.until(failover.GroupOnline, 1)
 }
 
-// Who asks and hangs up leaves no record behind: the next request of the node deletes the reply. A resource that is deleted is closed, and the node
-// forgets it.
+// A cancelled request leaves no record, because the node's next request deletes the reply. A
+// deleted resource is closed and forgotten.
 func TestNothingLeft(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "r1")
@@ -542,7 +549,7 @@ func TestNothingLeft(t *testing.T) {
 	if _, err := m.e.Do(ctx, w.who, failover.Request{Kind: failover.RequestOfflineGroup, Object: "g"}); !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
-	for range 2 { // the first deletes what is left, the second the reply to the first
+	for range 2 { // the first deletes the leftovers, the second the reply to the first
 		m.do(failover.Request{Kind: failover.RequestOfflineGroup, Object: "g"})
 	}
 	replies := 0

@@ -10,9 +10,9 @@ import (
 	"clusd/resmon/guard"
 )
 
-// This file is what executor makes of the monitor's events: results of actions, and what resources do by themselves.
+// This file turns the monitor's events into action results and health reports.
 
-// event takes an event of the monitor.
+// event handles an event of the monitor.
 func (x *executor) event(ev resmon.Event) {
 	text := ""
 	x.halts(ev)
@@ -23,9 +23,9 @@ func (x *executor) event(ev resmon.Event) {
 		x.send(failover.Event{Kind: failover.EventResumed, Count: len(ev.Resources), Duration: ev.Duration})
 		return
 	case resmon.HostLost:
-		text = "a resource host is lost"
+		text = "lost a resource host"
 	case resmon.FoundLeft:
-		text = "left running by an earlier run"
+		text = "found a resource left running by a previous process"
 	case resmon.Guardian:
 		text = "the guardian was replaced"
 	}
@@ -39,7 +39,7 @@ func (x *executor) event(ev resmon.Event) {
 		x.result(a, ev)
 	case x.left[ev.Resource] != nil:
 		x.clear(ev)
-	case x.out: // it is of an incarnation that is over
+	case x.out: // the event belongs to an ended incarnation
 	case x.asked[ev.Number]:
 		x.found(ev)
 	default:
@@ -47,7 +47,8 @@ func (x *executor) event(ev resmon.Event) {
 	}
 }
 
-// halts notes what the guardian stops: all that runs and is not spared, and what is given to the monitor until it has ended that.
+// halts tracks which resources the guardian stops: all running ones that it does not spare, and all
+// that are started before the halt ends.
 func (x *executor) halts(ev resmon.Event) {
 	switch ev.Kind { //nolint:exhaustive // the others are of resources
 	case resmon.Halting:
@@ -57,15 +58,16 @@ func (x *executor) halts(ev resmon.Event) {
 				r.halted = ev.Reason
 			}
 		}
-	case resmon.Halted, resmon.Guardian: // it has ended, or another begins afresh
+	case resmon.Halted, resmon.Guardian: // the halt has ended, or a new guardian has started
 		x.halting = ""
 		x.retire()
 	}
 }
 
-// excuse says of a failure that the guardian was the cause, if it was: it has stopped the resource, or did not let it start. The answer to an Online
-// may be heard only after that: then the failure has the guardian's reason.
-func (x *executor) excuse(r *run, e *failover.Event) {
+// markHalted changes a failure to OutcomeHalted if the guardian stopped the resource or refused its
+// start. The result of an Online may arrive after the halt has ended. It is then recognized by the
+// guardian's reason.
+func (x *executor) markHalted(r *run, e *failover.Event) {
 	halted := strings.Contains(e.Text, guard.LeaseOver) || e.Text != "" && e.Text == x.lastHalt
 	if r != nil && r.halted != "" {
 		halted, e.Text = true, r.halted
@@ -75,7 +77,7 @@ func (x *executor) excuse(r *run, e *failover.Event) {
 	}
 }
 
-// result reports what became of an action, or how far it is.
+// result reports the result or the progress of an action.
 func (x *executor) result(a failover.Action, ev resmon.Event) {
 	r := x.runs[ev.Resource]
 	e := failover.Event{
@@ -84,11 +86,11 @@ func (x *executor) result(a failover.Action, ev resmon.Event) {
 	switch ev.Kind { //nolint:exhaustive // the others end no action
 	case resmon.Onlined:
 		if e.Outcome = failover.OutcomeOnline; r != nil {
-			r.halted = x.halting // what was stopped before is no excuse any more
+			r.halted = x.halting // an earlier halt does not explain later failures
 		}
 	case resmon.OnlineFailed, resmon.OpenFailed:
 		e.Outcome, e.Code, e.Retry = failover.OutcomeFailed, failover.CodeResourceFailed, failover.Retry(ev.Retry)
-		x.excuse(r, &e)
+		x.markHalted(r, &e)
 	case resmon.Stopped:
 		e.Outcome = failover.OutcomeStopped
 		delete(x.runs, a.Resource)
@@ -113,8 +115,8 @@ func (x *executor) result(a failover.Action, ev resmon.Event) {
 		x.signs(ev, r)
 	}
 	x.row.End(a, a.Kind.Succeeded(e.Outcome))
-	x.goOn()
-	if len(x.runs) == 0 { // a guardian that has nothing to stop at the end of the lease says nothing
+	x.beginReady()
+	if len(x.runs) == 0 { // a guardian with nothing to stop sends no event at lease expiry
 		x.retire()
 	}
 }
@@ -123,7 +125,7 @@ func (x *executor) status(ev resmon.Event) Status {
 	return Status{Node: x.e.node, Incarnation: x.inc, Host: ev.Host, Text: ev.Text, Information: ev.StatusInformation}
 }
 
-// signs reports other signs of life than before.
+// signs reports changes in the readiness signals and the embedded failure of a resource.
 func (x *executor) signs(ev resmon.Event, r *run) {
 	if r == nil {
 		return
@@ -144,7 +146,7 @@ func (x *executor) signs(ev resmon.Event, r *run) {
 	}
 }
 
-// progressEvery bounds how often progress is committed.
+// progressEvery is the minimum interval between progress reports.
 const progressEvery = time.Second
 
 func (x *executor) progress(e failover.Event, ev resmon.Event, r *run) {
@@ -162,7 +164,7 @@ func (x *executor) progress(e failover.Event, ev resmon.Event, r *run) {
 	x.reports.add(e)
 }
 
-// health reports what a resource does by itself.
+// health handles an event of a running resource that ends no action.
 func (x *executor) health(ev resmon.Event) {
 	r := x.runs[ev.Resource]
 	if r == nil {
@@ -174,7 +176,8 @@ func (x *executor) health(ev resmon.Event) {
 	case resmon.Configured:
 		x.confirmStopTime(ev, r)
 	case resmon.Published:
-		if now := digest(ev.Published); now != r.public { // another process may have stored it, and a client changed it since
+		if now := digest(ev.Published); now != r.public {
+			// The previous process may have stored it, and a client may have changed it since.
 			r.public = now
 			x.reports.publish(ev.Resource, ev.Published)
 		}
@@ -185,7 +188,7 @@ func (x *executor) health(ev resmon.Event) {
 				Kind: failover.EventHealth, Node: x.e.node, Incarnation: x.inc, Resource: ev.Resource, Number: r.number,
 				Outcome: failover.OutcomeFailed, Code: failover.CodeResourceFailed, Text: ev.Reason,
 			}
-			x.excuse(r, &e)
+			x.markHalted(r, &e)
 			x.reports.add(e)
 		}
 	}

@@ -16,58 +16,58 @@ import (
 	"clusd/resmon/types"
 )
 
-// executor is a node's own part: it carries out the committed actions that name this node and its incarnation, and hands on what
-// became of them. Owned by the acting goroutine, but for reports and ended.
+// executor carries out the committed actions for this node and incarnation, and reports their
+// results. It is owned by its own goroutine, except for reports, the atomics and the channels.
 //
 //	    nothing is left: ReportStopped             Up: a new incarnation
 //	    or only stuck strays: ReportUnstopped
 //	out --------------------------------> cleared ------------------------> acting
 //	 ^                                                                        |
 //	 +------------------------------------------------------------------------+
-//	                          the incarnation is barred
+//	                          the incarnation is revoked
 type executor struct {
 	e       *Engine
 	reports *reporter
 	fenced  atomic.Uint64    // the incarnation that is being fenced
-	order   *failover.Action // to fence, while there is no guardian that knows whether it can
-	ended   chan uint64      // an incarnation that is barred, from the database's goroutine
-	able    chan struct{}    // actions may be carried out from now on: look for those that were passed over; one waits at most
+	order   *failover.Action // a fence order that waits for a guardian
+	ended   chan uint64      // receives a revoked incarnation from the database's goroutine
+	able    chan struct{}    // signals that actions may now be carried out
 
-	yields chan chan *Succession // asks for what a successor needs; nil is the answer while something is under way
+	yields chan chan *Succession // requests for a reload handover; the answer is nil while work is pending
 
 	leased atomic.Uint64 // the incarnation of the last run lease
 
 	inc   uint64
-	next  uint64                     // the last number that the monitor got
-	given map[uint64]failover.Action // what the monitor does now, by its number
+	next  uint64                     // the last command number given to the monitor
+	given map[uint64]failover.Action // actions in progress, by command number
 	last  map[string]uint64          // number of the newest action, by resource
-	runs  map[string]*run            // what was brought online and is not proved stopped
-	row   failover.Row               // actions that follow others
+	runs  map[string]*run            // resources started here and not proved stopped
+	row   failover.Row               // chained actions
 
-	halting  string // why the guardian stops everything now; "" when it does not
-	lastHalt string // why it has begun to do so last
+	halting  string // why the guardian is stopping resources; "" if it is not
+	lastHalt string // the reason for its last halt
 	sweep
-	out    bool            // nothing is begun here before nothing is left
-	over   uint64          // the incarnation that is over then
-	asked  map[uint64]bool // numbers of the commands that ask whether what a former process ran runs on
-	around *vicinity       // as of the last look at the database
+	out    bool            // the node has not joined: no action begins until the sweep is done
+	over   uint64          // the incarnation that ended before that
+	asked  map[uint64]bool // numbers of the Check commands sent after a reload
+	around *nodeInfo       // cached until the next database change
 
-	controls  map[string]bool // records of control codes that were begun
-	calls     sync.WaitGroup  // control codes under way
-	answering atomic.Int64    // how many
+	controls  map[string]bool // records of the control codes already begun
+	calls     sync.WaitGroup  // control codes in progress
+	answering atomic.Int64    // their count
 }
 
 // run is a resource that may run on this node.
 type run struct {
-	local       uint64 // the monitor's number of its Online
-	number      uint64 // of the action
+	local       uint64 // the monitor's command number of its Online
+	number      uint64 // the action number of its Online
 	group       string
-	signs       uint32 // of life, as reported last
+	signs       uint32 // the last reported StatusInformation
 	told        bool   // its failure was reported
-	planned     bool   // the plan has it as failed, or as on its way offline
+	planned     bool   // the plan has it as Failed or OfflinePending
 	maintenance bool
-	as          resmon.Resource // what the monitor knows of it
-	public      string          // digest of what its type has published last
+	as          resmon.Resource // the configuration that the monitor has
+	public      string          // digest of the properties that its type last published
 	halted      string          // why the guardian has stopped it; "" when it has not
 	progress    time.Time       // when progress was reported last
 	stopTime    uint32          // committed by the planner, in milliseconds
@@ -79,7 +79,7 @@ func newExecutor(e *Engine) *executor {
 	return &executor{
 		e: e, reports: newReporter(e), ended: make(chan uint64, 1), able: make(chan struct{}, 1), yields: make(chan chan *Succession),
 		given: map[uint64]failover.Action{}, last: map[string]uint64{}, runs: map[string]*run{}, asked: map[uint64]bool{}, row: failover.NewRow(),
-		controls: map[string]bool{}, sweep: newSweep(), around: &vicinity{node: e.node},
+		controls: map[string]bool{}, sweep: newSweep(), around: &nodeInfo{node: e.node},
 	}
 }
 
@@ -91,14 +91,14 @@ func (x *executor) run(ctx context.Context, in *inbox) {
 	} else {
 		x.resume(ctx)
 	}
-	again := time.NewTicker(stopAgain)
+	again := time.NewTicker(sweepTick)
 	defer again.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case inc := <-x.ended:
-			if inc >= x.inc { // else the next one has begun
+			if inc >= x.inc { // otherwise a newer incarnation has begun
 				x.stopAll(inc)
 			}
 		case answer := <-x.yields:
@@ -113,23 +113,24 @@ func (x *executor) run(ctx context.Context, in *inbox) {
 			begun := x.next
 			if x.event(ev); x.next == begun {
 				x.reports.poke()
-			} else { // a row goes on
-				time.AfterFunc(x.reports.gathering, x.reports.poke)
+			} else { // the chain continues: wait for its next result
+				time.AfterFunc(x.reports.chainReportDelay, x.reports.poke)
 			}
 		case <-again.C:
 			x.retry()
 		case <-x.able:
-			x.look(ctx, nil, false)
+			x.applyChanges(ctx, nil, false)
 		case <-in.ready:
 			changes, lost := in.take()
-			x.look(ctx, changes, lost)
+			x.applyChanges(ctx, changes, lost)
 		}
 	}
 }
 
-// fence lets the guardian fence this node, if it can: it hears of no further end of the run lease, so at this one what can be stopped
-// is, and for what cannot the watchdog fires or the machine reboots. A node that cannot be fenced goes on; the resource stays blocked
-// here, and Terminate is tried again. The order stays for as long as this incarnation, but counts only while something is blocked.
+// fence stops passing lease renewals to the guardian, if the node can be fenced. When the lease
+// expires, the guardian stops what it can. If anything remains, the watchdog fires or the machine
+// reboots. A node that cannot be fenced keeps running: the resource stays blocked, and Terminate is
+// repeated. The order lasts for the incarnation, but applies only while a resource is blocked.
 func (x *executor) fence(a failover.Action) {
 	if !x.blocked(a.Place) {
 		return
@@ -146,8 +147,8 @@ func (x *executor) fence(a failover.Action) {
 	}
 }
 
-// blocked says whether the plan has something that runs at a place of this node and cannot be stopped. It is so if that is not known: no other
-// order to fence comes.
+// blocked reports whether the plan has a resource at this place that cannot be stopped. It returns
+// true if the read fails, because the fence order is not repeated.
 func (x *executor) blocked(at failover.Place) (is bool) {
 	err := x.e.read(func(tx *clusdb.Tx) error {
 		for id := range x.runs {
@@ -160,12 +161,13 @@ func (x *executor) blocked(at failover.Place) (is bool) {
 		return nil
 	})
 	if err != nil {
-		x.e.log.Error().Err(err).Msg("not known whether a resource is blocked")
+		x.e.log.Error().Err(err).Msg("failed to check whether a resource is blocked")
 	}
 	return is || err != nil
 }
 
-// retire ends an incarnation that was to be fenced when all could be stopped after all: the next one may run resources again.
+// retire ends an incarnation that was being fenced but could stop all resources after all. The next
+// incarnation may run resources again.
 func (x *executor) retire() {
 	if x.inc != 0 && x.fenced.Load() == x.inc {
 		x.stopAll(x.inc)
@@ -185,14 +187,14 @@ func (x *executor) lease(inc uint64, until lease.Instant) {
 		return
 	}
 	select {
-	case <-x.ended: // of an earlier one
+	case <-x.ended: // drop an earlier incarnation
 	default:
 	}
 	x.ended <- inc
 }
 
-// enable has the acting goroutine look for actions: those of a new incarnation may have been committed before its lease was
-// here, or before all was cleared, and no change need come after them.
+// enable makes the executor check for actions. Those of a new incarnation may have been committed
+// before its lease arrived or the sweep ended, and no further change may follow.
 func (x *executor) enable() {
 	select {
 	case x.able <- struct{}{}:
@@ -200,7 +202,8 @@ func (x *executor) enable() {
 	}
 }
 
-// command gives the monitor something to do, under a number that rises over all incarnations of this run.
+// command sends a command to the monitor and returns its number. Numbers rise across all
+// incarnations of this process.
 func (x *executor) command(kind resmon.Kind, r resmon.Resource, a failover.Action) uint64 {
 	x.next = max(x.next+1, x.inc<<20)
 	if a.Kind != "" {
@@ -212,10 +215,11 @@ func (x *executor) command(kind resmon.Kind, r resmon.Resource, a failover.Actio
 
 func (x *executor) resource(id string) resmon.Resource {
 	r := resmon.Resource{ID: id}
-	// Clients may write anything to the registry; a part of it may do to find what runs, and to stop it.
+	// Clients can write invalid data to the registry. A partial configuration may still be enough
+	// to find and stop the resource.
 	err := x.e.read(func(tx *clusdb.Tx) (err error) { r, err = loadResource(tx, id, x.around); return err })
 	if err != nil {
-		x.e.log.Error().Err(err).Str("resource", id).Msg("resource read in part only")
+		x.e.log.Error().Err(err).Str("resource", id).Msg("failed to read the whole resource configuration")
 	}
 	if run := x.runs[id]; run != nil {
 		r.Group, r.StopTime = run.group, time.Duration(run.stopTime)*time.Millisecond
@@ -223,8 +227,8 @@ func (x *executor) resource(id string) resmon.Resource {
 	return r
 }
 
-// look takes changes of the database.
-func (x *executor) look(ctx context.Context, changes []*clusdb.Change, lost bool) {
+// applyChanges handles changes of the database.
+func (x *executor) applyChanges(ctx context.Context, changes []*clusdb.Change, lost bool) {
 	x.around.read = false
 	if inc, _ := x.e.db.RunLease(); inc != x.inc && inc != x.over && inc != 0 && !x.out {
 		x.inc, x.last, x.row, x.controls = inc, map[string]uint64{}, failover.NewRow(), map[string]bool{}
@@ -269,16 +273,16 @@ func (x *executor) look(ctx context.Context, changes []*clusdb.Change, lost bool
 			}
 		}
 	}
-	x.goOn()
+	x.beginReady()
 	for _, id := range deleted {
 		x.forget(id)
 	}
-	for id := range changed { // perhaps it can be stopped now
+	for id := range changed { // the change may have made it stoppable
 		if r := x.left[id]; r != nil {
 			r.wait = min(r.wait, 1)
 		}
 	}
-	for id, r := range x.runs { // a name follows its addresses, and one that stands for all nodes the networks
+	for id, r := range x.runs { // a name follows its addresses, and a distributed name follows the networks
 		provider := func(p types.Provider) bool { return changed[p.ID] }
 		if !x.out && (changed[id] || networks || slices.ContainsFunc(r.as.Providers, provider)) {
 			x.configure(id)
@@ -286,7 +290,7 @@ func (x *executor) look(ctx context.Context, changes []*clusdb.Change, lost bool
 	}
 }
 
-// forget leaves nothing of a resource that is no more.
+// forget closes a deleted resource and drops its state.
 func (x *executor) forget(id string) {
 	x.command(resmon.Close, resmon.Resource{ID: id}, failover.Action{})
 	delete(x.last, id)
@@ -298,22 +302,22 @@ func (x *executor) forget(id string) {
 	}
 }
 
-// configure tells the monitor that properties of a running resource, or of what it depends on, have changed.
-// It returns the number of the command.
+// configure tells the monitor that properties of a running resource, or of what it depends on, have
+// changed. It returns the number of the command.
 func (x *executor) configure(id string) uint64 {
 	r := x.configuration(id)
 	x.runs[id].as = r
 	return x.command(resmon.Configure, r, failover.Action{})
 }
 
-// configuration is what the monitor is to know of a running resource.
+// configuration returns the monitor's configuration for a running resource.
 func (x *executor) configuration(id string) resmon.Resource {
 	r := x.resource(id)
 	r.Maintenance = x.runs[id].maintenance
 	return r
 }
 
-// rescan reads all records that may be for this node.
+// rescan reads all records that may concern this node.
 func (x *executor) rescan(ctx context.Context) {
 	type found struct {
 		name string
@@ -332,15 +336,15 @@ func (x *executor) rescan(ctx context.Context) {
 		return nil
 	})
 	if err != nil {
-		x.e.log.Error().Err(err).Msg("actions not read")
+		x.e.log.Error().Err(err).Msg("failed to read pending actions")
 	}
 	for _, f := range list {
 		x.record(ctx, f.name, f.data)
 	}
-	x.goOn()
+	x.beginReady()
 }
 
-// record takes one record.
+// record handles one volatile record.
 func (x *executor) record(ctx context.Context, name string, data []byte) {
 	var err error
 	switch {
@@ -373,15 +377,15 @@ func (x *executor) record(ctx context.Context, name string, data []byte) {
 		}
 	}
 	if err != nil {
-		x.e.log.Error().Err(err).Msg("record not understood")
+		x.e.log.Error().Err(err).Msg("failed to decode a failover record")
 	}
 }
 
-// resourceChanged takes the live record of a resource.
+// resourceChanged handles the live record of a resource.
 func (x *executor) resourceChanged(id string, l *failover.ResourceLive) {
 	_, known := x.clean[id]
-	if inc, _ := x.e.db.RunLease(); inc == x.inc && inc != 0 && x.left[id] == nil && !x.blind && !known {
-		x.clean[id] = "" // it is made while this node is active
+	if inc, _ := x.e.db.RunLease(); inc == x.inc && inc != 0 && x.left[id] == nil && !x.searchFailed && !known {
+		x.clean[id] = "" // it was created while this node was active
 	}
 	x.takeProbe(id, l.Probe)
 	r := x.runs[id]
@@ -402,7 +406,8 @@ func (x *executor) resourceChanged(id string, l *failover.ResourceLive) {
 	}
 }
 
-// action takes a committed action, once. goOn follows when all that was committed with it is known, which may make what waits void.
+// action queues a committed action, once. The caller runs beginReady only after all actions of the
+// commit are queued, because a later one may cancel a waiting one.
 func (x *executor) action(a failover.Action) {
 	if a.Place.Node != x.e.node || a.Place.Incarnation != x.inc || x.out {
 		return
@@ -417,21 +422,23 @@ func (x *executor) action(a failover.Action) {
 	x.last[a.Resource] = a.Number
 	x.row.Add(a)
 	if r := x.left[a.Resource]; r != nil && !r.asked && r.pause == 0 {
-		x.inquire(a.Resource) // its start waits for that
+		x.inquire(a.Resource) // its start waits for the probe
 	}
 }
 
-// goOn begins all actions whose turn it is.
-func (x *executor) goOn() {
+// beginReady begins all actions that have nothing left to wait for.
+func (x *executor) beginReady() {
 	for a, ok := x.row.Next(x.held); ok; a, ok = x.row.Next(x.held) {
 		x.begin(a)
 	}
 }
 
-// held says that it is not known yet whether the resource of a start runs here already; or that something has failed in its group, and that the planner
-// may have decided on this before it knew. When it knows, it is in no hurry to call off what depends on the failed resource: that waits on.
+// held reports whether a start must wait. It waits until a probe has shown whether the resource
+// already runs here. It also waits while a failure in its group has not reached the plan, because
+// the start may predate the failure. A dependent of the failed resource waits even after that,
+// because the planner may cancel its start only later.
 func (x *executor) held(a failover.Action) bool {
-	if r := x.left[a.Resource]; x.blind || r != nil && r.pause == 0 {
+	if r := x.left[a.Resource]; x.searchFailed || r != nil && r.pause == 0 {
 		return true
 	}
 	for id, r := range x.runs {
@@ -445,7 +452,7 @@ func (x *executor) held(a failover.Action) bool {
 	return false
 }
 
-// begin gives an action to the monitor.
+// begin passes an action to the monitor.
 func (x *executor) begin(a failover.Action) {
 	if x.refuse(a) {
 		return
@@ -456,7 +463,7 @@ func (x *executor) begin(a failover.Action) {
 	r := x.resource(a.Resource)
 	switch a.Kind { //nolint:exhaustive // no other is given to nodes
 	case failover.ActionOnline:
-		x.dismiss(a.Resource) // one that cannot be stopped: the planner hears of that
+		x.dismiss(a.Resource) // if it is a stuck stray, the planner learns that from the action
 		x.runs[a.Resource].as, x.clean[a.Resource] = r, identity(r.Type, r.Properties)
 		x.runs[a.Resource].local = x.command(resmon.Online, r, a)
 	case failover.ActionOffline:

@@ -9,7 +9,7 @@ import (
 	"clusd/resmon"
 )
 
-// newSingle makes a world of one node, on which group g with r1 is online.
+// newSingle returns a one-node cluster on which group g with r1 is online.
 func newSingle(t *testing.T) (*world, *machine) {
 	t.Helper()
 	w := newWorld(t, 1)
@@ -20,7 +20,8 @@ func newSingle(t *testing.T) (*world, *machine) {
 	return w, m
 }
 
-// An order to fence that a node could not follow, for what could be stopped after all, is not followed by its next process, which can.
+// A node could not follow a fence order, and the resource then stopped after all. The node's next
+// process, which can fence, ignores that order.
 func TestFenceTooLate(t *testing.T) {
 	w, m := newSingle(t)
 	inc, _ := m.db.RunLease()
@@ -28,27 +29,28 @@ func TestFenceTooLate(t *testing.T) {
 	w.must(m.db.Commit(t.Context(), clusdb.Who{Call: planCall}, func(tx *clusdb.Tx) error { return put(tx, fenceRecord(order.Place), order) }))
 	m.mon.Watchdog()
 	m.replace()
-	m.do(failover.Request{Kind: failover.RequestOfflineGroup, Object: "g"}) // which it does after it has read all records
+	m.do(failover.Request{Kind: failover.RequestOfflineGroup, Object: "g"}) // handled after all records were read
 	m.until(failover.GroupOffline, 1)
 	if m.e.executor.fenced.Load() != 0 {
 		t.Error("the node is fenced")
 	}
 }
 
-// An order to fence counts if a record does not tell whether anything is blocked.
+// A fence order applies if an unreadable record hides whether a resource is blocked.
 func TestFenceUnknown(t *testing.T) {
 	w, m := newSingle(t)
-	m.stop() // from here on the test is the acting goroutine
+	m.stop() // from here on the test drives the executor
 	w.must(m.db.Commit(t.Context(), clusdb.Who{Call: planCall}, func(tx *clusdb.Tx) error { return put(tx, resourceRecord("r1"), "unreadable") }))
 	if s := m.e.executor; !s.blocked(failover.Place{Node: 1, Incarnation: s.inc}) {
 		t.Error("the order is dropped for good")
 	}
 }
 
-// An order to fence that comes while the guardian is being replaced waits for the next one, which can say whether this node can be fenced.
+// A fence order that arrives while the guardian is being replaced waits for the new one, which
+// knows whether the node can be fenced.
 func TestFenceWithoutGuardian(t *testing.T) {
 	w, m := newSingle(t)
-	m.stop() // from here on the test is the acting goroutine
+	m.stop() // from here on the test drives the executor
 	w.must(m.db.Commit(t.Context(), clusdb.Who{Call: planCall}, func(tx *clusdb.Tx) error {
 		return put(tx, resourceRecord("r1"), failover.ResourceLive{At: &failover.Place{Node: 1, Incarnation: m.e.executor.inc}, Blocked: "it hangs"})
 	}))
@@ -67,11 +69,11 @@ func TestFenceWithoutGuardian(t *testing.T) {
 	}
 }
 
-// A node that is being fenced joins anew when the last that runs there is stopped after all: at the end of the lease its guardian has nothing
-// to stop, and would let nothing start ever after.
+// A node that is being fenced rejoins when its last resource stops after all. Otherwise its
+// guardian would have nothing to stop at lease expiry, and would never allow another start.
 func TestFencedEmpty(t *testing.T) {
 	_, m := newSingle(t)
-	m.stop() // from here on the test is the acting goroutine
+	m.stop() // from here on the test drives the executor
 	s := m.e.executor
 	inc := s.inc
 	s.fenced.Store(inc)

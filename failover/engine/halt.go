@@ -2,9 +2,10 @@ package engine
 
 import "clusd/failover"
 
-// halt is for a step that has changed what is known of the cluster as a whole: once it was stopped, all nodes that are there end.
-// They learn it from a record of its own, since no node but the leader reads the plan. A node that comes up later is not in it, and
-// takes it away.
+// halt updates the halt record after a step has changed the cluster's live state. When a shutdown
+// has finished, the record lists the incarnations that must exit. It is a separate record because
+// only the leader reads the plan. A node that comes up later is not listed, and its arrival deletes
+// the record.
 func (b *batch) halt() error {
 	d := b.p.state.Live.Cluster.Shutdown
 	if d == nil || !d.Done {
@@ -20,14 +21,15 @@ func (b *batch) halt() error {
 	return b.json(haltRecord, runs)
 }
 
-// halted reads that record; data is nil when it was taken away.
+// halted closes e.stopped if the halt record lists this incarnation. data is nil if the record was
+// deleted.
 func (e *Engine) halted(data []byte) {
 	if len(data) == 0 {
 		return
 	}
 	var runs []failover.Place
 	if err := decode(haltRecord, data, &runs); err != nil {
-		e.log.Error().Err(err).Msg("end of the cluster not understood")
+		e.log.Error().Err(err).Msg("failed to decode the cluster shutdown record")
 		return
 	}
 	inc, _ := e.db.RunLease()

@@ -10,8 +10,8 @@ import (
 	"clusd/resmon"
 )
 
-// When the cluster is stopped, all its nodes are told to end, and what ran is offline. A node that comes up later is not told, and
-// runs everything again.
+// A cluster shutdown takes all resources offline and makes all nodes exit. A node that comes up
+// later keeps running and starts the resources again.
 func TestHalt(t *testing.T) {
 	w := newWorld(t, 3)
 	w.group("g", "r1", "r2")
@@ -49,7 +49,7 @@ func TestHalt(t *testing.T) {
 	}
 }
 
-// Maintenance mode is still there when the whole cluster was off.
+// Maintenance mode survives a cold start.
 func TestMaintenanceKept(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "r1")
@@ -87,7 +87,8 @@ func TestMaintenanceKept(t *testing.T) {
 	}
 }
 
-// A resource that came online as the guardian had just stopped everything has no excuse when it fails later, unless that is what has stopped it.
+// A resource that came online just after a halt counts as failed when it fails later, unless the
+// halt stopped it.
 func TestFailsAfterHalt(t *testing.T) {
 	const halt = "the run lease ends"
 	for reason, want := range map[string]failover.Outcome{"it has burnt down": failover.OutcomeFailed, halt: failover.OutcomeHalted} {

@@ -10,8 +10,8 @@ import (
 	"clusd/failover"
 )
 
-// TestIncidents decides again what real clusters have decided. An incident becomes a case by copying the trace of the node that led to testdata;
-// UPDATE=1 writes down what is decided now: read the diff.
+// TestIncidents replays the traces of real clusters. To add an incident, copy the leader's trace to
+// testdata. UPDATE=1 records the current decisions; review the diff.
 func TestIncidents(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.jsonl")
 	if err != nil || len(files) == 0 {
@@ -34,7 +34,7 @@ func TestIncidents(t *testing.T) {
 	}
 }
 
-// decideAgain gives a trace with the actions that its events lead to now.
+// decideAgain returns a trace with the actions that its events currently produce.
 func decideAgain(t *testing.T, trace []byte) []byte {
 	t.Helper()
 	var out bytes.Buffer

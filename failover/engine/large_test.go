@@ -11,7 +11,7 @@ import (
 	"clusd/resmon"
 )
 
-// A request whose plan is too large for a command is refused, and holds up nothing else.
+// A request whose plan is too large for a command is refused, and blocks no other input.
 func TestTooLarge(t *testing.T) {
 	w := newWorld(t, 1)
 	var members []string
@@ -28,7 +28,7 @@ func TestTooLarge(t *testing.T) {
 	m.until(failover.GroupOnline, 1)
 }
 
-// A move whose buffer becomes too large only when it begins, as each member gets it, goes on without.
+// A move continues without its buffer if the copies for all members make the plan too large.
 func TestTooLargeLater(t *testing.T) {
 	w := newWorld(t, 2)
 	var members []string
@@ -49,7 +49,7 @@ func TestTooLargeLater(t *testing.T) {
 	}
 }
 
-// Names without measure, of a key or in a value, hold up no plan.
+// Very long key names and values do not block planning.
 func TestLongNames(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "r1")

@@ -13,9 +13,11 @@ import (
 	"clusd/failover"
 )
 
-// This file is the only one that maps registry keys to failover.Config. See also monitored.go, for the other half of a resource.
+// This file maps registry keys to failover.Config. monitored.go reads the part of a resource that
+// the monitor needs.
 
-// Names of properties that clusdb does not spell. They are stored as Windows names them, on the object's key.
+// Property names for which clusdb has no constant. They are stored on the object's key under their
+// Windows names.
 const (
 	propFaultDomain  = "FaultDomainId"
 	propFaultDomains = "FaultDomain" // "Site:Berlin", "Rack:7", ...
@@ -23,17 +25,18 @@ const (
 	ruleEnabled      = "Enabled"
 )
 
-// typeSharedCluster is the GroupType of the group that holds a cluster shared volume (CLUSGROUP_TYPE).
+// typeSharedCluster is the GroupType of the group that holds a cluster shared volume
+// (CLUSGROUP_TYPE).
 const typeSharedCluster = 5
 
-// loader reads the configuration again and again. It keeps what it read of each object until the object's key changes.
+// loader reads the configuration. It caches each object until its key changes.
 type loader struct {
 	seen    map[clusdb.KeyID]*read
 	private map[string]private        // by the folded id of a group or resource; see invalidate
-	instead map[string][]clusdb.Value // of questions: by changed(class, folded id), what is to be read in place of what is stored
+	instead map[string][]clusdb.Value // what-if overrides of stored values, keyed by changed(class, id)
 }
 
-// read is an object as it was read last. One of the pointers is set.
+// read is a cached object. Exactly one of the pointers is set.
 type read struct {
 	changed  uint64 // KeyInfo.Changed
 	id       string
@@ -74,7 +77,7 @@ func (l *loader) config(tx *clusdb.Tx) (*failover.Config, map[string]clusdb.KeyI
 				return nil, nil, err
 			}
 			if (class == clusdb.ClassGroup || class == clusdb.ClassResource) && len(k.Name) > clusdb.MaxVolatileName-len(groupsAt) {
-				continue // no record could be named after it, and no plan that has it be committed
+				continue // the id is too long for a record name, so no plan with it could be committed
 			}
 			o, err := l.object(tx, class, k)
 			if err != nil {
@@ -100,7 +103,7 @@ func (l *loader) config(tx *clusdb.Tx) (*failover.Config, map[string]clusdb.KeyI
 	return c, keys, l.addPrivate(tx, c)
 }
 
-// object reads one object, or takes it as it was.
+// object returns an object from the cache, or reads it if it has changed.
 func (l *loader) object(tx *clusdb.Tx, class clusdb.Class, k clusdb.SubKey) (*read, error) {
 	if o := l.seen[k.ID]; o != nil && o.changed == k.Changed {
 		return o, nil
@@ -130,7 +133,7 @@ func (l *loader) object(tx *clusdb.Tx, class clusdb.Class, k clusdb.SubKey) (*re
 		s.StartupSetting = b.dword("StartupSetting", s.StartupSetting)
 		s.StartupCount = b.dword("StartupCount", s.StartupCount)
 		s.StartupDelay = b.dword("StartupDelay", s.StartupDelay)
-		// The newer names, where they are set, stand over the older ones.
+		// The newer names override the older ones.
 		s.StartupSetting = b.dword("ReadySetting", s.StartupSetting)
 		s.StartupCount = b.dword("ReadyCount", s.StartupCount)
 		s.ReadyDelay = b.dword("ReadyDelay", s.ReadyDelay)
@@ -142,7 +145,7 @@ func (l *loader) object(tx *clusdb.Tx, class clusdb.Class, k clusdb.SubKey) (*re
 	return o, nil
 }
 
-func (o *read) readGroup(b bag) {
+func (o *read) readGroup(b valueMap) {
 	g := failover.DefaultGroup()
 	g.Name = short(b.text(clusdb.ValName))
 	g.Online = b.dword(clusdb.ValPersistentState, 0) == 1
@@ -165,7 +168,7 @@ func (o *read) readGroup(b bag) {
 	o.group, o.members = &g, b.list(clusdb.ValContains)
 }
 
-func (o *read) readResource(b bag) {
+func (o *read) readResource(b valueMap) {
 	r := failover.DefaultResource()
 	r.Name, r.Type = short(b.text(clusdb.ValName)), b.text(clusdb.ValType)
 	r.Core = b.dword(clusdb.ValFlags, 0)&clusdb.FlagCore != 0
@@ -173,7 +176,7 @@ func (o *read) readResource(b bag) {
 	r.Online, o.inherits = state == 1, state > 1
 	r.Providers = expression(b.text(clusdb.ValDependencies))
 	if r.PossibleOwners = numbers(b.list(clusdb.ValPossibleOwners)); len(r.PossibleOwners) == 0 {
-		r.PossibleOwners = nil // excludes nobody
+		r.PossibleOwners = nil // an empty list allows all nodes
 	}
 	r.RestartAction = b.dword("RestartAction", r.RestartAction)
 	r.RestartThreshold = b.dword("RestartThreshold", r.RestartThreshold)
@@ -189,7 +192,8 @@ func (o *read) readResource(b bag) {
 	o.resource = &r
 }
 
-// assemble puts the objects together: names in lists become the ids of what is there, in the case that it has.
+// assemble links the objects into c. It resolves references to the ids of existing objects,
+// ignoring case.
 func assemble(c *failover.Config, objects map[clusdb.Class][]*read) {
 	ids := map[string]string{} // by folded id
 	kinds := map[string]*kind{}
@@ -233,7 +237,7 @@ func assemble(c *failover.Config, objects map[clusdb.Class][]*read) {
 	}
 	for _, o := range objects[clusdb.ClassResource] {
 		r := c.Resources[o.id]
-		if r.Group == "" { // only half of it is there
+		if r.Group == "" { // no group contains it
 			delete(c.Resources, o.id)
 		} else if o.inherits {
 			r.Online = c.Groups[r.Group].Online
@@ -251,7 +255,7 @@ func assemble(c *failover.Config, objects map[clusdb.Class][]*read) {
 	}
 }
 
-// resolve leaves out what is not there.
+// resolve maps references to ids, and drops those of missing objects.
 func resolve(ids map[string]string, list []string) []string {
 	var out []string
 	for _, name := range list {
@@ -262,7 +266,7 @@ func resolve(ids map[string]string, list []string) []string {
 	return out
 }
 
-// intersect takes nil for all.
+// intersect returns the nodes in both lists. nil stands for all nodes.
 func intersect(a, b []uint32) []uint32 {
 	switch {
 	case a == nil:
@@ -273,7 +277,7 @@ func intersect(a, b []uint32) []uint32 {
 	return slices.DeleteFunc(slices.Clone(a), func(n uint32) bool { return !slices.Contains(b, n) })
 }
 
-// site finds a node's site among the fault domains that it is in.
+// site returns the site among a node's fault domains, or "".
 func site(domains []string) string {
 	for _, d := range domains {
 		if kind, name, ok := strings.Cut(d, ":"); ok && strings.EqualFold(strings.TrimSpace(kind), "Site") {
@@ -310,12 +314,12 @@ func clusterConfig(tx *clusdb.Tx, instead []clusdb.Value) (failover.ClusterConfi
 	return c, err
 }
 
-// bag holds the values of a key by the names in lower case. Values of another type than is asked for count as absent: a client
-// can write anything to the registry.
-type bag map[string]clusdb.Value
+// valueMap holds the values of a key by lower-case name. A value of an unexpected type counts as
+// absent, because clients can write anything to the registry.
+type valueMap map[string]clusdb.Value
 
-func values(tx *clusdb.Tx, key clusdb.KeyID) (bag, error) {
-	b := bag{}
+func values(tx *clusdb.Tx, key clusdb.KeyID) (valueMap, error) {
+	b := valueMap{}
 	for v, err := range tx.Values(key) {
 		if err != nil {
 			return nil, err
@@ -325,8 +329,8 @@ func values(tx *clusdb.Tx, key clusdb.KeyID) (bag, error) {
 	return b, nil
 }
 
-// put replaces values; one without data counts as absent.
-func (b bag) put(list []clusdb.Value) {
+// put replaces values. A value without data is deleted.
+func (b valueMap) put(list []clusdb.Value) {
 	for _, v := range list {
 		if v.Data == nil {
 			delete(b, strings.ToLower(v.Name))
@@ -336,7 +340,7 @@ func (b bag) put(list []clusdb.Value) {
 	}
 }
 
-func (b bag) dword(name string, def uint32) uint32 {
+func (b valueMap) dword(name string, def uint32) uint32 {
 	v := b[strings.ToLower(name)]
 	if v.Type != clusdb.TypeDWord || len(v.Data) != 4 {
 		return def
@@ -344,22 +348,23 @@ func (b bag) dword(name string, def uint32) uint32 {
 	return binary.LittleEndian.Uint32(v.Data)
 }
 
-func (b bag) text(name string) string {
+func (b valueMap) text(name string) string {
 	if v := b[strings.ToLower(name)]; v.Type == clusdb.TypeSZ || v.Type == clusdb.TypeExpandSZ {
 		return clusdb.DecodeSZ(v.Data)
 	}
 	return ""
 }
 
-func (b bag) list(name string) []string {
+func (b valueMap) list(name string) []string {
 	if v := b[strings.ToLower(name)]; v.Type == clusdb.TypeMultiSZ {
 		return clusdb.DecodeMultiSZ(v.Data)
 	}
 	return nil
 }
 
-// milliseconds of a property; 0xFFFFFFFF and absent are 0, which means the default to a monitor.
-func (b bag) milliseconds(name string) time.Duration {
+// milliseconds returns a property as a duration. It returns 0, the monitor's default, if the value
+// is absent or 0xFFFFFFFF.
+func (b valueMap) milliseconds(name string) time.Duration {
 	n := b.dword(name, failover.Infinite)
 	if n == failover.Infinite {
 		return 0
@@ -367,13 +372,14 @@ func (b bag) milliseconds(name string) time.Duration {
 	return time.Duration(n) * time.Millisecond
 }
 
-// pendingTimeout is 0 only where it is absent. 0xFFFFFFFF is no limit to the planner; the 49 days that it stands for are none to a monitor.
-func (b bag) pendingTimeout() time.Duration {
+// pendingTimeout returns PendingTimeout, or 0 if it is absent. 0xFFFFFFFF means no limit to the
+// planner, and becomes 49 days for the monitor.
+func (b valueMap) pendingTimeout() time.Duration {
 	return time.Duration(b.dword(clusdb.ValPendingTimeout, 0)) * time.Millisecond
 }
 
 // mayRunOn returns the nonzero failover.ValueMayRunOn values by node, or nil.
-func (b bag) mayRunOn() (waits map[uint32]uint32) {
+func (b valueMap) mayRunOn() (waits map[uint32]uint32) {
 	prefix := strings.ToLower(failover.ValueMayRunOn)
 	for name := range b {
 		digits, ok := strings.CutPrefix(name, prefix)
@@ -400,7 +406,8 @@ func numbers(list []string) []uint32 {
 	return out
 }
 
-// expression reads "([a] or [b]) and ([c])", as opnums stores it: names in brackets, and an "and" begins a new set.
+// expression parses a dependency expression as opnums stores it, such as "([a] or [b]) and ([c])".
+// Each "and" begins a new set.
 func expression(s string) [][]string {
 	var sets [][]string
 	fresh := true

@@ -14,7 +14,7 @@ import (
 	"clusd/resmon/types"
 )
 
-// What steers failover comes from the registry as clients store it.
+// The failover configuration is read from the registry as clients store it.
 func TestConfig(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "r")
@@ -55,8 +55,8 @@ func TestConfig(t *testing.T) {
 	}
 }
 
-// A resource has the private properties of its type, unless it has its own, whatever their case; and so have its providers. A name that has
-// only a long form stands for its short one.
+// A resource and its providers inherit the private properties of their types. Their own values
+// override these, ignoring case. A name that has only a DNS form gets a derived NetBIOS form.
 func TestPropertiesOfType(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "name", "app")
@@ -75,7 +75,7 @@ func TestPropertiesOfType(t *testing.T) {
 		return errors.Join(append(errs, err, tx.SetString(key, clusdb.ValType, "network name"))...)
 	}))
 	var r resmon.Resource
-	w.must(w.list[0].db.Local(func(tx *clusdb.Tx) (err error) { r, err = loadResource(tx, "app", &vicinity{node: 1}); return err }))
+	w.must(w.list[0].db.Local(func(tx *clusdb.Tx) (err error) { r, err = loadResource(tx, "app", &nodeInfo{node: 1}); return err }))
 	if want := (resmon.Properties{"CommandLine": "/bin/true", "CurrentDirectory": "/tmp"}); !maps.Equal(r.Properties, want) {
 		t.Errorf("properties %v, want %v", r.Properties, want)
 	}
@@ -87,7 +87,7 @@ func TestPropertiesOfType(t *testing.T) {
 	}
 }
 
-// A resource hears of its providers, and of the addresses of a name among them.
+// A resource receives its providers, and the addresses of a Network Name among them.
 func TestProviders(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "disk", "address", "name", "server", "share")
@@ -103,7 +103,7 @@ func TestProviders(t *testing.T) {
 	}))
 	for id, want := range map[string]string{"share": "server", "server": "name address", "name": "address", "disk": ""} {
 		var r resmon.Resource
-		w.must(w.list[0].db.Local(func(tx *clusdb.Tx) (err error) { r, err = loadResource(tx, id, &vicinity{node: 1}); return err }))
+		w.must(w.list[0].db.Local(func(tx *clusdb.Tx) (err error) { r, err = loadResource(tx, id, &nodeInfo{node: 1}); return err }))
 		var got []string
 		for _, p := range r.Providers {
 			got = append(got, p.ID)
@@ -117,7 +117,7 @@ func TestProviders(t *testing.T) {
 	}
 }
 
-// A resource is told both subnets of a network, and of one that has IPv6 alone that.
+// A resource receives both subnets of a dual-stack network, and the subnet of an IPv6-only network.
 func TestNetworksTold(t *testing.T) {
 	w := newWorld(t, 1)
 	both := []netip.Prefix{netip.MustParsePrefix("2001:db8::1/64"), netip.MustParsePrefix("192.0.2.1/24")}

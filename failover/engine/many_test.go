@@ -9,7 +9,8 @@ import (
 	"clusd/failover"
 )
 
-// All groups of a lost node are online elsewhere soon: 500 with SOAK, 60 without. It prints how long it took.
+// All groups of a lost node come online elsewhere: 500 with SOAK, 60 without. The test logs how
+// long that took.
 func TestManyGroups(t *testing.T) {
 	count := 60
 	if soak() {
@@ -41,7 +42,7 @@ func TestManyGroups(t *testing.T) {
 	w.must(lost.mon.Stop(t.Context()))
 }
 
-// all waits until count groups are online and at rest, on a node or, with 0, on one that is there.
+// all waits until count groups are online and settled on a node, or on any live node if node is 0.
 func (w *world) all(m *machine, node uint32, count int) {
 	w.t.Helper()
 	deadline := time.Now().Add(2 * limit)

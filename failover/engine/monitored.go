@@ -14,10 +14,11 @@ import (
 
 const typeNetworkName = "Network Name"
 
-// readAgain is the time between two tries to read while a received snapshot replaces the database.
-const readAgain = 20 * time.Millisecond
+// readRetryInterval is the time between read attempts while a snapshot replaces the database.
+const readRetryInterval = 20 * time.Millisecond
 
-// read is Local, but waits while a received snapshot replaces the database: without that nobody knows what may run here.
+// read is like clusdb.DB.Local, but waits while a snapshot replaces the database. The node cannot
+// know what may run here without it.
 func (e *Engine) read(fn func(tx *clusdb.Tx) error) error {
 	for {
 		err := e.at(onRead)
@@ -32,13 +33,14 @@ func (e *Engine) read(fn func(tx *clusdb.Tx) error) error {
 			return err
 		case <-e.ended:
 			return err
-		case <-time.After(readAgain):
+		case <-time.After(readRetryInterval):
 		}
 	}
 }
 
-// loadResource reads what the monitor of a node needs to know of a resource. Of one that was deleted only the id is known.
-func loadResource(tx *clusdb.Tx, id string, around *vicinity) (resmon.Resource, error) {
+// loadResource reads the monitor's configuration of a resource. For a deleted resource, only the id
+// is set.
+func loadResource(tx *clusdb.Tx, id string, around *nodeInfo) (resmon.Resource, error) {
 	r := resmon.Resource{ID: id}
 	key, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\`+id)
 	if errors.Is(err, clusdb.ErrNotFound) {
@@ -68,7 +70,7 @@ func loadResource(tx *clusdb.Tx, id string, around *vicinity) (resmon.Resource, 
 	return r, typeDefaults(tx, &r)
 }
 
-// typeDefaults takes from the type what the resource does not say.
+// typeDefaults fills the unset timeouts and intervals of a resource from its type.
 func typeDefaults(tx *clusdb.Tx, r *resmon.Resource) error {
 	key, err := tx.OpenKey(clusdb.Root, clusdb.KeyResourceTypes+`\`+r.Type)
 	if errors.Is(err, clusdb.ErrNotFound) || errors.Is(err, clusdb.ErrInvalidName) {
@@ -96,9 +98,10 @@ func typeDefaults(tx *clusdb.Tx, r *resmon.Resource) error {
 	return nil
 }
 
-// loadProperties reads the private properties: those of the resource, and those that only its type has ([MS-CMRP] 3.1.1.9.1).
+// loadProperties reads the private properties of a resource, with those of its type as defaults
+// ([MS-CMRP] 3.1.1.9.1).
 func loadProperties(tx *clusdb.Tx, id, kind string) (resmon.Properties, error) {
-	all := bag{}
+	all := valueMap{}
 	for _, object := range []string{clusdb.KeyResourceTypes + `\` + kind, clusdb.KeyResources + `\` + id} {
 		at, err := tx.OpenKey(clusdb.Root, object+`\`+clusdb.KeyParameters)
 		if errors.Is(err, clusdb.ErrNotFound) || errors.Is(err, clusdb.ErrInvalidName) {
@@ -120,7 +123,8 @@ func loadProperties(tx *clusdb.Tx, id, kind string) (resmon.Properties, error) {
 	return p, nil
 }
 
-// networkName finds the name on the network that a provider, or a provider of one, stands for.
+// networkName returns the name of the first Network Name among the direct and indirect providers,
+// or "".
 func networkName(tx *clusdb.Tx, providers [][]string, seen map[string]bool) (string, error) {
 	for _, set := range providers {
 		for _, id := range set {
@@ -156,7 +160,7 @@ func networkName(tx *clusdb.Tx, providers [][]string, seen map[string]bool) (str
 	return "", nil
 }
 
-// NetBIOSName is what NetBIOS calls a host: up to 15 capitals.
+// NetBIOSName returns the NetBIOS form of a host name: upper case, at most 15 characters.
 func NetBIOSName(name string) string {
 	const most = 15
 	short := []rune(strings.ToUpper(name))

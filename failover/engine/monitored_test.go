@@ -11,13 +11,14 @@ import (
 	"clusd/resmon"
 )
 
-// A monitor hears of the times of a resource; those that it leaves open are its type's, or else the monitor's own, which 0 stands for. Of
-// PendingTimeout none means that there is no limit, as it does to the planner.
+// The monitor receives the timeouts and intervals of a resource. Unset ones come from the type, or
+// are 0 for the monitor's default. An infinite PendingTimeout means no limit, as it does to the
+// planner.
 func TestTimes(t *testing.T) {
 	const none = failover.Infinite
 	names := []string{clusdb.ValPendingTimeout, clusdb.ValDeadlockTimeout, clusdb.ValLooksAlive, clusdb.ValIsAlive}
 	cases := map[string]struct {
-		resource, kind []uint32 // by names; what is missing is not in the registry
+		resource, kind []uint32 // in the order of names; missing ones are not stored
 		separate       uint32
 		want           []int64 // milliseconds
 	}{
@@ -43,7 +44,7 @@ func TestTimes(t *testing.T) {
 			}
 			return err
 		}))
-		w.must(w.list[0].db.Local(func(tx *clusdb.Tx) (err error) { r, err = loadResource(tx, id, &vicinity{node: 1}); return err }))
+		w.must(w.list[0].db.Local(func(tx *clusdb.Tx) (err error) { r, err = loadResource(tx, id, &nodeInfo{node: 1}); return err }))
 		var got []int64
 		for _, d := range []time.Duration{r.PendingTimeout, r.DeadlockTimeout, r.LooksAlive, r.IsAlive} {
 			got = append(got, d.Milliseconds())

@@ -16,7 +16,8 @@ import (
 	"clusd/failover"
 )
 
-// A leader that cannot commit makes no plans until it can: each would be made from all that the database has.
+// A leader that cannot commit does not plan until it can, because each attempt would reload the
+// whole state.
 func TestLeaderWithoutLease(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "r1")
@@ -41,7 +42,7 @@ func TestLeaderWithoutLease(t *testing.T) {
 	}
 }
 
-// Who writes properties without end that are nothing to failover holds up no plan.
+// Continuous writes of properties that do not affect failover do not block planning.
 func TestWritesBesidesPlans(t *testing.T) {
 	w, m := newSingle(t)
 	var writes atomic.Int32
@@ -64,7 +65,7 @@ func TestWritesBesidesPlans(t *testing.T) {
 	}
 }
 
-// A node that cannot give the answer to a control code says so once.
+// A node that cannot commit the answer to a control code logs that once.
 func TestAnswerNotGiven(t *testing.T) {
 	w := newWorld(t, 1)
 	m := w.list[0]

@@ -13,11 +13,10 @@ import (
 	"clusd/failover"
 )
 
-// planner is the leader's part: it exists from the moment that this node leads until the term ends or something in the database is
-// not as it thought. Owned by the planning goroutine.
-//
-//	inputs: requests, reports, nodes, configuration, time ──> Step ──> one command, refused if
-//	term, plan version, nodes or a touched object are not what they were ──> load anew
+// planner runs on the leader. It feeds requests, reports, node states, configuration and time to
+// failover.Step, and commits the results. The commit is refused if the term, the plan version or a
+// touched object has changed. The planner is then discarded, and a new one loads the state again.
+// It is owned by the planning goroutine.
 type planner struct {
 	e     *Engine
 	term  uint64
@@ -26,37 +25,37 @@ type planner struct {
 	state       *failover.State
 	plan        plan // as committed
 	loader      loader
-	keys        map[string]clusdb.KeyID    // of groups and resources
-	known       map[clusdb.KeyID]uint64    // their last change that the state knows
-	orders      map[string]bool            // resources with a record of an action that is under way
-	spares      map[uint64]map[string]bool // records to be deleted when an incarnation goes Down
+	keys        map[string]clusdb.KeyID    // registry keys of groups and resources
+	known       map[clusdb.KeyID]uint64    // the last change of each key that the state reflects
+	orders      map[string]bool            // resources that have an action record
+	cleanup     map[uint64]map[string]bool // records to be deleted when an incarnation goes Down
 	inputs      []input                    // not stepped yet
-	configStale bool                       // the configuration is to be read anew
-	nodesStale  bool                       // so are the states of the nodes
-	oneAtATime  bool                       // inputs: a plan was too large for a command, and what made it so is to be found
+	configStale bool                       // the configuration must be read again
+	nodesStale  bool                       // the node states must be read again
+	oneAtATime  bool                       // step inputs singly, to find the one that made a plan too large
 	strays      bool                       // nodes may join with strays
-	index       uint64                     // of the last change taken
+	index       uint64                     // index of the last change handled
 	echo        uint64                     // plan version that the watch has to show before the next step; 0: none
 }
 
-// input is a record that a Step deals with.
+// input is an event for Step, with the name of its record if it has one.
 type input struct {
 	name  string
 	event failover.Event
-	num   uint64 // of a report
+	num   uint64 // the number of a report
 
-	// of one that was told, which has no record
+	// from is the sender of a direct report, which has no record.
 	from   uint32
-	states map[string]Status // told with it
+	states map[string]Status // resource statuses sent with it
 }
 
-// errAnew says that the planner must load everything again. It is no failure.
-var errAnew = errors.New("the database is not as the plan thought")
+// errReload means that the planner must reload its state. It is not a failure.
+var errReload = errors.New("the plan is out of date")
 
-// retryPause is how long planning waits after an error whose end no change of the database announces.
+// retryPause is the wait after an error whose end no database change announces.
 const retryPause = 20 * time.Millisecond
 
-// decidePause is the same after a mistake in a decision.
+// decidePause is the wait after errDecide.
 const decidePause = 200 * time.Millisecond
 
 // plan is the planning goroutine.
@@ -79,23 +78,24 @@ func (e *Engine) plan(ctx context.Context, in *inbox) {
 		loads, oneAtATime = p.loader, errors.Is(err, clusdb.ErrTooLarge)
 		switch {
 		case ctx.Err() != nil || err == nil || errors.Is(err, clusdb.ErrNotLeader):
-		case errors.Is(err, errAnew), errors.Is(err, clusdb.ErrNotReady):
-			e.log.Debug().Err(err).Uint64("term", term).Msg("plan anew")
+		case errors.Is(err, errReload), errors.Is(err, clusdb.ErrNotReady):
+			e.log.Debug().Err(err).Uint64("term", term).Msg("reloading the planner state")
 			if errors.Is(err, clusdb.ErrNotReady) {
 				e.awaitCommit(ctx, term)
 			}
 		case errors.Is(err, errDecide):
-			e.log.Error().Err(err).Uint64("term", term).Msg("no decision, trying again")
+			e.log.Error().Err(err).Uint64("term", term).Msg("failed to plan, retrying")
 			wait(ctx, decidePause)
 		default:
-			e.log.Warn().Err(err).Uint64("term", term).Msg("plan not committed, trying again")
+			e.log.Warn().Err(err).Uint64("term", term).Msg("failed to commit the plan, retrying")
 			wait(ctx, retryPause)
 		}
 	}
 }
 
-// awaitCommit returns when this node may commit, or no longer leads in a term. A leader whose disks, or those of a majority, are slow may have no lease for
-// minutes, and each plan of that time would be in vain.
+// awaitCommit waits until this node can commit or has stopped leading in term. A leader may have no
+// lease for minutes if its disk or those of a majority are slow. Planning during that time would be
+// wasted.
 func (e *Engine) awaitCommit(ctx context.Context, term uint64) {
 	for err := clusdb.ErrNotReady; errors.Is(err, clusdb.ErrNotReady) && ctx.Err() == nil; {
 		wait(ctx, retryPause)
@@ -117,7 +117,8 @@ func wait(ctx context.Context, d time.Duration) {
 	}
 }
 
-// lead plans until this node leads no more (nil) or the state has to be loaded anew.
+// lead plans until this node stops leading, and then returns nil. After an error the state must be
+// reloaded.
 func (p *planner) lead(ctx context.Context, moved <-chan struct{}) error {
 	if err := p.load(); err != nil {
 		return err
@@ -153,13 +154,14 @@ func (p *planner) lead(ctx context.Context, moved <-chan struct{}) error {
 	}
 }
 
-// timer fires when the state wants a tick.
+// timer returns a channel that fires when a tick or a lease check is due, and a function that stops
+// it.
 func (p *planner) timer() (<-chan time.Time, func()) {
 	at, ok := p.state.Next()
 	now, _, leads := p.e.db.ClusterNow()
 	for _, l := range p.state.Live.Nodes {
-		if l.Up && l.Suspect && (!ok || at > now+lookAgain) {
-			at, ok = now+lookAgain, true
+		if l.Up && l.Suspect && (!ok || at > now+suspectCheckInterval) {
+			at, ok = now+suspectCheckInterval, true
 		}
 	}
 	if !ok || !leads {
@@ -169,23 +171,25 @@ func (p *planner) timer() (<-chan time.Time, func()) {
 	return t.C, func() { t.Stop() }
 }
 
-// lookAgain is how often the planner checks whether a doubtful node renews its lease again. Nothing else would tell it.
-const lookAgain = 50 * time.Millisecond
+// suspectCheckInterval is how often the planner checks whether a suspect node renews its lease
+// again. No event announces that.
+const suspectCheckInterval = 50 * time.Millisecond
 
-// load reads all of it from this node's copy, which has everything that was committed before the term.
+// load reads the state from the local replica, which has everything that was committed before this
+// term.
 func (p *planner) load() error {
 	p.inbox.take()
 	p.configStale, p.nodesStale, p.loader.private = true, true, nil
 	return p.e.db.Local(p.read)
 }
 
-// read takes all records.
+// read loads all records.
 func (p *planner) read(tx *clusdb.Tx) error {
 	p.state = &failover.State{Live: failover.Live{
 		Nodes: map[uint32]*failover.NodeLive{}, Groups: map[string]*failover.GroupLive{}, Resources: map[string]*failover.ResourceLive{},
 	}}
 	p.orders = map[string]bool{}
-	p.spares = map[uint64]map[string]bool{}
+	p.cleanup = map[uint64]map[string]bool{}
 	p.index = tx.Index()
 	for v, err := range tx.Volatiles(prefix) {
 		if err != nil {
@@ -199,7 +203,7 @@ func (p *planner) read(tx *clusdb.Tx) error {
 	return nil
 }
 
-// record takes one record at load.
+// record loads one record.
 func (p *planner) record(name string, data []byte) error {
 	live := &p.state.Live
 	id := func(at string) string { return strings.TrimPrefix(name, at) }
@@ -230,7 +234,7 @@ func into[K comparable, V any](m map[K]*V, key K, name string, data []byte) erro
 	return decode(name, data, v)
 }
 
-// arrived takes a record that somebody else wrote: at load, or as it comes.
+// arrived handles a record that the planner does not own, at load or from the watch.
 func (p *planner) arrived(name string, data []byte) error {
 	switch {
 	case strings.HasPrefix(name, requestsAt):
@@ -246,28 +250,28 @@ func (p *planner) arrived(name string, data []byte) error {
 		}
 		p.inputs = append(p.inputs, input{name: name, event: r.Event, num: r.Number})
 	case strings.HasPrefix(name, repliesAt):
-		p.spare(incarnationOf(name, repliesAt), name)
+		p.addCleanup(incarnationOf(name, repliesAt), name)
 	case strings.HasPrefix(name, answersAt):
-		p.spare(incarnationOf(name, answersAt), name)
+		p.addCleanup(incarnationOf(name, answersAt), name)
 	case strings.HasPrefix(name, controlsAt):
 		_, rest, _ := strings.Cut(strings.TrimPrefix(name, controlsAt), "/")
-		p.spare(incarnationOf(rest, ""), name)
+		p.addCleanup(incarnationOf(rest, ""), name)
 	}
 	return nil
 }
 
-func (p *planner) spare(inc uint64, name string) {
-	if p.spares[inc] == nil {
-		p.spares[inc] = map[string]bool{}
+func (p *planner) addCleanup(inc uint64, name string) {
+	if p.cleanup[inc] == nil {
+		p.cleanup[inc] = map[string]bool{}
 	}
-	p.spares[inc][name] = true
+	p.cleanup[inc][name] = true
 }
 
-// take reads the inbox.
+// take handles the changes in the inbox.
 func (p *planner) take() error {
 	changes, lost := p.inbox.take()
 	if lost {
-		return fmt.Errorf("%w: changes were lost", errAnew)
+		return fmt.Errorf("%w: changes were lost", errReload)
 	}
 	for _, c := range changes {
 		if c.Index <= p.index {
@@ -281,7 +285,8 @@ func (p *planner) take() error {
 	return nil
 }
 
-// planCall is the name of the planner's commands in the history, by which it knows its own.
+// planCall names the planner's commands in the history. The planner recognizes its own changes by
+// it.
 const planCall = "failover"
 
 func (p *planner) change(c *clusdb.Change) error {
@@ -290,7 +295,7 @@ func (p *planner) change(c *clusdb.Change) error {
 		o := &c.Ops[i]
 		switch o.Kind {
 		case clusdb.VolatilesCleared:
-			return fmt.Errorf("%w: a new boot session", errAnew)
+			return fmt.Errorf("%w: a new boot session", errReload)
 		case clusdb.NodeUp, clusdb.NodeDown:
 			p.nodesStale = true
 		case clusdb.VolatileSet:
@@ -302,13 +307,13 @@ func (p *planner) change(c *clusdb.Change) error {
 				return err
 			}
 		case clusdb.VolatileDeleted:
-			for _, m := range p.spares {
+			for _, m := range p.cleanup {
 				delete(m, o.Value.Name)
 			}
 		case clusdb.KeyCreated, clusdb.KeyDeleted, clusdb.ValueSet, clusdb.ValueDeleted:
 			if own {
 				p.known[o.Key] = c.Index
-			} else if p.loader.invalidate(o) || steers(o.Path) {
+			} else if p.loader.invalidate(o) || affectsFailover(o.Path) {
 				p.configStale = true
 			}
 		case clusdb.SecuritySet, clusdb.Asked:
@@ -317,14 +322,14 @@ func (p *planner) change(c *clusdb.Change) error {
 	return nil
 }
 
-// planned sees a plan in the watch: this planner's own, or that of another leader.
+// planned handles a plan record from the watch, written by this planner or by another leader.
 func (p *planner) planned(data []byte) error {
 	var v plan
 	if err := decode(planRecord, data, &v); err != nil {
 		return err
 	}
 	if v.Version > p.plan.Version {
-		return fmt.Errorf("%w: somebody else planned", errAnew)
+		return fmt.Errorf("%w: another leader committed a plan", errReload)
 	}
 	if v.Version == p.echo {
 		p.echo = 0
@@ -332,8 +337,9 @@ func (p *planner) planned(data []byte) error {
 	return nil
 }
 
-// steers says whether a change of a key can matter to failover. For private properties see loader.invalidate.
-func steers(path string) bool {
+// affectsFailover reports whether a change of a key can affect failover. For private properties,
+// see loader.invalidate.
+func affectsFailover(path string) bool {
 	top, rest, _ := strings.Cut(path, `\`)
 	if strings.Contains(rest, `\`) {
 		return false
@@ -344,10 +350,10 @@ func steers(path string) bool {
 	}, func(k string) bool { return strings.EqualFold(k, top) })
 }
 
-// maxInputs bounds what one command deals with.
+// maxInputs limits the input records of one command.
 const maxInputs = 64
 
-// due lists what has to be stepped now: the configuration, nodes, records, time.
+// due returns the inputs to step now: configuration, nodes, records and time.
 func (p *planner) due() ([]input, error) {
 	var list []input
 	chains := p.e.db.AllKnow(clusdb.ChainsVersion)
@@ -406,7 +412,8 @@ func (p *planner) due() ([]input, error) {
 	return slices.Insert(list, configs, p.leases(len(list) > 0)...), nil
 }
 
-// leases tells which nodes have become doubtful, before anything is decided that could place something there, and which no longer are.
+// leases returns events for nodes that have become suspect or have recovered. It checks for new
+// suspects only when something is being decided, because only then could a group be placed there.
 func (p *planner) leases(deciding bool) []input {
 	var list []input
 	for id, l := range p.state.Live.Nodes {
@@ -420,7 +427,7 @@ func (p *planner) leases(deciding bool) []input {
 	return list
 }
 
-// nodeEvents compares what the plan knows of the nodes with what is committed of them.
+// nodeEvents returns events for the differences between the plan's and the committed node states.
 func (p *planner) nodeEvents(states []clusdb.NodeState) []input {
 	var list []input
 	event := func(kind failover.EventKind, node uint32, inc uint64, clean bool) {

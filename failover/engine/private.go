@@ -14,12 +14,13 @@ import (
 	"clusd/resmon/types/all"
 )
 
-// This file reads the private properties that steer failover: the stop time of a group, and the
+// This file reads the private properties that affect failover: the stop time of a group, and the
 // identity of a resource.
 
 const typeScript = "Generic Script"
 
-// builtInTypes are the types that every node has. The planner asks no other: that may run a program.
+// builtInTypes are the types that every node has. The planner asks no other: that may run a
+// program.
 var builtInTypes = sync.OnceValues(func() (*types.Registry, error) { return all.New(all.Folders{}) })
 
 func builtIn(name string) (types.Info, bool) {
@@ -32,8 +33,8 @@ func builtIn(name string) (types.Info, bool) {
 }
 
 // identity returns a digest of the properties that say what a resource runs, or "" for a type that
-// only the cluster can have started. Of a built-in type, only the declared properties that clients can
-// set count.
+// only the cluster can have started. Of a built-in type, only the declared properties that clients
+// can set count.
 func identity(typeName string, p resmon.Properties) string {
 	info, known := builtIn(typeName)
 	if info.Contained {

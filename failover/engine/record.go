@@ -12,23 +12,23 @@ import (
 	"clusd/failover"
 )
 
-// Names of the volatile records. "f/" is the engine's.
+// Names and prefixes of the volatile records. The engine owns all names under "f/".
 const (
 	prefix       = "f/"
 	planRecord   = prefix + "plan"
 	groupsAt     = prefix + "g/" // live state, by object
 	resourcesAt  = prefix + "r/"
 	nodesAt      = prefix + "n/"
-	statusAt     = prefix + "s/" // of resources, by the node that runs them
+	statusAt     = prefix + "s/" // resource status, written by the node that runs it
 	actionsAt    = prefix + "a/" // one per resource; node/incarnation are in it
 	requestsAt   = prefix + "q/" // by incarnation and number
 	repliesAt    = prefix + "p/" // by incarnation and number
-	eventsAt     = prefix + "e/" // of nodes, by node, incarnation and number
+	eventsAt     = prefix + "e/" // reports, by incarnation and number
 	controlsAt   = prefix + "x/" // control codes to hosts, by owner
-	answersAt    = prefix + "y/" // to control codes, by incarnation and number
+	answersAt    = prefix + "y/" // their answers, by incarnation and number
 	fencesAt     = prefix + "k/" // by node and incarnation
 	historyAt    = prefix + "h/" // by slot
-	haltRecord   = prefix + "z"  // the runs of nodes that end, since the cluster was stopped
+	haltRecord   = prefix + "z"  // the incarnations that must exit after a cluster shutdown
 	historySlots = 1024
 )
 
@@ -46,12 +46,12 @@ func controlRecord(node uint32, id string) string {
 }
 func historyRecord(n uint64) string { return fmt.Sprintf("%s%04d", historyAt, n%historySlots) }
 
-// numbered names a record of an incarnation so that the order of the names is the order of the numbers.
+// numbered returns a record name for an incarnation. The names sort by number.
 func numbered(at string, incarnation, number uint64) string {
 	return fmt.Sprintf("%s%016x/%08x", at, incarnation, number)
 }
 
-// incarnationOf is the incarnation in a name made by numbered.
+// incarnationOf returns the incarnation in a name built by numbered.
 func incarnationOf(name, at string) uint64 {
 	first, _, _ := strings.Cut(strings.TrimPrefix(name, at), "/")
 	n, err := strconv.ParseUint(first, 16, 64)
@@ -61,7 +61,7 @@ func incarnationOf(name, at string) uint64 {
 	return n
 }
 
-// plan is the record that every plan writes: its version, and what no other record holds.
+// plan is the record that every plan writes. It holds the version and the cluster-wide state.
 type plan struct {
 	Version uint64               `json:"version"`
 	Now     time.Duration        `json:"now"`
@@ -70,7 +70,7 @@ type plan struct {
 	Seen    map[uint32]seen      `json:"seen"`    // by node
 }
 
-// seen is the last report of a node that was stepped, so that none counts twice.
+// seen identifies the last stepped report of a node, so that none is stepped twice.
 type seen struct {
 	Incarnation uint64 `json:"incarnation"`
 	Number      uint64 `json:"number"`
@@ -87,7 +87,8 @@ type report struct {
 	Event  failover.Event `json:"event"`
 }
 
-// view reads a record into a T and guards it; nil: absent.
+// view decodes a record, and makes the transaction conflict if the record changes. It returns nil
+// if the record is absent.
 func view[T any](tx *clusdb.Tx, name string) (*T, error) {
 	if err := tx.GuardVolatile(name); err != nil {
 		return nil, err
@@ -95,7 +96,7 @@ func view[T any](tx *clusdb.Tx, name string) (*T, error) {
 	return peek[T](tx, name)
 }
 
-// peek is view without the guard.
+// peek is like view, without the conflict check.
 func peek[T any](tx *clusdb.Tx, name string) (*T, error) {
 	data, err := tx.Volatile(name)
 	if errors.Is(err, clusdb.ErrNotFound) {
@@ -115,7 +116,7 @@ func decode(name string, data []byte, v any) error {
 	return nil
 }
 
-// put writes a record; nil deletes it.
+// put writes a record as JSON.
 func put(tx *clusdb.Tx, name string, v any) error {
 	data, err := json.Marshal(v)
 	if err != nil {

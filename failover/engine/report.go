@@ -15,30 +15,31 @@ import (
 	"clusd/resmon"
 )
 
-// reporter commits what this node has to say, once poked. add, status and publish may be called by any goroutine.
+// reporter delivers this node's reports after a call of poke. add, status and publish are safe for
+// concurrent use.
 type reporter struct {
-	e         *Engine
-	wake      chan struct{}
-	patience  time.Duration
-	gathering time.Duration
+	e                   *Engine
+	wake                chan struct{}
+	directReportTimeout time.Duration
+	chainReportDelay    time.Duration
 
-	// of the reporting goroutine
-	missed int       // how often in a row the planner did not take what it was told
-	deaf   time.Time // until then it is told nothing
+	// Owned by the reporting goroutine.
+	missed            int       // consecutive direct reports that timed out
+	directPausedUntil time.Time // no direct reports are sent before this time
 
 	mu     sync.Mutex // protects the following
-	busy   bool       // something is being committed
+	busy   bool       // a batch is being delivered
 	inc    uint64
 	number uint64
 	queue  []report
 	states map[string]Status
 	public map[string]resmon.Properties
-	told   seen          // the last report that the planner was told
-	taken  chan struct{} // closed when a plan has it; nil when nobody waits
+	told   seen          // the last report that was sent directly
+	taken  chan struct{} // closed when a plan includes it; nil if none is awaited
 }
 
 func newReporter(e *Engine) *reporter {
-	return &reporter{e: e, wake: make(chan struct{}, 1), patience: patience, gathering: gathering, states: map[string]Status{}, public: map[string]resmon.Properties{}}
+	return &reporter{e: e, wake: make(chan struct{}, 1), directReportTimeout: directReportTimeout, chainReportDelay: chainReportDelay, states: map[string]Status{}, public: map[string]resmon.Properties{}}
 }
 
 func (r *reporter) add(e failover.Event) {
@@ -52,7 +53,7 @@ func (r *reporter) add(e failover.Event) {
 	r.mu.Unlock()
 }
 
-// short bounds a text that gets into records.
+// short truncates a text for storage in a record.
 func short(text string) string { return strings.ToValidUTF8(text[:min(len(text), maxText)], "?") }
 
 func (r *reporter) status(resource string, s Status) {
@@ -67,11 +68,11 @@ func (r *reporter) publish(resource string, p resmon.Properties) {
 	r.mu.Unlock()
 }
 
-// gathering is how long the result of an action waits at most for those of the actions that follow it in its row: one plan for all of them
-// comes sooner than one for each.
-const gathering = 20 * time.Millisecond
+// chainReportDelay limits how long a result waits for the next results of its chain. One plan for
+// all of them is faster than one for each.
+const chainReportDelay = 20 * time.Millisecond
 
-// poke has what was added committed.
+// poke starts the delivery of the queued reports.
 func (r *reporter) poke() {
 	select {
 	case r.wake <- struct{}{}:
@@ -79,17 +80,19 @@ func (r *reporter) poke() {
 	}
 }
 
-// ReportCall is who makes the commands of reports. What they set in the registry are properties that a resource type has published.
+// ReportCall names the commands that commit reports. Their only registry changes are properties
+// that a resource type has published.
 const ReportCall = "report"
 
-// Bounds of what one command reports.
+// Limits on one batch of reports.
 const (
-	maxReports = 256  // reports, or texts of status
+	maxReports = 256  // reports, and resource statuses
 	maxPublic  = 16   // resources whose properties are published
-	maxText    = 1024 // octets of a reason
+	maxText    = 1024 // bytes of a reason
 )
 
-// run is the reporting goroutine. It reports in order: a report is committed, or in a plan, before the next one is told or proposed.
+// run is the reporting goroutine. It keeps reports in order: a batch is committed, or included in a
+// plan, before the next one is sent.
 func (r *reporter) run(ctx context.Context) {
 	for {
 		b := r.take()
@@ -110,31 +113,32 @@ func (r *reporter) run(ctx context.Context) {
 				break
 			}
 			if now, _ := r.e.db.RunLease(); now != b.Incarnation && len(b.List) > 0 {
-				break // barred: what it has to say counts no more
+				break // the incarnation was revoked, so its reports are void
 			}
-			if errors.Is(err, clusdb.ErrTooLarge) || errors.Is(err, clusdb.ErrInvalidName) { // what types publish is the only part without bounds
+			if errors.Is(err, clusdb.ErrTooLarge) || errors.Is(err, clusdb.ErrInvalidName) {
+				// Only published properties are unbounded.
 				r.e.log.Error().Err(err).Strs("resources", slices.Sorted(maps.Keys(b.public))).Msg("published properties cannot be stored")
 				b.public = nil
 			}
-			r.e.log.Debug().Err(err).Msg("report not committed, trying again")
+			r.e.log.Debug().Err(err).Msg("failed to commit a report, retrying")
 			wait(ctx, retryPause)
 		}
 	}
 }
 
-// reportBatch is what one command reports.
+// reportBatch holds the reports of one command or direct message.
 type reportBatch struct {
 	Incarnation uint64            `json:"incarnation"`
 	List        []report          `json:"list"`
 	States      map[string]Status `json:"states"`
 	public      map[string]resmon.Properties
-	arrived     time.Time // where it was told
+	arrived     time.Time // when the planner received it
 }
 
-// empty says whether nothing waits to be committed; r.mu is held.
+// empty reports whether nothing is queued. The caller holds r.mu.
 func (r *reporter) empty() bool { return len(r.queue)+len(r.states)+len(r.public) == 0 }
 
-// last gives the number of the last report when all are committed.
+// last returns the number of the last report. ok is true if all reports are committed.
 func (r *reporter) last() (number uint64, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -151,7 +155,7 @@ func (r *reporter) take() reportBatch {
 	return b
 }
 
-// some takes at most n elements out of a map.
+// some removes up to n elements from m and returns them.
 func some[V any](m map[string]V, n int) map[string]V {
 	part := map[string]V{}
 	for k, v := range m {

@@ -27,7 +27,7 @@ func (e *Engine) request(ctx context.Context, who clusdb.Who, r failover.Request
 	return p.Code, decode(repliesAt, data, &p)
 }
 
-// asked has the history tell of the request, by the objects that it is about.
+// asked records the request in the history of the objects that it concerns.
 func asked(tx *clusdb.Tx, r *failover.Request) error {
 	paths := []string{clusdb.KeyNodes + `\` + strconv.FormatUint(uint64(r.Node), 10)}
 	if r.Object != "" {
@@ -50,8 +50,10 @@ func asked(tx *clusdb.Tx, r *failover.Request) error {
 	return nil
 }
 
-// exchange commits what write writes under a fresh id, and waits for the record of that id at the place of the answers, and until
-// that is complete: a client may be told. from is the incarnation that answers, or 0. When it is over, or this one, the error is clusdb.ErrOutcomeUnknown.
+// exchange commits write with a new id, and waits for the answer record with that id under the
+// prefix at. It returns once the answer is visible on every node. from is the answering
+// incarnation, or 0 for the planner. If that or the local incarnation ends, the error is
+// clusdb.ErrOutcomeUnknown.
 func (e *Engine) exchange(
 	ctx context.Context, who clusdb.Who, at string, from uint64, write func(tx *clusdb.Tx, id string) error,
 ) ([]byte, error) {
@@ -69,7 +71,7 @@ func (e *Engine) exchange(
 	})
 	if err != nil {
 		e.waiting.forget(at + id)
-		e.waiting.spend(spent...) // the next one deletes them
+		e.waiting.spend(spent...) // the next exchange deletes them
 		return nil, err
 	}
 	select {
@@ -96,14 +98,14 @@ type controlCall struct {
 	In          []byte `json:"in,omitempty"`
 }
 
-// controlAnswer is what came back.
+// controlAnswer is the result of a controlCall.
 type controlAnswer struct {
 	Out    []byte `json:"out,omitempty"`
 	Status uint32 `json:"status"`
 	Error  string `json:"error,omitempty"`
 }
 
-// control finds the node and asks it.
+// control finds the target node and sends it the control code.
 func (e *Engine) control(ctx context.Context, c controlCall) ([]byte, uint32, error) {
 	if c.Node == 0 && c.Resource == "" {
 		c.Node = e.node
@@ -132,7 +134,7 @@ func (e *Engine) control(ctx context.Context, c controlCall) ([]byte, uint32, er
 	data, err := e.exchange(ctx, clusdb.Who{Call: "control"}, answersAt, c.Incarnation, func(tx *clusdb.Tx, id string) error {
 		record = controlRecord(c.Node, id)
 		was := c.Incarnation
-		if down := c.find(tx); down != nil || c.Incarnation != was { // before anybody waited
+		if down := c.find(tx); down != nil || c.Incarnation != was { // it went down before the wait was registered
 			return cmp.Or(down, ErrNoOwner)
 		}
 		return put(tx, record, c)
@@ -150,7 +152,7 @@ func (e *Engine) control(ctx context.Context, c controlCall) ([]byte, uint32, er
 	return a.Out, a.Status, err
 }
 
-// find notes the incarnation of the node that is to answer: ErrNoOwner.
+// find sets the incarnation of the target node. It returns ErrNoOwner if the node is not up.
 func (c *controlCall) find(tx *clusdb.Tx) error {
 	nodes, err := tx.NodeStates()
 	i := slices.IndexFunc(nodes, func(n clusdb.NodeState) bool { return n.Node == c.Node && n.Up })
@@ -165,7 +167,7 @@ func (e *Engine) controlHere(ctx context.Context, c controlCall) ([]byte, uint32
 	r := resmon.ControlRequest{Code: c.Code, In: c.In, Resource: resmon.Resource{Type: c.Type}}
 	if c.Resource != "" {
 		err := e.db.Local(func(tx *clusdb.Tx) (err error) {
-			r.Resource, err = loadResource(tx, c.Resource, &vicinity{node: e.node})
+			r.Resource, err = loadResource(tx, c.Resource, &nodeInfo{node: e.node})
 			return err
 		})
 		if err != nil {
@@ -175,8 +177,9 @@ func (e *Engine) controlHere(ctx context.Context, c controlCall) ([]byte, uint32
 	return e.mon.Control(ctx, r)
 }
 
-// mostPause is the longest time between two tries to give an answer: a node may be cut off for days.
-const mostPause = time.Second
+// maxAnswerPause limits the backoff between attempts to commit an answer. A node may be partitioned
+// for days.
+const maxAnswerPause = time.Second
 
 // answer carries out a control code that another node sent.
 func (e *Engine) answer(ctx context.Context, id string, c controlCall) {
@@ -190,7 +193,7 @@ func (e *Engine) answer(ctx context.Context, id string, c controlCall) {
 		err = e.db.Commit(ctx, clusdb.Who{Call: "control"}, func(tx *clusdb.Tx) error {
 			nodes, failed := tx.NodeStates()
 			if slices.ContainsFunc(nodes, func(n clusdb.NodeState) bool { return n.Up && n.Incarnation == incarnationOf(id, "") }) {
-				failed = put(tx, answersAt+id, a) // else nobody would take it away
+				failed = put(tx, answersAt+id, a) // only a live requester would delete the record
 			}
 			return errors.Join(failed, tx.SetVolatile(controlRecord(e.node, id), nil))
 		})
@@ -199,12 +202,12 @@ func (e *Engine) answer(ctx context.Context, id string, c controlCall) {
 		}
 		if err.Error() != said {
 			said = err.Error()
-			e.log.Warn().Err(err).Str("resource", c.Resource).Msg("answer to a control code not given, trying again")
+			e.log.Warn().Err(err).Str("resource", c.Resource).Msg("failed to commit the answer to a control code, retrying")
 		}
 		if errors.Is(err, clusdb.ErrTooLarge) {
 			a = controlAnswer{Error: "the answer is too large"}
 		}
 		wait(ctx, pause)
-		pause = min(2*pause, mostPause)
+		pause = min(2*pause, maxAnswerPause)
 	}
 }

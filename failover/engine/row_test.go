@@ -14,7 +14,7 @@ import (
 	"clusd/resmon"
 )
 
-// told gives what a monitor was told of the resources of the test, in its order.
+// told returns the monitor's commands for the test's resources, in order.
 func (m *machine) told() []string {
 	var list []string
 	for _, c := range m.mon.Done() {
@@ -25,7 +25,7 @@ func (m *machine) told() []string {
 	return list
 }
 
-// holdFirst has the first Online of a resource wait until Release.
+// holdFirst makes the first Online of a resource wait until Release.
 func holdFirst(resource string) func(resmon.Command) fakemon.Behaviour {
 	var held atomic.Bool
 	return func(c resmon.Command) fakemon.Behaviour {
@@ -33,7 +33,7 @@ func holdFirst(resource string) func(resmon.Command) fakemon.Behaviour {
 	}
 }
 
-// A node starts a row of resources by itself, each when the one before has come online, and none after one that failed.
+// A node starts each resource of a chain when the previous one is online, and none after a failure.
 func TestRow(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "a", "b", "c")
@@ -42,7 +42,7 @@ func TestRow(t *testing.T) {
 	m.mon.Script(holdFirst("a"))
 	m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
 	m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "other"})
-	for !slices.Contains(m.told(), "2 x") { // committed after the row
+	for !slices.Contains(m.told(), "2 x") { // committed after the chain
 		<-time.After(time.Millisecond)
 	}
 	if got := m.told(); !slices.Equal(got, []string{"2 a", "2 x"}) {
@@ -65,7 +65,7 @@ func TestRow(t *testing.T) {
 	}
 }
 
-// What waits in a row on a node that is drained is never begun there.
+// Chained actions that are waiting when their node is drained never begin there.
 func TestRowGivenUp(t *testing.T) {
 	w := newWorld(t, 2)
 	w.group("g", "a", "b")
@@ -82,7 +82,7 @@ func TestRowGivenUp(t *testing.T) {
 	}
 }
 
-// While a failed resource waits for its dependents to stop, what depends on neither starts.
+// While a failed resource waits for its dependents to stop, unrelated resources still start.
 func TestRowBesidesFailure(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "a", "b", "x")

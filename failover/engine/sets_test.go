@@ -10,7 +10,8 @@ import (
 	"clusd/failover"
 )
 
-// A group whose provider set waits for applications starts when the provider's resource says that it is ready.
+// A group whose provider set waits for application readiness starts when the provider's resource
+// signals it.
 func TestSignsOfLife(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("p", "r1")
@@ -34,7 +35,7 @@ func TestSignsOfLife(t *testing.T) {
 	m.until(failover.GroupOnline, 1)
 }
 
-// waitsFor says what the group g waits for before it starts.
+// waitsFor returns what group g waits for before it starts.
 func (m *machine) waitsFor() (reason string) {
 	m.w.t.Helper()
 	m.w.must(m.db.View(m.w.t.Context(), func(tx *clusdb.Tx) error {
@@ -47,7 +48,8 @@ func (m *machine) waitsFor() (reason string) {
 	return reason
 }
 
-// A node whose lease seems to end is given nothing while there is another, and what has to go there starts when the lease is renewed.
+// A suspect node gets no group while another node is available. A group that must go there starts
+// when the lease is renewed.
 func TestDoubtfulNode(t *testing.T) {
 	w := newWorld(t, 3)
 	w.group("g", "r1")
@@ -70,7 +72,8 @@ func TestDoubtfulNode(t *testing.T) {
 	m.until(failover.GroupOnline, 2)
 }
 
-// A resource that says that the application inside has failed is restarted, as EmbeddedFailureAction wants by default.
+// A resource that reports an embedded failure is restarted, which is the default
+// EmbeddedFailureAction.
 func TestEmbeddedFailure(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "r")

@@ -10,8 +10,8 @@ import (
 	"clusd/resmon"
 )
 
-// This file connects the sweep with the planner: the node reports the resources that it cannot prove
-// stopped, answers probes, and stops a resource that the plan does not have on this node.
+// This file connects the sweep with the planner: the node reports the resources that it cannot
+// prove stopped, answers probes, and stops a resource that the plan does not have on this node.
 
 // plannerKnowsStrays reports whether every possible leader understands reports of strays.
 func (x *executor) plannerKnowsStrays() bool { return x.e.db.AllKnow(clusdb.RideThroughVersion) }
@@ -78,7 +78,7 @@ func (x *executor) reportStrays() {
 }
 
 func (x *executor) reportChecked() {
-	if x.unchecked == 0 || x.unchecked != x.inc || x.checked == x.inc || x.blind || !x.onlyStuckLeft() {
+	if x.unchecked == 0 || x.unchecked != x.inc || x.checked == x.inc || x.searchFailed || !x.onlyStuckLeft() {
 		return
 	}
 	for id, r := range x.left {
@@ -107,7 +107,7 @@ func (x *executor) takeProbe(id string, p *failover.Probe) {
 		return
 	}
 	x.probes[id] = p.Number
-	if r := x.left[id]; r != nil { // it may have begun with other properties: clear probes again
+	if r := x.left[id]; r != nil { // the running probe may use old properties, so clear repeats it
 		r.probeAgain, r.wait = true, min(r.wait, 1)
 		return
 	}
@@ -120,9 +120,9 @@ func (x *executor) beginProbe(id string) {
 	x.ask()
 }
 
-// refuse ends an action for a resource that this incarnation has not started, while a stray of it is
-// left, and reports whether it did. The planner then knows of the stray instead of a run that cannot
-// be stopped, so it does not have the node fenced.
+// refuse ends an action for a resource that this incarnation has not started, while a stray of it
+// is left, and reports whether it did. The planner then knows of the stray instead of a run that
+// cannot be stopped, so it does not have the node fenced.
 func (x *executor) refuse(a failover.Action) bool {
 	r := x.left[a.Resource]
 	if r == nil || x.runs[a.Resource] != nil || !x.plannerKnowsStrays() {
@@ -162,7 +162,8 @@ func (x *executor) stopMisplaced(id string) {
 	x.inquire(id)
 }
 
-// takeStopTime passes the stop time and the group that the planner has committed for a run to the monitor.
+// takeStopTime passes the stop time and the group that the planner has committed for a run to the
+// monitor.
 func (x *executor) takeStopTime(id string, r *run, l *failover.ResourceLive) {
 	if l.Run != r.number || l.StopVersion < r.stopVersion {
 		return
@@ -175,8 +176,8 @@ func (x *executor) takeStopTime(id string, r *run, l *failover.ResourceLive) {
 	r.configuring = x.configure(id)
 }
 
-// confirmStopTime tells the planner that the guardian uses the latest stop time. After a failure the
-// planner keeps the longer wait.
+// confirmStopTime tells the planner that the guardian uses the latest stop time. After a failure
+// the planner keeps the longer wait.
 func (x *executor) confirmStopTime(ev resmon.Event, r *run) {
 	if ev.Number != r.configuring {
 		return

@@ -11,39 +11,41 @@ import (
 	"clusd/resmon"
 )
 
-// Succession is what this node's next process needs to go on with what runs, as the same incarnation. It is a value.
+// Succession is the state that a reload hands to the next process, which continues as the same
+// incarnation. It is plain data.
 type Succession struct {
 	Incarnation uint64
-	Command     uint64                    // the last number that the monitor got
-	Report      uint64                    // the last one
-	Request     uint64                    // the last one; clients are served on for a moment, so later ones may be spent
+	Command     uint64                    // the last command number given to the monitor
+	Report      uint64                    // the last report number
+	Request     uint64                    // the last request number; the previous process may use a few more
 	Actions     map[string]uint64         // number of the newest action, by resource
 	Ended       map[string]failover.Ended // the last action that ended, by resource
-	Runs        map[string]Running        // what was brought online and is not proved stopped, by resource
-	Left        []string                  // resources that may run here though they should not, and could not be stopped
+	Runs        map[string]Running        // resources started here and not proved stopped
+	Left        []string                  // strays that could not be stopped
 }
 
-// Running is a resource that runs on under a successor.
+// Running is a resource that keeps running across a reload.
 type Running struct {
-	Command     uint64 // that brought it online
-	Action      uint64 // that the command is of
+	Command     uint64 // the command number of its Online
+	Action      uint64 // the action number of its Online
 	Told        bool   // its failure was reported
 	Maintenance bool
 	Group       string
-	Signs       uint32 // of life, as reported last
-	Public      string // digest of what its type has published last
+	Signs       uint32 // the last reported StatusInformation
+	Public      string // digest of the properties that its type last published
 	StopTime    uint32 // in milliseconds
 	StopVersion uint64
 }
 
-// ErrBusy is why a node cannot be handed to a successor now.
+// ErrBusy means that the node cannot be handed over now.
 var ErrBusy = errors.New("a resource is coming online or going offline")
 
-// yieldPause is between two looks at whether something is under way.
+// yieldPause is the interval at which Yield checks for pending work.
 const yieldPause = 5 * time.Millisecond
 
-// Yield ends what this node does for its resources, but not the resources, once nothing is under way. It waits for that until ctx ends:
-// then everything goes on as before, and the error is ErrBusy. Run goes on with the rest, until its ctx ends.
+// Yield stops the executor as soon as no work is pending, and returns the state for the next
+// process. Resources keep running, and the rest of Run continues until its own context ends. If ctx
+// ends first, Yield returns ErrBusy and changes nothing.
 func (e *Engine) Yield(ctx context.Context) (*Succession, error) {
 	for {
 		answer := make(chan *Succession, 1)
@@ -59,16 +61,18 @@ func (e *Engine) Yield(ctx context.Context) (*Succession, error) {
 	}
 }
 
-// succession gives what a successor needs, or nil while a command, a control code or a report is under way.
+// succession returns the handover state, or nil while a command, a control code or a report is
+// pending.
 func (x *executor) succession() *Succession {
 	report, reported := x.reports.last()
-	if x.inc == 0 || x.busy > 0 || x.halting != "" || !reported || x.answering.Load() > 0 || len(x.given) > 0 || x.blind {
+	if x.inc == 0 || x.busy > 0 || x.halting != "" || !reported || x.answering.Load() > 0 || len(x.given) > 0 || x.searchFailed {
 		return nil
 	}
 	held := false
-	x.row.Next(func(failover.Action) bool { held = true; return true }) // goOn has begun what was not held back
+	// beginReady has begun all actions that are not held.
+	x.row.Next(func(failover.Action) bool { held = true; return true })
 	if held {
-		return nil // the successor would take it for done
+		return nil // the next process would consider the action done
 	}
 	next := &Succession{
 		Incarnation: x.inc, Command: x.next, Report: report, Request: x.e.numbers.Load(), Actions: x.last, Ended: x.row.Ended,
@@ -83,10 +87,10 @@ func (x *executor) succession() *Succession {
 	return next
 }
 
-// spareRequests are the numbers that a process may give to requests after Yield.
+// spareRequests is how many request numbers the previous process may still use after Yield.
 const spareRequests = 1 << 16
 
-// succeed takes over what a former process has left, before Run.
+// succeed restores the state that the previous process handed over. It is called before Run.
 func (x *executor) succeed(f *Succession) {
 	x.inc, x.next, x.last = f.Incarnation, f.Command, maps.Clone(f.Actions)
 	if x.last == nil {
@@ -107,9 +111,10 @@ func (x *executor) succeed(f *Succession) {
 	x.e.numbers.Store(f.Request + spareRequests)
 }
 
-// resume goes on: what runs gets the configuration of now, and is asked whether it does run; what was decided meanwhile is done.
+// resume continues after a reload. It reconfigures and checks each running resource, and carries
+// out the actions committed meanwhile.
 func (x *executor) resume(ctx context.Context) {
-	x.e.log.Info().Uint64("incarnation", x.inc).Int("resources", len(x.runs)).Msg("going on with what runs")
+	x.e.log.Info().Uint64("incarnation", x.inc).Int("resources", len(x.runs)).Msg("taking over running resources after a reload")
 	for id := range x.runs {
 		x.configure(id)
 		x.asked[x.command(resmon.Check, x.resource(id), failover.Action{})] = true
@@ -118,10 +123,11 @@ func (x *executor) resume(ctx context.Context) {
 	x.rescan(ctx)
 }
 
-// found takes the answer to resume's question. What did not survive the change of process has failed.
+// found handles the result of a Check sent by resume. A resource that stopped during the reload has
+// failed.
 func (x *executor) found(ev resmon.Event) {
 	delete(x.asked, ev.Number)
 	if r := x.runs[ev.Resource]; r != nil && ev.Kind == resmon.Stopped {
-		x.health(resmon.Event{Kind: resmon.Failed, Number: r.local, Resource: ev.Resource, Proved: true, Reason: "it has ended while clusd was replaced"})
+		x.health(resmon.Event{Kind: resmon.Failed, Number: r.local, Resource: ev.Resource, Proved: true, Reason: "it stopped while clusd was reloading"})
 	}
 }

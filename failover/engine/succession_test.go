@@ -12,8 +12,8 @@ import (
 	"clusd/resmon"
 )
 
-// Each node in turn gets another process. What runs runs on, and what is asked for afterwards is done: by the new processes, for
-// which the numbers of the old ones are spent.
+// Each node is reloaded in turn. Resources keep running, and the new processes carry out later
+// requests without reusing old numbers.
 func TestSuccession(t *testing.T) {
 	w := newWorld(t, 2)
 	w.group("g", "a", "b")
@@ -32,7 +32,7 @@ func TestSuccession(t *testing.T) {
 				}
 			}
 		}
-		// Both are asked, and both act.
+		// Both nodes receive requests and carry out actions.
 		for _, m := range w.list {
 			m.do(failover.Request{Kind: failover.RequestMoveGroupTo, Object: "g", Node: 2})
 			m.until(failover.GroupOnline, 2)
@@ -42,7 +42,8 @@ func TestSuccession(t *testing.T) {
 	}
 }
 
-// Clients are served for a moment after Yield. The successor does not use the numbers of their requests again: it would take the old answers for its own.
+// Clients are served for a moment after Yield. The new process must not reuse their request
+// numbers, or it would mistake old replies for its own.
 func TestRequestAfterYield(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "a")
@@ -57,7 +58,7 @@ func TestRequestAfterYield(t *testing.T) {
 	}
 }
 
-// A resource that ends while there is no clusd is found, and started again.
+// A resource that stops during a reload is detected and restarted.
 func TestEndedMeanwhile(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "a", "b")
@@ -77,7 +78,7 @@ func TestEndedMeanwhile(t *testing.T) {
 	m.until(failover.GroupOnline, 1)
 }
 
-// A node on which something is under way is not handed over, and goes on.
+// A node with pending work is not handed over, and keeps running.
 func TestYieldBusy(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "a")
@@ -95,7 +96,8 @@ func TestYieldBusy(t *testing.T) {
 	w.must(m.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error { return tx.SetDWord(clusdb.Root, "x", 1) }))
 }
 
-// An action that a failure holds back is not left to a successor, which would take it for done.
+// An action held back by a failure prevents the handover, because the new process would consider it
+// done.
 func TestYieldHeldBack(t *testing.T) {
 	s := newExecutor(&Engine{})
 	s.inc = 1
@@ -104,13 +106,14 @@ func TestYieldHeldBack(t *testing.T) {
 		t.Error("nothing is under way, and the node is not handed over")
 	}
 	s.action(failover.Action{Kind: failover.ActionOnline, Place: failover.Place{Incarnation: 1}, Resource: "b", Group: "g", Number: 2})
-	s.goOn()
+	s.beginReady()
 	if next := s.succession(); next != nil {
 		t.Errorf("%+v", next)
 	}
 }
 
-// What a type has published is stored once: a successor, which hears it again, does not undo what a client has changed since.
+// Published properties are stored once. The process after a reload receives them again, but does
+// not overwrite a client's later change.
 func TestPublishedBefore(t *testing.T) {
 	former, next := newExecutor(&Engine{}), newExecutor(&Engine{})
 	former.inc, former.runs["a"] = 1, &run{number: 1, local: 1}

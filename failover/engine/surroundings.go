@@ -15,17 +15,17 @@ import (
 	"clusd/resmon/types/address"
 )
 
-// vicinity is what a node tells all its resources alike. It is read along with the first one that needs it: that is a read for each node, network
-// and interface of the cluster.
-type vicinity struct {
+// nodeInfo caches the cluster, node and network data that all resources of a node receive. It is
+// read on first use, because that takes a read for each node, network and interface.
+type nodeInfo struct {
 	node          uint32
 	read          bool
 	cluster, name string
 	networks      []types.Network
 }
 
-// tell fills in what a resource is told of its node.
-func (v *vicinity) tell(tx *clusdb.Tx, r *resmon.Resource) (err error) {
+// tell fills in the cluster, node and networks of a resource.
+func (v *nodeInfo) tell(tx *clusdb.Tx, r *resmon.Resource) (err error) {
 	if !v.read {
 		if v.cluster, err = clusdb.ClusterName(tx); err != nil {
 			return err
@@ -43,7 +43,7 @@ func (v *vicinity) tell(tx *clusdb.Tx, r *resmon.Resource) (err error) {
 		if err != nil {
 			return err
 		}
-		if !reflect.DeepEqual(now, v.networks) { // or each resource would keep a copy of its own
+		if !reflect.DeepEqual(now, v.networks) { // keep the old slice, so that all resources share it
 			v.networks = now
 		}
 		v.read = true
@@ -52,7 +52,8 @@ func (v *vicinity) tell(tx *clusdb.Tx, r *resmon.Resource) (err error) {
 	return nil
 }
 
-// addProviders tells a resource what an expression names, each once, and of a Network Name what that depends on.
+// addProviders adds each provider in an expression to r, once. For a Network Name it also adds the
+// providers of the name.
 func addProviders(tx *clusdb.Tx, r *resmon.Resource, providers [][]string) error {
 	for _, id := range slices.Concat(providers...) {
 		if slices.ContainsFunc(r.Providers, func(o types.Provider) bool { return o.ID == id }) {
@@ -75,7 +76,7 @@ func addProviders(tx *clusdb.Tx, r *resmon.Resource, providers [][]string) error
 	return nil
 }
 
-// Provider reads a resource that another depends on, and what it depends on in turn.
+// Provider reads a provider resource and its own dependency expression.
 func Provider(tx *clusdb.Tx, id string) (p types.Provider, further [][]string, err error) {
 	key, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\`+id)
 	if err != nil {
@@ -90,9 +91,9 @@ func Provider(tx *clusdb.Tx, id string) (p types.Provider, further [][]string, e
 	return p, expression(b.text(clusdb.ValDependencies)), err
 }
 
-// OnNetwork gives the first of some address resources, by their ids, that has its address on a network; "": none.
+// OnNetwork returns the id of the first of resources whose address is on a network, or "".
 func OnNetwork(tx *clusdb.Tx, network string, resources []string) (string, error) {
-	list, err := networks(tx, 0) // as no node sees them
+	list, err := networks(tx, 0) // without node-specific data
 	if err != nil {
 		return "", err
 	}
@@ -152,7 +153,8 @@ func networks(tx *clusdb.Tx, node uint32) ([]types.Network, error) {
 	return out, nil
 }
 
-// publish stores what types have set of their read-only properties, where clients read them.
+// publish stores the read-only properties that a type has set in the registry, where clients read
+// them.
 func publish(tx *clusdb.Tx, id string, p resmon.Properties) error {
 	at, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\`+id+`\`+clusdb.KeyParameters)
 	if errors.Is(err, clusdb.ErrNotFound) {
@@ -177,7 +179,7 @@ func publish(tx *clusdb.Tx, id string, p resmon.Properties) error {
 	return nil
 }
 
-// digest tells published properties from others, also in the next process.
+// digest returns a hash of properties that is stable across processes.
 func digest(p resmon.Properties) string {
 	h := sha256.New()
 	for _, name := range slices.Sorted(maps.Keys(p)) {

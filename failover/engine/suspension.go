@@ -49,8 +49,8 @@ func runningMembers(tx *clusdb.Tx, group string) (map[string][]types.Provider, e
 	return members, nil
 }
 
-// unsuspendable returns, for each group that has one, the name of a member that cannot be suspended.
-// It must run outside of a transaction, because finding a type may run a program.
+// unsuspendable returns, for each group that has one, the name of a member that cannot be
+// suspended. It must run outside of a transaction, because finding a type may run a program.
 func (e *Engine) unsuspendable(members map[string][]types.Provider) map[string]string {
 	names := map[string]string{}
 	for group, list := range members {

@@ -29,7 +29,7 @@ func TestSuspensionIsReported(t *testing.T) {
 	})
 }
 
-// A partial halt is no excuse for a later failure of a resource that it has spared.
+// A later failure of a resource that a partial halt spared is not reported as halted.
 func TestSparedIsNotHalted(t *testing.T) {
 	x := newExecutor(&Engine{})
 	x.runs["r1"], x.runs["r2"] = &run{}, &run{}

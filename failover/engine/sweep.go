@@ -10,16 +10,18 @@ import (
 	"clusd/resmon"
 )
 
-// sweep is what may run on this node though the cluster has not started it here: what earlier runs and incarnations have left, and what the machine
-// has started by itself. Each resource is looked for, and stopped if it runs. Owned by the acting goroutine.
+// sweep tracks the resources that may run on this node outside of the plan: leftovers of earlier
+// processes and incarnations, and services that the machine started itself. Each resource is
+// probed, and stopped if it runs. It is owned by the executor's goroutine.
 type sweep struct {
-	left  map[string]*stray // by resource: not proved stopped yet
-	queue []string          // of these, in the order in which they get a place
-	busy  int               // places that are taken
-	blind bool              // search could not read all: nothing starts before it can
+	left         map[string]*stray // by resource: not proved stopped yet
+	queue        []string          // ids in left that wait for a slot
+	busy         int               // slots in use
+	searchFailed bool              // nothing starts until search can read all resources
 
-	// clean holds the identity under which this process has proved a resource stopped or has started
-	// it, or "" for one that was created while the node was active. Only another identity needs a probe.
+	// clean holds the identity under which this process has proved a resource stopped or has
+	// started it, or "" for one that was created while the node was active. Only another identity
+	// needs a probe.
 	clean  map[string]string
 	probes map[string]uint64 // number of the last probe that the planner has asked for, by resource
 
@@ -34,13 +36,13 @@ func newSweep() sweep {
 
 // stray is a resource that may run where it should not.
 type stray struct {
-	runs   bool // it does: it is to be stopped, not looked for
-	asked  bool // the monitor is at it
-	placed bool // in a place
-	held   int  // for how many ticks of stopAgain
-	slow   bool // the monitor has not answered within keepsPlace ticks
+	runs   bool // it was found: stop it without another probe
+	asked  bool // the monitor has a command for it
+	placed bool // it occupies a slot
+	held   int  // sweep ticks since that command
+	slow   bool // the monitor has not answered within maxSlotTicks
 
-	identity   string // under which it was last looked for or stopped
+	identity   string // its identity at the last probe or stop
 	doubt      string // why the probe could not tell whether it runs; "" if it could
 	probe      uint64 // number of the planner's probe that it answers; 0 for none
 	probeAgain bool   // the planner has asked for a probe since
@@ -49,29 +51,32 @@ type stray struct {
 	reported   string // the cause that the planner was told
 
 	reason string // why it could not be stopped
-	pause  int    // between the last two tries to stop it, in ticks of stopAgain; 0: there was none that failed
-	wait   int    // ticks until the next one
+	pause  int    // backoff between stop attempts, in ticks; 0 if none has failed
+	wait   int    // ticks until the next attempt
 }
 
-// perProcessor is how many resources are looked for or stopped at a time for each processor. Each may take a program that is started for that. Of
-// thousands at once none would answer in time, and what cannot tell whether it runs is stopped.
-const perProcessor = 8
+// slotsPerCPU limits concurrent probes and stops, each of which may start a process. With thousands
+// at once, none would answer in time, and a resource whose probe fails is stopped.
+const slotsPerCPU = 8
 
-// keepsPlace is for how many ticks one of them keeps its place. One that hangs may do so for minutes, and all disks of a dead server do.
-const keepsPlace = 10
+// maxSlotTicks limits how long a probe or stop occupies a slot. One may hang for minutes, as all
+// disks of a dead server do.
+const maxSlotTicks = 10
 
-// A resource that cannot be stopped is tried again after a tick, and then after twice as many each time. While the node is out of the cluster for it,
-// somebody may be stopping it by hand, and waits.
+// A failed stop is retried after one tick, and the backoff doubles up to maxRetryTicks. The limit
+// is lower while the stray keeps the node out of the cluster, because an administrator may be
+// stopping it by hand and waiting.
 const (
-	stopAgain    = time.Second
-	mostTicks    = 60
-	mostTicksOut = 5
+	sweepTick        = time.Second
+	maxRetryTicks    = 60
+	maxRetryTicksOut = 5
 )
 
-// unread stands in left for the resources that could not be read.
+// unread is a placeholder in left for the resources that could not be read.
 const unread = ""
 
-// arrive has everything stopped that runs here before this run of clusd is Up. retry calls it again while not all could be read.
+// arrive stops all resources that run here before this process joins the cluster. retry calls it
+// again until all resources could be read.
 func (x *executor) arrive() {
 	x.out = true
 	err := x.probe()
@@ -79,14 +84,15 @@ func (x *executor) arrive() {
 	case err == nil:
 		delete(x.left, unread)
 	case x.left[unread] == nil:
-		x.e.log.Error().Err(err).Msg("resources not probed: this node stays out of the cluster until it can read them")
+		x.e.log.Error().Err(err).Msg("failed to read the resources to probe: this node stays out of the cluster until it can read them")
 		x.left[unread] = &stray{}
 	}
 	x.cleared()
 }
 
-// probe has everything looked for that is not known to be stopped: what the monitor could not stop, which may be of another database than this copy, and
-// all resources that this copy knows. Before this node is Up it may be old.
+// probe queues every resource that is not known to be stopped. These are the monitor's leftovers,
+// which may belong to another database, and all resources in the local replica. The replica may be
+// stale before the node is up.
 func (x *executor) probe() error {
 	for _, id := range x.e.mon.Status().Leftovers {
 		x.suspect(id, true)
@@ -107,20 +113,21 @@ func (x *executor) probe() error {
 		return nil
 	})
 	x.ask()
-	if errors.Is(err, clusdb.ErrKeyDeleted) || errors.Is(err, clusdb.ErrNotFound) { // a new copy has no resources yet
+	if errors.Is(err, clusdb.ErrKeyDeleted) || errors.Is(err, clusdb.ErrNotFound) {
+		// A new replica has no resources yet.
 		return nil
 	}
 	return err
 }
 
-// search is probe for an incarnation that begins: this copy may know resources by then that it did not know at arrive. retry calls it again while not
-// all could be read.
+// search repeats probe when an incarnation begins, because the replica may have gained resources
+// since arrive. retry calls it again until all resources could be read.
 func (x *executor) search() {
 	err := x.probe()
-	if err != nil && !x.blind {
-		x.e.log.Error().Err(err).Msg("not known whether younger resources run here: nothing starts on this node until it can read them")
+	if err != nil && !x.searchFailed {
+		x.e.log.Error().Err(err).Msg("failed to read new resources to probe: nothing starts on this node until it can read them")
 	}
-	x.blind = err != nil
+	x.searchFailed = err != nil
 }
 
 // isClean reports whether a resource needs no probe. One whose properties cannot be read does.
@@ -140,9 +147,9 @@ func (x *executor) suspect(id string, runs bool) {
 	}
 }
 
-// ask has the monitor deal with those who wait for a place, as long as there are any.
+// ask starts queued probes and stops while slots are free.
 func (x *executor) ask() {
-	for len(x.queue) > 0 && x.busy < perProcessor*runtime.GOMAXPROCS(0) {
+	for len(x.queue) > 0 && x.busy < slotsPerCPU*runtime.GOMAXPROCS(0) {
 		id := x.queue[0]
 		x.queue = x.queue[1:]
 		if r := x.left[id]; r != nil && !r.asked {
@@ -153,7 +160,7 @@ func (x *executor) ask() {
 	}
 }
 
-// inquire has the monitor deal with a stray now.
+// inquire sends the monitor a probe or a stop for a stray now.
 func (x *executor) inquire(id string) {
 	r, resource := x.left[id], x.resource(id)
 	r.asked, r.identity = true, identity(resource.Type, resource.Properties)
@@ -166,19 +173,19 @@ func (x *executor) inquire(id string) {
 		if kind = resmon.Check; opened || r.probe != 0 { // Check keeps the properties of a resource that is open
 			x.command(resmon.Configure, resource, failover.Action{})
 		}
-	case r.probe != 0 && r.pause == 0 && r.doubt == "": // a service that an administrator has started stops in order
+	case r.probe != 0 && r.pause == 0 && r.doubt == "": // stop a service that an administrator started gracefully
 		kind = resmon.Offline
 	}
 	x.command(kind, resource, failover.Action{})
 }
 
-// answered notes that the monitor is done with a stray for now.
+// answered records that the monitor has finished its command for a stray.
 func (x *executor) answered(r *stray) {
 	r.asked = false
 	x.vacate(r)
 }
 
-// vacate frees the place of a stray.
+// vacate frees the slot of a stray.
 func (x *executor) vacate(r *stray) {
 	if r.placed {
 		r.placed = false
@@ -194,7 +201,8 @@ func (x *executor) dismiss(id string) {
 	}
 }
 
-// stopAll stops what an incarnation that is over has left running, all at once, as it ran. The guardian does so, too.
+// stopAll stops all resources of an ended incarnation in parallel, without using slots. The
+// guardian stops them too.
 func (x *executor) stopAll(inc uint64) {
 	x.e.log.Warn().Uint64("incarnation", inc).Int("resources", len(x.runs)).Msg("the run lease is gone, stopping everything")
 	x.inc, x.out, x.over = 0, true, inc
@@ -234,12 +242,12 @@ func (x *executor) cleared() {
 	x.enable()
 }
 
-// clear takes an event of a stray.
+// clear handles a monitor event for a stray.
 func (x *executor) clear(ev resmon.Event) {
 	r := x.left[ev.Resource]
 	switch ev.Kind { //nolint:exhaustive // the others prove nothing
 	case resmon.Active:
-		x.e.log.Warn().Str("resource", ev.Resource).Str("reason", ev.Reason).Msg("found running where it should not, stopping it")
+		x.e.log.Warn().Str("resource", ev.Resource).Str("reason", ev.Reason).Msg("stopping a resource that runs outside of the plan")
 		r.runs, r.doubt = true, ev.Reason
 		x.inquire(ev.Resource)
 		return
@@ -258,10 +266,10 @@ func (x *executor) clear(ev resmon.Event) {
 		return
 	case resmon.NotStopped:
 		x.answered(r)
-		x.complain(ev, r)
-		most := mostTicks
+		x.logStopFailure(ev, r)
+		most := maxRetryTicks
 		if x.out || x.unproved {
-			most = mostTicksOut
+			most = maxRetryTicksOut
 		}
 		r.pause = min(max(2*r.pause, 1), most)
 		r.wait = r.pause
@@ -272,11 +280,11 @@ func (x *executor) clear(ev resmon.Event) {
 	x.ask()
 	x.cleared()
 	x.reportChecked()
-	x.goOn()
+	x.beginReady()
 }
 
-// complain says why a stray cannot be stopped, if it has not said so yet.
-func (x *executor) complain(ev resmon.Event, r *stray) {
+// logStopFailure logs why a stray cannot be stopped, unless the reason is unchanged.
+func (x *executor) logStopFailure(ev resmon.Event, r *stray) {
 	if r.pause > 0 && r.reason == ev.Reason {
 		return
 	}
@@ -291,7 +299,7 @@ func (x *executor) complain(ev resmon.Event, r *stray) {
 	x.e.log.Error().Str("resource", ev.Resource).Str("name", x.resource(ev.Resource).Name).Str("reason", ev.Reason).Msg(what)
 }
 
-// retry is called with each tick, and stops again what could not be stopped.
+// retry runs on each tick and repeats failed stops, reads and fence orders.
 func (x *executor) retry() {
 	if a := x.order; a != nil {
 		x.order = nil
@@ -300,12 +308,12 @@ func (x *executor) retry() {
 	if x.left[unread] != nil {
 		x.arrive()
 	}
-	if x.blind {
+	if x.searchFailed {
 		x.search()
-		x.goOn()
+		x.beginReady()
 	}
 	for id, r := range x.left {
-		if r.held++; r.held >= keepsPlace {
+		if r.held++; r.held >= maxSlotTicks {
 			r.slow = r.slow || r.asked
 			x.vacate(r)
 		}

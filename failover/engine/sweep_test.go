@@ -18,8 +18,8 @@ import (
 	"clusd/resmon"
 )
 
-// What the guardian found and could not stop is stopped, though the node's copy of the database, which is another one than that of the last run, knows
-// nothing of it.
+// The guardian's leftovers are stopped even if the node has a different database, which does not
+// know them.
 func TestLeftovers(t *testing.T) {
 	w := newWorld(t, 1)
 	m := w.list[0]
@@ -37,7 +37,7 @@ func TestLeftovers(t *testing.T) {
 	}
 }
 
-// A node that cannot read at first what it has to look for does so later.
+// A node that cannot read the resources to probe retries later.
 func TestProbeAgain(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "r1")
@@ -59,18 +59,18 @@ func TestProbeAgain(t *testing.T) {
 	}
 }
 
-// heard is true when the log says that a node could not look.
+// heard becomes true when the log reports that the resources could not be read.
 type heard struct{ atomic.Bool }
 
 func (h *heard) Write(line []byte) (int, error) {
-	if bytes.Contains(line, []byte("resources not probed")) {
+	if bytes.Contains(line, []byte("failed to read the resources to probe")) {
 		h.Store(true)
 	}
 	return len(line), nil
 }
 
-// What the machine has started by itself is found on a new node, too, whose copy of the database is empty when it starts: before the cluster starts the
-// same there.
+// A service that the machine started itself is found before the cluster starts it, even on a new
+// node with an empty replica.
 func TestFoundOnNewNode(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "r1", "r2")
@@ -93,12 +93,13 @@ func TestFoundOnNewNode(t *testing.T) {
 	}
 }
 
-// Nothing starts on a node that could not read, as it came Up, what may run there already. It reads that again.
+// Nothing starts on a node that could not read the resources to probe when it came Up. The node
+// retries the read.
 func TestSearchAgain(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "r1")
 	m := w.list[0]
-	m.stop() // from here on the test is the acting goroutine
+	m.stop() // from here on the test drives the executor
 	broken := true
 	s := newExecutor(&Engine{db: m.db, mon: m.mon, node: 1, hook: func(p point) error {
 		if p == onRead && broken {
@@ -107,7 +108,7 @@ func TestSearchAgain(t *testing.T) {
 		return nil
 	}})
 	start := failover.Action{Kind: failover.ActionOnline, Resource: "r1", Group: "g"}
-	s.look(t.Context(), nil, false)
+	s.applyChanges(t.Context(), nil, false)
 	s.record(t.Context(), resourcesAt+"r1", nil) // comes with the order to start it
 	s.retry()
 	if !s.held(start) || s.left["r1"] != nil {
@@ -123,7 +124,8 @@ func TestSearchAgain(t *testing.T) {
 	}
 }
 
-// What is made while a node is active is not looked for when that loses its lease and joins anew: its groups are to start.
+// A resource created while a node is active is not probed when the node loses its lease and
+// rejoins, so its group can start.
 func TestMadeWhileActive(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "r1")
@@ -152,10 +154,11 @@ func TestMadeWhileActive(t *testing.T) {
 	}
 }
 
-// However many resources there are, a start looks for a few at a time. All are told of the same networks, which are read once.
+// At startup only a few resources are probed at a time. They share one copy of the networks, which
+// is read once.
 func TestFewAtATime(t *testing.T) {
 	w := newWorld(t, 1)
-	most := perProcessor * runtime.GOMAXPROCS(0)
+	most := slotsPerCPU * runtime.GOMAXPROCS(0)
 	names := make([]string, 2*most)
 	for i := range names {
 		names[i] = fmt.Sprintf("r%03d", i)
@@ -187,18 +190,18 @@ func TestFewAtATime(t *testing.T) {
 	m.ready()
 }
 
-// Those that hang, as all disks of one dead server do, hold up the others for some seconds only.
+// Hanging probes, such as those of a dead server's disks, delay the others for only a few seconds.
 func TestHangingKeepNoPlace(t *testing.T) {
 	w := newWorld(t, 1)
 	w.script = func(resmon.Command) fakemon.Behaviour { return fakemon.Behaviour{Hold: true} }
 	s := newExecutor(&Engine{db: w.list[0].db, mon: w.list[0].mon, node: 1})
-	most := perProcessor * runtime.GOMAXPROCS(0)
+	most := slotsPerCPU * runtime.GOMAXPROCS(0)
 	for i := range most + 1 {
 		s.suspect(fmt.Sprint(i), false)
 	}
 	s.ask()
 	last := s.left[fmt.Sprint(most)]
-	for tick := range keepsPlace {
+	for tick := range maxSlotTicks {
 		if last.asked {
 			t.Errorf("%d are dealt with at a time after %d ticks", most+1, tick)
 		}
@@ -215,8 +218,8 @@ func TestHangingKeepNoPlace(t *testing.T) {
 	}
 }
 
-// What cannot be stopped is tried again after longer and longer pauses, and the log has each reason once. The pauses are short while the node is out of the
-// cluster for it.
+// A failed stop is retried with a growing backoff, and each reason is logged once. The backoff
+// stays short while the node is out of the cluster.
 func TestCannotBeStopped(t *testing.T) {
 	w := newWorld(t, 1)
 	var log bytes.Buffer

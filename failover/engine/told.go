@@ -7,29 +7,31 @@ import (
 	"time"
 )
 
-// A node tells the planner directly what it has to report, and that becomes part of the plan that it leads to: one commit instead of two.
-// Nothing rests on it. What the planner has not taken after patience is committed as records, and counts once all the same, for the plan
-// notes the number of the last report of each node.
+// A node sends its reports directly to the planner, which includes them in the resulting plan. That
+// takes one commit instead of two. Correctness does not depend on it: a report that is in no plan
+// after directReportTimeout is committed as a record. It still counts only once, because the plan
+// stores the number of each node's last report.
 
-// patience is how long a node waits for the plan that has its reports.
-const patience = 200 * time.Millisecond
+// directReportTimeout limits how long a node waits for a plan that includes its reports.
+const directReportTimeout = 200 * time.Millisecond
 
-// deafness is how long a node commits its reports at once when a planner has not taken them twice in a row: it may be of an earlier version.
-const deafness = 5 * time.Second
+// directReportBackoff is how long a node sends no direct reports after two timeouts in a row. The
+// planner may be of an older version.
+const directReportBackoff = 5 * time.Second
 
-// hearsay holds what nodes have told the planner of this one: the last of each.
-type hearsay struct {
+// directReports holds the last batch that each node has sent to this node's planner.
+type directReports struct {
 	planning *inbox
 
 	mu   sync.Mutex // protects the following
 	last map[uint32]*reportBatch
 }
 
-// put takes what a node tells.
-func (h *hearsay) put(node uint32, data []byte) {
+// put stores a batch that a node has sent.
+func (h *directReports) put(node uint32, data []byte) {
 	b := &reportBatch{}
 	if json.Unmarshal(data, b) != nil || len(b.List) == 0 {
-		return // of another version: it comes as records
+		return // from another version: the reports will arrive as records
 	}
 	b.arrived = time.Now()
 	h.mu.Lock()
@@ -38,15 +40,15 @@ func (h *hearsay) put(node uint32, data []byte) {
 	h.planning.poke()
 }
 
-func (h *hearsay) forget(node uint32) {
+func (h *directReports) forget(node uint32) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.last, node)
 }
 
-// told gives the reports that follow on those that the plan has.
+// told returns the direct reports that follow the last ones in the plan without a gap.
 func (p *planner) told() []input {
-	h := &p.e.hearsay
+	h := &p.e.directReports
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var list []input
@@ -55,12 +57,12 @@ func (p *planner) told() []input {
 		if s := p.plan.Seen[node]; s.Incarnation == b.Incarnation {
 			next = s.Number + 1
 		}
-		late := time.Since(b.arrived) > p.e.executor.reports.patience // what it says of states may be old by now
+		late := time.Since(b.arrived) > p.e.executor.reports.directReportTimeout // its statuses may be stale
 		if late || l == nil || !l.Up || l.Incarnation != b.Incarnation || b.List[0].Number > next {
 			continue
 		}
 		for i, r := range b.List {
-			if r.Number < next { // a command that was full had the first ones
+			if r.Number < next { // an earlier, full command included it
 				continue
 			}
 			in := input{event: r.Event, num: r.Number, from: node}
@@ -74,9 +76,10 @@ func (p *planner) told() []input {
 	return list
 }
 
-// tell tells the planner, and waits until a plan has it. False: it has to be committed.
+// tell sends a batch to the planner and waits until a plan includes it. If it returns false, the
+// caller must commit the batch.
 func (r *reporter) tell(ctx context.Context, b reportBatch) bool {
-	if len(b.List) == 0 || len(b.public) > 0 || time.Now().Before(r.deaf) {
+	if len(b.List) == 0 || len(b.public) > 0 || time.Now().Before(r.directPausedUntil) {
 		return false
 	}
 	data, err := json.Marshal(b)
@@ -87,7 +90,7 @@ func (r *reporter) tell(ctx context.Context, b reportBatch) bool {
 	r.mu.Lock()
 	r.told, r.taken = seen{b.Incarnation, b.List[len(b.List)-1].Number}, done
 	r.mu.Unlock()
-	timer := time.NewTimer(r.patience)
+	timer := time.NewTimer(r.directReportTimeout)
 	defer timer.Stop()
 	if r.e.at(onTell) == nil && !r.e.db.Tell(data) {
 		return false
@@ -98,14 +101,14 @@ func (r *reporter) tell(ctx context.Context, b reportBatch) bool {
 		return true
 	case <-timer.C:
 		if r.missed++; r.missed > 1 {
-			r.deaf = time.Now().Add(deafness)
+			r.directPausedUntil = time.Now().Add(directReportBackoff)
 		}
 	case <-ctx.Done():
 	}
 	return false
 }
 
-// planned looks whether a plan has what was told.
+// planned wakes tell if a plan includes the reports that it sent.
 func (r *reporter) planned(data []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

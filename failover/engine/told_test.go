@@ -6,12 +6,12 @@ import (
 	"clusd/clusdb"
 )
 
-// What nodes report while a group starts, moves and stops is part of the plans that follow from it: it needs no commits of its own. The results
-// of a row come together.
+// The reports of a start, a move and a stop are part of the resulting plans, and need no commits of
+// their own. The results of a chain arrive together.
 func TestReportsInPlans(t *testing.T) {
 	w := newWorld(t, 2)
 	w.group("g", "r1", "r2")
-	w.patience = limit
+	w.directReportTimeout = limit
 	for _, m := range w.list {
 		m.replace()
 	}
@@ -25,7 +25,7 @@ func TestReportsInPlans(t *testing.T) {
 		w.must(err)
 		calls[c.Who.Call]++
 	}
-	const most = 2 + 6*3 + 2 // a start, moves and a stop: for each the request, what has stopped, and what has started
+	const most = 2 + 6*3 + 2 // a start, moves and a stop: plans for the request, the stops and the starts
 	if calls[ReportCall] > 0 || calls[planCall] < 10 || calls[planCall] > most {
 		t.Errorf("commits: %v", calls)
 	}

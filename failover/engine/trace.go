@@ -14,14 +14,15 @@ import (
 	"clusd/failover"
 )
 
-// trace keeps the last steps in two files of JSON lines: a state, then the events that were stepped from it with the actions that
-// came out. The newer one is trace-0; when it is full it becomes trace-1. Owned by the planning goroutine.
+// trace keeps the latest steps in two JSON Lines files. Each holds a state, followed by events and
+// their actions. When trace-0 is full, it becomes trace-1. The trace is owned by the planning
+// goroutine.
 type trace struct {
 	dir   string
 	file  *os.File
 	lines int
-	room  int    // octets of steps that it still takes
-	state []byte // before the steps that are under way, when a file has to begin with it
+	room  int    // bytes left in the file
+	state []byte // the state before the current steps, if they begin a new file
 	last  *failover.State
 }
 
@@ -32,8 +33,8 @@ type traced struct {
 	Actions []failover.Action `json:"actions,omitempty"`
 }
 
-// A file is full at traceLines, or when its steps are traceSize or four times its first state, whichever is more: in a large cluster
-// each new configuration is a step of megabytes.
+// A file is full after traceLines steps, or when its steps reach traceSize or four times the size
+// of its state, whichever is more. In a large cluster, one configuration event takes megabytes.
 const (
 	traceLines = 512
 	traceSize  = 8 << 20
@@ -51,17 +52,17 @@ func (t *trace) begin(s *failover.State) {
 	if t.dir == "" || t.file != nil && t.last == s && t.lines < traceLines && t.room > 0 {
 		return
 	}
-	t.state, _ = json.Marshal(traced{State: s}) // plain data
+	t.state, _ = json.Marshal(traced{State: s}) // plain data cannot fail
 	t.last = s
 }
 
-// add is called when the steps were committed. A trace that cannot be written is no reason to stop planning.
+// add writes committed steps. It ignores write errors, which must not stop planning.
 func (t *trace) add(steps []traced) {
 	if t.dir == "" {
 		return
 	}
 	if t.state != nil {
-		t.turn()
+		t.rotate()
 		t.state = nil
 	}
 	if t.file == nil {
@@ -81,8 +82,8 @@ func (t *trace) add(steps []traced) {
 	}
 }
 
-// turn begins a file.
-func (t *trace) turn() {
+// rotate begins a new file.
+func (t *trace) rotate() {
 	t.end()
 	path := filepath.Join(t.dir, traceNew)
 	if err := os.Rename(path, filepath.Join(t.dir, traceOld)); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -99,7 +100,8 @@ func (t *trace) turn() {
 	t.file, t.lines, t.room = f, 0, max(traceSize, 4*len(t.state))
 }
 
-// read gives both files, the older one first. It is safe to be called by any goroutine: a torn last line is left out by Replay.
+// read returns the complete lines of both files, the older one first. It is safe for concurrent
+// use.
 func (t *trace) read() string {
 	if t.dir == "" {
 		return ""
@@ -115,22 +117,23 @@ func (t *trace) read() string {
 
 func (t *trace) end() {
 	if t.file != nil {
-		_ = t.file.Close() // its loss is a shorter trace
+		_ = t.file.Close() // an error only shortens the trace
 		t.file = nil
 	}
 }
 
-// ErrReplay is a trace whose steps come out otherwise now.
-var ErrReplay = errors.New("the trace comes out otherwise")
+// ErrReplay means that replaying a trace gave different actions.
+var ErrReplay = errors.New("the replayed actions differ from the trace")
 
-// Replay steps a trace again, says on w what each event led to, and compares the actions with those of the trace. ErrReplay.
+// Replay runs the steps of a trace again and writes each event and its actions to w. The error
+// wraps ErrReplay if the actions differ from the recorded ones.
 func Replay(r io.Reader, w io.Writer) error {
 	lines := bufio.NewReader(r)
 	var state *failover.State
 	differ := 0
 	for n := 1; ; n++ {
 		line, err := lines.ReadBytes('\n')
-		if errors.Is(err, io.EOF) { // a last line without an end was cut off
+		if errors.Is(err, io.EOF) { // ignore a truncated last line
 			break
 		}
 		if err != nil {
@@ -166,7 +169,7 @@ func Replay(r io.Reader, w io.Writer) error {
 	return nil
 }
 
-// plain makes actions comparable: as they are after encoding.
+// plain normalizes actions for comparison by encoding and decoding them.
 func plain(actions []failover.Action) []failover.Action {
 	data, err := json.Marshal(actions)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"clusd/failover"
 )
 
-// Steps of megabytes, as each change of a large configuration is, do not fill the disk.
+// Steps of megabytes, such as changes of a large configuration, do not fill the disk.
 func TestTraceIsBounded(t *testing.T) {
 	tr := &trace{dir: t.TempDir()}
 	defer tr.end()

@@ -12,31 +12,32 @@ import (
 	"clusd/resmon"
 )
 
-// typesCall names the changes by which nodes tell what types they have.
+// typesCall names the commands in which nodes publish their resource types.
 const typesCall = "types"
 
-// ErrNotPublished says that the database could not be told.
+// ErrNotPublished means that the database update failed.
 var ErrNotPublished = errors.New("publish resource types")
 
-// TypeSource tells what resource types this node has: resmon.Monitor.
+// TypeSource lists the resource types of this node. resmon.Monitor implements it.
 type TypeSource interface {
-	// Types looks anew. Types that cannot be used are in the error, and not in the list.
+	// Types rescans the types. Unusable types are reported in the error and omitted from the list.
 	Types(ctx context.Context) ([]resmon.TypeInfo, error)
 }
 
-// TypePublisher tells the cluster what types a node has. It is for one goroutine at a time.
+// TypePublisher stores a node's resource types in the database. It is not safe for concurrent use.
 type TypePublisher struct {
 	DB     *clusdb.DB
 	Node   uint32
 	Source TypeSource
 
-	known map[string]bool // folded names of types whose key was there or was made
+	known map[string]bool // folded names of the types whose key has existed
 }
 
-// Publish looks at what the node has and writes what is new of that into the database: a key for each type that was not there,
-// and in PossibleNodes whether this node has the type. Types that every node has leave that out. One that was found here and cannot be
-// used gets its key all the same, so that clients can ask why. A type whose key a client deletes stays deleted until the node starts
-// again or the type is created anew. The error also names types that cannot be used.
+// Publish scans the node's resource types and updates the database. It creates a key for each new
+// type, and records in PossibleNodes whether this node has it. Types that every node has omit
+// PossibleNodes. An unusable type also gets a key, so that clients can ask why, and is named in the
+// error. A key that a client deletes stays deleted until the node restarts or the type is created
+// again.
 func (p *TypePublisher) Publish(ctx context.Context) error {
 	list, unusable := p.Source.Types(ctx)
 	have := make(map[string]*resmon.TypeInfo, len(list))
@@ -83,7 +84,7 @@ func (p *TypePublisher) Publish(ctx context.Context) error {
 	return unusable
 }
 
-// mark notes in the key of a type whether this node has it.
+// mark records in a type's PossibleNodes whether this node has the type.
 func (p *TypePublisher) mark(tx *clusdb.Tx, key clusdb.KeyID, t *resmon.TypeInfo) error {
 	if t != nil && t.Unavailable != "" {
 		t = nil
@@ -97,7 +98,7 @@ func (p *TypePublisher) mark(tx *clusdb.Tx, key clusdb.KeyID, t *resmon.TypeInfo
 	var list []string
 	switch {
 	case absent && t != nil && t.File == "":
-		return nil // it comes with clusd: every node has it
+		return nil // it is built in, so every node has it
 	case absent && t == nil:
 		if list, err = p.others(tx); err != nil {
 			return err
@@ -118,8 +119,8 @@ func (p *TypePublisher) mark(tx *clusdb.Tx, key clusdb.KeyID, t *resmon.TypeInfo
 	return tx.SetStrings(key, clusdb.ValPossibleNodes, next)
 }
 
-// others lists the other nodes of a type that all have unless they say otherwise. One that comes with a cluster and that nobody has
-// leaves the list empty once each node has said so.
+// others returns the ids of the other nodes. They are assumed to have a type until they report
+// otherwise, so the list of a predefined type that no node has ends up empty.
 func (p *TypePublisher) others(tx *clusdb.Tx) ([]string, error) {
 	nodes, err := clusdb.Nodes(tx)
 	if err != nil {
@@ -134,7 +135,7 @@ func (p *TypePublisher) others(tx *clusdb.Tx) ([]string, error) {
 	return list, nil
 }
 
-// create makes the key of a type that this node has found.
+// create creates the key of a type that this node has found.
 func (p *TypePublisher) create(tx *clusdb.Tx, all clusdb.KeyID, t *resmon.TypeInfo) error {
 	if t.Name == "" || strings.ContainsAny(t.Name, "\\\x00") {
 		return errors.New("its name is empty or has a backslash in it")

@@ -72,7 +72,7 @@ func TestPublishTypes(t *testing.T) {
 	}
 	publish(&one)
 	want("Generic Script", "all", "Physical Disk", "", "DHCP Service", "", "Acme Box", "1")
-	want("Bell Tower", "deleted", "Acme Choir", "") // what clients may look for is there, if only to say why it does not run
+	want("Bell Tower", "deleted", "Acme Choir", "") // an unusable type is listed, so that clients can ask why
 	publish(&two)
 	want("Generic Script", "all", "Physical Disk", "", "DHCP Service", "2", "Acme Box", "1")
 	first.list = append(first.list, resmon.TypeInfo{Name: "dhcp service"})
@@ -120,8 +120,8 @@ func TestIntersect(t *testing.T) {
 	}
 }
 
-// A group is brought online whose node has not told yet that it has the type of a resource, or does not have it: it goes where the
-// type is.
+// A group that is brought online moves to a node with its resource type if its owner lacks the type
+// or has not published it yet.
 func TestOnlineBeforeTypes(t *testing.T) {
 	w := newWorld(t, 2)
 	w.group("g", "r1")
@@ -137,14 +137,14 @@ func TestOnlineBeforeTypes(t *testing.T) {
 	a.until(failover.GroupOnline, 2)
 }
 
-// dark is a monitor of a node that cannot have lamps.
+// dark is the monitor of a node that lacks the lamp type.
 type dark struct{ Monitor }
 
 func (dark) FindType(name string) (TypeInfo, error) {
 	return TypeInfo{Name: name, Unavailable: "no lamp burns here: use a candle"}, nil
 }
 
-// Who asks why a group does not start hears what its type says of that, when no node has the type.
+// If no node has a resource's type, why quotes the type's reason.
 func TestWhyNowhere(t *testing.T) {
 	w := newWorld(t, 2)
 	w.group("g", "r1")

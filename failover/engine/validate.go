@@ -10,11 +10,12 @@ import (
 // TypeInfo describes a resource type.
 type TypeInfo = resmon.TypeInfo
 
-// FindType gives what this node knows of a resource type; the error says why it has none of that name.
+// FindType returns this node's description of a resource type, or an error that says why the node
+// lacks it.
 func (e *Engine) FindType(name string) (TypeInfo, error) { return e.mon.FindType(name) }
 
-// Validate says in words what is wrong with values of the registry as the private properties of a resource of a type; nil: nothing, or
-// this node does not have the type. It looks at nothing else, and does not block.
+// Validate checks registry values as the private properties of a resource type. It returns nil if
+// this node does not have the type. It inspects only the values and does not block.
 func (e *Engine) Validate(typeName string, parameters []clusdb.Value) error {
 	p := resmon.Properties{}
 	for _, v := range parameters {
@@ -23,7 +24,8 @@ func (e *Engine) Validate(typeName string, parameters []clusdb.Value) error {
 	return e.mon.Validate(typeName, p)
 }
 
-// setProperty adds a value of the registry. A LONG is stored as a DWORD, and made one where its type is known.
+// setProperty adds a registry value to p. A LONG is stored as a DWORD, and is converted later,
+// where its declared type is known.
 func setProperty(p resmon.Properties, v clusdb.Value) {
 	switch {
 	case v.Type == clusdb.TypeSZ, v.Type == clusdb.TypeExpandSZ:

@@ -27,7 +27,7 @@ import (
 // limit is how long a test waits for something that must happen.
 const limit = 40 * time.Second
 
-// world is a cluster of real databases on the loopback, with monitors that run nothing.
+// world is a cluster of real databases on loopback, with fake monitors.
 type world struct {
 	t    *testing.T
 	dir  string
@@ -35,13 +35,13 @@ type world struct {
 	who  clusdb.Who
 	list []*machine
 
-	script   func(resmon.Command) fakemon.Behaviour // of monitors that start; nil: all succeeds
-	left     []string                               // what they find and could not stop
-	patience time.Duration                          // of nodes that start; 0: as always
+	script              func(resmon.Command) fakemon.Behaviour // for new monitors; nil: all commands succeed
+	left                []string                               // their leftovers
+	directReportTimeout time.Duration                          // for new nodes; 0: the default
 
 	mu       sync.Mutex // protects the following
 	runs     map[string]map[uint32]bool
-	doubtful uint32 // a node whose lease seems to end
+	doubtful uint32 // a suspect node
 }
 
 // machine is one node.
@@ -57,13 +57,14 @@ type machine struct {
 	stop func()
 }
 
-// newWorld forms a cluster and lets size-1 nodes join it. Leases are so long that none ends because the machine is slow.
+// newWorld forms a cluster of size nodes. Leases are long enough not to expire on a slow machine.
 func newWorld(t *testing.T, size int) *world {
 	t.Helper()
 	return newWorldOf(t, size, 2000, 30)
 }
 
-// newHastyWorld is newWorld with leases of 8 s, whose end a test can wait for, and a disk that stands still for 3 s cannot bring about.
+// newHastyWorld is newWorld with leases of 8 s. A test can wait for them to expire, and they
+// survive a disk stall of 3 s.
 func newHastyWorld(t *testing.T, size int) *world {
 	t.Helper()
 	return newWorldOf(t, size, 2000, 4)
@@ -86,7 +87,7 @@ func newWorldOf(t *testing.T, size int, delay, threshold uint32) *world {
 	return w
 }
 
-// add has another node join, or the first one form the cluster.
+// add joins another node, or forms the cluster with the first one.
 func (w *world) add() *machine {
 	w.t.Helper()
 	m := &machine{w: w, id: uint32(len(w.list) + 1), addr: freeAddr(w.t)}
@@ -115,7 +116,8 @@ func (m *machine) ready() {
 	m.w.must(m.db.WaitReady(ctx))
 }
 
-// freeAddr is an address that nobody listens on, of this process alone: what others listen on meanwhile is not taken from it.
+// freeAddr returns an unused address that belongs to this process, so that other processes cannot
+// take it.
 func freeAddr(t *testing.T) string {
 	t.Helper()
 	pid := os.Getpid()
@@ -136,10 +138,10 @@ func (w *world) must(err error) {
 
 func (m *machine) home() string { return filepath.Join(m.w.dir, fmt.Sprint(m.id)) }
 
-// start begins a run of the node.
+// start starts the node.
 func (m *machine) start() { m.run(nil, nil) }
 
-// replace has another process go on with what the node runs.
+// replace reloads the node, which keeps its resources running.
 func (m *machine) replace() {
 	m.w.t.Helper()
 	ctx, cancel := context.WithTimeout(m.w.t.Context(), limit)
@@ -169,8 +171,8 @@ func (m *machine) run(former *clusdb.Succession, next *Succession) {
 	}
 	m.e, err = New(Config{DB: db, Monitor: m.mon, NodeID: m.id, Logger: log, Trace: m.home(), Former: next})
 	m.w.must(err)
-	m.e.executor.reports.patience = cmp.Or(m.w.patience, patience)
-	m.e.executor.reports.gathering = cmp.Or(m.w.patience, gathering)
+	m.e.executor.reports.directReportTimeout = cmp.Or(m.w.directReportTimeout, directReportTimeout)
+	m.e.executor.reports.chainReportDelay = cmp.Or(m.w.directReportTimeout, chainReportDelay)
 	m.e.ending = func(node uint32, inc uint64) bool {
 		m.w.mu.Lock()
 		defer m.w.mu.Unlock()
@@ -196,7 +198,7 @@ func (m *machine) run(former *clusdb.Succession, next *Succession) {
 	m.stop = func() { cancel(); <-done }
 }
 
-// die ends a node so that the others hear nothing of it: what it runs goes on to the end of its lease.
+// die ends a node without notice. Its resources run until its lease expires.
 func (m *machine) die() {
 	m.w.t.Helper()
 	m.stop()
@@ -219,7 +221,7 @@ func (w *world) end() {
 	}
 }
 
-// ran hears what begins and ends on a node.
+// ran records that a resource starts or stops on a node.
 func (w *world) ran(node uint32, resource string, runs bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -235,7 +237,7 @@ func (w *world) ran(node uint32, resource string, runs bool) {
 	}
 }
 
-// set hooks all nodes.
+// set installs a hook on all nodes.
 func (w *world) set(h func(point) error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -244,7 +246,7 @@ func (w *world) set(h func(point) error) {
 	}
 }
 
-// group makes a group of resources, each of which depends on the one before.
+// group creates a group in which each resource depends on the previous one.
 func (w *world) group(id string, members ...string) {
 	w.t.Helper()
 	w.must(w.list[0].db.Update(w.t.Context(), w.who, func(tx *clusdb.Tx) error {
@@ -265,7 +267,7 @@ func (w *world) group(id string, members ...string) {
 	}))
 }
 
-// do asks a node for something.
+// do sends a request to the node.
 func (m *machine) do(r failover.Request) {
 	m.w.t.Helper()
 	ctx, cancel := context.WithTimeout(m.w.t.Context(), limit)
@@ -278,7 +280,7 @@ func (m *machine) do(r failover.Request) {
 	}
 }
 
-// hold has the next Online of a resource held until Release, and tells when it has come.
+// hold delays the next Online of a resource until Release. The channel signals its arrival.
 func (m *machine) hold(resource string) <-chan struct{} {
 	come := make(chan struct{})
 	var first sync.Once
@@ -291,7 +293,7 @@ func (m *machine) hold(resource string) <-chan struct{} {
 	return come
 }
 
-// until waits until the group g is in a state, on a node unless that is 0, as node m has it.
+// until waits until m shows group g in a state on owner, or on any node if owner is 0.
 func (m *machine) until(state, owner uint32) {
 	m.w.t.Helper()
 	const group = "g"
@@ -307,7 +309,7 @@ func (m *machine) until(state, owner uint32) {
 	m.w.t.Fatalf("group %s is not in state %d on node %d but %+v", group, state, owner, last)
 }
 
-// commands counts what the monitors did, by node, kind and resource.
+// commands counts the monitors' commands by node, kind and resource.
 func (w *world) commands() map[string]int {
 	n := map[string]int{}
 	for _, m := range w.list {
@@ -320,7 +322,7 @@ func (w *world) commands() map[string]int {
 	return n
 }
 
-// since is what was done after an earlier count.
+// since returns the commands that were added after an earlier count.
 func since(now, before map[string]int) map[string]int {
 	d := map[string]int{}
 	for k, n := range now {
@@ -331,5 +333,5 @@ func since(now, before map[string]int) map[string]int {
 	return d
 }
 
-// soak tells whether the long counts are wanted.
+// soak reports whether the long test variants are enabled.
 func soak() bool { return os.Getenv("SOAK") != "" }

@@ -12,23 +12,25 @@ import (
 	"clusd/failover/detect"
 )
 
-// diskTypes are the resource types of disks that two nodes ruin when both write to them. The guardian can cut off the first two; the agents of OCF
-// mount and activate without it.
+// diskTypes are the resource types whose data two writers would corrupt. The guardian can cut off
+// I/O for the first two. The OCF agents mount and activate without it.
 var diskTypes = []string{
 	"Physical Disk", "Storage Pool", "ocf:heartbeat:Filesystem", "ocf:heartbeat:LVM", "ocf:heartbeat:LVM-activate", "ocf:heartbeat:ZFS",
 	"ocf:heartbeat:mdraid", "ocf:heartbeat:Raid1",
 }
 
-// sharedKinds are what the agent Filesystem mounts, by its fstype, that nodes may have at the same time, or that has no disk of its own.
+// sharedKinds are the fstype values of the Filesystem agent that several nodes may mount at once,
+// or that have no disk.
 var sharedKinds = []string{"nfs", "nfs4", "cifs", "smb3", "glusterfs", "ceph", "lustre", "gfs2", "ocfs2", "none", "tmpfs"}
 
-// addWrites tells of nodes that went down, and of which nothing more is known than that their lease is over, what they may still write to. One that
-// was evicted has no state any more.
+// addWrites sets Expired and Writes in the NodeDown events that rest on lease expiry alone. That
+// includes an evicted node, which has no state left.
 func (p *planner) addWrites(tx *clusdb.Tx, states []clusdb.NodeState, list []input) (err error) {
 	for i := range list {
 		ev := &list[i].event
 		stopped := slices.ContainsFunc(states, func(s clusdb.NodeState) bool {
-			if s.Incarnation != ev.Incarnation { // it has joined again, which is a proof only if no node joins with strays
+			if s.Incarnation != ev.Incarnation {
+				// It has rejoined, which is a proof only if no node joins with strays.
 				return s.Node == ev.Node && !p.strays
 			}
 			return s.Node == ev.Node && s.Reason != lease.LeaseOver
@@ -43,8 +45,9 @@ func (p *planner) addWrites(tx *clusdb.Tx, states []clusdb.NodeState, list []inp
 	return nil
 }
 
-// writes lists the disks that a run of a node may still write to after its lease: all that may be online there and are not reserved by the node that
-// has them, unless the node has told that something fences it.
+// writes returns the disks that an incarnation may still write to after its lease has expired: all
+// that may be online there without a persistent reservation. It returns none if the node has
+// reported that it is fenced.
 func (p *planner) writes(tx *clusdb.Tx, at failover.Place) ([]string, error) {
 	told, err := tx.Volatile(detect.RecordsAt + strconv.FormatUint(uint64(at.Node), 10))
 	if err != nil && !errors.Is(err, clusdb.ErrNotFound) {

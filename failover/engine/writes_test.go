@@ -10,7 +10,8 @@ import (
 	"clusd/failover/detect"
 )
 
-// The group of a disk waits when its node is lost, unless the node had told that it is fenced, or reserves the disk. A forecast says so before.
+// A disk's group waits when its node is lost, unless the node reported that it is fenced or the
+// disk is reserved. A forecast predicts that.
 func TestUnfencedDisk(t *testing.T) {
 	w := newHastyWorld(t, 2)
 	w.group("g", "r1")
@@ -48,7 +49,7 @@ func TestUnfencedDisk(t *testing.T) {
 				tx.SetString(at, "fstype", c.fstype), put(tx, detect.RecordsAt+"2", c.report))
 		})
 		w.must(first.db.View(t.Context(), func(tx *clusdb.Tx) error {
-			s, err := first.e.suppose(tx, Question{Event: &failover.Event{Kind: failover.EventNodeDown, Node: 2}})
+			s, err := first.e.loadScenario(tx, Question{Event: &failover.Event{Kind: failover.EventNodeDown, Node: 2}})
 			if err == nil && (s.events[0].Writes != nil) != c.waits {
 				t.Errorf("%s: writes to %v", c.name, s.events[0].Writes)
 			}
@@ -97,7 +98,7 @@ func TestUnfencedDisk(t *testing.T) {
 	inc, _ = first.db.RunLease()
 	first.db.ReportLeft(inc)
 	w.must(first.db.Close())
-	first.start() // alone: nobody has the records of before
+	first.start() // alone, so the volatile records are gone
 	first.ready()
 	waits()
 	w.must(w.list[1].mon.Stop(t.Context()))

@@ -1,7 +1,8 @@
-// Package fakemon is a Monitor for tests: all resource types come online and go offline at once, unless a script says otherwise.
+// Package fakemon is a Monitor for tests. Every resource comes online and goes offline at once,
+// unless a script says otherwise.
 //
-// It behaves as resmon and its guardian do: one event ends each command, numbers are not carried out twice, and at the end of the
-// run lease everything stops by itself.
+// It behaves like resmon and its guardian: one event ends each command, no command number is
+// carried out twice, and all resources stop when the run lease expires.
 package fakemon
 
 import (
@@ -16,20 +17,20 @@ import (
 	"clusd/resmon/types"
 )
 
-// Behaviour is what a command comes to.
+// Behaviour is the scripted outcome of a command.
 type Behaviour struct {
 	Fail     bool          // OnlineFailed, NotStopped or OpenFailed
 	Unproved bool          // with Fail: the resource may still run
 	Retry    types.Retry   // with Fail, of Online: where another try may succeed
 	Delay    time.Duration // before anything happens
 	Hold     bool          // nothing happens until Release
-	Active   bool          // what Check finds, though this monitor started nothing
+	Active   bool          // Check finds it running, although it was not started
 }
 
 // stopBudget is how long before the end of the lease a guardian begins to stop.
 const stopBudget = 250 * time.Millisecond
 
-// Monitor runs nothing. Its methods may be called by any goroutine.
+// Monitor simulates resources without running anything. It is safe for concurrent use.
 type Monitor struct {
 	clock    func() int64
 	events   chan resmon.Event
@@ -54,8 +55,9 @@ type Monitor struct {
 	dead     bool
 }
 
-// New makes a monitor. clock reads CLOCK_BOOTTIME in nanoseconds; nil: leases do not end. changed, which may be nil, hears of
-// every resource that begins or ceases to run, under a lock of the monitor.
+// New returns a monitor. clock reads CLOCK_BOOTTIME in nanoseconds; if it is nil, leases never
+// expire. changed, if not nil, is called with the monitor's lock held whenever a resource starts or
+// stops.
 func New(clock func() int64, changed func(resource string, runs bool)) *Monitor {
 	m := &Monitor{
 		clock: clock, changed: changed, events: make(chan resmon.Event), wake: make(chan struct{}, 1), stop: make(chan struct{}),
@@ -102,7 +104,7 @@ func (m *Monitor) emit(e resmon.Event) {
 	}
 }
 
-// Leave has resources run that an earlier run has started, and that nobody could stop yet.
+// Leave marks resources as running leftovers of an earlier process.
 func (m *Monitor) Leave(resources ...string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -112,14 +114,14 @@ func (m *Monitor) Leave(resources ...string) {
 	}
 }
 
-// Script says what commands come to; nil: they succeed at once.
+// Script sets the function that decides the outcome of commands. With nil, they succeed at once.
 func (m *Monitor) Script(fn func(resmon.Command) Behaviour) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.script = fn
 }
 
-// Answer says what Control answers; nil: ERROR_INVALID_FUNCTION.
+// Answer sets the handler for Control. With nil, Control returns ERROR_INVALID_FUNCTION.
 func (m *Monitor) Answer(fn func(resmon.ControlRequest) ([]byte, uint32)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -208,7 +210,7 @@ func (m *Monitor) end(c resmon.Command, b Behaviour) {
 	m.emit(e)
 }
 
-// set notes that a resource runs or not; m.mu is held.
+// set records whether a resource runs; m.mu is held.
 func (m *Monitor) set(id string, runs bool, number uint64) {
 	_, was := m.runs[id]
 	if runs {
@@ -227,7 +229,7 @@ func (m *Monitor) set(id string, runs bool, number uint64) {
 // Events implements the engine's Monitor.
 func (m *Monitor) Events() <-chan resmon.Event { return m.events }
 
-// Lease implements the engine's Monitor: at its end, everything stops, and at once when it is 0.
+// Lease implements the engine's Monitor. All resources stop before until, or at once if it is 0.
 func (m *Monitor) Lease(incarnation uint64, until int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -252,7 +254,7 @@ func (m *Monitor) Lease(incarnation uint64, until int64) {
 	})
 }
 
-// Say is a resource that runs and changes its StatusInformation.
+// Say reports a new StatusInformation for a running resource.
 func (m *Monitor) Say(resource string, information uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -267,7 +269,7 @@ func (m *Monitor) Suspend(d time.Duration, resources ...string) {
 	m.emit(resmon.Event{Kind: resmon.Resumed, Resources: resources, Duration: d})
 }
 
-// Halt stops everything, as a guardian does whose lease is renewed a moment later.
+// Halt stops all resources, like a guardian whose lease is renewed just too late.
 func (m *Monitor) Halt() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -327,13 +329,13 @@ func (m *Monitor) Status() resmon.Status {
 	return s
 }
 
-// Watchdog says that the node can be fenced.
+// Watchdog makes the node report that it can be fenced.
 func (m *Monitor) Watchdog() { m.watchdog.Store(true) }
 
-// Guardian says whether there is one; at first there is.
+// Guardian sets whether the node has a guardian. By default it has one.
 func (m *Monitor) Guardian(is bool) { m.alone.Store(!is) }
 
-// Fail makes an online resource fail by itself; false: it is not online.
+// Fail makes an online resource fail. It returns false if the resource is not online.
 func (m *Monitor) Fail(id, reason string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -347,14 +349,14 @@ func (m *Monitor) Fail(id, reason string) bool {
 	return true
 }
 
-// Lose ends a resource and tells nobody: there is no clusd to hear it.
+// Lose stops a resource without an event, as if clusd was not running.
 func (m *Monitor) Lose(id string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.set(id, false, 0)
 }
 
-// Release lets what is held go on.
+// Release lets the held commands continue.
 func (m *Monitor) Release() {
 	m.mu.Lock()
 	held := m.held
@@ -372,14 +374,14 @@ func (m *Monitor) Running() []string {
 	return slices.Sorted(maps.Keys(m.runs))
 }
 
-// Done lists the commands that were carried out or began to be.
+// Done returns the commands that were begun.
 func (m *Monitor) Done() []resmon.Command {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Clone(m.done)
 }
 
-// Stop stops everything, with the monitor.
+// Stop stops all resources and the monitor.
 func (m *Monitor) Stop(context.Context) error {
 	m.mu.Lock()
 	was := m.dead
