@@ -89,6 +89,8 @@ func TestCreateAndDelete(t *testing.T) {
 	wantError(t, "duplicate group name", err, win32.ErrObjectAlreadyExists)
 	_, err = s.CreateResource(g, r.ID, "Generic Application", 0)
 	wantError(t, "name that is the ID of another resource", err, win32.ErrObjectAlreadyExists)
+	_, err = s.CreateResource(r, "inner", "Generic Application", 0)
+	wantError(t, "resource passed as a group", err, win32.ErrInvalidHandle)
 	wantError(t, "delete a group with resources", s.DeleteGroup(g, false), win32.ErrDirNotEmpty)
 	succeed(t, s.DeleteGroup(g, true))
 	if got := s.Deleted(); !slices.Equal(got, []string{"httpd", "web"}) {

@@ -40,7 +40,7 @@ type member struct {
 
 // member finds the resource of the i'th handle.
 func (s *Session) member(tx *clusdb.Tx, resource Object) (m member, err error) {
-	if m.entry, err = s.entry(tx, resource); err != nil {
+	if m.entry, err = s.entryOf(tx, resource, clusdb.ClassResource); err != nil {
 		return m, err
 	}
 	if m.group, err = s.groupOf(tx, m.entry); err != nil {

@@ -194,7 +194,7 @@ func (s *Session) EnumOfGroup(group Object, kinds uint32) (e Enumeration, err er
 		return e, err
 	}
 	err = s.View(func(tx *clusdb.Tx) error {
-		g, err := s.entry(tx, group)
+		g, err := s.entryOf(tx, group, clusdb.ClassGroup)
 		if err != nil {
 			return err
 		}
@@ -302,7 +302,7 @@ func (s *Session) EnumOfNetwork(network Object, kinds uint32) (e Enumeration, er
 		return e, err
 	}
 	err = s.View(func(tx *clusdb.Tx) error {
-		n, err := s.entry(tx, network)
+		n, err := s.entryOf(tx, network, clusdb.ClassNetwork)
 		if err != nil || kinds&EnumNetworkInterface == 0 {
 			return err
 		}

@@ -113,7 +113,7 @@ func (s *Session) DeleteGroup(group Object, force bool) error {
 
 // withMembers finds the group of the first handle with its resources.
 func (s *Session) withMembers(tx *clusdb.Tx, group Object) (g *entry, members []*entry, err error) {
-	if g, err = s.entry(tx, group); err != nil {
+	if g, err = s.entryOf(tx, group, clusdb.ClassGroup); err != nil {
 		return nil, nil, err
 	}
 	resources, err := s.catalog(tx, clusdb.ClassResource)

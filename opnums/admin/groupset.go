@@ -52,7 +52,7 @@ func (s *Session) CreateGroupSet(name string) (Object, error) {
 // DeleteGroupSet deletes a group set, unless another set or a group depends on it.
 func (s *Session) DeleteGroupSet(set Object) error {
 	return s.change(func(tx *clusdb.Tx) error {
-		gs, err := s.entry(tx, set)
+		gs, err := s.entryOf(tx, set, clusdb.ClassGroupSet)
 		if err != nil {
 			return err
 		}
@@ -81,15 +81,12 @@ func (s *Session) DeleteGroupSet(set Object) error {
 // addToSet adds a group to a set. If move is true, the group may be in a set already, and leaves
 // it.
 func (s *Session) addToSet(set, group Object, move bool, domains *Domains) error {
-	if err := requireClass(set, clusdb.ClassGroupSet); err != nil {
-		return err
-	}
 	return s.Update(func(tx *clusdb.Tx) error {
-		gs, err := s.entry(tx, set)
+		gs, err := s.entryOf(tx, set, clusdb.ClassGroupSet)
 		if err != nil {
 			return err
 		}
-		g, err := s.entry(tx, group)
+		g, err := s.entryOf(tx, group, clusdb.ClassGroup)
 		if err != nil {
 			return err
 		}
@@ -133,7 +130,7 @@ func (s *Session) addToSet(set, group Object, move bool, domains *Domains) error
 // RemoveFromGroupSet removes a group from its group set.
 func (s *Session) RemoveFromGroupSet(group Object) error {
 	return s.change(func(tx *clusdb.Tx) error {
-		g, err := s.entry(tx, group)
+		g, err := s.entryOf(tx, group, clusdb.ClassGroup)
 		if err != nil {
 			return err
 		}
@@ -221,18 +218,18 @@ func (s *Session) mayNeed(tx *clusdb.Tx, gs *entry, needs []string) error {
 }
 
 // twoObjects finds the objects of both handles.
-func (s *Session) twoObjects(tx *clusdb.Tx, a, b Object) (first, second *entry, err error) {
-	if first, err = s.entry(tx, a); err != nil {
+func (s *Session) twoObjects(tx *clusdb.Tx, a, b Object, aClass, bClass clusdb.Class) (first, second *entry, err error) {
+	if first, err = s.entryOf(tx, a, aClass); err != nil {
 		return nil, nil, err
 	}
-	second, err = s.entry(tx, b)
+	second, err = s.entryOf(tx, b, bClass)
 	return first, second, err
 }
 
 // AddGroupSetDependency makes a group set depend on another. Neither set may be empty.
 func (s *Session) AddGroupSetDependency(set, provider Object) error {
 	return s.change(func(tx *clusdb.Tx) error {
-		gs, on, err := s.twoObjects(tx, set, provider)
+		gs, on, err := s.twoObjects(tx, set, provider, clusdb.ClassGroupSet, clusdb.ClassGroupSet)
 		if err != nil {
 			return err
 		}
@@ -254,7 +251,7 @@ func (s *Session) AddGroupSetDependency(set, provider Object) error {
 // set.
 func (s *Session) AddGroupDependencyOnSet(group, set Object) error {
 	return s.change(func(tx *clusdb.Tx) error {
-		g, on, err := s.twoObjects(tx, group, set)
+		g, on, err := s.twoObjects(tx, group, set, clusdb.ClassGroup, clusdb.ClassGroupSet)
 		if err != nil {
 			return err
 		}
@@ -295,7 +292,7 @@ func (s *Session) SetProviders(dependent Object, expression string) error {
 	}
 	class := dependent.Class
 	return s.Update(func(tx *clusdb.Tx) error {
-		o, err := s.entry(tx, dependent)
+		o, err := s.entryOf(tx, dependent, clusdb.ClassGroup, clusdb.ClassGroupSet)
 		if err != nil {
 			return err
 		}
@@ -320,7 +317,7 @@ func (s *Session) SetProviders(dependent Object, expression string) error {
 // RemoveProvider removes the dependency of a group on a group, or of a group set on a group set.
 func (s *Session) RemoveProvider(dependent, provider Object) error {
 	return s.change(func(tx *clusdb.Tx) error {
-		o, on, err := s.twoObjects(tx, dependent, provider)
+		o, on, err := s.twoObjects(tx, dependent, provider, provider.Class, dependent.Class)
 		if err != nil {
 			return err
 		}
@@ -338,7 +335,7 @@ func (s *Session) RemoveProvider(dependent, provider Object) error {
 // RemoveGroupDependencyOnSet removes the dependency of a group on a group set.
 func (s *Session) RemoveGroupDependencyOnSet(group, set Object) error {
 	return s.change(func(tx *clusdb.Tx) error {
-		g, on, err := s.twoObjects(tx, group, set)
+		g, on, err := s.twoObjects(tx, group, set, clusdb.ClassGroup, clusdb.ClassGroupSet)
 		if err != nil {
 			return err
 		}

@@ -56,6 +56,14 @@ func (s *Session) entry(tx *clusdb.Tx, o Object) (*entry, error) {
 	return e, err
 }
 
+// entryOf is entry for an object that must be of one of the given classes.
+func (s *Session) entryOf(tx *clusdb.Tx, o Object, classes ...clusdb.Class) (*entry, error) {
+	if err := requireClass(o, classes...); err != nil {
+		return nil, err
+	}
+	return s.entry(tx, o)
+}
+
 // readEntry checks that the caller may read an object, then passes its current entry to fn.
 func (s *Session) readEntry(o Object, fn func(tx *clusdb.Tx, e *entry) error) error {
 	return s.read(func(tx *clusdb.Tx) error {

@@ -141,7 +141,7 @@ func (s *Session) everyNode(tx *clusdb.Tx) ([]string, error) {
 // current one.
 func (s *Session) changeOwners(resource, node Object, fn func(tx *clusdb.Tx, r *entry, n clusdb.Node, list []string) ([]string, error)) error {
 	return s.change(func(tx *clusdb.Tx) error {
-		r, err := s.entry(tx, resource)
+		r, err := s.entryOf(tx, resource, clusdb.ClassResource)
 		if err != nil {
 			return err
 		}
@@ -171,7 +171,7 @@ func (s *Session) changeOwners(resource, node Object, fn func(tx *clusdb.Tx, r *
 // chose.
 func (s *Session) SetPreferredOwners(group Object, ids []string) error {
 	return s.change(func(tx *clusdb.Tx) error {
-		g, err := s.entry(tx, group)
+		g, err := s.entryOf(tx, group, clusdb.ClassGroup)
 		if err != nil {
 			return err
 		}

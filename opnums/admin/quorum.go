@@ -84,7 +84,7 @@ func (s *Session) SetQuorum(resource Object, path string, logSize uint32) error 
 		return err
 	}
 	return s.Update(func(tx *clusdb.Tx) error {
-		r, err := s.entry(tx, resource)
+		r, err := s.entryOf(tx, resource, clusdb.ClassResource)
 		if err != nil {
 			return err
 		}

@@ -64,7 +64,7 @@ func (s *Session) CreateResource(group Object, name, typeName string, flags uint
 
 // groupForNew finds the group that a resource is made in.
 func (s *Session) groupForNew(tx *clusdb.Tx, group Object) (*entry, error) {
-	g, err := s.entry(tx, group)
+	g, err := s.entryOf(tx, group, clusdb.ClassGroup)
 	if errors.Is(err, win32.ErrGroupNotAvailable) {
 		return nil, win32.ErrGroupNotFound
 	}
@@ -163,7 +163,7 @@ func (s *Session) MoveResource(resource, group Object) error {
 		if err != nil {
 			return err
 		}
-		to, err := s.entry(tx, group)
+		to, err := s.entryOf(tx, group, clusdb.ClassGroup)
 		if err != nil {
 			return err
 		}
@@ -253,11 +253,11 @@ func (s *Session) notLocked(tx *clusdb.Tx, resources *catalog, groups ...*entry)
 // a move ([MS-CMRP] 3.1.4.1.26).
 func (s *Session) requireSameHost(resource, group Object) error {
 	return s.View(func(tx *clusdb.Tx) error {
-		r, err := s.entry(tx, resource)
+		r, err := s.entryOf(tx, resource, clusdb.ClassResource)
 		if err != nil {
 			return err
 		}
-		to, err := s.entry(tx, group)
+		to, err := s.entryOf(tx, group, clusdb.ClassGroup)
 		if err != nil {
 			return err
 		}

@@ -138,7 +138,7 @@ func (s *Session) SetSharedVolume(resource Object, want uint32) error {
 		return win32.ErrInvalidParameter
 	}
 	return s.View(func(tx *clusdb.Tx) error {
-		r, err := s.entry(tx, resource)
+		r, err := s.entryOf(tx, resource, clusdb.ClassResource)
 		if err != nil {
 			return err
 		}
