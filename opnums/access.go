@@ -12,22 +12,22 @@ import (
 	"clusd/opnums/admin"
 )
 
-// access is a row's column: who may call the method, in which state of this node, and whether the
-// call runs on a worker because it may wait.
+// access says who may call a method, in which state this node must be, and whether the call runs on
+// a worker because it may block.
 type access uint8
 
 const (
-	free    access = iota // anyone, in any state: methods that this server never carries out
-	open                  // the handler judges the access asked for
-	openAll               // All, although only a handle is made
+	free    access = iota // anyone, in any state; for methods that are not implemented
+	open                  // the handler evaluates the requested access
+	openAll               // All, although the method only opens a handle
 	read                  // Read
-	scan                  // Read, on a worker: much to read
-	lists                 // the same, also of what a node has that does not serve yet
-	wait                  // Read, on a worker: until an event comes
-	release               // Read; a null handle is an error, not a fault
-	control               // by the control code
-	change                // All, while the database takes changes
-	enroll                // the same, with handles that have Read: there is none of a group set without All
+	scan                  // Read, on a worker because it reads a lot
+	lists                 // like scan, and also allowed on a node that is not serving yet
+	wait                  // Read, on a worker because it waits for an event
+	release               // closes a handle; a null handle is an error, not a fault
+	control               // depends on the control code
+	change                // All, and the database must accept changes
+	enroll                // like change, but Read handles suffice: a group set handle always has All
 )
 
 type accessRule struct {
@@ -38,7 +38,7 @@ type accessRule struct {
 
 func (a access) rule() accessRule {
 	switch a {
-	case free, release: // who has a handle may give it back, also on a node without a lease
+	case free, release: // a client may close its handles even on a node without a lease
 		return accessRule{}
 	case open:
 		return accessRule{admin.LevelNone, clusdb.StateReadOnly, false}
@@ -58,7 +58,7 @@ func (a access) rule() accessRule {
 	panic("opnums: access without a rule")
 }
 
-// reads says whether methods read little of the database and do nothing else that takes time.
+// reads reports whether methods with this access only do a short read of the database.
 func (a access) reads() bool {
 	r := a.rule()
 	return !r.blocks && r.state != clusdb.StateNone
@@ -114,7 +114,8 @@ func (c *call) Token() (*sd.Token, error) { return c.tokens.of(c.rpc.Identity) }
 // TakeTurn waits until the RPC server lets this call do CPU-intensive work.
 func (c *call) TakeTurn() error { return c.rpc.TakeTurn() }
 
-// tokens keeps the token of each identity for as long as its security context has that, and no longer: nothing here keeps a logon in memory.
+// tokens caches the token of each identity. The keys are weak pointers, so the cache does not keep
+// a logon in memory after its security context has ended.
 type tokens struct {
 	mu sync.RWMutex
 	m  map[weak.Pointer[auth.Identity]]*sd.Token // guarded by mu
@@ -141,7 +142,7 @@ func (t *tokens) of(id *auth.Identity) (*sd.Token, error) {
 	if t.m == nil {
 		t.m = make(map[weak.Pointer[auth.Identity]]*sd.Token)
 	}
-	if t.m[key] == nil { // else another call was quicker
+	if t.m[key] == nil { // otherwise a concurrent call has stored it
 		t.m[key] = token
 		runtime.AddCleanup(id, t.forget, key)
 	}

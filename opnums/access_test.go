@@ -18,8 +18,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// A node that is not active takes no changes, and answers questions so that the client asks another node: what it knows may
-// be behind.
+// A node that is not active takes no changes, and answers questions so that the client asks another
+// node: what it knows may be behind.
 func TestReadOnlyState(t *testing.T) {
 	t.Parallel()
 	ifaces, err := New(Config{DB: new(clusdb.DB), NodeName: testNode}) // not open: has no lease, and gets none
@@ -111,8 +111,9 @@ func TestDamagedDescriptor(t *testing.T) {
 	wantStatus(t, "nobody", must[wire.OpenClusterExOut](t, s.client(nobody()), 117, wire.OpenClusterExIn{DesiredAccess: 1}).Status, win32.ErrAccessDenied)
 }
 
-// Whoever writes the cluster's descriptor to the registry keeps All by it, as by the property: however it is written, and however its name
-// is spelled. Without a descriptor, Administrators have All.
+// Whoever writes the cluster's descriptor to the registry keeps All by it, as by the property:
+// however it is written, and however its name is spelled. Without a descriptor, Administrators have
+// All.
 func TestRegistryKeepsAdministrator(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)

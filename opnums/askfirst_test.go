@@ -8,7 +8,8 @@ import (
 	"clusd/resmon"
 )
 
-// A disk that was just made can be asked about itself, before the engine has planned anything for it.
+// A disk that was just made can be asked about itself, before the engine has planned anything for
+// it.
 func TestNewDiskAnswers(t *testing.T) {
 	t.Parallel()
 	s := newLiveServer(t)

@@ -9,11 +9,11 @@ import (
 	"clusd/opnums/win32"
 )
 
-// auditText bounds what a client can write into a line.
+// maxAuditNameLen limits the length of a client-supplied name in the audit log.
 const maxAuditNameLen = 256
 
-// audit writes down who has changed something, or was refused it, from where, and what it was about. What a call did to the database is in
-// the history of that.
+// audit logs a call that attempted a change or was denied: the user, the address, the method and
+// its objects. The resulting writes are in the history of the database.
 func (c *call) audit(f framed, code win32.Status) {
 	var line *zerolog.Event
 	switch {
@@ -21,7 +21,7 @@ func (c *call) audit(f framed, code win32.Status) {
 		line = c.auditLog.Warn().Str("outcome", "denied")
 	case !c.changes:
 		return
-	case code == 0 && c.session.Deleted() != nil: // a warning, which the node keeps: nothing else can tell the names any more
+	case code == 0 && c.session.Deleted() != nil: // a warning, so that the node retains the only record of the names
 		line = c.auditLog.Warn().Str("outcome", "changed")
 	case code == 0:
 		line = c.auditLog.Info().Str("outcome", "done")
@@ -50,11 +50,11 @@ func (c *call) audit(f framed, code win32.Status) {
 	line.Strs("names", names).Msg("call")
 }
 
-// auditKey is the field of an object's id.
+// auditKey returns the name of the log field for the ID of an object.
 func auditKey(class clusdb.Class) string {
-	switch class { //nolint:exhaustive // the others have no handles
+	switch class { //nolint:exhaustive // other classes have no handles
 	case clusdb.ClassNode:
-		return "node_id" // node is who logs
+		return "node_id" // the field "node" names the node that logs
 	case clusdb.ClassGroup:
 		return "group"
 	case clusdb.ClassResource:

@@ -22,25 +22,26 @@ func batchOps() []op {
 	}
 }
 
-// pointer is the current key of a batch. Names of keys are relative to the key of the request, not
-// to the pointer: only that gives a meaning to a CREATE_KEY after a DELETE_KEY, which clears it.
+// batchCursor tracks the current key of a batch. Key names are relative to the key of the request,
+// not to the current key. Otherwise a CREATE_KEY after a DELETE_KEY, which clears the current key,
+// would have no meaning.
 type batchCursor struct {
 	c              *call
 	tx             *clusdb.Tx
 	base           clusdb.KeyID
 	id             clusdb.KeyID
 	rights         sd.Mask
-	noKey          error // why there is no current key: what commands about values answer
-	firstBaseWrite int   // the first command that set a value of the key of the request, which may be deleted
+	noKey          error // why there is no current key; value commands return it
+	firstBaseWrite int   // the first command that set a value of the base key, which may be deleted
 }
 
-// start points to the key of the request.
+// start returns a cursor at the key of the request.
 func (c *call) start(tx *clusdb.Tx) batchCursor {
 	k := arg[key](c, 0)
 	return batchCursor{c: c, tx: tx, base: k.id, id: k.id, rights: k.rights}
 }
 
-// move points to a key that exists.
+// move makes an existing key the current key.
 func (p *batchCursor) move(id clusdb.KeyID) error {
 	d, err := keyDescriptor(p.tx, id)
 	if err != nil {
@@ -54,7 +55,7 @@ func (p *batchCursor) move(id clusdb.KeyID) error {
 	return nil
 }
 
-// executeBatch is ApiExecuteBatch ([MS-CMRP] 3.1.4.2.112). All commands happen, or none.
+// executeBatch implements ApiExecuteBatch ([MS-CMRP] 3.1.4.2.112). The batch is atomic.
 func executeBatch(c *call, in *wire.ExecuteBatchIn, out *wire.ExecuteBatchOut) error {
 	commands, err := ParseBatch(in.Data)
 	if err != nil {
@@ -107,7 +108,7 @@ func (p *batchCursor) execute(cmd *BatchCommand, number int) error {
 	default:
 		return win32.ErrInvalidParameter
 	}
-	if cmd.Type == BatchDeleteValue { // whatever data it has
+	if cmd.Type == BatchDeleteValue { // its data is ignored
 		err := p.c.session.PrepareValueWrite(p.tx, p.id, cmd.Name, nil)
 		if err == nil {
 			err = p.tx.DeleteValue(p.id, cmd.Name)
@@ -129,7 +130,7 @@ func (p *batchCursor) execute(cmd *BatchCommand, number int) error {
 	return p.tx.SetValue(p.id, cmd.Name, clusdb.ValueType(cmd.ValueType), cmd.Data)
 }
 
-// may says whether there is a current key, and the caller has a right on it.
+// may checks that there is a current key and that the caller has a right on it.
 func (p *batchCursor) may(right sd.Mask) error {
 	if p.noKey == nil && p.rights&right == 0 {
 		return win32.ErrAccessDenied
@@ -137,8 +138,8 @@ func (p *batchCursor) may(right sd.Mask) error {
 	return p.noKey
 }
 
-// condition lets a batch go on if what it says holds. What it reads is guarded, so it holds still when the changes happen. The specification
-// does not say how a batch fails whose condition does not hold.
+// condition evaluates a condition command. The values that it reads become preconditions, so the
+// condition still holds at commit. The specification defines no error for a false condition.
 func (p *batchCursor) condition(cmd *BatchCommand) error {
 	var v clusdb.Value
 	var err error
@@ -152,7 +153,7 @@ func (p *batchCursor) condition(cmd *BatchCommand) error {
 		return err
 	}
 	var holds bool
-	switch cmd.Type { //nolint:exhaustive // the others are no conditions
+	switch cmd.Type { //nolint:exhaustive // the other commands are not conditions
 	case BatchExists, BatchKeyExists:
 		holds = there
 	case BatchNotExists, BatchKeyNotExists:
@@ -163,7 +164,7 @@ func (p *batchCursor) condition(cmd *BatchCommand) error {
 		holds = !there || !bytes.Equal(v.Data, cmd.Data)
 	case BatchGreater, BatchLess:
 		if there && (v.Type != clusdb.TypeDWord && v.Type != clusdb.TypeQWord || len(v.Data) != len(cmd.Data)) {
-			return win32.ErrNotSupported // nothing says how other values are ordered
+			return win32.ErrNotSupported // the specification defines no order for other types
 		}
 		order := cmp.Compare(property.Number(v.Data), property.Number(cmd.Data))
 		holds = there && (order > 0) == (cmd.Type == BatchGreater) && order != 0
@@ -174,7 +175,7 @@ func (p *batchCursor) condition(cmd *BatchCommand) error {
 	return nil
 }
 
-// deleteKey deletes a key with all that is below it, unlike ApiDeleteKey.
+// deleteKey deletes a key with its subtree, unlike ApiDeleteKey.
 func (p *batchCursor) deleteKey(path string) error {
 	if path == "" {
 		return win32.ErrInvalidParameter
@@ -208,19 +209,19 @@ func (c *call) mayDeleteTree(tx *clusdb.Tx, id clusdb.KeyID) error {
 	return nil
 }
 
-// maxBatchResult bounds the octets of a read batch's answer: a short request can ask for one large
-// value again and again.
+// maxBatchResult limits the size of a read batch's response, because a short request can ask for
+// one large value many times.
 const maxBatchResult = 8 << 20
 
-// executeReadBatch is ApiExecuteReadBatch ([MS-CMRP] 3.1.4.2.141).
+// executeReadBatch implements ApiExecuteReadBatch ([MS-CMRP] 3.1.4.2.141).
 func executeReadBatch(c *call, in *wire.ExecuteReadBatchIn, out *wire.ExecuteReadBatchOut) error {
 	data, err := c.readBatch(in.InData)
 	out.OutData, out.OutDataSize = data, uint32(len(data))
 	return err
 }
 
-// executeReadBatchEx is ApiExecuteReadBatchEx ([MS-CMRP] 3.1.4.2.145). Every batch reads one
-// snapshot, so all are isolated and the flag (2) that asks for it changes nothing.
+// executeReadBatchEx implements ApiExecuteReadBatchEx ([MS-CMRP] 3.1.4.2.145). Every batch reads
+// one snapshot, so the flag that requests isolation (2) has no effect.
 func executeReadBatchEx(c *call, in *wire.ExecuteReadBatchExIn, out *wire.ExecuteReadBatchExOut) error {
 	data, err := c.readBatch(in.InData)
 	out.OutData, out.OutDataSize = data, uint32(len(data))
@@ -250,8 +251,9 @@ func (c *call) readBatch(in []byte) (out []byte, err error) {
 	return out, err
 }
 
-// read executes one command. What cannot be read is a result too, with the status that ApiQueryValue would give. Clients take each error for that
-// of a value, so that of a key that cannot be opened comes with its values.
+// read executes one read command. A failed read yields an error result with the status that
+// ApiQueryValue would return. Clients attribute every error result to a value, so the error for a
+// key is reported with each of its values.
 func (p *batchCursor) read(cmd *BatchCommand) (BatchCommand, error) {
 	result := BatchCommand{Type: cmd.Type, Name: cmd.Name}
 	var err error
@@ -261,7 +263,7 @@ func (p *batchCursor) read(cmd *BatchCommand) (BatchCommand, error) {
 	case BatchReadValue:
 		err = p.readValue(&result)
 	case BatchControl, BatchExists, BatchNotExists, BatchEqual, BatchNotEqual, BatchGreater, BatchLess, BatchKeyExists, BatchKeyNotExists:
-		return result, win32.ErrNotSupported // nothing says what they do here
+		return result, win32.ErrNotSupported // undefined in a read batch
 	case BatchSetValue, BatchCreateKey, BatchDeleteKey, BatchDeleteValue, BatchValueDeleted, BatchReadError:
 		return result, win32.ErrInvalidParameter
 	default:
@@ -282,7 +284,7 @@ func (p *batchCursor) readKey(path string) error {
 	if err == nil {
 		err = p.move(id)
 	}
-	p.noKey = err // no values from another key than the one named
+	p.noKey = err // after a failure, do not read the values of the previous key
 	return err
 }
 

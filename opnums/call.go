@@ -12,10 +12,10 @@ import (
 	"clusd/opnums/win32"
 )
 
-// maxHandles is the most handles that one request has.
+// maxHandles is the maximum number of handles in a request.
 const maxHandles = 2
 
-// call is one call being served. It lives until the answer is encoded.
+// call is one RPC call. It lives until the response is encoded.
 type call struct {
 	*service
 	rpc        *msrpc.Call
@@ -23,20 +23,20 @@ type call struct {
 	args       [maxHandles]any        // the objects of the request's handles, in order
 	raw        [maxHandles]ndr.Handle // the handles themselves
 	opened     any                    // the object of the handle to return
-	reserved   ndr.Handle             // that handle, until it has its object
-	keepOutput bool                   // the out parameters stand in spite of the error
+	reserved   ndr.Handle             // the handle reserved for opened
+	keepOutput bool                   // send the out parameters despite an error
 
 	session admin.Session // runs the operations of the call
 	changes bool          // the call was admitted to change the cluster
 }
 
-// arg is the object of the i'th handle of the request. Dispatch has checked its kind.
+// arg returns the object of the i'th handle in the request. The dispatcher has checked its type.
 func arg[T any](c *call, i int) *T { return c.args[i].(*T) }
 
-// open gives the client a handle for obj, if the method succeeds.
+// open returns a handle for obj to the client if the method succeeds.
 func (c *call) open(obj any) { c.opened = obj }
 
-// keep is err for a method that sets out parameters although it fails; all others are zeroed.
+// keep returns err and preserves the out parameters, which are otherwise zeroed on failure.
 func (c *call) keep(err error) error {
 	c.keepOutput = true
 	return err
@@ -50,16 +50,16 @@ func (c *call) view(fn func(tx *clusdb.Tx) error) error { return c.session.View(
 // update commits the writes of fn as one change. fn may run several times.
 func (c *call) update(fn func(tx *clusdb.Tx) error) error { return c.session.Update(fn) }
 
-// closeHandle is every Close method: the handle in the response is null already.
+// closeHandle implements the Close methods. The handle in the response is already null.
 func closeHandle[In, Out any](c *call, _ *In, _ *Out) error {
 	if _, ok := c.rpc.Assoc.CloseHandle(c.raw[0], c.rpc.Interface); !ok {
-		return msrpc.FaultContextMismatch // another call was quicker
+		return msrpc.FaultContextMismatch // a concurrent call closed it
 	}
 	return nil
 }
 
-// Serve executes one call. Denials and failures of the cluster are a status in the answer; what
-// the client got wrong in the protocol is a fault.
+// Serve executes one call. Denials and cluster errors become a status in the response; protocol
+// errors become a fault.
 func (s *service) Serve(rpc *msrpc.Call) error {
 	o := s.table.find(rpc.Opnum, rpc.Format.Version)
 	if o == nil {
@@ -91,20 +91,20 @@ func (s *service) Serve(rpc *msrpc.Call) error {
 	if err == nil {
 		err = c.admit()
 	}
-	if err == nil && o.shape.returned != nil && o.access != release { // before the handler makes something of which the client would not hear
+	if err == nil && o.shape.returned != nil && o.access != release { // reserve the handle first, so that creating an object cannot fail afterwards
 		c.reserved, err = rpc.Assoc.NewHandle(rpc.Interface, nil, nil)
 		defer c.releaseReserved()
 	}
 	if err == nil {
 		err = f.handle()
 	}
-	if whole != nil && whole.Err() != nil { // the method may have taken a failed read for an absent value
+	if whole != nil && whole.Err() != nil { // the handler may have mistaken a failed read for a missing value
 		err, c.keepOutput = whole.Err(), false
 	}
 	return c.answer(f, err)
 }
 
-// leaveRoom gives back the handle that the method did not need.
+// releaseReserved frees the reserved handle if the method did not use it.
 func (c *call) releaseReserved() {
 	if c.reserved != (ndr.Handle{}) {
 		c.rpc.Assoc.CloseHandle(c.reserved, c.rpc.Interface)
@@ -149,7 +149,7 @@ func (c *call) answer(f framed, err error) error {
 	if c.isV2() {
 		code = v2Codes(c.op.opnum, code)
 	}
-	if said := win32.Status(0); errors.As(err, &said) && err.Error() != said.Error() { // there are words around it
+	if said := win32.Status(0); errors.As(err, &said) && err.Error() != said.Error() { // the error has an explanation that the client will not see
 		c.log.Info().Err(err).Str("method", c.op.name).Str("user", c.rpc.Identity.User).Msg("refused")
 	}
 	if !known {
@@ -165,7 +165,8 @@ func (c *call) answer(f framed, err error) error {
 	return nil
 }
 
-// Blocks says which methods may wait: those that write, read much, or wait for events. The others do where what they read is not complete yet.
+// Blocks reports whether a method must run on a worker because it writes, reads a lot or waits for
+// events. Other methods move to a worker only if no complete snapshot is available.
 func (s *service) Blocks(opnum uint16) bool { return s.blocks(opnum, 3) }
 
 func (s *service) blocks(opnum, version uint16) bool {

@@ -11,10 +11,12 @@ import (
 	"clusd/opnums/wire"
 )
 
-// captured are property lists of Windows clusters: the control code, and names with formats, where none is DWORD. Those of Windows Server 2022
-// are in the test data of prometheus-community/windows_exporter (internal/headers/clusapi/testdata); the read-only ones of a cluster and of a
-// node are of Windows Server 2012 R2, in that of Samba (source4/torture/ndr/clusapi.c), without IgnorePersistentStateOnStartup, which can be
-// written since.
+// captured are property lists of Windows clusters: the control code, and names with formats, where
+// none is DWORD. Those of Windows Server 2022 are in the test data of
+// prometheus-community/windows_exporter (internal/headers/clusapi/testdata); the read-only ones of
+// a cluster and of a node are of Windows Server 2012 R2, in that of Samba
+// (source4/torture/ndr/clusapi.c), without IgnorePersistentStateOnStartup, which can be written
+// since.
 var captured = map[uint32]string{
 	0x07000059: `AddEvictDelay BackupInProgress ClusSvcHangTimeout ClusSvcRegroupStageTimeout ClusSvcRegroupTickInMilliseconds ClusterGroupWaitDelay
 		MinimumPreemptorPriority MinimumNeverPreemptPriority ClusterEnforcedAntiaffinity ClusterLogLevel ClusterLogSize CrossSubnetDelay
@@ -40,7 +42,8 @@ var captured = map[uint32]string{
 	0x0100007d: "LeaseObtainedTime:FILETIME LeaseExpiresTime:FILETIME DhcpServer:SZ DhcpAddress:SZ DhcpSubnetMask:SZ",
 }
 
-// Lists begin with what Windows has in them, in its order and formats, and end with a second end mark.
+// Lists begin with what Windows has in them, in its order and formats, and end with a second end
+// mark.
 func TestPropertiesAreWindows(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())
@@ -72,7 +75,8 @@ func TestPropertiesAreWindows(t *testing.T) {
 	}
 }
 
-// DynamicQuorum, as documents call it, is DynamicQuorumEnabled, and the value that the quorum goes by.
+// DynamicQuorum, as documents call it, is DynamicQuorumEnabled, and the value that the quorum goes
+// by.
 func TestDynamicQuorumHasTwoNames(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)

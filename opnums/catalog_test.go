@@ -10,8 +10,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// Many clients make resources at the same time. Each of them changes the list that all the others have to read, and nobody is told
-// ERROR_BUSY: they queue.
+// Many clients make resources at the same time. Each of them changes the list that all the others
+// have to read, and nobody is told ERROR_BUSY: they queue.
 func TestManyMakeResources(t *testing.T) {
 	t.Parallel()
 	const clients, each = 24, 2

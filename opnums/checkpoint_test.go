@@ -43,7 +43,8 @@ func TestCheckpoints(t *testing.T) {
 	}
 }
 
-// A file follows one resource. What the database has of it goes with the checkpoint, and with the resource.
+// A file follows one resource. What the database has of it goes with the checkpoint, and with the
+// resource.
 func TestCheckpointsOfFiles(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)

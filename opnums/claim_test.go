@@ -27,8 +27,8 @@ func private(list ...string) []byte {
 	return proplist.Append(nil, all)
 }
 
-// No resource gets the disk, the volume group or the guest of another one that is online, whatever it calls it, unless both may have it; and the
-// client is told which has it.
+// No resource gets the disk, the volume group or the guest of another one that is online, whatever
+// it calls it, unless both may have it; and the client is told which has it.
 func TestClaims(t *testing.T) {
 	t.Parallel()
 	const set, validate, getPrivate = 0x01400086, 0x01000089, 0x01000081
@@ -108,7 +108,8 @@ func TestClaims(t *testing.T) {
 	wantStatus(t, "the list that there is", c.ctl(t, first["uuid"], set, c.ask(t, first["uuid"], getPrivate, nil), 0).Status, 0)
 }
 
-// A disk goes from one resource to another, and two change theirs, once what has it is offline: until then it has it, whatever is stored.
+// A disk goes from one resource to another, and two change theirs, once what has it is offline:
+// until then it has it, whatever is stored.
 func TestClaimHandedOver(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -33,22 +33,22 @@ func clusterOps() []op {
 	}
 }
 
-// notImplemented is every method that version 3 servers refuse.
+// notImplemented handles the methods that version 3 servers refuse.
 func notImplemented[In, Out any](*call, *In, *Out) error { return win32.ErrCallNotImplemented }
 
-// clusterNativeUpdateControl is ApiClusterNativeUpdateControl ([MS-CMRP] 3.1.4.2.167), which no
-// released server carries out.
+// clusterNativeUpdateControl implements ApiClusterNativeUpdateControl ([MS-CMRP] 3.1.4.2.167). No
+// released server supports it.
 func clusterNativeUpdateControl(*call, *wire.ClusterNativeUpdateControlIn, *wire.ClusterNativeUpdateControlOut) error {
 	return win32.ErrNotSupported
 }
 
-// openCluster is ApiOpenCluster ([MS-CMRP] 3.1.4.2.1).
+// openCluster implements ApiOpenCluster ([MS-CMRP] 3.1.4.2.1).
 func openCluster(c *call, _ *wire.OpenClusterIn, _ *wire.OpenClusterOut) error {
 	c.open(&cluster{admin.LevelAll})
 	return nil
 }
 
-// openClusterEx is ApiOpenClusterEx ([MS-CMRP] 3.1.4.2.116).
+// openClusterEx implements ApiOpenClusterEx ([MS-CMRP] 3.1.4.2.116).
 func openClusterEx(c *call, in *wire.OpenClusterExIn, out *wire.OpenClusterExOut) error {
 	granted, err := c.session.Grant(sd.Mask(in.DesiredAccess))
 	if err != nil {
@@ -59,21 +59,21 @@ func openClusterEx(c *call, in *wire.OpenClusterExIn, out *wire.OpenClusterExOut
 	return nil
 }
 
-// getClusterName is ApiGetClusterName ([MS-CMRP] 3.1.4.2.4).
+// getClusterName implements ApiGetClusterName ([MS-CMRP] 3.1.4.2.4).
 func getClusterName(c *call, _ *wire.GetClusterNameIn, out *wire.GetClusterNameOut) (err error) {
 	out.NodeName = c.cluster.NodeName()
 	out.ClusterName, err = c.session.Name()
 	return err
 }
 
-// The fixed answers of ApiGetClusterVersion2 ([MS-CMRP] notes 92 and 93, 2.2.3.3).
+// The constant outputs of ApiGetClusterVersion2 ([MS-CMRP] notes 92 and 93, 2.2.3.3).
 const (
 	vendorID         = "Microsoft(R) Cluster service"
 	versionInfoSize  = 20
 	versionFlagMixed = 1
 )
 
-// getClusterVersion2 is ApiGetClusterVersion2 ([MS-CMRP] 3.1.4.2.102).
+// getClusterVersion2 implements ApiGetClusterVersion2 ([MS-CMRP] 3.1.4.2.102).
 func getClusterVersion2(c *call, _ *wire.GetClusterVersion2In, out *wire.GetClusterVersion2Out) error {
 	operational, err := c.session.OperationalVersion()
 	if err != nil {
@@ -93,21 +93,19 @@ func getClusterVersion2(c *call, _ *wire.GetClusterVersion2In, out *wire.GetClus
 	return nil
 }
 
-// setClusterName is ApiSetClusterName ([MS-CMRP] 3.1.4.2.3).
+// setClusterName implements ApiSetClusterName ([MS-CMRP] 3.1.4.2.3).
 func setClusterName(c *call, in *wire.SetClusterNameIn, _ *wire.SetClusterNameOut) error {
 	return c.session.SetName(in.NewClusterName)
 }
 
-// getQuorumResource is ApiGetQuorumResource ([MS-CMRP] 3.1.4.2.6).
+// getQuorumResource implements ApiGetQuorumResource ([MS-CMRP] 3.1.4.2.6).
 func getQuorumResource(c *call, _ *wire.GetQuorumResourceIn, out *wire.GetQuorumResourceOut) error {
 	q, err := c.session.Quorum()
 	out.ResourceName, out.DeviceName, out.MaxQuorumLogSize = q.Resource, q.Path, q.LogSize
 	return err
 }
 
-// setQuorumResource is ApiSetQuorumResource ([MS-CMRP] 3.1.4.2.7). For a majority of the nodes the handle is that of the resource which
-// is no longer needed. Votes are those of copies of the database, on nodes and on a witness machine: a resource has none. Who
-// was told otherwise would trust two nodes to it; so none becomes the quorum resource, and the log says what to do instead.
+// setQuorumResource implements ApiSetQuorumResource ([MS-CMRP] 3.1.4.2.7).
 func setQuorumResource(c *call, in *wire.SetQuorumResourceIn, _ *wire.SetQuorumResourceOut) error {
 	return c.session.SetQuorum(c.object(0), in.DeviceName, in.MaxQuorumLogSize)
 }

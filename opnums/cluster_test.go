@@ -312,7 +312,8 @@ func (naming) Validate(kind string, p resmon.Properties) error {
 	return r.Validate(kind, p)
 }
 
-// The cluster gets no name or domain with which its resource could not come online, and who asks beforehand is told the same.
+// The cluster gets no name or domain with which its resource could not come online, and who asks
+// beforehand is told the same.
 func TestNamesThatCanBeOnline(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)

@@ -43,14 +43,14 @@ func (c *call) control(class clusdb.Class, typeName string, in controlRequest, o
 	return nil
 }
 
-// controlRequest is what the requests of all control methods have.
+// controlRequest holds the fields that all control methods share.
 type controlRequest struct {
 	code       uint32
 	data       []byte
-	outputSize uint32 // octets of the client's buffer
+	outputSize uint32 // the size of the client's buffer
 }
 
-// The methods: all are control with another object.
+// The control methods differ only in their target.
 
 func resourceControl(c *call, in *wire.ResourceControlIn, out *wire.ResourceControlOut) error {
 	return c.control(clusdb.ClassResource, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))

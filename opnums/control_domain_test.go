@@ -15,7 +15,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// A fault domain is what nodes say that they are in; where the host of the resource is in none of the kind, all nodes are.
+// A fault domain is what nodes say that they are in; where the host of the resource is in none of
+// the kind, all nodes are.
 func TestNodesInDomain(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -68,7 +69,8 @@ func TestSetTwoProperties(t *testing.T) {
 	wantStatus(t, "two, one of them unknown", set(one, proplist.One("No such", proplist.SyntaxDWord, dword(1))), win32.ErrInvalidParameter)
 }
 
-// Common properties of what is online count at once, but for the process that it runs in; private ones from the next start on.
+// Common properties of what is online count at once, but for the process that it runs in; private
+// ones from the next start on.
 func TestPropertiesStored(t *testing.T) {
 	t.Parallel()
 	l := newLiveServer(t)
@@ -99,7 +101,7 @@ func TestPropertiesStored(t *testing.T) {
 		wantStatus(t, p.Name+", by default", set(0x01400086, proplist.One(p.Name, p.Values[0].Syntax, nil)), win32.ErrResourcePropertiesStored)
 		wantStatus(t, p.Name+", by default again", set(0x01400086, proplist.One(p.Name, p.Values[0].Syntax, nil)), 0)
 	}
-	for _, p := range []struct { // two octets short of whole words
+	for _, p := range []struct { // two bytes short of whole words
 		name   string
 		syntax proplist.Syntax
 		data   []byte
@@ -120,7 +122,8 @@ func TestPropertiesStored(t *testing.T) {
 	}
 }
 
-// The default of PersistentState is 0, also for a resource whose group is online: it is not started ([MS-CMRP] 3.1.1.9).
+// The default of PersistentState is 0, also for a resource whose group is online: it is not started
+// ([MS-CMRP] 3.1.1.9).
 func TestPersistentStateByDefault(t *testing.T) {
 	t.Parallel()
 	l := newLiveServer(t)
@@ -136,7 +139,8 @@ func TestPersistentStateByDefault(t *testing.T) {
 	}
 }
 
-// A new group is where its client is connected, on all nodes, before and after the engine has seen it.
+// A new group is where its client is connected, on all nodes, before and after the engine has seen
+// it.
 func TestGroupWhereItWasMade(t *testing.T) {
 	t.Parallel()
 	w := newPair(t)

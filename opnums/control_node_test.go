@@ -10,8 +10,9 @@ import (
 	"clusd/resmon"
 )
 
-// Codes that are for the code of a type go to the node that the call names. Without one, those of a resource go to its owner, and those
-// of a type, and new programs for it, to the node that the client is connected to.
+// Codes that are for the code of a type go to the node that the call names. Without one, those of a
+// resource go to its owner, and those of a type, and new programs for it, to the node that the
+// client is connected to.
 func TestControlOfNamedNode(t *testing.T) {
 	t.Parallel()
 	w := newPair(t)
@@ -63,8 +64,8 @@ func TestControlOfNamedNode(t *testing.T) {
 	check(2, 1, there)
 }
 
-// The code of a type gets what its makers may define, however their SDK makes codes of it; that of third parties also what only some types of
-// a cluster have.
+// The code of a type gets what its makers may define, however their SDK makes codes of it; that of
+// third parties also what only some types of a cluster have.
 func TestControlOfMakers(t *testing.T) {
 	t.Parallel()
 	const foreign, ours = "Acme Volume", "Generic Service"
@@ -108,7 +109,8 @@ func TestControlOfMakers(t *testing.T) {
 	}
 }
 
-// What a code reads from the database is the same on each node that a call can name, and as if it named none.
+// What a code reads from the database is the same on each node that a call can name, and as if it
+// named none.
 func TestControlOfAnyNode(t *testing.T) {
 	t.Parallel()
 	w := newPair(t)

@@ -22,7 +22,8 @@ import (
 	"clusd/resmon"
 )
 
-// noControls are the codes that this server does not have: they are for accounts, disks and features which there are not here.
+// noControls are the codes that this server does not have: they are for accounts, disks and
+// features which there are not here.
 func noControls() []string {
 	return strings.Fields(`RESOURCE_NETNAME_SET_PWD_INFO RESOURCE_NETNAME_DELETE_CO RESOURCE_NETNAME_VALIDATE_VCO RESOURCE_NETNAME_CREDS_UPDATED
 		RESOURCE_STORAGE_SET_DRIVELETTER RESOURCE_STORAGE_GET_SHARED_VOLUME_INFO RESOURCE_SET_CSV_MAINTENANCE_MODE
@@ -37,7 +38,8 @@ func noControls() []string {
 		CLUSTER_NOTIFY_INFRASTRUCTURE_SOFS_CHANGED CLUSTER_CREATE_INFRASTRUCTURE_FILESERVER`)
 }
 
-// The table has the codes of the specification, but for noControls, and by the names that they have there.
+// The table has the codes of the specification, but for noControls, and by the names that they have
+// there.
 func TestControlTable(t *testing.T) {
 	t.Parallel()
 	file, err := os.Open("../conformance/suite/spec/controls.csv")
@@ -158,7 +160,8 @@ func (c *client) ask(tb testing.TB, h any, code uint32, in []byte) []byte {
 	return out.OutBuffer
 }
 
-// mute are the codes that have no output, without the octet of the object: those of all classes first.
+// mute are the codes that have no output, without the byte of the object: those of all classes
+// first.
 func mute() []uint32 {
 	return []uint32{
 		0x000000, 0x000061, 0x000089, 0x40005e, 0x400086,
@@ -169,7 +172,8 @@ func mute() []uint32 {
 	}
 }
 
-// Every code that has output gives it with enough room: too little is ERROR_MORE_DATA with the size, and nothing else is sent.
+// Every code that has output gives it with enough room: too little is ERROR_MORE_DATA with the
+// size, and nothing else is sent.
 func TestControlBuffers(t *testing.T) {
 	t.Parallel()
 	s := newLiveServer(t)
@@ -207,7 +211,8 @@ func TestControlBuffers(t *testing.T) {
 	}
 }
 
-// fillsBuffers asks for the output of a code with buffers of several sizes; false: the code has none for h.
+// fillsBuffers asks for the output of a code with buffers of several sizes; false: the code has
+// none for h.
 func (c *client) fillsBuffers(t *testing.T, name string, h any, code uint32, in []byte, row admin.ControlInfo) bool {
 	t.Helper()
 	room := uint32(roomy)

@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// methods lists what the specification has: opnum, name, section of version 3, versions. It is made
-// from the specification's table of opnums and does not depend on the rows.
+// methods lists the methods in the specification: opnum, name, section for version 3, and versions.
+// It is derived from the specification, independently of the method table.
 //
 //go:embed testdata/opnums.txt
 var methods string
 
-// CoverageRow says of one method on the wire whether it is written.
+// CoverageRow says whether one method of the protocol is implemented.
 type CoverageRow struct {
 	Opnum   uint16
 	Name    string // without "Api"
@@ -46,7 +46,7 @@ func Coverage() ([]CoverageRow, error) {
 	return list, nil
 }
 
-// WriteCoverage writes the coverage as a table in Markdown.
+// WriteCoverage writes the coverage as a Markdown table.
 func WriteCoverage(w io.Writer) error {
 	list, err := Coverage()
 	if err != nil {

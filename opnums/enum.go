@@ -25,14 +25,14 @@ func enumList(e admin.Enumeration, text func(admin.Item) string) *wire.EnumList 
 	return list
 }
 
-// createEnum is ApiCreateEnum ([MS-CMRP] 3.1.4.2.8).
+// createEnum implements ApiCreateEnum ([MS-CMRP] 3.1.4.2.8).
 func createEnum(c *call, in *wire.CreateEnumIn, out *wire.CreateEnumOut) error {
 	e, err := c.session.Enum(in.Type)
 	out.Enum = nameList(e)
 	return err
 }
 
-// createEnumEx is ApiCreateEnumEx ([MS-CMRP] 3.1.4.2.124).
+// createEnumEx implements ApiCreateEnumEx ([MS-CMRP] 3.1.4.2.124).
 func createEnumEx(c *call, in *wire.CreateEnumExIn, out *wire.CreateEnumExOut) error {
 	if in.Options != 0 {
 		return win32.ErrInvalidParameter
@@ -42,35 +42,35 @@ func createEnumEx(c *call, in *wire.CreateEnumExIn, out *wire.CreateEnumExOut) e
 	return err
 }
 
-// createResEnum is ApiCreateResEnum ([MS-CMRP] 3.1.4.2.23).
+// createResEnum implements ApiCreateResEnum ([MS-CMRP] 3.1.4.2.23).
 func createResEnum(c *call, in *wire.CreateResEnumIn, out *wire.CreateResEnumOut) error {
 	e, err := c.session.EnumOfResource(c.object(0), in.Type)
 	out.Enum = nameList(e)
 	return err
 }
 
-// createGroupResourceEnum is ApiCreateGroupResourceEnum ([MS-CMRP] 3.1.4.2.54). Bits that are not known are ignored.
+// createGroupResourceEnum implements ApiCreateGroupResourceEnum ([MS-CMRP] 3.1.4.2.54).
 func createGroupResourceEnum(c *call, in *wire.CreateGroupResourceEnumIn, out *wire.CreateGroupResourceEnumOut) error {
 	e, err := c.session.EnumOfGroup(c.object(0), in.Type)
 	out.Enum = nameList(e)
 	return err
 }
 
-// createResTypeEnum is ApiCreateResTypeEnum ([MS-CMRP] 3.1.4.2.103). Bits that are not known are ignored.
+// createResTypeEnum implements ApiCreateResTypeEnum ([MS-CMRP] 3.1.4.2.103).
 func createResTypeEnum(c *call, in *wire.CreateResTypeEnumIn, out *wire.CreateResTypeEnumOut) error {
 	e, err := c.session.EnumOfType(in.TypeName, in.Type)
 	out.Enum = nameList(e)
 	return err
 }
 
-// createNodeEnum is ApiCreateNodeEnum ([MS-CMRP] 3.1.4.2.101). Bits that are not known are ignored.
+// createNodeEnum implements ApiCreateNodeEnum ([MS-CMRP] 3.1.4.2.101).
 func createNodeEnum(c *call, in *wire.CreateNodeEnumIn, out *wire.CreateNodeEnumOut) error {
 	e, err := c.session.EnumOfNode(c.object(0), in.Type)
 	out.Enum = nameList(e)
 	return err
 }
 
-// createNodeEnumEx is ApiCreateNodeEnumEx ([MS-CMRP] 3.1.4.2.123).
+// createNodeEnumEx implements ApiCreateNodeEnumEx ([MS-CMRP] 3.1.4.2.123).
 func createNodeEnumEx(c *call, in *wire.CreateNodeEnumExIn, out *wire.CreateNodeEnumExOut) error {
 	if in.Type == 0 || in.Type&^(admin.EnumNodeInterfaces|admin.EnumNodeGroups|admin.EnumPreferringGroups) != 0 || in.Options != 0 {
 		return win32.ErrInvalidParameter
@@ -80,14 +80,14 @@ func createNodeEnumEx(c *call, in *wire.CreateNodeEnumExIn, out *wire.CreateNode
 	return err
 }
 
-// createNetworkEnum is ApiCreateNetworkEnum ([MS-CMRP] 3.1.4.2.85). Bits that are not known are ignored.
+// createNetworkEnum implements ApiCreateNetworkEnum ([MS-CMRP] 3.1.4.2.85).
 func createNetworkEnum(c *call, in *wire.CreateNetworkEnumIn, out *wire.CreateNetworkEnumOut) error {
 	e, err := c.session.EnumOfNetwork(c.object(0), in.Type)
 	out.Enum = nameList(e)
 	return err
 }
 
-// createGroupEnum is ApiCreateGroupEnum ([MS-CMRP] 3.1.4.2.139).
+// createGroupEnum implements ApiCreateGroupEnum ([MS-CMRP] 3.1.4.2.139).
 func createGroupEnum(c *call, in *wire.CreateGroupEnumIn, out *wire.CreateGroupEnumOut) error {
 	list, err := c.session.ListGroups(clusdb.DecodeMultiSZ(in.Properties), clusdb.DecodeMultiSZ(in.RoProperties))
 	out.List = &wire.GroupEnumList{Count: uint32(len(list))}
@@ -101,7 +101,7 @@ func createGroupEnum(c *call, in *wire.CreateGroupEnumIn, out *wire.CreateGroupE
 	return err
 }
 
-// createResourceEnum is ApiCreateResourceEnum ([MS-CMRP] 3.1.4.2.140).
+// createResourceEnum implements ApiCreateResourceEnum ([MS-CMRP] 3.1.4.2.140).
 func createResourceEnum(c *call, in *wire.CreateResourceEnumIn, out *wire.CreateResourceEnumOut) error {
 	list, err := c.session.ListResources(clusdb.DecodeMultiSZ(in.Properties), clusdb.DecodeMultiSZ(in.RoProperties))
 	out.List = &wire.ResourceEnumList{Count: uint32(len(list))}

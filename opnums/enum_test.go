@@ -299,7 +299,8 @@ func TestSetClusterName(t *testing.T) {
 	}
 }
 
-// The resource that has the cluster's name names it, by that of its properties which is new: clients send back those that are not.
+// The resource that has the cluster's name names it, by that of its properties which is new:
+// clients send back those that are not.
 func TestNameOfClusterAsProperty(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())

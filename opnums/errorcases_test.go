@@ -457,7 +457,7 @@ func controlErrors() []errorCase {
 	var list []errorCase
 	for _, m := range []struct {
 		opnum  uint16
-		object uint32 // octet of the object in the codes
+		object uint32 // byte of the object in the codes
 		make   func(w *world, code uint32, in []byte, room uint32) any
 	}{
 		{72, 1, func(w *world, code uint32, in []byte, room uint32) any {

@@ -22,7 +22,8 @@ import (
 	"clusd/resmon"
 )
 
-// allErrors lists for each method the codes of its section but 0 and 6: an invalid handle is a fault (TestWrongHandles).
+// allErrors lists for each method the codes of its section but 0 and 6: an invalid handle is a
+// fault (TestWrongHandles).
 //
 //go:embed testdata/errors.txt
 var allErrors string
@@ -219,8 +220,8 @@ func (w *world) full() (wire.HGroupSet, wire.HGroup) {
 	return s, g
 }
 
-// antiAffine is an offline group with a resource, whose class another group on the node has, which is online. As the other node is down, only
-// ClusterEnforcedAntiAffinity keeps them apart.
+// antiAffine is an offline group with a resource, whose class another group on the node has, which
+// is online. As the other node is down, only ClusterEnforcedAntiAffinity keeps them apart.
 func (w *world) antiAffine() wire.HGroup {
 	w.ask(w.t, w.cluster, 0x0740005e, proplist.Append(nil, []proplist.Property{proplist.One("ClusterEnforcedAntiAffinity", proplist.SyntaxDWord, dword(1))}))
 	class := proplist.Append(nil, []proplist.Property{proplist.One("AntiAffinityClassNames", proplist.SyntaxMultiSZ, clusdb.EncodeMultiSZ([]string{w.name("class")}))})
@@ -233,14 +234,16 @@ func (w *world) antiAffine() wire.HGroup {
 	return other
 }
 
-// errorCase provokes a code: request makes what is sent, but for null handles, which fill replaces. For code 0, ERROR_IO_PENDING will do.
+// errorCase provokes a code: request makes what is sent, but for null handles, which fill replaces.
+// For code 0, ERROR_IO_PENDING will do.
 type errorCase struct {
 	opnum   uint16
 	code    win32.Status
 	request func(w *world) any
 }
 
-// unprovoked says why a code that a section lists has no case, or which test has it: by opnum, or 0 for all methods.
+// unprovoked says why a code that a section lists has no case, or which test has it: by opnum, or 0
+// for all methods.
 func unprovoked() map[[2]int]string {
 	const (
 		noVolumes = "no volume is shared between nodes here"
@@ -285,7 +288,8 @@ func unprovoked() map[[2]int]string {
 	}
 }
 
-// The codes that each section lists: every one has a case, or is in the list of those that have none with the reason.
+// The codes that each section lists: every one has a case, or is in the list of those that have
+// none with the reason.
 func TestErrorCodes(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -383,7 +387,8 @@ func (c *client) expect(t *testing.T, o *op, request any, want win32.Status) {
 	}
 }
 
-// goneCode says whether a code tells that the object of a handle of the method is gone: TestDeletedObjects has those.
+// goneCode reports whether a code tells that the object of a handle of the method is gone:
+// TestDeletedObjects has those.
 func goneCode(o *op, code win32.Status) bool {
 	for _, h := range o.shape.handles {
 		if h.object == nil {

@@ -15,7 +15,8 @@ import (
 	"clusd/resmon"
 )
 
-// vacater is an engine that stops what a client wants to be rid of, after which something goes wrong.
+// vacater is an engine that stops what a client wants to be rid of, after which something goes
+// wrong.
 type vacater struct {
 	admin.Engine
 	asked []failover.RequestKind
@@ -31,7 +32,8 @@ func (v *vacater) Do(_ context.Context, _ clusdb.Who, r failover.Request) (uint3
 	return 0, nil
 }
 
-// A node that was emptied to be evicted, and is not, hosts groups again; one that another client is evicting is left to that.
+// A node that was emptied to be evicted, and is not, hosts groups again; one that another client is
+// evicting is left to that.
 func TestEvictionGivenUp(t *testing.T) {
 	t.Parallel()
 	w := newPair(t)
@@ -105,8 +107,8 @@ func TestEviction(t *testing.T) {
 	w.until(t, "online", r, failover.ResourceOnline)
 }
 
-// A resource that has failed and may still run is neither deleted nor taken to another node, where it could run beside itself. A group that is
-// deleted by force waits until it is stopped.
+// A resource that has failed and may still run is neither deleted nor taken to another node, where
+// it could run beside itself. A group that is deleted by force waits until it is stopped.
 func TestFailedButRunning(t *testing.T) {
 	t.Parallel()
 	w := newPair(t)
@@ -136,7 +138,8 @@ func TestFailedButRunning(t *testing.T) {
 	}
 }
 
-// phoenix is an engine whose resource comes back just after somebody has seen it stopped, until its group is held.
+// phoenix is an engine whose resource comes back just after somebody has seen it stopped, until its
+// group is held.
 type phoenix struct {
 	admin.NoEngine
 	looks int

@@ -13,8 +13,8 @@ import (
 	"clusd/opnums/win32"
 )
 
-// The type of a resource judges private properties before they are stored, together with those that are there; a list of which one is
-// wrong changes nothing. Why is in the log, and told to who asks.
+// The type of a resource judges private properties before they are stored, together with those that
+// are there; a list of which one is wrong changes nothing. Why is in the log, and told to who asks.
 func TestTypeJudgesProperties(t *testing.T) {
 	t.Parallel()
 	s := newLiveServer(t)
@@ -38,7 +38,7 @@ func TestTypeJudgesProperties(t *testing.T) {
 	}{
 		{"relative program", []proplist.Property{text("CommandLine", "sleep 1")}, win32.ErrInvalidParameter, `"sleep" is not an absolute path`},
 		{"one of two", []proplist.Property{text("CurrentDirectory", "/tmp"), text("CommandLine", "'")}, win32.ErrInvalidParameter, "CommandLine"},
-		{"another format", []proplist.Property{proplist.One("CommandLine", proplist.SyntaxDWord, dword(1))}, win32.ErrInvalidData, "another format"},
+		{"another format", []proplist.Property{proplist.One("CommandLine", proplist.SyntaxDWord, dword(1))}, win32.ErrInvalidData, "in the wrong format"},
 		{"common", []proplist.Property{text("Description", "x")}, win32.ErrInvalidParameter, "is a common property"},
 		{"good", []proplist.Property{text("CommandLine", "/bin/sleep 1"), text("Own", "anything")}, 0, ""},
 		{"type's own default", []proplist.Property{proplist.One("CommandLine", proplist.SyntaxSZ, nil)}, 0, ""},

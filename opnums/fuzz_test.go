@@ -13,8 +13,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// FuzzDispatch: any octets for any method are answered or faulted, and an answer is well formed.
-// The handles in front of a request are made valid, since no fuzzer would guess them.
+// FuzzDispatch: any bytes for any method are answered or faulted, and an answer is well formed. The
+// handles in front of a request are made valid, since no fuzzer would guess them.
 func FuzzDispatch(f *testing.F) {
 	s := newServer(f)
 	tab, err := rows()

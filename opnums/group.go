@@ -7,7 +7,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// groupOps are the methods of groups.
+// groupOps returns the methods for groups.
 func groupOps() []op {
 	return []op{
 		do(41, "OpenGroup", openAll, openGroup),
@@ -38,22 +38,22 @@ func groupOps() []op {
 	}
 }
 
-// openGroup is ApiOpenGroup ([MS-CMRP] 3.1.4.2.42).
+// openGroup implements ApiOpenGroup ([MS-CMRP] 3.1.4.2.42).
 func openGroup(c *call, in *wire.OpenGroupIn, _ *wire.OpenGroupOut) error {
 	return c.openByName(clusdb.ClassGroup, in.GroupName)
 }
 
-// openGroupEx is ApiOpenGroupEx ([MS-CMRP] 3.1.4.2.118).
+// openGroupEx implements ApiOpenGroupEx ([MS-CMRP] 3.1.4.2.118).
 func openGroupEx(c *call, in *wire.OpenGroupExIn, out *wire.OpenGroupExOut) error {
 	return c.openEx(clusdb.ClassGroup, in.GroupName, in.DesiredAccess, &out.GrantedAccess)
 }
 
-// createGroup is ApiCreateGroup ([MS-CMRP] 3.1.4.2.43).
+// createGroup implements ApiCreateGroup ([MS-CMRP] 3.1.4.2.43).
 func createGroup(c *call, in *wire.CreateGroupIn, _ *wire.CreateGroupOut) error {
 	return c.openObject(c.session.CreateGroup(in.GroupName, clusdb.GroupTypeUnknown))
 }
 
-// createGroupEx is ApiCreateGroupEx ([MS-CMRP] 3.1.4.2.128).
+// createGroupEx implements ApiCreateGroupEx ([MS-CMRP] 3.1.4.2.128).
 func createGroupEx(c *call, in *wire.CreateGroupExIn, _ *wire.CreateGroupExOut) error {
 	if in.GroupInfo == nil {
 		return c.openObject(c.session.CreateGroup(in.GroupName, clusdb.GroupTypeUnknown))
@@ -64,69 +64,70 @@ func createGroupEx(c *call, in *wire.CreateGroupExIn, _ *wire.CreateGroupExOut) 
 	return c.openObject(c.session.CreateGroup(in.GroupName, in.GroupInfo.GroupType))
 }
 
-// deleteGroup is ApiDeleteGroup ([MS-CMRP] 3.1.4.2.44).
+// deleteGroup implements ApiDeleteGroup ([MS-CMRP] 3.1.4.2.44).
 func deleteGroup(c *call, in *wire.DeleteGroupIn, _ *wire.DeleteGroupOut) error {
 	return c.session.DeleteGroup(c.object(0), in.Force != 0)
 }
 
-// getGroupState is ApiGetGroupState ([MS-CMRP] 3.1.4.2.46).
+// getGroupState implements ApiGetGroupState ([MS-CMRP] 3.1.4.2.46).
 func getGroupState(c *call, _ *wire.GetGroupStateIn, out *wire.GetGroupStateOut) error {
 	status, err := c.session.GroupState(c.object(0))
 	out.State, out.NodeName = status.State, status.Node
 	return err
 }
 
-// setGroupName is ApiSetGroupName ([MS-CMRP] 3.1.4.2.47).
+// setGroupName implements ApiSetGroupName ([MS-CMRP] 3.1.4.2.47).
 func setGroupName(c *call, in *wire.SetGroupNameIn, _ *wire.SetGroupNameOut) error {
 	return c.session.Rename(c.object(0), in.GroupName)
 }
 
-// getGroupID is ApiGetGroupId ([MS-CMRP] 3.1.4.2.48).
+// getGroupID implements ApiGetGroupId ([MS-CMRP] 3.1.4.2.48).
 func getGroupID(c *call, _ *wire.GetGroupIDIn, out *wire.GetGroupIDOut) error {
 	return c.getID(&out.ID)
 }
 
-// onlineGroup is ApiOnlineGroup ([MS-CMRP] 3.1.4.2.50).
+// onlineGroup implements ApiOnlineGroup ([MS-CMRP] 3.1.4.2.50).
 func onlineGroup(c *call, _ *wire.OnlineGroupIn, _ *wire.OnlineGroupOut) error {
 	return c.session.OnlineGroup(c.object(0), admin.Action{})
 }
 
-// onlineGroupEx is ApiOnlineGroupEx ([MS-CMRP] 3.1.4.2.129).
+// onlineGroupEx implements ApiOnlineGroupEx ([MS-CMRP] 3.1.4.2.129).
 func onlineGroupEx(c *call, in *wire.OnlineGroupExIn, _ *wire.OnlineGroupExOut) error {
 	return c.session.OnlineGroup(c.object(0), admin.Action{Flags: in.OnlineFlags, Input: in.InBuffer})
 }
 
-// offlineGroup is ApiOfflineGroup ([MS-CMRP] 3.1.4.2.51).
+// offlineGroup implements ApiOfflineGroup ([MS-CMRP] 3.1.4.2.51).
 func offlineGroup(c *call, _ *wire.OfflineGroupIn, _ *wire.OfflineGroupOut) error {
 	return c.session.OfflineGroup(c.object(0), admin.Action{})
 }
 
-// offlineGroupEx is ApiOfflineGroupEx ([MS-CMRP] 3.1.4.2.130).
+// offlineGroupEx implements ApiOfflineGroupEx ([MS-CMRP] 3.1.4.2.130).
 func offlineGroupEx(c *call, in *wire.OfflineGroupExIn, _ *wire.OfflineGroupExOut) error {
 	return c.session.OfflineGroup(c.object(0), admin.Action{Flags: in.OfflineFlags, Input: in.InBuffer})
 }
 
-// moveGroup is ApiMoveGroup ([MS-CMRP] 3.1.4.2.52). No group holds a shared volume; so it takes All.
+// moveGroup implements ApiMoveGroup ([MS-CMRP] 3.1.4.2.52). It always requires All, because no
+// group holds a shared volume.
 func moveGroup(c *call, _ *wire.MoveGroupIn, _ *wire.MoveGroupOut) error {
 	return c.session.MoveGroup(c.object(0), admin.Action{})
 }
 
-// moveGroupEx is ApiMoveGroupEx ([MS-CMRP] 3.1.4.2.131).
+// moveGroupEx implements ApiMoveGroupEx ([MS-CMRP] 3.1.4.2.131).
 func moveGroupEx(c *call, in *wire.MoveGroupExIn, _ *wire.MoveGroupExOut) error {
 	return c.session.MoveGroup(c.object(0), admin.Action{Flags: in.MoveFlags, Input: in.InBuffer})
 }
 
-// moveGroupToNode is ApiMoveGroupToNode ([MS-CMRP] 3.1.4.2.53).
+// moveGroupToNode implements ApiMoveGroupToNode ([MS-CMRP] 3.1.4.2.53).
 func moveGroupToNode(c *call, _ *wire.MoveGroupToNodeIn, _ *wire.MoveGroupToNodeOut) error {
 	return c.session.MoveGroupTo(c.object(0), c.object(1), admin.Action{})
 }
 
-// moveGroupToNodeEx is ApiMoveGroupToNodeEx ([MS-CMRP] 3.1.4.2.132).
+// moveGroupToNodeEx implements ApiMoveGroupToNodeEx ([MS-CMRP] 3.1.4.2.132).
 func moveGroupToNodeEx(c *call, in *wire.MoveGroupToNodeExIn, _ *wire.MoveGroupToNodeExOut) error {
 	return c.session.MoveGroupTo(c.object(0), c.object(1), admin.Action{Flags: in.MoveFlags, Input: in.InBuffer})
 }
 
-// cancelClusterGroupOperation is ApiCancelClusterGroupOperation ([MS-CMRP] 3.1.4.2.133).
+// cancelClusterGroupOperation implements ApiCancelClusterGroupOperation ([MS-CMRP] 3.1.4.2.133).
 func cancelClusterGroupOperation(c *call, in *wire.CancelClusterGroupOperationIn, _ *wire.CancelClusterGroupOperationOut) error {
 	if in.CancelFlags != 0 {
 		return win32.ErrInvalidParameter

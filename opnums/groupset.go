@@ -9,7 +9,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// groupsetOps are the methods of group sets. A handle of a set always has All.
+// groupsetOps returns the methods for group sets. A handle of a set always has All.
 func groupsetOps() []op {
 	return []op{
 		do(163, "CreateGroupSet", change, createGroupSet),
@@ -31,27 +31,27 @@ func groupsetOps() []op {
 	}
 }
 
-// createGroupSet is ApiCreateGroupSet ([MS-CMRP] 3.1.4.2.146).
+// createGroupSet implements ApiCreateGroupSet ([MS-CMRP] 3.1.4.2.146).
 func createGroupSet(c *call, in *wire.CreateGroupSetIn, _ *wire.CreateGroupSetOut) error {
 	return c.openObject(c.session.CreateGroupSet(in.GroupSetName))
 }
 
-// openGroupSet is ApiOpenGroupSet ([MS-CMRP] 3.1.4.2.147).
+// openGroupSet implements ApiOpenGroupSet ([MS-CMRP] 3.1.4.2.147).
 func openGroupSet(c *call, in *wire.OpenGroupSetIn, _ *wire.OpenGroupSetOut) error {
 	return c.openByName(clusdb.ClassGroupSet, in.GroupSetName)
 }
 
-// deleteGroupSet is ApiDeleteGroupSet ([MS-CMRP] 3.1.4.2.149). Groups that depend on the set are dependents too.
+// deleteGroupSet implements ApiDeleteGroupSet ([MS-CMRP] 3.1.4.2.149).
 func deleteGroupSet(c *call, _ *wire.DeleteGroupSetIn, _ *wire.DeleteGroupSetOut) error {
 	return c.session.DeleteGroupSet(c.object(0))
 }
 
-// addGroupToGroupSet is ApiAddGroupToGroupSet ([MS-CMRP] 3.1.4.2.150).
+// addGroupToGroupSet implements ApiAddGroupToGroupSet ([MS-CMRP] 3.1.4.2.150).
 func addGroupToGroupSet(c *call, _ *wire.AddGroupToGroupSetIn, _ *wire.AddGroupToGroupSetOut) error {
 	return c.session.AddToGroupSet(c.object(0), c.object(1), nil)
 }
 
-// addGroupToGroupSetEx is ApiAddGroupToGroupSetEx ([MS-CMRP] 3.1.4.2.165).
+// addGroupToGroupSetEx implements ApiAddGroupToGroupSetEx ([MS-CMRP] 3.1.4.2.165).
 func addGroupToGroupSetEx(c *call, in *wire.AddGroupToGroupSetExIn, _ *wire.AddGroupToGroupSetExOut) error {
 	var domains *admin.Domains
 	if in.UseDomains != 0 {
@@ -60,58 +60,61 @@ func addGroupToGroupSetEx(c *call, in *wire.AddGroupToGroupSetExIn, _ *wire.AddG
 	return c.session.AddToGroupSet(c.object(0), c.object(1), domains)
 }
 
-// moveGroupToGroupSet is ApiMoveGroupToGroupSet ([MS-CMRP] 3.1.4.2.152).
+// moveGroupToGroupSet implements ApiMoveGroupToGroupSet ([MS-CMRP] 3.1.4.2.152).
 func moveGroupToGroupSet(c *call, _ *wire.MoveGroupToGroupSetIn, _ *wire.MoveGroupToGroupSetOut) error {
 	return c.session.MoveToGroupSet(c.object(0), c.object(1))
 }
 
-// removeGroupFromGroupSet is ApiRemoveGroupFromGroupSet ([MS-CMRP] 3.1.4.2.151).
+// removeGroupFromGroupSet implements ApiRemoveGroupFromGroupSet ([MS-CMRP] 3.1.4.2.151).
 func removeGroupFromGroupSet(c *call, _ *wire.RemoveGroupFromGroupSetIn, _ *wire.RemoveGroupFromGroupSetOut) error {
 	return c.session.RemoveFromGroupSet(c.object(0))
 }
 
-// createGroupSetEnum is ApiCreateGroupSetEnum ([MS-CMRP] 3.1.4.2.162). The type of the entries is not stated.
+// createGroupSetEnum implements ApiCreateGroupSetEnum ([MS-CMRP] 3.1.4.2.162). The specification
+// does not define the type of the entries.
 func createGroupSetEnum(c *call, _ *wire.CreateGroupSetEnumIn, out *wire.CreateGroupSetEnumOut) error {
 	e, err := c.session.GroupSets()
 	out.Enum = nameList(e)
 	return err
 }
 
-// addGroupSetDependency is ApiAddGroupSetDependency ([MS-CMRP] 3.1.4.2.153). Sets without groups are refused.
+// addGroupSetDependency implements ApiAddGroupSetDependency ([MS-CMRP] 3.1.4.2.153).
 func addGroupSetDependency(c *call, _ *wire.AddGroupSetDependencyIn, _ *wire.AddGroupSetDependencyOut) error {
 	return c.session.AddGroupSetDependency(c.object(0), c.object(1))
 }
 
-// addGroupToGroupSetDependency is ApiAddGroupToGroupSetDependency ([MS-CMRP] 3.1.4.2.154). A group depends on one set at most.
+// addGroupToGroupSetDependency implements ApiAddGroupToGroupSetDependency ([MS-CMRP] 3.1.4.2.154).
 func addGroupToGroupSetDependency(c *call, _ *wire.AddGroupToGroupSetDependencyIn, _ *wire.AddGroupToGroupSetDependencyOut) error {
 	return c.session.AddGroupDependencyOnSet(c.object(0), c.object(1))
 }
 
-// setGroupDependencyExpression is ApiSetGroupDependencyExpression ([MS-CMRP] 3.1.4.2.157).
+// setGroupDependencyExpression implements ApiSetGroupDependencyExpression ([MS-CMRP] 3.1.4.2.157).
 func setGroupDependencyExpression(c *call, in *wire.SetGroupDependencyExpressionIn, _ *wire.SetGroupDependencyExpressionOut) error {
 	return c.session.SetProviders(c.object(0), in.DependencyExpression)
 }
 
-// setGroupSetDependencyExpression is ApiSetGroupSetDependencyExpression ([MS-CMRP] 3.1.4.2.159).
+// setGroupSetDependencyExpression implements ApiSetGroupSetDependencyExpression
+// ([MS-CMRP] 3.1.4.2.159).
 func setGroupSetDependencyExpression(c *call, in *wire.SetGroupSetDependencyExpressionIn, _ *wire.SetGroupSetDependencyExpressionOut) error {
 	err := c.session.SetProviders(c.object(0), in.DependencyExpression)
-	if errors.Is(err, win32.ErrGroupsetNotAvailable) { // this method has one code for both
+	if errors.Is(err, win32.ErrGroupsetNotAvailable) { // this method uses one code for unknown and deleted sets
 		return win32.ErrGroupsetNotFound
 	}
 	return err
 }
 
-// removeClusterGroupDependency is ApiRemoveClusterGroupDependency ([MS-CMRP] 3.1.4.2.158).
+// removeClusterGroupDependency implements ApiRemoveClusterGroupDependency ([MS-CMRP] 3.1.4.2.158).
 func removeClusterGroupDependency(c *call, _ *wire.RemoveClusterGroupDependencyIn, _ *wire.RemoveClusterGroupDependencyOut) error {
 	return c.session.RemoveProvider(c.object(0), c.object(1))
 }
 
-// removeGroupSetDependency is ApiRemoveGroupSetDependency ([MS-CMRP] 3.1.4.2.160).
+// removeGroupSetDependency implements ApiRemoveGroupSetDependency ([MS-CMRP] 3.1.4.2.160).
 func removeGroupSetDependency(c *call, _ *wire.RemoveGroupSetDependencyIn, _ *wire.RemoveGroupSetDependencyOut) error {
 	return c.session.RemoveProvider(c.object(0), c.object(1))
 }
 
-// removeClusterGroupToGroupSetDependency is ApiRemoveClusterGroupToGroupSetDependency ([MS-CMRP] 3.1.4.2.161).
+// removeClusterGroupToGroupSetDependency implements ApiRemoveClusterGroupToGroupSetDependency
+// ([MS-CMRP] 3.1.4.2.161).
 func removeClusterGroupToGroupSetDependency(
 	c *call, _ *wire.RemoveClusterGroupToGroupSetDependencyIn, _ *wire.RemoveClusterGroupToGroupSetDependencyOut,
 ) error {

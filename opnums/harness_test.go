@@ -52,7 +52,7 @@ func backupOperator() *auth.Identity {
 	return &auth.Identity{User: "backup", SID: "S-1-5-21-1-2-3-3000", Groups: []string{"S-1-5-32-551"}}
 }
 
-// unhex reads octets as hexdumps write them; blanks do not count.
+// unhex reads bytes as hexdumps write them; blanks do not count.
 func unhex(tb testing.TB, s string) []byte {
 	tb.Helper()
 	b, err := hex.DecodeString(strings.Join(strings.Fields(s), ""))
@@ -124,7 +124,7 @@ func (c *client) raw(ctx context.Context, opnum uint16, stub []byte) ([]byte, er
 }
 
 // invoke calls a method by its wire structs and checks that the answer is well formed: encoded
-// again it must be the same, which finds octets that decoding would not miss. The error is the
+// again it must be the same, which finds bytes that decoding would not miss. The error is the
 // fault, or says what is wrong with the answer.
 func invoke[In, Out any](c *client, opnum uint16, in In) (*Out, error) {
 	stub, err := ndr.Append(nil, c.format, &in)
@@ -175,7 +175,7 @@ func wantFault(tb testing.TB, what string, err error, want msrpc.Fault) {
 	}
 }
 
-// someObjects gives one object of each class that has handles.
+// someObjects returns one object of each class that has handles.
 func (s *server) someObjects(tb testing.TB) []object {
 	tb.Helper()
 	c := s.client(administrator())

@@ -11,9 +11,9 @@ import (
 	"clusd/opnums/wire"
 )
 
-// key is the object of an HKey: the key itself, which may be deleted meanwhile, and what its
-// security descriptor let the client do when it was opened. The client's own level is checked at
-// every call.
+// key is the object of an HKey. It holds the ID of a key, which may since have been deleted, and
+// the rights granted when it was opened. The caller's cluster access level is checked on every
+// call.
 type key struct {
 	id     clusdb.KeyID
 	rights sd.Mask
@@ -23,13 +23,13 @@ type key struct {
 	values  cursor
 }
 
-// cursor remembers where an enumeration by index has come to, so that the next index costs no walk
-// from the start. It holds for one version of the key.
+// cursor remembers the position of an enumeration by index, so that the next index does not need a
+// scan from the start. It is valid for one version of the key.
 type cursor struct {
 	version uint64 // KeyInfo.Changed
-	next    uint32 // the index that follows
-	name    string // of the item before it
-	order   uint64 // of the value before it
+	next    uint32 // the next index
+	name    string // the name of the previous subkey
+	order   uint64 // the position of the previous value
 }
 
 func keyOps() []op {
@@ -56,12 +56,12 @@ const (
 	openedExistingKey = 2
 )
 
-// getRootKey is ApiGetRootKey ([MS-CMRP] 3.1.4.2.29).
+// getRootKey implements ApiGetRootKey ([MS-CMRP] 3.1.4.2.29).
 func getRootKey(c *call, in *wire.GetRootKeyIn, _ *wire.GetRootKeyOut) error {
 	return c.view(func(tx *clusdb.Tx) error { return c.openKey(tx, clusdb.Root, in.DesiredAccess) })
 }
 
-// openKey is ApiOpenKey ([MS-CMRP] 3.1.4.2.31). An empty name opens the key once more.
+// openKey implements ApiOpenKey ([MS-CMRP] 3.1.4.2.31). An empty name reopens the same key.
 func openKey(c *call, in *wire.OpenKeyIn, _ *wire.OpenKeyOut) error {
 	return c.view(func(tx *clusdb.Tx) error {
 		id, err := tx.OpenKey(arg[key](c, 0).id, in.SubKey)
@@ -72,9 +72,9 @@ func openKey(c *call, in *wire.OpenKeyIn, _ *wire.OpenKeyOut) error {
 	})
 }
 
-// openKey gives the client a handle for a key, if its descriptor grants what is desired. The
-// handle then has all rights that it grants to the client, asked for or not: like other handles of
-// the cluster it stands for the object, not for a way of using it.
+// openKey returns a handle for a key to the client if the key's descriptor grants the desired
+// access. Like other cluster handles, it then has all rights that the descriptor grants, whether
+// requested or not.
 func (c *call) openKey(tx *clusdb.Tx, id clusdb.KeyID, desired uint32) error {
 	d, err := keyDescriptor(tx, id)
 	if err != nil {
@@ -92,16 +92,16 @@ func (c *call) openKey(tx *clusdb.Tx, id clusdb.KeyID, desired uint32) error {
 	return nil
 }
 
-// rightsOn is all that a descriptor grants.
+// rightsOn returns all rights that a descriptor grants to a token.
 func rightsOn(d *sd.Descriptor, t *sd.Token) sd.Mask {
 	granted, err := sd.AccessCheck(d, t, sd.MaximumAllowed, sd.KeyMapping())
 	if err != nil {
-		return 0 // nothing
+		return 0 // no rights
 	}
 	return granted
 }
 
-// need checks the rights on the key of the request.
+// need returns the key of the request if its handle has the given rights.
 func (c *call) need(rights sd.Mask) (*key, error) {
 	k := arg[key](c, 0)
 	if k.rights&rights != rights {
@@ -110,7 +110,7 @@ func (c *call) need(rights sd.Mask) (*key, error) {
 	return k, nil
 }
 
-// enumKey is ApiEnumKey ([MS-CMRP] 3.1.4.2.32).
+// enumKey implements ApiEnumKey ([MS-CMRP] 3.1.4.2.32).
 func enumKey(c *call, in *wire.EnumKeyIn, out *wire.EnumKeyOut) error {
 	k, err := c.need(sd.KeyEnumerate)
 	if err != nil {
@@ -161,7 +161,8 @@ func (k *key) valueAt(tx *clusdb.Tx, index uint32) (v clusdb.Value, err error) {
 	return v, err
 }
 
-// seek gives where to start for index: the cursor, if it still holds, or the beginning.
+// seek returns the position from which to find index: the cursor if it is still valid, and
+// otherwise the start.
 func (k *key) seek(tx *clusdb.Tx, at *cursor, index uint32) (cursor, error) {
 	info, err := tx.Key(k.id)
 	if err != nil {
@@ -181,7 +182,8 @@ func (k *key) leave(at *cursor, c cursor) {
 	*at = c
 }
 
-// queryInfoKey is ApiQueryInfoKey ([MS-CMRP] 3.1.4.2.39): names in characters, the rest in octets.
+// queryInfoKey implements ApiQueryInfoKey ([MS-CMRP] 3.1.4.2.39). Name lengths are in characters,
+// other sizes in bytes.
 func queryInfoKey(c *call, _ *wire.QueryInfoKeyIn, out *wire.QueryInfoKeyOut) error {
 	k, err := c.need(sd.KeyQueryValue)
 	if err != nil {
@@ -210,7 +212,7 @@ func queryInfoKey(c *call, _ *wire.QueryInfoKeyIn, out *wire.QueryInfoKeyOut) er
 	})
 }
 
-// deleteKey is ApiDeleteKey ([MS-CMRP] 3.1.4.2.36).
+// deleteKey implements ApiDeleteKey ([MS-CMRP] 3.1.4.2.36).
 func deleteKey(c *call, in *wire.DeleteKeyIn, _ *wire.DeleteKeyOut) error {
 	if in.SubKey == "" {
 		return win32.ErrInvalidParameter
@@ -228,7 +230,7 @@ func deleteKey(c *call, in *wire.DeleteKeyIn, _ *wire.DeleteKeyOut) error {
 	})
 }
 
-// fileTime is t as a FILETIME ([MS-DTYP] 2.3.3).
+// fileTime converts t to a FILETIME ([MS-DTYP] 2.3.3).
 func fileTime(t time.Time) wire.FileTime {
 	n := property.FileTime(t)
 	return wire.FileTime{Low: uint32(n), High: uint32(n >> 32)}

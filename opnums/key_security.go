@@ -11,10 +11,11 @@ import (
 	"clusd/opnums/wire"
 )
 
-// errStored hides what is wrong with a descriptor of ours: it is no fault of the client's.
+// errDamagedDescriptor replaces the parse error of a stored descriptor, which would otherwise be
+// reported as the client's mistake.
 var errDamagedDescriptor = errors.New("stored security descriptor is damaged")
 
-// keyDescriptor gives the descriptor that holds for a key: its own or what it inherits.
+// keyDescriptor returns the effective descriptor of a key: its own or an inherited one.
 func keyDescriptor(tx *clusdb.Tx, id clusdb.KeyID) (*sd.Descriptor, error) {
 	raw, from, err := tx.Security(id)
 	if err != nil {
@@ -32,7 +33,7 @@ func keyDescriptor(tx *clusdb.Tx, id clusdb.KeyID) (*sd.Descriptor, error) {
 	return d, nil
 }
 
-// demandKey checks the caller's rights on a key that it has no handle for.
+// demandKey checks the caller's rights against a key's current descriptor.
 func (c *call) demandKey(tx *clusdb.Tx, id clusdb.KeyID, rights sd.Mask) error {
 	d, err := keyDescriptor(tx, id)
 	if err != nil {
@@ -46,8 +47,8 @@ func (c *call) demandKey(tx *clusdb.Tx, id clusdb.KeyID, rights sd.Mask) error {
 	return err
 }
 
-// createKey is ApiCreateKey ([MS-CMRP] 3.1.4.2.30). What exists is opened as by ApiOpenKey; a
-// descriptor that comes along then replaces the key's own.
+// createKey implements ApiCreateKey ([MS-CMRP] 3.1.4.2.30). An existing key is opened as by
+// ApiOpenKey, and a supplied descriptor then replaces its own.
 func createKey(c *call, in *wire.CreateKeyIn, out *wire.CreateKeyOut) error {
 	creator, err := creatorDescriptor(in.SecurityAttributes)
 	if err != nil {
@@ -66,7 +67,7 @@ func createKey(c *call, in *wire.CreateKeyIn, out *wire.CreateKeyOut) error {
 		out.Disposition = createdNewKey
 		if !created {
 			out.Disposition = openedExistingKey
-			err = c.openKey(tx, id, in.DesiredAccess) // judges the descriptor that is there now
+			err = c.openKey(tx, id, in.DesiredAccess) // checks against the current descriptor
 		}
 		if err == nil && creator != nil {
 			err = c.attach(tx, id, parent, in.SubKey, creator, !created)
@@ -83,8 +84,8 @@ func createKey(c *call, in *wire.CreateKeyIn, out *wire.CreateKeyOut) error {
 	})
 }
 
-// create opens or creates the key at path below parent. It takes the right to create sub-keys on
-// the last key of the path that exists.
+// create opens or creates the key at path below parent. Creating requires the right to create
+// subkeys on the deepest existing key of the path.
 func (c *call) create(tx *clusdb.Tx, parent clusdb.KeyID, path string) (clusdb.KeyID, bool, error) {
 	id, err := tx.OpenKey(parent, path)
 	if !errors.Is(err, clusdb.ErrNotFound) {
@@ -106,7 +107,7 @@ func (c *call) create(tx *clusdb.Tx, parent clusdb.KeyID, path string) (clusdb.K
 	return tx.CreateKey(parent, path, nil)
 }
 
-// attach gives the key at path a descriptor of its own, made as for a new key.
+// attach gives the key at path its own descriptor, built as for a new key.
 func (c *call) attach(tx *clusdb.Tx, id, parent clusdb.KeyID, path string, creator *sd.Descriptor, existed bool) error {
 	if existed {
 		if err := c.demandKey(tx, id, sd.WriteDAC|sd.WriteOwner); err != nil {
@@ -142,7 +143,8 @@ func setDescriptor(tx *clusdb.Tx, id clusdb.KeyID, d *sd.Descriptor) error {
 	return tx.SetSecurity(id, raw)
 }
 
-// creatorDescriptor reads the descriptor in the attributes of ApiCreateKey; nil if there is none.
+// creatorDescriptor parses the descriptor in the attributes of ApiCreateKey. It returns nil if
+// there is none.
 func creatorDescriptor(a *wire.SecurityAttributes) (*sd.Descriptor, error) {
 	if a == nil || len(a.Descriptor.Descriptor) == 0 {
 		return nil, nil
@@ -150,7 +152,7 @@ func creatorDescriptor(a *wire.SecurityAttributes) (*sd.Descriptor, error) {
 	return sd.Parse(a.Descriptor.Descriptor)
 }
 
-// setKeySecurity is ApiSetKeySecurity ([MS-CMRP] 3.1.4.2.40).
+// setKeySecurity implements ApiSetKeySecurity ([MS-CMRP] 3.1.4.2.40).
 func setKeySecurity(c *call, in *wire.SetKeySecurityIn, _ *wire.SetKeySecurityOut) error {
 	changed, err := sd.Parse(in.Descriptor.Descriptor)
 	if err != nil {
@@ -180,8 +182,8 @@ func setKeySecurity(c *call, in *wire.SetKeySecurityIn, _ *wire.SetKeySecurityOu
 	})
 }
 
-// getKeySecurity is ApiGetKeySecurity ([MS-CMRP] 3.1.4.2.41). When the buffer is too small, its
-// size in the response is the one needed, as [MS-RRP] 3.1.5.13 has it.
+// getKeySecurity implements ApiGetKeySecurity ([MS-CMRP] 3.1.4.2.41). If the buffer is too small,
+// the response holds the required size, as in [MS-RRP] 3.1.5.13.
 func getKeySecurity(c *call, in *wire.GetKeySecurityIn, out *wire.GetKeySecurityOut) error {
 	id, info := arg[key](c, 0).id, sd.Information(in.SecurityInformation)
 	return c.view(func(tx *clusdb.Tx) error {

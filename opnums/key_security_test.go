@@ -106,7 +106,7 @@ func TestGetKeySecurityHugeBuffer(t *testing.T) {
 		t.Fatal(err)
 	}
 	const size, maxCount = 20 + 4 + 4, 20 + 4 + 4 + 4 + 4
-	for _, claim := range []uint32{4096, maxSize} { // as many octets as that are promised, none sent
+	for _, claim := range []uint32{4096, maxSize} { // as many bytes as that are promised, none sent
 		binary.LittleEndian.PutUint32(stub[size:], claim)
 		binary.LittleEndian.PutUint32(stub[maxCount:], claim)
 		if _, err = c.raw(t.Context(), 40, stub); err != nil {
@@ -306,7 +306,8 @@ func TestRegistryDenied(t *testing.T) {
 	}
 }
 
-// While nobody has said who may use a key, its rights are those in the cluster: also of accounts that are no Administrators.
+// While nobody has said who may use a key, its rights are those in the cluster: also of accounts
+// that are no Administrators.
 func TestKeysFollowTheCluster(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)

@@ -138,7 +138,7 @@ func TestValueSizes(t *testing.T) {
 			t.Errorf("%s in %d octets: %+v", q.name, q.size, *got)
 		}
 	}
-	// The octets asked for are sent whatever the result, so there is a limit on them.
+	// The bytes asked for are sent whatever the result, so there is a limit on them.
 	_, err := invoke[wire.QueryValueIn, wire.QueryValueOut](c, 34, wire.QueryValueIn{Key: h, ValueName: "five", DataSize: maxOut + 1})
 	wantFault(t, "2 MiB and one octet", err, msrpc.FaultNoMemory)
 	wantStatus(t, "2 MiB", query(t, c, h, "five", maxOut).Status, 0)

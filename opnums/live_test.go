@@ -76,8 +76,8 @@ func (c *client) clusterName(tb testing.TB) wire.HRes {
 	return must[wire.OpenResourceOut](tb, c, 8, wire.OpenResourceIn{ResourceName: "Cluster Name"}).Resource
 }
 
-// An action that is committed while the node has still to prove that nothing runs there is carried out once it has, though nothing in
-// the database changes any more.
+// An action that is committed while the node has still to prove that nothing runs there is carried
+// out once it has, though nothing in the database changes any more.
 func TestActionBeforeProof(t *testing.T) {
 	t.Parallel()
 	s := startLive(t, func(c resmon.Command) fakemon.Behaviour { return fakemon.Behaviour{Hold: c.Kind == resmon.Check} })
@@ -123,8 +123,9 @@ func (c *client) until(tb testing.TB, what string, h any, want uint32) {
 	}
 }
 
-// settled makes a call that waits for what comes of it, and gives its status. With a slow disk it leaves the client with ERROR_IO_PENDING, after
-// settleTime and no sooner: then it is made again, which is refused as long as the first one goes on.
+// settled makes a call that waits for what comes of it, and gives its status. With a slow disk it
+// leaves the client with ERROR_IO_PENDING, after settleTime and no sooner: then it is made again,
+// which is refused as long as the first one goes on.
 func settled[Out, In any](tb testing.TB, c *client, opnum uint16, in In) (code uint32) {
 	tb.Helper()
 	late := false

@@ -12,8 +12,9 @@ import (
 	"clusd/opnums/wire"
 )
 
-// A disk goes into maintenance and back, and tells of it in the long form, which begins with the short one. The modes that unmount it below a
-// resource that stays online are refused, since nothing carries them out ([MS-CMRP] 2.2.2.6).
+// A disk goes into maintenance and back, and tells of it in the long form, which begins with the
+// short one. The modes that unmount it below a resource that stays online are refused, since
+// nothing carries them out ([MS-CMRP] 2.2.2.6).
 func TestMaintenanceModes(t *testing.T) {
 	t.Parallel()
 	s := newLiveServer(t)

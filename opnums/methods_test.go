@@ -13,7 +13,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// requests has a request for each method whose empty one is refused for what it says, before anybody looks at objects or callers.
+// requests has a request for each method whose empty one is refused for what it says, before
+// anybody looks at objects or callers.
 func requests() map[uint16]any {
 	return map[uint16]any{
 		2:   &wire.SetClusterNameIn{NewClusterName: "OTHER"},
@@ -85,7 +86,8 @@ func eachMethod(t *testing.T, test func(t *testing.T, o *op)) {
 	}
 }
 
-// stand gives objects for the handles of a method: those of list, whose levels and ids may be wrong on purpose.
+// stand returns objects for the handles of a method: those of list, whose levels and ids may be
+// wrong on purpose.
 func stand(t *testing.T, o *op, list []object, held admin.Level) []any {
 	t.Helper()
 	var objects []any
@@ -108,7 +110,8 @@ func stand(t *testing.T, o *op, list []object, held admin.Level) []any {
 	return objects
 }
 
-// A handle of another kind, a closed one and a null one are faults, in both syntaxes; only Close tells of a null handle by a status.
+// A handle of another kind, a closed one and a null one are faults, in both syntaxes; only Close
+// tells of a null handle by a status.
 func TestWrongHandles(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -153,8 +156,9 @@ func TestWrongHandles(t *testing.T) {
 	})
 }
 
-// Who has no rights is denied; who has Read, by the cluster's descriptor or by backup privilege, is denied what changes something, and nothing
-// else; who has All is denied nothing. The two kinds of Read differ only for groups with shared volumes, which there are none of.
+// Who has no rights is denied; who has Read, by the cluster's descriptor or by backup privilege, is
+// denied what changes something, and nothing else; who has All is denied nothing. The two kinds of
+// Read differ only for groups with shared volumes, which there are none of.
 func TestAccessOfMethods(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)

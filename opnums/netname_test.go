@@ -9,7 +9,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// A Network Name has one name in DNS and one in NetBIOS, whichever of them it was made with ([MS-CMRP] 3.1.4.3.1.30 and 32).
+// A Network Name has one name in DNS and one in NetBIOS, whichever of them it was made with
+// ([MS-CMRP] 3.1.4.3.1.30 and 32).
 func TestOneNameGiven(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())

@@ -7,7 +7,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// netifaceOps are the methods of network interfaces.
+// netifaceOps returns the methods for network interfaces.
 func netifaceOps() []op {
 	return []op{
 		do(92, "OpenNetInterface", openAll, openNetInterface),
@@ -22,42 +22,43 @@ func netifaceOps() []op {
 	}
 }
 
-// openNetInterface is ApiOpenNetInterface ([MS-CMRP] 3.1.4.2.92).
+// openNetInterface implements ApiOpenNetInterface ([MS-CMRP] 3.1.4.2.92).
 func openNetInterface(c *call, in *wire.OpenNetInterfaceIn, _ *wire.OpenNetInterfaceOut) error {
 	return c.openByName(clusdb.ClassNetInterface, in.NetInterfaceName)
 }
 
-// openNetInterfaceEx is ApiOpenNetInterfaceEx ([MS-CMRP] 3.1.4.2.121).
+// openNetInterfaceEx implements ApiOpenNetInterfaceEx ([MS-CMRP] 3.1.4.2.121).
 func openNetInterfaceEx(c *call, in *wire.OpenNetInterfaceExIn, out *wire.OpenNetInterfaceExOut) error {
 	return c.openEx(clusdb.ClassNetInterface, in.NetInterfaceName, in.DesiredAccess, &out.GrantedAccess)
 }
 
-// getNetInterfaceState is ApiGetNetInterfaceState ([MS-CMRP] 3.1.4.2.94).
+// getNetInterfaceState implements ApiGetNetInterfaceState ([MS-CMRP] 3.1.4.2.94).
 func getNetInterfaceState(c *call, _ *wire.GetNetInterfaceStateIn, out *wire.GetNetInterfaceStateOut) (err error) {
 	out.State, err = c.session.InterfaceState(c.object(0))
 	return err
 }
 
-// getNetInterface is ApiGetNetInterface ([MS-CMRP] 3.1.4.2.95).
+// getNetInterface implements ApiGetNetInterface ([MS-CMRP] 3.1.4.2.95).
 func getNetInterface(c *call, in *wire.GetNetInterfaceIn, out *wire.GetNetInterfaceOut) (err error) {
 	out.InterfaceName, err = c.session.FindInterface(in.NodeName, in.NetworkName)
 	return err
 }
 
-// getNetInterfaceID is ApiGetNetInterfaceId ([MS-CMRP] 3.1.4.2.96).
+// getNetInterfaceID implements ApiGetNetInterfaceId ([MS-CMRP] 3.1.4.2.96).
 func getNetInterfaceID(c *call, _ *wire.GetNetInterfaceIDIn, out *wire.GetNetInterfaceIDOut) error {
 	return c.getID(&out.ID)
 }
 
-// createNetInterfaceEnum is ApiCreateNetInterfaceEnum ([MS-CMRP] 3.1.4.2.163). Of ClusterNetInterfaceOpenEnum, which calls it, both names are
-// optional. They cannot travel as NULL, so an empty one leaves its condition out.
+// createNetInterfaceEnum implements ApiCreateNetInterfaceEnum ([MS-CMRP] 3.1.4.2.163). Both names
+// are optional in ClusterNetInterfaceOpenEnum, which calls it. They cannot be NULL on the wire, so
+// an empty name matches all.
 func createNetInterfaceEnum(c *call, in *wire.CreateNetInterfaceEnumIn, out *wire.CreateNetInterfaceEnumOut) error {
 	e, err := c.session.Interfaces(in.NodeName, in.NetworkName)
 	out.Enum = nameList(e)
 	return err
 }
 
-// networkOps are the methods of networks.
+// networkOps returns the methods for networks.
 func networkOps() []op {
 	return []op{
 		do(81, "OpenNetwork", openAll, openNetwork),
@@ -73,28 +74,29 @@ func networkOps() []op {
 	}
 }
 
-// openNetwork is ApiOpenNetwork ([MS-CMRP] 3.1.4.2.81).
+// openNetwork implements ApiOpenNetwork ([MS-CMRP] 3.1.4.2.81).
 func openNetwork(c *call, in *wire.OpenNetworkIn, _ *wire.OpenNetworkOut) error {
 	return c.openByName(clusdb.ClassNetwork, in.NetworkName)
 }
 
-// openNetworkEx is ApiOpenNetworkEx ([MS-CMRP] 3.1.4.2.120).
+// openNetworkEx implements ApiOpenNetworkEx ([MS-CMRP] 3.1.4.2.120).
 func openNetworkEx(c *call, in *wire.OpenNetworkExIn, out *wire.OpenNetworkExOut) error {
 	return c.openEx(clusdb.ClassNetwork, in.NetworkName, in.DesiredAccess, &out.GrantedAccess)
 }
 
-// getNetworkState is ApiGetNetworkState ([MS-CMRP] 3.1.4.2.83).
+// getNetworkState implements ApiGetNetworkState ([MS-CMRP] 3.1.4.2.83).
 func getNetworkState(c *call, _ *wire.GetNetworkStateIn, out *wire.GetNetworkStateOut) (err error) {
 	out.State, err = c.session.NetworkState(c.object(0))
 	return err
 }
 
-// setNetworkName is ApiSetNetworkName ([MS-CMRP] 3.1.4.2.84). Blanks around the name are left out (note 86).
+// setNetworkName implements ApiSetNetworkName ([MS-CMRP] 3.1.4.2.84). Spaces around the name are
+// removed (note 86).
 func setNetworkName(c *call, in *wire.SetNetworkNameIn, _ *wire.SetNetworkNameOut) error {
 	return c.session.Rename(c.object(0), strings.Trim(in.NetworkName, " "))
 }
 
-// getNetworkID is ApiGetNetworkId ([MS-CMRP] 3.1.4.2.86).
+// getNetworkID implements ApiGetNetworkId ([MS-CMRP] 3.1.4.2.86).
 func getNetworkID(c *call, _ *wire.GetNetworkIDIn, out *wire.GetNetworkIDOut) error {
 	return c.getID(&out.ID)
 }

@@ -12,7 +12,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// Clients are not taken off a network on which a resource has an address, by its property Network or by its subnet.
+// Clients are not taken off a network on which a resource has an address, by its property Network
+// or by its subnet.
 func TestNetworkHasDependents(t *testing.T) {
 	t.Parallel()
 	const set, validate = 0x0540005e, 0x05000061

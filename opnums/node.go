@@ -25,34 +25,34 @@ func nodeOps() []op {
 	}
 }
 
-// openNode is ApiOpenNode ([MS-CMRP] 3.1.4.2.67).
+// openNode implements ApiOpenNode ([MS-CMRP] 3.1.4.2.67).
 func openNode(c *call, in *wire.OpenNodeIn, _ *wire.OpenNodeOut) error {
 	return c.openByName(clusdb.ClassNode, in.NodeName)
 }
 
-// openNodeEx is ApiOpenNodeEx ([MS-CMRP] 3.1.4.2.117).
+// openNodeEx implements ApiOpenNodeEx ([MS-CMRP] 3.1.4.2.117).
 func openNodeEx(c *call, in *wire.OpenNodeExIn, out *wire.OpenNodeExOut) error {
 	return c.openEx(clusdb.ClassNode, in.NodeName, in.DesiredAccess, &out.GrantedAccess)
 }
 
-// getNodeID is ApiGetNodeId ([MS-CMRP] 3.1.4.2.49).
+// getNodeID implements ApiGetNodeId ([MS-CMRP] 3.1.4.2.49).
 func getNodeID(c *call, _ *wire.GetNodeIDIn, out *wire.GetNodeIDOut) (err error) {
 	out.ID, err = c.session.NodeID(c.object(0))
 	return err
 }
 
-// getNodeState is ApiGetNodeState ([MS-CMRP] 3.1.4.2.69).
+// getNodeState implements ApiGetNodeState ([MS-CMRP] 3.1.4.2.69).
 func getNodeState(c *call, _ *wire.GetNodeStateIn, out *wire.GetNodeStateOut) (err error) {
 	out.State, err = c.session.NodeState(c.object(0))
 	return err
 }
 
-// pauseNode is ApiPauseNode ([MS-CMRP] 3.1.4.2.70).
+// pauseNode implements ApiPauseNode ([MS-CMRP] 3.1.4.2.70).
 func pauseNode(c *call, _ *wire.PauseNodeIn, _ *wire.PauseNodeOut) error {
 	return c.session.PauseNode(c.object(0))
 }
 
-// pauseNodeEx is ApiPauseNodeEx ([MS-CMRP] 3.1.4.2.125). Its flags are for draining.
+// pauseNodeEx implements ApiPauseNodeEx ([MS-CMRP] 3.1.4.2.125). The flags apply only to draining.
 func pauseNodeEx(c *call, in *wire.PauseNodeExIn, _ *wire.PauseNodeExOut) error {
 	if in.Drain == 0 {
 		return c.session.PauseNode(c.object(0))
@@ -60,24 +60,22 @@ func pauseNodeEx(c *call, in *wire.PauseNodeExIn, _ *wire.PauseNodeExOut) error 
 	return c.session.DrainNode(c.object(0), in.PauseFlags)
 }
 
-// pauseNodeWithDrainTarget is ApiPauseNodeWithDrainTarget ([MS-CMRP] 3.1.4.2.126).
+// pauseNodeWithDrainTarget implements ApiPauseNodeWithDrainTarget ([MS-CMRP] 3.1.4.2.126).
 func pauseNodeWithDrainTarget(c *call, in *wire.PauseNodeWithDrainTargetIn, _ *wire.PauseNodeWithDrainTargetOut) error {
 	return c.session.DrainNodeTo(c.object(0), c.object(1), in.PauseFlags)
 }
 
-// resumeNode is ApiResumeNode ([MS-CMRP] 3.1.4.2.71). The text has no error for a node that is not paused; Windows has, and
-// unlike ApiResumeNodeEx it may be down.
+// resumeNode implements ApiResumeNode ([MS-CMRP] 3.1.4.2.71).
 func resumeNode(c *call, _ *wire.ResumeNodeIn, _ *wire.ResumeNodeOut) error {
 	return c.session.ResumeNode(c.object(0))
 }
 
-// resumeNodeEx is ApiResumeNodeEx ([MS-CMRP] 3.1.4.2.127).
+// resumeNodeEx implements ApiResumeNodeEx ([MS-CMRP] 3.1.4.2.127).
 func resumeNodeEx(c *call, in *wire.ResumeNodeExIn, _ *wire.ResumeNodeExOut) error {
 	return c.session.ResumeNodeWithFailback(c.object(0), in.FailbackType)
 }
 
-// evictNode is ApiEvictNode ([MS-CMRP] 3.1.4.2.72). What the node hosts goes elsewhere first, which cannot be undone: so whether the
-// node may go is tried before.
+// evictNode implements ApiEvictNode ([MS-CMRP] 3.1.4.2.72).
 func evictNode(c *call, _ *wire.EvictNodeIn, _ *wire.EvictNodeOut) error {
 	return c.session.EvictNode(c.object(0))
 }

@@ -13,7 +13,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// notifyOps are the methods of notification ports.
+// notifyOps returns the methods for notification ports.
 func notifyOps() []op {
 	return []op{
 		do(55, "CreateNotify", scan, createNotify),
@@ -53,12 +53,12 @@ type (
 func (p *notifyPort) rundown() { p.Close() }
 func (p *batchPort) rundown()  { p.Close() }
 
-// createNotify is ApiCreateNotify ([MS-CMRP] 3.1.4.2.56).
+// createNotify implements ApiCreateNotify ([MS-CMRP] 3.1.4.2.56).
 func createNotify(c *call, _ *wire.CreateNotifyIn, _ *wire.CreateNotifyOut) error {
 	return c.createPort(1)
 }
 
-// createNotifyV2 is ApiCreateNotifyV2 ([MS-CMRP] 3.1.4.2.136).
+// createNotifyV2 implements ApiCreateNotifyV2 ([MS-CMRP] 3.1.4.2.136).
 func createNotifyV2(c *call, _ *wire.CreateNotifyV2In, _ *wire.CreateNotifyV2Out) error {
 	return c.createPort(2)
 }
@@ -72,23 +72,24 @@ func (c *call) createPort(version int) error {
 	return nil
 }
 
-// closePort is ApiCloseNotify ([MS-CMRP] 3.1.4.2.57) and ApiCloseBatchPort (3.1.4.2.115). Whoever waits for the port gets an answer.
+// closePort implements ApiCloseNotify ([MS-CMRP] 3.1.4.2.57) and ApiCloseBatchPort (3.1.4.2.115).
+// Calls that wait on the port return.
 func closePort[In, Out any](c *call, _ *In, _ *Out) error {
 	obj, ok := c.rpc.Assoc.CloseHandle(c.raw[0], c.rpc.Interface)
 	if !ok {
-		return msrpc.FaultContextMismatch // another call was quicker
+		return msrpc.FaultContextMismatch // a concurrent call closed it
 	}
 	obj.(interface{ rundown() }).rundown()
 	return nil
 }
 
-// unblockGetNotifyCall is ApiUnblockGetNotifyCall ([MS-CMRP] 3.1.4.2.107).
+// unblockGetNotifyCall implements ApiUnblockGetNotifyCall ([MS-CMRP] 3.1.4.2.107).
 func unblockGetNotifyCall(c *call, _ *wire.UnblockGetNotifyCallIn, _ *wire.UnblockGetNotifyCallOut) error {
 	arg[notifyPort](c, 0).Unblock()
 	return nil
 }
 
-// port is the port of the first handle, if it is of the version.
+// port returns the port of the first handle, which must have the given version.
 func (c *call) port(version int) (*notify.Port, error) {
 	p := arg[notifyPort](c, 0).Port
 	if p.Version != version {
@@ -97,7 +98,8 @@ func (c *call) port(version int) (*notify.Port, error) {
 	return p, nil
 }
 
-// addNotifyCluster is ApiAddNotifyCluster ([MS-CMRP] 3.1.4.2.58). Its registry events are those of the root key.
+// addNotifyCluster implements ApiAddNotifyCluster ([MS-CMRP] 3.1.4.2.58). Its registry events apply
+// to the root key.
 func addNotifyCluster(c *call, in *wire.AddNotifyClusterIn, _ *wire.AddNotifyClusterOut) error {
 	p, err := c.port(1)
 	if err != nil {
@@ -113,8 +115,8 @@ func addNotifyCluster(c *call, in *wire.AddNotifyClusterIn, _ *wire.AddNotifyClu
 	)})
 }
 
-// registryFlags gives the events of a registry filter, and whether it reaches below its key. One that names the subtree and
-// nothing else means every event in it.
+// registryFlags returns the events of a registry filter, and whether the filter covers the subtree.
+// A filter with only the subtree flag selects all events.
 func registryFlags(flags, events, subtree uint64) (uint64, bool) {
 	if flags == subtree {
 		flags |= events
@@ -122,7 +124,7 @@ func registryFlags(flags, events, subtree uint64) (uint64, bool) {
 	return flags &^ subtree, flags&subtree != 0
 }
 
-// addNotifyKey is ApiAddNotifyKey ([MS-CMRP] 3.1.4.2.62).
+// addNotifyKey implements ApiAddNotifyKey ([MS-CMRP] 3.1.4.2.62).
 func addNotifyKey(c *call, in *wire.AddNotifyKeyIn, _ *wire.AddNotifyKeyOut) error {
 	p, err := c.port(1)
 	if err != nil {
@@ -136,8 +138,8 @@ func addNotifyKey(c *call, in *wire.AddNotifyKeyIn, _ *wire.AddNotifyKeyOut) err
 	return c.watch(&notify.Filter{Port: p, Key: in.NotifyKey, Slots: notify.SlotsOf(at, flags)})
 }
 
-// watch adds a filter that is aimed at what the second handle stands for, and then sees whether that is still there: so its end
-// does not fall between the two.
+// watch adds a filter for the object of the second handle and then checks that the object still
+// exists. In this order its deletion cannot be missed.
 func (c *call) watch(f *notify.Filter) error {
 	if err := c.hub.Watch(f); err != nil {
 		return err
@@ -160,62 +162,63 @@ func (c *call) watch(f *notify.Filter) error {
 	return err
 }
 
-// addNotifyNode is ApiAddNotifyNode ([MS-CMRP] 3.1.4.2.59).
+// addNotifyNode implements ApiAddNotifyNode ([MS-CMRP] 3.1.4.2.59).
 func addNotifyNode(c *call, in *wire.AddNotifyNodeIn, out *wire.AddNotifyNodeOut) (err error) {
 	out.StateSequence, err = c.addNotify(in.Filter, in.NotifyKey)
 	return err
 }
 
-// addNotifyGroup is ApiAddNotifyGroup ([MS-CMRP] 3.1.4.2.60).
+// addNotifyGroup implements ApiAddNotifyGroup ([MS-CMRP] 3.1.4.2.60).
 func addNotifyGroup(c *call, in *wire.AddNotifyGroupIn, out *wire.AddNotifyGroupOut) (err error) {
 	out.StateSequence, err = c.addNotify(in.Filter, in.NotifyKey)
 	return err
 }
 
-// addNotifyResource is ApiAddNotifyResource ([MS-CMRP] 3.1.4.2.61).
+// addNotifyResource implements ApiAddNotifyResource ([MS-CMRP] 3.1.4.2.61).
 func addNotifyResource(c *call, in *wire.AddNotifyResourceIn, out *wire.AddNotifyResourceOut) (err error) {
 	out.StateSequence, err = c.addNotify(in.Filter, in.NotifyKey)
 	return err
 }
 
-// addNotifyNetwork is ApiAddNotifyNetwork ([MS-CMRP] 3.1.4.2.90).
+// addNotifyNetwork implements ApiAddNotifyNetwork ([MS-CMRP] 3.1.4.2.90).
 func addNotifyNetwork(c *call, in *wire.AddNotifyNetworkIn, out *wire.AddNotifyNetworkOut) (err error) {
 	out.StateSequence, err = c.addNotify(in.Filter, in.NotifyKey)
 	return err
 }
 
-// addNotifyNetInterface is ApiAddNotifyNetInterface ([MS-CMRP] 3.1.4.2.99).
+// addNotifyNetInterface implements ApiAddNotifyNetInterface ([MS-CMRP] 3.1.4.2.99).
 func addNotifyNetInterface(c *call, in *wire.AddNotifyNetInterfaceIn, out *wire.AddNotifyNetInterfaceOut) (err error) {
 	out.StateSequence, err = c.addNotify(in.Filter, in.NotifyKey)
 	return err
 }
 
-// reAddNotifyNode is ApiReAddNotifyNode ([MS-CMRP] 3.1.4.2.63).
+// reAddNotifyNode implements ApiReAddNotifyNode ([MS-CMRP] 3.1.4.2.63).
 func reAddNotifyNode(c *call, in *wire.ReAddNotifyNodeIn, _ *wire.ReAddNotifyNodeOut) error {
 	return c.reAddNotify(in.Filter, in.NotifyKey, in.StateSequence)
 }
 
-// reAddNotifyGroup is ApiReAddNotifyGroup ([MS-CMRP] 3.1.4.2.64).
+// reAddNotifyGroup implements ApiReAddNotifyGroup ([MS-CMRP] 3.1.4.2.64).
 func reAddNotifyGroup(c *call, in *wire.ReAddNotifyGroupIn, _ *wire.ReAddNotifyGroupOut) error {
 	return c.reAddNotify(in.Filter, in.NotifyKey, in.StateSequence)
 }
 
-// reAddNotifyResource is ApiReAddNotifyResource ([MS-CMRP] 3.1.4.2.65).
+// reAddNotifyResource implements ApiReAddNotifyResource ([MS-CMRP] 3.1.4.2.65).
 func reAddNotifyResource(c *call, in *wire.ReAddNotifyResourceIn, _ *wire.ReAddNotifyResourceOut) error {
 	return c.reAddNotify(in.Filter, in.NotifyKey, in.StateSequence)
 }
 
-// reAddNotifyNetwork is ApiReAddNotifyNetwork ([MS-CMRP] 3.1.4.2.91).
+// reAddNotifyNetwork implements ApiReAddNotifyNetwork ([MS-CMRP] 3.1.4.2.91).
 func reAddNotifyNetwork(c *call, in *wire.ReAddNotifyNetworkIn, _ *wire.ReAddNotifyNetworkOut) error {
 	return c.reAddNotify(in.Filter, in.NotifyKey, in.StateSequence)
 }
 
-// reAddNotifyNetInterface is ApiReAddNotifyNetInterface ([MS-CMRP] 3.1.4.2.100).
+// reAddNotifyNetInterface implements ApiReAddNotifyNetInterface ([MS-CMRP] 3.1.4.2.100).
 func reAddNotifyNetInterface(c *call, in *wire.ReAddNotifyNetInterfaceIn, _ *wire.ReAddNotifyNetInterfaceOut) error {
 	return c.reAddNotify(in.Filter, in.NotifyKey, in.StateSequence)
 }
 
-// addNotify is every method that aims a filter at the object of the second handle. It gives the sequence number of its state.
+// addNotify adds a filter for the object of the second handle and returns the sequence number of
+// the object's state.
 func (c *call) addNotify(flags, key uint32) (uint32, error) {
 	_, e, err := c.watchObject(flags, key)
 	if err != nil {
@@ -224,7 +227,8 @@ func (c *call) addNotify(flags, key uint32) (uint32, error) {
 	return e.Sequence, nil
 }
 
-// reAddNotify is addNotify for a client that has seen the object before: if its state has changed since, the client is told.
+// reAddNotify is addNotify for a client that has seen the object before. It queues a state event if
+// the state has changed since.
 func (c *call) reAddNotify(flags, key, sequence uint32) error {
 	p, e, err := c.watchObject(flags, key)
 	if err == nil && e.Sequence != sequence {
@@ -233,7 +237,8 @@ func (c *call) reAddNotify(flags, key, sequence uint32) error {
 	return err
 }
 
-// watchObject adds the filter, and then reads the state as an event: so no change falls between the two.
+// watchObject adds a filter and then reads the current state as an event. In this order no change
+// can be missed.
 func (c *call) watchObject(flags, notifyKey uint32) (*notify.Port, *notify.Event, error) {
 	p, err := c.port(1)
 	if err != nil {
@@ -265,7 +270,7 @@ func (c *call) stateEvent(o admin.Object) (e *notify.Event, err error) {
 // checkServing returns an error if this node cannot serve reads.
 func (c *call) checkServing() error { return c.view(func(*clusdb.Tx) error { return nil }) }
 
-// getNotify is ApiGetNotify ([MS-CMRP] 3.1.4.2.66). Version 2 waits Timeout at most.
+// getNotify implements ApiGetNotify ([MS-CMRP] 3.1.4.2.66). In version 2 it waits at most Timeout.
 func getNotify(c *call, in *wire.GetNotifyIn, out *wire.GetNotifyOut) error {
 	p, err := c.port(1)
 	if err != nil {
@@ -279,7 +284,7 @@ func getNotify(c *call, in *wire.GetNotifyIn, out *wire.GetNotifyOut) error {
 		defer cancel()
 	}
 	list, err := c.take(ctx, p, 1)
-	for err == nil && c.isV2() && list[0].Lost() { // there is no such event ([MS-CMRP] 3.1.4.1.66)
+	for err == nil && c.isV2() && list[0].Lost() { // version 2 cannot report lost events ([MS-CMRP] 3.1.4.1.66)
 		list, err = c.take(ctx, p, 1)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
@@ -293,11 +298,11 @@ func getNotify(c *call, in *wire.GetNotifyIn, out *wire.GetNotifyOut) error {
 	return nil
 }
 
-// lookAround is how often a call that waits sees whether this node still serves the cluster.
+// servingCheckInterval is how often a waiting call checks that this node is still serving.
 const servingCheckInterval = 5 * time.Second
 
-// take waits for events. On a node that is cut off from the others nothing happens any more: its clients are told, and so find
-// another one ([MS-CMRP] 3.2.4.6).
+// take waits for events. A partitioned node receives none, so it returns an error, and the client
+// reconnects to another node ([MS-CMRP] 3.2.4.6).
 func (c *call) take(ctx context.Context, p *notify.Port, most int) (list []notify.Item, err error) {
 	seen := p.Begin()
 	defer func() { p.Done(seen, errors.Is(err, win32.ErrInvalidFunction)) }()
@@ -314,10 +319,10 @@ func (c *call) take(ctx context.Context, p *notify.Port, most int) (list []notif
 	}
 }
 
-// maxBatch is how many events one answer has at most.
+// maxEventsPerReply limits the number of events in one response.
 const maxEventsPerReply = 512
 
-// getNotifyAsync is ApiGetNotifyAsync ([MS-CMRP] 3.1.4.2.143).
+// getNotifyAsync implements ApiGetNotifyAsync ([MS-CMRP] 3.1.4.2.143).
 func getNotifyAsync(c *call, _ *wire.GetNotifyAsyncIn, out *wire.GetNotifyAsyncOut) error {
 	p, err := c.port(1)
 	if err != nil {

@@ -16,8 +16,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// What the engine decides reaches ports: each state once, in order, with the number that a client needs to add itself again, here or
-// on another node.
+// What the engine decides reaches ports: each state once, in order, with the number that a client
+// needs to add itself again, here or on another node.
 func TestNotifyEngine(t *testing.T) {
 	t.Parallel()
 	l := newLiveServer(t)

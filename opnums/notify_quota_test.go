@@ -31,7 +31,8 @@ func TestQuotaOfPorts(t *testing.T) {
 	reader.assoc.Close()
 }
 
-// What nobody fetches is bounded for all ports of an account together. Who fetches still hears what is small, and another account everything.
+// What nobody fetches is bounded for all ports of an account together. Who fetches still hears what
+// is small, and another account everything.
 func TestQuotaOfEvents(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -75,7 +76,8 @@ func TestQuotaOfEvents(t *testing.T) {
 	reader.assoc.Close()
 }
 
-// A batch that deletes more than nodes keep for ports is no reason to lose other events. A batch port says that there was one.
+// A batch that deletes more than nodes keep for ports is no reason to lose other events. A batch
+// port says that there was one.
 func TestBatchOfLargeValues(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())

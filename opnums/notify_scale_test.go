@@ -14,9 +14,10 @@ import (
 	"clusd/opnums/wire"
 )
 
-// TestManyPorts has many ports with many filters each, whose clients wait in GetNotify while changes are made, each of interest to ten of
-// them: all hear what they asked for, and nothing else. With SOAK=1 it is 1,000 ports and 10,000 changes at up to 1,000 a second, and the time
-// from the commit, which counts as a part of it, to the client's answer is held to 20 ms.
+// TestManyPorts has many ports with many filters each, whose clients wait in GetNotify while
+// changes are made, each of interest to ten of them: all hear what they asked for, and nothing
+// else. With SOAK=1 it is 1,000 ports and 10,000 changes at up to 1,000 a second, and the time from
+// the commit, which counts as a part of it, to the client's answer is held to 20 ms.
 func TestManyPorts(t *testing.T) {
 	t.Parallel()
 	ports, filters, changes, pace := 100, 16, 200, time.Microsecond
@@ -99,7 +100,8 @@ func TestManyPorts(t *testing.T) {
 	}
 }
 
-// Who has as many filters as an account can, and does not ask for what they see, holds up nobody else's events.
+// Who has as many filters as an account can, and does not ask for what they see, holds up nobody
+// else's events.
 func TestFloodOfFilters(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -135,7 +137,8 @@ func TestFloodOfFilters(t *testing.T) {
 	c.assoc.Close()
 }
 
-// BenchmarkClosePorts closes 16 ports whose filters all wait for the same event. Nobody hears of anything meanwhile.
+// BenchmarkClosePorts closes 16 ports whose filters all wait for the same event. Nobody hears of
+// anything meanwhile.
 func BenchmarkClosePorts(b *testing.B) {
 	c := newServer(b).client(administrator())
 	for b.Loop() {

@@ -38,7 +38,8 @@ func TestNotifyCluster(t *testing.T) {
 	wantStatus(t, "as a port of version 2", must[wire.GetNotifyV2Out](t, c, 139, wire.GetNotifyV2In{Notify: h}).Status, win32.ErrInvalidParameter)
 }
 
-// Filters end with the object that they are aimed at, after the event of its end: who watches all that comes and goes has room for more.
+// Filters end with the object that they are aimed at, after the event of its end: who watches all
+// that comes and goes has room for more.
 func TestFiltersEnd(t *testing.T) {
 	t.Parallel()
 	c, other := newServer(t).newClients()
@@ -92,7 +93,8 @@ func TestNotifyEachFilter(t *testing.T) {
 	}
 }
 
-// A filter that is aimed at an object sees that one only; its sequence number tells a second port what it missed.
+// A filter that is aimed at an object sees that one only; its sequence number tells a second port
+// what it missed.
 func TestNotifySequence(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -133,7 +135,8 @@ func TestReAddNotify(t *testing.T) {
 	}
 }
 
-// A network whose state was never written has number 0; then it has that of the change, the same in answers and events.
+// A network whose state was never written has number 0; then it has that of the change, the same in
+// answers and events.
 func TestNotifyNetwork(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -484,7 +487,8 @@ func TestBatchNotification(t *testing.T) {
 	wantStatus(t, "closed", soon(t, waiter).Status, win32.ErrNoMoreItems)
 }
 
-// What a value was is told of the key that the command was for, and nothing of keys that the client may not read.
+// What a value was is told of the key that the command was for, and nothing of keys that the client
+// may not read.
 func TestBatchNotificationOfKeys(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -516,7 +520,8 @@ func TestBatchNotificationOfKeys(t *testing.T) {
 		t.Errorf("got % x, want % x", got.Data, want)
 	}
 
-	// A port hears of batches that begin above its key, and only what they did there: what else they did is no reason to keep them back.
+	// A port hears of batches that begin above its key, and only what they did there: what else
+	// they did is no reason to keep them back.
 	adm.createKey(t, root, `A\Sub`)
 	sub := must[wire.OpenKeyOut](t, c, 30, wire.OpenKeyIn{Key: below, SubKey: `A\Sub`, DesiredAccess: keyRead}).Key
 	port = must[wire.CreateBatchPortOut](t, c, 114, wire.CreateBatchPortIn{Key: sub}).BatchPort

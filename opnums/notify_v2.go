@@ -13,10 +13,10 @@ import (
 	"clusd/opnums/wire"
 )
 
-// notifyVersion is what dwVersion of opnums 138 and 155 must be.
+// notifyVersion is the required dwVersion of opnums 138 and 155.
 const notifyVersion = 2
 
-// addNotifyV2 is ApiAddNotifyV2 ([MS-CMRP] 3.1.4.2.137).
+// addNotifyV2 implements ApiAddNotifyV2 ([MS-CMRP] 3.1.4.2.137).
 func addNotifyV2(c *call, in *wire.AddNotifyV2In, _ *wire.AddNotifyV2Out) error {
 	p, err := c.port(2)
 	if err != nil {
@@ -41,15 +41,16 @@ func addNotifyV2(c *call, in *wire.AddNotifyV2In, _ *wire.AddNotifyV2Out) error 
 	return c.watch(&notify.Filter{Port: p, Key: in.NotifyKey, Slots: notify.SlotsOf(notify.Slot{Version: 2, Type: typ, Key: at, Subtree: deep}, flags)})
 }
 
-// target finds what a filter is aimed at. The handle must be that of an object of the type, or of the cluster: for types whose
-// objects have no handles, and for all objects of a type.
+// target returns the key that a filter applies to. The handle must be an object of the given type.
+// The cluster handle selects all objects of the type, and is also used for types that have no
+// handles.
 func target(obj any, typ notify.ObjectType, aimed bool) (clusdb.KeyID, error) {
 	switch o := obj.(type) {
 	case *cluster:
 		if !aimed {
 			return notify.EveryObject, nil
 		}
-		switch typ { //nolint:exhaustive // the others have handles of their own
+		switch typ { //nolint:exhaustive // the other types have their own handles
 		case notify.TypeCluster, notify.TypeQuorum, notify.TypeResourceType, notify.TypeSharedVolume, notify.TypeSpacePort, notify.TypeUpgrade:
 			return notify.EveryObject, nil
 		}
@@ -65,7 +66,7 @@ func target(obj any, typ notify.ObjectType, aimed bool) (clusdb.KeyID, error) {
 	return 0, win32.ErrInvalidParameter
 }
 
-// addNotifyResourceTypeV2 is ApiAddNotifyResourceTypeV2 ([MS-CMRP] 3.1.4.2.144).
+// addNotifyResourceTypeV2 implements ApiAddNotifyResourceTypeV2 ([MS-CMRP] 3.1.4.2.144).
 func addNotifyResourceTypeV2(c *call, in *wire.AddNotifyResourceTypeV2In, _ *wire.AddNotifyResourceTypeV2Out) error {
 	p, err := c.port(2)
 	if err != nil {
@@ -83,7 +84,7 @@ func addNotifyResourceTypeV2(c *call, in *wire.AddNotifyResourceTypeV2In, _ *wir
 	return c.hub.Watch(&notify.Filter{Port: p, Key: in.NotifyKey, Slots: notify.SlotsOf(at, in.Filter)})
 }
 
-// getNotifyV2 is ApiGetNotifyV2 ([MS-CMRP] 3.1.4.2.138).
+// getNotifyV2 implements ApiGetNotifyV2 ([MS-CMRP] 3.1.4.2.138).
 func getNotifyV2(c *call, _ *wire.GetNotifyV2In, out *wire.GetNotifyV2Out) error {
 	p, err := c.port(2)
 	if err != nil {
@@ -104,7 +105,7 @@ func getNotifyV2(c *call, _ *wire.GetNotifyV2In, out *wire.GetNotifyV2Out) error
 	return nil
 }
 
-// createBatchPort is ApiCreateBatchPort ([MS-CMRP] 3.1.4.2.113).
+// createBatchPort implements ApiCreateBatchPort ([MS-CMRP] 3.1.4.2.113).
 func createBatchPort(c *call, _ *wire.CreateBatchPortIn, _ *wire.CreateBatchPortOut) error {
 	p := &notify.Port{Owner: c.rpc.Identity.Account()}
 	err := c.view(func(tx *clusdb.Tx) (err error) {
@@ -121,8 +122,8 @@ func createBatchPort(c *call, _ *wire.CreateBatchPortIn, _ *wire.CreateBatchPort
 	return nil
 }
 
-// getBatchNotification is ApiGetBatchNotification ([MS-CMRP] 3.1.4.2.114). When batches were lost, the client gets an error once.
-// A batch with keys that the caller may not read is left out.
+// getBatchNotification implements ApiGetBatchNotification ([MS-CMRP] 3.1.4.2.114). If batches were
+// lost, the client gets an error once. Batches with keys that the caller may not read are skipped.
 func getBatchNotification(c *call, _ *wire.GetBatchNotificationIn, out *wire.GetBatchNotificationOut) error {
 	port := arg[batchPort](c, 0).Port
 	for {
@@ -131,12 +132,12 @@ func getBatchNotification(c *call, _ *wire.GetBatchNotificationIn, out *wire.Get
 			return err
 		}
 		if list[0].Lost() {
-			const errNotifyEnumDir win32.Status = 1022 // what happened must be looked up
+			const errNotifyEnumDir win32.Status = 1022 // ERROR_NOTIFY_ENUM_DIR: the client must re-read the keys
 			return errNotifyEnumDir
 		}
 		err = c.view(func(tx *clusdb.Tx) error {
 			keys := list[0].Keys
-			if id, oerr := tx.OpenKey(clusdb.Root, port.BatchPath); oerr == nil { // it may be another one than when the port was made
+			if id, oerr := tx.OpenKey(clusdb.Root, port.BatchPath); oerr == nil { // the key may have been recreated since the port was opened
 				keys = append(keys[:len(keys):len(keys)], id)
 			}
 			return c.mayReadAll(tx, keys)
@@ -149,7 +150,8 @@ func getBatchNotification(c *call, _ *wire.GetBatchNotificationIn, out *wire.Get
 	}
 }
 
-// mayReadAll checks the caller's right to read the values of keys; those that are gone have no descriptor any more.
+// mayReadAll checks that the caller may read the values of keys. Deleted keys have no descriptor
+// and are skipped.
 func (c *call) mayReadAll(tx *clusdb.Tx, keys []clusdb.KeyID) error {
 	for _, id := range keys {
 		if err := c.demandKey(tx, id, sd.KeyQueryValue); err != nil && !errors.Is(err, clusdb.ErrKeyDeleted) && !errors.Is(err, clusdb.ErrNotFound) {
@@ -159,7 +161,7 @@ func (c *call) mayReadAll(tx *clusdb.Tx, keys []clusdb.KeyID) error {
 	return nil
 }
 
-// notification shows an event to a version 2 port.
+// notification converts an event to the wire format of version 2 ports.
 func notification(e *notify.Event, key uint32) wire.Notification {
 	return wire.Notification{NotifyKey: ndr.Uptr(key), Data: wire.NotificationData{
 		Filter: wire.NotifyFilter{ObjectType: uint32(e.Type), FilterFlags: e.V2},

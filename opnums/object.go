@@ -46,7 +46,7 @@ func reportedAccess(granted admin.Level) uint32 {
 	return uint32(sd.GenericRead)
 }
 
-// getID stores the ID of the object of the first handle in id.
+// getID stores the ID of the object of the first handle in ID.
 func (c *call) getID(id *string) (err error) {
 	*id, err = c.session.ID(c.object(0))
 	return err
@@ -56,7 +56,7 @@ func (o *object) granted() admin.Level { return o.Level }
 
 func (o *object) self() *object { return o }
 
-// The objects of the handles of each kind.
+// Each class has its own handle type, so that the dispatcher can check handles.
 type (
 	node         struct{ object }
 	group        struct{ object }
@@ -66,9 +66,9 @@ type (
 	groupSet     struct{ object }
 )
 
-// handle makes what NewHandle keeps.
+// handle wraps the object in the handle type of its class.
 func (o object) handle() any {
-	switch o.Class { //nolint:exhaustive // the others have no handles
+	switch o.Class { //nolint:exhaustive // other classes have no handles
 	case clusdb.ClassNode:
 		return &node{o}
 	case clusdb.ClassGroup:

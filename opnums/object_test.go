@@ -17,7 +17,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// kind is a class of objects with its methods, for tests that are alike for all of them. A nil function: there is no such method.
+// kind is a class of objects with its methods, for tests that are alike for all of them. A nil
+// function: there is no such method.
 type kind struct {
 	name          string // of one that is there
 	unknown       win32.Status
@@ -324,7 +325,8 @@ func TestNetworkNames(t *testing.T) {
 	wantStatus(t, "own id", k.rename(c, h, id), 0)
 }
 
-// Private properties that name a network have its new name after it was renamed, those of types too; what only looks like one stays.
+// Private properties that name a network have its new name after it was renamed, those of types
+// too; what only looks like one stays.
 func TestRenamedNetworkIsFollowed(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())
@@ -361,8 +363,8 @@ func TestRenamedNetworkIsFollowed(t *testing.T) {
 	}
 }
 
-// Creating, naming and deleting groups in any order, also by writing to the registry, never loses or doubles a name, and enumerations
-// show what is there.
+// Creating, naming and deleting groups in any order, also by writing to the registry, never loses
+// or doubles a name, and enumerations show what is there.
 func TestObjectsModel(t *testing.T) {
 	t.Parallel()
 	k := objectKinds(t)["group"]

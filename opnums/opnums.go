@@ -23,20 +23,20 @@ import (
 	"clusd/opnums/notify"
 )
 
-// Config is what the methods work on.
+// Config configures the interfaces.
 type Config struct {
 	DB       *clusdb.DB
 	Engine   admin.Engine
-	NodeName string         // of this node, as the database has it
-	Version  clusdb.Version // what this server says it is; zero: clusdb.DefaultPersona
+	NodeName string         // the name of this node in the database
+	Version  clusdb.Version // the version to report; default clusdb.DefaultPersona
 	Logger   zerolog.Logger
-	Audit    zerolog.Logger // one line for each call that changes something, or is denied
+	Audit    zerolog.Logger // one line for each call that makes a change or is denied
 
 	Version2  bool   // also offer version 2, over the same transport
-	BackupDir string // where clients of version 2 may have the database copied to; "": nowhere
+	BackupDir string // the directory for version 2 database backups; empty disables them
 }
 
-// InterfaceID is clusapi ([MS-CMRP] 1.9).
+// InterfaceID is the UUID of clusapi ([MS-CMRP] 1.9).
 const InterfaceID = "b97db8b2-4c63-11cf-bff6-08002be23f2f"
 
 // service handles the calls of both interface versions.
@@ -54,7 +54,7 @@ type service struct {
 	tokens   tokens
 }
 
-// New makes the interfaces for a server to register. They are safe for concurrent use.
+// New returns the interfaces to register with an RPC server. They are safe for concurrent use.
 func New(cfg Config) ([]*msrpc.Interface, error) {
 	objects, err := admin.New(admin.Config{
 		DB: cfg.DB, Engine: cfg.Engine, NodeName: cfg.NodeName, Version: cfg.Version, Logger: cfg.Logger,
@@ -96,7 +96,7 @@ func New(cfg Config) ([]*msrpc.Interface, error) {
 	return interfaces, nil
 }
 
-// rows is the whole table.
+// rows builds the method table.
 func rows() (*table, error) {
 	t, err := newTable(
 		clusterOps(), nodeOps(), keyOps(), batchOps(), resourceOps(), restypeOps(),

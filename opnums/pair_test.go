@@ -23,7 +23,8 @@ import (
 	"clusd/resmon"
 )
 
-// newPair is a world of two nodes that are both up: second has another database and engine, and a monitor that shares the script.
+// newPair is a world of two nodes that are both up: second has another database and engine, and a
+// monitor that shares the script.
 func newPair(t *testing.T) *world {
 	t.Helper()
 	w := &world{t: t, held: map[string]resmon.Kind{}}
@@ -54,7 +55,8 @@ func newPair(t *testing.T) *world {
 	return w
 }
 
-// freeAddress is an address that nobody listens on, of this process alone: what others listen on meanwhile is not taken from it.
+// freeAddress is an address that nobody listens on, of this process alone: what others listen on
+// meanwhile is not taken from it.
 func freeAddress(t *testing.T) string {
 	t.Helper()
 	pid := os.Getpid()
@@ -172,7 +174,8 @@ func (w *world) wait(what string, so func() bool) {
 	}
 }
 
-// stuck is a group that is online on this node and cannot leave it, since its resource does not go offline.
+// stuck is a group that is online on this node and cannot leave it, since its resource does not go
+// offline.
 func (w *world) stuck() wire.HGroup {
 	g, r := w.onNode(w.node)
 	w.hold(r, resmon.Offline)

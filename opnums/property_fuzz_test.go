@@ -10,8 +10,8 @@ import (
 	"clusd/opnums/win32"
 )
 
-// FuzzSetProperties: any octets as a list of properties are refused, or stored so that what is told then can be set again and
-// is told the same.
+// FuzzSetProperties: any bytes as a list of properties are refused, or stored so that what is told
+// then can be set again and is told the same.
 func FuzzSetProperties(f *testing.F) {
 	s := newServer(f)
 	c := s.client(administrator())

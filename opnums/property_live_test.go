@@ -52,7 +52,8 @@ func TestStatusInformationOfQuarantine(t *testing.T) {
 
 const readOnlyCommon = 0x04000055 // CLUSCTL_NODE_GET_RO_COMMON_PROPERTIES
 
-// property gives the data of a property in the list with which a control code answers; nil when it is not there.
+// property returns the data of a property in the list with which a control code answers; nil when
+// it is not there.
 func (c *client) property(tb testing.TB, h any, code uint32, name string) []byte {
 	tb.Helper()
 	list, err := proplist.Parse(c.ask(tb, h, code, nil))
@@ -67,7 +68,8 @@ func (c *client) property(tb testing.TB, h any, code uint32, name string) []byte
 	return nil
 }
 
-// StatusInformation tells of a node that is not active while others hear it; what else gossip says of nodes is not for clients.
+// StatusInformation tells of a node that is not active while others hear it; what else gossip says
+// of nodes is not for clients.
 func TestStatusInformationOfIsolation(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -101,8 +103,8 @@ func (e *toldOf) ViewResource(*clusdb.Tx, string) (*failover.ResourceLive, error
 }
 func (e *toldOf) ViewStatus(*clusdb.Tx, string) (*engine.Status, error) { return e.status, nil }
 
-// What the host of a resource says counts while the resource is there, and is nobody else's to say: clients that send back the list that they
-// got, or give it to a copy, leave nothing of it behind.
+// What the host of a resource says counts while the resource is there, and is nobody else's to say:
+// clients that send back the list that they got, or give it to a copy, leave nothing of it behind.
 func TestStatusOfHost(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -139,8 +141,9 @@ func TestStatusOfHost(t *testing.T) {
 	check("it is nowhere", 0, 0, "")
 }
 
-// What each heartbeat property may be goes with all that the others may be. With a value that a client wrote to the registry, past the
-// ranges, a property is refused that leaves an inequality of the leases broken, and who asks is told which.
+// What each heartbeat property may be goes with all that the others may be. With a value that a
+// client wrote to the registry, past the ranges, a property is refused that leaves an inequality of
+// the leases broken, and who asks is told which.
 func TestHeartbeatProperties(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)

@@ -25,7 +25,8 @@ type propertyWorld struct {
 	handles map[string]any
 }
 
-// TestProperties runs the scripts. A property is written NAME FORMAT VALUE; the value "-" has no octets, which asks for the default.
+// TestProperties runs the scripts. A property is written NAME FORMAT VALUE; the value "-" has no
+// bytes, which asks for the default.
 func TestProperties(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("testdata/property/*.txt")
@@ -49,7 +50,8 @@ func TestProperties(t *testing.T) {
 	}
 }
 
-// handle finds the object of a command: one of the above, a type in "type:NAME", or a resource made by "resource".
+// handle finds the object of a command: one of the above, a type in "type:NAME", or a resource made
+// by "resource".
 func (w *propertyWorld) handle(t *testing.T, d *datadriven.TestData) any {
 	t.Helper()
 	name := d.CmdArgs[0].Key
@@ -137,7 +139,8 @@ func outcome(code uint32) string {
 	return win32.Status(code).Error()
 }
 
-// chosen gives the lines that begin with one of the words after the object; all lines when there are none; their number for "count".
+// chosen returns the lines that begin with one of the words after the object; all lines when there
+// are none; their number for "count".
 func chosen(d *datadriven.TestData, lines []string) string {
 	if d.HasArg("count") {
 		return strconv.Itoa(len(lines))
@@ -202,7 +205,7 @@ func showProperty(p proplist.Property) string {
 	var b strings.Builder
 	b.WriteString(p.Name)
 	for _, v := range p.Values {
-		switch v.Syntax { //nolint:exhaustive // the rest is shown as octets
+		switch v.Syntax { //nolint:exhaustive // the rest is shown as bytes
 		case proplist.SyntaxSZ, proplist.SyntaxExpandSZ, proplist.SyntaxExpandedSZ:
 			fmt.Fprintf(&b, " %#x %q", uint32(v.Syntax), clusdb.DecodeSZ(v.Data))
 		case proplist.SyntaxMultiSZ:
@@ -216,7 +219,8 @@ func showProperty(p proplist.Property) string {
 	return b.String()
 }
 
-// raw writes values of the given REG type number below the object: "raw OBJECT key=Parameters" and lines of NAME TYPE HEX.
+// raw writes values of the given REG type number below the object: "raw OBJECT key=Parameters" and
+// lines of NAME TYPE HEX.
 func (w *propertyWorld) raw(t *testing.T, d *datadriven.TestData) {
 	t.Helper()
 	path := `Groups\` + must[wire.GetGroupIDOut](t, w.client, 47, wire.GetGroupIDIn{Group: w.o.group}).ID

@@ -7,7 +7,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// resourceOps are the methods of resources and of shared volumes.
+// resourceOps returns the methods for resources and of shared volumes.
 func resourceOps() []op {
 	return []op{
 		do(8, "OpenResource", openAll, openResource),
@@ -43,44 +43,44 @@ func resourceOps() []op {
 	}
 }
 
-// openResource is ApiOpenResource ([MS-CMRP] 3.1.4.2.9).
+// openResource implements ApiOpenResource ([MS-CMRP] 3.1.4.2.9).
 func openResource(c *call, in *wire.OpenResourceIn, _ *wire.OpenResourceOut) error {
 	return c.openByName(clusdb.ClassResource, in.ResourceName)
 }
 
-// openResourceEx is ApiOpenResourceEx ([MS-CMRP] 3.1.4.2.119).
+// openResourceEx implements ApiOpenResourceEx ([MS-CMRP] 3.1.4.2.119).
 func openResourceEx(c *call, in *wire.OpenResourceExIn, out *wire.OpenResourceExOut) error {
 	return c.openEx(clusdb.ClassResource, in.ResourceName, in.DesiredAccess, &out.GrantedAccess)
 }
 
-// createResource is ApiCreateResource ([MS-CMRP] 3.1.4.2.10).
+// createResource implements ApiCreateResource ([MS-CMRP] 3.1.4.2.10).
 func createResource(c *call, in *wire.CreateResourceIn, _ *wire.CreateResourceOut) error {
 	return c.openObject(c.session.CreateResource(c.object(0), in.ResourceName, in.ResourceType, in.Flags))
 }
 
-// deleteResource is ApiDeleteResource ([MS-CMRP] 3.1.4.2.11).
+// deleteResource implements ApiDeleteResource ([MS-CMRP] 3.1.4.2.11).
 func deleteResource(c *call, _ *wire.DeleteResourceIn, _ *wire.DeleteResourceOut) error {
 	return c.session.DeleteResource(c.object(0))
 }
 
-// getResourceState is ApiGetResourceState ([MS-CMRP] 3.1.4.2.13).
+// getResourceState implements ApiGetResourceState ([MS-CMRP] 3.1.4.2.13).
 func getResourceState(c *call, _ *wire.GetResourceStateIn, out *wire.GetResourceStateOut) error {
 	status, err := c.session.ResourceState(c.object(0))
 	out.State, out.GroupName, out.NodeName = status.State, status.Group, status.Node
 	return err
 }
 
-// setResourceName is ApiSetResourceName ([MS-CMRP] 3.1.4.2.14).
+// setResourceName implements ApiSetResourceName ([MS-CMRP] 3.1.4.2.14).
 func setResourceName(c *call, in *wire.SetResourceNameIn, _ *wire.SetResourceNameOut) error {
 	return c.session.Rename(c.object(0), in.ResourceName)
 }
 
-// getResourceID is ApiGetResourceId ([MS-CMRP] 3.1.4.2.15).
+// getResourceID implements ApiGetResourceId ([MS-CMRP] 3.1.4.2.15).
 func getResourceID(c *call, _ *wire.GetResourceIDIn, out *wire.GetResourceIDOut) error {
 	return c.getID(&out.ID)
 }
 
-// changeResourceGroup is ApiChangeResourceGroup ([MS-CMRP] 3.1.4.2.26).
+// changeResourceGroup implements ApiChangeResourceGroup ([MS-CMRP] 3.1.4.2.26).
 func changeResourceGroup(c *call, _ *wire.ChangeResourceGroupIn, _ *wire.ChangeResourceGroupOut) error {
 	return c.session.MoveResource(c.object(0), c.object(1))
 }
@@ -88,7 +88,8 @@ func changeResourceGroup(c *call, _ *wire.ChangeResourceGroupIn, _ *wire.ChangeR
 // forceMoveToCSV is CLUSAPI_CHANGE_RESOURCE_GROUP_FORCE_MOVE_TO_CSV.
 const forceMoveToCSV = 1
 
-// changeResourceGroupEx is ApiChangeResourceGroupEx ([MS-CMRP] 3.1.4.2.166). No group has shared volumes.
+// changeResourceGroupEx implements ApiChangeResourceGroupEx ([MS-CMRP] 3.1.4.2.166). clusd has no
+// shared volumes.
 func changeResourceGroupEx(c *call, in *wire.ChangeResourceGroupExIn, _ *wire.ChangeResourceGroupExOut) error {
 	switch in.Flags {
 	case 0:
@@ -99,42 +100,42 @@ func changeResourceGroupEx(c *call, in *wire.ChangeResourceGroupExIn, _ *wire.Ch
 	return win32.ErrInvalidParameter
 }
 
-// failResource is ApiFailResource ([MS-CMRP] 3.1.4.2.17).
+// failResource implements ApiFailResource ([MS-CMRP] 3.1.4.2.17).
 func failResource(c *call, _ *wire.FailResourceIn, _ *wire.FailResourceOut) error {
 	return c.session.FailResource(c.object(0))
 }
 
-// onlineResource is ApiOnlineResource ([MS-CMRP] 3.1.4.2.18).
+// onlineResource implements ApiOnlineResource ([MS-CMRP] 3.1.4.2.18).
 func onlineResource(c *call, _ *wire.OnlineResourceIn, _ *wire.OnlineResourceOut) error {
 	return c.session.OnlineResource(c.object(0), admin.Action{})
 }
 
-// onlineResourceEx is ApiOnlineResourceEx ([MS-CMRP] 3.1.4.2.134).
+// onlineResourceEx implements ApiOnlineResourceEx ([MS-CMRP] 3.1.4.2.134).
 func onlineResourceEx(c *call, in *wire.OnlineResourceExIn, _ *wire.OnlineResourceExOut) error {
 	return c.session.OnlineResource(c.object(0), admin.Action{Flags: in.OnlineFlags, Input: in.InBuffer})
 }
 
-// offlineResource is ApiOfflineResource ([MS-CMRP] 3.1.4.2.19).
+// offlineResource implements ApiOfflineResource ([MS-CMRP] 3.1.4.2.19).
 func offlineResource(c *call, _ *wire.OfflineResourceIn, _ *wire.OfflineResourceOut) error {
 	return c.session.OfflineResource(c.object(0), admin.Action{})
 }
 
-// offlineResourceEx is ApiOfflineResourceEx ([MS-CMRP] 3.1.4.2.135).
+// offlineResourceEx implements ApiOfflineResourceEx ([MS-CMRP] 3.1.4.2.135).
 func offlineResourceEx(c *call, in *wire.OfflineResourceExIn, _ *wire.OfflineResourceExOut) error {
 	return c.session.OfflineResource(c.object(0), admin.Action{Flags: in.OfflineFlags, Input: in.InBuffer})
 }
 
-// restartResource is ApiRestartResource ([MS-CMRP] 3.1.4.2.142). Flags mean nothing, and to have begun is success.
+// restartResource implements ApiRestartResource ([MS-CMRP] 3.1.4.2.142). The flags are ignored.
 func restartResource(c *call, _ *wire.RestartResourceIn, _ *wire.RestartResourceOut) error {
 	return c.session.RestartResource(c.object(0))
 }
 
-// changeCSVState is ApiChangeCsvState ([MS-CMRP] 3.1.4.2.122).
+// changeCSVState implements ApiChangeCsvState ([MS-CMRP] 3.1.4.2.122).
 func changeCSVState(c *call, in *wire.ChangeCsvStateIn, _ *wire.ChangeCsvStateOut) error {
 	return c.session.SetSharedVolume(c.object(0), in.State)
 }
 
-// changeCSVStateEx is ApiChangeCsvStateEx ([MS-CMRP] 3.1.4.2.164).
+// changeCSVStateEx implements ApiChangeCsvStateEx ([MS-CMRP] 3.1.4.2.164).
 func changeCSVStateEx(c *call, in *wire.ChangeCsvStateExIn, _ *wire.ChangeCsvStateExOut) error {
 	return c.session.SetSharedVolume(c.object(0), in.State)
 }

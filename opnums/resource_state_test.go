@@ -20,8 +20,8 @@ import (
 	"clusd/resmon"
 )
 
-// ApiRestartResource takes a resource offline and back; ApiFailResource ends it as a failure does, and uses up one of its restarts.
-// Neither changes the persistent state.
+// ApiRestartResource takes a resource offline and back; ApiFailResource ends it as a failure does,
+// and uses up one of its restarts. Neither changes the persistent state.
 func TestRestartAndFailure(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -77,7 +77,8 @@ func TestRestartAndFailure(t *testing.T) {
 	}
 }
 
-// What a client last asked of a group is its persistent state, and that of its resources; what is refused does not count.
+// What a client last asked of a group is its persistent state, and that of its resources; what is
+// refused does not count.
 func TestPersistentStateOfGroups(t *testing.T) {
 	t.Parallel()
 	s := newLiveServer(t)
@@ -111,7 +112,8 @@ func TestPersistentStateOfGroups(t *testing.T) {
 	}
 }
 
-// storyteller is an engine in which the state of everything changed at a cluster time, and which has a history.
+// storyteller is an engine in which the state of everything changed at a cluster time, and which
+// has a history.
 type storyteller struct {
 	admin.NoEngine
 	since   time.Duration
@@ -147,7 +149,8 @@ func (c *client) changedAt(tb testing.TB, h any) time.Time {
 	return time.Unix(int64(n/1e7)-epoch, int64(n%1e7)*100)
 }
 
-// The time of a change is told by the clock, though cluster time stood still for an hour, and the same whenever it is asked for.
+// The time of a change is told by the clock, though cluster time stood still for an hour, and the
+// same whenever it is asked for.
 func TestStateChangeTime(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)

@@ -42,8 +42,9 @@ func (s *server) fill(tb testing.TB, groups int) {
 	}
 }
 
-// BenchmarkScale has 1,000 groups and 10,000 resources, of which an engine keeps the states; "written" has a value of the registry changed before each call, "created"
-// a group, which makes the lists of groups be read anew.
+// BenchmarkScale has 1,000 groups and 10,000 resources, of which an engine keeps the states;
+// "written" has a value of the registry changed before each call, "created" a group, which makes
+// the lists of groups be read anew.
 func BenchmarkScale(b *testing.B) {
 	s := newLiveServer(b)
 	s.fill(b, 1000)
@@ -109,8 +110,9 @@ func BenchmarkScale(b *testing.B) {
 	})
 }
 
-// What a call about one resource costs does not grow with their number, and what a list costs grows no faster. Counted in allocations,
-// which a busy machine does not change; BenchmarkScale has the times.
+// What a call about one resource costs does not grow with their number, and what a list costs grows
+// no faster. Counted in allocations, which a busy machine does not change; BenchmarkScale has the
+// times.
 func TestScale(t *testing.T) {
 	star := clusdb.EncodeMultiSZ([]string{"*"})
 	n := uint32(len(star))

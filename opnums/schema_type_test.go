@@ -34,7 +34,8 @@ func (agents) FindType(name string) (engine.TypeInfo, error) {
 	}}, nil
 }
 
-// A type that only its code knows has a schema all the same: names, formats, defaults, bounds and what is read-only.
+// A type that only its code knows has a schema all the same: names, formats, defaults, bounds and
+// what is read-only.
 func TestSchemaOfCode(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -83,8 +84,8 @@ func TestSchemaOfCode(t *testing.T) {
 	}
 }
 
-// Agents have parameters that are called like common properties. A node that does not have the agent takes and shows them, too; those of
-// types that every node knows are refused.
+// Agents have parameters that are called like common properties. A node that does not have the
+// agent takes and shows them, too; those of types that every node knows are refused.
 func TestNamesOfForeignSchema(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())

@@ -52,7 +52,8 @@ func TestReadOnlyNode(t *testing.T) {
 	})
 }
 
-// A node whose database has stopped is leaving: clients go to another, and can still close what they have open.
+// A node whose database has stopped is leaving: clients go to another, and can still close what
+// they have open.
 func TestLeavingNode(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -77,7 +78,7 @@ func TestLeavingNode(t *testing.T) {
 	})
 }
 
-// allClasses gives an object of each class that has handles, like one.
+// allClasses returns an object of each class that has handles, like one.
 func allClasses(o *object) []object {
 	var list []object
 	for _, class := range []clusdb.Class{

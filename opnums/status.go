@@ -11,7 +11,7 @@ import (
 	"clusd/opnums/win32"
 )
 
-// statusTable maps the errors of other packages, first match wins.
+// statusTable maps the errors of other packages to Win32 codes. The first match wins.
 var statusTable = []struct {
 	err  error
 	code win32.Status
@@ -22,12 +22,12 @@ var statusTable = []struct {
 	{clusdb.ErrNoMore, win32.ErrNoMoreItems},
 	{clusdb.ErrInvalidName, win32.ErrInvalidName},
 	{clusdb.ErrTooDeep, win32.ErrInvalidParameter},
-	{clusdb.ErrTooLarge, win32.ErrNoSystemResources}, // as a Windows registry
+	{clusdb.ErrTooLarge, win32.ErrNoSystemResources}, // as the Windows registry does
 	{clusdb.ErrNotReady, win32.ErrClusterNodeNotReady},
 	{clusdb.ErrClosed, win32.ErrClusterNodeShuttingDown},
 	{clusdb.ErrConflict, win32.ErrBusy},
 	{clusdb.ErrNoSpace, win32.ErrDiskFull},
-	{clusdb.ErrNotLeader, win32.ErrClusterNodeNotReady}, // nothing has happened
+	{clusdb.ErrNotLeader, win32.ErrClusterNodeNotReady}, // nothing was changed
 	{clusdb.ErrRefused, win32.ErrInvalidState},
 	{clusdb.ErrOldNodes, win32.ErrClusterIncompatibleVersions},
 	{clusdb.ErrLastNode, win32.ErrCantEvictActiveNode},
@@ -40,8 +40,8 @@ var statusTable = []struct {
 	{proplist.ErrInvalid, win32.ErrInvalidData},
 }
 
-// statusOf gives the Win32 code of a handler's error; known is false for errors that no client can
-// cause, which the caller should log.
+// statusOf returns the Win32 code for a handler's error. known is false for an internal error,
+// which the caller should log.
 func statusOf(err error) (_ win32.Status, known bool) {
 	if err == nil {
 		return 0, true
@@ -58,8 +58,8 @@ func statusOf(err error) (_ win32.Status, known bool) {
 	return win32.ErrGenFailure, false
 }
 
-// faultOf gives the fault that must replace an answer with a status. A change whose outcome is
-// unknown must not be answered at all: a code that invites a retry could make it happen twice.
+// faultOf returns the fault to send instead of a response, if err needs one. A change with an
+// unknown outcome must not get a status: a code that invites a retry could apply it twice.
 func faultOf(err error) (msrpc.Fault, bool) {
 	if err == nil {
 		return 0, false

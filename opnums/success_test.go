@@ -11,13 +11,15 @@ import (
 	"clusd/opnums/wire"
 )
 
-// afterwards has a case wait until something is so. What else is there to see after a success is in the tests of each kind of object.
+// afterwards has a case wait until something is so. What else is there to see after a success is in
+// the tests of each kind of object.
 func (w *world) afterwards(so func() bool, request any) any {
 	w.then = so
 	return request
 }
 
-// fill puts new handles where a request has none: of what is there once in each cluster, or else of a new object.
+// fill puts new handles where a request has none: of what is there once in each cluster, or else of
+// a new object.
 func (w *world) fill(request any) any {
 	v := reflect.ValueOf(request).Elem()
 	for i := range v.NumField() {
@@ -205,8 +207,8 @@ func (w *world) is(h any, want uint32) func() bool {
 	return func() bool { return w.stateOf(w.t, h) == want }
 }
 
-// notifySuccesses has the methods of ports that want more than handles. Whoever adds an object again hears of its state at once, if the
-// number is old.
+// notifySuccesses has the methods of ports that want more than handles. Whoever adds an object
+// again hears of its state at once, if the number is old.
 func notifySuccesses() []errorCase {
 	again := func(filter uint32, make func(h wire.HNotify, filter, key, sequence uint32) any) func(*world) any {
 		return func(w *world) any {

@@ -14,18 +14,18 @@ import (
 // numOps is one more than the highest opnum in use ([MS-CMRP] 6.2).
 const numOps = 186
 
-// op is one row of the table: one method of both versions of the interface.
+// op is one row of the method table. It serves both versions of the interface.
 type op struct {
 	opnum  uint16
 	name   string
 	access access
 	shape  *shape
 	frame  func() framed
-	v2     *op   // the row of version 2, if it has one of its own
-	err    error // what is wrong with the row
+	v2     *op   // the row for version 2, if that differs
+	err    error // why the row is invalid
 }
 
-// do is the row of a method. In and Out are its wire structs.
+// do returns the row for a method. In and Out are its wire structs.
 func do[In, Out any](opnum uint16, name string, a access, h func(*call, *In, *Out) error) op {
 	sh, err := shapeOf(reflect.TypeFor[In](), reflect.TypeFor[Out]())
 	return op{
@@ -79,7 +79,7 @@ type framed interface {
 	reset() // zeroes the Out struct
 }
 
-// frame holds all that one call needs, in one allocation.
+// frame holds a call and its parameters in one allocation.
 type frame[In, Out any] struct {
 	call call
 	in   In
@@ -97,37 +97,37 @@ func (f *frame[In, Out]) handle() error { return f.h(&f.call, &f.in, &f.out) }
 
 func (f *frame[In, Out]) reset() { f.out = *new(Out) }
 
-// shape is what dispatch must know about a method's structs. It is computed once per row.
+// shape describes a method's structs for the dispatcher. It is computed once for each row.
 type shape struct {
 	handles  []handleField // of the request, in order
-	texts    []int         // fields of the request that are text: names
+	texts    []int         // the string fields of the request, for the audit log
 	returned *handleField  // of the response, or nil
-	status   int           // field of the response
+	status   int           // the index of the status field in the response
 	echoes   []echo
 }
 
 // handleField is a context handle in a struct.
 type handleField struct {
 	field  int
-	object reflect.Type // of the objects that it may stand for; nil: any
+	object reflect.Type // the type of object that it must refer to; nil allows any
 }
 
-// echo is a field of the response that is not on the wire, since the client knows it: the size of
-// a buffer. It is copied from the request. If array is not negative, the buffer is conformant but
-// not varying, so all of it travels, used or not.
+// echo is a buffer size in the response that is not sent, because the client knows it. It is copied
+// from the request. If array is not negative, that field is a conformant, non-varying array, which
+// is sent in full even if it is not filled.
 type echo struct {
 	from, to, array int
 }
 
-// maxOut is the most octets that a client can make this server send for nothing; the largest value
-// has half of them.
+// maxOut limits the size of a buffer that is sent in full whatever it holds. It is twice the size
+// of the largest value.
 const maxOut = 2 * clusdb.MaxValueSize
 
 // maxSize is the largest size of a buffer on the wire (MAX_CLUSTER_CONTROL_CODE_BUFFER_SIZE,
 // [MS-CMRP] 6.2).
 const maxSize = 0x7fffffff
 
-// objects says which objects the handles of each type stand for.
+// objects maps each handle type to the type of its objects.
 func objects() map[reflect.Type]reflect.Type {
 	return map[reflect.Type]reflect.Type{
 		reflect.TypeFor[wire.HCluster]():      reflect.TypeFor[*cluster](),
@@ -207,8 +207,7 @@ func (h *handleField) in(v any) *ndr.Handle {
 
 func (h *handleField) fits(obj any) bool { return h.object == nil || reflect.TypeOf(obj) == h.object }
 
-// guard refuses sizes that would have to be sent in full whatever the method returns, and those
-// that cannot be sent at all.
+// guard rejects buffer sizes above maxSize, or above maxOut for a buffer that is sent in full.
 func (sh *shape) guard(f framed) error {
 	for _, e := range sh.echoes {
 		limit := uint64(maxSize)
@@ -222,7 +221,7 @@ func (sh *shape) guard(f framed) error {
 	return nil
 }
 
-// finish sets what every response has: the status and the sizes.
+// finish sets the status and the buffer sizes of a response.
 func (sh *shape) finish(f framed, code win32.Status) {
 	out := reflect.ValueOf(f.response()).Elem()
 	out.Field(sh.status).SetUint(uint64(code))

@@ -83,7 +83,8 @@ func TestTableShapes(t *testing.T) {
 	}
 }
 
-// TestAccessIsTheSpecifications: each method wants the rights that the conformance suite has for it from the specification.
+// TestAccessIsTheSpecifications: each method wants the rights that the conformance suite has for it
+// from the specification.
 func TestAccessIsTheSpecifications(t *testing.T) {
 	t.Parallel()
 	f, err := os.Open("../conformance/suite/spec/methods.csv")

@@ -14,16 +14,18 @@ import (
 	"clusd/opnums/wire"
 )
 
-// Version 2 is a dialect of the table: its methods are the rows up to lastV2, of which those of v2Ops differ in more than fields
-// of their structs and codes of v2Codes. It knows one level of access, All (admit).
+// Version 2 uses the rows of the method table up to lastV2. Most methods differ from version 3 only
+// in some wire fields and in the codes of v2Codes. The others have their own rows in v2Ops, or
+// follow admin.Options.Version2. The only access level is All; see admit.
 
 // version2 is the handler of version 2.
 type version2 struct{ *service }
 
-// Blocks is as that of version 3, by the rows of version 2.
+// Blocks is service.Blocks for the rows of version 2.
 func (v version2) Blocks(opnum uint16) bool { return v.blocks(opnum, 2) }
 
-// v2Ops are the rows of methods that version 2 carries out in another way ([MS-CMRP] 3.1.4.1).
+// v2Ops returns the rows of the methods that have their own handler in version 2
+// ([MS-CMRP] 3.1.4.1).
 func v2Ops() []op {
 	return []op{
 		do(2, "SetClusterName", change, setClusterNameV2),
@@ -38,7 +40,7 @@ func v2Ops() []op {
 	}
 }
 
-// withDialect puts the rows of version 2 beside those of version 3.
+// withV2 attaches the rows of version 2 to those of version 3.
 func (t *table) withV2(list []op) (*table, error) {
 	v2, err := newTable(list)
 	if err != nil {
@@ -52,7 +54,7 @@ func (t *table) withV2(list []op) (*table, error) {
 	return t, nil
 }
 
-// second says whether the caller speaks version 2.
+// isV2 reports whether the caller uses version 2.
 func (c *call) isV2() bool { return c.rpc.Format.Version == 2 }
 
 // controlsOfV3 are the control codes that version 2 does not have ([MS-CMRP] 3.1.4.3).
@@ -62,7 +64,7 @@ var controlsOfV3 = []uint32{
 	0x0300228d, 0x03000065, 0x03002d5d, 0x07000045, 0x07000049, 0x0700004d, 0x07000291, 0x07002125,
 }
 
-// v2Codes are codes of version 3 for which version 2 has others, by opnum.
+// v2Codes translates a status of version 3 to the one that version 2 uses for the method.
 func v2Codes(opnum uint16, code win32.Status) win32.Status {
 	switch {
 	case opnum == 6 && code == win32.ErrInvalidState:
@@ -75,10 +77,11 @@ func v2Codes(opnum uint16, code win32.Status) win32.Status {
 	return code
 }
 
-// maxNameV2 is the most UTF-16 units that the name of a cluster may have, the NUL included ([MS-CMRP] 3.1.4.1).
+// maxNameV2 is the maximum length of a cluster name in UTF-16 units, including the NUL
+// ([MS-CMRP] 3.1.4.1).
 const maxNameV2 = 16
 
-// setClusterNameV2 is ApiSetClusterName ([MS-CMRP] 3.1.4.1.3).
+// setClusterNameV2 implements ApiSetClusterName ([MS-CMRP] 3.1.4.1.3).
 func setClusterNameV2(c *call, in *wire.SetClusterNameIn, out *wire.SetClusterNameOut) error {
 	if len(utf16.Encode([]rune(in.NewClusterName)))+1 > maxNameV2 {
 		return win32.ErrStringTooLong
@@ -95,7 +98,7 @@ func setClusterNameV2(c *call, in *wire.SetClusterNameIn, out *wire.SetClusterNa
 	return setClusterName(c, in, out)
 }
 
-// getClusterVersion is ApiGetClusterVersion ([MS-CMRP] 3.1.4.1.5).
+// getClusterVersion implements ApiGetClusterVersion ([MS-CMRP] 3.1.4.1.5).
 func getClusterVersion(c *call, _ *wire.GetClusterVersionIn, out *wire.GetClusterVersionOut) error {
 	var more wire.GetClusterVersion2Out
 	if err := getClusterVersion2(c, nil, &more); err != nil {
@@ -106,7 +109,8 @@ func getClusterVersion(c *call, _ *wire.GetClusterVersionIn, out *wire.GetCluste
 	return nil
 }
 
-// createEnumV2 is ApiCreateEnum ([MS-CMRP] 3.1.4.1.8): internal networks come in the order in which nodes use them.
+// createEnumV2 implements ApiCreateEnum ([MS-CMRP] 3.1.4.1.8). Internal networks are listed in the
+// order in which nodes prefer them.
 func createEnumV2(c *call, in *wire.CreateEnumIn, out *wire.CreateEnumOut) error {
 	if err := createEnum(c, in, out); err != nil || in.Type != admin.EnumInternalNetwork || out.Enum == nil {
 		return err
@@ -120,13 +124,12 @@ func createEnumV2(c *call, in *wire.CreateEnumIn, out *wire.CreateEnumOut) error
 	return err
 }
 
-// setNetworkPriorityOrder is ApiSetNetworkPriorityOrder ([MS-CMRP] 3.1.4.1.87). The list must have every internal network, once. Nodes use
-// the networks with the smallest metrics first.
+// setNetworkPriorityOrder implements ApiSetNetworkPriorityOrder ([MS-CMRP] 3.1.4.1.87).
 func setNetworkPriorityOrder(c *call, in *wire.SetNetworkPriorityOrderIn, _ *wire.SetNetworkPriorityOrderOut) error {
 	return c.session.SetNetworkOrder(in.NetworkIDs)
 }
 
-// createKeyV2 is ApiCreateKey ([MS-CMRP] 3.1.4.1.30).
+// createKeyV2 implements ApiCreateKey ([MS-CMRP] 3.1.4.1.30).
 func createKeyV2(c *call, in *wire.CreateKeyIn, out *wire.CreateKeyOut) error {
 	if in.Options != 0 {
 		return win32.ErrInvalidParameter
@@ -134,8 +137,8 @@ func createKeyV2(c *call, in *wire.CreateKeyIn, out *wire.CreateKeyOut) error {
 	return createKey(c, in, out)
 }
 
-// setGroupNodeListV2 is ApiSetGroupNodeList ([MS-CMRP] 3.1.4.1.55), whose list is octets and must be there and be whole.
-// Ids of no node are left out.
+// setGroupNodeListV2 implements ApiSetGroupNodeList ([MS-CMRP] 3.1.4.1.55). The list comes as bytes
+// and must be present and terminated. Unknown node IDs are dropped.
 func setGroupNodeListV2(c *call, in *wire.SetGroupNodeListV2In, _ *wire.SetGroupNodeListOut) error {
 	if len(in.NodeList) == 0 || len(in.NodeList)%2 != 0 {
 		return win32.ErrInvalidParameter
@@ -164,8 +167,9 @@ func setGroupNodeListV2(c *call, in *wire.SetGroupNodeListV2In, _ *wire.SetGroup
 // ignoreDownNodes is IDL_CLUSTER_SET_PASSWORD_IGNORE_DOWN_NODES ([MS-CMRP] 2.2.2.9).
 const ignoreDownNodes = 1
 
-// setServiceAccountPassword is ApiSetServiceAccountPassword ([MS-CMRP] 3.1.4.1.108). Here nodes run under no account that has a
-// password: each node says so. The password must have come in secret all the same.
+// setServiceAccountPassword implements ApiSetServiceAccountPassword ([MS-CMRP] 3.1.4.1.108). clusd
+// runs under no account with a password, so each node reports ERROR_NOT_SUPPORTED. The call must
+// still be encrypted.
 func setServiceAccountPassword(c *call, in *wire.SetServiceAccountPasswordIn, out *wire.SetServiceAccountPasswordOut) error {
 	if c.rpc.Level < auth.LevelPrivacy {
 		return msrpc.FaultAccessDenied

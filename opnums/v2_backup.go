@@ -13,9 +13,9 @@ import (
 	"clusd/opnums/wire"
 )
 
-// backupClusterDatabase is ApiBackupClusterDatabase ([MS-CMRP] 3.1.4.1.104). The file goes into the directory that this server was
-// given for it, under the last part of the path: a client has no business anywhere else on this machine. It is text as Windows'
-// registry editors write it, of one state of the database.
+// backupClusterDatabase implements ApiBackupClusterDatabase ([MS-CMRP] 3.1.4.1.104). It writes one
+// snapshot of the database as a .reg file. Only the last element of the client's path is used, in
+// the configured backup directory, so that a client cannot write anywhere else.
 func backupClusterDatabase(c *call, in *wire.BackupClusterDatabaseIn, _ *wire.BackupClusterDatabaseOut) error {
 	if c.backupDir == "" {
 		return win32.ErrNotSupported

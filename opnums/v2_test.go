@@ -211,7 +211,8 @@ func TestVersion2States(t *testing.T) {
 	wantStatus(t, "name of a resource", two.ctl(t, first, 0x01000029, nil, 0).Status, win32.ErrMoreData)
 }
 
-// The order of networks is that of all internal ones. It shows in the enumeration, and in the metrics by which nodes choose.
+// The order of networks is that of all internal ones. It shows in the enumeration, and in the
+// metrics by which nodes choose.
 func TestVersion2NetworkOrder(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)

@@ -7,8 +7,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// storable says whether the registry takes values of a type ([MS-CMRP] 3.1.4.2.33 and note 25:
-// version 3 refuses REG_NONE, version 2 REG_QWORD).
+// storable reports whether the registry accepts a value type. Version 3 refuses REG_NONE and
+// version 2 refuses REG_QWORD ([MS-CMRP] 3.1.4.2.33 and note 25).
 func storable(t uint32, version uint16) bool {
 	switch clusdb.ValueType(t) {
 	case clusdb.TypeSZ, clusdb.TypeExpandSZ, clusdb.TypeBinary, clusdb.TypeDWord, clusdb.TypeMultiSZ:
@@ -21,7 +21,7 @@ func storable(t uint32, version uint16) bool {
 	return false
 }
 
-// setValue is ApiSetValue ([MS-CMRP] 3.1.4.2.33).
+// setValue implements ApiSetValue ([MS-CMRP] 3.1.4.2.33).
 func setValue(c *call, in *wire.SetValueIn, _ *wire.SetValueOut) error {
 	k, err := c.need(sd.KeySetValue)
 	if err != nil {
@@ -38,7 +38,7 @@ func setValue(c *call, in *wire.SetValueIn, _ *wire.SetValueOut) error {
 	})
 }
 
-// deleteValue is ApiDeleteValue ([MS-CMRP] 3.1.4.2.34).
+// deleteValue implements ApiDeleteValue ([MS-CMRP] 3.1.4.2.34).
 func deleteValue(c *call, in *wire.DeleteValueIn, _ *wire.DeleteValueOut) error {
 	k, err := c.need(sd.KeySetValue)
 	if err != nil {
@@ -52,7 +52,7 @@ func deleteValue(c *call, in *wire.DeleteValueIn, _ *wire.DeleteValueOut) error 
 	})
 }
 
-// queryValue is ApiQueryValue ([MS-CMRP] 3.1.4.2.35).
+// queryValue implements ApiQueryValue ([MS-CMRP] 3.1.4.2.35).
 func queryValue(c *call, in *wire.QueryValueIn, out *wire.QueryValueOut) error {
 	k, err := c.need(sd.KeyQueryValue)
 	if err != nil {
@@ -63,7 +63,7 @@ func queryValue(c *call, in *wire.QueryValueIn, out *wire.QueryValueOut) error {
 		if err != nil {
 			return err
 		}
-		out.Type, out.Required = uint32(v.Type), uint32(len(v.Data)) // also for who asks for no more, with no buffer
+		out.Type, out.Required = uint32(v.Type), uint32(len(v.Data)) // also for a client that passes no buffer
 		if out.Required > in.DataSize {
 			return c.keep(win32.ErrMoreData)
 		}
@@ -72,8 +72,9 @@ func queryValue(c *call, in *wire.QueryValueIn, out *wire.QueryValueOut) error {
 	})
 }
 
-// enumValue is ApiEnumValue ([MS-CMRP] 3.1.4.2.37). The size of the data on the wire is the one returned, so none is sent when the buffer is
-// too small. Name and type are: who calls ClusterRegEnumValue without a buffer wants no more.
+// enumValue implements ApiEnumValue ([MS-CMRP] 3.1.4.2.37). If the buffer is too small, no data is
+// sent, but the name and type are. A client that calls ClusterRegEnumValue without a buffer needs
+// only those.
 func enumValue(c *call, in *wire.EnumValueIn, out *wire.EnumValueOut) error {
 	k, err := c.need(sd.KeyQueryValue)
 	if err != nil {

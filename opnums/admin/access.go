@@ -9,9 +9,10 @@ import (
 	"clusd/opnums/win32"
 )
 
-// Level is what a caller may do; a higher one includes the lower ones ([MS-CMRP] 3.1.4).
+// Level is a caller's access level. A higher level includes the lower ones ([MS-CMRP] 3.1.4).
 type Level uint8
 
+// The access levels.
 const (
 	LevelNone Level = iota
 	LevelRead
@@ -107,8 +108,8 @@ func (s *Session) Grant(want sd.Mask) (Level, error) {
 	return granted, nil
 }
 
-// checkState checks the state of this node ([MS-CMRP] 3.1.4.2). A database that has stopped does not start
-// again: the node is leaving.
+// checkState checks that this node is at least in the given state ([MS-CMRP] 3.1.4.2). A stopped
+// database never restarts, so it means that the node is shutting down.
 func (c *Cluster) checkState(need clusdb.State) error {
 	switch state := c.db.State(); {
 	case need == clusdb.StateNone || state >= need:
@@ -119,7 +120,8 @@ func (c *Cluster) checkState(need clusdb.State) error {
 	return win32.ErrSharingPaused
 }
 
-// checkDescriptor checks the caller itself, whatever handles the call has.
+// checkDescriptor checks that the cluster's security descriptor grants the caller a level,
+// regardless of the objects that the caller has opened.
 func (s *Session) checkDescriptor(need Level) error {
 	d, err := s.descriptor()
 	if err != nil {
@@ -135,7 +137,8 @@ func (s *Session) checkDescriptor(need Level) error {
 	return nil
 }
 
-// LevelOf is the best level of a caller. Backup privilege gives Read by itself.
+// LevelOf returns the highest level that a descriptor grants to a token. The backup privilege alone
+// grants read access.
 func LevelOf(d *sd.Descriptor, t *sd.Token) Level {
 	best := LevelNone
 	if t.Privileges&sd.BackupPrivilege != 0 {
@@ -153,7 +156,7 @@ func LevelOf(d *sd.Descriptor, t *sd.Token) Level {
 	return best
 }
 
-// descriptor reads the cluster's security descriptor as it is now.
+// descriptor returns the cluster's current security descriptor.
 func (s *Session) descriptor() (d *sd.Descriptor, err error) {
 	err = s.View(func(tx *clusdb.Tx) error {
 		d, err = s.security.at(tx, s.readSecurity)
@@ -162,7 +165,8 @@ func (s *Session) descriptor() (d *sd.Descriptor, err error) {
 	return d, err
 }
 
-// readSecurity reads the cluster's descriptor. One that is damaged leaves the cluster to its Administrators rather than to nobody.
+// readSecurity reads the cluster's security descriptor. If it is damaged, the default is returned,
+// so that Administrators are not locked out.
 func (c *Cluster) readSecurity(tx *clusdb.Tx) (*sd.Descriptor, error) {
 	raw, err := clusdb.ClusterSecurity(tx)
 	if errors.Is(err, clusdb.ErrNotFound) {
@@ -179,8 +183,9 @@ func (c *Cluster) readSecurity(tx *clusdb.Tx) (*sd.Descriptor, error) {
 	return d, nil
 }
 
-// KeyToken is the authorization context of the caller for keys, with what the cluster's descriptor grants it. It goes by the descriptor that a call
-// has looked at last, so it needs no transaction: admit judges each call on a key by the present one.
+// KeyToken returns the caller's token for access checks on registry keys, including the rights that
+// the cluster's descriptor grants. It uses the most recently read descriptor and needs no
+// transaction. Call Admit first, which reads the current descriptor.
 func (s *Session) KeyToken() (*sd.Token, error) {
 	t, err := s.client.Token()
 	last := s.security.last.Load()
@@ -198,8 +203,9 @@ func (s *Session) KeyToken() (*sd.Token, error) {
 	return &known, nil
 }
 
-// mayProtect refuses a descriptor for the cluster which is none, or which would leave its author without All: the last administrator
-// cannot lock everybody out. No descriptor stands for the default.
+// checkNewDescriptor rejects a new security descriptor for the cluster if it is invalid or would
+// leave the caller without full access. This keeps the last administrator from locking everyone
+// out. Empty data means the default descriptor.
 func (s *Session) checkNewDescriptor(raw []byte) error {
 	d := sd.DefaultCluster()
 	if len(raw) > 0 {
@@ -218,8 +224,9 @@ func (s *Session) checkNewDescriptor(raw []byte) error {
 	return nil
 }
 
-// PrepareValueWrite is for clients that change a value of the registry; no data stands for deleting it. The cluster's descriptor is guarded as
-// the property is that shows it, and the catalogs learn what is theirs.
+// PrepareValueWrite must be called before a client's direct write to a registry value; nil data
+// means deletion. It validates a new cluster security descriptor just as setting the property does,
+// and invalidates the catalog that caches the value.
 func (s *Session) PrepareValueWrite(tx *clusdb.Tx, key clusdb.KeyID, name string, data []byte) error {
 	if key == clusdb.Root && clusdb.SameName(name, clusdb.ValSecurity) {
 		return s.checkNewDescriptor(data)

@@ -36,8 +36,8 @@ type Config struct {
 	OnUpgrade func(*clusdb.Tx, Upgrade) error
 }
 
-// Cluster gives access to the objects of a cluster through one of its nodes. It holds only caches;
-// the state is in the database. It is safe for concurrent use.
+// Cluster returns access to the objects of a cluster through one of its nodes. It holds only
+// caches; the state is in the database. It is safe for concurrent use.
 type Cluster struct {
 	db        *clusdb.DB
 	engine    Engine

@@ -7,30 +7,32 @@ import (
 	"clusd/clusdb"
 )
 
-// entry is one object of a class, with what never changes or changes only together with its catalog.
+// entry is one object in a catalog. Its fields change only together with the catalog.
 type entry struct {
 	id      string
 	key     clusdb.KeyID
-	changed uint64 // as in clusdb.KeyInfo, when it was read
+	changed uint64 // clusdb.KeyInfo.Changed at the time of the read
 	name    string
-	kind    string   // of a resource: the name of its type
-	members []string // of a group: ids of its resources; of a group set: ids of its groups
+	kind    string   // the type name of a resource
+	members []string // the resource IDs of a group, or the group IDs of a group set
 }
 
-// catalog lists the objects of one class in order of their ids. It holds as long as the container of the class has not changed:
-// whoever makes, deletes or names an object or changes what it contains calls clusdb.Touch. So one read tells whether the list is
-// good, however many objects there are and whatever else is written.
+// catalog is a cached list of the objects of one class, ordered by ID. It is valid while the
+// container key of the class is unchanged. Code that creates, deletes or renames an object, or
+// changes its members, must call clusdb.Touch. One read then validates the cache, regardless of the
+// number of objects and of unrelated writes.
 type catalog struct {
 	top     clusdb.KeyID
 	changed uint64
 	list    []entry
 	byName  map[string]int // folded names
 	byID    map[string]int // folded ids
-	holder  map[string]int // folded ids of members
+	holder  map[string]int // folded IDs of members
 }
 
-// errStale is what an Update gets for a catalog, or what was read along with one, that must be read anew. The reading is left to a View: each
-// value that an Update reads is guarded.
+// errStale aborts an update that needs a catalog, or data derived from one, to be read again.
+// Session.Update does that in a view, because every value that an update reads becomes a
+// precondition.
 type errStale struct {
 	class clusdb.Class
 	read  func(tx *clusdb.Tx) error
@@ -38,7 +40,8 @@ type errStale struct {
 
 func (e errStale) Error() string { return "catalog of " + e.class.Container() + " is stale" }
 
-// catalog gives the list of a class as tx sees it. In an Update it must be asked for before the first change.
+// catalog returns the catalog of a class as tx sees it. An update must call it before its first
+// write.
 func (s *Session) catalog(tx *clusdb.Tx, class clusdb.Class) (*catalog, error) {
 	last, info, err := s.current(tx, class)
 	if err != nil || last != nil {
@@ -61,7 +64,8 @@ func (s *Session) catalog(tx *clusdb.Tx, class clusdb.Class) (*catalog, error) {
 	return fresh, nil
 }
 
-// current gives the list of a class if the one at hand still holds, else nil and the container.
+// current returns the cached catalog of a class if it is still valid. Otherwise it returns nil and
+// the container key.
 func (s *Session) current(tx *clusdb.Tx, class clusdb.Class) (*catalog, clusdb.KeyInfo, error) {
 	top, err := tx.OpenKey(clusdb.Root, class.Container())
 	if errors.Is(err, clusdb.ErrNotFound) {
@@ -77,7 +81,8 @@ func (s *Session) current(tx *clusdb.Tx, class clusdb.Class) (*catalog, clusdb.K
 	return nil, info, err
 }
 
-// known gives an object by key and id; nil when it is gone. It does without a list that would have to be read for it.
+// known returns the entry with the given key and ID, or nil if the object was deleted. It does not
+// reload a stale catalog.
 func (s *Session) known(tx *clusdb.Tx, class clusdb.Class, key clusdb.KeyID, id string) (*entry, error) {
 	cat, _, err := s.current(tx, class)
 	if err != nil {
@@ -103,7 +108,8 @@ func (s *Session) known(tx *clusdb.Tx, class clusdb.Class, key clusdb.KeyID, id 
 	return &e, nil
 }
 
-// holder gives the object that contains another: one that held it when the list was read and still does, before a new list.
+// holder returns the object that contains the object with the given ID. It first tries the holder
+// in the cached catalog, to avoid a reload.
 func (s *Session) holder(tx *clusdb.Tx, class clusdb.Class, id string) (*entry, bool, error) {
 	if last := s.catalogs[class].Load(); last != nil {
 		if was, ok := last.holderOf(id); ok {
@@ -120,7 +126,8 @@ func (s *Session) holder(tx *clusdb.Tx, class clusdb.Class, id string) (*entry, 
 	return e, ok, nil
 }
 
-// readCatalog lists a class. Of objects that are as they were in the list before, if there is one, it reads nothing again.
+// readCatalog reads the catalog of a class. It reuses the unchanged entries of before, which may be
+// nil.
 func readCatalog(tx *clusdb.Tx, class clusdb.Class, top clusdb.KeyInfo, before *catalog) (*catalog, error) {
 	if before == nil {
 		before = &catalog{}
@@ -140,7 +147,7 @@ func readCatalog(tx *clusdb.Tx, class clusdb.Class, top clusdb.KeyInfo, before *
 			return nil, err
 		}
 		if e.name == "" {
-			continue // a key that a client made here
+			continue // not an object: a client created the key
 		}
 		at := len(cat.list)
 		cat.list = append(cat.list, e)
@@ -157,7 +164,7 @@ func readEntry(tx *clusdb.Tx, class clusdb.Class, k clusdb.SubKey) (e entry, err
 	e = entry{id: k.Name, key: k.ID, changed: k.Changed}
 	switch class {
 	case clusdb.ClassResourceType:
-		e.name = e.id // the value Name is for people
+		e.name = e.id // the value Name is the display name
 	case clusdb.ClassNode:
 		e.name, err = tx.String(k.ID, clusdb.ValNodeName)
 	case clusdb.ClassGroup, clusdb.ClassGroupSet, clusdb.ClassResource, clusdb.ClassNetwork, clusdb.ClassNetInterface, clusdb.ClassAffinityRule:
@@ -166,7 +173,7 @@ func readEntry(tx *clusdb.Tx, class clusdb.Class, k clusdb.SubKey) (e entry, err
 	if err != nil {
 		return e, err
 	}
-	switch class { //nolint:exhaustive // the others contain nothing
+	switch class { //nolint:exhaustive // other classes have no members
 	case clusdb.ClassGroup:
 		e.members, err = tx.Strings(k.ID, clusdb.ValContains)
 	case clusdb.ClassGroupSet:
@@ -177,7 +184,7 @@ func readEntry(tx *clusdb.Tx, class clusdb.Class, k clusdb.SubKey) (e entry, err
 	return e, err
 }
 
-// listed says whether catalogs keep a value of objects.
+// inCatalog reports whether catalogs cache the named value.
 func inCatalog(value string) bool {
 	for _, v := range []string{clusdb.ValName, clusdb.ValNodeName, clusdb.ValType, clusdb.ValContains, clusdb.ValGroups} {
 		if clusdb.SameName(v, value) {
@@ -187,7 +194,8 @@ func inCatalog(value string) bool {
 	return false
 }
 
-// touched is for clients that write to the registry: if key is an object and a catalog has the value, the catalog is read anew.
+// invalidateCatalog invalidates a catalog if key is an object and the catalog caches the named
+// value.
 func invalidateCatalog(tx *clusdb.Tx, key clusdb.KeyID, value string) error {
 	if !inCatalog(value) {
 		return nil
@@ -208,7 +216,8 @@ func invalidateCatalog(tx *clusdb.Tx, key clusdb.KeyID, value string) error {
 	return nil
 }
 
-// find gives the object of a name or an id. Names go first: nobody can take an id for a name.
+// find returns the object with the given name or ID. Names are tried first; no name can equal
+// another object's ID.
 func (cat *catalog) find(name string) (*entry, bool) {
 	folded := clusdb.FoldName(name)
 	if at, ok := cat.byName[folded]; ok {
@@ -220,7 +229,7 @@ func (cat *catalog) find(name string) (*entry, bool) {
 	return nil, false
 }
 
-// id gives the object of an id.
+// id returns the object with the given ID.
 func (cat *catalog) id(id string) (*entry, bool) {
 	at, ok := cat.byID[clusdb.FoldName(id)]
 	if !ok {
@@ -229,7 +238,7 @@ func (cat *catalog) id(id string) (*entry, bool) {
 	return &cat.list[at], true
 }
 
-// holderOf gives the group of a resource, or the group set of a group.
+// holderOf returns the group of a resource, or the group set of a group.
 func (cat *catalog) holderOf(id string) (*entry, bool) {
 	at, ok := cat.holder[clusdb.FoldName(id)]
 	if !ok {
@@ -238,7 +247,7 @@ func (cat *catalog) holderOf(id string) (*entry, bool) {
 	return &cat.list[at], true
 }
 
-// taken says whether a name is the name or the id of another object than the one called id.
+// taken reports whether name is the name or ID of an object other than the one with the given ID.
 func (cat *catalog) taken(name, id string) bool {
 	e, ok := cat.find(name)
 	return ok && !clusdb.SameName(e.id, id)

@@ -12,7 +12,8 @@ import (
 	"clusd/opnums/win32"
 )
 
-// checkpoints is RESOURCE_GET_{REGISTRY,CRYPTO}_CHECKPOINTS: the list that is kept in a key, one numbered value each.
+// checkpoints implements RESOURCE_GET_{REGISTRY,CRYPTO}_CHECKPOINTS. Each checkpoint is a numbered
+// value of the given key.
 func checkpoints(key string) func(*controlOp) ([]byte, error) {
 	return func(x *controlOp) ([]byte, error) {
 		list, _, err := x.numbered(key)
@@ -24,7 +25,8 @@ func checkpoints(key string) func(*controlOp) ([]byte, error) {
 	}
 }
 
-// numbered reads the values of a key below the object; the key is 0 when there is none.
+// numbered returns the values of a subkey of the object, and the subkey itself, which is 0 if it
+// does not exist.
 func (x *controlOp) numbered(name string) ([]clusdb.Value, clusdb.KeyID, error) {
 	key, err := x.tx.OpenKey(x.key, name)
 	if errors.Is(err, clusdb.ErrNotFound) {
@@ -43,10 +45,11 @@ func (x *controlOp) numbered(name string) ([]clusdb.Value, clusdb.KeyID, error) 
 	return list, key, nil
 }
 
-// isFile tells files and directories from keys of Windows' registry.
+// isFile reports whether a checkpoint names a file or directory rather than a Windows registry key.
 func isFile(name string) bool { return strings.HasPrefix(name, "/") }
 
-// sameCheckpoint compares two of them: files know case, and may be spelled in more than one way.
+// sameCheckpoint compares two checkpoint names. File paths are cleaned and case-sensitive; registry
+// keys are case-insensitive.
 func sameCheckpoint(a, b string) bool {
 	if isFile(a) && isFile(b) {
 		return path.Clean(a) == path.Clean(b)
@@ -54,11 +57,12 @@ func sameCheckpoint(a, b string) bool {
 	return clusdb.SameName(a, b)
 }
 
-// holds says whether a directory has a file below it, or is it. Both are clean.
+// containsPath reports whether file is dir or lies below it. Both paths must be clean.
 func containsPath(dir, file string) bool { return dir == "/" || strings.HasPrefix(file+"/", dir+"/") }
 
-// addCheckpoint is RESOURCE_ADD_{REGISTRY,CRYPTO}_CHECKPOINT. A file or directory follows the resource from then on, see package
-// checkpoint; what has no leading slash is a key of Windows' registry, which is listed and nothing else.
+// addCheckpoint implements RESOURCE_ADD_{REGISTRY,CRYPTO}_CHECKPOINT. A file or directory is then
+// replicated with the resource; see package checkpoint. A name without a leading slash is a Windows
+// registry key, which is only listed.
 func addCheckpoint(key string) controlRow {
 	return controlRow{
 		run: func(x *controlOp) ([]byte, error) {
@@ -85,7 +89,7 @@ func addCheckpoint(key string) controlRow {
 			}
 			return nil, x.Update(func(tx *clusdb.Tx) error {
 				x.tx = tx
-				if err := x.checkFileOverlap(name); err != nil { // which another resource may have got while the node was asked
+				if err := x.checkFileOverlap(name); err != nil { // another resource may have added it meanwhile
 					return err
 				}
 				return x.listCheckpoint(key, name)
@@ -94,8 +98,8 @@ func addCheckpoint(key string) controlRow {
 	}
 }
 
-// speaksAgainst asks the node that has the resource why a path cannot be a checkpoint; "": it can, or is looked at when the resource
-// comes online.
+// checkpointObjection asks the resource's host why a path cannot be a checkpoint. The answer is
+// empty if it can, or if the check is deferred until the resource comes online.
 func checkpointObjection(x *controlOp) ([]byte, error) {
 	why, code, err := x.engine.Control(x.ctx, 0, x.id, x.kind, checkpoint.CheckCode, x.in)
 	if errors.Is(err, engine.ErrNoOwner) || code != 0 {
@@ -104,7 +108,8 @@ func checkpointObjection(x *controlOp) ([]byte, error) {
 	return why, err
 }
 
-// ownFiles refuses a checkpoint that would have two resources write the same files.
+// checkFileOverlap rejects a checkpoint that overlaps an existing one, because two resources would
+// write the same files.
 func (x *controlOp) checkFileOverlap(name string) error {
 	if !isFile(name) {
 		return nil
@@ -122,14 +127,14 @@ func (x *controlOp) checkFileOverlap(name string) error {
 		}
 		for _, t := range taken {
 			if t = path.Clean(t); containsPath(t, name) || containsPath(name, t) {
-				return fmt.Errorf("%s follows resource %s: %w", t, r.name, win32.ErrAlreadyExists)
+				return fmt.Errorf("%s is already a checkpoint of resource %s: %w", t, r.name, win32.ErrAlreadyExists)
 			}
 		}
 	}
 	return nil
 }
 
-// listCheckpoint adds a checkpoint to those that are listed in a key.
+// listCheckpoint adds a checkpoint to the list in a subkey.
 func (x *controlOp) listCheckpoint(in, name string) error {
 	list, _, err := x.numbered(in)
 	if err != nil {
@@ -149,7 +154,7 @@ func (x *controlOp) listCheckpoint(in, name string) error {
 	return x.tx.SetString(key, freeNumber(taken), name)
 }
 
-// freeNumber is the first name of eight digits that is not taken.
+// freeNumber returns the first eight-digit name that is not taken.
 func freeNumber(taken map[string]bool) string {
 	for n := uint32(1); ; n++ {
 		name := fmt.Sprintf("%08x", n)
@@ -159,7 +164,7 @@ func freeNumber(taken map[string]bool) string {
 	}
 }
 
-// deleteCheckpoint is RESOURCE_DELETE_{REGISTRY,CRYPTO}_CHECKPOINT.
+// deleteCheckpoint implements RESOURCE_DELETE_{REGISTRY,CRYPTO}_CHECKPOINT.
 func deleteCheckpoint(in string) func(*controlOp) ([]byte, error) {
 	return func(x *controlOp) ([]byte, error) {
 		name, err := x.text()
@@ -179,7 +184,8 @@ func deleteCheckpoint(in string) func(*controlOp) ([]byte, error) {
 	}
 }
 
-// forgetContents deletes what the database has of a checkpoint: it must not come back with a later one of the same name.
+// forgetContents deletes the stored contents of a checkpoint, so that a later checkpoint with the
+// same name does not restore them.
 func (x *controlOp) forgetContents(name string) error {
 	key, err := x.tx.OpenKey(clusdb.Root, clusdb.ContentsKey(x.id))
 	if err == nil {

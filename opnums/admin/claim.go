@@ -15,25 +15,28 @@ import (
 	"clusd/opnums/win32"
 )
 
-// claiming has, by type, the properties that say what a resource writes to: a disk, a volume group, a guest. Two that have the same may be online
-// on two nodes at once, and neither node sees the other.
+// claimProperties lists, by resource type, the properties that name the disk, volume group or guest
+// that a resource writes to. Two resources with the same target could be online on different nodes,
+// and neither node would notice.
 var claimProperties = map[string][]string{
 	TypePhysicalDisk:  {"Device", "MountPoint", "MountOptions", "FileSystem"},
 	TypeStoragePool:   {"Devices", "VolumeGroup", "MountOptions"},
 	"Virtual Machine": {"Domain", "URI"},
 }
 
-// claims are what a resource writes to.
+// claims holds the targets that a resource writes to.
 type claims struct {
-	targets map[string]string // what people call them, by the form that equal ones share
-	shared  bool              // with others that share them, too: they only read, or the file system is made for it
+	targets map[string]string // descriptions for messages, by canonical name
+	shared  bool              // safe to share: mounted read-only, or a cluster file system
 }
 
-// valueRunsWith is the value of a resource that got another disk or guest while it ran: the number of that run, and what it has until that ends.
+// valueRunsWith names the value that is stored when a running resource is given another disk or
+// guest. It holds the run number and the target that the resource keeps until that run ends.
 const valueRunsWith = "RunsWith"
 
-// claim refuses private properties by which the resource would write to what another one has that runs, or is to run. Of two that are offline
-// nobody can say yet whether they are a mistake: one may get another disk, or other possible owners, in the next step of clusctl apply.
+// claim rejects private properties that would make the resource write to the target of another
+// resource that is running or set to run. Two offline resources may share a target: the next step
+// of clusctl apply may give one of them another disk or other possible owners.
 func (x *controlOp) claim(list []property.Assignment) error {
 	names := claimProperties[x.types.of(x.kind).Name]
 	switch {
@@ -42,7 +45,7 @@ func (x *controlOp) claim(list []property.Assignment) error {
 	case !x.updating:
 		return x.compare(x.tx, list)
 	}
-	return errStale{clusdb.ClassResource, func(tx *clusdb.Tx) error { // a View, so that no other resource is guarded
+	return errStale{clusdb.ClassResource, func(tx *clusdb.Tx) error { // in a view, so that other resources do not become preconditions
 		err := x.compare(tx, list)
 		x.compared = err == nil
 		return err
@@ -55,7 +58,7 @@ func (x *controlOp) compare(tx *clusdb.Tx, list []property.Assignment) error {
 		return err
 	}
 	wants, err := x.claimsOf(tx, x.entry, list)
-	if err != nil || maps.Equal(has.targets, wants.targets) && has.shared == wants.shared { // clients send whole lists back
+	if err != nil || maps.Equal(has.targets, wants.targets) && has.shared == wants.shared { // clients send unchanged values too
 		return err
 	}
 	if x.runsWith, err = x.runsWithValue(tx, has); err != nil {
@@ -71,7 +74,7 @@ func (x *controlOp) compare(tx *clusdb.Tx, list []property.Assignment) error {
 	}
 	for i := range cat.list {
 		r := &cat.list[i]
-		if claimProperties[x.types.of(r.kind).Name] == nil || contains(g.members, r.id) { // a group is on one node at a time
+		if claimProperties[x.types.of(r.kind).Name] == nil || contains(g.members, r.id) { // resources of one group are always on the same node
 			continue
 		}
 		other, err := x.claimsOf(tx, r, nil)
@@ -85,7 +88,7 @@ func (x *controlOp) compare(tx *clusdb.Tx, list []property.Assignment) error {
 			if both, err := x.couldRunApart(tx, r); err != nil {
 				return err
 			} else if both {
-				return fmt.Errorf("%s is that of the resource %q, and the two could be online on two nodes at once: take that one offline first, or name another: %w",
+				return fmt.Errorf("%s is already used by resource %q, and the two resources could be online on different nodes at once: take that resource offline first, or choose another: %w",
 					name, r.name, win32.ErrInvalidParameter)
 			}
 		}
@@ -93,7 +96,9 @@ func (x *controlOp) compare(tx *clusdb.Tx, list []property.Assignment) error {
 	return nil
 }
 
-// keeps gives valueRunsWith for a resource that runs; "": it does not, or there is nothing to note. A btrfs can lose a device while it is online.
+// runsWithValue returns the content of valueRunsWith, or "" if the resource is not running or there
+// is nothing to record. Storage pools are exempt, because btrfs can release a device while it is
+// online.
 func (x *controlOp) runsWithValue(tx *clusdb.Tx, has claims) (string, error) {
 	live, err := x.liveResource(tx, x.entry)
 	if err != nil || live.At == nil || has.shared || len(has.targets) != 1 || isType(x.types.of(x.kind), TypeStoragePool) {
@@ -105,8 +110,8 @@ func (x *controlOp) runsWithValue(tx *clusdb.Tx, has claims) (string, error) {
 	return "", nil
 }
 
-// bothRun says whether another resource runs, or is to run, and there are two nodes that could have it and this one. Where they share fewer, each
-// may mean a disk of its node's own.
+// couldRunApart reports whether r is running or set to run, and has at least two possible owners in
+// common with this resource. With fewer, the same device name may mean a local disk on each node.
 func (x *controlOp) couldRunApart(tx *clusdb.Tx, r *entry) (bool, error) {
 	live, err := x.liveResource(tx, r)
 	if err != nil || live.At == nil && live.Writer == 0 && live.Persistent != failover.WishOnline {
@@ -126,7 +131,8 @@ func (x *controlOp) couldRunApart(tx *clusdb.Tx, r *entry) (bool, error) {
 	return common > 1, err
 }
 
-// claimsOf gives what a resource has, or would have with new properties.
+// claimsOf returns the targets of a resource. If list is not nil, it returns the targets that the
+// resource would have with those properties.
 func (s *Session) claimsOf(tx *clusdb.Tx, r *entry, list []property.Assignment) (claims, error) {
 	key, err := tx.OpenKey(r.key, clusdb.KeyParameters)
 	if err != nil && !errors.Is(err, clusdb.ErrNotFound) {
@@ -153,7 +159,7 @@ func (s *Session) claimsOf(tx *clusdb.Tx, r *entry, list []property.Assignment) 
 		shared:  slices.Contains(strings.Split(text("MountOptions"), ","), "ro") || slices.Contains([]string{"gfs2", "ocfs2"}, text("FileSystem")),
 	}
 	devices := clusdb.DecodeMultiSZ(values["Devices"])
-	if text("MountPoint") != "" { // else the disk is only watched
+	if text("MountPoint") != "" { // otherwise the disk is only monitored
 		devices = append(devices, text("Device"))
 	}
 	for _, device := range devices {
@@ -173,7 +179,8 @@ func (s *Session) claimsOf(tx *clusdb.Tx, r *entry, list []property.Assignment) 
 	return has, s.addRunning(tx, r, &has)
 }
 
-// addRunning adds what a resource runs with, though it will have something else the next time.
+// addRunning adds the target that a running resource still uses although its properties have
+// changed.
 func (s *Session) addRunning(tx *clusdb.Tx, r *entry, has *claims) error {
 	noted, err := tx.String(r.key, valueRunsWith)
 	run, what, ok := strings.Cut(noted, " ")
@@ -187,9 +194,10 @@ func (s *Session) addRunning(tx *clusdb.Tx, r *entry, has *claims) error {
 	return err
 }
 
-// sameDevice gives of the names that udev and LVM have for a device always the same one, as far as names tell: the server looks at no device.
+// canonicalDevice maps the different udev and LVM names of a device to one name. It works on the
+// text alone and does not inspect the device.
 func canonicalDevice(name string) string {
-	if by, value, ok := strings.Cut(name, "="); ok && !strings.Contains(by, "/") { // UUID= and the like
+	if by, value, ok := strings.Cut(name, "="); ok && !strings.Contains(by, "/") { // for example UUID=
 		return "/dev/disk/by-" + strings.ToLower(by) + "/" + value
 	}
 	for _, same := range [][2]string{
@@ -201,7 +209,7 @@ func canonicalDevice(name string) string {
 			return same[1] + rest
 		}
 	}
-	if part := strings.Split(name, "/"); len(part) == 4 && part[1] == "dev" && part[2] != "mapper" { // a volume: /dev/GROUP/VOLUME
+	if part := strings.Split(name, "/"); len(part) == 4 && part[1] == "dev" && part[2] != "mapper" { // a logical volume: /dev/GROUP/VOLUME
 		return "/dev/mapper/" + strings.ReplaceAll(part[2], "-", "--") + "-" + strings.ReplaceAll(part[3], "-", "--")
 	}
 	return name

@@ -51,7 +51,7 @@ func readOperational(tx *clusdb.Tx) (v OperationalVersion, err error) {
 	return v, err
 }
 
-// maxClusterName is the most letters of a cluster's name, the NUL not among them.
+// maxClusterName is the maximum length of a cluster name in UTF-16 units, without the NUL.
 const maxClusterName = 63
 
 // SetName renames the cluster. While the cluster name resource is online, only the case of the name
@@ -88,7 +88,7 @@ func (s *Session) SetName(name string) error {
 	return err
 }
 
-// mayNameCluster says whether the cluster can have a name.
+// mayNameCluster checks that name is valid as the cluster's name.
 func (s *Session) mayNameCluster(tx *clusdb.Tx, name string) error {
 	switch {
 	case len(utf16.Encode([]rune(name))) > maxClusterName:
@@ -102,7 +102,8 @@ func (s *Session) mayNameCluster(tx *clusdb.Tx, name string) error {
 	return nil
 }
 
-// takesName says whether a resource can have a name on the network. Its type judges both forms, so that it will also come online with them.
+// validNetworkName reports whether name is valid for a Network Name resource. The resource type
+// validates both the NetBIOS and the DNS form, so that the resource can come online with them.
 func (s *Session) validNetworkName(name string) bool {
 	return validHost(name) && s.engine.Validate(TypeNetworkName, []clusdb.Value{
 		{Name: clusdb.ValName, Type: clusdb.TypeSZ, Data: clusdb.EncodeSZ(engine.NetBIOSName(name))},
@@ -110,7 +111,7 @@ func (s *Session) validNetworkName(name string) bool {
 	}) == nil
 }
 
-// nameCluster writes the cluster's name wherever it stands: at the root and with the resource that has it on the network.
+// nameCluster stores the cluster's name in the root key and in the cluster name resource r.
 func nameCluster(tx *clusdb.Tx, r *entry, name string) error {
 	key, _, err := tx.CreateKey(r.key, clusdb.KeyParameters, nil)
 	if err != nil {

@@ -9,7 +9,8 @@ import (
 	"clusd/opnums/win32"
 )
 
-// ControlModifies is the bit of a control code that changes something: it takes All ([MS-CMRP] 3.1.4).
+// ControlModifies is the bit that marks a control code as modifying. Such a code requires LevelAll
+// ([MS-CMRP] 3.1.4).
 const ControlModifies = 0x00400000
 
 // ControlInfo describes a control code that the cluster implements itself.
@@ -109,7 +110,7 @@ func (s *Session) requireControl(r *ControlRequest, all bool) error {
 	return check(*r.Node)
 }
 
-// controlled is one control code at work: the call and what it is about.
+// controlOp is the state of one running control code.
 type controlOp struct {
 	*Session
 	target Object  // the object as the caller opened it
@@ -118,31 +119,31 @@ type controlOp struct {
 	tx         *clusdb.Tx
 	code       uint32
 	in         []byte
-	outputSize uint32       // octets of the client's buffer
-	*entry                  // the object; nil: the cluster
-	class      clusdb.Class // of the object; 0: the cluster
+	outputSize uint32       // the size of the client's buffer
+	*entry                  // the object; nil for the cluster
+	class      clusdb.Class // 0 for the cluster
 
-	compared bool   // with other resources, which have nothing that the new properties claim
-	runsWith string // valueRunsWith to write; "": none
+	compared bool   // the new properties conflict with no other resource
+	runsWith string // the valueRunsWith to store, if not empty
 
-	warning error             // what the client is told although all went well; nil: nothing
-	request *failover.Request // what the engine shall do
-	host    uint32            // id of the node whose handler shall answer; 0: any that can
+	warning error             // a status to return although the change succeeded
+	request *failover.Request // the request for the engine
+	host    uint32            // the node whose handler must answer; 0 means any
 }
 
-// controlRow is what a control code of a class does. It reads, unless its code modifies; then it has an Update. What it
-// returns is the output.
+// controlRow implements one control code for one class. run returns the output. It runs in an
+// update if the code modifies and there is no then; otherwise it runs in a view.
 type controlRow struct {
 	code        uint32
-	name        string // in the specification, after CLUSCTL_, and without the class where all have the code; "": it is this server's own
+	name        string // as in the specification, without CLUSCTL_ and, for common codes, the class; empty for clusd's own
 	run         func(*controlOp) ([]byte, error)
-	then        func(*controlOp) ([]byte, error) // after run, without the transaction; its output counts. nil: nothing
-	all         bool                             // takes All although the code does not modify
-	emptyBuffer bool                             // succeeds with a buffer of no octets
-	exactBuffer bool                             // wants a buffer of the size of the output, and no larger one
+	then        func(*controlOp) ([]byte, error) // optional; runs after the transaction and replaces the output
+	all         bool                             // see ControlInfo.NeedsAll
+	emptyBuffer bool                             // see ControlInfo.EmptyBuffer
+	exactBuffer bool                             // see ControlInfo.ExactBuffer
 }
 
-// controlTable has the rows of each class; 0 is the cluster.
+// controlTable holds the control codes of each class. Class 0 is the cluster.
 type controlTable struct {
 	rows [clusdb.ClassAffinityRule]map[uint32]controlRow
 
@@ -160,7 +161,8 @@ func newControlTable() *controlTable {
 	return t
 }
 
-// controlTarget finds the object of a control method; nil for the cluster.
+// controlTarget checks the answering node and returns the object of a control request, or nil for
+// the cluster.
 func (s *Session) controlTarget(tx *clusdb.Tx, r *ControlRequest, known bool) (*entry, error) {
 	if r.Node != nil {
 		n, err := s.node(tx, *r.Node)
@@ -171,7 +173,7 @@ func (s *Session) controlTarget(tx *clusdb.Tx, r *ControlRequest, known bool) (*
 			return nil, cmp.Or(err, error(win32.ErrHostNodeNotAvailable))
 		}
 	}
-	switch r.Target.Class { //nolint:exhaustive // the others have handles
+	switch r.Target.Class { //nolint:exhaustive // the other classes are opened as objects
 	case 0:
 		return nil, nil
 	case clusdb.ClassResourceType:
@@ -180,7 +182,8 @@ func (s *Session) controlTarget(tx *clusdb.Tx, r *ControlRequest, known bool) (*
 			return t, err
 		}
 		hosts, err := s.hosts(tx, t)
-		// Codes that are not the cluster's are its handler's. Clients expect one of all types but those of Windows that need not be installed.
+		// An unknown code belongs to the type's handler. Clients expect every type to have a
+		// handler, except for the optional types of Windows.
 		if of := s.types.of(r.Target.ID); err == nil && len(hosts) == 0 && of.Name != "" && !of.present {
 			err = win32.ErrClusterRestypeNotSupported
 		}
@@ -189,7 +192,7 @@ func (s *Session) controlTarget(tx *clusdb.Tx, r *ControlRequest, known bool) (*
 	return s.entry(tx, r.Target)
 }
 
-// text gives the input of a code that takes a string.
+// text decodes an input that is a string.
 func (x *controlOp) text() (string, error) {
 	s, n := proplist.Text(x.in)
 	if n == 0 {
@@ -198,15 +201,15 @@ func (x *controlOp) text() (string, error) {
 	return s, nil
 }
 
-// none is the answer of codes that say nothing but that they were done.
+// none implements a code that succeeds without output.
 func none(*controlOp) ([]byte, error) { return nil, nil }
 
-// refuse is the answer of codes for what this cluster does not have.
+// refuse implements a code for a feature that clusd lacks.
 func refuse(with win32.Status) func(*controlOp) ([]byte, error) {
 	return func(*controlOp) ([]byte, error) { return nil, with }
 }
 
-// said makes a code of a function that gives a string.
+// stringOutput implements a code whose output is a string.
 func stringOutput(of func(*controlOp) (string, error)) func(*controlOp) ([]byte, error) {
 	return func(x *controlOp) ([]byte, error) {
 		s, err := of(x)
@@ -214,7 +217,7 @@ func stringOutput(of func(*controlOp) (string, error)) func(*controlOp) ([]byte,
 	}
 }
 
-// counted makes a code of a function that gives a number.
+// dwordOutput implements a code whose output is a DWORD.
 func dwordOutput(of func(*controlOp) (uint32, error)) func(*controlOp) ([]byte, error) {
 	return func(x *controlOp) ([]byte, error) {
 		n, err := of(x)

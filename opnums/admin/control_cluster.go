@@ -26,7 +26,7 @@ func clusterControls() []controlRow {
 		{code: 0x07002101, name: "CLUSTER_GET_OS_AND_OS_VERSION_INFO", run: systemVersion},
 		{code: 0x070000d5, name: "CLUSTER_IS_READY_FOR_UPGRADE", run: readyForUpgrade},
 		{code: 0x074000ce, name: "CLUSTER_UPGRADE_CLUSTER_VERSION", run: upgradeVersion},
-		{code: 0x074000d2, name: "CLUSTER_CLEAR_UPGRADE_IN_PROGRESS", run: none}, // an upgrade is done when it is told
+		{code: 0x074000d2, name: "CLUSTER_CLEAR_UPGRADE_IN_PROGRESS", run: none}, // an upgrade is complete when its call returns
 		{code: 0x074000f2, name: "CLUSTER_SET_ACCOUNT_ACCESS", run: setAccountAccess},
 		{code: 0x0740030a, name: "CLUSTER_SET_DNS_DOMAIN", run: setDNSDomain},
 		{code: 0x07002ddd, name: "CLUSTER_ENUM_AFFINITY_RULE_NAMES", run: ruleNames}, // as in clusapi.h
@@ -34,7 +34,7 @@ func clusterControls() []controlRow {
 	}
 }
 
-// coreName is the resource that has the name of the cluster.
+// coreName returns the cluster name resource.
 func (s *Session) coreName(tx *clusdb.Tx) (*entry, error) {
 	id, err := tx.String(clusdb.Root, clusdb.ValNameResource)
 	if err != nil {
@@ -43,7 +43,7 @@ func (s *Session) coreName(tx *clusdb.Tx) (*entry, error) {
 	return s.lookup(tx, clusdb.ClassResource, id)
 }
 
-// clusterFullName is CLUSTER_GET_FQDN.
+// clusterFullName implements CLUSTER_GET_FQDN.
 func clusterFullName(x *controlOp) (string, error) {
 	name, err := clusdb.ClusterName(x.tx)
 	if err != nil {
@@ -65,8 +65,9 @@ const (
 	quorumLost       = 1
 )
 
-// voter is CLUSTER_CHECK_VOTER_EVICT, and without gone CLUSTER_CHECK_VOTER_DOWN: would the cluster go on without a node or the
-// quorum resource? Who names neither is told whether it does now.
+// voter implements CLUSTER_CHECK_VOTER_EVICT, or CLUSTER_CHECK_VOTER_DOWN if gone is false. The
+// output says whether the cluster would keep quorum without the named node or quorum resource.
+// Without input it says whether the cluster has quorum now.
 func voter(gone bool) func(*controlOp) (uint32, error) {
 	return func(x *controlOp) (uint32, error) {
 		var id string
@@ -77,7 +78,7 @@ func voter(gone bool) func(*controlOp) (uint32, error) {
 			}
 		}
 		if q, err := readQuorum(x.tx); err != nil || q.resource != "" && clusdb.SameName(id, q.resource) {
-			id = "" // the nodes alone remain
+			id = "" // only nodes vote
 			if err != nil {
 				return 0, err
 			}
@@ -107,7 +108,7 @@ func voter(gone bool) func(*controlOp) (uint32, error) {
 	}
 }
 
-// survives says whether the cluster goes on without a node.
+// survives reports whether the cluster keeps quorum without a node.
 func survives(q clusdb.Quorum, id string, gone bool) (bool, error) {
 	n, err := strconv.ParseUint(id, 10, 32)
 	if err != nil {
@@ -119,8 +120,8 @@ func survives(q clusdb.Quorum, id string, gone bool) (bool, error) {
 	return q.SurvivesDown(uint32(n)), nil
 }
 
-// systemVersion is CLUSTER_GET_OS_AND_OS_VERSION_INFO: an OS_AND_OS_VERSION_INFO ([MS-CMRP] 2.2.3.43) of the system that this server
-// stands for.
+// systemVersion implements CLUSTER_GET_OS_AND_OS_VERSION_INFO. It returns an OS_AND_OS_VERSION_INFO
+// ([MS-CMRP] 2.2.3.43) for this node's persona.
 func systemVersion(x *controlOp) ([]byte, error) {
 	name := "Windows Server"
 	for year, v := range clusdb.Personas() {
@@ -134,7 +135,8 @@ func systemVersion(x *controlOp) ([]byte, error) {
 	return proplist.AppendText(proplist.AppendText(out, name), version), nil
 }
 
-// upgradable says whether any node, and whether all nodes could work by the next major version.
+// upgradable returns the functional level, and whether some and whether all nodes support the next
+// one.
 func (x *controlOp) upgradable() (level uint32, some, all bool, err error) {
 	nodes, err := x.allNodes(x.tx)
 	if err != nil {
@@ -151,7 +153,7 @@ func (x *controlOp) upgradable() (level uint32, some, all bool, err error) {
 	return level, some, all, nil
 }
 
-// readyForUpgrade is CLUSTER_IS_READY_FOR_UPGRADE.
+// readyForUpgrade implements CLUSTER_IS_READY_FOR_UPGRADE.
 func readyForUpgrade(x *controlOp) ([]byte, error) {
 	_, _, all, err := x.upgradable()
 	if err == nil && !all {
@@ -160,13 +162,13 @@ func readyForUpgrade(x *controlOp) ([]byte, error) {
 	return nil, err
 }
 
-// What CLUSTER_UPGRADE_CLUSTER_VERSION is asked for.
+// Operations of CLUSTER_UPGRADE_CLUSTER_VERSION.
 const (
 	upgradeCheck   = 1
 	upgradePerform = 2
 )
 
-// upgradeVersion is CLUSTER_UPGRADE_CLUSTER_VERSION.
+// upgradeVersion implements CLUSTER_UPGRADE_CLUSTER_VERSION.
 func upgradeVersion(x *controlOp) ([]byte, error) {
 	if len(x.in) < 4 {
 		return nil, win32.ErrInvalidData
@@ -192,7 +194,7 @@ func upgradeVersion(x *controlOp) ([]byte, error) {
 	}
 	level++
 	major := clusdb.EncodeDWord(level)
-	if x.outputSize < 4 { // the client is told so, and asks again
+	if x.outputSize < 4 { // the client gets ERROR_MORE_DATA and retries, so change nothing yet
 		return major, nil
 	}
 	minor := uint32(0xffff)
@@ -201,14 +203,14 @@ func upgradeVersion(x *controlOp) ([]byte, error) {
 			minor = min(minor, n.Highest&0xffff)
 		}
 	}
-	if minor == 0xffff { // every node is of a still later version: its minor number is not known here
+	if minor == 0xffff { // all nodes are newer still, so the level's minor version is unknown
 		minor = 0
 	}
 	return major, errors.Join(
 		x.tx.SetDWord(clusdb.Root, clusdb.ValFunctionalLevel, level), x.tx.SetDWord(clusdb.Root, clusdb.ValUpgradeVersion, minor))
 }
 
-// setAccountAccess is CLUSTER_SET_ACCOUNT_ACCESS.
+// setAccountAccess implements CLUSTER_SET_ACCOUNT_ACCESS.
 func setAccountAccess(x *controlOp) ([]byte, error) {
 	list, err := proplist.Parse(x.in)
 	if err != nil {
@@ -257,14 +259,15 @@ func accountAccess(list []proplist.Property) (account sd.SID, mask sd.Mask, how 
 	case kind > deleteEntries, kind != deleteEntries && (access == 0 || access > noAccess):
 		return account, 0, 0, win32.ErrInvalidParameter
 	case kind == 0 && access != noAccess:
-		return account, mask | sd.ClusterRead, sd.Allow, nil // Change without Read would be no access at all
+		return account, mask | sd.ClusterRead, sd.Allow, nil // Change without Read would grant nothing
 	case kind == 1:
-		return account, cmp.Or(mask, sd.ClusterAll), sd.Deny, nil // no access is denying all
+		return account, cmp.Or(mask, sd.ClusterAll), sd.Deny, nil // "no access" denies everything
 	}
 	return account, 0, sd.Audit, nil
 }
 
-// setDNSDomain is CLUSTER_SET_DNS_DOMAIN. The resource's type shows DnsZone as DnsSuffix whenever it comes online, so it is both.
+// setDNSDomain implements CLUSTER_SET_DNS_DOMAIN. It sets both DnsZone and DnsSuffix, because the
+// resource type copies the first to the second when it comes online.
 func setDNSDomain(x *controlOp) ([]byte, error) {
 	suffix, err := x.text()
 	if err != nil {
@@ -285,7 +288,7 @@ func setDNSDomain(x *controlOp) ([]byte, error) {
 	return nil, errors.Join(x.tx.SetString(key, zone, suffix), x.tx.SetString(key, clusdb.ValDNSSuffix, suffix))
 }
 
-// ruleNames is CLUSTER_ENUM_AFFINITY_RULE_NAMES.
+// ruleNames implements CLUSTER_ENUM_AFFINITY_RULE_NAMES.
 func ruleNames(x *controlOp) ([]byte, error) {
 	cat, err := x.catalog(x.tx, clusdb.ClassAffinityRule)
 	if err != nil {

@@ -9,11 +9,12 @@ import (
 	"clusd/opnums/property"
 )
 
-// faultDomains are the kinds of fault domains (CLUSTER_FAULT_DOMAIN_ENUM_TYPE, [MS-CMRP] 2.2.2.28), as nodes name theirs: "Rack:7".
+// faultDomains maps CLUSTER_FAULT_DOMAIN_ENUM_TYPE ([MS-CMRP] 2.2.2.28) to the prefixes in a node's
+// FaultDomain property, as in "Rack:7".
 var faultDomains = map[uint32]string{1000: "Site", 2000: "Rack", 3000: "Chassis", 4000: "Node", 5000: "Enclosure"}
 
-// nodesInDomain is RESOURCE_GET_NODES_IN_FD: the nodes in the fault domain of the one that hosts the resource, as bits; all nodes where
-// that is in no domain of the kind.
+// nodesInDomain implements RESOURCE_GET_NODES_IN_FD. It returns a bit mask of the nodes in the same
+// fault domain as the resource's host, or of all nodes if the host is in no domain of that kind.
 func nodesInDomain(x *controlOp) ([]byte, error) {
 	if len(x.in) != 4 || binary.LittleEndian.Uint32(x.in) == 0 {
 		return property.EncodeUint64(math.MaxUint64), nil
@@ -48,7 +49,7 @@ func nodesInDomain(x *controlOp) ([]byte, error) {
 	return property.EncodeUint64(bits), nil
 }
 
-// domainOf names the fault domain of a kind that a node is in; "" when it is in none.
+// domainOf returns the name of a node's fault domain of the given kind, or "" if it has none.
 func domainOf(tx *clusdb.Tx, n clusdb.Node, kind string) (string, error) {
 	if kind == faultDomains[4000] {
 		return n.Name, nil

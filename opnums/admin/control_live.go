@@ -15,34 +15,38 @@ import (
 	"clusd/opnums/win32"
 )
 
-// Codes of this server alone, in the range that the specification leaves to users ([MS-CMRP] 3.1.4.3). Those that resources and types have,
-// too, have both bits of users: makers of types get one or the other (forMakers).
+// Control codes that only clusd has, in the range reserved for users ([MS-CMRP] 3.1.4.3). Codes for
+// resources and types set both user bits, because vendors of types use one or the other; see
+// isVendorCode.
 const (
-	ControlAsk             = 0x07200401 // cluster: a question about decisions, and its answer, in JSON (engine.Question, engine.Answer)
+	ControlAsk             = 0x07200401 // cluster: takes an engine.Question and returns an engine.Answer, in JSON
 	ControlSetLocked       = 0x01e00402 // resource: a DWORD turns locked mode on or off
-	ControlClearQuarantine = 0x04600402 // node: may host groups again
-	ControlCancelDrain     = 0x04600406 // node: keeps what it still has, and stays paused
+	ControlClearQuarantine = 0x04600402 // node: lets the node host groups again
+	ControlCancelDrain     = 0x04600406 // node: keeps its remaining groups and stays paused
 )
 
-// Codes of this server alone for all objects but group sets; the octet of the object is to be added. They take a list of properties as
-// SET_{COMMON,PRIVATE}_PROPERTIES do, and answer with a string: why that would be refused, or nothing.
+// Control codes that only clusd has, for every class except group sets. Add ControlObject in the
+// top byte. The input is a property list as for SET_{COMMON,PRIVATE}_PROPERTIES. The output is the
+// reason why the list would be refused, or an empty string.
 const (
 	ControlExplainCommon  = 0x00a00409
 	ControlExplainPrivate = 0x00a0040d
 )
 
-// user is the bit of codes that the specification leaves to users.
+// userCodeBit marks the control codes that the specification reserves for users.
 const userCodeBit = 0x00200000
 
-// forMakers says whether the handler of a resource or type is free to define a code. Such are made by CLUSCTL_USER_CODE of clusapi.h: for any
-// object from CLUS_OBJECT_USER on, or for the one that is asked with the bit of users, which the macro of older SDKs shifts by two.
+// isVendorCode reports whether a resource type may define the code itself. CLUSCTL_USER_CODE in
+// clusapi.h builds such codes. Their object byte is CLUS_OBJECT_USER or higher, or it matches the
+// class and the user bit is set. The macro in older SDKs shifts that bit left by two.
 func isVendorCode(class clusdb.Class, code uint32) bool {
 	const objectUser = 0x80
 	object := code >> 24
 	return object >= objectUser || object == uint32(ControlObject(class)) && code&(userCodeBit|userCodeBit<<2) != 0
 }
 
-// request makes a code of a request to the engine; fill says of the input what it asks for, nil: nothing.
+// request implements a code that sends a request to the engine. The optional fill completes the
+// request from the input.
 func request(kind failover.RequestKind, fill func(*controlOp, *failover.Request) error) controlRow {
 	return controlRow{
 		run: func(x *controlOp) ([]byte, error) {
@@ -67,15 +71,15 @@ func request(kind failover.RequestKind, fill func(*controlOp, *failover.Request)
 	}
 }
 
-// handled makes a code of one that the handler of a resource or type answers, for types that can have such a code. Those of third parties may
-// have any.
+// handledByType implements a code that the resource type's handler answers. fits selects the
+// built-in types that have the code; third-party types may have any code.
 func handledByType(fits func(knownType) bool) controlRow {
 	return controlRow{
 		run: func(x *controlOp) ([]byte, error) {
 			if t := x.types.of(x.typeName()); t.Name != "" && !fits(t) {
 				return nil, win32.ErrInvalidFunction
 			}
-			if x.via != nil { // the node that shall answer
+			if x.via != nil { // the caller chose the node
 				n, err := x.node(x.tx, *x.via)
 				x.host = n.ID
 				return nil, err
@@ -87,7 +91,7 @@ func handledByType(fits func(knownType) bool) controlRow {
 			if err != nil {
 				return nil, err
 			}
-			n, err := x.owner(x.tx, g) // also of a resource that is so new that the engine has not placed it
+			n, err := x.owner(x.tx, g) // works even if the engine has not placed the group yet
 			x.host = n.ID
 			return nil, err
 		},
@@ -110,8 +114,9 @@ func handledByType(fits func(knownType) bool) controlRow {
 	}
 }
 
-// validated is RESOURCE_TYPE_VALIDATE_PATH and RESOURCE_TYPE_GEN_APP_VALIDATE_DIRECTORY: the code of the type looks at the path, on the node
-// that answers. That of a witness comes in a list of properties ([MS-CMRP] 3.1.4.3.2.23).
+// validated implements RESOURCE_TYPE_VALIDATE_PATH and RESOURCE_TYPE_GEN_APP_VALIDATE_DIRECTORY.
+// The type's handler checks the path on the answering node. The path of a file share witness comes
+// in a property list ([MS-CMRP] 3.1.4.3.2.23).
 func validated(fits func(knownType) bool) controlRow {
 	row := handledByType(fits)
 	node := row.run
@@ -136,19 +141,19 @@ func validated(fits func(knownType) bool) controlRow {
 	return row
 }
 
-// at gives a row its code and the name of that.
+// at sets the code and the name of a row.
 func (r controlRow) at(code uint32, name string) controlRow {
 	r.code, r.name = code, name
 	return r
 }
 
-// forAll makes a row take All: its code lacks the bit that says so.
+// forAll makes a row require LevelAll although its code lacks the ControlModifies bit.
 func (r controlRow) forAll() controlRow {
 	r.all = true
 	return r
 }
 
-// Which types have a code.
+// Predicates that select the types that have a code.
 
 func anyType(knownType) bool { return true }
 
@@ -168,7 +173,7 @@ func genericAppType(t knownType) bool { return isType(t, "Generic Application") 
 
 func isType(t knownType, names ...string) bool { return contains(names, t.Name) }
 
-// stateChangeTime is {RESOURCE,GROUP}_GET_STATE_CHANGE_TIME: when the state last changed.
+// stateChangeTime implements {RESOURCE,GROUP}_GET_STATE_CHANGE_TIME.
 func stateChangeTime(x *controlOp) ([]byte, error) {
 	var since, now time.Duration
 	err := x.View(func(tx *clusdb.Tx) (err error) {
@@ -191,18 +196,20 @@ func stateChangeTime(x *controlOp) ([]byte, error) {
 	return property.EncodeUint64(property.FileTime(at)), err
 }
 
-// toldTimes has the times that clients were told, by cluster time: a client may compare them to see whether a state has changed.
+// reportedTimes caches the wall-clock times reported for cluster times. They must be stable,
+// because clients compare them to detect a state change.
 type reportedTimes struct {
 	mu   sync.Mutex // guards the following
 	m    map[time.Duration]time.Time
-	past []engine.Entry // newest first, as they were when last asked for
+	past []engine.Entry // the history as last fetched, newest first
 }
 
-// maxToldTimes bounds the cache.
+// maxReportedTimes limits the size of the cache.
 const maxReportedTimes = 4096
 
-// clockAt is what clocks showed at a cluster time. Cluster time stands still without a leader, so it is counted from the last decision
-// before, of which the history has both times. now is a cluster time that has passed, for a cluster that has decided nothing yet.
+// clockAt converts a cluster time to wall-clock time. Cluster time stops while there is no leader,
+// so the result is computed from the nearest earlier decision, for which the history has both
+// times. If the history is empty, now is taken as the current cluster time.
 func (s *Session) clockAt(at, now time.Duration) (time.Time, error) {
 	told := &s.controls.times
 	told.mu.Lock()
@@ -231,7 +238,7 @@ func (s *Session) clockAt(at, now time.Duration) (time.Time, error) {
 	}
 	told.mu.Lock()
 	defer told.mu.Unlock()
-	if t, ok = told.m[at]; ok { // another call was faster
+	if t, ok = told.m[at]; ok { // a concurrent call has stored it
 		return t, nil
 	}
 	if told.m == nil || len(told.m) >= maxReportedTimes {
@@ -241,17 +248,19 @@ func (s *Session) clockAt(at, now time.Duration) (time.Time, error) {
 	return told.m[at], nil
 }
 
-// Maintenance modes (MAINTENANCE_MODE_TYPE, [MS-CMRP] 2.2.2.6), and the structures that tell of them (2.2.3.14, 2.2.3.15).
+// Maintenance modes (MAINTENANCE_MODE_TYPE, [MS-CMRP] 2.2.2.6), and the sizes and the signature of
+// their structures (2.2.3.14, 2.2.3.15).
 const (
-	MaintenanceNoHealth   = 1 // also that of the simple mode
+	MaintenanceNoHealth   = 1 // also the value of the simple mode
 	maintenanceUncluster  = 3
 	maintenanceInfo       = 4
 	maintenanceInfoEx     = 16
 	maintenanceExtendedID = 0xabbaf00f
 )
 
-// queryMaintenance is RESOURCE_QUERY_MAINTENANCE_MODE: the size of the client's buffer says which structure it wants. Earlier versions stored
-// modes that they did not carry out: what holds is the one that there is.
+// queryMaintenance implements RESOURCE_QUERY_MAINTENANCE_MODE. The size of the client's buffer
+// selects the structure. Earlier releases stored modes that they did not implement; these are
+// reported as MaintenanceNoHealth, which is the mode in effect.
 func queryMaintenance(x *controlOp) ([]byte, error) {
 	if !storageType(x.types.of(x.kind)) {
 		return nil, win32.ErrInvalidFunction
@@ -261,7 +270,7 @@ func queryMaintenance(x *controlOp) ([]byte, error) {
 		return nil, err
 	}
 	mode := min(live.Maintenance, MaintenanceNoHealth)
-	out := binary.LittleEndian.AppendUint32(nil, mode) // which is also the number for yes
+	out := binary.LittleEndian.AppendUint32(nil, mode) // the mode doubles as the BOOL
 	if x.outputSize < maintenanceInfoEx {
 		return out, nil
 	}
@@ -271,8 +280,9 @@ func queryMaintenance(x *controlOp) ([]byte, error) {
 	return out, nil
 }
 
-// setMaintenance is RESOURCE_SET_MAINTENANCE_MODE. The modes that unmount the disk below a resource that stays online are refused, as by a disk
-// that does not support them: who was told that it is unmounted would write to it.
+// setMaintenance implements RESOURCE_SET_MAINTENANCE_MODE. It refuses the modes that unmount the
+// disk while the resource stays online, as a disk without support for them would. A client that
+// believed the disk to be unmounted would write to it.
 func setMaintenance(x *controlOp, r *failover.Request) error {
 	if !storageType(x.types.of(x.kind)) {
 		return win32.ErrInvalidFunction
@@ -283,9 +293,9 @@ func setMaintenance(x *controlOp, r *failover.Request) error {
 	case len(x.in) < maintenanceInfo:
 		return win32.ErrInvalidData
 	case word(0) == 0:
-	case !extended && len(x.in) == maintenanceInfoEx && word(1) > MaintenanceNoHealth && word(1) <= maintenanceUncluster: // without its signature
+	case !extended && len(x.in) == maintenanceInfoEx && word(1) > MaintenanceNoHealth && word(1) <= maintenanceUncluster: // the extended structure without its signature
 		return win32.ErrInvalidData
-	case !extended: // data for the type's own code may follow (CLUS_SET_MAINTENANCE_MODE_INPUT of clusapi.h)
+	case !extended: // data for the handler may follow (CLUS_SET_MAINTENANCE_MODE_INPUT in clusapi.h)
 		r.Value = MaintenanceNoHealth
 	case word(1) < MaintenanceNoHealth || word(1) > maintenanceUncluster:
 		return win32.ErrInvalidParameter
@@ -306,7 +316,7 @@ func setLocked(x *controlOp, r *failover.Request) error {
 	return nil
 }
 
-// question has the engine answer, which may take much computing.
+// question passes a question to the engine. Answering can take a lot of CPU time.
 func (s *Session) question(q []byte) ([]byte, error) {
 	if err := s.client.TakeTurn(); err != nil {
 		return nil, err
@@ -314,7 +324,7 @@ func (s *Session) question(q []byte) ([]byte, error) {
 	return s.engine.Ask(s.ctx, q)
 }
 
-// askEngine is ControlAsk.
+// askEngine implements ControlAsk.
 func askEngine(x *controlOp) ([]byte, error) {
 	answer, err := x.question(x.in)
 	if errors.Is(err, engine.ErrQuestion) {

@@ -14,8 +14,8 @@ import (
 	"clusd/opnums/win32"
 )
 
-// ownControls are the codes that not all classes have. Codes of which the table of a method prints another value than is regular are
-// there with both.
+// ownControls returns the codes that are specific to a class. Where the specification prints an
+// irregular value for a code, both that and the regular value are listed.
 func ownControls(class clusdb.Class) []controlRow {
 	name := stringOutput(func(x *controlOp) (string, error) { return x.name, nil })
 	nothing := dwordOutput(func(*controlOp) (uint32, error) { return 0, nil })
@@ -31,7 +31,7 @@ func ownControls(class clusdb.Class) []controlRow {
 			{code: 0x03000029, name: "GROUP_GET_NAME", run: name},
 			{code: 0x0300228d, name: "GROUP_CHECK_FOR_STABLE_ONLINE_OR_TERMINAL_FAILED", run: dwordOutput(stability)},
 			{code: 0x03002d5d, name: "GROUP_GET_STATE_CHANGE_TIME", run: none, then: stateChangeTime},
-			// In clusapi.h these two have the octet of group sets.
+			// In clusapi.h these two have the object byte of group sets.
 			{code: 0x08002d7d, name: "GROUP_GET_PROVIDER_GROUPS", run: listNames(clusdb.ClassGroup, providers)},
 			{code: 0x08002d81, name: "GROUP_GET_PROVIDER_GROUPSETS", run: listNames(clusdb.ClassGroupSet, providerSet)},
 			{code: 0x03402d86, name: "GROUP_SET_CCF_FROM_MASTER", run: setTwoProperties},
@@ -85,7 +85,7 @@ func resourceControls(name func(*controlOp) ([]byte, error)) []controlRow {
 		{code: 0x014000a6, name: "RESOURCE_DELETE_REGISTRY_CHECKPOINT", run: deleteCheckpoint(clusdb.KeyRegSync)},
 		addCheckpoint(clusdb.KeyCryptoSync).at(0x014000ae, "RESOURCE_ADD_CRYPTO_CHECKPOINT"),
 		{code: 0x014000b2, name: "RESOURCE_DELETE_CRYPTO_CHECKPOINT", run: deleteCheckpoint(clusdb.KeyCryptoSync)},
-		addCheckpoint(clusdb.KeyRegSync).at(0x014000be, "RESOURCE_ADD_REGISTRY_CHECKPOINT_64BIT"), // there is one registry, of any width
+		addCheckpoint(clusdb.KeyRegSync).at(0x014000be, "RESOURCE_ADD_REGISTRY_CHECKPOINT_64BIT"), // 32-bit and 64-bit share one registry
 		addCheckpoint(clusdb.KeyRegSync).at(0x014000c2, "RESOURCE_ADD_REGISTRY_CHECKPOINT_32BIT"),
 		{code: checkpoint.CheckCode, run: none, then: checkpointObjection, all: true},
 		upgradeDLL(),
@@ -96,10 +96,11 @@ func resourceControls(name func(*controlOp) ([]byte, error)) []controlRow {
 		{code: 0x01001fad, name: "RESOURCE_GET_RELATED_RESOURCE_NAMES", run: relatedResources},
 		{code: 0x01002de1, name: "RESOURCE_GET_NODES_IN_FD", run: nodesInDomain, exactBuffer: true},
 		{code: 0x07002125, name: "RESOURCE_NETNAME_CHECK_AD_STATE", run: directoryState},
-		{code: 0x01000185, name: "RESOURCE_NETNAME_RESET_VCO", run: refuse(win32.ErrInvalidFunction), all: true}, // names have no accounts
+		{code: 0x01000185, name: "RESOURCE_NETNAME_RESET_VCO", run: refuse(win32.ErrInvalidFunction), all: true}, // network names have no computer accounts
 		request(failover.RequestSetMaintenance, setMaintenance).at(0x014001e6, "RESOURCE_SET_MAINTENANCE_MODE"),
 		request(failover.RequestSetLocked, setLocked).at(ControlSetLocked, ""),
-		// Migrations of virtual machines, of Windows Server 2008 R2 alone. Makers who count their codes from 1 have the same.
+		// Only Windows Server 2008 R2 has these codes for migration. Vendors that number their
+		// codes from 1 use the same values.
 		handledByType(foreignType).at(0x01600004, "RESOURCE_VM_START_MIGRATION"),
 		handledByType(foreignType).at(0x01600008, "RESOURCE_VM_CANCEL_MIGRATION"),
 
@@ -128,24 +129,24 @@ func restypeControls() []controlRow {
 		{code: 0x02000195, name: "RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS", run: noDisks},
 		{code: 0x020001f5, name: "RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS_EX", run: noDisks},
 		{code: 0x020001ed, name: "RESOURCE_TYPE_STORAGE_GET_DRIVELETTERS", run: ofStorage(dwordOutput(func(*controlOp) (uint32, error) { return freeLetters, nil }))},
-		{code: 0x02000201, name: "RESOURCE_TYPE_STORAGE_REMAP_DRIVELETTER", run: refuse(win32.ErrInvalidFunction), all: true}, // no disk has a letter to change
-		{code: 0x0240020e, name: "RESOURCE_TYPE_STORAGE_RELEASE_OWNERSHIP", run: ofStorage(none)},                             // nothing here keeps programs off a disk
+		{code: 0x02000201, name: "RESOURCE_TYPE_STORAGE_REMAP_DRIVELETTER", run: refuse(win32.ErrInvalidFunction), all: true}, // disks have no drive letters
+		{code: 0x0240020e, name: "RESOURCE_TYPE_STORAGE_RELEASE_OWNERSHIP", run: ofStorage(none)},                             // clusd does not lock disks
 		{code: 0x02000229, name: "RESOURCE_TYPE_STORAGE_IS_CSV_FILE", run: refuse(win32.ErrClusterNotSharedVolume)},
 		{code: 0x01000229, name: "RESOURCE_TYPE_STORAGE_IS_CSV_FILE", run: refuse(win32.ErrClusterNotSharedVolume)},
 		{code: 0x02000235, name: "RESOURCE_TYPE_NETNAME_VALIDATE_NETNAME", run: validateNetworkName},
-		{code: 0x02000205, name: "RESOURCE_TYPE_STORAGE_GET_DISKID", run: refuse(win32.ErrInvalidFunction)},     // no disk is offered,
-		{code: 0x02000209, name: "RESOURCE_TYPE_STORAGE_IS_CLUSTERABLE", run: refuse(win32.ErrInvalidFunction)}, // so none has an id by which to ask for it
+		{code: 0x02000205, name: "RESOURCE_TYPE_STORAGE_GET_DISKID", run: refuse(win32.ErrInvalidFunction)},     // no disks are offered,
+		{code: 0x02000209, name: "RESOURCE_TYPE_STORAGE_IS_CLUSTERABLE", run: refuse(win32.ErrInvalidFunction)}, // so there are no disk IDs
 		validated(validatedType).at(0x02000231, "RESOURCE_TYPE_VALIDATE_PATH"),
 		validated(genericAppType).at(0x02000239, "RESOURCE_TYPE_GEN_APP_VALIDATE_DIRECTORY"),
 	}
 }
 
-// characteristics is {RESOURCE,RESOURCE_TYPE}_GET_CHARACTERISTICS.
+// characteristics implements {RESOURCE,RESOURCE_TYPE}_GET_CHARACTERISTICS.
 func characteristics(x *controlOp) (uint32, error) {
 	return x.types.of(x.typeName()).Characteristics, nil
 }
 
-// typeName is the type that the object is, or is of.
+// typeName returns the name of the resource type, or of the resource's type.
 func (x *controlOp) typeName() string {
 	if x.class == clusdb.ClassResourceType {
 		return x.id
@@ -153,10 +154,11 @@ func (x *controlOp) typeName() string {
 	return x.kind
 }
 
-// flags is GET_FLAGS of what has some.
+// flags implements GET_FLAGS.
 func flags(x *controlOp) (uint32, error) { return x.tx.DWord(x.key, clusdb.ValFlags, 0) }
 
-// classInfo is {RESOURCE,RESOURCE_TYPE}_GET_CLASS_INFO: a CLUS_RESOURCE_CLASS_INFO ([MS-CMRP] 2.2.3.7).
+// classInfo implements {RESOURCE,RESOURCE_TYPE}_GET_CLASS_INFO: a CLUS_RESOURCE_CLASS_INFO
+// ([MS-CMRP] 2.2.3.7).
 func classInfo(x *controlOp) ([]byte, error) {
 	t := x.types.of(x.typeName())
 	return classBytes(t.Class, t.Subclass), nil
@@ -166,7 +168,7 @@ func classBytes(class, subclass uint32) []byte {
 	return binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(nil, class), subclass)
 }
 
-// requiredDependencies is {RESOURCE,RESOURCE_TYPE}_GET_REQUIRED_DEPENDENCIES.
+// requiredDependencies implements {RESOURCE,RESOURCE_TYPE}_GET_REQUIRED_DEPENDENCIES.
 func requiredDependencies(x *controlOp) ([]byte, error) {
 	const anySubclass = 0
 	needs := x.types.of(x.typeName()).needs
@@ -180,7 +182,7 @@ func requiredDependencies(x *controlOp) ([]byte, error) {
 	return proplist.AppendValues(nil, list), nil
 }
 
-// arbitrationTimeout is RESOURCE_TYPE_GET_ARB_TIMEOUT, in seconds.
+// arbitrationTimeout implements RESOURCE_TYPE_GET_ARB_TIMEOUT, in seconds.
 func arbitrationTimeout(x *controlOp) (uint32, error) {
 	if x.types.of(x.id).Characteristics&charQuorum == 0 {
 		return 0, win32.ErrInvalidFunction
@@ -189,7 +191,7 @@ func arbitrationTimeout(x *controlOp) (uint32, error) {
 	return x.tx.DWord(clusdb.Root, "QuorumArbitrationTimeMax", byDefault)
 }
 
-// resourceFormats is RESOURCE_TYPE_GET_{COMMON,PRIVATE}_RESOURCE_PROPERTY_FMTS.
+// resourceFormats implements RESOURCE_TYPE_GET_{COMMON,PRIVATE}_RESOURCE_PROPERTY_FMTS.
 func resourceFormats(of func(*controlOp) *property.Schema) func(*controlOp) ([]byte, error) {
 	return func(x *controlOp) ([]byte, error) { return property.Formats(of(x).Writable()), nil }
 }
@@ -198,15 +200,16 @@ func commonOfResources(x *controlOp) *property.Schema { return x.schemas.Common(
 
 func privateOfResources(x *controlOp) *property.Schema { return x.privateOf(x.id) }
 
-// noDisks is RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS: this server offers none.
+// noDisks implements RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS. clusd offers no disks.
 func noDisks(x *controlOp) ([]byte, error) {
 	return ofStorage(func(*controlOp) ([]byte, error) { return proplist.AppendValues(nil, nil), nil })(x)
 }
 
-// freeLetters is what RESOURCE_TYPE_STORAGE_GET_DRIVELETTERS says where no disk has a letter: A is the lowest bit.
+// freeLetters is the output of RESOURCE_TYPE_STORAGE_GET_DRIVELETTERS when all letters are free.
+// The lowest bit is A.
 const freeLetters = 1<<26 - 1
 
-// ofStorage makes a code of resource types one of those of disks.
+// ofStorage restricts a resource type code to storage types.
 func ofStorage(run func(*controlOp) ([]byte, error)) func(*controlOp) ([]byte, error) {
 	return func(x *controlOp) ([]byte, error) {
 		if !storageType(x.types.of(x.id)) {
@@ -216,7 +219,8 @@ func ofStorage(run func(*controlOp) ([]byte, error)) func(*controlOp) ([]byte, e
 	}
 }
 
-// relatedResources is RESOURCE_GET_RELATED_RESOURCE_NAMES: which others are validated with this one. None is.
+// relatedResources implements RESOURCE_GET_RELATED_RESOURCE_NAMES. The list of resources to
+// validate together with this one is always empty.
 func relatedResources(x *controlOp) ([]byte, error) {
 	state, err := x.resourceState(x.tx, x.entry)
 	if err == nil && state != failover.ResourceOnline {
@@ -225,7 +229,8 @@ func relatedResources(x *controlOp) ([]byte, error) {
 	return clusdb.EncodeMultiSZ(nil), err
 }
 
-// directoryState is RESOURCE_NETNAME_CHECK_AD_STATE: names are in DNS, and no directory is asked about them.
+// directoryState implements RESOURCE_NETNAME_CHECK_AD_STATE. clusd registers names only in DNS and
+// never contacts Active Directory for them.
 func directoryState(x *controlOp) ([]byte, error) {
 	const noDirectory = 1 // NETNAME_CHECK_AD_STATE_FLAGS_NO_DCS
 	if !netNameType(x.types.of(x.kind)) {
@@ -234,7 +239,7 @@ func directoryState(x *controlOp) ([]byte, error) {
 	return clusdb.EncodeDWord(noDirectory), nil
 }
 
-// setTwoProperties is GROUP_SET_CCF_FROM_MASTER: SET_COMMON_PROPERTIES of exactly two.
+// setTwoProperties implements GROUP_SET_CCF_FROM_MASTER, which sets exactly two common properties.
 func setTwoProperties(x *controlOp) ([]byte, error) {
 	list, err := proplist.Parse(x.in)
 	if err == nil && len(list) != 2 {
@@ -246,7 +251,7 @@ func setTwoProperties(x *controlOp) ([]byte, error) {
 	return setProperties(property.Common)(x)
 }
 
-// validateNetworkName is RESOURCE_TYPE_NETNAME_VALIDATE_NETNAME.
+// validateNetworkName implements RESOURCE_TYPE_NETNAME_VALIDATE_NETNAME.
 func validateNetworkName(x *controlOp) ([]byte, error) {
 	if !clusdb.SameName(x.id, TypeNetworkName) {
 		return nil, win32.ErrInvalidFunction
@@ -258,14 +263,14 @@ func validateNetworkName(x *controlOp) ([]byte, error) {
 	return nil, err
 }
 
-// validHost says whether a name can be that of a host: a label of DNS, of any letters.
+// validHost reports whether name is a valid host name: one DNS label, in any alphabet.
 func validHost(name string) bool {
 	return name != "" && !strings.ContainsAny(name, " .,~:!@#$%^&'(){}_\"/\\[]|;<>+=?*\t\r\n\x00") &&
 		!strings.HasPrefix(name, "-") && !strings.HasSuffix(name, "-")
 }
 
-// stability is GROUP_CHECK_FOR_STABLE_ONLINE_OR_TERMINAL_FAILED. The text prints the number of ERROR_RESMON_ONLINE_FAILED for
-// ERROR_IO_PENDING, too.
+// stability implements GROUP_CHECK_FOR_STABLE_ONLINE_OR_TERMINAL_FAILED. The specification
+// misprints the number of ERROR_IO_PENDING as that of ERROR_RESMON_ONLINE_FAILED.
 func stability(x *controlOp) (uint32, error) {
 	const onlineFailed = 0x139a
 	live, err := x.liveGroup(x.tx, x.entry)
@@ -278,7 +283,8 @@ func stability(x *controlOp) (uint32, error) {
 	return onlineFailed, err
 }
 
-// listNames makes a code of a function that gives ids: their names, as a list of strings.
+// listNames implements a code whose output is the names of the objects whose IDs the function of
+// returns.
 func listNames(class clusdb.Class, of func(*clusdb.Tx, *entry) ([]string, error)) func(*controlOp) ([]byte, error) {
 	return func(x *controlOp) ([]byte, error) {
 		ids, err := of(x.tx, x.entry)
@@ -299,15 +305,16 @@ func listNames(class clusdb.Class, of func(*clusdb.Tx, *entry) ([]string, error)
 	}
 }
 
-// noProviders is what groups a group set depends on: sets depend on sets.
+// noProviders returns no groups, because a group set depends only on other sets.
 func noProviders(*clusdb.Tx, *entry) ([]string, error) { return nil, nil }
 
-// behind makes a string of the id in a value: the name of the object.
+// referencedName returns a function that looks up the name of the object whose ID is stored in a
+// value.
 func referencedName(value string, class clusdb.Class) func(*controlOp) (string, error) {
 	return func(x *controlOp) (string, error) { return x.referencedName(x.tx, x.entry, value, class) }
 }
 
-// networkName is RESOURCE_GET_NETWORK_NAME.
+// networkName implements RESOURCE_GET_NETWORK_NAME.
 func networkName(x *controlOp) (string, error) {
 	if !clusdb.SameName(x.kind, TypeNetworkName) {
 		return "", win32.ErrInvalidFunction
@@ -315,7 +322,7 @@ func networkName(x *controlOp) (string, error) {
 	return x.shortName(x.tx, x.entry)
 }
 
-// dnsName is RESOURCE_GET_DNS_NAME.
+// dnsName implements RESOURCE_GET_DNS_NAME.
 func dnsName(x *controlOp) (string, error) {
 	if !clusdb.SameName(x.kind, TypeNetworkName) && !clusdb.SameName(x.kind, TypeDistributedName) {
 		return "", win32.ErrInvalidFunction
@@ -323,7 +330,7 @@ func dnsName(x *controlOp) (string, error) {
 	return x.fullName(x.tx, x.entry)
 }
 
-// netName gives a private value of a Network Name resource, or else that of its type.
+// netName returns a private value of a Network Name resource, falling back to that of its type.
 func (*Cluster) netName(tx *clusdb.Tx, r *entry, value string) (string, error) {
 	for _, object := range []string{clusdb.KeyResources + `\` + r.id, clusdb.KeyResourceTypes + `\` + r.kind} {
 		key, err := tx.OpenKey(clusdb.Root, object+`\`+clusdb.KeyParameters)
@@ -338,7 +345,8 @@ func (*Cluster) netName(tx *clusdb.Tx, r *entry, value string) (string, error) {
 	return "", nil
 }
 
-// shortName gives the NetBIOS name of a Network Name resource. Clients may set but one of the two names that it has.
+// shortName returns the NetBIOS name of a Network Name resource. If only the DNS name is set, it is
+// derived from that.
 func (c *Cluster) shortName(tx *clusdb.Tx, r *entry) (string, error) {
 	name, err := c.netName(tx, r, clusdb.ValName)
 	if err != nil || name != "" {
@@ -348,7 +356,7 @@ func (c *Cluster) shortName(tx *clusdb.Tx, r *entry) (string, error) {
 	return engine.NetBIOSName(name), err
 }
 
-// fullName gives the name of a Network Name resource in DNS, as it is registered there.
+// fullName returns the name under which a Network Name resource is registered in DNS.
 func (c *Cluster) fullName(tx *clusdb.Tx, r *entry) (string, error) {
 	name, err := c.netName(tx, r, clusdb.ValDNSName)
 	if err == nil && name == "" {
@@ -360,7 +368,7 @@ func (c *Cluster) fullName(tx *clusdb.Tx, r *entry) (string, error) {
 	return c.qualified(tx, r, name)
 }
 
-// qualified gives a name with the suffix that a Network Name resource has in DNS, which may end with the dot of the root.
+// qualified appends the DNS suffix of a Network Name resource to name, without a trailing dot.
 func (c *Cluster) qualified(tx *clusdb.Tx, r *entry, name string) (string, error) {
 	suffix, err := c.netName(tx, r, clusdb.ValDNSSuffix)
 	if suffix = strings.TrimSuffix(suffix, "."); err != nil || suffix == "" {

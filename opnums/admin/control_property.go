@@ -58,7 +58,7 @@ const (
 	controlSetPrivate         uint32 = 0x00400086
 )
 
-// properties is the object of a code for the property engine.
+// properties returns the properties of the control code's target.
 func (x *controlOp) properties() (*property.Object, error) {
 	if x.entry == nil {
 		p := &property.Object{Tx: x.tx, Key: clusdb.Root, Common: x.schemas.Common(property.ClassName(0))}
@@ -68,11 +68,11 @@ func (x *controlOp) properties() (*property.Object, error) {
 	return x.propertiesOf(x.tx, x.class, x.entry)
 }
 
-// propertiesOf is an object of a class for the property engine.
+// propertiesOf returns the properties of an object.
 func (s *Session) propertiesOf(tx *clusdb.Tx, class clusdb.Class, e *entry) (*property.Object, error) {
 	name := property.ClassName(class)
 	p := &property.Object{Tx: tx, Class: class, Key: e.key, Common: s.schemas.Common(name), Computed: s.computedOf(tx, class, e)}
-	switch class { //nolint:exhaustive // the others have no private properties
+	switch class { //nolint:exhaustive // other classes have no private schema
 	case clusdb.ClassResource:
 		p.Private = s.privateOf(e.kind)
 		p.Foreign = p.Private == nil && s.types.of(e.kind).Name == ""
@@ -88,14 +88,15 @@ func (s *Session) propertiesOf(tx *clusdb.Tx, class clusdb.Class, e *entry) (*pr
 		}
 	case clusdb.ClassGroup:
 		p.Guards = property.GroupGuards
-	case clusdb.ClassResourceType: // its own private properties are values for those of its resources
+	case clusdb.ClassResourceType: // a type's private properties are defaults for its resources
 		p.Guards = s.privateOf(e.id)
 		p.Foreign = p.Guards == nil && s.types.of(e.id).Name == ""
 	}
 	return p, nil
 }
 
-// interfaceValue gives the properties of an interface that name other objects: stored are their ids.
+// interfaceValue computes the Node and Network properties of an interface, which are stored as IDs
+// and shown as names.
 func (s *Session) interfaceValue(tx *clusdb.Tx, e *entry, name string) ([]byte, bool, error) {
 	class := clusdb.ClassNode
 	switch name {
@@ -109,7 +110,8 @@ func (s *Session) interfaceValue(tx *clusdb.Tx, e *entry, name string) ([]byte, 
 	return clusdb.EncodeSZ(value), true, err
 }
 
-// nameBehind gives the name of the object whose id is a value of e; "" when there is none.
+// referencedName returns the name of the object whose ID is stored in a value of e, or "" if there
+// is no such object.
 func (s *Session) referencedName(tx *clusdb.Tx, e *entry, value string, class clusdb.Class) (string, error) {
 	id, err := tx.String(e.key, value)
 	if err != nil {
@@ -125,7 +127,8 @@ func (s *Session) referencedName(tx *clusdb.Tx, e *entry, value string, class cl
 	return "", nil
 }
 
-// clusterValue gives the descriptor that holds while none is stored.
+// clusterValue computes the cluster's security descriptor property, which has a default if none is
+// stored.
 func clusterValue(tx *clusdb.Tx, name string) ([]byte, bool, error) {
 	if name != clusdb.ValSecurity {
 		return nil, false, nil
@@ -137,7 +140,7 @@ func clusterValue(tx *clusdb.Tx, name string) ([]byte, bool, error) {
 	return raw, true, err
 }
 
-// commonControls are the codes that are alike for all classes.
+// commonControls returns the codes that all classes share.
 func commonControls(class clusdb.Class) []controlRow {
 	object := uint32(ControlObject(class)) << 24
 	rows := []controlRow{
@@ -146,7 +149,7 @@ func commonControls(class clusdb.Class) []controlRow {
 		{code: controlSetCommon, name: "SET_COMMON_PROPERTIES", run: setProperties(property.Common)},
 		{code: 0x00000039, name: "GET_ID", run: stringOutput(func(x *controlOp) (string, error) { return x.id, nil })},
 	}
-	if class != clusdb.ClassGroupSet { // which has no more
+	if class != clusdb.ClassGroupSet { // group sets have only the codes above
 		rows = append(rows, []controlRow{
 			{code: 0x00000000, name: "UNKNOWN", run: none},
 			{code: 0x00000051, name: "ENUM_COMMON_PROPERTIES", run: propertyLists(property.Common, property.Names)},
@@ -165,7 +168,7 @@ func commonControls(class clusdb.Class) []controlRow {
 	var kept []controlRow
 	for _, r := range rows {
 		if r.code == 0x39 && (class == 0 || class == clusdb.ClassResourceType) || r.code == 0x65 && class == clusdb.ClassResourceType {
-			continue // the cluster and types have no ids; no server tells the formats of a type's properties
+			continue // the cluster and types have no IDs, and no server reports a type's formats
 		}
 		r.code |= object
 		kept = append(kept, r)
@@ -173,7 +176,7 @@ func commonControls(class clusdb.Class) []controlRow {
 	return kept
 }
 
-// ControlObject is the octet of a code that tells what it is for (CLUSTER_CONTROL_OBJECT).
+// ControlObject returns the top byte of the control codes for a class (CLUSTER_CONTROL_OBJECT).
 func ControlObject(class clusdb.Class) byte {
 	switch class {
 	case clusdb.ClassResource:
@@ -220,7 +223,7 @@ func propertyLists(s property.Scope, write func([]proplist.Property) []byte) fun
 	}
 }
 
-// validateProperties is VALIDATE_{COMMON,PRIVATE}_PROPERTIES.
+// validateProperties implements VALIDATE_{COMMON,PRIVATE}_PROPERTIES.
 func validateProperties(s property.Scope) func(*controlOp) ([]byte, error) {
 	return func(x *controlOp) ([]byte, error) {
 		_, _, err := x.checked(s)
@@ -228,7 +231,7 @@ func validateProperties(s property.Scope) func(*controlOp) ([]byte, error) {
 	}
 }
 
-// setProperties is SET_{COMMON,PRIVATE}_PROPERTIES: all or nothing.
+// setProperties implements SET_{COMMON,PRIVATE}_PROPERTIES. It sets all properties or none.
 func setProperties(s property.Scope) func(*controlOp) ([]byte, error) {
 	return func(x *controlOp) ([]byte, error) {
 		p, list, err := x.checked(s)
@@ -248,8 +251,9 @@ func setProperties(s property.Scope) func(*controlOp) ([]byte, error) {
 	}
 }
 
-// storedOnly tells the client that an online resource shows some of its new properties from its next start on: the private ones, and those
-// common ones of which the table says so, if they are to change: clients send whole lists back.
+// storedWarning returns ERROR_RESOURCE_PROPERTIES_STORED if the resource is online and a changed
+// property takes effect only at its next start. That applies to all private properties and to the
+// common ones marked "late". Unchanged values do not count, because clients send whole lists back.
 func (x *controlOp) storedWarning(p *property.Object, s property.Scope, list []property.Assignment) (late, err error) {
 	if x.class != clusdb.ClassResource {
 		return nil, nil
@@ -265,7 +269,7 @@ func (x *controlOp) storedWarning(p *property.Object, s property.Scope, list []p
 	return late, err
 }
 
-// checked reads and checks the properties in the input.
+// checked parses and validates the property list in the input.
 func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assignment, error) {
 	wanted, err := proplist.Parse(x.in)
 	if err != nil {
@@ -293,15 +297,15 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 		switch {
 		case x.class == 0 && a.Name == clusdb.ValSecurity:
 			err = x.checkNewDescriptor(a.Data)
-		case x.class == clusdb.ClassResource && a.Name == clusdb.ValPersistentState && a.Data == nil: // without one it would go with its group
+		case x.class == clusdb.ClassResource && a.Name == clusdb.ValPersistentState && a.Data == nil: // without a value the resource would follow its group
 			list[i].Data = clusdb.EncodeDWord(clusdb.PersistentOffline)
-		case x.class == clusdb.ClassResource && a.Name == "ResourceSpecificStatus": // it is its handler's: who sends a list back has it in there
+		case x.class == clusdb.ClassResource && a.Name == "ResourceSpecificStatus": // owned by the handler, but part of the lists that clients send back
 			list[i].Data = nil
 		case x.class == clusdb.ClassGroupSet && a.Name == clusdb.ValIsGlobal:
 			err = x.mayBeGlobal(x.tx, x.entry, property.Number(a.Data) != 0)
 		case x.class == clusdb.ClassNetwork && a.Name == clusdb.ValRole && a.Data != nil:
 			err = x.checkClientRole(uint32(property.Number(a.Data)))
-		case x.class == clusdb.ClassNetwork && a.Name == "Metric" && a.Data != nil: // so it shall not be automatic
+		case x.class == clusdb.ClassNetwork && a.Name == "Metric" && a.Data != nil: // an explicit metric turns AutoMetric off
 			list = append([]property.Assignment{{Name: "AutoMetric", Type: clusdb.TypeDWord, Data: clusdb.EncodeDWord(0)}}, list...)
 		}
 		if err != nil {
@@ -311,8 +315,9 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 	return p, list, nil
 }
 
-// renamed makes new private properties of the resource that has the cluster's name the name of the cluster: DnsName is that, and where only
-// Name is new, it is both. Clients send whole lists back, so what is as it was counts for nothing.
+// applyClusterName renames the cluster if the private properties of the cluster name resource
+// change. A new DnsName becomes the cluster's name. If only Name is new, it is used for both.
+// Unchanged values are ignored, because clients send whole lists back.
 func (x *controlOp) applyClusterName(list []property.Assignment) error {
 	if x.class != clusdb.ClassResource {
 		return nil
@@ -347,8 +352,9 @@ func (x *controlOp) applyClusterName(list []property.Assignment) error {
 	return nameCluster(x.tx, r, name)
 }
 
-// heartbeat refuses properties of the cluster that would break an inequality of the leases. No values within the ranges do; one that a
-// client wrote to the registry may.
+// checkHeartbeat rejects heartbeat properties that would violate the timing constraints of the
+// leases. Values within the documented ranges cannot do that, unless a client wrote another of the
+// values directly to the registry.
 func (x *controlOp) checkHeartbeat(list []property.Assignment) error {
 	h, err := clusdb.ReadHeartbeat(x.tx)
 	if err != nil {
@@ -379,11 +385,12 @@ func (x *controlOp) checkHeartbeat(list []property.Assignment) error {
 	if !changed || h.Check() == nil {
 		return nil
 	}
-	return errors.Join(win32.ErrInvalidParameter, h.Check()) // the status is the client's, the inequality the log's
+	return errors.Join(win32.ErrInvalidParameter, h.Check()) // the client gets the status, the log gets the constraint
 }
 
-// suits asks the type of a resource whether it can work with the private properties that there would be. What it says is for people:
-// the client gets ERROR_INVALID_PARAMETER, the log the words, and who asks by a code of explain the words, too.
+// validateWithType asks the resource's type to validate the private properties as they would be
+// after the change. The client gets ERROR_INVALID_PARAMETER. The explanation goes to the log, and
+// to a client that uses ControlExplainPrivate.
 func (x *controlOp) validateWithType(p *property.Object, list []property.Assignment) error {
 	key, err := p.Parameters()
 	if err != nil {
@@ -413,7 +420,7 @@ func (x *controlOp) validateWithType(p *property.Object, list []property.Assignm
 	return nil
 }
 
-// explain answers with the reason in words for which SET_{COMMON,PRIVATE}_PROPERTIES would refuse the same input; "": it would not.
+// explain implements ControlExplainCommon and ControlExplainPrivate.
 func explain(s property.Scope) func(*controlOp) ([]byte, error) {
 	return stringOutput(func(x *controlOp) (string, error) {
 		_, _, err := x.checked(s)
@@ -428,15 +435,15 @@ func explain(s property.Scope) func(*controlOp) ([]byte, error) {
 	})
 }
 
-// privateOf gives the private properties that resources of a type have: those of the table, or for a type that it does not have, such
-// as an OCF agent's, what this node knows of the type; nil: unknown properties only.
+// privateOf returns the private schema of a resource type. For a type that is not in the table,
+// such as an OCF agent, it asks this node's engine. It returns nil if neither knows the type.
 func (c *Cluster) privateOf(kind string) *property.Schema {
 	if p := c.schemas.Private(property.ClassName(clusdb.ClassResource), kind); p != nil || kind == "" {
 		return p
 	}
 	info, err := c.engine.FindType(kind)
 	if err != nil || len(info.Properties) == 0 {
-		return nil // another node may have the type: the properties are stored as they come
+		return nil // another node may have the type, so store the properties unchecked
 	}
 	return property.SchemaOf(info)
 }

@@ -33,8 +33,9 @@ func (x *controlOp) reportUpgrade(tx *clusdb.Tx) error {
 	})
 }
 
-// upgradeDLL is CLUSCTL_RESOURCE_UPGRADE_DLL ([MS-CMRP] 3.1.4.3.1.27): the program of a third-party type is replaced on the node that is
-// asked, or the one that the call names, whether or not it hosts the resource. Types that come with the server are upgraded with it.
+// upgradeDLL implements CLUSCTL_RESOURCE_UPGRADE_DLL ([MS-CMRP] 3.1.4.3.1.27). It replaces the
+// binary of a third-party type on this node or on the node that the caller chose, whether or not
+// that node hosts the resource. Built-in types are upgraded with clusd itself.
 func upgradeDLL() controlRow {
 	row := handledByType(anyType)
 	row.run = func(x *controlOp) ([]byte, error) {

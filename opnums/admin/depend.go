@@ -6,7 +6,7 @@ import (
 	"clusd/opnums/win32"
 )
 
-// dependencies reads who depends on whom among the resources of a group.
+// dependencies reads the dependency graph of the resources in a group.
 func (s *Session) dependencies(tx *clusdb.Tx, g *entry) (*graph, error) {
 	resources, err := s.catalog(tx, clusdb.ClassResource)
 	if err != nil {
@@ -23,7 +23,7 @@ func (s *Session) dependencies(tx *clusdb.Tx, g *entry) (*graph, error) {
 			return nil, err
 		}
 		e, err := ParseExpression(value)
-		if err != nil { // a client wrote it to the registry
+		if err != nil { // a client wrote an invalid one to the registry
 			e = nil
 		}
 		deps.set(r.id, e)
@@ -31,14 +31,14 @@ func (s *Session) dependencies(tx *clusdb.Tx, g *entry) (*graph, error) {
 	return deps, nil
 }
 
-// member is a resource with what matters for changing its dependencies.
+// member is a resource together with its group and the group's dependency graph.
 type member struct {
 	*entry
 	group *entry
-	deps  *graph // of its group
+	deps  *graph
 }
 
-// member finds the resource of the i'th handle.
+// member looks up a resource, its group and their dependencies.
 func (s *Session) member(tx *clusdb.Tx, resource Object) (m member, err error) {
 	if m.entry, err = s.entryOf(tx, resource, clusdb.ClassResource); err != nil {
 		return m, err
@@ -57,12 +57,12 @@ func (s *Session) groupOf(tx *clusdb.Tx, r *entry) (*entry, error) {
 		return nil, err
 	}
 	if !ok {
-		return nil, win32.ErrResourceNotAvailable // only half of it is there: a client took it out of the registry
+		return nil, win32.ErrResourceNotAvailable // a client removed it from its group in the registry
 	}
 	return g, nil
 }
 
-// depend checks and writes new dependencies of a resource.
+// depend validates and stores the new dependencies of a resource.
 func (s *Session) depend(tx *clusdb.Tx, m member, e Expression) error {
 	m.deps.set(m.id, e)
 	if err := m.deps.check(); err != nil {
@@ -71,7 +71,7 @@ func (s *Session) depend(tx *clusdb.Tx, m member, e Expression) error {
 	return tx.SetString(m.key, clusdb.ValDependencies, e.String())
 }
 
-// mayDepend checks all but states of a dependency that does not exist yet.
+// mayDepend validates a new dependency, except for the states of the resources.
 func (s *Session) mayDepend(tx *clusdb.Tx, m, on member) error {
 	switch {
 	case m.key == on.key, m.group.key != on.group.key:
@@ -82,7 +82,7 @@ func (s *Session) mayDepend(tx *clusdb.Tx, m, on member) error {
 	return s.notQuorum(tx, m.entry, on.entry)
 }
 
-// notQuorum refuses the quorum resource, which can have no dependencies.
+// notQuorum rejects the quorum resource, which cannot take part in dependencies.
 func (s *Session) notQuorum(tx *clusdb.Tx, list ...*entry) error {
 	q, err := readQuorum(tx)
 	if err != nil {
@@ -118,7 +118,7 @@ func (s *Session) AddDependency(resource, provider Object) error {
 	}, resource, provider)
 }
 
-// pair finds the two resources of a request.
+// pair looks up two resources with member.
 func (s *Session) pair(tx *clusdb.Tx, a, b Object) (first, second member, err error) {
 	if first, err = s.member(tx, a); err != nil {
 		return first, second, err
@@ -127,7 +127,7 @@ func (s *Session) pair(tx *clusdb.Tx, a, b Object) (first, second member, err er
 	return first, second, err
 }
 
-// states gives the live states of two resources.
+// states returns the live states of two resources.
 func (s *Session) states(tx *clusdb.Tx, m, on member) (first, second uint32, err error) {
 	if first, err = s.resourceState(tx, m.entry); err != nil {
 		return 0, 0, err
@@ -225,7 +225,8 @@ func (s *Session) SetDependencies(resource Object, expression string) error {
 	})
 }
 
-// served says whether a resource from each set of an expression is online: without one, what depends on them is taken offline.
+// providersOnline reports whether each set of an expression has an online resource. If not, the
+// dependent resource would be taken offline.
 func (s *Session) providersOnline(tx *clusdb.Tx, e Expression) (bool, error) {
 	for _, set := range e {
 		online := false
@@ -243,7 +244,7 @@ func (s *Session) providersOnline(tx *clusdb.Tx, e Expression) (bool, error) {
 	return true, nil
 }
 
-// resolveExpression replaces the names in an expression by ids, and gives the resources.
+// resolveExpression replaces the names in an expression with IDs, and also returns the resources.
 func (s *Session) resolveExpression(tx *clusdb.Tx, m member, e Expression) (Expression, []*entry, error) {
 	resources, err := s.catalog(tx, clusdb.ClassResource)
 	if err != nil {

@@ -9,54 +9,67 @@ import (
 	"clusd/opnums/win32"
 )
 
-// Engine decides what happens to groups, resources and nodes, and has it carried out: failover/engine.Engine.
+// Engine decides what happens to groups, resources and nodes, and has the decisions executed.
+// Package failover/engine implements it.
 type Engine interface {
-	// Do asks for something and returns the answer, a Win32 code: ERROR_IO_PENDING when the outcome comes later.
+	// Do submits a request and returns a Win32 code. ERROR_IO_PENDING means that the outcome comes
+	// later.
 	Do(ctx context.Context, who clusdb.Who, r failover.Request) (code uint32, err error)
 
-	// The views give the live state as tx sees it; nil: there is none yet. In an Update they guard it.
+	// The View methods return the live state as tx sees it, or nil if there is none yet. In an
+	// update, the state becomes a precondition.
 	ViewGroup(tx *clusdb.Tx, id string) (*failover.GroupLive, error)
 	ViewResource(tx *clusdb.Tx, id string) (*failover.ResourceLive, error)
 	ViewNode(tx *clusdb.Tx, id uint32) (*failover.NodeLive, error)
-	// ViewStatus is what the host of a resource says about it; nil: nothing.
+	// ViewStatus returns what the host of a resource has reported about it, or nil.
 	ViewStatus(tx *clusdb.Tx, id string) (*engine.Status, error)
 
-	// Control has the handler of a resource answer a control code, or, when resource is empty, that of a type. Node 0 is the owner of
-	// the resource, or this node. status is a Win32 code.
+	// Control sends a control code to the handler of a resource, or of a type if resource is empty.
+	// Node 0 means the owner of the resource, or this node for a type. status is a Win32 code.
 	Control(ctx context.Context, node uint32, resource, typeName string, code uint32, in []byte) (out []byte, status uint32, err error)
 
-	// Validate says in words what is wrong with values as the private properties of a resource of a type; nil also when this node does
-	// not have the type. FindType is what this node knows of a type.
+	// Validate explains why values are invalid as the private properties of a type. It returns nil
+	// if this node does not have the type. FindType returns this node's information about a type.
 	Validate(typeName string, parameters []clusdb.Value) error
 	FindType(name string) (engine.TypeInfo, error)
 
-	// Ask answers a question about past and possible decisions; both are JSON (engine.Question, engine.Answer).
+	// Ask answers a question about past or hypothetical decisions. It takes an engine.Question and
+	// returns an engine.Answer, both in JSON.
 	Ask(ctx context.Context, question []byte) (answer []byte, err error)
 }
 
-// NoEngine stands for the engine of a node that has none: nothing is ever online.
+// NoEngine is the Engine of a node that has none. No resource is ever online.
 type NoEngine struct{}
 
+// Do implements Engine.
 func (NoEngine) Do(context.Context, clusdb.Who, failover.Request) (uint32, error) {
 	return uint32(win32.ErrNotSupported), nil
 }
 
+// ViewGroup implements Engine.
 func (NoEngine) ViewGroup(*clusdb.Tx, string) (*failover.GroupLive, error) { return nil, nil }
 
+// ViewResource implements Engine.
 func (NoEngine) ViewResource(*clusdb.Tx, string) (*failover.ResourceLive, error) { return nil, nil }
 
+// ViewNode implements Engine.
 func (NoEngine) ViewNode(*clusdb.Tx, uint32) (*failover.NodeLive, error) { return nil, nil }
 
+// ViewStatus implements Engine.
 func (NoEngine) ViewStatus(*clusdb.Tx, string) (*engine.Status, error) { return nil, nil }
 
+// Ask implements Engine.
 func (NoEngine) Ask(context.Context, []byte) ([]byte, error) { return nil, win32.ErrNotSupported }
 
+// Validate implements Engine.
 func (NoEngine) Validate(string, []clusdb.Value) error { return nil }
 
+// FindType implements Engine.
 func (NoEngine) FindType(string) (engine.TypeInfo, error) {
 	return engine.TypeInfo{}, win32.ErrNotSupported
 }
 
+// Control implements Engine.
 func (NoEngine) Control(context.Context, uint32, string, string, uint32, []byte) ([]byte, uint32, error) {
 	return nil, uint32(win32.ErrInvalidFunction), nil
 }

@@ -7,7 +7,7 @@ import (
 	"clusd/opnums/win32"
 )
 
-// The types of ApiCreateEnum ([MS-CMRP] 3.1.4.2.8).
+// The kinds of objects for Session.Enum ([MS-CMRP] 3.1.4.2.8).
 const (
 	EnumNode              = 0x00000001
 	EnumResourceType      = 0x00000002
@@ -15,14 +15,14 @@ const (
 	EnumGroup             = 0x00000008
 	EnumNetwork           = 0x00000010
 	EnumNetInterface      = 0x00000020
-	EnumSharedVolumeGroup = 0x20000000 // only alone; not in the specification, but in clusapi.h, for all versions that there are personas of
-	EnumSharedVolume      = 0x40000000 // only alone
-	EnumInternalNetwork   = 0x80000000 // only alone
+	EnumSharedVolumeGroup = 0x20000000 // not combinable; only in clusapi.h, for all personas
+	EnumSharedVolume      = 0x40000000 // not combinable
+	EnumInternalNetwork   = 0x80000000 // not combinable
 
 	EnumCombinable = EnumNode | EnumResourceType | EnumResource | EnumGroup | EnumNetwork | EnumNetInterface
 )
 
-// The types of the enumerations of one object; their bits mean something else in each.
+// The kinds of related objects for the EnumOf methods. Each class has its own bits.
 const (
 	EnumProviders        = 1 // of a resource: CLUSTER_RESOURCE_ENUM_DEPENDS
 	EnumDependents       = 2 // CLUSTER_RESOURCE_ENUM_PROVIDES
@@ -33,15 +33,16 @@ const (
 	EnumInstances        = 2
 	EnumNodeInterfaces   = 1 // of a node
 	EnumNodeGroups       = 2
-	EnumPreferringGroups = 4 // not in the specification, but in clusapi.h: CLUSTER_NODE_ENUM_PREFERRED_GROUPS
+	EnumPreferringGroups = 4 // only in clusapi.h: CLUSTER_NODE_ENUM_PREFERRED_GROUPS
 	EnumNetworkInterface = 1 // of a network
 )
 
-// Enumeration collects what an enumeration answers.
+// Enumeration is a list of objects.
 type Enumeration struct {
 	Items []Item
 }
 
+// Item is one object in an Enumeration. Kind is the bit that selected it.
 type Item struct {
 	Kind     uint32
 	ID, Name string
@@ -59,7 +60,7 @@ func (e *Enumeration) nodes(kind uint32, list ...clusdb.Node) {
 	}
 }
 
-// ids adds the objects of ids, in their order.
+// ids adds the objects with the given IDs, in that order.
 func (e *Enumeration) ids(kind uint32, cat *catalog, ids []string) {
 	for _, id := range ids {
 		if o, ok := cat.id(id); ok {
@@ -68,7 +69,7 @@ func (e *Enumeration) ids(kind uint32, cat *catalog, ids []string) {
 	}
 }
 
-// groups adds the groups of which is says so; kind 0: none.
+// groups adds the groups that match a predicate. It adds none if kind is 0.
 func (e *Enumeration) groups(kind uint32, cat *catalog, is func(*entry) (bool, error)) error {
 	for i := range cat.list {
 		if kind == 0 {
@@ -126,7 +127,7 @@ func (s *Session) Enum(kinds uint32) (e Enumeration, err error) {
 
 func (s *Session) enumClass(tx *clusdb.Tx, e *Enumeration, bit uint32, class clusdb.Class) error {
 	if class == clusdb.ClassNode {
-		nodes, err := s.allNodes(tx) // in order of their numbers
+		nodes, err := s.allNodes(tx) // ordered by number
 		e.nodes(bit, nodes...)
 		return err
 	}
@@ -145,7 +146,7 @@ func (s *Session) enumClass(tx *clusdb.Tx, e *Enumeration, bit uint32, class clu
 				continue
 			}
 		}
-		if bit == EnumResourceType { // which has no id ([MS-CMRP] 3.1.4.2.124)
+		if bit == EnumResourceType { // a type has no ID ([MS-CMRP] 3.1.4.2.124)
 			o = &entry{name: o.name}
 		}
 		e.entries(bit, o)

@@ -59,7 +59,7 @@ func (s *Session) ListResources(writable, readOnly []string) (list []ResourceSum
 	return list, err
 }
 
-// enumProperties walks over the objects of a class, with the two lists of properties of each.
+// enumProperties calls each for every object of a class, with the selected properties.
 func (s *Session) enumProperties(class clusdb.Class, names, readOnly []string, each func(tx *clusdb.Tx, e *entry, sum Summary) error) error {
 	if err := s.require(clusdb.StateReadWrite, LevelRead); err != nil {
 		return err

@@ -8,11 +8,11 @@ import (
 	"clusd/opnums/win32"
 )
 
-// Expression is what an object depends on: on all of the sets, and of each set on any one
-// ([MS-CMRP] 3.1.4.2.109). The members are names or ids; nil depends on nothing.
+// Expression is a dependency expression: an AND of sets, each of which is an OR of names or IDs
+// ([MS-CMRP] 3.1.4.2.109). nil means no dependencies.
 type Expression [][]string
 
-// String writes an expression so that parseExpression reads it: "([a] or [b]) and ([c])".
+// String formats the expression for ParseExpression, as in "([a] or [b]) and ([c])".
 func (e Expression) String() string {
 	var b strings.Builder
 	for i, set := range e {
@@ -29,7 +29,7 @@ func (e Expression) Members() []string { return slices.Concat(e...) }
 
 func (e Expression) has(id string) bool { return contains(e.Members(), id) }
 
-// without takes an object out; a set that has no other goes too.
+// without returns the expression without an object. Sets that become empty are dropped.
 func (e Expression) without(id string) Expression {
 	var kept Expression
 	for _, set := range e {
@@ -40,13 +40,14 @@ func (e Expression) without(id string) Expression {
 	return kept
 }
 
-// token is one of "(", ")", "and", "or", or a name, which kind tells by '['.
+// token is a parenthesis, "and" (kind '&'), "or" (kind '|') or a name (kind '[').
 type token struct {
 	kind byte // '(' ')' '&' '|' '['
 	name string
 }
 
-// splitExpression splits an expression. Blanks may stand between tokens; words are of any case, as in the examples of 4.4.
+// splitExpression splits an expression into tokens. It skips white space and ignores the case of
+// keywords, as the examples in [MS-CMRP] 4.4 require.
 func splitExpression(s string) ([]token, error) {
 	var list []token
 	for s = strings.TrimLeft(s, " \t\r\n"); s != ""; s = strings.TrimLeft(s, " \t\r\n") {
@@ -72,8 +73,9 @@ func splitExpression(s string) ([]token, error) {
 	return list, nil
 }
 
-// ParseExpression reads "([a] or [b]) and [c]": sets in parentheses or single objects joined by "and", or
-// one set without parentheses. Nothing between the quotes depends on nothing. An error is ERROR_INVALID_PARAMETER.
+// ParseExpression parses an expression such as "([a] or [b]) and [c]". It accepts parenthesized
+// sets and single objects joined by "and", or a single set without parentheses. An empty string
+// means no dependencies. The only error is ERROR_INVALID_PARAMETER.
 func ParseExpression(s string) (Expression, error) {
 	rest, err := splitExpression(s)
 	if err != nil || len(rest) == 0 {
@@ -100,7 +102,7 @@ func ParseExpression(s string) (Expression, error) {
 	}
 }
 
-// cutSet reads one set off the front; bare says that it has no parentheses.
+// cutSet parses the first set in list. bare is true if the set has no parentheses.
 func cutSet(list []token) (set []string, bare bool, rest []token, ok bool) {
 	bare = len(list) == 0 || list[0].kind != '('
 	if !bare {
@@ -125,15 +127,16 @@ func cutSet(list []token) (set []string, bare bool, rest []token, ok bool) {
 	return set, false, list[1:], true
 }
 
-// parseConjunction reads what a group or a group set depends on: objects joined by "and". Parentheses and, since the grammar
-// prints them so, braces must match but say nothing ([MS-CMRP] 3.1.4.2.157, 3.1.4.2.159).
+// parseConjunction parses the dependencies of a group or group set: objects joined by "and".
+// Parentheses must be balanced but have no effect. Braces count as parentheses, because the grammar
+// uses them ([MS-CMRP] 3.1.4.2.157, 3.1.4.2.159).
 func parseConjunction(s string) ([]string, error) {
 	list, err := splitExpression(strings.NewReplacer("{", "(", "}", ")").Replace(s))
 	if err != nil || len(list) == 0 {
 		return nil, err
 	}
 	var names []string
-	depth, operand := 0, true // operand: one must come next
+	depth, operand := 0, true // operand is true if an operand must come next
 	for _, t := range list {
 		switch {
 		case t.kind == '(' && operand:
@@ -154,13 +157,13 @@ func parseConjunction(s string) ([]string, error) {
 	return names, nil
 }
 
-// graph is who depends on whom among some objects.
+// graph is a dependency graph.
 type graph struct {
 	ids   []string // all objects, in order
 	needs map[string]Expression
 }
 
-// MaxDependencyDepth is how many steps a dependency may be long ([MS-CMRP] 3.1.1.1.2).
+// MaxDependencyDepth limits the length of a chain of dependencies ([MS-CMRP] 3.1.1.1.2).
 const MaxDependencyDepth = 100
 
 func newGraph() *graph { return &graph{needs: make(map[string]Expression)} }
@@ -175,7 +178,7 @@ func (g *graph) set(id string, e Expression) {
 
 func (g *graph) providers(id string) Expression { return g.needs[clusdb.FoldName(id)] }
 
-// dependents lists who depends on an object directly.
+// dependents lists the objects that depend directly on an object.
 func (g *graph) dependents(id string) []string {
 	var list []string
 	for _, other := range g.ids {
@@ -186,7 +189,8 @@ func (g *graph) dependents(id string) []string {
 	return list
 }
 
-// measure gives how many steps the longest chain of providers of an object has; ok is false when a chain leads back.
+// measure returns the length of the longest chain of providers of an object. It returns false if it
+// finds a cycle.
 func (g *graph) measure(id string, known map[string]int) (int, bool) {
 	const visiting = -1
 	folded := clusdb.FoldName(id)
@@ -206,7 +210,7 @@ func (g *graph) measure(id string, known map[string]int) (int, bool) {
 	return most, true
 }
 
-// check says whether the graph is as it must be.
+// check rejects cycles and chains that are too long.
 func (g *graph) check() error {
 	known := make(map[string]int)
 	for _, id := range g.ids {
@@ -221,7 +225,7 @@ func (g *graph) check() error {
 	return nil
 }
 
-// tree lists an object with all that it is connected with, in either direction, in the order of the graph.
+// tree lists an object and all objects connected to it in either direction, in graph order.
 func (g *graph) tree(id string) []string {
 	member := map[string]bool{clusdb.FoldName(id): true}
 	for grown := true; grown; {

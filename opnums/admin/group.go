@@ -83,7 +83,7 @@ func (s *Session) CreateGroup(name string, groupType uint32) (Object, error) {
 		o, err := createObject(tx, clusdb.ClassGroup, id, name)
 		return o, errors.Join(err,
 			tx.SetDWord(o.Key, clusdb.ValPersistentState, clusdb.PersistentOffline),
-			tx.SetDWord(o.Key, failover.ValueDefaultOwner, s.db.NodeID()), // it is hosted where the client is connected
+			tx.SetDWord(o.Key, failover.ValueDefaultOwner, s.db.NodeID()), // the node that the client is connected to
 			tx.SetDWord(o.Key, clusdb.ValGroupType, groupType))
 	})
 }
@@ -98,20 +98,20 @@ func (s *Session) DeleteGroup(group Object, force bool) error {
 	if !force || !errors.Is(err, win32.ErrResourceOnline) {
 		return err
 	}
-	err = s.request(failover.Request{Kind: failover.RequestHoldGroup}, group) // all is stopped when this is answered, and stays so
+	err = s.request(failover.Request{Kind: failover.RequestHoldGroup}, group) // returns when all resources are stopped and held
 	if refused := win32.Status(0); errors.As(err, &refused) {
-		return err // another client may be deleting it: that is not ours to take back
+		return err // another client may be deleting the group; leave its hold alone
 	}
 	if err == nil {
 		err = s.Update(s.dropGroup(group, force))
 	}
 	if err != nil {
-		s.undo(failover.Request{Kind: failover.RequestHoldGroup, Object: group.ID, Forget: true}, group, "its resources stay stopped: delete the group")
+		s.undo(failover.Request{Kind: failover.RequestHoldGroup, Object: group.ID, Forget: true}, group, "group was not deleted and its resources stay stopped: delete it again")
 	}
 	return err
 }
 
-// withMembers finds the group of the first handle with its resources.
+// withMembers looks up a group and its resources.
 func (s *Session) withMembers(tx *clusdb.Tx, group Object) (g *entry, members []*entry, err error) {
 	if g, err = s.entryOf(tx, group, clusdb.ClassGroup); err != nil {
 		return nil, nil, err
@@ -128,7 +128,7 @@ func (s *Session) withMembers(tx *clusdb.Tx, group Object) (g *entry, members []
 	return g, members, nil
 }
 
-// dropGroup deletes a group with its resources.
+// dropGroup returns an update that deletes a group and its resources.
 func (s *Session) dropGroup(group Object, force bool) func(tx *clusdb.Tx) error {
 	return func(tx *clusdb.Tx) error {
 		g, members, err := s.withMembers(tx, group)
@@ -171,7 +171,7 @@ func (s *Session) mayDeleteGroup(tx *clusdb.Tx, g *entry, members []*entry, forc
 	return nil
 }
 
-// forgetGroup takes a group out of group sets, affinity rules and the dependencies of other groups.
+// forgetGroup removes a group from group sets, affinity rules and the dependencies of other groups.
 func (s *Session) forgetGroup(tx *clusdb.Tx, id string) error {
 	out := func(list []string) []string { return without(list, id) }
 	for _, from := range []struct {
@@ -198,7 +198,7 @@ func (s *Session) forgetGroup(tx *clusdb.Tx, id string) error {
 	return nil
 }
 
-// isCore says whether an object belongs to the cluster itself.
+// isCore reports whether an object is a core object of the cluster.
 func isCore(tx *clusdb.Tx, e *entry) (bool, error) {
 	flags, err := tx.DWord(e.key, clusdb.ValFlags, 0)
 	return flags&clusdb.FlagCore != 0, err
@@ -210,7 +210,8 @@ func (s *Session) dropObject(tx *clusdb.Tx, class clusdb.Class, e *entry) error 
 	return tx.DeleteTree(clusdb.Root, class.Container()+`\`+e.id)
 }
 
-// groupStateV2 is what version 2 calls the state of a group that is in a state of version 3.
+// groupStateV2 converts the state of a group for version 2, which counts every resource and not
+// only the top-level ones ([MS-CMRP] 3.1.4.1.46).
 func (s *Session) groupStateV2(tx *clusdb.Tx, g *entry, state uint32) (uint32, error) {
 	if state == failover.GroupPending || state == failover.GroupFailed {
 		return state, nil
@@ -243,7 +244,7 @@ func (s *Session) groupStateV2(tx *clusdb.Tx, g *entry, state uint32) (uint32, e
 	return failover.GroupOnline, nil
 }
 
-// busyV2 says whether a group is not offline, if the caller speaks version 2, which asks for that here and there.
+// busyV2 reports whether the session uses version 2 and the group is not offline.
 func (s *Session) busyV2(tx *clusdb.Tx, g *entry) (bool, error) {
 	if !s.opts.Version2 {
 		return false, nil

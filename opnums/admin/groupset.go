@@ -158,12 +158,12 @@ func (s *Session) RemoveFromGroupSet(group Object) error {
 	}, group)
 }
 
-// providers reads which groups a group depends on, or which sets a set.
+// providers returns the groups that a group depends on, or the sets that a set depends on.
 func providers(tx *clusdb.Tx, e *entry) ([]string, error) {
 	return tx.Strings(e.key, clusdb.ValDependsOn)
 }
 
-// providerSet reads which group set a group depends on: none or one.
+// providerSet returns the group set that a group depends on, as a list of at most one ID.
 func providerSet(tx *clusdb.Tx, g *entry) ([]string, error) {
 	id, err := tx.String(g.key, clusdb.ValDependsOnSet)
 	if id == "" {
@@ -172,7 +172,7 @@ func providerSet(tx *clusdb.Tx, g *entry) ([]string, error) {
 	return []string{id}, err
 }
 
-// setNeeds writes what a group or a set depends on in addition to what it contains. Circles are ERROR_INVALID_PARAMETER.
+// setNeeds stores the providers of a group or set. A cycle is ERROR_INVALID_PARAMETER.
 func (s *Session) setNeeds(tx *clusdb.Tx, o *entry, class clusdb.Class, needs []string) error {
 	waiting := []string{o.id}
 	if class == clusdb.ClassGroupSet {
@@ -191,7 +191,7 @@ func (s *Session) setNeeds(tx *clusdb.Tx, o *entry, class clusdb.Class, needs []
 	return tx.SetStrings(o.key, clusdb.ValDependsOn, needs)
 }
 
-// mayNeed refuses that a global set depends on one that is not.
+// mayNeed rejects a dependency of a global set on a set that is not global.
 func (s *Session) mayNeed(tx *clusdb.Tx, gs *entry, needs []string) error {
 	global, err := tx.DWord(gs.key, clusdb.ValIsGlobal, 0)
 	if err != nil || global == 0 {
@@ -217,7 +217,7 @@ func (s *Session) mayNeed(tx *clusdb.Tx, gs *entry, needs []string) error {
 	return nil
 }
 
-// twoObjects finds the objects of both handles.
+// twoObjects returns the entries of two objects of the given classes.
 func (s *Session) twoObjects(tx *clusdb.Tx, a, b Object, aClass, bClass clusdb.Class) (first, second *entry, err error) {
 	if first, err = s.entryOf(tx, a, aClass); err != nil {
 		return nil, nil, err

@@ -8,7 +8,8 @@ import (
 	"clusd/opnums/win32"
 )
 
-// liveResource is the live state of a resource; one that the engine has not seen yet is offline.
+// liveResource returns the live state of a resource. A resource that the engine has not seen yet is
+// offline.
 func (s *Session) liveResource(tx *clusdb.Tx, r *entry) (*failover.ResourceLive, error) {
 	live, err := s.engine.ViewResource(tx, r.id)
 	if live == nil {
@@ -22,13 +23,14 @@ func (s *Session) resourceState(tx *clusdb.Tx, r *entry) (uint32, error) {
 	return live.State, err
 }
 
-// stopped says whether a resource is in a state in which it is not to run.
+// stopped reports whether a resource state is offline or failed.
 func stopped(state uint32) bool {
 	return state == failover.ResourceOffline || state == failover.ResourceFailed
 }
 
-// mustBeStopped refuses what cannot be done with a resource while it runs. One that has failed may run on until it is proved stopped: were it
-// deleted or taken to another node before that, it could run twice.
+// mustBeStopped returns an error if a resource may be running. A failed resource counts as running
+// until it is proved stopped. Deleting it or moving it to another node earlier could make it run
+// twice.
 func (s *Session) mustBeStopped(tx *clusdb.Tx, r *entry) error {
 	live, err := s.liveResource(tx, r)
 	switch {
@@ -37,14 +39,14 @@ func (s *Session) mustBeStopped(tx *clusdb.Tx, r *entry) error {
 	case !stopped(live.State):
 		return win32.ErrResourceOnline
 	case live.Blocked != "":
-		return fmt.Errorf("%q cannot be stopped (%s), repair what keeps it from that or restart its node: %w", r.name, live.Blocked, win32.ErrResourceOnline)
+		return fmt.Errorf("%q cannot be stopped (%s); fix the cause or restart its node: %w", r.name, live.Blocked, win32.ErrResourceOnline)
 	case live.At != nil:
 		return fmt.Errorf("%q has failed and is still being stopped, wait until it is offline: %w", r.name, win32.ErrResourceOnline)
 	}
 	return nil
 }
 
-// liveGroup is the live state of a group; one that the engine has not seen yet is offline.
+// liveGroup returns the live state of a group. A group that the engine has not seen yet is offline.
 func (s *Session) liveGroup(tx *clusdb.Tx, g *entry) (*failover.GroupLive, error) {
 	live, err := s.engine.ViewGroup(tx, g.id)
 	if live == nil {
@@ -53,7 +55,8 @@ func (s *Session) liveGroup(tx *clusdb.Tx, g *entry) (*failover.GroupLive, error
 	return live, err
 }
 
-// stays refuses a group that is being emptied to be deleted: what comes to it now would be deleted too.
+// checkNotDeleting rejects a group that is being deleted, because a resource added now would be
+// deleted with it.
 func (s *Session) checkNotDeleting(tx *clusdb.Tx, g *entry) error {
 	live, err := s.liveGroup(tx, g)
 	if err == nil && live.Deleting != "" {
@@ -62,8 +65,9 @@ func (s *Session) checkNotDeleting(tx *clusdb.Tx, g *entry) error {
 	return err
 }
 
-// hostOf is the node that hosts a group: as long as it was placed nowhere, the one where it was made, if that is active, or else the
-// active one with the lowest number.
+// hostOf returns the node that hosts a group. For a group that has not been placed yet, that is the
+// node where it was created if that is active, and otherwise the active node with the lowest
+// number.
 func (s *Session) hostOf(tx *clusdb.Tx, g *entry, live *failover.GroupLive) (clusdb.Node, error) {
 	nodes, err := s.allNodes(tx)
 	if err != nil || len(nodes) == 0 {
@@ -93,7 +97,7 @@ func (s *Session) hostOf(tx *clusdb.Tx, g *entry, live *failover.GroupLive) (clu
 	return host, nil
 }
 
-// owner is the node that hosts a group.
+// owner returns the node that hosts a group.
 func (s *Session) owner(tx *clusdb.Tx, g *entry) (clusdb.Node, error) {
 	live, err := s.liveGroup(tx, g)
 	if err != nil {
@@ -102,7 +106,7 @@ func (s *Session) owner(tx *clusdb.Tx, g *entry) (clusdb.Node, error) {
 	return s.hostOf(tx, g, live)
 }
 
-// active says whether a node works in the cluster.
+// active reports whether a node is up or paused.
 func (s *Session) active(tx *clusdb.Tx, n clusdb.Node) (bool, error) {
 	state, err := s.nodeState(tx, n)
 	return err == nil && (state == NodeUp || state == NodePaused), err

@@ -6,8 +6,8 @@ import (
 	"clusd/clusdb"
 )
 
-// memo keeps what was last read from the database. It is good for the index at which it was read,
-// so it never shows anything else than reading again would.
+// memo caches a value read from the database. The value is valid only for the index at which it was
+// read, so the cache never differs from a fresh read.
 type memo[T any] struct {
 	last atomic.Pointer[memoized[T]]
 }
@@ -17,7 +17,8 @@ type memoized[T any] struct {
 	value T
 }
 
-// at gives the value that read finds. tx must be a View's: an Update may have changes of its own.
+// at returns the cached value or calls read. tx must belong to a view, because an update may have
+// uncommitted writes.
 func (m *memo[T]) at(tx *clusdb.Tx, read func(tx *clusdb.Tx) (T, error)) (T, error) {
 	if last := m.last.Load(); last != nil && last.index == tx.Index() {
 		return last.value, nil

@@ -75,7 +75,7 @@ func (s *Session) Interfaces(nodeName, networkName string) (e Enumeration, err e
 	return e, err
 }
 
-// interfaces lists the interfaces of a node on a network, by their ids; "" leaves the condition out.
+// interfaces lists the interfaces with the given node ID and network ID. An empty ID matches all.
 func (s *Session) interfaces(tx *clusdb.Tx, node, network string) ([]*entry, error) {
 	cat, err := s.catalog(tx, clusdb.ClassNetInterface)
 	if err != nil {

@@ -40,11 +40,12 @@ func (s *Session) NetworkMetrics(names []string) (map[string]uint32, error) {
 	return metrics, err
 }
 
-// followNetwork gives the private properties that name a network its new name, those of resource types too: with the old one an address
-// does not come online again, and a name is registered where it must not be.
+// renameNetworkReferences updates the private properties of resources and resource types that refer
+// to a renamed network. With the old name, an address could not come online again, and a name would
+// be registered on an excluded network.
 func (s *Session) renameNetworkReferences(tx *clusdb.Tx, from, to string) error {
 	var lists []*catalog
-	for _, class := range []clusdb.Class{clusdb.ClassResource, clusdb.ClassResourceType} { // before the first change
+	for _, class := range []clusdb.Class{clusdb.ClassResource, clusdb.ClassResourceType} { // catalogs must be read before the first write
 		cat, err := s.catalog(tx, class)
 		if err != nil {
 			return err
@@ -68,7 +69,8 @@ func (s *Session) renameNetworkReferences(tx *clusdb.Tx, from, to string) error 
 	return nil
 }
 
-// renameWithin changes a name in a private property, which is one name, a list of strings, or names between semicolons or commas.
+// renameWithin replaces a name in a private property. The property is a single name, a list of
+// strings, or names separated by semicolons or commas.
 func renameWithin(tx *clusdb.Tx, object clusdb.KeyID, prop, from, to string) error {
 	key, err := tx.OpenKey(object, clusdb.KeyParameters)
 	if errors.Is(err, clusdb.ErrNotFound) {
@@ -92,7 +94,7 @@ func renameWithin(tx *clusdb.Tx, object clusdb.KeyID, prop, from, to string) err
 	between := ","
 	switch {
 	case prop == clusdb.ValNetwork:
-		between = "\x00" // it is one name
+		between = "\x00" // a single name: do not split
 	case strings.Contains(old, ";"):
 		between = ";"
 	}
@@ -102,7 +104,8 @@ func renameWithin(tx *clusdb.Tx, object clusdb.KeyID, prop, from, to string) err
 	return err
 }
 
-// mayLackClients refuses a role that takes the clients off a network while resources have addresses there: on no node would these come online again.
+// checkClientRole rejects a role that closes a network to clients while resources have addresses on
+// it. Those resources could not come online again on any node.
 func (x *controlOp) checkClientRole(role uint32) error {
 	const clients = clusdb.RoleInternalAndClient &^ clusdb.RoleInternal
 	was, err := x.tx.DWord(x.key, clusdb.ValRole, clusdb.RoleInternalAndClient)
@@ -128,7 +131,7 @@ func (x *controlOp) checkClientRole(role uint32) error {
 }
 
 // SetNetworkOrder sets the order in which nodes use the internal networks, by assigning ascending
-// metrics. ids must list every internal network exactly once.
+// metrics. IDs must list every internal network exactly once.
 func (s *Session) SetNetworkOrder(ids []string) error {
 	return s.change(func(tx *clusdb.Tx) error {
 		networks, err := s.catalog(tx, clusdb.ClassNetwork)

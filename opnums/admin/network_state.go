@@ -8,11 +8,12 @@ import (
 	"clusd/failover/detect"
 )
 
-// NetworkUp is the state of a network that nothing is said of ([MS-CMRP] 3.1.4.2.83).
+// NetworkUp is the state of a network for which there is no report ([MS-CMRP] 3.1.4.2.83).
 const NetworkUp = uint32(detect.NetworkUp)
 
-// InterfaceNumber is how clients number the states of a network interface: as clusapi.h does (CLUSTER_NETINTERFACE_STATE), which all of
-// them are built with. The table of [MS-CMRP] 3.1.4.2.94, which detect has, gives the first three other numbers.
+// InterfaceNumber maps interface states to the numbers that clients use, those of
+// CLUSTER_NETINTERFACE_STATE in clusapi.h. Package detect follows [MS-CMRP] 3.1.4.2.94, which
+// numbers the first three states differently.
 var InterfaceNumber = map[detect.InterfaceState]uint32{
 	detect.InterfaceUnavailable: 0,
 	detect.InterfaceFailed:      1,
@@ -20,8 +21,9 @@ var InterfaceNumber = map[detect.InterfaceState]uint32{
 	detect.InterfaceUp:          3,
 }
 
-// interfaceState is the live state of a network interface ([MS-CMRP] 3.1.4.2.94): what the leader made of the nodes' reports,
-// but Unavailable as soon as its node is not active.
+// interfaceState returns the live state of a network interface ([MS-CMRP] 3.1.4.2.94). The leader
+// derives it from the nodes' reports, but it is Unavailable whenever the interface's node is not
+// active.
 func (s *Session) interfaceState(tx *clusdb.Tx, i *entry) (detect.InterfaceState, error) {
 	id, err := tx.String(i.key, clusdb.ValNode)
 	if err != nil {
@@ -41,7 +43,7 @@ func (s *Session) interfaceState(tx *clusdb.Tx, i *entry) (detect.InterfaceState
 		}
 		if here {
 			value, err := volatileByte(tx, clusdb.VolatileInterface+i.id, byte(detect.InterfaceUp))
-			if value == byte(detect.InterfaceUnavailable) { // not the word of the reports: the node has come since
+			if value == byte(detect.InterfaceUnavailable) { // outdated: the node has come up since
 				value = byte(detect.InterfaceUp)
 			}
 			return detect.InterfaceState(value), err
@@ -50,7 +52,7 @@ func (s *Session) interfaceState(tx *clusdb.Tx, i *entry) (detect.InterfaceState
 	return detect.InterfaceUnavailable, nil
 }
 
-// stateOfNetwork is the live state of a network ([MS-CMRP] 3.1.4.2.83).
+// stateOfNetwork returns the live state of a network ([MS-CMRP] 3.1.4.2.83).
 func (s *Session) stateOfNetwork(tx *clusdb.Tx, n *entry) (uint32, error) {
 	list, err := s.interfaces(tx, "", n.id)
 	if err != nil {
@@ -65,13 +67,13 @@ func (s *Session) stateOfNetwork(tx *clusdb.Tx, n *entry) (uint32, error) {
 	return uint32(detect.StateOfNetwork(states)), nil
 }
 
-// heardStatus is what gossip says of a node that is not active, as bits of CLUSTER_NODE_STATUS.
+// gossipStatus returns the CLUSTER_NODE_STATUS bits that gossip reports for an inactive node.
 func gossipStatus(tx *clusdb.Tx, node uint32) (uint32, error) {
 	s, err := volatileByte(tx, clusdb.VolatileNodeStatus+strconv.FormatUint(uint64(node), 10), 0)
 	return GossipStatusBits([]byte{s}), err
 }
 
-// GossipStatusBits are those of a record of gossip that are for clients.
+// GossipStatusBits returns the CLUSTER_NODE_STATUS bits that clients see of a gossip record.
 func GossipStatusBits(data []byte) uint32 {
 	if len(data) != 1 {
 		return 0
@@ -79,7 +81,7 @@ func GossipStatusBits(data []byte) uint32 {
 	return uint32(detect.Status(data[0]) & detect.NodeIsolated)
 }
 
-// octet reads a volatile record of one octet.
+// volatileByte reads a one-byte volatile record, or returns absent.
 func volatileByte(tx *clusdb.Tx, name string, absent byte) (byte, error) {
 	b, err := tx.Volatile(name)
 	if errors.Is(err, clusdb.ErrNotFound) || err == nil && len(b) != 1 {

@@ -88,7 +88,7 @@ func (s *Session) ResumeNodeWithFailback(node Object, failback uint32) error {
 	return s.request(failover.Request{Kind: failover.RequestResumeNode, Flags: failover.ResumeEx, Value: failback}, node)
 }
 
-// node gives the node of the i'th handle as it is now; it may have been evicted since it was opened.
+// node returns the current record of a node. It fails if the node was evicted after it was opened.
 func (s *Session) node(tx *clusdb.Tx, o Object) (clusdb.Node, error) {
 	nodes, err := s.allNodes(tx)
 	if err != nil {
@@ -102,7 +102,7 @@ func (s *Session) node(tx *clusdb.Tx, o Object) (clusdb.Node, error) {
 	return clusdb.Node{}, win32.ErrNodeNotAvailable
 }
 
-// allNodes lists the nodes in order of their numbers.
+// allNodes lists the nodes, ordered by number.
 func (s *Session) allNodes(tx *clusdb.Tx) ([]clusdb.Node, error) {
 	if s.updating {
 		return clusdb.Nodes(tx)
@@ -110,19 +110,20 @@ func (s *Session) allNodes(tx *clusdb.Tx) ([]clusdb.Node, error) {
 	return s.nodes.at(tx, clusdb.Nodes)
 }
 
-// NodeNumber is the id of a node as clients know it.
+// NodeNumber returns the ID of a node as clients see it.
 func NodeNumber(n clusdb.Node) string { return strconv.FormatUint(uint64(n.ID), 10) }
 
-// nodeID is the number of a node.
+// nodeID returns the number of a node.
 func nodeID(e *entry) (uint32, error) {
 	n, err := strconv.ParseUint(e.id, 10, 32)
 	if err != nil {
-		return 0, win32.ErrNodeNotAvailable // a client made its key
+		return 0, win32.ErrNodeNotAvailable // not a node: a client created the key
 	}
 	return uint32(n), nil
 }
 
-// nodeState is the live state of a node, as tx sees it. This one knows of itself that it is joining.
+// nodeState returns the live state of a node as tx sees it. Only this node can be reported as
+// joining.
 func (s *Session) nodeState(tx *clusdb.Tx, n clusdb.Node) (uint32, error) {
 	here := clusdb.SameName(n.Name, s.nodeName)
 	if here && s.db.State() < clusdb.StateReadWrite {
@@ -140,7 +141,7 @@ func (s *Session) nodeState(tx *clusdb.Tx, n clusdb.Node) (uint32, error) {
 	return NodeUp, nil
 }
 
-// upNodes says of each node whether it is Up.
+// upNodes returns, by node number, whether each node is up.
 func (s *Session) upNodes(tx *clusdb.Tx) (map[uint32]bool, error) {
 	if s.updating {
 		return readUp(tx)
@@ -176,8 +177,8 @@ func (s *Session) ResumeNode(node Object) error {
 	return s.request(failover.Request{Kind: failover.RequestResumeNode}, node)
 }
 
-// errTried ends an update that shall not be made.
-var errDryRun = errors.New("it would succeed")
+// errDryRun aborts an update that only checks whether a change would succeed.
+var errDryRun = errors.New("dry run succeeded")
 
 // EvictNode removes a node from the cluster. The node's groups are moved away first. That cannot be
 // undone, so a dry run checks beforehand that the node may be evicted.
@@ -204,25 +205,26 @@ func (s *Session) EvictNode(node Object) error {
 	}
 	if err == nil {
 		if err = s.Update(evict); errors.Is(err, win32.ErrNodeNotAvailable) {
-			return nil // another client was quicker
+			return nil // another client evicted it first
 		}
 	}
 	if err != nil {
-		s.undo(failover.Request{Kind: failover.RequestCancelDrain, Node: id}, node, "not evicted, and stays empty: cancel the drain of the node")
+		s.undo(failover.Request{Kind: failover.RequestCancelDrain, Node: id}, node, "node was not evicted but is still drained: cancel its drain")
 		return err
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, undoTimeout)
 	defer cancel()
-	if verr := s.db.Voteless(ctx, id); verr != nil { // who is told that it is gone may destroy its machine
-		s.log.Warn().Err(verr).Uint32("node", id).Msg("evicted, but it still has a vote: its machine is needed until clusd status shows none of it")
+	if verr := s.db.Voteless(ctx, id); verr != nil { // the administrator may destroy the machine once this returns
+		s.log.Warn().Err(verr).Uint32("node", id).Msg("node was evicted but still has a vote: keep its machine running until clusd status no longer lists it")
 	}
 	return nil
 }
 
-// undoTime bounds how long a request whose purpose has failed is taken back.
+// undoTimeout limits the wait for an undo request, and for an evicted node to lose its vote.
 const undoTimeout = 30 * time.Second
 
-// undo takes back a request whose purpose has failed, also when the client is gone; left says what is so if that fails too.
+// undo sends a request that reverts an earlier one, even if the client has disconnected. If that
+// fails, it logs left, which describes the remaining state.
 func (s *Session) undo(r failover.Request, o Object, left string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx), undoTimeout)
 	defer cancel()

@@ -107,12 +107,13 @@ func requireClass(o Object, classes ...clusdb.Class) error {
 	return nil
 }
 
-// Missing says how methods tell that an object is not there.
+// Missing holds the errors for a missing object of one class.
 type Missing struct {
 	Unknown win32.Status // no object has that name
-	Deleted win32.Status // the object of the handle has been deleted
+	Deleted win32.Status // the object was deleted after it was opened
 }
 
+// MissingStatus returns the errors for a missing object of a class.
 func MissingStatus(class clusdb.Class) Missing {
 	switch class {
 	case clusdb.ClassNode:
@@ -132,7 +133,7 @@ func MissingStatus(class clusdb.Class) Missing {
 	return Missing{win32.ErrClusterResourceTypeNotFound, win32.ErrClusterResourceTypeNotFound}
 }
 
-// lookup finds an object by its name or id.
+// lookup finds an object by its name or ID.
 func (s *Session) lookup(tx *clusdb.Tx, class clusdb.Class, name string) (*entry, error) {
 	cat, err := s.catalog(tx, class)
 	if err != nil {
@@ -144,7 +145,7 @@ func (s *Session) lookup(tx *clusdb.Tx, class clusdb.Class, name string) (*entry
 	return nil, MissingStatus(class).Unknown
 }
 
-// validName says whether a name may be given to an object ([MS-CMRP] 3.1.1.1.4).
+// validName reports whether name is valid for an object ([MS-CMRP] 3.1.1.1.4).
 func validName(name string) bool { return strings.Trim(name, " \t\r\n") != "" }
 
 // Rename renames a group, a resource or a network. The name must not match the name or ID of
@@ -181,7 +182,8 @@ func (s *Session) Rename(o Object, name string) error {
 	})
 }
 
-// changeList rewrites a list of names of an object; nothing is written when it stays as it is.
+// changeList applies change to a list of strings in the registry. It writes only if the list
+// differs.
 func changeList(tx *clusdb.Tx, key clusdb.KeyID, value string, change func([]string) []string) error {
 	old, err := tx.Strings(key, value)
 	if err != nil {
@@ -194,7 +196,7 @@ func changeList(tx *clusdb.Tx, key clusdb.KeyID, value string, change func([]str
 	return tx.SetStrings(key, value, list)
 }
 
-// without gives list without the names that are equal to one.
+// without removes name from list in place, ignoring case.
 func without(list []string, name string) []string {
 	kept := list[:0]
 	for _, s := range list {

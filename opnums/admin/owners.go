@@ -9,8 +9,9 @@ import (
 	"clusd/opnums/win32"
 )
 
-// ownerSet reads which nodes may host a resource, by number. Absent, it has all nodes, those to come too; once a client
-// has changed it, it is a list. An empty list excludes nobody either.
+// ownerSet reads the numbers of the possible owners of a resource. Until a client changes them no
+// list is stored, and all present and future nodes are possible owners. An empty list also excludes
+// no node.
 func ownerSet(tx *clusdb.Tx, r *entry) (list []string, stored bool, err error) {
 	_, err = tx.Value(r.key, clusdb.ValPossibleOwners)
 	if errors.Is(err, clusdb.ErrNotFound) {
@@ -36,7 +37,7 @@ func (s *Session) possibleOwners(tx *clusdb.Tx, r *entry) ([]clusdb.Node, error)
 	return slices.DeleteFunc(slices.Clone(nodes), func(n clusdb.Node) bool { return !contains(list, NodeNumber(n)) }), nil
 }
 
-// canHost says whether a node is a possible owner of a resource, and has the handler of its type.
+// canHost reports whether a node is a possible owner of a resource and has the handler of its type.
 func (s *Session) canHost(tx *clusdb.Tx, n clusdb.Node, r *entry) (bool, error) {
 	is := func(x clusdb.Node) bool { return x.ID == n.ID }
 	owners, err := s.possibleOwners(tx, r)
@@ -51,8 +52,9 @@ func (s *Session) canHost(tx *clusdb.Tx, n clusdb.Node, r *entry) (bool, error) 
 	return slices.ContainsFunc(able, is), err
 }
 
-// hosts lists the nodes that have the handler of a type: those that the type names, none of which may be left; where it names
-// none because every node has it, all, but for types that clients made.
+// hosts lists the nodes that have the handler of a type. If the type stores a list, that is the
+// answer, even if it is empty. Otherwise all nodes have an installed built-in type, and no node has
+// a type that a client created.
 func (s *Session) hosts(tx *clusdb.Tx, kind *entry) ([]clusdb.Node, error) {
 	nodes, err := s.allNodes(tx)
 	if err != nil {
@@ -66,7 +68,7 @@ func (s *Session) hosts(tx *clusdb.Tx, kind *entry) ([]clusdb.Node, error) {
 	if err != nil && !errors.Is(err, clusdb.ErrNotFound) {
 		return nil, err
 	}
-	if err != nil { // not there
+	if err != nil { // no list is stored
 		if t := s.types.of(kind.id); t.Name == "" || !t.present {
 			return nil, nil
 		}
@@ -99,7 +101,7 @@ func (s *Session) AddPossibleOwner(resource, node Object) error {
 // RemovePossibleOwner forbids a node to host a resource. The resource must not be running there.
 func (s *Session) RemovePossibleOwner(resource, node Object) error {
 	return s.changeOwners(resource, node, func(tx *clusdb.Tx, r *entry, n clusdb.Node, list []string) ([]string, error) {
-		if len(list) == 0 { // it excludes nobody yet
+		if len(list) == 0 { // an empty list means all nodes
 			var err error
 			if list, err = s.everyNode(tx); err != nil {
 				return nil, err

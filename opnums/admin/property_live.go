@@ -10,7 +10,7 @@ import (
 	"clusd/opnums/property"
 )
 
-// Bits of a node's StatusInformation (CLUSTER_NODE_STATUS); the others are gossip's.
+// Bits of a node's StatusInformation (CLUSTER_NODE_STATUS). The others come from gossip.
 const (
 	NodeQuarantined = 2
 	nodeDraining    = 4
@@ -24,9 +24,10 @@ const (
 	resourceEmbeddedFailure = 2
 )
 
-// computedOf gives the common properties of an object that are not stored as they are shown; nil: there are none.
+// computedOf returns the function that computes the derived properties of an object, or nil if its
+// class has none.
 func (s *Session) computedOf(tx *clusdb.Tx, class clusdb.Class, e *entry) func(name string) ([]byte, bool, error) {
-	switch class { //nolint:exhaustive // the others have none
+	switch class { //nolint:exhaustive // other classes have none
 	case clusdb.ClassNetInterface:
 		return func(name string) ([]byte, bool, error) { return s.interfaceValue(tx, e, name) }
 	case clusdb.ClassGroup:
@@ -76,7 +77,7 @@ func (s *Session) nodeValue(tx *clusdb.Tx, e *entry, name string) ([]byte, bool,
 	return clusdb.EncodeDWord(bits | NodeStatusBits(live, now)), true, errors.Join(err, terr)
 }
 
-// NodeStatusBits is what the engine knows of a node's StatusInformation.
+// NodeStatusBits returns the bits of a node's StatusInformation that come from the engine.
 func NodeStatusBits(live *failover.NodeLive, now time.Duration) uint32 {
 	bits := map[uint32]uint32{
 		failover.DrainInProgress: nodeDraining, failover.DrainCompleted: nodeDrained, failover.DrainFailed: nodeDrainFailed,
@@ -87,7 +88,8 @@ func NodeStatusBits(live *failover.NodeLive, now time.Duration) uint32 {
 	return bits
 }
 
-// resourceValues gives what is not stored of a resource. Its records are read once, when they are first asked for.
+// resourceValues returns the function that computes the derived properties of a resource. It reads
+// the live records once, on first use.
 func (s *Session) resourceValues(tx *clusdb.Tx, e *entry) func(name string) ([]byte, bool, error) {
 	var live *failover.ResourceLive
 	var host engine.Status
@@ -133,7 +135,8 @@ func (s *Session) resourceValues(tx *clusdb.Tx, e *entry) func(name string) ([]b
 	}
 }
 
-// CurrentHostStatus is what a host said of a resource, if the resource is there still: a node that dies takes nothing back.
+// CurrentHostStatus returns host if the resource is still on the node that reported it, and
+// otherwise an empty status. A node that dies leaves its reports behind.
 func CurrentHostStatus(host engine.Status, at *failover.Place) engine.Status {
 	if at == nil || host.Node != at.Node || host.Incarnation != at.Incarnation {
 		return engine.Status{}
@@ -141,7 +144,7 @@ func CurrentHostStatus(host engine.Status, at *failover.Place) engine.Status {
 	return host
 }
 
-// ResourceStatusBits is what the engine knows of a resource's StatusInformation.
+// ResourceStatusBits returns the bits of a resource's StatusInformation that come from the engine.
 func ResourceStatusBits(live *failover.ResourceLive) (bits uint64) {
 	if live.Locked {
 		bits |= resourceLocked
@@ -152,7 +155,8 @@ func ResourceStatusBits(live *failover.ResourceLive) (bits uint64) {
 	return bits
 }
 
-// timeOfType gives a time that a resource has from its type, if the type has one and the resource none of its own: it is what counts.
+// inheritedTimeout returns the timeout that a resource inherits from its type, if the type has one
+// and the resource does not.
 func (s *Session) inheritedTimeout(tx *clusdb.Tx, r *entry, name string) ([]byte, bool, error) {
 	if _, err := tx.Value(r.key, name); !errors.Is(err, clusdb.ErrNotFound) {
 		return nil, false, err

@@ -32,11 +32,11 @@ func (s *Session) Quorum() (config Quorum, err error) {
 	return config, err
 }
 
-// quorum is how the cluster decides who goes on ([MS-CMRP] 3.1.1.10).
+// quorum is the stored quorum configuration ([MS-CMRP] 3.1.1.10).
 type quorum struct {
-	resource string // id; "": a majority of the nodes
-	path     string // on a disk; "" for a witness
-	logSize  uint32 // 0 majority, 0x400 with a disk or a witness, else a disk alone
+	resource string // an ID; empty for a majority of the nodes
+	path     string // see Quorum.Path
+	logSize  uint32 // see Quorum.LogSize
 }
 
 func readQuorum(tx *clusdb.Tx) (q quorum, err error) {
@@ -57,7 +57,8 @@ func readQuorum(tx *clusdb.Tx) (q quorum, err error) {
 	return q, err
 }
 
-// quorumWithWitness is the dwMaxQuorumLogSize of a quorum of nodes with a disk or a witness; 0 is one of nodes alone.
+// quorumWithWitness is the dwMaxQuorumLogSize that selects a quorum of nodes plus a disk or
+// witness.
 const quorumWithWitness = 0x400
 
 // SetQuorum with logSize 0 switches to a majority of the nodes; resource is then the former quorum
@@ -68,7 +69,7 @@ func (s *Session) SetQuorum(resource Object, path string, logSize uint32) error 
 	if err := s.requireAll(resource); err != nil {
 		return err
 	}
-	if logSize != 0 || s.opts.Version2 { // in version 2, nothing is a size too
+	if logSize != 0 || s.opts.Version2 { // in version 2, size 0 does not select a majority
 		return s.View(func(tx *clusdb.Tx) error {
 			m, err := s.member(tx, resource)
 			if err == nil {
@@ -105,7 +106,8 @@ func (s *Session) SetQuorum(resource Object, path string, logSize uint32) error 
 	})
 }
 
-// mayDecide says whether a resource may take part in the quorum.
+// checkQuorumResource returns the protocol's error if a resource is unfit to be the quorum
+// resource.
 func (s *Session) checkQuorumResource(tx *clusdb.Tx, m member, path string, logSize uint32) error {
 	kind := s.types.of(m.kind)
 	live, err := s.liveResource(tx, m.entry)
@@ -117,7 +119,7 @@ func (s *Session) checkQuorumResource(tx *clusdb.Tx, m member, path string, logS
 	case kind.Class != classStorage && s.opts.Version2:
 		return win32.ErrNotQuorumClass
 	case kind.Class != classStorage && (logSize != quorumWithWitness || path != ""):
-		return win32.ErrInvalidParameter // a witness has no path, and never decides alone
+		return win32.ErrInvalidParameter // a witness has no path and cannot be the only vote
 	case live.State != failover.ResourceOnline:
 		return win32.ErrResourceNotOnline
 	case live.Maintenance != 0:
@@ -128,7 +130,7 @@ func (s *Session) checkQuorumResource(tx *clusdb.Tx, m member, path string, logS
 	return nil
 }
 
-// dropCore makes a resource one that is not of the core.
+// dropCore clears the core flag of a resource.
 func dropCore(tx *clusdb.Tx, r *entry) error {
 	flags, err := tx.DWord(r.key, clusdb.ValFlags, 0)
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"clusd/opnums/win32"
 )
 
-// SettleTime is how long methods that bring something online or take it offline wait for the outcome, before they leave the client
-// with ERROR_IO_PENDING. Clients that were written for resource types which are quick rely on ERROR_SUCCESS.
+// SettleTime is how long an online or offline operation waits for its outcome before it returns
+// ERROR_IO_PENDING. Clients written for fast resource types rely on ERROR_SUCCESS.
 const SettleTime = 2 * time.Second
 
 // Action holds the optional arguments of a request to bring online, take offline or move.
@@ -40,7 +40,8 @@ func (s *Session) do(r failover.Request) error {
 	return err
 }
 
-// fillRequest puts the objects of the handles into a request: a node in the second one is where something shall go.
+// fillRequest stores the IDs of the objects in a request. A node in second place is the
+// destination.
 func (s *Session) fillRequest(tx *clusdb.Tx, r *failover.Request, objects []Object) error {
 	for i, o := range objects {
 		if o.Class != clusdb.ClassNode {
@@ -68,7 +69,7 @@ func (s *Session) fillRequest(tx *clusdb.Tx, r *failover.Request, objects []Obje
 	return nil
 }
 
-// settle is request for what ends in a state of the object of the first handle. It waits a moment for that.
+// settle sends a request and waits up to SettleTime for o to reach the state want.
 func (s *Session) settle(r failover.Request, o Object, want uint32) error {
 	changes := s.db.Watch(0)
 	defer changes.Close()
@@ -84,7 +85,7 @@ func (s *Session) settle(r failover.Request, o Object, want uint32) error {
 			return nil
 		}
 		if serr != nil || !pending {
-			return err // it was accepted, and what became of it is for the client to see
+			return err // the request was accepted; the client must poll for the outcome
 		}
 		if _, werr := changes.Next(ctx); werr != nil && !errors.Is(werr, clusdb.ErrLost) {
 			return err
@@ -92,7 +93,7 @@ func (s *Session) settle(r failover.Request, o Object, want uint32) error {
 	}
 }
 
-// progress is the live state of the object of the first handle, a resource or a group, and whether it will change by itself.
+// progress returns the live state of a resource or group, and whether that state is pending.
 func (s *Session) progress(o Object) (state uint32, pending bool, err error) {
 	err = s.View(func(tx *clusdb.Tx) error {
 		e, verr := s.entry(tx, o)

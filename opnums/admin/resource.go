@@ -25,7 +25,8 @@ func (s *Session) CreateResource(group Object, name, typeName string, flags uint
 		return Object{}, win32.ErrInvalidName
 	}
 	id := clusdb.NewID()
-	// Checked outside the update, which would otherwise conflict with each resource that comes online.
+	// Checked outside the update, which would otherwise conflict with each resource that comes
+	// online.
 	if err := s.View(func(tx *clusdb.Tx) error { return s.checkGroupForNew(tx, group) }); err != nil {
 		return Object{}, err
 	}
@@ -62,7 +63,7 @@ func (s *Session) CreateResource(group Object, name, typeName string, flags uint
 	})
 }
 
-// groupForNew finds the group that a resource is made in.
+// groupForNew looks up the group for a new resource.
 func (s *Session) groupForNew(tx *clusdb.Tx, group Object) (*entry, error) {
 	g, err := s.entryOf(tx, group, clusdb.ClassGroup)
 	if errors.Is(err, win32.ErrGroupNotAvailable) {
@@ -71,7 +72,7 @@ func (s *Session) groupForNew(tx *clusdb.Tx, group Object) (*entry, error) {
 	return g, err
 }
 
-// groupStays refuses a group that is being deleted for a new resource, which would go with it.
+// checkGroupForNew checks that the group for a new resource exists and is not being deleted.
 func (s *Session) checkGroupForNew(tx *clusdb.Tx, group Object) error {
 	g, err := s.groupForNew(tx, group)
 	if err != nil {
@@ -80,7 +81,8 @@ func (s *Session) checkGroupForNew(tx *clusdb.Tx, group Object) error {
 	return s.checkNotDeleting(tx, g)
 }
 
-// mayHave says whether a group may get a resource of a type; fresh: one that the cluster does not have yet.
+// checkSingleton enforces the single-instance characteristics of a type when a resource joins a
+// group. fresh is true for a newly created resource.
 func (s *Session) checkSingleton(resources *catalog, g *entry, kind string, fresh bool) error {
 	traits := s.types.of(kind).Characteristics
 	for _, r := range resources.list {
@@ -139,7 +141,7 @@ func (s *Session) allNodesUp(tx *clusdb.Tx) error {
 	return nil
 }
 
-// dropResource deletes the key of a resource.
+// dropResource deletes a resource and the stored contents of its checkpoints.
 func (s *Session) dropResource(tx *clusdb.Tx, r *entry) error {
 	if err := tx.DeleteTree(clusdb.Root, clusdb.ContentsKey(r.id)); err != nil {
 		return err
@@ -233,7 +235,7 @@ func (s *Session) mayMove(tx *clusdb.Tx, resources *catalog, moved []string, fro
 	return nil
 }
 
-// notLocked refuses groups of which a resource is in locked mode ([MS-CMRP] 3.1.1.1.4).
+// notLocked rejects groups that have a resource in locked mode ([MS-CMRP] 3.1.1.1.4).
 func (s *Session) notLocked(tx *clusdb.Tx, resources *catalog, groups ...*entry) error {
 	for _, g := range groups {
 		for _, id := range g.members {

@@ -101,9 +101,10 @@ func readNodeSequence(tx *clusdb.Tx, node *entry) (uint32, error) {
 	return 0, nil
 }
 
-// sequence is the number of an object's state, the same as in its events (mirror.member, mirror.volatile).
+// sequence returns the sequence number of an object's state. Package notify derives the same number
+// for its events.
 func (s *Session) sequence(tx *clusdb.Tx, class clusdb.Class, x *entry) (uint32, error) {
-	switch class { //nolint:exhaustive // the others have none
+	switch class { //nolint:exhaustive // other classes have none
 	case clusdb.ClassGroup:
 		live, err := s.liveGroup(tx, x)
 		return uint32(live.Sequence), err
@@ -147,7 +148,7 @@ func (s *Session) SetSharedVolume(resource Object, want uint32) error {
 		case err != nil:
 			return err
 		case want == 0:
-			return win32.ErrClusterInvalidRequest // it is not shared
+			return win32.ErrClusterInvalidRequest // the disk is not shared
 		case !clusdb.SameName(r.kind, TypePhysicalDisk):
 			return win32.ErrClusterRestypeNotSupported
 		case state != failover.ResourceOnline:

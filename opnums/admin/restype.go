@@ -24,7 +24,7 @@ func (s *Session) TypeOf(resource Object) (name string, err error) {
 	return name, err
 }
 
-// TypeNetworkName is the type of resources that have a name on the network.
+// TypeNetworkName is the type of resources that register a name on the network.
 const TypeNetworkName = "Network Name"
 
 // Characteristics of resource types (CLUS_CHARACTERISTICS, [MS-CMRP] 2.2.2.4).
@@ -35,7 +35,7 @@ const (
 	charSingleGroupInstance    = 0x80
 )
 
-// Names of types that mean something here.
+// Names of the resource types that have special rules.
 const (
 	TypePhysicalDisk    = "Physical Disk"
 	TypeStoragePool     = "Storage Pool"
@@ -49,10 +49,11 @@ const (
 	classNetwork = 2
 )
 
-// knownType is what this server knows of a resource type; nothing of those that clients make.
+// knownType describes a built-in resource type. It is the zero value for a type that a client
+// created.
 type knownType struct {
 	clusdb.ResourceType
-	present bool // its handler can be there
+	present bool // the type counts as installed
 	needs   requirements
 }
 
@@ -62,7 +63,7 @@ type requirements struct {
 	classes []uint32
 }
 
-// required has the requirements of the types that come with a cluster.
+// required holds the requirements of the built-in types.
 var required = map[string]requirements{
 	"IPv6 Tunnel Address":                 {types: []string{"IP Address"}},
 	TypeNetworkName:                       {classes: []uint32{classNetwork}},
@@ -94,7 +95,7 @@ func newTypeTable() (typeTable, error) {
 	}
 	t := make(typeTable, len(list))
 	for _, d := range list {
-		// Message queues are no part of a server unless somebody installs them.
+		// Message Queuing is an optional feature that is not installed by default.
 		t[clusdb.FoldName(d.Name)] = knownType{d, !strings.HasPrefix(d.Name, "MSMQ"), required[d.Name]}
 	}
 	return t, nil

@@ -8,13 +8,13 @@ import (
 	"clusd/opnums/win32"
 )
 
-// startOrder says which groups wait for which others when they start, and over which sets ([MS-CMRP] 3.1.1.1.4, 3.1.1.1.5; package failover,
-// missingProvider). All ids are folded.
+// startOrder is the graph of which groups wait for which groups and sets when they start
+// ([MS-CMRP] 3.1.1.1.4, 3.1.1.1.5; see missingProvider in package failover). All IDs are folded.
 type startOrder struct {
-	needs   map[string][]string // what a group or a set depends on
-	members map[string][]string // of sets; groups have no entry
-	holder  map[string]string   // of groups: their set
-	global  []string            // sets that all groups wait for which are in no global set
+	needs   map[string][]string // the providers of each group or set
+	members map[string][]string // the groups of each set
+	holder  map[string]string   // the set of each group
+	global  []string            // the sets that every group outside a global set waits for
 }
 
 func (s *Session) startOrder(tx *clusdb.Tx) (*startOrder, error) {
@@ -64,13 +64,13 @@ func foldAll(ids []string) []string {
 	return folded
 }
 
-// put puts a group into a set, and out of the one that it is in.
+// put moves a group into a set.
 func (o *startOrder) put(group, set string) {
 	o.take(group)
 	o.members[set], o.holder[group] = append(o.members[set], group), set
 }
 
-// take takes a group out of the set that it is in.
+// take removes a group from its set.
 func (o *startOrder) take(group string) {
 	if old, ok := o.holder[group]; ok {
 		o.members[old] = without(o.members[old], group)
@@ -78,7 +78,8 @@ func (o *startOrder) take(group string) {
 	}
 }
 
-// waits lists what a group or a set waits for directly. A set is there when its groups are.
+// waits lists the groups and sets that a group or set waits for directly. A set waits for its
+// members.
 func (o *startOrder) waits(id string) []string {
 	list := slices.Concat(o.needs[id], o.members[id])
 	if set := o.holder[id]; set != "" {
@@ -90,7 +91,7 @@ func (o *startOrder) waits(id string) []string {
 	return list
 }
 
-// mayWait refuses that some objects wait for others which, over whatever way, wait for them.
+// mayWait returns an error if any of others waits, directly or indirectly, for any of waiting.
 func (o *startOrder) mayWait(waiting, others []string) error {
 	seen := map[string]bool{}
 	for todo := slices.Clone(others); len(todo) > 0; {
@@ -107,7 +108,8 @@ func (o *startOrder) mayWait(waiting, others []string) error {
 	return nil
 }
 
-// mayJoin refuses groups the place that they have now, in a set or out of a global one, if what they wait for there waits for them.
+// mayJoin returns an error if any of the groups is part of a cycle after it has joined a set or
+// left a global set.
 func (o *startOrder) mayJoin(groups []string) error {
 	for _, g := range groups {
 		if err := o.mayWait([]string{g}, o.waits(g)); err != nil {
@@ -117,7 +119,8 @@ func (o *startOrder) mayJoin(groups []string) error {
 	return nil
 }
 
-// mayLeave is mayJoin for groups that leave a global set, with the one code that fits of those that the methods have.
+// mayLeave is mayJoin for groups that leave a global set. It returns the closest code that the
+// protocol allows for those methods.
 func (o *startOrder) mayLeave(groups []string) error {
 	if o.mayJoin(groups) != nil {
 		return cycleError(win32.ErrDirNotEmpty)
@@ -125,13 +128,14 @@ func (o *startOrder) mayLeave(groups []string) error {
 	return nil
 }
 
-// inCircle refuses with the code that a method has for it.
+// cycleError returns the error for a cycle, with the code that the calling method must use.
 func cycleError(code win32.Status) error {
 	return fmt.Errorf("groups would wait for each other when they start: %w", code)
 }
 
-// mayBeGlobal refuses that a set becomes global for which a group waits that is not in a global one: it would wait for the set. Nor may a set
-// cease to be global on which a global one depends.
+// mayBeGlobal validates a change of a set's IsGlobal property. A set cannot become global if it
+// waits for a group outside the global sets, because that group would then wait for it. It cannot
+// stop being global while a global set depends on it.
 func (s *Session) mayBeGlobal(tx *clusdb.Tx, gs *entry, global bool) error {
 	o, err := s.startOrder(tx)
 	id := clusdb.FoldName(gs.id)

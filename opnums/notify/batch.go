@@ -10,10 +10,11 @@ import (
 	"clusd/opnums/internal/regbatch"
 )
 
-// batchNote tells, beside the operations of a batch, what its commands were: those that had nothing to do left no operation.
+// batchNote records the commands of a batch in its change. The operations alone are not enough,
+// because a command without effect leaves none.
 type batchNote struct {
-	Path     string // of the key of the batch
-	Commands []byte // the batch without data, and without what changes nothing
+	Path     string // the path of the batch's key
+	Commands []byte // the modifying commands, without their data
 }
 
 // RecordBatch adds the commands of a batch on the key at path to the change of tx, so that the
@@ -32,23 +33,25 @@ func RecordBatch(tx *clusdb.Tx, path string, commands []regbatch.BatchCommand) e
 	return err
 }
 
-// batchEvent is a batch as batch ports tell it ([MS-CMRP] 3.1.4.2.114). It is shared by ports: nobody changes it.
+// batchEvent is a batch as batch ports report it ([MS-CMRP] 3.1.4.2.114). Ports share it, so it is
+// immutable.
 type batchEvent struct {
 	index    uint64
 	path     string
 	commands []reportedCommand
-	partial  bool // it lacks old values: who would be told gets an error instead
+	partial  bool // old values are missing, so ports report an error instead
 }
 
-// toldCommand is a command of a batch with what it was for.
+// reportedCommand is a batch command with the key that it applied to.
 type reportedCommand struct {
 	regbatch.BatchCommand
-	path string       // of the key that it names, or whose value
-	key  clusdb.KeyID // that key, if the command tells what a value is or was
+	path string       // the key that it names, or that holds its value
+	key  clusdb.KeyID // the ID of that key, if the command reveals a value
 }
 
-// readBatchNote puts the data of a change's operations into its batch, and before each command that changes a value the one that
-// says what the value was. It gives nil for what is no note.
+// readBatchNote rebuilds a batch from its batchNote and the operations of its change. Before each
+// command that changes a value it inserts a command with the old value. It returns nil if data is
+// invalid.
 func readBatchNote(data []byte, c *clusdb.Change) *batchEvent {
 	var n batchNote
 	if json.Unmarshal(data, &n) != nil {
@@ -65,7 +68,7 @@ func readBatchNote(data []byte, c *clusdb.Change) *batchEvent {
 	path := n.Path
 	for _, cmd := range bare {
 		var want clusdb.ChangeKind
-		switch cmd.Type { //nolint:exhaustive // a batch that was executed has no others
+		switch cmd.Type { //nolint:exhaustive // an executed batch has no other commands
 		case regbatch.BatchCreateKey, regbatch.BatchDeleteKey:
 			path = strings.Trim(n.Path+`\`+cmd.Name, `\`)
 		case regbatch.BatchSetValue:
@@ -87,7 +90,8 @@ func readBatchNote(data []byte, c *clusdb.Change) *batchEvent {
 	return ev
 }
 
-// seenFrom gives what a batch did to the key at a path and below it, with names relative to that, and the keys whose values it tells.
+// seenFrom returns the part of a batch that affects the subtree at base, with names relative to
+// base, and the keys whose values it reveals.
 func (b *batchEvent) seenFrom(base string) (data []byte, keys []clusdb.KeyID, ok bool) {
 	var commands []regbatch.BatchCommand
 	begin, ok := within(b.path, base)
@@ -97,7 +101,7 @@ func (b *batchEvent) seenFrom(base string) (data []byte, keys []clusdb.KeyID, ok
 	for _, c := range b.commands {
 		name, in := within(c.path, base)
 		if !in && c.Type == regbatch.BatchDeleteKey {
-			_, in = within(base, c.path) // with all that is below it
+			_, in = within(base, c.path) // deleting an ancestor deletes base too
 		}
 		if !in {
 			continue
@@ -113,7 +117,7 @@ func (b *batchEvent) seenFrom(base string) (data []byte, keys []clusdb.KeyID, ok
 	return regbatch.AppendBatch(nil, commands), keys, ok
 }
 
-// within gives what is left of a path below a base, if it is the base or below it.
+// within returns path relative to base, if path is base or lies below it.
 func within(path, base string) (rest string, ok bool) {
 	for base != "" {
 		var name, want string

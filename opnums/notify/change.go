@@ -16,13 +16,15 @@ import (
 	"clusd/opnums/proplist"
 )
 
-// Volatile records through which a change tells ports what the registry does not show. They are written over and over.
+// Volatile records that carry events which cannot be derived from the registry. Each change
+// overwrites them.
 const (
-	announceRecord = "notify/event" // an announcement
-	batchRecord    = "notify/batch" // what a batch held, cut into numbered pieces: batchNote
+	announceRecord = "notify/event" // an Announcement
+	batchRecord    = "notify/batch" // a batchNote, split into numbered pieces
 )
 
-// announcement is an event that follows from no stored change, committed so that all nodes tell it in its place.
+// Announcement is an event that does not follow from a stored value. It is committed, so that all
+// nodes report it in the same order.
 type Announcement struct {
 	Type             ObjectType
 	Flag             uint64
@@ -32,7 +34,7 @@ type Announcement struct {
 	Buffer           []byte
 }
 
-// announce makes events part of the change of tx.
+// Announce adds events to the change of tx.
 func Announce(tx *clusdb.Tx, list ...Announcement) error {
 	for i, a := range list {
 		data, err := json.Marshal(a)
@@ -64,7 +66,8 @@ func contains(list []string, name string) bool {
 	return slices.ContainsFunc(list, func(s string) bool { return clusdb.SameName(s, name) })
 }
 
-// touches gathers what one change does to each object, in the order in which it first touches them.
+// changeSet collects the effects of one change on each object, in the order in which the change
+// first touches them.
 type changeSet struct {
 	index      uint64
 	order      []*delta
@@ -75,13 +78,13 @@ type changeSet struct {
 	membership bool
 }
 
-// delta is what a change does to one object.
+// delta is the effect of a change on one object.
 type delta struct {
 	*mirrorObject
 	created, deleted bool
 	renamed          bool
 	common, private  []proplist.Property
-	stateChanged     bool     // its state or the number of it changed
+	stateChanged     bool     // its state or sequence number changed
 	gained, lost     []string // members
 	regrouped        bool     // of a resource
 	preferred        []string
@@ -89,12 +92,13 @@ type delta struct {
 	listed           bool     // preferred or owners changed
 	expression       string
 	depends          bool
-	dependents       bool // somebody began or ceased to depend on it
+	dependents       bool // an object started or stopped depending on it
 	upgraded         bool
 	quorum           bool
 }
 
-// of gives the delta of an object. While the mirror is loaded nobody looks at it.
+// of returns the delta of an object. While the mirror is loading, t is nil and the delta is
+// discarded.
 func (t *changeSet) of(x *mirrorObject) *delta {
 	if t == nil {
 		return &delta{mirrorObject: x}
@@ -108,8 +112,8 @@ func (t *changeSet) of(x *mirrorObject) *delta {
 	return d
 }
 
-// apply brings the mirror forward by a change and gives its events: what happened to the registry, then to objects, in the order
-// in which the change touches them.
+// apply updates the mirror with a change and returns its events. Registry events come first, then
+// object events in the order in which the change touches the objects.
 func (m *mirror) apply(c *clusdb.Change) (events []*Event, batch *batchEvent) {
 	t := &changeSet{index: c.Index, byObject: make(map[*mirrorObject]*delta)}
 	for i := range c.Ops {
@@ -119,7 +123,7 @@ func (m *mirror) apply(c *clusdb.Change) (events []*Event, batch *batchEvent) {
 		}
 		m.note(t, o, c.Index)
 	}
-	if t.membership { // groups that were placed nowhere yet may have another host
+	if t.membership { // the host of an unplaced group may have changed
 		for _, g := range m.objects(clusdb.ClassGroup) {
 			if g.owner == failover.NodeNone {
 				t.of(g)
@@ -154,17 +158,17 @@ func (m *mirror) apply(c *clusdb.Change) (events []*Event, batch *batchEvent) {
 	return events, batch
 }
 
-// isTouch tells the mark that clusdb.Touch sets and deletes at once: nobody else can see it.
+// isTouch reports whether an operation is on the marker that clusdb.Touch sets and deletes in one
+// change. Clients never see it.
 func isTouch(o *clusdb.ChangeOp) bool {
 	return (o.Kind == clusdb.ValueSet || o.Kind == clusdb.ValueDeleted) && len(o.Ancestors) == 1 && o.Value.Name == "Changed" && classOf(o.Path) != 0
 }
 
-// manyInOne are the events of version 1 that stand for several of version 2.
+// mergedInV1 holds the version 1 events that each correspond to several version 2 events.
 const mergedInV1 = ChangeNodeProperty | ChangeNodeState | ChangeResProperty | ChangeResState | ChangeGroupProperty | ChangeGroupState |
 	ChangeTypeProperty | ChangeNetProperty | ChangeIfProperty | ChangeCluster | ChangeQuorumState
 
-// once takes an event of version 1 out that the same change has made of the same object already: several events of version 2 are
-// one of version 1.
+// dedupeV1 clears repeated version 1 events for the same object within one change.
 func (*mirror) dedupeV1(events []*Event) {
 	type mark struct {
 		key clusdb.KeyID
@@ -183,10 +187,10 @@ func (*mirror) dedupeV1(events []*Event) {
 	}
 }
 
-// registryEvent tells what an operation did to the registry.
+// registryEvent adds the event for a registry operation.
 func (t *changeSet) registryEvent(o *clusdb.ChangeOp) {
 	e := &Event{Type: TypeRegistry, Key: o.Key, above: o.Ancestors, Name: o.Path, NameV1: o.Path}
-	switch o.Kind { //nolint:exhaustive // the others are not of the registry
+	switch o.Kind { //nolint:exhaustive // the other kinds do not affect the registry
 	case clusdb.KeyCreated, clusdb.KeyDeleted:
 		e.V1, e.V2 = ChangeRegName, V2RegName
 	case clusdb.ValueSet, clusdb.ValueDeleted:
@@ -199,7 +203,7 @@ func (t *changeSet) registryEvent(o *clusdb.ChangeOp) {
 	t.registry = append(t.registry, e)
 }
 
-// value notes a value of an object or of the key of the quorum.
+// value applies a change to a value of an object or of the quorum key.
 func (m *mirror) value(t *changeSet, o *clusdb.ChangeOp) {
 	v := o.Value
 	set := o.Kind == clusdb.ValueSet
@@ -235,7 +239,8 @@ func (m *mirror) value(t *changeSet, o *clusdb.ChangeOp) {
 	}
 }
 
-// shownAs gives for a common value what clients see instead (call.computedOf): a name for an id, and for none what holds then.
+// shownAs converts a stored common value to the form that clients see, as package admin does for
+// reads. IDs become names, and a deleted value becomes the value in effect.
 func (m *mirror) shownAs(x *mirrorObject, v clusdb.Value, set bool) (clusdb.Value, bool) {
 	is := func(class clusdb.Class, name string) bool { return x.class == class && clusdb.SameName(v.Name, name) }
 	behind := func(class clusdb.Class) {
@@ -262,8 +267,8 @@ func (m *mirror) shownAs(x *mirrorObject, v clusdb.Value, set bool) (clusdb.Valu
 	return v, set
 }
 
-// propertyOf shows a value as a property list has it; one that is deleted, or not shown, as its default. Values of no schema are no common
-// properties, and private ones of their own.
+// propertyOf converts a value to a property. A deleted or malformed value is reported as the
+// default. A value that is not in the schema is reported only if it is private.
 func (*mirror) propertyOf(s *property.Schema, v clusdb.Value, set, private bool) []proplist.Property {
 	row, known := s.Find(v.Name)
 	if s != nil && !known && !private {
@@ -282,14 +287,15 @@ func (*mirror) propertyOf(s *property.Schema, v clusdb.Value, set, private bool)
 	return []proplist.Property{{Name: name, Values: property.ListValues(syntax, data)}}
 }
 
-// meaning is a value of an object that says more than a property.
+// valueHandler handles a value that affects the mirror beyond being a property.
 type valueHandler struct {
 	class clusdb.Class
 	value string
 	note  func(m *mirror, t *changeSet, d *delta, v clusdb.Value)
 }
 
-// meanings of values. What they do to the mirror must depend on nothing but the mirror and the value.
+// valueHandlers must depend only on the mirror and the value, so that all nodes produce the same
+// events.
 var valueHandlers = []valueHandler{
 	{0, clusdb.ValClusterName, noteName},
 	{0, clusdb.ValFunctionalLevel, func(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) { d.level, d.upgraded = valueNumber(v), true }},
@@ -320,7 +326,7 @@ var valueHandlers = []valueHandler{
 		d.expression = valueText(v)
 		e, err := admin.ParseExpression(d.expression)
 		if err != nil {
-			e = nil // a client wrote it to the registry
+			e = nil // a client wrote an invalid one to the registry
 		}
 		m.depend(t, d, e.Members())
 	}},
@@ -333,7 +339,7 @@ func noteName(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) {
 	d.name = valueText(v)
 }
 
-// noteTime notes a time that resources have from their type.
+// noteTime records a timeout that resources inherit from their type.
 func noteTime(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) {
 	if d.times == nil {
 		d.times = make(map[string]uint32)
@@ -341,7 +347,8 @@ func noteTime(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) {
 	d.times[clusdb.FoldName(v.Name)] = valueNumber(v)
 }
 
-// noteOwners notes who may own a resource. No list means every node, and so does an empty one of a resource.
+// noteOwners records the possible owners of a resource or type. A missing list means all nodes, and
+// so does a resource's empty list.
 func noteOwners(m *mirror, _ *changeSet, d *delta, v clusdb.Value) {
 	d.listed = true
 	d.owners = valueTexts(v)
@@ -353,7 +360,7 @@ func noteOwners(m *mirror, _ *changeSet, d *delta, v clusdb.Value) {
 	}
 }
 
-// noteMembers notes what a group or group set contains.
+// noteMembers records the members of a group or group set.
 func noteMembers(m *mirror, t *changeSet, d *delta, v clusdb.Value) {
 	list := valueTexts(v)
 	before, after := foldedSet(d.list), foldedSet(list)
@@ -372,7 +379,7 @@ func noteMembers(m *mirror, t *changeSet, d *delta, v clusdb.Value) {
 	d.list = list
 }
 
-// enter notes that a resource is in a group now.
+// enter records that a resource has joined a group.
 func (m *mirror) enter(t *changeSet, d *delta, id string) {
 	if d.class != clusdb.ClassGroup {
 		return
@@ -384,7 +391,8 @@ func (m *mirror) enter(t *changeSet, d *delta, id string) {
 	}
 }
 
-// leave notes that a resource is no longer in a group. It still says which it was in, for the event of its end.
+// leave records that a resource has left a group. The resource keeps its holder, which the event
+// for its deletion needs.
 func (m *mirror) leave(d *delta, id string) {
 	if d.class == clusdb.ClassGroup && m.holders[clusdb.FoldName(id)] == d.id {
 		delete(m.holders, clusdb.FoldName(id))
@@ -399,8 +407,8 @@ func foldedSet(list []string) map[string]bool {
 	return set
 }
 
-// depend notes what an object depends on now, and marks those that it began or ceased to depend on. Of groups that is a group set: on whom
-// else they depend no event tells.
+// depend records the providers of an object and marks those that were added or removed. For a group
+// only its provider set counts, because no event reports dependencies between groups.
 func (m *mirror) depend(t *changeSet, d *delta, needs []string) {
 	class := d.class
 	if d.depends = true; class == clusdb.ClassGroup {
@@ -416,7 +424,7 @@ func (m *mirror) depend(t *changeSet, d *delta, needs []string) {
 	d.needs = needs
 }
 
-// dependentsOf lists the ids of the objects that depend on one.
+// dependentsOf lists the IDs of the objects that depend on one.
 func (m *mirror) dependentsOf(x *mirrorObject) []string {
 	all := m.objects(x.class)
 	if x.class == clusdb.ClassGroupSet {
@@ -431,8 +439,9 @@ func (m *mirror) dependentsOf(x *mirrorObject) []string {
 	return list
 }
 
-// membership is a CLUSTER_MEMBERSHIP_INFO as clusapi.h has it, over which programs lay it: HasQuorum is a BOOL, of four octets, and not the one that
-// [MS-CMRP] 2.2.3.42 draws. A node that can tell it has quorum.
+// membership encodes a CLUSTER_MEMBERSHIP_INFO in the layout of clusapi.h, which clients use. There
+// HasQuorum is a 4-byte BOOL, not the single byte in [MS-CMRP] 2.2.3.42. It is always true, because
+// a node without quorum produces no events.
 func (m *mirror) membership() []byte {
 	var up []byte
 	for _, n := range m.objects(clusdb.ClassNode) {

@@ -224,7 +224,8 @@ func showBuffer(b []byte) string {
 	return hex.EncodeToString(b)
 }
 
-// TestEvents runs changes of testdata/events through a mirror. All payloads of the specification must occur.
+// TestEvents runs changes of testdata/events through a mirror. All payloads of the specification
+// must occur.
 func TestEvents(t *testing.T) {
 	t.Parallel()
 	all, err := property.Load()
@@ -270,8 +271,8 @@ func TestEvents(t *testing.T) {
 //go:embed testdata/payloads.txt
 var payloads string
 
-// A mirror that was loaded from the database goes on as the one that saw all changes: so a port that is made late, or on another
-// node, tells the same.
+// A mirror that was loaded from the database goes on as the one that saw all changes: so a port
+// that is made late, or on another node, tells the same.
 func TestMirrorLoads(t *testing.T) {
 	t.Parallel()
 	h, s := newHub(t)

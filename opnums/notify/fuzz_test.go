@@ -8,8 +8,8 @@ import (
 	"clusd/opnums/property"
 )
 
-// FuzzChange makes changes of any octets: whatever clients write into the registry and whoever writes volatile records, the mirror
-// stands it, and tells its events in the same way twice.
+// FuzzChange makes changes of any bytes: whatever clients write into the registry and whoever
+// writes volatile records, the mirror stands it, and tells its events in the same way twice.
 func FuzzChange(f *testing.F) {
 	all, err := property.Load()
 	if err != nil {
@@ -41,7 +41,7 @@ func FuzzChange(f *testing.F) {
 	})
 }
 
-// fuzzOps makes up to four operations of octets: kind, key, depth, which name.
+// fuzzOps makes up to four operations of bytes: kind, key, depth, which name.
 func fuzzOps(b []byte, name string, data []byte) (list []clusdb.ChangeOp, rest []byte) {
 	names := []string{
 		clusdb.KeyGroups, clusdb.KeyResources, clusdb.KeyNodes, clusdb.KeyQuorum, clusdb.KeyParameters, clusdb.ValContains, clusdb.ValName,

@@ -18,41 +18,42 @@ import (
 	"clusd/opnums/win32"
 )
 
-// slot is one kind of event of one object that filters wait for. With nothing but a key it has all filters that end with the object.
+// Slot identifies one kind of event for one object. A slot with only a Key collects the filters to
+// remove when that object is deleted.
 type Slot struct {
 	Version  int
-	Type     ObjectType // of version 2
+	Type     ObjectType // for version 2
 	flag     uint64     // one bit
 	Key      clusdb.KeyID
-	Subtree  bool   // of the registry: also what happens below the key
-	TypeName string // folded name of a resource type, which may be deleted and made again
+	Subtree  bool   // a registry filter also covers the subkeys
+	TypeName string // folded; used instead of Key because a type can be deleted and recreated
 }
 
-// audience is the filters of one port in a slot.
+// subscription holds the filters of one port in one slot.
 type subscription struct {
 	port    *Port
 	filters []*Filter
 }
 
-// everyObject stands for the key of the slots of filters that are aimed at no object.
+// EveryObject is the Key of a slot that matches all objects.
 const EveryObject clusdb.KeyID = 0
 
-// hub turns the changes of the database into events and gives them to the ports that asked. One goroutine does it, while there
-// are ports; the service owns it, and it ends with the last port or with the database.
+// Hub turns database changes into events and delivers them to ports. It runs one goroutine, which
+// starts with the first port and ends with the last port or with the database.
 type Hub struct {
 	db      *clusdb.DB
 	schemas property.Schemas
-	onError func(error) // hears why the goroutine ended early
+	onError func(error) // called if the goroutine ends unexpectedly
 
-	starting sync.Mutex // held while a port is added, before mu
+	starting sync.Mutex // held while a port is added; taken before mu
 
 	mu       sync.Mutex // protects the following
 	ports    map[*Port]struct{}
-	accounts map[string]*accountUsage // by account, of those with ports
+	accounts map[string]*accountUsage // the accounts that have ports
 	slots    map[Slot][]*subscription
-	stop     context.CancelFunc // nil: no goroutine
-	done     chan struct{}      // closed when it has ended
-	closed   bool               // there will be no more ports
+	stop     context.CancelFunc // nil if the goroutine is not running
+	done     chan struct{}      // closed when the goroutine has ended
+	closed   bool               // no more ports are accepted
 }
 
 // NewHub returns a hub for the changes of db. onError is called if the hub stops because of an
@@ -74,7 +75,7 @@ func (h *Hub) Stats() HubStats {
 	return HubStats{len(h.ports), len(h.slots), h.done}
 }
 
-// add makes a port and sees to it that the goroutine runs.
+// Add registers a port and starts the goroutine if necessary.
 func (h *Hub) Add(ctx context.Context, p *Port) error {
 	h.starting.Lock()
 	defer h.starting.Unlock()
@@ -90,7 +91,7 @@ func (h *Hub) Add(ctx context.Context, p *Port) error {
 		return err
 	}
 	if done != nil {
-		<-done // it has nothing left to do
+		<-done // the previous goroutine has been canceled
 	}
 	m, w, err := h.load(ctx)
 	if err != nil {
@@ -108,7 +109,8 @@ func (h *Hub) Add(ctx context.Context, p *Port) error {
 	return nil
 }
 
-// enter lets a port hear of changes from now on, unless its account has too many. The caller holds mu.
+// enter registers a port for future changes, unless its account has too many ports. The caller
+// holds mu.
 func (h *Hub) enter(p *Port) error {
 	if h.closed {
 		return win32.ErrClusterNodeShuttingDown
@@ -125,7 +127,7 @@ func (h *Hub) enter(p *Port) error {
 	return nil
 }
 
-// drop takes a port out; the goroutine ends with the last.
+// drop unregisters a port, and stops the goroutine after the last one.
 func (h *Hub) drop(p *Port) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -138,7 +140,8 @@ func (h *Hub) drop(p *Port) {
 	}
 }
 
-// remove takes out filters, all at once: many may be in one slot, which has those of others too. The caller holds mu.
+// remove removes filters. It scans each slot only once, because a slot may hold many filters. The
+// caller holds mu.
 func (h *Hub) remove(list []*Filter) {
 	over := func(f *Filter) bool { return f.removed }
 	slots, ports := make(map[Slot]struct{}), make(map[*Port]struct{})
@@ -164,7 +167,8 @@ func (h *Hub) remove(list []*Filter) {
 	}
 }
 
-// watch adds a filter with its slots. The filter gets what is committed from now on: the goroutine cannot be past that.
+// Watch adds a filter. The filter receives every change committed from now on, because the
+// goroutine cannot be ahead of the stable index.
 func (h *Hub) Watch(f *Filter) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -190,7 +194,7 @@ func (h *Hub) Watch(f *Filter) error {
 	return nil
 }
 
-// unwatch takes out a filter that was just added, unless its port was closed meanwhile.
+// Unwatch removes a filter, unless it was already removed with its port.
 func (h *Hub) Unwatch(f *Filter) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -199,9 +203,9 @@ func (h *Hub) Unwatch(f *Filter) {
 	}
 }
 
-// load reads a mirror, and gives a watcher of what follows.
+// load builds a mirror and returns a watcher for the changes after it.
 func (h *Hub) load(ctx context.Context) (m *mirror, w *clusdb.Watcher, err error) {
-	defer h.db.Watch(0).Close() // it keeps what changes meanwhile
+	defer h.db.Watch(0).Close() // retains the changes that arrive during the load
 	var index uint64
 	err = h.db.View(ctx, func(tx *clusdb.Tx) (err error) {
 		index = tx.Index()
@@ -214,7 +218,7 @@ func (h *Hub) load(ctx context.Context) (m *mirror, w *clusdb.Watcher, err error
 	return m, h.db.Watch(index), nil
 }
 
-// run is the goroutine.
+// run is the hub's goroutine.
 func (h *Hub) run(ctx context.Context, done chan struct{}, m *mirror, w *clusdb.Watcher) {
 	defer close(done)
 	for {
@@ -226,7 +230,7 @@ func (h *Hub) run(ctx context.Context, done chan struct{}, m *mirror, w *clusdb.
 		}
 		w.Close()
 		if m, w, err = h.recover(ctx, err); err != nil {
-			if ctx.Err() == nil { // else the last port has closed
+			if ctx.Err() == nil { // otherwise the last port was closed
 				h.end(err)
 			}
 			return
@@ -234,12 +238,13 @@ func (h *Hub) run(ctx context.Context, done chan struct{}, m *mirror, w *clusdb.
 	}
 }
 
-// recoverEvery is how often a node that does not serve looks whether it does.
+// recoverInterval is the delay between attempts to reload the mirror.
 const recoverInterval = 100 * time.Millisecond
 
-// recover begins anew after changes were lost, and has all clients told.
+// recover reloads the mirror after the watcher has lost changes, and reports the loss to all
+// clients.
 func (h *Hub) recover(ctx context.Context, err error) (*mirror, *clusdb.Watcher, error) {
-	if err != clusdb.ErrLost { //nolint:errorlint // Next gives it as it is
+	if err != clusdb.ErrLost { //nolint:errorlint // Next does not wrap it
 		return nil, nil, err
 	}
 	for {
@@ -248,7 +253,7 @@ func (h *Hub) recover(ctx context.Context, err error) (*mirror, *clusdb.Watcher,
 			h.ReportLoss()
 			return m, w, nil
 		}
-		select { // until this node has a lease again
+		select { // retry until this node has a lease again
 		case <-ctx.Done():
 			return nil, nil, ctx.Err()
 		case <-time.After(recoverInterval):
@@ -259,7 +264,8 @@ func (h *Hub) recover(ctx context.Context, err error) (*mirror, *clusdb.Watcher,
 	}
 }
 
-// lose tells all ports that events were lost, but for those without a filter, to which nothing is sent ([MS-CMRP] 3.1.4.2.56). Batch ports have none.
+// ReportLoss queues a lost-events marker on all batch ports and on all ports that have a filter.
+// Other ports receive nothing ([MS-CMRP] 3.1.4.2.56).
 func (h *Hub) ReportLoss() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -273,7 +279,8 @@ func (h *Hub) ReportLoss() {
 	}
 }
 
-// end is leave for a database that has ended.
+// end closes all ports after the watcher has failed, and reports the error unless the database has
+// stopped.
 func (h *Hub) end(err error) {
 	h.Leave()
 	if h.db.State() != clusdb.StateNone {
@@ -281,7 +288,7 @@ func (h *Hub) end(err error) {
 	}
 }
 
-// leave closes all ports for good: their clients look for another node.
+// Leave closes all ports and refuses new ones, so that clients reconnect to another node.
 func (h *Hub) Leave() {
 	h.mu.Lock()
 	h.closed = true
@@ -292,8 +299,8 @@ func (h *Hub) Leave() {
 	}
 }
 
-// deliver gives the events of one change to those who want them. The filters of what it has deleted will have no more: no key gets an id
-// twice.
+// deliver queues the events of one change on the subscribed ports. It then removes the filters of
+// deleted keys, because key IDs are never reused.
 func (h *Hub) deliver(c *clusdb.Change, events []*Event, batch *batchEvent) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -327,7 +334,8 @@ func (h *Hub) deliver(c *clusdb.Change, events []*Event, batch *batchEvent) {
 	}
 }
 
-// match queues an event for the filters of a slot, of the same slot of its object, and for registry filters further up.
+// match queues an event for the filters on all objects, for those on its own object, and for
+// registry filters on its ancestors.
 func (h *Hub) match(e *Event, s Slot) {
 	if s.flag == 0 {
 		return
@@ -348,7 +356,7 @@ func (h *Hub) match(e *Event, s Slot) {
 	s.Subtree = true
 	h.queue(e, s)
 	for i, key := range e.above {
-		if s.Key = key; i == 0 && e.V1 == ChangeRegName { // the names below a key change when a sub-key comes or goes
+		if s.Key = key; i == 0 && e.V1 == ChangeRegName { // creating or deleting a subkey is also an event of its parent
 			s.Subtree = false
 			h.queue(e, s)
 			s.Subtree = true
@@ -357,8 +365,8 @@ func (h *Hub) match(e *Event, s Slot) {
 	}
 }
 
-// queue queues an event for the filters of a slot. A port that has lost events costs nothing more: an account may have many filters, and a change
-// many events, while nobody else hears of anything.
+// queue queues an event for the filters in a slot. It skips overflowed ports. Otherwise an account
+// with many filters could delay the events of all other clients.
 func (h *Hub) queue(e *Event, s Slot) {
 	for _, a := range h.slots[s] {
 		if a.port.overflowed.Load() {
@@ -372,7 +380,8 @@ func (h *Hub) queue(e *Event, s Slot) {
 	}
 }
 
-// slotsOf lists the slots of a filter, one like s for each of its bits, and that of the end of the object that it is aimed at.
+// SlotsOf returns the slots of a filter: a copy of s for each bit in flags. If s targets an object,
+// it adds the slot that removes the filter when the object is deleted.
 func SlotsOf(s Slot, flags uint64) []Slot {
 	slots := make([]Slot, 0, 1+bits.OnesCount64(flags))
 	if s.Key != EveryObject && s.Key != clusdb.Root {

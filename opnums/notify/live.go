@@ -13,15 +13,16 @@ import (
 	"clusd/opnums/proplist"
 )
 
-// The engine's volatile records, whose names end with the id of the object (package engine).
+// Prefixes of the engine's volatile records. The ID of the object follows; see package engine.
 const (
 	liveNodeRecord     = "f/n/"
 	LiveGroupRecord    = "f/g/"
 	liveResourceRecord = "f/r/"
-	liveStatusRecord   = "f/s/" // what the host of a resource says
+	liveStatusRecord   = "f/s/" // the status that a resource's host reports
 )
 
-// liveRecords are the volatile records that tell of objects. note brings the mirror forward; no data: there is no record any more.
+// liveRecords lists the volatile records that describe objects. note updates the mirror; nil data
+// means that the record was deleted.
 var liveRecords = []struct {
 	prefix string
 	class  clusdb.Class
@@ -36,7 +37,7 @@ var liveRecords = []struct {
 	{clusdb.VolatileInterface, clusdb.ClassNetInterface, noteNetworkState},
 }
 
-// volatile notes a volatile record.
+// volatile applies a change to a volatile record.
 func (m *mirror) volatile(t *changeSet, o *clusdb.ChangeOp, index uint64) {
 	name, data := o.Value.Name, o.Value.Data
 	if o.Kind == clusdb.VolatileDeleted {
@@ -61,12 +62,13 @@ func (m *mirror) volatile(t *changeSet, o *clusdb.ChangeOp, index uint64) {
 	}
 }
 
-// decodeLive reads a record over what holds without one.
+// decodeLive decodes a record on top of the defaults in into. Empty data leaves the defaults.
 func decodeLive(data []byte, into any) bool {
 	return len(data) == 0 || json.Unmarshal(data, into) == nil
 }
 
-// noteNode takes a quarantine to last until the engine has cleared it: no change tells the time.
+// noteNode applies the live record of a node. A quarantine lasts until the engine clears it,
+// because changes carry no cluster time.
 func noteNode(m *mirror, t *changeSet, x *mirrorObject, data []byte, _ uint64) {
 	var live failover.NodeLive
 	if !decodeLive(data, &live) {
@@ -119,7 +121,7 @@ func noteStatus(m *mirror, t *changeSet, x *mirrorObject, data []byte, _ uint64)
 	}
 }
 
-// said shows what the engine and the host say of a resource.
+// showHostStatus updates the properties that come from a resource's host and from the engine.
 func (m *mirror) showHostStatus(t *changeSet, x *mirrorObject) {
 	host := admin.CurrentHostStatus(x.status, &x.at)
 	m.show(t, x, "StatusInformation", property.EncodeUint64(x.bits|host.Information))
@@ -127,7 +129,7 @@ func (m *mirror) showHostStatus(t *changeSet, x *mirrorObject) {
 	m.show(t, x, "ResourceSpecificStatus", clusdb.EncodeSZ(host.Text))
 }
 
-// noteOctet notes the state of a network or interface.
+// noteNetworkState records the state of a network or interface.
 func noteNetworkState(m *mirror, t *changeSet, x *mirrorObject, data []byte, index uint64) {
 	if len(data) != 1 {
 		m.live(t, x, x.defaultState(), 0, failover.NodeNone)
@@ -140,7 +142,7 @@ func noteNetworkState(m *mirror, t *changeSet, x *mirrorObject, data []byte, ind
 	m.live(t, x, state, uint32(index), failover.NodeNone)
 }
 
-// show notes a property that follows from a live record; nil: it has its default.
+// show records a property that is derived from a live record. nil data means the default.
 func (m *mirror) show(t *changeSet, x *mirrorObject, name string, data []byte) {
 	row, common := m.schemas.Common(property.ClassName(x.class)).Find(name)
 	if !common {
@@ -174,7 +176,7 @@ func (m *mirror) show(t *changeSet, x *mirrorObject, name string, data []byte) {
 	}
 }
 
-// live notes the state of an object.
+// live records the state of an object.
 func (*mirror) live(t *changeSet, x *mirrorObject, state, sequence, owner uint32) {
 	d := t.of(x)
 	d.stateChanged = d.stateChanged || x.state != state || x.sequence != sequence

@@ -14,52 +14,54 @@ import (
 	"clusd/opnums/property"
 )
 
-// mirror is what events say about objects, as of one index: names, places and states. It is kept beside the database because
-// the change that deletes an object must still be told with its name, and so that a change becomes events without a read.
+// mirror holds the names, locations and states of all objects at one raft index. With it, a change
+// becomes events without a database read, and the deletion of an object can be reported with its
+// name.
 //
-// It is a function of the changes alone: mirrors of all nodes make the same events of the same change, in the same order.
+// The mirror depends only on the changes. All nodes therefore produce the same events in the same
+// order.
 type mirror struct {
 	schemas    property.Schemas
 	containers map[clusdb.KeyID]clusdb.Class
-	byKey      map[clusdb.KeyID]*mirrorObject                         // also by the key of the private properties
+	byKey      map[clusdb.KeyID]*mirrorObject                         // by the object's key and by its Parameters key
 	byID       [clusdb.ClassAffinityRule + 1]map[string]*mirrorObject // folded ids
-	holders    map[string]string                                      // folded id of a resource: id of its group
+	holders    map[string]string                                      // group IDs, by folded resource ID
 	root       mirrorObject                                           // the cluster itself
 	quorumKey  clusdb.KeyID
-	quorum     string // id of the quorum resource
+	quorum     string // ID of the quorum resource
 }
 
-// thing is an object of the mirror.
+// mirrorObject is an object in the mirror.
 type mirrorObject struct {
-	class       clusdb.Class // 0: the cluster
+	class       clusdb.Class // 0 for the cluster
 	key, params clusdb.KeyID
 	id, name    string
-	kind        string   // of a resource: its type
-	list        []string // of a group: its resources; of a group set: its groups
-	holder      string   // of a resource: its group; of an interface: its node
-	needs       []string // ids of what it depends on
+	kind        string   // the type of a resource
+	list        []string // the resources of a group, or the groups of a group set
+	holder      string   // the group of a resource, or the node of an interface
+	needs       []string // the IDs of its providers
 	groupType   uint32
 	state       uint32
 	sequence    uint32
-	owner       uint32            // of a group: the node that the engine has given it; 0: none yet
-	home        uint32            // of a group: the node where it was made, or last moved to
-	on          string            // of a group: the id of its host, after the last change
-	times       map[string]uint32 // of a type: what its resources have without their own, in ms by folded name; 0: nothing
+	owner       uint32            // the node where the engine placed a group; 0 if none yet
+	home        uint32            // the node where a group was created or last moved to
+	on          string            // the ID of a group's host after the previous change
+	times       map[string]uint32 // a type's default timeouts in ms, by folded name; 0 if unset
 
-	shown map[string]string // properties that follow from live records, unless they have their defaults: data by name
+	shown map[string]string // derived properties that differ from their defaults, by name
 
-	bits uint64 // of a resource or node: the StatusInformation that the engine gives it
+	bits uint64 // the engine's StatusInformation bits of a resource or node
 
-	level, minor uint32 // of the cluster: its version
+	level, minor uint32 // the version of the cluster
 
-	// Of a resource.
+	// Resources only.
 	at     failover.Place // where it may be running
-	status engine.Status  // what its host said last
+	status engine.Status  // the latest report of its host
 
-	// Of a node.
+	// Nodes only.
 	up, paused  bool
 	incarnation uint64
-	gossipBits  uint32 // the StatusInformation that gossip gives it
+	gossipBits  uint32 // the StatusInformation bits from gossip
 }
 
 func newMirror(s property.Schemas) *mirror {
@@ -74,7 +76,7 @@ func newMirror(s property.Schemas) *mirror {
 	return m
 }
 
-// loadMirror reads the mirror from the database as it is at the index of tx.
+// loadMirror builds a mirror from the database at the index of tx.
 func loadMirror(tx *clusdb.Tx, s property.Schemas) (*mirror, error) {
 	m := newMirror(s)
 	err := m.replayKey(tx, clusdb.Root, nil, func(name string) bool { return classOf(name) != 0 || m.isOther(name) }, 0)
@@ -108,7 +110,7 @@ func (*mirror) isOther(name string) bool {
 	return clusdb.SameName(name, clusdb.KeyQuorum) || clusdb.SameName(name, clusdb.KeyParameters)
 }
 
-// replayKey notes a key and what is below it as if it were made just now.
+// replayKey applies a key and its subtree as if they had just been created.
 func (m *mirror) replayKey(tx *clusdb.Tx, id clusdb.KeyID, above []clusdb.KeyID, follow func(string) bool, depth int) error {
 	for v, err := range tx.Values(id) {
 		if err != nil {
@@ -137,7 +139,7 @@ func (m *mirror) replayKey(tx *clusdb.Tx, id clusdb.KeyID, above []clusdb.KeyID,
 	return nil
 }
 
-// classOf is the class whose objects a key below the root contains; 0: none.
+// classOf returns the class whose container key has the given name, or 0.
 func classOf(name string) clusdb.Class {
 	for class := clusdb.ClassNode; class <= clusdb.ClassAffinityRule; class++ {
 		if clusdb.SameName(class.Container(), name) {
@@ -147,21 +149,21 @@ func classOf(name string) clusdb.Class {
 	return 0
 }
 
-// lastName is the last part of a path.
+// lastName returns the last element of a path.
 func lastName(path string) string { return path[strings.LastIndexByte(path, '\\')+1:] }
 
 func (m *mirror) find(class clusdb.Class, id string) *mirrorObject {
 	return m.byID[class][clusdb.FoldName(id)]
 }
 
-// things lists the objects of a class in order of their ids.
+// objects lists the objects of a class, ordered by ID.
 func (m *mirror) objects(class clusdb.Class) []*mirrorObject {
 	var list []*mirrorObject
 	for _, t := range m.byID[class] {
 		list = append(list, t)
 	}
 	slices.SortFunc(list, func(a, b *mirrorObject) int {
-		if class == clusdb.ClassNode { // their ids are numbers
+		if class == clusdb.ClassNode { // their IDs are numbers
 			return int(number32(a.id)) - int(number32(b.id))
 		}
 		return strings.Compare(clusdb.FoldName(a.id), clusdb.FoldName(b.id))
@@ -174,7 +176,7 @@ func number32(s string) uint32 {
 	return uint32(n)
 }
 
-// host is the id of the node that hosts a group, as opnum 45 tells it.
+// host returns the ID of the node that hosts a group, as ApiGetGroupState reports it.
 func (m *mirror) host(g *mirrorObject) string {
 	if g == nil {
 		return ""
@@ -197,8 +199,8 @@ func (m *mirror) host(g *mirrorObject) string {
 	return ""
 }
 
-// note brings the mirror forward by one operation of a change. What an object event needs is gathered in t; nil: the mirror is
-// being loaded.
+// note applies one operation to the mirror and collects its effects in t. t is nil while the mirror
+// is loading.
 func (m *mirror) note(t *changeSet, o *clusdb.ChangeOp, index uint64) {
 	switch o.Kind {
 	case clusdb.KeyCreated:
@@ -223,9 +225,9 @@ func (m *mirror) note(t *changeSet, o *clusdb.ChangeOp, index uint64) {
 	}
 }
 
-// restState is the state of an object that has no live record.
+// defaultState returns the state of an object that has no live record.
 func (x *mirrorObject) defaultState() uint32 {
-	switch x.class { //nolint:exhaustive // the others have none
+	switch x.class { //nolint:exhaustive // other classes have none
 	case clusdb.ClassGroup:
 		return failover.GroupOffline
 	case clusdb.ClassResource:
@@ -254,7 +256,7 @@ func (m *mirror) created(t *changeSet, o *clusdb.ChangeOp) {
 		x := &mirrorObject{class: m.containers[above[0]], key: o.Key, id: name}
 		x.state = x.defaultState()
 		if x.class == clusdb.ClassResourceType {
-			x.name = name // the value Name is for people
+			x.name = name // the value Name is the display name
 		}
 		m.byKey[o.Key] = x
 		m.byID[x.class][clusdb.FoldName(x.id)] = x
@@ -282,7 +284,7 @@ func (m *mirror) deleted(t *changeSet, o *clusdb.ChangeOp) {
 		return
 	}
 	t.of(x).deleted = true
-	if x.up && t != nil { // it goes down when it has read that it was evicted: then nobody knows it any more
+	if x.up && t != nil { // an evicted node goes down only later, when it is no longer in the mirror
 		t.membership = true
 	}
 	if id := clusdb.FoldName(x.id); m.byID[x.class][id] == x {
@@ -291,7 +293,7 @@ func (m *mirror) deleted(t *changeSet, o *clusdb.ChangeOp) {
 	m.depend(t, t.of(x), nil)
 }
 
-// member notes the state of a node. Its sequence number follows from the state alone: a run of a node has one incarnation.
+// member records the state of a node.
 func (m *mirror) member(t *changeSet, x *mirrorObject, up, paused bool, incarnation uint64) {
 	was := x.up
 	x.up, x.paused, x.incarnation = up, paused, incarnation
@@ -312,7 +314,7 @@ func (m *mirror) member(t *changeSet, x *mirrorObject, up, paused bool, incarnat
 	}
 }
 
-// valueTexts gives the strings of a value that is a list.
+// valueTexts returns the strings of a value that is a list.
 func valueTexts(v clusdb.Value) []string {
 	if v.Type != clusdb.TypeMultiSZ {
 		return nil

@@ -6,16 +6,16 @@ import (
 	"clusd/opnums/proplist"
 )
 
-// face is what all events of an object of one class share.
+// classEvents describes the events of one class of objects.
 type classEvents struct {
 	typ                                     ObjectType
 	added, deleted, property, state         uint32 // of version 1
 	v2Deleted, v2Common, v2Private, v2State uint64
-	privateList                             bool // the event of private properties has them
-	id, parent, kind                        bool // whether events have them
+	privateList                             bool // the event for private properties includes their values
+	id, parent, kind                        bool // whether events include these fields
 }
 
-// faces of the classes. The cluster and the objects without events of their own have none.
+// eventsByClass has no entry for the cluster or for classes without events.
 var eventsByClass = map[clusdb.Class]classEvents{ //nolint:exhaustive // affinity rules have none
 	clusdb.ClassNode: {
 		TypeNode, ChangeNodeAdded, ChangeNodeDeleted, ChangeNodeProperty, ChangeNodeState,
@@ -46,7 +46,7 @@ var eventsByClass = map[clusdb.Class]classEvents{ //nolint:exhaustive // affinit
 	},
 }
 
-// teller makes the events of one delta.
+// eventBuilder builds the events of one delta.
 type eventBuilder struct {
 	*delta
 	m     *mirror
@@ -54,7 +54,7 @@ type eventBuilder struct {
 	list  []*Event
 }
 
-// events are those of an object, as [MS-CMRP] 3.1.4.2.138 has them.
+// events returns the events of one object ([MS-CMRP] 3.1.4.2.138).
 func (m *mirror) events(d *delta) []*Event {
 	e := &eventBuilder{delta: d, m: m, kinds: eventsByClass[d.class]}
 	switch {
@@ -74,9 +74,9 @@ func (m *mirror) events(d *delta) []*Event {
 	return e.list
 }
 
-// parent is the ParentId of events of the object.
+// parent returns the ParentId for the object's events.
 func (e *eventBuilder) parent() string {
-	switch e.class { //nolint:exhaustive // the others have none
+	switch e.class { //nolint:exhaustive // other classes have none
 	case clusdb.ClassGroup:
 		return e.m.host(e.mirrorObject)
 	case clusdb.ClassResource, clusdb.ClassNetInterface:
@@ -85,7 +85,7 @@ func (e *eventBuilder) parent() string {
 	return ""
 }
 
-// tell makes an event of the object itself.
+// add adds an event for the object itself.
 func (e *eventBuilder) add(v1 uint32, v2 uint64, buffer []byte) *Event {
 	ev := &Event{
 		V1: v1, Type: e.kinds.typ, V2: v2, Key: e.key, Sequence: e.sequence, NameV1: e.name, Name: e.name, Buffer: buffer,
@@ -103,14 +103,14 @@ func (e *eventBuilder) add(v1 uint32, v2 uint64, buffer []byte) *Event {
 	return ev
 }
 
-// tellOf makes an event that belongs to another object, or to the cluster.
+// addFor adds an event that is delivered as one of another object or of the cluster.
 func (e *eventBuilder) addFor(typ ObjectType, key clusdb.KeyID, v1 uint32, v2 uint64, buffer []byte) *Event {
 	ev := e.add(v1, v2, buffer)
 	ev.Type, ev.Key, ev.TypeName = typ, key, ""
 	return ev
 }
 
-// cluster tells what changed of the cluster itself.
+// cluster adds the events for changes to the cluster itself.
 func (e *eventBuilder) cluster() {
 	e.kinds = classEvents{typ: TypeCluster, property: ChangeCluster, v2Common: V2ClusterCommon, v2Private: V2ClusterPrivate, privateList: true}
 	name := e.name
@@ -132,10 +132,10 @@ func (e *eventBuilder) cluster() {
 	}
 }
 
-// added tells a new object.
+// added adds the events for a new object.
 func (e *eventBuilder) added() {
 	f := e.kinds
-	switch e.class { //nolint:exhaustive // a new group set is told by nothing
+	switch e.class { //nolint:exhaustive // affinity rules have no events
 	case clusdb.ClassNode:
 		e.addFor(TypeCluster, clusdb.Root, f.added, V2NodeAdded, dwordBuffer(e.state))
 	case clusdb.ClassGroup:
@@ -163,10 +163,10 @@ func (e *eventBuilder) added() {
 	}
 }
 
-// gone tells a deleted object.
+// removed adds the event for a deleted object.
 func (e *eventBuilder) removed() {
 	var buffer []byte
-	switch e.class { //nolint:exhaustive // the others have none
+	switch e.class { //nolint:exhaustive // other classes have none
 	case clusdb.ClassNode:
 		buffer = dwordBuffer(e.state)
 	case clusdb.ClassResource:
@@ -175,7 +175,7 @@ func (e *eventBuilder) removed() {
 	e.add(e.kinds.deleted, e.kinds.v2Deleted, buffer)
 }
 
-// changed tells what happened to an object that was there before.
+// changed adds the events for an object that already existed.
 func (e *eventBuilder) changed() {
 	e.properties()
 	e.members()
@@ -201,7 +201,7 @@ func (e *eventBuilder) changed() {
 	}
 }
 
-// nodeOf tells that a node got or lost the group.
+// nodeOf adds the event for a node that gained or lost the group.
 func (e *eventBuilder) nodeOf(id string, flag uint64) {
 	n := e.m.find(clusdb.ClassNode, id)
 	if n == nil {
@@ -210,7 +210,7 @@ func (e *eventBuilder) nodeOf(id string, flag uint64) {
 	e.list = append(e.list, &Event{Type: TypeNode, V2: flag, Key: n.key, ID: n.id, Name: n.name, Buffer: textBuffer(e.id)})
 }
 
-// properties tells common and private properties.
+// properties adds the events for common and private properties.
 func (e *eventBuilder) properties() {
 	if len(e.common) > 0 {
 		e.add(e.kinds.property, e.kinds.v2Common, proplist.Append(nil, newest(e.common)))
@@ -225,7 +225,7 @@ func (e *eventBuilder) properties() {
 	e.add(e.kinds.property, e.kinds.v2Private, buffer)
 }
 
-// published tells what the code of a resource type has to say to clients: the properties that it has set of a resource.
+// published returns the type-specific event for the properties that a resource's handler has set.
 func (m *mirror) published(d *delta) []*Event {
 	kind := m.find(clusdb.ClassResourceType, d.kind)
 	if d.class != clusdb.ClassResource || len(d.private) == 0 || kind == nil {
@@ -236,7 +236,7 @@ func (m *mirror) published(d *delta) []*Event {
 	}}
 }
 
-// newest leaves of several settings of a property the last one.
+// newest keeps only the last value of each property.
 func newest(list []proplist.Property) []proplist.Property {
 	var kept []proplist.Property
 	at := make(map[string]int)
@@ -252,7 +252,7 @@ func newest(list []proplist.Property) []proplist.Property {
 	return kept
 }
 
-// members tells what a group or group set got and lost.
+// members adds the events for the members that a group or group set gained and lost.
 func (e *eventBuilder) members() {
 	lost, gained := uint64(V2ResourceLost), uint64(V2ResourceGained)
 	if e.class == clusdb.ClassGroupSet {
@@ -266,9 +266,9 @@ func (e *eventBuilder) members() {
 	}
 }
 
-// lists tells preferred and possible owners.
+// lists adds the events for preferred and possible owners.
 func (e *eventBuilder) lists() {
-	switch e.class { //nolint:exhaustive // the others have none
+	switch e.class { //nolint:exhaustive // other classes have none
 	case clusdb.ClassGroup:
 		e.add(e.kinds.property, V2PreferredOwners, listBuffer(e.preferred))
 	case clusdb.ClassResource:
@@ -278,7 +278,7 @@ func (e *eventBuilder) lists() {
 	}
 }
 
-// dependencies tells on whom the object depends, and who depends on it.
+// dependencies adds the events for the object's providers and dependents.
 func (e *eventBuilder) dependencies() {
 	on, by, buffer := uint64(V2Dependencies), uint64(V2Dependents), textBuffer(e.expression)
 	if e.class == clusdb.ClassGroupSet {

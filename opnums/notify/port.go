@@ -10,50 +10,51 @@ import (
 	"clusd/opnums/win32"
 )
 
-// Bounds of what a port keeps for a client that does not ask. What comes after them is lost, and the client is told.
+// Limits for one port. Events beyond the queue limits are dropped, and the client is told so.
 const (
 	MaxQueued       = 8192
 	maxQueuedBytes  = 4 << 20
 	MaxFilters      = 4096
-	smallEventBytes = 512 // of an event that there may still be room for when a large one was lost
+	smallEventBytes = 512 // a port that can still take an event of this size has not overflowed
 )
 
-// port is the queue behind a notification port: version 1, 2, or 0 for a batch port.
+// Port is the event queue of a notification port. Version is 1 or 2, or 0 for a batch port. Set the
+// exported fields, then pass the port to Hub.Add.
 type Port struct {
 	Version   int
-	Owner     string // account
+	Owner     string // the account that is charged for the port
 	account   *accountUsage
 	hub       *Hub
 	filters   []*Filter // guarded by hub.mu
-	BatchPath string    // of a batch port: the path of its key
-	after     uint64    // of a batch port: changes up to here are not for it
+	BatchPath string    // the key that a batch port watches
+	after     uint64    // a batch port ignores changes up to this index
 
 	mu             sync.Mutex // protects the following; may be taken under hub.mu
 	queue          []Item
 	bytes          int
-	closed         error         // why there is nothing more to come; nil: there may be
-	unblocks       uint64        // how often waiters were sent away
-	waiters        int           // calls under way that take events
-	unblockPending bool          // an unblock found none of them: it is for the next
-	wake           chan struct{} // closed when there is something for waiters; nil: nobody waits
+	closed         error         // why the port was closed; nil while it is open
+	unblocks       uint64        // the number of calls to Unblock
+	waiters        int           // calls between Begin and Done
+	unblockPending bool          // an Unblock found no call, so it applies to the next one
+	wake           chan struct{} // closed to wake the waiters; nil if there are none
 
-	overflowed atomic.Bool // events are lost until some are taken, and the last in the queue says so
+	overflowed atomic.Bool // the queue is full and ends with a lost-events marker
 }
 
-// filter is what a client wants of a port.
+// Filter subscribes a port to the events of some slots.
 type Filter struct {
 	Port    *Port
 	Key     uint32 // dwNotifyKey
-	after   uint64 // changes up to here are not for it: the client has seen their results
+	after   uint64 // changes up to this index are ignored; the client has seen their results
 	Slots   []Slot
-	removed bool // it was taken out
+	removed bool
 }
 
-// item is one event in a queue.
+// Item is one element of a port's queue: an event, a batch, or a lost-events marker.
 type Item struct {
-	Event *Event // nil: events were lost
+	Event *Event // nil for a batch or a marker
 	Batch []byte
-	Keys  []clusdb.KeyID // whose values the batch tells
+	Keys  []clusdb.KeyID // the keys whose values the batch reveals
 	Key   uint32
 }
 
@@ -64,7 +65,7 @@ func (i *Item) size() int {
 	return i.Event.Size()
 }
 
-// push queues an item, or notes that it was lost.
+// Push queues an item. If it does not fit, a lost-events marker is queued instead.
 func (p *Port) Push(i Item) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -83,9 +84,10 @@ func (p *Port) Push(i Item) {
 	p.overflowed.Store(!fits && p.full(smallEventBytes))
 }
 
+// Lost reports whether the item marks the place where events were lost.
 func (i *Item) Lost() bool { return i.Event == nil && i.Batch == nil }
 
-// rouse wakes all waiters. The caller holds mu.
+// wakeWaiters wakes all waiters. The caller holds mu.
 func (p *Port) wakeWaiters() {
 	if p.wake != nil {
 		close(p.wake)
@@ -93,8 +95,8 @@ func (p *Port) wakeWaiters() {
 	}
 }
 
-// unblock sends all waiters away. When there are none it may have overtaken the call that it is for, or the client is just between two: then
-// that is sent away which comes next.
+// Unblock makes all waiting calls return. If there are none, it applies to the next call, because
+// it may have overtaken that call or arrived between two.
 func (p *Port) Unblock() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -103,10 +105,10 @@ func (p *Port) Unblock() {
 	p.wakeWaiters()
 }
 
-// close ends the port: its waiters get ERROR_NO_MORE_ITEMS, and it hears of nothing more.
+// Close closes the port. Waiting calls get ERROR_NO_MORE_ITEMS.
 func (p *Port) Close() { p.end(win32.ErrNoMoreItems) }
 
-// end closes the port for a reason, which its waiters get.
+// end closes the port. Waiting calls get reason.
 func (p *Port) end(reason error) {
 	p.mu.Lock()
 	over := p.closed != nil
@@ -121,7 +123,8 @@ func (p *Port) end(reason error) {
 	}
 }
 
-// begin counts a call that takes events, until done. It gives what next and done must be given to see an unblock that is for the call.
+// Begin registers a call that takes events. Pass the result to Next and Done, so that they notice
+// an Unblock for this call.
 func (p *Port) Begin() (seen uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -134,7 +137,8 @@ func (p *Port) Begin() (seen uint64) {
 	return seen
 }
 
-// done ends begin. An unblock that came when the call had its answer already is for the next one.
+// Done ends a call that Begin registered. An Unblock that arrived after the call had its events
+// carries over to the next call.
 func (p *Port) Done(seen uint64, unblocked bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -144,7 +148,7 @@ func (p *Port) Done(seen uint64, unblocked bool) {
 	}
 }
 
-// next waits for events and takes up to most of them from the queue.
+// Next waits for events and removes up to most of them from the queue.
 func (p *Port) Next(ctx context.Context, most int, seen uint64) ([]Item, error) {
 	p.mu.Lock()
 	for {

@@ -17,7 +17,8 @@ import (
 	"clusd/opnums/win32"
 )
 
-// ChangesAtNextStart says whether a property gets another value, which what is online takes at its next start.
+// ChangesAtNextStart reports whether list changes a property that an online resource picks up only
+// at its next start.
 func (p *Object) ChangesAtNextStart(s Scope, list []Assignment) (bool, error) {
 	from, stored := p.Common, []values{p.valuesOf(p.Key)}
 	if s == Private {
@@ -47,30 +48,32 @@ func (p *Object) ChangesAtNextStart(s Scope, list []Assignment) (bool, error) {
 	return false, nil
 }
 
-// Scope is a level of the hierarchy of properties. Unknown ones, which no schema has, go together with the private ones.
+// Scope selects the common or the private properties. Unknown properties, which are in no schema,
+// count as private.
 type Scope uint8
 
+// The scopes.
 const (
 	Common Scope = iota
 	Private
 )
 
-// Object is an object as the property engine sees it. Common properties are values of its key, private and unknown
-// ones of the key Parameters below it.
+// Object gives access to the properties of one cluster object in a transaction. Common properties
+// are values of its key. Private and unknown properties are values of its Parameters subkey.
 type Object struct {
 	Tx             *clusdb.Tx
-	Class          clusdb.Class // 0: the cluster
+	Class          clusdb.Class // 0 for the cluster
 	Key            clusdb.KeyID
 	Common         *Schema
-	Private        *Schema                                 // nil: unknown properties only
-	Guards         *Schema                                 // of unknown properties that mean something elsewhere; nil: none
-	TypeParameters clusdb.KeyID                            // Parameters of the resource's type, whose values hold when it has none; 0: none
-	Computed       func(name string) ([]byte, bool, error) // common values that are not stored as they are shown; nil: none
-	own            values                                  // of key, once they were asked for
-	Foreign        bool                                    // other nodes have the schema of the private ones, which may be called like common ones
+	Private        *Schema                                 // nil if all private properties are unknown
+	Guards         *Schema                                 // optional; validates unknown properties that have a meaning elsewhere
+	TypeParameters clusdb.KeyID                            // the type's Parameters key, which supplies defaults; 0 if none
+	Computed       func(name string) ([]byte, bool, error) // optional; returns derived values
+	own            values                                  // the values of Key, read on first use
+	Foreign        bool                                    // only other nodes know the private schema, which may reuse common names
 }
 
-// Read gives the values of a scope: those that clients may write, or the others.
+// Read returns the read-only or the writable properties of a scope.
 func (p *Object) Read(s Scope, readOnly bool) ([]proplist.Property, error) {
 	if s == Common {
 		return p.rows(p.Common, p.Key, 0, func(r *Definition) bool { return r.ReadOnly == readOnly })
@@ -87,7 +90,7 @@ func (p *Object) Read(s Scope, readOnly bool) ([]proplist.Property, error) {
 	return append(list, unknown...), err
 }
 
-// Parameters is the key of private and unknown properties; 0: there is none.
+// Parameters returns the key of the private and unknown properties, or 0 if it does not exist.
 func (p *Object) Parameters() (clusdb.KeyID, error) {
 	key, err := p.Tx.OpenKey(p.Key, clusdb.KeyParameters)
 	if errors.Is(err, clusdb.ErrNotFound) {
@@ -96,7 +99,7 @@ func (p *Object) Parameters() (clusdb.KeyID, error) {
 	return key, err
 }
 
-// rows gives the values of those properties of a schema that have one.
+// rows returns the selected properties of a schema that have a value.
 func (p *Object) rows(s *Schema, key, beneath clusdb.KeyID, want func(*Definition) bool) ([]proplist.Property, error) {
 	if s == nil {
 		return nil, nil
@@ -119,11 +122,12 @@ func (p *Object) rows(s *Schema, key, beneath clusdb.KeyID, want func(*Definitio
 	return list, nil
 }
 
-// values finds a stored value of a key.
+// values looks up the stored value of a property.
 type values func(r *Definition) (clusdb.Value, error)
 
-// valuesOf reads the values of a key at once, since objects have few; but one by one those of the root, where clients may keep what
-// they like. Key 0 has none.
+// valuesOf returns a lookup for the values of a key. An object has few values, so they are read at
+// once. Those of the root are read one by one, because clients can store any amount there. Key 0
+// has no values.
 func (p *Object) valuesOf(key clusdb.KeyID) values {
 	switch key {
 	case 0:
@@ -159,7 +163,7 @@ func (p *Object) readAll(key clusdb.KeyID) values {
 	}
 }
 
-// value gives what a property has: what is computed or stored, or its default; nil: nothing.
+// value returns the computed, stored or default value of a property, or nil if it has none.
 func (p *Object) value(r *Definition, stored ...values) ([]byte, error) {
 	if p.Computed != nil {
 		if data, ok, err := p.Computed(r.Name); ok || err != nil {
@@ -181,14 +185,15 @@ func (p *Object) value(r *Definition, stored ...values) ([]byte, error) {
 	return r.Default, nil
 }
 
-// Normalize gives a stored value as clients see it. What does not fit the syntax is not shown: a client wrote it to the registry.
+// Normalize returns a stored value as clients see it. It returns false if the value does not match
+// the syntax, which happens when a client writes directly to the registry.
 func Normalize(v clusdb.Value, s proplist.Syntax) ([]byte, bool) {
 	if t, ok := RegistryType(s); !ok || t != v.Type {
 		return nil, false
 	}
 	data := v.Data
 	if !s.WellFormed(data) {
-		switch s { //nolint:exhaustive // only strings can be mended
+		switch s { //nolint:exhaustive // only strings can be repaired
 		case proplist.SyntaxSZ, proplist.SyntaxExpandSZ:
 			data = clusdb.EncodeSZ(clusdb.DecodeSZ(data))
 		case proplist.SyntaxMultiSZ:
@@ -203,8 +208,8 @@ func Normalize(v clusdb.Value, s proplist.Syntax) ([]byte, bool) {
 	return data, true
 }
 
-// ListValues are the values of a property in a list. A string with variables is followed by one with their values; this server
-// has no variables.
+// ListValues returns the values of a property for a property list. An expandable string is followed
+// by its expansion, which is identical because clusd defines no variables.
 func ListValues(s proplist.Syntax, data []byte) []proplist.Value {
 	values := []proplist.Value{{Syntax: s, Data: data}}
 	if s == proplist.SyntaxExpandSZ {
@@ -213,7 +218,7 @@ func ListValues(s proplist.Syntax, data []byte) []proplist.Value {
 	return values
 }
 
-// unknown gives the properties that no schema has.
+// unknown returns the properties that are in no schema.
 func (p *Object) unknown(params clusdb.KeyID) ([]proplist.Property, error) {
 	if params == 0 {
 		return nil, nil
@@ -242,14 +247,15 @@ func (p *Object) known(name string) bool {
 	return private || p.reserved(name)
 }
 
-// reserved says whether a name is that of a common property, which a lower scope cannot use again, but by a schema.
+// reserved reports whether name belongs to a common property. A private property may reuse such a
+// name only if a schema defines it.
 func (p *Object) reserved(name string) bool {
 	_, common := p.Common.Find(name)
 	_, guarded := p.Guards.Find(name)
 	return common && !guarded && !p.Foreign
 }
 
-// Writable gives name and syntax of the properties that clients may write, whether they have a value or not.
+// Writable returns the name and syntax of each writable property, whether or not it has a value.
 func (p *Object) Writable(s Scope) ([]proplist.Property, error) {
 	from := p.Common
 	var unknown []proplist.Property
@@ -266,6 +272,7 @@ func (p *Object) Writable(s Scope) ([]proplist.Property, error) {
 	return append(from.Writable(), unknown...), nil
 }
 
+// Writable returns the name and syntax of each writable property in the schema.
 func (s *Schema) Writable() []proplist.Property {
 	if s == nil {
 		return nil
@@ -279,7 +286,7 @@ func (s *Schema) Writable() []proplist.Property {
 	return list
 }
 
-// Formats makes of properties the list of their formats ([MS-CMRP] 3.1.4.3.1.14).
+// Formats encodes the formats of properties as a property list ([MS-CMRP] 3.1.4.3.1.14).
 func Formats(list []proplist.Property) []byte {
 	words := make([]proplist.Property, len(list))
 	for i, p := range list {
@@ -288,7 +295,7 @@ func Formats(list []proplist.Property) []byte {
 	return proplist.Append(nil, words)
 }
 
-// Names makes of properties the list of their names.
+// Names encodes the names of properties as a list of strings.
 func Names(list []proplist.Property) []byte {
 	all := make([]string, len(list))
 	for i, p := range list {
@@ -297,15 +304,17 @@ func Names(list []proplist.Property) []byte {
 	return clusdb.EncodeMultiSZ(all)
 }
 
-// Assignment is one property with the value to store; nil data stands for the default, so for storing none.
+// Assignment is a validated property with the value to store. nil Data deletes the value, which
+// restores the default.
 type Assignment struct {
 	Name string
 	Type clusdb.ValueType
 	Data []byte
 }
 
-// Check says whether all properties of a list may be set, and to what. Data that is not of the property's format is
-// ERROR_INVALID_DATA; a property that is not of the scope, or not writable, or out of bounds, ERROR_INVALID_PARAMETER.
+// Check validates a property list and returns the values to store. Data in the wrong format is
+// ERROR_INVALID_DATA. A property that is in another scope, read-only or out of range is
+// ERROR_INVALID_PARAMETER.
 func (p *Object) Check(s Scope, list []proplist.Property) ([]Assignment, error) {
 	out := make([]Assignment, 0, len(list))
 	for i := range list {
@@ -318,7 +327,7 @@ func (p *Object) Check(s Scope, list []proplist.Property) ([]Assignment, error) 
 	return out, nil
 }
 
-// unpadded is the data of strings without the padding, which some clients count.
+// unpadded strips the padding from string data. Some clients include it in the size.
 func unpadded(kind clusdb.ValueType, data []byte) []byte {
 	if kind != clusdb.TypeSZ && kind != clusdb.TypeExpandSZ && kind != clusdb.TypeMultiSZ {
 		return data
@@ -344,9 +353,9 @@ func (p *Object) checkOne(s Scope, list []proplist.Property, x *proplist.Propert
 	row, ok := schema.Find(x.Name)
 	switch {
 	case !ok && s == Private && p.reserved(x.Name):
-		return Assignment{}, fmt.Errorf("is a common property, and none of the private ones: %w", win32.ErrInvalidParameter)
+		return Assignment{}, fmt.Errorf("is a common property, not a private one: %w", win32.ErrInvalidParameter)
 	case !ok && s == Common:
-		return Assignment{}, fmt.Errorf("is none of the common properties: %w", win32.ErrInvalidParameter)
+		return Assignment{}, fmt.Errorf("is not a common property: %w", win32.ErrInvalidParameter)
 	case ok && row.ReadOnly:
 		return Assignment{}, fmt.Errorf("is read-only: %w", win32.ErrInvalidParameter)
 	}
@@ -356,7 +365,7 @@ func (p *Object) checkOne(s Scope, list []proplist.Property, x *proplist.Propert
 	}
 	kind, storable := RegistryType(v.Syntax)
 	if !storable || ok && v.Syntax != row.Syntax && (row.Syntax != proplist.SyntaxExpandSZ || v.Syntax != proplist.SyntaxSZ) {
-		return Assignment{}, fmt.Errorf("has a value of another format than it must have: %w", win32.ErrInvalidData)
+		return Assignment{}, fmt.Errorf("has a value in the wrong format: %w", win32.ErrInvalidData)
 	}
 	v.Data = unpadded(kind, v.Data)
 	a := Assignment{x.Name, kind, v.Data}
@@ -365,7 +374,7 @@ func (p *Object) checkOne(s Scope, list []proplist.Property, x *proplist.Propert
 		a.Type, _ = RegistryType(row.Syntax)
 	}
 	switch {
-	case ok && row.same: // clients may send back the list that they got
+	case ok && row.same: // clients may send back the list that they read
 		now, err := p.value(row, p.valuesOf(p.Key))
 		if err == nil && !row.alike(v.Data, now) {
 			err = fmt.Errorf("cannot be changed: %w", win32.ErrInvalidParameter)
@@ -374,18 +383,19 @@ func (p *Object) checkOne(s Scope, list []proplist.Property, x *proplist.Propert
 			a.Data = nil // it is computed, not stored
 		}
 		return a, err
-	case len(v.Data) == 0: // clients ask for the default so
+	case len(v.Data) == 0: // empty data requests the default
 		a.Data = nil
 		return a, nil
 	case !v.Syntax.WellFormed(v.Data):
-		return Assignment{}, fmt.Errorf("has a value that does not end as its format wants: %w", win32.ErrInvalidData)
+		return Assignment{}, fmt.Errorf("has a value with an invalid length or terminator: %w", win32.ErrInvalidData)
 	case !ok:
 		return a, nil
 	}
 	return a, p.bounds(row, list, v.Data)
 }
 
-// alike says whether the value that a client sends, which is the default if it has no octets, is the one that there is. Strings are names.
+// alike reports whether the value that a client sent equals the current one. Empty data means the
+// default, and strings are compared without case.
 func (r *Definition) alike(sent, now []byte) bool {
 	if len(sent) == 0 {
 		sent = r.Default
@@ -393,7 +403,8 @@ func (r *Definition) alike(sent, now []byte) bool {
 	return bytes.Equal(sent, now) || r.Syntax == proplist.SyntaxSZ && clusdb.SameName(clusdb.DecodeSZ(sent), clusdb.DecodeSZ(now))
 }
 
-// bounds checks a number against the schema. The default is always good: some lie outside of what is documented.
+// bounds checks that a number is in the property's range. The default is always accepted, because
+// some defaults lie outside the documented range.
 func (p *Object) bounds(row *Definition, list []proplist.Property, data []byte) error {
 	size := row.Syntax.Size()
 	if size != 4 && size != 8 || string(data) == string(row.Default) {
@@ -413,8 +424,9 @@ func (p *Object) bounds(row *Definition, list []proplist.Property, data []byte) 
 	return nil
 }
 
-// least is the value of the common property that bounds another from below; 0 if the list has that property, too. It may be raised alone, so a
-// list that is written back, or restored, may have the two like that.
+// least returns the value of the common property that is the lower bound of another. It returns 0
+// if list also sets that property: the bound can be raised on its own, so a list that is written
+// back or restored may violate it.
 func (p *Object) least(name string, list []proplist.Property) (uint64, error) {
 	row, ok := p.Common.Find(name)
 	if !ok || slices.ContainsFunc(list, func(x proplist.Property) bool { return clusdb.SameName(x.Name, name) }) {
@@ -424,7 +436,7 @@ func (p *Object) least(name string, list []proplist.Property) (uint64, error) {
 	return Number(data), err
 }
 
-// Number reads a number of up to 8 octets.
+// Number decodes a little-endian number of up to 8 bytes.
 func Number(data []byte) uint64 {
 	if len(data) > 8 {
 		return math.MaxUint64
@@ -432,7 +444,7 @@ func Number(data []byte) uint64 {
 	return binary.LittleEndian.Uint64(append(append(make([]byte, 0, 8), data...), make([]byte, 8-len(data))...))
 }
 
-// Write stores what check has found good.
+// Write stores the assignments that Check returned.
 func (p *Object) Write(s Scope, list []Assignment) error {
 	key := p.Key
 	if s == Private {
@@ -455,7 +467,7 @@ func (p *Object) Write(s Scope, list []Assignment) error {
 	return nil
 }
 
-// EncodeUint64 is the data of a ULARGE_INTEGER.
+// EncodeUint64 encodes a ULARGE_INTEGER.
 func EncodeUint64(n uint64) []byte { return binary.LittleEndian.AppendUint64(nil, n) }
 
 // FileTime returns t as a FILETIME: 100 ns intervals since 1601 ([MS-DTYP] 2.3.3).

@@ -15,7 +15,7 @@ import (
 	"clusd/opnums/proplist"
 )
 
-// ClassName is what the table of properties calls a class.
+// ClassName returns the name of a class in properties.csv.
 func ClassName(class clusdb.Class) string {
 	switch class {
 	case clusdb.ClassNode:
@@ -38,8 +38,8 @@ func ClassName(class clusdb.Class) string {
 	return "cluster"
 }
 
-// GroupGuards checks the private properties of a group that clusd reads. They are listed only when
-// they are set, because a group of Windows has no private properties by default.
+// GroupGuards validates the private group properties that clusd reads. They are listed only when
+// set, because a Windows group has no private properties by default.
 var GroupGuards = &Schema{
 	Rows: []Definition{{
 		Name: failover.ValueCleanStopTime, folded: clusdb.FoldName(failover.ValueCleanStopTime), value: failover.ValueCleanStopTime,
@@ -48,35 +48,38 @@ var GroupGuards = &Schema{
 	byName: map[string]int{clusdb.FoldName(failover.ValueCleanStopTime): 0},
 }
 
-// propertyTable has a row per property: the class of the object; the resource type, if the property is private; name, format,
-// whether clients may not write it, or "late": they may, but what is online takes it at its next start, or "same": they may write only
-// what it is already; the least value, or the property whose value is the least; the greatest; and the value when none is stored, "-"
-// for none. It follows the properties that Windows documents; those of the cluster, the common ones of resources and the read-only ones of
-// nodes are in the order of Windows' own lists, whatever the persona.
+// propertyTable has one row for each property. The columns are the class, the resource type (for a
+// private property), the name, the format, the write mode, the minimum, the maximum and the
+// default. The write mode is "y" for read-only, "late" if an online resource picks the value up at
+// its next start, and "same" if only the current value may be written. The minimum may name another
+// property. The default "-" means none. The table follows the documentation of Windows. The
+// cluster's properties, the common properties of resources and the read-only properties of nodes
+// are in the order that Windows uses, for every persona.
 //
 //go:embed properties.csv
 var propertyTable string
 
-// Definition is one row of a schema ([MS-CMRP] 3.1.1.9).
+// Definition defines one property ([MS-CMRP] 3.1.1.9).
 type Definition struct {
 	Name     string
 	folded   string
-	value    string // name of its value in the registry
+	value    string // the name of its registry value
 	Syntax   proplist.Syntax
 	ReadOnly bool
 	late     bool
 	same     bool
 	Min, Max uint64
-	least    string // name of the property that has the least value; "": min
-	Default  []byte // as in a property list; nil: none
+	least    string // the property that holds the minimum; if empty, Min applies
+	Default  []byte // encoded as in a property list; nil if there is none
 }
 
-// Schema is the properties of a class of objects, or the private ones of a resource type.
+// Schema defines the common properties of a class, or the private properties of a resource type.
 type Schema struct {
 	Rows   []Definition
-	byName map[string]int // folded
+	byName map[string]int // indexes into Rows, by folded name
 }
 
+// Find returns the definition of a property, ignoring case. A nil schema has no properties.
 func (s *Schema) Find(name string) (*Definition, bool) {
 	if s == nil {
 		return nil, false
@@ -88,11 +91,14 @@ func (s *Schema) Find(name string) (*Definition, bool) {
 	return &s.Rows[at], true
 }
 
-// Schemas holds the common ones under the class of the object, the private ones under class and folded resource type.
+// Schemas holds the common schemas by class, and the private schemas by class and folded resource
+// type.
 type Schemas map[string]*Schema
 
+// Common returns the schema of the common properties of a class.
 func (s Schemas) Common(class string) *Schema { return s[class+"/"] }
 
+// Private returns the private schema of a resource type, or nil if the table has none.
 func (s Schemas) Private(class, kind string) *Schema {
 	if kind == "" {
 		return nil
@@ -100,13 +106,14 @@ func (s Schemas) Private(class, kind string) *Schema {
 	return s[class+"/"+clusdb.FoldName(kind)]
 }
 
-// FormatNames are the formats as the table writes them.
+// FormatNames maps the format names in properties.csv to syntaxes.
 var FormatNames = map[string]proplist.Syntax{
 	"BINARY": proplist.SyntaxBinary, "DWORD": proplist.SyntaxDWord, "SZ": proplist.SyntaxSZ,
 	"EXPAND_SZ": proplist.SyntaxExpandSZ, "MULTI_SZ": proplist.SyntaxMultiSZ,
 	"ULARGE_INTEGER": proplist.SyntaxULarge, "FILETIME": proplist.SyntaxFileTime,
 }
 
+// Load parses the embedded table of properties.
 func Load() (Schemas, error) {
 	rows, err := csv.NewReader(strings.NewReader(propertyTable)).ReadAll()
 	if err != nil {
@@ -134,13 +141,13 @@ func Load() (Schemas, error) {
 	return all, nil
 }
 
-// parseProperty reads name, format, read_only, Min, Max and default.
+// parseProperty parses the columns name, format, read_only, min, max and default.
 func parseProperty(r []string) (p Definition, err error) {
 	p = Definition{
 		Name: r[0], folded: clusdb.FoldName(r[0]), value: r[0], Syntax: FormatNames[r[1]],
 		ReadOnly: r[2] == "y", late: r[2] == "late", same: r[2] == "same", Max: math.MaxUint64,
 	}
-	if p.Name == "DynamicQuorumEnabled" { // documents and cmdlets have the shorter name, and clients may use it
+	if p.Name == "DynamicQuorumEnabled" { // clients may also use the shorter name of the documentation and cmdlets
 		p.value = clusdb.ValDynamicQuorum
 	}
 	if p.Syntax == 0 {
@@ -164,7 +171,7 @@ func parseProperty(r []string) (p Definition, err error) {
 		p.Default = binary.LittleEndian.AppendUint64(nil, n)[:p.Syntax.Size()]
 	default:
 		p.Default = []byte{}
-		if p.Syntax != proplist.SyntaxBinary { // the only list of strings is the empty one, which looks like an empty string
+		if p.Syntax != proplist.SyntaxBinary { // the only default list of strings is empty, which encodes like an empty string
 			p.Default = clusdb.EncodeSZ(r[5])
 		}
 	}
@@ -178,9 +185,10 @@ func parseBound(s string, def uint64) (uint64, error) {
 	return strconv.ParseUint(s, 10, 64)
 }
 
-// RegistryType is how values of a syntax are stored. SyntaxEnd says that they are not.
+// RegistryType returns the registry type that stores a syntax, or false if the syntax cannot be
+// stored.
 func RegistryType(s proplist.Syntax) (clusdb.ValueType, bool) {
-	switch s { //nolint:exhaustive // the others are no values of properties
+	switch s { //nolint:exhaustive // the other syntaxes are not property values
 	case proplist.SyntaxBinary, proplist.SyntaxSecurity, proplist.SyntaxWord:
 		return clusdb.TypeBinary, true
 	case proplist.SyntaxDWord, proplist.SyntaxLong:
@@ -197,7 +205,8 @@ func RegistryType(s proplist.Syntax) (clusdb.ValueType, bool) {
 	return 0, false
 }
 
-// SyntaxOf is the syntax of a stored value that no schema knows; false for what properties cannot be.
+// SyntaxOf returns the syntax of a stored value that is in no schema, or false if it cannot be a
+// property.
 func SyntaxOf(v clusdb.Value) (proplist.Syntax, bool) {
 	switch v.Type {
 	case clusdb.TypeSZ:
@@ -217,7 +226,7 @@ func SyntaxOf(v clusdb.Value) (proplist.Syntax, bool) {
 	return 0, false
 }
 
-// SchemaOf makes a schema of what the code of a type says of its properties.
+// SchemaOf builds a schema from a resource type's description of its properties.
 func SchemaOf(info engine.TypeInfo) *Schema {
 	s := &Schema{byName: make(map[string]int, len(info.Properties))}
 	for _, p := range info.Properties {

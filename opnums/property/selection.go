@@ -8,13 +8,14 @@ import (
 	"clusd/opnums/win32"
 )
 
-// Selection is which common properties of each object an enumeration shall have ([MS-CMRP] 3.1.4.2.139).
+// Selection is the set of common properties that an enumeration returns for each object
+// ([MS-CMRP] 3.1.4.2.139).
 type Selection struct {
 	asked bool
 	rows  map[string]bool // folded names
 }
 
-// Select reads a list of names, or "*" for all that are writable, or read-only.
+// Select selects writable or read-only properties by name. The single name "*" selects all of them.
 func Select(s *Schema, wanted []string, readOnly bool) (Selection, error) {
 	sel := Selection{rows: make(map[string]bool)}
 	if len(wanted) == 0 {
@@ -35,7 +36,8 @@ func Select(s *Schema, wanted []string, readOnly bool) (Selection, error) {
 	return sel, nil
 }
 
-// List gives the chosen properties of an object; nothing when none were asked for.
+// List returns the selected properties of an object as a property list, or nil if none were
+// requested.
 func (s Selection) List(p *Object) ([]byte, error) {
 	if !s.asked {
 		return nil, nil

@@ -13,7 +13,7 @@ import (
 // BatchType is a CLUSTER_REG_BATCH_COMMAND ([MS-CMRP] 2.2.2.8).
 type BatchType uint32
 
-// The commands of batches.
+// The commands of a batch.
 const (
 	BatchSetValue     BatchType = 1
 	BatchCreateKey    BatchType = 2
@@ -24,12 +24,12 @@ const (
 	BatchReadValue    BatchType = 8
 	BatchReadError    BatchType = 9 // in results; ValueType is the Win32 code
 
-	BatchControl      BatchType = 10 // whether other nodes shall have the changes too, which they always do
+	BatchControl      BatchType = 10 // controls replication; clusd always replicates
 	BatchExists       BatchType = 11 // this and the following are conditions
 	BatchNotExists    BatchType = 12
 	BatchEqual        BatchType = 13
 	BatchNotEqual     BatchType = 14
-	BatchGreater      BatchType = 15 // the value in the registry is, not the one of the command
+	BatchGreater      BatchType = 15 // the stored value is greater than the command's
 	BatchLess         BatchType = 16
 	BatchKeyExists    BatchType = 17
 	BatchKeyNotExists BatchType = 18
@@ -45,7 +45,7 @@ type BatchCommand struct {
 
 const (
 	batchVersion   = 1
-	minCommandSize = 4 + 4 + 4 + 2 + 4 // octets: an empty name, no data
+	minCommandSize = 4 + 4 + 4 + 2 + 4 // bytes, with an empty name and no data
 )
 
 // AppendBatch appends a CLUSTER_REG_BATCH_UPDATE ([MS-CMRP] 2.2.3.17).
@@ -69,8 +69,8 @@ func (c *BatchCommand) Append(dst []byte) []byte {
 	return append(dst, make([]byte, len(c.Data)&1)...)
 }
 
-// ParseBatch reads a CLUSTER_REG_BATCH_UPDATE. The result shares b. On an error, which is
-// ERROR_INVALID_PARAMETER, it holds the commands before the faulty one.
+// ParseBatch decodes a CLUSTER_REG_BATCH_UPDATE. The result shares memory with b. An error wraps
+// ERROR_INVALID_PARAMETER and comes with the commands before the invalid one.
 func ParseBatch(b []byte) ([]BatchCommand, error) {
 	if len(b) < 4 || binary.LittleEndian.Uint32(b) != batchVersion {
 		return nil, fmt.Errorf("batch of unknown version: %w", win32.ErrInvalidParameter)
