@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/clusdb/lease"
-	"clusd/clusdb/quiet"
 )
 
 // holding is the node's side of its leases: Joining until its incarnation is Up, then renewing.
@@ -48,7 +47,13 @@ type holding struct {
 }
 
 // bootClock reads CLOCK_BOOTTIME, which goes on in suspend.
-func bootClock() lease.Instant { return lease.Instant(quiet.Clock(unix.CLOCK_BOOTTIME)) }
+func bootClock() lease.Instant {
+	var ts unix.Timespec
+	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {
+		panic("read CLOCK_BOOTTIME: " + err.Error()) // every kernel that Go supports has it
+	}
+	return lease.Instant(ts.Nano())
+}
 
 // serves says whether this node answers calls, or does as soon as it wakes.
 func (db *DB) serves() bool {

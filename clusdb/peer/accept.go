@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"clusd/clusdb/peer/pb"
-	"clusd/clusdb/quiet"
 )
 
 // inboundKey names what there is one connection for.
@@ -77,7 +76,7 @@ func (t *Transport) rest(ctx context.Context, d time.Duration) {
 // accept makes an accepted connection a peer's, or ends it within HandshakeTimeout.
 func (t *Transport) accept(nc net.Conn, host string, leave func()) {
 	defer leave()
-	raw := &rawConn{Conn: quiet.Conn(nc)}
+	raw := &rawConn{Conn: nc}
 	defer func() { _ = raw.Close() }()
 	ctx, cancel := context.WithTimeout(t.ctx, t.cfg.HandshakeTimeout)
 	defer cancel()

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"clusd/clusdb/peer/pb"
-	"clusd/clusdb/quiet"
 )
 
 // dialled is the outcome of one try of one address.
@@ -110,7 +109,7 @@ func (t *Transport) handshake(ctx context.Context, lane pb.Lane, to ID, addr str
 	if err != nil {
 		return nil, err
 	}
-	raw := &rawConn{Conn: quiet.Conn(nc)}
+	raw := &rawConn{Conn: nc}
 	tc, began := tls.Client(raw, t.clientTLS(to, proto)), time.Now()
 	if err = tc.HandshakeContext(ctx); err != nil {
 		_ = raw.Close()
