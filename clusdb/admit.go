@@ -10,8 +10,8 @@ import (
 	"clusd/clusdb/peer"
 )
 
-// newcomer is a node that is to have a copy.
-type newcomer struct {
+// joiningNode is a node that is to have a copy.
+type joiningNode struct {
 	FormOptions
 	key     []byte // hash of the public key
 	version uint32 // newest command version that it knows
@@ -20,7 +20,7 @@ type newcomer struct {
 }
 
 // admit writes what the cluster knows of a new copy. The leader then brings it in: raft learner, voter, member.
-func (tx *Tx) admit(n newcomer) (*pb.Member, error) {
+func (tx *Tx) admit(n joiningNode) (*pb.Member, error) {
 	nodes, err := Nodes(tx)
 	if err != nil {
 		return nil, err
@@ -33,7 +33,7 @@ func (tx *Tx) admit(n newcomer) (*pb.Member, error) {
 	}
 	cluster, err := ClusterName(tx)
 	if err == nil {
-		err = tx.placeOfWitness(n, s.id, cluster)
+		err = tx.checkWitness(n, s.id, cluster)
 	}
 	switch {
 	case err != nil:
@@ -46,14 +46,14 @@ func (tx *Tx) admit(n newcomer) (*pb.Member, error) {
 	case s.id == 0 && n.replace:
 		err = refused(peer.ErrBadRequest, "no node of cluster %s has the name %s; one that was evicted joins without --replace", cluster, n.Node)
 	case s.id != 0:
-		err = tx.dropCopy(s.id)
+		err = tx.markLeaving(s.id)
 	default:
 		err = s.newNode()
 	}
 	if err != nil {
 		return nil, err
 	}
-	id, err := tx.nextCopy()
+	id, err := tx.nextReplicaID()
 	if err != nil {
 		return nil, err
 	}
@@ -61,11 +61,11 @@ func (tx *Tx) admit(n newcomer) (*pb.Member, error) {
 	if n.witness {
 		m.Witness, m.Name, role = true, n.Node, lease.Witness
 	}
-	return m, errors.Join(tx.setMember(m), tx.leaseCommand(lease.Command{Kind: lease.CommandRole, Node: lease.NodeID(s.id), Role: role}))
+	return m, errors.Join(tx.setMember(m), tx.addLeaseCommand(lease.Command{Kind: lease.CommandRole, Node: lease.NodeID(s.id), Role: role}))
 }
 
-// placeOfWitness sees to it that there is one witness at most, with a name of its own. node has the newcomer's name; 0: none.
-func (tx *Tx) placeOfWitness(n newcomer, node uint32, cluster string) error {
+// checkWitness sees to it that there is one witness at most, with a name of its own. node has the newcomer's name; 0: none.
+func (tx *Tx) checkWitness(n joiningNode, node uint32, cluster string) error {
 	m, err := tx.members()
 	if err != nil {
 		return err
@@ -81,7 +81,7 @@ func (tx *Tx) placeOfWitness(n newcomer, node uint32, cluster string) error {
 	case i >= 0 && !n.replace:
 		return refused(peer.ErrBadRequest, "cluster %s has a witness already, %s; evict it first, or replace it if it is lost", cluster, m.list[i].Name)
 	case i >= 0:
-		return tx.dropCopy(WitnessNode)
+		return tx.markLeaving(WitnessNode)
 	}
 	return nil
 }
@@ -113,8 +113,8 @@ func (s *seeder) newNode() error {
 	return errors.Join(s.tx.SetDWord(Root, ValNextNodeID, next+1), s.nodeKey(), s.networks())
 }
 
-// dropCopy marks the copies of a node as leaving. The leader removes them once the node is Down.
-func (tx *Tx) dropCopy(node uint32) error {
+// markLeaving marks the copies of a node as leaving. The leader removes them once the node is Down.
+func (tx *Tx) markLeaving(node uint32) error {
 	m, err := tx.members()
 	if err != nil {
 		return err

@@ -38,20 +38,20 @@ type outcome struct {
 // last one: a Badger version is a raft index, so a reader at index i sees
 // exactly the entries up to i. The transaction also holds the mark.
 type applier struct {
-	*revision // the newest
-	counters  *pb.Counters
-	sessions  map[uint64]*session
-	lease     *lease.State
-	paths     paths
-	recent    map[string][]byte // see remember
-	spoilt    bool              // recent may have what was never committed
-	hook      func(point string)
+	*revision   // the newest
+	counters    *pb.Counters
+	sessions    map[uint64]*session
+	leaseState  *lease.State
+	paths       paths
+	recent      map[string][]byte // see remember
+	recentStale bool              // recent may have what was never committed
+	hook        func(point string)
 }
 
 // session is what one incarnation has asked for.
 type session struct {
 	*pb.Session
-	done map[uint64]*pb.Session_Done // by number, none below Floor
+	outcomes map[uint64]*pb.Session_Done // by number, none below Floor
 }
 
 // newApplier reads the state at a revision.
@@ -63,16 +63,16 @@ func newApplier(rev *revision, hook func(string)) (*applier, error) {
 	if a.counters, err = t.counters(); err != nil {
 		return nil, err
 	}
-	if a.lease, err = t.leaseState(); err != nil {
+	if a.leaseState, err = t.leaseState(); err != nil {
 		return nil, err
 	}
 	err = t.txn.scan([]byte{spaceSession}, nil, math.MaxInt, true, func(_, b []byte) error {
-		s := &session{Session: &pb.Session{}, done: map[uint64]*pb.Session_Done{}}
+		s := &session{Session: &pb.Session{}, outcomes: map[uint64]*pb.Session_Done{}}
 		if decodeErr := proto.Unmarshal(b, s.Session); decodeErr != nil {
 			return fmt.Errorf("%w: session: %w", ErrDamaged, decodeErr)
 		}
 		for _, d := range s.Done {
-			s.done[d.Number] = d
+			s.outcomes[d.Number] = d
 		}
 		a.sessions[s.Incarnation] = s
 		return nil
@@ -81,7 +81,7 @@ func newApplier(rev *revision, hook func(string)) (*applier, error) {
 }
 
 func (a *applier) position() *position {
-	return &position{a.mark.Index, a.mark.Term, a.lease, time.Duration(a.counters.Time)}
+	return &position{a.mark.Index, a.mark.Term, a.leaseState, time.Duration(a.counters.Time)}
 }
 
 // apply applies committed entries, in as few transactions as they fit in, and
@@ -108,7 +108,7 @@ func (a *applier) try(ents []entry) (int, *batch, error) {
 	b := a.newBatch()
 	defer func() { b.w.txn.discard() }()
 	n := 0
-	for n < len(ents) && b.room(ents[n]) {
+	for n < len(ents) && b.hasRoom(ents[n]) {
 		failed, err := b.entry(ents[n], nil)
 		if err != nil {
 			return 0, nil, fmt.Errorf("apply entry %d: %w", ents[n].GetIndex(), err)
@@ -137,25 +137,25 @@ func (a *applier) try(ents []entry) (int, *batch, error) {
 
 // batch is one transaction in the making. The applier changes only when it commits.
 type batch struct {
-	a        *applier
-	w        writer
-	index    uint64
-	term     uint64
-	conf     []byte
-	lease    *lease.State
-	counters *pb.Counters
-	touched  map[uint64]*session // nil: removed
-	outcomes []outcome
-	changes  []*Change
-	hidden   bool     // a hidden record changed
-	members  *members // after the batch, if hidden is set
+	a             *applier
+	w             writer
+	index         uint64
+	term          uint64
+	conf          []byte
+	leaseState    *lease.State
+	counters      *pb.Counters
+	touched       map[uint64]*session // nil: removed
+	outcomes      []outcome
+	changes       []*Change
+	hiddenChanged bool     // a hidden record changed
+	members       *members // after the batch, if hidden is set
 }
 
 func (a *applier) newBatch() *batch {
-	if a.spoilt {
+	if a.recentStale {
 		clear(a.recent)
 	}
-	a.spoilt = true
+	a.recentStale = true
 	n := a.counters
 	count := &pb.Counters{Ordinal: n.Ordinal, History: n.History, Time: n.Time, Volatiles: n.Volatiles}
 	return &batch{
@@ -164,11 +164,11 @@ func (a *applier) newBatch() *batch {
 			tree:  tree{txn: a.begin(), recent: a.recent},
 			paths: &a.paths, count: count,
 		},
-		index:    a.mark.Index,
-		conf:     a.mark.ConfState,
-		lease:    a.lease,
-		counters: count,
-		touched:  map[uint64]*session{},
+		index:      a.mark.Index,
+		conf:       a.mark.ConfState,
+		leaseState: a.leaseState,
+		counters:   count,
+		touched:    map[uint64]*session{},
 	}
 }
 
@@ -178,9 +178,9 @@ const (
 	batchBytes  = 256 << 10
 )
 
-// room reports whether the batch takes another entry. A batch ends at a comparison point, so that
+// hasRoom reports whether the batch takes another entry. A batch ends at a comparison point, so that
 // all replicas have a revision at that index.
-func (b *batch) room(e entry) bool {
+func (b *batch) hasRoom(e entry) bool {
 	return b.index == b.a.mark.Index ||
 		b.w.writes < batchWrites && b.w.bytes+b.w.old+len(e.Data) < batchBytes &&
 			!comparisonPoint(time.Duration(b.a.counters.Time), time.Duration(b.counters.Time))
@@ -210,7 +210,7 @@ func (b *batch) entry(e entry, known *pb.Result) (*pb.Result, error) {
 		return nil, nil
 	}
 	before := b.w.writes
-	change := &Change{Index: b.index, Time: time.Unix(0, c.Time), Who: whoOf(c.Who)}
+	change := &Change{Index: b.index, Time: time.Unix(0, c.Time), Who: decodeWho(c.Who)}
 	r := known
 	if r == nil {
 		if r, err = b.command(c, change); err != nil {
@@ -225,7 +225,7 @@ func (b *batch) entry(e entry, known *pb.Result) (*pb.Result, error) {
 		return nil, nil
 	}
 	b.changes = append(b.changes, change)
-	if c.Version >= namedVersion && change.Who.nobody() {
+	if c.Version >= namedVersion && change.Who.isAnonymous() {
 		return nil, nil
 	}
 	return nil, b.history(change)
@@ -241,7 +241,7 @@ func (b *batch) dedupe(c *pb.Command) (s *session, again bool) {
 		b.outcomes = append(b.outcomes, outcome{id, b.index, &pb.Result{Code: pb.Code_CODE_BARRED}})
 		return nil, true
 	}
-	if d := s.done[c.Number]; d != nil {
+	if d := s.outcomes[c.Number]; d != nil {
 		b.outcomes = append(b.outcomes, outcome{id, d.Index, d.Result})
 		return s, true
 	}
@@ -258,8 +258,8 @@ func (b *batch) session(inc uint64) *session {
 		return nil
 	}
 	s = &session{
-		Session: &pb.Session{Incarnation: s.Incarnation, Node: s.Node, Ordinal: s.Ordinal, Floor: s.Floor},
-		done:    maps.Clone(s.done),
+		Session:  &pb.Session{Incarnation: s.Incarnation, Node: s.Node, Ordinal: s.Ordinal, Floor: s.Floor},
+		outcomes: maps.Clone(s.outcomes),
 	}
 	b.touched[inc] = s
 	return s
@@ -272,10 +272,10 @@ func (b *batch) finish(c *pb.Command, s *session, r *pb.Result) {
 	if s == nil {
 		return
 	}
-	s.done[c.Number] = &pb.Session_Done{Number: c.Number, Index: b.index, Result: r}
+	s.outcomes[c.Number] = &pb.Session_Done{Number: c.Number, Index: b.index, Result: r}
 	if c.Floor > s.Floor {
 		s.Floor = c.Floor
-		maps.DeleteFunc(s.done, func(n uint64, _ *pb.Session_Done) bool { return n < s.Floor })
+		maps.DeleteFunc(s.outcomes, func(n uint64, _ *pb.Session_Done) bool { return n < s.Floor })
 	}
 }
 
@@ -289,7 +289,7 @@ func (b *batch) command(c *pb.Command, change *Change) (*pb.Result, error) {
 	writes, bytes := w.writes, w.bytes
 	w.writes, w.bytes = 0, 0
 	defer func() { w.writes += writes; w.bytes += bytes }()
-	was, time := b.lease, b.counters.Time
+	was, time := b.leaseState, b.counters.Time
 	for i, o := range c.Ops {
 		var code pb.Code
 		var err error
@@ -299,7 +299,7 @@ func (b *batch) command(c *pb.Command, change *Change) (*pb.Result, error) {
 		case pb.OpKind_OP_CLUSTER_TIME:
 			b.counters.Time = max(b.counters.Time, o.Time)
 		case pb.OpKind_OP_SET_HIDDEN:
-			b.hidden = true
+			b.hiddenChanged = true
 			code, err = w.op(o)
 		default:
 			code, err = w.op(o)
@@ -308,14 +308,14 @@ func (b *batch) command(c *pb.Command, change *Change) (*pb.Result, error) {
 			return nil, fmt.Errorf("operation %d: %w", i, err)
 		}
 		if code != pb.Code_CODE_OK {
-			b.lease, b.counters.Time = was, time
+			b.leaseState, b.counters.Time = was, time
 			return &pb.Result{Code: code, Op: uint32(i)}, nil
 		}
 	}
-	if b.lease == was {
+	if b.leaseState == was {
 		return &pb.Result{}, nil
 	}
-	if err := w.set([]byte{spaceLease}, encodeState(b.lease)); err != nil {
+	if err := w.set([]byte{spaceLease}, encodeState(b.leaseState)); err != nil {
 		return nil, err
 	}
 	return &pb.Result{}, b.incarnations(was)
@@ -343,15 +343,15 @@ func (b *batch) guards(list []*pb.Guard) (pb.Code, error) {
 
 // leaseOp applies a lease command.
 func (b *batch) leaseOp(o *pb.Op) (pb.Code, error) {
-	c, err := leaseCommand(o)
+	c, err := decodeLeaseCommand(o)
 	if err != nil {
 		return 0, err
 	}
-	s, err := b.lease.Apply(b.index, b.term, c)
+	s, err := b.leaseState.Apply(b.index, b.term, c)
 	if err != nil {
 		return pb.Code_CODE_REFUSED, nil //nolint:nilerr // all copies refuse it
 	}
-	b.lease = s
+	b.leaseState = s
 	return pb.Code_CODE_OK, nil
 }
 
@@ -361,21 +361,21 @@ func (b *batch) incarnations(was *lease.State) error {
 	up := false
 	for id, n := range was.Nodes {
 		up = up || n.Up
-		if now := b.lease.Nodes[id]; n.Up && (!now.Up || now.Incarnation != n.Incarnation) {
+		if now := b.leaseState.Nodes[id]; n.Up && (!now.Up || now.Incarnation != n.Incarnation) {
 			b.touched[uint64(n.Incarnation)] = nil
 			if err := b.w.note(ChangeOp{Kind: NodeDown, Node: uint32(id), Incarnation: uint64(n.Incarnation)}); err != nil {
 				return err
 			}
 		}
 	}
-	for id, n := range b.lease.Nodes { // one at most is new
+	for id, n := range b.leaseState.Nodes { // one at most is new
 		if !n.Up || was.Nodes[id].Up && was.Nodes[id].Incarnation == n.Incarnation {
 			continue
 		}
 		b.counters.Ordinal++
 		b.touched[uint64(n.Incarnation)] = &session{
-			Session: &pb.Session{Incarnation: uint64(n.Incarnation), Node: uint64(id), Ordinal: b.counters.Ordinal},
-			done:    map[uint64]*pb.Session_Done{},
+			Session:  &pb.Session{Incarnation: uint64(n.Incarnation), Node: uint64(id), Ordinal: b.counters.Ordinal},
+			outcomes: map[uint64]*pb.Session_Done{},
 		}
 		if !up {
 			if err := b.w.clearVolatile(); err != nil {
@@ -402,7 +402,7 @@ func (b *batch) commit(last entry) error {
 		return err
 	}
 	b.w.txn.set([]byte{spaceCounters}, counters)
-	if b.hidden { // before the commit: no read may fail between the commit and its publication
+	if b.hiddenChanged { // before the commit: no read may fail between the commit and its publication
 		if b.members, err = b.w.members(); err != nil {
 			return err
 		}
@@ -413,7 +413,7 @@ func (b *batch) commit(last entry) error {
 		return err
 	}
 	b.a.hook("after badger commit")
-	b.a.revision, b.a.counters, b.a.lease, b.a.spoilt = rev, b.counters, b.lease, false
+	b.a.revision, b.a.counters, b.a.leaseState, b.a.recentStale = rev, b.counters, b.leaseState, false
 	for inc, s := range b.touched {
 		if s == nil {
 			delete(b.a.sessions, inc)
@@ -427,8 +427,8 @@ func (b *batch) commit(last entry) error {
 // encode is deterministic, so that the databases of all nodes are equal.
 func (s *session) encode() []byte {
 	s.Done = s.Done[:0]
-	for _, n := range slices.Sorted(maps.Keys(s.done)) {
-		s.Done = append(s.Done, s.done[n])
+	for _, n := range slices.Sorted(maps.Keys(s.outcomes)) {
+		s.Done = append(s.Done, s.outcomes[n])
 	}
 	b, err := proto.MarshalOptions{Deterministic: true}.Marshal(s.Session)
 	if err != nil {

@@ -44,7 +44,7 @@ func newBench(tb testing.TB) *bench {
 
 // open gives an incarnation a session.
 func (b *bench) open(incarnation uint64) {
-	b.a.sessions[incarnation] = &session{Session: &pb.Session{Incarnation: incarnation}, done: map[uint64]*pb.Session_Done{}}
+	b.a.sessions[incarnation] = &session{Session: &pb.Session{Incarnation: incarnation}, outcomes: map[uint64]*pb.Session_Done{}}
 }
 
 func encoded(tb testing.TB, c *pb.Command) []byte {

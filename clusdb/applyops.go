@@ -267,7 +267,7 @@ func (w *writer) dropValues(id KeyID, n *info) error {
 	var keys [][]byte
 	err := w.page(spaceOrder, uint64(id), nil, int(n.values), true, func(seq, folded []byte) error {
 		keys = append(keys, orderKey(id, binary.BigEndian.Uint64(seq)), valueKey(spaceValue, id, folded))
-		if n.maxValueLen > headData {
+		if n.maxValueLen > headDataSize {
 			keys = append(keys, valueKey(spaceRest, id, folded))
 		}
 		return nil
@@ -332,7 +332,7 @@ func (w *writer) storeValue(id KeyID, folded []byte, v *value, oldSize int) erro
 		if err := w.set(valueKey(spaceRest, id, folded), rest); err != nil {
 			return err
 		}
-	case oldSize > headData:
+	case oldSize > headDataSize:
 		if err := w.del(valueKey(spaceRest, id, folded)); err != nil {
 			return err
 		}
@@ -359,7 +359,7 @@ func (w *writer) deleteValue(o *pb.Op) (pb.Code, error) {
 		return 0, err
 	}
 	keys := [][]byte{orderKey(id, v.seq), valueKey(spaceValue, id, folded)}
-	if len(v.data) > headData {
+	if len(v.data) > headDataSize {
 		keys = append(keys, valueKey(spaceRest, id, folded))
 	}
 	for _, k := range keys {

@@ -42,9 +42,9 @@ func Exists(dir string) (bool, error) {
 	return true, errors.Join(os.Rename(fresh, dir), syncDir(filepath.Dir(dir)))
 }
 
-// sweep removes what was begun beside an open database and never took its place: a copy that would come to life if this one were removed, and
+// removeLeftovers removes what was begun beside an open database and never took its place: a copy that would come to life if this one were removed, and
 // parts of snapshots, logs and trees, which may be what fills the disk.
-func sweep(dir string) error {
+func removeLeftovers(dir string) error {
 	parts, err := fs.Glob(os.DirFS(dir), "snap-*.tmp")
 	logs, globErr := fs.Glob(os.DirFS(dir), freshDir(logDir)+"*")
 	err = errors.Join(err, globErr)
@@ -136,11 +136,11 @@ func syncFiles(dir string) error {
 // firstEpoch is that of a cluster whose quorum was never forced.
 const firstEpoch = 1
 
-func epochOf(id *pb.LogID) uint64 { return max(id.Epoch, firstEpoch) }
+func logEpoch(id *pb.LogID) uint64 { return max(id.Epoch, firstEpoch) }
 
 // Epoch numbers the histories of a cluster: each forced quorum begins a new one. The number grows. When quorum was forced on two nodes that do not
 // know of each other, the later one has the higher number; EpochGeneration tells it for people.
-func (db *DB) Epoch() uint64 { return epochOf(db.id) }
+func (db *DB) Epoch() uint64 { return logEpoch(db.id) }
 
 // EpochGeneration counts epochs from 1.
 func EpochGeneration(epoch uint64) uint64 { return epoch>>48 + 1 }
@@ -150,8 +150,8 @@ func epochAfter(epoch uint64, now time.Time) uint64 {
 	return EpochGeneration(epoch)<<48 | uint64(uint32(now.Unix()))<<16 | uint64(randomUint32()>>16)
 }
 
-// logID reads the identity of the copy that a log is of, and nothing else.
-func logID(dir string) (*pb.LogID, error) {
+// readID reads the identity of the copy that a log is of, and nothing else.
+func readID(dir string) (*pb.LogID, error) {
 	names, err := segments(dir)
 	if err == nil && len(names) == 0 {
 		err = errors.New("no segment files")
@@ -184,6 +184,6 @@ func IsWitness(dir string) (bool, error) {
 	if _, err := Exists(dir); err != nil {
 		return false, err
 	}
-	id, err := logID(filepath.Join(dir, logDir))
+	id, err := readID(filepath.Join(dir, logDir))
 	return err == nil && id.Node == WitnessNode, err
 }

@@ -79,7 +79,7 @@ func errDigest(mark *pb.Mark, have uint64) error {
 // scanRecords visits the replicated records that Badger returns for an index, and returns their
 // digest. They are unverified until the caller has checked the digest.
 func scanRecords(bdb *badger.DB, index uint64, visit func(key, val []byte, sum uint64) error) (digest uint64, err error) {
-	err = readable(func() error {
+	err = catchFaults(func() error {
 		txn := bdb.NewTransactionAt(index, false)
 		defer txn.Discard()
 		it := txn.NewIterator(badger.IteratorOptions{}) // no prefetching: it reads on other goroutines
@@ -161,7 +161,7 @@ func (t *recordTxn) value(key []byte, sum uint64) (val []byte, err error) {
 	if t.reader == nil {
 		t.reader = s.bdb.NewTransactionAt(t.base.mark.Index, false)
 	}
-	err = readable(func() error {
+	err = catchFaults(func() error {
 		item, getErr := t.reader.Get(key)
 		if getErr != nil {
 			return getErr

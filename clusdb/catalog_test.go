@@ -39,7 +39,7 @@ func layeredStore(t *testing.T) (dir string, s *store, want map[string]string) {
 			}
 		}
 		_, err = txn.commit(&pb.Mark{Index: index, Prev: index - 1})
-		if err = errors.Join(err, s.shut()); err == nil {
+		if err = errors.Join(err, s.shutdown()); err == nil {
 			s, err = openStore(dir, 0, zerolog.Nop())
 		}
 	}
@@ -91,7 +91,7 @@ func indexOffset(table []byte) int {
 func TestFlippedTables(t *testing.T) {
 	t.Parallel()
 	dir, s, want := layeredStore(t)
-	defer s.shut()
+	defer s.shutdown()
 	tables, _ := filepath.Glob(filepath.Join(dir, "*.sst"))
 	if len(tables) != 3 {
 		t.Fatalf("tables: %v", tables)
@@ -135,7 +135,7 @@ func TestFlippedTables(t *testing.T) {
 func TestFailedStoreAnswersNothing(t *testing.T) {
 	t.Parallel()
 	_, s, _ := layeredStore(t)
-	defer s.shut()
+	defer s.shutdown()
 	txn := s.current.Load().begin()
 	defer txn.discard()
 	_ = s.fail(errors.New("bad block"))
@@ -154,7 +154,7 @@ func TestLaunderedTable(t *testing.T) {
 	t.Parallel()
 	dir, s, _ := layeredStore(t)
 	txn := s.bdb.NewTransactionAt(3, true) // the effect: the newest version of a record is gone
-	if err := errors.Join(txn.Set([]byte("v003"), fmt.Appendf(nil, "%0100d", 1)), txn.CommitAt(3, nil), s.shut()); err != nil {
+	if err := errors.Join(txn.Set([]byte("v003"), fmt.Appendf(nil, "%0100d", 1)), txn.CommitAt(3, nil), s.shutdown()); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := openStore(dir, 0, zerolog.Nop()); !errors.Is(err, ErrDamaged) {
@@ -172,10 +172,10 @@ func TestStoreOfEarlierVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer bdb.Close()
-	const values = 2 * memTableSize / headData
+	const values = 2 * memTableSize / headDataSize
 	for i := range values {
 		txn := bdb.NewTransactionAt(1, true)
-		if err = errors.Join(txn.Set(fmt.Appendf(nil, "v%d", i), make([]byte, headData)), txn.CommitAt(1, nil)); err != nil {
+		if err = errors.Join(txn.Set(fmt.Appendf(nil, "v%d", i), make([]byte, headDataSize)), txn.CommitAt(1, nil)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -187,7 +187,7 @@ func TestStoreOfEarlierVersion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer s.shut()
+	defer s.shutdown()
 	if rev := s.current.Load(); rev.catalog.Len() != values || rev.mark.Digest == 0 {
 		t.Errorf("%d of %d records, digest %x", rev.catalog.Len(), values, rev.mark.Digest)
 	}
@@ -198,9 +198,9 @@ func TestStoreOfEarlierVersion(t *testing.T) {
 func TestPartialCommit(t *testing.T) {
 	t.Parallel()
 	dir, s, want := layeredStore(t)
-	long := bytes.Repeat([]byte{1}, headData)
+	long := bytes.Repeat([]byte{1}, headDataSize)
 	txn := s.bdb.NewTransactionAt(4, true)
-	if err := errors.Join(txn.Set([]byte("v001"), long), txn.Delete([]byte("v119")), txn.CommitAt(4, nil), s.shut()); err != nil {
+	if err := errors.Join(txn.Set([]byte("v001"), long), txn.Delete([]byte("v119")), txn.CommitAt(4, nil), s.shutdown()); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {
@@ -221,7 +221,7 @@ func TestPartialCommit(t *testing.T) {
 		delete(want, "v119")
 		again.delete([]byte("v119"))
 		_, err = again.commit(&pb.Mark{Index: rev.mark.Index + 2, Prev: rev.mark.Index})
-		if err = errors.Join(err, s.shut()); err != nil {
+		if err = errors.Join(err, s.shutdown()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -234,7 +234,7 @@ func TestRevisions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer s.shut()
+	defer s.shutdown()
 	r := rand.New(rand.NewPCG(3, 4))
 	revisions, models := []*revision{s.current.Load()}, []map[string]string{{}}
 	for index := range uint64(40) {

@@ -152,16 +152,16 @@ func (l wire) admitted(to *DB) bool {
 	from := l.w.node(l.from)
 	switch {
 	case to.members.Load().revoked(l.from):
-		if from != nil && from.Epoch() == l.epoch && (to.Epoch() >= l.epoch || to.serves()) {
+		if from != nil && from.Epoch() == l.epoch && (to.Epoch() >= l.epoch || to.holding.isServing()) {
 			from.stop(ErrEvicted)
 		}
 		return false
 	case to.Epoch() < l.epoch:
-		to.outdated(l.epoch)
+		to.onNewEpoch(l.epoch)
 		return false
 	case to.Epoch() > l.epoch:
 		if from != nil && from.Epoch() == l.epoch && !from.members.Load().revoked(to.copyID()) {
-			from.outdated(to.Epoch())
+			from.onNewEpoch(to.Epoch())
 		}
 		return false
 	}
@@ -228,7 +228,7 @@ func (w *world) form0(begin func(db *DB)) *DB {
 // open starts the copy id. Its small limits make snapshots frequent.
 func (w *world) open(id uint64) *DB {
 	w.t.Helper()
-	in := standard()
+	in := defaultInternals()
 	in.logLimit, in.logEntries, in.logMemory = 256<<10, 100, 256<<10
 	in.free = func(string) (int64, error) {
 		if _, full := w.full.Load(id); full {
@@ -245,12 +245,12 @@ func (w *world) open(id uint64) *DB {
 	if w.hook != nil {
 		in.hook = func(point string) { w.hook(id, point) }
 	}
-	self, err := logID(filepath.Join(w.home(id), logDir))
+	self, err := readID(filepath.Join(w.home(id), logDir))
 	if err != nil {
 		w.t.Fatalf("open copy %d: %v", id, err)
 	}
 	db, err := open(Options{
-		Dir: w.home(id), Reserve: 1, Wire: wire{w, id, epochOf(self)},
+		Dir: w.home(id), Reserve: 1, Wire: wire{w, id, logEpoch(self)},
 		Logger: w.log.With().Uint64("copy", id).Logger(), Guarded: w.guarded, Former: w.former, PreventQuorum: w.prevent,
 		Clock: func() lease.Instant { return w.clock(id) },
 	}, in)
@@ -269,7 +269,7 @@ func (w *world) open(id uint64) *DB {
 // join admits a new node through db and starts it.
 func (w *world) join(db *DB, name string, replace bool) *DB {
 	w.t.Helper()
-	id, err := w.admit(db, newcomer{FormOptions: FormOptions{Node: name}, replace: replace})
+	id, err := w.admit(db, joiningNode{FormOptions: FormOptions{Node: name}, replace: replace})
 	if err != nil {
 		w.t.Fatalf("admit %s: %v", name, err)
 	}
@@ -277,7 +277,7 @@ func (w *world) join(db *DB, name string, replace bool) *DB {
 }
 
 // admit makes the files of a new copy.
-func (w *world) admit(db *DB, n newcomer) (uint64, error) {
+func (w *world) admit(db *DB, n joiningNode) (uint64, error) {
 	n.Interfaces, n.AdapterLabel, n.version = loopback(), "Ethernet", commandVersion
 	var m *pb.Member
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
@@ -294,7 +294,7 @@ func (w *world) admit(db *DB, n newcomer) (uint64, error) {
 		others[p.Copy] = nil
 	}
 	wire{w: w, from: m.Copy}.SetMembers(others)
-	return m.Copy, makeCopy(w.home(m.Copy), &pb.LogID{Cluster: w.cluster, Copy: m.Copy, Node: m.Node, Epoch: db.Epoch()}, []uint64{1})
+	return m.Copy, createEmptyReplica(w.home(m.Copy), &pb.LogID{Cluster: w.cluster, Copy: m.Copy, Node: m.Node, Epoch: db.Epoch()}, []uint64{1})
 }
 
 func (w *world) ready(dbs ...*DB) {

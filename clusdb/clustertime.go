@@ -56,8 +56,8 @@ func (db *DB) ClusterNow() (now time.Duration, term uint64, ok bool) {
 	return max(l.fromTime+time.Duration(clock-l.from), pos.time), l.term, true
 }
 
-// keepTime proposes the cluster time when it has not been committed for long.
-func (n *node) keepTime(pos *position) {
+// proposeClusterTime proposes the cluster time when it has not been committed for long.
+func (n *raftNode) proposeClusterTime(pos *position) {
 	now, _, ok := n.db.ClusterNow()
 	if !ok || now < max(pos.time, n.timed)+clusterTimeEvery || n.db.members.Load().version < 2 {
 		return

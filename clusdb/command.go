@@ -21,7 +21,7 @@ type OpError struct {
 func (e *OpError) Error() string { return fmt.Sprintf("operation %d: %v", e.Op, e.Err) }
 func (e *OpError) Unwrap() error { return e.Err }
 
-var errBarred = errors.New("incarnation is barred")
+var errRevoked = errors.New("incarnation is barred")
 
 // codeError maps a result in the log to the error that callers see.
 func codeError(c pb.Code) error {
@@ -43,7 +43,7 @@ func codeError(c pb.Code) error {
 	case pb.Code_CODE_INVALID:
 		return ErrInvalidName
 	case pb.Code_CODE_BARRED:
-		return errBarred
+		return errRevoked
 	case pb.Code_CODE_REFUSED:
 		return ErrRefused
 	case pb.Code_CODE_NOT_LEADER:
@@ -75,9 +75,9 @@ func (db *DB) AllKnow(version uint32) bool { return db.members.Load().version >=
 // Requires lets the update happen only while all nodes know this version, and be applied by none that does not: ErrOldNodes.
 func (tx *Tx) Requires(version uint32) { tx.version = max(tx.version, version) }
 
-// needs is the version that a node must know to apply c, while all know the given one. Only what would be in the history has namedVersion for its
+// requiredVersion is the version that a node must know to apply c, while all know the given one. Only what would be in the history has namedVersion for its
 // sake: of the rest a node that goes back to an earlier program understands as much as it can.
-func needs(c *pb.Command, known uint32) uint32 {
+func requiredVersion(c *pb.Command, known uint32) uint32 {
 	version := max(1, c.Version)
 	for _, g := range c.Guards {
 		if g.Kind > pb.GuardKind_GUARD_HIDDEN {
@@ -91,7 +91,7 @@ func needs(c *pb.Command, known uint32) uint32 {
 		case pb.OpKind_OP_ASKED:
 			version = max(version, askedVersion)
 		}
-		if o.Key != 0 && known >= namedVersion && whoOf(c.Who).nobody() {
+		if o.Key != 0 && known >= namedVersion && decodeWho(c.Who).isAnonymous() {
 			version = max(version, namedVersion)
 		}
 	}
@@ -123,14 +123,14 @@ func decodeCommand(data []byte) (*pb.Command, error) {
 
 func hasUnknown(m proto.Message) bool { return len(m.ProtoReflect().GetUnknown()) > 0 }
 
-func (w Who) pb() *pb.Who {
+func (w Who) encode() *pb.Who {
 	valid := func(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
 	return &pb.Who{Sid: valid(w.SID), User: valid(w.User), Remote: valid(w.Remote), Call: valid(w.Call)}
 }
 
-// nobody says that no account asked for it: a node did it by itself.
-func (w Who) nobody() bool { return w.SID == "" && w.User == "" }
+// isAnonymous says that no account asked for it: a node did it by itself.
+func (w Who) isAnonymous() bool { return w.SID == "" && w.User == "" }
 
-func whoOf(w *pb.Who) Who {
+func decodeWho(w *pb.Who) Who {
 	return Who{SID: w.GetSid(), User: w.GetUser(), Remote: w.GetRemote(), Call: w.GetCall()}
 }

@@ -17,8 +17,7 @@ func comparisonPoint(before, after time.Duration) bool {
 	return before/comparisonPeriod != after/comparisonPeriod
 }
 
-func (db *DB) reachedComparisonPoint(m *pb.Mark) {
-	g := &db.integrity
+func (g *storeMonitor) reachedComparisonPoint(m *pb.Mark) {
 	g.update(func() { g.point, g.dissent = m, time.Time{} })
 }
 
@@ -56,29 +55,28 @@ func judgeDigests(own uint64, others map[uint64]uint64, replicas int) (verdict, 
 
 // compareDigests judges this replica by the reports for its last comparison point. If it is
 // outvoted, its store fails.
-func (db *DB) compareDigests() {
-	s, readers, err := db.reader()
+func (g *storeMonitor) compareDigests() {
+	s, readers, err := g.db.reader()
 	if err != nil {
 		return
 	}
 	defer readers.end() // until then the store is not replaced
-	if cause := db.judge(); cause != nil {
-		db.node.log.spoilt(db.node.log.marked()) // the snapshot may have the same wrong records
+	if cause := g.judge(); cause != nil {
+		g.db.node.log.markSnapshotDamaged(g.db.node.log.snapshotIndex()) // the snapshot may have the same wrong records
 		_ = s.fail(cause)
 	}
 }
 
 // judge updates the dispute, and returns an error if this replica is outvoted.
-func (db *DB) judge() error {
-	g := &db.integrity
+func (g *storeMonitor) judge() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.point == nil || g.health.Condition == StoreRebuilding {
 		return nil
 	}
 	others, replicas := map[uint64]uint64{}, 0
-	for _, p := range db.members.Load().list {
-		if p.Leaving && p.Copy != db.copyID() {
+	for _, p := range g.db.members.Load().list {
+		if p.Leaving && p.Copy != g.db.copyID() {
 			continue
 		}
 		replicas++
@@ -94,7 +92,7 @@ func (db *DB) judge() error {
 		g.dissent = time.Time{}
 		if g.health.Condition == StoreDisputed {
 			g.health = StoreHealth{}
-			db.log.Info().Msg("a majority of the replicas agrees with this store")
+			g.db.log.Info().Msg("a majority of the replicas agrees with this store")
 		}
 	case outvoted:
 		g.dissent, g.trusted = time.Time{}, majority
@@ -105,9 +103,9 @@ func (db *DB) judge() error {
 		}
 		cause := fmt.Sprintf("the replicas differ at index %d, and no majority agrees", g.point.Index)
 		if time.Since(g.dissent) >= disputeDelay && g.health.Condition == StoreIntact {
-			g.enter(StoreDisputed, cause, db.o.Now())
+			g.enter(StoreDisputed, cause, g.db.o.Now())
 			g.incident = g.health.Time.UTC().Format(time.RFC3339) + " disputed: " + cause
-			db.log.Error().Str("cause", cause).Msg("the store is disputed and cannot be repaired automatically")
+			g.db.log.Error().Str("cause", cause).Msg("the store is disputed and cannot be repaired automatically")
 		}
 	}
 	return nil

@@ -70,7 +70,7 @@ func rounds(tb testing.TB, short, normal, whole int) iter.Seq[int] {
 
 // child writes for ever. Each of its writers counts up in a key of its own.
 func child(dir string) error {
-	in := standard()
+	in := defaultInternals()
 	in.logLimit = 256 << 10
 	if point, n, ok := strings.Cut(os.Getenv(pointEnv), ":"); ok {
 		var left int
@@ -236,7 +236,7 @@ func reopened(t *testing.T, dir string, a *acked) {
 		t.Fatal(err)
 	}
 	var log bytes.Buffer
-	in := standard()
+	in := defaultInternals()
 	db, err := open(Options{Dir: dir, Logger: zerolog.New(io.MultiWriter(&log, zerolog.NewTestWriter(t))).Level(zerolog.WarnLevel), Reserve: 1}, in)
 	if err != nil {
 		t.Fatal(err)

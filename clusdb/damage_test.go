@@ -35,7 +35,7 @@ func written(t *testing.T) (dir string, last uint32) {
 			return errors.Join(tx.SetDWord(Root, "n", uint32(i+1)), tx.SetValue(Root, fmt.Sprint("v", i), TypeBinary, bytes.Repeat([]byte{7}, 3000)))
 		})
 		if i == n/2 {
-			if err := db.snapshot(); err != nil {
+			if err := db.snapshotter.snapshot(); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -159,7 +159,7 @@ func TestLogBitFlips(t *testing.T) {
 		marks, cut, err := scanLog(filepath.Join(dir, logDir))
 		if err == nil {
 			var l *raftLog
-			if l, err = openLog(filepath.Join(dir, logDir), marks); err == nil {
+			if l, err = openWAL(filepath.Join(dir, logDir), marks); err == nil {
 				last, _ := l.LastIndex()
 				if last < uint64(want) {
 					t.Errorf("bit at octet %d of %d: the log opens and ends at entry %d (%s)", off, at[len(at)-1], last, cut)
@@ -203,7 +203,7 @@ func TestLogTypeFlips(t *testing.T) {
 			}
 			poke(t, seg, off, byte(typ)^1<<bit)
 			if marks, _, err := scanLog(filepath.Join(dir, logDir)); err == nil {
-				l, err := openLog(filepath.Join(dir, logDir), marks)
+				l, err := openWAL(filepath.Join(dir, logDir), marks)
 				if err == nil {
 					l.wal.Close()
 					t.Fatalf("record %d: type %d became %d and the log opens", i, typ, byte(typ)^1<<bit)
@@ -261,7 +261,7 @@ func TestTornTail(t *testing.T) {
 		if !c.ok {
 			continue
 		}
-		l, err := openLog(filepath.Join(dir, logDir), marks)
+		l, err := openWAL(filepath.Join(dir, logDir), marks)
 		if err != nil {
 			t.Errorf("%s: %v", c.name, err)
 			continue
@@ -284,7 +284,7 @@ func TestTornEnd(t *testing.T) {
 		if err != nil {
 			return nil, cut, err
 		}
-		l, err := openLog(dir, marks)
+		l, err := openWAL(dir, marks)
 		return l, cut, err
 	}
 	l, _, err := open()
@@ -372,7 +372,7 @@ func TestReplacedEntries(t *testing.T) {
 	}
 	save(2, 5, 2, 2, 20, 1<<20) // fills a segment
 	save(3, 30, 3, 10, 30, 10)
-	if err := errors.Join(l.mark(at(25, 3)), l.truncate()); err != nil {
+	if err := errors.Join(l.recordSnapshot(at(25, 3)), l.truncate()); err != nil {
 		t.Fatal(err)
 	}
 	if names, err := segments(dir); err != nil || len(names) != 1 || segmentIndex(names[0]) != 21 {
@@ -509,7 +509,7 @@ func TestLocked(t *testing.T) {
 func TestLostDisk(t *testing.T) {
 	t.Parallel()
 	dir := formed(t)
-	in := standard()
+	in := defaultInternals()
 	in.closeWait = time.Second
 	db, err := open(Options{Dir: dir, Logger: zerolog.Nop()}, in)
 	if err != nil {

@@ -40,7 +40,7 @@ func formIn(tb testing.TB, dir string) {
 
 func opened(tb testing.TB, dir string) *DB {
 	tb.Helper()
-	return openedAs(tb, dir, standard())
+	return openedAs(tb, dir, defaultInternals())
 }
 
 func openedAs(tb testing.TB, dir string, in internals) *DB {
@@ -129,7 +129,7 @@ func testLog(tb testing.TB) zerolog.Logger {
 // mark is the newest mark of the tree.
 func (db *DB) mark(tb testing.TB) *pb.Mark {
 	tb.Helper()
-	m, err := lastMark(db.tree.Load().bdb, db.node.log.marked())
+	m, err := lastMark(db.tree.Load().bdb, db.node.log.snapshotIndex())
 	if err != nil {
 		tb.Fatal(err)
 	}

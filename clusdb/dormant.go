@@ -11,65 +11,64 @@ import (
 // after that costs a round of the leader. lease/DESIGN.md, "Dormant nodes", has the proof.
 const dormantAfter = time.Second
 
-// attend says whether a call that has arrived may be answered from a snapshot taken after this. It wakes this node.
-func (db *DB) attend(ctx context.Context) bool {
-	return db.answers() || !db.alone.Load() && db.holding.lease.Load() != nil && db.wake(ctx)
+// ensureServing says whether a call that has arrived may be answered from a snapshot taken after this. It wakes this node.
+func (h *leaseHolder) ensureServing(ctx context.Context) bool {
+	return h.canServeNow() || !h.db.alone.Load() && h.lease.Load() != nil && h.wake(ctx)
 }
 
-// answers is attend for who must not wait: false also when this node has to wake first.
-func (db *DB) answers() bool {
-	if db.alone.Load() { // no other copy exists, so nobody else has changed anything
-		return db.incarnation.Load() != 0
+// canServeNow is attend for who must not wait: false also when this node has to wake first.
+func (h *leaseHolder) canServeNow() bool {
+	if h.db.alone.Load() { // no other copy exists, so nobody else has changed anything
+		return h.db.incarnation.Load() != 0
 	}
-	l, now := db.heed()
-	return l != nil && l.MayServe(now, db.applied())
+	l, now := h.recordRequest()
+	return l != nil && l.MayServe(now, h.db.applied())
 }
 
-// heed notes that somebody asks this node, and returns its lease, nil if it has none, and the time.
-func (db *DB) heed() (l *lease.Lease, now lease.Instant) {
-	h := &db.holding
+// recordRequest notes that somebody asks this node, and returns its lease, nil if it has none, and the time.
+func (h *leaseHolder) recordRequest() (l *lease.Lease, now lease.Instant) {
 	if l = h.lease.Load(); l == nil {
 		return nil, 0
 	}
-	now = db.o.Clock()
-	if last := lease.Instant(h.asked.Load()); now > last.Add(db.dormantAfter/8) { // seldom: many readers share it
-		h.asked.Store(int64(now))
+	now = h.db.o.Clock()
+	if last := lease.Instant(h.lastRequest.Load()); now > last.Add(h.db.dormantAfter/8) { // seldom: many readers share it
+		h.lastRequest.Store(int64(now))
 	}
 	if l = h.lease.Load(); l != nil && l.Dormant { // looked at again after that: ask does it the other way round
-		db.rouse(now)
+		h.requestWake(now)
 	}
 	return l, now
 }
 
-// rouse renews the lease, once in a while for all who wait for that: a grant counts only for one of the last renewals.
-func (db *DB) rouse(now lease.Instant) {
-	h := &db.holding
-	if last := h.roused.Load(); now >= lease.Instant(last).Add(db.rousing()) && h.roused.CompareAndSwap(last, int64(now)) {
-		db.renew()
+// requestWake renews the lease, once in a while for all who wait for that: a grant counts only for one of the last renewals.
+func (h *leaseHolder) requestWake(now lease.Instant) {
+	if last := h.wakeRequested.Load(); now >= lease.Instant(last).Add(h.wakeRetryInterval()) && h.wakeRequested.CompareAndSwap(last, int64(now)) {
+		h.renew()
 	}
 }
 
-// rousing is how long a renewal is given that may have got lost.
-func (db *DB) rousing() time.Duration { return max(db.tick(), db.pos.Load().state.Constants.Length/32) }
+// wakeRetryInterval is how long a renewal is given that may have got lost.
+func (h *leaseHolder) wakeRetryInterval() time.Duration {
+	return max(h.db.tick(), h.db.pos.Load().state.Constants.Length/32)
+}
 
 // wake waits until this node, which is dormant or was, has what was complete, for as long as a lease lasts.
-func (db *DB) wake(ctx context.Context) bool {
-	h := &db.holding
+func (h *leaseHolder) wake(ctx context.Context) bool {
 	h.waking.Add(1)
 	defer h.waking.Add(-1)
-	limit, cancel := context.WithTimeout(ctx, db.pos.Load().state.Constants.Length)
+	limit, cancel := context.WithTimeout(ctx, h.db.pos.Load().state.Constants.Length)
 	defer cancel()
-	for limit.Err() == nil && db.ctx.Err() == nil {
+	for limit.Err() == nil && h.db.ctx.Err() == nil {
 		wakes := h.wakes.load()
-		switch l, now := db.heed(); {
-		case l == nil || !l.Active(now, db.applied()):
+		switch l, now := h.recordRequest(); {
+		case l == nil || !l.Active(now, h.db.applied()):
 			return false
 		case l.Dormant:
-			again, end := context.WithTimeout(limit, db.rousing())
-			_ = h.wakes.wait(again, db.done, wakes+1)
+			again, end := context.WithTimeout(limit, h.wakeRetryInterval())
+			_ = h.wakes.wait(again, h.db.done, wakes+1)
 			end()
-		case !l.MayServe(now, db.applied()):
-			_ = db.here.wait(limit, db.done, l.Missed)
+		case !l.MayServe(now, h.db.applied()):
+			_ = h.db.appliedHere.wait(limit, h.db.done, l.Missed)
 		default:
 			return true
 		}
@@ -79,16 +78,15 @@ func (db *DB) wake(ctx context.Context) bool {
 
 // Current waits until Local reads all that was complete when it was called: ErrNotReady, ErrClosed.
 func (db *DB) Current(ctx context.Context) error {
-	if !db.attend(ctx) {
+	if !db.holding.ensureServing(ctx) {
 		return db.notReady()
 	}
 	return nil
 }
 
-// mayDoze says whether nobody has asked this node for a while, nor waits for something here. The leader has all that is complete anyway. With a single
+// mayGoDormant says whether nobody has asked this node for a while, nor waits for something here. The leader has all that is complete anyway. With a single
 // vote all have to, and a node that gets that vote, by way of two, must not have to wake first.
-func (db *DB) mayDoze() bool {
-	h := &db.holding
-	return len(db.conf.Load().GetVoters()) > 2 && db.node.leader.Load() != db.copyID() && db.o.Clock() >= lease.Instant(h.asked.Load()).Add(db.dormantAfter) &&
-		h.waking.Load() == 0 && db.stable.waiters.Load() == 0 && !db.calls.waiting()
+func (h *leaseHolder) mayGoDormant() bool {
+	return len(h.db.conf.Load().GetVoters()) > 2 && h.db.node.leader.Load() != h.db.copyID() && h.db.o.Clock() >= lease.Instant(h.lastRequest.Load()).Add(h.db.dormantAfter) &&
+		h.waking.Load() == 0 && h.db.stable.waiters.Load() == 0 && !h.db.calls.waiting()
 }

@@ -24,7 +24,7 @@ func TestDormant(t *testing.T) {
 			return func() bool { l := db.holding.lease.Load(); return l != nil && l.Dormant }
 		}
 		w.until("the third node is dormant", dormant(c))
-		if !c.serves() || c.State() != StateReadWrite {
+		if !c.holding.isServing() || c.State() != StateReadWrite {
 			t.Error("a dormant node is not active")
 		}
 		w.isolate(3, true)
@@ -41,7 +41,7 @@ func TestDormant(t *testing.T) {
 		}
 		w.isolate(3, false)
 		<-time.After(5 * time.Second) // it may be Down by now, or about to be
-		w.until("the third node is back, with its vote", func() bool { return w.mature() && len(w.voters()) == 3 && c.serves() })
+		w.until("the third node is back, with its vote", func() bool { return w.mature() && len(w.voters()) == 3 && c.holding.isServing() })
 		w.until("the third node is dormant again", dormant(c))
 		took(2)
 		began := time.Now()
@@ -115,7 +115,8 @@ func TestDormantOfTwo(t *testing.T) {
 // What was committed by a single vote may be on one disk, also when a second one comes before it is applied.
 func TestSingleVote(t *testing.T) {
 	db := &DB{}
-	single := func(index uint64) bool { return db.progress(&position{index: index}, 0).Single }
+	db.linkParts()
+	single := func(index uint64) bool { return db.leading.progress(&position{index: index}, 0).Single }
 	votes := func(committed uint64, voters ...uint64) { db.setConf(&raftpb.ConfState{Voters: voters}, committed) }
 	if votes(0, 1, 2); single(1) {
 		t.Error("two votes count as one")

@@ -36,21 +36,21 @@ func EvictNode(tx *Tx, node uint32) error {
 	if err != nil {
 		return err
 	}
-	q, err := tx.quorum(m)
+	q, err := tx.readQuorum(m)
 	switch {
 	case err != nil:
 		return err
-	case m.copyOf(lease.NodeID(node)) == 0:
+	case m.replicaOf(lease.NodeID(node)) == 0:
 		return fmt.Errorf("evict node %d: %w", node, ErrNotFound)
 	case !slices.ContainsFunc(m.list, func(p *pb.Member) bool { return !p.Witness && !p.Leaving && p.Node != node }):
 		return fmt.Errorf("evict node %d: %w", node, ErrLastNode)
 	case !q.SurvivesEvict(node):
 		return fmt.Errorf("evict node %d: %w", node, ErrQuorum)
 	}
-	if err = tx.dropCopy(node); err != nil || node == WitnessNode {
+	if err = tx.markLeaving(node); err != nil || node == WitnessNode {
 		return err
 	}
-	return tx.forget(strconv.FormatUint(uint64(node), 10))
+	return tx.removeNode(strconv.FormatUint(uint64(node), 10))
 }
 
 // Voteless returns when an evicted node has no vote any more. Before that the others may need it for their majority, so its machine must not be
@@ -74,8 +74,8 @@ func (db *DB) Voteless(ctx context.Context, node uint32) error {
 	return nil
 }
 
-// forget removes a node, its interfaces, and its place in the lists of owners.
-func (tx *Tx) forget(node string) error {
+// removeNode removes a node, its interfaces, and its place in the lists of owners.
+func (tx *Tx) removeNode(node string) error {
 	if err := tx.DeleteTree(Root, KeyNodes+`\`+node); err != nil {
 		return err
 	}
@@ -96,16 +96,16 @@ func (tx *Tx) forget(node string) error {
 		class Class
 		value string
 	}{{ClassGroup, ValPreferredOwners}, {ClassResource, ValPossibleOwners}, {ClassResourceType, ValPossibleNodes}} {
-		if err := tx.strike(l.class, l.value, node); err != nil {
+		if err := tx.removeFromLists(l.class, l.value, node); err != nil {
 			return err
 		}
 	}
 	return errors.Join(Touch(tx, ClassNode), Touch(tx, ClassNetInterface))
 }
 
-// strike takes a node out of a list that objects of a class have. The only possible owner of a resource stays in its list, since an empty
+// removeFromLists takes a node out of a list that objects of a class have. The only possible owner of a resource stays in its list, since an empty
 // one excludes nobody: the resource then runs nowhere until a client says where it may. No node gets the number again.
-func (tx *Tx) strike(c Class, value, node string) error {
+func (tx *Tx) removeFromLists(c Class, value, node string) error {
 	all, err := Objects(tx, c)
 	if err != nil {
 		return err

@@ -248,8 +248,8 @@ func TestForceQuorumEvicted(t *testing.T) {
 			<-time.After(10 * time.Millisecond)
 		}
 		w.set(c, "n", 1)
-		if b.Err() != nil || b.serves() {
-			t.Errorf("a node without a vote serves: %t, %v", b.serves(), b.Err())
+		if b.Err() != nil || b.holding.isServing() {
+			t.Errorf("a node without a vote serves: %t, %v", b.holding.isServing(), b.Err())
 		}
 		a = w.open(1)
 		w.ready(a, b)
@@ -328,7 +328,7 @@ func TestForceQuorumTwice(t *testing.T) {
 		w.until("one epoch", func() bool {
 			w.reap()
 			for _, db := range w.all() {
-				if !db.serves() || db.Epoch() != w.node(1).Epoch() {
+				if !db.holding.isServing() || db.Epoch() != w.node(1).Epoch() {
 					return false
 				}
 			}
@@ -348,7 +348,7 @@ func TestForcedState(t *testing.T) {
 		9: {Role: lease.Witness},
 	}}
 	for _, o := range allDown(s, 4, 1) {
-		c, err := leaseCommand(o)
+		c, err := decodeLeaseCommand(o)
 		if err == nil {
 			s, err = s.Apply(20, 4, c)
 		}
@@ -410,7 +410,7 @@ func TestInterruptedReplacement(t *testing.T) {
 	if ok, err := Exists(dir); !ok || err != nil {
 		t.Fatalf("the new copy is gone: %v", err)
 	}
-	if id, err := logID(filepath.Join(dir, logDir)); err != nil || id.Epoch != f.Epoch {
+	if id, err := readID(filepath.Join(dir, logDir)); err != nil || id.Epoch != f.Epoch {
 		t.Errorf("epoch %d: %v", id.GetEpoch(), err)
 	}
 	// As it is before both, and then the old copy goes on.
@@ -435,7 +435,7 @@ func TestForceEmptyCopy(t *testing.T) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := makeCopy(dir, &pb.LogID{Cluster: newGUID(), Copy: 3, Node: 3}, []uint64{1, 2}); err != nil {
+	if err := createEmptyReplica(dir, &pb.LogID{Cluster: newGUID(), Copy: 3, Node: 3}, []uint64{1, 2}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := ForceQuorum(dir, testLog(t)); err == nil || !strings.Contains(err.Error(), "has not received the database") {
@@ -456,7 +456,8 @@ func TestReplacedSaysNothing(t *testing.T) {
 	t.Parallel()
 	for replaced, want := range map[bool]int{false: 2, true: 0} { // the former incarnation has stopped, and a new one asks to come up
 		to := &told{}
-		db := &DB{o: Options{Wire: to, Clock: bootClock}, id: &pb.LogID{Copy: 3, Node: 3}, node: &node{}}
+		db := &DB{o: Options{Wire: to, Clock: bootClock}, id: &pb.LogID{Copy: 3, Node: 3}, node: &raftNode{}}
+		db.linkParts()
 		db.node.leader.Store(1)
 		db.holding.next, db.holding.boot = time.NewTimer(time.Hour), newBoot()
 		db.pos.Store(&position{state: &lease.State{Nodes: map[lease.NodeID]lease.Node{3: {Up: true, Role: lease.Member, Incarnation: 7, Boot: 5}}}})
@@ -465,7 +466,7 @@ func TestReplacedSaysNothing(t *testing.T) {
 			m.list = append(m.list, &pb.Member{Copy: 4, Node: 3})
 		}
 		db.members.Store(m)
-		db.ask()
+		db.holding.sendRequest()
 		if to.frames != want {
 			t.Errorf("replaced %v: says %d things, not %d", replaced, to.frames, want)
 		}
@@ -523,7 +524,7 @@ func TestEvictFull(t *testing.T) {
 	t.Parallel()
 	bubble(t, 41, func(w *world) {
 		a, _, _ := w.three()
-		a.space.tells(a.node.leader.Load(), true)
+		a.space.setPeerFull(a.node.leader.Load(), true)
 		if err := a.Update(context.Background(), Who{}, func(tx *Tx) error { return tx.SetDWord(Root, "V", 1) }); !errors.Is(err, ErrNoSpace) {
 			t.Errorf("a change: %v", err)
 		}

@@ -48,7 +48,7 @@ func ForceQuorum(dir string, log zerolog.Logger) (f Forced, err error) {
 	if ok, e := Exists(dir); e != nil || !ok {
 		return f, errors.Join(fmt.Errorf("no cluster database in %s", dir), e)
 	}
-	if _, err = logID(filepath.Join(dir, logDir)); err != nil {
+	if _, err = readID(filepath.Join(dir, logDir)); err != nil {
 		return f, err
 	}
 	if _, err = loadCredentials(dir); errors.Is(err, ErrNoKey) { // the new epoch could not begin
@@ -63,7 +63,7 @@ func ForceQuorum(dir string, log zerolog.Logger) (f Forced, err error) {
 		return err
 	})
 	f.Aside = aside
-	return f, errors.Join(err, leaveLock(lock, pid))
+	return f, errors.Join(err, unlockDir(lock, pid))
 }
 
 // forceTo makes the copy of the new epoch of the one in dir, which stays as it is.
@@ -72,7 +72,7 @@ func forceTo(dir, fresh string, logger zerolog.Logger) (f Forced, err error) {
 	if err != nil {
 		return f, err
 	}
-	log, err := openLog(filepath.Join(dir, logDir), marks)
+	log, err := openWAL(filepath.Join(dir, logDir), marks)
 	if err != nil {
 		return f, err
 	}
@@ -87,10 +87,10 @@ func forceTo(dir, fresh string, logger zerolog.Logger) (f Forced, err error) {
 	if err != nil {
 		return f, err
 	}
-	defer func() { err = errors.Join(err, s.shut()) }()
-	epoch := epochAfter(epochOf(log.id), time.Now())
+	defer func() { err = errors.Join(err, s.shutdown()) }()
+	epoch := epochAfter(logEpoch(log.id), time.Now())
 	f = Forced{Epoch: epoch, Applied: log.last()}
-	rev, err := newHistory(s.current.Load(), log, epoch)
+	rev, err := startEpoch(s.current.Load(), log, epoch)
 	if err != nil {
 		return f, err
 	}
@@ -127,7 +127,7 @@ func randomUint32() uint32 {
 func copyTree(dir, fresh string, log *raftLog, logger zerolog.Logger) (*store, error) {
 	index := log.snap.GetIndex()
 	if s, err := openStore(filepath.Join(dir, treeDir), index, logger); err == nil {
-		if err = errors.Join(saveSnapshot(context.Background(), fresh, s.current.Load()), s.shut()); err != nil {
+		if err = errors.Join(saveSnapshot(context.Background(), fresh, s.current.Load()), s.shutdown()); err != nil {
 			return nil, err
 		}
 		dir, index = fresh, s.applied()
@@ -137,15 +137,15 @@ func copyTree(dir, fresh string, log *raftLog, logger zerolog.Logger) (*store, e
 		return nil, err
 	}
 	if err = dropSnapshots(fresh, ^uint64(0)); err != nil {
-		return nil, errors.Join(err, s.shut())
+		return nil, errors.Join(err, s.shutdown())
 	}
 	return s, nil
 }
 
-// newHistory applies all that the log has, also what was not known to be committed: it may have been acknowledged. Then it
+// startEpoch applies all that the log has, also what was not known to be committed: it may have been acknowledged. Then it
 // writes, as entries of a term of their own, that all nodes are Down and who has a vote. The epoch is also the next raft id: so none is
 // given out that the old epoch gave to somebody whom this copy has not heard of, nor one of another node that was forced.
-func newHistory(rev *revision, log *raftLog, epoch uint64) (*revision, error) {
+func startEpoch(rev *revision, log *raftLog, epoch uint64) (*revision, error) {
 	index := rev.mark.Index
 	a, err := newApplier(rev, func(string) {})
 	if err != nil {
@@ -169,10 +169,10 @@ func newHistory(rev *revision, log *raftLog, epoch uint64) (*revision, error) {
 		return nil, err
 	}
 	term := max(log.hard.GetTerm(), a.mark.Term) + 1
-	ops := append(allDown(a.lease, term, lease.NodeID(log.id.Node)), &pb.Op{
+	ops := append(allDown(a.leaseState, term, lease.NodeID(log.id.Node)), &pb.Op{
 		Kind: pb.OpKind_OP_SET_HIDDEN, Name: []byte(hiddenNextCopy), Data: binary.BigEndian.AppendUint64(nil, epoch),
 	})
-	data, err := proto.Marshal(&pb.Command{Time: time.Now().UnixNano(), Who: Who{Call: "force quorum"}.pb(), Ops: ops})
+	data, err := proto.Marshal(&pb.Command{Time: time.Now().UnixNano(), Who: Who{Call: "force quorum"}.encode(), Ops: ops})
 	if err != nil {
 		return nil, err
 	}
@@ -215,12 +215,12 @@ func Rejoin(dir string, e *OldEpochError) (aside string, err error) {
 	if err != nil {
 		return "", err
 	}
-	id, err := logID(filepath.Join(dir, logDir))
-	if err == nil && e.Epoch <= epochOf(id) {
-		err = fmt.Errorf("epoch %d is not later than %d", e.Epoch, epochOf(id))
+	id, err := readID(filepath.Join(dir, logDir))
+	if err == nil && e.Epoch <= logEpoch(id) {
+		err = fmt.Errorf("epoch %d is not later than %d", e.Epoch, logEpoch(id))
 	}
 	if err != nil {
-		return "", errors.Join(err, leaveLock(lock, pid))
+		return "", errors.Join(err, unlockDir(lock, pid))
 	}
 	id.Epoch = e.Epoch
 	aside, err = replace(dir, "old-epoch", func(fresh string) error {
@@ -231,7 +231,7 @@ func Rejoin(dir string, e *OldEpochError) (aside string, err error) {
 		if merr != nil {
 			return merr
 		}
-		return makeCopy(fresh, id, slices.DeleteFunc(slices.Sorted(maps.Keys(e.Peers)), func(c uint64) bool { return c == id.Copy }))
+		return createEmptyReplica(fresh, id, slices.DeleteFunc(slices.Sorted(maps.Keys(e.Peers)), func(c uint64) bool { return c == id.Copy }))
 	})
-	return aside, errors.Join(err, leaveLock(lock, pid))
+	return aside, errors.Join(err, unlockDir(lock, pid))
 }

@@ -66,7 +66,7 @@ func Form(dir string, o FormOptions) error {
 	if err != nil {
 		return err
 	}
-	defer mem.shut() //nolint:errcheck // in memory
+	defer mem.shutdown() //nolint:errcheck // in memory
 	s := seeder{FormOptions: o, home: dir, cluster: newGUID(), id: firstNode, conf: &raftpb.ConfState{Voters: []uint64{firstNode}}}
 	if err = newSecretsKey(dir); err != nil {
 		return fmt.Errorf("form cluster: %w", err)
@@ -182,7 +182,7 @@ func (s *seeder) hidden() error {
 		s.tx.setSealed(hiddenAuthority, ca),
 		s.tx.setHidden(hiddenNextCopy, binary.BigEndian.AppendUint64(nil, firstNode+1)),
 		s.tx.setMember(&pb.Member{Copy: firstNode, Node: firstNode, Addresses: s.Addresses, Version: commandVersion}),
-		s.tx.leaseCommand(lease.Command{Kind: lease.CommandRole, Node: firstNode, Role: lease.Member}),
+		s.tx.addLeaseCommand(lease.Command{Kind: lease.CommandRole, Node: firstNode, Role: lease.Member}),
 	)
 }
 
@@ -215,7 +215,7 @@ func (s *seeder) fill(empty *revision) (*revision, error) {
 	if err = s.all(); err != nil {
 		return nil, err
 	}
-	c := &pb.Command{Time: s.tx.now, Who: Who{Call: "form"}.pb(), Ops: s.tx.ops}
+	c := &pb.Command{Time: s.tx.now, Who: Who{Call: "form"}.encode(), Ops: s.tx.ops}
 	data, err := proto.Marshal(c)
 	if err != nil {
 		return nil, err
@@ -241,12 +241,12 @@ func (s *seeder) all() error {
 	err := errors.Join(
 		s.hidden(),
 		s.tx.seedHeartbeat(s.Heartbeat),
-		s.tx.set(Root, ValClusterName, s.Cluster),
-		s.tx.set(Root, ValClusterID, s.cluster),
-		s.tx.set(Root, ValNameResource, nameRes),
-		s.tx.set(Root, ValNextNodeID, uint32(firstNode+1)),
-		s.tx.set(Root, ValFunctionalLevel, s.Version.Highest>>16),
-		s.tx.set(Root, ValUpgradeVersion, s.Version.Highest&0xffff),
+		s.tx.setTyped(Root, ValClusterName, s.Cluster),
+		s.tx.setTyped(Root, ValClusterID, s.cluster),
+		s.tx.setTyped(Root, ValNameResource, nameRes),
+		s.tx.setTyped(Root, ValNextNodeID, uint32(firstNode+1)),
+		s.tx.setTyped(Root, ValFunctionalLevel, s.Version.Highest>>16),
+		s.tx.setTyped(Root, ValUpgradeVersion, s.Version.Highest&0xffff),
 	)
 	if err != nil {
 		return err
@@ -261,16 +261,16 @@ func (s *seeder) all() error {
 	}
 	return errors.Join(
 		s.nodeKey(),
-		s.tx.object(KeyGroups, newGUID(),
+		s.tx.createObject(KeyGroups, newGUID(),
 			ValName, "Cluster Group", ValPersistentState, uint32(PersistentOnline), ValGroupType, uint32(GroupTypeCore),
 			ValFlags, uint32(FlagCore), ValContains, core),
-		s.tx.object(KeyGroups, newGUID(),
+		s.tx.createObject(KeyGroups, newGUID(),
 			ValName, "Available Storage", ValPersistentState, uint32(PersistentOnline), ValGroupType, uint32(GroupTypeStorage),
 			ValFlags, uint32(FlagCore)),
-		s.tx.object(KeyResources, nameRes,
+		s.tx.createObject(KeyResources, nameRes,
 			ValName, "Cluster Name", ValType, "Network Name", ValPersistentState, uint32(PersistentOnline), ValFlags, uint32(FlagCore)),
-		s.tx.object(KeyResources, nameRes+`\`+KeyParameters, ValName, s.Cluster, ValDNSName, s.Cluster),
-		s.tx.object("", KeyQuorum, ValQuorumResource, "", ValQuorumPath, "", ValQuorumLogSize, uint32(0)),
+		s.tx.createObject(KeyResources, nameRes+`\`+KeyParameters, ValName, s.Cluster, ValDNSName, s.Cluster),
+		s.tx.createObject("", KeyQuorum, ValQuorumResource, "", ValQuorumPath, "", ValQuorumLogSize, uint32(0)),
 		s.types(),
 		s.networks(),
 		s.accessPoint(nameRes, addrRes, depends),
@@ -304,10 +304,10 @@ func (s *seeder) accessPoint(name, id, depends string) error {
 		return fmt.Errorf("no network of this node holds %s", s.AccessPoint.Addr())
 	}
 	return errors.Join(
-		s.tx.object(KeyResources, name, ValDependencies, depends),
-		s.tx.object(KeyResources, id,
+		s.tx.createObject(KeyResources, name, ValDependencies, depends),
+		s.tx.createObject(KeyResources, id,
 			ValName, "Cluster IP Address", ValType, kind, ValPersistentState, uint32(PersistentOnline), ValFlags, uint32(FlagCore)),
-		s.tx.object(KeyResources, id+`\`+KeyParameters,
+		s.tx.createObject(KeyResources, id+`\`+KeyParameters,
 			append([]any{ValAddress, s.AccessPoint.Addr().String(), ValNetwork, network}, mask...)...),
 	)
 }
@@ -335,15 +335,15 @@ func (s *seeder) networkOf(p netip.Prefix) (string, error) {
 
 // nodeKey makes the key of the node s.id.
 func (s *seeder) nodeKey() error {
-	return s.tx.object(KeyNodes, strconv.Itoa(int(s.id)),
+	return s.tx.createObject(KeyNodes, strconv.Itoa(int(s.id)),
 		ValNodeName, s.Node, ValNodeInstanceID, newGUID(), ValMajorVersion, s.Version.Major, ValMinorVersion, s.Version.Minor,
 		ValBuildNumber, s.Version.Build, ValCSDVersion, "", ValNodeHighest, s.Version.Highest, ValNodeLowest, s.Version.Lowest,
 		ValNodeWeight, uint32(1), ValDynamicWeight, uint32(1))
 }
 
-// object makes a key with values; each name is followed by a string, uint32 or list of strings. An object of a class
+// createObject makes a key with values; each name is followed by a string, uint32 or list of strings. An object of a class
 // gets its Parameters.
-func (tx *Tx) object(container, id string, values ...any) error {
+func (tx *Tx) createObject(container, id string, values ...any) error {
 	path := id
 	if container != "" {
 		path = container + `\` + id
@@ -353,7 +353,7 @@ func (tx *Tx) object(container, id string, values ...any) error {
 		return err
 	}
 	for i := 0; i < len(values); i += 2 {
-		if err = tx.set(key, values[i].(string), values[i+1]); err != nil {
+		if err = tx.setTyped(key, values[i].(string), values[i+1]); err != nil {
 			return err
 		}
 	}
@@ -364,7 +364,7 @@ func (tx *Tx) object(container, id string, values ...any) error {
 	return err
 }
 
-func (tx *Tx) set(key KeyID, name string, v any) error {
+func (tx *Tx) setTyped(key KeyID, name string, v any) error {
 	switch v := v.(type) {
 	case string:
 		return tx.SetString(key, name, v)
@@ -414,7 +414,7 @@ func (s *seeder) types() error {
 		return err
 	}
 	for _, t := range list {
-		err := s.tx.object(KeyResourceTypes, t.Name,
+		err := s.tx.createObject(KeyResourceTypes, t.Name,
 			ValName, t.DisplayName, ValDLLName, t.DLL, ValLooksAlive, t.LooksAlive, ValIsAlive, t.IsAlive)
 		if err != nil {
 			return err

@@ -224,7 +224,7 @@ func peersOf(id uint64, db *DB) []detect.Peer {
 	var peers []detect.Peer
 	m := db.members.Load()
 	for node, n := range db.pos.Load().state.Nodes {
-		other := m.copyOf(node)
+		other := m.replicaOf(node)
 		if n.Role == lease.Witness || other == 0 || other == id {
 			continue
 		}

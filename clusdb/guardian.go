@@ -26,7 +26,7 @@ type GuardianInfo struct {
 
 // GuardianInfo gives what holds now, and a channel that is closed when it may have changed: with the members of the cluster, or the node's certificate.
 func (db *DB) GuardianInfo() (GuardianInfo, <-chan struct{}) {
-	g := GuardianInfo{Dir: db.o.Dir, Epoch: epochOf(db.id), Node: db.NodeID()}
+	g := GuardianInfo{Dir: db.o.Dir, Epoch: logEpoch(db.id), Node: db.NodeID()}
 	members := db.members.Load()
 	for _, m := range members.list {
 		if m.Copy != db.copyID() {
@@ -135,16 +135,16 @@ func (r *Reporter) repeat(ctx context.Context, addr string, req []byte, done fun
 	}
 }
 
-// takeReport takes the report of a guardian, which has the certificate of its node. It answers when the report has had its
+// handleReport takes the report of a guardian, which has the certificate of its node. It answers when the report has had its
 // effect, as far as this node knows, or after reportWait; only the leader does something about it.
-func (db *DB) takeReport(ctx context.Context, from peer.Identity, req []byte) ([]byte, error) {
+func (db *DB) handleReport(ctx context.Context, from peer.Identity, req []byte) ([]byte, error) {
 	f := &pb.Frame{}
 	if err := proto.Unmarshal(req, f); err != nil {
 		return nil, err
 	}
 	node := db.members.Load().node(uint64(from.Copy))
 	f = &pb.Frame{Stopped: f.Stopped, ServerDead: f.ServerDead} // nothing else is a guardian's
-	in := inputs(f, node)
+	in := leaseInputs(f, node)
 	m := f.Stopped
 	if m == nil {
 		m = f.ServerDead
@@ -158,7 +158,7 @@ func (db *DB) takeReport(ctx context.Context, from peer.Identity, req []byte) ([
 	step := time.NewTicker(db.tick())
 	defer step.Stop()
 	for {
-		db.stepLeases(in...)
+		db.leading.stepLeader(in...)
 		n := db.pos.Load().state.Nodes[node]
 		former := n.Incarnation > lease.Incarnation(m.Incarnation)
 		reply := &pb.ReportReply{Down: former || n.Incarnation == lease.Incarnation(m.Incarnation) && !n.Up, Serves: !former && n.Since != 0}

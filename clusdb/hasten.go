@@ -14,9 +14,9 @@ import (
 // waited for as ever (lease/DESIGN.md uses no timeout of raft).
 
 const (
-	hastenDelay   = 20 * time.Millisecond // lets the other followers notice the same event
-	hastenStagger = 60 * time.Millisecond // how long one follower waits for another to be elected
-	hastenPause   = 2 * time.Second       // between two campaigns after refused connections
+	earlyElectionDelay   = 20 * time.Millisecond // lets the other followers notice the same event
+	earlyElectionStagger = 60 * time.Millisecond // how long one follower waits for another to be elected
+	earlyElectionPause   = 2 * time.Second       // between two campaigns after refused connections
 )
 
 // earlyElection is a campaign that is due before raft's election timeout.
@@ -27,18 +27,18 @@ type earlyElection struct {
 	refused time.Time // when a refused connection last caused one
 }
 
-// lost takes the news that a copy could not be connected to.
-func (db *DB) lost(id uint64, why error) {
+// onConnectionLost takes the news that a copy could not be connected to.
+func (db *DB) onConnectionLost(id uint64, why error) {
 	db.Unreachable(id)
 	if errors.Is(why, unix.ECONNREFUSED) {
-		db.node.post(func() { db.node.hasten(id) })
+		db.node.post(func() { db.node.onLeaderRefused(id) })
 	}
 }
 
-// hasten makes this node campaign soon when the copy is its leader; not often, for the leader may live behind a firewall.
-func (n *node) hasten(id uint64) {
+// onLeaderRefused makes this node campaign soon when the copy is its leader; not often, for the leader may live behind a firewall.
+func (n *raftNode) onLeaderRefused(id uint64) {
 	rank := n.rank(id)
-	if n.leader.Load() != id || n.leading || time.Since(n.early.refused) < hastenPause || rank < 0 {
+	if n.leader.Load() != id || n.leading || time.Since(n.early.refused) < earlyElectionPause || rank < 0 {
 		return
 	}
 	n.early.refused = time.Now()
@@ -52,19 +52,19 @@ func (n *node) hasten(id uint64) {
 
 // reconnected makes a node that has lost its leader campaign soon, because a peer is back. If the
 // others still have a leader, they refuse the pre-vote and nothing changes.
-func (n *node) reconnected() {
+func (n *raftNode) reconnected() {
 	if rank := n.rank(0); n.hadLeader && n.leader.Load() == 0 && !n.early.armed && rank >= 0 {
 		n.scheduleCampaign(rank)
 	}
 }
 
-func (n *node) scheduleCampaign(rank int) {
+func (n *raftNode) scheduleCampaign(rank int) {
 	n.early.armed, n.early.term = true, n.term
-	n.early.timer.Reset(hastenDelay + time.Duration(rank)*hastenStagger)
+	n.early.timer.Reset(earlyElectionDelay + time.Duration(rank)*earlyElectionStagger)
 }
 
 // rank is this node's place among the voters that are left; -1: it is none, or a witness, which should not lead.
-func (n *node) rank(dead uint64) int {
+func (n *raftNode) rank(dead uint64) int {
 	m := n.db.members.Load()
 	rank := 0
 	for _, id := range slices.Sorted(slices.Values(n.conf.GetVoters())) {
@@ -81,7 +81,7 @@ func (n *node) rank(dead uint64) int {
 }
 
 // campaignEarly calls the scheduled election, unless another one has begun or a leader is known.
-func (n *node) campaignEarly() {
+func (n *raftNode) campaignEarly() {
 	n.early.armed = false
 	if n.leader.Load() != 0 || n.term != n.early.term || !n.writes.termDurable() {
 		return

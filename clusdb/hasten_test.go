@@ -33,18 +33,18 @@ func TestDeadLeader(t *testing.T) {
 			refused := fmt.Errorf("connect: %w", unix.ECONNREFUSED)
 			for _, db := range w.all() {
 				if db != first {
-					db.lost(first.copyID(), refused)
+					db.onConnectionLost(first.copyID(), refused)
 					break
 				}
 			}
-			<-time.After(hastenPause + electionTicks*first.tick()) // then it may call an election again
+			<-time.After(earlyElectionPause + electionTicks*first.tick()) // then it may call an election again
 			if db, now := leader(); db != first || now != term {
 				t.Errorf("a live leader of term %d was replaced in term %d", term, now)
 			}
 			w.crash(first.copyID())
 			began := time.Now()
 			for _, db := range w.all() {
-				db.lost(first.copyID(), refused)
+				db.onConnectionLost(first.copyID(), refused)
 			}
 			calls := map[uint64]bool{}
 			w.until("each follower calls an election, or takes part in one", func() bool {

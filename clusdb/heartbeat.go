@@ -53,7 +53,7 @@ func (tx *Tx) seedHeartbeat(h Heartbeat) error {
 		tx.SetDWord(Root, ValSameSubnetThreshold, h.SameSubnetThreshold),
 		tx.SetDWord(Root, ValCrossSubnetDelay, h.CrossSubnetDelay),
 		tx.SetDWord(Root, ValCrossSubnetThreshold, h.CrossSubnetThreshold),
-		tx.leaseCommand(lease.Command{Kind: lease.CommandSetConstants, Constants: c}),
+		tx.addLeaseCommand(lease.Command{Kind: lease.CommandSetConstants, Constants: c}),
 	)
 }
 

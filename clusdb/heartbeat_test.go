@@ -62,8 +62,8 @@ func TestHeartbeatChange(t *testing.T) {
 			<-time.After(2 * want.Length)
 		}
 		for i, db := range []*DB{a, b, c} {
-			if inc := db.incarnation.Load(); inc != incs[i] || !db.serves() {
-				t.Errorf("node %d: incarnation %d, was %d; serves: %v", i+1, inc, incs[i], db.serves())
+			if inc := db.incarnation.Load(); inc != incs[i] || !db.holding.isServing() {
+				t.Errorf("node %d: incarnation %d, was %d; serves: %v", i+1, inc, incs[i], db.holding.isServing())
 			}
 		}
 		// Without a network in common the longer pair counts.

@@ -56,7 +56,7 @@ func eventOf(c *Change) *pb.Event {
 	for _, s := range []*string{&who.SID, &who.User, &who.Remote, &who.Call} {
 		*s = tail(*s, historyText)
 	}
-	e := &pb.Event{Index: c.Index, Time: c.Time.UnixNano(), Who: who.pb()}
+	e := &pb.Event{Index: c.Index, Time: c.Time.UnixNano(), Who: who.encode()}
 	for _, o := range c.Ops {
 		if o.Key == 0 && o.Kind != Asked {
 			continue // not of the registry
@@ -120,7 +120,7 @@ func (t tree) event(slot uint64) (Event, error) {
 	if err != nil || !ok {
 		return Event{}, fmt.Errorf("%w: history record %d: %w", ErrDamaged, slot, err)
 	}
-	e := Event{Index: p.Index, Time: time.Unix(0, p.Time), Who: whoOf(p.Who), More: int(p.More)}
+	e := Event{Index: p.Index, Time: time.Unix(0, p.Time), Who: decodeWho(p.Who), More: int(p.More)}
 	for _, o := range p.Ops {
 		e.Ops = append(e.Ops, EventOp{Kind: ChangeKind(o.Kind), Path: string(o.Path), Name: string(o.Name), Type: ValueType(o.Type), Size: o.Size})
 	}
@@ -134,7 +134,7 @@ func (w Who) Is(name string) bool {
 }
 
 func (f *HistoryFilter) match(e *Event) bool {
-	if f.Asked && e.Who.nobody() {
+	if f.Asked && e.Who.isAnonymous() {
 		return false
 	}
 	if f.Who != "" && !e.Who.Is(f.Who) {

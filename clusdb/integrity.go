@@ -41,8 +41,9 @@ const (
 	maxCause       = 300                // characters
 )
 
-// integrity is what a replica knows about its own store and about those of the others.
-type integrity struct {
+// storeMonitor is what a replica knows about its own store and about those of the others.
+type storeMonitor struct {
+	db   *DB
 	wake chan struct{} // holds a token when reportLoop has work
 
 	mu       sync.Mutex // protects the following
@@ -74,12 +75,12 @@ func (p peerReport) condition() StoreCondition {
 	return StoreCondition(p.GetCondition())
 }
 
-func (g *integrity) init() {
+func (g *storeMonitor) init() {
 	g.wake, g.peers, g.sending = make(chan struct{}, 1), map[uint64]peerReport{}, map[uint64]bool{}
 }
 
 // update runs f under the lock and wakes reportLoop.
-func (g *integrity) update(f func()) {
+func (g *storeMonitor) update(f func()) {
 	g.mu.Lock()
 	f()
 	g.mu.Unlock()
@@ -90,7 +91,7 @@ func (g *integrity) update(f func()) {
 }
 
 // enter begins a condition. Only the end of a rebuild ends that one. g.mu is held.
-func (g *integrity) enter(c StoreCondition, cause string, now time.Time) bool {
+func (g *storeMonitor) enter(c StoreCondition, cause string, now time.Time) bool {
 	if g.health.Condition == c || g.health.Condition == StoreRebuilding {
 		return false
 	}
@@ -100,13 +101,13 @@ func (g *integrity) enter(c StoreCondition, cause string, now time.Time) bool {
 }
 
 // begin is enter for a caller that does not hold the lock.
-func (g *integrity) begin(c StoreCondition, cause string, now time.Time) (news bool) {
+func (g *storeMonitor) begin(c StoreCondition, cause string, now time.Time) (news bool) {
 	g.update(func() { news = g.enter(c, cause, now) })
 	return news
 }
 
 // repaired ends a condition and counts the repair.
-func (g *integrity) repaired(c StoreCondition) {
+func (g *storeMonitor) repaired(c StoreCondition) {
 	g.update(func() {
 		if g.health.Condition != c {
 			return
@@ -122,7 +123,7 @@ func (g *integrity) repaired(c StoreCondition) {
 }
 
 // rebuilding reports whether another replica has said that it rebuilds its store.
-func (g *integrity) rebuilding(copyID uint64) bool {
+func (g *storeMonitor) rebuilding(copyID uint64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.peers[copyID].condition() == StoreRebuilding
@@ -137,11 +138,10 @@ func (db *DB) StoreHealth() (h StoreHealth, repairs uint64) {
 }
 
 // storeHealth returns the health of any replica's store, as far as this one knows it.
-func (db *DB) storeHealth(copyID uint64) StoreHealth {
-	g := &db.integrity
+func (g *storeMonitor) storeHealth(copyID uint64) StoreHealth {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if copyID == db.copyID() {
+	if copyID == g.db.copyID() {
 		return g.health
 	}
 	p := g.peers[copyID]
@@ -152,45 +152,43 @@ func (db *DB) storeHealth(copyID uint64) StoreHealth {
 }
 
 // storeFailed reports whether this replica's store is out of service for a rebuild.
-func (db *DB) storeFailed() bool {
-	h, _ := db.StoreHealth()
+func (g *storeMonitor) storeFailed() bool {
+	h, _ := g.db.StoreHealth()
 	return h.Condition == StoreRebuilding
 }
 
 // receiveStoreReport takes the report of another replica.
-func (db *DB) receiveStoreReport(from uint64, r *pb.StoreReport) {
-	if db.members.Load().find(from) == nil {
+func (g *storeMonitor) receiveStoreReport(from uint64, r *pb.StoreReport) {
+	if g.db.members.Load().find(from) == nil {
 		return
 	}
-	g := &db.integrity
 	g.update(func() { g.peers[from] = peerReport{r, time.Now()} })
 	if r.RepairIndex != 0 {
-		db.helpRepair(from, r)
+		g.helpRepair(from, r)
 	}
 }
 
 // reportLoop is the goroutine that compares digests and reports to the other replicas.
-func (db *DB) reportLoop() error {
-	g := &db.integrity
+func (g *storeMonitor) reportLoop() error {
 	var sent *pb.StoreReport
 	var repeat <-chan time.Time
 	for {
 		due := false
 		select {
-		case <-db.done:
+		case <-g.db.done:
 			return nil
 		case <-g.wake:
 		case <-repeat:
 			due, repeat = true, nil
 		}
-		db.compareDigests()
+		g.compareDigests()
 		r, unsettled := g.report()
 		// Only news is sent at once: every report wakes this goroutine on the other replicas.
 		if due || !sameReport(r, sent) {
 			sent = r
-			db.broadcast(r)
+			g.broadcast(r)
 		}
-		db.recordIncident()
+		g.recordIncident()
 		if unsettled && repeat == nil {
 			repeat = time.After(reportInterval)
 		}
@@ -203,7 +201,7 @@ func sameReport(a, b *pb.StoreReport) bool {
 }
 
 // report returns what the other replicas are told, and whether anything is still to be settled.
-func (g *integrity) report() (r *pb.StoreReport, unsettled bool) {
+func (g *storeMonitor) report() (r *pb.StoreReport, unsettled bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	r = &pb.StoreReport{
@@ -216,29 +214,28 @@ func (g *integrity) report() (r *pb.StoreReport, unsettled bool) {
 	return r, g.health.Condition != StoreIntact || g.incident != "" || !g.dissent.IsZero()
 }
 
-func (db *DB) broadcast(r *pb.StoreReport) {
-	if !db.AllKnow(RideThroughVersion) {
+func (g *storeMonitor) broadcast(r *pb.StoreReport) {
+	if !g.db.AllKnow(RideThroughVersion) {
 		return
 	}
-	for _, p := range db.members.Load().list {
-		db.sendFrame(p.Copy, false, &pb.Frame{Store: r})
+	for _, p := range g.db.members.Load().list {
+		g.db.sendFrame(p.Copy, false, &pb.Frame{Store: r})
 	}
 }
 
 // recordIncident sets ValStoreIncident. After a failure it is called again.
-func (db *DB) recordIncident() {
-	g := &db.integrity
+func (g *storeMonitor) recordIncident() {
 	g.mu.Lock()
 	text := g.incident
 	g.mu.Unlock()
 	if text == "" {
 		return
 	}
-	if !db.Witness() { // which has no key, and cannot propose
-		ctx, cancel := context.WithTimeout(db.ctx, reportInterval)
+	if !g.db.Witness() { // which has no key, and cannot propose
+		ctx, cancel := context.WithTimeout(g.db.ctx, reportInterval)
 		defer cancel()
-		err := db.Commit(ctx, Who{Call: "store incident"}, func(tx *Tx) error {
-			key, err := tx.OpenKey(Root, KeyNodes+`\`+strconv.FormatUint(uint64(db.NodeID()), 10))
+		err := g.db.Commit(ctx, Who{Call: "store incident"}, func(tx *Tx) error {
+			key, err := tx.OpenKey(Root, KeyNodes+`\`+strconv.FormatUint(uint64(g.db.NodeID()), 10))
 			if err == nil {
 				key, _, err = tx.CreateKey(key, KeyParameters, nil)
 			}
@@ -248,7 +245,7 @@ func (db *DB) recordIncident() {
 			return tx.SetString(key, ValStoreIncident, text)
 		})
 		if err != nil {
-			db.log.Debug().Err(err).Msg("failed to record the store incident")
+			g.db.log.Debug().Err(err).Msg("failed to record the store incident")
 			return
 		}
 	}

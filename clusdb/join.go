@@ -110,7 +110,7 @@ func Join(ctx context.Context, dir string, o JoinOptions) (Joined, error) {
 	if answer.Unlinked, err = placeSecretsKey(dir, answer.Secrets); err != nil {
 		return Joined{}, fmt.Errorf("join cluster: %w", err)
 	}
-	if err := settleIn(dir, r); err != nil {
+	if err := createJoinedReplica(dir, r); err != nil {
 		return Joined{}, fmt.Errorf("join cluster: %w", err)
 	}
 	if err := os.Remove(keyFile); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -120,8 +120,8 @@ func Join(ctx context.Context, dir string, o JoinOptions) (Joined, error) {
 	return answer.Joined, nil
 }
 
-// settleIn makes the files of the new copy; the log comes last.
-func settleIn(dir string, r *peer.Joined) error {
+// createJoinedReplica makes the files of the new copy; the log comes last.
+func createJoinedReplica(dir string, r *peer.Joined) error {
 	addresses := map[uint64][]string{}
 	var voters []uint64
 	for _, m := range r.Members {
@@ -141,15 +141,15 @@ func settleIn(dir string, r *peer.Joined) error {
 		return err
 	}
 	id := &pb.LogID{Cluster: r.Credentials.Cluster, Copy: uint64(r.Credentials.Copy), Node: r.Credentials.Node, Epoch: r.Epoch}
-	return makeCopy(dir, id, voters)
+	return createEmptyReplica(dir, id, voters)
 }
 
 // emptyIndex is where an empty copy stands: at an entry that no log has any more, so that the leader sends it a snapshot.
 const emptyIndex = 1
 
-// makeCopy makes an empty copy of a cluster's database in dir, which is no part of any history of the database. voters are raft ids
+// createEmptyReplica makes an empty copy of a cluster's database in dir, which is no part of any history of the database. voters are raft ids
 // of the members there are.
-func makeCopy(dir string, id *pb.LogID, voters []uint64) error {
+func createEmptyReplica(dir string, id *pb.LogID, voters []uint64) error {
 	conf := &raftpb.ConfState{Voters: voters}
 	b, err := proto.Marshal(conf)
 	if err != nil {
@@ -160,7 +160,7 @@ func makeCopy(dir string, id *pb.LogID, voters []uint64) error {
 		return err
 	}
 	err = saveSnapshot(context.Background(), dir, mem.current.Load())
-	if err = errors.Join(err, mem.shut()); err != nil {
+	if err = errors.Join(err, mem.shutdown()); err != nil {
 		return err
 	}
 	hs := &raftpb.HardState{Term: new(uint64(1)), Commit: new(uint64(emptyIndex))}
@@ -188,22 +188,22 @@ func (db *DB) CreateToken(ctx context.Context, who Who, life time.Duration, addr
 			return e
 		}
 		text = t.Text()
-		return errors.Join(tx.sweepTokens(db.o.Now()), tx.setHidden(tokenName(t), t.Record().Binary()))
+		return errors.Join(tx.removeExpiredTokens(db.o.Now()), tx.setHidden(tokenName(t), t.Record().Binary()))
 	})
 	return text, err
 }
 
-// expiredFor is how long an expired token is kept, so that who uses it is told that it has expired.
-const expiredFor = 24 * time.Hour
+// expiredTokenRetention is how long an expired token is kept, so that who uses it is told that it has expired.
+const expiredTokenRetention = 24 * time.Hour
 
-// sweepTokens removes the tokens that expired a while ago, used or not: they only ever become more when one is made.
-func (tx *Tx) sweepTokens(now time.Time) error {
+// removeExpiredTokens removes the tokens that expired a while ago, used or not: they only ever become more when one is made.
+func (tx *Tx) removeExpiredTokens(now time.Time) error {
 	t, err := tx.read()
 	if err != nil {
 		return err
 	}
 	return t.eachHidden(hiddenToken, func(name string, data []byte) error {
-		if r, err := peer.ParseTokenRecord(data); err == nil && now.Before(r.Expires.Add(expiredFor)) {
+		if r, err := peer.ParseTokenRecord(data); err == nil && now.Before(r.Expires.Add(expiredTokenRetention)) {
 			return nil
 		}
 		return tx.setHidden(name, nil)
@@ -284,7 +284,7 @@ func (tx *Tx) admitByToken(r *peer.JoinRequest, p joinPayload, reply *peer.JoinR
 	if r.Persona != "" && r.Persona != persona(version) {
 		return refused(peer.ErrPersona, "persona differs: %s reports %s, the cluster %s", r.Name, r.Persona, persona(version))
 	}
-	n := newcomer{
+	n := joiningNode{
 		FormOptions: FormOptions{Node: r.Name, Version: version, Interfaces: p.Interfaces, AdapterLabel: p.AdapterLabel, Addresses: r.Addresses},
 		key:         r.KeyHash[:], version: r.Command, replace: p.Replace, witness: p.Witness,
 	}
@@ -299,11 +299,11 @@ func (tx *Tx) admitByToken(r *peer.JoinRequest, p joinPayload, reply *peer.JoinR
 		}
 		reply.Node, reply.Copy = m.Node, peer.ID(m.Copy)
 	}
-	return tx.tellJoined(r, reply, nodes)
+	return tx.fillJoinReply(r, reply, nodes)
 }
 
-// tellJoined answers a join that has been admitted, now or before.
-func (tx *Tx) tellJoined(r *peer.JoinRequest, reply *peer.JoinReply, nodes []Node) error {
+// fillJoinReply answers a join that has been admitted, now or before.
+func (tx *Tx) fillJoinReply(r *peer.JoinRequest, reply *peer.JoinReply, nodes []Node) error {
 	all, err := tx.members()
 	if err != nil {
 		return err

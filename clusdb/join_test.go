@@ -245,7 +245,7 @@ func TestNodeNumbers(t *testing.T) {
 		a := w.form()
 		for i, next := range []uint32{WitnessNode, WitnessNode - 1, math.MaxUint32, 0} {
 			w.set(a, ValNextNodeID, next)
-			id, err := w.admit(a, newcomer{FormOptions: FormOptions{Node: fmt.Sprint("N", i)}})
+			id, err := w.admit(a, joiningNode{FormOptions: FormOptions{Node: fmt.Sprint("N", i)}})
 			if err != nil {
 				t.Fatal(err)
 			}

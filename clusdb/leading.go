@@ -13,10 +13,12 @@ import (
 	"clusd/clusdb/pb"
 )
 
-// leading is this node's lease leader, while raft says that it leads. The raft goroutine makes and drops it; the raft,
+// leaseLeader is this node's lease leader, while raft says that it leads. The raft goroutine makes and drops it; the raft,
 // apply and transport goroutines step it, so that acknowledgements do not wait for a sync of the log. That is safe: what a
 // leader says is true also after its term (DESIGN.md, "Lease driving").
-type leading struct {
+type leaseLeader struct {
+	db *DB
+
 	mu     sync.Mutex // protects the following
 	leader *lease.Leader
 	term   uint64
@@ -30,7 +32,7 @@ type leading struct {
 	fromTime time.Duration
 }
 
-func (l *leading) changed() {
+func (l *leaseLeader) changed() {
 	if l.moved != nil {
 		close(l.moved)
 		l.moved = nil
@@ -85,15 +87,14 @@ func (db *DB) setConf(conf *raftpb.ConfState, committed uint64) {
 }
 
 // progress tells a lease leader how far the database has come.
-func (db *DB) progress(p *position, commit uint64) lease.Progress {
+func (l *leaseLeader) progress(p *position, commit uint64) lease.Progress {
 	return lease.Progress{
-		Committed: max(commit, p.index), Applied: p.index, AppliedTerm: p.term, State: p.state, Single: p.index <= db.single.Load(),
+		Committed: max(commit, p.index), Applied: p.index, AppliedTerm: p.term, State: p.state, Single: p.index <= l.db.single.Load(),
 	}
 }
 
-// leads makes or drops the lease leader. It is the first thing that the raft goroutine does about a change.
-func (db *DB) leads(leading bool, term uint64) {
-	l := &db.leading
+// setLeading makes or drops the lease leader. It is the first thing that the raft goroutine does about a change.
+func (l *leaseLeader) setLeading(leading bool, term uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -103,58 +104,57 @@ func (db *DB) leads(leading bool, term uint64) {
 		}
 		l.leader = nil
 	case l.leader == nil || l.term != term:
-		now := db.o.Clock()
+		now := l.db.o.Clock()
 		l.leader, l.term, l.ready, l.timed = lease.NewLeader(term, now), term, false, false
 		l.changed()
-		db.output(l.leader.Step(now, db.progress(db.pos.Load(), 0)))
+		l.output(l.leader.Step(now, l.progress(l.db.pos.Load(), 0)))
 	}
 }
 
-// stepLeases gives the lease leader its inputs, if this node leads.
-func (db *DB) stepLeases(in ...lease.Input) {
-	l := &db.leading
+// stepLeader gives the lease leader its inputs, if this node leads.
+func (l *leaseLeader) stepLeader(in ...lease.Input) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, i := range in {
 		if l.leader == nil {
 			return
 		}
-		db.output(l.leader.Step(db.o.Clock(), i))
+		l.output(l.leader.Step(l.db.o.Clock(), i))
 	}
-	if l.leader != nil && !l.ready && db.pos.Load().term == l.term {
+	if l.leader != nil && !l.ready && l.db.pos.Load().term == l.term {
 		l.ready = true
 		l.changed()
 	}
 }
 
 // output does what the lease leader asks for; none of it blocks.
-func (db *DB) output(out []lease.Output) {
-	m := db.members.Load()
-	self := lease.NodeID(db.NodeID())
+func (l *leaseLeader) output(out []lease.Output) {
+	m := l.db.members.Load()
+	self := lease.NodeID(l.db.NodeID())
 	for _, o := range out {
 		switch o := o.(type) {
 		case lease.StartRound:
-			db.startRound(o)
+			l.startRound(o)
 		case lease.Propose:
-			db.node.post(func() { db.node.append(leaseOp(o.Command)) })
+			l.db.node.post(func() { l.db.node.append(leaseOp(o.Command)) })
 		case lease.Stable:
 			for _, p := range m.list { // before those who wait here are woken: there is as much to do elsewhere
-				if !db.leading.leader.Dormant(lease.NodeID(p.Node)) {
-					db.sendFrame(p.Copy, true, frameOf(o))
+				if !l.leader.Dormant(lease.NodeID(p.Node)) {
+					l.db.sendFrame(p.Copy, true, leaseFrame(o))
 				}
 			}
-			db.complete(o.Index)
+			l.db.advanceStable(o.Index)
 		case lease.Grant:
 			if o.Node == self {
-				db.granted(o)
+				l.db.holding.onGrant(o)
 			} else {
-				db.sendFrame(m.copyOf(o.Node), true, frameOf(o))
+				l.db.sendFrame(m.replicaOf(o.Node), true, leaseFrame(o))
 			}
 		case lease.Refusal:
 			if o.Node == self {
-				db.refused(o)
+				l.db.holding.onRefusal(o)
 			} else {
-				db.sendFrame(m.copyOf(o.Node), true, frameOf(o))
+				l.db.sendFrame(m.replicaOf(o.Node), true, leaseFrame(o))
 			}
 		}
 	}
@@ -162,26 +162,26 @@ func (db *DB) output(out []lease.Output) {
 
 // startRound asks a quorum whether this node still leads. The only voter need not ask the raft goroutine:
 // nobody is elected without its vote, and that leaves only after the lease leader was dropped (DESIGN.md, "The only voter").
-func (db *DB) startRound(r lease.StartRound) {
-	if v := db.conf.Load().GetVoters(); len(v) == 1 && v[0] == db.copyID() {
+func (l *leaseLeader) startRound(r lease.StartRound) {
+	if v := l.db.conf.Load().GetVoters(); len(v) == 1 && v[0] == l.db.copyID() {
 		select {
-		case db.leading.rounds <- lease.Confirmed(r):
+		case l.rounds <- lease.Confirmed(r):
 			return
 		default:
 		}
 	}
-	db.node.post(func() {
-		db.node.rn.ReadIndex(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, r.Term), r.Round))
+	l.db.node.post(func() {
+		l.db.node.rn.ReadIndex(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, r.Term), r.Round))
 	})
 }
 
 // append proposes operations of the leader itself. They may get lost: what they are for is looked at again.
-func (n *node) append(ops ...*pb.Op) {
+func (n *raftNode) append(ops ...*pb.Op) {
 	if !n.leading {
 		return
 	}
 	c := &pb.Command{Time: n.db.o.Now().UnixNano(), Ops: ops}
-	c.Version = needs(c, n.db.members.Load().version)
+	c.Version = requiredVersion(c, n.db.members.Load().version)
 	data, err := proto.Marshal(c)
 	if err == nil {
 		err = n.rn.Propose(data)
@@ -191,24 +191,24 @@ func (n *node) append(ops ...*pb.Op) {
 	}
 }
 
-// govern is what the leader does at each tick: it lets time pass for the leases, brings raft's membership to what the
+// leaderTick is what the leader does at each tick: it lets time pass for the leases, brings raft's membership to what the
 // database says, one step at a time, and hands leadership over when its own database cannot keep up.
-func (n *node) govern() {
+func (n *raftNode) leaderTick() {
 	if !n.leading {
 		return
 	}
 	pos := n.db.pos.Load()
 	// The leader renews for itself here too: when this goroutine gets no time, judging waits with renewing.
-	n.db.renewSoon()
-	n.db.stepLeases(n.db.progress(pos, n.rn.BasicStatus().GetCommit()), lease.Tick{})
+	n.db.holding.renewSoon()
+	n.db.leading.stepLeader(n.db.leading.progress(pos, n.rn.BasicStatus().GetCommit()), lease.Tick{})
 	n.handOverIfSlow(pos)
 	if pos.term != n.term { // does not know yet what was committed before its term
 		n.handOver(pos) // and may not know it for long
 		return
 	}
-	n.keepTime(pos)
-	begun := n.reshape(pos)
-	n.reshaping = begun || n.changing > pos.index
+	n.proposeClusterTime(pos)
+	begun := n.reconcileMembers(pos)
+	n.reconcileDue = begun || n.changing > pos.index
 	if !begun {
 		n.handOver(pos)
 	}

@@ -23,7 +23,7 @@ func constantsToPB(c lease.Constants) *pb.LeaseConstants {
 
 func durationOf(ns int64) time.Duration { return time.Duration(ns) }
 
-func constantsOf(p *pb.LeaseConstants) lease.Constants {
+func decodeConstants(p *pb.LeaseConstants) lease.Constants {
 	return lease.Constants{
 		Renew: time.Duration(p.GetRenew()), Length: time.Duration(p.GetLength()), Election: time.Duration(p.GetElection()),
 		Stop: time.Duration(p.GetStop()), Lag: time.Duration(p.GetLag()), Handover: time.Duration(p.GetHandover()), Drift: p.GetDrift(),
@@ -46,8 +46,8 @@ func leaseOp(c lease.Command) *pb.Op {
 	return &pb.Op{Kind: pb.OpKind_OP_LEASE, Data: b}
 }
 
-// leaseCommand reads what leaseOp wrote. errUnknown when a newer version did.
-func leaseCommand(o *pb.Op) (lease.Command, error) {
+// decodeLeaseCommand reads what leaseOp wrote. errUnknown when a newer version did.
+func decodeLeaseCommand(o *pb.Op) (lease.Command, error) {
 	p := &pb.LeaseCommand{}
 	if err := proto.Unmarshal(o.Data, p); err != nil {
 		return lease.Command{}, fmt.Errorf("%w: lease command: %w", ErrDamaged, err)
@@ -57,7 +57,7 @@ func leaseCommand(o *pb.Op) (lease.Command, error) {
 	}
 	return lease.Command{
 		Kind: lease.Kind(p.Kind), Term: p.Term, Node: lease.NodeID(p.Node), Incarnation: lease.Incarnation(p.Incarnation),
-		Version: p.Version, Boot: p.Boot, Reason: lease.Reason(p.Reason), Role: lease.Role(p.Role), Constants: constantsOf(p.Constants),
+		Version: p.Version, Boot: p.Boot, Reason: lease.Reason(p.Reason), Role: lease.Role(p.Role), Constants: decodeConstants(p.Constants),
 	}, nil
 }
 
@@ -89,7 +89,7 @@ func decodeState(b []byte) (*lease.State, error) {
 		return nil, fmt.Errorf("%w: lease state: %w", ErrDamaged, err)
 	}
 	s := &lease.State{
-		Nodes: make(map[lease.NodeID]lease.Node), Constants: constantsOf(p.Constants), Changed: p.Changed, OldLength: time.Duration(p.OldLength),
+		Nodes: make(map[lease.NodeID]lease.Node), Constants: decodeConstants(p.Constants), Changed: p.Changed, OldLength: time.Duration(p.OldLength),
 	}
 	for _, n := range p.Nodes {
 		s.Nodes[lease.NodeID(n.Node)] = lease.Node{
@@ -100,8 +100,8 @@ func decodeState(b []byte) (*lease.State, error) {
 	return s, nil
 }
 
-// frameOf writes one lease message.
-func frameOf(m any) *pb.Frame {
+// leaseFrame writes one lease message.
+func leaseFrame(m any) *pb.Frame {
 	f := &pb.Frame{}
 	switch m := m.(type) {
 	case lease.Renewal:
@@ -131,8 +131,8 @@ func frameOf(m any) *pb.Frame {
 	return f
 }
 
-// inputs reads the lease messages for a leader in a frame of node from; those that speak for another node are left out.
-func inputs(f *pb.Frame, from lease.NodeID) []lease.Input {
+// leaseInputs reads the lease messages for a leader in a frame of node from; those that speak for another node are left out.
+func leaseInputs(f *pb.Frame, from lease.NodeID) []lease.Input {
 	var in []lease.Input
 	mine := func(m *pb.LeaseMessage) bool { return m != nil && lease.NodeID(m.Node) == from }
 	if m := f.Renewal; mine(m) {

@@ -60,7 +60,7 @@ func TestDepth(t *testing.T) {
 func TestValueSize(t *testing.T) {
 	long(t)
 	db := opened(t, formed(t))
-	for _, n := range []int{MaxValueSize, headData + 1, headData, 0, MaxValueSize - 1, 3} {
+	for _, n := range []int{MaxValueSize, headDataSize + 1, headDataSize, 0, MaxValueSize - 1, 3} {
 		data := bytes.Repeat([]byte{byte(n % 251)}, n)
 		update(t, db, func(tx *Tx) error { return tx.SetValue(Root, "Data", TypeBinary, data) })
 		view(t, db, func(tx *Tx) error {

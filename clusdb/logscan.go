@@ -42,13 +42,13 @@ func scanLog(dir string) (marks []*walpb.Snapshot, cut string, err error) {
 	defer closeAll()
 	last := names[len(names)-1]
 	path := filepath.Join(dir, last)
-	g, d := grammar{first: segmentIndex(names[0])}, wal.NewDecoder(files...)
+	g, d := recordChecker{first: segmentIndex(names[0])}, wal.NewDecoder(files...)
 	err = g.read(d)
 	torn, end := errors.Is(err, io.ErrUnexpectedEOF), d.LastOffset()
 	if err != nil && (!torn || g.segments < len(names)) { // what is not in the last segment was synced before that began
 		return nil, "", logDamaged(dir, err)
 	}
-	rest, err := remains(path, end)
+	rest, err := readTail(path, end)
 	switch {
 	case err != nil:
 		return nil, "", err
@@ -62,7 +62,7 @@ func scanLog(dir string) (marks []*walpb.Snapshot, cut string, err error) {
 			return nil, "", err
 		}
 	}
-	if err := repeat(path, g.begin, g.end); err != nil {
+	if err := rewriteRange(path, g.begin, g.end); err != nil {
 		return nil, "", fmt.Errorf("write the end of the log again: %w", err)
 	}
 	return g.valid(), cut, nil
@@ -101,8 +101,8 @@ func readLog(dir string, durable uint64, visit func(*raftpb.Entry)) error {
 		return err
 	}
 	defer closeAll()
-	g := grammar{first: segmentIndex(names[0]), visit: visit}
-	err = readable(func() error { return g.read(wal.NewDecoder(files...)) })
+	g := recordChecker{first: segmentIndex(names[0]), visit: visit}
+	err = catchFaults(func() error { return g.read(wal.NewDecoder(files...)) })
 	switch {
 	case g.whole >= durable && len(g.valid()) > 0:
 		return nil
@@ -112,10 +112,10 @@ func readLog(dir string, durable uint64, visit func(*raftpb.Entry)) error {
 	return fmt.Errorf("log segment %s is unreadable after entry %d: %w", names[min(max(g.segments, 1), len(names))-1], g.whole, err)
 }
 
-// repeat writes what a file has from one place to another once more, and syncs it and its name. After a sync that failed the kernel shows what was written as
+// rewriteRange writes what a file has from one place to another once more, and syncs it and its name. After a sync that failed the kernel shows what was written as
 // if it were on the disk, and never writes it again; and a process may have been killed before its sync. Saves before the last one were synced, for
 // the log goes no further after an error.
-func repeat(path string, from, to int64) error {
+func rewriteRange(path string, from, to int64) error {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return err
@@ -131,8 +131,8 @@ func repeat(path string, from, to int64) error {
 	return errors.Join(err, f.Close(), syncDir(filepath.Dir(path)))
 }
 
-// remains gives what a file has from off on, nil if that is nothing but zeros: the usual case, of many of them.
-func remains(path string, off int64) ([]byte, error) {
+// readTail gives what a file has from off on, nil if that is nothing but zeros: the usual case, of many of them.
+func readTail(path string, off int64) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -155,8 +155,8 @@ func remains(path string, off int64) ([]byte, error) {
 	}
 }
 
-// grammar checks the order of the records.
-type grammar struct {
+// recordChecker checks the order of the records.
+type recordChecker struct {
 	terms []uint64 // of the entries from first on
 	first uint64   // in the oldest segment; 0: a new log before its first mark
 	state *raftpb.HardState
@@ -171,14 +171,14 @@ type grammar struct {
 }
 
 // valid gives the marks that a committed state covers.
-func (g *grammar) valid() []*walpb.Snapshot {
+func (g *recordChecker) valid() []*walpb.Snapshot {
 	return slices.DeleteFunc(g.marks, func(m *walpb.Snapshot) bool {
 		return m.GetIndex() == 0 || m.GetIndex() > g.state.GetCommit()
 	})
 }
 
 // read takes all records up to the end of the log, or to the first bad one.
-func (g *grammar) read(d wal.Decoder) error {
+func (g *recordChecker) read(d wal.Decoder) error {
 	rec := &walpb.Record{}
 	for {
 		err := d.Decode(rec)
@@ -207,7 +207,7 @@ func (g *grammar) read(d wal.Decoder) error {
 	}
 }
 
-func (g *grammar) record(rec *walpb.Record) error {
+func (g *recordChecker) record(rec *walpb.Record) error {
 	switch rec.GetType() {
 	case wal.MetadataType:
 		if g.open {
@@ -216,14 +216,14 @@ func (g *grammar) record(rec *walpb.Record) error {
 		return nil // all the same: ReadAll checks
 	case wal.EntryType:
 		e := &raftpb.Entry{}
-		if err := strict(rec.Data, e); err != nil {
+		if err := unmarshalStrict(rec.Data, e); err != nil {
 			return err
 		}
 		g.open = true
 		return g.entry(e)
 	case wal.StateType:
 		s := &raftpb.HardState{}
-		if err := strict(rec.Data, s); err != nil {
+		if err := unmarshalStrict(rec.Data, s); err != nil {
 			return err
 		}
 		if s.GetTerm() == 0 || s.GetTerm() < g.state.GetTerm() || s.GetCommit() < g.state.GetCommit() {
@@ -233,7 +233,7 @@ func (g *grammar) record(rec *walpb.Record) error {
 		return nil
 	case wal.SnapshotType:
 		m := &walpb.Snapshot{}
-		if err := strict(rec.Data, m); err != nil {
+		if err := unmarshalStrict(rec.Data, m); err != nil {
 			return err
 		}
 		g.marks, g.open = append(g.marks, m), m.GetIndex() > g.state.GetCommit()
@@ -245,9 +245,9 @@ func (g *grammar) record(rec *walpb.Record) error {
 	return fmt.Errorf("record of type %d", rec.GetType())
 }
 
-func (g *grammar) last() uint64 { return g.first + uint64(len(g.terms)) - 1 }
+func (g *recordChecker) last() uint64 { return g.first + uint64(len(g.terms)) - 1 }
 
-func (g *grammar) entry(e *raftpb.Entry) error {
+func (g *recordChecker) entry(e *raftpb.Entry) error {
 	index, term := e.GetIndex(), e.GetTerm()
 	switch {
 	case e.GetType() != raftpb.EntryType_EntryNormal && len(e.Data) == 0:
@@ -267,8 +267,8 @@ func (g *grammar) entry(e *raftpb.Entry) error {
 	return nil
 }
 
-// strict decodes a record of which every field must be known: one of another type has others.
-func strict(b []byte, m proto.Message) error {
+// unmarshalStrict decodes a record of which every field must be known: one of another type has others.
+func unmarshalStrict(b []byte, m proto.Message) error {
 	if err := proto.Unmarshal(b, m); err != nil {
 		return err
 	}

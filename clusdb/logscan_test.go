@@ -44,7 +44,7 @@ func scanned(t *testing.T, dir string) *raftLog {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := openLog(dir, marks)
+	l, err := openWAL(dir, marks)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +78,7 @@ func TestTornSaves(t *testing.T) {
 	l, _ := reopen()
 	saveEntries(t, l, 3, 2, 5, nil)
 	at, l.hard = firstTerm(20) // as install does
-	if err := errors.Join(l.mark(at), l.ApplySnapshot(&raftpb.Snapshot{Metadata: at})); err != nil {
+	if err := errors.Join(l.recordSnapshot(at), l.ApplySnapshot(&raftpb.Snapshot{Metadata: at})); err != nil {
 		t.Fatal(err)
 	}
 	saveEntries(t, l, 21, 21, 22, nil)
@@ -136,7 +136,7 @@ func TestLogUnreadable(t *testing.T) {
 	if err := errors.Join(os.Rename(seg, away), os.Mkdir(seg, 0o700)); err != nil { // reading a directory is an error of the system
 		t.Fatal(err)
 	}
-	_, idErr := logID(filepath.Join(dir, logDir))
+	_, idErr := readID(filepath.Join(dir, logDir))
 	_, openErr := Open(Options{Dir: dir})
 	for _, err := range []error{idErr, openErr} {
 		if !errors.Is(err, syscall.EISDIR) || errors.Is(err, ErrDamaged) {

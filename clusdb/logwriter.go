@@ -96,7 +96,7 @@ func (q *logQueue) add(m *raftpb.Message) {
 
 // withLog runs f with exclusive access to the write-ahead log, after the writes that are queued,
 // and returns its error. The raft goroutine must not call it.
-func (n *node) withLog(f func() error) error {
+func (n *raftNode) withLog(f func() error) error {
 	result := make(chan error, 1)
 	w := &logWrite{work: func() { result <- f() }}
 	n.post(func() { n.writes.waiting = append(n.writes.waiting, w) })
@@ -110,7 +110,7 @@ func (n *node) withLog(f func() error) error {
 
 // startWrite hands the next write to the idle log goroutine. A write that needs no disk is
 // finished at once.
-func (n *node) startWrite() error {
+func (n *raftNode) startWrite() error {
 	q := &n.writes
 	w := q.waiting[0]
 	q.waiting = slices.Delete(q.waiting, 0, 1)
@@ -126,7 +126,7 @@ func (n *node) startWrite() error {
 }
 
 // logLoop is the log goroutine. It owns log.wal and log.hard while it has a write.
-func (n *node) logLoop() error {
+func (n *raftNode) logLoop() error {
 	for {
 		select {
 		case <-n.db.done:
@@ -141,7 +141,7 @@ func (n *node) logLoop() error {
 }
 
 // write makes w durable.
-func (n *node) write(w *logWrite) error {
+func (n *raftNode) write(w *logWrite) error {
 	if w.work != nil {
 		w.work()
 		return nil
@@ -153,7 +153,7 @@ func (n *node) write(w *logWrite) error {
 		if s := w.hard; s != nil {
 			n.log.hard = &raftpb.HardState{Term: s.Term, Vote: s.Vote, Commit: new(m.GetIndex())}
 		}
-		if err := n.log.mark(m); err != nil {
+		if err := n.log.recordSnapshot(m); err != nil {
 			return err
 		}
 		n.db.hook("after received mark")
@@ -173,7 +173,7 @@ func (n *node) write(w *logWrite) error {
 }
 
 // finishWrite shows the current write to raft and releases the messages that waited for it.
-func (n *node) finishWrite() error {
+func (n *raftNode) finishWrite() error {
 	q := &n.writes
 	w := q.current
 	q.current = nil
@@ -185,10 +185,10 @@ func (n *node) finishWrite() error {
 			return err
 		}
 		m := w.snapshot.GetMetadata()
-		n.member(m.GetConfState(), m.GetIndex())
+		n.setMembership(m.GetConfState(), m.GetIndex())
 		n.queue.push([]entry{{install: m}})
 	}
-	if err := n.log.keep(w.entries); err != nil {
+	if err := n.log.addToMemory(w.entries); err != nil {
 		return err
 	}
 	var out []*raftpb.Message

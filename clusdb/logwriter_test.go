@@ -15,7 +15,7 @@ import (
 // save writes a state and entries as the log goroutine and the raft goroutine do together.
 func (l *raftLog) save(rd *raft.Ready) error {
 	l.hard = rd.HardState
-	return errors.Join(l.persist(rd.Entries), l.keep(rd.Entries))
+	return errors.Join(l.persist(rd.Entries), l.addToMemory(rd.Entries))
 }
 
 // TestGroupCommit: clients that write at the same time share the syncs of the log.
@@ -59,7 +59,7 @@ func TestNoAnswerBeforeTerm(t *testing.T) {
 		defer thaw()
 		w.lead(b)
 		active := func() (is bool) {
-			w.on(b, func(n *node) { is = n.rn.Status().Progress[c.copyID()].RecentActive })
+			w.on(b, func(n *raftNode) { is = n.rn.Status().Progress[c.copyID()].RecentActive })
 			return is
 		}
 		for range 200 {

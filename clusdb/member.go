@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync"
+	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
 
@@ -19,7 +21,7 @@ const (
 	hiddenNextCopy  = "next copy"
 	hiddenAuthority = "authority" // of the cluster's certificates, PEM
 	hiddenToken     = `token\`    // and its id in hexadecimal: peer.TokenRecord
-	hiddenNetworks  = "networks"  // that are gone: goneNetwork, JSON
+	hiddenNetworks  = "networks"  // that are gone: removedNetwork, JSON
 )
 
 func memberName(copyID uint64) string { return fmt.Sprintf("%s%016x", hiddenMember, copyID) }
@@ -94,8 +96,8 @@ func (m *members) node(copyID uint64) lease.NodeID {
 	return 0
 }
 
-// copyOf gives the raft id of a node's copy that stays; 0: none.
-func (m *members) copyOf(node lease.NodeID) uint64 {
+// replicaOf gives the raft id of a node's copy that stays; 0: none.
+func (m *members) replicaOf(node lease.NodeID) uint64 {
 	for _, p := range m.list {
 		if lease.NodeID(p.Node) == node && !p.Leaving {
 			return p.Copy
@@ -147,80 +149,88 @@ func SetPeerAddresses(tx *Tx, node uint32, addresses []string) (changed bool, er
 	return changed, nil
 }
 
-// setMembers takes the members of a newer index.
-func (db *DB) setMembers(m *members) {
-	if old := db.members.Swap(m); old != nil {
-		close(old.replaced)
-	}
-	if p := m.find(db.copyID()); p != nil && p.Leaving || m.revoked(db.copyID()) {
-		db.expelled()
-	}
-	db.tellMembers()
+// membership publishes the member records, and keeps their versions and votes up to date.
+type membership struct {
+	db          *DB
+	transportMu sync.Mutex                   // orders the calls of Wire.SetMembers
+	settings    atomic.Pointer[voteSettings] // nil until the registry has been read
+	versions    sync.Map                     // by raft ID: the command version that a replica has reported since this node became leader
 }
 
-// retell wakes who waits for other members, though they are the same. If newer ones come at this moment, those do it.
-func (db *DB) retell() {
-	old := db.members.Load()
+// setMembers takes the members of a newer index.
+func (ms *membership) setMembers(m *members) {
+	if old := ms.db.members.Swap(m); old != nil {
+		close(old.replaced)
+	}
+	if p := m.find(ms.db.copyID()); p != nil && p.Leaving || m.revoked(ms.db.copyID()) {
+		ms.db.holding.onEviction()
+	}
+	ms.updateTransport()
+}
+
+// notifyMembers wakes who waits for other members, though they are the same. If newer ones come at this moment, those do it.
+func (ms *membership) notifyMembers() {
+	old := ms.db.members.Load()
 	same := *old
 	same.replaced = make(chan struct{})
-	if db.members.CompareAndSwap(old, &same) {
+	if ms.db.members.CompareAndSwap(old, &same) {
 		close(old.replaced)
 	}
 }
 
-// tellMembers tells the transport. A new copy knows no members yet, but by its join where to ask.
-func (db *DB) tellMembers() {
-	db.telling.Lock()
-	defer db.telling.Unlock()
-	m := db.members.Load()
-	if db.o.Wire == nil || len(m.list) == 0 {
+// updateTransport tells the transport. A new copy knows no members yet, but by its join where to ask.
+func (ms *membership) updateTransport() {
+	ms.transportMu.Lock()
+	defer ms.transportMu.Unlock()
+	m := ms.db.members.Load()
+	if ms.db.o.Wire == nil || len(m.list) == 0 {
 		return
 	}
 	addresses := make(map[uint64][]string, len(m.list))
 	for _, p := range m.list {
 		addresses[p.Copy] = p.Addresses
 	}
-	db.o.Wire.SetMembers(addresses)
+	ms.db.o.Wire.SetMembers(addresses)
 }
 
-// announce is a goroutine that writes, while this node leads, which commands the members know: after an upgrade they say so with each frame.
-func (db *DB) announce() error {
-	next := tick.New(db.pos.Load().state.Constants.Renew)
+// announceLoop is a goroutine that writes, while this node leads, which commands the members know: after an upgrade they say so with each frame.
+func (ms *membership) announceLoop() error {
+	next := tick.New(ms.db.pos.Load().state.Constants.Renew)
 	defer next.Stop()
 	for {
 		select {
-		case <-db.done:
+		case <-ms.db.done:
 			return nil
 		case <-next.C:
 		}
-		for _, p := range db.members.Load().list {
-			if v := db.knows(p.Copy); v != 0 && v != p.Version && db.node.leader.Load() == db.copyID() {
-				if err := db.setVersion(p.Copy, v); err != nil {
-					db.log.Debug().Err(err).Uint64("copy", p.Copy).Msg("command version not written yet")
+		for _, p := range ms.db.members.Load().list {
+			if v := ms.knownVersion(p.Copy); v != 0 && v != p.Version && ms.db.node.leader.Load() == ms.db.copyID() {
+				if err := ms.setVersion(p.Copy, v); err != nil {
+					ms.db.log.Debug().Err(err).Uint64("copy", p.Copy).Msg("command version not written yet")
 				}
 			}
 		}
 	}
 }
 
-// knows is the newest command version that a copy says it knows; 0: it has not said.
-func (db *DB) knows(copyID uint64) uint32 {
-	if copyID == db.copyID() {
-		return db.version
+// knownVersion is the newest command version that a copy says it knows; 0: it has not said.
+func (ms *membership) knownVersion(copyID uint64) uint32 {
+	if copyID == ms.db.copyID() {
+		return ms.db.version
 	}
-	v, _ := db.versions.Load(copyID)
+	v, _ := ms.versions.Load(copyID)
 	known, _ := v.(uint32)
 	return known
 }
 
-func (db *DB) setVersion(copyID uint64, version uint32) error {
-	return db.Update(db.ctx, Who{Call: "announce"}, func(tx *Tx) error {
+func (ms *membership) setVersion(copyID uint64, version uint32) error {
+	return ms.db.Update(ms.db.ctx, Who{Call: "announce"}, func(tx *Tx) error {
 		return tx.editMember(copyID, func(m *pb.Member) { m.Version = version })
 	})
 }
 
-// nextCopy takes the next raft id.
-func (tx *Tx) nextCopy() (uint64, error) {
+// nextReplicaID takes the next raft id.
+func (tx *Tx) nextReplicaID() (uint64, error) {
 	b, err := tx.hidden(hiddenNextCopy)
 	if err != nil {
 		return 0, err
@@ -232,5 +242,5 @@ func (tx *Tx) nextCopy() (uint64, error) {
 	return n, tx.setHidden(hiddenNextCopy, binary.BigEndian.AppendUint64(nil, n+1))
 }
 
-// leaseCommand adds a change of roles or constants to an update.
-func (tx *Tx) leaseCommand(c lease.Command) error { return tx.add(leaseOp(c)) }
+// addLeaseCommand adds a change of roles or constants to an update.
+func (tx *Tx) addLeaseCommand(c lease.Command) error { return tx.add(leaseOp(c)) }

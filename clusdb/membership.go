@@ -25,15 +25,15 @@ const (
 	liveTicks  = 3 * heartbeatTicks
 )
 
-// facts are what the registry says about votes.
-type facts struct {
-	dynamic bool
-	mute    map[uint32]bool // nodes without NodeWeight
-	names   map[uint32]string
+// voteSettings are what the registry says about votes.
+type voteSettings struct {
+	dynamic  bool
+	noWeight map[uint32]bool // nodes without NodeWeight
+	names    map[uint32]string
 }
 
-func (tx *Tx) facts() (*facts, error) {
-	f := &facts{mute: map[uint32]bool{}, names: map[uint32]string{}}
+func (tx *Tx) readVoteSettings() (*voteSettings, error) {
+	f := &voteSettings{noWeight: map[uint32]bool{}, names: map[uint32]string{}}
 	dynamic, err := tx.DWord(Root, ValDynamicQuorum, 1)
 	if err != nil {
 		return nil, err
@@ -43,14 +43,14 @@ func (tx *Tx) facts() (*facts, error) {
 	for _, n := range nodes {
 		f.names[n.ID] = n.Name
 		if n.Weight == 0 {
-			f.mute[n.ID] = true
+			f.noWeight[n.ID] = true
 		}
 	}
 	return f, err
 }
 
-// deciding are the voters without whom there is no majority. A joint change only adds some, so until it ends those of before decide.
-func deciding(conf *raftpb.ConfState) []uint64 {
+// decidingVoters are the voters without whom there is no majority. A joint change only adds some, so until it ends those of before decide.
+func decidingVoters(conf *raftpb.ConfState) []uint64 {
 	if old := conf.GetVotersOutgoing(); len(old) > 0 {
 		return old
 	}
@@ -58,18 +58,18 @@ func deciding(conf *raftpb.ConfState) []uint64 {
 }
 
 // votes puts together what is known of each copy. up and ready say what raft knows of one.
-func (f *facts) votes(m *members, state *lease.State, conf *raftpb.ConfState, up, ready func(copyID uint64) bool) Quorum {
+func (f *voteSettings) votes(m *members, state *lease.State, conf *raftpb.ConfState, up, ready func(copyID uint64) bool) Quorum {
 	q := Quorum{Dynamic: f.dynamic}
 	for _, p := range m.list {
 		v := Vote{
 			Copy: p.Copy, Node: p.Node, Name: f.names[p.Node], Witness: p.Witness, Leaving: p.Leaving,
-			Weight: !f.mute[p.Node], Votes: slices.Contains(deciding(conf), p.Copy),
+			Weight: !f.noWeight[p.Node], Votes: slices.Contains(decidingVoters(conf), p.Copy),
 		}
 		if p.Witness {
 			v.Name = p.Name
 		}
 		s := state.Nodes[lease.NodeID(p.Node)]
-		v.Up = up(p.Copy) || s.Up && m.copyOf(lease.NodeID(p.Node)) == p.Copy
+		v.Up = up(p.Copy) || s.Up && m.replicaOf(lease.NodeID(p.Node)) == p.Copy
 		v.Live = v.Up
 		v.Ready = v.Votes || ready(p.Copy)
 		q.Votes = append(q.Votes, v)
@@ -81,12 +81,12 @@ func (f *facts) votes(m *members, state *lease.State, conf *raftpb.ConfState, up
 // Quorum tells who votes, as this node knows it: of a witness only the leader knows whether it is there, so that to others it is
 // up while it has a vote.
 func (db *DB) Quorum() (q Quorum, err error) {
-	err = db.Local(func(tx *Tx) error { q, err = tx.quorum(db.members.Load()); return err })
+	err = db.Local(func(tx *Tx) error { q, err = tx.readQuorum(db.members.Load()); return err })
 	return q, err
 }
 
-func (tx *Tx) quorum(m *members) (Quorum, error) {
-	f, err := tx.facts()
+func (tx *Tx) readQuorum(m *members) (Quorum, error) {
+	f, err := tx.readVoteSettings()
 	if err != nil {
 		return Quorum{}, err
 	}
@@ -103,12 +103,12 @@ func (tx *Tx) quorum(m *members) (Quorum, error) {
 }
 
 // quorum is Quorum for the leader, which knows more.
-func (n *node) quorum(m *members, pos *position) (q Quorum, ok bool) {
-	f := n.db.facts.Load()
+func (n *raftNode) quorum(m *members, pos *position) (q Quorum, ok bool) {
+	f := n.db.membership.settings.Load()
 	if f == nil {
 		return Quorum{}, false
 	}
-	ready := n.listen()
+	ready := n.noteActivity()
 	q = f.votes(m, pos.state, n.conf, func(id uint64) bool { return n.ticks-n.heard[id] < heardTicks }, func(id uint64) bool { return ready[id] })
 	for i := range q.Votes {
 		v := &q.Votes[i]
@@ -117,16 +117,16 @@ func (n *node) quorum(m *members, pos *position) (q Quorum, ok bool) {
 		s := pos.state.Nodes[lease.NodeID(v.Node)]
 		// Who stops loses its vote while it can still agree to that, if the others could not do it without it. A node that returns gets one when
 		// it is Up: it may fail again at once.
-		if v.Up && (v.Leads && (n.db.leaves() || n.idle(pos.state)) || !s.Up && (!v.Votes && !v.Witness || s.Reason == lease.LeftCleanly && s.Role == lease.Member)) {
+		if v.Up && (v.Leads && (n.db.holding.isLeaving() || n.stuckDown(pos.state)) || !s.Up && (!v.Votes && !v.Witness || s.Reason == lease.LeftCleanly && s.Role == lease.Member)) {
 			v.Up = v.Votes && v.Live && q.SurvivesDown(v.Node)
 		}
 	}
 	return q, true
 }
 
-// idle says of a leader that its own node does not become Up, as when something there cannot be stopped, though another one is. Such a leader can commit no
+// stuckDown says of a leader that its own node does not become Up, as when something there cannot be stopped, though another one is. Such a leader can commit no
 // plan of failover.
-func (n *node) idle(state *lease.State) bool {
+func (n *raftNode) stuckDown(state *lease.State) bool {
 	self := lease.NodeID(n.db.NodeID())
 	if state.Nodes[self].Up || n.ticks-n.since < fullTicks {
 		return false
@@ -139,8 +139,8 @@ func (n *node) idle(state *lease.State) bool {
 	return false
 }
 
-// listen notes who was heard of, and gives the learners that have caught up.
-func (n *node) listen() (ready map[uint64]bool) {
+// noteActivity notes who was heard of, and gives the learners that have caught up.
+func (n *raftNode) noteActivity() (ready map[uint64]bool) {
 	ready = map[uint64]bool{}
 	commit := n.rn.BasicStatus().GetCommit()
 	n.rn.WithProgress(func(id uint64, typ raft.ProgressType, p tracker.Progress) {
@@ -152,23 +152,23 @@ func (n *node) listen() (ready map[uint64]bool) {
 	return ready
 }
 
-// reshape brings raft's membership to what the database says, one step at a time; true: a change has been proposed.
-func (n *node) reshape(pos *position) bool {
+// reconcileMembers brings raft's membership to what the database says, one step at a time; true: a change has been proposed.
+func (n *raftNode) reconcileMembers(pos *position) bool {
 	m := n.db.members.Load()
 	q, ok := n.quorum(m, pos)
-	if !ok || n.db.storeFailed() {
+	if !ok || n.db.integrity.storeFailed() {
 		return false
 	}
 	for _, v := range q.Votes {
 		s, known := pos.state.Nodes[lease.NodeID(v.Node)]
 		switch {
-		case v.Leaving && !n.takesPart(v.Copy) && m.gone(v.Copy, pos.state):
-			n.expel(m, v, known)
+		case v.Leaving && !n.inRaft(v.Copy) && m.canRemove(v.Copy, pos.state):
+			n.removeMember(m, v, known)
 		case !v.Leaving && !v.Witness && known && s.Role == lease.Learner && !s.Up && v.Ready:
 			n.append(leaseOp(lease.Command{Kind: lease.CommandRole, Node: lease.NodeID(v.Node), Role: lease.Member}))
 		}
 	}
-	cc := n.change(m, pos.state, q)
+	cc := n.nextConfChange(m, pos.state, q)
 	if cc == nil {
 		return false
 	}
@@ -179,8 +179,8 @@ func (n *node) reshape(pos *position) bool {
 	return true
 }
 
-// change gives the next change of raft's membership, if one is due and none is under way.
-func (n *node) change(m *members, state *lease.State, q Quorum) *raftpb.ConfChangeV2 {
+// nextConfChange gives the next change of raft's membership, if one is due and none is under way.
+func (n *raftNode) nextConfChange(m *members, state *lease.State, q Quorum) *raftpb.ConfChangeV2 {
 	switch {
 	case n.changing > n.db.pos.Load().index:
 		return nil
@@ -188,12 +188,12 @@ func (n *node) change(m *members, state *lease.State, q Quorum) *raftpb.ConfChan
 		return &raftpb.ConfChangeV2{Context: []byte("joined")}
 	}
 	for _, id := range n.conf.GetLearners() {
-		if p := m.find(id); p == nil || p.Leaving && m.gone(id, state) {
+		if p := m.find(id); p == nil || p.Leaving && m.canRemove(id, state) {
 			return confChange(raftpb.ConfChangeType_ConfChangeRemoveNode, id)
 		}
 	}
 	for _, p := range m.list {
-		if !p.Leaving && !n.takesPart(p.Copy) {
+		if !p.Leaving && !n.inRaft(p.Copy) {
 			return confChange(raftpb.ConfChangeType_ConfChangeAddLearnerNode, p.Copy)
 		}
 	}
@@ -207,22 +207,22 @@ func (n *node) change(m *members, state *lease.State, q Quorum) *raftpb.ConfChan
 	}
 }
 
-// takesPart says whether a copy is in raft's membership.
-func (n *node) takesPart(copyID uint64) bool {
+// inRaft says whether a copy is in raft's membership.
+func (n *raftNode) inRaft(copyID uint64) bool {
 	return slices.Contains(n.conf.GetVoters(), copyID) || slices.Contains(n.conf.GetLearners(), copyID)
 }
 
-// gone says of a leaving copy that nothing depends on it any more: its node is Down, or is another copy by now.
-func (m *members) gone(copyID uint64, state *lease.State) bool {
+// canRemove says of a leaving copy that nothing depends on it any more: its node is Down, or is another copy by now.
+func (m *members) canRemove(copyID uint64, state *lease.State) bool {
 	node := m.node(copyID)
 	s := state.Nodes[node]
-	return m.copyOf(node) != 0 || !s.Up && s.Since == 0
+	return m.replicaOf(node) != 0 || !s.Up && s.Since == 0
 }
 
-// expel removes the last of a copy that has left raft: from then on its certificate is refused.
-func (n *node) expel(m *members, v Vote, known bool) {
+// removeMember removes the last of a copy that has left raft: from then on its certificate is refused.
+func (n *raftNode) removeMember(m *members, v Vote, known bool) {
 	ops := []*pb.Op{{Kind: pb.OpKind_OP_SET_HIDDEN, Name: []byte(memberName(v.Copy))}}
-	if known && m.copyOf(lease.NodeID(v.Node)) == 0 {
+	if known && m.replicaOf(lease.NodeID(v.Node)) == 0 {
 		ops = append(ops, leaseOp(lease.Command{Kind: lease.CommandRemove, Node: lease.NodeID(v.Node)}))
 	}
 	n.append(ops...)
@@ -242,34 +242,34 @@ func confChange(typ raftpb.ConfChangeType, copies ...uint64) *raftpb.ConfChangeV
 
 // handOver moves leadership to a voter that can do more: when this node's database is damaged, when the node leaves or is not Up,
 // when it is a witness, when it is to lose its vote, or when its disk is full and the other's is not.
-func (n *node) handOver(pos *position) {
+func (n *raftNode) handOver(pos *position) {
 	m := n.db.members.Load()
 	self := m.find(n.log.id.Copy)
-	unfit, mute := self != nil && (self.Witness || self.Leaving), n.mute(self)
+	unfit, mute := self != nil && (self.Witness || self.Leaving), n.hasNoWeight(self)
 	// Not to one that has just given it away, for it may be about to stop.
 	full := n.db.space.full.Load() && n.ticks-n.since > fullTicks
-	must := unfit || n.db.storeFailed() || n.db.leaves() || n.idle(pos.state)
+	must := unfit || n.db.integrity.storeFailed() || n.db.holding.isLeaving() || n.stuckDown(pos.state)
 	if !must && !full && !mute || n.rn.BasicStatus().LeadTransferee != 0 {
 		return
 	}
 	to := n.successor(m, pos)
-	if !must && n.mute(m.find(to)) {
+	if !must && n.hasNoWeight(m.find(to)) {
 		return // that one would have to hand it over itself
 	}
-	if to != 0 && (must || mute || !n.db.space.lacks(to)) {
+	if to != 0 && (must || mute || !n.db.space.peerFull(to)) {
 		n.db.log.Info().Uint64("to", to).Msg("leadership handed over")
 		n.rn.TransferLeader(to)
 	}
 }
 
-// mute says whether the node of a copy is to have no vote.
-func (n *node) mute(p *pb.Member) bool {
-	f := n.db.facts.Load()
-	return f != nil && p != nil && f.mute[p.Node]
+// hasNoWeight says whether the node of a copy is to have no vote.
+func (n *raftNode) hasNoWeight(p *pb.Member) bool {
+	f := n.db.membership.settings.Load()
+	return f != nil && p != nil && f.noWeight[p.Node]
 }
 
 // successor is the other voter whose log has come furthest, those that are to have a vote, serving nodes and those with space first. A witness is none.
-func (n *node) successor(m *members, pos *position) (to uint64) {
+func (n *raftNode) successor(m *members, pos *position) (to uint64) {
 	if len(n.conf.GetVotersOutgoing()) > 0 {
 		return 0 // the joint change ends first
 	}
@@ -280,13 +280,13 @@ func (n *node) successor(m *members, pos *position) (to uint64) {
 			return
 		}
 		rank := p.Match << 1
-		if !n.db.space.lacks(id) {
+		if !n.db.space.peerFull(id) {
 			rank |= 1 << 61
 		}
 		if pos.state.Nodes[lease.NodeID(o.Node)].Since != 0 {
 			rank |= 1 << 62
 		}
-		if !n.mute(o) {
+		if !n.hasNoWeight(o) {
 			rank |= 1 << 63
 		}
 		if self := n.log.id.Copy; rank > best || rank == best && id-self < to-self { // among equals it goes round
@@ -298,8 +298,8 @@ func (n *node) successor(m *members, pos *position) (to uint64) {
 
 // quorumLoop is a goroutine that reads what the registry says about votes, and has the leader write there who votes. It also looks at the
 // free space, for the other nodes to know.
-func (db *DB) quorumLoop() error {
-	next := tick.New(db.pos.Load().state.Constants.Renew)
+func (ms *membership) quorumLoop() error {
+	next := tick.New(ms.db.pos.Load().state.Constants.Renew)
 	defer next.Stop()
 	type view struct {
 		index uint64
@@ -309,32 +309,32 @@ func (db *DB) quorumLoop() error {
 	var done view // nothing is left to do about it
 	var looked uint64
 	for n := 0; ; n++ {
-		if applied := db.applied(); applied != looked || n%4 == 0 { // what fills a disk that is not written to can wait
-			db.space.low(db)
+		if applied := ms.db.applied(); applied != looked || n%4 == 0 { // what fills a disk that is not written to can wait
+			ms.db.space.low(ms.db)
 			looked = applied
 		}
 		// A copy that has not received the database knows nothing yet.
-		_ = db.Local(func(tx *Tx) error {
-			now := view{tx.Index(), db.node.leader.Load() == db.copyID(), db.conf.Load()}
+		_ = ms.db.Local(func(tx *Tx) error {
+			now := view{tx.Index(), ms.db.node.leader.Load() == ms.db.copyID(), ms.db.conf.Load()}
 			if now == done {
 				return nil
 			}
-			f, err := tx.facts()
+			f, err := tx.readVoteSettings()
 			if err != nil {
 				return err
 			}
-			db.facts.Store(f)
+			ms.settings.Store(f)
 			if !now.leads {
 				done = now
 				return nil
 			}
-			ops, err := tx.voteValues(db.members.Load(), now.conf)
+			ops, err := tx.voteValues(ms.db.members.Load(), now.conf)
 			if err == nil && len(ops) > 0 {
-				db.node.post(func() { db.node.append(ops...) })
+				ms.db.node.post(func() { ms.db.node.append(ops...) })
 			}
 			constants, cerr := tx.newConstants()
 			if constants != nil {
-				db.node.post(func() { db.node.append(constants) })
+				ms.db.node.post(func() { ms.db.node.append(constants) })
 			}
 			if err = errors.Join(err, cerr); err == nil && constants == nil && len(ops) == 0 {
 				done = now
@@ -342,7 +342,7 @@ func (db *DB) quorumLoop() error {
 			return err
 		})
 		select {
-		case <-db.done:
+		case <-ms.db.done:
 			return nil
 		case <-next.C:
 		}
@@ -366,7 +366,7 @@ func (tx *Tx) voteValues(m *members, conf *raftpb.ConfState) (ops []*pb.Op, err 
 	}
 	witness := false
 	for _, p := range m.list {
-		votes := slices.Contains(deciding(conf), p.Copy)
+		votes := slices.Contains(decidingVoters(conf), p.Copy)
 		switch {
 		case p.Witness:
 			witness = witness || votes

@@ -33,7 +33,7 @@ func (w *world) mature() bool {
 			}
 		}
 		slices.Sort(have)
-		return slices.Equal(have, s.Quorum.wanted()) && db.truthful()
+		return slices.Equal(have, s.Quorum.wantedVoters()) && db.truthful()
 	}
 	return false
 }
@@ -110,7 +110,7 @@ func (w *world) pair() (a, b, witness *DB) {
 	a = w.form()
 	b = w.join(a, "NODE2", false)
 	w.ready(b)
-	id, err := w.admit(a, newcomer{FormOptions: FormOptions{Node: "W"}, witness: true})
+	id, err := w.admit(a, joiningNode{FormOptions: FormOptions{Node: "W"}, witness: true})
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -185,7 +185,7 @@ func TestPairSurvives(t *testing.T) {
 			}
 			for id, db := range w.all() {
 				if db.Witness() {
-					if db.State() != StateReadOnly || db.serves() {
+					if db.State() != StateReadOnly || db.holding.isServing() {
 						t.Error("the witness serves")
 					}
 				} else if err := w.writes(db, 5*time.Second); err != nil {
@@ -196,7 +196,7 @@ func TestPairSurvives(t *testing.T) {
 			w.until("all there", func() bool {
 				up := 0
 				for _, db := range w.all() {
-					if db.serves() {
+					if db.holding.isServing() {
 						up++
 					}
 				}
@@ -267,7 +267,7 @@ func TestWitness(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
 		a, b, witness := w.pair()
-		for _, n := range []newcomer{
+		for _, n := range []joiningNode{
 			{FormOptions: FormOptions{Node: "X"}, witness: true},
 			{FormOptions: FormOptions{Node: "node2"}, witness: true, replace: true},
 			{FormOptions: FormOptions{Node: "clus1"}, witness: true, replace: true},
@@ -279,7 +279,7 @@ func TestWitness(t *testing.T) {
 			}
 		}
 		w.crash(witness.copyID())
-		id, err := w.admit(b, newcomer{FormOptions: FormOptions{Node: "W2"}, witness: true, replace: true})
+		id, err := w.admit(b, joiningNode{FormOptions: FormOptions{Node: "W2"}, witness: true, replace: true})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -347,13 +347,13 @@ func TestPatiently(t *testing.T) {
 			return err
 		}
 		w.isolate(1, true)
-		w.until("a is without a lease", func() bool { return !a.serves() })
+		w.until("a is without a lease", func() bool { return !a.holding.isServing() })
 		time.AfterFunc(2*time.Second, func() { w.isolate(1, false) })
 		if err := create(); err != nil {
 			t.Errorf("after a moment: %v", err)
 		}
 		w.isolate(1, true)
-		w.until("a is without a lease again", func() bool { return !a.serves() })
+		w.until("a is without a lease again", func() bool { return !a.holding.isServing() })
 		if err := create(); !errors.Is(err, ErrNotReady) {
 			t.Errorf("cut off: %v", err)
 		}
@@ -404,7 +404,7 @@ func TestHalfLost(t *testing.T) {
 		w.set(a, "n", 1)
 		w.crash(2)
 		w.crash(3)
-		w.until("a is without a lease", func() bool { return !a.serves() })
+		w.until("a is without a lease", func() bool { return !a.holding.isServing() })
 		if err := a.View(context.Background(), func(*Tx) error { return nil }); !errors.Is(err, ErrNotReady) {
 			t.Errorf("read without a quorum: %v", err)
 		}

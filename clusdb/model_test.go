@@ -118,7 +118,7 @@ var (
 	genPath  = rapid.Custom(func(t *rapid.T) string { return strings.Join(rapid.SliceOfN(genName, 1, 3).Draw(t, "names"), `\`) })
 	genValue = rapid.SampledFrom([]string{"", "x", "X", "y", "Long name", "z"})
 	genData  = rapid.Custom(func(t *rapid.T) []byte {
-		n := rapid.SampledFrom([]int{0, 1, 2, 3, 4, 5, 8, 16, 60, 100, 255, 1000, 4096, headData, headData + 1}).Draw(t, "size")
+		n := rapid.SampledFrom([]int{0, 1, 2, 3, 4, 5, 8, 16, 60, 100, 255, 1000, 4096, headDataSize, headDataSize + 1}).Draw(t, "size")
 		return bytes.Repeat([]byte{rapid.Byte().Draw(t, "octet")}, n)
 	})
 )

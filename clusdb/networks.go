@@ -305,7 +305,7 @@ func (s *netSync) write(c claim) error {
 	i := c.iface
 	if i == nil {
 		i = &ifaceRecord{id: newGUID(), node: s.node, used: true, name: s.interfaceName(c.adapter)}
-		err := s.tx.object(KeyNetworkInterfaces, i.id, ValName, i.name, ValDescription, "", ValNode, strconv.Itoa(int(s.node)), ValAdapterID, newGUID())
+		err := s.tx.createObject(KeyNetworkInterfaces, i.id, ValName, i.name, ValDescription, "", ValNode, strconv.Itoa(int(s.node)), ValAdapterID, newGUID())
 		if err == nil {
 			i.key, err = s.tx.OpenKey(Root, KeyNetworkInterfaces+`\`+i.id)
 		}
@@ -365,7 +365,7 @@ func (s *netSync) newNetwork(c claim) (*netRecord, error) {
 		return nil, err
 	}
 	if was == nil {
-		was = &goneNetwork{ID: newGUID(), Role: RoleInternalAndClient, Auto: true}
+		was = &removedNetwork{ID: newGUID(), Role: RoleInternalAndClient, Auto: true}
 		if out := slices.ContainsFunc(s.claims, func(o claim) bool { return o.adapter.Gateway }); out && !c.adapter.Gateway {
 			was.Role = RoleInternal
 		}
@@ -388,7 +388,7 @@ func (s *netSync) newNetwork(c claim) (*netRecord, error) {
 	if c.subnet.Addr().Is4() {
 		address, mask = c.subnet.Addr().String(), net.IP(net.CIDRMask(c.subnet.Bits(), 32)).String()
 	}
-	err = s.tx.object(KeyNetworks, n.id,
+	err = s.tx.createObject(KeyNetworks, n.id,
 		ValName, n.name, ValDescription, was.Description, ValRole, n.role, ValMetric, n.metric,
 		ValAddress, address, ValAddressMask, mask, ValPriority, uint32(len(s.networks)+1),
 		ValIPv4Addresses, nets[0], ValIPv4PrefixLengths, bits[0], ValIPv6Addresses, nets[1], ValIPv6PrefixLengths, bits[1])
@@ -458,7 +458,7 @@ func (s *netSync) set(key KeyID, values ...any) error {
 		if err == nil && bytes.Equal(old.Data, want) {
 			continue
 		}
-		if err := s.tx.set(key, name, values[i+1]); err != nil {
+		if err := s.tx.setTyped(key, name, values[i+1]); err != nil {
 			return err
 		}
 		s.changed = true

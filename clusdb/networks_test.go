@@ -126,11 +126,11 @@ func makeKeys(tx *Tx) error {
 
 func ageGone(tx *Tx) error {
 	s := netSync{tx: tx}
-	list, err := s.gone()
+	list, err := s.removedNetworks()
 	for i := range list {
-		list[i].Since = list[i].Since.Add(-maxAway)
+		list[i].Since = list[i].Since.Add(-removedNetworkRetention)
 	}
-	return errors.Join(err, s.setGone(list))
+	return errors.Join(err, s.setRemovedNetworks(list))
 }
 
 func networkTable(t *testing.T, db *DB) string {

@@ -27,39 +27,36 @@ type DB struct {
 	internals
 	log   zerolog.Logger
 	lock  *os.File
-	node  *node
+	node  *raftNode
 	tree  atomic.Pointer[store] // nil while it is being replaced
 	calls calls
 	space space
 	feed  feed
 
-	listings  listings
-	integrity integrity
+	listings listings
 
-	stable      progress    // every node that may answer has applied the entries up to here, and this one has
-	heard       progress    // what leaders say of that
-	here        progress    // this node has, and shows them to WatchCommitted
-	alone       atomic.Bool // raft has no other member, and never had one since this run began
-	pos         atomic.Pointer[position]
-	members     atomic.Pointer[members]
-	versions    sync.Map // of commands: what copies say that they know, by raft id, since this node leads
-	leading     leading
-	holding     holding
-	incarnation atomic.Uint64 // of this run of the node; 0: Joining
-	ordinal     atomic.Uint64 // of the incarnation
-	lastKey     atomic.Uint64 // counts the keys of the incarnation
-	ready       chan struct{} // closed when this node may serve for the first time
-	receiving   sync.Mutex    // one snapshot at a time
-	telling     sync.Mutex    // the transport of the members
-	link        *link         // nil without Options.Listen
-	id          *pb.LogID     // whose copy this is
-	conf        atomic.Pointer[raftpb.ConfState]
-	single      atomic.Uint64                                  // entries up to here may be committed by a single vote
-	facts       atomic.Pointer[facts]                          // what the registry says about votes; nil: nothing yet
-	snapshots   chan bool                                      // to the snapshot goroutine; false only waits until it is idle
-	wanted      atomic.Bool                                    // raft asked for a newer snapshot
-	checked     atomic.Uint64                                  // index of the snapshot that checkSnapshot has read
-	listener    atomic.Pointer[func(node uint32, data []byte)] // of OnTold
+	// The parts. Each has a pointer back to the DB.
+	holding     leaseHolder
+	leading     leaseLeader
+	membership  membership
+	snapshotter snapshotter
+	integrity   storeMonitor
+
+	stable         progress    // every node that may answer has applied the entries up to here, and this one has
+	reportedStable progress    // what leaders say of that
+	appliedHere    progress    // this node has, and shows them to WatchCommitted
+	alone          atomic.Bool // raft has no other member, and never had one since this run began
+	pos            atomic.Pointer[position]
+	members        atomic.Pointer[members]
+	incarnation    atomic.Uint64 // of this run of the node; 0: Joining
+	ordinal        atomic.Uint64 // of the incarnation
+	lastKey        atomic.Uint64 // counts the keys of the incarnation
+	ready          chan struct{} // closed when this node may serve for the first time
+	link           *link         // nil without Options.Listen
+	id             *pb.LogID     // whose copy this is
+	conf           atomic.Pointer[raftpb.ConfState]
+	single         atomic.Uint64                                  // entries up to here may be committed by a single vote
+	listener       atomic.Pointer[func(node uint32, data []byte)] // of OnTold
 
 	stopOnce  sync.Once
 	ctx       context.Context // of what runs for other copies; ends with done
@@ -80,7 +77,7 @@ func Open(o Options) (*DB, error) {
 	if o.Listen != nil {
 		return openLinked(o)
 	}
-	return open(o, standard())
+	return open(o, defaultInternals())
 }
 
 // internals are what tests set otherwise.
@@ -95,7 +92,7 @@ type internals struct {
 	free         func(dir string) (int64, error)
 }
 
-func standard() internals {
+func defaultInternals() internals {
 	return internals{
 		hook: func(string) {}, logLimit: snapshotBytes, logEntries: snapshotEntries, logMemory: logMemory, version: commandVersion,
 		closeWait: closeWait, dormantAfter: dormantAfter, free: freeSpace,
@@ -121,23 +118,30 @@ func open(o Options, in internals) (*DB, error) {
 	}
 	db := &DB{
 		o: o, internals: in, log: o.Logger, lock: lock,
-		ready: make(chan struct{}), done: make(chan struct{}), snapshots: make(chan bool),
+		ready: make(chan struct{}), done: make(chan struct{}),
 	}
 	db.ctx, db.cancel = context.WithCancel(context.Background())
+	db.linkParts()
+	db.snapshotter.snapshots = make(chan bool)
 	db.integrity.init()
 	db.leading.rounds = make(chan lease.Confirmed, 1)
 	db.holding.poke, db.holding.next, db.holding.boot = make(chan struct{}, 1), time.NewTimer(time.Hour), newBoot()
 	if o.Former != nil {
-		db.holding.boot, db.holding.waits = o.Former.Boot, true
+		db.holding.boot, db.holding.awaitsSucceed = o.Former.Boot, true
 	}
 	db.holding.poke <- struct{}{}
 	if pid != "" {
 		db.log.Warn().Str("process", pid).Msg("the last process that had the database open did not close it")
 	}
 	if err := db.start(); err != nil {
-		return nil, errors.Join(err, leaveLock(lock, pid))
+		return nil, errors.Join(err, unlockDir(lock, pid))
 	}
 	return db, nil
+}
+
+// linkParts sets the pointers from the parts back to the DB.
+func (db *DB) linkParts() {
+	db.holding.db, db.leading.db, db.membership.db, db.snapshotter.db, db.integrity.db = db, db, db, db, db
 }
 
 // lockDir makes this process the only one that has the directory open. The lock
@@ -165,8 +169,8 @@ func lockDir(dir string) (f *os.File, pid string, err error) {
 	return f, pid, nil
 }
 
-// leaveLock unlocks, and leaves the process id for the next to see.
-func leaveLock(f *os.File, pid string) error {
+// unlockDir unlocks, and leaves the process id for the next to see.
+func unlockDir(f *os.File, pid string) error {
 	err := f.Truncate(0)
 	if pid != "" && err == nil {
 		_, err = f.WriteAt([]byte(pid+"\n"), 0)
@@ -177,7 +181,7 @@ func leaveLock(f *os.File, pid string) error {
 
 // start reads log and tree and starts the goroutines.
 func (db *DB) start() error {
-	if err := sweep(db.o.Dir); err != nil {
+	if err := removeLeftovers(db.o.Dir); err != nil {
 		return err
 	}
 	if err := db.space.check(db); err != nil {
@@ -191,7 +195,7 @@ func (db *DB) start() error {
 	if cut != "" {
 		db.log.Warn().Msg(cut)
 	}
-	log, err := openLog(dir, marks)
+	log, err := openWAL(dir, marks)
 	if err != nil {
 		return err
 	}
@@ -213,11 +217,11 @@ func (db *DB) start() error {
 	db.run("raft", db.node.run)
 	db.run("log", db.node.logLoop)
 	db.run("apply", func() error { return db.applyLoop(a) })
-	db.run("snapshot", db.snapshotLoop)
-	db.run("store report", db.reportLoop)
-	db.run("lease", db.renewLoop)
-	db.run("announce", db.announce)
-	db.run("quorum", db.quorumLoop)
+	db.run("snapshot", db.snapshotter.snapshotLoop)
+	db.run("store report", db.integrity.reportLoop)
+	db.run("lease", db.holding.renewLoop)
+	db.run("announce", db.membership.announceLoop)
+	db.run("quorum", db.membership.quorumLoop)
 	return nil
 }
 
@@ -251,12 +255,12 @@ func (db *DB) openTree(log *raftLog) (*applier, error) {
 	}
 	db.setConf(conf, 0)
 	db.feed.restart(mark.Index)
-	db.here.advance(mark.Index)
+	db.appliedHere.advance(mark.Index)
 	members, err := readMembers(rev)
 	if err != nil {
 		return nil, err
 	}
-	db.setMembers(members)
+	db.membership.setMembers(members)
 	if db.alone.Store(log.alone(mark.Index)); db.alone.Load() {
 		db.stable.advance(mark.Index)
 	}
@@ -295,7 +299,7 @@ func (db *DB) stop(err error) {
 // again does nothing.
 func (db *DB) Close() error {
 	if db.ctx.Err() == nil {
-		db.settle()
+		db.holding.leaveCleanly()
 	}
 	return db.halt()
 }
@@ -317,14 +321,14 @@ func (db *DB) halt() error {
 func (db *DB) closeFiles() error {
 	var err error
 	if s := db.tree.Load(); s != nil {
-		db.readersGone(s)
+		db.awaitReaders(s)
 		err = s.close(db.closeWait)
 	}
-	return errors.Join(err, db.node.log.wal.Close(), leaveLock(db.lock, ""))
+	return errors.Join(err, db.node.log.wal.Close(), unlockDir(db.lock, ""))
 }
 
-// readersGone waits for the readers of a store that nobody begins to read any more.
-func (db *DB) readersGone(s *store) {
+// awaitReaders waits for the readers of a store that nobody begins to read any more.
+func (db *DB) awaitReaders(s *store) {
 	for !s.idle() {
 		time.Sleep(time.Millisecond)
 	}

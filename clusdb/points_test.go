@@ -92,10 +92,10 @@ func crashAt(w *world, point string, victim uint64) {
 	}
 	w.crash(victim)
 	survivor := w.node(victim%3 + 1)
-	w.until("the others go on", survivor.serves)
+	w.until("the others go on", survivor.holding.isServing)
 	w.set(survivor, "other", 1)
 	w.open(victim)
-	w.until("the node is back", w.node(victim).serves)
+	w.until("the node is back", w.node(victim).holding.isServing)
 	w.equal()
 	for i := range n {
 		if v := w.get(w.node(victim), fmt.Sprint("n", i)); v != i {
@@ -125,7 +125,7 @@ func TestDamagedNodeRejoins(t *testing.T) {
 		if err := os.WriteFile(logs[0], data, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if db, err := open(Options{Dir: w.home(3), Reserve: 1, Logger: w.log}, standard()); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), logDir) {
+		if db, err := open(Options{Dir: w.home(3), Reserve: 1, Logger: w.log}, defaultInternals()); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), logDir) {
 			t.Fatalf("the damage is not found: %v, %v", db, err)
 		}
 		w.until("node 3 is down", func() bool { n := a.pos.Load().state.Nodes[3]; return !n.Up && n.Since == 0 })
@@ -161,8 +161,8 @@ func TestCallMeetsSnapshot(t *testing.T) {
 		}
 		before := c.applied()
 		w.isolate(3, false)
-		w.until("the node is back", c.serves)
-		if c.node.log.marked() <= before {
+		w.until("the node is back", c.holding.isServing)
+		if c.node.log.snapshotIndex() <= before {
 			t.Error("it got no snapshot")
 		}
 		if err := <-said; !errors.Is(err, ErrOutcomeUnknown) && !errors.Is(err, ErrNotReady) {
@@ -329,7 +329,7 @@ func TestOwnChanges(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, e := range events {
-			if e.Who.nobody() {
+			if e.Who.isAnonymous() {
 				t.Errorf("%+v", e)
 			}
 		}
@@ -340,7 +340,7 @@ func TestOwnChanges(t *testing.T) {
 // program stops at as little as can be.
 func TestNeeds(t *testing.T) {
 	t.Parallel()
-	value, alice := &pb.Op{Kind: pb.OpKind_OP_SET_VALUE, Key: 1}, Who{User: "alice"}.pb()
+	value, alice := &pb.Op{Kind: pb.OpKind_OP_SET_VALUE, Key: 1}, Who{User: "alice"}.encode()
 	for _, c := range []struct {
 		name        string
 		who         *pb.Who
@@ -354,7 +354,7 @@ func TestNeeds(t *testing.T) {
 		{"a lease command", nil, &pb.Op{Kind: pb.OpKind_OP_LEASE}, commandVersion, 1},
 		{"a plan", nil, &pb.Op{Kind: pb.OpKind_OP_SET_VOLATILE}, commandVersion, 2},
 	} {
-		if got := needs(&pb.Command{Who: c.who, Ops: []*pb.Op{c.op}}, c.known); got != c.want {
+		if got := requiredVersion(&pb.Command{Who: c.who, Ops: []*pb.Op{c.op}}, c.known); got != c.want {
 			t.Errorf("%s: version %d, want %d", c.name, got, c.want)
 		}
 	}
@@ -379,7 +379,7 @@ func TestRetry(t *testing.T) {
 			}
 			wg.Wait()
 			lose(0)
-			w.until("copies 1 and 2 serve", func() bool { return a.serves() && b.serves() })
+			w.until("copies 1 and 2 serve", func() bool { return a.holding.isServing() && b.holding.isServing() })
 			twice = repetitions(t, a) + repetitions(t, b)
 		}
 		if v := w.get(b, "n"); v != uint32(40*rounds) {

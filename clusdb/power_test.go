@@ -271,10 +271,10 @@ func TestTreeGap(t *testing.T) {
 	dir := formed(t)
 	db := opened(t, dir)
 	update(t, db, func(tx *Tx) error { return tx.SetString(Root, "before", "1") })
-	if err := db.snapshot(); err != nil {
+	if err := db.snapshotter.snapshot(); err != nil {
 		t.Fatal(err)
 	}
-	from := db.node.log.marked()
+	from := db.node.log.snapshotIndex()
 	for i := range 5 {
 		update(t, db, func(tx *Tx) error { return tx.SetString(Root, fmt.Sprint("after", i), "1") })
 	}

@@ -8,14 +8,14 @@ import "go.etcd.io/raft/v3/raftpb"
 // any member is not enough, for that one may be of the old epoch too.
 
 // tick lets time pass for raft, which makes a follower campaign.
-func (n *node) tick() {
+func (n *raftNode) tick() {
 	if !n.prevented {
 		n.rn.Tick()
 	}
 }
 
 // abstains says of a message that it asks for a vote which this node does not give.
-func (n *node) abstains(m *raftpb.Message) bool {
+func (n *raftNode) abstains(m *raftpb.Message) bool {
 	t := m.GetType()
 	return n.prevented && (t == raftpb.MessageType_MsgVote || t == raftpb.MessageType_MsgPreVote)
 }

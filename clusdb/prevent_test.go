@@ -48,7 +48,10 @@ func TestPreventQuorum(t *testing.T) {
 				w.mu.Unlock()
 				w.until("they join", func() bool {
 					w.reap()
-					return !slices.ContainsFunc(others, func(id uint64) bool { db := w.node(id); return db == nil || db.Epoch() != c.Epoch() || !db.serves() })
+					return !slices.ContainsFunc(others, func(id uint64) bool {
+						db := w.node(id)
+						return db == nil || db.Epoch() != c.Epoch() || !db.holding.isServing()
+					})
 				})
 				for _, id := range others {
 					if s, err := w.node(id).Status(); err != nil || s.Prevented || w.get(w.node(id), "n") != 3 {

@@ -13,12 +13,12 @@ import (
 
 // call is a command whose outcome somebody waits for.
 type call struct {
-	id        requestID
-	data      []byte
-	forwarded bool // of another node: nobody here waits
-	vital     bool // may use the reserve of space; its caller does not wait for the other nodes
-	result    chan answer
-	outcome   outcome // of a call in calls.done
+	id         requestID
+	data       []byte
+	forwarded  bool // of another node: nobody here waits
+	useReserve bool // may use the reserve of space; its caller does not wait for the other nodes
+	result     chan answer
+	outcome    outcome // of a call in calls.done
 
 	// of the raft goroutine
 	sent bool   // perhaps in a log already
@@ -43,8 +43,8 @@ type calls struct {
 
 func (cs *calls) init() { cs.open, cs.next, cs.floor = make(map[uint64]*call), 1, 1 }
 
-// upTo is the number of the next command.
-func (cs *calls) upTo() uint64 {
+// nextNumber is the number of the next command.
+func (cs *calls) nextNumber() uint64 {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	return cs.next
@@ -114,7 +114,7 @@ func (cs *calls) applied(outcomes []outcome, stable *progress) {
 	for _, o := range outcomes {
 		switch k := cs.find(o); {
 		case k == nil:
-		case k.vital || o.result.Code != pb.Code_CODE_OK || o.index <= upTo:
+		case k.useReserve || o.result.Code != pb.Code_CODE_OK || o.index <= upTo:
 			cs.close(k, answer{outcome: o})
 		default:
 			k.outcome = o
@@ -137,9 +137,9 @@ func (cs *calls) complete(upTo uint64) {
 	})
 }
 
-// barred answers the calls of an incarnation whose commands have no effect any more. Unless some that went before were
+// failIncarnation answers the calls of an incarnation whose commands have no effect any more. Unless some that went before were
 // passed over, by a snapshot, none of them had one.
-func (cs *calls) barred(incarnation uint64, err error) {
+func (cs *calls) failIncarnation(incarnation uint64, err error) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for _, k := range cs.open {
@@ -149,8 +149,8 @@ func (cs *calls) barred(incarnation uint64, err error) {
 	}
 }
 
-// missed answers calls from the sessions of a snapshot, which may have passed over their entries.
-func (cs *calls) missed(sessions map[uint64]*session) {
+// resolveFromSnapshot answers calls from the sessions of a snapshot, which may have passed over their entries.
+func (cs *calls) resolveFromSnapshot(sessions map[uint64]*session) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for _, k := range cs.open {
@@ -159,7 +159,7 @@ func (cs *calls) missed(sessions map[uint64]*session) {
 			cs.close(k, answer{err: ErrOutcomeUnknown})
 			continue
 		}
-		if d := s.done[k.id.number]; d != nil {
+		if d := s.outcomes[k.id.number]; d != nil {
 			cs.close(k, answer{outcome: outcome{k.id, d.Index, d.Result}})
 		}
 	}
@@ -209,7 +209,7 @@ func (cs *calls) abort() {
 // prepare makes the call for a command, which is not needed any more then. propose follows.
 func (db *DB) prepare(c *pb.Command) (*call, error) {
 	known := db.members.Load().version
-	if c.Version = needs(c, known); c.Version > known {
+	if c.Version = requiredVersion(c, known); c.Version > known {
 		return nil, ErrOldNodes
 	}
 	k, err := db.calls.start(c)
@@ -238,15 +238,15 @@ func (db *DB) propose(ctx context.Context, k *call) (outcome, error) {
 	}
 }
 
-// forwarded takes a command from another node, as the leader. Its outcome travels in the log.
-func (db *DB) forwarded(command []byte) {
+// onForwarded takes a command from another node, as the leader. Its outcome travels in the log.
+func (db *DB) onForwarded(command []byte) {
 	c, err := decodeCommand(command)
 	if err != nil {
 		db.log.Warn().Err(err).Msg("command of another node not taken")
 		return
 	}
 	select {
-	case db.node.prop <- &call{data: command, forwarded: true, vital: whoOf(c.Who).nobody()}:
+	case db.node.prop <- &call{data: command, forwarded: true, useReserve: decodeWho(c.Who).isAnonymous()}:
 	case <-db.done:
 	}
 }

@@ -74,24 +74,24 @@ func (q Quorum) SurvivesDown(node uint32) bool {
 func (q Quorum) SurvivesEvict(node uint32) bool {
 	votes, cast := q.count(none, isNode(node))
 	_, leaders := q.count(none, func(v Vote) bool { return v.Witness || v.Node == node })
-	return (cast > votes/2 || votes == 0) && (leaders > 0 || q.hasHeir(node))
+	return (cast > votes/2 || votes == 0) && (leaders > 0 || q.hasOtherCandidate(node))
 }
 
-// hasHeir says whether another node than this one is up that may have a vote.
-func (q Quorum) hasHeir(node uint32) bool {
+// hasOtherCandidate says whether another node than this one is up that may have a vote.
+func (q Quorum) hasOtherCandidate(node uint32) bool {
 	return slices.ContainsFunc(q.Votes, func(v Vote) bool { return v.Node != node && !v.Witness && v.Up && v.Weight && !v.Leaving })
 }
 
-// spares says whether a majority is left without one copy.
-func (q Quorum) spares(v Vote) bool {
+// survivesWithout says whether a majority is left without one copy.
+func (q Quorum) survivesWithout(v Vote) bool {
 	votes, cast := q.count(none, func(o Vote) bool { return o.Copy == v.Copy })
 	return cast > votes/2
 }
 
-// wanted gives the copies that should have a vote, in order. Dynamic votes are those of the nodes that are up; an even number of them
+// wantedVoters gives the copies that should have a vote, in order. Dynamic votes are those of the nodes that are up; an even number of them
 // is made odd by the witness or, without one, by taking one vote away. The leader keeps its vote, and nobody's changes
 // without need. When nobody could vote, all stays as it is.
-func (q Quorum) wanted() []uint64 {
+func (q Quorum) wantedVoters() []uint64 {
 	var nodes, witness []Vote
 	for _, v := range q.Votes {
 		switch {
@@ -136,7 +136,7 @@ func compareBool(a, b bool) int {
 // each step a majority is there if it was before. Those that come do so together, when all of them are there: with two votes instead of one the
 // cluster would need both. The leader's own vote does not change: it hands over first.
 func (q Quorum) nextVotes() (copies []uint64, votes bool) {
-	want := q.wanted()
+	want := q.wantedVoters()
 	wanted := func(v Vote) bool { return slices.Contains(want, v.Copy) }
 	silent := slices.ContainsFunc(q.Votes, func(v Vote) bool { return !v.Votes && !v.Live && wanted(v) })
 	for _, step := range []struct {
@@ -145,8 +145,8 @@ func (q Quorum) nextVotes() (copies []uint64, votes bool) {
 	}{
 		{false, func(v Vote) bool { return v.Votes && !v.Up && !v.Live && !v.Leads && !wanted(v) }},
 		{true, func(v Vote) bool { return !v.Votes && !silent && wanted(v) }},
-		{false, func(v Vote) bool { return v.Votes && v.Leaving && !v.Leads && q.spares(v) }},
-		{false, func(v Vote) bool { return v.Votes && !v.Leads && !wanted(v) && q.spares(v) }},
+		{false, func(v Vote) bool { return v.Votes && v.Leaving && !v.Leads && q.survivesWithout(v) }},
+		{false, func(v Vote) bool { return v.Votes && !v.Leads && !wanted(v) && q.survivesWithout(v) }},
 	} {
 		for _, v := range q.Votes {
 			if step.due(v) && (step.votes || copies == nil) {

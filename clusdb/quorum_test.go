@@ -46,7 +46,7 @@ func TestWantedVotes(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		q := drawQuorum(t)
-		want := q.wanted()
+		want := q.wantedVoters()
 		if len(want) == 0 {
 			t.Fatal("nobody votes")
 		}
@@ -75,7 +75,7 @@ func TestWantedVotes(t *testing.T) {
 				}
 			}
 		}
-		if again := q.wanted(); q.Dynamic && len(want) >= 3 && !slices.Equal(again, want) {
+		if again := q.wantedVoters(); q.Dynamic && len(want) >= 3 && !slices.Equal(again, want) {
 			t.Fatalf("wants %v, and having that %v", want, again)
 		}
 	})
@@ -112,7 +112,7 @@ func TestVoteSteps(t *testing.T) {
 				have = append(have, v.Copy)
 			}
 		}
-		want := slices.DeleteFunc(q.wanted(), func(id uint64) bool { return q.find(id).Leads })
+		want := slices.DeleteFunc(q.wantedVoters(), func(id uint64) bool { return q.find(id).Leads })
 		if slices.ContainsFunc(q.Votes, func(v Vote) bool { return v.Up != v.Live }) {
 			return // waits until it is known who is there
 		}

@@ -33,14 +33,14 @@ type raftLog struct {
 	hard *raftpb.HardState
 	conf *raftpb.ConfState // at the applied index, for InitialState
 
-	mu    sync.Mutex               // protects the following
-	have  *raftpb.ConfState        // newest membership
-	snap  *raftpb.SnapshotMetadata // the mark: snapshot file that the log begins at
-	bad   uint64                   // index of a snapshot file that is damaged
-	want  func()                   // asks for a newer snapshot
-	since int                      // octets of entries since the mark
-	inMem int                      // octets of entries in memory, about
-	old   uint64                   // index of the last entry when rest was called last
+	mu              sync.Mutex               // protects the following
+	latestConf      *raftpb.ConfState        // newest membership
+	snap            *raftpb.SnapshotMetadata // the mark: snapshot file that the log begins at
+	bad             uint64                   // index of a snapshot file that is damaged
+	requestSnapshot func()                   // asks for a newer snapshot
+	since           int                      // octets of entries since the mark
+	inMem           int                      // octets of entries in memory, about
+	old             uint64                   // index of the last entry when rest was called last
 }
 
 // logMemory bounds the entries in memory; they are cut down to half of it. A follower that is further behind gets a snapshot.
@@ -84,14 +84,14 @@ func markOf(m *raftpb.SnapshotMetadata) *walpb.Snapshot {
 	return &walpb.Snapshot{Index: m.Index, Term: m.Term, ConfState: m.ConfState}
 }
 
-// openLog reads the log from the newest of its marks, which scanLog has found.
-func openLog(dir string, marks []*walpb.Snapshot) (*raftLog, error) {
+// openWAL reads the log from the newest of its marks, which scanLog has found.
+func openWAL(dir string, marks []*walpb.Snapshot) (*raftLog, error) {
 	setSegmentSize()
 	if len(marks) == 0 {
 		return nil, fmt.Errorf("%w: log %s has no snapshot mark: the database was not completely made; remove it and make it again", ErrDamaged, dir)
 	}
 	mark := marks[len(marks)-1]
-	w, err := unlocked(func() (*wal.WAL, error) { return wal.Open(zap.NewNop(), dir, mark) })
+	w, err := retryLocked(func() (*wal.WAL, error) { return wal.Open(zap.NewNop(), dir, mark) })
 	if err != nil {
 		return nil, logDamaged(dir, err)
 	}
@@ -113,13 +113,13 @@ func openLog(dir string, marks []*walpb.Snapshot) (*raftLog, error) {
 	if err := l.Append(ents); err != nil {
 		return nil, errors.Join(err, w.Close())
 	}
-	l.since = octets(ents...)
+	l.since = entriesSize(ents...)
 	l.inMem = l.since
 	return l, nil
 }
 
-// octets is what entries take in the log and in memory, about.
-func octets(ents ...*raftpb.Entry) (n int) {
+// entriesSize is what entries take in the log and in memory, about.
+func entriesSize(ents ...*raftpb.Entry) (n int) {
 	for _, e := range ents {
 		n += len(e.Data) + 32
 	}
@@ -131,7 +131,7 @@ func logDamaged(dir string, err error) error {
 	switch {
 	case errors.Is(err, syscall.EIO):
 		return fmt.Errorf("log %s cannot be read now: %w; if it stays so, the disk is at fault: repair or replace it", dir, err)
-	case unreadable(err):
+	case isTransient(err):
 		return fmt.Errorf("log %s cannot be read now: %w", dir, err)
 	}
 	return fmt.Errorf("%w: log %s: %w; acknowledged changes may be lost", ErrDamaged, dir, err)
@@ -150,7 +150,7 @@ func (l *raftLog) start(m *pb.Mark, conf *raftpb.ConfState) error {
 	if l.hard.GetCommit() < m.Index {
 		l.hard = &raftpb.HardState{Term: new(max(l.hard.GetTerm(), m.Term)), Vote: l.hard.Vote, Commit: new(m.Index)}
 	}
-	l.conf, l.have = conf, conf
+	l.conf, l.latestConf = conf, conf
 	return l.SetHardState(l.hard)
 }
 
@@ -169,15 +169,15 @@ func (l *raftLog) Snapshot() (*raftpb.Snapshot, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	// A copy takes no snapshot that does not know it, nor a damaged one.
-	if l.snap.GetIndex()+1 < first || !covers(l.snap.GetConfState(), l.have) || l.snap.GetIndex() == l.bad {
-		l.want()
+	if l.snap.GetIndex()+1 < first || !covers(l.snap.GetConfState(), l.latestConf) || l.snap.GetIndex() == l.bad {
+		l.requestSnapshot()
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
 	return &raftpb.Snapshot{Metadata: proto.Clone(l.snap).(*raftpb.SnapshotMetadata)}, nil
 }
 
-// spoilt says that the snapshot file at index is damaged: raft gets a newer one.
-func (l *raftLog) spoilt(index uint64) {
+// markSnapshotDamaged says that the snapshot file at index is damaged: raft gets a newer one.
+func (l *raftLog) markSnapshotDamaged(index uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.bad = index
@@ -203,11 +203,11 @@ func (l *raftLog) last() uint64 {
 	return i
 }
 
-// member notes the newest membership.
-func (l *raftLog) member(conf *raftpb.ConfState) {
+// setMembership notes the newest membership.
+func (l *raftLog) setMembership(conf *raftpb.ConfState) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.have = conf
+	l.latestConf = conf
 }
 
 // covers says whether all members of b are in a.
@@ -228,25 +228,25 @@ func (l *raftLog) persist(ents []*raftpb.Entry) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.since += octets(ents...)
+	l.since += entriesSize(ents...)
 	return nil
 }
 
-// keep adds saved entries to those in memory, from which raft reads.
-func (l *raftLog) keep(ents []*raftpb.Entry) error {
+// addToMemory adds saved entries to those in memory, from which raft reads.
+func (l *raftLog) addToMemory(ents []*raftpb.Entry) error {
 	if err := l.Append(ents); err != nil {
 		return err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.inMem += octets(ents...)
+	l.inMem += entriesSize(ents...)
 	return nil
 }
 
-// mark notes in the log that the snapshot file at m is durable. Recovery begins there from now on, but only once the commit index that covers
+// recordSnapshot notes in the log that the snapshot file at m is durable. Recovery begins there from now on, but only once the commit index that covers
 // the mark is there too. That goes behind it: the entries up to a received snapshot are not in the log, and raft takes no commit index beyond its end.
-func (l *raftLog) mark(m *raftpb.SnapshotMetadata) error {
-	if m.GetIndex() <= l.marked() {
+func (l *raftLog) recordSnapshot(m *raftpb.SnapshotMetadata) error {
+	if m.GetIndex() <= l.snapshotIndex() {
 		return nil // a received snapshot overtook it
 	}
 	if l.hard.GetCommit() < m.GetIndex() {
@@ -268,24 +268,24 @@ func (l *raftLog) mark(m *raftpb.SnapshotMetadata) error {
 	return nil
 }
 
-func (l *raftLog) marked() uint64 {
+func (l *raftLog) snapshotIndex() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.snap.GetIndex()
 }
 
-// grown is the size of the log since the mark.
-func (l *raftLog) grown() int {
+// bytesSinceSnapshot is the size of the log since the mark.
+func (l *raftLog) bytesSinceSnapshot() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.since
 }
 
-// entries counts those since the mark, which the next start reads.
-func (l *raftLog) entries() int { return int(l.last() - min(l.last(), l.marked())) }
+// entriesSinceSnapshot counts those since the mark, which the next start reads.
+func (l *raftLog) entriesSinceSnapshot() int { return int(l.last() - min(l.last(), l.snapshotIndex())) }
 
-// size is what the entries in memory take, about.
-func (l *raftLog) size() int {
+// memorySize is what the entries in memory take, about.
+func (l *raftLog) memorySize() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.inMem
@@ -293,7 +293,7 @@ func (l *raftLog) size() int {
 
 // truncate removes the segments that hold only entries up to the mark.
 func (l *raftLog) truncate() error {
-	index := l.marked()
+	index := l.snapshotIndex()
 	if err := l.wal.ReleaseLockTo(index); err != nil {
 		return err
 	}
@@ -309,8 +309,8 @@ func (l *raftLog) truncate() error {
 	return nil
 }
 
-// rest drops entries from memory that were there already when it was called last, if there is more than the limit.
-func (l *raftLog) rest(spare func() uint64, limit int) error {
+// expire drops entries from memory that were there already when it was called last, if there is more than the limit.
+func (l *raftLog) expire(spare func() uint64, limit int) error {
 	old := l.old
 	l.old = l.last()
 	return l.shrink(func() uint64 { return min(spare(), old) }, limit)
@@ -318,7 +318,7 @@ func (l *raftLog) rest(spare func() uint64, limit int) error {
 
 // shrink drops the oldest entries from memory down to half of the limit, when there are as many, but none above spare.
 func (l *raftLog) shrink(spare func() uint64, limit int) error {
-	if l.size() < limit {
+	if l.memorySize() < limit {
 		return nil
 	}
 	first, err := l.FirstIndex()
@@ -335,10 +335,10 @@ func (l *raftLog) shrink(spare func() uint64, limit int) error {
 			return err
 		}
 	}
-	size := octets(ents...) // counted anew: a snapshot may have replaced the log
+	size := entriesSize(ents...) // counted anew: a snapshot may have replaced the log
 	cut := 0
 	for ; cut < len(ents) && ents[cut].GetIndex() <= upTo && size > limit/2; cut++ {
-		size -= octets(ents[cut])
+		size -= entriesSize(ents[cut])
 	}
 	l.mu.Lock()
 	l.inMem = size

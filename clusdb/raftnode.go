@@ -17,10 +17,10 @@ import (
 	"clusd/clusdb/pb"
 )
 
-// node runs raft. Its one goroutine (run) owns the RawNode: it takes proposals, messages and ticks,
+// raftNode runs raft. Its one goroutine (run) owns the RawNode: it takes proposals, messages and ticks,
 // sends what raft wants sent, and queues writes for the log goroutine and committed entries for the
 // apply goroutine. It never waits for the disk.
-type node struct {
+type raftNode struct {
 	db   *DB
 	rn   *raft.RawNode
 	log  *raftLog
@@ -28,29 +28,29 @@ type node struct {
 	recv chan *raftpb.Message
 	ctl  chan func() error // work for the goroutine that owns rn
 
-	leader      atomic.Uint64 // raft id, 0: none known; other goroutines read it
-	leading     bool
-	elected     bool // a leader is known that calls under way have not been submitted to
-	prevented   bool // takes no part in an election yet
-	term        uint64
-	conf        *raftpb.ConfState // of the committed entries
-	changing    uint64            // index of the last change of it
-	reshaping   bool              // another may be due: the leader looks at the next tick
-	unreachable []uint64
-	ticked      time.Time      // when the last tick was due
-	ticks       int            // so many
-	since       int            // ticks when it began to lead
-	led         int            // ticks when the leader was heard last
-	timed       time.Duration  // cluster time that was proposed last
-	hadLeader   bool           // a leader was known at some time in this run
-	heard       map[uint64]int // tick at which a copy was last heard of, as leader
-	vouched     *pb.EntryID    // committed, as another copy says; see vouch.go
-	vouchedAt   int            // tick
-	ends        [4]uint64      // of the log, when forget looked last; the earliest first
-	queue       applyQueue
-	writes      logQueue
-	early       earlyElection
-	probe       diskProbe
+	leader            atomic.Uint64 // raft id, 0: none known; other goroutines read it
+	leading           bool
+	elected           bool // a leader is known that calls under way have not been submitted to
+	prevented         bool // takes no part in an election yet
+	term              uint64
+	conf              *raftpb.ConfState // of the committed entries
+	changing          uint64            // index of the last change of it
+	reconcileDue      bool              // another may be due: the leader looks at the next tick
+	unreachable       []uint64
+	ticked            time.Time      // when the last tick was due
+	ticks             int            // so many
+	since             int            // ticks when it began to lead
+	leaderHeardAt     int            // ticks when the leader was heard last
+	timed             time.Duration  // cluster time that was proposed last
+	hadLeader         bool           // a leader was known at some time in this run
+	heard             map[uint64]int // tick at which a copy was last heard of, as leader
+	commitHint        *pb.EntryID    // committed, as another copy says; see vouch.go
+	commitHintAt      int            // tick
+	recentLastIndexes [4]uint64      // of the log, when forget looked last; the earliest first
+	queue             applyQueue
+	writes            logQueue
+	early             earlyElection
+	probe             diskProbe
 
 	mu     sync.Mutex    // protects the following
 	posted []func()      // work that nobody waits for
@@ -64,7 +64,7 @@ const (
 	maxBatchBytes  = 4 << 20 // octets of them
 )
 
-func newNode(db *DB, log *raftLog, applied uint64) (*node, error) {
+func newNode(db *DB, log *raftLog, applied uint64) (*raftNode, error) {
 	rn, err := raft.NewRawNode(&raft.Config{
 		ID:                        log.id.Copy,
 		ElectionTick:              electionTicks,
@@ -85,14 +85,14 @@ func newNode(db *DB, log *raftLog, applied uint64) (*node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start raft: %w", err)
 	}
-	n := &node{
+	n := &raftNode{
 		db: db, rn: rn, log: log,
 		prop: make(chan *call, maxBatch), recv: make(chan *raftpb.Message, 1024), ctl: make(chan func() error),
 		conf: log.conf, term: log.hard.GetTerm(), wake: make(chan struct{}, 1), prevented: db.o.PreventQuorum,
 		writes: newLogQueue(log.hard),
 	}
 	n.queue.wake = make(chan struct{}, 1)
-	log.want = func() { db.wantSnapshot() }
+	log.requestSnapshot = func() { db.snapshotter.wantSnapshot() }
 	if voters := log.conf.GetVoters(); len(voters) == 1 && voters[0] == log.id.Copy && !n.prevented && (db.alone.Load() || db.o.Former != nil) {
 		err = rn.Campaign() // nobody else can win: no need to wait for a timeout, unless this copy is an old one and another node leads
 	}
@@ -100,7 +100,7 @@ func newNode(db *DB, log *raftLog, applied uint64) (*node, error) {
 }
 
 // run is the raft goroutine.
-func (n *node) run() error {
+func (n *raftNode) run() error {
 	n.ticked = time.Now()
 	next := time.NewTimer(0)
 	defer next.Stop()
@@ -126,8 +126,8 @@ func (n *node) run() error {
 				n.step(m)
 			default:
 			}
-			if err = n.pass(); err == nil && n.leading {
-				n.govern()
+			if err = n.runDueTicks(); err == nil && n.leading {
+				n.leaderTick()
 				n.runPosted() // a round of the leases goes with raft's heartbeats
 			}
 		case c := <-proposals:
@@ -138,7 +138,7 @@ func (n *node) run() error {
 			n.campaignEarly()
 		case m := <-n.recv:
 			if !n.leading { // the messages of a leader hold its followers back, so those must know how late it is
-				err = n.pass()
+				err = n.runDueTicks()
 			}
 			n.step(m)
 		case <-n.wake:
@@ -153,7 +153,7 @@ func (n *node) run() error {
 }
 
 // advance does all that raft asks for and that needs no waiting.
-func (n *node) advance() (err error) {
+func (n *raftNode) advance() (err error) {
 	for err == nil {
 		switch {
 		case n.rn.HasReady():
@@ -168,19 +168,19 @@ func (n *node) advance() (err error) {
 }
 
 // idleTicks is after how many ticks there is something to do, if nothing else happens: most of what an idle node costs is to wake up.
-func (n *node) idleTicks() int {
+func (n *raftNode) idleTicks() int {
 	switch {
-	case n.leader.Load() == 0 || n.leading && n.reshaping || n.db.calls.waiting():
+	case n.leader.Load() == 0 || n.leading && n.reconcileDue || n.db.calls.waiting():
 		return 1
 	case n.leading:
 		return heartbeatTicks - (n.ticks-n.since)%heartbeatTicks
 	}
-	return max(1, electionTicks/2-(n.ticks-n.led))
+	return max(1, electionTicks/2-(n.ticks-n.leaderHeardAt))
 }
 
-// pass lets the ticks happen whose time has come. When this process was stopped for longer than it may be idle, the rest of them never
+// runDueTicks lets the ticks happen whose time has come. When this process was stopped for longer than it may be idle, the rest of them never
 // happened: the messages of that time are still to be read.
-func (n *node) pass() error {
+func (n *raftNode) runDueTicks() error {
 	tick := n.db.tick()
 	for most := electionTicks / 2; most > 0 && time.Since(n.ticked) >= tick; most-- {
 		n.ticked = n.ticked.Add(tick)
@@ -188,9 +188,9 @@ func (n *node) pass() error {
 		if n.writes.termDurable() { // an election does not time out while this node's own vote is being written
 			n.tick()
 		}
-		n.learn()
+		n.applyCommitHint()
 		n.retry(false)
-		if err := n.forget(); err != nil {
+		if err := n.trimMemory(); err != nil {
 			return err
 		}
 	}
@@ -201,7 +201,7 @@ func (n *node) pass() error {
 }
 
 // post has f run on the raft goroutine and does not block.
-func (n *node) post(f func()) {
+func (n *raftNode) post(f func()) {
 	n.mu.Lock()
 	n.posted = append(n.posted, f)
 	n.mu.Unlock()
@@ -211,7 +211,7 @@ func (n *node) post(f func()) {
 	}
 }
 
-func (n *node) runPosted() {
+func (n *raftNode) runPosted() {
 	n.mu.Lock()
 	work := n.posted
 	n.posted = nil
@@ -222,7 +222,7 @@ func (n *node) runPosted() {
 }
 
 // do runs f on the raft goroutine.
-func (n *node) do(f func() error) error {
+func (n *raftNode) do(f func() error) error {
 	result := make(chan error, 1)
 	select {
 	case n.ctl <- func() error { result <- f(); return nil }:
@@ -237,24 +237,24 @@ func (n *node) do(f func() error) error {
 	}
 }
 
-func (n *node) step(m *raftpb.Message) {
+func (n *raftNode) step(m *raftpb.Message) {
 	for range maxBatch {
 		if n.abstains(m) || m.GetType() == raftpb.MessageType_MsgApp && n.writes.backlogged() {
 			return
 		}
 		if m.GetFrom() == n.leader.Load() {
-			n.led = n.ticks
+			n.leaderHeardAt = n.ticks
 		}
 		if m.GetType() == raftpb.MessageType_MsgHeartbeat && m.GetCommit() > n.log.last() { // it tells no more than this copy has acknowledged
 			n.db.stop(ErrSetBack)
 			return
 		}
-		n.vouch(m)
+		n.sendCommitHint(m)
 		if err := n.rn.Step(m); err != nil && !errors.Is(err, raft.ErrStepPeerNotFound) {
 			n.db.log.Warn().Err(err).Stringer("type", m.GetType()).Uint64("from", m.GetFrom()).Msg("raft message dropped")
 		}
 		if m.GetType() == raftpb.MessageType_MsgHeartbeat {
-			n.db.renewSoon()
+			n.db.holding.renewSoon()
 		}
 		select {
 		case m = <-n.recv:
@@ -265,14 +265,14 @@ func (n *node) step(m *raftpb.Message) {
 }
 
 // stepLocal gives raft a response from this node's own storage.
-func (n *node) stepLocal(m *raftpb.Message) {
+func (n *raftNode) stepLocal(m *raftpb.Message) {
 	if err := n.rn.Step(m); err != nil && !errors.Is(err, raft.ErrStepPeerNotFound) {
 		n.db.log.Warn().Err(err).Stringer("type", m.GetType()).Msg("raft refused a local message")
 	}
 }
 
 // batch returns c and the calls that wait behind it, as many as share one sync.
-func (n *node) batch(c *call) []*call {
+func (n *raftNode) batch(c *call) []*call {
 	calls := []*call{c}
 	for size := len(c.data); len(calls) < maxBatch && size < maxBatchBytes; size += len(c.data) {
 		select {
@@ -287,10 +287,10 @@ func (n *node) batch(c *call) []*call {
 
 // propose hands calls to raft. Only what was never submitted can be refused for lack of space: the rest may be
 // in a log. So the node that a client asks does that, also for its leader.
-func (n *node) propose(calls []*call) {
-	full := sync.OnceValue(func() bool { return n.db.space.low(n.db) || n.db.space.lacks(n.leader.Load()) })
+func (n *raftNode) propose(calls []*call) {
+	full := sync.OnceValue(func() bool { return n.db.space.low(n.db) || n.db.space.peerFull(n.leader.Load()) })
 	n.submit(slices.DeleteFunc(calls, func(c *call) bool {
-		if c.forwarded || c.vital || c.sent || !full() {
+		if c.forwarded || c.useReserve || c.sent || !full() {
 			return false
 		}
 		n.db.calls.finish(outcome{id: c.id}, ErrNoSpace)
@@ -300,7 +300,7 @@ func (n *node) propose(calls []*call) {
 
 // submit appends proposals to the log when this node leads, or hands them to the forwarder. Those that get lost come
 // back with retry.
-func (n *node) submit(batch []*call) {
+func (n *raftNode) submit(batch []*call) {
 	if len(batch) == 0 {
 		return
 	}
@@ -325,19 +325,19 @@ func (n *node) submit(batch []*call) {
 }
 
 // retry submits again what may have got lost: the request id keeps it from happening twice.
-func (n *node) retry(now bool) {
+func (n *raftNode) retry(now bool) {
 	n.submit(n.db.calls.stale(n.leading, n.term, now))
 }
 
 // ready does what raft asks for, in the order that its safety needs.
-func (n *node) ready() error {
+func (n *raftNode) ready() error {
 	rd := n.rn.Ready()
 	if rd.SoftState != nil || n.leading && rd.HardState != nil {
-		n.soft(n.rn.BasicStatus())
+		n.onRoleChange(n.rn.BasicStatus())
 	}
 	for _, r := range rd.ReadStates {
 		if c := r.RequestCtx; len(c) == 16 {
-			n.db.stepLeases(lease.Confirmed{Term: binary.BigEndian.Uint64(c), Round: binary.BigEndian.Uint64(c[8:])})
+			n.db.leading.stepLeader(lease.Confirmed{Term: binary.BigEndian.Uint64(c), Round: binary.BigEndian.Uint64(c[8:])})
 		}
 	}
 	if rd.HardState != nil {
@@ -375,12 +375,12 @@ func (n *node) ready() error {
 		n.elected = false
 		n.retry(true)
 	}
-	return n.log.shrink(n.spare, n.db.logMemory)
+	return n.log.shrink(n.trimmableIndex, n.db.logMemory)
 }
 
 // commit hands the entries of a MsgStorageApply, if there is one, to the apply goroutine. They are
 // committed, and durable in this replica's log.
-func (n *node) commit(m *raftpb.Message) error {
+func (n *raftNode) commit(m *raftpb.Message) error {
 	if m == nil {
 		return nil
 	}
@@ -395,31 +395,31 @@ func (n *node) commit(m *raftpb.Message) error {
 	return nil
 }
 
-// soft takes a change of leader, of role or of the leader's term.
-func (n *node) soft(s raft.BasicStatus) {
+// onRoleChange takes a change of leader, of role or of the leader's term.
+func (n *raftNode) onRoleChange(s raft.BasicStatus) {
 	leading := s.RaftState == raft.StateLeader
-	n.db.leads(leading, s.GetTerm())
+	n.db.leading.setLeading(leading, s.GetTerm())
 	if s.Lead == n.leader.Load() && leading == n.leading {
 		return
 	}
 	n.db.log.Info().Uint64("leader", s.Lead).Stringer("role", s.RaftState).Msg("raft leader")
 	if leading && !n.leading {
 		n.heard, n.since = map[uint64]int{}, n.ticks // all count as heard of now
-		n.db.versions.Clear()                        // they may have been restarted
+		n.db.membership.versions.Clear()             // they may have been restarted
 	}
 	n.leader.Store(s.Lead)
 	n.leading, n.elected = leading, s.Lead != 0
 	n.hadLeader = n.hadLeader || s.Lead != 0
 	n.prevented = n.prevented && s.Lead == 0
-	n.db.renew()
+	n.db.holding.renew()
 }
 
 // committed prepares entries for the apply goroutine; changes of the membership take effect here.
-func (n *node) committed(es []*raftpb.Entry) ([]entry, error) {
+func (n *raftNode) committed(es []*raftpb.Entry) ([]entry, error) {
 	out := make([]entry, len(es))
 	for i, e := range es {
 		out[i].Entry = e
-		took := n.takesPart(n.log.id.Copy)
+		took := n.inRaft(n.log.id.Copy)
 		var cc raftpb.ConfChangeI
 		switch e.GetType() {
 		case raftpb.EntryType_EntryNormal:
@@ -439,19 +439,19 @@ func (n *node) committed(es []*raftpb.Entry) ([]entry, error) {
 		default:
 			return nil, fmt.Errorf("apply entry %d: %w: type %d", e.GetIndex(), errUnknown, e.GetType())
 		}
-		n.member(n.rn.ApplyConfChange(cc), e.GetIndex())
+		n.setMembership(n.rn.ApplyConfChange(cc), e.GetIndex())
 		out[i].conf = n.conf
-		if !n.takesPart(n.log.id.Copy) && took {
+		if !n.inRaft(n.log.id.Copy) && took {
 			return nil, ErrEvicted
 		}
 	}
 	return out, nil
 }
 
-// member takes the membership as of an index.
-func (n *node) member(conf *raftpb.ConfState, index uint64) {
+// setMembership takes the membership as of an index.
+func (n *raftNode) setMembership(conf *raftpb.ConfState, index uint64) {
 	n.conf, n.changing = conf, index
-	n.log.member(conf)
+	n.log.setMembership(conf)
 	n.db.setConf(conf, n.rn.BasicStatus().GetCommit())
 }
 

@@ -30,21 +30,21 @@ const (
 
 // publishStore shows a store to readers.
 func (db *DB) publishStore(s *store) {
-	s.onFailure = db.storeDamaged
+	s.onFailure = db.integrity.storeDamaged
 	db.integrity.repaired(StoreRebuilding)
 	db.tree.Store(s)
 }
 
 // storeDamaged is called once for a store that fails, on any goroutine.
-func (db *DB) storeDamaged(cause error) {
-	db.integrity.begin(StoreRebuilding, firstLine(cause), db.o.Now())
-	db.log.Error().Str("cause", firstLine(cause)).Msg("the store is damaged: this node stops serving and leading until it is rebuilt")
-	db.node.post(func() {
-		if db.node.leading {
-			db.node.handOver(db.pos.Load())
+func (g *storeMonitor) storeDamaged(cause error) {
+	g.begin(StoreRebuilding, firstLine(cause), g.db.o.Now())
+	g.db.log.Error().Str("cause", firstLine(cause)).Msg("the store is damaged: this node stops serving and leading until it is rebuilt")
+	g.db.node.post(func() {
+		if g.db.node.leading {
+			g.db.node.handOver(g.db.pos.Load())
 		}
 	})
-	db.node.queue.push(nil)
+	g.db.node.queue.push(nil)
 }
 
 // setTreeAside renames the Badger directory to tree.bad, in place of an earlier one.
@@ -55,47 +55,47 @@ func setTreeAside(home string) error {
 
 // rebuildStore replaces the failed store of an applier. ents are the entries that are still to be
 // applied. It returns the applier and the entries to go on with.
-func (db *DB) rebuildStore(a *applier, ents []entry) (*applier, []entry, error) {
+func (g *storeMonitor) rebuildStore(a *applier, ents []entry) (*applier, []entry, error) {
 	begun := time.Now()
-	db.integrity.begin(StoreRebuilding, firstLine(a.store.failure()), db.o.Now()) // storeDamaged may be late
-	if err := errors.Join(db.closeStore(), setTreeAside(db.o.Dir)); err != nil {
+	g.begin(StoreRebuilding, firstLine(a.store.failure()), g.db.o.Now()) // storeDamaged may be late
+	if err := errors.Join(g.db.closeStore(), setTreeAside(g.db.o.Dir)); err != nil {
 		return nil, nil, fmt.Errorf("%w: close the damaged store: %w", ErrDamaged, err)
 	}
-	db.hook("after damaged tree set aside")
+	g.db.hook("after damaged tree set aside")
 	err := errors.New("its snapshot and log may hold the same wrong records")
-	if !db.integrity.differs() {
-		if err = db.rebuildLocally(a); err == nil {
-			db.log.Warn().Dur("took", time.Since(begun)).Msg("rebuilt the store from the local snapshot and log")
+	if !g.differs() {
+		if err = g.rebuildLocally(a); err == nil {
+			g.db.log.Warn().Dur("took", time.Since(begun)).Msg("rebuilt the store from the local snapshot and log")
 			return a, ents, nil
 		}
 	}
-	db.log.Warn().Err(err).Msg("the store has to be rebuilt from another replica")
-	m, ents, waitErr := db.awaitSnapshot(a.mark.Index+1, ents)
+	g.db.log.Warn().Err(err).Msg("the store has to be rebuilt from another replica")
+	m, ents, waitErr := g.awaitSnapshot(a.mark.Index+1, ents)
 	if waitErr != nil {
 		return nil, nil, fmt.Errorf("%w: rebuild the store: %w; %w", ErrDamaged, err, waitErr)
 	}
-	if a, err = db.reinstall(m); err != nil {
+	if a, err = g.db.reinstall(m); err != nil {
 		return nil, nil, err
 	}
-	db.log.Warn().Dur("took", time.Since(begun)).Msg("rebuilt the store from the snapshot of another replica")
+	g.db.log.Warn().Dur("took", time.Since(begun)).Msg("rebuilt the store from the snapshot of another replica")
 	return a, ents, nil
 }
 
 // rebuildLocally builds the applier's revision again from the snapshot file and the log. The
 // result must have the same digest, so watchers and waiting calls miss nothing.
-func (db *DB) rebuildLocally(a *applier) error {
-	from, want := db.node.log.marked(), a.mark
+func (g *storeMonitor) rebuildLocally(a *applier) error {
+	from, want := g.db.node.log.snapshotIndex(), a.mark
 	if from > want.Index {
 		return errors.New("a received snapshot has replaced the log")
 	}
-	ents, err := committedEntries(db.node.log.dir, from, want)
+	ents, err := committedEntries(g.db.node.log.dir, from, want)
 	if err != nil {
 		return err
 	}
-	s, err := db.buildStore(from, func(s *store) error {
+	s, err := g.db.buildStore(from, func(s *store) error {
 		replay, replayErr := newApplier(s.current.Load(), func(string) {})
 		if replayErr == nil {
-			replayErr = replay.apply(ents, func(*batch) error { return db.ctx.Err() })
+			replayErr = replay.apply(ents, func(*batch) error { return g.db.ctx.Err() })
 		}
 		if replayErr == nil && replay.mark.Digest != want.Digest {
 			replayErr = errDigest(want, replay.mark.Digest)
@@ -105,8 +105,8 @@ func (db *DB) rebuildLocally(a *applier) error {
 	if err != nil {
 		return err
 	}
-	a.revision, a.spoilt = s.current.Load(), true
-	db.publishStore(s)
+	a.revision, a.recentStale = s.current.Load(), true
+	g.db.publishStore(s)
 	return nil
 }
 
@@ -132,12 +132,11 @@ func committedEntries(dir string, from uint64, to *pb.Mark) ([]entry, error) {
 
 // awaitSnapshot obtains a snapshot of at least the given index from another replica, and makes it
 // the beginning of the log. It returns the snapshot and the entries that are still to be applied.
-func (db *DB) awaitSnapshot(index uint64, ents []entry) (*raftpb.SnapshotMetadata, []entry, error) {
-	g := &db.integrity
+func (g *storeMonitor) awaitSnapshot(index uint64, ents []entry) (*raftpb.SnapshotMetadata, []entry, error) {
 	deadline := time.After(rebuildTimeout)
 	retry := time.After(0)
 	for tries := 0; ; {
-		ents = append(ents, db.node.queue.take()...)
+		ents = append(ents, g.db.node.queue.take()...)
 		for i, e := range slices.Backward(ents) {
 			if e.install != nil { // raft has brought one by itself
 				return e.install, ents[i+1:], nil
@@ -145,22 +144,22 @@ func (db *DB) awaitSnapshot(index uint64, ents []entry) (*raftpb.SnapshotMetadat
 		}
 		// The log may begin at a snapshot only when this replica knows that its index is committed.
 		if m := g.delivered(); m != nil && len(ents) > 0 && ents[len(ents)-1].GetIndex() >= m.GetIndex() {
-			return m, ents, db.node.withLog(func() error { return db.node.log.mark(m) })
+			return m, ents, g.db.node.withLog(func() error { return g.db.node.log.recordSnapshot(m) })
 		}
 		select {
-		case <-db.done:
+		case <-g.db.done:
 			return nil, nil, ErrClosed
 		case <-deadline:
 			return nil, nil, fmt.Errorf("no replica has sent a snapshot within %s", rebuildTimeout)
-		case <-db.node.queue.wake:
+		case <-g.db.node.queue.wake:
 		case <-retry:
-			sources := db.repairSources()
-			if len(sources) == 0 && db.node.log.marked() < index {
+			sources := g.repairSources()
+			if len(sources) == 0 && g.db.node.log.snapshotIndex() < index {
 				return nil, nil, errors.New("no other replica can send a snapshot")
 			}
 			if len(sources) > 0 {
 				g.update(func() { g.repairIndex, g.repairFrom = index, sources[tries%len(sources)] })
-				db.advanceLog(index)
+				g.advanceLog(index)
 			}
 			tries++
 			retry = time.After(repairRetry)
@@ -169,17 +168,16 @@ func (db *DB) awaitSnapshot(index uint64, ents []entry) (*raftpb.SnapshotMetadat
 }
 
 // repairSources returns the replicas that may be asked for a snapshot, the leader first.
-func (db *DB) repairSources() (ids []uint64) {
-	if !db.AllKnow(RideThroughVersion) {
+func (g *storeMonitor) repairSources() (ids []uint64) {
+	if !g.db.AllKnow(RideThroughVersion) {
 		return nil
 	}
-	g := &db.integrity
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for _, p := range db.members.Load().list {
+	for _, p := range g.db.members.Load().list {
 		switch {
-		case p.Copy == db.copyID() || g.trusted != nil && !slices.Contains(g.trusted, p.Copy):
-		case p.Copy == db.node.leader.Load():
+		case p.Copy == g.db.copyID() || g.trusted != nil && !slices.Contains(g.trusted, p.Copy):
+		case p.Copy == g.db.node.leader.Load():
 			ids = slices.Insert(ids, 0, p.Copy)
 		default:
 			ids = append(ids, p.Copy)
@@ -190,29 +188,29 @@ func (db *DB) repairSources() (ids []uint64) {
 
 // advanceLog has the leader of an idle cluster append an empty command, so that the log reaches
 // index. A repair snapshot is newer than the store that it replaces: that tells watchers to reload.
-func (db *DB) advanceLog(index uint64) {
-	db.node.post(func() {
-		if db.node.log.last() < index {
-			db.node.append()
+func (g *storeMonitor) advanceLog(index uint64) {
+	g.db.node.post(func() {
+		if g.db.node.log.last() < index {
+			g.db.node.append()
 		}
 	})
 }
 
-func (g *integrity) differs() bool {
+func (g *storeMonitor) differs() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.trusted != nil
 }
 
 // awaits reports whether a repair snapshot of a replica is wanted.
-func (g *integrity) awaits(from, index uint64) bool {
+func (g *storeMonitor) awaits(from, index uint64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.repairIndex != 0 && index >= g.repairIndex && g.received == nil && (g.trusted == nil || slices.Contains(g.trusted, from))
 }
 
 // deliver notes that the file of a repair snapshot is durable.
-func (g *integrity) deliver(m *raftpb.SnapshotMetadata) {
+func (g *storeMonitor) deliver(m *raftpb.SnapshotMetadata) {
 	g.update(func() {
 		if g.repairIndex != 0 {
 			g.received, g.repairFrom = m, 0
@@ -220,25 +218,24 @@ func (g *integrity) deliver(m *raftpb.SnapshotMetadata) {
 	})
 }
 
-func (g *integrity) delivered() *raftpb.SnapshotMetadata {
+func (g *storeMonitor) delivered() *raftpb.SnapshotMetadata {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.received
 }
 
 // helpRepair does this replica's part for another one that waits for a snapshot.
-func (db *DB) helpRepair(to uint64, r *pb.StoreReport) {
-	db.advanceLog(r.RepairIndex)
-	g := &db.integrity
+func (g *storeMonitor) helpRepair(to uint64, r *pb.StoreReport) {
+	g.advanceLog(r.RepairIndex)
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if r.RepairFrom != db.copyID() || g.sending[to] || db.ctx.Err() != nil {
+	if r.RepairFrom != g.db.copyID() || g.sending[to] || g.db.ctx.Err() != nil {
 		return
 	}
 	g.sending[to] = true
-	db.wg.Go(func() {
-		if err := db.sendRepair(to, r.RepairIndex); err != nil && db.ctx.Err() == nil {
-			db.log.Warn().Err(err).Uint64("to", to).Msg("failed to send a snapshot that repairs another replica")
+	g.db.wg.Go(func() {
+		if err := g.sendRepair(to, r.RepairIndex); err != nil && g.db.ctx.Err() == nil {
+			g.db.log.Warn().Err(err).Uint64("to", to).Msg("failed to send a snapshot that repairs another replica")
 		}
 		g.mu.Lock()
 		defer g.mu.Unlock()
@@ -247,11 +244,11 @@ func (db *DB) helpRepair(to uint64, r *pb.StoreReport) {
 }
 
 // sendRepair streams the current revision, once it has reached index.
-func (db *DB) sendRepair(to, index uint64) error {
-	if err := db.here.wait(db.ctx, db.done, index); err != nil {
+func (g *storeMonitor) sendRepair(to, index uint64) error {
+	if err := g.db.appliedHere.wait(g.db.ctx, g.db.done, index); err != nil {
 		return err
 	}
-	s, readers, err := db.reader()
+	s, readers, err := g.db.reader()
 	if err != nil {
 		return err
 	}
@@ -261,7 +258,7 @@ func (db *DB) sendRepair(to, index uint64) error {
 		return err
 	}
 	message, err := proto.Marshal(&raftpb.Message{
-		Type: raftpb.MessageType_MsgSnap.Enum(), From: new(db.copyID()), To: new(to), Context: []byte(repairContext),
+		Type: raftpb.MessageType_MsgSnap.Enum(), From: new(g.db.copyID()), To: new(to), Context: []byte(repairContext),
 		Snapshot: &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{Index: new(rev.mark.Index), Term: new(rev.mark.Term), ConfState: conf}},
 	})
 	if err != nil {
@@ -271,9 +268,9 @@ func (db *DB) sendRepair(to, index uint64) error {
 	written := make(chan struct{})
 	go func() {
 		defer close(written)
-		out.CloseWithError(writeSnapshot(db.ctx, out, rev))
+		out.CloseWithError(writeSnapshot(g.db.ctx, out, rev))
 	}()
-	err = errors.Join(db.o.Wire.SendSnapshot(db.ctx, to, message, in), in.Close())
+	err = errors.Join(g.db.o.Wire.SendSnapshot(g.db.ctx, to, message, in), in.Close())
 	<-written
 	return err
 }

@@ -79,7 +79,7 @@ func (w *world) elect(db *DB, leads bool) {
 			<-time.After(time.Second)
 		}
 		_, ok := w.node(to).Leads()
-		return ok && len(w.voters()) == 3 && db.serves()
+		return ok && len(w.voters()) == 3 && db.holding.isServing()
 	})
 }
 
@@ -133,8 +133,8 @@ func (w *world) repairedOnce(db *DB, incarnation uint64, cause string) {
 		if _, n := other.StoreHealth(); other != db && n != 0 {
 			w.t.Errorf("replica %d was repaired too", id)
 		}
-		if db.AllKnow(RideThroughVersion) && other.storeHealth(db.copyID()).Cause != h.Cause {
-			w.t.Errorf("replica %d reports %+v", id, other.storeHealth(db.copyID()))
+		if db.AllKnow(RideThroughVersion) && other.integrity.storeHealth(db.copyID()).Cause != h.Cause {
+			w.t.Errorf("replica %d reports %+v", id, other.integrity.storeHealth(db.copyID()))
 		}
 	}
 	w.equal()
@@ -151,8 +151,8 @@ func TestDamagedTable(t *testing.T) {
 			}
 		},
 		"apply":      func(w *world, _ *DB) { setFlipValues(w.t, w.node(1), 2) },
-		"snapshot":   func(_ *world, db *DB) { db.wantSnapshot() },
-		"compaction": func(_ *world, db *DB) { db.tree.Load().merge() },
+		"snapshot":   func(_ *world, db *DB) { db.snapshotter.wantSnapshot() },
+		"compaction": func(_ *world, db *DB) { db.tree.Load().compact() },
 		"scrub":      func(*world, *DB) {},
 	}
 	for name, find := range finders {
@@ -167,7 +167,7 @@ func TestDamagedTable(t *testing.T) {
 						if db := w.node(id); db.node.leader.Load() == id || listFlipValues(t, db, 2) == nil {
 							t.Error("the damaged replica leads or answers")
 						}
-						if h := w.node(1).storeHealth(id); h.Condition != StoreRebuilding {
+						if h := w.node(1).integrity.storeHealth(id); h.Condition != StoreRebuilding {
 							t.Errorf("another replica reports %+v", h)
 						}
 					}
@@ -177,7 +177,7 @@ func TestDamagedTable(t *testing.T) {
 					incarnation, watcher := db.incarnation.Load(), db.WatchCommitted(0)
 					w.damageNewestTable(3)
 					find(w, db)
-					w.until("the damage is found", db.storeFailed)
+					w.until("the damage is found", db.integrity.storeFailed)
 					w.set(w.node(1), "meanwhile", 1)
 					for seen := false; !seen; {
 						c, err := watcher.Next(w.t.Context())
@@ -322,11 +322,11 @@ func (w *world) diverged(id uint64) *DB {
 		txn.set(hiddenKey([]byte("stray")), make([]byte, 9))
 		m := rev.mark
 		_, err = txn.commit(&pb.Mark{Index: m.Index, Term: m.Term, Prev: m.Prev, ConfState: m.ConfState})
-		if err = errors.Join(err, s.shut()); err != nil {
+		if err = errors.Join(err, s.shutdown()); err != nil {
 			w.t.Fatal(err)
 		}
 	})
-	if err := db.snapshot(); err != nil {
+	if err := db.snapshotter.snapshot(); err != nil {
 		w.t.Fatal(err)
 	}
 	return db
@@ -375,7 +375,7 @@ func TestDisputedStores(t *testing.T) {
 		w.leave(2)
 		db := w.diverged(3)
 		w.until("both report a dispute", func() bool {
-			return a.storeHealth(1).Condition == StoreDisputed && a.storeHealth(3).Condition == StoreDisputed
+			return a.integrity.storeHealth(1).Condition == StoreDisputed && a.integrity.storeHealth(3).Condition == StoreDisputed
 		})
 		w.set(db, "n", 1)
 		incarnation := db.incarnation.Load()

@@ -119,7 +119,7 @@ func (n *info) keyInfo(id KeyID) KeyInfo {
 }
 
 // value is the record of a value. Badger keeps only records below 1 MiB in its
-// tree, so data beyond headData octets is in a second record.
+// tree, so data beyond headDataSize octets is in a second record.
 type value struct {
 	mod  uint64 // index of the last change
 	seq  uint64 // place in the order of creation
@@ -130,15 +130,15 @@ type value struct {
 }
 
 const (
-	valueFixed = 1 + 2*8 + 2*4 + 4
-	headData   = 1 << 19
+	valueFixed   = 1 + 2*8 + 2*4 + 4
+	headDataSize = 1 << 19
 )
 
 // encode gives the record, and the rest of long data.
 func (v *value) encode() (head, rest []byte) {
 	data := v.data
-	if len(data) > headData {
-		data, rest = data[:headData], data[headData:]
+	if len(data) > headDataSize {
+		data, rest = data[:headDataSize], data[headDataSize:]
 	}
 	b := make([]byte, 0, valueFixed+len(v.name)+len(data))
 	b = append(b, recordFormat)

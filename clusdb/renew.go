@@ -15,7 +15,7 @@ const (
 
 // renewCertificates is a goroutine that renews this node's certificate long before it ends. Each node can, for each has the authority.
 func (db *DB) renewCertificates() error {
-	regularly(renewEvery, db.done, func() {
+	runEvery(renewEvery, db.done, func() {
 		if err := db.renewCertificate(); err != nil {
 			db.log.Error().Err(err).Msg("certificate of this node not renewed")
 		}
@@ -23,8 +23,8 @@ func (db *DB) renewCertificates() error {
 	return nil
 }
 
-// regularly does something now and each time that a period is over, until done.
-func regularly(period time.Duration, done <-chan struct{}, do func()) {
+// runEvery does something now and each time that a period is over, until done.
+func runEvery(period time.Duration, done <-chan struct{}, do func()) {
 	tick := time.NewTicker(period)
 	defer tick.Stop()
 	for {
@@ -59,7 +59,7 @@ func (db *DB) renewCertificate() error {
 	}
 	if err == nil {
 		db.link.until.Store(fresh.NotAfter.Unix())
-		db.retell()
+		db.membership.notifyMembers()
 		db.log.Info().Time("until", fresh.NotAfter).Msg("certificate of this node renewed")
 	}
 	return err

@@ -139,7 +139,7 @@ func TestRenewalByItself(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		done, looked := make(chan struct{}), atomic.Int32{}
-		go regularly(renewEvery, done, func() { looked.Add(1) })
+		go runEvery(renewEvery, done, func() { looked.Add(1) })
 		for hours := range 3 {
 			synctest.Wait()
 			if looked.Load() != int32(hours+1) {
@@ -176,11 +176,11 @@ func TestJoinRefusals(t *testing.T) {
 	}
 	shift.Store(0)
 	good := token(t, db, time.Hour)
-	db.space.tells(db.copyID(), true)
+	db.space.setPeerFull(db.copyID(), true)
 	if err := with(good); !errors.Is(err, peer.ErrBusy) || !strings.Contains(err.Error(), "is full") {
 		t.Errorf("full disk: %v", err)
 	}
-	db.space.tells(db.copyID(), false)
+	db.space.setPeerFull(db.copyID(), false)
 	// All nodes of this cluster know commands of a later version.
 	update(t, db, func(tx *Tx) error {
 		m := proto.Clone(db.members.Load().list[0]).(*pb.Member)
@@ -217,7 +217,7 @@ func TestTokensAreSwept(t *testing.T) {
 	if _, err := Join(context.Background(), filepath.Join(t.TempDir(), "db"), o); !errors.Is(err, peer.ErrTokenExpired) {
 		t.Errorf("expired: %v", err)
 	}
-	shift.Store(int64(expiredFor + 30*time.Minute))
+	shift.Store(int64(expiredTokenRetention + 30*time.Minute))
 	token(t, db, time.Minute)
 	if n := count(); n != 2 { // that of an hour, and this one
 		t.Errorf("%d tokens are left", n)

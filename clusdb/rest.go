@@ -10,46 +10,46 @@ import (
 // What a copy keeps in memory for others, or to be faster, and when it lets go of that. The sooner the better: what is made to last while
 // the heap is large stays spread over all of it.
 const (
-	forgetTicks = 5 * electionTicks   // 1 s by default: entries that nobody lacks are let go of
-	restTicks   = 150 * electionTicks // 30 s by default: what is kept for who is behind is let go of after this, or twice this
-	dayTicks    = 24 * 120 * restTicks
+	trimTicks    = 5 * electionTicks   // 1 s by default: entries that nobody lacks are let go of
+	cleanupTicks = 150 * electionTicks // 30 s by default: what is kept for who is behind is let go of after this, or twice this
+	dayTicks     = 24 * 120 * cleanupTicks
 )
 
-// forget is called at each tick. Once a day it has a log of many small entries shortened.
-func (n *node) forget() error {
-	if n.ticks%dayTicks == 0 && n.log.entries() > n.db.logEntries {
-		n.db.wantSnapshot()
+// trimMemory is called at each tick. Once a day it has a log of many small entries shortened.
+func (n *raftNode) trimMemory() error {
+	if n.ticks%dayTicks == 0 && n.log.entriesSinceSnapshot() > n.db.logEntries {
+		n.db.snapshotter.wantSnapshot()
 	}
-	if n.ticks%forgetTicks != 0 {
+	if n.ticks%trimTicks != 0 {
 		return nil
 	}
-	copy(n.ends[:], n.ends[1:])
-	n.ends[len(n.ends)-1] = n.log.last()
-	if n.ticks%restTicks != 0 {
-		return n.log.shrink(n.common, n.db.logMemory/64)
+	copy(n.recentLastIndexes[:], n.recentLastIndexes[1:])
+	n.recentLastIndexes[len(n.recentLastIndexes)-1] = n.log.last()
+	if n.ticks%cleanupTicks != 0 {
+		return n.log.shrink(n.replicatedIndex, n.db.logMemory/64)
 	}
-	n.db.feed.rest()
+	n.db.feed.expire()
 	n.db.listings.clear()
 	// Also the last few entries: each may keep pages of the heap from being given back.
-	return errors.Join(n.log.shrink(n.common, 0), n.log.rest(n.spare, n.db.logMemory/8))
+	return errors.Join(n.log.shrink(n.replicatedIndex, 0), n.log.expire(n.trimmableIndex, n.db.logMemory/8))
 }
 
-// common is up to where all copies have the log, and this one has applied it. A follower does not know, and may have to lead: it takes the end of some
+// replicatedIndex is up to where all copies have the log, and this one has applied it. A follower does not know, and may have to lead: it takes the end of some
 // seconds ago. Who is further behind than that when the leader changes gets a snapshot.
-func (n *node) common() uint64 {
+func (n *raftNode) replicatedIndex() uint64 {
 	upTo := n.db.applied()
 	if !n.leading {
-		return min(upTo, n.ends[0])
+		return min(upTo, n.recentLastIndexes[0])
 	}
 	n.rn.WithProgress(func(_ uint64, _ raft.ProgressType, p tracker.Progress) { upTo = min(upTo, p.Match) })
 	return upTo
 }
 
-// spare is up to where entries may go from memory: those that are applied, but for what a copy needs next that is getting a snapshot, or has just got
+// trimmableIndex is up to where entries may go from memory: those that are applied, but for what a copy needs next that is getting a snapshot, or has just got
 // one. Without them it would need another snapshot, and again, for as long as the cluster is busy. There is a bound to that.
-func (n *node) spare() uint64 {
+func (n *raftNode) trimmableIndex() uint64 {
 	upTo := n.db.applied()
-	if !n.leading || n.log.size() > 4*n.db.logMemory {
+	if !n.leading || n.log.memorySize() > 4*n.db.logMemory {
 		return upTo
 	}
 	n.rn.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
@@ -57,7 +57,7 @@ func (n *node) spare() uint64 {
 		case p.State == tracker.StateSnapshot:
 			upTo = min(upTo, p.PendingSnapshot)
 		case p.State == tracker.StateProbe && n.ticks-n.heard[id] < heardTicks: // what it lacks is in memory, or behind a snapshot that is due
-			upTo = min(upTo, max(p.Next-1, n.log.marked()))
+			upTo = min(upTo, max(p.Next-1, n.log.snapshotIndex()))
 		}
 	})
 	return upTo

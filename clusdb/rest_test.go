@@ -57,7 +57,7 @@ func TestRest(t *testing.T) {
 				n++
 			}
 		}
-		<-time.After(2 * restTicks * b.tick())
+		<-time.After(2 * cleanupTicks * b.tick())
 		for id, db := range w.all() {
 			kept := make(chan int, 1)
 			db.node.post(func() { kept <- db.node.log.inMem })
@@ -91,7 +91,7 @@ func TestCommonEntries(t *testing.T) {
 			t.Helper()
 			<-time.After(time.Duration(ticks+electionTicks) * a.tick())
 			for i, db := range []*DB{a, b}[:len(want)] {
-				if n := db.node.log.size(); n >= size != want[i] {
+				if n := db.node.log.memorySize(); n >= size != want[i] {
 					t.Errorf("%s: copy %d has %d octets of entries in memory", when, db.copyID(), n)
 				}
 			}
@@ -100,21 +100,21 @@ func TestCommonEntries(t *testing.T) {
 			update(t, a, func(tx *Tx) error { return tx.SetValue(Root, "blob", TypeBinary, make([]byte, size)) })
 		}
 		write()
-		kept("all have it", forgetTicks, false, true)
-		kept("later", len(b.node.ends)*forgetTicks, false, false)
+		kept("all have it", trimTicks, false, true)
+		kept("later", len(b.node.recentLastIndexes)*trimTicks, false, false)
 
 		w.isolate(c.copyID(), true)
-		start := c.node.log.marked()
+		start := c.node.log.snapshotIndex()
 		write()
-		kept("one lacks it", 10*forgetTicks, true)
+		kept("one lacks it", 10*trimTicks, true)
 		w.isolate(c.copyID(), false)
 		w.equal()
-		if kept("it is back", forgetTicks, false); c.node.log.marked() != start {
+		if kept("it is back", trimTicks, false); c.node.log.snapshotIndex() != start {
 			t.Error("it was sent a snapshot")
 		}
 		w.set(a, "n", 1)
-		if kept("at rest", 2*restTicks); a.node.log.size()+b.node.log.size() > 400 {
-			t.Errorf("at rest: %d and %d octets of entries in memory", a.node.log.size(), b.node.log.size())
+		if kept("at rest", 2*cleanupTicks); a.node.log.memorySize()+b.node.log.memorySize() > 400 {
+			t.Errorf("at rest: %d and %d octets of entries in memory", a.node.log.memorySize(), b.node.log.memorySize())
 		}
 	})
 }
@@ -139,28 +139,28 @@ func TestTidy(t *testing.T) {
 		merged := func() bool {
 			t.Helper()
 			<-time.After(time.Second)
-			s.tidying.Lock() // the last merge is done
-			defer s.tidying.Unlock()
+			s.compacting.Lock() // the last merge is done
+			defer s.compacting.Unlock()
 			return s.bdb.Levels()[0].NumTables == 0
 		}
-		if n := pile(t, db, mostTables-4); n < mostTables-8 {
+		if n := pile(t, db, forceCompactTables-4); n < forceCompactTables-8 {
 			t.Errorf("%d tables at most while somebody writes", n)
 		}
 		if !merged() {
 			t.Error("tables are not merged in a lull")
 		}
-		if err := db.snapshot(); err != nil {
+		if err := db.snapshotter.snapshot(); err != nil {
 			t.Error(err)
 		}
 		log := db.node.log
-		start, last := log.marked(), db.lastSnapshot()
-		if pile(t, db, 3); log.marked() != start || int64(log.grown()) < snapshotRatio*last {
-			t.Errorf("the log begins at %d and has grown by %d octets while somebody writes, the last snapshot has %d", log.marked()-start, log.grown(), last)
+		start, last := log.snapshotIndex(), db.snapshotter.lastSnapshot()
+		if pile(t, db, 3); log.snapshotIndex() != start || int64(log.bytesSinceSnapshot()) < snapshotRatio*last {
+			t.Errorf("the log begins at %d and has grown by %d octets while somebody writes, the last snapshot has %d", log.snapshotIndex()-start, log.bytesSinceSnapshot(), last)
 		}
-		if <-time.After(time.Second); log.marked() == start {
+		if <-time.After(time.Second); log.snapshotIndex() == start {
 			t.Error("the log is not shortened in a lull")
 		}
-		if n := pile(t, db, 3*mostTables); n > 2*mostTables {
+		if n := pile(t, db, 3*forceCompactTables); n > 2*forceCompactTables {
 			t.Errorf("%d tables while somebody always writes", n)
 		}
 	})
@@ -172,7 +172,7 @@ func TestLargeSnapshot(t *testing.T) {
 	t.Parallel()
 	dir := formed(t)
 	fill := func(from, to int) {
-		db, err := open(Options{Dir: dir, Logger: testLog(t)}, standard())
+		db, err := open(Options{Dir: dir, Logger: testLog(t)}, defaultInternals())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -184,8 +184,8 @@ func TestLargeSnapshot(t *testing.T) {
 			value := bytes.Repeat([]byte{byte(i)}, memTableSize/16)
 			update(t, db, func(tx *Tx) error { return tx.SetValue(Root, fmt.Sprint("v", i), TypeBinary, value) })
 		}
-		for index := db.applied(); db.node.log.marked() < index; <-time.After(10 * time.Millisecond) {
-			db.wantSnapshot()
+		for index := db.applied(); db.node.log.snapshotIndex() < index; <-time.After(10 * time.Millisecond) {
+			db.snapshotter.wantSnapshot()
 		}
 		view(t, db, func(tx *Tx) error {
 			for i := range to {
@@ -222,10 +222,10 @@ func TestReceivedSnapshots(t *testing.T) {
 			w.crash(3)
 			<-time.After(2 * time.Second)
 			w.outrun(a)
-			before := c.node.log.marked()
+			before := c.node.log.snapshotIndex()
 			c = w.open(3)
 			w.ready(c)
-			if c.node.log.marked() == before {
+			if c.node.log.snapshotIndex() == before {
 				t.Error("it needed no snapshot")
 			}
 			if files, err := filepath.Glob(filepath.Join(w.home(3), "snap-*")); err != nil || len(files) != 1 {
@@ -252,15 +252,15 @@ func TestSnapshotsOvertake(t *testing.T) {
 		w.outrun(a)
 		<-begun
 		for range 2 {
-			before := c.node.log.marked()
+			before := c.node.log.snapshotIndex()
 			w.isolate(3, true)
 			<-time.After(2 * time.Second)
 			w.outrun(a)
 			w.isolate(3, false)
-			w.until("a snapshot has come", func() bool { return c.node.log.marked() > before })
+			w.until("a snapshot has come", func() bool { return c.node.log.snapshotIndex() > before })
 		}
 		close(release)
-		w.until("the node is back", c.serves)
+		w.until("the node is back", c.holding.isServing)
 		w.equal()
 	})
 }
@@ -320,26 +320,26 @@ func TestCheckSnapshot(t *testing.T) {
 	damage := func() (index uint64) {
 		t.Helper()
 		update(t, db, func(tx *Tx) error { return tx.SetDWord(Root, "n", 1) })
-		if err := db.snapshot(); err != nil {
+		if err := db.snapshotter.snapshot(); err != nil {
 			t.Fatal(err)
 		}
-		index = db.node.log.marked()
+		index = db.node.log.snapshotIndex()
 		flip(t, filepath.Join(db.o.Dir, snapName(index)), -1, 1)
 		return index
 	}
 	old := damage()
-	if err := db.checkSnapshot(old); !errors.Is(err, ErrDamaged) {
+	if err := db.snapshotter.checkSnapshot(old); !errors.Is(err, ErrDamaged) {
 		t.Errorf("damaged: %v", err)
 	}
-	if err := db.checkSnapshot(old); err != nil {
+	if err := db.snapshotter.checkSnapshot(old); err != nil {
 		t.Errorf("read again: %v", err)
 	}
 	now := damage()
-	if err := db.checkSnapshot(old); err != nil {
+	if err := db.snapshotter.checkSnapshot(old); err != nil {
 		t.Errorf("replaced: %v", err)
 	}
 	db.cancel()
-	if err := db.checkSnapshot(now); !errors.Is(err, context.Canceled) {
+	if err := db.snapshotter.checkSnapshot(now); !errors.Is(err, context.Canceled) {
 		t.Errorf("while the database stops: %v", err)
 	}
 }

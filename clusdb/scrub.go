@@ -22,82 +22,82 @@ const (
 )
 
 // scrub checks and repairs the files, and returns the time until the next scrub.
-func (db *DB) scrub() (time.Duration, error) {
-	s, g, err := db.reader()
+func (sn *snapshotter) scrub() (time.Duration, error) {
+	s, g, err := sn.db.reader()
 	if err != nil {
 		return minScrubInterval, err
 	}
 	defer g.end()
-	if _, err = os.Stat(db.o.Dir); err != nil { // the files may come back, and no repair could be written
+	if _, err = os.Stat(sn.db.o.Dir); err != nil { // the files may come back, and no repair could be written
 		return minScrubInterval, fmt.Errorf("%w: %w", ErrNotReady, err)
 	}
 	tables, err := s.verify()
 	if s.failure() != nil {
 		return minScrubInterval, s.failure()
 	}
-	size := int64(tables+db.node.log.grown()) + db.lastSnapshot()
+	size := int64(tables+sn.db.node.log.bytesSinceSnapshot()) + sn.lastSnapshot()
 	next := max(minScrubInterval, time.Duration(size/scrubRate)*time.Second)
-	err = errors.Join(err, db.repairFiles(s))
-	if err != nil && db.ctx.Err() == nil {
-		db.log.Warn().Err(err).Msg("failed to check or repair the database files")
+	err = errors.Join(err, sn.repairFiles(s))
+	if err != nil && sn.db.ctx.Err() == nil {
+		sn.db.log.Warn().Err(err).Msg("failed to check or repair the database files")
 	}
 	return next, nil
 }
 
 // repairFiles replaces the snapshot file and the log if they are damaged.
-func (db *DB) repairFiles(s *store) error {
-	log := db.node.log
-	marked := log.marked()
-	snapshotErr := db.verifySnapshot(marked)
+func (sn *snapshotter) repairFiles(s *store) error {
+	log := sn.db.node.log
+	marked := log.snapshotIndex()
+	snapshotErr := sn.verifySnapshot(marked)
 	logErr := readLog(log.dir, s.applied(), func(*raftpb.Entry) {})
-	if log.marked() != marked { // a received snapshot has removed files meanwhile
+	if log.snapshotIndex() != marked { // a received snapshot has removed files meanwhile
 		return nil
 	}
 	var cause error
 	switch {
-	case damage(logErr):
+	case isDamage(logErr):
 		cause = logErr
-	case damage(snapshotErr):
+	case isDamage(snapshotErr):
 		cause = fmt.Errorf("snapshot file %s: %w", snapName(marked), snapshotErr)
 	default:
 		if snapshotErr == nil && logErr == nil {
-			db.integrity.repaired(StoreFileDamaged) // if it was, a regular snapshot has replaced it
+			sn.db.integrity.repaired(StoreFileDamaged) // if it was, a regular snapshot has replaced it
 		}
 		return errors.Join(snapshotErr, logErr)
 	}
-	if db.integrity.begin(StoreFileDamaged, firstLine(cause), db.o.Now()) {
-		db.log.Error().Err(cause).Msg("a database file is damaged: replacing it from the store")
+	if sn.db.integrity.begin(StoreFileDamaged, firstLine(cause), sn.db.o.Now()) {
+		sn.db.log.Error().Err(cause).Msg("a database file is damaged: replacing it from the store")
 	}
 	var err error
 	if rev := s.current.Load(); rev.mark.Index == marked {
-		err = saveSnapshot(db.ctx, db.o.Dir, rev)
+		err = saveSnapshot(sn.db.ctx, sn.db.o.Dir, rev)
 	} else {
-		err = db.snapshot()
+		err = sn.snapshot()
 	}
-	if err == nil && damage(logErr) {
-		err = db.node.withLog(func() error { return log.rewrite(db.stop) })
+	if err == nil && isDamage(logErr) {
+		err = sn.db.node.withLog(func() error { return log.rewrite(sn.db.stop) })
 	}
 	if err != nil {
 		return err
 	}
-	db.integrity.repaired(StoreFileDamaged)
-	db.log.Warn().Msg("replaced the damaged database file")
+	sn.db.integrity.repaired(StoreFileDamaged)
+	sn.db.log.Warn().Msg("replaced the damaged database file")
 	return nil
 }
 
-// damage reports whether an error says that a file is bad, and not that it cannot be checked now.
-func damage(err error) bool {
-	return err != nil && !errors.Is(err, context.Canceled) && (!unreadable(err) || errors.Is(err, unix.EIO))
+// isDamage reports whether an error says that a file is bad, and not that it cannot be checked now.
+func isDamage(err error) bool {
+	return err != nil && !errors.Is(err, context.Canceled) && (!isTransient(err) || errors.Is(err, unix.EIO))
 }
 
 // verifySnapshot reads the snapshot file at index.
-func (db *DB) verifySnapshot(index uint64) error {
-	f, err := db.openSnapshot(index)
+func (sn *snapshotter) verifySnapshot(index uint64) error {
+	f, err := sn.openSnapshot(index)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	_, err = readSnapshot(f, func(*pb.SnapshotHeader, []byte, []byte) error { return db.ctx.Err() })
+	_, err = readSnapshot(f, func(*pb.SnapshotHeader, []byte, []byte) error { return sn.db.ctx.Err() })
 	return err
 }
 
@@ -157,5 +157,5 @@ func reopenLog(dir string) (*raftLog, error) {
 	if err != nil {
 		return nil, err
 	}
-	return openLog(dir, marks)
+	return openWAL(dir, marks)
 }

@@ -157,7 +157,7 @@ func writeFile(dir, name string, write func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	err = write(&pacer{f: f})
+	err = write(&syncingWriter{f: f})
 	if err == nil {
 		err = f.Sync()
 	}
@@ -170,13 +170,13 @@ func writeFile(dir, name string, write func(io.Writer) error) error {
 	return syncDir(dir)
 }
 
-// pacer syncs as it writes, so that one large sync at the end does not hold up the log's. It leaves openSpace on the disk, for Badger's memory maps.
-type pacer struct {
+// syncingWriter syncs as it writes, so that one large sync at the end does not hold up the log's. It leaves openSpace on the disk, for Badger's memory maps.
+type syncingWriter struct {
 	f *os.File
 	n int // octets since the last sync
 }
 
-func (p *pacer) Write(b []byte) (int, error) {
+func (p *syncingWriter) Write(b []byte) (int, error) {
 	if p.n == 0 {
 		free, err := freeSpace(p.f.Name())
 		if err == nil && free < openSpace {
@@ -232,7 +232,7 @@ func (db *DB) buildStore(index uint64, replay func(*store) error) (*store, error
 		if replay != nil {
 			err = replay(s)
 		}
-		err = errors.Join(err, s.shut())
+		err = errors.Join(err, s.shutdown())
 	}
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(fresh))

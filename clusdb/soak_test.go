@@ -192,7 +192,7 @@ func (s *turmoil) report(id, inc uint64, stopped bool) {
 	}
 	for other, db := range s.all() {
 		if _, lost := s.way(id, other); !lost {
-			s.wg.Go(func() { _, _ = db.takeReport(db.ctx, peer.Identity{Node: uint32(id), Copy: peer.ID(id)}, req) })
+			s.wg.Go(func() { _, _ = db.handleReport(db.ctx, peer.Identity{Node: uint32(id), Copy: peer.ID(id)}, req) })
 		}
 	}
 }
@@ -434,7 +434,7 @@ func (s *turmoil) run(seed uint64, length time.Duration) {
 // settled is what must hold when all is well again.
 func (s *turmoil) settled() {
 	for id, db := range s.all() {
-		s.until("serving "+strconv.FormatUint(id, 10), db.serves)
+		s.until("serving "+strconv.FormatUint(id, 10), db.holding.isServing)
 	}
 	for k := range soakKeys {
 		for _, db := range s.all() {

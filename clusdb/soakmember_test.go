@@ -194,7 +194,7 @@ func (s *memberSoak) add(at uint64) {
 		return
 	}
 	s.names++
-	s.let("join", at, newcomer{FormOptions: FormOptions{Node: fmt.Sprint("NODE", s.names)}})
+	s.let("join", at, joiningNode{FormOptions: FormOptions{Node: fmt.Sprint("NODE", s.names)}})
 }
 
 // exchange replaces a node that is down.
@@ -205,13 +205,13 @@ func (s *memberSoak) exchange(at uint64) {
 	}
 	for _, v := range q.Votes {
 		if !v.Up && !v.Leaving && s.node(v.Copy) == nil {
-			s.let("replace", at, newcomer{FormOptions: FormOptions{Node: v.Name}, replace: true, witness: v.Witness})
+			s.let("replace", at, joiningNode{FormOptions: FormOptions{Node: v.Name}, replace: true, witness: v.Witness})
 			return
 		}
 	}
 }
 
-func (s *memberSoak) let(what string, at uint64, n newcomer) {
+func (s *memberSoak) let(what string, at uint64, n joiningNode) {
 	id, err := s.admit(s.node(at), n)
 	if errors.Is(err, ErrRefused) { // is up again
 		return
@@ -238,7 +238,7 @@ func (s *memberSoak) whole() bool {
 	}
 	for _, p := range members.list {
 		db := s.node(p.Copy)
-		if p.Leaving || db == nil && !s.lost(p.Copy) || db != nil && !p.Witness && !db.serves() {
+		if p.Leaving || db == nil && !s.lost(p.Copy) || db != nil && !p.Witness && !db.holding.isServing() {
 			return false
 		}
 	}
@@ -313,7 +313,7 @@ func (s *memberSoak) settled() {
 			continue
 		}
 		for node, n := range db.pos.Load().state.Nodes {
-			if n.Role != lease.Witness && db.members.Load().copyOf(node) == 0 {
+			if n.Role != lease.Witness && db.members.Load().replicaOf(node) == 0 {
 				s.t.Errorf("node %d has no copy, but is %+v", node, n)
 			}
 		}

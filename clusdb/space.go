@@ -16,8 +16,8 @@ type space struct {
 	others sync.Map    // raft ids of copies that say so of themselves
 }
 
-// tells takes what a copy says of its disk, with each frame.
-func (s *space) tells(id uint64, full bool) {
+// setPeerFull takes what a copy says of its disk, with each frame.
+func (s *space) setPeerFull(id uint64, full bool) {
 	if full {
 		s.others.Store(id, true)
 	} else {
@@ -25,8 +25,8 @@ func (s *space) tells(id uint64, full bool) {
 	}
 }
 
-// lacks says whether the disk of another copy is full.
-func (s *space) lacks(id uint64) bool {
+// peerFull says whether the disk of another copy is full.
+func (s *space) peerFull(id uint64) bool {
 	_, full := s.others.Load(id)
 	return full
 }

@@ -179,11 +179,11 @@ func TestSnapshotSpace(t *testing.T) {
 	update(t, db, func(tx *Tx) error { return tx.SetDWord(Root, "n", 1) })
 	refused := func(when string) {
 		t.Helper()
-		if got := db.snapshot(); !errors.Is(got, errNoSnapshot) || !errors.Is(got, ErrNoSpace) {
+		if got := db.snapshotter.snapshot(); !errors.Is(got, errNoSnapshot) || !errors.Is(got, ErrNoSpace) {
 			t.Errorf("snapshot %s: %v", when, got)
 		}
 	}
-	last := filepath.Join(dir, snapName(db.node.log.marked()))
+	last := filepath.Join(dir, snapName(db.node.log.snapshotIndex()))
 	s, err := os.Stat(last)
 	if err != nil {
 		t.Fatal(err)
@@ -207,7 +207,7 @@ func TestReopens(t *testing.T) {
 	t.Parallel()
 	var free atomic.Int64
 	free.Store(1 << 30)
-	in := standard()
+	in := defaultInternals()
 	in.free = func(string) (int64, error) { return free.Load(), nil }
 	db := openedAs(t, formed(t), in)
 	if err := db.Reopens(); err != nil {

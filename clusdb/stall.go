@@ -18,7 +18,7 @@ type diskProbe struct {
 }
 
 // slow reports whether this leader's log or store does not keep up.
-func (n *node) slow() bool {
+func (n *raftNode) slow() bool {
 	if n.writes.current != nil && n.ticks-n.writes.started >= stallTicks {
 		return true
 	}
@@ -28,16 +28,15 @@ func (n *node) slow() bool {
 	return l.leader != nil && !l.leader.KeepsUp()
 }
 
-// behind reports whether the lease leader still waits for a node to apply an entry.
-func (db *DB) behind(node lease.NodeID, index uint64) bool {
-	l := &db.leading
+// isBehind reports whether the lease leader still waits for a node to apply an entry.
+func (l *leaseLeader) isBehind(node lease.NodeID, index uint64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.leader != nil && l.leader.Behind(node, index)
 }
 
 // handOverIfSlow takes the next step of a slow leader: it sends a probe, or acts on its result.
-func (n *node) handOverIfSlow(pos *position) {
+func (n *raftNode) handOverIfSlow(pos *position) {
 	if !n.slow() {
 		return
 	}
@@ -48,7 +47,7 @@ func (n *node) handOverIfSlow(pos *position) {
 	}
 	sent := n.probe.term == s.GetTerm()
 	switch {
-	case sent && (min(s.GetCommit(), s.Progress[to].Match) < n.probe.index || n.db.behind(m.node(to), n.probe.index)): // the others are slow too
+	case sent && (min(s.GetCommit(), s.Progress[to].Match) < n.probe.index || n.db.leading.isBehind(m.node(to), n.probe.index)): // the others are slow too
 	case sent && n.ticks-n.probe.sent <= electionTicks:
 		n.db.log.Warn().Uint64("to", to).Msg("the database disk of this node is slow; handing leadership over")
 		n.rn.TransferLeader(to)

@@ -35,7 +35,7 @@ func (d *disks) stall(ids ...uint64) func() {
 }
 
 // on runs f on the raft goroutine of db.
-func (w *world) on(db *DB, f func(n *node)) {
+func (w *world) on(db *DB, f func(n *raftNode)) {
 	w.t.Helper()
 	if err := db.node.do(func() error { f(db.node); return nil }); err != nil {
 		w.t.Fatal(err)
@@ -48,7 +48,7 @@ func (w *world) lead(db *DB) {
 	w.until("leadership has moved", func() bool {
 		_, leads := db.Leads()
 		if from := w.node(db.node.leader.Load()); from != nil && from != db {
-			w.on(from, func(n *node) { n.rn.TransferLeader(db.copyID()) })
+			w.on(from, func(n *raftNode) { n.rn.TransferLeader(db.copyID()) })
 		}
 		return leads
 	})

@@ -47,14 +47,14 @@ type CopyStatus struct {
 func (db *DB) Status() (Status, error) {
 	pos, m := db.pos.Load(), db.members.Load()
 	s := Status{
-		State: db.State(), Serving: db.serves() && !db.storeFailed(), Applied: db.applied(), Stable: db.stable.load(), Incarnation: db.incarnation.Load(),
+		State: db.State(), Serving: db.holding.isServing() && !db.integrity.storeFailed(), Applied: db.applied(), Stable: db.stable.load(), Incarnation: db.incarnation.Load(),
 		Version: m.version, Constants: pos.state.Constants, Epoch: db.Epoch(), Witness: db.Witness(),
 	}
 	err := db.Local(func(tx *Tx) (err error) {
 		if s.Cluster, err = ClusterName(tx); err != nil || s.Cluster == "" {
 			return err
 		}
-		s.Quorum, err = tx.quorum(m)
+		s.Quorum, err = tx.readQuorum(m)
 		return err
 	})
 	if err != nil && !errors.Is(err, ErrNotReady) && !errors.Is(err, ErrNotFound) { // a copy that is being received has neither
@@ -62,7 +62,7 @@ func (db *DB) Status() (Status, error) {
 	}
 	err = db.node.do(func() error {
 		s.Copy, s.Leader, s.Term = db.copyID(), db.node.leader.Load(), db.node.term
-		s.Snapshot, s.Prevented = db.node.log.marked(), db.node.prevented
+		s.Snapshot, s.Prevented = db.node.log.snapshotIndex(), db.node.prevented
 		s.Full = db.space.low(db)
 		if db.node.leading { // knows more than the database
 			if q, ok := db.node.quorum(m, pos); ok {
@@ -72,8 +72,8 @@ func (db *DB) Status() (Status, error) {
 		for _, p := range m.list {
 			s.Copies = append(s.Copies, CopyStatus{
 				Copy: p.Copy, Node: p.Node, Name: s.nameOf(p.Copy), Witness: p.Witness, Leaving: p.Leaving, Addresses: p.Addresses, Version: p.Version,
-				Voter: slices.Contains(deciding(db.node.conf), p.Copy), Lease: pos.state.Nodes[lease.NodeID(p.Node)],
-				Store: db.storeHealth(p.Copy),
+				Voter: slices.Contains(decidingVoters(db.node.conf), p.Copy), Lease: pos.state.Nodes[lease.NodeID(p.Node)],
+				Store: db.integrity.storeHealth(p.Copy),
 			})
 		}
 		return nil

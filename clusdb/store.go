@@ -37,8 +37,8 @@ type store struct {
 	failed    atomic.Pointer[error] // the first damage that was found
 	onFailure func(cause error)     // may be nil
 
-	tidying sync.Mutex    // held while tables are merged, and for good after leave
-	closing chan struct{} // closed by leave
+	compacting sync.Mutex    // held while tables are merged, and for good after leave
+	closing    chan struct{} // closed by leave
 
 	mu   sync.Mutex // protects the following
 	old  []*generation
@@ -129,28 +129,28 @@ const (
 	maxMemTableSize = 64 << 20 // the largest that any version has used
 )
 
-// A read may have to look into each table that a memory table has become. More than fewTables are merged in a lull, more than mostTables though somebody writes.
+// A read may have to look into each table that a memory table has become. More than idleCompactTables are merged in a lull, more than forceCompactTables though somebody writes.
 const (
-	fewTables  = 5
-	mostTables = 16
+	idleCompactTables  = 5
+	forceCompactTables = 16
 )
 
-// tidy has tables merged in the background when more than a few have come together, if it is calm or they are far more. It says whether there are.
-func (s *store) tidy(calm bool) (more bool) {
+// maybeCompact has tables merged in the background when more than a few have come together, if it is calm or they are far more. It says whether there are.
+func (s *store) maybeCompact(calm bool) (more bool) {
 	n := s.bdb.Levels()[0].NumTables
-	if more = n > fewTables; more && (calm || n > mostTables) {
-		go s.merge()
+	if more = n > idleCompactTables; more && (calm || n > forceCompactTables) {
+		go s.compact()
 	}
 	return more
 }
 
-// merge compacts the tables, unless another compaction is running. It verifies them first: Badger
+// compact compacts the tables, unless another compaction is running. It verifies them first: Badger
 // reads them on goroutines of its own, where a damaged table could end the process.
-func (s *store) merge() {
-	if !s.tidying.TryLock() {
+func (s *store) compact() {
+	if !s.compacting.TryLock() {
 		return
 	}
-	defer s.tidying.Unlock()
+	defer s.compacting.Unlock()
 	for {
 		_, err := s.verify()
 		if s.failure() != nil {
@@ -167,15 +167,15 @@ func (s *store) merge() {
 	}
 }
 
-// leave waits until nobody merges tables, and has nobody begin.
-func (s *store) leave() {
+// stopCompaction waits until nobody merges tables, and has nobody begin.
+func (s *store) stopCompaction() {
 	close(s.closing)
-	s.tidying.Lock()
+	s.compacting.Lock()
 }
 
-// shut is leave and closes Badger.
-func (s *store) shut() error {
-	s.leave()
+// shutdown is leave and closes Badger.
+func (s *store) shutdown() error {
+	s.stopCompaction()
 	return s.bdb.Close()
 }
 
@@ -185,7 +185,7 @@ const closeWait = 10 * time.Second
 // close closes Badger. What it cannot flush is in the log.
 func (s *store) close(wait time.Duration) error {
 	done := make(chan error, 1)
-	go func() { done <- s.shut() }()
+	go func() { done <- s.shutdown() }()
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	select {
@@ -247,7 +247,7 @@ func verifyTable(name string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	return len(data), readable(func() error {
+	return len(data), catchFaults(func() error {
 		t, err := table.OpenInMemoryTable(data, 0, &table.Options{BlockSize: 4096})
 		if err != nil {
 			return err
@@ -265,7 +265,7 @@ func (s *store) verify() (size int, err error) {
 		if err == nil || !slices.ContainsFunc(s.bdb.Tables(), func(o badger.TableInfo) bool { return o.ID == t.ID }) {
 			continue // intact, or compacted meanwhile
 		}
-		if unreadable(err) && !errors.Is(err, syscall.EIO) {
+		if isTransient(err) && !errors.Is(err, syscall.EIO) {
 			return size, fmt.Errorf("verify table: %w", err)
 		}
 		if pathErr := (*os.PathError)(nil); !errors.As(err, &pathErr) { // Badger's text names no real file
@@ -282,9 +282,9 @@ func firstLine(err error) string {
 	return line
 }
 
-// unreadable says whether an error is the system's, as with too many open files or a disk that is away for a moment: it may pass, and says nothing about
+// isTransient says whether an error is the system's, as with too many open files or a disk that is away for a moment: it may pass, and says nothing about
 // what is in the file. One that is not there is lost.
-func unreadable(err error) bool {
+func isTransient(err error) bool {
 	errno := syscall.Errno(0)
 	return errors.Is(err, fileutil.ErrLocked) || errors.As(err, &errno) && errno != syscall.ENOENT
 }
@@ -292,8 +292,8 @@ func unreadable(err error) bool {
 // errUnreadable stands for a panic or a memory fault during a read.
 var errUnreadable = errors.New("unreadable")
 
-// readable makes errors of the panics and faults of who reads damaged files.
-func readable(read func() error) (err error) {
+// catchFaults makes errors of the panics and faults of who reads damaged files.
+func catchFaults(read func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if p := recover(); p != nil {
@@ -354,9 +354,9 @@ func openMemory(mark *pb.Mark) (*store, error) {
 	return newStore(bdb, mark, 0)
 }
 
-// unlocked opens files of a directory whose lock is ours. What has locked one can only be a process that is just being started: until it
+// retryLocked opens files of a directory whose lock is ours. What has locked one can only be a process that is just being started: until it
 // runs its own program it has all that was open here, also what was closed meanwhile.
-func unlocked[T any](open func() (T, error)) (T, error) {
+func retryLocked[T any](open func() (T, error)) (T, error) {
 	for end := time.Now().Add(closeWait); ; time.Sleep(time.Millisecond) {
 		f, err := open()
 		locked := errors.Is(err, fileutil.ErrLocked) || err != nil && strings.Contains(err.Error(), "Cannot acquire directory lock")
@@ -373,7 +373,7 @@ func openBadger(o badger.Options) (bdb *badger.DB, err error) {
 			err = fmt.Errorf("%w: badger: %v", ErrDamaged, p)
 		}
 	}()
-	return unlocked(func() (*badger.DB, error) { return badger.OpenManaged(o) })
+	return retryLocked(func() (*badger.DB, error) { return badger.OpenManaged(o) })
 }
 
 // lastMark finds the newest mark and follows the marks back to index from. A

@@ -18,10 +18,10 @@ import (
 func TestReadersKeepVersions(t *testing.T) {
 	t.Parallel()
 	long(t)
-	in := standard()
+	in := defaultInternals()
 	in.logLimit = 1 << 30
 	db := openedAs(t, formed(t), in)
-	blob := make([]byte, headData)
+	blob := make([]byte, headDataSize)
 	set := func(v int) {
 		t.Helper()
 		update(t, db, func(tx *Tx) error {
@@ -32,8 +32,8 @@ func TestReadersKeepVersions(t *testing.T) {
 	compact := func() { // several memory tables go to the disk and are merged
 		t.Helper()
 		s.retire()
-		s.tidying.Lock()
-		defer s.tidying.Unlock()
+		s.compacting.Lock()
+		defer s.compacting.Unlock()
 		if err := s.bdb.Flatten(2); err != nil {
 			t.Fatal(err)
 		}
@@ -46,7 +46,7 @@ func TestReadersKeepVersions(t *testing.T) {
 		for v := 2; v < 130; v++ {
 			set(v)
 			if v == 90 {
-				if err := db.snapshot(); err != nil {
+				if err := db.snapshotter.snapshot(); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -65,7 +65,7 @@ func TestReadersKeepVersions(t *testing.T) {
 			compact()
 		}
 	}
-	if _, err := lastMark(s.bdb, db.node.log.marked()); err != nil {
+	if _, err := lastMark(s.bdb, db.node.log.snapshotIndex()); err != nil {
 		t.Error(err)
 	}
 	for s.retire(); !s.idle(); <-time.After(time.Millisecond) { // the node reads for a moment now and then
@@ -130,7 +130,7 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	db := opened(t, dir)
 	r := rand.New(rand.NewPCG(7, 8))
 	for i := range 30 {
-		data := make([]byte, r.IntN(2*headData))
+		data := make([]byte, r.IntN(2*headDataSize))
 		update(t, db, func(tx *Tx) error {
 			id, _, err := tx.CreateKey(Root, fmt.Sprintf(`Deep\%d\%d`, i%7, i), []byte("sd"))
 			if err != nil {
@@ -152,7 +152,7 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	if !bytes.Equal(a.Bytes(), b.Bytes()) {
 		t.Error("two snapshots of one state differ")
 	}
-	if err = db.snapshot(); err != nil {
+	if err = db.snapshotter.snapshot(); err != nil {
 		t.Fatal(err)
 	}
 	if err = db.Close(); err != nil {
@@ -161,7 +161,7 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	if err = os.RemoveAll(filepath.Join(dir, treeDir)); err != nil {
 		t.Fatal(err)
 	}
-	in := standard()
+	in := defaultInternals()
 	waiting := make(chan struct{})
 	in.hook = func(p string) {
 		if p == "before log append" {
@@ -186,7 +186,7 @@ func TestLarge(t *testing.T) {
 	long(t)
 	dir := formed(t)
 	shortened := make(chan struct{}, 16)
-	in := standard()
+	in := defaultInternals()
 	in.hook = func(p string) {
 		if p == "after log truncation" {
 			shortened <- struct{}{}

@@ -29,13 +29,13 @@ var ErrNotActive = errors.New("this node is not active")
 // over first, if somebody can take it. last is called when nothing more is to be waited for, under a lease that is as new as can be; if it fails the
 // database goes on.
 func (db *DB) Yield(ctx context.Context, last func() error) (*Succession, error) {
-	if _, until := db.RunLease(); until == 0 || db.leaves() {
+	if _, until := db.RunLease(); until == 0 || db.holding.isLeaving() {
 		return nil, ErrNotActive
 	}
-	db.merged(ctx) // there may be more of them since Shorten, and nobody writes now
+	db.awaitCompaction(ctx) // there may be more of them since Shorten, and nobody writes now
 	db.resign(ctx)
-	db.provide(ctx)
-	db.freshen(ctx)
+	db.leading.awaitGrants(ctx)
+	db.holding.awaitFreshLease(ctx)
 	if err := last(); err != nil {
 		return nil, err
 	}
@@ -52,14 +52,14 @@ func (db *DB) Yield(ctx context.Context, last func() error) (*Succession, error)
 	renewals, term := h.holder.Renewals()
 	return &Succession{
 		Incarnation: uint64(h.inc), Boot: h.boot, Renewals: renewals, Term: term,
-		Calls: db.calls.upTo(), Ordinal: db.ordinal.Load(), Keys: db.lastKey.Load(), Applied: db.pos.Load().index,
+		Calls: db.calls.nextNumber(), Ordinal: db.ordinal.Load(), Keys: db.lastKey.Load(), Applied: db.pos.Load().index,
 	}, nil
 }
 
-// handTime bounds the waits of Yield, and shortenTime that of Shorten. What was waited for only shortens the time in which others miss this node.
+// handoverWait bounds the waits of Yield, and shortenWait that of Shorten. What was waited for only shortens the time in which others miss this node.
 const (
-	handTime    = 200 * time.Millisecond
-	shortenTime = 5 * time.Second
+	handoverWait = 200 * time.Millisecond
+	shortenWait  = 5 * time.Second
 )
 
 // resign hands leadership over and waits until another node leads.
@@ -73,65 +73,65 @@ func (db *DB) resign(ctx context.Context) {
 			db.node.rn.TransferLeader(to)
 		}
 	})
-	db.await(ctx, handTime, func() bool { return !leads() && db.node.leader.Load() != 0 })
+	db.await(ctx, handoverWait, func() bool { return !leads() && db.node.leader.Load() != 0 })
 }
 
-// provide waits, where nobody else can lead, until each other node has got a lease from now on: there is no further one before the next process
+// awaitGrants waits, where nobody else can lead, until each other node has got a lease from now on: there is no further one before the next process
 // grants it. Where the next renewal takes longer than this waits, leases are so long that enough is left of them.
-func (db *DB) provide(ctx context.Context) {
-	begun, l := db.o.Clock(), &db.leading
-	db.await(ctx, 2*handTime, func() bool {
+func (l *leaseLeader) awaitGrants(ctx context.Context) {
+	begun := l.db.o.Clock()
+	l.db.await(ctx, 2*handoverWait, func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		return l.leader == nil || l.leader.Provided(begun, lease.NodeID(db.NodeID()))
+		return l.leader == nil || l.leader.Provided(begun, lease.NodeID(l.db.NodeID()))
 	})
 }
 
 // Shorten is for who is about to Yield, while the node does all its work yet: it spares what would take long under the last lease. The next process
 // reads the log since the last snapshot, and this one ends only when none is being written and no tables are being merged.
 func (db *DB) Shorten(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, shortenTime)
+	ctx, cancel := context.WithTimeout(ctx, shortenWait)
 	defer cancel()
 	log := db.node.log
-	long := log.entries() > db.logEntries || log.grown() > db.logLimit/2
+	long := log.entriesSinceSnapshot() > db.logEntries || log.bytesSinceSnapshot() > db.logLimit/2
 	for _, wanted := range []bool{long, false} { // the second is taken when the first is done
 		select {
-		case db.snapshots <- wanted:
+		case db.snapshotter.snapshots <- wanted:
 		case <-ctx.Done():
 			return
 		case <-db.done:
 			return
 		}
 	}
-	db.merged(ctx)
+	db.awaitCompaction(ctx)
 }
 
-// merged waits until no tables are to be merged, and nobody does.
-func (db *DB) merged(ctx context.Context) {
-	db.await(ctx, shortenTime, func() bool {
+// awaitCompaction waits until no tables are to be merged, and nobody does.
+func (db *DB) awaitCompaction(ctx context.Context) {
+	db.await(ctx, shortenWait, func() bool {
 		s, g, err := db.reader() // the store may have been replaced
 		if err != nil {
 			return false
 		}
 		defer g.end()
-		if s.tidy(true) || !s.tidying.TryLock() {
+		if s.maybeCompact(true) || !s.compacting.TryLock() {
 			return false
 		}
-		s.tidying.Unlock()
+		s.compacting.Unlock()
 		return true
 	})
 }
 
-// freshen waits for a lease that is asked for from now on. It asks once in a tick: a grant counts only for one of the last renewals.
-func (db *DB) freshen(ctx context.Context) {
-	begun, asked := db.o.Clock(), lease.Instant(0)
-	length := db.pos.Load().state.Constants.Length
-	db.await(ctx, handTime, func() bool {
-		if now := db.o.Clock(); now >= asked.Add(db.tick()) {
+// awaitFreshLease waits for a lease that is asked for from now on. It asks once in a tick: a grant counts only for one of the last renewals.
+func (h *leaseHolder) awaitFreshLease(ctx context.Context) {
+	begun, asked := h.db.o.Clock(), lease.Instant(0)
+	length := h.db.pos.Load().state.Constants.Length
+	h.db.await(ctx, handoverWait, func() bool {
+		if now := h.db.o.Clock(); now >= asked.Add(h.db.tick()) {
 			asked = now
-			db.renew()
+			h.renew()
 		}
-		_, until := db.RunLease()
+		_, until := h.db.RunLease()
 		return until >= begun.Add(length)
 	})
 }
@@ -165,13 +165,13 @@ func (db *DB) Succeed(kept bool) bool {
 	}
 	h := &db.holding
 	h.mu.Lock()
-	h.waits = false
-	if !kept || !db.succeeds(f) {
+	h.awaitsSucceed = false
+	if !kept || !db.holding.canSucceed(f) {
 		if h.boot == f.Boot {
 			h.boot = newBoot()
 		}
 		h.mu.Unlock()
-		db.renew()
+		db.holding.renew()
 		return false
 	}
 	db.calls.resume(f.Calls)
@@ -182,14 +182,14 @@ func (db *DB) Succeed(kept bool) bool {
 	db.incarnation.Store(f.Incarnation)
 	h.mu.Unlock()
 	db.log.Info().Uint64("incarnation", f.Incarnation).Msg("node stays up with this process")
-	db.openGate()
-	db.renew()
+	db.holding.signalReady()
+	db.holding.renew()
 	return true
 }
 
-// succeeds says whether this copy knows the incarnation as Up and has all that the former process had; h.mu is held.
-func (db *DB) succeeds(f *Succession) bool {
-	pos := db.pos.Load()
-	inc, _ := pos.state.Mine(lease.NodeID(db.NodeID()), f.Boot)
-	return db.holding.boot == f.Boot && inc != 0 && uint64(inc) == f.Incarnation && pos.index >= f.Applied
+// canSucceed says whether this copy knows the incarnation as Up and has all that the former process had; h.mu is held.
+func (h *leaseHolder) canSucceed(f *Succession) bool {
+	pos := h.db.pos.Load()
+	inc, _ := pos.state.Mine(lease.NodeID(h.db.NodeID()), f.Boot)
+	return h.boot == f.Boot && inc != 0 && uint64(inc) == f.Incarnation && pos.index >= f.Applied
 }

@@ -119,7 +119,7 @@ func TestOnlyVoterYields(t *testing.T) {
 			<-time.After(time.Second + time.Duration(i)*27*time.Millisecond)
 			begun := time.Now()
 			s := w.yield(1)
-			if took := time.Since(begun); took > 2*handTime {
+			if took := time.Since(begun); took > 2*handoverWait {
 				t.Errorf("it took %s", took)
 			}
 			<-time.After(550 * time.Millisecond)
@@ -154,7 +154,7 @@ func TestBothYield(t *testing.T) {
 			})
 		}
 		both.Wait()
-		if took := time.Since(begun); took > 3*handTime {
+		if took := time.Since(begun); took > 3*handoverWait {
 			t.Errorf("it took %s", took)
 		}
 		for _, id := range []uint64{1, 2} {
@@ -206,11 +206,11 @@ func TestShortLog(t *testing.T) {
 		{"once a day", func(w *world, db *DB) {
 			db.node.post(func() {
 				db.node.ticks = dayTicks
-				if err := db.node.forget(); err != nil {
+				if err := db.node.trimMemory(); err != nil {
 					t.Error(err)
 				}
 			})
-			w.until("a snapshot is made", func() bool { return db.node.log.entries() < db.logEntries })
+			w.until("a snapshot is made", func() bool { return db.node.log.entriesSinceSnapshot() < db.logEntries })
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -219,11 +219,11 @@ func TestShortLog(t *testing.T) {
 				for i := range db.logEntries + 1 {
 					w.set(db, "n", uint32(i))
 				}
-				if n := db.node.log.entries(); n <= db.logEntries {
+				if n := db.node.log.entriesSinceSnapshot(); n <= db.logEntries {
 					t.Fatalf("the log has %d entries: nothing to shorten", n)
 				}
-				if c.shorten(w, db); db.node.log.entries() > 10 {
-					t.Errorf("%d entries are left", db.node.log.entries())
+				if c.shorten(w, db); db.node.log.entriesSinceSnapshot() > 10 {
+					t.Errorf("%d entries are left", db.node.log.entriesSinceSnapshot())
 				}
 			})
 		})
@@ -236,15 +236,15 @@ func TestShortenMerges(t *testing.T) {
 	bubble(t, 28, func(w *world) {
 		db := w.form()
 		s := db.tree.Load()
-		tables, wanted := func() int { return s.bdb.Levels()[0].NumTables }, fewTables
+		tables, wanted := func() int { return s.bdb.Levels()[0].NumTables }, idleCompactTables
 		if pile(t, db, 8); tables() <= wanted {
 			w.t.Fatalf("%d tables: nothing to merge", tables())
 		}
 		db.Shorten(context.Background())
-		if n := tables(); n > wanted || !s.tidying.TryLock() {
+		if n := tables(); n > wanted || !s.compacting.TryLock() {
 			w.t.Fatalf("%d tables are left, or still merged", n)
 		}
-		s.tidying.Unlock()
+		s.compacting.Unlock()
 		pile(t, db, 8)
 		if _, err := db.Yield(context.Background(), func() error {
 			if n := tables(); n > wanted {
@@ -353,7 +353,7 @@ func TestLateGrantOfTheFormer(t *testing.T) {
 		h.onLease = func(_ uint64, until lease.Instant) { told = append(told, until) }
 		h.mu.Unlock()
 		seq, _ := own.Renewals()
-		b.granted(lease.Grant{Node: lease.NodeID(b.NodeID()), Incarnation: inc, Seq: seq, Length: time.Second})
+		b.holding.onGrant(lease.Grant{Node: lease.NodeID(b.NodeID()), Incarnation: inc, Seq: seq, Length: time.Second})
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		if h.holder = own; len(told) > 0 {

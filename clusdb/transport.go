@@ -39,12 +39,12 @@ func openLinked(o Options) (*DB, error) {
 	if _, err := os.Stat(filepath.Join(o.Dir, logDir)); err != nil {
 		return nil, fmt.Errorf("no cluster database in %s: %w", o.Dir, err)
 	}
-	id, err := logID(filepath.Join(o.Dir, logDir)) // first: where all is damaged, it is not the key that is missing
+	id, err := readID(filepath.Join(o.Dir, logDir)) // first: where all is damaged, it is not the key that is missing
 	if err != nil {
 		return nil, err
 	}
 	cred, err := loadCredentials(o.Dir)
-	if errors.Is(err, ErrNoKey) || unreadable(err) {
+	if errors.Is(err, ErrNoKey) || isTransient(err) {
 		return nil, err
 	}
 	if err != nil {
@@ -52,33 +52,33 @@ func openLinked(o Options) (*DB, error) {
 	}
 	l.until.Store(cred.NotAfter.Unix())
 	l.t, err = peer.NewTransport(peer.Config{
-		Credentials: cred, Epoch: epochOf(id), Now: o.Now,
+		Credentials: cred, Epoch: logEpoch(id), Now: o.Now,
 		Handler:     func(from peer.ID, frame []byte) { l.db.Load().Receive(uint64(from), frame) },
 		BulkHandler: l.receiveBulk,
 		JoinHandler: func(ctx context.Context, r *peer.JoinRequest) (*peer.JoinReply, error) {
 			return l.db.Load().answerJoin(ctx, r)
 		},
 		CallHandler: func(ctx context.Context, from peer.Identity, req []byte) ([]byte, error) {
-			return l.db.Load().takeReport(ctx, from, req)
+			return l.db.Load().handleReport(ctx, from, req)
 		},
 		Revoked: func(id peer.ID) bool { return l.db.Load().members.Load().revoked(uint64(id)) },
-		Serving: func() bool { return l.db.Load().serves() },
+		Serving: func() bool { return l.db.Load().holding.isServing() },
 		OnReachable: func(id peer.ID, _ peer.Hello) {
 			l.refusals.forget(id)
 			l.db.Load().Reachable(uint64(id))
 		},
 		OnUnreachable: func(id peer.ID, err error) {
 			l.log.Debug().Err(err).Uint64("copy", uint64(id)).Msg("connection lost")
-			l.db.Load().lost(uint64(id), err)
+			l.db.Load().onConnectionLost(uint64(id), err)
 		},
-		OnNewEpoch: func(epoch uint64) { l.db.Load().outdated(epoch) },
+		OnNewEpoch: func(epoch uint64) { l.db.Load().onNewEpoch(epoch) },
 		OnRefused:  l.refused,
 	})
 	if err != nil {
 		return nil, err
 	}
 	o.Wire = l
-	db, err := open(o, standard())
+	db, err := open(o, defaultInternals())
 	if err != nil {
 		return nil, errors.Join(err, l.t.Close())
 	}
@@ -98,7 +98,7 @@ func (l *link) refused(r peer.Refusal) {
 		return
 	}
 	level := zerolog.DebugLevel
-	if l.refusals.news(r) {
+	if l.refusals.isNew(r) {
 		level = zerolog.WarnLevel
 	}
 	l.log.WithLevel(level).Err(r.Err).Uint64("copy", uint64(r.Peer)).Str("address", r.Addr).Bool("by us", r.ByUs).Msg("connection refused")
@@ -107,10 +107,10 @@ func (l *link) refused(r peer.Refusal) {
 // refusals remembers why connections are refused, so that it is said when it begins and when the reason changes.
 type refusals struct {
 	mu   sync.Mutex // protects last
-	last map[refusal]said
+	last map[refusal]lastRefusal
 }
 
-type said struct {
+type lastRefusal struct {
 	reason error
 	at     time.Time // of the last refusal, also of one that was not worth a line
 }
@@ -126,8 +126,8 @@ const (
 	refusalPause = 5 * time.Minute // without a refusal, after which the next one has a beginning of its own: the other side was off
 )
 
-// news says whether the reason is another one than the last time, or that was long ago.
-func (rs *refusals) news(r peer.Refusal) bool {
+// isNew says whether the reason is another one than the last time, or that was long ago.
+func (rs *refusals) isNew(r peer.Refusal) bool {
 	host, _, _ := net.SplitHostPort(r.Addr)
 	key, why := refusal{r.Peer, host, r.ByUs}, &peer.Refused{}
 	if !errors.As(r.Err, &why) {
@@ -137,9 +137,9 @@ func (rs *refusals) news(r peer.Refusal) bool {
 	defer rs.mu.Unlock()
 	last, now := rs.last[key], time.Now()
 	if rs.last == nil || last.reason == nil && len(rs.last) >= maxRefusals {
-		rs.last = make(map[refusal]said)
+		rs.last = make(map[refusal]lastRefusal)
 	}
-	rs.last[key] = said{why.Reason, now}
+	rs.last[key] = lastRefusal{why.Reason, now}
 	return last.reason != why.Reason || now.Sub(last.at) > refusalPause //nolint:errorlint // one of the reasons of package peer, as it is
 }
 
@@ -147,7 +147,7 @@ func (rs *refusals) news(r peer.Refusal) bool {
 func (rs *refusals) forget(id peer.ID) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	maps.DeleteFunc(rs.last, func(r refusal, _ said) bool { return r.copy == id })
+	maps.DeleteFunc(rs.last, func(r refusal, _ lastRefusal) bool { return r.copy == id })
 }
 
 // serve begins to listen and to connect.
@@ -170,7 +170,7 @@ func (l *link) serve(o Options, db *DB) error {
 		})
 	}
 	if len(db.members.Load().list) > 0 {
-		db.tellMembers()
+		db.membership.updateTransport()
 		return nil
 	}
 	b, err := os.ReadFile(filepath.Join(o.Dir, peersFile))
@@ -214,8 +214,8 @@ func (l *link) receiveBulk(_ context.Context, from peer.ID, header []byte, r *pe
 	return l.db.Load().ReceiveSnapshot(uint64(from), header, r)
 }
 
-// outdated ends the database: a member is in a later epoch.
-func (db *DB) outdated(epoch uint64) {
+// onNewEpoch ends the database: a member is in a later epoch.
+func (db *DB) onNewEpoch(epoch uint64) {
 	e := &OldEpochError{Epoch: epoch, Peers: map[uint64][]string{}}
 	for _, p := range db.members.Load().list {
 		e.Peers[p.Copy] = p.Addresses

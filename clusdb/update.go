@@ -54,7 +54,7 @@ func (db *DB) reader() (*store, *generation, error) {
 
 // Complete begins a snapshot like that of View, for who must not wait: nil when View might wait, or would fail. Its caller ends it, soon.
 func (db *DB) Complete() (tx *Tx, end func()) {
-	if db.stable.load() < db.applied() || !db.answers() {
+	if db.stable.load() < db.applied() || !db.holding.canServeNow() {
 		return nil, nil
 	}
 	s, g, err := db.reader()
@@ -71,19 +71,19 @@ func (db *DB) Complete() (tx *Tx, end func()) {
 // View runs fn on a consistent snapshot and returns when what it saw is complete:
 // no node answers without it. fn's error is returned as it is. ErrClosed.
 func (db *DB) View(ctx context.Context, fn func(tx *Tx) error) error {
-	if !db.attend(ctx) {
+	if !db.holding.ensureServing(ctx) {
 		return db.notReady()
 	}
 	seen := uint64(0)
 	err := db.Local(func(tx *Tx) error { seen = tx.Index(); return fn(tx) })
-	if werr := db.seenByAll(ctx, seen); werr != nil {
+	if werr := db.awaitStable(ctx, seen); werr != nil {
 		return werr
 	}
 	return err
 }
 
-// seenByAll waits, for a read, until no node answers without what it saw. A node that is cut off hears nothing of that: ErrNotReady.
-func (db *DB) seenByAll(ctx context.Context, index uint64) error {
+// awaitStable waits, for a read, until no node answers without what it saw. A node that is cut off hears nothing of that: ErrNotReady.
+func (db *DB) awaitStable(ctx context.Context, index uint64) error {
 	if db.stable.load() >= index {
 		return nil
 	}
@@ -130,7 +130,7 @@ func (db *DB) notReady() error {
 // it may have happened or still happen. ErrNotReady, ErrNoSpace, ErrTooLarge, ErrConflict.
 func (db *DB) Update(ctx context.Context, who Who, fn func(tx *Tx) error) error {
 	seen, wrote, err := db.commit(ctx, who, false, fn)
-	if werr := db.seenByAll(ctx, seen); werr != nil {
+	if werr := db.awaitStable(ctx, seen); werr != nil {
 		return werr
 	}
 	if werr := db.stable.wait(ctx, db.done, wrote); werr != nil {
@@ -139,13 +139,13 @@ func (db *DB) Update(ctx context.Context, who Who, fn func(tx *Tx) error) error 
 	return err
 }
 
-// lapse is how long who can ask no other node is left waiting for a lease. A node that stalls gets its next one within seconds.
-const lapse = 10 * time.Second
+// leaseWaitTimeout is how long who can ask no other node is left waiting for a lease. A node that stalls gets its next one within seconds.
+const leaseWaitTimeout = 10 * time.Second
 
 // Patiently calls fn, which has no effect when it gives ErrNotReady, again while this node has no lease, for up to lapse: for what an
 // administrator types on this very node.
 func (db *DB) Patiently(ctx context.Context, fn func() error) error {
-	limit := time.NewTimer(lapse)
+	limit := time.NewTimer(leaseWaitTimeout)
 	defer limit.Stop()
 	step := time.NewTicker(db.tick())
 	defer step.Stop()
@@ -179,8 +179,8 @@ func (db *DB) Commit(ctx context.Context, who Who, fn func(tx *Tx) error) error 
 
 // Settled returns when what this node has now is complete, so that a client may be told of it: ErrOutcomeUnknown.
 func (db *DB) Settled(ctx context.Context) error {
-	db.heed()
-	if err := db.stable.wait(ctx, db.done, db.here.load()); err != nil {
+	db.holding.recordRequest()
+	if err := db.stable.wait(ctx, db.done, db.appliedHere.load()); err != nil {
 		return errors.Join(ErrOutcomeUnknown, err)
 	}
 	return nil
@@ -189,19 +189,19 @@ func (db *DB) Settled(ctx context.Context) error {
 // commit runs fn until nothing comes in between. seen and wrote are attempt's.
 func (db *DB) commit(ctx context.Context, who Who, vital bool, fn func(tx *Tx) error) (seen, wrote uint64, err error) {
 	for range maxAttempts {
-		if seen, wrote, err = db.attempt(ctx, who, vital, fn); !errors.Is(err, errAgain) {
+		if seen, wrote, err = db.attempt(ctx, who, vital, fn); !errors.Is(err, errRetry) {
 			return seen, wrote, err
 		}
 	}
 	return 0, 0, ErrConflict
 }
 
-var errAgain = errors.New("conflict")
+var errRetry = errors.New("conflict")
 
 // attempt runs fn once. seen and wrote have to be stable before the result may be told.
 func (db *DB) attempt(ctx context.Context, who Who, vital bool, fn func(tx *Tx) error) (seen, wrote uint64, err error) {
 	inc := db.incarnation.Load() // before the lease, so that the lease is this one's or a later one's
-	if inc == 0 || !db.attend(ctx) {
+	if inc == 0 || !db.holding.ensureServing(ctx) {
 		return 0, 0, db.notReady()
 	}
 	var k *call
@@ -214,16 +214,16 @@ func (db *DB) attempt(ctx context.Context, who Who, vital bool, fn func(tx *Tx) 
 			return err
 		}
 		if err = cmp.Or(tx.Err(), ctx.Err()); err == nil {
-			k, err = db.prepare(&pb.Command{Version: tx.version, Incarnation: inc, Time: tx.now, Who: who.pb(), Guards: tx.guards, Ops: tx.ops})
+			k, err = db.prepare(&pb.Command{Version: tx.version, Incarnation: inc, Time: tx.now, Who: who.encode(), Guards: tx.guards, Ops: tx.ops})
 		}
 		return err
 	})
 	if k == nil {
 		return seen, 0, err
 	}
-	k.vital = vital
+	k.useReserve = vital
 	o, err := db.propose(ctx, k)
-	if errors.Is(err, errBarred) {
+	if errors.Is(err, errRevoked) {
 		return 0, 0, ErrNotReady // had no effect
 	}
 	if err != nil {
@@ -233,7 +233,7 @@ func (db *DB) attempt(ctx context.Context, who Who, vital bool, fn func(tx *Tx) 
 	case pb.Code_CODE_OK:
 		return 0, o.index, nil
 	case pb.Code_CODE_CONFLICT, pb.Code_CODE_EXISTS:
-		return 0, 0, errAgain
+		return 0, 0, errRetry
 	case pb.Code_CODE_BARRED:
 		return 0, 0, ErrNotReady
 	case pb.Code_CODE_NOT_LEADER:
@@ -242,14 +242,14 @@ func (db *DB) attempt(ctx context.Context, who Who, vital bool, fn func(tx *Tx) 
 	return 0, o.index, &OpError{Op: int(o.result.Op), Err: codeError(o.result.Code)}
 }
 
-// lull is for how long nobody writes when work begins that could wait: to merge tables and to write snapshots takes the processors of all nodes at the
+// writeIdlePeriod is for how long nobody writes when work begins that could wait: to merge tables and to write snapshots takes the processors of all nodes at the
 // same moment, for all have applied the same.
-const lull = 250 * time.Millisecond
+const writeIdlePeriod = 250 * time.Millisecond
 
 // applyLoop is the apply goroutine: it owns Badger's writes.
 func (db *DB) applyLoop(a *applier) error {
 	batches := 0
-	rest := time.NewTimer(lull)
+	rest := time.NewTimer(writeIdlePeriod)
 	defer rest.Stop()
 	for {
 		calm := false
@@ -268,9 +268,9 @@ func (db *DB) applyLoop(a *applier) error {
 		if batches++; batches%64 == 0 {
 			a.store.retire()
 		}
-		more := a.store.tidy(calm)
-		if db.maybeSnapshot(calm) || more {
-			rest.Reset(lull)
+		more := a.store.maybeCompact(calm)
+		if db.snapshotter.maybeSnapshot(calm) || more {
+			rest.Reset(writeIdlePeriod)
 		}
 	}
 }
@@ -285,12 +285,12 @@ func (db *DB) applyAll(a *applier, ents []entry) (_ *applier, err error) {
 		}
 		switch {
 		case a.store.failure() != nil:
-			a, ents, err = db.rebuildStore(a, ents)
+			a, ents, err = db.integrity.rebuildStore(a, ents)
 		case n == 0:
 			a, err = db.reinstall(ents[0].install)
 			ents = ents[1:]
 		default:
-			if err = a.apply(ents[:n], db.visible); a.store.failure() != nil {
+			if err = a.apply(ents[:n], db.publishBatch); a.store.failure() != nil {
 				continue // the entries are applied again after the rebuild
 			}
 			ents = ents[n:]
@@ -302,52 +302,52 @@ func (db *DB) applyAll(a *applier, ents []entry) (_ *applier, err error) {
 	return a, nil
 }
 
-// visible shows a committed batch to readers, callers, watchers and the lease leader.
-func (db *DB) visible(b *batch) error {
-	if b.hidden {
-		db.setMembers(b.members)
+// publishBatch shows a committed batch to readers, callers, watchers and the lease leader.
+func (db *DB) publishBatch(b *batch) error {
+	if b.hiddenChanged {
+		db.membership.setMembers(b.members)
 	}
 	db.feed.add(b.changes, b.index, db.stable.load()) // first: whoever sees the index may call it stable, which wakes watchers
 	b.a.store.current.Store(b.a.revision)
 	was := db.pos.Load()
 	now := b.a.position()
 	db.pos.Store(now)
-	db.here.advance(b.index)
+	db.appliedHere.advance(b.index)
 	if db.alone.Load() {
-		db.complete(b.index)
+		db.advanceStable(b.index)
 	} else {
-		db.complete(0)
+		db.advanceStable(0)
 	}
-	db.told(now)
+	db.holding.acknowledge(now)
 	db.calls.applied(b.outcomes, &db.stable)
 	if comparisonPoint(was.time, now.time) {
-		db.reachedComparisonPoint(b.a.mark)
+		db.integrity.reachedComparisonPoint(b.a.mark)
 	}
-	if was.state != b.lease {
-		db.changed(was.state, b.lease, b.a.sessions)
+	if was.state != b.leaseState {
+		db.holding.onStateChange(was.state, b.leaseState, b.a.sessions)
 	}
-	if b.hidden {
-		db.node.post(func() { db.node.reshaping = true }) // votes follow members
+	if b.hiddenChanged {
+		db.node.post(func() { db.node.reconcileDue = true }) // votes follow members
 	}
 	return nil
 }
 
-// complete takes a stable index, or 0 when this node has applied more: a dormant one may hear of what it has yet to apply.
-func (db *DB) complete(told uint64) {
-	db.heard.advance(told)
-	if index := min(db.heard.load(), db.here.load()); db.stable.advance(index) {
+// advanceStable takes a stable index, or 0 when this node has applied more: a dormant one may hear of what it has yet to apply.
+func (db *DB) advanceStable(told uint64) {
+	db.reportedStable.advance(told)
+	if index := min(db.reportedStable.load(), db.appliedHere.load()); db.stable.advance(index) {
 		db.calls.complete(index)
 	}
 }
 
-// told tells the lease leader what this node has applied.
-func (db *DB) told(p *position) {
-	if db.node.leader.Load() != db.copyID() {
-		if inc := db.incarnation.Load(); inc != 0 {
-			db.toLeader(lease.Ack{Node: lease.NodeID(db.NodeID()), Incarnation: lease.Incarnation(inc), Applied: p.index})
+// acknowledge tells the lease leader what this node has applied.
+func (h *leaseHolder) acknowledge(p *position) {
+	if h.db.node.leader.Load() != h.db.copyID() {
+		if inc := h.db.incarnation.Load(); inc != 0 {
+			h.toLeader(lease.Ack{Node: lease.NodeID(h.db.NodeID()), Incarnation: lease.Incarnation(inc), Applied: p.index})
 		}
 		return
 	}
-	ack := lease.Ack{Node: lease.NodeID(db.NodeID()), Incarnation: lease.Incarnation(db.incarnation.Load()), Applied: p.index}
-	db.stepLeases(ack, db.progress(p, 0))
+	ack := lease.Ack{Node: lease.NodeID(h.db.NodeID()), Incarnation: lease.Incarnation(h.db.incarnation.Load()), Applied: p.index}
+	h.db.leading.stepLeader(ack, h.db.leading.progress(p, 0))
 }

@@ -32,7 +32,7 @@ func TestOtherTypes(t *testing.T) {
 		if h != DefaultHeartbeat() {
 			t.Errorf("heartbeat %+v", h)
 		}
-		f, factsErr := tx.facts()
+		f, factsErr := tx.readVoteSettings()
 		if f == nil || !f.dynamic {
 			t.Errorf("facts %+v", f)
 		}

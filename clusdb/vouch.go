@@ -11,15 +11,15 @@ import (
 // was committed. They still count its vote, and do not get it when its log is longer than theirs; and without a vote it does not campaign: there
 // would never be a leader again. So who does not get a vote for want of entries is told which of its own are committed.
 
-// vouch answers a copy that wants a vote.
-func (n *node) vouch(m *raftpb.Message) {
+// sendCommitHint answers a copy that wants a vote.
+func (n *raftNode) sendCommitHint(m *raftpb.Message) {
 	if e := n.committedOf(m); e != nil {
 		n.db.sendFrame(m.GetFrom(), true, &pb.Frame{Committed: e})
 	}
 }
 
 // committedOf gives the last committed entry of a copy that wants a vote and has the shorter log.
-func (n *node) committedOf(m *raftpb.Message) *pb.EntryID {
+func (n *raftNode) committedOf(m *raftpb.Message) *pb.EntryID {
 	if t := m.GetType(); t != raftpb.MessageType_MsgPreVote && t != raftpb.MessageType_MsgVote {
 		return nil
 	}
@@ -36,14 +36,14 @@ func (n *node) committedOf(m *raftpb.Message) *pb.EntryID {
 	return &pb.EntryID{Index: index, Term: term}
 }
 
-// learn believes the answer while there is no leader. Two logs that have an entry of the same index and term are the same up to it: that is committed
+// applyCommitHint believes the answer while there is no leader. Two logs that have an entry of the same index and term are the same up to it: that is committed
 // here, too. That ends a campaign, which others may support: so it waits until this one is lost, or gets nowhere, as when a voter is dead.
-func (n *node) learn() {
-	e, s := n.vouched, n.rn.BasicStatus()
-	if e == nil || s.RaftState != raft.StateFollower && n.ticks-n.vouchedAt < electionTicks/2 {
+func (n *raftNode) applyCommitHint() {
+	e, s := n.commitHint, n.rn.BasicStatus()
+	if e == nil || s.RaftState != raft.StateFollower && n.ticks-n.commitHintAt < electionTicks/2 {
 		return
 	}
-	n.vouched = nil
+	n.commitHint = nil
 	if s.Lead != raft.None || e.Index <= s.GetCommit() {
 		return
 	}

@@ -13,7 +13,7 @@ import (
 
 // writing reports whether the write that the log goroutine is making contains an entry. Only hooks
 // of that goroutine may call it.
-func (n *node) writing(index uint64) bool {
+func (n *raftNode) writing(index uint64) bool {
 	return slices.ContainsFunc(n.writes.current.entries, func(e *raftpb.Entry) bool { return e.GetIndex() == index })
 }
 

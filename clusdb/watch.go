@@ -100,8 +100,8 @@ func (f *feed) add(cs []*Change, upTo, stable uint64) {
 	}
 }
 
-// rest drops the changes that were there already when it was called last: watchers have had the time in between.
-func (f *feed) rest() {
+// expire drops the changes that were there already when it was called last: watchers have had the time in between.
+func (f *feed) expire() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for len(f.changes) > 0 && f.changes[0].Index <= f.old {
@@ -134,7 +134,7 @@ func (f *feed) after(index uint64) (c *Change, lost uint64) {
 	if index < f.lost {
 		return nil, f.lost
 	}
-	if i := f.behind(index); i < len(f.changes) {
+	if i := f.firstAfter(index); i < len(f.changes) {
 		return f.changes[i], 0
 	}
 	return nil, 0
@@ -147,11 +147,11 @@ func (f *feed) between(from, to uint64) (changes []*Change, all bool) {
 	if from < f.lost || from > to || to > f.upTo {
 		return nil, false
 	}
-	return slices.Clone(f.changes[f.behind(from):f.behind(to)]), true
+	return slices.Clone(f.changes[f.firstAfter(from):f.firstAfter(to)]), true
 }
 
-// behind is the place of the first change after index; f.mu is held.
-func (f *feed) behind(index uint64) int {
+// firstAfter is the place of the first change after index; f.mu is held.
+func (f *feed) firstAfter(index uint64) int {
 	return sort.Search(len(f.changes), func(i int) bool { return f.changes[i].Index > index })
 }
 
@@ -160,7 +160,7 @@ func (f *feed) behind(index uint64) int {
 func (db *DB) Watch(from uint64) *Watcher { return db.watch(&db.stable, from) }
 
 // WatchCommitted is Watch for who tells no client what it sees: it gives each change as soon as this node has applied it.
-func (db *DB) WatchCommitted(from uint64) *Watcher { return db.watch(&db.here, from) }
+func (db *DB) WatchCommitted(from uint64) *Watcher { return db.watch(&db.appliedHere, from) }
 
 func (db *DB) watch(seen *progress, from uint64) *Watcher {
 	f, w := &db.feed, &Watcher{db: db, seen: seen}
@@ -178,7 +178,7 @@ func (db *DB) watch(seen *progress, from uint64) *Watcher {
 func (db *DB) Stable() uint64 { return db.stable.load() }
 
 // Applied is the index up to which this node has applied changes: where WatchCommitted begins now.
-func (db *DB) Applied() uint64 { return db.here.load() }
+func (db *DB) Applied() uint64 { return db.appliedHere.load() }
 
 // Watcher is one reader of changes. Not for concurrent use. What it has not seen is kept, within bounds, until it is closed.
 type Watcher struct {
@@ -198,7 +198,7 @@ func (w *Watcher) Close() {
 // watcher was slow or its index old; it goes on with the changes after Index. ErrClosed.
 func (w *Watcher) Next(ctx context.Context) (*Change, error) {
 	if w.seen == &w.db.stable {
-		w.db.heed()
+		w.db.holding.recordRequest()
 	}
 	for {
 		seen := w.seen.load()

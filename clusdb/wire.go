@@ -43,20 +43,20 @@ func urgent(t raftpb.MessageType) bool {
 	return false
 }
 
-// parcel is a frame in the making.
-type parcel struct {
+// frameKey is a frame in the making.
+type frameKey struct {
 	to     uint64
 	urgent bool
 }
 
 // send sends raft's messages, those to one copy in as few frames as possible.
-func (n *node) send(ms []*raftpb.Message) {
+func (n *raftNode) send(ms []*raftpb.Message) {
 	if n.db.o.Wire == nil || len(ms) == 0 {
 		return
 	}
-	open := make(map[parcel]*pb.Frame)
-	size := make(map[parcel]int)
-	flush := func(p parcel) {
+	open := make(map[frameKey]*pb.Frame)
+	size := make(map[frameKey]int)
+	flush := func(p frameKey) {
 		if f := open[p]; f != nil && !n.db.sendFrame(p.to, p.urgent, f) {
 			n.unreachable = append(n.unreachable, p.to)
 		}
@@ -73,7 +73,7 @@ func (n *node) send(ms []*raftpb.Message) {
 			n.db.log.Error().Err(err).Msg("raft message not sent")
 			continue
 		}
-		p := parcel{m.GetTo(), urgent(m.GetType())}
+		p := frameKey{m.GetTo(), urgent(m.GetType())}
 		if open[p] != nil && (size[p]+len(b) > maxFrame || p.urgent && size[p]+len(b) > maxFrame/32) {
 			flush(p)
 		}
@@ -89,7 +89,7 @@ func (n *node) send(ms []*raftpb.Message) {
 }
 
 // forward hands commands to the leader.
-func (n *node) forward(batch []*call) {
+func (n *raftNode) forward(batch []*call) {
 	f, size := &pb.Frame{}, 0
 	for _, c := range batch {
 		c.term, c.age = 0, 0
@@ -109,16 +109,16 @@ func (n *node) forward(batch []*call) {
 }
 
 // sendSnapshot streams the snapshot file that m stands for.
-func (n *node) sendSnapshot(m *raftpb.Message) {
+func (n *raftNode) sendSnapshot(m *raftpb.Message) {
 	db := n.db
 	db.wg.Go(func() {
 		status := raft.SnapshotFinish
-		if err := db.streamSnapshot(m); err != nil {
+		if err := db.snapshotter.streamSnapshot(m); err != nil {
 			status = raft.SnapshotFailure
 			index := m.GetSnapshot().GetMetadata().GetIndex()
-			if bad := db.checkSnapshot(index); bad != nil {
+			if bad := db.snapshotter.checkSnapshot(index); bad != nil {
 				err = bad
-				n.log.spoilt(index)
+				n.log.markSnapshotDamaged(index)
 			}
 			db.log.Warn().Err(err).Uint64("to", m.GetTo()).Msg("snapshot not sent")
 			if errors.Is(err, peer.ErrInternal) { // that one cannot store it, and raft would send it again with the next heartbeat
@@ -132,21 +132,21 @@ func (n *node) sendSnapshot(m *raftpb.Message) {
 	})
 }
 
-func (db *DB) streamSnapshot(m *raftpb.Message) error {
+func (sn *snapshotter) streamSnapshot(m *raftpb.Message) error {
 	b, err := proto.Marshal(m)
 	if err != nil {
 		return err
 	}
-	r, err := db.openSnapshot(m.GetSnapshot().GetMetadata().GetIndex())
+	r, err := sn.openSnapshot(m.GetSnapshot().GetMetadata().GetIndex())
 	if err != nil {
 		return err
 	}
 	defer r.Close()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	stop := context.AfterFunc(db.ctx, cancel)
+	stop := context.AfterFunc(sn.db.ctx, cancel)
 	defer stop()
-	return db.o.Wire.SendSnapshot(ctx, m.GetTo(), b, r)
+	return sn.db.o.Wire.SendSnapshot(ctx, m.GetTo(), b, r)
 }
 
 // Receive takes a frame that the copy from has sent. It may block while raft is busy; the frame may be changed afterwards.
@@ -156,28 +156,28 @@ func (db *DB) Receive(from uint64, frame []byte) {
 		db.log.Warn().Err(err).Uint64("from", from).Msg("frame not understood")
 		return
 	}
-	db.space.tells(from, f.Full)
-	if known, _ := db.versions.Load(from); known != f.Version {
-		db.versions.Store(from, f.Version)
+	db.space.setPeerFull(from, f.Full)
+	if known, _ := db.membership.versions.Load(from); known != f.Version {
+		db.membership.versions.Store(from, f.Version)
 	}
 	if f.Stable != 0 {
-		db.complete(f.Stable)
+		db.advanceStable(f.Stable)
 	}
 	if p := db.members.Load().find(from); p != nil {
 		if p.Leaving { // it may tell what it has done, but wants nothing any more
 			f.Renewal, f.Join = nil, nil
 		}
-		db.stepLeases(inputs(f, lease.NodeID(p.Node))...)
+		db.leading.stepLeader(leaseInputs(f, lease.NodeID(p.Node))...)
 	}
 	self := db.NodeID()
 	if g := f.Grant; g != nil && g.Node == self {
-		db.granted(lease.Grant{
+		db.holding.onGrant(lease.Grant{
 			Node: lease.NodeID(g.Node), Incarnation: lease.Incarnation(g.Incarnation), Seq: g.Seq, Length: durationOf(g.Length),
 			Serve: g.Serve, Since: g.Since, Stable: g.Stable, Term: g.Term, Applied: g.Applied,
 		})
 	}
 	if r := f.Refusal; r != nil && r.Node == self {
-		db.refused(lease.Refusal{Node: lease.NodeID(r.Node), Incarnation: lease.Incarnation(r.Incarnation)})
+		db.holding.onRefusal(lease.Refusal{Node: lease.NodeID(r.Node), Incarnation: lease.Incarnation(r.Incarnation)})
 	}
 	for _, b := range f.Raft {
 		if err := db.receiveRaft(from, b); err != nil && !errors.Is(err, ErrClosed) {
@@ -185,16 +185,16 @@ func (db *DB) Receive(from uint64, frame []byte) {
 		}
 	}
 	if c := f.Committed; c != nil {
-		db.node.post(func() { db.node.vouched, db.node.vouchedAt = c, db.node.ticks })
+		db.node.post(func() { db.node.commitHint, db.node.commitHintAt = c, db.node.ticks })
 	}
 	for _, c := range f.Forward {
-		db.forwarded(c)
+		db.onForwarded(c)
 	}
 	if f.Store != nil {
-		db.receiveStoreReport(from, f.Store)
+		db.integrity.receiveStoreReport(from, f.Store)
 	}
 	if p := db.members.Load().find(from); p != nil && len(f.Told) > 0 {
-		db.hear(p.Node, f.Told)
+		db.deliverTold(p.Node, f.Told)
 	}
 }
 
@@ -204,7 +204,7 @@ func (db *DB) Tell(data []byte) bool {
 	case 0:
 		return false
 	case db.copyID():
-		db.hear(db.NodeID(), data)
+		db.deliverTold(db.NodeID(), data)
 		return true
 	default:
 		return db.sendFrame(lead, false, &pb.Frame{Told: data})
@@ -214,7 +214,7 @@ func (db *DB) Tell(data []byte) bool {
 // OnTold has f called with what nodes Tell this one: one at a time of each node, in order. f must not block.
 func (db *DB) OnTold(f func(node uint32, data []byte)) { db.listener.Store(&f) }
 
-func (db *DB) hear(node uint32, data []byte) {
+func (db *DB) deliverTold(node uint32, data []byte) {
 	if f := db.listener.Load(); f != nil {
 		(*f)(node, data)
 	}
@@ -253,7 +253,7 @@ func (db *DB) ReceiveSnapshot(from uint64, message []byte, r io.Reader) error {
 	if m.GetType() != raftpb.MessageType_MsgSnap || m.GetFrom() != from {
 		return fmt.Errorf("message of type %v of copy %d, not a snapshot of copy %d", m.GetType(), m.GetFrom(), from)
 	}
-	return db.receiveSnapshot(m, r)
+	return db.snapshotter.receiveSnapshot(m, r)
 }
 
 // Unreachable tells raft that what was sent to a copy may be lost.
@@ -261,7 +261,7 @@ func (db *DB) Unreachable(id uint64) { db.node.post(func() { db.node.rn.ReportUn
 
 // Silent is Unreachable for who knows only the node, such as the detector of silent ones: the leader looks at it sooner.
 func (db *DB) Silent(node uint32) {
-	if id := db.members.Load().copyOf(lease.NodeID(node)); id != 0 {
+	if id := db.members.Load().replicaOf(lease.NodeID(node)); id != 0 {
 		db.Unreachable(id)
 	}
 }
@@ -270,7 +270,7 @@ func (db *DB) Silent(node uint32) {
 func (db *DB) Reachable(id uint64) {
 	switch db.node.leader.Load() {
 	case id:
-		db.renew()
+		db.holding.renew()
 	case 0:
 		db.node.post(db.node.reconnected)
 	}
