@@ -8,6 +8,9 @@ import (
 	"clusd/clusdb/lease"
 	"clusd/clusdb/pb"
 	"clusd/clusdb/peer"
+	"clusd/clusdb/quorum"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // joiningNode is a node that is to have a copy.
@@ -20,40 +23,40 @@ type joiningNode struct {
 }
 
 // admit writes what the cluster knows of a new copy. The leader then brings it in: raft learner, voter, member.
-func (tx *Tx) admit(n joiningNode) (*pb.Member, error) {
-	nodes, err := Nodes(tx)
+func admit(tx *registry.Tx, n joiningNode) (*pb.Member, error) {
+	nodes, err := schema.Nodes(tx)
 	if err != nil {
 		return nil, err
 	}
 	s := seeder{FormOptions: n.FormOptions, tx: tx}
 	for _, o := range nodes {
-		if SameName(o.Name, n.Node) {
+		if registry.SameName(o.Name, n.Node) {
 			s.id = o.ID
 		}
 	}
-	cluster, err := ClusterName(tx)
+	cluster, err := schema.ClusterName(tx)
 	if err == nil {
-		err = tx.checkWitness(n, s.id, cluster)
+		err = checkWitness(tx, n, s.id, cluster)
 	}
 	switch {
 	case err != nil:
 	case s.id != 0 && !n.replace:
 		err = refused(peer.ErrNameTaken, "name is taken: %s is node %d of cluster %s", n.Node, s.id, cluster)
-	case SameName(cluster, n.Node):
+	case registry.SameName(cluster, n.Node):
 		err = refused(peer.ErrNameTaken, "name is taken: %s is the name of the cluster", n.Node)
 	case n.witness:
-		s.id = WitnessNode
+		s.id = quorum.WitnessNode
 	case s.id == 0 && n.replace:
 		err = refused(peer.ErrBadRequest, "no node of cluster %s has the name %s; one that was evicted joins without --replace", cluster, n.Node)
 	case s.id != 0:
-		err = tx.markLeaving(s.id)
+		err = markLeaving(tx, s.id)
 	default:
 		err = s.newNode()
 	}
 	if err != nil {
 		return nil, err
 	}
-	id, err := tx.nextReplicaID()
+	id, err := tx.NextReplicaID()
 	if err != nil {
 		return nil, err
 	}
@@ -61,27 +64,27 @@ func (tx *Tx) admit(n joiningNode) (*pb.Member, error) {
 	if n.witness {
 		m.Witness, m.Name, role = true, n.Node, lease.Witness
 	}
-	return m, errors.Join(tx.setMember(m), tx.addLeaseCommand(lease.Command{Kind: lease.CommandRole, Node: lease.NodeID(s.id), Role: role}))
+	return m, errors.Join(tx.SetMember(m), tx.AddLeaseCommand(lease.Command{Kind: lease.CommandRole, Node: lease.NodeID(s.id), Role: role}))
 }
 
 // checkWitness sees to it that there is one witness at most, with a name of its own. node has the newcomer's name; 0: none.
-func (tx *Tx) checkWitness(n joiningNode, node uint32, cluster string) error {
-	m, err := tx.members()
+func checkWitness(tx *registry.Tx, n joiningNode, node uint32, cluster string) error {
+	m, err := tx.Members()
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(m.list, func(p *pb.Member) bool { return p.Witness && !p.Leaving })
+	i := slices.IndexFunc(m.List, func(p *pb.Member) bool { return p.Witness && !p.Leaving })
 	switch {
-	case i >= 0 && SameName(m.list[i].Name, n.Node) && (!n.witness || !n.replace):
+	case i >= 0 && registry.SameName(m.List[i].Name, n.Node) && (!n.witness || !n.replace):
 		return refused(peer.ErrNameTaken, "name is taken: %s is the witness of cluster %s", n.Node, cluster)
 	case !n.witness:
 		return nil
 	case node != 0:
 		return refused(peer.ErrNameTaken, "name is taken: %s is node %d of cluster %s", n.Node, node, cluster)
 	case i >= 0 && !n.replace:
-		return refused(peer.ErrBadRequest, "cluster %s has a witness already, %s; evict it first, or replace it if it is lost", cluster, m.list[i].Name)
+		return refused(peer.ErrBadRequest, "cluster %s has a witness already, %s; evict it first, or replace it if it is lost", cluster, m.List[i].Name)
 	case i >= 0:
-		return tx.markLeaving(WitnessNode)
+		return markLeaving(tx, quorum.WitnessNode)
 	}
 	return nil
 }
@@ -93,37 +96,37 @@ func refused(reason error, format string, args ...any) error {
 // newNode gives the node its number, its key and its interfaces. Clients can write and delete the next number; two nodes never have the
 // same all the same, nor one that of the witness: a number that comes near it does not count.
 func (s *seeder) newNode() error {
-	next, err := s.tx.DWord(Root, ValNextNodeID, firstNode+1)
+	next, err := s.tx.DWord(registry.Root, schema.ValNextNodeID, firstNode+1)
 	if err != nil {
 		return err
 	}
-	if next > WitnessNode/2 {
+	if next > quorum.WitnessNode/2 {
 		next = firstNode + 1
 	}
-	m, err := s.tx.members()
+	m, err := s.tx.Members()
 	if err != nil {
 		return err
 	}
-	for _, p := range m.list {
+	for _, p := range m.List {
 		if !p.Witness {
 			next = max(next, p.Node+1)
 		}
 	}
 	s.id = next
-	return errors.Join(s.tx.SetDWord(Root, ValNextNodeID, next+1), s.nodeKey(), s.networks())
+	return errors.Join(s.tx.SetDWord(registry.Root, schema.ValNextNodeID, next+1), s.nodeKey(), s.networks())
 }
 
 // markLeaving marks the copies of a node as leaving. The leader removes them once the node is Down.
-func (tx *Tx) markLeaving(node uint32) error {
-	m, err := tx.members()
+func markLeaving(tx *registry.Tx, node uint32) error {
+	m, err := tx.Members()
 	if err != nil {
 		return err
 	}
-	for _, p := range m.list {
+	for _, p := range m.List {
 		if p.Node != node || p.Leaving {
 			continue
 		}
-		if err := tx.editMember(p.Copy, func(m *pb.Member) { m.Leaving = true }); err != nil {
+		if err := tx.EditMember(p.Copy, func(m *pb.Member) { m.Leaving = true }); err != nil {
 			return err
 		}
 	}

@@ -10,13 +10,12 @@ import (
 	"strconv"
 	"time"
 
-	"go.etcd.io/etcd/client/pkg/v3/fileutil"
-	"go.etcd.io/etcd/server/v3/storage/wal"
-	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"golang.org/x/sys/unix"
-	"google.golang.org/protobuf/proto"
 
+	"clusd/clusdb/internal/disk"
+	"clusd/clusdb/internal/raftlog"
 	"clusd/clusdb/pb"
+	"clusd/clusdb/quorum"
 )
 
 // A copy of the database that is of no use any more is set aside whole, to be looked at. What takes its place is made beside it,
@@ -25,33 +24,31 @@ import (
 // readyFile marks a directory that is to take the place of another as complete.
 const readyFile = "ready"
 
-func freshDir(dir string) string { return dir + ".new" }
-
 // Exists says whether dir holds a database. It first ends a replacement that was interrupted.
 func Exists(dir string) (bool, error) {
 	if _, err := os.Stat(filepath.Join(dir, logDir)); !errors.Is(err, fs.ErrNotExist) {
 		return err == nil, err
 	}
-	fresh := freshDir(dir)
+	fresh := disk.FreshDir(dir)
 	if _, err := os.Stat(filepath.Join(fresh, readyFile)); err != nil {
 		return false, nil //nolint:nilerr // there is none
 	}
 	if _, err := os.Stat(dir); err == nil {
 		return false, nil
 	}
-	return true, errors.Join(os.Rename(fresh, dir), syncDir(filepath.Dir(dir)))
+	return true, errors.Join(os.Rename(fresh, dir), disk.SyncDir(filepath.Dir(dir)))
 }
 
 // removeLeftovers removes what was begun beside an open database and never took its place: a copy that would come to life if this one were removed, and
 // parts of snapshots, logs and trees, which may be what fills the disk.
 func removeLeftovers(dir string) error {
 	parts, err := fs.Glob(os.DirFS(dir), "snap-*.tmp")
-	logs, globErr := fs.Glob(os.DirFS(dir), freshDir(logDir)+"*")
+	logs, globErr := fs.Glob(os.DirFS(dir), disk.FreshDir(logDir)+"*")
 	err = errors.Join(err, globErr)
 	for _, name := range slices.Concat(parts, logs, []string{freshTree}) {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
 	}
-	return errors.Join(err, os.RemoveAll(freshDir(dir)))
+	return errors.Join(err, os.RemoveAll(disk.FreshDir(dir)))
 }
 
 // CheckPlace refuses a directory that is a disk of its own: it cannot be renamed, so no other copy could ever take its place. Who makes a database
@@ -77,7 +74,7 @@ func SetAside(dir, why string) (string, error) {
 		if err := os.Rename(dir, to); err != nil {
 			return "", fmt.Errorf("set the database aside: %w", err)
 		}
-		return to, syncDir(filepath.Dir(dir))
+		return to, disk.SyncDir(filepath.Dir(dir))
 	}
 }
 
@@ -86,7 +83,7 @@ func replace(dir, why string, make func(fresh string) error) (aside string, err 
 	if err = CheckPlace(dir); err != nil { // before there is a second copy
 		return "", err
 	}
-	fresh := freshDir(dir)
+	fresh := disk.FreshDir(dir)
 	if err = os.RemoveAll(fresh); err != nil {
 		return "", err
 	}
@@ -106,7 +103,7 @@ func replace(dir, why string, make func(fresh string) error) (aside string, err 
 		err = os.WriteFile(filepath.Join(fresh, readyFile), nil, 0o600)
 	}
 	if err == nil {
-		err = syncFiles(fresh)
+		err = disk.SyncFiles(fresh)
 	}
 	if err != nil {
 		return "", fmt.Errorf("make the new copy of the database: %w", err)
@@ -114,23 +111,7 @@ func replace(dir, why string, make func(fresh string) error) (aside string, err 
 	if aside, err = SetAside(dir, why); err != nil {
 		return "", err
 	}
-	return aside, errors.Join(os.Rename(fresh, dir), syncDir(filepath.Dir(dir)))
-}
-
-// syncFiles makes the files right in a directory durable.
-func syncFiles(dir string) error {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		if e.Type().IsRegular() {
-			if err := syncFile(filepath.Join(dir, e.Name())); err != nil {
-				return err
-			}
-		}
-	}
-	return syncDir(dir)
+	return aside, errors.Join(os.Rename(fresh, dir), disk.SyncDir(filepath.Dir(dir)))
 }
 
 // firstEpoch is that of a cluster whose quorum was never forced.
@@ -150,40 +131,11 @@ func epochAfter(epoch uint64, now time.Time) uint64 {
 	return EpochGeneration(epoch)<<48 | uint64(uint32(now.Unix()))<<16 | uint64(randomUint32()>>16)
 }
 
-// readID reads the identity of the copy that a log is of, and nothing else.
-func readID(dir string) (*pb.LogID, error) {
-	names, err := segments(dir)
-	if err == nil && len(names) == 0 {
-		err = errors.New("no segment files")
-	}
-	if err != nil {
-		return nil, logDamaged(dir, err)
-	}
-	f, err := os.Open(filepath.Join(dir, names[0]))
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close() //nolint:errcheck // only read
-	d, rec, id := wal.NewDecoder(fileutil.NewFileReader(f)), &walpb.Record{}, &pb.LogID{}
-	for rec.GetType() != wal.MetadataType {
-		if err = d.Decode(rec); err != nil {
-			return nil, logDamaged(dir, err)
-		}
-		if rec.GetType() == wal.CrcType {
-			d.UpdateCRC(rec.GetCrc())
-		}
-	}
-	if err := proto.Unmarshal(rec.Data, id); err != nil || id.Copy == 0 {
-		return nil, logDamaged(dir, errors.New("no identity"))
-	}
-	return id, nil
-}
-
 // IsWitness says whether the copy in dir is that of a witness.
 func IsWitness(dir string) (bool, error) {
 	if _, err := Exists(dir); err != nil {
 		return false, err
 	}
-	id, err := readID(filepath.Join(dir, logDir))
-	return err == nil && id.Node == WitnessNode, err
+	id, err := raftlog.ReadID(filepath.Join(dir, logDir))
+	return err == nil && id.Node == quorum.WitnessNode, err
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"clusd/clusdb/registry"
 )
 
 // syncRate measures fdatasync of 256 octets on preallocated space, on the file system of dir.
@@ -53,7 +55,7 @@ func cpuTime(b *testing.B) time.Duration {
 }
 
 // eachClients runs op on 1, 16 and 64 goroutines of a cluster of one.
-func eachClients(b *testing.B, op func(db *DB, id KeyID, n uint64) error) {
+func eachClients(b *testing.B, op func(db *DB, id registry.KeyID, n uint64) error) {
 	b.Helper()
 	for _, clients := range []int{1, 16, 64} {
 		b.Run(fmt.Sprintf("clients=%d", clients), func(b *testing.B) {
@@ -64,7 +66,7 @@ func eachClients(b *testing.B, op func(db *DB, id KeyID, n uint64) error) {
 }
 
 // eachClientsOfThree does so with the clients spread over three nodes that talk TCP on loopback.
-func eachClientsOfThree(b *testing.B, op func(db *DB, id KeyID, n uint64) error) {
+func eachClientsOfThree(b *testing.B, op func(db *DB, id registry.KeyID, n uint64) error) {
 	b.Helper()
 	dbs, _ := realThree(b)
 	id := benchKey(b, dbs[0])
@@ -74,7 +76,7 @@ func eachClientsOfThree(b *testing.B, op func(db *DB, id KeyID, n uint64) error)
 }
 
 // measure reports operations per second and their times, beside the disk's syncs per second.
-func measure(b *testing.B, dbs []*DB, id KeyID, clients int, op func(db *DB, id KeyID, n uint64) error) {
+func measure(b *testing.B, dbs []*DB, id registry.KeyID, clients int, op func(db *DB, id registry.KeyID, n uint64) error) {
 	b.Helper()
 	rate := syncRate(b, dbs[0].o.Dir)
 	var n atomic.Uint64
@@ -119,14 +121,14 @@ func measure(b *testing.B, dbs []*DB, id KeyID, clients int, op func(db *DB, id 
 	b.ReportMetric(rate, "fdatasync/s")
 }
 
-func benchKey(b *testing.B, db *DB) (id KeyID) {
+func benchKey(b *testing.B, db *DB) (id registry.KeyID) {
 	b.Helper()
-	err := db.Update(context.Background(), Who{}, func(tx *Tx) (err error) {
-		if id, _, err = tx.CreateKey(Root, `Bench\Key`, nil); err != nil {
+	err := db.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) (err error) {
+		if id, _, err = tx.CreateKey(registry.Root, `Bench\Key`, nil); err != nil {
 			return err
 		}
 		for i := range 64 {
-			if err := tx.SetValue(id, fmt.Sprint("Value", i), TypeBinary, make([]byte, 256)); err != nil {
+			if err := tx.SetValue(id, fmt.Sprint("Value", i), registry.TypeBinary, make([]byte, 256)); err != nil {
 				return err
 			}
 		}
@@ -138,9 +140,12 @@ func benchKey(b *testing.B, db *DB) (id KeyID) {
 	return id
 }
 
-func BenchmarkValue(b *testing.B)         { eachClients(b, readOne()) }
-func BenchmarkSetValue(b *testing.B)      { eachClients(b, writeOne()) }
-func BenchmarkThreeValue(b *testing.B)    { eachClientsOfThree(b, readOne()) }
+func BenchmarkValue(b *testing.B) { eachClients(b, readOne()) }
+
+func BenchmarkSetValue(b *testing.B) { eachClients(b, writeOne()) }
+
+func BenchmarkThreeValue(b *testing.B) { eachClientsOfThree(b, readOne()) }
+
 func BenchmarkThreeSetValue(b *testing.B) { eachClientsOfThree(b, writeOne()) }
 
 func benchNames() []string {
@@ -151,20 +156,20 @@ func benchNames() []string {
 	return names
 }
 
-func readOne() func(db *DB, id KeyID, n uint64) error {
+func readOne() func(db *DB, id registry.KeyID, n uint64) error {
 	names, ctx := benchNames(), context.Background()
-	return func(db *DB, id KeyID, n uint64) error {
-		return db.View(ctx, func(tx *Tx) error {
+	return func(db *DB, id registry.KeyID, n uint64) error {
+		return db.View(ctx, func(tx *registry.Tx) error {
 			_, err := tx.Value(id, names[n%64])
 			return err
 		})
 	}
 }
 
-func writeOne() func(db *DB, id KeyID, n uint64) error {
+func writeOne() func(db *DB, id registry.KeyID, n uint64) error {
 	names, ctx, data := benchNames(), context.Background(), make([]byte, 256)
-	who := Who{SID: "S-1-5-21-1-2-3-500", User: `CLUS\Administrator`, Remote: "10.0.0.1:50000", Call: "ApiSetValue"}
-	return func(db *DB, id KeyID, n uint64) error {
-		return db.Update(ctx, who, func(tx *Tx) error { return tx.SetValue(id, names[n%64], TypeBinary, data) })
+	who := registry.Who{SID: "S-1-5-21-1-2-3-500", User: `CLUS\Administrator`, Remote: "10.0.0.1:50000", Call: "ApiSetValue"}
+	return func(db *DB, id registry.KeyID, n uint64) error {
+		return db.Update(ctx, who, func(tx *registry.Tx) error { return tx.SetValue(id, names[n%64], registry.TypeBinary, data) })
 	}
 }

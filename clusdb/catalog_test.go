@@ -15,32 +15,34 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"clusd/clusdb/internal/store"
 	"clusd/clusdb/pb"
+	"clusd/clusdb/registry"
 )
 
 // layeredStore returns an open store with three tables, each of which overwrites and deletes
 // records of the one before, and the records that it must have.
-func layeredStore(t *testing.T) (dir string, s *store, want map[string]string) {
+func layeredStore(t *testing.T) (dir string, s *store.Store, want map[string]string) {
 	t.Helper()
 	dir, want = t.TempDir(), map[string]string{}
-	bdb, err := openBadger(badgerOptions(dir, zerolog.Nop()))
+	bdb, err := store.OpenBadger(store.BadgerOptions(dir, zerolog.Nop()))
 	if err == nil {
-		s, err = newStore(bdb, &pb.Mark{}, 0)
+		s, err = store.NewStore(bdb, &pb.Mark{}, 0)
 	}
 	for index := uint64(1); index <= 3 && err == nil; index++ {
-		txn := s.current.Load().begin()
+		txn := s.Current.Load().Begin()
 		for i := 0; i < 120; i += int(index) {
 			key := fmt.Sprintf("v%03d", i)
 			if want[key] = fmt.Sprintf("%0100d", index); index > 1 && i%5 == 0 {
 				delete(want, key)
-				txn.delete([]byte(key))
+				txn.Delete([]byte(key))
 			} else {
-				txn.set([]byte(key), []byte(want[key]))
+				txn.Set([]byte(key), []byte(want[key]))
 			}
 		}
-		_, err = txn.commit(&pb.Mark{Index: index, Prev: index - 1})
-		if err = errors.Join(err, s.shutdown()); err == nil {
-			s, err = openStore(dir, 0, zerolog.Nop())
+		_, err = txn.Commit(&pb.Mark{Index: index, Prev: index - 1})
+		if err = errors.Join(err, s.Shutdown()); err == nil {
+			s, err = store.Open(dir, 0, zerolog.Nop())
 		}
 	}
 	if err != nil {
@@ -50,13 +52,13 @@ func layeredStore(t *testing.T) (dir string, s *store, want map[string]string) {
 }
 
 // readAll are the ways to read all records of a revision.
-var readAll = map[string]func(r *revision, have map[string]string) error{
-	"get": func(r *revision, have map[string]string) error {
-		txn := r.begin()
-		defer txn.discard()
+var readAll = map[string]func(r *store.Revision, have map[string]string) error{
+	"get": func(r *store.Revision, have map[string]string) error {
+		txn := r.Begin()
+		defer txn.Discard()
 		for i := range 120 {
 			key := fmt.Sprintf("v%03d", i)
-			val, ok, err := txn.get([]byte(key))
+			val, ok, err := txn.Get([]byte(key))
 			if err != nil {
 				return err
 			}
@@ -66,16 +68,16 @@ var readAll = map[string]func(r *revision, have map[string]string) error{
 		}
 		return nil
 	},
-	"scan": func(r *revision, have map[string]string) error {
-		txn := r.begin()
-		defer txn.discard()
-		return txn.scan([]byte("v"), nil, math.MaxInt, true, func(suffix, val []byte) error {
+	"scan": func(r *store.Revision, have map[string]string) error {
+		txn := r.Begin()
+		defer txn.Discard()
+		return txn.Scan([]byte("v"), nil, math.MaxInt, true, func(suffix, val []byte) error {
 			have["v"+string(suffix)] = string(val)
 			return nil
 		})
 	},
-	"each": func(r *revision, have map[string]string) error {
-		return r.each(func(key, val []byte) error { have[string(key)] = string(val); return nil })
+	"each": func(r *store.Revision, have map[string]string) error {
+		return r.Each(func(key, val []byte) error { have[string(key)] = string(val); return nil })
 	},
 }
 
@@ -91,7 +93,7 @@ func indexOffset(table []byte) int {
 func TestFlippedTables(t *testing.T) {
 	t.Parallel()
 	dir, s, want := layeredStore(t)
-	defer s.shutdown()
+	defer s.Shutdown()
 	tables, _ := filepath.Glob(filepath.Join(dir, "*.sst"))
 	if len(tables) != 3 {
 		t.Fatalf("tables: %v", tables)
@@ -114,13 +116,13 @@ func TestFlippedTables(t *testing.T) {
 		poke(t, file, int64(off), whole[off]^1<<r.IntN(8))
 		for name, read := range readAll {
 			have := map[string]string{}
-			switch err := read(s.current.Load(), have); {
+			switch err := read(s.Current.Load(), have); {
 			case errors.Is(err, ErrDamaged) && errors.Is(err, ErrNotReady):
 				failures[name]++
 			case err != nil || !maps.Equal(have, want):
 				t.Fatalf("byte %d of %s: %s gives %d of %d records, or wrong ones: %v", off, file, name, len(have), len(want), err)
 			}
-			s.failed.Store(nil)
+			s.Failed.Store(nil)
 		}
 		poke(t, file, int64(off), whole[off])
 	}
@@ -135,13 +137,13 @@ func TestFlippedTables(t *testing.T) {
 func TestFailedStoreAnswersNothing(t *testing.T) {
 	t.Parallel()
 	_, s, _ := layeredStore(t)
-	defer s.shutdown()
-	txn := s.current.Load().begin()
-	defer txn.discard()
-	_ = s.fail(errors.New("bad block"))
-	_, _, getErr := txn.get([]byte("absent"))
-	_, commitErr := txn.commit(&pb.Mark{Index: 4})
-	for i, err := range []error{getErr, txn.scan([]byte("absent"), nil, 1, false, nil), commitErr} {
+	defer s.Shutdown()
+	txn := s.Current.Load().Begin()
+	defer txn.Discard()
+	_ = s.Fail(errors.New("bad block"))
+	_, _, getErr := txn.Get([]byte("absent"))
+	_, commitErr := txn.Commit(&pb.Mark{Index: 4})
+	for i, err := range []error{getErr, txn.Scan([]byte("absent"), nil, 1, false, nil), commitErr} {
 		if !errors.Is(err, ErrDamaged) {
 			t.Errorf("operation %d: %v", i, err)
 		}
@@ -153,11 +155,11 @@ func TestFailedStoreAnswersNothing(t *testing.T) {
 func TestLaunderedTable(t *testing.T) {
 	t.Parallel()
 	dir, s, _ := layeredStore(t)
-	txn := s.bdb.NewTransactionAt(3, true) // the effect: the newest version of a record is gone
-	if err := errors.Join(txn.Set([]byte("v003"), fmt.Appendf(nil, "%0100d", 1)), txn.CommitAt(3, nil), s.shutdown()); err != nil {
+	txn := s.Badger.NewTransactionAt(3, true) // the effect: the newest version of a record is gone
+	if err := errors.Join(txn.Set([]byte("v003"), fmt.Appendf(nil, "%0100d", 1)), txn.CommitAt(3, nil), s.Shutdown()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := openStore(dir, 0, zerolog.Nop()); !errors.Is(err, ErrDamaged) {
+	if _, err := store.Open(dir, 0, zerolog.Nop()); !errors.Is(err, ErrDamaged) {
 		t.Fatalf("open: %v", err)
 	}
 }
@@ -167,15 +169,15 @@ func TestLaunderedTable(t *testing.T) {
 func TestStoreOfEarlierVersion(t *testing.T) {
 	t.Parallel()
 	dir, killed := t.TempDir(), filepath.Join(t.TempDir(), treeDir)
-	bdb, err := openBadger(badgerOptions(dir, zerolog.Nop()).WithMemTableSize(3 * memTableSize))
+	bdb, err := store.OpenBadger(store.BadgerOptions(dir, zerolog.Nop()).WithMemTableSize(3 * store.MemTableSize))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer bdb.Close()
-	const values = 2 * memTableSize / headDataSize
+	const values = 2 * store.MemTableSize / registry.HeadDataSize
 	for i := range values {
 		txn := bdb.NewTransactionAt(1, true)
-		if err = errors.Join(txn.Set(fmt.Appendf(nil, "v%d", i), make([]byte, headDataSize)), txn.CommitAt(1, nil)); err != nil {
+		if err = errors.Join(txn.Set(fmt.Appendf(nil, "v%d", i), make([]byte, registry.HeadDataSize)), txn.CommitAt(1, nil)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -183,13 +185,13 @@ func TestStoreOfEarlierVersion(t *testing.T) {
 	if err = os.CopyFS(killed, os.DirFS(dir)); err != nil {
 		t.Fatal(err)
 	}
-	s, err := openStore(killed, 0, zerolog.Nop())
+	s, err := store.Open(killed, 0, zerolog.Nop())
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer s.shutdown()
-	if rev := s.current.Load(); rev.catalog.Len() != values || rev.mark.Digest == 0 {
-		t.Errorf("%d of %d records, digest %x", rev.catalog.Len(), values, rev.mark.Digest)
+	defer s.Shutdown()
+	if rev := s.Current.Load(); rev.Catalog.Len() != values || rev.Mark.Digest == 0 {
+		t.Errorf("%d of %d records, digest %x", rev.Catalog.Len(), values, rev.Mark.Digest)
 	}
 }
 
@@ -198,30 +200,30 @@ func TestStoreOfEarlierVersion(t *testing.T) {
 func TestPartialCommit(t *testing.T) {
 	t.Parallel()
 	dir, s, want := layeredStore(t)
-	long := bytes.Repeat([]byte{1}, headDataSize)
-	txn := s.bdb.NewTransactionAt(4, true)
-	if err := errors.Join(txn.Set([]byte("v001"), long), txn.Delete([]byte("v119")), txn.CommitAt(4, nil), s.shutdown()); err != nil {
+	long := bytes.Repeat([]byte{1}, registry.HeadDataSize)
+	txn := s.Badger.NewTransactionAt(4, true)
+	if err := errors.Join(txn.Set([]byte("v001"), long), txn.Delete([]byte("v119")), txn.CommitAt(4, nil), s.Shutdown()); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {
-		s, err := openStore(dir, 0, zerolog.Nop())
+		s, err := store.Open(dir, 0, zerolog.Nop())
 		if err != nil {
 			t.Fatal(err)
 		}
-		rev, have := s.current.Load(), map[string]string{}
+		rev, have := s.Current.Load(), map[string]string{}
 		if err = readAll["get"](rev, have); err != nil || !maps.Equal(have, want) {
-			t.Errorf("at index %d: %d of %d records, or wrong ones: %v", rev.mark.Index, len(have), len(want), err)
+			t.Errorf("at index %d: %d of %d records, or wrong ones: %v", rev.Mark.Index, len(have), len(want), err)
 		}
-		again := rev.begin()
+		again := rev.Begin()
 		for i := range 8 {
 			key := fmt.Sprintf("v%03d", i)
 			want[key] = string(long)
-			again.set([]byte(key), long)
+			again.Set([]byte(key), long)
 		}
 		delete(want, "v119")
-		again.delete([]byte("v119"))
-		_, err = again.commit(&pb.Mark{Index: rev.mark.Index + 2, Prev: rev.mark.Index})
-		if err = errors.Join(err, s.shutdown()); err != nil {
+		again.Delete([]byte("v119"))
+		_, err = again.Commit(&pb.Mark{Index: rev.Mark.Index + 2, Prev: rev.Mark.Index})
+		if err = errors.Join(err, s.Shutdown()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -230,27 +232,27 @@ func TestPartialCommit(t *testing.T) {
 // TestRevisions: random transactions agree with a map, and leave earlier revisions as they were.
 func TestRevisions(t *testing.T) {
 	t.Parallel()
-	s, err := openMemory(&pb.Mark{})
+	s, err := store.OpenMemory(&pb.Mark{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer s.shutdown()
+	defer s.Shutdown()
 	r := rand.New(rand.NewPCG(3, 4))
-	revisions, models := []*revision{s.current.Load()}, []map[string]string{{}}
+	revisions, models := []*store.Revision{s.Current.Load()}, []map[string]string{{}}
 	for index := range uint64(40) {
-		txn, model := revisions[index].begin(), maps.Clone(models[index])
+		txn, model := revisions[index].Begin(), maps.Clone(models[index])
 		for range r.IntN(60) {
 			key := fmt.Sprintf("v%03d", r.IntN(120))
 			if r.IntN(3) == 0 {
 				delete(model, key)
-				txn.delete([]byte(key))
+				txn.Delete([]byte(key))
 				continue
 			}
 			val := slices.Clip(bytes.Repeat([]byte{byte(index)}, r.IntN(3))) // may be empty
 			model[key] = string(val)
-			txn.set([]byte(key), val)
+			txn.Set([]byte(key), val)
 		}
-		rev, err := txn.commit(&pb.Mark{Index: index + 1})
+		rev, err := txn.Commit(&pb.Mark{Index: index + 1})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -269,7 +271,7 @@ func TestRevisions(t *testing.T) {
 // TestChecksumIsFrozen: stored digests, and those of other nodes, depend on it.
 func TestChecksumIsFrozen(t *testing.T) {
 	t.Parallel()
-	if sum := checksum([]byte("key"), []byte("value")); sum != 0x238097d34283e8b4 {
+	if sum := store.Checksum([]byte("key"), []byte("value")); sum != 0x238097d34283e8b4 {
 		t.Errorf("checksum %#x", sum)
 	}
 }

@@ -18,9 +18,12 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"clusd/clusdb/internal/raftlog"
 	"clusd/clusdb/lease"
 	"clusd/clusdb/pb"
 	"clusd/clusdb/peer"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // world is a cluster in one synctest bubble: real databases over a network that loses, delays and reorders.
@@ -151,7 +154,7 @@ func (w *world) count(to uint64) {
 func (l wire) admitted(to *DB) bool {
 	from := l.w.node(l.from)
 	switch {
-	case to.members.Load().revoked(l.from):
+	case to.members.Load().Revoked(l.from):
 		if from != nil && from.Epoch() == l.epoch && (to.Epoch() >= l.epoch || to.holding.isServing()) {
 			from.stop(ErrEvicted)
 		}
@@ -160,7 +163,7 @@ func (l wire) admitted(to *DB) bool {
 		to.onNewEpoch(l.epoch)
 		return false
 	case to.Epoch() > l.epoch:
-		if from != nil && from.Epoch() == l.epoch && !from.members.Load().revoked(to.copyID()) {
+		if from != nil && from.Epoch() == l.epoch && !from.members.Load().Revoked(to.copyID()) {
 			from.onNewEpoch(to.Epoch())
 		}
 		return false
@@ -202,8 +205,8 @@ func (w *world) clock(id uint64) lease.Instant {
 
 func (w *world) home(id uint64) string { return filepath.Join(w.dir, fmt.Sprint("copy", id)) }
 
-func loopback() []Interface {
-	return []Interface{{Name: "lo", Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8")}}}
+func loopback() []schema.Interface {
+	return []schema.Interface{{Name: "lo", Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8")}}}
 }
 
 // form makes the first node and opens it.
@@ -245,7 +248,7 @@ func (w *world) open(id uint64) *DB {
 	if w.hook != nil {
 		in.hook = func(point string) { w.hook(id, point) }
 	}
-	self, err := readID(filepath.Join(w.home(id), logDir))
+	self, err := raftlog.ReadID(filepath.Join(w.home(id), logDir))
 	if err != nil {
 		w.t.Fatalf("open copy %d: %v", id, err)
 	}
@@ -278,11 +281,11 @@ func (w *world) join(db *DB, name string, replace bool) *DB {
 
 // admit makes the files of a new copy.
 func (w *world) admit(db *DB, n joiningNode) (uint64, error) {
-	n.Interfaces, n.AdapterLabel, n.version = loopback(), "Ethernet", commandVersion
+	n.Interfaces, n.AdapterLabel, n.version = loopback(), "Ethernet", registry.CommandVersion
 	var m *pb.Member
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	err := db.Update(ctx, Who{}, func(tx *Tx) (err error) { m, err = tx.admit(n); return err })
+	err := db.Update(ctx, registry.Who{}, func(tx *registry.Tx) (err error) { m, err = admit(tx, n); return err })
 	if err != nil {
 		return 0, err
 	}
@@ -290,7 +293,7 @@ func (w *world) admit(db *DB, n joiningNode) (uint64, error) {
 		return 0, err
 	}
 	others := map[uint64][]string{}
-	for _, p := range db.members.Load().list {
+	for _, p := range db.members.Load().List {
 		others[p.Copy] = nil
 	}
 	wire{w: w, from: m.Copy}.SetMembers(others)
@@ -303,7 +306,7 @@ func (w *world) ready(dbs ...*DB) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		if err := db.WaitReady(ctx); err != nil {
 			s, _ := db.Status()
-			w.t.Fatalf("copy %d is not ready: %v; %+v", db.node.log.id.Copy, err, s)
+			w.t.Fatalf("copy %d is not ready: %v; %+v", db.node.log.ID.Copy, err, s)
 		}
 		cancel()
 	}
@@ -397,13 +400,13 @@ func (w *world) equal() {
 
 func (w *world) set(db *DB, name string, v uint32) {
 	w.t.Helper()
-	if err := db.Update(context.Background(), Who{}, func(tx *Tx) error { return tx.SetDWord(Root, name, v) }); err != nil {
-		w.t.Fatalf("copy %d: set %s: %v", db.node.log.id.Copy, name, err)
+	if err := db.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, name, v) }); err != nil {
+		w.t.Fatalf("copy %d: set %s: %v", db.node.log.ID.Copy, name, err)
 	}
 }
 
 // look reads as methods do: what is complete now, or else they wait.
-func look(ctx context.Context, db *DB, fn func(tx *Tx) error) error {
+func look(ctx context.Context, db *DB, fn func(tx *registry.Tx) error) error {
 	if tx, end := db.Complete(); tx != nil {
 		defer end()
 		return fn(tx)
@@ -413,9 +416,9 @@ func look(ctx context.Context, db *DB, fn func(tx *Tx) error) error {
 
 func (w *world) get(db *DB, name string) (v uint32) {
 	w.t.Helper()
-	err := look(context.Background(), db, func(tx *Tx) (err error) { v, err = tx.DWord(Root, name, 0); return err })
+	err := look(context.Background(), db, func(tx *registry.Tx) (err error) { v, err = tx.DWord(registry.Root, name, 0); return err })
 	if err != nil {
-		w.t.Fatalf("copy %d: get %s: %v", db.node.log.id.Copy, name, err)
+		w.t.Fatalf("copy %d: get %s: %v", db.node.log.ID.Copy, name, err)
 	}
 	return v
 }
@@ -454,13 +457,13 @@ func TestThreeNodes(t *testing.T) {
 				w.set(db, "n", n)
 				for _, other := range []*DB{a, b, c} {
 					if v := w.get(other, "n"); v != n {
-						t.Errorf("copy %d has %d, not %d", other.node.log.id.Copy, v, n)
+						t.Errorf("copy %d has %d, not %d", other.node.log.ID.Copy, v, n)
 					}
 				}
 			}
 		}
-		err := b.View(context.Background(), func(tx *Tx) error {
-			nodes, err := Nodes(tx)
+		err := b.View(context.Background(), func(tx *registry.Tx) error {
+			nodes, err := schema.Nodes(tx)
 			if err == nil && (len(nodes) != 3 || nodes[2].Name != "NODE3" || nodes[2].ID != 3) {
 				err = fmt.Errorf("nodes %+v", nodes)
 			}

@@ -7,16 +7,6 @@ import (
 	"clusd/clusdb/pb"
 )
 
-// comparisonPeriod is the least cluster time between two comparison points. The leader of an idle
-// cluster advances the cluster time only every clusterTimeEvery.
-const comparisonPeriod = 10 * time.Second
-
-// comparisonPoint reports whether the replicas compare their digests at an entry that advances the
-// cluster time like this. It depends on the log alone, so all replicas choose the same entries.
-func comparisonPoint(before, after time.Duration) bool {
-	return before/comparisonPeriod != after/comparisonPeriod
-}
-
 func (g *storeMonitor) reachedComparisonPoint(m *pb.Mark) {
 	g.update(func() { g.point, g.dissent = m, time.Time{} })
 }
@@ -60,10 +50,10 @@ func (g *storeMonitor) compareDigests() {
 	if err != nil {
 		return
 	}
-	defer readers.end() // until then the store is not replaced
+	defer readers.End() // until then the store is not replaced
 	if cause := g.judge(); cause != nil {
-		g.db.node.log.markSnapshotDamaged(g.db.node.log.snapshotIndex()) // the snapshot may have the same wrong records
-		_ = s.fail(cause)
+		g.db.node.log.MarkSnapshotDamaged(g.db.node.log.SnapshotIndex()) // the snapshot may have the same wrong records
+		_ = s.Fail(cause)
 	}
 }
 
@@ -75,7 +65,7 @@ func (g *storeMonitor) judge() error {
 		return nil
 	}
 	others, replicas := map[uint64]uint64{}, 0
-	for _, p := range g.db.members.Load().list {
+	for _, p := range g.db.members.Load().List {
 		if p.Leaving && p.Copy != g.db.copyID() {
 			continue
 		}

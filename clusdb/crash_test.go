@@ -20,6 +20,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"clusd/clusdb/registry"
 	"clusd/conformance/soak"
 )
 
@@ -115,10 +116,10 @@ func child(dir string) error {
 // childWriter counts up; each step changes two values, a large one, and replaces a sub-key, all or nothing.
 func childWriter(db *DB, w int) error {
 	ctx := context.Background()
-	var id KeyID
+	var id registry.KeyID
 	var n uint32
-	err := db.Update(ctx, Who{}, func(tx *Tx) (err error) {
-		if id, _, err = tx.CreateKey(Root, fmt.Sprint("Writer", w), nil); err != nil {
+	err := db.Update(ctx, registry.Who{}, func(tx *registry.Tx) (err error) {
+		if id, _, err = tx.CreateKey(registry.Root, fmt.Sprint("Writer", w), nil); err != nil {
 			return err
 		}
 		n, err = tx.DWord(id, "n", 0)
@@ -126,7 +127,7 @@ func childWriter(db *DB, w int) error {
 	})
 	for err == nil {
 		n++
-		err = db.Update(ctx, Who{User: fmt.Sprint("writer", w)}, func(tx *Tx) error {
+		err = db.Update(ctx, registry.Who{User: fmt.Sprint("writer", w)}, func(tx *registry.Tx) error {
 			if n > 1 {
 				if err = tx.DeleteKey(id, fmt.Sprint("at", n-1)); err != nil {
 					return err
@@ -135,7 +136,7 @@ func childWriter(db *DB, w int) error {
 			_, _, cerr := tx.CreateKey(id, fmt.Sprint("at", n), nil)
 			return errors.Join(cerr,
 				tx.SetDWord(id, "n", n), tx.SetDWord(id, "m", n),
-				tx.SetValue(id, "blob", TypeBinary, bytes.Repeat([]byte{byte(n)}, int(n%4096))))
+				tx.SetValue(id, "blob", registry.TypeBinary, bytes.Repeat([]byte{byte(n)}, int(n%4096))))
 		})
 		if err == nil {
 			fmt.Println("ack", w, n)
@@ -165,10 +166,10 @@ func (a *acked) read(r io.Reader, stop func(line string) bool) error {
 // check compares a database with what was acknowledged: each writer may be one step further, and each step is whole.
 func (a *acked) check(t *testing.T, db *DB) {
 	t.Helper()
-	view(t, db, func(tx *Tx) error {
+	view(t, db, func(tx *registry.Tx) error {
 		for w := range childKeys {
-			id, err := tx.OpenKey(Root, fmt.Sprint("Writer", w))
-			if errors.Is(err, ErrNotFound) && a[w] == 0 {
+			id, err := tx.OpenKey(registry.Root, fmt.Sprint("Writer", w))
+			if errors.Is(err, registry.ErrNotFound) && a[w] == 0 {
 				continue
 			}
 			if err != nil {

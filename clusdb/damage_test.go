@@ -21,7 +21,9 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"clusd/clusdb/internal/raftlog"
 	"clusd/clusdb/pb"
+	"clusd/clusdb/registry"
 )
 
 // written makes a database with a snapshot, entries after it and a number in the root, and closes it.
@@ -31,8 +33,8 @@ func written(t *testing.T) (dir string, last uint32) {
 	db := opened(t, dir)
 	const n = 40
 	for i := range n {
-		update(t, db, func(tx *Tx) error {
-			return errors.Join(tx.SetDWord(Root, "n", uint32(i+1)), tx.SetValue(Root, fmt.Sprint("v", i), TypeBinary, bytes.Repeat([]byte{7}, 3000)))
+		update(t, db, func(tx *registry.Tx) error {
+			return errors.Join(tx.SetDWord(registry.Root, "n", uint32(i+1)), tx.SetValue(registry.Root, fmt.Sprint("v", i), registry.TypeBinary, bytes.Repeat([]byte{7}, 3000)))
 		})
 		if i == n/2 {
 			if err := db.snapshotter.snapshot(); err != nil {
@@ -77,7 +79,7 @@ func number(t *testing.T, dir string) (uint32, string, error) {
 		return 0, log.String(), err
 	}
 	var n uint32
-	err = db.View(context.Background(), func(tx *Tx) (err error) { n, err = tx.DWord(Root, "n", 0); return err })
+	err = db.View(context.Background(), func(tx *registry.Tx) (err error) { n, err = tx.DWord(registry.Root, "n", 0); return err })
 	return n, log.String(), err
 }
 
@@ -156,15 +158,15 @@ func TestLogBitFlips(t *testing.T) {
 		flips++
 		off := r.Int64N(at[len(at)-1])
 		poke(t, seg, off, whole[off]^1<<r.IntN(8))
-		marks, cut, err := scanLog(filepath.Join(dir, logDir))
+		marks, cut, err := raftlog.Scan(filepath.Join(dir, logDir))
 		if err == nil {
-			var l *raftLog
-			if l, err = openWAL(filepath.Join(dir, logDir), marks); err == nil {
+			var l *raftlog.Log
+			if l, err = raftlog.Open(filepath.Join(dir, logDir), marks); err == nil {
 				last, _ := l.LastIndex()
 				if last < uint64(want) {
 					t.Errorf("bit at octet %d of %d: the log opens and ends at entry %d (%s)", off, at[len(at)-1], last, cut)
 				}
-				l.wal.Close()
+				l.WAL.Close()
 				if err = os.WriteFile(seg, whole, 0o600); err != nil {
 					t.Fatal(err)
 				}
@@ -202,10 +204,10 @@ func TestLogTypeFlips(t *testing.T) {
 				t.Fatalf("record %d at %d does not begin with its type", i, at[i])
 			}
 			poke(t, seg, off, byte(typ)^1<<bit)
-			if marks, _, err := scanLog(filepath.Join(dir, logDir)); err == nil {
-				l, err := openWAL(filepath.Join(dir, logDir), marks)
+			if marks, _, err := raftlog.Scan(filepath.Join(dir, logDir)); err == nil {
+				l, err := raftlog.Open(filepath.Join(dir, logDir), marks)
 				if err == nil {
-					l.wal.Close()
+					l.WAL.Close()
 					t.Fatalf("record %d: type %d became %d and the log opens", i, typ, byte(typ)^1<<bit)
 				}
 			}
@@ -226,7 +228,7 @@ func TestTornTail(t *testing.T) {
 	at, types := frames(t, seg)
 	// The last save that is longer than a sector.
 	last := len(types) - 1
-	for types[last] != wal.EntryType || at[last+1]-at[last] < 2*sector {
+	for types[last] != wal.EntryType || at[last+1]-at[last] < 2*raftlog.Sector {
 		last--
 	}
 	end := at[last+1]
@@ -236,22 +238,22 @@ func TestTornTail(t *testing.T) {
 		from  int64
 		ok    bool
 	}{
-		{"end of the last record", 0, at[last] + sector, true},
-		{"whole last record", 0, at[last] - at[last]%sector + sector, true},
-		{"record with its state behind it", 1, at[last] + sector, true},
-		{"record with later saves behind it", len(types) - last - 1, at[last] + sector, len(types)-last-1 <= 1},
+		{"end of the last record", 0, at[last] + raftlog.Sector, true},
+		{"whole last record", 0, at[last] - at[last]%raftlog.Sector + raftlog.Sector, true},
+		{"record with its state behind it", 1, at[last] + raftlog.Sector, true},
+		{"record with later saves behind it", len(types) - last - 1, at[last] + raftlog.Sector, len(types)-last-1 <= 1},
 	} {
 		b := bytes.Clone(whole)
-		from := c.from - c.from%sector
+		from := c.from - c.from%raftlog.Sector
 		if from < at[last] {
-			from += sector
+			from += raftlog.Sector
 		}
-		clear(b[from : end-end%sector])
+		clear(b[from : end-end%raftlog.Sector])
 		clear(b[at[min(last+1+c.after, len(at)-1)]:])
 		if err := os.WriteFile(seg, b, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		marks, cut, err := scanLog(filepath.Join(dir, logDir))
+		marks, cut, err := raftlog.Scan(filepath.Join(dir, logDir))
 		switch {
 		case c.ok && (err != nil || cut == ""):
 			t.Errorf("%s: cut %q, %v", c.name, cut, err)
@@ -261,12 +263,12 @@ func TestTornTail(t *testing.T) {
 		if !c.ok {
 			continue
 		}
-		l, err := openWAL(filepath.Join(dir, logDir), marks)
+		l, err := raftlog.Open(filepath.Join(dir, logDir), marks)
 		if err != nil {
 			t.Errorf("%s: %v", c.name, err)
 			continue
 		}
-		l.wal.Close()
+		l.WAL.Close()
 	}
 }
 
@@ -276,15 +278,15 @@ func TestTornEnd(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), logDir)
 	state := &raftpb.HardState{Term: new(uint64(1)), Commit: new(uint64(1))}
 	mark := &raftpb.SnapshotMetadata{Index: new(uint64(1)), Term: new(uint64(1)), ConfState: &raftpb.ConfState{Voters: []uint64{1}}}
-	if err := createLog(dir, &pb.LogID{Copy: 1}, state, mark); err != nil {
+	if err := raftlog.Create(dir, &pb.LogID{Copy: 1}, state, mark); err != nil {
 		t.Fatal(err)
 	}
-	open := func() (*raftLog, string, error) {
-		marks, cut, err := scanLog(dir)
+	open := func() (*raftlog.Log, string, error) {
+		marks, cut, err := raftlog.Scan(dir)
 		if err != nil {
 			return nil, cut, err
 		}
-		l, err := openWAL(dir, marks)
+		l, err := raftlog.Open(dir, marks)
 		return l, cut, err
 	}
 	l, _, err := open()
@@ -293,12 +295,12 @@ func TestTornEnd(t *testing.T) {
 	}
 	rd := &raft.Ready{HardState: state, MustSync: true}
 	for i := range uint64(5) {
-		rd.Entries = append(rd.Entries, &raftpb.Entry{Index: new(i + 2), Term: new(uint64(1)), Data: make([]byte, segmentBytes/4)})
+		rd.Entries = append(rd.Entries, &raftpb.Entry{Index: new(i + 2), Term: new(uint64(1)), Data: make([]byte, raftlog.SegmentBytes/4)})
 	}
-	if err = errors.Join(l.save(rd), l.wal.Close()); err != nil {
+	if err = errors.Join(saveReady(l, rd), l.WAL.Close()); err != nil {
 		t.Fatal(err)
 	}
-	names, err := segments(dir)
+	names, err := raftlog.Segments(dir)
 	if err != nil || len(names) != 2 {
 		t.Fatalf("segments %v: %v", names, err)
 	}
@@ -318,10 +320,10 @@ func TestTornEnd(t *testing.T) {
 		{"within the length", at[last] + 3, 0, true},
 		{"behind the length", at[last] + 8, 0, true},
 		{"within the header", at[last] + 12, 0, true},
-		{"within the data", at[last] + 10*sector, 0, true},
+		{"within the data", at[last] + 10*raftlog.Sector, 0, true},
 		{"within the state behind it", at[last+1] + 8, 0, true},
-		{"shorter than it ever was", segmentBytes - 8, 0, false},
-		{"with another length", at[last] + 10*sector, 4, false},
+		{"shorter than it ever was", raftlog.SegmentBytes - 8, 0, false},
+		{"with another length", at[last] + 10*raftlog.Sector, 4, false},
 	} {
 		b := bytes.Clone(whole[:c.size])
 		if c.flip > 0 {
@@ -341,8 +343,8 @@ func TestTornEnd(t *testing.T) {
 			t.Errorf("%s: cut %q, %v", c.name, cut, err)
 			continue
 		}
-		l.wal.Close()
-		if f, err := os.Stat(seg); err != nil || f.Size() < segmentBytes {
+		l.WAL.Close()
+		if f, err := os.Stat(seg); err != nil || f.Size() < raftlog.SegmentBytes {
 			t.Errorf("%s: what is left is not allocated: %v", c.name, err)
 		}
 	}
@@ -356,7 +358,7 @@ func TestReplacedEntries(t *testing.T) {
 	at := func(index, term uint64) *raftpb.SnapshotMetadata {
 		return &raftpb.SnapshotMetadata{Index: new(index), Term: new(term), ConfState: &raftpb.ConfState{Voters: []uint64{1, 2, 3}}}
 	}
-	if err := createLog(dir, &pb.LogID{Copy: 1}, &raftpb.HardState{Term: new(uint64(1)), Commit: new(uint64(1))}, at(1, 1)); err != nil {
+	if err := raftlog.Create(dir, &pb.LogID{Copy: 1}, &raftpb.HardState{Term: new(uint64(1)), Commit: new(uint64(1))}, at(1, 1)); err != nil {
 		t.Fatal(err)
 	}
 	l := scanned(t, dir)
@@ -366,28 +368,28 @@ func TestReplacedEntries(t *testing.T) {
 		for i := from; i <= to; i++ {
 			rd.Entries = append(rd.Entries, &raftpb.Entry{Index: new(i), Term: new(term), Data: make([]byte, size)})
 		}
-		if err := l.save(rd); err != nil {
+		if err := saveReady(l, rd); err != nil {
 			t.Fatal(err)
 		}
 	}
 	save(2, 5, 2, 2, 20, 1<<20) // fills a segment
 	save(3, 30, 3, 10, 30, 10)
-	if err := errors.Join(l.recordSnapshot(at(25, 3)), l.truncate()); err != nil {
+	if err := errors.Join(l.RecordSnapshot(at(25, 3)), l.Truncate()); err != nil {
 		t.Fatal(err)
 	}
-	if names, err := segments(dir); err != nil || len(names) != 1 || segmentIndex(names[0]) != 21 {
+	if names, err := raftlog.Segments(dir); err != nil || len(names) != 1 || raftlog.SegmentIndex(names[0]) != 21 {
 		t.Fatalf("segments %v: %v", names, err)
 	}
 	save(5, 30, 5, 31, 32, 10)
 	save(6, 30, 4, 31, 31, 10)
 	save(6, 32, 6, 32, 32, 10)
-	if err := l.wal.Close(); err != nil {
+	if err := l.WAL.Close(); err != nil {
 		t.Fatal(err)
 	}
 	l = scanned(t, dir)
-	defer l.wal.Close()
-	if term, err := l.Term(31); term != 4 || l.last() != 32 {
-		t.Errorf("entry 31 is of term %d, the last one is %d: %v", term, l.last(), err)
+	defer l.WAL.Close()
+	if term, err := l.Term(31); term != 4 || l.Last() != 32 {
+		t.Errorf("entry 31 is of term %d, the last one is %d: %v", term, l.Last(), err)
 	}
 }
 
@@ -518,7 +520,7 @@ func TestLostDisk(t *testing.T) {
 	if err := db.WaitReady(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	update(t, db, func(tx *Tx) error { return tx.SetDWord(Root, "n", 1) })
+	update(t, db, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "n", 1) })
 	if err := os.RemoveAll(filepath.Join(dir, treeDir)); err != nil {
 		t.Fatal(err)
 	}

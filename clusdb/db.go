@@ -15,66 +15,9 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"clusd/clusdb/internal/dberr"
 	"clusd/clusdb/lease"
 )
-
-// KeyID identifies a key for ever: it is never reused, and the same on every node.
-type KeyID uint64
-
-// Root is the one unnamed root key.
-const Root KeyID = 1
-
-// ValueType is the registry type of a value ([MS-CMRP] 2.2.3.17, REG_*).
-type ValueType uint32
-
-// The types that the cluster registry stores.
-const (
-	TypeNone     ValueType = 0
-	TypeSZ       ValueType = 1
-	TypeExpandSZ ValueType = 2
-	TypeBinary   ValueType = 3
-	TypeDWord    ValueType = 4
-	TypeMultiSZ  ValueType = 7
-	TypeQWord    ValueType = 11
-)
-
-// Value is one value of a key. Data read from a Tx is valid until the function
-// that got the Tx returns, and must not be changed.
-type Value struct {
-	Name string
-	Type ValueType
-	Data []byte
-}
-
-// SubKey names one sub-key of a key.
-type SubKey struct {
-	ID      KeyID
-	Name    string
-	Changed uint64 // as in KeyInfo
-}
-
-// KeyInfo describes a key ([MS-CMRP] 3.1.4.2.38). The three maxima are high-water
-// marks: they grow, and fall back to 0 when the last sub-key or value goes.
-type KeyInfo struct {
-	ID, Parent      KeyID
-	Name            string
-	LastWrite       time.Time
-	Changed         uint64 // raft index of the last change of the key, its values or its list of sub-keys
-	SubKeys         uint32
-	Values          uint32
-	MaxNameLen      uint32 // of the sub-keys' names, in UTF-16 code units
-	MaxValueNameLen uint32 // in UTF-16 code units
-	MaxValueLen     uint32 // in octets
-	Security        []byte // own self-relative descriptor; nil: inherited
-}
-
-// Who says who asked for a change, for the history.
-type Who struct {
-	SID    string
-	User   string
-	Remote string // address of the client
-	Call   string // name of the method
-}
 
 // State is the protocol server state of this node ([MS-CMRP] 3.1.1.1).
 type State uint8
@@ -86,39 +29,18 @@ const (
 	StateReadWrite              // active
 )
 
-// Limits of the registry and of a change.
-const (
-	MaxKeyName      = 255     // UTF-16 code units of one key name
-	MaxValueName    = 16383   // UTF-16 code units
-	MaxValueSize    = 1 << 20 // octets of one value's data
-	MaxSecurity     = 1 << 16 // octets of one security descriptor
-	MaxDepth        = 512     // keys from the root down, as Windows has it
-	MaxCommandOps   = 16000   // operations in one Update
-	MaxCommandBytes = 4 << 20 // octets of one encoded Update
-)
+//go:generate protoc --go_out=. --go_opt=module=clusd/clusdb pb/clusdb.proto
 
 // Errors that callers branch on.
 var (
-	ErrNotFound       = errors.New("key or value not found")
-	ErrKeyDeleted     = errors.New("key has been deleted")
-	ErrHasSubKeys     = errors.New("key has sub-keys")
-	ErrNoMore         = errors.New("no more items")
-	ErrInvalidName    = errors.New("invalid name")
-	ErrTooLarge       = errors.New("change too large")
-	ErrTooDeep        = errors.New("key path too deep")
-	ErrNotReady       = errors.New("node is not active in the cluster")
-	ErrConflict       = errors.New("too many conflicting changes")
-	ErrNoSpace        = errors.New("no space left for the cluster database")
+	ErrNotReady       = dberr.ErrNotReady
+	ErrNoSpace        = dberr.ErrNoSpace
+	ErrClosed         = dberr.ErrClosed
+	ErrDamaged        = dberr.ErrDamaged
 	ErrOutcomeUnknown = errors.New("outcome of the change is unknown") // the change may have happened: never say "retry" to a client
-	ErrClosed         = errors.New("cluster database is closed")
 	ErrInUse          = errors.New("cluster database is in use")
-	ErrNoKey          = errors.New("the key of the cluster's secrets cannot be read")
-	ErrDamaged        = errors.New("cluster database is damaged")
 	ErrSetBack        = errors.New("this copy of the cluster database lacks changes that it had: its disk or machine was put back from a backup or snapshot")
 	ErrLost           = errors.New("changes were lost to this watcher")
-	ErrReadTx         = errors.New("change in a read transaction")
-	ErrRefused        = errors.New("not possible in the present state of the nodes")
-	ErrNotLeader      = errors.New("the leader that the change was made for leads no more")
 	ErrOldNodes       = errors.New("a node of the cluster is too old for this change")
 )
 

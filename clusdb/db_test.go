@@ -13,7 +13,10 @@ import (
 	"github.com/rs/zerolog"
 	"google.golang.org/protobuf/proto"
 
+	"clusd/clusdb/internal/store"
 	"clusd/clusdb/pb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // formed makes a database directory of a cluster of one, for tests in memory: power_test.go and the tests that kill processes have disks.
@@ -31,7 +34,7 @@ func formIn(tb testing.TB, dir string) {
 	tb.Helper()
 	err := Form(dir, FormOptions{
 		Cluster: "CLUS1", Node: "NODE1",
-		Interfaces: []Interface{{Name: "lo", Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8")}}},
+		Interfaces: []schema.Interface{{Name: "lo", Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8")}}},
 	})
 	if err != nil {
 		tb.Fatal(err)
@@ -65,9 +68,9 @@ func TestOneChange(t *testing.T) {
 	dir := formed(t)
 	db := opened(t, dir)
 	ctx := context.Background()
-	var id KeyID
-	if err := db.Update(ctx, Who{User: "alice"}, func(tx *Tx) (err error) {
-		if id, _, err = tx.CreateKey(Root, `App\Config`, nil); err != nil {
+	var id registry.KeyID
+	if err := db.Update(ctx, registry.Who{User: "alice"}, func(tx *registry.Tx) (err error) {
+		if id, _, err = tx.CreateKey(registry.Root, `App\Config`, nil); err != nil {
 			return err
 		}
 		return tx.SetString(id, "Port", "3306")
@@ -76,8 +79,8 @@ func TestOneChange(t *testing.T) {
 	}
 	check := func(db *DB) {
 		t.Helper()
-		view(t, db, func(tx *Tx) error {
-			k, err := tx.OpenKey(Root, `aPP\CONFIG`)
+		view(t, db, func(tx *registry.Tx) error {
+			k, err := tx.OpenKey(registry.Root, `aPP\CONFIG`)
 			if err != nil || k != id {
 				return fmt.Errorf("key %d, want %d: %w", k, id, err)
 			}
@@ -86,10 +89,10 @@ func TestOneChange(t *testing.T) {
 				return fmt.Errorf("value %q: %w", s, err)
 			}
 			_, err = tx.Value(k, "other")
-			if !errors.Is(err, ErrNotFound) {
+			if !errors.Is(err, registry.ErrNotFound) {
 				return fmt.Errorf("absent value: %w", err)
 			}
-			ns, err := Nodes(tx)
+			ns, err := schema.Nodes(tx)
 			if err != nil || len(ns) != 1 || ns[0].Name != "NODE1" || ns[0].Build != 20348 {
 				return fmt.Errorf("nodes %v: %w", ns, err)
 			}
@@ -97,7 +100,7 @@ func TestOneChange(t *testing.T) {
 		})
 	}
 	check(db)
-	ev, err := db.History(ctx, HistoryFilter{}, 10)
+	ev, err := db.History(ctx, registry.HistoryFilter{}, 10)
 	if err != nil || len(ev) != 2 || ev[0].Ops[0].Path != "App" {
 		t.Fatalf("history %+v: %v", ev, err)
 	}
@@ -129,7 +132,7 @@ func testLog(tb testing.TB) zerolog.Logger {
 // mark is the newest mark of the tree.
 func (db *DB) mark(tb testing.TB) *pb.Mark {
 	tb.Helper()
-	m, err := lastMark(db.tree.Load().bdb, db.node.log.snapshotIndex())
+	m, err := store.LastMark(db.tree.Load().Badger, db.node.log.SnapshotIndex())
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -144,7 +147,7 @@ func putMark(tb testing.TB, bdb *badger.DB, m *pb.Mark) {
 	}
 	txn := bdb.NewTransactionAt(m.Index, true)
 	defer txn.Discard()
-	if err := txn.Set([]byte{spaceMark}, b); err != nil {
+	if err := txn.Set([]byte{store.MarkKey}, b); err != nil {
 		tb.Fatal(err)
 	}
 	if err := txn.CommitAt(m.Index, nil); err != nil {

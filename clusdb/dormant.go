@@ -49,14 +49,14 @@ func (h *leaseHolder) requestWake(now lease.Instant) {
 
 // wakeRetryInterval is how long a renewal is given that may have got lost.
 func (h *leaseHolder) wakeRetryInterval() time.Duration {
-	return max(h.db.tick(), h.db.pos.Load().state.Constants.Length/32)
+	return max(h.db.tick(), h.db.pos.Load().State.Constants.Length/32)
 }
 
 // wake waits until this node, which is dormant or was, has what was complete, for as long as a lease lasts.
 func (h *leaseHolder) wake(ctx context.Context) bool {
 	h.waking.Add(1)
 	defer h.waking.Add(-1)
-	limit, cancel := context.WithTimeout(ctx, h.db.pos.Load().state.Constants.Length)
+	limit, cancel := context.WithTimeout(ctx, h.db.pos.Load().State.Constants.Length)
 	defer cancel()
 	for limit.Err() == nil && h.db.ctx.Err() == nil {
 		wakes := h.wakes.load()

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
+
+	"clusd/clusdb/registry"
 )
 
 // TestDormant: nobody waits for a node that nobody asks, and the first who asks it sees all that was complete.
@@ -35,7 +37,7 @@ func TestDormant(t *testing.T) {
 			t.Errorf("it takes what it has at %d for complete, the first node has %d", tx.Index(), a.applied())
 		}
 		v := uint32(99)
-		err := c.View(context.Background(), func(tx *Tx) (err error) { v, err = tx.DWord(Root, "V", 0); return err })
+		err := c.View(context.Background(), func(tx *registry.Tx) (err error) { v, err = tx.DWord(registry.Root, "V", 0); return err })
 		if !errors.Is(err, ErrNotReady) {
 			t.Errorf("the node that is cut off answers %d, %v", v, err)
 		}
@@ -53,7 +55,7 @@ func TestDormant(t *testing.T) {
 		if err := c.Current(context.Background()); err != nil {
 			t.Error(err)
 		}
-		if err := c.Local(func(tx *Tx) (err error) { v, err = tx.DWord(Root, "V", 0); return err }); err != nil || v != 3 {
+		if err := c.Local(func(tx *registry.Tx) (err error) { v, err = tx.DWord(registry.Root, "V", 0); return err }); err != nil || v != 3 {
 			t.Errorf("its own copy has %d: %v", v, err)
 		}
 		w.isolate(3, true)
@@ -116,7 +118,7 @@ func TestDormantOfTwo(t *testing.T) {
 func TestSingleVote(t *testing.T) {
 	db := &DB{}
 	db.linkParts()
-	single := func(index uint64) bool { return db.leading.progress(&position{index: index}, 0).Single }
+	single := func(index uint64) bool { return db.leading.progress(&registry.Position{Index: index}, 0).Single }
 	votes := func(committed uint64, voters ...uint64) { db.setConf(&raftpb.ConfState{Voters: voters}, committed) }
 	if votes(0, 1, 2); single(1) {
 		t.Error("two votes count as one")

@@ -10,8 +10,13 @@ import (
 	"testing"
 	"time"
 
+	"clusd/clusdb/internal/disk"
+	"clusd/clusdb/internal/raftlog"
 	"clusd/clusdb/lease"
 	"clusd/clusdb/pb"
+	"clusd/clusdb/quorum"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // reap does what clusd does about databases that have stopped: it sets those of evicted copies aside, and begins anew in a
@@ -52,58 +57,58 @@ func TestEvict(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
 		a, b, c := w.three()
-		update(t, a, func(tx *Tx) error {
-			groups, err := Objects(tx, ClassGroup)
+		update(t, a, func(tx *registry.Tx) error {
+			groups, err := schema.Objects(tx, schema.ClassGroup)
 			if err != nil {
 				return err
 			}
-			resources, err := Objects(tx, ClassResource)
+			resources, err := schema.Objects(tx, schema.ClassResource)
 			if err != nil {
 				return err
 			}
-			return errors.Join(tx.SetStrings(groups[0].Key, ValPreferredOwners, []string{"3", "2"}), tx.SetStrings(resources[0].Key, ValPossibleOwners, []string{"3"}))
+			return errors.Join(tx.SetStrings(groups[0].Key, schema.ValPreferredOwners, []string{"3", "2"}), tx.SetStrings(resources[0].Key, schema.ValPossibleOwners, []string{"3"}))
 		})
-		if err := b.Evict(context.Background(), Who{}, 7); !errors.Is(err, ErrNotFound) {
+		if err := b.Evict(context.Background(), registry.Who{}, 7); !errors.Is(err, registry.ErrNotFound) {
 			t.Errorf("node 7: %v", err)
 		}
 		inc, until := c.RunLease()
 		if inc == 0 || until == 0 {
 			t.Fatal("c has no run lease")
 		}
-		if err := b.Evict(context.Background(), Who{}, 3); err != nil {
+		if err := b.Evict(context.Background(), registry.Who{}, 3); err != nil {
 			t.Fatal(err)
 		}
 		w.until("c is out", func() bool { return errors.Is(c.Err(), ErrEvicted) })
 		w.reap()
 		w.until("forgotten", func() bool {
-			_, known := a.pos.Load().state.Nodes[3]
-			return !known && a.members.Load().find(3) == nil
+			_, known := a.pos.Load().State.Nodes[3]
+			return !known && a.members.Load().Find(3) == nil
 		})
 		if end := w.clock(3); end < until {
 			t.Errorf("node 3 was out before its run lease was over")
 		}
-		view(t, a, func(tx *Tx) error {
-			groups, err := Objects(tx, ClassGroup)
+		view(t, a, func(tx *registry.Tx) error {
+			groups, err := schema.Objects(tx, schema.ClassGroup)
 			if err != nil {
 				return err
 			}
-			owners, err := tx.Strings(groups[0].Key, ValPreferredOwners)
+			owners, err := tx.Strings(groups[0].Key, schema.ValPreferredOwners)
 			if err != nil || len(owners) != 1 || owners[0] != "2" {
 				t.Errorf("preferred owners %v: %v", owners, err)
 			}
-			resources, err := Objects(tx, ClassResource)
+			resources, err := schema.Objects(tx, schema.ClassResource)
 			if err != nil {
 				return err
 			}
-			if owners, err = tx.Strings(resources[0].Key, ValPossibleOwners); err != nil || len(owners) != 1 { // empty, all could run it
+			if owners, err = tx.Strings(resources[0].Key, schema.ValPossibleOwners); err != nil || len(owners) != 1 { // empty, all could run it
 				t.Errorf("possible owners %v: %v", owners, err)
 			}
-			cards, err := Objects(tx, ClassNetInterface)
+			cards, err := schema.Objects(tx, schema.ClassNetInterface)
 			if err != nil || len(cards) != 2 {
 				t.Errorf("interfaces %v: %v", cards, err)
 			}
-			_, err = tx.OpenKey(Root, KeyNodes+`\3`)
-			if !errors.Is(err, ErrNotFound) {
+			_, err = tx.OpenKey(registry.Root, schema.KeyNodes+`\3`)
+			if !errors.Is(err, registry.ErrNotFound) {
 				t.Errorf("key of node 3: %v", err)
 			}
 			return nil
@@ -111,16 +116,16 @@ func TestEvict(t *testing.T) {
 		w.vote("NODE1")
 		w.crash(2)
 		w.until("b is down", func() bool { return !a.NodeUp(2) })
-		if err := a.Evict(context.Background(), Who{}, 1); !errors.Is(err, ErrQuorum) {
+		if err := a.Evict(context.Background(), registry.Who{}, 1); !errors.Is(err, ErrQuorum) {
 			t.Errorf("the only voter: %v", err)
 		}
-		if err := a.Evict(context.Background(), Who{}, 2); err != nil {
+		if err := a.Evict(context.Background(), registry.Who{}, 2); err != nil {
 			t.Fatal(err)
 		}
-		if err := a.Evict(context.Background(), Who{}, 1); !errors.Is(err, ErrLastNode) {
+		if err := a.Evict(context.Background(), registry.Who{}, 1); !errors.Is(err, ErrLastNode) {
 			t.Errorf("the last node: %v", err)
 		}
-		w.until("b is forgotten", func() bool { return len(a.members.Load().list) == 1 })
+		w.until("b is forgotten", func() bool { return len(a.members.Load().List) == 1 })
 		b = w.open(2)
 		w.until("b is told", func() bool { return errors.Is(b.Err(), ErrEvicted) })
 		w.reap()
@@ -146,7 +151,7 @@ func TestLeave(t *testing.T) {
 		a, b, c := w.three()
 		w.vote("NODE1", "NODE2", "NODE3")
 		for _, db := range []*DB{a, b} {
-			if err := db.Evict(context.Background(), Who{}, db.NodeID()); err != nil {
+			if err := db.Evict(context.Background(), registry.Who{}, db.NodeID()); err != nil {
 				t.Fatalf("node %d: %v", db.NodeID(), err)
 			}
 			w.until("out", func() bool { return errors.Is(db.Err(), ErrEvicted) })
@@ -230,10 +235,10 @@ func TestForceQuorumEvicted(t *testing.T) {
 	bubble(t, 1, func(w *world) {
 		a, b, _ := w.three()
 		w.crash(3)
-		if err := a.Evict(context.Background(), Who{}, 3); err != nil {
+		if err := a.Evict(context.Background(), registry.Who{}, 3); err != nil {
 			t.Fatal(err)
 		}
-		w.until("forgotten", func() bool { return a.members.Load().find(3) == nil && b.members.Load().find(3) == nil })
+		w.until("forgotten", func() bool { return a.members.Load().Find(3) == nil && b.members.Load().Find(3) == nil })
 		w.vote("NODE1")
 		w.crash(2)
 		w.crash(1)
@@ -268,10 +273,10 @@ func TestForceQuorumLeaving(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
 		a, _, c := w.three()
-		if err := a.Evict(context.Background(), Who{}, 3); err != nil {
+		if err := a.Evict(context.Background(), registry.Who{}, 3); err != nil {
 			t.Fatal(err)
 		}
-		w.until("it knows", func() bool { p := c.members.Load().find(3); return p == nil || p.Leaving })
+		w.until("it knows", func() bool { p := c.members.Load().Find(3); return p == nil || p.Leaving })
 		w.crash(3)
 		if _, err := ForceQuorum(w.home(3), w.log); err == nil || !strings.Contains(err.Error(), "this node was evicted") {
 			t.Errorf("forced: %v", err)
@@ -348,7 +353,7 @@ func TestForcedState(t *testing.T) {
 		9: {Role: lease.Witness},
 	}}
 	for _, o := range allDown(s, 4, 1) {
-		c, err := decodeLeaseCommand(o)
+		c, err := registry.DecodeLeaseCommand(o)
 		if err == nil {
 			s, err = s.Apply(20, 4, c)
 		}
@@ -377,7 +382,7 @@ func TestMountPoint(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if _, err := os.Stat(freshDir(dir)); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(disk.FreshDir(dir)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a copy was made: %v", err)
 	}
 }
@@ -401,7 +406,7 @@ func TestInterruptedReplacement(t *testing.T) {
 		t.Fatal(err)
 	}
 	// As it is between the two renames.
-	if err := os.Rename(dir, freshDir(dir)); err != nil {
+	if err := os.Rename(dir, disk.FreshDir(dir)); err != nil {
 		t.Fatal(err)
 	}
 	if witness, err := IsWitness(dir); witness || err != nil { // it is asked first
@@ -410,11 +415,11 @@ func TestInterruptedReplacement(t *testing.T) {
 	if ok, err := Exists(dir); !ok || err != nil {
 		t.Fatalf("the new copy is gone: %v", err)
 	}
-	if id, err := readID(filepath.Join(dir, logDir)); err != nil || id.Epoch != f.Epoch {
+	if id, err := raftlog.ReadID(filepath.Join(dir, logDir)); err != nil || id.Epoch != f.Epoch {
 		t.Errorf("epoch %d: %v", id.GetEpoch(), err)
 	}
 	// As it is before both, and then the old copy goes on.
-	if err := os.CopyFS(freshDir(dir), os.DirFS(dir)); err != nil {
+	if err := os.CopyFS(disk.FreshDir(dir), os.DirFS(dir)); err != nil {
 		t.Fatal(err)
 	}
 	if err := opened(t, dir).Close(); err != nil {
@@ -435,7 +440,7 @@ func TestForceEmptyCopy(t *testing.T) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := createEmptyReplica(dir, &pb.LogID{Cluster: newGUID(), Copy: 3, Node: 3}, []uint64{1, 2}); err != nil {
+	if err := createEmptyReplica(dir, &pb.LogID{Cluster: schema.NewID(), Copy: 3, Node: 3}, []uint64{1, 2}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := ForceQuorum(dir, testLog(t)); err == nil || !strings.Contains(err.Error(), "has not received the database") {
@@ -460,10 +465,10 @@ func TestReplacedSaysNothing(t *testing.T) {
 		db.linkParts()
 		db.node.leader.Store(1)
 		db.holding.next, db.holding.boot = time.NewTimer(time.Hour), newBoot()
-		db.pos.Store(&position{state: &lease.State{Nodes: map[lease.NodeID]lease.Node{3: {Up: true, Role: lease.Member, Incarnation: 7, Boot: 5}}}})
-		m := &members{list: []*pb.Member{{Copy: 3, Node: 3, Leaving: replaced}}}
+		db.pos.Store(&registry.Position{State: &lease.State{Nodes: map[lease.NodeID]lease.Node{3: {Up: true, Role: lease.Member, Incarnation: 7, Boot: 5}}}})
+		m := &registry.Members{List: []*pb.Member{{Copy: 3, Node: 3, Leaving: replaced}}}
 		if replaced {
-			m.list = append(m.list, &pb.Member{Copy: 4, Node: 3})
+			m.List = append(m.List, &pb.Member{Copy: 4, Node: 3})
 		}
 		db.members.Store(m)
 		db.holding.sendRequest()
@@ -525,10 +530,10 @@ func TestEvictFull(t *testing.T) {
 	bubble(t, 41, func(w *world) {
 		a, _, _ := w.three()
 		a.space.setPeerFull(a.node.leader.Load(), true)
-		if err := a.Update(context.Background(), Who{}, func(tx *Tx) error { return tx.SetDWord(Root, "V", 1) }); !errors.Is(err, ErrNoSpace) {
+		if err := a.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "V", 1) }); !errors.Is(err, ErrNoSpace) {
 			t.Errorf("a change: %v", err)
 		}
-		if err := a.Evict(context.Background(), Who{}, 3); err != nil {
+		if err := a.Evict(context.Background(), registry.Who{}, 3); err != nil {
 			t.Error(err)
 		}
 	})
@@ -537,10 +542,10 @@ func TestEvictFull(t *testing.T) {
 // TestEvictLastLeader: the votes that are left must be able to lead, which a witness does not.
 func TestEvictLastLeader(t *testing.T) {
 	t.Parallel()
-	q := Quorum{Votes: []Vote{
+	q := quorum.Quorum{Votes: []quorum.Vote{
 		{Copy: 1, Node: 1, Weight: true, Votes: true, Up: true, Live: true, Ready: true, Leads: true},
 		{Copy: 2, Node: 2, Up: true, Live: true, Ready: true},
-		{Copy: 3, Node: WitnessNode, Witness: true, Weight: true, Votes: true, Up: true, Live: true, Ready: true},
+		{Copy: 3, Node: quorum.WitnessNode, Witness: true, Weight: true, Votes: true, Up: true, Live: true, Ready: true},
 	}}
 	if q.SurvivesEvict(1) {
 		t.Error("the only node that may vote can be evicted")
@@ -551,7 +556,7 @@ func TestEvictLastLeader(t *testing.T) {
 	for i := range q.Votes { // all keep their votes: nobody could vote
 		q.Votes[i].Weight = false
 	}
-	if !q.SurvivesEvict(2) || !q.SurvivesEvict(WitnessNode) {
+	if !q.SurvivesEvict(2) || !q.SurvivesEvict(quorum.WitnessNode) {
 		t.Error("nobody can be evicted from a cluster in which no node is to vote")
 	}
 }

@@ -17,8 +17,13 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"clusd/clusdb/internal/raftlog"
+	"clusd/clusdb/internal/store"
 	"clusd/clusdb/lease"
 	"clusd/clusdb/pb"
+	"clusd/clusdb/quorum"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // OldEpochError says why the database stopped: another node of the cluster is in a later epoch, because quorum was forced there.
@@ -48,10 +53,10 @@ func ForceQuorum(dir string, log zerolog.Logger) (f Forced, err error) {
 	if ok, e := Exists(dir); e != nil || !ok {
 		return f, errors.Join(fmt.Errorf("no cluster database in %s", dir), e)
 	}
-	if _, err = readID(filepath.Join(dir, logDir)); err != nil {
+	if _, err = raftlog.ReadID(filepath.Join(dir, logDir)); err != nil {
 		return f, err
 	}
-	if _, err = loadCredentials(dir); errors.Is(err, ErrNoKey) { // the new epoch could not begin
+	if _, err = loadCredentials(dir); errors.Is(err, registry.ErrNoKey) { // the new epoch could not begin
 		return f, err
 	}
 	lock, pid, err := lockDir(dir)
@@ -68,52 +73,52 @@ func ForceQuorum(dir string, log zerolog.Logger) (f Forced, err error) {
 
 // forceTo makes the copy of the new epoch of the one in dir, which stays as it is.
 func forceTo(dir, fresh string, logger zerolog.Logger) (f Forced, err error) {
-	marks, _, err := scanLog(filepath.Join(dir, logDir))
+	marks, _, err := raftlog.Scan(filepath.Join(dir, logDir))
 	if err != nil {
 		return f, err
 	}
-	log, err := openWAL(filepath.Join(dir, logDir), marks)
+	log, err := raftlog.Open(filepath.Join(dir, logDir), marks)
 	if err != nil {
 		return f, err
 	}
-	defer func() { err = errors.Join(err, log.wal.Close()) }()
-	if log.id.Node == WitnessNode {
+	defer func() { err = errors.Join(err, log.WAL.Close()) }()
+	if log.ID.Node == quorum.WitnessNode {
 		return f, errors.New("this is the witness: force quorum on a node")
 	}
-	if log.last() == emptyIndex {
+	if log.Last() == emptyIndex {
 		return f, errors.New("this node has not received the database of the cluster yet: force quorum on another one")
 	}
 	s, err := copyTree(dir, fresh, log, logger)
 	if err != nil {
 		return f, err
 	}
-	defer func() { err = errors.Join(err, s.shutdown()) }()
-	epoch := epochAfter(logEpoch(log.id), time.Now())
-	f = Forced{Epoch: epoch, Applied: log.last()}
-	rev, err := startEpoch(s.current.Load(), log, epoch)
+	defer func() { err = errors.Join(err, s.Shutdown()) }()
+	epoch := epochAfter(logEpoch(log.ID), time.Now())
+	f = Forced{Epoch: epoch, Applied: log.Last()}
+	rev, err := startEpoch(s.Current.Load(), log, epoch)
 	if err != nil {
 		return f, err
 	}
-	mark := rev.mark
-	if err = saveSnapshot(context.Background(), fresh, rev); err != nil {
+	mark := rev.Mark
+	if err = store.SaveSnapshot(context.Background(), fresh, rev); err != nil {
 		return f, err
 	}
-	m, err := readMembers(rev)
+	m, err := registry.ReadMembers(rev)
 	if err != nil {
 		return f, err
 	}
-	if p := m.find(log.id.Copy); p == nil || p.Leaving { // it would have to leave the new epoch, too
+	if p := m.Find(log.ID.Copy); p == nil || p.Leaving { // it would have to leave the new epoch, too
 		return f, errors.New("this node was evicted, as its database says: force quorum on another one")
 	}
-	tx := &Tx{rev: rev}
-	defer tx.discard()
-	if f.Cluster, err = ClusterName(tx); err != nil {
+	tx := registry.NewTx(rev, "", nil)
+	defer tx.Discard()
+	if f.Cluster, err = schema.ClusterName(tx); err != nil {
 		return f, err
 	}
-	id := &pb.LogID{Cluster: log.id.Cluster, Copy: log.id.Copy, Node: log.id.Node, Epoch: epoch}
+	id := &pb.LogID{Cluster: log.ID.Cluster, Copy: log.ID.Copy, Node: log.ID.Node, Epoch: epoch}
 	hs := &raftpb.HardState{Term: new(mark.Term), Commit: new(mark.Index)}
-	meta := &raftpb.SnapshotMetadata{Index: new(mark.Index), Term: new(mark.Term), ConfState: &raftpb.ConfState{Voters: []uint64{log.id.Copy}}}
-	return f, createLog(filepath.Join(fresh, logDir), id, hs, meta)
+	meta := &raftpb.SnapshotMetadata{Index: new(mark.Index), Term: new(mark.Term), ConfState: &raftpb.ConfState{Voters: []uint64{log.ID.Copy}}}
+	return f, raftlog.Create(filepath.Join(fresh, logDir), id, hs, meta)
 }
 
 func randomUint32() uint32 {
@@ -124,20 +129,20 @@ func randomUint32() uint32 {
 
 // copyTree opens a store in fresh with the content of the one in dir. If that one is missing or
 // damaged, it takes the content of the log's snapshot.
-func copyTree(dir, fresh string, log *raftLog, logger zerolog.Logger) (*store, error) {
-	index := log.snap.GetIndex()
-	if s, err := openStore(filepath.Join(dir, treeDir), index, logger); err == nil {
-		if err = errors.Join(saveSnapshot(context.Background(), fresh, s.current.Load()), s.shutdown()); err != nil {
+func copyTree(dir, fresh string, log *raftlog.Log, logger zerolog.Logger) (*store.Store, error) {
+	index := log.Snap.GetIndex()
+	if s, err := store.Open(filepath.Join(dir, treeDir), index, logger); err == nil {
+		if err = errors.Join(store.SaveSnapshot(context.Background(), fresh, s.Current.Load()), s.Shutdown()); err != nil {
 			return nil, err
 		}
-		dir, index = fresh, s.applied()
+		dir, index = fresh, s.Applied()
 	}
-	s, err := loadStore(dir, index, filepath.Join(fresh, treeDir), logger)
+	s, err := store.Load(dir, index, filepath.Join(fresh, treeDir), logger)
 	if err != nil {
 		return nil, err
 	}
-	if err = dropSnapshots(fresh, ^uint64(0)); err != nil {
-		return nil, errors.Join(err, s.shutdown())
+	if err = store.DropSnapshots(fresh, ^uint64(0)); err != nil {
+		return nil, errors.Join(err, s.Shutdown())
 	}
 	return s, nil
 }
@@ -145,15 +150,15 @@ func copyTree(dir, fresh string, log *raftLog, logger zerolog.Logger) (*store, e
 // startEpoch applies all that the log has, also what was not known to be committed: it may have been acknowledged. Then it
 // writes, as entries of a term of their own, that all nodes are Down and who has a vote. The epoch is also the next raft id: so none is
 // given out that the old epoch gave to somebody whom this copy has not heard of, nor one of another node that was forced.
-func startEpoch(rev *revision, log *raftLog, epoch uint64) (*revision, error) {
-	index := rev.mark.Index
-	a, err := newApplier(rev, func(string) {})
+func startEpoch(rev *store.Revision, log *raftlog.Log, epoch uint64) (*store.Revision, error) {
+	index := rev.Mark.Index
+	a, err := registry.NewApplier(rev, func(string) {})
 	if err != nil {
 		return nil, err
 	}
-	var ents []entry
-	if log.last() > index {
-		old, e := log.Entries(index+1, log.last()+1, ^uint64(0))
+	var ents []registry.Entry
+	if log.Last() > index {
+		old, e := log.Entries(index+1, log.Last()+1, ^uint64(0))
 		if e != nil {
 			return nil, e
 		}
@@ -161,38 +166,38 @@ func startEpoch(rev *revision, log *raftLog, epoch uint64) (*revision, error) {
 			if o.GetType() != raftpb.EntryType_EntryNormal {
 				o = &raftpb.Entry{Index: o.Index, Term: o.Term} // whoever was in raft then
 			}
-			ents = append(ents, entry{Entry: o})
+			ents = append(ents, registry.Entry{Entry: o})
 		}
 	}
-	nothing := func(*batch) error { return nil }
-	if err = a.apply(ents, nothing); err != nil {
+	nothing := func(*registry.Batch) error { return nil }
+	if err = a.Apply(ents, nothing); err != nil {
 		return nil, err
 	}
-	term := max(log.hard.GetTerm(), a.mark.Term) + 1
-	ops := append(allDown(a.leaseState, term, lease.NodeID(log.id.Node)), &pb.Op{
-		Kind: pb.OpKind_OP_SET_HIDDEN, Name: []byte(hiddenNextCopy), Data: binary.BigEndian.AppendUint64(nil, epoch),
+	term := max(log.Hard.GetTerm(), a.Mark.Term) + 1
+	ops := append(allDown(a.LeaseState, term, lease.NodeID(log.ID.Node)), &pb.Op{
+		Kind: pb.OpKind_OP_SET_HIDDEN, Name: []byte(registry.HiddenNextCopy), Data: binary.BigEndian.AppendUint64(nil, epoch),
 	})
-	data, err := proto.Marshal(&pb.Command{Time: time.Now().UnixNano(), Who: Who{Call: "force quorum"}.encode(), Ops: ops})
+	data, err := proto.Marshal(&pb.Command{Time: time.Now().UnixNano(), Who: registry.Who{Call: "force quorum"}.Encode(), Ops: ops})
 	if err != nil {
 		return nil, err
 	}
-	next := a.mark.Index + 1
+	next := a.Mark.Index + 1
 	var failed error
-	err = a.apply([]entry{
+	err = a.Apply([]registry.Entry{
 		{Entry: &raftpb.Entry{Index: new(next), Term: new(term), Data: data}},
-		{Entry: &raftpb.Entry{Index: new(next + 1), Term: new(term)}, conf: &raftpb.ConfState{Voters: []uint64{log.id.Copy}}},
-	}, func(b *batch) error {
-		for _, o := range b.outcomes {
-			failed = errors.Join(failed, codeError(o.result.Code))
+		{Entry: &raftpb.Entry{Index: new(next + 1), Term: new(term)}, Conf: &raftpb.ConfState{Voters: []uint64{log.ID.Copy}}},
+	}, func(b *registry.Batch) error {
+		for _, o := range b.Outcomes {
+			failed = errors.Join(failed, registry.CodeError(o.Result.Code))
 		}
 		return nil
 	})
-	return a.revision, errors.Join(err, failed)
+	return a.Revision, errors.Join(err, failed)
 }
 
 // allDown gives the operations after which no node is Up or in the serving set, and all but self have to receive the database.
 func allDown(s *lease.State, term uint64, self lease.NodeID) (ops []*pb.Op) {
-	add := func(c lease.Command) { ops = append(ops, leaseOp(c)) }
+	add := func(c lease.Command) { ops = append(ops, registry.LeaseOp(c)) }
 	for _, id := range slices.Sorted(maps.Keys(s.Nodes)) {
 		n := s.Nodes[id]
 		if n.Up {
@@ -215,7 +220,7 @@ func Rejoin(dir string, e *OldEpochError) (aside string, err error) {
 	if err != nil {
 		return "", err
 	}
-	id, err := readID(filepath.Join(dir, logDir))
+	id, err := raftlog.ReadID(filepath.Join(dir, logDir))
 	if err == nil && e.Epoch <= logEpoch(id) {
 		err = fmt.Errorf("epoch %d is not later than %d", e.Epoch, logEpoch(id))
 	}

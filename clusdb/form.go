@@ -1,15 +1,10 @@
 package clusdb
 
 import (
-	"bytes"
 	"context"
-	"crypto/rand"
-	_ "embed"
 	"encoding/binary"
-	"encoding/csv"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/netip"
 	"os"
@@ -20,22 +15,26 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"clusd/clusdb/internal/raftlog"
+	"clusd/clusdb/internal/store"
 	"clusd/clusdb/lease"
 	"clusd/clusdb/pb"
 	"clusd/clusdb/peer"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 )
 
 // FormOptions describe a new cluster of one node.
 type FormOptions struct {
-	Cluster      string      // name of the cluster
-	Node         string      // name of this node
-	Version      Version     // that is reported; default the persona 2022
-	Interfaces   []Interface // nil: those found on the machine
-	AdapterLabel string      // default "Ethernet": interfaces are named "NODE1 - Ethernet", "NODE1 - Ethernet 2"
-	Addresses    []string    // host:port where the other nodes reach this one; default the addresses of Interfaces with port 3344
-	Time         time.Time   // default now
-	Heartbeat    Heartbeat   // default DefaultHeartbeat()
+	Cluster      string             // name of the cluster
+	Node         string             // name of this node
+	Version      schema.Version     // that is reported; default the persona 2022
+	Interfaces   []schema.Interface // nil: those found on the machine
+	AdapterLabel string             // default "Ethernet": interfaces are named "NODE1 - Ethernet", "NODE1 - Ethernet 2"
+	Addresses    []string           // host:port where the other nodes reach this one; default the addresses of Interfaces with port 3344
+	Time         time.Time          // default now
+	Heartbeat    schema.Heartbeat   // default DefaultHeartbeat()
 
 	// AccessPoint is the address by which clients find the cluster wherever its name is, in a network of Interfaces. The zero
 	// value is none.
@@ -62,37 +61,37 @@ func Form(dir string, o FormOptions) error {
 	if err = os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	mem, err := openMemory(&pb.Mark{})
+	mem, err := store.OpenMemory(&pb.Mark{})
 	if err != nil {
 		return err
 	}
-	defer mem.shutdown() //nolint:errcheck // in memory
-	s := seeder{FormOptions: o, home: dir, cluster: newGUID(), id: firstNode, conf: &raftpb.ConfState{Voters: []uint64{firstNode}}}
+	defer mem.Shutdown() //nolint:errcheck // in memory
+	s := seeder{FormOptions: o, home: dir, cluster: schema.NewID(), id: firstNode, conf: &raftpb.ConfState{Voters: []uint64{firstNode}}}
 	if err = newSecretsKey(dir); err != nil {
 		return fmt.Errorf("form cluster: %w", err)
 	}
 	if s.authority, err = peer.NewAuthority(s.cluster, o.Time); err != nil {
 		return fmt.Errorf("form cluster: %w", err)
 	}
-	rev, err := s.fill(mem.current.Load())
+	rev, err := s.fill(mem.Current.Load())
 	if err != nil {
 		return fmt.Errorf("form cluster: %w", err)
 	}
 	if err := s.certify(dir); err != nil {
 		return fmt.Errorf("form cluster: %w", err)
 	}
-	if err := saveSnapshot(context.Background(), dir, rev); err != nil {
+	if err := store.SaveSnapshot(context.Background(), dir, rev); err != nil {
 		return fmt.Errorf("form cluster: %w", err)
 	}
 	if err := os.RemoveAll(filepath.Join(dir, joinKeyFile)); err != nil {
 		return fmt.Errorf("form cluster: %w", err)
 	}
 	// The log comes last: with it the database is complete.
-	mark := rev.mark
+	mark := rev.Mark
 	id := &pb.LogID{Cluster: s.cluster, Copy: firstNode, Node: firstNode}
 	hs := &raftpb.HardState{Term: new(mark.Term), Commit: new(mark.Index)}
 	meta := &raftpb.SnapshotMetadata{Index: new(mark.Index), Term: new(mark.Term), ConfState: s.conf}
-	return createLog(filepath.Join(dir, logDir), id, hs, meta)
+	return raftlog.Create(filepath.Join(dir, logDir), id, hs, meta)
 }
 
 // Vacant says whether a cluster can be formed in dir: nothing is there, or the key of a Join without success.
@@ -103,8 +102,8 @@ func Vacant(dir string) bool {
 
 // checkName refuses what cannot be the name of a cluster or of a node.
 func checkName(name string) error {
-	if units, ok := nameUnits(name); !ok || units == 0 || units > 63 {
-		return fmt.Errorf("%w: %q", ErrInvalidName, name)
+	if units, ok := registry.NameUnits(name); !ok || units == 0 || units > 63 {
+		return fmt.Errorf("%w: %q", registry.ErrInvalidName, name)
 	}
 	return nil
 }
@@ -120,12 +119,12 @@ func (o *FormOptions) complete() error {
 	if o.Time.IsZero() {
 		o.Time = time.Now()
 	}
-	if o.Version == (Version{}) {
-		o.Version = Personas()[DefaultPersona]
+	if o.Version == (schema.Version{}) {
+		o.Version = schema.Personas()[schema.DefaultPersona]
 	}
 	var err error
 	if o.Interfaces == nil {
-		o.Interfaces, err = MachineInterfaces()
+		o.Interfaces, err = schema.MachineInterfaces()
 	}
 	if o.Addresses == nil {
 		o.Addresses = peerAddresses(o.Interfaces)
@@ -137,7 +136,7 @@ func (o *FormOptions) complete() error {
 const PeerPort = 3344
 
 // peerAddresses gives where other nodes reach one with these interfaces.
-func peerAddresses(list []Interface) []string {
+func peerAddresses(list []schema.Interface) []string {
 	var addrs []string
 	for _, i := range list {
 		for _, p := range i.Prefixes {
@@ -155,7 +154,7 @@ type seeder struct {
 	id        uint32 // of the node
 	authority *peer.Authority
 	conf      *raftpb.ConfState
-	tx        *Tx
+	tx        *registry.Tx
 }
 
 // certify gives the first node its certificate.
@@ -179,21 +178,15 @@ func (s *seeder) hidden() error {
 		return err
 	}
 	return errors.Join(
-		s.tx.setSealed(hiddenAuthority, ca),
-		s.tx.setHidden(hiddenNextCopy, binary.BigEndian.AppendUint64(nil, firstNode+1)),
-		s.tx.setMember(&pb.Member{Copy: firstNode, Node: firstNode, Addresses: s.Addresses, Version: commandVersion}),
-		s.tx.addLeaseCommand(lease.Command{Kind: lease.CommandRole, Node: firstNode, Role: lease.Member}),
+		s.tx.SetSealed(registry.HiddenAuthority, ca),
+		s.tx.SetHidden(registry.HiddenNextCopy, binary.BigEndian.AppendUint64(nil, firstNode+1)),
+		s.tx.SetMember(&pb.Member{Copy: firstNode, Node: firstNode, Addresses: s.Addresses, Version: registry.CommandVersion}),
+		s.tx.AddLeaseCommand(lease.Command{Kind: lease.CommandRole, Node: firstNode, Role: lease.Member}),
 	)
 }
 
-// Of SameSubnetDelay and SameSubnetThreshold, which give the lease constants.
-const (
-	defaultDelay     = 250 * time.Millisecond
-	defaultThreshold = 4
-)
-
 // fill makes entry 1, the root, and entry 2, one command with all the rest.
-func (s *seeder) fill(empty *revision) (*revision, error) {
+func (s *seeder) fill(empty *store.Revision) (*store.Revision, error) {
 	conf, err := proto.Marshal(s.conf)
 	if err != nil {
 		return nil, err
@@ -202,75 +195,73 @@ func (s *seeder) fill(empty *revision) (*revision, error) {
 	if err != nil {
 		return nil, err
 	}
-	root := info{nextSeq: 1, mod: 1, secMod: 1, security: security, lastWrite: s.Time.UnixNano()}
-	txn := empty.begin()
-	txn.set(recordKey(spaceInfo, uint64(Root), 0), root.encode())
-	rev, err := txn.commit(&pb.Mark{Index: 1, Term: 1, ConfState: conf})
+	rev, err := registry.CreateRoot(empty, security, s.Time, conf)
 	if err != nil {
 		return nil, err
 	}
-	last := Root
-	s.tx = &Tx{rev: rev, home: s.home, update: true, now: s.Time.UnixNano(), newID: func() KeyID { last++; return last }}
-	defer s.tx.discard()
+	last := registry.Root
+	s.tx = registry.NewTx(rev, s.home, nil)
+	s.tx.BeginUpdate(s.Time, func() registry.KeyID { last++; return last })
+	defer s.tx.Discard()
 	if err = s.all(); err != nil {
 		return nil, err
 	}
-	c := &pb.Command{Time: s.tx.now, Who: Who{Call: "form"}.encode(), Ops: s.tx.ops}
+	c := &pb.Command{Time: s.Time.UnixNano(), Who: registry.Who{Call: "form"}.Encode(), Ops: s.tx.Command(registry.Who{}).GetOps()}
 	data, err := proto.Marshal(c)
 	if err != nil {
 		return nil, err
 	}
-	a, err := newApplier(rev, func(string) {})
+	a, err := registry.NewApplier(rev, func(string) {})
 	if err != nil {
 		return nil, err
 	}
 	var result error
-	err = a.apply([]entry{{Entry: &raftpb.Entry{Index: new(uint64(2)), Term: new(uint64(1)), Data: data}}}, func(b *batch) error {
-		result = codeError(b.outcomes[0].result.Code)
+	err = a.Apply([]registry.Entry{{Entry: &raftpb.Entry{Index: new(uint64(2)), Term: new(uint64(1)), Data: data}}}, func(b *registry.Batch) error {
+		result = registry.CodeError(b.Outcomes[0].Result.Code)
 		return nil
 	})
-	return a.revision, errors.Join(err, result)
+	return a.Revision, errors.Join(err, result)
 }
 
 func (s *seeder) all() error {
-	nameRes, addrRes := newGUID(), newGUID()
+	nameRes, addrRes := schema.NewID(), schema.NewID()
 	core, depends := []string{nameRes}, ""
 	if s.AccessPoint.IsValid() {
 		core, depends = []string{addrRes, nameRes}, "(["+addrRes+"])"
 	}
 	err := errors.Join(
 		s.hidden(),
-		s.tx.seedHeartbeat(s.Heartbeat),
-		s.tx.setTyped(Root, ValClusterName, s.Cluster),
-		s.tx.setTyped(Root, ValClusterID, s.cluster),
-		s.tx.setTyped(Root, ValNameResource, nameRes),
-		s.tx.setTyped(Root, ValNextNodeID, uint32(firstNode+1)),
-		s.tx.setTyped(Root, ValFunctionalLevel, s.Version.Highest>>16),
-		s.tx.setTyped(Root, ValUpgradeVersion, s.Version.Highest&0xffff),
+		schema.SeedHeartbeat(s.tx, s.Heartbeat),
+		schema.SetTyped(s.tx, registry.Root, schema.ValClusterName, s.Cluster),
+		schema.SetTyped(s.tx, registry.Root, schema.ValClusterID, s.cluster),
+		schema.SetTyped(s.tx, registry.Root, schema.ValNameResource, nameRes),
+		schema.SetTyped(s.tx, registry.Root, schema.ValNextNodeID, uint32(firstNode+1)),
+		schema.SetTyped(s.tx, registry.Root, schema.ValFunctionalLevel, s.Version.Highest>>16),
+		schema.SetTyped(s.tx, registry.Root, schema.ValUpgradeVersion, s.Version.Highest&0xffff),
 	)
 	if err != nil {
 		return err
 	}
 	for _, container := range []string{
-		KeyNodes, KeyGroups, KeyResources, KeyResourceTypes, KeyNetworks, KeyNetworkInterfaces, KeyGroupSets,
-		KeyAffinityRules, KeyCheckpoints, KeyDependencies, KeyParameters,
+		schema.KeyNodes, schema.KeyGroups, schema.KeyResources, schema.KeyResourceTypes, schema.KeyNetworks, schema.KeyNetworkInterfaces, schema.KeyGroupSets,
+		schema.KeyAffinityRules, schema.KeyCheckpoints, schema.KeyDependencies, schema.KeyParameters,
 	} {
-		if _, _, err := s.tx.CreateKey(Root, container, nil); err != nil {
+		if _, _, err := s.tx.CreateKey(registry.Root, container, nil); err != nil {
 			return err
 		}
 	}
 	return errors.Join(
 		s.nodeKey(),
-		s.tx.createObject(KeyGroups, newGUID(),
-			ValName, "Cluster Group", ValPersistentState, uint32(PersistentOnline), ValGroupType, uint32(GroupTypeCore),
-			ValFlags, uint32(FlagCore), ValContains, core),
-		s.tx.createObject(KeyGroups, newGUID(),
-			ValName, "Available Storage", ValPersistentState, uint32(PersistentOnline), ValGroupType, uint32(GroupTypeStorage),
-			ValFlags, uint32(FlagCore)),
-		s.tx.createObject(KeyResources, nameRes,
-			ValName, "Cluster Name", ValType, "Network Name", ValPersistentState, uint32(PersistentOnline), ValFlags, uint32(FlagCore)),
-		s.tx.createObject(KeyResources, nameRes+`\`+KeyParameters, ValName, s.Cluster, ValDNSName, s.Cluster),
-		s.tx.createObject("", KeyQuorum, ValQuorumResource, "", ValQuorumPath, "", ValQuorumLogSize, uint32(0)),
+		schema.CreateObject(s.tx, schema.KeyGroups, schema.NewID(),
+			schema.ValName, "Cluster Group", schema.ValPersistentState, uint32(schema.PersistentOnline), schema.ValGroupType, uint32(schema.GroupTypeCore),
+			schema.ValFlags, uint32(schema.FlagCore), schema.ValContains, core),
+		schema.CreateObject(s.tx, schema.KeyGroups, schema.NewID(),
+			schema.ValName, "Available Storage", schema.ValPersistentState, uint32(schema.PersistentOnline), schema.ValGroupType, uint32(schema.GroupTypeStorage),
+			schema.ValFlags, uint32(schema.FlagCore)),
+		schema.CreateObject(s.tx, schema.KeyResources, nameRes,
+			schema.ValName, "Cluster Name", schema.ValType, "Network Name", schema.ValPersistentState, uint32(schema.PersistentOnline), schema.ValFlags, uint32(schema.FlagCore)),
+		schema.CreateObject(s.tx, schema.KeyResources, nameRes+`\`+schema.KeyParameters, schema.ValName, s.Cluster, schema.ValDNSName, s.Cluster),
+		schema.CreateObject(s.tx, "", schema.KeyQuorum, schema.ValQuorumResource, "", schema.ValQuorumPath, "", schema.ValQuorumLogSize, uint32(0)),
 		s.types(),
 		s.networks(),
 		s.accessPoint(nameRes, addrRes, depends),
@@ -282,14 +273,14 @@ func (s *seeder) accessPoint(name, id, depends string) error {
 	if depends == "" {
 		return nil
 	}
-	networks, err := Objects(s.tx, ClassNetwork)
+	networks, err := schema.Objects(s.tx, schema.ClassNetwork)
 	if err != nil {
 		return err
 	}
 	kind, network := "IP Address", ""
-	mask := []any{ValSubnetMask, net.IP(net.CIDRMask(s.AccessPoint.Bits(), s.AccessPoint.Addr().BitLen())).String()}
+	mask := []any{schema.ValSubnetMask, net.IP(net.CIDRMask(s.AccessPoint.Bits(), s.AccessPoint.Addr().BitLen())).String()}
 	if s.AccessPoint.Addr().Is6() {
-		kind, mask = "IPv6 Address", []any{ValPrefixLength, uint32(s.AccessPoint.Bits())}
+		kind, mask = "IPv6 Address", []any{schema.ValPrefixLength, uint32(s.AccessPoint.Bits())}
 	}
 	at, err := s.networkOf(s.AccessPoint)
 	if err != nil {
@@ -304,17 +295,17 @@ func (s *seeder) accessPoint(name, id, depends string) error {
 		return fmt.Errorf("no network of this node holds %s", s.AccessPoint.Addr())
 	}
 	return errors.Join(
-		s.tx.createObject(KeyResources, name, ValDependencies, depends),
-		s.tx.createObject(KeyResources, id,
-			ValName, "Cluster IP Address", ValType, kind, ValPersistentState, uint32(PersistentOnline), ValFlags, uint32(FlagCore)),
-		s.tx.createObject(KeyResources, id+`\`+KeyParameters,
-			append([]any{ValAddress, s.AccessPoint.Addr().String(), ValNetwork, network}, mask...)...),
+		schema.CreateObject(s.tx, schema.KeyResources, name, schema.ValDependencies, depends),
+		schema.CreateObject(s.tx, schema.KeyResources, id,
+			schema.ValName, "Cluster IP Address", schema.ValType, kind, schema.ValPersistentState, uint32(schema.PersistentOnline), schema.ValFlags, uint32(schema.FlagCore)),
+		schema.CreateObject(s.tx, schema.KeyResources, id+`\`+schema.KeyParameters,
+			append([]any{schema.ValAddress, s.AccessPoint.Addr().String(), schema.ValNetwork, network}, mask...)...),
 	)
 }
 
 // networkOf is the id of the network of the interface that has the subnet of an address.
 func (s *seeder) networkOf(p netip.Prefix) (string, error) {
-	list, err := NetworkInterfaces(s.tx)
+	list, err := schema.NetworkInterfaces(s.tx)
 	if err != nil {
 		return "", err
 	}
@@ -335,87 +326,20 @@ func (s *seeder) networkOf(p netip.Prefix) (string, error) {
 
 // nodeKey makes the key of the node s.id.
 func (s *seeder) nodeKey() error {
-	return s.tx.createObject(KeyNodes, strconv.Itoa(int(s.id)),
-		ValNodeName, s.Node, ValNodeInstanceID, newGUID(), ValMajorVersion, s.Version.Major, ValMinorVersion, s.Version.Minor,
-		ValBuildNumber, s.Version.Build, ValCSDVersion, "", ValNodeHighest, s.Version.Highest, ValNodeLowest, s.Version.Lowest,
-		ValNodeWeight, uint32(1), ValDynamicWeight, uint32(1))
-}
-
-// createObject makes a key with values; each name is followed by a string, uint32 or list of strings. An object of a class
-// gets its Parameters.
-func (tx *Tx) createObject(container, id string, values ...any) error {
-	path := id
-	if container != "" {
-		path = container + `\` + id
-	}
-	key, created, err := tx.CreateKey(Root, path, nil)
-	if err != nil {
-		return err
-	}
-	for i := 0; i < len(values); i += 2 {
-		if err = tx.setTyped(key, values[i].(string), values[i+1]); err != nil {
-			return err
-		}
-	}
-	if container == "" || !created {
-		return nil
-	}
-	_, _, err = tx.CreateKey(key, KeyParameters, nil)
-	return err
-}
-
-func (tx *Tx) setTyped(key KeyID, name string, v any) error {
-	switch v := v.(type) {
-	case string:
-		return tx.SetString(key, name, v)
-	case uint32:
-		return tx.SetDWord(key, name, v)
-	case []string:
-		return tx.SetStrings(key, name, v)
-	}
-	return fmt.Errorf("value %s: type %T", name, v)
-}
-
-//go:embed restypes.csv
-var resourceTypes []byte
-
-// ResourceType is one of the types that every cluster has.
-type ResourceType struct {
-	Name, DisplayName, DLL string
-	Class, Subclass        uint32 // CLUSTER_RESOURCE_CLASS and its flags
-	LooksAlive, IsAlive    uint32 // milliseconds
-	Characteristics        uint32 // CLUS_CHARACTERISTICS
-}
-
-// DefaultTypes lists the resource types of a new cluster.
-func DefaultTypes() ([]ResourceType, error) {
-	rows, err := csv.NewReader(bytes.NewReader(resourceTypes)).ReadAll()
-	if err != nil {
-		return nil, fmt.Errorf("resource types: %w", err)
-	}
-	var list []ResourceType
-	for _, r := range rows[1:] {
-		t := ResourceType{Name: r[0], DisplayName: r[1], DLL: r[2]}
-		for i, to := range []*uint32{&t.Class, &t.Subclass, &t.LooksAlive, &t.IsAlive, &t.Characteristics} {
-			n, err := strconv.ParseUint(r[3+i], 0, 32)
-			if err != nil {
-				return nil, fmt.Errorf("resource type %s: %w", t.Name, err)
-			}
-			*to = uint32(n)
-		}
-		list = append(list, t)
-	}
-	return list, nil
+	return schema.CreateObject(s.tx, schema.KeyNodes, strconv.Itoa(int(s.id)),
+		schema.ValNodeName, s.Node, schema.ValNodeInstanceID, schema.NewID(), schema.ValMajorVersion, s.Version.Major, schema.ValMinorVersion, s.Version.Minor,
+		schema.ValBuildNumber, s.Version.Build, schema.ValCSDVersion, "", schema.ValNodeHighest, s.Version.Highest, schema.ValNodeLowest, s.Version.Lowest,
+		schema.ValNodeWeight, uint32(1), schema.ValDynamicWeight, uint32(1))
 }
 
 func (s *seeder) types() error {
-	list, err := DefaultTypes()
+	list, err := schema.DefaultTypes()
 	if err != nil {
 		return err
 	}
 	for _, t := range list {
-		err := s.tx.createObject(KeyResourceTypes, t.Name,
-			ValName, t.DisplayName, ValDLLName, t.DLL, ValLooksAlive, t.LooksAlive, ValIsAlive, t.IsAlive)
+		err := schema.CreateObject(s.tx, schema.KeyResourceTypes, t.Name,
+			schema.ValName, t.DisplayName, schema.ValDLLName, t.DLL, schema.ValLooksAlive, t.LooksAlive, schema.ValIsAlive, t.IsAlive)
 		if err != nil {
 			return err
 		}
@@ -423,11 +347,7 @@ func (s *seeder) types() error {
 	return nil
 }
 
-// newGUID makes a random GUID in the form that cluster object ids have.
-func newGUID() string {
-	var b [16]byte
-	_, _ = io.ReadFull(rand.Reader, b[:]) // crypto/rand does not fail
-	b[6] = b[6]&0x0f | 0x40
-	b[8] = b[8]&0x3f | 0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+func (s *seeder) networks() error {
+	_, err := schema.SetInterfaces(s.tx, schema.Adapters{Node: s.id, Name: s.Node, Label: s.AdapterLabel, List: s.Interfaces})
+	return err
 }

@@ -15,13 +15,15 @@ import (
 	"github.com/cockroachdb/datadriven"
 	"github.com/rs/zerolog"
 
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 )
 
 var guid = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}`)
 
 // dumpTree prints a key and all below it; sub-keys in order of what is in them, because GUIDs are random.
-func dumpTree(tx *Tx, id KeyID, b *strings.Builder) error {
+func dumpTree(tx *registry.Tx, id registry.KeyID, b *strings.Builder) error {
 	if err := dumpKey(tx, id, b); err != nil {
 		return err
 	}
@@ -43,7 +45,7 @@ func dumpTree(tx *Tx, id KeyID, b *strings.Builder) error {
 	return nil
 }
 
-func dumpKey(tx *Tx, id KeyID, b *strings.Builder) error {
+func dumpKey(tx *registry.Tx, id registry.KeyID, b *strings.Builder) error {
 	path, err := tx.Path(id)
 	if err != nil {
 		return err
@@ -58,13 +60,13 @@ func dumpKey(tx *Tx, id KeyID, b *strings.Builder) error {
 	return nil
 }
 
-func printed(v Value) string {
+func printed(v registry.Value) string {
 	switch v.Type { //nolint:exhaustive // Form writes no others
-	case TypeSZ:
-		return fmt.Sprintf("%q", DecodeSZ(v.Data))
-	case TypeMultiSZ:
-		return fmt.Sprintf("%q", DecodeMultiSZ(v.Data))
-	case TypeDWord:
+	case registry.TypeSZ:
+		return fmt.Sprintf("%q", registry.DecodeSZ(v.Data))
+	case registry.TypeMultiSZ:
+		return fmt.Sprintf("%q", registry.DecodeMultiSZ(v.Data))
+	case registry.TypeDWord:
 		return fmt.Sprintf("%#x", binary.LittleEndian.Uint32(v.Data))
 	}
 	return fmt.Sprintf("type %d, %x", v.Type, v.Data)
@@ -77,7 +79,7 @@ func TestForm(t *testing.T) {
 		t.Helper()
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			t.Helper()
-			o := FormOptions{Cluster: "CLUS1", Node: "node1", Interfaces: []Interface{}}
+			o := FormOptions{Cluster: "CLUS1", Node: "node1", Interfaces: []schema.Interface{}}
 			var keys []string
 			for _, a := range d.CmdArgs {
 				switch a.Key {
@@ -86,11 +88,11 @@ func TestForm(t *testing.T) {
 				case "persona":
 					var year int
 					d.ScanArgs(t, "persona", &year)
-					o.Version = Personas()[year]
+					o.Version = schema.Personas()[year]
 				case "keys":
 					keys = a.Vals
 				default:
-					i := Interface{Name: a.Key}
+					i := schema.Interface{Name: a.Key}
 					for _, v := range a.Vals {
 						i.Prefixes = append(i.Prefixes, netip.MustParsePrefix(v))
 					}
@@ -118,13 +120,13 @@ func layout(t *testing.T, dir string, keys []string) string {
 		t.Fatal(err)
 	}
 	var b strings.Builder
-	view(t, db, func(tx *Tx) error {
+	view(t, db, func(tx *registry.Tx) error {
 		for _, name := range keys {
 			if name == "root" { // its values and the names of the containers
-				if err := dumpKey(tx, Root, &b); err != nil {
+				if err := dumpKey(tx, registry.Root, &b); err != nil {
 					return err
 				}
-				for k, err := range tx.SubKeys(Root) {
+				for k, err := range tx.SubKeys(registry.Root) {
 					if err != nil {
 						return err
 					}
@@ -132,7 +134,7 @@ func layout(t *testing.T, dir string, keys []string) string {
 				}
 				continue
 			}
-			id, err := tx.OpenKey(Root, name)
+			id, err := tx.OpenKey(registry.Root, name)
 			if err != nil {
 				return err
 			}
@@ -158,7 +160,7 @@ func TestMachineForm(t *testing.T) {
 	if err := Form(dir, FormOptions{Cluster: "C", Node: "N"}); err != nil {
 		t.Fatal(err)
 	}
-	out := layout(t, dir, []string{KeyNetworks, KeyNetworkInterfaces})
+	out := layout(t, dir, []string{schema.KeyNetworks, schema.KeyNetworkInterfaces})
 	for _, want := range []string{`Name = "Cluster Network 1"`, `Name = "N - Ethernet"`, `Network = "guid`} {
 		if !strings.Contains(out, want) {
 			t.Errorf("no %s in\n%s", want, out)
@@ -180,13 +182,13 @@ func TestMachineForm(t *testing.T) {
 func TestRootSecurity(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
-	view(t, db, func(tx *Tx) error {
-		id, err := tx.OpenKey(Root, KeyResourceTypes)
+	view(t, db, func(tx *registry.Tx) error {
+		id, err := tx.OpenKey(registry.Root, schema.KeyResourceTypes)
 		if err != nil {
 			return err
 		}
 		raw, from, err := tx.Security(id)
-		if err != nil || from != Root {
+		if err != nil || from != registry.Root {
 			return fmt.Errorf("from key %d: %w", from, err)
 		}
 		d, err := sd.Parse(raw)
@@ -199,9 +201,9 @@ func TestRootSecurity(t *testing.T) {
 		return nil
 	})
 	// A root without a descriptor of its own is not open to everybody.
-	update(t, db, func(tx *Tx) error { return tx.SetSecurity(Root, nil) })
-	view(t, db, func(tx *Tx) error {
-		raw, from, err := tx.Security(Root)
+	update(t, db, func(tx *registry.Tx) error { return tx.SetSecurity(registry.Root, nil) })
+	view(t, db, func(tx *registry.Tx) error {
+		raw, from, err := tx.Security(registry.Root)
 		if err == nil && (from != 0 || len(raw) == 0) {
 			err = errors.New("no default")
 		}

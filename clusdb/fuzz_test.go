@@ -6,59 +6,15 @@ import (
 	"path/filepath"
 	"testing"
 
-	"clusd/clusdb/pb"
+	"clusd/clusdb/internal/raftlog"
 )
-
-// FuzzSnapshot reads any octets as a snapshot: no panic, no large allocation, and only what has its checksum is accepted.
-func FuzzSnapshot(f *testing.F) {
-	b := newBench(f)
-	if _, _, err := b.apply(encoded(f, &pb.Command{Ops: []*pb.Op{set("a", 1)}})); err != nil {
-		f.Fatal(err)
-	}
-	var whole bytes.Buffer
-	if err := writeSnapshot(f.Context(), &whole, b.a.revision); err != nil {
-		f.Fatal(err)
-	}
-	f.Add(whole.Bytes())
-	f.Add([]byte(snapMagic + "\xff\xff\xff\xff\x7f"))
-	f.Fuzz(func(t *testing.T, data []byte) {
-		size := 0
-		_, err := readSnapshot(bytes.NewReader(data), func(_ *pb.SnapshotHeader, key, val []byte) error {
-			size += len(key) + len(val)
-			return nil
-		})
-		if size > len(data) {
-			t.Fatalf("%d octets of records from %d", size, len(data))
-		}
-		if err == nil && !bytes.Equal(data[:len(snapMagic)], []byte(snapMagic)) {
-			t.Fatal("accepted without its magic")
-		}
-	})
-}
-
-// FuzzRecords decodes any octets as the records of the tree.
-func FuzzRecords(f *testing.F) {
-	f.Add((&info{name: "k", security: []byte("sd"), values: 3}).encode())
-	head, _ := (&value{name: "v", data: []byte("data")}).encode()
-	f.Add(head)
-	f.Fuzz(func(t *testing.T, data []byte) {
-		var n info
-		if n.decode(data) == nil && !bytes.Equal(n.encode(), data) {
-			t.Fatalf("%x encodes as %x", data, n.encode())
-		}
-		var v value
-		if v.decode(data) == nil && len(v.name)+len(v.data)+valueFixed != len(data) {
-			t.Fatalf("%x decodes as %+v", data, v)
-		}
-	})
-}
 
 // FuzzLogTail puts any octets behind the good records of a log: it opens with all of these, or is refused.
 func FuzzLogTail(f *testing.F) {
 	dir := f.TempDir()
 	formIn(f, dir)
 	log := filepath.Join(dir, logDir)
-	names, err := segments(log)
+	names, err := raftlog.Segments(log)
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -79,7 +35,7 @@ func FuzzLogTail(f *testing.F) {
 		if err := os.WriteFile(seg, file, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		marks, _, err := scanLog(log)
+		marks, _, err := raftlog.Scan(log)
 		if err == nil && len(marks) != 1 {
 			t.Fatalf("%d marks", len(marks))
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb/lease"
-	"clusd/failover/detect" //nolint:depguard // the two are tested together; neither needs the other
+	"clusd/failover/detect"
 )
 
 // gossipBound is how long gossip may take, once the databases are whole, until all nodes agree (failover/detect/DESIGN.md, "Bounds").
@@ -136,8 +136,10 @@ func (s *sock) Addr() net.Addr {
 	return net.TCPAddrFromAddrPort(netip.AddrPortFrom(addressOf(s.id), detect.Port))
 }
 
-func (*sock) SetDeadline(time.Time) error      { return nil }
-func (*sock) SetReadDeadline(time.Time) error  { return nil }
+func (*sock) SetDeadline(time.Time) error { return nil }
+
+func (*sock) SetReadDeadline(time.Time) error { return nil }
+
 func (*sock) SetWriteDeadline(time.Time) error { return nil }
 
 func (e *ears) network(run context.Context) detect.Network {
@@ -184,7 +186,7 @@ func (e *ears) open(id uint64, db *DB) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	key := make([]byte, detect.KeySize)
-	c := db.pos.Load().state.Constants
+	c := db.pos.Load().State.Constants
 	d, err := detect.New(detect.Config{
 		Node: db.NodeID(), Cluster: "11111111-2222-3333-4444-555555555555", Keys: [][]byte{key}, Meta: detect.Meta{Format: detect.Format},
 		Delay: c.Renew, Threshold: int(c.Length / c.Renew), Network: e.network(ctx), Logger: zerolog.Nop(),
@@ -207,7 +209,7 @@ func (e *ears) open(id uint64, db *DB) {
 		for ctx.Err() == nil {
 			d.SetMeta(detect.Meta{Format: detect.Format, Incarnation: db.incarnation.Load()})
 			d.SetPeers(peersOf(id, db))
-			c := db.pos.Load().state.Constants
+			c := db.pos.Load().State.Constants
 			if err := d.SetTiming(c.Renew, int(c.Length/c.Renew)); err != nil {
 				e.w.t.Error(err)
 			}
@@ -223,8 +225,8 @@ func (e *ears) open(id uint64, db *DB) {
 func peersOf(id uint64, db *DB) []detect.Peer {
 	var peers []detect.Peer
 	m := db.members.Load()
-	for node, n := range db.pos.Load().state.Nodes {
-		other := m.replicaOf(node)
+	for node, n := range db.pos.Load().State.Nodes {
+		other := m.ReplicaOf(node)
 		if n.Role == lease.Witness || other == 0 || other == id {
 			continue
 		}

@@ -28,16 +28,16 @@ type GuardianInfo struct {
 func (db *DB) GuardianInfo() (GuardianInfo, <-chan struct{}) {
 	g := GuardianInfo{Dir: db.o.Dir, Epoch: logEpoch(db.id), Node: db.NodeID()}
 	members := db.members.Load()
-	for _, m := range members.list {
+	for _, m := range members.List {
 		if m.Copy != db.copyID() {
 			g.Others = append(g.Others, m.Addresses...)
 		}
-		g.Alone = m.Copy == db.copyID() && len(members.list) == 1
+		g.Alone = m.Copy == db.copyID() && len(members.List) == 1
 	}
 	if db.link != nil {
 		g.Until = db.link.until.Load()
 	}
-	return g, members.replaced
+	return g, members.Replaced
 }
 
 // Reporter tells the other nodes, from the guardian's process and under the node's certificate, what has become of a node whose
@@ -142,7 +142,7 @@ func (db *DB) handleReport(ctx context.Context, from peer.Identity, req []byte) 
 	if err := proto.Unmarshal(req, f); err != nil {
 		return nil, err
 	}
-	node := db.members.Load().node(uint64(from.Copy))
+	node := db.members.Load().Node(uint64(from.Copy))
 	f = &pb.Frame{Stopped: f.Stopped, ServerDead: f.ServerDead} // nothing else is a guardian's
 	in := leaseInputs(f, node)
 	m := f.Stopped
@@ -159,7 +159,7 @@ func (db *DB) handleReport(ctx context.Context, from peer.Identity, req []byte) 
 	defer step.Stop()
 	for {
 		db.leading.stepLeader(in...)
-		n := db.pos.Load().state.Nodes[node]
+		n := db.pos.Load().State.Nodes[node]
 		former := n.Incarnation > lease.Incarnation(m.Incarnation)
 		reply := &pb.ReportReply{Down: former || n.Incarnation == lease.Incarnation(m.Incarnation) && !n.Up, Serves: !former && n.Since != 0}
 		_, reply.Leader = db.Leads()

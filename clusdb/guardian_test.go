@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusd/clusdb/lease"
+	"clusd/clusdb/registry"
 )
 
 // guardianLog is what a guardian was told.
@@ -35,7 +36,7 @@ func (g *guardianLog) end(inc uint64) lease.Instant {
 	return g.ends[inc]
 }
 
-func stateOf(db *DB, node uint32) lease.Node { return db.pos.Load().state.Nodes[lease.NodeID(node)] }
+func stateOf(db *DB, node uint32) lease.Node { return db.pos.Load().State.Nodes[lease.NodeID(node)] }
 
 // TestGuarded: a node whose former run may have left something running does not join before its guardian says that it has not,
 // and is not Down before its lease is over; a report of the running incarnation takes it Down at once.
@@ -139,7 +140,7 @@ func TestReporter(t *testing.T) {
 		t.Fatalf("all is stopped: %v", err)
 	}
 	for _, db := range dbs[:2] {
-		update(t, db, func(tx *Tx) error { return tx.SetDWord(Root, "n", 1) }) // makes sure that it has applied what the report did
+		update(t, db, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "n", 1) }) // makes sure that it has applied what the report did
 		if n := stateOf(db, 3); n.Up || n.Since != 0 || uint64(n.Incarnation) != inc {
 			t.Errorf("node 3: %+v", n)
 		}

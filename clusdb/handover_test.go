@@ -6,6 +6,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // TestSlowLeader: a node whose database does not keep up hands leadership over, also when it has just got it.
@@ -43,10 +46,10 @@ func TestNoWeight(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
 		a, b, _ := w.three()
-		err := a.Update(context.Background(), Who{}, func(tx *Tx) error {
-			nodes, err := Nodes(tx)
+		err := a.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error {
+			nodes, err := schema.Nodes(tx)
 			for _, n := range nodes {
-				err = errors.Join(err, tx.SetDWord(n.Key, ValNodeWeight, 0))
+				err = errors.Join(err, tx.SetDWord(n.Key, schema.ValNodeWeight, 0))
 			}
 			return err
 		})

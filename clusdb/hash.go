@@ -15,7 +15,7 @@ func (db *DB) Hash(ctx context.Context) (sum [sha256.Size]byte, index uint64, er
 	defer end()
 	h := sha256.New()
 	var size [8]byte
-	err = tx.rev.each(func(key, val []byte) error {
+	err = tx.Revision().Each(func(key, val []byte) error {
 		binary.BigEndian.PutUint32(size[:], uint32(len(key)))
 		binary.BigEndian.PutUint32(size[4:], uint32(len(val)))
 		h.Write(size[:])

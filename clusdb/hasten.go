@@ -68,11 +68,11 @@ func (n *raftNode) rank(dead uint64) int {
 	m := n.db.members.Load()
 	rank := 0
 	for _, id := range slices.Sorted(slices.Values(n.conf.GetVoters())) {
-		p := m.find(id)
+		p := m.Find(id)
 		switch {
 		case id == dead || p == nil || p.Witness:
 			continue
-		case id == n.log.id.Copy:
+		case id == n.log.ID.Copy:
 			return rank
 		}
 		rank++

@@ -8,25 +8,33 @@ import (
 	"time"
 
 	"clusd/clusdb/lease"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // TestHeartbeatCheck: a combination that would stop resources without need is refused with the inequality.
 func TestHeartbeatCheck(t *testing.T) {
 	t.Parallel()
-	good := DefaultHeartbeat()
+	good := schema.DefaultHeartbeat()
 	for _, c := range []struct {
 		what   string
-		change func(h *Heartbeat)
+		change func(h *schema.Heartbeat)
 		says   string // "": accepted
 	}{
-		{"default", func(*Heartbeat) {}, ""},
-		{"Windows' defaults", func(h *Heartbeat) { *h = Heartbeat{1000, 10, 1000, 20} }, ""},
-		{"smallest of the ranges", func(h *Heartbeat) { *h = Heartbeat{250, 3, 250, 3} }, ""},
-		{"largest of the ranges", func(h *Heartbeat) { *h = Heartbeat{2000, 120, 4000, 120} }, ""},
-		{"too short", func(h *Heartbeat) { h.SameSubnetDelay = 100 }, "SameSubnetDelay 100 ms and SameSubnetThreshold 4: lease constants refused: a vote can reach the disk: 100 ms <= E, but 100ms > 50ms"},
-		{"one beat", func(h *Heartbeat) { h.CrossSubnetDelay, h.CrossSubnetThreshold = 100, 1 }, "CrossSubnetDelay 100 ms and CrossSubnetThreshold 1: lease constants refused"},
-		{"nothing", func(h *Heartbeat) { *h = Heartbeat{} }, "1 ns <= R"},
-		{"a day", func(h *Heartbeat) { h.SameSubnetDelay, h.SameSubnetThreshold = 1<<32-1, 1<<32-1 }, "D <= 1h"},
+		{"default", func(*schema.Heartbeat) {}, ""},
+		{"Windows' defaults", func(h *schema.Heartbeat) {
+			*h = schema.Heartbeat{SameSubnetDelay: 1000, SameSubnetThreshold: 10, CrossSubnetDelay: 1000, CrossSubnetThreshold: 20}
+		}, ""},
+		{"smallest of the ranges", func(h *schema.Heartbeat) {
+			*h = schema.Heartbeat{SameSubnetDelay: 250, SameSubnetThreshold: 3, CrossSubnetDelay: 250, CrossSubnetThreshold: 3}
+		}, ""},
+		{"largest of the ranges", func(h *schema.Heartbeat) {
+			*h = schema.Heartbeat{SameSubnetDelay: 2000, SameSubnetThreshold: 120, CrossSubnetDelay: 4000, CrossSubnetThreshold: 120}
+		}, ""},
+		{"too short", func(h *schema.Heartbeat) { h.SameSubnetDelay = 100 }, "SameSubnetDelay 100 ms and SameSubnetThreshold 4: lease constants refused: a vote can reach the disk: 100 ms <= E, but 100ms > 50ms"},
+		{"one beat", func(h *schema.Heartbeat) { h.CrossSubnetDelay, h.CrossSubnetThreshold = 100, 1 }, "CrossSubnetDelay 100 ms and CrossSubnetThreshold 1: lease constants refused"},
+		{"nothing", func(h *schema.Heartbeat) { *h = schema.Heartbeat{} }, "1 ns <= R"},
+		{"a day", func(h *schema.Heartbeat) { h.SameSubnetDelay, h.SameSubnetThreshold = 1<<32-1, 1<<32-1 }, "D <= 1h"},
 	} {
 		h := good
 		c.change(&h)
@@ -44,21 +52,21 @@ func TestHeartbeatChange(t *testing.T) {
 		a, b, c := w.three()
 		incs := [3]uint64{a.incarnation.Load(), b.incarnation.Load(), c.incarnation.Load()}
 		for _, h := range []struct{ delay, threshold uint32 }{{1000, 10}, {250, 4}, {50, 2}, {500, 6}} {
-			err := b.Update(context.Background(), Who{}, func(tx *Tx) error {
-				return errors.Join(tx.SetDWord(Root, ValSameSubnetDelay, h.delay), tx.SetDWord(Root, ValSameSubnetThreshold, h.threshold))
+			err := b.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error {
+				return errors.Join(tx.SetDWord(registry.Root, schema.ValSameSubnetDelay, h.delay), tx.SetDWord(registry.Root, schema.ValSameSubnetThreshold, h.threshold))
 			})
 			if err != nil {
 				t.Fatal(err)
 			}
 			want, err := lease.Derive(time.Duration(h.delay)*time.Millisecond, int(h.threshold))
 			if err != nil {
-				want = a.pos.Load().state.Constants // stays
+				want = a.pos.Load().State.Constants // stays
 			}
 			<-time.After(time.Second)
 			for _, db := range []*DB{a, b, c} {
-				w.until("the lease constants", func() bool { return db.pos.Load().state.Constants == want })
+				w.until("the lease constants", func() bool { return db.pos.Load().State.Constants == want })
 			}
-			w.until("no lease of the former length", func() bool { return a.pos.Load().state.OldLength == 0 })
+			w.until("no lease of the former length", func() bool { return a.pos.Load().State.OldLength == 0 })
 			<-time.After(2 * want.Length)
 		}
 		for i, db := range []*DB{a, b, c} {
@@ -67,17 +75,17 @@ func TestHeartbeatChange(t *testing.T) {
 			}
 		}
 		// Without a network in common the longer pair counts.
-		err := c.Update(context.Background(), Who{}, func(tx *Tx) error {
-			cards, err := Objects(tx, ClassNetInterface)
+		err := c.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error {
+			cards, err := schema.Objects(tx, schema.ClassNetInterface)
 			if err != nil {
 				return err
 			}
-			return errors.Join(tx.SetString(cards[0].Key, ValNetwork, "elsewhere"),
-				tx.SetDWord(Root, ValCrossSubnetDelay, 2000), tx.SetDWord(Root, ValCrossSubnetThreshold, 20))
+			return errors.Join(tx.SetString(cards[0].Key, schema.ValNetwork, "elsewhere"),
+				tx.SetDWord(registry.Root, schema.ValCrossSubnetDelay, 2000), tx.SetDWord(registry.Root, schema.ValCrossSubnetThreshold, 20))
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.until("the constants of two subnets", func() bool { return a.pos.Load().state.Constants.Length == 40*time.Second })
+		w.until("the constants of two subnets", func() bool { return a.pos.Load().State.Constants.Length == 40*time.Second })
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"clusd/clusdb/lease"
+	"clusd/clusdb/registry"
 )
 
 // leaseHolder is the node's side of its leases: Joining until its incarnation is Up, then renewing.
@@ -69,7 +70,7 @@ func (h *leaseHolder) isServing() bool {
 // NodeUp says whether a node is active, as this copy knows it.
 func (db *DB) NodeUp(id uint32) bool {
 	pos := db.pos.Load()
-	return pos != nil && pos.state != nil && pos.state.Nodes[lease.NodeID(id)].Up
+	return pos != nil && pos.State != nil && pos.State.Nodes[lease.NodeID(id)].Up
 }
 
 // RunLease is when, by CLOCK_BOOTTIME, the right of this incarnation to run resources ends; 0: it may not run any. The
@@ -201,7 +202,7 @@ func (h *leaseHolder) renewLoop() error {
 // renewals, so at 32 per lease a slow grant still counts.
 func (h *leaseHolder) renewalInterval() time.Duration {
 	const shortest = 50 * time.Millisecond
-	c := h.db.pos.Load().state.Constants
+	c := h.db.pos.Load().State.Constants
 	l := h.lease.Load()
 	if l == nil {
 		return c.Renew
@@ -249,8 +250,8 @@ func (h *leaseHolder) sendRequest() {
 		return
 	}
 	h.mu.Unlock()
-	n, known := h.db.pos.Load().state.Nodes[self]
-	replaced := h.db.members.Load().replicaOf(self) != h.db.copyID() // as of that state, or later: then it is about another machine
+	n, known := h.db.pos.Load().State.Nodes[self]
+	replaced := h.db.members.Load().ReplicaOf(self) != h.db.copyID() // as of that state, or later: then it is about another machine
 	switch {
 	case leave:
 		switch {
@@ -344,7 +345,7 @@ func (h *leaseHolder) revoke() {
 }
 
 // onStateChange takes a new lease state, on the apply goroutine.
-func (h *leaseHolder) onStateChange(was, now *lease.State, sessions map[uint64]*session) {
+func (h *leaseHolder) onStateChange(was, now *lease.State, sessions map[uint64]*registry.Session) {
 	self := lease.NodeID(h.db.NodeID())
 	before, after := was.Nodes[self], now.Nodes[self]
 	if was.Constants != now.Constants {
@@ -371,7 +372,7 @@ func (h *leaseHolder) onStateChange(was, now *lease.State, sessions map[uint64]*
 		h.revoke()
 	}
 	if before.Incarnation != 0 && (!after.Up || after.Incarnation != before.Incarnation) {
-		h.db.calls.failIncarnation(uint64(before.Incarnation), errRevoked)
+		h.db.calls.failIncarnation(uint64(before.Incarnation), registry.ErrRevoked)
 	}
 	h.renew()
 }
@@ -410,7 +411,7 @@ func (h *leaseHolder) leaveCleanly() {
 	last := time.NewTimer(settleTimeout)
 	defer last.Stop()
 	leaderless := 0 // leases in a row
-	over := time.NewTicker(min(h.db.pos.Load().state.Constants.Length, settleTimeout))
+	over := time.NewTicker(min(h.db.pos.Load().State.Constants.Length, settleTimeout))
 	defer over.Stop()
 	step := time.NewTicker(h.db.tick())
 	defer step.Stop()
@@ -438,7 +439,7 @@ func (h *leaseHolder) leaveCleanly() {
 // voteNeeded says whether the others have no majority without this node, and can get one while it is there.
 func (h *leaseHolder) voteNeeded() bool {
 	q, err := h.db.Quorum()
-	return err == nil && q.Dynamic && q.hasOtherCandidate(h.db.NodeID()) && !q.SurvivesDown(h.db.NodeID())
+	return err == nil && q.Dynamic && q.HasOtherCandidate(h.db.NodeID()) && !q.SurvivesDown(h.db.NodeID())
 }
 
 // canExit says whether this node's process can end without anybody having to wait for it.
@@ -447,7 +448,7 @@ func (h *leaseHolder) canExit(inc lease.Incarnation) bool {
 		return false // the votes are being changed
 	}
 	self := lease.NodeID(h.db.NodeID())
-	state := h.db.pos.Load().state
+	state := h.db.pos.Load().State
 	if n := state.Nodes[self]; n.Up && n.Incarnation == inc || n.Since != 0 {
 		return false
 	}

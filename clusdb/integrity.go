@@ -4,12 +4,15 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
 	"clusd/clusdb/pb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // StoreCondition says whether a replica's files can be trusted.
@@ -159,7 +162,7 @@ func (g *storeMonitor) storeFailed() bool {
 
 // receiveStoreReport takes the report of another replica.
 func (g *storeMonitor) receiveStoreReport(from uint64, r *pb.StoreReport) {
-	if g.db.members.Load().find(from) == nil {
+	if g.db.members.Load().Find(from) == nil {
 		return
 	}
 	g.update(func() { g.peers[from] = peerReport{r, time.Now()} })
@@ -215,10 +218,10 @@ func (g *storeMonitor) report() (r *pb.StoreReport, unsettled bool) {
 }
 
 func (g *storeMonitor) broadcast(r *pb.StoreReport) {
-	if !g.db.AllKnow(RideThroughVersion) {
+	if !g.db.AllKnow(registry.RideThroughVersion) {
 		return
 	}
-	for _, p := range g.db.members.Load().list {
+	for _, p := range g.db.members.Load().List {
 		g.db.sendFrame(p.Copy, false, &pb.Frame{Store: r})
 	}
 }
@@ -234,10 +237,10 @@ func (g *storeMonitor) recordIncident() {
 	if !g.db.Witness() { // which has no key, and cannot propose
 		ctx, cancel := context.WithTimeout(g.db.ctx, reportInterval)
 		defer cancel()
-		err := g.db.Commit(ctx, Who{Call: "store incident"}, func(tx *Tx) error {
-			key, err := tx.OpenKey(Root, KeyNodes+`\`+strconv.FormatUint(uint64(g.db.NodeID()), 10))
+		err := g.db.Commit(ctx, registry.Who{Call: "store incident"}, func(tx *registry.Tx) error {
+			key, err := tx.OpenKey(registry.Root, schema.KeyNodes+`\`+strconv.FormatUint(uint64(g.db.NodeID()), 10))
 			if err == nil {
-				key, _, err = tx.CreateKey(key, KeyParameters, nil)
+				key, _, err = tx.CreateKey(key, schema.KeyParameters, nil)
 			}
 			if err != nil {
 				return err
@@ -254,4 +257,10 @@ func (g *storeMonitor) recordIncident() {
 	if g.incident == text {
 		g.incident = ""
 	}
+}
+
+// firstLine returns the first line of an error. Badger's errors may go on with a stack trace.
+func firstLine(err error) string {
+	line, _, _ := strings.Cut(err.Error(), "\n")
+	return line
 }

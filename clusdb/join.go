@@ -16,8 +16,12 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"clusd/clusdb/internal/raftlog"
+	"clusd/clusdb/internal/store"
 	"clusd/clusdb/pb"
 	"clusd/clusdb/peer"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // maxSkew is how far a joining node's clock may differ. Leases do not depend on it; certificates, histories and Kerberos do.
@@ -27,14 +31,14 @@ const maxSkew = 5 * time.Minute
 type JoinOptions struct {
 	Host         string // host:port of a node of the cluster; default that in the token
 	Token        string
-	Node         string      // name of this node
-	Version      Version     // that it reports; zero: the cluster's
-	Interfaces   []Interface // nil: those found on the machine
-	AdapterLabel string      // default "Ethernet"
-	Addresses    []string    // where the other nodes reach this one; default the addresses of Interfaces with port 3344
-	Program      string      // version of clusd, for messages
-	Replace      bool        // this node takes the place of the Down node of the same name, or of the witness, whose copy is lost or damaged
-	Witness      bool        // this machine only votes
+	Node         string             // name of this node
+	Version      schema.Version     // that it reports; zero: the cluster's
+	Interfaces   []schema.Interface // nil: those found on the machine
+	AdapterLabel string             // default "Ethernet"
+	Addresses    []string           // where the other nodes reach this one; default the addresses of Interfaces with port 3344
+	Program      string             // version of clusd, for messages
+	Replace      bool               // this node takes the place of the Down node of the same name, or of the witness, whose copy is lost or damaged
+	Witness      bool               // this machine only votes
 
 	Dial func(ctx context.Context, addr string) (net.Conn, error) // default TCP
 }
@@ -43,7 +47,7 @@ type JoinOptions struct {
 type Joined struct {
 	Cluster string
 	Node    uint32
-	Version Version // that the cluster reports
+	Version schema.Version // that the cluster reports
 
 	Unlinked bool `json:"-"` // SecretsFile was a link to elsewhere, and is a file now
 }
@@ -56,7 +60,7 @@ type joinAnswer struct {
 
 // joinPayload is what peer does not look at in a request.
 type joinPayload struct {
-	Interfaces   []Interface
+	Interfaces   []schema.Interface
 	AdapterLabel string
 	Replace      bool
 	Witness      bool `json:",omitempty"`
@@ -89,14 +93,14 @@ func Join(ctx context.Context, dir string, o JoinOptions) (Joined, error) {
 		return Joined{}, err
 	}
 	// A host of containers or machines has an adapter for each. All that this one has is told when it runs.
-	f.Interfaces = slices.DeleteFunc(slices.Clone(f.Interfaces), func(i Interface) bool { return !i.usable() })
+	f.Interfaces = slices.DeleteFunc(slices.Clone(f.Interfaces), func(i schema.Interface) bool { return !i.Usable() })
 	f.Interfaces, f.Addresses = f.Interfaces[:min(len(f.Interfaces), peer.MaxJoinAddrs)], f.Addresses[:min(len(f.Addresses), peer.MaxJoinAddrs)]
 	payload, err := json.Marshal(joinPayload{f.Interfaces, f.AdapterLabel, o.Replace, o.Witness})
 	if err != nil {
 		return Joined{}, err
 	}
-	req := &peer.JoinRequest{Name: o.Node, Addresses: f.Addresses, Version: o.Program, Command: commandVersion, Payload: payload}
-	if o.Version != (Version{}) {
+	req := &peer.JoinRequest{Name: o.Node, Addresses: f.Addresses, Version: o.Program, Command: registry.CommandVersion, Payload: payload}
+	if o.Version != (schema.Version{}) {
 		req.Persona = persona(o.Version)
 	}
 	r, err := peer.Join(ctx, o.Dial, o.Host, token, key, req)
@@ -155,31 +159,31 @@ func createEmptyReplica(dir string, id *pb.LogID, voters []uint64) error {
 	if err != nil {
 		return err
 	}
-	mem, err := openMemory(&pb.Mark{Index: emptyIndex, Term: 1, ConfState: b})
+	mem, err := store.OpenMemory(&pb.Mark{Index: emptyIndex, Term: 1, ConfState: b})
 	if err != nil {
 		return err
 	}
-	err = saveSnapshot(context.Background(), dir, mem.current.Load())
-	if err = errors.Join(err, mem.shutdown()); err != nil {
+	err = store.SaveSnapshot(context.Background(), dir, mem.Current.Load())
+	if err = errors.Join(err, mem.Shutdown()); err != nil {
 		return err
 	}
 	hs := &raftpb.HardState{Term: new(uint64(1)), Commit: new(uint64(emptyIndex))}
 	meta := &raftpb.SnapshotMetadata{Index: new(uint64(emptyIndex)), Term: new(uint64(1)), ConfState: conf}
-	return createLog(filepath.Join(dir, logDir), id, hs, meta)
+	return raftlog.Create(filepath.Join(dir, logDir), id, hs, meta)
 }
 
-func persona(v Version) string { return fmt.Sprintf("%d.%d.%d", v.Major, v.Minor, v.Build) }
+func persona(v schema.Version) string { return fmt.Sprintf("%d.%d.%d", v.Major, v.Minor, v.Build) }
 
 // CreateToken makes a token by which one node can join, once, within its life. addr (host:port) goes into it as the
 // default place to join at.
-func (db *DB) CreateToken(ctx context.Context, who Who, life time.Duration, addr string) (string, error) {
+func (db *DB) CreateToken(ctx context.Context, who registry.Who, life time.Duration, addr string) (string, error) {
 	cred, err := loadCredentials(db.o.Dir)
 	if err != nil {
 		return "", err
 	}
 	var text string
-	err = db.patientUpdate(ctx, who, func(tx *Tx) error {
-		name, e := ClusterName(tx)
+	err = db.patientUpdate(ctx, who, func(tx *registry.Tx) error {
+		name, e := schema.ClusterName(tx)
 		if e != nil {
 			return e
 		}
@@ -188,7 +192,7 @@ func (db *DB) CreateToken(ctx context.Context, who Who, life time.Duration, addr
 			return e
 		}
 		text = t.Text()
-		return errors.Join(tx.removeExpiredTokens(db.o.Now()), tx.setHidden(tokenName(t), t.Record().Binary()))
+		return errors.Join(removeExpiredTokens(tx, db.o.Now()), tx.SetHidden(tokenName(t), t.Record().Binary()))
 	})
 	return text, err
 }
@@ -197,20 +201,16 @@ func (db *DB) CreateToken(ctx context.Context, who Who, life time.Duration, addr
 const expiredTokenRetention = 24 * time.Hour
 
 // removeExpiredTokens removes the tokens that expired a while ago, used or not: they only ever become more when one is made.
-func (tx *Tx) removeExpiredTokens(now time.Time) error {
-	t, err := tx.read()
-	if err != nil {
-		return err
-	}
-	return t.eachHidden(hiddenToken, func(name string, data []byte) error {
+func removeExpiredTokens(tx *registry.Tx, now time.Time) error {
+	return tx.EachHidden(registry.HiddenToken, func(name string, data []byte) error {
 		if r, err := peer.ParseTokenRecord(data); err == nil && now.Before(r.Expires.Add(expiredTokenRetention)) {
 			return nil
 		}
-		return tx.setHidden(name, nil)
+		return tx.SetHidden(name, nil)
 	})
 }
 
-func tokenName(t peer.Token) string { return hiddenToken + hex.EncodeToString(t.ID[:]) }
+func tokenName(t peer.Token) string { return registry.HiddenToken + hex.EncodeToString(t.ID[:]) }
 
 // answerJoin decides about a node that asks to join here. Any serving node can.
 func (db *DB) answerJoin(ctx context.Context, r *peer.JoinRequest) (*peer.JoinReply, error) {
@@ -218,7 +218,7 @@ func (db *DB) answerJoin(ctx context.Context, r *peer.JoinRequest) (*peer.JoinRe
 	if err := json.Unmarshal(r.Payload, &p); err != nil {
 		return nil, refused(peer.ErrBadRequest, "join request is not understood")
 	}
-	if level := db.members.Load().version; r.Command < level {
+	if level := db.members.Load().Version; r.Command < level {
 		return nil, refused(peer.ErrIncompatible, "clusd %s is too old for this cluster: it knows commands up to version %d, the cluster uses %d",
 			r.Version, r.Command, level)
 	}
@@ -233,16 +233,16 @@ func (db *DB) answerJoin(ctx context.Context, r *peer.JoinRequest) (*peer.JoinRe
 	}
 	reply := &peer.JoinReply{Epoch: db.Epoch()}
 	var ca []byte
-	err := db.patientUpdate(ctx, Who{User: r.Name, Remote: r.Remote, Call: "join"}, func(tx *Tx) (err error) {
-		if ca, err = tx.sealed(hiddenAuthority); err != nil {
+	err := db.patientUpdate(ctx, registry.Who{User: r.Name, Remote: r.Remote, Call: "join"}, func(tx *registry.Tx) (err error) {
+		if ca, err = tx.Sealed(registry.HiddenAuthority); err != nil {
 			return err
 		}
-		return tx.admitByToken(r, p, reply, db.o.Now())
+		return admitByToken(tx, r, p, reply, db.o.Now())
 	})
 	switch {
 	case errors.Is(err, ErrNotReady):
 		return nil, refused(peer.ErrBusy, "the node at this address is not active now; ask another one")
-	case errors.Is(err, ErrRefused):
+	case errors.Is(err, registry.ErrRefused):
 		return nil, refused(peer.ErrNameTaken, "name is taken: %s is active; stop it first to replace its copy", r.Name)
 	case errors.Is(err, ErrNoSpace):
 		return nil, refused(peer.ErrBusy, "the disk of this node, or of the one that leads, is full: make space there first")
@@ -260,9 +260,9 @@ func (db *DB) answerJoin(ctx context.Context, r *peer.JoinRequest) (*peer.JoinRe
 }
 
 // admitByToken uses up the token and admits the node, all or nothing.
-func (tx *Tx) admitByToken(r *peer.JoinRequest, p joinPayload, reply *peer.JoinReply, now time.Time) error {
+func admitByToken(tx *registry.Tx, r *peer.JoinRequest, p joinPayload, reply *peer.JoinReply, now time.Time) error {
 	var rec *peer.TokenRecord
-	b, err := tx.hidden(tokenName(r.Token))
+	b, err := tx.Hidden(tokenName(r.Token))
 	if err != nil {
 		return err
 	}
@@ -276,7 +276,7 @@ func (tx *Tx) admitByToken(r *peer.JoinRequest, p joinPayload, reply *peer.JoinR
 	if err = peer.CheckToken(rec, r.Token, r.KeyHash, now); err != nil {
 		return err
 	}
-	nodes, err := Nodes(tx)
+	nodes, err := schema.Nodes(tx)
 	if err != nil {
 		return err
 	}
@@ -290,21 +290,21 @@ func (tx *Tx) admitByToken(r *peer.JoinRequest, p joinPayload, reply *peer.JoinR
 	}
 	if rec.UsedBy == (peer.KeyHash{}) {
 		rec.UsedBy = r.KeyHash
-		if err := tx.setHidden(tokenName(r.Token), rec.Binary()); err != nil {
+		if err := tx.SetHidden(tokenName(r.Token), rec.Binary()); err != nil {
 			return err
 		}
-		m, err := tx.admit(n)
+		m, err := admit(tx, n)
 		if err != nil {
 			return err
 		}
 		reply.Node, reply.Copy = m.Node, peer.ID(m.Copy)
 	}
-	return tx.fillJoinReply(r, reply, nodes)
+	return fillJoinReply(tx, r, reply, nodes)
 }
 
 // fillJoinReply answers a join that has been admitted, now or before.
-func (tx *Tx) fillJoinReply(r *peer.JoinRequest, reply *peer.JoinReply, nodes []Node) error {
-	all, err := tx.members()
+func fillJoinReply(tx *registry.Tx, r *peer.JoinRequest, reply *peer.JoinReply, nodes []schema.Node) error {
+	all, err := tx.Members()
 	if err != nil {
 		return err
 	}
@@ -313,7 +313,7 @@ func (tx *Tx) fillJoinReply(r *peer.JoinRequest, reply *peer.JoinReply, nodes []
 		names[n.ID] = n.Name
 	}
 	reply.Members = nil
-	for _, m := range all.list {
+	for _, m := range all.List {
 		if m.Leaving {
 			continue
 		}
@@ -329,11 +329,11 @@ func (tx *Tx) fillJoinReply(r *peer.JoinRequest, reply *peer.JoinReply, nodes []
 	if reply.Copy == 0 {
 		return &peer.Refused{Reason: peer.ErrTokenUsed}
 	}
-	cluster, err := ClusterName(tx)
+	cluster, err := schema.ClusterName(tx)
 	if err != nil {
 		return err
 	}
-	key, err := peer.ReadSecret(SecretsFile(tx.home))
+	key, err := peer.ReadSecret(registry.SecretsFile(tx.Dir()))
 	if err != nil {
 		return err
 	}

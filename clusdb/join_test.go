@@ -14,6 +14,9 @@ import (
 	"time"
 
 	"clusd/clusdb/peer"
+	"clusd/clusdb/quorum"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // freeAddr is an address that nobody listens on, of this process alone: what others listen on meanwhile is not taken from it.
@@ -54,7 +57,7 @@ func waitReady(tb testing.TB, db *DB) {
 
 func token(tb testing.TB, db *DB, life time.Duration) string {
 	tb.Helper()
-	text, err := db.CreateToken(context.Background(), Who{}, life, "")
+	text, err := db.CreateToken(context.Background(), registry.Who{}, life, "")
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -83,8 +86,8 @@ func realThree(tb testing.TB) (dbs [3]*DB, addrs [3]string) {
 		dbs[i] = linked(tb, dirs[i], addrs[i])
 		waitReady(tb, dbs[i])
 		if i == 0 { // leases that do not end because the machine is slow
-			update(tb, dbs[0], func(tx *Tx) error {
-				return errors.Join(tx.SetDWord(Root, ValSameSubnetDelay, 1000), tx.SetDWord(Root, ValSameSubnetThreshold, 10))
+			update(tb, dbs[0], func(tx *registry.Tx) error {
+				return errors.Join(tx.SetDWord(registry.Root, schema.ValSameSubnetDelay, 1000), tx.SetDWord(registry.Root, schema.ValSameSubnetThreshold, 10))
 			})
 		}
 	}
@@ -94,29 +97,29 @@ func realThree(tb testing.TB) (dbs [3]*DB, addrs [3]string) {
 // TestJoin: three nodes over TCP and TLS; what a node that must not join is told.
 func TestJoin(t *testing.T) {
 	dbs, addrs := realThree(t)
-	update(t, dbs[2], func(tx *Tx) error { return tx.SetDWord(Root, "n", 7) })
+	update(t, dbs[2], func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "n", 7) })
 	for _, db := range dbs {
-		view(t, db, func(tx *Tx) error {
-			v, err := tx.DWord(Root, "n", 0)
+		view(t, db, func(tx *registry.Tx) error {
+			v, err := tx.DWord(registry.Root, "n", 0)
 			if err == nil && v != 7 {
 				err = fmt.Errorf("n is %d", v)
 			}
 			return err
 		})
 	}
-	view(t, dbs[1], func(tx *Tx) error {
-		nets, err := Objects(tx, ClassNetwork)
+	view(t, dbs[1], func(tx *registry.Tx) error {
+		nets, err := schema.Objects(tx, schema.ClassNetwork)
 		if err != nil || len(nets) != 1 {
 			return fmt.Errorf("networks %v: %w", nets, err)
 		}
-		cards, err := Objects(tx, ClassNetInterface)
+		cards, err := schema.Objects(tx, schema.ClassNetInterface)
 		if err != nil || len(cards) != 3 {
 			return fmt.Errorf("interfaces %v: %w", cards, err)
 		}
 		return nil
 	})
 	used := token(t, dbs[0], time.Minute)
-	update(t, dbs[0], func(tx *Tx) error { return tx.DeleteValue(Root, ValNextNodeID) }) // as any client can
+	update(t, dbs[0], func(tx *registry.Tx) error { return tx.DeleteValue(registry.Root, schema.ValNextNodeID) }) // as any client can
 	j, err := Join(context.Background(), filepath.Join(t.TempDir(), "db"), JoinOptions{
 		Host: addrs[1], Token: used, Node: "NODE4", Interfaces: loopback(), Addresses: []string{freeAddr(t)},
 	})
@@ -135,7 +138,7 @@ func TestJoin(t *testing.T) {
 		{"cluster's name", JoinOptions{Token: good(), Node: "CLUS1"}, peer.ErrNameTaken, "name of the cluster"},
 		{"expired", JoinOptions{Token: token(t, dbs[0], -time.Second), Node: "NODE5"}, peer.ErrTokenExpired, "expired"},
 		{"used", JoinOptions{Token: used, Node: "NODE5"}, peer.ErrTokenUsed, "used"},
-		{"persona", JoinOptions{Token: good(), Node: "NODE5", Version: Personas()[2016]}, peer.ErrPersona, "10.0.14393"},
+		{"persona", JoinOptions{Token: good(), Node: "NODE5", Version: schema.Personas()[2016]}, peer.ErrPersona, "10.0.14393"},
 		{"nobody to replace", JoinOptions{Token: good(), Node: "NODE9", Replace: true}, peer.ErrBadRequest, "joins without --replace"},
 	} {
 		c.o.Host, c.o.Interfaces, c.o.Addresses = addrs[0], loopback(), []string{freeAddr(t)}
@@ -151,9 +154,9 @@ func TestJoin(t *testing.T) {
 	if err := Form(dir, FormOptions{Cluster: "CLUS2", Node: "NODE5", Interfaces: loopback()}); err != nil {
 		t.Error(err)
 	}
-	var many []Interface // of a host of containers
+	var many []schema.Interface // of a host of containers
 	for i := range 400 {
-		card := Interface{Name: fmt.Sprint("veth", i), Label: fmt.Sprint("veth", i), Speed: 10000}
+		card := schema.Interface{Name: fmt.Sprint("veth", i), Label: fmt.Sprint("veth", i), Speed: 10000}
 		if i%4 == 0 {
 			card.Prefixes = []netip.Prefix{netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 99, byte(i / 4), 1}), 24)}
 		}
@@ -212,7 +215,7 @@ func TestEvictedCertificate(t *testing.T) {
 			t.Fatalf("%s, before the eviction: %v", addr, err)
 		}
 	}
-	if err = errors.Join(dbs[2].Close(), dbs[0].Evict(ctx, Who{}, 3)); err != nil {
+	if err = errors.Join(dbs[2].Close(), dbs[0].Evict(ctx, registry.Who{}, 3)); err != nil {
 		t.Fatal(err)
 	}
 	for _, addr := range addrs[:2] {
@@ -243,13 +246,13 @@ func TestNodeNumbers(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
 		a := w.form()
-		for i, next := range []uint32{WitnessNode, WitnessNode - 1, math.MaxUint32, 0} {
-			w.set(a, ValNextNodeID, next)
+		for i, next := range []uint32{quorum.WitnessNode, quorum.WitnessNode - 1, math.MaxUint32, 0} {
+			w.set(a, schema.ValNextNodeID, next)
 			id, err := w.admit(a, joiningNode{FormOptions: FormOptions{Node: fmt.Sprint("N", i)}})
 			if err != nil {
 				t.Fatal(err)
 			}
-			if n := a.members.Load().find(id).Node; n != uint32(i+2) {
+			if n := a.members.Load().Find(id).Node; n != uint32(i+2) {
 				t.Errorf("NextNodeID %d: the new node is %d, want %d", next, n, i+2)
 			}
 		}

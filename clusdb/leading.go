@@ -11,6 +11,7 @@ import (
 
 	"clusd/clusdb/lease"
 	"clusd/clusdb/pb"
+	"clusd/clusdb/registry"
 )
 
 // leaseLeader is this node's lease leader, while raft says that it leads. The raft goroutine makes and drops it; the raft,
@@ -68,13 +69,6 @@ func (db *DB) LeaseEnding(node uint32, incarnation uint64) bool {
 	return l.leader != nil && l.leader.Ending(db.o.Clock(), lease.NodeID(node), lease.Incarnation(incarnation))
 }
 
-// position is how far the database has come. It is a value.
-type position struct {
-	index, term uint64
-	state       *lease.State
-	time        time.Duration // of the cluster
-}
-
 // setConf takes the membership as it is from the commit index on. With a single vote, what is committed may be on one disk only.
 func (db *DB) setConf(conf *raftpb.ConfState, committed uint64) {
 	switch {
@@ -87,9 +81,9 @@ func (db *DB) setConf(conf *raftpb.ConfState, committed uint64) {
 }
 
 // progress tells a lease leader how far the database has come.
-func (l *leaseLeader) progress(p *position, commit uint64) lease.Progress {
+func (l *leaseLeader) progress(p *registry.Position, commit uint64) lease.Progress {
 	return lease.Progress{
-		Committed: max(commit, p.index), Applied: p.index, AppliedTerm: p.term, State: p.state, Single: p.index <= l.db.single.Load(),
+		Committed: max(commit, p.Index), Applied: p.Index, AppliedTerm: p.Term, State: p.State, Single: p.Index <= l.db.single.Load(),
 	}
 }
 
@@ -121,7 +115,7 @@ func (l *leaseLeader) stepLeader(in ...lease.Input) {
 		}
 		l.output(l.leader.Step(l.db.o.Clock(), i))
 	}
-	if l.leader != nil && !l.ready && l.db.pos.Load().term == l.term {
+	if l.leader != nil && !l.ready && l.db.pos.Load().Term == l.term {
 		l.ready = true
 		l.changed()
 	}
@@ -136,9 +130,9 @@ func (l *leaseLeader) output(out []lease.Output) {
 		case lease.StartRound:
 			l.startRound(o)
 		case lease.Propose:
-			l.db.node.post(func() { l.db.node.append(leaseOp(o.Command)) })
+			l.db.node.post(func() { l.db.node.append(registry.LeaseOp(o.Command)) })
 		case lease.Stable:
-			for _, p := range m.list { // before those who wait here are woken: there is as much to do elsewhere
+			for _, p := range m.List { // before those who wait here are woken: there is as much to do elsewhere
 				if !l.leader.Dormant(lease.NodeID(p.Node)) {
 					l.db.sendFrame(p.Copy, true, leaseFrame(o))
 				}
@@ -148,13 +142,13 @@ func (l *leaseLeader) output(out []lease.Output) {
 			if o.Node == self {
 				l.db.holding.onGrant(o)
 			} else {
-				l.db.sendFrame(m.replicaOf(o.Node), true, leaseFrame(o))
+				l.db.sendFrame(m.ReplicaOf(o.Node), true, leaseFrame(o))
 			}
 		case lease.Refusal:
 			if o.Node == self {
 				l.db.holding.onRefusal(o)
 			} else {
-				l.db.sendFrame(m.replicaOf(o.Node), true, leaseFrame(o))
+				l.db.sendFrame(m.ReplicaOf(o.Node), true, leaseFrame(o))
 			}
 		}
 	}
@@ -181,7 +175,7 @@ func (n *raftNode) append(ops ...*pb.Op) {
 		return
 	}
 	c := &pb.Command{Time: n.db.o.Now().UnixNano(), Ops: ops}
-	c.Version = requiredVersion(c, n.db.members.Load().version)
+	c.Version = registry.RequiredVersion(c, n.db.members.Load().Version)
 	data, err := proto.Marshal(c)
 	if err == nil {
 		err = n.rn.Propose(data)
@@ -202,13 +196,13 @@ func (n *raftNode) leaderTick() {
 	n.db.holding.renewSoon()
 	n.db.leading.stepLeader(n.db.leading.progress(pos, n.rn.BasicStatus().GetCommit()), lease.Tick{})
 	n.handOverIfSlow(pos)
-	if pos.term != n.term { // does not know yet what was committed before its term
+	if pos.Term != n.term { // does not know yet what was committed before its term
 		n.handOver(pos) // and may not know it for long
 		return
 	}
 	n.proposeClusterTime(pos)
 	begun := n.reconcileMembers(pos)
-	n.reconcileDue = begun || n.changing > pos.index
+	n.reconcileDue = begun || n.changing > pos.Index
 	if !begun {
 		n.handOver(pos)
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"clusd/clusdb/registry"
 )
 
 // regOp is one operation on a small registry of values "v0".."v3", for the linearizability checker.
@@ -52,7 +54,7 @@ func regModel() porcupine.Model {
 			case "pair":
 				next["v0"], next["v1"] = op.arg, op.arg
 			case "append":
-				next["v1"] = tail(s["v0"]+op.arg, 40)
+				next["v1"] = lastBytes(s["v0"]+op.arg, 40)
 				want = s["v0"]
 			case "both":
 				want = s["v0"] + "|" + s["v1"]
@@ -64,18 +66,20 @@ func regModel() porcupine.Model {
 }
 
 // do carries out an operation on the database.
-func (op regOp) do(db *DB, id KeyID) (string, error) { return op.doCtx(context.Background(), db, id) }
+func (op regOp) do(db *DB, id registry.KeyID) (string, error) {
+	return op.doCtx(context.Background(), db, id)
+}
 
-func (op regOp) doCtx(ctx context.Context, db *DB, id KeyID) (string, error) {
+func (op regOp) doCtx(ctx context.Context, db *DB, id registry.KeyID) (string, error) {
 	out := "ok"
 	var err error
 	switch op.kind {
 	case "get", "both":
 		read := look
 		if op.kind == "both" {
-			read = func(ctx context.Context, db *DB, fn func(tx *Tx) error) error { return db.View(ctx, fn) }
+			read = func(ctx context.Context, db *DB, fn func(tx *registry.Tx) error) error { return db.View(ctx, fn) }
 		}
-		err = read(ctx, db, func(tx *Tx) (err error) {
+		err = read(ctx, db, func(tx *registry.Tx) (err error) {
 			if op.kind == "get" {
 				out, err = tx.String(id, op.name)
 				return err
@@ -89,22 +93,22 @@ func (op regOp) doCtx(ctx context.Context, db *DB, id KeyID) (string, error) {
 			return err
 		})
 	case "set":
-		err = db.Update(ctx, Who{}, func(tx *Tx) error { return tx.SetString(id, op.name, op.arg) })
+		err = db.Update(ctx, registry.Who{}, func(tx *registry.Tx) error { return tx.SetString(id, op.name, op.arg) })
 	case "delete":
-		err = db.Update(ctx, Who{}, func(tx *Tx) error { return tx.DeleteValue(id, op.name) })
-		if errors.Is(err, ErrNotFound) {
+		err = db.Update(ctx, registry.Who{}, func(tx *registry.Tx) error { return tx.DeleteValue(id, op.name) })
+		if errors.Is(err, registry.ErrNotFound) {
 			return "absent", nil
 		}
 	case "pair":
-		err = db.Update(ctx, Who{}, func(tx *Tx) error {
+		err = db.Update(ctx, registry.Who{}, func(tx *registry.Tx) error {
 			return errors.Join(tx.SetString(id, "v0", op.arg), tx.SetString(id, "v1", op.arg))
 		})
 	case "append":
-		err = db.Update(ctx, Who{}, func(tx *Tx) (err error) {
+		err = db.Update(ctx, registry.Who{}, func(tx *registry.Tx) (err error) {
 			if out, err = tx.String(id, "v0"); err != nil {
 				return err
 			}
-			return tx.SetString(id, "v1", tail(out+op.arg, 40))
+			return tx.SetString(id, "v1", lastBytes(out+op.arg, 40))
 		})
 	}
 	return out, err
@@ -121,8 +125,11 @@ func TestLinearizable(t *testing.T) {
 	db := opened(t, formed(t))
 	model := regModel()
 	for round := range rounds(t, 2, 5, 100) {
-		var id KeyID
-		update(t, db, func(tx *Tx) (err error) { id, _, err = tx.CreateKey(Root, fmt.Sprint("lin", round), nil); return err })
+		var id registry.KeyID
+		update(t, db, func(tx *registry.Tx) (err error) {
+			id, _, err = tx.CreateKey(registry.Root, fmt.Sprint("lin", round), nil)
+			return err
+		})
 		const clients, each = 8, 60
 		history := make([][]porcupine.Operation, clients)
 		start := time.Now()
@@ -176,12 +183,12 @@ func TestConflicts(t *testing.T) {
 	for range clients {
 		wg.Go(func() {
 			for range each {
-				err := db.Update(context.Background(), Who{}, func(tx *Tx) error {
-					n, err := tx.DWord(Root, "Counter", 0)
+				err := db.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error {
+					n, err := tx.DWord(registry.Root, "Counter", 0)
 					if err != nil {
 						return err
 					}
-					return tx.SetDWord(Root, "Counter", n+1)
+					return tx.SetDWord(registry.Root, "Counter", n+1)
 				})
 				if err != nil {
 					t.Error(err)
@@ -190,8 +197,8 @@ func TestConflicts(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	view(t, db, func(tx *Tx) error {
-		n, err := tx.DWord(Root, "Counter", 0)
+	view(t, db, func(tx *registry.Tx) error {
+		n, err := tx.DWord(registry.Root, "Counter", 0)
 		if err == nil && n != clients*each {
 			err = fmt.Errorf("counter is %d, want %d", n, clients*each)
 		}
@@ -204,17 +211,17 @@ func TestConcurrentCreate(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
 	const clients = 16
-	ids := make([]KeyID, clients)
+	ids := make([]registry.KeyID, clients)
 	news := make([]bool, clients)
 	var wg sync.WaitGroup
 	for c := range clients {
 		wg.Go(func() {
-			err := db.Update(context.Background(), Who{}, func(tx *Tx) (err error) {
+			err := db.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) (err error) {
 				name := "shared"
 				if c%2 == 1 {
 					name = strings.ToUpper(name)
 				}
-				ids[c], news[c], err = tx.CreateKey(Root, name+`\sub`, nil)
+				ids[c], news[c], err = tx.CreateKey(registry.Root, name+`\sub`, nil)
 				return err
 			})
 			if err != nil {
@@ -236,3 +243,5 @@ func TestConcurrentCreate(t *testing.T) {
 		t.Errorf("%d clients created the key", created)
 	}
 }
+
+func lastBytes(s string, n int) string { return s[max(0, len(s)-n):] }

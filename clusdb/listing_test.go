@@ -7,13 +7,15 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"clusd/clusdb/registry"
 )
 
 // crowded makes a key with enough sub-keys to be listed.
-func crowded(t *testing.T, db *DB, name string, count int) (id KeyID) {
+func crowded(t *testing.T, db *DB, name string, count int) (id registry.KeyID) {
 	t.Helper()
-	update(t, db, func(tx *Tx) (err error) {
-		id, _, err = tx.CreateKey(Root, name, nil)
+	update(t, db, func(tx *registry.Tx) (err error) {
+		id, _, err = tx.CreateKey(registry.Root, name, nil)
 		for i := 0; i < count && err == nil; i++ {
 			_, _, err = tx.CreateKey(id, fmt.Sprint("k", i), nil)
 		}
@@ -22,32 +24,51 @@ func crowded(t *testing.T, db *DB, name string, count int) (id KeyID) {
 	return id
 }
 
+// cachedKeys is the smallest number of sub-keys whose listing is cached.
+const cachedKeys = 128
+
 // sameSubKeys compares what a transaction lists with what is in its tree.
-func sameSubKeys(tx *Tx, id KeyID) error {
-	all := func(seq iter.Seq2[SubKey, error]) (keys []SubKey, last error) {
+func sameSubKeys(tx *registry.Tx, id registry.KeyID) error {
+	all := func(seq iter.Seq2[registry.SubKey, error]) (keys []registry.SubKey, last error) {
 		for k, err := range seq {
 			keys, last = append(keys, k), err
 		}
 		return keys, last
 	}
 	got, err := all(tx.SubKeys(id))
-	if want, wrong := all(tx.readSubKeys(id)); !slices.Equal(got, want) || !errors.Is(err, wrong) {
+	uncached := registry.NewTx(tx.Revision(), "", nil)
+	defer uncached.Discard()
+	if want, wrong := all(uncached.SubKeys(id)); !slices.Equal(got, want) || !errors.Is(err, wrong) {
 		return fmt.Errorf("listed at %d: %v, %w\nthere are: %v, %w", tx.Index(), got, err, want, wrong)
 	}
 	return nil
+}
+
+// countingHost counts how often a cached listing can be updated from the feed.
+type countingHost struct {
+	txHost
+	hits *int
+}
+
+func (h countingHost) Changes(from, to uint64) ([]*registry.Change, bool) {
+	changes, all := h.txHost.Changes(from, to)
+	if all {
+		*h.hits++
+	}
+	return changes, all
 }
 
 // TestListings: whatever has happened since the last listing, the next one is what the tree has; also for a transaction that is older than the last.
 func TestListings(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
-	top := crowded(t, db, "top", 2*minListed)
+	top := crowded(t, db, "top", 2*cachedKeys)
 	r := rand.New(rand.NewPCG(1, 2))
 	pick := func(list ...string) string { return list[r.IntN(len(list))] }
-	change := func(tx *Tx) error {
+	change := func(tx *registry.Tx) error {
 		path := pick("k", "K", "_", "é", "É", "\U0001F600", "\uFF21") + fmt.Sprint(r.IntN(20)) + pick("", "", `\a`, `\a\b`)
 		if r.IntN(3) == 0 {
-			if err := tx.DeleteKey(top, path); !errors.Is(err, ErrNotFound) && !errors.Is(err, ErrHasSubKeys) {
+			if err := tx.DeleteKey(top, path); !errors.Is(err, registry.ErrNotFound) && !errors.Is(err, registry.ErrHasSubKeys) {
 				return err
 			}
 			return nil
@@ -63,20 +84,21 @@ func TestListings(t *testing.T) {
 	}
 	relisted := 0
 	for round := range 300 {
-		view(t, db, func(old *Tx) error {
+		view(t, db, func(old *registry.Tx) error {
 			for range r.IntN(5) {
 				update(t, db, change)
 			}
 			if round%50 == 0 { // the feed lets go of these
 				for range 4 {
-					update(t, db, func(tx *Tx) error { return tx.SetValue(Root, "blob", TypeBinary, make([]byte, seenChangeBytes/2)) })
+					update(t, db, func(tx *registry.Tx) error {
+						return tx.SetValue(registry.Root, "blob", registry.TypeBinary, make([]byte, seenChangeBytes/2))
+					})
 				}
 			}
-			view(t, db, func(tx *Tx) error {
-				if _, ok := tx.relist(top); ok {
-					relisted++
-				}
-				for range tx.SubKeys(top) {
+			view(t, db, func(tx *registry.Tx) error {
+				counted := registry.NewTx(tx.Revision(), "", countingHost{txHost{db}, &relisted})
+				defer counted.Discard()
+				for range counted.SubKeys(top) {
 					break // who stops early leaves no part of a listing
 				}
 				return sameSubKeys(tx, top)
@@ -93,15 +115,15 @@ func TestListings(t *testing.T) {
 func TestListingOfDeletedKey(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
-	top := crowded(t, db, "top", minListed)
-	view(t, db, func(tx *Tx) error { return sameSubKeys(tx, top) })
-	update(t, db, func(tx *Tx) (err error) {
-		for i := range minListed {
+	top := crowded(t, db, "top", cachedKeys)
+	view(t, db, func(tx *registry.Tx) error { return sameSubKeys(tx, top) })
+	update(t, db, func(tx *registry.Tx) (err error) {
+		for i := range cachedKeys {
 			err = errors.Join(err, tx.DeleteKey(top, fmt.Sprint("k", i)))
 		}
-		return errors.Join(err, tx.DeleteKey(Root, "top"))
+		return errors.Join(err, tx.DeleteKey(registry.Root, "top"))
 	})
-	view(t, db, func(tx *Tx) error { return sameSubKeys(tx, top) })
+	view(t, db, func(tx *registry.Tx) error { return sameSubKeys(tx, top) })
 }
 
 // TestListingCosts: to list a thousand sub-keys again reads those that have changed. Allocations stand for reads.
@@ -111,8 +133,8 @@ func TestListingCosts(t *testing.T) {
 	n := 0
 	allocations := testing.AllocsPerRun(20, func() {
 		n++
-		update(t, db, func(tx *Tx) error { _, _, err := tx.CreateKey(top, fmt.Sprint("new", n), nil); return err })
-		view(t, db, func(tx *Tx) (last error) {
+		update(t, db, func(tx *registry.Tx) error { _, _, err := tx.CreateKey(top, fmt.Sprint("new", n), nil); return err })
+		view(t, db, func(tx *registry.Tx) (last error) {
 			for _, last = range tx.SubKeys(top) {
 			}
 			return last
@@ -127,7 +149,7 @@ func TestListingCosts(t *testing.T) {
 func TestBetween(t *testing.T) {
 	var f feed
 	f.restart(10)
-	f.add([]*Change{{Index: 11}, {Index: 13}}, 14, 0)
+	f.add([]*registry.Change{{Index: 11}, {Index: 13}}, 14, 0)
 	for _, c := range []struct {
 		from, to uint64
 		want     int // changes; -1: not all are there

@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"clusd/clusdb/internal/raftlog"
 	"clusd/clusdb/pb"
 )
 
@@ -26,25 +27,25 @@ func firstTerm(index uint64) (*raftpb.SnapshotMetadata, *raftpb.HardState) {
 }
 
 // saveEntries saves entries with the same data.
-func saveEntries(t *testing.T, l *raftLog, commit, from, to uint64, data []byte) {
+func saveEntries(t *testing.T, l *raftlog.Log, commit, from, to uint64, data []byte) {
 	t.Helper()
 	_, hs := firstTerm(commit)
 	rd := &raft.Ready{HardState: hs, MustSync: true}
 	for i := from; i <= to; i++ {
 		rd.Entries = append(rd.Entries, &raftpb.Entry{Index: new(i), Term: new(uint64(1)), Data: data})
 	}
-	if err := l.save(rd); err != nil {
+	if err := saveReady(l, rd); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func scanned(t *testing.T, dir string) *raftLog {
+func scanned(t *testing.T, dir string) *raftlog.Log {
 	t.Helper()
-	marks, _, err := scanLog(dir)
+	marks, _, err := raftlog.Scan(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := openWAL(dir, marks)
+	l, err := raftlog.Open(dir, marks)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,11 +57,11 @@ func scanned(t *testing.T, dir string) *raftLog {
 func TestTornSaves(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), logDir)
-	reopen := func() (*raftLog, string) {
+	reopen := func() (*raftlog.Log, string) {
 		t.Helper()
 		l := scanned(t, dir)
-		m := l.snap
-		if err := l.start(&pb.Mark{Index: m.GetIndex(), Term: m.GetTerm()}, m.GetConfState()); err != nil {
+		m := l.Snap
+		if err := l.Start(&pb.Mark{Index: m.GetIndex(), Term: m.GetTerm()}, m.GetConfState()); err != nil {
 			t.Fatal(err)
 		}
 		_, err := raft.NewRawNode(&raft.Config{ // panics when the state does not fit the entries
@@ -69,20 +70,20 @@ func TestTornSaves(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return l, fmt.Sprintf("entries %d to %d, %d is committed", m.GetIndex()+1, l.last(), l.hard.GetCommit())
+		return l, fmt.Sprintf("entries %d to %d, %d is committed", m.GetIndex()+1, l.Last(), l.Hard.GetCommit())
 	}
 	at, committed := firstTerm(1)
-	if err := createLog(dir, &pb.LogID{Copy: 1}, committed, at); err != nil {
+	if err := raftlog.Create(dir, &pb.LogID{Copy: 1}, committed, at); err != nil {
 		t.Fatal(err)
 	}
 	l, _ := reopen()
 	saveEntries(t, l, 3, 2, 5, nil)
-	at, l.hard = firstTerm(20) // as install does
-	if err := errors.Join(l.recordSnapshot(at), l.ApplySnapshot(&raftpb.Snapshot{Metadata: at})); err != nil {
+	at, l.Hard = firstTerm(20) // as install does
+	if err := errors.Join(l.RecordSnapshot(at), l.ApplySnapshot(&raftpb.Snapshot{Metadata: at})); err != nil {
 		t.Fatal(err)
 	}
 	saveEntries(t, l, 21, 21, 22, nil)
-	if err := l.wal.Close(); err != nil {
+	if err := l.WAL.Close(); err != nil {
 		t.Fatal(err)
 	}
 	seg := only(t, filepath.Join(dir, "*.wal"))
@@ -113,15 +114,15 @@ func TestTornSaves(t *testing.T) {
 		if got != want {
 			t.Errorf("after %d records: %s; want %s", i, got, want)
 		}
-		saveEntries(t, l, l.last(), l.last()+1, l.last()+30, nil)
-		end := l.last()
-		if err := l.wal.Close(); err != nil {
+		saveEntries(t, l, l.Last(), l.Last()+1, l.Last()+30, nil)
+		end := l.Last()
+		if err := l.WAL.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if l, got = reopen(); l.last() != end {
+		if l, got = reopen(); l.Last() != end {
 			t.Errorf("after %d records and another save: %s; want %d", i, got, end)
 		}
-		if err := l.wal.Close(); err != nil {
+		if err := l.WAL.Close(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -136,7 +137,7 @@ func TestLogUnreadable(t *testing.T) {
 	if err := errors.Join(os.Rename(seg, away), os.Mkdir(seg, 0o700)); err != nil { // reading a directory is an error of the system
 		t.Fatal(err)
 	}
-	_, idErr := readID(filepath.Join(dir, logDir))
+	_, idErr := raftlog.ReadID(filepath.Join(dir, logDir))
 	_, openErr := Open(Options{Dir: dir})
 	for _, err := range []error{idErr, openErr} {
 		if !errors.Is(err, syscall.EISDIR) || errors.Is(err, ErrDamaged) {
@@ -144,7 +145,7 @@ func TestLogUnreadable(t *testing.T) {
 		}
 	}
 	for err, disk := range map[error]bool{syscall.EIO: true, syscall.EMFILE: false, fileutil.ErrLocked: false} {
-		if said := logDamaged(dir, err); !errors.Is(said, err) || errors.Is(said, ErrDamaged) || strings.Contains(said.Error(), "replace it") != disk {
+		if said := raftlog.Damaged(dir, err); !errors.Is(said, err) || errors.Is(said, ErrDamaged) || strings.Contains(said.Error(), "replace it") != disk {
 			t.Errorf("%v: %v", err, said)
 		}
 	}
@@ -159,16 +160,16 @@ func TestDamageBeforeLastSegment(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), logDir)
 	at, committed := firstTerm(1)
-	if err := createLog(dir, &pb.LogID{Copy: 1}, committed, at); err != nil {
+	if err := raftlog.Create(dir, &pb.LogID{Copy: 1}, committed, at); err != nil {
 		t.Fatal(err)
 	}
 	l := scanned(t, dir)
-	saveEntries(t, l, 1, 2, 2, make([]byte, segmentBytes)) // fills the segment
+	saveEntries(t, l, 1, 2, 2, make([]byte, raftlog.SegmentBytes)) // fills the segment
 	saveEntries(t, l, 2, 3, 3, nil)
-	if err := l.wal.Close(); err != nil {
+	if err := l.WAL.Close(); err != nil {
 		t.Fatal(err)
 	}
-	names, err := segments(dir)
+	names, err := raftlog.Segments(dir)
 	if err != nil || len(names) != 2 {
 		t.Fatalf("segments %v: %v", names, err)
 	}
@@ -179,7 +180,7 @@ func TestDamageBeforeLastSegment(t *testing.T) {
 	}
 	begins, types := frames(t, first)
 	flip(t, first, begins[slices.Index(types, wal.EntryType)]+5, 1)
-	if _, cut, err := scanLog(dir); !errors.Is(err, ErrDamaged) || cut != "" {
+	if _, cut, err := raftlog.Scan(dir); !errors.Is(err, ErrDamaged) || cut != "" {
 		t.Errorf("cut %q, %v", cut, err)
 	}
 	if b, err := os.ReadFile(last); err != nil || !bytes.Equal(b, whole) {

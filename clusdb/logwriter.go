@@ -6,6 +6,8 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"golang.org/x/sys/unix"
+
+	"clusd/clusdb/registry"
 )
 
 // The raft goroutine never waits for the disk, because heartbeats and lease rounds depend on it.
@@ -120,7 +122,7 @@ func (n *raftNode) startWrite() error {
 		return nil
 	}
 	if w.hard != nil {
-		n.log.hard = w.hard
+		n.log.Hard = w.hard
 	}
 	return n.finishWrite()
 }
@@ -151,21 +153,21 @@ func (n *raftNode) write(w *logWrite) error {
 		// snapshot until the entries after it are saved.
 		m := w.snapshot.GetMetadata()
 		if s := w.hard; s != nil {
-			n.log.hard = &raftpb.HardState{Term: s.Term, Vote: s.Vote, Commit: new(m.GetIndex())}
+			n.log.Hard = &raftpb.HardState{Term: s.Term, Vote: s.Vote, Commit: new(m.GetIndex())}
 		}
-		if err := n.log.recordSnapshot(m); err != nil {
+		if err := n.log.RecordSnapshot(m); err != nil {
 			return err
 		}
 		n.db.hook("after received mark")
 	}
 	if w.hard != nil {
-		n.log.hard = w.hard
+		n.log.Hard = w.hard
 	}
 	if !w.mustSync() {
 		return nil
 	}
 	n.db.hook("before log append")
-	if err := n.log.persist(w.entries); err != nil {
+	if err := n.log.Persist(w.entries); err != nil {
 		return err
 	}
 	n.db.hook("after log append")
@@ -186,9 +188,9 @@ func (n *raftNode) finishWrite() error {
 		}
 		m := w.snapshot.GetMetadata()
 		n.setMembership(m.GetConfState(), m.GetIndex())
-		n.queue.push([]entry{{install: m}})
+		n.queue.push([]registry.Entry{{Install: m}})
 	}
-	if err := n.log.addToMemory(w.entries); err != nil {
+	if err := n.log.AddToMemory(w.entries); err != nil {
 		return err
 	}
 	var out []*raftpb.Message
@@ -196,7 +198,7 @@ func (n *raftNode) finishWrite() error {
 		out, q.held = q.held, nil
 	}
 	for _, m := range w.responses {
-		if m.GetTo() == n.log.id.Copy {
+		if m.GetTo() == n.log.ID.Copy {
 			n.stepLocal(m)
 		} else {
 			out = append(out, m)

@@ -10,12 +10,14 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+
+	"clusd/clusdb/internal/raftlog"
 )
 
-// save writes a state and entries as the log goroutine and the raft goroutine do together.
-func (l *raftLog) save(rd *raft.Ready) error {
-	l.hard = rd.HardState
-	return errors.Join(l.persist(rd.Entries), l.addToMemory(rd.Entries))
+// saveReady writes a state and entries as the log goroutine and the raft goroutine do together.
+func saveReady(l *raftlog.Log, rd *raft.Ready) error {
+	l.Hard = rd.HardState
+	return errors.Join(l.Persist(rd.Entries), l.AddToMemory(rd.Entries))
 }
 
 // TestGroupCommit: clients that write at the same time share the syncs of the log.

@@ -13,6 +13,9 @@ import (
 
 	"clusd/clusdb/lease"
 	"clusd/clusdb/pb"
+	"clusd/clusdb/quorum"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/tick"
 )
 
@@ -32,14 +35,14 @@ type voteSettings struct {
 	names    map[uint32]string
 }
 
-func (tx *Tx) readVoteSettings() (*voteSettings, error) {
+func readVoteSettings(tx *registry.Tx) (*voteSettings, error) {
 	f := &voteSettings{noWeight: map[uint32]bool{}, names: map[uint32]string{}}
-	dynamic, err := tx.DWord(Root, ValDynamicQuorum, 1)
+	dynamic, err := tx.DWord(registry.Root, schema.ValDynamicQuorum, 1)
 	if err != nil {
 		return nil, err
 	}
 	f.dynamic = dynamic != 0
-	nodes, err := Nodes(tx)
+	nodes, err := schema.Nodes(tx)
 	for _, n := range nodes {
 		f.names[n.ID] = n.Name
 		if n.Weight == 0 {
@@ -58,10 +61,10 @@ func decidingVoters(conf *raftpb.ConfState) []uint64 {
 }
 
 // votes puts together what is known of each copy. up and ready say what raft knows of one.
-func (f *voteSettings) votes(m *members, state *lease.State, conf *raftpb.ConfState, up, ready func(copyID uint64) bool) Quorum {
-	q := Quorum{Dynamic: f.dynamic}
-	for _, p := range m.list {
-		v := Vote{
+func (f *voteSettings) votes(m *registry.Members, state *lease.State, conf *raftpb.ConfState, up, ready func(copyID uint64) bool) quorum.Quorum {
+	q := quorum.Quorum{Dynamic: f.dynamic}
+	for _, p := range m.List {
+		v := quorum.Vote{
 			Copy: p.Copy, Node: p.Node, Name: f.names[p.Node], Witness: p.Witness, Leaving: p.Leaving,
 			Weight: !f.noWeight[p.Node], Votes: slices.Contains(decidingVoters(conf), p.Copy),
 		}
@@ -69,31 +72,31 @@ func (f *voteSettings) votes(m *members, state *lease.State, conf *raftpb.ConfSt
 			v.Name = p.Name
 		}
 		s := state.Nodes[lease.NodeID(p.Node)]
-		v.Up = up(p.Copy) || s.Up && m.replicaOf(lease.NodeID(p.Node)) == p.Copy
+		v.Up = up(p.Copy) || s.Up && m.ReplicaOf(lease.NodeID(p.Node)) == p.Copy
 		v.Live = v.Up
 		v.Ready = v.Votes || ready(p.Copy)
 		q.Votes = append(q.Votes, v)
 	}
-	slices.SortFunc(q.Votes, func(a, b Vote) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Copy, b.Copy)) })
+	slices.SortFunc(q.Votes, func(a, b quorum.Vote) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Copy, b.Copy)) })
 	return q
 }
 
 // Quorum tells who votes, as this node knows it: of a witness only the leader knows whether it is there, so that to others it is
 // up while it has a vote.
-func (db *DB) Quorum() (q Quorum, err error) {
-	err = db.Local(func(tx *Tx) error { q, err = tx.readQuorum(db.members.Load()); return err })
+func (db *DB) Quorum() (q quorum.Quorum, err error) {
+	err = db.Local(func(tx *registry.Tx) error { q, err = readQuorum(tx, db.members.Load()); return err })
 	return q, err
 }
 
-func (tx *Tx) readQuorum(m *members) (Quorum, error) {
-	f, err := tx.readVoteSettings()
+func readQuorum(tx *registry.Tx, m *registry.Members) (quorum.Quorum, error) {
+	f, err := readVoteSettings(tx)
 	if err != nil {
-		return Quorum{}, err
+		return quorum.Quorum{}, err
 	}
-	db := tx.db
+	db := tx.Host().(txHost).db
 	conf := db.conf.Load()
-	q := f.votes(m, db.pos.Load().state, conf, func(id uint64) bool {
-		p := m.find(id)
+	q := f.votes(m, db.pos.Load().State, conf, func(id uint64) bool {
+		p := m.Find(id)
 		return p != nil && p.Witness && slices.Contains(conf.GetVoters(), id)
 	}, func(uint64) bool { return false })
 	for i := range q.Votes {
@@ -103,21 +106,21 @@ func (tx *Tx) readQuorum(m *members) (Quorum, error) {
 }
 
 // quorum is Quorum for the leader, which knows more.
-func (n *raftNode) quorum(m *members, pos *position) (q Quorum, ok bool) {
+func (n *raftNode) quorum(m *registry.Members, pos *registry.Position) (q quorum.Quorum, ok bool) {
 	f := n.db.membership.settings.Load()
 	if f == nil {
-		return Quorum{}, false
+		return quorum.Quorum{}, false
 	}
 	ready := n.noteActivity()
-	q = f.votes(m, pos.state, n.conf, func(id uint64) bool { return n.ticks-n.heard[id] < heardTicks }, func(id uint64) bool { return ready[id] })
+	q = f.votes(m, pos.State, n.conf, func(id uint64) bool { return n.ticks-n.heard[id] < heardTicks }, func(id uint64) bool { return ready[id] })
 	for i := range q.Votes {
 		v := &q.Votes[i]
-		v.Leads = v.Copy == n.log.id.Copy
+		v.Leads = v.Copy == n.log.ID.Copy
 		v.Live = n.ticks-n.heard[v.Copy] < liveTicks
-		s := pos.state.Nodes[lease.NodeID(v.Node)]
+		s := pos.State.Nodes[lease.NodeID(v.Node)]
 		// Who stops loses its vote while it can still agree to that, if the others could not do it without it. A node that returns gets one when
 		// it is Up: it may fail again at once.
-		if v.Up && (v.Leads && (n.db.holding.isLeaving() || n.stuckDown(pos.state)) || !s.Up && (!v.Votes && !v.Witness || s.Reason == lease.LeftCleanly && s.Role == lease.Member)) {
+		if v.Up && (v.Leads && (n.db.holding.isLeaving() || n.stuckDown(pos.State)) || !s.Up && (!v.Votes && !v.Witness || s.Reason == lease.LeftCleanly && s.Role == lease.Member)) {
 			v.Up = v.Votes && v.Live && q.SurvivesDown(v.Node)
 		}
 	}
@@ -144,7 +147,7 @@ func (n *raftNode) noteActivity() (ready map[uint64]bool) {
 	ready = map[uint64]bool{}
 	commit := n.rn.BasicStatus().GetCommit()
 	n.rn.WithProgress(func(id uint64, typ raft.ProgressType, p tracker.Progress) {
-		if _, known := n.heard[id]; !known || p.RecentActive || id == n.log.id.Copy {
+		if _, known := n.heard[id]; !known || p.RecentActive || id == n.log.ID.Copy {
 			n.heard[id] = n.ticks
 		}
 		ready[id] = typ == raft.ProgressTypeLearner && p.State == tracker.StateReplicate && p.RecentActive && p.Match+promoteLag >= commit
@@ -153,22 +156,22 @@ func (n *raftNode) noteActivity() (ready map[uint64]bool) {
 }
 
 // reconcileMembers brings raft's membership to what the database says, one step at a time; true: a change has been proposed.
-func (n *raftNode) reconcileMembers(pos *position) bool {
+func (n *raftNode) reconcileMembers(pos *registry.Position) bool {
 	m := n.db.members.Load()
 	q, ok := n.quorum(m, pos)
 	if !ok || n.db.integrity.storeFailed() {
 		return false
 	}
 	for _, v := range q.Votes {
-		s, known := pos.state.Nodes[lease.NodeID(v.Node)]
+		s, known := pos.State.Nodes[lease.NodeID(v.Node)]
 		switch {
-		case v.Leaving && !n.inRaft(v.Copy) && m.canRemove(v.Copy, pos.state):
+		case v.Leaving && !n.inRaft(v.Copy) && m.CanRemove(v.Copy, pos.State):
 			n.removeMember(m, v, known)
 		case !v.Leaving && !v.Witness && known && s.Role == lease.Learner && !s.Up && v.Ready:
-			n.append(leaseOp(lease.Command{Kind: lease.CommandRole, Node: lease.NodeID(v.Node), Role: lease.Member}))
+			n.append(registry.LeaseOp(lease.Command{Kind: lease.CommandRole, Node: lease.NodeID(v.Node), Role: lease.Member}))
 		}
 	}
-	cc := n.nextConfChange(m, pos.state, q)
+	cc := n.nextConfChange(m, pos.State, q)
 	if cc == nil {
 		return false
 	}
@@ -180,24 +183,24 @@ func (n *raftNode) reconcileMembers(pos *position) bool {
 }
 
 // nextConfChange gives the next change of raft's membership, if one is due and none is under way.
-func (n *raftNode) nextConfChange(m *members, state *lease.State, q Quorum) *raftpb.ConfChangeV2 {
+func (n *raftNode) nextConfChange(m *registry.Members, state *lease.State, q quorum.Quorum) *raftpb.ConfChangeV2 {
 	switch {
-	case n.changing > n.db.pos.Load().index:
+	case n.changing > n.db.pos.Load().Index:
 		return nil
 	case len(n.conf.GetVotersOutgoing()) > 0: // raft would end it by an empty entry, which the log takes for a state
 		return &raftpb.ConfChangeV2{Context: []byte("joined")}
 	}
 	for _, id := range n.conf.GetLearners() {
-		if p := m.find(id); p == nil || p.Leaving && m.canRemove(id, state) {
+		if p := m.Find(id); p == nil || p.Leaving && m.CanRemove(id, state) {
 			return confChange(raftpb.ConfChangeType_ConfChangeRemoveNode, id)
 		}
 	}
-	for _, p := range m.list {
+	for _, p := range m.List {
 		if !p.Leaving && !n.inRaft(p.Copy) {
 			return confChange(raftpb.ConfChangeType_ConfChangeAddLearnerNode, p.Copy)
 		}
 	}
-	switch copies, votes := q.nextVotes(); {
+	switch copies, votes := q.NextVotes(); {
 	case copies == nil:
 		return nil
 	case votes:
@@ -212,18 +215,11 @@ func (n *raftNode) inRaft(copyID uint64) bool {
 	return slices.Contains(n.conf.GetVoters(), copyID) || slices.Contains(n.conf.GetLearners(), copyID)
 }
 
-// canRemove says of a leaving copy that nothing depends on it any more: its node is Down, or is another copy by now.
-func (m *members) canRemove(copyID uint64, state *lease.State) bool {
-	node := m.node(copyID)
-	s := state.Nodes[node]
-	return m.replicaOf(node) != 0 || !s.Up && s.Since == 0
-}
-
 // removeMember removes the last of a copy that has left raft: from then on its certificate is refused.
-func (n *raftNode) removeMember(m *members, v Vote, known bool) {
-	ops := []*pb.Op{{Kind: pb.OpKind_OP_SET_HIDDEN, Name: []byte(memberName(v.Copy))}}
-	if known && m.replicaOf(lease.NodeID(v.Node)) == 0 {
-		ops = append(ops, leaseOp(lease.Command{Kind: lease.CommandRemove, Node: lease.NodeID(v.Node)}))
+func (n *raftNode) removeMember(m *registry.Members, v quorum.Vote, known bool) {
+	ops := []*pb.Op{{Kind: pb.OpKind_OP_SET_HIDDEN, Name: []byte(registry.MemberName(v.Copy))}}
+	if known && m.ReplicaOf(lease.NodeID(v.Node)) == 0 {
+		ops = append(ops, registry.LeaseOp(lease.Command{Kind: lease.CommandRemove, Node: lease.NodeID(v.Node)}))
 	}
 	n.append(ops...)
 }
@@ -242,18 +238,18 @@ func confChange(typ raftpb.ConfChangeType, copies ...uint64) *raftpb.ConfChangeV
 
 // handOver moves leadership to a voter that can do more: when this node's database is damaged, when the node leaves or is not Up,
 // when it is a witness, when it is to lose its vote, or when its disk is full and the other's is not.
-func (n *raftNode) handOver(pos *position) {
+func (n *raftNode) handOver(pos *registry.Position) {
 	m := n.db.members.Load()
-	self := m.find(n.log.id.Copy)
+	self := m.Find(n.log.ID.Copy)
 	unfit, mute := self != nil && (self.Witness || self.Leaving), n.hasNoWeight(self)
 	// Not to one that has just given it away, for it may be about to stop.
 	full := n.db.space.full.Load() && n.ticks-n.since > fullTicks
-	must := unfit || n.db.integrity.storeFailed() || n.db.holding.isLeaving() || n.stuckDown(pos.state)
+	must := unfit || n.db.integrity.storeFailed() || n.db.holding.isLeaving() || n.stuckDown(pos.State)
 	if !must && !full && !mute || n.rn.BasicStatus().LeadTransferee != 0 {
 		return
 	}
 	to := n.successor(m, pos)
-	if !must && n.hasNoWeight(m.find(to)) {
+	if !must && n.hasNoWeight(m.Find(to)) {
 		return // that one would have to hand it over itself
 	}
 	if to != 0 && (must || mute || !n.db.space.peerFull(to)) {
@@ -269,27 +265,27 @@ func (n *raftNode) hasNoWeight(p *pb.Member) bool {
 }
 
 // successor is the other voter whose log has come furthest, those that are to have a vote, serving nodes and those with space first. A witness is none.
-func (n *raftNode) successor(m *members, pos *position) (to uint64) {
+func (n *raftNode) successor(m *registry.Members, pos *registry.Position) (to uint64) {
 	if len(n.conf.GetVotersOutgoing()) > 0 {
 		return 0 // the joint change ends first
 	}
 	var best uint64
 	n.rn.WithProgress(func(id uint64, typ raft.ProgressType, p tracker.Progress) {
-		o := m.find(id)
-		if typ == raft.ProgressTypeLearner || id == n.log.id.Copy || !p.RecentActive || o == nil || o.Witness || o.Leaving || n.db.integrity.rebuilding(id) {
+		o := m.Find(id)
+		if typ == raft.ProgressTypeLearner || id == n.log.ID.Copy || !p.RecentActive || o == nil || o.Witness || o.Leaving || n.db.integrity.rebuilding(id) {
 			return
 		}
 		rank := p.Match << 1
 		if !n.db.space.peerFull(id) {
 			rank |= 1 << 61
 		}
-		if pos.state.Nodes[lease.NodeID(o.Node)].Since != 0 {
+		if pos.State.Nodes[lease.NodeID(o.Node)].Since != 0 {
 			rank |= 1 << 62
 		}
 		if !n.hasNoWeight(o) {
 			rank |= 1 << 63
 		}
-		if self := n.log.id.Copy; rank > best || rank == best && id-self < to-self { // among equals it goes round
+		if self := n.log.ID.Copy; rank > best || rank == best && id-self < to-self { // among equals it goes round
 			to, best = id, rank
 		}
 	})
@@ -299,7 +295,7 @@ func (n *raftNode) successor(m *members, pos *position) (to uint64) {
 // quorumLoop is a goroutine that reads what the registry says about votes, and has the leader write there who votes. It also looks at the
 // free space, for the other nodes to know.
 func (ms *membership) quorumLoop() error {
-	next := tick.New(ms.db.pos.Load().state.Constants.Renew)
+	next := tick.New(ms.db.pos.Load().State.Constants.Renew)
 	defer next.Stop()
 	type view struct {
 		index uint64
@@ -314,12 +310,12 @@ func (ms *membership) quorumLoop() error {
 			looked = applied
 		}
 		// A copy that has not received the database knows nothing yet.
-		_ = ms.db.Local(func(tx *Tx) error {
+		_ = ms.db.Local(func(tx *registry.Tx) error {
 			now := view{tx.Index(), ms.db.node.leader.Load() == ms.db.copyID(), ms.db.conf.Load()}
 			if now == done {
 				return nil
 			}
-			f, err := tx.readVoteSettings()
+			f, err := readVoteSettings(tx)
 			if err != nil {
 				return err
 			}
@@ -328,11 +324,11 @@ func (ms *membership) quorumLoop() error {
 				done = now
 				return nil
 			}
-			ops, err := tx.voteValues(ms.db.members.Load(), now.conf)
+			ops, err := voteValues(tx, ms.db.members.Load(), now.conf)
 			if err == nil && len(ops) > 0 {
 				ms.db.node.post(func() { ms.db.node.append(ops...) })
 			}
-			constants, cerr := tx.newConstants()
+			constants, cerr := schema.NewConstants(tx)
 			if constants != nil {
 				ms.db.node.post(func() { ms.db.node.append(constants) })
 			}
@@ -350,8 +346,8 @@ func (ms *membership) quorumLoop() error {
 }
 
 // voteValues gives what has to be written so that DynamicWeight and WitnessDynamicWeight tell the truth.
-func (tx *Tx) voteValues(m *members, conf *raftpb.ConfState) (ops []*pb.Op, err error) {
-	set := func(key KeyID, name string, def uint32, votes bool) error {
+func voteValues(tx *registry.Tx, m *registry.Members, conf *raftpb.ConfState) (ops []*pb.Op, err error) {
+	set := func(key registry.KeyID, name string, def uint32, votes bool) error {
 		truth := uint32(0)
 		if votes {
 			truth = 1
@@ -359,26 +355,26 @@ func (tx *Tx) voteValues(m *members, conf *raftpb.ConfState) (ops []*pb.Op, err 
 		now, err := tx.DWord(key, name, def)
 		if err == nil && now != truth {
 			ops = append(ops, &pb.Op{
-				Kind: pb.OpKind_OP_SET_VALUE, Key: uint64(key), Name: []byte(name), Type: uint32(TypeDWord), Data: binary.LittleEndian.AppendUint32(nil, truth),
+				Kind: pb.OpKind_OP_SET_VALUE, Key: uint64(key), Name: []byte(name), Type: uint32(registry.TypeDWord), Data: binary.LittleEndian.AppendUint32(nil, truth),
 			})
 		}
 		return err
 	}
 	witness := false
-	for _, p := range m.list {
+	for _, p := range m.List {
 		votes := slices.Contains(decidingVoters(conf), p.Copy)
 		switch {
 		case p.Witness:
 			witness = witness || votes
 		case !p.Leaving:
-			key, err := tx.OpenKey(Root, KeyNodes+`\`+strconv.FormatUint(uint64(p.Node), 10))
+			key, err := tx.OpenKey(registry.Root, schema.KeyNodes+`\`+strconv.FormatUint(uint64(p.Node), 10))
 			if err == nil {
-				err = set(key, ValDynamicWeight, 1, votes)
+				err = set(key, schema.ValDynamicWeight, 1, votes)
 			}
 			if err != nil {
 				return nil, err
 			}
 		}
 	}
-	return ops, set(Root, ValWitnessDynamicWeight, 0, witness)
+	return ops, set(registry.Root, schema.ValWitnessDynamicWeight, 0, witness)
 }

@@ -14,6 +14,9 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 
 	"clusd/clusdb/lease"
+	"clusd/clusdb/quorum"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // mature reports whether the votes are as they should be, and the registry tells the truth about them.
@@ -33,7 +36,7 @@ func (w *world) mature() bool {
 			}
 		}
 		slices.Sort(have)
-		return slices.Equal(have, s.Quorum.wantedVoters()) && db.truthful()
+		return slices.Equal(have, s.Quorum.WantedVoters()) && db.truthful()
 	}
 	return false
 }
@@ -57,10 +60,10 @@ func (db *DB) truthful() bool {
 		}
 	}
 	have := map[string]uint32{}
-	err = db.Local(func(tx *Tx) error {
-		now, errs := tx.DWord(Root, "WitnessDynamicWeight", 0)
+	err = db.Local(func(tx *registry.Tx) error {
+		now, errs := tx.DWord(registry.Root, "WitnessDynamicWeight", 0)
 		witness -= now
-		nodes, failed := Nodes(tx)
+		nodes, failed := schema.Nodes(tx)
 		errs = errors.Join(errs, failed)
 		for _, n := range nodes {
 			have[n.Name], err = tx.DWord(n.Key, "DynamicWeight", 7)
@@ -96,7 +99,7 @@ func (w *world) writes(db *DB, patience time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	for {
-		err := db.Update(ctx, Who{}, func(tx *Tx) error { return tx.SetDWord(Root, "written", 1) })
+		err := db.Update(ctx, registry.Who{}, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "written", 1) })
 		if err == nil || ctx.Err() != nil || errors.Is(err, ErrClosed) {
 			return err
 		}
@@ -142,12 +145,12 @@ func TestDynamicVotes(t *testing.T) {
 		w.set(d, "n", 4)
 		setWeight(t, a, "2", 0)
 		w.vote("NODE1", "NODE3", "NODE4")
-		update(t, a, func(tx *Tx) error {
-			key, err := tx.OpenKey(Root, KeyNodes+`\2`)
+		update(t, a, func(tx *registry.Tx) error {
+			key, err := tx.OpenKey(registry.Root, schema.KeyNodes+`\2`)
 			if err == nil {
-				err = tx.DeleteValue(key, ValNodeWeight) // the default is to vote
+				err = tx.DeleteValue(key, schema.ValNodeWeight) // the default is to vote
 			}
-			return errors.Join(err, tx.SetDWord(Root, ValDynamicQuorum, 0))
+			return errors.Join(err, tx.SetDWord(registry.Root, schema.ValDynamicQuorum, 0))
 		})
 		w.vote("NODE1", "NODE2", "NODE3", "NODE4")
 		setWeight(t, a, "2", 0)
@@ -162,12 +165,12 @@ func TestDynamicVotes(t *testing.T) {
 
 func setWeight(t *testing.T, db *DB, node string, weight uint32) {
 	t.Helper()
-	update(t, db, func(tx *Tx) error {
-		key, err := tx.OpenKey(Root, KeyNodes+`\`+node)
+	update(t, db, func(tx *registry.Tx) error {
+		key, err := tx.OpenKey(registry.Root, schema.KeyNodes+`\`+node)
 		if err != nil {
 			return err
 		}
-		return tx.SetDWord(key, ValNodeWeight, weight)
+		return tx.SetDWord(key, schema.ValNodeWeight, weight)
 	})
 }
 
@@ -232,7 +235,7 @@ func TestOnlyVoterLeaves(t *testing.T) {
 	for name, leave := range map[string]func(w *world, a *DB){
 		"stop": func(w *world, _ *DB) { w.leave(1) },
 		"eviction": func(w *world, a *DB) {
-			if err := a.Evict(context.Background(), Who{}, 1); err != nil {
+			if err := a.Evict(context.Background(), registry.Who{}, 1); err != nil {
 				w.t.Fatal(err)
 			}
 			w.until("out", func() bool { return errors.Is(a.Err(), ErrEvicted) })
@@ -288,7 +291,7 @@ func TestWitness(t *testing.T) {
 		old := w.open(witness.copyID())
 		w.until("the old witness is told", func() bool { return errors.Is(old.Err(), ErrEvicted) })
 		w.reap()
-		if err := a.Evict(context.Background(), Who{}, WitnessNode); err != nil {
+		if err := a.Evict(context.Background(), registry.Who{}, quorum.WitnessNode); err != nil {
 			t.Fatal(err)
 		}
 		w.until("the witness is out", func() bool { return errors.Is(w.node(id).Err(), ErrEvicted) })
@@ -343,7 +346,7 @@ func TestPatiently(t *testing.T) {
 	bubble(t, 1, func(w *world) {
 		a, _, _ := w.three()
 		create := func() error {
-			_, err := a.CreateToken(context.Background(), Who{}, time.Minute, "")
+			_, err := a.CreateToken(context.Background(), registry.Who{}, time.Minute, "")
 			return err
 		}
 		w.isolate(1, true)
@@ -376,12 +379,12 @@ func TestSlowDisk(t *testing.T) {
 			w.until("one votes", func() bool { return w.mature() && len(w.voters()) == 1 })
 			slow.Store(a.node.leader.Load())
 			go func() {
-				_ = a.Commit(context.Background(), Who{}, func(tx *Tx) error { return tx.SetDWord(Root, "n", 1) })
+				_ = a.Commit(context.Background(), registry.Who{}, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "n", 1) })
 			}()
 			for range 500 {
 				<-time.After(10 * time.Millisecond)
 				for _, db := range nodes {
-					if _, until := db.RunLease(); until < w.clock(db.copyID()).Add(db.pos.Load().state.Constants.Stop) {
+					if _, until := db.RunLease(); until < w.clock(db.copyID()).Add(db.pos.Load().State.Constants.Stop) {
 						w.t.Fatalf("%d nodes: the guardian of node %d stops everything", len(nodes), db.NodeID())
 					}
 				}
@@ -405,7 +408,7 @@ func TestHalfLost(t *testing.T) {
 		w.crash(2)
 		w.crash(3)
 		w.until("a is without a lease", func() bool { return !a.holding.isServing() })
-		if err := a.View(context.Background(), func(*Tx) error { return nil }); !errors.Is(err, ErrNotReady) {
+		if err := a.View(context.Background(), func(*registry.Tx) error { return nil }); !errors.Is(err, ErrNotReady) {
 			t.Errorf("read without a quorum: %v", err)
 		}
 		if err := w.writes(a, 10*time.Second); !errors.Is(err, ErrNotReady) {
@@ -447,7 +450,7 @@ func TestCleanStops(t *testing.T) {
 					t.Errorf("copy %d alone, after the stop of %d: %v", last, id, err)
 				}
 			}
-			if n := w.node(last).pos.Load().state.Nodes[lease.NodeID(last)]; !n.Up {
+			if n := w.node(last).pos.Load().State.Nodes[lease.NodeID(last)]; !n.Up {
 				t.Errorf("the last node is %+v", n)
 			}
 		})

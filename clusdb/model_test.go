@@ -11,15 +11,17 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"clusd/clusdb/registry"
 )
 
 // modelKey is a key of the in-memory model that the database is compared with. Its names are ASCII.
 type modelKey struct {
-	id     KeyID
+	id     registry.KeyID
 	name   string
 	parent *modelKey
-	subs   []*modelKey // sorted by upper-cased name
-	values []Value     // in order of creation
+	subs   []*modelKey      // sorted by upper-cased name
+	values []registry.Value // in order of creation
 	sd     []byte
 	gone   bool
 
@@ -73,16 +75,16 @@ func (k *modelKey) drop() {
 }
 
 func (k *modelKey) value(name string) int {
-	return slices.IndexFunc(k.values, func(v Value) bool { return strings.EqualFold(v.Name, name) })
+	return slices.IndexFunc(k.values, func(v registry.Value) bool { return strings.EqualFold(v.Name, name) })
 }
 
-func (k *modelKey) set(name string, typ ValueType, data []byte) {
+func (k *modelKey) set(name string, typ registry.ValueType, data []byte) {
 	k.maxValueName, k.maxValue = max(k.maxValueName, len(name)), max(k.maxValue, len(data))
 	if i := k.value(name); i >= 0 {
 		k.values[i].Type, k.values[i].Data = typ, data
 		return
 	}
-	k.values = append(k.values, Value{name, typ, data})
+	k.values = append(k.values, registry.Value{Name: name, Type: typ, Data: data})
 }
 
 func (k *modelKey) unset(i int) {
@@ -118,7 +120,7 @@ var (
 	genPath  = rapid.Custom(func(t *rapid.T) string { return strings.Join(rapid.SliceOfN(genName, 1, 3).Draw(t, "names"), `\`) })
 	genValue = rapid.SampledFrom([]string{"", "x", "X", "y", "Long name", "z"})
 	genData  = rapid.Custom(func(t *rapid.T) []byte {
-		n := rapid.SampledFrom([]int{0, 1, 2, 3, 4, 5, 8, 16, 60, 100, 255, 1000, 4096, headDataSize, headDataSize + 1}).Draw(t, "size")
+		n := rapid.SampledFrom([]int{0, 1, 2, 3, 4, 5, 8, 16, 60, 100, 255, 1000, 4096, registry.HeadDataSize, registry.HeadDataSize + 1}).Draw(t, "size")
 		return bytes.Repeat([]byte{rapid.Byte().Draw(t, "octet")}, n)
 	})
 )
@@ -132,11 +134,11 @@ func (m *machine) batch() {
 	var blind error
 	stop := errors.New("no")
 	// The draws happen once; the function may run again.
-	var script []func(tx *Tx, w *machine) error
+	var script []func(tx *registry.Tx, w *machine) error
 	for range steps {
 		script = append(script, m.step())
 	}
-	err := m.db.Update(context.Background(), Who{}, func(tx *Tx) error {
+	err := m.db.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error {
 		copies = map[*modelKey]*modelKey{}
 		work = &machine{t: m.t, db: m.db, root: m.root.clone(m.root.parent, copies)}
 		for _, k := range m.keys {
@@ -149,11 +151,11 @@ func (m *machine) batch() {
 		blind = nil
 		for _, s := range script {
 			if err := s(tx, work); errors.Is(err, errBlind) {
-				blind = ErrKeyDeleted
+				blind = registry.ErrKeyDeleted
 			} else if err != nil && blind == nil {
 				return err
 			} else if err != nil { // a read after a failed blind change
-				var op *OpError
+				var op *registry.OpError
 				if !errors.As(err, &op) || !errors.Is(err, blind) {
 					return fmt.Errorf("want %w: %w", blind, err)
 				}
@@ -171,7 +173,7 @@ func (m *machine) batch() {
 			m.t.Fatalf("update: %v, want the function's error", err)
 		}
 	case blind != nil && (!fail || !errors.Is(err, stop)):
-		var op *OpError
+		var op *registry.OpError
 		if !errors.As(err, &op) || !errors.Is(err, blind) {
 			m.t.Fatalf("update: %v, want %v", err, blind)
 		}
@@ -187,7 +189,7 @@ func (m *machine) batch() {
 var errBlind = errors.New("blind operation on a deleted key")
 
 // step draws one operation.
-func (m *machine) step() func(tx *Tx, w *machine) error {
+func (m *machine) step() func(tx *registry.Tx, w *machine) error {
 	at := rapid.IntRange(0, 1<<20).Draw(m.t, "key")
 	key := func(w *machine) *modelKey { return w.keys[at%len(w.keys)] }
 	path, name := genPath.Draw(m.t, "path"), genValue.Draw(m.t, "value")
@@ -197,21 +199,21 @@ func (m *machine) step() func(tx *Tx, w *machine) error {
 		if rapid.Bool().Draw(m.t, "with descriptor") {
 			sd = []byte("sd of " + path)
 		}
-		return func(tx *Tx, w *machine) error { return w.create(tx, key(w), path, sd) }
+		return func(tx *registry.Tx, w *machine) error { return w.create(tx, key(w), path, sd) }
 	case 2:
-		return func(tx *Tx, w *machine) error { return w.delete(tx, key(w), path) }
+		return func(tx *registry.Tx, w *machine) error { return w.delete(tx, key(w), path) }
 	case 3, 4:
-		typ := ValueType(rapid.IntRange(0, 11).Draw(m.t, "type"))
+		typ := registry.ValueType(rapid.IntRange(0, 11).Draw(m.t, "type"))
 		data := genData.Draw(m.t, "data")
-		return func(tx *Tx, w *machine) error { return w.setValue(tx, key(w), name, typ, data) }
+		return func(tx *registry.Tx, w *machine) error { return w.setValue(tx, key(w), name, typ, data) }
 	case 5:
-		return func(tx *Tx, w *machine) error { return w.deleteValue(tx, key(w), name) }
+		return func(tx *registry.Tx, w *machine) error { return w.deleteValue(tx, key(w), name) }
 	case 6:
 		sd := []byte("own " + name)
 		if rapid.Bool().Draw(m.t, "inherit") {
 			sd = nil
 		}
-		return func(tx *Tx, w *machine) error {
+		return func(tx *registry.Tx, w *machine) error {
 			if err := tx.SetSecurity(key(w).id, sd); err != nil {
 				return err
 			}
@@ -222,10 +224,10 @@ func (m *machine) step() func(tx *Tx, w *machine) error {
 			return nil
 		}
 	}
-	return func(tx *Tx, w *machine) error {
+	return func(tx *registry.Tx, w *machine) error {
 		if key(w).gone {
 			_, err := tx.Key(key(w).id)
-			return expect(err, ErrKeyDeleted)
+			return expect(err, registry.ErrKeyDeleted)
 		}
 		return sameKey(tx, key(w))
 	}
@@ -233,7 +235,7 @@ func (m *machine) step() func(tx *Tx, w *machine) error {
 
 // expect turns the error that the model expects into none.
 func expect(err, want error) error {
-	var op *OpError
+	var op *registry.OpError
 	if errors.As(err, &op) {
 		return err
 	}
@@ -243,10 +245,10 @@ func expect(err, want error) error {
 	return nil
 }
 
-func (m *machine) create(tx *Tx, k *modelKey, path string, sd []byte) error {
+func (m *machine) create(tx *registry.Tx, k *modelKey, path string, sd []byte) error {
 	id, created, err := tx.CreateKey(k.id, path, sd)
 	if k.gone {
-		return expect(err, ErrKeyDeleted)
+		return expect(err, registry.ErrKeyDeleted)
 	}
 	if err != nil {
 		return err
@@ -275,22 +277,22 @@ func pathBelow(top, k *modelKey) string {
 	return strings.Join(names, `\`)
 }
 
-func (m *machine) delete(tx *Tx, k *modelKey, path string) error {
+func (m *machine) delete(tx *registry.Tx, k *modelKey, path string) error {
 	err := tx.DeleteKey(k.id, path)
 	switch c := k.open(path); {
 	case k.gone:
-		return expect(err, ErrKeyDeleted)
+		return expect(err, registry.ErrKeyDeleted)
 	case c == nil:
-		return expect(err, ErrNotFound)
+		return expect(err, registry.ErrNotFound)
 	case len(c.subs) > 0:
-		return expect(err, ErrHasSubKeys)
+		return expect(err, registry.ErrHasSubKeys)
 	case err == nil:
 		c.drop()
 	}
 	return err
 }
 
-func (m *machine) setValue(tx *Tx, k *modelKey, name string, typ ValueType, data []byte) error {
+func (m *machine) setValue(tx *registry.Tx, k *modelKey, name string, typ registry.ValueType, data []byte) error {
 	if err := tx.SetValue(k.id, name, typ, data); err != nil {
 		return err
 	}
@@ -301,14 +303,14 @@ func (m *machine) setValue(tx *Tx, k *modelKey, name string, typ ValueType, data
 	return nil
 }
 
-func (m *machine) deleteValue(tx *Tx, k *modelKey, name string) error {
+func (m *machine) deleteValue(tx *registry.Tx, k *modelKey, name string) error {
 	err := tx.DeleteValue(k.id, name)
 	if k.gone {
-		return expect(err, ErrKeyDeleted)
+		return expect(err, registry.ErrKeyDeleted)
 	}
 	i := k.value(name)
 	if i < 0 {
-		return expect(err, ErrNotFound)
+		return expect(err, registry.ErrNotFound)
 	}
 	if err == nil {
 		k.unset(i)
@@ -317,7 +319,7 @@ func (m *machine) deleteValue(tx *Tx, k *modelKey, name string) error {
 }
 
 // sameKey compares one key with its model by every kind of read.
-func sameKey(tx *Tx, k *modelKey) error {
+func sameKey(tx *registry.Tx, k *modelKey) error {
 	n, err := tx.Key(k.id)
 	if err != nil {
 		return err
@@ -343,7 +345,7 @@ func sameKey(tx *Tx, k *modelKey) error {
 		after = s.Name
 		i++
 	}
-	if _, err := tx.SubKeyAt(k.id, uint32(len(k.subs))); !errors.Is(err, ErrNoMore) || i != len(k.subs) {
+	if _, err := tx.SubKeyAt(k.id, uint32(len(k.subs))); !errors.Is(err, registry.ErrNoMore) || i != len(k.subs) {
 		return fmt.Errorf("key %q: %d of %d sub-keys: %w", k.name, i, len(k.subs), err)
 	}
 	i = 0
@@ -364,17 +366,17 @@ func sameKey(tx *Tx, k *modelKey) error {
 		}
 		i++
 	}
-	if _, _, err := tx.ValueAt(k.id, uint32(len(k.values))); !errors.Is(err, ErrNoMore) || i != len(k.values) {
+	if _, _, err := tx.ValueAt(k.id, uint32(len(k.values))); !errors.Is(err, registry.ErrNoMore) || i != len(k.values) {
 		return fmt.Errorf("key %q: %d of %d values: %w", k.name, i, len(k.values), err)
 	}
 	return sameSecurity(tx, k)
 }
 
-func sameValue(a, b Value) bool {
+func sameValue(a, b registry.Value) bool {
 	return a.Name == b.Name && a.Type == b.Type && bytes.Equal(a.Data, b.Data)
 }
 
-func sameSecurity(tx *Tx, k *modelKey) error {
+func sameSecurity(tx *registry.Tx, k *modelKey) error {
 	raw, from, err := tx.Security(k.id)
 	if err != nil {
 		return err
@@ -395,11 +397,11 @@ func sameSecurity(tx *Tx, k *modelKey) error {
 }
 
 func (m *machine) compare() {
-	err := m.db.View(context.Background(), func(tx *Tx) error {
+	err := m.db.View(context.Background(), func(tx *registry.Tx) error {
 		for _, k := range m.keys {
 			if k.gone {
 				_, err := tx.Key(k.id)
-				if err = expect(err, ErrKeyDeleted); err != nil {
+				if err = expect(err, registry.ErrKeyDeleted); err != nil {
 					return err
 				}
 				continue
@@ -424,8 +426,8 @@ func TestModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		round++
 		top := &modelKey{name: fmt.Sprint("model", round)}
-		err := db.Update(context.Background(), Who{}, func(tx *Tx) (err error) {
-			top.id, _, err = tx.CreateKey(Root, top.name, nil)
+		err := db.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) (err error) {
+			top.id, _, err = tx.CreateKey(registry.Root, top.name, nil)
 			return err
 		})
 		if err != nil {

@@ -1,6 +1,7 @@
 package clusdb
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -8,8 +9,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/datadriven"
+
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // TestSetInterfaces: what becomes of networks and interfaces when adapters come, go and change. "node" sets the adapters of a
@@ -20,11 +25,11 @@ func TestSetInterfaces(t *testing.T) {
 	t.Parallel()
 	datadriven.Walk(t, filepath.Join("testdata", "networks"), func(t *testing.T, path string) {
 		t.Helper()
-		db, adapters := opened(t, formed(t)), map[uint32][]Interface{}
+		db, adapters := opened(t, formed(t)), map[uint32][]schema.Interface{}
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			t.Helper()
 			changed := false
-			update(t, db, func(tx *Tx) (err error) {
+			update(t, db, func(tx *registry.Tx) (err error) {
 				switch d.Cmd {
 				case "node":
 					changed, err = setAdapters(t, tx, d, adapters)
@@ -44,16 +49,16 @@ func TestSetInterfaces(t *testing.T) {
 	})
 }
 
-func setAdapters(t *testing.T, tx *Tx, d *datadriven.TestData, adapters map[uint32][]Interface) (bool, error) {
+func setAdapters(t *testing.T, tx *registry.Tx, d *datadriven.TestData, adapters map[uint32][]schema.Interface) (bool, error) {
 	t.Helper()
 	var node uint32
 	d.ScanArgs(t, "id", &node)
-	var list []Interface
+	var list []schema.Interface
 	for _, a := range d.CmdArgs {
 		if a.Key == "id" {
 			continue
 		}
-		i := Interface{Name: a.Key}
+		i := schema.Interface{Name: a.Key}
 		for _, v := range a.Vals {
 			switch v {
 			case "gateway":
@@ -70,23 +75,23 @@ func setAdapters(t *testing.T, tx *Tx, d *datadriven.TestData, adapters map[uint
 		}
 		list = append(list, i)
 	}
-	changed, err := SetInterfaces(tx, Adapters{Node: node, Name: fmt.Sprintf("NODE%d", node), List: list})
+	changed, err := schema.SetInterfaces(tx, schema.Adapters{Node: node, Name: fmt.Sprintf("NODE%d", node), List: list})
 	if err != nil {
 		return changed, err
 	}
 	adapters[node] = list
-	narrowed, err := NarrowNetworks(tx, adapters)
+	narrowed, err := schema.NarrowNetworks(tx, adapters)
 	if err != nil {
 		return changed, err
 	}
 	changed = changed || narrowed
 	// What it wrote is there in the same transaction.
-	_, err = NetworkInterfaces(tx)
+	_, err = schema.NetworkInterfaces(tx)
 	return changed, err
 }
 
-func setNetwork(tx *Tx, d *datadriven.TestData) error {
-	list, err := Objects(tx, ClassNetwork)
+func setNetwork(tx *registry.Tx, d *datadriven.TestData) error {
+	list, err := schema.Objects(tx, schema.ClassNetwork)
 	if err != nil {
 		return err
 	}
@@ -96,7 +101,7 @@ func setNetwork(tx *Tx, d *datadriven.TestData) error {
 				continue
 			}
 			var v uint32
-			if a.Key == ValName {
+			if a.Key == schema.ValName {
 				err = tx.SetString(o.Key, a.Key, a.Vals[0])
 			} else if _, err = fmt.Sscan(a.Vals[0], &v); err == nil {
 				err = tx.SetDWord(o.Key, a.Key, v)
@@ -109,9 +114,9 @@ func setNetwork(tx *Tx, d *datadriven.TestData) error {
 	return nil
 }
 
-func makeKeys(tx *Tx) error {
-	for _, c := range []Class{ClassNetwork, ClassNetInterface} {
-		list, err := Objects(tx, c)
+func makeKeys(tx *registry.Tx) error {
+	for _, c := range []schema.Class{schema.ClassNetwork, schema.ClassNetInterface} {
+		list, err := schema.Objects(tx, c)
 		if err != nil {
 			return err
 		}
@@ -124,33 +129,40 @@ func makeKeys(tx *Tx) error {
 	return nil
 }
 
-func ageGone(tx *Tx) error {
-	s := netSync{tx: tx}
-	list, err := s.removedNetworks()
-	for i := range list {
-		list[i].Since = list[i].Since.Add(-removedNetworkRetention)
+func ageGone(tx *registry.Tx) error {
+	data, err := tx.Hidden(registry.HiddenNetworks)
+	if err != nil || data == nil {
+		return err
 	}
-	return errors.Join(err, s.setRemovedNetworks(list))
+	var list []map[string]any
+	if err = json.Unmarshal(data, &list); err != nil {
+		return err
+	}
+	for _, n := range list {
+		n["Since"] = time.Now().Add(-24*time.Hour - time.Second)
+	}
+	data, err = json.Marshal(list)
+	return errors.Join(err, tx.SetHidden(registry.HiddenNetworks, data))
 }
 
 func networkTable(t *testing.T, db *DB) string {
 	t.Helper()
 	var lines []string
-	view(t, db, func(tx *Tx) error {
-		list, err := NetworkInterfaces(tx)
+	view(t, db, func(tx *registry.Tx) error {
+		list, err := schema.NetworkInterfaces(tx)
 		if err != nil {
 			return err
 		}
 		for _, i := range list {
-			n, keyErr := tx.OpenKey(Root, KeyNetworks+`\`+i.Network)
+			n, keyErr := tx.OpenKey(registry.Root, schema.KeyNetworks+`\`+i.Network)
 			if keyErr != nil {
 				return keyErr
 			}
-			network, nameErr := tx.String(n, ValName)
+			network, nameErr := tx.String(n, schema.ValName)
 			if nameErr != nil {
 				return nameErr
 			}
-			subnets, netErr := SubnetsOf(tx, n)
+			subnets, netErr := schema.SubnetsOf(tx, n)
 			if netErr != nil {
 				return netErr
 			}
@@ -160,18 +172,18 @@ func networkTable(t *testing.T, db *DB) string {
 			}
 			lines = append(lines, fmt.Sprintf("%s (%s), role %d, metric %d: %s (%s) %v", network, known, i.Role, i.Metric, i.Name, i.Adapter, i.Addresses))
 		}
-		networks, err := Objects(tx, ClassNetwork)
+		networks, err := schema.Objects(tx, schema.ClassNetwork)
 		if err != nil {
 			return err
 		}
 		for _, n := range networks {
-			if !slices.ContainsFunc(list, func(i NetworkInterface) bool { return i.Network == n.ID }) {
+			if !slices.ContainsFunc(list, func(i schema.NetworkInterface) bool { return i.Network == n.ID }) {
 				lines = append(lines, n.Name+": no interface")
 			}
 		}
 		return nil
 	})
-	lines = append(lines, fmt.Sprint("node 1 at ", db.members.Load().list[0].Addresses))
+	lines = append(lines, fmt.Sprint("node 1 at ", db.members.Load().List[0].Addresses))
 	return strings.Join(lines, "\n") + "\n"
 }
 
@@ -179,18 +191,18 @@ func networkTable(t *testing.T, db *DB) string {
 func TestManyInterfaces(t *testing.T) {
 	db := opened(t, formed(t))
 	cost := func(nodes byte) float64 {
-		var all []Adapters
+		var all []schema.Adapters
 		for n := range nodes {
-			a := Adapters{Node: uint32(n) + 1, Name: fmt.Sprint("NODE", n+1)}
+			a := schema.Adapters{Node: uint32(n) + 1, Name: fmt.Sprint("NODE", n+1)}
 			for net := range byte(2) {
 				p := netip.PrefixFrom(netip.AddrFrom4([4]byte{10, net, 0, n + 1}), 24)
-				a.List = append(a.List, Interface{Name: fmt.Sprint("eth", net), Prefixes: []netip.Prefix{p}})
+				a.List = append(a.List, schema.Interface{Name: fmt.Sprint("eth", net), Prefixes: []netip.Prefix{p}})
 			}
 			all = append(all, a)
 		}
-		sync := func(want bool) func(tx *Tx) error {
-			return func(tx *Tx) error {
-				changed, err := SetInterfaces(tx, all...)
+		sync := func(want bool) func(tx *registry.Tx) error {
+			return func(tx *registry.Tx) error {
+				changed, err := schema.SetInterfaces(tx, all...)
 				if changed != want {
 					t.Errorf("%d nodes: changed %t", nodes, changed)
 				}
@@ -198,8 +210,8 @@ func TestManyInterfaces(t *testing.T) {
 			}
 		}
 		update(t, db, sync(true))
-		view(t, db, func(tx *Tx) error {
-			if list, err := NetworkInterfaces(tx); err != nil || len(list) != 2*int(nodes) || list[0].Network != list[nodes-1].Network {
+		view(t, db, func(tx *registry.Tx) error {
+			if list, err := schema.NetworkInterfaces(tx); err != nil || len(list) != 2*int(nodes) || list[0].Network != list[nodes-1].Network {
 				t.Errorf("%d nodes have %v: %v", nodes, list, err)
 			}
 			return nil

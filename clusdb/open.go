@@ -17,8 +17,12 @@ import (
 	"golang.org/x/sys/unix"
 	"google.golang.org/protobuf/proto"
 
+	"clusd/clusdb/internal/disk"
+	"clusd/clusdb/internal/raftlog"
+	"clusd/clusdb/internal/store"
 	"clusd/clusdb/lease"
 	"clusd/clusdb/pb"
+	"clusd/clusdb/registry"
 )
 
 // DB is one node's copy of the cluster database. Its methods are safe for concurrent use.
@@ -28,12 +32,12 @@ type DB struct {
 	log   zerolog.Logger
 	lock  *os.File
 	node  *raftNode
-	tree  atomic.Pointer[store] // nil while it is being replaced
+	tree  atomic.Pointer[store.Store] // nil while it is being replaced
 	calls calls
 	space space
 	feed  feed
 
-	listings listings
+	listings registry.Listings
 
 	// The parts. Each has a pointer back to the DB.
 	holding     leaseHolder
@@ -46,8 +50,8 @@ type DB struct {
 	reportedStable progress    // what leaders say of that
 	appliedHere    progress    // this node has, and shows them to WatchCommitted
 	alone          atomic.Bool // raft has no other member, and never had one since this run began
-	pos            atomic.Pointer[position]
-	members        atomic.Pointer[members]
+	pos            atomic.Pointer[registry.Position]
+	members        atomic.Pointer[registry.Members]
 	incarnation    atomic.Uint64 // of this run of the node; 0: Joining
 	ordinal        atomic.Uint64 // of the incarnation
 	lastKey        atomic.Uint64 // counts the keys of the incarnation
@@ -94,8 +98,8 @@ type internals struct {
 
 func defaultInternals() internals {
 	return internals{
-		hook: func(string) {}, logLimit: snapshotBytes, logEntries: snapshotEntries, logMemory: logMemory, version: commandVersion,
-		closeWait: closeWait, dormantAfter: dormantAfter, free: freeSpace,
+		hook: func(string) {}, logLimit: snapshotBytes, logEntries: snapshotEntries, logMemory: logMemory, version: registry.CommandVersion,
+		closeWait: closeWait, dormantAfter: dormantAfter, free: disk.FreeSpace,
 	}
 }
 
@@ -188,32 +192,32 @@ func (db *DB) start() error {
 		return err
 	}
 	dir := filepath.Join(db.o.Dir, logDir)
-	marks, cut, err := scanLog(dir)
+	marks, cut, err := raftlog.Scan(dir)
 	if err != nil {
 		return err
 	}
 	if cut != "" {
 		db.log.Warn().Msg(cut)
 	}
-	log, err := openWAL(dir, marks)
+	log, err := raftlog.Open(dir, marks)
 	if err != nil {
 		return err
 	}
-	db.id = log.id
+	db.id = log.ID
 	a, err := db.openTree(log)
 	if err == nil {
-		db.node, err = newNode(db, log, a.mark.Index)
+		db.node, err = newNode(db, log, a.Mark.Index)
 	}
 	if err != nil {
 		if s := db.tree.Load(); s != nil {
-			err = errors.Join(err, s.bdb.Close())
+			err = errors.Join(err, s.Badger.Close())
 		}
-		return errors.Join(err, log.wal.Close())
+		return errors.Join(err, log.WAL.Close())
 	}
 	db.calls.init()
-	db.publishStore(a.store)
+	db.publishStore(a.Store)
 	last, _ := log.LastIndex()
-	db.log.Info().Uint64("applied", a.mark.Index).Uint64("log", last).Uint64("raft id", log.id.Copy).Msg("cluster database opened")
+	db.log.Info().Uint64("applied", a.Mark.Index).Uint64("log", last).Uint64("raft id", log.ID.Copy).Msg("cluster database opened")
 	db.run("raft", db.node.run)
 	db.run("log", db.node.logLoop)
 	db.run("apply", func() error { return db.applyLoop(a) })
@@ -226,10 +230,10 @@ func (db *DB) start() error {
 }
 
 // openTree opens the Badger directory, or builds it anew from the snapshot when it cannot be brought forward from the log.
-func (db *DB) openTree(log *raftLog) (*applier, error) {
+func (db *DB) openTree(log *raftlog.Log) (*registry.Applier, error) {
 	dir := filepath.Join(db.o.Dir, treeDir)
-	from := log.snap.GetIndex()
-	s, err := openStore(dir, from, db.log)
+	from := log.Snap.GetIndex()
+	s, err := store.Open(dir, from, db.log)
 	if err != nil {
 		fresh := errors.Is(err, os.ErrNotExist)
 		if !fresh {
@@ -244,31 +248,31 @@ func (db *DB) openTree(log *raftLog) (*applier, error) {
 		}
 	}
 	db.tree.Store(s)
-	rev := s.current.Load()
-	mark := rev.mark
+	rev := s.Current.Load()
+	mark := rev.Mark
 	conf := &raftpb.ConfState{}
 	if err = proto.Unmarshal(mark.ConfState, conf); err != nil {
 		return nil, fmt.Errorf("%w: mark: %w", ErrDamaged, err)
 	}
-	if err = log.start(mark, conf); err != nil {
+	if err = log.Start(mark, conf); err != nil {
 		return nil, err
 	}
 	db.setConf(conf, 0)
 	db.feed.restart(mark.Index)
 	db.appliedHere.advance(mark.Index)
-	members, err := readMembers(rev)
+	members, err := registry.ReadMembers(rev)
 	if err != nil {
 		return nil, err
 	}
 	db.membership.setMembers(members)
-	if db.alone.Store(log.alone(mark.Index)); db.alone.Load() {
+	if db.alone.Store(log.Alone(mark.Index)); db.alone.Load() {
 		db.stable.advance(mark.Index)
 	}
-	a, err := newApplier(rev, db.hook)
+	a, err := registry.NewApplier(rev, db.hook)
 	if err != nil {
 		return nil, err
 	}
-	db.pos.Store(a.position())
+	db.pos.Store(a.Position())
 	return a, nil
 }
 
@@ -322,14 +326,14 @@ func (db *DB) closeFiles() error {
 	var err error
 	if s := db.tree.Load(); s != nil {
 		db.awaitReaders(s)
-		err = s.close(db.closeWait)
+		err = s.Close(db.closeWait)
 	}
-	return errors.Join(err, db.node.log.wal.Close(), unlockDir(db.lock, ""))
+	return errors.Join(err, db.node.log.WAL.Close(), unlockDir(db.lock, ""))
 }
 
 // awaitReaders waits for the readers of a store that nobody begins to read any more.
-func (db *DB) awaitReaders(s *store) {
-	for !s.idle() {
+func (db *DB) awaitReaders(s *store.Store) {
+	for !s.Idle() {
 		time.Sleep(time.Millisecond)
 	}
 }
@@ -384,7 +388,13 @@ func (db *DB) ClusterID() string { return db.id.Cluster }
 
 func (db *DB) applied() uint64 {
 	if s := db.tree.Load(); s != nil {
-		return s.applied()
+		return s.Applied()
 	}
 	return 0
 }
+
+// logMemory bounds the entries in memory; they are cut down to half of it. A follower that is further behind gets a snapshot.
+const logMemory = 16 << 20
+
+// closeWait bounds close: on a lost disk Badger tries to flush for ever.
+const closeWait = 10 * time.Second

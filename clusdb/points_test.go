@@ -17,6 +17,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"clusd/clusdb/pb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // TestCrashPointsOfThree: one of three nodes, leading or following, dies at each point where what is durable differs. The
@@ -64,8 +66,8 @@ func crashAt(w *world, point string, victim uint64) {
 		for id := uint64(1); id <= 3; id++ {
 			db := w.node(id)
 			ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-			err := db.Update(ctx, Who{}, func(tx *Tx) error {
-				return errors.Join(tx.SetDWord(Root, fmt.Sprint("n", n), n), tx.SetValue(Root, "blob", TypeBinary, make([]byte, size)))
+			err := db.Update(ctx, registry.Who{}, func(tx *registry.Tx) error {
+				return errors.Join(tx.SetDWord(registry.Root, fmt.Sprint("n", n), n), tx.SetValue(registry.Root, "blob", registry.TypeBinary, make([]byte, size)))
 			})
 			cancel()
 			if err == nil {
@@ -75,7 +77,7 @@ func crashAt(w *world, point string, victim uint64) {
 	}
 	if strings.Contains(point, "badger commit") { // a change that takes several transactions
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-		_ = w.node(victim%3+1).Update(ctx, Who{}, large(true)) // may have to wait for the victim
+		_ = w.node(victim%3+1).Update(ctx, registry.Who{}, large(true)) // may have to wait for the victim
 		cancel()
 	}
 	for tries := 0; ; tries++ {
@@ -128,11 +130,11 @@ func TestDamagedNodeRejoins(t *testing.T) {
 		if db, err := open(Options{Dir: w.home(3), Reserve: 1, Logger: w.log}, defaultInternals()); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), logDir) {
 			t.Fatalf("the damage is not found: %v, %v", db, err)
 		}
-		w.until("node 3 is down", func() bool { n := a.pos.Load().state.Nodes[3]; return !n.Up && n.Since == 0 })
+		w.until("node 3 is down", func() bool { n := a.pos.Load().State.Nodes[3]; return !n.Up && n.Since == 0 })
 		c := w.join(a, "node3", true)
 		w.ready(c)
-		if c.NodeID() != 3 || c.node.log.id.Copy != 4 {
-			t.Errorf("node %d came back as copy %d", c.NodeID(), c.node.log.id.Copy)
+		if c.NodeID() != 3 || c.node.log.ID.Copy != 4 {
+			t.Errorf("node %d came back as copy %d", c.NodeID(), c.node.log.ID.Copy)
 		}
 		if v := w.get(c, "n"); v != 19 {
 			t.Errorf("n is %d", v)
@@ -140,7 +142,7 @@ func TestDamagedNodeRejoins(t *testing.T) {
 		w.equal()
 		w.until("the new copy votes, the old one is out", func() bool {
 			s, err := a.Status()
-			return err == nil && len(s.Copies) == 3 && s.Copies[2].Voter && a.members.Load().revoked(3)
+			return err == nil && len(s.Copies) == 3 && s.Copies[2].Voter && a.members.Load().Revoked(3)
 		})
 	})
 }
@@ -153,16 +155,18 @@ func TestCallMeetsSnapshot(t *testing.T) {
 		w.isolate(3, true)
 		said := make(chan error, 1)
 		go func() {
-			said <- c.Commit(context.Background(), Who{}, func(tx *Tx) error { return tx.SetDWord(Root, "late", 1) })
+			said <- c.Commit(context.Background(), registry.Who{}, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "late", 1) })
 		}()
-		w.until("the others go on without it", func() bool { return a.pos.Load().state.Nodes[3].Since == 0 })
+		w.until("the others go on without it", func() bool { return a.pos.Load().State.Nodes[3].Since == 0 })
 		for range 20 { // more than the log keeps in memory
-			update(t, a, func(tx *Tx) error { return tx.SetValue(Root, "blob", TypeBinary, make([]byte, 50_000)) })
+			update(t, a, func(tx *registry.Tx) error {
+				return tx.SetValue(registry.Root, "blob", registry.TypeBinary, make([]byte, 50_000))
+			})
 		}
 		before := c.applied()
 		w.isolate(3, false)
 		w.until("the node is back", c.holding.isServing)
-		if c.node.log.snapshotIndex() <= before {
+		if c.node.log.SnapshotIndex() <= before {
 			t.Error("it got no snapshot")
 		}
 		if err := <-said; !errors.Is(err, ErrOutcomeUnknown) && !errors.Is(err, ErrNotReady) {
@@ -194,7 +198,7 @@ func TestNewerCommand(t *testing.T) {
 	t.Parallel()
 	bubble(t, 4, func(w *world) {
 		a, b, c := w.three()
-		newer := &pb.Command{Version: commandVersion + 1, Ops: []*pb.Op{{Kind: 99}}}
+		newer := &pb.Command{Version: registry.CommandVersion + 1, Ops: []*pb.Op{{Kind: 99}}}
 		if _, err := b.prepare(newer); !errors.Is(err, ErrOldNodes) {
 			t.Errorf("proposed: %v", err)
 		}
@@ -216,12 +220,12 @@ func TestNewerCommand(t *testing.T) {
 			return n
 		}
 		w.until("two nodes have stopped", func() bool { return stopped() >= 2 })
-		want := fmt.Sprintf("of command version %d, this node knows %d", commandVersion+1, commandVersion)
+		want := fmt.Sprintf("of command version %d, this node knows %d", registry.CommandVersion+1, registry.CommandVersion)
 		for _, db := range []*DB{a, b, c} {
 			w.mu.Lock()
-			delete(w.nodes, db.node.log.id.Copy)
+			delete(w.nodes, db.node.log.ID.Copy)
 			w.mu.Unlock()
-			if err := db.halt(); err != nil && (!errors.Is(err, errUnknown) || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "apply entry ")) {
+			if err := db.halt(); err != nil && (!errors.Is(err, registry.ErrUnknown) || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "apply entry ")) {
 				t.Errorf("stopped: %v", err)
 			}
 		}
@@ -232,17 +236,17 @@ func TestNewerCommand(t *testing.T) {
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	bubble(t, 6, func(w *world) {
-		w.version = commandVersion + 1
+		w.version = registry.CommandVersion + 1
 		a, b, _ := w.three()
-		w.until("new nodes have said what they know", func() bool { return b.members.Load().version == commandVersion+1 })
+		w.until("new nodes have said what they know", func() bool { return b.members.Load().Version == registry.CommandVersion+1 })
 		w.leave(3)
-		w.version = commandVersion
+		w.version = registry.CommandVersion
 		w.open(3)
-		w.until("an older node counts", func() bool { return a.members.Load().version == commandVersion })
+		w.until("an older node counts", func() bool { return a.members.Load().Version == registry.CommandVersion })
 		w.leave(3)
 		w.version++
 		w.open(3)
-		w.until("the upgraded one does", func() bool { return a.members.Load().version == commandVersion+1 })
+		w.until("the upgraded one does", func() bool { return a.members.Load().Version == registry.CommandVersion+1 })
 		w.equal()
 	})
 }
@@ -251,9 +255,9 @@ func TestUpgrade(t *testing.T) {
 func TestUpgradedWitness(t *testing.T) {
 	t.Parallel()
 	bubble(t, 6, func(w *world) {
-		w.version = commandVersion + 1
+		w.version = registry.CommandVersion + 1
 		a, _, _ := w.pair()
-		w.until("all are known to know it", func() bool { return a.members.Load().version == commandVersion+1 })
+		w.until("all are known to know it", func() bool { return a.members.Load().Version == registry.CommandVersion+1 })
 	})
 }
 
@@ -261,34 +265,34 @@ func TestUpgradedWitness(t *testing.T) {
 func TestAsked(t *testing.T) {
 	t.Parallel()
 	bubble(t, 7, func(w *world) {
-		w.version = askedVersion - 1
+		w.version = registry.AskedVersion - 1
 		a := w.form()
 		w.ready(a)
-		ask := func() []Event {
+		ask := func() []registry.Event {
 			t.Helper()
-			err := a.Commit(context.Background(), Who{User: "alice"}, func(tx *Tx) error {
-				key, err := tx.OpenKey(Root, `Nodes\1`)
+			err := a.Commit(context.Background(), registry.Who{User: "alice"}, func(tx *registry.Tx) error {
+				key, err := tx.OpenKey(registry.Root, `Nodes\1`)
 				return errors.Join(err, tx.Asked(key), tx.SetVolatile("request", []byte{1}))
 			})
 			if err != nil {
 				t.Fatal(err)
 			}
-			events, err := a.History(context.Background(), HistoryFilter{Who: "alice", Path: KeyNodes}, 2)
+			events, err := a.History(context.Background(), registry.HistoryFilter{Who: "alice", Path: schema.KeyNodes}, 2)
 			if err != nil {
 				t.Fatal(err)
 			}
 			return events
 		}
-		w.until("it says what it knows", func() bool { return a.members.Load().version == askedVersion-1 })
+		w.until("it says what it knows", func() bool { return a.members.Load().Version == registry.AskedVersion-1 })
 		if events := ask(); len(events) != 0 {
 			t.Errorf("with an old node: %+v", events)
 		}
 		w.leave(1)
-		w.version = askedVersion
+		w.version = registry.AskedVersion
 		a = w.open(1)
 		w.ready(a)
-		w.until("it says what it knows now", func() bool { return a.members.Load().version == askedVersion })
-		if events := ask(); len(events) != 1 || len(events[0].Ops) != 1 || events[0].Ops[0] != (EventOp{Kind: Asked, Path: `Nodes\1`}) {
+		w.until("it says what it knows now", func() bool { return a.members.Load().Version == registry.AskedVersion })
+		if events := ask(); len(events) != 1 || len(events[0].Ops) != 1 || events[0].Ops[0] != (registry.EventOp{Kind: registry.Asked, Path: `Nodes\1`}) {
 			t.Errorf("%+v", events)
 		}
 	})
@@ -298,14 +302,14 @@ func TestAsked(t *testing.T) {
 func TestOwnChanges(t *testing.T) {
 	t.Parallel()
 	bubble(t, 8, func(w *world) {
-		w.version = namedVersion - 1
+		w.version = registry.NamedVersion - 1
 		a := w.form()
 		told := func() int {
 			t.Helper()
-			w.until("it says what it knows", func() bool { return a.members.Load().version == w.version })
+			w.until("it says what it knows", func() bool { return a.members.Load().Version == w.version })
 			begun := time.Now()
 			w.set(a, "own", w.version)
-			events, err := a.History(context.Background(), HistoryFilter{Since: begun}, 2)
+			events, err := a.History(context.Background(), registry.HistoryFilter{Since: begun}, 2)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -315,7 +319,7 @@ func TestOwnChanges(t *testing.T) {
 			t.Errorf("with an old node: %d events", n)
 		}
 		w.leave(1)
-		w.version = namedVersion
+		w.version = registry.NamedVersion
 		a = w.open(1)
 		w.ready(a)
 		if n := told(); n != 0 {
@@ -324,12 +328,12 @@ func TestOwnChanges(t *testing.T) {
 		begun := time.Now()
 		w.ready(w.join(a, "NODE2", false))
 		w.vote("NODE1") // the leader writes who votes
-		events, err := a.History(context.Background(), HistoryFilter{Since: begun}, historySlots)
+		events, err := a.History(context.Background(), registry.HistoryFilter{Since: begun}, registry.HistorySlots)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, e := range events {
-			if e.Who.isAnonymous() {
+			if e.Who.IsAnonymous() {
 				t.Errorf("%+v", e)
 			}
 		}
@@ -340,21 +344,21 @@ func TestOwnChanges(t *testing.T) {
 // program stops at as little as can be.
 func TestNeeds(t *testing.T) {
 	t.Parallel()
-	value, alice := &pb.Op{Kind: pb.OpKind_OP_SET_VALUE, Key: 1}, Who{User: "alice"}.encode()
+	value, alice := &pb.Op{Kind: pb.OpKind_OP_SET_VALUE, Key: 1}, registry.Who{User: "alice"}.Encode()
 	for _, c := range []struct {
 		name        string
 		who         *pb.Who
 		op          *pb.Op
 		known, want uint32
 	}{
-		{"a change of the registry that nobody asked for", nil, value, commandVersion, namedVersion},
-		{"while an old node is there", nil, value, namedVersion - 1, 1},
-		{"one that somebody asked for", alice, value, commandVersion, 1},
-		{"what announces versions", nil, &pb.Op{Kind: pb.OpKind_OP_SET_HIDDEN}, commandVersion, 1},
-		{"a lease command", nil, &pb.Op{Kind: pb.OpKind_OP_LEASE}, commandVersion, 1},
-		{"a plan", nil, &pb.Op{Kind: pb.OpKind_OP_SET_VOLATILE}, commandVersion, 2},
+		{"a change of the registry that nobody asked for", nil, value, registry.CommandVersion, registry.NamedVersion},
+		{"while an old node is there", nil, value, registry.NamedVersion - 1, 1},
+		{"one that somebody asked for", alice, value, registry.CommandVersion, 1},
+		{"what announces versions", nil, &pb.Op{Kind: pb.OpKind_OP_SET_HIDDEN}, registry.CommandVersion, 1},
+		{"a lease command", nil, &pb.Op{Kind: pb.OpKind_OP_LEASE}, registry.CommandVersion, 1},
+		{"a plan", nil, &pb.Op{Kind: pb.OpKind_OP_SET_VOLATILE}, registry.CommandVersion, 2},
 	} {
-		if got := requiredVersion(&pb.Command{Who: c.who, Ops: []*pb.Op{c.op}}, c.known); got != c.want {
+		if got := registry.RequiredVersion(&pb.Command{Who: c.who, Ops: []*pb.Op{c.op}}, c.known); got != c.want {
 			t.Errorf("%s: version %d, want %d", c.name, got, c.want)
 		}
 	}
@@ -396,12 +400,12 @@ func increments(t *testing.T, db *DB, times int) {
 	t.Helper()
 	for range times {
 		for range 100 {
-			err := db.Update(context.Background(), Who{}, func(tx *Tx) error {
-				n, err := tx.DWord(Root, "n", 0)
+			err := db.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error {
+				n, err := tx.DWord(registry.Root, "n", 0)
 				if err != nil {
 					return err
 				}
-				return tx.SetDWord(Root, "n", n+1)
+				return tx.SetDWord(registry.Root, "n", n+1)
 			})
 			if err == nil {
 				break
@@ -417,19 +421,19 @@ func increments(t *testing.T, db *DB, times int) {
 // repetitions counts the entries of a log whose command is in an earlier one too.
 func repetitions(t *testing.T, db *DB) int {
 	t.Helper()
-	twice, seen := 0, map[requestID]bool{}
+	twice, seen := 0, map[registry.RequestID]bool{}
 	err := db.node.do(func() error {
 		first, err := db.node.log.FirstIndex()
 		if err != nil {
 			return err
 		}
-		ents, err := db.node.log.Entries(first, db.node.log.last()+1, ^uint64(0))
+		ents, err := db.node.log.Entries(first, db.node.log.Last()+1, ^uint64(0))
 		for _, e := range ents {
 			c := &pb.Command{}
 			if e.GetType() != raftpb.EntryType_EntryNormal || proto.Unmarshal(e.Data, c) != nil || c.Incarnation == 0 {
 				continue
 			}
-			id := requestID{c.Incarnation, c.Number}
+			id := registry.RequestID{Incarnation: c.Incarnation, Number: c.Number}
 			if seen[id] {
 				twice++
 			}

@@ -16,7 +16,11 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"clusd/clusdb/internal/disk"
+	"clusd/clusdb/internal/raftlog"
+	"clusd/clusdb/internal/store"
 	"clusd/clusdb/pb"
+	"clusd/clusdb/registry"
 )
 
 // run runs a command of the system; when it is not there or may not do what is asked, the test says so and is skipped.
@@ -171,13 +175,13 @@ func TestPowerCutAfterFailedSync(t *testing.T) {
 	img := image(t)
 	dir := filepath.Join(mounted(t, "-o", "loop", img), logDir)
 	at, committed := firstTerm(1)
-	if err := createLog(dir, &pb.LogID{Copy: 1}, committed, at); err != nil {
+	if err := raftlog.Create(dir, &pb.LogID{Copy: 1}, committed, at); err != nil {
 		t.Fatal(err)
 	}
 	l := scanned(t, dir)
 	data := bytes.Repeat([]byte{0xa7}, 20_000)
 	saveEntries(t, l, 1, 2, 2, data)
-	if err := l.wal.Close(); err != nil {
+	if err := l.WAL.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if n := wipe(t, img, data[:4096]); n < 3 {
@@ -187,13 +191,13 @@ func TestPowerCutAfterFailedSync(t *testing.T) {
 	saveEntries(t, l, 2, 3, 3, nil)
 	copied := filepath.Join(t.TempDir(), "cut.img")
 	cut(t, img, copied)
-	if err := l.wal.Close(); err != nil {
+	if err := l.WAL.Close(); err != nil {
 		t.Fatal(err)
 	}
 	l = scanned(t, filepath.Join(mounted(t, "-o", "loop", copied), logDir))
-	defer l.wal.Close()
-	if l.last() != 3 {
-		t.Errorf("the log ends at entry %d", l.last())
+	defer l.WAL.Close()
+	if l.Last() != 3 {
+		t.Errorf("the log ends at entry %d", l.Last())
 	}
 }
 
@@ -241,14 +245,14 @@ func TestLogIsWhole(t *testing.T) {
 	t.Parallel()
 	dir, id := filepath.Join(t.TempDir(), logDir), &pb.LogID{Copy: 2}
 	m := &raftpb.SnapshotMetadata{Index: new(uint64(1)), Term: new(uint64(1))}
-	if err := createLog(dir, id, &raftpb.HardState{}, m); err == nil {
+	if err := raftlog.Create(dir, id, &raftpb.HardState{}, m); err == nil {
 		t.Fatal("a mark without members was taken")
 	}
 	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("left behind: %v", err)
 	}
 	m.ConfState = &raftpb.ConfState{Voters: []uint64{1}}
-	if err := createLog(dir, id, &raftpb.HardState{}, m); err != nil {
+	if err := raftlog.Create(dir, id, &raftpb.HardState{}, m); err != nil {
 		t.Error(err)
 	}
 }
@@ -260,7 +264,7 @@ func writeBack(t *testing.T, tree string) {
 	if err != nil || len(logs) == 0 {
 		t.Fatal("no memory table", err)
 	}
-	if err := syncFile(logs[len(logs)-1]); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := disk.SyncFile(logs[len(logs)-1]); err != nil && !errors.Is(err, os.ErrNotExist) {
 		t.Fatal(err)
 	}
 }
@@ -270,24 +274,24 @@ func TestTreeGap(t *testing.T) {
 	t.Parallel()
 	dir := formed(t)
 	db := opened(t, dir)
-	update(t, db, func(tx *Tx) error { return tx.SetString(Root, "before", "1") })
+	update(t, db, func(tx *registry.Tx) error { return tx.SetString(registry.Root, "before", "1") })
 	if err := db.snapshotter.snapshot(); err != nil {
 		t.Fatal(err)
 	}
-	from := db.node.log.snapshotIndex()
+	from := db.node.log.SnapshotIndex()
 	for i := range 5 {
-		update(t, db, func(tx *Tx) error { return tx.SetString(Root, fmt.Sprint("after", i), "1") })
+		update(t, db, func(tx *registry.Tx) error { return tx.SetString(registry.Root, fmt.Sprint("after", i), "1") })
 	}
 	// The mark of the second of them goes, as if it had been in the lost part.
 	s := db.tree.Load()
-	if _, err := lastMark(s.bdb, from); err != nil {
+	if _, err := store.LastMark(s.Badger, from); err != nil {
 		t.Fatal(err)
 	}
-	skipped := s.applied() + 2
+	skipped := s.Applied() + 2
 	m := db.mark(t)
 	m.Index, m.Prev = skipped, skipped-1
-	putMark(t, s.bdb, m)
-	if _, err := lastMark(s.bdb, from); err == nil || !strings.Contains(err.Error(), "lost the changes") {
+	putMark(t, s.Badger, m)
+	if _, err := store.LastMark(s.Badger, from); err == nil || !strings.Contains(err.Error(), "lost the changes") {
 		t.Fatalf("a gap is not noticed: %v", err)
 	}
 	if err := db.Close(); err != nil {
@@ -297,9 +301,9 @@ func TestTreeGap(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(dir, treeDir+".bad")); err != nil {
 		t.Fatal(err)
 	}
-	view(t, db, func(tx *Tx) error {
+	view(t, db, func(tx *registry.Tx) error {
 		for _, name := range []string{"before", "after0", "after4"} {
-			if v, err := tx.String(Root, name); err != nil || v != "1" {
+			if v, err := tx.String(registry.Root, name); err != nil || v != "1" {
 				return fmt.Errorf("%s is %q: %w", name, v, err)
 			}
 		}

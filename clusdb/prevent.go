@@ -1,6 +1,8 @@
 package clusdb
 
-import "go.etcd.io/raft/v3/raftpb"
+import (
+	"go.etcd.io/raft/v3/raftpb"
+)
 
 // When quorum was forced on another node, the copies of the old epoch still have a majority among themselves; the last voter is one alone. Who
 // of them comes back and does not reach the new epoch would elect a leader, and run everything a second time. A node that was opened with

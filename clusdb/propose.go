@@ -9,16 +9,17 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"clusd/clusdb/pb"
+	"clusd/clusdb/registry"
 )
 
 // call is a command whose outcome somebody waits for.
 type call struct {
-	id         requestID
+	id         registry.RequestID
 	data       []byte
 	forwarded  bool // of another node: nobody here waits
 	useReserve bool // may use the reserve of space; its caller does not wait for the other nodes
 	result     chan answer
-	outcome    outcome // of a call in calls.done
+	outcome    registry.Outcome // of a call in calls.done
 
 	// of the raft goroutine
 	sent bool   // perhaps in a log already
@@ -27,7 +28,7 @@ type call struct {
 }
 
 type answer struct {
-	outcome
+	registry.Outcome
 	err error
 }
 
@@ -71,13 +72,13 @@ func (cs *calls) start(c *pb.Command) (*call, error) {
 	if err != nil {
 		return nil, err
 	}
-	k := &call{id: requestID{c.Incarnation, c.Number}, data: data, result: make(chan answer, 1)}
+	k := &call{id: registry.RequestID{Incarnation: c.Incarnation, Number: c.Number}, data: data, result: make(chan answer, 1)}
 	cs.open[c.Number] = k
 	return k, nil
 }
 
 // finish answers a call of this process, if it is one.
-func (cs *calls) finish(o outcome, err error) {
+func (cs *calls) finish(o registry.Outcome, err error) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if k := cs.find(o); k != nil {
@@ -86,8 +87,8 @@ func (cs *calls) finish(o outcome, err error) {
 }
 
 // find gives the open call of an outcome, if it is one of this process.
-func (cs *calls) find(o outcome) *call {
-	if k := cs.open[o.id.number]; k != nil && k.id == o.id {
+func (cs *calls) find(o registry.Outcome) *call {
+	if k := cs.open[o.ID.Number]; k != nil && k.id == o.ID {
 		return k
 	}
 	return nil
@@ -99,7 +100,7 @@ func (cs *calls) close(k *call, a answer) {
 }
 
 func (cs *calls) forget(k *call) {
-	delete(cs.open, k.id.number)
+	delete(cs.open, k.id.Number)
 	for cs.floor < cs.next && cs.open[cs.floor] == nil {
 		cs.floor++
 	}
@@ -107,15 +108,15 @@ func (cs *calls) forget(k *call) {
 
 // applied answers calls of this process with what became of them here. Those that changed something are answered by complete, if their callers
 // wait for the other nodes anyway.
-func (cs *calls) applied(outcomes []outcome, stable *progress) {
+func (cs *calls) applied(outcomes []registry.Outcome, stable *progress) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	upTo := stable.load() // under the lock: complete comes later then, or was counted
 	for _, o := range outcomes {
 		switch k := cs.find(o); {
 		case k == nil:
-		case k.useReserve || o.result.Code != pb.Code_CODE_OK || o.index <= upTo:
-			cs.close(k, answer{outcome: o})
+		case k.useReserve || o.Result.Code != pb.Code_CODE_OK || o.Index <= upTo:
+			cs.close(k, answer{Outcome: o})
 		default:
 			k.outcome = o
 			cs.forget(k)
@@ -129,10 +130,10 @@ func (cs *calls) complete(upTo uint64) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	cs.done = slices.DeleteFunc(cs.done, func(k *call) bool {
-		if k.outcome.index > upTo {
+		if k.outcome.Index > upTo {
 			return false
 		}
-		k.result <- answer{outcome: k.outcome}
+		k.result <- answer{Outcome: k.outcome}
 		return true
 	})
 }
@@ -143,24 +144,24 @@ func (cs *calls) failIncarnation(incarnation uint64, err error) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for _, k := range cs.open {
-		if k.id.incarnation == incarnation {
+		if k.id.Incarnation == incarnation {
 			cs.close(k, answer{err: err})
 		}
 	}
 }
 
 // resolveFromSnapshot answers calls from the sessions of a snapshot, which may have passed over their entries.
-func (cs *calls) resolveFromSnapshot(sessions map[uint64]*session) {
+func (cs *calls) resolveFromSnapshot(sessions map[uint64]*registry.Session) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for _, k := range cs.open {
-		s := sessions[k.id.incarnation]
+		s := sessions[k.id.Incarnation]
 		if s == nil {
 			cs.close(k, answer{err: ErrOutcomeUnknown})
 			continue
 		}
-		if d := s.outcomes[k.id.number]; d != nil {
-			cs.close(k, answer{outcome: outcome{k.id, d.Index, d.Result}})
+		if d := s.Outcomes[k.id.Number]; d != nil {
+			cs.close(k, answer{Outcome: registry.Outcome{ID: k.id, Index: d.Index, Result: d.Result}})
 		}
 	}
 }
@@ -197,7 +198,7 @@ func (cs *calls) abort() {
 	defer cs.mu.Unlock()
 	cs.closed = true
 	for _, k := range cs.done {
-		k.result <- answer{outcome: k.outcome} // who waits for the other nodes finds the database closed
+		k.result <- answer{Outcome: k.outcome} // who waits for the other nodes finds the database closed
 	}
 	cs.done = nil
 	for id, k := range cs.open {
@@ -208,50 +209,50 @@ func (cs *calls) abort() {
 
 // prepare makes the call for a command, which is not needed any more then. propose follows.
 func (db *DB) prepare(c *pb.Command) (*call, error) {
-	known := db.members.Load().version
-	if c.Version = requiredVersion(c, known); c.Version > known {
+	known := db.members.Load().Version
+	if c.Version = registry.RequiredVersion(c, known); c.Version > known {
 		return nil, ErrOldNodes
 	}
 	k, err := db.calls.start(c)
-	if err == nil && len(k.data) > MaxCommandBytes+(64<<10) {
-		db.calls.finish(outcome{id: k.id}, nil)
-		return nil, ErrTooLarge
+	if err == nil && len(k.data) > registry.MaxCommandBytes+(64<<10) {
+		db.calls.finish(registry.Outcome{ID: k.id}, nil)
+		return nil, registry.ErrTooLarge
 	}
 	return k, err
 }
 
 // propose carries a command to the log and waits for its outcome.
-func (db *DB) propose(ctx context.Context, k *call) (outcome, error) {
+func (db *DB) propose(ctx context.Context, k *call) (registry.Outcome, error) {
 	select {
 	case db.node.prop <- k:
 	case a := <-k.result: // aborted
-		return a.outcome, a.err
+		return a.Outcome, a.err
 	case <-ctx.Done():
-		db.calls.finish(outcome{id: k.id}, nil)
-		return outcome{}, ctx.Err()
+		db.calls.finish(registry.Outcome{ID: k.id}, nil)
+		return registry.Outcome{}, ctx.Err()
 	}
 	select {
 	case a := <-k.result:
-		return a.outcome, a.err
+		return a.Outcome, a.err
 	case <-ctx.Done():
-		return outcome{}, fmt.Errorf("%w: %w", ErrOutcomeUnknown, ctx.Err())
+		return registry.Outcome{}, fmt.Errorf("%w: %w", ErrOutcomeUnknown, ctx.Err())
 	}
 }
 
 // onForwarded takes a command from another node, as the leader. Its outcome travels in the log.
 func (db *DB) onForwarded(command []byte) {
-	c, err := decodeCommand(command)
+	c, err := registry.DecodeCommand(command)
 	if err != nil {
 		db.log.Warn().Err(err).Msg("command of another node not taken")
 		return
 	}
 	select {
-	case db.node.prop <- &call{data: command, forwarded: true, useReserve: decodeWho(c.Who).isAnonymous()}:
+	case db.node.prop <- &call{data: command, forwarded: true, useReserve: registry.DecodeWho(c.Who).IsAnonymous()}:
 	case <-db.done:
 	}
 }
 
 // newID gives a key id that was never used: the ordinal of the incarnation and a counter.
-func (db *DB) newID() KeyID {
-	return KeyID(db.ordinal.Load()<<40 | db.lastKey.Add(1))
+func (db *DB) newID() registry.KeyID {
+	return registry.KeyID(db.ordinal.Load()<<40 | db.lastKey.Add(1))
 }

@@ -13,8 +13,10 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"clusd/clusdb/internal/raftlog"
 	"clusd/clusdb/lease"
 	"clusd/clusdb/pb"
+	"clusd/clusdb/registry"
 )
 
 // raftNode runs raft. Its one goroutine (run) owns the RawNode: it takes proposals, messages and ticks,
@@ -23,7 +25,7 @@ import (
 type raftNode struct {
 	db   *DB
 	rn   *raft.RawNode
-	log  *raftLog
+	log  *raftlog.Log
 	prop chan *call
 	recv chan *raftpb.Message
 	ctl  chan func() error // work for the goroutine that owns rn
@@ -64,9 +66,9 @@ const (
 	maxBatchBytes  = 4 << 20 // octets of them
 )
 
-func newNode(db *DB, log *raftLog, applied uint64) (*raftNode, error) {
+func newNode(db *DB, log *raftlog.Log, applied uint64) (*raftNode, error) {
 	rn, err := raft.NewRawNode(&raft.Config{
-		ID:                        log.id.Copy,
+		ID:                        log.ID.Copy,
 		ElectionTick:              electionTicks,
 		HeartbeatTick:             heartbeatTicks,
 		Storage:                   log,
@@ -88,12 +90,12 @@ func newNode(db *DB, log *raftLog, applied uint64) (*raftNode, error) {
 	n := &raftNode{
 		db: db, rn: rn, log: log,
 		prop: make(chan *call, maxBatch), recv: make(chan *raftpb.Message, 1024), ctl: make(chan func() error),
-		conf: log.conf, term: log.hard.GetTerm(), wake: make(chan struct{}, 1), prevented: db.o.PreventQuorum,
-		writes: newLogQueue(log.hard),
+		conf: log.Conf, term: log.Hard.GetTerm(), wake: make(chan struct{}, 1), prevented: db.o.PreventQuorum,
+		writes: newLogQueue(log.Hard),
 	}
 	n.queue.wake = make(chan struct{}, 1)
-	log.requestSnapshot = func() { db.snapshotter.wantSnapshot() }
-	if voters := log.conf.GetVoters(); len(voters) == 1 && voters[0] == log.id.Copy && !n.prevented && (db.alone.Load() || db.o.Former != nil) {
+	log.RequestSnapshot = func() { db.snapshotter.wantSnapshot() }
+	if voters := log.Conf.GetVoters(); len(voters) == 1 && voters[0] == log.ID.Copy && !n.prevented && (db.alone.Load() || db.o.Former != nil) {
 		err = rn.Campaign() // nobody else can win: no need to wait for a timeout, unless this copy is an old one and another node leads
 	}
 	return n, err
@@ -245,7 +247,7 @@ func (n *raftNode) step(m *raftpb.Message) {
 		if m.GetFrom() == n.leader.Load() {
 			n.leaderHeardAt = n.ticks
 		}
-		if m.GetType() == raftpb.MessageType_MsgHeartbeat && m.GetCommit() > n.log.last() { // it tells no more than this copy has acknowledged
+		if m.GetType() == raftpb.MessageType_MsgHeartbeat && m.GetCommit() > n.log.Last() { // it tells no more than this copy has acknowledged
 			n.db.stop(ErrSetBack)
 			return
 		}
@@ -293,7 +295,7 @@ func (n *raftNode) propose(calls []*call) {
 		if c.forwarded || c.useReserve || c.sent || !full() {
 			return false
 		}
-		n.db.calls.finish(outcome{id: c.id}, ErrNoSpace)
+		n.db.calls.finish(registry.Outcome{ID: c.id}, ErrNoSpace)
 		return true
 	}))
 }
@@ -311,7 +313,7 @@ func (n *raftNode) submit(batch []*call) {
 		n.forward(batch)
 		return
 	}
-	m := &raftpb.Message{Type: raftpb.MessageType_MsgProp.Enum(), From: new(n.log.id.Copy)}
+	m := &raftpb.Message{Type: raftpb.MessageType_MsgProp.Enum(), From: new(n.log.ID.Copy)}
 	for _, c := range batch {
 		m.Entries = append(m.Entries, &raftpb.Entry{Data: c.data})
 	}
@@ -375,7 +377,7 @@ func (n *raftNode) ready() error {
 		n.elected = false
 		n.retry(true)
 	}
-	return n.log.shrink(n.trimmableIndex, n.db.logMemory)
+	return n.log.Shrink(n.trimmableIndex, n.db.logMemory)
 }
 
 // commit hands the entries of a MsgStorageApply, if there is one, to the apply goroutine. They are
@@ -415,11 +417,11 @@ func (n *raftNode) onRoleChange(s raft.BasicStatus) {
 }
 
 // committed prepares entries for the apply goroutine; changes of the membership take effect here.
-func (n *raftNode) committed(es []*raftpb.Entry) ([]entry, error) {
-	out := make([]entry, len(es))
+func (n *raftNode) committed(es []*raftpb.Entry) ([]registry.Entry, error) {
+	out := make([]registry.Entry, len(es))
 	for i, e := range es {
 		out[i].Entry = e
-		took := n.inRaft(n.log.id.Copy)
+		took := n.inRaft(n.log.ID.Copy)
 		var cc raftpb.ConfChangeI
 		switch e.GetType() {
 		case raftpb.EntryType_EntryNormal:
@@ -437,21 +439,21 @@ func (n *raftNode) committed(es []*raftpb.Entry) ([]entry, error) {
 			}
 			cc = c
 		default:
-			return nil, fmt.Errorf("apply entry %d: %w: type %d", e.GetIndex(), errUnknown, e.GetType())
+			return nil, fmt.Errorf("apply entry %d: %w: type %d", e.GetIndex(), registry.ErrUnknown, e.GetType())
 		}
 		n.setMembership(n.rn.ApplyConfChange(cc), e.GetIndex())
-		out[i].conf = n.conf
-		if !n.inRaft(n.log.id.Copy) && took {
+		out[i].Conf = n.conf
+		if !n.inRaft(n.log.ID.Copy) && took {
 			return nil, ErrEvicted
 		}
 	}
 	return out, nil
 }
 
-// setMembership takes the membership as of an index.
+// SetMembership takes the membership as of an index.
 func (n *raftNode) setMembership(conf *raftpb.ConfState, index uint64) {
 	n.conf, n.changing = conf, index
-	n.log.setMembership(conf)
+	n.log.SetMembership(conf)
 	n.db.setConf(conf, n.rn.BasicStatus().GetCommit())
 }
 
@@ -459,11 +461,11 @@ func (n *raftNode) setMembership(conf *raftpb.ConfState, index uint64) {
 // disk under Badger does not stop heartbeats; its entries are held by the log in memory anyway.
 type applyQueue struct {
 	mu   sync.Mutex // protects the following
-	ents []entry
+	ents []registry.Entry
 	wake chan struct{} // holds a token when ents may not be empty
 }
 
-func (q *applyQueue) push(ents []entry) {
+func (q *applyQueue) push(ents []registry.Entry) {
 	q.mu.Lock()
 	q.ents = append(q.ents, ents...)
 	q.mu.Unlock()
@@ -473,10 +475,18 @@ func (q *applyQueue) push(ents []entry) {
 	}
 }
 
-func (q *applyQueue) take() []entry {
+func (q *applyQueue) take() []registry.Entry {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	ents := q.ents
 	q.ents = nil
 	return ents
+}
+
+// tick is the time between two ticks of raft. It follows the lease constants.
+func (db *DB) tick() time.Duration {
+	if db.o.Tick != 0 {
+		return db.o.Tick
+	}
+	return db.pos.Load().State.Constants.Election / electionTicks
 }

@@ -12,7 +12,10 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"clusd/clusdb/internal/raftlog"
+	"clusd/clusdb/internal/store"
 	"clusd/clusdb/pb"
+	"clusd/clusdb/registry"
 )
 
 // A store that has failed is rebuilt by the apply goroutine while raft and the leases go on, so the
@@ -29,8 +32,8 @@ const (
 )
 
 // publishStore shows a store to readers.
-func (db *DB) publishStore(s *store) {
-	s.onFailure = db.integrity.storeDamaged
+func (db *DB) publishStore(s *store.Store) {
+	s.OnFailure = db.integrity.storeDamaged
 	db.integrity.repaired(StoreRebuilding)
 	db.tree.Store(s)
 }
@@ -55,9 +58,9 @@ func setTreeAside(home string) error {
 
 // rebuildStore replaces the failed store of an applier. ents are the entries that are still to be
 // applied. It returns the applier and the entries to go on with.
-func (g *storeMonitor) rebuildStore(a *applier, ents []entry) (*applier, []entry, error) {
+func (g *storeMonitor) rebuildStore(a *registry.Applier, ents []registry.Entry) (*registry.Applier, []registry.Entry, error) {
 	begun := time.Now()
-	g.begin(StoreRebuilding, firstLine(a.store.failure()), g.db.o.Now()) // storeDamaged may be late
+	g.begin(StoreRebuilding, firstLine(a.Store.Failure()), g.db.o.Now()) // storeDamaged may be late
 	if err := errors.Join(g.db.closeStore(), setTreeAside(g.db.o.Dir)); err != nil {
 		return nil, nil, fmt.Errorf("%w: close the damaged store: %w", ErrDamaged, err)
 	}
@@ -70,7 +73,7 @@ func (g *storeMonitor) rebuildStore(a *applier, ents []entry) (*applier, []entry
 		}
 	}
 	g.db.log.Warn().Err(err).Msg("the store has to be rebuilt from another replica")
-	m, ents, waitErr := g.awaitSnapshot(a.mark.Index+1, ents)
+	m, ents, waitErr := g.awaitSnapshot(a.Mark.Index+1, ents)
 	if waitErr != nil {
 		return nil, nil, fmt.Errorf("%w: rebuild the store: %w; %w", ErrDamaged, err, waitErr)
 	}
@@ -83,47 +86,47 @@ func (g *storeMonitor) rebuildStore(a *applier, ents []entry) (*applier, []entry
 
 // rebuildLocally builds the applier's revision again from the snapshot file and the log. The
 // result must have the same digest, so watchers and waiting calls miss nothing.
-func (g *storeMonitor) rebuildLocally(a *applier) error {
-	from, want := g.db.node.log.snapshotIndex(), a.mark
+func (g *storeMonitor) rebuildLocally(a *registry.Applier) error {
+	from, want := g.db.node.log.SnapshotIndex(), a.Mark
 	if from > want.Index {
 		return errors.New("a received snapshot has replaced the log")
 	}
-	ents, err := committedEntries(g.db.node.log.dir, from, want)
+	ents, err := committedEntries(g.db.node.log.Dir, from, want)
 	if err != nil {
 		return err
 	}
-	s, err := g.db.buildStore(from, func(s *store) error {
-		replay, replayErr := newApplier(s.current.Load(), func(string) {})
+	s, err := g.db.buildStore(from, func(s *store.Store) error {
+		replay, replayErr := registry.NewApplier(s.Current.Load(), func(string) {})
 		if replayErr == nil {
-			replayErr = replay.apply(ents, func(*batch) error { return g.db.ctx.Err() })
+			replayErr = replay.Apply(ents, func(*registry.Batch) error { return g.db.ctx.Err() })
 		}
-		if replayErr == nil && replay.mark.Digest != want.Digest {
-			replayErr = errDigest(want, replay.mark.Digest)
+		if replayErr == nil && replay.Mark.Digest != want.Digest {
+			replayErr = store.ErrDigest(want, replay.Mark.Digest)
 		}
 		return replayErr
 	})
 	if err != nil {
 		return err
 	}
-	a.revision, a.recentStale = s.current.Load(), true
+	a.Revision, a.RecentStale = s.Current.Load(), true
 	g.db.publishStore(s)
 	return nil
 }
 
 // committedEntries reads the entries after index from, up to a mark, from the log files.
-func committedEntries(dir string, from uint64, to *pb.Mark) ([]entry, error) {
+func committedEntries(dir string, from uint64, to *pb.Mark) ([]registry.Entry, error) {
 	conf := &raftpb.ConfState{} // only the last mark is kept, so all changes may have its membership
 	if err := proto.Unmarshal(to.ConfState, conf); err != nil {
 		return nil, err
 	}
-	var ents []entry
-	err := readLog(dir, to.Index, func(e *raftpb.Entry) {
+	var ents []registry.Entry
+	err := raftlog.Read(dir, to.Index, func(e *raftpb.Entry) {
 		if e.GetIndex() <= from || e.GetIndex() > min(to.Index, from+uint64(len(ents))+1) {
 			return
 		}
-		next := entry{Entry: e}
+		next := registry.Entry{Entry: e}
 		if e.GetType() != raftpb.EntryType_EntryNormal {
-			next.conf = conf
+			next.Conf = conf
 		}
 		ents = append(ents[:e.GetIndex()-from-1], next) // it may replace entries of an earlier leader
 	})
@@ -132,19 +135,19 @@ func committedEntries(dir string, from uint64, to *pb.Mark) ([]entry, error) {
 
 // awaitSnapshot obtains a snapshot of at least the given index from another replica, and makes it
 // the beginning of the log. It returns the snapshot and the entries that are still to be applied.
-func (g *storeMonitor) awaitSnapshot(index uint64, ents []entry) (*raftpb.SnapshotMetadata, []entry, error) {
+func (g *storeMonitor) awaitSnapshot(index uint64, ents []registry.Entry) (*raftpb.SnapshotMetadata, []registry.Entry, error) {
 	deadline := time.After(rebuildTimeout)
 	retry := time.After(0)
 	for tries := 0; ; {
 		ents = append(ents, g.db.node.queue.take()...)
 		for i, e := range slices.Backward(ents) {
-			if e.install != nil { // raft has brought one by itself
-				return e.install, ents[i+1:], nil
+			if e.Install != nil { // raft has brought one by itself
+				return e.Install, ents[i+1:], nil
 			}
 		}
 		// The log may begin at a snapshot only when this replica knows that its index is committed.
 		if m := g.delivered(); m != nil && len(ents) > 0 && ents[len(ents)-1].GetIndex() >= m.GetIndex() {
-			return m, ents, g.db.node.withLog(func() error { return g.db.node.log.recordSnapshot(m) })
+			return m, ents, g.db.node.withLog(func() error { return g.db.node.log.RecordSnapshot(m) })
 		}
 		select {
 		case <-g.db.done:
@@ -154,7 +157,7 @@ func (g *storeMonitor) awaitSnapshot(index uint64, ents []entry) (*raftpb.Snapsh
 		case <-g.db.node.queue.wake:
 		case <-retry:
 			sources := g.repairSources()
-			if len(sources) == 0 && g.db.node.log.snapshotIndex() < index {
+			if len(sources) == 0 && g.db.node.log.SnapshotIndex() < index {
 				return nil, nil, errors.New("no other replica can send a snapshot")
 			}
 			if len(sources) > 0 {
@@ -169,12 +172,12 @@ func (g *storeMonitor) awaitSnapshot(index uint64, ents []entry) (*raftpb.Snapsh
 
 // repairSources returns the replicas that may be asked for a snapshot, the leader first.
 func (g *storeMonitor) repairSources() (ids []uint64) {
-	if !g.db.AllKnow(RideThroughVersion) {
+	if !g.db.AllKnow(registry.RideThroughVersion) {
 		return nil
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for _, p := range g.db.members.Load().list {
+	for _, p := range g.db.members.Load().List {
 		switch {
 		case p.Copy == g.db.copyID() || g.trusted != nil && !slices.Contains(g.trusted, p.Copy):
 		case p.Copy == g.db.node.leader.Load():
@@ -190,7 +193,7 @@ func (g *storeMonitor) repairSources() (ids []uint64) {
 // index. A repair snapshot is newer than the store that it replaces: that tells watchers to reload.
 func (g *storeMonitor) advanceLog(index uint64) {
 	g.db.node.post(func() {
-		if g.db.node.log.last() < index {
+		if g.db.node.log.Last() < index {
 			g.db.node.append()
 		}
 	})
@@ -252,14 +255,14 @@ func (g *storeMonitor) sendRepair(to, index uint64) error {
 	if err != nil {
 		return err
 	}
-	defer readers.end()
-	rev, conf := s.current.Load(), &raftpb.ConfState{}
-	if err = proto.Unmarshal(rev.mark.ConfState, conf); err != nil {
+	defer readers.End()
+	rev, conf := s.Current.Load(), &raftpb.ConfState{}
+	if err = proto.Unmarshal(rev.Mark.ConfState, conf); err != nil {
 		return err
 	}
 	message, err := proto.Marshal(&raftpb.Message{
 		Type: raftpb.MessageType_MsgSnap.Enum(), From: new(g.db.copyID()), To: new(to), Context: []byte(repairContext),
-		Snapshot: &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{Index: new(rev.mark.Index), Term: new(rev.mark.Term), ConfState: conf}},
+		Snapshot: &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{Index: new(rev.Mark.Index), Term: new(rev.Mark.Term), ConfState: conf}},
 	})
 	if err != nil {
 		return err
@@ -268,7 +271,7 @@ func (g *storeMonitor) sendRepair(to, index uint64) error {
 	written := make(chan struct{})
 	go func() {
 		defer close(written)
-		out.CloseWithError(writeSnapshot(g.db.ctx, out, rev))
+		out.CloseWithError(store.WriteSnapshot(g.db.ctx, out, rev))
 	}()
 	err = errors.Join(g.db.o.Wire.SendSnapshot(g.db.ctx, to, message, in), in.Close())
 	<-written

@@ -11,7 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"clusd/clusdb/internal/raftlog"
+	"clusd/clusdb/internal/store"
 	"clusd/clusdb/pb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 const flipValues = 11
@@ -19,8 +23,8 @@ const flipValues = 11
 // setFlipValues sets all values of the key Flip.
 func setFlipValues(t *testing.T, db *DB, to uint32) {
 	t.Helper()
-	update(t, db, func(tx *Tx) error {
-		key, _, err := tx.CreateKey(Root, "Flip", nil)
+	update(t, db, func(tx *registry.Tx) error {
+		key, _, err := tx.CreateKey(registry.Root, "Flip", nil)
 		for i := range flipValues {
 			err = errors.Join(err, tx.SetDWord(key, fmt.Sprint("v", i), to))
 		}
@@ -32,8 +36,8 @@ func setFlipValues(t *testing.T, db *DB, to uint32) {
 func listFlipValues(t *testing.T, db *DB, want uint32) error {
 	t.Helper()
 	var have []uint32
-	err := db.View(context.Background(), func(tx *Tx) error {
-		key, _ := tx.OpenKey(Root, "Flip") // a careless caller: View has to fail for it
+	err := db.View(context.Background(), func(tx *registry.Tx) error {
+		key, _ := tx.OpenKey(registry.Root, "Flip") // a careless caller: View has to fail for it
 		for v := range tx.Values(key) {
 			n, _ := tx.DWord(key, v.Name, 0)
 			have = append(have, n)
@@ -113,8 +117,8 @@ func (w *world) repairedOnce(db *DB, incarnation uint64, cause string) {
 	w.t.Helper()
 	var incident string
 	w.until("the repair is recorded", func() bool {
-		return db.Local(func(tx *Tx) error {
-			key, err := tx.OpenKey(Root, fmt.Sprintf(`%s\%d\%s`, KeyNodes, db.NodeID(), KeyParameters))
+		return db.Local(func(tx *registry.Tx) error {
+			key, err := tx.OpenKey(registry.Root, fmt.Sprintf(`%s\%d\%s`, schema.KeyNodes, db.NodeID(), schema.KeyParameters))
 			if err == nil {
 				incident, err = tx.String(key, ValStoreIncident)
 			}
@@ -133,7 +137,7 @@ func (w *world) repairedOnce(db *DB, incarnation uint64, cause string) {
 		if _, n := other.StoreHealth(); other != db && n != 0 {
 			w.t.Errorf("replica %d was repaired too", id)
 		}
-		if db.AllKnow(RideThroughVersion) && other.integrity.storeHealth(db.copyID()).Cause != h.Cause {
+		if db.AllKnow(registry.RideThroughVersion) && other.integrity.storeHealth(db.copyID()).Cause != h.Cause {
 			w.t.Errorf("replica %d reports %+v", id, other.integrity.storeHealth(db.copyID()))
 		}
 	}
@@ -152,7 +156,7 @@ func TestDamagedTable(t *testing.T) {
 		},
 		"apply":      func(w *world, _ *DB) { setFlipValues(w.t, w.node(1), 2) },
 		"snapshot":   func(_ *world, db *DB) { db.snapshotter.wantSnapshot() },
-		"compaction": func(_ *world, db *DB) { db.tree.Load().compact() },
+		"compaction": func(_ *world, db *DB) { db.tree.Load().Compact() },
 		"scrub":      func(*world, *DB) {},
 	}
 	for name, find := range finders {
@@ -202,7 +206,7 @@ func TestDamagedTableWithoutHelp(t *testing.T) {
 	t.Parallel()
 	for name, form := range map[string]func(w *world){
 		"alone":     func(w *world) { w.form() },
-		"old nodes": func(w *world) { w.version = RideThroughVersion - 1; w.three() },
+		"old nodes": func(w *world) { w.version = registry.RideThroughVersion - 1; w.three() },
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, 1, func(w *world) {
@@ -313,16 +317,16 @@ func TestScrub(t *testing.T) {
 func (w *world) diverged(id uint64) *DB {
 	w.t.Helper()
 	db := w.restartWith(id, func() {
-		s, err := openStore(filepath.Join(w.home(id), treeDir), w.lastMarked(id), w.log)
+		s, err := store.Open(filepath.Join(w.home(id), treeDir), w.lastMarked(id), w.log)
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		rev := s.current.Load()
-		txn := rev.begin()
-		txn.set(hiddenKey([]byte("stray")), make([]byte, 9))
-		m := rev.mark
-		_, err = txn.commit(&pb.Mark{Index: m.Index, Term: m.Term, Prev: m.Prev, ConfState: m.ConfState})
-		if err = errors.Join(err, s.shutdown()); err != nil {
+		rev := s.Current.Load()
+		txn := rev.Begin()
+		txn.Set([]byte("ystray"), make([]byte, 9))
+		m := rev.Mark
+		_, err = txn.Commit(&pb.Mark{Index: m.Index, Term: m.Term, Prev: m.Prev, ConfState: m.ConfState})
+		if err = errors.Join(err, s.Shutdown()); err != nil {
 			w.t.Fatal(err)
 		}
 	})
@@ -335,7 +339,7 @@ func (w *world) diverged(id uint64) *DB {
 // lastMarked returns the index that the log of a stopped replica begins after.
 func (w *world) lastMarked(id uint64) uint64 {
 	w.t.Helper()
-	marks, _, err := scanLog(filepath.Join(w.home(id), logDir))
+	marks, _, err := raftlog.Scan(filepath.Join(w.home(id), logDir))
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -398,8 +402,8 @@ func TestComparisonUnderLoad(t *testing.T) {
 		}
 		a, _, c := w.three()
 		for i := range 40 {
-			err := a.Commit(w.t.Context(), Who{}, func(tx *Tx) error {
-				return errors.Join(tx.SetDWord(Root, "n", uint32(i)), tx.AdvanceClusterTime(time.Duration(min(i, 30))*time.Second))
+			err := a.Commit(w.t.Context(), registry.Who{}, func(tx *registry.Tx) error {
+				return errors.Join(tx.SetDWord(registry.Root, "n", uint32(i)), tx.AdvanceClusterTime(time.Duration(min(i, 30))*time.Second))
 			})
 			if err != nil {
 				t.Fatal(err)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"clusd/clusdb/peer"
+	"clusd/clusdb/registry"
 )
 
 // renewBefore is how long before the end of its certificate a node gets itself a new one; it looks once in renewEvery. That is short for the machine
@@ -43,7 +44,7 @@ func (db *DB) renewCertificate() error {
 		return err
 	}
 	var ca []byte
-	if err = db.Local(func(tx *Tx) (err error) { ca, err = tx.sealed(hiddenAuthority); return err }); err != nil || ca == nil {
+	if err = db.Local(func(tx *registry.Tx) (err error) { ca, err = tx.Sealed(registry.HiddenAuthority); return err }); err != nil || ca == nil {
 		return err // an empty copy has not received it yet
 	}
 	authority, err := peer.ParseAuthority(ca)

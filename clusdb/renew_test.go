@@ -15,6 +15,7 @@ import (
 
 	"clusd/clusdb/pb"
 	"clusd/clusdb/peer"
+	"clusd/clusdb/registry"
 )
 
 // shifted opens the only node of a cluster, whose wall clock a test sets.
@@ -182,10 +183,10 @@ func TestJoinRefusals(t *testing.T) {
 	}
 	db.space.setPeerFull(db.copyID(), false)
 	// All nodes of this cluster know commands of a later version.
-	update(t, db, func(tx *Tx) error {
-		m := proto.Clone(db.members.Load().list[0]).(*pb.Member)
-		m.Version = commandVersion + 1
-		return tx.setMember(m)
+	update(t, db, func(tx *registry.Tx) error {
+		m := proto.Clone(db.members.Load().List[0]).(*pb.Member)
+		m.Version = registry.CommandVersion + 1
+		return tx.SetMember(m)
 	})
 	if err := ask(); !errors.Is(err, peer.ErrIncompatible) || !strings.Contains(err.Error(), "clusd v9 is too old for this cluster") {
 		t.Errorf("old version: %v", err)
@@ -196,13 +197,9 @@ func TestJoinRefusals(t *testing.T) {
 func TestTokensAreSwept(t *testing.T) {
 	db, addr, shift := shifted(t)
 	count := func() (n int) {
-		view(t, db, func(tx *Tx) error {
+		view(t, db, func(tx *registry.Tx) error {
 			n = 0
-			tr, err := tx.read()
-			if err != nil {
-				return err
-			}
-			return tr.eachHidden(hiddenToken, func(string, []byte) error { n++; return nil })
+			return tx.EachHidden(registry.HiddenToken, func(string, []byte) error { n++; return nil })
 		})
 		return n
 	}

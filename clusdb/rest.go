@@ -17,21 +17,21 @@ const (
 
 // trimMemory is called at each tick. Once a day it has a log of many small entries shortened.
 func (n *raftNode) trimMemory() error {
-	if n.ticks%dayTicks == 0 && n.log.entriesSinceSnapshot() > n.db.logEntries {
+	if n.ticks%dayTicks == 0 && n.log.EntriesSinceSnapshot() > n.db.logEntries {
 		n.db.snapshotter.wantSnapshot()
 	}
 	if n.ticks%trimTicks != 0 {
 		return nil
 	}
 	copy(n.recentLastIndexes[:], n.recentLastIndexes[1:])
-	n.recentLastIndexes[len(n.recentLastIndexes)-1] = n.log.last()
+	n.recentLastIndexes[len(n.recentLastIndexes)-1] = n.log.Last()
 	if n.ticks%cleanupTicks != 0 {
-		return n.log.shrink(n.replicatedIndex, n.db.logMemory/64)
+		return n.log.Shrink(n.replicatedIndex, n.db.logMemory/64)
 	}
 	n.db.feed.expire()
-	n.db.listings.clear()
+	n.db.listings.Clear()
 	// Also the last few entries: each may keep pages of the heap from being given back.
-	return errors.Join(n.log.shrink(n.replicatedIndex, 0), n.log.expire(n.trimmableIndex, n.db.logMemory/8))
+	return errors.Join(n.log.Shrink(n.replicatedIndex, 0), n.log.Expire(n.trimmableIndex, n.db.logMemory/8))
 }
 
 // replicatedIndex is up to where all copies have the log, and this one has applied it. A follower does not know, and may have to lead: it takes the end of some
@@ -49,7 +49,7 @@ func (n *raftNode) replicatedIndex() uint64 {
 // one. Without them it would need another snapshot, and again, for as long as the cluster is busy. There is a bound to that.
 func (n *raftNode) trimmableIndex() uint64 {
 	upTo := n.db.applied()
-	if !n.leading || n.log.memorySize() > 4*n.db.logMemory {
+	if !n.leading || n.log.MemorySize() > 4*n.db.logMemory {
 		return upTo
 	}
 	n.rn.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
@@ -57,7 +57,7 @@ func (n *raftNode) trimmableIndex() uint64 {
 		case p.State == tracker.StateSnapshot:
 			upTo = min(upTo, p.PendingSnapshot)
 		case p.State == tracker.StateProbe && n.ticks-n.heard[id] < heardTicks: // what it lacks is in memory, or behind a snapshot that is due
-			upTo = min(upTo, max(p.Next-1, n.log.snapshotIndex()))
+			upTo = min(upTo, max(p.Next-1, n.log.SnapshotIndex()))
 		}
 	})
 	return upTo

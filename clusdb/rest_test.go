@@ -11,6 +11,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"clusd/clusdb/internal/store"
+	"clusd/clusdb/registry"
 )
 
 // TestIdle: a node with nothing to do is sent few frames, for to be woken is what costs an idle machine most.
@@ -43,8 +46,8 @@ func TestRest(t *testing.T) {
 		a, b, _ := w.three()
 		fast, slow := b.Watch(0), b.Watch(0)
 		for i := range 10 {
-			update(t, a, func(tx *Tx) error {
-				return tx.SetValue(Root, "blob", TypeBinary, bytes.Repeat([]byte{byte(i)}, 100<<10))
+			update(t, a, func(tx *registry.Tx) error {
+				return tx.SetValue(registry.Root, "blob", registry.TypeBinary, bytes.Repeat([]byte{byte(i)}, 100<<10))
 			})
 		}
 		var last uint64
@@ -60,7 +63,7 @@ func TestRest(t *testing.T) {
 		<-time.After(2 * cleanupTicks * b.tick())
 		for id, db := range w.all() {
 			kept := make(chan int, 1)
-			db.node.post(func() { kept <- db.node.log.inMem })
+			db.node.post(func() { kept <- db.node.log.InMem })
 			if n := <-kept; n > db.logMemory/8 {
 				t.Errorf("copy %d has %d octets of old entries in memory", id, n)
 			}
@@ -91,30 +94,32 @@ func TestCommonEntries(t *testing.T) {
 			t.Helper()
 			<-time.After(time.Duration(ticks+electionTicks) * a.tick())
 			for i, db := range []*DB{a, b}[:len(want)] {
-				if n := db.node.log.memorySize(); n >= size != want[i] {
+				if n := db.node.log.MemorySize(); n >= size != want[i] {
 					t.Errorf("%s: copy %d has %d octets of entries in memory", when, db.copyID(), n)
 				}
 			}
 		}
 		write := func() {
-			update(t, a, func(tx *Tx) error { return tx.SetValue(Root, "blob", TypeBinary, make([]byte, size)) })
+			update(t, a, func(tx *registry.Tx) error {
+				return tx.SetValue(registry.Root, "blob", registry.TypeBinary, make([]byte, size))
+			})
 		}
 		write()
 		kept("all have it", trimTicks, false, true)
 		kept("later", len(b.node.recentLastIndexes)*trimTicks, false, false)
 
 		w.isolate(c.copyID(), true)
-		start := c.node.log.snapshotIndex()
+		start := c.node.log.SnapshotIndex()
 		write()
 		kept("one lacks it", 10*trimTicks, true)
 		w.isolate(c.copyID(), false)
 		w.equal()
-		if kept("it is back", trimTicks, false); c.node.log.snapshotIndex() != start {
+		if kept("it is back", trimTicks, false); c.node.log.SnapshotIndex() != start {
 			t.Error("it was sent a snapshot")
 		}
 		w.set(a, "n", 1)
-		if kept("at rest", 2*cleanupTicks); a.node.log.memorySize()+b.node.log.memorySize() > 400 {
-			t.Errorf("at rest: %d and %d octets of entries in memory", a.node.log.memorySize(), b.node.log.memorySize())
+		if kept("at rest", 2*cleanupTicks); a.node.log.MemorySize()+b.node.log.MemorySize() > 400 {
+			t.Errorf("at rest: %d and %d octets of entries in memory", a.node.log.MemorySize(), b.node.log.MemorySize())
 		}
 	})
 }
@@ -122,10 +127,12 @@ func TestCommonEntries(t *testing.T) {
 // pile writes what so many tables take, in no time, and says how many there were at most.
 func pile(t *testing.T, db *DB, tables int) (most int) {
 	t.Helper()
-	value := make([]byte, memTableSize/16)
+	value := make([]byte, store.MemTableSize/16)
 	for i := range 16 * tables {
-		update(t, db, func(tx *Tx) error { return tx.SetValue(Root, fmt.Sprint("v", i%8), TypeBinary, value) })
-		most = max(most, db.tree.Load().bdb.Levels()[0].NumTables)
+		update(t, db, func(tx *registry.Tx) error {
+			return tx.SetValue(registry.Root, fmt.Sprint("v", i%8), registry.TypeBinary, value)
+		})
+		most = max(most, db.tree.Load().Badger.Levels()[0].NumTables)
 	}
 	return most
 }
@@ -139,11 +146,11 @@ func TestTidy(t *testing.T) {
 		merged := func() bool {
 			t.Helper()
 			<-time.After(time.Second)
-			s.compacting.Lock() // the last merge is done
-			defer s.compacting.Unlock()
-			return s.bdb.Levels()[0].NumTables == 0
+			s.Compacting.Lock() // the last merge is done
+			defer s.Compacting.Unlock()
+			return s.Badger.Levels()[0].NumTables == 0
 		}
-		if n := pile(t, db, forceCompactTables-4); n < forceCompactTables-8 {
+		if n := pile(t, db, store.ForceCompactTables-4); n < store.ForceCompactTables-8 {
 			t.Errorf("%d tables at most while somebody writes", n)
 		}
 		if !merged() {
@@ -153,14 +160,14 @@ func TestTidy(t *testing.T) {
 			t.Error(err)
 		}
 		log := db.node.log
-		start, last := log.snapshotIndex(), db.snapshotter.lastSnapshot()
-		if pile(t, db, 3); log.snapshotIndex() != start || int64(log.bytesSinceSnapshot()) < snapshotRatio*last {
-			t.Errorf("the log begins at %d and has grown by %d octets while somebody writes, the last snapshot has %d", log.snapshotIndex()-start, log.bytesSinceSnapshot(), last)
+		start, last := log.SnapshotIndex(), db.snapshotter.lastSnapshot()
+		if pile(t, db, 3); log.SnapshotIndex() != start || int64(log.BytesSinceSnapshot()) < snapshotRatio*last {
+			t.Errorf("the log begins at %d and has grown by %d octets while somebody writes, the last snapshot has %d", log.SnapshotIndex()-start, log.BytesSinceSnapshot(), last)
 		}
-		if <-time.After(time.Second); log.snapshotIndex() == start {
+		if <-time.After(time.Second); log.SnapshotIndex() == start {
 			t.Error("the log is not shortened in a lull")
 		}
-		if n := pile(t, db, 3*forceCompactTables); n > 2*forceCompactTables {
+		if n := pile(t, db, 3*store.ForceCompactTables); n > 2*store.ForceCompactTables {
 			t.Errorf("%d tables while somebody always writes", n)
 		}
 	})
@@ -181,15 +188,17 @@ func TestLargeSnapshot(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i := from; i < to; i++ {
-			value := bytes.Repeat([]byte{byte(i)}, memTableSize/16)
-			update(t, db, func(tx *Tx) error { return tx.SetValue(Root, fmt.Sprint("v", i), TypeBinary, value) })
+			value := bytes.Repeat([]byte{byte(i)}, store.MemTableSize/16)
+			update(t, db, func(tx *registry.Tx) error {
+				return tx.SetValue(registry.Root, fmt.Sprint("v", i), registry.TypeBinary, value)
+			})
 		}
-		for index := db.applied(); db.node.log.snapshotIndex() < index; <-time.After(10 * time.Millisecond) {
+		for index := db.applied(); db.node.log.SnapshotIndex() < index; <-time.After(10 * time.Millisecond) {
 			db.snapshotter.wantSnapshot()
 		}
-		view(t, db, func(tx *Tx) error {
+		view(t, db, func(tx *registry.Tx) error {
 			for i := range to {
-				if v, err := tx.Value(Root, fmt.Sprint("v", i)); err != nil || v.Data[0] != byte(i) {
+				if v, err := tx.Value(registry.Root, fmt.Sprint("v", i)); err != nil || v.Data[0] != byte(i) {
 					return fmt.Errorf("value %d: %w", i, err)
 				}
 			}
@@ -208,8 +217,8 @@ func TestLargeSnapshot(t *testing.T) {
 func (w *world) outrun(db *DB) {
 	w.t.Helper()
 	for i := range 6 {
-		update(w.t, db, func(tx *Tx) error {
-			return tx.SetValue(Root, "blob", TypeBinary, bytes.Repeat([]byte{byte(i)}, 100<<10))
+		update(w.t, db, func(tx *registry.Tx) error {
+			return tx.SetValue(registry.Root, "blob", registry.TypeBinary, bytes.Repeat([]byte{byte(i)}, 100<<10))
 		})
 	}
 }
@@ -222,10 +231,10 @@ func TestReceivedSnapshots(t *testing.T) {
 			w.crash(3)
 			<-time.After(2 * time.Second)
 			w.outrun(a)
-			before := c.node.log.snapshotIndex()
+			before := c.node.log.SnapshotIndex()
 			c = w.open(3)
 			w.ready(c)
-			if c.node.log.snapshotIndex() == before {
+			if c.node.log.SnapshotIndex() == before {
 				t.Error("it needed no snapshot")
 			}
 			if files, err := filepath.Glob(filepath.Join(w.home(3), "snap-*")); err != nil || len(files) != 1 {
@@ -252,12 +261,12 @@ func TestSnapshotsOvertake(t *testing.T) {
 		w.outrun(a)
 		<-begun
 		for range 2 {
-			before := c.node.log.snapshotIndex()
+			before := c.node.log.SnapshotIndex()
 			w.isolate(3, true)
 			<-time.After(2 * time.Second)
 			w.outrun(a)
 			w.isolate(3, false)
-			w.until("a snapshot has come", func() bool { return c.node.log.snapshotIndex() > before })
+			w.until("a snapshot has come", func() bool { return c.node.log.SnapshotIndex() > before })
 		}
 		close(release)
 		w.until("the node is back", c.holding.isServing)
@@ -319,12 +328,12 @@ func TestCheckSnapshot(t *testing.T) {
 	db := opened(t, formed(t))
 	damage := func() (index uint64) {
 		t.Helper()
-		update(t, db, func(tx *Tx) error { return tx.SetDWord(Root, "n", 1) })
+		update(t, db, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "n", 1) })
 		if err := db.snapshotter.snapshot(); err != nil {
 			t.Fatal(err)
 		}
-		index = db.node.log.snapshotIndex()
-		flip(t, filepath.Join(db.o.Dir, snapName(index)), -1, 1)
+		index = db.node.log.SnapshotIndex()
+		flip(t, filepath.Join(db.o.Dir, store.SnapshotName(index)), -1, 1)
 		return index
 	}
 	old := damage()
@@ -358,8 +367,8 @@ func TestSlowSnapshot(t *testing.T) {
 					return
 				case <-time.After(100 * time.Millisecond):
 				}
-				update(t, a, func(tx *Tx) error {
-					return tx.SetValue(Root, "blob", TypeBinary, bytes.Repeat([]byte{byte(i)}, 30<<10))
+				update(t, a, func(tx *registry.Tx) error {
+					return tx.SetValue(registry.Root, "blob", registry.TypeBinary, bytes.Repeat([]byte{byte(i)}, 30<<10))
 				})
 			}
 		})

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"clusd/clusdb/registry"
 )
 
 // The key of the authority and the secrets of nodes are nowhere in the files of a database, and open with the key beside it only.
@@ -29,15 +31,15 @@ func TestSecretsAtRest(t *testing.T) {
 	if err = db.WaitReady(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err = db.Update(t.Context(), Who{}, func(tx *Tx) error { return tx.SetSecret("s", []byte(secret)) }); err != nil {
+	if err = db.Update(t.Context(), registry.Who{}, func(tx *registry.Tx) error { return tx.SetSecret("s", []byte(secret)) }); err != nil {
 		t.Fatal(err)
 	}
 	var authority []byte
 	var got []byte
 	read := func() error {
 		got = nil
-		return db.View(t.Context(), func(tx *Tx) (err error) {
-			if authority, err = tx.sealed(hiddenAuthority); err == nil {
+		return db.View(t.Context(), func(tx *registry.Tx) (err error) {
+			if authority, err = tx.Sealed(registry.HiddenAuthority); err == nil {
 				got, err = tx.Secret("s")
 			}
 			return err
@@ -48,10 +50,10 @@ func TestSecretsAtRest(t *testing.T) {
 	}
 	line := bytes.Split(authority, []byte("\n"))[1] // of the key
 	away := filepath.Join(t.TempDir(), "key")       // as on a disk of its own, or in memory
-	if err = os.Rename(SecretsFile(dir), away); err != nil {
+	if err = os.Rename(registry.SecretsFile(dir), away); err != nil {
 		t.Fatal(err)
 	}
-	if err = os.Symlink(away, SecretsFile(dir)); err != nil {
+	if err = os.Symlink(away, registry.SecretsFile(dir)); err != nil {
 		t.Fatal(err)
 	}
 	if err = read(); err != nil || string(got) != secret {
@@ -60,7 +62,7 @@ func TestSecretsAtRest(t *testing.T) {
 	if _, err = loadCredentials(dir); err != nil {
 		t.Errorf("key of the node, with a link: %v", err)
 	}
-	if err = os.Remove(SecretsFile(dir)); err != nil {
+	if err = os.Remove(registry.SecretsFile(dir)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err = loadCredentials(dir); !errors.Is(err, fs.ErrNotExist) {
@@ -75,7 +77,7 @@ func TestSecretsAtRest(t *testing.T) {
 	if err = read(); err == nil {
 		t.Errorf("read %q with the key of another cluster", got)
 	}
-	if _, err = loadCredentials(dir); !errors.Is(err, ErrNoKey) || !strings.Contains(err.Error(), "never the last copy") {
+	if _, err = loadCredentials(dir); !errors.Is(err, registry.ErrNoKey) || !strings.Contains(err.Error(), "never the last copy") {
 		t.Errorf("key of the node, with the key of another cluster: %v", err)
 	}
 	if err = db.Close(); err != nil {
@@ -117,16 +119,16 @@ func TestPlaceSecretsKey(t *testing.T) {
 			}
 		}
 		if tt.link {
-			if err := os.Symlink(away, SecretsFile(dir)); err != nil {
+			if err := os.Symlink(away, registry.SecretsFile(dir)); err != nil {
 				t.Fatal(err)
 			}
 		}
 		unlinked, err := placeSecretsKey(dir, []byte("the key"))
-		key, readErr := os.ReadFile(SecretsFile(dir))
+		key, readErr := os.ReadFile(registry.SecretsFile(dir))
 		if err = errors.Join(err, readErr); err != nil || unlinked != tt.unlinked || string(key) != "the key" {
 			t.Errorf("%s: unlinked %t, the key is %q, %v", tt.name, unlinked, key, err)
 		}
-		if _, err = os.Readlink(SecretsFile(dir)); (err == nil) != (tt.link && !tt.unlinked) {
+		if _, err = os.Readlink(registry.SecretsFile(dir)); (err == nil) != (tt.link && !tt.unlinked) {
 			t.Errorf("%s: link: %v", tt.name, err)
 		}
 	}
@@ -137,20 +139,20 @@ func TestRegistryHasNoSecrets(t *testing.T) {
 	t.Parallel()
 	const secret = "a secret that no client sees"
 	db := opened(t, formed(t))
-	root := Who{User: "root"}
+	root := registry.Who{User: "root"}
 	token, err := db.CreateToken(t.Context(), root, time.Hour, "127.0.0.1:3344")
-	err = errors.Join(err, db.Update(t.Context(), root, func(tx *Tx) error { return tx.SetSecret("s", []byte(secret)) }))
+	err = errors.Join(err, db.Update(t.Context(), root, func(tx *registry.Tx) error { return tx.SetSecret("s", []byte(secret)) }))
 	if err != nil {
 		t.Fatal(err)
 	}
 	var seen, authority []byte
-	var look func(tx *Tx, id KeyID) error
-	look = func(tx *Tx, id KeyID) error {
+	var look func(tx *registry.Tx, id registry.KeyID) error
+	look = func(tx *registry.Tx, id registry.KeyID) error {
 		for v, err := range tx.Values(id) {
 			if err != nil {
 				return err
 			}
-			seen = append(append(append(seen, v.Name...), v.Data...), DecodeSZ(v.Data)...)
+			seen = append(append(append(seen, v.Name...), v.Data...), registry.DecodeSZ(v.Data)...)
 		}
 		for k, err := range tx.SubKeys(id) {
 			if err != nil {
@@ -163,16 +165,16 @@ func TestRegistryHasNoSecrets(t *testing.T) {
 		}
 		return nil
 	}
-	err = db.View(t.Context(), func(tx *Tx) (err error) {
-		if authority, err = tx.sealed(hiddenAuthority); err != nil {
+	err = db.View(t.Context(), func(tx *registry.Tx) (err error) {
+		if authority, err = tx.Sealed(registry.HiddenAuthority); err != nil {
 			return err
 		}
-		return look(tx, Root)
+		return look(tx, registry.Root)
 	})
 	if err != nil || !bytes.Contains(seen, []byte("ClusterInstanceID")) {
 		t.Fatalf("%d octets of registry: %v", len(seen), err)
 	}
-	events, err := db.History(t.Context(), HistoryFilter{}, 1000)
+	events, err := db.History(t.Context(), registry.HistoryFilter{}, 1000)
 	if err != nil || len(events) == 0 {
 		t.Fatalf("%d events: %v", len(events), err)
 	}

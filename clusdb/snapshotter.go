@@ -4,10 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,7 +13,9 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"clusd/clusdb/pb"
+	"clusd/clusdb/internal/disk"
+	"clusd/clusdb/internal/store"
+	"clusd/clusdb/registry"
 )
 
 // How much the log grows before it is shortened. An idle cluster takes months for the octets, with some 300,000 entries, and a start reads
@@ -40,7 +40,7 @@ type snapshotter struct {
 // maybeSnapshot wakes the snapshot goroutine when the log has grown enough, or raft asked for a snapshot. It says whether that is to be done in the next
 // lull: until the log is twice as long it can wait.
 func (sn *snapshotter) maybeSnapshot(calm bool) (later bool) {
-	grown := int64(sn.db.node.log.bytesSinceSnapshot())
+	grown := int64(sn.db.node.log.BytesSinceSnapshot())
 	enough := int64(sn.db.logLimit)
 	if grown > enough {
 		enough = max(enough, min(snapshotMaxBytes, snapshotRatio*sn.lastSnapshot()))
@@ -110,10 +110,10 @@ func (sn *snapshotter) snapshot() error {
 	if err != nil {
 		return err
 	}
-	defer g.end()
-	rev := s.current.Load()
-	m := rev.mark
-	if sn.db.node.log.snapshotIndex() >= m.Index {
+	defer g.End()
+	rev := s.Current.Load()
+	m := rev.Mark
+	if sn.db.node.log.SnapshotIndex() >= m.Index {
 		return nil
 	}
 	conf := &raftpb.ConfState{}
@@ -121,7 +121,7 @@ func (sn *snapshotter) snapshot() error {
 		return err
 	}
 	if err = sn.checkSnapshotSpace(); err == nil {
-		err = saveSnapshot(sn.db.ctx, sn.db.o.Dir, rev)
+		err = store.SaveSnapshot(sn.db.ctx, sn.db.o.Dir, rev)
 	}
 	if errors.Is(err, ErrDamaged) {
 		return err
@@ -130,29 +130,27 @@ func (sn *snapshotter) snapshot() error {
 		return fmt.Errorf("%w: %w", errNoSnapshot, err)
 	}
 	sn.db.hook("after snapshot file")
-	if err := syncTree(filepath.Join(sn.db.o.Dir, treeDir)); err != nil {
+	if err := store.SyncTree(filepath.Join(sn.db.o.Dir, treeDir)); err != nil {
 		return err
 	}
 	sn.db.hook("after badger sync")
 	meta := &raftpb.SnapshotMetadata{Index: new(m.Index), Term: new(m.Term), ConfState: conf}
-	if err := sn.db.node.withLog(func() error { return sn.db.node.log.recordSnapshot(meta) }); err != nil {
+	if err := sn.db.node.withLog(func() error { return sn.db.node.log.RecordSnapshot(meta) }); err != nil {
 		return err
 	}
 	sn.db.hook("after snapshot mark")
-	if err := sn.db.node.log.truncate(); err != nil {
+	if err := sn.db.node.log.Truncate(); err != nil {
 		return err
 	}
 	sn.db.hook("after log truncation")
-	s.mu.Lock()
-	s.keep = max(s.keep, m.Index)
-	s.mu.Unlock()
+	s.ReleaseUpTo(m.Index)
 	sn.db.log.Info().Uint64("index", m.Index).Msg("snapshot made, log shortened")
-	return dropSnapshots(sn.db.o.Dir, m.Index) // later ones were received, and the tree may still be built from each
+	return store.DropSnapshots(sn.db.o.Dir, m.Index) // later ones were received, and the tree may still be built from each
 }
 
 // lastSnapshot is the size of the file that the log begins at; 0: it is lost, and all the more is a new one needed.
 func (sn *snapshotter) lastSnapshot() int64 {
-	f, err := os.Stat(filepath.Join(sn.db.o.Dir, snapName(sn.db.node.log.snapshotIndex())))
+	f, err := os.Stat(filepath.Join(sn.db.o.Dir, store.SnapshotName(sn.db.node.log.SnapshotIndex())))
 	if err != nil {
 		return 0
 	}
@@ -167,36 +165,10 @@ func (sn *snapshotter) checkSnapshotSpace() error {
 		return nil
 	}
 	free, err := sn.db.free(sn.db.o.Dir)
-	if need := last + openSpace; err == nil && free < need {
+	if need := last + disk.OpenSpace; err == nil && free < need {
 		err = fmt.Errorf("%w: a snapshot needs %d octets, %d are free", ErrNoSpace, need, free)
 	}
 	return err
-}
-
-// syncTree makes all that Badger has committed durable. Badger's Sync covers
-// the current memory table only; the logs of those that are being flushed count too.
-func syncTree(dir string) error {
-	files, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	for _, f := range files {
-		if !strings.HasSuffix(f.Name(), ".mem") {
-			continue
-		}
-		if err := syncFile(filepath.Join(dir, f.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err // one that is gone was flushed to a synced table
-		}
-	}
-	return syncDir(dir)
-}
-
-func syncFile(path string) error {
-	f, err := os.OpenFile(path, os.O_RDWR, 0)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }
 
 // closeStore takes the store from its readers and closes it.
@@ -206,11 +178,11 @@ func (db *DB) closeStore() error {
 		return nil
 	}
 	db.awaitReaders(old)
-	return old.close(rebuildTimeout)
+	return old.Close(rebuildTimeout)
 }
 
 // reinstall replaces the tree by a received snapshot.
-func (db *DB) reinstall(m *raftpb.SnapshotMetadata) (*applier, error) {
+func (db *DB) reinstall(m *raftpb.SnapshotMetadata) (*registry.Applier, error) {
 	if err := db.closeStore(); err != nil {
 		return nil, err
 	}
@@ -222,47 +194,44 @@ func (db *DB) reinstall(m *raftpb.SnapshotMetadata) (*applier, error) {
 	if err != nil {
 		return nil, err
 	}
-	a, err := newApplier(s.current.Load(), db.hook)
+	a, err := registry.NewApplier(s.Current.Load(), db.hook)
 	if err != nil {
-		return nil, errors.Join(err, s.shutdown())
+		return nil, errors.Join(err, s.Shutdown())
 	}
-	members, err := readMembers(a.revision)
+	members, err := registry.ReadMembers(a.Revision)
 	if err != nil {
-		return nil, errors.Join(err, s.shutdown())
+		return nil, errors.Join(err, s.Shutdown())
 	}
-	mark := a.mark
-	was := db.pos.Load().state
+	mark := a.Mark
+	was := db.pos.Load().State
 	db.membership.setMembers(members) // first: what the state says of this node may be about another copy of it
-	db.pos.Store(a.position())
-	db.listings.clear()
+	db.pos.Store(a.Position())
+	db.listings.Clear()
 	db.publishStore(s)
 	db.feed.restart(mark.Index)
 	db.appliedHere.advance(mark.Index) // wakes watchers, who then read the tree
 	db.advanceStable(0)
-	db.calls.resolveFromSnapshot(a.sessions)
-	db.holding.onStateChange(was, a.leaseState, a.sessions)
-	if err := db.node.withLog(db.node.log.truncate); err != nil { // the mark is in the log since the snapshot came
+	db.calls.resolveFromSnapshot(a.Sessions)
+	db.holding.onStateChange(was, a.LeaseState, a.Sessions)
+	if err := db.node.withLog(db.node.log.Truncate); err != nil { // the mark is in the log since the snapshot came
 		return nil, err
 	}
-	return a, dropSnapshots(db.o.Dir, m.GetIndex())
+	return a, store.DropSnapshots(db.o.Dir, m.GetIndex())
 }
 
 // openSnapshot opens the snapshot file that a MsgSnap of this index stands for.
 func (sn *snapshotter) openSnapshot(index uint64) (io.ReadCloser, error) {
-	return os.Open(filepath.Join(sn.db.o.Dir, snapName(index)))
+	return os.Open(filepath.Join(sn.db.o.Dir, store.SnapshotName(index)))
 }
 
 // checkSnapshot says what is wrong with the snapshot file at index, which could not be sent. It reads a file once, and only while that is of use:
 // most times the other node is the reason, or this one that ends.
 func (sn *snapshotter) checkSnapshot(index uint64) error {
-	if index != sn.db.node.log.snapshotIndex() || sn.checked.Swap(index) == index {
+	if index != sn.db.node.log.SnapshotIndex() || sn.checked.Swap(index) == index {
 		return nil
 	}
 	return sn.verifySnapshot(index)
 }
-
-// discardRecord is for who reads a snapshot to see whether it is whole.
-func discardRecord(*pb.SnapshotHeader, []byte, []byte) error { return nil }
 
 // receiveSnapshot stores the stream of a MsgSnap and then hands the message to raft.
 func (sn *snapshotter) receiveSnapshot(m *raftpb.Message, r io.Reader) error {
@@ -273,10 +242,10 @@ func (sn *snapshotter) receiveSnapshot(m *raftpb.Message, r io.Reader) error {
 	if repair && !sn.db.integrity.awaits(m.GetFrom(), index) {
 		return errors.New("receive snapshot: this replica does not wait for it")
 	}
-	err := writeFile(sn.db.o.Dir, snapName(index), func(w io.Writer) error {
-		h, err := readSnapshot(io.TeeReader(r, w), discardRecord)
+	err := disk.WriteFile(sn.db.o.Dir, store.SnapshotName(index), func(w io.Writer) error {
+		h, err := store.ReadSnapshot(io.TeeReader(r, w), store.DiscardRecord)
 		if err == nil && h.Index != index {
-			err = fmt.Errorf("%w: is of index %d, not %d", errBadSnapshot, h.Index, index)
+			err = fmt.Errorf("%w: is of index %d, not %d", store.ErrBadSnapshot, h.Index, index)
 		}
 		if err == nil {
 			_, err = io.Copy(io.Discard, r) // the stream has a checksum of its own at its end
@@ -294,4 +263,36 @@ func (sn *snapshotter) receiveSnapshot(m *raftpb.Message, r io.Reader) error {
 		return nil
 	}
 	return sn.db.step(m)
+}
+
+const (
+	treeDir   = "tree"
+	freshTree = treeDir + ".new" // while it is built
+)
+
+// buildStore replaces the Badger directory by one that it builds from the snapshot file at index,
+// and opens it. replay, unless it is nil, brings the new store forward before it takes its place.
+func (db *DB) buildStore(index uint64, replay func(*store.Store) error) (*store.Store, error) {
+	dir, fresh := filepath.Join(db.o.Dir, treeDir), filepath.Join(db.o.Dir, freshTree)
+	s, err := store.Load(db.o.Dir, index, fresh, db.log)
+	if err == nil {
+		if replay != nil {
+			err = replay(s)
+		}
+		err = errors.Join(err, s.Shutdown())
+	}
+	if err != nil {
+		return nil, errors.Join(err, os.RemoveAll(fresh))
+	}
+	if err = os.RemoveAll(dir); err != nil {
+		return nil, err
+	}
+	if err = os.Rename(fresh, dir); err != nil {
+		return nil, err
+	}
+	if err = disk.SyncDir(db.o.Dir); err != nil {
+		return nil, err
+	}
+	db.hook("after tree rebuilt")
+	return store.Open(dir, index, db.log)
 }

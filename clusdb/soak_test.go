@@ -19,14 +19,15 @@ import (
 	"clusd/clusdb/lease"
 	"clusd/clusdb/pb"
 	"clusd/clusdb/peer"
-
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/conformance/soak"
 )
 
 // turmoil is what happens in one world: clients on all nodes, and everything that goes wrong.
 type turmoil struct {
 	*world
-	keys []KeyID
+	keys []registry.KeyID
 	rest time.Duration // of a client between two operations, at most
 	end  time.Time
 	wg   sync.WaitGroup
@@ -88,7 +89,7 @@ func (s *turmoil) do(n int, db *DB, op keyOp, patience time.Duration) bool {
 	case errors.Is(err, ErrOutcomeUnknown) && !read:
 		s.failed["unknown"]++
 		o.Output, o.Return = unknown, int64(1000*time.Hour)
-	case errors.Is(err, ErrNotReady), errors.Is(err, ErrClosed), errors.Is(err, context.DeadlineExceeded), errors.Is(err, ErrConflict):
+	case errors.Is(err, ErrNotReady), errors.Is(err, ErrClosed), errors.Is(err, context.DeadlineExceeded), errors.Is(err, registry.ErrConflict):
 		s.failed[err.Error()]++
 		return false // had no effect
 	default:
@@ -201,7 +202,9 @@ func (s *turmoil) report(id, inc uint64, stopped bool) {
 func (s *turmoil) heartbeat(db *DB, threshold uint32) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	err := db.Update(ctx, Who{}, func(tx *Tx) error { return tx.SetDWord(Root, ValSameSubnetThreshold, threshold) })
+	err := db.Update(ctx, registry.Who{}, func(tx *registry.Tx) error {
+		return tx.SetDWord(registry.Root, schema.ValSameSubnetThreshold, threshold)
+	})
 	if err == nil {
 		s.hmu.Lock()
 		s.failed["heartbeat changed"]++
@@ -227,12 +230,12 @@ func (s *turmoil) planner(id uint64) {
 func (s *turmoil) plan(db *DB, term uint64) {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
-	err := db.Update(ctx, Who{}, func(tx *Tx) error {
+	err := db.Update(ctx, registry.Who{}, func(tx *registry.Tx) error {
 		if err := errors.Join(tx.RequireTerm(term), tx.GuardVolatile("plan")); err != nil {
 			return err
 		}
 		b, err := tx.Volatile("plan")
-		if err != nil && !errors.Is(err, ErrNotFound) {
+		if err != nil && !errors.Is(err, registry.ErrNotFound) {
 			return err
 		}
 		var last plan
@@ -250,7 +253,7 @@ func (s *turmoil) plan(db *DB, term uint64) {
 	switch {
 	case err == nil:
 		s.failed["planned"]++
-	case errors.Is(err, ErrNotLeader):
+	case errors.Is(err, registry.ErrNotLeader):
 		s.failed["plan of a former leader"]++
 	}
 }
@@ -284,10 +287,10 @@ func (s *turmoil) follow() {
 				break
 			}
 			for _, o := range c.Ops {
-				if o.Kind == VolatilesCleared {
+				if o.Kind == registry.VolatilesCleared {
 					last = plan{}
 				}
-				if o.Kind == VolatileSet && o.Value.Name == "plan" {
+				if o.Kind == registry.VolatileSet && o.Value.Name == "plan" {
 					last = s.next(last, o.Value.Data)
 				}
 			}
@@ -295,7 +298,7 @@ func (s *turmoil) follow() {
 		cancel()
 		index = max(index, w.Index())
 		var now time.Duration
-		err := db.View(context.Background(), func(tx *Tx) (err error) { now, err = tx.ClusterTime(); return err })
+		err := db.View(context.Background(), func(tx *registry.Tx) (err error) { now, err = tx.ClusterTime(); return err })
 		if err == nil && now < clock {
 			s.t.Errorf("cluster time went from %v back to %v", clock, now)
 		}
@@ -346,15 +349,15 @@ func (s *turmoil) leases() {
 		self := lease.NodeID(db.NodeID())
 		for other, odb := range all {
 			p := odb.pos.Load()
-			n := p.state.Nodes[self]
-			if p.index < uint64(inc) {
+			n := p.State.Nodes[self]
+			if p.Index < uint64(inc) {
 				continue // is behind
 			}
 			if l.MayRun(now) && (!n.Up || n.Incarnation != inc) {
 				s.t.Errorf("at %v node %d may run as %d, but copy %d knows of %+v", time.Since(s.start), self, inc, other, n)
 			}
-			if l.MayServe(now, db.applied()) && n.Since == 0 && p.index >= l.Since {
-				s.t.Errorf("at %v node %d may serve since %d, but copy %d knows of %+v at %d", time.Since(s.start), self, l.Since, other, n, p.index)
+			if l.MayServe(now, db.applied()) && n.Since == 0 && p.Index >= l.Since {
+				s.t.Errorf("at %v node %d may serve since %d, but copy %d knows of %+v at %d", time.Since(s.start), self, l.Since, other, n, p.Index)
 			}
 		}
 	}
@@ -392,8 +395,8 @@ func worldOf(t *testing.T, seed uint64, nodes int, length time.Duration) {
 			w.homes[id] = struct{}{}
 		}
 		for i := range soakKeys {
-			err := first.Update(context.Background(), Who{}, func(tx *Tx) error {
-				id, _, err := tx.CreateKey(Root, fmt.Sprint("soak", i), nil)
+			err := first.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error {
+				id, _, err := tx.CreateKey(registry.Root, fmt.Sprint("soak", i), nil)
 				s.keys = append(s.keys[:i], id)
 				return err
 			})

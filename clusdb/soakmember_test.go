@@ -16,7 +16,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb/lease"
-
+	"clusd/clusdb/registry"
 	"clusd/conformance/soak"
 )
 
@@ -64,15 +64,15 @@ func (s *memberSoak) count(db *DB, add bool, patience time.Duration) {
 	var n uint32
 	var err error
 	if add {
-		err = db.Update(ctx, Who{}, func(tx *Tx) (err error) {
-			if n, err = tx.DWord(Root, "counter", 0); err != nil {
+		err = db.Update(ctx, registry.Who{}, func(tx *registry.Tx) (err error) {
+			if n, err = tx.DWord(registry.Root, "counter", 0); err != nil {
 				return err
 			}
 			n++
-			return tx.SetDWord(Root, "counter", n)
+			return tx.SetDWord(registry.Root, "counter", n)
 		})
 	} else {
-		err = look(ctx, db, func(tx *Tx) (err error) { n, err = tx.DWord(Root, "counter", 0); return err })
+		err = look(ctx, db, func(tx *registry.Tx) (err error) { n, err = tx.DWord(registry.Root, "counter", 0); return err })
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -158,7 +158,7 @@ func (s *memberSoak) noted(what string, err error) bool {
 		s.done[what]++
 		return true
 	case errors.Is(err, ErrNotReady), errors.Is(err, ErrClosed), errors.Is(err, ErrQuorum), errors.Is(err, ErrLastNode), errors.Is(err, ErrOutcomeUnknown),
-		errors.Is(err, ErrNotFound), errors.Is(err, ErrConflict), errors.Is(err, context.DeadlineExceeded):
+		errors.Is(err, registry.ErrNotFound), errors.Is(err, registry.ErrConflict), errors.Is(err, context.DeadlineExceeded):
 		s.done[what+": "+errors.Unwrap(fmt.Errorf("%w", err)).Error()]++
 	default:
 		s.t.Errorf("%s: %v", what, err)
@@ -170,12 +170,12 @@ func (s *memberSoak) noted(what string, err error) bool {
 func (s *memberSoak) evict(at uint64) {
 	db := s.node(at)
 	nodes := 0
-	for _, p := range db.members.Load().list {
+	for _, p := range db.members.Load().List {
 		if !p.Witness && !p.Leaving {
 			nodes++
 		}
 	}
-	list := db.members.Load().list
+	list := db.members.Load().List
 	if len(list) == 0 || nodes < 3 {
 		return
 	}
@@ -185,12 +185,12 @@ func (s *memberSoak) evict(at uint64) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	s.noted("evict", db.Evict(ctx, Who{}, p.Node))
+	s.noted("evict", db.Evict(ctx, registry.Who{}, p.Node))
 }
 
 // add lets a new node join.
 func (s *memberSoak) add(at uint64) {
-	if len(s.node(at).members.Load().list) >= 9 {
+	if len(s.node(at).members.Load().List) >= 9 {
 		return
 	}
 	s.names++
@@ -213,7 +213,7 @@ func (s *memberSoak) exchange(at uint64) {
 
 func (s *memberSoak) let(what string, at uint64, n joiningNode) {
 	id, err := s.admit(s.node(at), n)
-	if errors.Is(err, ErrRefused) { // is up again
+	if errors.Is(err, registry.ErrRefused) { // is up again
 		return
 	}
 	if !s.noted(what, err) {
@@ -227,7 +227,7 @@ func (s *memberSoak) let(what string, at uint64, n joiningNode) {
 
 // whole says whether all members are there, all nodes serve, and the votes are right.
 func (s *memberSoak) whole() bool {
-	var members *members
+	var members *registry.Members
 	for _, db := range s.all() {
 		if db.node.leader.Load() == db.copyID() {
 			members = db.members.Load()
@@ -236,13 +236,13 @@ func (s *memberSoak) whole() bool {
 	if members == nil || !s.mature() {
 		return false
 	}
-	for _, p := range members.list {
+	for _, p := range members.List {
 		db := s.node(p.Copy)
 		if p.Leaving || db == nil && !s.lost(p.Copy) || db != nil && !p.Witness && !db.holding.isServing() {
 			return false
 		}
 	}
-	return len(s.all()) >= len(members.list)-s.losses(members)
+	return len(s.all()) >= len(members.List)-s.losses(members)
 }
 
 // lost says that a copy was admitted, but its node never heard of it.
@@ -251,8 +251,8 @@ func (s *memberSoak) lost(id uint64) bool {
 	return err != nil
 }
 
-func (s *memberSoak) losses(m *members) (n int) {
-	for _, p := range m.list {
+func (s *memberSoak) losses(m *registry.Members) (n int) {
+	for _, p := range m.List {
 		if s.lost(p.Copy) {
 			n++
 		}
@@ -312,8 +312,8 @@ func (s *memberSoak) settled() {
 		if db.Err() != nil { // evicted: knows nothing newer
 			continue
 		}
-		for node, n := range db.pos.Load().state.Nodes {
-			if n.Role != lease.Witness && db.members.Load().replicaOf(node) == 0 {
+		for node, n := range db.pos.Load().State.Nodes {
+			if n.Role != lease.Witness && db.members.Load().ReplicaOf(node) == 0 {
 				s.t.Errorf("node %d has no copy, but is %+v", node, n)
 			}
 		}

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"golang.org/x/sys/unix"
+	"clusd/clusdb/internal/disk"
 )
 
 // space watches the free space of the file system. Badger writes through
@@ -31,14 +31,11 @@ func (s *space) peerFull(id uint64) bool {
 	return full
 }
 
-// openSpace is what Open needs to bring the tree forward without running into the memory maps.
-const openSpace = 32 << 20
-
 // check refuses to open a database on a disk that is full already.
 func (s *space) check(db *DB) error {
 	s.low(db)
 	free, err := db.free(db.o.Dir)
-	if err == nil && free < min(openSpace, db.o.Reserve) {
+	if err == nil && free < min(disk.OpenSpace, db.o.Reserve) {
 		err = fmt.Errorf("%w: %s has %d octets free; make space and start again, nothing acknowledged is lost", ErrNoSpace, db.o.Dir, free)
 	}
 	return err
@@ -46,14 +43,6 @@ func (s *space) check(db *DB) error {
 
 // Reopens says why another process could not open this database after this one: ErrNoSpace.
 func (db *DB) Reopens() error { return db.space.check(db) }
-
-func freeSpace(dir string) (int64, error) {
-	var fs unix.Statfs_t
-	if err := unix.Statfs(dir, &fs); err != nil {
-		return 0, fmt.Errorf("free space of %s: %w", dir, err)
-	}
-	return int64(fs.Bavail) * fs.Bsize, nil
-}
 
 // low says whether the reserve is touched; a change of that is logged.
 func (s *space) low(db *DB) bool {

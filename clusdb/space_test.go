@@ -11,6 +11,10 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"clusd/clusdb/internal/disk"
+	"clusd/clusdb/internal/store"
+	"clusd/clusdb/registry"
 )
 
 // fill makes a file that leaves about free octets of the file system.
@@ -56,7 +60,7 @@ func TestSpaceReserve(t *testing.T) {
 		t.Fatal(err)
 	}
 	write := func() error {
-		return db.Update(context.Background(), Who{}, func(tx *Tx) error { return tx.SetDWord(Root, "n", 1) })
+		return db.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "n", 1) })
 	}
 	if err := write(); err != nil {
 		t.Fatal(err)
@@ -68,7 +72,7 @@ func TestSpaceReserve(t *testing.T) {
 	if s, err := db.Status(); err != nil || !s.Full {
 		t.Fatalf("status %+v: %v", s, err)
 	}
-	view(t, db, func(tx *Tx) error { _, err := tx.DWord(Root, "n", 0); return err })
+	view(t, db, func(tx *registry.Tx) error { _, err := tx.DWord(registry.Root, "n", 0); return err })
 	if err := os.Remove(ballast); err != nil {
 		t.Fatal(err)
 	}
@@ -83,11 +87,11 @@ func TestFullLeader(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
 		a, b, c := w.three()
-		write := func(db *DB, commit func(context.Context, Who, func(*Tx) error) error, want error) {
+		write := func(db *DB, commit func(context.Context, registry.Who, func(*registry.Tx) error) error, want error) {
 			t.Helper()
 			ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 			defer cancel()
-			if err := commit(ctx, Who{}, func(tx *Tx) error { return tx.SetDWord(Root, "n", 1) }); !errors.Is(err, want) {
+			if err := commit(ctx, registry.Who{}, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "n", 1) }); !errors.Is(err, want) {
 				t.Errorf("copy %d: %v, not %v", db.copyID(), err, want)
 			}
 		}
@@ -145,7 +149,7 @@ func TestFullDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 		cmd.Wait()
-		t.Logf("%d MB: acknowledged %v, child ended: %v: %s", free>>20, a, cmd.ProcessState, tail(log.String(), 300))
+		t.Logf("%d MB: acknowledged %v, child ended: %v: %s", free>>20, a, cmd.ProcessState, lastBytes(log.String(), 300))
 		fill(t, disk, 2<<20) // a child that ended by itself gave some back
 		_, err = Open(Options{Dir: dir, Logger: testLog(t)})
 		if !errors.Is(err, ErrNoSpace) || !strings.Contains(err.Error(), "make space and start again, nothing acknowledged is lost") {
@@ -159,16 +163,16 @@ func TestFullDisk(t *testing.T) {
 // TestSnapshotSpace: what a crash has left of a snapshot keeps no node from starting, and a snapshot that does not fit leaves the disk as it was.
 func TestSnapshotSpace(t *testing.T) {
 	t.Parallel()
-	disk := mounted(t, "-t", "tmpfs", "-o", "size=128m", "tmpfs")
-	dir := filepath.Join(disk, "db")
+	mount := mounted(t, "-t", "tmpfs", "-o", "size=128m", "tmpfs")
+	dir := filepath.Join(mount, "db")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
 	formIn(t, dir)
-	if err := os.Rename(fill(t, disk, 2<<20), filepath.Join(dir, snapName(99)+".tmp")); err != nil {
+	if err := os.Rename(fill(t, mount, 2<<20), filepath.Join(dir, store.SnapshotName(99)+".tmp")); err != nil {
 		t.Fatal(err)
 	}
-	db, err := Open(Options{Dir: dir, Logger: testLog(t), Reserve: openSpace})
+	db, err := Open(Options{Dir: dir, Logger: testLog(t), Reserve: disk.OpenSpace})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -176,14 +180,14 @@ func TestSnapshotSpace(t *testing.T) {
 	if err = db.WaitReady(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	update(t, db, func(tx *Tx) error { return tx.SetDWord(Root, "n", 1) })
+	update(t, db, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "n", 1) })
 	refused := func(when string) {
 		t.Helper()
 		if got := db.snapshotter.snapshot(); !errors.Is(got, errNoSnapshot) || !errors.Is(got, ErrNoSpace) {
 			t.Errorf("snapshot %s: %v", when, got)
 		}
 	}
-	last := filepath.Join(dir, snapName(db.node.log.snapshotIndex()))
+	last := filepath.Join(dir, store.SnapshotName(db.node.log.SnapshotIndex()))
 	s, err := os.Stat(last)
 	if err != nil {
 		t.Fatal(err)
@@ -195,7 +199,7 @@ func TestSnapshotSpace(t *testing.T) {
 	if err = os.Truncate(last, s.Size()); err != nil {
 		t.Fatal(err)
 	}
-	fill(t, disk, openSpace/2)
+	fill(t, mount, disk.OpenSpace/2)
 	refused("on a full disk")
 	if left, err := filepath.Glob(filepath.Join(dir, "*.tmp")); err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v %v", left, err)
@@ -213,7 +217,7 @@ func TestReopens(t *testing.T) {
 	if err := db.Reopens(); err != nil {
 		t.Error(err)
 	}
-	free.Store(openSpace - 1)
+	free.Store(disk.OpenSpace - 1)
 	if err := db.Reopens(); !errors.Is(err, ErrNoSpace) {
 		t.Errorf("%v", err)
 	}

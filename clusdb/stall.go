@@ -1,6 +1,9 @@
 package clusdb
 
-import "clusd/clusdb/lease"
+import (
+	"clusd/clusdb/lease"
+	"clusd/clusdb/registry"
+)
 
 // A leader whose own disk is slow holds up all writes, so it hands leadership over. But an
 // election needs the disks of a majority. If they stall too, as on shared storage, a transfer
@@ -36,7 +39,7 @@ func (l *leaseLeader) isBehind(node lease.NodeID, index uint64) bool {
 }
 
 // handOverIfSlow takes the next step of a slow leader: it sends a probe, or acts on its result.
-func (n *raftNode) handOverIfSlow(pos *position) {
+func (n *raftNode) handOverIfSlow(pos *registry.Position) {
 	if !n.slow() {
 		return
 	}
@@ -47,7 +50,7 @@ func (n *raftNode) handOverIfSlow(pos *position) {
 	}
 	sent := n.probe.term == s.GetTerm()
 	switch {
-	case sent && (min(s.GetCommit(), s.Progress[to].Match) < n.probe.index || n.db.leading.isBehind(m.node(to), n.probe.index)): // the others are slow too
+	case sent && (min(s.GetCommit(), s.Progress[to].Match) < n.probe.index || n.db.leading.isBehind(m.Node(to), n.probe.index)): // the others are slow too
 	case sent && n.ticks-n.probe.sent <= electionTicks:
 		n.db.log.Warn().Uint64("to", to).Msg("the database disk of this node is slow; handing leadership over")
 		n.rn.TransferLeader(to)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"clusd/clusdb/lease"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/internal/timing"
 )
 
@@ -74,7 +76,7 @@ func (w *world) keepRunning(d time.Duration) {
 
 // incarnations returns those of nodes 1 to 3 as db knows them, with 0 for a node that is Down.
 func incarnations(db *DB) (list [3]lease.Incarnation) {
-	for id, n := range db.pos.Load().state.Nodes {
+	for id, n := range db.pos.Load().State.Nodes {
 		if n.Up {
 			list[id-1] = n.Incarnation
 		}
@@ -86,7 +88,7 @@ func incarnations(db *DB) (list [3]lease.Incarnation) {
 func writeLater(db *DB) <-chan error {
 	result := make(chan error, 1)
 	go func() {
-		result <- db.Update(context.Background(), Who{}, func(tx *Tx) error { return tx.SetDWord(Root, "n", 1) })
+		result <- db.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "n", 1) })
 	}()
 	return result
 }
@@ -176,7 +178,7 @@ func (w *world) useProfile(db *DB, name string) lease.Constants {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	w.set(db, ValSameSubnetThreshold, v.SameSubnetThreshold)
+	w.set(db, schema.ValSameSubnetThreshold, v.SameSubnetThreshold)
 	<-time.After(30 * time.Second)
 	return db.Constants()
 }

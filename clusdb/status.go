@@ -5,6 +5,9 @@ import (
 	"slices"
 
 	"clusd/clusdb/lease"
+	"clusd/clusdb/quorum"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // Status is a picture of the database for operators.
@@ -22,7 +25,7 @@ type Status struct {
 	Epoch       uint64
 	Witness     bool // this copy only votes
 	Prevented   bool // waits for a cluster that runs (Options.PreventQuorum)
-	Quorum      Quorum
+	Quorum      quorum.Quorum
 	Full        bool   // writes are refused for lack of space
 	Version     uint32 // newest command version that all nodes know
 	Constants   lease.Constants
@@ -48,31 +51,31 @@ func (db *DB) Status() (Status, error) {
 	pos, m := db.pos.Load(), db.members.Load()
 	s := Status{
 		State: db.State(), Serving: db.holding.isServing() && !db.integrity.storeFailed(), Applied: db.applied(), Stable: db.stable.load(), Incarnation: db.incarnation.Load(),
-		Version: m.version, Constants: pos.state.Constants, Epoch: db.Epoch(), Witness: db.Witness(),
+		Version: m.Version, Constants: pos.State.Constants, Epoch: db.Epoch(), Witness: db.Witness(),
 	}
-	err := db.Local(func(tx *Tx) (err error) {
-		if s.Cluster, err = ClusterName(tx); err != nil || s.Cluster == "" {
+	err := db.Local(func(tx *registry.Tx) (err error) {
+		if s.Cluster, err = schema.ClusterName(tx); err != nil || s.Cluster == "" {
 			return err
 		}
-		s.Quorum, err = tx.readQuorum(m)
+		s.Quorum, err = readQuorum(tx, m)
 		return err
 	})
-	if err != nil && !errors.Is(err, ErrNotReady) && !errors.Is(err, ErrNotFound) { // a copy that is being received has neither
+	if err != nil && !errors.Is(err, ErrNotReady) && !errors.Is(err, registry.ErrNotFound) { // a copy that is being received has neither
 		return s, err
 	}
 	err = db.node.do(func() error {
 		s.Copy, s.Leader, s.Term = db.copyID(), db.node.leader.Load(), db.node.term
-		s.Snapshot, s.Prevented = db.node.log.snapshotIndex(), db.node.prevented
+		s.Snapshot, s.Prevented = db.node.log.SnapshotIndex(), db.node.prevented
 		s.Full = db.space.low(db)
 		if db.node.leading { // knows more than the database
 			if q, ok := db.node.quorum(m, pos); ok {
 				s.Quorum = q
 			}
 		}
-		for _, p := range m.list {
+		for _, p := range m.List {
 			s.Copies = append(s.Copies, CopyStatus{
 				Copy: p.Copy, Node: p.Node, Name: s.nameOf(p.Copy), Witness: p.Witness, Leaving: p.Leaving, Addresses: p.Addresses, Version: p.Version,
-				Voter: slices.Contains(decidingVoters(db.node.conf), p.Copy), Lease: pos.state.Nodes[lease.NodeID(p.Node)],
+				Voter: slices.Contains(decidingVoters(db.node.conf), p.Copy), Lease: pos.State.Nodes[lease.NodeID(p.Node)],
 				Store: db.integrity.storeHealth(p.Copy),
 			})
 		}
@@ -91,7 +94,7 @@ func (s *Status) nameOf(copyID uint64) string {
 }
 
 // Constants are those of the leases, as this copy has applied them.
-func (db *DB) Constants() lease.Constants { return db.pos.Load().state.Constants }
+func (db *DB) Constants() lease.Constants { return db.pos.Load().State.Constants }
 
 // Witness says whether this copy is that of a witness, which votes and does nothing else: its database never becomes StateReadWrite.
-func (db *DB) Witness() bool { return db.NodeID() == WitnessNode }
+func (db *DB) Witness() bool { return db.NodeID() == quorum.WitnessNode }

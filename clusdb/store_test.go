@@ -11,6 +11,10 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"clusd/clusdb/internal/raftlog"
+	"clusd/clusdb/internal/store"
+	"clusd/clusdb/registry"
 )
 
 // TestReadersKeepVersions: a long reader sees its snapshot to the end, whatever is changed and compacted meanwhile; when
@@ -21,26 +25,26 @@ func TestReadersKeepVersions(t *testing.T) {
 	in := defaultInternals()
 	in.logLimit = 1 << 30
 	db := openedAs(t, formed(t), in)
-	blob := make([]byte, headDataSize)
+	blob := make([]byte, registry.HeadDataSize)
 	set := func(v int) {
 		t.Helper()
-		update(t, db, func(tx *Tx) error {
-			return errors.Join(tx.SetDWord(Root, "n", uint32(v)), tx.SetValue(Root, fmt.Sprint("blob", v), TypeBinary, blob))
+		update(t, db, func(tx *registry.Tx) error {
+			return errors.Join(tx.SetDWord(registry.Root, "n", uint32(v)), tx.SetValue(registry.Root, fmt.Sprint("blob", v), registry.TypeBinary, blob))
 		})
 	}
 	s := db.tree.Load()
 	compact := func() { // several memory tables go to the disk and are merged
 		t.Helper()
-		s.retire()
-		s.compacting.Lock()
-		defer s.compacting.Unlock()
-		if err := s.bdb.Flatten(2); err != nil {
+		s.Retire()
+		s.Compacting.Lock()
+		defer s.Compacting.Unlock()
+		if err := s.Badger.Flatten(2); err != nil {
 			t.Fatal(err)
 		}
 	}
 	set(1)
-	view(t, db, func(tx *Tx) error {
-		if _, err := tx.DWord(Root, "n", 0); err != nil {
+	view(t, db, func(tx *registry.Tx) error {
+		if _, err := tx.DWord(registry.Root, "n", 0); err != nil {
 			return err
 		}
 		for v := 2; v < 130; v++ {
@@ -54,7 +58,7 @@ func TestReadersKeepVersions(t *testing.T) {
 				compact()
 			}
 		}
-		v, err := tx.DWord(Root, "n", 0)
+		v, err := tx.DWord(registry.Root, "n", 0)
 		if err == nil && v != 1 {
 			err = fmt.Errorf("the reader sees %d", v)
 		}
@@ -65,16 +69,16 @@ func TestReadersKeepVersions(t *testing.T) {
 			compact()
 		}
 	}
-	if _, err := lastMark(s.bdb, db.node.log.snapshotIndex()); err != nil {
+	if _, err := store.LastMark(s.Badger, db.node.log.SnapshotIndex()); err != nil {
 		t.Error(err)
 	}
-	for s.retire(); !s.idle(); <-time.After(time.Millisecond) { // the node reads for a moment now and then
+	for s.Retire(); !s.Idle(); <-time.After(time.Millisecond) { // the node reads for a moment now and then
 	}
-	s.retire()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.old) > 1 || s.reading.Load().index < s.keep {
-		t.Errorf("%d old generations are kept, keep %d", len(s.old), s.keep)
+	s.Retire()
+	s.Mu.Lock()
+	defer s.Mu.Unlock()
+	if len(s.Old) > 1 || s.Reading.Load().Index < s.Keep {
+		t.Errorf("%d old generations are kept, keep %d", len(s.Old), s.Keep)
 	}
 }
 
@@ -88,22 +92,22 @@ func TestReadersRace(t *testing.T) {
 	for range 4 {
 		readers.Go(func() {
 			for range 2000 {
-				g := s.begin()
-				index := s.applied()
-				if index < g.index {
-					t.Errorf("reader at %d in generation %d", index, g.index)
+				g := s.Begin()
+				index := s.Applied()
+				if index < g.Index {
+					t.Errorf("reader at %d in generation %d", index, g.Index)
 				}
-				s.mu.Lock()
-				for _, o := range append(s.old, s.reading.Load()) {
+				s.Mu.Lock()
+				for _, o := range append(s.Old, s.Reading.Load()) {
 					if o == g {
 						index = 0
 					}
 				}
-				s.mu.Unlock()
+				s.Mu.Unlock()
 				if index != 0 {
 					t.Error("a generation with a reader was retired")
 				}
-				g.end()
+				g.End()
 			}
 		})
 	}
@@ -113,7 +117,7 @@ func TestReadersRace(t *testing.T) {
 			case <-stop:
 				return
 			default:
-				s.retire()
+				s.Retire()
 			}
 		}
 	})
@@ -130,13 +134,13 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	db := opened(t, dir)
 	r := rand.New(rand.NewPCG(7, 8))
 	for i := range 30 {
-		data := make([]byte, r.IntN(2*headDataSize))
-		update(t, db, func(tx *Tx) error {
-			id, _, err := tx.CreateKey(Root, fmt.Sprintf(`Deep\%d\%d`, i%7, i), []byte("sd"))
+		data := make([]byte, r.IntN(2*registry.HeadDataSize))
+		update(t, db, func(tx *registry.Tx) error {
+			id, _, err := tx.CreateKey(registry.Root, fmt.Sprintf(`Deep\%d\%d`, i%7, i), []byte("sd"))
 			if err != nil {
 				return err
 			}
-			return tx.SetValue(id, fmt.Sprint("v", i), TypeBinary, data)
+			return tx.SetValue(id, fmt.Sprint("v", i), registry.TypeBinary, data)
 		})
 	}
 	before, index, err := db.Hash(context.Background())
@@ -145,7 +149,7 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	}
 	var a, b bytes.Buffer
 	for _, w := range []*bytes.Buffer{&a, &b} {
-		if err = writeSnapshot(t.Context(), w, db.tree.Load().current.Load()); err != nil {
+		if err = store.WriteSnapshot(t.Context(), w, db.tree.Load().Current.Load()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -202,24 +206,24 @@ func TestLarge(t *testing.T) {
 	}
 	const n = 100
 	blob := func(i int) []byte {
-		return bytes.Repeat([]byte{byte(i), byte(i >> 8), 3}, MaxValueSize/3+1)[:MaxValueSize]
+		return bytes.Repeat([]byte{byte(i), byte(i >> 8), 3}, registry.MaxValueSize/3+1)[:registry.MaxValueSize]
 	}
 	for i := range n {
 		if i == 17 {
 			<-shortened // after 16 MiB
 		}
-		update(t, db, func(tx *Tx) error {
-			id, _, cerr := tx.CreateKey(Root, fmt.Sprintf(`Large\%d`, i), nil)
-			return errors.Join(cerr, tx.SetValue(id, "blob", TypeBinary, blob(i)))
+		update(t, db, func(tx *registry.Tx) error {
+			id, _, cerr := tx.CreateKey(registry.Root, fmt.Sprintf(`Large\%d`, i), nil)
+			return errors.Join(cerr, tx.SetValue(id, "blob", registry.TypeBinary, blob(i)))
 		})
 	}
 	<-shortened // after four times what the tree had then
 	check := func(db *DB) {
 		t.Helper()
-		view(t, db, func(tx *Tx) (err error) {
+		view(t, db, func(tx *registry.Tx) (err error) {
 			for i := range n {
-				var id KeyID
-				id, err = tx.OpenKey(Root, fmt.Sprintf(`LARGE\%d`, i))
+				var id registry.KeyID
+				id, err = tx.OpenKey(registry.Root, fmt.Sprintf(`LARGE\%d`, i))
 				if err != nil {
 					return err
 				}
@@ -238,8 +242,8 @@ func TestLarge(t *testing.T) {
 	if more := len(shortened); more > 0 {
 		t.Errorf("the log was shortened %d times more", more)
 	}
-	segs, err := segments(filepath.Join(dir, logDir))
-	if err != nil || len(segs)*segmentBytes > 112<<20 {
+	segs, err := raftlog.Segments(filepath.Join(dir, logDir))
+	if err != nil || len(segs)*raftlog.SegmentBytes > 112<<20 {
 		t.Errorf("segments %v: %v", segs, err)
 	}
 	check(opened(t, dir))

@@ -52,7 +52,7 @@ func (db *DB) Yield(ctx context.Context, last func() error) (*Succession, error)
 	renewals, term := h.holder.Renewals()
 	return &Succession{
 		Incarnation: uint64(h.inc), Boot: h.boot, Renewals: renewals, Term: term,
-		Calls: db.calls.nextNumber(), Ordinal: db.ordinal.Load(), Keys: db.lastKey.Load(), Applied: db.pos.Load().index,
+		Calls: db.calls.nextNumber(), Ordinal: db.ordinal.Load(), Keys: db.lastKey.Load(), Applied: db.pos.Load().Index,
 	}, nil
 }
 
@@ -93,7 +93,7 @@ func (db *DB) Shorten(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, shortenWait)
 	defer cancel()
 	log := db.node.log
-	long := log.entriesSinceSnapshot() > db.logEntries || log.bytesSinceSnapshot() > db.logLimit/2
+	long := log.EntriesSinceSnapshot() > db.logEntries || log.BytesSinceSnapshot() > db.logLimit/2
 	for _, wanted := range []bool{long, false} { // the second is taken when the first is done
 		select {
 		case db.snapshotter.snapshots <- wanted:
@@ -113,19 +113,15 @@ func (db *DB) awaitCompaction(ctx context.Context) {
 		if err != nil {
 			return false
 		}
-		defer g.end()
-		if s.maybeCompact(true) || !s.compacting.TryLock() {
-			return false
-		}
-		s.compacting.Unlock()
-		return true
+		defer g.End()
+		return !s.MaybeCompact(true) && !s.IsCompacting()
 	})
 }
 
 // awaitFreshLease waits for a lease that is asked for from now on. It asks once in a tick: a grant counts only for one of the last renewals.
 func (h *leaseHolder) awaitFreshLease(ctx context.Context) {
 	begun, asked := h.db.o.Clock(), lease.Instant(0)
-	length := h.db.pos.Load().state.Constants.Length
+	length := h.db.pos.Load().State.Constants.Length
 	h.db.await(ctx, handoverWait, func() bool {
 		if now := h.db.o.Clock(); now >= asked.Add(h.db.tick()) {
 			asked = now
@@ -190,6 +186,6 @@ func (db *DB) Succeed(kept bool) bool {
 // canSucceed says whether this copy knows the incarnation as Up and has all that the former process had; h.mu is held.
 func (h *leaseHolder) canSucceed(f *Succession) bool {
 	pos := h.db.pos.Load()
-	inc, _ := pos.state.Mine(lease.NodeID(h.db.NodeID()), f.Boot)
-	return h.boot == f.Boot && inc != 0 && uint64(inc) == f.Incarnation && pos.index >= f.Applied
+	inc, _ := pos.State.Mine(lease.NodeID(h.db.NodeID()), f.Boot)
+	return h.boot == f.Boot && inc != 0 && uint64(inc) == f.Incarnation && pos.Index >= f.Applied
 }

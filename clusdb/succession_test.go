@@ -8,7 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"clusd/clusdb/internal/store"
 	"clusd/clusdb/lease"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // yield ends a node for a successor.
@@ -51,14 +54,14 @@ func TestSuccession(t *testing.T) {
 	bubble(t, 20, func(w *world) {
 		all := w.guard(3)
 		<-time.After(5 * time.Second)
-		keys := make(map[KeyID]bool)
+		keys := make(map[registry.KeyID]bool)
 		for round := range 6 {
 			i := round % 3
 			id := uint64(i + 1)
 			create := func() {
 				t.Helper()
-				err := all[i].Update(context.Background(), Who{}, func(tx *Tx) error {
-					key, created, err := tx.CreateKey(Root, fmt.Sprint("K", len(keys)), nil)
+				err := all[i].Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error {
+					key, created, err := tx.CreateKey(registry.Root, fmt.Sprint("K", len(keys)), nil)
 					if err == nil && (!created || keys[key]) {
 						err = fmt.Errorf("key %d comes twice", key)
 					}
@@ -108,7 +111,7 @@ func TestOnlyVoterYields(t *testing.T) {
 	bubble(t, 25, func(w *world) {
 		other := w.guard(2)[1]
 		w.vote("NODE1")
-		stop, end := other.pos.Load().state.Constants.Stop, lease.Instant(0)
+		stop, end := other.pos.Load().State.Constants.Stop, lease.Instant(0)
 		other.OnRunLease(func(_ uint64, until lease.Instant) {
 			if late := w.clock(2).Add(stop) - end; end != 0 && late > 0 {
 				t.Errorf("the guardian of the other one has stopped everything for %s", time.Duration(late))
@@ -182,7 +185,7 @@ func TestFreshLease(t *testing.T) {
 			begun := w.clock(3)
 			_, err := db.Yield(context.Background(), func() error {
 				_, until := db.RunLease()
-				if old := begun.Add(db.pos.Load().state.Constants.Length) - until; old > 0 {
+				if old := begun.Add(db.pos.Load().State.Constants.Length) - until; old > 0 {
 					t.Errorf("the lease was asked for %s before", time.Duration(old))
 				}
 				return errors.New("goes on")
@@ -210,7 +213,7 @@ func TestShortLog(t *testing.T) {
 					t.Error(err)
 				}
 			})
-			w.until("a snapshot is made", func() bool { return db.node.log.entriesSinceSnapshot() < db.logEntries })
+			w.until("a snapshot is made", func() bool { return db.node.log.EntriesSinceSnapshot() < db.logEntries })
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -219,11 +222,11 @@ func TestShortLog(t *testing.T) {
 				for i := range db.logEntries + 1 {
 					w.set(db, "n", uint32(i))
 				}
-				if n := db.node.log.entriesSinceSnapshot(); n <= db.logEntries {
+				if n := db.node.log.EntriesSinceSnapshot(); n <= db.logEntries {
 					t.Fatalf("the log has %d entries: nothing to shorten", n)
 				}
-				if c.shorten(w, db); db.node.log.entriesSinceSnapshot() > 10 {
-					t.Errorf("%d entries are left", db.node.log.entriesSinceSnapshot())
+				if c.shorten(w, db); db.node.log.EntriesSinceSnapshot() > 10 {
+					t.Errorf("%d entries are left", db.node.log.EntriesSinceSnapshot())
 				}
 			})
 		})
@@ -236,15 +239,15 @@ func TestShortenMerges(t *testing.T) {
 	bubble(t, 28, func(w *world) {
 		db := w.form()
 		s := db.tree.Load()
-		tables, wanted := func() int { return s.bdb.Levels()[0].NumTables }, idleCompactTables
+		tables, wanted := func() int { return s.Badger.Levels()[0].NumTables }, store.IdleCompactTables
 		if pile(t, db, 8); tables() <= wanted {
 			w.t.Fatalf("%d tables: nothing to merge", tables())
 		}
 		db.Shorten(context.Background())
-		if n := tables(); n > wanted || !s.compacting.TryLock() {
+		if n := tables(); n > wanted || !s.Compacting.TryLock() {
 			w.t.Fatalf("%d tables are left, or still merged", n)
 		}
-		s.compacting.Unlock()
+		s.Compacting.Unlock()
 		pile(t, db, 8)
 		if _, err := db.Yield(context.Background(), func() error {
 			if n := tables(); n > wanted {
@@ -279,7 +282,7 @@ func TestNoSuccession(t *testing.T) {
 				if c.left {
 					was := stateOf(a, 3)
 					a.node.post(func() {
-						a.node.append(leaseOp(lease.Command{Kind: lease.CommandLeave, Term: a.node.term, Node: 3, Incarnation: was.Incarnation, Version: was.Serving}))
+						a.node.append(registry.LeaseOp(lease.Command{Kind: lease.CommandLeave, Term: a.node.term, Node: 3, Incarnation: was.Incarnation, Version: was.Serving}))
 					})
 					w.until("node 3 hears of it", func() bool { return stateOf(db, 3).Serving > was.Serving })
 				}
@@ -381,9 +384,9 @@ func TestLongerLeases(t *testing.T) {
 		}
 		for i := range 15 {
 			<-time.After(time.Duration(i) * 20 * time.Millisecond)
-			w.set(b, ValSameSubnetDelay, 2000)
+			w.set(b, schema.ValSameSubnetDelay, 2000)
 			<-time.After(time.Minute)
-			w.set(b, ValSameSubnetDelay, 250)
+			w.set(b, schema.ValSameSubnetDelay, 250)
 			<-time.After(time.Minute)
 		}
 	})

@@ -17,7 +17,10 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"clusd/clusdb/internal/disk"
+	"clusd/clusdb/internal/raftlog"
 	"clusd/clusdb/peer"
+	"clusd/clusdb/registry"
 )
 
 // peersFile holds, for a new copy, where the others are until it has the database.
@@ -39,12 +42,12 @@ func openLinked(o Options) (*DB, error) {
 	if _, err := os.Stat(filepath.Join(o.Dir, logDir)); err != nil {
 		return nil, fmt.Errorf("no cluster database in %s: %w", o.Dir, err)
 	}
-	id, err := readID(filepath.Join(o.Dir, logDir)) // first: where all is damaged, it is not the key that is missing
+	id, err := raftlog.ReadID(filepath.Join(o.Dir, logDir)) // first: where all is damaged, it is not the key that is missing
 	if err != nil {
 		return nil, err
 	}
 	cred, err := loadCredentials(o.Dir)
-	if errors.Is(err, ErrNoKey) || isTransient(err) {
+	if errors.Is(err, registry.ErrNoKey) || disk.IsTransient(err) {
 		return nil, err
 	}
 	if err != nil {
@@ -61,7 +64,7 @@ func openLinked(o Options) (*DB, error) {
 		CallHandler: func(ctx context.Context, from peer.Identity, req []byte) ([]byte, error) {
 			return l.db.Load().handleReport(ctx, from, req)
 		},
-		Revoked: func(id peer.ID) bool { return l.db.Load().members.Load().revoked(uint64(id)) },
+		Revoked: func(id peer.ID) bool { return l.db.Load().members.Load().Revoked(uint64(id)) },
 		Serving: func() bool { return l.db.Load().holding.isServing() },
 		OnReachable: func(id peer.ID, _ peer.Hello) {
 			l.refusals.forget(id)
@@ -169,7 +172,7 @@ func (l *link) serve(o Options, db *DB) error {
 			}
 		})
 	}
-	if len(db.members.Load().list) > 0 {
+	if len(db.members.Load().List) > 0 {
 		db.membership.updateTransport()
 		return nil
 	}
@@ -217,7 +220,7 @@ func (l *link) receiveBulk(_ context.Context, from peer.ID, header []byte, r *pe
 // onNewEpoch ends the database: a member is in a later epoch.
 func (db *DB) onNewEpoch(epoch uint64) {
 	e := &OldEpochError{Epoch: epoch, Peers: map[uint64][]string{}}
-	for _, p := range db.members.Load().list {
+	for _, p := range db.members.Load().List {
 		e.Peers[p.Copy] = p.Addresses
 	}
 	if len(e.Peers) == 0 { // still an empty copy itself

@@ -6,15 +6,17 @@ import (
 	"errors"
 	"time"
 
+	"clusd/clusdb/internal/store"
 	"clusd/clusdb/lease"
 	"clusd/clusdb/pb"
+	"clusd/clusdb/registry"
 )
 
 // maxAttempts bounds how often Update runs its function again. Each conflict means that another change went through.
 const maxAttempts = 256
 
 // begin starts a transaction at the applied index, and gives what ends it. It does not ask whether the node may serve.
-func (db *DB) begin() (*Tx, func(), error) {
+func (db *DB) begin() (*registry.Tx, func(), error) {
 	s, g, err := db.reader()
 	if err != nil {
 		return nil, nil, err
@@ -23,14 +25,25 @@ func (db *DB) begin() (*Tx, func(), error) {
 	return tx, end, nil
 }
 
-func (db *DB) beginOf(s *store, g *generation) (*Tx, func()) {
-	tx := &Tx{db: db, rev: s.current.Load(), home: db.o.Dir}
-	return tx, func() { tx.discard(); g.end() }
+func (db *DB) beginOf(s *store.Store, g *store.Generation) (*registry.Tx, func()) {
+	tx := registry.NewTx(s.Current.Load(), db.o.Dir, txHost{db})
+	return tx, func() { tx.Discard(); g.End() }
+}
+
+// txHost implements registry.Host.
+type txHost struct{ db *DB }
+
+func (h txHost) CommandVersion() uint32 { return h.db.members.Load().Version }
+
+func (h txHost) Listings() *registry.Listings { return &h.db.listings }
+
+func (h txHost) Changes(from, to uint64) ([]*registry.Change, bool) {
+	return h.db.feed.between(from, to)
 }
 
 // reader registers a reader of the store, which has to call end. It returns ErrNotReady while the
 // store is damaged or being replaced.
-func (db *DB) reader() (*store, *generation, error) {
+func (db *DB) reader() (*store.Store, *store.Generation, error) {
 	for {
 		select {
 		case <-db.done:
@@ -41,19 +54,19 @@ func (db *DB) reader() (*store, *generation, error) {
 		if s == nil {
 			return nil, nil, ErrNotReady
 		}
-		if err := s.failure(); err != nil {
+		if err := s.Failure(); err != nil {
 			return nil, nil, err
 		}
-		g := s.begin()
+		g := s.Begin()
 		if db.tree.Load() == s {
 			return s, g, nil
 		}
-		g.end() // replaced
+		g.End() // replaced
 	}
 }
 
 // Complete begins a snapshot like that of View, for who must not wait: nil when View might wait, or would fail. Its caller ends it, soon.
-func (db *DB) Complete() (tx *Tx, end func()) {
+func (db *DB) Complete() (tx *registry.Tx, end func()) {
 	if db.stable.load() < db.applied() || !db.holding.canServeNow() {
 		return nil, nil
 	}
@@ -70,12 +83,12 @@ func (db *DB) Complete() (tx *Tx, end func()) {
 
 // View runs fn on a consistent snapshot and returns when what it saw is complete:
 // no node answers without it. fn's error is returned as it is. ErrClosed.
-func (db *DB) View(ctx context.Context, fn func(tx *Tx) error) error {
+func (db *DB) View(ctx context.Context, fn func(tx *registry.Tx) error) error {
 	if !db.holding.ensureServing(ctx) {
 		return db.notReady()
 	}
 	seen := uint64(0)
-	err := db.Local(func(tx *Tx) error { seen = tx.Index(); return fn(tx) })
+	err := db.Local(func(tx *registry.Tx) error { seen = tx.Index(); return fn(tx) })
 	if werr := db.awaitStable(ctx, seen); werr != nil {
 		return werr
 	}
@@ -87,7 +100,7 @@ func (db *DB) awaitStable(ctx context.Context, index uint64) error {
 	if db.stable.load() >= index {
 		return nil
 	}
-	limit, cancel := context.WithTimeout(ctx, 3*db.pos.Load().state.Constants.Length)
+	limit, cancel := context.WithTimeout(ctx, 3*db.pos.Load().State.Constants.Length)
 	defer cancel()
 	err := db.stable.wait(limit, db.done, index)
 	if err != nil && limit.Err() != nil && ctx.Err() == nil {
@@ -97,7 +110,7 @@ func (db *DB) awaitStable(ctx context.Context, index uint64) error {
 }
 
 // Local runs fn on this node's copy as it is, which may be behind the others: for what a node may tell that does not serve.
-func (db *DB) Local(fn func(tx *Tx) error) error {
+func (db *DB) Local(fn func(tx *registry.Tx) error) error {
 	tx, end, err := db.begin()
 	if err != nil {
 		return err
@@ -106,10 +119,6 @@ func (db *DB) Local(fn func(tx *Tx) error) error {
 	err = fn(tx)
 	return cmp.Or(tx.Err(), err) // fn may have taken a failed read for something else
 }
-
-// Err returns an error if the store was found damaged since the transaction began. Local, View and
-// Update check it; a caller of Complete has to check it before it answers.
-func (tx *Tx) Err() error { return tx.rev.store.failure() }
 
 func (db *DB) notReady() error {
 	select {
@@ -128,7 +137,7 @@ func (db *DB) notReady() error {
 //
 // If ctx ends after the change was proposed, the error is ErrOutcomeUnknown:
 // it may have happened or still happen. ErrNotReady, ErrNoSpace, ErrTooLarge, ErrConflict.
-func (db *DB) Update(ctx context.Context, who Who, fn func(tx *Tx) error) error {
+func (db *DB) Update(ctx context.Context, who registry.Who, fn func(tx *registry.Tx) error) error {
 	seen, wrote, err := db.commit(ctx, who, false, fn)
 	if werr := db.awaitStable(ctx, seen); werr != nil {
 		return werr
@@ -166,13 +175,13 @@ func (db *DB) Patiently(ctx context.Context, fn func() error) error {
 	}
 }
 
-func (db *DB) patientUpdate(ctx context.Context, who Who, fn func(tx *Tx) error) error {
+func (db *DB) patientUpdate(ctx context.Context, who registry.Who, fn func(tx *registry.Tx) error) error {
 	return db.Patiently(ctx, func() error { return db.Update(ctx, who, fn) })
 }
 
 // Commit is Update for who tells no client of it: it returns when the change can no longer be lost, and is applied here. Other nodes
 // may not have it yet. What failover needs is written so: it may use the reserve of space, and gets no ErrNoSpace.
-func (db *DB) Commit(ctx context.Context, who Who, fn func(tx *Tx) error) error {
+func (db *DB) Commit(ctx context.Context, who registry.Who, fn func(tx *registry.Tx) error) error {
 	_, _, err := db.commit(ctx, who, true, fn)
 	return err
 }
@@ -187,34 +196,36 @@ func (db *DB) Settled(ctx context.Context) error {
 }
 
 // commit runs fn until nothing comes in between. seen and wrote are attempt's.
-func (db *DB) commit(ctx context.Context, who Who, vital bool, fn func(tx *Tx) error) (seen, wrote uint64, err error) {
+func (db *DB) commit(ctx context.Context, who registry.Who, vital bool, fn func(tx *registry.Tx) error) (seen, wrote uint64, err error) {
 	for range maxAttempts {
 		if seen, wrote, err = db.attempt(ctx, who, vital, fn); !errors.Is(err, errRetry) {
 			return seen, wrote, err
 		}
 	}
-	return 0, 0, ErrConflict
+	return 0, 0, registry.ErrConflict
 }
 
 var errRetry = errors.New("conflict")
 
 // attempt runs fn once. seen and wrote have to be stable before the result may be told.
-func (db *DB) attempt(ctx context.Context, who Who, vital bool, fn func(tx *Tx) error) (seen, wrote uint64, err error) {
+func (db *DB) attempt(ctx context.Context, who registry.Who, vital bool, fn func(tx *registry.Tx) error) (seen, wrote uint64, err error) {
 	inc := db.incarnation.Load() // before the lease, so that the lease is this one's or a later one's
 	if inc == 0 || !db.holding.ensureServing(ctx) {
 		return 0, 0, db.notReady()
 	}
 	var k *call
 	// The outcome is waited for without a reader: the goroutine that delivers it waits for all of them when a snapshot comes.
-	err = db.Local(func(tx *Tx) (err error) {
-		tx.update, tx.newID, tx.now = true, db.newID, db.o.Now().UnixNano()
+	err = db.Local(func(tx *registry.Tx) (err error) {
+		tx.BeginUpdate(db.o.Now(), db.newID)
 		err = fn(tx)
-		if err != nil || len(tx.ops) == 0 {
+		c := tx.Command(who)
+		if err != nil || c == nil {
 			seen = tx.Index()
 			return err
 		}
 		if err = cmp.Or(tx.Err(), ctx.Err()); err == nil {
-			k, err = db.prepare(&pb.Command{Version: tx.version, Incarnation: inc, Time: tx.now, Who: who.encode(), Guards: tx.guards, Ops: tx.ops})
+			c.Incarnation = inc
+			k, err = db.prepare(c)
 		}
 		return err
 	})
@@ -223,23 +234,23 @@ func (db *DB) attempt(ctx context.Context, who Who, vital bool, fn func(tx *Tx) 
 	}
 	k.useReserve = vital
 	o, err := db.propose(ctx, k)
-	if errors.Is(err, errRevoked) {
+	if errors.Is(err, registry.ErrRevoked) {
 		return 0, 0, ErrNotReady // had no effect
 	}
 	if err != nil {
 		return 0, 0, err
 	}
-	switch o.result.Code { //nolint:exhaustive // the rest is an error of an operation
+	switch o.Result.Code { //nolint:exhaustive // the rest is an error of an operation
 	case pb.Code_CODE_OK:
-		return 0, o.index, nil
+		return 0, o.Index, nil
 	case pb.Code_CODE_CONFLICT, pb.Code_CODE_EXISTS:
 		return 0, 0, errRetry
 	case pb.Code_CODE_BARRED:
 		return 0, 0, ErrNotReady
 	case pb.Code_CODE_NOT_LEADER:
-		return 0, o.index, ErrNotLeader
+		return 0, o.Index, registry.ErrNotLeader
 	}
-	return 0, o.index, &OpError{Op: int(o.result.Op), Err: codeError(o.result.Code)}
+	return 0, o.Index, &registry.OpError{Op: int(o.Result.Op), Err: registry.CodeError(o.Result.Code)}
 }
 
 // writeIdlePeriod is for how long nobody writes when work begins that could wait: to merge tables and to write snapshots takes the processors of all nodes at the
@@ -247,7 +258,7 @@ func (db *DB) attempt(ctx context.Context, who Who, vital bool, fn func(tx *Tx) 
 const writeIdlePeriod = 250 * time.Millisecond
 
 // applyLoop is the apply goroutine: it owns Badger's writes.
-func (db *DB) applyLoop(a *applier) error {
+func (db *DB) applyLoop(a *registry.Applier) error {
 	batches := 0
 	rest := time.NewTimer(writeIdlePeriod)
 	defer rest.Stop()
@@ -266,9 +277,9 @@ func (db *DB) applyLoop(a *applier) error {
 			return err
 		}
 		if batches++; batches%64 == 0 {
-			a.store.retire()
+			a.Store.Retire()
 		}
-		more := a.store.maybeCompact(calm)
+		more := a.Store.MaybeCompact(calm)
 		if db.snapshotter.maybeSnapshot(calm) || more {
 			rest.Reset(writeIdlePeriod)
 		}
@@ -277,20 +288,20 @@ func (db *DB) applyLoop(a *applier) error {
 
 // applyAll applies entries and installs the snapshots among them. It rebuilds the store whenever
 // that has failed. It returns the applier that goes on.
-func (db *DB) applyAll(a *applier, ents []entry) (_ *applier, err error) {
-	for len(ents) > 0 || a.store.failure() != nil {
+func (db *DB) applyAll(a *registry.Applier, ents []registry.Entry) (_ *registry.Applier, err error) {
+	for len(ents) > 0 || a.Store.Failure() != nil {
 		n := 0
-		for n < len(ents) && ents[n].install == nil {
+		for n < len(ents) && ents[n].Install == nil {
 			n++
 		}
 		switch {
-		case a.store.failure() != nil:
+		case a.Store.Failure() != nil:
 			a, ents, err = db.integrity.rebuildStore(a, ents)
 		case n == 0:
-			a, err = db.reinstall(ents[0].install)
+			a, err = db.reinstall(ents[0].Install)
 			ents = ents[1:]
 		default:
-			if err = a.apply(ents[:n], db.publishBatch); a.store.failure() != nil {
+			if err = a.Apply(ents[:n], db.publishBatch); a.Store.Failure() != nil {
 				continue // the entries are applied again after the rebuild
 			}
 			ents = ents[n:]
@@ -303,30 +314,30 @@ func (db *DB) applyAll(a *applier, ents []entry) (_ *applier, err error) {
 }
 
 // publishBatch shows a committed batch to readers, callers, watchers and the lease leader.
-func (db *DB) publishBatch(b *batch) error {
-	if b.hiddenChanged {
-		db.membership.setMembers(b.members)
+func (db *DB) publishBatch(b *registry.Batch) error {
+	if b.HiddenChanged {
+		db.membership.setMembers(b.Members)
 	}
-	db.feed.add(b.changes, b.index, db.stable.load()) // first: whoever sees the index may call it stable, which wakes watchers
-	b.a.store.current.Store(b.a.revision)
+	db.feed.add(b.Changes, b.Index, db.stable.load()) // first: whoever sees the index may call it stable, which wakes watchers
+	b.Applier.Store.Current.Store(b.Applier.Revision)
 	was := db.pos.Load()
-	now := b.a.position()
+	now := b.Applier.Position()
 	db.pos.Store(now)
-	db.appliedHere.advance(b.index)
+	db.appliedHere.advance(b.Index)
 	if db.alone.Load() {
-		db.advanceStable(b.index)
+		db.advanceStable(b.Index)
 	} else {
 		db.advanceStable(0)
 	}
 	db.holding.acknowledge(now)
-	db.calls.applied(b.outcomes, &db.stable)
-	if comparisonPoint(was.time, now.time) {
-		db.integrity.reachedComparisonPoint(b.a.mark)
+	db.calls.applied(b.Outcomes, &db.stable)
+	if registry.ComparisonPoint(was.Time, now.Time) {
+		db.integrity.reachedComparisonPoint(b.Applier.Mark)
 	}
-	if was.state != b.leaseState {
-		db.holding.onStateChange(was.state, b.leaseState, b.a.sessions)
+	if was.State != b.LeaseState {
+		db.holding.onStateChange(was.State, b.LeaseState, b.Applier.Sessions)
 	}
-	if b.hiddenChanged {
+	if b.HiddenChanged {
 		db.node.post(func() { db.node.reconcileDue = true }) // votes follow members
 	}
 	return nil
@@ -341,13 +352,23 @@ func (db *DB) advanceStable(told uint64) {
 }
 
 // acknowledge tells the lease leader what this node has applied.
-func (h *leaseHolder) acknowledge(p *position) {
+func (h *leaseHolder) acknowledge(p *registry.Position) {
 	if h.db.node.leader.Load() != h.db.copyID() {
 		if inc := h.db.incarnation.Load(); inc != 0 {
-			h.toLeader(lease.Ack{Node: lease.NodeID(h.db.NodeID()), Incarnation: lease.Incarnation(inc), Applied: p.index})
+			h.toLeader(lease.Ack{Node: lease.NodeID(h.db.NodeID()), Incarnation: lease.Incarnation(inc), Applied: p.Index})
 		}
 		return
 	}
-	ack := lease.Ack{Node: lease.NodeID(h.db.NodeID()), Incarnation: lease.Incarnation(h.db.incarnation.Load()), Applied: p.index}
+	ack := lease.Ack{Node: lease.NodeID(h.db.NodeID()), Incarnation: lease.Incarnation(h.db.incarnation.Load()), Applied: p.Index}
 	h.db.leading.stepLeader(ack, h.db.leading.progress(p, 0))
+}
+
+// History gives the newest records that match, newest first, at most limit. It holds the last 8,192 changes that somebody asked for.
+func (db *DB) History(ctx context.Context, f registry.HistoryFilter, limit int) ([]registry.Event, error) {
+	var out []registry.Event
+	err := db.View(ctx, func(tx *registry.Tx) (err error) {
+		out, err = tx.History(f, limit)
+		return err
+	})
+	return out, err
 }

@@ -4,40 +4,43 @@ import (
 	"errors"
 	"slices"
 	"testing"
+
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // TestOtherTypes: a client can give any value another type. What the cluster works by is then as if it was absent, and nothing fails.
 func TestOtherTypes(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
-	update(t, db, func(tx *Tx) error {
-		err := errors.Join(tx.SetDWord(Root, ValSameSubnetDelay, 1000), tx.SetDWord(Root, ValDynamicQuorum, 0))
-		for _, c := range []Class{ClassNode, ClassNetwork, ClassNetInterface} {
-			list, listErr := Objects(tx, c)
-			err = errors.Join(err, listErr, retype(tx, list[0].Key), tx.SetString(list[0].Key, ValPaused, "1"))
+	update(t, db, func(tx *registry.Tx) error {
+		err := errors.Join(tx.SetDWord(registry.Root, schema.ValSameSubnetDelay, 1000), tx.SetDWord(registry.Root, schema.ValDynamicQuorum, 0))
+		for _, c := range []schema.Class{schema.ClassNode, schema.ClassNetwork, schema.ClassNetInterface} {
+			list, listErr := schema.Objects(tx, c)
+			err = errors.Join(err, listErr, retype(tx, list[0].Key), tx.SetString(list[0].Key, schema.ValPaused, "1"))
 		}
-		whole, _, keyErr := tx.CreateKey(Root, KeyNetworkInterfaces+`\whole`, nil)
-		return errors.Join(err, keyErr, tx.SetString(whole, ValNode, "1"), tx.SetString(whole, ValNetwork, "there"), retype(tx, Root))
+		whole, _, keyErr := tx.CreateKey(registry.Root, schema.KeyNetworkInterfaces+`\whole`, nil)
+		return errors.Join(err, keyErr, tx.SetString(whole, schema.ValNode, "1"), tx.SetString(whole, schema.ValNetwork, "there"), retype(tx, registry.Root))
 	})
-	view(t, db, func(tx *Tx) error {
-		nodes, nodesErr := Nodes(tx)
-		if len(nodes) != 1 || nodes[0] != (Node{ID: 1, Key: nodes[0].Key, Weight: 1}) {
+	view(t, db, func(tx *registry.Tx) error {
+		nodes, nodesErr := schema.Nodes(tx)
+		if len(nodes) != 1 || nodes[0] != (schema.Node{ID: 1, Key: nodes[0].Key, Weight: 1}) {
 			t.Errorf("nodes %+v", nodes)
 		}
-		networks, networksErr := Objects(tx, ClassNetwork)
-		if len(networks) != 1 || networks[0].Role != RoleInternalAndClient {
+		networks, networksErr := schema.Objects(tx, schema.ClassNetwork)
+		if len(networks) != 1 || networks[0].Role != schema.RoleInternalAndClient {
 			t.Errorf("networks %+v", networks)
 		}
-		h, beatErr := ReadHeartbeat(tx)
-		if h != DefaultHeartbeat() {
+		h, beatErr := schema.ReadHeartbeat(tx)
+		if h != schema.DefaultHeartbeat() {
 			t.Errorf("heartbeat %+v", h)
 		}
-		f, factsErr := tx.readVoteSettings()
+		f, factsErr := readVoteSettings(tx)
 		if f == nil || !f.dynamic {
 			t.Errorf("facts %+v", f)
 		}
-		_, interfacesErr := NetworkInterfaces(tx)
-		crosses, crossErr := tx.crossesSubnets()
+		_, interfacesErr := schema.NetworkInterfaces(tx)
+		crosses, crossErr := schema.CrossesSubnets(tx)
 		if crosses {
 			t.Error("an interface of no node counts as one in another subnet")
 		}
@@ -46,17 +49,17 @@ func TestOtherTypes(t *testing.T) {
 }
 
 // retype makes strings of the numbers of a key, and numbers of all else but the descriptor.
-func retype(tx *Tx, key KeyID) error {
-	var all []Value
+func retype(tx *registry.Tx, key registry.KeyID) error {
+	var all []registry.Value
 	for v, err := range tx.Values(key) {
 		if err != nil {
 			return err
 		}
 		all = append(all, v)
 	}
-	for _, v := range slices.DeleteFunc(all, func(v Value) bool { return SameName(v.Name, ValSecurity) }) {
+	for _, v := range slices.DeleteFunc(all, func(v registry.Value) bool { return registry.SameName(v.Name, schema.ValSecurity) }) {
 		err := tx.SetDWord(key, v.Name, 7)
-		if v.Type == TypeDWord {
+		if v.Type == registry.TypeDWord {
 			err = tx.SetString(key, v.Name, "7")
 		}
 		if err != nil {

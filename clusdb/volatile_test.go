@@ -8,10 +8,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"clusd/clusdb/registry"
 )
 
 // volatiles lists the records as "name=data".
-func volatiles(tx *Tx, prefix string) ([]string, error) {
+func volatiles(tx *registry.Tx, prefix string) ([]string, error) {
 	var list []string
 	for v, err := range tx.Volatiles(prefix) {
 		if err != nil {
@@ -27,7 +29,7 @@ func volatiles(tx *Tx, prefix string) ([]string, error) {
 func TestVolatile(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
-	update(t, db, func(tx *Tx) error {
+	update(t, db, func(tx *registry.Tx) error {
 		for i := range 300 {
 			if err := tx.SetVolatile(fmt.Sprintf("many/%03d", i), []byte{}); err != nil {
 				return err
@@ -35,7 +37,7 @@ func TestVolatile(t *testing.T) {
 		}
 		return errors.Join(tx.SetVolatile("a/1", []byte("x")), tx.SetVolatile("a/2", []byte("y")), tx.SetVolatile("b", []byte("z")))
 	})
-	update(t, db, func(tx *Tx) error {
+	update(t, db, func(tx *registry.Tx) error {
 		err := errors.Join(tx.SetVolatile("a/2", nil), tx.SetVolatile("a/3", []byte("own")), tx.SetVolatile("a/none", nil))
 		got, verr := volatiles(tx, "a/")
 		if want := []string{"a/1=x", "a/3=own"}; !slices.Equal(got, want) {
@@ -49,9 +51,9 @@ func TestVolatile(t *testing.T) {
 	})
 	for _, guarded := range []bool{true, false} {
 		runs := 0
-		update(t, db, func(tx *Tx) error {
+		update(t, db, func(tx *registry.Tx) error {
 			if runs++; runs == 1 {
-				defer update(t, db, func(tx *Tx) error { return tx.SetVolatile("b", []byte("changed")) })
+				defer update(t, db, func(tx *registry.Tx) error { return tx.SetVolatile("b", []byte("changed")) })
 			}
 			if guarded {
 				if err := tx.GuardVolatile("b"); err != nil {
@@ -67,16 +69,16 @@ func TestVolatile(t *testing.T) {
 	}
 	// A record that is absent is guarded too.
 	runs := 0
-	update(t, db, func(tx *Tx) error {
+	update(t, db, func(tx *registry.Tx) error {
 		if runs++; runs == 1 {
-			defer update(t, db, func(tx *Tx) error { return tx.SetVolatile("new", []byte{1}) })
+			defer update(t, db, func(tx *registry.Tx) error { return tx.SetVolatile("new", []byte{1}) })
 		}
 		return errors.Join(tx.GuardVolatile("new"), tx.SetVolatile("c", nil))
 	})
 	if runs != 2 {
 		t.Errorf("ran %d times, not twice", runs)
 	}
-	events, err := db.History(context.Background(), HistoryFilter{}, 10)
+	events, err := db.History(context.Background(), registry.HistoryFilter{}, 10)
 	for _, e := range events {
 		if e.Who.Call != "form" {
 			t.Errorf("volatile records in the history: %+v", e)
@@ -92,9 +94,9 @@ func TestVolatileBounds(t *testing.T) {
 	t.Parallel()
 	dir := formed(t)
 	db := opened(t, dir)
-	name := func(i int) string { return fmt.Sprintf("%05d%s", i, strings.Repeat("n", MaxVolatileName-5)) }
-	for from := 0; from < maxVolatiles; from += 7500 {
-		update(t, db, func(tx *Tx) error {
+	name := func(i int) string { return fmt.Sprintf("%05d%s", i, strings.Repeat("n", registry.MaxVolatileName-5)) }
+	for from := 0; from < registry.MaxVolatiles; from += 7500 {
+		update(t, db, func(tx *registry.Tx) error {
 			for i := from; i < from+7500; i++ {
 				if err := tx.SetVolatile(name(i), []byte{1}); err != nil {
 					return err
@@ -104,23 +106,23 @@ func TestVolatileBounds(t *testing.T) {
 		})
 	}
 	more := func(i int) error {
-		return db.Update(context.Background(), Who{}, func(tx *Tx) error { return tx.SetVolatile(name(i), []byte{2}) })
+		return db.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error { return tx.SetVolatile(name(i), []byte{2}) })
 	}
-	if err := more(maxVolatiles); !errors.Is(err, ErrTooLarge) {
+	if err := more(registry.MaxVolatiles); !errors.Is(err, registry.ErrTooLarge) {
 		t.Errorf("one too many: %v", err)
 	}
 	if err := more(3); err != nil {
 		t.Errorf("change one that is there: %v", err)
 	}
-	update(t, db, func(tx *Tx) error { return tx.SetVolatile(name(0), nil) })
-	if err := more(maxVolatiles); err != nil {
+	update(t, db, func(tx *registry.Tx) error { return tx.SetVolatile(name(0), nil) })
+	if err := more(registry.MaxVolatiles); err != nil {
 		t.Errorf("as many as there may be: %v", err)
 	}
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}
 	db = opened(t, dir)
-	view(t, db, func(tx *Tx) error {
+	view(t, db, func(tx *registry.Tx) error {
 		list, err := volatiles(tx, "")
 		if len(list) != 0 {
 			t.Errorf("%d records are left", len(list))
@@ -152,7 +154,7 @@ func TestLeaderTerm(t *testing.T) {
 			return db, term
 		}
 		set := func(db *DB, term uint64) error {
-			return db.Update(context.Background(), Who{}, func(tx *Tx) error {
+			return db.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error {
 				return errors.Join(tx.RequireTerm(term), tx.SetVolatile("plan", []byte(fmt.Sprint(term))))
 			})
 		}
@@ -162,7 +164,7 @@ func TestLeaderTerm(t *testing.T) {
 			if err := set(db, term); err != nil {
 				t.Errorf("in term %d: %v", term, err)
 			}
-			if err := set(db, term-1); !errors.Is(err, ErrNotLeader) {
+			if err := set(db, term-1); !errors.Is(err, registry.ErrNotLeader) {
 				t.Errorf("in term %d, for term %d: %v", term, term-1, err)
 			}
 		}
@@ -180,7 +182,7 @@ func TestLeaderTerm(t *testing.T) {
 		if next <= term {
 			t.Errorf("term %d after %d", next, term)
 		}
-		if err := set(second, term); !errors.Is(err, ErrNotLeader) {
+		if err := set(second, term); !errors.Is(err, registry.ErrNotLeader) {
 			t.Errorf("in term %d, for term %d: %v", next, term, err)
 		}
 		if err := set(second, next); err != nil {
@@ -223,7 +225,7 @@ func TestClusterTime(t *testing.T) {
 	bubble(t, 8, func(w *world) {
 		a, b, c := w.three()
 		read := func(db *DB) (now time.Duration) {
-			err := db.View(context.Background(), func(tx *Tx) (err error) { now, err = tx.ClusterTime(); return err })
+			err := db.View(context.Background(), func(tx *registry.Tx) (err error) { now, err = tx.ClusterTime(); return err })
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -241,7 +243,7 @@ func TestClusterTime(t *testing.T) {
 				if !ok {
 					continue
 				}
-				err := db.Update(context.Background(), Who{}, func(tx *Tx) error { return errors.Join(tx.RequireTerm(term), tx.AdvanceClusterTime(now)) })
+				err := db.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error { return errors.Join(tx.RequireTerm(term), tx.AdvanceClusterTime(now)) })
 				if err != nil || read(a) < now {
 					t.Errorf("time %v, %v committed: %v", read(a), now, err)
 				}
@@ -269,7 +271,7 @@ func TestNodeChanges(t *testing.T) {
 		a, _, _ := w.three()
 		watch := a.Watch(0)
 		var inc uint64
-		states := func(tx *Tx) error {
+		states := func(tx *registry.Tx) error {
 			list, err := tx.NodeStates()
 			if err == nil && (len(list) != 3 || list[2].Node != 3 || !list[2].Up) {
 				err = fmt.Errorf("nodes %+v", list)
@@ -284,7 +286,7 @@ func TestNodeChanges(t *testing.T) {
 		}
 		former := inc
 		runs := 0
-		err := a.Update(context.Background(), Who{}, func(tx *Tx) error {
+		err := a.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error {
 			if runs++; runs == 1 {
 				defer func() {
 					w.leave(3)
@@ -308,7 +310,7 @@ func TestNodeChanges(t *testing.T) {
 				}
 			}
 		}
-		want := []string{fmt.Sprintf("%d 3 %d ", NodeDown, former), fmt.Sprintf("%d 3 %d ", NodeUp, inc), fmt.Sprintf("%d 0 0 v", VolatileSet)}
+		want := []string{fmt.Sprintf("%d 3 %d ", registry.NodeDown, former), fmt.Sprintf("%d 3 %d ", registry.NodeUp, inc), fmt.Sprintf("%d 0 0 v", registry.VolatileSet)}
 		if !slices.Equal(got, want) {
 			t.Errorf("changes %v, want %v", got, want)
 		}

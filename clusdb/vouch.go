@@ -23,7 +23,7 @@ func (n *raftNode) committedOf(m *raftpb.Message) *pb.EntryID {
 	if t := m.GetType(); t != raftpb.MessageType_MsgPreVote && t != raftpb.MessageType_MsgVote {
 		return nil
 	}
-	last := n.log.last()
+	last := n.log.Last()
 	if term, err := n.log.Term(last); err != nil || m.GetLogTerm() > term || m.GetLogTerm() == term && m.GetIndex() >= last {
 		return nil // gets the vote
 	}

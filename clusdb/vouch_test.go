@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
+
+	"clusd/clusdb/schema"
 )
 
 // writing reports whether the write that the log goroutine is making contains an entry. Only hooks
@@ -40,7 +42,7 @@ func TestDemotedLeader(t *testing.T) {
 				}
 			}
 			a := w.form()
-			w.set(a, ValDynamicQuorum, 0)
+			w.set(a, schema.ValDynamicQuorum, 0)
 			for id := uint64(2); id <= votes; id++ {
 				w.ready(w.join(a, fmt.Sprint("NODE", id), false))
 			}
@@ -59,14 +61,14 @@ func TestDemotedLeader(t *testing.T) {
 				w.crash(1)
 			}
 			if err := leader.node.do(func() error {
-				last.Store(leader.node.log.last() + 1)
+				last.Store(leader.node.log.Last() + 1)
 				return leader.node.rn.ProposeConfChange(confChange(raftpb.ConfChangeType_ConfChangeAddLearnerNode, votes))
 			}); err != nil {
 				t.Fatal(err)
 			}
 			w.until("it has stepped down", func() bool { return len(leader.conf.Load().GetVoters()) < int(votes) && leader.node.leader.Load() == 0 })
 			other := w.node(votes - 1)
-			if mine, others := leader.node.log.last(), other.node.log.last(); mine <= others || len(other.conf.Load().GetVoters()) != int(votes) {
+			if mine, others := leader.node.log.Last(), other.node.log.Last(); mine <= others || len(other.conf.Load().GetVoters()) != int(votes) {
 				t.Fatalf("it has %d entries, another one %d; that counts %d votes", mine, others, len(other.conf.Load().GetVoters()))
 			}
 			w.isolate(votes, false)
@@ -103,11 +105,11 @@ func TestVouch(t *testing.T) {
 			}
 		}
 		do(func() (err error) {
-			last, term = n.log.last(), n.term
+			last, term = n.log.Last(), n.term
 			before, err = n.log.Term(last)
 			return errors.Join(err, n.rn.Step(entry(term+1, 0)))
 		})
-		w.until("it has the entry", func() bool { return n.log.last() == last+1 })
+		w.until("it has the entry", func() bool { return n.log.Last() == last+1 })
 		do(func() error {
 			err := n.rn.Step(entry(term+2, last+1))
 			asks := &raftpb.Message{Type: raftpb.MessageType_MsgPreVote.Enum(), From: new(a.copyID()), Term: new(term + 3), Index: new(last + 1), LogTerm: &before}

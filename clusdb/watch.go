@@ -7,48 +7,9 @@ import (
 	"sort"
 	"sync"
 	"sync/atomic"
-	"time"
+
+	"clusd/clusdb/registry"
 )
-
-// Change is one committed command as a watcher sees it. It is shared: do not modify it.
-type Change struct {
-	Index uint64
-	Time  time.Time
-	Who   Who
-	Ops   []ChangeOp
-
-	Partial bool // there were more old values than are kept: some of Ops lack theirs
-}
-
-// ChangeKind says what a ChangeOp did.
-type ChangeKind uint8
-
-// The kinds of change. The numbers are in the history: append-only.
-const (
-	KeyCreated ChangeKind = iota + 1
-	KeyDeleted
-	ValueSet
-	ValueDeleted
-	SecuritySet
-	VolatileSet      // Value has name and data
-	VolatileDeleted  // Value has the name
-	VolatilesCleared // all of them, because a new boot session of the cluster began
-	NodeUp           // Node, Incarnation
-	NodeDown         // Node, Incarnation: it is barred for good
-	Asked            // something was asked of the object with the key at Path, which changes the registry later, if at all
-)
-
-// ChangeOp is one operation of a Change.
-type ChangeOp struct {
-	Kind        ChangeKind
-	Key         KeyID   // the key, or the key of the value; 0 with the kinds after SecuritySet
-	Ancestors   []KeyID // parent first, Root last
-	Path        string  // of the key
-	Value       Value   // ValueSet: new; ValueDeleted: only the name
-	Old         *Value  // the value before, if there was one
-	Node        uint32
-	Incarnation uint64
-}
 
 // Bounds of what is kept for watchers that are behind, and of what is kept though all have seen it: for who begins a moment ago, and for listings.
 const (
@@ -59,8 +20,8 @@ const (
 
 // feed keeps the newest changes for watchers.
 type feed struct {
-	mu       sync.Mutex // protects the following
-	changes  []*Change  // in order of Index
+	mu       sync.Mutex         // protects the following
+	changes  []*registry.Change // in order of Index
 	bytes    int
 	lost     uint64                // index of the newest change that was dropped
 	upTo     uint64                // all changes between lost and this index are there
@@ -68,7 +29,7 @@ type feed struct {
 	watchers map[*Watcher]struct{} // those that are open
 }
 
-func (c *Change) size() int {
+func changeSize(c *registry.Change) int {
 	n := 256
 	for i := range c.Ops {
 		o := &c.Ops[i]
@@ -81,7 +42,7 @@ func (c *Change) size() int {
 }
 
 // add takes the changes up to an index. Those after stable are kept for the next watcher, who begins there.
-func (f *feed) add(cs []*Change, upTo, stable uint64) {
+func (f *feed) add(cs []*registry.Change, upTo, stable uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	seen := stable
@@ -93,7 +54,7 @@ func (f *feed) add(cs []*Change, upTo, stable uint64) {
 	}
 	f.changes, f.upTo = append(f.changes, cs...), upTo
 	for _, c := range cs {
-		f.bytes += c.size()
+		f.bytes += changeSize(c)
 	}
 	for len(f.changes) > maxChanges || f.bytes > maxChangeBytes && len(f.changes) > 0 {
 		f.drop()
@@ -114,7 +75,7 @@ func (f *feed) expire() {
 
 // drop forgets the oldest change; f.mu is held.
 func (f *feed) drop() {
-	f.bytes -= f.changes[0].size()
+	f.bytes -= changeSize(f.changes[0])
 	f.lost = f.changes[0].Index
 	f.changes[0] = nil
 	f.changes = f.changes[1:]
@@ -128,7 +89,7 @@ func (f *feed) restart(index uint64) {
 }
 
 // after gives the change that follows index.
-func (f *feed) after(index uint64) (c *Change, lost uint64) {
+func (f *feed) after(index uint64) (c *registry.Change, lost uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if index < f.lost {
@@ -141,7 +102,7 @@ func (f *feed) after(index uint64) (c *Change, lost uint64) {
 }
 
 // between gives the changes after one index up to another, if all of them are there.
-func (f *feed) between(from, to uint64) (changes []*Change, all bool) {
+func (f *feed) between(from, to uint64) (changes []*registry.Change, all bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if from < f.lost || from > to || to > f.upTo {
@@ -196,7 +157,7 @@ func (w *Watcher) Close() {
 
 // Next waits for the next change. ErrLost: changes were dropped, because the
 // watcher was slow or its index old; it goes on with the changes after Index. ErrClosed.
-func (w *Watcher) Next(ctx context.Context) (*Change, error) {
+func (w *Watcher) Next(ctx context.Context) (*registry.Change, error) {
 	if w.seen == &w.db.stable {
 		w.db.holding.recordRequest()
 	}

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/clusdb/pb"
+	"clusd/clusdb/registry"
 )
 
 // TestWatch: a watcher sees every change once, in order, with what was there before; it can go on from an index.
@@ -19,18 +19,20 @@ func TestWatch(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
 	w := db.Watch(0)
-	var id KeyID
-	who := Who{SID: "S-1-5-18", Call: "test"}
-	change := func(fn func(tx *Tx) error) {
+	var id registry.KeyID
+	who := registry.Who{SID: "S-1-5-18", Call: "test"}
+	change := func(fn func(tx *registry.Tx) error) {
 		t.Helper()
 		if err := db.Update(context.Background(), who, fn); err != nil {
 			t.Fatal(err)
 		}
 	}
-	change(func(tx *Tx) (err error) { id, _, err = tx.CreateKey(Root, `A\B`, nil); return err })
-	change(func(tx *Tx) error { return errors.Join(tx.SetDWord(id, "v", 1), tx.SetDWord(id, "V", 2)) })
-	change(func(tx *Tx) error { return errors.Join(tx.DeleteValue(id, "v"), tx.SetSecurity(id, []byte("sd"))) })
-	change(func(tx *Tx) error { return tx.DeleteKey(Root, `A\B`) })
+	change(func(tx *registry.Tx) (err error) { id, _, err = tx.CreateKey(registry.Root, `A\B`, nil); return err })
+	change(func(tx *registry.Tx) error { return errors.Join(tx.SetDWord(id, "v", 1), tx.SetDWord(id, "V", 2)) })
+	change(func(tx *registry.Tx) error {
+		return errors.Join(tx.DeleteValue(id, "v"), tx.SetSecurity(id, []byte("sd")))
+	})
+	change(func(tx *registry.Tx) error { return tx.DeleteKey(registry.Root, `A\B`) })
 	var got []string
 	read := func(w *Watcher, n int) (out []string) {
 		t.Helper()
@@ -91,7 +93,7 @@ func TestWatchWakes(t *testing.T) {
 		errs <- err
 	}()
 	for i := range n {
-		update(t, db, func(tx *Tx) error { return tx.SetDWord(Root, fmt.Sprint("v", i), 1) })
+		update(t, db, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, fmt.Sprint("v", i), 1) })
 	}
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
@@ -107,9 +109,9 @@ func TestWatchLost(t *testing.T) {
 	db := opened(t, formed(t))
 	w := db.Watch(0)
 	from := w.Index()
-	blob := make([]byte, MaxValueSize)
-	for range 2 * maxChangeBytes / MaxValueSize {
-		update(t, db, func(tx *Tx) error { return tx.SetValue(Root, "blob", TypeBinary, blob) })
+	blob := make([]byte, registry.MaxValueSize)
+	for range 2 * maxChangeBytes / registry.MaxValueSize {
+		update(t, db, func(tx *registry.Tx) error { return tx.SetValue(registry.Root, "blob", registry.TypeBinary, blob) })
 	}
 	if _, err := w.Next(t.Context()); !errors.Is(err, ErrLost) {
 		t.Fatalf("next: %v", err)
@@ -140,7 +142,9 @@ func TestSeenChanges(t *testing.T) {
 	}
 	write := func() (kept int) {
 		for range count {
-			update(t, db, func(tx *Tx) error { return tx.SetValue(Root, "blob", TypeBinary, make([]byte, size)) })
+			update(t, db, func(tx *registry.Tx) error {
+				return tx.SetValue(registry.Root, "blob", registry.TypeBinary, make([]byte, size))
+			})
 			next(fast)
 		}
 		db.feed.mu.Lock()
@@ -164,10 +168,10 @@ func TestHistory(t *testing.T) {
 	db := opened(t, dir)
 	begin := time.Now()
 	ctx := context.Background()
-	alice := Who{SID: "S-1-5-21-1", User: `CORP\alice`, Remote: "10.0.0.1:5000", Call: "ApiSetValue"}
-	var id KeyID
-	err := db.Update(ctx, alice, func(tx *Tx) (err error) {
-		if id, _, err = tx.CreateKey(Root, "Hist", nil); err != nil {
+	alice := registry.Who{SID: "S-1-5-21-1", User: `CORP\alice`, Remote: "10.0.0.1:5000", Call: "ApiSetValue"}
+	var id registry.KeyID
+	err := db.Update(ctx, alice, func(tx *registry.Tx) (err error) {
+		if id, _, err = tx.CreateKey(registry.Root, "Hist", nil); err != nil {
 			return err
 		}
 		return tx.SetDWord(id, "v", 7)
@@ -175,10 +179,10 @@ func TestHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	bob := Who{User: strings.Repeat("bob", 1000), Call: "\xff"}
-	err = db.Update(ctx, bob, func(tx *Tx) error {
+	bob := registry.Who{User: strings.Repeat("bob", 1000), Call: "\xff"}
+	err = db.Update(ctx, bob, func(tx *registry.Tx) error {
 		for i := range 20 {
-			if err = tx.SetDWord(Root, fmt.Sprint("x", i), 7); err != nil {
+			if err = tx.SetDWord(registry.Root, fmt.Sprint("x", i), 7); err != nil {
 				return err
 			}
 		}
@@ -187,8 +191,8 @@ func TestHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	update(t, db, func(tx *Tx) error { return tx.SetDWord(Root, "own", 7) }) // nobody has asked for it
-	get := func(f HistoryFilter, limit int) []Event {
+	update(t, db, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "own", 7) }) // nobody has asked for it
+	get := func(f registry.HistoryFilter, limit int) []registry.Event {
 		t.Helper()
 		ev, err := db.History(ctx, f, limit)
 		if err != nil {
@@ -196,27 +200,27 @@ func TestHistory(t *testing.T) {
 		}
 		return ev
 	}
-	all := get(HistoryFilter{Since: begin}, 10)
-	if len(all) != 2 || len(all[0].Ops) != historyOps || all[0].More != 20-historyOps || len(all[0].Who.User) != historyText {
+	all := get(registry.HistoryFilter{Since: begin}, 10)
+	if len(all) != 2 || len(all[0].Ops) != registry.HistoryOps || all[0].More != 20-registry.HistoryOps || len(all[0].Who.User) != registry.HistoryText {
 		t.Fatalf("history: %+v", all)
 	}
 	e := all[1]
-	if e.Who != alice || e.Time.Before(begin) || len(e.Ops) != 2 || e.Ops[0] != (EventOp{Kind: KeyCreated, Path: "Hist"}) ||
-		e.Ops[1] != (EventOp{Kind: ValueSet, Path: "Hist", Name: "v", Type: TypeDWord, Size: 4}) {
+	if e.Who != alice || e.Time.Before(begin) || len(e.Ops) != 2 || e.Ops[0] != (registry.EventOp{Kind: registry.KeyCreated, Path: "Hist"}) ||
+		e.Ops[1] != (registry.EventOp{Kind: registry.ValueSet, Path: "Hist", Name: "v", Type: registry.TypeDWord, Size: 4}) {
 		t.Errorf("event: %+v", e)
 	}
 	for _, c := range []struct {
-		f    HistoryFilter
+		f    registry.HistoryFilter
 		want int
 	}{
-		{HistoryFilter{Who: `corp\ALICE`}, 1},
-		{HistoryFilter{Who: "Alice"}, 1},
-		{HistoryFilter{Who: "S-1-5-21-1"}, 1},
-		{HistoryFilter{Who: "carol"}, 0},
-		{HistoryFilter{Path: "HIST"}, 1},
-		{HistoryFilter{Path: "His"}, 0},
-		{HistoryFilter{Path: `Hist\v`}, 0},
-		{HistoryFilter{Since: time.Now().Add(time.Hour)}, 0},
+		{registry.HistoryFilter{Who: `corp\ALICE`}, 1},
+		{registry.HistoryFilter{Who: "Alice"}, 1},
+		{registry.HistoryFilter{Who: "S-1-5-21-1"}, 1},
+		{registry.HistoryFilter{Who: "carol"}, 0},
+		{registry.HistoryFilter{Path: "HIST"}, 1},
+		{registry.HistoryFilter{Path: "His"}, 0},
+		{registry.HistoryFilter{Path: `Hist\v`}, 0},
+		{registry.HistoryFilter{Since: time.Now().Add(time.Hour)}, 0},
 	} {
 		if got := get(c.f, 10); len(got) != c.want {
 			t.Errorf("%+v: %d events, want %d", c.f, len(got), c.want)
@@ -226,16 +230,16 @@ func TestHistory(t *testing.T) {
 	var wg sync.WaitGroup
 	for w := range 64 {
 		wg.Go(func() {
-			for range historySlots/64 + 1 {
-				if err := db.Update(ctx, alice, func(tx *Tx) error { return tx.SetDWord(Root, fmt.Sprint("x", w), 8) }); err != nil {
+			for range registry.HistorySlots/64 + 1 {
+				if err := db.Update(ctx, alice, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, fmt.Sprint("x", w), 8) }); err != nil {
 					t.Error(err)
 				}
 			}
 		})
 	}
 	wg.Wait()
-	all = get(HistoryFilter{}, historySlots+10)
-	if len(all) != historySlots || len(get(HistoryFilter{Path: "Hist"}, 10)) != 0 {
+	all = get(registry.HistoryFilter{}, registry.HistorySlots+10)
+	if len(all) != registry.HistorySlots || len(get(registry.HistoryFilter{Path: "Hist"}, 10)) != 0 {
 		t.Errorf("%d events are kept", len(all))
 	}
 	for i := 1; i < len(all); i++ {
@@ -262,8 +266,8 @@ func TestCommit(t *testing.T) {
 			}
 		}
 		const soon, lease = 100 * time.Millisecond, 500 * time.Millisecond
-		set := func(tx *Tx) error { return tx.SetDWord(Root, "V", 1) }
-		within("committed", 0, soon, a.Commit(context.Background(), Who{}, set))
+		set := func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "V", 1) }
+		within("committed", 0, soon, a.Commit(context.Background(), registry.Who{}, set))
 		here, err := now.Next(context.Background())
 		within("seen where it is", 0, soon, err)
 		within("settled", lease, time.Minute, a.Settled(context.Background()))
@@ -297,7 +301,7 @@ func TestWatcherMeetsSnapshot(t *testing.T) {
 			if !errors.Is(err, ErrLost) {
 				t.Fatal(err)
 			}
-			if err = c.Local(func(*Tx) error { return nil }); err != nil {
+			if err = c.Local(func(*registry.Tx) error { return nil }); err != nil {
 				t.Error(err)
 			}
 			return
@@ -322,7 +326,7 @@ func TestAppliedIsWatched(t *testing.T) {
 		}
 	})
 	for i := range uint32(2000) {
-		update(t, db, func(tx *Tx) error { return tx.SetDWord(Root, "n", i) })
+		update(t, db, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "n", i) })
 	}
 	done.Store(true)
 	looking.Wait()
@@ -330,43 +334,5 @@ func TestAppliedIsWatched(t *testing.T) {
 		if c, _ := db.feed.after(i - 1); c != nil && c.Index == i {
 			t.Fatalf("change %d was applied, and watchers did not see it", i)
 		}
-	}
-}
-
-// TestOldValuesAreBounded: who deletes many large values has no node hold them all in memory, be it by one command or by many at once.
-func TestOldValuesAreBounded(t *testing.T) {
-	t.Parallel()
-	const many = 2 * maxOldBytes / MaxValueSize
-	b := newBench(t)
-	var one []*pb.Op
-	var each [][]byte
-	for i := range many {
-		for _, kind := range []string{"one", "each"} {
-			o := set(fmt.Sprint(kind, i), 0)
-			o.Data = make([]byte, MaxValueSize)
-			if _, _, err := b.apply(encoded(t, &pb.Command{Ops: []*pb.Op{o}})); err != nil {
-				t.Fatal(err)
-			}
-		}
-		one = append(one, &pb.Op{Kind: pb.OpKind_OP_DELETE_VALUE, Key: uint64(Root), Name: fmt.Append(nil, "one", i)})
-		each = append(each, encoded(t, &pb.Command{Ops: []*pb.Op{{Kind: pb.OpKind_OP_DELETE_VALUE, Key: uint64(Root), Name: fmt.Append(nil, "each", i)}}}))
-	}
-	_, changes, err := b.apply(encoded(t, &pb.Command{Ops: one}))
-	if err != nil || len(changes) != 1 || len(changes[0].Ops) != many || !changes[0].Partial || changes[0].size() > maxChangeBytes {
-		t.Fatalf("%d changes, %v", len(changes), err)
-	}
-	err = b.a.apply(b.entries(each...), func(n *batch) error {
-		if n.w.old > maxOldBytes/2 {
-			t.Errorf("%d octets in one transaction", n.w.old)
-		}
-		for _, c := range n.changes {
-			if c.Partial || c.Ops[0].Old == nil {
-				t.Errorf("change %d lacks the old value", c.Index)
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 }

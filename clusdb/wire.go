@@ -118,7 +118,7 @@ func (n *raftNode) sendSnapshot(m *raftpb.Message) {
 			index := m.GetSnapshot().GetMetadata().GetIndex()
 			if bad := db.snapshotter.checkSnapshot(index); bad != nil {
 				err = bad
-				n.log.markSnapshotDamaged(index)
+				n.log.MarkSnapshotDamaged(index)
 			}
 			db.log.Warn().Err(err).Uint64("to", m.GetTo()).Msg("snapshot not sent")
 			if errors.Is(err, peer.ErrInternal) { // that one cannot store it, and raft would send it again with the next heartbeat
@@ -163,7 +163,7 @@ func (db *DB) Receive(from uint64, frame []byte) {
 	if f.Stable != 0 {
 		db.advanceStable(f.Stable)
 	}
-	if p := db.members.Load().find(from); p != nil {
+	if p := db.members.Load().Find(from); p != nil {
 		if p.Leaving { // it may tell what it has done, but wants nothing any more
 			f.Renewal, f.Join = nil, nil
 		}
@@ -193,7 +193,7 @@ func (db *DB) Receive(from uint64, frame []byte) {
 	if f.Store != nil {
 		db.integrity.receiveStoreReport(from, f.Store)
 	}
-	if p := db.members.Load().find(from); p != nil && len(f.Told) > 0 {
+	if p := db.members.Load().Find(from); p != nil && len(f.Told) > 0 {
 		db.deliverTold(p.Node, f.Told)
 	}
 }
@@ -261,7 +261,7 @@ func (db *DB) Unreachable(id uint64) { db.node.post(func() { db.node.rn.ReportUn
 
 // Silent is Unreachable for who knows only the node, such as the detector of silent ones: the leader looks at it sooner.
 func (db *DB) Silent(node uint32) {
-	if id := db.members.Load().replicaOf(lease.NodeID(node)); id != 0 {
+	if id := db.members.Load().ReplicaOf(lease.NodeID(node)); id != 0 {
 		db.Unreachable(id)
 	}
 }
@@ -274,4 +274,62 @@ func (db *DB) Reachable(id uint64) {
 	case 0:
 		db.node.post(db.node.reconnected)
 	}
+}
+
+func durationOf(ns int64) time.Duration { return time.Duration(ns) }
+
+// leaseFrame writes one lease message.
+func leaseFrame(m any) *pb.Frame {
+	f := &pb.Frame{}
+	switch m := m.(type) {
+	case lease.Renewal:
+		f.Renewal = &pb.LeaseMessage{Node: uint32(m.Node), Incarnation: uint64(m.Incarnation), Seq: m.Seq, Applied: m.Applied, Term: m.Dormant}
+	case lease.Grant:
+		f.Grant = &pb.LeaseMessage{
+			Node: uint32(m.Node), Incarnation: uint64(m.Incarnation), Seq: m.Seq, Length: int64(m.Length), Serve: m.Serve,
+			Since: m.Since, Stable: m.Stable, Term: m.Term, Applied: m.Applied,
+		}
+	case lease.Refusal:
+		f.Refusal = &pb.LeaseMessage{Node: uint32(m.Node), Incarnation: uint64(m.Incarnation)}
+	case lease.Ack:
+		f.Ack = &pb.LeaseMessage{Node: uint32(m.Node), Incarnation: uint64(m.Incarnation), Applied: m.Applied}
+	case lease.Join:
+		f.Join = &pb.LeaseMessage{Node: uint32(m.Node), Boot: m.Boot}
+	case lease.Stopped:
+		f.Stopped = &pb.LeaseMessage{Node: uint32(m.Node), Incarnation: uint64(m.Incarnation), ServerDead: m.ServerDead}
+	case lease.ServerDead:
+		f.ServerDead = &pb.LeaseMessage{Node: uint32(m.Node), Incarnation: uint64(m.Incarnation)}
+	case lease.Left:
+		f.Left = &pb.LeaseMessage{Node: uint32(m.Node), Incarnation: uint64(m.Incarnation)}
+	case lease.Stable:
+		f.Stable = m.Index
+	default:
+		panic(fmt.Sprintf("no lease message: %T", m))
+	}
+	return f
+}
+
+// leaseInputs reads the lease messages for a leader in a frame of node from; those that speak for another node are left out.
+func leaseInputs(f *pb.Frame, from lease.NodeID) []lease.Input {
+	var in []lease.Input
+	mine := func(m *pb.LeaseMessage) bool { return m != nil && lease.NodeID(m.Node) == from }
+	if m := f.Renewal; mine(m) {
+		in = append(in, lease.Renewal{Node: from, Incarnation: lease.Incarnation(m.Incarnation), Seq: m.Seq, Applied: m.Applied, Dormant: m.Term})
+	}
+	if m := f.Ack; mine(m) {
+		in = append(in, lease.Ack{Node: from, Incarnation: lease.Incarnation(m.Incarnation), Applied: m.Applied})
+	}
+	if m := f.Stopped; mine(m) {
+		in = append(in, lease.Stopped{Node: from, Incarnation: lease.Incarnation(m.Incarnation), ServerDead: m.ServerDead})
+	}
+	if m := f.ServerDead; mine(m) {
+		in = append(in, lease.ServerDead{Node: from, Incarnation: lease.Incarnation(m.Incarnation)})
+	}
+	if m := f.Left; mine(m) {
+		in = append(in, lease.Left{Node: from, Incarnation: lease.Incarnation(m.Incarnation)})
+	}
+	if m := f.Join; mine(m) {
+		in = append(in, lease.Join{Node: from, Boot: m.Boot})
+	}
+	return in
 }

@@ -1,0 +1,68 @@
+package clusdb
+
+import (
+	"bytes"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"clusd/clusdb/peer"
+	"clusd/clusdb/registry"
+)
+
+// newSecretsKey makes the key of a new cluster.
+func newSecretsKey(dir string) error {
+	key := make([]byte, 32)
+	rand.Read(key)
+	return peer.WriteSecret(registry.SecretsFile(dir), key)
+}
+
+// placeSecretsKey puts the key of the cluster that this node joins into its place. A link to the same key stays. unlinked: one that led to no
+// key, or another, gave way, so that the key is on the disk of the database now.
+func placeSecretsKey(dir string, key []byte) (unlinked bool, err error) {
+	path := registry.SecretsFile(dir)
+	there, err := peer.ReadSecret(path)
+	if err == nil && bytes.Equal(there, key) {
+		return false, nil
+	}
+	_, err = os.Readlink(path)
+	return err == nil, peer.WriteSecret(path, key)
+}
+
+// credentialsFile holds the key and certificate of a node, in the directory of its database: so they are encrypted as the secrets in that are.
+const credentialsFile = "node.sealed"
+
+func saveCredentials(dir string, cred *peer.Credentials) error {
+	c, err := registry.SecretsCipher(dir)
+	if err != nil {
+		return err
+	}
+	data, err := cred.PEM()
+	if err != nil {
+		return err
+	}
+	return peer.WriteSecret(filepath.Join(dir, credentialsFile), c.Seal(nil, nil, data, []byte(credentialsFile)))
+}
+
+func loadCredentials(dir string) (*peer.Credentials, error) {
+	data, err := peer.ReadSecret(filepath.Join(dir, credentialsFile))
+	if err != nil {
+		return nil, err
+	}
+	c, err := registry.SecretsCipher(dir)
+	if err != nil {
+		return nil, err
+	}
+	plain, err := c.Open(nil, nil, data, []byte(credentialsFile))
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s does not open with that in %s, which is of another cluster (if the other nodes have the same one, "+
+			"%[4]s is damaged: remove %[5]s and join again with --replace; but never the last copy of the database, which needs %[4]s from a backup)",
+			registry.ErrNoKey, filepath.Join(dir, credentialsFile), registry.SecretsFile(dir), credentialsFile, dir)
+	}
+	cred, err := peer.ParseCredentials(plain)
+	if err != nil {
+		return nil, fmt.Errorf("load credentials %s: %w", filepath.Join(dir, credentialsFile), err)
+	}
+	return cred, nil
+}

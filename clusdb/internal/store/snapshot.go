@@ -1,0 +1,224 @@
+package store
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/dgraph-io/badger/v4"
+	"github.com/rs/zerolog"
+	"google.golang.org/protobuf/proto"
+
+	"clusd/clusdb/internal/dberr"
+	"clusd/clusdb/internal/disk"
+	"clusd/clusdb/pb"
+)
+
+// A snapshot is the magic, a header with its length before it, the records, and
+// a SHA-256 of all that. A record is a key and a value, each after its length
+// (varint); a key of length 0 ends them. Keys come in order and the mark is not
+// among them, so snapshots of equal databases have equal records.
+const SnapshotMagic = "CLUSDSN1"
+
+// ErrBadSnapshot: a snapshot that is not what it should be.
+var ErrBadSnapshot = fmt.Errorf("%w: snapshot", dberr.ErrDamaged)
+
+// WriteSnapshot streams a revision, until ctx ends.
+func WriteSnapshot(ctx context.Context, w io.Writer, rev *Revision) error {
+	m := rev.Mark
+	h, err := proto.Marshal(&pb.SnapshotHeader{Index: m.Index, Term: m.Term, ConfState: m.ConfState, Format: RecordFormat})
+	if err != nil {
+		return err
+	}
+	sum := sha256.New()
+	out := bufio.NewWriterSize(io.MultiWriter(w, sum), 1<<18)
+	buf := binary.AppendUvarint([]byte(SnapshotMagic), uint64(len(h)))
+	if _, err = out.Write(append(buf, h...)); err != nil {
+		return err
+	}
+	err = rev.Each(func(key, val []byte) error {
+		buf = binary.AppendUvarint(buf[:0], uint64(len(key)))
+		buf = append(buf, key...)
+		buf = binary.AppendUvarint(buf, uint64(len(val)))
+		_, kerr := out.Write(buf)
+		_, verr := out.Write(val)
+		return errors.Join(kerr, verr, ctx.Err())
+	})
+	if err != nil {
+		return err
+	}
+	if err = out.WriteByte(0); err != nil {
+		return err
+	}
+	if err = out.Flush(); err != nil {
+		return err
+	}
+	_, err = w.Write(sum.Sum(nil))
+	return err
+}
+
+// sumReader hashes what is read through it.
+type sumReader struct {
+	*bufio.Reader
+	sum hash.Hash
+}
+
+func (r sumReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	r.sum.Write(p[:n])
+	return n, err
+}
+
+func (r sumReader) ReadByte() (byte, error) {
+	b, err := r.Reader.ReadByte()
+	if err == nil {
+		r.sum.Write([]byte{b})
+	}
+	return b, err
+}
+
+// bytes reads a length and that many octets, at most limit.
+func (r sumReader) bytes(limit uint64) ([]byte, error) {
+	n, err := binary.ReadUvarint(r)
+	if err != nil {
+		return nil, err
+	}
+	if n > limit {
+		return nil, fmt.Errorf("%w: length %d", ErrBadSnapshot, n)
+	}
+	b := make([]byte, n)
+	_, err = io.ReadFull(r, b)
+	return b, err
+}
+
+// ReadSnapshot hands each record to put, and gives the header when the checksum
+// at the end is right. Until then nothing may be believed.
+func ReadSnapshot(in io.Reader, put func(h *pb.SnapshotHeader, key, val []byte) error) (*pb.SnapshotHeader, error) {
+	r := sumReader{bufio.NewReaderSize(in, 1<<18), sha256.New()}
+	magic := make([]byte, len(SnapshotMagic))
+	if _, err := io.ReadFull(r, magic); err != nil || string(magic) != SnapshotMagic {
+		return nil, fmt.Errorf("%w: no snapshot (%w)", ErrBadSnapshot, err)
+	}
+	b, err := r.bytes(1 << 20)
+	if err != nil {
+		return nil, fmt.Errorf("%w: header: %w", ErrBadSnapshot, err)
+	}
+	h := &pb.SnapshotHeader{}
+	if err := proto.Unmarshal(b, h); err != nil {
+		return nil, fmt.Errorf("%w: header: %w", ErrBadSnapshot, err)
+	}
+	if h.Format != RecordFormat {
+		return nil, fmt.Errorf("%w: format %d is unknown to this version", ErrBadSnapshot, h.Format)
+	}
+	for {
+		key, err := r.bytes(1 << 16)
+		if err != nil {
+			return nil, fmt.Errorf("%w: key: %w", ErrBadSnapshot, err)
+		}
+		if len(key) == 0 {
+			break
+		}
+		val, err := r.bytes(2 * maxRecordSize)
+		if err != nil {
+			return nil, fmt.Errorf("%w: value: %w", ErrBadSnapshot, err)
+		}
+		if err := put(h, key, val); err != nil {
+			return nil, err
+		}
+	}
+	want := r.sum.Sum(nil)
+	have := make([]byte, len(want))
+	if _, err := io.ReadFull(r.Reader, have); err != nil || !bytes.Equal(want, have) {
+		return nil, fmt.Errorf("%w: checksum is wrong", ErrBadSnapshot)
+	}
+	return h, nil
+}
+
+func SnapshotName(index uint64) string { return fmt.Sprintf("snap-%016x", index) }
+
+// SaveSnapshot writes the durable snapshot file of a revision. It returns ErrDamaged, and leaves no
+// file, if the store does not return the revision's records.
+func SaveSnapshot(ctx context.Context, dir string, rev *Revision) error {
+	return disk.WriteFile(dir, SnapshotName(rev.Mark.Index), func(w io.Writer) error { return WriteSnapshot(ctx, w, rev) })
+}
+
+// DropSnapshots removes the snapshot files, whole or not, of earlier marks. One that is just being received may go by itself.
+func DropSnapshots(dir string, index uint64) error {
+	files, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, f := range files {
+		if strings.HasPrefix(f.Name(), "snap-") && f.Name() < SnapshotName(index) {
+			if err := os.Remove(filepath.Join(dir, f.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Load fills a new Badger directory from the snapshot file at index in home.
+func Load(home string, index uint64, dir string, log zerolog.Logger) (*Store, error) {
+	in, err := os.Open(filepath.Join(home, SnapshotName(index)))
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrBadSnapshot, err)
+	}
+	defer in.Close() //nolint:errcheck // only read
+	bdb, err := OpenBadger(BadgerOptions(dir, log))
+	if err != nil {
+		return nil, err
+	}
+	mark, err := fillTree(in, bdb)
+	if err == nil && mark.Index != index {
+		err = fmt.Errorf("%w: %s is of index %d", ErrBadSnapshot, in.Name(), mark.Index)
+	}
+	if err != nil {
+		return nil, errors.Join(err, bdb.Close())
+	}
+	return NewStore(bdb, mark, index)
+}
+
+// fillTree writes the records of a snapshot and their mark, which it returns.
+func fillTree(in io.Reader, bdb *badger.DB) (*pb.Mark, error) {
+	var wb *badger.WriteBatch
+	var digest uint64
+	h, err := ReadSnapshot(in, func(h *pb.SnapshotHeader, key, val []byte) error {
+		if wb == nil {
+			wb = bdb.NewWriteBatchAt(h.Index)
+		}
+		digest += Checksum(key, val)
+		return wb.Set(key, val)
+	})
+	if err != nil {
+		if wb != nil {
+			wb.Cancel()
+		}
+		return nil, err
+	}
+	mark := &pb.Mark{Index: h.Index, Term: h.Term, ConfState: h.ConfState, Digest: digest}
+	encoded, err := proto.Marshal(mark)
+	if err != nil {
+		return nil, err
+	}
+	if wb == nil {
+		wb = bdb.NewWriteBatchAt(h.Index)
+	}
+	if err := wb.Set([]byte{MarkKey}, encoded); err != nil {
+		return nil, err
+	}
+	return mark, wb.Flush()
+}
+
+// DiscardRecord is for who reads a snapshot to see whether it is whole.
+func DiscardRecord(*pb.SnapshotHeader, []byte, []byte) error { return nil }

@@ -1,0 +1,220 @@
+// Package quorum is the vote arithmetic of a cluster: which replicas should vote, which change of
+// votes comes next, and which failures the cluster survives. All functions are pure. The reasons
+// are in clusdb/DESIGN.md, "Quorum".
+package quorum
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Votes are raft voters. This file decides, as a pure function, who should be one, and says what a quorum survives.
+// DESIGN.md, "Quorum", has the reasons.
+
+// WitnessNode is the node id of the witness, which is no node: no key in Nodes has it.
+const WitnessNode = 1 << 16
+
+// Vote is what one copy of the database has to do with the quorum.
+type Vote struct {
+	Copy    uint64 // raft id
+	Node    uint32
+	Name    string
+	Witness bool
+	Weight  bool // may have a vote (NodeWeight)
+	Votes   bool // has one (DynamicWeight)
+	Up      bool // counts as there, so that it deserves one
+	Live    bool // would cast it now; only the leader knows it apart from Up
+	Ready   bool // has caught up, so that it can get one
+	Leaving bool // evicted, or about to be replaced
+	Leads   bool
+}
+
+// Quorum is who decides in the cluster. It is a value.
+type Quorum struct {
+	Dynamic bool   // votes follow who is up (DynamicQuorum)
+	Votes   []Vote // in order of node ids, so that a witness is the last
+}
+
+// count gives the votes there are and how many of them would be cast, if some copies were down or gone.
+func (q Quorum) count(down, gone func(Vote) bool) (votes, cast int) {
+	for _, v := range q.Votes {
+		if !v.Votes || gone(v) {
+			continue
+		}
+		votes++
+		if v.Live && !down(v) {
+			cast++
+		}
+	}
+	return votes, cast
+}
+
+func none(Vote) bool { return false }
+
+func isNode(node uint32) func(Vote) bool { return func(v Vote) bool { return v.Node == node } }
+
+// Need is how many votes make a majority.
+func (q Quorum) Need() int {
+	votes, _ := q.count(none, none)
+	return votes/2 + 1
+}
+
+// Has says whether a majority would vote now.
+func (q Quorum) Has() bool {
+	votes, cast := q.count(none, none)
+	return cast > votes/2
+}
+
+// SurvivesDown says whether a majority is left when a node goes down; false while there is none.
+func (q Quorum) SurvivesDown(node uint32) bool {
+	votes, cast := q.count(isNode(node), none)
+	return cast > votes/2
+}
+
+// SurvivesEvict says whether a majority is left without a node, or another one can take over the only vote. One has to lead, which a witness does not.
+func (q Quorum) SurvivesEvict(node uint32) bool {
+	votes, cast := q.count(none, isNode(node))
+	_, leaders := q.count(none, func(v Vote) bool { return v.Witness || v.Node == node })
+	return (cast > votes/2 || votes == 0) && (leaders > 0 || q.HasOtherCandidate(node))
+}
+
+// HasOtherCandidate says whether another node than this one is up that may have a vote.
+func (q Quorum) HasOtherCandidate(node uint32) bool {
+	return slices.ContainsFunc(q.Votes, func(v Vote) bool { return v.Node != node && !v.Witness && v.Up && v.Weight && !v.Leaving })
+}
+
+// survivesWithout says whether a majority is left without one copy.
+func (q Quorum) survivesWithout(v Vote) bool {
+	votes, cast := q.count(none, func(o Vote) bool { return o.Copy == v.Copy })
+	return cast > votes/2
+}
+
+// WantedVoters gives the copies that should have a vote, in order. Dynamic votes are those of the nodes that are up; an even number of them
+// is made odd by the witness or, without one, by taking one vote away. The leader keeps its vote, and nobody's changes
+// without need. When nobody could vote, all stays as it is.
+func (q Quorum) WantedVoters() []uint64 {
+	var nodes, witness []Vote
+	for _, v := range q.Votes {
+		switch {
+		case !v.Weight || v.Leaving || !v.Votes && !v.Ready || q.Dynamic && !v.Up:
+		case v.Witness:
+			witness = append(witness, v)
+		default:
+			nodes = append(nodes, v)
+		}
+	}
+	switch {
+	case len(nodes) == 0:
+		nodes = slices.DeleteFunc(slices.Clone(q.Votes), func(v Vote) bool { return !v.Votes })
+	case !q.Dynamic || len(nodes)%2 == 0 && len(witness) > 0:
+		nodes = append(nodes, witness...)
+	case len(nodes)%2 == 0:
+		spare := slices.MinFunc(nodes, func(a, b Vote) int {
+			return cmp.Or(compareBool(a.Leads, b.Leads), compareBool(a.Votes, b.Votes), cmp.Compare(b.Node, a.Node))
+		})
+		nodes = slices.DeleteFunc(nodes, func(v Vote) bool { return v.Copy == spare.Copy })
+	}
+	var copies []uint64
+	for _, v := range nodes {
+		copies = append(copies, v.Copy)
+	}
+	slices.Sort(copies)
+	return copies
+}
+
+func compareBool(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
+	}
+	return 1
+}
+
+// NextVotes gives the next change on the way to the wanted votes: who get a vote, or who loses its own; nil: none is due. Votes that
+// nobody would cast go first, then those come that are wanted, then the rest goes, evicted copies first, which may be dead: so at
+// each step a majority is there if it was before. Those that come do so together, when all of them are there: with two votes instead of one the
+// cluster would need both. The leader's own vote does not change: it hands over first.
+func (q Quorum) NextVotes() (copies []uint64, votes bool) {
+	want := q.WantedVoters()
+	wanted := func(v Vote) bool { return slices.Contains(want, v.Copy) }
+	silent := slices.ContainsFunc(q.Votes, func(v Vote) bool { return !v.Votes && !v.Live && wanted(v) })
+	for _, step := range []struct {
+		votes bool
+		due   func(v Vote) bool
+	}{
+		{false, func(v Vote) bool { return v.Votes && !v.Up && !v.Live && !v.Leads && !wanted(v) }},
+		{true, func(v Vote) bool { return !v.Votes && !silent && wanted(v) }},
+		{false, func(v Vote) bool { return v.Votes && v.Leaving && !v.Leads && q.survivesWithout(v) }},
+		{false, func(v Vote) bool { return v.Votes && !v.Leads && !wanted(v) && q.survivesWithout(v) }},
+	} {
+		for _, v := range q.Votes {
+			if step.due(v) && (step.votes || copies == nil) {
+				copies = append(copies, v.Copy)
+			}
+		}
+		if copies != nil {
+			return copies, step.votes
+		}
+	}
+	return nil, false
+}
+
+// NextFailure says in words which failures the cluster survives next.
+func (q Quorum) NextFailure() string {
+	votes, cast := q.count(none, none)
+	spare := cast - (votes/2 + 1)
+	if spare < 0 {
+		return "no quorum: " + strconv.Itoa(cast) + " of " + strconv.Itoa(votes) + " votes, " + strconv.Itoa(votes/2+1) + " needed"
+	}
+	var voters, others []string
+	for _, v := range q.Votes {
+		switch {
+		case v.Votes && v.Live:
+			voters = append(voters, v.title())
+		case v.Up && !v.Votes:
+			others = append(others, v.title())
+		}
+	}
+	if spare > 0 {
+		return "survives the loss of any " + numeral(spare, "voter") + ", not of " + list(voters[:spare+1], "and") + " together"
+	}
+	switch {
+	case len(others) == 0 && len(voters) == 1:
+		return "survives no failure: " + voters[0] + " is needed"
+	case len(others) == 0:
+		return "survives no failure: " + list(voters, "and") + " are needed"
+	}
+	return "survives the loss of " + list(others, "and") + ", not of " + list(voters, "or")
+}
+
+func (v Vote) title() string {
+	switch {
+	case v.Witness:
+		return "the witness"
+	case v.Name == "":
+		return "node " + strconv.FormatUint(uint64(v.Node), 10)
+	}
+	return v.Name
+}
+
+func numeral(n int, what string) string {
+	if n == 1 {
+		return "one " + what
+	}
+	words := []string{2: "two", "three", "four", "five", "six"}
+	if n < len(words) {
+		return words[n] + " " + what + "s"
+	}
+	return strconv.Itoa(n) + " " + what + "s"
+}
+
+func list(names []string, last string) string {
+	if len(names) < 2 {
+		return strings.Join(names, "")
+	}
+	return strings.Join(names[:len(names)-1], ", ") + " " + last + " " + names[len(names)-1]
+}

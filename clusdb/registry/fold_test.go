@@ -1,0 +1,151 @@
+package registry
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"strings"
+	"testing"
+	"unicode"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"pgregory.net/rapid"
+)
+
+func TestSameName(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		a, b string
+		same bool
+	}{
+		{"Cluster", "cLUSTER", true},
+		{"ä", "Ä", true},
+		{"я", "Я", true},
+		{"ω", "Ω", true},
+		{"ς", "Σ", true}, // final sigma
+		{"ς", "σ", true},
+		{"ÿ", "Ÿ", true},
+		{"ⅷ", "Ⅷ", true},
+		{"ａ", "Ａ", true}, // full width
+		{"ß", "SS", false},
+		{"ß", "ẞ", false},
+		{"ı", "I", false},
+		{"İ", "i", false},
+		{"ſ", "S", false},
+		{"µ", "Μ", false}, // micro sign
+		{"ϐ", "Β", false},
+		{"ა", "Ა", false},                   // Georgian
+		{"ꭰ", "Ꭰ", false},                   // Cherokee
+		{"\U00010428", "\U00010400", false}, // Deseret: surrogates do not fold
+		{"\U00010428", "\U00010428", true},
+		{"ǅ", "Ǆ", false},
+		{"ǆ", "Ǆ", true},
+		{"é", "e\u0301", false},                // no normalization
+		{"\xed\xa0\x80", "\xed\xa0\x80", true}, // unpaired surrogate
+		{"\xed\xa0\x80", "\xed\xa0\x81", false},
+		{"K", "k", true},
+		{"\u212a", "k", false}, // Kelvin sign
+	} {
+		if got := SameName(c.a, c.b); got != c.same {
+			t.Errorf("SameName(%q, %q) = %t", c.a, c.b, got)
+		}
+		if got := FoldName(c.a) == FoldName(c.b); got != c.same {
+			t.Errorf("FoldName(%q) and FoldName(%q) are equal: %t", c.a, c.b, got)
+		}
+	}
+}
+
+// TestFoldTable: the table is in order, agrees with Unicode where it maps, and is what databases were written with.
+func TestFoldTable(t *testing.T) {
+	t.Parallel()
+	last := -1
+	for _, r := range foldRuns {
+		if int(r.lo) <= last || r.hi < r.lo || (r.hi-r.lo)%r.step != 0 {
+			t.Errorf("run %04x to %04x follows %04x", r.lo, r.hi, last)
+		}
+		last = int(r.hi)
+	}
+	sum := sha256.New()
+	for u := range 0x10000 {
+		f := foldUnit(uint16(u))
+		binary.Write(sum, binary.BigEndian, f)
+		switch {
+		case foldUnit(f) != f:
+			t.Errorf("%04x folds to %04x, and that to %04x", u, f, foldUnit(f))
+		case f != uint16(u) && unicode.ToUpper(rune(u)) != rune(f):
+			t.Errorf("%04x folds to %04x, its capital is %04x", u, f, unicode.ToUpper(rune(u)))
+		case u >= utf8.RuneSelf && f < utf8.RuneSelf:
+			t.Errorf("%04x folds to %04x, which FoldName takes for impossible", u, f)
+		case utf16.IsSurrogate(rune(u)) && f != uint16(u):
+			t.Errorf("surrogate %04x folds to %04x", u, f)
+		}
+	}
+	const frozen = "92beba9f7fd29f55cb2d163030cf4cadf6ec52076e1d3b9dd41771c502f285e4"
+	if got := fmt.Sprintf("%x", sum.Sum(nil)); got != frozen {
+		t.Errorf("the folding has changed: existing databases have names that would not be found (%s)", got)
+	}
+}
+
+// TestFoldString: a folded name has a folded unit for each UTF-16 unit of the name.
+func TestFoldString(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		s := rapid.String().Draw(t, "name")
+		var want []byte
+		units := utf16.Encode([]rune(s))
+		for _, u := range units {
+			want = binary.BigEndian.AppendUint16(want, foldUnit(u))
+		}
+		got, n, ok := appendFolded(nil, s)
+		if !ok || n != len(units) || string(got) != string(want) {
+			t.Fatalf("appendFolded(%q) = %x, %d, %t; want %x", s, got, n, ok, want)
+		}
+		if m, ok := NameUnits(s); !ok || m != n {
+			t.Fatalf("nameUnits(%q) = %d, %t", s, m, ok)
+		}
+		if rapid.Bool().Draw(t, "round trip") {
+			if back := DecodeSZ(EncodeSZ(strings.ReplaceAll(s, "\x00", ""))); back != strings.ReplaceAll(s, "\x00", "") {
+				t.Fatalf("%q comes back as %q", s, back)
+			}
+		}
+	})
+}
+
+// TestStringsRoundTrip: any data reads as strings that give the same data again, up to the first NUL.
+func TestStringsRoundTrip(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		var data []byte
+		for _, u := range rapid.SliceOf(rapid.Uint16Range(1, 0xffff)).Draw(t, "units") {
+			data = binary.LittleEndian.AppendUint16(data, u)
+		}
+		data = append(data, 0, 0)
+		if got := EncodeSZ(DecodeSZ(data)); string(got) != string(data) {
+			t.Fatalf("%x comes back as %x", data, got)
+		}
+		if list := DecodeMultiSZ(append(data, 0, 0)); len(data) > 2 && (len(list) != 1 || string(EncodeMultiSZ(list)) != string(append(data, 0, 0))) {
+			t.Fatalf("%x comes back as %q", data, list)
+		}
+	})
+}
+
+func TestInvalidNames(t *testing.T) {
+	t.Parallel()
+	long := strings.Repeat("x", MaxKeyName)
+	for _, name := range []string{"", `a\b`, "a\x00", long + "x", "\xff", "\xed\xa0", strings.Repeat("\U00010400", 128)} {
+		if _, _, err := foldKeyName(name); err == nil {
+			t.Errorf("key name %.20q is accepted", name)
+		}
+	}
+	for _, name := range []string{"a\x00", strings.Repeat("x", MaxValueName+1), "\xc0\x80"} {
+		if _, _, err := foldValueName(nil, name); err == nil {
+			t.Errorf("value name %.20q is accepted", name)
+		}
+	}
+	for _, name := range []string{long, "a/b", ".", " "} {
+		if _, _, err := foldKeyName(name); err != nil {
+			t.Errorf("key name %.20q: %v", name, err)
+		}
+	}
+}

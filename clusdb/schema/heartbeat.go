@@ -1,0 +1,117 @@
+package schema
+
+import (
+	"errors"
+	"time"
+
+	"clusd/clusdb/lease"
+	"clusd/clusdb/pb"
+	"clusd/clusdb/registry"
+	"clusd/internal/timing"
+)
+
+// Values of the root key that the lease constants are made of (common properties of the cluster).
+const (
+	ValSameSubnetDelay      = "SameSubnetDelay"
+	ValSameSubnetThreshold  = "SameSubnetThreshold"
+	ValCrossSubnetDelay     = "CrossSubnetDelay"
+	ValCrossSubnetThreshold = "CrossSubnetThreshold"
+)
+
+// Heartbeat holds the properties that say how fast the death of a node is found: a lease is as long as delay times threshold.
+// Delays are in milliseconds. The cross-subnet pair counts, if it makes longer leases, when two nodes have no network in common.
+type Heartbeat struct {
+	SameSubnetDelay, SameSubnetThreshold   uint32
+	CrossSubnetDelay, CrossSubnetThreshold uint32
+}
+
+// DefaultHeartbeat is what holds without values in the database: the profile "fast".
+func DefaultHeartbeat() Heartbeat {
+	return Heartbeat{uint32(registry.DefaultDelay / time.Millisecond), registry.DefaultThreshold, 1000, registry.DefaultThreshold}
+}
+
+// Check refuses a combination that breaks an inequality of the leases (lease/DESIGN.md, "Availability"), and names it with its
+// numbers. It wraps lease.ErrConstants.
+func (h Heartbeat) Check() error {
+	_, err := timing.Values(h).Constants(true)
+	return err
+}
+
+// SeedHeartbeat writes the properties of a new cluster, and the lease constants that follow.
+func SeedHeartbeat(tx *registry.Tx, h Heartbeat) error {
+	if h == (Heartbeat{}) || h == DefaultHeartbeat() {
+		return nil
+	}
+	c, err := timing.Values(h).Constants(false)
+	if err == nil {
+		err = h.Check()
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(
+		tx.SetDWord(registry.Root, ValSameSubnetDelay, h.SameSubnetDelay),
+		tx.SetDWord(registry.Root, ValSameSubnetThreshold, h.SameSubnetThreshold),
+		tx.SetDWord(registry.Root, ValCrossSubnetDelay, h.CrossSubnetDelay),
+		tx.SetDWord(registry.Root, ValCrossSubnetThreshold, h.CrossSubnetThreshold),
+		tx.AddLeaseCommand(lease.Command{Kind: lease.CommandSetConstants, Constants: c}),
+	)
+}
+
+// ReadHeartbeat reads the properties.
+func ReadHeartbeat(tx *registry.Tx) (Heartbeat, error) {
+	h := DefaultHeartbeat()
+	for _, v := range []struct {
+		name string
+		to   *uint32
+	}{
+		{ValSameSubnetDelay, &h.SameSubnetDelay},
+		{ValSameSubnetThreshold, &h.SameSubnetThreshold},
+		{ValCrossSubnetDelay, &h.CrossSubnetDelay},
+		{ValCrossSubnetThreshold, &h.CrossSubnetThreshold},
+	} {
+		var err error
+		if *v.to, err = tx.DWord(registry.Root, v.name, *v.to); err != nil {
+			return Heartbeat{}, err
+		}
+	}
+	return h, nil
+}
+
+// CrossesSubnets says whether two nodes are known to have no network in common.
+func CrossesSubnets(tx *registry.Tx) (bool, error) {
+	interfaces, err := NetworkInterfaces(tx)
+	if err != nil {
+		return false, err
+	}
+	nets := timing.Networks[uint32]{}
+	for _, i := range interfaces {
+		if i.Node == 0 || i.Network == "" {
+			continue // a client's key, or one that a client damaged: it says nothing
+		}
+		nets.Add(i.Node, i.Network)
+	}
+	return nets.Cross(), nil
+}
+
+// NewConstants gives the command that makes the lease constants what the properties say; nil when they are. A combination that
+// somebody wrote past Check has no effect.
+func NewConstants(tx *registry.Tx) (*pb.Op, error) {
+	s, err := tx.LeaseState()
+	if err != nil {
+		return nil, err
+	}
+	h, err := ReadHeartbeat(tx)
+	if err != nil {
+		return nil, err
+	}
+	cross, err := CrossesSubnets(tx)
+	if err != nil {
+		return nil, err
+	}
+	c, err := timing.Values(h).Constants(cross)
+	if err != nil || c == s.Constants {
+		return nil, err
+	}
+	return registry.LeaseOp(lease.Command{Kind: lease.CommandSetConstants, Constants: c}), nil
+}
