@@ -3,8 +3,11 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -38,8 +41,21 @@ func TestStopIsPatient(t *testing.T) {
 	log := filepath.Join(t.TempDir(), "log")
 	said := func() string { b, _ := os.ReadFile(log); return string(b) }
 	m.application(fmt.Sprintf(`/bin/sh -c "trap 'sleep 11; echo ended >>%[1]s; exit' TERM; echo began >>%[1]s; while sleep 0.1; do :; done"`, log))
+	metrics := m.address + ":3345"
+	if err := os.WriteFile(m.config, []byte(testnode.ReadFile(t, m.config)+"metrics:\n  listen: "+metrics+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	online := func() bool { // a resource that is still starting would be terminated
+		resp, err := http.Get("http://" + metrics + "/metrics")
+		if err != nil {
+			return false
+		}
+		defer resp.Body.Close()
+		text, _ := io.ReadAll(resp.Body)
+		return strings.Contains(string(text), `resource="r",state="Online"} 1`)
+	}
 	m.start("run")
-	for end := time.Now().Add(time.Minute); said() != "began\n"; <-time.After(10 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); said() != "began\n" || !online(); <-time.After(10 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("the application says %q", said())
 		}
