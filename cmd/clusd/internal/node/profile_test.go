@@ -101,6 +101,10 @@ func TestProfileEndsEarly(t *testing.T) {
 		t.Errorf("the profiler still runs after stop: %v", err)
 	}
 	pprof.StopCPUProfile()
+	awaitRecording(t, false)
+	if s.profiler.record(t.Context(), profileRequest{"cpu", time.Millisecond}, io.Discard) == nil {
+		t.Error("a late request starts the profiler after stop")
+	}
 	if <-ended == nil {
 		t.Error("an aborted profile is reported as complete")
 	}
