@@ -39,8 +39,8 @@ func readReports(tx *clusdb.Tx, nodes []clusdb.Node) (map[uint32]detect.Report, 
 // nodeID formats a node ID as it appears in registry keys and record names.
 func nodeID(n uint32) string { return strconv.FormatUint(uint64(n), 10) }
 
-// snapshot is what the database records about the nodes at one moment.
-type snapshot struct {
+// Snapshot is what the database records about the nodes at one moment.
+type Snapshot struct {
 	Nodes   []clusdb.Node
 	Active  map[uint32]bool
 	Reports map[uint32]detect.Report // of active nodes
@@ -48,7 +48,7 @@ type snapshot struct {
 
 // LoadSnapshot reads the nodes and their reports. It omits the reports of nodes that are down
 // and of earlier incarnations.
-func LoadSnapshot(tx *clusdb.Tx) (s snapshot, err error) {
+func LoadSnapshot(tx *clusdb.Tx) (s Snapshot, err error) {
 	if s.Nodes, err = clusdb.Nodes(tx); err != nil {
 		return s, err
 	}

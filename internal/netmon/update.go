@@ -19,11 +19,11 @@ type networkUpdate struct {
 	changed     bool
 	transitions []string // interface state changes, for the log
 
-	snapshot
+	Snapshot
 }
 
 func (u *networkUpdate) run() (err error) {
-	if u.snapshot, err = LoadSnapshot(u.tx); err != nil {
+	if u.Snapshot, err = LoadSnapshot(u.tx); err != nil {
 		return err
 	}
 	var nodes []clusdb.Adapters

@@ -164,6 +164,7 @@ func allKeys() []key {
 }
 
 const (
+	// AllowedName describes the names that ValidName accepts.
 	AllowedName  = "1 to 15 letters, digits and hyphens, neither starting nor ending with a hyphen, not digits only"
 	allowedDir   = "an absolute path, or nothing to disable the lookup"
 	allowedPort  = "0 (any free port) to 65535"
