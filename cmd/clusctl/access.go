@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/clusdb/sd"
+	"clusd/cmd/clusctl/internal/exit"
 	"clusd/opnums/client"
 )
 
@@ -38,7 +39,7 @@ which clusd user list and clusctl cluster access list show.`,
 		}
 		sub.RunE = func(cmd *cobra.Command, args []string) error {
 			if _, err := sd.ParseSID(args[0]); err != nil {
-				return usage("%q is no security identifier, such as S-1-5-32-544; clusctl cluster access list shows some", args[0])
+				return exit.Usagef("%q is no security identifier, such as S-1-5-32-544; clusctl cluster access list shows some", args[0])
 			}
 			if *dry {
 				fmt.Fprintf(cmd.OutOrStdout(), "would %s %s\n", use, args[0])

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,28 +18,27 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/ops"
 	"clusd/opnums/client"
 )
 
 // app is what all commands share: where the cluster is, who asks, how answers look.
 type app struct {
-	hosts    []string
-	user     string
-	kerberos bool
-	format   string
-	timeout  time.Duration
-	password string        // that was typed
-	patience time.Duration // how long apply waits for a cluster that changes its leader, or starts again
-	quiet    bool          // nobody is there to be asked
-	input    io.Reader     // of login, which begins with the password where there is no terminal
+	hosts        []string
+	user         string
+	kerberos     bool
+	format       string
+	timeout      time.Duration
+	password     string        // that was typed
+	retryTimeout time.Duration // how long apply waits for a cluster that changes its leader, or starts again
+	quiet        bool          // nobody is there to be asked
+	input        io.Reader     // of login, which begins with the password where there is no terminal
 
 	getenv func(string) string
 }
 
-func newApp() *app { return &app{patience: time.Minute, getenv: os.Getenv} }
-
-// newCompatApp is the app of a call as cluster.exe, which has no flags.
-func newCompatApp() *app { return &app{format: "table", getenv: os.Getenv} }
+func newApp() *app { return &app{format: "table", retryTimeout: time.Minute, getenv: os.Getenv} }
 
 // profile is the file that says where the cluster is, for when neither flags nor environment do.
 type profile struct {
@@ -50,7 +48,8 @@ type profile struct {
 	Password string   `yaml:"password,omitempty"`
 }
 
-// profilePath is where it lies: CLUSCTL_PROFILE, else clusctl.yaml in the user's configuration directory.
+// profilePath is where it lies: CLUSCTL_PROFILE, else clusctl.yaml in the user's configuration
+// directory.
 func (a *app) profilePath() (string, error) {
 	if path := a.getenv("CLUSCTL_PROFILE"); path != "" {
 		return path, nil
@@ -62,7 +61,8 @@ func (a *app) profilePath() (string, error) {
 	return filepath.Join(dir, "clusd", "clusctl.yaml"), nil
 }
 
-// loadProfile reads it; one that is not there is empty. Others must not read it, for it holds a password.
+// loadProfile reads it; one that is not there is empty. Others must not read it, for it holds a
+// password.
 func (a *app) loadProfile() (*profile, error) {
 	path, err := a.profilePath()
 	if err != nil {
@@ -76,7 +76,7 @@ func (a *app) loadProfile() (*profile, error) {
 		return nil, fmt.Errorf("profile: %w", err)
 	}
 	if info.Mode().Perm()&0o077 != 0 {
-		return nil, usage("profile %s may be read by others: chmod 600 it", path)
+		return nil, exit.Usagef("profile %s may be read by others: chmod 600 it", path)
 	}
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -84,7 +84,7 @@ func (a *app) loadProfile() (*profile, error) {
 	}
 	p := &profile{}
 	if err := yaml.UnmarshalWithOptions(text, p, yaml.Strict()); err != nil {
-		return nil, usage("profile %s: %s; allowed keys: hosts, kerberos, user, password", path, yaml.FormatError(err, false, true))
+		return nil, exit.Usagef("profile %s: %s; allowed keys: hosts, kerberos, user, password", path, yaml.FormatError(err, false, true))
 	}
 	return p, nil
 }
@@ -122,7 +122,7 @@ func (a *app) config(ctx context.Context) (client.Config, error) {
 	}
 	cfg.Nodes = listed(cfg.Nodes)
 	if len(cfg.Nodes) == 0 {
-		return cfg, usage("no cluster named: give --host, set CLUSCTL_HOST, or run clusctl login")
+		return cfg, exit.Usagef("no cluster named: give --host, set CLUSCTL_HOST, or run clusctl login")
 	}
 	return cfg, a.account(ctx, &cfg, p)
 }
@@ -143,7 +143,7 @@ func (p *profile) lists(hosts []string) bool {
 // account says who asks: an account and its password, or whose Kerberos tickets are here.
 func (a *app) account(ctx context.Context, cfg *client.Config, p *profile) (err error) {
 	if a.kerberos && a.user != "" {
-		return usage("--kerberos takes the account of the tickets: leave out --user, or kinit %s", a.user)
+		return exit.Usagef("--kerberos takes the account of the tickets: leave out --user, or kinit %s", a.user)
 	}
 	if cfg.User == "" && !a.kerberos {
 		cfg.User = a.getenv("CLUSCTL_USER")
@@ -155,22 +155,23 @@ func (a *app) account(ctx context.Context, cfg *client.Config, p *profile) (err 
 	if cfg.User == "" {
 		cfg.Tickets, err = client.LoadTickets(a.getenv)
 		if errors.Is(err, client.ErrNoTickets) && !a.kerberos && !p.Kerberos {
-			return usage("no account named: give --user, set CLUSCTL_USER, run clusctl login, or log on to a domain with kinit")
+			return exit.Usagef("no account named: give --user, set CLUSCTL_USER, run clusctl login, or log on to a domain with kinit")
 		}
 		if err != nil {
-			return &failure{exitUsage, err}
+			return exit.With(exit.Usage, err)
 		}
 		return nil
 	}
 	cfg.Password = cmp.Or(a.password, a.getenv("CLUSCTL_PASSWORD"))
-	// An account that is named at other hosts may be another one of that name. Login asks anew: the password may have changed.
+	// An account that is named at other hosts may be another one of that name. Login asks anew: the
+	// password may have changed.
 	if cfg.Password == "" && cfg.User == p.User && (!named || p.lists(cfg.Nodes)) && a.input == nil {
 		a.password = p.Password // also at the hosts that the cluster names
 		cfg.Password = a.password
 	}
 	if cfg.Password == "" {
 		if a.quiet {
-			return usage("no password for %s", cfg.User)
+			return exit.Usagef("no password for %s", cfg.User)
 		}
 		if a.password, err = a.askPassword(ctx, cfg.User); err != nil {
 			return err
@@ -194,7 +195,7 @@ func (a *app) askPassword(ctx context.Context, user string) (string, error) {
 				return "", fmt.Errorf("read the password: %w", err)
 			}
 		}
-		return "", usage("no password for %s: set CLUSCTL_PASSWORD, or run clusctl login", user)
+		return "", exit.Usagef("no password for %s: set CLUSCTL_PASSWORD, or run clusctl login", user)
 	}
 	fmt.Fprintf(os.Stderr, "Password of %s: ", user)
 	return typed(ctx, func() (string, error) {
@@ -206,7 +207,8 @@ func (a *app) askPassword(ctx context.Context, user string) (string, error) {
 
 func stdin() int { return int(os.Stdin.Fd()) }
 
-// typed is what read gets from the terminal. When ctx ends, which is by Ctrl-C, so does the program: nobody waits for read then.
+// typed is what read gets from the terminal. When ctx ends, which is by Ctrl-C, so does the
+// program: nobody waits for read then.
 func typed(ctx context.Context, read func() (string, error)) (string, error) {
 	before, err := term.GetState(stdin())
 	if err != nil {
@@ -232,8 +234,8 @@ func (a *app) run(ctx context.Context, fn func(c *client.Client) error) error {
 	return a.connected(ctx, false, fn)
 }
 
-// repeat looks every so often, on one connection, until that is done or ctx ends. When it fails, which say is told, it goes on later, unless
-// that would be in vain.
+// repeat looks every so often, on one connection, until that is done or ctx ends. When it fails,
+// which say is told, it goes on later, unless that would be in vain.
 func (a *app) repeat(ctx context.Context, every time.Duration, say func(err error), look func(c *client.Client) (done bool, err error)) error {
 	for {
 		done := false
@@ -242,29 +244,22 @@ func (a *app) repeat(ctx context.Context, every time.Duration, say func(err erro
 				if done, err = look(c); done || err != nil {
 					return err
 				}
-				pause(ctx, every)
+				ops.Sleep(ctx, every)
 			}
 		})
 		switch {
-		case done, slices.Contains([]int{exitUsage, exitRefused, exitNotFound}, exitCode(err)):
+		case done, slices.Contains([]int{exit.Usage, exit.Refused, exit.NotFound}, exit.Code(err)):
 			return err
 		case ctx.Err() != nil:
 			return nil
 		}
 		say(err)
-		pause(ctx, every)
+		ops.Sleep(ctx, every)
 	}
 }
 
-// pause waits for a while, or until ctx ends.
-func pause(ctx context.Context, most time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(most):
-	}
-}
-
-// connected connects and does something; to stay, the client finds out where else the cluster can be reached.
+// connected connects and does something; to stay, the client finds out where else the cluster can
+// be reached.
 func (a *app) connected(ctx context.Context, stay bool, fn func(c *client.Client) error) error {
 	if err := checkFormat(a.format); err != nil {
 		return err
@@ -282,30 +277,7 @@ func (a *app) connected(ctx context.Context, stay bool, fn func(c *client.Client
 	if c != nil {
 		err = errors.Join(err, c.Close())
 	}
-	return classify(ctx, err)
-}
-
-// isStatus finds the Win32 code in an error.
-func isStatus(err error, s *client.Status) bool { return errors.As(err, s) }
-
-// classify gives an error the exit code that belongs to it. Once ctx has ended, that is what is wrong.
-func classify(ctx context.Context, err error) error {
-	var s client.Status
-	var f *failure
-	var opErr *net.OpError
-	switch {
-	case err == nil, errors.As(err, &f):
-		return err
-	case ctx.Err() != nil:
-		return fail(exitFailure, "%w; what the cluster was asked for goes on", context.Cause(ctx))
-	case client.Refused(err):
-		return &failure{exitRefused, err}
-	case errors.As(err, &s) && s.NotFound():
-		return &failure{exitNotFound, err}
-	case errors.As(err, &opErr), errors.Is(err, context.DeadlineExceeded), client.Unready(err):
-		return &failure{exitNoServer, err}
-	}
-	return err
+	return exit.Classify(ctx, err)
 }
 
 func (a *app) loginCommand() *cobra.Command {
@@ -325,7 +297,7 @@ logon to the domain has got.`,
 			cfg.Stay = true // to know all nodes
 			c, err := client.Dial(cmd.Context(), cfg)
 			if err != nil {
-				return classify(cmd.Context(), err)
+				return exit.Classify(cmd.Context(), err)
 			}
 			if err = c.Close(); err != nil {
 				return err

@@ -16,8 +16,8 @@ import (
 
 const groupMembers = 10 // resources that fillGroups gives each group
 
-// BenchmarkMany applies 1,000 groups to a cluster of three nodes on this machine, and then lists 10,000 resources. It fails when that takes longer
-// than it may on a quiet machine.
+// BenchmarkMany applies 1,000 groups to a cluster of three nodes on this machine, and then lists
+// 10,000 resources. It fails when that takes longer than it may on a quiet machine.
 func BenchmarkMany(b *testing.B) {
 	const groups = 1000
 	hosts := startCluster(b, b.TempDir())
@@ -36,7 +36,7 @@ func BenchmarkMany(b *testing.B) {
 		})
 	}
 	measure("apply", time.Minute, 0, "apply", "--yes", "-f", path)
-	if err := newCompatApp().run(b.Context(), fillGroups); err != nil {
+	if err := newApp().run(b.Context(), fillGroups); err != nil {
 		b.Fatal(err)
 	}
 	measure("list", 2*time.Second, groups*groupMembers, "resource", "list")
@@ -56,7 +56,7 @@ func testMany(t *testing.T, hosts string) {
 		}
 	}
 	check(" of 100 steps done, about ", 20, "apply", "--yes", "-f", manyGroups(t, groups))
-	if err := newCompatApp().run(t.Context(), fillGroups); err != nil {
+	if err := newApp().run(t.Context(), fillGroups); err != nil {
 		t.Fatal(err)
 	}
 	check("\nG0", groups, "group", "list")
@@ -78,7 +78,8 @@ func manyGroups(tb testing.TB, groups int) (path string) {
 	return path
 }
 
-// fillGroups writes resources into the registry, a hundred groups at a time: much faster than one call for each.
+// fillGroups writes resources into the registry, a hundred groups at a time: much faster than one
+// call for each.
 func fillGroups(c *client.Client) error {
 	groups, err := c.GroupList()
 	if err != nil {

@@ -6,7 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/cmd/clusctl/internal/ops"
+	"clusd/cmd/clusctl/internal/printable"
 	"clusd/opnums/client"
+	"clusd/opnums/win32"
 )
 
 func (a *app) clusterCommand() *cobra.Command {
@@ -32,7 +35,7 @@ func (a *app) renameClusterCommand() *cobra.Command {
 		return a.run(cmd.Context(), func(c *client.Client) error {
 			if *dry {
 				now, _, err := c.ClusterName()
-				fmt.Fprintf(cmd.OutOrStdout(), "would rename cluster %s to %s\n", now, visible(args[0]))
+				fmt.Fprintf(cmd.OutOrStdout(), "would rename cluster %s to %s\n", now, printable.String(args[0]))
 				return err
 			}
 			return noteLater(cmd.OutOrStdout(), c.RenameCluster(args[0]))
@@ -67,8 +70,9 @@ func (a *app) shutdownCommand() *cobra.Command {
 				return err
 			}
 		}
-		down := twice(shuttingDown, func(c *client.Client, _ *client.Object, _ []string) error { return c.Shutdown() })
-		// The address of the cluster goes before the answer comes: the client has to know the nodes.
+		down := ops.Repeatable(win32.ErrShutdownCluster, func(c *client.Client, _ *client.Object, _ []string) error { return c.Shutdown() })
+		// The address of the cluster goes before the answer comes: the client has to know the
+		// nodes.
 		return a.connected(cmd.Context(), true, func(c *client.Client) error { return down(c, nil, nil) })
 	}
 	return cmd
@@ -91,19 +95,19 @@ func (a *app) depCommand() *cobra.Command {
 				return err
 			})
 			return &document{map[string]string{"resource": args[0], "dependsOn": e}, e, func(s *screen, _ bool) {
-				fmt.Fprintln(s, cmp.Or(visible(e), "It depends on nothing."))
+				fmt.Fprintln(s, cmp.Or(printable.String(e), "It depends on nothing."))
 			}}, err
 		}),
 		a.depChange("set", "EXPRESSION", "Set all that it depends on, as in '[A] and ([B] or [C])'", func(_ *client.Client, o *client.Object, args []string) error {
 			return o.SetDependencies(args[0])
 		}),
-		a.depChange("add", "ON", "Let a resource depend on another one", toOther(dependsOnIt, client.Resources, (*client.Object).AddDependency)),
-		a.depChange("rm", "ON", "Let a resource depend on another one no more", toOther(noDependency, client.Resources, (*client.Object).RemoveDependency)),
+		a.depChange("add", "ON", "Let a resource depend on another one", ops.WithOther(win32.ErrDependencyAlreadyExists, client.Resources, (*client.Object).AddDependency)),
+		a.depChange("rm", "ON", "Let a resource depend on another one no more", ops.WithOther(win32.ErrDependencyNotFound, client.Resources, (*client.Object).RemoveDependency)),
 	)
 	return cmd
 }
 
-func (a *app) depChange(use, arg, short string, do work) *cobra.Command {
+func (a *app) depChange(use, arg, short string, do ops.Action) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: use + " RESOURCE " + arg, Short: short, Args: takes("RESOURCE", arg), ValidArgsFunction: a.complete(client.Resources, client.Resources),
 	}
@@ -121,7 +125,7 @@ func (a *app) depChange(use, arg, short string, do work) *cobra.Command {
 				}
 				now, err := o.Dependencies()
 				if err == nil {
-					fmt.Fprintln(cmd.OutOrStdout(), visible(fmt.Sprintf("would %s %s: %q depends on %q now", use, args[1], args[0], now)))
+					fmt.Fprintln(cmd.OutOrStdout(), printable.String(fmt.Sprintf("would %s %s: %q depends on %q now", use, args[1], args[0], now)))
 				}
 				return err
 			})

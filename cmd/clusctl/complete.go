@@ -8,13 +8,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/cmd/clusctl/internal/ops"
 	"clusd/opnums/client"
 )
 
 // completeTimeout bounds what the shell waits for names.
 const completeTimeout = 3 * time.Second
 
-// complete gives the names of objects to the shell: of the first class for the first argument, and so on.
+// complete gives the names of objects to the shell: of the first class for the first argument, and
+// so on.
 func (a *app) complete(classes ...*client.Class) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		if len(args) >= len(classes) || classes[len(args)] == nil {
@@ -24,7 +26,8 @@ func (a *app) complete(classes ...*client.Class) cobra.CompletionFunc {
 	}
 }
 
-// namesLike asks the cluster for names that begin as typed. A shell that waits has no use for errors or for a question of a password.
+// namesLike asks the cluster for names that begin as typed. A shell that waits has no use for
+// errors or for a question of a password.
 func (a *app) namesLike(ctx context.Context, class *client.Class, typed string) []string {
 	var names []string
 	if ctx == nil {
@@ -58,8 +61,8 @@ func (a *app) completeProperties(class *client.Class) cobra.CompletionFunc {
 		defer cancel()
 		a.quiet = true
 		_ = a.run(ctx, func(c *client.Client) error {
-			return onObject(c, class, args, func(o *client.Object, _ []string) error {
-				have, known, err := knownProperties(o)
+			return ops.OnObject(c, class, args, func(o *client.Object, _ []string) error {
+				have, known, err := ops.KnownProperties(o)
 				for _, p := range append(have, known...) {
 					if !p.ReadOnly && strings.HasPrefix(strings.ToLower(p.Name), strings.ToLower(typed)) {
 						names = append(names, p.Name+"=")

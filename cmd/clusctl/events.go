@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/printable"
 	"clusd/opnums/client"
 )
 
@@ -30,11 +32,11 @@ says that events between may be missing. What has happened before is in clusctl 
 	f.IntVar(&count, "count", 0, "end after so many events")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !follow {
-			return usage("events are shown as they happen: say --follow; what was decided before is in clusctl history")
+			return exit.Usagef("events are shown as they happen: say --follow; what was decided before is in clusctl history")
 		}
 		for _, word := range only {
 			if !slices.Contains(client.EventNouns(), word) {
-				return usage("--only: %q is no class of events; allowed: %s", word, strings.Join(client.EventNouns(), ", "))
+				return exit.Usagef("--only: %q is no class of events; allowed: %s", word, strings.Join(client.EventNouns(), ", "))
 			}
 		}
 		e := &follower{app: a, out: a.screen(cmd), errs: cmd.ErrOrStderr(), only: only, left: count, endless: count == 0}
@@ -57,7 +59,8 @@ type follower struct {
 	began   bool
 }
 
-// follow writes the events that one node tells. It is done when there are as many as wanted, or the node does not know how to tell them.
+// follow writes the events that one node tells. It is done when there are as many as wanted, or the
+// node does not know how to tell them.
 func (f *follower) follow(c *client.Client) (done bool, err error) {
 	port, err := c.OpenPort(f.only)
 	if err != nil {
@@ -102,9 +105,9 @@ func (f *follower) write(e *client.PortEvent) error {
 		fmt.Fprintln(f.out, e.Name)
 		return nil
 	}
-	line := fmt.Sprintf("%s  %-9s  %-24s  %s", at.Format("15:04:05.000"), e.Object, visible(e.Name), e.What)
+	line := fmt.Sprintf("%s  %-9s  %-24s  %s", at.Format("15:04:05.000"), e.Object, printable.String(e.Name), e.What)
 	if e.Detail != "" {
-		detail := visible(e.Detail)
+		detail := printable.String(e.Detail)
 		if f.out.colours && e.What == "state" {
 			detail = coloured(detail)
 		}

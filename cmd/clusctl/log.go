@@ -15,7 +15,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/printable"
 	"clusd/opnums/client"
+	"clusd/opnums/win32"
 )
 
 func (a *app) logCommand() *cobra.Command {
@@ -44,7 +47,8 @@ name of the node. A node keeps the last 4 MiB since it started; what was before 
 	return a.plain(cmd)
 }
 
-// showLogs prints the logs of some nodes, or of all, merged by time; with dir it writes a file for each.
+// showLogs prints the logs of some nodes, or of all, merged by time; with dir it writes a file for
+// each.
 func (a *app) showLogs(ctx context.Context, out, errs io.Writer, span time.Duration, dir string, nodes []string) error {
 	logs, err := a.gatherLogs(ctx, errs, span.Minutes(), nodes)
 	if err != nil {
@@ -64,7 +68,8 @@ func (a *app) showLogs(ctx context.Context, out, errs io.Writer, span time.Durat
 	return nil
 }
 
-// gatherLogs asks each host of the cluster. A node that does not answer, or is not ready, is said, and is no reason to fail as long as one answers.
+// gatherLogs asks each host of the cluster. A node that does not answer, or is not ready, is said,
+// and is no reason to fail as long as one answers.
 func (a *app) gatherLogs(ctx context.Context, errs io.Writer, minutes float64, nodes []string) ([]*client.NodeLog, error) {
 	var hosts, names []string
 	err := a.connected(ctx, true, func(c *client.Client) (err error) {
@@ -91,8 +96,8 @@ func (a *app) gatherLogs(ctx context.Context, errs io.Writer, minutes float64, n
 		}
 		cfg.Nodes = []string{host}
 		l, e := logOf(ctx, cfg, missing, minutes)
-		if s := client.Status(0); isStatus(e, &s) && (s == invalidFunction || client.Refused(e)) { // as at all others
-			return nil, classify(ctx, e)
+		if s := client.Status(0); errors.As(e, &s) && (s.Is(win32.ErrInvalidFunction) || client.Refused(e)) { // as at all others
+			return nil, exit.Classify(ctx, e)
 		}
 		if client.Refused(e) {
 			reason = "it does not answer, is not ready, or does not know the account, see clusd user there"
@@ -104,15 +109,13 @@ func (a *app) gatherLogs(ctx context.Context, errs io.Writer, minutes float64, n
 		}
 	}
 	for _, n := range missing {
-		fmt.Fprintf(errs, "clusctl: no log of %s: %s\n", visible(n), reason)
+		fmt.Fprintf(errs, "clusctl: no log of %s: %s\n", printable.String(n), reason)
 	}
 	if len(logs) == 0 {
-		return nil, classify(ctx, errors.Join(err, errors.New("no node answers")))
+		return nil, exit.Classify(ctx, errors.Join(err, errors.New("no node answers")))
 	}
 	return logs, nil
 }
-
-const invalidFunction = client.Status(1) // ERROR_INVALID_FUNCTION
 
 // logOf asks one host, if it is one of the nodes wanted.
 func logOf(ctx context.Context, cfg client.Config, wanted []string, minutes float64) (*client.NodeLog, error) {
@@ -173,7 +176,7 @@ func linesOf(l *client.NodeLog, named bool) []logLine {
 				text += " " + name + "=" + compact(fields[name])
 			}
 		}
-		list = append(list, logLine{at, fmt.Sprintf("%08x.%08x::%s %s [%s] %s", l.Process, l.Process, at.Format("2006/01/02-15:04:05.000"), level, component, visible(text))})
+		list = append(list, logLine{at, fmt.Sprintf("%08x.%08x::%s %s [%s] %s", l.Process, l.Process, at.Format("2006/01/02-15:04:05.000"), level, component, printable.String(text))})
 	}
 	return list
 }

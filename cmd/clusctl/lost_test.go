@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/cmd/clusctl/internal/exit"
 	"clusd/opnums/client"
 	"clusd/opnums/proplist"
 	"clusd/opnums/wire"
@@ -63,7 +64,8 @@ func TestLostRemoval(t *testing.T) {
 	}
 }
 
-// What was done, and whose answer was lost, is no failure when the second try meets it; and what would be done once more is not asked for again.
+// What was done, and whose answer was lost, is no failure when the second try meets it; and what
+// would be done once more is not asked for again.
 func TestLostDone(t *testing.T) {
 	const exists, noDependency, alreadyThere, noGroup, noNode = 183, 5002, 5003, 5013, 5042
 	for command, c := range map[string]struct {
@@ -76,9 +78,9 @@ func TestLostDone(t *testing.T) {
 		"dep rm web data":            {"ApiRemoveResourceDependency", noDependency, 0},
 		"resource regroup web Shop":  {"ApiChangeResourceGroup", exists, 0},
 		"resource rm-owner web NODE": {"ApiRemoveResourceNode", noNode, 0},
-		"resource fail web --yes":    {"ApiFailResource", 0, exitFailure},
-		"resource restart web --yes": {"ApiRestartResource", 0, exitFailure},
-		"group restart Shop --yes":   {"ApiRestartResource", 0, exitFailure},
+		"resource fail web --yes":    {"ApiFailResource", 0, exit.Failure},
+		"resource restart web --yes": {"ApiRestartResource", 0, exit.Failure},
+		"group restart Shop --yes":   {"ApiRestartResource", 0, exit.Failure},
 	} {
 		s := &server{}
 		answer := func() uint32 {
@@ -110,7 +112,7 @@ func TestLostDone(t *testing.T) {
 		if c.code != 0 || c.method == "ApiSetGroupName" {
 			calls = 1
 		}
-		if n := s.count(c.method); exitCode(err) != c.code || n != calls {
+		if n := s.count(c.method); exit.Code(err) != c.code || n != calls {
 			t.Errorf("clusctl %s: %d calls: %v\n%s", command, n, err, out)
 		}
 	}
@@ -186,9 +188,9 @@ func TestResourcesRefused(t *testing.T) {
 	}{
 		{noResource, 0, 0},
 		{0, notAvailable, 0},
-		{notReady, 0, exitNoServer},
-		{0, notReady, exitNoServer},
-		{noMemory, 0, exitFailure},
+		{notReady, 0, exit.NoServer},
+		{0, notReady, exit.NoServer},
+		{noMemory, 0, exit.Failure},
 	} {
 		s := &server{answers: []any{
 			wire.CreateGroupEnumOut{List: &wire.GroupEnumList{Count: 1, Entries: []wire.GroupEnumEntry{{Name: "Shop", ID: "1", State: partly}}}},
@@ -196,13 +198,14 @@ func TestResourcesRefused(t *testing.T) {
 			wire.OpenResourceExOut{Status: c.open},
 			wire.GetResourceStateOut{Status: c.state},
 		}}
-		if out, err := clusctl(t, s.start(t), "resource", "list"); exitCode(err) != c.code {
+		if out, err := clusctl(t, s.start(t), "resource", "list"); exit.Code(err) != c.code {
 			t.Errorf("%d to open, %d of the state: %v\n%s", c.open, c.state, err, out)
 		}
 	}
 }
 
-// What is deleted while a list is made is left out of it, but an export begins again: a group that was renamed would be missing.
+// What is deleted while a list is made is left out of it, but an export begins again: a group that
+// was renamed would be missing.
 func TestDeletedMeanwhile(t *testing.T) {
 	const noMoreItems, groupNotFound, nodeNotAvailable = 259, 5013, 5036
 	s := &server{answers: []any{
@@ -221,7 +224,7 @@ func TestDeletedMeanwhile(t *testing.T) {
 		wire.CreateGroupEnumOut{List: &wire.GroupEnumList{Count: 1, Entries: []wire.GroupEnumEntry{{Name: "Shop", ID: "1", State: offline}}}},
 		wire.OpenGroupExOut{Status: groupNotFound},
 	}}
-	if out, err := clusctl(t, gone.start(t), "status"); exitCode(err) == exitNotFound || strings.Contains(out, "Shop") {
+	if out, err := clusctl(t, gone.start(t), "status"); exit.Code(err) == exit.NotFound || strings.Contains(out, "Shop") {
 		t.Errorf("status: %v\n%s", err, out)
 	}
 	if out, err := clusctl(t, host, "node", "list"); err != nil || strings.Contains(out, "NODE1") {
@@ -229,7 +232,8 @@ func TestDeletedMeanwhile(t *testing.T) {
 	}
 }
 
-// A key that is deleted while others are listed, by numbers, has the next one left out of the list: it is made anew then.
+// A key that is deleted while others are listed, by numbers, has the next one left out of the list:
+// it is made anew then.
 func TestKeysMoveUp(t *testing.T) {
 	const noMoreItems, notFound = 259, 2
 	keys := []string{"a", "b", "c", "d"}
@@ -262,7 +266,8 @@ func TestKeysMoveUp(t *testing.T) {
 	}
 }
 
-// A resource that was renamed while groups are exported is not taken for one that nobody wants online. The type of a group goes with it.
+// A resource that was renamed while groups are exported is not taken for one that nobody wants
+// online. The type of a group goes with it.
 func TestExportMeanwhile(t *testing.T) {
 	wanted := func(name string) wire.CreateResourceEnumOut {
 		b := proplist.Append(nil, []proplist.Property{{Name: "PersistentState", Values: []proplist.Value{{Syntax: proplist.SyntaxDWord, Data: clusdb.EncodeDWord(1)}}}})
@@ -325,7 +330,8 @@ func TestWatchAgain(t *testing.T) {
 	}
 }
 
-// A node that says nothing, as one without power, is waited for only as long as no other one is asked; and then it is the last one.
+// A node that says nothing, as one without power, is waited for only as long as no other one is
+// asked; and then it is the last one.
 func TestSilentNode(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -342,7 +348,7 @@ func TestSilentNode(t *testing.T) {
 	if a.hosts[0] != host {
 		t.Errorf("it would begin at %q the next time", a.hosts)
 	}
-	if out, err := clusctl(t, silent.Addr().String()+","+silent.Addr().String(), "group", "list", "--timeout", "2100ms"); exitCode(err) != exitNoServer {
+	if out, err := clusctl(t, silent.Addr().String()+","+silent.Addr().String(), "group", "list", "--timeout", "2100ms"); exit.Code(err) != exit.NoServer {
 		t.Errorf("no node at all: %v\n%s", err, out)
 	}
 }
@@ -366,7 +372,8 @@ func TestApplyLost(t *testing.T) {
 	}
 }
 
-// Where else a cluster can be reached are addresses for clients, one of each node before the further ones, else names.
+// Where else a cluster can be reached are addresses for clients, one of each node before the
+// further ones, else names.
 func TestHosts(t *testing.T) {
 	type netInterface struct {
 		node, network string
@@ -438,7 +445,8 @@ func TestHosts(t *testing.T) {
 	}
 }
 
-// An export holds few handles, of which servers give a client only so many: one of the root, and that of the key that it reads.
+// An export holds few handles, of which servers give a client only so many: one of the root, and
+// that of the key that it reads.
 func TestExportClosesKeys(t *testing.T) {
 	const many, noMoreItems = 50, 259
 	root := wire.HKey{1}

@@ -1,10 +1,10 @@
-// Command clusctl administers a failover cluster from a terminal, over clusapi ([MS-CMRP]) alone: clusd's
-// clusters and Windows'. This package holds commands, output and exit codes; what travels is in package opnums/client.
+// Command clusctl administers a failover cluster from a terminal, over clusapi ([MS-CMRP]) alone:
+// clusd's clusters and Windows'. This package holds commands, output and exit codes; what travels
+// is in package opnums/client.
 package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/signal"
@@ -13,6 +13,9 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+
+	"clusd/cmd/clusctl/internal/compat"
+	"clusd/cmd/clusctl/internal/exit"
 )
 
 // version is set by the Makefile.
@@ -20,8 +23,8 @@ var version = "unknown"
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	if isCompat(os.Args) {
-		code := runCompat(ctx, newCompatApp(), os.Args[1:], os.Stdout, os.Stderr)
+	if compat.Matches(os.Args) {
+		code := runCompat(ctx, os.Args[1:], os.Stdout, os.Stderr)
 		stop()
 		os.Exit(code)
 	}
@@ -30,7 +33,7 @@ func main() {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "clusctl:", strings.ReplaceAll(err.Error(), "\n", "\n  "))
 	}
-	os.Exit(exitCode(err))
+	os.Exit(exit.Code(err))
 }
 
 func (a *app) root() *cobra.Command {
@@ -41,13 +44,16 @@ func (a *app) root() *cobra.Command {
 
 It takes the cluster and the account from flags, else from CLUSCTL_HOST, CLUSCTL_USER and CLUSCTL_PASSWORD,
 else from the profile that "clusctl login" writes. When none of them names an account, it logs on with your Kerberos tickets.`,
+		Version:       versionText(),
 		Args:          noArgs,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
+	root.SetVersionTemplate("{{.Version}}\n")
+	root.Flags().Bool("version", false, "print the version")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return usage("%w; see %s --help", err, cmd.CommandPath())
+		return exit.Usagef("%w; see %s --help", err, cmd.CommandPath())
 	})
 	flags := root.PersistentFlags()
 	flags.StringSliceVarP(&a.hosts, "host", "H", nil, "nodes or the cluster, tried in turn: names or addresses, with :PORT if the endpoint mapper is not on 135")
@@ -66,27 +72,20 @@ else from the profile that "clusctl login" writes. When none of them names an ac
 	return root
 }
 
+func versionText() string {
+	return fmt.Sprintf("clusctl %s, %s, %s/%s", version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+}
+
 func versionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Print the version",
 		Args:  noArgs,
 		Run: func(cmd *cobra.Command, _ []string) {
-			fmt.Fprintf(cmd.OutOrStdout(), "clusctl %s, %s, %s/%s\n", version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+			fmt.Fprintln(cmd.OutOrStdout(), versionText())
 		},
 	}
 }
-
-// The exit codes; docs/clusctl.md explains them to users.
-const (
-	exitFailure  = 1 // anything that has no code of its own
-	exitUsage    = 2 // wrong flags or arguments
-	exitRefused  = 3 // the account may not do this
-	exitNotFound = 4 // no object of that name
-	exitNoServer = 5 // no node could be reached
-	exitNotWell  = 6 // status: something is not as it should be
-	exitTimeout  = 7 // --wait: not there in time
-)
 
 // exitCodes says what they mean, by number.
 var exitCodes = []string{
@@ -94,21 +93,6 @@ var exitCodes = []string{
 	"the account may not do this", "there is no object, key or value of that name", "no node could be reached",
 	"status: something is not as it should be; reg diff: there is a difference", "--wait: not there in time",
 }
-
-// failure is an error with the exit code that it leads to.
-type failure struct {
-	code int
-	err  error
-}
-
-func (f *failure) Error() string { return f.err.Error() }
-func (f *failure) Unwrap() error { return f.err }
-
-func fail(code int, format string, args ...any) error {
-	return &failure{code, fmt.Errorf(format, args...)}
-}
-
-func usage(format string, args ...any) error { return fail(exitUsage, format, args...) }
 
 func noArgs(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
@@ -119,7 +103,7 @@ func noArgs(cmd *cobra.Command, args []string) error {
 	if like := cmd.SuggestionsFor(args[0]); len(like) > 0 {
 		meant = " (did you mean " + strings.Join(like, ", ") + "?)"
 	}
-	return usage("%q is no command or argument of %s%s; see %s --help", args[0], cmd.Name(), meant, cmd.CommandPath())
+	return exit.Usagef("%q is no command or argument of %s%s; see %s --help", args[0], cmd.Name(), meant, cmd.CommandPath())
 }
 
 // takes makes a check for so many arguments, named in the order that they stand in.
@@ -129,7 +113,7 @@ func takes(names ...string) cobra.PositionalArgs {
 	}
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) != len(names) {
-			return usage("%s takes %v, not %d arguments; see %s --help", cmd.CommandPath(), names, len(args), cmd.CommandPath())
+			return exit.Usagef("%s takes %v, not %d arguments; see %s --help", cmd.CommandPath(), names, len(args), cmd.CommandPath())
 		}
 		return nil
 	}
@@ -143,14 +127,4 @@ func upTo(names ...string) cobra.PositionalArgs {
 		}
 		return takes(names...)(cmd, args)
 	}
-}
-
-func exitCode(err error) int {
-	if err == nil {
-		return 0
-	}
-	if f := (*failure)(nil); errors.As(err, &f) {
-		return f.code
-	}
-	return exitFailure
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Each command has a page with its flags, and the page of clusctl itself the exit codes of docs/clusctl.md.
+// Each command has a page with its flags, and the page of clusctl itself the exit codes of
+// docs/clusctl.md.
 func TestMan(t *testing.T) {
 	dir := t.TempDir()
 	root := newApp().root()

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"clusd/cmd/clusctl/internal/ops"
 	"clusd/opnums/client"
 )
 
@@ -16,15 +18,12 @@ type noun struct {
 	verbs []verb
 }
 
-// work is done with an open object and the arguments after its name.
-type work func(c *client.Client, o *client.Object, args []string) error
-
 // verb does something with objects that are named.
 type verb struct {
 	use, short string
 	alias      string
 	args       []string                                                 // after the object's name
-	do         work                                                     // for each object
+	do         ops.Action                                               // for each object
 	other      *other                                                   // another way to do it
 	always     bool                                                     // it waits without --wait
 	removes    bool                                                     // there is no object of its name afterwards
@@ -32,14 +31,14 @@ type verb struct {
 	classes    []*client.Class                                          // of what stands after the object's name
 	forecast   func(c *client.Client, o *client.Object) (view, error)   // what --dry-run adds
 	until      func(state string) bool                                  // what --wait waits for
-	then       work                                                     // what --wait looks at then
+	then       ops.Action                                               // what --wait looks at then
 	state      func(c *client.Client, o *client.Object) (string, error) // that --wait looks at; nil: the object's
 }
 
 // other is a flag, and what is done in the place of verb.do when it is given.
 type other struct {
 	flag, help string
-	do         work
+	do         ops.Action
 }
 
 func nouns() []noun {
@@ -119,66 +118,24 @@ func listResources(c *client.Client) (*table, error) {
 	return t, err
 }
 
-func listNodes(c *client.Client) (*table, error) { return listStates(client.Nodes)(c) }
+func listNodes(c *client.Client) (*table, error) { return listStates(c, client.Nodes, nil) }
 
-// listStates lists names, states and ids.
-func listStates(class *client.Class) func(c *client.Client) (*table, error) {
-	return func(c *client.Client) (*table, error) {
-		t := &table{columns: []column{{"NAME", "name", false}, {"STATE", "state", false}, {"ID", "id", class != client.Nodes}}}
-		return t, c.Each(class, func(o *client.Object) error {
-			state, _, err := o.State()
-			if err != nil {
-				return err
-			}
-			id, err := o.ID()
-			if err == nil {
-				t.add(o.Name, state, id)
-			}
-			return err
-		})
+// listStates lists the objects of a class with their states, some properties and their IDs.
+func listStates(c *client.Client, class *client.Class, props []column) (t *table, err error) {
+	t = &table{columns: slices.Concat([]column{{"NAME", "name", false}, {"STATE", "state", false}}, props, []column{{"ID", "id", class != client.Nodes}})}
+	var names []string
+	for _, p := range props {
+		names = append(names, p.key)
 	}
-}
-
-// listDetails lists names, states, ids and some properties.
-func listDetails(c *client.Client, class *client.Class, props []column) (*table, error) {
-	t := &table{columns: append(append([]column{{"NAME", "name", false}, {"STATE", "state", false}}, props...), column{"ID", "id", true})}
-	return t, c.Each(class, func(o *client.Object) error {
-		state, _, err := o.State()
-		if err != nil {
-			return err
-		}
-		have, err := o.Properties()
-		if err != nil {
-			return err
-		}
-		id, err := o.ID()
-		if err != nil {
-			return err
-		}
-		row := []string{o.Name, state}
-		for _, p := range props {
-			row = append(row, valueOf(have, p.key))
-		}
-		t.add(append(row, id)...)
-		return nil
-	})
-}
-
-// valueOf is the text of a property, "" when there is none of that name.
-func valueOf(list []client.Property, name string) string {
-	for i := range list {
-		if strings.EqualFold(list[i].Name, name) {
-			return list[i].Text()
-		}
-	}
-	return ""
+	t.rows, err = ops.Rows(c, class, names...)
+	return t, err
 }
 
 // The roles of networks ([MS-CMRP] 3.1.1.7).
 var networkRoles = map[string]string{"0": "none", "1": "cluster", "2": "clients", "3": "cluster and clients"}
 
 func listNetworks(c *client.Client) (*table, error) {
-	t, err := listDetails(c, client.Networks, []column{
+	t, err := listStates(c, client.Networks, []column{
 		{"USE", "role", false}, {"ADDRESS", "address", false}, {"MASK", "addressMask", false}, {"METRIC", "metric", true},
 	})
 	if err != nil {
@@ -194,7 +151,7 @@ func listNetworks(c *client.Client) (*table, error) {
 }
 
 func listInterfaces(c *client.Client) (*table, error) {
-	return listDetails(c, client.Interfaces, []column{
+	return listStates(c, client.Interfaces, []column{
 		{"NODE", "node", false}, {"NETWORK", "network", false}, {"ADDRESS", "address", false}, {"ADAPTER", "adapter", true},
 	})
 }
@@ -221,7 +178,7 @@ func listTypes(c *client.Client) (*table, error) {
 		case len(nodes):
 			on = "all"
 		}
-		t.add(o.Name, on, valueOf(have, "Name"), valueOf(have, "DllName"))
+		t.add(o.Name, on, ops.ValueOf(have, "Name"), ops.ValueOf(have, "DllName"))
 		return nil
 	})
 }

@@ -12,15 +12,19 @@ import (
 	"github.com/mattn/go-runewidth"
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
+
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/printable"
 )
 
 var formats = []string{"table", "wide", "json", "yaml", "name"}
 
-// plain lets a command refuse --output when there is only one form of what it prints, which may have a name.
+// plain lets a command refuse --output when there is only one form of what it prints, which may
+// have a name.
 func (a *app) plain(cmd *cobra.Command, name ...string) *cobra.Command {
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if a.format != "table" && !slices.Contains(name, a.format) {
-			return usage("%s has one form of output only: leave out --output", cmd.CommandPath())
+			return exit.Usagef("%s has one form of output only: leave out --output", cmd.CommandPath())
 		}
 		return nil
 	}
@@ -29,7 +33,7 @@ func (a *app) plain(cmd *cobra.Command, name ...string) *cobra.Command {
 
 func checkFormat(f string) error {
 	if !slices.Contains(formats, f) {
-		return usage("--output %q: allowed: %s", f, strings.Join(formats, ", "))
+		return exit.Usagef("--output %q: allowed: %s", f, strings.Join(formats, ", "))
 	}
 	return nil
 }
@@ -137,7 +141,7 @@ func (t *table) text(s *screen, wide bool) {
 		var b strings.Builder
 		blanks := 0 // owed before the next cell
 		for k, i := range shown {
-			cell := runewidth.Truncate(visible(r[i]), widths[k], "…")
+			cell := runewidth.Truncate(printable.String(r[i]), widths[k], "…")
 			if cell == "" {
 				blanks += widths[k] + gap
 				continue
@@ -153,7 +157,8 @@ func (t *table) text(s *screen, wide bool) {
 	}
 }
 
-// widths are those of the columns shown. When they are too many for the screen, the widest is made narrower until they fit.
+// widths are those of the columns shown. When they are too many for the screen, the widest is made
+// narrower until they fit.
 func (t *table) widths(shown []int, most int) []int {
 	const least = 8
 	widths := make([]int, len(shown))
@@ -161,7 +166,7 @@ func (t *table) widths(shown []int, most int) []int {
 	for k, i := range shown {
 		widths[k] = runewidth.StringWidth(t.columns[i].title)
 		for _, r := range t.rows {
-			widths[k] = max(widths[k], runewidth.StringWidth(visible(r[i])))
+			widths[k] = max(widths[k], runewidth.StringWidth(printable.String(r[i])))
 		}
 		sum += widths[k] + gap
 	}
@@ -198,13 +203,3 @@ func coloured(state string) string {
 }
 
 func paint(colour, s string) string { return "\x1b[" + colour + "m" + s + "\x1b[m" }
-
-// visible keeps what a name holds from acting on the terminal.
-func visible(s string) string {
-	return strings.Map(func(r rune) rune {
-		if r < ' ' || r == 0x7f || r >= 0x80 && r < 0xa0 {
-			return '�'
-		}
-		return r
-	}, s)
-}

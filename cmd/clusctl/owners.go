@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/cmd/clusctl/internal/ops"
+	"clusd/cmd/clusctl/internal/printable"
 	"clusd/opnums/client"
 )
 
@@ -23,7 +25,7 @@ func (a *app) ownersCommand(class *client.Class) *cobra.Command {
 	cmd := &cobra.Command{Use: use, Short: short, ValidArgsFunction: a.complete(class, client.Nodes, client.Nodes, client.Nodes)}
 	a.shows(cmd, func(c *client.Client, args []string) (view, error) {
 		t := &table{columns: []column{{"NODE", "node", false}}, empty: "No node is preferred."}
-		names, err := owners(c, class, args[0])
+		names, err := ops.Owners(c, class, args[0])
 		for _, n := range names {
 			t.add(n)
 		}
@@ -67,20 +69,9 @@ func wouldOwn(c *client.Client, out io.Writer, class *client.Class, name string,
 	}
 	if err == nil {
 		will := map[*client.Class]string{client.Groups: "prefer", client.Resources: "run on"}[class]
-		fmt.Fprintln(out, visible(fmt.Sprintf("would let %s %q %s %s", class.Noun, name, will, strings.Join(nodes, ", "))))
+		fmt.Fprintln(out, printable.String(fmt.Sprintf("would let %s %q %s %s", class.Noun, name, will, strings.Join(nodes, ", "))))
 	}
 	return err
-}
-
-func owners(c *client.Client, class *client.Class, name string) (names []string, err error) {
-	if class == client.Types {
-		return c.TypeOwners(name)
-	}
-	err = c.With(class, name, func(o *client.Object) error {
-		names, err = o.Owners()
-		return err
-	})
-	return names, err
 }
 
 func setOwners(c *client.Client, class *client.Class, name string, nodes []string) error {
@@ -90,7 +81,7 @@ func setOwners(c *client.Client, class *client.Class, name string, nodes []strin
 		}
 		return c.With(class, name, func(o *client.Object) error { return o.SetPreferredOwners(nodes) })
 	}
-	have, err := owners(c, class, name)
+	have, err := ops.Owners(c, class, name)
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/ops"
+	"clusd/cmd/clusctl/internal/printable"
 	"clusd/opnums/client"
 )
 
@@ -44,7 +47,7 @@ func lookVotes(c *client.Client) (*votes, error) {
 	if err != nil {
 		return nil, err
 	}
-	if v.Witness = q.Resource; v.Witness != "" || valueOf(list, "WitnessDynamicWeight") == "1" { // or a machine, see clusd witness
+	if v.Witness = q.Resource; v.Witness != "" || ops.ValueOf(list, "WitnessDynamicWeight") == "1" { // or a machine, see clusd witness
 		v.Mode = "majority of nodes and witness"
 	}
 	return v, c.Each(client.Nodes, func(o *client.Object) error {
@@ -53,7 +56,7 @@ func lookVotes(c *client.Client) (*votes, error) {
 		if err != nil {
 			return err
 		}
-		n.Assigned, n.Current = yesNo(valueOf(list, "NodeWeight")), yesNo(valueOf(list, "DynamicWeight"))
+		n.Assigned, n.Current = yesNo(ops.ValueOf(list, "NodeWeight")), yesNo(ops.ValueOf(list, "DynamicWeight"))
 		if n.State, _, err = o.State(); err != nil {
 			return err
 		}
@@ -87,7 +90,7 @@ func (v *votes) print(s *screen, format string) error {
 	case "table", "wide":
 		fmt.Fprintf(s, "Quorum: %s", v.Mode)
 		if v.Witness != "" {
-			fmt.Fprintf(s, ", witness %q", visible(v.Witness))
+			fmt.Fprintf(s, ", witness %q", printable.String(v.Witness))
 		}
 		fmt.Fprint(s, "\n\n")
 	}
@@ -111,7 +114,7 @@ func (a *app) voteCommand() *cobra.Command {
 	dry := dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if args[1] != "on" && args[1] != "off" {
-			return usage("a vote is on or off, not %q", args[1])
+			return exit.Usagef("a vote is on or off, not %q", args[1])
 		}
 		return a.run(cmd.Context(), func(c *client.Client) error {
 			return c.With(client.Nodes, args[0], func(o *client.Object) error {
@@ -140,7 +143,7 @@ is not a resource: see clusd witness.`,
 						return err
 					}
 				}
-				fmt.Fprintln(cmd.OutOrStdout(), visible("would make the witness "+args[0]))
+				fmt.Fprintln(cmd.OutOrStdout(), printable.String("would make the witness "+args[0]))
 				return nil
 			}
 			name, log := args[0], uint32(client.WithWitness)

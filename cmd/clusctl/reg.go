@@ -7,6 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/clusdb/sd"
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/printable"
 	"clusd/opnums/client"
 )
 
@@ -89,7 +91,7 @@ func valueNamed(k *client.Key, args []string) (*client.Value, error) {
 			return &values[i], nil
 		}
 	}
-	return nil, fail(exitNotFound, "key %q has no value %q", args[0], args[1])
+	return nil, exit.Errorf(exit.NotFound, "key %q has no value %q", args[0], args[1])
 }
 
 func (a *app) regSetCommand() *cobra.Command {
@@ -109,12 +111,12 @@ func (a *app) regSetCommand() *cobra.Command {
 			if len(args) > 1 { // what is wrong makes no key either
 				var err error
 				if v, err = client.ValueOf(args[1], kind, args[2]); err != nil {
-					return &failure{exitUsage, err}
+					return exit.With(exit.Usage, err)
 				}
 			}
 			return a.run(cmd.Context(), func(c *client.Client) error {
 				if dry {
-					fmt.Fprintln(cmd.OutOrStdout(), visible("would set "+strings.Join(args, " ")))
+					fmt.Fprintln(cmd.OutOrStdout(), printable.String("would set "+strings.Join(args, " ")))
 					return nil
 				}
 				k, err := c.CreateKey(keyPath(args[0]))
@@ -163,7 +165,7 @@ func (a *app) regRemoveCommand() *cobra.Command {
 						return err
 					}
 				}
-				fmt.Fprintln(cmd.OutOrStdout(), visible("would delete "+strings.Join(args, " ")))
+				fmt.Fprintln(cmd.OutOrStdout(), printable.String("would delete "+strings.Join(args, " ")))
 				return nil
 			})
 		},

@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/clusdb/regfile"
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/printable"
 	"clusd/opnums/client"
 )
 
@@ -69,11 +71,11 @@ func readRegFile(stdin io.Reader, path string) ([]regfile.Key, error) {
 		text, err = os.ReadFile(path)
 	}
 	if err != nil {
-		return nil, &failure{exitUsage, err}
+		return nil, exit.With(exit.Usage, err)
 	}
 	keys, err := regfile.Read(text)
 	if err != nil {
-		return nil, usage("%s: %w", path, err)
+		return nil, exit.Usagef("%s: %w", path, err)
 	}
 	return keys, nil
 }
@@ -123,7 +125,7 @@ func (a *app) regDiffCommand() *cobra.Command {
 		Use:   "diff FILE",
 		Short: "Show how the registry differs from a registry file",
 		Long: fmt.Sprintf(`Show how the registry differs from a registry file, within the topmost keys that the file has: - is in the file and not in the
-registry, + in the registry and not in the file, ~ in both but not the same. The exit code is %d when there is a difference.`, exitNotWell),
+registry, + in the registry and not in the file, ~ in both but not the same. The exit code is %d when there is a difference.`, exit.Unhealthy),
 		Args: takes("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			keys, err := readRegFile(cmd.InOrStdin(), args[0])
@@ -143,7 +145,7 @@ registry, + in the registry and not in the file, ~ in both but not the same. The
 			}
 			d.print(cmd.OutOrStdout())
 			if len(d.lines) > 0 {
-				return fail(exitNotWell, "%d differences", len(d.lines))
+				return exit.Errorf(exit.Unhealthy, "%d differences", len(d.lines))
 			}
 			return nil
 		},
@@ -167,16 +169,16 @@ type regLine struct {
 
 func (d *regDiff) print(w io.Writer) {
 	for _, l := range d.lines {
-		fmt.Fprintf(w, "%c %s", l.mark, visible(l.key))
+		fmt.Fprintf(w, "%c %s", l.mark, printable.String(l.key))
 		if l.value != nil {
 			fmt.Fprintf(w, " %s", strconv.Quote(*l.value))
 			switch l.mark {
 			case '+':
-				fmt.Fprintf(w, " = %s", visible(l.new))
+				fmt.Fprintf(w, " = %s", printable.String(l.new))
 			case '-':
-				fmt.Fprintf(w, " = %s", visible(l.old))
+				fmt.Fprintf(w, " = %s", printable.String(l.old))
 			default:
-				fmt.Fprintf(w, ": %s -> %s", visible(l.old), visible(l.new))
+				fmt.Fprintf(w, ": %s -> %s", printable.String(l.old), printable.String(l.new))
 			}
 		}
 		fmt.Fprintln(w)
@@ -234,8 +236,8 @@ func sortedKeys[V any](m map[string]V) []string {
 	return list
 }
 
-// key adds what a key of the file takes. It keeps have as the commands so far leave the registry: a file may name a key more than once, and often
-// deletes one to make it anew.
+// key adds what a key of the file takes. It keeps have as the commands so far leave the registry: a
+// file may name a key more than once, and often deletes one to make it anew.
 func (d *regDiff) key(have map[string]*client.Tree, k *regfile.Key, exact bool) {
 	if k.Delete {
 		d.remove(have, k.Path)
@@ -299,7 +301,8 @@ func (d *regDiff) setValue(t *client.Tree, k *regfile.Key, v *regfile.Value) {
 	d.lines = append(d.lines, line)
 }
 
-// goTo makes a key the one that the next values are of, and makes it if it is not there. Commands begin at the root.
+// goTo makes a key the one that the next values are of, and makes it if it is not there. Commands
+// begin at the root.
 func (d *regDiff) goTo(path string) {
 	if path == "" && !d.there || d.there && strings.EqualFold(d.at, path) {
 		return

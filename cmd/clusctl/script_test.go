@@ -26,8 +26,9 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"clusctl": main, "cluster": main})
 }
 
-// TestScripts runs the transcripts of testdata against one cluster of three nodes: that of fresh alone, while nothing has changed yet,
-// then most all at once, then, alone too, the one that pauses nodes, many groups, and last the one that takes the cluster away.
+// TestScripts runs the transcripts of testdata against one cluster of three nodes: that of fresh
+// alone, while nothing has changed yet, then most all at once, then, alone too, the one that pauses
+// nodes, many groups, and last the one that takes the cluster away.
 func TestScripts(t *testing.T) {
 	if testing.Short() {
 		return // it starts a cluster
@@ -165,8 +166,8 @@ func startCluster(tb testing.TB, dir string) string {
 	return ""
 }
 
-// bearWithDisk gives the nodes leases of 30 s, which a disk that stands still for a moment does not end: commands that find all nodes without one
-// fail, and no test here is about that.
+// bearWithDisk gives the nodes leases of 30 s, which a disk that stands still for a moment does not
+// end: commands that find all nodes without one fail, and no test here is about that.
 func bearWithDisk(tb testing.TB, program, dir string, hosts []string) {
 	tb.Helper()
 	set := func() error {

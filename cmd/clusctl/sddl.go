@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/clusdb/sd"
+	"clusd/cmd/clusctl/internal/exit"
 	"clusd/opnums/client"
 )
 
@@ -93,7 +94,8 @@ func descriptor(o secured) (*sd.Descriptor, error) {
 	return d, nil
 }
 
-// secure gives o the parts of a security descriptor that change has, or with dry only says what would change.
+// secure gives o the parts of a security descriptor that change has, or with dry only says what
+// would change.
 func secure(out io.Writer, o secured, change *sd.Descriptor, rights sd.Mapping, dry bool) error {
 	old, err := descriptor(o)
 	if err != nil {
@@ -141,7 +143,7 @@ func partsOf(d *sd.Descriptor) (parts sd.Information) {
 func parseSDDL(text string) (*sd.Descriptor, error) {
 	const allowed = "allowed: O:SID G:SID D:(A or D;;GA or GR;;;SID)... without blanks, see --help"
 	if text == "" {
-		return nil, usage("the SDDL is empty; %s", allowed)
+		return nil, exit.Usagef("the SDDL is empty; %s", allowed)
 	}
 	if d, err := sd.ParseSDDL(text); err == nil {
 		return d, nil
@@ -157,5 +159,5 @@ func parseSDDL(text string) (*sd.Descriptor, error) {
 	for wrong(front) != nil {
 		front = front[:len(front)-1]
 	}
-	return nil, usage("SDDL, from character %d on: %w; %s", len(front)+1, err, allowed)
+	return nil, exit.Usagef("SDDL, from character %d on: %w; %s", len(front)+1, err, allowed)
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/oiweiwei/go-msrpc/midl/uuid"
 
+	"clusd/cmd/clusctl/internal/exit"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"
@@ -24,8 +25,9 @@ import (
 	"clusd/opnums/wire"
 )
 
-// server stands for one of a cluster that answers as clusd does not. Methods have the answers that are given, structs of package wire or
-// functions that make them, of the request if they take it; all others succeed with nothing in theirs.
+// server stands for one of a cluster that answers as clusd does not. Methods have the answers that
+// are given, structs of package wire or functions that make them, of the request if they take it;
+// all others succeed with nothing in theirs.
 type server struct {
 	answers []any
 	strange bool // it does not know the account
@@ -194,7 +196,8 @@ func TestOtherServer(t *testing.T) {
 	}
 }
 
-// What a node cannot do at the moment another one is asked for, on the codes of [MS-CMRP] 3.2.4.6 and no others.
+// What a node cannot do at the moment another one is asked for, on the codes of [MS-CMRP] 3.2.4.6
+// and no others.
 func TestReconnect(t *testing.T) {
 	for _, code := range []uint32{1702, 1717, 1722, 1723, 1726, 1727, 1747, 1753, 1775, 1825, 5050, 5072, 5073, 5, 5013} {
 		elsewhere := code != 5 && code != 5013
@@ -230,10 +233,10 @@ func TestOutage(t *testing.T) {
 // What takes too long ends with a code of its own.
 func TestWaitTimeout(t *testing.T) {
 	s := &server{answers: []any{wire.GetGroupStateOut{State: pending}}}
-	if out, err := clusctl(t, s.start(t), "group", "wait", "Shop", "--wait-timeout", "200ms"); exitCode(err) != exitTimeout {
+	if out, err := clusctl(t, s.start(t), "group", "wait", "Shop", "--wait-timeout", "200ms"); exit.Code(err) != exit.Timeout {
 		t.Errorf("%v\n%s", err, out)
 	}
-	if out, err := clusctl(t, s.start(t), "group", "online", "Shop", "--wait-timeout", "200ms"); exitCode(err) != exitTimeout {
+	if out, err := clusctl(t, s.start(t), "group", "online", "Shop", "--wait-timeout", "200ms"); exit.Code(err) != exit.Timeout {
 		t.Errorf("without --wait: %v\n%s", err, out)
 	}
 }
@@ -249,7 +252,7 @@ func TestInterrupt(t *testing.T) {
 		}}
 		out, err := execute(ctx, t, newApp(), s.start(t), strings.Fields(command)...)
 		close(ended)
-		if !errors.Is(err, context.Canceled) || exitCode(err) != exitFailure || s.count("ApiDeleteGroup") > 0 {
+		if !errors.Is(err, context.Canceled) || exit.Code(err) != exit.Failure || s.count("ApiDeleteGroup") > 0 {
 			t.Errorf("clusctl %s: %v\n%s", command, err, out)
 		}
 	}
@@ -262,14 +265,14 @@ func TestApplyUnready(t *testing.T) {
 		t.Fatal(err)
 	}
 	a := newApp()
-	a.patience = time.Millisecond
+	a.retryTimeout = time.Millisecond
 	s := &server{answers: []any{wire.CreateGroupOut{Status: notReady}}}
-	if out, err := execute(t.Context(), t, a, s.start(t), "apply", "--yes", "-f", path); exitCode(err) != exitNoServer {
+	if out, err := execute(t.Context(), t, a, s.start(t), "apply", "--yes", "-f", path); exit.Code(err) != exit.NoServer {
 		t.Errorf("%v\n%s", err, out)
 	}
 
 	// The only node starts again in the middle of it.
-	a.patience = time.Minute / 10
+	a.retryTimeout = time.Minute / 10
 	s = &server{}
 	s.answers = []any{func() wire.CreateGroupOut {
 		if s.count("ApiCreateGroup") == 1 {
@@ -296,7 +299,8 @@ func TestLogOfOthers(t *testing.T) {
 	}
 }
 
-// A node that does not know the account, which each node has for itself, is gone past: so are its log and, at the beginning, the node itself.
+// A node that does not know the account, which each node has for itself, is gone past: so are its
+// log and, at the beginning, the node itself.
 func TestStrangeNode(t *testing.T) {
 	log := []byte(`{"node":"NODE1","log":[{"time":"2026-01-02T03:04:05Z","message":"it works"}]}`)
 	first := &server{answers: []any{wire.GetClusterNameOut{ClusterName: "127.0.0.1", NodeName: "NODE1"}, wire.ClusterControlOut{OutBuffer: log, OutBufferSize: uint32(len(log)), BytesReturned: uint32(len(log))}}}
@@ -305,17 +309,18 @@ func TestStrangeNode(t *testing.T) {
 	if err != nil || !strings.Contains(out, "NODE1: it works") || !strings.Contains(out, "or does not know the account, see clusd user there") {
 		t.Errorf("%v\n%s", err, out)
 	}
-	if out, err = clusctl(t, second.start(t), "group", "list"); exitCode(err) != exitRefused {
+	if out, err = clusctl(t, second.start(t), "group", "list"); exit.Code(err) != exit.Refused {
 		t.Errorf("%v\n%s", err, out)
 	}
 
-	// Of a domain's account a second node is asked, and no third one: domains count wrong passwords.
+	// Of a domain's account a second node is asked, and no third one: domains count wrong
+	// passwords.
 	third := &server{strange: true}
 	for hosts, code := range map[string]int{
 		second.start(t) + "," + first.start(t):                        0,
-		second.start(t) + "," + third.start(t) + "," + first.start(t): exitRefused,
+		second.start(t) + "," + third.start(t) + "," + first.start(t): exit.Refused,
 	} {
-		if out, err = clusctl(t, hosts, "group", "list", "--user", `NODE1\`+clusterUser); exitCode(err) != code {
+		if out, err = clusctl(t, hosts, "group", "list", "--user", `NODE1\`+clusterUser); exit.Code(err) != code {
 			t.Errorf("%s: %v\n%s", hosts, err, out)
 		}
 	}
@@ -324,7 +329,7 @@ func TestStrangeNode(t *testing.T) {
 // A node that a client has stopped has its endpoint mapper still.
 func TestStoppedNode(t *testing.T) {
 	out, err := clusctl(t, (&server{stopped: true}).start(t), "node", "list")
-	if exitCode(err) != exitNoServer || !strings.Contains(err.Error(), "systemctl restart clusd") {
+	if exit.Code(err) != exit.NoServer || !strings.Contains(err.Error(), "systemctl restart clusd") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
@@ -339,13 +344,13 @@ func TestTriedAgain(t *testing.T) {
 	for _, c := range []struct {
 		again time.Duration
 		code  int
-	}{{0, exitFailure}, {time.Second, 0}, {time.Hour, exitFailure}} {
+	}{{0, exit.Failure}, {time.Second, 0}, {time.Hour, exit.Failure}} {
 		why := fmt.Appendf(nil, `{"failed":{"7":{"code":1,"again":%d}}}`, c.again)
 		s := &server{answers: []any{
 			after(5, wire.GetGroupStateOut{State: failed}, wire.GetGroupStateOut{}),
 			wire.ClusterControlOut{OutBuffer: why, OutBufferSize: uint32(len(why)), BytesReturned: uint32(len(why))},
 		}}
-		if out, err := clusctl(t, s.start(t), "group", "online", "Shop", "--wait"); exitCode(err) != c.code {
+		if out, err := clusctl(t, s.start(t), "group", "online", "Shop", "--wait"); exit.Code(err) != c.code {
 			t.Errorf("again in %s: %v\n%s", c.again, err, out)
 		}
 	}
@@ -353,16 +358,17 @@ func TestTriedAgain(t *testing.T) {
 
 // A group that does not stay where it was sent to has not been moved.
 func TestArrived(t *testing.T) {
-	for _, c := range []struct{ node, code int }{{1, exitFailure}, {2, 0}} {
+	for _, c := range []struct{ node, code int }{{1, exit.Failure}, {2, 0}} {
 		s := &server{answers: []any{wire.GetGroupStateOut{NodeName: "NODE1"}, after(1, wire.GetNodeIDOut{ID: fmt.Sprint(c.node)}, wire.GetNodeIDOut{ID: "2"})}}
 		out, err := clusctl(t, s.start(t), "group", "move", "Shop", "NODE2", "--wait", "--yes")
-		if exitCode(err) != c.code || err != nil && !strings.Contains(err.Error(), "it is Online on NODE1, not on NODE2: clusctl why Shop says why") {
+		if exit.Code(err) != c.code || err != nil && !strings.Contains(err.Error(), "it is Online on NODE1, not on NODE2: clusctl why Shop says why") {
 			t.Errorf("it is on node %d: %v\n%s", c.node, err, out)
 		}
 	}
 }
 
-// The address of the cluster, which the client talks to, moves with the group, and the answer is lost.
+// The address of the cluster, which the client talks to, moves with the group, and the answer is
+// lost.
 func TestLostAnswer(t *testing.T) {
 	for _, c := range []struct {
 		command     string
@@ -395,7 +401,8 @@ func TestLostAnswer(t *testing.T) {
 	}
 }
 
-// A group is Offline though what the others in it depend on is online: their states are asked for, unless a resource is alone in its group.
+// A group is Offline though what the others in it depend on is online: their states are asked for,
+// unless a resource is alone in its group.
 func TestOnlineAlone(t *testing.T) {
 	const online, offline = 2, 3 // states of a resource
 	s := &server{answers: []any{
@@ -446,7 +453,7 @@ func TestCompatCalls(t *testing.T) {
 		s := &server{answers: []any{after(3, wire.GetGroupStateOut{State: pending}, wire.GetGroupStateOut{State: 1})}}
 		login(t, s.start(t))
 		var out strings.Builder
-		code := runCompat(t.Context(), newCompatApp(), strings.Fields(c.command), &out, &out)
+		code := runCompat(t.Context(), strings.Fields(c.command), &out, &out)
 		if n := strings.Count(s.calls(), c.call); n != c.times {
 			t.Errorf("cluster %s: %d calls, code %d\n%s", c.command, n, code, &out)
 		}

@@ -9,8 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/ops"
+	"clusd/cmd/clusctl/internal/printable"
 	"clusd/opnums/client"
-	"clusd/opnums/proplist"
 )
 
 const setHelp = `Set properties, all or none.
@@ -19,14 +21,6 @@ A property that the object has, or that its class or type knows, has a type: num
 word where there is one (Priority=high, AutoFailbackType=allow; on, off, yes, no for 1 and 0, default for what it is without), lists with commas, octets in hex, times
 as 2006-01-02T15:04:05Z. --list shows them all with their types. A new one is named with its type: PROPERTY:dword=60.
 Types: string, expand, list, dword, long, word, qword, binary.`
-
-// onObject does something with the object that the first argument names, and the other arguments. The cluster has no name.
-func onObject(c *client.Client, class *client.Class, args []string, do func(o *client.Object, args []string) error) error {
-	if class == client.Clusters {
-		return do(c.Cluster(), args)
-	}
-	return c.With(class, args[0], func(o *client.Object) error { return do(o, args[1:]) })
-}
 
 func (a *app) setCommand(class *client.Class, short string) *cobra.Command {
 	var list, dry bool
@@ -41,14 +35,14 @@ func (a *app) setCommand(class *client.Class, short string) *cobra.Command {
 		ValidArgsFunction: a.completeProperties(class),
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) < names || len(args) == names && !list {
-				return usage("%s takes %sPROPERTY=VALUE; see %s --help", cmd.CommandPath(), object, cmd.CommandPath())
+				return exit.Usagef("%s takes %sPROPERTY=VALUE; see %s --help", cmd.CommandPath(), object, cmd.CommandPath())
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var t *table
 			err := a.run(cmd.Context(), func(c *client.Client) error {
-				return onObject(c, class, args, func(o *client.Object, args []string) (err error) {
+				return ops.OnObject(c, class, args, func(o *client.Object, args []string) (err error) {
 					if list {
 						t, err = settable(o)
 						return err
@@ -72,7 +66,7 @@ func settable(o *client.Object) (*table, error) {
 	t := &table{columns: []column{
 		{"PROPERTY", "property", false}, {"TYPE", "type", false}, {"VALUE", "value", false}, {"WORDS", "words", false}, {"MEANING", "meaning", false},
 	}}
-	have, known, err := knownProperties(o)
+	have, known, err := ops.KnownProperties(o)
 	for _, p := range append(have, known...) {
 		if !p.ReadOnly {
 			t.add(p.Name, p.Kind(), p.Text(), p.Words(), client.Meaning(o.Class, p.Name))
@@ -81,72 +75,12 @@ func settable(o *client.Object) (*table, error) {
 	return t, err
 }
 
-// knownProperties are those that an object has, and those that its class and type know besides.
-func knownProperties(o *client.Object) (have, known []client.Property, err error) {
-	if have, err = o.Properties(); err != nil {
-		return nil, nil, err
-	}
-	formats, err := o.Formats()
-	if o.Class == client.Groups { // the server lists it only when it is set
-		formats = append(formats, client.Property{Name: "CleanStopTime", Private: true, Syntax: proplist.SyntaxDWord})
-	}
-	for _, f := range formats {
-		if !slices.ContainsFunc(have, func(p client.Property) bool { return strings.EqualFold(p.Name, f.Name) }) {
-			known = append(known, f)
-		}
-	}
-	return have, known, err
-}
-
-// setting is the name of a property, which may have its type behind it, and the value that it shall have.
-type setting struct{ name, value string }
-
-// parseProperties reads NAME=VALUE arguments by the types that the object's properties have.
-func parseProperties(o *client.Object, args []string) (list, have []client.Property, err error) {
-	var settings []setting
-	for _, arg := range args {
-		name, value, ok := strings.Cut(arg, "=")
-		if !ok || name == "" {
-			return nil, nil, usage("%q is not PROPERTY=VALUE", arg)
-		}
-		settings = append(settings, setting{name, value})
-	}
-	return typedProperties(o, settings)
-}
-
-func typedProperties(o *client.Object, settings []setting) (list, have []client.Property, err error) {
-	have, known, err := knownProperties(o)
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, s := range settings {
-		p, err := find(s.name, append(have, known...))
-		if err != nil {
-			return nil, nil, err
-		}
-		if err := p.SetText(s.value); err != nil {
-			return nil, nil, &failure{exitUsage, err}
-		}
-		list = append(list, *p)
-	}
-	return list, have, nil
-}
-
-// setProperties sets what NAME=VALUE arguments say.
-func setProperties(o *client.Object, args []string) error {
-	list, _, err := parseProperties(o, args)
-	if err != nil {
-		return err
-	}
-	return o.SetProperties(list)
-}
-
 // changeProperties is setProperties for a user, or with dry only says what would change.
 func changeProperties(out io.Writer, o *client.Object, args []string, dry bool) error {
 	if !dry {
-		return noteLater(out, setProperties(o, args))
+		return noteLater(out, ops.SetProperties(o, args))
 	}
-	list, have, err := parseProperties(o, args)
+	list, have, err := ops.ParseProperties(o, args)
 	if err != nil {
 		return err
 	}
@@ -157,7 +91,7 @@ func changeProperties(out io.Writer, o *client.Object, args []string, dry bool) 
 				old = have[j].Text()
 			}
 		}
-		fmt.Fprintf(out, "would set %s: %s -> %s\n", list[i].Name, visible(old), visible(list[i].Text()))
+		fmt.Fprintf(out, "would set %s: %s -> %s\n", list[i].Name, printable.String(old), printable.String(list[i].Text()))
 	}
 	return nil
 }
@@ -171,57 +105,6 @@ func noteLater(out io.Writer, err error) error {
 	return err
 }
 
-// cutType takes the type off a name that has one behind it. The name may have colons, too.
-func cutType(name string) (bare, kind string, typed bool) {
-	i := strings.LastIndexByte(name, ':')
-	if i < 0 {
-		return name, "", false
-	}
-	return name[:i], name[i+1:], true
-}
-
-func find(name string, have []client.Property) (*client.Property, error) {
-	var names []string
-	readOnly := ""
-	for _, p := range have {
-		if strings.EqualFold(p.Name, name) {
-			if p.ReadOnly { // a type may have one of that name that is not: the Name of a Network Name
-				readOnly = p.Name
-				continue
-			}
-			return &client.Property{Name: p.Name, Private: p.Private, Syntax: p.Syntax}, nil
-		}
-		names = append(names, p.Name)
-	}
-	if readOnly != "" {
-		return nil, usage("%s is read-only", readOnly)
-	}
-	bare, kind, typed := cutType(name)
-	if !typed {
-		return nil, usage("there is no property %s%s; to add one name its type, as in %s:string=VALUE", name, similar(name, names), name)
-	}
-	syntax, err := client.SyntaxOf(kind)
-	if err != nil {
-		return nil, &failure{exitUsage, err}
-	}
-	return &client.Property{Name: bare, Private: true, Syntax: syntax}, nil
-}
-
-// similar suggests names that hold what was written, or are held by it.
-func similar(name string, names []string) string {
-	var like []string
-	name = strings.ToLower(name)
-	for _, n := range names {
-		if l := strings.ToLower(n); strings.Contains(l, name) || strings.Contains(name, l) {
-			like = append(like, n)
-		}
-	}
-	if len(like) == 0 || len(like) > 5 {
-		return ""
-	}
-	return " (did you mean " + strings.Join(like, ", ") + "?)"
-}
-
 // dryRun adds the flag of that name.
 func dryRun(cmd *cobra.Command) *bool {
 	return cmd.Flags().Bool("dry-run", false, "only say what would be done")
@@ -232,14 +115,15 @@ func (a *app) createGroupCommand() *cobra.Command {
 	dry := dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
-			return usage("%s takes a name; see %s --help", cmd.CommandPath(), cmd.CommandPath())
+			return exit.Usagef("%s takes a name; see %s --help", cmd.CommandPath(), cmd.CommandPath())
 		}
 		return a.create(cmd, client.Groups, args, *dry, nil, func(c *client.Client) error { return c.CreateGroup(args[0], 0) })
 	}
 	return cmd
 }
 
-// create makes an object and sets its properties, or does neither. look, if there is one, finds out for a dry run whether what it takes is there.
+// create makes an object and sets its properties, or does neither. look, if there is one, finds out
+// for a dry run whether what it takes is there.
 func (a *app) create(cmd *cobra.Command, class *client.Class, args []string, dry bool, look, do func(c *client.Client) error) error {
 	tries, free := 0, false // free: there was none of that name
 	return a.run(cmd.Context(), func(c *client.Client) error {
@@ -259,7 +143,7 @@ func (a *app) create(cmd *cobra.Command, class *client.Class, args []string, dry
 			return nil
 		}
 		return c.With(class, args[0], func(o *client.Object) error {
-			err := setProperties(o, args[1:])
+			err := ops.SetProperties(o, args[1:])
 			if err == nil {
 				return nil
 			}
@@ -274,13 +158,13 @@ func (a *app) create(cmd *cobra.Command, class *client.Class, args []string, dry
 func wouldCreate(c *client.Client, out io.Writer, class *client.Class, name string, look func(c *client.Client) error) error {
 	names, err := c.Names(class)
 	if err == nil && slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, name) }) {
-		err = fail(exitFailure, "%s %q exists already", class.Noun, name)
+		err = exit.Errorf(exit.Failure, "%s %q exists already", class.Noun, name)
 	}
 	if err == nil && look != nil {
 		err = look(c)
 	}
 	if err == nil {
-		fmt.Fprintf(out, "would make %s %q\n", class.Noun, visible(name))
+		fmt.Fprintf(out, "would make %s %q\n", class.Noun, printable.String(name))
 	}
 	return err
 }
@@ -294,7 +178,7 @@ func (a *app) createResourceCommand() *cobra.Command {
 	dry := dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 || group == "" || kind == "" {
-			return usage("%s takes a name, --group and --type; see %s --help", cmd.CommandPath(), cmd.CommandPath())
+			return exit.Usagef("%s takes a name, --group and --type; see %s --help", cmd.CommandPath(), cmd.CommandPath())
 		}
 		look := func(c *client.Client) error {
 			if err := c.With(client.Groups, group, there); err != nil {
@@ -325,7 +209,7 @@ func (a *app) createTypeCommand() *cobra.Command {
 	dry := dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if library == "" {
-			return usage("%s takes --handler; see %s --help", cmd.CommandPath(), cmd.CommandPath())
+			return exit.Usagef("%s takes --handler; see %s --help", cmd.CommandPath(), cmd.CommandPath())
 		}
 		if display == "" {
 			display = args[0]

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,6 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/ops"
+	"clusd/cmd/clusctl/internal/printable"
 	"clusd/opnums/client"
 )
 
@@ -69,13 +73,14 @@ func (a *app) statusCommand() *cobra.Command {
 		Use:   "status",
 		Short: "Say whether all is well, what is not, and what to do about it",
 		Long: fmt.Sprintf("Say whether all is well, what is not, what to do about it, and which failure would be survived next. "+
-			"The exit code is %d when something is not well.", exitNotWell),
+			"The exit code is %d when something is not well.", exit.Unhealthy),
 		Args: noArgs,
 	}
 	return a.shows(cmd, func(c *client.Client, _ []string) (view, error) { return look(c) })
 }
 
-// examined is what is looked at, in this order: what has failed on a node often fails because of the node.
+// examined is what is looked at, in this order: what has failed on a node often fails because of
+// the node.
 var examined = []*client.Class{client.Nodes, client.Groups, client.Networks, client.Interfaces}
 
 // look asks the cluster about everything.
@@ -113,7 +118,7 @@ func look(c *client.Client) (*report, error) {
 // noteUnsuspendable adds one note for all groups that a short outage would kill.
 func (r *report) noteUnsuspendable(c *client.Client) error {
 	answer, err := c.Ask(&client.Question{Kind: "unsuspendable"})
-	if s := client.Status(0); isStatus(err, &s) { // another server, or an earlier version
+	if s := client.Status(0); errors.As(err, &s) { // another server, or an earlier version
 		return nil
 	}
 	if err != nil || len(answer.Unsuspendable) == 0 {
@@ -148,7 +153,7 @@ func unsuspendableNote(resources map[string]string) string {
 }
 
 func (r *report) states(c *client.Client, class *client.Class) error {
-	t, err := listStates(class)(c)
+	t, err := listStates(c, class, nil)
 	if err != nil {
 		return err
 	}
@@ -207,7 +212,7 @@ func (r *report) groups(c *client.Client) error {
 
 // incomplete finds the groups in which a resource is not online that should be, or has failed.
 func incomplete(c *client.Client) (map[string]bool, error) {
-	wanted, err := wantedOnline(c)
+	wanted, err := ops.WantedOnline(c)
 	if err != nil {
 		return nil, err
 	}
@@ -225,7 +230,7 @@ func incomplete(c *client.Client) (map[string]bool, error) {
 // reasons says why a group is not online, as far as the server tells.
 func reasons(c *client.Client, group string) (string, error) {
 	answer, err := c.Ask(&client.Question{Kind: "why", Group: group})
-	if s := client.Status(0); isStatus(err, &s) {
+	if s := client.Status(0); errors.As(err, &s) {
 		return "see clusctl resource list", nil
 	}
 	if err != nil || len(answer.Failed) == 0 {
@@ -326,7 +331,7 @@ func (r *report) print(s *screen, format string) error {
 		r.text(s, format == "wide")
 	}
 	if !r.Well {
-		return fail(exitNotWell, "%s", r.verdict())
+		return exit.Errorf(exit.Unhealthy, "%s", r.verdict())
 	}
 	return nil
 }
@@ -348,13 +353,13 @@ func (r *report) text(s *screen, wide bool) {
 	} else if s.colours {
 		verdict = paint(red, verdict)
 	}
-	fmt.Fprintf(s, "Cluster %s (version %s, asked at %s): %s\n", visible(r.Cluster), r.Version, visible(r.Node), verdict)
+	fmt.Fprintf(s, "Cluster %s (version %s, asked at %s): %s\n", printable.String(r.Cluster), r.Version, printable.String(r.Node), verdict)
 	for i, p := range r.Problems {
 		if i == mostProblems && !wide {
 			fmt.Fprintf(s, "  ! and %d more: see them with -o wide\n", len(r.Problems)-mostProblems)
 			break
 		}
-		fmt.Fprintln(s, "  !", visible(p))
+		fmt.Fprintln(s, "  !", printable.String(p))
 	}
 	fmt.Fprintf(s, "  %s\n", r.nextFailure())
 	if r.Timing != nil {
@@ -364,7 +369,7 @@ func (r *report) text(s *screen, wide bool) {
 		if short, _, cut := strings.Cut(n, " ("); cut && !wide {
 			n = short + " (-o wide says more)"
 		}
-		fmt.Fprintf(s, "  %s\n", visible(n))
+		fmt.Fprintf(s, "  %s\n", printable.String(n))
 	}
 	for _, class := range examined {
 		list := r.Tables[class.Noun]

@@ -8,7 +8,8 @@ import (
 	"clusd/opnums/client"
 )
 
-// What is said of the next failure follows who is up, who would be missed, and what can be done about it.
+// What is said of the next failure follows who is up, who would be missed, and what can be done
+// about it.
 func TestNextFailure(t *testing.T) {
 	for nodes, want := range map[string]string{ // states in order, those that may not be lost with an exclamation mark
 		"Up! Up Up":         "does not survive the loss of NODE1: see clusctl quorum",

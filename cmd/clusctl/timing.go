@@ -7,6 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/ops"
 	"clusd/internal/timing"
 	"clusd/opnums/client"
 )
@@ -49,7 +51,7 @@ func readTiming(c *client.Client) (*clusterTiming, error) {
 	}
 	var v timing.Values
 	for _, p := range timingProperties(&v) {
-		n, err := strconv.ParseUint(valueOf(have, p.name), 10, 32)
+		n, err := strconv.ParseUint(ops.ValueOf(have, p.name), 10, 32)
 		if err != nil {
 			return nil, fmt.Errorf("read cluster property %s: %w", p.name, err)
 		}
@@ -81,7 +83,7 @@ func crossesSubnets(c *client.Client) (bool, error) {
 	networks := timing.Networks[string]{}
 	err := c.Each(client.Interfaces, func(o *client.Object) error {
 		have, err := o.Properties()
-		if node, network := valueOf(have, "Node"), valueOf(have, "Network"); node != "" && network != "" {
+		if node, network := ops.ValueOf(have, "Node"), ops.ValueOf(have, "Network"); node != "" && network != "" {
 			networks.Add(node, network)
 		}
 		return err
@@ -106,7 +108,7 @@ func (t *clusterTiming) document() *document {
 func timingSettings(profile string) ([]string, error) {
 	v, err := timing.Profile(profile)
 	if err != nil {
-		return nil, usage("timing profile %s", err)
+		return nil, exit.Usagef("timing profile %s", err)
 	}
 	var settings []string
 	for _, p := range timingProperties(&v) {

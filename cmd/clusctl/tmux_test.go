@@ -12,8 +12,9 @@ import (
 	"github.com/mattn/go-runewidth"
 )
 
-// TestTerminal looks at status and top in terminals of 80 and of 200 columns, by tmux: no line is longer than the terminal, what matters is
-// there, and top ends with the terminal as it was. Then it is asked questions there.
+// TestTerminal looks at status and top in terminals of 80 and of 200 columns, by tmux: no line is
+// longer than the terminal, what matters is there, and top ends with the terminal as it was. Then
+// it is asked questions there.
 func TestTerminal(t *testing.T) {
 	if testing.Short() {
 		return // it starts a cluster
@@ -88,7 +89,8 @@ func checkColours(t *testing.T, term *terminal) {
 	}
 }
 
-// answerQuestions types what is asked for before service is taken away, and a password, which is not shown.
+// answerQuestions types what is asked for before service is taken away, and a password, which is
+// not shown.
 func answerQuestions(t *testing.T, term *terminal) {
 	t.Helper()
 	term.send("clear; clusctl group create Gone")
@@ -119,7 +121,8 @@ func answerQuestions(t *testing.T, term *terminal) {
 	}
 }
 
-// checkWidth checks that a name too long for a narrow terminal is cut with an ellipsis, and is whole on a wide one.
+// checkWidth checks that a name too long for a narrow terminal is cut with an ellipsis, and is
+// whole on a wide one.
 func checkWidth(t *testing.T, screen string, narrow bool, long string) {
 	t.Helper()
 	if whole := strings.Contains(screen, long); whole == narrow {

@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/printable"
 	"clusd/opnums/client"
 )
 
@@ -27,10 +29,10 @@ func (a *app) topCommand() *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		s := a.screen(cmd)
 		if interval <= 0 {
-			return usage("--interval: %s is not allowed; allowed: a time such as 1s", interval)
+			return exit.Usagef("--interval: %s is not allowed; allowed: a time such as 1s", interval)
 		}
 		if !once && s.width == 0 {
-			return usage("top takes a terminal; without one, say --once, or use clusctl status --watch")
+			return exit.Usagef("top takes a terminal; without one, say --once, or use clusctl status --watch")
 		}
 		if once {
 			var l *load
@@ -154,7 +156,7 @@ func (l *load) text(s *screen, lines int) {
 	if len(counts) == 0 {
 		counts = []string{"none"}
 	}
-	title := fmt.Sprintf("Cluster %s at %s, %s", visible(l.cluster), visible(l.node), l.at.Format("15:04:05"))
+	title := fmt.Sprintf("Cluster %s at %s, %s", printable.String(l.cluster), printable.String(l.node), l.at.Format("15:04:05"))
 	if s.colours {
 		title = paint(bold, title)
 	}

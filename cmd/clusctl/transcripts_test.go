@@ -37,8 +37,8 @@ func transcripts(t *testing.T) iter.Seq2[string, string] {
 	}
 }
 
-// Each command does something in a transcript of testdata, or is fatal; what one shows is compared with a whole output there: a new command needs
-// both.
+// Each command does something in a transcript of testdata, or is fatal; what one shows is compared
+// with a whole output there: a new command needs both.
 func TestTranscripts(t *testing.T) {
 	works, compared := map[string]bool{}, map[string]bool{}
 	call := regexp.MustCompile(`^exec (?:sh -c '(?:exec )?)?clusctl (.*)`)
@@ -79,33 +79,6 @@ func TestTranscripts(t *testing.T) {
 		}
 	}
 	check(root)
-}
-
-// Each option of cluster.exe's grammar is in a transcript.
-func TestCompatTranscripts(t *testing.T) {
-	call := regexp.MustCompile(`^(?:! )?exec (cl\w+ .*)`)
-	called := map[string]bool{}
-	for _, line := range transcripts(t) {
-		m := call.FindStringSubmatch(line)
-		if m == nil {
-			continue
-		}
-		args := word.FindAllString(strings.ReplaceAll(m[1], "'/", "/"), -1)
-		if !isCompat(args) {
-			continue
-		}
-		x := &compat{given: map[string]string{}}
-		if option := x.option(x.words(newCompatApp(), compatNouns(), args[1:])); option != nil {
-			called[x.noun.word+" /"+option.word] = true
-		}
-	}
-	for _, noun := range compatNouns() {
-		for _, option := range noun.options {
-			if name := noun.word + " /" + option.word; !called[name] {
-				t.Errorf("no transcript in testdata has cluster %s", name)
-			}
-		}
-	}
 }
 
 // The examples of the help have the flags and arguments that their commands take.

@@ -14,23 +14,16 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/ops"
+	"clusd/cmd/clusctl/internal/printable"
 	"clusd/opnums/client"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
-func is(states ...string) func(string) bool {
-	return func(s string) bool {
-		for _, want := range states {
-			if s == want {
-				return true
-			}
-		}
-		return false
-	}
-}
-
 // method makes a verb's work of a method that takes only the object.
-func method(opnum uint16) work {
+func method(opnum uint16) ops.Action {
 	return func(_ *client.Client, o *client.Object, _ []string) error { return o.Do(opnum) }
 }
 
@@ -42,7 +35,7 @@ func renameVerb() verb {
 }
 
 // control makes a verb's work of a control code without input.
-func control(function uint32) work {
+func control(function uint32) ops.Action {
 	return func(_ *client.Client, o *client.Object, _ []string) error {
 		_, err := o.Control(function, nil)
 		return err
@@ -73,29 +66,30 @@ func groupVerbs() []verb {
 	remove.forecast = inGroup
 	return []verb{
 		renameVerb(), remove,
-		{use: "online NAME", alias: "start", short: "Bring a group online", do: twice(invalidState, method(49)), until: is("Online", "Failed", "PartialOnline")},
+		{use: "online NAME", alias: "start", short: "Bring a group online", do: ops.Repeatable(win32.ErrInvalidState, method(49)), until: ops.StateIn("Online", "Failed", "PartialOnline")},
 		waitVerb(),
-		{use: "offline NAME", alias: "stop", short: "Take a group offline", do: twice(invalidState, offline), ask: "Take offline", until: is("Offline", "Failed")},
+		{use: "offline NAME", alias: "stop", short: "Take a group offline", do: ops.Repeatable(win32.ErrInvalidState, offline), ask: "Take offline", until: ops.StateIn("Offline", "Failed")},
 		{
 			use: "restart NAME", short: "Take what runs in a group offline and back online", ask: "Restart",
-			do: restartGroup(), until: is("Online", "Offline", "Failed", "PartialOnline"),
+			do: restartGroup(), until: ops.StateIn("Online", "Offline", "Failed", "PartialOnline"),
 		},
 		{
 			use: "move NAME [NODE]", short: "Move a group to the best other node, or to the one named", ask: "Move", classes: []*client.Class{client.Nodes},
-			do: twice(invalidState, moveGroup(0)), other: &other{"queue", "when that is not possible now, do it as soon as it is", twice(invalidState, moveGroup(client.MoveQueue))},
-			until: is("Online", "Offline", "Failed", "PartialOnline"), then: arrived,
+			do: ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(0)), other: &other{"queue", "when that is not possible now, do it as soon as it is", ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(client.MoveQueue))},
+			until: ops.StateIn("Online", "Offline", "Failed", "PartialOnline"), then: arrived,
 		},
 		{
 			use: "cancel NAME", short: "Give up a move that waits, as one with --queue does",
-			do: twice(invalidState, func(_ *client.Client, o *client.Object, _ []string) error { return o.CancelMove() }),
+			do: ops.Repeatable(win32.ErrInvalidState, func(_ *client.Client, o *client.Object, _ []string) error { return o.CancelMove() }),
 		},
 	}
 }
 
-// restartGroup restarts the resources of a group. It is wanted online all the time: should this program end, the cluster goes on. What depends on
-// one resource goes along with that; what has a choice may stay up, and is restarted by itself, last.
-func restartGroup() work {
-	asked := map[string]work{}
+// restartGroup restarts the resources of a group. It is wanted online all the time: should this
+// program end, the cluster goes on. What depends on one resource goes along with that; what has a
+// choice may stay up, and is restarted by itself, last.
+func restartGroup() ops.Action {
+	asked := map[string]ops.Action{}
 	return func(c *client.Client, o *client.Object, _ []string) error {
 		members, err := o.Members()
 		if err != nil {
@@ -119,10 +113,10 @@ func restartGroup() work {
 		}
 		for _, name := range append(first, last...) {
 			if asked[name] == nil {
-				asked[name] = once((*client.Object).Restart)
+				asked[name] = ops.AtMostOnce((*client.Object).Restart)
 			}
 			err = c.With(client.Resources, name, func(r *client.Object) error { return asked[name](c, r, nil) })
-			if err != nil && !errors.Is(err, invalidState) {
+			if err != nil && !errors.Is(err, win32.ErrInvalidState) {
 				return err
 			}
 		}
@@ -130,7 +124,8 @@ func restartGroup() work {
 	}
 }
 
-// restartState is the state of a resource that is restarted. It is online still while those that depend on it go offline.
+// restartState is the state of a resource that is restarted. It is online still while those that
+// depend on it go offline.
 func restartState(c *client.Client, o *client.Object) (string, error) {
 	now, err := o.ResourceState()
 	if err != nil {
@@ -160,23 +155,8 @@ func inGroup(_ *client.Client, o *client.Object) (view, error) {
 	return t, err
 }
 
-// moveGroup moves a group to a node that is named, or away from where it is: when it has left since the last call, that was heard.
-func moveGroup(flags uint32) work {
-	from := ""
-	return func(c *client.Client, o *client.Object, args []string) error {
-		if len(args) > 0 {
-			return c.With(client.Nodes, args[0], func(n *client.Object) error { return o.MoveGroup(n, flags) })
-		}
-		now, err := o.GroupState()
-		if err != nil || from != "" && !strings.EqualFold(from, now.NodeName) {
-			return err
-		}
-		from = now.NodeName
-		return o.MoveGroup(nil, flags)
-	}
-}
-
-// arrived looks whether a group is on the node that it was sent to: it may have failed there, and gone on.
+// arrived looks whether a group is on the node that it was sent to: it may have failed there, and
+// gone on.
 func arrived(c *client.Client, o *client.Object, args []string) error {
 	if len(args) == 0 {
 		return nil
@@ -187,7 +167,7 @@ func arrived(c *client.Client, o *client.Object, args []string) error {
 	}
 	there, err := sameNode(c, state.NodeName, args[0])
 	if err == nil && !there {
-		err = fail(exitFailure, "it is %s on %s, not on %s: clusctl why %s says why", client.Groups.StateName(state.State), state.NodeName, args[0], shellQuote(o.Name))
+		err = exit.Errorf(exit.Failure, "it is %s on %s, not on %s: clusctl why %s says why", client.Groups.StateName(state.State), state.NodeName, args[0], shellQuote(o.Name))
 	}
 	return err
 }
@@ -208,7 +188,7 @@ func removeOwner(c *client.Client, o *client.Object, args []string) error {
 	if err == nil && len(owners) == 1 {
 		var last bool
 		if last, err = sameNode(c, owners[0], args[0]); last {
-			return fail(exitFailure, "%s is its only possible owner, and without any every node may run it: add another one first", owners[0])
+			return exit.Errorf(exit.Failure, "%s is its only possible owner, and without any every node may run it: add another one first", owners[0])
 		}
 	}
 	if err != nil {
@@ -219,31 +199,29 @@ func removeOwner(c *client.Client, o *client.Object, args []string) error {
 
 func offline(_ *client.Client, o *client.Object, _ []string) error { return o.Offline() }
 
-func fails(o *client.Object) error { return o.Do(16) }
-
 func resourceVerbs() []verb {
 	return []verb{
 		renameVerb(), deleteVerb("Delete a resource that is offline"), waitVerb(),
-		{use: "online NAME", alias: "start", short: "Bring a resource online, and what it depends on", do: twice(invalidState, method(17)), until: is("Online", "Failed")},
+		{use: "online NAME", alias: "start", short: "Bring a resource online, and what it depends on", do: ops.Repeatable(win32.ErrInvalidState, method(17)), until: ops.StateIn("Online", "Failed")},
 		{
-			use: "offline NAME", alias: "stop", short: "Take a resource offline, and what depends on it", do: twice(invalidState, offline),
-			ask: "Take offline", until: is("Offline", "Failed"),
+			use: "offline NAME", alias: "stop", short: "Take a resource offline, and what depends on it", do: ops.Repeatable(win32.ErrInvalidState, offline),
+			ask: "Take offline", until: ops.StateIn("Offline", "Failed"),
 		},
 		{
 			use: "restart NAME", short: "Take a resource offline, with what depends on it, and all of that back online", ask: "Restart",
-			do:    once((*client.Object).Restart),
-			until: is("Online", "Offline", "Failed"), state: restartState,
+			do:    ops.AtMostOnce((*client.Object).Restart),
+			until: ops.StateIn("Online", "Offline", "Failed"), state: restartState,
 		},
-		{use: "fail NAME", short: "Make a resource fail, to see what the cluster does", do: once(fails), ask: "Fail"},
+		{use: "fail NAME", short: "Make a resource fail, to see what the cluster does", do: ops.AtMostOnce(ops.FailResource), ask: "Fail"},
 		{
 			use: "regroup NAME GROUP", short: "Put a resource into another group", args: []string{"GROUP"}, classes: []*client.Class{client.Groups},
-			do: toOther(existsAlready, client.Groups, (*client.Object).ChangeGroup),
+			do: ops.WithOther(win32.ErrAlreadyExists, client.Groups, (*client.Object).ChangeGroup),
 		},
 		{
 			use: "add-owner NAME NODE", short: "Let a node be an owner", args: []string{"NODE"}, classes: []*client.Class{client.Nodes},
-			do: toOther(ownerAlready, client.Nodes, (*client.Object).AddOwner),
+			do: ops.WithOther(win32.ErrObjectAlreadyExists, client.Nodes, (*client.Object).AddOwner),
 		},
-		{use: "rm-owner NAME NODE", short: "Let a node be no owner any more", args: []string{"NODE"}, classes: []*client.Class{client.Nodes}, do: twice(noOwner, removeOwner)},
+		{use: "rm-owner NAME NODE", short: "Let a node be no owner any more", args: []string{"NODE"}, classes: []*client.Class{client.Nodes}, do: ops.Repeatable(win32.ErrClusterNodeNotFound, removeOwner)},
 		{
 			use: "maintenance NAME on|off", short: "Stop watching a disk while it is being worked on, or go on with it", args: []string{"on|off"},
 			do: maintenance, forecast: inMaintenance,
@@ -254,16 +232,16 @@ func resourceVerbs() []verb {
 func nodeVerbs() []verb {
 	return []verb{
 		{
-			use: "pause NAME", short: "Keep a node from taking over groups", until: is("Paused"),
+			use: "pause NAME", short: "Keep a node from taking over groups", until: ops.StateIn("Paused"),
 			do: func(_ *client.Client, o *client.Object, _ []string) error { return o.Pause(false) },
 		},
 		{
-			use: "drain NAME", short: "Pause a node and move its groups away", ask: "Drain", until: is("Paused", "Drain failed"), state: drainState, forecast: drainForecast,
-			do: twice(draining, func(_ *client.Client, o *client.Object, _ []string) error { return o.Pause(true) }),
+			use: "drain NAME", short: "Pause a node and move its groups away", ask: "Drain", until: ops.StateIn("Paused", "Drain failed"), state: drainState, forecast: drainForecast,
+			do: ops.Repeatable(win32.ErrClusterNodeEvacuationInProgress, func(_ *client.Client, o *client.Object, _ []string) error { return o.Pause(true) }),
 		},
 		{
-			use: "resume NAME", short: "Let a paused node work again, and get its groups back", until: is("Up"),
-			do: twice(notPaused, func(_ *client.Client, o *client.Object, _ []string) error { return o.Resume(1) }),
+			use: "resume NAME", short: "Let a paused node work again, and get its groups back", until: ops.StateIn("Up"),
+			do: ops.Repeatable(win32.ErrClusterNodeNotPaused, func(_ *client.Client, o *client.Object, _ []string) error { return o.Resume(1) }),
 		},
 		{use: "evict NAME", short: "Remove a node from the cluster", do: evict, ask: "Evict", removes: true, forecast: survival(client.CheckVoterEvict)},
 		{use: "cancel-drain NAME", short: "Stop a drain: what has not left stays, and the node stays paused (clusd only)", do: control(0x600406)},
@@ -273,7 +251,8 @@ func nodeVerbs() []verb {
 
 func evict(_ *client.Client, o *client.Object, _ []string) error { return o.Evict() }
 
-// drainState is the state of a node that is drained. Windows' clusters tell by NodeDrainStatus how far that is.
+// drainState is the state of a node that is drained. Windows' clusters tell by NodeDrainStatus how
+// far that is.
 func drainState(_ *client.Client, o *client.Object) (string, error) {
 	state, _, err := o.State()
 	if err != nil || state != "Paused" {
@@ -315,7 +294,7 @@ func maintenance(_ *client.Client, o *client.Object, args []string) error {
 	case "on", "off":
 		return o.Maintenance(args[0] == "on")
 	}
-	return usage("maintenance is on or off, not %q", args[0])
+	return exit.Usagef("maintenance is on or off, not %q", args[0])
 }
 
 // inMaintenance says how it is now.
@@ -381,10 +360,10 @@ func (a *app) doVerb(cmd *cobra.Command, n noun, v *verb, f *verbFlags, args []s
 	if f.other {
 		do = v.other.do
 	}
-	var tries removal
+	var tries ops.Removal
 	err := a.run(cmd.Context(), func(c *client.Client) error {
-		err := c.With(n.class, args[0], func(o *client.Object) error { return tries.note(do(c, o, args[1:])) })
-		if errors.Is(err, client.Pending) || v.removes && tries.done(n.class, err) {
+		err := c.With(n.class, args[0], func(o *client.Object) error { return tries.Note(do(c, o, args[1:])) })
+		if errors.Is(err, client.Pending) || v.removes && tries.Done(n.class, err) {
 			return nil
 		}
 		return err
@@ -432,7 +411,7 @@ func (a *app) dryVerb(cmd *cobra.Command, n noun, v *verb, args []string) error 
 			if a.format != "table" && a.format != "wide" {
 				out = cmd.ErrOrStderr() // what comes is for a program
 			}
-			fmt.Fprintln(out, visible(strings.Join(append([]string{"would", word, n.class.Noun, strconv.Quote(args[0])}, rest...), " ")+state))
+			fmt.Fprintln(out, printable.String(strings.Join(append([]string{"would", word, n.class.Noun, strconv.Quote(args[0])}, rest...), " ")+state))
 			if v.forecast == nil {
 				return nil
 			}
@@ -448,7 +427,7 @@ func (a *app) dryVerb(cmd *cobra.Command, n noun, v *verb, args []string) error 
 // confirm asks before service is taken away. Without a terminal there is nobody to ask.
 func confirm(ctx context.Context, question string) error {
 	if !term.IsTerminal(stdin()) {
-		return usage("%s Say --yes, for there is no terminal to ask on", question)
+		return exit.Usagef("%s Say --yes, for there is no terminal to ask on", question)
 	}
 	fmt.Fprint(os.Stderr, question, " [y/N] ")
 	answer, err := typed(ctx, func() (string, error) { return bufio.NewReader(os.Stdin).ReadString('\n') })
@@ -456,12 +435,13 @@ func confirm(ctx context.Context, question string) error {
 		return fmt.Errorf("read the answer: %w", err)
 	}
 	if s := strings.ToLower(strings.TrimSpace(answer)); s != "y" && s != "yes" {
-		return usage("not done")
+		return exit.Usagef("not done")
 	}
 	return nil
 }
 
-// triedAgain tells whether a group or resource that has failed is tried again before a time has passed. Servers that are not clusd's do not say.
+// triedAgain tells whether a group or resource that has failed is tried again before a time has
+// passed. Servers that are not clusd's do not say.
 func triedAgain(c *client.Client, o *client.Object, within time.Duration) (bool, error) {
 	id, err := o.ID()
 	group := id
@@ -475,7 +455,7 @@ func triedAgain(c *client.Client, o *client.Object, within time.Duration) (bool,
 		return false, err
 	}
 	answer, err := c.Ask(&client.Question{Kind: "why", Group: group})
-	if s := client.Status(0); isStatus(err, &s) && !client.Unready(err) {
+	if s := client.Status(0); errors.As(err, &s) && !client.Unready(err) {
 		return false, nil
 	}
 	for r, f := range answer.Failed {
@@ -486,7 +466,8 @@ func triedAgain(c *client.Client, o *client.Object, within time.Duration) (bool,
 	return false, err
 }
 
-// wait follows the state of an object, and says each new one. One that has failed is followed as long as it is tried again in time.
+// wait follows the state of an object, and says each new one. One that has failed is followed as
+// long as it is tried again in time.
 func (a *app) wait(ctx context.Context, class *client.Class, name string, v *verb, most time.Duration) error {
 	const interval = 100 * time.Millisecond
 	limited, cancel := context.WithTimeout(ctx, most)
@@ -530,9 +511,9 @@ func (a *app) wait(ctx context.Context, class *client.Class, name string, v *ver
 		if class == client.Groups {
 			look = "clusctl why " + shellQuote(name)
 		}
-		return fail(exitFailure, "%s %q has failed: %s says why", class.Noun, name, look)
+		return exit.Errorf(exit.Failure, "%s %q has failed: %s says why", class.Noun, name, look)
 	case ctx.Err() != nil:
-		return classify(ctx, ctx.Err())
+		return exit.Classify(ctx, ctx.Err())
 	}
-	return fail(exitTimeout, "%s %q is still %s after %s", class.Noun, name, last, most)
+	return exit.Errorf(exit.Timeout, "%s %q is still %s after %s", class.Noun, name, last, most)
 }

@@ -7,17 +7,19 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/cmd/clusctl/internal/exit"
 	"clusd/opnums/client"
 )
 
-// shows makes a command one that shows what fetch finds: once, or with --watch whenever it has changed.
+// shows makes a command one that shows what fetch finds: once, or with --watch whenever it has
+// changed.
 func (a *app) shows(cmd *cobra.Command, fetch func(c *client.Client, args []string) (view, error)) *cobra.Command {
 	var interval time.Duration
 	cmd.Flags().DurationVarP(&interval, "watch", "w", 0, "show it again whenever it has changed, looking every so often")
 	cmd.Flags().Lookup("watch").NoOptDefVal = "2s"
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if interval < 0 {
-			return usage("--watch: %s is not allowed; allowed: a time such as 2s", interval)
+			return exit.Usagef("--watch: %s is not allowed; allowed: a time such as 2s", interval)
 		}
 		if interval > 0 {
 			return a.watch(cmd, interval, args, fetch)
@@ -35,7 +37,8 @@ func (a *app) shows(cmd *cobra.Command, fetch func(c *client.Client, args []stri
 	return cmd
 }
 
-// watch shows something until the user ends it. A cluster that cannot be reached is said, and asked again.
+// watch shows something until the user ends it. A cluster that cannot be reached is said, and asked
+// again.
 func (a *app) watch(cmd *cobra.Command, interval time.Duration, args []string, fetch func(c *client.Client, args []string) (view, error)) error {
 	s := a.screen(cmd)
 	first, last := true, ""
@@ -49,7 +52,7 @@ func (a *app) watch(cmd *cobra.Command, interval time.Duration, args []string, f
 			return false, err
 		}
 		var b bytes.Buffer
-		if err := v.print(&screen{&b, s.width, s.colours}, a.format); err != nil && exitCode(err) != exitNotWell {
+		if err := v.print(&screen{&b, s.width, s.colours}, a.format); err != nil && exit.Code(err) != exit.Unhealthy {
 			return false, err
 		}
 		if text := b.String(); text != last {

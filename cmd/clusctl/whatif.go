@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/ops"
 	"clusd/opnums/client"
 )
 
@@ -63,9 +65,9 @@ The class is one of %s; the cluster has no name.`, strings.Join(nouns, ", ")),
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case len(args) > 0 && !slices.Contains(nouns, args[0]):
-			return usage("%q is no class whose properties move groups; allowed: %s", args[0], strings.Join(nouns, ", "))
+			return exit.Usagef("%q is no class whose properties move groups; allowed: %s", args[0], strings.Join(nouns, ", "))
 		case len(args) < 2 || args[0] != client.Clusters.Noun && len(args) < 3:
-			return usage("%s takes CLASS [NAME] PROPERTY=VALUE; see %[1]s --help", cmd.CommandPath())
+			return exit.Usagef("%s takes CLASS [NAME] PROPERTY=VALUE; see %[1]s --help", cmd.CommandPath())
 		}
 		return nil
 	}
@@ -77,8 +79,8 @@ The class is one of %s; the cluster has no name.`, strings.Join(nouns, ", ")),
 	}
 	return a.shows(cmd, func(c *client.Client, args []string) (view, error) {
 		q := &client.Question{}
-		err := onObject(c, steering[slices.Index(nouns, args[0])], args[1:], func(o *client.Object, args []string) error {
-			list, _, err := parseProperties(o, args)
+		err := ops.OnObject(c, steering[slices.Index(nouns, args[0])], args[1:], func(o *client.Object, args []string) error {
+			list, _, err := ops.ParseProperties(o, args)
 			if err == nil {
 				q.Set, err = o.Suppose(list)
 			}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/cmd/clusctl/internal/printable"
 	"clusd/opnums/client"
 	"clusd/opnums/wire"
 )
@@ -80,15 +81,15 @@ func (a *app) whyCommand() *cobra.Command {
 			return nil, err
 		}
 		return &document{answer, args[0], func(s *screen, _ bool) {
-			fmt.Fprintf(s, "Group %q is %s on %s.\n", visible(nameOr(n.groups, id)), client.Groups.StateName(answer.State), n.node(answer.Owner))
+			fmt.Fprintf(s, "Group %q is %s on %s.\n", printable.String(nameOr(n.groups, id)), client.Groups.StateName(answer.State), n.node(answer.Owner))
 			for _, r := range slices.Sorted(maps.Keys(answer.Failed)) {
-				fmt.Fprintf(s, "Resource %q failed: %s.\n", visible(nameOr(n.resources, r)), visible(answer.Failed[r].String()))
+				fmt.Fprintf(s, "Resource %q failed: %s.\n", printable.String(nameOr(n.resources, r)), printable.String(answer.Failed[r].String()))
 			}
 			if answer.Waits != "" {
-				fmt.Fprintf(s, "It does not start yet: %s.\n", visible(answer.Waits))
+				fmt.Fprintf(s, "It does not start yet: %s.\n", printable.String(answer.Waits))
 			}
 			if r := answer.Unsuspendable[id]; r != "" {
-				fmt.Fprintf(s, "It is killed if its node loses the lease, because resource %q cannot be suspended.\n", visible(r))
+				fmt.Fprintf(s, "It is killed if its node loses the lease, because resource %q cannot be suspended.\n", printable.String(r))
 			}
 			t := &table{columns: []column{{"WHAT", "", false}, {"WHY", "", false}}}
 			for _, d := range answer.Why {

@@ -1,4 +1,8 @@
-package main
+// Package compat implements the command line of Windows' cluster.exe: its grammar, its output
+// columns, and Win32 codes as exit codes.
+//
+//	cluster [[/cluster:]NAME] [node|group|resource|restype|network|netinterface|log] [OBJECT] /OPTION[:VALUE]... [PROPERTY=VALUE...]
+package compat
 
 import (
 	"context"
@@ -8,50 +12,62 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/ops"
+	"clusd/cmd/clusctl/internal/printable"
 	"clusd/opnums/client"
 )
 
-// The front end for those who know Windows' cluster.exe: its grammar, its columns, and Win32 codes as exit codes.
-//
-//	cluster [[/cluster:]NAME] [node|group|resource|restype|network|netinterface|log] [OBJECT] /OPTION[:VALUE]... [PROPERTY=VALUE...]
+// Env provides the parts of clusctl that this package needs.
+type Env struct {
+	// SetHost selects the cluster that the command line names.
+	SetHost func(host string)
+	// Connect connects to the cluster and calls fn. It calls fn again at another node if the
+	// connection is lost.
+	Connect func(ctx context.Context, fn func(c *client.Client) error) error
+	// ShowLogs prints the logs of nodes, or writes them to files in dir.
+	ShowLogs func(ctx context.Context, out, errs io.Writer, span time.Duration, dir string, nodes []string) error
+}
 
-// isCompat tells whether the program was called as cluster.exe is: by that name, or with /options.
-func isCompat(args []string) bool {
+// Matches tells whether the program was called as cluster.exe is: by that name, or with /options.
+func Matches(args []string) bool {
 	name := strings.TrimSuffix(strings.ToLower(filepath.Base(args[0])), ".exe")
 	return name == "cluster" || len(args) > 1 && strings.HasPrefix(args[1], "/")
 }
 
-// compatNoun is a word for a class of objects with its options.
-type compatNoun struct {
+// nounSpec is a word for a class of objects with its options.
+type nounSpec struct {
 	word    string // the least of it in front of the bracket: res[ource]
 	class   *client.Class
-	options []compatOption
+	options []optionSpec
 }
 
-// compatOption is an option that says what is to be done, and those that go with it.
-type compatOption struct {
+// optionSpec is an option that says what is to be done, and those that go with it.
+type optionSpec struct {
 	word string
 	with string // words of other options that it takes
-	do   func(x *compat) error
+	do   func(x *call) error
 }
 
-// compat is one call of cluster.exe.
-type compat struct {
-	app     *app
+// call is one call of cluster.exe.
+type call struct {
+	env     Env
 	c       *client.Client
 	out     io.Writer
-	noun    *compatNoun
+	noun    *nounSpec
 	object  string            // "": all
 	value   string            // of the option
 	given   map[string]string // the others, by their full words
 	rest    []string          // PROPERTY=VALUE
 	context context.Context
-	tries   removal
-	moving  work // of a group: it knows where that was
+	tries   ops.Removal
+	moving  ops.Action // of a group: it knows where that was
 }
 
-// abbreviates tells whether s is a word such as "stat[us]": all of what stands outside of the brackets, and what it likes of the rest.
+// abbreviates tells whether s is a word such as "stat[us]": all of what stands outside of the
+// brackets, and what it likes of the rest.
 func abbreviates(s, word string) bool {
 	least, rest, _ := strings.Cut(word, "[")
 	more, end, _ := strings.Cut(rest, "]")
@@ -61,40 +77,40 @@ func abbreviates(s, word string) bool {
 
 func fullWord(word string) string { return strings.NewReplacer("[", "", "]", "").Replace(word) }
 
-// runCompat does a call and gives its exit code.
-func runCompat(ctx context.Context, a *app, args []string, out, errs io.Writer) int {
-	err := a.compat(ctx, args, out)
+// Run does a call and gives its exit code.
+func Run(ctx context.Context, env Env, args []string, out, errs io.Writer) int {
+	err := run(ctx, env, args, out)
 	if err == nil {
 		return 0
 	}
 	var s client.Status
-	if isStatus(err, &s) {
+	if errors.As(err, &s) {
 		fmt.Fprintf(errs, "\nSystem error %d has occurred (0x%08x).\n%s\n", uint32(s), uint32(s), err)
 		return int(min(uint32(s), 255)) // more does not fit into an exit code here
 	}
 	fmt.Fprintln(errs, err)
-	return exitCode(err)
+	return exit.Code(err)
 }
 
-func (a *app) compat(ctx context.Context, args []string, out io.Writer) error {
-	x := &compat{app: a, out: out, given: map[string]string{}, context: ctx}
-	nouns := compatNouns()
-	args = x.words(a, nouns, args)
-	var option *compatOption
+func run(ctx context.Context, env Env, args []string, out io.Writer) error {
+	x := &call{env: env, out: out, given: map[string]string{}, context: ctx}
+	nouns := grammar()
+	args = x.words(nouns, args)
+	var option *optionSpec
 	if option = x.option(args); option == nil {
-		return usage("%s\nSee clusctl --help for the commands of clusctl itself.", x.usage())
+		return exit.Usagef("%s\nSee clusctl --help for the commands of clusctl itself.", x.usage())
 	}
 	if err := x.check(option); err != nil {
 		return err
 	}
-	return a.run(ctx, func(c *client.Client) error {
+	return env.Connect(ctx, func(c *client.Client) error {
 		x.c = c
 		return option.do(x)
 	})
 }
 
 // words takes the cluster, the noun and the object from the front.
-func (x *compat) words(a *app, nouns []compatNoun, args []string) []string {
+func (x *call) words(nouns []nounSpec, args []string) []string {
 	x.noun = &nouns[0]
 	find := func(s string) bool {
 		for i := 1; i < len(nouns); i++ {
@@ -109,10 +125,11 @@ func (x *compat) words(a *app, nouns []compatNoun, args []string) []string {
 		name, value, _ := strings.Cut(args[0], ":")
 		switch {
 		case strings.EqualFold(name, "/cluster"):
-			a.hosts, args = []string{value}, args[1:]
+			x.env.SetHost(value)
+			args = args[1:]
 		case !strings.HasPrefix(args[0], "/") && !find(args[0]):
 			if args[0] != "." {
-				a.hosts = []string{args[0]}
+				x.env.SetHost(args[0])
 			}
 			args = args[1:]
 		}
@@ -127,16 +144,17 @@ func (x *compat) words(a *app, nouns []compatNoun, args []string) []string {
 	return args
 }
 
-// option sorts the other words, and finds the option that says what to do; the noun's first when none does.
-func (x *compat) option(args []string) *compatOption {
-	var option *compatOption
+// option sorts the other words, and finds the option that says what to do; the noun's first when
+// none does.
+func (x *call) option(args []string) *optionSpec {
+	var option *optionSpec
 	for _, arg := range args {
 		if !strings.HasPrefix(arg, "/") {
 			x.rest = append(x.rest, arg)
 			continue
 		}
 		word, value, _ := strings.Cut(arg[1:], ":")
-		i := slices.IndexFunc(x.noun.options, func(o compatOption) bool { return abbreviates(word, o.word) })
+		i := slices.IndexFunc(x.noun.options, func(o optionSpec) bool { return abbreviates(word, o.word) })
 		if i >= 0 && option == nil && !x.goesWith(args, word) {
 			option, x.value = &x.noun.options[i], value
 			continue
@@ -149,8 +167,9 @@ func (x *compat) option(args []string) *compatOption {
 	return option
 }
 
-// goesWith tells whether a word is only a companion of another option that stands in the call: /group in res R /create /group:G.
-func (x *compat) goesWith(args []string, word string) bool {
+// goesWith tells whether a word is only a companion of another option that stands in the call:
+// /group in res R /create /group:G.
+func (x *call) goesWith(args []string, word string) bool {
 	for _, arg := range args {
 		other, _, _ := strings.Cut(strings.TrimPrefix(arg, "/"), ":")
 		for i := range x.noun.options {
@@ -164,7 +183,7 @@ func (x *compat) goesWith(args []string, word string) bool {
 }
 
 // takes gives the full word of a companion.
-func (o *compatOption) takes(word string) string {
+func (o *optionSpec) takes(word string) string {
 	for w := range strings.FieldsSeq(o.with) {
 		if abbreviates(word, w) {
 			return fullWord(w)
@@ -173,7 +192,7 @@ func (o *compatOption) takes(word string) string {
 	return ""
 }
 
-func (x *compat) known(o *compatOption) bool {
+func (x *call) known(o *optionSpec) bool {
 	for word := range x.given {
 		if o.takes(word) == "" {
 			return false
@@ -183,23 +202,23 @@ func (x *compat) known(o *compatOption) bool {
 }
 
 // check puts the companions under their full words.
-func (x *compat) check(o *compatOption) error {
+func (x *call) check(o *optionSpec) error {
 	given := map[string]string{}
 	for word, value := range x.given {
 		full := o.takes(word)
 		if full == "" {
-			return usage("/%s does not go with /%s.\n%s", word, fullWord(o.word), x.usage())
+			return exit.Usagef("/%s does not go with /%s.\n%s", word, fullWord(o.word), x.usage())
 		}
 		given[full] = value
 	}
 	x.given = given
 	if len(x.rest) > 0 && o.word != "prop[erties]" && o.word != "priv[properties]" {
-		return usage("%q: a property goes with /properties or /privproperties only.", x.rest[0])
+		return exit.Usagef("%q: a property goes with /properties or /privproperties only.", x.rest[0])
 	}
 	return nil
 }
 
-func (x *compat) usage() string {
+func (x *call) usage() string {
 	var b strings.Builder
 	noun := strings.TrimRight(" "+fullWord(x.noun.word), " ")
 	if x.noun.class != client.Clusters {
@@ -220,9 +239,9 @@ func (x *compat) usage() string {
 }
 
 // named is the object, which must be there.
-func (x *compat) named(do func(o *client.Object) error) error {
+func (x *call) named(do func(o *client.Object) error) error {
 	if x.object == "" && x.noun.class != client.Clusters {
-		return usage("This takes the name of a %s.\n%s", fullWord(x.noun.word), x.usage())
+		return exit.Usagef("This takes the name of a %s.\n%s", fullWord(x.noun.word), x.usage())
 	}
 	if x.noun.class == client.Clusters {
 		return do(x.c.Cluster())
@@ -239,12 +258,12 @@ func (x *compat) named(do func(o *client.Object) error) error {
 }
 
 // columns prints rows as cluster.exe does: titles, dashes, and cells as wide as they always are.
-func (x *compat) columns(heading string, titles []string, widths []int, rows [][]string) {
+func (x *call) columns(heading string, titles []string, widths []int, rows [][]string) {
 	fmt.Fprintf(x.out, "%s\n\n", heading)
 	line := func(cells []string) {
 		var b strings.Builder
 		for i, c := range cells {
-			fmt.Fprintf(&b, "%-*s ", widths[i], visible(c))
+			fmt.Fprintf(&b, "%-*s ", widths[i], printable.String(c))
 		}
 		fmt.Fprintln(x.out, strings.TrimRight(b.String(), " "))
 	}

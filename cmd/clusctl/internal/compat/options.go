@@ -1,4 +1,4 @@
-package main
+package compat
 
 import (
 	"cmp"
@@ -11,25 +11,30 @@ import (
 	"strings"
 	"time"
 
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/ops"
+	"clusd/cmd/clusctl/internal/printable"
 	"clusd/opnums/client"
+	"clusd/opnums/win32"
 )
 
-// compatNouns is the grammar: the cluster itself first, then the classes. The first option of each is what happens without one.
-func compatNouns() []compatNoun {
-	own := []compatOption{{"prop[erties]", "usedefault", (*compat).common}, {"priv[properties]", "usedefault", (*compat).private}}
-	rename := compatOption{"ren[ame]", "", func(x *compat) error {
+// grammar is the grammar: the cluster itself first, then the classes. The first option of each is
+// what happens without one.
+func grammar() []nounSpec {
+	own := []optionSpec{{"prop[erties]", "usedefault", (*call).common}, {"priv[properties]", "usedefault", (*call).private}}
+	rename := optionSpec{"ren[ame]", "", func(x *call) error {
 		return x.gone(func(o *client.Object) error { return o.Rename(x.value) })
 	}}
-	remove := compatOption{"del[ete]", "type", func(x *compat) error {
+	remove := optionSpec{"del[ete]", "type", func(x *call) error {
 		return x.gone((*client.Object).Delete)
 	}}
-	return []compatNoun{
+	return []nounSpec{
 		{"", client.Clusters, append(own[:2:2],
-			compatOption{"list", "", (*compat).clusters},
-			compatOption{"ver[sion]", "", (*compat).version},
-			compatOption{"ren[ame]", "", func(x *compat) error { return x.c.RenameCluster(x.value) }},
-			compatOption{"quorum[resource]", "path maxlogsize", (*compat).quorum},
-			compatOption{"listnetpri[ority]", "", (*compat).networkPriority},
+			optionSpec{"list", "", (*call).clusters},
+			optionSpec{"ver[sion]", "", (*call).version},
+			optionSpec{"ren[ame]", "", func(x *call) error { return x.c.RenameCluster(x.value) }},
+			optionSpec{"quorum[resource]", "path maxlogsize", (*call).quorum},
+			optionSpec{"listnetpri[ority]", "", (*call).networkPriority},
 			elsewhere("setnetpri[ority]", "This order follows the metrics now: clusctl network set NAME Metric=NUMBER"),
 			elsewhere("create", "A cluster is made on its first node: clusd form", "ipaddr[ess]", "node", "verb[ose]", "unattend[ed]", "min[imum]"),
 			elsewhere("add[nodes]", "A node is added on that node: clusd join", "verb[ose]", "unattend[ed]", "min[imum]", "password"),
@@ -38,49 +43,49 @@ func compatNouns() []compatNoun {
 			elsewhere("unreg[admin]ext", "There are no extensions of administration tools here"),
 			elsewhere("changepass[word]", "The service has no account with a password", "skipdc", "force", "test", "quiet"),
 		)},
-		{"node", client.Nodes, append([]compatOption{
-			{"stat[us]", "", (*compat).nodeStatus},
-			{"pause", "wait", (*compat).pause},
-			{"resume", "wait", (*compat).resume},
-			{"evict", "wait", (*compat).evict},
+		{"node", client.Nodes, append([]optionSpec{
+			{"stat[us]", "", (*call).nodeStatus},
+			{"pause", "wait", (*call).pause},
+			{"resume", "wait", (*call).resume},
+			{"evict", "wait", (*call).evict},
 			elsewhere("force[cleanup]", "A node forgets its cluster there: clusd leave", "wait"),
 			elsewhere("start", "The service is started there: systemctl restart clusd", "wait"),
 			elsewhere("stop", "The service is stopped there: systemctl stop clusd", "wait"),
-			{"listinter[faces]", "", (*compat).interfaces},
+			{"listinter[faces]", "", (*call).interfaces},
 		}, own...)},
-		{"group", client.Groups, append([]compatOption{
-			{"stat[us]", "node", (*compat).groupStatus},
-			{"create", "", func(x *compat) error { return x.made(x.c.CreateGroup(x.object, 0)) }},
+		{"group", client.Groups, append([]optionSpec{
+			{"stat[us]", "node", (*call).groupStatus},
+			{"create", "", func(x *call) error { return x.made(x.c.CreateGroup(x.object, 0)) }},
 			remove, rename,
-			{"move[to]", "wait", (*compat).move},
-			{"on[line]", "wait", (*compat).online},
-			{"off[line]", "wait", (*compat).offline},
-			{"listowners", "", (*compat).owners},
-			{"setowners", "", (*compat).setOwners},
+			{"move[to]", "wait", (*call).move},
+			{"on[line]", "wait", (*call).online},
+			{"off[line]", "wait", (*call).offline},
+			{"listowners", "", (*call).owners},
+			{"setowners", "", (*call).setOwners},
 		}, own...)},
-		{"restype", client.Types, append([]compatOption{
-			{"list", "", (*compat).types},
-			{"listowners", "", (*compat).owners},
-			{"create", "dll[name] type isalive looksalive", (*compat).createType},
+		{"restype", client.Types, append([]optionSpec{
+			{"list", "", (*call).types},
+			{"listowners", "", (*call).owners},
+			{"create", "dll[name] type isalive looksalive", (*call).createType},
 			remove,
 		}, own...)},
-		{"res[ource]", client.Resources, append([]compatOption{
-			{"stat[us]", "", (*compat).resourceStatus},
-			{"create", "group type separate", (*compat).createResource},
+		{"res[ource]", client.Resources, append([]optionSpec{
+			{"stat[us]", "", (*call).resourceStatus},
+			{"create", "group type separate", (*call).createResource},
 			remove, rename,
-			{"fail", "", works(once(fails))},
-			{"on[line]", "wait", (*compat).online},
-			{"off[line]", "wait", (*compat).offline},
-			{"move[to]", "", works(toOther(existsAlready, client.Groups, (*client.Object).ChangeGroup))},
-			{"maint[enancemode]", "", func(x *compat) error {
+			{"fail", "", works(ops.AtMostOnce(ops.FailResource))},
+			{"on[line]", "wait", (*call).online},
+			{"off[line]", "wait", (*call).offline},
+			{"move[to]", "", works(ops.WithOther(win32.ErrAlreadyExists, client.Groups, (*client.Object).ChangeGroup))},
+			{"maint[enancemode]", "", func(x *call) error {
 				return x.named(func(o *client.Object) error { return o.Maintenance(!strings.EqualFold(x.value, "off")) })
 			}},
-			{"addowner", "", works(toOther(ownerAlready, client.Nodes, (*client.Object).AddOwner))},
-			{"removeowner", "", works(toOther(noOwner, client.Nodes, (*client.Object).RemoveOwner))},
-			{"listowners", "", (*compat).owners},
-			{"listdep[endencies]", "", (*compat).dependencies},
-			{"adddep[endency]", "", works(toOther(dependsOnIt, client.Resources, (*client.Object).AddDependency))},
-			{"removedep[endency]", "", works(toOther(noDependency, client.Resources, (*client.Object).RemoveDependency))},
+			{"addowner", "", works(ops.WithOther(win32.ErrObjectAlreadyExists, client.Nodes, (*client.Object).AddOwner))},
+			{"removeowner", "", works(ops.WithOther(win32.ErrClusterNodeNotFound, client.Nodes, (*client.Object).RemoveOwner))},
+			{"listowners", "", (*call).owners},
+			{"listdep[endencies]", "", (*call).dependencies},
+			{"adddep[endency]", "", works(ops.WithOther(win32.ErrDependencyAlreadyExists, client.Resources, (*client.Object).AddDependency))},
+			{"removedep[endency]", "", works(ops.WithOther(win32.ErrDependencyNotFound, client.Resources, (*client.Object).RemoveDependency))},
 			{"check[points]", "", checkpoints(0xa9)},
 			{"cryptocheck[points]", "", checkpoints(0xb5)},
 			{"addcheck[points]", "", changeCheckpoint(0x4000a2, (*client.Object).AddCheckpoint)},
@@ -88,14 +93,14 @@ func compatNouns() []compatNoun {
 			{"addcryptocheck[points]", "", changeCheckpoint(0x4000ae, (*client.Object).AddCheckpoint)},
 			{"removecryptocheck[points]", "", changeCheckpoint(0x4000b2, (*client.Object).Tell)},
 		}, own...)},
-		{"netint[erface]", client.Interfaces, []compatOption{
-			{"stat[us]", "node net[work]", (*compat).interfaces},
-			{"prop[erties]", "usedefault node net[work]", (*compat).common},
-			{"priv[properties]", "usedefault node net[work]", (*compat).private},
+		{"netint[erface]", client.Interfaces, []optionSpec{
+			{"stat[us]", "node net[work]", (*call).interfaces},
+			{"prop[erties]", "usedefault node net[work]", (*call).common},
+			{"priv[properties]", "usedefault node net[work]", (*call).private},
 		}},
-		{"net[work]", client.Networks, append([]compatOption{{"stat[us]", "", (*compat).networkStatus}, rename, {"listinter[faces]", "", (*compat).interfaces}}, own...)},
-		{"log", client.Clusters, []compatOption{
-			{"g[enerate]", "copy span node size level", (*compat).log},
+		{"net[work]", client.Networks, append([]optionSpec{{"stat[us]", "", (*call).networkStatus}, rename, {"listinter[faces]", "", (*call).interfaces}}, own...)},
+		{"log", client.Clusters, []optionSpec{
+			{"g[enerate]", "copy span node size level", (*call).log},
 			{"size", "level", setLog("size")},
 			{"level", "", setLog("level")},
 		}},
@@ -103,42 +108,42 @@ func compatNouns() []compatNoun {
 }
 
 // elsewhere is an option that cannot be done from here, and says where.
-func elsewhere(word, where string, with ...string) compatOption {
-	return compatOption{word, strings.Join(with, " "), func(*compat) error { return usage("%s.", where) }}
+func elsewhere(word, where string, with ...string) optionSpec {
+	return optionSpec{word, strings.Join(with, " "), func(*call) error { return exit.Usagef("%s.", where) }}
 }
 
 // works makes an option of work with the object, whose argument is the option's.
-func works(do work) func(x *compat) error {
-	return func(x *compat) error {
+func works(do ops.Action) func(x *call) error {
+	return func(x *call) error {
 		return x.named(func(o *client.Object) error { return do(x.c, o, []string{x.value}) })
 	}
 }
 
-func checkpoints(function uint32) func(x *compat) error {
-	return func(x *compat) error {
+func checkpoints(function uint32) func(x *call) error {
+	return func(x *call) error {
 		return x.named(func(o *client.Object) error {
 			list, err := o.Texts(function)
 			for _, s := range list {
-				fmt.Fprintln(x.out, visible(s))
+				fmt.Fprintln(x.out, printable.String(s))
 			}
 			return err
 		})
 	}
 }
 
-func changeCheckpoint(function uint32, change func(*client.Object, uint32, string) error) func(x *compat) error {
-	return func(x *compat) error {
+func changeCheckpoint(function uint32, change func(*client.Object, uint32, string) error) func(x *call) error {
+	return func(x *call) error {
 		return x.named(func(o *client.Object) error { return change(o, function, x.value) })
 	}
 }
 
-func (x *compat) clusters() error {
+func (x *call) clusters() error {
 	name, _, err := x.c.ClusterName()
 	x.columns("Listing clusters that are known here:", []string{"Cluster Name"}, []int{15}, [][]string{{name}})
 	return err
 }
 
-func (x *compat) version() error {
+func (x *call) version() error {
 	name, _, err := x.c.ClusterName()
 	if err != nil {
 		return err
@@ -148,11 +153,11 @@ func (x *compat) version() error {
 		return err
 	}
 	fmt.Fprintf(x.out, "Cluster Name: %s\nCluster Version: %d.%d (Build %d: %s)\nCluster Vendor: %s\n",
-		visible(name), v.MajorVersion, v.MinorVersion, v.BuildNumber, v.CSDVersion, v.VendorID)
+		printable.String(name), v.MajorVersion, v.MinorVersion, v.BuildNumber, v.CSDVersion, v.VendorID)
 	return nil
 }
 
-func (x *compat) quorum() error {
+func (x *call) quorum() error {
 	if x.value == "" {
 		q, err := x.c.QuorumResource()
 		if err != nil {
@@ -164,20 +169,20 @@ func (x *compat) quorum() error {
 	}
 	size, err := strconv.ParseUint(cmp.Or(x.given["maxlogsize"], "1"), 10, 22) // 1 makes client.WithWitness
 	if err != nil {
-		return usage("/maxlogsize takes a number of kilobytes, not %q.", x.given["maxlogsize"])
+		return exit.Usagef("/maxlogsize takes a number of kilobytes, not %q.", x.given["maxlogsize"])
 	}
 	return x.c.With(client.Resources, x.value, func(o *client.Object) error { return o.SetQuorumResource(x.given["path"], uint32(size)<<10) })
 }
 
-func (x *compat) networkPriority() error {
-	t, err := listNetworks(x.c)
+func (x *call) networkPriority() error {
+	networks, err := ops.Rows(x.c, client.Networks, "Role", "Metric")
 	if err != nil {
 		return err
 	}
-	const metric, role = 5, 2
+	const role, metric = 2, 3
 	var rows [][]string
-	for _, r := range t.rows {
-		if strings.HasPrefix(r[role], "cluster") {
+	for _, r := range networks {
+		if r[role] == "1" || r[role] == "3" { // the roles that carry cluster traffic
 			rows = append(rows, []string{r[0], r[metric]})
 		}
 	}
@@ -191,31 +196,32 @@ func (x *compat) networkPriority() error {
 }
 
 // listing is the heading of a list of all objects or of one.
-func (x *compat) listing(plural string) string {
+func (x *call) listing(plural string) string {
 	if x.object != "" {
-		return fmt.Sprintf("Listing status for %s '%s':", strings.TrimSuffix(plural, "s"), visible(x.object))
+		return fmt.Sprintf("Listing status for %s '%s':", strings.TrimSuffix(plural, "s"), printable.String(x.object))
 	}
 	return "Listing status for all available " + plural + ":"
 }
 
-// only keeps the rows of the object named; none is an error.
-func (x *compat) only(t *table, err error) ([][]string, error) {
+// only returns the row of the named object, or all rows if no object is named. It fails if the
+// named object does not exist.
+func (x *call) only(rows [][]string, err error) ([][]string, error) {
 	if err != nil || x.object == "" {
-		return t.rows, err
+		return rows, err
 	}
-	for _, r := range t.rows {
+	for _, r := range rows {
 		if strings.EqualFold(r[0], x.object) {
 			return [][]string{r}, nil
 		}
 	}
-	return nil, x.named(func(o *client.Object) error { // says that there is none
+	return nil, x.named(func(o *client.Object) error { // fetches the server's "not found" error
 		_, err := o.Properties()
 		return err
 	})
 }
 
-func (x *compat) nodeStatus() error {
-	rows, err := x.only(listNodes(x.c))
+func (x *call) nodeStatus() error {
+	rows, err := x.only(ops.Rows(x.c, client.Nodes))
 	if err != nil {
 		return err
 	}
@@ -231,35 +237,43 @@ func spaced(state string) string {
 	return strings.NewReplacer("PartialOnline", "Partially Online", "OnlinePending", "Online Pending", "OfflinePending", "Offline Pending").Replace(state)
 }
 
-func (x *compat) groupStatus() error {
-	rows, err := x.only(listGroups(x.c))
+func (x *call) groupStatus() error {
+	groups, err := x.c.GroupList()
+	var rows [][]string
+	for i := range groups {
+		g := &groups[i]
+		rows = append(rows, []string{g.Name, g.Owner, spaced(client.Groups.StateName(g.State))})
+	}
+	rows, err = x.only(rows, err)
 	if err != nil {
 		return err
 	}
 	var shown [][]string
 	for _, r := range rows {
-		if node, given := x.given["node"]; !given || strings.EqualFold(node, r[2]) {
-			shown = append(shown, []string{r[0], r[2], spaced(r[1])})
+		if node, given := x.given["node"]; !given || strings.EqualFold(node, r[1]) {
+			shown = append(shown, r)
 		}
 	}
 	x.columns(x.listing("resource groups"), []string{"Group", "Node", "Status"}, []int{20, 15, 16}, shown)
 	return nil
 }
 
-func (x *compat) resourceStatus() error {
-	rows, err := x.only(listResources(x.c))
+func (x *call) resourceStatus() error {
+	resources, err := x.c.Resources()
+	var rows [][]string
+	for _, r := range resources {
+		rows = append(rows, []string{r.Name, r.Group, r.Node, spaced(client.Resources.StateName(r.State))})
+	}
+	rows, err = x.only(rows, err)
 	if err != nil {
 		return err
-	}
-	for i, r := range rows {
-		rows[i] = []string{r[0], r[2], r[3], spaced(r[1])}
 	}
 	x.columns(x.listing("resources"), []string{"Resource", "Group", "Node", "Status"}, []int{20, 20, 15, 16}, rows)
 	return nil
 }
 
-func (x *compat) networkStatus() error {
-	rows, err := x.only(listNetworks(x.c))
+func (x *call) networkStatus() error {
+	rows, err := x.only(ops.Rows(x.c, client.Networks))
 	if err != nil {
 		return err
 	}
@@ -271,8 +285,8 @@ func (x *compat) networkStatus() error {
 }
 
 // interfaces lists those of a node or network that is named, or all.
-func (x *compat) interfaces() error {
-	t, err := listInterfaces(x.c)
+func (x *call) interfaces() error {
+	all, err := ops.Rows(x.c, client.Interfaces, "Node", "Network")
 	if err != nil {
 		return err
 	}
@@ -284,7 +298,7 @@ func (x *compat) interfaces() error {
 		network = x.object
 	}
 	var rows [][]string
-	for _, r := range t.rows {
+	for _, r := range all {
 		if (node == "" || strings.EqualFold(node, r[2])) && (network == "" || strings.EqualFold(network, r[3])) &&
 			(x.noun.class != client.Interfaces || x.object == "" || strings.EqualFold(x.object, r[0])) {
 			rows = append(rows, []string{r[2], r[3], r[1]})
@@ -294,24 +308,21 @@ func (x *compat) interfaces() error {
 	return nil
 }
 
-func (x *compat) types() error {
-	t, err := listTypes(x.c)
+func (x *call) types() error {
+	names, err := x.c.Names(client.Types)
 	if err != nil {
 		return err
 	}
-	rows, err := x.only(t, nil)
-	for i, r := range rows {
-		rows[i] = r[:1]
-	}
+	rows, err := x.only(slices.Collect(slices.Chunk(names, 1)), nil)
 	x.columns("Listing all available resource types:", []string{"Resource Type"}, []int{40}, rows)
 	return err
 }
 
-func (x *compat) owners() error {
+func (x *call) owners() error {
 	if x.object == "" {
-		return usage("This takes the name of a %s.", fullWord(x.noun.word))
+		return exit.Usagef("This takes the name of a %s.", fullWord(x.noun.word))
 	}
-	names, err := owners(x.c, x.noun.class, x.object)
+	names, err := ops.Owners(x.c, x.noun.class, x.object)
 	if err != nil {
 		return err
 	}
@@ -319,15 +330,15 @@ func (x *compat) owners() error {
 	for _, n := range names {
 		rows = append(rows, []string{n})
 	}
-	x.columns(fmt.Sprintf("Listing owners for '%s':", visible(x.object)), []string{"Owner Nodes"}, []int{15}, rows)
+	x.columns(fmt.Sprintf("Listing owners for '%s':", printable.String(x.object)), []string{"Owner Nodes"}, []int{15}, rows)
 	return nil
 }
 
-func (x *compat) setOwners() error {
+func (x *call) setOwners() error {
 	return x.named(func(o *client.Object) error { return o.SetPreferredOwners(strings.Split(x.value, ",")) })
 }
 
-func (x *compat) dependencies() error {
+func (x *call) dependencies() error {
 	return x.named(func(o *client.Object) error {
 		names, err := x.c.Names(client.Resources)
 		if err != nil {
@@ -339,15 +350,15 @@ func (x *compat) dependencies() error {
 			rows = append(rows, []string{name})
 		}
 		if err == nil {
-			x.columns(fmt.Sprintf("Listing dependencies for '%s':", visible(x.object)), []string{"Resource"}, []int{20}, rows)
+			x.columns(fmt.Sprintf("Listing dependencies for '%s':", printable.String(x.object)), []string{"Resource"}, []int{20}, rows)
 		}
 		return err
 	})
 }
 
-func (x *compat) createResource() error {
+func (x *call) createResource() error {
 	if x.object == "" || x.given["group"] == "" || x.given["type"] == "" {
-		return usage("This takes a name, /group and /type.")
+		return exit.Usagef("This takes a name, /group and /type.")
 	}
 	if err := x.made(x.c.CreateResource(x.given["group"], x.object, x.given["type"])); err != nil {
 		return err
@@ -355,17 +366,17 @@ func (x *compat) createResource() error {
 	if _, separate := x.given["separate"]; !separate {
 		return nil
 	}
-	return x.named(func(o *client.Object) error { return setProperties(o, []string{"SeparateMonitor=1"}) })
+	return x.named(func(o *client.Object) error { return ops.SetProperties(o, []string{"SeparateMonitor=1"}) })
 }
 
-func (x *compat) createType() error {
+func (x *call) createType() error {
 	number := func(name string, least uint32) (uint32, error) {
 		n, err := strconv.ParseUint(x.given[name], 10, 32)
 		if x.given[name] == "" {
 			return least, nil
 		}
 		if err != nil {
-			return 0, usage("/%s takes milliseconds, not %q.", name, x.given[name])
+			return 0, exit.Usagef("/%s takes milliseconds, not %q.", name, x.given[name])
 		}
 		return uint32(n), nil
 	}
@@ -385,15 +396,15 @@ func (x *compat) createType() error {
 }
 
 // setLog is an option that sets a property of the logs, with the others that are given.
-func setLog(option string) func(x *compat) error {
-	return func(x *compat) error {
+func setLog(option string) func(x *call) error {
+	return func(x *call) error {
 		x.given[option] = x.value
 		return x.logProperties()
 	}
 }
 
 // logProperties sets how many megabytes a log has, and how much goes into it, if that is given.
-func (x *compat) logProperties() error {
+func (x *call) logProperties() error {
 	var list []string
 	for _, p := range [][2]string{{"size", "ClusterLogSize"}, {"level", "ClusterLogLevel"}} {
 		if value, given := x.given[p[0]]; given {
@@ -403,14 +414,15 @@ func (x *compat) logProperties() error {
 	if len(list) == 0 {
 		return nil
 	}
-	return setProperties(x.c.Cluster(), list)
+	return ops.SetProperties(x.c.Cluster(), list)
 }
 
-// log writes the logs of the nodes into files where /copy says, or prints them merged: there is no directory of the nodes to leave them in.
-func (x *compat) log() error {
+// log writes the logs of the nodes into files where /copy says, or prints them merged: there is no
+// directory of the nodes to leave them in.
+func (x *call) log() error {
 	minutes, err := strconv.ParseUint("0"+x.given["span"], 10, 31)
 	if err != nil {
-		return usage("/span takes minutes, not %q.", x.given["span"])
+		return exit.Usagef("/span takes minutes, not %q.", x.given["span"])
 	}
 	if err = x.logProperties(); err != nil {
 		return err
@@ -419,21 +431,21 @@ func (x *compat) log() error {
 	if copied {
 		dir = cmp.Or(dir, ".")
 	}
-	return x.app.showLogs(x.context, x.out, os.Stderr, time.Duration(minutes)*time.Minute, dir, strings.Fields(x.given["node"]))
+	return x.env.ShowLogs(x.context, x.out, os.Stderr, time.Duration(minutes)*time.Minute, dir, strings.Fields(x.given["node"]))
 }
 
-// waiting does something and waits for a state: with /wait so many seconds, or with none for ever; without it as long as cluster.exe does, and
-// it is no failure when that was not long enough.
-func (x *compat) waiting(do func(o *client.Object) error, until func(string) bool) (err error) {
+// waiting does something and waits for a state: with /wait so many seconds, or with none for ever;
+// without it as long as cluster.exe does, and it is no failure when that was not long enough.
+func (x *call) waiting(do func(o *client.Object) error, until func(string) bool) (err error) {
 	text, wait := x.given["wait"]
 	seconds := map[*client.Class]uint64{client.Resources: 10, client.Groups: 20}[x.noun.class]
 	if text != "" {
 		if seconds, err = strconv.ParseUint(text, 10, 31); err != nil {
-			return usage("/wait takes seconds, not %q.", text)
+			return exit.Usagef("/wait takes seconds, not %q.", text)
 		}
 	}
-	err = x.named(func(o *client.Object) error { return x.tries.note(do(o)) })
-	heard := x.tries.lost && errors.Is(err, invalidState) // the first try was
+	err = x.named(func(o *client.Object) error { return x.tries.Note(do(o)) })
+	heard := x.tries.Lost && errors.Is(err, win32.ErrInvalidState) // the first try was
 	if err != nil && !heard {
 		return err
 	}
@@ -452,16 +464,16 @@ func (x *compat) waiting(do func(o *client.Object) error, until func(string) boo
 		if err != nil || until(state) {
 			return err
 		}
-		switch pause(ctx, 100*time.Millisecond); {
+		switch ops.Sleep(ctx, 100*time.Millisecond); {
 		case ctx.Err() != nil && wait:
-			return fail(exitTimeout, "The operation has not been completed in time; it goes on.")
+			return exit.Errorf(exit.Timeout, "The operation has not been completed in time; it goes on.")
 		case ctx.Err() != nil:
 			return nil
 		}
 	}
 }
 
-func (x *compat) online() error {
+func (x *call) online() error {
 	if x.value != "" { // the node on which a group shall be, which takes no other request while it moves
 		if err := x.move(); err != nil {
 			return err
@@ -471,43 +483,43 @@ func (x *compat) online() error {
 	if x.noun.class == client.Groups {
 		opnum = 49
 	}
-	return x.waiting(func(o *client.Object) error { return o.Do(opnum) }, is("Online", "Failed", "PartialOnline"))
+	return x.waiting(func(o *client.Object) error { return o.Do(opnum) }, ops.StateIn("Online", "Failed", "PartialOnline"))
 }
 
-func (x *compat) offline() error {
-	return x.waiting((*client.Object).Offline, is("Offline", "Failed"))
+func (x *call) offline() error {
+	return x.waiting((*client.Object).Offline, ops.StateIn("Offline", "Failed"))
 }
 
-func (x *compat) move() error {
+func (x *call) move() error {
 	if x.moving == nil {
-		x.moving = moveGroup(0)
+		x.moving = ops.MoveGroup(0)
 	}
-	return x.waiting(func(o *client.Object) error { return x.moving(x.c, o, strings.Fields(x.value)) }, is("Online", "Offline", "Failed", "PartialOnline"))
+	return x.waiting(func(o *client.Object) error { return x.moving(x.c, o, strings.Fields(x.value)) }, ops.StateIn("Online", "Offline", "Failed", "PartialOnline"))
 }
 
-func (x *compat) pause() error {
-	return x.waiting(func(o *client.Object) error { return o.Pause(false) }, is("Paused"))
+func (x *call) pause() error {
+	return x.waiting(func(o *client.Object) error { return o.Pause(false) }, ops.StateIn("Paused"))
 }
 
-func (x *compat) resume() error {
-	return x.waiting(func(o *client.Object) error { return o.Resume(0) }, is("Up"))
+func (x *call) resume() error {
+	return x.waiting(func(o *client.Object) error { return o.Resume(0) }, ops.StateIn("Up"))
 }
 
-func (x *compat) evict() error { return x.gone((*client.Object).Evict) }
+func (x *call) evict() error { return x.gone((*client.Object).Evict) }
 
 // gone does something after which there is no object of the name.
-func (x *compat) gone(do func(o *client.Object) error) error {
-	err := x.named(func(o *client.Object) error { return x.tries.note(do(o)) })
-	if x.tries.done(x.noun.class, err) {
+func (x *call) gone(do func(o *client.Object) error) error {
+	err := x.named(func(o *client.Object) error { return x.tries.Note(do(o)) })
+	if x.tries.Done(x.noun.class, err) {
 		return nil
 	}
 	return err
 }
 
 // made is the error of a call that makes something, unless an earlier try did so.
-func (x *compat) made(err error) error {
-	if x.tries.lost && client.Exists(err) {
+func (x *call) made(err error) error {
+	if x.tries.Lost && client.Exists(err) {
 		return nil
 	}
-	return x.tries.note(err)
+	return x.tries.Note(err)
 }

@@ -1,4 +1,4 @@
-package main
+package compat
 
 import (
 	"encoding/binary"
@@ -6,14 +6,18 @@ import (
 	"slices"
 	"strings"
 
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/ops"
+	"clusd/cmd/clusctl/internal/printable"
 	"clusd/opnums/client"
 )
 
-func (x *compat) common() error  { return x.properties(false) }
-func (x *compat) private() error { return x.properties(true) }
+func (x *call) common() error  { return x.properties(false) }
+func (x *call) private() error { return x.properties(true) }
 
-// properties sets the common or the private properties of an object, or lists them: of all objects, when none is named.
-func (x *compat) properties(private bool) error {
+// properties sets the common or the private properties of an object, or lists them: of all objects,
+// when none is named.
+func (x *call) properties(private bool) error {
 	if x.value != "" { // as in /priv:A,B /usedefault
 		x.rest = append(x.rest, x.value)
 	}
@@ -29,7 +33,7 @@ func (x *compat) properties(private bool) error {
 	return x.listProperties(private)
 }
 
-func (x *compat) listProperties(private bool) (err error) {
+func (x *call) listProperties(private bool) (err error) {
 	class := map[*client.Class]string{
 		client.Clusters: "Cluster", client.Nodes: "Node", client.Groups: "Resource Group", client.Resources: "Resource", client.Types: "Resource Type",
 		client.Networks: "Network", client.Interfaces: "Network Interface",
@@ -47,11 +51,11 @@ func (x *compat) listProperties(private bool) (err error) {
 	}
 	var rows [][]string
 	for _, name := range names {
-		err := onObject(x.c, x.noun.class, []string{name}, func(o *client.Object, _ []string) error {
+		err := ops.OnObject(x.c, x.noun.class, []string{name}, func(o *client.Object, _ []string) error {
 			list, err := o.Properties()
 			for i := range list {
 				if p := &list[i]; p.Private == private {
-					rows = append(rows, []string{letter(p), name, p.Name, compatText(p)})
+					rows = append(rows, []string{letter(p), name, p.Name, formatValue(p)})
 				}
 			}
 			return err
@@ -67,20 +71,20 @@ func (x *compat) listProperties(private bool) (err error) {
 	if all {
 		heading += "all " + strings.ToLower(class) + "s:"
 	} else {
-		heading += "'" + visible(names[0]) + "':"
+		heading += "'" + printable.String(names[0]) + "':"
 	}
 	x.columns(heading, []string{"T ", class, "Name", "Value"}, []int{2, 20, 30, 23}, rows)
 	return nil
 }
 
 // nodeInterface finds the interface that /node and /network mean.
-func (x *compat) nodeInterface() (err error) {
+func (x *call) nodeInterface() (err error) {
 	node, network := x.given["node"], x.given["network"]
 	if node == "" && network == "" {
 		return nil
 	}
 	if node == "" || network == "" || x.object != "" {
-		return usage("This takes the name of an interface, or /node and /network.")
+		return exit.Usagef("This takes the name of an interface, or /node and /network.")
 	}
 	x.object, err = x.c.NodeInterface(node, network)
 	return err
@@ -101,7 +105,7 @@ func letter(p *client.Property) string {
 	return s
 }
 
-func compatText(p *client.Property) string {
+func formatValue(p *client.Property) string {
 	if p.Kind() == "dword" && len(p.Data) >= 4 {
 		n := binary.LittleEndian.Uint32(p.Data)
 		return fmt.Sprintf("%d (0x%x)", n, n)
@@ -109,15 +113,15 @@ func compatText(p *client.Property) string {
 	return p.Text()
 }
 
-// compatTypes are cluster.exe's words for types.
-var compatTypes = map[string]string{
+// typeNames are cluster.exe's words for types.
+var typeNames = map[string]string{
 	"binary": "binary", "dword": "dword", "security": "security", "ularge": "qword",
 	"str": "string", "string": "string", "expandstr": "expand", "expandstring": "expand", "multistr": "list", "multistring": "list",
 }
 
 // set takes NAME=VALUE[,VALUE...][:TYPE]. What the object's class or type knows keeps its own type.
-func (x *compat) set(o *client.Object, private bool) error {
-	have, known, err := knownProperties(o)
+func (x *call) set(o *client.Object, private bool) error {
+	have, known, err := ops.KnownProperties(o)
 	if err != nil {
 		return err
 	}
@@ -129,23 +133,23 @@ func (x *compat) set(o *client.Object, private bool) error {
 	for _, arg := range x.rest {
 		name, value, ok := strings.Cut(arg, "=")
 		if !ok {
-			return usage("%q is not PROPERTY=VALUE.", arg)
+			return exit.Usagef("%q is not PROPERTY=VALUE.", arg)
 		}
 		if i := strings.LastIndex(value, ":"); i >= 0 {
-			if kind, ok := compatTypes[strings.ToLower(value[i+1:])]; ok {
+			if kind, ok := typeNames[strings.ToLower(value[i+1:])]; ok {
 				value = value[:i]
 				if !slices.ContainsFunc(formats, func(p client.Property) bool { return strings.EqualFold(p.Name, name) }) {
 					name += ":" + kind
 				}
 			}
 		}
-		p, err := find(name, append(have, known...))
+		p, err := ops.FindProperty(name, append(have, known...))
 		if err != nil {
 			return err
 		}
 		p.Private = private
 		if err := p.SetText(value); err != nil {
-			return &failure{exitUsage, err}
+			return exit.With(exit.Usage, err)
 		}
 		list = append(list, *p)
 	}
@@ -153,17 +157,17 @@ func (x *compat) set(o *client.Object, private bool) error {
 }
 
 // useDefault takes values away: a property that is set without data has its default.
-func (x *compat) useDefault(o *client.Object, private bool) error {
+func (x *call) useDefault(o *client.Object, private bool) error {
 	if len(x.rest) == 0 {
-		return usage("/usedefault takes the names of properties.")
+		return exit.Usagef("/usedefault takes the names of properties.")
 	}
-	have, known, err := knownProperties(o)
+	have, known, err := ops.KnownProperties(o)
 	if err != nil {
 		return err
 	}
 	var list []client.Property
 	for name := range strings.SplitSeq(strings.Join(x.rest, ","), ",") {
-		p, err := find(name, append(have, known...))
+		p, err := ops.FindProperty(name, append(have, known...))
 		if err != nil {
 			return err
 		}

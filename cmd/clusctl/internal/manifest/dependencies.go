@@ -1,4 +1,4 @@
-package main
+package manifest
 
 import (
 	"cmp"
@@ -7,13 +7,16 @@ import (
 	"slices"
 	"strings"
 
+	"clusd/cmd/clusctl/internal/exit"
 	"clusd/opnums/client"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
-// part sees to it that a resource that is to move takes nothing along that shall not: a cluster moves all that dependencies connect with it. Those
-// that the file takes away are taken away before anything moves.
-func (p *planner) part(m *manifest, resources []wire.ResourceEnumEntry) {
+// part sees to it that a resource that is to move takes nothing along that shall not: a cluster
+// moves all that dependencies connect with it. Those that the file takes away are taken away before
+// anything moves.
+func (p *planner) part(m *Manifest, resources []wire.ResourceEnumEntry) {
 	type declared struct {
 		*resourceSpec
 		group string
@@ -60,7 +63,7 @@ func (p *planner) part(m *manifest, resources []wire.ResourceEnumEntry) {
 			case group == "":
 				p.along[strings.ToLower(name)] += fmt.Sprintf(", and %q with it", other)
 			case !strings.EqualFold(group, to) && p.err == nil:
-				p.err = usage("resource %q cannot be in group %q and resource %q in %q, for dependencies connect them: "+
+				p.err = exit.Usagef("resource %q cannot be in group %q and resource %q in %q, for dependencies connect them: "+
 					"put both into one group, or take the dependency away with dependsOn: \"\"", name, to, other, group)
 			}
 		}
@@ -99,7 +102,7 @@ func (p *planner) dependencies(g *groupSpec, r *resourceSpec) {
 		p.steps = append(p.steps, s)
 		return
 	}
-	s.phase, s.early = switching, resourceOnline // what a running one depends on must be online
+	s.phase, s.early = switching, win32.ErrResourceOnline // what a running one depends on must be online
 	if r.State == "offline" {
 		p.last = append(p.last, s)
 		return
@@ -115,14 +118,15 @@ func (p *planner) dependsOn(name string) (expression string) {
 	return expression
 }
 
-func (p *planner) depend(name, expression string) step {
-	return step{
+func (p *planner) depend(name, expression string) Step {
+	return Step{
 		group: p.at, what: fmt.Sprintf("let resource %q depend on %s", name, cmp.Or(expression, "nothing")),
 		do: on(client.Resources, name, func(o *client.Object) error { return o.SetDependencies(expression) }),
 	}
 }
 
-// bare is an expression without what servers may write in different ways. The names in its brackets are kept.
+// bare is an expression without what servers may write in different ways. The names in its brackets
+// are kept.
 func bare(expression string) string {
 	name := false
 	return strings.Map(func(r rune) rune {

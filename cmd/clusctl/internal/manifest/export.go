@@ -1,47 +1,25 @@
-package main
+package manifest
 
 import (
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
-	"github.com/spf13/cobra"
-
+	"clusd/cmd/clusctl/internal/ops"
 	"clusd/opnums/client"
+	"clusd/opnums/win32"
 )
 
-func (a *app) exportCommand() *cobra.Command {
-	return a.plain(&cobra.Command{
-		Use:   "export [GROUP...]",
-		Short: "Write a file for apply from the running cluster",
-		Long:  "Write a file for apply from the running cluster: the groups named, or all but the cluster's own.",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			m := &manifest{}
-			err := a.run(cmd.Context(), func(c *client.Client) (err error) {
-				m.Groups, err = exportGroups(c, args)
-				return err
-			})
-			if err != nil {
-				return err
-			}
-			text, err := m.text()
-			if err == nil {
-				_, err = io.WriteString(cmd.OutOrStdout(), text)
-			}
-			return err
-		},
-	}, "yaml")
-}
-
-// exportGroups begins again when something is deleted or renamed meanwhile: a file with gaps would do harm.
-func exportGroups(c *client.Client, names []string) (groups []groupSpec, err error) {
+// Export begins again when something is deleted or renamed meanwhile: a file with gaps would do
+// harm.
+func Export(c *client.Client, names []string) (m *Manifest, err error) {
+	m = &Manifest{}
 	for range 10 {
-		if groups, err = exportOnce(c, names); !client.Gone(err) {
+		if m.Groups, err = exportOnce(c, names); !client.Gone(err) {
 			break
 		}
 	}
-	return groups, err
+	return m, err
 }
 
 func exportOnce(c *client.Client, names []string) ([]groupSpec, error) {
@@ -55,7 +33,7 @@ func exportOnce(c *client.Client, names []string) ([]groupSpec, error) {
 			names = append(names, list[i].Name)
 		}
 	}
-	wanted, err := wantedOnline(c)
+	wanted, err := ops.WantedOnline(c)
 	if err != nil {
 		return nil, err
 	}
@@ -74,20 +52,6 @@ func exportOnce(c *client.Client, names []string) ([]groupSpec, error) {
 		}
 	}
 	return groups, nil
-}
-
-// wantedOnline tells which resources are to be online, whatever their states are at the moment.
-func wantedOnline(c *client.Client) (map[string]bool, error) {
-	list, err := c.ResourceList("PersistentState")
-	wanted := map[string]bool{}
-	for i := range list {
-		state, e := client.Listed(&list[i])
-		if e != nil {
-			return nil, e
-		}
-		wanted[list[i].Name] = state == "1"
-	}
-	return wanted, err
 }
 
 func exportGroup(c *client.Client, o *client.Object, wanted map[string]bool) (g groupSpec, err error) {
@@ -110,7 +74,7 @@ func exportGroup(c *client.Client, o *client.Object, wanted map[string]bool) (g 
 	}
 	for _, m := range members {
 		if _, listed := wanted[m]; !listed {
-			return g, fmt.Errorf("resource %q: %w", m, noResource) // by that name: it was renamed meanwhile
+			return g, fmt.Errorf("resource %q: %w", m, client.Status(win32.ErrResourceNotFound)) // by that name: it was renamed meanwhile
 		}
 	}
 	g.State = "offline"
@@ -160,8 +124,8 @@ func exportGroup(c *client.Client, o *client.Object, wanted map[string]bool) (g 
 	return g, nil
 }
 
-// starved finds a resource that is to be offline, and one that is not and needs it: without any of a set of which one is enough, the first of that.
-// known are the names of resources.
+// starved finds a resource that is to be offline, and one that is not and needs it: without any of
+// a set of which one is enough, the first of that. known are the names of resources.
 func starved(resources []resourceSpec, known []string) (needed, by *resourceSpec) {
 	off := map[string]*resourceSpec{}
 	for i := range resources {

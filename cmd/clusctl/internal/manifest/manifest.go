@@ -1,4 +1,7 @@
-package main
+// Package manifest reads and writes YAML files that declare groups and resources. Plan compares a
+// file with a cluster and returns the missing steps, an Applier runs those steps, and Export
+// creates a file from a cluster.
+package manifest
 
 import (
 	"bytes"
@@ -15,13 +18,15 @@ import (
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
+
+	"clusd/cmd/clusctl/internal/exit"
 )
 
 // groupOfNoType is what the type of most groups is.
 const groupOfNoType = "9999"
 
-// manifest is what a file declares. What it does not name stays as it is.
-type manifest struct {
+// Manifest is what a file declares. What it does not name stays as it is.
+type Manifest struct {
 	Groups []groupSpec `yaml:"groups"`
 }
 
@@ -43,38 +48,38 @@ type resourceSpec struct {
 	State          string            `yaml:"state,omitempty"`     // offline: its group comes online without it
 }
 
-func readManifest(stdin io.Reader, path string) (*manifest, error) {
+func Read(stdin io.Reader, path string) (*Manifest, error) {
 	var text []byte
 	var err error
 	switch path {
 	case "":
-		return nil, usage("apply takes -f FILE; see clusctl apply --help")
+		return nil, exit.Usagef("apply takes -f FILE; see clusctl apply --help")
 	case "-":
 		text, err = io.ReadAll(stdin)
 	default:
 		text, err = os.ReadFile(path)
 	}
 	if err != nil {
-		return nil, &failure{exitUsage, err}
+		return nil, exit.With(exit.Usage, err)
 	}
-	m, err := parseManifest(text)
+	m, err := parse(text)
 	if err != nil {
-		return nil, usage("%s: %w", path, err)
+		return nil, exit.Usagef("%s: %w", path, err)
 	}
 	return m, nil
 }
 
-// parseManifest reads the documents of a file, of which each may declare groups.
-func parseManifest(text []byte) (*manifest, error) {
+// parse reads the documents of a file, of which each may declare groups.
+func parse(text []byte) (*Manifest, error) {
 	file, err := parser.ParseBytes(bytes.TrimPrefix(text, []byte("\ufeff")), 0) // which Windows' editors put first
-	m := &manifest{}
+	m := &Manifest{}
 	for i := 0; err == nil && i < len(file.Docs); i++ {
 		body := file.Docs[i].Body
 		if body == nil {
 			continue
 		}
 		ast.Walk(asWritten{}, body)
-		part := &manifest{}
+		part := &Manifest{}
 		err = yaml.NodeToValue(body, part, yaml.Strict())
 		m.Groups = append(m.Groups, part.Groups...)
 	}
@@ -85,7 +90,7 @@ func parseManifest(text []byte) (*manifest, error) {
 }
 
 // check looks for what cannot be meant.
-func (m *manifest) check() error {
+func (m *Manifest) check() error {
 	if len(m.Groups) == 0 { // as of a backup that was cut off
 		return errors.New("it declares no groups")
 	}
@@ -132,7 +137,8 @@ func (r *resourceSpec) check(g *groupSpec) error {
 	return nil
 }
 
-// asWritten has texts stay as they are written: what YAML takes for a number or the like (0022, 3.10), and tabs, which its library leaves out.
+// asWritten has texts stay as they are written: what YAML takes for a number or the like (0022,
+// 3.10), and tabs, which its library leaves out.
 type asWritten struct{}
 
 func (asWritten) Visit(node ast.Node) ast.Visitor {
@@ -162,8 +168,8 @@ func written(node ast.Node) ast.Node {
 	return node
 }
 
-// text is the file of a manifest.
-func (m *manifest) text() (string, error) {
+// Text is the file of a manifest.
+func (m *Manifest) Text() (string, error) {
 	node, err := yaml.ValueToNode(m)
 	if err != nil {
 		return "", err
@@ -172,7 +178,8 @@ func (m *manifest) text() (string, error) {
 	return node.String() + "\n", nil
 }
 
-// quoting puts texts between quotes that the library would write in a way in which they are not read again.
+// quoting puts texts between quotes that the library would write in a way in which they are not
+// read again.
 type quoting struct{}
 
 func (quoting) Visit(node ast.Node) ast.Visitor {

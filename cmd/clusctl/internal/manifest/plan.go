@@ -1,34 +1,32 @@
-package main
+package manifest
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"io"
-	"iter"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
-	"time"
 
-	"github.com/spf13/cobra"
-
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/ops"
 	"clusd/opnums/client"
+	"clusd/opnums/win32"
 )
 
-// step is one change.
-type step struct {
+// Step is one change.
+type Step struct {
 	group   string // what may be done at the same time as the steps of others
 	what    string
 	do      func(c *client.Client) error
 	phase   int
-	offline bool          // takes something offline
-	done    client.Status // what a second try is told when the first one was heard, beside that something exists
-	early   client.Status // what it is told as long as what was started before is not online
+	offline bool         // takes something offline
+	done    win32.Status // what a second try is told when the first one was heard, beside that something exists
+	early   win32.Status // what it is told as long as what was started before is not online
 }
+
+// String describes the change for the user.
+func (s *Step) String() string { return s.what }
 
 // The steps of one phase are done before those of the next.
 const (
@@ -37,189 +35,9 @@ const (
 	switching // groups go online and offline when each resource is in its group
 )
 
-func (a *app) applyCommand() *cobra.Command {
-	var path string
-	var dry, yes bool
-	cmd := &cobra.Command{
-		Use:   "apply -f FILE",
-		Short: "Make groups, resources, dependencies, owners and properties as a file declares them",
-		Long: `Make groups, resources, dependencies, owners and properties as a YAML file declares them. First it prints the steps that
-are missing, then it asks. What the file does not name stays as it is; a second apply has nothing to do.`,
-		Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			m, err := readManifest(cmd.InOrStdin(), path)
-			if err != nil {
-				return err
-			}
-			var steps []step
-			if err := a.run(cmd.Context(), func(c *client.Client) (err error) {
-				steps, err = plan(c, m)
-				return err
-			}); err != nil {
-				return err
-			}
-			out := cmd.OutOrStdout()
-			for _, s := range steps {
-				fmt.Fprintln(out, "+", visible(s.what))
-			}
-			switch {
-			case len(steps) == 0:
-				fmt.Fprintln(out, "Nothing to do.")
-				return nil
-			case dry:
-				return nil
-			case !yes:
-				if err := confirm(cmd.Context(), fmt.Sprintf("Do these %d steps?", len(steps))); err != nil {
-					return err
-				}
-			}
-			return a.carryOut(cmd, steps)
-		},
-	}
-	cmd.Flags().StringVarP(&path, "file", "f", "", "the file; - for standard input")
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "only print the steps")
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
-	return cmd
-}
-
-// workers is how many groups are worked on at once: the cluster commits what comes at the same time together.
-const workers = 8
-
-// carryOut does the steps, those of one group in their order, and says how far it is.
-func (a *app) carryOut(cmd *cobra.Command, steps []step) error {
-	p := &progress{out: cmd.ErrOrStderr(), total: len(steps), began: time.Now()}
-	var err error
-	for phase := freeing; phase <= switching; phase++ {
-		now := slices.DeleteFunc(slices.Clone(steps), func(s step) bool {
-			return s.phase != phase || err != nil && !s.offline // a resource that could not move may wait for its group to be offline
-		})
-		err = cmp.Or(err, a.together(cmd, now, p))
-	}
-	if err != nil && p.done > 0 {
-		err = fmt.Errorf("%d of %d steps are done; apply again for the rest: %w", p.done, len(steps), err)
-	}
-	return err
-}
-
-func (a *app) together(cmd *cobra.Command, steps []step, p *progress) error {
-	work := make(chan []step, len(steps))
-	for part := range chunksByGroup(steps) {
-		work <- part
-	}
-	close(work)
-	errs := make([]error, min(workers, len(work)))
-	var wg sync.WaitGroup
-	for i := range errs {
-		near := *a // a new group is where its client is connected: each worker begins at another node
-		if n := len(a.hosts); n > 0 {
-			near.hosts = slices.Concat(a.hosts[i%n:], a.hosts[:i%n])
-		}
-		wg.Go(func() {
-			if errs[i] = near.work(cmd.Context(), work, p); errs[i] != nil {
-				for range work { // the others end after the group that they are at
-				}
-			}
-		})
-	}
-	wg.Wait()
-	return cmp.Or(errs...)
-}
-
-// chunksByGroup parts the steps by the group that they are about.
-func chunksByGroup(steps []step) iter.Seq[[]step] {
-	return func(yield func([]step) bool) {
-		for len(steps) > 0 {
-			n := 1
-			for n < len(steps) && steps[n].group == steps[0].group {
-				n++
-			}
-			if !yield(steps[:n]) {
-				return
-			}
-			steps = steps[n:]
-		}
-	}
-}
-
-// work does the steps of one group after the other, on a connection of its own.
-func (a *app) work(ctx context.Context, work <-chan []step, p *progress) error {
-	var failed error // which run is not told: it would go on at another node, with the next group
-	err := a.run(ctx, func(c *client.Client) error {
-		for steps := range work {
-			for i := range steps {
-				err := a.doStep(ctx, c, &steps[i])
-				if errors.Is(err, client.Later) {
-					p.note(err)
-				} else if err != nil {
-					failed = err
-					return nil
-				}
-				p.step()
-			}
-		}
-		return nil
-	})
-	return cmp.Or(classify(ctx, failed), err)
-}
-
-// doStep does one step, again at another node when that is lost in it.
-func (a *app) doStep(ctx context.Context, c *client.Client, s *step) error {
-	began := time.Now()
-	heard := false // maybe: an answer was lost
-	try := func() error {
-		err := s.do(c)
-		if heard && (client.Exists(err) || errors.Is(err, s.done)) {
-			return nil
-		}
-		heard = heard || client.Unready(err)
-		return err
-	}
-	err := c.Do(ctx, try)
-	for err != nil && (client.Unready(err) || errors.Is(err, client.Busy) || errors.Is(err, s.early)) && time.Since(began) < a.patience && ctx.Err() == nil {
-		pause(ctx, a.patience/100)
-		err = c.Do(ctx, try)
-	}
-	if errors.Is(err, client.Pending) {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", s.what, err)
-	}
-	return nil
-}
-
-// progress says how far it is, twenty times, and of a few steps only the end.
-type progress struct {
-	out   io.Writer
-	total int
-	began time.Time
-
-	mu   sync.Mutex // of what follows
-	done int
-}
-
-func (p *progress) step() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.done++
-	const times = 20
-	if p.done != p.total && (p.total < times || p.done%(p.total/times) != 0) {
-		return
-	}
-	spent := time.Since(p.began)
-	left := spent * time.Duration(p.total-p.done) / time.Duration(p.done)
-	fmt.Fprintf(p.out, "%d of %d steps done, about %s left\n", p.done, p.total, left.Round(time.Second))
-}
-
-// note says what the user should know of a step that is done.
-func (p *progress) note(err error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	fmt.Fprintln(p.out, err)
-}
-
-// plan compares a manifest with the cluster: the steps that are missing, in an order in which they can be done.
-func plan(c *client.Client, m *manifest) ([]step, error) {
+// Plan compares a manifest with the cluster: the steps that are missing, in an order in which they
+// can be done.
+func Plan(c *client.Client, m *Manifest) ([]Step, error) {
 	groups, err := c.GroupList()
 	if err != nil {
 		return nil, err
@@ -228,7 +46,7 @@ func plan(c *client.Client, m *manifest) ([]step, error) {
 	if err != nil {
 		return nil, err
 	}
-	wanted, err := wantedOnline(c)
+	wanted, err := ops.WantedOnline(c)
 	if err != nil {
 		return nil, err
 	}
@@ -254,7 +72,7 @@ func plan(c *client.Client, m *manifest) ([]step, error) {
 		for _, r := range g.Resources {
 			name := strings.ToLower(r.Name)
 			if kind := types[name]; kind != "" && !strings.EqualFold(kind, r.Type) {
-				return nil, fail(exitFailure, "resource %q is a %s, not a %s: delete it first, or give the new one another name", r.Name, kind, r.Type)
+				return nil, exit.Errorf(exit.Failure, "resource %q is a %s, not a %s: delete it first, or give the new one another name", r.Name, kind, r.Type)
 			}
 			p.resource(&g, &r, p.in[name])
 		}
@@ -271,10 +89,10 @@ func plan(c *client.Client, m *manifest) ([]step, error) {
 // planner gathers steps.
 type planner struct {
 	c      *client.Client
-	steps  []step
-	states []step // that take groups online and offline
-	late   []step // of the group that it is at, after what brings that online
-	last   []step // of that group, when what is to be offline is
+	steps  []Step
+	states []Step // that take groups online and offline
+	late   []Step // of the group that it is at, after what brings that online
+	last   []Step // of that group, when what is to be offline is
 	at     string // the group that it is at
 	err    error
 
@@ -286,7 +104,7 @@ type planner struct {
 }
 
 func (p *planner) add(do func(c *client.Client) error, format string, args ...any) {
-	p.steps = append(p.steps, step{group: p.at, what: fmt.Sprintf(format, args...), do: do})
+	p.steps = append(p.steps, Step{group: p.at, what: fmt.Sprintf(format, args...), do: do})
 }
 
 // on makes a step of something done with an open object.
@@ -327,7 +145,7 @@ func (p *planner) resource(g *groupSpec, r *resourceSpec, group string) {
 	case !strings.EqualFold(group, g.Name):
 		p.add(func(c *client.Client) error {
 			err := c.With(client.Resources, r.Name, func(o *client.Object) error { return c.With(client.Groups, g.Name, o.ChangeGroup) })
-			if errors.Is(err, existsAlready) {
+			if errors.Is(err, win32.ErrAlreadyExists) {
 				return nil // it went along with one that it depends on, or the other way round
 			}
 			return err
@@ -370,7 +188,7 @@ func (p *planner) owners(r *resourceSpec, exists bool) {
 	for _, n := range have {
 		if !has(r.PossibleOwners, n) {
 			change(n, "let resource %q not run on %s", (*client.Object).RemoveOwner)
-			p.steps[len(p.steps)-1].done = noOwner
+			p.steps[len(p.steps)-1].done = win32.ErrClusterNodeNotFound
 		}
 	}
 }
@@ -388,16 +206,16 @@ func (p *planner) properties(class *client.Class, name string, want map[string]s
 		have = ask((*client.Object).Properties)
 	}
 	stored := func() []client.Property { return ask((*client.Object).Stored) }
-	var settings []setting
+	var settings []ops.Setting
 	var shown []string
 	for _, key := range slices.Sorted(maps.Keys(want)) {
 		if value := want[key]; !holds(have, stored, key, value) {
-			settings, shown = append(settings, setting{key, value}), append(shown, key+"="+value)
+			settings, shown = append(settings, ops.Setting{Name: key, Value: value}), append(shown, key+"="+value)
 		}
 	}
 	if len(settings) > 0 {
 		p.add(on(class, name, func(o *client.Object) error {
-			list, _, err := typedProperties(o, settings)
+			list, _, err := ops.TypedProperties(o, settings)
 			if err != nil {
 				return err
 			}
@@ -406,10 +224,10 @@ func (p *planner) properties(class *client.Class, name string, want map[string]s
 	}
 }
 
-// holds tells whether one of the properties that can be set has a value, which may be written in another way: high and 3000 are the same Priority,
-// and default is what is not stored.
+// holds tells whether one of the properties that can be set has a value, which may be written in
+// another way: high and 3000 are the same Priority, and default is what is not stored.
 func holds(list []client.Property, stored func() []client.Property, key, value string) bool {
-	name, kind, _ := cutType(key)
+	name, kind, _ := ops.CutType(key)
 	if _, err := client.SyntaxOf(kind); err != nil {
 		name = key
 	}
@@ -420,8 +238,9 @@ func holds(list []client.Property, stored func() []client.Property, key, value s
 	})
 }
 
-// doubtful tells whether a group waits since a lost node may still write to its disks: to bring it online is to say that this is not so, which only
-// people know. It has that status also while none of its nodes is up.
+// doubtful tells whether a group waits since a lost node may still write to its disks: to bring it
+// online is to say that this is not so, which only people know. It has that status also while none
+// of its nodes is up.
 func (p *planner) doubtful(group string) (yes bool) {
 	p.look(client.Groups, group, func(o *client.Object) error {
 		text, err := o.Told("StatusInformation")
@@ -432,7 +251,8 @@ func (p *planner) doubtful(group string) (yes bool) {
 	return yes
 }
 
-// groupLacksNode is CLUSGRP_STATUS_PHYSICAL_RESOURCES_LACKING of clusapi.h, in a group's StatusInformation.
+// groupLacksNode is CLUSGRP_STATUS_PHYSICAL_RESOURCES_LACKING of clusapi.h, in a group's
+// StatusInformation.
 const groupLacksNode = 8
 
 // online adds the steps to the state that a group shall have.
@@ -469,15 +289,16 @@ func (p *planner) state(g *groupSpec, state string) {
 }
 
 // change makes a step that takes something online or offline.
-func (p *planner) change(class *client.Class, name, format string, offline bool, do func(o *client.Object) error) step {
-	s := step{group: p.at, what: fmt.Sprintf(format, class.Noun, name), do: on(class, name, do), phase: switching, offline: offline, done: invalidState}
+func (p *planner) change(class *client.Class, name, format string, offline bool, do func(o *client.Object) error) Step {
+	s := Step{group: p.at, what: fmt.Sprintf(format, class.Noun, name), do: on(class, name, do), phase: switching, offline: offline, done: win32.ErrInvalidState}
 	if offline {
-		s.early = invalidState // it may just be starting with its group
+		s.early = win32.ErrInvalidState // it may just be starting with its group
 	}
 	return s
 }
 
-// possible refuses a file in which a resource is to be offline that another one needs: each time that it is applied, the other one would stop or start.
+// possible refuses a file in which a resource is to be offline that another one needs: each time
+// that it is applied, the other one would stop or start.
 func (p *planner) possible(g *groupSpec) {
 	if !slices.ContainsFunc(g.Resources, func(r resourceSpec) bool { return r.State != "" }) {
 		return
@@ -492,17 +313,18 @@ func (p *planner) possible(g *groupSpec) {
 		}
 	}
 	if needed, by := starved(resources, known); needed != nil && p.err == nil {
-		p.err = usage("resource %q: state: offline, but resource %q, which is to be online, depends on it: write that at both, or at neither", needed.Name, by.Name)
+		p.err = exit.Usagef("resource %q: state: offline, but resource %q, which is to be online, depends on it: write that at both, or at neither", needed.Name, by.Name)
 	}
 }
 
-// partly brings the resources of a group online one by one, for some of them shall stay offline. That they, and the group, are wanted online is
-// set besides: a resource that comes online for another one is not asked for.
+// partly brings the resources of a group online one by one, for some of them shall stay offline.
+// That they, and the group, are wanted online is set besides: a resource that comes online for
+// another one is not asked for.
 func (p *planner) partly(g *groupSpec) {
 	first := true
 	for _, r := range g.Resources {
 		running := p.runs(r.Name)
-		want := func(o *client.Object) error { return setProperties(o, []string{"PersistentState=1"}) }
+		want := func(o *client.Object) error { return ops.SetProperties(o, []string{"PersistentState=1"}) }
 		switch {
 		case r.State == "offline" && (running || p.wanted[strings.ToLower(r.Name)]):
 			s := p.change(client.Resources, r.Name, "take %s %q offline", true, (*client.Object).Offline)
@@ -522,7 +344,7 @@ func (p *planner) partly(g *groupSpec) {
 				if err == nil {
 					err = o.OnlineAtBest()
 				}
-				if errors.Is(err, invalidState) {
+				if errors.Is(err, win32.ErrInvalidState) {
 					return nil // it is on its way already, or its group is
 				}
 				return err

@@ -1,15 +1,18 @@
-package main
+package ops
 
 import (
 	"errors"
 	"strings"
 
+	"clusd/cmd/clusctl/internal/exit"
 	"clusd/opnums/client"
+	"clusd/opnums/win32"
 )
 
-// twice makes a verb of a call that may be made twice: its answer is lost with the connection when the address of the cluster, which the client
-// talks to, moves with the groups. Done is what the second call is told when the first one was heard.
-func twice(done client.Status, call work) work {
+// Repeatable makes a verb of a call that may be made twice: its answer is lost with the connection
+// when the address of the cluster, which the client talks to, moves with the groups. Done is what
+// the second call is told when the first one was heard.
+func Repeatable(done win32.Status, call Action) Action {
 	asked := false
 	return func(c *client.Client, o *client.Object, args []string) error {
 		err := call(c, o, args)
@@ -21,9 +24,9 @@ func twice(done client.Status, call work) work {
 	}
 }
 
-// once makes work of a call that does more when it is made twice. When its answer was lost, it is not made again; that it was heard shows while the
-// object is on its way.
-func once(call func(o *client.Object) error) work {
+// AtMostOnce makes work of a call that does more when it is made twice. When its answer was lost,
+// it is not made again; that it was heard shows while the object is on its way.
+func AtMostOnce(call func(o *client.Object) error) Action {
 	var lost, done bool
 	return func(_ *client.Client, o *client.Object, _ []string) error {
 		if done {
@@ -32,7 +35,7 @@ func once(call func(o *client.Object) error) work {
 		if lost {
 			state, _, err := o.State()
 			if err == nil && !strings.HasSuffix(state, "Pending") {
-				err = fail(exitFailure, "the answer was lost, and it is %s: look at clusctl history whether it was done before you ask again", state)
+				err = exit.Errorf(exit.Failure, "the answer was lost, and it is %s: look at clusctl history whether it was done before you ask again", state)
 			}
 			return err
 		}
@@ -42,33 +45,45 @@ func once(call func(o *client.Object) error) work {
 	}
 }
 
-// removal is twice for calls after which their object is gone: the second one does not find it when the first was heard.
-type removal struct{ lost bool }
+// Removal is twice for calls after which their object is gone: the second one does not find it when
+// the first was heard.
+type Removal struct {
+	Lost bool // a response was lost, so the server may have run the call
+}
 
-func (r *removal) note(err error) error {
-	r.lost = r.lost || client.Lost(err)
+// Note records whether err is a lost connection, and returns err.
+func (r *Removal) Note(err error) error {
+	r.Lost = r.Lost || client.Lost(err)
 	return err
 }
 
-func (r *removal) done(class *client.Class, err error) bool { return r.lost && class.Missing(err) }
+// Done reports whether err shows that an earlier attempt removed the object.
+func (r *Removal) Done(class *client.Class, err error) bool { return r.Lost && class.Missing(err) }
 
-const (
-	existsAlready  = client.Status(183)  // ERROR_ALREADY_EXISTS, also of a resource that is in the group already
-	noDependency   = client.Status(5002) // ERROR_DEPENDENCY_NOT_FOUND
-	dependsOnIt    = client.Status(5003) // ERROR_DEPENDENCY_ALREADY_EXISTS
-	noResource     = client.Status(5007) // ERROR_RESOURCE_NOT_FOUND
-	shuttingDown   = client.Status(5008) // ERROR_SHUTDOWN_CLUSTER
-	ownerAlready   = client.Status(5010) // ERROR_OBJECT_ALREADY_EXISTS
-	resourceOnline = client.Status(5019) // ERROR_RESOURCE_ONLINE, also of one that would depend on what is not online
-	invalidState   = client.Status(5023) // ERROR_INVALID_STATE, of what is pending
-	noOwner        = client.Status(5042) // ERROR_CLUSTER_NODE_NOT_FOUND, also of a node that is no possible owner
-	notPaused      = client.Status(5058) // ERROR_CLUSTER_NODE_NOT_PAUSED
-	draining       = client.Status(5962) // ERROR_CLUSTER_NODE_EVACUATION_IN_PROGRESS
-)
-
-// toOther makes work of a call with the object and another one, which the argument names; done is as twice takes it.
-func toOther(done client.Status, class *client.Class, do func(o, other *client.Object) error) work {
-	return twice(done, func(c *client.Client, o *client.Object, args []string) error {
+// WithOther makes work of a call with the object and another one, which the argument names; done is
+// as twice takes it.
+func WithOther(done win32.Status, class *client.Class, do func(o, other *client.Object) error) Action {
+	return Repeatable(done, func(c *client.Client, o *client.Object, args []string) error {
 		return c.With(class, args[0], func(x *client.Object) error { return do(o, x) })
 	})
+}
+
+// Action is done with an open object and the arguments after its name.
+type Action func(c *client.Client, o *client.Object, args []string) error
+
+// MoveGroup moves a group to a node that is named, or away from where it is: when it has left since
+// the last call, that was heard.
+func MoveGroup(flags uint32) Action {
+	from := ""
+	return func(c *client.Client, o *client.Object, args []string) error {
+		if len(args) > 0 {
+			return c.With(client.Nodes, args[0], func(n *client.Object) error { return o.MoveGroup(n, flags) })
+		}
+		now, err := o.GroupState()
+		if err != nil || from != "" && !strings.EqualFold(from, now.NodeName) {
+			return err
+		}
+		from = now.NodeName
+		return o.MoveGroup(nil, flags)
+	}
 }

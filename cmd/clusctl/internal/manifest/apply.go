@@ -1,0 +1,160 @@
+package manifest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"slices"
+	"sync"
+	"time"
+
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/ops"
+	"clusd/opnums/client"
+)
+
+// Applier runs the steps of a plan.
+type Applier struct {
+	// Connect opens a connection for the worker with the given index and calls fn with it.
+	Connect func(ctx context.Context, worker int, fn func(c *client.Client) error) error
+	// RetryTimeout limits how long a step is retried while the cluster elects a leader or restarts.
+	RetryTimeout time.Duration
+	// Progress receives progress reports and notes.
+	Progress io.Writer
+}
+
+// workers is how many groups are worked on at once: the cluster commits what comes at the same time
+// together.
+const workers = 8
+
+// Apply does the steps, those of one group in their order, and says how far it is.
+func (a *Applier) Apply(ctx context.Context, steps []Step) error {
+	p := &progress{out: a.Progress, total: len(steps), began: time.Now()}
+	var err error
+	for phase := freeing; phase <= switching; phase++ {
+		now := slices.DeleteFunc(slices.Clone(steps), func(s Step) bool {
+			return s.phase != phase || err != nil && !s.offline // a resource that could not move may wait for its group to be offline
+		})
+		err = cmp.Or(err, a.runPhase(ctx, now, p))
+	}
+	if err != nil && p.done > 0 {
+		err = fmt.Errorf("%d of %d steps are done; apply again for the rest: %w", p.done, len(steps), err)
+	}
+	return err
+}
+
+func (a *Applier) runPhase(ctx context.Context, steps []Step, p *progress) error {
+	queue := make(chan []Step, len(steps))
+	for part := range chunksByGroup(steps) {
+		queue <- part
+	}
+	close(queue)
+	errs := make([]error, min(workers, len(queue)))
+	var wg sync.WaitGroup
+	for i := range errs {
+		wg.Go(func() {
+			if errs[i] = a.runWorker(ctx, i, queue, p); errs[i] != nil {
+				for range queue { // the others end after the group that they are at
+				}
+			}
+		})
+	}
+	wg.Wait()
+	return cmp.Or(errs...)
+}
+
+// chunksByGroup parts the steps by the group that they are about.
+func chunksByGroup(steps []Step) iter.Seq[[]Step] {
+	return func(yield func([]Step) bool) {
+		for len(steps) > 0 {
+			n := 1
+			for n < len(steps) && steps[n].group == steps[0].group {
+				n++
+			}
+			if !yield(steps[:n]) {
+				return
+			}
+			steps = steps[n:]
+		}
+	}
+}
+
+// runWorker does the steps of one group after the other, on a connection of its own.
+func (a *Applier) runWorker(ctx context.Context, worker int, queue <-chan []Step, p *progress) error {
+	var failed error // which run is not told: it would go on at another node, with the next group
+	err := a.Connect(ctx, worker, func(c *client.Client) error {
+		for steps := range queue {
+			for i := range steps {
+				err := a.doStep(ctx, c, &steps[i])
+				if errors.Is(err, client.Later) {
+					p.note(err)
+				} else if err != nil {
+					failed = err
+					return nil
+				}
+				p.advance()
+			}
+		}
+		return nil
+	})
+	return cmp.Or(exit.Classify(ctx, failed), err)
+}
+
+// doStep does one step, again at another node when that is lost in it.
+func (a *Applier) doStep(ctx context.Context, c *client.Client, s *Step) error {
+	began := time.Now()
+	heard := false // maybe: an answer was lost
+	try := func() error {
+		err := s.do(c)
+		if heard && (client.Exists(err) || errors.Is(err, s.done)) {
+			return nil
+		}
+		heard = heard || client.Unready(err)
+		return err
+	}
+	err := c.Do(ctx, try)
+	for err != nil && (client.Unready(err) || errors.Is(err, client.Busy) || errors.Is(err, s.early)) && time.Since(began) < a.RetryTimeout && ctx.Err() == nil {
+		ops.Sleep(ctx, a.RetryTimeout/100)
+		err = c.Do(ctx, try)
+	}
+	if errors.Is(err, client.Pending) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", s.what, err)
+	}
+	return nil
+}
+
+// progress says how far it is, twenty times, and of a few steps only the end.
+type progress struct {
+	out   io.Writer
+	total int
+	began time.Time
+
+	mu   sync.Mutex // of what follows
+	done int
+}
+
+func (p *progress) advance() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.done++
+	const times = 20
+	if p.done != p.total && (p.total < times || p.done%(p.total/times) != 0) {
+		return
+	}
+	spent := time.Since(p.began)
+	left := spent * time.Duration(p.total-p.done) / time.Duration(p.done)
+	fmt.Fprintf(p.out, "%d of %d steps done, about %s left\n", p.done, p.total, left.Round(time.Second))
+}
+
+// note says what the user should know of a step that is done.
+func (p *progress) note(err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	fmt.Fprintln(p.out, err)
+}

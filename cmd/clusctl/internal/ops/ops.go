@@ -1,0 +1,88 @@
+// Package ops holds the cluster operations that clusctl's own commands, its cluster.exe syntax and
+// its manifests share. It prints nothing.
+package ops
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"clusd/opnums/client"
+)
+
+// OnObject does something with the object that the first argument names, and the other arguments.
+// The cluster has no name.
+func OnObject(c *client.Client, class *client.Class, args []string, do func(o *client.Object, args []string) error) error {
+	if class == client.Clusters {
+		return do(c.Cluster(), args)
+	}
+	return c.With(class, args[0], func(o *client.Object) error { return do(o, args[1:]) })
+}
+
+func Owners(c *client.Client, class *client.Class, name string) (names []string, err error) {
+	if class == client.Types {
+		return c.TypeOwners(name)
+	}
+	err = c.With(class, name, func(o *client.Object) error {
+		names, err = o.Owners()
+		return err
+	})
+	return names, err
+}
+
+// WantedOnline tells which resources are to be online, whatever their states are at the moment.
+func WantedOnline(c *client.Client) (map[string]bool, error) {
+	list, err := c.ResourceList("PersistentState")
+	wanted := map[string]bool{}
+	for i := range list {
+		state, e := client.Listed(&list[i])
+		if e != nil {
+			return nil, e
+		}
+		wanted[list[i].Name] = state == "1"
+	}
+	return wanted, err
+}
+
+// Sleep waits for a while, or until ctx ends.
+func Sleep(ctx context.Context, most time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(most):
+	}
+}
+
+// StateIn returns a function that reports whether a state is one of states.
+func StateIn(states ...string) func(string) bool {
+	return func(s string) bool { return slices.Contains(states, s) }
+}
+
+// FailResource makes a resource fail (ApiFailResource).
+func FailResource(o *client.Object) error { return o.Do(16) }
+
+// Rows returns a row for each object of a class: its name, its state, the values of the named
+// properties, and its ID.
+func Rows(c *client.Client, class *client.Class, properties ...string) (rows [][]string, err error) {
+	err = c.Each(class, func(o *client.Object) error {
+		state, _, err := o.State()
+		if err != nil {
+			return err
+		}
+		row := []string{o.Name, state}
+		if len(properties) > 0 {
+			var have []client.Property
+			if have, err = o.Properties(); err != nil {
+				return err
+			}
+			for _, name := range properties {
+				row = append(row, ValueOf(have, name))
+			}
+		}
+		id, err := o.ID()
+		if err == nil {
+			rows = append(rows, append(row, id))
+		}
+		return err
+	})
+	return rows, err
+}

@@ -1,0 +1,132 @@
+package ops
+
+import (
+	"slices"
+	"strings"
+
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/opnums/client"
+	"clusd/opnums/proplist"
+)
+
+// ValueOf is the text of a property, "" when there is none of that name.
+func ValueOf(list []client.Property, name string) string {
+	for i := range list {
+		if strings.EqualFold(list[i].Name, name) {
+			return list[i].Text()
+		}
+	}
+	return ""
+}
+
+// KnownProperties are those that an object has, and those that its class and type know besides.
+func KnownProperties(o *client.Object) (have, known []client.Property, err error) {
+	if have, err = o.Properties(); err != nil {
+		return nil, nil, err
+	}
+	formats, err := o.Formats()
+	if o.Class == client.Groups { // the server lists it only when it is set
+		formats = append(formats, client.Property{Name: "CleanStopTime", Private: true, Syntax: proplist.SyntaxDWord})
+	}
+	for _, f := range formats {
+		if !slices.ContainsFunc(have, func(p client.Property) bool { return strings.EqualFold(p.Name, f.Name) }) {
+			known = append(known, f)
+		}
+	}
+	return have, known, err
+}
+
+// Setting is the name of a property, which may have its type behind it, and the value that it shall
+// have.
+type Setting struct{ Name, Value string }
+
+// ParseProperties reads NAME=VALUE arguments by the types that the object's properties have.
+func ParseProperties(o *client.Object, args []string) (list, have []client.Property, err error) {
+	var settings []Setting
+	for _, arg := range args {
+		name, value, ok := strings.Cut(arg, "=")
+		if !ok || name == "" {
+			return nil, nil, exit.Usagef("%q is not PROPERTY=VALUE", arg)
+		}
+		settings = append(settings, Setting{name, value})
+	}
+	return TypedProperties(o, settings)
+}
+
+func TypedProperties(o *client.Object, settings []Setting) (list, have []client.Property, err error) {
+	have, known, err := KnownProperties(o)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, s := range settings {
+		p, err := FindProperty(s.Name, append(have, known...))
+		if err != nil {
+			return nil, nil, err
+		}
+		if err := p.SetText(s.Value); err != nil {
+			return nil, nil, exit.With(exit.Usage, err)
+		}
+		list = append(list, *p)
+	}
+	return list, have, nil
+}
+
+// SetProperties sets what NAME=VALUE arguments say.
+func SetProperties(o *client.Object, args []string) error {
+	list, _, err := ParseProperties(o, args)
+	if err != nil {
+		return err
+	}
+	return o.SetProperties(list)
+}
+
+// CutType takes the type off a name that has one behind it. The name may have colons, too.
+func CutType(name string) (bare, kind string, typed bool) {
+	i := strings.LastIndexByte(name, ':')
+	if i < 0 {
+		return name, "", false
+	}
+	return name[:i], name[i+1:], true
+}
+
+func FindProperty(name string, have []client.Property) (*client.Property, error) {
+	var names []string
+	readOnly := ""
+	for _, p := range have {
+		if strings.EqualFold(p.Name, name) {
+			if p.ReadOnly { // a type may have one of that name that is not: the Name of a Network Name
+				readOnly = p.Name
+				continue
+			}
+			return &client.Property{Name: p.Name, Private: p.Private, Syntax: p.Syntax}, nil
+		}
+		names = append(names, p.Name)
+	}
+	if readOnly != "" {
+		return nil, exit.Usagef("%s is read-only", readOnly)
+	}
+	bare, kind, typed := CutType(name)
+	if !typed {
+		return nil, exit.Usagef("there is no property %s%s; to add one name its type, as in %s:string=VALUE", name, similar(name, names), name)
+	}
+	syntax, err := client.SyntaxOf(kind)
+	if err != nil {
+		return nil, exit.With(exit.Usage, err)
+	}
+	return &client.Property{Name: bare, Private: true, Syntax: syntax}, nil
+}
+
+// similar suggests names that hold what was written, or are held by it.
+func similar(name string, names []string) string {
+	var like []string
+	name = strings.ToLower(name)
+	for _, n := range names {
+		if l := strings.ToLower(n); strings.Contains(l, name) || strings.Contains(name, l) {
+			like = append(like, n)
+		}
+	}
+	if len(like) == 0 || len(like) > 5 {
+		return ""
+	}
+	return " (did you mean " + strings.Join(like, ", ") + "?)"
+}
