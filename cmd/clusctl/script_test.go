@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 // nodes, many groups, and last the one that takes the cluster away.
 func TestScripts(t *testing.T) {
 	if testing.Short() {
-		return // it starts a cluster
+		t.Skip("starts a cluster")
 	}
 	dir := t.TempDir()
 	hosts := startCluster(t, dir)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/mattn/go-runewidth"
+
+	"clusd/internal/skip"
 )
 
 // TestTerminal looks at status and top in terminals of 80 and of 200 columns, by tmux: no line is
@@ -17,8 +19,9 @@ import (
 // it is asked questions there.
 func TestTerminal(t *testing.T) {
 	if testing.Short() {
-		return // it starts a cluster
+		t.Skip("starts a cluster")
 	}
+	skip.UnlessInstalled(t, "tmux", "bash")
 	hosts := startCluster(t, t.TempDir())
 	bin := filepath.Join(t.TempDir(), "clusctl")
 	if out, err := exec.Command("go", "build", "-o", bin, ".").CombinedOutput(); err != nil {
