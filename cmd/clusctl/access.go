@@ -10,7 +10,7 @@ import (
 	"clusd/opnums/client"
 )
 
-// accounts are names for those that every cluster knows.
+// accounts gives the names of well-known SIDs.
 var accounts = map[string]string{
 	"S-1-5-32-544": `BUILTIN\Administrators`, "S-1-5-32-545": `BUILTIN\Users`, "S-1-5-18": `NT AUTHORITY\SYSTEM`,
 	"S-1-5-11": `NT AUTHORITY\Authenticated Users`, "S-1-1-0": "Everyone",
@@ -19,13 +19,13 @@ var accounts = map[string]string{
 func (a *app) accessCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "access",
-		Short: "Show and change who may look at the cluster, and who may change it",
-		Long: `Show and change who may look at the cluster, and who may change it. Accounts are given by their security identifiers (S-1-5-...),
+		Short: "Show and change which accounts may read or change the cluster",
+		Long: `Show and change which accounts may read or change the cluster. Accounts are given by their security identifiers (S-1-5-...),
 which clusd user list and clusctl cluster access list show.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	list := &cobra.Command{Use: "list", Short: "List the accounts that are let in or kept out", Args: noArgs}
+	list := &cobra.Command{Use: "list", Short: "List the accounts that are allowed or blocked", Args: noArgs}
 	cmd.AddCommand(a.shows(list, func(c *client.Client, _ []string) (view, error) { return accessList(c) }))
 	add := func(use, short string, access client.Access, deny bool) {
 		var yes bool
@@ -33,13 +33,13 @@ which clusd user list and clusctl cluster access list show.`,
 		sub := &cobra.Command{Use: use + " SID", Short: short, Args: takes("SID")}
 		dry := dryRun(sub)
 		if use == "grant" {
-			sub.Flags().BoolVar(&read, "read", false, "to look, not to change")
+			sub.Flags().BoolVar(&read, "read", false, "grant read-only access")
 		} else {
-			sub.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
+			sub.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 		}
 		sub.RunE = func(cmd *cobra.Command, args []string) error {
 			if _, err := sd.ParseSID(args[0]); err != nil {
-				return exit.Usagef("%q is no security identifier, such as S-1-5-32-544; clusctl cluster access list shows some", args[0])
+				return exit.Usagef("%q is not a security identifier, such as S-1-5-32-544; clusctl cluster access list shows some", args[0])
 			}
 			if *dry {
 				fmt.Fprintf(cmd.OutOrStdout(), "would %s %s\n", use, args[0])
@@ -58,9 +58,9 @@ which clusd user list and clusctl cluster access list show.`,
 		}
 		cmd.AddCommand(sub)
 	}
-	add("grant", "Let an account in", client.AccessFull, false)
-	add("block", "Keep an account out, whatever groups it is in", client.AccessFull, true)
-	add("rm", "Take an account out of the list", client.AccessNone, false)
+	add("grant", "Grant access to an account", client.AccessFull, false)
+	add("block", "Deny access to an account, regardless of its groups", client.AccessFull, true)
+	add("rm", "Remove an account from the list", client.AccessNone, false)
 	cmd.AddCommand(a.sddlCommands(&securable{
 		what: "the cluster", rights: sd.ClusterMapping(),
 		open: func(c *client.Client, _ []string) (secured, error) { return c, nil },

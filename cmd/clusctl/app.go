@@ -24,24 +24,25 @@ import (
 	"clusd/opnums/client"
 )
 
-// app is what all commands share: where the cluster is, who asks, how answers look.
+// app holds the state that all commands share: the cluster's hosts, the account and the output
+// format.
 type app struct {
 	hosts        []string
 	user         string
 	kerberos     bool
 	format       string
 	timeout      time.Duration
-	password     string        // that was typed
-	retryTimeout time.Duration // how long apply waits for a cluster that changes its leader, or starts again
-	quiet        bool          // nobody is there to be asked
-	input        io.Reader     // of login, which begins with the password where there is no terminal
+	password     string        // remembered, so that the user is asked only once
+	retryTimeout time.Duration // how long apply retries during a leader change or a restart
+	quiet        bool          // never prompt
+	input        io.Reader     // login reads the password from here if there is no terminal
 
 	getenv func(string) string
 }
 
 func newApp() *app { return &app{format: "table", retryTimeout: time.Minute, getenv: os.Getenv} }
 
-// profile is the file that says where the cluster is, for when neither flags nor environment do.
+// profile is the file that supplies the hosts and the account when flags and environment do not.
 type profile struct {
 	Hosts    []string `yaml:"hosts"`
 	Kerberos bool     `yaml:"kerberos,omitempty"` // log on with the user's tickets
@@ -49,8 +50,7 @@ type profile struct {
 	Password string   `yaml:"password,omitempty"`
 }
 
-// profilePath is where it lies: CLUSCTL_PROFILE, else clusctl.yaml in the user's configuration
-// directory.
+// profilePath returns CLUSCTL_PROFILE, or else clusctl.yaml in the user's configuration directory.
 func (a *app) profilePath() (string, error) {
 	if path := a.getenv("CLUSCTL_PROFILE"); path != "" {
 		return path, nil
@@ -62,12 +62,12 @@ func (a *app) profilePath() (string, error) {
 	return filepath.Join(dir, "clusd", "clusctl.yaml"), nil
 }
 
-// loadProfile reads it; one that is not there is empty. Others must not read it, for it holds a
-// password.
+// loadProfile reads the profile. A missing file is an empty profile. The file holds a password, so
+// loadProfile refuses it if other users have access to it.
 func (a *app) loadProfile() (*profile, error) {
 	path, err := a.profilePath()
 	if err != nil {
-		return &profile{}, nil // as of a service, which has no home: the environment may say all
+		return &profile{}, nil // a service has no home directory, but the environment may be enough
 	}
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -108,7 +108,8 @@ func (a *app) saveProfile(p *profile) (string, error) {
 	return path, nil
 }
 
-// config gathers what flags, environment and profile say, in this order.
+// config builds the client configuration from flags, environment and profile, in that order of
+// precedence.
 func (a *app) config(ctx context.Context) (client.Config, error) {
 	p, err := a.loadProfile()
 	if err != nil {
@@ -121,30 +122,31 @@ func (a *app) config(ctx context.Context) (client.Config, error) {
 	if len(cfg.Nodes) == 0 {
 		cfg.Nodes = p.Hosts
 	}
-	cfg.Nodes = listed(cfg.Nodes)
+	cfg.Nodes = splitHosts(cfg.Nodes)
 	if len(cfg.Nodes) == 0 {
 		return cfg, exit.Usagef("no cluster named: give --host, set CLUSCTL_HOST, or run clusctl login")
 	}
 	return cfg, a.account(ctx, &cfg, p)
 }
 
-// listed are the hosts of lists as they are written, with commas or blanks.
-func listed(hosts []string) []string {
+// splitHosts splits host lists at commas and spaces.
+func splitHosts(hosts []string) []string {
 	return strings.FieldsFunc(strings.Join(hosts, ","), func(r rune) bool { return r == ',' || r == ' ' })
 }
 
-// lists tells whether the profile is for all these hosts, or for any.
-func (p *profile) lists(hosts []string) bool {
-	own := listed(p.Hosts)
+// covers reports whether the profile applies to all of hosts. A profile without hosts applies to
+// any host.
+func (p *profile) covers(hosts []string) bool {
+	own := splitHosts(p.Hosts)
 	return len(own) == 0 || !slices.ContainsFunc(hosts, func(host string) bool {
 		return !slices.ContainsFunc(own, func(o string) bool { return strings.EqualFold(o, host) })
 	})
 }
 
-// account says who asks: an account and its password, or whose Kerberos tickets are here.
+// account fills in the credentials: an account with its password, or the user's Kerberos tickets.
 func (a *app) account(ctx context.Context, cfg *client.Config, p *profile) (err error) {
 	if a.kerberos && a.user != "" {
-		return exit.Usagef("--kerberos takes the account of the tickets: leave out --user, or kinit %s", a.user)
+		return exit.Usagef("--kerberos uses the account of your tickets: omit --user, or run kinit %s", a.user)
 	}
 	if cfg.User == "" && !a.kerberos {
 		cfg.User = a.getenv("CLUSCTL_USER")
@@ -164,10 +166,10 @@ func (a *app) account(ctx context.Context, cfg *client.Config, p *profile) (err 
 		return nil
 	}
 	cfg.Password = cmp.Or(a.password, a.getenv("CLUSCTL_PASSWORD"))
-	// An account that is named at other hosts may be another one of that name. Login asks anew: the
-	// password may have changed.
-	if cfg.Password == "" && cfg.User == p.User && (!named || p.lists(cfg.Nodes)) && a.input == nil {
-		a.password = p.Password // also at the hosts that the cluster names
+	// Do not send the saved password to other hosts, where the same name may be a different
+	// account. The login command always asks, because the password may have changed.
+	if cfg.Password == "" && cfg.User == p.User && (!named || p.covers(cfg.Nodes)) && a.input == nil {
+		a.password = p.Password // also valid at the hosts that are discovered later
 		cfg.Password = a.password
 	}
 	if cfg.Password == "" {
@@ -199,7 +201,7 @@ func (a *app) askPassword(ctx context.Context, user string) (string, error) {
 		return "", exit.Usagef("no password for %s: set CLUSCTL_PASSWORD, or run clusctl login", user)
 	}
 	fmt.Fprintf(os.Stderr, "Password of %s: ", user)
-	return typed(ctx, func() (string, error) {
+	return readTerminal(ctx, func() (string, error) {
 		b, err := term.ReadPassword(stdin())
 		fmt.Fprintln(os.Stderr)
 		return string(b), err
@@ -208,9 +210,9 @@ func (a *app) askPassword(ctx context.Context, user string) (string, error) {
 
 func stdin() int { return int(os.Stdin.Fd()) }
 
-// typed is what read gets from the terminal. When ctx ends, which is by Ctrl-C, so does the
-// program: nobody waits for read then.
-func typed(ctx context.Context, read func() (string, error)) (string, error) {
+// readTerminal calls read and returns its result. If ctx ends (Ctrl-C), it abandons read, because
+// the program is about to exit.
+func readTerminal(ctx context.Context, read func() (string, error)) (string, error) {
 	before, err := term.GetState(stdin())
 	if err != nil {
 		return "", err
@@ -226,23 +228,23 @@ func typed(ctx context.Context, read func() (string, error)) (string, error) {
 		return text, err
 	case <-ctx.Done():
 		fmt.Fprintln(os.Stderr)
-		return "", errors.Join(context.Cause(ctx), term.Restore(stdin(), before)) // read may have it hide what is typed
+		return "", errors.Join(context.Cause(ctx), term.Restore(stdin(), before)) // read may have turned off echo
 	}
 }
 
-// run connects and does something, again at another node when that is lost.
+// run connects and calls fn. If the connection is lost, it calls fn again at another node.
 func (a *app) run(ctx context.Context, fn func(c *client.Client) error) error {
 	return a.connected(ctx, false, fn)
 }
 
-// repeat looks every so often, on one connection, until that is done or ctx ends. When it fails,
-// which say is told, it goes on later, unless that would be in vain.
-func (a *app) repeat(ctx context.Context, every time.Duration, say func(err error), look func(c *client.Client) (done bool, err error)) error {
+// repeat calls poll at the given interval, on one connection, until poll is done or ctx ends. After
+// an error it calls onError and reconnects, unless a retry cannot help.
+func (a *app) repeat(ctx context.Context, every time.Duration, onError func(err error), poll func(c *client.Client) (done bool, err error)) error {
 	for {
 		done := false
 		err := a.connected(ctx, true, func(c *client.Client) (err error) {
 			for {
-				if done, err = look(c); done || err != nil {
+				if done, err = poll(c); done || err != nil {
 					return err
 				}
 				ops.Sleep(ctx, every)
@@ -254,13 +256,12 @@ func (a *app) repeat(ctx context.Context, every time.Duration, say func(err erro
 		case ctx.Err() != nil:
 			return nil
 		}
-		say(err)
+		onError(err)
 		ops.Sleep(ctx, every)
 	}
 }
 
-// connected connects and does something; to stay, the client finds out where else the cluster can
-// be reached.
+// connected connects and calls fn. With stay, the client also discovers the other nodes.
 func (a *app) connected(ctx context.Context, stay bool, fn func(c *client.Client) error) error {
 	if err := checkFormat(a.format); err != nil {
 		return err
@@ -272,7 +273,7 @@ func (a *app) connected(ctx context.Context, stay bool, fn func(c *client.Client
 	cfg.Stay = stay
 	c, err := client.Dial(ctx, cfg)
 	if err == nil {
-		a.hosts = c.Hosts() // for the next time: those that were given may be gone then
+		a.hosts = c.Hosts() // the configured hosts may be down at the next connection
 		err = c.Do(ctx, func() error { return fn(c) })
 	}
 	if c != nil {
@@ -284,10 +285,10 @@ func (a *app) connected(ctx context.Context, stay bool, fn func(c *client.Client
 func (a *app) loginCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "login --host NODE[,NODE...] [--user NAME | --kerberos]",
-		Short: "Check an account and remember it in the profile",
-		Long: `Check an account and remember it, with its password, in the profile, a file that only you can read. The password is asked for on a
-terminal; elsewhere it is a line of the input. With --kerberos the profile says only that your tickets are to be used, which kinit or your
-logon to the domain has got.`,
+		Short: "Verify an account and save it in the profile",
+		Long: `Verify an account and save it with its password in the profile, a file that only you can read.
+On a terminal, login prompts for the password. Otherwise it reads one line from standard input.
+With --kerberos no password is saved: clusctl uses the tickets from kinit or your domain logon.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a.input = cmd.InOrStdin()
@@ -295,7 +296,7 @@ logon to the domain has got.`,
 			if err != nil {
 				return err
 			}
-			cfg.Stay = true // to know all nodes
+			cfg.Stay = true // save all nodes in the profile
 			c, err := client.Dial(cmd.Context(), cfg)
 			if err != nil {
 				return exit.Classify(cmd.Context(), err)

@@ -16,7 +16,7 @@ import (
 	"clusd/opnums/client"
 )
 
-// Scripts tell by the exit code what went wrong.
+// Each kind of error has its own exit code.
 func TestExitCodes(t *testing.T) {
 	for _, c := range []struct {
 		err  error
@@ -40,7 +40,7 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
-// Who has no home directory, such as a service, says all in the environment.
+// A service without a home directory can be configured through the environment.
 func TestHomeless(t *testing.T) {
 	t.Setenv("HOME", "")
 	t.Setenv("XDG_CONFIG_HOME", "")
@@ -67,7 +67,7 @@ func TestPasswordOnce(t *testing.T) {
 	}
 }
 
-// Who logs on with tickets has no password, which login would write into the profile.
+// With Kerberos the configuration has no password, which login would save in the profile.
 func TestTicketsOnly(t *testing.T) {
 	const expired, valid = "5967044e", "7fffffff" // seconds since 1970
 	cache, err := hex.DecodeString(strings.ReplaceAll(testdata.CCACHE_TEST, expired, valid))

@@ -18,9 +18,10 @@ func (a *app) applyCommand() *cobra.Command {
 	var dry, yes bool
 	cmd := &cobra.Command{
 		Use:   "apply -f FILE",
-		Short: "Make groups, resources, dependencies, owners and properties as a file declares them",
-		Long: `Make groups, resources, dependencies, owners and properties as a YAML file declares them. First it prints the steps that
-are missing, then it asks. What the file does not name stays as it is; a second apply has nothing to do.`,
+		Short: "Create or update groups and resources from a YAML file",
+		Long: `Create or update the groups, resources, dependencies, owners and properties that a YAML file
+declares. The command prints the required steps and asks for confirmation. Anything that the file
+does not mention stays unchanged. Applying the same file again changes nothing.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			m, err := manifest.Read(cmd.InOrStdin(), path)
@@ -52,17 +53,17 @@ are missing, then it asks. What the file does not name stays as it is; a second 
 			return a.applier(cmd.ErrOrStderr()).Apply(cmd.Context(), steps)
 		},
 	}
-	cmd.Flags().StringVarP(&path, "file", "f", "", "the file; - for standard input")
+	cmd.Flags().StringVarP(&path, "file", "f", "", "YAML file; - for standard input")
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "only print the steps")
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	return cmd
 }
 
 func (a *app) exportCommand() *cobra.Command {
 	return a.plain(&cobra.Command{
 		Use:   "export [GROUP...]",
-		Short: "Write a file for apply from the running cluster",
-		Long:  "Write a file for apply from the running cluster: the groups named, or all but the cluster's own.",
+		Short: "Print the cluster's groups as a YAML file for apply",
+		Long:  "Print the named groups as a YAML file for apply. Without names, print all groups except the cluster's core groups.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var m *manifest.Manifest
 			err := a.run(cmd.Context(), func(c *client.Client) (err error) {

@@ -16,22 +16,22 @@ import (
 
 const groupMembers = 10 // resources that fillGroups gives each group
 
-// BenchmarkMany applies 1,000 groups to a cluster of three nodes on this machine, and then lists
-// 10,000 resources. It fails when that takes longer than it may on a quiet machine.
+// BenchmarkMany applies 1,000 groups to a local three-node cluster and then lists 10,000 resources.
+// It fails if that exceeds the time limits for an idle machine.
 func BenchmarkMany(b *testing.B) {
 	const groups = 1000
 	hosts := startCluster(b, b.TempDir())
 	login(b, hosts)
 	path := manyGroups(b, groups)
-	measure := func(name string, most time.Duration, lines int, args ...string) {
+	measure := func(name string, limit time.Duration, lines int, args ...string) {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
 				if out, err := execute(b.Context(), b, newApp(), hosts, args...); err != nil || strings.Count(out, "\n") < lines {
 					b.Fatalf("clusctl %v: %v\n%s", args, err, out[max(0, len(out)-1000):])
 				}
 			}
-			if spent := b.Elapsed() / time.Duration(b.N); spent > most {
-				b.Fatalf("clusctl %v takes %s, and may take %s", args, spent, most)
+			if spent := b.Elapsed() / time.Duration(b.N); spent > limit {
+				b.Fatalf("clusctl %v takes %s, and may take %s", args, spent, limit)
 			}
 		})
 	}
@@ -44,7 +44,7 @@ func BenchmarkMany(b *testing.B) {
 	measure("top", time.Minute, 1, "top", "--once")
 }
 
-// testMany does with fewer what BenchmarkMany does, and looks at what is printed, not at the clock.
+// testMany is a smaller BenchmarkMany that checks the output instead of the time.
 func testMany(t *testing.T, hosts string) {
 	t.Helper()
 	const groups = 100
@@ -78,8 +78,8 @@ func manyGroups(tb testing.TB, groups int) (path string) {
 	return path
 }
 
-// fillGroups writes resources into the registry, a hundred groups at a time: much faster than one
-// call for each.
+// fillGroups writes resources directly into the registry, 100 groups in a batch. That is much
+// faster than one call for each.
 func fillGroups(c *client.Client) error {
 	groups, err := c.GroupList()
 	if err != nil {

@@ -29,7 +29,7 @@ func (a *app) clusterCommand() *cobra.Command {
 }
 
 func (a *app) renameClusterCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "rename NAME", Short: "Give the cluster another name", Args: takes("NAME")}
+	cmd := &cobra.Command{Use: "rename NAME", Short: "Rename the cluster", Args: takes("NAME")}
 	dry := dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.run(cmd.Context(), func(c *client.Client) error {
@@ -52,7 +52,7 @@ func (a *app) shutdownCommand() *cobra.Command {
 		Args:  noArgs,
 	}
 	dry := dryRun(cmd)
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		name := ""
 		err := a.run(cmd.Context(), func(c *client.Client) (err error) {
@@ -71,14 +71,14 @@ func (a *app) shutdownCommand() *cobra.Command {
 			}
 		}
 		down := ops.Repeatable(win32.ErrShutdownCluster, func(c *client.Client, _ *client.Object, _ []string) error { return c.Shutdown() })
-		// The address of the cluster goes before the answer comes: the client has to know the
-		// nodes.
+		// The cluster's address goes offline before the response arrives, so the client must know
+		// the nodes.
 		return a.connected(cmd.Context(), true, func(c *client.Client) error { return down(c, nil, nil) })
 	}
 	return cmd
 }
 
-// depCommand is about what resources depend on.
+// depCommand shows and changes the dependencies of resources.
 func (a *app) depCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dep",
@@ -98,11 +98,11 @@ func (a *app) depCommand() *cobra.Command {
 				fmt.Fprintln(s, cmp.Or(printable.String(e), "It depends on nothing."))
 			}}, err
 		}),
-		a.depChange("set", "EXPRESSION", "Set all that it depends on, as in '[A] and ([B] or [C])'", func(_ *client.Client, o *client.Object, args []string) error {
+		a.depChange("set", "EXPRESSION", "Set a resource's dependency expression, such as '[A] and ([B] or [C])'", func(_ *client.Client, o *client.Object, args []string) error {
 			return o.SetDependencies(args[0])
 		}),
-		a.depChange("add", "ON", "Let a resource depend on another one", ops.WithOther(win32.ErrDependencyAlreadyExists, client.Resources, (*client.Object).AddDependency)),
-		a.depChange("rm", "ON", "Let a resource depend on another one no more", ops.WithOther(win32.ErrDependencyNotFound, client.Resources, (*client.Object).RemoveDependency)),
+		a.depChange("add", "ON", "Add a dependency", ops.WithOther(win32.ErrDependencyAlreadyExists, client.Resources, (*client.Object).AddDependency)),
+		a.depChange("rm", "ON", "Remove a dependency", ops.WithOther(win32.ErrDependencyNotFound, client.Resources, (*client.Object).RemoveDependency)),
 	)
 	return cmd
 }
@@ -119,7 +119,7 @@ func (a *app) depChange(use, arg, short string, do ops.Action) *cobra.Command {
 					return do(c, o, args[1:])
 				}
 				if arg != "EXPRESSION" {
-					if err := c.With(client.Resources, args[1], there); err != nil {
+					if err := c.With(client.Resources, args[1], mustExist); err != nil {
 						return err
 					}
 				}

@@ -12,11 +12,10 @@ import (
 	"clusd/opnums/client"
 )
 
-// completeTimeout bounds what the shell waits for names.
+// completeTimeout limits how long the shell waits for completions.
 const completeTimeout = 3 * time.Second
 
-// complete gives the names of objects to the shell: of the first class for the first argument, and
-// so on.
+// complete returns a function that completes argument i with the names of objects of classes[i].
 func (a *app) complete(classes ...*client.Class) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		if len(args) >= len(classes) || classes[len(args)] == nil {
@@ -26,8 +25,8 @@ func (a *app) complete(classes ...*client.Class) cobra.CompletionFunc {
 	}
 }
 
-// namesLike asks the cluster for names that begin as typed. A shell that waits has no use for
-// errors or for a question of a password.
+// namesLike returns the object names that start with typed. It ignores errors and never prompts for
+// a password, because the shell is waiting.
 func (a *app) namesLike(ctx context.Context, class *client.Class, typed string) []string {
 	var names []string
 	if ctx == nil {
@@ -43,14 +42,14 @@ func (a *app) namesLike(ctx context.Context, class *client.Class, typed string) 
 	return slices.DeleteFunc(names, func(n string) bool { return !strings.HasPrefix(strings.ToLower(n), strings.ToLower(typed)) })
 }
 
-// completeFlag gives the names of objects as the value of a flag.
+// completeFlag completes the value of a flag with object names.
 func (a *app) completeFlag(cmd *cobra.Command, flag string, class *client.Class) {
 	_ = cmd.RegisterFlagCompletionFunc(flag, func(cmd *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
 		return a.namesLike(cmd.Context(), class, typed), cobra.ShellCompDirectiveNoFileComp
 	})
 }
 
-// completeProperties gives names, then the properties of the object named.
+// completeProperties completes the object's name and then the names of its properties.
 func (a *app) completeProperties(class *client.Class) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		if len(args) == 0 && class != client.Clusters {

@@ -21,27 +21,28 @@ func (a *app) eventsCommand() *cobra.Command {
 	var count int
 	cmd := &cobra.Command{
 		Use:   "events --follow",
-		Short: "Show what happens in the cluster, as it happens",
-		Long: `Show what happens in the cluster, as it happens, until Ctrl-C. When the node that tells is lost, another one is asked, and a line
-says that events between may be missing. What has happened before is in clusctl history and clusctl log.`,
+		Short: "Print cluster events as they happen",
+		Long: `Print cluster events as they happen, until Ctrl-C. If the connected node is lost, clusctl switches
+to another one and warns that events may be missing. For past events, see clusctl history and
+clusctl log.`,
 		Args: noArgs,
 	}
 	f := cmd.Flags()
-	f.BoolVarP(&follow, "follow", "f", false, "wait for events; there is no other way")
+	f.BoolVarP(&follow, "follow", "f", false, "wait for events (required)")
 	f.StringSliceVar(&only, "only", nil, "classes of objects: "+strings.Join(client.EventNouns(), ", "))
-	f.IntVar(&count, "count", 0, "end after so many events")
+	f.IntVar(&count, "count", 0, "exit after this many events")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !follow {
-			return exit.Usagef("events are shown as they happen: say --follow; what was decided before is in clusctl history")
+			return exit.Usagef("events are shown only as they happen: pass --follow, or see clusctl history for past decisions")
 		}
 		for _, word := range only {
 			if !slices.Contains(client.EventNouns(), word) {
-				return exit.Usagef("--only: %q is no class of events; allowed: %s", word, strings.Join(client.EventNouns(), ", "))
+				return exit.Usagef("--only: %q is not a class of events; allowed: %s", word, strings.Join(client.EventNouns(), ", "))
 			}
 		}
 		e := &follower{app: a, out: a.screen(cmd), errs: cmd.ErrOrStderr(), only: only, left: count, endless: count == 0}
 		if err := a.run(cmd.Context(), func(*client.Client) error { return nil }); err != nil {
-			return err // later it is patient
+			return err // only the first connection fails at once; later ones are retried
 		}
 		return a.repeat(cmd.Context(), time.Second, func(err error) { fmt.Fprintln(e.errs, "clusctl:", err) }, e.follow)
 	}
@@ -59,15 +60,15 @@ type follower struct {
 	began   bool
 }
 
-// follow writes the events that one node tells. It is done when there are as many as wanted, or the
-// node does not know how to tell them.
+// follow prints the events from one node. It is done after the requested number of events, or if
+// the node does not support notifications.
 func (f *follower) follow(c *client.Client) (done bool, err error) {
 	port, err := c.OpenPort(f.only)
 	if err != nil {
 		return !client.Unready(err), err
 	}
 	if f.began {
-		fmt.Fprintf(f.errs, "clusctl: went on at %s; events between may be missing\n", c.Node())
+		fmt.Fprintf(f.errs, "clusctl: reconnected to %s; some events may be missing\n", c.Node())
 	}
 	fmt.Fprintf(f.errs, "clusctl: listening at %s\n", c.Node())
 	f.began = true
@@ -88,7 +89,7 @@ func (f *follower) follow(c *client.Client) (done bool, err error) {
 	return true, nil
 }
 
-// write writes one event as a line, or as a document of the format.
+// write prints one event in the selected output format.
 func (f *follower) write(e *client.PortEvent) error {
 	at := time.Now()
 	timed := struct {

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// examples are for the help and the manual page of the command that each line calls.
+// examples appear in the help and the manual page of the command that each line runs.
 const examples = `
 clusctl login --host 192.0.2.11 --user admin
 clusctl login --kerberos --host node1.corp.example
@@ -47,12 +47,12 @@ clusctl whatif down NODE1
 clusctl whatif set group Shop Priority=0
 `
 
-// exemplify gives each command its examples.
-func exemplify(root *cobra.Command) {
+// addExamples attaches each example to its command.
+func addExamples(root *cobra.Command) {
 	for line := range strings.SplitSeq(strings.TrimSpace(examples), "\n") {
 		cmd, _, err := root.Find(strings.Fields(line)[1:])
 		if err != nil {
-			continue // which the tests forbid
+			continue // TestExamples rules this out
 		}
 		if cmd.Example != "" {
 			cmd.Example += "\n"

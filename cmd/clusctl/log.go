@@ -32,23 +32,24 @@ func (a *app) logCommand() *cobra.Command {
 
   process.thread::YYYY/MM/DD-HH:MM:SS.mmm LEVEL [COMPONENT] text
 
-Times are in UTC. With --dir each node's log goes into a file of its own, as Get-ClusterLog does; otherwise the text begins with the
-name of the node. A node keeps the last 4 MiB since it started; what was before is in its journal. Only clusd answers this.`,
+Times are in UTC. With --dir, each node's log is written to its own file, as Get-ClusterLog does.
+Otherwise the text of each line starts with the node's name. A node keeps the last 4 MiB since it
+started; older lines are in its journal. This command works only with clusd.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.showLogs(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), span, dir, nodes)
 		},
 	}
 	f := cmd.Flags()
-	f.DurationVar(&span, "span", 0, "only what is not older, such as 15m")
-	f.StringVar(&dir, "dir", "", "directory for a file NODE_cluster.log of each node")
+	f.DurationVar(&span, "span", 0, "maximum age of the lines, such as 15m")
+	f.StringVar(&dir, "dir", "", "write NODE_cluster.log for each node to this directory")
 	f.StringSliceVar(&nodes, "node", nil, "only these nodes")
 	a.completeFlag(cmd, "node", client.Nodes)
 	return a.plain(cmd)
 }
 
-// showLogs prints the logs of some nodes, or of all, merged by time; with dir it writes a file for
-// each.
+// showLogs prints the logs of the given nodes, or of all nodes, merged by time. With dir it writes
+// one file for each node.
 func (a *app) showLogs(ctx context.Context, out, errs io.Writer, span time.Duration, dir string, nodes []string) error {
 	logs, err := a.gatherLogs(ctx, errs, span.Minutes(), nodes)
 	if err != nil {
@@ -68,8 +69,8 @@ func (a *app) showLogs(ctx context.Context, out, errs io.Writer, span time.Durat
 	return nil
 }
 
-// gatherLogs asks each host of the cluster. A node that does not answer, or is not ready, is said,
-// and is no reason to fail as long as one answers.
+// gatherLogs fetches the log from each host. It warns about nodes that do not answer or are not
+// ready, and fails only if no node answers.
 func (a *app) gatherLogs(ctx context.Context, errs io.Writer, minutes float64, nodes []string) ([]*client.NodeLog, error) {
 	var hosts, names []string
 	err := a.connected(ctx, true, func(c *client.Client) (err error) {
@@ -96,11 +97,11 @@ func (a *app) gatherLogs(ctx context.Context, errs io.Writer, minutes float64, n
 		}
 		cfg.Nodes = []string{host}
 		l, e := logOf(ctx, cfg, missing, minutes)
-		if s := client.Status(0); errors.As(e, &s) && (s.Is(win32.ErrInvalidFunction) || client.Refused(e)) { // as at all others
+		if s := client.Status(0); errors.As(e, &s) && (s.Is(win32.ErrInvalidFunction) || client.Refused(e)) { // every other node would answer the same
 			return nil, exit.Classify(ctx, e)
 		}
 		if client.Refused(e) {
-			reason = "it does not answer, is not ready, or does not know the account, see clusd user there"
+			reason = "it does not answer, is not ready, or does not know the account (see clusd user on that node)"
 		}
 		err = errors.Join(err, e)
 		if l != nil {
@@ -117,7 +118,7 @@ func (a *app) gatherLogs(ctx context.Context, errs io.Writer, minutes float64, n
 	return logs, nil
 }
 
-// logOf asks one host, if it is one of the nodes wanted.
+// logOf fetches the log of the host in cfg. It returns nil if that host is not a wanted node.
 func logOf(ctx context.Context, cfg client.Config, wanted []string, minutes float64) (*client.NodeLog, error) {
 	c, err := client.Dial(ctx, cfg)
 	if err != nil {
@@ -140,18 +141,18 @@ type logLine struct {
 	text string
 }
 
-// components are Windows' names for the parts that write.
+// components maps clusd's subsystems to the component names in Windows' cluster.log.
 var components = map[string]string{"clusdb": "DM", "detect": "NM", "failover": "RCM", "resmon": "RHS", "msrpc": "RPC", "opnums": "API"}
 
-// levels are Windows' names for them, of one width.
+// levels maps log levels to Windows' names, padded to equal width.
 var levels = map[string]string{"trace": "DBG  ", "debug": "DBG  ", "info": "INFO ", "warn": "WARN ", "error": "ERR  ", "fatal": "ERR  ", "panic": "ERR  "}
 
-// linesOf writes the lines of a node's log as cluster.log has them.
+// linesOf formats a node's log in the form of cluster.log.
 func linesOf(l *client.NodeLog, named bool) []logLine {
 	var list []logLine
 	for _, fields := range l.Log {
 		word := func(name string) (s string) {
-			_ = json.Unmarshal(fields[name], &s) // "" when there is none
+			_ = json.Unmarshal(fields[name], &s) // "" if the field is missing
 			return s
 		}
 		at, err := time.Parse(time.RFC3339Nano, word("time"))
@@ -181,7 +182,7 @@ func linesOf(l *client.NodeLog, named bool) []logLine {
 	return list
 }
 
-// compact writes a value of a field: a word without quotes.
+// compact formats a field's value. A single word is not quoted.
 func compact(raw json.RawMessage) string {
 	var s string
 	if json.Unmarshal(raw, &s) != nil {

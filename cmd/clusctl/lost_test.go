@@ -18,7 +18,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// What is answered when groups have stopped is waited for, and not asked for again meanwhile.
+// Calls that return only after groups have stopped neither time out nor are repeated.
 func TestLateAnswer(t *testing.T) {
 	const timeout = 4 * time.Second // also for the connection
 	late := func() { <-time.After(timeout * 5 / 4) }
@@ -34,7 +34,7 @@ func TestLateAnswer(t *testing.T) {
 	}
 }
 
-// When its answer is lost, what was done is not there, or under way, at the second try.
+// After a lost response, the retry finds the object gone or the operation in progress.
 func TestLostRemoval(t *testing.T) {
 	const shuttingDown, noNode, noGroup = 5008, 5042, 5013
 	for command, method := range map[string]string{"cluster shutdown": "ApiClusterControl", "node evict NODE2": "ApiEvictNode", "group rm Shop": "ApiDeleteGroup"} {
@@ -64,13 +64,13 @@ func TestLostRemoval(t *testing.T) {
 	}
 }
 
-// What was done, and whose answer was lost, is no failure when the second try meets it; and what
-// would be done once more is not asked for again.
+// A retry succeeds if the first attempt took effect. A call that is unsafe to repeat is not
+// retried.
 func TestLostDone(t *testing.T) {
 	const exists, noDependency, alreadyThere, noGroup, noNode = 183, 5002, 5003, 5013, 5042
 	for command, c := range map[string]struct {
 		method string
-		then   uint32 // what the second call says
+		then   uint32 // status of the retry
 		code   int
 	}{
 		"group rename Shop Store":    {"ApiSetGroupName", 0, 0},
@@ -127,7 +127,7 @@ func members(names ...string) wire.CreateGroupResourceEnumOut {
 	return wire.CreateGroupResourceEnumOut{Enum: list}
 }
 
-// With a group, what depends on one resource is restarted by the restart of that, and once.
+// A group restart restarts a dependent resource once, through its provider.
 func TestRestartOnce(t *testing.T) {
 	s := &server{}
 	opened := ""
@@ -146,7 +146,7 @@ func TestRestartOnce(t *testing.T) {
 	}
 }
 
-// What a lost first try has made gets its properties at the second.
+// If the first attempt created the object and lost its response, the retry sets the properties.
 func TestLostCreation(t *testing.T) {
 	const notFound, existsAlready = 5007, 5010
 	for _, cut := range []string{"ApiCreateResource", "ApiResourceControl"} {
@@ -179,7 +179,7 @@ func TestLostCreation(t *testing.T) {
 	}
 }
 
-// A list of resources is whole but for those that are deleted meanwhile, or there is none.
+// A resource list omits only deleted resources. Any other error fails the whole list.
 func TestResourcesRefused(t *testing.T) {
 	const noResource, notAvailable, noMemory, partly = 5007, 5006, 8, 3
 	for _, c := range []struct {
@@ -204,8 +204,8 @@ func TestResourcesRefused(t *testing.T) {
 	}
 }
 
-// What is deleted while a list is made is left out of it, but an export begins again: a group that
-// was renamed would be missing.
+// A list omits objects that are deleted meanwhile. An export starts again, because it would miss a
+// renamed group.
 func TestDeletedMeanwhile(t *testing.T) {
 	const noMoreItems, groupNotFound, nodeNotAvailable = 259, 5013, 5036
 	s := &server{answers: []any{
@@ -232,8 +232,7 @@ func TestDeletedMeanwhile(t *testing.T) {
 	}
 }
 
-// A key that is deleted while others are listed, by numbers, has the next one left out of the list:
-// it is made anew then.
+// Deleting a key shifts the indexes of its siblings, so the client lists them again.
 func TestKeysMoveUp(t *testing.T) {
 	const noMoreItems, notFound = 259, 2
 	keys := []string{"a", "b", "c", "d"}
@@ -266,8 +265,8 @@ func TestKeysMoveUp(t *testing.T) {
 	}
 }
 
-// A resource that was renamed while groups are exported is not taken for one that nobody wants
-// online. The type of a group goes with it.
+// A resource that is renamed during an export is not exported as offline. The group's type is
+// exported too.
 func TestExportMeanwhile(t *testing.T) {
 	wanted := func(name string) wire.CreateResourceEnumOut {
 		b := proplist.Append(nil, []proplist.Property{{Name: "PersistentState", Values: []proplist.Value{{Syntax: proplist.SyntaxDWord, Data: clusdb.EncodeDWord(1)}}}})
@@ -309,7 +308,7 @@ func TestExportMeanwhile(t *testing.T) {
 	}
 }
 
-// What --watch shows comes again after an error, though it is the same.
+// After an error, --watch prints its result again even if it is unchanged.
 func TestWatchAgain(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -330,8 +329,7 @@ func TestWatchAgain(t *testing.T) {
 	}
 }
 
-// A node that says nothing, as one without power, is waited for only as long as no other one is
-// asked; and then it is the last one.
+// A silent node gets a short timeout at first, and is retried after all other nodes.
 func TestSilentNode(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -353,7 +351,7 @@ func TestSilentNode(t *testing.T) {
 	}
 }
 
-// When an answer is lost, apply goes on with what is under way.
+// After a lost response, apply continues with the operation in progress.
 func TestApplyLost(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "groups.yaml")
 	if err := os.WriteFile(path, []byte("groups: [{name: Shop, state: online, resources: [{name: web, type: T}]}]"), 0o600); err != nil {
@@ -372,8 +370,8 @@ func TestApplyLost(t *testing.T) {
 	}
 }
 
-// Where else a cluster can be reached are addresses for clients, one of each node before the
-// further ones, else names.
+// Host discovery returns one client address of each node and then the others. It falls back to node
+// names.
 func TestHosts(t *testing.T) {
 	type netInterface struct {
 		node, network string
@@ -445,8 +443,7 @@ func TestHosts(t *testing.T) {
 	}
 }
 
-// An export holds few handles, of which servers give a client only so many: one of the root, and
-// that of the key that it reads.
+// An export keeps only the root key and the current key open, because servers limit handles.
 func TestExportClosesKeys(t *testing.T) {
 	const many, noMoreItems = 50, 259
 	root := wire.HKey{1}

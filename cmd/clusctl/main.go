@@ -1,6 +1,6 @@
-// Command clusctl administers a failover cluster from a terminal, over clusapi ([MS-CMRP]) alone:
-// clusd's clusters and Windows'. This package holds commands, output and exit codes; what travels
-// is in package opnums/client.
+// Command clusctl administers a failover cluster from a terminal. It uses only the cluster protocol
+// ([MS-CMRP]), so it works with clusd and with Windows. This package holds the commands and their
+// output. The protocol client is opnums/client.
 package main
 
 import (
@@ -42,8 +42,9 @@ func (a *app) root() *cobra.Command {
 		Short: "Administer a failover cluster",
 		Long: `clusctl administers a failover cluster over the cluster protocol, as Windows' tools do.
 
-It takes the cluster and the account from flags, else from CLUSCTL_HOST, CLUSCTL_USER and CLUSCTL_PASSWORD,
-else from the profile that "clusctl login" writes. When none of them names an account, it logs on with your Kerberos tickets.`,
+The cluster and the account come from the first of these that is set: the flags; CLUSCTL_HOST,
+CLUSCTL_USER and CLUSCTL_PASSWORD; the profile that "clusctl login" writes. If none of them names
+an account, clusctl uses your Kerberos tickets.`,
 		Version:       versionText(),
 		Args:          noArgs,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -56,11 +57,11 @@ else from the profile that "clusctl login" writes. When none of them names an ac
 		return exit.Usagef("%w; see %s --help", err, cmd.CommandPath())
 	})
 	flags := root.PersistentFlags()
-	flags.StringSliceVarP(&a.hosts, "host", "H", nil, "nodes or the cluster, tried in turn: names or addresses, with :PORT if the endpoint mapper is not on 135")
+	flags.StringSliceVarP(&a.hosts, "host", "H", nil, "names or addresses of nodes or of the cluster, tried in order; add :PORT if the endpoint mapper is not on port 135")
 	flags.StringVarP(&a.user, "user", "u", "", `account, as NAME or DOMAIN\NAME`)
-	flags.BoolVarP(&a.kerberos, "kerberos", "k", false, "log on with your Kerberos tickets (kinit, KRB5CCNAME), as is done when no account is named")
-	flags.StringVarP(&a.format, "output", "o", "table", "table, wide, json, yaml or name")
-	flags.DurationVar(&a.timeout, "timeout", 0, "of a connection and of each call, but for shutdown and evict, which last until groups have stopped (default 30s)")
+	flags.BoolVarP(&a.kerberos, "kerberos", "k", false, "log on with your Kerberos tickets (kinit, KRB5CCNAME); the default if no account is named")
+	flags.StringVarP(&a.format, "output", "o", "table", "output format: table, wide, json, yaml or name")
+	flags.DurationVar(&a.timeout, "timeout", 0, "time limit for connecting and for each call, except shutdown and evict, which wait for groups to stop (default 30s)")
 	root.AddCommand(
 		a.statusCommand(), a.topCommand(), a.eventsCommand(), a.quorumCommand(), a.logCommand(), a.applyCommand(), a.exportCommand(), a.whyCommand(),
 		a.historyCommand(), a.whatifCommand(), a.loginCommand(), a.clusterCommand(), a.regCommand(), a.depCommand(), a.manCommand(), a.plain(versionCommand()),
@@ -68,7 +69,7 @@ else from the profile that "clusctl login" writes. When none of them names an ac
 	for _, n := range nouns() {
 		root.AddCommand(a.nounCommand(n))
 	}
-	exemplify(root)
+	addExamples(root)
 	return root
 }
 
@@ -87,7 +88,7 @@ func versionCommand() *cobra.Command {
 	}
 }
 
-// exitCodes says what they mean, by number.
+// exitCodes describes each exit code, for the manual page.
 var exitCodes = []string{
 	"done", "it failed; the message says why and what to do", "wrong flags, arguments or file, or the answer to a question was no",
 	"the account may not do this", "there is no object, key or value of that name", "no node could be reached",
@@ -103,10 +104,10 @@ func noArgs(cmd *cobra.Command, args []string) error {
 	if like := cmd.SuggestionsFor(args[0]); len(like) > 0 {
 		meant = " (did you mean " + strings.Join(like, ", ") + "?)"
 	}
-	return exit.Usagef("%q is no command or argument of %s%s; see %s --help", args[0], cmd.Name(), meant, cmd.CommandPath())
+	return exit.Usagef("%q is not a command or argument of %s%s; see %s --help", args[0], cmd.Name(), meant, cmd.CommandPath())
 }
 
-// takes makes a check for so many arguments, named in the order that they stand in.
+// takes returns a validator that requires exactly the named arguments.
 func takes(names ...string) cobra.PositionalArgs {
 	if len(names) == 0 {
 		return noArgs
@@ -119,7 +120,7 @@ func takes(names ...string) cobra.PositionalArgs {
 	}
 }
 
-// upTo is takes for arguments that may be missing.
+// upTo is like takes, but the arguments are optional.
 func upTo(names ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) <= len(names) {

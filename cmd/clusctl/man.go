@@ -31,7 +31,7 @@ func (a *app) manCommand() *cobra.Command {
 	}
 }
 
-// writeMan writes a page for a command and for each below it.
+// writeMan writes the manual pages of cmd and all its subcommands.
 func writeMan(cmd *cobra.Command, dir string) error {
 	for _, sub := range cmd.Commands() {
 		if sub.IsAvailableCommand() && sub.Name() != "completion" {

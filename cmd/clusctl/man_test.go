@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Each command has a page with its flags, and the page of clusctl itself the exit codes of
+// Every command has a manual page that lists its flags. The main page lists the same exit codes as
 // docs/clusctl.md.
 func TestMan(t *testing.T) {
 	dir := t.TempDir()

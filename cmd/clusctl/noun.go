@@ -10,32 +10,32 @@ import (
 	"clusd/opnums/client"
 )
 
-// noun is a class of objects and what can be done with them.
+// noun is a class of objects with its commands.
 type noun struct {
 	class *client.Class
-	plain string // in help texts
+	plain string // plural, for help texts
 	list  func(c *client.Client) (*table, error)
 	verbs []verb
 }
 
-// verb does something with objects that are named.
+// verb is a command that acts on a named object.
 type verb struct {
 	use, short string
 	alias      string
 	args       []string                                                 // after the object's name
 	do         ops.Action                                               // for each object
-	other      *other                                                   // another way to do it
-	always     bool                                                     // it waits without --wait
-	removes    bool                                                     // there is no object of its name afterwards
-	ask        string                                                   // a question before service is taken away
-	classes    []*client.Class                                          // of what stands after the object's name
-	forecast   func(c *client.Client, o *client.Object) (view, error)   // what --dry-run adds
-	until      func(state string) bool                                  // what --wait waits for
-	then       ops.Action                                               // what --wait looks at then
-	state      func(c *client.Client, o *client.Object) (string, error) // that --wait looks at; nil: the object's
+	other      *other                                                   // optional flag that selects another action
+	always     bool                                                     // waits even without --wait
+	removes    bool                                                     // the name no longer exists afterwards
+	ask        string                                                   // confirmation prompt, for verbs that interrupt service
+	classes    []*client.Class                                          // classes of args, for completion and --dry-run
+	forecast   func(c *client.Client, o *client.Object) (view, error)   // extra output of --dry-run
+	until      func(state string) bool                                  // reports the states that end --wait
+	then       ops.Action                                               // final check after --wait
+	state      func(c *client.Client, o *client.Object) (string, error) // state that --wait polls; nil for the object's own
 }
 
-// other is a flag, and what is done in the place of verb.do when it is given.
+// other is a flag that replaces verb.do with another action.
 type other struct {
 	flag, help string
 	do         ops.Action
@@ -48,7 +48,7 @@ func nouns() []noun {
 		{client.Nodes, "nodes", listNodes, nodeVerbs()},
 		{client.Networks, "cluster networks", listNetworks, []verb{renameVerb()}},
 		{client.Interfaces, "network interfaces", listInterfaces, nil},
-		{client.Types, "resource types", listTypes, []verb{deleteVerb("Delete a resource type that no resource is of")}},
+		{client.Types, "resource types", listTypes, []verb{deleteVerb("Delete a resource type that has no resources")}},
 	}
 }
 
@@ -83,7 +83,7 @@ func (a *app) nounCommand(n noun) *cobra.Command {
 	return cmd
 }
 
-// ownCommands are those that one class has alone.
+// ownCommands returns the commands that are specific to one class.
 func (a *app) ownCommands(class *client.Class) []*cobra.Command {
 	switch class {
 	case client.Groups:
@@ -183,7 +183,7 @@ func listTypes(c *client.Client) (*table, error) {
 	})
 }
 
-// properties are the properties of an object as a table.
+// properties returns the properties of an object as a table.
 func properties(o *client.Object) (*table, error) {
 	t := &table{columns: []column{{"PROPERTY", "property", false}, {"VALUE", "value", false}, {"TYPE", "type", true}, {"NOTE", "note", true}}}
 	list, err := o.Properties()

@@ -19,12 +19,12 @@ import (
 
 var formats = []string{"table", "wide", "json", "yaml", "name"}
 
-// plain lets a command refuse --output when there is only one form of what it prints, which may
-// have a name.
+// plain makes a command with a single output format reject --output. name optionally names that
+// format, which is then accepted.
 func (a *app) plain(cmd *cobra.Command, name ...string) *cobra.Command {
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if a.format != "table" && !slices.Contains(name, a.format) {
-			return exit.Usagef("%s has one form of output only: leave out --output", cmd.CommandPath())
+			return exit.Usagef("%s has only one output format: omit --output", cmd.CommandPath())
 		}
 		return nil
 	}
@@ -38,11 +38,11 @@ func checkFormat(f string) error {
 	return nil
 }
 
-// screen is where output goes.
+// screen is the destination of output.
 type screen struct {
 	io.Writer
-	width   int  // columns that fit; 0: no limit, it is no terminal
-	colours bool // it shows them
+	width   int  // in columns; 0 if it is not a terminal
+	colours bool // whether to use colours
 }
 
 func (a *app) screen(cmd *cobra.Command) *screen {
@@ -58,27 +58,27 @@ func (a *app) screen(cmd *cobra.Command) *screen {
 	return s
 }
 
-// view is something to show in any format.
+// view is a result that can be printed in every output format.
 type view interface {
 	print(s *screen, format string) error
 }
 
-// column is a column of a table. Its key is its name in JSON and YAML; "state" is coloured.
+// column is a table column. key is its name in JSON and YAML. Cells are coloured if key is "state".
 type column struct {
 	title, key string
 	wide       bool // only shown by -o wide
 }
 
-// table is a list of things as rows of text. The first column is the name.
+// table holds rows of text. The first column is the object's name.
 type table struct {
 	columns []column
 	rows    [][]string
-	empty   string // what to say when there are no rows, for people
+	empty   string // printed instead of an empty table
 }
 
 func (t *table) add(cells ...string) { t.rows = append(t.rows, cells) }
 
-// print writes it in the format that the user asked for.
+// print writes the table in the given format.
 func (t *table) print(s *screen, format string) error {
 	switch format {
 	case "name":
@@ -122,9 +122,10 @@ func encode(w io.Writer, format string, v any) error {
 	return e.Encode(v)
 }
 
-const gap = 2 // blanks between columns
+const gap = 2 // spaces between columns
 
-// text writes columns under their titles, as wide as their widest cell, or as the screen allows.
+// text writes the table with a header. Each column is as wide as its widest cell, as far as the
+// screen allows.
 func (t *table) text(s *screen, wide bool) {
 	var shown []int
 	for i, c := range t.columns {
@@ -139,7 +140,7 @@ func (t *table) text(s *screen, wide bool) {
 	}
 	for n, r := range append([][]string{titles}, t.rows...) {
 		var b strings.Builder
-		blanks := 0 // owed before the next cell
+		blanks := 0 // padding before the next cell
 		for k, i := range shown {
 			cell := runewidth.Truncate(printable.String(r[i]), widths[k], "…")
 			if cell == "" {
@@ -157,10 +158,10 @@ func (t *table) text(s *screen, wide bool) {
 	}
 }
 
-// widths are those of the columns shown. When they are too many for the screen, the widest is made
-// narrower until they fit.
-func (t *table) widths(shown []int, most int) []int {
-	const least = 8
+// widths returns the widths of the shown columns. It narrows the widest column until the table fits
+// in limit.
+func (t *table) widths(shown []int, limit int) []int {
+	const minWidth = 8
 	widths := make([]int, len(shown))
 	sum := -gap
 	for k, i := range shown {
@@ -170,9 +171,9 @@ func (t *table) widths(shown []int, most int) []int {
 		}
 		sum += widths[k] + gap
 	}
-	for most > 0 && sum > most {
+	for limit > 0 && sum > limit {
 		widest := slices.Index(widths, slices.Max(widths))
-		if widths[widest] <= least {
+		if widths[widest] <= minWidth {
 			break
 		}
 		widths[widest]--

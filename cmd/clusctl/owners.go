@@ -13,14 +13,14 @@ import (
 	"clusd/opnums/client"
 )
 
-// ownersCommand shows and sets the nodes that something may, or had better, run on.
+// ownersCommand shows and sets the possible or preferred owners of an object.
 func (a *app) ownersCommand(class *client.Class) *cobra.Command {
 	use, short := "owners NAME", "Show the nodes that can run resources of the type"
 	switch class {
 	case client.Groups:
-		use, short = "owners NAME [NODE...]", "Show the nodes that a group prefers, or set them, the best one first; - for none"
+		use, short = "owners NAME [NODE...]", "Show or set a group's preferred owners, in order of preference; - clears them"
 	case client.Resources:
-		use, short = "owners NAME [NODE...]", "Show the nodes that may run a resource, or set them"
+		use, short = "owners NAME [NODE...]", "Show or set a resource's possible owners"
 	}
 	cmd := &cobra.Command{Use: use, Short: short, ValidArgsFunction: a.complete(class, client.Nodes, client.Nodes, client.Nodes)}
 	a.shows(cmd, func(c *client.Client, args []string) (view, error) {
@@ -56,15 +56,15 @@ func (a *app) ownersCommand(class *client.Class) *cobra.Command {
 	return cmd
 }
 
-// there is all that a dry run does with what is named: With opens it.
-func there(*client.Object) error { return nil }
+// mustExist does nothing. Passing it to Client.With checks that an object exists.
+func mustExist(*client.Object) error { return nil }
 
-// wouldOwn says what setOwners would do, if all that is named is there.
+// wouldOwn checks that the object and the nodes exist, and prints what setOwners would do.
 func wouldOwn(c *client.Client, out io.Writer, class *client.Class, name string, nodes []string) error {
-	err := c.With(class, name, there)
+	err := c.With(class, name, mustExist)
 	for _, n := range nodes {
 		if err == nil && (n != "-" || class == client.Resources) {
-			err = c.With(client.Nodes, n, there)
+			err = c.With(client.Nodes, n, mustExist)
 		}
 	}
 	if err == nil {

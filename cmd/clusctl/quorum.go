@@ -11,7 +11,7 @@ import (
 	"clusd/opnums/client"
 )
 
-// votes is what quorum shows.
+// votes is the result of the quorum command.
 type votes struct {
 	Mode    string `json:"mode" yaml:"mode"`
 	Witness string `json:"witness,omitempty" yaml:"witness,omitempty"`
@@ -23,21 +23,21 @@ type vote struct {
 	State    string `json:"state" yaml:"state"`
 	Assigned string `json:"assigned" yaml:"assigned"` // NodeWeight
 	Current  string `json:"current" yaml:"current"`   // DynamicWeight
-	Survives string `json:"survives" yaml:"survives"` // whether the cluster goes on without it; "-": it is down
+	Survives string `json:"survives" yaml:"survives"` // whether the cluster keeps quorum without it; "-" if it is down
 }
 
 func (a *app) quorumCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "quorum",
-		Short: "Show who has a vote, the witness, and which node may be lost next; change votes and witness",
+		Short: "Show or change votes and the witness, and show which nodes may fail next",
 		Args:  noArgs,
 	}
-	a.shows(cmd, func(c *client.Client, _ []string) (view, error) { return lookVotes(c) })
+	a.shows(cmd, func(c *client.Client, _ []string) (view, error) { return readVotes(c) })
 	cmd.AddCommand(a.voteCommand(), a.witnessCommand())
 	return cmd
 }
 
-func lookVotes(c *client.Client) (*votes, error) {
+func readVotes(c *client.Client) (*votes, error) {
 	v := &votes{Mode: "majority of nodes"}
 	q, err := c.QuorumResource()
 	if err != nil {
@@ -47,7 +47,7 @@ func lookVotes(c *client.Client) (*votes, error) {
 	if err != nil {
 		return nil, err
 	}
-	if v.Witness = q.Resource; v.Witness != "" || ops.ValueOf(list, "WitnessDynamicWeight") == "1" { // or a machine, see clusd witness
+	if v.Witness = q.Resource; v.Witness != "" || ops.ValueOf(list, "WitnessDynamicWeight") == "1" { // or a witness machine, see clusd witness
 		v.Mode = "majority of nodes and witness"
 	}
 	return v, c.Each(client.Nodes, func(o *client.Object) error {
@@ -109,7 +109,7 @@ func (v *votes) print(s *screen, format string) error {
 
 func (a *app) voteCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "vote NODE on|off", Short: "Let a node have a vote, or none", Args: takes("NODE", "on|off"), ValidArgsFunction: a.complete(client.Nodes),
+		Use: "vote NODE on|off", Short: "Give a node a vote, or take it away", Args: takes("NODE", "on|off"), ValidArgsFunction: a.complete(client.Nodes),
 	}
 	dry := dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -128,9 +128,9 @@ func (a *app) voteCommand() *cobra.Command {
 func (a *app) witnessCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "witness RESOURCE",
-		Short: "Make a resource the witness, or with - let the nodes alone have votes",
-		Long: `Make a resource the witness (its type must be able to), or with - let the nodes alone have votes. A witness that is a machine of its own
-is not a resource: see clusd witness.`,
+		Short: "Make a resource the witness, or remove the witness with -",
+		Long: `Make a resource the witness, if its type supports that. With -, only the nodes have votes.
+A separate witness machine is not a resource: see clusd witness.`,
 		Args:              takes("RESOURCE"),
 		ValidArgsFunction: a.complete(client.Resources),
 	}
@@ -139,7 +139,7 @@ is not a resource: see clusd witness.`,
 		return a.run(cmd.Context(), func(c *client.Client) error {
 			if *dry {
 				if args[0] != "-" {
-					if err := c.With(client.Resources, args[0], there); err != nil {
+					if err := c.With(client.Resources, args[0], mustExist); err != nil {
 						return err
 					}
 				}

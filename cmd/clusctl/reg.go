@@ -25,7 +25,7 @@ func (a *app) regCommand() *cobra.Command {
 	return cmd
 }
 
-// keyPath takes / for \, which shells make hard to write.
+// keyPath accepts / as a separator, because \ is awkward in a shell.
 func keyPath(arg string) string { return strings.Trim(strings.ReplaceAll(arg, "/", `\`), `\`) }
 
 func (a *app) regListCommand() *cobra.Command {
@@ -99,7 +99,7 @@ func (a *app) regSetCommand() *cobra.Command {
 	var dry bool
 	cmd := &cobra.Command{
 		Use:   "set KEY [VALUE DATA]",
-		Short: "Set a value, or make a key",
+		Short: "Set a value, or create a key",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				return nil
@@ -108,7 +108,7 @@ func (a *app) regSetCommand() *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var v *client.Value
-			if len(args) > 1 { // what is wrong makes no key either
+			if len(args) > 1 { // validate first, so that an invalid value creates no key
 				var err error
 				if v, err = client.ValueOf(args[1], kind, args[2]); err != nil {
 					return exit.With(exit.Usage, err)
@@ -128,7 +128,7 @@ func (a *app) regSetCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&kind, "type", "string", "string, expand, list, dword, qword or binary")
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "only say what would be done")
+	cmd.Flags().BoolVar(&dry, "dry-run", false, "print what would be done, without doing it")
 	return cmd
 }
 
@@ -170,8 +170,8 @@ func (a *app) regRemoveCommand() *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "only say what would be done")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&dry, "dry-run", false, "print what would be done, without doing it")
 	return cmd
 }
 

@@ -20,8 +20,8 @@ import (
 func (a *app) regExportCommand() *cobra.Command {
 	return a.plain(&cobra.Command{
 		Use:   "export [KEY] [FILE]",
-		Short: "Write a key and all below it into a registry file, as regedit does",
-		Long:  "Write a key and all below it into a registry file, as regedit does, or to standard output. KEY is / for all.",
+		Short: "Export a key and its subtree in regedit's format",
+		Long:  "Export a key and its subtree in regedit's format, to FILE or to standard output. Use / as KEY for the whole registry.",
 		Args:  upTo("KEY", "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			path := ""
@@ -84,13 +84,14 @@ func (a *app) regImportCommand() *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
 		Use:   "import FILE",
-		Short: "Change the registry as a registry file says, all or nothing",
-		Long: `Change the registry as a registry file says, all or nothing. First it prints what changes, then it asks. What the file does not name
-stays. The keys of objects are imported as they are: use apply to make groups and resources.`,
+		Short: "Import a registry file atomically",
+		Long: `Import a registry file atomically. The command prints the changes and asks for confirmation. Keys
+and values that are not in the file stay unchanged. The keys of objects are imported as plain
+registry data: use apply to create groups and resources.`,
 		Args: takes("FILE"),
 	}
 	dry := dryRun(cmd)
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		keys, err := readRegFile(cmd.InOrStdin(), args[0])
 		if err != nil {
@@ -124,8 +125,9 @@ func (a *app) regDiffCommand() *cobra.Command {
 	return a.plain(&cobra.Command{
 		Use:   "diff FILE",
 		Short: "Show how the registry differs from a registry file",
-		Long: fmt.Sprintf(`Show how the registry differs from a registry file, within the topmost keys that the file has: - is in the file and not in the
-registry, + in the registry and not in the file, ~ in both but not the same. The exit code is %d when there is a difference.`, exit.Unhealthy),
+		Long: fmt.Sprintf(`Show how the registry differs from a registry file, within the file's topmost keys.
+"-" marks an entry that is only in the file, "+" one that is only in the registry, and "~" one that
+differs. The exit code is %d when there is a difference.`, exit.Unhealthy),
 		Args: takes("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			keys, err := readRegFile(cmd.InOrStdin(), args[0])
@@ -152,16 +154,17 @@ registry, + in the registry and not in the file, ~ in both but not the same. The
 	})
 }
 
-// regDiff is what must change for the registry to be as a file says, for people and as commands.
+// regDiff holds the changes that make the registry match a file, as lines for the user and as batch
+// commands.
 type regDiff struct {
 	lines    []regLine
 	commands []client.Command
-	at       string // the key that commands are at
-	there    bool   // at is one
+	at       string // current key of the batch
+	hasKey   bool   // whether at is set
 }
 
 type regLine struct {
-	mark     byte // + made, - deleted, ~ changed
+	mark     byte // + created, - deleted, ~ changed
 	key      string
 	value    *string // nil: the key itself
 	old, new string
@@ -185,7 +188,8 @@ func (d *regDiff) print(w io.Writer) {
 	}
 }
 
-// compare looks at each key of a file. exact: also at what the file's topmost keys hold besides.
+// compare compares each key of a file with the registry. With exact, it also reports keys and
+// values below the file's topmost keys that are not in the file.
 func compare(c *client.Client, keys []regfile.Key, exact bool) (d regDiff, err error) {
 	have := map[string]*client.Tree{}
 	for _, k := range keys {
@@ -205,7 +209,7 @@ func compare(c *client.Client, keys []regfile.Key, exact bool) (d regDiff, err e
 	named := map[string]bool{}
 	for i := range keys {
 		if exact && keys[i].Delete {
-			continue // what the file does not have is looked at below
+			continue // the loop below reports keys that are not in the file
 		}
 		named[strings.ToLower(keys[i].Path)] = true
 		d.key(have, &keys[i], exact)
@@ -236,8 +240,8 @@ func sortedKeys[V any](m map[string]V) []string {
 	return list
 }
 
-// key adds what a key of the file takes. It keeps have as the commands so far leave the registry: a
-// file may name a key more than once, and often deletes one to make it anew.
+// key adds the changes for one key of the file. It applies them to have, because a file may name a
+// key several times, often to delete and recreate it.
 func (d *regDiff) key(have map[string]*client.Tree, k *regfile.Key, exact bool) {
 	if k.Delete {
 		d.remove(have, k.Path)
@@ -301,17 +305,17 @@ func (d *regDiff) setValue(t *client.Tree, k *regfile.Key, v *regfile.Value) {
 	d.lines = append(d.lines, line)
 }
 
-// goTo makes a key the one that the next values are of, and makes it if it is not there. Commands
-// begin at the root.
+// goTo makes path the current key of the batch and creates it if necessary. A batch starts at the
+// root.
 func (d *regDiff) goTo(path string) {
-	if path == "" && !d.there || d.there && strings.EqualFold(d.at, path) {
+	if path == "" && !d.hasKey || d.hasKey && strings.EqualFold(d.at, path) {
 		return
 	}
-	d.at, d.there = path, true
+	d.at, d.hasKey = path, true
 	d.commands = append(d.commands, client.Command{Type: client.BatchCreateKey, Name: path})
 }
 
-// remove deletes a key and what is below it, the deepest first.
+// remove deletes a key and its subtree, deepest keys first.
 func (d *regDiff) remove(have map[string]*client.Tree, path string) {
 	path = strings.ToLower(path)
 	for _, at := range slices.Backward(sortedKeys(have)) {
@@ -322,6 +326,6 @@ func (d *regDiff) remove(have map[string]*client.Tree, path string) {
 		delete(have, at)
 		d.lines = append(d.lines, regLine{mark: '-', key: t.Path})
 		d.commands = append(d.commands, client.Command{Type: client.BatchDeleteKey, Name: t.Path})
-		d.at, d.there = "", false
+		d.at, d.hasKey = "", false
 	}
 }

@@ -26,9 +26,9 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"clusctl": main, "cluster": main})
 }
 
-// TestScripts runs the transcripts of testdata against one cluster of three nodes: that of fresh
-// alone, while nothing has changed yet, then most all at once, then, alone too, the one that pauses
-// nodes, many groups, and last the one that takes the cluster away.
+// TestScripts runs the transcripts in testdata against one three-node cluster. The order is: those
+// in fresh, on the unchanged cluster; most others in parallel; those that pause nodes; the test
+// with many groups; and those that shut the cluster down.
 func TestScripts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a cluster")
@@ -69,7 +69,7 @@ func TestScripts(t *testing.T) {
 	t.Run("last", func(t *testing.T) { run(t, "testdata/last") })
 }
 
-// until waits for a pattern in a file that a program in the background writes.
+// until waits until a file that a background process writes matches a pattern.
 func until(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: until FILE PATTERN")
@@ -85,7 +85,7 @@ func until(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Fatalf("no %s in %s:\n%s", args[1], args[0], text)
 }
 
-// matches compares what was printed last with a file, in which … stands for anything.
+// matches compares the last output with a file in which … is a wildcard.
 func matches(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: shown FILE")
@@ -97,7 +97,7 @@ func matches(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// get reads a page into a file.
+// get fetches a URL into a file.
 func get(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: get FILE URL")
@@ -154,11 +154,11 @@ func startCluster(tb testing.TB, dir string) string {
 		}
 		hosts = append(hosts, m[2]+":"+m[3])
 		if m[1] == "READY" {
-			go func() { // what it says afterwards nobody reads
+			go func() { // discard the remaining output
 				for lines.Scan() {
 				}
 			}()
-			bearWithDisk(tb, program, dir, hosts)
+			useLongLeases(tb, program, dir, hosts)
 			return strings.Join(hosts, ",")
 		}
 	}
@@ -166,9 +166,9 @@ func startCluster(tb testing.TB, dir string) string {
 	return ""
 }
 
-// bearWithDisk gives the nodes leases of 30 s, which a disk that stands still for a moment does not
-// end: commands that find all nodes without one fail, and no test here is about that.
-func bearWithDisk(tb testing.TB, program, dir string, hosts []string) {
+// useLongLeases sets leases of 30 s, so that a short disk stall cannot expire them. Commands fail
+// when no node has a lease, and these tests are not about that.
+func useLongLeases(tb testing.TB, program, dir string, hosts []string) {
 	tb.Helper()
 	set := func() error {
 		c, err := client.Dial(tb.Context(), client.Config{Nodes: hosts, User: clusterUser, Password: clusterPassword})

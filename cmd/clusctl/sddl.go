@@ -14,28 +14,29 @@ import (
 )
 
 const sddlHelp = `
-SDDL is how Windows writes security descriptors: O:OWNER G:GROUP D:ENTRIES, without blanks. An entry is (A;;RIGHTS;;;WHO) to let somebody in and
-(D;;RIGHTS;;;WHO) to keep somebody out; the first that is about a right counts. RIGHTS are GR to look and GA for all. WHO is a security
-identifier (S-1-5-...) or a short name: BA administrators, SY the system, AU all who have logged on. With CI between the first two
-semicolons an entry of a key is for those below it too.
+SDDL is Windows' text form of a security descriptor: O:OWNER G:GROUP D:ENTRIES, without spaces.
+The entry (A;;RIGHTS;;;WHO) allows access and (D;;RIGHTS;;;WHO) denies it. For each right, the first
+matching entry decides. RIGHTS is GR for read access or GA for full access. WHO is a security
+identifier (S-1-5-...) or an alias: BA for administrators, SY for the system, AU for authenticated
+users. With CI between the first two semicolons, subkeys inherit a key's entry.
 
   O:BAG:BAD:(A;;GA;;;BA)(A;;GA;;;SY)(A;;GR;;;S-1-5-21-1-2-3-1001)`
 
-// secured has a security descriptor, in self-relative form.
+// secured is an object that has a security descriptor in self-relative form.
 type secured interface {
 	Security() ([]byte, error)
 	SetSecurity(raw []byte, parts uint32, dry bool) error
 }
 
-// securable is a kind of thing that is secured.
+// securable describes a kind of object that has a security descriptor.
 type securable struct {
 	what   string
-	args   []string   // that name one
-	rights sd.Mapping // what GR and the like mean for it
+	args   []string   // arguments that name an object
+	rights sd.Mapping // meaning of generic rights such as GR
 	open   func(c *client.Client, args []string) (secured, error)
 }
 
-// sddlCommands show and set a whole security descriptor as text.
+// sddlCommands returns the commands that show and set a security descriptor as SDDL.
 func (a *app) sddlCommands(s *securable) []*cobra.Command {
 	show := &cobra.Command{
 		Use: strings.Join(append([]string{"show"}, s.args...), " "), Short: "Show the security descriptor as SDDL",
@@ -55,11 +56,11 @@ func (a *app) sddlCommands(s *securable) []*cobra.Command {
 	})
 	names := append(s.args[:len(s.args):len(s.args)], "SDDL")
 	set := &cobra.Command{
-		Use: "set " + strings.Join(names, " "), Short: "Set the security descriptor, or the parts of it that the SDDL has",
-		Long: "Set the security descriptor, or the parts of it that the SDDL has.\n" + sddlHelp, Args: takes(names...), ValidArgsFunction: a.complete(),
+		Use: "set " + strings.Join(names, " "), Short: "Set the security descriptor, or only the parts that the SDDL contains",
+		Long: "Set the security descriptor, or only the parts that the SDDL contains.\n" + sddlHelp, Args: takes(names...), ValidArgsFunction: a.complete(),
 	}
 	dry := dryRun(set)
-	yes := set.Flags().BoolP("yes", "y", false, "do not ask")
+	yes := set.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
 	set.RunE = func(cmd *cobra.Command, args []string) error {
 		change, err := parseSDDL(args[len(s.args)])
 		if err != nil {
@@ -94,8 +95,8 @@ func descriptor(o secured) (*sd.Descriptor, error) {
 	return d, nil
 }
 
-// secure gives o the parts of a security descriptor that change has, or with dry only says what
-// would change.
+// secure replaces the parts of o's security descriptor that are present in change. With dry it only
+// prints the change.
 func secure(out io.Writer, o secured, change *sd.Descriptor, rights sd.Mapping, dry bool) error {
 	old, err := descriptor(o)
 	if err != nil {
@@ -139,7 +140,7 @@ func partsOf(d *sd.Descriptor) (parts sd.Information) {
 	return parts
 }
 
-// parseSDDL reads what a user wrote. Its error says from where on that is wrong.
+// parseSDDL parses SDDL from the user. The error gives the position of the first invalid character.
 func parseSDDL(text string) (*sd.Descriptor, error) {
 	const allowed = "allowed: O:SID G:SID D:(A or D;;GA or GR;;;SID)... without blanks, see --help"
 	if text == "" {

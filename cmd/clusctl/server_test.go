@@ -25,9 +25,9 @@ import (
 	"clusd/opnums/wire"
 )
 
-// server stands for one of a cluster that answers as clusd does not. Methods have the answers that
-// are given, structs of package wire or functions that make them, of the request if they take it;
-// all others succeed with nothing in theirs.
+// server is a mock cluster node for behaviour that clusd does not show. Each answer is a struct of
+// package wire, or a function that returns one and may take the request. All other methods succeed
+// with empty output.
 type server struct {
 	answers []any
 	strange bool // it does not know the account
@@ -39,7 +39,7 @@ type server struct {
 	heard strings.Builder // a line for each call: the method with what it was given
 }
 
-// door is a listener that lets a server end its connections.
+// door is a listener that can close its accepted connections.
 type door struct {
 	net.Listener
 	s *server
@@ -59,7 +59,7 @@ func (d door) Accept() (net.Conn, error) {
 	return conn, err
 }
 
-// cut ends the connections, as when the address that they go to moves away.
+// cut closes all connections, as if the server's address had moved.
 func (s *server) cut() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -68,7 +68,7 @@ func (s *server) cut() {
 	}
 }
 
-// after gives one answer to the first calls, and then another one.
+// after returns one answer for the first calls and another one afterwards.
 func after[Out any](calls int32, first, then Out) func() Out {
 	var n atomic.Int32
 	return func() Out {
@@ -85,7 +85,7 @@ func (s *server) calls() string {
 	return s.heard.String()
 }
 
-// count is how many calls of a method were heard.
+// count returns how often a method was called.
 func (s *server) count(method string) int { return strings.Count("\n"+s.calls(), "\n"+method+" ") }
 
 func (s *server) Blocks(uint16) bool { return false }
@@ -118,7 +118,7 @@ func (s *server) Serve(c *msrpc.Call) error {
 	return msrpc.FaultOpRange
 }
 
-// start serves clusapi and the endpoint mapper on one port, and returns where.
+// start serves clusapi and the endpoint mapper on one port and returns the address.
 func (s *server) start(t *testing.T) (host string) {
 	t.Helper()
 	users, err := auth.CreateUsers(filepath.Join(t.TempDir(), "users.json"))
@@ -160,7 +160,7 @@ func clusctl(t *testing.T, hosts string, args ...string) (string, error) {
 	return execute(t.Context(), t, newApp(), hosts, args...)
 }
 
-// login tells clusctl by the environment where servers are, and who asks.
+// login sets the hosts and the account in the environment.
 func login(tb testing.TB, hosts string) {
 	tb.Helper()
 	tb.Setenv("CLUSCTL_HOST", hosts)
@@ -181,7 +181,7 @@ func execute(ctx context.Context, tb testing.TB, a *app, hosts string, args ...s
 	return out.String(), err
 }
 
-// Of a cluster that is not clusd's, questions beyond the protocol get an answer that says so.
+// A clusd-specific question to another server fails with a clear message.
 func TestOtherServer(t *testing.T) {
 	const invalidFunction = 1
 	s := &server{answers: []any{
@@ -196,8 +196,7 @@ func TestOtherServer(t *testing.T) {
 	}
 }
 
-// What a node cannot do at the moment another one is asked for, on the codes of [MS-CMRP] 3.2.4.6
-// and no others.
+// The client switches nodes on the codes of [MS-CMRP] 3.2.4.6 and on no others.
 func TestReconnect(t *testing.T) {
 	for _, code := range []uint32{1702, 1717, 1722, 1723, 1726, 1727, 1747, 1753, 1775, 1825, 5050, 5072, 5073, 5, 5013} {
 		elsewhere := code != 5 && code != 5013
@@ -212,7 +211,7 @@ func TestReconnect(t *testing.T) {
 
 const notReady, pending = 5072, 4 // ERROR_CLUSTER_NODE_NOT_READY; state of a group
 
-// What lasts goes on when no node is ready for a while, on one connection as long as that is there.
+// A long-running command survives while no node is ready, and reuses a working connection.
 func TestOutage(t *testing.T) {
 	event := wire.Notification{Data: wire.NotificationData{Name: "Shop", Filter: wire.NotifyFilter{ObjectType: 2}}}
 	for command, answers := range map[string][]any{
@@ -225,12 +224,12 @@ func TestOutage(t *testing.T) {
 	}
 	s := &server{answers: []any{after(3, wire.GetGroupStateOut{State: pending}, wire.GetGroupStateOut{})}}
 	out, err := clusctl(t, s.start(t), "group", "wait", "Shop")
-	if n := s.count("ApiOpenClusterEx"); err != nil || n != 2 { // one for what is done first
+	if n := s.count("ApiOpenClusterEx"); err != nil || n != 2 { // one is for the initial request
 		t.Errorf("%d logons: %v\n%s", n, err, out)
 	}
 }
 
-// What takes too long ends with a code of its own.
+// A timeout has its own exit code.
 func TestWaitTimeout(t *testing.T) {
 	s := &server{answers: []any{wire.GetGroupStateOut{State: pending}}}
 	if out, err := clusctl(t, s.start(t), "group", "wait", "Shop", "--wait-timeout", "200ms"); exit.Code(err) != exit.Timeout {
@@ -241,7 +240,7 @@ func TestWaitTimeout(t *testing.T) {
 	}
 }
 
-// Ctrl-C ends what waits for a cluster, and then nothing more is done.
+// Ctrl-C ends a wait, and no further call is made.
 func TestInterrupt(t *testing.T) {
 	for _, command := range []string{"group rm Shop --resources --yes", "group online Shop --wait", "cluster show"} {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -258,7 +257,7 @@ func TestInterrupt(t *testing.T) {
 	}
 }
 
-// When a step cannot be done, apply says so; it does not go on without it.
+// If a step fails, apply reports it and stops.
 func TestApplyUnready(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "groups.yaml")
 	if err := os.WriteFile(path, []byte("groups: [{name: Shop}]"), 0o600); err != nil {
@@ -271,7 +270,7 @@ func TestApplyUnready(t *testing.T) {
 		t.Errorf("%v\n%s", err, out)
 	}
 
-	// The only node starts again in the middle of it.
+	// The only node restarts during the apply.
 	a.retryTimeout = time.Minute / 10
 	s = &server{}
 	s.answers = []any{func() wire.CreateGroupOut {
@@ -288,7 +287,7 @@ func TestApplyUnready(t *testing.T) {
 	}
 }
 
-// A node that is not ready does not keep the others' logs back.
+// A node that is not ready does not prevent fetching the other nodes' logs.
 func TestLogOfOthers(t *testing.T) {
 	log := []byte(`{"node":"NODE1","log":[{"time":"2026-01-02T03:04:05Z","message":"it works"}]}`)
 	first := &server{answers: []any{wire.GetClusterNameOut{ClusterName: "127.0.0.1", NodeName: "NODE1"}, wire.ClusterControlOut{OutBuffer: log, OutBufferSize: uint32(len(log)), BytesReturned: uint32(len(log))}}}
@@ -299,22 +298,21 @@ func TestLogOfOthers(t *testing.T) {
 	}
 }
 
-// A node that does not know the account, which each node has for itself, is gone past: so are its
-// log and, at the beginning, the node itself.
+// Accounts are local to a node, so a node that rejects one is skipped, both when connecting and
+// when fetching logs.
 func TestStrangeNode(t *testing.T) {
 	log := []byte(`{"node":"NODE1","log":[{"time":"2026-01-02T03:04:05Z","message":"it works"}]}`)
 	first := &server{answers: []any{wire.GetClusterNameOut{ClusterName: "127.0.0.1", NodeName: "NODE1"}, wire.ClusterControlOut{OutBuffer: log, OutBufferSize: uint32(len(log)), BytesReturned: uint32(len(log))}}}
 	second := &server{strange: true}
 	out, err := clusctl(t, second.start(t)+","+first.start(t), "log", "--node", "NODE1,NODE2")
-	if err != nil || !strings.Contains(out, "NODE1: it works") || !strings.Contains(out, "or does not know the account, see clusd user there") {
+	if err != nil || !strings.Contains(out, "NODE1: it works") || !strings.Contains(out, "or does not know the account (see clusd user on that node)") {
 		t.Errorf("%v\n%s", err, out)
 	}
 	if out, err = clusctl(t, second.start(t), "group", "list"); exit.Code(err) != exit.Refused {
 		t.Errorf("%v\n%s", err, out)
 	}
 
-	// Of a domain's account a second node is asked, and no third one: domains count wrong
-	// passwords.
+	// A domain account is tried on two nodes at most, because domains count wrong passwords.
 	third := &server{strange: true}
 	for hosts, code := range map[string]int{
 		second.start(t) + "," + first.start(t):                        0,
@@ -326,7 +324,7 @@ func TestStrangeNode(t *testing.T) {
 	}
 }
 
-// A node that a client has stopped has its endpoint mapper still.
+// A node that a client has stopped still runs its endpoint mapper.
 func TestStoppedNode(t *testing.T) {
 	out, err := clusctl(t, (&server{stopped: true}).start(t), "node", "list")
 	if exit.Code(err) != exit.NoServer || !strings.Contains(err.Error(), "systemctl restart clusd") {
@@ -339,7 +337,7 @@ const (
 	notPossible = 5023 // ERROR_INVALID_STATE
 )
 
-// What has failed and is tried again soon has not failed yet.
+// --wait does not fail while a retry is planned within its timeout.
 func TestTriedAgain(t *testing.T) {
 	for _, c := range []struct {
 		again time.Duration
@@ -356,7 +354,7 @@ func TestTriedAgain(t *testing.T) {
 	}
 }
 
-// A group that does not stay where it was sent to has not been moved.
+// A move fails if the group does not stay on its target node.
 func TestArrived(t *testing.T) {
 	for _, c := range []struct{ node, code int }{{1, exit.Failure}, {2, 0}} {
 		s := &server{answers: []any{wire.GetGroupStateOut{NodeName: "NODE1"}, after(1, wire.GetNodeIDOut{ID: fmt.Sprint(c.node)}, wire.GetNodeIDOut{ID: "2"})}}
@@ -367,7 +365,7 @@ func TestArrived(t *testing.T) {
 	}
 }
 
-// The address of the cluster, which the client talks to, moves with the group, and the answer is
+// The client is connected to the cluster's address. That moves with the group, so the response is
 // lost.
 func TestLostAnswer(t *testing.T) {
 	for _, c := range []struct {
@@ -401,8 +399,8 @@ func TestLostAnswer(t *testing.T) {
 	}
 }
 
-// A group is Offline though what the others in it depend on is online: their states are asked for,
-// unless a resource is alone in its group.
+// A group can be Offline while a provider in it is online. The client therefore queries each
+// resource, unless it is alone in its group.
 func TestOnlineAlone(t *testing.T) {
 	const online, offline = 2, 3 // states of a resource
 	s := &server{answers: []any{
@@ -423,7 +421,7 @@ func TestOnlineAlone(t *testing.T) {
 	}
 }
 
-// fatal are commands that clusd refuses, with the calls that they make.
+// fatal lists the commands that clusd refuses, with the calls that they make.
 var fatal = []struct{ command, calls string }{
 	{"quorum witness Disk", `(?m)^ApiOpenResourceEx \{ResourceName:Disk .*\}\nApiSetQuorumResource .* MaxQuorumLogSize:1024\}$`},
 	{"quorum witness -", `(?m)^ApiOpenResourceEx \{ResourceName:Old .*\}\nApiSetQuorumResource .* MaxQuorumLogSize:0\}$`},
@@ -439,7 +437,8 @@ func TestFatal(t *testing.T) {
 	}
 }
 
-// As cluster.exe, it waits for a while without /wait too, and makes a quorum of nodes and witness.
+// The cluster.exe syntax waits briefly even without /wait, and /quorum selects a majority of nodes
+// and witness.
 func TestCompatCalls(t *testing.T) {
 	for _, c := range []struct {
 		command, call string

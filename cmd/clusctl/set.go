@@ -17,9 +17,10 @@ import (
 
 const setHelp = `Set properties, all or none.
 
-A property that the object has, or that its class or type knows, has a type: numbers are written in decimal or 0x, or with a
-word where there is one (Priority=high, AutoFailbackType=allow; on, off, yes, no for 1 and 0, default for what it is without), lists with commas, octets in hex, times
-as 2006-01-02T15:04:05Z. --list shows them all with their types. A new one is named with its type: PROPERTY:dword=60.
+Every existing property has a type, which --list shows. Write numbers in decimal or with 0x, lists
+with commas, bytes in hex, and times as 2006-01-02T15:04:05Z. Some numbers have names, such as
+Priority=high and AutoFailbackType=allow. "on" and "yes" mean 1, "off" and "no" mean 0, and
+"default" resets a number. To add a property, give its type: PROPERTY:dword=60.
 Types: string, expand, list, dword, long, word, qword, binary.`
 
 func (a *app) setCommand(class *client.Class, short string) *cobra.Command {
@@ -57,11 +58,11 @@ func (a *app) setCommand(class *client.Class, short string) *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&list, "list", false, "list the properties that can be set, with their types")
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "only say what would change")
+	cmd.Flags().BoolVar(&dry, "dry-run", false, "print the changes without making them")
 	return cmd
 }
 
-// settable lists what can be set.
+// settable lists the writable properties of an object.
 func settable(o *client.Object) (*table, error) {
 	t := &table{columns: []column{
 		{"PROPERTY", "property", false}, {"TYPE", "type", false}, {"VALUE", "value", false}, {"WORDS", "words", false}, {"MEANING", "meaning", false},
@@ -75,7 +76,7 @@ func settable(o *client.Object) (*table, error) {
 	return t, err
 }
 
-// changeProperties is setProperties for a user, or with dry only says what would change.
+// changeProperties sets properties from NAME=VALUE arguments. With dry it only prints the changes.
 func changeProperties(out io.Writer, o *client.Object, args []string, dry bool) error {
 	if !dry {
 		return noteLater(out, ops.SetProperties(o, args))
@@ -96,7 +97,7 @@ func changeProperties(out io.Writer, o *client.Object, args []string, dry bool) 
 	return nil
 }
 
-// noteLater says that something is stored and not used yet, which is no failure.
+// noteLater turns client.Later, which is not a failure, into a printed note.
 func noteLater(out io.Writer, err error) error {
 	if errors.Is(err, client.Later) {
 		fmt.Fprintln(out, client.Later)
@@ -105,13 +106,13 @@ func noteLater(out io.Writer, err error) error {
 	return err
 }
 
-// dryRun adds the flag of that name.
+// dryRun adds the flag --dry-run.
 func dryRun(cmd *cobra.Command) *bool {
-	return cmd.Flags().Bool("dry-run", false, "only say what would be done")
+	return cmd.Flags().Bool("dry-run", false, "print what would be done, without doing it")
 }
 
 func (a *app) createGroupCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "create NAME [PROPERTY=VALUE...]", Short: "Make an empty group, and set its properties"}
+	cmd := &cobra.Command{Use: "create NAME [PROPERTY=VALUE...]", Short: "Create an empty group and set its properties"}
 	dry := dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
@@ -122,13 +123,13 @@ func (a *app) createGroupCommand() *cobra.Command {
 	return cmd
 }
 
-// create makes an object and sets its properties, or does neither. look, if there is one, finds out
-// for a dry run whether what it takes is there.
-func (a *app) create(cmd *cobra.Command, class *client.Class, args []string, dry bool, look, do func(c *client.Client) error) error {
-	tries, free := 0, false // free: there was none of that name
+// create creates an object and sets its properties. If the properties are rejected, it deletes the
+// object again. In a dry run it calls check, if not nil, to verify the prerequisites.
+func (a *app) create(cmd *cobra.Command, class *client.Class, args []string, dry bool, check, do func(c *client.Client) error) error {
+	tries, free := 0, false // free: the name was unused before the first attempt
 	return a.run(cmd.Context(), func(c *client.Client) error {
 		if dry {
-			return wouldCreate(c, cmd.OutOrStdout(), class, args[0], look)
+			return wouldCreate(c, cmd.OutOrStdout(), class, args[0], check)
 		}
 		if tries++; tries == 1 {
 			free = client.Gone(c.With(class, args[0], func(o *client.Object) error {
@@ -136,7 +137,7 @@ func (a *app) create(cmd *cobra.Command, class *client.Class, args []string, dry
 				return err
 			}))
 		}
-		if err := do(c); err != nil && (tries == 1 || !free || !client.Exists(err)) { // else an earlier try has made it, and was lost then
+		if err := do(c); err != nil && (tries == 1 || !free || !client.Exists(err)) { // otherwise an earlier attempt created it and its response was lost
 			return err
 		}
 		if len(args) == 1 {
@@ -148,20 +149,20 @@ func (a *app) create(cmd *cobra.Command, class *client.Class, args []string, dry
 				return nil
 			}
 			if left := o.Delete(); left != nil {
-				return fmt.Errorf("made, but its properties are not set: %w", err)
+				return fmt.Errorf("created, but its properties could not be set: %w", err)
 			}
-			return fmt.Errorf("not made: %w", err)
+			return fmt.Errorf("not created: %w", err)
 		})
 	})
 }
 
-func wouldCreate(c *client.Client, out io.Writer, class *client.Class, name string, look func(c *client.Client) error) error {
+func wouldCreate(c *client.Client, out io.Writer, class *client.Class, name string, check func(c *client.Client) error) error {
 	names, err := c.Names(class)
 	if err == nil && slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, name) }) {
 		err = exit.Errorf(exit.Failure, "%s %q exists already", class.Noun, name)
 	}
-	if err == nil && look != nil {
-		err = look(c)
+	if err == nil && check != nil {
+		err = check(c)
 	}
 	if err == nil {
 		fmt.Fprintf(out, "would make %s %q\n", class.Noun, printable.String(name))
@@ -173,15 +174,15 @@ func (a *app) createResourceCommand() *cobra.Command {
 	var group, kind string
 	cmd := &cobra.Command{
 		Use:   "create NAME --group GROUP --type TYPE [PROPERTY=VALUE...]",
-		Short: "Make a resource, and set its properties",
+		Short: "Create a resource and set its properties",
 	}
 	dry := dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 || group == "" || kind == "" {
 			return exit.Usagef("%s takes a name, --group and --type; see %s --help", cmd.CommandPath(), cmd.CommandPath())
 		}
-		look := func(c *client.Client) error {
-			if err := c.With(client.Groups, group, there); err != nil {
+		check := func(c *client.Client) error {
+			if err := c.With(client.Groups, group, mustExist); err != nil {
 				return err
 			}
 			return c.With(client.Types, kind, func(o *client.Object) error {
@@ -189,9 +190,9 @@ func (a *app) createResourceCommand() *cobra.Command {
 				return err
 			})
 		}
-		return a.create(cmd, client.Resources, args, *dry, look, func(c *client.Client) error { return c.CreateResource(group, args[0], kind) })
+		return a.create(cmd, client.Resources, args, *dry, check, func(c *client.Client) error { return c.CreateResource(group, args[0], kind) })
 	}
-	cmd.Flags().StringVar(&group, "group", "", "group that it becomes a part of")
+	cmd.Flags().StringVar(&group, "group", "", "group to create the resource in")
 	cmd.Flags().StringVar(&kind, "type", "", "resource type, see clusctl type list")
 	a.completeFlag(cmd, "group", client.Groups)
 	a.completeFlag(cmd, "type", client.Types)
@@ -203,7 +204,7 @@ func (a *app) createTypeCommand() *cobra.Command {
 	var looks, is uint32
 	cmd := &cobra.Command{
 		Use:   "create NAME --handler FILE",
-		Short: "Make a resource type that a program or library handles, which all nodes must have",
+		Short: "Create a resource type; its handler must be installed on all nodes",
 		Args:  takes("NAME"),
 	}
 	dry := dryRun(cmd)
@@ -217,8 +218,8 @@ func (a *app) createTypeCommand() *cobra.Command {
 		return a.create(cmd, client.Types, args, *dry, nil, func(c *client.Client) error { return c.CreateType(args[0], display, library, looks, is) })
 	}
 	f := cmd.Flags()
-	f.StringVar(&library, "handler", "", "what handles its resources, DllName of the type")
-	f.StringVar(&display, "display", "", "its name for people (default: NAME)")
+	f.StringVar(&library, "handler", "", "program or library that handles the resources (the type's DllName)")
+	f.StringVar(&display, "display", "", "display name (default: NAME)")
 	f.Uint32Var(&looks, "looks-alive", 5000, "milliseconds between two quick checks")
 	f.Uint32Var(&is, "is-alive", 60000, "milliseconds between two thorough checks")
 	return cmd

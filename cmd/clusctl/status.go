@@ -17,23 +17,23 @@ import (
 	"clusd/opnums/client"
 )
 
-// report is what status finds.
+// report is the result of the status command.
 type report struct {
 	Cluster  string              `json:"cluster" yaml:"cluster"`
-	Node     string              `json:"node" yaml:"node"` // that answered
+	Node     string              `json:"node" yaml:"node"` // the node that answered
 	Version  string              `json:"version" yaml:"version"`
 	Well     bool                `json:"well" yaml:"well"`
 	Problems []string            `json:"problems" yaml:"problems"`
-	Notes    []string            `json:"notes,omitempty" yaml:"notes,omitempty"` // what is well as long as nothing worse happens
+	Notes    []string            `json:"notes,omitempty" yaml:"notes,omitempty"` // harmless unless something else fails
 	Timing   *clusterTiming      `json:"timing,omitempty" yaml:"timing,omitempty"`
 	Survives []survives          `json:"survives" yaml:"survives"`
 	Tables   map[string][]object `json:"objects" yaml:"objects"`
 }
 
-// What fits on a screen; -o wide shows all.
+// Limits that keep the report on one screen. -o wide ignores them.
 const (
-	mostProblems = 20
-	mostRows     = 30 // of a table
+	maxProblems = 20
+	maxRows     = 30 // for each table
 )
 
 type object struct {
@@ -42,13 +42,13 @@ type object struct {
 	Owner string `json:"owner,omitempty" yaml:"owner,omitempty"`
 }
 
-// survives says whether the cluster goes on when a node that is up dies next.
+// survives records whether the cluster would keep quorum if a running node failed next.
 type survives struct {
 	Node string `json:"node" yaml:"node"`
 	OK   bool   `json:"ok" yaml:"ok"`
 }
 
-// advice says what to do about a state that is not well. States that are not here are well.
+// advice gives the next step for each unhealthy state. All other states are healthy.
 var advice = map[*client.Class]map[string]string{
 	client.Nodes: {
 		"Down":   "restart clusd there; if it is gone for good: clusctl node evict %s",
@@ -60,31 +60,31 @@ var advice = map[*client.Class]map[string]string{
 		"Offline":       "clusctl group online %s",
 	},
 	client.Networks: {
-		"Down": "look at cables and addresses", "Partitioned": "look at cables and switches", "Unavailable": "all its nodes are down",
+		"Down": "check cables and addresses", "Partitioned": "check cables and switches", "Unavailable": "all its nodes are down",
 	},
 	client.Interfaces: {
-		"Failed":      "no other node hears it: look at its cable, its address, and the firewall (ports 3343 and 3344)",
-		"Unreachable": "look at the network between the nodes",
+		"Failed":      "no other node can reach it: check its cable, its address, and the firewall (ports 3343 and 3344)",
+		"Unreachable": "check the network between the nodes",
 	},
 }
 
 func (a *app) statusCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Say whether all is well, what is not, and what to do about it",
-		Long: fmt.Sprintf("Say whether all is well, what is not, what to do about it, and which failure would be survived next. "+
-			"The exit code is %d when something is not well.", exit.Unhealthy),
+		Short: "Show the cluster's health, its problems and how to fix them",
+		Long: fmt.Sprintf("Show the cluster's health, its problems, how to fix them, and which node failures it would survive. "+
+			"The exit code is %d if there is a problem.", exit.Unhealthy),
 		Args: noArgs,
 	}
-	return a.shows(cmd, func(c *client.Client, _ []string) (view, error) { return look(c) })
+	return a.shows(cmd, func(c *client.Client, _ []string) (view, error) { return readStatus(c) })
 }
 
-// examined is what is looked at, in this order: what has failed on a node often fails because of
-// the node.
+// examined lists the checked classes. Nodes come first, because a node's failure often causes the
+// others.
 var examined = []*client.Class{client.Nodes, client.Groups, client.Networks, client.Interfaces}
 
-// look asks the cluster about everything.
-func look(c *client.Client) (*report, error) {
+// readStatus collects the report from the cluster.
+func readStatus(c *client.Client) (*report, error) {
 	r := &report{Tables: map[string][]object{}, Problems: []string{}}
 	var err error
 	if r.Cluster, r.Node, err = c.ClusterName(); err != nil {
@@ -181,22 +181,22 @@ func (r *report) groups(c *client.Client) error {
 		o := object{g.Name, client.Groups.StateName(g.State), g.Owner}
 		_, bad := advice[client.Groups][o.State]
 		switch o.State {
-		case "Offline": // as an empty group is, and one that somebody took offline: nothing is wrong with them
+		case "Offline": // normal for an empty group and for one that was taken offline
 			err = c.With(client.Groups, g.ID, func(o *client.Object) (err error) {
 				bad, err = o.Missed()
 				return err
 			})
-		case "PartialOnline": // as one is of which somebody took a part offline
+		case "PartialOnline": // normal if some resources were taken offline
 			var these map[string]bool
 			these, err = lacking()
 			bad = these[g.Name]
 		}
 		why := ""
-		if bad && err == nil && len(r.Problems) < mostProblems {
+		if bad && err == nil && len(r.Problems) < maxProblems {
 			why, err = reasons(c, g.ID)
 		}
 		if client.Gone(err) {
-			continue // it was deleted meanwhile
+			continue // deleted since it was listed
 		}
 		if err != nil {
 			return err
@@ -210,7 +210,8 @@ func (r *report) groups(c *client.Client) error {
 	return nil
 }
 
-// incomplete finds the groups in which a resource is not online that should be, or has failed.
+// incomplete returns the groups that have a failed resource, or a resource that should be online
+// and is not.
 func incomplete(c *client.Client) (map[string]bool, error) {
 	wanted, err := ops.WantedOnline(c)
 	if err != nil {
@@ -227,7 +228,7 @@ func incomplete(c *client.Client) (map[string]bool, error) {
 	return groups, err
 }
 
-// reasons says why a group is not online, as far as the server tells.
+// reasons explains why a group is not online, if the server can tell.
 func reasons(c *client.Client, group string) (string, error) {
 	answer, err := c.Ask(&client.Question{Kind: "why", Group: group})
 	if s := client.Status(0); errors.As(err, &s) {
@@ -246,7 +247,8 @@ func reasons(c *client.Client, group string) (string, error) {
 	return strings.Join(list, ", "), err
 }
 
-// note takes an object into the report, and what is wrong with it and why.
+// note adds an object to the report. If its state is unhealthy, note also adds a problem with the
+// reason why.
 func (r *report) note(class *client.Class, o object, why string) {
 	r.Tables[class.Noun] = append(r.Tables[class.Noun], o)
 	do, bad := advice[class][o.State]
@@ -262,7 +264,7 @@ func (r *report) note(class *client.Class, o object, why string) {
 	r.Problems = append(r.Problems, fmt.Sprintf("%s %q is %s: %s%s", class.Noun, o.Name, o.State, why, do))
 }
 
-// rank orders what does not fit on the screen: first what is not well, last what is off.
+// rank orders the rows of a truncated table: unhealthy objects first, offline objects last.
 func rank(class *client.Class, o object) int {
 	if o.State == "Offline" {
 		return 2
@@ -273,7 +275,7 @@ func rank(class *client.Class, o object) int {
 	return 1
 }
 
-// shellQuote makes one word of a name for a shell.
+// shellQuote quotes s as one shell word.
 func shellQuote(s string) string {
 	plain := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_.:/", r)
@@ -284,7 +286,8 @@ func shellQuote(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// nextFailure says which single node may die, and what to do when that is not any.
+// nextFailure describes which single node failures the cluster would survive, and how to improve
+// that.
 func (r *report) nextFailure() string {
 	var fatal, hosts, down []string
 	for _, n := range r.Tables[client.Nodes.Noun] {
@@ -355,8 +358,8 @@ func (r *report) text(s *screen, wide bool) {
 	}
 	fmt.Fprintf(s, "Cluster %s (version %s, asked at %s): %s\n", printable.String(r.Cluster), r.Version, printable.String(r.Node), verdict)
 	for i, p := range r.Problems {
-		if i == mostProblems && !wide {
-			fmt.Fprintf(s, "  ! and %d more: see them with -o wide\n", len(r.Problems)-mostProblems)
+		if i == maxProblems && !wide {
+			fmt.Fprintf(s, "  ! and %d more: see them with -o wide\n", len(r.Problems)-maxProblems)
 			break
 		}
 		fmt.Fprintln(s, "  !", printable.String(p))
@@ -382,7 +385,7 @@ func (r *report) text(s *screen, wide bool) {
 		}
 		more := 0
 		if !wide {
-			more = max(0, len(list)-mostRows)
+			more = max(0, len(list)-maxRows)
 		}
 		if more > 0 {
 			list = slices.SortedStableFunc(slices.Values(list), func(a, b object) int { return cmp.Compare(rank(class, a), rank(class, b)) })

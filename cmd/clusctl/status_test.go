@@ -8,8 +8,8 @@ import (
 	"clusd/opnums/client"
 )
 
-// What is said of the next failure follows who is up, who would be missed, and what can be done
-// about it.
+// The line about the next failure depends on the running nodes and the votes, and suggests a
+// remedy.
 func TestNextFailure(t *testing.T) {
 	for nodes, want := range map[string]string{ // states in order, those that may not be lost with an exclamation mark
 		"Up! Up Up":         "does not survive the loss of NODE1: see clusctl quorum",
@@ -37,7 +37,7 @@ func TestNextFailure(t *testing.T) {
 	}
 }
 
-// A cluster of a thousand groups fits on a screen, and what is not well is on it.
+// The status of 1,000 groups fits on one screen and includes the unhealthy groups.
 func TestStatusFits(t *testing.T) {
 	r := &report{Tables: map[string][]object{}}
 	for i := range 1000 {
@@ -46,11 +46,11 @@ func TestStatusFits(t *testing.T) {
 	for i := range 30 {
 		r.note(client.Groups, object{fmt.Sprint("Bad", i), "Failed", "NODE1"}, "it rains")
 	}
-	for wide, most := range map[bool]int{false: 60, true: 1100} {
+	for wide, limit := range map[bool]int{false: 60, true: 1100} {
 		var out strings.Builder
 		r.text(&screen{Writer: &out}, wide)
 		lines := strings.Count(out.String(), "\n")
-		if lines > most || wide && lines < 1000 || !strings.Contains(out.String(), "\nBad0  ") {
+		if lines > limit || wide && lines < 1000 || !strings.Contains(out.String(), "\nBad0  ") {
 			t.Errorf("wide %t: %d lines\n%s", wide, lines, &out)
 		}
 		if !strings.Contains(out.String(), `! group "Bad0" is Failed: it rains; mend that, then: clusctl group online Bad0`) {

@@ -14,9 +14,8 @@ import (
 	"clusd/internal/skip"
 )
 
-// TestTerminal looks at status and top in terminals of 80 and of 200 columns, by tmux: no line is
-// longer than the terminal, what matters is there, and top ends with the terminal as it was. Then
-// it is asked questions there.
+// TestTerminal runs status and top in tmux at 80 and 200 columns. No line may exceed the width, the
+// important text must be visible, and top must restore the terminal. It also tests the prompts.
 func TestTerminal(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a cluster")
@@ -41,7 +40,7 @@ func TestTerminal(t *testing.T) {
 			t.Fatalf("%v: %v\n%s", args, err, out)
 		}
 	}
-	// A node that has just come has its vote soon, and what is to be online is.
+	// Wait until new nodes have their votes and the groups are online.
 	for limit := time.Now().Add(time.Minute); time.Now().Before(limit); {
 		if out, err := run("status"); err == nil && strings.Contains(out, "survives the loss of any one node") {
 			break
@@ -79,7 +78,7 @@ func TestTerminal(t *testing.T) {
 	}
 }
 
-// checkColours looks for those of states, and that NO_COLOR does without.
+// checkColours checks that states are coloured unless NO_COLOR is set.
 func checkColours(t *testing.T, term *terminal) {
 	t.Helper()
 	for env, coloured := range map[string]bool{"NO_COLOR=": true, "NO_COLOR=1": false} {
@@ -92,8 +91,8 @@ func checkColours(t *testing.T, term *terminal) {
 	}
 }
 
-// answerQuestions types what is asked for before service is taken away, and a password, which is
-// not shown.
+// answerQuestions answers a confirmation prompt and a password prompt. The password must not be
+// echoed.
 func answerQuestions(t *testing.T, term *terminal) {
 	t.Helper()
 	term.send("clear; clusctl group create Gone")
@@ -109,7 +108,7 @@ func answerQuestions(t *testing.T, term *terminal) {
 		term.tmux("send-keys", "C-c")
 		term.wait("\nended with ")
 		term.send("echo and this")
-		term.wait(" echo and this", "\nand this") // what is typed is shown again
+		term.wait(" echo and this", "\nand this") // echo is on again
 	}
 	term.send("clear; clusctl group rm Gone; clusctl group show Gone")
 	term.wait(`Delete group "Gone"? [y/N]`)

@@ -21,23 +21,23 @@ func (a *app) topCommand() *cobra.Command {
 	var once bool
 	cmd := &cobra.Command{
 		Use:   "top",
-		Short: "A live view of nodes, groups and resources; Ctrl-C ends it",
+		Short: "Show a live view of nodes, groups and resources until Ctrl-C",
 		Args:  noArgs,
 	}
-	cmd.Flags().DurationVar(&interval, "interval", time.Second, "time between two looks")
-	cmd.Flags().BoolVar(&once, "once", false, "look once and end")
+	cmd.Flags().DurationVar(&interval, "interval", time.Second, "time between updates")
+	cmd.Flags().BoolVar(&once, "once", false, "print one view and exit")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		s := a.screen(cmd)
 		if interval <= 0 {
 			return exit.Usagef("--interval: %s is not allowed; allowed: a time such as 1s", interval)
 		}
 		if !once && s.width == 0 {
-			return exit.Usagef("top takes a terminal; without one, say --once, or use clusctl status --watch")
+			return exit.Usagef("top requires a terminal; without one, pass --once or use clusctl status --watch")
 		}
 		if once {
 			var l *load
 			err := a.run(cmd.Context(), func(c *client.Client) (err error) {
-				l, err = lookLoad(c)
+				l, err = readLoad(c)
 				return err
 			})
 			if err != nil {
@@ -51,7 +51,7 @@ func (a *app) topCommand() *cobra.Command {
 	return a.plain(cmd)
 }
 
-// height is that of the terminal, or 0.
+// height returns the number of lines of the terminal, or 0.
 func height() int {
 	_, lines, err := term.GetSize(int(os.Stdout.Fd()))
 	if err != nil {
@@ -60,14 +60,15 @@ func height() int {
 	return lines
 }
 
-// live draws until the user ends it. It draws over the last picture, so that nothing flickers.
+// live redraws the view until the user interrupts it. It overwrites the previous frame to avoid
+// flicker.
 func (a *app) live(cmd *cobra.Command, s *screen, interval time.Duration) error {
 	const enter, leave = "\x1b[?1049h\x1b[?25l", "\x1b[?25h\x1b[?1049l"
 	fmt.Fprint(s, enter)
 	defer fmt.Fprint(s, leave)
-	say := func(err error) { draw(s, func(s *screen) { fmt.Fprintln(s, "No node answers:", err) }) }
-	return a.repeat(cmd.Context(), interval, say, func(c *client.Client) (done bool, err error) {
-		l, err := lookLoad(c)
+	onError := func(err error) { draw(s, func(s *screen) { fmt.Fprintln(s, "No node answers:", err) }) }
+	return a.repeat(cmd.Context(), interval, onError, func(c *client.Client) (done bool, err error) {
+		l, err := readLoad(c)
 		if err == nil {
 			draw(a.screen(cmd), func(s *screen) { l.text(s, height()) })
 		}
@@ -75,7 +76,7 @@ func (a *app) live(cmd *cobra.Command, s *screen, interval time.Duration) error 
 	})
 }
 
-// draw replaces the picture.
+// draw replaces the frame on the terminal.
 func draw(s *screen, picture func(s *screen)) {
 	var b bytes.Buffer
 	picture(&screen{&b, s.width, s.colours})
@@ -83,7 +84,7 @@ func draw(s *screen, picture func(s *screen)) {
 	fmt.Fprint(s, "\x1b[H", text, "\x1b[K\x1b[J")
 }
 
-// load is what top shows.
+// load is the data that top shows.
 type load struct {
 	cluster, node string
 	at            time.Time
@@ -97,7 +98,7 @@ type topGroup struct {
 	resources          []client.ResourceInfo
 }
 
-func lookLoad(c *client.Client) (*load, error) {
+func readLoad(c *client.Client) (*load, error) {
 	l := &load{at: time.Now(), count: map[string]int{}}
 	var err error
 	if l.cluster, l.node, err = c.ClusterName(); err != nil {
@@ -142,12 +143,12 @@ func lookLoad(c *client.Client) (*load, error) {
 	return l, nil
 }
 
-// rankOf puts what needs a look first.
+// rankOf orders states so that groups that need attention come first.
 func rankOf(state string) int {
 	return slices.Index([]string{"Failed", "Pending", "PartialOnline", "Online", "Offline"}, state)
 }
 
-// text writes as many lines as fit; 0: all.
+// text writes at most the given number of lines. 0 means no limit.
 func (l *load) text(s *screen, lines int) {
 	var counts []string
 	for _, state := range sortedKeys(l.count) {
@@ -179,7 +180,7 @@ func (l *load) text(s *screen, lines int) {
 	t.text(s, false)
 }
 
-// mark says the state of a resource in a character behind its name.
+// mark returns the character that shows a resource's state after its name.
 func mark(state string) string {
 	switch state {
 	case "Online":

@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// word is one of a shell.
+// word matches one shell word.
 var word = regexp.MustCompile(`(?:'[^']*'|[^\s'])+`)
 
-// transcripts gives the lines of all transcripts of testdata, each with its file.
+// transcripts yields every line of the transcripts in testdata, with its file name.
 func transcripts(t *testing.T) iter.Seq2[string, string] {
 	t.Helper()
 	return func(yield func(file, line string) bool) {
@@ -37,8 +37,8 @@ func transcripts(t *testing.T) iter.Seq2[string, string] {
 	}
 }
 
-// Each command does something in a transcript of testdata, or is fatal; what one shows is compared
-// with a whole output there: a new command needs both.
+// Every command is run by a transcript in testdata or is listed in fatal. A command that shows
+// something also needs a transcript that compares its whole output.
 func TestTranscripts(t *testing.T) {
 	works, compared := map[string]bool{}, map[string]bool{}
 	call := regexp.MustCompile(`^exec (?:sh -c '(?:exec )?)?clusctl (.*)`)
@@ -81,7 +81,7 @@ func TestTranscripts(t *testing.T) {
 	check(root)
 }
 
-// The examples of the help have the flags and arguments that their commands take.
+// Every example in the help uses valid flags and arguments.
 func TestExamples(t *testing.T) {
 	for line := range strings.SplitSeq(strings.TrimSpace(examples), "\n") {
 		words, _, _ := strings.Cut(line, " >")
@@ -98,7 +98,7 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// Whatever changes the cluster can say first what it would do.
+// Every command that changes the cluster has --dry-run.
 func TestDryRun(t *testing.T) {
 	looks := regexp.MustCompile(`^clusctl (events|export|log|login|man|top|version|completion .*|reg (diff|export|get)|(group|resource) wait)$`)
 	var check func(cmd *cobra.Command)

@@ -22,19 +22,19 @@ import (
 	"clusd/opnums/wire"
 )
 
-// method makes a verb's work of a method that takes only the object.
+// method returns an action that calls a method whose only argument is the object.
 func method(opnum uint16) ops.Action {
 	return func(_ *client.Client, o *client.Object, _ []string) error { return o.Do(opnum) }
 }
 
 func renameVerb() verb {
 	return verb{
-		use: "rename NAME NEWNAME", short: "Give it another name", args: []string{"NEWNAME"}, removes: true,
+		use: "rename NAME NEWNAME", short: "Rename the object", args: []string{"NEWNAME"}, removes: true,
 		do: func(_ *client.Client, o *client.Object, args []string) error { return o.Rename(args[0]) },
 	}
 }
 
-// control makes a verb's work of a control code without input.
+// control returns an action that sends a control code without input.
 func control(function uint32) ops.Action {
 	return func(_ *client.Client, o *client.Object, _ []string) error {
 		_, err := o.Control(function, nil)
@@ -49,17 +49,17 @@ func deleteVerb(short string) verb {
 	}
 }
 
-// waitVerb does nothing, and waits for what is under way.
+// waitVerb returns the verb that only waits for pending operations.
 func waitVerb() verb {
 	return verb{
-		use: "wait NAME", short: "Wait until nothing is pending, whoever asked for it",
+		use: "wait NAME", short: "Wait until the object is no longer pending",
 		do:    func(*client.Client, *client.Object, []string) error { return nil },
 		until: func(state string) bool { return !strings.HasSuffix(state, "Pending") }, always: true,
 	}
 }
 
 func groupVerbs() []verb {
-	remove := deleteVerb("Delete a group that holds no resource, or with --resources all of it")
+	remove := deleteVerb("Delete an empty group, or with --resources a group and its resources")
 	remove.other = &other{"resources", "take the group offline and delete its resources first", func(c *client.Client, o *client.Object, _ []string) error {
 		return c.DeleteWhole(o)
 	}}
@@ -70,24 +70,25 @@ func groupVerbs() []verb {
 		waitVerb(),
 		{use: "offline NAME", alias: "stop", short: "Take a group offline", do: ops.Repeatable(win32.ErrInvalidState, offline), ask: "Take offline", until: ops.StateIn("Offline", "Failed")},
 		{
-			use: "restart NAME", short: "Take what runs in a group offline and back online", ask: "Restart",
+			use: "restart NAME", short: "Restart the running resources of a group", ask: "Restart",
 			do: restartGroup(), until: ops.StateIn("Online", "Offline", "Failed", "PartialOnline"),
 		},
 		{
 			use: "move NAME [NODE]", short: "Move a group to the best other node, or to the one named", ask: "Move", classes: []*client.Class{client.Nodes},
-			do: ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(0)), other: &other{"queue", "when that is not possible now, do it as soon as it is", ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(client.MoveQueue))},
+			do: ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(0)), other: &other{"queue", "if the move is not possible now, queue it until it is", ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(client.MoveQueue))},
 			until: ops.StateIn("Online", "Offline", "Failed", "PartialOnline"), then: arrived,
 		},
 		{
-			use: "cancel NAME", short: "Give up a move that waits, as one with --queue does",
+			use: "cancel NAME", short: "Cancel a waiting move, such as one queued with --queue",
 			do: ops.Repeatable(win32.ErrInvalidState, func(_ *client.Client, o *client.Object, _ []string) error { return o.CancelMove() }),
 		},
 	}
 }
 
-// restartGroup restarts the resources of a group. It is wanted online all the time: should this
-// program end, the cluster goes on. What depends on one resource goes along with that; what has a
-// choice may stay up, and is restarted by itself, last.
+// restartGroup restarts the resources of a group. The group's persistent state stays online, so the
+// cluster finishes even if clusctl exits. A resource with a mandatory provider restarts together
+// with that provider. A resource with only alternative providers may stay up, so it is restarted
+// separately, last.
 func restartGroup() ops.Action {
 	asked := map[string]ops.Action{}
 	return func(c *client.Client, o *client.Object, _ []string) error {
@@ -124,8 +125,8 @@ func restartGroup() ops.Action {
 	}
 }
 
-// restartState is the state of a resource that is restarted. It is online still while those that
-// depend on it go offline.
+// restartState returns the state of a restarting resource. The resource stays online while its
+// dependents go offline, so this also checks whether its group is pending.
 func restartState(c *client.Client, o *client.Object) (string, error) {
 	now, err := o.ResourceState()
 	if err != nil {
@@ -145,9 +146,9 @@ func restartState(c *client.Client, o *client.Object) (string, error) {
 	return state, err
 }
 
-// inGroup lists the resources of a group, without which it is not deleted.
+// inGroup lists the resources that would be deleted with a group.
 func inGroup(_ *client.Client, o *client.Object) (view, error) {
-	t := &table{columns: []column{{"GOES WITH --resources ONLY", "resource", false}}, empty: "It holds no resource."}
+	t := &table{columns: []column{{"GOES WITH --resources ONLY", "resource", false}}, empty: "The group has no resources."}
 	members, err := o.Members()
 	for _, m := range members {
 		t.add(m)
@@ -155,8 +156,7 @@ func inGroup(_ *client.Client, o *client.Object) (view, error) {
 	return t, err
 }
 
-// arrived looks whether a group is on the node that it was sent to: it may have failed there, and
-// gone on.
+// arrived checks that a group is on its target node. It may have failed there and moved on.
 func arrived(c *client.Client, o *client.Object, args []string) error {
 	if len(args) == 0 {
 		return nil
@@ -165,14 +165,14 @@ func arrived(c *client.Client, o *client.Object, args []string) error {
 	if err != nil {
 		return err
 	}
-	there, err := sameNode(c, state.NodeName, args[0])
-	if err == nil && !there {
+	onTarget, err := sameNode(c, state.NodeName, args[0])
+	if err == nil && !onTarget {
 		err = exit.Errorf(exit.Failure, "it is %s on %s, not on %s: clusctl why %s says why", client.Groups.StateName(state.State), state.NodeName, args[0], shellQuote(o.Name))
 	}
 	return err
 }
 
-// sameNode tells whether two names or ids are of one node.
+// sameNode reports whether two names or IDs refer to the same node.
 func sameNode(c *client.Client, a, b string) (bool, error) {
 	first, err := idOf(c, client.Nodes, a)
 	if err != nil {
@@ -182,13 +182,14 @@ func sameNode(c *client.Client, a, b string) (bool, error) {
 	return first == second, err
 }
 
-// removeOwner keeps the last possible owner: a resource without any may run on every node.
+// removeOwner removes a possible owner, but never the last one: a resource without possible owners
+// may run on every node.
 func removeOwner(c *client.Client, o *client.Object, args []string) error {
 	owners, err := o.Owners()
 	if err == nil && len(owners) == 1 {
 		var last bool
 		if last, err = sameNode(c, owners[0], args[0]); last {
-			return exit.Errorf(exit.Failure, "%s is its only possible owner, and without any every node may run it: add another one first", owners[0])
+			return exit.Errorf(exit.Failure, "%s is its only possible owner, and a resource without possible owners may run on every node: add another owner first", owners[0])
 		}
 	}
 	if err != nil {
@@ -202,28 +203,28 @@ func offline(_ *client.Client, o *client.Object, _ []string) error { return o.Of
 func resourceVerbs() []verb {
 	return []verb{
 		renameVerb(), deleteVerb("Delete a resource that is offline"), waitVerb(),
-		{use: "online NAME", alias: "start", short: "Bring a resource online, and what it depends on", do: ops.Repeatable(win32.ErrInvalidState, method(17)), until: ops.StateIn("Online", "Failed")},
+		{use: "online NAME", alias: "start", short: "Bring a resource and its providers online", do: ops.Repeatable(win32.ErrInvalidState, method(17)), until: ops.StateIn("Online", "Failed")},
 		{
-			use: "offline NAME", alias: "stop", short: "Take a resource offline, and what depends on it", do: ops.Repeatable(win32.ErrInvalidState, offline),
+			use: "offline NAME", alias: "stop", short: "Take a resource and its dependents offline", do: ops.Repeatable(win32.ErrInvalidState, offline),
 			ask: "Take offline", until: ops.StateIn("Offline", "Failed"),
 		},
 		{
-			use: "restart NAME", short: "Take a resource offline, with what depends on it, and all of that back online", ask: "Restart",
+			use: "restart NAME", short: "Restart a resource and its dependents", ask: "Restart",
 			do:    ops.AtMostOnce((*client.Object).Restart),
 			until: ops.StateIn("Online", "Offline", "Failed"), state: restartState,
 		},
-		{use: "fail NAME", short: "Make a resource fail, to see what the cluster does", do: ops.AtMostOnce(ops.FailResource), ask: "Fail"},
+		{use: "fail NAME", short: "Make a resource fail, to test recovery", do: ops.AtMostOnce(ops.FailResource), ask: "Fail"},
 		{
-			use: "regroup NAME GROUP", short: "Put a resource into another group", args: []string{"GROUP"}, classes: []*client.Class{client.Groups},
+			use: "regroup NAME GROUP", short: "Move a resource to another group", args: []string{"GROUP"}, classes: []*client.Class{client.Groups},
 			do: ops.WithOther(win32.ErrAlreadyExists, client.Groups, (*client.Object).ChangeGroup),
 		},
 		{
-			use: "add-owner NAME NODE", short: "Let a node be an owner", args: []string{"NODE"}, classes: []*client.Class{client.Nodes},
+			use: "add-owner NAME NODE", short: "Add a node to the possible owners", args: []string{"NODE"}, classes: []*client.Class{client.Nodes},
 			do: ops.WithOther(win32.ErrObjectAlreadyExists, client.Nodes, (*client.Object).AddOwner),
 		},
-		{use: "rm-owner NAME NODE", short: "Let a node be no owner any more", args: []string{"NODE"}, classes: []*client.Class{client.Nodes}, do: ops.Repeatable(win32.ErrClusterNodeNotFound, removeOwner)},
+		{use: "rm-owner NAME NODE", short: "Remove a node from the possible owners", args: []string{"NODE"}, classes: []*client.Class{client.Nodes}, do: ops.Repeatable(win32.ErrClusterNodeNotFound, removeOwner)},
 		{
-			use: "maintenance NAME on|off", short: "Stop watching a disk while it is being worked on, or go on with it", args: []string{"on|off"},
+			use: "maintenance NAME on|off", short: "Suspend or resume the monitoring of a disk", args: []string{"on|off"},
 			do: maintenance, forecast: inMaintenance,
 		},
 	}
@@ -240,19 +241,19 @@ func nodeVerbs() []verb {
 			do: ops.Repeatable(win32.ErrClusterNodeEvacuationInProgress, func(_ *client.Client, o *client.Object, _ []string) error { return o.Pause(true) }),
 		},
 		{
-			use: "resume NAME", short: "Let a paused node work again, and get its groups back", until: ops.StateIn("Up"),
+			use: "resume NAME", short: "Resume a paused node and move its groups back", until: ops.StateIn("Up"),
 			do: ops.Repeatable(win32.ErrClusterNodeNotPaused, func(_ *client.Client, o *client.Object, _ []string) error { return o.Resume(1) }),
 		},
 		{use: "evict NAME", short: "Remove a node from the cluster", do: evict, ask: "Evict", removes: true, forecast: survival(client.CheckVoterEvict)},
-		{use: "cancel-drain NAME", short: "Stop a drain: what has not left stays, and the node stays paused (clusd only)", do: control(0x600406)},
+		{use: "cancel-drain NAME", short: "Stop a drain: the remaining groups stay, and the node stays paused (clusd only)", do: control(0x600406)},
 		{use: "clear-quarantine NAME", short: "Let a node that failed too often host groups again (clusd only)", do: control(0x600402)},
 	}
 }
 
 func evict(_ *client.Client, o *client.Object, _ []string) error { return o.Evict() }
 
-// drainState is the state of a node that is drained. Windows' clusters tell by NodeDrainStatus how
-// far that is.
+// drainState returns the state of a draining node. NodeDrainStatus gives the progress, also on
+// Windows.
 func drainState(_ *client.Client, o *client.Object) (string, error) {
 	state, _, err := o.State()
 	if err != nil || state != "Paused" {
@@ -268,12 +269,12 @@ func drainState(_ *client.Client, o *client.Object) (string, error) {
 	}
 }
 
-// drainForecast asks what a drain would move; only clusd can tell.
+// drainForecast asks which groups a drain would move. Only clusd answers.
 func drainForecast(c *client.Client, o *client.Object) (view, error) {
 	return whatif(c, o.Name, drainEvent)
 }
 
-// survival says whether the cluster would go on.
+// survival returns a forecast of whether the cluster would keep quorum.
 func survival(function uint32) func(c *client.Client, o *client.Object) (view, error) {
 	return func(c *client.Client, o *client.Object) (view, error) {
 		id, err := o.ID()
@@ -297,7 +298,7 @@ func maintenance(_ *client.Client, o *client.Object, args []string) error {
 	return exit.Usagef("maintenance is on or off, not %q", args[0])
 }
 
-// inMaintenance says how it is now.
+// inMaintenance shows the current maintenance mode.
 func inMaintenance(_ *client.Client, o *client.Object) (view, error) {
 	on, err := o.InMaintenance()
 	text := "It is not in maintenance now."
@@ -307,10 +308,10 @@ func inMaintenance(_ *client.Client, o *client.Object) (view, error) {
 	return &document{map[string]bool{"maintenance": on}, "", func(s *screen, _ bool) { fmt.Fprintln(s, text) }}, err
 }
 
-// verbFlags are those of a verb; not every verb has all of them.
+// verbFlags holds the flags of a verb. Not every verb has all of them.
 type verbFlags struct {
 	wait, yes, dry, other bool
-	most                  time.Duration
+	limit                 time.Duration
 }
 
 func (a *app) verbCommand(n noun, v verb) *cobra.Command {
@@ -330,19 +331,19 @@ func (a *app) verbCommand(n noun, v verb) *cobra.Command {
 		ValidArgsFunction: a.complete(append([]*client.Class{n.class}, v.classes...)...),
 	}
 	if v.until != nil && !v.always {
-		cmd.Flags().BoolVar(&f.wait, "wait", false, "wait until it is done")
+		cmd.Flags().BoolVar(&f.wait, "wait", false, "wait until the operation has finished")
 	}
 	if v.until != nil {
-		cmd.Flags().DurationVar(&f.most, "wait-timeout", 5*time.Minute, "wait until it is done, so long at most")
+		cmd.Flags().DurationVar(&f.limit, "wait-timeout", 5*time.Minute, "maximum time to wait; implies --wait")
 	}
 	if v.ask != "" {
-		cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask")
+		cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation")
 	}
 	if v.other != nil {
 		cmd.Flags().BoolVar(&f.other, v.other.flag, false, v.other.help)
 	}
 	if !v.always {
-		cmd.Flags().BoolVar(&f.dry, "dry-run", false, "only say what would be done")
+		cmd.Flags().BoolVar(&f.dry, "dry-run", false, "print what would be done, without doing it")
 	}
 	return cmd
 }
@@ -371,7 +372,7 @@ func (a *app) doVerb(cmd *cobra.Command, n noun, v *verb, f *verbFlags, args []s
 	if err != nil || !f.wait && !v.always && !cmd.Flags().Changed("wait-timeout") {
 		return err
 	}
-	if err = a.wait(cmd.Context(), n.class, args[0], v, f.most); err != nil || v.then == nil {
+	if err = a.wait(cmd.Context(), n.class, args[0], v, f.limit); err != nil || v.then == nil {
 		return err
 	}
 	return a.run(cmd.Context(), func(c *client.Client) error {
@@ -379,7 +380,7 @@ func (a *app) doVerb(cmd *cobra.Command, n noun, v *verb, f *verbFlags, args []s
 	})
 }
 
-// dryVerb looks whether what is named is there, and says what would be done.
+// dryVerb checks that the named objects exist and prints what the verb would do.
 func (a *app) dryVerb(cmd *cobra.Command, n noun, v *verb, args []string) error {
 	return a.run(cmd.Context(), func(c *client.Client) error {
 		return c.With(n.class, args[0], func(o *client.Object) error {
@@ -391,7 +392,7 @@ func (a *app) dryVerb(cmd *cobra.Command, n noun, v *verb, args []string) error 
 				}
 			}
 			state := ""
-			if n.class == client.Types { // which has no state, and is not opened: this says whether it is there
+			if n.class == client.Types { // a type has no state or handle; this checks that it exists
 				if _, err := o.Properties(); err != nil {
 					return err
 				}
@@ -409,7 +410,7 @@ func (a *app) dryVerb(cmd *cobra.Command, n noun, v *verb, args []string) error 
 			}
 			out := cmd.OutOrStdout()
 			if a.format != "table" && a.format != "wide" {
-				out = cmd.ErrOrStderr() // what comes is for a program
+				out = cmd.ErrOrStderr() // keep stdout machine-readable
 			}
 			fmt.Fprintln(out, printable.String(strings.Join(append([]string{"would", word, n.class.Noun, strconv.Quote(args[0])}, rest...), " ")+state))
 			if v.forecast == nil {
@@ -424,13 +425,13 @@ func (a *app) dryVerb(cmd *cobra.Command, n noun, v *verb, args []string) error 
 	})
 }
 
-// confirm asks before service is taken away. Without a terminal there is nobody to ask.
+// confirm asks the user before an operation that interrupts service. It fails without a terminal.
 func confirm(ctx context.Context, question string) error {
 	if !term.IsTerminal(stdin()) {
-		return exit.Usagef("%s Say --yes, for there is no terminal to ask on", question)
+		return exit.Usagef("%s Pass --yes, because there is no terminal to ask on", question)
 	}
 	fmt.Fprint(os.Stderr, question, " [y/N] ")
-	answer, err := typed(ctx, func() (string, error) { return bufio.NewReader(os.Stdin).ReadString('\n') })
+	answer, err := readTerminal(ctx, func() (string, error) { return bufio.NewReader(os.Stdin).ReadString('\n') })
 	if err != nil && ctx.Err() == nil {
 		return fmt.Errorf("read the answer: %w", err)
 	}
@@ -440,8 +441,8 @@ func confirm(ctx context.Context, question string) error {
 	return nil
 }
 
-// triedAgain tells whether a group or resource that has failed is tried again before a time has
-// passed. Servers that are not clusd's do not say.
+// triedAgain reports whether the cluster will retry a failed group or resource within the given
+// time. It returns false for servers other than clusd.
 func triedAgain(c *client.Client, o *client.Object, within time.Duration) (bool, error) {
 	id, err := o.ID()
 	group := id
@@ -466,23 +467,23 @@ func triedAgain(c *client.Client, o *client.Object, within time.Duration) (bool,
 	return false, err
 }
 
-// wait follows the state of an object, and says each new one. One that has failed is followed as
-// long as it is tried again in time.
-func (a *app) wait(ctx context.Context, class *client.Class, name string, v *verb, most time.Duration) error {
+// wait polls the state of an object and prints each change. It keeps waiting for a failed object if
+// the cluster will retry it before the timeout.
+func (a *app) wait(ctx context.Context, class *client.Class, name string, v *verb, limit time.Duration) error {
 	const interval = 100 * time.Millisecond
-	limited, cancel := context.WithTimeout(ctx, most)
+	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	began := time.Now()
 	last := "unknown"
-	say := func(state string) {
+	printState := func(state string) {
 		if state != last {
 			spent := time.Since(began)
-			fmt.Fprintf(os.Stderr, "%6.1fs  %s %q is %s, %s left\n", spent.Seconds(), class.Noun, name, state, (most - spent).Round(time.Second))
+			fmt.Fprintf(os.Stderr, "%6.1fs  %s %q is %s, %s left\n", spent.Seconds(), class.Noun, name, state, (limit - spent).Round(time.Second))
 			last = state
 		}
 	}
 	reached := false
-	err := a.repeat(limited, interval, func(error) { say("out of reach") }, func(c *client.Client) (bool, error) {
+	err := a.repeat(limited, interval, func(error) { printState("out of reach") }, func(c *client.Client) (bool, error) {
 		err := c.With(class, name, func(o *client.Object) (err error) {
 			state := ""
 			if v.state != nil {
@@ -494,9 +495,9 @@ func (a *app) wait(ctx context.Context, class *client.Class, name string, v *ver
 				return err
 			}
 			before := last
-			say(state)
-			if reached = v.until(state); reached && state == "Failed" { // twice, for between two tries nothing is planned for a moment
-				again, e := triedAgain(c, o, most-time.Since(began))
+			printState(state)
+			if reached = v.until(state); reached && state == "Failed" { // require two polls: no retry is planned for a moment between two attempts
+				again, e := triedAgain(c, o, limit-time.Since(began))
 				reached, err = before == state && !again, e
 			}
 			return err
@@ -507,13 +508,13 @@ func (a *app) wait(ctx context.Context, class *client.Class, name string, v *ver
 	case err != nil, reached && !failed:
 		return err
 	case reached:
-		look := "clusctl history"
+		hint := "clusctl history"
 		if class == client.Groups {
-			look = "clusctl why " + shellQuote(name)
+			hint = "clusctl why " + shellQuote(name)
 		}
-		return exit.Errorf(exit.Failure, "%s %q has failed: %s says why", class.Noun, name, look)
+		return exit.Errorf(exit.Failure, "%s %q has failed: %s says why", class.Noun, name, hint)
 	case ctx.Err() != nil:
 		return exit.Classify(ctx, ctx.Err())
 	}
-	return exit.Errorf(exit.Timeout, "%s %q is still %s after %s", class.Noun, name, last, most)
+	return exit.Errorf(exit.Timeout, "%s %q is still %s after %s", class.Noun, name, last, limit)
 }

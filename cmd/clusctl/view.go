@@ -11,11 +11,10 @@ import (
 	"clusd/opnums/client"
 )
 
-// shows makes a command one that shows what fetch finds: once, or with --watch whenever it has
-// changed.
+// shows makes cmd print the result of fetch: once, or with --watch whenever it changes.
 func (a *app) shows(cmd *cobra.Command, fetch func(c *client.Client, args []string) (view, error)) *cobra.Command {
 	var interval time.Duration
-	cmd.Flags().DurationVarP(&interval, "watch", "w", 0, "show it again whenever it has changed, looking every so often")
+	cmd.Flags().DurationVarP(&interval, "watch", "w", 0, "poll at this interval and print the result whenever it changes")
 	cmd.Flags().Lookup("watch").NoOptDefVal = "2s"
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if interval < 0 {
@@ -37,16 +36,16 @@ func (a *app) shows(cmd *cobra.Command, fetch func(c *client.Client, args []stri
 	return cmd
 }
 
-// watch shows something until the user ends it. A cluster that cannot be reached is said, and asked
-// again.
+// watch prints the result of fetch whenever it changes, until the user interrupts it. If the
+// cluster is unreachable, watch reports that and retries.
 func (a *app) watch(cmd *cobra.Command, interval time.Duration, args []string, fetch func(c *client.Client, args []string) (view, error)) error {
 	s := a.screen(cmd)
 	first, last := true, ""
-	say := func(err error) {
+	onError := func(err error) {
 		fmt.Fprintln(cmd.ErrOrStderr(), "clusctl:", err)
-		last = "" // what comes next is shown, so that the error is not the last word
+		last = "" // print the next result even if it is unchanged, to replace the error
 	}
-	return a.repeat(cmd.Context(), interval, say, func(c *client.Client) (done bool, err error) {
+	return a.repeat(cmd.Context(), interval, onError, func(c *client.Client) (done bool, err error) {
 		v, err := fetch(c, args)
 		if err != nil {
 			return false, err
@@ -63,7 +62,7 @@ func (a *app) watch(cmd *cobra.Command, interval time.Duration, args []string, f
 	})
 }
 
-// replace shows a text instead of the last one; where there is no terminal, after it.
+// replace clears the terminal and prints text. Without a terminal it appends text.
 func (s *screen) replace(first bool, text string) {
 	switch {
 	case s.width > 0:
@@ -74,7 +73,7 @@ func (s *screen) replace(first bool, text string) {
 	fmt.Fprint(s, text)
 }
 
-// document is a view of a value, with a text for people.
+// document is a view of a value that has its own text form.
 type document struct {
 	value any
 	name  string // for -o name

@@ -17,7 +17,7 @@ import (
 func (a *app) whatifCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "whatif",
-		Short: "Say what would happen, without doing it",
+		Short: "Predict the effects of an event without causing it",
 		Args:  noArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -25,8 +25,8 @@ func (a *app) whatifCommand() *cobra.Command {
 		sub := &cobra.Command{Use: use + " NODE", Short: short, Args: takes("NODE"), ValidArgsFunction: a.complete(client.Nodes)}
 		cmd.AddCommand(a.shows(sub, func(c *client.Client, args []string) (view, error) { return whatif(c, args[0], event) }))
 	}
-	add("down", "if a node died", func(n uint32) *client.Event { return &client.Event{Kind: "node-down", Node: n} })
-	add("drain", "if a node were drained", drainEvent)
+	add("down", "Predict the effects of a node failure", func(n uint32) *client.Event { return &client.Event{Kind: "node-down", Node: n} })
+	add("drain", "Predict the effects of draining a node", drainEvent)
 	cmd.AddCommand(a.whatifSetCommand())
 	return cmd
 }
@@ -35,7 +35,7 @@ func drainEvent(n uint32) *client.Event {
 	return &client.Event{Kind: "request", Request: &client.WhatRequest{ID: "whatif", Kind: "pause-node", Node: n, Drain: true}}
 }
 
-// whatif asks what an event of a node would lead to.
+// whatif forecasts the effects of a node event.
 func whatif(c *client.Client, node string, event func(uint32) *client.Event) (view, error) {
 	id, err := idOf(c, client.Nodes, node)
 	if err != nil {
@@ -48,7 +48,7 @@ func whatif(c *client.Client, node string, event func(uint32) *client.Event) (vi
 	return forecast(c, &client.Question{Event: event(uint32(number))})
 }
 
-// steering are the classes whose properties decide where groups are.
+// steering lists the classes whose properties affect the placement of groups.
 var steering = []*client.Class{client.Clusters, client.Groups, client.Nodes, client.Resources, client.Types}
 
 func (a *app) whatifSetCommand() *cobra.Command {
@@ -58,14 +58,14 @@ func (a *app) whatifSetCommand() *cobra.Command {
 	}
 	cmd := &cobra.Command{
 		Use:   "set CLASS [NAME] PROPERTY=VALUE...",
-		Short: "if properties were changed",
-		Long: fmt.Sprintf(`Say what would happen if properties of an object were changed, as by clusctl CLASS set NAME PROPERTY=VALUE.
+		Short: "Predict the effects of changing properties",
+		Long: fmt.Sprintf(`Predict the effects of clusctl CLASS set NAME PROPERTY=VALUE.
 The class is one of %s; the cluster has no name.`, strings.Join(nouns, ", ")),
 	}
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case len(args) > 0 && !slices.Contains(nouns, args[0]):
-			return exit.Usagef("%q is no class whose properties move groups; allowed: %s", args[0], strings.Join(nouns, ", "))
+			return exit.Usagef("%q is not a class whose properties affect placement; allowed: %s", args[0], strings.Join(nouns, ", "))
 		case len(args) < 2 || args[0] != client.Clusters.Noun && len(args) < 3:
 			return exit.Usagef("%s takes CLASS [NAME] PROPERTY=VALUE; see %[1]s --help", cmd.CommandPath())
 		}
@@ -93,7 +93,7 @@ The class is one of %s; the cluster has no name.`, strings.Join(nouns, ", ")),
 	})
 }
 
-// forecast asks which groups would move, or change their state.
+// forecast asks which groups would move or change state.
 func forecast(c *client.Client, q *client.Question) (view, error) {
 	q.Kind = "whatif"
 	n, err := namesOf(c)

@@ -13,10 +13,10 @@ import (
 	"clusd/opnums/wire"
 )
 
-// names turns the ids and numbers of answers into names.
+// names maps the IDs in an answer to object names.
 type names struct {
 	groups, resources, nodes map[string]string
-	now                      map[string]wire.GroupEnumEntry // groups by their ids
+	now                      map[string]wire.GroupEnumEntry // current groups by ID
 }
 
 func namesOf(c *client.Client) (*names, error) {
@@ -63,7 +63,7 @@ func nameOr(m map[string]string, id string) string {
 func (a *app) whyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "why GROUP",
-		Short:             "Say why a group is where it is, and as it is",
+		Short:             "Explain a group's placement and state",
 		Args:              takes("GROUP"),
 		ValidArgsFunction: a.complete(client.Groups),
 	}
@@ -116,12 +116,12 @@ func (a *app) historyCommand() *cobra.Command {
 	var limit int
 	cmd := &cobra.Command{
 		Use:               "history [GROUP]",
-		Short:             "List what was decided, newest first, and why",
-		Long:              "List what was decided, newest first, and why. Times are those of this machine's time zone, and in JSON and YAML say which that is; clusctl log has UTC.",
+		Short:             "List the cluster's decisions and their reasons, newest first",
+		Long:              "List the cluster's decisions and their reasons, newest first. Times are in this machine's time zone, and include the offset in JSON and YAML. clusctl log uses UTC.",
 		Args:              upTo("GROUP"),
 		ValidArgsFunction: a.complete(client.Groups),
 	}
-	cmd.Flags().IntVar(&limit, "limit", 50, "how many at most")
+	cmd.Flags().IntVar(&limit, "limit", 50, "maximum number of entries")
 	return a.shows(cmd, func(c *client.Client, args []string) (view, error) {
 		n, err := namesOf(c)
 		if err != nil {
@@ -150,7 +150,7 @@ func (a *app) historyCommand() *cobra.Command {
 	})
 }
 
-// what tells an action in words.
+// what describes an action.
 func (n *names) what(x *client.Action) string {
 	s := x.Kind
 	if x.Resource != "" {

@@ -10,17 +10,18 @@ import (
 	"clusd/opnums/wire"
 )
 
-// Access is what an account may do with the cluster ([MS-CMRP] 3.1.4.3.7.21).
+// Access is the level of access that an account has to the cluster ([MS-CMRP] 3.1.4.3.7.21).
 type Access uint32
 
-// The kinds of access.
+// The access levels.
 const (
 	AccessRead Access = 1
 	AccessFull Access = 3
-	AccessNone Access = 4 // takes the account out of the list
+	AccessNone Access = 4 // removes the account from the list
 )
 
-// SetAccess lets an account in, or keeps it out when deny is set. sid is its security identifier.
+// SetAccess grants access to the account with the security identifier sid, or denies it if deny is
+// set.
 func (c *Client) SetAccess(sid string, access Access, deny bool) error {
 	kind := uint32(0)
 	switch {
@@ -40,12 +41,12 @@ func (c *Client) SetAccess(sid string, access Access, deny bool) error {
 	return c.protect(0x4000f2, list)
 }
 
-// protect changes who may do what with the cluster, or only has the change checked, as function says.
+// protect sends a control code that changes or validates the cluster's access list.
 func (c *Client) protect(function uint32, list []proplist.Property) error {
 	_, err := c.Cluster().Control(function, proplist.Append(nil, list))
 	if errors.Is(err, invalidParameter) {
-		return fmt.Errorf("the cluster refuses what takes full access from the account that asks for it (%s, %d): "+
-			"let that account or a group of it keep full access, or have another administrator do this", invalidParameter.Name(), invalidParameter)
+		return fmt.Errorf("the change would remove full access from your own account (%s, %d): "+
+			"keep full access for the account or one of its groups, or ask another administrator", invalidParameter.Name(), invalidParameter)
 	}
 	return err
 }
@@ -55,7 +56,7 @@ const (
 	validateCommon     = 0x61
 )
 
-// Security reads the security descriptor of the cluster, in self-relative form.
+// Security returns the cluster's security descriptor in self-relative form.
 func (c *Client) Security() ([]byte, error) {
 	list, err := c.Cluster().list(getCommon)
 	if err != nil {
@@ -66,10 +67,10 @@ func (c *Client) Security() ([]byte, error) {
 			return list[i].Data, nil
 		}
 	}
-	return nil, errors.New("this server does not tell the security descriptor of the cluster")
+	return nil, errors.New("this server does not report the security descriptor of the cluster")
 }
 
-// SetSecurity replaces the security descriptor of the cluster; with dry the server only says whether it would take it.
+// SetSecurity replaces the cluster's security descriptor. With dry, the server only validates it.
 func (c *Client) SetSecurity(raw []byte, _ uint32, dry bool) error {
 	function := uint32(setCommon)
 	if dry {
@@ -82,11 +83,12 @@ func (c *Client) SetSecurity(raw []byte, _ uint32, dry bool) error {
 
 const ownerGroupDACL = 1 | 2 | 4 // SECURITY_INFORMATION ([MS-DTYP] 2.4.7)
 
-// Security reads owner, group and DACL of the key, in self-relative form. A SACL takes a privilege to read.
+// Security returns the key's owner, group and DACL in self-relative form. It omits the SACL, which
+// requires a privilege.
 func (k *Key) Security() ([]byte, error) {
-	const most = 128 << 10 // as much as there can be
+	const limit = 128 << 10 // maximum size of a descriptor
 	out, err := call[wire.GetKeySecurityOut](k.c, 40, &wire.GetKeySecurityIn{
-		Key: k.h, SecurityInformation: ownerGroupDACL, Descriptor: wire.SecurityDescriptor{Descriptor: []byte{}, InSize: most},
+		Key: k.h, SecurityInformation: ownerGroupDACL, Descriptor: wire.SecurityDescriptor{Descriptor: []byte{}, InSize: limit},
 	})
 	if err != nil {
 		return nil, err
@@ -94,8 +96,8 @@ func (k *Key) Security() ([]byte, error) {
 	return out.Descriptor.Descriptor, nil
 }
 
-// SetSecurity replaces those parts of the security descriptor of the key, which are of those that Security reads. With dry it does
-// nothing, for no server only checks a key's.
+// SetSecurity replaces the given parts of the key's security descriptor: owner, group or DACL. With
+// dry it sends nothing, because the protocol cannot validate a key's descriptor.
 func (k *Key) SetSecurity(raw []byte, parts uint32, dry bool) error {
 	if parts&^ownerGroupDACL != 0 {
 		return errors.New("clusctl does not set S: of keys; allowed: the parts O:, G: and D: of SDDL")

@@ -21,7 +21,7 @@ type (
 	WhatRequest = query.Request
 )
 
-// Suppose puts properties of an object into a question.
+// Suppose converts properties of the object to settings for a whatif question.
 func (o *Object) Suppose(props []Property) ([]Setting, error) {
 	id := o.Name
 	if o.Class.id != 0 {
@@ -33,7 +33,7 @@ func (o *Object) Suppose(props []Property) ([]Setting, error) {
 	var list []Setting
 	for _, p := range props {
 		if p.Private {
-			return nil, fmt.Errorf("%s is the type's own property: what it does, only the type knows", p.Name)
+			return nil, fmt.Errorf("%s is a private property of the type, so its effect cannot be predicted", p.Name)
 		}
 		s := Setting{Object: o.Class.key, ID: id, Name: p.Name, Data: p.Data}
 		for _, t := range registryTypes {
@@ -46,14 +46,14 @@ func (o *Object) Suppose(props []Property) ([]Setting, error) {
 	return list, nil
 }
 
-// Answer is what comes back; only the fields of the question's kind are set.
+// Answer is the reply to a Question. Only the fields for the question's kind are set.
 type Answer struct {
 	Owner     uint32              `json:"owner"`
 	State     uint32              `json:"state"`
 	Why       []Decision          `json:"why"`
 	Resources map[string]Decision `json:"resources"`
-	Failed    map[string]Failure  `json:"failed,omitempty"` // of the group's resources
-	Waits     string              `json:"waits,omitempty"`  // why the group does not start yet
+	Failed    map[string]Failure  `json:"failed,omitempty"` // by resource ID
+	Waits     string              `json:"waits,omitempty"`  // why the group has not started
 	History   []struct {
 		Time   time.Time `json:"time"`
 		Action Action    `json:"action"`
@@ -66,7 +66,8 @@ type Answer struct {
 	} `json:"forecast"`
 }
 
-// Failure says why a resource has failed, and when it is tried again; 0: it is not.
+// Failure describes a failed resource. Again is the time until the next retry, or 0 if none is
+// planned.
 type Failure struct {
 	Code  Status        `json:"code"`
 	Text  string        `json:"text"`
@@ -84,28 +85,29 @@ func (f Failure) String() string {
 	return s
 }
 
-// Remarks say of nodes what their states do not.
+// Remarks are facts about nodes that their states do not show.
 type Remarks struct {
 	Problems []string `json:"problems"`
-	Notes    []string `json:"notes"` // what is well as long as nothing worse happens
+	Notes    []string `json:"notes"` // harmless unless something else fails
 }
 
-// Remarks asks for them; a server that has none gives none.
+// Remarks returns the server's remarks. It returns none if the server does not support the
+// question.
 func (c *Client) Remarks() (r Remarks, err error) {
 	err = c.question(&Question{Kind: "remarks"}, &r)
-	if s, ok := lastStatus(err); ok && (s == invalidFunction || s == invalidParameter) {
+	if s, ok := statusOf(err); ok && (s == invalidFunction || s == invalidParameter) {
 		err = nil
 	}
 	return r, err
 }
 
-// Decision is something that was decided, and why.
+// Decision is a failover decision with its reason.
 type Decision struct {
 	What   string `json:"what"`
 	Reason Reason `json:"reason"`
 }
 
-// Action is a decision of the history.
+// Action is an entry of the decision history.
 type Action struct {
 	Kind     string `json:"kind"`
 	Resource string `json:"resource"`
@@ -120,7 +122,8 @@ type Action struct {
 	} `json:"move"`
 }
 
-// Reason names the rule that was followed, what brought it up, and what else was considered.
+// Reason names the rule that was applied, the event that triggered it, and the alternatives
+// considered.
 type Reason struct {
 	Rule       string `json:"rule"`
 	Cause      string `json:"cause"`
@@ -138,7 +141,7 @@ func (r Reason) String() string {
 	return s
 }
 
-// Ask asks clusd a question. A server that is not clusd's gives an error that says so.
+// Ask sends a question to the cluster. It returns an error if the server is not clusd.
 func (c *Client) Ask(q *Question) (*Answer, error) {
 	a := &Answer{}
 	return a, c.question(q, a)
@@ -158,19 +161,20 @@ func (c *Client) question(q, answer any) error {
 		return err
 	}
 	if err := json.Unmarshal(b, answer); err != nil {
-		return fmt.Errorf("answer of the server: %w", err)
+		return fmt.Errorf("decode the server's answer: %w", err)
 	}
 	return nil
 }
 
-// NodeLog is the latest part of the log of one node.
+// NodeLog is the most recent part of one node's log.
 type NodeLog struct {
 	Node    string                       `json:"node"`
 	Process int                          `json:"process"`
-	Log     []map[string]json.RawMessage `json:"log"` // lines, the oldest first, as fields
+	Log     []map[string]json.RawMessage `json:"log"` // the fields of each line, oldest line first
 }
 
-// Log asks the node that the client talks to for its log of the last minutes; 0: all that it keeps.
+// Log returns the last minutes of the connected node's log. If minutes is 0, it returns every line
+// that the node has kept.
 func (c *Client) Log(minutes float64) (*NodeLog, error) {
 	l := &NodeLog{}
 	return l, c.question(map[string]any{"kind": "log", "minutes": minutes}, l)

@@ -11,20 +11,20 @@ import (
 // Commands of a batch ([MS-CMRP] 2.2.2.8).
 const (
 	BatchSetValue    = 1
-	BatchCreateKey   = 2 // and go on there
+	BatchCreateKey   = 2 // also makes it the current key
 	BatchDeleteKey   = 3
 	BatchDeleteValue = 4
 )
 
-// Command is one command of a batch. The name of a key is its path from the root.
+// Command is one command of a batch. A key is named by its path from the root.
 type Command struct {
 	Type uint32
 	Name string
-	Kind uint32 // REG_SZ and so on, of a value
+	Kind uint32 // value type, such as REG_SZ
 	Data []byte
 }
 
-// Batch changes the registry: all of the commands are done, or none.
+// Batch changes the registry atomically: either all commands take effect or none does.
 func (c *Client) Batch(commands []Command) error {
 	root, err := c.OpenKey("")
 	if err != nil {
@@ -43,19 +43,20 @@ func (c *Client) Batch(commands []Command) error {
 		return nil
 	}
 	if out != nil && out.FailedCommand > 0 && int(out.FailedCommand) <= len(commands) {
-		return fmt.Errorf("nothing is changed, for %q does not work: %w", commands[out.FailedCommand-1].Name, err)
+		return fmt.Errorf("nothing was changed, because the command for %q failed: %w", commands[out.FailedCommand-1].Name, err)
 	}
 	return err
 }
 
-// Tree is a key with its values and all below it.
+// Tree is a key with its values and its subtree.
 type Tree struct {
 	Path   string // from the root
 	Values []Value
 	Keys   []*Tree
 }
 
-// ReadTree reads a key and all below it. What changes meanwhile may be seen or not.
+// ReadTree reads a key and its subtree. The result is not a snapshot: it may include concurrent
+// changes.
 func (c *Client) ReadTree(path string) (*Tree, error) {
 	t := &Tree{Path: path}
 	names, err := c.readKey(t)
@@ -81,14 +82,15 @@ func (c *Client) ReadTree(path string) (*Tree, error) {
 		if !Gone(err) {
 			return nil, err
 		}
-		if names, err = c.readKey(t); err != nil { // they are listed by numbers: the next one took that of this one, and may have been left out
+		if names, err = c.readKey(t); err != nil { // list again: the deletion shifted the indexes, so a subkey may have been skipped
 			return nil, err
 		}
 	}
 	return t, nil
 }
 
-// readKey reads the values of a key, and the names of its sub-keys. It leaves no handle open, of which servers give only so many.
+// readKey reads the values of a key into t and returns the names of its subkeys. It closes the key,
+// because servers limit open handles.
 func (c *Client) readKey(t *Tree) (subKeys []string, err error) {
 	k, err := c.OpenKey(t.Path)
 	if err != nil {

@@ -1,5 +1,6 @@
-// Package client is a client of clusapi, the protocol of failover clusters ([MS-CMRP]). It knows what travels, and
-// nothing of terminals. It works with every server of version 3 of the protocol, Windows' among them.
+// Package client is a Go client for the failover cluster management protocol ([MS-CMRP], also
+// called clusapi). It works with any server that speaks version 3 of the protocol, including
+// Windows. See docs/go-client.md for an introduction.
 package client
 
 import (
@@ -20,31 +21,33 @@ import (
 	"clusd/opnums/wire"
 )
 
-// Config says whom to talk to.
+// Config selects the cluster and the credentials.
 type Config struct {
-	Nodes          []string // hosts or host:port of the endpoint mapper, tried in turn; names or addresses of nodes or of the cluster
+	Nodes          []string // nodes or the cluster, as host or host:port of the endpoint mapper; tried in order
 	User, Password string
 	Domain         string
-	Tickets        *Tickets      // instead of an account and its password
-	Timeout        time.Duration // of a connection and of each call; 0: 30 s
-	Stay           bool          // the client is there for long: it asks at first where else the cluster can be reached
+	Tickets        *Tickets      // Kerberos tickets, used instead of User and Password
+	Timeout        time.Duration // limit for connecting and for each call; default 30 s
+	Stay           bool          // discover the other nodes when dialing; for long-lived clients
 }
 
 const (
-	defaultTimeout = 30 * time.Second
-	soon           = 2 * time.Second // in which a node answers that is there, or the next one is asked
-	mapperPort     = "135"
+	defaultTimeout  = 30 * time.Second
+	firstTryTimeout = 2 * time.Second // wait for a node before trying the next one
+	mapperPort      = "135"
 )
 
-// Client is a sealed connection to one node of a cluster. When that is lost it goes on at another node, where it opens anew
-// what it has open ([MS-CMRP] 3.2.4.6). It serves one goroutine. A connection ends with the context that it was made in, and so does what waits.
+// Client is an encrypted connection to one node of a cluster. If the connection is lost, Do
+// continues at another node ([MS-CMRP] 3.2.4.6). A Client is not safe for concurrent use. When the
+// context of Dial or Do that opened the connection ends, the connection closes and pending calls
+// return.
 type Client struct {
 	cfg     Config
-	hosts   []string // of cfg, then what the cluster says of itself
-	at      int      // of hosts
+	hosts   []string // the hosts of cfg, then the discovered ones
+	at      int      // index of the current host
 	rpc     *msrpc.Client
 	cluster wire.HCluster
-	root    wire.HKey // of the registry, once it was needed
+	root    wire.HKey // registry root, opened on first use
 	stub    []byte
 }
 
@@ -61,12 +64,12 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 		return c, err
 	}
 	if cfg.Stay {
-		return c, c.learn()
+		return c, c.discoverHosts()
 	}
 	return c, nil
 }
 
-// Close ends the connection; the server runs the handles down.
+// Close closes the connection. The server then releases its handles.
 func (c *Client) Close() error {
 	if c.rpc == nil {
 		return nil
@@ -76,35 +79,37 @@ func (c *Client) Close() error {
 	return rpc.Close()
 }
 
-// Hosts are where the cluster can be reached, as far as the client knows, the one that it talks to first.
+// Hosts returns the known addresses of the cluster, starting with the current one.
 func (c *Client) Hosts() []string { return slices.Concat(c.hosts[c.at:], c.hosts[:c.at]) }
 
-// Node is the host that the client talks to.
+// Node returns the host that the client is connected to.
 func (c *Client) Node() string { return c.hosts[c.at] }
 
-// connect tries each node, the present one first. One that does not answer soon, as when it has no power, gets its time after the others.
+// connect tries each host, starting with the current one. A host that does not answer within
+// firstTryTimeout, for example because it is powered off, is retried with the full timeout after
+// the others.
 func (c *Client) connect(ctx context.Context) error {
-	type visit struct {
-		host int
-		most time.Duration
+	type attempt struct {
+		host  int
+		limit time.Duration
 	}
-	most := min(soon, c.cfg.Timeout)
+	limit := min(firstTryTimeout, c.cfg.Timeout)
 	if len(c.hosts) == 1 {
-		most = c.cfg.Timeout
+		limit = c.cfg.Timeout
 	}
-	var visits []visit
+	var attempts []attempt
 	for i := range c.hosts {
-		visits = append(visits, visit{(c.at + i) % len(c.hosts), most})
+		attempts = append(attempts, attempt{(c.at + i) % len(c.hosts), limit})
 	}
 	var errs []error
 	denials := 0
-	for len(visits) > 0 {
-		v := visits[0]
-		visits = visits[1:]
+	for len(attempts) > 0 {
+		v := attempts[0]
+		attempts = attempts[1:]
 		c.at = v.host
-		err := c.try(ctx, v.most)
+		err := c.try(ctx, v.limit)
 		if errors.Is(err, errLate) {
-			visits = append(visits, visit{v.host, c.cfg.Timeout})
+			attempts = append(attempts, attempt{v.host, c.cfg.Timeout})
 			continue
 		}
 		if err == nil {
@@ -114,9 +119,9 @@ func (c *Client) connect(ctx context.Context) error {
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", c.Node(), advise(err)))
 		if denied(err) {
-			denials++ // accounts are a node's own; and it may have an old keytab, a wrong clock, or no way to its domain
+			denials++ // try the next node: this one may have other accounts, an old keytab, a wrong clock or no route to its domain
 		} else if Refused(err) {
-			break // the other nodes have the same rights
+			break // all nodes share one access list
 		}
 		if c.cfg.Domain != "" && denials == 2 {
 			break // domains count wrong passwords, and lock the account
@@ -125,16 +130,16 @@ func (c *Client) connect(ctx context.Context) error {
 	if len(errs) == 1 {
 		return errs[0]
 	}
-	return fmt.Errorf("no node takes calls:\n%w", errors.Join(errs...))
+	return fmt.Errorf("no node accepts calls:\n%w", errors.Join(errs...))
 }
 
-// advise adds what to do about a host that cannot be reached.
+// advise adds a troubleshooting hint to a connection error.
 func advise(err error) error {
 	var name *net.DNSError
 	var op *net.OpError
 	switch {
 	case errors.As(err, &name):
-		return fmt.Errorf("%w: is the name right?", err)
+		return fmt.Errorf("%w: check the host name", err)
 	case errors.As(err, &op), errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("%w: does clusd run there, and are ports 135 and 3346 open?", err)
 	case errors.Is(err, msrpc.ErrNotRegistered):
@@ -143,11 +148,11 @@ func advise(err error) error {
 	return err
 }
 
-// errLate says that a host was not waited for as long as it may take.
+// errLate means that a host did not answer within firstTryTimeout and should be retried.
 var errLate = errors.New("no answer yet")
 
-// try connects to the present host, whose endpoint mapper is to answer within a time.
-func (c *Client) try(ctx context.Context, most time.Duration) error {
+// try connects to the current host. Its endpoint mapper must answer within limit.
+func (c *Client) try(ctx context.Context, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
 	defer cancel()
 	host, mapper := c.Node(), ""
@@ -158,10 +163,10 @@ func (c *Client) try(ctx context.Context, most time.Duration) error {
 		mapper = mapperPort
 	}
 	clusapi := msrpc.SyntaxID{ID: *uuid.MustParse("b97db8b2-4c63-11cf-bff6-08002be23f2f"), Major: 3}
-	mapping, end := context.WithTimeout(ctx, most)
+	mapping, end := context.WithTimeout(ctx, limit)
 	port, err := msrpc.MapEndpoint(mapping, net.JoinHostPort(host, mapper), clusapi)
 	end()
-	if slow := net.Error(nil); errors.As(err, &slow) && slow.Timeout() && most < c.cfg.Timeout && ctx.Err() == nil {
+	if slow := net.Error(nil); errors.As(err, &slow) && slow.Timeout() && limit < c.cfg.Timeout && ctx.Err() == nil {
 		return errLate
 	}
 	if err != nil {
@@ -177,7 +182,7 @@ func (c *Client) try(ctx context.Context, most time.Duration) error {
 	return nil
 }
 
-// initiator is what the client logs on to a host with, and its type.
+// initiator returns the authentication mechanism for a host and its RPC authentication type.
 func (c *Client) initiator(host string) (auth.Initiator, uint8, error) {
 	if c.cfg.Tickets == nil {
 		return auth.NewNTLMClient(c.cfg.User, c.cfg.Domain, c.cfg.Password), auth.TypeNTLM, nil
@@ -186,19 +191,19 @@ func (c *Client) initiator(host string) (auth.Initiator, uint8, error) {
 	return i, auth.TypeSPNEGO, err
 }
 
-// open logs on and opens the cluster.
+// open authenticates and opens the cluster.
 func (c *Client) open(ctx context.Context, rpc *msrpc.Client, host string, iface msrpc.SyntaxID) error {
 	initiator, kind, err := c.initiator(host)
 	if err != nil {
 		return err
 	}
-	defer context.AfterFunc(ctx, func() { _ = rpc.Close() })() // which ends what waits
+	defer context.AfterFunc(ctx, func() { _ = rpc.Close() })() // unblocks pending calls
 	results, err := rpc.Bind(&msrpc.Bind{
 		Contexts: []msrpc.Context{{Abstract: iface, Transfer: []msrpc.SyntaxID{msrpc.SyntaxNDR}}},
 		Auth:     initiator,
 		AuthType: kind,
 		Level:    auth.LevelPrivacy,
-		Flags:    msrpc.PFCConcMpx, // for many
+		Flags:    msrpc.PFCConcMpx, // callMany sends concurrent calls
 	})
 	if err == nil && (len(results) != 1 || results[0].Result != 0) {
 		err = errors.New("the server does not speak version 3 of the cluster protocol")
@@ -210,7 +215,7 @@ func (c *Client) open(ctx context.Context, rpc *msrpc.Client, host string, iface
 	out, err := call[wire.OpenClusterExOut](c, opOpenCluster, &wire.OpenClusterExIn{DesiredAccess: maxAllowed})
 	if err != nil {
 		c.rpc = nil
-		return c.notAccepted(err) // the server says only now what it thinks of the password
+		return c.notAccepted(err) // the server reports a wrong password on the first call
 	}
 	c.cluster, c.root = out.Cluster, wire.HKey{}
 	return nil
@@ -221,17 +226,18 @@ func (c *Client) notAccepted(err error) error {
 	case !denied(err):
 		return err
 	case c.cfg.Tickets != nil:
-		return fmt.Errorf("the ticket of %s is not accepted, and the log of the node says why: %w", c.cfg.Tickets.User(), err)
+		return fmt.Errorf("the ticket of %s is not accepted, and the node's log gives the reason: %w", c.cfg.Tickets.User(), err)
 	}
 	return fmt.Errorf("the account or password is not accepted (on the node, clusd user list shows its accounts, and clusd user passwd changes a password): %w", err)
 }
 
-// call makes one call on the present connection. Its error is a Status when the method said so.
+// call makes one call on the current connection. If the method fails, the error is a Status.
 func call[Out, In any](c *Client, opnum uint16, in *In) (*Out, error) {
 	return callWithin[Out](c, c.cfg.Timeout, opnum, in)
 }
 
-// callWithin is call with a timeout of its own; 0: for ever, which is for what waits for events, or until groups have stopped.
+// callWithin is call with its own timeout. A timeout of 0 means no limit, for calls that wait for
+// events or for groups to stop.
 func callWithin[Out, In any](c *Client, timeout time.Duration, opnum uint16, in *In) (*Out, error) {
 	format := ndr.Format{Version: 3}
 	var err error
@@ -255,11 +261,11 @@ func callWithin[Out, In any](c *Client, timeout time.Duration, opnum uint16, in 
 	return outputs[Out](opnum, answer)
 }
 
-// outputs reads the answer of a method. The error is a Status when the method said so.
+// outputs decodes the response of a method. If the method failed, the error is a Status.
 func outputs[Out any](opnum uint16, answer []byte) (*Out, error) {
 	out := new(Out)
 	if _, err := ndr.Decode(answer, ndr.Format{Version: 3}, out); err != nil {
-		return nil, fmt.Errorf("answer of method %d: %w", opnum, err)
+		return nil, fmt.Errorf("decode the response of method %d: %w", opnum, err)
 	}
 	if s := Status(reflect.ValueOf(out).Elem().FieldByName("Status").Uint()); s != 0 {
 		return out, s
@@ -267,13 +273,14 @@ func outputs[Out any](opnum uint16, answer []byte) (*Out, error) {
 	return out, nil
 }
 
-// lost is the error of a connection that is of no use any more.
+// lost wraps the error of a broken connection.
 type lost struct{ err error }
 
 func (l *lost) Error() string { return "connection lost: " + l.err.Error() }
 func (l *lost) Unwrap() error { return l.err }
 
-// denied tells whether a server did not accept who the caller says he is: by a fault, or already when the connection was bound.
+// denied reports whether the server rejected the caller's credentials, either with a fault or
+// during the bind.
 func denied(err error) bool {
 	const badToken, unknownMechanism = 9, 8 // [MS-RPCE] 2.2.2.5
 	if nak := (*msrpc.BindNak)(nil); errors.As(err, &nak) {
@@ -283,7 +290,7 @@ func denied(err error) bool {
 	return errors.As(err, &f) && f == msrpc.FaultAccessDenied
 }
 
-// Refused tells whether the server does not let the caller in, or not do this.
+// Refused reports whether the server rejected the caller's credentials or denied the operation.
 func Refused(err error) bool {
 	var s Status
 	return denied(err) || errors.As(err, &s) && s == accessDenied

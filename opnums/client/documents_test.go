@@ -14,7 +14,8 @@ import (
 
 var update = flag.Bool("update", false, "write the files that tests compare with")
 
-// checkDocument compares the part of a document between its marks with what it should be.
+// checkDocument compares the generated part of a page with want. With -update, it rewrites that
+// part.
 func checkDocument(t *testing.T, name, test, want string) {
 	t.Helper()
 	path := "../../docs/" + name
@@ -22,7 +23,7 @@ func checkDocument(t *testing.T, name, test, want string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	begin, end := "<!-- made from the code: go test ./opnums/client -run "+test+" -update -->\n", "<!-- end -->\n"
+	begin, end := "<!-- generated: go test ./opnums/client -run "+test+" -update -->\n", "<!-- end -->\n"
 	before, rest, ok1 := strings.Cut(string(text), begin)
 	_, after, ok2 := strings.Cut(rest, end)
 	if !ok1 || !ok2 {
@@ -38,7 +39,7 @@ func checkDocument(t *testing.T, name, test, want string) {
 	}
 }
 
-// docs/errors.md has the codes that are explained, and all that the server returns are.
+// Every code of package win32 has an explanation, and docs/errors.md lists them all.
 func TestErrorsDocument(t *testing.T) {
 	for _, code := range win32.Known() {
 		if _, ok := explanations[code]; !ok {
@@ -46,7 +47,7 @@ func TestErrorsDocument(t *testing.T) {
 		}
 	}
 	var b strings.Builder
-	b.WriteString("| code | name | what it means | what to do |\n|---:|---|---|---|\n")
+	b.WriteString("| code | name | meaning | next step |\n|---:|---|---|---|\n")
 	for _, e := range Explanations() {
 		if e.Next == "" {
 			t.Errorf("%s does not say what to do next", e.Name)
@@ -56,7 +57,7 @@ func TestErrorsDocument(t *testing.T) {
 	checkDocument(t, "errors.md", "TestErrorsDocument", b.String())
 }
 
-// docs/properties.md has the properties of opnums' schema, with what is known of their meaning.
+// docs/properties.md lists the properties of the server's schema with their descriptions.
 func TestPropertiesDocument(t *testing.T) {
 	f, err := os.Open("../property/properties.csv")
 	if os.IsNotExist(err) {
@@ -72,6 +73,9 @@ func TestPropertiesDocument(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// The server defines this property in code, because the schema has no private properties of
+	// groups.
+	rows = append(rows, []string{"group", "groups", "CleanStopTime", "DWORD", "", "", "600000", "0"})
 	classes := map[string]*Class{"cluster": Clusters, "node": Nodes, "group": Groups, "resource": Resources, "resourcetype": Types, "network": Networks, "netinterface": Interfaces}
 	titles := map[string]string{"resourcetype": "type", "netinterface": "interface", "groupset": "group set"}
 	kinds := map[string]string{"DWORD": "dword", "SZ": "string", "MULTI_SZ": "list", "EXPAND_SZ": "expand", "ULARGE_INTEGER": "qword", "LARGE_INTEGER": "qlong", "LONG": "long", "BINARY": "binary", "FILETIME": "time", "WORD": "word"}
@@ -84,10 +88,10 @@ func TestPropertiesDocument(t *testing.T) {
 			title = row[0]
 		}
 		if row[1] != "" {
-			title = "private of " + row[1]
+			title = "private properties of " + row[1]
 		}
 		if title != last {
-			fmt.Fprintf(&b, "\n## %s\n\n| property | type | from | to | initially | what |\n|---|---|---|---|---|---|\n", title)
+			fmt.Fprintf(&b, "\n## %s\n\n| property | type | min | max | default | meaning |\n|---|---|---|---|---|---|\n", title)
 			last = title
 		}
 		kind := kinds[row[3]]
@@ -112,7 +116,8 @@ func TestPropertiesDocument(t *testing.T) {
 	checkDocument(t, "properties.md", "TestPropertiesDocument", strings.TrimPrefix(b.String(), "\n"))
 }
 
-// sections brings rows of a class and type together, in the order in which they come first, and sorts each by name.
+// sections groups rows by class and type, in order of first appearance, and sorts each group by
+// name.
 func sections(rows [][]string) [][]string {
 	var order []string
 	of := map[string][][]string{}

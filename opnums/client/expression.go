@@ -2,7 +2,8 @@ package client
 
 import "strings"
 
-// Sets reads an expression of dependencies, "[A] and ([B] or [C])": a resource needs one of each set. known are the names of resources.
+// Sets parses a dependency expression such as "[A] and ([B] or [C])". A resource needs one provider
+// from each returned set. known lists the names of existing resources.
 func Sets(expression string, known []string) (sets [][]string) {
 	names := map[string]string{}
 	for _, n := range known {
@@ -22,8 +23,9 @@ func Sets(expression string, known []string) (sets [][]string) {
 	}
 }
 
-// cutName cuts an expression around the first name in brackets, and gives what is known for that, by its lower case. Names may have brackets of
-// their own: it ends at the last one up to which it is known, else at the first.
+// cutName splits an expression around its first bracketed name, and translates the name through
+// known, whose keys are lower case. Names may contain brackets, so the name ends at the last "]"
+// that yields a known name, or else at the first "]".
 func cutName(expression string, known map[string]string) (before, name, after string, found bool) {
 	before, rest, _ := strings.Cut(expression, "[")
 	name, after, found = strings.Cut(rest, "]")

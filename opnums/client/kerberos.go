@@ -22,20 +22,21 @@ import (
 	"clusd/msrpc/auth"
 )
 
-// ErrNoTickets says that nobody has logged on to a realm here.
+// ErrNoTickets means that the user has no Kerberos credential cache.
 var ErrNoTickets = errors.New("there are no Kerberos tickets")
 
-// Tickets are what a user has logged on to a Kerberos realm with, as kinit keeps it.
+// Tickets are a user's Kerberos credentials, as stored by kinit.
 type Tickets struct {
 	client    *krbclient.Client
 	principal []string // parts of the user's name
 	realm     string
 }
 
-// User is the name of their owner.
+// User returns the principal name of the tickets' owner.
 func (t *Tickets) User() string { return strings.Join(t.principal, "/") + "@" + t.realm }
 
-// LoadTickets reads the cache that KRB5CCNAME names, else the one of the configuration that KRB5_CONFIG names, else the user's own in /tmp.
+// LoadTickets reads the credential cache named by KRB5CCNAME. It falls back to the default cache of
+// the configuration named by KRB5_CONFIG, and then to the user's cache in /tmp.
 func LoadTickets(getenv func(string) string) (*Tickets, error) {
 	name := getenv("KRB5CCNAME")
 	if name == "" {
@@ -69,7 +70,8 @@ func LoadTickets(getenv func(string) string) (*Tickets, error) {
 	return t, nil
 }
 
-// defaultCache is what the configuration calls the user's cache; "" when it is silent. On Fedora and its like that is no file.
+// defaultCache returns default_ccache_name from the configuration, or "" if it is unset. On Fedora
+// and related systems that cache is not a file.
 func defaultCache(path string) string {
 	text, err := os.ReadFile(configPath(path))
 	if err != nil {
@@ -83,7 +85,7 @@ func defaultCache(path string) string {
 	return strings.NewReplacer("%{uid}", uid, "%{euid}", uid, "%{TEMP}", os.TempDir()).Replace(string(m[1]))
 }
 
-// ticketCache is the file that a name of a cache means.
+// ticketCache returns the file path for a cache name.
 func ticketCache(name string) (string, error) {
 	kind, path, typed := strings.Cut(name, ":")
 	switch {
@@ -102,11 +104,12 @@ func ticketCache(name string) (string, error) {
 		}
 		return filepath.Join(path, strings.TrimSpace(string(primary))), err
 	}
-	return "", fmt.Errorf("Kerberos tickets in %s cannot be read, only those in files: "+ //nolint:staticcheck // it is a name
+	return "", fmt.Errorf("Kerberos tickets in %s cannot be read, because only file caches are supported: "+ //nolint:staticcheck // it is a name
 		"export KRB5CCNAME=FILE:$HOME/.krb5cc and run kinit, or give --user", name)
 }
 
-// readCache reads a cache. The parser takes what it reads for whole, so that a damaged file makes it panic.
+// readCache reads a credential cache. It recovers from panics, because the parser does not check
+// bounds in a damaged file.
 func readCache(path string) (c *credentials.CCache, err error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -121,13 +124,13 @@ func readCache(path string) (c *credentials.CCache, err error) {
 	return c, c.Unmarshal(text)
 }
 
-// configPath is the file that a value of KRB5_CONFIG means.
+// configPath returns the file path for a value of KRB5_CONFIG.
 func configPath(value string) string {
-	path, _, _ := strings.Cut(value, ":") // it may be a list, the first of which counts most
+	path, _, _ := strings.Cut(value, ":") // in a list, the first file takes precedence
 	return cmp.Or(path, "/etc/krb5.conf")
 }
 
-// realmConfig reads krb5.conf, if there is one. A realm that it does not describe is looked up in DNS.
+// realmConfig reads krb5.conf if it exists. Realms that it does not describe are looked up in DNS.
 func realmConfig(path string) (*config.Config, error) {
 	path = configPath(path)
 	text, err := os.ReadFile(path)
@@ -142,10 +145,11 @@ func realmConfig(path string) (*config.Config, error) {
 	return conf, nil
 }
 
-// services are the kinds of service that a node of a cluster is known as, the best one first.
+// services are the service classes of a cluster node, in order of preference.
 var services = []string{auth.ClassCluster, auth.ClassHost}
 
-// initiator gets a ticket for a host, and a logon with it, as Windows' tools do it.
+// initiator gets a service ticket for host and returns a SPNEGO initiator for it, as Windows' tools
+// do.
 func (t *Tickets) initiator(host string) (auth.Initiator, error) {
 	if net.ParseIP(host) != nil {
 		return nil, fmt.Errorf("tickets are for names, not for addresses such as %s: name the node as the domain does, or log on with --user", host)

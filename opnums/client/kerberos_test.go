@@ -8,10 +8,11 @@ import (
 	"testing"
 )
 
-// Tickets are looked for where kinit puts them. Where that is no file, it is said what to do.
+// The client finds the cache where kinit puts it. If the cache is not a file, the error says what
+// to do.
 func TestTicketCaches(t *testing.T) {
 	dir := t.TempDir()
-	t.Setenv("TMPDIR", dir) // where nobody's are
+	t.Setenv("TMPDIR", dir) // holds no cache
 	conf := filepath.Join(dir, "krb5.conf")
 	for _, c := range []struct{ env, config, want string }{
 		{"", "", "there are no Kerberos tickets in " + os.TempDir() + "/krb5cc_"},
@@ -19,7 +20,7 @@ func TestTicketCaches(t *testing.T) {
 		{dir + "/b", "", "there are no Kerberos tickets in " + dir + "/b: run kinit"},
 		{"DIR:" + dir, "", "there are no Kerberos tickets in " + dir + "/tkt: run kinit"},
 		{"", "FILE:" + dir + "/c_%{uid}", "there are no Kerberos tickets in " + dir + "/c_"},
-		{"KCM:1000", "", "Kerberos tickets in KCM:1000 cannot be read, only those in files: export KRB5CCNAME=FILE:"},
+		{"KCM:1000", "", "Kerberos tickets in KCM:1000 cannot be read, because only file caches are supported: export KRB5CCNAME=FILE:"},
 		{"KEYRING:persistent:0", "", "Kerberos tickets in KEYRING:persistent:0 cannot be read"},
 		{"", "KEYRING:persistent:%{uid}", "Kerberos tickets in KEYRING:persistent:"},
 	} {

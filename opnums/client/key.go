@@ -8,7 +8,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// Key is an open key of the cluster registry. It is gone with the connection.
+// Key is an open key of the cluster registry. It is valid only on the connection that opened it.
 type Key struct {
 	c *Client
 	h wire.HKey
@@ -17,13 +17,14 @@ type Key struct {
 // Value is a value of a key.
 type Value struct {
 	Name string
-	Type uint32 // REG_SZ and so on
+	Type uint32 // value type, such as REG_SZ
 	Data []byte
 }
 
 const maxAllowed = 0x02000000
 
-// OpenKey opens a key by its path from the root, "" for the root. A connection has one handle of that: servers take only so many.
+// OpenKey opens a key by its path from the root. The empty path opens the root. A connection shares
+// one root handle, because servers limit open handles.
 func (c *Client) OpenKey(path string) (*Key, error) {
 	if c.root == (wire.HKey{}) {
 		root, err := call[wire.GetRootKeyOut](c, 28, &wire.GetRootKeyIn{DesiredAccess: maxAllowed})
@@ -42,7 +43,7 @@ func (c *Client) OpenKey(path string) (*Key, error) {
 	return &Key{c, out.Key}, nil
 }
 
-// CreateKey makes a key, with all that it lies in; one that is there is opened.
+// CreateKey creates a key and its missing parents. If the key exists, CreateKey opens it.
 func (c *Client) CreateKey(path string) (*Key, error) {
 	root, err := c.OpenKey("")
 	if err != nil {
@@ -75,7 +76,7 @@ func (c *Client) DeleteKey(path string) error {
 	return nil
 }
 
-// Close lets the server forget the handle, but for that of the root.
+// Close releases the key's handle. The shared root handle stays open.
 func (k *Key) Close() error {
 	if k.h == k.c.root {
 		return nil
@@ -131,7 +132,7 @@ func (k *Key) Delete(name string) error {
 	return err
 }
 
-// registryTypes pairs the types of values with those of properties, which share their text form.
+// registryTypes maps registry value types to the property types with the same text form.
 var registryTypes = []struct {
 	reg    uint32
 	syntax proplist.Syntax
@@ -144,7 +145,7 @@ var registryTypes = []struct {
 	{3, proplist.SyntaxBinary},
 }
 
-// Property shows the value as a property: its kind and its text.
+// Property converts the value to a Property, which can format its type and data.
 func (v *Value) Property() *Property {
 	for _, t := range registryTypes {
 		if t.reg == v.Type {
@@ -154,7 +155,7 @@ func (v *Value) Property() *Property {
 	return &Property{Name: v.Name, Syntax: proplist.SyntaxBinary, Data: v.Data}
 }
 
-// ValueOf makes a value of a kind and a text, as SetText takes them.
+// ValueOf builds a value from a type name, as SyntaxOf accepts it, and text, as SetText accepts it.
 func ValueOf(name, kind, text string) (*Value, error) {
 	syntax, err := SyntaxOf(kind)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// GroupList lists the groups with their states and owners in one call, by name.
+// GroupList returns the groups with their states and owners, sorted by name. It makes one call.
 func (c *Client) GroupList() ([]wire.GroupEnumEntry, error) {
 	out, err := call[wire.CreateGroupEnumOut](c, opGroupEnum, &wire.CreateGroupEnumIn{Cluster: c.cluster})
 	if err != nil {
@@ -27,12 +27,13 @@ func (c *Client) GroupList() ([]wire.GroupEnumEntry, error) {
 	return out.List.Entries, nil
 }
 
-// byName orders names as people look for them.
+// byName compares names alphabetically, ignoring case first.
 func byName(a, b string) int {
 	return cmp.Or(cmp.Compare(strings.ToLower(a), strings.ToLower(b)), cmp.Compare(a, b))
 }
 
-// ResourceList lists the resources with the groups that they are in, and writable common properties of theirs, in one call, by name.
+// ResourceList returns the resources with their groups and the named writable common properties,
+// sorted by name. It makes one call.
 func (c *Client) ResourceList(properties ...string) ([]wire.ResourceEnumEntry, error) {
 	in := &wire.CreateResourceEnumIn{Cluster: c.cluster}
 	if len(properties) > 0 {
@@ -53,7 +54,8 @@ func (c *Client) ResourceList(properties ...string) ([]wire.ResourceEnumEntry, e
 	return out.List.Entries, nil
 }
 
-// Listed is the text of the one property that ResourceList was asked for, "" when a resource has none.
+// Listed returns the text of the first property that was passed to ResourceList, or "" if the
+// resource does not have it.
 func Listed(r *wire.ResourceEnumEntry) (string, error) {
 	props, err := decode(r.Properties)
 	if err != nil || len(props) == 0 {
@@ -62,7 +64,7 @@ func Listed(r *wire.ResourceEnumEntry) (string, error) {
 	return props[0].Text(), nil
 }
 
-// ClusterName tells the cluster's name, and which node answers.
+// ClusterName returns the names of the cluster and of the connected node.
 func (c *Client) ClusterName() (cluster, node string, err error) {
 	out, err := call[wire.GetClusterNameOut](c, opClusterName, &wire.GetClusterNameIn{})
 	if err != nil {
@@ -71,12 +73,12 @@ func (c *Client) ClusterName() (cluster, node string, err error) {
 	return out.ClusterName, out.NodeName, nil
 }
 
-// Version is the version that the cluster reports.
+// Version returns the version that the cluster reports.
 func (c *Client) Version() (*wire.GetClusterVersion2Out, error) {
 	return call[wire.GetClusterVersion2Out](c, opVersion2, &wire.GetClusterVersion2In{})
 }
 
-// Text asks a control code whose answer is a string.
+// Text sends a control code that returns a string.
 func (o *Object) Text(function uint32) (string, error) {
 	b, err := o.Control(function, nil)
 	return text(b), err
@@ -85,7 +87,7 @@ func (o *Object) Text(function uint32) (string, error) {
 // GetResourceType is the function of CLUSCTL_RESOURCE_GET_RESOURCE_TYPE.
 const GetResourceType = 0x2d
 
-// CreateGroup makes a group, of a CLUSGROUP_TYPE if that is not 0.
+// CreateGroup creates a group. A kind other than 0 is its CLUSGROUP_TYPE.
 func (c *Client) CreateGroup(name string, kind uint32) (err error) {
 	if kind == 0 {
 		_, err = call[createOut](c, Groups.create, &nameIn{name})
@@ -98,7 +100,7 @@ func (c *Client) CreateGroup(name string, kind uint32) (err error) {
 	return nil
 }
 
-// CreateResource makes a resource of a type in a group.
+// CreateResource creates a resource of type kind in a group.
 func (c *Client) CreateResource(group, name, kind string) error {
 	return c.With(Groups, group, func(g *Object) error {
 		_, err := call[wire.CreateResourceOut](c, 9, &wire.CreateResourceIn{Group: wire.HGroup(g.h), ResourceName: name, ResourceType: kind})
@@ -109,13 +111,13 @@ func (c *Client) CreateResource(group, name, kind string) error {
 	})
 }
 
-// with makes a method that takes this object and another one.
+// with calls a method that takes this object and another one.
 func (o *Object) with(opnum uint16, other *Object) error {
 	_, err := call[wire.Result](o.c, opnum, &struct{ A, B ndr.Handle }{o.h, other.h})
 	return err
 }
 
-// AddDependency lets a resource depend on another one.
+// AddDependency makes the resource depend on another resource.
 func (o *Object) AddDependency(on *Object) error {
 	err := o.with(19, on)
 	if err == invalidParameter { //nolint:errorlint // as with returns it
@@ -124,25 +126,27 @@ func (o *Object) AddDependency(on *Object) error {
 	return err
 }
 
-// RemoveDependency ends that.
+// RemoveDependency removes the resource's dependency on another resource.
 func (o *Object) RemoveDependency(on *Object) error { return o.with(20, on) }
 
-// AddOwner lets a node be an owner of a resource; RemoveOwner ends that.
+// AddOwner adds a node to the resource's possible owners.
 func (o *Object) AddOwner(node *Object) error { return o.with(23, node) }
 
-// RemoveOwner takes a node out of the possible owners of a resource.
+// RemoveOwner removes a node from the resource's possible owners.
 func (o *Object) RemoveOwner(node *Object) error {
-	return inWords(o.with(24, node), invalidState, "it runs there (ERROR_INVALID_STATE, 5023): move its group to another node first with clusctl group move")
+	return reword(o.with(24, node), invalidState, "it runs there (ERROR_INVALID_STATE, 5023): move its group to another node first with clusctl group move")
 }
 
-// Restart takes a resource offline, with what depends on it, and back to the state that is wanted of it.
+// Restart takes the resource and its dependents offline, and then returns them to their persistent
+// states.
 func (o *Object) Restart() error {
 	_, err := call[wire.Result](o.c, 146, &wire.RestartResourceIn{Resource: wire.HRes(o.h)})
 	return err
 }
 
-// OnlineAtBest brings a group or a resource online. While nothing of the group runs, that is on the node that is best for it: a new group is where
-// its client was connected, whatever its preferred owners are.
+// OnlineAtBest brings a group or a resource online. If the group is not running, it starts on the
+// most suitable node. Otherwise a new group would start on the node that created it, regardless of
+// its preferred owners.
 func (o *Object) OnlineAtBest() error {
 	const bestForGroup, bestForResource = 4, 8
 	if o.Class == Groups {
@@ -153,7 +157,8 @@ func (o *Object) OnlineAtBest() error {
 	return err
 }
 
-// Offline takes a group or a resource offline. A resource that has failed is not recovered any more, which its server reports as its failure.
+// Offline takes a group or a resource offline. For a failed resource this stops recovery. The
+// server then returns ERROR_RESOURCE_FAILED, which Offline treats as success.
 func (o *Object) Offline() error {
 	if o.Class == Groups {
 		return o.Do(opOfflineGroup)
@@ -165,10 +170,11 @@ func (o *Object) Offline() error {
 	return err
 }
 
-// ChangeGroup puts a resource into another group.
+// ChangeGroup moves the resource to another group.
 func (o *Object) ChangeGroup(group *Object) error { return o.with(25, group) }
 
-// Dependencies is what a resource depends on, as an expression of names. On the wire it is one of ids.
+// Dependencies returns the resource's dependency expression, with resource names instead of the IDs
+// that the server sends.
 func (o *Object) Dependencies() (string, error) {
 	out, err := call[wire.GetResourceDependencyExpressionOut](o.c, 110, &handleIn{o.h})
 	if err != nil {
@@ -177,17 +183,19 @@ func (o *Object) Dependencies() (string, error) {
 	return o.c.translate(out.DependencyExpression, func(r *wire.ResourceEnumEntry) (from, to string) { return r.ID, r.Name })
 }
 
-// SetDependencies sets what a resource depends on: "[A] and ([B] or [C])", names or ids; "" for nothing.
+// SetDependencies sets the resource's dependency expression, such as "[A] and ([B] or [C])". It
+// accepts names and IDs. An empty expression removes all dependencies.
 func (o *Object) SetDependencies(expression string) error {
 	expression, err := o.c.translate(expression, func(r *wire.ResourceEnumEntry) (from, to string) { return r.Name, r.ID })
 	if err != nil {
 		return err
 	}
 	_, err = call[wire.Result](o.c, 109, &wire.SetResourceDependencyExpressionIn{Resource: wire.HRes(o.h), DependencyExpression: expression})
-	return inWords(err, resourceOnline, "it is starting, or it runs and what it is to depend on does not (ERROR_RESOURCE_ONLINE, 5019): bring that online first")
+	return reword(err, resourceOnline, "the resource is starting, or it is online and a new provider is not (ERROR_RESOURCE_ONLINE, 5019): bring the provider online first")
 }
 
-// translate replaces what stands in brackets. What is not known stays as it is: the server will say what it thinks of it.
+// translate replaces the bracketed names in an expression. It leaves unknown names for the server
+// to reject.
 func (c *Client) translate(expression string, pair func(r *wire.ResourceEnumEntry) (from, to string)) (string, error) {
 	if !strings.Contains(expression, "[") {
 		return expression, nil
@@ -212,7 +220,7 @@ func (c *Client) translate(expression string, pair func(r *wire.ResourceEnumEntr
 	}
 }
 
-// Pause pauses a node; drain moves its groups away first.
+// Pause pauses a node. With drain, the node's groups move to other nodes.
 func (o *Object) Pause(drain bool) error {
 	in := &wire.PauseNodeExIn{Node: wire.HNode(o.h)}
 	if drain {
@@ -222,19 +230,21 @@ func (o *Object) Pause(drain bool) error {
 	return err
 }
 
-// Resume lets a node work again. failback: 0 nothing moves back, 1 the groups that were drained do, 2 those that fit its policy.
+// Resume resumes a paused node. failback selects the groups that move back: 0 none, 1 the drained
+// groups, 2 the groups whose failback policy allows it.
 func (o *Object) Resume(failback uint32) error {
 	_, err := call[wire.Result](o.c, 128, &wire.ResumeNodeExIn{Node: wire.HNode(o.h), FailbackType: failback})
 	return err
 }
 
-// Evict removes a node from the cluster. It is answered when its groups have left it, however long that takes.
+// Evict removes a node from the cluster. It waits without a timeout until the node's groups have
+// left it.
 func (o *Object) Evict() error {
 	_, err := callWithin[wire.Result](o.c, 0, 71, &handleIn{o.h})
 	return err
 }
 
-// RenameCluster gives the cluster another name.
+// RenameCluster renames the cluster.
 func (c *Client) RenameCluster(name string) error {
 	_, err := call[wire.Result](c, 2, &wire.SetClusterNameIn{NewClusterName: name})
 	return err
@@ -269,7 +279,8 @@ func (o *Object) enum(opnum uint16, kind uint32) ([]string, error) {
 	return names, nil
 }
 
-// PreferredOwners lists the nodes that somebody has chosen for a group, the best one first. Some servers add the other nodes to Owners.
+// PreferredOwners returns the group's configured preferred owners, in order of preference. Unlike
+// Owners, it omits the other nodes that some servers append.
 func (o *Object) PreferredOwners() ([]string, error) {
 	owners, err := o.Owners()
 	if err != nil || len(owners) == 0 {
@@ -291,7 +302,8 @@ func (o *Object) PreferredOwners() ([]string, error) {
 	return owners, nil
 }
 
-// SetPreferredOwners sets the nodes that a group prefers, the best one first; none: no preference.
+// SetPreferredOwners sets the group's preferred owners, in order of preference. An empty list
+// removes the preference.
 func (o *Object) SetPreferredOwners(nodes []string) error {
 	in := &wire.SetGroupNodeListIn{Group: wire.HGroup(o.h)}
 	for _, name := range nodes {
@@ -311,14 +323,15 @@ func (o *Object) SetPreferredOwners(nodes []string) error {
 	return err
 }
 
-// Core tells whether an object belongs to the cluster itself, as "Cluster Group" does.
+// Core reports whether the object is a core object of the cluster, such as "Cluster Group".
 func (o *Object) Core() (bool, error) {
 	const getFlags, coreFlag = 0x9, 1
 	b, err := o.Control(getFlags, nil)
 	return len(b) > 0 && b[0]&coreFlag != 0, err
 }
 
-// Stored are the properties that were given a value: what the object's key in the registry holds, not its defaults.
+// Stored returns the writable properties that have a value in the registry. It omits those that use
+// their default.
 func (o *Object) Stored() ([]Property, error) {
 	all, err := o.Properties()
 	if err != nil {
@@ -345,7 +358,7 @@ func (o *Object) Stored() ([]Property, error) {
 	}), nil
 }
 
-// valuesOf lists the values of a key; one that is not there has none.
+// valuesOf returns the values of a key, or none if the key does not exist.
 func (c *Client) valuesOf(path string) ([]Value, error) {
 	k, err := c.OpenKey(path)
 	if Gone(err) {
@@ -361,7 +374,8 @@ func (c *Client) valuesOf(path string) ([]Value, error) {
 	return values, err
 }
 
-// Missed tells whether an offline group should be online: it has resources, and nobody took it offline.
+// Missed reports whether an offline group should be online: it has resources, and no administrator
+// took it offline.
 func (o *Object) Missed() (bool, error) {
 	list, err := o.list(getCommon)
 	if err != nil || slices.ContainsFunc(list, func(p Property) bool { return p.Name == "PersistentState" && p.Text() == "0" }) {
@@ -371,8 +385,8 @@ func (o *Object) Missed() (bool, error) {
 	return len(members) > 0, err
 }
 
-// foreign is an error for what belongs to the cluster itself, which nobody deletes.
-func (o *Object) foreign() error {
+// checkNotCore returns ERROR_CORE_RESOURCE for a core object, which must not be deleted.
+func (o *Object) checkNotCore() error {
 	own, err := o.Core()
 	if own {
 		return coreResource
@@ -380,15 +394,16 @@ func (o *Object) foreign() error {
 	return err
 }
 
-// DeleteWhole takes a group offline and deletes it with its resources, those first that others do not depend on.
+// DeleteWhole takes a group offline and deletes it with its resources. It deletes dependents before
+// their providers.
 func (c *Client) DeleteWhole(group *Object) error {
 	members, err := group.Members()
 	if err == nil {
-		err = group.foreign()
+		err = group.checkNotCore()
 	}
 	for _, name := range members { // before anything is stopped
 		if err == nil {
-			err = c.With(Resources, name, (*Object).foreign)
+			err = c.With(Resources, name, (*Object).checkNotCore)
 		}
 	}
 	if err != nil {
@@ -406,7 +421,7 @@ func (c *Client) DeleteWhole(group *Object) error {
 			break
 		}
 		if time.Now().After(until) {
-			return fmt.Errorf("it is still %s after %s, and nothing is deleted", state, offlineTimeout)
+			return fmt.Errorf("it is still %s after %s, so nothing was deleted", state, offlineTimeout)
 		}
 	}
 	for {
@@ -434,7 +449,7 @@ func (c *Client) DeleteWhole(group *Object) error {
 // offlineTimeout is how long DeleteWhole waits for resources to stop.
 const offlineTimeout = 5 * time.Minute
 
-// CancelMove stops a move of a group that is under way.
+// CancelMove cancels the group's pending move.
 func (o *Object) CancelMove() error {
 	_, err := call[wire.Result](o.c, 134, &wire.CancelClusterGroupOperationIn{Group: wire.HGroup(o.h)})
 	return err

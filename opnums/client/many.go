@@ -12,12 +12,14 @@ import (
 	"clusd/opnums/wire"
 )
 
-// window is how many calls are under way at once: enough to hide the way there and back, fewer than servers allow.
+// window is the maximum number of calls in flight. It hides the round-trip time and stays below the
+// limits of servers.
 const window = 32
 
-// many makes one call for each input, several at once, and gives the outputs in the order of the inputs; nil where the object is gone.
-// Any other refusal is its error, and then no more is asked for. Answers must fit in one fragment.
-func many[Out, In any](c *Client, opnum uint16, ins []In) ([]*Out, error) {
+// callMany pipelines one call for each input and returns the outputs in the same order. An output
+// is nil if its object was deleted. Any other failure stops further calls and is returned. Each
+// response must fit in one fragment.
+func callMany[Out, In any](c *Client, opnum uint16, ins []In) ([]*Out, error) {
 	format := ndr.Format{Version: 3}
 	outs := make([]*Out, len(ins))
 	first := c.rpc.CallID + 1
@@ -56,15 +58,16 @@ func many[Out, In any](c *Client, opnum uint16, ins []In) ([]*Out, error) {
 	return outs, refused
 }
 
-// ResourceInfo is what a list of resources shows.
+// ResourceInfo summarizes a resource.
 type ResourceInfo struct {
 	Name, ID, Type, Group, Node string
 	State                       uint32
 }
 
-// Resources lists all resources with their states. Whether a group is Online or Offline follows from those of its resources that no other
-// depends on ([MS-CMRP] 3.1.4.2.46), so it tells the state of one that is alone in it. The others are asked, three calls for each, many at
-// once. What is deleted meanwhile is left out.
+// Resources lists all resources with their states, omitting those deleted during the call. A
+// group's state follows from its resources that have no dependents ([MS-CMRP] 3.1.4.2.46). An
+// Online or Offline group with one resource therefore gives that resource's state. Every other
+// resource costs three pipelined calls.
 func (c *Client) Resources() ([]ResourceInfo, error) {
 	groups, err := c.GroupList()
 	if err != nil {
@@ -74,11 +77,11 @@ func (c *Client) Resources() ([]ResourceInfo, error) {
 	if err != nil {
 		return nil, err
 	}
-	members := map[string]int{} // by groups
+	members := map[string]int{} // by group ID
 	for i := range list {
 		members[list[i].OwnerID]++
 	}
-	settled := map[string]ResourceInfo{} // by groups, what is known of the one resource
+	settled := map[string]ResourceInfo{} // by group ID: the state of the group's only resource
 	for i := range groups {
 		g := &groups[i]
 		if state, ok := map[string]uint32{"Online": 2, "Offline": 3}[Groups.StateName(g.State)]; ok && members[g.ID] == 1 {
@@ -92,7 +95,7 @@ func (c *Client) Resources() ([]ResourceInfo, error) {
 		}
 	}
 	asked := map[string]ResourceInfo{}
-	const open = 1000 // at a time: servers limit the handles of a client
+	const open = 1000 // handles open at a time; servers limit them
 	for part := range slices.Chunk(ask, open) {
 		if err = c.askResources(part, asked); err != nil {
 			return nil, err
@@ -117,24 +120,24 @@ func (c *Client) Resources() ([]ResourceInfo, error) {
 	return all, nil
 }
 
-// askResources asks resources for their states and where they are.
+// askResources adds the state, group and node of each resource to answers.
 func (c *Client) askResources(ids []string, answers map[string]ResourceInfo) error {
 	names := make([]openIn, len(ids))
 	for i := range ids {
 		names[i] = openIn{ids[i], maxAllowed}
 	}
-	opened, err := many[openOut](c, Resources.open, names)
+	opened, err := callMany[openOut](c, Resources.open, names)
 	if err != nil {
 		return err
 	}
 	var handles []handleIn
-	var of []string // their ids
+	var of []string // resource ID of each handle
 	for i, o := range opened {
 		if o != nil {
 			handles, of = append(handles, handleIn{o.Handle}), append(of, ids[i])
 		}
 	}
-	states, err := many[wire.GetResourceStateOut](c, Resources.state, handles)
+	states, err := callMany[wire.GetResourceStateOut](c, Resources.state, handles)
 	if err != nil {
 		return err
 	}
@@ -143,6 +146,6 @@ func (c *Client) askResources(ids []string, answers map[string]ResourceInfo) err
 			answers[of[i]] = ResourceInfo{Group: s.GroupName, Node: s.NodeName, State: s.State}
 		}
 	}
-	_, err = many[closeOut](c, Resources.close, handles)
+	_, err = callMany[closeOut](c, Resources.close, handles)
 	return err
 }

@@ -10,25 +10,27 @@ import (
 	"clusd/opnums/wire"
 )
 
-// PortEvent is something that has happened in the cluster, as a port of version 2 tells it ([MS-CMRP] 3.1.4.2.138).
+// PortEvent is a cluster event from a version 2 notification port ([MS-CMRP] 3.1.4.2.138).
 type PortEvent struct {
 	Object string `json:"object" yaml:"object"` // class: cluster, group, resource, ...
 	Name   string `json:"name" yaml:"name"`
 	What   string `json:"what" yaml:"what"`
 	Detail string `json:"detail,omitempty" yaml:"detail,omitempty"`
 	ID     string `json:"id,omitempty" yaml:"id,omitempty"`
-	Parent string `json:"parent,omitempty" yaml:"parent,omitempty"` // id of the owner: a node's of a group, a group's of a resource
+	Parent string `json:"parent,omitempty" yaml:"parent,omitempty"` // ID of a group's owner node, or of a resource's group
 }
 
-// eventClass is a CLUSTER_OBJECT_TYPE with the names of its flags, the lowest bit first; "-" is not asked for.
+// eventClass is a CLUSTER_OBJECT_TYPE with the names of its flags, lowest bit first. Flags named
+// "-" are not subscribed to.
 type eventClass struct {
 	number uint32
 	noun   string
-	states *Class // whose states the number of a "state" event is one of
+	states *Class // names the states in "state" events
 	flags  []string
 }
 
-// The classes of events ([MS-CMRP] 2.2.2.11 to 2.2.2.26). "lost" comes unasked.
+// The event classes ([MS-CMRP] 2.2.2.11 to 2.2.2.26). The server sends "lost" without a
+// subscription.
 var eventClasses = []eventClass{
 	{1, "cluster", Nodes, []string{
 		"-", "-", "group added", "-", "network added", "node added", "type added", "common property", "private property", "lost", "renamed", "membership",
@@ -45,7 +47,7 @@ var eventClasses = []eventClass{
 	{9, "quorum", Resources, []string{"state"}},
 }
 
-// EventNouns are the words that a port can be limited to.
+// EventNouns returns the class names that OpenPort accepts.
 func EventNouns() []string {
 	var words []string
 	for _, k := range eventClasses {
@@ -54,14 +56,15 @@ func EventNouns() []string {
 	return words
 }
 
-// Port is a notification port, on a connection that waits and does nothing else.
+// Port is a notification port. Next blocks the connection, so use a separate Client for other
+// calls.
 type Port struct {
 	c     *Client
 	h     wire.HNotify
 	nouns []string
 }
 
-// OpenPort begins to gather the events of some classes, or of all.
+// OpenPort subscribes to the events of the named classes, or of all classes if nouns is empty.
 func (c *Client) OpenPort(nouns []string) (*Port, error) {
 	out, err := call[wire.CreateNotifyV2Out](c, 137, &wire.CreateNotifyV2In{})
 	if err != nil {
@@ -88,7 +91,7 @@ func (c *Client) OpenPort(nouns []string) (*Port, error) {
 	return p, nil
 }
 
-// Next waits for the next events. They come in the order in which they happened.
+// Next waits for events and returns them in the order in which they happened.
 func (p *Port) Next() ([]PortEvent, error) {
 	out, err := callWithin[wire.GetNotifyV2Out](p.c, 0, 139, &wire.GetNotifyV2In{Notify: p.h})
 	if err != nil {
@@ -117,7 +120,7 @@ func eventOf(d *wire.NotificationData) PortEvent {
 	return e
 }
 
-// detail shows the buffer of an event: a state, an id, a list of ids, or properties.
+// detail formats the payload of an event: a state, an ID, a list of IDs, or properties.
 func (k *eventClass) detail(what string, b []byte) string {
 	switch what {
 	case "state", "node added":
@@ -136,7 +139,7 @@ func (k *eventClass) detail(what string, b []byte) string {
 		return strings.Join(parts, " ")
 	case "preferred owners", "possible owners", "dependents":
 		return strings.Join(texts(b), ",")
-	case "membership": // CLUSTER_MEMBERSHIP_INFO: two DWORDs, then an octet for each node
+	case "membership": // CLUSTER_MEMBERSHIP_INFO: two DWORDs, then one byte for each node
 		var nodes []string
 		if len(b) > 8 {
 			for _, n := range b[8:] {

@@ -9,22 +9,22 @@ import (
 	"clusd/opnums/wire"
 )
 
-// Class is a kind of object of a cluster: how it is called and which methods it has. The methods of
-// all classes have the same few shapes, so that a row of numbers is all there is to a class.
+// Class is a kind of cluster object, such as group or node. The methods of all classes share a few
+// signatures, so a class is described by its opnums and codes.
 type Class struct {
 	Noun   string
 	enum   uint32       // for ApiCreateEnum
-	object uint32       // of its control codes: the uppermost octet
+	object uint32       // top byte of the class's control codes
 	fault  win32.Status // ERROR_..._NOT_FOUND
-	key    string       // of the registry, that holds those of its objects
+	key    string       // registry key that holds the objects' keys
 
-	open, close, state, id, control, rename uint16 // opnums; 0: there is none
+	open, close, state, id, control, rename uint16 // opnums; 0 if the class has no such method
 	create, remove                          uint16
 
 	states map[uint32]string
 }
 
-// The classes. The cluster itself is one whose handle is always open.
+// The object classes. The cluster is a class with one object, whose handle is always open.
 var (
 	Clusters = &Class{Noun: "cluster", object: 7, control: 106}
 	Nodes    = &Class{
@@ -60,7 +60,8 @@ const (
 	opResourceEnum = 144
 )
 
-// Object is an open object. It is gone with the connection: use it inside one Do.
+// Object is an open cluster object. It is valid only on the connection that opened it, so use it
+// within one call of Do.
 type Object struct {
 	Class *Class
 	Name  string
@@ -68,9 +69,8 @@ type Object struct {
 	h     ndr.Handle
 }
 
-// The shapes that methods of all classes have. Objects, and the cluster, are opened with as much
-// access as the account has: those who may only look are refused by the older methods, which take
-// all access for granted.
+// The method signatures that all classes share. Objects are opened with the Ex methods and the
+// maximum allowed access. The older methods request full access and so refuse read-only accounts.
 type (
 	nameIn   struct{ Name string }
 	handleIn struct{ Handle ndr.Handle }
@@ -124,12 +124,12 @@ type (
 	}
 )
 
-// Cluster is the cluster as an object.
+// Cluster returns the cluster as an Object.
 func (c *Client) Cluster() *Object {
 	return &Object{Class: Clusters, c: c, h: ndr.Handle(c.cluster)}
 }
 
-// Open opens an object by its name or id. The error says what was not found.
+// Open opens an object by name or ID. The error names the object.
 func (c *Client) Open(class *Class, name string) (*Object, error) {
 	o := &Object{Class: class, Name: name, c: c}
 	if class.open == 0 { // resource types have no handles
@@ -144,15 +144,16 @@ func (c *Client) Open(class *Class, name string) (*Object, error) {
 	return o, nil
 }
 
-// With opens an object, and closes it after the function.
+// With opens an object, calls fn, and closes the object.
 func (c *Client) With(class *Class, name string, fn func(o *Object) error) error {
 	o, err := c.Open(class, name)
 	if err != nil {
 		return err
 	}
 	err = fn(o)
-	if class.close != 0 && c.rpc != nil && !elsewhere(err) {
-		// What the object said counts; a handle that stays open goes with the connection.
+	if class.close != 0 && c.rpc != nil && !shouldReconnect(err) {
+		// Only fn's error matters. The server releases a leftover handle when the connection
+		// closes.
 		_, _ = call[closeOut](c, class.close, &handleIn{o.h})
 	}
 	if err != nil {
@@ -161,7 +162,7 @@ func (c *Client) With(class *Class, name string, fn func(o *Object) error) error
 	return nil
 }
 
-// Each opens each object of a class in turn. What is deleted meanwhile is left out.
+// Each calls fn for every object of a class. It skips objects that are deleted in the meantime.
 func (c *Client) Each(class *Class, fn func(o *Object) error) error {
 	names, err := c.Names(class)
 	if err != nil {
@@ -175,7 +176,7 @@ func (c *Client) Each(class *Class, fn func(o *Object) error) error {
 	return nil
 }
 
-// Names lists the objects of a class by name, nodes by their numbers.
+// Names returns the names of a class's objects, sorted by name. Nodes are sorted by ID.
 func (c *Client) Names(class *Class) ([]string, error) {
 	out, err := call[wire.CreateEnumOut](c, opCreateEnum, &wire.CreateEnumIn{Type: class.enum})
 	if err != nil {
@@ -193,7 +194,7 @@ func (c *Client) Names(class *Class) ([]string, error) {
 	return names, nil
 }
 
-// State is the state of an object, in words and as a number.
+// State returns the object's state as a name and as a number.
 func (o *Object) State() (string, uint32, error) {
 	var state uint32
 	switch o.Class {
@@ -219,7 +220,7 @@ func (o *Object) State() (string, uint32, error) {
 	return o.Class.StateName(state), state, nil
 }
 
-// StateName gives the word for a state.
+// StateName returns the name of a state.
 func (k *Class) StateName(state uint32) string {
 	if s, ok := k.states[state]; ok {
 		return s
@@ -227,17 +228,17 @@ func (k *Class) StateName(state uint32) string {
 	return fmt.Sprintf("Unknown (%d)", state)
 }
 
-// GroupState tells state and owner node of a group.
+// GroupState returns the state and the owner node of a group.
 func (o *Object) GroupState() (*wire.GetGroupStateOut, error) {
 	return call[wire.GetGroupStateOut](o.c, Groups.state, &handleIn{o.h})
 }
 
-// ResourceState tells state, node and group of a resource.
+// ResourceState returns the state, the node and the group of a resource.
 func (o *Object) ResourceState() (*wire.GetResourceStateOut, error) {
 	return call[wire.GetResourceStateOut](o.c, Resources.state, &handleIn{o.h})
 }
 
-// ID is the object's id: a GUID, or the number of a node.
+// ID returns the object's ID: a GUID, or a number for a node.
 func (o *Object) ID() (string, error) {
 	out, err := call[textOut](o.c, o.Class.id, &handleIn{o.h})
 	if err != nil {
@@ -246,13 +247,13 @@ func (o *Object) ID() (string, error) {
 	return out.Text, nil
 }
 
-// Rename gives the object another name.
+// Rename renames the object.
 func (o *Object) Rename(name string) error {
 	_, err := call[wire.Result](o.c, o.Class.rename, &renameIn{o.h, name})
 	return err
 }
 
-// Do makes a method that takes the object and nothing else.
+// Do calls a method whose only argument is the object.
 func (o *Object) Do(opnum uint16) error {
 	_, err := call[wire.Result](o.c, opnum, &handleIn{o.h})
 	return err
@@ -271,8 +272,8 @@ func (o *Object) Delete() error {
 	return o.Do(o.Class.remove)
 }
 
-// Control runs a control code of the object's class, with as large a buffer as it turns out to
-// take.
+// Control sends a control code of the object's class. It retries with a larger buffer if the output
+// does not fit.
 func (o *Object) Control(function uint32, in []byte) ([]byte, error) {
 	code := o.Class.object<<24 | function
 	for size := uint32(4096); ; {
@@ -287,8 +288,8 @@ func (o *Object) Control(function uint32, in []byte) ([]byte, error) {
 				Handle: o.h, Code: code, InBuffer: in, InBufferSize: uint32(len(in)), OutBufferSize: size,
 			})
 		}
-		const most = 16 << 20
-		if err == moreData && out.Required > size && out.Required <= most { //nolint:errorlint // as call returns it
+		const limit = 16 << 20
+		if err == moreData && out.Required > size && out.Required <= limit { //nolint:errorlint // as call returns it
 			size = out.Required
 			continue
 		}

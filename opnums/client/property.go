@@ -17,13 +17,13 @@ import (
 // Property is one property of an object.
 type Property struct {
 	Name     string
-	Private  bool // it belongs to the type, not to all objects of the class
+	Private  bool // defined by the type, not common to the class
 	ReadOnly bool
 	Syntax   proplist.Syntax
 	Data     []byte
 }
 
-// The functions of the control codes for properties ([MS-CMRP] 3.1.4.3), and of those that change something.
+// The function numbers of the property control codes ([MS-CMRP] 3.1.4.3), including the modify bit.
 const (
 	getROCommon   = 0x55
 	getCommon     = 0x59
@@ -35,7 +35,7 @@ const (
 	checkPrivate  = 0x89 // CLUSCTL_..._VALIDATE_PRIVATE_PROPERTIES
 	privFormats   = 0x8d
 
-	// of clusd alone: why a list would be refused
+	// clusd extensions that explain why the input is invalid
 	explainCommon  = 0xa00409
 	explainPrivate = 0xa0040d
 	explainPath    = 0xa00411
@@ -46,7 +46,8 @@ var lists = []struct {
 	private, readOnly bool
 }{{getCommon, false, false}, {getROCommon, false, true}, {getPrivate, true, false}, {getROPrivate, true, true}}
 
-// Properties are all properties of an object, sorted by name, the common ones first.
+// Properties returns all properties of the object: first the common ones, then the private ones,
+// each sorted by name.
 func (o *Object) Properties() ([]Property, error) {
 	var all []Property
 	for _, l := range lists {
@@ -64,7 +65,7 @@ func (o *Object) Properties() ([]Property, error) {
 	return all, nil
 }
 
-// Told is the text of a common property that is read-only; "" when the object has none of that name.
+// Told returns the text of a read-only common property, or "" if the object does not have it.
 func (o *Object) Told(name string) (string, error) {
 	list, err := o.list(getROCommon)
 	for i := range list {
@@ -75,7 +76,7 @@ func (o *Object) Told(name string) (string, error) {
 	return "", err
 }
 
-// list asks for one list of properties.
+// list fetches one property list.
 func (o *Object) list(function uint32) ([]Property, error) {
 	b, err := o.Control(function, nil)
 	if s, ok := err.(Status); ok && (s == 1 || s == 50) { //nolint:errorlint // as call returns it
@@ -104,14 +105,15 @@ func decode(b []byte) ([]Property, error) {
 	}
 	var out []Property
 	for _, p := range list {
-		v := p.Values[0] // further ones are the same expanded
+		v := p.Values[0] // further values are its expanded forms
 		out = append(out, Property{Name: p.Name, Syntax: v.Syntax, Data: v.Data})
 	}
 	return out, nil
 }
 
-// SetProperties sets properties, all or none: the private ones are checked before the common ones are set. Its error is Later when all are
-// stored and some are used only from the next time that the object comes online.
+// SetProperties sets all of the properties or none: it validates the private ones before it sets
+// the common ones. It returns Later if all were stored but some take effect only when the object
+// next comes online.
 func (o *Object) SetProperties(props []Property) error {
 	var later error
 	for _, half := range []struct {
@@ -131,7 +133,7 @@ func (o *Object) SetProperties(props []Property) error {
 		switch _, err := o.Control(half.function, in); {
 		case errors.Is(err, Later):
 			later = err
-		case half.function == checkPrivate && errors.Is(err, invalidFunction): // not every type of other servers can
+		case half.function == checkPrivate && errors.Is(err, invalidFunction): // on other servers, some types cannot validate
 		case err != nil:
 			return o.explain(half.explain, in, err)
 		}
@@ -139,20 +141,22 @@ func (o *Object) SetProperties(props []Property) error {
 	return later
 }
 
-// explain asks a server that knows why it refused a list of properties, and says so.
+// explain asks the server why it rejected the input, and adds the reason to the error. Only clusd
+// answers.
 func (o *Object) explain(function uint32, in []byte, refused error) error {
-	if s, ok := lastStatus(refused); !ok || s != invalidParameter && s != invalidData && s != networkHasDependents {
+	if s, ok := statusOf(refused); !ok || s != invalidParameter && s != invalidData && s != networkHasDependents {
 		return refused
 	}
 	b, err := o.Control(function, in)
-	why, _, _ := strings.Cut(text(b), ": ERROR_") // the code is named anyway
+	why, _, _ := strings.Cut(text(b), ": ERROR_") // refused names the code
 	if err == nil && why != "" {
 		return fmt.Errorf("%s: %w", why, refused)
 	}
 	return refused
 }
 
-// Formats are the types of the properties that the class or type knows, set or not.
+// Formats returns the names and types of the properties that the class or resource type defines,
+// whether or not they are set.
 func (o *Object) Formats() ([]Property, error) {
 	var all []Property
 	for _, l := range []struct {
@@ -163,7 +167,7 @@ func (o *Object) Formats() ([]Property, error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, p := range part { // the value is the format of the values
+		for _, p := range part { // each value holds the property's format
 			if len(p.Data) < 2 {
 				continue
 			}
@@ -174,17 +178,17 @@ func (o *Object) Formats() ([]Property, error) {
 	return all, nil
 }
 
-// Text shows the value for people and for shells.
+// Text formats the value as SetText accepts it.
 func (p *Property) Text() string {
 	le := binary.LittleEndian
-	if k := kindOf(p.Syntax); k != nil && len(p.Data) >= k.octets {
+	if k := kindOf(p.Syntax); k != nil && len(p.Data) >= k.size {
 		switch k.form {
 		case formText:
 			return text(p.Data)
 		case formList:
 			return joinList(texts(p.Data))
 		case formNumber:
-			return strconv.FormatUint(number(p.Data[:k.octets]), 10)
+			return strconv.FormatUint(number(p.Data[:k.size]), 10)
 		case formSigned:
 			return strconv.FormatInt(int64(int32(le.Uint32(p.Data))), 10)
 		case formTime:
@@ -196,13 +200,13 @@ func (p *Property) Text() string {
 }
 
 func number(b []byte) (n uint64) {
-	for i, octet := range b {
-		n |= uint64(octet) << (8 * i)
+	for i, digit := range b {
+		n |= uint64(digit) << (8 * i)
 	}
 	return n
 }
 
-// fileTime shows 100 ns units since 1601.
+// fileTime formats a FILETIME, which counts 100 ns units since 1601.
 func fileTime(t uint64) string {
 	if t == 0 {
 		return "never"
@@ -211,7 +215,7 @@ func fileTime(t uint64) string {
 	return time.Unix(0, (int64(t)-epoch)*100).UTC().Format(time.RFC3339)
 }
 
-// form is how a value is written.
+// form is the text representation of a value.
 type form uint8
 
 const (
@@ -223,12 +227,12 @@ const (
 	formTime
 )
 
-// kind is a type of property.
+// kind is a property type.
 type kind struct {
-	name   string // as set takes it
+	name   string // as SyntaxOf accepts it
 	syntax proplist.Syntax
 	form   form
-	octets int // of numbers
+	size   int // bytes; 0 if variable
 }
 
 var kinds = []kind{
@@ -255,7 +259,7 @@ func kindOf(s proplist.Syntax) *kind {
 	return nil
 }
 
-// Kind is the type in a word.
+// Kind returns the name of the property's type.
 func (p *Property) Kind() string {
 	if k := kindOf(p.Syntax); k != nil {
 		return k.name
@@ -263,7 +267,7 @@ func (p *Property) Kind() string {
 	return fmt.Sprintf("0x%08x", uint32(p.Syntax))
 }
 
-// SyntaxOf gives the type of a word; the error lists the words.
+// SyntaxOf returns the type with the given name. The error lists the valid names.
 func SyntaxOf(kind string) (proplist.Syntax, error) {
 	var names []string
 	for _, k := range kinds {
@@ -272,10 +276,10 @@ func SyntaxOf(kind string) (proplist.Syntax, error) {
 		}
 		names = append(names, k.name)
 	}
-	return 0, fmt.Errorf("%q is no type of a property; allowed: %s", kind, strings.Join(names, ", "))
+	return 0, fmt.Errorf("%q is not a property type; allowed: %s", kind, strings.Join(names, ", "))
 }
 
-// SetText parses a value as people write it: numbers in decimal or 0x, lists with commas, octets in hex.
+// SetText parses a value: numbers in decimal or with 0x, lists separated by commas, bytes in hex.
 func (p *Property) SetText(s string) error {
 	k := kindOf(p.Syntax)
 	if k == nil {
@@ -296,7 +300,7 @@ func (p *Property) SetText(s string) error {
 		}
 		p.Data = append(p.Data, 0, 0)
 	case formNumber, formTime:
-		if strings.EqualFold(s, "default") { // servers take no data for that
+		if strings.EqualFold(s, "default") { // empty data selects the default
 			p.Data = nil
 			return nil
 		}
@@ -305,11 +309,11 @@ func (p *Property) SetText(s string) error {
 			n, ok = parseTime(s)
 		}
 		if !ok {
-			if n, err = strconv.ParseUint(s, 0, 8*k.octets); err != nil {
+			if n, err = strconv.ParseUint(s, 0, 8*k.size); err != nil {
 				return fmt.Errorf("%s takes %s, not %q", p.Name, p.takes(k), s)
 			}
 		}
-		p.Data = binary.LittleEndian.AppendUint64(nil, n)[:k.octets]
+		p.Data = binary.LittleEndian.AppendUint64(nil, n)[:k.size]
 	case formSigned:
 		var n int64
 		if n, err = strconv.ParseInt(s, 0, 32); err != nil {
@@ -318,13 +322,13 @@ func (p *Property) SetText(s string) error {
 		p.Data = binary.LittleEndian.AppendUint32(nil, uint32(n))
 	case formHex:
 		if p.Data, err = hex.DecodeString(s); err != nil {
-			return fmt.Errorf("%s takes octets in hex, such as 0a1b, not %q", p.Name, s)
+			return fmt.Errorf("%s takes bytes in hex, such as 0a1b, not %q", p.Name, s)
 		}
 	}
 	return nil
 }
 
-// text reads UTF-16 up to its NUL or the end.
+// text decodes UTF-16 up to the first NUL or the end.
 func text(b []byte) string {
 	var units []uint16
 	for ; len(b) >= 2; b = b[2:] {
@@ -337,7 +341,7 @@ func text(b []byte) string {
 	return string(utf16.Decode(units))
 }
 
-// texts reads strings up to an empty one or the end.
+// texts decodes a list of strings up to an empty string or the end.
 func texts(b []byte) []string {
 	var all []string
 	for len(b) >= 2 {
@@ -351,19 +355,19 @@ func texts(b []byte) []string {
 	return all
 }
 
-// Texts asks a control code whose answer is a list of strings.
+// Texts sends a control code that returns a list of strings.
 func (o *Object) Texts(function uint32) ([]string, error) {
 	b, err := o.Control(function, nil)
 	return texts(b), err
 }
 
-// Tell runs a control code whose input is a string.
+// Tell sends a control code whose input is a string.
 func (o *Object) Tell(function uint32, s string) error {
 	_, err := o.Control(function, proplist.AppendText(nil, s))
 	return err
 }
 
-// AddCheckpoint has a file or directory follow a resource.
+// AddCheckpoint makes a file or directory follow the resource to other nodes.
 func (o *Object) AddCheckpoint(function uint32, path string) error {
 	err := o.Tell(function, path)
 	if err != nil {

@@ -9,13 +9,13 @@ import (
 	"clusd/opnums/wire"
 )
 
-// Quorum is the quorum resource of the cluster: the witness. An empty name: the nodes alone have votes.
+// Quorum describes the quorum resource (the witness). Resource is empty if only nodes have votes.
 type Quorum struct {
 	Resource, Device string
 	LogSize          uint32
 }
 
-// QuorumResource asks for the quorum resource.
+// QuorumResource returns the quorum resource.
 func (c *Client) QuorumResource() (Quorum, error) {
 	out, err := call[wire.GetQuorumResourceOut](c, 5, &wire.GetQuorumResourceIn{})
 	if err != nil {
@@ -24,11 +24,13 @@ func (c *Client) QuorumResource() (Quorum, error) {
 	return Quorum{out.ResourceName, out.DeviceName, out.MaxQuorumLogSize}, nil
 }
 
-// WithWitness is the size of a log that stands for nodes and a witness; 0 stands for nodes alone, and others for a disk alone ([MS-CMRP] 3.1.4.2.7).
+// WithWitness is the log size that selects a majority of nodes and witness. Size 0 selects a
+// majority of nodes, and other sizes select a disk-only quorum ([MS-CMRP] 3.1.4.2.7).
 const WithWitness = 0x400
 
-// SetQuorumResource makes a resource the quorum resource; device says where on it, log how many octets its log may take. For nodes alone it
-// must be the one that was.
+// SetQuorumResource makes the resource the quorum resource. device is the path on it, and log is
+// the maximum log size in bytes. To select a majority of nodes, call it on the current quorum
+// resource with log 0.
 func (o *Object) SetQuorumResource(device string, log uint32) error {
 	_, err := call[wire.Result](o.c, 6, &wire.SetQuorumResourceIn{Resource: wire.HRes(o.h), DeviceName: device, MaxQuorumLogSize: log})
 	return err
@@ -40,19 +42,22 @@ const (
 	CheckVoterDown  = 0x49
 )
 
-// Survives asks whether the cluster would go on without a node, by its id; function is CheckVoterDown or CheckVoterEvict.
+// Survives reports whether the cluster would keep quorum without the node with the given ID.
+// function is CheckVoterDown or CheckVoterEvict.
 func (c *Client) Survives(function uint32, node string) (bool, error) {
 	b, err := c.Cluster().Control(function, proplist.AppendText(nil, node))
 	return len(b) >= 4 && binary.LittleEndian.Uint32(b) == 0, err
 }
 
-// Shutdown stops the cluster on all nodes, its resources first. It is answered when they have stopped, however long that takes.
+// Shutdown stops all resources and then the cluster on all nodes. It waits without a timeout until
+// the resources have stopped.
 func (c *Client) Shutdown() error {
 	_, err := callWithin[wire.ControlResult](c, 0, Clusters.control, &controlIn{Handle: ndr.Handle(c.cluster), Code: Clusters.object<<24 | 0x4d})
 	return err
 }
 
-// CreateType makes a resource type whose handler is library; times are in milliseconds.
+// CreateType creates a resource type whose handler is library. The poll intervals are in
+// milliseconds.
 func (c *Client) CreateType(name, display, library string, looksAlive, isAlive uint32) error {
 	_, err := call[wire.Result](c, 26, &wire.CreateResourceTypeIn{TypeName: name, DisplayName: display, DLLName: library, LooksAlive: looksAlive, IsAlive: isAlive})
 	return err
@@ -82,10 +87,12 @@ func (c *Client) NodeInterface(node, network string) (string, error) {
 	return out.InterfaceName, nil
 }
 
-// MoveQueue lets a move that is not possible wait until it is (CLUSAPI_GROUP_MOVE_QUEUE_ENABLED, [MS-CMRP] 3.1.4.2.131).
+// MoveQueue queues a move until it is possible (CLUSAPI_GROUP_MOVE_QUEUE_ENABLED, [MS-CMRP]
+// 3.1.4.2.131).
 const MoveQueue = 4
 
-// MoveGroup moves a group to a node, or with nil to the best one. Servers before 2012 know no flags.
+// MoveGroup moves the group to a node, or to the most suitable node if node is nil. Servers older
+// than Windows Server 2012 support no flags.
 func (o *Object) MoveGroup(node *Object, flags uint32) error {
 	var err error
 	switch {
@@ -103,9 +110,9 @@ func (o *Object) MoveGroup(node *Object, flags uint32) error {
 
 var errNoMaintenance = errors.New("only disks can be in maintenance (ERROR_INVALID_FUNCTION, 1): take it offline instead, or pause the node")
 
-var errNotOnline = errors.New("only a disk that is online can be put into maintenance (ERROR_INVALID_STATE, 5023): it is not watched while it is offline")
+var errNotOnline = errors.New("only a disk that is online can be put into maintenance (ERROR_INVALID_STATE, 5023): an offline disk is not monitored")
 
-// InMaintenance tells whether a resource is in maintenance mode.
+// InMaintenance reports whether the resource is in maintenance mode.
 func (o *Object) InMaintenance() (bool, error) {
 	b, err := o.Control(0x1e1, nil)
 	if err == invalidFunction { //nolint:errorlint // as Control returns it

@@ -12,9 +12,9 @@ import (
 	"clusd/msrpc"
 )
 
-// learn asks the cluster where else it can be reached, and adds that behind the hosts that were given ([MS-CMRP] 3.2.3.3): where
-// its nodes are, and its own name. That comes last, for it need not be known here.
-func (c *Client) learn() error {
+// discoverHosts appends the addresses of the nodes and the cluster's name to the configured hosts
+// ([MS-CMRP] 3.2.3.3). The cluster's name comes last, because it may not resolve on this machine.
+func (c *Client) discoverHosts() error {
 	cluster, _, err := c.ClusterName()
 	if err != nil {
 		return fmt.Errorf("name of the cluster: %w", err)
@@ -23,7 +23,7 @@ func (c *Client) learn() error {
 	if portErr != nil {
 		host = c.Node()
 	}
-	found, err := c.elsewhereAt()
+	found, err := c.nodeAddresses()
 	if err != nil {
 		return err
 	}
@@ -32,9 +32,9 @@ func (c *Client) learn() error {
 			continue
 		}
 		if c.cfg.Tickets != nil {
-			name = besides(host, name)
+			name = inDomainOf(host, name)
 		}
-		if portErr == nil { // all nodes of a cluster have their endpoint mappers on the same port
+		if portErr == nil { // all nodes use the same endpoint mapper port
 			name = net.JoinHostPort(name, mapper)
 		}
 		if !slices.Contains(c.hosts, name) {
@@ -44,9 +44,10 @@ func (c *Client) learn() error {
 	return nil
 }
 
-// elsewhereAt lists an address of each node, then the further ones: each that does not answer costs a timeout. A node that tells none for
-// clients has its name there. Those who log on with tickets need names.
-func (c *Client) elsewhereAt() ([]string, error) {
+// nodeAddresses returns one address of each node and then the remaining addresses, because every
+// address of a dead node costs a timeout. A node without a client address is listed by name. With
+// Kerberos all nodes are listed by name.
+func (c *Client) nodeAddresses() ([]string, error) {
 	nodes, err := c.Names(Nodes)
 	if err != nil || c.cfg.Tickets != nil {
 		return nodes, err
@@ -55,7 +56,7 @@ func (c *Client) elsewhereAt() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	at := map[string][]string{} // by nodes
+	at := map[string][]string{} // by node name
 	for _, name := range interfaces {
 		if err := c.addresses(name, at); err != nil {
 			return nil, err
@@ -72,7 +73,8 @@ func (c *Client) elsewhereAt() ([]string, error) {
 	return append(first, further...), nil
 }
 
-// addresses adds those of an interface to its node's, unless its network is for the nodes alone.
+// addresses adds the addresses of an interface to at, unless its network is reserved for cluster
+// traffic.
 func (c *Client) addresses(name string, at map[string][]string) error {
 	var node, network string
 	var found []string
@@ -94,7 +96,7 @@ func (c *Client) addresses(name string, at map[string][]string) error {
 		return err
 	}
 	return c.With(Networks, network, func(o *Object) error {
-		const forClients = 2 // of its Role
+		const forClients = 2 // bit in the network's Role
 		list, err := o.list(getCommon)
 		if !slices.ContainsFunc(list, func(p Property) bool { return p.Name == "Role" && len(p.Data) > 0 && number(p.Data)&forClients == 0 }) {
 			at[node] = append(at[node], slices.DeleteFunc(found, linkLocal)...)
@@ -103,49 +105,52 @@ func (c *Client) addresses(name string, at map[string][]string) error {
 	})
 }
 
-// linkLocal tells whether an address means something on one machine only.
+// linkLocal reports whether an address is link-local or invalid.
 func linkLocal(address string) bool {
 	a, err := netip.ParseAddr(address)
 	return err != nil || a.IsLinkLocalUnicast()
 }
 
-// besides is the name of a machine in the same domain as a host, as realms write it.
-func besides(host, name string) string {
+// inDomainOf qualifies name with the domain of host, in the lower case that realms use.
+func inDomainOf(host, name string) string {
 	if _, domain, ok := strings.Cut(host, "."); ok {
 		name += "." + domain
 	}
 	return strings.ToLower(name)
 }
 
-// Do runs a function of calls; when the connection or the node is lost in it, again at another node ([MS-CMRP] 3.2.4.6). So what it
-// does must be safe to do twice, or say what it met (ERROR_OBJECT_ALREADY_EXISTS and the like).
+// Do calls fn. If the connection or the node is lost, Do connects to another node and calls fn
+// again ([MS-CMRP] 3.2.4.6). fn must therefore be safe to repeat, or handle errors such as
+// ERROR_OBJECT_ALREADY_EXISTS.
 func (c *Client) Do(ctx context.Context, fn func() error) error {
 	for left := 2 * len(c.hosts); ; left-- {
 		if c.rpc == nil {
 			if err := c.connect(ctx); err != nil {
-				return &lost{err} // there was one
+				return &lost{err} // an earlier connection was lost
 			}
 		}
 		err := fn()
-		if left <= 1 || ctx.Err() != nil || !elsewhere(err) {
+		if left <= 1 || ctx.Err() != nil || !shouldReconnect(err) {
 			return err
 		}
-		_ = c.Close() // it is of no use any more
+		_ = c.Close() // the connection is already broken
 		c.at = (c.at + 1) % len(c.hosts)
 	}
 }
 
-// Lost tells whether a connection was lost: the server may have done what it was asked for.
+// Lost reports whether err is a lost connection. The server may have carried out the request.
 func Lost(err error) bool {
 	var l *lost
 	return errors.As(err, &l)
 }
 
-// reconnectOn are the codes on which a client of version 3 goes on at another node ([MS-CMRP] 3.2.4.6).
+// reconnectOn lists the codes that make a version 3 client switch to another node ([MS-CMRP]
+// 3.2.4.6).
 var reconnectOn = []Status{1702, 1717, 1722, 1723, 1726, 1727, 1747, 1753, 1775, 1825, clusterNodeDown, clusterNodeNotReady, clusterNodeShuttingDown}
 
-// elsewhere tells whether another node may do better. Faults are what the runtime of Windows shows as those codes.
-func elsewhere(err error) bool {
+// shouldReconnect reports whether the call may succeed at another node. The listed faults are those
+// that the Windows runtime maps to the codes in reconnectOn.
+func shouldReconnect(err error) bool {
 	if Lost(err) || errors.Is(err, msrpc.ErrNotRegistered) {
 		return true
 	}
@@ -156,5 +161,6 @@ func elsewhere(err error) bool {
 	return errors.As(err, &s) && slices.Contains(reconnectOn, s)
 }
 
-// Unready tells whether the nodes that were asked are there, or were until now, but none takes calls at the moment.
-func Unready(err error) bool { return elsewhere(err) && !Refused(err) }
+// Unready reports whether err is temporary: the nodes exist, or did until now, but none accepts
+// calls.
+func Unready(err error) bool { return shouldReconnect(err) && !Refused(err) }

@@ -9,10 +9,11 @@ import (
 	"clusd/opnums/win32"
 )
 
-// Status is a Win32 error code ([MS-ERREF] 2.2), as methods return it.
+// Status is a Win32 error code ([MS-ERREF] 2.2) that a method returned. Its message explains the
+// code and suggests a next step.
 type Status uint32
 
-// The codes that this package or its callers branch on.
+// The codes that this package checks for.
 const (
 	invalidFunction         = Status(win32.ErrInvalidFunction)
 	accessDenied            = Status(win32.ErrAccessDenied)
@@ -32,14 +33,14 @@ const (
 	clusterNodeShuttingDown = Status(win32.ErrClusterNodeShuttingDown)
 )
 
-// These are no errors: the request was taken and is being carried out; what was set is stored, and
-// used from the next start on.
+// These codes are not failures. Pending means that the request was accepted and is still running.
+// Later means that the change is stored and takes effect at the next start.
 const (
 	Pending = ioPending
 	Later   = Status(win32.ErrResourcePropertiesStored)
 )
 
-// Busy says that nothing was done, for too much was asked at once.
+// Busy means that the server did nothing because it had too many concurrent requests.
 const Busy = Status(win32.ErrBusy)
 
 // Is makes errors.Is match a Status with the constants of package win32.
@@ -61,27 +62,27 @@ func (s Status) NotFound() bool {
 
 // Gone reports whether err means that the object does not exist or was deleted while it was open.
 func Gone(err error) bool {
-	s, ok := lastStatus(err)
+	s, ok := statusOf(err)
 	return ok && (s.NotFound() || s.oneOf(win32.ErrKeyDeleted, win32.ErrResourceNotAvailable, win32.ErrGroupNotAvailable,
 		win32.ErrNetworkNotAvailable, win32.ErrNodeNotAvailable))
 }
 
 // Exists reports whether err means that the object or dependency already exists.
 func Exists(err error) bool {
-	s, ok := lastStatus(err)
+	s, ok := statusOf(err)
 	return ok && s.oneOf(win32.ErrAlreadyExists, win32.ErrDependencyAlreadyExists, win32.ErrObjectAlreadyExists)
 }
 
-// Missing tells whether an error says that there is no object of the class by its name.
+// Missing reports whether err means that the class has no object with the requested name.
 func (k *Class) Missing(err error) bool { return errors.Is(err, k.fault) }
 
-// Explained is one code for people: what it is called, what it means here, and what to do next.
+// Explained describes a code for users: its name, its meaning, and the next step.
 type Explained struct {
 	Code              Status
 	Name, Means, Next string
 }
 
-// Explanations lists the codes that are known here, by number.
+// Explanations returns all known codes in ascending order.
 func Explanations() []Explained {
 	var list []Explained
 	for _, code := range slices.Sorted(maps.Keys(explanations)) {
@@ -94,29 +95,29 @@ func Explanations() []Explained {
 func (s Status) Error() string {
 	e, ok := explanations[win32.Status(s)]
 	if !ok {
-		return s.Name() + ": net helpmsg says on Windows what it means"
+		return s.Name() + ": run net helpmsg on Windows for its meaning"
 	}
 	return fmt.Sprintf("%s (%s, %d): %s", e.means, s.Name(), uint32(s), e.next)
 }
 
-// worded is a status that means something of its own after one call.
-type worded struct {
+// reworded is a Status with a message that is specific to one call.
+type reworded struct {
 	Status
 	text string
 }
 
-func (w worded) Error() string { return w.text }
-func (w worded) Unwrap() error { return w.Status }
+func (w reworded) Error() string { return w.text }
+func (w reworded) Unwrap() error { return w.Status }
 
-// inWords replaces what an error says if it is a status.
-func inWords(err error, s Status, text string) error {
+// reword replaces the message of err if err is the status s.
+func reword(err error, s Status, text string) error {
 	if errors.Is(err, s) {
-		return worded{s, text}
+		return reworded{s, text}
 	}
 	return err
 }
 
-// lastStatus is the status in an error, if there is one.
-func lastStatus(err error) (s Status, ok bool) {
+// statusOf returns the Status in err's chain, if there is one.
+func statusOf(err error) (s Status, ok bool) {
 	return s, errors.As(err, &s)
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// words are names for values of properties that are numbers with a meaning, in the order of the numbers' use.
+// words maps a lower-case property name to the symbolic names of its numeric values.
 var words = map[string][]struct {
 	word  string
 	value uint64
@@ -21,10 +21,10 @@ var words = map[string][]struct {
 	"role":             {{"none", 0}, {"cluster", 1}, {"clients", 2}, {"both", 3}},
 }
 
-// switches are the words for 0 and 1 of any number.
+// switches are the words for 0 and 1, which every numeric property accepts.
 var switches = map[string]uint64{"off": 0, "no": 0, "false": 0, "on": 1, "yes": 1, "true": 1}
 
-// word is the number that a word means for the property.
+// word returns the number that a symbolic name stands for.
 func (p *Property) word(s string) (uint64, bool) {
 	s = strings.ToLower(s)
 	for _, w := range words[strings.ToLower(p.Name)] {
@@ -36,7 +36,7 @@ func (p *Property) word(s string) (uint64, bool) {
 	return n, ok
 }
 
-// Words lists the words that SetText takes for the property, beside numbers, with their values.
+// Words lists the symbolic names that SetText accepts for the property, with their values.
 func (p *Property) Words() string {
 	var list []string
 	for _, w := range words[strings.ToLower(p.Name)] {
@@ -46,7 +46,7 @@ func (p *Property) Words() string {
 }
 
 func (p *Property) takes(k *kind) string {
-	s := fmt.Sprintf("a number of up to %d bits, such as 60 or 0x3c", 8*k.octets)
+	s := fmt.Sprintf("a number of up to %d bits, such as 60 or 0x3c", 8*k.size)
 	if w := p.Words(); w != "" {
 		s += ", or a word: " + w
 	}
@@ -56,7 +56,7 @@ func (p *Property) takes(k *kind) string {
 	return s
 }
 
-// parseTime reads what fileTime writes.
+// parseTime parses the output of fileTime.
 func parseTime(s string) (uint64, bool) {
 	if s == "never" {
 		return 0, true
@@ -66,7 +66,8 @@ func parseTime(s string) (uint64, bool) {
 	return uint64(t.UnixNano()/100 + epoch), err == nil
 }
 
-// joinList writes a list with commas, its parts in quotes where they hold some.
+// joinList joins parts with commas. It quotes a part that contains a comma, a quote, a line break
+// or surrounding space.
 func joinList(parts []string) string {
 	quoted := make([]string, len(parts))
 	for i, s := range parts {
@@ -78,7 +79,7 @@ func joinList(parts []string) string {
 	return strings.Join(quoted, ",")
 }
 
-// splitList reads that.
+// splitList parses the output of joinList.
 func splitList(s string) ([]string, error) {
 	if s == "" {
 		return nil, nil
@@ -95,7 +96,7 @@ func splitList(s string) ([]string, error) {
 	return slices.DeleteFunc(parts, func(p string) bool { return p == "" }), nil
 }
 
-// meaningsText says in a few words what properties are: lines of class, property and text.
+// meaningsText describes properties. Each line holds a class, a property name and a description.
 //
 //go:embed meanings.txt
 var meaningsText string
@@ -110,7 +111,7 @@ var meanings = sync.OnceValue(func() map[[2]string]string {
 	return m
 })
 
-// Meaning says in a few words what a property is; "" when that is not known here.
+// Meaning returns a short description of a property, or "" if there is none.
 func Meaning(class *Class, name string) string {
 	return meanings()[[2]string{class.Noun, strings.ToLower(name)}]
 }

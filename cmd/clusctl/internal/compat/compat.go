@@ -31,53 +31,54 @@ type Env struct {
 	ShowLogs func(ctx context.Context, out, errs io.Writer, span time.Duration, dir string, nodes []string) error
 }
 
-// Matches tells whether the program was called as cluster.exe is: by that name, or with /options.
+// Matches reports whether a command line, including the program name, uses the syntax of
+// cluster.exe: the program is named cluster, or the first argument is an /option.
 func Matches(args []string) bool {
 	name := strings.TrimSuffix(strings.ToLower(filepath.Base(args[0])), ".exe")
 	return name == "cluster" || len(args) > 1 && strings.HasPrefix(args[1], "/")
 }
 
-// nounSpec is a word for a class of objects with its options.
+// nounSpec is a class of objects in the grammar, with its options.
 type nounSpec struct {
-	word    string // the least of it in front of the bracket: res[ource]
+	word    string // the part in brackets is optional: res[ource]
 	class   *client.Class
 	options []optionSpec
 }
 
-// optionSpec is an option that says what is to be done, and those that go with it.
+// optionSpec is an option that selects an operation.
 type optionSpec struct {
 	word string
-	with string // words of other options that it takes
+	with string // the modifier options that it accepts
 	do   func(x *call) error
 }
 
-// call is one call of cluster.exe.
+// call is one parsed command line.
 type call struct {
 	env     Env
 	c       *client.Client
 	out     io.Writer
 	noun    *nounSpec
-	object  string            // "": all
-	value   string            // of the option
-	given   map[string]string // the others, by their full words
+	object  string            // empty for all objects
+	value   string            // value of the main option
+	given   map[string]string // modifier options, by full name
 	rest    []string          // PROPERTY=VALUE
 	context context.Context
 	tries   ops.Removal
-	moving  ops.Action // of a group: it knows where that was
+	moving  ops.Action // remembers the group's original node across retries
 }
 
-// abbreviates tells whether s is a word such as "stat[us]": all of what stands outside of the
-// brackets, and what it likes of the rest.
+// abbreviates reports whether s matches a pattern such as "stat[us]": the text outside the brackets
+// is required, and any prefix of the text inside is allowed.
 func abbreviates(s, word string) bool {
-	least, rest, _ := strings.Cut(word, "[")
+	required, rest, _ := strings.Cut(word, "[")
 	more, end, _ := strings.Cut(rest, "]")
 	s, ended := strings.CutSuffix(strings.ToLower(s), end)
-	return ended && strings.HasPrefix(s, least) && strings.HasPrefix(least+more, s)
+	return ended && strings.HasPrefix(s, required) && strings.HasPrefix(required+more, s)
 }
 
 func fullWord(word string) string { return strings.NewReplacer("[", "", "]", "").Replace(word) }
 
-// Run does a call and gives its exit code.
+// Run executes a command line, without the program name, and returns its exit code.
 func Run(ctx context.Context, env Env, args []string, out, errs io.Writer) int {
 	err := run(ctx, env, args, out)
 	if err == nil {
@@ -86,7 +87,7 @@ func Run(ctx context.Context, env Env, args []string, out, errs io.Writer) int {
 	var s client.Status
 	if errors.As(err, &s) {
 		fmt.Fprintf(errs, "\nSystem error %d has occurred (0x%08x).\n%s\n", uint32(s), uint32(s), err)
-		return int(min(uint32(s), 255)) // more does not fit into an exit code here
+		return int(min(uint32(s), 255)) // the largest Unix exit code
 	}
 	fmt.Fprintln(errs, err)
 	return exit.Code(err)
@@ -109,7 +110,8 @@ func run(ctx context.Context, env Env, args []string, out io.Writer) error {
 	})
 }
 
-// words takes the cluster, the noun and the object from the front.
+// words consumes the cluster name, the noun and the object name, and returns the remaining
+// arguments.
 func (x *call) words(nouns []nounSpec, args []string) []string {
 	x.noun = &nouns[0]
 	find := func(s string) bool {
@@ -144,8 +146,8 @@ func (x *call) words(nouns []nounSpec, args []string) []string {
 	return args
 }
 
-// option sorts the other words, and finds the option that says what to do; the noun's first when
-// none does.
+// option classifies the remaining arguments and returns the main option. The default is the noun's
+// first option.
 func (x *call) option(args []string) *optionSpec {
 	var option *optionSpec
 	for _, arg := range args {
@@ -167,8 +169,8 @@ func (x *call) option(args []string) *optionSpec {
 	return option
 }
 
-// goesWith tells whether a word is only a companion of another option that stands in the call:
-// /group in res R /create /group:G.
+// goesWith reports whether word modifies another option on the command line, as /group does in "res
+// R /create /group:G".
 func (x *call) goesWith(args []string, word string) bool {
 	for _, arg := range args {
 		other, _, _ := strings.Cut(strings.TrimPrefix(arg, "/"), ":")
@@ -182,7 +184,7 @@ func (x *call) goesWith(args []string, word string) bool {
 	return false
 }
 
-// takes gives the full word of a companion.
+// takes returns the full name of a modifier, or "" if the option does not accept it.
 func (o *optionSpec) takes(word string) string {
 	for w := range strings.FieldsSeq(o.with) {
 		if abbreviates(word, w) {
@@ -201,7 +203,7 @@ func (x *call) known(o *optionSpec) bool {
 	return true
 }
 
-// check puts the companions under their full words.
+// check validates the modifiers and expands their names.
 func (x *call) check(o *optionSpec) error {
 	given := map[string]string{}
 	for word, value := range x.given {
@@ -238,10 +240,10 @@ func (x *call) usage() string {
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// named is the object, which must be there.
+// named opens the named object and calls do. The name is required, except for the cluster.
 func (x *call) named(do func(o *client.Object) error) error {
 	if x.object == "" && x.noun.class != client.Clusters {
-		return exit.Usagef("This takes the name of a %s.\n%s", fullWord(x.noun.word), x.usage())
+		return exit.Usagef("This option requires the name of a %s.\n%s", fullWord(x.noun.word), x.usage())
 	}
 	if x.noun.class == client.Clusters {
 		return do(x.c.Cluster())
@@ -257,7 +259,7 @@ func (x *call) named(do func(o *client.Object) error) error {
 	return err
 }
 
-// columns prints rows as cluster.exe does: titles, dashes, and cells as wide as they always are.
+// columns prints a table as cluster.exe does: titles, dashes and fixed column widths.
 func (x *call) columns(heading string, titles []string, widths []int, rows [][]string) {
 	fmt.Fprintf(x.out, "%s\n\n", heading)
 	line := func(cells []string) {

@@ -18,8 +18,8 @@ import (
 	"clusd/opnums/win32"
 )
 
-// grammar is the grammar: the cluster itself first, then the classes. The first option of each is
-// what happens without one.
+// grammar returns the nouns, starting with the cluster. The first option of each noun is its
+// default.
 func grammar() []nounSpec {
 	own := []optionSpec{{"prop[erties]", "usedefault", (*call).common}, {"priv[properties]", "usedefault", (*call).private}}
 	rename := optionSpec{"ren[ame]", "", func(x *call) error {
@@ -35,22 +35,22 @@ func grammar() []nounSpec {
 			optionSpec{"ren[ame]", "", func(x *call) error { return x.c.RenameCluster(x.value) }},
 			optionSpec{"quorum[resource]", "path maxlogsize", (*call).quorum},
 			optionSpec{"listnetpri[ority]", "", (*call).networkPriority},
-			elsewhere("setnetpri[ority]", "This order follows the metrics now: clusctl network set NAME Metric=NUMBER"),
-			elsewhere("create", "A cluster is made on its first node: clusd form", "ipaddr[ess]", "node", "verb[ose]", "unattend[ed]", "min[imum]"),
-			elsewhere("add[nodes]", "A node is added on that node: clusd join", "verb[ose]", "unattend[ed]", "min[imum]", "password"),
-			elsewhere("setfail[ureactions]", "What a dead service leads to is in the unit of systemd"),
-			elsewhere("reg[admin]ext", "There are no extensions of administration tools here"),
-			elsewhere("unreg[admin]ext", "There are no extensions of administration tools here"),
-			elsewhere("changepass[word]", "The service has no account with a password", "skipdc", "force", "test", "quiet"),
+			unsupported("setnetpri[ority]", "The order follows the network metrics: clusctl network set NAME Metric=NUMBER"),
+			unsupported("create", "To create a cluster, run clusd form on its first node", "ipaddr[ess]", "node", "verb[ose]", "unattend[ed]", "min[imum]"),
+			unsupported("add[nodes]", "To add a node, run clusd join on it", "verb[ose]", "unattend[ed]", "min[imum]", "password"),
+			unsupported("setfail[ureactions]", "Failure actions are configured in the systemd unit"),
+			unsupported("reg[admin]ext", "Administration tool extensions are not supported"),
+			unsupported("unreg[admin]ext", "Administration tool extensions are not supported"),
+			unsupported("changepass[word]", "The service has no account with a password", "skipdc", "force", "test", "quiet"),
 		)},
 		{"node", client.Nodes, append([]optionSpec{
 			{"stat[us]", "", (*call).nodeStatus},
 			{"pause", "wait", (*call).pause},
 			{"resume", "wait", (*call).resume},
 			{"evict", "wait", (*call).evict},
-			elsewhere("force[cleanup]", "A node forgets its cluster there: clusd leave", "wait"),
-			elsewhere("start", "The service is started there: systemctl restart clusd", "wait"),
-			elsewhere("stop", "The service is stopped there: systemctl stop clusd", "wait"),
+			unsupported("force[cleanup]", "To clean up a node, run clusd leave on it", "wait"),
+			unsupported("start", "To start a node, run systemctl restart clusd on it", "wait"),
+			unsupported("stop", "To stop a node, run systemctl stop clusd on it", "wait"),
 			{"listinter[faces]", "", (*call).interfaces},
 		}, own...)},
 		{"group", client.Groups, append([]optionSpec{
@@ -73,19 +73,19 @@ func grammar() []nounSpec {
 			{"stat[us]", "", (*call).resourceStatus},
 			{"create", "group type separate", (*call).createResource},
 			remove, rename,
-			{"fail", "", works(ops.AtMostOnce(ops.FailResource))},
+			{"fail", "", runAction(ops.AtMostOnce(ops.FailResource))},
 			{"on[line]", "wait", (*call).online},
 			{"off[line]", "wait", (*call).offline},
-			{"move[to]", "", works(ops.WithOther(win32.ErrAlreadyExists, client.Groups, (*client.Object).ChangeGroup))},
+			{"move[to]", "", runAction(ops.WithOther(win32.ErrAlreadyExists, client.Groups, (*client.Object).ChangeGroup))},
 			{"maint[enancemode]", "", func(x *call) error {
 				return x.named(func(o *client.Object) error { return o.Maintenance(!strings.EqualFold(x.value, "off")) })
 			}},
-			{"addowner", "", works(ops.WithOther(win32.ErrObjectAlreadyExists, client.Nodes, (*client.Object).AddOwner))},
-			{"removeowner", "", works(ops.WithOther(win32.ErrClusterNodeNotFound, client.Nodes, (*client.Object).RemoveOwner))},
+			{"addowner", "", runAction(ops.WithOther(win32.ErrObjectAlreadyExists, client.Nodes, (*client.Object).AddOwner))},
+			{"removeowner", "", runAction(ops.WithOther(win32.ErrClusterNodeNotFound, client.Nodes, (*client.Object).RemoveOwner))},
 			{"listowners", "", (*call).owners},
 			{"listdep[endencies]", "", (*call).dependencies},
-			{"adddep[endency]", "", works(ops.WithOther(win32.ErrDependencyAlreadyExists, client.Resources, (*client.Object).AddDependency))},
-			{"removedep[endency]", "", works(ops.WithOther(win32.ErrDependencyNotFound, client.Resources, (*client.Object).RemoveDependency))},
+			{"adddep[endency]", "", runAction(ops.WithOther(win32.ErrDependencyAlreadyExists, client.Resources, (*client.Object).AddDependency))},
+			{"removedep[endency]", "", runAction(ops.WithOther(win32.ErrDependencyNotFound, client.Resources, (*client.Object).RemoveDependency))},
 			{"check[points]", "", checkpoints(0xa9)},
 			{"cryptocheck[points]", "", checkpoints(0xb5)},
 			{"addcheck[points]", "", changeCheckpoint(0x4000a2, (*client.Object).AddCheckpoint)},
@@ -107,13 +107,13 @@ func grammar() []nounSpec {
 	}
 }
 
-// elsewhere is an option that cannot be done from here, and says where.
-func elsewhere(word, where string, with ...string) optionSpec {
+// unsupported returns an option that fails with a hint at the alternative.
+func unsupported(word, where string, with ...string) optionSpec {
 	return optionSpec{word, strings.Join(with, " "), func(*call) error { return exit.Usagef("%s.", where) }}
 }
 
-// works makes an option of work with the object, whose argument is the option's.
-func works(do ops.Action) func(x *call) error {
+// runAction adapts an action to an option. The option's value is the action's argument.
+func runAction(do ops.Action) func(x *call) error {
 	return func(x *call) error {
 		return x.named(func(o *client.Object) error { return do(x.c, o, []string{x.value}) })
 	}
@@ -167,7 +167,7 @@ func (x *call) quorum() error {
 			[][]string{{q.Resource, q.Device, strconv.FormatUint(uint64(q.LogSize), 10)}})
 		return nil
 	}
-	size, err := strconv.ParseUint(cmp.Or(x.given["maxlogsize"], "1"), 10, 22) // 1 makes client.WithWitness
+	size, err := strconv.ParseUint(cmp.Or(x.given["maxlogsize"], "1"), 10, 22) // 1 KB is client.WithWitness
 	if err != nil {
 		return exit.Usagef("/maxlogsize takes a number of kilobytes, not %q.", x.given["maxlogsize"])
 	}
@@ -195,7 +195,7 @@ func (x *call) networkPriority() error {
 	return nil
 }
 
-// listing is the heading of a list of all objects or of one.
+// listing returns the heading of a status table.
 func (x *call) listing(plural string) string {
 	if x.object != "" {
 		return fmt.Sprintf("Listing status for %s '%s':", strings.TrimSuffix(plural, "s"), printable.String(x.object))
@@ -232,7 +232,7 @@ func (x *call) nodeStatus() error {
 	return nil
 }
 
-// spaced gives a state in the words of cluster.exe.
+// spaced returns cluster.exe's name for a state.
 func spaced(state string) string {
 	return strings.NewReplacer("PartialOnline", "Partially Online", "OnlinePending", "Online Pending", "OfflinePending", "Offline Pending").Replace(state)
 }
@@ -284,7 +284,7 @@ func (x *call) networkStatus() error {
 	return nil
 }
 
-// interfaces lists those of a node or network that is named, or all.
+// interfaces lists the interfaces of the named node or network, or all interfaces.
 func (x *call) interfaces() error {
 	all, err := ops.Rows(x.c, client.Interfaces, "Node", "Network")
 	if err != nil {
@@ -320,7 +320,7 @@ func (x *call) types() error {
 
 func (x *call) owners() error {
 	if x.object == "" {
-		return exit.Usagef("This takes the name of a %s.", fullWord(x.noun.word))
+		return exit.Usagef("This option requires the name of a %s.", fullWord(x.noun.word))
 	}
 	names, err := ops.Owners(x.c, x.noun.class, x.object)
 	if err != nil {
@@ -358,7 +358,7 @@ func (x *call) dependencies() error {
 
 func (x *call) createResource() error {
 	if x.object == "" || x.given["group"] == "" || x.given["type"] == "" {
-		return exit.Usagef("This takes a name, /group and /type.")
+		return exit.Usagef("This option requires a name, /group and /type.")
 	}
 	if err := x.made(x.c.CreateResource(x.given["group"], x.object, x.given["type"])); err != nil {
 		return err
@@ -370,10 +370,10 @@ func (x *call) createResource() error {
 }
 
 func (x *call) createType() error {
-	number := func(name string, least uint32) (uint32, error) {
+	number := func(name string, fallback uint32) (uint32, error) {
 		n, err := strconv.ParseUint(x.given[name], 10, 32)
 		if x.given[name] == "" {
-			return least, nil
+			return fallback, nil
 		}
 		if err != nil {
 			return 0, exit.Usagef("/%s takes milliseconds, not %q.", name, x.given[name])
@@ -395,7 +395,8 @@ func (x *call) createType() error {
 	return x.made(x.c.CreateType(x.object, display, x.given["dllname"], looks, is))
 }
 
-// setLog is an option that sets a property of the logs, with the others that are given.
+// setLog returns an option that sets one log property, together with any others on the command
+// line.
 func setLog(option string) func(x *call) error {
 	return func(x *call) error {
 		x.given[option] = x.value
@@ -403,7 +404,7 @@ func setLog(option string) func(x *call) error {
 	}
 }
 
-// logProperties sets how many megabytes a log has, and how much goes into it, if that is given.
+// logProperties sets the log's size in megabytes and its level, if they are given.
 func (x *call) logProperties() error {
 	var list []string
 	for _, p := range [][2]string{{"size", "ClusterLogSize"}, {"level", "ClusterLogLevel"}} {
@@ -417,8 +418,8 @@ func (x *call) logProperties() error {
 	return ops.SetProperties(x.c.Cluster(), list)
 }
 
-// log writes the logs of the nodes into files where /copy says, or prints them merged: there is no
-// directory of the nodes to leave them in.
+// log writes the nodes' logs to the directory given by /copy. Without /copy it prints them merged,
+// because it cannot leave files on the nodes.
 func (x *call) log() error {
 	minutes, err := strconv.ParseUint("0"+x.given["span"], 10, 31)
 	if err != nil {
@@ -434,8 +435,8 @@ func (x *call) log() error {
 	return x.env.ShowLogs(x.context, x.out, os.Stderr, time.Duration(minutes)*time.Minute, dir, strings.Fields(x.given["node"]))
 }
 
-// waiting does something and waits for a state: with /wait so many seconds, or with none for ever;
-// without it as long as cluster.exe does, and it is no failure when that was not long enough.
+// waiting calls do and waits for a state. /wait:N waits N seconds and /wait waits without a limit.
+// Without /wait it waits as long as cluster.exe does, and a timeout is not an error.
 func (x *call) waiting(do func(o *client.Object) error, until func(string) bool) (err error) {
 	text, wait := x.given["wait"]
 	seconds := map[*client.Class]uint64{client.Resources: 10, client.Groups: 20}[x.noun.class]
@@ -445,8 +446,8 @@ func (x *call) waiting(do func(o *client.Object) error, until func(string) bool)
 		}
 	}
 	err = x.named(func(o *client.Object) error { return x.tries.Note(do(o)) })
-	heard := x.tries.Lost && errors.Is(err, win32.ErrInvalidState) // the first try was
-	if err != nil && !heard {
+	received := x.tries.Lost && errors.Is(err, win32.ErrInvalidState) // the first attempt succeeded
+	if err != nil && !received {
 		return err
 	}
 	ctx := x.context
@@ -466,7 +467,7 @@ func (x *call) waiting(do func(o *client.Object) error, until func(string) bool)
 		}
 		switch ops.Sleep(ctx, 100*time.Millisecond); {
 		case ctx.Err() != nil && wait:
-			return exit.Errorf(exit.Timeout, "The operation has not been completed in time; it goes on.")
+			return exit.Errorf(exit.Timeout, "The operation did not finish in time and is still running.")
 		case ctx.Err() != nil:
 			return nil
 		}
@@ -474,7 +475,7 @@ func (x *call) waiting(do func(o *client.Object) error, until func(string) bool)
 }
 
 func (x *call) online() error {
-	if x.value != "" { // the node on which a group shall be, which takes no other request while it moves
+	if x.value != "" { // move to the named node first; a moving group accepts no other request
 		if err := x.move(); err != nil {
 			return err
 		}
@@ -507,7 +508,7 @@ func (x *call) resume() error {
 
 func (x *call) evict() error { return x.gone((*client.Object).Evict) }
 
-// gone does something after which there is no object of the name.
+// gone runs an operation after which the object's name no longer exists.
 func (x *call) gone(do func(o *client.Object) error) error {
 	err := x.named(func(o *client.Object) error { return x.tries.Note(do(o)) })
 	if x.tries.Done(x.noun.class, err) {
@@ -516,7 +517,8 @@ func (x *call) gone(do func(o *client.Object) error) error {
 	return err
 }
 
-// made is the error of a call that makes something, unless an earlier try did so.
+// made filters the error of a create call. "Already exists" is success if an earlier attempt lost
+// its response.
 func (x *call) made(err error) error {
 	if x.tries.Lost && client.Exists(err) {
 		return nil

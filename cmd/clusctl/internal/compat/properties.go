@@ -15,8 +15,8 @@ import (
 func (x *call) common() error  { return x.properties(false) }
 func (x *call) private() error { return x.properties(true) }
 
-// properties sets the common or the private properties of an object, or lists them: of all objects,
-// when none is named.
+// properties sets or lists the common or private properties of an object. Without a name it lists
+// those of all objects.
 func (x *call) properties(private bool) error {
 	if x.value != "" { // as in /priv:A,B /usedefault
 		x.rest = append(x.rest, x.value)
@@ -60,7 +60,7 @@ func (x *call) listProperties(private bool) (err error) {
 			}
 			return err
 		})
-		if err != nil && (!all || !client.Gone(err)) { // deleted meanwhile
+		if err != nil && (!all || !client.Gone(err)) { // skip objects deleted since they were listed
 			return err
 		}
 	}
@@ -77,20 +77,21 @@ func (x *call) listProperties(private bool) (err error) {
 	return nil
 }
 
-// nodeInterface finds the interface that /node and /network mean.
+// nodeInterface resolves /node and /network to the name of an interface.
 func (x *call) nodeInterface() (err error) {
 	node, network := x.given["node"], x.given["network"]
 	if node == "" && network == "" {
 		return nil
 	}
 	if node == "" || network == "" || x.object != "" {
-		return exit.Usagef("This takes the name of an interface, or /node and /network.")
+		return exit.Usagef("This option requires the name of an interface, or /node and /network.")
 	}
 	x.object, err = x.c.NodeInterface(node, network)
 	return err
 }
 
-// letter is the type of a property, and R if it is read-only.
+// letter returns cluster.exe's letter for a property's type, followed by R if the property is
+// read-only.
 func letter(p *client.Property) string {
 	s := map[string]string{
 		"string": "S", "expand": "E", "expanded": "E", "list": "M", "dword": "D", "long": "L", "qword": "U", "qlong": "I", "word": "W", "time": "F",
@@ -113,13 +114,14 @@ func formatValue(p *client.Property) string {
 	return p.Text()
 }
 
-// typeNames are cluster.exe's words for types.
+// typeNames maps cluster.exe's type names to those of the client.
 var typeNames = map[string]string{
 	"binary": "binary", "dword": "dword", "security": "security", "ularge": "qword",
 	"str": "string", "string": "string", "expandstr": "expand", "expandstring": "expand", "multistr": "list", "multistring": "list",
 }
 
-// set takes NAME=VALUE[,VALUE...][:TYPE]. What the object's class or type knows keeps its own type.
+// set sets properties from NAME=VALUE[,VALUE...][:TYPE]. TYPE is ignored for properties that the
+// class or resource type defines.
 func (x *call) set(o *client.Object, private bool) error {
 	have, known, err := ops.KnownProperties(o)
 	if err != nil {
@@ -156,7 +158,7 @@ func (x *call) set(o *client.Object, private bool) error {
 	return o.SetProperties(list)
 }
 
-// useDefault takes values away: a property that is set without data has its default.
+// useDefault resets properties to their defaults by setting them without data.
 func (x *call) useDefault(o *client.Object, private bool) error {
 	if len(x.rest) == 0 {
 		return exit.Usagef("/usedefault takes the names of properties.")

@@ -61,7 +61,7 @@ func Classify(ctx context.Context, err error) error {
 	case err == nil, errors.As(err, &coded):
 		return err
 	case ctx.Err() != nil:
-		return Errorf(Failure, "%w; what the cluster was asked for goes on", context.Cause(ctx))
+		return Errorf(Failure, "%w; the cluster continues with requests that it has received", context.Cause(ctx))
 	case client.Refused(err):
 		return With(Refused, err)
 	case errors.As(err, &s) && s.NotFound():

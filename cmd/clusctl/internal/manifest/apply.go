@@ -26,17 +26,17 @@ type Applier struct {
 	Progress io.Writer
 }
 
-// workers is how many groups are worked on at once: the cluster commits what comes at the same time
-// together.
+// workers is the number of groups that are processed concurrently. The cluster commits concurrent
+// changes in one batch.
 const workers = 8
 
-// Apply does the steps, those of one group in their order, and says how far it is.
+// Apply runs the steps phase by phase and reports progress. The steps of one group run in order.
 func (a *Applier) Apply(ctx context.Context, steps []Step) error {
 	p := &progress{out: a.Progress, total: len(steps), began: time.Now()}
 	var err error
-	for phase := freeing; phase <= switching; phase++ {
+	for phase := phaseDetach; phase <= phaseState; phase++ {
 		now := slices.DeleteFunc(slices.Clone(steps), func(s Step) bool {
-			return s.phase != phase || err != nil && !s.offline // a resource that could not move may wait for its group to be offline
+			return s.phase != phase || err != nil && !s.offline // after a failure, still take groups offline: a resource may need that to move
 		})
 		err = cmp.Or(err, a.runPhase(ctx, now, p))
 	}
@@ -57,7 +57,7 @@ func (a *Applier) runPhase(ctx context.Context, steps []Step, p *progress) error
 	for i := range errs {
 		wg.Go(func() {
 			if errs[i] = a.runWorker(ctx, i, queue, p); errs[i] != nil {
-				for range queue { // the others end after the group that they are at
+				for range queue { // drain the queue, so that the other workers stop after their current group
 				}
 			}
 		})
@@ -66,7 +66,7 @@ func (a *Applier) runPhase(ctx context.Context, steps []Step, p *progress) error
 	return cmp.Or(errs...)
 }
 
-// chunksByGroup parts the steps by the group that they are about.
+// chunksByGroup splits steps into consecutive runs that belong to one group.
 func chunksByGroup(steps []Step) iter.Seq[[]Step] {
 	return func(yield func([]Step) bool) {
 		for len(steps) > 0 {
@@ -82,9 +82,9 @@ func chunksByGroup(steps []Step) iter.Seq[[]Step] {
 	}
 }
 
-// runWorker does the steps of one group after the other, on a connection of its own.
+// runWorker runs the queued steps, one group at a time, on its own connection.
 func (a *Applier) runWorker(ctx context.Context, worker int, queue <-chan []Step, p *progress) error {
-	var failed error // which run is not told: it would go on at another node, with the next group
+	var failed error // hidden from Connect, which would continue with the next group at another node
 	err := a.Connect(ctx, worker, func(c *client.Client) error {
 		for steps := range queue {
 			for i := range steps {
@@ -103,16 +103,16 @@ func (a *Applier) runWorker(ctx context.Context, worker int, queue <-chan []Step
 	return cmp.Or(exit.Classify(ctx, failed), err)
 }
 
-// doStep does one step, again at another node when that is lost in it.
+// doStep runs one step. If the connection is lost, it retries at another node.
 func (a *Applier) doStep(ctx context.Context, c *client.Client, s *Step) error {
 	began := time.Now()
-	heard := false // maybe: an answer was lost
+	responseLost := false // a response was lost, so the server may have run the step
 	try := func() error {
 		err := s.do(c)
-		if heard && (client.Exists(err) || errors.Is(err, s.done)) {
+		if responseLost && (client.Exists(err) || errors.Is(err, s.done)) {
 			return nil
 		}
-		heard = heard || client.Unready(err)
+		responseLost = responseLost || client.Unready(err)
 		return err
 	}
 	err := c.Do(ctx, try)
@@ -129,13 +129,13 @@ func (a *Applier) doStep(ctx context.Context, c *client.Client, s *Step) error {
 	return nil
 }
 
-// progress says how far it is, twenty times, and of a few steps only the end.
+// progress prints about 20 progress reports. With fewer than 20 steps it reports only the end.
 type progress struct {
 	out   io.Writer
 	total int
 	began time.Time
 
-	mu   sync.Mutex // of what follows
+	mu   sync.Mutex // guards done
 	done int
 }
 
@@ -152,7 +152,7 @@ func (p *progress) advance() {
 	fmt.Fprintf(p.out, "%d of %d steps done, about %s left\n", p.done, p.total, left.Round(time.Second))
 }
 
-// note says what the user should know of a step that is done.
+// note prints a remark about a successful step.
 func (p *progress) note(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

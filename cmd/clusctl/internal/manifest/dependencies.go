@@ -13,15 +13,15 @@ import (
 	"clusd/opnums/wire"
 )
 
-// part sees to it that a resource that is to move takes nothing along that shall not: a cluster
-// moves all that dependencies connect with it. Those that the file takes away are taken away before
-// anything moves.
-func (p *planner) part(m *Manifest, resources []wire.ResourceEnumEntry) {
+// planMoves keeps a moving resource from taking others along unintentionally: the cluster moves all
+// resources that are connected by dependencies. Dependencies that the manifest changes are
+// therefore removed before any move.
+func (p *planner) planMoves(m *Manifest, resources []wire.ResourceEnumEntry) {
 	type declared struct {
 		*resourceSpec
 		group string
 	}
-	file := map[string]declared{} // by names in lower case
+	file := map[string]declared{} // by lower-case name
 	for i := range m.Groups {
 		for j := range m.Groups[i].Resources {
 			r := &m.Groups[i].Resources[j]
@@ -46,11 +46,11 @@ func (p *planner) part(m *Manifest, resources []wire.ResourceEnumEntry) {
 	for _, name := range moving {
 		for _, other := range connected(needs, name) {
 			r := file[strings.ToLower(other)].resourceSpec
-			if r == nil || r.DependsOn == nil || len(needs[other]) == 0 || bare(p.dependsOn(other)) == bare(*r.DependsOn) {
+			if r == nil || r.DependsOn == nil || len(needs[other]) == 0 || normalize(p.dependsOn(other)) == normalize(*r.DependsOn) {
 				continue
 			}
 			s := p.depend(r.Name, "")
-			s.phase = freeing
+			s.phase = phaseDetach
 			p.steps = append(p.steps, s)
 			p.freed[strings.ToLower(other)] = true
 			delete(needs, other)
@@ -63,14 +63,14 @@ func (p *planner) part(m *Manifest, resources []wire.ResourceEnumEntry) {
 			case group == "":
 				p.along[strings.ToLower(name)] += fmt.Sprintf(", and %q with it", other)
 			case !strings.EqualFold(group, to) && p.err == nil:
-				p.err = exit.Usagef("resource %q cannot be in group %q and resource %q in %q, for dependencies connect them: "+
+				p.err = exit.Usagef("resource %q cannot be in group %q and resource %q in %q, because dependencies connect them: "+
 					"put both into one group, or take the dependency away with dependsOn: \"\"", name, to, other, group)
 			}
 		}
 	}
 }
 
-// connected lists a resource and all that dependencies connect it with.
+// connected returns a resource and all resources that dependencies connect to it.
 func connected(needs map[string][]string, name string) []string {
 	found := map[string]bool{name: true}
 	for grown := true; grown; {
@@ -94,7 +94,7 @@ func (p *planner) dependencies(g *groupSpec, r *resourceSpec) {
 	if p.in[name] != "" && !p.freed[name] {
 		have = p.dependsOn(r.Name)
 	}
-	if bare(have) == bare(*r.DependsOn) {
+	if normalize(have) == normalize(*r.DependsOn) {
 		return
 	}
 	s := p.depend(r.Name, *r.DependsOn)
@@ -102,7 +102,7 @@ func (p *planner) dependencies(g *groupSpec, r *resourceSpec) {
 		p.steps = append(p.steps, s)
 		return
 	}
-	s.phase, s.early = switching, win32.ErrResourceOnline // what a running one depends on must be online
+	s.phase, s.early = phaseState, win32.ErrResourceOnline // the providers of a running resource must be online
 	if r.State == "offline" {
 		p.last = append(p.last, s)
 		return
@@ -111,7 +111,7 @@ func (p *planner) dependencies(g *groupSpec, r *resourceSpec) {
 }
 
 func (p *planner) dependsOn(name string) (expression string) {
-	p.look(client.Resources, name, func(o *client.Object) (err error) {
+	p.inspect(client.Resources, name, func(o *client.Object) (err error) {
 		expression, err = o.Dependencies()
 		return err
 	})
@@ -125,9 +125,9 @@ func (p *planner) depend(name, expression string) Step {
 	}
 }
 
-// bare is an expression without what servers may write in different ways. The names in its brackets
-// are kept.
-func bare(expression string) string {
+// normalize removes the case, spaces and parentheses in which servers differ. It keeps the spaces
+// and parentheses inside names.
+func normalize(expression string) string {
 	name := false
 	return strings.Map(func(r rune) rune {
 		name = r == '[' || name && r != ']'

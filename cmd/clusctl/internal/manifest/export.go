@@ -10,8 +10,8 @@ import (
 	"clusd/opnums/win32"
 )
 
-// Export begins again when something is deleted or renamed meanwhile: a file with gaps would do
-// harm.
+// Export returns a manifest of the named groups, or of all groups except the core groups. It starts
+// again if an object is deleted or renamed meanwhile, because an incomplete manifest is harmful.
 func Export(c *client.Client, names []string) (m *Manifest, err error) {
 	m = &Manifest{}
 	for range 10 {
@@ -74,7 +74,7 @@ func exportGroup(c *client.Client, o *client.Object, wanted map[string]bool) (g 
 	}
 	for _, m := range members {
 		if _, listed := wanted[m]; !listed {
-			return g, fmt.Errorf("resource %q: %w", m, client.Status(win32.ErrResourceNotFound)) // by that name: it was renamed meanwhile
+			return g, fmt.Errorf("resource %q: %w", m, client.Status(win32.ErrResourceNotFound)) // renamed during the export
 		}
 	}
 	g.State = "offline"
@@ -98,7 +98,7 @@ func exportGroup(c *client.Client, o *client.Object, wanted map[string]bool) (g 
 				return err
 			}
 			if len(r.PossibleOwners) == len(nodes) {
-				r.PossibleOwners = nil // all, which is what a new resource has
+				r.PossibleOwners = nil // all nodes, the default
 			}
 			on, err := o.Dependencies()
 			if err != nil {
@@ -118,15 +118,15 @@ func exportGroup(c *client.Client, o *client.Object, wanted map[string]bool) (g 
 		}
 		g.Resources = append(g.Resources, r)
 	}
-	for r, _ := starved(g.Resources, members); r != nil; r, _ = starved(g.Resources, members) {
-		r.State = "" // only what was asked for is wanted by itself; this comes online for another one, whatever it does at the moment
+	for r, _ := findOfflineProvider(g.Resources, members); r != nil; r, _ = findOfflineProvider(g.Resources, members) {
+		r.State = "" // it starts as another resource's provider, whatever its persistent state
 	}
 	return g, nil
 }
 
-// starved finds a resource that is to be offline, and one that is not and needs it: without any of
-// a set of which one is enough, the first of that. known are the names of resources.
-func starved(resources []resourceSpec, known []string) (needed, by *resourceSpec) {
+// findOfflineProvider returns an offline resource and an online resource that needs it. If all of
+// several alternatives are offline, it returns the first. known lists the names of resources.
+func findOfflineProvider(resources []resourceSpec, known []string) (needed, by *resourceSpec) {
 	off := map[string]*resourceSpec{}
 	for i := range resources {
 		if r := &resources[i]; r.State == "offline" {
@@ -147,7 +147,7 @@ func starved(resources []resourceSpec, known []string) (needed, by *resourceSpec
 	return nil, nil
 }
 
-// stored are the properties that were given values, as apply takes them.
+// stored returns the explicitly set properties in the form that a manifest uses.
 func stored(o *client.Object) (map[string]string, error) {
 	list, err := o.Stored()
 	if err != nil {
@@ -156,12 +156,12 @@ func stored(o *client.Object) (map[string]string, error) {
 	m := map[string]string{}
 	for i := range list {
 		p := &list[i]
-		// What state and type say, and the number of a node, which is another one elsewhere.
+		// The fields state and type cover the first two. A node ID differs between clusters.
 		if !p.Private && (p.Name == "PersistentState" || p.Name == "Type" || p.Name == "DefaultOwner") {
 			continue
 		}
 		key := p.Name
-		if p.Private { // a new object may not know it
+		if p.Private { // a new object may not define it
 			key += ":" + p.Kind()
 		}
 		m[key] = p.Text()

@@ -22,21 +22,22 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 )
 
-// groupOfNoType is what the type of most groups is.
+// groupOfNoType is the CLUSGROUP_TYPE of an ordinary group.
 const groupOfNoType = "9999"
 
-// Manifest is what a file declares. What it does not name stays as it is.
+// Manifest is the content of a file. Applying it leaves everything that it does not mention
+// unchanged.
 type Manifest struct {
 	Groups []groupSpec `yaml:"groups"`
 }
 
 type groupSpec struct {
 	Name            string            `yaml:"name"`
-	Type            string            `yaml:"type,omitempty"` // a CLUSGROUP_TYPE, which a group has from its beginning
+	Type            string            `yaml:"type,omitempty"` // CLUSGROUP_TYPE; fixed when the group is created
 	Properties      map[string]string `yaml:"properties,omitempty"`
 	PreferredOwners []string          `yaml:"preferredOwners,omitempty"`
 	Resources       []resourceSpec    `yaml:"resources,omitempty"`
-	State           string            `yaml:"state,omitempty"` // online, offline or nothing
+	State           string            `yaml:"state,omitempty"` // online, offline or empty
 }
 
 type resourceSpec struct {
@@ -44,7 +45,7 @@ type resourceSpec struct {
 	Type           string            `yaml:"type"`
 	Properties     map[string]string `yaml:"properties,omitempty"`
 	PossibleOwners []string          `yaml:"possibleOwners,omitempty"`
-	DependsOn      *string           `yaml:"dependsOn,omitempty"` // "": nothing
+	DependsOn      *string           `yaml:"dependsOn,omitempty"` // "" removes all dependencies
 	State          string            `yaml:"state,omitempty"`     // offline: its group comes online without it
 }
 
@@ -69,9 +70,9 @@ func Read(stdin io.Reader, path string) (*Manifest, error) {
 	return m, nil
 }
 
-// parse reads the documents of a file, of which each may declare groups.
+// parse parses a file. Each of its YAML documents may declare groups.
 func parse(text []byte) (*Manifest, error) {
-	file, err := parser.ParseBytes(bytes.TrimPrefix(text, []byte("\ufeff")), 0) // which Windows' editors put first
+	file, err := parser.ParseBytes(bytes.TrimPrefix(text, []byte("\ufeff")), 0) // Windows editors write a byte order mark
 	m := &Manifest{}
 	for i := 0; err == nil && i < len(file.Docs); i++ {
 		body := file.Docs[i].Body
@@ -89,12 +90,12 @@ func parse(text []byte) (*Manifest, error) {
 	return m, m.check()
 }
 
-// check looks for what cannot be meant.
+// check validates the manifest.
 func (m *Manifest) check() error {
-	if len(m.Groups) == 0 { // as of a backup that was cut off
+	if len(m.Groups) == 0 { // for example, a truncated backup
 		return errors.New("it declares no groups")
 	}
-	groups, in := map[string]bool{}, map[string]string{} // by their names; of resources, the groups that they are in
+	groups, in := map[string]bool{}, map[string]string{} // keyed by lower-case name; in maps resources to groups
 	for i := range m.Groups {
 		g := &m.Groups[i]
 		name := strings.ToLower(g.Name)
@@ -102,7 +103,7 @@ func (m *Manifest) check() error {
 		case g.Name == "":
 			return errors.New("a group has no name")
 		case groups[name]:
-			return fmt.Errorf("group %q is there twice: put all of it in one place", g.Name)
+			return fmt.Errorf("group %q is declared twice: merge the declarations", g.Name)
 		case !slices.Contains([]string{"", "online", "offline"}, g.State):
 			return fmt.Errorf("group %q: state %q: allowed: online, offline", g.Name, g.State)
 		}
@@ -129,7 +130,7 @@ func (r *resourceSpec) check(g *groupSpec) error {
 	switch {
 	case r.Name == "" || r.Type == "":
 		return fmt.Errorf("group %q: a resource needs a name and a type", g.Name)
-	case r.PossibleOwners != nil && len(r.PossibleOwners) == 0: // a cluster takes that for all
+	case r.PossibleOwners != nil && len(r.PossibleOwners) == 0: // the cluster would treat this as all nodes
 		return fmt.Errorf("resource %q: possibleOwners is empty; leave it out, or name the nodes that may run it", r.Name)
 	case r.State != "" && (r.State != "offline" || g.State != "online"):
 		return fmt.Errorf("resource %q: state %q: allowed: offline, in a group that is online", r.Name, r.State)
@@ -137,8 +138,8 @@ func (r *resourceSpec) check(g *groupSpec) error {
 	return nil
 }
 
-// asWritten has texts stay as they are written: what YAML takes for a number or the like (0022,
-// 3.10), and tabs, which its library leaves out.
+// asWritten preserves scalars exactly as written. Without it, the YAML library converts values such
+// as 0022 and 3.10 to numbers, and drops tabs.
 type asWritten struct{}
 
 func (asWritten) Visit(node ast.Node) ast.Visitor {
@@ -168,7 +169,7 @@ func written(node ast.Node) ast.Node {
 	return node
 }
 
-// Text is the file of a manifest.
+// Text formats the manifest as YAML.
 func (m *Manifest) Text() (string, error) {
 	node, err := yaml.ValueToNode(m)
 	if err != nil {
@@ -178,8 +179,7 @@ func (m *Manifest) Text() (string, error) {
 	return node.String() + "\n", nil
 }
 
-// quoting puts texts between quotes that the library would write in a way in which they are not
-// read again.
+// quoting quotes the strings that the YAML library would write in a form that it cannot read back.
 type quoting struct{}
 
 func (quoting) Visit(node ast.Node) ast.Visitor {

@@ -9,14 +9,14 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 )
 
-// Editors of Windows put a mark before the text.
+// Windows editors write a byte order mark.
 func TestManifestOfWindows(t *testing.T) {
 	if m, err := parse([]byte("\ufeffgroups:\r\n- name: Shop\r\n")); err != nil || len(m.Groups) != 1 || m.Groups[0].Name != "Shop" {
 		t.Errorf("got %+v, %v", m, err)
 	}
 }
 
-// What a file says is taken as it is written, also where YAML sees a number.
+// Scalars are kept as written, even if YAML would parse them as numbers.
 func TestAsWritten(t *testing.T) {
 	m, err := Read(strings.NewReader(`
 groups:
@@ -35,7 +35,7 @@ groups:
 	}
 }
 
-// What export writes is what apply reads, whatever it is.
+// Read returns exactly what Text wrote.
 func TestManifestText(t *testing.T) {
 	for _, text := range []string{
 		"a\tb", "a:\tb", "\ta", "a\t", "a\t# b", "\"a\"\tb", "---", "...", "? a", "a: b", "a #b", "0022", "true", "~", "",
@@ -52,7 +52,7 @@ func TestManifestText(t *testing.T) {
 	}
 }
 
-// A file may hold several documents, as when others are joined.
+// A file may hold several documents, for example after concatenation.
 func TestDocuments(t *testing.T) {
 	const first, second = "groups: [{name: A, resources: [{name: a b, type: T}]}]\n", "groups: [{name: B, resources: [{name: ab, type: T}]}]\n"
 	m, err := Read(strings.NewReader("# both\n"+first+"---\n"+second+"---\n"), "-")
@@ -65,7 +65,7 @@ func TestDocuments(t *testing.T) {
 		}
 	}
 	for second, want := range map[string]string{
-		"groups: [{name: a}]":                                    `-: group "a" is there twice`,
+		"groups: [{name: a}]":                                    `-: group "a" is declared twice`,
 		"groups: [{nam: a}]":                                     `unknown field "nam"`,
 		"groups: [{name: B, state: on":                           `-: `,
 		"groups: [{name: B, resources: [{name: A B, type: T}]}]": `-: resource "A B" is in group "A" and again in "B"`,
@@ -76,8 +76,8 @@ func TestDocuments(t *testing.T) {
 	}
 }
 
-// Blanks and parentheses of an expression mean nothing, but those of names do.
-func TestBare(t *testing.T) {
+// Spaces and parentheses are ignored in an expression, but not in a name.
+func TestNormalize(t *testing.T) {
 	for _, c := range []struct {
 		a, b string
 		same bool
@@ -86,8 +86,8 @@ func TestBare(t *testing.T) {
 		{"[IP 1]", "[IP1]", false},
 		{"[Disk (2)] and [A]", "[Disk 2] and [A]", false},
 	} {
-		if (bare(c.a) == bare(c.b)) != c.same {
-			t.Errorf("%s and %s: %s and %s", c.a, c.b, bare(c.a), bare(c.b))
+		if (normalize(c.a) == normalize(c.b)) != c.same {
+			t.Errorf("%s and %s: %s and %s", c.a, c.b, normalize(c.a), normalize(c.b))
 		}
 	}
 }

@@ -14,29 +14,28 @@ import (
 	"clusd/opnums/win32"
 )
 
-// Step is one change.
+// Step is one change to the cluster.
 type Step struct {
-	group   string // what may be done at the same time as the steps of others
+	group   string // steps of different groups may run concurrently
 	what    string
 	do      func(c *client.Client) error
 	phase   int
 	offline bool         // takes something offline
-	done    win32.Status // what a second try is told when the first one was heard, beside that something exists
-	early   win32.Status // what it is told as long as what was started before is not online
+	done    win32.Status // on a retry, means that the first attempt succeeded (as does "already exists")
+	early   win32.Status // means that an earlier start is still pending, so the step is retried
 }
 
 // String describes the change for the user.
 func (s *Step) String() string { return s.what }
 
-// The steps of one phase are done before those of the next.
+// The phases of a plan. Each finishes before the next begins.
 const (
-	freeing = iota - 1 // what depends on others would move along with them
-	making
-	switching // groups go online and offline when each resource is in its group
+	phaseDetach = iota - 1 // remove dependencies that would move other resources along
+	phaseConfigure
+	phaseState // change states, once every resource is in its group
 )
 
-// Plan compares a manifest with the cluster: the steps that are missing, in an order in which they
-// can be done.
+// Plan compares a manifest with the cluster and returns the missing steps in a valid order.
 func Plan(c *client.Client, m *Manifest) ([]Step, error) {
 	groups, err := c.GroupList()
 	if err != nil {
@@ -59,10 +58,10 @@ func Plan(c *client.Client, m *Manifest) ([]Step, error) {
 			return nil, err
 		}
 	}
-	p.part(m, resources)
+	p.planMoves(m, resources)
 	for _, g := range m.Groups {
 		p.at = g.Name
-		state := "" // of one that is there
+		state := "" // empty if the group does not exist
 		for i := range groups {
 			if strings.EqualFold(groups[i].Name, g.Name) {
 				state = client.Groups.StateName(groups[i].State)
@@ -76,7 +75,7 @@ func Plan(c *client.Client, m *Manifest) ([]Step, error) {
 			}
 			p.resource(&g, &r, p.in[name])
 		}
-		for _, r := range g.Resources { // when all are there
+		for _, r := range g.Resources { // after all resources exist
 			p.dependencies(&g, &r)
 		}
 		p.online(&g, state)
@@ -86,34 +85,34 @@ func Plan(c *client.Client, m *Manifest) ([]Step, error) {
 	return append(p.steps, p.states...), p.err
 }
 
-// planner gathers steps.
+// planner collects the steps of a plan.
 type planner struct {
 	c      *client.Client
 	steps  []Step
-	states []Step // that take groups online and offline
-	late   []Step // of the group that it is at, after what brings that online
-	last   []Step // of that group, when what is to be offline is
-	at     string // the group that it is at
+	states []Step // steps that change states
+	late   []Step // steps of the current group that follow its online steps
+	last   []Step // steps of the current group that follow its offline steps
+	at     string // the current group
 	err    error
 
-	// Of resources, by their names in lower case.
-	in     map[string]string // the groups that they are in now
-	wanted map[string]bool   // to be online, whatever they do now
-	freed  map[string]bool   // depend on nothing by a step of the plan
-	along  map[string]string // what the file does not name and moves with them, as the step says it
+	// These maps are keyed by lower-case resource name.
+	in     map[string]string // current group
+	wanted map[string]bool   // the persistent state is online
+	freed  map[string]bool   // a step removes its dependencies
+	along  map[string]string // text that lists the undeclared resources that move with it
 }
 
 func (p *planner) add(do func(c *client.Client) error, format string, args ...any) {
 	p.steps = append(p.steps, Step{group: p.at, what: fmt.Sprintf(format, args...), do: do})
 }
 
-// on makes a step of something done with an open object.
+// on returns a step function that opens an object and calls do.
 func on(class *client.Class, name string, do func(o *client.Object) error) func(c *client.Client) error {
 	return func(c *client.Client) error { return c.With(class, name, do) }
 }
 
-// look asks an object that exists about something.
-func (p *planner) look(class *client.Class, name string, fn func(o *client.Object) error) {
+// inspect opens an existing object and calls fn. It does nothing after an error.
+func (p *planner) inspect(class *client.Class, name string, fn func(o *client.Object) error) {
 	if p.err == nil {
 		p.err = p.c.With(class, name, fn)
 	}
@@ -121,13 +120,13 @@ func (p *planner) look(class *client.Class, name string, fn func(o *client.Objec
 
 func (p *planner) group(g *groupSpec, exists bool) {
 	if !exists {
-		kind, _ := strconv.ParseUint(g.Type, 10, 32) // checked when it was read
+		kind, _ := strconv.ParseUint(g.Type, 10, 32) // validated by check
 		p.add(func(c *client.Client) error { return c.CreateGroup(g.Name, uint32(kind)) }, "make group %q", g.Name)
 	}
 	p.properties(client.Groups, g.Name, g.Properties, exists)
 	var owners []string
 	if exists {
-		p.look(client.Groups, g.Name, func(o *client.Object) (err error) {
+		p.inspect(client.Groups, g.Name, func(o *client.Object) (err error) {
 			owners, err = o.PreferredOwners()
 			return err
 		})
@@ -146,7 +145,7 @@ func (p *planner) resource(g *groupSpec, r *resourceSpec, group string) {
 		p.add(func(c *client.Client) error {
 			err := c.With(client.Resources, r.Name, func(o *client.Object) error { return c.With(client.Groups, g.Name, o.ChangeGroup) })
 			if errors.Is(err, win32.ErrAlreadyExists) {
-				return nil // it went along with one that it depends on, or the other way round
+				return nil // it already moved with a provider or a dependent
 			}
 			return err
 		}, "move resource %q from group %q to %q%s", r.Name, group, g.Name, p.along[strings.ToLower(r.Name)])
@@ -165,7 +164,7 @@ func (p *planner) owners(r *resourceSpec, exists bool) {
 	have, err := p.c.Names(client.Nodes)
 	p.err = err
 	if exists {
-		p.look(client.Resources, r.Name, func(o *client.Object) (err error) {
+		p.inspect(client.Resources, r.Name, func(o *client.Object) (err error) {
 			have, err = o.Owners()
 			return err
 		})
@@ -195,7 +194,7 @@ func (p *planner) owners(r *resourceSpec, exists bool) {
 
 func (p *planner) properties(class *client.Class, name string, want map[string]string, exists bool) {
 	ask := func(about func(o *client.Object) ([]client.Property, error)) (list []client.Property) {
-		p.look(class, name, func(o *client.Object) (err error) {
+		p.inspect(class, name, func(o *client.Object) (err error) {
 			list, err = about(o)
 			return err
 		})
@@ -224,8 +223,8 @@ func (p *planner) properties(class *client.Class, name string, want map[string]s
 	}
 }
 
-// holds tells whether one of the properties that can be set has a value, which may be written in
-// another way: high and 3000 are the same Priority, and default is what is not stored.
+// holds reports whether a writable property already has the given value. It compares parsed values,
+// so "high" equals 3000 for Priority. "default" matches a property that is not stored.
 func holds(list []client.Property, stored func() []client.Property, key, value string) bool {
 	name, kind, _ := ops.CutType(key)
 	if _, err := client.SyntaxOf(kind); err != nil {
@@ -238,11 +237,11 @@ func holds(list []client.Property, stored func() []client.Property, key, value s
 	})
 }
 
-// doubtful tells whether a group waits since a lost node may still write to its disks: to bring it
-// online is to say that this is not so, which only people know. It has that status also while none
-// of its nodes is up.
-func (p *planner) doubtful(group string) (yes bool) {
-	p.look(client.Groups, group, func(o *client.Object) error {
+// mayHaveLostWriter reports whether a group is waiting because a lost node may still write to its
+// disks. Bringing it online overrides that protection, which only an administrator may decide. A
+// group also has this status while none of its nodes is up.
+func (p *planner) mayHaveLostWriter(group string) (yes bool) {
+	p.inspect(client.Groups, group, func(o *client.Object) error {
 		text, err := o.Told("StatusInformation")
 		status, _ := strconv.ParseUint(text, 0, 64)
 		yes = status&groupLacksNode != 0
@@ -255,28 +254,28 @@ func (p *planner) doubtful(group string) (yes bool) {
 // StatusInformation.
 const groupLacksNode = 8
 
-// online adds the steps to the state that a group shall have.
+// online adds the steps that bring a group to its declared state.
 func (p *planner) online(g *groupSpec, state string) {
 	within := func(group string) bool { return strings.EqualFold(group, g.Name) }
 	runs := state == "Online" || state == "Pending"
 	partly := slices.ContainsFunc(g.Resources, func(r resourceSpec) bool {
-		return r.State != "" || g.State == "online" && runs && !within(p.in[strings.ToLower(r.Name)]) // one that comes later does not start by itself
+		return r.State != "" || g.State == "online" && runs && !within(p.in[strings.ToLower(r.Name)]) // a resource added to a running group does not start by itself
 	})
 	switch {
-	case len(g.Resources) == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(p.in)), within): // there is nothing to be online
-	case state != "" && state != "Online" && (partly || g.State == "online") && p.doubtful(g.Name):
+	case len(g.Resources) == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(p.in)), within): // an empty group has no state to change
+	case state != "" && state != "Online" && (partly || g.State == "online") && p.mayHaveLostWriter(g.Name):
 		p.add(func(*client.Client) error { return nil }, "leave group %q as it is: its disks may be in use on a lost node; see clusctl why %[1]q", g.Name)
 	case partly:
-		p.possible(g)
+		p.checkOfflineProviders(g)
 		p.partly(g)
 	default:
 		p.state(g, state)
 	}
 }
 
-// state brings a group online or takes it offline as a whole, if it is not so already.
+// state brings a whole group online or takes it offline, if necessary.
 func (p *planner) state(g *groupSpec, state string) {
-	wanted := false // what does not run now may start later
+	wanted := false // a stopped resource may still start later
 	for name, group := range p.in {
 		wanted = wanted || p.wanted[name] && strings.EqualFold(group, g.Name)
 	}
@@ -288,18 +287,18 @@ func (p *planner) state(g *groupSpec, state string) {
 	}
 }
 
-// change makes a step that takes something online or offline.
+// change returns a step that brings an object online or takes it offline.
 func (p *planner) change(class *client.Class, name, format string, offline bool, do func(o *client.Object) error) Step {
-	s := Step{group: p.at, what: fmt.Sprintf(format, class.Noun, name), do: on(class, name, do), phase: switching, offline: offline, done: win32.ErrInvalidState}
+	s := Step{group: p.at, what: fmt.Sprintf(format, class.Noun, name), do: on(class, name, do), phase: phaseState, offline: offline, done: win32.ErrInvalidState}
 	if offline {
 		s.early = win32.ErrInvalidState // it may just be starting with its group
 	}
 	return s
 }
 
-// possible refuses a file in which a resource is to be offline that another one needs: each time
-// that it is applied, the other one would stop or start.
-func (p *planner) possible(g *groupSpec) {
+// checkOfflineProviders rejects a manifest in which an online resource needs an offline one. Every
+// apply would otherwise stop or start that resource.
+func (p *planner) checkOfflineProviders(g *groupSpec) {
 	if !slices.ContainsFunc(g.Resources, func(r resourceSpec) bool { return r.State != "" }) {
 		return
 	}
@@ -312,14 +311,14 @@ func (p *planner) possible(g *groupSpec) {
 			r.DependsOn = &on
 		}
 	}
-	if needed, by := starved(resources, known); needed != nil && p.err == nil {
-		p.err = exit.Usagef("resource %q: state: offline, but resource %q, which is to be online, depends on it: write that at both, or at neither", needed.Name, by.Name)
+	if needed, by := findOfflineProvider(resources, known); needed != nil && p.err == nil {
+		p.err = exit.Usagef("resource %q: state: offline, but resource %q, which is to be online, depends on it: set state: offline on both or on neither", needed.Name, by.Name)
 	}
 }
 
-// partly brings the resources of a group online one by one, for some of them shall stay offline.
-// That they, and the group, are wanted online is set besides: a resource that comes online for
-// another one is not asked for.
+// partly brings the resources of a group online one by one, because some must stay offline. It sets
+// the persistent states explicitly, because a resource that starts as another's provider does not
+// get one.
 func (p *planner) partly(g *groupSpec) {
 	first := true
 	for _, r := range g.Resources {
@@ -332,7 +331,7 @@ func (p *planner) partly(g *groupSpec) {
 				p.states = append(p.states, s)
 				continue
 			}
-			s.offline = false // it may be what the others still depend on, if something fails before
+			s.offline = false // skip after a failure: other resources may still depend on it
 			p.late = append(p.late, s)
 		case r.State == "" && !running:
 			if first {
@@ -345,7 +344,7 @@ func (p *planner) partly(g *groupSpec) {
 					err = o.OnlineAtBest()
 				}
 				if errors.Is(err, win32.ErrInvalidState) {
-					return nil // it is on its way already, or its group is
+					return nil // the resource or its group is already pending
 				}
 				return err
 			}))
@@ -353,10 +352,10 @@ func (p *planner) partly(g *groupSpec) {
 	}
 }
 
-// runs tells whether a resource is online, or on its way there.
+// runs reports whether a resource is online or coming online.
 func (p *planner) runs(name string) (yes bool) {
 	if p.in[strings.ToLower(name)] != "" {
-		p.look(client.Resources, name, func(o *client.Object) error {
+		p.inspect(client.Resources, name, func(o *client.Object) error {
 			state, _, err := o.State()
 			yes = strings.HasPrefix(state, "Online") // or OnlinePending
 			return err

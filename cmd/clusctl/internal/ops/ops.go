@@ -10,8 +10,8 @@ import (
 	"clusd/opnums/client"
 )
 
-// OnObject does something with the object that the first argument names, and the other arguments.
-// The cluster has no name.
+// OnObject opens the object that args[0] names and calls do with the remaining arguments. For the
+// cluster, which takes no name, it passes all arguments.
 func OnObject(c *client.Client, class *client.Class, args []string, do func(o *client.Object, args []string) error) error {
 	if class == client.Clusters {
 		return do(c.Cluster(), args)
@@ -30,7 +30,7 @@ func Owners(c *client.Client, class *client.Class, name string) (names []string,
 	return names, err
 }
 
-// WantedOnline tells which resources are to be online, whatever their states are at the moment.
+// WantedOnline reports for each resource name whether its persistent state is online.
 func WantedOnline(c *client.Client) (map[string]bool, error) {
 	list, err := c.ResourceList("PersistentState")
 	wanted := map[string]bool{}
@@ -44,11 +44,11 @@ func WantedOnline(c *client.Client) (map[string]bool, error) {
 	return wanted, err
 }
 
-// Sleep waits for a while, or until ctx ends.
-func Sleep(ctx context.Context, most time.Duration) {
+// Sleep waits for the given time or until ctx ends.
+func Sleep(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():
-	case <-time.After(most):
+	case <-time.After(d):
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"clusd/opnums/proplist"
 )
 
-// ValueOf is the text of a property, "" when there is none of that name.
+// ValueOf returns the text of the named property, or "" if it is not in list.
 func ValueOf(list []client.Property, name string) string {
 	for i := range list {
 		if strings.EqualFold(list[i].Name, name) {
@@ -19,7 +19,8 @@ func ValueOf(list []client.Property, name string) string {
 	return ""
 }
 
-// KnownProperties are those that an object has, and those that its class and type know besides.
+// KnownProperties returns the properties that an object has, and the additional ones that its class
+// or type defines.
 func KnownProperties(o *client.Object) (have, known []client.Property, err error) {
 	if have, err = o.Properties(); err != nil {
 		return nil, nil, err
@@ -36,11 +37,11 @@ func KnownProperties(o *client.Object) (have, known []client.Property, err error
 	return have, known, err
 }
 
-// Setting is the name of a property, which may have its type behind it, and the value that it shall
-// have.
+// Setting assigns a value to a property. Name may end in ":TYPE".
 type Setting struct{ Name, Value string }
 
-// ParseProperties reads NAME=VALUE arguments by the types that the object's properties have.
+// ParseProperties parses NAME=VALUE arguments according to the types of the object's properties. It
+// also returns the object's current properties.
 func ParseProperties(o *client.Object, args []string) (list, have []client.Property, err error) {
 	var settings []Setting
 	for _, arg := range args {
@@ -71,7 +72,7 @@ func TypedProperties(o *client.Object, settings []Setting) (list, have []client.
 	return list, have, nil
 }
 
-// SetProperties sets what NAME=VALUE arguments say.
+// SetProperties sets properties from NAME=VALUE arguments.
 func SetProperties(o *client.Object, args []string) error {
 	list, _, err := ParseProperties(o, args)
 	if err != nil {
@@ -80,7 +81,7 @@ func SetProperties(o *client.Object, args []string) error {
 	return o.SetProperties(list)
 }
 
-// CutType takes the type off a name that has one behind it. The name may have colons, too.
+// CutType splits "NAME:TYPE" at the last colon, because the name may contain colons too.
 func CutType(name string) (bare, kind string, typed bool) {
 	i := strings.LastIndexByte(name, ':')
 	if i < 0 {
@@ -94,7 +95,7 @@ func FindProperty(name string, have []client.Property) (*client.Property, error)
 	readOnly := ""
 	for _, p := range have {
 		if strings.EqualFold(p.Name, name) {
-			if p.ReadOnly { // a type may have one of that name that is not: the Name of a Network Name
+			if p.ReadOnly { // a type may have a writable one with the same name, such as Name of a Network Name
 				readOnly = p.Name
 				continue
 			}
@@ -116,7 +117,7 @@ func FindProperty(name string, have []client.Property) (*client.Property, error)
 	return &client.Property{Name: bare, Private: true, Syntax: syntax}, nil
 }
 
-// similar suggests names that hold what was written, or are held by it.
+// similar suggests the names that contain name or are contained in it.
 func similar(name string, names []string) string {
 	var like []string
 	name = strings.ToLower(name)

@@ -9,9 +9,9 @@ import (
 	"clusd/opnums/win32"
 )
 
-// Repeatable makes a verb of a call that may be made twice: its answer is lost with the connection
-// when the address of the cluster, which the client talks to, moves with the groups. Done is what
-// the second call is told when the first one was heard.
+// Repeatable wraps an action that is safe to repeat. A response can be lost, for example when the
+// client is connected to the cluster's address and that address moves. If the retry then returns
+// done, the first attempt succeeded and the error is dropped.
 func Repeatable(done win32.Status, call Action) Action {
 	asked := false
 	return func(c *client.Client, o *client.Object, args []string) error {
@@ -24,8 +24,8 @@ func Repeatable(done win32.Status, call Action) Action {
 	}
 }
 
-// AtMostOnce makes work of a call that does more when it is made twice. When its answer was lost,
-// it is not made again; that it was heard shows while the object is on its way.
+// AtMostOnce wraps a call that is not safe to repeat. If its response is lost, the call is not
+// retried. A pending object shows that the server received it; otherwise the action fails.
 func AtMostOnce(call func(o *client.Object) error) Action {
 	var lost, done bool
 	return func(_ *client.Client, o *client.Object, _ []string) error {
@@ -35,7 +35,7 @@ func AtMostOnce(call func(o *client.Object) error) Action {
 		if lost {
 			state, _, err := o.State()
 			if err == nil && !strings.HasSuffix(state, "Pending") {
-				err = exit.Errorf(exit.Failure, "the answer was lost, and it is %s: look at clusctl history whether it was done before you ask again", state)
+				err = exit.Errorf(exit.Failure, "the response was lost and the resource is %s: before you retry, check in clusctl history whether the request was carried out", state)
 			}
 			return err
 		}
@@ -45,8 +45,8 @@ func AtMostOnce(call func(o *client.Object) error) Action {
 	}
 }
 
-// Removal is twice for calls after which their object is gone: the second one does not find it when
-// the first was heard.
+// Removal is like Repeatable for calls that remove their object's name. If the first attempt
+// succeeded, the retry does not find the object.
 type Removal struct {
 	Lost bool // a response was lost, so the server may have run the call
 }
@@ -60,19 +60,18 @@ func (r *Removal) Note(err error) error {
 // Done reports whether err shows that an earlier attempt removed the object.
 func (r *Removal) Done(class *client.Class, err error) bool { return r.Lost && class.Missing(err) }
 
-// WithOther makes work of a call with the object and another one, which the argument names; done is
-// as twice takes it.
+// WithOther returns a Repeatable action that takes a second object, which the first argument names.
 func WithOther(done win32.Status, class *client.Class, do func(o, other *client.Object) error) Action {
 	return Repeatable(done, func(c *client.Client, o *client.Object, args []string) error {
 		return c.With(class, args[0], func(x *client.Object) error { return do(o, x) })
 	})
 }
 
-// Action is done with an open object and the arguments after its name.
+// Action is an operation on an open object. args are the arguments after the object's name.
 type Action func(c *client.Client, o *client.Object, args []string) error
 
-// MoveGroup moves a group to a node that is named, or away from where it is: when it has left since
-// the last call, that was heard.
+// MoveGroup returns an action that moves a group to the named node, or else away from its current
+// node. In the second case, a retry does nothing if the group has already left.
 func MoveGroup(flags uint32) Action {
 	from := ""
 	return func(c *client.Client, o *client.Object, args []string) error {
