@@ -166,7 +166,7 @@ func TestEveryOperationChecksAccess(t *testing.T) {
 		if _, promoted := reflect.TypeFor[*Cluster]().MethodByName(name); promoted || slices.Contains(unchecked, name) {
 			continue
 		}
-		err := callWithObjects(reflect.ValueOf(stranger).MethodByName(name), closed)
+		err = callWithObjects(reflect.ValueOf(stranger).MethodByName(name), closed)
 		wantError(t, name+" without access", err, win32.ErrAccessDenied)
 		// AddToGroupSet is guarded by its set, which only a caller with full access can open.
 		if !slices.Contains(reads, name) && name != "AddToGroupSet" {

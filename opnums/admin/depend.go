@@ -275,7 +275,7 @@ func (s *Session) Dependencies(resource Object) (expression string, err error) {
 	if err = s.requireRead(resource); err != nil {
 		return expression, err
 	}
-	err = s.View(func(tx *clusdb.Tx) error {
+	err = s.View(func(tx *clusdb.Tx) (err error) {
 		m, err := s.member(tx, resource)
 		if err != nil {
 			return err
@@ -292,7 +292,7 @@ func (s *Session) NetworkName(resource Object) (name string, err error) {
 	if err = s.requireRead(resource); err != nil {
 		return name, err
 	}
-	err = s.View(func(tx *clusdb.Tx) error {
+	err = s.View(func(tx *clusdb.Tx) (err error) {
 		m, err := s.member(tx, resource)
 		if err != nil {
 			return err

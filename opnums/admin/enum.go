@@ -100,7 +100,7 @@ func (s *Session) Enum(kinds uint32) (e Enumeration, err error) {
 	if kinds == 0 || kinds&^EnumCombinable != 0 && kinds != EnumSharedVolumeGroup && kinds != EnumSharedVolume && kinds != EnumInternalNetwork {
 		return e, win32.ErrInvalidParameter
 	}
-	err = s.View(func(tx *clusdb.Tx) error {
+	err = s.View(func(tx *clusdb.Tx) (err error) {
 		for _, k := range []struct {
 			bit   uint32
 			class clusdb.Class
@@ -163,7 +163,7 @@ func (s *Session) EnumOfResource(resource Object, kinds uint32) (e Enumeration, 
 	if kinds == 0 || kinds&^(EnumProviders|EnumDependents|EnumPossibleOwners) != 0 {
 		return e, win32.ErrInvalidParameter
 	}
-	err = s.View(func(tx *clusdb.Tx) error {
+	err = s.View(func(tx *clusdb.Tx) (err error) {
 		m, err := s.member(tx, resource)
 		if err != nil {
 			return err
@@ -194,7 +194,7 @@ func (s *Session) EnumOfGroup(group Object, kinds uint32) (e Enumeration, err er
 	if err = s.requireRead(group); err != nil {
 		return e, err
 	}
-	err = s.View(func(tx *clusdb.Tx) error {
+	err = s.View(func(tx *clusdb.Tx) (err error) {
 		g, err := s.entryOf(tx, group, clusdb.ClassGroup)
 		if err != nil {
 			return err
@@ -229,7 +229,7 @@ func (s *Session) EnumOfType(typeName string, kinds uint32) (e Enumeration, err 
 	if err = s.requireRead(); err != nil {
 		return e, err
 	}
-	err = s.View(func(tx *clusdb.Tx) error {
+	err = s.View(func(tx *clusdb.Tx) (err error) {
 		kind, err := s.lookup(tx, clusdb.ClassResourceType, typeName)
 		if err != nil {
 			return err
@@ -264,7 +264,7 @@ func (s *Session) EnumOfNode(node Object, kinds uint32) (e Enumeration, err erro
 	if err = s.requireRead(node); err != nil {
 		return e, err
 	}
-	err = s.View(func(tx *clusdb.Tx) error {
+	err = s.View(func(tx *clusdb.Tx) (err error) {
 		n, err := s.node(tx, node)
 		if err != nil {
 			return err
@@ -302,7 +302,7 @@ func (s *Session) EnumOfNetwork(network Object, kinds uint32) (e Enumeration, er
 	if err = s.requireRead(network); err != nil {
 		return e, err
 	}
-	err = s.View(func(tx *clusdb.Tx) error {
+	err = s.View(func(tx *clusdb.Tx) (err error) {
 		n, err := s.entryOf(tx, network, clusdb.ClassNetwork)
 		if err != nil || kinds&EnumNetworkInterface == 0 {
 			return err

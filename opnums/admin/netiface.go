@@ -22,7 +22,7 @@ func (s *Session) FindInterface(nodeName, networkName string) (name string, err 
 	if err = s.requireRead(); err != nil {
 		return name, err
 	}
-	err = s.View(func(tx *clusdb.Tx) error {
+	err = s.View(func(tx *clusdb.Tx) (err error) {
 		node, err := s.lookup(tx, clusdb.ClassNode, nodeName)
 		if err != nil {
 			return err
@@ -52,7 +52,7 @@ func (s *Session) Interfaces(nodeName, networkName string) (e Enumeration, err e
 	if err = s.requireRead(); err != nil {
 		return e, err
 	}
-	err = s.View(func(tx *clusdb.Tx) error {
+	err = s.View(func(tx *clusdb.Tx) (err error) {
 		var node, network string
 		for _, x := range []struct {
 			class clusdb.Class
@@ -62,9 +62,9 @@ func (s *Session) Interfaces(nodeName, networkName string) (e Enumeration, err e
 			if x.name == "" {
 				continue
 			}
-			o, err := s.lookup(tx, x.class, x.name)
-			if err != nil {
-				return err
+			o, lerr := s.lookup(tx, x.class, x.name)
+			if lerr != nil {
+				return lerr
 			}
 			*x.id = o.id
 		}
