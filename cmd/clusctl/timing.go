@@ -51,8 +51,8 @@ func readTiming(c *client.Client) (*clusterTiming, error) {
 	}
 	var v timing.Values
 	for _, p := range timingProperties(&v) {
-		n, err := strconv.ParseUint(ops.ValueOf(have, p.name), 10, 32)
-		if err != nil {
+		var n uint64
+		if n, err = strconv.ParseUint(ops.ValueOf(have, p.name), 10, 32); err != nil {
 			return nil, fmt.Errorf("read cluster property %s: %w", p.name, err)
 		}
 		*p.value = uint32(n)

@@ -6,14 +6,14 @@ import (
 )
 
 func TestError(t *testing.T) {
-	for code, want := range map[Status]string{
+	for code, want := range map[uint32]string{
 		5:    "ERROR_ACCESS_DENIED (5)",
 		258:  "WAIT_TIMEOUT (258)",
 		5925: "ERROR_CLUSTER_NO_QUORUM (5925)",
 		4242: "Win32 error 4242",
 	} {
-		if got := code.Error(); got != want {
-			t.Errorf("code %d: got %q, want %q", uint32(code), got, want)
+		if got := Status(code).Error(); got != want {
+			t.Errorf("code %d: got %q, want %q", code, got, want)
 		}
 	}
 }

@@ -11,39 +11,145 @@ import (
 	"clusd/opnums/wire"
 )
 
-// Types of the client.
+// Access is an alias.
 //
-// Deprecated: use the same names in package client.
-type (
-	Access       = client.Access
-	Action       = client.Action
-	Answer       = client.Answer
-	Class        = client.Class
-	Client       = client.Client
-	Command      = client.Command
-	Config       = client.Config
-	Decision     = client.Decision
-	Event        = client.Event
-	Explained    = client.Explained
-	Failure      = client.Failure
-	Key          = client.Key
-	NodeLog      = client.NodeLog
-	Object       = client.Object
-	Port         = client.Port
-	PortEvent    = client.PortEvent
-	Property     = client.Property
-	Question     = client.Question
-	Quorum       = client.Quorum
-	Reason       = client.Reason
-	Remarks      = client.Remarks
-	ResourceInfo = client.ResourceInfo
-	Setting      = client.Setting
-	Status       = client.Status
-	Tickets      = client.Tickets
-	Tree         = client.Tree
-	Value        = client.Value
-	WhatRequest  = client.WhatRequest
-)
+// Deprecated: use [client.Access].
+type Access = client.Access
+
+// Action is an alias.
+//
+// Deprecated: use [client.Action].
+type Action = client.Action
+
+// Answer is an alias.
+//
+// Deprecated: use [client.Answer].
+type Answer = client.Answer
+
+// Class is an alias.
+//
+// Deprecated: use [client.Class].
+type Class = client.Class
+
+// Client is an alias.
+//
+// Deprecated: use [client.Client].
+type Client = client.Client
+
+// Command is an alias.
+//
+// Deprecated: use [client.Command].
+type Command = client.Command
+
+// Config is an alias.
+//
+// Deprecated: use [client.Config].
+type Config = client.Config
+
+// Decision is an alias.
+//
+// Deprecated: use [client.Decision].
+type Decision = client.Decision
+
+// Event is an alias.
+//
+// Deprecated: use [client.Event].
+type Event = client.Event
+
+// Explained is an alias.
+//
+// Deprecated: use [client.Explained].
+type Explained = client.Explained
+
+// Failure is an alias.
+//
+// Deprecated: use [client.Failure].
+type Failure = client.Failure
+
+// Key is an alias.
+//
+// Deprecated: use [client.Key].
+type Key = client.Key
+
+// NodeLog is an alias.
+//
+// Deprecated: use [client.NodeLog].
+type NodeLog = client.NodeLog
+
+// Object is an alias.
+//
+// Deprecated: use [client.Object].
+type Object = client.Object
+
+// Port is an alias.
+//
+// Deprecated: use [client.Port].
+type Port = client.Port
+
+// PortEvent is an alias.
+//
+// Deprecated: use [client.PortEvent].
+type PortEvent = client.PortEvent
+
+// Property is an alias.
+//
+// Deprecated: use [client.Property].
+type Property = client.Property
+
+// Question is an alias.
+//
+// Deprecated: use [client.Question].
+type Question = client.Question
+
+// Quorum is an alias.
+//
+// Deprecated: use [client.Quorum].
+type Quorum = client.Quorum
+
+// Reason is an alias.
+//
+// Deprecated: use [client.Reason].
+type Reason = client.Reason
+
+// Remarks is an alias.
+//
+// Deprecated: use [client.Remarks].
+type Remarks = client.Remarks
+
+// ResourceInfo is an alias.
+//
+// Deprecated: use [client.ResourceInfo].
+type ResourceInfo = client.ResourceInfo
+
+// Setting is an alias.
+//
+// Deprecated: use [client.Setting].
+type Setting = client.Setting
+
+// Status is an alias.
+//
+// Deprecated: use [client.Status].
+type Status = client.Status
+
+// Tickets is an alias.
+//
+// Deprecated: use [client.Tickets].
+type Tickets = client.Tickets
+
+// Tree is an alias.
+//
+// Deprecated: use [client.Tree].
+type Tree = client.Tree
+
+// Value is an alias.
+//
+// Deprecated: use [client.Value].
+type Value = client.Value
+
+// WhatRequest is an alias.
+//
+// Deprecated: use [client.WhatRequest].
+type WhatRequest = client.WhatRequest
 
 // Constants of the client.
 //
@@ -80,44 +186,72 @@ var (
 	ErrNoTickets = client.ErrNoTickets
 )
 
+// Dial forwards to the client.
+//
 // Deprecated: use [client.Dial].
 func Dial(ctx context.Context, cfg Config) (*Client, error) { return client.Dial(ctx, cfg) }
 
+// EventNouns forwards to the client.
+//
 // Deprecated: use [client.EventNouns].
 func EventNouns() []string { return client.EventNouns() }
 
+// Exists forwards to the client.
+//
 // Deprecated: use [client.Exists].
 func Exists(err error) bool { return client.Exists(err) }
 
+// Explanations forwards to the client.
+//
 // Deprecated: use [client.Explanations].
 func Explanations() []Explained { return client.Explanations() }
 
+// Gone forwards to the client.
+//
 // Deprecated: use [client.Gone].
 func Gone(err error) bool { return client.Gone(err) }
 
+// Listed forwards to the client.
+//
 // Deprecated: use [client.Listed].
 func Listed(r *wire.ResourceEnumEntry) (string, error) { return client.Listed(r) }
 
+// LoadTickets forwards to the client.
+//
 // Deprecated: use [client.LoadTickets].
 func LoadTickets(getenv func(string) string) (*Tickets, error) { return client.LoadTickets(getenv) }
 
+// Lost forwards to the client.
+//
 // Deprecated: use [client.Lost].
 func Lost(err error) bool { return client.Lost(err) }
 
+// Meaning forwards to the client.
+//
 // Deprecated: use [client.Meaning].
 func Meaning(class *Class, name string) string { return client.Meaning(class, name) }
 
+// Refused forwards to the client.
+//
 // Deprecated: use [client.Refused].
 func Refused(err error) bool { return client.Refused(err) }
 
+// Sets forwards to the client.
+//
 // Deprecated: use [client.Sets].
 func Sets(expression string, known []string) [][]string { return client.Sets(expression, known) }
 
+// SyntaxOf forwards to the client.
+//
 // Deprecated: use [client.SyntaxOf].
 func SyntaxOf(kind string) (proplist.Syntax, error) { return client.SyntaxOf(kind) }
 
+// Unready forwards to the client.
+//
 // Deprecated: use [client.Unready].
 func Unready(err error) bool { return client.Unready(err) }
 
+// ValueOf forwards to the client.
+//
 // Deprecated: use [client.ValueOf].
 func ValueOf(name, kind, text string) (*Value, error) { return client.ValueOf(name, kind, text) }

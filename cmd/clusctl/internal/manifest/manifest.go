@@ -49,6 +49,7 @@ type resourceSpec struct {
 	State          string            `yaml:"state,omitempty"`     // offline: its group comes online without it
 }
 
+// Read reads and validates the manifest at path. The path "-" selects stdin.
 func Read(stdin io.Reader, path string) (*Manifest, error) {
 	var text []byte
 	var err error

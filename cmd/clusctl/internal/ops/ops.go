@@ -19,6 +19,7 @@ func OnObject(c *client.Client, class *client.Class, args []string, do func(o *c
 	return c.With(class, args[0], func(o *client.Object) error { return do(o, args[1:]) })
 }
 
+// Owners returns the possible owners of a resource or type, or the owner list of a group.
 func Owners(c *client.Client, class *client.Class, name string) (names []string, err error) {
 	if class == client.Types {
 		return c.TypeOwners(name)
@@ -62,8 +63,9 @@ func FailResource(o *client.Object) error { return o.Do(16) }
 
 // Rows returns a row for each object of a class: its name, its state, the values of the named
 // properties, and its ID.
-func Rows(c *client.Client, class *client.Class, properties ...string) (rows [][]string, err error) {
-	err = c.Each(class, func(o *client.Object) error {
+func Rows(c *client.Client, class *client.Class, properties ...string) ([][]string, error) {
+	var rows [][]string
+	eachErr := c.Each(class, func(o *client.Object) error {
 		state, _, err := o.State()
 		if err != nil {
 			return err
@@ -84,5 +86,5 @@ func Rows(c *client.Client, class *client.Class, properties ...string) (rows [][
 		}
 		return err
 	})
-	return rows, err
+	return rows, eachErr
 }

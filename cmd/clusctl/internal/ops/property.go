@@ -54,6 +54,7 @@ func ParseProperties(o *client.Object, args []string) (list, have []client.Prope
 	return TypedProperties(o, settings)
 }
 
+// TypedProperties is like ParseProperties, but takes names and values separately.
 func TypedProperties(o *client.Object, settings []Setting) (list, have []client.Property, err error) {
 	have, known, err := KnownProperties(o)
 	if err != nil {
@@ -90,6 +91,8 @@ func CutType(name string) (bare, kind string, typed bool) {
 	return name[:i], name[i+1:], true
 }
 
+// FindProperty returns an empty writable property with the name and type of its entry in have. For
+// "NAME:TYPE" it returns a new private property.
 func FindProperty(name string, have []client.Property) (*client.Property, error) {
 	var names []string
 	readOnly := ""
