@@ -13,16 +13,17 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// joiningNode is a node that is to have a copy.
+// joiningNode describes a node that is about to get a replica.
 type joiningNode struct {
 	FormOptions
 	key     []byte // hash of the public key
 	version uint32 // newest command version that it knows
 	replace bool   // takes the place of the node of this name, or of the witness, whose copy is lost
-	witness bool   // votes, nothing else
+	witness bool   // the node only votes
 }
 
-// admit writes what the cluster knows of a new copy. The leader then brings it in: raft learner, voter, member.
+// admit writes the records of a new replica. The leader then makes it a raft learner, a voter and a
+// lease member.
 func admit(tx *registry.Tx, n joiningNode) (*pb.Member, error) {
 	nodes, err := schema.Nodes(tx)
 	if err != nil {
@@ -67,7 +68,8 @@ func admit(tx *registry.Tx, n joiningNode) (*pb.Member, error) {
 	return m, errors.Join(tx.SetMember(m), tx.AddLeaseCommand(lease.Command{Kind: lease.CommandRole, Node: lease.NodeID(s.id), Role: role}))
 }
 
-// checkWitness sees to it that there is one witness at most, with a name of its own. node has the newcomer's name; 0: none.
+// checkWitness ensures that there is at most one witness and that its name is unique. node is the
+// existing node with the joining node's name, or 0.
 func checkWitness(tx *registry.Tx, n joiningNode, node uint32, cluster string) error {
 	m, err := tx.Members()
 	if err != nil {
@@ -93,8 +95,9 @@ func refused(reason error, format string, args ...any) error {
 	return &peer.Refused{Reason: reason, Text: fmt.Sprintf(format, args...)}
 }
 
-// newNode gives the node its number, its key and its interfaces. Clients can write and delete the next number; two nodes never have the
-// same all the same, nor one that of the witness: a number that comes near it does not count.
+// newNode assigns the node ID and creates the node's key and interfaces. Clients can change or
+// delete NextNodeID, so the ID is raised above all existing ones, and a value close to the
+// witness's ID is ignored.
 func (s *seeder) newNode() error {
 	next, err := s.tx.DWord(registry.Root, schema.ValNextNodeID, firstNode+1)
 	if err != nil {
@@ -116,7 +119,8 @@ func (s *seeder) newNode() error {
 	return errors.Join(s.tx.SetDWord(registry.Root, schema.ValNextNodeID, next+1), s.nodeKey(), s.networks())
 }
 
-// markLeaving marks the copies of a node as leaving. The leader removes them once the node is Down.
+// markLeaving marks the replicas of a node as leaving. The leader removes them once the node is
+// Down.
 func markLeaving(tx *registry.Tx, node uint32) error {
 	m, err := tx.Members()
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// These names are defined in the subpackages and stay available here for compatibility.
+// This file re-exports the names that packages registry, schema and quorum define. Add no new ones.
 
 // Types of package registry.
 type (

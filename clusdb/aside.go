@@ -18,13 +18,13 @@ import (
 	"clusd/clusdb/quorum"
 )
 
-// A copy of the database that is of no use any more is set aside whole, to be looked at. What takes its place is made beside it,
-// complete, before it moves, so that a crash leaves one or the other.
+// An obsolete database directory is renamed, so that an administrator can inspect it. Its
+// replacement is completed beside it first, so a crash leaves one or the other.
 
-// readyFile marks a directory that is to take the place of another as complete.
+// readyFile marks a replacement directory as complete.
 const readyFile = "ready"
 
-// Exists says whether dir holds a database. It first ends a replacement that was interrupted.
+// Exists reports whether dir holds a database. It first finishes an interrupted replacement.
 func Exists(dir string) (bool, error) {
 	if _, err := os.Stat(filepath.Join(dir, logDir)); !errors.Is(err, fs.ErrNotExist) {
 		return err == nil, err
@@ -39,8 +39,9 @@ func Exists(dir string) (bool, error) {
 	return true, errors.Join(os.Rename(fresh, dir), disk.SyncDir(filepath.Dir(dir)))
 }
 
-// removeLeftovers removes what was begun beside an open database and never took its place: a copy that would come to life if this one were removed, and
-// parts of snapshots, logs and trees, which may be what fills the disk.
+// removeLeftovers removes unfinished files: a replacement directory, which would become the
+// database if this one were removed, and partial snapshots, logs and stores, which may fill the
+// disk.
 func removeLeftovers(dir string) error {
 	parts, err := fs.Glob(os.DirFS(dir), "snap-*.tmp")
 	logs, globErr := fs.Glob(os.DirFS(dir), disk.FreshDir(logDir)+"*")
@@ -51,17 +52,18 @@ func removeLeftovers(dir string) error {
 	return errors.Join(err, os.RemoveAll(disk.FreshDir(dir)))
 }
 
-// CheckPlace refuses a directory that is a disk of its own: it cannot be renamed, so no other copy could ever take its place. Who makes a database
-// there shall hear of that, and not who forces quorum years later.
+// CheckPlace returns an error if dir is a mount point, because a mount point cannot be renamed or
+// replaced. Checking when the database is created avoids a failure when quorum has to be forced.
 func CheckPlace(dir string) error {
 	var s unix.Statx_t
 	if unix.Statx(unix.AT_FDCWD, dir, unix.AT_STATX_DONT_SYNC, 0, &s) != nil || s.Attributes&unix.STATX_ATTR_MOUNT_ROOT == 0 {
-		return nil // or not there yet
+		return nil // not a mount point, or does not exist yet
 	}
 	return fmt.Errorf("%s is a mount point, where a database cannot be set aside: mount that disk at %s, and move the files of that directory to it", dir, filepath.Dir(dir))
 }
 
-// SetAside renames the directory of a database to one that says why, which it returns. The node can then join a cluster.
+// SetAside renames a database directory to dir.why-N and returns the new name. The node can then
+// join a cluster.
 func SetAside(dir, why string) (string, error) {
 	if err := CheckPlace(dir); err != nil {
 		return "", err
@@ -78,9 +80,10 @@ func SetAside(dir, why string) (string, error) {
 	}
 }
 
-// replace makes another database in the place of dir, which is set aside. make fills an empty directory; the credentials are kept.
+// replace puts a new database in the place of dir, which it renames. make fills an empty directory.
+// The credentials are kept.
 func replace(dir, why string, make func(fresh string) error) (aside string, err error) {
-	if err = CheckPlace(dir); err != nil { // before there is a second copy
+	if err = CheckPlace(dir); err != nil { // before a second database exists
 		return "", err
 	}
 	fresh := disk.FreshDir(dir)
@@ -106,7 +109,7 @@ func replace(dir, why string, make func(fresh string) error) (aside string, err 
 		err = disk.SyncFiles(fresh)
 	}
 	if err != nil {
-		return "", fmt.Errorf("make the new copy of the database: %w", err)
+		return "", fmt.Errorf("create the new database directory: %w", err)
 	}
 	if aside, err = SetAside(dir, why); err != nil {
 		return "", err
@@ -114,24 +117,26 @@ func replace(dir, why string, make func(fresh string) error) (aside string, err 
 	return aside, errors.Join(os.Rename(fresh, dir), disk.SyncDir(filepath.Dir(dir)))
 }
 
-// firstEpoch is that of a cluster whose quorum was never forced.
+// firstEpoch is the epoch of a cluster whose quorum was never forced.
 const firstEpoch = 1
 
 func logEpoch(id *pb.LogID) uint64 { return max(id.Epoch, firstEpoch) }
 
-// Epoch numbers the histories of a cluster: each forced quorum begins a new one. The number grows. When quorum was forced on two nodes that do not
-// know of each other, the later one has the higher number; EpochGeneration tells it for people.
+// Epoch returns the number of the cluster's current history. Each forced quorum starts a new epoch
+// with a higher number. If quorum was forced on two nodes independently, the later one has the
+// higher number. EpochGeneration gives the form that is shown to users.
 func (db *DB) Epoch() uint64 { return logEpoch(db.id) }
 
 // EpochGeneration counts epochs from 1.
 func EpochGeneration(epoch uint64) uint64 { return epoch>>48 + 1 }
 
-// epochAfter begins an epoch: the generation, the seconds since 1970, and random bits, for two that begin in the same second are not one history.
+// epochAfter returns the number of a new epoch. It consists of the generation, the Unix time and
+// random bits, so that two epochs that start in the same second differ.
 func epochAfter(epoch uint64, now time.Time) uint64 {
 	return EpochGeneration(epoch)<<48 | uint64(uint32(now.Unix()))<<16 | uint64(randomUint32()>>16)
 }
 
-// IsWitness says whether the copy in dir is that of a witness.
+// IsWitness reports whether the replica in dir belongs to a witness.
 func IsWitness(dir string) (bool, error) {
 	if _, err := Exists(dir); err != nil {
 		return false, err

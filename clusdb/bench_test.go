@@ -17,7 +17,7 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// syncRate measures fdatasync of 256 octets on preallocated space, on the file system of dir.
+// syncRate measures fdatasync of 256 bytes on preallocated space, on the file system of dir.
 func syncRate(b *testing.B, dir string) float64 {
 	b.Helper()
 	f, err := os.Create(filepath.Join(dir, "syncs"))

@@ -26,7 +26,8 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// world is a cluster in one synctest bubble: real databases over a network that loses, delays and reorders.
+// world is a cluster in one synctest bubble: real databases over a network that loses, delays and
+// reorders.
 type world struct {
 	t       *testing.T
 	rnd     *rand.Rand
@@ -117,7 +118,8 @@ func (l wire) SetMembers(addresses map[uint64][]string) {
 	}
 }
 
-// reaches says whether a copy has a connection to another one: it knows where that is, or is told by that one as it connects.
+// reaches says whether a copy has a connection to another one: it knows where that is, or is told
+// by that one as it connects.
 func (l wire) reaches(to uint64) bool {
 	l.w.mu.Lock()
 	defer l.w.mu.Unlock()
@@ -149,8 +151,9 @@ func (w *world) count(to uint64) {
 	}
 }
 
-// admitted does what package peer does when two nodes meet: it refuses revoked copies, which that ends unless they are in a later epoch and the other
-// one does not serve, and tells of later epochs.
+// admitted does what package peer does when two nodes meet: it refuses revoked copies, which that
+// ends unless they are in a later epoch and the other one does not serve, and tells of later
+// epochs.
 func (l wire) admitted(to *DB) bool {
 	from := l.w.node(l.from)
 	switch {

@@ -7,13 +7,15 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// Cluster time is how long the cluster has had a leader: a committed value that never goes back. The leader of a term counts on
-// from what was committed before it, by its CLOCK_BOOTTIME; no wall clock has a part in it. It is committed along with changes
-// that need it (AdvanceClusterTime), and otherwise every clusterTimeEvery, which is the most that a change of leaders loses.
+// Cluster time is how long the cluster has had a leader. It is committed and never decreases. Each
+// leader counts on from the last committed value with CLOCK_BOOTTIME, never with the wall clock. It
+// is committed with changes that need it (AdvanceClusterTime), and otherwise every
+// clusterTimeEvery, which is the most that a change of leader can lose.
 
 const clusterTimeEvery = 30 * time.Second
 
-// ClusterNow is the cluster time that this node, which leads in term, would commit now. ok is false when Leads says so.
+// ClusterNow returns the cluster time that this leader would commit now, and its term. ok is false
+// if Leads returns false.
 func (db *DB) ClusterNow() (now time.Duration, term uint64, ok bool) {
 	l := &db.leading
 	l.mu.Lock()
@@ -29,7 +31,7 @@ func (db *DB) ClusterNow() (now time.Duration, term uint64, ok bool) {
 	return max(l.fromTime+time.Duration(clock-l.from), pos.Time), l.term, true
 }
 
-// proposeClusterTime proposes the cluster time when it has not been committed for long.
+// proposeClusterTime proposes the cluster time if it has not been committed recently.
 func (n *raftNode) proposeClusterTime(pos *registry.Position) {
 	now, _, ok := n.db.ClusterNow()
 	if !ok || now < max(pos.Time, n.timed)+clusterTimeEvery || n.db.members.Load().Version < 2 {

@@ -52,7 +52,8 @@ func count(short, normal, whole int) int {
 	return soak.Count(normal, whole)
 }
 
-// long is for tests of disks and sizes that take seconds: `make unit` and the race detector go without them.
+// long is for tests of disks and sizes that take seconds: `make unit` and the race detector go
+// without them.
 func long(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
@@ -113,7 +114,8 @@ func child(dir string) error {
 	return <-errs
 }
 
-// childWriter counts up; each step changes two values, a large one, and replaces a sub-key, all or nothing.
+// childWriter counts up; each step changes two values, a large one, and replaces a sub-key, all or
+// nothing.
 func childWriter(db *DB, w int) error {
 	ctx := context.Background()
 	var id registry.KeyID
@@ -163,7 +165,8 @@ func (a *acked) read(r io.Reader, stop func(line string) bool) error {
 	return in.Err()
 }
 
-// check compares a database with what was acknowledged: each writer may be one step further, and each step is whole.
+// check compares a database with what was acknowledged: each writer may be one step further, and
+// each step is whole.
 func (a *acked) check(t *testing.T, db *DB) {
 	t.Helper()
 	view(t, db, func(tx *registry.Tx) error {

@@ -11,15 +11,15 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// newSecretsKey makes the key of a new cluster.
+// newSecretsKey creates the key that encrypts the secrets of a new cluster.
 func newSecretsKey(dir string) error {
 	key := make([]byte, 32)
 	rand.Read(key)
 	return peer.WriteSecret(registry.SecretsFile(dir), key)
 }
 
-// placeSecretsKey puts the key of the cluster that this node joins into its place. A link to the same key stays. unlinked: one that led to no
-// key, or another, gave way, so that the key is on the disk of the database now.
+// placeSecretsKey stores the key of the cluster that this node joins. A symbolic link to the same
+// key is kept. unlinked is true if a link to a missing or different key was replaced by a file.
 func placeSecretsKey(dir string, key []byte) (unlinked bool, err error) {
 	path := registry.SecretsFile(dir)
 	there, err := peer.ReadSecret(path)
@@ -30,7 +30,8 @@ func placeSecretsKey(dir string, key []byte) (unlinked bool, err error) {
 	return err == nil, peer.WriteSecret(path, key)
 }
 
-// credentialsFile holds the key and certificate of a node, in the directory of its database: so they are encrypted as the secrets in that are.
+// credentialsFile holds the node's key and certificate. It is in the database directory, so it is
+// encrypted like the secrets there.
 const credentialsFile = "node.sealed"
 
 func saveCredentials(dir string, cred *peer.Credentials) error {
@@ -56,7 +57,7 @@ func loadCredentials(dir string) (*peer.Credentials, error) {
 	}
 	plain, err := c.Open(nil, nil, data, []byte(credentialsFile))
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s does not open with that in %s, which is of another cluster (if the other nodes have the same one, "+
+		return nil, fmt.Errorf("%w: %s cannot be decrypted with the key in %s, which is of another cluster (if the other nodes have the same one, "+
 			"%[4]s is damaged: remove %[5]s and join again with --replace; but never the last copy of the database, which needs %[4]s from a backup)",
 			registry.ErrNoKey, filepath.Join(dir, credentialsFile), registry.SecretsFile(dir), credentialsFile, dir)
 	}

@@ -26,7 +26,8 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// written makes a database with a snapshot, entries after it and a number in the root, and closes it.
+// written makes a database with a snapshot, entries after it and a number in the root, and closes
+// it.
 func written(t *testing.T) (dir string, last uint32) {
 	t.Helper()
 	dir = formed(t)
@@ -98,7 +99,7 @@ func flip(t *testing.T, path string, off int64, with byte) {
 	}
 }
 
-// poke changes one octet.
+// poke changes one byte.
 func poke(t *testing.T, path string, off int64, b byte) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
@@ -142,7 +143,8 @@ func frames(t *testing.T, path string) (at []int64, types []int64) {
 	}
 }
 
-// TestLogBitFlips: a flipped bit anywhere in the log is found, and the database does not open with less than it had.
+// TestLogBitFlips: a flipped bit anywhere in the log is found, and the database does not open with
+// less than it had.
 func TestLogBitFlips(t *testing.T) {
 	t.Parallel()
 	dir, want := written(t)
@@ -216,7 +218,8 @@ func TestLogTypeFlips(t *testing.T) {
 	}
 }
 
-// TestTornTail: the last, unsynced save of the log loses sectors; the rest opens. The same loss further up is damage.
+// TestTornTail: the last, unsynced save of the log loses sectors; the rest opens. The same loss
+// further up is damage.
 func TestTornTail(t *testing.T) {
 	t.Parallel()
 	dir, _ := written(t)
@@ -314,7 +317,7 @@ func TestTornEnd(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		size int64
-		flip int // octets into the last entry
+		flip int // bytes into the last entry
 		ok   bool
 	}{
 		{"within the length", at[last] + 3, 0, true},
@@ -350,8 +353,8 @@ func TestTornEnd(t *testing.T) {
 	}
 }
 
-// TestReplacedEntries: new leaders replace entries that were not committed: some that are in a segment before, which goes then, and some by
-// entries of an earlier term. The log is whole.
+// TestReplacedEntries: new leaders replace entries that were not committed: some that are in a
+// segment before, which goes then, and some by entries of an earlier term. The log is whole.
 func TestReplacedEntries(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), logDir)
@@ -393,7 +396,8 @@ func TestReplacedEntries(t *testing.T) {
 	}
 }
 
-// TestLogBehindTree: a log that ends before what the tree has applied has lost acknowledged entries.
+// TestLogBehindTree: a log that ends before what the tree has applied has lost acknowledged
+// entries.
 func TestLogBehindTree(t *testing.T) {
 	t.Parallel()
 	dir, _ := written(t)
@@ -412,8 +416,8 @@ func TestLogBehindTree(t *testing.T) {
 	}
 }
 
-// TestTreeDamage: damage in any file of the tree is found and named, and the tree is built anew from snapshot and log.
-// Opening runs in a child, because Badger may end the process.
+// TestTreeDamage: damage in any file of the tree is found and named, and the tree is built anew
+// from snapshot and log. Opening runs in a child, because Badger may end the process.
 func TestTreeDamage(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"*.sst", "MANIFEST", "KEYREGISTRY", "empty *.sst", "no *.sst"} {
@@ -444,7 +448,7 @@ func TestTreeDamage(t *testing.T) {
 			if err != nil || n != want {
 				t.Fatalf("number %d, want %d: %v\n%s", n, want, err, log)
 			}
-			if !strings.Contains(log, "tree set aside") {
+			if !strings.Contains(log, "renamed the store to tree.bad") {
 				t.Errorf("the damage is not named:\n%s", log)
 			}
 		})

@@ -1,10 +1,10 @@
-// Package clusdb keeps the cluster database: one tree of keys and values (the
-// cluster registry, [MS-CMRP] 3.1.1.2) that raft replicates and Badger stores.
+// Package clusdb is the cluster database: one tree of keys and values (the cluster registry,
+// [MS-CMRP] 3.1.1.2) that raft replicates and Badger stores.
 //
-// A change is a Command that the raft log orders and that every copy applies
-// in the same way. The log is what makes a change durable; Badger follows it.
-// DESIGN.md says why, lists the goroutines with their owners, and states the
-// invariants. The package knows no RPC and decides nothing about failover.
+// [DB] is one replica. It runs raft, the leases and membership changes. Package registry defines
+// transactions and how commands are applied, and package schema defines where cluster objects are
+// stored. DESIGN.md explains the design and lists the goroutines. The package knows nothing of RPC
+// or failover.
 package clusdb
 
 import (
@@ -31,41 +31,43 @@ const (
 
 //go:generate protoc --go_out=. --go_opt=module=clusd/clusdb pb/clusdb.proto
 
-// Errors that callers branch on.
+// Errors that callers test for. The errors of transactions are in package registry.
 var (
 	ErrNotReady       = dberr.ErrNotReady
 	ErrNoSpace        = dberr.ErrNoSpace
 	ErrClosed         = dberr.ErrClosed
 	ErrDamaged        = dberr.ErrDamaged
-	ErrOutcomeUnknown = errors.New("outcome of the change is unknown") // the change may have happened: never say "retry" to a client
+	ErrOutcomeUnknown = errors.New("outcome of the change is unknown") // the change may have happened: never tell a client to retry
 	ErrInUse          = errors.New("cluster database is in use")
 	ErrSetBack        = errors.New("this copy of the cluster database lacks changes that it had: its disk or machine was put back from a backup or snapshot")
 	ErrLost           = errors.New("changes were lost to this watcher")
 	ErrOldNodes       = errors.New("a node of the cluster is too old for this change")
 )
 
-// Options say how to open a database. The zero value of a field means its default.
+// Options configure Open. The zero value of a field selects its default.
 type Options struct {
 	Dir     string
 	Logger  zerolog.Logger
-	Reserve int64                // free octets of the file system below which writes get ErrNoSpace; default 512 MiB
-	Listen  []string             // host:port to listen on for other nodes; nil: this node has no network, or Wire is it
-	Wire    Wire                 // to the other nodes; nil: this node stays alone
-	Tick    time.Duration        // of raft; default a tenth of the election timeout, which is in the database
+	Reserve int64                // writes get ErrNoSpace when fewer bytes are free; default 512 MiB
+	Listen  []string             // host:port for other nodes; nil: no network, or Wire provides it
+	Wire    Wire                 // transport to the other nodes; nil: none
+	Tick    time.Duration        // raft tick; default a tenth of the committed election timeout
 	Clock   func() lease.Instant // default CLOCK_BOOTTIME
-	Guarded bool                 // a guardian says when nothing of this node's former incarnations runs (ReportStopped); until then it does not join
+	Guarded bool                 // the node joins only after its guardian has called ReportStopped
 	Now     func() time.Time     // wall clock for LastWrite and the history; default time.Now
-	Former  *Succession          // of the process that this one replaces: Succeed must follow; nil: a start like any other
-	// PreventQuorum has this node join a cluster that runs, or wait for one: it elects nobody before it hears a leader.
+	Former  *Succession          // state of the process that this one replaces; Succeed must follow
+	// PreventQuorum keeps this node from campaigning and voting until it hears a leader, so it can
+	// only join a running cluster.
 	PreventQuorum bool
 }
 
-// Wire carries frames between the copies of the database. Its methods are called from several goroutines.
+// Wire carries frames between replicas. Its methods are called from several goroutines.
 type Wire interface {
-	// Send queues a frame and does not block; false: it is lost. Urgent frames do not wait behind others.
+	// Send queues a frame without blocking, and returns false if it was dropped. Urgent frames do
+	// not wait behind others.
 	Send(to uint64, urgent bool, frame []byte) bool
-	// SendSnapshot streams r to the ReceiveSnapshot of another copy.
+	// SendSnapshot streams r to the ReceiveSnapshot of another replica.
 	SendSnapshot(ctx context.Context, to uint64, message []byte, r io.Reader) error
-	// SetMembers says which copies there are and where.
+	// SetMembers sets the replicas and their addresses, by raft ID.
 	SetMembers(addresses map[uint64][]string)
 }

@@ -19,7 +19,8 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// formed makes a database directory of a cluster of one, for tests in memory: power_test.go and the tests that kill processes have disks.
+// formed makes a database directory of a cluster of one, for tests in memory: power_test.go and the
+// tests that kill processes have disks.
 func formed(tb testing.TB) string {
 	tb.Helper()
 	dir := tb.TempDir()

@@ -11,7 +11,8 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// TestDormant: nobody waits for a node that nobody asks, and the first who asks it sees all that was complete.
+// TestDormant: nobody waits for a node that nobody asks, and the first who asks it sees all that
+// was complete.
 func TestDormant(t *testing.T) {
 	t.Parallel()
 	bubble(t, 31, func(w *world) {
@@ -94,7 +95,8 @@ func TestDormantWatcher(t *testing.T) {
 	})
 }
 
-// TestDormantOfTwo: with a single vote no node is dormant, and a change is on both disks before it is complete, though nobody asks the other node.
+// TestDormantOfTwo: with a single vote no node is dormant, and a change is on both disks before it
+// is complete, though nobody asks the other node.
 func TestDormantOfTwo(t *testing.T) {
 	t.Parallel()
 	bubble(t, 33, func(w *world) {
@@ -114,7 +116,8 @@ func TestDormantOfTwo(t *testing.T) {
 	})
 }
 
-// What was committed by a single vote may be on one disk, also when a second one comes before it is applied.
+// What was committed by a single vote may be on one disk, also when a second one comes before it is
+// applied.
 func TestSingleVote(t *testing.T) {
 	db := &DB{}
 	db.linkParts()

@@ -19,13 +19,16 @@ import (
 var (
 	ErrLastNode = errors.New("the only node of the cluster cannot be evicted")
 	ErrQuorum   = errors.New("the rest of the cluster would have no quorum")
-	ErrEvicted  = errors.New("this node has been evicted from the cluster") // why the database stopped: SetAside takes its files away
+	ErrEvicted  = errors.New("this node has been evicted from the cluster") // why the database stopped; SetAside then renames its directory
 )
 
-// Evict takes a node, or with WitnessNode the witness, out of the cluster for good, also one that is down. Its copy of the
-// database goes, and its certificate is refused, once it is Down; the node itself learns that when it next hears of
-// another, and stops with ErrEvicted. Evict returns when the change is complete, which is before that. The caller has seen to it that the node
-// owns no groups. It may use the reserve of space: the node may be leaving for its full disk. ErrNotFound, ErrLastNode, ErrQuorum.
+// Evict removes a node from the cluster permanently, even if it is down. WitnessNode selects the
+// witness. The caller must ensure that the node owns no groups.
+//
+// Evict returns when the change is complete. The replica is removed and its certificate revoked
+// later, once the node is Down. The node learns that at its next contact with another node, and
+// stops with ErrEvicted. Evict may use the space reserve, because a full disk may be the reason for
+// the eviction. Errors: ErrNotFound, ErrLastNode, ErrQuorum.
 func (db *DB) Evict(ctx context.Context, who registry.Who, node uint32) error {
 	if err := db.Commit(ctx, who, func(tx *registry.Tx) error { return EvictNode(tx, node) }); err != nil {
 		return err
@@ -56,8 +59,9 @@ func EvictNode(tx *registry.Tx, node uint32) error {
 	return schema.RemoveNode(tx, strconv.FormatUint(uint64(node), 10))
 }
 
-// Voteless returns when an evicted node has no vote any more. Before that the others may need it for their majority, so its machine must not be
-// destroyed. On the node itself it returns at once. The error is ctx's.
+// Voteless waits until an evicted node has lost its vote. Until then the others may need it for
+// their majority, so its machine must not be destroyed. On the evicted node it returns at once. It
+// returns ctx's error or ErrClosed.
 func (db *DB) Voteless(ctx context.Context, node uint32) error {
 	tick := time.NewTicker(db.tick())
 	defer tick.Stop()

@@ -19,8 +19,8 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// reap does what clusd does about databases that have stopped: it sets those of evicted copies aside, and begins anew in a
-// later epoch.
+// reap does what clusd does about databases that have stopped: it sets those of evicted copies
+// aside, and begins anew in a later epoch.
 func (w *world) reap() {
 	w.t.Helper()
 	for id, db := range w.all() {
@@ -164,7 +164,8 @@ func TestLeave(t *testing.T) {
 	})
 }
 
-// TestForceQuorum: two of three are lost; the third goes on in a new epoch; the others come back and get its database.
+// TestForceQuorum: two of three are lost; the third goes on in a new epoch; the others come back
+// and get its database.
 func TestForceQuorum(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -228,8 +229,9 @@ func TestForceQuorum(t *testing.T) {
 	})
 }
 
-// TestForceQuorumEvicted: quorum is forced on a node that does not know of its eviction. One without a vote of those that do has no say; when they are
-// a majority again, they run the cluster, and the forced node does not run it beside them.
+// TestForceQuorumEvicted: quorum is forced on a node that does not know of its eviction. One
+// without a vote of those that do has no say; when they are a majority again, they run the cluster,
+// and the forced node does not run it beside them.
 func TestForceQuorumEvicted(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -268,7 +270,8 @@ func TestForceQuorumEvicted(t *testing.T) {
 	})
 }
 
-// TestForceQuorumLeaving: on a node that knows of its own eviction quorum is not forced. Nobody could join its epoch, not even itself.
+// TestForceQuorumLeaving: on a node that knows of its own eviction quorum is not forced. Nobody
+// could join its epoch, not even itself.
 func TestForceQuorumLeaving(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -287,8 +290,8 @@ func TestForceQuorumLeaving(t *testing.T) {
 	})
 }
 
-// TestForcedWithoutNewest: quorum is forced on a node that has not heard of the newest one. Who joins next gets another raft id, and the
-// newest one learns that it is no member.
+// TestForcedWithoutNewest: quorum is forced on a node that has not heard of the newest one. Who
+// joins next gets another raft id, and the newest one learns that it is no member.
 func TestForcedWithoutNewest(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -368,7 +371,8 @@ func TestForcedState(t *testing.T) {
 	}
 }
 
-// TestMountPoint: what is a disk of its own cannot give way, and that is said before anything is copied.
+// TestMountPoint: what is a disk of its own cannot give way, and that is said before anything is
+// copied.
 func TestMountPoint(t *testing.T) {
 	t.Parallel()
 	dir := mounted(t, "-t", "tmpfs", "tmpfs")
@@ -456,7 +460,8 @@ type told struct {
 
 func (w *told) Send(uint64, bool, []byte) bool { w.frames++; return true }
 
-// TestReplacedSaysNothing: a copy that was replaced says nothing of the node that now has its id, whose incarnation is another machine's.
+// TestReplacedSaysNothing: a copy that was replaced says nothing of the node that now has its id,
+// whose incarnation is another machine's.
 func TestReplacedSaysNothing(t *testing.T) {
 	t.Parallel()
 	for replaced, want := range map[bool]int{false: 2, true: 0} { // the former incarnation has stopped, and a new one asks to come up
@@ -489,7 +494,8 @@ func TestEpochs(t *testing.T) {
 	}
 }
 
-// TestSetBack: the machine of a node is put back to a snapshot from when it had the only vote. It does not lead beside the one that does now.
+// TestSetBack: the machine of a node is put back to a snapshot from when it had the only vote. It
+// does not lead beside the one that does now.
 func TestSetBack(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {

@@ -26,29 +26,31 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// OldEpochError says why the database stopped: another node of the cluster is in a later epoch, because quorum was forced there.
-// This copy is of no use any more; Rejoin makes one of the new epoch.
+// OldEpochError is why the database stopped after quorum was forced on another node. This replica
+// is obsolete. Rejoin replaces it with one of the new epoch.
 type OldEpochError struct {
-	Epoch uint64              // the later one
-	Peers map[uint64][]string // where the others are, by their raft ids
+	Epoch uint64              // the new epoch
+	Peers map[uint64][]string // addresses of the other replicas, by raft ID
 }
 
 func (e *OldEpochError) Error() string {
 	return fmt.Sprintf("quorum was forced on another node: this copy of the database is of an old epoch, the cluster is in epoch %d", EpochGeneration(e.Epoch))
 }
 
-// Forced tells what forcing quorum has done.
+// Forced is the result of ForceQuorum.
 type Forced struct {
 	Cluster string // name
 	Epoch   uint64
-	Applied uint64 // index of the last entry of the old epoch that this copy has
-	Aside   string // where the old copy is
+	Applied uint64 // last index of the old epoch that this replica has
+	Aside   string // new name of the old directory
 }
 
-// ForceQuorum makes the copy in dir, which must not be open, the beginning of a new epoch, in which this node alone votes. It is for when
-// a majority is lost for good. The caller has the operator's word that all other nodes are off: what they
-// run they may run still, and what was acknowledged by them without this node is lost. When they come back they
-// set their copies aside and get this one. ErrInUse, ErrNoKey, ErrDamaged.
+// ForceQuorum starts a new epoch from the replica in dir, with this node as the only voter. dir
+// must not be open. Use it only when a majority is permanently lost.
+//
+// The operator must have confirmed that all other nodes are off. Otherwise their resources may
+// still be running. Changes that they acknowledged without this node are lost. When they return,
+// they rename their directories and receive this database. Errors: ErrInUse, ErrNoKey, ErrDamaged.
 func ForceQuorum(dir string, log zerolog.Logger) (f Forced, err error) {
 	if ok, e := Exists(dir); e != nil || !ok {
 		return f, errors.Join(fmt.Errorf("no cluster database in %s", dir), e)
@@ -56,7 +58,7 @@ func ForceQuorum(dir string, log zerolog.Logger) (f Forced, err error) {
 	if _, err = raftlog.ReadID(filepath.Join(dir, logDir)); err != nil {
 		return f, err
 	}
-	if _, err = loadCredentials(dir); errors.Is(err, registry.ErrNoKey) { // the new epoch could not begin
+	if _, err = loadCredentials(dir); errors.Is(err, registry.ErrNoKey) { // the new epoch could not start
 		return f, err
 	}
 	lock, pid, err := lockDir(dir)
@@ -71,7 +73,7 @@ func ForceQuorum(dir string, log zerolog.Logger) (f Forced, err error) {
 	return f, errors.Join(err, unlockDir(lock, pid))
 }
 
-// forceTo makes the copy of the new epoch of the one in dir, which stays as it is.
+// forceTo builds the replica of the new epoch in fresh. It does not change the database in dir.
 func forceTo(dir, fresh string, logger zerolog.Logger) (f Forced, err error) {
 	marks, _, err := raftlog.Scan(filepath.Join(dir, logDir))
 	if err != nil {
@@ -147,9 +149,10 @@ func copyTree(dir, fresh string, log *raftlog.Log, logger zerolog.Logger) (*stor
 	return s, nil
 }
 
-// startEpoch applies all that the log has, also what was not known to be committed: it may have been acknowledged. Then it
-// writes, as entries of a term of their own, that all nodes are Down and who has a vote. The epoch is also the next raft id: so none is
-// given out that the old epoch gave to somebody whom this copy has not heard of, nor one of another node that was forced.
+// startEpoch applies the whole log, including entries not known to be committed, because they may
+// have been acknowledged. It then appends entries of a new term that mark all nodes Down and make
+// this replica the only voter. The epoch number becomes the next raft ID, so no ID of another
+// history is assigned again.
 func startEpoch(rev *store.Revision, log *raftlog.Log, epoch uint64) (*store.Revision, error) {
 	index := rev.Mark.Index
 	a, err := registry.NewApplier(rev, func(string) {})
@@ -164,7 +167,7 @@ func startEpoch(rev *store.Revision, log *raftlog.Log, epoch uint64) (*store.Rev
 		}
 		for _, o := range old {
 			if o.GetType() != raftpb.EntryType_EntryNormal {
-				o = &raftpb.Entry{Index: o.Index, Term: o.Term} // whoever was in raft then
+				o = &raftpb.Entry{Index: o.Index, Term: o.Term} // drop old membership changes
 			}
 			ents = append(ents, registry.Entry{Entry: o})
 		}
@@ -195,7 +198,8 @@ func startEpoch(rev *store.Revision, log *raftlog.Log, epoch uint64) (*store.Rev
 	return a.Revision, errors.Join(err, failed)
 }
 
-// allDown gives the operations after which no node is Up or in the serving set, and all but self have to receive the database.
+// allDown returns the operations that mark all nodes Down, empty the serving set, and make every
+// node except self a learner.
 func allDown(s *lease.State, term uint64, self lease.NodeID) (ops []*pb.Op) {
 	add := func(c lease.Command) { ops = append(ops, registry.LeaseOp(c)) }
 	for _, id := range slices.Sorted(maps.Keys(s.Nodes)) {
@@ -213,8 +217,9 @@ func allDown(s *lease.State, term uint64, self lease.NodeID) (ops []*pb.Op) {
 	return ops
 }
 
-// Rejoin sets a copy of an old epoch aside and makes an empty one of the new epoch in its place, which the leader fills. It has the
-// same raft id: in the new epoch that has never voted. dir must not be open.
+// Rejoin renames a replica of an old epoch and creates an empty one of the new epoch, which the
+// leader fills. The raft ID stays the same, because it has never voted in the new epoch. dir must
+// not be open.
 func Rejoin(dir string, e *OldEpochError) (aside string, err error) {
 	lock, pid, err := lockDir(dir)
 	if err != nil {

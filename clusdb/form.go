@@ -29,24 +29,24 @@ import (
 type FormOptions struct {
 	Cluster      string             // name of the cluster
 	Node         string             // name of this node
-	Version      schema.Version     // that is reported; default the persona 2022
+	Version      schema.Version     // reported version; default the persona 2022
 	Interfaces   []schema.Interface // nil: those found on the machine
 	AdapterLabel string             // default "Ethernet": interfaces are named "NODE1 - Ethernet", "NODE1 - Ethernet 2"
 	Addresses    []string           // host:port where the other nodes reach this one; default the addresses of Interfaces with port 3344
 	Time         time.Time          // default now
 	Heartbeat    schema.Heartbeat   // default DefaultHeartbeat()
 
-	// AccessPoint is the address by which clients find the cluster wherever its name is, in a network of Interfaces. The zero
-	// value is none.
+	// AccessPoint is the address of the cluster name. It must be in a network of Interfaces. The
+	// zero value means none.
 	AccessPoint netip.Prefix
 }
 
-// firstNode is the node id and the raft id of the node that forms a cluster.
+// firstNode is the node ID and the raft ID of the node that forms a cluster.
 const firstNode = 1
 
-// Form makes the database of a new cluster in dir, which must be empty or
-// absent, but for what a Join without success leaves: the layout of a Windows cluster with one node, its networks, the default
-// resource types, "Cluster Group" with "Cluster Name", and "Available Storage".
+// Form creates the database of a new one-node cluster in dir, which must be Vacant. It has the
+// layout of a Windows cluster: the node's networks, the default resource types, "Cluster Group"
+// with "Cluster Name", and "Available Storage".
 func Form(dir string, o FormOptions) error {
 	if !Vacant(dir) {
 		return fmt.Errorf("form cluster: %s is not empty", dir)
@@ -86,7 +86,7 @@ func Form(dir string, o FormOptions) error {
 	if err := os.RemoveAll(filepath.Join(dir, joinKeyFile)); err != nil {
 		return fmt.Errorf("form cluster: %w", err)
 	}
-	// The log comes last: with it the database is complete.
+	// The log is written last, because its presence marks the database as complete.
 	mark := rev.Mark
 	id := &pb.LogID{Cluster: s.cluster, Copy: firstNode, Node: firstNode}
 	hs := &raftpb.HardState{Term: new(mark.Term), Commit: new(mark.Index)}
@@ -94,13 +94,14 @@ func Form(dir string, o FormOptions) error {
 	return raftlog.Create(filepath.Join(dir, logDir), id, hs, meta)
 }
 
-// Vacant says whether a cluster can be formed in dir: nothing is there, or the key of a Join without success.
+// Vacant reports whether a cluster can be formed in dir: it is absent, empty, or holds only the key
+// of a failed Join.
 func Vacant(dir string) bool {
 	files, _ := os.ReadDir(dir)
 	return len(files) == 0 || len(files) == 1 && files[0].Name() == joinKeyFile
 }
 
-// checkName refuses what cannot be the name of a cluster or of a node.
+// checkName returns an error if name is not a valid cluster or node name.
 func checkName(name string) error {
 	if units, ok := registry.NameUnits(name); !ok || units == 0 || units > 63 {
 		return fmt.Errorf("%w: %q", registry.ErrInvalidName, name)
@@ -108,7 +109,7 @@ func checkName(name string) error {
 	return nil
 }
 
-// complete fills in what the options leave out about the node.
+// complete checks the node name and fills in the defaults.
 func (o *FormOptions) complete() error {
 	if err := checkName(o.Node); err != nil {
 		return err
@@ -132,10 +133,10 @@ func (o *FormOptions) complete() error {
 	return err
 }
 
-// PeerPort is where nodes talk to each other.
+// PeerPort is the default TCP port for traffic between nodes.
 const PeerPort = 3344
 
-// peerAddresses gives where other nodes reach one with these interfaces.
+// peerAddresses returns the addresses at which other nodes reach a node with these interfaces.
 func peerAddresses(list []schema.Interface) []string {
 	var addrs []string
 	for _, i := range list {
@@ -146,18 +147,18 @@ func peerAddresses(list []schema.Interface) []string {
 	return addrs
 }
 
-// seeder writes what a database has of a new cluster, or of a new node.
+// seeder writes the initial records of a new cluster or node.
 type seeder struct {
 	FormOptions
 	home      string // directory of the database
 	cluster   string // GUID
-	id        uint32 // of the node
+	id        uint32 // node ID
 	authority *peer.Authority
 	conf      *raftpb.ConfState
 	tx        *registry.Tx
 }
 
-// certify gives the first node its certificate.
+// certify issues the first node's certificate.
 func (s *seeder) certify(dir string) error {
 	key, err := peer.NewKey()
 	if err != nil {
@@ -171,7 +172,7 @@ func (s *seeder) certify(dir string) error {
 	return saveCredentials(dir, cred)
 }
 
-// hidden writes the records that are no part of the registry, and the lease state.
+// hidden writes the hidden records and the lease state.
 func (s *seeder) hidden() error {
 	ca, err := s.authority.PEM()
 	if err != nil {
@@ -185,7 +186,7 @@ func (s *seeder) hidden() error {
 	)
 }
 
-// fill makes entry 1, the root, and entry 2, one command with all the rest.
+// fill writes entry 1, the root key, and entry 2, a command that creates everything else.
 func (s *seeder) fill(empty *store.Revision) (*store.Revision, error) {
 	conf, err := proto.Marshal(s.conf)
 	if err != nil {
@@ -268,7 +269,7 @@ func (s *seeder) all() error {
 	)
 }
 
-// accessPoint makes "Cluster IP Address", which "Cluster Name" depends on.
+// accessPoint creates "Cluster IP Address", which "Cluster Name" depends on.
 func (s *seeder) accessPoint(name, id, depends string) error {
 	if depends == "" {
 		return nil
@@ -303,7 +304,7 @@ func (s *seeder) accessPoint(name, id, depends string) error {
 	)
 }
 
-// networkOf is the id of the network of the interface that has the subnet of an address.
+// networkOf returns the ID of the network whose subnet contains p.
 func (s *seeder) networkOf(p netip.Prefix) (string, error) {
 	list, err := schema.NetworkInterfaces(s.tx)
 	if err != nil {
@@ -324,7 +325,7 @@ func (s *seeder) networkOf(p netip.Prefix) (string, error) {
 	return "", nil
 }
 
-// nodeKey makes the key of the node s.id.
+// nodeKey creates the registry key of the node s.id.
 func (s *seeder) nodeKey() error {
 	return schema.CreateObject(s.tx, schema.KeyNodes, strconv.Itoa(int(s.id)),
 		schema.ValNodeName, s.Node, schema.ValNodeInstanceID, schema.NewID(), schema.ValMajorVersion, s.Version.Major, schema.ValMinorVersion, s.Version.Minor,

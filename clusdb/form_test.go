@@ -22,7 +22,8 @@ import (
 
 var guid = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}`)
 
-// dumpTree prints a key and all below it; sub-keys in order of what is in them, because GUIDs are random.
+// dumpTree prints a key and all below it; sub-keys in order of what is in them, because GUIDs are
+// random.
 func dumpTree(tx *registry.Tx, id registry.KeyID, b *strings.Builder) error {
 	if err := dumpKey(tx, id, b); err != nil {
 		return err
@@ -72,7 +73,8 @@ func printed(v registry.Value) string {
 	return fmt.Sprintf("type %d, %x", v.Type, v.Data)
 }
 
-// TestForm: the layout of a new cluster, for interfaces of several kinds. "form" prints what is below the keys it names.
+// TestForm: the layout of a new cluster, for interfaces of several kinds. "form" prints what is
+// below the keys it names.
 func TestForm(t *testing.T) {
 	t.Parallel()
 	datadriven.Walk(t, filepath.Join("testdata", "form"), func(t *testing.T, path string) {

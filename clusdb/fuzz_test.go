@@ -9,7 +9,8 @@ import (
 	"clusd/clusdb/internal/raftlog"
 )
 
-// FuzzLogTail puts any octets behind the good records of a log: it opens with all of these, or is refused.
+// FuzzLogTail puts any bytes behind the good records of a log: it opens with all of these, or is
+// refused.
 func FuzzLogTail(f *testing.F) {
 	dir := f.TempDir()
 	formIn(f, dir)

@@ -18,10 +18,12 @@ import (
 	"clusd/failover/detect"
 )
 
-// gossipBound is how long gossip may take, once the databases are whole, until all nodes agree (failover/detect/DESIGN.md, "Bounds").
+// gossipBound is how long gossip may take, once the databases are whole, until all nodes agree
+// (failover/detect/DESIGN.md, "Bounds").
 const gossipBound = 10 * time.Second
 
-// ears gives each node of a world a detector, memberlist in it, whose packets suffer what the world's messages do.
+// ears gives each node of a world a detector, memberlist in it, whose packets suffer what the
+// world's messages do.
 type ears struct {
 	w  *world
 	wg sync.WaitGroup
@@ -265,7 +267,8 @@ func (e *ears) end() {
 	<-time.After(time.Minute)
 }
 
-// agreed says what is missing for each active node to know, by gossip, exactly the other ones, as what they are now.
+// agreed says what is missing for each active node to know, by gossip, exactly the other ones, as
+// what they are now.
 func (e *ears) agreed() error {
 	want := map[uint32]uint64{}
 	for _, db := range e.w.all() {

@@ -14,17 +14,19 @@ import (
 	"clusd/clusdb/peer"
 )
 
-// GuardianInfo is what a guardian needs to report when clusd is dead: it keeps the newest that it was told.
+// GuardianInfo is what a guardian needs in order to report to other nodes after clusd has died. The
+// guardian keeps the latest value.
 type GuardianInfo struct {
-	Dir    string   `json:"dir"` // of the database: there are the certificate and key of the node
+	Dir    string   `json:"dir"` // database directory, with the node's credentials
 	Epoch  uint64   `json:"epoch"`
 	Node   uint32   `json:"node"`
 	Others []string `json:"others"` // host:port of the other nodes; none: a cluster of one
-	Alone  bool     `json:"alone"`  // no other node can run anything. A new copy does not know the others yet, and is not alone
-	Until  int64    `json:"until"`  // end of the certificate, in seconds since 1970: when it differs, there is a new one to read
+	Alone  bool     `json:"alone"`  // the only member; false on an empty replica
+	Until  int64    `json:"until"`  // certificate expiry in Unix seconds; changes on renewal
 }
 
-// GuardianInfo gives what holds now, and a channel that is closed when it may have changed: with the members of the cluster, or the node's certificate.
+// GuardianInfo returns the current value, and a channel that is closed when the members or the
+// node's certificate change.
 func (db *DB) GuardianInfo() (GuardianInfo, <-chan struct{}) {
 	g := GuardianInfo{Dir: db.o.Dir, Epoch: logEpoch(db.id), Node: db.NodeID()}
 	members := db.members.Load()
@@ -40,14 +42,15 @@ func (db *DB) GuardianInfo() (GuardianInfo, <-chan struct{}) {
 	return g, members.Replaced
 }
 
-// Reporter tells the other nodes, from the guardian's process and under the node's certificate, what has become of a node whose
-// clusd is dead. Safe for concurrent use.
+// Reporter reports the state of a node whose clusd has died to the other nodes. It runs in the
+// guardian's process and uses the node's certificate. It is safe for concurrent use.
 type Reporter struct {
 	cred *peer.Credentials
 	info GuardianInfo
 }
 
-// NewReporter reads the credentials, so that reporting needs no disk. With nobody to tell it does not: the code that reads them would be locked in memory.
+// NewReporter reads the credentials now, so that reporting needs no disk. Without other nodes it
+// skips that, which keeps the parsing code out of the guardian's locked memory.
 func NewReporter(info GuardianInfo) (*Reporter, error) {
 	if len(info.Others) == 0 {
 		return &Reporter{info: info}, nil
@@ -59,27 +62,28 @@ func NewReporter(info GuardianInfo) (*Reporter, error) {
 	return &Reporter{cred, info}, nil
 }
 
-// ServerDead tells that clusd, whose incarnation it was, has exited and so answers no call; its resources may still run. It is
-// repeated until the node has left the serving set or ctx ends. Until then, or the end of the serve lease, writes wait for the node if somebody used it.
+// ServerDead reports that the clusd of an incarnation has exited. Its resources may still run. The
+// report is repeated until the node has left the serving set or ctx ends. Until then, writes wait
+// for the node unless it is dormant or its serve lease expires.
 func (r *Reporter) ServerDead(ctx context.Context, incarnation uint64) error {
 	m := &pb.LeaseMessage{Node: r.info.Node, Incarnation: incarnation}
 	return r.report(ctx, &pb.Frame{ServerDead: m}, func(reply *pb.ReportReply) bool { return !reply.Serves })
 }
 
-// Stopped tells that clusd has exited and that nothing of the incarnation runs or will start. It is repeated until the node is
-// Down or ctx ends.
+// Stopped reports that clusd has exited and that no resource of the incarnation runs or will start.
+// The report is repeated until the node is Down or ctx ends.
 func (r *Reporter) Stopped(ctx context.Context, incarnation uint64) error {
 	m := &pb.LeaseMessage{Node: r.info.Node, Incarnation: incarnation, ServerDead: true}
 	return r.report(ctx, &pb.Frame{Stopped: m}, func(reply *pb.ReportReply) bool { return reply.Down && !reply.Serves })
 }
 
-// Of reporting: a node answers as soon as the report has had its effect, or after reportWait.
+// A node replies as soon as a report has taken effect, or after reportWait.
 const (
 	reportWait  = 500 * time.Millisecond
 	reportPause = 50 * time.Millisecond
 )
 
-// report calls all nodes at once, for any may lead, until one says that it is done.
+// report calls all nodes at once, because any of them may lead, until one reply satisfies done.
 func (r *Reporter) report(ctx context.Context, f *pb.Frame, done func(*pb.ReportReply) bool) error {
 	if len(r.info.Others) == 0 {
 		return nil
@@ -108,11 +112,12 @@ func (r *Reporter) report(ctx context.Context, f *pb.Frame, done func(*pb.Report
 	return all
 }
 
-// repeat calls one address until the node says that it is done; else its last error.
+// repeat calls one address until a reply satisfies done. If ctx ends first, it returns the last
+// error.
 func (r *Reporter) repeat(ctx context.Context, addr string, req []byte, done func(*pb.ReportReply) bool) error {
 	pause := time.NewTicker(reportPause)
 	defer pause.Stop()
-	last := fmt.Errorf("%s does not know of it yet", addr)
+	last := fmt.Errorf("%s has not confirmed the report yet", addr)
 	for {
 		reply := &pb.ReportReply{}
 		try, cancel := context.WithTimeout(ctx, 4*reportWait)
@@ -135,15 +140,15 @@ func (r *Reporter) repeat(ctx context.Context, addr string, req []byte, done fun
 	}
 }
 
-// handleReport takes the report of a guardian, which has the certificate of its node. It answers when the report has had its
-// effect, as far as this node knows, or after reportWait; only the leader does something about it.
+// handleReport handles the report of a guardian. Only the leader acts on it. It replies when this
+// node sees the effect, or after reportWait.
 func (db *DB) handleReport(ctx context.Context, from peer.Identity, req []byte) ([]byte, error) {
 	f := &pb.Frame{}
 	if err := proto.Unmarshal(req, f); err != nil {
 		return nil, err
 	}
 	node := db.members.Load().Node(uint64(from.Copy))
-	f = &pb.Frame{Stopped: f.Stopped, ServerDead: f.ServerDead} // nothing else is a guardian's
+	f = &pb.Frame{Stopped: f.Stopped, ServerDead: f.ServerDead} // a guardian may send nothing else
 	in := leaseInputs(f, node)
 	m := f.Stopped
 	if m == nil {
@@ -152,7 +157,7 @@ func (db *DB) handleReport(ctx context.Context, from peer.Identity, req []byte) 
 	if node == 0 || len(in) != 1 {
 		return nil, fmt.Errorf("not a report of node %d", from.Node)
 	}
-	db.log.Info().Uint32("node", from.Node).Uint64("incarnation", m.Incarnation).Bool("stopped", f.Stopped != nil).Msg("report of a guardian")
+	db.log.Info().Uint32("node", from.Node).Uint64("incarnation", m.Incarnation).Bool("stopped", f.Stopped != nil).Msg("received a guardian's report")
 	limit := time.NewTimer(reportWait)
 	defer limit.Stop()
 	step := time.NewTicker(db.tick())

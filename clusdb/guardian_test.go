@@ -38,8 +38,9 @@ func (g *guardianLog) end(inc uint64) lease.Instant {
 
 func stateOf(db *DB, node uint32) lease.Node { return db.pos.Load().State.Nodes[lease.NodeID(node)] }
 
-// TestGuarded: a node whose former run may have left something running does not join before its guardian says that it has not,
-// and is not Down before its lease is over; a report of the running incarnation takes it Down at once.
+// TestGuarded: a node whose former run may have left something running does not join before its
+// guardian says that it has not, and is not Down before its lease is over; a report of the running
+// incarnation takes it Down at once.
 func TestGuarded(t *testing.T) {
 	t.Parallel()
 	bubble(t, 10, func(w *world) {
@@ -86,7 +87,8 @@ func TestGuarded(t *testing.T) {
 	})
 }
 
-// TestReportLeft: a node whose guardian has stopped everything for good goes Down at once, as one that left, and does not come Up again.
+// TestReportLeft: a node whose guardian has stopped everything for good goes Down at once, as one
+// that left, and does not come Up again.
 func TestReportLeft(t *testing.T) {
 	t.Parallel()
 	bubble(t, 12, func(w *world) {
@@ -115,7 +117,8 @@ func TestReportLeft(t *testing.T) {
 	})
 }
 
-// TestReporter: the guardian of a dead clusd lets writes go on at once, and takes the node Down when all is stopped.
+// TestReporter: the guardian of a dead clusd lets writes go on at once, and takes the node Down
+// when all is stopped.
 func TestReporter(t *testing.T) {
 	dbs, _ := realThree(t)
 	c := dbs[2]
@@ -157,7 +160,8 @@ func TestReporter(t *testing.T) {
 	}
 }
 
-// TestGuardianHearsOfMembers: who keeps a guardian informed learns at once that there is another node.
+// TestGuardianHearsOfMembers: who keeps a guardian informed learns at once that there is another
+// node.
 func TestGuardianHearsOfMembers(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {

@@ -11,7 +11,8 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// TestSlowLeader: a node whose database does not keep up hands leadership over, also when it has just got it.
+// TestSlowLeader: a node whose database does not keep up hands leadership over, also when it has
+// just got it.
 func TestSlowLeader(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -70,7 +71,8 @@ func TestNoWeight(t *testing.T) {
 	})
 }
 
-// TestIdleLeader: the only voter comes back, and cannot join, since something there cannot be stopped. The other node takes over.
+// TestIdleLeader: the only voter comes back, and cannot join, since something there cannot be
+// stopped. The other node takes over.
 func TestIdleLeader(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {

@@ -6,7 +6,8 @@ import (
 	"encoding/binary"
 )
 
-// Hash gives the SHA-256 of all replicated records at the applied index: it is the same on all nodes at that index.
+// Hash returns the SHA-256 of all replicated records at the applied index. It is the same on all
+// nodes at that index.
 func (db *DB) Hash(ctx context.Context) (sum [sha256.Size]byte, index uint64, err error) {
 	tx, end, err := db.begin()
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// TestHeartbeatCheck: a combination that would stop resources without need is refused with the inequality.
+// TestHeartbeatCheck: a combination that would stop resources without need is refused with the
+// inequality.
 func TestHeartbeatCheck(t *testing.T) {
 	t.Parallel()
 	good := schema.DefaultHeartbeat()
@@ -45,7 +46,8 @@ func TestHeartbeatCheck(t *testing.T) {
 	}
 }
 
-// TestHeartbeatChange: the leases follow the properties, in both directions and while nodes come and go, and nobody goes Down by that.
+// TestHeartbeatChange: the leases follow the properties, in both directions and while nodes come
+// and go, and nobody goes Down by that.
 func TestHeartbeatChange(t *testing.T) {
 	t.Parallel()
 	bubble(t, 11, func(w *world) {

@@ -15,7 +15,7 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// StoreCondition says whether a replica's files can be trusted.
+// StoreCondition reports whether a replica's files can be trusted.
 type StoreCondition string
 
 // The conditions of a store.
@@ -44,7 +44,8 @@ const (
 	maxCause       = 300                // characters
 )
 
-// storeMonitor is what a replica knows about its own store and about those of the others.
+// storeMonitor tracks the health of this replica's store and of the others, and rebuilds a failed
+// store.
 type storeMonitor struct {
 	db   *DB
 	wake chan struct{} // holds a token when reportLoop has work
@@ -58,7 +59,7 @@ type storeMonitor struct {
 	peers    map[uint64]peerReport
 	sending  map[uint64]bool // replicas to which a repair snapshot is on its way
 
-	// of a rebuild from another replica
+	// State of a rebuild from another replica.
 	trusted     []uint64 // the majority that this replica differs from; nil: it does not differ
 	repairIndex uint64   // the snapshot must have at least this index; 0: none is awaited
 	repairFrom  uint64
@@ -93,7 +94,8 @@ func (g *storeMonitor) update(f func()) {
 	}
 }
 
-// enter begins a condition. Only the end of a rebuild ends that one. g.mu is held.
+// enter starts a condition and reports whether it is new. No condition replaces StoreRebuilding.
+// g.mu is held.
 func (g *storeMonitor) enter(c StoreCondition, cause string, now time.Time) bool {
 	if g.health.Condition == c || g.health.Condition == StoreRebuilding {
 		return false
@@ -186,7 +188,8 @@ func (g *storeMonitor) reportLoop() error {
 		}
 		g.compareDigests()
 		r, unsettled := g.report()
-		// Only news is sent at once: every report wakes this goroutine on the other replicas.
+		// Only a changed report is sent at once, because every report wakes this goroutine on the
+		// other replicas.
 		if due || !sameReport(r, sent) {
 			sent = r
 			g.broadcast(r)
@@ -234,7 +237,7 @@ func (g *storeMonitor) recordIncident() {
 	if text == "" {
 		return
 	}
-	if !g.db.Witness() { // which has no key, and cannot propose
+	if !g.db.Witness() { // a witness has no registry key and cannot propose
 		ctx, cancel := context.WithTimeout(g.db.ctx, reportInterval)
 		defer cancel()
 		err := g.db.Commit(ctx, registry.Who{Call: "store incident"}, func(tx *registry.Tx) error {

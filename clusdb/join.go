@@ -24,41 +24,42 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// maxSkew is how far a joining node's clock may differ. Leases do not depend on it; certificates, histories and Kerberos do.
+// maxSkew limits the clock difference of a joining node. Leases do not depend on the wall clock,
+// but certificates, the history and Kerberos do.
 const maxSkew = 5 * time.Minute
 
 // JoinOptions describe a node that joins a cluster.
 type JoinOptions struct {
-	Host         string // host:port of a node of the cluster; default that in the token
+	Host         string // host:port of a cluster node; default the address in the token
 	Token        string
 	Node         string             // name of this node
-	Version      schema.Version     // that it reports; zero: the cluster's
+	Version      schema.Version     // reported version; zero: the cluster's
 	Interfaces   []schema.Interface // nil: those found on the machine
 	AdapterLabel string             // default "Ethernet"
 	Addresses    []string           // where the other nodes reach this one; default the addresses of Interfaces with port 3344
 	Program      string             // version of clusd, for messages
-	Replace      bool               // this node takes the place of the Down node of the same name, or of the witness, whose copy is lost or damaged
+	Replace      bool               // replace the lost replica of the Down node of this name, or of the witness
 	Witness      bool               // this machine only votes
 
 	Dial func(ctx context.Context, addr string) (net.Conn, error) // default TCP
 }
 
-// Joined is what a node is told that has joined.
+// Joined is the result of Join.
 type Joined struct {
 	Cluster string
 	Node    uint32
-	Version schema.Version // that the cluster reports
+	Version schema.Version // the version that the cluster reports
 
-	Unlinked bool `json:"-"` // SecretsFile was a link to elsewhere, and is a file now
+	Unlinked bool `json:"-"` // SecretsFile was a symbolic link and has been replaced
 }
 
-// joinAnswer is what peer does not look at in a reply.
+// joinAnswer is the payload of a join reply, which is opaque to package peer.
 type joinAnswer struct {
 	Joined
 	Secrets []byte // the key of the cluster's secrets
 }
 
-// joinPayload is what peer does not look at in a request.
+// joinPayload is the payload of a join request, which is opaque to package peer.
 type joinPayload struct {
 	Interfaces   []schema.Interface
 	AdapterLabel string
@@ -66,12 +67,13 @@ type joinPayload struct {
 	Witness      bool `json:",omitempty"`
 }
 
-// joinKeyFile has the private key of a Join that was interrupted or refused: by that the cluster knows it again.
+// joinKeyFile holds the private key of an interrupted or refused Join. The cluster recognizes a
+// repeated request by it.
 const joinKeyFile = "join.key"
 
-// Join makes this machine a node of a cluster: it gets its identity by the token, and an empty copy in dir that the leader
-// fills once the node runs. dir must hold no database. An interrupted Join can be repeated. The cluster's reason of a
-// refusal is a *peer.Refused.
+// Join makes this machine a node of a cluster. It uses the token to obtain an identity, and creates
+// an empty replica in dir, which the leader fills once the node runs. dir must not hold a database.
+// An interrupted Join can be repeated. A refusal by the cluster is a *peer.Refused.
 func Join(ctx context.Context, dir string, o JoinOptions) (Joined, error) {
 	f := FormOptions{Node: o.Node, Version: o.Version, Interfaces: o.Interfaces, AdapterLabel: o.AdapterLabel, Addresses: o.Addresses}
 	if err := f.complete(); err != nil {
@@ -92,7 +94,8 @@ func Join(ctx context.Context, dir string, o JoinOptions) (Joined, error) {
 	if err != nil {
 		return Joined{}, err
 	}
-	// A host of containers or machines has an adapter for each. All that this one has is told when it runs.
+	// A container or VM host can have very many adapters. The node reports the full list once it
+	// runs.
 	f.Interfaces = slices.DeleteFunc(slices.Clone(f.Interfaces), func(i schema.Interface) bool { return !i.Usable() })
 	f.Interfaces, f.Addresses = f.Interfaces[:min(len(f.Interfaces), peer.MaxJoinAddrs)], f.Addresses[:min(len(f.Addresses), peer.MaxJoinAddrs)]
 	payload, err := json.Marshal(joinPayload{f.Interfaces, f.AdapterLabel, o.Replace, o.Witness})
@@ -124,7 +127,7 @@ func Join(ctx context.Context, dir string, o JoinOptions) (Joined, error) {
 	return answer.Joined, nil
 }
 
-// createJoinedReplica makes the files of the new copy; the log comes last.
+// createJoinedReplica creates the files of the new replica. The log is written last.
 func createJoinedReplica(dir string, r *peer.Joined) error {
 	addresses := map[uint64][]string{}
 	var voters []uint64
@@ -138,7 +141,7 @@ func createJoinedReplica(dir string, r *peer.Joined) error {
 	if err != nil {
 		return err
 	}
-	if err := peer.WriteSecret(filepath.Join(dir, peersFile), b); err != nil { // it has to survive a power cut, as all the rest
+	if err := peer.WriteSecret(filepath.Join(dir, peersFile), b); err != nil { // written durably, like the other files
 		return err
 	}
 	if err := saveCredentials(dir, r.Credentials); err != nil {
@@ -148,11 +151,12 @@ func createJoinedReplica(dir string, r *peer.Joined) error {
 	return createEmptyReplica(dir, id, voters)
 }
 
-// emptyIndex is where an empty copy stands: at an entry that no log has any more, so that the leader sends it a snapshot.
+// emptyIndex is the index of an empty replica. No log contains that entry, so the leader sends a
+// snapshot.
 const emptyIndex = 1
 
-// createEmptyReplica makes an empty copy of a cluster's database in dir, which is no part of any history of the database. voters are raft ids
-// of the members there are.
+// createEmptyReplica creates an empty replica in dir, which belongs to no history of the database.
+// voters are the raft IDs of the existing members.
 func createEmptyReplica(dir string, id *pb.LogID, voters []uint64) error {
 	conf := &raftpb.ConfState{Voters: voters}
 	b, err := proto.Marshal(conf)
@@ -174,8 +178,8 @@ func createEmptyReplica(dir string, id *pb.LogID, voters []uint64) error {
 
 func persona(v schema.Version) string { return fmt.Sprintf("%d.%d.%d", v.Major, v.Minor, v.Build) }
 
-// CreateToken makes a token by which one node can join, once, within its life. addr (host:port) goes into it as the
-// default place to join at.
+// CreateToken creates a token with which one node can join once, until life has passed. addr
+// (host:port) is stored in it as the default address to join at.
 func (db *DB) CreateToken(ctx context.Context, who registry.Who, life time.Duration, addr string) (string, error) {
 	cred, err := loadCredentials(db.o.Dir)
 	if err != nil {
@@ -197,10 +201,12 @@ func (db *DB) CreateToken(ctx context.Context, who registry.Who, life time.Durat
 	return text, err
 }
 
-// expiredTokenRetention is how long an expired token is kept, so that who uses it is told that it has expired.
+// expiredTokenRetention is how long an expired token is kept, so that its user gets the error
+// "expired".
 const expiredTokenRetention = 24 * time.Hour
 
-// removeExpiredTokens removes the tokens that expired a while ago, used or not: they only ever become more when one is made.
+// removeExpiredTokens removes the tokens whose retention has ended. It runs when a token is
+// created, which is the only time that their number grows.
 func removeExpiredTokens(tx *registry.Tx, now time.Time) error {
 	return tx.EachHidden(registry.HiddenToken, func(name string, data []byte) error {
 		if r, err := peer.ParseTokenRecord(data); err == nil && now.Before(r.Expires.Add(expiredTokenRetention)) {
@@ -212,11 +218,11 @@ func removeExpiredTokens(tx *registry.Tx, now time.Time) error {
 
 func tokenName(t peer.Token) string { return registry.HiddenToken + hex.EncodeToString(t.ID[:]) }
 
-// answerJoin decides about a node that asks to join here. Any serving node can.
+// answerJoin handles a join request. Any serving node can admit a node.
 func (db *DB) answerJoin(ctx context.Context, r *peer.JoinRequest) (*peer.JoinReply, error) {
 	var p joinPayload
 	if err := json.Unmarshal(r.Payload, &p); err != nil {
-		return nil, refused(peer.ErrBadRequest, "join request is not understood")
+		return nil, refused(peer.ErrBadRequest, "invalid join request")
 	}
 	if level := db.members.Load().Version; r.Command < level {
 		return nil, refused(peer.ErrIncompatible, "clusd %s is too old for this cluster: it knows commands up to version %d, the cluster uses %d",
@@ -225,7 +231,7 @@ func (db *DB) answerJoin(ctx context.Context, r *peer.JoinRequest) (*peer.JoinRe
 	if r.Skew > maxSkew || r.Skew < -maxSkew {
 		return nil, &peer.Refused{
 			Reason: peer.ErrClockSkew, Skew: r.Skew,
-			Text: fmt.Sprintf("clocks differ too much: that of %s is ahead by %s, allowed are %s either way", r.Name, r.Skew.Round(time.Second), maxSkew),
+			Text: fmt.Sprintf("clocks differ too much: that of %s is ahead by %s, and the limit is %s either way", r.Name, r.Skew.Round(time.Second), maxSkew),
 		}
 	}
 	if checkName(r.Name) != nil {
@@ -245,7 +251,7 @@ func (db *DB) answerJoin(ctx context.Context, r *peer.JoinRequest) (*peer.JoinRe
 	case errors.Is(err, registry.ErrRefused):
 		return nil, refused(peer.ErrNameTaken, "name is taken: %s is active; stop it first to replace its copy", r.Name)
 	case errors.Is(err, ErrNoSpace):
-		return nil, refused(peer.ErrBusy, "the disk of this node, or of the one that leads, is full: make space there first")
+		return nil, refused(peer.ErrBusy, "the disk of this node or of the leader is full: free space there first")
 	case err != nil:
 		return nil, err
 	}
@@ -302,7 +308,7 @@ func admitByToken(tx *registry.Tx, r *peer.JoinRequest, p joinPayload, reply *pe
 	return fillJoinReply(tx, r, reply, nodes)
 }
 
-// fillJoinReply answers a join that has been admitted, now or before.
+// fillJoinReply fills in the reply for a node that was admitted by this or an earlier request.
 func fillJoinReply(tx *registry.Tx, r *peer.JoinRequest, reply *peer.JoinReply, nodes []schema.Node) error {
 	all, err := tx.Members()
 	if err != nil {

@@ -19,7 +19,8 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// freeAddr is an address that nobody listens on, of this process alone: what others listen on meanwhile is not taken from it.
+// freeAddr is an address that nobody listens on, of this process alone: what others listen on
+// meanwhile is not taken from it.
 func freeAddr(tb testing.TB) string {
 	tb.Helper()
 	pid := os.Getpid()
@@ -171,7 +172,8 @@ func TestJoin(t *testing.T) {
 	}
 }
 
-// TestUnknownLeader: a node comes back to a cluster that is led by one that joined while it was away.
+// TestUnknownLeader: a node comes back to a cluster that is led by one that joined while it was
+// away.
 func TestUnknownLeader(t *testing.T) {
 	dbs, addrs := realThree(t)
 	if err := dbs[1].Close(); err != nil {
@@ -196,8 +198,8 @@ func TestUnknownLeader(t *testing.T) {
 	waitReady(t, linked(t, dbs[1].o.Dir, addrs[1]))
 }
 
-// TestEvictedCertificate: the nodes that stay refuse the certificate of one that was evicted, though it is valid for years. It stops, also when quorum was
-// forced on it.
+// TestEvictedCertificate: the nodes that stay refuse the certificate of one that was evicted,
+// though it is valid for years. It stops, also when quorum was forced on it.
 func TestEvictedCertificate(t *testing.T) {
 	dbs, addrs := realThree(t)
 	thief, err := loadCredentials(dbs[2].o.Dir)
@@ -241,7 +243,8 @@ func TestEvictedCertificate(t *testing.T) {
 	}
 }
 
-// TestNodeNumbers: whatever clients make of the next number, a new node has one of its own, and not that of the witness.
+// TestNodeNumbers: whatever clients make of the next number, a new node has one of its own, and not
+// that of the witness.
 func TestNodeNumbers(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {

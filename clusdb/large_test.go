@@ -13,7 +13,8 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// large changes more than one Badger transaction takes: as a blind change, and as one that reads what it has written.
+// large changes more than one Badger transaction takes: as a blind change, and as one that reads
+// what it has written.
 func large(reads bool) func(tx *registry.Tx) error {
 	return func(tx *registry.Tx) error {
 		for i := range 3 {
@@ -31,7 +32,8 @@ func large(reads bool) func(tx *registry.Tx) error {
 	}
 }
 
-// TestOpenWhileStarting: a process that is just being started, and has all files of this one for a moment, keeps no database from opening.
+// TestOpenWhileStarting: a process that is just being started, and has all files of this one for a
+// moment, keeps no database from opening.
 func TestOpenWhileStarting(t *testing.T) {
 	long(t)
 	t.Parallel()

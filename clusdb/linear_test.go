@@ -206,7 +206,8 @@ func TestConflicts(t *testing.T) {
 	})
 }
 
-// TestConcurrentCreate: of many clients that create the same keys, each key has one creator, and all get its id.
+// TestConcurrentCreate: of many clients that create the same keys, each key has one creator, and
+// all get its id.
 func TestConcurrentCreate(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))

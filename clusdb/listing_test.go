@@ -58,7 +58,8 @@ func (h countingHost) Changes(from, to uint64) ([]*registry.Change, bool) {
 	return changes, all
 }
 
-// TestListings: whatever has happened since the last listing, the next one is what the tree has; also for a transaction that is older than the last.
+// TestListings: whatever has happened since the last listing, the next one is what the tree has;
+// also for a transaction that is older than the last.
 func TestListings(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
@@ -126,7 +127,8 @@ func TestListingOfDeletedKey(t *testing.T) {
 	view(t, db, func(tx *registry.Tx) error { return sameSubKeys(tx, top) })
 }
 
-// TestListingCosts: to list a thousand sub-keys again reads those that have changed. Allocations stand for reads.
+// TestListingCosts: to list a thousand sub-keys again reads those that have changed. Allocations
+// stand for reads.
 func TestListingCosts(t *testing.T) {
 	db := opened(t, formed(t))
 	top := crowded(t, db, "top", 1000)
@@ -145,7 +147,8 @@ func TestListingCosts(t *testing.T) {
 	}
 }
 
-// TestBetween: the feed does not answer for what it has not seen, as for the tree of a received snapshot before it is told of that.
+// TestBetween: the feed does not answer for what it has not seen, as for the tree of a received
+// snapshot before it is told of that.
 func TestBetween(t *testing.T) {
 	var f feed
 	f.restart(10)

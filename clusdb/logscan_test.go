@@ -20,7 +20,8 @@ import (
 	"clusd/clusdb/pb"
 )
 
-// firstTerm is a snapshot at index, and a state of that commit index, in a log that knows no other term.
+// firstTerm is a snapshot at index, and a state of that commit index, in a log that knows no other
+// term.
 func firstTerm(index uint64) (*raftpb.SnapshotMetadata, *raftpb.HardState) {
 	return &raftpb.SnapshotMetadata{Index: new(index), Term: new(uint64(1)), ConfState: &raftpb.ConfState{Voters: []uint64{1, 2, 3}}},
 		&raftpb.HardState{Term: new(uint64(1)), Commit: new(index)}
@@ -52,8 +53,8 @@ func scanned(t *testing.T, dir string) *raftlog.Log {
 	return l
 }
 
-// TestTornSaves: a log that ends behind any of its records, as when its process died while it wrote, is what it was before that save. Raft takes it, and
-// it goes on.
+// TestTornSaves: a log that ends behind any of its records, as when its process died while it
+// wrote, is what it was before that save. Raft takes it, and it goes on.
 func TestTornSaves(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), logDir)
@@ -155,7 +156,8 @@ func TestLogUnreadable(t *testing.T) {
 	opened(t, dir)
 }
 
-// TestDamageBeforeLastSegment: a length that goes beyond the end of its segment looks like an unfinished write, but only the last segment can have one.
+// TestDamageBeforeLastSegment: a length that goes beyond the end of its segment looks like an
+// unfinished write, but only the last segment can have one.
 func TestDamageBeforeLastSegment(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), logDir)

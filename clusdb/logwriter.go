@@ -127,7 +127,7 @@ func (n *raftNode) startWrite() error {
 	return n.finishWrite()
 }
 
-// logLoop is the log goroutine. It owns log.wal and log.hard while it has a write.
+// logLoop is the log goroutine. It owns log.WAL and log.Hard while it has a write.
 func (n *raftNode) logLoop() error {
 	for {
 		select {

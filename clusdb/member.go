@@ -10,7 +10,7 @@ import (
 	"clusd/clusdb/tick"
 )
 
-// SetPeerAddresses says where the other nodes reach the copy of a node, the preferred address first.
+// SetPeerAddresses sets the addresses at which other nodes reach a node, the preferred one first.
 func SetPeerAddresses(tx *registry.Tx, node uint32, addresses []string) (changed bool, err error) {
 	all, err := tx.Members()
 	if err != nil {
@@ -36,7 +36,7 @@ type membership struct {
 	versions    sync.Map                     // by raft ID: the command version that a replica has reported since this node became leader
 }
 
-// setMembers takes the members of a newer index.
+// setMembers publishes the members of a newer index.
 func (ms *membership) setMembers(m *registry.Members) {
 	if old := ms.db.members.Swap(m); old != nil {
 		close(old.Replaced)
@@ -47,7 +47,8 @@ func (ms *membership) setMembers(m *registry.Members) {
 	ms.updateTransport()
 }
 
-// notifyMembers wakes who waits for other members, though they are the same. If newer ones come at this moment, those do it.
+// notifyMembers wakes the goroutines that wait for a change of members, although there is none. If
+// a real change races with it, that change wakes them.
 func (ms *membership) notifyMembers() {
 	old := ms.db.members.Load()
 	same := *old
@@ -57,7 +58,8 @@ func (ms *membership) notifyMembers() {
 	}
 }
 
-// updateTransport tells the transport. A new copy knows no members yet, but by its join where to ask.
+// updateTransport passes the members' addresses to the transport. An empty replica knows no members
+// yet and keeps the addresses from its join.
 func (ms *membership) updateTransport() {
 	ms.transportMu.Lock()
 	defer ms.transportMu.Unlock()
@@ -72,7 +74,8 @@ func (ms *membership) updateTransport() {
 	ms.db.o.Wire.SetMembers(addresses)
 }
 
-// announceLoop is a goroutine that writes, while this node leads, which commands the members know: after an upgrade they say so with each frame.
+// announceLoop is the goroutine that records, on the leader, the command version that each member
+// reports in its frames.
 func (ms *membership) announceLoop() error {
 	next := tick.New(ms.db.pos.Load().State.Constants.Renew)
 	defer next.Stop()
@@ -85,14 +88,14 @@ func (ms *membership) announceLoop() error {
 		for _, p := range ms.db.members.Load().List {
 			if v := ms.knownVersion(p.Copy); v != 0 && v != p.Version && ms.db.node.leader.Load() == ms.db.copyID() {
 				if err := ms.setVersion(p.Copy, v); err != nil {
-					ms.db.log.Debug().Err(err).Uint64("copy", p.Copy).Msg("command version not written yet")
+					ms.db.log.Debug().Err(err).Uint64("copy", p.Copy).Msg("failed to record a member's command version")
 				}
 			}
 		}
 	}
 }
 
-// knownVersion is the newest command version that a copy says it knows; 0: it has not said.
+// knownVersion returns the newest command version that a replica has reported, or 0.
 func (ms *membership) knownVersion(copyID uint64) uint32 {
 	if copyID == ms.db.copyID() {
 		return ms.db.version
@@ -108,5 +111,5 @@ func (ms *membership) setVersion(copyID uint64, version uint32) error {
 	})
 }
 
-// AllKnow says whether all nodes know this version of commands.
+// AllKnow reports whether all nodes know a command version.
 func (db *DB) AllKnow(version uint32) bool { return db.members.Load().Version >= version }

@@ -19,16 +19,16 @@ import (
 	"clusd/clusdb/tick"
 )
 
-// What the leader does about raft's membership: who is in it, and who of them votes.
+// Thresholds for the leader's changes of raft's membership.
 
 const (
 	promoteLag = 512                // entries that a learner may lack to become a voter
-	fullTicks  = 20 * electionTicks // a leader whose disk is full, or whose node is not Up, leads for so many ticks at least
-	heardTicks = 3 * electionTicks  // a copy that was heard of in so many ticks may just be starting
+	fullTicks  = 20 * electionTicks // minimum tenure of a leader whose disk is full or whose node is not Up
+	heardTicks = 3 * electionTicks  // a replica that was heard this recently may be starting
 	liveTicks  = 3 * heartbeatTicks
 )
 
-// voteSettings are what the registry says about votes.
+// voteSettings are the registry values that decide who votes.
 type voteSettings struct {
 	dynamic  bool
 	noWeight map[uint32]bool // nodes without NodeWeight
@@ -52,7 +52,8 @@ func readVoteSettings(tx *registry.Tx) (*voteSettings, error) {
 	return f, err
 }
 
-// decidingVoters are the voters without whom there is no majority. A joint change only adds some, so until it ends those of before decide.
+// decidingVoters returns the voters that decide on a majority. A joint change only adds voters, so
+// the old set decides until it ends.
 func decidingVoters(conf *raftpb.ConfState) []uint64 {
 	if old := conf.GetVotersOutgoing(); len(old) > 0 {
 		return old
@@ -60,7 +61,8 @@ func decidingVoters(conf *raftpb.ConfState) []uint64 {
 	return conf.GetVoters()
 }
 
-// votes puts together what is known of each copy. up and ready say what raft knows of one.
+// votes builds the Quorum from the members and the lease state. up and ready supply raft's view of
+// a replica.
 func (f *voteSettings) votes(m *registry.Members, state *lease.State, conf *raftpb.ConfState, up, ready func(copyID uint64) bool) quorum.Quorum {
 	q := quorum.Quorum{Dynamic: f.dynamic}
 	for _, p := range m.List {
@@ -81,8 +83,8 @@ func (f *voteSettings) votes(m *registry.Members, state *lease.State, conf *raft
 	return q
 }
 
-// Quorum tells who votes, as this node knows it: of a witness only the leader knows whether it is there, so that to others it is
-// up while it has a vote.
+// Quorum returns the votes as this node knows them. Only the leader knows whether the witness is
+// reachable. Other nodes assume that it is up while it has a vote.
 func (db *DB) Quorum() (q quorum.Quorum, err error) {
 	err = db.Local(func(tx *registry.Tx) error { q, err = readQuorum(tx, db.members.Load()); return err })
 	return q, err
@@ -105,7 +107,7 @@ func readQuorum(tx *registry.Tx, m *registry.Members) (quorum.Quorum, error) {
 	return q, nil
 }
 
-// quorum is Quorum for the leader, which knows more.
+// quorum is DB.Quorum for the leader, which also knows which replicas respond.
 func (n *raftNode) quorum(m *registry.Members, pos *registry.Position) (q quorum.Quorum, ok bool) {
 	f := n.db.membership.settings.Load()
 	if f == nil {
@@ -118,8 +120,9 @@ func (n *raftNode) quorum(m *registry.Members, pos *registry.Position) (q quorum
 		v.Leads = v.Copy == n.log.ID.Copy
 		v.Live = n.ticks-n.heard[v.Copy] < liveTicks
 		s := pos.State.Nodes[lease.NodeID(v.Node)]
-		// Who stops loses its vote while it can still agree to that, if the others could not do it without it. A node that returns gets one when
-		// it is Up: it may fail again at once.
+		// A stopping node loses its vote while it can still agree to that, if the others would have
+		// no majority without it. A returning node gets a vote only when it is Up, because it may
+		// fail again at once.
 		if v.Up && (v.Leads && (n.db.holding.isLeaving() || n.stuckDown(pos.State)) || !s.Up && (!v.Votes && !v.Witness || s.Reason == lease.LeftCleanly && s.Role == lease.Member)) {
 			v.Up = v.Votes && v.Live && q.SurvivesDown(v.Node)
 		}
@@ -127,8 +130,8 @@ func (n *raftNode) quorum(m *registry.Members, pos *registry.Position) (q quorum
 	return q, true
 }
 
-// stuckDown says of a leader that its own node does not become Up, as when something there cannot be stopped, though another one is. Such a leader can commit no
-// plan of failover.
+// stuckDown reports whether this leader's node stays Down while another node is Up, for example
+// because a resource cannot be stopped. Such a leader cannot commit failover plans.
 func (n *raftNode) stuckDown(state *lease.State) bool {
 	self := lease.NodeID(n.db.NodeID())
 	if state.Nodes[self].Up || n.ticks-n.since < fullTicks {
@@ -142,7 +145,7 @@ func (n *raftNode) stuckDown(state *lease.State) bool {
 	return false
 }
 
-// noteActivity notes who was heard of, and gives the learners that have caught up.
+// noteActivity records which replicas have responded, and returns the learners that have caught up.
 func (n *raftNode) noteActivity() (ready map[uint64]bool) {
 	ready = map[uint64]bool{}
 	commit := n.rn.BasicStatus().GetCommit()
@@ -155,7 +158,8 @@ func (n *raftNode) noteActivity() (ready map[uint64]bool) {
 	return ready
 }
 
-// reconcileMembers brings raft's membership to what the database says, one step at a time; true: a change has been proposed.
+// reconcileMembers moves raft's membership one step towards the member records. It reports whether
+// it proposed a change.
 func (n *raftNode) reconcileMembers(pos *registry.Position) bool {
 	m := n.db.members.Load()
 	q, ok := n.quorum(m, pos)
@@ -175,19 +179,20 @@ func (n *raftNode) reconcileMembers(pos *registry.Position) bool {
 	if cc == nil {
 		return false
 	}
-	n.db.alone.Store(false) // before anybody else can have a copy
+	n.db.alone.Store(false) // before another replica can exist
 	if err := n.rn.ProposeConfChange(cc); err != nil {
-		n.db.log.Debug().Err(err).Msg("change of copies not proposed")
+		n.db.log.Debug().Err(err).Msg("failed to propose a membership change")
 	}
 	return true
 }
 
-// nextConfChange gives the next change of raft's membership, if one is due and none is under way.
+// nextConfChange returns the next change of raft's membership, or nil if none is due or one is in
+// progress.
 func (n *raftNode) nextConfChange(m *registry.Members, state *lease.State, q quorum.Quorum) *raftpb.ConfChangeV2 {
 	switch {
 	case n.changing > n.db.pos.Load().Index:
 		return nil
-	case len(n.conf.GetVotersOutgoing()) > 0: // raft would end it by an empty entry, which the log takes for a state
+	case len(n.conf.GetVotersOutgoing()) > 0: // raft's own closing entry is empty, which the log scan rejects
 		return &raftpb.ConfChangeV2{Context: []byte("joined")}
 	}
 	for _, id := range n.conf.GetLearners() {
@@ -210,12 +215,12 @@ func (n *raftNode) nextConfChange(m *registry.Members, state *lease.State, q quo
 	}
 }
 
-// inRaft says whether a copy is in raft's membership.
+// inRaft reports whether a replica is a voter or a learner.
 func (n *raftNode) inRaft(copyID uint64) bool {
 	return slices.Contains(n.conf.GetVoters(), copyID) || slices.Contains(n.conf.GetLearners(), copyID)
 }
 
-// removeMember removes the last of a copy that has left raft: from then on its certificate is refused.
+// removeMember deletes the record of a replica that has left raft, which revokes its certificate.
 func (n *raftNode) removeMember(m *registry.Members, v quorum.Vote, known bool) {
 	ops := []*pb.Op{{Kind: pb.OpKind_OP_SET_HIDDEN, Name: []byte(registry.MemberName(v.Copy))}}
 	if known && m.ReplicaOf(lease.NodeID(v.Node)) == 0 {
@@ -224,7 +229,8 @@ func (n *raftNode) removeMember(m *registry.Members, v quorum.Vote, known bool) 
 	n.append(ops...)
 }
 
-// confChange is a change of one copy, or a joint one of several: until the next change ends that, the majorities of before and after decide.
+// confChange returns a simple change for one replica, or a joint change for several. A joint change
+// needs both the old and the new majority until the next change ends it.
 func confChange(typ raftpb.ConfChangeType, copies ...uint64) *raftpb.ConfChangeV2 {
 	c := &raftpb.ConfChangeV2{}
 	if len(copies) > 1 {
@@ -236,13 +242,14 @@ func confChange(typ raftpb.ConfChangeType, copies ...uint64) *raftpb.ConfChangeV
 	return c
 }
 
-// handOver moves leadership to a voter that can do more: when this node's database is damaged, when the node leaves or is not Up,
-// when it is a witness, when it is to lose its vote, or when its disk is full and the other's is not.
+// handOver transfers leadership if this node is unfit to lead: its store has failed, it is leaving
+// or not Up, it is a witness, it has no weight, or its disk is full and the successor's is not.
 func (n *raftNode) handOver(pos *registry.Position) {
 	m := n.db.members.Load()
 	self := m.Find(n.log.ID.Copy)
 	unfit, mute := self != nil && (self.Witness || self.Leaving), n.hasNoWeight(self)
-	// Not to one that has just given it away, for it may be about to stop.
+	// A new leader waits before it hands over for a full disk: its predecessor may be about to
+	// stop.
 	full := n.db.space.full.Load() && n.ticks-n.since > fullTicks
 	must := unfit || n.db.integrity.storeFailed() || n.db.holding.isLeaving() || n.stuckDown(pos.State)
 	if !must && !full && !mute || n.rn.BasicStatus().LeadTransferee != 0 {
@@ -250,7 +257,7 @@ func (n *raftNode) handOver(pos *registry.Position) {
 	}
 	to := n.successor(m, pos)
 	if !must && n.hasNoWeight(m.Find(to)) {
-		return // that one would have to hand it over itself
+		return // the successor would have to hand over too
 	}
 	if to != 0 && (must || mute || !n.db.space.peerFull(to)) {
 		n.db.log.Info().Uint64("to", to).Msg("leadership handed over")
@@ -258,13 +265,14 @@ func (n *raftNode) handOver(pos *registry.Position) {
 	}
 }
 
-// hasNoWeight says whether the node of a copy is to have no vote.
+// hasNoWeight reports whether a replica's node has NodeWeight 0.
 func (n *raftNode) hasNoWeight(p *pb.Member) bool {
 	f := n.db.membership.settings.Load()
 	return f != nil && p != nil && f.noWeight[p.Node]
 }
 
-// successor is the other voter whose log has come furthest, those that are to have a vote, serving nodes and those with space first. A witness is none.
+// successor returns the best voter to lead next, or 0. It prefers, in this order, nodes with a
+// weight, serving nodes, nodes with free space, and the longest log. It never picks the witness.
 func (n *raftNode) successor(m *registry.Members, pos *registry.Position) (to uint64) {
 	if len(n.conf.GetVotersOutgoing()) > 0 {
 		return 0 // the joint change ends first
@@ -285,15 +293,15 @@ func (n *raftNode) successor(m *registry.Members, pos *registry.Position) (to ui
 		if !n.hasNoWeight(o) {
 			rank |= 1 << 63
 		}
-		if self := n.log.ID.Copy; rank > best || rank == best && id-self < to-self { // among equals it goes round
+		if self := n.log.ID.Copy; rank > best || rank == best && id-self < to-self { // ties rotate
 			to, best = id, rank
 		}
 	})
 	return to
 }
 
-// quorumLoop is a goroutine that reads what the registry says about votes, and has the leader write there who votes. It also looks at the
-// free space, for the other nodes to know.
+// quorumLoop is the goroutine that reads the vote settings and, on the leader, records who votes
+// and updates the lease constants. It also checks the free space.
 func (ms *membership) quorumLoop() error {
 	next := tick.New(ms.db.pos.Load().State.Constants.Renew)
 	defer next.Stop()
@@ -302,14 +310,14 @@ func (ms *membership) quorumLoop() error {
 		leads bool
 		conf  *raftpb.ConfState
 	}
-	var done view // nothing is left to do about it
+	var done view // the last view that needed no work
 	var looked uint64
 	for n := 0; ; n++ {
-		if applied := ms.db.applied(); applied != looked || n%4 == 0 { // what fills a disk that is not written to can wait
+		if applied := ms.db.applied(); applied != looked || n%4 == 0 { // check less often while nothing is written
 			ms.db.space.low(ms.db)
 			looked = applied
 		}
-		// A copy that has not received the database knows nothing yet.
+		// This fails on a replica that has not received the database yet.
 		_ = ms.db.Local(func(tx *registry.Tx) error {
 			now := view{tx.Index(), ms.db.node.leader.Load() == ms.db.copyID(), ms.db.conf.Load()}
 			if now == done {
@@ -345,7 +353,7 @@ func (ms *membership) quorumLoop() error {
 	}
 }
 
-// voteValues gives what has to be written so that DynamicWeight and WitnessDynamicWeight tell the truth.
+// voteValues returns the operations that bring DynamicWeight and WitnessDynamicWeight up to date.
 func voteValues(tx *registry.Tx, m *registry.Members, conf *raftpb.ConfState) (ops []*pb.Op, err error) {
 	set := func(key registry.KeyID, name string, def uint32, votes bool) error {
 		truth := uint32(0)

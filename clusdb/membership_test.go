@@ -19,7 +19,8 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// mature reports whether the votes are as they should be, and the registry tells the truth about them.
+// mature reports whether the votes are as they should be, and the registry tells the truth about
+// them.
 func (w *world) mature() bool {
 	for _, db := range w.all() {
 		s, err := db.Status()
@@ -41,7 +42,8 @@ func (w *world) mature() bool {
 	return false
 }
 
-// truthful says whether DynamicWeight of each node and WitnessDynamicWeight are what the leader says of the voters.
+// truthful says whether DynamicWeight of each node and WitnessDynamicWeight are what the leader
+// says of the voters.
 func (db *DB) truthful() bool {
 	s, err := db.Status()
 	if err != nil {
@@ -174,7 +176,8 @@ func setWeight(t *testing.T, db *DB, node string, weight uint32) {
 	})
 }
 
-// TestPairSurvives: two nodes with a witness survive any single failure, one after the other, and a node that stops hands over.
+// TestPairSurvives: two nodes with a witness survive any single failure, one after the other, and a
+// node that stops hands over.
 func TestPairSurvives(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -211,7 +214,8 @@ func TestPairSurvives(t *testing.T) {
 	})
 }
 
-// TestCrashLoop: a node that fails again soon after it has come back, whenever that is, takes the quorum from nobody.
+// TestCrashLoop: a node that fails again soon after it has come back, whenever that is, takes the
+// quorum from nobody.
 func TestCrashLoop(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -229,7 +233,8 @@ func TestCrashLoop(t *testing.T) {
 	})
 }
 
-// TestOnlyVoterLeaves: the only vote goes to the other node before its own one stops, however slow the disks are, or is evicted.
+// TestOnlyVoterLeaves: the only vote goes to the other node before its own one stops, however slow
+// the disks are, or is evicted.
 func TestOnlyVoterLeaves(t *testing.T) {
 	t.Parallel()
 	for name, leave := range map[string]func(w *world, a *DB){
@@ -315,7 +320,8 @@ func TestWitnessLeads(t *testing.T) {
 	})
 }
 
-// TestUnreachable: a leader that is told of a silent copy sends it no more than one message until that answers.
+// TestUnreachable: a leader that is told of a silent copy sends it no more than one message until
+// that answers.
 func TestUnreachable(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -340,7 +346,8 @@ func TestUnreachable(t *testing.T) {
 	})
 }
 
-// TestPatiently: a node that has no lease for a moment makes a token all the same, and says so when it gets none.
+// TestPatiently: a node that has no lease for a moment makes a token all the same, and says so when
+// it gets none.
 func TestPatiently(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -363,7 +370,8 @@ func TestPatiently(t *testing.T) {
 	})
 }
 
-// TestSlowDisk: a disk that stalls the only voter for seconds ends no run lease, its own or another node's.
+// TestSlowDisk: a disk that stalls the only voter for seconds ends no run lease, its own or another
+// node's.
 func TestSlowDisk(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -398,7 +406,8 @@ func TestSlowDisk(t *testing.T) {
 	})
 }
 
-// TestHalfLost: without a majority the others answer that they are not ready, and go on when one is there again.
+// TestHalfLost: without a majority the others answer that they are not ready, and go on when one is
+// there again.
 func TestHalfLost(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -430,7 +439,8 @@ func TestHalfLost(t *testing.T) {
 	})
 }
 
-// TestCleanStops: nodes that stop one after the other leave the last one able to work, in any order.
+// TestCleanStops: nodes that stop one after the other leave the last one able to work, in any
+// order.
 func TestCleanStops(t *testing.T) {
 	t.Parallel()
 	for last := uint64(1); last <= 3; last++ {

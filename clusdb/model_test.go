@@ -417,7 +417,8 @@ func (m *machine) compare() {
 	}
 }
 
-// TestModel: any sequence of batches gives the database that a simple model gives, also after reopening and rebuilding.
+// TestModel: any sequence of batches gives the database that a simple model gives, also after
+// reopening and rebuilding.
 func TestModel(t *testing.T) {
 	t.Parallel()
 	dir := formed(t)

@@ -17,10 +17,11 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// TestSetInterfaces: what becomes of networks and interfaces when adapters come, go and change. "node" sets the adapters of a
-// node, each with its prefixes and words: gateway, dhcp, down, 10000 (Mbit/s); "set" sets values of a network by its name; "keys" makes
-// a key of a client below each network and interface; "addresses" gives where a node is reached; "later" lets a day pass for the networks that
-// are gone. Each prints what there is.
+// TestSetInterfaces: what becomes of networks and interfaces when adapters come, go and change.
+// "node" sets the adapters of a node, each with its prefixes and words: gateway, dhcp, down, 10000
+// (Mbit/s); "set" sets values of a network by its name; "keys" makes a key of a client below each
+// network and interface; "addresses" gives where a node is reached; "later" lets a day pass for the
+// networks that are gone. Each prints what there is.
 func TestSetInterfaces(t *testing.T) {
 	t.Parallel()
 	datadriven.Walk(t, filepath.Join("testdata", "networks"), func(t *testing.T, path string) {
@@ -187,7 +188,8 @@ func networkTable(t *testing.T, db *DB) string {
 	return strings.Join(lines, "\n") + "\n"
 }
 
-// TestManyInterfaces: what it costs to look at the adapters of all nodes grows as their number does, for it is done many times a minute.
+// TestManyInterfaces: what it costs to look at the adapters of all nodes grows as their number
+// does, for it is done many times a minute.
 func TestManyInterfaces(t *testing.T) {
 	db := opened(t, formed(t))
 	cost := func(nodes byte) float64 {

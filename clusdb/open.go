@@ -25,7 +25,7 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// DB is one node's copy of the cluster database. Its methods are safe for concurrent use.
+// DB is one node's replica of the cluster database. Its methods are safe for concurrent use.
 type DB struct {
 	o Options
 	internals
@@ -46,27 +46,27 @@ type DB struct {
 	snapshotter snapshotter
 	integrity   storeMonitor
 
-	stable         progress    // every node that may answer has applied the entries up to here, and this one has
-	reportedStable progress    // what leaders say of that
-	appliedHere    progress    // this node has, and shows them to WatchCommitted
-	alone          atomic.Bool // raft has no other member, and never had one since this run began
+	stable         progress    // applied here and on every node that may answer
+	reportedStable progress    // highest stable index that a leader has reported
+	appliedHere    progress    // applied here and visible to WatchCommitted
+	alone          atomic.Bool // raft has had no other member since Open
 	pos            atomic.Pointer[registry.Position]
 	members        atomic.Pointer[registry.Members]
-	incarnation    atomic.Uint64 // of this run of the node; 0: Joining
-	ordinal        atomic.Uint64 // of the incarnation
+	incarnation    atomic.Uint64 // 0: Joining
+	ordinal        atomic.Uint64 // ordinal of the incarnation, the prefix of its key IDs
 	lastKey        atomic.Uint64 // counts the keys of the incarnation
 	ready          chan struct{} // closed when this node may serve for the first time
 	link           *link         // nil without Options.Listen
-	id             *pb.LogID     // whose copy this is
+	id             *pb.LogID     // identity of this replica
 	conf           atomic.Pointer[raftpb.ConfState]
 	single         atomic.Uint64                                  // entries up to here may be committed by a single vote
-	listener       atomic.Pointer[func(node uint32, data []byte)] // of OnTold
+	listener       atomic.Pointer[func(node uint32, data []byte)] // set by OnTold
 
 	stopOnce  sync.Once
-	ctx       context.Context // of what runs for other copies; ends with done
+	ctx       context.Context // for work on behalf of other replicas; ends with done
 	cancel    context.CancelFunc
 	done      chan struct{} // closed when the database stops
-	err       error         // why; before done is closed
+	err       error         // why it stopped; set before done is closed
 	closeOnce sync.Once
 	closeErr  error
 	wg        sync.WaitGroup
@@ -74,9 +74,9 @@ type DB struct {
 
 const logDir = "log"
 
-// Open opens the database in o.Dir, which Form made. A cluster of one becomes
-// StateReadWrite by itself; WaitReady waits for it. What was found after a
-// crash, and what was done about it, is logged. ErrInUse, ErrNoKey, ErrDamaged.
+// Open opens the database that Form or Join created in o.Dir, and logs any crash recovery. A
+// cluster of one becomes StateReadWrite by itself. Use WaitReady to wait for that. Errors:
+// ErrInUse, ErrNoKey, ErrDamaged.
 func Open(o Options) (*DB, error) {
 	if o.Listen != nil {
 		return openLinked(o)
@@ -84,15 +84,15 @@ func Open(o Options) (*DB, error) {
 	return open(o, defaultInternals())
 }
 
-// internals are what tests set otherwise.
+// internals are settings that only tests change.
 type internals struct {
-	hook         func(point string) // called at the points where a crash is told apart by what is durable
-	logLimit     int                // octets of log that call for a snapshot
-	logEntries   int                // entries of log that call for one once a day, and before a successor
-	logMemory    int                // octets of entries in memory
-	version      uint32             // newest command version that the node says it knows
+	hook         func(point string) // called at each crash point
+	logLimit     int                // log size in bytes that triggers a snapshot
+	logEntries   int                // number of entries that triggers the daily or pre-reload snapshot
+	logMemory    int                // bytes of entries in memory
+	version      uint32             // command version that the node reports
 	closeWait    time.Duration      // how long Close may flush
-	dormantAfter time.Duration      // a node is dormant that nobody has asked for so long
+	dormantAfter time.Duration      // idle time after which the node goes dormant
 	free         func(dir string) (int64, error)
 }
 
@@ -148,8 +148,9 @@ func (db *DB) linkParts() {
 	db.holding.db, db.leading.db, db.membership.db, db.snapshotter.db, db.integrity.db = db, db, db, db, db
 }
 
-// lockDir makes this process the only one that has the directory open. The lock
-// goes with the process; a clean Close empties the file, so pid is that of a process that did not get to it.
+// lockDir takes the exclusive lock on a database directory. The lock ends with the process. A clean
+// Close empties the lock file, so pid is set only if the previous process did not close the
+// database.
 func lockDir(dir string) (f *os.File, pid string, err error) {
 	path := filepath.Join(dir, "lock")
 	if f, err = os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600); err != nil {
@@ -173,17 +174,17 @@ func lockDir(dir string) (f *os.File, pid string, err error) {
 	return f, pid, nil
 }
 
-// unlockDir unlocks, and leaves the process id for the next to see.
+// unlockDir releases the lock and leaves pid in the lock file.
 func unlockDir(f *os.File, pid string) error {
 	err := f.Truncate(0)
 	if pid != "" && err == nil {
 		_, err = f.WriteAt([]byte(pid+"\n"), 0)
 	}
-	// A process that is just being started may still have the file: closing it here would not unlock it.
+	// A forked child may still have the file open, so closing it would not release the lock.
 	return errors.Join(err, unix.Flock(int(f.Fd()), unix.LOCK_UN), f.Close())
 }
 
-// start reads log and tree and starts the goroutines.
+// start opens the log and the store, and starts the goroutines.
 func (db *DB) start() error {
 	if err := removeLeftovers(db.o.Dir); err != nil {
 		return err
@@ -229,7 +230,7 @@ func (db *DB) start() error {
 	return nil
 }
 
-// openTree opens the Badger directory, or builds it anew from the snapshot when it cannot be brought forward from the log.
+// openTree opens the store. If the log cannot bring it up to date, it is rebuilt from the snapshot.
 func (db *DB) openTree(log *raftlog.Log) (*registry.Applier, error) {
 	dir := filepath.Join(db.o.Dir, treeDir)
 	from := log.Snap.GetIndex()
@@ -237,14 +238,14 @@ func (db *DB) openTree(log *raftlog.Log) (*registry.Applier, error) {
 	if err != nil {
 		fresh := errors.Is(err, os.ErrNotExist)
 		if !fresh {
-			db.log.Warn().Err(err).Msg("tree set aside as tree.bad, building it anew from snapshot and log")
+			db.log.Warn().Err(err).Msg("renamed the store to tree.bad; rebuilding it from snapshot and log")
 			db.integrity.begin(StoreRebuilding, firstLine(err), db.o.Now())
 			if err = setTreeAside(db.o.Dir); err != nil {
 				return nil, err
 			}
 		}
 		if s, err = db.buildStore(from, nil); err != nil {
-			return nil, fmt.Errorf("build the tree from snapshot %d: %w", from, err)
+			return nil, fmt.Errorf("build the store from snapshot %d: %w", from, err)
 		}
 	}
 	db.tree.Store(s)
@@ -276,7 +277,7 @@ func (db *DB) openTree(log *raftlog.Log) (*registry.Applier, error) {
 	return a, nil
 }
 
-// run starts a goroutine that Close waits for; an error of it stops the database.
+// run starts a goroutine that Close waits for. An error from it stops the database.
 func (db *DB) run(name string, f func() error) {
 	db.wg.Go(func() {
 		if err := f(); err != nil {
@@ -285,7 +286,7 @@ func (db *DB) run(name string, f func() error) {
 	})
 }
 
-// stop ends all work; err nil is Close.
+// stop signals all goroutines to end. err is nil for Close.
 func (db *DB) stop(err error) {
 	db.stopOnce.Do(func() {
 		if err != nil {
@@ -298,9 +299,9 @@ func (db *DB) stop(err error) {
 	})
 }
 
-// Close ends all work and closes the files. In a cluster of several nodes this one first hands leadership over and leaves,
-// for as long as others would wait for it (10 s at most). It returns the reason when the database had stopped by itself. Closing
-// again does nothing.
+// Close stops the database and closes its files. In a cluster of several nodes it first hands over
+// leadership and leaves, which takes at most 10 s. If the database had stopped by itself, Close
+// returns the reason. Further calls do nothing.
 func (db *DB) Close() error {
 	if db.ctx.Err() == nil {
 		db.holding.leaveCleanly()
@@ -308,7 +309,7 @@ func (db *DB) Close() error {
 	return db.halt()
 }
 
-// halt is Close without a word to the others.
+// halt is Close without notifying the other nodes.
 func (db *DB) halt() error {
 	db.stop(nil)
 	if db.link != nil {
@@ -331,17 +332,17 @@ func (db *DB) closeFiles() error {
 	return errors.Join(err, db.node.log.WAL.Close(), unlockDir(db.lock, ""))
 }
 
-// awaitReaders waits for the readers of a store that nobody begins to read any more.
+// awaitReaders waits until an unpublished store has no readers.
 func (db *DB) awaitReaders(s *store.Store) {
 	for !s.Idle() {
 		time.Sleep(time.Millisecond)
 	}
 }
 
-// Done is closed when the database has stopped; Err then says why.
+// Done returns a channel that is closed when the database has stopped. Err then returns the reason.
 func (db *DB) Done() <-chan struct{} { return db.done }
 
-// Err is the reason of Done; nil after Close.
+// Err returns why the database stopped. It is nil while it runs and after Close.
 func (db *DB) Err() error {
 	select {
 	case <-db.done:
@@ -351,8 +352,8 @@ func (db *DB) Err() error {
 	}
 }
 
-// State says what this node is for clients. Whether a call can be answered at the moment is another thing: View and Update
-// give ErrNotReady without a serve lease.
+// State returns the server state that clients see. Even in StateReadWrite, View and Update return
+// ErrNotReady without a serve lease.
 func (db *DB) State() State {
 	select {
 	case <-db.done:
@@ -365,7 +366,7 @@ func (db *DB) State() State {
 	return StateReadWrite
 }
 
-// WaitReady returns when the database is StateReadWrite, or with the reason why it will not be.
+// WaitReady waits until the database is StateReadWrite. It fails if ctx ends or the database stops.
 func (db *DB) WaitReady(ctx context.Context) error {
 	select {
 	case <-db.ready:
@@ -377,10 +378,10 @@ func (db *DB) WaitReady(ctx context.Context) error {
 	}
 }
 
-// NodeID is the id of the node that this copy belongs to: the name of its key in Nodes.
+// NodeID returns this node's ID, which is the name of its key under Nodes.
 func (db *DB) NodeID() uint32 { return db.id.Node }
 
-// copyID is the raft id of this copy.
+// copyID returns the raft ID of this replica.
 func (db *DB) copyID() uint64 { return db.id.Copy }
 
 // ClusterID is the GUID of the cluster.
@@ -393,8 +394,9 @@ func (db *DB) applied() uint64 {
 	return 0
 }
 
-// logMemory bounds the entries in memory; they are cut down to half of it. A follower that is further behind gets a snapshot.
+// logMemory limits the bytes of entries in memory. Reaching it trims them to half. A follower that
+// is further behind gets a snapshot.
 const logMemory = 16 << 20
 
-// closeWait bounds close: on a lost disk Badger tries to flush for ever.
+// closeWait limits the wait for Badger's Close, which retries for ever on a lost disk.
 const closeWait = 10 * time.Second

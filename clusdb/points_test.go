@@ -21,8 +21,8 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// TestCrashPointsOfThree: one of three nodes, leading or following, dies at each point where what is durable differs. The
-// others go on, it comes back, and nothing that was acknowledged is lost.
+// TestCrashPointsOfThree: one of three nodes, leading or following, dies at each point where what
+// is durable differs. The others go on, it comes back, and nothing that was acknowledged is lost.
 func TestCrashPointsOfThree(t *testing.T) {
 	t.Parallel()
 	atEach(t, crashAt,
@@ -106,7 +106,8 @@ func crashAt(w *world, point string, victim uint64) {
 	}
 }
 
-// TestDamagedNodeRejoins: flipped bits in a node's log are found; the node comes back as a new copy.
+// TestDamagedNodeRejoins: flipped bits in a node's log are found; the node comes back as a new
+// copy.
 func TestDamagedNodeRejoins(t *testing.T) {
 	t.Parallel()
 	bubble(t, 3, func(w *world) {
@@ -147,7 +148,8 @@ func TestDamagedNodeRejoins(t *testing.T) {
 	})
 }
 
-// TestCallMeetsSnapshot: a node that is cut off with a change under way, which waits as long as it takes, gets a snapshot when it returns.
+// TestCallMeetsSnapshot: a node that is cut off with a change under way, which waits as long as it
+// takes, gets a snapshot when it returns.
 func TestCallMeetsSnapshot(t *testing.T) {
 	t.Parallel()
 	bubble(t, 5, func(w *world) {
@@ -176,7 +178,8 @@ func TestCallMeetsSnapshot(t *testing.T) {
 	})
 }
 
-// TestCallNotProposed: an election has only those commands sent again that were sent: the caller of another one may still say that it had no effect.
+// TestCallNotProposed: an election has only those commands sent again that were sent: the caller of
+// another one may still say that it had no effect.
 func TestCallNotProposed(t *testing.T) {
 	t.Parallel()
 	var cs calls
@@ -193,7 +196,8 @@ func TestCallNotProposed(t *testing.T) {
 	}
 }
 
-// TestNewerCommand: a node that meets a command of a newer version stops and says which one it needs; none is proposed before all know it.
+// TestNewerCommand: a node that meets a command of a newer version stops and says which one it
+// needs; none is proposed before all know it.
 func TestNewerCommand(t *testing.T) {
 	t.Parallel()
 	bubble(t, 4, func(w *world) {
@@ -210,7 +214,8 @@ func TestNewerCommand(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// Two meet it for sure. The last one may not: with the others gone, nobody tells it that the entry is committed.
+		// Two meet it for sure. The last one may not: with the others gone, nobody tells it that
+		// the entry is committed.
 		stopped := func() (n int) {
 			for _, db := range []*DB{a, b, c} {
 				if db.Err() != nil {
@@ -220,7 +225,7 @@ func TestNewerCommand(t *testing.T) {
 			return n
 		}
 		w.until("two nodes have stopped", func() bool { return stopped() >= 2 })
-		want := fmt.Sprintf("of command version %d, this node knows %d", registry.CommandVersion+1, registry.CommandVersion)
+		want := fmt.Sprintf("has command version %d, this node knows %d", registry.CommandVersion+1, registry.CommandVersion)
 		for _, db := range []*DB{a, b, c} {
 			w.mu.Lock()
 			delete(w.nodes, db.node.log.ID.Copy)
@@ -232,7 +237,8 @@ func TestNewerCommand(t *testing.T) {
 	})
 }
 
-// TestUpgrade: the cluster's command version is that of its oldest node, which says so when it has been upgraded.
+// TestUpgrade: the cluster's command version is that of its oldest node, which says so when it has
+// been upgraded.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	bubble(t, 6, func(w *world) {
@@ -251,7 +257,8 @@ func TestUpgrade(t *testing.T) {
 	})
 }
 
-// TestUpgradedWitness: a witness changes nothing itself, but does not hold the version of the commands back.
+// TestUpgradedWitness: a witness changes nothing itself, but does not hold the version of the
+// commands back.
 func TestUpgradedWitness(t *testing.T) {
 	t.Parallel()
 	bubble(t, 6, func(w *world) {
@@ -298,7 +305,8 @@ func TestAsked(t *testing.T) {
 	})
 }
 
-// TestOwnChanges: what the cluster changes by itself is in the history until all nodes leave it out.
+// TestOwnChanges: what the cluster changes by itself is in the history until all nodes leave it
+// out.
 func TestOwnChanges(t *testing.T) {
 	t.Parallel()
 	bubble(t, 8, func(w *world) {
@@ -340,8 +348,8 @@ func TestOwnChanges(t *testing.T) {
 	})
 }
 
-// TestNeeds: a command has the newer version that keeps it out of the history only when it would be there. So a node that goes back to an earlier
-// program stops at as little as can be.
+// TestNeeds: a command has the newer version that keeps it out of the history only when it would be
+// there. So a node that goes back to an earlier program stops at as little as can be.
 func TestNeeds(t *testing.T) {
 	t.Parallel()
 	value, alice := &pb.Op{Kind: pb.OpKind_OP_SET_VALUE, Key: 1}, registry.Who{User: "alice"}.Encode()
@@ -364,7 +372,8 @@ func TestNeeds(t *testing.T) {
 	}
 }
 
-// TestRetry: a command that reaches the log twice is applied once. Chance decides when one does, so work goes on until then.
+// TestRetry: a command that reaches the log twice is applied once. Chance decides when one does, so
+// work goes on until then.
 func TestRetry(t *testing.T) {
 	t.Parallel()
 	bubble(t, 5, func(w *world) {

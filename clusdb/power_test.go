@@ -23,7 +23,8 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// run runs a command of the system; when it is not there or may not do what is asked, the test says so and is skipped.
+// run runs a command of the system; when it is not there or may not do what is asked, the test says
+// so and is skipped.
 func run(t *testing.T, name string, args ...string) {
 	t.Helper()
 	if os.Geteuid() != 0 {
@@ -111,8 +112,9 @@ func equalFiles(t *testing.T, a, b string) bool {
 	}
 }
 
-// TestPowerCut cuts the power at any moment of a writing process, and finds all acknowledged changes after it. In some
-// rounds a part of Badger's files had been written back before the cut, the newest memory table's log first.
+// TestPowerCut cuts the power at any moment of a writing process, and finds all acknowledged
+// changes after it. In some rounds a part of Badger's files had been written back before the cut,
+// the newest memory table's log first.
 func TestPowerCut(t *testing.T) {
 	long(t)
 	t.Parallel()
@@ -167,8 +169,9 @@ func TestPowerCut(t *testing.T) {
 	}
 }
 
-// TestPowerCutAfterFailedSync: the kernel could not write the last save, says so once, and shows it from its cache from then on. What the next
-// process takes from there is on the disk before it is built upon.
+// TestPowerCutAfterFailedSync: the kernel could not write the last save, says so once, and shows it
+// from its cache from then on. What the next process takes from there is on the disk before it is
+// built upon.
 func TestPowerCutAfterFailedSync(t *testing.T) {
 	long(t)
 	t.Parallel()
@@ -240,7 +243,8 @@ func TestPowerCutAfterJoin(t *testing.T) {
 	waitReady(t, linked(t, filepath.Join(mounted(t, "-o", "loop", copied), "db"), own))
 }
 
-// TestLogIsWhole: a log that could not be made to its end is not there, so that making the copy can be tried again.
+// TestLogIsWhole: a log that could not be made to its end is not there, so that making the copy can
+// be tried again.
 func TestLogIsWhole(t *testing.T) {
 	t.Parallel()
 	dir, id := filepath.Join(t.TempDir(), logDir), &pb.LogID{Copy: 2}

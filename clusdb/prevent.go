@@ -4,19 +4,20 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// When quorum was forced on another node, the copies of the old epoch still have a majority among themselves; the last voter is one alone. Who
-// of them comes back and does not reach the new epoch would elect a leader, and run everything a second time. A node that was opened with
-// Options.PreventQuorum therefore neither campaigns nor votes before it hears a leader: it joins a cluster that runs, or waits. To reach just
-// any member is not enough, for that one may be of the old epoch too.
+// After quorum was forced on one node, the replicas of the old epoch may still have a majority
+// among themselves. If they return and cannot reach the new epoch, they would elect a leader and
+// run every resource a second time. A node opened with Options.PreventQuorum therefore neither
+// campaigns nor votes until it hears a leader. Reaching any member is not enough, because that
+// member may be of the old epoch too.
 
-// tick lets time pass for raft, which makes a follower campaign.
+// tick advances raft's clock, unless elections are prevented.
 func (n *raftNode) tick() {
 	if !n.prevented {
 		n.rn.Tick()
 	}
 }
 
-// abstains says of a message that it asks for a vote which this node does not give.
+// abstains reports whether m is a vote request that this node must ignore.
 func (n *raftNode) abstains(m *raftpb.Message) bool {
 	t := m.GetType()
 	return n.prevented && (t == raftpb.MessageType_MsgVote || t == raftpb.MessageType_MsgPreVote)

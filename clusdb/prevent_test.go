@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// TestPreventQuorum: quorum is forced on the last node. The others, which had a majority, come back while they hear each other but not
-// it: they elect nobody, and join it when they hear it.
+// TestPreventQuorum: quorum is forced on the last node. The others, which had a majority, come back
+// while they hear each other but not it: they elect nobody, and join it when they hear it.
 func TestPreventQuorum(t *testing.T) {
 	for name, others := range map[string][]uint64{"last voter": {1}, "majority": {1, 2}} {
 		t.Run(name, func(t *testing.T) {

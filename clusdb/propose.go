@@ -12,18 +12,18 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// call is a command whose outcome somebody waits for.
+// call is a proposed command whose caller waits for the outcome.
 type call struct {
 	id         registry.RequestID
 	data       []byte
-	forwarded  bool // of another node: nobody here waits
-	useReserve bool // may use the reserve of space; its caller does not wait for the other nodes
+	forwarded  bool // from another node; no local caller waits
+	useReserve bool // may use the space reserve; the caller does not wait for other nodes
 	result     chan answer
-	outcome    registry.Outcome // of a call in calls.done
+	outcome    registry.Outcome // set while the call is in calls.done
 
-	// of the raft goroutine
-	sent bool   // perhaps in a log already
-	term uint64 // in which this node appended it as leader; 0: not
+	// Owned by the raft goroutine.
+	sent bool   // may already be in a log
+	term uint64 // term in which this node appended it as leader, or 0
 	age  int    // ticks since it was submitted
 }
 
@@ -32,14 +32,14 @@ type answer struct {
 	err error
 }
 
-// calls holds the calls under way, by number: the second half of the request ids, which is never used twice in one run.
+// calls holds the calls in progress by request number. A process never uses a number twice.
 type calls struct {
 	mu     sync.Mutex // protects the following
 	open   map[uint64]*call
-	next   uint64 // number
+	next   uint64 // next request number
 	floor  uint64 // no open call has a lower number
 	closed bool
-	done   []*call // carried out, but perhaps not complete yet: their callers are woken once
+	done   []*call // applied, and waiting for the stable index
 }
 
 func (cs *calls) init() { cs.open, cs.next, cs.floor = make(map[uint64]*call), 1, 1 }
@@ -51,7 +51,7 @@ func (cs *calls) nextNumber() uint64 {
 	return cs.next
 }
 
-// resume has commands numbered from next on, for those below it were another process's.
+// resume continues the numbering of a previous process at next.
 func (cs *calls) resume(next uint64) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -77,7 +77,7 @@ func (cs *calls) start(c *pb.Command) (*call, error) {
 	return k, nil
 }
 
-// finish answers a call of this process, if it is one.
+// finish answers the call of an outcome, if it belongs to this process.
 func (cs *calls) finish(o registry.Outcome, err error) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -86,7 +86,7 @@ func (cs *calls) finish(o registry.Outcome, err error) {
 	}
 }
 
-// find gives the open call of an outcome, if it is one of this process.
+// find returns the open call of an outcome, or nil.
 func (cs *calls) find(o registry.Outcome) *call {
 	if k := cs.open[o.ID.Number]; k != nil && k.id == o.ID {
 		return k
@@ -106,12 +106,12 @@ func (cs *calls) forget(k *call) {
 	}
 }
 
-// applied answers calls of this process with what became of them here. Those that changed something are answered by complete, if their callers
-// wait for the other nodes anyway.
+// applied delivers outcomes. A successful call whose caller waits for the stable index is held
+// until complete, so that the caller is woken only once.
 func (cs *calls) applied(outcomes []registry.Outcome, stable *progress) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	upTo := stable.load() // under the lock: complete comes later then, or was counted
+	upTo := stable.load() // read under the lock, so that no call misses complete
 	for _, o := range outcomes {
 		switch k := cs.find(o); {
 		case k == nil:
@@ -125,7 +125,7 @@ func (cs *calls) applied(outcomes []registry.Outcome, stable *progress) {
 	}
 }
 
-// complete answers the calls whose changes are.
+// complete answers the held calls whose index is at most upTo.
 func (cs *calls) complete(upTo uint64) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -138,8 +138,8 @@ func (cs *calls) complete(upTo uint64) {
 	})
 }
 
-// failIncarnation answers the calls of an incarnation whose commands have no effect any more. Unless some that went before were
-// passed over, by a snapshot, none of them had one.
+// failIncarnation fails the open calls of a revoked incarnation. They had no effect, unless a
+// snapshot skipped their entries.
 func (cs *calls) failIncarnation(incarnation uint64, err error) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -150,7 +150,8 @@ func (cs *calls) failIncarnation(incarnation uint64, err error) {
 	}
 }
 
-// resolveFromSnapshot answers calls from the sessions of a snapshot, which may have passed over their entries.
+// resolveFromSnapshot answers calls from the sessions in a snapshot, which may have skipped their
+// entries.
 func (cs *calls) resolveFromSnapshot(sessions map[uint64]*registry.Session) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -166,21 +167,22 @@ func (cs *calls) resolveFromSnapshot(sessions map[uint64]*registry.Session) {
 	}
 }
 
-// waiting says whether somebody waits for an answer.
+// waiting reports whether any call is unanswered.
 func (cs *calls) waiting() bool {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	return len(cs.open)+len(cs.done) > 0
 }
 
-// stale counts a tick and gives the calls that have to be submitted again: now says all that are not in the log of this leader.
+// stale ages the calls by one tick and returns those to submit again. With now it returns all that
+// this node has not appended in the current term.
 func (cs *calls) stale(leading bool, term uint64, now bool) []*call {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	var again []*call
 	for _, k := range cs.open {
 		if !k.sent {
-			continue // its caller may still give up, and then it had no effect
+			continue // the caller can still cancel it without effect
 		}
 		if leading && k.term == term {
 			continue // in our log
@@ -198,7 +200,7 @@ func (cs *calls) abort() {
 	defer cs.mu.Unlock()
 	cs.closed = true
 	for _, k := range cs.done {
-		k.result <- answer{Outcome: k.outcome} // who waits for the other nodes finds the database closed
+		k.result <- answer{Outcome: k.outcome} // the caller's wait for the stable index then fails
 	}
 	cs.done = nil
 	for id, k := range cs.open {
@@ -207,7 +209,7 @@ func (cs *calls) abort() {
 	}
 }
 
-// prepare makes the call for a command, which is not needed any more then. propose follows.
+// prepare encodes a command and registers its call. The caller then passes the call to propose.
 func (db *DB) prepare(c *pb.Command) (*call, error) {
 	known := db.members.Load().Version
 	if c.Version = registry.RequiredVersion(c, known); c.Version > known {
@@ -221,7 +223,7 @@ func (db *DB) prepare(c *pb.Command) (*call, error) {
 	return k, err
 }
 
-// propose carries a command to the log and waits for its outcome.
+// propose returns a call to the raft goroutine and waits for its outcome.
 func (db *DB) propose(ctx context.Context, k *call) (registry.Outcome, error) {
 	select {
 	case db.node.prop <- k:
@@ -239,11 +241,12 @@ func (db *DB) propose(ctx context.Context, k *call) (registry.Outcome, error) {
 	}
 }
 
-// onForwarded takes a command from another node, as the leader. Its outcome travels in the log.
+// onForwarded proposes a command that another node has forwarded. That node reads the outcome from
+// the log.
 func (db *DB) onForwarded(command []byte) {
 	c, err := registry.DecodeCommand(command)
 	if err != nil {
-		db.log.Warn().Err(err).Msg("command of another node not taken")
+		db.log.Warn().Err(err).Msg("dropped a command forwarded by another node")
 		return
 	}
 	select {
@@ -252,7 +255,7 @@ func (db *DB) onForwarded(command []byte) {
 	}
 }
 
-// newID gives a key id that was never used: the ordinal of the incarnation and a counter.
+// newID returns a key ID that was never used: the ordinal of the incarnation and a counter.
 func (db *DB) newID() registry.KeyID {
 	return registry.KeyID(db.ordinal.Load()<<40 | db.lastKey.Add(1))
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// raftLogger hands raft's lines to zerolog. Fatal and Panic are raft's word for a broken invariant.
+// raftLogger writes raft's log to zerolog. Raft calls Fatal and Panic for a broken invariant.
 type raftLogger struct{ log zerolog.Logger }
 
 func (l raftLogger) Debug(a ...any) { l.log.Trace().Str("part", "raft").Msg(fmt.Sprint(a...)) }

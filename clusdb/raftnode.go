@@ -19,9 +19,9 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// raftNode runs raft. Its one goroutine (run) owns the RawNode: it takes proposals, messages and ticks,
-// sends what raft wants sent, and queues writes for the log goroutine and committed entries for the
-// apply goroutine. It never waits for the disk.
+// raftNode runs raft. Its goroutine (run) owns the RawNode. It handles proposals, messages and
+// ticks, sends raft's messages, and queues writes for the log goroutine and committed entries for
+// the apply goroutine. It never waits for the disk.
 type raftNode struct {
 	db   *DB
 	rn   *raft.RawNode
@@ -30,32 +30,32 @@ type raftNode struct {
 	recv chan *raftpb.Message
 	ctl  chan func() error // work for the goroutine that owns rn
 
-	leader            atomic.Uint64 // raft id, 0: none known; other goroutines read it
+	leader            atomic.Uint64 // raft ID, 0: none known; other goroutines read it
 	leading           bool
-	elected           bool // a leader is known that calls under way have not been submitted to
-	prevented         bool // takes no part in an election yet
+	elected           bool // open calls have not been submitted to the new leader yet
+	prevented         bool // does not take part in elections yet
 	term              uint64
-	conf              *raftpb.ConfState // of the committed entries
-	changing          uint64            // index of the last change of it
-	reconcileDue      bool              // another may be due: the leader looks at the next tick
+	conf              *raftpb.ConfState // committed membership
+	changing          uint64            // index of the last membership change
+	reconcileDue      bool              // another change may be due at the next tick
 	unreachable       []uint64
 	ticked            time.Time      // when the last tick was due
-	ticks             int            // so many
-	since             int            // ticks when it began to lead
-	leaderHeardAt     int            // ticks when the leader was heard last
+	ticks             int            // ticks since Open
+	since             int            // tick at which this node became leader
+	leaderHeardAt     int            // tick of the last message from the leader
 	timed             time.Duration  // cluster time that was proposed last
 	hadLeader         bool           // a leader was known at some time in this run
-	heard             map[uint64]int // tick at which a copy was last heard of, as leader
-	commitHint        *pb.EntryID    // committed, as another copy says; see vouch.go
-	commitHintAt      int            // tick
-	recentLastIndexes [4]uint64      // of the log, when forget looked last; the earliest first
+	heard             map[uint64]int // on the leader: tick of each replica's last response
+	commitHint        *pb.EntryID    // an entry that another replica reports as committed
+	commitHintAt      int            // tick at which the hint arrived
+	recentLastIndexes [4]uint64      // end of the log at recent trims, oldest first
 	queue             applyQueue
 	writes            logQueue
 	early             earlyElection
 	probe             diskProbe
 
 	mu     sync.Mutex    // protects the following
-	posted []func()      // work that nobody waits for
+	posted []func()      // work queued by post
 	wake   chan struct{} // holds a token when posted may not be empty
 }
 
@@ -63,7 +63,7 @@ const (
 	heartbeatTicks = 4
 	electionTicks  = 10
 	maxBatch       = 1024    // proposals that share one sync
-	maxBatchBytes  = 4 << 20 // octets of them
+	maxBatchBytes  = 4 << 20 // bytes that share one sync
 )
 
 func newNode(db *DB, log *raftlog.Log, applied uint64) (*raftNode, error) {
@@ -96,7 +96,7 @@ func newNode(db *DB, log *raftlog.Log, applied uint64) (*raftNode, error) {
 	n.queue.wake = make(chan struct{}, 1)
 	log.RequestSnapshot = func() { db.snapshotter.wantSnapshot() }
 	if voters := log.Conf.GetVoters(); len(voters) == 1 && voters[0] == log.ID.Copy && !n.prevented && (db.alone.Load() || db.o.Former != nil) {
-		err = rn.Campaign() // nobody else can win: no need to wait for a timeout, unless this copy is an old one and another node leads
+		err = rn.Campaign() // the only voter need not wait, unless it may be stale and another node leads
 	}
 	return n, err
 }
@@ -124,13 +124,13 @@ func (n *raftNode) run() error {
 			return nil
 		case <-next.C:
 			select {
-			case m := <-n.recv: // what has come already is not late
+			case m := <-n.recv: // handle waiting messages before timeouts
 				n.step(m)
 			default:
 			}
 			if err = n.runDueTicks(); err == nil && n.leading {
 				n.leaderTick()
-				n.runPosted() // a round of the leases goes with raft's heartbeats
+				n.runPosted() // send lease rounds together with the heartbeats
 			}
 		case c := <-proposals:
 			n.propose(n.batch(c))
@@ -139,7 +139,7 @@ func (n *raftNode) run() error {
 		case <-n.early.timer.C:
 			n.campaignEarly()
 		case m := <-n.recv:
-			if !n.leading { // the messages of a leader hold its followers back, so those must know how late it is
+			if !n.leading { // catch up first: a message from the leader resets the election timer
 				err = n.runDueTicks()
 			}
 			n.step(m)
@@ -154,7 +154,7 @@ func (n *raftNode) run() error {
 	}
 }
 
-// advance does all that raft asks for and that needs no waiting.
+// advance does all of raft's pending work that does not block.
 func (n *raftNode) advance() (err error) {
 	for err == nil {
 		switch {
@@ -169,7 +169,8 @@ func (n *raftNode) advance() (err error) {
 	return err
 }
 
-// idleTicks is after how many ticks there is something to do, if nothing else happens: most of what an idle node costs is to wake up.
+// idleTicks returns how many ticks the goroutine may sleep. Wake-ups are most of the cost of an
+// idle node.
 func (n *raftNode) idleTicks() int {
 	switch {
 	case n.leader.Load() == 0 || n.leading && n.reconcileDue || n.db.calls.waiting():
@@ -180,8 +181,9 @@ func (n *raftNode) idleTicks() int {
 	return max(1, electionTicks/2-(n.ticks-n.leaderHeardAt))
 }
 
-// runDueTicks lets the ticks happen whose time has come. When this process was stopped for longer than it may be idle, the rest of them never
-// happened: the messages of that time are still to be read.
+// runDueTicks runs the ticks that are due, up to half an election timeout. If the process was
+// paused for longer, the other ticks are dropped, because the messages of that time are still
+// unread.
 func (n *raftNode) runDueTicks() error {
 	tick := n.db.tick()
 	for most := electionTicks / 2; most > 0 && time.Since(n.ticked) >= tick; most-- {
@@ -202,7 +204,7 @@ func (n *raftNode) runDueTicks() error {
 	return nil
 }
 
-// post has f run on the raft goroutine and does not block.
+// post queues f for the raft goroutine without blocking.
 func (n *raftNode) post(f func()) {
 	n.mu.Lock()
 	n.posted = append(n.posted, f)
@@ -247,7 +249,7 @@ func (n *raftNode) step(m *raftpb.Message) {
 		if m.GetFrom() == n.leader.Load() {
 			n.leaderHeardAt = n.ticks
 		}
-		if m.GetType() == raftpb.MessageType_MsgHeartbeat && m.GetCommit() > n.log.Last() { // it tells no more than this copy has acknowledged
+		if m.GetType() == raftpb.MessageType_MsgHeartbeat && m.GetCommit() > n.log.Last() { // a heartbeat commits only entries that this replica has acknowledged
 			n.db.stop(ErrSetBack)
 			return
 		}
@@ -266,7 +268,7 @@ func (n *raftNode) step(m *raftpb.Message) {
 	}
 }
 
-// stepLocal gives raft a response from this node's own storage.
+// stepLocal returns raft a response from this node's own storage.
 func (n *raftNode) stepLocal(m *raftpb.Message) {
 	if err := n.rn.Step(m); err != nil && !errors.Is(err, raft.ErrStepPeerNotFound) {
 		n.db.log.Warn().Err(err).Stringer("type", m.GetType()).Msg("raft refused a local message")
@@ -287,8 +289,8 @@ func (n *raftNode) batch(c *call) []*call {
 	return calls
 }
 
-// propose hands calls to raft. Only what was never submitted can be refused for lack of space: the rest may be
-// in a log. So the node that a client asks does that, also for its leader.
+// propose submits calls to raft, or refuses them if this node's or the leader's disk is full. Only
+// a call that was never submitted can be refused, because any other may be in a log.
 func (n *raftNode) propose(calls []*call) {
 	full := sync.OnceValue(func() bool { return n.db.space.low(n.db) || n.db.space.peerFull(n.leader.Load()) })
 	n.submit(slices.DeleteFunc(calls, func(c *call) bool {
@@ -300,8 +302,8 @@ func (n *raftNode) propose(calls []*call) {
 	}))
 }
 
-// submit appends proposals to the log when this node leads, or hands them to the forwarder. Those that get lost come
-// back with retry.
+// submit appends calls to the log on the leader, and forwards them on a follower. retry repeats
+// those that are lost.
 func (n *raftNode) submit(batch []*call) {
 	if len(batch) == 0 {
 		return
@@ -326,12 +328,13 @@ func (n *raftNode) submit(batch []*call) {
 	}
 }
 
-// retry submits again what may have got lost: the request id keeps it from happening twice.
+// retry submits calls again that may have been lost. Request IDs keep them from being applied
+// twice.
 func (n *raftNode) retry(now bool) {
 	n.submit(n.db.calls.stale(n.leading, n.term, now))
 }
 
-// ready does what raft asks for, in the order that its safety needs.
+// ready processes one Ready. The order of the steps matters for safety.
 func (n *raftNode) ready() error {
 	rd := n.rn.Ready()
 	if rd.SoftState != nil || n.leading && rd.HardState != nil {
@@ -397,7 +400,7 @@ func (n *raftNode) commit(m *raftpb.Message) error {
 	return nil
 }
 
-// onRoleChange takes a change of leader, of role or of the leader's term.
+// onRoleChange handles a change of leader, role or term.
 func (n *raftNode) onRoleChange(s raft.BasicStatus) {
 	leading := s.RaftState == raft.StateLeader
 	n.db.leading.setLeading(leading, s.GetTerm())
@@ -406,7 +409,7 @@ func (n *raftNode) onRoleChange(s raft.BasicStatus) {
 	}
 	n.db.log.Info().Uint64("leader", s.Lead).Stringer("role", s.RaftState).Msg("raft leader")
 	if leading && !n.leading {
-		n.heard, n.since = map[uint64]int{}, n.ticks // all count as heard of now
+		n.heard, n.since = map[uint64]int{}, n.ticks // all replicas count as just heard
 		n.db.membership.versions.Clear()             // they may have been restarted
 	}
 	n.leader.Store(s.Lead)
@@ -450,15 +453,16 @@ func (n *raftNode) committed(es []*raftpb.Entry) ([]registry.Entry, error) {
 	return out, nil
 }
 
-// SetMembership takes the membership as of an index.
+// setMembership publishes the raft membership that holds from index on.
 func (n *raftNode) setMembership(conf *raftpb.ConfState, index uint64) {
 	n.conf, n.changing = conf, index
 	n.log.SetMembership(conf)
 	n.db.setConf(conf, n.rn.BasicStatus().GetCommit())
 }
 
-// applyQueue carries committed entries from the raft goroutine to the apply goroutine. It is unbounded, so that a slow
-// disk under Badger does not stop heartbeats; its entries are held by the log in memory anyway.
+// applyQueue carries committed entries from the raft goroutine to the apply goroutine. It is
+// unbounded, so that a slow disk under Badger does not stop heartbeats; its entries are held by the
+// log in memory anyway.
 type applyQueue struct {
 	mu   sync.Mutex // protects the following
 	ents []registry.Entry
@@ -483,7 +487,7 @@ func (q *applyQueue) take() []registry.Entry {
 	return ents
 }
 
-// tick is the time between two ticks of raft. It follows the lease constants.
+// tick returns raft's tick interval, which follows the lease constants.
 func (db *DB) tick() time.Duration {
 	if db.o.Tick != 0 {
 		return db.o.Tick

@@ -50,7 +50,8 @@ func listFlipValues(t *testing.T, db *DB, want uint32) error {
 	return err
 }
 
-// restartWith stops a replica, which flushes its memtable to a table, calls meanwhile and starts it.
+// restartWith stops a replica, which flushes its memtable to a table, calls meanwhile and starts
+// it.
 func (w *world) restartWith(id uint64, meanwhile func()) *DB {
 	w.t.Helper()
 	w.leave(id)

@@ -7,24 +7,26 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// renewBefore is how long before the end of its certificate a node gets itself a new one; it looks once in renewEvery. That is short for the machine
-// whose clock is put right after the start: until then the others refuse it.
+// A node renews its certificate renewBefore its expiry, and checks every renewEvery. The interval
+// is short for machines whose clock is corrected after the start: until they renew, other nodes
+// refuse them.
 const (
 	renewBefore = peer.NodeLife / 3
 	renewEvery  = time.Minute
 )
 
-// renewCertificates is a goroutine that renews this node's certificate long before it ends. Each node can, for each has the authority.
+// renewCertificates is the goroutine that renews this node's certificate. Every node has the CA key
+// and renews its own.
 func (db *DB) renewCertificates() error {
 	runEvery(renewEvery, db.done, func() {
 		if err := db.renewCertificate(); err != nil {
-			db.log.Error().Err(err).Msg("certificate of this node not renewed")
+			db.log.Error().Err(err).Msg("failed to renew this node's certificate")
 		}
 	})
 	return nil
 }
 
-// runEvery does something now and each time that a period is over, until done.
+// runEvery calls do now and then once per period, until done is closed.
 func runEvery(period time.Duration, done <-chan struct{}, do func()) {
 	tick := time.NewTicker(period)
 	defer tick.Stop()
@@ -45,7 +47,7 @@ func (db *DB) renewCertificate() error {
 	}
 	var ca []byte
 	if err = db.Local(func(tx *registry.Tx) (err error) { ca, err = tx.Sealed(registry.HiddenAuthority); return err }); err != nil || ca == nil {
-		return err // an empty copy has not received it yet
+		return err // an empty replica does not have the CA yet
 	}
 	authority, err := peer.ParseAuthority(ca)
 	if err != nil {

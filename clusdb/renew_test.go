@@ -88,7 +88,8 @@ func TestRenewal(t *testing.T) {
 	}
 }
 
-// TestClockWasAhead: what a node renews while its clock is years ahead is valid when the clock is right again.
+// TestClockWasAhead: what a node renews while its clock is years ahead is valid when the clock is
+// right again.
 func TestClockWasAhead(t *testing.T) {
 	db, addr, shift := shifted(t)
 	cred, err := loadCredentials(db.o.Dir)
@@ -152,7 +153,8 @@ func TestRenewalByItself(t *testing.T) {
 	})
 }
 
-// TestJoinRefusals: a clock that is far off, a full disk, and a version that the cluster has left behind, are said to be so.
+// TestJoinRefusals: a clock that is far off, a full disk, and a version that the cluster has left
+// behind, are said to be so.
 func TestJoinRefusals(t *testing.T) {
 	db, addr, shift := shifted(t)
 	with := func(token string) error {
@@ -193,7 +195,8 @@ func TestJoinRefusals(t *testing.T) {
 	}
 }
 
-// TestTokensAreSwept: expired tokens go when another is made, used or not, but not at once: who uses one is told that it has expired.
+// TestTokensAreSwept: expired tokens go when another is made, used or not, but not at once: who
+// uses one is told that it has expired.
 func TestTokensAreSwept(t *testing.T) {
 	db, addr, shift := shifted(t)
 	count := func() (n int) {

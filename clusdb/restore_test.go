@@ -8,14 +8,16 @@ import (
 	"time"
 )
 
-// TestCrashPointsOfRestore: one of three nodes has missed so much that it gets a snapshot, and is killed at each point of the way of that into its tree.
-// It comes back, and nothing that was acknowledged is lost.
+// TestCrashPointsOfRestore: one of three nodes has missed so much that it gets a snapshot, and is
+// killed at each point of the way of that into its tree. It comes back, and nothing that was
+// acknowledged is lost.
 func TestCrashPointsOfRestore(t *testing.T) {
 	t.Parallel()
 	atEach(t, killAt, "after snapshot received", "after received mark", "after old tree removed", "after tree rebuilt")
 }
 
-// killAt has a node restored from what was on its disk when it passed a point. It is heard no more from then on, since it goes on for a moment.
+// killAt has a node restored from what was on its disk when it passed a point. It is heard no more
+// from then on, since it goes on for a moment.
 func killAt(w *world, point string, victim uint64) {
 	killed := w.home(victim) + ".killed"
 	var armed, hit atomic.Bool

@@ -16,7 +16,8 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// The key of the authority and the secrets of nodes are nowhere in the files of a database, and open with the key beside it only.
+// The key of the authority and the secrets of nodes are nowhere in the files of a database, and
+// open with the key beside it only.
 func TestSecretsAtRest(t *testing.T) {
 	t.Parallel()
 	const secret = "a secret that nobody finds on a disk"
@@ -99,7 +100,8 @@ func TestSecretsAtRest(t *testing.T) {
 	}
 }
 
-// TestPlaceSecretsKey: a node that joins again leaves a link to its key alone, and tells when one had to go.
+// TestPlaceSecretsKey: a node that joins again leaves a link to its key alone, and tells when one
+// had to go.
 func TestPlaceSecretsKey(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
@@ -134,7 +136,8 @@ func TestPlaceSecretsKey(t *testing.T) {
 	}
 }
 
-// TestRegistryHasNoSecrets: what clients with Read access see, and the history of changes, tells no key and no token.
+// TestRegistryHasNoSecrets: what clients with Read access see, and the history of changes, tells no
+// key and no token.
 func TestRegistryHasNoSecrets(t *testing.T) {
 	t.Parallel()
 	const secret = "a secret that no client sees"

@@ -18,12 +18,13 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// How much the log grows before it is shortened. An idle cluster takes months for the octets, with some 300,000 entries, and a start reads
-// 300 entries in a millisecond: so those count too, but only now and then, for a busy one writes as many within a second. Until then
-// the tree keeps each version of a record that changes, and merges them again and again: so a small database is written soon.
+// Log growth that triggers a snapshot. An idle cluster needs months to reach the byte limit, with
+// about 300,000 entries that slow down the next start. So the number of entries counts too, but
+// only occasionally, because a busy cluster reaches it within a second. The store keeps every
+// version of a record until the next snapshot, so a small database takes snapshots sooner.
 const (
 	snapshotBytes    = 16 << 20
-	snapshotMaxBytes = 64 << 20 // and no more than what snapshotRatio snapshots take
+	snapshotMaxBytes = 64 << 20 // upper limit of snapshotRatio times the last snapshot
 	snapshotRatio    = 4
 	snapshotEntries  = 10_000
 )
@@ -37,34 +38,36 @@ type snapshotter struct {
 	receiving sync.Mutex    // held while a snapshot is received
 }
 
-// maybeSnapshot wakes the snapshot goroutine when the log has grown enough, or raft asked for a snapshot. It says whether that is to be done in the next
-// lull: until the log is twice as long it can wait.
-func (sn *snapshotter) maybeSnapshot(calm bool) (later bool) {
+// maybeSnapshot wakes the snapshot goroutine if raft has asked for a snapshot or the log has grown
+// enough. Unless writes are idle, it waits until the log is twice that size. It reports whether a
+// snapshot is still pending.
+func (sn *snapshotter) maybeSnapshot(idle bool) (later bool) {
 	grown := int64(sn.db.node.log.BytesSinceSnapshot())
 	enough := int64(sn.db.logLimit)
 	if grown > enough {
 		enough = max(enough, min(snapshotMaxBytes, snapshotRatio*sn.lastSnapshot()))
 	}
-	if !sn.wanted.Load() && (grown <= enough || !calm && grown <= 2*enough) {
+	if !sn.wanted.Load() && (grown <= enough || !idle && grown <= 2*enough) {
 		return grown > enough
 	}
 	select {
 	case sn.snapshots <- true:
 		sn.wanted.Store(false)
 		return false
-	default: // one is being made, or could not be
+	default: // the goroutine is busy, or pauses after a failure
 		return true
 	}
 }
 
-// wantSnapshot has the apply goroutine ask for one, also when it has nothing to apply.
+// wantSnapshot makes the apply goroutine request a snapshot, even if it has nothing to apply.
 func (sn *snapshotter) wantSnapshot() {
 	sn.wanted.Store(true)
 	sn.db.node.queue.push(nil)
 }
 
-// snapshotLoop is the snapshot goroutine. The order is what durability rests on: snapshot file, then tree, then the
-// mark in the log, then the old segments go. A crash after any step leaves a log that begins at a whole snapshot.
+// snapshotLoop is the snapshot goroutine. Durability depends on the order: write the snapshot file,
+// sync the store, write the snapshot record, remove old segments. After a crash at any step, the
+// log begins at a complete snapshot.
 func (sn *snapshotter) snapshotLoop() error {
 	scrub := time.NewTimer(minScrubInterval)
 	defer scrub.Stop()
@@ -87,7 +90,7 @@ func (sn *snapshotter) snapshotLoop() error {
 			return nil
 		case errors.Is(err, ErrNotReady): // the store is being replaced
 		case errors.Is(err, errNoSnapshot):
-			sn.db.log.Warn().Err(err).Msg("the log stays long")
+			sn.db.log.Warn().Err(err).Msg("failed to write a snapshot; the log is not truncated")
 			select {
 			case <-sn.db.done:
 			case <-time.After(snapshotPause):
@@ -98,10 +101,10 @@ func (sn *snapshotter) snapshotLoop() error {
 	}
 }
 
-// snapshotPause follows a snapshot that could not be written, here or where it was sent to.
+// snapshotPause is the delay after this node or the receiver has failed to write a snapshot.
 const snapshotPause = 10 * time.Second
 
-// errNoSnapshot: the file could not be written, which may pass.
+// errNoSnapshot means that the snapshot file could not be written. A later attempt may succeed.
 var errNoSnapshot = errors.New("no snapshot")
 
 // snapshot writes a snapshot at the applied index and truncates the log.
@@ -144,11 +147,12 @@ func (sn *snapshotter) snapshot() error {
 	}
 	sn.db.hook("after log truncation")
 	s.ReleaseUpTo(m.Index)
-	sn.db.log.Info().Uint64("index", m.Index).Msg("snapshot made, log shortened")
-	return store.DropSnapshots(sn.db.o.Dir, m.Index) // later ones were received, and the tree may still be built from each
+	sn.db.log.Info().Uint64("index", m.Index).Msg("wrote a snapshot and truncated the log")
+	return store.DropSnapshots(sn.db.o.Dir, m.Index) // newer files were received and may still be installed
 }
 
-// lastSnapshot is the size of the file that the log begins at; 0: it is lost, and all the more is a new one needed.
+// lastSnapshot returns the size of the snapshot file at which the log begins, or 0 if it is
+// missing.
 func (sn *snapshotter) lastSnapshot() int64 {
 	f, err := os.Stat(filepath.Join(sn.db.o.Dir, store.SnapshotName(sn.db.node.log.SnapshotIndex())))
 	if err != nil {
@@ -157,8 +161,8 @@ func (sn *snapshotter) lastSnapshot() int64 {
 	return f.Size()
 }
 
-// checkSnapshotSpace says whether there is space for a snapshot as large as the last one. One that fills the disk before it is given up would have clients
-// refused meanwhile, again and again.
+// checkSnapshotSpace returns an error unless a snapshot as large as the last one fits. Otherwise
+// each attempt would fill the disk and make client writes fail.
 func (sn *snapshotter) checkSnapshotSpace() error {
 	last := sn.lastSnapshot()
 	if last == 0 {
@@ -166,12 +170,12 @@ func (sn *snapshotter) checkSnapshotSpace() error {
 	}
 	free, err := sn.db.free(sn.db.o.Dir)
 	if need := last + disk.OpenSpace; err == nil && free < need {
-		err = fmt.Errorf("%w: a snapshot needs %d octets, %d are free", ErrNoSpace, need, free)
+		err = fmt.Errorf("%w: a snapshot needs %d bytes, %d are free", ErrNoSpace, need, free)
 	}
 	return err
 }
 
-// closeStore takes the store from its readers and closes it.
+// closeStore unpublishes the store, waits for its readers and closes it.
 func (db *DB) closeStore() error {
 	old := db.tree.Swap(nil)
 	if old == nil {
@@ -181,7 +185,7 @@ func (db *DB) closeStore() error {
 	return old.Close(rebuildTimeout)
 }
 
-// reinstall replaces the tree by a received snapshot.
+// reinstall replaces the store with a received snapshot.
 func (db *DB) reinstall(m *raftpb.SnapshotMetadata) (*registry.Applier, error) {
 	if err := db.closeStore(); err != nil {
 		return nil, err
@@ -204,16 +208,16 @@ func (db *DB) reinstall(m *raftpb.SnapshotMetadata) (*registry.Applier, error) {
 	}
 	mark := a.Mark
 	was := db.pos.Load().State
-	db.membership.setMembers(members) // first: what the state says of this node may be about another copy of it
+	db.membership.setMembers(members) // first: the lease state may describe a replacement of this replica
 	db.pos.Store(a.Position())
 	db.listings.Clear()
 	db.publishStore(s)
 	db.feed.restart(mark.Index)
-	db.appliedHere.advance(mark.Index) // wakes watchers, who then read the tree
+	db.appliedHere.advance(mark.Index) // wakes watchers, which then read the store
 	db.advanceStable(0)
 	db.calls.resolveFromSnapshot(a.Sessions)
 	db.holding.onStateChange(was, a.LeaseState, a.Sessions)
-	if err := db.node.withLog(db.node.log.Truncate); err != nil { // the mark is in the log since the snapshot came
+	if err := db.node.withLog(db.node.log.Truncate); err != nil { // the snapshot record was written on receipt
 		return nil, err
 	}
 	return a, store.DropSnapshots(db.o.Dir, m.GetIndex())
@@ -224,8 +228,8 @@ func (sn *snapshotter) openSnapshot(index uint64) (io.ReadCloser, error) {
 	return os.Open(filepath.Join(sn.db.o.Dir, store.SnapshotName(index)))
 }
 
-// checkSnapshot says what is wrong with the snapshot file at index, which could not be sent. It reads a file once, and only while that is of use:
-// most times the other node is the reason, or this one that ends.
+// checkSnapshot verifies the snapshot file at index after a failure to send it. It reads each file
+// once, and only if it is current, because the usual cause is the receiver or a shutdown.
 func (sn *snapshotter) checkSnapshot(index uint64) error {
 	if index != sn.db.node.log.SnapshotIndex() || sn.checked.Swap(index) == index {
 		return nil
@@ -245,7 +249,7 @@ func (sn *snapshotter) receiveSnapshot(m *raftpb.Message, r io.Reader) error {
 	err := disk.WriteFile(sn.db.o.Dir, store.SnapshotName(index), func(w io.Writer) error {
 		h, err := store.ReadSnapshot(io.TeeReader(r, w), store.DiscardRecord)
 		if err == nil && h.Index != index {
-			err = fmt.Errorf("%w: is of index %d, not %d", store.ErrBadSnapshot, h.Index, index)
+			err = fmt.Errorf("%w: has index %d, not %d", store.ErrBadSnapshot, h.Index, index)
 		}
 		if err == nil {
 			_, err = io.Copy(io.Discard, r) // the stream has a checksum of its own at its end
@@ -253,7 +257,7 @@ func (sn *snapshotter) receiveSnapshot(m *raftpb.Message, r io.Reader) error {
 		return err
 	})
 	if err != nil {
-		sn.db.log.Warn().Err(err).Uint64("from", m.GetFrom()).Msg("snapshot not received")
+		sn.db.log.Warn().Err(err).Uint64("from", m.GetFrom()).Msg("failed to receive a snapshot")
 		return fmt.Errorf("receive snapshot: %w", err)
 	}
 	sn.db.hook("after snapshot received")

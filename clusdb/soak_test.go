@@ -180,7 +180,8 @@ func (s *turmoil) cutOff(id uint64, way int) {
 	}
 }
 
-// report is what the guardian of a node whose clusd was killed tells those that it reaches: that it is dead, and perhaps that all is stopped.
+// report is what the guardian of a node whose clusd was killed tells those that it reaches: that it
+// is dead, and perhaps that all is stopped.
 func (s *turmoil) report(id, inc uint64, stopped bool) {
 	m := &pb.LeaseMessage{Node: uint32(id), Incarnation: inc, ServerDead: true}
 	f := &pb.Frame{ServerDead: m}
@@ -212,8 +213,8 @@ func (s *turmoil) heartbeat(db *DB, threshold uint32) {
 	}
 }
 
-// planner is what a failover engine does: while its node leads it commits one plan after the other. Each is made for one leader
-// and follows the one that it knows.
+// planner is what a failover engine does: while its node leads it commits one plan after the other.
+// Each is made for one leader and follows the one that it knows.
 func (s *turmoil) planner(id uint64) {
 	for time.Now().Before(s.end) {
 		<-time.After(100 * time.Millisecond)
@@ -264,8 +265,8 @@ type plan struct {
 	After        uint64 // term of the plan before
 }
 
-// follow watches the plans of one copy after the other: they come from leaders in the order of their terms, each after the one that its
-// leader knew, and the cluster time never goes back.
+// follow watches the plans of one copy after the other: they come from leaders in the order of
+// their terms, each after the one that its leader knew, and the cluster time never goes back.
 func (s *turmoil) follow() {
 	var last plan
 	var index uint64
@@ -456,8 +457,9 @@ func (s *turmoil) settled() {
 	}
 }
 
-// TestVirtualTime: partitions, crashes, restarts, slow disks and a lossy network under clients on all nodes. With SOAK=1
-// 200 worlds of an hour; SEED=n runs one of them, LENGTH=1m changes the time.
+// TestVirtualTime: partitions, crashes, restarts, slow disks and a lossy network under clients on
+// all nodes. With SOAK=1 200 worlds of an hour; SEED=n runs one of them, LENGTH=1m changes the
+// time.
 func TestVirtualTime(t *testing.T) {
 	t.Parallel()
 	seeds, length := 10, 20*time.Second

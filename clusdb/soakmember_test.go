@@ -20,7 +20,8 @@ import (
 	"clusd/conformance/soak"
 )
 
-// convergence is how long a cluster may take, once nothing goes wrong any more, until all nodes are up and all votes are right.
+// convergence is how long a cluster may take, once nothing goes wrong any more, until all nodes are
+// up and all votes are right.
 const convergence = 15 * time.Second
 
 // memberSoak is a cluster whose members come and go while everything goes wrong.
@@ -285,7 +286,8 @@ func (s *memberSoak) run(length time.Duration) {
 	}
 }
 
-// settled is what must hold when all is well again: equal databases, nothing lost, and no healthy node is declared Down.
+// settled is what must hold when all is well again: equal databases, nothing lost, and no healthy
+// node is declared Down.
 func (s *memberSoak) settled() {
 	incarnations := map[uint64]uint64{}
 	for id, db := range s.all() {
@@ -355,8 +357,9 @@ func membersOf(t *testing.T, seed uint64, nodes int, length time.Duration, gossi
 	})
 }
 
-// TestMembersInVirtualTime: restarts, clean stops, partitions, loss, joins, evictions and replacements, of 2 nodes with a witness,
-// 3, 5 and 9 nodes. With SOAK=1 500 worlds; SEED=n runs one, LENGTH=1m changes the time.
+// TestMembersInVirtualTime: restarts, clean stops, partitions, loss, joins, evictions and
+// replacements, of 2 nodes with a witness, 3, 5 and 9 nodes. With SOAK=1 500 worlds; SEED=n runs
+// one, LENGTH=1m changes the time.
 func TestMembersInVirtualTime(t *testing.T) {
 	t.Parallel()
 	seeds, length := 20, 6*time.Second
@@ -375,8 +378,9 @@ func TestMembersInVirtualTime(t *testing.T) {
 	})
 }
 
-// TestMembersAndGossip is TestMembersInVirtualTime with pauses and with memberlist beside raft, over the same network: leases and serving
-// set by the rules, gossip agrees within its bound when all is well again, and no healthy node is declared Down. With SOAK=1 500 worlds.
+// TestMembersAndGossip is TestMembersInVirtualTime with pauses and with memberlist beside raft,
+// over the same network: leases and serving set by the rules, gossip agrees within its bound when
+// all is well again, and no healthy node is declared Down. With SOAK=1 500 worlds.
 func TestMembersAndGossip(t *testing.T) {
 	t.Parallel()
 	seeds, length := 20, 4*time.Second

@@ -8,15 +8,15 @@ import (
 	"clusd/clusdb/internal/disk"
 )
 
-// space watches the free space of the file system. Badger writes through
-// memory maps, and a full file system would kill the process there, so clients'
-// changes stop before it comes to that, here and at the nodes that this one leads.
+// space watches the free space of the file system. Badger writes through memory maps, so a full
+// file system would kill the process. Client writes therefore stop earlier, on this node and on its
+// followers.
 type space struct {
-	full   atomic.Bool // when low looked last
-	others sync.Map    // raft ids of copies that say so of themselves
+	full   atomic.Bool // result of the last call of low
+	others sync.Map    // raft IDs of replicas that report a full disk
 }
 
-// setPeerFull takes what a copy says of its disk, with each frame.
+// setPeerFull records the disk state that a replica reports in each frame.
 func (s *space) setPeerFull(id uint64, full bool) {
 	if full {
 		s.others.Store(id, true)
@@ -25,30 +25,30 @@ func (s *space) setPeerFull(id uint64, full bool) {
 	}
 }
 
-// peerFull says whether the disk of another copy is full.
+// peerFull reports whether another replica's disk is full.
 func (s *space) peerFull(id uint64) bool {
 	_, full := s.others.Load(id)
 	return full
 }
 
-// check refuses to open a database on a disk that is full already.
+// check returns ErrNoSpace if there is too little space to open the database.
 func (s *space) check(db *DB) error {
 	s.low(db)
 	free, err := db.free(db.o.Dir)
 	if err == nil && free < min(disk.OpenSpace, db.o.Reserve) {
-		err = fmt.Errorf("%w: %s has %d octets free; make space and start again, nothing acknowledged is lost", ErrNoSpace, db.o.Dir, free)
+		err = fmt.Errorf("%w: %s has %d bytes free; make space and start again, nothing acknowledged is lost", ErrNoSpace, db.o.Dir, free)
 	}
 	return err
 }
 
-// Reopens says why another process could not open this database after this one: ErrNoSpace.
+// Reopens returns ErrNoSpace if another process could not open this database now.
 func (db *DB) Reopens() error { return db.space.check(db) }
 
-// low says whether the reserve is touched; a change of that is logged.
+// low reports whether the free space is below the reserve, and logs each change.
 func (s *space) low(db *DB) bool {
 	free, err := db.free(db.o.Dir)
 	if err != nil {
-		db.log.Warn().Err(err).Msg("cannot tell whether the disk is full")
+		db.log.Warn().Err(err).Msg("failed to check the free disk space")
 		return false
 	}
 	full := free < db.o.Reserve

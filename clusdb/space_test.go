@@ -17,7 +17,7 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// fill makes a file that leaves about free octets of the file system.
+// fill makes a file that leaves about free bytes of the file system.
 func fill(t *testing.T, dir string, free int64) string {
 	t.Helper()
 	path := filepath.Join(dir, "ballast")
@@ -42,7 +42,8 @@ func fill(t *testing.T, dir string, free int64) string {
 	return path
 }
 
-// TestSpaceReserve: writes stop before the disk is full, reads go on, and writes go on when there is space again.
+// TestSpaceReserve: writes stop before the disk is full, reads go on, and writes go on when there
+// is space again.
 func TestSpaceReserve(t *testing.T) {
 	t.Parallel()
 	disk := mounted(t, "-t", "tmpfs", "-o", "size=256m", "tmpfs")
@@ -81,8 +82,8 @@ func TestSpaceReserve(t *testing.T) {
 	}
 }
 
-// TestFullLeader: a leader whose disk is full hands over to a node with space. When none has any, clients are told so wherever they ask,
-// while what failover needs is still written.
+// TestFullLeader: a leader whose disk is full hands over to a node with space. When none has any,
+// clients are told so wherever they ask, while what failover needs is still written.
 func TestFullLeader(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -160,7 +161,8 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-// TestSnapshotSpace: what a crash has left of a snapshot keeps no node from starting, and a snapshot that does not fit leaves the disk as it was.
+// TestSnapshotSpace: what a crash has left of a snapshot keeps no node from starting, and a
+// snapshot that does not fit leaves the disk as it was.
 func TestSnapshotSpace(t *testing.T) {
 	t.Parallel()
 	mount := mounted(t, "-t", "tmpfs", "-o", "size=128m", "tmpfs")
@@ -206,7 +208,8 @@ func TestSnapshotSpace(t *testing.T) {
 	}
 }
 
-// TestReopens: a node that is active on a disk with less than it takes to open the database must not make way for another process.
+// TestReopens: a node that is active on a disk with less than it takes to open the database must
+// not make way for another process.
 func TestReopens(t *testing.T) {
 	t.Parallel()
 	var free atomic.Int64

@@ -10,12 +10,12 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// Status is a picture of the database for operators.
+// Status describes the database for operators.
 type Status struct {
 	State       State
 	Serving     bool   // calls are answered at the moment
-	Copy        uint64 // raft id of this copy
-	Leader      uint64 // raft id, 0: none known
+	Copy        uint64 // raft ID of this replica
+	Leader      uint64 // raft ID, 0: none known
 	Term        uint64
 	Applied     uint64
 	Stable      uint64
@@ -23,16 +23,16 @@ type Status struct {
 	Incarnation uint64
 	Cluster     string // name; empty: not received yet
 	Epoch       uint64
-	Witness     bool // this copy only votes
+	Witness     bool // this replica only votes
 	Prevented   bool // waits for a cluster that runs (Options.PreventQuorum)
 	Quorum      quorum.Quorum
 	Full        bool   // writes are refused for lack of space
 	Version     uint32 // newest command version that all nodes know
 	Constants   lease.Constants
-	Copies      []CopyStatus // in order of their raft ids
+	Copies      []CopyStatus // in order of their raft IDs
 }
 
-// CopyStatus is one copy of the database, as this node knows it.
+// CopyStatus describes one replica as this node knows it.
 type CopyStatus struct {
 	Copy      uint64
 	Node      uint32
@@ -46,7 +46,7 @@ type CopyStatus struct {
 	Store     StoreHealth
 }
 
-// Status asks the raft goroutine.
+// Status returns the current status. It waits for the raft goroutine.
 func (db *DB) Status() (Status, error) {
 	pos, m := db.pos.Load(), db.members.Load()
 	s := Status{
@@ -60,14 +60,14 @@ func (db *DB) Status() (Status, error) {
 		s.Quorum, err = readQuorum(tx, m)
 		return err
 	})
-	if err != nil && !errors.Is(err, ErrNotReady) && !errors.Is(err, registry.ErrNotFound) { // a copy that is being received has neither
+	if err != nil && !errors.Is(err, ErrNotReady) && !errors.Is(err, registry.ErrNotFound) { // an empty replica has no name and no nodes
 		return s, err
 	}
 	err = db.node.do(func() error {
 		s.Copy, s.Leader, s.Term = db.copyID(), db.node.leader.Load(), db.node.term
 		s.Snapshot, s.Prevented = db.node.log.SnapshotIndex(), db.node.prevented
 		s.Full = db.space.low(db)
-		if db.node.leading { // knows more than the database
+		if db.node.leading { // the leader knows which replicas respond
 			if q, ok := db.node.quorum(m, pos); ok {
 				s.Quorum = q
 			}
@@ -93,8 +93,9 @@ func (s *Status) nameOf(copyID uint64) string {
 	return ""
 }
 
-// Constants are those of the leases, as this copy has applied them.
+// Constants returns the lease constants that this replica has applied.
 func (db *DB) Constants() lease.Constants { return db.pos.Load().State.Constants }
 
-// Witness says whether this copy is that of a witness, which votes and does nothing else: its database never becomes StateReadWrite.
+// Witness reports whether this replica is a witness, which only votes and never becomes
+// StateReadWrite.
 func (db *DB) Witness() bool { return db.NodeID() == quorum.WitnessNode }

@@ -17,8 +17,9 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// TestReadersKeepVersions: a long reader sees its snapshot to the end, whatever is changed and compacted meanwhile; when
-// it ends, and a snapshot has been made, Badger may drop the old versions. The marks since the snapshot stay.
+// TestReadersKeepVersions: a long reader sees its snapshot to the end, whatever is changed and
+// compacted meanwhile; when it ends, and a snapshot has been made, Badger may drop the old
+// versions. The marks since the snapshot stay.
 func TestReadersKeepVersions(t *testing.T) {
 	t.Parallel()
 	long(t)
@@ -82,7 +83,8 @@ func TestReadersKeepVersions(t *testing.T) {
 	}
 }
 
-// TestReadersRace: generations begin and end on many goroutines while others retire; none retires under a reader.
+// TestReadersRace: generations begin and end on many goroutines while others retire; none retires
+// under a reader.
 func TestReadersRace(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
@@ -184,7 +186,8 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	}
 }
 
-// TestLarge: 100 MB in values of 1 MiB, with the log shortened on the way, and all of it there after opening again.
+// TestLarge: 100 MB in values of 1 MiB, with the log shortened on the way, and all of it there
+// after opening again.
 func TestLarge(t *testing.T) {
 	t.Parallel()
 	long(t)

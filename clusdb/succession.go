@@ -9,30 +9,31 @@ import (
 	"clusd/clusdb/lease"
 )
 
-// Succession is what the next process of a node needs to go on as the incarnation of this one: a new version of clusd takes over while
-// resources run. It is a value, and holds for one process. DESIGN.md, "Succession", has the proof.
+// Succession is the state that lets the next process continue this one's incarnation, so that a new
+// clusd takes over while resources run. It is valid for one successor. The proof is in DESIGN.md,
+// "Succession".
 type Succession struct {
 	Incarnation uint64
 	Boot        uint64
-	Renewals    uint64 // made, so that a grant for one of them is not taken for another's
-	Term        uint64 // the newest of a leader that granted one
-	Calls       uint64 // the next number of a command
-	Ordinal     uint64 // of the incarnation
-	Keys        uint64 // made
-	Applied     uint64 // what others count on this copy to have
+	Renewals    uint64 // number of renewals sent, so that old grants are recognized
+	Term        uint64 // newest term in which a lease was granted
+	Calls       uint64 // next request number
+	Ordinal     uint64 // ordinal of the incarnation
+	Keys        uint64 // number of key IDs assigned
+	Applied     uint64 // applied index that other nodes rely on
 }
 
-// ErrNotActive is why a node has nothing to hand to a successor.
+// ErrNotActive means that the node has no incarnation to hand to a successor.
 var ErrNotActive = errors.New("this node is not active")
 
-// Yield ends the database like Close, but the node stays Up for as long as its run lease lasts, for a successor. Leadership is handed
-// over first, if somebody can take it. last is called when nothing more is to be waited for, under a lease that is as new as can be; if it fails the
-// database goes on.
+// Yield stops the database like Close, but leaves the node Up for a successor until its run lease
+// ends. It first hands over leadership if it can, and renews the lease. It then calls last. If last
+// fails, the database keeps running.
 func (db *DB) Yield(ctx context.Context, last func() error) (*Succession, error) {
 	if _, until := db.RunLease(); until == 0 || db.holding.isLeaving() {
 		return nil, ErrNotActive
 	}
-	db.awaitCompaction(ctx) // there may be more of them since Shorten, and nobody writes now
+	db.awaitCompaction(ctx) // new tables may exist since Shorten
 	db.resign(ctx)
 	db.leading.awaitGrants(ctx)
 	db.holding.awaitFreshLease(ctx)
@@ -47,7 +48,7 @@ func (db *DB) Yield(ctx context.Context, last func() error) (*Succession, error)
 		err = ErrNotActive
 	}
 	if err != nil {
-		return nil, fmt.Errorf("end the database for a successor: %w", err)
+		return nil, fmt.Errorf("close the database for a successor: %w", err)
 	}
 	renewals, term := h.holder.Renewals()
 	return &Succession{
@@ -56,7 +57,8 @@ func (db *DB) Yield(ctx context.Context, last func() error) (*Succession, error)
 	}, nil
 }
 
-// handoverWait bounds the waits of Yield, and shortenWait that of Shorten. What was waited for only shortens the time in which others miss this node.
+// handoverWait limits the waits of Yield, and shortenWait that of Shorten. The waits only shorten
+// the interruption, and safety does not depend on them.
 const (
 	handoverWait = 200 * time.Millisecond
 	shortenWait  = 5 * time.Second
@@ -76,8 +78,9 @@ func (db *DB) resign(ctx context.Context) {
 	db.await(ctx, handoverWait, func() bool { return !leads() && db.node.leader.Load() != 0 })
 }
 
-// awaitGrants waits, where nobody else can lead, until each other node has got a lease from now on: there is no further one before the next process
-// grants it. Where the next renewal takes longer than this waits, leases are so long that enough is left of them.
+// awaitGrants waits, if this node still leads, until every other node has received a new lease. No
+// further lease is granted until the next process runs. If the wait times out, leases are long
+// enough anyway.
 func (l *leaseLeader) awaitGrants(ctx context.Context) {
 	begun := l.db.o.Clock()
 	l.db.await(ctx, 2*handoverWait, func() bool {
@@ -87,14 +90,15 @@ func (l *leaseLeader) awaitGrants(ctx context.Context) {
 	})
 }
 
-// Shorten is for who is about to Yield, while the node does all its work yet: it spares what would take long under the last lease. The next process
-// reads the log since the last snapshot, and this one ends only when none is being written and no tables are being merged.
+// Shorten prepares for Yield while the node still serves. It takes a snapshot of a long log and
+// finishes compactions. Both would otherwise use up the last lease: the next process reads the log,
+// and this one cannot exit during a snapshot or compaction.
 func (db *DB) Shorten(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, shortenWait)
 	defer cancel()
 	log := db.node.log
 	long := log.EntriesSinceSnapshot() > db.logEntries || log.BytesSinceSnapshot() > db.logLimit/2
-	for _, wanted := range []bool{long, false} { // the second is taken when the first is done
+	for _, wanted := range []bool{long, false} { // the second send completes when the first request is done
 		select {
 		case db.snapshotter.snapshots <- wanted:
 		case <-ctx.Done():
@@ -106,7 +110,7 @@ func (db *DB) Shorten(ctx context.Context) {
 	db.awaitCompaction(ctx)
 }
 
-// awaitCompaction waits until no tables are to be merged, and nobody does.
+// awaitCompaction waits until no compaction is due or running.
 func (db *DB) awaitCompaction(ctx context.Context) {
 	db.await(ctx, shortenWait, func() bool {
 		s, g, err := db.reader() // the store may have been replaced
@@ -118,7 +122,8 @@ func (db *DB) awaitCompaction(ctx context.Context) {
 	})
 }
 
-// awaitFreshLease waits for a lease that is asked for from now on. It asks once in a tick: a grant counts only for one of the last renewals.
+// awaitFreshLease waits for a lease that was requested after this call. It renews at most once per
+// tick, because a grant counts only for one of the most recent renewals.
 func (h *leaseHolder) awaitFreshLease(ctx context.Context) {
 	begun, asked := h.db.o.Clock(), lease.Instant(0)
 	length := h.db.pos.Load().State.Constants.Length
@@ -132,7 +137,7 @@ func (h *leaseHolder) awaitFreshLease(ctx context.Context) {
 	})
 }
 
-// await waits for something that may never come.
+// await polls done until it returns true, the time limit passes, ctx ends or the database stops.
 func (db *DB) await(ctx context.Context, most time.Duration, done func() bool) {
 	limit := time.NewTimer(most)
 	defer limit.Stop()
@@ -151,9 +156,9 @@ func (db *DB) await(ctx context.Context, most time.Duration, done func() bool) {
 	}
 }
 
-// Succeed makes this run of the node the successor that it was opened to be (Options.Former) and reports whether it is one: as the same
-// incarnation, which goes on where the former process ended. kept says that all that ran under it runs on, or was stopped, under the same
-// guardian; without it, or if the incarnation is barred by now, the node joins anew like any other start.
+// Succeed continues the incarnation in Options.Former and reports whether that worked. kept means
+// that the same guardian has supervised its resources throughout. If kept is false or the
+// incarnation is revoked, the node joins again as after any other start.
 func (db *DB) Succeed(kept bool) bool {
 	f := db.o.Former
 	if f == nil {
@@ -183,7 +188,8 @@ func (db *DB) Succeed(kept bool) bool {
 	return true
 }
 
-// canSucceed says whether this copy knows the incarnation as Up and has all that the former process had; h.mu is held.
+// canSucceed reports whether the incarnation is still Up and this replica has applied as much as
+// the previous process. h.mu is held.
 func (h *leaseHolder) canSucceed(f *Succession) bool {
 	pos := h.db.pos.Load()
 	inc, _ := pos.State.Mine(lease.NodeID(h.db.NodeID()), f.Boot)

@@ -47,8 +47,9 @@ func (w *world) guard(size int) []*DB {
 	return all
 }
 
-// TestSuccession: each node in turn, the leader too, is replaced by another process while it stays Up: its incarnation, its run lease and
-// its place among those that serve go on, and nothing that it numbers comes twice.
+// TestSuccession: each node in turn, the leader too, is replaced by another process while it stays
+// Up: its incarnation, its run lease and its place among those that serve go on, and nothing that
+// it numbers comes twice.
 func TestSuccession(t *testing.T) {
 	t.Parallel()
 	bubble(t, 20, func(w *world) {
@@ -104,8 +105,9 @@ func TestSuccession(t *testing.T) {
 	})
 }
 
-// TestOnlyVoterYields: while the node with the only vote gets another process nobody grants leases. The other one has a new lease then, too, so its
-// guardian, which begins to stop everything T_stop before the end, notices nothing.
+// TestOnlyVoterYields: while the node with the only vote gets another process nobody grants leases.
+// The other one has a new lease then, too, so its guardian, which begins to stop everything T_stop
+// before the end, notices nothing.
 func TestOnlyVoterYields(t *testing.T) {
 	t.Parallel()
 	bubble(t, 25, func(w *world) {
@@ -136,7 +138,8 @@ func TestOnlyVoterYields(t *testing.T) {
 	})
 }
 
-// TestBothYield: two nodes of which one has the only vote get another process at the same time. Neither waits long for the other.
+// TestBothYield: two nodes of which one has the only vote get another process at the same time.
+// Neither waits long for the other.
 func TestBothYield(t *testing.T) {
 	t.Parallel()
 	bubble(t, 27, func(w *world) {
@@ -171,7 +174,8 @@ func TestBothYield(t *testing.T) {
 	})
 }
 
-// TestFreshLease: where it takes long until a lease is there, a node that yields has one all the same that it has asked for since.
+// TestFreshLease: where it takes long until a lease is there, a node that yields has one all the
+// same that it has asked for since.
 func TestFreshLease(t *testing.T) {
 	t.Parallel()
 	bubble(t, 26, func(w *world) {
@@ -197,8 +201,8 @@ func TestFreshLease(t *testing.T) {
 	})
 }
 
-// TestShortLog: the next process does not find a long log of small entries, as an idle cluster makes it in months. Without a successor it is
-// shortened once a day.
+// TestShortLog: the next process does not find a long log of small entries, as an idle cluster
+// makes it in months. Without a successor it is shortened once a day.
 func TestShortLog(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -233,7 +237,8 @@ func TestShortLog(t *testing.T) {
 	}
 }
 
-// TestShortenMerges: tables that wait for a lull are merged before a successor, not under the last lease.
+// TestShortenMerges: tables that wait for a lull are merged before a successor, not under the last
+// lease.
 func TestShortenMerges(t *testing.T) {
 	t.Parallel()
 	bubble(t, 28, func(w *world) {
@@ -260,7 +265,8 @@ func TestShortenMerges(t *testing.T) {
 	})
 }
 
-// TestNoSuccession: who comes too late, or without the guardian of the former process, joins anew, once nothing of that runs any more.
+// TestNoSuccession: who comes too late, or without the guardian of the former process, joins anew,
+// once nothing of that runs any more.
 func TestNoSuccession(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -303,7 +309,8 @@ func TestNoSuccession(t *testing.T) {
 	}
 }
 
-// TestBarredSuccessor: a successor that hears of its end only later tells the guardian, and joins anew.
+// TestBarredSuccessor: a successor that hears of its end only later tells the guardian, and joins
+// anew.
 func TestBarredSuccessor(t *testing.T) {
 	t.Parallel()
 	bubble(t, 22, func(w *world) {
@@ -326,7 +333,8 @@ func TestBarredSuccessor(t *testing.T) {
 	})
 }
 
-// TestYieldRefused: a node that is not active has no successor, and one whose resources cannot be left goes on.
+// TestYieldRefused: a node that is not active has no successor, and one whose resources cannot be
+// left goes on.
 func TestYieldRefused(t *testing.T) {
 	t.Parallel()
 	bubble(t, 23, func(w *world) {
@@ -343,7 +351,8 @@ func TestYieldRefused(t *testing.T) {
 	})
 }
 
-// A grant that the former process asked for is no end of the incarnation, for which the guardian would stop everything.
+// A grant that the former process asked for is no end of the incarnation, for which the guardian
+// would stop everything.
 func TestLateGrantOfTheFormer(t *testing.T) {
 	t.Parallel()
 	bubble(t, 5, func(w *world) {
@@ -366,7 +375,8 @@ func TestLateGrantOfTheFormer(t *testing.T) {
 	})
 }
 
-// When leases become longer, a node renews the short one that it has in time, at whatever moment it hears of that.
+// When leases become longer, a node renews the short one that it has in time, at whatever moment it
+// hears of that.
 func TestLongerLeases(t *testing.T) {
 	t.Parallel()
 	bubble(t, 6, func(w *world) {

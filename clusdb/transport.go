@@ -23,16 +23,16 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// peersFile holds, for a new copy, where the others are until it has the database.
+// peersFile holds the addresses of the other nodes until a new replica has received the database.
 const peersFile = "peers.json"
 
-// link is the Wire of a node that listens: package peer.
+// link implements Wire with package peer.
 type link struct {
 	t         *peer.Transport
 	log       zerolog.Logger
 	listeners []net.Listener
 	db        atomic.Pointer[DB] // nil while it is being opened
-	until     atomic.Int64       // seconds since 1970: end of the node's certificate
+	until     atomic.Int64       // expiry of the node's certificate, in Unix seconds
 	refusals  refusals
 }
 
@@ -42,7 +42,7 @@ func openLinked(o Options) (*DB, error) {
 	if _, err := os.Stat(filepath.Join(o.Dir, logDir)); err != nil {
 		return nil, fmt.Errorf("no cluster database in %s: %w", o.Dir, err)
 	}
-	id, err := raftlog.ReadID(filepath.Join(o.Dir, logDir)) // first: where all is damaged, it is not the key that is missing
+	id, err := raftlog.ReadID(filepath.Join(o.Dir, logDir)) // first, so that general damage is not reported as a missing key
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +94,7 @@ func openLinked(o Options) (*DB, error) {
 	return db, nil
 }
 
-// refused takes the news that this node and another one do not connect, which comes with each try.
+// refused handles a refused connection in either direction. It is called for each attempt.
 func (l *link) refused(r peer.Refusal) {
 	if !r.ByUs && errors.Is(r.Err, peer.ErrRevoked) {
 		l.db.Load().stop(ErrEvicted)
@@ -107,7 +107,8 @@ func (l *link) refused(r peer.Refusal) {
 	l.log.WithLevel(level).Err(r.Err).Uint64("copy", uint64(r.Peer)).Str("address", r.Addr).Bool("by us", r.ByUs).Msg("connection refused")
 }
 
-// refusals remembers why connections are refused, so that it is said when it begins and when the reason changes.
+// refusals remembers why connections were refused, so that only the first refusal and changes of
+// the reason are logged.
 type refusals struct {
 	mu   sync.Mutex // protects last
 	last map[refusal]lastRefusal
@@ -115,21 +116,21 @@ type refusals struct {
 
 type lastRefusal struct {
 	reason error
-	at     time.Time // of the last refusal, also of one that was not worth a line
+	at     time.Time // time of the last refusal, logged or not
 }
 
 type refusal struct {
 	copy peer.ID
-	host string // without the port, which is another one each time when the other side connects
+	host string // without the port, which differs for each incoming connection
 	byUs bool
 }
 
 const (
-	maxRefusals  = 1000            // strangers may come from any number of addresses
-	refusalPause = 5 * time.Minute // without a refusal, after which the next one has a beginning of its own: the other side was off
+	maxRefusals  = 1000            // limits the memory that unknown hosts can use
+	refusalPause = 5 * time.Minute // a refusal after this long is logged again
 )
 
-// isNew says whether the reason is another one than the last time, or that was long ago.
+// isNew records a refusal and reports whether it should be logged.
 func (rs *refusals) isNew(r peer.Refusal) bool {
 	host, _, _ := net.SplitHostPort(r.Addr)
 	key, why := refusal{r.Peer, host, r.ByUs}, &peer.Refused{}
@@ -146,7 +147,7 @@ func (rs *refusals) isNew(r peer.Refusal) bool {
 	return last.reason != why.Reason || now.Sub(last.at) > refusalPause //nolint:errorlint // one of the reasons of package peer, as it is
 }
 
-// forget is for a copy that is connected again.
+// forget drops the refusals of a replica that has connected again.
 func (rs *refusals) forget(id peer.ID) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -217,19 +218,19 @@ func (l *link) receiveBulk(_ context.Context, from peer.ID, header []byte, r *pe
 	return l.db.Load().ReceiveSnapshot(uint64(from), header, r)
 }
 
-// onNewEpoch ends the database: a member is in a later epoch.
+// onNewEpoch stops the database because a member is in a later epoch.
 func (db *DB) onNewEpoch(epoch uint64) {
 	e := &OldEpochError{Epoch: epoch, Peers: map[uint64][]string{}}
 	for _, p := range db.members.Load().List {
 		e.Peers[p.Copy] = p.Addresses
 	}
-	if len(e.Peers) == 0 { // still an empty copy itself
+	if len(e.Peers) == 0 { // this replica is still empty
 		b, err := os.ReadFile(filepath.Join(db.o.Dir, peersFile))
 		if err == nil {
 			err = json.Unmarshal(b, &e.Peers)
 		}
 		if err != nil {
-			db.log.Warn().Err(err).Msg("addresses of the other nodes are not known")
+			db.log.Warn().Err(err).Msg("failed to read the addresses of the other nodes")
 			return
 		}
 	}

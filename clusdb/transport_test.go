@@ -11,7 +11,8 @@ import (
 	"clusd/clusdb/peer"
 )
 
-// TestRefusalsSaidOnce: a node that is off while something else answers at its address is tried each second, for weeks perhaps.
+// TestRefusalsSaidOnce: a node that is off while something else answers at its address is tried
+// each second, for weeks perhaps.
 func TestRefusalsSaidOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, testRefusalsSaidOnce)

@@ -13,7 +13,8 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// TestUnknownStopsNode: the running database stops with the index, and does so again when it is opened.
+// TestUnknownStopsNode: the running database stops with the index, and does so again when it is
+// opened.
 func TestUnknownStopsNode(t *testing.T) {
 	t.Parallel()
 	dir := formed(t)

@@ -12,10 +12,12 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// maxAttempts bounds how often Update runs its function again. Each conflict means that another change went through.
+// maxAttempts limits how often Update runs its function. Each conflict means that another change
+// succeeded.
 const maxAttempts = 256
 
-// begin starts a transaction at the applied index, and gives what ends it. It does not ask whether the node may serve.
+// begin starts a transaction at the applied index, and returns the function that ends it. It does
+// not check the lease.
 func (db *DB) begin() (*registry.Tx, func(), error) {
 	s, g, err := db.reader()
 	if err != nil {
@@ -41,7 +43,7 @@ func (h txHost) Changes(from, to uint64) ([]*registry.Change, bool) {
 	return h.db.feed.between(from, to)
 }
 
-// reader registers a reader of the store, which has to call end. It returns ErrNotReady while the
+// reader registers a reader of the store, which must call End. It returns ErrNotReady while the
 // store is damaged or being replaced.
 func (db *DB) reader() (*store.Store, *store.Generation, error) {
 	for {
@@ -65,7 +67,8 @@ func (db *DB) reader() (*store.Store, *store.Generation, error) {
 	}
 }
 
-// Complete begins a snapshot like that of View, for who must not wait: nil when View might wait, or would fail. Its caller ends it, soon.
+// Complete starts a read transaction like View's, without blocking. It returns nil if View would
+// wait or fail. The caller must call end soon.
 func (db *DB) Complete() (tx *registry.Tx, end func()) {
 	if db.stable.load() < db.applied() || !db.holding.canServeNow() {
 		return nil, nil
@@ -81,8 +84,9 @@ func (db *DB) Complete() (tx *registry.Tx, end func()) {
 	return tx, end
 }
 
-// View runs fn on a consistent snapshot and returns when what it saw is complete:
-// no node answers without it. fn's error is returned as it is. ErrClosed.
+// View runs fn on a consistent snapshot. It returns once that snapshot is complete, which means
+// that no node answers from an older one. It returns fn's error unchanged, or ErrNotReady or
+// ErrClosed.
 func (db *DB) View(ctx context.Context, fn func(tx *registry.Tx) error) error {
 	if !db.holding.ensureServing(ctx) {
 		return db.notReady()
@@ -95,7 +99,8 @@ func (db *DB) View(ctx context.Context, fn func(tx *registry.Tx) error) error {
 	return err
 }
 
-// awaitStable waits, for a read, until no node answers without what it saw. A node that is cut off hears nothing of that: ErrNotReady.
+// awaitStable waits until the index of a read is stable. It returns ErrNotReady after three lease
+// lengths, as on a partitioned node.
 func (db *DB) awaitStable(ctx context.Context, index uint64) error {
 	if db.stable.load() >= index {
 		return nil
@@ -109,7 +114,7 @@ func (db *DB) awaitStable(ctx context.Context, index uint64) error {
 	return err
 }
 
-// Local runs fn on this node's copy as it is, which may be behind the others: for what a node may tell that does not serve.
+// Local runs fn on this replica without checking the lease. The data may be stale.
 func (db *DB) Local(fn func(tx *registry.Tx) error) error {
 	tx, end, err := db.begin()
 	if err != nil {
@@ -117,7 +122,7 @@ func (db *DB) Local(fn func(tx *registry.Tx) error) error {
 	}
 	defer end()
 	err = fn(tx)
-	return cmp.Or(tx.Err(), err) // fn may have taken a failed read for something else
+	return cmp.Or(tx.Err(), err) // fn may have misread a store failure
 }
 
 func (db *DB) notReady() error {
@@ -129,14 +134,13 @@ func (db *DB) notReady() error {
 	}
 }
 
-// Update runs fn on a snapshot and commits the changes it made, all or nothing.
-// When something that fn read has changed meanwhile, fn runs again, so it must
-// have no other effects. Update returns when the change is complete: no node
-// answers without it, and nobody can see it before that. Changes by id alone
-// (SetValue, SetSecurity) are blind: they never conflict, and a failure of one is an OpError.
+// Update runs fn on a snapshot and commits its changes atomically. If anything that fn read has
+// changed meanwhile, fn runs again, so it must have no other effects. Update returns when the
+// change is complete: every node that answers has it, and no client sees it earlier. Changes by ID
+// alone (SetValue, SetSecurity) never conflict, and their failure is an OpError.
 //
-// If ctx ends after the change was proposed, the error is ErrOutcomeUnknown:
-// it may have happened or still happen. ErrNotReady, ErrNoSpace, ErrTooLarge, ErrConflict.
+// If ctx ends after the change was proposed, the error is ErrOutcomeUnknown: the change may have
+// happened or may still happen. Other errors: ErrNotReady, ErrNoSpace, ErrTooLarge, ErrConflict.
 func (db *DB) Update(ctx context.Context, who registry.Who, fn func(tx *registry.Tx) error) error {
 	seen, wrote, err := db.commit(ctx, who, false, fn)
 	if werr := db.awaitStable(ctx, seen); werr != nil {
@@ -148,11 +152,12 @@ func (db *DB) Update(ctx context.Context, who registry.Who, fn func(tx *registry
 	return err
 }
 
-// leaseWaitTimeout is how long who can ask no other node is left waiting for a lease. A node that stalls gets its next one within seconds.
+// leaseWaitTimeout is how long a local command waits for a lease. A node that has stalled gets one
+// again within seconds.
 const leaseWaitTimeout = 10 * time.Second
 
-// Patiently calls fn, which has no effect when it gives ErrNotReady, again while this node has no lease, for up to lapse: for what an
-// administrator types on this very node.
+// Patiently calls fn again while it returns ErrNotReady, for up to 10 s. fn must have no effect in
+// that case. It is for local commands, which cannot turn to another node.
 func (db *DB) Patiently(ctx context.Context, fn func() error) error {
 	limit := time.NewTimer(leaseWaitTimeout)
 	defer limit.Stop()
@@ -179,14 +184,16 @@ func (db *DB) patientUpdate(ctx context.Context, who registry.Who, fn func(tx *r
 	return db.Patiently(ctx, func() error { return db.Update(ctx, who, fn) })
 }
 
-// Commit is Update for who tells no client of it: it returns when the change can no longer be lost, and is applied here. Other nodes
-// may not have it yet. What failover needs is written so: it may use the reserve of space, and gets no ErrNoSpace.
+// Commit is Update for changes that are not reported to a client. It returns when the change is
+// durable and applied here, although other nodes may not have it yet. Failover uses it: it may use
+// the space reserve and never gets ErrNoSpace.
 func (db *DB) Commit(ctx context.Context, who registry.Who, fn func(tx *registry.Tx) error) error {
 	_, _, err := db.commit(ctx, who, true, fn)
 	return err
 }
 
-// Settled returns when what this node has now is complete, so that a client may be told of it: ErrOutcomeUnknown.
+// Settled waits until everything that this node has applied is complete, so that a client may be
+// told of it. Error: ErrOutcomeUnknown.
 func (db *DB) Settled(ctx context.Context) error {
 	db.holding.recordRequest()
 	if err := db.stable.wait(ctx, db.done, db.appliedHere.load()); err != nil {
@@ -195,7 +202,7 @@ func (db *DB) Settled(ctx context.Context) error {
 	return nil
 }
 
-// commit runs fn until nothing comes in between. seen and wrote are attempt's.
+// commit repeats attempt until there is no conflict.
 func (db *DB) commit(ctx context.Context, who registry.Who, vital bool, fn func(tx *registry.Tx) error) (seen, wrote uint64, err error) {
 	for range maxAttempts {
 		if seen, wrote, err = db.attempt(ctx, who, vital, fn); !errors.Is(err, errRetry) {
@@ -207,14 +214,15 @@ func (db *DB) commit(ctx context.Context, who registry.Who, vital bool, fn func(
 
 var errRetry = errors.New("conflict")
 
-// attempt runs fn once. seen and wrote have to be stable before the result may be told.
+// attempt runs fn once. The indexes seen and wrote must be stable before a client gets the result.
 func (db *DB) attempt(ctx context.Context, who registry.Who, vital bool, fn func(tx *registry.Tx) error) (seen, wrote uint64, err error) {
-	inc := db.incarnation.Load() // before the lease, so that the lease is this one's or a later one's
+	inc := db.incarnation.Load() // read first, so that the lease is of this or a later incarnation
 	if inc == 0 || !db.holding.ensureServing(ctx) {
 		return 0, 0, db.notReady()
 	}
 	var k *call
-	// The outcome is waited for without a reader: the goroutine that delivers it waits for all of them when a snapshot comes.
+	// Wait for the outcome outside the transaction. The apply goroutine, which delivers it, waits
+	// for all readers when it installs a snapshot.
 	err = db.Local(func(tx *registry.Tx) (err error) {
 		tx.BeginUpdate(db.o.Now(), db.newID)
 		err = fn(tx)
@@ -253,8 +261,8 @@ func (db *DB) attempt(ctx context.Context, who registry.Who, vital bool, fn func
 	return 0, o.Index, &registry.OpError{Op: int(o.Result.Op), Err: registry.CodeError(o.Result.Code)}
 }
 
-// writeIdlePeriod is for how long nobody writes when work begins that could wait: to merge tables and to write snapshots takes the processors of all nodes at the
-// same moment, for all have applied the same.
+// writeIdlePeriod is how long writes must pause before compactions and snapshots start. All nodes
+// apply the same entries, so that work loads all of them at once.
 const writeIdlePeriod = 250 * time.Millisecond
 
 // applyLoop is the apply goroutine: it owns Badger's writes.
@@ -263,12 +271,12 @@ func (db *DB) applyLoop(a *registry.Applier) error {
 	rest := time.NewTimer(writeIdlePeriod)
 	defer rest.Stop()
 	for {
-		calm := false
+		idle := false
 		select {
 		case <-db.done:
 			return nil
 		case <-rest.C:
-			calm = true
+			idle = true
 		case <-db.node.queue.wake:
 		}
 		db.awaitThaw()
@@ -279,8 +287,8 @@ func (db *DB) applyLoop(a *registry.Applier) error {
 		if batches++; batches%64 == 0 {
 			a.Store.Retire()
 		}
-		more := a.Store.MaybeCompact(calm)
-		if db.snapshotter.maybeSnapshot(calm) || more {
+		more := a.Store.MaybeCompact(idle)
+		if db.snapshotter.maybeSnapshot(idle) || more {
 			rest.Reset(writeIdlePeriod)
 		}
 	}
@@ -318,7 +326,7 @@ func (db *DB) publishBatch(b *registry.Batch) error {
 	if b.HiddenChanged {
 		db.membership.setMembers(b.Members)
 	}
-	db.feed.add(b.Changes, b.Index, db.stable.load()) // first: whoever sees the index may call it stable, which wakes watchers
+	db.feed.add(b.Changes, b.Index, db.stable.load()) // first: once the index is visible it can become stable and wake watchers
 	b.Applier.Store.Current.Store(b.Applier.Revision)
 	was := db.pos.Load()
 	now := b.Applier.Position()
@@ -338,12 +346,13 @@ func (db *DB) publishBatch(b *registry.Batch) error {
 		db.holding.onStateChange(was.State, b.LeaseState, b.Applier.Sessions)
 	}
 	if b.HiddenChanged {
-		db.node.post(func() { db.node.reconcileDue = true }) // votes follow members
+		db.node.post(func() { db.node.reconcileDue = true }) // votes may have to change
 	}
 	return nil
 }
 
-// advanceStable takes a stable index, or 0 when this node has applied more: a dormant one may hear of what it has yet to apply.
+// advanceStable records a reported stable index, or takes 0 after this node has applied more. The
+// local stable index never exceeds the applied index, which a dormant node's reports can.
 func (db *DB) advanceStable(told uint64) {
 	db.reportedStable.advance(told)
 	if index := min(db.reportedStable.load(), db.appliedHere.load()); db.stable.advance(index) {
@@ -363,7 +372,8 @@ func (h *leaseHolder) acknowledge(p *registry.Position) {
 	h.db.leading.stepLeader(ack, h.db.leading.progress(p, 0))
 }
 
-// History gives the newest records that match, newest first, at most limit. It holds the last 8,192 changes that somebody asked for.
+// History returns up to limit matching records, newest first. The history holds the last 8,192
+// changes that clients requested.
 func (db *DB) History(ctx context.Context, f registry.HistoryFilter, limit int) ([]registry.Event, error) {
 	var out []registry.Event
 	err := db.View(ctx, func(tx *registry.Tx) (err error) {

@@ -9,7 +9,8 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// TestOtherTypes: a client can give any value another type. What the cluster works by is then as if it was absent, and nothing fails.
+// TestOtherTypes: a client can give any value another type. What the cluster works by is then as if
+// it was absent, and nothing fails.
 func TestOtherTypes(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))

@@ -24,8 +24,8 @@ func volatiles(tx *registry.Tx, prefix string) ([]string, error) {
 	return list, nil
 }
 
-// TestVolatile: records are listed by prefix, also a transaction's own and over several pages; a guarded one that changes makes
-// the update run again, and one that is not guarded does not.
+// TestVolatile: records are listed by prefix, also a transaction's own and over several pages; a
+// guarded one that changes makes the update run again, and one that is not guarded does not.
 func TestVolatile(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
@@ -89,7 +89,8 @@ func TestVolatile(t *testing.T) {
 	}
 }
 
-// TestVolatileBounds: there are only so many that one command can clear them, and the first node that comes Up does.
+// TestVolatileBounds: there are only so many that one command can clear them, and the first node
+// that comes Up does.
 func TestVolatileBounds(t *testing.T) {
 	t.Parallel()
 	dir := formed(t)
@@ -219,7 +220,8 @@ func (w *world) other(db *DB, id uint64) uint64 {
 	return 0
 }
 
-// TestClusterTime: it counts while there is a leader, along with a change or by itself, and goes on from where it was.
+// TestClusterTime: it counts while there is a leader, along with a change or by itself, and goes on
+// from where it was.
 func TestClusterTime(t *testing.T) {
 	t.Parallel()
 	bubble(t, 8, func(w *world) {
@@ -264,7 +266,8 @@ func TestClusterTime(t *testing.T) {
 	})
 }
 
-// TestNodeChanges: watchers see nodes come and go, with their incarnations, and what an update read of them is guarded.
+// TestNodeChanges: watchers see nodes come and go, with their incarnations, and what an update read
+// of them is guarded.
 func TestNodeChanges(t *testing.T) {
 	t.Parallel()
 	bubble(t, 9, func(w *world) {

@@ -11,7 +11,8 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// Bounds of what is kept for watchers that are behind, and of what is kept though all have seen it: for who begins a moment ago, and for listings.
+// Limits of the changes kept for lagging watchers. seenChangeBytes are kept even after all watchers
+// have seen them, for new watchers and for listings.
 const (
 	maxChanges      = 8192
 	maxChangeBytes  = 16 << 20
@@ -25,7 +26,7 @@ type feed struct {
 	bytes    int
 	lost     uint64                // index of the newest change that was dropped
 	upTo     uint64                // all changes between lost and this index are there
-	old      uint64                // index of the newest change when rest was called last
+	old      uint64                // index of the newest change at the last call of expire
 	watchers map[*Watcher]struct{} // those that are open
 }
 
@@ -41,7 +42,8 @@ func changeSize(c *registry.Change) int {
 	return n
 }
 
-// add takes the changes up to an index. Those after stable are kept for the next watcher, who begins there.
+// add appends the changes up to an index. Those after stable are kept, because a new watcher starts
+// there.
 func (f *feed) add(cs []*registry.Change, upTo, stable uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -61,7 +63,7 @@ func (f *feed) add(cs []*registry.Change, upTo, stable uint64) {
 	}
 }
 
-// expire drops the changes that were there already when it was called last: watchers have had the time in between.
+// expire drops the changes that were already present at its previous call.
 func (f *feed) expire() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -88,7 +90,7 @@ func (f *feed) restart(index uint64) {
 	f.changes, f.bytes, f.lost, f.upTo = nil, 0, index, index
 }
 
-// after gives the change that follows index.
+// after returns the first change after index.
 func (f *feed) after(index uint64) (c *registry.Change, lost uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -101,7 +103,7 @@ func (f *feed) after(index uint64) (c *registry.Change, lost uint64) {
 	return nil, 0
 }
 
-// between gives the changes after one index up to another, if all of them are there.
+// between returns the changes after from, up to to. all is false if some were dropped.
 func (f *feed) between(from, to uint64) (changes []*registry.Change, all bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -111,16 +113,18 @@ func (f *feed) between(from, to uint64) (changes []*registry.Change, all bool) {
 	return slices.Clone(f.changes[f.firstAfter(from):f.firstAfter(to)]), true
 }
 
-// firstAfter is the place of the first change after index; f.mu is held.
+// firstAfter returns the position of the first change after index. f.mu is held.
 func (f *feed) firstAfter(index uint64) int {
 	return sort.Search(len(f.changes), func(i int) bool { return f.changes[i].Index > index })
 }
 
-// Watch gives the changes after index from (0: from now on), in order, each when it is complete. Few are kept from before: who reads the tree
-// first and then watches from what it has read opens another watcher before it reads.
+// Watch returns a watcher of the changes after index from (0: from now on). It delivers them in
+// order, each when it is complete. Few past changes are kept. To read the registry and then watch
+// from that index, open another watcher before reading.
 func (db *DB) Watch(from uint64) *Watcher { return db.watch(&db.stable, from) }
 
-// WatchCommitted is Watch for who tells no client what it sees: it gives each change as soon as this node has applied it.
+// WatchCommitted is Watch for callers that pass nothing on to clients. It delivers each change as
+// soon as this node has applied it.
 func (db *DB) WatchCommitted(from uint64) *Watcher { return db.watch(&db.appliedHere, from) }
 
 func (db *DB) watch(seen *progress, from uint64) *Watcher {
@@ -135,28 +139,29 @@ func (db *DB) watch(seen *progress, from uint64) *Watcher {
 	return w
 }
 
-// Stable is the index up to which changes are complete, as far as this node knows: where Watch begins now.
+// Stable returns the index up to which this node knows changes to be complete. Watch starts there.
 func (db *DB) Stable() uint64 { return db.stable.load() }
 
-// Applied is the index up to which this node has applied changes: where WatchCommitted begins now.
+// Applied returns the index that this node has applied. WatchCommitted starts there.
 func (db *DB) Applied() uint64 { return db.appliedHere.load() }
 
-// Watcher is one reader of changes. Not for concurrent use. What it has not seen is kept, within bounds, until it is closed.
+// Watcher reads changes. It is not safe for concurrent use. Changes that it has not seen are kept,
+// within limits, until it is closed.
 type Watcher struct {
 	db    *DB
 	seen  *progress // changes up to here are shown
 	index atomic.Uint64
 }
 
-// Close has nothing kept for the watcher any more. It may be called again.
+// Close releases the changes kept for the watcher. It may be called more than once.
 func (w *Watcher) Close() {
 	w.db.feed.mu.Lock()
 	defer w.db.feed.mu.Unlock()
 	delete(w.db.feed.watchers, w)
 }
 
-// Next waits for the next change. ErrLost: changes were dropped, because the
-// watcher was slow or its index old; it goes on with the changes after Index. ErrClosed.
+// Next waits for the next change. ErrLost means that changes were dropped, because the watcher was
+// slow or its index too old. The watcher then continues after Index. Other error: ErrClosed.
 func (w *Watcher) Next(ctx context.Context) (*registry.Change, error) {
 	if w.seen == &w.db.stable {
 		w.db.holding.recordRequest()
@@ -186,12 +191,12 @@ type progress struct {
 	value   atomic.Uint64
 	waiters atomic.Int32
 	mu      sync.Mutex    // protects wake
-	wake    chan struct{} // closed at the next growth; nil when nobody waits
+	wake    chan struct{} // closed at the next advance; nil without waiters
 }
 
 func (p *progress) load() uint64 { return p.value.Load() }
 
-// advance says whether v is news.
+// advance raises the index to v and reports whether it grew.
 func (p *progress) advance(v uint64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -206,7 +211,7 @@ func (p *progress) advance(v uint64) bool {
 	return true
 }
 
-// wait returns when the index has reached v; ctx's error, or ErrClosed when done is closed.
+// wait waits until the index reaches v. It returns ctx's error, or ErrClosed when done is closed.
 func (p *progress) wait(ctx context.Context, done <-chan struct{}, v uint64) error {
 	p.waiters.Add(1)
 	defer p.waiters.Add(-1)

@@ -14,7 +14,8 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// TestWatch: a watcher sees every change once, in order, with what was there before; it can go on from an index.
+// TestWatch: a watcher sees every change once, in order, with what was there before; it can go on
+// from an index.
 func TestWatch(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
@@ -128,7 +129,8 @@ func TestWatchLost(t *testing.T) {
 	}
 }
 
-// TestSeenChanges: changes are kept for a watcher that is behind, and few for one that is not, or is closed.
+// TestSeenChanges: changes are kept for a watcher that is behind, and few for one that is not, or
+// is closed.
 func TestSeenChanges(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
@@ -161,7 +163,8 @@ func TestSeenChanges(t *testing.T) {
 	}
 }
 
-// TestHistory: who changed what, when, from where; newest first, bounded in number and size. What the cluster changes by itself takes no place there.
+// TestHistory: who changed what, when, from where; newest first, bounded in number and size. What
+// the cluster changes by itself takes no place there.
 func TestHistory(t *testing.T) {
 	t.Parallel()
 	dir := formed(t)
@@ -281,7 +284,8 @@ func TestCommit(t *testing.T) {
 	})
 }
 
-// TestWatcherMeetsSnapshot: who hears that changes were lost to a snapshot can read at once what that has.
+// TestWatcherMeetsSnapshot: who hears that changes were lost to a snapshot can read at once what
+// that has.
 func TestWatcherMeetsSnapshot(t *testing.T) {
 	t.Parallel()
 	bubble(t, 5, func(w *world) {
@@ -309,7 +313,8 @@ func TestWatcherMeetsSnapshot(t *testing.T) {
 	})
 }
 
-// TestAppliedIsWatched: a change is there for watchers as soon as its index counts as applied, for then it may be called stable, which wakes them.
+// TestAppliedIsWatched: a change is there for watchers as soon as its index counts as applied, for
+// then it may be called stable, which wakes them.
 func TestAppliedIsWatched(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))

@@ -16,10 +16,10 @@ import (
 	"clusd/clusdb/peer"
 )
 
-// maxFrame is where a frame of several messages is closed. One message may be larger, by a command and its envelope.
+// maxFrame limits the size of a frame with several messages. A single message may be larger.
 const maxFrame = 1 << 20
 
-// sendFrame sends to another copy; false: it is lost.
+// sendFrame sends a frame to another replica. It returns false if the frame was dropped.
 func (db *DB) sendFrame(to uint64, urgent bool, f *pb.Frame) bool {
 	if db.o.Wire == nil || to == 0 || to == db.copyID() {
 		return true
@@ -27,13 +27,14 @@ func (db *DB) sendFrame(to uint64, urgent bool, f *pb.Frame) bool {
 	f.Full, f.Version = db.space.full.Load(), db.version
 	b, err := proto.Marshal(f)
 	if err != nil {
-		db.log.Error().Err(err).Msg("frame not sent")
+		db.log.Error().Err(err).Msg("failed to encode a frame")
 		return false
 	}
 	return db.o.Wire.Send(to, urgent, b)
 }
 
-// urgent messages of raft are small, and leadership and leases hang on them.
+// urgent reports whether a raft message uses the urgent lane. These messages are small, and
+// leadership and leases depend on them.
 func urgent(t raftpb.MessageType) bool {
 	switch t { //nolint:exhaustive // the rest is not
 	case raftpb.MessageType_MsgHeartbeat, raftpb.MessageType_MsgHeartbeatResp, raftpb.MessageType_MsgVote, raftpb.MessageType_MsgVoteResp,
@@ -43,13 +44,13 @@ func urgent(t raftpb.MessageType) bool {
 	return false
 }
 
-// frameKey is a frame in the making.
+// frameKey identifies a frame that is being filled.
 type frameKey struct {
 	to     uint64
 	urgent bool
 }
 
-// send sends raft's messages, those to one copy in as few frames as possible.
+// send sends raft's messages in as few frames as possible.
 func (n *raftNode) send(ms []*raftpb.Message) {
 	if n.db.o.Wire == nil || len(ms) == 0 {
 		return
@@ -70,7 +71,7 @@ func (n *raftNode) send(ms []*raftpb.Message) {
 		}
 		b, err := proto.Marshal(m)
 		if err != nil {
-			n.db.log.Error().Err(err).Msg("raft message not sent")
+			n.db.log.Error().Err(err).Msg("failed to encode a raft message")
 			continue
 		}
 		p := frameKey{m.GetTo(), urgent(m.GetType())}
@@ -94,7 +95,7 @@ func (n *raftNode) forward(batch []*call) {
 	for _, c := range batch {
 		c.term, c.age = 0, 0
 		if c.forwarded {
-			continue // their own node sends them again
+			continue // the originating node resends it
 		}
 		if size > 0 && size+len(c.data) > maxFrame {
 			n.db.sendFrame(n.leader.Load(), false, f)
@@ -120,8 +121,8 @@ func (n *raftNode) sendSnapshot(m *raftpb.Message) {
 				err = bad
 				n.log.MarkSnapshotDamaged(index)
 			}
-			db.log.Warn().Err(err).Uint64("to", m.GetTo()).Msg("snapshot not sent")
-			if errors.Is(err, peer.ErrInternal) { // that one cannot store it, and raft would send it again with the next heartbeat
+			db.log.Warn().Err(err).Uint64("to", m.GetTo()).Msg("failed to send a snapshot")
+			if errors.Is(err, peer.ErrInternal) { // the receiver cannot store it, and raft would resend it at once
 				select {
 				case <-db.done:
 				case <-time.After(snapshotPause):
@@ -149,11 +150,12 @@ func (sn *snapshotter) streamSnapshot(m *raftpb.Message) error {
 	return sn.db.o.Wire.SendSnapshot(ctx, m.GetTo(), b, r)
 }
 
-// Receive takes a frame that the copy from has sent. It may block while raft is busy; the frame may be changed afterwards.
+// Receive handles a frame from the replica from. It may block while raft is busy. It does not
+// retain frame.
 func (db *DB) Receive(from uint64, frame []byte) {
 	f := &pb.Frame{}
 	if err := proto.Unmarshal(frame, f); err != nil {
-		db.log.Warn().Err(err).Uint64("from", from).Msg("frame not understood")
+		db.log.Warn().Err(err).Uint64("from", from).Msg("failed to decode a frame")
 		return
 	}
 	db.space.setPeerFull(from, f.Full)
@@ -164,7 +166,7 @@ func (db *DB) Receive(from uint64, frame []byte) {
 		db.advanceStable(f.Stable)
 	}
 	if p := db.members.Load().Find(from); p != nil {
-		if p.Leaving { // it may tell what it has done, but wants nothing any more
+		if p.Leaving { // a leaving replica may report, but not renew or join
 			f.Renewal, f.Join = nil, nil
 		}
 		db.leading.stepLeader(leaseInputs(f, lease.NodeID(p.Node))...)
@@ -181,7 +183,7 @@ func (db *DB) Receive(from uint64, frame []byte) {
 	}
 	for _, b := range f.Raft {
 		if err := db.receiveRaft(from, b); err != nil && !errors.Is(err, ErrClosed) {
-			db.log.Warn().Err(err).Uint64("from", from).Msg("raft message not taken")
+			db.log.Warn().Err(err).Uint64("from", from).Msg("rejected a raft message")
 		}
 	}
 	if c := f.Committed; c != nil {
@@ -198,7 +200,8 @@ func (db *DB) Receive(from uint64, frame []byte) {
 	}
 }
 
-// Tell sends data to who listens on the node that leads; it may get lost. False: it surely did.
+// Tell sends data to the OnTold function of the leader. It may be lost. False means that it
+// certainly was.
 func (db *DB) Tell(data []byte) bool {
 	switch lead := db.node.leader.Load(); lead {
 	case 0:
@@ -211,7 +214,8 @@ func (db *DB) Tell(data []byte) bool {
 	}
 }
 
-// OnTold has f called with what nodes Tell this one: one at a time of each node, in order. f must not block.
+// OnTold registers f to receive the data that nodes send with Tell. Calls for one node are
+// sequential and in order. f must not block.
 func (db *DB) OnTold(f func(node uint32, data []byte)) { db.listener.Store(&f) }
 
 func (db *DB) deliverTold(node uint32, data []byte) {
@@ -227,7 +231,7 @@ func (db *DB) receiveRaft(from uint64, b []byte) error {
 	}
 	switch t := m.GetType(); {
 	case m.GetFrom() != from:
-		return fmt.Errorf("message of copy %d", m.GetFrom())
+		return fmt.Errorf("message claims to be from replica %d", m.GetFrom())
 	case raft.IsLocalMsg(t), t == raftpb.MessageType_MsgProp, t == raftpb.MessageType_MsgReadIndex, t == raftpb.MessageType_MsgSnap:
 		return fmt.Errorf("message of type %v", t)
 	}
@@ -244,29 +248,31 @@ func (db *DB) step(m *raftpb.Message) error {
 	}
 }
 
-// ReceiveSnapshot takes what SendSnapshot sent: it stores the stream and then hands the message to raft.
+// ReceiveSnapshot stores the stream that SendSnapshot sent, and then passes the message to raft.
 func (db *DB) ReceiveSnapshot(from uint64, message []byte, r io.Reader) error {
 	m := &raftpb.Message{}
 	if err := proto.Unmarshal(message, m); err != nil {
 		return err
 	}
 	if m.GetType() != raftpb.MessageType_MsgSnap || m.GetFrom() != from {
-		return fmt.Errorf("message of type %v of copy %d, not a snapshot of copy %d", m.GetType(), m.GetFrom(), from)
+		return fmt.Errorf("got a message of type %v from replica %d, expected a snapshot from replica %d", m.GetType(), m.GetFrom(), from)
 	}
 	return db.snapshotter.receiveSnapshot(m, r)
 }
 
-// Unreachable tells raft that what was sent to a copy may be lost.
+// Unreachable tells raft that messages to a replica may have been lost.
 func (db *DB) Unreachable(id uint64) { db.node.post(func() { db.node.rn.ReportUnreachable(id) }) }
 
-// Silent is Unreachable for who knows only the node, such as the detector of silent ones: the leader looks at it sooner.
+// Silent is Unreachable by node ID, for the failure detector. It makes the leader probe that node
+// sooner.
 func (db *DB) Silent(node uint32) {
 	if id := db.members.Load().ReplicaOf(lease.NodeID(node)); id != 0 {
 		db.Unreachable(id)
 	}
 }
 
-// Reachable repeats what matters to a copy that can be reached again.
+// Reachable handles a restored connection. It renews the lease if the replica leads, and campaigns
+// soon if there is no leader.
 func (db *DB) Reachable(id uint64) {
 	switch db.node.leader.Load() {
 	case id:
@@ -278,7 +284,7 @@ func (db *DB) Reachable(id uint64) {
 
 func durationOf(ns int64) time.Duration { return time.Duration(ns) }
 
-// leaseFrame writes one lease message.
+// leaseFrame returns the frame for one lease message.
 func leaseFrame(m any) *pb.Frame {
 	f := &pb.Frame{}
 	switch m := m.(type) {
@@ -309,7 +315,8 @@ func leaseFrame(m any) *pb.Frame {
 	return f
 }
 
-// leaseInputs reads the lease messages for a leader in a frame of node from; those that speak for another node are left out.
+// leaseInputs returns the lease leader's inputs in a frame from a node. It ignores messages about
+// other nodes.
 func leaseInputs(f *pb.Frame, from lease.NodeID) []lease.Input {
 	var in []lease.Input
 	mine := func(m *pb.LeaseMessage) bool { return m != nil && lease.NodeID(m.Node) == from }

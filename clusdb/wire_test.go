@@ -9,7 +9,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// TestNoForwarding: raft hands no proposals to the leader, and takes none of another node: only what has a request id may get lost and be sent again.
+// TestNoForwarding: raft hands no proposals to the leader, and takes none of another node: only
+// what has a request id may get lost and be sent again.
 func TestNoForwarding(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {

@@ -6,21 +6,23 @@ import (
 	"time"
 )
 
-// Constants are the times that the rules count with, the same on every node: values of the database.
+// Constants are the durations that the lease rules use. They are committed, and so the same on
+// every node.
 type Constants struct {
 	Renew    time.Duration // R: a holder renews this often
-	Length   time.Duration // D: a lease holds this long from the sending of its renewal
+	Length   time.Duration // D: a lease lasts this long from the sending of its renewal
 	Election time.Duration // E: raft draws each election timeout from [E, 2E)
-	Stop     time.Duration // T_stop: the guardian stops everything in this time, so it begins at the end of the run lease less this
-	Lag      time.Duration // a node that has not applied what was committed this long ago loses its serve lease
-	Handover time.Duration // V: allowed for the messages and disk writes of an election, or of one renewal
-	Drift    uint32        // rho, in parts per million: of two clocks, one runs at most 1 + rho times as fast as the other
+	Stop     time.Duration // T_stop: the guardian starts to stop resources this long before the run lease ends
+	Lag      time.Duration // a node loses its serve lease if it has not applied entries this old
+	Handover time.Duration // V: time allowed for the messages and disk writes of an election or a renewal
+	Drift    uint32        // rho, in parts per million: one clock runs at most 1 + rho times as fast as another
 }
 
-// ErrConstants is a set of constants that breaks an inequality; the error text has it with its numbers.
+// ErrConstants means that the constants break an inequality. The error text names it with its
+// numbers.
 var ErrConstants = errors.New("lease constants refused")
 
-// Limits of the set.
+// Limits of the constants.
 const (
 	maxDrift      = 100_000 // 10 %
 	minElection   = 100 * time.Millisecond
@@ -28,10 +30,10 @@ const (
 	maxElection   = time.Second
 )
 
-// Derive returns the constants for SameSubnetDelay and SameSubnetThreshold: D is their product, R the delay or a quarter of D,
-// T_stop a quarter of D, and E the longest up to 500 ms that lets leases survive the failure of the leader.
-// A D above 10 s is meant for slow machines, so there E is D/20, up to 1 s.
-// 250 ms and 4 give R 250 ms, D 1000 ms, T_stop 250 ms, E 200 ms.
+// Derive returns the constants for SameSubnetDelay and SameSubnetThreshold. D is their product. R
+// is the delay, at most D/4, and T_stop is D/4. E is the longest value up to 500 ms that lets
+// leases survive a leader's failure. A D above 10 s is meant for slow machines, so there E is D/20,
+// up to 1 s. For example, 250 ms and 4 give R 250 ms, D 1000 ms, T_stop 250 ms and E 200 ms.
 func Derive(delay time.Duration, threshold int) (Constants, error) {
 	d := delay * time.Duration(threshold)
 	c := Constants{Renew: min(delay, d/4), Length: d, Stop: d / 4, Lag: d / 2, Handover: 100 * time.Millisecond, Drift: 10_000}
@@ -63,7 +65,8 @@ func (c Constants) Check() error {
 	return nil
 }
 
-// Stretch returns the longest time that another clock can measure while one measures d: d(1 + rho), rounded up.
+// Stretch returns the longest time that another clock can measure while one measures d: d(1 + rho),
+// rounded up.
 func (c Constants) Stretch(d time.Duration) time.Duration {
 	return d + (d*time.Duration(c.Drift)+999_999)/1_000_000
 }

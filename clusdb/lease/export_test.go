@@ -1,6 +1,7 @@
 package lease
 
-// These tamper with a Leader or Holder as if a rule were missing; the simulation must notice (mutation_test.go).
+// These tamper with a Leader or Holder as if a rule were missing; the simulation must notice
+// (mutation_test.go).
 
 // ElectedLongAgo takes the election wait away.
 func (l *Leader) ElectedLongAgo() { l.elected = -1 << 60 }

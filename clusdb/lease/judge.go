@@ -1,6 +1,7 @@
 package lease
 
-// judge proposes every change of State that is due. It is level-triggered: what is not committed is proposed again.
+// judge proposes every change of State that is due. It is level-triggered: a change that is not
+// committed is proposed again.
 func (l *Leader) judge(now Instant) {
 	if !l.ready {
 		return
@@ -32,9 +33,10 @@ func (l *Leader) judge(now Instant) {
 	}
 }
 
-// over reports whether a lease that this leader knows to be over at end is over, whoever granted it. What former leaders granted
-// it does not know, but all of that was sent for before its election. And it judges by time only after a round that began when the
-// time had come: a leader that was itself asleep first hears what arrived meanwhile.
+// over reports whether a lease has certainly expired, whoever granted it. end is the expiry of this
+// leader's own grants. Those of former leaders are unknown, but were all requested before its
+// election. Time counts only after a round that began after the expiry, so that a leader that was
+// paused first reads the renewals that arrived meanwhile.
 func (l *Leader) over(now, end Instant) bool {
 	c := l.state.Constants
 	end = max(end, l.elected.Add(c.Stretch(l.state.longest())), l.since.Add(2*c.Renew))
@@ -54,7 +56,7 @@ func (l *Leader) downAfter(p *peer) Instant {
 	return max(p.runOver, l.regained.Add(l.state.Constants.Stretch(l.state.Constants.Length)))
 }
 
-// down bars the incarnation, so that its leases end no later than they do now, and proposes that it is Down.
+// down stops granting to the incarnation and proposes that it is Down.
 func (l *Leader) down(now Instant, p *peer, id NodeID, why Reason) {
 	p.noRun, p.noServe = true, true
 	l.propose(now, p, Command{Kind: CommandDown, Node: id, Reason: why})
@@ -74,7 +76,7 @@ func (l *Leader) keepsUp(now Instant, p *peer) bool {
 	return p.heard != 0 && now < p.heard.Add(2*l.state.Constants.Renew) && p.applied >= l.due
 }
 
-// commits notes a commit index and moves due to what was committed Lag ago.
+// commits records a commit index, and advances due to the index that was committed Lag ago.
 func (l *Leader) commits(now Instant, index uint64) {
 	lag := l.state.Constants.Lag
 	last := len(l.recent) - 1
@@ -105,8 +107,9 @@ func (l *Leader) ack(a Ack) {
 	}
 }
 
-// advance moves the stable index: to the smallest applied index of those in the serving set who may answer somebody, but no further than that set is
-// known. A node that entered at index i serves from i on, so it counts as having applied what precedes i.
+// advance moves the stable index to the smallest applied index among the serving nodes that writes
+// wait for, but not beyond the index at which the serving set is known. A node that entered at
+// index i serves from i on, so it counts as having applied everything before i.
 func (l *Leader) advance() {
 	stable := l.applied
 	for _, p := range l.serving {
@@ -121,9 +124,9 @@ func (l *Leader) advance() {
 	}
 }
 
-// waitsFor says whether changes wait for a member of the serving set: for all but the dormant. Those count when a single vote decides, for then
-// only they make sure that what was acknowledged is on two disks; and for a while after they had fallen behind though they live, for
-// others set the pace and would leave them there.
+// waitsFor reports whether writes wait for a member of the serving set. They wait for a dormant
+// node in two cases only. With a single vote, that puts acknowledged changes on two disks. And
+// after a live node has fallen behind, it lets the node catch up.
 func (l *Leader) waitsFor(p *peer) bool {
 	if !p.dormant || l.single {
 		return true

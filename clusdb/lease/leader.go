@@ -6,29 +6,31 @@ import (
 	"time"
 )
 
-// Input is what a Leader is told: Renewal, Ack, Join, Stopped, ServerDead, Left, Confirmed, Progress or Tick.
+// Input is an event for a Leader: Renewal, Ack, Join, Stopped, ServerDead, Left, Confirmed,
+// Progress or Tick.
 type Input interface{ input() }
 
-// Output is what a Leader asks for: StartRound, Grant, Refusal, Propose or Stable.
+// Output is an action that a Leader requests: StartRound, Grant, Refusal, Propose or Stable.
 type Output interface{ output() }
 
-// Confirmed says that a quorum has answered a round: that the node still led Term at some moment after StartRound asked for it
-// (raft's ReadIndex with ReadOnlySafe, which the caller tags with both numbers). Later rounds confirm earlier ones.
+// Confirmed means that a quorum has answered a round, so the node still led in Term at some moment
+// after the StartRound. The caller uses raft's ReadIndex with ReadOnlySafe, tagged with both
+// numbers. A later round confirms earlier ones.
 type Confirmed struct {
 	Term  uint64
 	Round uint64
 }
 
-// Progress says how far this node's log and database have come. State is what the database says at exactly Applied.
+// Progress reports the node's commit and applied indexes. State is the state at exactly Applied.
 type Progress struct {
 	Committed   uint64
 	Applied     uint64
 	AppliedTerm uint64 // of the entry at Applied
-	Single      bool   // a single vote decides: what is committed may be on one disk only
+	Single      bool   // one vote decides, so a committed entry may be on one disk only
 	State       *State
 }
 
-// Tick lets time pass, at least once in each Renew.
+// Tick advances time. It is due at least once per Constants.Renew.
 type Tick struct{}
 
 // StartRound asks for a quorum round, begun now or later.
@@ -37,12 +39,13 @@ type StartRound struct {
 	Round uint64
 }
 
-// Propose asks for a command to be proposed on this node, without forwarding. It may get lost: the leader asks again.
+// Propose asks for a command to be proposed on this node, without forwarding. If it is lost, the
+// leader asks again.
 type Propose struct{ Command Command }
 
-// Stable says that every node that may serve, now or ever after, has applied all up to Index: writes up to it are complete, and
-// reads from snapshots up to it may be answered. It stays true whatever becomes of this leader, so a node keeps the largest it
-// heard of any in its epoch.
+// Stable means that every node that may serve, now or later, has applied the log up to Index.
+// Writes up to it are complete, and reads from snapshots up to it may be answered. It stays true
+// after this leader's term, so a node keeps the largest value that it has received in its epoch.
 type Stable struct{ Index uint64 }
 
 func (Renewal) input()    {}
@@ -61,29 +64,30 @@ func (Refusal) output()    {}
 func (Propose) output()    {}
 func (Stable) output()     {}
 
-// Leader grants and judges in one term. The caller makes it when it learns that its node leads and drops it, before it looks at
-// anything else, when it learns that it does not.
+// Leader grants leases and issues verdicts in one term. The caller creates it when its node becomes
+// leader, and drops it first of all when the node stops leading.
 //
-//	         applied an entry of its term           longest D (1 + rho) after election
-//	elected -----------------------------> granting ---------------------------------> granting, judging by time
+// It grants once it has applied an entry of its term. It declares leases expired only after the
+// longest D(1 + rho) has passed since its election.
 //
-// A renewal's way: queued -> in the first round begun after it -> granted or refused when that round is confirmed.
+// A renewal is queued, joins the first round that begins after it, and is granted or refused when
+// that round is confirmed.
 type Leader struct {
 	term    uint64
 	elected Instant
 	state   *State
 	changed Instant // when state.Changed was seen
-	applied uint64  // state is exactly this old
+	applied uint64  // index of state
 	single  bool    // Progress.Single as of applied, or later
-	ready   bool    // has applied an entry of its own term: state misses nothing committed before the term
-	since   Instant // when it became so
+	ready   bool    // has applied an entry of its own term, and so all earlier terms
+	since   Instant // when it became ready
 	peers   map[NodeID]*peer
-	order   []NodeID // of peers
+	order   []NodeID // keys of peers
 	serving []*peer  // those in the serving set
 	forget  Instant  // when to propose CommandForget again
 
-	queue  map[NodeID]Renewal // arrived since the open round began; the last of each node
-	flight map[NodeID]Renewal // what the open round will settle
+	queue  map[NodeID]Renewal // each node's last renewal since the open round began
+	flight map[NodeID]Renewal // renewals in the open round
 	round  uint64
 	begun  Instant
 	open   bool
@@ -95,14 +99,15 @@ type Leader struct {
 
 	recent []mark  // commits that are not due yet
 	due    uint64  // a node that keeps up has applied this
-	soon   uint64  // what will be due in half of Lag
+	soon   uint64  // the value of due in half of Lag
 	soonAt Instant // when that was committed
 	now    Instant // as of the last input
 	stable uint64
 	out    []Output
 }
 
-// peer is what the leader remembers of one node; all but the Join belongs to its incarnation inc.
+// peer is the leader's record of one node. Except for the join request, it belongs to the
+// incarnation inc.
 type peer struct {
 	inc       Incarnation
 	since     uint64 // Node.Since and Node.Serving as last seen
@@ -110,29 +115,29 @@ type peer struct {
 	applied   uint64
 	heard     Instant // last renewal
 	seq       uint64  // of the newest renewal
-	dormant   bool    // it answers nobody before it renews without saying that
-	slow      Instant // when it fell behind while it was
-	runOver   Instant // its run lease is not over before this
+	dormant   bool    // answers no client until it renews as awake
+	slow      Instant // when it last fell behind while dormant
+	runOver   Instant // its run lease may be valid until then
 	serveOver Instant
-	noRun     bool // barred: Down is proposed
-	noServe   bool // barred: Leave is proposed
-	stopped   bool // (b)
+	noRun     bool // Down is proposed: grant nothing
+	noServe   bool // Leave is proposed: grant no serve lease
+	stopped   bool // rule (b) applies
 	dead      bool // its clusd has exited
-	left      bool // (c)
+	left      bool // rule (c) applies
 
-	boot   uint64  // asks to come Up
-	asked  Instant // when
+	boot   uint64  // boot number of its join request
+	asked  Instant // time of that request
 	repeat [CommandForget]Instant
 }
 
-// mark is a commit index as of a moment; those of a short time share one.
+// mark is a commit index at a point in time. Commits close together share one.
 type mark struct {
 	begun, at Instant
 	index     uint64
 }
 
-// NewLeader returns the leader of term. now must be read after raft made the node the leader. Its first input is the Progress of
-// the moment.
+// NewLeader returns the leader of term. now must be read after raft made the node the leader. The
+// first input must be the current Progress.
 func NewLeader(term uint64, now Instant) *Leader {
 	return &Leader{
 		term: term, elected: now, state: &State{}, peers: make(map[NodeID]*peer),
@@ -143,18 +148,20 @@ func NewLeader(term uint64, now Instant) *Leader {
 // Stable returns the stable index.
 func (l *Leader) Stable() uint64 { return l.stable }
 
-// KeepsUp reports whether the leader's own database keeps up with the log. If not it holds up all writes, for the serving set is
-// only known as far as it has applied: the caller should transfer leadership.
+// KeepsUp reports whether the leader's own database keeps up with the log. If not, it delays all
+// writes, because it knows the serving set only as far as it has applied. The caller should then
+// transfer leadership.
 func (l *Leader) KeepsUp() bool { return l.applied >= l.due }
 
-// Ending reports whether the run lease of an incarnation is so near its end that the guardian has begun to stop everything. It proves
-// nothing: only that what is started there now is stopped at once, unless a renewal comes after all.
+// Ending reports whether an incarnation's run lease is so close to its end that the guardian has
+// begun to stop resources. It is only a hint that a resource started there would be stopped at
+// once.
 func (l *Leader) Ending(now Instant, id NodeID, inc Incarnation) bool {
 	p, c := l.peers[id], l.state.Constants
 	return l.ready && p != nil && p.inc == inc && now.Add(c.Stop) >= max(p.runOver, l.elected.Add(c.Stretch(l.state.longest())))
 }
 
-// Dormant reports whether a node answers nobody, so that it need not hear of a stable index before its next grant.
+// Dormant reports whether a node is dormant, and so needs no stable index before its next grant.
 func (l *Leader) Dormant(id NodeID) bool { p := l.peers[id]; return p != nil && p.dormant }
 
 // Behind reports whether a node is Up and is not known to have applied index.
@@ -162,7 +169,7 @@ func (l *Leader) Behind(id NodeID, index uint64) bool {
 	return l.ready && l.state.Nodes[id].Up && l.peers[id].applied < index
 }
 
-// Provided reports whether all who are Up, but for one node, were granted a run lease since a moment.
+// Provided reports whether every Up node except one was granted a run lease since the given time.
 func (l *Leader) Provided(since Instant, but NodeID) bool {
 	c := l.state.Constants
 	for id, n := range l.state.Nodes {
@@ -173,8 +180,9 @@ func (l *Leader) Provided(since Instant, but NodeID) bool {
 	return true
 }
 
-// Step takes one input. now must be read after the input arrived (for Progress: after State was applied); an older reading that
-// still satisfies this is as safe, if slower. The outputs, in order, are valid until the next Step.
+// Step handles one input. now must be read after the input arrived, or for Progress after State was
+// applied. An older reading within that rule is safe, but slower. The outputs are ordered, and
+// valid until the next Step.
 func (l *Leader) Step(now Instant, in Input) []Output {
 	clear(l.out)
 	l.out, l.now = l.out[:0], now
@@ -218,8 +226,8 @@ func (l *Leader) Step(now Instant, in Input) []Output {
 	return l.out
 }
 
-// renewal queues a renewal. One of a barred incarnation is refused at once: if the entry that made it Up is among those that the
-// state has, and it is not Up, then it never will be again, whoever leads.
+// renewal queues a renewal. That of a revoked incarnation is refused at once: if its Up entry is
+// applied and it is not Up, it never will be again, whoever leads.
 func (l *Leader) renewal(now Instant, r Renewal) {
 	if n := l.state.Nodes[r.Node]; uint64(r.Incarnation) <= l.applied && (!n.Up || n.Incarnation != r.Incarnation) {
 		l.out = append(l.out, Refusal{Node: r.Node, Incarnation: r.Incarnation})
@@ -236,14 +244,15 @@ func (l *Leader) renewal(now Instant, r Renewal) {
 	l.queue[r.Node] = r
 }
 
-// rounds begins a round when renewals or a verdict wait and none is open, or the open one seems lost: when it takes a quarter of a lease. A round
-// that is slow has to count, or nobody would get a lease as long as all are.
+// rounds starts a round if renewals or a verdict are waiting, and no round is open or the open one
+// is a quarter of a lease old. Slow rounds must count, or no lease would be granted while all
+// rounds are slow.
 func (l *Leader) rounds(now Instant) {
 	if !l.ready || len(l.queue)+len(l.flight) == 0 && !l.wanted || l.open && !l.overdue(now) {
 		return
 	}
 	if n := len(l.order); !l.wanted && now < l.begun.Add(l.state.Constants.Renew/65536*time.Duration(n*n)) {
-		return // a round is a message to every node: of many nodes, several share one
+		return // a round messages every node, so large clusters batch renewals
 	}
 	l.wanted, l.lost = false, l.open
 	maps.Copy(l.flight, l.queue)
@@ -256,7 +265,8 @@ func (l *Leader) rounds(now Instant) {
 // overdue reports whether the last round began a quarter of a lease ago.
 func (l *Leader) overdue(now Instant) bool { return now >= l.begun.Add(l.state.Constants.Length/4) }
 
-// confirmed grants what waited for the round. Only the open round counts: an older one may have begun before some of it arrived.
+// confirmed grants the renewals of a confirmed round. Only the open round counts, because an older
+// one may have begun before they arrived.
 func (l *Leader) confirmed(now Instant, c Confirmed) {
 	if c.Term != l.term || c.Round != l.round || !l.open {
 		return
@@ -291,8 +301,8 @@ func (l *Leader) grant(now Instant, r Renewal) {
 	l.out = append(l.out, g)
 }
 
-// progress takes a newer state. Incarnations and members of the serving set that this leader let in have a lease's length to renew;
-// for those that it found the election wait does the same.
+// progress handles a newer state. A node that comes Up or enters the serving set in this term has
+// one lease length to renew. For the others, the wait after the election has the same effect.
 func (l *Leader) progress(now Instant, g Progress) {
 	if g.Applied >= l.applied {
 		l.applied, l.single = g.Applied, g.Single

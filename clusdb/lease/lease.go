@@ -1,35 +1,33 @@
-// Package lease decides who may answer and who may run: the rules "Leases", "Writes and reads" and "Death and takeover" of the
-// cluster, as pure logic. DESIGN.md holds the proof.
+// Package lease decides which nodes may answer clients and which may run resources. DESIGN.md has
+// the proof.
 //
-// It has no clock, goroutine, I/O or randomness: time enters as an Instant with every call, and what is to be done comes back as
-// a list of outputs. No type is safe for concurrent use but State and Lease, which are values that nobody changes. The package
-// must not learn how messages travel, how the log is kept or what the database holds.
+// The package is pure logic, without clocks, goroutines, I/O or randomness. Time enters as an
+// Instant, and actions are returned as outputs. State and Lease are immutable. No other type is
+// safe for concurrent use. The package must stay independent of the transport, the log and the
+// registry.
 //
-// Parts, and who drives them:
+//   - [State] is committed: which incarnation of each node is Up, and which nodes are in the
+//     serving set. Every replica applies the same Commands to it.
+//   - [Leader] exists once per raft term. It grants leases, declares nodes Down and computes the
+//     stable index.
+//   - [Holder] exists once per incarnation. It renews, and knows until when its node may run and
+//     serve.
 //
-//	State   the committed facts: which incarnation of a node is Up, who is in the serving set. Every copy of the database applies
-//	        the same Commands to it.
-//	Leader  one per term, made when raft says "leader": grants leases, judges who is Down, computes the stable index.
-//	Holder  one per incarnation of a node: renews, and knows until when the node may run and serve.
+// A node's State changes by these commands:
 //
-// The life of a node, as State sees it:
+//   - Up: a Down node with the role Member has asked to join. It gets a new incarnation.
+//   - Enter: an Up node renews and keeps up with the log. It serves once it has applied this entry.
+//   - Leave: its serve lease has expired, or its server is dead.
+//   - Down: (a) its run lease has expired, (b) its guardian reports everything stopped, or (c) it
+//     has left cleanly.
 //
-//	         Join, role Member                  renewals, applied keeps up
-//	Down ------------------------> Up ---------------------------------------> Up, serving
-//	 ^      Up: new incarnation    |  Enter: serves once it applied this entry    |
-//	 |                             |  <-------------------------------------------|
-//	 |        Down                 |  Leave: its serve lease is over              |
-//	 +-----------------------------+                                              |
-//	 |   (a) run lease over, (b) guardian reports all stopped, (c) left           |
-//	 |                                                     Down, as left          |
-//	 +<---- Down, still serving <--------------------------------------------------+
-//	        Leave: its serve lease is over, or its server is dead; only then may a new incarnation come Up
+// A Down node can still be in the serving set. A new incarnation comes Up only after Leave.
 package lease
 
 import "time"
 
-// Instant is a reading of one machine's CLOCK_BOOTTIME in nanoseconds. Instants of different machines are never compared. Zero is
-// before every reading that a program can make.
+// Instant is a reading of one machine's CLOCK_BOOTTIME in nanoseconds. Instants of different
+// machines are never compared. Zero is earlier than any reading.
 type Instant int64
 
 // Add returns i later by d.
@@ -38,23 +36,26 @@ func (i Instant) Add(d time.Duration) Instant { return i + Instant(d) }
 // NodeID numbers a cluster node: 1, 2, ...
 type NodeID uint32
 
-// Incarnation is one run of clusd on a node: the log index of the entry that made it Up, hence never used twice. 0 is none.
+// Incarnation identifies one period in which a node is Up. It is the log index of the Up entry, and
+// so is never reused. 0 means none.
 type Incarnation uint64
 
-// Lease is what an incarnation may do, and until when by its own clock. The zero Lease allows nothing.
+// Lease is what an incarnation may do, and until when by its own clock. The zero Lease allows
+// nothing.
 type Lease struct {
 	RunUntil   Instant // resources may run before this
 	ServeUntil Instant // calls may be answered before this ...
 	Since      uint64  // ... once the database has applied this index
-	Dormant    bool    // but first the leader has to hear that somebody asks this node, ...
-	Missed     uint64  // ... and the database to apply this index, for nobody waited for that meanwhile
+	Dormant    bool    // no answers until a leader has granted a wake-up ...
+	Missed     uint64  // ... and the database has applied this index
 }
 
 // MayRun reports whether resources may run at now.
 func (l Lease) MayRun(now Instant) bool { return now < l.RunUntil }
 
-// MayServe reports whether a call that arrived before now was read may be answered from a snapshot that is taken after it
-// arrived and has applied index applied. The answer must wait until the stable index has reached the snapshot's.
+// MayServe reports whether a call may be answered from a snapshot at index applied. now must be
+// read, and the snapshot taken, after the call arrived. The answer must also wait until the stable
+// index reaches the snapshot.
 func (l Lease) MayServe(now Instant, applied uint64) bool {
 	return !l.Dormant && applied >= l.Missed && l.Active(now, applied)
 }
@@ -64,64 +65,70 @@ func (l Lease) Active(now Instant, applied uint64) bool {
 	return now < l.ServeUntil && applied >= l.Since
 }
 
-// Renewal asks the leader for the leases of one incarnation. The holder counts them from when it made this message.
+// Renewal asks the leader for the leases of one incarnation. The holder counts them from the moment
+// it created this message.
 type Renewal struct {
 	Node        NodeID
 	Incarnation Incarnation
 	Seq         uint64 // numbers the renewals of an incarnation
 	Applied     uint64 // cumulative applied index of the sender's database
-	Dormant     uint64 // the leader of this term need not wait for what the sender applies, for it answers nobody; 0: it does
+	Dormant     uint64 // term of the leader that need not wait for the sender; 0: awake
 }
 
-// Grant answers a Renewal: the run lease holds for Length from its sending, the serve lease too if Serve is set.
+// Grant answers a Renewal: the run lease holds for Length from its sending, the serve lease too if
+// Serve is set.
 type Grant struct {
 	Node        NodeID
 	Incarnation Incarnation
 	Seq         uint64
 	Length      time.Duration
 	Serve       bool
-	Since       uint64 // with Serve: index of the entry by which the node is in the serving set
+	Since       uint64 // with Serve: index of the node's Enter entry
 	Stable      uint64 // the leader's stable index
-	Term        uint64 // the leader's
-	Applied     uint64 // what the leader has applied: all that was complete when it granted this
+	Term        uint64 // the leader's term
+	Applied     uint64 // the leader's applied index, which covers all complete writes
 }
 
-// Refusal tells an incarnation that it is barred for good. It gives up what it holds and begins anew as Joining.
+// Refusal tells an incarnation that it is revoked. The node gives up its leases and joins again.
 type Refusal struct {
 	Node        NodeID
 	Incarnation Incarnation
 }
 
-// Ack tells the leader what a node has applied, as soon as it has. Lost ones are covered by later ones and by renewals.
+// Ack reports a node's applied index to the leader. Later acks and renewals make up for a lost one.
 type Ack struct {
 	Node        NodeID
 	Incarnation Incarnation
 	Applied     uint64
 }
 
-// Join asks for a new incarnation. Boot is a random number that the asking run of clusd chose; the run finds its incarnation
-// when it applies the entry that carries its Boot. A run that was refused chooses a new one.
+// Join asks for a new incarnation. Boot is a random number that the process has chosen. The process
+// finds its incarnation when it applies the entry with that Boot. After a refusal it chooses a new
+// one.
 type Join struct {
 	Node NodeID
 	Boot uint64
 }
 
-// Stopped is a guardian's report, under the node's certificate: nothing of this incarnation runs and nothing will start. The
-// guardian repeats it until the node is Down. ServerDead says, besides, that its clusd has exited and so answers no call.
+// Stopped is a guardian's report that no resource of this incarnation runs or will start. It is
+// sent with the node's certificate, and repeated until the node is Down. ServerDead adds that clusd
+// has exited and answers no calls.
 type Stopped struct {
 	Node        NodeID
 	Incarnation Incarnation
 	ServerDead  bool
 }
 
-// ServerDead says, under the node's certificate, that nothing answers calls under this incarnation any more, though its resources
-// may run. Who says so repeats it until the node has left the serving set.
+// ServerDead reports that the incarnation answers no more calls, although its resources may still
+// run. It is sent with the node's certificate, and repeated until the node has left the serving
+// set.
 type ServerDead struct {
 	Node        NodeID
 	Incarnation Incarnation
 }
 
-// Left is the last word of an incarnation: it has stopped everything, serves no more and will use no grant.
+// Left is the last message of an incarnation: it has stopped all resources, answers no calls and
+// will use no grant.
 type Left struct {
 	Node        NodeID
 	Incarnation Incarnation

@@ -233,7 +233,8 @@ func TestConstantsRefused(t *testing.T) {
 	}
 }
 
-// A successor takes no grant for a renewal that another process has made, though it has made as many since.
+// A successor takes no grant for a renewal that another process has made, though it has made as
+// many since.
 func TestSuccessor(t *testing.T) {
 	old := lease.NewHolder(3, 7)
 	r, _ := old.Renew(0, 1, false)
@@ -250,7 +251,8 @@ func TestSuccessor(t *testing.T) {
 	}
 }
 
-// A dormant node answers nobody until a leader grants that knows of a later renewal, and that is no older than the one it told.
+// A dormant node answers nobody until a leader grants that knows of a later renewal, and that is no
+// older than the one it told.
 func TestDormant(t *testing.T) {
 	h := lease.NewHolder(3, 7)
 	renew := func(dormant bool) lease.Renewal {
@@ -285,7 +287,8 @@ func TestDormant(t *testing.T) {
 	}
 }
 
-// A lease ends with the latest-sent renewal that was granted, whatever the order, and closing ends it.
+// A lease ends with the latest-sent renewal that was granted, whatever the order, and closing ends
+// it.
 func TestHolder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := lease.NewHolder(3, 7)
@@ -338,8 +341,9 @@ func TestHolder(t *testing.T) {
 	})
 }
 
-// Whatever is committed: old states stay as they are, a refused command changes nothing, incarnations only grow, and no
-// incarnation comes Up while another one of its node is Up or serving.
+// Whatever is committed: old states stay as they are, a refused command changes nothing,
+// incarnations only grow, and no incarnation comes Up while another one of its node is Up or
+// serving.
 func TestState(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := &lease.State{Constants: constants(time.Second, 10_000)}
@@ -387,7 +391,8 @@ func TestUnknownCommandStops(t *testing.T) {
 	_, _ = (&lease.State{}).Apply(9, 1, lease.Command{Kind: 99})
 }
 
-// TestSlowRounds: where a lease is much longer than the time between renewals, rounds that take longer than that still get a node its leases.
+// TestSlowRounds: where a lease is much longer than the time between renewals, rounds that take
+// longer than that still get a node its leases.
 func TestSlowRounds(t *testing.T) {
 	const takes, step = 400, 50 // ms: for a round, and between two looks at the clock
 	c, err := lease.Derive(250*time.Millisecond, 20)
@@ -459,7 +464,8 @@ func TestRegainedQuorum(t *testing.T) {
 	t.Error("the silent node never goes Down")
 }
 
-// TestRoundsOfMany: 64 nodes, each renewing at its own time, share rounds; and still each is granted its lease soon.
+// TestRoundsOfMany: 64 nodes, each renewing at its own time, share rounds; and still each is
+// granted its lease soon.
 func TestRoundsOfMany(t *testing.T) {
 	const nodes, tick, seconds = 64, 20, 10
 	s, b := &script{state: &lease.State{Constants: constants(time.Second, 10_000)}}, &strings.Builder{}

@@ -2,8 +2,8 @@ package lease_test
 
 import "testing"
 
-// Each rule left out must be noticed within so many worlds: a checker that cannot fail proves nothing, and neither does a rule
-// that is not needed.
+// Each rule left out must be noticed within so many worlds: a checker that cannot fail proves
+// nothing, and neither does a rule that is not needed.
 func TestEveryRuleIsNeeded(t *testing.T) {
 	cases := []struct {
 		name    string

@@ -29,7 +29,8 @@ func seeds(t *testing.T) uint64 {
 	return n
 }
 
-// simulate runs worlds from the first to n until one fails; it returns the first failing seed that was met, its violation and what happened.
+// simulate runs worlds from the first to n until one fails; it returns the first failing seed that
+// was met, its violation and what happened.
 func simulate(n uint64, without mutation) (seed uint64, total counts, err error) {
 	var next atomic.Uint64
 	next.Store(max(without.first, 1) - 1)

@@ -15,8 +15,9 @@ const (
 	settledTime = 5_000 * ms  // ... and none in this time after it
 )
 
-// event is something that happens to a machine, to one run of clusd on it (proc), or, without a machine, to the world. With a
-// machine and no proc it is a message, for whatever runs there when it comes.
+// event is something that happens to a machine, to one run of clusd on it (proc), or, without a
+// machine, to the world. With a machine and no proc it is a message, for whatever runs there when
+// it comes.
 type event struct {
 	at      int64
 	seq     uint64
@@ -125,7 +126,8 @@ func newSim(seed uint64, without mutation) *sim {
 		}
 		s.machines = append(s.machines, m)
 	}
-	// The log begins with the members; the last machine may be a witness, which leads but runs and serves nothing.
+	// The log begins with the members; the last machine may be a witness, which leads but runs and
+	// serves nothing.
 	s.witness = s.rng.IntN(2) == 0
 	for i := range n {
 		m := lease.Command{Kind: lease.CommandRole, Node: lease.NodeID(i + 1), Role: lease.Member}
@@ -332,8 +334,8 @@ func (s *sim) write() {
 	})
 }
 
-// read asks some node for what it has. Between the call's arrival, the look at the lease and the snapshot time may pass, in either
-// order of the latter two.
+// read asks some node for what it has. Between the call's arrival, the look at the lease and the
+// snapshot time may pass, in either order of the latter two.
 func (s *sim) read() {
 	m := s.machines[s.rng.IntN(len(s.machines))]
 	p := m.proc

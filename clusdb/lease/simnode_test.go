@@ -8,7 +8,8 @@ import (
 	"clusd/clusdb/lease"
 )
 
-// entry is one of the log: a write of a client (id), a command about leases, or neither: the first of a term.
+// entry is one of the log: a write of a client (id), a command about leases, or neither: the first
+// of a term.
 type entry struct {
 	term uint64
 	id   uint64
@@ -377,8 +378,8 @@ func (p *process) stepAt(now lease.Instant, in lease.Input) []lease.Output {
 	return p.leader.Step(now, in)
 }
 
-// pausedGrant is a leader that is stopped just before it grants (having read the clock, or not), just after it has decided, or
-// just after it has sent.
+// pausedGrant is a leader that is stopped just before it grants (having read the clock, or not),
+// just after it has decided, or just after it has sent.
 func (p *process) pausedGrant(now lease.Instant, in lease.Input) {
 	p.s.count.pausedGrants++
 	l, d := p.leader, p.s.between(100, 2500)
@@ -419,7 +420,8 @@ func (p *process) carryOut(out []lease.Output) {
 		case lease.Refusal:
 			p.s.send(p.m, p.s.machines[o.Node-1], func(q *process) { q.refused(o) })
 		case lease.Propose:
-			// Proposals wait in a queue; meanwhile anything can happen, even another term of this node.
+			// Proposals wait in a queue; meanwhile anything can happen, even another term of this
+			// node.
 			d := p.s.between(0, 3)
 			if !p.s.calm && p.s.sluggish && p.s.rng.IntN(2) == 0 {
 				d = p.s.between(3, 2500)

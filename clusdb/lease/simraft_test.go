@@ -7,8 +7,9 @@ import (
 	"clusd/clusdb/lease"
 )
 
-// A raft with whole logs in its messages: enough for terms, votes, commitment and quorum rounds to be as they are, with messages
-// that get lost, late and out of order, leaders that do not know that they are deposed, and voters that restart.
+// A raft with whole logs in its messages: enough for terms, votes, commitment and quorum rounds to
+// be as they are, with messages that get lost, late and out of order, leaders that do not know that
+// they are deposed, and voters that restart.
 
 func (p *process) quorum(n int) bool { return 2*n > len(p.s.machines) }
 
@@ -166,7 +167,8 @@ func (p *process) advance() {
 	p.apply()
 }
 
-// recentQuorum reports whether a quorum has answered lately: what a round that began before the request would show.
+// recentQuorum reports whether a quorum has answered lately: what a round that began before the
+// request would show.
 func (p *process) recentQuorum() bool {
 	n := 1
 	for _, at := range p.acked {

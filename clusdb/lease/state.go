@@ -7,17 +7,17 @@ import (
 	"time"
 )
 
-// Role is what a node's copy of the database is for.
+// Role is the purpose of a node's replica.
 type Role uint8
 
 // Roles. Only members come Up.
 const (
 	Learner Role = iota // still receiving the database
 	Member
-	Witness // votes, nothing else
+	Witness // only votes
 )
 
-// Reason says why a node went Down, by the letters of the rule.
+// Reason is why a node went Down. The letters refer to the rules in the package comment.
 type Reason uint8
 
 // Reasons.
@@ -26,10 +26,10 @@ const (
 	AllStopped                     // (b)
 	LeftCleanly                    // (c)
 	NeverStarted                   // has not been Up
-	ForcedQuorum                   // an operator said so, who forced quorum
+	ForcedQuorum                   // an operator forced quorum
 )
 
-// String returns the reason for logs.
+// string returns the reason for logs.
 func (r Reason) String() string {
 	switch r {
 	case LeaseOver:
@@ -51,24 +51,25 @@ type Node struct {
 	Role        Role
 	Up          bool
 	Reason      Reason      // why it is Down
-	Incarnation Incarnation // the last one; barred unless Up
-	Boot        uint64      // the run of clusd that Incarnation belongs to
+	Incarnation Incarnation // the latest; revoked unless Up
+	Boot        uint64      // boot number of the process that owns Incarnation
 	Since       uint64      // in the serving set since this index; 0: not in it
 	Serving     uint64      // index of the last change of Since
 }
 
-// State is what the log says about nodes and leases. It is a value: Apply returns a new one and leaves the old unchanged.
+// State is the committed state of nodes and leases. It is immutable: Apply returns a new one.
 type State struct {
-	Nodes     map[NodeID]Node // not to be written to
+	Nodes     map[NodeID]Node // read-only
 	Constants Constants
 	Changed   uint64        // index of the last change of Constants
 	OldLength time.Duration // the longest former D that a lease may still have; 0: none
 }
 
-// Kind tells Commands apart.
+// Kind is the type of a Command.
 type Kind uint8
 
-// Kinds. Up to CommandForget they are verdicts of a leader: proposed on the leader itself, valid only in its term.
+// The kinds up to CommandForget are verdicts. Only the leader proposes them, and they are valid
+// only in its term.
 const (
 	CommandUp           Kind = iota + 1 // Node, Incarnation (the former one), Boot
 	CommandDown                         // Node, Incarnation, Reason
@@ -80,7 +81,8 @@ const (
 	CommandSetConstants                 // Constants
 )
 
-// Command is one change of State, as it travels in the log. Fields that its kind does not name are zero.
+// Command is one change of State, as it travels in the log. Fields that its kind does not name are
+// zero.
 type Command struct {
 	Kind        Kind
 	Term        uint64 // of the leader that gave the verdict; 0 with kinds after CommandForget
@@ -93,14 +95,16 @@ type Command struct {
 	Constants   Constants
 }
 
-// Reasons for which Apply refuses a command. All copies refuse the same ones; a refused command changes nothing.
+// Reasons for which Apply refuses a command. All replicas refuse the same commands, and a refused
+// command changes nothing.
 var (
 	ErrStale   = errors.New("verdict is out of date")
 	ErrCommand = errors.New("not possible in this state")
 )
 
-// Mine tells a run of clusd what became of its Join with boot: the incarnation that it now is, or that its incarnation is barred
-// already (perhaps before it knew of it) so that it must give up what it holds and join with a new boot, or neither: not Up yet.
+// Mine returns the result of a Join with boot. That is the new incarnation, or that the incarnation
+// is already revoked and the process must join with a new boot number, or neither if it is not Up
+// yet.
 func (s *State) Mine(node NodeID, boot uint64) (inc Incarnation, barred bool) {
 	switch n := s.Nodes[node]; {
 	case n.Boot != boot || n.Incarnation == 0:
@@ -111,7 +115,8 @@ func (s *State) Mine(node NodeID, boot uint64) (inc Incarnation, barred bool) {
 	return 0, true
 }
 
-// Apply returns the state after the command in the entry at index of term. On error the state is unchanged.
+// Apply returns the state after the command in the entry at index of term. On error the state is
+// unchanged.
 func (s *State) Apply(index, term uint64, c Command) (*State, error) {
 	if c.Kind <= CommandForget && c.Term != term {
 		return s, fmt.Errorf("%w: of term %d, in term %d", ErrStale, c.Term, term)
@@ -196,5 +201,5 @@ func (s *State) with(id NodeID, n Node) *State {
 	return &r
 }
 
-// longest returns the longest D that a lease may have that somebody granted.
+// longest returns the longest D with which a valid lease may have been granted.
 func (s *State) longest() time.Duration { return max(s.Constants.Length, s.OldLength) }

@@ -29,7 +29,8 @@ func numbers(messages protoreflect.MessageDescriptors, enums protoreflect.EnumDe
 	return list
 }
 
-// Databases and nodes of earlier versions hold records of these numbers. Lines are only ever added to the file.
+// Databases and nodes of earlier versions hold records of these numbers. Lines are only ever added
+// to the file.
 func TestNumbersAreAppendOnly(t *testing.T) {
 	b, err := os.ReadFile("testdata/numbers.txt")
 	if err != nil {

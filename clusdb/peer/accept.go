@@ -12,7 +12,7 @@ import (
 	"clusd/clusdb/peer/pb"
 )
 
-// inboundKey names what there is one connection for.
+// inboundKey identifies a peer and lane, which has at most one inbound connection.
 type inboundKey struct {
 	from ID
 	lane pb.Lane
@@ -23,12 +23,13 @@ type inbound struct {
 	c       *conn
 	run     uint64
 	attempt uint64
-	addrs   Addrs         // where the peer says that it is
+	addrs   Addrs         // the addresses in the peer's hello
 	done    chan struct{} // closed when its handler will not run again
 	busy    atomic.Bool   // the handler runs
 }
 
-// Serve accepts connections of peers and of joining nodes until ctx ends, Close is called, or ln fails. It closes ln.
+// Serve accepts connections of peers and of joining nodes until ctx ends, Close is called, or ln
+// fails. It closes ln.
 func (t *Transport) Serve(ctx context.Context, ln net.Listener) error {
 	done, err := t.use()
 	if err != nil {
@@ -49,7 +50,7 @@ func (t *Transport) Serve(ctx context.Context, ln net.Listener) error {
 			return ErrClosed
 		case errors.Is(err, net.ErrClosed):
 			return err
-		case err != nil: // such as too many open files
+		case err != nil: // for example, too many open files
 			t.rest(ctx, t.cfg.BackoffMin)
 			continue
 		}
@@ -73,7 +74,7 @@ func (t *Transport) rest(ctx context.Context, d time.Duration) {
 	}
 }
 
-// accept makes an accepted connection a peer's, or ends it within HandshakeTimeout.
+// accept authenticates an accepted connection, or closes it within HandshakeTimeout.
 func (t *Transport) accept(nc net.Conn, host string, leave func()) {
 	defer leave()
 	raw := &rawConn{Conn: nc}
@@ -85,7 +86,7 @@ func (t *Transport) accept(nc net.Conn, host string, leave func()) {
 	}
 	tc := tls.Server(raw, t.serverTLS())
 	if tc.HandshakeContext(ctx) != nil {
-		return // who cannot even do that gets no line in the log
+		return // failed TLS handshakes are not logged
 	}
 	c := newConn(raw, tc, nc.RemoteAddr().String())
 	defer context.AfterFunc(t.ctx, func() { c.close(ErrClosed) })()
@@ -95,23 +96,24 @@ func (t *Transport) accept(nc net.Conn, host string, leave func()) {
 	case protoFrames, protoBulk, protoCall:
 		who, err := t.cred.Load().verify(cs.PeerCertificates, x509.ExtKeyUsageClientAuth, t.cfg.Now())
 		if err != nil {
-			t.turnAway(c, who.Copy, nil, err)
+			t.sendRefusal(c, who.Copy, nil, err)
 			return
 		}
 		t.welcome(ctx, c, who, cs.NegotiatedProtocol, leave)
 	}
 }
 
-// turnAway tells the other side in words why it is refused. own is not given to who is no node of this cluster.
-func (t *Transport) turnAway(c *conn, from ID, own *pb.Hello, err error) {
+// sendRefusal sends the reason for a refusal. own must be withheld from anything but a node of this
+// cluster.
+func (t *Transport) sendRefusal(c *conn, from ID, own *pb.Hello, err error) {
 	t.onRefused(Refusal{Peer: from, Addr: c.addr, ByUs: true, Err: err})
 	if t.answer(c, own, err) == nil {
 		c.linger(t.cfg.DialTimeout)
 	}
 }
 
-// welcome exchanges hellos with the node that has shown its certificate, and receives what it sends. admitted is called when the
-// connection has become a peer's.
+// welcome exchanges hellos with an authenticated node, and then receives its frames. It calls
+// admitted once the connection is accepted.
 func (t *Transport) welcome(ctx context.Context, c *conn, who Identity, proto string, admitted func()) {
 	var h pb.Hello
 	if c.in.message(frameHello, maxHello, &h) != nil {
@@ -127,7 +129,7 @@ func (t *Transport) welcome(ctx context.Context, c *conn, who Identity, proto st
 		err = refuse(ErrBadRequest, "connection of kind %d by protocol %s", h.GetLane(), proto)
 	}
 	if err != nil {
-		t.turnAway(c, who.Copy, reply, err)
+		t.sendRefusal(c, who.Copy, reply, err)
 		return
 	}
 	switch h.GetLane() { //nolint:exhaustive // the rest are lanes
@@ -142,7 +144,7 @@ func (t *Transport) welcome(ctx context.Context, c *conn, who Identity, proto st
 	in := &inbound{c: c, run: h.GetRun(), attempt: h.GetAttempt(), addrs: h.GetAddresses(), done: make(chan struct{})}
 	key := inboundKey{from: who.Copy, lane: h.GetLane()}
 	if err := t.register(ctx, key, in, own); err != nil {
-		t.turnAway(c, who.Copy, reply, err)
+		t.sendRefusal(c, who.Copy, reply, err)
 		return
 	}
 	defer t.unregister(key, in)
@@ -170,7 +172,7 @@ func (t *Transport) welcome(ctx context.Context, c *conn, who Identity, proto st
 	t.receive(in, key)
 }
 
-// protoOf gives the application protocol that a lane travels by.
+// protoOf returns the application protocol that a lane travels by.
 func protoOf(lane pb.Lane) string {
 	switch lane {
 	case pb.Lane_LANE_NORMAL, pb.Lane_LANE_URGENT:
@@ -184,7 +186,8 @@ func protoOf(lane pb.Lane) string {
 	return ""
 }
 
-// register makes in the connection for key. An older one of the same peer is ended first, so that the handler never runs twice.
+// register makes in the connection for key. It first ends an older one, so that the handler never
+// runs twice at once.
 func (t *Transport) register(ctx context.Context, key inboundKey, in *inbound, own *local) error {
 	for {
 		t.mu.Lock()
@@ -198,12 +201,12 @@ func (t *Transport) register(ctx context.Context, key inboundKey, in *inbound, o
 			t.meet(key.from)
 			t.mu.Unlock()
 			return nil
-		case old.run == in.run && old.attempt > in.attempt: // came late, by another network
+		case old.run == in.run && old.attempt > in.attempt: // an older attempt, delayed on another network
 			t.mu.Unlock()
-			return refuse(ErrBusy, "a later connection is in use")
+			return refuse(ErrBusy, "a newer connection is in use")
 		}
 		t.mu.Unlock()
-		old.c.close(errors.New("the peer has connected anew"))
+		old.c.close(errors.New("the peer has reconnected"))
 		select {
 		case <-old.done:
 		case <-ctx.Done():
@@ -222,7 +225,8 @@ func (t *Transport) unregister(key inboundKey, in *inbound) {
 	close(in.done)
 }
 
-// meet arranges the peers anew when one that the owner has not named comes or goes. t.mu is held.
+// meet updates the lanes when a peer that the owner has not named connects or disconnects. t.mu is
+// held.
 func (t *Transport) meet(id ID) {
 	if _, named := t.named[id]; !named {
 		t.arrange()
@@ -242,7 +246,7 @@ func (t *Transport) receive(in *inbound, key inboundKey) {
 	}
 	for {
 		k, body, err := in.c.in.next(limit)
-		if err == nil && k != frameData && (k != frameSign || len(body) > 0) {
+		if err == nil && k != frameData && (k != frameKeepalive || len(body) > 0) {
 			err = ErrProtocol
 		}
 		if err != nil {
@@ -258,14 +262,15 @@ func (t *Transport) receive(in *inbound, key inboundKey) {
 	<-signing
 }
 
-// sign tells the sender that something of its has arrived: at once, but after PingEvery only, or after twice that when nothing more comes or
-// the handler is at work. So the sender notices a path that is dead in either direction, but does not mistake a slow
-// handler or a slow link for a dead peer.
+// sign sends keepalives that acknowledge received data. It sends one at once, but at most one per
+// PingEvery, and another after twice that time if data has stopped or the handler is busy. The
+// sender thus detects a path that is dead in either direction, but tolerates a slow handler or
+// link.
 func (t *Transport) sign(in *inbound) {
 	late := time.NewTimer(t.cfg.PingEvery)
 	defer late.Stop()
 	sign := make([]byte, frameHeader)
-	putFrameHeader(sign, frameSign, 0)
+	putFrameHeader(sign, frameKeepalive, 0)
 	raw := in.c.raw
 	seen, signed := raw.got.Load(), time.Time{}
 	for {

@@ -19,7 +19,7 @@ import (
 
 const benchFrame = 256
 
-// Each pipe carries frames of 256 octets from send to a count, with what batching it can.
+// Each pipe carries frames of 256 bytes from send to a count, with what batching it can.
 type pipe struct {
 	send  func() // one frame, maybe later
 	flush func()
@@ -190,7 +190,7 @@ func streamPing(b *testing.B, open func(*testing.B) (net.Conn, net.Conn)) func()
 	}
 }
 
-// rawCodec lets gRPC carry octets as they are.
+// rawCodec lets gRPC carry bytes as they are.
 type rawCodec struct{}
 
 func (rawCodec) Name() string                    { return "raw" }
@@ -248,7 +248,8 @@ func grpcPing(b *testing.B) func() {
 	}
 }
 
-// BenchmarkUrgent is the time there and back of an urgent frame: alone, and while frames of 1 MiB fill the other priority.
+// BenchmarkUrgent is the time there and back of an urgent frame: alone, and while frames of 1 MiB
+// fill the other priority.
 func BenchmarkUrgent(b *testing.B) {
 	for _, load := range []bool{false, true} {
 		b.Run(fmt.Sprintf("load=%v", load), func(b *testing.B) {
@@ -334,7 +335,8 @@ func BenchmarkConnect(b *testing.B) {
 	}
 }
 
-// BenchmarkMemory reports the memory and goroutines of one node for each peer: two connections out, two in.
+// BenchmarkMemory reports the memory and goroutines of one node for each peer: two connections out,
+// two in.
 func BenchmarkMemory(b *testing.B) {
 	const nodes = 9
 	for b.Loop() {

@@ -17,14 +17,18 @@ import (
 	"clusd/clusdb/peer/pb"
 )
 
-const bulkChunk = 128 << 10 // octets per frame, and the memory that a stream takes on each side besides buffers
+const bulkChunk = 128 << 10 // bytes per frame, and a stream's memory besides buffers
 
-// The checksum is CRC-32C: TLS guards against forgery, this against faults of memory and of this code.
+// The checksum is CRC-32C. TLS protects against forgery, and the checksum against memory faults and
+// bugs.
 
-// SendBulk streams r to the copy to on a connection of its own, in constant memory, and returns nil when that copy's BulkHandler has
-// taken all of it. After an error it may still have: the answer can have been lost. header has up to MaxBulkHeader octets. progress,
-// if not nil, is told now and then how many octets have arrived; it is not called after SendBulk has returned. r is read by the
-// caller's goroutine, so ctx does not interrupt a read of it.
+// SendBulk streams r to a replica over a separate connection, in constant memory. It returns nil
+// once the receiver's BulkHandler has accepted all of it. After an error that may also have
+// happened, because the reply can be lost.
+//
+// header has at most MaxBulkHeader bytes. progress, if set, is called from time to time with the
+// bytes received, and never after SendBulk returns. r is read on the caller's goroutine, so ctx
+// does not interrupt a read.
 func (t *Transport) SendBulk(ctx context.Context, to ID, header []byte, r io.Reader, progress func(received int64)) error {
 	if len(header) > MaxBulkHeader {
 		return ErrTooLarge
@@ -36,30 +40,30 @@ func (t *Transport) SendBulk(ctx context.Context, to ID, header []byte, r io.Rea
 	defer done()
 	p := (*t.peers.Load())[to]
 	if p == nil {
-		return fmt.Errorf("send to copy %d: %w", to, ErrUnknown)
+		return fmt.Errorf("send to replica %d: %w", to, ErrUnknown)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(t.ctx, func() { cancel(ErrClosed) })()
 	c, _, err := t.connect(ctx, t.local.Load(), pb.Lane_LANE_BULK, to, p.normal.preferred(), 0, nil)
 	if err != nil {
-		return fmt.Errorf("send to copy %d: %w", to, err)
+		return fmt.Errorf("send to replica %d: %w", to, err)
 	}
 	defer context.AfterFunc(ctx, func() { c.close(context.Cause(ctx)) })()
 	s := &bulkSender{t: t, c: c, progress: progress, turn: make(chan struct{}, 1)}
 	if err = s.send(header, r); err != nil {
-		return fmt.Errorf("send to copy %d: %w", to, err)
+		return fmt.Errorf("send to replica %d: %w", to, err)
 	}
 	return nil
 }
 
-// bulkSender is the sending end of a stream. The caller's goroutine sends, another one reads what the receiver says, and a third one
-// gives signs of life while r has nothing.
+// bulkSender is the sending end of a stream. The caller's goroutine sends data, a second one reads
+// replies, and a third one sends keepalives while r blocks.
 type bulkSender struct {
 	t        *Transport
 	c        *conn
 	progress func(int64)
-	turn     chan struct{} // holds one token while a frame is written; no mutex, so that a blocked write lets virtual time go on
+	turn     chan struct{} // write lock; a channel, so that virtual time advances while a write blocks
 }
 
 // sourceError is an error of the reader that SendBulk got.
@@ -70,7 +74,7 @@ func (s *bulkSender) send(header []byte, r io.Reader) error {
 	var result error
 	wg.Go(func() {
 		result = s.listen()
-		s.c.close(result) // no use in sending more
+		s.c.close(result) // stop sending
 	})
 	wg.Go(s.sign)
 	err := s.write(frameBulkHeader, header)
@@ -81,9 +85,9 @@ func (s *bulkSender) send(header []byte, r io.Reader) error {
 		_ = s.write(frameBulkAbort, []byte(printable(own.Error())))
 		s.c.close(own.error)
 		wg.Wait()
-		return own.error // whatever the receiver says of it
+		return own.error // takes precedence over the receiver's error
 	}
-	wg.Wait() // for the receiver's last word, or for a silence that says there will be none
+	wg.Wait() // for the receiver's result or a timeout
 	if result == nil {
 		return err
 	}
@@ -103,7 +107,7 @@ func (s *bulkSender) writeRaw(frame []byte) error {
 	return err
 }
 
-// copy sends what r has, to its end.
+// copy sends all of r.
 func (s *bulkSender) copy(r io.Reader) error {
 	buf := make([]byte, frameHeader+bulkChunk)
 	table, sum, total := crc32.MakeTable(crc32.Castagnoli), uint32(0), uint64(0)
@@ -126,7 +130,8 @@ func (s *bulkSender) copy(r io.Reader) error {
 	}
 }
 
-// fill reads until p is full or r ends. Unlike io.ReadFull it hides no error of r: a source that breaks off is no source that ends.
+// fill reads until p is full or r ends. Unlike io.ReadFull it returns r's errors unchanged, so that
+// a truncated source is not mistaken for a complete one.
 func fill(r io.Reader, p []byte) (n int, err error) {
 	for n < len(p) && err == nil {
 		var m int
@@ -136,14 +141,14 @@ func fill(r io.Reader, p []byte) (n int, err error) {
 	return n, err
 }
 
-// listen reads the receiver's signs of life until its result.
+// listen reads the receiver's keepalives until its result arrives.
 func (s *bulkSender) listen() error {
 	for {
 		k, body, err := s.c.in.next(maxHello)
 		switch {
 		case err != nil:
 			return silent(s.c.why(err))
-		case k == frameSign && len(body) == 8:
+		case k == frameKeepalive && len(body) == 8:
 			if s.progress != nil {
 				s.progress(int64(binary.BigEndian.Uint64(body)))
 			}
@@ -173,24 +178,25 @@ func (s *bulkSender) sign() {
 		case <-s.c.ended:
 			return
 		case <-tick.C:
-			if len(s.turn) == 0 { // else data is on its way
-				_ = s.write(frameSign, nil) // the reading side tells of an error
+			if len(s.turn) == 0 { // otherwise data is being written
+				_ = s.write(frameKeepalive, nil) // the reader reports errors
 			}
 		}
 	}
 }
 
-// BulkReader reads a stream that a peer sends. It is for one goroutine, and not to be used after BulkHandler has returned.
+// BulkReader reads a stream that a peer sends. It is for one goroutine, and not to be used after
+// BulkHandler has returned.
 type BulkReader struct {
 	c        *conn
-	left     int // octets of the frame that has begun
+	left     int // bytes left in the current frame
 	sum      uint32
 	table    *crc32.Table
 	received atomic.Uint64
 	err      error
 }
 
-// Received returns how many octets have been read so far; it is safe for concurrent use.
+// Received returns how many bytes have been read so far; it is safe for concurrent use.
 func (b *BulkReader) Received() int64 { return int64(b.received.Load()) }
 
 // Read returns io.EOF only when the whole stream has been read and its checksum is right.
@@ -225,7 +231,7 @@ func (b *BulkReader) frame() error {
 	switch {
 	case err != nil:
 		return b.broken(err)
-	case k == frameSign:
+	case k == frameKeepalive:
 		return nil
 	case k == frameBulkAbort:
 		return fmt.Errorf("%w: %s", ErrAborted, printable(string(body)))
@@ -237,26 +243,26 @@ func (b *BulkReader) frame() error {
 	return io.EOF
 }
 
-// broken is the error for a stream that did not come to its end: never io.EOF.
+// broken returns the error for an incomplete stream. It is never io.EOF.
 func (b *BulkReader) broken(err error) error {
-	return fmt.Errorf("stream broke off: %w", silent(b.c.why(err)))
+	return fmt.Errorf("stream was interrupted: %w", silent(b.c.why(err)))
 }
 
-// receiveBulk serves a connection that a stream comes on.
+// receiveBulk serves a bulk connection.
 func (t *Transport) receiveBulk(c *conn, from ID, own *local, reply *pb.Hello) {
 	if t.cfg.BulkHandler == nil {
-		t.turnAway(c, from, reply, refuse(ErrBadRequest, "this node takes no streams"))
+		t.sendRefusal(c, from, reply, refuse(ErrBadRequest, "this node accepts no streams"))
 		return
 	}
 	select {
 	case t.bulks <- struct{}{}:
 	default:
-		t.turnAway(c, from, reply, refuse(ErrBusy, "this node is receiving %d streams already", t.cfg.MaxBulk))
+		t.sendRefusal(c, from, reply, refuse(ErrBusy, "this node is receiving %d streams already", t.cfg.MaxBulk))
 		return
 	}
 	defer func() { <-t.bulks }()
 	if !t.addStream(c, from, own) {
-		t.turnAway(c, from, reply, refuse(ErrBusy, "this node is closing its connections"))
+		t.sendRefusal(c, from, reply, refuse(ErrBusy, "this node is closing its connections"))
 		return
 	}
 	defer t.removeStream(c)
@@ -279,7 +285,7 @@ func (t *Transport) receiveBulk(c *conn, from ID, own *local, reply *pb.Hello) {
 	}
 }
 
-// handleBulk runs the owner's handler, gives signs of life meanwhile, and says what came of it.
+// handleBulk runs the owner's handler, sends keepalives meanwhile, and sends the result.
 func (t *Transport) handleBulk(b *BulkReader, from ID, header []byte) *pb.BulkResult {
 	ctx, cancel := context.WithCancelCause(t.ctx)
 	defer cancel(nil)
@@ -298,7 +304,7 @@ func (t *Transport) handleBulk(b *BulkReader, from ID, header []byte) *pb.BulkRe
 			case <-tick.C:
 			}
 			sign := binary.BigEndian.AppendUint64(make([]byte, frameHeader, frameHeader+8), b.received.Load())
-			putFrameHeader(sign, frameSign, 8)
+			putFrameHeader(sign, frameKeepalive, 8)
 			err := b.c.raw.SetWriteDeadline(time.Now().Add(t.cfg.BulkStall))
 			if err == nil {
 				_, err = b.c.tls.Write(sign)

@@ -166,7 +166,7 @@ func TestBulkErrors(t *testing.T) {
 		}, source: zeros(1000), want: ErrIncomplete},
 		"source fails":      {handler: all, source: io.MultiReader(zeros(1<<20), iotest.ErrReader(errSource)), want: errSource, ended: ErrAborted},
 		"source breaks off": {handler: all, source: io.MultiReader(zeros(1<<20), iotest.ErrReader(io.ErrUnexpectedEOF)), want: io.ErrUnexpectedEOF, ended: ErrAborted},
-		"no handler":        {source: zeros(1), want: ErrBadRequest, words: "takes no streams"},
+		"no handler":        {source: zeros(1), want: ErrBadRequest, words: "accepts no streams"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -195,7 +195,8 @@ func TestBulkErrors(t *testing.T) {
 	}
 }
 
-// Neither a source nor a handler that takes minutes is taken for a dead peer, but both can be cancelled.
+// Neither a source nor a handler that takes minutes is taken for a dead peer, but both can be
+// cancelled.
 func TestBulkSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemCluster(t, 2, 1, func(_ ID, c *Config) {
@@ -266,7 +267,7 @@ func TestBulkHostileSender(t *testing.T) {
 		frames []frame
 		want   error
 	}{
-		"right":          {[]frame{{frameBulkData, []byte("abc")}, {frameSign, nil}, {frameBulkEnd, end(3, sum)}}, nil},
+		"right":          {[]frame{{frameBulkData, []byte("abc")}, {frameKeepalive, nil}, {frameBulkEnd, end(3, sum)}}, nil},
 		"wrong sum":      {[]frame{{frameBulkData, []byte("abc")}, {frameBulkEnd, end(3, sum+1)}}, ErrChecksum},
 		"wrong length":   {[]frame{{frameBulkData, []byte("abc")}, {frameBulkEnd, end(4, sum)}}, ErrChecksum},
 		"short end":      {[]frame{{frameBulkEnd, nil}}, ErrProtocol},

@@ -21,16 +21,16 @@ import (
 	"time"
 )
 
-// Validity of certificates. The authority's begins years early, and those of nodes with it: a cluster that was formed, or a certificate that was issued,
-// while the clock was ahead is good when it is right again. A node's certificate is to be renewed (Issue with the same key, SetCredentials)
-// well before it ends; each node can, since each holds the authority.
+// Validity of certificates. It starts years in the past, so that a certificate issued while the
+// clock was ahead stays valid after the clock is corrected. Every node holds the CA, and renews its
+// own certificate well before it expires (Issue with the same key, then SetCredentials).
 const (
 	AuthorityLife = 30 * 365 * 24 * time.Hour
 	NodeLife      = 5 * 365 * 24 * time.Hour
 	validBefore   = 10 * 365 * 24 * time.Hour
 )
 
-// Fingerprint is the first half of the SHA-256 hash of an authority's certificate.
+// Fingerprint is the first half of the SHA-256 hash of a CA certificate.
 type Fingerprint [16]byte
 
 func fingerprint(c *x509.Certificate) Fingerprint {
@@ -38,17 +38,18 @@ func fingerprint(c *x509.Certificate) Fingerprint {
 	return Fingerprint(h[:16])
 }
 
-// Authority is the certificate authority of one cluster. Who holds it can make nodes.
+// Authority is the certificate authority (CA) of one cluster. Its holder can admit nodes.
 type Authority struct {
 	cluster string
 	cert    *x509.Certificate
 	key     *ecdsa.PrivateKey
 }
 
-// NewKey makes the key of a node.
+// NewKey generates a node's private key.
 func NewKey() (*ecdsa.PrivateKey, error) { return ecdsa.GenerateKey(elliptic.P256(), rand.Reader) }
 
-// NewAuthority makes the authority of a new cluster, or a new one for an old cluster: nodes trust each of their roots.
+// NewAuthority creates a CA for a new cluster, or an additional one for an existing cluster. Nodes
+// trust each of their roots.
 func NewAuthority(cluster string, now time.Time) (*Authority, error) {
 	if err := checkCluster(cluster); err != nil {
 		return nil, err
@@ -70,7 +71,7 @@ func NewAuthority(cluster string, now time.Time) (*Authority, error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
 	if err != nil {
-		return nil, fmt.Errorf("make authority: %w", err)
+		return nil, fmt.Errorf("create certificate authority: %w", err)
 	}
 	cert, err := x509.ParseCertificate(der)
 	return &Authority{cluster: cluster, cert: cert, key: key}, err
@@ -83,7 +84,7 @@ func serial() *big.Int {
 	return new(big.Int).SetBytes(b[:])
 }
 
-// Issue makes the certificate of a node that holds the private key of pub.
+// Issue creates the certificate of a node that holds the private key of pub.
 func (a *Authority) Issue(pub crypto.PublicKey, id Identity, now time.Time) ([]byte, error) {
 	if err := checkKey(pub); err != nil {
 		return nil, err
@@ -108,7 +109,8 @@ func (a *Authority) Issue(pub crypto.PublicKey, id Identity, now time.Time) ([]b
 	return der, nil
 }
 
-// Credentials issues a certificate for key and returns what a node needs. Roots are the authorities that it trusts besides this one.
+// Credentials issues a certificate for key and returns the node's credentials. roots are further
+// CAs to trust.
 func (a *Authority) Credentials(key *ecdsa.PrivateKey, id Identity, now time.Time, roots ...*x509.Certificate) (*Credentials, error) {
 	der, err := a.Issue(key.Public(), id, now)
 	if err != nil {
@@ -143,11 +145,11 @@ func ParseAuthority(data []byte) (*Authority, error) {
 	return &Authority{cluster: certs[0].URIs[0].Host, cert: certs[0], key: key}, nil
 }
 
-// Credentials are what a node proves its identity with and checks that of others by. They do not change.
+// Credentials hold a node's key and certificate, and the CAs that it trusts. They are immutable.
 type Credentials struct {
 	Identity
-	NotAfter time.Time           // end of the certificate
-	Roots    []*x509.Certificate // authorities that are trusted
+	NotAfter time.Time           // expiry of the certificate
+	Roots    []*x509.Certificate // trusted CAs
 	cert     tls.Certificate     // leaf and its issuer
 	pool     *x509.CertPool
 }
@@ -183,7 +185,8 @@ func (c *Credentials) Renew(a *Authority, now time.Time) (*Credentials, error) {
 	return a.Credentials(key, c.Identity, now, slices.DeleteFunc(slices.Clone(c.Roots), a.cert.Equal)...)
 }
 
-// PEM returns key, certificate and roots, for ParseCredentials. They belong into one file, so that a crash leaves no halves of two generations.
+// PEM returns key, certificate and roots for ParseCredentials. Store them in one file, so that a
+// crash cannot mix two generations.
 func (c *Credentials) PEM() ([]byte, error) {
 	key, ok := c.cert.PrivateKey.(*ecdsa.PrivateKey)
 	if !ok {
@@ -204,8 +207,8 @@ func ParseCredentials(data []byte) (*Credentials, error) {
 	return newCredentials(key, certs[0], certs[1:])
 }
 
-// KeyFile returns the key in path, which it makes if there is none. A node keeps the key of a join there until it has succeeded, so
-// that asking again after a lost answer is the same request.
+// KeyFile returns the key in path, and creates it if necessary. A joining node keeps its key there
+// until it succeeds, so that the cluster recognizes a repeated request.
 func KeyFile(path string) (*ecdsa.PrivateKey, error) {
 	data, err := ReadSecret(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -300,7 +303,8 @@ func (id Identity) uri() *url.URL {
 	return &url.URL{Scheme: "clusd", Host: id.Cluster, Path: fmt.Sprintf("/node/%d/copy/%d", id.Node, id.Copy)}
 }
 
-// identityOf reads the identity out of a certificate, without checking who says so. There is one spelling of each.
+// identityOf parses the identity in a certificate without verifying the issuer. Each identity has
+// exactly one valid spelling.
 func identityOf(c *x509.Certificate) (Identity, error) {
 	bad := fmt.Errorf("certificate of %.80q names no node of a cluster", c.Subject.CommonName)
 	if len(c.URIs) != 1 {

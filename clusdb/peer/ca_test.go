@@ -135,7 +135,8 @@ func TestDamagedFiles(t *testing.T) {
 	}
 }
 
-// A crash at any point of writing leaves the old file or the new one: the new one is never written in place.
+// A crash at any point of writing leaves the old file or the new one: the new one is never written
+// in place.
 func TestWriteSecretKeepsTheOldFile(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "k")
@@ -253,7 +254,8 @@ func TestNodeIsNoAuthority(t *testing.T) {
 	}
 }
 
-// A new authority is brought in while all nodes go on talking: first all trust both, then all have new certificates.
+// A new authority is brought in while all nodes go on talking: first all trust both, then all have
+// new certificates.
 func TestRotation(t *testing.T) {
 	old, young := testAuthority(), testAuthority()
 	both := func(by, other *Authority, id ID) *Credentials {
@@ -265,8 +267,9 @@ func TestRotation(t *testing.T) {
 	}
 	a, b := newNode(t, old, 1, nil), newNode(t, old, 2, nil)
 	peers := map[ID]Addrs{1: {tcpNode(t, a)}, 2: {tcpNode(t, b)}}
-	// step gives a node new credentials and lets both connect anew. A connection may be lost meanwhile: the other side has just
-	// closed its end. One that is refused for its certificate is never up.
+	// step gives a node new credentials and lets both connect anew. A connection may be lost
+	// meanwhile: the other side has just closed its end. One that is refused for its certificate is
+	// never up.
 	step := func(n *node, c *Credentials) {
 		t.Helper()
 		if err := n.SetCredentials(c); err != nil {

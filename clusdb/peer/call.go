@@ -13,12 +13,13 @@ import (
 	"clusd/clusdb/peer/pb"
 )
 
-// MaxCall bounds what Call sends and gets, in octets.
+// MaxCall bounds what Call sends and gets, in bytes.
 const MaxCall = 4 << 10
 
-// Call asks a node once, on a connection of its own, under the certificate of this node: for a process beside clusd that has no
-// Transport. It disturbs nothing that a Transport of the same copy has open. The node at addr must be of the same cluster and epoch; its
-// Config.CallHandler answers. ctx should have a deadline. A *Refused error tells the node's reason.
+// Call sends one request to a node over a separate connection, with this node's certificate. It is
+// for a process beside clusd that has no Transport, and does not disturb that Transport's
+// connections. The node at addr must be of the same cluster and epoch. Its Config.CallHandler
+// answers. ctx should have a deadline. A refusal is a *Refused.
 func Call(ctx context.Context, cred *Credentials, epoch uint64, addr string, req []byte) ([]byte, error) {
 	if len(req) > MaxCall {
 		return nil, ErrTooLarge
@@ -93,10 +94,10 @@ func (c *conn) callReply() ([]byte, error) {
 	return nil, refusedBy(refused.GetCode(), refused.GetText(), 0)
 }
 
-// receiveCall answers the one request of a connection, within the time of its handshake.
+// receiveCall answers the single request of a connection, within the handshake timeout.
 func (t *Transport) receiveCall(ctx context.Context, c *conn, who Identity, reply *pb.Hello) {
 	if t.cfg.CallHandler == nil {
-		t.turnAway(c, who.Copy, reply, refuse(ErrBadRequest, "this node takes no calls"))
+		t.sendRefusal(c, who.Copy, reply, refuse(ErrBadRequest, "this node accepts no calls"))
 		return
 	}
 	if t.answer(c, reply, nil) != nil {

@@ -12,18 +12,20 @@ import (
 	"time"
 )
 
-// rawConn is a connection below TLS that counts what arrives and, while it expects something, gives up when nothing does.
+// rawConn is the connection below TLS. It notes arriving data, and times out when expected data
+// does not arrive.
 type rawConn struct {
 	net.Conn
 	got   atomic.Uint64
-	fresh chan struct{} // capacity 1, has one when something has arrived; nil: nobody wants to know. Set before concurrent use
+	fresh chan struct{} // capacity 1; signals arriving data; may be nil; set before concurrent use
 
 	mu      sync.Mutex // protects what follows, and the read deadline
 	silence time.Duration
-	set     time.Time // when the deadline was
+	set     time.Time // when the deadline was last set
 }
 
-// expect has the connection given up when nothing arrives for silence from now on, or ever; 0: it may be silent.
+// expect makes the connection time out whenever nothing arrives for silence. 0 disables the
+// timeout.
 func (c *rawConn) expect(silence time.Duration) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -35,7 +37,7 @@ func (c *rawConn) expect(silence time.Duration) error {
 	return c.SetReadDeadline(c.set.Add(silence))
 }
 
-// awaits puts the deadline off, for something has arrived.
+// awaits extends the deadline after data has arrived.
 func (c *rawConn) awaits() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -67,11 +69,11 @@ type conn struct {
 	raw  *rawConn
 	tls  *tls.Conn
 	in   frameReader
-	addr string        // that was dialled, or of the peer that did
-	way  time.Duration // there and back, at most; 0 where the peer dialled
+	addr string        // the address dialled, or that of the dialling peer
+	way  time.Duration // upper bound of the round-trip time; 0 if the peer dialled
 
 	once  sync.Once
-	cause error // of close
+	cause error // first argument of close
 	ended chan struct{}
 }
 
@@ -103,8 +105,8 @@ func (c *conn) why(err error) error {
 	return err
 }
 
-// live makes the connection one that needs no more deadlines but is given up after a time without a sign of life. A buffer
-// for reading of more than smallBuf octets is for the side that accepted: the other one sends no frame before it has our hello.
+// live replaces the handshake deadline with a keepalive timeout. Only the accepting side may ask
+// for a read buffer above smallBuf, because the dialler sends no frame before it has our hello.
 func (c *conn) live(silence time.Duration, readBuf int) error {
 	if readBuf > smallBuf {
 		if c.in.r.Buffered() > 0 {
@@ -118,7 +120,8 @@ func (c *conn) live(silence time.Duration, readBuf int) error {
 	return c.raw.expect(silence)
 }
 
-// linger lets the other side read our last words before the connection goes: closing with octets unread would take them back.
+// linger lets the other side read our last message. Closing with unread data would reset the
+// connection and discard it.
 func (c *conn) linger(d time.Duration) {
 	_ = c.raw.expect(0)
 	_ = c.raw.SetDeadline(time.Now().Add(d))
@@ -139,5 +142,6 @@ func Listen(ctx context.Context, addr string) (net.Listener, error) {
 	return l.Listen(ctx, "tcp", addr)
 }
 
-// keepAlive is for connections that wait for a handler; signs of life watch all others.
+// keepAlive configures TCP keepalive for connections that wait for a handler. The protocol's own
+// keepalives cover all others.
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 10 * time.Second, Interval: 5 * time.Second, Count: 3}

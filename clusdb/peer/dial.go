@@ -12,16 +12,17 @@ import (
 	"clusd/clusdb/peer/pb"
 )
 
-// dialled is the outcome of one try of one address.
+// dialled is the result of one attempt on one address.
 type dialled struct {
 	c    *conn
 	addr string
 	err  error
 }
 
-// connect makes a connection to the copy to: it tries the addresses in order and around, one more each time that one
-// has failed or DialStagger has passed, and greets on the first that has completed its handshake. The others are closed before they
-// say hello. again says that the peer has just been heard of, so that what had no answer so far is worth another try.
+// connect connects to a replica. It tries the addresses in rotation, and starts another attempt
+// whenever one fails or DialStagger passes. It sends its hello on the first connection that
+// completes the TLS handshake, and closes the others. again signals that the peer has just
+// connected to us, so that unanswered attempts are worth repeating.
 func (t *Transport) connect(ctx context.Context, l *local, lane pb.Lane, to ID, addrs Addrs, attempt uint64, again <-chan struct{}) (*conn, Hello, error) {
 	if len(addrs) == 0 {
 		return nil, Hello{}, ErrUnknown
@@ -67,7 +68,7 @@ func (t *Transport) connect(ctx context.Context, l *local, lane pb.Lane, to ID, 
 	return nil, Hello{}, errors.Join(errs...)
 }
 
-// try connects to one address. It owns the connection until somebody takes it.
+// try connects to one address. It owns the connection until connect takes it.
 func (t *Transport) try(ctx context.Context, results chan<- dialled, lane pb.Lane, to ID, addr string) {
 	tryCtx, cancel := context.WithTimeout(ctx, t.cfg.DialTimeout)
 	defer cancel()
@@ -84,10 +85,11 @@ func (t *Transport) try(ctx context.Context, results chan<- dialled, lane pb.Lan
 	}
 }
 
-// errOwnAddr: several machines have such an address, as that of a bridge for containers. Nobody but this node answers there.
+// errOwnAddr means that a peer's address also belongs to this machine, as that of a container
+// bridge can. Only this node would answer there.
 var errOwnAddr = errors.New("this machine has that address too")
 
-// owns says whether an address is one of this node, and that is not out of date.
+// owns reports whether an address currently belongs to this node.
 func (t *Transport) owns(addr string) bool {
 	if !slices.Contains(*t.addrs.Load(), addr) {
 		return false
@@ -121,7 +123,7 @@ func (t *Transport) handshake(ctx context.Context, lane pb.Lane, to ID, addr str
 	return c, nil
 }
 
-// settle greets the peer and lets the connection live.
+// settle exchanges hellos and switches the connection to keepalives.
 func (t *Transport) settle(ctx context.Context, l *local, c *conn, lane pb.Lane, to ID, attempt uint64) (Hello, error) {
 	stop := context.AfterFunc(ctx, func() { c.close(context.Cause(ctx)) })
 	defer stop()
@@ -135,7 +137,7 @@ func (t *Transport) settle(ctx context.Context, l *local, c *conn, lane pb.Lane,
 	began := time.Now()
 	h, err := t.greet(l, c, lane, to, who, attempt)
 	if err == nil {
-		c.way = min(c.way, time.Since(began)) // either may have had to wait for more than the way
+		c.way = min(c.way, time.Since(began)) // each sample may include other delays
 		silence := t.cfg.DeadAfter + c.way
 		if lane == pb.Lane_LANE_BULK {
 			silence = t.cfg.BulkStall

@@ -15,9 +15,9 @@ var (
 	ErrOtherEpoch        = errors.New("copy of another epoch of the cluster")
 	ErrRevoked           = errors.New("copy is no longer part of the cluster")
 	ErrIncompatible      = errors.New("incompatible version")
-	ErrOtherCopy         = errors.New("another copy answers at this address")
+	ErrOtherCopy         = errors.New("another replica answers at this address")
 	ErrCertificate       = errors.New("certificate refused")
-	ErrBarred            = errors.New("incarnation is barred")
+	ErrBarred            = errors.New("incarnation is revoked")
 	ErrBusy              = errors.New("too busy")
 	ErrBadRequest        = errors.New("malformed request")
 	ErrInternal          = errors.New("internal error of the other side")
@@ -37,16 +37,16 @@ var (
 	ErrUnknown    = errors.New("peer has no known address")
 	ErrProtocol   = errors.New("protocol violation")
 	ErrTooLarge   = errors.New("message too large")
-	ErrSilent     = errors.New("no sign of life")
+	ErrSilent     = errors.New("keepalive timed out")
 	ErrChecksum   = errors.New("checksum is wrong")
 	ErrIncomplete = errors.New("stream was not read to its end")
-	ErrAborted    = errors.New("sender gave up")
+	ErrAborted    = errors.New("sender aborted the stream")
 )
 
 // Refused says why one side refused the other.
 type Refused struct {
 	Reason error         // one of the reasons above
-	Text   string        // for people; empty: the reason's
+	Text   string        // message for users; empty: that of Reason
 	Skew   time.Duration // with ErrClockSkew: how far the joining node's clock is ahead
 }
 
@@ -59,7 +59,7 @@ func (r *Refused) Error() string {
 
 func (r *Refused) Unwrap() error { return r.Reason }
 
-// codes tells how reasons travel.
+// codes maps reasons to their codes on the wire.
 var codes = []struct {
 	code   pb.Code
 	reason error
@@ -86,7 +86,8 @@ var codes = []struct {
 	{pb.Code_CODE_CHECKSUM, ErrChecksum},
 }
 
-// refusedBy returns what the other side meant. A code that a newer version has added is an internal error with its text.
+// refusedBy decodes the other side's refusal. An unknown code becomes an internal error with its
+// text.
 func refusedBy(code pb.Code, text string, skew time.Duration) *Refused {
 	reason := ErrInternal
 	for _, c := range codes {
@@ -97,7 +98,8 @@ func refusedBy(code pb.Code, text string, skew time.Duration) *Refused {
 	return &Refused{Reason: reason, Text: printable(text), Skew: skew}
 }
 
-// codeOf returns how to tell err. What is no *Refused is an internal matter, whose text stays here.
+// codeOf encodes err as a refusal. Anything but a *Refused becomes an internal error, whose text is
+// not sent.
 func codeOf(err error) (pb.Code, string, time.Duration) {
 	var r *Refused
 	if !errors.As(err, &r) {
@@ -111,7 +113,8 @@ func codeOf(err error) (pb.Code, string, time.Duration) {
 	return pb.Code_CODE_INTERNAL, printable(r.Error()), r.Skew
 }
 
-// printable bounds text of another machine and takes out what would spoil a terminal or a log line.
+// printable truncates text from another machine and replaces characters that would corrupt a
+// terminal or log.
 func printable(s string) string {
 	if len(s) > maxReason {
 		s = s[:maxReason]

@@ -10,7 +10,8 @@ import (
 
 const maxSecretFile = 256 << 10
 
-// WriteSecret puts data into path, readable by the owner only, so that after a power cut there is the old file or the whole new one.
+// WriteSecret writes a file that only its owner can read. After a power cut, path holds the old or
+// the complete new content.
 func WriteSecret(path string, data []byte) error {
 	dir := filepath.Dir(path)
 	f, err := os.CreateTemp(dir, "."+filepath.Base(path)+"-*") // mode 0600
@@ -46,7 +47,7 @@ func syncDir(dir string) error {
 	return err
 }
 
-// ReadSecret reads a file that only its owner may be able to read.
+// ReadSecret reads a file, and fails if anyone but its owner has access to it.
 func ReadSecret(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {

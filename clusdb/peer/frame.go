@@ -9,19 +9,20 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Everything on a connection is a frame: one octet of kind, three of length (big endian), the body.
+// A connection carries frames: one byte for the kind, three for the length (big-endian), and the
+// body.
 const frameHeader = 4
 
 type frameKind byte
 
 const (
-	frameData frameKind = iota + 1 // a frame of the owner
-	frameSign                      // sign of life, empty; on a bulk stream by the receiver: octets received
+	frameData      frameKind = iota + 1 // payload of the owner
+	frameKeepalive                      // keepalive; empty, or from a bulk receiver the bytes received
 	frameHello
 	frameHelloReply
 	frameBulkHeader
 	frameBulkData
-	frameBulkEnd    // total of octets, CRC-32C
+	frameBulkEnd    // total of bytes, CRC-32C
 	frameBulkAbort  // text
 	frameBulkResult // pb.BulkResult
 	frameJoin
@@ -31,11 +32,11 @@ const (
 const (
 	maxBody   = 1<<24 - 1 // of any frame
 	maxHello  = 4 << 10   // hello and its reply
-	growStep  = 64 << 10  // a body is given memory as it arrives, not as its length claims
+	growStep  = 64 << 10  // a body's buffer grows as data arrives, not by its claimed length
 	keepBuf   = 256 << 10 // a larger buffer is not kept for the next frame
 	connBuf   = 32 << 10  // buffers for frames that are not urgent: two TLS records
 	smallBuf  = 4 << 10   // other buffers
-	maxReason = 1 << 10   // octets of the text of a refusal
+	maxReason = 1 << 10   // bytes of the text of a refusal
 )
 
 func putFrameHeader(b []byte, k frameKind, n int) {
@@ -89,7 +90,7 @@ func (f *frameReader) header() (frameKind, int, error) {
 	return frameKind(v >> 24), int(v & maxBody), err
 }
 
-// next reads a frame of at most limit octets. The body is valid until the next call.
+// next reads a frame of at most limit bytes. The body is valid until the next call.
 func (f *frameReader) next(limit int) (frameKind, []byte, error) {
 	k, n, err := f.header()
 	if err != nil {
@@ -101,7 +102,7 @@ func (f *frameReader) next(limit int) (frameKind, []byte, error) {
 
 func (f *frameReader) body(k frameKind, n, limit int) ([]byte, error) {
 	if n > limit {
-		return nil, fmt.Errorf("%w: %w: frame of kind %d claims %d octets, more than %d", ErrProtocol, ErrTooLarge, k, n, limit)
+		return nil, fmt.Errorf("%w: %w: frame of kind %d claims %d bytes, more than %d", ErrProtocol, ErrTooLarge, k, n, limit)
 	}
 	if cap(f.buf) > keepBuf && n <= keepBuf {
 		f.buf = nil
@@ -123,7 +124,7 @@ func (f *frameReader) body(k frameKind, n, limit int) ([]byte, error) {
 	return f.buf, nil
 }
 
-// grow makes room for more of a body of n octets: as much again as has arrived.
+// grow enlarges the buffer for a body of n bytes, by as much as has already arrived.
 func (f *frameReader) grow(n int) {
 	b := make([]byte, len(f.buf), min(n, max(growStep, 2*len(f.buf))))
 	copy(b, f.buf)
@@ -137,12 +138,12 @@ func (f *frameReader) message(want frameKind, limit int, m proto.Message) error 
 		return err
 	}
 	if k != want {
-		return fmt.Errorf("%w: frame of kind %d where %d is due", ErrProtocol, k, want)
+		return fmt.Errorf("%w: got a frame of kind %d, expected %d", ErrProtocol, k, want)
 	}
 	return unmarshal(body, m)
 }
 
-// unmarshal leaves out what a newer version has added.
+// unmarshal decodes a message and discards unknown fields.
 func unmarshal(body []byte, m proto.Message) error {
 	if err := (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(body, m); err != nil {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)

@@ -8,15 +8,16 @@ import (
 	"time"
 )
 
-// gate bounds the connections that have not yet shown whose they are: those of strangers in all and from one site, those of a peer's address
-// by themselves. So neither strangers, be they neighbours of a peer, nor one peer's address can keep the other nodes from each other.
+// gate limits unauthenticated connections. Unknown hosts have a total limit and one per site. Each
+// address of a peer has its own limit. So neither unknown hosts nor one peer can keep the other
+// nodes from connecting.
 type gate struct {
 	max, perSite int
 
 	mu        sync.Mutex // protects what follows
 	known     map[string]bool
-	met       map[ID]string  // where peers were last admitted from that is not on record, such as a temporary address of IPv6
-	hosts     map[string]int // by address of a peer, and by site of strangers
+	met       map[ID]string  // each peer's last unrecorded source address, such as a temporary IPv6 one
+	hosts     map[string]int // connections by peer address or by site
 	strangers int
 }
 
@@ -39,7 +40,7 @@ func (g *gate) know(peers map[ID]Addrs) {
 	})
 }
 
-// meet remembers where a peer was admitted from, for it will come from there again.
+// meet records the address from which a peer was admitted.
 func (g *gate) meet(id ID, host string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -61,7 +62,8 @@ func (g *gate) knows(host string) bool {
 	return false
 }
 
-// enter takes a place for a connection from host. leave, which may be called more than once, gives it back.
+// enter reserves a slot for a connection from host. leave releases it, and may be called more than
+// once.
 func (g *gate) enter(host string) (leave func(), ok bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -84,13 +86,13 @@ func (g *gate) enter(host string) (leave func(), ok bool) {
 	}), true
 }
 
-// joinLimit bounds the join requests of each address in each minute. Guessing a secret of 128 bits is hopeless anyhow: this bounds
-// what strangers can make the database do.
+// joinLimit limits join requests per address and minute. A 128-bit secret cannot be guessed anyway,
+// so this only limits the load that unknown hosts can put on the database.
 type joinLimit struct {
 	perMinute int
 
 	mu    sync.Mutex // protects what follows
-	began time.Time  // of the minute
+	began time.Time  // start of the current minute
 	count map[string]int
 }
 
@@ -127,7 +129,8 @@ func canonical(host string) string {
 	return ip.Unmap().WithZone("").String()
 }
 
-// siteOf returns what counts as one address of a stranger: of IPv6 the first 64 bits, which one machine commands.
+// siteOf returns the unit by which unknown hosts are limited: an IPv4 address, or an IPv6 /64,
+// which one machine can control.
 func siteOf(host string) string {
 	ip, err := netip.ParseAddr(host)
 	if err != nil || ip.Is4() {

@@ -14,10 +14,10 @@ const (
 	oldestVersion = 1
 )
 
-// maxAddrs is how many of its addresses a hello has, so that it stays below maxHello.
+// maxAddrs limits the addresses in a hello, so that it stays below maxHello.
 const maxAddrs = 8
 
-// local is what this side says of itself; Reset replaces it.
+// local is this side's part of a hello. Reset replaces it.
 type local struct {
 	epoch       uint64
 	incarnation []byte
@@ -32,7 +32,7 @@ func (t *Transport) hello(l *local, lane pb.Lane, to ID, attempt uint64) *pb.Hel
 	}
 }
 
-// checkHello is what both sides do with the other's hello. who is the identity by its certificate.
+// checkHello validates the other side's hello. who is the identity in its certificate.
 func (t *Transport) checkHello(l *local, h *pb.Hello, who Identity, addr string) (Hello, error) {
 	own := t.cred.Load().Identity
 	out := Hello{
@@ -45,9 +45,9 @@ func (t *Transport) checkHello(l *local, h *pb.Hello, who Identity, addr string)
 	case h.GetCluster() != own.Cluster:
 		return out, refuse(ErrOtherCluster, "%s is a member of cluster %.64q, not of %s", who, h.GetCluster(), own.Cluster)
 	case ID(h.GetFrom()) != who.Copy:
-		return out, refuse(ErrCertificate, "copy %d uses the certificate of %s", h.GetFrom(), who)
+		return out, refuse(ErrCertificate, "replica %d uses the certificate of %s", h.GetFrom(), who)
 	case ID(h.GetTo()) != own.Copy:
-		return out, refuse(ErrOtherCopy, "%s answers where copy %d was expected", own, h.GetTo())
+		return out, refuse(ErrOtherCopy, "%s answers where replica %d was expected", own, h.GetTo())
 	case len(h.GetIncarnation()) > MaxIncarnation:
 		return out, refuse(ErrBadRequest, "incarnation of %s is too long", who)
 	}
@@ -65,14 +65,14 @@ func (t *Transport) checkHello(l *local, h *pb.Hello, who Identity, addr string)
 	return out, nil
 }
 
-// newEpoch tells the owner of a later epoch than its own. h is of a node of the cluster, by its certificate.
+// newEpoch notifies the owner if an authenticated hello has a later epoch.
 func (t *Transport) newEpoch(l *local, h *pb.Hello) {
 	if h.GetEpoch() > l.epoch && t.cfg.OnNewEpoch != nil {
 		t.cfg.OnNewEpoch(h.GetEpoch())
 	}
 }
 
-// greet exchanges hellos on a connection that this side has made, before its deadline.
+// greet exchanges hellos on an outbound connection, before its deadline.
 func (t *Transport) greet(l *local, c *conn, lane pb.Lane, to ID, who Identity, attempt uint64) (Hello, error) {
 	if err := writeMessage(c.tls, frameHello, t.hello(l, lane, to, attempt)); err != nil {
 		return Hello{}, err
@@ -86,7 +86,8 @@ func (t *Transport) greet(l *local, c *conn, lane pb.Lane, to ID, who Identity, 
 			t.newEpoch(l, h)
 		}
 		err := refusedBy(reply.GetCode(), reply.GetText(), 0)
-		// An earlier epoch has no say about who is in a later one, unless a majority runs the cluster in it: there must not be two.
+		// A node of an earlier epoch cannot revoke one of a later epoch, unless a majority still
+		// serves in the earlier one. There must not be two clusters.
 		if errors.Is(err, ErrRevoked) && reply.GetHello().GetEpoch() < l.epoch && !reply.GetServing() {
 			err = refuse(ErrOtherEpoch, "quorum was forced: %s is in an earlier epoch of the cluster, in which this node was evicted; "+
 				"so it does not come back by itself: remove its database and join it again in the place of its old copy", who)
@@ -101,7 +102,7 @@ func (t *Transport) greet(l *local, c *conn, lane pb.Lane, to ID, who Identity, 
 	return h, err
 }
 
-// answer tells the reason of a refusal, or that there is none.
+// answer sends the reply to a hello, which accepts or refuses it.
 func (t *Transport) answer(c *conn, own *pb.Hello, err error) error {
 	reply := &pb.HelloReply{Hello: own}
 	if err != nil {

@@ -123,7 +123,8 @@ func (n *node) lastLoss() (err error) {
 	return err
 }
 
-// memCluster is some nodes on a network in memory: node i has the address 10.k.0.i on interconnect k.
+// memCluster is some nodes on a network in memory: node i has the address 10.k.0.i on interconnect
+// k.
 type memCluster struct {
 	net   *memnet.Network
 	ca    *Authority
@@ -135,7 +136,8 @@ const memDelay = time.Millisecond
 
 func memHost(k int, id ID) string { return fmt.Sprintf("10.%d.0.%d", k, id) }
 
-// newMemCluster makes a cluster of n nodes with a number of interconnects. It is closed with the test.
+// newMemCluster makes a cluster of n nodes with a number of interconnects. It is closed with the
+// test.
 func newMemCluster(t *testing.T, n, interconnects int, change func(ID, *Config)) *memCluster {
 	t.Helper()
 	return newMemClusterBy(t, testAuthority(), n, interconnects, change)
@@ -246,7 +248,7 @@ func tcpNode(tb testing.TB, n *node) string {
 	return ln.Addr().String()
 }
 
-// zeros is n octets.
+// zeros is n bytes.
 func zeros(n int64) io.Reader { return io.LimitReader(zero{}, n) }
 
 type zero struct{}

@@ -28,7 +28,8 @@ func until(c net.Conn) time.Duration {
 	return time.Since(began)
 }
 
-// Strangers that hold connections without ever getting through them do not keep the nodes from each other, nor memory.
+// Strangers that hold connections without ever getting through them do not keep the nodes from each
+// other, nor memory.
 func TestSlowLoris(t *testing.T) {
 	for name, from := range map[string]string{"peer at its address": memHost(0, 2), "peer at a temporary address": memHost(0, 77)} {
 		t.Run(name, func(t *testing.T) {
@@ -48,7 +49,7 @@ func slowLoris(t *testing.T, from string) {
 	<-m.nodes[2].up
 	stop := make(chan struct{})
 	full := 0
-	for i := range 100 { // 100 hosts, 30 connections each, one octet a second, again and again
+	for i := range 100 { // 100 hosts, 30 connections each, one byte a second, again and again
 		for range 30 {
 			go func() {
 				for {
@@ -195,7 +196,7 @@ func TestHostileFrames(t *testing.T) {
 		"hello again":        frame(frameHello, 0, nil),
 		"kind 0":             frame(0, 0, nil),
 		"kind 255":           frame(255, 3, []byte("abc")),
-		"sign with contents": frame(frameSign, 8, make([]byte, 8)),
+		"sign with contents": frame(frameKeepalive, 8, make([]byte, 8)),
 		"noise":              noise,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -220,7 +221,8 @@ func TestHostileFrames(t *testing.T) {
 	}
 }
 
-// A peer that greets and then says nothing is hung up on; one that greets twice has the later connection only.
+// A peer that greets and then says nothing is hung up on; one that greets twice has the later
+// connection only.
 func TestIdlePeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemCluster(t, 1, 1, nil)
@@ -287,7 +289,7 @@ func TestLargeBufferIsGivenBack(t *testing.T) {
 func FuzzFrames(f *testing.F) {
 	var b bytes.Buffer
 	_ = writeFrame(&b, frameData, []byte("hello"))
-	_ = writeFrame(&b, frameSign, nil)
+	_ = writeFrame(&b, frameKeepalive, nil)
 	f.Add(b.Bytes())
 	f.Add([]byte{1, 0xff, 0xff, 0xff})
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -363,7 +365,8 @@ func FuzzJoin(f *testing.F) {
 	})
 }
 
-// FuzzJoinReply is the joining side's reading of what the server says, which must not be relied on without a certificate that fits.
+// FuzzJoinReply is the joining side's reading of what the server says, which must not be relied on
+// without a certificate that fits.
 func FuzzJoinReply(f *testing.F) {
 	ca, key := testAuthority(), testKey()
 	der, err := ca.Issue(key.Public(), testIdentity(2), time.Now())

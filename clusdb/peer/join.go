@@ -19,7 +19,7 @@ import (
 	"clusd/clusdb/peer/pb"
 )
 
-// JoinRequest is what a new node tells of itself.
+// JoinRequest describes a node that asks to join.
 type JoinRequest struct {
 	Name      string // of the node
 	Addresses Addrs
@@ -28,12 +28,12 @@ type JoinRequest struct {
 	Persona   string
 	Payload   []byte // opaque
 
-	// For the JoinHandler only; Join fills them.
+	// The transport sets these fields for the JoinHandler.
 	Token     Token
-	PublicKey *ecdsa.PublicKey // whose private key the asking node holds
+	PublicKey *ecdsa.PublicKey // the joining node has proved that it holds the private key
 	KeyHash   KeyHash          // of PublicKey
-	Skew      time.Duration    // how far the asking node's clock is ahead of ours; the time on the way counts as being behind
-	Remote    string           // address of the asking node
+	Skew      time.Duration    // how far its clock is ahead of ours; transit time counts as behind
+	Remote    string           // address of the joining node
 }
 
 // Member is one node of the cluster that a new one joins.
@@ -44,17 +44,17 @@ type Member struct {
 	Addresses Addrs
 }
 
-// JoinReply is what the JoinHandler answers with: an identity in the cluster, and its certificate by Authority.Issue.
+// JoinReply is the JoinHandler's result: an identity and its certificate from Authority.Issue.
 type JoinReply struct {
 	Node        uint32
 	Copy        ID
 	Certificate []byte
 	Epoch       uint64
 	Members     []Member
-	Payload     []byte // opaque; nobody but the joining node can read it
+	Payload     []byte // opaque; only the joining node can read it
 }
 
-// Joined is what a node has after Join.
+// Joined is the result of Join.
 type Joined struct {
 	Credentials *Credentials
 	Epoch       uint64
@@ -62,12 +62,13 @@ type Joined struct {
 	Payload     []byte
 }
 
-// maxJoinText bounds a text of a request.
+// maxJoinText limits each text field of a request.
 const maxJoinText = 256
 
-// Join asks the cluster at host (host:port; empty: the token's address) for an identity. The server must prove by its certificate that it is of the cluster that
-// made the token, before it sees the token. key should be kept (KeyFile) until Join has succeeded: asking again with it is the same
-// request. A *Refused error tells the cluster's reason. dial is nil for TCP.
+// Join asks the cluster at host (host:port; default the token's address) for an identity. The
+// server must prove that it belongs to the token's cluster before it sees the token. Keep key (see
+// KeyFile) until Join succeeds, so that a retry counts as the same request. A refusal is a
+// *Refused. A nil dial uses TCP.
 func Join(ctx context.Context, dial func(ctx context.Context, addr string) (net.Conn, error), host string, token Token, key *ecdsa.PrivateKey, req *JoinRequest) (*Joined, error) {
 	if host == "" {
 		host = token.Addr
@@ -88,7 +89,7 @@ func join(ctx context.Context, dial func(ctx context.Context, addr string) (net.
 		return nil, err
 	}
 	nc, err := dial(ctx, host)
-	if err != nil { // of firewalls, too, which say that there is no route, or nothing
+	if err != nil { // may also be a firewall that rejects or drops packets
 		return nil, fmt.Errorf("%w: does clusd run there, and is this port open?", err)
 	}
 	raw := &rawConn{Conn: nc}
@@ -133,7 +134,8 @@ func ctxError(ctx context.Context, err error) error {
 	return err
 }
 
-// verifyByToken checks that the server is a node of the cluster whose authority the token names, and returns that authority.
+// verifyByToken checks that the server's certificate comes from the CA that the token names, and
+// returns that CA.
 func verifyByToken(cs tls.ConnectionState, token Token, now time.Time) (*x509.Certificate, error) {
 	if cs.NegotiatedProtocol != protoJoin {
 		return nil, refuse(ErrIncompatible, "the server does not speak %s", protoJoin)
@@ -159,7 +161,7 @@ func verifyByToken(cs tls.ConnectionState, token Token, now time.Time) (*x509.Ce
 	return nil, refuse(ErrCertificate, "certificate of the server: %v", err)
 }
 
-// takeReply checks what the cluster gave before it is relied on.
+// takeReply validates the cluster's reply.
 func takeReply(reply *pb.JoinReply, root *x509.Certificate, key *ecdsa.PrivateKey) (*Joined, error) {
 	leaf, err := x509.ParseCertificate(reply.GetCertificate())
 	if err != nil {
@@ -189,7 +191,8 @@ func takeReply(reply *pb.JoinReply, root *x509.Certificate, key *ecdsa.PrivateKe
 	return joined, nil
 }
 
-// serveJoin answers one request. The connection's deadline is that of the handshake until the request has been read.
+// serveJoin answers one request. The connection's deadline is that of the handshake until the
+// request has been read.
 func (t *Transport) serveJoin(c *conn, host string) {
 	reply, err := t.decideJoin(c, host)
 	if errors.Is(err, errNoRequest) {
@@ -205,7 +208,7 @@ func (t *Transport) serveJoin(c *conn, host string) {
 	}
 }
 
-// errNoRequest: the other side did not even ask.
+// errNoRequest means that the client sent no request.
 var errNoRequest = errors.New("no join request")
 
 func (t *Transport) decideJoin(c *conn, host string) (*pb.JoinReply, error) {
@@ -214,7 +217,7 @@ func (t *Transport) decideJoin(c *conn, host string) (*pb.JoinReply, error) {
 	}
 	_, body, err := c.in.next(MaxJoinRequest)
 	if errors.Is(err, ErrTooLarge) {
-		return nil, refuse(ErrBadRequest, "join request of more than %d octets: has the node too many adapters?", MaxJoinRequest)
+		return nil, refuse(ErrBadRequest, "join request of more than %d bytes: does the node have too many adapters?", MaxJoinRequest)
 	}
 	if err != nil {
 		return nil, errNoRequest
@@ -233,7 +236,7 @@ func (t *Transport) decideJoin(c *conn, host string) (*pb.JoinReply, error) {
 	return t.joinReply(reply), nil
 }
 
-// parseJoin checks a request for form, and that who asks holds the private key.
+// parseJoin validates a request and checks that the sender holds the private key.
 func parseJoin(body []byte, now time.Time) (*JoinRequest, error) {
 	var m pb.JoinRequest
 	if err := (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(body, &m); err != nil {

@@ -84,7 +84,8 @@ func (o *owner) join(_ context.Context, req *JoinRequest) (*JoinReply, error) {
 	}, nil
 }
 
-// joinCluster is a cluster of node 1 and what a second node needs to join it, on a network in memory.
+// joinCluster is a cluster of node 1 and what a second node needs to join it, on a network in
+// memory.
 func joinCluster(t *testing.T, change func(*Config)) (*memCluster, *owner, func(Token, *ecdsa.PrivateKey, *JoinRequest) (*Joined, error)) {
 	t.Helper()
 	ca := testAuthority()
@@ -227,7 +228,8 @@ func TestJoinExpired(t *testing.T) {
 	})
 }
 
-// Who makes itself the cluster's server does not see the secret, though it may show the right authority.
+// Who makes itself the cluster's server does not see the secret, though it may show the right
+// authority.
 func TestJoinImpostor(t *testing.T) {
 	for name, cred := range map[string]func(*Authority) *Credentials{
 		"authority of its own": func(*Authority) *Credentials {
@@ -276,7 +278,8 @@ func TestJoinClockOutsideCertificate(t *testing.T) {
 	})
 }
 
-// A cluster that was formed while its clock was a month ahead goes on, and takes nodes, when that is right again.
+// A cluster that was formed while its clock was a month ahead goes on, and takes nodes, when that
+// is right again.
 func TestFormedAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ahead := time.Now().Add(30 * 24 * time.Hour)

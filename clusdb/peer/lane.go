@@ -16,11 +16,12 @@ import (
 )
 
 const (
-	batchOctets    = 256 << 10 // taken from the queue between two flushes at most
-	maxUrgentQueue = 512       // frames: what is urgent is not worth more when it has to wait
+	batchBytes     = 256 << 10 // most bytes written between two flushes
+	maxUrgentQueue = 512       // frames; an urgent frame that waits longer is useless
 )
 
-// lane sends the frames of one priority to one peer. One goroutine, run, makes the connections and writes.
+// lane sends the frames of one priority to one peer. One goroutine, run, makes the connections and
+// writes.
 type lane struct {
 	t      *Transport
 	to     ID
@@ -28,14 +29,14 @@ type lane struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	queue  chan []byte
-	kick   chan struct{} // capacity 1: there is a reason to try at once
+	kick   chan struct{} // capacity 1; requests an immediate attempt
 
-	octets atomic.Int64 // in queue
-	down   atomic.Bool  // the last round of tries failed: nothing is queued
+	queuedBytes atomic.Int64 // queued bytes
+	down        atomic.Bool  // the last round of attempts failed; nothing is queued
 
 	mu     sync.Mutex // protects what follows
 	addrs  Addrs
-	host   string    // that the peer is connected to us from
+	host   string    // source address of the peer's connection to us
 	c      *conn     // in use
 	lostAt time.Time // when the last connection was lost
 }
@@ -52,30 +53,30 @@ func (t *Transport) newLane(to ID, kind pb.Lane, addrs Addrs) *lane {
 	return l
 }
 
-// push queues a frame, or says that it is lost.
+// push queues a frame, and returns false if it is dropped.
 func (l *lane) push(frame []byte) bool {
 	n := int64(len(frame))
-	if l.octets.Add(n) <= int64(l.t.cfg.QueueOctets) && !l.down.Load() {
+	if l.queuedBytes.Add(n) <= int64(l.t.cfg.QueueOctets) && !l.down.Load() {
 		select {
 		case l.queue <- frame:
 			return true
 		default:
 		}
 	}
-	l.octets.Add(-n)
+	l.queuedBytes.Add(-n)
 	return false
 }
 
-func (l *lane) popped(frame []byte) { l.octets.Add(-int64(len(frame))) }
+func (l *lane) popped(frame []byte) { l.queuedBytes.Add(-int64(len(frame))) }
 
-// run connects, writes until the connection is lost, and connects again. The queue is kept over a loss as long as the round of tries
-// that follows at once succeeds; a peer that is not reached in one round is down, and nothing waits for it.
+// run connects, writes until the connection is lost, and reconnects. The queue survives a loss if
+// the next round of attempts succeeds. Otherwise the peer is down, and nothing is queued for it.
 func (l *lane) run() {
 	var delay time.Duration
 	lost := ""
 	for attempt := uint64(1); l.ctx.Err() == nil; attempt++ {
 		select {
-		case <-l.kick: // this is the try that it asks for
+		case <-l.kick: // this attempt satisfies the request
 		default:
 		}
 		own := l.t.local.Load()
@@ -104,7 +105,7 @@ func (l *lane) run() {
 	l.giveUp()
 }
 
-// pause waits for half of d to all of it, or until the peer has been heard of.
+// pause waits for a random time between d/2 and d, or until the peer connects to us.
 func (l *lane) pause(d time.Duration) {
 	if d == 0 {
 		return
@@ -118,15 +119,16 @@ func (l *lane) pause(d time.Duration) {
 	}
 }
 
-// from says where the peer is connected to us from; "": no more.
+// from records the source address of the peer's connection to us, or "" when it ends.
 func (l *lane) from(host string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.host = host
 }
 
-// known gives the addresses to try: the recorded ones and, when none of them answers, the host that the peer is connected to us from with the port on
-// record, for its address may have changed while it was down. l.mu is held.
+// known returns the addresses to try. If none of the recorded ones answers, it adds the source
+// address of the peer's connection with the recorded port, because the peer's address may have
+// changed. l.mu is held.
 func (l *lane) known() Addrs {
 	if l.host == "" || len(l.addrs) == 0 || !l.down.Load() {
 		return l.addrs
@@ -168,10 +170,10 @@ func (l *lane) use(own *local, c *conn, h Hello) error {
 	l.c = c
 	known := slices.Contains(l.known(), c.addr)
 	l.mu.Unlock()
-	if !known { // SetPeers came while we connected
+	if !known { // SetPeers ran while we connected
 		c.close(errStrayAddr)
 	}
-	if l.t.local.Load() != own { // Reset came between the hello and here
+	if l.t.local.Load() != own { // Reset ran after the hello
 		c.close(errors.New("this node changed its epoch or incarnation"))
 	}
 	l.down.Store(false)
@@ -193,8 +195,8 @@ func (l *lane) use(own *local, c *conn, h Hello) error {
 	return err
 }
 
-// write is the loop of a connection in use: frames as they come, many to a flush when they come fast, and signs of life between, until
-// what was sent has been answered. Then the connection is idle, and is tried now and then.
+// write sends frames as they are queued, several per flush. It sends keepalives until all data is
+// acknowledged, and probes an idle connection occasionally.
 func (l *lane) write(c *conn) error {
 	size := connBuf
 	if l.kind == pb.Lane_LANE_URGENT {
@@ -237,7 +239,7 @@ func (l *lane) write(c *conn) error {
 				err = rest(false)
 			}
 			heard = c.raw.got.Load()
-			err = errors.Join(err, bufferFrame(w, frameSign, nil), w.Flush())
+			err = errors.Join(err, bufferFrame(w, frameKeepalive, nil), w.Flush())
 		}
 		if err != nil {
 			return err
@@ -252,7 +254,7 @@ func (l *lane) batch(w *bufio.Writer, f []byte) error {
 		if err := bufferFrame(w, frameData, f); err != nil {
 			return err
 		}
-		if octets += len(f); octets > batchOctets {
+		if octets += len(f); octets > batchBytes {
 			return w.Flush()
 		}
 		select {
@@ -263,11 +265,11 @@ func (l *lane) batch(w *bufio.Writer, f []byte) error {
 	}
 }
 
-// watch reads the receiver's signs of life and closes the connection when there are none.
+// watch reads the receiver's keepalives and closes the connection when they stop.
 func (c *conn) watch() {
 	for {
 		k, _, err := c.in.next(0)
-		if err == nil && k != frameSign {
+		if err == nil && k != frameKeepalive {
 			err = ErrProtocol
 		}
 		if err != nil {
@@ -292,13 +294,14 @@ func (l *lane) preferred() Addrs {
 		return l.addrs
 	}
 	i := slices.Index(l.addrs, l.c.addr)
-	if i < 0 { // one that is not recorded
+	if i < 0 { // an unrecorded address
 		return Addrs{l.c.addr}
 	}
 	return slices.Concat(l.addrs[i:], l.addrs[:i])
 }
 
-// where returns the addresses to try after the loss of a connection, if there was one. The lost one comes second: its network may be gone, or back already.
+// where returns the addresses to try after a connection was lost. The lost address comes second,
+// because its network may be down or already back.
 func (l *lane) where(lost string) Addrs {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -311,7 +314,7 @@ func (l *lane) where(lost string) Addrs {
 
 var errStrayAddr = errors.New("address is no longer the peer's")
 
-// setAddrs replaces the addresses and leaves one that is no longer among them.
+// setAddrs replaces the addresses, and closes a connection to one that was removed.
 func (l *lane) setAddrs(addrs Addrs) {
 	l.mu.Lock()
 	same := slices.Equal(l.addrs, addrs)

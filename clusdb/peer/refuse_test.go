@@ -89,8 +89,8 @@ func TestAcceptorRefuses(t *testing.T) {
 		"an authority is no node": {cred: func(ca *Authority) *Credentials {
 			return &Credentials{cert: tls.Certificate{Certificate: [][]byte{ca.cert.Raw}, PrivateKey: ca.key}}
 		}, want: ErrCertificate, words: "names no node"},
-		"copy of another node's certificate": {hello: func(h *pb.Hello) { h.From = 3 }, want: ErrCertificate, words: "copy 3 uses the certificate of node 2"},
-		"meant for another":                  {hello: func(h *pb.Hello) { h.To = 3 }, want: ErrOtherCopy, words: "answers where copy 3 was expected"},
+		"copy of another node's certificate": {hello: func(h *pb.Hello) { h.From = 3 }, want: ErrCertificate, words: "replica 3 uses the certificate of node 2"},
+		"meant for another":                  {hello: func(h *pb.Hello) { h.To = 3 }, want: ErrOtherCopy, words: "answers where replica 3 was expected"},
 		"other epoch":                        {hello: func(h *pb.Hello) { h.Epoch = 2 }, want: ErrOtherEpoch, words: "is in a later epoch of the cluster, node 1 (NODE1, copy 1) in an earlier one"},
 		"hello of another cluster":           {hello: func(h *pb.Hello) { h.Cluster = "x\x1b[2J" }, want: ErrOtherCluster, words: `member of cluster "x\x1b[2J"`},
 		"too old":                            {hello: func(h *pb.Hello) { h.Version = 0 }, want: ErrIncompatible, words: "speaks versions 1 to 0 of the protocol"},

@@ -23,12 +23,12 @@ const (
 
 var errToken = errors.New("not a join token, or not all of it")
 
-// Token lets one node join, once, until it expires. Who has it can also be sure to talk to the right cluster.
+// Token lets one node join once, until it expires. It also lets that node authenticate the cluster.
 type Token struct {
 	ID      [8]byte
 	Secret  [16]byte
-	CA      Fingerprint // of the authority by which the cluster's certificates are checked
-	Expires time.Time   // in seconds, before 2106; for the joining side's message, the record decides
+	CA      Fingerprint // identifies the cluster's CA
+	Expires time.Time   // whole seconds, before 2106; informative only, the record decides
 	Cluster string      // name, may be empty
 	Addr    string      // host:port to join at, may be empty
 }
@@ -36,15 +36,15 @@ type Token struct {
 // KeyHash identifies a joining node by its public key.
 type KeyHash [32]byte
 
-// NewToken makes a token of the cluster that c is of.
+// NewToken creates a token for the cluster of c.
 func (c *Credentials) NewToken(life time.Duration, cluster, addr string, now time.Time) (Token, error) {
 	t := Token{Expires: now.Add(life).Truncate(time.Second), Cluster: cluster, Addr: addr}
 	if len(cluster) > 255 || len(addr) > 255 {
-		return Token{}, errors.New("make token: name or address too long")
+		return Token{}, errors.New("create token: name or address too long")
 	}
 	issuer, err := x509.ParseCertificate(c.cert.Certificate[1])
 	if err != nil {
-		return Token{}, fmt.Errorf("make token: %w", err)
+		return Token{}, fmt.Errorf("create token: %w", err)
 	}
 	t.CA = fingerprint(issuer)
 	_, _ = rand.Read(t.ID[:]) // never fails
@@ -52,10 +52,10 @@ func (c *Credentials) NewToken(life time.Duration, cluster, addr string, now tim
 	return t, nil
 }
 
-// Text is what an administrator copies to the joining node. It holds the secret.
+// Text is what an administrator replicas to the joining node. It holds the secret.
 func (t Token) Text() string { return tokenPrefix + base64.RawURLEncoding.EncodeToString(t.binary()) }
 
-// String is safe for logs.
+// string is safe for logs.
 func (t Token) String() string { return fmt.Sprintf("token %x of cluster %q", t.ID, t.Cluster) }
 
 // GoString is safe for logs.
@@ -113,7 +113,7 @@ func cutString(b []byte) (string, []byte, bool) {
 	return string(b[1:n]), b[n:], true
 }
 
-// TokenRecord is what the cluster keeps of a token: nothing that lets its reader join.
+// TokenRecord is the stored form of a token. It does not contain the secret.
 type TokenRecord struct {
 	ID      [8]byte
 	Hash    [32]byte // of id and secret
@@ -122,7 +122,7 @@ type TokenRecord struct {
 	UsedBy  KeyHash // zero: not used
 }
 
-// Record returns what to keep of t.
+// Record returns the record to store for t.
 func (t Token) Record() TokenRecord {
 	return TokenRecord{ID: t.ID, Hash: t.hash(), CA: t.CA, Expires: t.Expires}
 }
@@ -152,9 +152,12 @@ func ParseTokenRecord(b []byte) (TokenRecord, error) {
 	return r, nil
 }
 
-// CheckToken says whether the holder of key may join by t. Nil says it may: the caller records UsedBy = key in one step with what
-// the join changes, guarded by the record being as it was read. An old record with UsedBy = key is the repetition of a join whose
-// answer was lost: the caller answers as it did before. rec is nil if there is none with t's id. The error is a *Refused.
+// CheckToken returns nil if the holder of key may join with t, and otherwise a *Refused. rec is nil
+// if no record has t's ID.
+//
+// On success the caller sets UsedBy to key, atomically with the join and on condition that the
+// record is unchanged. If UsedBy already equals key, the request is a retry, and the caller repeats
+// its earlier reply.
 func CheckToken(rec *TokenRecord, t Token, key KeyHash, now time.Time) error {
 	if rec == nil || rec.ID != t.ID {
 		return &Refused{Reason: ErrTokenUnknown}

@@ -14,43 +14,44 @@ import (
 	"clusd/clusdb/peer/pb"
 )
 
-// Transport is the node's end of all connections with the others. Its methods are safe for concurrent use.
+// Transport is the node's end of all connections with the others. Its methods are safe for
+// concurrent use.
 type Transport struct {
 	cfg   Config
-	run   uint64 // tells this transport's connections from those of an earlier run
+	run   uint64 // distinguishes this Transport's connections from a predecessor's
 	cred  atomic.Pointer[Credentials]
 	local atomic.Pointer[local]
 	peers atomic.Pointer[map[ID]*target] // replaced under mu
-	addrs atomic.Pointer[Addrs]          // of this node, as SetPeers said
+	addrs atomic.Pointer[Addrs]          // this node's addresses, from SetPeers
 	gate  gate
 	joins joinLimit
 	bulks chan struct{} // one token per bulk stream being received
 
 	ctx    context.Context
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // of all goroutines but the callers of Serve and SendBulk, which users counts
+	wg     sync.WaitGroup // all goroutines except the callers of Serve and SendBulk (see users)
 	users  sync.WaitGroup
 
 	mu      sync.Mutex // protects what follows
 	closed  bool
-	named   map[ID]Addrs    // by SetPeers
-	former  map[ID]struct{} // named before, and no more
+	named   map[ID]Addrs    // set by SetPeers
+	former  map[ID]struct{} // removed by SetPeers
 	inbound map[inboundKey]*inbound
 	streams map[*conn]ID // bulk streams being received
 }
 
-// target is what is sent to: a peer.
+// target is the sending side for one peer.
 type target struct {
 	normal, urgent *lane
 }
 
-// NewTransport makes a Transport that has no peers and serves no port yet.
+// NewTransport returns a Transport without peers or listeners.
 func NewTransport(cfg Config) (*Transport, error) {
 	if cfg.Credentials == nil || cfg.Handler == nil {
-		return nil, errors.New("make transport: credentials and a handler are needed")
+		return nil, errors.New("create transport: credentials and a handler are needed")
 	}
 	if len(cfg.Incarnation) > MaxIncarnation {
-		return nil, fmt.Errorf("make transport: incarnation has more than %d octets", MaxIncarnation)
+		return nil, fmt.Errorf("create transport: incarnation has more than %d bytes", MaxIncarnation)
 	}
 	if err := cfg.setDefaults(); err != nil {
 		return nil, err
@@ -104,15 +105,16 @@ func (c *Config) setDefaults() error {
 	}
 	switch {
 	case c.DeadAfter < 6*c.PingEvery:
-		return fmt.Errorf("make transport: a peer must not be given up (%v) before 3 signs of life (%v each at most)", c.DeadAfter, 2*c.PingEvery)
+		return fmt.Errorf("create transport: DeadAfter (%v) must allow 3 keepalives (up to %v each)", c.DeadAfter, 2*c.PingEvery)
 	case c.MaxFrame > maxBody || c.MaxUrgent > c.MaxFrame || c.QueueOctets < c.MaxFrame:
-		return fmt.Errorf("make transport: sizes must be MaxUrgent %d <= MaxFrame %d <= QueueOctets %d and MaxFrame <= %d",
+		return fmt.Errorf("create transport: sizes must be MaxUrgent %d <= MaxFrame %d <= QueueOctets %d and MaxFrame <= %d",
 			c.MaxUrgent, c.MaxFrame, c.QueueOctets, maxBody)
 	}
 	return nil
 }
 
-// silent closes what else leads to a peer by an address at which it is not heard any more: an idle connection would not notice so soon.
+// silent closes the other connections to a peer's address after one has timed out. An idle
+// connection would notice much later.
 func (t *Transport) silent(to ID, addr string) {
 	p := (*t.peers.Load())[to]
 	if p == nil {
@@ -127,9 +129,9 @@ func (t *Transport) silent(to ID, addr string) {
 	}
 }
 
-// SetPeers says which copies to keep connections to, and where. It replaces the earlier peers; with none, nobody is a peer. A connection over an
-// address that is still in use stays. This node itself may be among them, so that others hear where it is. Copies that are Revoked by now lose what
-// they have connected to us.
+// SetPeers replaces the set of peers and their addresses. A connection to an address that is still
+// listed stays open. The set may include this node, whose addresses are then sent in its hellos.
+// Inbound connections of revoked replicas are closed.
 func (t *Transport) SetPeers(peers map[ID]Addrs) {
 	t.mu.Lock()
 	for id := range t.named {
@@ -150,8 +152,9 @@ func (t *Transport) SetPeers(peers map[ID]Addrs) {
 	}
 }
 
-// arrange makes the lanes to the peers: those that the owner has named, and who is connected to us and says where it is, though the
-// owner has not heard of it. That one joined while this node was away; if it leads, only with answers will it send what this node lacks. t.mu is held.
+// arrange creates lanes to the peers that the owner has named, and to unknown replicas that are
+// connected to us. Such a replica joined while this node was away. If it leads, it needs replies
+// before it sends the missing entries. t.mu is held.
 func (t *Transport) arrange() {
 	if t.closed {
 		return
@@ -187,7 +190,7 @@ func (t *Transport) arrange() {
 	t.gate.know(peers)
 }
 
-// connected returns who has connections to us.
+// connected returns the replicas that have a connection to us.
 func (t *Transport) connected() map[ID]bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -201,31 +204,32 @@ func (t *Transport) connected() map[ID]bool {
 	return ids
 }
 
-// Send queues a frame of up to MaxFrame octets and never blocks. The frame must not be changed any more. False means that it is
-// lost: to is no peer, cannot be reached, or takes frames too slowly.
+// Send queues a frame of up to MaxFrame bytes without blocking. The caller must not change the
+// frame afterwards. It returns false if the frame is dropped, because the peer is unknown,
+// unreachable or too slow.
 func (t *Transport) Send(to ID, frame []byte) (queued bool) {
 	p := (*t.peers.Load())[to]
 	return p != nil && len(frame) <= t.cfg.MaxFrame && p.normal.push(frame)
 }
 
-// SendUrgent is Send for frames of up to MaxUrgent octets that must not wait behind others: leases, heartbeats, votes. Urgent frames
-// are in order among themselves.
+// SendUrgent is Send for frames of up to MaxUrgent bytes that must not wait behind others: leases,
+// heartbeats, votes. Urgent frames are in order among themselves.
 func (t *Transport) SendUrgent(to ID, frame []byte) (queued bool) {
 	p := (*t.peers.Load())[to]
 	return p != nil && len(frame) <= t.cfg.MaxUrgent && p.urgent.push(frame)
 }
 
-// Reset changes what this node says of itself. All connections are dropped and made anew.
+// Reset changes this node's hello. All connections are closed and reopened.
 func (t *Transport) Reset(epoch uint64, incarnation []byte) error {
 	if len(incarnation) > MaxIncarnation {
-		return fmt.Errorf("incarnation has more than %d octets", MaxIncarnation)
+		return fmt.Errorf("incarnation has more than %d bytes", MaxIncarnation)
 	}
 	t.local.Store(&local{epoch: epoch, incarnation: slices.Clone(incarnation)})
 	t.dropAll(errors.New("this node changed its epoch or incarnation"))
 	return nil
 }
 
-// SetCredentials replaces a certificate that comes to its end, or the authorities that are trusted. It concerns new connections.
+// SetCredentials replaces the certificate and the trusted CAs for new connections.
 func (t *Transport) SetCredentials(c *Credentials) error {
 	if old := t.cred.Load().Identity; c.Cluster != old.Cluster || c.Copy != old.Copy || c.Node != old.Node {
 		return fmt.Errorf("replace credentials of %s by those of %s", old, c.Identity)
@@ -234,7 +238,7 @@ func (t *Transport) SetCredentials(c *Credentials) error {
 	return nil
 }
 
-// Drop closes all connections with the copy id. They are made again unless it is revoked.
+// Drop closes all connections with a replica. They are reopened unless it is revoked.
 func (t *Transport) Drop(id ID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -281,8 +285,8 @@ func (t *Transport) use() (done func(), err error) {
 	return t.users.Done, nil
 }
 
-// Close ends all connections and returns when all goroutines have ended and no function of Config runs any more. It must not be
-// called from one of these functions.
+// Close ends all connections and returns when all goroutines have ended and no function of Config
+// runs any more. It must not be called from one of these functions.
 func (t *Transport) Close() error {
 	t.mu.Lock()
 	t.closed = true

@@ -78,7 +78,8 @@ func TestReconnectAfterBreak(t *testing.T) {
 	})
 }
 
-// A peer that is down takes nothing, so no old frames meet it when it comes back; and then we try at once, for it has called us.
+// A peer that is down takes nothing, so no old frames meet it when it comes back; and then we try
+// at once, for it has called us.
 func TestPeerDownAndBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemCluster(t, 2, 1, nil)
@@ -104,7 +105,8 @@ func TestPeerDownAndBack(t *testing.T) {
 	})
 }
 
-// One interconnect of two goes silent. What is sent after that arrives by the other; only what was under way is lost.
+// One interconnect of two goes silent. What is sent after that arrives by the other; only what was
+// under way is lost.
 func TestInterconnectCut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemCluster(t, 2, 2, nil)
@@ -145,7 +147,8 @@ func TestInterconnectCut(t *testing.T) {
 	})
 }
 
-// All interconnects of eight but one are dead, and that goes silent for a moment: when it is back the others do not stand before it.
+// All interconnects of eight but one are dead, and that goes silent for a moment: when it is back
+// the others do not stand before it.
 func TestInterconnectBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemCluster(t, 2, 8, nil)
@@ -184,7 +187,8 @@ func TestLongWay(t *testing.T) {
 	})
 }
 
-// An address that does not answer holds up the next one for DialStagger only, and one that refuses not at all.
+// An address that does not answer holds up the next one for DialStagger only, and one that refuses
+// not at all.
 func TestFirstAddressDead(t *testing.T) {
 	for name, c := range map[string]struct {
 		kill func(*memCluster)
@@ -292,7 +296,8 @@ func TestQueueOverflow(t *testing.T) {
 				if left := len(a.to(2).normal.queue); queued == 2000 || queued < 50 || left == 0 || left > 10 {
 					t.Errorf("queued %d, %d are left", queued, left)
 				}
-				// The handler has been blocked for 2 s, and that is no reason to think that the peer is dead.
+				// The handler has been blocked for 2 s, and that is no reason to think that the
+				// peer is dead.
 				if err := a.lastLoss(); err != nil {
 					t.Errorf("connection was given up: %v", err)
 				}
@@ -305,7 +310,8 @@ func TestQueueOverflow(t *testing.T) {
 	}
 }
 
-// A frame that is still being handled when its connection is lost delays the next connection: the handler never runs twice for a peer.
+// A frame that is still being handled when its connection is lost delays the next connection: the
+// handler never runs twice for a peer.
 func TestHandlerNeverTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var running, most, calls atomic.Int32
@@ -337,8 +343,8 @@ func TestHandlerNeverTwice(t *testing.T) {
 	})
 }
 
-// A cut is noticed within DeadAfter where frames flow, as they do between a leader and its followers, also by the idle connection beside
-// them; between others when one is tried.
+// A cut is noticed within DeadAfter where frames flow, as they do between a leader and its
+// followers, also by the idle connection beside them; between others when one is tried.
 func TestSilentPeerIsNoticed(t *testing.T) {
 	for name, c := range map[string]struct {
 		flows bool
@@ -374,7 +380,8 @@ func TestSilentPeerIsNoticed(t *testing.T) {
 				}
 				<-a.up
 				t.Logf("connected %v after the network is whole again", time.Since(began))
-				// At worst a try has just begun when the network is whole, and is given up, and a pause follows.
+				// At worst a try has just begun when the network is whole, and is given up, and a
+				// pause follows.
 				if d := time.Since(began); d > time.Second+500*time.Millisecond+10*memDelay {
 					t.Errorf("connected after %v", d)
 				}
@@ -423,7 +430,8 @@ func TestSetPeers(t *testing.T) {
 	})
 }
 
-// Who joined while a node was away is answered as long as it is connected, for it says where it is: it may be the leader.
+// Who joined while a node was away is answered as long as it is connected, for it says where it is:
+// it may be the leader.
 func TestAnswerToUnknown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemCluster(t, 3, 2, nil)
@@ -497,7 +505,8 @@ func TestCloseWaits(t *testing.T) {
 	})
 }
 
-// TestOwnAddress: an address that this machine has too, as that of a bridge for containers, leads to no other node, unless it is on record only.
+// TestOwnAddress: an address that this machine has too, as that of a bridge for containers, leads
+// to no other node, unless it is on record only.
 func TestOwnAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const bridge = "127.0.0.1:3344"

@@ -17,7 +17,8 @@ const (
 	protoCall   = "clusd-call/1"
 )
 
-// verify checks the certificate chain that a peer presented and returns its identity. The reason of a refusal is for both sides.
+// verify checks a peer's certificate chain and returns its identity. The reason of a refusal may be
+// shown to the peer.
 func (c *Credentials) verify(chain []*x509.Certificate, use x509.ExtKeyUsage, now time.Time) (Identity, error) {
 	if len(chain) == 0 {
 		return Identity{}, refuse(ErrCertificate, "no certificate presented")
@@ -47,7 +48,8 @@ func expired(err error) bool {
 	return errors.As(err, &e) && e.Reason == x509.Expired
 }
 
-// clientTLS is the configuration to connect to the copy to. Sessions are never resumed, so each connection proves the identity anew.
+// clientTLS returns the configuration for connecting to a replica. Sessions are never resumed, so
+// each connection proves the identity again.
 func (t *Transport) clientTLS(to ID, proto string) *tls.Config {
 	cred := t.cred.Load()
 	return &tls.Config{
@@ -62,7 +64,7 @@ func (t *Transport) clientTLS(to ID, proto string) *tls.Config {
 			case err != nil:
 				return err
 			case id.Copy != to:
-				return refuse(ErrOtherCopy, "%s answers where copy %d was expected", id, to)
+				return refuse(ErrOtherCopy, "%s answers where replica %d was expected", id, to)
 			case cs.NegotiatedProtocol != proto:
 				return refuse(ErrIncompatible, "%s does not speak %s", id, proto)
 			}
@@ -71,9 +73,9 @@ func (t *Transport) clientTLS(to ID, proto string) *tls.Config {
 	}
 }
 
-// serverTLS is the configuration for accepted connections. A peer must prove that it holds the key of some certificate; whether it
-// is one of this cluster is checked right after, by accept, so that the reason of a refusal can be told in words. A joining node
-// has no certificate.
+// serverTLS returns the configuration for accepted connections. TLS only checks that a peer holds
+// the key of its certificate. accept then verifies the chain, so that it can send the reason for a
+// refusal. A joining node has no certificate.
 func (t *Transport) serverTLS() *tls.Config {
 	base := func() *tls.Config {
 		return &tls.Config{

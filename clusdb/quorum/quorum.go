@@ -10,34 +10,32 @@ import (
 	"strings"
 )
 
-// Votes are raft voters. This file decides, as a pure function, who should be one, and says what a quorum survives.
-// DESIGN.md, "Quorum", has the reasons.
-
-// WitnessNode is the node id of the witness, which is no node: no key in Nodes has it.
+// WitnessNode is the node ID of the witness. It has no key under Nodes.
 const WitnessNode = 1 << 16
 
-// Vote is what one copy of the database has to do with the quorum.
+// Vote describes one replica's part in the quorum. A vote is a raft voter.
 type Vote struct {
-	Copy    uint64 // raft id
+	Copy    uint64 // raft ID
 	Node    uint32
 	Name    string
 	Witness bool
 	Weight  bool // may have a vote (NodeWeight)
 	Votes   bool // has one (DynamicWeight)
-	Up      bool // counts as there, so that it deserves one
-	Live    bool // would cast it now; only the leader knows it apart from Up
-	Ready   bool // has caught up, so that it can get one
+	Up      bool // counts as present, and so should have a vote
+	Live    bool // would vote now; differs from Up only on the leader
+	Ready   bool // has caught up, so it can get a vote
 	Leaving bool // evicted, or about to be replaced
 	Leads   bool
 }
 
-// Quorum is who decides in the cluster. It is a value.
+// Quorum describes the votes of a cluster. It is a plain value.
 type Quorum struct {
 	Dynamic bool   // votes follow who is up (DynamicQuorum)
-	Votes   []Vote // in order of node ids, so that a witness is the last
+	Votes   []Vote // in order of node IDs, so that a witness is the last
 }
 
-// count gives the votes there are and how many of them would be cast, if some copies were down or gone.
+// count returns the number of votes and how many would be cast, if the replicas matching down had
+// failed and those matching gone were removed.
 func (q Quorum) count(down, gone func(Vote) bool) (votes, cast int) {
 	for _, v := range q.Votes {
 		if !v.Votes || gone(v) {
@@ -61,39 +59,42 @@ func (q Quorum) Need() int {
 	return votes/2 + 1
 }
 
-// Has says whether a majority would vote now.
+// Has reports whether a majority would vote now.
 func (q Quorum) Has() bool {
 	votes, cast := q.count(none, none)
 	return cast > votes/2
 }
 
-// SurvivesDown says whether a majority is left when a node goes down; false while there is none.
+// SurvivesDown reports whether a majority remains if a node goes down. It is false if there is no
+// majority now.
 func (q Quorum) SurvivesDown(node uint32) bool {
 	votes, cast := q.count(isNode(node), none)
 	return cast > votes/2
 }
 
-// SurvivesEvict says whether a majority is left without a node, or another one can take over the only vote. One has to lead, which a witness does not.
+// SurvivesEvict reports whether a majority remains without a node, or another node can take over
+// the only vote. A node must remain that can lead, which the witness cannot.
 func (q Quorum) SurvivesEvict(node uint32) bool {
 	votes, cast := q.count(none, isNode(node))
 	_, leaders := q.count(none, func(v Vote) bool { return v.Witness || v.Node == node })
 	return (cast > votes/2 || votes == 0) && (leaders > 0 || q.HasOtherCandidate(node))
 }
 
-// HasOtherCandidate says whether another node than this one is up that may have a vote.
+// HasOtherCandidate reports whether another node is up and may have a vote.
 func (q Quorum) HasOtherCandidate(node uint32) bool {
 	return slices.ContainsFunc(q.Votes, func(v Vote) bool { return v.Node != node && !v.Witness && v.Up && v.Weight && !v.Leaving })
 }
 
-// survivesWithout says whether a majority is left without one copy.
+// survivesWithout reports whether a majority is left without one replica.
 func (q Quorum) survivesWithout(v Vote) bool {
 	votes, cast := q.count(none, func(o Vote) bool { return o.Copy == v.Copy })
 	return cast > votes/2
 }
 
-// WantedVoters gives the copies that should have a vote, in order. Dynamic votes are those of the nodes that are up; an even number of them
-// is made odd by the witness or, without one, by taking one vote away. The leader keeps its vote, and nobody's changes
-// without need. When nobody could vote, all stays as it is.
+// WantedVoters returns the sorted raft IDs of the replicas that should vote. With dynamic quorum
+// these are the nodes that are up. An even number is made odd by adding the witness or, without
+// one, by removing one vote. The leader keeps its vote, and no vote moves without need. If no node
+// could vote, nothing changes.
 func (q Quorum) WantedVoters() []uint64 {
 	var nodes, witness []Vote
 	for _, v := range q.Votes {
@@ -134,10 +135,13 @@ func compareBool(a, b bool) int {
 	return 1
 }
 
-// NextVotes gives the next change on the way to the wanted votes: who get a vote, or who loses its own; nil: none is due. Votes that
-// nobody would cast go first, then those come that are wanted, then the rest goes, evicted copies first, which may be dead: so at
-// each step a majority is there if it was before. Those that come do so together, when all of them are there: with two votes instead of one the
-// cluster would need both. The leader's own vote does not change: it hands over first.
+// NextVotes returns the next step towards WantedVoters: the replicas that gain a vote (votes is
+// true), or the one that loses it. copies is nil if no change is due.
+//
+// Dead replicas lose their votes first. Then votes are added. Then the remaining ones are removed,
+// evicted replicas first. Each step preserves an existing majority. Votes are added together, once
+// all those replicas respond, because with two votes instead of one the cluster would need both.
+// The leader's vote does not change: it hands over first.
 func (q Quorum) NextVotes() (copies []uint64, votes bool) {
 	want := q.WantedVoters()
 	wanted := func(v Vote) bool { return slices.Contains(want, v.Copy) }
@@ -163,7 +167,7 @@ func (q Quorum) NextVotes() (copies []uint64, votes bool) {
 	return nil, false
 }
 
-// NextFailure says in words which failures the cluster survives next.
+// NextFailure describes in words which failures the cluster can survive next.
 func (q Quorum) NextFailure() string {
 	votes, cast := q.count(none, none)
 	spare := cast - (votes/2 + 1)

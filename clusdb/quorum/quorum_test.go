@@ -81,7 +81,8 @@ func TestWantedVotes(t *testing.T) {
 	})
 }
 
-// TestVoteSteps: one change after the other leads to the wanted votes, and a majority is there at each step if it was at first.
+// TestVoteSteps: one change after the other leads to the wanted votes, and a majority is there at
+// each step if it was at first.
 func TestVoteSteps(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -122,7 +123,8 @@ func TestVoteSteps(t *testing.T) {
 	})
 }
 
-// TestVotesScript reads lines "NODE1 vote up leads" and says who should vote, by what steps, and what the quorum survives.
+// TestVotesScript reads lines "NODE1 vote up leads" and says who should vote, by what steps, and
+// what the quorum survives.
 func TestVotesScript(t *testing.T) {
 	t.Parallel()
 	datadriven.RunTest(t, "testdata/votes.txt", func(t *testing.T, d *datadriven.TestData) string {

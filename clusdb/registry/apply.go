@@ -17,28 +17,27 @@ import (
 	"clusd/clusdb/pb"
 )
 
-// Entry is a committed entry on its way to Badger.
+// Entry is a committed entry that waits to be applied.
 type Entry struct {
 	*raftpb.Entry
-	Conf    *raftpb.ConfState        // after the entry, when it changes the membership
-	Install *raftpb.SnapshotMetadata // no entry: the tree is to be replaced by this snapshot
+	Conf    *raftpb.ConfState        // the new membership, if the entry changes it
+	Install *raftpb.SnapshotMetadata // if set, a snapshot to install instead of an entry
 }
 
-// RequestID names a command for its proposer; incarnation 0: nobody waits for it.
+// RequestID identifies a command for its proposer. Incarnation 0 means that no caller waits for it.
 type RequestID struct{ Incarnation, Number uint64 }
 
-// Outcome is what a command did.
+// Outcome is the result of an applied command.
 type Outcome struct {
 	ID     RequestID
 	Index  uint64
 	Result *pb.Result
 }
 
-// Applier brings Badger forward, entry by entry. One goroutine owns it.
+// Applier applies committed entries to a store. One goroutine owns it.
 //
-// A batch of entries is one transaction, committed at the index of the
-// last one: a Badger version is a raft index, so a reader at index i sees
-// exactly the entries up to i. The transaction also holds the mark.
+// A batch of entries is one transaction, committed at the index of its last entry. A reader at
+// index i therefore sees exactly the entries up to i.
 type Applier struct {
 	*store.Revision // the newest
 	counters        *pb.Counters
@@ -46,17 +45,17 @@ type Applier struct {
 	LeaseState      *lease.State
 	paths           paths
 	recent          map[string][]byte // see remember
-	RecentStale     bool              // recent may have what was never committed
+	RecentStale     bool              // recent may hold uncommitted records
 	hook            func(point string)
 }
 
-// Session is what one incarnation has asked for.
+// Session holds the outcomes of one incarnation's requests.
 type Session struct {
 	*pb.Session
 	Outcomes map[uint64]*pb.Session_Done // by number, none below Floor
 }
 
-// NewApplier reads the state at a revision.
+// NewApplier returns an Applier that continues from a revision. It calls hook at each crash point.
 func NewApplier(rev *store.Revision, hook func(string)) (*Applier, error) {
 	a := &Applier{Revision: rev, Sessions: map[uint64]*Session{}, recent: map[string][]byte{}, hook: hook}
 	t := tree{txn: rev.Begin()}
@@ -82,12 +81,13 @@ func NewApplier(rev *store.Revision, hook func(string)) (*Applier, error) {
 	return a, err
 }
 
+// Position returns how far the Applier has applied the log.
 func (a *Applier) Position() *Position {
 	return &Position{a.Mark.Index, a.Mark.Term, a.LeaseState, time.Duration(a.counters.Time)}
 }
 
-// Apply applies committed entries, in as few transactions as they fit in, and
-// calls done after each. After an error the applier is as the last call of done saw it.
+// Apply applies committed entries in as few transactions as possible, and calls done after each
+// one. After an error, the Applier is in the state of the last call of done.
 func (a *Applier) Apply(ents []Entry, done func(*Batch) error) error {
 	for len(ents) > 0 && ents[0].GetIndex() <= a.Mark.Index {
 		ents = ents[1:]
@@ -105,7 +105,7 @@ func (a *Applier) Apply(ents []Entry, done func(*Batch) error) error {
 	return nil
 }
 
-// try applies as many entries as one transaction takes.
+// try applies as many entries as fit in one transaction.
 func (a *Applier) try(ents []Entry) (int, *Batch, error) {
 	b := a.newBatch()
 	defer func() { b.w.txn.Discard() }()
@@ -119,9 +119,9 @@ func (a *Applier) try(ents []Entry) (int, *Batch, error) {
 			n++
 			continue
 		}
-		// A command failed after it had written. Its writes go away with the transaction.
+		// A command failed after it had written. Discarding the transaction undoes its writes.
 		if n > 0 {
-			return a.try(ents[:n]) // the same again, without it
+			return a.try(ents[:n]) // apply the earlier entries again without it
 		}
 		b.w.txn.Discard()
 		b = a.newBatch()
@@ -137,7 +137,7 @@ func (a *Applier) try(ents []Entry) (int, *Batch, error) {
 	return n, b, nil
 }
 
-// Batch is one transaction in the making. The applier changes only when it commits.
+// Batch is one transaction of an Applier. The Applier changes only when the batch commits.
 type Batch struct {
 	Applier       *Applier
 	w             writer
@@ -150,7 +150,7 @@ type Batch struct {
 	Outcomes      []Outcome
 	Changes       []*Change
 	HiddenChanged bool     // a hidden record changed
-	Members       *Members // after the batch, if hidden is set
+	Members       *Members // after the batch, if HiddenChanged is set
 }
 
 func (a *Applier) newBatch() *Batch {
@@ -174,22 +174,22 @@ func (a *Applier) newBatch() *Batch {
 	}
 }
 
-// Limits of a batch, beyond which it takes no further entry. They bound the memory that it holds.
+// A batch takes no further entry beyond these limits, which bound its memory.
 const (
 	batchWrites = 2048
 	batchBytes  = 256 << 10
 )
 
-// hasRoom reports whether the batch takes another entry. A batch ends at a comparison point, so that
-// all replicas have a revision at that index.
+// hasRoom reports whether the batch takes another entry. A batch ends at a comparison point, so
+// that all replicas have a revision at that index.
 func (b *Batch) hasRoom(e Entry) bool {
 	return b.Index == b.Applier.Mark.Index ||
 		b.w.writes < batchWrites && b.w.bytes+b.w.old+len(e.Data) < batchBytes &&
 			!ComparisonPoint(time.Duration(b.Applier.counters.Time), time.Duration(b.counters.Time))
 }
 
-// entry applies one entry. It returns a result other than nil when the command failed but left writes behind;
-// then the batch is spoilt. A known result is only recorded.
+// entry applies one entry. If the command failed after writing, it returns the result, and the
+// batch must be discarded. If known is set, it only records that result.
 func (b *Batch) entry(e Entry, known *pb.Result) (*pb.Result, error) {
 	if e.GetIndex() != b.Index+1 {
 		return nil, fmt.Errorf("%w: entry %d follows entry %d", dberr.ErrDamaged, e.GetIndex(), b.Index)
@@ -201,7 +201,7 @@ func (b *Batch) entry(e Entry, known *pb.Result) (*pb.Result, error) {
 		return nil, err
 	}
 	if len(e.Data) == 0 {
-		return nil, nil // of a new leader
+		return nil, nil // the empty entry of a new leader
 	}
 	c, err := DecodeCommand(e.Data)
 	if err != nil {
@@ -233,7 +233,7 @@ func (b *Batch) entry(e Entry, known *pb.Result) (*pb.Result, error) {
 	return nil, b.history(change)
 }
 
-// dedupe finds the session of a command; again is true when the command must not be applied (again).
+// dedupe returns the session of a command. again is true if the command must be skipped.
 func (b *Batch) dedupe(c *pb.Command) (s *Session, again bool) {
 	if c.Incarnation == 0 {
 		return nil, false
@@ -247,10 +247,10 @@ func (b *Batch) dedupe(c *pb.Command) (s *Session, again bool) {
 		b.Outcomes = append(b.Outcomes, Outcome{id, d.Index, d.Result})
 		return s, true
 	}
-	return s, c.Number < s.Floor // below it: answered long ago, nobody waits
+	return s, c.Number < s.Floor // below the floor: already answered
 }
 
-// session gives a session that the batch may change.
+// session returns the batch's own copy of a session.
 func (b *Batch) session(inc uint64) *Session {
 	if s, ok := b.touched[inc]; ok {
 		return s
@@ -281,7 +281,7 @@ func (b *Batch) finish(c *pb.Command, s *Session, r *pb.Result) {
 	}
 }
 
-// command checks the guards and carries out the operations.
+// command checks the preconditions and carries out the operations.
 func (b *Batch) command(c *pb.Command, change *Change) (*pb.Result, error) {
 	w := &b.w
 	w.index, w.time, w.change = b.Index, c.Time, change
@@ -323,7 +323,7 @@ func (b *Batch) command(c *pb.Command, change *Change) (*pb.Result, error) {
 	return &pb.Result{}, b.incarnations(was)
 }
 
-// guards says whether what the proposer relied on is still so.
+// guards checks the preconditions of a command.
 func (b *Batch) guards(list []*pb.Guard) (pb.Code, error) {
 	for _, g := range list {
 		if g.Kind == pb.GuardKind_GUARD_TERM {
@@ -343,7 +343,7 @@ func (b *Batch) guards(list []*pb.Guard) (pb.Code, error) {
 	return pb.Code_CODE_OK, nil
 }
 
-// LeaseOp applies a lease command.
+// leaseOp applies a lease command.
 func (b *Batch) leaseOp(o *pb.Op) (pb.Code, error) {
 	c, err := DecodeLeaseCommand(o)
 	if err != nil {
@@ -351,14 +351,14 @@ func (b *Batch) leaseOp(o *pb.Op) (pb.Code, error) {
 	}
 	s, err := b.LeaseState.Apply(b.Index, b.term, c)
 	if err != nil {
-		return pb.Code_CODE_REFUSED, nil //nolint:nilerr // all copies refuse it
+		return pb.Code_CODE_REFUSED, nil //nolint:nilerr // all replicas refuse it
 	}
 	b.LeaseState = s
 	return pb.Code_CODE_OK, nil
 }
 
-// incarnations gives each new incarnation its session, and takes those of barred ones away. When nobody was Up before, a
-// new boot session of the cluster begins.
+// incarnations creates the session of a new incarnation and removes those of revoked ones. If no
+// node was Up before, it starts a new boot session of the cluster.
 func (b *Batch) incarnations(was *lease.State) error {
 	up := false
 	for id, n := range was.Nodes {
@@ -389,7 +389,7 @@ func (b *Batch) incarnations(was *lease.State) error {
 	return nil
 }
 
-// commit writes the mark and what the batch remembers, and makes it visible.
+// commit writes the sessions, the counters and the mark, and advances the Applier.
 func (b *Batch) commit(last Entry) error {
 	for inc, s := range b.touched {
 		key := recordKey(spaceSession, inc, 0)
@@ -439,7 +439,7 @@ func (s *Session) encode() []byte {
 	return b
 }
 
-// HistorySlots bounds the history: the oldest record gives its slot to the newest.
+// HistorySlots is the size of the history. The newest record overwrites the oldest.
 const HistorySlots = 8192
 
 // history writes one record of who changed what.
@@ -454,7 +454,7 @@ func (b *Batch) history(c *Change) error {
 	}
 	key := binary.BigEndian.AppendUint64([]byte{spaceHistory}, b.counters.History%HistorySlots)
 	b.counters.History++
-	b.w.bytes += len(rec) // it takes room too
+	b.w.bytes += len(rec) // counts towards the batch limit
 	b.w.txn.Set(key, rec)
 	return nil
 }
@@ -468,9 +468,9 @@ func CreateRoot(empty *store.Revision, security []byte, now time.Time, conf []by
 	return txn.Commit(&pb.Mark{Index: 1, Term: 1, ConfState: conf})
 }
 
-// Position is how far the database has come. It is a value.
+// Position describes how far a replica has applied the log. It is immutable.
 type Position struct {
 	Index, Term uint64
 	State       *lease.State
-	Time        time.Duration // of the cluster
+	Time        time.Duration // cluster time
 }

@@ -127,7 +127,8 @@ func TestRequestIDs(t *testing.T) {
 	}
 }
 
-// TestAllOrNothing: a command of which one operation fails leaves nothing behind, whatever shares its transaction.
+// TestAllOrNothing: a command of which one operation fails leaves nothing behind, whatever shares
+// its transaction.
 func TestAllOrNothing(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -234,7 +235,8 @@ func TestBatching(t *testing.T) {
 	})
 }
 
-// TestUnknownCommand: what this version does not know stops the node and names the entry; nothing is skipped.
+// TestUnknownCommand: what this version does not know stops the node and names the entry; nothing
+// is skipped.
 func TestUnknownCommand(t *testing.T) {
 	t.Parallel()
 	field := encoded(t, &pb.Command{Number: 1, Ops: []*pb.Op{set("a", 1)}})
@@ -303,7 +305,8 @@ func (b *bench) consistent(id KeyID) error {
 	return nil
 }
 
-// FuzzCommand applies any octets: it never panics, applies all or nothing, and keeps the tree consistent.
+// FuzzCommand applies any bytes: it never panics, applies all or nothing, and keeps the tree
+// consistent.
 func FuzzCommand(f *testing.F) {
 	create := &pb.Op{Kind: pb.OpKind_OP_CREATE_KEY, Key: 1, Id: 2, Name: []byte("k")}
 	for _, c := range []*pb.Command{
@@ -351,7 +354,8 @@ func FuzzCommand(f *testing.F) {
 	})
 }
 
-// TestLongHistory: what commands leave in the history counts too, for how many of them share a transaction.
+// TestLongHistory: what commands leave in the history counts too, for how many of them share a
+// transaction.
 func TestLongHistory(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -371,7 +375,8 @@ func TestLongHistory(t *testing.T) {
 	}
 }
 
-// TestOldValuesAreBounded: who deletes many large values has no node hold them all in memory, be it by one command or by many at once.
+// TestOldValuesAreBounded: who deletes many large values has no node hold them all in memory, be it
+// by one command or by many at once.
 func TestOldValuesAreBounded(t *testing.T) {
 	t.Parallel()
 	const many = 2 * maxOldBytes / MaxValueSize

@@ -9,31 +9,33 @@ import (
 	"clusd/clusdb/pb"
 )
 
-// Limits of what one command may write. They decide its outcome, so all versions must agree on them.
+// Limits of what one command may write. They decide its outcome, so all versions must agree on
+// them.
 const (
 	maxWrites     = 60000
 	maxWriteBytes = 8 << 20
 	MaxValues     = 16384 // values of one key, so that one command can delete it
 )
 
-// maxOldBytes bounds the old values that the changes of a transaction tell: a short command can delete gigabytes.
+// maxOldBytes limits the old values in the changes of one transaction, because a small command can
+// delete gigabytes. It is half of what the change feed keeps.
 const maxOldBytes = 8 << 20
 
-// writer carries out operations. It is deterministic: everything it uses is in
-// the command, the tree and the index. Time, ids and descriptors were decided by the proposer.
+// writer carries out operations. It is deterministic: it uses only the command, the stored records
+// and the index. The proposer chose the time, the IDs and the descriptors.
 type writer struct {
 	tree
 	index  uint64 // of the entry
 	time   int64
-	change *Change // nil: nobody wants to know
+	change *Change // nil: changes are not recorded
 	paths  *paths
-	count  *pb.Counters // nil: a transaction's own view
+	count  *pb.Counters // nil in the local view of a Tx
 	writes int
 	bytes  int
-	old    int // octets of the old values that changes tell
+	old    int // bytes of old values recorded in changes
 }
 
-// errTooBig: the command writes more than one transaction takes.
+// errTooBig means that a command exceeds the write limits.
 var errTooBig = errors.New("command writes too much")
 
 func (w *writer) set(key, val []byte) error {
@@ -47,18 +49,18 @@ func (w *writer) set(key, val []byte) error {
 	return nil
 }
 
-// Bounds of what the applier remembers, about 1 MB at most.
+// Limits of the Applier's record cache, about 1 MB in all.
 const (
 	maxRecent      = 2048 // records
-	maxRecentValue = 512  // octets of one
+	maxRecentValue = 512  // bytes per record
 )
 
-// remember keeps what was written last at hand: who changes a record looks at the old one first, and Badger looks for that in every table that
-// has a version of it.
+// remember caches a written record. Each change reads the old record first, and Badger would search
+// every table that has a version of it.
 func (w *writer) remember(key, val []byte) {
 	switch {
 	case w.recent == nil:
-	case len(val) > maxRecentValue || key[0] == spaceRest: // which would keep the whole value
+	case len(val) > maxRecentValue || key[0] == spaceRest: // would pin the whole value in memory
 		delete(w.recent, string(key))
 	default:
 		if len(w.recent) >= maxRecent {
@@ -79,13 +81,13 @@ func (w *writer) del(key []byte) error {
 	return nil
 }
 
-// check evaluates a guard.
+// check evaluates a precondition.
 func (w *writer) check(g *pb.Guard) (bool, error) {
 	have, err := w.state(g.Kind, KeyID(g.Key), g.Name)
 	return have == g.Want, err
 }
 
-// state is what a guard of this kind compares.
+// state returns the value that a precondition of this kind compares.
 func (t tree) state(kind pb.GuardKind, id KeyID, folded []byte) (uint64, error) {
 	var n info
 	switch kind {
@@ -121,12 +123,12 @@ func (t tree) state(kind pb.GuardKind, id KeyID, folded []byte) (uint64, error) 
 			return uint64(n.Incarnation), nil
 		}
 		return 0, err
-	case pb.GuardKind_GUARD_UNSPECIFIED, pb.GuardKind_GUARD_TERM: // the term is no part of the tree
+	case pb.GuardKind_GUARD_UNSPECIFIED, pb.GuardKind_GUARD_TERM: // the term is not stored in a record
 	}
 	return 0, ErrUnknown
 }
 
-// LeaseState reads the lease state.
+// leaseState reads the lease state.
 func (t tree) leaseState() (*lease.State, error) {
 	b, _, err := t.get([]byte{spaceLease})
 	if err != nil {
@@ -135,8 +137,8 @@ func (t tree) leaseState() (*lease.State, error) {
 	return decodeState(b)
 }
 
-// op carries out one operation. A code other than OK means that the command has no effect;
-// an error that this node cannot go on.
+// op carries out one operation. A code other than OK means that the command has no effect. An error
+// means that this node must stop.
 func (w *writer) op(o *pb.Op) (pb.Code, error) {
 	code, err := w.one(o)
 	if errors.Is(err, errTooBig) {
@@ -167,7 +169,7 @@ func (w *writer) one(o *pb.Op) (pb.Code, error) {
 		return pb.Code_CODE_OK, w.setHidden(o.Name, o.Data)
 	case pb.OpKind_OP_ASKED:
 		return w.asked(KeyID(o.Key))
-	case pb.OpKind_OP_LEASE, pb.OpKind_OP_CLUSTER_TIME: // see apply.go; a transaction does not show them to itself
+	case pb.OpKind_OP_LEASE, pb.OpKind_OP_CLUSTER_TIME: // handled by Batch; invisible within a Tx
 		return pb.Code_CODE_OK, nil
 	case pb.OpKind_OP_UNSPECIFIED:
 	}
@@ -377,7 +379,8 @@ func (w *writer) deleteValue(o *pb.Op) (pb.Code, error) {
 	return pb.Code_CODE_OK, w.note(ChangeOp{Kind: ValueDeleted, Key: id, Value: Value{Name: v.name}, Old: w.was(&v)})
 }
 
-// was gives the old value for the change, or notes that there was no room for it.
+// was returns the old value for the change record. Beyond maxOldBytes it marks the change as
+// partial instead.
 func (w *writer) was(v *value) *Value {
 	switch {
 	case w.change == nil:
@@ -407,7 +410,7 @@ func (w *writer) setSecurity(o *pb.Op) (pb.Code, error) {
 	return pb.Code_CODE_OK, w.note(ChangeOp{Kind: SecuritySet, Key: id})
 }
 
-// note records a change for watchers and the history, while the key exists.
+// note records a change for watchers and the history. The key must still exist.
 func (w *writer) note(op ChangeOp) error {
 	if w.change == nil {
 		return nil
@@ -484,7 +487,7 @@ func (w *writer) clearVolatile() error {
 	return w.note(ChangeOp{Kind: VolatilesCleared})
 }
 
-// paths remembers the paths of keys: a key keeps its path for life, and ids are never reused.
+// paths caches the paths of keys. A key's path never changes, and IDs are never reused.
 type paths struct {
 	known map[KeyID]keyPath
 }

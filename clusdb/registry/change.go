@@ -11,13 +11,13 @@ type Change struct {
 	Who   Who
 	Ops   []ChangeOp
 
-	Partial bool // there were more old values than are kept: some of Ops lack theirs
+	Partial bool // some Ops lack their old value, because of a size limit
 }
 
 // ChangeKind says what a ChangeOp did.
 type ChangeKind uint8
 
-// The kinds of change. The numbers are in the history: append-only.
+// The kinds of change. The history stores these numbers, so only append to the list.
 const (
 	KeyCreated ChangeKind = iota + 1
 	KeyDeleted
@@ -26,10 +26,10 @@ const (
 	SecuritySet
 	VolatileSet      // Value has name and data
 	VolatileDeleted  // Value has the name
-	VolatilesCleared // all of them, because a new boot session of the cluster began
+	VolatilesCleared // a new boot session of the cluster has begun
 	NodeUp           // Node, Incarnation
-	NodeDown         // Node, Incarnation: it is barred for good
-	Asked            // something was asked of the object with the key at Path, which changes the registry later, if at all
+	NodeDown         // Node, Incarnation: revoked permanently
+	Asked            // a request for the object at Path, which may change the registry later
 )
 
 // ChangeOp is one operation of a Change.

@@ -23,14 +23,15 @@ func (t tree) counters() (*pb.Counters, error) {
 	return n, nil
 }
 
-// ClusterTime is the committed cluster time. It does not guard it. A transaction does not see its own AdvanceClusterTime.
+// ClusterTime returns the committed cluster time. It adds no precondition, and does not see the
+// transaction's own AdvanceClusterTime.
 func (tx *Tx) ClusterTime() (time.Duration, error) {
 	n, err := tx.snapshot().counters()
 	return time.Duration(n.GetTime()), err
 }
 
-// AdvanceClusterTime lets the cluster time be at least t once the update is committed. t should come from ClusterNow, in an update
-// with RequireTerm.
+// AdvanceClusterTime raises the cluster time to at least t when the update commits. t should come
+// from DB.ClusterNow, and the update should use RequireTerm.
 func (tx *Tx) AdvanceClusterTime(t time.Duration) error {
 	return tx.add(&pb.Op{Kind: pb.OpKind_OP_CLUSTER_TIME, Time: int64(t)})
 }

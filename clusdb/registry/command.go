@@ -11,7 +11,7 @@ import (
 	"clusd/clusdb/pb"
 )
 
-// OpError says which operation of an Update failed. Unwrap gives one of the sentinel errors.
+// OpError identifies the operation of an Update that failed. It wraps one of the sentinel errors.
 type OpError struct {
 	Op  int // from 0
 	Err error
@@ -21,7 +21,8 @@ func (e *OpError) Error() string { return fmt.Sprintf("operation %d: %v", e.Op, 
 
 func (e *OpError) Unwrap() error { return e.Err }
 
-var ErrRevoked = errors.New("incarnation is barred")
+// ErrRevoked means that a command had no effect, because its proposer's incarnation is revoked.
+var ErrRevoked = errors.New("incarnation is revoked")
 
 // CodeError maps a result in the log to the error that callers see.
 func CodeError(c pb.Code) error {
@@ -52,28 +53,32 @@ func CodeError(c pb.Code) error {
 	return fmt.Errorf("result code %d", c)
 }
 
-// CommandVersion is the newest version of commands that this program knows. A command is proposed only when all nodes know its version.
+// CommandVersion is the newest command version that this binary knows. A command is proposed only
+// when all nodes know its version.
 const CommandVersion = RideThroughVersion
 
 // RideThroughVersion is the first version whose nodes probe new resources on request, join with
 // resources that they cannot stop, and wait for a group's clean stop time. See AllKnow.
 const RideThroughVersion = 6
 
-// KnownVersion is the newest Status.Version with which this program can take part.
+// KnownVersion is the highest command version of a cluster that this binary can take part in.
 const KnownVersion uint32 = CommandVersion
 
-// NamedVersion is the first version of commands that the history tells of only when they name who asked for them. What the cluster changes by itself
-// may be much, and would push out the rest.
+// NamedVersion is the first command version in which the history omits commands without a user. The
+// cluster's own changes would otherwise push out those of clients.
 const NamedVersion = 5
 
-// ChainsVersion brought no new command, but nodes that carry out chains of actions (failover/chain.go). See AllKnow and Tx.Requires.
+// ChainsVersion added no command. Its nodes carry out action chains (failover/chain.go). See
+// DB.AllKnow and Tx.Requires.
 const ChainsVersion = 4
 
-// Requires lets the update happen only while all nodes know this version, and be applied by none that does not: ErrOldNodes.
+// Requires makes the update fail with ErrOldNodes unless all nodes know this version. No older node
+// applies it.
 func (tx *Tx) Requires(version uint32) { tx.version = max(tx.version, version) }
 
-// RequiredVersion is the version that a node must know to apply c, while all know the given one. Only what would be in the history has NamedVersion for its
-// sake: of the rest a node that goes back to an earlier program understands as much as it can.
+// RequiredVersion returns the version that a node must know to apply c, given that all nodes know
+// known. It uses NamedVersion only for commands that would otherwise enter the history, so that a
+// downgraded node understands as many commands as possible.
 func RequiredVersion(c *pb.Command, known uint32) uint32 {
 	version := max(1, c.Version)
 	for _, g := range c.Guards {
@@ -95,11 +100,11 @@ func RequiredVersion(c *pb.Command, known uint32) uint32 {
 	return version
 }
 
-// ErrUnknown stops a node that meets a command which a newer version wrote.
+// ErrUnknown stops a node that meets a command of a newer version.
 var ErrUnknown = errors.New("unknown command: this node needs a newer version of clusd")
 
-// DecodeCommand refuses everything that this version does not know, because a
-// node that skipped it would differ from the others.
+// DecodeCommand decodes a command. It rejects anything that this version does not know, because a
+// node that skipped it would diverge from the others.
 func DecodeCommand(data []byte) (*pb.Command, error) {
 	c := &pb.Command{}
 	if err := proto.Unmarshal(data, c); err != nil {
@@ -113,19 +118,21 @@ func DecodeCommand(data []byte) (*pb.Command, error) {
 		unknown = unknown || pb.HasUnknown(o) || o.Kind == pb.OpKind_OP_UNSPECIFIED || pb.OpKind_name[int32(o.Kind)] == ""
 	}
 	if unknown {
-		return nil, fmt.Errorf("%w: it is of command version %d, this node knows %d", ErrUnknown, max(c.Version, 1), CommandVersion)
+		return nil, fmt.Errorf("%w: it has command version %d, this node knows %d", ErrUnknown, max(c.Version, 1), CommandVersion)
 	}
 	return c, nil
 }
 
+// Encode returns the form of w that commands carry.
 func (w Who) Encode() *pb.Who {
 	valid := func(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
 	return &pb.Who{Sid: valid(w.SID), User: valid(w.User), Remote: valid(w.Remote), Call: valid(w.Call)}
 }
 
-// IsAnonymous says that no account asked for it: a node did it by itself.
+// IsAnonymous reports whether the change has no user, so that a node made it by itself.
 func (w Who) IsAnonymous() bool { return w.SID == "" && w.User == "" }
 
+// DecodeWho is the inverse of Who.Encode.
 func DecodeWho(w *pb.Who) Who {
 	return Who{SID: w.GetSid(), User: w.GetUser(), Remote: w.GetRemote(), Call: w.GetCall()}
 }

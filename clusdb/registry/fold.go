@@ -6,16 +6,14 @@ import (
 	"unicode/utf8"
 )
 
-// Names compare as Windows compares names of registry keys: code unit by code
-// unit after upper-casing each UTF-16 code unit alone, whatever the locale. So
-// a surrogate pair is never folded, and "ß" is not "SS". A letter is mapped
-// only when its capital maps back to it, but for the final sigma. That leaves out dotless i,
-// long s, micro, the Greek symbol letters and the titlecase digraphs, as Windows' table
-// does. Georgian and Cherokee have had capitals since newer versions of Unicode
-// only, and Windows' table does not map them.
+// Names compare as Windows compares registry keys: each UTF-16 code unit is upper-cased by itself,
+// whatever the locale. A surrogate pair is therefore never folded, and "ß" is not "SS". A letter is
+// mapped only if its capital maps back to it, except for the final sigma. Like Windows' table, this
+// leaves out dotless i, long s, micro, the Greek symbol letters and the titlecase digraphs.
+// Georgian and Cherokee got capitals only in later Unicode versions, and Windows does not map them.
 //
-// Strings may hold unpaired surrogates in the three octets that generalized
-// UTF-8 would give them; they keep their identity.
+// Strings may hold unpaired surrogates, encoded as three bytes of generalized UTF-8. They are
+// preserved.
 
 // foldUnit upper-cases one UTF-16 code unit.
 func foldUnit(u uint16) uint16 {
@@ -44,8 +42,9 @@ func NameUnits(name string) (units int, ok bool) {
 	return units, ok
 }
 
-// appendFolded appends the folded name in big-endian UTF-16, so that octets sort as code units do.
-// ok is false when the name is not (generalized) UTF-8. units is the length of the name in code units.
+// appendFolded appends the folded name in big-endian UTF-16, so that bytes sort as code units do.
+// ok is false when the name is not (generalized) UTF-8. units is the length of the name in code
+// units.
 func appendFolded(dst []byte, name string) (out []byte, units int, ok bool) {
 	for i := 0; i < len(name); {
 		if c := name[i]; c < utf8.RuneSelf {
@@ -77,7 +76,7 @@ func appendFolded(dst []byte, name string) (out []byte, units int, ok bool) {
 	return dst, units, true
 }
 
-// loneSurrogate decodes the three octets ED A0..BF 80..BF.
+// loneSurrogate decodes the three bytes ED A0..BF 80..BF.
 func loneSurrogate(s string) (uint16, bool) {
 	if len(s) < 3 || s[0] != 0xed || s[1]&0xe0 != 0xa0 || s[2]&0xc0 != 0x80 {
 		return 0, false
@@ -85,7 +84,7 @@ func loneSurrogate(s string) (uint16, bool) {
 	return 0xd000 | uint16(s[1]&0x3f)<<6 | uint16(s[2]&0x3f), true
 }
 
-// SameName says whether two names are equal as registry names.
+// SameName reports whether two names are equal as registry names.
 func SameName(a, b string) bool {
 	if a == b || asciiOnly(a) && asciiOnly(b) {
 		return strings.EqualFold(a, b)
@@ -122,12 +121,13 @@ func foldValueName(dst []byte, name string) ([]byte, int, error) {
 	return dst, units, nil
 }
 
-// FoldName gives what all names that SameName calls equal have in common, and no others. Ids and other names in small ASCII letters are their own.
+// FoldName returns a string that is equal for two names exactly if SameName is true of them. A name
+// in lower-case ASCII is returned unchanged.
 func FoldName(name string) string {
 	if asciiOnly(name) {
 		return strings.ToLower(name)
 	}
-	folded, _, ok := appendFolded([]byte{0xff}, name) // no letter beyond ASCII folds to one of it
+	folded, _, ok := appendFolded([]byte{0xff}, name) // no other letter folds to an ASCII letter
 	if !ok {
 		return name
 	}

@@ -56,7 +56,8 @@ func TestSameName(t *testing.T) {
 	}
 }
 
-// TestFoldTable: the table is in order, agrees with Unicode where it maps, and is what databases were written with.
+// TestFoldTable: the table is in order, agrees with Unicode where it maps, and is what databases
+// were written with.
 func TestFoldTable(t *testing.T) {
 	t.Parallel()
 	last := -1
@@ -112,7 +113,8 @@ func TestFoldString(t *testing.T) {
 	})
 }
 
-// TestStringsRoundTrip: any data reads as strings that give the same data again, up to the first NUL.
+// TestStringsRoundTrip: any data reads as strings that give the same data again, up to the first
+// NUL.
 func TestStringsRoundTrip(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

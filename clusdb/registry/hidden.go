@@ -9,19 +9,19 @@ import (
 	"clusd/clusdb/pb"
 )
 
-// Hidden records replicate with the registry but are no part of it: nobody enumerates or exports them. These ones stay
-// when the whole cluster stops; see Tx.Volatile for those that do not.
+// Hidden records are replicated with the registry, but are never enumerated or exported. Unlike
+// volatile records, they survive a stop of the whole cluster.
 
 func hiddenKey(name []byte) []byte { return append([]byte{spaceHidden}, name...) }
 
-// hidden reads a record and the index of its last change; 0: absent.
+// hidden returns a record and the index of its last change, which is 0 if it is absent.
 func (t tree) hidden(name []byte) (mod uint64, data []byte, err error) {
 	b, ok, err := t.get(hiddenKey(name))
 	if err != nil || !ok {
 		return 0, nil, err
 	}
 	if len(b) < 8 {
-		return 0, nil, fmt.Errorf("%w: hidden record of %d octets", dberr.ErrDamaged, len(b))
+		return 0, nil, fmt.Errorf("%w: hidden record of %d bytes", dberr.ErrDamaged, len(b))
 	}
 	return binary.BigEndian.Uint64(b), b[8:], nil
 }
@@ -33,7 +33,7 @@ func (w *writer) setHidden(name, data []byte) error {
 	return w.set(hiddenKey(name), append(binary.BigEndian.AppendUint64(nil, w.index), data...))
 }
 
-// eachHidden visits the records whose name has a prefix, in order. It does not guard.
+// eachHidden visits the records whose name has a prefix, in order.
 func (t tree) eachHidden(prefix string, visit func(name string, data []byte) error) error {
 	return t.txn.Scan(hiddenKey([]byte(prefix)), nil, math.MaxInt, true, func(suffix, b []byte) error {
 		if len(b) < 8 {
@@ -43,7 +43,8 @@ func (t tree) eachHidden(prefix string, visit func(name string, data []byte) err
 	})
 }
 
-// Hidden reads a hidden record; nil when it is absent. In an update a change of it conflicts.
+// Hidden returns a hidden record, or nil if it is absent. An update conflicts if the record
+// changes.
 func (tx *Tx) Hidden(name string) ([]byte, error) {
 	t, err := tx.read()
 	if err != nil {
@@ -56,7 +57,7 @@ func (tx *Tx) Hidden(name string) ([]byte, error) {
 	return data, tx.guard(pb.GuardKind_GUARD_HIDDEN, 0, []byte(name), mod)
 }
 
-// SetHidden writes a hidden record; without data it is deleted. Blind.
+// SetHidden writes a hidden record, or deletes it if data is empty. It adds no precondition.
 func (tx *Tx) SetHidden(name string, data []byte) error {
 	return tx.add(&pb.Op{Kind: pb.OpKind_OP_SET_HIDDEN, Name: []byte(name), Data: data})
 }

@@ -15,14 +15,14 @@ import (
 // Bounds of one history record, so that the whole history stays below 32 MB.
 const (
 	HistoryOps  = 8
-	HistoryText = 128 // octets of a name or of one part of Who; the path has twice as much
+	HistoryText = 128 // bytes of a name or a field of Who; a path gets twice as many
 )
 
-// HistoryFilter picks history records; zero fields pick all.
+// HistoryFilter selects history records. A zero field matches all.
 type HistoryFilter struct {
 	Path  string // this key and those below
 	Who   string // SID or user, with or without the domain
-	Asked bool   // what somebody asked for, not what nodes of earlier versions did by themselves
+	Asked bool   // only requests of users, not changes that older nodes made by themselves
 	Since time.Time
 }
 
@@ -35,13 +35,13 @@ type Event struct {
 	More  int // operations left out, because the record is bounded
 }
 
-// EventOp is one operation in the history. A long path or name has lost its beginning.
+// EventOp is one operation in the history. A long path or name is cut to its end.
 type EventOp struct {
 	Kind ChangeKind
 	Path string
 	Name string // of the value
 	Type ValueType
-	Size uint32 // octets of the value
+	Size uint32 // bytes of the value
 }
 
 func tail(s string, n int) string {
@@ -59,7 +59,7 @@ func eventOf(c *Change) *pb.Event {
 	e := &pb.Event{Index: c.Index, Time: c.Time.UnixNano(), Who: who.Encode()}
 	for _, o := range c.Ops {
 		if o.Key == 0 && o.Kind != Asked {
-			continue // not of the registry
+			continue // not a registry change
 		}
 		if len(e.Ops) == HistoryOps {
 			e.More++
@@ -76,8 +76,8 @@ func eventOf(c *Change) *pb.Event {
 // AskedVersion is the first version of commands with OP_ASKED.
 const AskedVersion = 3
 
-// Asked has the history tell that something was asked of an object, by the key that it has in the registry, when that is not a change of the registry.
-// While some node does not know such records, it tells nothing.
+// Asked records in the history a request for the object at key that does not itself change the
+// registry. It does nothing while a node is too old for such records.
 func (tx *Tx) Asked(key KeyID) error {
 	if tx.host.CommandVersion() < AskedVersion {
 		return nil
@@ -123,7 +123,7 @@ func (t tree) event(slot uint64) (Event, error) {
 	return e, nil
 }
 
-// Is says whether somebody has this SID or name, which may lack the domain.
+// Is reports whether name is the user's SID or name. The domain may be omitted.
 func (w Who) Is(name string) bool {
 	_, account, _ := strings.Cut(w.User, `\`)
 	return w.SID == name || SameName(w.User, name) || account != "" && SameName(account, name)

@@ -13,7 +13,7 @@ import (
 	"clusd/clusdb/pb"
 )
 
-// How the values of package lease are written in the log, in the database and in messages.
+// This file encodes the values of package lease for the log and the store.
 
 func constantsToPB(c lease.Constants) *pb.LeaseConstants {
 	return &pb.LeaseConstants{
@@ -29,7 +29,7 @@ func decodeConstants(p *pb.LeaseConstants) lease.Constants {
 	}
 }
 
-// LeaseOp is the operation that carries a lease command.
+// LeaseOp returns the operation that carries a lease command.
 func LeaseOp(c lease.Command) *pb.Op {
 	p := &pb.LeaseCommand{
 		Kind: uint32(c.Kind), Term: c.Term, Node: uint32(c.Node), Incarnation: uint64(c.Incarnation), Version: c.Version,
@@ -45,7 +45,7 @@ func LeaseOp(c lease.Command) *pb.Op {
 	return &pb.Op{Kind: pb.OpKind_OP_LEASE, Data: b}
 }
 
-// DecodeLeaseCommand reads what LeaseOp wrote. ErrUnknown when a newer version did.
+// DecodeLeaseCommand decodes the operation of LeaseOp. It returns ErrUnknown for a newer version.
 func DecodeLeaseCommand(o *pb.Op) (lease.Command, error) {
 	p := &pb.LeaseCommand{}
 	if err := proto.Unmarshal(o.Data, p); err != nil {
@@ -77,7 +77,8 @@ func encodeState(s *lease.State) []byte {
 	return b
 }
 
-// decodeState gives a copy that has not received the database yet (no record) what it needs until then.
+// decodeState decodes the lease state. Without a record, as on an empty replica, it returns the
+// default constants.
 func decodeState(b []byte) (*lease.State, error) {
 	p := &pb.LeaseState{}
 	if b == nil {
@@ -99,7 +100,7 @@ func decodeState(b []byte) (*lease.State, error) {
 	return s, nil
 }
 
-// Of SameSubnetDelay and SameSubnetThreshold, which give the lease constants.
+// Defaults of SameSubnetDelay and SameSubnetThreshold, from which the lease constants follow.
 const (
 	DefaultDelay     = 250 * time.Millisecond
 	DefaultThreshold = 4

@@ -8,10 +8,11 @@ import (
 	"sync"
 )
 
-// listing is the sub-keys of a key as they were at an index. It is never changed.
+// listing holds the sub-keys of a key at an index. It is immutable.
 //
-// Whoever makes a group or a resource has all of them listed again, by the methods and by failover. To read each from the tree was most of the
-// work of making one among a thousand; so the last listing is brought up to date by the changes since, while the feed has them.
+// Creating a group or resource makes the RPC methods and failover list all of them again. Reading
+// each one from the store would dominate the cost, so the last listing is updated from the change
+// feed.
 type listing struct {
 	index uint64
 	keys  []SubKey
@@ -20,12 +21,12 @@ type listing struct {
 // Bounds of listings.
 const (
 	maxListings = 8
-	minListed   = enumPage // fewer sub-keys are read each time,
-	maxListed   = 32 << 10 // and so are more
-	maxRelisted = 256      // sub-keys that have changed: with more, all are read
+	minListed   = enumPage // smaller listings are not cached
+	maxListed   = 32 << 10 // larger listings are not cached
+	maxRelisted = 256      // with more changed sub-keys, all are read again
 )
 
-// Listings are the newest ones of a few keys.
+// Listings caches the latest sub-key listings of a few keys.
 type Listings struct {
 	mu sync.Mutex // protects of
 	of map[KeyID]listing
@@ -53,13 +54,14 @@ func (ls *Listings) put(id KeyID, l listing) {
 	}
 }
 
+// Clear empties the cache.
 func (ls *Listings) Clear() {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	ls.of = nil
 }
 
-// listSubKeys is SubKeys of a transaction that only reads.
+// listSubKeys implements SubKeys for a read transaction, using the cache.
 func (tx *Tx) listSubKeys(id KeyID) iter.Seq2[SubKey, error] {
 	return func(yield func(SubKey, error) bool) {
 		keys, ok := tx.relist(id)
@@ -84,7 +86,8 @@ func (tx *Tx) listSubKeys(id KeyID) iter.Seq2[SubKey, error] {
 	}
 }
 
-// relist gives the sub-keys by an earlier listing, if it can. What is wrong, the reading of all of them tells.
+// relist updates a cached listing. It returns false if it cannot. The caller then reads all
+// sub-keys, which also reports any error.
 func (tx *Tx) relist(id KeyID) (keys []SubKey, ok bool) {
 	l, ok := tx.host.Listings().get(id)
 	if !ok {
@@ -111,10 +114,11 @@ func (tx *Tx) relist(id KeyID) (keys []SubKey, ok bool) {
 		at, _ := slices.BinarySearchFunc(keys, k, byFoldedName)
 		keys = slices.Insert(keys, at, k)
 	}
-	return keys, len(keys) > 0 // without any, the key itself may be gone
+	return keys, len(keys) > 0 // if there are none, the key may have been deleted
 }
 
-// changedBelow gives the sub-keys of a key that have come, gone or changed. One changes with its own list of sub-keys, too.
+// changedBelow returns the sub-keys of a key that were created, deleted or changed. A sub-key also
+// changes when its own list of sub-keys does.
 func changedBelow(id KeyID, changes []*Change) map[KeyID]bool {
 	changed := make(map[KeyID]bool)
 	for _, c := range changes {
@@ -130,7 +134,7 @@ func changedBelow(id KeyID, changes []*Change) map[KeyID]bool {
 	return changed
 }
 
-// byFoldedName is the order of the tree.
+// byFoldedName compares sub-keys in the order of the store.
 func byFoldedName(a, b SubKey) int {
 	x, _, _ := appendFolded(nil, a.Name)
 	y, _, _ := appendFolded(nil, b.Name)

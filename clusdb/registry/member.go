@@ -16,25 +16,26 @@ import (
 
 // Names of the hidden records.
 const (
-	hiddenMember    = `member\` // and the raft id in hexadecimal: pb.Member
+	hiddenMember    = `member\` // plus the raft ID in hex: pb.Member
 	HiddenNextCopy  = "next copy"
-	HiddenAuthority = "authority" // of the cluster's certificates, PEM
-	HiddenToken     = `token\`    // and its id in hexadecimal: peer.TokenRecord
-	HiddenNetworks  = "networks"  // that are gone: removedNetwork, JSON
+	HiddenAuthority = "authority" // the cluster's CA, as PEM
+	HiddenToken     = `token\`    // plus the token ID in hex: peer.TokenRecord
+	HiddenNetworks  = "networks"  // removed networks, as JSON
 )
 
+// MemberName returns the name of a replica's hidden record.
 func MemberName(copyID uint64) string { return fmt.Sprintf("%s%016x", hiddenMember, copyID) }
 
-// Members are the copies of the database, as of an index. They are a value: nobody changes them.
+// Members lists the replicas of the database at an index. It is immutable.
 type Members struct {
-	List    []*pb.Member // in order of their raft ids
-	next    uint64       // the next raft id
-	Version uint32       // newest command version that all of them know
+	List    []*pb.Member // in order of their raft IDs
+	next    uint64       // the next raft ID
+	Version uint32       // newest command version that all members know
 
-	Replaced chan struct{} // closed when there are newer ones
+	Replaced chan struct{} // closed when a newer Members is published
 }
 
-// members reads them from the tree.
+// members reads the member records.
 func (t tree) members() (*Members, error) {
 	m := &Members{Version: math.MaxUint32, Replaced: make(chan struct{})}
 	err := t.eachHidden(hiddenMember, func(_ string, data []byte) error {
@@ -56,7 +57,7 @@ func (t tree) members() (*Members, error) {
 	return m, err
 }
 
-// Members reads the copies in an update or a View.
+// Members returns the replicas as the transaction sees them.
 func (tx *Tx) Members() (*Members, error) {
 	t, err := tx.read()
 	if err != nil {
@@ -65,12 +66,14 @@ func (tx *Tx) Members() (*Members, error) {
 	return t.members()
 }
 
+// ReadMembers returns the replicas of a revision.
 func ReadMembers(rev *store.Revision) (*Members, error) {
 	t := tree{txn: rev.Begin()}
 	defer t.txn.Discard()
 	return t.members()
 }
 
+// Find returns a replica's record, or nil.
 func (m *Members) Find(copyID uint64) *pb.Member {
 	i, ok := slices.BinarySearchFunc(m.List, copyID, func(p *pb.Member, id uint64) int {
 		switch {
@@ -87,7 +90,7 @@ func (m *Members) Find(copyID uint64) *pb.Member {
 	return m.List[i]
 }
 
-// Node gives the node that a copy belongs to; 0: none.
+// Node returns the node that a replica belongs to, or 0.
 func (m *Members) Node(copyID uint64) lease.NodeID {
 	if p := m.Find(copyID); p != nil {
 		return lease.NodeID(p.Node)
@@ -95,7 +98,7 @@ func (m *Members) Node(copyID uint64) lease.NodeID {
 	return 0
 }
 
-// ReplicaOf gives the raft id of a node's copy that stays; 0: none.
+// ReplicaOf returns the raft ID of a node's replica that is not leaving, or 0.
 func (m *Members) ReplicaOf(node lease.NodeID) uint64 {
 	for _, p := range m.List {
 		if lease.NodeID(p.Node) == node && !p.Leaving {
@@ -105,9 +108,11 @@ func (m *Members) ReplicaOf(node lease.NodeID) uint64 {
 	return 0
 }
 
-// Revoked says whether a copy was part of the cluster and is no more. Of one with an unused raft id this node has only not heard yet.
+// Revoked reports whether a replica has been removed from the cluster. A raft ID that is not
+// assigned yet is not revoked: this node may be behind.
 func (m *Members) Revoked(copyID uint64) bool { return copyID < m.next && m.Find(copyID) == nil }
 
+// SetMember writes a replica's record.
 func (tx *Tx) SetMember(m *pb.Member) error {
 	b, err := proto.Marshal(m)
 	if err != nil {
@@ -116,7 +121,7 @@ func (tx *Tx) SetMember(m *pb.Member) error {
 	return tx.SetHidden(MemberName(m.Copy), b)
 }
 
-// EditMember changes the record of a copy, if there is one.
+// EditMember changes the record of a replica, if it exists.
 func (tx *Tx) EditMember(copyID uint64, edit func(*pb.Member)) error {
 	b, err := tx.Hidden(MemberName(copyID))
 	if err != nil || b == nil {
@@ -130,7 +135,7 @@ func (tx *Tx) EditMember(copyID uint64, edit func(*pb.Member)) error {
 	return tx.SetMember(m)
 }
 
-// NextReplicaID takes the next raft id.
+// NextReplicaID assigns the next raft ID.
 func (tx *Tx) NextReplicaID() (uint64, error) {
 	b, err := tx.Hidden(HiddenNextCopy)
 	if err != nil {
@@ -146,7 +151,8 @@ func (tx *Tx) NextReplicaID() (uint64, error) {
 // AddLeaseCommand adds a change of roles or constants to an update.
 func (tx *Tx) AddLeaseCommand(c lease.Command) error { return tx.add(LeaseOp(c)) }
 
-// CanRemove says of a leaving copy that nothing depends on it any more: its node is Down, or is another copy by now.
+// CanRemove reports whether a leaving replica is no longer needed: its node is Down, or has another
+// replica.
 func (m *Members) CanRemove(copyID uint64, state *lease.State) bool {
 	node := m.Node(copyID)
 	s := state.Nodes[node]

@@ -12,13 +12,13 @@ import (
 type NodeState struct {
 	Node        uint32
 	Up          bool
-	Incarnation uint64       // the last one; barred for good unless Up
+	Incarnation uint64       // the latest; revoked permanently unless Up
 	Serving     bool         // answers calls, or may still do so
 	Reason      lease.Reason // why it is Down
 }
 
-// NodeStates gives the nodes in order of their ids, witnesses left out. An update conflicts, and so runs its function again, when
-// one of them has come Up or gone Down before it commits.
+// NodeStates returns the nodes in the order of their IDs, without the witness. An update conflicts
+// if one of them comes Up or goes Down before it commits.
 func (tx *Tx) NodeStates() ([]NodeState, error) {
 	s, err := tx.snapshot().leaseState()
 	if err != nil {

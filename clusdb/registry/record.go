@@ -9,7 +9,8 @@ import (
 	"clusd/clusdb/internal/store"
 )
 
-// Badger keys begin with one octet for the key space. Ids and counters are big-endian, so that they sort.
+// Badger keys begin with one byte for the key space. Ids and counters are big-endian, so that they
+// sort.
 //
 //	c parent name       -> id of the sub-key      (name folded)
 //	i id                -> info
@@ -84,7 +85,7 @@ func (n *info) encode() []byte {
 
 func (n *info) decode(b []byte) error {
 	if len(b) < infoFixed || b[0] != store.RecordFormat {
-		return fmt.Errorf("%w: key record of %d octets", dberr.ErrDamaged, len(b))
+		return fmt.Errorf("%w: key record of %d bytes", dberr.ErrDamaged, len(b))
 	}
 	le := binary.LittleEndian
 	n.parent = KeyID(le.Uint64(b[1:]))
@@ -98,7 +99,7 @@ func (n *info) decode(b []byte) error {
 	n.depth = le.Uint16(b[61:])
 	end := infoFixed + int(le.Uint16(b[63:]))
 	if len(b) < end {
-		return fmt.Errorf("%w: key record of %d octets", dberr.ErrDamaged, len(b))
+		return fmt.Errorf("%w: key record of %d bytes", dberr.ErrDamaged, len(b))
 	}
 	n.name = string(b[infoFixed:end])
 	n.security = b[end:]
@@ -117,23 +118,24 @@ func (n *info) keyInfo(id KeyID) KeyInfo {
 	return k
 }
 
-// value is the record of a value. Badger keeps only records below 1 MiB in its
-// tree, so data beyond HeadDataSize octets is in a second record.
+// value is the record of a value. Badger keeps only records below 1 MiB in its tree, so data beyond
+// HeadDataSize bytes is in a second record.
 type value struct {
 	mod  uint64 // index of the last change
 	seq  uint64 // place in the order of creation
 	typ  ValueType
-	size uint32 // octets of the whole data
+	size uint32 // bytes of the whole data
 	name string
 	data []byte
 }
 
+// Sizes of a value record: its fixed part, and the data that it holds at most.
 const (
 	valueFixed   = 1 + 2*8 + 2*4 + 4
 	HeadDataSize = 1 << 19
 )
 
-// encode gives the record, and the rest of long data.
+// encode returns the record, and the rest of long data.
 func (v *value) encode() (head, rest []byte) {
 	data := v.data
 	if len(data) > HeadDataSize {
@@ -154,7 +156,7 @@ func (v *value) encode() (head, rest []byte) {
 // decode leaves v.data short of v.size when there is a second record. v aliases b.
 func (v *value) decode(b []byte) error {
 	if len(b) < valueFixed || b[0] != store.RecordFormat {
-		return fmt.Errorf("%w: value record of %d octets", dberr.ErrDamaged, len(b))
+		return fmt.Errorf("%w: value record of %d bytes", dberr.ErrDamaged, len(b))
 	}
 	le := binary.LittleEndian
 	v.mod = le.Uint64(b[1:])
@@ -163,7 +165,7 @@ func (v *value) decode(b []byte) error {
 	v.size = le.Uint32(b[21:])
 	end := uint64(valueFixed) + uint64(le.Uint32(b[25:]))
 	if uint64(len(b)) < end {
-		return fmt.Errorf("%w: value record of %d octets", dberr.ErrDamaged, len(b))
+		return fmt.Errorf("%w: value record of %d bytes", dberr.ErrDamaged, len(b))
 	}
 	v.name = string(b[valueFixed:end])
 	v.data = b[end:len(b):len(b)]

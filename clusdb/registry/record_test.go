@@ -8,7 +8,8 @@ import (
 	"clusd/clusdb/pb"
 )
 
-// FuzzSnapshot reads any octets as a snapshot: no panic, no large allocation, and only what has its checksum is accepted.
+// FuzzSnapshot reads any bytes as a snapshot: no panic, no large allocation, and only what has its
+// checksum is accepted.
 func FuzzSnapshot(f *testing.F) {
 	b := newBench(f)
 	if _, _, err := b.apply(encoded(f, &pb.Command{Ops: []*pb.Op{set("a", 1)}})); err != nil {
@@ -35,7 +36,7 @@ func FuzzSnapshot(f *testing.F) {
 	})
 }
 
-// FuzzRecords decodes any octets as the records of the tree.
+// FuzzRecords decodes any bytes as the records of the tree.
 func FuzzRecords(f *testing.F) {
 	f.Add((&info{name: "k", security: []byte("sd"), values: 3}).encode())
 	head, _ := (&value{name: "v", data: []byte("data")}).encode()

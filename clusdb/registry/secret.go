@@ -10,20 +10,22 @@ import (
 	"clusd/clusdb/peer"
 )
 
-// hiddenSecret begins the names of secrets.
+// hiddenSecret is the prefix of the hidden records that hold secrets.
 const hiddenSecret = `secret\`
 
-// Secret reads a record that replicates but is no part of the registry: no client sees it, no export has it, and who has the
-// database, or a backup or snapshot of it, cannot read it without the key beside it. nil: absent. In an update a change of it conflicts.
+// Secret returns a secret, or nil if it is absent. Secrets are replicated, but no client or export
+// sees them. They are encrypted with the key in SecretsFile, so a copy of the database does not
+// reveal them. An update conflicts if the secret changes.
 func (tx *Tx) Secret(name string) ([]byte, error) { return tx.Sealed(hiddenSecret + name) }
 
-// SetSecret writes it; without data it is deleted. Blind.
+// SetSecret writes a secret, or deletes it if data is empty. It adds no precondition.
 func (tx *Tx) SetSecret(name string, data []byte) error { return tx.SetSealed(hiddenSecret+name, data) }
 
-// SecretsFile is where a node keeps the key of the cluster's secrets: beside the directory of its database, and not in it. All nodes have the
-// same; one that joins is given it.
+// SecretsFile returns the path of the key that encrypts the cluster's secrets. It is beside the
+// database directory, not in it. All nodes have the same key, and receive it when they join.
 func SecretsFile(dir string) string { return filepath.Clean(dir) + ".key" }
 
+// SecretsCipher returns the cipher for the secrets of the database in dir. Error: ErrNoKey.
 func SecretsCipher(dir string) (cipher.AEAD, error) {
 	key, err := peer.ReadSecret(SecretsFile(dir))
 	if err != nil {
@@ -36,6 +38,7 @@ func SecretsCipher(dir string) (cipher.AEAD, error) {
 	return cipher.NewGCMWithRandomNonce(block)
 }
 
+// Sealed returns the decrypted content of a hidden record, or nil if it is absent.
 func (tx *Tx) Sealed(name string) ([]byte, error) {
 	data, err := tx.Hidden(name)
 	if err != nil || data == nil {
@@ -47,11 +50,12 @@ func (tx *Tx) Sealed(name string) ([]byte, error) {
 	}
 	plain, err := c.Open(nil, nil, data, []byte(name))
 	if err != nil {
-		return nil, fmt.Errorf("%w: the secret %q does not open with the key in %s, which may be of another cluster", dberr.ErrDamaged, name, SecretsFile(tx.home))
+		return nil, fmt.Errorf("%w: the secret %q cannot be decrypted with the key in %s, which may be of another cluster", dberr.ErrDamaged, name, SecretsFile(tx.home))
 	}
 	return plain, nil
 }
 
+// SetSealed encrypts data into a hidden record, or deletes the record if data is empty.
 func (tx *Tx) SetSealed(name string, data []byte) error {
 	if len(data) == 0 {
 		return tx.SetHidden(name, nil)

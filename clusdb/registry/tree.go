@@ -12,10 +12,10 @@ import (
 // It belongs to one goroutine.
 type tree struct {
 	txn    *store.Txn
-	recent map[string][]byte // of the applier; nil: nobody else's
+	recent map[string][]byte // the Applier's cache; otherwise nil
 }
 
-// get reads one record, whose octets must not be changed. ok is false when it is absent.
+// get reads one record, whose bytes must not be changed. ok is false when it is absent.
 func (t tree) get(key []byte) (val []byte, ok bool, err error) {
 	if val, ok = t.recent[string(key)]; ok {
 		return val, true, nil
@@ -34,12 +34,12 @@ func (t tree) child(parent KeyID, folded []byte) (KeyID, error) {
 
 func decodeID(b []byte) (KeyID, error) {
 	if len(b) != 8 {
-		return 0, fmt.Errorf("%w: key id of %d octets", dberr.ErrDamaged, len(b))
+		return 0, fmt.Errorf("%w: key id of %d bytes", dberr.ErrDamaged, len(b))
 	}
 	return KeyID(binary.BigEndian.Uint64(b)), nil
 }
 
-// info reads a key's record: ErrKeyDeleted.
+// info reads a key's record. Error: ErrKeyDeleted.
 func (t tree) info(id KeyID, n *info) error {
 	b, ok, err := t.get(recordKey(spaceInfo, uint64(id), 0))
 	if err != nil {
@@ -55,7 +55,7 @@ func valueKey(space byte, id KeyID, folded []byte) []byte {
 	return append(recordKey(space, uint64(id), len(folded)), folded...)
 }
 
-// value reads a value with all its data: ErrNotFound, also when the key is gone.
+// value reads a value with all its data. It returns ErrNotFound if the value or its key is absent.
 func (t tree) value(id KeyID, folded []byte, v *value) error {
 	b, ok, err := t.get(valueKey(spaceValue, id, folded))
 	if err != nil {
@@ -76,7 +76,7 @@ func (t tree) value(id KeyID, folded []byte, v *value) error {
 	}
 	v.data = append(v.data, rest...)
 	if int(v.size) != len(v.data) {
-		return fmt.Errorf("%w: value %q of key %d has %d octets of %d", dberr.ErrDamaged, v.name, id, len(v.data), v.size)
+		return fmt.Errorf("%w: value %q of key %d has %d bytes of %d", dberr.ErrDamaged, v.name, id, len(v.data), v.size)
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ func orderKey(id KeyID, seq uint64) []byte {
 	return binary.BigEndian.AppendUint64(recordKey(spaceOrder, uint64(id), 8), seq)
 }
 
-// page collects up to n records of one key space and id whose key is greater
+// page collects up to n records of one key space and ID whose key is greater
 // than after (relative to the prefix; nil: from the start).
 func (t tree) page(space byte, id uint64, after []byte, n int, withValues bool, yield func(suffix, val []byte) error) error {
 	return t.txn.Scan(recordKey(space, id, 0), after, n, withValues, yield)

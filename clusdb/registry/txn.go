@@ -12,16 +12,15 @@ import (
 	"clusd/clusdb/sd"
 )
 
-// Tx is a transaction; valid only inside the function that View or Update
-// called, on one goroutine.
+// Tx is a transaction. It is valid only inside the function that View or Update called, and on one
+// goroutine.
 //
-// Reads show one snapshot and the transaction's own changes. The snapshot is the
-// revision at the applied index. Changes are operations for the log; a second transaction, which
-// is never committed, shows them to later reads.
+// Reads see one snapshot and the transaction's own changes. Changes are collected as operations for
+// the log. A second transaction, which is never committed, shows them to later reads.
 type Tx struct {
 	host  Host // nil without an open database
 	rev   *store.Revision
-	home  string // directory of the database, beside which is the key of secrets
+	home  string // database directory, which locates SecretsFile
 	now   int64  // proposer's clock, Unix nanoseconds
 	snap  tree   // the snapshot; txn nil until the first read
 	local tree   // the snapshot with the first done operations; txn nil until a read follows a change
@@ -30,7 +29,7 @@ type Tx struct {
 	ops     []*pb.Op
 	done    int    // operations that local shows
 	bytes   int    // size of ops and guards, roughly
-	version uint32 // of commands, that all nodes must know
+	version uint32 // command version that all nodes must know
 	guards  []*pb.Guard
 	guarded map[string]struct{}
 	newID   func() KeyID
@@ -92,7 +91,7 @@ func (tx *Tx) Discard() {
 // Index is the raft index that the snapshot shows.
 func (tx *Tx) Index() uint64 { return tx.rev.Mark.Index }
 
-// read gives the tree to read from: snapshot and own changes.
+// read returns the snapshot with the transaction's own changes.
 func (tx *Tx) read() (tree, error) {
 	if tx.done < len(tx.ops) {
 		if tx.local.txn == nil {
@@ -122,7 +121,7 @@ func (tx *Tx) snapshot() tree {
 	return tx.snap
 }
 
-// guard notes what an update read.
+// guard records what an update has read, as a precondition.
 func (tx *Tx) guard(kind pb.GuardKind, id KeyID, folded []byte, want uint64) error {
 	if !tx.update {
 		return nil
@@ -145,7 +144,7 @@ func (tx *Tx) guard(kind pb.GuardKind, id KeyID, folded []byte, want uint64) err
 	return tx.grow(len(folded) + 16)
 }
 
-// grow keeps the command within its bounds.
+// grow adds n bytes to the command's size and checks its limits.
 func (tx *Tx) grow(n int) error {
 	tx.bytes += n
 	if tx.bytes > MaxCommandBytes || len(tx.ops) > MaxCommandOps || len(tx.guards) > 4*MaxCommandOps {
@@ -154,8 +153,8 @@ func (tx *Tx) grow(n int) error {
 	return nil
 }
 
-// OpenKey finds the key at path ("A\B", no leading backslash, "" is parent itself) below parent.
-// ErrNotFound; ErrKeyDeleted when parent is gone; ErrInvalidName.
+// OpenKey returns the key at path below parent. A path has the form "A\B", and "" is parent itself.
+// Errors: ErrNotFound, ErrInvalidName, and ErrKeyDeleted if parent is deleted.
 func (tx *Tx) OpenKey(parent KeyID, path string) (KeyID, error) {
 	t, err := tx.read()
 	if err != nil {
@@ -183,7 +182,7 @@ func (tx *Tx) OpenKey(parent KeyID, path string) (KeyID, error) {
 	return id, nil
 }
 
-// absent tells a missing name from a missing key.
+// absent returns ErrKeyDeleted if the key ID is deleted, and otherwise ErrNotFound.
 func (tx *Tx) absent(t tree, id KeyID) error {
 	var n info
 	if err := t.info(id, &n); err != nil {
@@ -211,7 +210,7 @@ func (tx *Tx) info(t tree, id KeyID, n *info) error {
 	return err
 }
 
-// Key describes a key. ErrKeyDeleted.
+// Key describes a key. Error: ErrKeyDeleted.
 func (tx *Tx) Key(id KeyID) (KeyInfo, error) {
 	t, err := tx.read()
 	if err != nil {
@@ -224,8 +223,8 @@ func (tx *Tx) Key(id KeyID) (KeyInfo, error) {
 	return n.keyInfo(id), nil
 }
 
-// Path gives the path from the root: "Groups\{guid}"; "" for Root. ErrKeyDeleted.
-// A key keeps its path for life, so reading it cannot conflict.
+// Path returns the path from the root, such as "Groups\{guid}", or "" for Root. A path never
+// changes, so reading it cannot conflict. Error: ErrKeyDeleted.
 func (tx *Tx) Path(id KeyID) (string, error) {
 	t, err := tx.read()
 	if err != nil {
@@ -235,7 +234,7 @@ func (tx *Tx) Path(id KeyID) (string, error) {
 	return path, err
 }
 
-// path gives the path and the ancestors of a key, parent first.
+// path returns the path and the ancestors of a key, parent first.
 func (t tree) path(id KeyID) (string, []KeyID, error) {
 	var names []string
 	var up []KeyID
@@ -261,8 +260,8 @@ func (t tree) path(id KeyID) (string, []KeyID, error) {
 // enumPage is how many items an enumeration reads at a time.
 const enumPage = 128
 
-// SubKeyAfter gives the sub-key that follows the name (which need not exist) in order of folded names; after "" the first.
-// ErrNoMore, ErrKeyDeleted.
+// SubKeyAfter returns the first sub-key after name in the order of folded names. name need not
+// exist, and "" selects the first. Errors: ErrNoMore, ErrKeyDeleted.
 func (tx *Tx) SubKeyAfter(id KeyID, name string) (SubKey, error) {
 	var after []byte
 	if name != "" {
@@ -281,7 +280,8 @@ func (tx *Tx) SubKeyAfter(id KeyID, name string) (SubKey, error) {
 	return tx.subKey(ids[0])
 }
 
-// SubKeyAt gives the index'th sub-key, from 0; its cost grows with index. ErrNoMore, ErrKeyDeleted.
+// SubKeyAt returns the sub-key at a zero-based index. Its cost grows with index. Errors: ErrNoMore,
+// ErrKeyDeleted.
 func (tx *Tx) SubKeyAt(id KeyID, index uint32) (SubKey, error) {
 	ids, _, err := tx.subKeys(id, nil, int(index)+1)
 	if err != nil {
@@ -305,7 +305,8 @@ func (tx *Tx) subKey(id KeyID) (SubKey, error) {
 	return SubKey{ID: id, Name: n.name, Changed: n.mod}, nil
 }
 
-// subKeys gives the ids of up to n sub-keys after a folded name, and the folded name of the last one.
+// subKeys returns the IDs of up to n sub-keys after a folded name, and the folded name of the last
+// one.
 func (tx *Tx) subKeys(id KeyID, after []byte, n int) (ids []KeyID, last []byte, err error) {
 	t, err := tx.read()
 	if err != nil {
@@ -332,7 +333,7 @@ func (tx *Tx) SubKeys(id KeyID) iter.Seq2[SubKey, error] {
 	return tx.listSubKeys(id)
 }
 
-// readSubKeys is SubKeys from the tree alone: one read for each.
+// readSubKeys implements SubKeys without the cache, with one read per sub-key.
 func (tx *Tx) readSubKeys(id KeyID) iter.Seq2[SubKey, error] {
 	return func(yield func(SubKey, error) bool) {
 		var after []byte
@@ -356,7 +357,7 @@ func (tx *Tx) readSubKeys(id KeyID) iter.Seq2[SubKey, error] {
 	}
 }
 
-// Value reads one value; the name "" is the default value. ErrNotFound, ErrKeyDeleted.
+// Value reads one value. The name "" is the default value. Errors: ErrNotFound, ErrKeyDeleted.
 func (tx *Tx) Value(id KeyID, name string) (Value, error) {
 	t, err := tx.read()
 	if err != nil {
@@ -382,8 +383,8 @@ func (tx *Tx) Value(id KeyID, name string) (Value, error) {
 
 func (v *value) public() Value { return Value{Name: v.name, Type: v.typ, Data: v.data} }
 
-// ValueAfter gives the value that follows the cursor in order of creation, and its own cursor; the first after 0.
-// ErrNoMore, ErrKeyDeleted.
+// ValueAfter returns the value after cursor in the order of creation, and its cursor. Cursor 0
+// selects the first. Errors: ErrNoMore, ErrKeyDeleted.
 func (tx *Tx) ValueAfter(id KeyID, cursor uint64) (Value, uint64, error) {
 	vs, err := tx.values(id, cursor, 1)
 	if err != nil {
@@ -395,7 +396,8 @@ func (tx *Tx) ValueAfter(id KeyID, cursor uint64) (Value, uint64, error) {
 	return vs[0].public(), vs[0].seq, nil
 }
 
-// ValueAt gives the index'th value, from 0, and its cursor for ValueAfter; its cost grows with index. ErrNoMore, ErrKeyDeleted.
+// ValueAt returns the value at a zero-based index, and its cursor for ValueAfter. Its cost grows
+// with index. Errors: ErrNoMore, ErrKeyDeleted.
 func (tx *Tx) ValueAt(id KeyID, index uint32) (Value, uint64, error) {
 	t, err := tx.read()
 	if err != nil {
@@ -423,7 +425,7 @@ func (tx *Tx) ValueAt(id KeyID, index uint32) (Value, uint64, error) {
 func (tx *Tx) Values(id KeyID) iter.Seq2[Value, error] {
 	return func(yield func(Value, error) bool) {
 		var cursor uint64
-		for n := 1; ; n = 16 { // a page holds data, up to 1 MiB each
+		for n := 1; ; n = 16 { // small pages: each value can have 1 MiB
 			vs, err := tx.values(id, cursor, n)
 			if err != nil {
 				yield(Value{}, err)
@@ -470,8 +472,10 @@ func (tx *Tx) values(id KeyID, cursor uint64, n int) ([]value, error) {
 	return vs, nil
 }
 
-// Security gives the descriptor that holds for a key: its own (from is the key), or that of the nearest ancestor that has
-// one (from), as it is stored there; 0: none has, and it is the default. It is self-relative. In an update only changes of descriptors conflict. ErrKeyDeleted.
+// Security returns the self-relative security descriptor that applies to a key, as stored, and the
+// key that it comes from. That is the key itself or its nearest ancestor with a descriptor. If
+// there is none, it returns the default and from is 0. An update conflicts only if a descriptor
+// changes. Error: ErrKeyDeleted.
 func (tx *Tx) Security(id KeyID) (raw []byte, from KeyID, err error) {
 	t, err := tx.read()
 	if err != nil {

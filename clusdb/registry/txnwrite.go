@@ -17,9 +17,9 @@ func (tx *Tx) add(o *pb.Op) error {
 	return tx.grow(len(o.Name) + len(o.Data) + 32)
 }
 
-// CreateKey opens or creates the key at path, and the keys between. sd (nil: inherit) is set on the last key,
-// also when that exists already ([MS-CMRP] 3.1.4.2.29). The id is final before the commit.
-// The path "" is parent itself. ErrKeyDeleted, ErrInvalidName, ErrTooDeep.
+// CreateKey opens or creates the key at path, and any missing parents. The path "" is parent
+// itself. sd, unless it is nil, is set on the last key even if that exists ([MS-CMRP] 3.1.4.2.29).
+// The ID is final before the commit. Errors: ErrKeyDeleted, ErrInvalidName, ErrTooDeep.
 func (tx *Tx) CreateKey(parent KeyID, path string, sd []byte) (id KeyID, created bool, err error) {
 	if !tx.update {
 		return 0, false, ErrReadTx
@@ -75,8 +75,9 @@ func (tx *Tx) CreateKey(parent KeyID, path string, sd []byte) (id KeyID, created
 	return id, created, nil
 }
 
-// DeleteKey deletes the key at path with its values. ErrNotFound, ErrKeyDeleted, ErrHasSubKeys.
-// The path "" is refused (ErrInvalidName). A key with very many values may have to be emptied first: ErrTooLarge.
+// DeleteKey deletes the key at path with its values. Errors: ErrNotFound, ErrKeyDeleted,
+// ErrHasSubKeys, ErrInvalidName for the path "", and ErrTooLarge if the key has so many values that
+// it must be emptied first.
 func (tx *Tx) DeleteKey(parent KeyID, path string) error {
 	if path == "" {
 		return ErrInvalidName
@@ -99,12 +100,13 @@ func (tx *Tx) DeleteKey(parent KeyID, path string) error {
 	return tx.add(&pb.Op{Kind: pb.OpKind_OP_DELETE_KEY, Key: uint64(id)})
 }
 
-// RequireTerm lets the update happen only under the leader of this term: ErrNotLeader from Update in every other one.
+// RequireTerm makes the update fail with ErrNotLeader unless it is committed in this term.
 func (tx *Tx) RequireTerm(term uint64) error {
 	return tx.guard(pb.GuardKind_GUARD_TERM, 0, nil, term)
 }
 
-// SetValue creates or changes a value. It is blind: ErrKeyDeleted may come only from Update. data must not change until Update returns.
+// SetValue creates or changes a value. It does not read the key, so ErrKeyDeleted may come only
+// from Update. data must not change until Update returns.
 func (tx *Tx) SetValue(id KeyID, name string, t ValueType, data []byte) error {
 	if len(data) > MaxValueSize {
 		return ErrTooLarge
@@ -115,7 +117,7 @@ func (tx *Tx) SetValue(id KeyID, name string, t ValueType, data []byte) error {
 	return tx.add(&pb.Op{Kind: pb.OpKind_OP_SET_VALUE, Key: uint64(id), Name: []byte(name), Type: uint32(t), Data: data})
 }
 
-// DeleteValue deletes a value. ErrNotFound, ErrKeyDeleted.
+// DeleteValue deletes a value. Errors: ErrNotFound, ErrKeyDeleted.
 func (tx *Tx) DeleteValue(id KeyID, name string) error {
 	if _, err := tx.Value(id, name); err != nil {
 		return err
@@ -123,7 +125,8 @@ func (tx *Tx) DeleteValue(id KeyID, name string) error {
 	return tx.add(&pb.Op{Kind: pb.OpKind_OP_DELETE_VALUE, Key: uint64(id), Name: []byte(name)})
 }
 
-// SetSecurity sets the key's own self-relative descriptor; nil inherits again. Blind.
+// SetSecurity sets the key's own self-relative descriptor. With nil the key inherits again. It adds
+// no precondition.
 func (tx *Tx) SetSecurity(id KeyID, sd []byte) error {
 	if len(sd) > MaxSecurity {
 		return ErrTooLarge
@@ -131,7 +134,7 @@ func (tx *Tx) SetSecurity(id KeyID, sd []byte) error {
 	return tx.add(&pb.Op{Kind: pb.OpKind_OP_SET_SECURITY, Key: uint64(id), Data: sd})
 }
 
-// DeleteTree deletes a key, if it is there, with all below it.
+// DeleteTree deletes a key and everything below it. A missing key is not an error.
 func (tx *Tx) DeleteTree(parent KeyID, path string) error {
 	key, err := tx.OpenKey(parent, path)
 	if errors.Is(err, ErrNotFound) {

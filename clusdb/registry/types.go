@@ -57,11 +57,11 @@ type KeyInfo struct {
 	Values          uint32
 	MaxNameLen      uint32 // of the sub-keys' names, in UTF-16 code units
 	MaxValueNameLen uint32 // in UTF-16 code units
-	MaxValueLen     uint32 // in octets
+	MaxValueLen     uint32 // in bytes
 	Security        []byte // own self-relative descriptor; nil: inherited
 }
 
-// Who says who asked for a change, for the history.
+// Who identifies the requester of a change, for the history.
 type Who struct {
 	SID    string
 	User   string
@@ -73,11 +73,11 @@ type Who struct {
 const (
 	MaxKeyName      = 255     // UTF-16 code units of one key name
 	MaxValueName    = 16383   // UTF-16 code units
-	MaxValueSize    = 1 << 20 // octets of one value's data
-	MaxSecurity     = 1 << 16 // octets of one security descriptor
+	MaxValueSize    = 1 << 20 // bytes of one value's data
+	MaxSecurity     = 1 << 16 // bytes of one security descriptor
 	MaxDepth        = 512     // keys from the root down, as Windows has it
 	MaxCommandOps   = 16000   // operations in one Update
-	MaxCommandBytes = 4 << 20 // octets of one encoded Update
+	MaxCommandBytes = 4 << 20 // bytes of one encoded Update
 )
 
 // Errors of transactions.
@@ -93,5 +93,5 @@ var (
 	ErrNoKey       = errors.New("the key of the cluster's secrets cannot be read")
 	ErrReadTx      = errors.New("change in a read transaction")
 	ErrRefused     = errors.New("not possible in the present state of the nodes")
-	ErrNotLeader   = errors.New("the leader that the change was made for leads no more")
+	ErrNotLeader   = errors.New("the leader that the change was planned for no longer leads")
 )

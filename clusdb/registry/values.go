@@ -8,8 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// EncodeSZ gives the data of a REG_SZ: UTF-16, little-endian, with the NUL.
-// Unpaired surrogates in generalized UTF-8 are kept; other bad octets become U+FFFD.
+// EncodeSZ returns the data of a REG_SZ: UTF-16, little-endian, with the NUL. Unpaired surrogates
+// in generalized UTF-8 are kept; other bad bytes become U+FFFD.
 func EncodeSZ(s string) []byte { return appendSZ(make([]byte, 0, 2*len(s)+2), s) }
 
 func appendSZ(b []byte, s string) []byte {
@@ -65,7 +65,8 @@ func cutSZ(data []byte) (s string, rest []byte) {
 	return string(b), nil
 }
 
-// EncodeMultiSZ gives the data of a REG_MULTI_SZ. Empty strings cannot be in one and are left out.
+// EncodeMultiSZ returns the data of a REG_MULTI_SZ. Empty strings cannot be in one and are left
+// out.
 func EncodeMultiSZ(list []string) []byte {
 	var b []byte
 	for _, s := range list {
@@ -89,10 +90,11 @@ func DecodeMultiSZ(data []byte) []string {
 	return list
 }
 
-// EncodeDWord gives the data of a REG_DWORD.
+// EncodeDWord returns the data of a REG_DWORD.
 func EncodeDWord(v uint32) []byte { return binary.LittleEndian.AppendUint32(nil, v) }
 
-// EncodeValue gives the type and the data of a value by what it is in Go. Of what no value can be it gives TypeNone, and only then nil.
+// EncodeValue returns the registry type and data for a Go value. It returns TypeNone and nil for an
+// unsupported type, and nil data in no other case.
 func EncodeValue(v any) (ValueType, []byte) {
 	switch v := v.(type) {
 	case string:
@@ -111,8 +113,8 @@ func EncodeValue(v any) (ValueType, []byte) {
 	return TypeNone, nil
 }
 
-// typed reads a value of one of some types; nil: it is absent. One of another type counts as that, since a client can write anything to
-// the registry, and the cluster must work on.
+// typed returns the data of a value, or nil if it is absent or has none of the given types. A wrong
+// type is not an error, because clients can write anything and the cluster must keep working.
 func (tx *Tx) typed(id KeyID, name string, types ...ValueType) ([]byte, error) {
 	v, err := tx.Value(id, name)
 	if errors.Is(err, ErrNotFound) || err == nil && !slices.Contains(types, v.Type) {
@@ -121,13 +123,14 @@ func (tx *Tx) typed(id KeyID, name string, types ...ValueType) ([]byte, error) {
 	return v.Data, err
 }
 
-// String reads a REG_SZ or REG_EXPAND_SZ value; absent, or of another type, gives "".
+// String reads a REG_SZ or REG_EXPAND_SZ value. It returns "" if the value is absent or of another
+// type.
 func (tx *Tx) String(id KeyID, name string) (string, error) {
 	data, err := tx.typed(id, name, TypeSZ, TypeExpandSZ)
 	return DecodeSZ(data), err
 }
 
-// DWord reads a REG_DWORD value; absent, or of another type, gives def.
+// DWord reads a REG_DWORD value. It returns def if the value is absent or of another type.
 func (tx *Tx) DWord(id KeyID, name string, def uint32) (uint32, error) {
 	data, err := tx.typed(id, name, TypeDWord)
 	if err != nil || len(data) != 4 {
@@ -136,7 +139,7 @@ func (tx *Tx) DWord(id KeyID, name string, def uint32) (uint32, error) {
 	return binary.LittleEndian.Uint32(data), nil
 }
 
-// Strings reads a REG_MULTI_SZ value; absent, or of another type, gives none.
+// Strings reads a REG_MULTI_SZ value. It returns nil if the value is absent or of another type.
 func (tx *Tx) Strings(id KeyID, name string) ([]string, error) {
 	data, err := tx.typed(id, name, TypeMultiSZ)
 	return DecodeMultiSZ(data), err

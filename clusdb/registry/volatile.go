@@ -9,19 +9,22 @@ import (
 	"clusd/clusdb/pb"
 )
 
-// Volatile records replicate with the registry but are no part of it: nobody enumerates or exports them with it, and they
-// are gone with the boot session of the cluster: the first node that comes Up after all were down clears them.
+// Volatile records are replicated with the registry, but are not enumerated or exported with it.
+// They last for one boot session of the cluster: the first node that comes Up after all were Down
+// clears them.
 //
-// A record is the index of its last change and the data. There are at most MaxVolatiles, so that one command can clear them.
+// A record holds the index of its last change and the data. There are at most MaxVolatiles, so that
+// one command can clear them.
 
 // Bounds of a volatile record.
 const (
-	MaxVolatileName = 255              // octets
-	MaxVolatileSize = MaxValueSize / 2 // octets of the data
+	MaxVolatileName = 255              // bytes
+	MaxVolatileSize = MaxValueSize / 2 // bytes of the data
 	MaxVolatiles    = 30000
 )
 
-// Volatile is one volatile record. Data is valid until the function that got the Tx returns, and must not be changed.
+// Volatile is one volatile record. Data is valid until the function that got the Tx returns, and
+// must not be changed.
 type Volatile struct {
 	Name    string
 	Data    []byte
@@ -32,7 +35,7 @@ func volatileKey(name []byte) []byte { return append([]byte{spaceVolatile}, name
 
 func decodeVolatile(name string, b []byte) (Volatile, error) {
 	if len(b) < 8 {
-		return Volatile{}, fmt.Errorf("%w: volatile record of %d octets", dberr.ErrDamaged, len(b))
+		return Volatile{}, fmt.Errorf("%w: volatile record of %d bytes", dberr.ErrDamaged, len(b))
 	}
 	return Volatile{Name: name, Data: b[8:len(b):len(b)], Changed: binary.BigEndian.Uint64(b)}, nil
 }
@@ -46,7 +49,7 @@ func (t tree) volatile(name string) (Volatile, error) {
 	return decodeVolatile(name, b)
 }
 
-// Volatile reads a record. It does not guard it. ErrNotFound.
+// Volatile reads a volatile record. It adds no precondition. Error: ErrNotFound.
 func (tx *Tx) Volatile(name string) ([]byte, error) {
 	t, err := tx.read()
 	if err != nil {
@@ -59,8 +62,8 @@ func (tx *Tx) Volatile(name string) ([]byte, error) {
 	return v.Data, err
 }
 
-// GuardVolatile lets the update conflict, and so its function run again, when the record, which need not exist, changes
-// before the commit.
+// GuardVolatile makes the update conflict if the record changes before the commit. The record need
+// not exist.
 func (tx *Tx) GuardVolatile(name string) error {
 	v, err := tx.snapshot().volatile(name)
 	if err != nil {
@@ -69,7 +72,8 @@ func (tx *Tx) GuardVolatile(name string) error {
 	return tx.guard(pb.GuardKind_GUARD_VOLATILE, 0, []byte(name), v.Changed)
 }
 
-// Volatiles yields the records whose name begins with prefix, in order of the names' octets. It does not guard them.
+// Volatiles yields the records whose name begins with prefix, in byte order. It adds no
+// precondition.
 func (tx *Tx) Volatiles(prefix string) iter.Seq2[Volatile, error] {
 	return func(yield func(Volatile, error) bool) {
 		var after []byte
@@ -107,7 +111,8 @@ func (tx *Tx) volatiles(prefix string, after []byte, n int) ([]Volatile, error) 
 	return vs, err
 }
 
-// SetVolatile writes a record; nil deletes it. Blind. ErrTooLarge, also from Update when there are 30,000 records.
+// SetVolatile writes a record, or deletes it if data is nil. It adds no precondition. Error:
+// ErrTooLarge, which Update also returns if there are already 30,000 records.
 func (tx *Tx) SetVolatile(name string, data []byte) error {
 	if len(name) > MaxVolatileName || len(data) > MaxVolatileSize {
 		return ErrTooLarge

@@ -11,16 +11,17 @@ import (
 
 // Interface is one adapter of a node.
 type Interface struct {
-	Name     string // of the system: "eth0"
-	Label    string // what it is called after the node's name; default: AdapterLabel with a number
+	Name     string // system name, such as "eth0"
+	Label    string // follows the node's name in the interface name; default AdapterLabel and a number
 	Prefixes []netip.Prefix
 	Gateway  bool   // has a default route
 	Speed    uint32 // Mbit/s; 0: not known
 	DHCP     bool
-	Down     bool // has no link: no network is made for it
+	Down     bool // has no link, so no network is created for it
 }
 
-// MachineInterfaces lists the adapters that are up and have an address; the loopback only when there is no other.
+// MachineInterfaces lists the adapters that are up and have an address. It includes the loopback
+// only if there is no other.
 func MachineInterfaces() ([]Interface, error) {
 	all, err := net.Interfaces()
 	if err != nil {
@@ -58,27 +59,29 @@ func MachineInterfaces() ([]Interface, error) {
 	return real, nil
 }
 
-// Volatile records about networks: their names are these and the id of the object, their data one octet, the state of
-// [MS-CMRP] 3.1.4.2.94 and 3.1.4.2.83. Without a record the object is Up, as far as its nodes are.
+// Prefixes of the volatile records about networks, followed by the object's ID. The data is one
+// byte: the state of [MS-CMRP] 3.1.4.2.94 or 3.1.4.2.83. Without a record the object is Up if its
+// nodes are.
 const (
 	VolatileInterface = `interface\`
 	VolatileNetwork   = `network\`
-	// VolatileNodeStatus is followed by a node's number; the octet has bits of detect.Status. Absent: 0.
+	// VolatileNodeStatus is followed by a node ID. The byte holds the bits of detect.Status, and is
+	// 0 if the record is absent.
 	VolatileNodeStatus = `nodestatus\`
 )
 
 // RoleInternal is the role of a network that nodes alone use.
 const RoleInternal = 1
 
-// Usable says whether the adapter can be on a network.
+// Usable reports whether the adapter can be on a network.
 func (i *Interface) Usable() bool { return !i.Down && len(i.Prefixes) > 0 }
 
-// on says whether the adapter has an address on a subnet.
+// on reports whether the adapter has an address on a subnet.
 func (i *Interface) on(subnet netip.Prefix) bool {
 	return slices.ContainsFunc(i.Prefixes, func(p netip.Prefix) bool { return p.Masked() == subnet })
 }
 
-// subnets are those by which the adapter can be on a network: of IPv4 if it has any.
+// subnets returns the adapter's IPv4 subnets, or its IPv6 subnets if it has none.
 func (i *Interface) subnets() []netip.Prefix {
 	var v4, v6 []netip.Prefix
 	for _, p := range i.Prefixes {
@@ -107,7 +110,8 @@ func subnetFirst(list []netip.Prefix, subnet netip.Prefix) []netip.Prefix {
 	return append(on, off...)
 }
 
-// byFamily splits the addresses into IPv4 and IPv6: of the interface, of its networks, and the lengths of the prefixes.
+// byFamily returns the addresses, network addresses and prefix lengths, each split into IPv4 and
+// IPv6.
 func (i *Interface) byFamily() (addrs, nets, bits [2][]string) {
 	for _, p := range i.Prefixes {
 		v := 0

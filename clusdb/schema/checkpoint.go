@@ -10,8 +10,9 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// Checkpoints gives the files and directories that follow a resource: the absolute paths among its registry and its crypto
-// checkpoints. Others name keys of Windows' registry, which no node has. changed rises with each change of the lists.
+// Checkpoints returns the files and directories that move with a resource: the absolute paths among
+// its registry and crypto checkpoints. Other entries name Windows registry keys, which do not exist
+// on Linux. changed increases with each change of the lists.
 func Checkpoints(tx *registry.Tx, resource string) (paths []string, changed uint64, err error) {
 	for _, list := range []string{KeyRegSync, KeyCryptoSync} {
 		key, err := tx.OpenKey(registry.Root, KeyResources+`\`+resource+`\`+list)
@@ -38,25 +39,27 @@ func Checkpoints(tx *registry.Tx, resource string) (paths []string, changed uint
 	return paths, changed, nil
 }
 
-// ContentsKey is the path of the key that keeps what is in the checkpoints of a resource; ContentsValue is the value there of one path.
+// ContentsKey returns the path of the key that stores the contents of a resource's checkpoints.
 func ContentsKey(resource string) string { return KeyCheckpoints + `\` + resource }
 
-// ContentsValue is a digest, since names of values know no case and paths do.
+// ContentsValue returns the name of the value under ContentsKey for one path. It is a hash, because
+// paths are case-sensitive and value names are not.
 func ContentsValue(path string) string {
 	sum := sha256.Sum256([]byte(path))
 	return hex.EncodeToString(sum[:16])
 }
 
-// RefusalsKey is the path of the key that says which nodes have files of a path that could not be stored: a value for each, with its number as
-// the name, and the reason.
+// RefusalsKey returns the path of the key that lists the nodes whose files of a path could not be
+// stored. Each value is named by a node ID and holds the reason.
 func RefusalsKey(resource, path string) string {
 	return ContentsKey(resource) + `\` + ContentsValue(path)
 }
 
-// MarksKey is the path of the key that says for each node what it had of a path when the database had the same.
+// MarksKey returns the path of the key that records, for each node, its contents of a path when
+// they last matched the database.
 func MarksKey(resource, path string) string { return RefusalsKey(resource, path) + `\Marks` }
 
-// Refusals gives, by the number of the node, whose files it has that could not be stored, and why.
+// Refusals returns, by node ID, the resources whose files could not be stored, with the reasons.
 func Refusals(tx *registry.Tx) (map[string][]string, error) {
 	top, err := tx.OpenKey(registry.Root, KeyCheckpoints)
 	if errors.Is(err, registry.ErrNotFound) {
@@ -83,7 +86,7 @@ func Refusals(tx *registry.Tx) (map[string][]string, error) {
 	return list, nil
 }
 
-// addRefusals adds those of one path.
+// addRefusals adds the refusals of one path to list.
 func addRefusals(tx *registry.Tx, resource, path string, list map[string][]string) error {
 	key, err := tx.OpenKey(registry.Root, RefusalsKey(resource, path))
 	if errors.Is(err, registry.ErrNotFound) {

@@ -10,7 +10,8 @@ import (
 	"clusd/internal/timing"
 )
 
-// Values of the root key that the lease constants are made of (common properties of the cluster).
+// Values of the root key from which the lease constants are derived. They are common properties of
+// the cluster.
 const (
 	ValSameSubnetDelay      = "SameSubnetDelay"
 	ValSameSubnetThreshold  = "SameSubnetThreshold"
@@ -18,20 +19,21 @@ const (
 	ValCrossSubnetThreshold = "CrossSubnetThreshold"
 )
 
-// Heartbeat holds the properties that say how fast the death of a node is found: a lease is as long as delay times threshold.
-// Delays are in milliseconds. The cross-subnet pair counts, if it makes longer leases, when two nodes have no network in common.
+// Heartbeat holds the properties that decide how fast a dead node is detected. The lease length is
+// delay times threshold, with delays in milliseconds. If two nodes share no network, the
+// cross-subnet pair applies, provided that it gives longer leases.
 type Heartbeat struct {
 	SameSubnetDelay, SameSubnetThreshold   uint32
 	CrossSubnetDelay, CrossSubnetThreshold uint32
 }
 
-// DefaultHeartbeat is what holds without values in the database: the profile "fast".
+// DefaultHeartbeat returns the values that apply if the database has none: the profile "fast".
 func DefaultHeartbeat() Heartbeat {
 	return Heartbeat{uint32(registry.DefaultDelay / time.Millisecond), registry.DefaultThreshold, 1000, registry.DefaultThreshold}
 }
 
-// Check refuses a combination that breaks an inequality of the leases (lease/DESIGN.md, "Availability"), and names it with its
-// numbers. It wraps lease.ErrConstants.
+// Check returns an error if the values break an inequality of lease/DESIGN.md, "Availability". The
+// error names the inequality and wraps lease.ErrConstants.
 func (h Heartbeat) Check() error {
 	_, err := timing.Values(h).Constants(true)
 	return err
@@ -78,7 +80,7 @@ func ReadHeartbeat(tx *registry.Tx) (Heartbeat, error) {
 	return h, nil
 }
 
-// CrossesSubnets says whether two nodes are known to have no network in common.
+// CrossesSubnets reports whether two nodes are known to have no network in common.
 func CrossesSubnets(tx *registry.Tx) (bool, error) {
 	interfaces, err := NetworkInterfaces(tx)
 	if err != nil {
@@ -87,15 +89,15 @@ func CrossesSubnets(tx *registry.Tx) (bool, error) {
 	nets := timing.Networks[uint32]{}
 	for _, i := range interfaces {
 		if i.Node == 0 || i.Network == "" {
-			continue // a client's key, or one that a client damaged: it says nothing
+			continue // a key that a client created or damaged
 		}
 		nets.Add(i.Node, i.Network)
 	}
 	return nets.Cross(), nil
 }
 
-// NewConstants gives the command that makes the lease constants what the properties say; nil when they are. A combination that
-// somebody wrote past Check has no effect.
+// NewConstants returns the operation that sets the lease constants from the properties, or nil if
+// they already match. Invalid properties cause an error and change nothing.
 func NewConstants(tx *registry.Tx) (*pb.Op, error) {
 	s, err := tx.LeaseState()
 	if err != nil {

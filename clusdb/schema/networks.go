@@ -13,22 +13,25 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// Adapters are those of one node.
+// Adapters lists the adapters of one node.
 type Adapters struct {
 	Node  uint32
 	Name  string
-	Label string // of those that have none of their own
+	Label string // default label of the adapters
 	List  []Interface
 }
 
-// SetInterfaces makes the cluster's networks and the interfaces of nodes what the nodes' adapters are. Each subnet is a network.
-// An adapter is on one network, that of its IPv4 addresses if it has any; a second adapter on the same network is not used, as on
-// Windows. What has no adapter any more goes, and with its last interface a network; an adapter that has lost its addresses or its link
-// stays what it was, until another one has taken its place. Names, and what an administrator sets, stay, also of a network that comes back.
+// SetInterfaces updates the cluster's networks and interfaces to match the nodes' adapters.
+//
+// Each subnet is a network. An adapter is on one network, chosen by its IPv4 addresses if it has
+// any. As on Windows, a second adapter on the same network is ignored. An interface without an
+// adapter is removed, and a network is removed with its last interface. An adapter that has lost
+// its addresses or link keeps its interface until another adapter replaces it. Names and settings
+// are kept, also for a network that comes back.
 func SetInterfaces(tx *registry.Tx, nodes ...Adapters) (changed bool, err error) {
 	s := netSync{tx: tx, changed: true}
 	for _, n := range nodes {
-		fresh := s.changed // else what was read for the node before is true still
+		fresh := s.changed // otherwise the records read for the previous node are current
 		if fresh {
 			if err = s.load(); err != nil {
 				return false, fmt.Errorf("read networks: %w", err)
@@ -53,8 +56,9 @@ func SetInterfaces(tx *registry.Tx, nodes ...Adapters) (changed bool, err error)
 	return changed, nil
 }
 
-// NarrowNetworks gives a network the mask of the adapters on it when that is narrower on all of its nodes, and their subnet of IPv6 when none has the
-// old one; adapters has theirs. SetInterfaces only widens it, for it knows one node, and others may still have to follow.
+// NarrowNetworks narrows a network's mask once the adapters of all its nodes have a narrower one.
+// It also changes the IPv6 subnet once no adapter has the old one. SetInterfaces only widens masks,
+// because it sees one node at a time.
 func NarrowNetworks(tx *registry.Tx, adapters map[uint32][]Interface) (changed bool, err error) {
 	s := netSync{tx: tx}
 	if err := s.load(); err != nil {
@@ -75,7 +79,8 @@ func NarrowNetworks(tx *registry.Tx, adapters map[uint32][]Interface) (changed b
 	return s.changed, nil
 }
 
-// narrowest gives the widest adapter of a network if that is narrower than the network, which then can be as narrow; of IPv4 only.
+// narrowest returns the network's adapter with the widest IPv4 subnet, if that is narrower than the
+// network.
 func (s *netSync) narrowest(n *netRecord, adapters map[uint32][]Interface) (widest claim) {
 	for _, i := range s.interfaces {
 		if !registry.SameName(i.network, n.id) {
@@ -89,7 +94,7 @@ func (s *netSync) narrowest(n *netRecord, adapters map[uint32][]Interface) (wide
 			}
 		}
 		if c.subnet.Bits() <= n.subnets[0].Bits() || widest.subnet.IsValid() && !widest.subnet.Overlaps(c.subnet) {
-			return claim{} // it is as wide, not known, or has another part of the network
+			return claim{} // not narrower, unknown, or in another part of the network
 		}
 		if !widest.subnet.IsValid() || c.subnet.Bits() < widest.subnet.Bits() {
 			c.adapter.Prefixes = subnetFirst(c.adapter.Prefixes, c.subnet)
@@ -99,7 +104,8 @@ func (s *netSync) narrowest(n *netRecord, adapters map[uint32][]Interface) (wide
 	return widest
 }
 
-// renumbered gives an adapter with the IPv6 of a network if none on it has the subnet that the network is known by any more.
+// renumbered returns an adapter with the network's new IPv6 subnet, if no adapter still has the old
+// one.
 func (s *netSync) renumbered(n *netRecord, adapters map[uint32][]Interface) (now *Interface) {
 	for _, i := range s.interfaces {
 		if !registry.SameName(i.network, n.id) {
@@ -108,7 +114,7 @@ func (s *netSync) renumbered(n *netRecord, adapters map[uint32][]Interface) (now
 		list := adapters[i.node]
 		at := slices.IndexFunc(list, func(a Interface) bool { return a.Name == i.adapter })
 		if at < 0 || list[at].on(n.subnets[1]) {
-			return nil // it is not known, or has the old one
+			return nil // unknown, or still has the old subnet
 		}
 		if now == nil && slices.ContainsFunc(list[at].Prefixes, func(p netip.Prefix) bool { return p.Addr().Is6() }) {
 			now = &list[at]
@@ -117,7 +123,7 @@ func (s *netSync) renumbered(n *netRecord, adapters map[uint32][]Interface) (now
 	return now
 }
 
-// setIPv6 makes the IPv6 of a network that of an adapter.
+// setIPv6 sets a network's IPv6 subnets to those of an adapter.
 func (s *netSync) setIPv6(n *netRecord, a *Interface) error {
 	_, nets, bits := a.byFamily()
 	return s.set(n.key, ValIPv6Addresses, nets[1], ValIPv6PrefixLengths, bits[1])
@@ -138,7 +144,7 @@ type netRecord struct {
 	id      string
 	key     registry.KeyID
 	name    string
-	subnets [2]netip.Prefix // that it is known by, of IPv4 and of IPv6
+	subnets [2]netip.Prefix // the identifying IPv4 and IPv6 subnets
 	role    uint32
 	metric  uint32
 	auto    bool
@@ -148,10 +154,10 @@ type ifaceRecord struct {
 	id, name, adapter, network string
 	node                       uint32
 	key                        registry.KeyID
-	used, kept                 bool // by an adapter with an address; for one that may get its address back
+	used, kept                 bool // its adapter has an address; or may get it back
 }
 
-// claim is what an adapter is to be.
+// claim assigns an adapter to a network and an interface.
 type claim struct {
 	adapter Interface // the addresses on the network come first
 	subnet  netip.Prefix
@@ -176,7 +182,7 @@ func (s *netSync) load() error {
 		n.auto, n.metric, n.subnets = auto != 0, metric, subnets
 		s.networks = append(s.networks, n)
 	}
-	slices.SortFunc(s.networks, func(a, b *netRecord) int { return cmp.Compare(a.key, b.key) }) // as they were made, by and large
+	slices.SortFunc(s.networks, func(a, b *netRecord) int { return cmp.Compare(a.key, b.key) }) // roughly in the order of creation
 	if list, err = Objects(s.tx, ClassNetInterface); err != nil {
 		return err
 	}
@@ -195,7 +201,7 @@ func (s *netSync) load() error {
 	return nil
 }
 
-// SubnetsOf are the subnets that a network is known by: the first of IPv4, and of IPv6.
+// SubnetsOf returns the subnets that identify a network: its first IPv4 and its first IPv6 subnet.
 func SubnetsOf(tx *registry.Tx, network registry.KeyID) (subnets [2]netip.Prefix, err error) {
 	for family, v := range [2][2]string{{ValIPv4Addresses, ValIPv4PrefixLengths}, {ValIPv6Addresses, ValIPv6PrefixLengths}} {
 		addrs, err := tx.Strings(network, v[0])
@@ -207,18 +213,18 @@ func SubnetsOf(tx *registry.Tx, network registry.KeyID) (subnets [2]netip.Prefix
 			return subnets, err
 		}
 		if len(addrs) > 0 && len(bits) > 0 {
-			subnets[family], _ = netip.ParsePrefix(addrs[0] + "/" + bits[0]) // or what a client wrote: that is none
+			subnets[family], _ = netip.ParsePrefix(addrs[0] + "/" + bits[0]) // invalid client data counts as none
 		}
 	}
 	return subnets, nil
 }
 
-// place finds, for each adapter, its network and the interface that it is already.
+// place finds each adapter's network and existing interface.
 func (s *netSync) place(list []Interface) {
 	for _, a := range list {
 		known := s.own(func(i *ifaceRecord) bool { return i.adapter == a.Name })
 		if !a.Usable() {
-			if known != nil { // as it was, until it is back
+			if known != nil { // keep the interface until the adapter is back
 				known.kept = true
 			}
 			continue
@@ -233,7 +239,7 @@ func (s *netSync) place(list []Interface) {
 		a.Prefixes = subnetFirst(a.Prefixes, subnet)
 		s.claims = append(s.claims, claim{a, subnet, n, known})
 	}
-	for i := range s.claims { // an adapter in the place of one that is gone, or that has lost its address to it, as the port of a bridge has
+	for i := range s.claims { // take over the interface of an adapter that is gone or lost its address, as a bridge port does
 		c := &s.claims[i]
 		for _, o := range s.interfaces {
 			if o.node != s.node || o.used || c.network == nil || !registry.SameName(o.network, c.network.id) {
@@ -247,9 +253,10 @@ func (s *netSync) place(list []Interface) {
 	}
 }
 
-// find gives the subnet by which an adapter is on a network, and that network; nil: there is none yet. Of several it is the oldest that has
-// no other adapter of the node. So an adapter comes back to its network whatever became of the order of its addresses. Where none is as it should
-// be, it stays on its own if only the mask has changed, on this node or on others: resources name that network.
+// find returns an adapter's subnet and network. The network is nil if none exists yet. It prefers
+// the oldest matching network that has no other adapter of the node, so the order of the addresses
+// does not matter. If only the mask has changed, the adapter stays on its network, because
+// resources refer to it.
 func (s *netSync) find(a *Interface, list []Interface) (subnet netip.Prefix, on *netRecord) {
 	subnets := a.subnets()
 	for _, n := range s.networks {
@@ -264,7 +271,7 @@ func (s *netSync) find(a *Interface, list []Interface) (subnet netip.Prefix, on 
 	if on != nil {
 		return subnets[0], on
 	}
-	for _, n := range s.networks { // one of IPv6 alone, which gets IPv4 as well
+	for _, n := range s.networks { // an IPv6-only network that gains IPv4
 		if !n.subnets[0].IsValid() && a.on(n.subnets[1]) && !s.occupied(n, a.Name, list) &&
 			!slices.ContainsFunc(s.claims, func(c claim) bool { return c.network == n }) {
 			return subnets[0], n
@@ -279,7 +286,8 @@ func (s *netSync) find(a *Interface, list []Interface) (subnet netip.Prefix, on 
 	return subnets[0], nil
 }
 
-// occupied says whether an adapter of the node other than this one is on a network, or will be again when its cable is back.
+// occupied reports whether another adapter of the node is on a network, or will be when its link
+// returns.
 func (s *netSync) occupied(n *netRecord, adapter string, list []Interface) bool {
 	return s.own(func(i *ifaceRecord) bool {
 		return i.adapter != adapter && registry.SameName(i.network, n.id) &&
@@ -295,7 +303,7 @@ func (s *netSync) own(is func(*ifaceRecord) bool) *ifaceRecord {
 	return s.interfaces[i]
 }
 
-// write makes an interface, and its network, what the claim says.
+// write updates an interface and its network to match a claim.
 func (s *netSync) write(c claim) error {
 	n := c.network
 	if n == nil {
@@ -318,7 +326,7 @@ func (s *netSync) write(c claim) error {
 	}
 	i.network, i.adapter = n.id, c.adapter.Name
 	addrs, _, _ := c.adapter.byFamily()
-	if !n.subnets[1].IsValid() && len(addrs[1]) > 0 { // there is IPv6, too, by now: by that it is known when IPv4 is away
+	if !n.subnets[1].IsValid() && len(addrs[1]) > 0 { // record IPv6 too, which identifies the network while IPv4 is missing
 		if err := s.setIPv6(n, &c.adapter); err != nil {
 			return err
 		}
@@ -340,13 +348,13 @@ func (s *netSync) write(c claim) error {
 		ValIPv4Addresses, addrs[0], ValIPv6Addresses, addrs[1], ValDHCPEnabled, dhcp)
 }
 
-// within says whether a network is a part of a subnet. It becomes that then, as soon as one node has the new mask; narrower
-// only when all have it (NarrowNetworks).
+// within reports whether a network lies inside a wider subnet. It is then widened as soon as one
+// node has the new mask. See NarrowNetworks for the opposite.
 func (n *netRecord) within(subnet netip.Prefix) bool {
 	return slices.ContainsFunc(n.subnets[:], func(p netip.Prefix) bool { return p.IsValid() && p.Bits() > subnet.Bits() && subnet.Contains(p.Addr()) })
 }
 
-// subnetValues are what a network says of the subnet of the claim.
+// subnetValues returns the network's values for the subnet of the claim.
 func (c *claim) subnetValues() []any {
 	_, nets, bits := c.adapter.byFamily()
 	if c.subnet.Addr().Is6() {
@@ -356,11 +364,12 @@ func (c *claim) subnetValues() []any {
 	return []any{ValAddress, c.subnet.Addr().String(), ValAddressMask, mask, ValIPv4Addresses, nets[0], ValIPv4PrefixLengths, bits[0]}
 }
 
-// valDefaultRole is the property of the cluster that says which role new networks get; without it they are told apart.
+// valDefaultRole is the cluster property with the role of new networks. Without it, newNetwork
+// chooses.
 const valDefaultRole = "DefaultNetworkRole"
 
-// newNetwork makes a network for an adapter, the one that had its subnet before if there was one. One without a way out is for the nodes alone when another
-// one has a way out.
+// newNetwork creates a network for an adapter, or restores the removed network that had its subnet.
+// A network without a gateway is internal if another network has one.
 func (s *netSync) newNetwork(c claim) (*netRecord, error) {
 	was, err := s.recall(c.subnet)
 	if err != nil {
@@ -379,7 +388,7 @@ func (s *netSync) newNetwork(c claim) (*netRecord, error) {
 	if n.auto {
 		n.metric = s.freeMetric(autoMetric(n.role, c.adapter.Speed))
 	}
-	for _, p := range was.Subnets { // also of a family that the adapter gets later: another node may have only that one yet
+	for _, p := range was.Subnets { // keep a family that the adapter lacks: another node may have only that one
 		if p.IsValid() && !slices.ContainsFunc(c.adapter.Prefixes, func(o netip.Prefix) bool { return o.Addr().Is4() == p.Addr().Is4() }) {
 			c.adapter.Prefixes = append(slices.Clip(c.adapter.Prefixes), p)
 		}
@@ -404,7 +413,7 @@ func (s *netSync) newNetwork(c claim) (*netRecord, error) {
 	return n, err
 }
 
-// networkName is the one that a network had, or else "Cluster Network 1" and so on.
+// networkName returns name if it is set and free, and otherwise the first free "Cluster Network N".
 func (s *netSync) networkName(name string) string {
 	for k := 1; name == "" || slices.ContainsFunc(s.networks, func(o *netRecord) bool { return registry.SameName(o.name, name) }); k++ {
 		name = "Cluster Network " + strconv.Itoa(k)
@@ -412,11 +421,11 @@ func (s *netSync) networkName(name string) string {
 	return name
 }
 
-// Metrics that are made: internal networks come before those that clients use too, fast ones before slow ones.
+// Automatic metrics put internal networks before client networks, and fast ones before slow ones.
 const (
-	metricBase    = 40000 // and as much again for clients
+	metricBase    = 40000 // doubled for client networks
 	metricPerGbit = 160
-	metricFast    = 100 // Gbit/s that still count
+	metricFast    = 100 // speeds above this many Gbit/s count as equal
 )
 
 func autoMetric(role, speed uint32) uint32 {
@@ -435,7 +444,7 @@ func (s *netSync) freeMetric(m uint32) uint32 {
 	return m
 }
 
-// interfaceName is "NODE1 - eth0".
+// interfaceName returns a free name such as "NODE1 - eth0".
 func (s *netSync) interfaceName(a Interface) string {
 	taken := func(name string) bool {
 		return slices.ContainsFunc(s.interfaces, func(i *ifaceRecord) bool { return registry.SameName(i.name, name) })
@@ -481,7 +490,8 @@ func (s *netSync) sweep() error {
 	return nil
 }
 
-// sweepNetworks removes the networks that have no interface any more, and keeps automatic metrics in step with roles.
+// sweepNetworks removes the networks that have no interface any more, and keeps automatic metrics
+// in step with roles.
 func (s *netSync) sweepNetworks() error {
 	used := make(map[string]bool)
 	for _, i := range s.interfaces {
@@ -499,7 +509,7 @@ func (s *netSync) sweepNetworks() error {
 		}
 		want := n.metric
 		switch client := n.role&^RoleInternal != 0; {
-		case n.metric == 0: // a database of before there were metrics
+		case n.metric == 0: // written by a version without metrics
 			want = s.freeMetric(autoMetric(n.role, 0))
 		case client && n.metric <= metricBase:
 			want = s.freeMetric(n.metric + metricBase)
@@ -529,7 +539,8 @@ type NetworkInterface struct {
 	Role, Metric uint32 // of the network
 }
 
-// NetworkInterfaces lists the interfaces, those of the networks that nodes prefer first: by Metric.
+// NetworkInterfaces lists the interfaces in the order of their networks' Metric, preferred ones
+// first.
 func NetworkInterfaces(tx *registry.Tx) ([]NetworkInterface, error) {
 	s := netSync{tx: tx}
 	if err := s.load(); err != nil {

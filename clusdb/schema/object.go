@@ -10,7 +10,7 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// RemoveNode removes a node, its interfaces, and its place in the lists of owners.
+// RemoveNode removes a node, its interfaces, and its entries in the lists of owners.
 func RemoveNode(tx *registry.Tx, node string) error {
 	if err := tx.DeleteTree(registry.Root, KeyNodes+`\`+node); err != nil {
 		return err
@@ -39,8 +39,9 @@ func RemoveNode(tx *registry.Tx, node string) error {
 	return errors.Join(Touch(tx, ClassNode), Touch(tx, ClassNetInterface))
 }
 
-// removeFromLists takes a node out of a list that objects of a class have. The only possible owner of a resource stays in its list, since an empty
-// one excludes nobody: the resource then runs nowhere until a client says where it may. No node gets the number again.
+// removeFromLists removes a node from a list value of every object of a class. A resource's only
+// possible owner stays, because an empty list would allow all nodes. The resource then runs nowhere
+// until a client changes the list. Node IDs are never reused.
 func removeFromLists(tx *registry.Tx, c Class, value, node string) error {
 	all, err := Objects(tx, c)
 	if err != nil {
@@ -62,8 +63,8 @@ func removeFromLists(tx *registry.Tx, c Class, value, node string) error {
 	return nil
 }
 
-// CreateObject makes a key with values; each name is followed by a string, uint32 or list of strings. An object of a class
-// gets its Parameters.
+// CreateObject creates a key with values. In values, each name is followed by a string, a uint32 or
+// a list of strings. A new key in a container also gets the sub-key Parameters.
 func CreateObject(tx *registry.Tx, container, id string, values ...any) error {
 	path := id
 	if container != "" {
@@ -85,6 +86,7 @@ func CreateObject(tx *registry.Tx, container, id string, values ...any) error {
 	return err
 }
 
+// SetTyped writes a string, a uint32 or a list of strings as a value.
 func SetTyped(tx *registry.Tx, key registry.KeyID, name string, v any) error {
 	switch v := v.(type) {
 	case string:

@@ -76,7 +76,7 @@ const (
 	ValPreferredOwners = "PreferredOwners"
 	ValGroupType       = "GroupType"
 	ValGroups          = "Groups"
-	ValDependsOn       = "DependsOn"         // ids of groups or of group sets
+	ValDependsOn       = "DependsOn"         // IDs of groups or of group sets
 	ValDependsOnSet    = "DependsOnGroupSet" // id of the one group set that a group depends on
 	ValIsGlobal        = "IsGlobal"
 )
@@ -149,7 +149,7 @@ type Node struct {
 	Version
 }
 
-// Nodes lists the nodes in order of their ids.
+// Nodes lists the nodes in order of their IDs.
 func Nodes(tx *registry.Tx) ([]Node, error) {
 	top, err := tx.OpenKey(registry.Root, KeyNodes)
 	if err != nil {
@@ -180,7 +180,7 @@ func Nodes(tx *registry.Tx) ([]Node, error) {
 }
 
 func readNode(tx *registry.Tx, key registry.KeyID) (n Node, err error) {
-	n.Key, n.Weight = key, 1 // as its default is shown
+	n.Key, n.Weight = key, 1 // the default that clients see
 	n.Name, err = tx.String(key, ValNodeName)
 	errs := []error{err}
 	n.Instance, err = tx.String(key, ValNodeInstanceID)
@@ -205,7 +205,8 @@ func readNode(tx *registry.Tx, key registry.KeyID) (n Node, err error) {
 	return n, errors.Join(errs...)
 }
 
-// ClusterSecurity is the cluster's descriptor as it is stored, self-relative. ErrNotFound when it was never set.
+// ClusterSecurity returns the cluster's self-relative security descriptor as stored, or ErrNotFound
+// if it was never set.
 func ClusterSecurity(tx *registry.Tx) ([]byte, error) {
 	v, err := tx.Value(registry.Root, ValSecurity)
 	return v.Data, err
@@ -257,7 +258,7 @@ type Object struct {
 	Role uint32 // of a network
 }
 
-// Objects lists the objects of a class in order of their ids.
+// Objects lists the objects of a class in order of their IDs.
 func Objects(tx *registry.Tx, c Class) ([]Object, error) {
 	top, err := tx.OpenKey(registry.Root, c.Container())
 	if errors.Is(err, registry.ErrNotFound) {
@@ -307,8 +308,9 @@ func Personas() map[int]Version {
 // DefaultPersona is the year of the version that a new cluster reports.
 const DefaultPersona = 2022
 
-// Touch marks the container of a class as changed: whoever keeps a list of its objects by KeyInfo.Changed reads them anew, and
-// an Update that has read the container's Key conflicts. Changes of names and of what groups contain call for it.
+// Touch marks the container of a class as changed. Caches that check KeyInfo.Changed then reload,
+// and an Update that has read the container conflicts. Call it after changing a name or the
+// contents of a group.
 func Touch(tx *registry.Tx, c Class) error {
 	top, _, err := tx.CreateKey(registry.Root, c.Container(), nil)
 	if err != nil {

@@ -1,10 +1,10 @@
-// Package tick has a ticker for what is done all the time: an idle machine that is woken once for many things does them almost for free.
+// Package tick aligns periodic work, so that an idle machine wakes once for several tasks.
 package tick
 
 import "time"
 
-// New is a ticker that goes off when all others of its period do, on every machine with the right time: at multiples of the period by the wall
-// clock. Stop it once it has gone off.
+// New returns a ticker that fires at multiples of the period by the wall clock, and so together
+// with all others of that period.
 func New(period time.Duration) *time.Ticker {
 	t, now := time.NewTicker(period), time.Now()
 	time.AfterFunc(now.Truncate(period).Add(period).Sub(now), func() { t.Reset(period) })

@@ -19,9 +19,10 @@ import (
 	"clusd/clusdb/internal/dberr"
 )
 
+// FreshDir returns the name under which a replacement for dir is built.
 func FreshDir(dir string) string { return dir + ".new" }
 
-// SyncFiles makes the files right in a directory durable.
+// SyncFiles syncs a directory and the regular files directly in it.
 func SyncFiles(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -37,7 +38,7 @@ func SyncFiles(dir string) error {
 	return SyncDir(dir)
 }
 
-// WriteFile makes a file that is either whole and durable or not there.
+// WriteFile creates a file atomically and durably.
 func WriteFile(dir, name string, write func(io.Writer) error) error {
 	tmp := filepath.Join(dir, name+".tmp")
 	f, err := os.OpenFile(tmp, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
@@ -57,17 +58,18 @@ func WriteFile(dir, name string, write func(io.Writer) error) error {
 	return SyncDir(dir)
 }
 
-// syncingWriter syncs as it writes, so that one large sync at the end does not hold up the log's. It leaves OpenSpace on the disk, for Badger's memory maps.
+// syncingWriter syncs as it writes, so that one large sync at the end does not delay the log. It
+// leaves OpenSpace free for Badger's memory maps.
 type syncingWriter struct {
 	f *os.File
-	n int // octets since the last sync
+	n int // bytes since the last sync
 }
 
 func (p *syncingWriter) Write(b []byte) (int, error) {
 	if p.n == 0 {
 		free, err := FreeSpace(p.f.Name())
 		if err == nil && free < OpenSpace {
-			err = fmt.Errorf("%w: %d octets are free", dberr.ErrNoSpace, free)
+			err = fmt.Errorf("%w: %d bytes are free", dberr.ErrNoSpace, free)
 		}
 		if err != nil {
 			return 0, err
@@ -81,6 +83,7 @@ func (p *syncingWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
+// SyncDir makes the entries of a directory durable.
 func SyncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {
@@ -89,6 +92,7 @@ func SyncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
+// SyncFile makes the content of a file durable.
 func SyncFile(path string) error {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
@@ -97,9 +101,11 @@ func SyncFile(path string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// OpenSpace is what Open needs to bring the tree forward without running into the memory maps.
+// OpenSpace is the free space that opening the database needs, so that Badger's memory maps do not
+// fault.
 const OpenSpace = 32 << 20
 
+// FreeSpace returns the bytes available on the file system of dir.
 func FreeSpace(dir string) (int64, error) {
 	var fs unix.Statfs_t
 	if err := unix.Statfs(dir, &fs); err != nil {
@@ -108,8 +114,9 @@ func FreeSpace(dir string) (int64, error) {
 	return int64(fs.Bavail) * fs.Bsize, nil
 }
 
-// IsTransient says whether an error is the system's, as with too many open files or a disk that is away for a moment: it may pass, and says nothing about
-// what is in the file. One that is not there is lost.
+// IsTransient reports whether an error comes from the system, such as too many open files or a
+// briefly absent disk. Such an error says nothing about the file's content. A missing file is not
+// transient.
 func IsTransient(err error) bool {
 	errno := syscall.Errno(0)
 	return errors.Is(err, fileutil.ErrLocked) || errors.As(err, &errno) && errno != syscall.ENOENT
@@ -118,7 +125,7 @@ func IsTransient(err error) bool {
 // ErrUnreadable stands for a panic or a memory fault during a read.
 var ErrUnreadable = errors.New("unreadable")
 
-// CatchFaults makes errors of the panics and faults of who reads damaged files.
+// CatchFaults calls read, and turns panics and memory faults into ErrUnreadable.
 func CatchFaults(read func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -132,8 +139,9 @@ func CatchFaults(read func() error) (err error) {
 // lockWait limits how long RetryLocked retries.
 const lockWait = 10 * time.Second
 
-// RetryLocked opens files of a directory whose lock is ours. What has locked one can only be a process that is just being started: until it
-// runs its own program it has all that was open here, also what was closed meanwhile.
+// RetryLocked calls open until its files are no longer locked. The caller holds the directory lock,
+// so only a forked child can hold a file lock: until its exec, it has every file that was open at
+// the fork.
 func RetryLocked[T any](open func() (T, error)) (T, error) {
 	for end := time.Now().Add(lockWait); ; time.Sleep(time.Millisecond) {
 		f, err := open()

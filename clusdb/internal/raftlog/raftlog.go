@@ -26,10 +26,10 @@ import (
 	"clusd/clusdb/pb"
 )
 
-// Log is the durable log (etcd's wal package) with the newest entries in memory.
+// Log is the durable log, with the newest entries in memory.
 //
-// Every save that raft asks to be synced writes its entries and then the whole
-// HardState, and syncs; nothing else is written but snapshot marks. Scan relies on that.
+// Every synced write consists of entries and then the whole HardState. The only other records are
+// snapshot records. Scan relies on that.
 type Log struct {
 	*raft.MemoryStorage
 	Dir  string
@@ -40,21 +40,22 @@ type Log struct {
 
 	mu              sync.Mutex               // protects the following
 	latestConf      *raftpb.ConfState        // newest membership
-	Snap            *raftpb.SnapshotMetadata // the mark: snapshot file that the log begins at
+	Snap            *raftpb.SnapshotMetadata // the snapshot at which the log begins
 	bad             uint64                   // index of a snapshot file that is damaged
 	RequestSnapshot func()                   // asks for a newer snapshot
-	since           int                      // octets of entries since the mark
-	InMem           int                      // octets of entries in memory, about
-	old             uint64                   // index of the last entry when rest was called last
+	since           int                      // bytes of entries since the snapshot
+	InMem           int                      // bytes of entries in memory, about
+	old             uint64                   // last index at the previous call of Expire
 }
 
+// SegmentBytes is the allocated size of a log segment.
 const SegmentBytes = 4 << 20
 
 var segmentSize sync.Once // the wal package has its segment size in a variable
 
 func setSegmentSize() { segmentSize.Do(func() { wal.SegmentSizeBytes = SegmentBytes }) }
 
-// Create makes the log of a new copy whose database is the snapshot at m. It is there complete, or not at all.
+// Create atomically creates the log of a new replica, which begins at the snapshot m.
 func Create(dir string, id *pb.LogID, hs *raftpb.HardState, m *raftpb.SnapshotMetadata) error {
 	setSegmentSize()
 	b, err := proto.Marshal(id)
@@ -86,11 +87,11 @@ func markOf(m *raftpb.SnapshotMetadata) *walpb.Snapshot {
 	return &walpb.Snapshot{Index: m.Index, Term: m.Term, ConfState: m.ConfState}
 }
 
-// Open reads the log from the newest of its marks, which Scan has found.
+// Open reads the log from the newest of the snapshot records that Scan has found.
 func Open(dir string, marks []*walpb.Snapshot) (*Log, error) {
 	setSegmentSize()
 	if len(marks) == 0 {
-		return nil, fmt.Errorf("%w: log %s has no snapshot mark: the database was not completely made; remove it and make it again", dberr.ErrDamaged, dir)
+		return nil, fmt.Errorf("%w: log %s has no snapshot mark: the database was not completely created; remove it and create it again", dberr.ErrDamaged, dir)
 	}
 	mark := marks[len(marks)-1]
 	w, err := disk.RetryLocked(func() (*wal.WAL, error) { return wal.Open(zap.NewNop(), dir, mark) })
@@ -120,7 +121,7 @@ func Open(dir string, marks []*walpb.Snapshot) (*Log, error) {
 	return l, nil
 }
 
-// entriesSize is what entries take in the log and in memory, about.
+// entriesSize estimates the bytes that entries take in the log and in memory.
 func entriesSize(ents ...*raftpb.Entry) (n int) {
 	for _, e := range ents {
 		n += len(e.Data) + 32
@@ -128,7 +129,8 @@ func entriesSize(ents ...*raftpb.Entry) (n int) {
 	return n
 }
 
-// Damaged says what to think of a log that could not be read.
+// Damaged wraps an error from reading a log. The result is ErrDamaged unless the error may be
+// transient.
 func Damaged(dir string, err error) error {
 	switch {
 	case errors.Is(err, syscall.EIO):
@@ -139,8 +141,8 @@ func Damaged(dir string, err error) error {
 	return fmt.Errorf("%w: log %s: %w; acknowledged changes may be lost", dberr.ErrDamaged, dir, err)
 }
 
-// Start sets the state that raft begins with: Badger's mark, which may be ahead
-// of the commit index in the log, because that is written with the next entry only.
+// Start sets raft's initial state from the store's mark. That can be ahead of the commit index in
+// the log, which is written only with the next entry.
 func (l *Log) Start(m *pb.Mark, conf *raftpb.ConfState) error {
 	last, err := l.LastIndex()
 	if err != nil {
@@ -170,7 +172,7 @@ func (l *Log) Snapshot() (*raftpb.Snapshot, error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	// A copy takes no snapshot that does not know it, nor a damaged one.
+	// A replica rejects a snapshot that does not list it as a member, or that is damaged.
 	if l.Snap.GetIndex()+1 < first || !covers(l.Snap.GetConfState(), l.latestConf) || l.Snap.GetIndex() == l.bad {
 		l.RequestSnapshot()
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
@@ -178,14 +180,14 @@ func (l *Log) Snapshot() (*raftpb.Snapshot, error) {
 	return &raftpb.Snapshot{Metadata: proto.Clone(l.Snap).(*raftpb.SnapshotMetadata)}, nil
 }
 
-// MarkSnapshotDamaged says that the snapshot file at index is damaged: raft gets a newer one.
+// MarkSnapshotDamaged records that the snapshot file at index must not be sent.
 func (l *Log) MarkSnapshotDamaged(index uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.bad = index
 }
 
-// Alone says whether this copy is the only one, also after the entries above applied.
+// Alone reports whether this replica is the only member, and no unapplied entry changes that.
 func (l *Log) Alone(applied uint64) bool {
 	ents, err := l.Entries(max(applied+1, l.Snap.GetIndex()+1), l.Last()+1, ^uint64(0))
 	if err != nil && applied < l.Last() {
@@ -200,6 +202,7 @@ func (l *Log) Alone(applied uint64) bool {
 	return len(v) == 1 && v[0] == l.ID.Copy && len(l.Conf.GetLearners()) == 0
 }
 
+// Last returns the index of the last entry in memory.
 func (l *Log) Last() uint64 {
 	i, _ := l.LastIndex()
 	return i
@@ -212,7 +215,7 @@ func (l *Log) SetMembership(conf *raftpb.ConfState) {
 	l.latestConf = conf
 }
 
-// covers says whether all members of b are in a.
+// covers reports whether all members of b are in a.
 func covers(a, b *raftpb.ConfState) bool {
 	known := slices.Concat(a.GetVoters(), a.GetLearners())
 	for _, id := range slices.Concat(b.GetVoters(), b.GetLearners()) {
@@ -223,7 +226,7 @@ func covers(a, b *raftpb.ConfState) bool {
 	return true
 }
 
-// Persist makes the entries and l.hard durable.
+// Persist makes the entries and l.Hard durable.
 func (l *Log) Persist(ents []*raftpb.Entry) error {
 	if err := l.WAL.Save(l.Hard, ents); err != nil {
 		return fmt.Errorf("write log %s: %w", l.Dir, err)
@@ -245,8 +248,10 @@ func (l *Log) AddToMemory(ents []*raftpb.Entry) error {
 	return nil
 }
 
-// RecordSnapshot notes in the log that the snapshot file at m is durable. Recovery begins there from now on, but only once the commit index that covers
-// the mark is there too. That goes behind it: the entries up to a received snapshot are not in the log, and raft takes no commit index beyond its end.
+// RecordSnapshot writes the record that the snapshot file at m is durable, and then a HardState
+// whose commit index covers it. Recovery uses the snapshot only if both are present. The HardState
+// must come second: the log lacks the entries of a received snapshot, and raft rejects a commit
+// index beyond its end.
 func (l *Log) RecordSnapshot(m *raftpb.SnapshotMetadata) error {
 	if m.GetIndex() <= l.SnapshotIndex() {
 		return nil // a received snapshot overtook it
@@ -270,30 +275,31 @@ func (l *Log) RecordSnapshot(m *raftpb.SnapshotMetadata) error {
 	return nil
 }
 
+// SnapshotIndex returns the index of the snapshot at which the log begins.
 func (l *Log) SnapshotIndex() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.Snap.GetIndex()
 }
 
-// BytesSinceSnapshot is the size of the log since the mark.
+// BytesSinceSnapshot returns the size of the entries after the snapshot.
 func (l *Log) BytesSinceSnapshot() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.since
 }
 
-// EntriesSinceSnapshot counts those since the mark, which the next start reads.
+// EntriesSinceSnapshot returns the number of entries that the next start would read.
 func (l *Log) EntriesSinceSnapshot() int { return int(l.Last() - min(l.Last(), l.SnapshotIndex())) }
 
-// MemorySize is what the entries in memory take, about.
+// MemorySize estimates the bytes of the entries in memory.
 func (l *Log) MemorySize() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.InMem
 }
 
-// Truncate removes the segments that hold only entries up to the mark.
+// Truncate removes the segments that hold only entries up to the snapshot.
 func (l *Log) Truncate() error {
 	index := l.SnapshotIndex()
 	if err := l.WAL.ReleaseLockTo(index); err != nil {
@@ -311,14 +317,15 @@ func (l *Log) Truncate() error {
 	return nil
 }
 
-// Expire drops entries from memory that were there already when it was called last, if there is more than the limit.
+// Expire is Shrink for the entries that were already present at its previous call.
 func (l *Log) Expire(spare func() uint64, limit int) error {
 	old := l.old
 	l.old = l.Last()
 	return l.Shrink(func() uint64 { return min(spare(), old) }, limit)
 }
 
-// Shrink drops the oldest entries from memory down to half of the limit, when there are as many, but none above spare.
+// Shrink drops the oldest entries from memory once they reach limit, down to half of it. It keeps
+// all entries above the index that spare returns.
 func (l *Log) Shrink(spare func() uint64, limit int) error {
 	if l.MemorySize() < limit {
 		return nil
@@ -337,7 +344,7 @@ func (l *Log) Shrink(spare func() uint64, limit int) error {
 			return err
 		}
 	}
-	size := entriesSize(ents...) // counted anew: a snapshot may have replaced the log
+	size := entriesSize(ents...) // recount: a snapshot may have replaced the log
 	cut := 0
 	for ; cut < len(ents) && ents[cut].GetIndex() <= upTo && size > limit/2; cut++ {
 		size -= entriesSize(ents[cut])
@@ -351,7 +358,8 @@ func (l *Log) Shrink(spare func() uint64, limit int) error {
 	return l.Compact(ents[cut-1].GetIndex())
 }
 
-// Segments lists the files of the log, oldest first. Their names are "<sequence>-<first index>.wal" in hexadecimal.
+// Segments lists the files of the log, oldest first. Their names are "<sequence>-<first index>.wal"
+// in hexadecimal.
 func Segments(dir string) ([]string, error) {
 	files, err := os.ReadDir(dir)
 	if err != nil {
@@ -366,6 +374,7 @@ func Segments(dir string) ([]string, error) {
 	return names, nil // ReadDir sorts
 }
 
+// SegmentIndex returns the index in the name of a segment file.
 func SegmentIndex(name string) uint64 {
 	_, hex, _ := strings.Cut(strings.TrimSuffix(name, ".wal"), "-")
 	i, err := strconv.ParseUint(hex, 16, 64)
@@ -375,7 +384,7 @@ func SegmentIndex(name string) uint64 {
 	return i
 }
 
-// ReadID reads the identity of the copy that a log is of, and nothing else.
+// ReadID reads only the identity of the replica from its log.
 func ReadID(dir string) (*pb.LogID, error) {
 	names, err := Segments(dir)
 	if err == nil && len(names) == 0 {

@@ -12,8 +12,9 @@ import (
 	"clusd/clusdb/internal/disk"
 )
 
-// Rewrite replaces the log files by new ones with the same state, mark and entries after the mark.
-// The caller has exclusive access to the log. If the log cannot go on, rewrite calls stop.
+// Rewrite replaces the log files with new ones that have the same state, snapshot record and later
+// entries. The caller has exclusive access to the log. If the log cannot continue, Rewrite calls
+// stop.
 func (l *Log) Rewrite(stop func(error)) error {
 	fresh := disk.FreshDir(l.Dir)
 	if err := l.copyTo(fresh); err != nil {

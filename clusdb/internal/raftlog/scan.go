@@ -20,21 +20,21 @@ import (
 	"clusd/clusdb/pb"
 )
 
-// Scan reads the whole log and checks it, and cuts off what a crash or power
-// cut left unfinished. It gives the snapshot marks; cut says what was done.
+// Scan checks the whole log and removes a write that a crash or power cut left unfinished. It
+// returns the snapshot records, and in cut a description of what it removed.
 //
-// The wal package checks the content of each record, but not the type of it,
-// nor that the records follow each other as they were written: so a flipped bit
-// could make a state of an entry. One save is entries and then a state.
+// The wal package checks the content of each record, but neither its type nor the order of records.
+// A flipped bit could turn an entry into a HardState. Scan checks that each write consists of
+// entries and then a HardState.
 //
-// A record that was torn while it was written is cut off, with all that
-// follows, but only when that provably was never acknowledged:
-//   - a write is torn when whole sectors of it never came to the disk; they read as zeros, as new segments do. One that goes beyond the end of
-//     a segment may have made the file only a part as long;
-//   - a save is synced before the next begins. So a readable record behind a
-//     state, or a mark, that comes after the bad place shows that the bad place had been synced.
+// A torn record and everything after it are removed only if they provably were never acknowledged:
+//   - A torn write lacks whole sectors, which read as zeros. A write beyond the allocated size of a
+//     segment may also have extended the file only partly.
+//   - Each write is synced before the next begins. So if the bad spot is followed by a snapshot
+//     record, or by a HardState and a further record, it had been synced.
 //
-// The whole save goes, also when it ends between two records: entries without the state behind them lack the commit index that came with them.
+// The whole write is removed, even if it ends between two records, because entries without their
+// HardState lack their commit index.
 //
 // Anything else is damage, and the log is refused.
 func Scan(dir string) (marks []*walpb.Snapshot, cut string, err error) {
@@ -48,20 +48,20 @@ func Scan(dir string) (marks []*walpb.Snapshot, cut string, err error) {
 	g, d := recordChecker{first: SegmentIndex(names[0])}, wal.NewDecoder(files...)
 	err = g.read(d)
 	torn, end := errors.Is(err, io.ErrUnexpectedEOF), d.LastOffset()
-	if err != nil && (!torn || g.segments < len(names)) { // what is not in the last segment was synced before that began
+	if err != nil && (!torn || g.segments < len(names)) { // earlier segments were synced before the last one began
 		return nil, "", Damaged(dir, err)
 	}
 	rest, err := readTail(path, end)
 	switch {
 	case err != nil:
 		return nil, "", err
-	case end == 0: // it was synced with its first records before it got its name
+	case end == 0: // a segment's first records are synced before it is renamed
 		return nil, "", Damaged(dir, fmt.Errorf("%s has lost its beginning", last))
 	case rest != nil && !tornAt(rest, end):
-		return nil, "", Damaged(dir, fmt.Errorf("%s is unreadable at octet %d, but not as an unfinished write would leave it", last, end))
+		return nil, "", Damaged(dir, fmt.Errorf("%s is unreadable at byte %d, but not as an unfinished write would leave it", last, end))
 	case torn || rest != nil || end != g.end:
-		cut = fmt.Sprintf("%s: cut off an unfinished write at octet %d that nobody was told of", path, g.end)
-		if err := errors.Join(os.Truncate(path, g.end), os.Truncate(path, max(g.end, SegmentBytes))); err != nil { // allocated again
+		cut = fmt.Sprintf("%s: truncated an unfinished, unacknowledged write at byte %d", path, g.end)
+		if err := errors.Join(os.Truncate(path, g.end), os.Truncate(path, max(g.end, SegmentBytes))); err != nil { // restore the allocated size
 			return nil, "", err
 		}
 	}
@@ -115,9 +115,9 @@ func Read(dir string, durable uint64, visit func(*raftpb.Entry)) error {
 	return fmt.Errorf("log segment %s is unreadable after entry %d: %w", names[min(max(g.segments, 1), len(names))-1], g.whole, err)
 }
 
-// rewriteRange writes what a file has from one place to another once more, and syncs it and its name. After a sync that failed the kernel shows what was written as
-// if it were on the disk, and never writes it again; and a process may have been killed before its sync. Saves before the last one were synced, for
-// the log goes no further after an error.
+// rewriteRange writes a range of a file again, and syncs the file and its directory. After a failed
+// sync the kernel still shows the data but never writes it, and a process can be killed before its
+// sync. Only the last write needs this, because the log stops at its first error.
 func rewriteRange(path string, from, to int64) error {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
@@ -134,7 +134,7 @@ func rewriteRange(path string, from, to int64) error {
 	return errors.Join(err, f.Close(), disk.SyncDir(filepath.Dir(path)))
 }
 
-// readTail gives what a file has from off on, nil if that is nothing but zeros: the usual case, of many of them.
+// readTail returns the content of a file from off on, or nil if it is all zeros, as it usually is.
 func readTail(path string, off int64) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -161,26 +161,26 @@ func readTail(path string, off int64) ([]byte, error) {
 // recordChecker checks the order of the records.
 type recordChecker struct {
 	terms []uint64 // of the entries from first on
-	first uint64   // in the oldest segment; 0: a new log before its first mark
+	first uint64   // first index in the oldest segment; 0 before a new log's first snapshot record
 	state *raftpb.HardState
 	marks []*walpb.Snapshot
-	open  bool  // the state that ends a save is still to come
-	begin int64 // of the last whole save, in its segment
+	open  bool  // the HardState that ends the write is still to come
+	begin int64 // offset of the last complete write in its segment
 	end   int64
 
-	segments int                 // that have begun
-	whole    uint64              // last index after the last whole save
+	segments int                 // number of segments begun
+	whole    uint64              // last index after the last complete write
 	visit    func(*raftpb.Entry) // may be nil
 }
 
-// valid gives the marks that a committed state covers.
+// valid returns the snapshot records that the commit index covers.
 func (g *recordChecker) valid() []*walpb.Snapshot {
 	return slices.DeleteFunc(g.marks, func(m *walpb.Snapshot) bool {
 		return m.GetIndex() == 0 || m.GetIndex() > g.state.GetCommit()
 	})
 }
 
-// read takes all records up to the end of the log, or to the first bad one.
+// read checks the records up to the end of the log or the first bad one.
 func (g *recordChecker) read(d wal.Decoder) error {
 	rec := &walpb.Record{}
 	for {
@@ -196,7 +196,7 @@ func (g *recordChecker) read(d wal.Decoder) error {
 				return wal.ErrCRCMismatch
 			}
 			d.UpdateCRC(rec.GetCrc())
-			g.segments++ // each begins with such a record, which is nowhere else
+			g.segments++ // such a record begins each segment and appears nowhere else
 			g.end = 0
 		} else if err := g.record(rec); err != nil {
 			return err
@@ -214,9 +214,9 @@ func (g *recordChecker) record(rec *walpb.Record) error {
 	switch rec.GetType() {
 	case wal.MetadataType:
 		if g.open {
-			return errors.New("identity within a save") // as a flipped bit makes of a state
+			return errors.New("metadata record inside a write") // a HardState with a flipped bit
 		}
-		return nil // all the same: ReadAll checks
+		return nil // ReadAll checks that all are equal
 	case wal.EntryType:
 		e := &raftpb.Entry{}
 		if err := unmarshalStrict(rec.Data, e); err != nil {
@@ -254,11 +254,11 @@ func (g *recordChecker) entry(e *raftpb.Entry) error {
 	index, term := e.GetIndex(), e.GetTerm()
 	switch {
 	case e.GetType() != raftpb.EntryType_EntryNormal && len(e.Data) == 0:
-		return fmt.Errorf("entry %d of term %d is a state", index, term) // as a flipped bit makes of one
+		return fmt.Errorf("entry %d of term %d is a state", index, term) // a HardState with a flipped bit
 	case g.first == 0 || term == 0 || index > g.last()+1 || index <= min(g.last(), g.state.GetCommit()):
 		return fmt.Errorf("entry %d of term %d follows entry %d, and entry %d is committed", index, term, g.last(), g.state.GetCommit())
-	// A new leader's entries replace those of an old one that were not committed. They may be of an earlier term than these.
-	case index < g.first: // these were in a segment that is gone
+	// A new leader's entries replace uncommitted ones, and may be of an earlier term than those.
+	case index < g.first: // the replaced entries were in a removed segment
 		g.first, g.terms = index, nil
 	case index <= g.last() && term == g.terms[index-g.first]:
 		return fmt.Errorf("entry %d of term %d comes twice", index, term)
@@ -270,7 +270,7 @@ func (g *recordChecker) entry(e *raftpb.Entry) error {
 	return nil
 }
 
-// unmarshalStrict decodes a record of which every field must be known: one of another type has others.
+// unmarshalStrict decodes a record and rejects unknown fields, which indicate another record type.
 func unmarshalStrict(b []byte, m proto.Message) error {
 	if err := proto.Unmarshal(b, m); err != nil {
 		return err
@@ -281,28 +281,32 @@ func unmarshalStrict(b []byte, m proto.Message) error {
 	return nil
 }
 
+// Sector is the unit in which a disk loses an unfinished write.
+const Sector = 512
+
 const (
-	Sector  = 512
-	typeTag = 0x08 // of the fields of a record, in this order
+	typeTag = 0x08 // protobuf tags of a record's fields, in order
 	crcTag  = 0x10
 	dataTag = 0x1a
 )
 
-// tornAt says whether b, the octets from the first bad record on, can be the remains of one unsynced save. off is its place in the file.
+// tornAt reports whether b, the bytes from the first bad record on, can be the remains of one
+// unsynced write. off is their offset in the file.
 func tornAt(b []byte, off int64) bool {
-	// The last save of a segment goes beyond what is allocated for it: then the file ends where that was interrupted.
+	// The last write of a segment exceeds the allocated size. If it was interrupted, the file ends
+	// there.
 	beyond := off+int64(len(b)) >= SegmentBytes
-	if len(b) < 8 { // of the length of a record
+	if len(b) < 8 { // shorter than a length field
 		return beyond
 	}
-	n := min(int(Sector-off%Sector), len(b)) // the lost sector, when the length is lost
+	n := min(int(Sector-off%Sector), len(b)) // the lost sector, if the length field is lost
 	length := binary.LittleEndian.Uint64(b)
 	if length == 0 {
 		return len(bytes.TrimLeft(b[:n], "\x00")) == 0 && oneSave(b[n:], 0)
 	}
 	size, ok := frameSize(b)
 	if !ok {
-		return false // the length lies in one sector: it came to the disk, so it was damaged there
+		return false // the length field is in one sector that was written, so this is damage
 	}
 	if size > len(b) {
 		if !beyond {
@@ -320,10 +324,10 @@ func tornAt(b []byte, off int64) bool {
 	return oneSave(b[n:], typ)
 }
 
-const maxHeader = 24 // octets of a record before its data, at most
+const maxHeader = 24 // largest size of a record before its data
 
-// header reads the beginning of a record, as much of it as lies in one sector with the length of the record. Where it
-// can be read it has to agree with that length; known is false when it cannot be read to its end.
+// header parses the part of a record's header that shares a sector with its length field. ok is
+// false if it contradicts that length. known is false if the header does not end within b.
 func header(b []byte, size uint64) (typ int64, known, ok bool) {
 	begin := uint64(len(b))
 	for _, tag := range []byte{typeTag, crcTag, dataTag} {
@@ -348,7 +352,7 @@ func header(b []byte, size uint64) (typ int64, known, ok bool) {
 	return typ, false, false
 }
 
-// oneSave says whether what follows a record of type typ belongs to the same save.
+// oneSave reports whether the bytes after a record of type typ belong to the same write.
 func oneSave(b []byte, typ int64) bool {
 	state := typ == wal.StateType
 	for len(b) >= 8 {
@@ -366,7 +370,7 @@ func oneSave(b []byte, typ int64) bool {
 	return true
 }
 
-// frameSize gives the octets that a record takes with its length field and padding, which may be more than there are.
+// frameSize returns the size of a record with its length field and padding. It may exceed len(b).
 func frameSize(b []byte) (int, bool) {
 	length := binary.LittleEndian.Uint64(b)
 	n := length & (1<<56 - 1)
@@ -376,7 +380,8 @@ func frameSize(b []byte) (int, bool) {
 	return int(8 + n), n != 0 && n%8 == 0
 }
 
-// frame reads the type and the size of a record whose checksum need not be right; the size is 0 when this is none.
+// frame returns the type and size of a record without checking its checksum. The size is 0 if b
+// holds no record.
 func frame(b []byte) (typ int64, size int) {
 	n, ok := frameSize(b)
 	if !ok || n > len(b) || b[8] != typeTag || b[9] > byte(wal.SnapshotType) {

@@ -74,6 +74,7 @@ func loadRevision(s *Store, mark *pb.Mark) (*Revision, error) {
 	return &Revision{Store: s, Mark: mark, Catalog: catalog}, nil
 }
 
+// ErrDigest returns the error for records that do not add up to the digest in mark.
 func ErrDigest(mark *pb.Mark, have uint64) error {
 	return fmt.Errorf("the records at index %d have digest %016x, not %016x", mark.Index, have, mark.Digest)
 }
@@ -105,7 +106,7 @@ func scanRecords(bdb *badger.DB, index uint64, visit func(key, val []byte, sum u
 	return digest, err
 }
 
-// Each visits all replicated records in order. The caller must not act on them before each has
+// Each visits all replicated records in order. The caller must not act on them until Each has
 // returned nil.
 func (r *Revision) Each(visit func(key, val []byte) error) error {
 	digest, err := scanRecords(r.Store.Badger, r.Mark.Index, func(key, val []byte, _ uint64) error { return visit(key, val) })
@@ -130,10 +131,12 @@ type Txn struct {
 	pending map[string][]byte // nil until the first write; a key that is not in catalog is deleted
 }
 
+// Begin starts a transaction on the revision.
 func (r *Revision) Begin() *Txn {
 	return &Txn{base: r, catalog: r.Catalog, digest: r.Mark.Digest}
 }
 
+// Discard releases the transaction.
 func (t *Txn) Discard() {
 	if t.reader != nil {
 		t.reader.Discard()
@@ -229,6 +232,7 @@ func (t *Txn) Set(key, val []byte) {
 	t.pending[e.key] = val
 }
 
+// Delete removes a record, if it exists.
 func (t *Txn) Delete(key []byte) {
 	t.prepareWrite()
 	if old, ok := t.catalog.Delete(catalogEntry{key: string(key)}); ok {
@@ -237,7 +241,7 @@ func (t *Txn) Delete(key []byte) {
 	}
 }
 
-// prepareWrite gives the transaction a copy-on-write catalog of its own.
+// prepareWrite returns the transaction a replica-on-write catalog of its own.
 func (t *Txn) prepareWrite() {
 	if t.pending != nil {
 		return

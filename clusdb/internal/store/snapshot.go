@@ -24,13 +24,14 @@ import (
 	"clusd/clusdb/pb"
 )
 
-// A snapshot is the magic, a header with its length before it, the records, and
-// a SHA-256 of all that. A record is a key and a value, each after its length
-// (varint); a key of length 0 ends them. Keys come in order and the mark is not
-// among them, so snapshots of equal databases have equal records.
+// A snapshot consists of the magic, a length-prefixed header, the records, and a SHA-256 of all
+// that. A record is a key and a value, each prefixed by its length as a varint. A key of length 0
+// ends the records. Keys are sorted and the mark is omitted, so equal databases have equal records.
+
+// SnapshotMagic begins every snapshot.
 const SnapshotMagic = "CLUSDSN1"
 
-// ErrBadSnapshot: a snapshot that is not what it should be.
+// ErrBadSnapshot means that a snapshot is damaged or missing.
 var ErrBadSnapshot = fmt.Errorf("%w: snapshot", dberr.ErrDamaged)
 
 // WriteSnapshot streams a revision, until ctx ends.
@@ -87,7 +88,7 @@ func (r sumReader) ReadByte() (byte, error) {
 	return b, err
 }
 
-// bytes reads a length and that many octets, at most limit.
+// bytes reads a length and that many bytes, at most limit.
 func (r sumReader) bytes(limit uint64) ([]byte, error) {
 	n, err := binary.ReadUvarint(r)
 	if err != nil {
@@ -101,8 +102,8 @@ func (r sumReader) bytes(limit uint64) ([]byte, error) {
 	return b, err
 }
 
-// ReadSnapshot hands each record to put, and gives the header when the checksum
-// at the end is right. Until then nothing may be believed.
+// ReadSnapshot passes each record to put, and returns the header if the final checksum is right.
+// The records must not be trusted until then.
 func ReadSnapshot(in io.Reader, put func(h *pb.SnapshotHeader, key, val []byte) error) (*pb.SnapshotHeader, error) {
 	r := sumReader{bufio.NewReaderSize(in, 1<<18), sha256.New()}
 	magic := make([]byte, len(SnapshotMagic))
@@ -144,6 +145,7 @@ func ReadSnapshot(in io.Reader, put func(h *pb.SnapshotHeader, key, val []byte) 
 	return h, nil
 }
 
+// SnapshotName returns the name of the snapshot file at index.
 func SnapshotName(index uint64) string { return fmt.Sprintf("snap-%016x", index) }
 
 // SaveSnapshot writes the durable snapshot file of a revision. It returns ErrDamaged, and leaves no
@@ -152,7 +154,8 @@ func SaveSnapshot(ctx context.Context, dir string, rev *Revision) error {
 	return disk.WriteFile(dir, SnapshotName(rev.Mark.Index), func(w io.Writer) error { return WriteSnapshot(ctx, w, rev) })
 }
 
-// DropSnapshots removes the snapshot files, whole or not, of earlier marks. One that is just being received may go by itself.
+// DropSnapshots removes the complete and partial snapshot files before index. A partial file may
+// vanish meanwhile.
 func DropSnapshots(dir string, index uint64) error {
 	files, err := os.ReadDir(dir)
 	if err != nil {
@@ -181,7 +184,7 @@ func Load(home string, index uint64, dir string, log zerolog.Logger) (*Store, er
 	}
 	mark, err := fillTree(in, bdb)
 	if err == nil && mark.Index != index {
-		err = fmt.Errorf("%w: %s is of index %d", ErrBadSnapshot, in.Name(), mark.Index)
+		err = fmt.Errorf("%w: %s has index %d", ErrBadSnapshot, in.Name(), mark.Index)
 	}
 	if err != nil {
 		return nil, errors.Join(err, bdb.Close())
@@ -220,5 +223,5 @@ func fillTree(in io.Reader, bdb *badger.DB) (*pb.Mark, error) {
 	return mark, wb.Flush()
 }
 
-// DiscardRecord is for who reads a snapshot to see whether it is whole.
+// DiscardRecord is a callback for ReadSnapshot that only verifies the snapshot.
 func DiscardRecord(*pb.SnapshotHeader, []byte, []byte) error { return nil }

@@ -1,5 +1,6 @@
-// Package store keeps the records of the cluster database in Badger and in snapshot files. It checks
-// every read against a catalog in memory, so damage causes an error and never a wrong answer.
+// Package store keeps the records of the cluster database in Badger and in snapshot files. It
+// checks every read against a catalog in memory, so damage causes an error and never a wrong
+// answer.
 package store
 
 import (
@@ -34,18 +35,18 @@ import (
 // the entries up to it, without asking Badger for a timestamp.
 type Store struct {
 	Badger  *badger.DB
-	Current atomic.Pointer[Revision] // of the last committed batch; readers read here
+	Current atomic.Pointer[Revision] // the last committed revision, which readers use
 	Reading atomic.Pointer[Generation]
 
 	Failed    atomic.Pointer[error] // the first damage that was found
 	OnFailure func(cause error)     // may be nil
 
-	Compacting sync.Mutex    // held while tables are merged, and for good after leave
-	closing    chan struct{} // closed by leave
+	Compacting sync.Mutex    // held during a compaction, and for ever after stopCompaction
+	closing    chan struct{} // closed by stopCompaction
 
 	Mu   sync.Mutex // protects the following
 	Old  []*Generation
-	Keep uint64 // versions above this index are kept: the snapshot that the log begins at
+	Keep uint64 // index of the log's snapshot; later versions are kept
 }
 
 // Generation counts the readers that began while index was applied or later.
@@ -54,8 +55,8 @@ type Generation struct {
 	readers atomic.Int64
 }
 
-// Begin registers a reader. What it reads at a revision it loads from current
-// afterwards stays readable until it calls end on the generation.
+// Begin registers a reader. A revision that it then loads from Current stays readable until it
+// calls End on the generation.
 func (s *Store) Begin() *Generation {
 	for {
 		g := s.Reading.Load()
@@ -63,13 +64,15 @@ func (s *Store) Begin() *Generation {
 		if s.Reading.Load() == g {
 			return g
 		}
-		g.readers.Add(-1) // retire may have looked at the count just before
+		g.readers.Add(-1) // Retire may already have seen a count of 0
 	}
 }
 
+// End unregisters a reader.
 func (g *Generation) End() { g.readers.Add(-1) }
 
-// Retire starts a new generation and lets Badger drop the versions that no reader and no recovery needs.
+// Retire starts a new generation and lets Badger drop the versions that no reader and no recovery
+// needs.
 func (s *Store) Retire() {
 	s.Mu.Lock()
 	defer s.Mu.Unlock()
@@ -133,8 +136,8 @@ func (s *Store) Fail(cause error) error {
 	return s.Failure()
 }
 
-// Failure returns nil until fail is called. The error is both ErrDamaged and ErrNotReady: callers
-// retry as they do while a snapshot is installed.
+// Failure returns nil until Fail is called. The error is both ErrDamaged and ErrNotReady, so
+// callers retry as they do while a snapshot is installed.
 func (s *Store) Failure() error {
 	if err := s.Failed.Load(); err != nil {
 		return *err
@@ -148,16 +151,18 @@ const (
 	maxMemTableSize = 64 << 20 // the largest that any version has used
 )
 
-// A read may have to look into each table that a memory table has become. More than IdleCompactTables are merged in a lull, more than ForceCompactTables though somebody writes.
+// A read may have to search every level-0 table. More than IdleCompactTables are compacted when
+// writes are idle, and more than ForceCompactTables at once.
 const (
 	IdleCompactTables  = 5
 	ForceCompactTables = 16
 )
 
-// MaybeCompact has tables merged in the background when more than a few have come together, if it is calm or they are far more. It says whether there are.
-func (s *Store) MaybeCompact(calm bool) (more bool) {
+// MaybeCompact starts a compaction in the background if one is due. idle means that writes are
+// idle. It reports whether there are more than IdleCompactTables.
+func (s *Store) MaybeCompact(idle bool) (more bool) {
 	n := s.Badger.Levels()[0].NumTables
-	if more = n > IdleCompactTables; more && (calm || n > ForceCompactTables) {
+	if more = n > IdleCompactTables; more && (idle || n > ForceCompactTables) {
 		go s.Compact()
 	}
 	return more
@@ -178,7 +183,7 @@ func (s *Store) Compact() {
 		if err == nil && s.Badger.Flatten(1) == nil {
 			return
 		}
-		select { // Badger has logged why, as when the disk is full
+		select { // Badger has logged the reason, such as a full disk
 		case <-s.closing:
 			return
 		case <-time.After(time.Second):
@@ -186,19 +191,19 @@ func (s *Store) Compact() {
 	}
 }
 
-// stopCompaction waits until nobody merges tables, and has nobody begin.
+// stopCompaction waits for a running compaction and prevents further ones.
 func (s *Store) stopCompaction() {
 	close(s.closing)
 	s.Compacting.Lock()
 }
 
-// Shutdown is leave and closes Badger.
+// Shutdown stops compaction and closes Badger.
 func (s *Store) Shutdown() error {
 	s.stopCompaction()
 	return s.Badger.Close()
 }
 
-// Close closes Badger. What it cannot flush is in the log.
+// Close is Shutdown with a time limit. Whatever is not flushed is still in the log.
 func (s *Store) Close(wait time.Duration) error {
 	done := make(chan error, 1)
 	go func() { done <- s.Shutdown() }()
@@ -208,13 +213,14 @@ func (s *Store) Close(wait time.Duration) error {
 	case err := <-done:
 		return err
 	case <-timer.C:
-		return errors.New("close tree: it cannot be flushed, is the disk lost? The log has all changes")
+		return errors.New("close store: flush timed out, the disk may be lost; the log has all changes")
 	}
 }
 
-// BadgerOptions: no compression and no block cache, because a cluster database is small and lives in the page cache;
-// checksums are verified for each block read, so that Badger does not parse a bad one. Badger does not sync: the log does. Its
-// compactors look whether there is work twenty times a second each: tidy does it instead.
+// BadgerOptions returns the options of a store. There is no compression and no block cache,
+// because a cluster database is small and stays in the page cache. Each block is verified when
+// read, so that Badger never parses a bad one. Badger does not sync, because the log does.
+// MaybeCompact replaces its polling compactors.
 func BadgerOptions(dir string, log zerolog.Logger) badger.Options {
 	return badger.DefaultOptions(dir).
 		WithMemTableSize(MemTableSize).
@@ -224,15 +230,15 @@ func BadgerOptions(dir string, log zerolog.Logger) badger.Options {
 		WithCompression(options.None).
 		WithBlockCacheSize(0).
 		WithNumCompactors(0).
-		WithNumLevelZeroTables(1).                // or merge would leave up to five as they are
-		WithNumLevelZeroTablesStall(math.MaxInt). // or a tree that is being opened or filled could wait for ever
+		WithNumLevelZeroTables(1).                // otherwise Compact would leave up to five
+		WithNumLevelZeroTablesStall(math.MaxInt). // otherwise opening or filling could block for ever
 		WithValueLogFileSize(16 << 20).
 		WithValueThreshold(maxRecordSize).
 		WithChecksumVerificationMode(options.OnBlockRead)
 }
 
-// verifyTables checks every table of the tree, because Badger leaves out one whose index is damaged, and ends the process
-// for other damage.
+// verifyTables checks every table of the tree, because Badger leaves out one whose index is
+// damaged, and ends the process for other damage.
 func verifyTables(o badger.Options) error {
 	f, err := os.Open(filepath.Join(o.Dir, badger.ManifestFilename))
 	if err != nil {
@@ -272,7 +278,8 @@ func verifyTable(name string) (int, error) {
 	})
 }
 
-// Verify checks the tables of an open store and returns their size. A damaged table fails the store.
+// Verify checks the tables of an open store and returns their size. A damaged table fails the
+// store.
 func (s *Store) Verify() (size int, err error) {
 	for _, t := range s.Badger.Tables() {
 		name := table.NewFilename(t.ID, s.Badger.Opts().Dir)
@@ -296,7 +303,7 @@ func (s *Store) Verify() (size int, err error) {
 // from the log, which begins after the snapshot at index from. The error says why not.
 func Open(dir string, from uint64, log zerolog.Logger) (*Store, error) {
 	if _, err := os.Stat(filepath.Join(dir, badger.ManifestFilename)); err != nil {
-		return nil, fmt.Errorf("no tree: %w", err)
+		return nil, fmt.Errorf("no store: %w", err)
 	}
 	o := BadgerOptions(dir, log)
 	if err := verifyTables(o); err != nil {
@@ -307,7 +314,7 @@ func Open(dir string, from uint64, log zerolog.Logger) (*Store, error) {
 	}
 	bdb, err := OpenBadger(o)
 	if err != nil {
-		return nil, fmt.Errorf("open tree: %w", err)
+		return nil, fmt.Errorf("open store: %w", err)
 	}
 	mark, err := LastMark(bdb, from)
 	if err != nil {
@@ -316,8 +323,9 @@ func Open(dir string, from uint64, log zerolog.Logger) (*Store, error) {
 	return NewStore(bdb, mark, from)
 }
 
-// flushLarger turns the logs of memory tables of another size, which a crash of an earlier version has left, into tables: Badger ends the process when the
-// contents of one do not fit. What shows the size is the log, which is allocated beforehand.
+// flushLarger flushes memtable logs of another size, which an earlier version left when it crashed.
+// Badger would exit if their contents did not fit. The logs are preallocated, so their file size
+// shows the memtable size.
 func flushLarger(o badger.Options) error {
 	logs, err := filepath.Glob(filepath.Join(o.Dir, "*.mem"))
 	fits := func(name string) bool {
@@ -329,12 +337,12 @@ func flushLarger(o badger.Options) error {
 	}
 	bdb, err := OpenBadger(o.WithMemTableSize(maxMemTableSize))
 	if err != nil {
-		return fmt.Errorf("open tree: %w", err)
+		return fmt.Errorf("open store: %w", err)
 	}
 	return bdb.Close()
 }
 
-// OpenMemory returns an empty store in memory, for a moment and for small changes.
+// OpenMemory returns an empty, temporary store in memory.
 func OpenMemory(mark *pb.Mark) (*Store, error) {
 	bdb, err := OpenBadger(BadgerOptions("", zerolog.Nop()).WithInMemory(true))
 	if err != nil {
@@ -354,7 +362,7 @@ func OpenBadger(o badger.Options) (bdb *badger.DB, err error) {
 }
 
 // LastMark finds the newest mark and follows the marks back to index from. A
-// power cut may lose the unsynced end of one memory table's log while the
+// power cut may lose the unsynced end of one memtable's log while the
 // next one's beginning is on the disk; then a mark is missing on the way.
 func LastMark(bdb *badger.DB, from uint64) (*pb.Mark, error) {
 	txn := bdb.NewTransactionAt(math.MaxUint64, false)
@@ -368,7 +376,7 @@ func LastMark(bdb *badger.DB, from uint64) (*pb.Mark, error) {
 			return nil, fmt.Errorf("%w: mark: %w", dberr.ErrDamaged, err)
 		}
 		if next != nil && m.Index != next.Prev {
-			return nil, fmt.Errorf("tree lost the changes from %d to %d", m.Index+1, next.Prev)
+			return nil, fmt.Errorf("store lost the changes from %d to %d", m.Index+1, next.Prev)
 		}
 		if newest == nil {
 			newest = m
@@ -380,11 +388,11 @@ func LastMark(bdb *badger.DB, from uint64) (*pb.Mark, error) {
 	}
 	switch {
 	case newest == nil:
-		return nil, errors.New("tree has no mark")
+		return nil, errors.New("store has no applied-index record")
 	case newest.Index < from:
-		return nil, fmt.Errorf("tree is at index %d, the log begins after %d", newest.Index, from)
+		return nil, fmt.Errorf("store is at index %d, the log begins after %d", newest.Index, from)
 	case next.Prev > from:
-		return nil, fmt.Errorf("tree lost the changes from %d to %d", from+1, next.Prev)
+		return nil, fmt.Errorf("store lost the changes from %d to %d", from+1, next.Prev)
 	}
 	return newest, nil
 }
@@ -416,7 +424,7 @@ func trimLine(s string) string {
 }
 
 // SyncTree makes all that Badger has committed durable. Badger's Sync covers
-// the current memory table only; the logs of those that are being flushed count too.
+// the current memtable only; the logs of those that are being flushed count too.
 func SyncTree(dir string) error {
 	files, err := os.ReadDir(dir)
 	if err != nil {

@@ -12,7 +12,7 @@ func (h *half) read(p []byte) (int, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for {
-		// The link is looked up before h is: Network takes its lock first.
+		// Look up the link before locking h, because Network's lock comes first.
 		wake := h.wake
 		h.mu.Unlock()
 		cut := h.n.isCut(h.from, h.to)

@@ -1,6 +1,6 @@
-// Package memnet is a network in memory for tests: connections with delay and bounded buffers, links that can be cut in one or both
-// directions, connections that can be broken. It reads the clock by the time package alone and blocks on channels alone, so that in a
-// testing/synctest bubble its time is virtual. It has no goroutines.
+// Package memnet is an in-memory network for tests. Connections have a delay and bounded buffers,
+// and can be reset. Links can be cut in one or both directions. It has no goroutines and blocks
+// only on channels, so it runs on virtual time in a testing/synctest bubble.
 package memnet
 
 import (
@@ -25,7 +25,8 @@ type Network struct {
 	port      int
 }
 
-// New makes a network on which octets take delay from end to end, with buffer octets under way in each direction of a connection.
+// New returns a network with the given one-way delay, and buffer bytes in flight per direction of a
+// connection.
 func New(delay time.Duration, buffer int) *Network {
 	return &Network{
 		delay: delay, buffer: buffer, listeners: make(map[string]*listener), cut: make(map[[2]string]bool),
@@ -33,7 +34,8 @@ func New(delay time.Duration, buffer int) *Network {
 	}
 }
 
-// Cut stops what goes from one host to another, silently. Heal lets it go on: nothing was lost, as TCP sends again.
+// Cut silently holds all traffic from one host to another until Heal. Nothing is lost, as with TCP
+// retransmission.
 func (n *Network) Cut(from, to string) { n.set(from, to, true) }
 
 // Heal undoes Cut.
@@ -122,7 +124,8 @@ func (l *listener) Close() error {
 
 func (l *listener) Addr() net.Addr { return Addr(l.addr) }
 
-// Dialer returns how a machine with these hosts dials: from the host that has the longest beginning in common with the other one.
+// Dialer returns the dial function of a machine with these hosts. The source is the host that
+// shares the longest prefix with the destination.
 func (n *Network) Dialer(hosts ...string) func(ctx context.Context, addr string) (net.Conn, error) {
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		to, _, err := net.SplitHostPort(addr)
@@ -166,7 +169,7 @@ func (n *Network) dial(ctx context.Context, from, to, addr string) (net.Conn, er
 	}
 }
 
-// retry is how long Linux waits before it asks again for a connection that had no answer.
+// retry is how long Linux waits before it repeats an unanswered SYN.
 const retry = time.Second
 
 // connect makes the two ends.
@@ -311,7 +314,7 @@ func (h *half) over() bool {
 	return h.err != nil || h.end
 }
 
-// wait blocks until something changes, until by, and releases h.mu meanwhile.
+// wait releases h.mu and blocks until something changes or the time by is reached.
 func (h *half) wait(times ...time.Time) {
 	var by time.Time
 	for _, t := range times {

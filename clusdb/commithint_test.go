@@ -19,8 +19,8 @@ func (n *raftNode) writing(index uint64) bool {
 	return slices.ContainsFunc(n.writes.current.entries, func(e *raftpb.Entry) bool { return e.GetIndex() == index })
 }
 
-// TestDemotedLeader: a leader commits that it loses its vote, and steps down. The others do not know that this is committed, and have shorter logs; of four
-// one is dead.
+// TestDemotedLeader: a leader commits that it loses its vote, and steps down. The others do not
+// know that this is committed, and have shorter logs; of four one is dead.
 func TestDemotedLeader(t *testing.T) {
 	t.Parallel()
 	for _, votes := range []uint64{2, 4} {
@@ -80,7 +80,8 @@ func TestDemotedLeader(t *testing.T) {
 	}
 }
 
-// TestVouch: who asks for a vote is not told that an entry is committed which the log has in the place of one that is.
+// TestVouch: who asks for a vote is not told that an entry is committed which the log has in the
+// place of one that is.
 func TestVouch(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {

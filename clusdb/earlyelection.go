@@ -9,9 +9,8 @@ import (
 )
 
 // Followers do not wait for an election timeout when the leader's machine refuses connections, or
-// when the network returns after an outage. They campaign one after the other. This only makes an
-// election come sooner, as any voter may call one at any time: what a former leader granted is
-// waited for as ever (lease/DESIGN.md uses no timeout of raft).
+// when the network returns after an outage. They campaign one after the other. This is safe because
+// any voter may campaign at any time: lease/DESIGN.md uses no raft timeout.
 
 const (
 	earlyElectionDelay   = 20 * time.Millisecond // lets the other followers notice the same event
@@ -27,7 +26,7 @@ type earlyElection struct {
 	refused time.Time // when a refused connection last caused one
 }
 
-// onConnectionLost takes the news that a copy could not be connected to.
+// onConnectionLost handles a lost or failed connection to a replica.
 func (db *DB) onConnectionLost(id uint64, why error) {
 	db.Unreachable(id)
 	if errors.Is(why, unix.ECONNREFUSED) {
@@ -35,7 +34,9 @@ func (db *DB) onConnectionLost(id uint64, why error) {
 	}
 }
 
-// onLeaderRefused makes this node campaign soon when the copy is its leader; not often, for the leader may live behind a firewall.
+// onLeaderRefused schedules an early election if the replica that refused a connection is the
+// leader. It limits the rate, because a firewall in front of a live leader also refuses
+// connections.
 func (n *raftNode) onLeaderRefused(id uint64) {
 	rank := n.rank(id)
 	if n.leader.Load() != id || n.leading || time.Since(n.early.refused) < earlyElectionPause || rank < 0 {
@@ -43,7 +44,7 @@ func (n *raftNode) onLeaderRefused(id uint64) {
 	}
 	n.early.refused = time.Now()
 	if err := n.rn.ForgetLeader(); err != nil {
-		n.db.log.Warn().Err(err).Msg("dead leader not forgotten")
+		n.db.log.Warn().Err(err).Msg("failed to forget the unreachable leader")
 		return
 	}
 	n.db.log.Info().Uint64("leader", id).Msg("leader refuses connections")
@@ -63,7 +64,8 @@ func (n *raftNode) scheduleCampaign(rank int) {
 	n.early.timer.Reset(earlyElectionDelay + time.Duration(rank)*earlyElectionStagger)
 }
 
-// rank is this node's place among the voters that are left; -1: it is none, or a witness, which should not lead.
+// rank returns this node's position among the voters other than dead, or -1 if it is a witness or
+// no voter.
 func (n *raftNode) rank(dead uint64) int {
 	m := n.db.members.Load()
 	rank := 0
@@ -87,6 +89,6 @@ func (n *raftNode) campaignEarly() {
 		return
 	}
 	if err := n.rn.Campaign(); err != nil {
-		n.db.log.Debug().Err(err).Msg("no campaign")
+		n.db.log.Debug().Err(err).Msg("failed to start an early election")
 	}
 }

@@ -13,11 +13,12 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// leaseHolder is the node's side of its leases: Joining until its incarnation is Up, then renewing.
+// leaseHolder is this node's side of the lease protocol. It is Joining until its incarnation is Up,
+// and then renews.
 //
 //	         applied: Up with our boot               Close
 //	Joining ---------------------------> holding -----------> leaving
-//	   ^       barred or refused: new boot   |
+//	   ^      revoked or refused: new boot   v
 //	   +-------------------------------------+
 type leaseHolder struct {
 	db *DB
@@ -27,29 +28,29 @@ type leaseHolder struct {
 	inc           lease.Incarnation
 	boot          uint64
 	leave         bool
-	awaitsSucceed bool // for Succeed
-	evicted       bool // evicted: the run lease ends by time, for something may run
+	awaitsSucceed bool // a successor that waits for Succeed
+	evicted       bool // the run lease must expire, because resources may still run
 	readySignaled bool // ready is closed
 
 	stopReported bool              // the guardian has reported ...
 	reported     lease.Incarnation // ... that nothing of this incarnation or of earlier ones runs
-	lastRevoked  lease.Incarnation // the last one that this run gave up
+	lastRevoked  lease.Incarnation // the last incarnation that this process gave up
 	onLease      func(uint64, lease.Instant)
 
 	mayJoin   bool              // the node may join although some resources are not proved stopped ...
 	joinAfter lease.Incarnation // ... once this incarnation is Down
 
-	lease         atomic.Pointer[lease.Lease] // nil: holds nothing
-	lastRequest   atomic.Int64                // when somebody asked this node last, by Options.Clock
-	wakes         progress                    // counts how often it ceased to be dormant
-	wakeRequested atomic.Int64                // when it was told to
-	waking        atomic.Int32                // calls that wait for that
+	lease         atomic.Pointer[lease.Lease] // nil: no lease
+	lastRequest   atomic.Int64                // time of the last client request, by Options.Clock
+	wakes         progress                    // counts wake-ups
+	wakeRequested atomic.Int64                // time of the last requestWake
+	waking        atomic.Int32                // number of calls that wait in wake
 	poke          chan struct{}               // renew now
-	next          *time.Timer                 // renew at the latest when it fires
-	due           atomic.Int64                // that is, by Options.Clock
+	next          *time.Timer                 // fires when the next renewal is due
+	due           atomic.Int64                // when next fires, by Options.Clock
 }
 
-// bootClock reads CLOCK_BOOTTIME, which goes on in suspend.
+// bootClock reads CLOCK_BOOTTIME, which keeps running during suspend.
 func bootClock() lease.Instant {
 	var ts unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {
@@ -58,23 +59,23 @@ func bootClock() lease.Instant {
 	return lease.Instant(ts.Nano())
 }
 
-// isServing says whether this node answers calls, or does as soon as it wakes.
+// isServing reports whether this node answers calls, or will as soon as it wakes.
 func (h *leaseHolder) isServing() bool {
-	if h.db.alone.Load() { // no other copy exists, so nobody else has changed anything
+	if h.db.alone.Load() { // no other replica can have changed anything
 		return h.db.incarnation.Load() != 0
 	}
 	l := h.lease.Load()
 	return l != nil && l.Active(h.db.o.Clock(), h.db.applied())
 }
 
-// NodeUp says whether a node is active, as this copy knows it.
+// NodeUp reports whether a node is Up, as far as this replica knows.
 func (db *DB) NodeUp(id uint32) bool {
 	pos := db.pos.Load()
 	return pos != nil && pos.State != nil && pos.State.Nodes[lease.NodeID(id)].Up
 }
 
-// RunLease is when, by CLOCK_BOOTTIME, the right of this incarnation to run resources ends; 0: it may not run any. The
-// incarnation is the one that Nodes tells of.
+// RunLease returns this node's incarnation and the time, by CLOCK_BOOTTIME, at which its right to
+// run resources ends. until is 0 if it may run none.
 func (db *DB) RunLease() (incarnation uint64, until lease.Instant) {
 	if l := db.holding.lease.Load(); l != nil {
 		until = l.RunUntil
@@ -82,8 +83,9 @@ func (db *DB) RunLease() (incarnation uint64, until lease.Instant) {
 	return db.incarnation.Load(), until
 }
 
-// OnRunLease has f called with each new end of the run lease, and at once with the present one, in order. until 0: the incarnation
-// is over, and what runs under it has to stop at once. f must not block, and must not call the database.
+// OnRunLease registers f, which is called with the current end of the run lease and then with each
+// new one, in order. until 0 means that the incarnation is revoked and its resources must stop at
+// once. f must not block or call the database.
 func (db *DB) OnRunLease(f func(incarnation uint64, until lease.Instant)) {
 	h := &db.holding
 	h.mu.Lock()
@@ -97,16 +99,17 @@ func (db *DB) OnRunLease(f func(incarnation uint64, until lease.Instant)) {
 	}
 }
 
-// notifyGuardian tells the guardian; h.mu is held.
+// notifyGuardian calls the function registered with OnRunLease. h.mu is held.
 func (h *leaseHolder) notifyGuardian(inc lease.Incarnation, until lease.Instant) {
 	if h.onLease != nil {
 		h.onLease(uint64(inc), until)
 	}
 }
 
-// ReportStopped is the guardian's word that nothing of this incarnation of the node, or of earlier ones, runs and that nothing will
-// start ("Down" (b)). If the incarnation is the present one it goes Down, and the node joins anew. With Options.Guarded a
-// starting run waits for this word, with any incarnation, before it joins.
+// ReportStopped passes on the guardian's report that no resource of this or an earlier incarnation
+// runs or will start (rule (b) in lease/DESIGN.md). If it is the current incarnation, the node goes
+// Down and joins again. With Options.Guarded, a starting node joins only after such a report, for
+// any incarnation.
 func (db *DB) ReportStopped(incarnation uint64) {
 	h := &db.holding
 	h.mu.Lock()
@@ -117,7 +120,8 @@ func (db *DB) ReportStopped(incarnation uint64) {
 
 // ReportUnstopped lets the node join although resources of this incarnation, or of earlier ones,
 // are not proved stopped. Unlike ReportStopped it tells the leader nothing, so a former incarnation
-// goes Down only when its lease expires. The caller must report those resources once the node is Up.
+// goes Down only when its lease expires. The caller must report those resources once the node is
+// Up.
 func (db *DB) ReportUnstopped(incarnation uint64) {
 	h := &db.holding
 	h.mu.Lock()
@@ -126,8 +130,8 @@ func (db *DB) ReportUnstopped(incarnation uint64) {
 	db.holding.renew()
 }
 
-// ReportLeft is ReportStopped for the end of the process: this node answers no more calls from here on, and goes Down as one that left.
-// Close follows.
+// ReportLeft is ReportStopped for a process that is exiting. The node stops answering calls and
+// goes Down as having left cleanly. Close must follow.
 func (db *DB) ReportLeft(incarnation uint64) {
 	h := &db.holding
 	h.mu.Lock()
@@ -146,7 +150,7 @@ func (h *leaseHolder) close() (inc lease.Incarnation) {
 	return h.inc
 }
 
-// isStopped says whether nothing of an incarnation, or of earlier ones, runs; h.mu is held.
+// isStopped reports whether nothing of this or an earlier incarnation runs. h.mu is held.
 func (h *leaseHolder) isStopped(inc lease.Incarnation) bool {
 	return !h.db.o.Guarded || h.stopReported && h.reported >= inc
 }
@@ -163,7 +167,7 @@ func newBoot() uint64 {
 	return binary.LittleEndian.Uint64(b[:]) | 1
 }
 
-// renew asks for a renewal or, while Joining, for an incarnation, soon.
+// renew makes the lease goroutine send a renewal, or a join request while Joining.
 func (h *leaseHolder) renew() {
 	select {
 	case h.poke <- struct{}{}:
@@ -171,8 +175,8 @@ func (h *leaseHolder) renew() {
 	}
 }
 
-// renewSoon renews if that is due before the next heartbeat: then the leader gets it with the answer to this one, and can serve all nodes
-// by one round.
+// renewSoon renews now if a renewal is due before the next heartbeat. The leader then gets it with
+// the reply to this heartbeat, and can grant all leases in one round.
 func (h *leaseHolder) renewSoon() {
 	if lease.Instant(h.due.Load()) < h.db.o.Clock().Add(heartbeatTicks*h.db.tick()) {
 		h.sendRequest()
@@ -196,10 +200,10 @@ func (h *leaseHolder) renewLoop() error {
 	}
 }
 
-// renewalInterval is when a node renews again: as often as the constants say, and in time before the end
-// of a lease that was granted under others. A node whose guardian is about to act, or has acted,
-// renews more often, so that its resources resume soon after an outage. The holder remembers 64
-// renewals, so at 32 per lease a slow grant still counts.
+// renewalInterval returns the time until the next renewal. It follows the constants, and is shorter
+// near the end of a lease. A node whose guardian is about to act, or has acted, renews more often,
+// so that its resources resume soon after an outage. The holder remembers 64 renewals, so at 32 per
+// lease a slow grant still counts.
 func (h *leaseHolder) renewalInterval() time.Duration {
 	const shortest = 50 * time.Millisecond
 	c := h.db.pos.Load().State.Constants
@@ -214,7 +218,8 @@ func (h *leaseHolder) renewalInterval() time.Duration {
 	return c.Renew
 }
 
-// sendRequest sends the leader what the node wants of it now.
+// sendRequest sends the leader the message that the node's state calls for: a renewal, a join
+// request, or a report that an incarnation has ended.
 func (h *leaseHolder) sendRequest() {
 	wait, dormant := h.renewalInterval(), h.mayGoDormant()
 	h.due.Store(int64(h.db.o.Clock().Add(wait)))
@@ -238,20 +243,20 @@ func (h *leaseHolder) sendRequest() {
 		if r.Dormant != 0 {
 			l := holder.Lease()
 			h.wakeRequested.Store(0)
-			h.lease.Store(&l) // before the leader hears of it
+			h.lease.Store(&l) // before the leader learns of it
 		}
 		h.mu.Unlock()
 		if ok {
 			h.toLeader(r)
 		}
-		if r.Dormant != 0 && !h.mayGoDormant() { // somebody has come meanwhile, who may not have seen it
+		if r.Dormant != 0 && !h.mayGoDormant() { // a request arrived meanwhile and may have seen the old lease
 			h.renew()
 		}
 		return
 	}
 	h.mu.Unlock()
 	n, known := h.db.pos.Load().State.Nodes[self]
-	replaced := h.db.members.Load().ReplicaOf(self) != h.db.copyID() // as of that state, or later: then it is about another machine
+	replaced := h.db.members.Load().ReplicaOf(self) != h.db.copyID() // read after the state, which may describe a replacement machine
 	switch {
 	case leave:
 		switch {
@@ -261,7 +266,8 @@ func (h *leaseHolder) sendRequest() {
 			h.toLeader(lease.ServerDead{Node: self, Incarnation: inc})
 		}
 	case known && !replaced && n.Role != lease.Witness:
-		// The server of an earlier incarnation is dead: the lock of the directory is ours, or we gave it up ourselves.
+		// The earlier incarnation answers no calls: this process holds the directory lock, or has
+		// itself given that incarnation up.
 		former := n.Boot != boot && (n.Up || n.Since != 0)
 		switch {
 		case former && idle:
@@ -275,7 +281,7 @@ func (h *leaseHolder) sendRequest() {
 	}
 }
 
-// leaseMessage is a lease.Input that travels.
+// leaseMessage is a lease.Input that can be sent to another node.
 type leaseMessage interface{ lease.Input }
 
 func (h *leaseHolder) toLeader(m leaseMessage) {
@@ -291,7 +297,7 @@ func (h *leaseHolder) toLeader(m leaseMessage) {
 func (h *leaseHolder) onGrant(g lease.Grant) {
 	h.mu.Lock()
 	if h.holder != nil {
-		if l := h.holder.Grant(g); l.RunUntil != 0 { // else it is late, and was for another process or a holder that is closed
+		if l := h.holder.Grant(g); l.RunUntil != 0 { // 0: a late grant for another process or a closed holder
 			if was := h.lease.Swap(&l); was != nil && was.Dormant && !l.Dormant {
 				h.wakes.advance(h.wakes.load() + 1)
 			}
@@ -303,7 +309,7 @@ func (h *leaseHolder) onGrant(g lease.Grant) {
 	h.signalReady()
 }
 
-// signalReady opens the gate of WaitReady the first time that the node may serve.
+// signalReady releases WaitReady the first time that the node may serve.
 func (h *leaseHolder) signalReady() {
 	if !h.isServing() {
 		return
@@ -326,7 +332,7 @@ func (h *leaseHolder) onRefusal(r lease.Refusal) {
 	}
 }
 
-// revoke gives up a barred incarnation and joins anew.
+// revoke returns up a revoked incarnation and joins again.
 func (h *leaseHolder) revoke() {
 	h.mu.Lock()
 	if h.inc != 0 {
@@ -339,12 +345,12 @@ func (h *leaseHolder) revoke() {
 	h.mu.Unlock()
 	h.db.incarnation.Store(0)
 	if !leave {
-		h.db.log.Warn().Msg("this incarnation of the node is barred, joining anew")
+		h.db.log.Warn().Msg("this incarnation of the node is revoked; joining again")
 	}
 	h.renew()
 }
 
-// onStateChange takes a new lease state, on the apply goroutine.
+// onStateChange handles a new lease state. It runs on the apply goroutine.
 func (h *leaseHolder) onStateChange(was, now *lease.State, sessions map[uint64]*registry.Session) {
 	self := lease.NodeID(h.db.NodeID())
 	before, after := was.Nodes[self], now.Nodes[self]
@@ -359,7 +365,7 @@ func (h *leaseHolder) onStateChange(was, now *lease.State, sessions map[uint64]*
 	h.mu.Unlock()
 	mine, barred := now.Mine(self, boot)
 	switch {
-	case mine != 0 && mine != inc && !idle: // who waits takes it up in Succeed, or never
+	case mine != 0 && mine != inc && !idle: // a waiting successor adopts it only in Succeed
 		s := sessions[uint64(mine)]
 		h.db.ordinal.Store(s.Ordinal)
 		h.mu.Lock()
@@ -377,8 +383,8 @@ func (h *leaseHolder) onStateChange(was, now *lease.State, sessions map[uint64]*
 	h.renew()
 }
 
-// onEviction gives up what this node may do, for its copy is to leave the cluster. Its run lease ends by time, because resources may
-// run under it; raft goes on until the copy is out.
+// onEviction stops serving and renewing, because this replica is leaving the cluster. The run lease
+// is left to expire, because resources may still run. Raft continues until the replica is removed.
 func (h *leaseHolder) onEviction() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -395,9 +401,10 @@ func (h *leaseHolder) onEviction() {
 
 const settleTimeout = 10 * time.Second
 
-// leaveCleanly waits, for a clean Close, until nobody waits for this node: its incarnation is Down, another one leads, and the others
-// have a quorum without it, if there are any. It gives up when the lease would be over, but while the others need its vote only when nobody has led
-// for longer than an election takes, on slow disks too, or after settleTimeout.
+// leaveCleanly waits until no other node depends on this one: its incarnation is Down, another node
+// leads, and the others have quorum without it. It gives up after one lease length. While the
+// others need its vote it waits up to settleTimeout, unless there has been no leader for three
+// lease lengths.
 func (h *leaseHolder) leaveCleanly() {
 	if h.db.alone.Load() || h.db.incarnation.Load() == 0 && !h.isLeaving() && !h.voteNeeded() {
 		return
@@ -406,11 +413,11 @@ func (h *leaseHolder) leaveCleanly() {
 	inc, out := h.close(), h.evicted
 	h.mu.Unlock()
 	if lead := h.db.node.leader.Load(); out && !h.voteNeeded() && lead != 0 && lead != h.db.copyID() {
-		return // the others know
+		return // the others already know of the eviction
 	}
 	last := time.NewTimer(settleTimeout)
 	defer last.Stop()
-	leaderless := 0 // leases in a row
+	leaderless := 0 // consecutive lease lengths without a leader
 	over := time.NewTicker(min(h.db.pos.Load().State.Constants.Length, settleTimeout))
 	defer over.Stop()
 	step := time.NewTicker(h.db.tick())
@@ -424,11 +431,11 @@ func (h *leaseHolder) leaveCleanly() {
 				leaderless = 0
 			}
 			if !h.voteNeeded() || leaderless > 2 {
-				h.db.log.Warn().Msg("left without the others' word: they wait until the lease is over")
+				h.db.log.Warn().Msg("stopped without confirmation from the other nodes: they wait until its lease expires")
 				return
 			}
 		case <-last.C:
-			h.db.log.Warn().Msg("left while the others need this node's vote: they have no quorum until it is back")
+			h.db.log.Warn().Msg("stopped while the other nodes need this node's vote: they have no quorum until it is back")
 			return
 		case <-step.C:
 			h.renew()
@@ -436,13 +443,14 @@ func (h *leaseHolder) leaveCleanly() {
 	}
 }
 
-// voteNeeded says whether the others have no majority without this node, and can get one while it is there.
+// voteNeeded reports whether the others lack a majority without this node, and can get one while it
+// still runs.
 func (h *leaseHolder) voteNeeded() bool {
 	q, err := h.db.Quorum()
 	return err == nil && q.Dynamic && q.HasOtherCandidate(h.db.NodeID()) && !q.SurvivesDown(h.db.NodeID())
 }
 
-// canExit says whether this node's process can end without anybody having to wait for it.
+// canExit reports whether this process can exit without making another node wait.
 func (h *leaseHolder) canExit(inc lease.Incarnation) bool {
 	if len(h.db.conf.Load().GetVotersOutgoing()) > 0 {
 		return false // the votes are being changed
@@ -460,6 +468,6 @@ func (h *leaseHolder) canExit(inc lease.Incarnation) bool {
 		return true
 	}
 	q, err := h.db.Quorum()
-	lead := h.db.node.leader.Load() // while there is none, this copy may know what the next one needs (vouch.go)
+	lead := h.db.node.leader.Load() // without a leader, an election may need this replica's commit-index hint
 	return lead != 0 && lead != h.db.copyID() && (err != nil || q.SurvivesDown(h.db.NodeID()))
 }

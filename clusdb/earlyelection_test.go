@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestDeadLeader: the followers of a leader whose machine refuses connections do not wait for an election timeout, and one that only
-// cannot reach its leader changes nothing.
+// TestDeadLeader: the followers of a leader whose machine refuses connections do not wait for an
+// election timeout, and one that only cannot reach its leader changes nothing.
 func TestDeadLeader(t *testing.T) {
 	t.Parallel()
 	for seed := range rounds(t, 2, 5, 50) {
@@ -66,7 +66,8 @@ func TestDeadLeader(t *testing.T) {
 			if d, shortest := time.Since(began), electionTicks*first.tick(); d >= shortest {
 				t.Errorf("elections are called after %v, the shortest election timeout is %v", d, shortest)
 			}
-			// When it is over depends on chance: votes may be split, and who calls may lack an entry.
+			// When it is over depends on chance: votes may be split, and who calls may lack an
+			// entry.
 			w.until("a leader", func() bool { db, _ := leader(); return db != nil })
 		})
 	}

@@ -14,9 +14,10 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// leaseLeader is this node's lease leader, while raft says that it leads. The raft goroutine makes and drops it; the raft,
-// apply and transport goroutines step it, so that acknowledgements do not wait for a sync of the log. That is safe: what a
-// leader says is true also after its term (DESIGN.md, "Lease driving").
+// leaseLeader drives the lease.Leader while this node leads. The raft goroutine creates and drops
+// the Leader. The raft, apply and transport goroutines all step it, so that acknowledgements do not
+// wait for a log sync. That is safe because its outputs stay true after its term (DESIGN.md, "Lease
+// driving").
 type leaseLeader struct {
 	db *DB
 
@@ -25,9 +26,9 @@ type leaseLeader struct {
 	term   uint64
 	ready  bool                 // the database has all that was committed before term
 	moved  chan struct{}        // closed when leader or ready changes; nil when nobody waits
-	rounds chan lease.Confirmed // of the only voter, for the lease goroutine
+	rounds chan lease.Confirmed // rounds that a sole voter has confirmed, for the lease goroutine
 
-	// of the cluster time, see ClusterNow
+	// Starting point of the cluster time in this term. See ClusterNow.
 	timed    bool
 	from     lease.Instant
 	fromTime time.Duration
@@ -40,8 +41,9 @@ func (l *leaseLeader) changed() {
 	}
 }
 
-// Leads says whether this node leads the cluster, as far as it knows, and in which term, once its database has everything that
-// was committed before that term. Only RequireTerm makes sure that a change happens under this leader.
+// Leads reports whether this node believes that it leads, and in which term. ok is true only once
+// it has applied everything committed before that term. Only RequireTerm guarantees that a change
+// is made under this leader.
 func (db *DB) Leads() (term uint64, ok bool) {
 	l := &db.leading
 	l.mu.Lock()
@@ -49,7 +51,8 @@ func (db *DB) Leads() (term uint64, ok bool) {
 	return l.term, l.leader != nil && l.ready && db.ctx.Err() == nil
 }
 
-// LeadsChanged is closed when what Leads says changes the next time; get it before asking Leads.
+// LeadsChanged returns a channel that is closed when the result of Leads next changes. Call it
+// before Leads.
 func (db *DB) LeadsChanged() <-chan struct{} {
 	l := &db.leading
 	l.mu.Lock()
@@ -60,8 +63,9 @@ func (db *DB) LeadsChanged() <-chan struct{} {
 	return l.moved
 }
 
-// LeaseEnding says, where Leads does, whether the guardian of a node's incarnation stops everything by now for want of a renewal. It is a
-// hint: whatever starts there would be in vain.
+// LeaseEnding reports whether the guardian of an incarnation is probably stopping its resources
+// because its lease was not renewed. It is a hint that starting anything there is pointless. It is
+// false on followers.
 func (db *DB) LeaseEnding(node uint32, incarnation uint64) bool {
 	l := &db.leading
 	l.mu.Lock()
@@ -69,7 +73,8 @@ func (db *DB) LeaseEnding(node uint32, incarnation uint64) bool {
 	return l.leader != nil && l.leader.Ending(db.o.Clock(), lease.NodeID(node), lease.Incarnation(incarnation))
 }
 
-// setConf takes the membership as it is from the commit index on. With a single vote, what is committed may be on one disk only.
+// setConf publishes the raft membership that holds from the commit index on. It records which
+// entries may have been committed by a single vote, and so be on one disk only.
 func (db *DB) setConf(conf *raftpb.ConfState, committed uint64) {
 	switch {
 	case len(conf.GetVoters()) < 2 && len(conf.GetVotersOutgoing()) < 2:
@@ -80,14 +85,15 @@ func (db *DB) setConf(conf *raftpb.ConfState, committed uint64) {
 	db.conf.Store(conf)
 }
 
-// progress tells a lease leader how far the database has come.
+// progress returns the lease leader's input for a position.
 func (l *leaseLeader) progress(p *registry.Position, commit uint64) lease.Progress {
 	return lease.Progress{
 		Committed: max(commit, p.Index), Applied: p.Index, AppliedTerm: p.Term, State: p.State, Single: p.Index <= l.db.single.Load(),
 	}
 }
 
-// setLeading makes or drops the lease leader. It is the first thing that the raft goroutine does about a change.
+// setLeading creates or drops the lease leader. The raft goroutine calls it first on any change of
+// role or term.
 func (l *leaseLeader) setLeading(leading bool, term uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -105,7 +111,7 @@ func (l *leaseLeader) setLeading(leading bool, term uint64) {
 	}
 }
 
-// stepLeader gives the lease leader its inputs, if this node leads.
+// stepLeader passes inputs to the lease leader, if this node leads.
 func (l *leaseLeader) stepLeader(in ...lease.Input) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -121,7 +127,7 @@ func (l *leaseLeader) stepLeader(in ...lease.Input) {
 	}
 }
 
-// output does what the lease leader asks for; none of it blocks.
+// output carries out the lease leader's outputs without blocking.
 func (l *leaseLeader) output(out []lease.Output) {
 	m := l.db.members.Load()
 	self := lease.NodeID(l.db.NodeID())
@@ -132,7 +138,7 @@ func (l *leaseLeader) output(out []lease.Output) {
 		case lease.Propose:
 			l.db.node.post(func() { l.db.node.append(registry.LeaseOp(o.Command)) })
 		case lease.Stable:
-			for _, p := range m.List { // before those who wait here are woken: there is as much to do elsewhere
+			for _, p := range m.List { // notify the other nodes before waking local callers
 				if !l.leader.Dormant(lease.NodeID(p.Node)) {
 					l.db.sendFrame(p.Copy, true, leaseFrame(o))
 				}
@@ -154,8 +160,9 @@ func (l *leaseLeader) output(out []lease.Output) {
 	}
 }
 
-// startRound asks a quorum whether this node still leads. The only voter need not ask the raft goroutine:
-// nobody is elected without its vote, and that leaves only after the lease leader was dropped (DESIGN.md, "The only voter").
+// startRound asks a quorum to confirm that this node still leads. A sole voter confirms without the
+// raft goroutine: no other leader can be elected without its vote, and that vote is sent only after
+// the lease leader was dropped (DESIGN.md, "The only voter").
 func (l *leaseLeader) startRound(r lease.StartRound) {
 	if v := l.db.conf.Load().GetVoters(); len(v) == 1 && v[0] == l.db.copyID() {
 		select {
@@ -169,7 +176,8 @@ func (l *leaseLeader) startRound(r lease.StartRound) {
 	})
 }
 
-// append proposes operations of the leader itself. They may get lost: what they are for is looked at again.
+// append proposes operations of the leader itself. They may be lost, so callers check their
+// condition again later.
 func (n *raftNode) append(ops ...*pb.Op) {
 	if !n.leading {
 		return
@@ -181,23 +189,24 @@ func (n *raftNode) append(ops ...*pb.Op) {
 		err = n.rn.Propose(data)
 	}
 	if err != nil {
-		n.db.log.Debug().Err(err).Msg("verdict not proposed")
+		n.db.log.Debug().Err(err).Msg("failed to propose a command of the leader")
 	}
 }
 
-// leaderTick is what the leader does at each tick: it lets time pass for the leases, brings raft's membership to what the
-// database says, one step at a time, and hands leadership over when its own database cannot keep up.
+// leaderTick is the leader's periodic work. It advances lease time, moves raft's membership one
+// step towards the member records, and hands over leadership if necessary.
 func (n *raftNode) leaderTick() {
 	if !n.leading {
 		return
 	}
 	pos := n.db.pos.Load()
-	// The leader renews for itself here too: when this goroutine gets no time, judging waits with renewing.
+	// The leader renews its own lease here, so that a delay of this goroutine delays expiry as much
+	// as renewal.
 	n.db.holding.renewSoon()
 	n.db.leading.stepLeader(n.db.leading.progress(pos, n.rn.BasicStatus().GetCommit()), lease.Tick{})
 	n.handOverIfSlow(pos)
-	if pos.Term != n.term { // does not know yet what was committed before its term
-		n.handOver(pos) // and may not know it for long
+	if pos.Term != n.term { // has not applied all entries of earlier terms yet
+		n.handOver(pos) // which may take long
 		return
 	}
 	n.proposeClusterTime(pos)

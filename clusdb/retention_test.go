@@ -16,7 +16,8 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// TestIdle: a node with nothing to do is sent few frames, for to be woken is what costs an idle machine most.
+// TestIdle: a node with nothing to do is sent few frames, for to be woken is what costs an idle
+// machine most.
 func TestIdle(t *testing.T) {
 	bubble(t, 1, func(w *world) {
 		w.three()
@@ -40,7 +41,8 @@ func TestIdle(t *testing.T) {
 	})
 }
 
-// TestRest: entries and changes that nobody has asked for in a while are not kept in memory, and who has seen them goes on.
+// TestRest: entries and changes that nobody has asked for in a while are not kept in memory, and
+// who has seen them goes on.
 func TestRest(t *testing.T) {
 	bubble(t, 1, func(w *world) {
 		a, b, _ := w.three()
@@ -83,7 +85,8 @@ func TestRest(t *testing.T) {
 	})
 }
 
-// TestCommonEntries: a leader lets go of entries as soon as all have them, a follower some seconds later. Who is away for a moment needs no snapshot.
+// TestCommonEntries: a leader lets go of entries as soon as all have them, a follower some seconds
+// later. Who is away for a moment needs no snapshot.
 func TestCommonEntries(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -137,7 +140,8 @@ func pile(t *testing.T, db *DB, tables int) (most int) {
 	return most
 }
 
-// TestTidy: the tables that memory tables become are merged, and the log is shortened, when nobody writes any more; when somebody always does, then later.
+// TestTidy: the tables that memory tables become are merged, and the log is shortened, when nobody
+// writes any more; when somebody always does, then later.
 func TestTidy(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -173,7 +177,8 @@ func TestTidy(t *testing.T) {
 	})
 }
 
-// TestLargeSnapshot: a tree of many tables is built anew from the snapshot, where nobody merges them.
+// TestLargeSnapshot: a tree of many tables is built anew from the snapshot, where nobody merges
+// them.
 func TestLargeSnapshot(t *testing.T) {
 	long(t)
 	t.Parallel()
@@ -223,7 +228,8 @@ func (w *world) outrun(db *DB) {
 	}
 }
 
-// TestReceivedSnapshots: a node that is away again and again, for so long that it needs a snapshot each time, keeps one of them.
+// TestReceivedSnapshots: a node that is away again and again, for so long that it needs a snapshot
+// each time, keeps one of them.
 func TestReceivedSnapshots(t *testing.T) {
 	bubble(t, 1, func(w *world) {
 		a, _, c := w.three()
@@ -274,7 +280,8 @@ func TestSnapshotsOvertake(t *testing.T) {
 	})
 }
 
-// TestSpoiltSnapshot: a node that needs a snapshot gets one, though the file of the leader is damaged and nobody writes.
+// TestSpoiltSnapshot: a node that needs a snapshot gets one, though the file of the leader is
+// damaged and nobody writes.
 func TestSpoiltSnapshot(t *testing.T) {
 	t.Parallel()
 	for how, spoil := range map[string]func(file string) error{
@@ -297,7 +304,8 @@ func TestSpoiltSnapshot(t *testing.T) {
 	}
 }
 
-// TestUnstoredSnapshot: a node that cannot store its snapshot is not sent it all the time, and gets it when it can.
+// TestUnstoredSnapshot: a node that cannot store its snapshot is not sent it all the time, and gets
+// it when it can.
 func TestUnstoredSnapshot(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -322,7 +330,8 @@ func TestUnstoredSnapshot(t *testing.T) {
 	})
 }
 
-// TestCheckSnapshot: the file of a snapshot that could not be sent is read once, and not when that is of no use any more.
+// TestCheckSnapshot: the file of a snapshot that could not be sent is read once, and not when that
+// is of no use any more.
 func TestCheckSnapshot(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
@@ -353,7 +362,8 @@ func TestCheckSnapshot(t *testing.T) {
 	}
 }
 
-// TestSlowSnapshot: a node gets ready though more is logged than the leader usually keeps while its snapshot is on the way.
+// TestSlowSnapshot: a node gets ready though more is logged than the leader usually keeps while its
+// snapshot is on the way.
 func TestSlowSnapshot(t *testing.T) {
 	bubble(t, 1, func(w *world) {
 		a := w.form()

@@ -7,15 +7,16 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// What a copy keeps in memory for others, or to be faster, and when it lets go of that. The sooner the better: what is made to last while
-// the heap is large stays spread over all of it.
+// Retention periods for cached raft entries and watch events. They are short because long-lived
+// objects that are allocated while the heap is large fragment it.
 const (
-	trimTicks    = 5 * electionTicks   // 1 s by default: entries that nobody lacks are let go of
-	cleanupTicks = 150 * electionTicks // 30 s by default: what is kept for who is behind is let go of after this, or twice this
+	trimTicks    = 5 * electionTicks   // default 1 s: drop entries that all replicas have
+	cleanupTicks = 150 * electionTicks // default 30 s: drop data kept for lagging readers after 1 to 2 periods
 	dayTicks     = 24 * 120 * cleanupTicks
 )
 
-// trimMemory is called at each tick. Once a day it has a log of many small entries shortened.
+// trimMemory is called at each tick and drops expired entries, changes and listings. Once a day it
+// requests a snapshot if the log has many entries.
 func (n *raftNode) trimMemory() error {
 	if n.ticks%dayTicks == 0 && n.log.EntriesSinceSnapshot() > n.db.logEntries {
 		n.db.snapshotter.wantSnapshot()
@@ -30,12 +31,13 @@ func (n *raftNode) trimMemory() error {
 	}
 	n.db.feed.expire()
 	n.db.listings.Clear()
-	// Also the last few entries: each may keep pages of the heap from being given back.
+	// Drop even the last few entries: each can pin heap pages.
 	return errors.Join(n.log.Shrink(n.replicatedIndex, 0), n.log.Expire(n.trimmableIndex, n.db.logMemory/8))
 }
 
-// replicatedIndex is up to where all copies have the log, and this one has applied it. A follower does not know, and may have to lead: it takes the end of some
-// seconds ago. Who is further behind than that when the leader changes gets a snapshot.
+// replicatedIndex returns the index that all replicas have and this one has applied. A follower
+// does not know it, and uses the end of its log of a few seconds ago. If it becomes leader,
+// replicas that are further behind get a snapshot.
 func (n *raftNode) replicatedIndex() uint64 {
 	upTo := n.db.applied()
 	if !n.leading {
@@ -45,8 +47,9 @@ func (n *raftNode) replicatedIndex() uint64 {
 	return upTo
 }
 
-// trimmableIndex is up to where entries may go from memory: those that are applied, but for what a copy needs next that is getting a snapshot, or has just got
-// one. Without them it would need another snapshot, and again, for as long as the cluster is busy. There is a bound to that.
+// trimmableIndex returns the index up to which entries may be dropped from memory. Within a memory
+// limit, the leader keeps the entries after a snapshot that a replica is receiving. Otherwise that
+// replica would need one snapshot after another while the cluster is busy.
 func (n *raftNode) trimmableIndex() uint64 {
 	upTo := n.db.applied()
 	if !n.leading || n.log.MemorySize() > 4*n.db.logMemory {
@@ -56,7 +59,7 @@ func (n *raftNode) trimmableIndex() uint64 {
 		switch {
 		case p.State == tracker.StateSnapshot:
 			upTo = min(upTo, p.PendingSnapshot)
-		case p.State == tracker.StateProbe && n.ticks-n.heard[id] < heardTicks: // what it lacks is in memory, or behind a snapshot that is due
+		case p.State == tracker.StateProbe && n.ticks-n.heard[id] < heardTicks: // it needs entries from memory, or those after the next snapshot
 			upTo = min(upTo, max(p.Next-1, n.log.SnapshotIndex()))
 		}
 	})

@@ -10,15 +10,17 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// Of the networks that are gone: how many are remembered, for programs make some with addresses of chance, and how long. A subnet that is used
-// again later is for something else.
+// Limits on remembering removed networks. The number is limited because some programs create
+// networks with random addresses. The time is limited because a subnet that is reused much later
+// serves another purpose.
 const (
 	maxRemovedNetworks      = 32
 	removedNetworkRetention = 24 * time.Hour
 )
 
-// removedNetwork is what resources name, and an administrator has set, of a network that has no interface any more. A bridge, a bond or a VLAN that is made
-// anew is away for a moment, on all nodes at once when a tool does it there: then the network is to be the same.
+// removedNetwork keeps the identity and settings of a network that has lost its last interface. A
+// bridge, bond or VLAN disappears briefly when it is recreated, possibly on all nodes at once. It
+// must then come back as the same network, because resources refer to it.
 type removedNetwork struct {
 	ID, Name, Description string
 	Subnets               [2]netip.Prefix
@@ -27,7 +29,7 @@ type removedNetwork struct {
 	Since                 time.Time
 }
 
-// remember keeps what there is to know of a network that is about to go.
+// remember records a network that is about to be removed.
 func (s *netSync) remember(n *netRecord) error {
 	description, err := s.tx.String(n.key, ValDescription)
 	if err != nil {
@@ -41,7 +43,7 @@ func (s *netSync) remember(n *netRecord) error {
 	return s.setRemovedNetworks(list[max(0, len(list)-maxRemovedNetworks):])
 }
 
-// recall gives the network that had a subnet last, which is no longer gone then; nil: there was none.
+// recall returns the removed network that last had a subnet, or nil, and takes it off the list.
 func (s *netSync) recall(subnet netip.Prefix) (*removedNetwork, error) {
 	list, err := s.removedNetworks()
 	if err != nil {
@@ -55,14 +57,14 @@ func (s *netSync) recall(subnet netip.Prefix) (*removedNetwork, error) {
 	return nil, nil //nolint:nilnil // as it says
 }
 
-// removedNetworks lists them, the last one at the end.
+// removedNetworks returns the remembered networks, oldest first.
 func (s *netSync) removedNetworks() (list []removedNetwork, err error) {
 	b, err := s.tx.Hidden(registry.HiddenNetworks)
 	if err == nil && b != nil {
 		err = json.Unmarshal(b, &list)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("networks that are gone: %w", err)
+		return nil, fmt.Errorf("read removed networks: %w", err)
 	}
 	return slices.DeleteFunc(list, func(n removedNetwork) bool { return time.Since(n.Since) > removedNetworkRetention }), nil
 }
