@@ -102,9 +102,9 @@ const (
 	OpKind_OP_DELETE_VALUE    OpKind = 4  // key, name
 	OpKind_OP_SET_SECURITY    OpKind = 5  // key, data: descriptor; empty: inherit
 	OpKind_OP_LEASE           OpKind = 16 // data: LeaseCommand
-	OpKind_OP_SET_HIDDEN      OpKind = 17 // name, data: hidden record that stays; empty: deleted
+	OpKind_OP_SET_HIDDEN      OpKind = 17 // name, data: persistent hidden record; empty: deleted
 	OpKind_OP_CLUSTER_TIME    OpKind = 18 // time: of the cluster, nanoseconds; it never goes back
-	OpKind_OP_ASKED           OpKind = 19 // key: something was asked of its object; for the history alone
+	OpKind_OP_ASKED           OpKind = 19 // key: records a request for its object in the history
 	OpKind_OP_CLEAR_VOLATILE  OpKind = 34 // all volatile records
 	OpKind_OP_SET_VOLATILE    OpKind = 35 // name, data: volatile record
 	OpKind_OP_DELETE_VOLATILE OpKind = 36 // name
@@ -186,7 +186,7 @@ const (
 	Code_CODE_INVALID      Code = 8
 	Code_CODE_BARRED       Code = 9
 	Code_CODE_REFUSED      Code = 10 // a lease command that is out of date or not possible
-	Code_CODE_NOT_LEADER   Code = 11 // the entry is of another term than the command was made for
+	Code_CODE_NOT_LEADER   Code = 11 // the entry is not of the term that the command requires
 )
 
 // Enum value maps for Code.
@@ -248,10 +248,10 @@ func (Code) EnumDescriptor() ([]byte, []int) {
 	return file_pb_clusdb_proto_rawDescGZIP(), []int{2}
 }
 
-// Command is the content of one raft entry: operations that all happen or do not happen at all.
+// Command is the content of one raft entry: operations that take effect atomically.
 type Command struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Incarnation   uint64                 `protobuf:"varint,1,opt,name=incarnation,proto3" json:"incarnation,omitempty"` // with number the request id; 0: none
+	Incarnation   uint64                 `protobuf:"varint,1,opt,name=incarnation,proto3" json:"incarnation,omitempty"` // the request ID, together with number; 0: none
 	Number        uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
 	Floor         uint64                 `protobuf:"varint,3,opt,name=floor,proto3" json:"floor,omitempty"` // no request of this incarnation below it will be sent again
 	Time          int64                  `protobuf:"varint,4,opt,name=time,proto3" json:"time,omitempty"`   // Unix nanoseconds, by the proposer's clock
@@ -417,7 +417,7 @@ func (x *Who) GetCall() string {
 	return ""
 }
 
-// Guard is something that the proposer read: the command has no effect when it changed.
+// Guard is a precondition: the command has no effect if a value that the proposer read has changed.
 type Guard struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          GuardKind              `protobuf:"varint,1,opt,name=kind,proto3,enum=clusd.clusdb.GuardKind" json:"kind,omitempty"`
@@ -707,7 +707,7 @@ func (x *Session) GetDone() []*Session_Done {
 	return nil
 }
 
-// Mark is this copy's position; it is in the Badger transaction of the data.
+// Mark is the applied-index record of this replica. It is committed after the data.
 type Mark struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"` // last applied entry
@@ -999,13 +999,13 @@ func (x *SnapshotHeader) GetFormat() uint32 {
 	return 0
 }
 
-// LogID is the metadata of the raft log: whose copy of which database this is.
+// LogID is the metadata of the raft log: it identifies the cluster and the replica.
 type LogID struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Cluster       string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"` // GUID of the cluster
-	Copy          uint64                 `protobuf:"varint,2,opt,name=copy,proto3" json:"copy,omitempty"`      // raft id of this copy, never reused
+	Copy          uint64                 `protobuf:"varint,2,opt,name=copy,proto3" json:"copy,omitempty"`      // raft ID of this replica, never reused
 	Node          uint32                 `protobuf:"varint,3,opt,name=node,proto3" json:"node,omitempty"`      // node id, the name of its key in Nodes
-	Epoch         uint64                 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`    // of the cluster, in which this copy was made; 0 is 1
+	Epoch         uint64                 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`    // in which this replica was created; 0 is 1
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1068,7 +1068,7 @@ func (x *LogID) GetEpoch() uint64 {
 	return 0
 }
 
-// Member is one copy of the database, in the hidden record "member\<copy>".
+// Member is one replica of the database, in the hidden record "member\<copy>".
 type Member struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Copy          uint64                 `protobuf:"varint,1,opt,name=copy,proto3" json:"copy,omitempty"` // raft id
@@ -1077,7 +1077,7 @@ type Member struct {
 	Version       uint32                 `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"`    // newest command version that it knows
 	Key           []byte                 `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`             // hash of the public key that it joined with
 	Leaving       bool                   `protobuf:"varint,6,opt,name=leaving,proto3" json:"leaving,omitempty"`    // is to be removed once its node is Down
-	Witness       bool                   `protobuf:"varint,7,opt,name=witness,proto3" json:"witness,omitempty"`    // votes, nothing else
+	Witness       bool                   `protobuf:"varint,7,opt,name=witness,proto3" json:"witness,omitempty"`    // only votes
 	Name          string                 `protobuf:"bytes,8,opt,name=name,proto3" json:"name,omitempty"`           // of a witness, which has no key in Nodes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1552,10 +1552,10 @@ type Frame struct {
 	Left          *LeaseMessage          `protobuf:"bytes,9,opt,name=left,proto3" json:"left,omitempty"`
 	Stable        uint64                 `protobuf:"varint,10,opt,name=stable,proto3" json:"stable,omitempty"`
 	ServerDead    *LeaseMessage          `protobuf:"bytes,11,opt,name=server_dead,json=serverDead,proto3" json:"server_dead,omitempty"`
-	Full          bool                   `protobuf:"varint,12,opt,name=full,proto3" json:"full,omitempty"`          // the sender's disk is full: it takes no changes of clients
-	Told          []byte                 `protobuf:"bytes,13,opt,name=told,proto3" json:"told,omitempty"`           // for who plans
+	Full          bool                   `protobuf:"varint,12,opt,name=full,proto3" json:"full,omitempty"`          // the sender's disk is full: it refuses client writes
+	Told          []byte                 `protobuf:"bytes,13,opt,name=told,proto3" json:"told,omitempty"`           // data for the leader's planner (DB.Tell)
 	Version       uint32                 `protobuf:"varint,14,opt,name=version,proto3" json:"version,omitempty"`    // newest command version that the sender knows
-	Committed     *EntryID               `protobuf:"bytes,15,opt,name=committed,proto3" json:"committed,omitempty"` // for who wants a vote
+	Committed     *EntryID               `protobuf:"bytes,15,opt,name=committed,proto3" json:"committed,omitempty"` // commit-index hint for a candidate
 	Store         *StoreReport           `protobuf:"bytes,16,opt,name=store,proto3" json:"store,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1921,7 +1921,7 @@ type LeaseMessage struct {
 	Stable        uint64                 `protobuf:"varint,8,opt,name=stable,proto3" json:"stable,omitempty"`
 	Boot          uint64                 `protobuf:"varint,9,opt,name=boot,proto3" json:"boot,omitempty"`
 	ServerDead    bool                   `protobuf:"varint,10,opt,name=server_dead,json=serverDead,proto3" json:"server_dead,omitempty"`
-	Term          uint64                 `protobuf:"varint,11,opt,name=term,proto3" json:"term,omitempty"` // of the leader that grants, or that the sender rests for
+	Term          uint64                 `protobuf:"varint,11,opt,name=term,proto3" json:"term,omitempty"` // of the granting leader, or of the leader to which the sender is dormant
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
