@@ -10,25 +10,53 @@ import (
 
 // This file re-exports the names that packages registry, schema and quorum define. Add no new ones.
 
-// Types of package registry.
-type (
-	OpError       = registry.OpError
-	KeyID         = registry.KeyID
-	ValueType     = registry.ValueType
-	Value         = registry.Value
-	SubKey        = registry.SubKey
-	KeyInfo       = registry.KeyInfo
-	Who           = registry.Who
-	HistoryFilter = registry.HistoryFilter
-	Event         = registry.Event
-	EventOp       = registry.EventOp
-	NodeState     = registry.NodeState
-	Tx            = registry.Tx
-	Volatile      = registry.Volatile
-	Change        = registry.Change
-	ChangeKind    = registry.ChangeKind
-	ChangeOp      = registry.ChangeOp
-)
+// OpError is an alias of [registry.OpError].
+type OpError = registry.OpError
+
+// KeyID is an alias of [registry.KeyID].
+type KeyID = registry.KeyID
+
+// ValueType is an alias of [registry.ValueType].
+type ValueType = registry.ValueType
+
+// Value is an alias of [registry.Value].
+type Value = registry.Value
+
+// SubKey is an alias of [registry.SubKey].
+type SubKey = registry.SubKey
+
+// KeyInfo is an alias of [registry.KeyInfo].
+type KeyInfo = registry.KeyInfo
+
+// Who is an alias of [registry.Who].
+type Who = registry.Who
+
+// HistoryFilter is an alias of [registry.HistoryFilter].
+type HistoryFilter = registry.HistoryFilter
+
+// Event is an alias of [registry.Event].
+type Event = registry.Event
+
+// EventOp is an alias of [registry.EventOp].
+type EventOp = registry.EventOp
+
+// NodeState is an alias of [registry.NodeState].
+type NodeState = registry.NodeState
+
+// Tx is an alias of [registry.Tx].
+type Tx = registry.Tx
+
+// Volatile is an alias of [registry.Volatile].
+type Volatile = registry.Volatile
+
+// Change is an alias of [registry.Change].
+type Change = registry.Change
+
+// ChangeKind is an alias of [registry.ChangeKind].
+type ChangeKind = registry.ChangeKind
+
+// ChangeOp is an alias of [registry.ChangeOp].
+type ChangeOp = registry.ChangeOp
 
 // Constants of package registry.
 const (
@@ -108,18 +136,32 @@ func EncodeDWord(v uint32) []byte { return registry.EncodeDWord(v) }
 // EncodeValue calls [registry.EncodeValue].
 func EncodeValue(v any) (ValueType, []byte) { return registry.EncodeValue(v) }
 
-// Types of package schema.
-type (
-	ResourceType     = schema.ResourceType
-	Interface        = schema.Interface
-	Heartbeat        = schema.Heartbeat
-	Adapters         = schema.Adapters
-	NetworkInterface = schema.NetworkInterface
-	Node             = schema.Node
-	Class            = schema.Class
-	Object           = schema.Object
-	Version          = schema.Version
-)
+// ResourceType is an alias of [schema.ResourceType].
+type ResourceType = schema.ResourceType
+
+// Interface is an alias of [schema.Interface].
+type Interface = schema.Interface
+
+// Heartbeat is an alias of [schema.Heartbeat].
+type Heartbeat = schema.Heartbeat
+
+// Adapters is an alias of [schema.Adapters].
+type Adapters = schema.Adapters
+
+// NetworkInterface is an alias of [schema.NetworkInterface].
+type NetworkInterface = schema.NetworkInterface
+
+// Node is an alias of [schema.Node].
+type Node = schema.Node
+
+// Class is an alias of [schema.Class].
+type Class = schema.Class
+
+// Object is an alias of [schema.Object].
+type Object = schema.Object
+
+// Version is an alias of [schema.Version].
+type Version = schema.Version
 
 // Constants of package schema.
 const (
@@ -297,11 +339,11 @@ func Personas() map[int]Version { return schema.Personas() }
 // Touch calls [schema.Touch].
 func Touch(tx *Tx, c Class) error { return schema.Touch(tx, c) }
 
-// Types of package quorum.
-type (
-	Vote   = quorum.Vote
-	Quorum = quorum.Quorum
-)
+// Vote is an alias of [quorum.Vote].
+type Vote = quorum.Vote
+
+// Quorum is an alias of [quorum.Quorum].
+type Quorum = quorum.Quorum
 
 // Constants of package quorum.
 const (

@@ -15,7 +15,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb/lease"
-	"clusd/failover/detect"
+	"clusd/failover/detect" //nolint:depguard // the two are tested together; neither needs the other
 )
 
 // gossipBound is how long gossip may take, once the databases are whole, until all nodes agree

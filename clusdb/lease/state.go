@@ -29,7 +29,7 @@ const (
 	ForcedQuorum                   // an operator forced quorum
 )
 
-// string returns the reason for logs.
+// String returns the reason for logs.
 func (r Reason) String() string {
 	switch r {
 	case LeaseOver:

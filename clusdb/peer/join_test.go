@@ -166,7 +166,7 @@ func TestJoinRefused(t *testing.T) {
 		"strange name":   {req: func(r *JoinRequest) { r.Name = "A\x1b[2J" }, want: ErrBadRequest},
 		"long name":      {req: func(r *JoinRequest) { r.Name = strings.Repeat("A", 257) }, want: ErrBadRequest},
 		"many addresses": {req: func(r *JoinRequest) { r.Addresses = make(Addrs, 65) }, want: ErrBadRequest},
-		"too large":      {req: func(r *JoinRequest) { r.Payload = make([]byte, MaxJoinRequest) }, want: ErrBadRequest, words: "more than 16384 octets"},
+		"too large":      {req: func(r *JoinRequest) { r.Payload = make([]byte, MaxJoinRequest) }, want: ErrBadRequest, words: "more than 16384 bytes"},
 		"not by us":      {setup: func(c *Config) { c.JoinHandler = nil }, want: nil},
 		"clock is ahead": {
 			setup: func(c *Config) { c.Now = func() time.Time { return time.Now().Add(-time.Hour) } },

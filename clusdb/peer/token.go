@@ -55,7 +55,7 @@ func (c *Credentials) NewToken(life time.Duration, cluster, addr string, now tim
 // Text is what an administrator replicas to the joining node. It holds the secret.
 func (t Token) Text() string { return tokenPrefix + base64.RawURLEncoding.EncodeToString(t.binary()) }
 
-// string is safe for logs.
+// String is safe for logs.
 func (t Token) String() string { return fmt.Sprintf("token %x of cluster %q", t.ID, t.Cluster) }
 
 // GoString is safe for logs.

@@ -92,13 +92,13 @@ func scanRecords(bdb *badger.DB, index uint64, visit func(key, val []byte, sum u
 			if key[0] == MarkKey {
 				continue
 			}
-			err := it.Item().Value(func(val []byte) error {
+			visitErr := it.Item().Value(func(val []byte) error {
 				sum := Checksum(key, val)
 				digest += sum
 				return visit(key, val, sum)
 			})
-			if err != nil {
-				return err
+			if visitErr != nil {
+				return visitErr
 			}
 		}
 		return nil
@@ -159,8 +159,8 @@ func (t *Txn) Get(key []byte) (val []byte, ok bool, err error) {
 
 // value returns the value of a record that the catalog lists with the given checksum.
 func (t *Txn) value(key []byte, sum uint64) (val []byte, err error) {
-	if val, ok := t.pending[string(key)]; ok {
-		return val, nil
+	if pending, ok := t.pending[string(key)]; ok {
+		return pending, nil
 	}
 	s := t.base.Store
 	if t.reader == nil {
@@ -274,11 +274,11 @@ func (t *Txn) Commit(mark *pb.Mark) (*Revision, error) {
 			}
 			return txn.Set(key, val)
 		}
-		if err := write(); !errors.Is(err, badger.ErrTxnTooBig) {
-			return err
+		if writeErr := write(); !errors.Is(writeErr, badger.ErrTxnTooBig) {
+			return writeErr
 		}
-		if err := txn.CommitAt(mark.Index, nil); err != nil {
-			return err
+		if writeErr := txn.CommitAt(mark.Index, nil); writeErr != nil {
+			return writeErr
 		}
 		txn = s.Badger.NewTransactionAt(mark.Index, true)
 		return write()
