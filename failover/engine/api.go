@@ -163,8 +163,8 @@ func (e *Engine) Control(
 	return out, status, nil
 }
 
-// Ask answers a JSON Question with a JSON Answer. The error wraps ErrQuestion if the question is
-// invalid.
+// Ask answers a query.Question with an Answer, both in JSON. The error wraps ErrQuestion if the
+// question is invalid.
 func (e *Engine) Ask(ctx context.Context, question []byte) (answer []byte, err error) {
 	return e.ask(ctx, question)
 }

@@ -10,39 +10,29 @@ import (
 
 	"clusd/clusdb"
 	"clusd/failover"
+	"clusd/failover/query"
 	"clusd/resmon/types"
 )
 
-// Question is what Ask understands.
-type Question struct {
-	Kind  string          `json:"kind"`            // why, history, whatif, trace, unsuspendable
-	Group string          `json:"group,omitempty"` // id; why, and history of one group
-	Limit int             `json:"limit,omitempty"` // history: default 100
-	Event *failover.Event `json:"event,omitempty"` // whatif; may be absent where Set is not
-	Set   []Setting       `json:"set,omitempty"`   // whatif: before the event, these properties change
-}
-
-// Setting is a property that a question supposes to have another value.
-type Setting struct {
-	Object string           `json:"object"`         // Groups, Resources, Nodes, ResourceTypes, GroupSets, AffinityRules; "" is the cluster
-	ID     string           `json:"id,omitempty"`   // name of the object's key there
-	Name   string           `json:"name"`           // of the property, as it is stored
-	Type   clusdb.ValueType `json:"type"`           // as in the registry
-	Data   []byte           `json:"data,omitempty"` // as in the registry; absent: the property has its default
+// question is a query.Question as the engine decodes it. Event accepts every field of a planner
+// event.
+type question struct {
+	query.Question
+	Event *failover.Event `json:"event,omitempty"`
 }
 
 // changed returns the key of an object in loader.instead.
 func changed(container, id string) string { return clusdb.FoldName(container + `\` + id) }
 
 // instead validates the settings of a question and groups them by object.
-func instead(set []Setting) (map[string][]clusdb.Value, error) {
+func instead(set []query.Setting) (map[string][]clusdb.Value, error) {
 	m := map[string][]clusdb.Value{}
 	for _, s := range set {
 		if s.Name == "" || !affectsFailover(s.Object+`\`+s.ID) && s.Object != "" {
 			return nil, fmt.Errorf("%w: property %q of %q does not affect failover", ErrQuestion, s.Name, s.Object)
 		}
 		at := changed(s.Object, s.ID)
-		m[at] = append(m[at], clusdb.Value{Name: s.Name, Type: s.Type, Data: s.Data})
+		m[at] = append(m[at], clusdb.Value{Name: s.Name, Type: clusdb.ValueType(s.Type), Data: s.Data})
 	}
 	return m, nil
 }
@@ -79,9 +69,9 @@ type Entry struct {
 	Action failover.Action `json:"action"`
 }
 
-func (e *Engine) ask(ctx context.Context, question []byte) ([]byte, error) {
-	var q Question
-	if err := json.Unmarshal(question, &q); err != nil {
+func (e *Engine) ask(ctx context.Context, data []byte) ([]byte, error) {
+	var q question
+	if err := json.Unmarshal(data, &q); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrQuestion, err)
 	}
 	var a Answer
@@ -229,7 +219,7 @@ type scenario struct {
 
 // loadScenario builds the input of a forecast. A question can override properties but not supply a
 // whole configuration, so a forecast costs no more than planning the real cluster.
-func (e *Engine) loadScenario(tx *clusdb.Tx, q Question) (*scenario, error) {
+func (e *Engine) loadScenario(tx *clusdb.Tx, q question) (*scenario, error) {
 	switch {
 	case q.Event == nil && len(q.Set) == 0:
 		return nil, fmt.Errorf("%w: a whatif question needs an event or a property to set", ErrQuestion)

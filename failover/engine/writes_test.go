@@ -49,7 +49,7 @@ func TestUnfencedDisk(t *testing.T) {
 				tx.SetString(at, "fstype", c.fstype), put(tx, detect.RecordsAt+"2", c.report))
 		})
 		w.must(first.db.View(t.Context(), func(tx *clusdb.Tx) error {
-			s, err := first.e.loadScenario(tx, Question{Event: &failover.Event{Kind: failover.EventNodeDown, Node: 2}})
+			s, err := first.e.loadScenario(tx, question{Event: &failover.Event{Kind: failover.EventNodeDown, Node: 2}})
 			if err == nil && (s.events[0].Writes != nil) != c.waits {
 				t.Errorf("%s: writes to %v", c.name, s.events[0].Writes)
 			}

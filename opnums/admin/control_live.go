@@ -19,7 +19,7 @@ import (
 // resources and types set both user bits, because vendors of types use one or the other; see
 // isVendorCode.
 const (
-	ControlAsk             = 0x07200401 // cluster: takes an engine.Question and returns an engine.Answer, in JSON
+	ControlAsk             = 0x07200401 // cluster: takes an query.Question and returns an engine.Answer, in JSON
 	ControlSetLocked       = 0x01e00402 // resource: a DWORD turns locked mode on or off
 	ControlClearQuarantine = 0x04600402 // node: lets the node host groups again
 	ControlCancelDrain     = 0x04600406 // node: keeps its remaining groups and stays paused

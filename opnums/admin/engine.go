@@ -33,7 +33,7 @@ type Engine interface {
 	Validate(typeName string, parameters []clusdb.Value) error
 	FindType(name string) (engine.TypeInfo, error)
 
-	// Ask answers a question about past or hypothetical decisions. It takes an engine.Question and
+	// Ask answers a question about past or hypothetical decisions. It takes an query.Question and
 	// returns an engine.Answer, both in JSON.
 	Ask(ctx context.Context, question []byte) (answer []byte, err error)
 }

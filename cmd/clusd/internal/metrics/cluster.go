@@ -15,6 +15,7 @@ import (
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/failover/detect"
 	"clusd/failover/engine"
+	"clusd/failover/query"
 	"clusd/resmon"
 	"clusd/resmon/guard"
 )
@@ -337,7 +338,7 @@ func recentDecisions(eng *engine.Engine) ([]engine.Entry, error) {
 	const most, patience = 1000, 5 * time.Second
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	question, err := json.Marshal(engine.Question{Kind: "history", Limit: most})
+	question, err := json.Marshal(query.Question{Kind: "history", Limit: most})
 	if err != nil {
 		return nil, err
 	}
