@@ -40,7 +40,7 @@ func TestMetricsDocument(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const begin, end = "<!-- made from the code: go test ./cmd/clusd -run TestMetricsDocument -update -->\n", "<!-- end -->\n"
+	const begin, end = "<!-- made from the code: go test ./cmd/clusd/internal/metrics -run TestMetricsDocument -update -->\n", "<!-- end -->\n"
 	before, rest, ok1 := strings.Cut(string(text), begin)
 	_, after, ok2 := strings.Cut(rest, end)
 	if !ok1 || !ok2 {
