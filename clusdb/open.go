@@ -79,7 +79,7 @@ const logDir = "log"
 // ErrInUse, ErrNoKey, ErrDamaged.
 func Open(o Options) (*DB, error) {
 	if o.Listen != nil {
-		return openLinked(o)
+		return openLinked(o, defaultInternals())
 	}
 	return open(o, defaultInternals())
 }

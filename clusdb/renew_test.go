@@ -21,15 +21,20 @@ import (
 // shifted opens the only node of a cluster, whose wall clock a test sets.
 func shifted(t *testing.T) (db *DB, addr string, shift *atomic.Int64) {
 	t.Helper()
+	return shiftedAs(t, defaultInternals())
+}
+
+func shiftedAs(t *testing.T, in internals) (db *DB, addr string, shift *atomic.Int64) {
+	t.Helper()
 	dir := filepath.Join(t.TempDir(), "db")
 	addr, shift = freeAddr(t), &atomic.Int64{}
 	if err := Form(dir, FormOptions{Cluster: "CLUS1", Node: "NODE1", Interfaces: loopback(), Addresses: []string{addr}}); err != nil {
 		t.Fatal(err)
 	}
-	db, err := Open(Options{
+	db, err := openLinked(Options{
 		Dir: dir, Logger: testLog(t), Reserve: 1, Listen: []string{addr},
 		Now: func() time.Time { return time.Now().Add(time.Duration(shift.Load())) },
-	})
+	}, in)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -184,7 +189,11 @@ func TestJoinRefusals(t *testing.T) {
 		t.Errorf("full disk: %v", err)
 	}
 	db.space.setPeerFull(db.copyID(), false)
-	// All nodes of this cluster know commands of a later version.
+	// All nodes of this cluster know commands of a later version. The node must report that version
+	// too, or it would correct its record.
+	later := defaultInternals()
+	later.version++
+	db, addr, _ = shiftedAs(t, later)
 	update(t, db, func(tx *registry.Tx) error {
 		m := proto.Clone(db.members.Load().List[0]).(*pb.Member)
 		m.Version = registry.CommandVersion + 1

@@ -37,7 +37,7 @@ type link struct {
 }
 
 // openLinked opens a database whose node talks to others at the addresses of o.Listen.
-func openLinked(o Options) (*DB, error) {
+func openLinked(o Options, in internals) (*DB, error) {
 	l := &link{log: o.Logger}
 	if _, err := os.Stat(filepath.Join(o.Dir, logDir)); err != nil {
 		return nil, fmt.Errorf("no cluster database in %s: %w", o.Dir, err)
@@ -81,7 +81,7 @@ func openLinked(o Options) (*DB, error) {
 		return nil, err
 	}
 	o.Wire = l
-	db, err := open(o, defaultInternals())
+	db, err := open(o, in)
 	if err != nil {
 		return nil, errors.Join(err, l.t.Close())
 	}
