@@ -46,7 +46,7 @@ func TestClusctl(t *testing.T) {
 
 	refused("the realm "+realmName+" knows no service MSServerClusterMgmtAPI/node1: use the name that it knows", alice, "node", "list", "--host", "node1")
 	refused("tickets are for names, not for addresses such as "+nodeAddr, alice, "node", "list", "--host", nodeAddr)
-	refused("leave out --user", alice, "node", "list", "--kerberos", "--user", localUser)
+	refused("omit --user", alice, "node", "list", "--kerberos", "--user", localUser)
 	refused("the ticket of carol@"+realmName+" is not accepted, and the node's log gives the reason", w.ticket("carol", password), "node", "list")
 	refused("there are no Kerberos tickets in "+w.path("none")+": run kinit", w.path("none"), "node", "list")
 	w.write("damaged", "\x05\x04\x00\x0cdamaged", 0o600)

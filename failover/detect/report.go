@@ -2,7 +2,7 @@ package detect
 
 import "slices"
 
-// RecordsAt, followed by a node's number, is the name of the volatile record with its Report.
+// RecordsAt is the prefix of the volatile records that hold Reports. The node's number follows.
 const RecordsAt = `detect\`
 
 // Report describes a node and its connectivity. The node publishes it whenever it changes.
