@@ -528,7 +528,7 @@ func TestLostDisk(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(dir, treeDir)); err != nil {
 		t.Fatal(err)
 	}
-	if err := db.Close(); err == nil || !strings.Contains(err.Error(), "cannot be flushed") {
+	if err := db.Close(); err == nil || !strings.Contains(err.Error(), "flush timed out") {
 		t.Fatalf("close: %v", err)
 	}
 	if err := os.Mkdir(filepath.Join(dir, treeDir), 0o700); err != nil { // lets the flush end
