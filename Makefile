@@ -161,12 +161,15 @@ unit: ## a quick subset of `make test`
 	@GOGC=300 go test -short -p 3 $(UNIT)
 
 counts: ## the tests of all packages without -short and without the race detector
-	@go test -timeout 12m $(if $(IN_TEST),$(filter-out $(RACED) $(PLAIN),$(COUNTS)),$(COUNTS))
+	@go test -timeout 25m ./clusdb
+	@go test -timeout 12m $(filter-out clusd/clusdb $(if $(IN_TEST),$(RACED) $(PLAIN)),$(COUNTS))
 
 race: race-packages race-clients ## run the concurrent packages, and a node with real clients, under the race detector
 
+# clusdb's simulated clusters take longer than any other package, so it has its own time limit.
 race-packages: deps
-	@CGO_ENABLED=1 go test -race -short -timeout 12m -skip '$(PROCESSES)' $(RACE)
+	@CGO_ENABLED=1 go test -race -short -timeout 25m -skip '$(PROCESSES)' ./clusdb
+	@CGO_ENABLED=1 go test -race -short -timeout 12m -skip '$(PROCESSES)' $(filter-out clusd/clusdb,$(shell go list $(RACE)))
 
 race-clients: deps
 	@CGO_ENABLED=1 go build -race -o .cache/race/clusd ./cmd/clusd
