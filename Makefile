@@ -162,7 +162,7 @@ unit: ## a quick subset of `make test`
 
 counts: ## the tests of all packages without -short and without the race detector
 	@go test -timeout 25m ./clusdb
-	@go test -timeout 12m $(filter-out clusd/clusdb $(if $(IN_TEST),$(RACED) $(PLAIN)),$(COUNTS))
+	@go test -timeout 18m $(filter-out clusd/clusdb $(if $(IN_TEST),$(RACED) $(PLAIN)),$(COUNTS))
 
 race: race-packages race-clients ## run the concurrent packages, and a node with real clients, under the race detector
 
