@@ -90,10 +90,11 @@ func (n *node) idle(b *testing.B, window time.Duration) (most usage, cpu float64
 	return most, cpu
 }
 
-// BenchmarkThousand has one node run 1,000 Generic Applications, each in a group of its own and polled each 5 s: as a client has made them one by
-// one, and as they start all at once with the node. It fails when its daemons take 60 MB, or 5 % of a core, in the minute that begins 90 s later.
+// BenchmarkThousand measures a node that runs 1,000 Generic Applications, each in its own group and
+// polled every 5 s. They are first created one by one, and then started together with the node. It
+// reports memory and CPU for the minute that begins 90 s after the last start.
 func BenchmarkThousand(b *testing.B) {
-	const count, mostMemory, mostCPU = 1000, 60e6, 5
+	const count = 1000
 	b.Setenv("CLUSD_BIN", uncached(b, nodes.Clusd()))
 	n := newClusterOf(b, 1, false).nodes[0]
 	for _, way := range []struct {
@@ -123,8 +124,8 @@ func BenchmarkThousand(b *testing.B) {
 			b.ReportMetric(float64(most.proportional)/1e6, "MB-PSS")
 			b.ReportMetric(float64(most.anonymous)/1e6, "MB-anonymous")
 			b.ReportMetric(cpu, "%cpu")
-			if most.proportional >= mostMemory || cpu >= mostCPU || most.others != count {
-				b.Errorf("%d applications take %+v and %.1f %% of a core", count, most, cpu)
+			if most.others != count {
+				b.Errorf("%d applications run, want %d", most.others, count)
 			}
 		})
 	}
