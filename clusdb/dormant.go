@@ -15,11 +15,14 @@ const dormantAfter = time.Second
 // ensureServing reports whether a request that has arrived may be answered from a snapshot taken
 // after this call. It wakes a dormant node.
 func (h *leaseHolder) ensureServing(ctx context.Context) bool {
-	return h.canServeNow() || !h.db.alone.Load() && h.lease.Load() != nil && h.wake(ctx)
+	return h.canServeNow() || h.lease.Load() != nil && !h.db.alone.Load() && h.wake(ctx)
 }
 
 // canServeNow is ensureServing without waiting. It returns false if the node has to wake first.
 func (h *leaseHolder) canServeNow() bool {
+	if h.db == nil { // the database was never opened
+		return false
+	}
 	if h.db.alone.Load() { // no other replica can have changed anything
 		return h.db.incarnation.Load() != 0
 	}

@@ -61,6 +61,9 @@ func bootClock() lease.Instant {
 
 // isServing reports whether this node answers calls, or will as soon as it wakes.
 func (h *leaseHolder) isServing() bool {
+	if h.db == nil { // the database was never opened
+		return false
+	}
 	if h.db.alone.Load() { // no other replica can have changed anything
 		return h.db.incarnation.Load() != 0
 	}
