@@ -210,7 +210,7 @@ func TestJoinRefused(t *testing.T) {
 		{"join", addr, "--token", token},
 		{"witness", addr, "--token", token},
 	} {
-		wantFailure(t, exit.Database, `join at .*: clocks differ too much: that of N2 is ahead by -10m\d+s, allowed are 5m0s either way`, append(c, "--config", m.config)...)
+		wantFailure(t, exit.Database, `join at .*: clocks differ too much: that of N2 is ahead by -10m\d+s, and the limit is 5m0s either way`, append(c, "--config", m.config)...)
 	}
 	for _, command := range []string{"join", "witness"} { // a token may come by standard input
 		if _, stderr, code := clusd(t, token+"\n", command, addr, "--config", m.config); code != exit.Database || !strings.Contains(stderr, "clocks differ too much") {
