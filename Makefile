@@ -169,11 +169,11 @@ race: race-packages race-clients ## run the concurrent packages, and a node with
 # clusdb's simulated clusters take longer than any other package, so it has its own time limit.
 race-packages: deps
 	@CGO_ENABLED=1 go test -race -short -timeout 25m -skip '$(PROCESSES)' ./clusdb
-	@CGO_ENABLED=1 go test -race -short -timeout 12m -skip '$(PROCESSES)' $(filter-out clusd/clusdb,$(shell go list $(RACE)))
+	@CGO_ENABLED=1 go test -race -short -timeout 18m -skip '$(PROCESSES)' $(filter-out clusd/clusdb,$(shell go list $(RACE)))
 
 race-clients: deps
 	@CGO_ENABLED=1 go build -race -o .cache/race/clusd ./cmd/clusd
-	@CLUSD_BIN=$(CURDIR)/.cache/race/clusd go test -count=1 -timeout 12m -skip '$(PROCESSES)' ./conformance/clients
+	@CLUSD_BIN=$(CURDIR)/.cache/race/clusd go test -count=1 -timeout 25m -skip '$(PROCESSES)' ./conformance/clients
 
 # The tests detect hangs with their own timeouts, so -timeout can be generous for slow machines.
 
