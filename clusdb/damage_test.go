@@ -416,7 +416,7 @@ func TestLogBehindTree(t *testing.T) {
 	}
 }
 
-// TestTreeDamage: damage in any file of the tree is found and named, and the tree is built anew
+// TestTreeDamage: damage in any file of the tree is found and named, and the tree is rebuilt
 // from snapshot and log. Opening runs in a child, because Badger may end the process.
 func TestTreeDamage(t *testing.T) {
 	t.Parallel()

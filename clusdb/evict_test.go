@@ -20,7 +20,7 @@ import (
 )
 
 // reap does what clusd does about databases that have stopped: it sets those of evicted copies
-// aside, and begins anew in a later epoch.
+// aside, and restarts in a later epoch.
 func (w *world) reap() {
 	w.t.Helper()
 	for id, db := range w.all() {

@@ -267,7 +267,7 @@ func TestRotation(t *testing.T) {
 	}
 	a, b := newNode(t, old, 1, nil), newNode(t, old, 2, nil)
 	peers := map[ID]Addrs{1: {tcpNode(t, a)}, 2: {tcpNode(t, b)}}
-	// step gives a node new credentials and lets both connect anew. A connection may be lost
+	// step gives a node new credentials and lets both reconnect. A connection may be lost
 	// meanwhile: the other side has just closed its end. One that is refused for its certificate is
 	// never up.
 	step := func(n *node, c *Credentials) {

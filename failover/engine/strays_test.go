@@ -77,7 +77,8 @@ func online(group string) failover.Request {
 	return failover.Request{Kind: failover.RequestOnlineGroup, Object: group}
 }
 
-// A leftover that cannot be stopped starts nowhere, while its node joins, runs another group and is not fenced.
+// A leftover that cannot be stopped starts nowhere. Its node joins, runs another group and is not
+// fenced.
 func TestLeftoverBlocksItsGroupOnly(t *testing.T) {
 	w := newWorldOf(t, 1, 1000, 3)
 	w.group("g", "r1")
