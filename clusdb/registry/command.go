@@ -55,7 +55,11 @@ func CodeError(c pb.Code) error {
 
 // CommandVersion is the newest command version that this binary knows. A command is proposed only
 // when all nodes know its version.
-const CommandVersion = RideThroughVersion
+const CommandVersion = MaintenanceVersion
+
+// MaintenanceVersion is the first version whose nodes obey maintenance mode, keep the output of
+// resources and read local accounts from the database. See AllKnow.
+const MaintenanceVersion = 7
 
 // RideThroughVersion is the first version whose nodes probe new resources on request, join with
 // resources that they cannot stop, and wait for a group's clean stop time. See AllKnow.
