@@ -7,6 +7,7 @@ import (
 	"weak"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/clusdb/sd"
 	"clusd/msrpc/auth"
 	"clusd/opnums/admin"
@@ -96,9 +97,9 @@ func (c *call) admitAt(state clusdb.State, need admin.Level) error {
 
 // Who identifies the caller for the history and the audit log. With Token and TakeTurn it
 // implements admin.Client.
-func (c *call) Who() clusdb.Who {
+func (c *call) Who() registry.Who {
 	id := c.rpc.Identity
-	who := clusdb.Who{SID: id.SID, User: id.User, Call: c.op.name}
+	who := registry.Who{SID: id.SID, User: id.User, Call: c.op.name}
 	if id.Domain != "" {
 		who.User = id.Domain + `\` + id.User
 	}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
@@ -101,8 +103,8 @@ func TestVersion2WantsAll(t *testing.T) {
 func TestDamagedDescriptor(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
-	err := s.db.Update(t.Context(), clusdb.Who{}, func(tx *clusdb.Tx) error {
-		return tx.SetValue(clusdb.Root, clusdb.ValSecurity, clusdb.TypeBinary, []byte{1, 2, 3})
+	err := s.db.Update(t.Context(), registry.Who{}, func(tx *registry.Tx) error {
+		return tx.SetValue(registry.Root, schema.ValSecurity, registry.TypeBinary, []byte{1, 2, 3})
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -194,8 +196,8 @@ func TestStatusOf(t *testing.T) {
 	}{
 		{nil, 0, true},
 		{win32.ErrMoreData, win32.ErrMoreData, true},
-		{fmt.Errorf("read: %w", clusdb.ErrKeyDeleted), win32.ErrKeyDeleted, true},
-		{&clusdb.OpError{Op: 3, Err: clusdb.ErrKeyDeleted}, win32.ErrKeyDeleted, true},
+		{fmt.Errorf("read: %w", registry.ErrKeyDeleted), win32.ErrKeyDeleted, true},
+		{&registry.OpError{Op: 3, Err: registry.ErrKeyDeleted}, win32.ErrKeyDeleted, true},
 		{sd.ErrDenied, win32.ErrAccessDenied, true},
 		{errors.New("disk on fire"), win32.ErrGenFailure, false},
 	} {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"clusd/clusdb"
+	"clusd/clusdb/schema"
 	"clusd/opnums/win32"
 )
 
@@ -51,17 +51,17 @@ func (c *call) audit(f framed, code win32.Status) {
 }
 
 // auditKey returns the name of the log field for the ID of an object.
-func auditKey(class clusdb.Class) string {
+func auditKey(class schema.Class) string {
 	switch class { //nolint:exhaustive // other classes have no handles
-	case clusdb.ClassNode:
+	case schema.ClassNode:
 		return "node_id" // the field "node" names the node that logs
-	case clusdb.ClassGroup:
+	case schema.ClassGroup:
 		return "group"
-	case clusdb.ClassResource:
+	case schema.ClassResource:
 		return "resource"
-	case clusdb.ClassNetwork:
+	case schema.ClassNetwork:
 		return "network"
-	case clusdb.ClassNetInterface:
+	case schema.ClassNetInterface:
 		return "interface"
 	}
 	return "group_set"

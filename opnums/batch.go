@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/clusdb/sd"
 	"clusd/opnums/notify"
 	"clusd/opnums/property"
@@ -27,22 +27,22 @@ func batchOps() []op {
 // would have no meaning.
 type batchCursor struct {
 	c              *call
-	tx             *clusdb.Tx
-	base           clusdb.KeyID
-	id             clusdb.KeyID
+	tx             *registry.Tx
+	base           registry.KeyID
+	id             registry.KeyID
 	rights         sd.Mask
 	noKey          error // why there is no current key; value commands return it
 	firstBaseWrite int   // the first command that set a value of the base key, which may be deleted
 }
 
 // start returns a cursor at the key of the request.
-func (c *call) start(tx *clusdb.Tx) batchCursor {
+func (c *call) start(tx *registry.Tx) batchCursor {
 	k := arg[key](c, 0)
 	return batchCursor{c: c, tx: tx, base: k.id, id: k.id, rights: k.rights}
 }
 
 // move makes an existing key the current key.
-func (p *batchCursor) move(id clusdb.KeyID) error {
+func (p *batchCursor) move(id registry.KeyID) error {
 	d, err := keyDescriptor(p.tx, id)
 	if err != nil {
 		return err
@@ -67,7 +67,7 @@ func executeBatch(c *call, in *wire.ExecuteBatchIn, out *wire.ExecuteBatchOut) e
 	if err != nil {
 		return err
 	}
-	err = c.update(func(tx *clusdb.Tx) error {
+	err = c.update(func(tx *registry.Tx) error {
 		p = c.start(tx)
 		out.FailedCommand = 0
 		for i := range commands {
@@ -78,7 +78,7 @@ func executeBatch(c *call, in *wire.ExecuteBatchIn, out *wire.ExecuteBatchOut) e
 		}
 		return note(tx)
 	})
-	if late := (*clusdb.OpError)(nil); errors.As(err, &late) {
+	if late := (*registry.OpError)(nil); errors.As(err, &late) {
 		out.FailedCommand = int32(p.firstBaseWrite)
 	}
 	return c.keep(err)
@@ -113,7 +113,7 @@ func (p *batchCursor) execute(cmd *BatchCommand, number int) error {
 		if err == nil {
 			err = p.tx.DeleteValue(p.id, cmd.Name)
 		}
-		if errors.Is(err, clusdb.ErrNotFound) {
+		if errors.Is(err, registry.ErrNotFound) {
 			return nil
 		}
 		return err
@@ -127,7 +127,7 @@ func (p *batchCursor) execute(cmd *BatchCommand, number int) error {
 	if p.id == p.base && p.firstBaseWrite == 0 {
 		p.firstBaseWrite = number
 	}
-	return p.tx.SetValue(p.id, cmd.Name, clusdb.ValueType(cmd.ValueType), cmd.Data)
+	return p.tx.SetValue(p.id, cmd.Name, registry.ValueType(cmd.ValueType), cmd.Data)
 }
 
 // may checks that there is a current key and that the caller has a right on it.
@@ -141,7 +141,7 @@ func (p *batchCursor) may(right sd.Mask) error {
 // condition evaluates a condition command. The values that it reads become preconditions, so the
 // condition still holds at commit. The specification defines no error for a false condition.
 func (p *batchCursor) condition(cmd *BatchCommand) error {
-	var v clusdb.Value
+	var v registry.Value
 	var err error
 	if cmd.Type == BatchKeyExists || cmd.Type == BatchKeyNotExists {
 		_, err = p.tx.OpenKey(p.base, cmd.Name)
@@ -149,7 +149,7 @@ func (p *batchCursor) condition(cmd *BatchCommand) error {
 		v, err = p.tx.Value(p.id, cmd.Name)
 	}
 	there := err == nil
-	if !there && !errors.Is(err, clusdb.ErrNotFound) {
+	if !there && !errors.Is(err, registry.ErrNotFound) {
 		return err
 	}
 	var holds bool
@@ -163,7 +163,7 @@ func (p *batchCursor) condition(cmd *BatchCommand) error {
 	case BatchNotEqual:
 		holds = !there || !bytes.Equal(v.Data, cmd.Data)
 	case BatchGreater, BatchLess:
-		if there && (v.Type != clusdb.TypeDWord && v.Type != clusdb.TypeQWord || len(v.Data) != len(cmd.Data)) {
+		if there && (v.Type != registry.TypeDWord && v.Type != registry.TypeQWord || len(v.Data) != len(cmd.Data)) {
 			return win32.ErrNotSupported // the specification defines no order for other types
 		}
 		order := cmp.Compare(property.Number(v.Data), property.Number(cmd.Data))
@@ -181,7 +181,7 @@ func (p *batchCursor) deleteKey(path string) error {
 		return win32.ErrInvalidParameter
 	}
 	id, err := p.tx.OpenKey(p.base, path)
-	if errors.Is(err, clusdb.ErrNotFound) {
+	if errors.Is(err, registry.ErrNotFound) {
 		return nil
 	}
 	if err != nil {
@@ -194,7 +194,7 @@ func (p *batchCursor) deleteKey(path string) error {
 }
 
 // mayDeleteTree checks the caller's right to delete a key and each one below it.
-func (c *call) mayDeleteTree(tx *clusdb.Tx, id clusdb.KeyID) error {
+func (c *call) mayDeleteTree(tx *registry.Tx, id registry.KeyID) error {
 	if err := c.demandKey(tx, id, sd.Delete); err != nil {
 		return err
 	}
@@ -233,7 +233,7 @@ func (c *call) readBatch(in []byte) (out []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	err = c.view(func(tx *clusdb.Tx) error {
+	err = c.view(func(tx *registry.Tx) error {
 		p := c.start(tx)
 		out = AppendBatch(nil, nil)
 		for i := range commands {
@@ -300,14 +300,14 @@ func (p *batchCursor) readValue(result *BatchCommand) error {
 // noteBatch returns a function that records a batch for batch ports as part of its change. It
 // reads the key's path before the update, because a path never changes and a read in the update
 // would become a precondition. A deleted key gets no record, because the batch will fail.
-func (c *call) noteBatch(base clusdb.KeyID, commands []BatchCommand) (func(tx *clusdb.Tx) error, error) {
+func (c *call) noteBatch(base registry.KeyID, commands []BatchCommand) (func(tx *registry.Tx) error, error) {
 	var path string
-	err := c.view(func(tx *clusdb.Tx) (err error) {
+	err := c.view(func(tx *registry.Tx) (err error) {
 		path, err = tx.Path(base)
 		return err
 	})
-	if errors.Is(err, clusdb.ErrKeyDeleted) {
-		return func(*clusdb.Tx) error { return nil }, nil
+	if errors.Is(err, registry.ErrKeyDeleted) {
+		return func(*registry.Tx) error { return nil }, nil
 	}
-	return func(tx *clusdb.Tx) error { return notify.RecordBatch(tx, path, commands) }, err
+	return func(tx *registry.Tx) error { return notify.RecordBatch(tx, path, commands) }, err
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
@@ -56,8 +57,8 @@ func dropCommand(path string) BatchCommand { return BatchCommand{Type: BatchDele
 func tree(tb testing.TB, db *clusdb.DB, path string) string {
 	tb.Helper()
 	var list []string
-	err := db.View(tb.Context(), func(tx *clusdb.Tx) error {
-		id, err := tx.OpenKey(clusdb.Root, path)
+	err := db.View(tb.Context(), func(tx *registry.Tx) error {
+		id, err := tx.OpenKey(registry.Root, path)
 		if err != nil {
 			return err
 		}
@@ -70,7 +71,7 @@ func tree(tb testing.TB, db *clusdb.DB, path string) string {
 	return strings.Join(list, " ")
 }
 
-func walk(tx *clusdb.Tx, id clusdb.KeyID, path string, list *[]string) error {
+func walk(tx *registry.Tx, id registry.KeyID, path string, list *[]string) error {
 	for v, err := range tx.Values(id) {
 		if err != nil {
 			return err
@@ -148,7 +149,7 @@ func TestExecuteBatchFails(t *testing.T) {
 		"condition":               {[]BatchCommand{first, {Type: BatchExists, Name: "second"}}, 2, win32.ErrTransactionalConflict},
 		"condition on no key":     {[]BatchCommand{first, dropCommand("q"), {Type: BatchExists, Name: "first"}}, 3, win32.ErrInvalidParameter},
 		"order of octets":         {[]BatchCommand{first, {Type: BatchGreater, Name: "first", Data: []byte("0")}}, 2, win32.ErrNotSupported},
-		"1 MiB and more":          {[]BatchCommand{first, setCommand("v", strings.Repeat("x", clusdb.MaxValueSize+1))}, 2, win32.ErrNoSystemResources},
+		"1 MiB and more":          {[]BatchCommand{first, setCommand("v", strings.Repeat("x", registry.MaxValueSize+1))}, 2, win32.ErrNoSystemResources},
 	} {
 		out := execute(t, c, h, step.commands...)
 		if out.FailedCommand != step.failed || win32.Status(out.Status) != step.want {
@@ -284,7 +285,7 @@ func TestReadBatchIsBounded(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())
 	h := mustCreate(t, c, rootKey(t, c), "Big")
-	mustSet(t, c, h, "v", 3, make([]byte, clusdb.MaxValueSize))
+	mustSet(t, c, h, "v", 3, make([]byte, registry.MaxValueSize))
 	commands := make([]BatchCommand, 9)
 	for i := range commands {
 		commands[i] = BatchCommand{Type: BatchReadValue, Name: "v"}

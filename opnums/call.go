@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/msrpc"
 	"clusd/msrpc/ndr"
 	"clusd/opnums/admin"
@@ -45,10 +45,10 @@ func (c *call) keep(err error) error {
 func (c *call) context() context.Context { return c.rpc.Context() }
 
 // view runs fn on a snapshot of the database.
-func (c *call) view(fn func(tx *clusdb.Tx) error) error { return c.session.View(fn) }
+func (c *call) view(fn func(tx *registry.Tx) error) error { return c.session.View(fn) }
 
 // update commits the writes of fn as one change. fn may run several times.
-func (c *call) update(fn func(tx *clusdb.Tx) error) error { return c.session.Update(fn) }
+func (c *call) update(fn func(tx *registry.Tx) error) error { return c.session.Update(fn) }
 
 // closeHandle implements the Close methods. The handle in the response is already null.
 func closeHandle[In, Out any](c *call, _ *In, _ *Out) error {
@@ -65,7 +65,7 @@ func (s *service) Serve(rpc *msrpc.Call) error {
 	if o == nil {
 		return msrpc.FaultOpRange
 	}
-	var whole *clusdb.Tx
+	var whole *registry.Tx
 	if rpc.Inline && o.access.reads() {
 		tx, end := s.db.Complete()
 		if tx == nil {

@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/wire"
@@ -84,8 +85,8 @@ func TestDynamicQuorumHasTwoNames(t *testing.T) {
 	cluster := must[wire.OpenClusterOut](t, c, 0, wire.OpenClusterIn{}).Cluster
 	for i, name := range []string{"DynamicQuorum", "DynamicQuorumEnabled"} {
 		c.ask(t, cluster, 0x0740005e, proplist.Append(nil, []proplist.Property{proplist.One(name, proplist.SyntaxDWord, dword(uint32(i)))}))
-		s.edit(t, func(tx *clusdb.Tx) error {
-			if n, err := tx.DWord(clusdb.Root, clusdb.ValDynamicQuorum, 7); n != uint32(i) || err != nil {
+		s.edit(t, func(tx *registry.Tx) error {
+			if n, err := tx.DWord(registry.Root, schema.ValDynamicQuorum, 7); n != uint32(i) || err != nil {
 				t.Errorf("%s %d is stored as %d, %v", name, i, n, err)
 			}
 			return nil

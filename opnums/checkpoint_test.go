@@ -8,7 +8,8 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -29,13 +30,13 @@ func TestCheckpoints(t *testing.T) {
 		wantStatus(t, "twice", c.ctl(t, o.res, k.add, path(`SOFTWARE\a`), 0).Status, win32.ErrAlreadyExists)
 		wantStatus(t, "empty", c.ctl(t, o.res, k.add, path(""), 0).Status, win32.ErrInvalidParameter)
 		wantStatus(t, "none", c.ctl(t, o.res, k.add, nil, 0).Status, win32.ErrInvalidData)
-		if got := clusdb.DecodeMultiSZ(c.ask(t, o.res, k.list, nil)); !slices.Equal(got, []string{`Software\A`, `Software\B`}) {
+		if got := registry.DecodeMultiSZ(c.ask(t, o.res, k.list, nil)); !slices.Equal(got, []string{`Software\A`, `Software\B`}) {
 			t.Errorf("list %q", got)
 		}
 		c.ask(t, o.res, k.remove, path(`software\a`))
 		wantStatus(t, "gone", c.ctl(t, o.res, k.remove, path(`software\a`), 0).Status, win32.ErrFileNotFound)
 		c.ask(t, o.res, k.add, path(`Software\C`))
-		if got := clusdb.DecodeMultiSZ(c.ask(t, o.res, k.list, nil)); !slices.Equal(got, []string{`Software\B`, `Software\C`}) {
+		if got := registry.DecodeMultiSZ(c.ask(t, o.res, k.list, nil)); !slices.Equal(got, []string{`Software\B`, `Software\C`}) {
 			t.Errorf("list %q", got)
 		}
 		c.ask(t, o.res, k.remove, path(`Software\B`))
@@ -61,8 +62,8 @@ func TestCheckpointsOfFiles(t *testing.T) {
 	c.ask(t, two, add, path("/srv/application"))
 	id := must[wire.GetResourceIDOut](t, c, 14, wire.GetResourceIDIn{Resource: one}).ID
 	contents := func() (n uint32) {
-		err := s.db.View(t.Context(), func(tx *clusdb.Tx) error {
-			key, err := tx.OpenKey(clusdb.Root, clusdb.ContentsKey(id))
+		err := s.db.View(t.Context(), func(tx *registry.Tx) error {
+			key, err := tx.OpenKey(registry.Root, schema.ContentsKey(id))
 			if err != nil {
 				return err
 			}
@@ -70,16 +71,16 @@ func TestCheckpointsOfFiles(t *testing.T) {
 			n = info.Values
 			return err
 		})
-		if err != nil && !errors.Is(err, clusdb.ErrNotFound) {
+		if err != nil && !errors.Is(err, registry.ErrNotFound) {
 			t.Fatal(err)
 		}
 		return n
 	}
 	keep := func(names ...string) {
-		s.edit(t, func(tx *clusdb.Tx) error {
-			key, _, err := tx.CreateKey(clusdb.Root, clusdb.ContentsKey(id), nil)
+		s.edit(t, func(tx *registry.Tx) error {
+			key, _, err := tx.CreateKey(registry.Root, schema.ContentsKey(id), nil)
 			for _, name := range names {
-				err = errors.Join(err, tx.SetString(key, clusdb.ContentsValue(name), "contents"))
+				err = errors.Join(err, tx.SetString(key, schema.ContentsValue(name), "contents"))
 			}
 			return err
 		})
@@ -90,19 +91,19 @@ func TestCheckpointsOfFiles(t *testing.T) {
 		t.Errorf("%d contents are left of a file that was not meant, want 2", n)
 	}
 	c.ask(t, one, add, path("/srv/APP/")) // paths know case
-	if got := clusdb.DecodeMultiSZ(c.ask(t, one, 0x010000a9, nil)); !slices.Equal(got, []string{"/srv/app", "/srv/APP"}) {
+	if got := registry.DecodeMultiSZ(c.ask(t, one, 0x010000a9, nil)); !slices.Equal(got, []string{"/srv/app", "/srv/APP"}) {
 		t.Errorf("list %q", got)
 	}
-	s.edit(t, func(tx *clusdb.Tx) error {
-		key, _, err := tx.CreateKey(clusdb.Root, clusdb.RefusalsKey(id, "/srv/app"), nil)
+	s.edit(t, func(tx *registry.Tx) error {
+		key, _, err := tx.CreateKey(registry.Root, schema.RefusalsKey(id, "/srv/app"), nil)
 		return errors.Join(err, tx.SetString(key, "1", "too large"))
 	})
 	c.ask(t, one, remove, path("/srv//app"))
 	if n := contents(); n != 1 {
 		t.Errorf("%d contents are left, want 1", n)
 	}
-	s.edit(t, func(tx *clusdb.Tx) error {
-		if _, err := tx.OpenKey(clusdb.Root, clusdb.RefusalsKey(id, "/srv/app")); !errors.Is(err, clusdb.ErrNotFound) {
+	s.edit(t, func(tx *registry.Tx) error {
+		if _, err := tx.OpenKey(registry.Root, schema.RefusalsKey(id, "/srv/app")); !errors.Is(err, registry.ErrNotFound) {
 			t.Errorf("who had files that could not be stored is still known: %v", err)
 		}
 		return nil
@@ -121,7 +122,7 @@ type slowNode struct {
 
 func (s slowNode) Control(context.Context, uint32, string, string, uint32, []byte) ([]byte, uint32, error) {
 	s.first()
-	return clusdb.EncodeSZ(""), 0, nil
+	return registry.EncodeSZ(""), 0, nil
 }
 
 // Of two resources that want the same file at the same time, one gets it.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
@@ -19,9 +19,9 @@ func private(list ...string) []byte {
 	for _, x := range list {
 		name, text, _ := strings.Cut(x, "=")
 		if name == "Devices" {
-			all = append(all, proplist.One(name, proplist.SyntaxMultiSZ, clusdb.EncodeMultiSZ(strings.Split(text, ","))))
+			all = append(all, proplist.One(name, proplist.SyntaxMultiSZ, registry.EncodeMultiSZ(strings.Split(text, ","))))
 		} else {
-			all = append(all, proplist.One(name, proplist.SyntaxSZ, clusdb.EncodeSZ(text)))
+			all = append(all, proplist.One(name, proplist.SyntaxSZ, registry.EncodeSZ(text)))
 		}
 	}
 	return proplist.Append(nil, all)
@@ -96,7 +96,7 @@ func TestClaims(t *testing.T) {
 		if x.holder != "" {
 			want = win32.ErrInvalidParameter
 		}
-		why := clusdb.DecodeSZ(c.ask(t, r, 0x01000000|admin.ControlExplainPrivate, in))
+		why := registry.DecodeSZ(c.ask(t, r, 0x01000000|admin.ControlExplainPrivate, in))
 		if (why != "") != (want != 0) || !strings.Contains(why, x.holder) {
 			t.Errorf("%s %q: explained by %q", x.kind, x.properties, why)
 		}

@@ -9,7 +9,8 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/failover/engine"
 	"clusd/failover/engine/fakemon"
@@ -79,12 +80,12 @@ func TestGetClusterVersion2(t *testing.T) {
 func TestMixedVersions(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
-	err := s.db.Update(t.Context(), clusdb.Who{}, func(tx *clusdb.Tx) error {
-		id, _, err := tx.CreateKey(clusdb.Root, `Nodes\2`, nil)
+	err := s.db.Update(t.Context(), registry.Who{}, func(tx *registry.Tx) error {
+		id, _, err := tx.CreateKey(registry.Root, `Nodes\2`, nil)
 		if err != nil {
 			return err
 		}
-		return errors.Join(tx.SetString(id, clusdb.ValNodeName, "NODE2"), tx.SetDWord(id, clusdb.ValNodeHighest, 0xc0006))
+		return errors.Join(tx.SetString(id, schema.ValNodeName, "NODE2"), tx.SetDWord(id, schema.ValNodeHighest, 0xc0006))
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -235,8 +236,8 @@ func (s *server) setSecurity(t *testing.T, sddl string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = s.db.Update(t.Context(), clusdb.Who{}, func(tx *clusdb.Tx) error {
-		return tx.SetValue(clusdb.Root, "Security Descriptor", clusdb.TypeBinary, raw)
+	err = s.db.Update(t.Context(), registry.Who{}, func(tx *registry.Tx) error {
+		return tx.SetValue(registry.Root, "Security Descriptor", registry.TypeBinary, raw)
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -341,10 +342,10 @@ func TestNamesThatCanBeOnline(t *testing.T) {
 		{"web-production-eu", 0}, {"münchen", win32.ErrInvalidName}, {"2026", win32.ErrInvalidName}, {"123456789012345-a", win32.ErrInvalidName},
 	} {
 		wantStatus(t, x.name, must[wire.SetClusterNameOut](t, c, 2, wire.SetClusterNameIn{NewClusterName: x.name}).Status, x.want)
-		wantStatus(t, x.name+", asked", c.ctl(t, admin.TypeNetworkName, 0x02000235, clusdb.EncodeSZ(x.name), 0).Status, x.want)
+		wantStatus(t, x.name+", asked", c.ctl(t, admin.TypeNetworkName, 0x02000235, registry.EncodeSZ(x.name), 0).Status, x.want)
 	}
-	wantStatus(t, "long", c.ctl(t, admin.TypeNetworkName, 0x02000235, clusdb.EncodeSZ(strings.Repeat("a", 70)), 0).Status, win32.ErrInvalidName)
-	domain := func(s string) uint32 { return c.ctl(t, c.cluster(t), 0x0740030a, clusdb.EncodeSZ(s), 0).Status }
+	wantStatus(t, "long", c.ctl(t, admin.TypeNetworkName, 0x02000235, registry.EncodeSZ(strings.Repeat("a", 70)), 0).Status, win32.ErrInvalidName)
+	domain := func(s string) uint32 { return c.ctl(t, c.cluster(t), 0x0740030a, registry.EncodeSZ(s), 0).Status }
 	wantStatus(t, "domain", domain("example.org"), 0)
 	wantStatus(t, "no domain", domain("example..org"), win32.ErrInvalidParameter)
 	list, err := proplist.Parse(c.ask(t, name, 0x01000081, nil))
@@ -353,7 +354,7 @@ func TestNamesThatCanBeOnline(t *testing.T) {
 	}
 	got := map[string]string{}
 	for _, p := range list {
-		got[p.Name] = clusdb.DecodeSZ(p.Values[0].Data)
+		got[p.Name] = registry.DecodeSZ(p.Values[0].Data)
 	}
 	if got["Name"] != "WEB-PRODUCTION-" || got["DnsName"] != "web-production-eu" || got["DnsZone"] != "example.org" {
 		t.Errorf("properties %q", got)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"clusd/clusdb"
+	"clusd/clusdb/schema"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
@@ -11,7 +12,7 @@ import (
 
 // control executes a control code on the object of the first handle, on the resource type named
 // typeName, or on the cluster (class 0). A second handle names the node that must answer.
-func (c *call) control(class clusdb.Class, typeName string, in controlRequest, out *wire.ControlResult) error {
+func (c *call) control(class schema.Class, typeName string, in controlRequest, out *wire.ControlResult) error {
 	info, known := c.controls[class][in.code]
 	if known && c.isV2() && slices.Contains(controlsOfV3, in.code) {
 		return win32.ErrInvalidFunction
@@ -22,7 +23,7 @@ func (c *call) control(class clusdb.Class, typeName string, in controlRequest, o
 		}
 	}
 	r := admin.ControlRequest{Target: admin.Object{Class: class, ID: typeName}, Code: in.code, Input: in.data, OutputSize: in.outputSize}
-	if class != 0 && class != clusdb.ClassResourceType {
+	if class != 0 && class != schema.ClassResourceType {
 		r.Target = c.object(0)
 	}
 	if c.args[1] != nil {
@@ -53,51 +54,51 @@ type controlRequest struct {
 // The control methods differ only in their target.
 
 func resourceControl(c *call, in *wire.ResourceControlIn, out *wire.ResourceControlOut) error {
-	return c.control(clusdb.ClassResource, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
+	return c.control(schema.ClassResource, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
 }
 
 func nodeResourceControl(c *call, in *wire.NodeResourceControlIn, out *wire.NodeResourceControlOut) error {
-	return c.control(clusdb.ClassResource, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
+	return c.control(schema.ClassResource, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
 }
 
 func resourceTypeControl(c *call, in *wire.ResourceTypeControlIn, out *wire.ResourceTypeControlOut) error {
-	return c.control(clusdb.ClassResourceType, in.TypeName, controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
+	return c.control(schema.ClassResourceType, in.TypeName, controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
 }
 
 func nodeResourceTypeControl(c *call, in *wire.NodeResourceTypeControlIn, out *wire.NodeResourceTypeControlOut) error {
-	return c.control(clusdb.ClassResourceType, in.TypeName, controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
+	return c.control(schema.ClassResourceType, in.TypeName, controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
 }
 
 func groupControl(c *call, in *wire.GroupControlIn, out *wire.GroupControlOut) error {
-	return c.control(clusdb.ClassGroup, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
+	return c.control(schema.ClassGroup, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
 }
 
 func nodeGroupControl(c *call, in *wire.NodeGroupControlIn, out *wire.NodeGroupControlOut) error {
-	return c.control(clusdb.ClassGroup, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
+	return c.control(schema.ClassGroup, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
 }
 
 func nodeControl(c *call, in *wire.NodeControlIn, out *wire.NodeControlOut) error {
-	return c.control(clusdb.ClassNode, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
+	return c.control(schema.ClassNode, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
 }
 
 func nodeNodeControl(c *call, in *wire.NodeNodeControlIn, out *wire.NodeNodeControlOut) error {
-	return c.control(clusdb.ClassNode, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
+	return c.control(schema.ClassNode, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
 }
 
 func networkControl(c *call, in *wire.NetworkControlIn, out *wire.NetworkControlOut) error {
-	return c.control(clusdb.ClassNetwork, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
+	return c.control(schema.ClassNetwork, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
 }
 
 func nodeNetworkControl(c *call, in *wire.NodeNetworkControlIn, out *wire.NodeNetworkControlOut) error {
-	return c.control(clusdb.ClassNetwork, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
+	return c.control(schema.ClassNetwork, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
 }
 
 func netInterfaceControl(c *call, in *wire.NetInterfaceControlIn, out *wire.NetInterfaceControlOut) error {
-	return c.control(clusdb.ClassNetInterface, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
+	return c.control(schema.ClassNetInterface, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
 }
 
 func nodeNetInterfaceControl(c *call, in *wire.NodeNetInterfaceControlIn, out *wire.NodeNetInterfaceControlOut) error {
-	return c.control(clusdb.ClassNetInterface, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
+	return c.control(schema.ClassNetInterface, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
 }
 
 func clusterControl(c *call, in *wire.ClusterControlIn, out *wire.ClusterControlOut) error {
@@ -109,9 +110,9 @@ func nodeClusterControl(c *call, in *wire.NodeClusterControlIn, out *wire.NodeCl
 }
 
 func groupSetControl(c *call, in *wire.GroupSetControlIn, out *wire.GroupSetControlOut) error {
-	return c.control(clusdb.ClassGroupSet, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
+	return c.control(schema.ClassGroupSet, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
 }
 
 func nodeGroupSetControl(c *call, in *wire.NodeGroupSetControlIn, out *wire.NodeGroupSetControlOut) error {
-	return c.control(clusdb.ClassGroupSet, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
+	return c.control(schema.ClassGroupSet, "", controlRequest{in.ControlCode, in.InBuffer, in.OutBufferSize}, (*wire.ControlResult)(out))
 }

@@ -8,7 +8,8 @@ import (
 	"slices"
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -24,8 +25,8 @@ func TestNodesInDomain(t *testing.T) {
 	for _, name := range []string{"NODE2", "NODE3"} {
 		s.addNode(t, name)
 	}
-	s.edit(t, func(tx *clusdb.Tx) error {
-		nodes, err := clusdb.Nodes(tx)
+	s.edit(t, func(tx *registry.Tx) error {
+		nodes, err := schema.Nodes(tx)
 		for i, domains := range [][]string{{"Site:Berlin", "Rack:1"}, {"site: berlin", "Rack:2"}, {"Site:Rome"}} {
 			if err == nil {
 				err = tx.SetStrings(nodes[i].Key, "FaultDomain", domains)
@@ -59,7 +60,7 @@ func TestSetTwoProperties(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())
 	g := c.makeGroup(t, "G")
-	one := proplist.One("Description", proplist.SyntaxSZ, clusdb.EncodeSZ("x"))
+	one := proplist.One("Description", proplist.SyntaxSZ, registry.EncodeSZ("x"))
 	two := proplist.One("Priority", proplist.SyntaxDWord, dword(1000))
 	set := func(list ...proplist.Property) uint32 {
 		return c.ctl(t, g, 0x03402d86, proplist.Append(nil, list), 0).Status
@@ -81,7 +82,7 @@ func TestPropertiesStored(t *testing.T) {
 	set := func(code uint32, p ...proplist.Property) uint32 {
 		return c.ctl(t, r, code, proplist.Append(nil, p), 0).Status
 	}
-	wantStatus(t, "description", set(0x0140005e, proplist.One("Description", proplist.SyntaxSZ, clusdb.EncodeSZ("x"))), 0)
+	wantStatus(t, "description", set(0x0140005e, proplist.One("Description", proplist.SyntaxSZ, registry.EncodeSZ("x"))), 0)
 	wantStatus(t, "monitor", set(0x0140005e, proplist.One("SeparateMonitor", proplist.SyntaxDWord, dword(1))), win32.ErrResourcePropertiesStored)
 	all, err := proplist.Parse(c.ask(t, r, 0x01000059, nil))
 	if err != nil {
@@ -91,7 +92,7 @@ func TestPropertiesStored(t *testing.T) {
 	wantStatus(t, "monitor, by default", set(0x0140005e, proplist.One("SeparateMonitor", proplist.SyntaxDWord, nil)), win32.ErrResourcePropertiesStored)
 	wantStatus(t, "monitor, by default again", set(0x0140005e, proplist.One("SeparateMonitor", proplist.SyntaxDWord, nil)), 0)
 	for _, p := range []proplist.Property{ // with a schema and without
-		proplist.One("StartupParameters", proplist.SyntaxSZ, clusdb.EncodeSZ("x")), proplist.One("Anything", proplist.SyntaxDWord, dword(1)),
+		proplist.One("StartupParameters", proplist.SyntaxSZ, registry.EncodeSZ("x")), proplist.One("Anything", proplist.SyntaxDWord, dword(1)),
 	} {
 		wantStatus(t, p.Name, set(0x01400086, p), win32.ErrResourcePropertiesStored)
 		if all, err = proplist.Parse(c.ask(t, r, 0x01000081, nil)); err != nil {
@@ -106,7 +107,7 @@ func TestPropertiesStored(t *testing.T) {
 		syntax proplist.Syntax
 		data   []byte
 	}{
-		{"StartupParameters", proplist.SyntaxSZ, clusdb.EncodeSZ("xy")}, {"List", proplist.SyntaxMultiSZ, clusdb.EncodeMultiSZ([]string{"a"})},
+		{"StartupParameters", proplist.SyntaxSZ, registry.EncodeSZ("xy")}, {"List", proplist.SyntaxMultiSZ, registry.EncodeMultiSZ([]string{"a"})},
 	} {
 		wantStatus(t, p.name, set(0x01400086, proplist.One(p.name, p.syntax, p.data)), win32.ErrResourcePropertiesStored)
 		for _, padding := range []string{"\x00\x00", "\xff\xff"} {
@@ -117,7 +118,7 @@ func TestPropertiesStored(t *testing.T) {
 			t.Errorf("%s % x", p.name, got)
 		}
 	}
-	if names := c.ask(t, r, 0x01001fad, nil); !bytes.Equal(names, clusdb.EncodeMultiSZ(nil)) {
+	if names := c.ask(t, r, 0x01001fad, nil); !bytes.Equal(names, registry.EncodeMultiSZ(nil)) {
 		t.Errorf("related: % x", names)
 	}
 }
@@ -133,8 +134,8 @@ func TestPersistentStateByDefault(t *testing.T) {
 	must[wire.OnlineGroupOut](t, c, 49, wire.OnlineGroupIn{Group: g})
 	c.until(t, "R", r, failover.ResourceOnline)
 	must[wire.OfflineResourceOut](t, c, 18, wire.OfflineResourceIn{Resource: r})
-	c.ask(t, r, 0x0140005e, proplist.Append(nil, []proplist.Property{proplist.One(clusdb.ValPersistentState, proplist.SyntaxDWord, nil)}))
-	if got := l.persistent(t, clusdb.KeyResources, "R"); got != clusdb.PersistentOffline {
+	c.ask(t, r, 0x0140005e, proplist.Append(nil, []proplist.Property{proplist.One(schema.ValPersistentState, proplist.SyntaxDWord, nil)}))
+	if got := l.persistent(t, schema.KeyResources, "R"); got != schema.PersistentOffline {
 		t.Errorf("persistent state %d", got)
 	}
 }

@@ -11,7 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/failover"
 	"clusd/opnums/admin"
@@ -51,15 +52,15 @@ func TestControlTable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	classes := map[string]clusdb.Class{}
-	for class := clusdb.Class(0); class < clusdb.ClassAffinityRule; class++ {
+	classes := map[string]schema.Class{}
+	for class := schema.Class(0); class < schema.ClassAffinityRule; class++ {
 		classes[property.ClassName(class)] = class
 	}
 	list = append(list, // the regular values of what the specification prints with others
 		[]string{"resourcetype", "0x02000229", "RESOURCE_TYPE_STORAGE_IS_CSV_FILE"}, []string{"cluster", "0x09402ddd", "CLUSTER_ENUM_AFFINITY_RULE_NAMES"})
-	var table [clusdb.ClassAffinityRule]map[uint32]admin.ControlInfo
+	var table [schema.ClassAffinityRule]map[uint32]admin.ControlInfo
 	for class := range table {
-		table[class] = admin.Controls(clusdb.Class(class))
+		table[class] = admin.Controls(schema.Class(class))
 	}
 	for _, line := range list[1:] {
 		code, err := strconv.ParseUint(line[1], 0, 32)
@@ -185,10 +186,10 @@ func TestControlBuffers(t *testing.T) {
 	must[wire.OnlineGroupOut](t, c, 49, wire.OnlineGroupIn{Group: g})
 	c.until(t, "group", g, failover.GroupOnline)
 	inputs := map[uint32][]byte{admin.ControlAsk: []byte(`{"kind":"why","group":"` + must[wire.GetGroupIDOut](t, c, 47, wire.GetGroupIDIn{Group: g}).ID + `"}`), 0x074000ce: dword(upgradePerform)}
-	for class, list := range map[clusdb.Class][]any{ //nolint:exhaustive // no method opens an affinity rule
-		0: {o.cluster}, clusdb.ClassNode: {o.node}, clusdb.ClassGroup: {o.group}, clusdb.ClassResource: {o.res, disk, address},
-		clusdb.ClassNetwork: {o.net}, clusdb.ClassNetInterface: {o.iface}, clusdb.ClassGroupSet: {o.set},
-		clusdb.ClassResourceType: {admin.TypePhysicalDisk, "Generic Application"},
+	for class, list := range map[schema.Class][]any{ //nolint:exhaustive // no method opens an affinity rule
+		0: {o.cluster}, schema.ClassNode: {o.node}, schema.ClassGroup: {o.group}, schema.ClassResource: {o.res, disk, address},
+		schema.ClassNetwork: {o.net}, schema.ClassNetInterface: {o.iface}, schema.ClassGroupSet: {o.set},
+		schema.ClassResourceType: {admin.TypePhysicalDisk, "Generic Application"},
 	} {
 		for code, row := range admin.Controls(class) {
 			if slices.Contains(mute(), code&0xffffff) {
@@ -202,7 +203,7 @@ func TestControlBuffers(t *testing.T) {
 			}
 		}
 		codes := []uint32{0, 1, 0x7fffffff &^ admin.ControlModifies, uint32(admin.ControlObject(class))<<24 | 0xfffd}
-		if class != clusdb.ClassResource && class != clusdb.ClassResourceType { // which have those of makers
+		if class != schema.ClassResource && class != schema.ClassResourceType { // which have those of makers
 			codes = append(codes, 0xffffffff&^admin.ControlModifies)
 		}
 		for _, code := range codes {
@@ -285,7 +286,7 @@ func TestControlOfDownNode(t *testing.T) {
 	out := must[wire.NodeGroupControlOut](t, c, 76, wire.NodeGroupControlIn{Group: o.group, Node: down, ControlCode: 0x03000029, OutBufferSize: 100})
 	wantStatus(t, "name of a group", out.Status, win32.ErrHostNodeNotAvailable)
 	own := must[wire.NodeNodeControlOut](t, c, 78, wire.NodeNodeControlIn{Node: down, HostNode: o.node, ControlCode: 0x04000029, OutBufferSize: 100})
-	if own.Status != 0 || clusdb.DecodeSZ(own.OutBuffer) != "NODE2" {
+	if own.Status != 0 || registry.DecodeSZ(own.OutBuffer) != "NODE2" {
 		t.Errorf("name of a node that is down, from one that is up: %+v", own)
 	}
 }
@@ -314,7 +315,7 @@ func TestControlsThatTellNames(t *testing.T) {
 		{o.iface, 0x06000031, testNode},
 		{o.iface, 0x06000035, "Cluster Network 1"},
 	} {
-		if got := clusdb.DecodeSZ(c.ask(t, k.h, k.code, nil)); got != k.want {
+		if got := registry.DecodeSZ(c.ask(t, k.h, k.code, nil)); got != k.want {
 			t.Errorf("%#08x: %q, want %q", k.code, got, k.want)
 		}
 	}
@@ -327,12 +328,12 @@ func TestControlsThatTellNames(t *testing.T) {
 		o.net:   {0x05000039, must[wire.GetNetworkIDOut](t, c, 86, wire.GetNetworkIDIn{Network: o.net}).ID},
 		o.iface: {0x06000039, must[wire.GetNetInterfaceIDOut](t, c, 96, wire.GetNetInterfaceIDIn{NetInterface: o.iface}).ID},
 	} {
-		if got := clusdb.DecodeSZ(c.ask(t, h, id.code, nil)); got != id.of || len(got) != 36 {
+		if got := registry.DecodeSZ(c.ask(t, h, id.code, nil)); got != id.of || len(got) != 36 {
 			t.Errorf("%#08x: %q, want %q", id.code, got, id.of)
 		}
 	}
 	c.ask(t, o.cluster, 0x0740030a, proplist.AppendText(nil, "example.org"))
-	if got := clusdb.DecodeSZ(c.ask(t, o.cluster, 0x0700003d, nil)); got != "DEMO.example.org" {
+	if got := registry.DecodeSZ(c.ask(t, o.cluster, 0x0700003d, nil)); got != "DEMO.example.org" {
 		t.Errorf("with a domain: %q", got)
 	}
 }
@@ -402,14 +403,14 @@ func TestFlagsOfOthers(t *testing.T) {
 	s := newServer(t)
 	c := s.client(administrator())
 	o := openAllObjects(t, c)
-	s.edit(t, func(tx *clusdb.Tx) error {
-		for _, class := range []clusdb.Class{clusdb.ClassNode, clusdb.ClassResourceType, clusdb.ClassNetwork, clusdb.ClassNetInterface} {
-			all, err := clusdb.Objects(tx, class)
+	s.edit(t, func(tx *registry.Tx) error {
+		for _, class := range []schema.Class{schema.ClassNode, schema.ClassResourceType, schema.ClassNetwork, schema.ClassNetInterface} {
+			all, err := schema.Objects(tx, class)
 			if err != nil {
 				return err
 			}
 			for _, x := range all {
-				if err := tx.SetDWord(x.Key, clusdb.ValFlags, 0x100); err != nil {
+				if err := tx.SetDWord(x.Key, schema.ValFlags, 0x100); err != nil {
 					return err
 				}
 			}
@@ -426,26 +427,26 @@ func TestFlagsOfOthers(t *testing.T) {
 // addNode puts a node into the database that never runs.
 func (s *server) addNode(tb testing.TB, name string) {
 	tb.Helper()
-	s.edit(tb, func(tx *clusdb.Tx) error {
-		nodes, err := clusdb.Nodes(tx)
+	s.edit(tb, func(tx *registry.Tx) error {
+		nodes, err := schema.Nodes(tx)
 		if err != nil {
 			return err
 		}
-		id, _, err := tx.CreateKey(clusdb.Root, fmt.Sprintf(`Nodes\%d`, len(nodes)+1), nil)
+		id, _, err := tx.CreateKey(registry.Root, fmt.Sprintf(`Nodes\%d`, len(nodes)+1), nil)
 		if err != nil {
 			return err
 		}
-		if err := tx.SetDWord(id, clusdb.ValNodeWeight, 1); err != nil {
+		if err := tx.SetDWord(id, schema.ValNodeWeight, 1); err != nil {
 			return err
 		}
-		return tx.SetString(id, clusdb.ValNodeName, name)
+		return tx.SetString(id, schema.ValNodeName, name)
 	})
 }
 
 // edit changes the database behind the methods' back.
-func (s *server) edit(tb testing.TB, fn func(tx *clusdb.Tx) error) {
+func (s *server) edit(tb testing.TB, fn func(tx *registry.Tx) error) {
 	tb.Helper()
-	if err := s.db.Update(tb.Context(), clusdb.Who{}, fn); err != nil {
+	if err := s.db.Update(tb.Context(), registry.Who{}, fn); err != nil {
 		tb.Fatal(err)
 	}
 }
@@ -477,12 +478,12 @@ func TestCheckVoter(t *testing.T) {
 
 func (s *server) setHighest(tb testing.TB, id, version uint32) {
 	tb.Helper()
-	s.edit(tb, func(tx *clusdb.Tx) error {
-		key, err := tx.OpenKey(clusdb.Root, fmt.Sprintf(`Nodes\%d`, id))
+	s.edit(tb, func(tx *registry.Tx) error {
+		key, err := tx.OpenKey(registry.Root, fmt.Sprintf(`Nodes\%d`, id))
 		if err != nil {
 			return err
 		}
-		return tx.SetDWord(key, clusdb.ValNodeHighest, version)
+		return tx.SetDWord(key, schema.ValNodeHighest, version)
 	})
 }
 
@@ -540,7 +541,7 @@ func TestSetAccountAccess(t *testing.T) {
 		t.Fatal(err)
 	}
 	prop := func(data []byte) []byte {
-		return proplist.Append(nil, []proplist.Property{proplist.One(clusdb.ValSecurity, proplist.SyntaxBinary, data)})
+		return proplist.Append(nil, []proplist.Property{proplist.One(schema.ValSecurity, proplist.SyntaxBinary, data)})
 	}
 	wantStatus(t, "descriptor", c.ctl(t, o.cluster, 0x0740005e, prop(raw), 0).Status, 0)
 	wantStatus(t, "no descriptor", c.ctl(t, o.cluster, 0x0740005e, prop([]byte{1, 2}), 0).Status, win32.ErrInvalidSecurityDescr)

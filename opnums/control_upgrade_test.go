@@ -3,7 +3,7 @@ package opnums
 import (
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/opnums/notify"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -50,7 +50,7 @@ func TestUpgradeDLL(t *testing.T) {
 	wantStatus(t, "upgrade", c.ctl(t, r, code, path("/opt/new/box"), 0).Status, 0)
 	for i, e := range events {
 		got := c.get2(t, ports[i], e.flag).Data
-		if got.Name != e.name || got.Type != e.kind || clusdb.DecodeSZ(got.Buffer) != "1" {
+		if got.Name != e.name || got.Type != e.kind || registry.DecodeSZ(got.Buffer) != "1" {
 			t.Errorf("event %+v, want %+v of node 1", got, e)
 		}
 	}

@@ -1,7 +1,7 @@
 package opnums
 
 import (
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
@@ -89,7 +89,7 @@ func createNetworkEnum(c *call, in *wire.CreateNetworkEnumIn, out *wire.CreateNe
 
 // createGroupEnum implements ApiCreateGroupEnum ([MS-CMRP] 3.1.4.2.139).
 func createGroupEnum(c *call, in *wire.CreateGroupEnumIn, out *wire.CreateGroupEnumOut) error {
-	list, err := c.session.ListGroups(clusdb.DecodeMultiSZ(in.Properties), clusdb.DecodeMultiSZ(in.RoProperties))
+	list, err := c.session.ListGroups(registry.DecodeMultiSZ(in.Properties), registry.DecodeMultiSZ(in.RoProperties))
 	out.List = &wire.GroupEnumList{Count: uint32(len(list))}
 	for _, x := range list {
 		out.List.Entries = append(out.List.Entries, wire.GroupEnumEntry{
@@ -103,7 +103,7 @@ func createGroupEnum(c *call, in *wire.CreateGroupEnumIn, out *wire.CreateGroupE
 
 // createResourceEnum implements ApiCreateResourceEnum ([MS-CMRP] 3.1.4.2.140).
 func createResourceEnum(c *call, in *wire.CreateResourceEnumIn, out *wire.CreateResourceEnumOut) error {
-	list, err := c.session.ListResources(clusdb.DecodeMultiSZ(in.Properties), clusdb.DecodeMultiSZ(in.RoProperties))
+	list, err := c.session.ListResources(registry.DecodeMultiSZ(in.Properties), registry.DecodeMultiSZ(in.RoProperties))
 	out.List = &wire.ResourceEnumList{Count: uint32(len(list))}
 	for _, x := range list {
 		out.List.Entries = append(out.List.Entries, wire.ResourceEnumEntry{

@@ -6,7 +6,8 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/detect"
 	"clusd/failover/engine"
@@ -163,12 +164,12 @@ func TestNetworkStates(t *testing.T) {
 		t.Errorf("states %v", got)
 	}
 	report := func(octet byte) {
-		s.edit(t, func(tx *clusdb.Tx) error {
-			list, err := clusdb.NetworkInterfaces(tx)
+		s.edit(t, func(tx *registry.Tx) error {
+			list, err := schema.NetworkInterfaces(tx)
 			if err != nil {
 				return err
 			}
-			return tx.SetVolatile(clusdb.VolatileInterface+list[0].ID, []byte{octet})
+			return tx.SetVolatile(schema.VolatileInterface+list[0].ID, []byte{octet})
 		})
 	}
 	for octet, want := range map[byte][2]uint32{ // as the leader reports it, and as clients number it
@@ -183,13 +184,13 @@ func TestNetworkStates(t *testing.T) {
 		}
 	}
 	s.addNode(t, "NODE2")
-	s.edit(t, func(tx *clusdb.Tx) error {
-		list, err := clusdb.Objects(tx, clusdb.ClassNetInterface)
+	s.edit(t, func(tx *registry.Tx) error {
+		list, err := schema.Objects(tx, schema.ClassNetInterface)
 		if err != nil {
 			return err
 		}
 		for _, i := range list {
-			if err := tx.SetString(i.Key, clusdb.ValNode, "2"); err != nil {
+			if err := tx.SetString(i.Key, schema.ValNode, "2"); err != nil {
 				return err
 			}
 		}
@@ -205,7 +206,7 @@ func TestEnumerationsWithProperties(t *testing.T) {
 	s := newServer(t)
 	c := s.client(administrator())
 	h := must[wire.OpenClusterOut](t, c, 0, wire.OpenClusterIn{}).Cluster
-	list := func(names ...string) []byte { return clusdb.EncodeMultiSZ(names) }
+	list := func(names ...string) []byte { return registry.EncodeMultiSZ(names) }
 	groups := func(props, ro []byte) *wire.CreateGroupEnumOut {
 		return must[wire.CreateGroupEnumOut](t, c, 143, wire.CreateGroupEnumIn{
 			Cluster: h, Properties: props, PropertiesSize: uint32(len(props)), RoProperties: ro, RoPropertiesSize: uint32(len(ro)),
@@ -291,10 +292,10 @@ func TestSetClusterName(t *testing.T) {
 		}
 	}
 	r := must[wire.OpenResourceOut](t, c, 8, wire.OpenResourceIn{ResourceName: "Cluster Name"}).Resource
-	if got := clusdb.DecodeSZ(c.ask(t, r, 0x01000169, nil)); got != "A-CLUSTER-WITH-" {
+	if got := registry.DecodeSZ(c.ask(t, r, 0x01000169, nil)); got != "A-CLUSTER-WITH-" {
 		t.Errorf("NetBIOS name %q", got)
 	}
-	if got := clusdb.DecodeSZ(c.ask(t, r, 0x01000175, nil)); got != "a-cluster-with-a-long-name" {
+	if got := registry.DecodeSZ(c.ask(t, r, 0x01000175, nil)); got != "a-cluster-with-a-long-name" {
 		t.Errorf("DNS name %q", got)
 	}
 }
@@ -312,10 +313,10 @@ func TestNameOfClusterAsProperty(t *testing.T) {
 		{"ONE", "TWO", "TWO"},
 	} {
 		c.ask(t, r, 0x01400086, proplist.Append(nil, []proplist.Property{
-			proplist.One("DnsName", proplist.SyntaxSZ, clusdb.EncodeSZ(x.dnsName)), proplist.One("Name", proplist.SyntaxSZ, clusdb.EncodeSZ(x.name)),
+			proplist.One("DnsName", proplist.SyntaxSZ, registry.EncodeSZ(x.dnsName)), proplist.One("Name", proplist.SyntaxSZ, registry.EncodeSZ(x.name)),
 		}))
 		got := must[wire.GetClusterNameOut](t, c, 3, wire.GetClusterNameIn{}).ClusterName
-		name, dnsName := clusdb.DecodeSZ(c.ask(t, r, 0x01000169, nil)), clusdb.DecodeSZ(c.ask(t, r, 0x01000175, nil))
+		name, dnsName := registry.DecodeSZ(c.ask(t, r, 0x01000169, nil)), registry.DecodeSZ(c.ask(t, r, 0x01000175, nil))
 		if got != x.want || dnsName != x.want || name != engine.NetBIOSName(x.want) {
 			t.Errorf("%s and %s: the cluster is %q, its resource %q and %q", x.name, x.dnsName, got, name, dnsName)
 		}

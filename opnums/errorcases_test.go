@@ -4,7 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -329,7 +330,7 @@ func nodeGone(request func(*world, wire.HNode) any) func(*world) any {
 	return func(w *world) any {
 		w.live.addNode(w.t, "NODE3")
 		n := must[wire.OpenNodeOut](w.t, w.client, 66, wire.OpenNodeIn{NodeName: "NODE3"}).Node
-		w.live.edit(w.t, func(tx *clusdb.Tx) error { return tx.DeleteKey(clusdb.Root, `Nodes\3`) })
+		w.live.edit(w.t, func(tx *registry.Tx) error { return tx.DeleteKey(registry.Root, `Nodes\3`) })
 		return request(w, n)
 	}
 }
@@ -415,7 +416,7 @@ func otherErrors() []errorCase {
 	return []errorCase{
 		{31, win32.ErrNoMoreItems, func(w *world) any { return &wire.EnumKeyIn{Key: w.key, Index: 1000} }},
 		{34, win32.ErrMoreData, func(w *world) any {
-			return &wire.QueryValueIn{Key: w.key, ValueName: clusdb.ValClusterName, DataSize: 1}
+			return &wire.QueryValueIn{Key: w.key, ValueName: schema.ValClusterName, DataSize: 1}
 		}},
 		{35, win32.ErrAccessDenied, func(w *world) any { return &wire.DeleteKeyIn{Key: w.key, SubKey: "Groups"} }},
 		{36, win32.ErrMoreData, func(w *world) any { return &wire.EnumValueIn{Key: w.key, DataSize: 0} }},
@@ -425,15 +426,15 @@ func otherErrors() []errorCase {
 		{121, win32.ErrInvalidParameter, func(*world) any { return &wire.OpenNetworkExIn{DesiredAccess: 2} }},
 		{84, win32.ErrInvalidName, func(w *world) any { return &wire.SetNetworkNameIn{Network: w.net} }},
 		{84, win32.ErrAlreadyExists, func(w *world) any {
-			w.live.edit(w.t, func(tx *clusdb.Tx) error {
-				key, _, err := tx.CreateKey(clusdb.Root, clusdb.KeyNetworks+`\another`, nil)
+			w.live.edit(w.t, func(tx *registry.Tx) error {
+				key, _, err := tx.CreateKey(registry.Root, schema.KeyNetworks+`\another`, nil)
 				if err != nil {
 					return err
 				}
-				if err = tx.SetString(key, clusdb.ValName, "Another"); err != nil {
+				if err = tx.SetString(key, schema.ValName, "Another"); err != nil {
 					return err
 				}
-				return clusdb.Touch(tx, clusdb.ClassNetwork)
+				return schema.Touch(tx, schema.ClassNetwork)
 			})
 			return &wire.SetNetworkNameIn{Network: w.net, NetworkName: "ANOTHER"}
 		}},
@@ -542,7 +543,7 @@ func controlErrors() []errorCase {
 		}})
 	}
 	const validatePath = 0x02000231
-	share := proplist.Append(nil, []proplist.Property{proplist.One("SharePath", proplist.SyntaxSZ, clusdb.EncodeSZ(`\\server\share`))})
+	share := proplist.Append(nil, []proplist.Property{proplist.One("SharePath", proplist.SyntaxSZ, registry.EncodeSZ(`\\server\share`))})
 	taken := func(w *world) { // what the path leads to is for the code of the type to find out
 		w.live.monitor.Answer(func(r resmon.ControlRequest) ([]byte, uint32) {
 			if r.Code != validatePath || r.Resource.Type != "File Share Witness" {
@@ -563,7 +564,7 @@ func controlErrors() []errorCase {
 		}
 	}})
 	for _, opnum := range []uint16{72, 73} {
-		set := proplist.Append(nil, []proplist.Property{proplist.One(clusdb.ValSeparate, proplist.SyntaxDWord, dword(1))})
+		set := proplist.Append(nil, []proplist.Property{proplist.One(schema.ValSeparate, proplist.SyntaxDWord, dword(1))})
 		list = append(list, errorCase{opnum, win32.ErrResourcePropertiesStored, func(w *world) any {
 			r := w.online(w.res())
 			if opnum == 72 {

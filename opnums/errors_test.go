@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine/fakemon"
 	"clusd/opnums/admin"
@@ -127,7 +129,7 @@ func (w *world) pending() wire.HRes {
 func (w *world) begin(r wire.HRes) {
 	w.t.Helper()
 	ask := failover.Request{Kind: failover.RequestOnlineResource, Object: w.nameOf(r)}
-	if code, err := w.live.engine.Do(w.t.Context(), clusdb.Who{}, ask); err != nil || win32.Status(code) != win32.ErrIOPending {
+	if code, err := w.live.engine.Do(w.t.Context(), registry.Who{}, ask); err != nil || win32.Status(code) != win32.ErrIOPending {
 		w.t.Fatalf("begin: %v, %v", win32.Status(code), err)
 	}
 }
@@ -192,12 +194,12 @@ func (w *world) dying() wire.HGroup {
 	id := must[wire.GetGroupIDOut](w.t, w.client, 47, wire.GetGroupIDIn{Group: g}).ID
 	var over sync.WaitGroup
 	over.Go(func() {
-		_, _ = w.live.engine.Do(w.t.Context(), clusdb.Who{}, failover.Request{Kind: failover.RequestHoldGroup, Object: id}) // until the test ends
+		_, _ = w.live.engine.Do(w.t.Context(), registry.Who{}, failover.Request{Kind: failover.RequestHoldGroup, Object: id}) // until the test ends
 	})
 	w.t.Cleanup(over.Wait)
 	w.wait("the deletion", func() bool {
 		var live *failover.GroupLive
-		err := w.live.db.View(w.t.Context(), func(tx *clusdb.Tx) (err error) {
+		err := w.live.db.View(w.t.Context(), func(tx *registry.Tx) (err error) {
 			live, err = w.live.engine.ViewGroup(tx, id)
 			return err
 		})
@@ -224,7 +226,7 @@ func (w *world) full() (wire.HGroupSet, wire.HGroup) {
 // is online. As the other node is down, only ClusterEnforcedAntiAffinity keeps them apart.
 func (w *world) antiAffine() wire.HGroup {
 	w.ask(w.t, w.cluster, 0x0740005e, proplist.Append(nil, []proplist.Property{proplist.One("ClusterEnforcedAntiAffinity", proplist.SyntaxDWord, dword(1))}))
-	class := proplist.Append(nil, []proplist.Property{proplist.One("AntiAffinityClassNames", proplist.SyntaxMultiSZ, clusdb.EncodeMultiSZ([]string{w.name("class")}))})
+	class := proplist.Append(nil, []proplist.Property{proplist.One("AntiAffinityClassNames", proplist.SyntaxMultiSZ, registry.EncodeMultiSZ([]string{w.name("class")}))})
 	g, r := w.groupOf1()
 	other, _ := w.groupOf1()
 	for _, x := range []wire.HGroup{g, other} {
@@ -394,8 +396,8 @@ func goneCode(o *op, code win32.Status) bool {
 		if h.object == nil {
 			continue
 		}
-		for class := clusdb.ClassNode; class <= clusdb.ClassGroupSet; class++ {
-			if class != clusdb.ClassResourceType && reflect.TypeOf(object{Class: class}.handle()) == h.object && admin.MissingStatus(class).Deleted == code {
+		for class := schema.ClassNode; class <= schema.ClassGroupSet; class++ {
+			if class != schema.ClassResourceType && reflect.TypeOf(object{Class: class}.handle()) == h.object && admin.MissingStatus(class).Deleted == code {
 				return true
 			}
 		}

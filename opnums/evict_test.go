@@ -8,6 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
@@ -24,7 +25,7 @@ type vacater struct {
 	wrong func() (uint32, error)
 }
 
-func (v *vacater) Do(_ context.Context, _ clusdb.Who, r failover.Request) (uint32, error) {
+func (v *vacater) Do(_ context.Context, _ registry.Who, r failover.Request) (uint32, error) {
 	v.asked, v.last = append(v.asked, r.Kind), r
 	if len(v.asked) == 1 {
 		return v.wrong()
@@ -128,7 +129,7 @@ func TestFailedButRunning(t *testing.T) {
 	v := new(vacater)
 	v.wrong = func() (uint32, error) { // nothing is: it can be stopped now
 		w.release()
-		return w.live.engine.Do(t.Context(), clusdb.Who{}, v.last)
+		return w.live.engine.Do(t.Context(), registry.Who{}, v.last)
 	}
 	w.use(v)
 	g = must[wire.OpenGroupOut](t, w.client, 41, wire.OpenGroupIn{GroupName: "Doomed"}).Group
@@ -146,12 +147,12 @@ type phoenix struct {
 	held  bool
 }
 
-func (p *phoenix) Do(context.Context, clusdb.Who, failover.Request) (uint32, error) {
+func (p *phoenix) Do(context.Context, registry.Who, failover.Request) (uint32, error) {
 	p.held = true
 	return 0, nil
 }
 
-func (p *phoenix) ViewResource(*clusdb.Tx, string) (*failover.ResourceLive, error) {
+func (p *phoenix) ViewResource(*registry.Tx, string) (*failover.ResourceLive, error) {
 	if p.looks++; p.looks == 1 || p.held {
 		return nil, nil
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -27,7 +27,7 @@ func TestTypeJudgesProperties(t *testing.T) {
 	c := s.client(administrator())
 	r := c.makeResource(t, c.makeGroup(t, "G"), "app", "Generic Application")
 	text := func(name, value string) proplist.Property {
-		return proplist.One(name, proplist.SyntaxSZ, clusdb.EncodeSZ(value))
+		return proplist.One(name, proplist.SyntaxSZ, registry.EncodeSZ(value))
 	}
 	const set, validate, get = 0x01400086, 0x01000089, 0x01000081
 	for _, x := range []struct {
@@ -45,7 +45,7 @@ func TestTypeJudgesProperties(t *testing.T) {
 	} {
 		in := proplist.Append(nil, x.list)
 		log.Reset()
-		why := clusdb.DecodeSZ(c.ask(t, r, 0x01000000|admin.ControlExplainPrivate, in))
+		why := registry.DecodeSZ(c.ask(t, r, 0x01000000|admin.ControlExplainPrivate, in))
 		if (why == "") != (x.want == 0) || !strings.Contains(why, x.why) {
 			t.Errorf("%s: explained by %q", x.what, why)
 		}
@@ -59,7 +59,7 @@ func TestTypeJudgesProperties(t *testing.T) {
 			t.Errorf("%s: logged %s", x.what, quoted)
 		}
 	}
-	if why := clusdb.DecodeSZ(c.ask(t, r, 0x01000000|admin.ControlExplainCommon, proplist.Append(nil, []proplist.Property{
+	if why := registry.DecodeSZ(c.ask(t, r, 0x01000000|admin.ControlExplainCommon, proplist.Append(nil, []proplist.Property{
 		proplist.One("RestartAction", proplist.SyntaxDWord, dword(9)),
 	}))); !strings.Contains(why, "RestartAction: 9 is not from 0 to 2") {
 		t.Errorf("common: %q", why)

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/clusdb/sd"
 	"clusd/msrpc"
 	"clusd/msrpc/ndr"
@@ -38,9 +38,9 @@ func FuzzDispatch(f *testing.F) {
 	}
 	f.Add(uint16(113), false, false, stub)
 
-	var key clusdb.KeyID
-	err = s.db.Update(f.Context(), clusdb.Who{}, func(tx *clusdb.Tx) error {
-		key, _, err = tx.CreateKey(clusdb.Root, "Fuzz", nil)
+	var key registry.KeyID
+	err = s.db.Update(f.Context(), registry.Who{}, func(tx *registry.Tx) error {
+		key, _, err = tx.CreateKey(registry.Root, "Fuzz", nil)
 		return err
 	})
 	if err != nil {
@@ -73,7 +73,7 @@ func FuzzDispatch(f *testing.F) {
 }
 
 // patchHandles puts valid handles where the first and the second of a request stand.
-func patchHandles(t *testing.T, c *client, o *op, objects []object, id clusdb.KeyID, stub []byte) {
+func patchHandles(t *testing.T, c *client, o *op, objects []object, id registry.KeyID, stub []byte) {
 	t.Helper()
 	if o == nil {
 		return

@@ -1,7 +1,7 @@
 package opnums
 
 import (
-	"clusd/clusdb"
+	"clusd/clusdb/schema"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
@@ -40,23 +40,23 @@ func groupOps() []op {
 
 // openGroup implements ApiOpenGroup ([MS-CMRP] 3.1.4.2.42).
 func openGroup(c *call, in *wire.OpenGroupIn, _ *wire.OpenGroupOut) error {
-	return c.openByName(clusdb.ClassGroup, in.GroupName)
+	return c.openByName(schema.ClassGroup, in.GroupName)
 }
 
 // openGroupEx implements ApiOpenGroupEx ([MS-CMRP] 3.1.4.2.118).
 func openGroupEx(c *call, in *wire.OpenGroupExIn, out *wire.OpenGroupExOut) error {
-	return c.openEx(clusdb.ClassGroup, in.GroupName, in.DesiredAccess, &out.GrantedAccess)
+	return c.openEx(schema.ClassGroup, in.GroupName, in.DesiredAccess, &out.GrantedAccess)
 }
 
 // createGroup implements ApiCreateGroup ([MS-CMRP] 3.1.4.2.43).
 func createGroup(c *call, in *wire.CreateGroupIn, _ *wire.CreateGroupOut) error {
-	return c.openObject(c.session.CreateGroup(in.GroupName, clusdb.GroupTypeUnknown))
+	return c.openObject(c.session.CreateGroup(in.GroupName, schema.GroupTypeUnknown))
 }
 
 // createGroupEx implements ApiCreateGroupEx ([MS-CMRP] 3.1.4.2.128).
 func createGroupEx(c *call, in *wire.CreateGroupExIn, _ *wire.CreateGroupExOut) error {
 	if in.GroupInfo == nil {
-		return c.openObject(c.session.CreateGroup(in.GroupName, clusdb.GroupTypeUnknown))
+		return c.openObject(c.session.CreateGroup(in.GroupName, schema.GroupTypeUnknown))
 	}
 	if in.GroupInfo.Version != 1 {
 		return win32.ErrInvalidParameter

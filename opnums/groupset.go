@@ -3,7 +3,7 @@ package opnums
 import (
 	"errors"
 
-	"clusd/clusdb"
+	"clusd/clusdb/schema"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
@@ -38,7 +38,7 @@ func createGroupSet(c *call, in *wire.CreateGroupSetIn, _ *wire.CreateGroupSetOu
 
 // openGroupSet implements ApiOpenGroupSet ([MS-CMRP] 3.1.4.2.147).
 func openGroupSet(c *call, in *wire.OpenGroupSetIn, _ *wire.OpenGroupSetOut) error {
-	return c.openByName(clusdb.ClassGroupSet, in.GroupSetName)
+	return c.openByName(schema.ClassGroupSet, in.GroupSetName)
 }
 
 // deleteGroupSet implements ApiDeleteGroupSet ([MS-CMRP] 3.1.4.2.149).

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -44,7 +44,7 @@ func (w *sets) global(set string, is []byte) uint32 {
 
 func (w *sets) list(h any, code uint32) []string {
 	w.t.Helper()
-	return clusdb.DecodeMultiSZ(w.ask(w.t, h, code, nil))
+	return registry.DecodeMultiSZ(w.ask(w.t, h, code, nil))
 }
 
 func (w *sets) wantGroups(set string, want ...string) {

@@ -13,6 +13,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"
@@ -72,7 +74,7 @@ type server struct {
 func newServer(tb testing.TB) *server {
 	tb.Helper()
 	o := clusdb.Options{Dir: tb.TempDir(), Logger: zerolog.Nop()}
-	form := clusdb.FormOptions{Cluster: testCluster, Node: testNode, Version: clusdb.Personas()[clusdb.DefaultPersona]}
+	form := clusdb.FormOptions{Cluster: testCluster, Node: testNode, Version: schema.Personas()[schema.DefaultPersona]}
 	if err := clusdb.Form(o.Dir, form); err != nil {
 		tb.Fatal(err)
 	}
@@ -182,11 +184,11 @@ func (s *server) someObjects(tb testing.TB) []object {
 	set := must[wire.CreateGroupSetOut](tb, c, 163, wire.CreateGroupSetIn{GroupSetName: "A set"})
 	wantStatus(tb, "create a group set", set.Status, 0)
 	var list []object
-	err := s.db.View(context.Background(), func(tx *clusdb.Tx) error {
-		for _, class := range []clusdb.Class{
-			clusdb.ClassNode, clusdb.ClassGroup, clusdb.ClassResource, clusdb.ClassNetwork, clusdb.ClassNetInterface, clusdb.ClassGroupSet,
+	err := s.db.View(context.Background(), func(tx *registry.Tx) error {
+		for _, class := range []schema.Class{
+			schema.ClassNode, schema.ClassGroup, schema.ClassResource, schema.ClassNetwork, schema.ClassNetInterface, schema.ClassGroupSet,
 		} {
-			all, err := clusdb.Objects(tx, class)
+			all, err := schema.Objects(tx, class)
 			if err != nil {
 				return err
 			}

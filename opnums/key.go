@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/clusdb/sd"
 	"clusd/opnums/property"
 	"clusd/opnums/win32"
@@ -15,7 +15,7 @@ import (
 // the rights granted when it was opened. The caller's cluster access level is checked on every
 // call.
 type key struct {
-	id     clusdb.KeyID
+	id     registry.KeyID
 	rights sd.Mask
 
 	mu      sync.Mutex // protects the cursors
@@ -58,12 +58,12 @@ const (
 
 // getRootKey implements ApiGetRootKey ([MS-CMRP] 3.1.4.2.29).
 func getRootKey(c *call, in *wire.GetRootKeyIn, _ *wire.GetRootKeyOut) error {
-	return c.view(func(tx *clusdb.Tx) error { return c.openKey(tx, clusdb.Root, in.DesiredAccess) })
+	return c.view(func(tx *registry.Tx) error { return c.openKey(tx, registry.Root, in.DesiredAccess) })
 }
 
 // openKey implements ApiOpenKey ([MS-CMRP] 3.1.4.2.31). An empty name reopens the same key.
 func openKey(c *call, in *wire.OpenKeyIn, _ *wire.OpenKeyOut) error {
-	return c.view(func(tx *clusdb.Tx) error {
+	return c.view(func(tx *registry.Tx) error {
 		id, err := tx.OpenKey(arg[key](c, 0).id, in.SubKey)
 		if err != nil {
 			return err
@@ -75,7 +75,7 @@ func openKey(c *call, in *wire.OpenKeyIn, _ *wire.OpenKeyOut) error {
 // openKey returns a handle for a key to the client if the key's descriptor grants the desired
 // access. Like other cluster handles, it then has all rights that the descriptor grants, whether
 // requested or not.
-func (c *call) openKey(tx *clusdb.Tx, id clusdb.KeyID, desired uint32) error {
+func (c *call) openKey(tx *registry.Tx, id registry.KeyID, desired uint32) error {
 	d, err := keyDescriptor(tx, id)
 	if err != nil {
 		return err
@@ -116,7 +116,7 @@ func enumKey(c *call, in *wire.EnumKeyIn, out *wire.EnumKeyOut) error {
 	if err != nil {
 		return err
 	}
-	return c.view(func(tx *clusdb.Tx) error {
+	return c.view(func(tx *registry.Tx) error {
 		sub, err := k.subKeyAt(tx, in.Index)
 		if err != nil {
 			return err
@@ -128,7 +128,7 @@ func enumKey(c *call, in *wire.EnumKeyIn, out *wire.EnumKeyOut) error {
 	})
 }
 
-func (k *key) subKeyAt(tx *clusdb.Tx, index uint32) (sub clusdb.SubKey, err error) {
+func (k *key) subKeyAt(tx *registry.Tx, index uint32) (sub registry.SubKey, err error) {
 	at, err := k.seek(tx, &k.subKeys, index)
 	if err != nil {
 		return sub, err
@@ -144,7 +144,7 @@ func (k *key) subKeyAt(tx *clusdb.Tx, index uint32) (sub clusdb.SubKey, err erro
 	return sub, err
 }
 
-func (k *key) valueAt(tx *clusdb.Tx, index uint32) (v clusdb.Value, err error) {
+func (k *key) valueAt(tx *registry.Tx, index uint32) (v registry.Value, err error) {
 	at, err := k.seek(tx, &k.values, index)
 	if err != nil {
 		return v, err
@@ -163,7 +163,7 @@ func (k *key) valueAt(tx *clusdb.Tx, index uint32) (v clusdb.Value, err error) {
 
 // seek returns the position from which to find index: the cursor if it is still valid, and
 // otherwise the start.
-func (k *key) seek(tx *clusdb.Tx, at *cursor, index uint32) (cursor, error) {
+func (k *key) seek(tx *registry.Tx, at *cursor, index uint32) (cursor, error) {
 	info, err := tx.Key(k.id)
 	if err != nil {
 		return cursor{}, err
@@ -189,7 +189,7 @@ func queryInfoKey(c *call, _ *wire.QueryInfoKeyIn, out *wire.QueryInfoKeyOut) er
 	if err != nil {
 		return err
 	}
-	return c.view(func(tx *clusdb.Tx) error {
+	return c.view(func(tx *registry.Tx) error {
 		info, err := tx.Key(k.id)
 		if err != nil {
 			return err
@@ -217,7 +217,7 @@ func deleteKey(c *call, in *wire.DeleteKeyIn, _ *wire.DeleteKeyOut) error {
 	if in.SubKey == "" {
 		return win32.ErrInvalidParameter
 	}
-	return c.update(func(tx *clusdb.Tx) error {
+	return c.update(func(tx *registry.Tx) error {
 		parent := arg[key](c, 0).id
 		id, err := tx.OpenKey(parent, in.SubKey)
 		if err != nil {

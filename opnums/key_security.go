@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/clusdb/sd"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
@@ -16,7 +16,7 @@ import (
 var errDamagedDescriptor = errors.New("stored security descriptor is damaged")
 
 // keyDescriptor returns the effective descriptor of a key: its own or an inherited one.
-func keyDescriptor(tx *clusdb.Tx, id clusdb.KeyID) (*sd.Descriptor, error) {
+func keyDescriptor(tx *registry.Tx, id registry.KeyID) (*sd.Descriptor, error) {
 	raw, from, err := tx.Security(id)
 	if err != nil {
 		return nil, err
@@ -25,7 +25,7 @@ func keyDescriptor(tx *clusdb.Tx, id clusdb.KeyID) (*sd.Descriptor, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: of key %d: %s", errDamagedDescriptor, id, err.Error())
 	}
-	untouched := from <= clusdb.Root && d.IsDefaultKey()
+	untouched := from <= registry.Root && d.IsDefaultKey()
 	if from != id {
 		d = sd.Inherit(d, sd.KeyMapping())
 	}
@@ -34,7 +34,7 @@ func keyDescriptor(tx *clusdb.Tx, id clusdb.KeyID) (*sd.Descriptor, error) {
 }
 
 // demandKey checks the caller's rights against a key's current descriptor.
-func (c *call) demandKey(tx *clusdb.Tx, id clusdb.KeyID, rights sd.Mask) error {
+func (c *call) demandKey(tx *registry.Tx, id registry.KeyID, rights sd.Mask) error {
 	d, err := keyDescriptor(tx, id)
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func createKey(c *call, in *wire.CreateKeyIn, out *wire.CreateKeyOut) error {
 	if err != nil {
 		return err
 	}
-	return c.update(func(tx *clusdb.Tx) error {
+	return c.update(func(tx *registry.Tx) error {
 		parent := arg[key](c, 0).id
 		id, created, err := c.create(tx, parent, in.SubKey)
 		if err != nil {
@@ -86,9 +86,9 @@ func createKey(c *call, in *wire.CreateKeyIn, out *wire.CreateKeyOut) error {
 
 // create opens or creates the key at path below parent. Creating requires the right to create
 // subkeys on the deepest existing key of the path.
-func (c *call) create(tx *clusdb.Tx, parent clusdb.KeyID, path string) (clusdb.KeyID, bool, error) {
+func (c *call) create(tx *registry.Tx, parent registry.KeyID, path string) (registry.KeyID, bool, error) {
 	id, err := tx.OpenKey(parent, path)
-	if !errors.Is(err, clusdb.ErrNotFound) {
+	if !errors.Is(err, registry.ErrNotFound) {
 		return id, false, err
 	}
 	above := parent
@@ -98,7 +98,7 @@ func (c *call) create(tx *clusdb.Tx, parent clusdb.KeyID, path string) (clusdb.K
 		}
 		above = id
 	}
-	if !errors.Is(err, clusdb.ErrNotFound) {
+	if !errors.Is(err, registry.ErrNotFound) {
 		return 0, false, err
 	}
 	if err := c.demandKey(tx, above, sd.KeyCreateSubKey); err != nil {
@@ -108,7 +108,7 @@ func (c *call) create(tx *clusdb.Tx, parent clusdb.KeyID, path string) (clusdb.K
 }
 
 // attach gives the key at path its own descriptor, built as for a new key.
-func (c *call) attach(tx *clusdb.Tx, id, parent clusdb.KeyID, path string, creator *sd.Descriptor, existed bool) error {
+func (c *call) attach(tx *registry.Tx, id, parent registry.KeyID, path string, creator *sd.Descriptor, existed bool) error {
 	if existed {
 		if err := c.demandKey(tx, id, sd.WriteDAC|sd.WriteOwner); err != nil {
 			return err
@@ -135,7 +135,7 @@ func (c *call) attach(tx *clusdb.Tx, id, parent clusdb.KeyID, path string, creat
 	return setDescriptor(tx, id, d)
 }
 
-func setDescriptor(tx *clusdb.Tx, id clusdb.KeyID, d *sd.Descriptor) error {
+func setDescriptor(tx *registry.Tx, id registry.KeyID, d *sd.Descriptor) error {
 	raw, err := d.Marshal()
 	if err != nil {
 		return err
@@ -163,7 +163,7 @@ func setKeySecurity(c *call, in *wire.SetKeySecurityIn, _ *wire.SetKeySecurityOu
 		return err
 	}
 	id, info := arg[key](c, 0).id, sd.Information(in.SecurityInformation)
-	return c.update(func(tx *clusdb.Tx) error {
+	return c.update(func(tx *registry.Tx) error {
 		if err := c.demandKey(tx, id, info.ToWrite()); err != nil {
 			return err
 		}
@@ -186,7 +186,7 @@ func setKeySecurity(c *call, in *wire.SetKeySecurityIn, _ *wire.SetKeySecurityOu
 // the response holds the required size, as in [MS-RRP] 3.1.5.13.
 func getKeySecurity(c *call, in *wire.GetKeySecurityIn, out *wire.GetKeySecurityOut) error {
 	id, info := arg[key](c, 0).id, sd.Information(in.SecurityInformation)
-	return c.view(func(tx *clusdb.Tx) error {
+	return c.view(func(tx *registry.Tx) error {
 		if err := c.demandKey(tx, id, info.ToRead()); err != nil {
 			return err
 		}

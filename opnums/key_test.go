@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/msrpc"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
@@ -143,9 +143,9 @@ func TestValueSizes(t *testing.T) {
 	wantFault(t, "2 MiB and one octet", err, msrpc.FaultNoMemory)
 	wantStatus(t, "2 MiB", query(t, c, h, "five", maxOut).Status, 0)
 
-	largest := bytes.Repeat([]byte{7}, clusdb.MaxValueSize)
+	largest := bytes.Repeat([]byte{7}, registry.MaxValueSize)
 	mustSet(t, c, h, "largest", 3, largest)
-	if out := query(t, c, h, "largest", clusdb.MaxValueSize); out.Status != 0 || !bytes.Equal(out.Data, largest) {
+	if out := query(t, c, h, "largest", registry.MaxValueSize); out.Status != 0 || !bytes.Equal(out.Data, largest) {
 		t.Errorf("1 MiB: status %d, %d octets", out.Status, len(out.Data))
 	}
 	wantStatus(t, "more than 1 MiB", set(t, c, h, "more", 3, append(largest, 1)), win32.ErrNoSystemResources)
@@ -290,11 +290,11 @@ func TestHistory(t *testing.T) {
 	c := s.client(administrator())
 	h := mustCreate(t, c, rootKey(t, c), "Kept")
 	mustSet(t, c, h, "v", 3, []byte{1, 2})
-	events, err := s.db.History(t.Context(), clusdb.HistoryFilter{Path: "Kept"}, 1)
+	events, err := s.db.History(t.Context(), registry.HistoryFilter{Path: "Kept"}, 1)
 	if err != nil || len(events) != 1 {
 		t.Fatalf("%+v, %v", events, err)
 	}
-	want := clusdb.Who{SID: c.id.SID, User: `DEMO\admin`, Remote: "127.0.0.1:4000", Call: "SetValue"}
+	want := registry.Who{SID: c.id.SID, User: `DEMO\admin`, Remote: "127.0.0.1:4000", Call: "SetValue"}
 	if events[0].Who != want {
 		t.Errorf("%+v", events[0].Who)
 	}
@@ -305,7 +305,7 @@ func TestKeyNames(t *testing.T) {
 	c := newServer(t).client(administrator())
 	root := rootKey(t, c)
 	h := mustCreate(t, c, root, "Names")
-	long := strings.Repeat("n", clusdb.MaxKeyName)
+	long := strings.Repeat("n", registry.MaxKeyName)
 	for name, want := range map[string]win32.Status{
 		`\Names`: win32.ErrInvalidName, `Names\`: win32.ErrInvalidName, `Names\\x`: win32.ErrInvalidName, `\`: win32.ErrInvalidName,
 		long + "n": win32.ErrInvalidName, "Names": 0, "names": 0, "": 0, long: win32.ErrFileNotFound, "other": win32.ErrFileNotFound,
@@ -332,7 +332,7 @@ func TestKeyNames(t *testing.T) {
 	if out := must[wire.OpenKeyOut](t, c, 30, wire.OpenKeyIn{Key: h, SubKey: strings.ToUpper(deep), DesiredAccess: keyRead}); out.Status != 0 {
 		t.Errorf("200 deep: %+v", *out)
 	}
-	tooDeep := strings.Repeat(`d\`, clusdb.MaxDepth) + "d"
+	tooDeep := strings.Repeat(`d\`, registry.MaxDepth) + "d"
 	if out := must[wire.CreateKeyOut](t, c, 29, wire.CreateKeyIn{Key: h, SubKey: tooDeep}); win32.Status(out.Status) != win32.ErrInvalidParameter {
 		t.Errorf("too deep: %+v", *out)
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
 	"clusd/failover/engine/fakemon"
@@ -41,8 +43,8 @@ func newLiveServer(tb testing.TB) *liveServer {
 func startLive(tb testing.TB, script func(resmon.Command) fakemon.Behaviour) *liveServer {
 	tb.Helper()
 	s := newServer(tb)
-	s.edit(tb, func(tx *clusdb.Tx) error { // leases that do not end because the machine is slow
-		return errors.Join(tx.SetDWord(clusdb.Root, clusdb.ValSameSubnetDelay, 2000), tx.SetDWord(clusdb.Root, clusdb.ValSameSubnetThreshold, 30))
+	s.edit(tb, func(tx *registry.Tx) error { // leases that do not end because the machine is slow
+		return errors.Join(tx.SetDWord(registry.Root, schema.ValSameSubnetDelay, 2000), tx.SetDWord(registry.Root, schema.ValSameSubnetThreshold, 30))
 	})
 	l := &liveServer{server: s, monitor: fakemon.New(nil, nil)}
 	l.monitor.Script(script)
@@ -144,8 +146,8 @@ func settled[Out, In any](tb testing.TB, c *client, opnum uint16, in In) (code u
 func (s *server) persistent(tb testing.TB, container, name string) uint32 {
 	tb.Helper()
 	var state uint32
-	err := s.db.View(context.Background(), func(tx *clusdb.Tx) error {
-		top, err := tx.OpenKey(clusdb.Root, container)
+	err := s.db.View(context.Background(), func(tx *registry.Tx) error {
+		top, err := tx.OpenKey(registry.Root, container)
 		if err != nil {
 			return err
 		}
@@ -153,8 +155,8 @@ func (s *server) persistent(tb testing.TB, container, name string) uint32 {
 			if err != nil {
 				return err
 			}
-			if n, _ := tx.String(k.ID, clusdb.ValName); n == name {
-				state, err = tx.DWord(k.ID, clusdb.ValPersistentState, 99)
+			if n, _ := tx.String(k.ID, schema.ValName); n == name {
+				state, err = tx.DWord(k.ID, schema.ValPersistentState, 99)
 				return err
 			}
 		}
@@ -184,7 +186,7 @@ func TestResourceStates(t *testing.T) {
 	wantStatus(t, "fail of what is offline", fail(), win32.ErrInvalidState)
 	wantStatus(t, "offline of what is offline", offline(), 0)
 	wantStatus(t, "online", online(), 0)
-	if got := s.persistent(t, clusdb.KeyResources, "R"); got != clusdb.PersistentOnline {
+	if got := s.persistent(t, schema.KeyResources, "R"); got != schema.PersistentOnline {
 		t.Errorf("persistent state %d", got)
 	}
 	c.until(t, "R", r, failover.ResourceOnline)
@@ -196,12 +198,12 @@ func TestResourceStates(t *testing.T) {
 	wantStatus(t, "restart", must[wire.RestartResourceOut](t, c, 146, wire.RestartResourceIn{Resource: r}).Status, 0)
 	c.until(t, "R is back", r, failover.ResourceOnline)
 	wantStatus(t, "offline", offline(), 0)
-	if got := s.persistent(t, clusdb.KeyResources, "R"); got != clusdb.PersistentOffline {
+	if got := s.persistent(t, schema.KeyResources, "R"); got != schema.PersistentOffline {
 		t.Errorf("persistent state %d", got)
 	}
 	keep := wire.OnlineResourceExIn{Resource: r, OnlineFlags: failover.OnlineResourceKeepPersistent}
 	wantStatus(t, "online, not recorded", settled[wire.OnlineResourceExOut](t, c, 135, keep), 0)
-	if got := s.persistent(t, clusdb.KeyResources, "R"); got != clusdb.PersistentOffline {
+	if got := s.persistent(t, schema.KeyResources, "R"); got != schema.PersistentOffline {
 		t.Errorf("persistent state %d in spite of the flag", got)
 	}
 	stop := wire.OfflineResourceExIn{Resource: r, OfflineFlags: failover.OfflineResourceTerminate}
@@ -222,7 +224,7 @@ func TestGroupStates(t *testing.T) {
 	g := c.makeGroup(t, "G")
 	one, two := c.makeResource(t, g, "one", "Generic Service"), c.makeResource(t, g, "two", "Generic Service")
 	wantStatus(t, "online", settled[wire.OnlineGroupOut](t, c, 49, wire.OnlineGroupIn{Group: g}), 0)
-	if got := s.persistent(t, clusdb.KeyGroups, "G"); got != clusdb.PersistentOnline {
+	if got := s.persistent(t, schema.KeyGroups, "G"); got != schema.PersistentOnline {
 		t.Errorf("persistent state %d", got)
 	}
 	for _, r := range []wire.HRes{one, two} {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
@@ -77,8 +77,8 @@ func TestMaintenanceModes(t *testing.T) {
 	wantStatus(t, "property", set(maintenanceUncluster), win32.ErrInvalidParameter)
 
 	// An earlier version has left a disk in a mode that it did not carry out.
-	id := clusdb.DecodeSZ(c.ask(t, disk, 0x01000039, nil))
-	if code, err := s.engine.Do(t.Context(), clusdb.Who{}, failover.Request{Kind: failover.RequestSetMaintenance, Object: id, Value: maintenanceUncluster}); code != 0 || err != nil {
+	id := registry.DecodeSZ(c.ask(t, disk, 0x01000039, nil))
+	if code, err := s.engine.Do(t.Context(), registry.Who{}, failover.Request{Kind: failover.RequestSetMaintenance, Object: id, Value: maintenanceUncluster}); code != 0 || err != nil {
 		t.Fatal(code, err)
 	}
 	now = admin.MaintenanceNoHealth

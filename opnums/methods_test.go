@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/clusdb/sd"
 	"clusd/msrpc"
 	"clusd/msrpc/ndr"
@@ -94,7 +94,7 @@ func stand(t *testing.T, o *op, list []object, held admin.Level) []any {
 	for _, h := range o.shape.handles {
 		var obj any = &cluster{held}
 		if h.object == reflect.TypeFor[*key]() {
-			obj = &key{id: clusdb.Root, rights: ^sd.Mask(0)}
+			obj = &key{id: registry.Root, rights: ^sd.Mask(0)}
 		}
 		if p := standPort(o, h.object); p != nil {
 			obj = p

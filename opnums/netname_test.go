@@ -3,7 +3,8 @@ package opnums
 import (
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
 	"clusd/opnums/wire"
@@ -27,27 +28,27 @@ func TestOneNameGiven(t *testing.T) {
 	} {
 		r := c.makeResource(t, g, x.title, admin.TypeNetworkName)
 		var list []proplist.Property
-		for name, value := range map[string]string{clusdb.ValName: x.name, clusdb.ValDNSName: x.dnsName} {
+		for name, value := range map[string]string{schema.ValName: x.name, schema.ValDNSName: x.dnsName} {
 			if value != "" {
-				list = append(list, proplist.One(name, proplist.SyntaxSZ, clusdb.EncodeSZ(value)))
+				list = append(list, proplist.One(name, proplist.SyntaxSZ, registry.EncodeSZ(value)))
 			}
 		}
 		c.ask(t, r, 0x01400086, proplist.Append(nil, list))
-		id := clusdb.DecodeSZ(c.ask(t, r, 0x01000039, nil))
-		c.edit(t, func(tx *clusdb.Tx) error { // only its type sets the suffix
-			key, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\`+id+`\`+clusdb.KeyParameters)
+		id := registry.DecodeSZ(c.ask(t, r, 0x01000039, nil))
+		c.edit(t, func(tx *registry.Tx) error { // only its type sets the suffix
+			key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\`+id+`\`+schema.KeyParameters)
 			if err != nil {
 				return err
 			}
-			return tx.SetString(key, clusdb.ValDNSSuffix, x.suffix)
+			return tx.SetString(key, schema.ValDNSSuffix, x.suffix)
 		})
-		if got := clusdb.DecodeSZ(c.ask(t, r, 0x01000169, nil)); got != x.netBIOS {
+		if got := registry.DecodeSZ(c.ask(t, r, 0x01000169, nil)); got != x.netBIOS {
 			t.Errorf("%s: NetBIOS name %q, want %q", x.title, got, x.netBIOS)
 		}
 		if got := must[wire.GetResourceNetworkNameOut](t, c, 112, wire.GetResourceNetworkNameIn{Resource: r}); got.Name != x.netBIOS || got.Status != 0 {
 			t.Errorf("%s: network name %+v, want %q", x.title, *got, x.netBIOS)
 		}
-		if got := clusdb.DecodeSZ(c.ask(t, r, 0x01000175, nil)); got != x.full {
+		if got := registry.DecodeSZ(c.ask(t, r, 0x01000175, nil)); got != x.full {
 			t.Errorf("%s: DNS name %q, want %q", x.title, got, x.full)
 		}
 	}
@@ -58,8 +59,8 @@ func TestNameOfType(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())
 	r := c.makeResource(t, c.makeGroup(t, "G"), "R", admin.TypeNetworkName)
-	c.ask(t, admin.TypeNetworkName, 0x02400086, proplist.Append(nil, []proplist.Property{proplist.One(clusdb.ValName, proplist.SyntaxSZ, clusdb.EncodeSZ("SHOP"))}))
-	if got := clusdb.DecodeSZ(c.ask(t, r, 0x01000169, nil)); got != "SHOP" {
+	c.ask(t, admin.TypeNetworkName, 0x02400086, proplist.Append(nil, []proplist.Property{proplist.One(schema.ValName, proplist.SyntaxSZ, registry.EncodeSZ("SHOP"))}))
+	if got := registry.DecodeSZ(c.ask(t, r, 0x01000169, nil)); got != "SHOP" {
 		t.Errorf("name %q", got)
 	}
 }

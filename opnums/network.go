@@ -3,7 +3,7 @@ package opnums
 import (
 	"strings"
 
-	"clusd/clusdb"
+	"clusd/clusdb/schema"
 	"clusd/opnums/wire"
 )
 
@@ -24,12 +24,12 @@ func netifaceOps() []op {
 
 // openNetInterface implements ApiOpenNetInterface ([MS-CMRP] 3.1.4.2.92).
 func openNetInterface(c *call, in *wire.OpenNetInterfaceIn, _ *wire.OpenNetInterfaceOut) error {
-	return c.openByName(clusdb.ClassNetInterface, in.NetInterfaceName)
+	return c.openByName(schema.ClassNetInterface, in.NetInterfaceName)
 }
 
 // openNetInterfaceEx implements ApiOpenNetInterfaceEx ([MS-CMRP] 3.1.4.2.121).
 func openNetInterfaceEx(c *call, in *wire.OpenNetInterfaceExIn, out *wire.OpenNetInterfaceExOut) error {
-	return c.openEx(clusdb.ClassNetInterface, in.NetInterfaceName, in.DesiredAccess, &out.GrantedAccess)
+	return c.openEx(schema.ClassNetInterface, in.NetInterfaceName, in.DesiredAccess, &out.GrantedAccess)
 }
 
 // getNetInterfaceState implements ApiGetNetInterfaceState ([MS-CMRP] 3.1.4.2.94).
@@ -76,12 +76,12 @@ func networkOps() []op {
 
 // openNetwork implements ApiOpenNetwork ([MS-CMRP] 3.1.4.2.81).
 func openNetwork(c *call, in *wire.OpenNetworkIn, _ *wire.OpenNetworkOut) error {
-	return c.openByName(clusdb.ClassNetwork, in.NetworkName)
+	return c.openByName(schema.ClassNetwork, in.NetworkName)
 }
 
 // openNetworkEx implements ApiOpenNetworkEx ([MS-CMRP] 3.1.4.2.120).
 func openNetworkEx(c *call, in *wire.OpenNetworkExIn, out *wire.OpenNetworkExOut) error {
-	return c.openEx(clusdb.ClassNetwork, in.NetworkName, in.DesiredAccess, &out.GrantedAccess)
+	return c.openEx(schema.ClassNetwork, in.NetworkName, in.DesiredAccess, &out.GrantedAccess)
 }
 
 // getNetworkState implements ApiGetNetworkState ([MS-CMRP] 3.1.4.2.83).

@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -18,22 +19,22 @@ func TestNetworkHasDependents(t *testing.T) {
 	t.Parallel()
 	const set, validate = 0x0540005e, 0x05000061
 	s := newServer(t)
-	s.edit(t, func(tx *clusdb.Tx) error {
+	s.edit(t, func(tx *registry.Tx) error {
 		for id, subnet := range map[string]string{"front": "203.0.113.0/24", "part": "203.0.113.192/28", "back": "198.51.100.0/24"} {
 			address, bits, _ := strings.Cut(subnet, "/")
-			key, _, err := tx.CreateKey(clusdb.Root, `Networks\`+id, nil)
-			if err = errors.Join(err, tx.SetString(key, clusdb.ValName, strings.ToUpper(id)),
-				tx.SetStrings(key, clusdb.ValIPv4Addresses, []string{address}), tx.SetStrings(key, clusdb.ValIPv4PrefixLengths, []string{bits})); err != nil {
+			key, _, err := tx.CreateKey(registry.Root, `Networks\`+id, nil)
+			if err = errors.Join(err, tx.SetString(key, schema.ValName, strings.ToUpper(id)),
+				tx.SetStrings(key, schema.ValIPv4Addresses, []string{address}), tx.SetStrings(key, schema.ValIPv4PrefixLengths, []string{bits})); err != nil {
 				return err
 			}
 		}
-		return clusdb.Touch(tx, clusdb.ClassNetwork)
+		return schema.Touch(tx, schema.ClassNetwork)
 	})
 	c := s.client(administrator())
 	g := c.makeGroup(t, "G")
 	front := must[wire.OpenNetworkOut](t, c, 81, wire.OpenNetworkIn{NetworkName: "FRONT"}).Network
 	role := func(n uint32) []byte {
-		return proplist.Append(nil, []proplist.Property{proplist.One(clusdb.ValRole, proplist.SyntaxDWord, dword(n))})
+		return proplist.Append(nil, []proplist.Property{proplist.One(schema.ValRole, proplist.SyntaxDWord, dword(n))})
 	}
 	for _, x := range []struct {
 		kind       string
@@ -67,7 +68,7 @@ func TestNetworkHasDependents(t *testing.T) {
 				wantStatus(t, x.kind+" "+strings.Join(x.properties, " "), c.ctl(t, front, code, role(n), 0).Status, now)
 			}
 		}
-		if why := clusdb.DecodeSZ(c.ask(t, front, 0x05000000|admin.ControlExplainCommon, role(1))); x.on != strings.Contains(why, `"web"`) {
+		if why := registry.DecodeSZ(c.ask(t, front, 0x05000000|admin.ControlExplainCommon, role(1))); x.on != strings.Contains(why, `"web"`) {
 			t.Errorf("%s %q: explained by %q", x.kind, x.properties, why)
 		}
 		must[wire.DeleteResourceOut](t, c, 10, wire.DeleteResourceIn{Resource: r})
@@ -81,9 +82,9 @@ func TestNetworkHasDependents(t *testing.T) {
 
 	// The type may have the property for all.
 	c.ask(t, front, set, role(3))
-	s.edit(t, func(tx *clusdb.Tx) error {
-		key, _, err := tx.CreateKey(clusdb.Root, `ResourceTypes\IP Address\Parameters`, nil)
-		return errors.Join(err, tx.SetString(key, clusdb.ValNetwork, "FRONT"))
+	s.edit(t, func(tx *registry.Tx) error {
+		key, _, err := tx.CreateKey(registry.Root, `ResourceTypes\IP Address\Parameters`, nil)
+		return errors.Join(err, tx.SetString(key, schema.ValNetwork, "FRONT"))
 	})
 	c.ask(t, web, 0x01400086, private("Network=BACK"))
 	c.ask(t, front, set, role(1))

@@ -1,7 +1,7 @@
 package opnums
 
 import (
-	"clusd/clusdb"
+	"clusd/clusdb/schema"
 	"clusd/opnums/wire"
 )
 
@@ -27,12 +27,12 @@ func nodeOps() []op {
 
 // openNode implements ApiOpenNode ([MS-CMRP] 3.1.4.2.67).
 func openNode(c *call, in *wire.OpenNodeIn, _ *wire.OpenNodeOut) error {
-	return c.openByName(clusdb.ClassNode, in.NodeName)
+	return c.openByName(schema.ClassNode, in.NodeName)
 }
 
 // openNodeEx implements ApiOpenNodeEx ([MS-CMRP] 3.1.4.2.117).
 func openNodeEx(c *call, in *wire.OpenNodeExIn, out *wire.OpenNodeExOut) error {
-	return c.openEx(clusdb.ClassNode, in.NodeName, in.DesiredAccess, &out.GrantedAccess)
+	return c.openEx(schema.ClassNode, in.NodeName, in.DesiredAccess, &out.GrantedAccess)
 }
 
 // getNodeID implements ApiGetNodeId ([MS-CMRP] 3.1.4.2.49).

@@ -3,7 +3,7 @@ package opnums
 import (
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
@@ -81,8 +81,8 @@ func TestNodeGone(t *testing.T) {
 	s := newServer(t)
 	c := s.client(administrator())
 	h := openTestNode(t, c, 1)
-	err := s.db.Update(t.Context(), clusdb.Who{}, func(tx *clusdb.Tx) error {
-		id, err := tx.OpenKey(clusdb.Root, `Nodes\1`)
+	err := s.db.Update(t.Context(), registry.Who{}, func(tx *registry.Tx) error {
+		id, err := tx.OpenKey(registry.Root, `Nodes\1`)
 		if err != nil {
 			return err
 		}
@@ -94,7 +94,7 @@ func TestNodeGone(t *testing.T) {
 				return err
 			}
 		}
-		return tx.DeleteKey(clusdb.Root, `Nodes\1`)
+		return tx.DeleteKey(registry.Root, `Nodes\1`)
 	})
 	if err != nil {
 		t.Fatal(err)

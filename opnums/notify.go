@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/msrpc"
 	"clusd/opnums/admin"
 	"clusd/opnums/notify"
@@ -108,10 +108,10 @@ func addNotifyCluster(c *call, in *wire.AddNotifyClusterIn, _ *wire.AddNotifyClu
 	if in.Filter&notify.ChangeClientMade != 0 {
 		return win32.ErrInvalidParameter
 	}
-	registry, deep := registryFlags(uint64(in.Filter)&(notify.ChangeRegistry|notify.ChangeRegSubtree), notify.ChangeRegistry, notify.ChangeRegSubtree)
+	keyFilter, deep := registryFlags(uint64(in.Filter)&(notify.ChangeRegistry|notify.ChangeRegSubtree), notify.ChangeRegistry, notify.ChangeRegSubtree)
 	return c.hub.Watch(&notify.Filter{Port: p, Key: in.NotifyKey, Slots: append(
 		notify.SlotsOf(notify.Slot{Version: 1}, uint64(in.Filter)&^(notify.ChangeRegistry|notify.ChangeRegSubtree)),
-		notify.SlotsOf(notify.Slot{Version: 1, Key: clusdb.Root, Subtree: deep}, registry)...,
+		notify.SlotsOf(notify.Slot{Version: 1, Key: registry.Root, Subtree: deep}, keyFilter)...,
 	)})
 }
 
@@ -149,7 +149,7 @@ func (c *call) watch(f *notify.Filter) error {
 	case *cluster:
 		err = c.checkServing()
 	case *key:
-		err = c.view(func(tx *clusdb.Tx) error {
+		err = c.view(func(tx *registry.Tx) error {
 			_, kerr := tx.Key(o.id)
 			return kerr
 		})
@@ -268,7 +268,7 @@ func (c *call) stateEvent(o admin.Object) (e *notify.Event, err error) {
 }
 
 // checkServing returns an error if this node cannot serve reads.
-func (c *call) checkServing() error { return c.view(func(*clusdb.Tx) error { return nil }) }
+func (c *call) checkServing() error { return c.view(func(*registry.Tx) error { return nil }) }
 
 // getNotify implements ApiGetNotify ([MS-CMRP] 3.1.4.2.66). In version 2 it waits at most Timeout.
 func getNotify(c *call, in *wire.GetNotifyIn, out *wire.GetNotifyOut) error {

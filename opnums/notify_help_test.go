@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/msrpc/ndr"
 	"clusd/opnums/notify"
 	"clusd/opnums/wire"
@@ -137,7 +137,7 @@ func (c *client) newGroup(tb testing.TB, name string) wire.HGroup {
 // set writes volatile records, as the engine does.
 func (s *server) set(tb testing.TB, name string, data []byte) {
 	tb.Helper()
-	err := s.db.Update(tb.Context(), clusdb.Who{}, func(tx *clusdb.Tx) error { return tx.SetVolatile(name, data) })
+	err := s.db.Update(tb.Context(), registry.Who{}, func(tx *registry.Tx) error { return tx.SetVolatile(name, data) })
 	if err != nil {
 		tb.Fatal(err)
 	}

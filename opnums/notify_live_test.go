@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/opnums/notify"
 	"clusd/opnums/property"
@@ -56,7 +56,7 @@ func TestNotifyEngine(t *testing.T) {
 			if n.Data.Name != "live" || n.Data.ParentID != "1" || n.NotifyKey != 5 {
 				t.Fatalf("got %+v", n)
 			}
-			over = slices.Equal(n.Data.Buffer, clusdb.EncodeDWord(failover.GroupOnline))
+			over = slices.Equal(n.Data.Buffer, registry.EncodeDWord(failover.GroupOnline))
 		}
 	}
 	again := must[wire.AddNotifyResourceOut](t, c, 60, wire.AddNotifyResourceIn{Notify: h1, Resource: made.Resource, Filter: notify.ChangeResDeleted, NotifyKey: 6})
@@ -75,7 +75,7 @@ func TestLiveRecords(t *testing.T) {
 	core := must[wire.OpenGroupOut](t, c, 41, wire.OpenGroupIn{GroupName: "Cluster Group"})
 	id := must[wire.GetGroupIDOut](t, c, 47, wire.GetGroupIDIn{Group: core.Group}).ID
 	var x failover.GroupLive
-	err := l.db.View(t.Context(), func(tx *clusdb.Tx) error {
+	err := l.db.View(t.Context(), func(tx *registry.Tx) error {
 		data, verr := tx.Volatile(notify.LiveGroupRecord + id)
 		return errors.Join(verr, json.Unmarshal(data, &x))
 	})

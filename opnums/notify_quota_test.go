@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/opnums/notify"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
@@ -84,7 +84,7 @@ func TestBatchOfLargeValues(t *testing.T) {
 	k := c.createKey(t, c.rootKey(t), "App")
 	var batch []BatchCommand
 	for i := range 16 {
-		large := BatchCommand{Type: BatchSetValue, ValueType: 3, Name: fmt.Sprint(i), Data: make([]byte, clusdb.MaxValueSize)}
+		large := BatchCommand{Type: BatchSetValue, ValueType: 3, Name: fmt.Sprint(i), Data: make([]byte, registry.MaxValueSize)}
 		wantStatus(t, "set", execute(t, c, k, large).Status, 0)
 		batch = append(batch, BatchCommand{Type: BatchDeleteValue, Name: large.Name})
 	}

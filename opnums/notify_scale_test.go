@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/opnums/notify"
 	"clusd/opnums/wire"
 )
@@ -27,7 +27,7 @@ func TestManyPorts(t *testing.T) {
 	}
 	s := newServer(t)
 	c := s.client(administrator())
-	groups := make([]clusdb.KeyID, ports/10) // each watched by ten ports
+	groups := make([]registry.KeyID, ports/10) // each watched by ten ports
 	handles := make([]wire.HGroup, len(groups))
 	for i := range groups {
 		handles[i] = c.newGroup(t, fmt.Sprintf("g%d", i))
@@ -77,7 +77,7 @@ func TestManyPorts(t *testing.T) {
 		began[i] = time.Now()
 		writing.Go(func() {
 			defer func() { <-atOnce }()
-			err := s.db.Update(t.Context(), clusdb.Who{}, func(tx *clusdb.Tx) error {
+			err := s.db.Update(t.Context(), registry.Who{}, func(tx *registry.Tx) error {
 				return tx.SetDWord(groups[i%len(groups)], "Priority", uint32(i))
 			})
 			if err != nil {
@@ -115,7 +115,7 @@ func TestFloodOfFilters(t *testing.T) {
 			}
 			defer p.Close()
 			for range notify.MaxFilters {
-				if err := s.hub().Watch(&notify.Filter{Port: p, Slots: notify.SlotsOf(notify.Slot{Version: 1, Key: clusdb.Root, Subtree: deep}, notify.ChangeRegValue)}); err != nil {
+				if err := s.hub().Watch(&notify.Filter{Port: p, Slots: notify.SlotsOf(notify.Slot{Version: 1, Key: registry.Root, Subtree: deep}, notify.ChangeRegValue)}); err != nil {
 					t.Fatal(err)
 				}
 			}

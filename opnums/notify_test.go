@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/msrpc"
 	"clusd/msrpc/ndr"
@@ -144,14 +145,14 @@ func TestNotifyNetwork(t *testing.T) {
 	h := c.port1(t)
 	var list []object
 	for _, o := range s.someObjects(t) {
-		if o.Class == clusdb.ClassNetwork {
+		if o.Class == schema.ClassNetwork {
 			list = append(list, o)
 		}
 	}
 	open := must[wire.OpenNetworkOut](t, c, 81, wire.OpenNetworkIn{NetworkName: list[0].ID})
 	add := must[wire.AddNotifyNetworkOut](t, c, 90, wire.AddNotifyNetworkIn{Notify: h, Network: open.Network, Filter: notify.ChangeNetState})
 	wantStatus(t, "add", add.Status, 0)
-	s.set(t, clusdb.VolatileNetwork+list[0].ID, []byte{2})
+	s.set(t, schema.VolatileNetwork+list[0].ID, []byte{2})
 	out := c.get1(t, h)
 	again := must[wire.AddNotifyNetworkOut](t, c, 90, wire.AddNotifyNetworkIn{Notify: h, Network: open.Network, Filter: notify.ChangeNetState})
 	if add.StateSequence != 0 || out.StateSequence == 0 || out.StateSequence != again.StateSequence {
@@ -447,7 +448,7 @@ func TestBatchNotification(t *testing.T) {
 		wantStatus(t, "create a batch port", out.Status, 0)
 		ports = append(ports, out.BatchPort)
 	}
-	world, universe := clusdb.EncodeSZ("hello world"), clusdb.EncodeSZ("hello universe")
+	world, universe := registry.EncodeSZ("hello world"), registry.EncodeSZ("hello universe")
 	batch := AppendBatch(nil, []BatchCommand{
 		{Type: BatchCreateKey, Name: "Sub"},
 		{Type: BatchNotExists, Name: "NotifyTest"}, // ports do not tell conditions
@@ -508,7 +509,7 @@ func TestBatchNotificationOfKeys(t *testing.T) {
 		wantStatus(t, "batch", must[wire.ExecuteBatchOut](t, adm, 113, wire.ExecuteBatchIn{Key: root, Data: data, DataSize: uint32(len(data))}).Status, 0)
 	}
 	in := func(key string) BatchCommand { return BatchCommand{Type: BatchCreateKey, Name: key} }
-	old, drop := clusdb.EncodeSZ("old"), BatchCommand{Type: BatchDeleteValue, Name: "x"}
+	old, drop := registry.EncodeSZ("old"), BatchCommand{Type: BatchDeleteValue, Name: "x"}
 	run(in("B"), BatchCommand{Type: BatchSetValue, ValueType: 1, Name: "x", Data: old})
 	const keyRead = 0x20019
 	below := must[wire.GetRootKeyOut](t, c, 28, wire.GetRootKeyIn{DesiredAccess: keyRead}).Key
@@ -566,7 +567,7 @@ func TestAnnounce(t *testing.T) {
 		Notify: h, Object: wire.HGeneric(c.cluster(t)), Filter: wire.NotifyFilter{ObjectType: uint32(notify.TypeSharedVolume), FilterFlags: 1}, Version: 2,
 	}
 	wantStatus(t, "add", must[wire.AddNotifyV2Out](t, c, 138, in).Status, 0)
-	err := s.db.Update(t.Context(), clusdb.Who{}, func(tx *clusdb.Tx) error {
+	err := s.db.Update(t.Context(), registry.Who{}, func(tx *registry.Tx) error {
 		return notify.Announce(tx, notify.Announcement{Type: notify.TypeSharedVolume, Flag: 1, ID: "id", Name: "Volume", Buffer: []byte{1, 2}})
 	})
 	if err != nil {

@@ -4,7 +4,8 @@ import (
 	"errors"
 	"slices"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/msrpc/ndr"
 	"clusd/opnums/admin"
@@ -35,7 +36,7 @@ func addNotifyV2(c *call, in *wire.AddNotifyV2In, _ *wire.AddNotifyV2Out) error 
 	if typ == notify.TypeRegistry {
 		flags, deep = registryFlags(flags, allowed&^notify.V2RegSubtree, notify.V2RegSubtree)
 		if at == notify.EveryObject {
-			at = clusdb.Root
+			at = registry.Root
 		}
 	}
 	return c.watch(&notify.Filter{Port: p, Key: in.NotifyKey, Slots: notify.SlotsOf(notify.Slot{Version: 2, Type: typ, Key: at, Subtree: deep}, flags)})
@@ -44,7 +45,7 @@ func addNotifyV2(c *call, in *wire.AddNotifyV2In, _ *wire.AddNotifyV2Out) error 
 // target returns the key that a filter applies to. The handle must be an object of the given type.
 // The cluster handle selects all objects of the type, and is also used for types that have no
 // handles.
-func target(obj any, typ notify.ObjectType, aimed bool) (clusdb.KeyID, error) {
+func target(obj any, typ notify.ObjectType, aimed bool) (registry.KeyID, error) {
 	switch o := obj.(type) {
 	case *cluster:
 		if !aimed {
@@ -76,11 +77,11 @@ func addNotifyResourceTypeV2(c *call, in *wire.AddNotifyResourceTypeV2In, _ *wir
 	if in.Version != notifyVersion || in.Filter&^allowed != 0 {
 		return win32.ErrInvalidParameter
 	}
-	kind, err := c.session.Open(clusdb.ClassResourceType, in.TypeName, admin.LevelRead)
+	kind, err := c.session.Open(schema.ClassResourceType, in.TypeName, admin.LevelRead)
 	if err != nil {
 		return err
 	}
-	at := notify.Slot{Version: 2, Type: notify.TypeResourceType, TypeName: clusdb.FoldName(kind.ID)}
+	at := notify.Slot{Version: 2, Type: notify.TypeResourceType, TypeName: registry.FoldName(kind.ID)}
 	return c.hub.Watch(&notify.Filter{Port: p, Key: in.NotifyKey, Slots: notify.SlotsOf(at, in.Filter)})
 }
 
@@ -108,7 +109,7 @@ func getNotifyV2(c *call, _ *wire.GetNotifyV2In, out *wire.GetNotifyV2Out) error
 // createBatchPort implements ApiCreateBatchPort ([MS-CMRP] 3.1.4.2.113).
 func createBatchPort(c *call, _ *wire.CreateBatchPortIn, _ *wire.CreateBatchPortOut) error {
 	p := &notify.Port{Owner: c.rpc.Identity.Account()}
-	err := c.view(func(tx *clusdb.Tx) (err error) {
+	err := c.view(func(tx *registry.Tx) (err error) {
 		p.BatchPath, err = tx.Path(arg[key](c, 0).id)
 		return err
 	})
@@ -135,9 +136,9 @@ func getBatchNotification(c *call, _ *wire.GetBatchNotificationIn, out *wire.Get
 			const errNotifyEnumDir win32.Status = 1022 // ERROR_NOTIFY_ENUM_DIR: the client must re-read the keys
 			return errNotifyEnumDir
 		}
-		err = c.view(func(tx *clusdb.Tx) error {
+		err = c.view(func(tx *registry.Tx) error {
 			keys := list[0].Keys
-			if id, oerr := tx.OpenKey(clusdb.Root, port.BatchPath); oerr == nil { // the key may have been recreated since the port was opened
+			if id, oerr := tx.OpenKey(registry.Root, port.BatchPath); oerr == nil { // the key may have been recreated since the port was opened
 				keys = append(keys[:len(keys):len(keys)], id)
 			}
 			return c.mayReadAll(tx, keys)
@@ -152,9 +153,9 @@ func getBatchNotification(c *call, _ *wire.GetBatchNotificationIn, out *wire.Get
 
 // mayReadAll checks that the caller may read the values of keys. Deleted keys have no descriptor
 // and are skipped.
-func (c *call) mayReadAll(tx *clusdb.Tx, keys []clusdb.KeyID) error {
+func (c *call) mayReadAll(tx *registry.Tx, keys []registry.KeyID) error {
 	for _, id := range keys {
-		if err := c.demandKey(tx, id, sd.KeyQueryValue); err != nil && !errors.Is(err, clusdb.ErrKeyDeleted) && !errors.Is(err, clusdb.ErrNotFound) {
+		if err := c.demandKey(tx, id, sd.KeyQueryValue); err != nil && !errors.Is(err, registry.ErrKeyDeleted) && !errors.Is(err, registry.ErrNotFound) {
 			return err
 		}
 	}

@@ -1,7 +1,7 @@
 package opnums
 
 import (
-	"clusd/clusdb"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/opnums/admin"
 )
@@ -23,12 +23,12 @@ func (c *call) openObject(o admin.Object, err error) error {
 }
 
 // openByName opens an object with full access.
-func (c *call) openByName(class clusdb.Class, name string) error {
+func (c *call) openByName(class schema.Class, name string) error {
 	return c.openObject(c.session.Open(class, name, admin.LevelAll))
 }
 
 // openEx opens an object with the desired access and stores the granted access in reported.
-func (c *call) openEx(class clusdb.Class, name string, desired uint32, reported *uint32) error {
+func (c *call) openEx(class schema.Class, name string, desired uint32, reported *uint32) error {
 	granted, err := c.session.Grant(sd.Mask(desired))
 	if err != nil {
 		return err
@@ -69,17 +69,17 @@ type (
 // handle wraps the object in the handle type of its class.
 func (o object) handle() any {
 	switch o.Class { //nolint:exhaustive // other classes have no handles
-	case clusdb.ClassNode:
+	case schema.ClassNode:
 		return &node{o}
-	case clusdb.ClassGroup:
+	case schema.ClassGroup:
 		return &group{o}
-	case clusdb.ClassResource:
+	case schema.ClassResource:
 		return &resource{o}
-	case clusdb.ClassNetwork:
+	case schema.ClassNetwork:
 		return &network{o}
-	case clusdb.ClassNetInterface:
+	case schema.ClassNetInterface:
 		return &netInterface{o}
-	case clusdb.ClassGroupSet:
+	case schema.ClassGroupSet:
 		return &groupSet{o}
 	}
 	panic("opnums: handle of " + o.Class.Container())

@@ -8,7 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/msrpc"
 	"clusd/msrpc/ndr"
 	"clusd/opnums/admin"
@@ -156,7 +157,7 @@ func objectKinds(t *testing.T) map[string]kind {
 			},
 			id: func(c *client, h ndr.Handle) (uint32, string) {
 				out := c.ctl(t, wire.HGroupSet(h), 0x08000039, nil, 100)
-				return out.Status, clusdb.DecodeSZ(out.OutBuffer)
+				return out.Status, registry.DecodeSZ(out.OutBuffer)
 			},
 			closed: func(c *client, h ndr.Handle) (uint32, ndr.Handle, error) {
 				out, err := invoke[wire.CloseGroupSetIn, wire.CloseGroupSetOut](c, 165, wire.CloseGroupSetIn{GroupSet: wire.HGroupSet(h)})
@@ -313,12 +314,12 @@ func TestNetworkNames(t *testing.T) {
 		t.Errorf("open: %v", win32.Status(code))
 	}
 	wantStatus(t, "blanks only", k.rename(c, h, "   "), win32.ErrInvalidName)
-	s.edit(t, func(tx *clusdb.Tx) error {
-		key, _, err := tx.CreateKey(clusdb.Root, `Networks\another`, nil)
+	s.edit(t, func(tx *registry.Tx) error {
+		key, _, err := tx.CreateKey(registry.Root, `Networks\another`, nil)
 		if err != nil {
 			return err
 		}
-		return tx.SetString(key, clusdb.ValName, "Private")
+		return tx.SetString(key, schema.ValName, "Private")
 	})
 	wantStatus(t, "of another", k.rename(c, h, "private "), win32.ErrAlreadyExists)
 	wantStatus(t, "id of another", k.rename(c, h, "ANOTHER"), win32.ErrAlreadyExists)
@@ -343,12 +344,12 @@ func TestRenamedNetworkIsFollowed(t *testing.T) {
 		return property{c.makeResource(t, g, kind, kind), name, s, data, now}
 	}
 	all := []property{
-		of("IP Address", "Network", sz, clusdb.EncodeSZ("cluster network 1"), clusdb.EncodeSZ("Public, old")),
-		of("IPv6 Address", "Network", sz, clusdb.EncodeSZ("Cluster Network 10"), clusdb.EncodeSZ("Cluster Network 10")),
-		of(admin.TypeNetworkName, "ExcludeNetworks", list, clusdb.EncodeMultiSZ([]string{"x", old}), clusdb.EncodeMultiSZ([]string{"x", "Public, old"})),
-		of(admin.TypeDistributedName, "ExcludeNetworks", sz, clusdb.EncodeSZ("x; "+old+";y"), clusdb.EncodeSZ("x;Public, old;y")),
-		of("Generic Application", "Network", sz, clusdb.EncodeSZ(old), clusdb.EncodeSZ(old)),
-		{"IP Address", "Network", sz, clusdb.EncodeSZ(old), clusdb.EncodeSZ("Public, old")},
+		of("IP Address", "Network", sz, registry.EncodeSZ("cluster network 1"), registry.EncodeSZ("Public, old")),
+		of("IPv6 Address", "Network", sz, registry.EncodeSZ("Cluster Network 10"), registry.EncodeSZ("Cluster Network 10")),
+		of(admin.TypeNetworkName, "ExcludeNetworks", list, registry.EncodeMultiSZ([]string{"x", old}), registry.EncodeMultiSZ([]string{"x", "Public, old"})),
+		of(admin.TypeDistributedName, "ExcludeNetworks", sz, registry.EncodeSZ("x; "+old+";y"), registry.EncodeSZ("x;Public, old;y")),
+		of("Generic Application", "Network", sz, registry.EncodeSZ(old), registry.EncodeSZ(old)),
+		{"IP Address", "Network", sz, registry.EncodeSZ(old), registry.EncodeSZ("Public, old")},
 	}
 	for _, p := range all {
 		object := uint32(objectByte(p.h)) << 24
@@ -419,7 +420,7 @@ func TestObjectsModel(t *testing.T) {
 				}
 				_, id := k.id(c, h)
 				key := must[wire.OpenKeyOut](t, c, 30, wire.OpenKeyIn{Key: root, SubKey: `Groups\` + id, DesiredAccess: 0x02000000}).Key
-				wantStatus(t, "write", set(t, c, key, "name", 1, clusdb.EncodeSZ("w"+id)), 0)
+				wantStatus(t, "write", set(t, c, key, "name", 1, registry.EncodeSZ("w"+id)), 0)
 				delete(model, from)
 				model[strings.ToUpper("w"+id)] = h
 			},

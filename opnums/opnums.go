@@ -17,6 +17,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/schema"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/opnums/admin"
@@ -28,7 +29,7 @@ type Config struct {
 	DB       *clusdb.DB
 	Engine   admin.Engine
 	NodeName string         // the name of this node in the database
-	Version  clusdb.Version // the version to report; default clusdb.DefaultPersona
+	Version  schema.Version // the version to report; default schema.DefaultPersona
 	Logger   zerolog.Logger
 	Audit    zerolog.Logger // one line for each call that makes a change or is denied
 
@@ -50,7 +51,7 @@ type service struct {
 	backupDir string
 
 	hub      *notify.Hub // delivers events to notification ports
-	controls [clusdb.ClassAffinityRule]map[uint32]admin.ControlInfo
+	controls [schema.ClassAffinityRule]map[uint32]admin.ControlInfo
 	tokens   tokens
 }
 
@@ -69,7 +70,7 @@ func New(cfg Config) ([]*msrpc.Interface, error) {
 	}
 	s := &service{db: cfg.DB, cluster: objects, log: cfg.Logger, auditLog: cfg.Audit, table: t, backupDir: cfg.BackupDir}
 	for class := range s.controls {
-		s.controls[class] = admin.Controls(clusdb.Class(class))
+		s.controls[class] = admin.Controls(schema.Class(class))
 	}
 	s.hub = notify.NewHub(s.db, objects.Schemas(), func(err error) {
 		s.log.Error().Err(err).Msg("notifications have ended")

@@ -5,7 +5,8 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
@@ -51,20 +52,20 @@ func TestPossibleOwners(t *testing.T) {
 	}
 	must[wire.CreateResourceTypeOut](t, c, 26, wire.CreateResourceTypeIn{TypeName: "Mine"})
 	mine := c.makeResource(t, c.makeGroup(t, "H"), "M", "Mine")
-	s.edit(t, func(tx *clusdb.Tx) error {
-		key, err := tx.OpenKey(clusdb.Root, `Resources\`+must[wire.GetResourceIDOut](t, c, 14, wire.GetResourceIDIn{Resource: mine}).ID)
+	s.edit(t, func(tx *registry.Tx) error {
+		key, err := tx.OpenKey(registry.Root, `Resources\`+must[wire.GetResourceIDOut](t, c, 14, wire.GetResourceIDIn{Resource: mine}).ID)
 		if err != nil {
 			return err
 		}
-		return tx.SetStrings(key, clusdb.ValPossibleOwners, nil)
+		return tx.SetStrings(key, schema.ValPossibleOwners, nil)
 	})
 	wantStatus(t, "no node has the handler", add(mine, one), win32.ErrClusterRestypeNotSupported)
-	s.edit(t, func(tx *clusdb.Tx) error {
-		key, err := tx.OpenKey(clusdb.Root, `ResourceTypes\Mine`)
+	s.edit(t, func(tx *registry.Tx) error {
+		key, err := tx.OpenKey(registry.Root, `ResourceTypes\Mine`)
 		if err != nil {
 			return err
 		}
-		return tx.SetStrings(key, clusdb.ValPossibleNodes, []string{"2"})
+		return tx.SetStrings(key, schema.ValPossibleNodes, []string{"2"})
 	})
 	wantStatus(t, "this node has it not", add(mine, one), win32.ErrClusterRestypeNotSupported)
 	wantStatus(t, "that node has it", add(mine, two), 0)
@@ -122,12 +123,12 @@ func TestOthersAreNotPreferred(t *testing.T) {
 	list := utf16.Encode([]rune("2\x00\x00"))
 	wantStatus(t, "set", must[wire.SetGroupNodeListOut](t, c, 54, wire.SetGroupNodeListIn{Group: g, NodeList: list, NodeListSize: uint32(len(list))}).Status, 0)
 	s.addNode(t, "NODE3")
-	s.edit(t, func(tx *clusdb.Tx) error {
-		key, err := tx.OpenKey(clusdb.Root, `Groups\`+must[wire.GetGroupIDOut](t, c, 47, wire.GetGroupIDIn{Group: g}).ID)
+	s.edit(t, func(tx *registry.Tx) error {
+		key, err := tx.OpenKey(registry.Root, `Groups\`+must[wire.GetGroupIDOut](t, c, 47, wire.GetGroupIDIn{Group: g}).ID)
 		if err != nil {
 			return err
 		}
-		stored, err := tx.Strings(key, clusdb.ValPreferredOwners)
+		stored, err := tx.Strings(key, schema.ValPreferredOwners)
 		if !slices.Equal(stored, []string{"2"}) {
 			t.Errorf("prefers %q", stored)
 		}

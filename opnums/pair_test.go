@@ -16,6 +16,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover/engine"
 	"clusd/failover/engine/fakemon"
 	"clusd/opnums/win32"
@@ -29,18 +31,18 @@ func newPair(t *testing.T) *world {
 	t.Helper()
 	w := &world{t: t, held: map[string]resmon.Kind{}}
 	dir, first := t.TempDir(), freeAddress(t)
-	lo := []clusdb.Interface{{Name: "lo", Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8")}}}
+	lo := []schema.Interface{{Name: "lo", Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8")}}}
 	one := filepath.Join(dir, "1")
 	if err := clusdb.Form(one, clusdb.FormOptions{
-		Cluster: testCluster, Node: testNode, Interfaces: lo, Addresses: []string{first}, Version: clusdb.Personas()[clusdb.DefaultPersona],
+		Cluster: testCluster, Node: testNode, Interfaces: lo, Addresses: []string{first}, Version: schema.Personas()[schema.DefaultPersona],
 	}); err != nil {
 		t.Fatal(err)
 	}
 	w.live = w.startMember(t, one, first, testNode)
-	w.live.edit(t, func(tx *clusdb.Tx) error { // leases that do not end because the machine is slow
-		return errors.Join(tx.SetDWord(clusdb.Root, clusdb.ValSameSubnetDelay, 2000), tx.SetDWord(clusdb.Root, clusdb.ValSameSubnetThreshold, 30))
+	w.live.edit(t, func(tx *registry.Tx) error { // leases that do not end because the machine is slow
+		return errors.Join(tx.SetDWord(registry.Root, schema.ValSameSubnetDelay, 2000), tx.SetDWord(registry.Root, schema.ValSameSubnetThreshold, 30))
 	})
-	token, err := w.live.db.CreateToken(t.Context(), clusdb.Who{}, time.Minute, first)
+	token, err := w.live.db.CreateToken(t.Context(), registry.Who{}, time.Minute, first)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )
@@ -24,7 +24,7 @@ func FuzzSetProperties(f *testing.F) {
 		proplist.One("Priority", proplist.SyntaxDWord, dword(1000)),
 		proplist.One("Description", proplist.SyntaxSZ, proplist.AppendText(nil, "x")),
 		{Name: "Path", Values: []proplist.Value{{Syntax: proplist.SyntaxExpandSZ, Data: proplist.AppendText(nil, "%a%")}, {Syntax: proplist.SyntaxExpandedSZ, Data: proplist.AppendText(nil, "b")}}},
-		proplist.One("AntiAffinityClassNames", proplist.SyntaxMultiSZ, clusdb.EncodeMultiSZ([]string{"a", "b"})),
+		proplist.One("AntiAffinityClassNames", proplist.SyntaxMultiSZ, registry.EncodeMultiSZ([]string{"a", "b"})),
 		proplist.One("Gone", proplist.SyntaxULarge, nil),
 		proplist.One("Word", proplist.SyntaxWord, []byte{1, 2}),
 	} {

@@ -10,7 +10,8 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/detect"
 	"clusd/failover/engine"
@@ -27,7 +28,7 @@ type quarantine struct {
 	until time.Duration
 }
 
-func (q quarantine) ViewNode(*clusdb.Tx, uint32) (*failover.NodeLive, error) {
+func (q quarantine) ViewNode(*registry.Tx, uint32) (*failover.NodeLive, error) {
 	return &failover.NodeLive{Quarantine: q.until}, nil
 }
 
@@ -35,7 +36,7 @@ func (q quarantine) ViewNode(*clusdb.Tx, uint32) (*failover.NodeLive, error) {
 func TestStatusInformationOfQuarantine(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
-	s.edit(t, func(tx *clusdb.Tx) error { return tx.AdvanceClusterTime(2 * time.Hour) })
+	s.edit(t, func(tx *registry.Tx) error { return tx.AdvanceClusterTime(2 * time.Hour) })
 	for hours, want := range map[int]uint32{0: 0, 1: 0, 3: admin.NodeQuarantined} {
 		ifaces, err := New(Config{DB: s.db, Engine: quarantine{until: time.Duration(hours) * time.Hour}, NodeName: testNode, Logger: zerolog.Nop()})
 		if err != nil {
@@ -86,7 +87,7 @@ func TestStatusInformationOfIsolation(t *testing.T) {
 	for heard, want := range map[detect.Status]uint32{
 		detect.NodeIsolated: uint32(detect.NodeIsolated), detect.NodeIncompatible: 0, detect.NodeIsolated | detect.NodeIncompatible: uint32(detect.NodeIsolated), 0: 0,
 	} {
-		s.edit(t, func(tx *clusdb.Tx) error { return tx.SetVolatile(clusdb.VolatileNodeStatus+"2", []byte{byte(heard)}) })
+		s.edit(t, func(tx *registry.Tx) error { return tx.SetVolatile(schema.VolatileNodeStatus+"2", []byte{byte(heard)}) })
 		check(fmt.Sprintf("heard %#x", heard), want)
 	}
 }
@@ -98,10 +99,10 @@ type toldOf struct {
 	status *engine.Status
 }
 
-func (e *toldOf) ViewResource(*clusdb.Tx, string) (*failover.ResourceLive, error) {
+func (e *toldOf) ViewResource(*registry.Tx, string) (*failover.ResourceLive, error) {
 	return &failover.ResourceLive{At: e.at}, nil
 }
-func (e *toldOf) ViewStatus(*clusdb.Tx, string) (*engine.Status, error) { return e.status, nil }
+func (e *toldOf) ViewStatus(*registry.Tx, string) (*engine.Status, error) { return e.status, nil }
 
 // What the host of a resource says counts while the resource is there, and is nobody else's to say:
 // clients that send back the list that they got, or give it to a copy, leave nothing of it behind.
@@ -122,7 +123,7 @@ func TestStatusOfHost(t *testing.T) {
 		t.Helper()
 		for _, r := range both {
 			got := [][]byte{c.property(t, r, getReadOnly, "MonitorProcessId"), c.property(t, r, getReadOnly, "StatusInformation"), c.property(t, r, get, "ResourceSpecificStatus")}
-			if want := [][]byte{dword(process), property.EncodeUint64(bits), clusdb.EncodeSZ(text)}; !reflect.DeepEqual(got, want) {
+			if want := [][]byte{dword(process), property.EncodeUint64(bits), registry.EncodeSZ(text)}; !reflect.DeepEqual(got, want) {
 				t.Errorf("%s: % x, want % x", what, got, want)
 			}
 		}
@@ -151,7 +152,7 @@ func TestHeartbeatProperties(t *testing.T) {
 	cluster := c.cluster(t)
 	explain := func(list []proplist.Property) string {
 		in := proplist.Append(nil, list)
-		why := clusdb.DecodeSZ(c.ask(t, cluster, 0x07000000|admin.ControlExplainCommon, in))
+		why := registry.DecodeSZ(c.ask(t, cluster, 0x07000000|admin.ControlExplainCommon, in))
 		want := win32.Status(0)
 		if why != "" {
 			want = win32.ErrInvalidParameter
@@ -163,7 +164,7 @@ func TestHeartbeatProperties(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	names := []string{clusdb.ValSameSubnetDelay, clusdb.ValSameSubnetThreshold, clusdb.ValCrossSubnetDelay, clusdb.ValCrossSubnetThreshold}
+	names := []string{schema.ValSameSubnetDelay, schema.ValSameSubnetThreshold, schema.ValCrossSubnetDelay, schema.ValCrossSubnetThreshold}
 	for corner := range 1 << len(names) {
 		var list []proplist.Property
 		for i, name := range names {
@@ -181,7 +182,7 @@ func TestHeartbeatProperties(t *testing.T) {
 			t.Errorf("%+v: %s", list, why)
 		}
 	}
-	mustSet(t, c, rootKey(t, c), clusdb.ValSameSubnetDelay, 4, dword(100))
+	mustSet(t, c, rootKey(t, c), schema.ValSameSubnetDelay, 4, dword(100))
 	number := func(name string, data []byte) proplist.Property {
 		return proplist.One(name, proplist.SyntaxDWord, data)
 	}
@@ -189,12 +190,12 @@ func TestHeartbeatProperties(t *testing.T) {
 		set proplist.Property
 		why string
 	}{
-		{number(clusdb.ValCrossSubnetDelay, dword(500)), "a vote can reach the disk: 100 ms <= E, but 100ms > 50ms"},
-		{number(clusdb.ValSameSubnetThreshold, dword(3)), "a vote can reach the disk: 100 ms <= E"},
-		{number(clusdb.ValSameSubnetThreshold, dword(10)), ""},
-		{number(clusdb.ValSameSubnetDelay, dword(250)), ""},
-		{number(clusdb.ValSameSubnetDelay, nil), ""}, // the default
-		{proplist.One("Description", proplist.SyntaxSZ, clusdb.EncodeSZ("x")), ""},
+		{number(schema.ValCrossSubnetDelay, dword(500)), "a vote can reach the disk: 100 ms <= E, but 100ms > 50ms"},
+		{number(schema.ValSameSubnetThreshold, dword(3)), "a vote can reach the disk: 100 ms <= E"},
+		{number(schema.ValSameSubnetThreshold, dword(10)), ""},
+		{number(schema.ValSameSubnetDelay, dword(250)), ""},
+		{number(schema.ValSameSubnetDelay, nil), ""}, // the default
+		{proplist.One("Description", proplist.SyntaxSZ, registry.EncodeSZ("x")), ""},
 	} {
 		if why := explain([]proplist.Property{x.set}); (why == "") != (x.why == "") || !strings.Contains(why, x.why) {
 			t.Errorf("%+v beside a delay of 100 ms: %q, want %q", x.set, why, x.why)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -99,7 +99,7 @@ func (w *propertyWorld) command(t *testing.T, d *datadriven.TestData) string {
 	case out.Status != 0 || in != nil:
 		return outcome(out.Status)
 	case strings.HasPrefix(d.Cmd, "enum-"):
-		return chosen(d, clusdb.DecodeMultiSZ(out.OutBuffer))
+		return chosen(d, registry.DecodeMultiSZ(out.OutBuffer))
 	}
 	list, err := proplist.Parse(out.OutBuffer)
 	if err != nil {
@@ -184,9 +184,9 @@ func scriptValue(t *testing.T, format, value string) (proplist.Syntax, []byte) {
 	case value == "-":
 		return syntax, nil
 	case syntax == proplist.SyntaxSZ || syntax == proplist.SyntaxExpandSZ:
-		return syntax, clusdb.EncodeSZ(value)
+		return syntax, registry.EncodeSZ(value)
 	case syntax == proplist.SyntaxMultiSZ:
-		return syntax, clusdb.EncodeMultiSZ(strings.Split(value, "|"))
+		return syntax, registry.EncodeMultiSZ(strings.Split(value, "|"))
 	case syntax == proplist.SyntaxBinary:
 		data, err := hex.DecodeString(value)
 		if err != nil {
@@ -207,9 +207,9 @@ func showProperty(p proplist.Property) string {
 	for _, v := range p.Values {
 		switch v.Syntax { //nolint:exhaustive // the rest is shown as bytes
 		case proplist.SyntaxSZ, proplist.SyntaxExpandSZ, proplist.SyntaxExpandedSZ:
-			fmt.Fprintf(&b, " %#x %q", uint32(v.Syntax), clusdb.DecodeSZ(v.Data))
+			fmt.Fprintf(&b, " %#x %q", uint32(v.Syntax), registry.DecodeSZ(v.Data))
 		case proplist.SyntaxMultiSZ:
-			fmt.Fprintf(&b, " %#x %q", uint32(v.Syntax), clusdb.DecodeMultiSZ(v.Data))
+			fmt.Fprintf(&b, " %#x %q", uint32(v.Syntax), registry.DecodeMultiSZ(v.Data))
 		case proplist.SyntaxDWord, proplist.SyntaxULarge, proplist.SyntaxWord:
 			fmt.Fprintf(&b, " %#x %d", uint32(v.Syntax), property.Number(v.Data))
 		default:

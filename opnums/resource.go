@@ -1,7 +1,7 @@
 package opnums
 
 import (
-	"clusd/clusdb"
+	"clusd/clusdb/schema"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
@@ -45,12 +45,12 @@ func resourceOps() []op {
 
 // openResource implements ApiOpenResource ([MS-CMRP] 3.1.4.2.9).
 func openResource(c *call, in *wire.OpenResourceIn, _ *wire.OpenResourceOut) error {
-	return c.openByName(clusdb.ClassResource, in.ResourceName)
+	return c.openByName(schema.ClassResource, in.ResourceName)
 }
 
 // openResourceEx implements ApiOpenResourceEx ([MS-CMRP] 3.1.4.2.119).
 func openResourceEx(c *call, in *wire.OpenResourceExIn, out *wire.OpenResourceExOut) error {
-	return c.openEx(clusdb.ClassResource, in.ResourceName, in.DesiredAccess, &out.GrantedAccess)
+	return c.openEx(schema.ClassResource, in.ResourceName, in.DesiredAccess, &out.GrantedAccess)
 }
 
 // createResource implements ApiCreateResource ([MS-CMRP] 3.1.4.2.10).

@@ -10,7 +10,8 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
 	"clusd/opnums/admin"
@@ -36,7 +37,7 @@ func TestRestartAndFailure(t *testing.T) {
 		return list
 	}
 	restarts := func() (n int) {
-		err := w.db.View(t.Context(), func(tx *clusdb.Tx) error {
+		err := w.db.View(t.Context(), func(tx *registry.Tx) error {
 			live, err := w.live.engine.ViewResource(tx, id)
 			n = len(live.Restarts)
 			return err
@@ -71,7 +72,7 @@ func TestRestartAndFailure(t *testing.T) {
 		if got := restarts(); got != x.restarts {
 			t.Errorf("%s: %d restarts, want %d", x.what, got, x.restarts)
 		}
-		if got := w.live.persistent(t, clusdb.KeyResources, "R"); got != clusdb.PersistentOnline {
+		if got := w.live.persistent(t, schema.KeyResources, "R"); got != schema.PersistentOnline {
 			t.Errorf("%s: persistent state %d", x.what, got)
 		}
 	}
@@ -92,21 +93,21 @@ func TestPersistentStateOfGroups(t *testing.T) {
 		code win32.Status
 		want uint32
 	}{
-		{"49", func() uint32 { return settled[wire.OnlineGroupOut](t, c, 49, wire.OnlineGroupIn{Group: g}) }, 0, clusdb.PersistentOnline},
-		{"50", func() uint32 { return settled[wire.OfflineGroupOut](t, c, 50, wire.OfflineGroupIn{Group: g}) }, 0, clusdb.PersistentOffline},
+		{"49", func() uint32 { return settled[wire.OnlineGroupOut](t, c, 49, wire.OnlineGroupIn{Group: g}) }, 0, schema.PersistentOnline},
+		{"50", func() uint32 { return settled[wire.OfflineGroupOut](t, c, 50, wire.OfflineGroupIn{Group: g}) }, 0, schema.PersistentOffline},
 		{"130, refused", func() uint32 {
 			return must[wire.OnlineGroupExOut](t, c, 130, wire.OnlineGroupExIn{Group: g, OnlineFlags: unknown}).Status
-		}, win32.ErrInvalidParameter, clusdb.PersistentOffline},
+		}, win32.ErrInvalidParameter, schema.PersistentOffline},
 		{"130", func() uint32 {
 			return settled[wire.OnlineGroupExOut](t, c, 130, wire.OnlineGroupExIn{Group: g, OnlineFlags: failover.OnlineGroupSynchronous})
-		}, 0, clusdb.PersistentOnline},
+		}, 0, schema.PersistentOnline},
 		{"131, refused", func() uint32 {
 			return must[wire.OfflineGroupExOut](t, c, 131, wire.OfflineGroupExIn{Group: g, OfflineFlags: unknown}).Status
-		}, win32.ErrInvalidParameter, clusdb.PersistentOnline},
-		{"131", func() uint32 { return settled[wire.OfflineGroupExOut](t, c, 131, wire.OfflineGroupExIn{Group: g}) }, 0, clusdb.PersistentOffline},
+		}, win32.ErrInvalidParameter, schema.PersistentOnline},
+		{"131", func() uint32 { return settled[wire.OfflineGroupExOut](t, c, 131, wire.OfflineGroupExIn{Group: g}) }, 0, schema.PersistentOffline},
 	} {
 		wantStatus(t, x.what, x.got(), x.code)
-		if group, member := s.persistent(t, clusdb.KeyGroups, "G"), s.persistent(t, clusdb.KeyResources, "R"); group != x.want || member != x.want {
+		if group, member := s.persistent(t, schema.KeyGroups, "G"), s.persistent(t, schema.KeyResources, "R"); group != x.want || member != x.want {
 			t.Errorf("%s: persistent state %d, of the resource %d, want %d", x.what, group, member, x.want)
 		}
 	}
@@ -120,11 +121,11 @@ type storyteller struct {
 	history []engine.Entry
 }
 
-func (s *storyteller) ViewGroup(*clusdb.Tx, string) (*failover.GroupLive, error) {
+func (s *storyteller) ViewGroup(*registry.Tx, string) (*failover.GroupLive, error) {
 	return &failover.GroupLive{Since: s.since}, nil
 }
 
-func (s *storyteller) ViewResource(*clusdb.Tx, string) (*failover.ResourceLive, error) {
+func (s *storyteller) ViewResource(*registry.Tx, string) (*failover.ResourceLive, error) {
 	return &failover.ResourceLive{Since: s.since}, nil
 }
 
@@ -200,7 +201,7 @@ func TestStateChangeTimeOfEngine(t *testing.T) {
 			if at.Before(before) || at.After(after) {
 				t.Errorf("%T changed between %v and %v, told %v", h, before, after, at)
 			}
-			w.ask(t, r, 0x0140005e, proplist.Append(nil, []proplist.Property{proplist.One("Description", proplist.SyntaxSZ, clusdb.EncodeSZ("x"))}))
+			w.ask(t, r, 0x0140005e, proplist.Append(nil, []proplist.Property{proplist.One("Description", proplist.SyntaxSZ, registry.EncodeSZ("x"))}))
 			if again := w.changedAt(t, h); !again.Equal(at) {
 				t.Errorf("%T: told %v, then %v", h, at, again)
 			}

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/opnums/admin"
 	"clusd/opnums/property"
@@ -149,7 +150,7 @@ func TestDeleteGroup(t *testing.T) {
 		if h == any(other) {
 			code = 0x08002d7d
 		}
-		if got := clusdb.DecodeMultiSZ(c.ask(t, h, code, nil)); len(got) > 0 {
+		if got := registry.DecodeMultiSZ(c.ask(t, h, code, nil)); len(got) > 0 {
 			t.Errorf("%T still has %q", h, got)
 		}
 	}
@@ -338,15 +339,15 @@ func TestQuorumResource(t *testing.T) {
 	g := c.makeGroup(t, "G")
 	witness, other := c.makeResource(t, g, "W", "File Share Witness"), c.makeResource(t, g, "R", "Generic Service")
 	id := must[wire.GetResourceIDOut](t, c, 14, wire.GetResourceIDIn{Resource: witness}).ID
-	s.edit(t, func(tx *clusdb.Tx) error {
-		key, err := tx.OpenKey(clusdb.Root, clusdb.KeyQuorum)
+	s.edit(t, func(tx *registry.Tx) error {
+		key, err := tx.OpenKey(registry.Root, schema.KeyQuorum)
 		if err != nil {
 			return err
 		}
-		if err := tx.SetDWord(key, clusdb.ValQuorumLogSize, 0x400); err != nil {
+		if err := tx.SetDWord(key, schema.ValQuorumLogSize, 0x400); err != nil {
 			return err
 		}
-		return tx.SetString(key, clusdb.ValQuorumResource, id)
+		return tx.SetString(key, schema.ValQuorumResource, id)
 	})
 	if out := must[wire.GetQuorumResourceOut](t, c, 5, wire.GetQuorumResourceIn{}); *out != (wire.GetQuorumResourceOut{ResourceName: "W", MaxQuorumLogSize: 0x400}) {
 		t.Errorf("witness: %+v", *out)

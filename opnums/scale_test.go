@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
@@ -17,10 +18,10 @@ func (s *server) fill(tb testing.TB, groups int) {
 	tb.Helper()
 	const each, atOnce = 10, 100
 	for from := 0; from < groups; from += atOnce {
-		s.edit(tb, func(tx *clusdb.Tx) error {
+		s.edit(tb, func(tx *registry.Tx) error {
 			var errs []error
-			object := func(container, id string) clusdb.KeyID {
-				key, _, err := tx.CreateKey(clusdb.Root, container+`\`+id+`\`+clusdb.KeyParameters, nil)
+			object := func(container, id string) registry.KeyID {
+				key, _, err := tx.CreateKey(registry.Root, container+`\`+id+`\`+schema.KeyParameters, nil)
 				info, err2 := tx.Key(key)
 				errs = append(errs, err, err2)
 				return info.Parent
@@ -28,16 +29,16 @@ func (s *server) fill(tb testing.TB, groups int) {
 			for g := from; g < min(from+atOnce, groups); g++ {
 				var members []string
 				for r := range each {
-					id := clusdb.NewID()
+					id := schema.NewID()
 					members = append(members, id)
-					key := object(clusdb.KeyResources, id)
-					errs = append(errs, tx.SetString(key, clusdb.ValName, fmt.Sprintf("resource %d of %d", r, g)),
-						tx.SetString(key, clusdb.ValType, "Generic Service"), tx.SetDWord(key, clusdb.ValPersistentState, 0))
+					key := object(schema.KeyResources, id)
+					errs = append(errs, tx.SetString(key, schema.ValName, fmt.Sprintf("resource %d of %d", r, g)),
+						tx.SetString(key, schema.ValType, "Generic Service"), tx.SetDWord(key, schema.ValPersistentState, 0))
 				}
-				key := object(clusdb.KeyGroups, clusdb.NewID())
-				errs = append(errs, tx.SetString(key, clusdb.ValName, fmt.Sprint("group ", g)), tx.SetStrings(key, clusdb.ValContains, members))
+				key := object(schema.KeyGroups, schema.NewID())
+				errs = append(errs, tx.SetString(key, schema.ValName, fmt.Sprint("group ", g)), tx.SetStrings(key, schema.ValContains, members))
 			}
-			return errors.Join(append(errs, clusdb.Touch(tx, clusdb.ClassGroup), clusdb.Touch(tx, clusdb.ClassResource))...)
+			return errors.Join(append(errs, schema.Touch(tx, schema.ClassGroup), schema.Touch(tx, schema.ClassResource))...)
 		})
 	}
 }
@@ -55,7 +56,7 @@ func BenchmarkScale(b *testing.B) {
 	root := rootKey(b, c)
 	cluster := must[wire.OpenClusterOut](b, c, 0, wire.OpenClusterIn{}).Cluster
 	r := must[wire.OpenResourceOut](b, c, 8, wire.OpenResourceIn{ResourceName: "resource 5 of 500"}).Resource
-	star := clusdb.EncodeMultiSZ([]string{"*"})
+	star := registry.EncodeMultiSZ([]string{"*"})
 	n := uint32(len(star))
 	calls := map[string]func() uint32{
 		"GetResourceState": func() uint32 {
@@ -114,7 +115,7 @@ func BenchmarkScale(b *testing.B) {
 // no faster. Counted in allocations, which a busy machine does not change; BenchmarkScale has the
 // times.
 func TestScale(t *testing.T) {
-	star := clusdb.EncodeMultiSZ([]string{"*"})
+	star := registry.EncodeMultiSZ([]string{"*"})
 	n := uint32(len(star))
 	measure := func(groups int) (state, list float64) {
 		s := newServer(t)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover/engine"
 	"clusd/opnums/admin"
 	"clusd/opnums/property"
@@ -23,7 +23,7 @@ import (
 type agents struct{ admin.NoEngine }
 
 func (agents) FindType(name string) (engine.TypeInfo, error) {
-	if !clusdb.SameName(name, "ocf:test:Dummy") {
+	if !registry.SameName(name, "ocf:test:Dummy") {
 		return engine.TypeInfo{}, errors.New("no such type")
 	}
 	return engine.TypeInfo{Name: "ocf:test:Dummy", Properties: []types.Property{
@@ -62,13 +62,13 @@ func TestSchemaOfCode(t *testing.T) {
 		return c.ctl(t, r, 0x01400086, proplist.Append(nil, []proplist.Property{p}), 0).Status
 	}
 	delay := proplist.One("delay", proplist.SyntaxDWord, dword(3))
-	if got, want := list(0x01000081), []proplist.Property{delay, proplist.One("state", proplist.SyntaxSZ, clusdb.EncodeSZ("/run/dummy"))}; !reflect.DeepEqual(got, want) {
+	if got, want := list(0x01000081), []proplist.Property{delay, proplist.One("state", proplist.SyntaxSZ, registry.EncodeSZ("/run/dummy"))}; !reflect.DeepEqual(got, want) {
 		t.Errorf("defaults %+v", got)
 	}
-	if got, want := list(0x0100007d), []proplist.Property{proplist.One("version", proplist.SyntaxSZ, clusdb.EncodeSZ("1"))}; !reflect.DeepEqual(got, want) {
+	if got, want := list(0x0100007d), []proplist.Property{proplist.One("version", proplist.SyntaxSZ, registry.EncodeSZ("1"))}; !reflect.DeepEqual(got, want) {
 		t.Errorf("read-only %+v", got)
 	}
-	if got := clusdb.DecodeMultiSZ(c.ask(t, r, 0x01000079, nil)); !reflect.DeepEqual(got, []string{"delay", "hosts", "state"}) {
+	if got := registry.DecodeMultiSZ(c.ask(t, r, 0x01000079, nil)); !reflect.DeepEqual(got, []string{"delay", "hosts", "state"}) {
 		t.Errorf("names %q", got)
 	}
 	formats, err := proplist.Parse(c.ask(t, "ocf:test:Dummy", 0x02000091, nil))
@@ -76,7 +76,7 @@ func TestSchemaOfCode(t *testing.T) {
 		t.Errorf("formats %+v, %v", formats, err)
 	}
 	wantStatus(t, "too much", set(proplist.One("delay", proplist.SyntaxDWord, dword(11))), win32.ErrInvalidParameter)
-	wantStatus(t, "read-only", set(proplist.One("version", proplist.SyntaxSZ, clusdb.EncodeSZ("2"))), win32.ErrInvalidParameter)
+	wantStatus(t, "read-only", set(proplist.One("version", proplist.SyntaxSZ, registry.EncodeSZ("2"))), win32.ErrInvalidParameter)
 	wantStatus(t, "another format", set(proplist.One("state", proplist.SyntaxDWord, dword(1))), win32.ErrInvalidData)
 	wantStatus(t, "good", set(proplist.One("DELAY", proplist.SyntaxDWord, dword(10))), 0)
 	if got := list(0x01000081); len(got) != 2 || !reflect.DeepEqual(got[0], proplist.One("delay", proplist.SyntaxDWord, dword(10))) {
@@ -92,7 +92,7 @@ func TestNamesOfForeignSchema(t *testing.T) {
 	const kind = "ocf:test:ping"
 	must[wire.CreateResourceTypeOut](t, c, 26, wire.CreateResourceTypeIn{TypeName: kind, DisplayName: "ping", DLLName: "/usr/lib/ocf/resource.d/test/ping"})
 	g := c.makeGroup(t, "G")
-	name := proplist.One("name", proplist.SyntaxSZ, clusdb.EncodeSZ("pingd"))
+	name := proplist.One("name", proplist.SyntaxSZ, registry.EncodeSZ("pingd"))
 	for _, x := range []struct {
 		h    any
 		want win32.Status

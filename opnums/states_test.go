@@ -7,6 +7,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/schema"
 	"clusd/opnums/admin"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
@@ -39,7 +40,7 @@ func TestReadOnlyNode(t *testing.T) {
 		t.Errorf("nodes: %+v", list)
 	}
 	wantStatus(t, "groups", must[wire.CreateEnumOut](t, c, 7, wire.CreateEnumIn{Type: admin.EnumGroup}).Status, win32.ErrSharingPaused)
-	o := &object{admin.LevelAll, clusdb.ClassGroup, 1, "x"}
+	o := &object{admin.LevelAll, schema.ClassGroup, 1, "x"}
 	eachMethod(t, func(t *testing.T, m *op) {
 		t.Helper()
 		if m.access.rule().state != clusdb.StateReadWrite {
@@ -61,7 +62,7 @@ func TestLeavingNode(t *testing.T) {
 	if err := s.db.Close(); err != nil {
 		t.Fatal(err)
 	}
-	o := &object{admin.LevelAll, clusdb.ClassGroup, 1, "x"}
+	o := &object{admin.LevelAll, schema.ClassGroup, 1, "x"}
 	eachMethod(t, func(t *testing.T, m *op) {
 		t.Helper()
 		if m.access == free || strings.Contains(m.name, "Notif") || strings.Contains(m.name, "BatchPort") { // whose ports went with the database
@@ -81,8 +82,8 @@ func TestLeavingNode(t *testing.T) {
 // allClasses returns an object of each class that has handles, like one.
 func allClasses(o *object) []object {
 	var list []object
-	for _, class := range []clusdb.Class{
-		clusdb.ClassNode, clusdb.ClassGroup, clusdb.ClassResource, clusdb.ClassNetwork, clusdb.ClassNetInterface, clusdb.ClassGroupSet,
+	for _, class := range []schema.Class{
+		schema.ClassNode, schema.ClassGroup, schema.ClassResource, schema.ClassNetwork, schema.ClassNetInterface, schema.ClassGroupSet,
 	} {
 		x := *o
 		x.Class = class

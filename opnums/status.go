@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/clusdb/sd"
 	"clusd/msrpc"
 	"clusd/opnums/proplist"
@@ -16,19 +17,19 @@ var statusTable = []struct {
 	err  error
 	code win32.Status
 }{
-	{clusdb.ErrNotFound, win32.ErrFileNotFound},
-	{clusdb.ErrKeyDeleted, win32.ErrKeyDeleted},
-	{clusdb.ErrHasSubKeys, win32.ErrAccessDenied}, // [MS-CMRP] 3.1.4.2.36
-	{clusdb.ErrNoMore, win32.ErrNoMoreItems},
-	{clusdb.ErrInvalidName, win32.ErrInvalidName},
-	{clusdb.ErrTooDeep, win32.ErrInvalidParameter},
-	{clusdb.ErrTooLarge, win32.ErrNoSystemResources}, // as the Windows registry does
+	{registry.ErrNotFound, win32.ErrFileNotFound},
+	{registry.ErrKeyDeleted, win32.ErrKeyDeleted},
+	{registry.ErrHasSubKeys, win32.ErrAccessDenied}, // [MS-CMRP] 3.1.4.2.36
+	{registry.ErrNoMore, win32.ErrNoMoreItems},
+	{registry.ErrInvalidName, win32.ErrInvalidName},
+	{registry.ErrTooDeep, win32.ErrInvalidParameter},
+	{registry.ErrTooLarge, win32.ErrNoSystemResources}, // as the Windows registry does
 	{clusdb.ErrNotReady, win32.ErrClusterNodeNotReady},
 	{clusdb.ErrClosed, win32.ErrClusterNodeShuttingDown},
-	{clusdb.ErrConflict, win32.ErrBusy},
+	{registry.ErrConflict, win32.ErrBusy},
 	{clusdb.ErrNoSpace, win32.ErrDiskFull},
-	{clusdb.ErrNotLeader, win32.ErrClusterNodeNotReady}, // nothing was changed
-	{clusdb.ErrRefused, win32.ErrInvalidState},
+	{registry.ErrNotLeader, win32.ErrClusterNodeNotReady}, // nothing was changed
+	{registry.ErrRefused, win32.ErrInvalidState},
 	{clusdb.ErrOldNodes, win32.ErrClusterIncompatibleVersions},
 	{clusdb.ErrLastNode, win32.ErrCantEvictActiveNode},
 	{clusdb.ErrQuorum, win32.ErrClusterNoQuorum},

@@ -3,7 +3,8 @@ package opnums
 import (
 	"reflect"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/opnums/notify"
 	"clusd/opnums/proplist"
@@ -188,12 +189,12 @@ func successes() []errorCase {
 
 		{30, 0, func(*world) any { return &wire.OpenKeyIn{SubKey: "Groups", DesiredAccess: maximumAllowed} }},
 		{29, 0, func(*world) any { return &wire.CreateKeyIn{SubKey: "Made", DesiredAccess: maximumAllowed} }},
-		{32, 0, func(*world) any { return &wire.SetValueIn{ValueName: "v", Type: uint32(clusdb.TypeBinary)} }},
+		{32, 0, func(*world) any { return &wire.SetValueIn{ValueName: "v", Type: uint32(registry.TypeBinary)} }},
 		{33, 0, func(w *world) any {
-			must[wire.SetValueOut](w.t, w.client, 32, wire.SetValueIn{Key: w.key, ValueName: "gone", Type: uint32(clusdb.TypeBinary)})
+			must[wire.SetValueOut](w.t, w.client, 32, wire.SetValueIn{Key: w.key, ValueName: "gone", Type: uint32(registry.TypeBinary)})
 			return &wire.DeleteValueIn{ValueName: "gone"}
 		}},
-		{34, 0, func(*world) any { return &wire.QueryValueIn{ValueName: clusdb.ValClusterName, DataSize: 100} }},
+		{34, 0, func(*world) any { return &wire.QueryValueIn{ValueName: schema.ValClusterName, DataSize: 100} }},
 		{35, 0, func(w *world) any {
 			must[wire.CreateKeyOut](w.t, w.client, 29, wire.CreateKeyIn{Key: w.key, SubKey: "Gone", DesiredAccess: maximumAllowed})
 			return &wire.DeleteKeyIn{SubKey: "Gone"}
@@ -238,8 +239,8 @@ func notifySuccesses() []errorCase {
 		{99, 0, func(w *world) any {
 			h := w.port1(w.t)
 			return w.afterwards(func() bool {
-				w.live.edit(w.t, func(tx *clusdb.Tx) error {
-					all, err := clusdb.Objects(tx, clusdb.ClassNetInterface)
+				w.live.edit(w.t, func(tx *registry.Tx) error {
+					all, err := schema.Objects(tx, schema.ClassNetInterface)
 					if err != nil {
 						return err
 					}
@@ -257,7 +258,7 @@ func notifySuccesses() []errorCase {
 		{155, 0, func(w *world) any {
 			h := w.port2(w.t)
 			return w.afterwards(func() bool {
-				w.ask(w.t, "Generic Service", 0x0240005e, proplist.Append(nil, []proplist.Property{proplist.One("Description", proplist.SyntaxSZ, clusdb.EncodeSZ(w.name("text")))}))
+				w.ask(w.t, "Generic Service", 0x0240005e, proplist.Append(nil, []proplist.Property{proplist.One("Description", proplist.SyntaxSZ, registry.EncodeSZ(w.name("text")))}))
 				return w.get2(w.t, h, notify.V2GroupCommon).Data.Name == "Generic Service"
 			}, &wire.AddNotifyResourceTypeV2In{Notify: h, Filter: notify.V2GroupCommon, TypeName: "Generic Service", Version: 2})
 		}},

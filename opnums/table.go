@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"reflect"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/msrpc"
 	"clusd/msrpc/ndr"
 	"clusd/opnums/win32"
@@ -121,7 +121,7 @@ type echo struct {
 
 // maxOut limits the size of a buffer that is sent in full whatever it holds. It is twice the size
 // of the largest value.
-const maxOut = 2 * clusdb.MaxValueSize
+const maxOut = 2 * registry.MaxValueSize
 
 // maxSize is the largest size of a buffer on the wire (MAX_CLUSTER_CONTROL_CODE_BUFFER_SIZE,
 // [MS-CMRP] 6.2).

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"unicode/utf16"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/opnums/admin"
@@ -91,7 +91,7 @@ func setClusterNameV2(c *call, in *wire.SetClusterNameIn, out *wire.SetClusterNa
 		return err
 	}
 	for _, n := range nodes {
-		if clusdb.SameName(n.Name, in.NewClusterName) {
+		if registry.SameName(n.Name, in.NewClusterName) {
 			return win32.ErrDupName
 		}
 	}

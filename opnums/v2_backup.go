@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"clusd/clusdb"
 	"clusd/clusdb/regfile"
+	"clusd/clusdb/registry"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
@@ -36,7 +36,7 @@ func backupClusterDatabase(c *call, in *wire.BackupClusterDatabaseIn, _ *wire.Ba
 	}
 	w := regfile.NewWriter(f)
 	w.Hex = true
-	err = c.view(func(tx *clusdb.Tx) error { return writeKey(w, tx, clusdb.Root, "") })
+	err = c.view(func(tx *registry.Tx) error { return writeKey(w, tx, registry.Root, "") })
 	err = errors.Join(err, w.Flush(), f.Sync(), f.Close())
 	if err != nil {
 		err = errors.Join(fmt.Errorf("back up: %w", err), os.Remove(f.Name()))
@@ -45,7 +45,7 @@ func backupClusterDatabase(c *call, in *wire.BackupClusterDatabaseIn, _ *wire.Ba
 }
 
 // writeKey writes a key and its subtree. path is relative to the root.
-func writeKey(w *regfile.Writer, tx *clusdb.Tx, id clusdb.KeyID, path string) error {
+func writeKey(w *regfile.Writer, tx *registry.Tx, id registry.KeyID, path string) error {
 	if err := w.WriteKey(regfile.Key{Path: path}); err != nil {
 		return err
 	}

@@ -14,7 +14,8 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
@@ -157,7 +158,7 @@ func TestVersion2Codes(t *testing.T) {
 	c, _ := s.version2(t, administrator())
 	var networks []object
 	for _, o := range s.someObjects(t) {
-		if o.Class == clusdb.ClassNetwork {
+		if o.Class == schema.ClassNetwork {
 			networks = append(networks, o)
 		}
 	}
@@ -216,14 +217,14 @@ func TestVersion2States(t *testing.T) {
 func TestVersion2NetworkOrder(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
-	s.edit(t, func(tx *clusdb.Tx) error {
-		for name, role := range map[string]uint32{"internal": clusdb.RoleInternal, "mixed": clusdb.RoleInternalAndClient, "clients": 2, "none": 0} {
-			key, _, err := tx.CreateKey(clusdb.Root, clusdb.KeyNetworks+`\`+name+" id", nil)
-			if err = errors.Join(err, tx.SetString(key, clusdb.ValName, name), tx.SetDWord(key, clusdb.ValRole, role)); err != nil {
+	s.edit(t, func(tx *registry.Tx) error {
+		for name, role := range map[string]uint32{"internal": schema.RoleInternal, "mixed": schema.RoleInternalAndClient, "clients": 2, "none": 0} {
+			key, _, err := tx.CreateKey(registry.Root, schema.KeyNetworks+`\`+name+" id", nil)
+			if err = errors.Join(err, tx.SetString(key, schema.ValName, name), tx.SetDWord(key, schema.ValRole, role)); err != nil {
 				return err
 			}
 		}
-		return clusdb.Touch(tx, clusdb.ClassNetwork)
+		return schema.Touch(tx, schema.ClassNetwork)
 	})
 	c, _ := s.version2(t, administrator())
 	const first, internal, mixed = "Cluster Network 1", "internal", "mixed"

@@ -3,7 +3,7 @@ package opnums
 import (
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -18,12 +18,12 @@ func TestValidatePath(t *testing.T) {
 	s := newLiveServer(t)
 	c := s.client(administrator())
 	s.monitor.Answer(func(r resmon.ControlRequest) ([]byte, uint32) {
-		if clusdb.DecodeSZ(r.In) == "/there" {
+		if registry.DecodeSZ(r.In) == "/there" {
 			return nil, 0
 		}
 		return nil, uint32(win32.ErrFileNotFound)
 	})
-	sz := clusdb.EncodeSZ
+	sz := registry.EncodeSZ
 	list := func(properties ...string) []byte {
 		var all []proplist.Property
 		for _, name := range properties {

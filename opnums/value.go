@@ -1,7 +1,7 @@
 package opnums
 
 import (
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/clusdb/sd"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
@@ -10,12 +10,12 @@ import (
 // storable reports whether the registry accepts a value type. Version 3 refuses REG_NONE and
 // version 2 refuses REG_QWORD ([MS-CMRP] 3.1.4.2.33 and note 25).
 func storable(t uint32, version uint16) bool {
-	switch clusdb.ValueType(t) {
-	case clusdb.TypeSZ, clusdb.TypeExpandSZ, clusdb.TypeBinary, clusdb.TypeDWord, clusdb.TypeMultiSZ:
+	switch registry.ValueType(t) {
+	case registry.TypeSZ, registry.TypeExpandSZ, registry.TypeBinary, registry.TypeDWord, registry.TypeMultiSZ:
 		return true
-	case clusdb.TypeNone:
+	case registry.TypeNone:
 		return version == 2
-	case clusdb.TypeQWord:
+	case registry.TypeQWord:
 		return version != 2
 	}
 	return false
@@ -30,11 +30,11 @@ func setValue(c *call, in *wire.SetValueIn, _ *wire.SetValueOut) error {
 	if !storable(in.Type, c.rpc.Format.Version) {
 		return win32.ErrInvalidParameter
 	}
-	return c.update(func(tx *clusdb.Tx) error {
+	return c.update(func(tx *registry.Tx) error {
 		if err := c.session.PrepareValueWrite(tx, k.id, in.ValueName, in.Data); err != nil {
 			return err
 		}
-		return tx.SetValue(k.id, in.ValueName, clusdb.ValueType(in.Type), in.Data)
+		return tx.SetValue(k.id, in.ValueName, registry.ValueType(in.Type), in.Data)
 	})
 }
 
@@ -44,7 +44,7 @@ func deleteValue(c *call, in *wire.DeleteValueIn, _ *wire.DeleteValueOut) error 
 	if err != nil {
 		return err
 	}
-	return c.update(func(tx *clusdb.Tx) error {
+	return c.update(func(tx *registry.Tx) error {
 		if err := c.session.PrepareValueWrite(tx, k.id, in.ValueName, nil); err != nil {
 			return err
 		}
@@ -58,7 +58,7 @@ func queryValue(c *call, in *wire.QueryValueIn, out *wire.QueryValueOut) error {
 	if err != nil {
 		return err
 	}
-	return c.view(func(tx *clusdb.Tx) error {
+	return c.view(func(tx *registry.Tx) error {
 		v, err := tx.Value(k.id, in.ValueName)
 		if err != nil {
 			return err
@@ -80,7 +80,7 @@ func enumValue(c *call, in *wire.EnumValueIn, out *wire.EnumValueOut) error {
 	if err != nil {
 		return err
 	}
-	return c.view(func(tx *clusdb.Tx) error {
+	return c.view(func(tx *registry.Tx) error {
 		v, err := k.valueAt(tx, in.Index)
 		if err != nil {
 			return err

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/client"
 	"clusd/opnums/wire"
 )
@@ -97,13 +99,13 @@ func fillGroups(c *client.Client) error {
 		for i := range part {
 			var members []string
 			for n := range groupMembers {
-				id := clusdb.NewID()
+				id := schema.NewID()
 				members = append(members, id)
-				add(clusdb.KeyResources+`\`+id,
-					clusdb.Value{Name: clusdb.ValName, Type: clusdb.TypeSZ, Data: clusdb.EncodeSZ(fmt.Sprintf("R%s-%d", part[i].Name, n))},
-					clusdb.Value{Name: clusdb.ValType, Type: clusdb.TypeSZ, Data: clusdb.EncodeSZ("Generic Application")})
+				add(schema.KeyResources+`\`+id,
+					registry.Value{Name: schema.ValName, Type: registry.TypeSZ, Data: registry.EncodeSZ(fmt.Sprintf("R%s-%d", part[i].Name, n))},
+					registry.Value{Name: schema.ValType, Type: registry.TypeSZ, Data: registry.EncodeSZ("Generic Application")})
 			}
-			add(clusdb.KeyGroups+`\`+part[i].ID, clusdb.Value{Name: clusdb.ValContains, Type: clusdb.TypeMultiSZ, Data: clusdb.EncodeMultiSZ(members)})
+			add(schema.KeyGroups+`\`+part[i].ID, registry.Value{Name: schema.ValContains, Type: registry.TypeMultiSZ, Data: registry.EncodeMultiSZ(members)})
 		}
 		if err := c.Batch(batch); err != nil {
 			return err

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/opnums/client"
 	"clusd/opnums/proplist"
@@ -269,7 +269,7 @@ func TestKeysMoveUp(t *testing.T) {
 // exported too.
 func TestExportMeanwhile(t *testing.T) {
 	wanted := func(name string) wire.CreateResourceEnumOut {
-		b := proplist.Append(nil, []proplist.Property{{Name: "PersistentState", Values: []proplist.Value{{Syntax: proplist.SyntaxDWord, Data: clusdb.EncodeDWord(1)}}}})
+		b := proplist.Append(nil, []proplist.Property{{Name: "PersistentState", Values: []proplist.Value{{Syntax: proplist.SyntaxDWord, Data: registry.EncodeDWord(1)}}}})
 		return wire.CreateResourceEnumOut{List: &wire.ResourceEnumList{Count: 1, Entries: []wire.ResourceEnumEntry{
 			{Name: name, ID: "2", OwnerID: "1", Properties: b, PropertiesSize: uint32(len(b))},
 		}}}
@@ -283,14 +283,14 @@ func TestExportMeanwhile(t *testing.T) {
 			if in.ControlCode != getType {
 				return wire.ResourceControlOut{}
 			}
-			b := clusdb.EncodeSZ("T")
+			b := registry.EncodeSZ("T")
 			return wire.ResourceControlOut{OutBuffer: b, OutBufferSize: uint32(len(b)), BytesReturned: uint32(len(b))}
 		},
 		func(in wire.GroupControlIn) wire.GroupControlOut {
 			if in.ControlCode != getROCommon {
 				return wire.GroupControlOut{}
 			}
-			b := proplist.Append(nil, []proplist.Property{{Name: "GroupType", Values: []proplist.Value{{Syntax: proplist.SyntaxDWord, Data: clusdb.EncodeDWord(111)}}}})
+			b := proplist.Append(nil, []proplist.Property{{Name: "GroupType", Values: []proplist.Value{{Syntax: proplist.SyntaxDWord, Data: registry.EncodeDWord(111)}}}})
 			return wire.GroupControlOut{OutBuffer: b, OutBufferSize: uint32(len(b)), BytesReturned: uint32(len(b))}
 		},
 	}}
@@ -414,16 +414,16 @@ func TestHosts(t *testing.T) {
 		func() wire.NetInterfaceControlOut {
 			i := interfaces[opened]
 			b := proplist.Append(nil, []proplist.Property{
-				property("Address", proplist.SyntaxSZ, clusdb.EncodeSZ("")),
-				property("IPv4Addresses", proplist.SyntaxMultiSZ, clusdb.EncodeMultiSZ(i.v4)),
-				property("IPv6Addresses", proplist.SyntaxMultiSZ, clusdb.EncodeMultiSZ(i.v6)),
-				property("Network", proplist.SyntaxSZ, clusdb.EncodeSZ(i.network)),
-				property("Node", proplist.SyntaxSZ, clusdb.EncodeSZ(i.node)),
+				property("Address", proplist.SyntaxSZ, registry.EncodeSZ("")),
+				property("IPv4Addresses", proplist.SyntaxMultiSZ, registry.EncodeMultiSZ(i.v4)),
+				property("IPv6Addresses", proplist.SyntaxMultiSZ, registry.EncodeMultiSZ(i.v6)),
+				property("Network", proplist.SyntaxSZ, registry.EncodeSZ(i.network)),
+				property("Node", proplist.SyntaxSZ, registry.EncodeSZ(i.node)),
 			})
 			return wire.NetInterfaceControlOut{OutBuffer: b, OutBufferSize: uint32(len(b)), BytesReturned: uint32(len(b))}
 		},
 		func() wire.NetworkControlOut {
-			b := proplist.Append(nil, []proplist.Property{property("Role", proplist.SyntaxDWord, clusdb.EncodeDWord(roles[opened]))})
+			b := proplist.Append(nil, []proplist.Property{property("Role", proplist.SyntaxDWord, registry.EncodeDWord(roles[opened]))})
 			return wire.NetworkControlOut{OutBuffer: b, OutBufferSize: uint32(len(b)), BytesReturned: uint32(len(b))}
 		},
 	}}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/logging"
 	"clusd/cmd/clusd/internal/node"
@@ -25,7 +25,7 @@ The log (sub=audit) also contains the calls, the refusals and every logon.`,
 		Args: noArgs,
 	}
 	path := configFlag(cmd.Flags())
-	q := logging.AuditQuery{HistoryFilter: clusdb.HistoryFilter{Asked: true}}
+	q := logging.AuditQuery{HistoryFilter: registry.HistoryFilter{Asked: true}}
 	cmd.Flags().StringVar(&q.Who, "who", "", "show only this user or SID")
 	cmd.Flags().StringVar(&q.Path, "key", "", `show only changes to this cluster registry key and its subkeys, such as Groups`)
 	since := cmd.Flags().Duration("since", 0, "show only entries newer than this, such as 24h")

@@ -8,7 +8,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/node"
 	"clusd/internal/timing"
@@ -16,7 +17,7 @@ import (
 
 // personaFlag adds --persona to flags.
 func personaFlag(flags *pflag.FlagSet, persona *int) {
-	flags.IntVar(persona, "persona", clusdb.DefaultPersona, "Windows version that clients see: "+node.AllowedPersonas())
+	flags.IntVar(persona, "persona", schema.DefaultPersona, "Windows version that clients see: "+node.AllowedPersonas())
 }
 
 func formCommand() *cobra.Command {
@@ -35,7 +36,7 @@ func formCommand() *cobra.Command {
 	cmd.Flags().StringVar(&profile, "timing", timing.Standard, "how long a node may be unresponsive before its groups fail over: "+strings.Join(timing.Names(), ", "))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return withNodeConfig(*path, nodeName, addr, func(c *config.Config) error {
-			_, noLink := os.Readlink(clusdb.SecretsFile(c.DatabaseDir()))
+			_, noLink := os.Readlink(registry.SecretsFile(c.DatabaseDir()))
 			if err := node.Form(c, name, access, profile, persona); err != nil {
 				return err
 			}

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/node"
@@ -67,5 +68,5 @@ func joinInteractively(cmd *cobra.Command, c *config.Config, host string, j node
 // the database.
 func warnKeyUnlinked(cmd *cobra.Command, c *config.Config) {
 	fmt.Fprintf(cmd.ErrOrStderr(), "%s was a link and now contains the key itself: to protect against disk theft, move the key off the disk again as docs/security.md describes\n",
-		clusdb.SecretsFile(c.DatabaseDir()))
+		registry.SecretsFile(c.DatabaseDir()))
 }

@@ -16,6 +16,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/internal/testnode"
 )
@@ -48,11 +50,11 @@ func (m *machine) notified(args ...string) (until func(want string)) {
 // time.
 func (m *machine) useLongLeases() {
 	m.t.Helper()
-	m.change(func(tx *clusdb.Tx) error { return tx.SetDWord(clusdb.Root, clusdb.ValSameSubnetThreshold, 120) })
+	m.change(func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, schema.ValSameSubnetThreshold, 120) })
 }
 
 // change changes the database of a cluster that is not running.
-func (m *machine) change(fn func(tx *clusdb.Tx) error) {
+func (m *machine) change(fn func(tx *registry.Tx) error) {
 	m.t.Helper()
 	db, err := clusdb.Open(clusdb.Options{Dir: filepath.Join(m.dir, "db"), Logger: zerolog.Nop(), Reserve: 1})
 	if err != nil {
@@ -60,7 +62,7 @@ func (m *machine) change(fn func(tx *clusdb.Tx) error) {
 	}
 	err = db.WaitReady(m.t.Context())
 	if err == nil {
-		err = db.Update(m.t.Context(), clusdb.Who{}, fn)
+		err = db.Update(m.t.Context(), registry.Who{}, fn)
 	}
 	if err = errors.Join(err, db.Close()); err != nil {
 		m.t.Fatal(err)

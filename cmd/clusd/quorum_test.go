@@ -15,6 +15,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/internal/testnode"
 )
@@ -201,7 +202,7 @@ func TestJoinRefused(t *testing.T) {
 	if err = db.WaitReady(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	token, err := db.CreateToken(t.Context(), clusdb.Who{}, time.Hour, "")
+	token, err := db.CreateToken(t.Context(), registry.Who{}, time.Hour, "")
 	if err != nil {
 		t.Fatal(err)
 	}

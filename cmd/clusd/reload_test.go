@@ -12,7 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/internal/testnode"
 )
@@ -21,13 +22,13 @@ import (
 func (m *machine) application(line string) {
 	m.t.Helper()
 	m.useLongLeases()
-	m.change(func(tx *clusdb.Tx) error {
-		g, _, gerr := tx.CreateKey(clusdb.Root, clusdb.KeyGroups+`\g`, nil)
-		r, _, rerr := tx.CreateKey(clusdb.Root, clusdb.KeyResources+`\r`, nil)
-		p, _, perr := tx.CreateKey(r, clusdb.KeyParameters, nil)
+	m.change(func(tx *registry.Tx) error {
+		g, _, gerr := tx.CreateKey(registry.Root, schema.KeyGroups+`\g`, nil)
+		r, _, rerr := tx.CreateKey(registry.Root, schema.KeyResources+`\r`, nil)
+		p, _, perr := tx.CreateKey(r, schema.KeyParameters, nil)
 		return errors.Join(
-			gerr, tx.SetString(g, clusdb.ValName, "g"), tx.SetDWord(g, clusdb.ValPersistentState, 1), tx.SetStrings(g, clusdb.ValContains, []string{"r"}),
-			rerr, tx.SetString(r, clusdb.ValName, "r"), tx.SetString(r, clusdb.ValType, "Generic Application"), clusdb.Touch(tx, clusdb.ClassGroup),
+			gerr, tx.SetString(g, schema.ValName, "g"), tx.SetDWord(g, schema.ValPersistentState, 1), tx.SetStrings(g, schema.ValContains, []string{"r"}),
+			rerr, tx.SetString(r, schema.ValName, "r"), tx.SetString(r, schema.ValType, "Generic Application"), schema.Touch(tx, schema.ClassGroup),
 			perr, tx.SetString(p, "CommandLine", line),
 		)
 	})

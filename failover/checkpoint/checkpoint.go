@@ -31,6 +31,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover/engine"
 	"clusd/resmon"
 )
@@ -43,7 +44,7 @@ type Monitor struct {
 	engine.Monitor // the wrapped monitor
 
 	db      *clusdb.DB
-	local   func(func(tx *clusdb.Tx) error) error                      // db.Local
+	local   func(func(tx *registry.Tx) error) error                    // db.Local
 	sync    func(ctx context.Context, at string, was, is []file) error // syncFiles
 	log     zerolog.Logger
 	storing context.Context // cancelled when nothing more may be stored
@@ -554,8 +555,8 @@ func (m *Monitor) Control(ctx context.Context, r resmon.ControlRequest) (out []b
 	if r.Code != CheckCode {
 		return m.Monitor.Control(ctx, r)
 	}
-	if _, _, err := scan(clusdb.DecodeSZ(r.In), true); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return clusdb.EncodeSZ(err.Error()), 0, nil
+	if _, _, err := scan(registry.DecodeSZ(r.In), true); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return registry.EncodeSZ(err.Error()), 0, nil
 	}
-	return clusdb.EncodeSZ(""), 0, nil
+	return registry.EncodeSZ(""), 0, nil
 }

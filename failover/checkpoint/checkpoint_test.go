@@ -15,6 +15,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover/engine/fakemon"
 	"clusd/resmon"
 )
@@ -92,8 +94,8 @@ func (n *node) start() {
 // name adds a path to the checkpoints.
 func (n *node) name(paths ...string) {
 	n.t.Helper()
-	n.edit(func(tx *clusdb.Tx) error {
-		key, _, err := tx.CreateKey(clusdb.Root, clusdb.KeyResources+`\`+id+`\`+clusdb.KeyRegSync, nil)
+	n.edit(func(tx *registry.Tx) error {
+		key, _, err := tx.CreateKey(registry.Root, schema.KeyResources+`\`+id+`\`+schema.KeyRegSync, nil)
 		for i, path := range paths {
 			err = errors.Join(err, tx.SetString(key, fmt.Sprintf("%08d", i+1), path))
 		}
@@ -101,9 +103,9 @@ func (n *node) name(paths ...string) {
 	})
 }
 
-func (n *node) edit(fn func(tx *clusdb.Tx) error) {
+func (n *node) edit(fn func(tx *registry.Tx) error) {
 	n.t.Helper()
-	n.must(n.db.Commit(n.t.Context(), clusdb.Who{}, fn))
+	n.must(n.db.Commit(n.t.Context(), registry.Who{}, fn))
 }
 
 func (n *node) write(text string) {
@@ -167,12 +169,12 @@ func (n *node) stored() (text string, holder uint32) {
 }
 
 // sealed returns the file's encrypted registry value.
-func (n *node) sealed() (v clusdb.Value) {
+func (n *node) sealed() (v registry.Value) {
 	n.t.Helper()
-	n.must(n.db.View(n.t.Context(), func(tx *clusdb.Tx) error {
-		key, err := tx.OpenKey(clusdb.Root, clusdb.ContentsKey(id))
+	n.must(n.db.View(n.t.Context(), func(tx *registry.Tx) error {
+		key, err := tx.OpenKey(registry.Root, schema.ContentsKey(id))
 		if err == nil {
-			v, err = tx.Value(key, clusdb.ContentsValue(n.file))
+			v, err = tx.Value(key, schema.ContentsValue(n.file))
 		}
 		return err
 	}))
@@ -226,8 +228,8 @@ func TestImported(t *testing.T) {
 	n.write("new")
 	n.do(resmon.Offline)
 	n.do(resmon.Online)
-	n.edit(func(tx *clusdb.Tx) error {
-		key, err := tx.OpenKey(clusdb.Root, clusdb.ContentsKey(id))
+	n.edit(func(tx *registry.Tx) error {
+		key, err := tx.OpenKey(registry.Root, schema.ContentsKey(id))
 		return errors.Join(err, tx.SetValue(key, old.Name, old.Type, old.Data))
 	})
 	n.want(n.do(resmon.Offline), resmon.Stopped, "new", 0)
@@ -319,7 +321,7 @@ func TestNodeDied(t *testing.T) {
 		<-f.over
 		n.write(c.left)
 		if c.elsewhere {
-			n.edit(func(tx *clusdb.Tx) error {
+			n.edit(func(tx *registry.Tx) error {
 				return write(tx, id, 7, []contents{{path: n.file, files: []file{{Name: ".", Mode: 0o600, UID: os.Getuid(), GID: os.Getgid(), Data: []byte("theirs")}}}}, 7)
 			})
 		}
@@ -453,7 +455,7 @@ func TestOwnersByName(t *testing.T) {
 		path: n.file, files: []file{{Name: ".", Mode: 0o640, UID: 4711, GID: 4712}},
 		owners: owners{map[int]string{4711: me.Username}, map[int]string{4712: ours.Name}},
 	}
-	n.edit(func(tx *clusdb.Tx) error { return write(tx, id, 7, []contents{theirs}, 7) })
+	n.edit(func(tx *registry.Tx) error { return write(tx, id, 7, []contents{theirs}, 7) })
 	n.do(resmon.Online)
 	if f := take(t, n.file)[0]; f.UID != os.Getuid() || f.GID != os.Getgid() {
 		t.Errorf("restored for %d:%d", f.UID, f.GID)
@@ -477,7 +479,7 @@ func TestOwnersByName(t *testing.T) {
 func TestDatabaseReplaced(t *testing.T) {
 	n := newNode(t)
 	var away atomic.Int32
-	n.m.local = func(fn func(tx *clusdb.Tx) error) error {
+	n.m.local = func(fn func(tx *registry.Tx) error) error {
 		if away.Add(-1) >= 0 {
 			return clusdb.ErrNotReady
 		}

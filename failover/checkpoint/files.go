@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/clusdb"
+	"clusd/clusdb/schema"
 )
 
 // Limits of one checkpoint. Together with the file metadata, it must fit in one database value.
@@ -225,7 +225,7 @@ func read(found *os.File, size int64) ([]byte, error) {
 
 // temporary returns the name of the temporary file that will replace at. The name depends on the
 // path, because several resources may be restoring files in one directory at the same time.
-func temporary(at string) string { return ".clusd-checkpoint-" + clusdb.ContentsValue(at) }
+func temporary(at string) string { return ".clusd-checkpoint-" + schema.ContentsValue(at) }
 
 // place is a name in a directory that was opened without following symbolic links.
 type place struct {

@@ -13,7 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/internal/skip"
 	"clusd/resmon"
 )
@@ -21,7 +22,7 @@ import (
 // theirs stores the file in the database as if another node had written it.
 func (n *node) theirs(text string) {
 	n.t.Helper()
-	n.edit(func(tx *clusdb.Tx) error {
+	n.edit(func(tx *registry.Tx) error {
 		return write(tx, id, 7, []contents{{path: n.file, files: []file{{Name: ".", Mode: 0o600, UID: os.Getuid(), GID: os.Getgid(), Data: []byte(text)}}}}, 7)
 	})
 }
@@ -106,7 +107,7 @@ func TestMountPointKept(t *testing.T) {
 		n.name(dir)
 		n.write("mine")
 		n.must(os.WriteFile(dir+"/more", []byte(c.large), 0o600))
-		n.edit(func(tx *clusdb.Tx) error {
+		n.edit(func(tx *registry.Tx) error {
 			return write(tx, id, 7, []contents{{path: dir, files: []file{{Name: ".", Mode: fs.ModeDir | 0o700}}}}, 7)
 		})
 		want := resmon.Onlined
@@ -133,7 +134,7 @@ func TestMountedBelow(t *testing.T) {
 	t.Cleanup(func() { n.must(unix.Unmount(below, unix.MNT_DETACH)) })
 	n.must(os.WriteFile(below+"/only", []byte("copy"), 0o600))
 	n.name(dir)
-	n.edit(func(tx *clusdb.Tx) error {
+	n.edit(func(tx *registry.Tx) error {
 		return write(tx, id, 7, []contents{{path: dir, files: []file{{Name: ".", Mode: fs.ModeDir | 0o700}}}}, 7)
 	})
 	if e := n.do(resmon.Online); e.Kind != resmon.OnlineFailed || !strings.Contains(e.Reason, below+": another file system is mounted there") {
@@ -217,7 +218,7 @@ func TestRefusedSetAside(t *testing.T) {
 			t.Errorf("refused are %q", got)
 		}
 		n.write(left)
-		n.edit(func(tx *clusdb.Tx) error {
+		n.edit(func(tx *registry.Tx) error {
 			return write(tx, id, 7, []contents{{path: n.file, files: []file{{Name: ".", Mode: 0o600, UID: os.Getuid(), GID: os.Getgid(), Data: []byte("theirs")}}}}, 7)
 		})
 		n.want(n.do(resmon.Online), resmon.Onlined, "theirs", 1)
@@ -240,7 +241,7 @@ func TestSetAsideOnce(t *testing.T) {
 	n.write(strings.Repeat("x", maxBytes+1))
 	n.do(resmon.Online)
 	n.do(resmon.Offline)
-	n.edit(func(tx *clusdb.Tx) error {
+	n.edit(func(tx *registry.Tx) error {
 		theirs := []file{{Name: ".", Mode: 0o600, UID: os.Getuid(), GID: os.Getgid(), Data: []byte("theirs")}}
 		return write(tx, id, 7, []contents{{path: n.file, files: theirs}, {path: beside, files: theirs}}, 7)
 	})
@@ -262,7 +263,7 @@ func TestCopiedOnce(t *testing.T) {
 	n.name(dir)
 	n.write("mine")
 	n.must(unix.Mount("", dir, "", unix.MS_REMOUNT|unix.MS_RDONLY, ""))
-	n.edit(func(tx *clusdb.Tx) error {
+	n.edit(func(tx *registry.Tx) error {
 		return write(tx, id, 7, []contents{{path: dir, files: []file{{Name: ".", Mode: fs.ModeDir | 0o700}}}}, 7)
 	})
 	for range 3 {
@@ -277,16 +278,16 @@ func TestCopiedOnce(t *testing.T) {
 
 func (n *node) refusals() (list map[string][]string) {
 	n.t.Helper()
-	n.must(n.db.View(n.t.Context(), func(tx *clusdb.Tx) (err error) { list, err = clusdb.Refusals(tx); return err }))
+	n.must(n.db.View(n.t.Context(), func(tx *registry.Tx) (err error) { list, err = schema.Refusals(tx); return err }))
 	return list
 }
 
 // resource gives the resource a name, which appears in messages about its files.
 func (n *node) resource() {
 	n.t.Helper()
-	n.edit(func(tx *clusdb.Tx) error {
-		key, _, err := tx.CreateKey(clusdb.Root, clusdb.KeyResources+`\`+id, nil)
-		return errors.Join(err, tx.SetString(key, clusdb.ValName, "Shop"))
+	n.edit(func(tx *registry.Tx) error {
+		key, _, err := tx.CreateKey(registry.Root, schema.KeyResources+`\`+id, nil)
+		return errors.Join(err, tx.SetString(key, schema.ValName, "Shop"))
 	})
 }
 
@@ -337,7 +338,7 @@ func TestHangingStart(t *testing.T) {
 	n.write("mine")
 	hangs := make(chan struct{})
 	var reads atomic.Int32
-	n.m.local = func(fn func(tx *clusdb.Tx) error) error {
+	n.m.local = func(fn func(tx *registry.Tx) error) error {
 		if reads.Add(1) == 3 { // after those of Do and of the list
 			<-hangs
 		}

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // The database holds the encrypted files of each checkpoint path, and the holder: the node that may
@@ -50,7 +52,7 @@ type stored struct {
 
 // read runs fn on the local replica, and waits while a snapshot is being installed. Failing instead
 // would start a resource with old files, or lose its final ones.
-func (m *Monitor) read(fn func(tx *clusdb.Tx) error) error {
+func (m *Monitor) read(fn func(tx *registry.Tx) error) error {
 	for {
 		err := m.local(fn)
 		if !errors.Is(err, clusdb.ErrNotReady) {
@@ -66,25 +68,25 @@ func (m *Monitor) read(fn func(tx *clusdb.Tx) error) error {
 	}
 }
 
-// paths returns a resource's checkpoint paths and their version, as clusdb.Checkpoints does.
+// paths returns a resource's checkpoint paths and their version, as schema.Checkpoints does.
 func (m *Monitor) paths(id string) (list []string, changed uint64, err error) {
-	err = m.read(func(tx *clusdb.Tx) (err error) { list, changed, err = clusdb.Checkpoints(tx, id); return err })
+	err = m.read(func(tx *registry.Tx) (err error) { list, changed, err = schema.Checkpoints(tx, id); return err })
 	return list, changed, err
 }
 
 // load reads the stored files of a resource's paths from the local replica, with owners translated
 // to this node's IDs. It also returns the holder.
 func (m *Monitor) load(id string, paths []string) (list []contents, holder uint32, err error) {
-	err = m.read(func(tx *clusdb.Tx) (err error) { list, holder, err = m.contents(tx, id, paths); return err })
+	err = m.read(func(tx *registry.Tx) (err error) { list, holder, err = m.contents(tx, id, paths); return err })
 	for _, c := range list {
 		c.owners.here(c.files)
 	}
 	return list, holder, err
 }
 
-func (m *Monitor) contents(tx *clusdb.Tx, id string, paths []string) (list []contents, holder uint32, err error) {
-	key, err := tx.OpenKey(clusdb.Root, clusdb.ContentsKey(id))
-	if errors.Is(err, clusdb.ErrNotFound) {
+func (m *Monitor) contents(tx *registry.Tx, id string, paths []string) (list []contents, holder uint32, err error) {
+	key, err := tx.OpenKey(registry.Root, schema.ContentsKey(id))
+	if errors.Is(err, registry.ErrNotFound) {
 		return nil, 0, nil
 	}
 	if err == nil {
@@ -102,8 +104,8 @@ func (m *Monitor) contents(tx *clusdb.Tx, id string, paths []string) (list []con
 		return nil, 0, err
 	}
 	for _, path := range paths {
-		v, err := tx.Value(key, clusdb.ContentsValue(path))
-		if errors.Is(err, clusdb.ErrNotFound) {
+		v, err := tx.Value(key, schema.ContentsValue(path))
+		if errors.Is(err, registry.ErrNotFound) {
 			continue
 		}
 		if err != nil {
@@ -138,7 +140,7 @@ func sealer(secret []byte) (cipher.AEAD, error) {
 }
 
 // pathsPerCommand is the number of paths that fit in one database command.
-const pathsPerCommand = clusdb.MaxCommandBytes/clusdb.MaxValueSize - 1
+const pathsPerCommand = registry.MaxCommandBytes/clusdb.MaxValueSize - 1
 
 // store writes the changes and then the holder, which is 0 if no node has newer files. If vital is
 // set, the write proceeds even when the disk is nearly full, like the move that it belongs to. Any
@@ -153,12 +155,14 @@ func (m *Monitor) store(ctx context.Context, id string, c changes, holder uint32
 		list[i].owners = ownersOf(list[i].files)
 	}
 	for len(list) > pathsPerCommand {
-		if err := m.commit(ctx, update, func(tx *clusdb.Tx) error { return write(tx, id, m.db.NodeID(), list[:pathsPerCommand], m.db.NodeID()) }); err != nil {
+		if err := m.commit(ctx, update, func(tx *registry.Tx) error {
+			return write(tx, id, m.db.NodeID(), list[:pathsPerCommand], m.db.NodeID())
+		}); err != nil {
 			return err
 		}
 		list = list[pathsPerCommand:]
 	}
-	return m.commit(ctx, update, func(tx *clusdb.Tx) error {
+	return m.commit(ctx, update, func(tx *registry.Tx) error {
 		if err := write(tx, id, m.db.NodeID(), list, holder); err != nil {
 			return err
 		}
@@ -168,22 +172,22 @@ func (m *Monitor) store(ctx context.Context, id string, c changes, holder uint32
 
 // writeRefused records the paths that a node could not store, with the reasons, and clears the
 // node's record for all other paths.
-func writeRefused(tx *clusdb.Tx, id string, node uint32, why map[string]string) error {
-	paths, _, err := clusdb.Checkpoints(tx, id)
+func writeRefused(tx *registry.Tx, id string, node uint32, why map[string]string) error {
+	paths, _, err := schema.Checkpoints(tx, id)
 	if err != nil {
 		return err
 	}
 	name := fmt.Sprint(node)
 	for _, path := range paths {
-		var key clusdb.KeyID
+		var key registry.KeyID
 		if text, refused := why[path]; refused {
-			if key, _, err = tx.CreateKey(clusdb.Root, clusdb.RefusalsKey(id, path), nil); err == nil {
+			if key, _, err = tx.CreateKey(registry.Root, schema.RefusalsKey(id, path), nil); err == nil {
 				err = tx.SetString(key, name, text)
 			}
-		} else if key, err = tx.OpenKey(clusdb.Root, clusdb.RefusalsKey(id, path)); err == nil {
+		} else if key, err = tx.OpenKey(registry.Root, schema.RefusalsKey(id, path)); err == nil {
 			err = tx.DeleteValue(key, name)
 		}
-		if err != nil && !errors.Is(err, clusdb.ErrNotFound) { // there was no record to clear
+		if err != nil && !errors.Is(err, registry.ErrNotFound) { // there was no record to clear
 			return err
 		}
 	}
@@ -191,11 +195,11 @@ func writeRefused(tx *clusdb.Tx, id string, node uint32, why map[string]string) 
 }
 
 // write stores a node's files and the holder.
-func write(tx *clusdb.Tx, id string, node uint32, list []contents, holder uint32) error {
-	if _, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\`+id); err != nil {
+func write(tx *registry.Tx, id string, node uint32, list []contents, holder uint32) error {
+	if _, err := tx.OpenKey(registry.Root, schema.KeyResources+`\`+id); err != nil {
 		return err // the resource was deleted, along with its checkpoints
 	}
-	key, _, err := tx.CreateKey(clusdb.Root, clusdb.ContentsKey(id), nil)
+	key, _, err := tx.CreateKey(registry.Root, schema.ContentsKey(id), nil)
 	if err != nil {
 		return err
 	}
@@ -230,24 +234,24 @@ func write(tx *clusdb.Tx, id string, node uint32, list []contents, holder uint32
 	return nil
 }
 
-func (c *contents) write(tx *clusdb.Tx, key clusdb.KeyID, seal cipher.AEAD, id string, node uint32) error {
+func (c *contents) write(tx *registry.Tx, key registry.KeyID, seal cipher.AEAD, id string, node uint32) error {
 	if c.files != nil {
 		var plain bytes.Buffer
 		if err := gob.NewEncoder(&plain).Encode(stored{c.files, c.owners}); err != nil {
 			return err
 		}
 		data := seal.Seal(nil, nil, plain.Bytes(), []byte(id+c.path))
-		if err := tx.SetValue(key, clusdb.ContentsValue(c.path), clusdb.TypeBinary, data); err != nil {
+		if err := tx.SetValue(key, schema.ContentsValue(c.path), registry.TypeBinary, data); err != nil {
 			return err
 		}
 		c.mark.version = sha256.Sum256(data)
 	}
-	marks, _, err := tx.CreateKey(clusdb.Root, clusdb.MarksKey(id, c.path), nil)
+	marks, _, err := tx.CreateKey(registry.Root, schema.MarksKey(id, c.path), nil)
 	if err != nil {
 		return err
 	}
 	plain := slices.Concat(c.mark.contentHash[:], c.mark.version[:], []byte{c.mark.mounts})
-	return tx.SetValue(marks, fmt.Sprint(node), clusdb.TypeBinary, seal.Seal(nil, nil, plain, markOf(id, c.path, node)))
+	return tx.SetValue(marks, fmt.Sprint(node), registry.TypeBinary, seal.Seal(nil, nil, plain, markOf(id, c.path, node)))
 }
 
 // markOf returns the additional authenticated data for a mark.
@@ -256,13 +260,13 @@ func markOf(id, path string, node uint32) []byte {
 }
 
 // readMark returns a node's mark, or the zero mark if it has none.
-func readMark(tx *clusdb.Tx, seal cipher.AEAD, id, path string, node uint32) (is mark, err error) {
-	var v clusdb.Value
-	key, err := tx.OpenKey(clusdb.Root, clusdb.MarksKey(id, path))
+func readMark(tx *registry.Tx, seal cipher.AEAD, id, path string, node uint32) (is mark, err error) {
+	var v registry.Value
+	key, err := tx.OpenKey(registry.Root, schema.MarksKey(id, path))
 	if err == nil {
 		v, err = tx.Value(key, fmt.Sprint(node))
 	}
-	if errors.Is(err, clusdb.ErrNotFound) {
+	if errors.Is(err, registry.ErrNotFound) {
 		return is, nil
 	}
 	if err != nil {
@@ -278,15 +282,15 @@ func readMark(tx *clusdb.Tx, seal cipher.AEAD, id, path string, node uint32) (is
 const pause = 50 * time.Millisecond
 
 // updater is Update or Commit of the database.
-type updater func(context.Context, clusdb.Who, func(*clusdb.Tx) error) error
+type updater func(context.Context, registry.Who, func(*registry.Tx) error) error
 
 // commit retries a change until it succeeds or fails permanently. It gives up if this node loses
 // its run lease, because another node may then run the resource.
-func (m *Monitor) commit(ctx context.Context, update updater, change func(*clusdb.Tx) error) error {
+func (m *Monitor) commit(ctx context.Context, update updater, change func(*registry.Tx) error) error {
 	inc, _ := m.db.RunLease()
 	for {
-		err := update(ctx, clusdb.Who{Call: caller}, change)
-		for _, final := range []error{nil, clusdb.ErrNotFound, clusdb.ErrKeyDeleted, clusdb.ErrTooLarge, clusdb.ErrNoSpace, clusdb.ErrClosed} {
+		err := update(ctx, registry.Who{Call: caller}, change)
+		for _, final := range []error{nil, registry.ErrNotFound, registry.ErrKeyDeleted, registry.ErrTooLarge, clusdb.ErrNoSpace, clusdb.ErrClosed} {
 			if errors.Is(err, final) {
 				return err
 			}

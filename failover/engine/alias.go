@@ -1,7 +1,7 @@
 package engine
 
 import (
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover"
 )
 
@@ -20,9 +20,9 @@ type Question struct {
 //
 // Deprecated: use query.Setting.
 type Setting struct {
-	Object string           `json:"object"`
-	ID     string           `json:"id,omitempty"`
-	Name   string           `json:"name"`
-	Type   clusdb.ValueType `json:"type"`
-	Data   []byte           `json:"data,omitempty"`
+	Object string             `json:"object"`
+	ID     string             `json:"id,omitempty"`
+	Name   string             `json:"name"`
+	Type   registry.ValueType `json:"type"`
+	Data   []byte             `json:"data,omitempty"`
 }

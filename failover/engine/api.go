@@ -22,6 +22,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/resmon"
 )
@@ -107,19 +108,19 @@ var (
 // ViewGroup reads the live state of a group in the caller's transaction. It returns nil for a group
 // that has not been planned yet, which is offline and has no owner. In an update, a later change of
 // the record causes a conflict.
-func (*Engine) ViewGroup(tx *clusdb.Tx, id string) (*failover.GroupLive, error) {
+func (*Engine) ViewGroup(tx *registry.Tx, id string) (*failover.GroupLive, error) {
 	return view[failover.GroupLive](tx, groupRecord(id))
 }
 
 // ViewResource reads the live state of a resource. It returns nil for a resource that has no record
 // yet, which is offline.
-func (*Engine) ViewResource(tx *clusdb.Tx, id string) (*failover.ResourceLive, error) {
+func (*Engine) ViewResource(tx *registry.Tx, id string) (*failover.ResourceLive, error) {
 	return view[failover.ResourceLive](tx, resourceRecord(id))
 }
 
 // ViewNode reads the planner's state of a node, such as drain and quarantine. It returns nil for a
 // node that was never up.
-func (*Engine) ViewNode(tx *clusdb.Tx, id uint32) (*failover.NodeLive, error) {
+func (*Engine) ViewNode(tx *registry.Tx, id uint32) (*failover.NodeLive, error) {
 	return view[failover.NodeLive](tx, nodeRecord(id))
 }
 
@@ -133,7 +134,7 @@ type Status struct {
 }
 
 // ViewStatus reads the reported status of a resource. It returns nil if there is none.
-func (*Engine) ViewStatus(tx *clusdb.Tx, id string) (*Status, error) {
+func (*Engine) ViewStatus(tx *registry.Tx, id string) (*Status, error) {
 	return view[Status](tx, statusRecord(id))
 }
 
@@ -141,7 +142,7 @@ func (*Engine) ViewStatus(tx *clusdb.Tx, id string) (*Status, error) {
 // is in progress. Do sets the request's ID and Who. It returns once the decision is visible to
 // reads on every node. If ctx ends first, the error is clusdb.ErrOutcomeUnknown, and the request
 // may still take effect.
-func (e *Engine) Do(ctx context.Context, who clusdb.Who, r failover.Request) (code uint32, err error) {
+func (e *Engine) Do(ctx context.Context, who registry.Who, r failover.Request) (code uint32, err error) {
 	code, err = e.request(ctx, who, r)
 	if err != nil {
 		return 0, fmt.Errorf("request %s: %w", r.Kind, err)
@@ -178,7 +179,7 @@ func (e *Engine) Halted() <-chan struct{} { return e.stopped }
 // them. Run must still be running. Afterwards, end Run, stop the monitor and close the database, in
 // that order.
 func (e *Engine) Leave(ctx context.Context) error {
-	_, err := e.Do(ctx, clusdb.Who{Call: "leave"}, failover.Request{Kind: failover.RequestLeaveNode, Node: e.node})
+	_, err := e.Do(ctx, registry.Who{Call: "leave"}, failover.Request{Kind: failover.RequestLeaveNode, Node: e.node})
 	return err
 }
 

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/failover/query"
 	"clusd/resmon/types"
@@ -22,17 +22,17 @@ type question struct {
 }
 
 // changed returns the key of an object in loader.instead.
-func changed(container, id string) string { return clusdb.FoldName(container + `\` + id) }
+func changed(container, id string) string { return registry.FoldName(container + `\` + id) }
 
 // instead validates the settings of a question and groups them by object.
-func instead(set []query.Setting) (map[string][]clusdb.Value, error) {
-	m := map[string][]clusdb.Value{}
+func instead(set []query.Setting) (map[string][]registry.Value, error) {
+	m := map[string][]registry.Value{}
 	for _, s := range set {
 		if s.Name == "" || !affectsFailover(s.Object+`\`+s.ID) && s.Object != "" {
 			return nil, fmt.Errorf("%w: property %q of %q does not affect failover", ErrQuestion, s.Name, s.Object)
 		}
 		at := changed(s.Object, s.ID)
-		m[at] = append(m[at], clusdb.Value{Name: s.Name, Type: clusdb.ValueType(s.Type), Data: s.Data})
+		m[at] = append(m[at], registry.Value{Name: s.Name, Type: registry.ValueType(s.Type), Data: s.Data})
 	}
 	return m, nil
 }
@@ -77,7 +77,7 @@ func (e *Engine) ask(ctx context.Context, data []byte) ([]byte, error) {
 	var a Answer
 	var supposed *scenario
 	var running map[string][]types.Provider
-	err := e.db.View(ctx, func(tx *clusdb.Tx) (err error) {
+	err := e.db.View(ctx, func(tx *registry.Tx) (err error) {
 		switch q.Kind {
 		case "why":
 			if err = e.why(tx, q.Group, &a); err == nil {
@@ -110,7 +110,7 @@ func (e *Engine) ask(ctx context.Context, data []byte) ([]byte, error) {
 }
 
 // why explains the current state of a group and its resources.
-func (e *Engine) why(tx *clusdb.Tx, group string, a *Answer) error {
+func (e *Engine) why(tx *registry.Tx, group string, a *Answer) error {
 	g, err := e.ViewGroup(tx, group)
 	if err != nil || g == nil {
 		return errors.Join(err, fmt.Errorf("%w: no group %q", ErrQuestion, group))
@@ -190,7 +190,7 @@ func (e *Engine) noHostReason(r *failover.ResourceConfig) string {
 }
 
 // history returns the latest entries of the decision ring, newest first.
-func history(tx *clusdb.Tx, group string, limit int) ([]Entry, error) {
+func history(tx *registry.Tx, group string, limit int) ([]Entry, error) {
 	if limit <= 0 {
 		limit = 100
 	}
@@ -219,7 +219,7 @@ type scenario struct {
 
 // loadScenario builds the input of a forecast. A question can override properties but not supply a
 // whole configuration, so a forecast costs no more than planning the real cluster.
-func (e *Engine) loadScenario(tx *clusdb.Tx, q question) (*scenario, error) {
+func (e *Engine) loadScenario(tx *registry.Tx, q question) (*scenario, error) {
 	switch {
 	case q.Event == nil && len(q.Set) == 0:
 		return nil, fmt.Errorf("%w: a whatif question needs an event or a property to set", ErrQuestion)
@@ -240,7 +240,7 @@ func (e *Engine) loadScenario(tx *clusdb.Tx, q question) (*scenario, error) {
 	if err != nil {
 		return nil, err
 	}
-	strays := e.db.AllKnow(clusdb.RideThroughVersion)
+	strays := e.db.AllKnow(registry.RideThroughVersion)
 	c.Cluster.Strays = strays
 	failover.Step(p.state, failover.Event{Kind: failover.EventConfig, At: p.state.Now, Local: p.state.Local, Config: c})
 	s := &scenario{state: p.state}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover"
 )
 
@@ -15,7 +15,7 @@ import (
 
 // Blocked returns, by node, a line for each resource that may run there outside of the plan. Each
 // line names the resource, the node, the cause and a way out.
-func (*Engine) Blocked(tx *clusdb.Tx) (map[uint32][]string, error) {
+func (*Engine) Blocked(tx *registry.Tx) (map[uint32][]string, error) {
 	blocked := map[string]*failover.ResourceLive{}
 	for v, err := range tx.Volatiles(resourcesAt) {
 		if err == nil && bytes.Contains(v.Data, []byte(`"strays"`)) { // few of thousands have any
@@ -46,7 +46,7 @@ func (*Engine) Blocked(tx *clusdb.Tx) (map[uint32][]string, error) {
 }
 
 // strayLines explains, by node, the strays of a resource that do not end by time.
-func strayLines(tx *clusdb.Tx, c *failover.Config, id string, l *failover.ResourceLive) (map[uint32]string, error) {
+func strayLines(tx *registry.Tx, c *failover.Config, id string, l *failover.ResourceLive) (map[uint32]string, error) {
 	r, lines := c.Resources[id], map[uint32]string{}
 	for _, x := range l.Strays {
 		if r == nil || x.Until != 0 || !x.Blocks(r) {
@@ -78,7 +78,7 @@ func strayLines(tx *clusdb.Tx, c *failover.Config, id string, l *failover.Resour
 }
 
 // awaited explains which node a stopped resource waits for, or returns "".
-func awaited(tx *clusdb.Tx, c *failover.Config, id string, l *failover.ResourceLive) (string, error) {
+func awaited(tx *registry.Tx, c *failover.Config, id string, l *failover.ResourceLive) (string, error) {
 	r := c.Resources[id]
 	if r == nil || l.At != nil {
 		return "", nil

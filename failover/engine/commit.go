@@ -13,7 +13,8 @@ import (
 	"strconv"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 )
 
@@ -31,10 +32,10 @@ type batch struct {
 	wall        time.Time
 	needsCommit bool // something has changed
 	chained     bool // has chained actions
-	strays      bool // has records that only planners of clusdb.RideThroughVersion understand
+	strays      bool // has records that only planners of registry.RideThroughVersion understand
 }
 
-// Size limits of a batch, below clusdb.MaxCommandBytes. A step cannot be split across commands.
+// Size limits of a batch, below registry.MaxCommandBytes. A step cannot be split across commands.
 // Package failover limits its size, but the loss of a node with very many resources can still be
 // large. Above trimHistoryAtBytes, past decisions are dropped from the records.
 const (
@@ -47,7 +48,7 @@ const (
 func (p *planner) step(ctx context.Context, inputs []input) error {
 	now, term, ok := p.e.db.ClusterNow()
 	if !ok || term != p.term {
-		return clusdb.ErrNotLeader
+		return registry.ErrNotLeader
 	}
 	b := newBatch(p, now)
 	p.e.trace.begin(p.state)
@@ -63,7 +64,7 @@ func (p *planner) step(ctx context.Context, inputs []input) error {
 	}
 	if b.needsCommit { // otherwise the inputs changed only the in-memory state
 		err := b.commit(ctx)
-		if errors.Is(err, clusdb.ErrTooLarge) && (len(inputs) == 1 || p.oneAtATime) {
+		if errors.Is(err, registry.ErrTooLarge) && (len(inputs) == 1 || p.oneAtATime) {
 			err = b.tooLarge(ctx, err, inputs[len(inputs)-1])
 		}
 		if err != nil {
@@ -139,7 +140,7 @@ func (p *planner) reject(ctx context.Context, in input) error {
 	if in.name == "" {
 		return nil
 	}
-	return p.e.db.Commit(ctx, clusdb.Who{Call: planCall}, func(tx *clusdb.Tx) error {
+	return p.e.db.Commit(ctx, registry.Who{Call: planCall}, func(tx *registry.Tx) error {
 		err := errors.Join(tx.RequireTerm(p.term), tx.SetVolatile(in.name, nil))
 		if err == nil && in.event.Request != nil {
 			err = put(tx, repliesAt+in.event.Request.ID, reply{Code: codeInternal})
@@ -168,7 +169,7 @@ func (b *batch) tooLarge(ctx context.Context, err error, in input) error {
 // touches. It reports whether there were any.
 func (b *batch) dropBuffers(ctx context.Context) (bool, error) {
 	dropped := false
-	err := b.p.e.db.Commit(ctx, clusdb.Who{Call: planCall}, func(tx *clusdb.Tx) error {
+	err := b.p.e.db.Commit(ctx, registry.Who{Call: planCall}, func(tx *registry.Tx) error {
 		changed := map[string]any{}
 		for id := range b.touched {
 			g, badGroup := peek[failover.GroupLive](tx, groupRecord(id))
@@ -366,7 +367,7 @@ func (b *batch) commit(ctx context.Context) error {
 	if err := p.e.at(beforeCommit); err != nil {
 		return err
 	}
-	if err := p.e.db.Commit(ctx, clusdb.Who{Call: planCall}, b.write); err != nil {
+	if err := p.e.db.Commit(ctx, registry.Who{Call: planCall}, b.write); err != nil {
 		return err
 	}
 	return p.e.at(afterCommit)
@@ -374,7 +375,7 @@ func (b *batch) commit(ctx context.Context) error {
 
 // write is the transaction of the command. It fails if the data that the plan is based on has
 // changed.
-func (b *batch) write(tx *clusdb.Tx) error {
+func (b *batch) write(tx *registry.Tx) error {
 	p := b.p
 	if err := tx.RequireTerm(p.term); err != nil {
 		return err
@@ -395,10 +396,10 @@ func (b *batch) write(tx *clusdb.Tx) error {
 		}
 	}
 	if b.chained {
-		tx.Requires(clusdb.ChainsVersion)
+		tx.Requires(registry.ChainsVersion)
 	}
 	if b.strays {
-		tx.Requires(clusdb.RideThroughVersion)
+		tx.Requires(registry.RideThroughVersion)
 	}
 	for _, name := range b.names {
 		if err := tx.SetVolatile(name, b.writes[name]); err != nil {
@@ -410,14 +411,14 @@ func (b *batch) write(tx *clusdb.Tx) error {
 
 // current checks that the configuration of the touched objects is the one that was planned with.
 // Reading their keys makes a later change conflict.
-func (b *batch) current(tx *clusdb.Tx) error {
+func (b *batch) current(tx *registry.Tx) error {
 	for id := range b.touched {
 		key, ok := b.p.keys[id]
 		if !ok {
 			continue // deleted: nothing will start it
 		}
 		info, err := tx.Key(key)
-		if errors.Is(err, clusdb.ErrKeyDeleted) {
+		if errors.Is(err, registry.ErrKeyDeleted) {
 			return fmt.Errorf("%w: %s was deleted", errReload, id)
 		}
 		if err != nil {
@@ -439,16 +440,16 @@ func (b *batch) current(tx *clusdb.Tx) error {
 
 // same reports whether a changed object still has the same failover configuration. A script that
 // keeps writing descriptions must not delay the plan for a lost node.
-func (p *planner) same(tx *clusdb.Tx, now clusdb.KeyInfo) (bool, error) {
+func (p *planner) same(tx *registry.Tx, now registry.KeyInfo) (bool, error) {
 	was := p.loader.seen[now.ID]
 	if was == nil || was.changed != p.known[now.ID] { // a plan has written to it since it was read
 		return false, nil
 	}
-	class := clusdb.ClassGroup
+	class := schema.ClassGroup
 	if was.resource != nil {
-		class = clusdb.ClassResource
+		class = schema.ClassResource
 	}
-	is, err := p.loader.object(tx, class, clusdb.SubKey{ID: now.ID, Name: now.Name, Changed: now.Changed})
+	is, err := p.loader.object(tx, class, registry.SubKey{ID: now.ID, Name: now.Name, Changed: now.Changed})
 	if err != nil {
 		return false, err
 	}
@@ -457,18 +458,18 @@ func (p *planner) same(tx *clusdb.Tx, now clusdb.KeyInfo) (bool, error) {
 }
 
 // persist writes the registry value of an ActionPersist.
-func (b *batch) persist(tx *clusdb.Tx, a failover.Action) error {
+func (b *batch) persist(tx *registry.Tx, a failover.Action) error {
 	var path string
 	switch {
 	case a.Resource != "":
-		path = clusdb.KeyResources + `\` + a.Resource
+		path = schema.KeyResources + `\` + a.Resource
 	case a.Group != "":
-		path = clusdb.KeyGroups + `\` + a.Group
+		path = schema.KeyGroups + `\` + a.Group
 	default:
-		path = clusdb.KeyNodes + `\` + strconv.FormatUint(uint64(a.Node), 10)
+		path = schema.KeyNodes + `\` + strconv.FormatUint(uint64(a.Node), 10)
 	}
-	key, err := tx.OpenKey(clusdb.Root, path)
-	if errors.Is(err, clusdb.ErrNotFound) {
+	key, err := tx.OpenKey(registry.Root, path)
+	if errors.Is(err, registry.ErrNotFound) {
 		return fmt.Errorf("%w: %s was deleted", errReload, path)
 	}
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
 )
 
 // run starts the goroutines of the Engine and waits for them.
@@ -75,13 +76,13 @@ type inbox struct {
 	ready chan struct{} // signals that there may be changes
 
 	mu      sync.Mutex // protects the following
-	changes []*clusdb.Change
+	changes []*registry.Change
 	lost    bool // changes were dropped: reload everything
 }
 
 func newInbox() *inbox { return &inbox{ready: make(chan struct{}, 1)} }
 
-func (b *inbox) put(c *clusdb.Change) {
+func (b *inbox) put(c *registry.Change) {
 	b.mu.Lock()
 	b.changes = append(b.changes, c)
 	b.mu.Unlock()
@@ -103,7 +104,7 @@ func (b *inbox) poke() {
 }
 
 // take empties the inbox.
-func (b *inbox) take() (changes []*clusdb.Change, lost bool) {
+func (b *inbox) take() (changes []*registry.Change, lost bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	changes, lost = b.changes, b.lost
@@ -210,10 +211,10 @@ func (w *waiters) takeSpent() []string {
 }
 
 // wake delivers the replies and answers in a change to their waiters.
-func (e *Engine) wake(c *clusdb.Change) {
+func (e *Engine) wake(c *registry.Change) {
 	for i := range c.Ops {
 		switch o := &c.Ops[i]; o.Kind { //nolint:exhaustive // no other change is a reply
-		case clusdb.VolatileSet:
+		case registry.VolatileSet:
 			if strings.HasPrefix(o.Value.Name, repliesAt) || strings.HasPrefix(o.Value.Name, answersAt) {
 				inc, _ := e.db.RunLease()
 				e.waiting.give(o.Value.Name, o.Value.Data, inc)
@@ -224,7 +225,7 @@ func (e *Engine) wake(c *clusdb.Change) {
 			case planRecord:
 				e.executor.reports.planned(o.Value.Data)
 			}
-		case clusdb.NodeDown:
+		case registry.NodeDown:
 			e.waiting.over(func(inc uint64) bool { return inc == o.Incarnation })
 		}
 	}
@@ -232,10 +233,10 @@ func (e *Engine) wake(c *clusdb.Change) {
 
 // lookUp reads the awaited records from the database, after the watch has lost changes.
 func (e *Engine) lookUp() {
-	err := e.read(func(tx *clusdb.Tx) error {
+	err := e.read(func(tx *registry.Tx) error {
 		for _, name := range e.waiting.names() {
 			data, err := tx.Volatile(name)
-			if errors.Is(err, clusdb.ErrNotFound) {
+			if errors.Is(err, registry.ErrNotFound) {
 				continue
 			}
 			if err != nil {
@@ -248,10 +249,10 @@ func (e *Engine) lookUp() {
 			return err
 		}
 		e.waiting.over(func(inc uint64) bool {
-			return !slices.ContainsFunc(nodes, func(n clusdb.NodeState) bool { return n.Up && n.Incarnation == inc })
+			return !slices.ContainsFunc(nodes, func(n registry.NodeState) bool { return n.Up && n.Incarnation == inc })
 		})
 		data, err := tx.Volatile(haltRecord)
-		if errors.Is(err, clusdb.ErrNotFound) {
+		if errors.Is(err, registry.ErrNotFound) {
 			return nil
 		}
 		if err == nil {

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine/fakemon"
 	"clusd/resmon"
@@ -111,7 +113,7 @@ func TestNodeDies(t *testing.T) {
 
 // owner returns the node on which group g is online according to m, or 0.
 func (m *machine) owner() (owner uint32, err error) {
-	err = m.db.View(m.w.t.Context(), func(tx *clusdb.Tx) error {
+	err = m.db.View(m.w.t.Context(), func(tx *registry.Tx) error {
 		g, verr := m.e.ViewGroup(tx, "g")
 		if g != nil && g.State == failover.GroupOnline {
 			owner = g.Owner
@@ -150,11 +152,11 @@ func TestProbe(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "r1", "r2")
 	m := w.list[0]
-	w.must(m.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
+	w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
 		// Invalid registry data must not keep a node out.
-		bad, _, err := tx.CreateKey(clusdb.Root, clusdb.KeyResources+`\bad`, nil)
-		r1, rerr := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\r1`) // only partly readable, but still found
-		return errors.Join(err, rerr, tx.SetDWord(bad, clusdb.ValName, 1), tx.SetString(r1, clusdb.ValDependencies, `([\])`))
+		bad, _, err := tx.CreateKey(registry.Root, schema.KeyResources+`\bad`, nil)
+		r1, rerr := tx.OpenKey(registry.Root, schema.KeyResources+`\r1`) // only partly readable, but still found
+		return errors.Join(err, rerr, tx.SetDWord(bad, schema.ValName, 1), tx.SetString(r1, schema.ValDependencies, `([\])`))
 	}))
 	m.die()
 	w.must(m.mon.Stop(t.Context()))
@@ -206,9 +208,9 @@ func TestFailureAndQuestions(t *testing.T) {
 	m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
 	m.until(failover.GroupOnline, 1)
 	before := w.commands()
-	w.must(m.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
+	w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
 		// The trace must record this change, although it causes no plan.
-		r2, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\r2`)
+		r2, err := tx.OpenKey(registry.Root, schema.KeyResources+`\r2`)
 		return errors.Join(err, tx.SetDWord(r2, "RestartDelay", 100))
 	}))
 	for since(w.commands(), before)["node 1: 7 r2"] == 0 {
@@ -242,7 +244,7 @@ func TestFailureAndQuestions(t *testing.T) {
 	if a := ask(Question{Kind: "whatif", Event: &failover.Event{Kind: failover.EventNodeDown, Node: 1}}); a.Forecast == nil || a.Forecast.States["g"] == failover.GroupOnline {
 		t.Errorf("what if the only node dies: %+v", a.Forecast)
 	}
-	gone := Setting{Object: clusdb.KeyResources, ID: "R2", Name: clusdb.ValPersistentState, Type: clusdb.TypeDWord, Data: clusdb.EncodeDWord(0)}
+	gone := Setting{Object: schema.KeyResources, ID: "R2", Name: schema.ValPersistentState, Type: registry.TypeDWord, Data: registry.EncodeDWord(0)}
 	again := failover.Event{Kind: failover.EventRequest, Request: &failover.Request{ID: "x", Kind: failover.RequestRestartResource, Object: "r2"}}
 	if a := ask(Question{Kind: "whatif", Set: []Setting{gone}, Event: &again}); a.Forecast == nil || a.Forecast.States["g"] != failover.GroupOffline || len(a.Forecast.Actions) == 0 {
 		t.Errorf("what if r2 were persistently offline and restarted: %+v", a.Forecast)
@@ -461,9 +463,9 @@ func TestLostChanges(t *testing.T) {
 		return nil
 	})
 	before := w.commands()
-	w.must(a.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
-		r1, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\r1`)
-		return errors.Join(err, tx.SetDWord(r1, clusdb.ValLooksAlive, 1234))
+	w.must(a.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+		r1, err := tx.OpenKey(registry.Root, schema.KeyResources+`\r1`)
+		return errors.Join(err, tx.SetDWord(r1, schema.ValLooksAlive, 1234))
 	}))
 	for deadline := time.Now().Add(limit); since(w.commands(), before)["node 2: 7 r1"] == 0; <-time.After(time.Millisecond) {
 		if time.Now().After(deadline) {
@@ -488,8 +490,8 @@ func TestChangedProvider(t *testing.T) {
 	m := w.list[0]
 	m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
 	m.until(failover.GroupOnline, 1)
-	w.must(m.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
-		key, _, err := tx.CreateKey(clusdb.Root, clusdb.KeyResources+`\r1\`+clusdb.KeyParameters, nil)
+	w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+		key, _, err := tx.CreateKey(registry.Root, schema.KeyResources+`\r1\`+schema.KeyParameters, nil)
 		return errors.Join(err, tx.SetString(key, "Address", "192.0.2.1"))
 	}))
 	hears := func(c resmon.Command) bool {
@@ -533,7 +535,7 @@ func TestNothingLeft(t *testing.T) {
 		if p != beforeCommit {
 			return nil
 		}
-		return m.db.Local(func(tx *clusdb.Tx) error {
+		return m.db.Local(func(tx *registry.Tx) error {
 			for range tx.Volatiles(requestsAt) {
 				cancel()
 			}
@@ -553,7 +555,7 @@ func TestNothingLeft(t *testing.T) {
 		m.do(failover.Request{Kind: failover.RequestOfflineGroup, Object: "g"})
 	}
 	replies := 0
-	w.must(m.db.Local(func(tx *clusdb.Tx) error {
+	w.must(m.db.Local(func(tx *registry.Tx) error {
 		for _, err := range tx.Volatiles(repliesAt) {
 			if err != nil {
 				return err
@@ -565,9 +567,9 @@ func TestNothingLeft(t *testing.T) {
 	if replies > 1 {
 		t.Errorf("%d replies are left", replies)
 	}
-	w.must(m.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
-		g, err := tx.OpenKey(clusdb.Root, clusdb.KeyGroups+`\g`)
-		return errors.Join(err, tx.SetStrings(g, clusdb.ValContains, nil), tx.DeleteKey(clusdb.Root, clusdb.KeyResources+`\r1`))
+	w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+		g, err := tx.OpenKey(registry.Root, schema.KeyGroups+`\g`)
+		return errors.Join(err, tx.SetStrings(g, schema.ValContains, nil), tx.DeleteKey(registry.Root, schema.KeyResources+`\r1`))
 	}))
 	for deadline := time.Now().Add(limit); w.commands()[fmt.Sprintf("node 1: %d r1", resmon.Close)] == 0; <-time.After(time.Millisecond) {
 		if time.Now().After(deadline) {

@@ -9,8 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"clusd/clusdb"
 	"clusd/clusdb/lease"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/resmon"
 	"clusd/resmon/types"
@@ -150,7 +151,7 @@ func (x *executor) fence(a failover.Action) {
 // blocked reports whether the plan has a resource at this place that cannot be stopped. It returns
 // true if the read fails, because the fence order is not repeated.
 func (x *executor) blocked(at failover.Place) (is bool) {
-	err := x.e.read(func(tx *clusdb.Tx) error {
+	err := x.e.read(func(tx *registry.Tx) error {
 		for id := range x.runs {
 			l, err := x.e.ViewResource(tx, id)
 			if err != nil {
@@ -217,7 +218,7 @@ func (x *executor) resource(id string) resmon.Resource {
 	r := resmon.Resource{ID: id}
 	// Clients can write invalid data to the registry. A partial configuration may still be enough
 	// to find and stop the resource.
-	err := x.e.read(func(tx *clusdb.Tx) (err error) { r, err = loadResource(tx, id, x.around); return err })
+	err := x.e.read(func(tx *registry.Tx) (err error) { r, err = loadResource(tx, id, x.around); return err })
 	if err != nil {
 		x.e.log.Error().Err(err).Str("resource", id).Msg("failed to read the whole resource configuration")
 	}
@@ -228,7 +229,7 @@ func (x *executor) resource(id string) resmon.Resource {
 }
 
 // applyChanges handles changes of the database.
-func (x *executor) applyChanges(ctx context.Context, changes []*clusdb.Change, lost bool) {
+func (x *executor) applyChanges(ctx context.Context, changes []*registry.Change, lost bool) {
 	x.around.read = false
 	if inc, _ := x.e.db.RunLease(); inc != x.inc && inc != x.over && inc != 0 && !x.out {
 		x.inc, x.last, x.row, x.controls = inc, map[string]uint64{}, failover.NewRow(), map[string]bool{}
@@ -254,20 +255,20 @@ func (x *executor) applyChanges(ctx context.Context, changes []*clusdb.Change, l
 		for i := range c.Ops {
 			o := &c.Ops[i]
 			switch {
-			case o.Kind == clusdb.VolatileSet:
+			case o.Kind == registry.VolatileSet:
 				x.record(ctx, o.Value.Name, o.Value.Data)
-			case o.Kind == clusdb.VolatileDeleted && strings.HasPrefix(o.Value.Name, resourcesAt): // it was deleted, and is proved stopped
+			case o.Kind == registry.VolatileDeleted && strings.HasPrefix(o.Value.Name, resourcesAt): // it was deleted, and is proved stopped
 				deleted = append(deleted, strings.TrimPrefix(o.Value.Name, resourcesAt))
-			case o.Kind == clusdb.VolatileDeleted:
+			case o.Kind == registry.VolatileDeleted:
 				delete(x.controls, o.Value.Name)
 			case o.Key != 0:
 				top, rest, _ := strings.Cut(o.Path, `\`)
 				id, _, _ := strings.Cut(rest, `\`)
 				switch {
 				case c.Who.Call == planCall || c.Who.Call == ReportCall:
-				case strings.EqualFold(top, clusdb.KeyResources):
+				case strings.EqualFold(top, schema.KeyResources):
 					changed[id] = true
-				case strings.EqualFold(top, clusdb.KeyNetworkInterfaces), strings.EqualFold(top, clusdb.KeyNetworks):
+				case strings.EqualFold(top, schema.KeyNetworkInterfaces), strings.EqualFold(top, schema.KeyNetworks):
 					networks = true
 				}
 			}
@@ -324,7 +325,7 @@ func (x *executor) rescan(ctx context.Context) {
 		data []byte
 	}
 	var list []found
-	err := x.e.read(func(tx *clusdb.Tx) error {
+	err := x.e.read(func(tx *registry.Tx) error {
 		for _, at := range []string{actionsAt, controlsAt, fencesAt, resourcesAt, nodesAt} {
 			for v, err := range tx.Volatiles(at) {
 				if err != nil {

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/resmon"
 )
@@ -26,7 +26,7 @@ func TestFenceTooLate(t *testing.T) {
 	w, m := newSingle(t)
 	inc, _ := m.db.RunLease()
 	order := failover.Action{Kind: failover.ActionFence, Resource: "r1", Group: "g", Place: failover.Place{Node: 1, Incarnation: inc}}
-	w.must(m.db.Commit(t.Context(), clusdb.Who{Call: planCall}, func(tx *clusdb.Tx) error { return put(tx, fenceRecord(order.Place), order) }))
+	w.must(m.db.Commit(t.Context(), registry.Who{Call: planCall}, func(tx *registry.Tx) error { return put(tx, fenceRecord(order.Place), order) }))
 	m.mon.Watchdog()
 	m.replace()
 	m.do(failover.Request{Kind: failover.RequestOfflineGroup, Object: "g"}) // handled after all records were read
@@ -40,7 +40,7 @@ func TestFenceTooLate(t *testing.T) {
 func TestFenceUnknown(t *testing.T) {
 	w, m := newSingle(t)
 	m.stop() // from here on the test drives the executor
-	w.must(m.db.Commit(t.Context(), clusdb.Who{Call: planCall}, func(tx *clusdb.Tx) error { return put(tx, resourceRecord("r1"), "unreadable") }))
+	w.must(m.db.Commit(t.Context(), registry.Who{Call: planCall}, func(tx *registry.Tx) error { return put(tx, resourceRecord("r1"), "unreadable") }))
 	if s := m.e.executor; !s.blocked(failover.Place{Node: 1, Incarnation: s.inc}) {
 		t.Error("the order is dropped for good")
 	}
@@ -51,7 +51,7 @@ func TestFenceUnknown(t *testing.T) {
 func TestFenceWithoutGuardian(t *testing.T) {
 	w, m := newSingle(t)
 	m.stop() // from here on the test drives the executor
-	w.must(m.db.Commit(t.Context(), clusdb.Who{Call: planCall}, func(tx *clusdb.Tx) error {
+	w.must(m.db.Commit(t.Context(), registry.Who{Call: planCall}, func(tx *registry.Tx) error {
 		return put(tx, resourceRecord("r1"), failover.ResourceLive{At: &failover.Place{Node: 1, Incarnation: m.e.executor.inc}, Blocked: "it hangs"})
 	}))
 	s := m.e.executor

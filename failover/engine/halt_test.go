@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/resmon"
 )
@@ -68,7 +68,7 @@ func TestMaintenanceKept(t *testing.T) {
 	w.must(m.db.WaitReady(ctx))
 	m.until(failover.GroupOnline, 1)
 	var live *failover.ResourceLive
-	w.must(m.db.View(ctx, func(tx *clusdb.Tx) (err error) { live, err = m.e.ViewResource(tx, "r1"); return err }))
+	w.must(m.db.View(ctx, func(tx *registry.Tx) (err error) { live, err = m.e.ViewResource(tx, "r1"); return err }))
 	if live == nil || live.Maintenance != 3 {
 		t.Errorf("after the start: %+v", live)
 	}

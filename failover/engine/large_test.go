@@ -6,7 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/resmon"
 )
@@ -55,12 +56,12 @@ func TestLongNames(t *testing.T) {
 	w.group("g", "r1")
 	w.group(strings.Repeat("\u7fa4", 84))
 	m := w.list[0]
-	w.must(m.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
-		key, err := tx.OpenKey(clusdb.Root, clusdb.KeyGroups+`\g`)
+	w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+		key, err := tx.OpenKey(registry.Root, schema.KeyGroups+`\g`)
 		if err != nil {
 			return err
 		}
-		return tx.SetString(key, clusdb.ValName, strings.Repeat("g", clusdb.MaxVolatileSize-1))
+		return tx.SetString(key, schema.ValName, strings.Repeat("g", registry.MaxVolatileSize-1))
 	}))
 	m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
 	m.until(failover.GroupOnline, 1)

@@ -9,7 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 )
 
@@ -31,9 +32,9 @@ const typeSharedCluster = 5
 
 // loader reads the configuration. It caches each object until its key changes.
 type loader struct {
-	seen    map[clusdb.KeyID]*read
-	private map[string]private        // by the folded id of a group or resource; see invalidate
-	instead map[string][]clusdb.Value // what-if overrides of stored values, keyed by changed(class, id)
+	seen    map[registry.KeyID]*read
+	private map[string]private          // by the folded id of a group or resource; see invalidate
+	instead map[string][]registry.Value // what-if overrides of stored values, keyed by changed(class, id)
 }
 
 // read is a cached object. Exactly one of the pointers is set.
@@ -58,15 +59,15 @@ type kind struct {
 }
 
 // config reads the whole configuration, and the key of each group and resource.
-func (l *loader) config(tx *clusdb.Tx) (*failover.Config, map[string]clusdb.KeyID, error) {
-	now := make(map[clusdb.KeyID]*read)
-	objects := make(map[clusdb.Class][]*read)
-	keys := map[string]clusdb.KeyID{}
-	for _, class := range []clusdb.Class{
-		clusdb.ClassNode, clusdb.ClassGroup, clusdb.ClassResource, clusdb.ClassResourceType, clusdb.ClassGroupSet, clusdb.ClassAffinityRule,
+func (l *loader) config(tx *registry.Tx) (*failover.Config, map[string]registry.KeyID, error) {
+	now := make(map[registry.KeyID]*read)
+	objects := make(map[schema.Class][]*read)
+	keys := map[string]registry.KeyID{}
+	for _, class := range []schema.Class{
+		schema.ClassNode, schema.ClassGroup, schema.ClassResource, schema.ClassResourceType, schema.ClassGroupSet, schema.ClassAffinityRule,
 	} {
-		top, err := tx.OpenKey(clusdb.Root, class.Container())
-		if errors.Is(err, clusdb.ErrNotFound) {
+		top, err := tx.OpenKey(registry.Root, class.Container())
+		if errors.Is(err, registry.ErrNotFound) {
 			continue
 		}
 		if err != nil {
@@ -76,7 +77,7 @@ func (l *loader) config(tx *clusdb.Tx) (*failover.Config, map[string]clusdb.KeyI
 			if err != nil {
 				return nil, nil, err
 			}
-			if (class == clusdb.ClassGroup || class == clusdb.ClassResource) && len(k.Name) > clusdb.MaxVolatileName-len(groupsAt) {
+			if (class == schema.ClassGroup || class == schema.ClassResource) && len(k.Name) > registry.MaxVolatileName-len(groupsAt) {
 				continue // the id is too long for a record name, so no plan with it could be committed
 			}
 			o, err := l.object(tx, class, k)
@@ -85,7 +86,7 @@ func (l *loader) config(tx *clusdb.Tx) (*failover.Config, map[string]clusdb.KeyI
 			}
 			now[k.ID] = o
 			objects[class] = append(objects[class], o)
-			if class == clusdb.ClassGroup || class == clusdb.ClassResource {
+			if class == schema.ClassGroup || class == schema.ClassResource {
 				keys[k.Name] = k.ID
 			}
 		}
@@ -104,7 +105,7 @@ func (l *loader) config(tx *clusdb.Tx) (*failover.Config, map[string]clusdb.KeyI
 }
 
 // object returns an object from the cache, or reads it if it has changed.
-func (l *loader) object(tx *clusdb.Tx, class clusdb.Class, k clusdb.SubKey) (*read, error) {
+func (l *loader) object(tx *registry.Tx, class schema.Class, k registry.SubKey) (*read, error) {
 	if o := l.seen[k.ID]; o != nil && o.changed == k.Changed {
 		return o, nil
 	}
@@ -115,21 +116,21 @@ func (l *loader) object(tx *clusdb.Tx, class clusdb.Class, k clusdb.SubKey) (*re
 	b.put(l.instead[changed(class.Container(), k.Name)])
 	o := &read{changed: k.Changed, id: k.Name}
 	switch class {
-	case clusdb.ClassNode:
-		o.node = &failover.NodeConfig{Name: short(b.text(clusdb.ValNodeName)), Paused: b.dword(clusdb.ValPaused, 0) != 0, FaultDomain: b.text(propFaultDomain), Site: site(b.list(propFaultDomains))}
-	case clusdb.ClassGroup:
+	case schema.ClassNode:
+		o.node = &failover.NodeConfig{Name: short(b.text(schema.ValNodeName)), Paused: b.dword(schema.ValPaused, 0) != 0, FaultDomain: b.text(propFaultDomain), Site: site(b.list(propFaultDomains))}
+	case schema.ClassGroup:
 		o.readGroup(b)
-	case clusdb.ClassResource:
+	case schema.ClassResource:
 		o.readResource(b)
-	case clusdb.ClassResourceType:
-		o.kind = &kind{pending: b.dword(clusdb.ValPendingTimeout, 0), nodes: numbers(b.list(clusdb.ValPossibleNodes))}
-		if _, listed := b[strings.ToLower(clusdb.ValPossibleNodes)]; listed && o.kind.nodes == nil {
+	case schema.ClassResourceType:
+		o.kind = &kind{pending: b.dword(schema.ValPendingTimeout, 0), nodes: numbers(b.list(schema.ValPossibleNodes))}
+		if _, listed := b[strings.ToLower(schema.ValPossibleNodes)]; listed && o.kind.nodes == nil {
 			o.kind.nodes = []uint32{} // no node has it
 		}
-	case clusdb.ClassGroupSet:
+	case schema.ClassGroupSet:
 		s := failover.DefaultSet()
-		s.Name, s.Groups, s.DependsOn = short(b.text(clusdb.ValName)), b.list(clusdb.ValGroups), b.list(clusdb.ValDependsOn)
-		s.Global = b.dword(clusdb.ValIsGlobal, 0) != 0
+		s.Name, s.Groups, s.DependsOn = short(b.text(schema.ValName)), b.list(schema.ValGroups), b.list(schema.ValDependsOn)
+		s.Global = b.dword(schema.ValIsGlobal, 0) != 0
 		s.StartupSetting = b.dword("StartupSetting", s.StartupSetting)
 		s.StartupCount = b.dword("StartupCount", s.StartupCount)
 		s.StartupDelay = b.dword("StartupDelay", s.StartupDelay)
@@ -138,18 +139,18 @@ func (l *loader) object(tx *clusdb.Tx, class clusdb.Class, k clusdb.SubKey) (*re
 		s.StartupCount = b.dword("ReadyCount", s.StartupCount)
 		s.ReadyDelay = b.dword("ReadyDelay", s.ReadyDelay)
 		o.set = &s
-	case clusdb.ClassAffinityRule:
-		o.rule = &failover.RuleConfig{Type: b.dword(ruleType, 0), Groups: b.list(clusdb.ValGroups), Enabled: b.dword(ruleEnabled, 1) != 0}
-	case clusdb.ClassNetwork, clusdb.ClassNetInterface:
+	case schema.ClassAffinityRule:
+		o.rule = &failover.RuleConfig{Type: b.dword(ruleType, 0), Groups: b.list(schema.ValGroups), Enabled: b.dword(ruleEnabled, 1) != 0}
+	case schema.ClassNetwork, schema.ClassNetInterface:
 	}
 	return o, nil
 }
 
 func (o *read) readGroup(b valueMap) {
 	g := failover.DefaultGroup()
-	g.Name = short(b.text(clusdb.ValName))
-	g.Online = b.dword(clusdb.ValPersistentState, 0) == 1
-	g.PreferredOwners = numbers(b.list(clusdb.ValPreferredOwners))
+	g.Name = short(b.text(schema.ValName))
+	g.Online = b.dword(schema.ValPersistentState, 0) == 1
+	g.PreferredOwners = numbers(b.list(schema.ValPreferredOwners))
 	g.Priority = b.dword("Priority", g.Priority)
 	g.FailoverThreshold = b.dword("FailoverThreshold", g.FailoverThreshold)
 	g.FailoverPeriod = b.dword("FailoverPeriod", g.FailoverPeriod)
@@ -162,20 +163,20 @@ func (o *read) readGroup(b valueMap) {
 	g.Special = b.dword("GroupType", 0) == typeSharedCluster
 	g.StartDelay = b.dword("GroupStartDelay", g.StartDelay)
 	g.ColdStart = b.dword("ColdStartSetting", g.ColdStart)
-	g.DependsOn = b.list(clusdb.ValDependsOn)
-	g.DependsOnSet = b.text(clusdb.ValDependsOnSet)
+	g.DependsOn = b.list(schema.ValDependsOn)
+	g.DependsOnSet = b.text(schema.ValDependsOnSet)
 	g.LockedFromMoving = b.dword("LockedFromMoving", 0) != 0
-	o.group, o.members = &g, b.list(clusdb.ValContains)
+	o.group, o.members = &g, b.list(schema.ValContains)
 }
 
 func (o *read) readResource(b valueMap) {
 	r := failover.DefaultResource()
-	r.Name, r.Type = short(b.text(clusdb.ValName)), b.text(clusdb.ValType)
-	r.Core = b.dword(clusdb.ValFlags, 0)&clusdb.FlagCore != 0
-	state := b.dword(clusdb.ValPersistentState, failover.Infinite)
+	r.Name, r.Type = short(b.text(schema.ValName)), b.text(schema.ValType)
+	r.Core = b.dword(schema.ValFlags, 0)&schema.FlagCore != 0
+	state := b.dword(schema.ValPersistentState, failover.Infinite)
 	r.Online, o.inherits = state == 1, state > 1
-	r.Providers = expression(b.text(clusdb.ValDependencies))
-	if r.PossibleOwners = numbers(b.list(clusdb.ValPossibleOwners)); len(r.PossibleOwners) == 0 {
+	r.Providers = expression(b.text(schema.ValDependencies))
+	if r.PossibleOwners = numbers(b.list(schema.ValPossibleOwners)); len(r.PossibleOwners) == 0 {
 		r.PossibleOwners = nil // an empty list allows all nodes
 	}
 	r.RestartAction = b.dword("RestartAction", r.RestartAction)
@@ -187,36 +188,36 @@ func (o *read) readResource(b valueMap) {
 	r.Maintenance = b.dword(failover.ValueMaintenance, 0)
 	r.Writer = b.dword(failover.ValueWriter, failover.NodeNone)
 	r.MayRunOn = b.mayRunOn()
-	_, o.pending = b[strings.ToLower(clusdb.ValPendingTimeout)]
-	r.PendingTimeout = b.dword(clusdb.ValPendingTimeout, r.PendingTimeout)
+	_, o.pending = b[strings.ToLower(schema.ValPendingTimeout)]
+	r.PendingTimeout = b.dword(schema.ValPendingTimeout, r.PendingTimeout)
 	o.resource = &r
 }
 
 // assemble links the objects into c. It resolves references to the ids of existing objects,
 // ignoring case.
-func assemble(c *failover.Config, objects map[clusdb.Class][]*read) {
+func assemble(c *failover.Config, objects map[schema.Class][]*read) {
 	ids := map[string]string{} // by folded id
 	kinds := map[string]*kind{}
 	for _, list := range objects {
 		for _, o := range list {
-			ids[clusdb.FoldName(o.id)] = o.id
+			ids[registry.FoldName(o.id)] = o.id
 		}
 	}
-	for _, o := range objects[clusdb.ClassResourceType] {
-		kinds[clusdb.FoldName(o.id)] = o.kind
+	for _, o := range objects[schema.ClassResourceType] {
+		kinds[registry.FoldName(o.id)] = o.kind
 	}
-	for _, o := range objects[clusdb.ClassNode] {
+	for _, o := range objects[schema.ClassNode] {
 		if n, err := strconv.ParseUint(o.id, 10, 32); err == nil {
 			c.Nodes[uint32(n)] = o.node
 		}
 	}
-	for _, o := range objects[clusdb.ClassResource] {
+	for _, o := range objects[schema.ClassResource] {
 		r := *o.resource
 		r.Providers = slices.Clone(r.Providers)
 		for i := range r.Providers {
 			r.Providers[i] = resolve(ids, r.Providers[i])
 		}
-		if k := kinds[clusdb.FoldName(r.Type)]; k != nil {
+		if k := kinds[registry.FoldName(r.Type)]; k != nil {
 			if k.pending != 0 && !o.pending {
 				r.PendingTimeout = k.pending
 			}
@@ -224,10 +225,10 @@ func assemble(c *failover.Config, objects map[clusdb.Class][]*read) {
 		}
 		c.Resources[o.id] = &r
 	}
-	for _, o := range objects[clusdb.ClassGroup] {
+	for _, o := range objects[schema.ClassGroup] {
 		g := *o.group
 		g.DependsOn = resolve(ids, g.DependsOn)
-		g.DependsOnSet = ids[clusdb.FoldName(g.DependsOnSet)]
+		g.DependsOnSet = ids[registry.FoldName(g.DependsOnSet)]
 		c.Groups[o.id] = &g
 		for _, id := range resolve(ids, o.members) {
 			if r := c.Resources[id]; r != nil && r.Group == "" {
@@ -235,7 +236,7 @@ func assemble(c *failover.Config, objects map[clusdb.Class][]*read) {
 			}
 		}
 	}
-	for _, o := range objects[clusdb.ClassResource] {
+	for _, o := range objects[schema.ClassResource] {
 		r := c.Resources[o.id]
 		if r.Group == "" { // no group contains it
 			delete(c.Resources, o.id)
@@ -243,12 +244,12 @@ func assemble(c *failover.Config, objects map[clusdb.Class][]*read) {
 			r.Online = c.Groups[r.Group].Online
 		}
 	}
-	for _, o := range objects[clusdb.ClassGroupSet] {
+	for _, o := range objects[schema.ClassGroupSet] {
 		s := *o.set
 		s.Groups, s.DependsOn = resolve(ids, s.Groups), resolve(ids, s.DependsOn)
 		c.Sets[o.id] = &s
 	}
-	for _, o := range objects[clusdb.ClassAffinityRule] {
+	for _, o := range objects[schema.ClassAffinityRule] {
 		r := *o.rule
 		r.Groups = resolve(ids, r.Groups)
 		c.Rules[o.id] = &r
@@ -259,7 +260,7 @@ func assemble(c *failover.Config, objects map[clusdb.Class][]*read) {
 func resolve(ids map[string]string, list []string) []string {
 	var out []string
 	for _, name := range list {
-		if id, ok := ids[clusdb.FoldName(name)]; ok {
+		if id, ok := ids[registry.FoldName(name)]; ok {
 			out = append(out, id)
 		}
 	}
@@ -287,9 +288,9 @@ func site(domains []string) string {
 	return ""
 }
 
-func clusterConfig(tx *clusdb.Tx, instead []clusdb.Value) (failover.ClusterConfig, error) {
+func clusterConfig(tx *registry.Tx, instead []registry.Value) (failover.ClusterConfig, error) {
 	c := failover.DefaultCluster()
-	b, err := values(tx, clusdb.Root)
+	b, err := values(tx, registry.Root)
 	if err != nil {
 		return c, err
 	}
@@ -304,21 +305,21 @@ func clusterConfig(tx *clusdb.Tx, instead []clusdb.Value) (failover.ClusterConfi
 	c.PreferredSite = b.text("PreferredSite")
 	c.DrainOnShutdown = b.dword("DrainOnShutdown", 1) != 0
 	c.UnfencedDiskTakeover = b.dword("UnfencedDiskTakeover", 0) != 0
-	quorum, err := tx.OpenKey(clusdb.Root, clusdb.KeyQuorum)
-	if errors.Is(err, clusdb.ErrNotFound) {
+	quorum, err := tx.OpenKey(registry.Root, schema.KeyQuorum)
+	if errors.Is(err, registry.ErrNotFound) {
 		return c, nil
 	}
 	if err == nil {
-		c.QuorumResource, err = tx.String(quorum, clusdb.ValQuorumResource)
+		c.QuorumResource, err = tx.String(quorum, schema.ValQuorumResource)
 	}
 	return c, err
 }
 
 // valueMap holds the values of a key by lower-case name. A value of an unexpected type counts as
 // absent, because clients can write anything to the registry.
-type valueMap map[string]clusdb.Value
+type valueMap map[string]registry.Value
 
-func values(tx *clusdb.Tx, key clusdb.KeyID) (valueMap, error) {
+func values(tx *registry.Tx, key registry.KeyID) (valueMap, error) {
 	b := valueMap{}
 	for v, err := range tx.Values(key) {
 		if err != nil {
@@ -330,7 +331,7 @@ func values(tx *clusdb.Tx, key clusdb.KeyID) (valueMap, error) {
 }
 
 // put replaces values. A value without data is deleted.
-func (b valueMap) put(list []clusdb.Value) {
+func (b valueMap) put(list []registry.Value) {
 	for _, v := range list {
 		if v.Data == nil {
 			delete(b, strings.ToLower(v.Name))
@@ -342,22 +343,22 @@ func (b valueMap) put(list []clusdb.Value) {
 
 func (b valueMap) dword(name string, def uint32) uint32 {
 	v := b[strings.ToLower(name)]
-	if v.Type != clusdb.TypeDWord || len(v.Data) != 4 {
+	if v.Type != registry.TypeDWord || len(v.Data) != 4 {
 		return def
 	}
 	return binary.LittleEndian.Uint32(v.Data)
 }
 
 func (b valueMap) text(name string) string {
-	if v := b[strings.ToLower(name)]; v.Type == clusdb.TypeSZ || v.Type == clusdb.TypeExpandSZ {
-		return clusdb.DecodeSZ(v.Data)
+	if v := b[strings.ToLower(name)]; v.Type == registry.TypeSZ || v.Type == registry.TypeExpandSZ {
+		return registry.DecodeSZ(v.Data)
 	}
 	return ""
 }
 
 func (b valueMap) list(name string) []string {
-	if v := b[strings.ToLower(name)]; v.Type == clusdb.TypeMultiSZ {
-		return clusdb.DecodeMultiSZ(v.Data)
+	if v := b[strings.ToLower(name)]; v.Type == registry.TypeMultiSZ {
+		return registry.DecodeMultiSZ(v.Data)
 	}
 	return nil
 }
@@ -375,7 +376,7 @@ func (b valueMap) milliseconds(name string) time.Duration {
 // pendingTimeout returns PendingTimeout, or 0 if it is absent. 0xFFFFFFFF means no limit to the
 // planner, and becomes 49 days for the monitor.
 func (b valueMap) pendingTimeout() time.Duration {
-	return time.Duration(b.dword(clusdb.ValPendingTimeout, 0)) * time.Millisecond
+	return time.Duration(b.dword(schema.ValPendingTimeout, 0)) * time.Millisecond
 }
 
 // mayRunOn returns the nonzero failover.ValueMayRunOn values by node, or nil.

@@ -8,7 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/resmon"
 	"clusd/resmon/types"
@@ -19,8 +20,8 @@ func TestConfig(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "r")
 	m := w.list[0]
-	w.must(m.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
-		set, _, err := tx.CreateKey(clusdb.Root, clusdb.KeyGroupSets+`\s`, nil)
+	w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+		set, _, err := tx.CreateKey(registry.Root, schema.KeyGroupSets+`\s`, nil)
 		if err != nil {
 			return err
 		}
@@ -29,21 +30,21 @@ func TestConfig(t *testing.T) {
 				return err
 			}
 		}
-		g, err := tx.OpenKey(clusdb.Root, clusdb.KeyGroups+`\g`)
+		g, err := tx.OpenKey(registry.Root, schema.KeyGroups+`\g`)
 		if err != nil {
 			return err
 		}
-		n, err := tx.OpenKey(clusdb.Root, clusdb.KeyNodes+`\1`)
+		n, err := tx.OpenKey(registry.Root, schema.KeyNodes+`\1`)
 		if err != nil {
 			return err
 		}
 		return errors.Join(
 			tx.SetDWord(g, "GroupType", typeSharedCluster), tx.SetStrings(g, "PreferredSite", []string{"Berlin", "Bonn"}),
-			tx.SetStrings(n, "FaultDomain", []string{"Rack:7", "site: Berlin"}), tx.SetString(clusdb.Root, "PreferredSite", "Bonn"),
+			tx.SetStrings(n, "FaultDomain", []string{"Rack:7", "site: Berlin"}), tx.SetString(registry.Root, "PreferredSite", "Bonn"),
 		)
 	}))
 	var c *failover.Config
-	w.must(m.db.Local(func(tx *clusdb.Tx) (err error) { c, _, err = (&loader{}).config(tx); return err }))
+	w.must(m.db.Local(func(tx *registry.Tx) (err error) { c, _, err = (&loader{}).config(tx); return err }))
 	if s := c.Sets["s"]; s == nil || s.StartupSetting != 2 || s.StartupCount != 1 || s.ReadyDelay != 7 {
 		t.Errorf("set: %+v", s)
 	}
@@ -60,7 +61,7 @@ func TestConfig(t *testing.T) {
 func TestPropertiesOfType(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "name", "app")
-	w.must(w.list[0].db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
+	w.must(w.list[0].db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
 		var errs []error
 		for _, v := range [][3]string{
 			{`ResourceTypes\Generic Application`, "CommandLine", "/bin/true"},
@@ -68,14 +69,14 @@ func TestPropertiesOfType(t *testing.T) {
 			{`Resources\app`, "CurrentDirectory", "/tmp"},
 			{`ResourceTypes\Network Name`, "DnsName", "the-long-name-of-a-shop"},
 		} {
-			key, _, err := tx.CreateKey(clusdb.Root, v[0]+`\`+clusdb.KeyParameters, nil)
+			key, _, err := tx.CreateKey(registry.Root, v[0]+`\`+schema.KeyParameters, nil)
 			errs = append(errs, err, tx.SetString(key, v[1], v[2]))
 		}
-		key, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\name`)
-		return errors.Join(append(errs, err, tx.SetString(key, clusdb.ValType, "network name"))...)
+		key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\name`)
+		return errors.Join(append(errs, err, tx.SetString(key, schema.ValType, "network name"))...)
 	}))
 	var r resmon.Resource
-	w.must(w.list[0].db.Local(func(tx *clusdb.Tx) (err error) { r, err = loadResource(tx, "app", &nodeInfo{node: 1}); return err }))
+	w.must(w.list[0].db.Local(func(tx *registry.Tx) (err error) { r, err = loadResource(tx, "app", &nodeInfo{node: 1}); return err }))
 	if want := (resmon.Properties{"CommandLine": "/bin/true", "CurrentDirectory": "/tmp"}); !maps.Equal(r.Properties, want) {
 		t.Errorf("properties %v, want %v", r.Properties, want)
 	}
@@ -91,19 +92,19 @@ func TestPropertiesOfType(t *testing.T) {
 func TestProviders(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "disk", "address", "name", "server", "share")
-	w.must(w.list[0].db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
-		key, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\name`)
+	w.must(w.list[0].db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+		key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\name`)
 		if err == nil {
-			var own clusdb.KeyID
-			if own, _, err = tx.CreateKey(key, clusdb.KeyParameters, nil); err == nil {
-				err = tx.SetString(own, clusdb.ValName, "SHOP")
+			var own registry.KeyID
+			if own, _, err = tx.CreateKey(key, schema.KeyParameters, nil); err == nil {
+				err = tx.SetString(own, schema.ValName, "SHOP")
 			}
 		}
-		return errors.Join(err, tx.SetString(key, clusdb.ValType, "network name"))
+		return errors.Join(err, tx.SetString(key, schema.ValType, "network name"))
 	}))
 	for id, want := range map[string]string{"share": "server", "server": "name address", "name": "address", "disk": ""} {
 		var r resmon.Resource
-		w.must(w.list[0].db.Local(func(tx *clusdb.Tx) (err error) { r, err = loadResource(tx, id, &nodeInfo{node: 1}); return err }))
+		w.must(w.list[0].db.Local(func(tx *registry.Tx) (err error) { r, err = loadResource(tx, id, &nodeInfo{node: 1}); return err }))
 		var got []string
 		for _, p := range r.Providers {
 			got = append(got, p.ID)
@@ -129,8 +130,8 @@ func TestNetworksTold(t *testing.T) {
 		{both, "192.0.2.0/24 2001:db8::/64"},
 	} {
 		var got []types.Network
-		w.must(w.list[0].db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
-			_, err := clusdb.SetInterfaces(tx, clusdb.Adapters{Node: 1, Name: "NODE1", List: []clusdb.Interface{{Name: "eth0", Prefixes: c.prefixes}}})
+		w.must(w.list[0].db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+			_, err := schema.SetInterfaces(tx, schema.Adapters{Node: 1, Name: "NODE1", List: []schema.Interface{{Name: "eth0", Prefixes: c.prefixes}}})
 			if err == nil {
 				got, err = networks(tx, 1)
 			}

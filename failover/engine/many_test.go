@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover"
 )
 
@@ -49,7 +49,7 @@ func (w *world) all(m *machine, node uint32, count int) {
 	var online int
 	for time.Now().Before(deadline) {
 		online = 0
-		err := m.db.View(w.t.Context(), func(tx *clusdb.Tx) error {
+		err := m.db.View(w.t.Context(), func(tx *registry.Tx) error {
 			for v, err := range tx.Volatiles(groupsAt + "g") {
 				if err != nil {
 					return err

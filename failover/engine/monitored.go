@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/resmon"
 )
 
@@ -19,7 +21,7 @@ const readRetryInterval = 20 * time.Millisecond
 
 // read is like clusdb.DB.Local, but waits while a snapshot replaces the database. The node cannot
 // know what may run here without it.
-func (e *Engine) read(fn func(tx *clusdb.Tx) error) error {
+func (e *Engine) read(fn func(tx *registry.Tx) error) error {
 	for {
 		err := e.at(onRead)
 		if err == nil {
@@ -40,10 +42,10 @@ func (e *Engine) read(fn func(tx *clusdb.Tx) error) error {
 
 // loadResource reads the monitor's configuration of a resource. For a deleted resource, only the id
 // is set.
-func loadResource(tx *clusdb.Tx, id string, around *nodeInfo) (resmon.Resource, error) {
+func loadResource(tx *registry.Tx, id string, around *nodeInfo) (resmon.Resource, error) {
 	r := resmon.Resource{ID: id}
-	key, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\`+id)
-	if errors.Is(err, clusdb.ErrNotFound) {
+	key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\`+id)
+	if errors.Is(err, registry.ErrNotFound) {
 		return r, nil
 	}
 	if err != nil {
@@ -53,14 +55,14 @@ func loadResource(tx *clusdb.Tx, id string, around *nodeInfo) (resmon.Resource, 
 	if err != nil {
 		return r, err
 	}
-	r.Name, r.Type = b.text(clusdb.ValName), b.text(clusdb.ValType)
-	r.PendingTimeout, r.DeadlockTimeout = b.pendingTimeout(), b.milliseconds(clusdb.ValDeadlockTimeout)
-	r.LooksAlive, r.IsAlive = b.milliseconds(clusdb.ValLooksAlive), b.milliseconds(clusdb.ValIsAlive)
-	r.SeparateMonitor = b.dword(clusdb.ValSeparate, 0) != 0
+	r.Name, r.Type = b.text(schema.ValName), b.text(schema.ValType)
+	r.PendingTimeout, r.DeadlockTimeout = b.pendingTimeout(), b.milliseconds(schema.ValDeadlockTimeout)
+	r.LooksAlive, r.IsAlive = b.milliseconds(schema.ValLooksAlive), b.milliseconds(schema.ValIsAlive)
+	r.SeparateMonitor = b.dword(schema.ValSeparate, 0) != 0
 	if r.Properties, err = loadProperties(tx, id, r.Type); err != nil {
 		return r, err
 	}
-	providers := expression(b.text(clusdb.ValDependencies))
+	providers := expression(b.text(schema.ValDependencies))
 	if r.NetworkName, err = networkName(tx, providers, map[string]bool{}); err != nil {
 		return r, err
 	}
@@ -71,9 +73,9 @@ func loadResource(tx *clusdb.Tx, id string, around *nodeInfo) (resmon.Resource, 
 }
 
 // typeDefaults fills the unset timeouts and intervals of a resource from its type.
-func typeDefaults(tx *clusdb.Tx, r *resmon.Resource) error {
-	key, err := tx.OpenKey(clusdb.Root, clusdb.KeyResourceTypes+`\`+r.Type)
-	if errors.Is(err, clusdb.ErrNotFound) || errors.Is(err, clusdb.ErrInvalidName) {
+func typeDefaults(tx *registry.Tx, r *resmon.Resource) error {
+	key, err := tx.OpenKey(registry.Root, schema.KeyResourceTypes+`\`+r.Type)
+	if errors.Is(err, registry.ErrNotFound) || errors.Is(err, registry.ErrInvalidName) {
 		return nil
 	}
 	if err != nil {
@@ -87,24 +89,24 @@ func typeDefaults(tx *clusdb.Tx, r *resmon.Resource) error {
 		r.PendingTimeout = b.pendingTimeout()
 	}
 	if r.DeadlockTimeout == 0 {
-		r.DeadlockTimeout = b.milliseconds(clusdb.ValDeadlockTimeout)
+		r.DeadlockTimeout = b.milliseconds(schema.ValDeadlockTimeout)
 	}
 	if r.LooksAlive == 0 {
-		r.LooksAlive = b.milliseconds(clusdb.ValLooksAlive)
+		r.LooksAlive = b.milliseconds(schema.ValLooksAlive)
 	}
 	if r.IsAlive == 0 {
-		r.IsAlive = b.milliseconds(clusdb.ValIsAlive)
+		r.IsAlive = b.milliseconds(schema.ValIsAlive)
 	}
 	return nil
 }
 
 // loadProperties reads the private properties of a resource, with those of its type as defaults
 // ([MS-CMRP] 3.1.1.9.1).
-func loadProperties(tx *clusdb.Tx, id, kind string) (resmon.Properties, error) {
+func loadProperties(tx *registry.Tx, id, kind string) (resmon.Properties, error) {
 	all := valueMap{}
-	for _, object := range []string{clusdb.KeyResourceTypes + `\` + kind, clusdb.KeyResources + `\` + id} {
-		at, err := tx.OpenKey(clusdb.Root, object+`\`+clusdb.KeyParameters)
-		if errors.Is(err, clusdb.ErrNotFound) || errors.Is(err, clusdb.ErrInvalidName) {
+	for _, object := range []string{schema.KeyResourceTypes + `\` + kind, schema.KeyResources + `\` + id} {
+		at, err := tx.OpenKey(registry.Root, object+`\`+schema.KeyParameters)
+		if errors.Is(err, registry.ErrNotFound) || errors.Is(err, registry.ErrInvalidName) {
 			continue
 		}
 		if err != nil {
@@ -125,30 +127,30 @@ func loadProperties(tx *clusdb.Tx, id, kind string) (resmon.Properties, error) {
 
 // networkName returns the name of the first Network Name among the direct and indirect providers,
 // or "".
-func networkName(tx *clusdb.Tx, providers [][]string, seen map[string]bool) (string, error) {
+func networkName(tx *registry.Tx, providers [][]string, seen map[string]bool) (string, error) {
 	for _, set := range providers {
 		for _, id := range set {
 			if seen[id] {
 				continue
 			}
 			seen[id] = true
-			key, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\`+id)
-			if errors.Is(err, clusdb.ErrNotFound) {
+			key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\`+id)
+			if errors.Is(err, registry.ErrNotFound) {
 				continue
 			}
 			if err != nil {
 				return "", fmt.Errorf("provider %s: %w", id, err)
 			}
-			kind, err := tx.String(key, clusdb.ValType)
+			kind, err := tx.String(key, schema.ValType)
 			if err != nil {
 				return "", err
 			}
-			if clusdb.SameName(kind, typeNetworkName) {
+			if registry.SameName(kind, typeNetworkName) {
 				var p resmon.Properties
 				p, err = loadProperties(tx, id, kind)
-				return cmp.Or(p.Text(clusdb.ValName), NetBIOSName(p.Text(clusdb.ValDNSName))), err
+				return cmp.Or(p.Text(schema.ValName), NetBIOSName(p.Text(schema.ValDNSName))), err
 			}
-			further, err := tx.String(key, clusdb.ValDependencies)
+			further, err := tx.String(key, schema.ValDependencies)
 			if err != nil {
 				return "", err
 			}

@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/resmon"
 )
@@ -16,7 +17,7 @@ import (
 // planner.
 func TestTimes(t *testing.T) {
 	const none = failover.Infinite
-	names := []string{clusdb.ValPendingTimeout, clusdb.ValDeadlockTimeout, clusdb.ValLooksAlive, clusdb.ValIsAlive}
+	names := []string{schema.ValPendingTimeout, schema.ValDeadlockTimeout, schema.ValLooksAlive, schema.ValIsAlive}
 	cases := map[string]struct {
 		resource, kind []uint32 // in the order of names; missing ones are not stored
 		separate       uint32
@@ -32,10 +33,10 @@ func TestTimes(t *testing.T) {
 	for id, c := range cases {
 		w.group("group of "+id, id)
 		var r resmon.Resource
-		w.must(w.list[0].db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
-			key, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\`+id)
-			kind, _, kerr := tx.CreateKey(clusdb.Root, clusdb.KeyResourceTypes+`\`+id, nil)
-			err = errors.Join(err, kerr, tx.SetString(key, clusdb.ValType, id), tx.SetDWord(key, clusdb.ValSeparate, c.separate))
+		w.must(w.list[0].db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+			key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\`+id)
+			kind, _, kerr := tx.CreateKey(registry.Root, schema.KeyResourceTypes+`\`+id, nil)
+			err = errors.Join(err, kerr, tx.SetString(key, schema.ValType, id), tx.SetDWord(key, schema.ValSeparate, c.separate))
 			for i, v := range c.resource {
 				err = errors.Join(err, tx.SetDWord(key, names[i], v))
 			}
@@ -44,7 +45,7 @@ func TestTimes(t *testing.T) {
 			}
 			return err
 		}))
-		w.must(w.list[0].db.Local(func(tx *clusdb.Tx) (err error) { r, err = loadResource(tx, id, &nodeInfo{node: 1}); return err }))
+		w.must(w.list[0].db.Local(func(tx *registry.Tx) (err error) { r, err = loadResource(tx, id, &nodeInfo{node: 1}); return err }))
 		var got []int64
 		for _, d := range []time.Duration{r.PendingTimeout, r.DeadlockTimeout, r.LooksAlive, r.IsAlive} {
 			got = append(got, d.Milliseconds())

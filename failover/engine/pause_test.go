@@ -13,6 +13,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 )
 
@@ -50,8 +52,8 @@ func TestWritesBesidesPlans(t *testing.T) {
 		if p != beforeCommit {
 			return nil
 		}
-		return m.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
-			g, err := tx.OpenKey(clusdb.Root, clusdb.KeyGroups+`\g`)
+		return m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+			g, err := tx.OpenKey(registry.Root, schema.KeyGroups+`\g`)
 			return errors.Join(err, tx.SetString(g, "Description", fmt.Sprint(writes.Add(1))))
 		})
 	})

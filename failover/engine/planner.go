@@ -10,6 +10,8 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/lease"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 )
 
@@ -25,8 +27,8 @@ type planner struct {
 	state       *failover.State
 	plan        plan // as committed
 	loader      loader
-	keys        map[string]clusdb.KeyID    // registry keys of groups and resources
-	known       map[clusdb.KeyID]uint64    // the last change of each key that the state reflects
+	keys        map[string]registry.KeyID  // registry keys of groups and resources
+	known       map[registry.KeyID]uint64  // the last change of each key that the state reflects
 	orders      map[string]bool            // resources that have an action record
 	cleanup     map[uint64]map[string]bool // records to be deleted when an incarnation goes Down
 	inputs      []input                    // not stepped yet
@@ -75,9 +77,9 @@ func (e *Engine) plan(ctx context.Context, in *inbox) {
 		}
 		p := &planner{e: e, term: term, inbox: in, loader: loads, oneAtATime: oneAtATime}
 		err := p.lead(ctx, moved)
-		loads, oneAtATime = p.loader, errors.Is(err, clusdb.ErrTooLarge)
+		loads, oneAtATime = p.loader, errors.Is(err, registry.ErrTooLarge)
 		switch {
-		case ctx.Err() != nil || err == nil || errors.Is(err, clusdb.ErrNotLeader):
+		case ctx.Err() != nil || err == nil || errors.Is(err, registry.ErrNotLeader):
 		case errors.Is(err, errReload), errors.Is(err, clusdb.ErrNotReady):
 			e.log.Debug().Err(err).Uint64("term", term).Msg("reloading the planner state")
 			if errors.Is(err, clusdb.ErrNotReady) {
@@ -103,7 +105,7 @@ func (e *Engine) awaitCommit(ctx context.Context, term uint64) {
 			return
 		}
 		if err = e.at(beforeCommit); err == nil {
-			err = e.db.Commit(ctx, clusdb.Who{Call: planCall}, func(*clusdb.Tx) error { return nil })
+			err = e.db.Commit(ctx, registry.Who{Call: planCall}, func(*registry.Tx) error { return nil })
 		}
 	}
 }
@@ -184,7 +186,7 @@ func (p *planner) load() error {
 }
 
 // read loads all records.
-func (p *planner) read(tx *clusdb.Tx) error {
+func (p *planner) read(tx *registry.Tx) error {
 	p.state = &failover.State{Live: failover.Live{
 		Nodes: map[uint32]*failover.NodeLive{}, Groups: map[string]*failover.GroupLive{}, Resources: map[string]*failover.ResourceLive{},
 	}}
@@ -289,16 +291,16 @@ func (p *planner) take() error {
 // it.
 const planCall = "failover"
 
-func (p *planner) change(c *clusdb.Change) error {
+func (p *planner) change(c *registry.Change) error {
 	own := c.Who.Call == planCall
 	for i := range c.Ops {
 		o := &c.Ops[i]
 		switch o.Kind {
-		case clusdb.VolatilesCleared:
+		case registry.VolatilesCleared:
 			return fmt.Errorf("%w: a new boot session", errReload)
-		case clusdb.NodeUp, clusdb.NodeDown:
+		case registry.NodeUp, registry.NodeDown:
 			p.nodesStale = true
-		case clusdb.VolatileSet:
+		case registry.VolatileSet:
 			if o.Value.Name == planRecord {
 				if err := p.planned(o.Value.Data); err != nil {
 					return err
@@ -306,17 +308,17 @@ func (p *planner) change(c *clusdb.Change) error {
 			} else if err := p.arrived(o.Value.Name, o.Value.Data); err != nil {
 				return err
 			}
-		case clusdb.VolatileDeleted:
+		case registry.VolatileDeleted:
 			for _, m := range p.cleanup {
 				delete(m, o.Value.Name)
 			}
-		case clusdb.KeyCreated, clusdb.KeyDeleted, clusdb.ValueSet, clusdb.ValueDeleted:
+		case registry.KeyCreated, registry.KeyDeleted, registry.ValueSet, registry.ValueDeleted:
 			if own {
 				p.known[o.Key] = c.Index
 			} else if p.loader.invalidate(o) || affectsFailover(o.Path) {
 				p.configStale = true
 			}
-		case clusdb.SecuritySet, clusdb.Asked:
+		case registry.SecuritySet, registry.Asked:
 		}
 	}
 	return nil
@@ -345,8 +347,8 @@ func affectsFailover(path string) bool {
 		return false
 	}
 	return top == "" || slices.ContainsFunc([]string{
-		clusdb.KeyNodes, clusdb.KeyGroups, clusdb.KeyResources, clusdb.KeyResourceTypes, clusdb.KeyGroupSets, clusdb.KeyAffinityRules,
-		clusdb.KeyQuorum,
+		schema.KeyNodes, schema.KeyGroups, schema.KeyResources, schema.KeyResourceTypes, schema.KeyGroupSets, schema.KeyAffinityRules,
+		schema.KeyQuorum,
 	}, func(k string) bool { return strings.EqualFold(k, top) })
 }
 
@@ -356,21 +358,21 @@ const maxInputs = 64
 // due returns the inputs to step now: configuration, nodes, records and time.
 func (p *planner) due() ([]input, error) {
 	var list []input
-	chains := p.e.db.AllKnow(clusdb.ChainsVersion)
-	p.strays = p.e.db.AllKnow(clusdb.RideThroughVersion)
+	chains := p.e.db.AllKnow(registry.ChainsVersion)
+	p.strays = p.e.db.AllKnow(registry.RideThroughVersion)
 	if c := p.state.Config.Cluster; c.Chains != chains || c.Strays != p.strays { // the last node was upgraded
 		p.configStale = true
 	}
 	if p.configStale {
 		var c *failover.Config
-		err := p.e.db.Local(func(tx *clusdb.Tx) (err error) {
+		err := p.e.db.Local(func(tx *registry.Tx) (err error) {
 			c, p.keys, err = p.loader.config(tx)
 			return err
 		})
 		if err != nil {
 			return nil, err
 		}
-		p.configStale, p.known = false, make(map[clusdb.KeyID]uint64)
+		p.configStale, p.known = false, make(map[registry.KeyID]uint64)
 		for key, o := range p.loader.seen {
 			p.known[key] = o.changed
 		}
@@ -380,7 +382,7 @@ func (p *planner) due() ([]input, error) {
 	configs := len(list)
 	if p.nodesStale {
 		p.nodesStale = false
-		err := p.e.db.Local(func(tx *clusdb.Tx) error {
+		err := p.e.db.Local(func(tx *registry.Tx) error {
 			states, err := tx.NodeStates()
 			if err == nil {
 				list = append(list, p.nodeEvents(states)...)
@@ -428,7 +430,7 @@ func (p *planner) leases(deciding bool) []input {
 }
 
 // nodeEvents returns events for the differences between the plan's and the committed node states.
-func (p *planner) nodeEvents(states []clusdb.NodeState) []input {
+func (p *planner) nodeEvents(states []registry.NodeState) []input {
 	var list []input
 	event := func(kind failover.EventKind, node uint32, inc uint64, clean bool) {
 		list = append(list, input{event: failover.Event{Kind: kind, Node: node, Incarnation: inc, Clean: clean}})

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/resmon"
 	"clusd/resmon/types"
@@ -40,7 +41,7 @@ func identity(typeName string, p resmon.Properties) string {
 	if info.Contained {
 		return ""
 	}
-	counted := resmon.Properties{"": clusdb.FoldName(typeName)}
+	counted := resmon.Properties{"": registry.FoldName(typeName)}
 	for name, value := range p {
 		if !known || slices.ContainsFunc(info.Properties, func(d types.Property) bool { return !d.ReadOnly && strings.EqualFold(d.Name, name) }) {
 			counted[strings.ToLower(name)] = value
@@ -58,12 +59,12 @@ type private struct {
 }
 
 // addPrivate completes a configuration. It reads only the objects that are not cached.
-func (l *loader) addPrivate(tx *clusdb.Tx, c *failover.Config) (err error) {
+func (l *loader) addPrivate(tx *registry.Tx, c *failover.Config) (err error) {
 	if l.private == nil {
 		l.private = map[string]private{}
 	}
 	for id, g := range c.Groups {
-		key := clusdb.FoldName(id)
+		key := registry.FoldName(id)
 		p, cached := l.private[key]
 		if !cached {
 			if p.stopTime, err = loadStopTime(tx, id); err != nil {
@@ -74,7 +75,7 @@ func (l *loader) addPrivate(tx *clusdb.Tx, c *failover.Config) (err error) {
 		g.StopTime = p.stopTime
 	}
 	for id, r := range c.Resources {
-		key := clusdb.FoldName(id)
+		key := registry.FoldName(id)
 		p, cached := l.private[key]
 		if !cached || p.typeName != r.Type {
 			properties, err := loadProperties(tx, id, r.Type)
@@ -90,9 +91,9 @@ func (l *loader) addPrivate(tx *clusdb.Tx, c *failover.Config) (err error) {
 	return nil
 }
 
-func loadStopTime(tx *clusdb.Tx, group string) (uint32, error) {
-	key, err := tx.OpenKey(clusdb.Root, clusdb.KeyGroups+`\`+group+`\`+clusdb.KeyParameters)
-	if errors.Is(err, clusdb.ErrNotFound) {
+func loadStopTime(tx *registry.Tx, group string) (uint32, error) {
+	key, err := tx.OpenKey(registry.Root, schema.KeyGroups+`\`+group+`\`+schema.KeyParameters)
+	if errors.Is(err, registry.ErrNotFound) {
 		return 0, nil
 	}
 	if err != nil {
@@ -104,19 +105,19 @@ func loadStopTime(tx *clusdb.Tx, group string) (uint32, error) {
 
 // invalidate drops from the cache what a change of a key outdates, and reports whether the
 // configuration must be read again for it.
-func (l *loader) invalidate(o *clusdb.ChangeOp) bool {
+func (l *loader) invalidate(o *registry.ChangeOp) bool {
 	top, rest, _ := strings.Cut(o.Path, `\`)
 	id, below, _ := strings.Cut(rest, `\`)
-	if !strings.EqualFold(below, clusdb.KeyParameters) && (below != "" || o.Kind != clusdb.KeyDeleted) {
+	if !strings.EqualFold(below, schema.KeyParameters) && (below != "" || o.Kind != registry.KeyDeleted) {
 		return false
 	}
-	key := clusdb.FoldName(id)
+	key := registry.FoldName(id)
 	switch p, cached := l.private[key]; {
-	case strings.EqualFold(top, clusdb.KeyResourceTypes): // its resources inherit the values
-		maps.DeleteFunc(l.private, func(_ string, p private) bool { return clusdb.SameName(p.typeName, id) })
+	case strings.EqualFold(top, schema.KeyResourceTypes): // its resources inherit the values
+		maps.DeleteFunc(l.private, func(_ string, p private) bool { return registry.SameName(p.typeName, id) })
 		return true
-	case strings.EqualFold(top, clusdb.KeyGroups), strings.EqualFold(top, clusdb.KeyResources):
-		if cached && p.typeName != "" && p.identity == "" && o.Kind != clusdb.KeyDeleted {
+	case strings.EqualFold(top, schema.KeyGroups), strings.EqualFold(top, schema.KeyResources):
+		if cached && p.typeName != "" && p.identity == "" && o.Kind != registry.KeyDeleted {
 			return false // no probe depends on its properties
 		}
 		delete(l.private, key)

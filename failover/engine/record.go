@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover"
 )
 
@@ -89,7 +89,7 @@ type report struct {
 
 // view decodes a record, and makes the transaction conflict if the record changes. It returns nil
 // if the record is absent.
-func view[T any](tx *clusdb.Tx, name string) (*T, error) {
+func view[T any](tx *registry.Tx, name string) (*T, error) {
 	if err := tx.GuardVolatile(name); err != nil {
 		return nil, err
 	}
@@ -97,9 +97,9 @@ func view[T any](tx *clusdb.Tx, name string) (*T, error) {
 }
 
 // peek is like view, without the conflict check.
-func peek[T any](tx *clusdb.Tx, name string) (*T, error) {
+func peek[T any](tx *registry.Tx, name string) (*T, error) {
 	data, err := tx.Volatile(name)
-	if errors.Is(err, clusdb.ErrNotFound) {
+	if errors.Is(err, registry.ErrNotFound) {
 		return nil, nil
 	}
 	if err != nil {
@@ -117,7 +117,7 @@ func decode(name string, data []byte, v any) error {
 }
 
 // put writes a record as JSON.
-func put(tx *clusdb.Tx, name string, v any) error {
+func put(tx *registry.Tx, name string, v any) error {
 	data, err := json.Marshal(v)
 	if err != nil {
 		return fmt.Errorf("volatile record %s: %w", name, err)

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/resmon"
 )
@@ -108,14 +108,14 @@ func (r *reporter) run(ctx context.Context) {
 			continue
 		}
 		for ctx.Err() == nil {
-			err := r.e.db.Commit(ctx, clusdb.Who{Call: ReportCall}, b.write)
+			err := r.e.db.Commit(ctx, registry.Who{Call: ReportCall}, b.write)
 			if err == nil {
 				break
 			}
 			if now, _ := r.e.db.RunLease(); now != b.Incarnation && len(b.List) > 0 {
 				break // the incarnation was revoked, so its reports are void
 			}
-			if errors.Is(err, clusdb.ErrTooLarge) || errors.Is(err, clusdb.ErrInvalidName) {
+			if errors.Is(err, registry.ErrTooLarge) || errors.Is(err, registry.ErrInvalidName) {
 				// Only published properties are unbounded.
 				r.e.log.Error().Err(err).Strs("resources", slices.Sorted(maps.Keys(b.public))).Msg("published properties cannot be stored")
 				b.public = nil
@@ -168,7 +168,7 @@ func some[V any](m map[string]V, n int) map[string]V {
 	return part
 }
 
-func (b *reportBatch) write(tx *clusdb.Tx) error {
+func (b *reportBatch) write(tx *registry.Tx) error {
 	for _, e := range b.List {
 		if err := put(tx, numbered(eventsAt, b.Incarnation, e.Number), e); err != nil {
 			return err

@@ -9,14 +9,16 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/resmon"
 )
 
 // request commits a request and waits for its reply.
-func (e *Engine) request(ctx context.Context, who clusdb.Who, r failover.Request) (uint32, error) {
+func (e *Engine) request(ctx context.Context, who registry.Who, r failover.Request) (uint32, error) {
 	r.Who = who.User
-	data, err := e.exchange(ctx, who, repliesAt, 0, func(tx *clusdb.Tx, id string) error {
+	data, err := e.exchange(ctx, who, repliesAt, 0, func(tx *registry.Tx, id string) error {
 		r.ID = id
 		return errors.Join(asked(tx, &r), put(tx, requestsAt+id, r))
 	})
@@ -28,15 +30,15 @@ func (e *Engine) request(ctx context.Context, who clusdb.Who, r failover.Request
 }
 
 // asked records the request in the history of the objects that it concerns.
-func asked(tx *clusdb.Tx, r *failover.Request) error {
-	paths := []string{clusdb.KeyNodes + `\` + strconv.FormatUint(uint64(r.Node), 10)}
+func asked(tx *registry.Tx, r *failover.Request) error {
+	paths := []string{schema.KeyNodes + `\` + strconv.FormatUint(uint64(r.Node), 10)}
 	if r.Object != "" {
-		paths = append([]string{clusdb.KeyGroups + `\` + r.Object, clusdb.KeyResources + `\` + r.Object}, paths...)
+		paths = append([]string{schema.KeyGroups + `\` + r.Object, schema.KeyResources + `\` + r.Object}, paths...)
 	}
 	found := false
 	for _, path := range paths {
-		key, err := tx.OpenKey(clusdb.Root, path)
-		if errors.Is(err, clusdb.ErrNotFound) {
+		key, err := tx.OpenKey(registry.Root, path)
+		if errors.Is(err, registry.ErrNotFound) {
 			continue
 		}
 		if err = errors.Join(err, tx.Asked(key)); err != nil {
@@ -45,7 +47,7 @@ func asked(tx *clusdb.Tx, r *failover.Request) error {
 		found = true
 	}
 	if !found {
-		return tx.Asked(clusdb.Root)
+		return tx.Asked(registry.Root)
 	}
 	return nil
 }
@@ -55,13 +57,13 @@ func asked(tx *clusdb.Tx, r *failover.Request) error {
 // incarnation, or 0 for the planner. If that or the local incarnation ends, the error is
 // clusdb.ErrOutcomeUnknown.
 func (e *Engine) exchange(
-	ctx context.Context, who clusdb.Who, at string, from uint64, write func(tx *clusdb.Tx, id string) error,
+	ctx context.Context, who registry.Who, at string, from uint64, write func(tx *registry.Tx, id string) error,
 ) ([]byte, error) {
 	inc, _ := e.db.RunLease()
 	id := numbered("", inc, e.numbers.Add(1))
 	got := e.waiting.expect(at+id, from)
 	spent := e.waiting.takeSpent()
-	err := e.db.Commit(ctx, who, func(tx *clusdb.Tx) error {
+	err := e.db.Commit(ctx, who, func(tx *registry.Tx) error {
 		for _, name := range spent {
 			if err := tx.SetVolatile(name, nil); err != nil {
 				return err
@@ -110,7 +112,7 @@ func (e *Engine) control(ctx context.Context, c controlCall) ([]byte, uint32, er
 	if c.Node == 0 && c.Resource == "" {
 		c.Node = e.node
 	}
-	err := e.db.View(ctx, func(tx *clusdb.Tx) error {
+	err := e.db.View(ctx, func(tx *registry.Tx) error {
 		if c.Node == 0 {
 			r, err := peek[failover.ResourceLive](tx, resourceRecord(c.Resource))
 			if err != nil || r == nil {
@@ -131,7 +133,7 @@ func (e *Engine) control(ctx context.Context, c controlCall) ([]byte, uint32, er
 		return e.controlHere(ctx, c)
 	}
 	record := ""
-	data, err := e.exchange(ctx, clusdb.Who{Call: "control"}, answersAt, c.Incarnation, func(tx *clusdb.Tx, id string) error {
+	data, err := e.exchange(ctx, registry.Who{Call: "control"}, answersAt, c.Incarnation, func(tx *registry.Tx, id string) error {
 		record = controlRecord(c.Node, id)
 		was := c.Incarnation
 		if down := c.find(tx); down != nil || c.Incarnation != was { // it went down before the wait was registered
@@ -153,9 +155,9 @@ func (e *Engine) control(ctx context.Context, c controlCall) ([]byte, uint32, er
 }
 
 // find sets the incarnation of the target node. It returns ErrNoOwner if the node is not up.
-func (c *controlCall) find(tx *clusdb.Tx) error {
+func (c *controlCall) find(tx *registry.Tx) error {
 	nodes, err := tx.NodeStates()
-	i := slices.IndexFunc(nodes, func(n clusdb.NodeState) bool { return n.Node == c.Node && n.Up })
+	i := slices.IndexFunc(nodes, func(n registry.NodeState) bool { return n.Node == c.Node && n.Up })
 	if i < 0 {
 		return errors.Join(err, ErrNoOwner)
 	}
@@ -166,7 +168,7 @@ func (c *controlCall) find(tx *clusdb.Tx) error {
 func (e *Engine) controlHere(ctx context.Context, c controlCall) ([]byte, uint32, error) {
 	r := resmon.ControlRequest{Code: c.Code, In: c.In, Resource: resmon.Resource{Type: c.Type}}
 	if c.Resource != "" {
-		err := e.db.Local(func(tx *clusdb.Tx) (err error) {
+		err := e.db.Local(func(tx *registry.Tx) (err error) {
 			r.Resource, err = loadResource(tx, c.Resource, &nodeInfo{node: e.node})
 			return err
 		})
@@ -190,9 +192,9 @@ func (e *Engine) answer(ctx context.Context, id string, c controlCall) {
 	}
 	said, pause := "", retryPause
 	for inc, _ := e.db.RunLease(); inc == c.Incarnation && ctx.Err() == nil; inc, _ = e.db.RunLease() {
-		err = e.db.Commit(ctx, clusdb.Who{Call: "control"}, func(tx *clusdb.Tx) error {
+		err = e.db.Commit(ctx, registry.Who{Call: "control"}, func(tx *registry.Tx) error {
 			nodes, failed := tx.NodeStates()
-			if slices.ContainsFunc(nodes, func(n clusdb.NodeState) bool { return n.Up && n.Incarnation == incarnationOf(id, "") }) {
+			if slices.ContainsFunc(nodes, func(n registry.NodeState) bool { return n.Up && n.Incarnation == incarnationOf(id, "") }) {
 				failed = put(tx, answersAt+id, a) // only a live requester would delete the record
 			}
 			return errors.Join(failed, tx.SetVolatile(controlRecord(e.node, id), nil))
@@ -204,7 +206,7 @@ func (e *Engine) answer(ctx context.Context, id string, c controlCall) {
 			said = err.Error()
 			e.log.Warn().Err(err).Str("resource", c.Resource).Msg("failed to commit the answer to a control code, retrying")
 		}
-		if errors.Is(err, clusdb.ErrTooLarge) {
+		if errors.Is(err, registry.ErrTooLarge) {
 			a = controlAnswer{Error: "the answer is too large"}
 		}
 		wait(ctx, pause)

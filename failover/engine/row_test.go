@@ -8,7 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine/fakemon"
 	"clusd/resmon"
@@ -87,9 +88,9 @@ func TestRowBesidesFailure(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "a", "b", "x")
 	m := w.list[0]
-	w.must(m.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
-		x, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\x`)
-		return errors.Join(err, tx.SetString(x, clusdb.ValDependencies, ""))
+	w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+		x, err := tx.OpenKey(registry.Root, schema.KeyResources+`\x`)
+		return errors.Join(err, tx.SetString(x, schema.ValDependencies, ""))
 	}))
 	m.do(failover.Request{Kind: failover.RequestOnlineResource, Object: "b"})
 	m.until(failover.GroupPartialOnline, 1)

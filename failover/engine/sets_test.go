@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 )
 
@@ -17,11 +18,11 @@ func TestSignsOfLife(t *testing.T) {
 	w.group("p", "r1")
 	w.group("g", "r2")
 	m := w.list[0]
-	w.must(m.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
-		set, _, err := tx.CreateKey(clusdb.Root, clusdb.KeyGroupSets+`\S`, nil)
-		g, gerr := tx.OpenKey(clusdb.Root, clusdb.KeyGroups+`\g`)
-		return errors.Join(err, gerr, tx.SetString(set, clusdb.ValName, "S"), tx.SetStrings(set, clusdb.ValGroups, []string{"p"}),
-			tx.SetDWord(set, "StartupSetting", failover.SetReady), tx.SetString(g, clusdb.ValDependsOnSet, "S"))
+	w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+		set, _, err := tx.CreateKey(registry.Root, schema.KeyGroupSets+`\S`, nil)
+		g, gerr := tx.OpenKey(registry.Root, schema.KeyGroups+`\g`)
+		return errors.Join(err, gerr, tx.SetString(set, schema.ValName, "S"), tx.SetStrings(set, schema.ValGroups, []string{"p"}),
+			tx.SetDWord(set, "StartupSetting", failover.SetReady), tx.SetString(g, schema.ValDependsOnSet, "S"))
 	}))
 	m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "p"})
 	m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
@@ -38,7 +39,7 @@ func TestSignsOfLife(t *testing.T) {
 // waitsFor returns what group g waits for before it starts.
 func (m *machine) waitsFor() (reason string) {
 	m.w.t.Helper()
-	m.w.must(m.db.View(m.w.t.Context(), func(tx *clusdb.Tx) error {
+	m.w.must(m.db.View(m.w.t.Context(), func(tx *registry.Tx) error {
 		g, err := m.e.ViewGroup(tx, "g")
 		if g != nil && g.Start != nil {
 			reason = g.Start.Reason

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/resmon"
 )
@@ -14,7 +14,7 @@ import (
 // prove stopped, answers probes, and stops a resource that the plan does not have on this node.
 
 // plannerKnowsStrays reports whether every possible leader understands reports of strays.
-func (x *executor) plannerKnowsStrays() bool { return x.e.db.AllKnow(clusdb.RideThroughVersion) }
+func (x *executor) plannerKnowsStrays() bool { return x.e.db.AllKnow(registry.RideThroughVersion) }
 
 func (x *executor) place() failover.Place { return failover.Place{Node: x.e.node, Incarnation: x.inc} }
 
@@ -141,10 +141,10 @@ func (x *executor) refuse(a failover.Action) bool {
 // planner never commits that, so this defends against a damaged replica that has led.
 func (x *executor) stopMisplaced(id string) {
 	misplaced := false
-	err := x.e.read(func(tx *clusdb.Tx) error { // the record from the watch may be older than the start
+	err := x.e.read(func(tx *registry.Tx) error { // the record from the watch may be older than the start
 		l, err := peek[failover.ResourceLive](tx, resourceRecord(id))
 		nodes, nodesErr := tx.NodeStates()
-		up := slices.ContainsFunc(nodes, func(n clusdb.NodeState) bool { return n.Up && n.Incarnation == x.inc })
+		up := slices.ContainsFunc(nodes, func(n registry.NodeState) bool { return n.Up && n.Incarnation == x.inc })
 		misplaced = up && l != nil && (l.At == nil || *l.At != x.place())
 		return errors.Join(err, nodesErr)
 	})

@@ -8,17 +8,18 @@ import (
 	"testing"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine/fakemon"
 	"clusd/resmon"
 )
 
 // eventually waits until cond holds in a transaction of the node.
-func (m *machine) eventually(what string, cond func(tx *clusdb.Tx) bool) {
+func (m *machine) eventually(what string, cond func(tx *registry.Tx) bool) {
 	m.w.t.Helper()
 	for end, done := time.Now().Add(limit), false; !done; <-time.After(2 * time.Millisecond) {
-		err := m.db.Local(func(tx *clusdb.Tx) error { done = cond(tx); return nil })
+		err := m.db.Local(func(tx *registry.Tx) error { done = cond(tx); return nil })
 		if time.Now().After(end) {
 			m.w.t.Fatalf("timed out until %s (%v)", what, err)
 		}
@@ -28,7 +29,7 @@ func (m *machine) eventually(what string, cond func(tx *clusdb.Tx) bool) {
 // untilResource waits until the live record of the resource r1 satisfies cond.
 func (m *machine) untilResource(what string, cond func(l *failover.ResourceLive) bool) {
 	m.w.t.Helper()
-	m.eventually(what, func(tx *clusdb.Tx) bool {
+	m.eventually(what, func(tx *registry.Tx) bool {
 		l, err := peek[failover.ResourceLive](tx, resourceRecord("r1"))
 		return err == nil && l != nil && cond(l)
 	})
@@ -36,7 +37,7 @@ func (m *machine) untilResource(what string, cond func(l *failover.ResourceLive)
 
 func (m *machine) untilHistory(text string) {
 	m.w.t.Helper()
-	m.eventually("the history has "+text, func(tx *clusdb.Tx) bool {
+	m.eventually("the history has "+text, func(tx *registry.Tx) bool {
 		list, _ := history(tx, "", 0)
 		return slices.ContainsFunc(list, func(e Entry) bool { return strings.Contains(e.Action.Text+" "+e.Action.Reason.Cause, text) })
 	})
@@ -55,20 +56,20 @@ func (m *machine) kinds() (list []resmon.Kind) {
 // service makes r1 a Generic Service, which can run without the cluster.
 func (w *world) service(name string) {
 	w.t.Helper()
-	w.must(w.list[0].db.Update(w.t.Context(), w.who, func(tx *clusdb.Tx) error {
-		key, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\r1`)
-		if kind, _ := tx.String(key, clusdb.ValType); err == nil && kind != "Generic Service" {
-			err = tx.SetString(key, clusdb.ValType, "Generic Service")
+	w.must(w.list[0].db.Update(w.t.Context(), w.who, func(tx *registry.Tx) error {
+		key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\r1`)
+		if kind, _ := tx.String(key, schema.ValType); err == nil && kind != "Generic Service" {
+			err = tx.SetString(key, schema.ValType, "Generic Service")
 		}
-		private, _, createErr := tx.CreateKey(key, clusdb.KeyParameters, nil)
+		private, _, createErr := tx.CreateKey(key, schema.KeyParameters, nil)
 		return errors.Join(err, createErr, tx.SetString(private, "ServiceName", name))
 	}))
 }
 
 func (w *world) stopTime(ms uint32) {
 	w.t.Helper()
-	w.must(w.list[0].db.Update(w.t.Context(), w.who, func(tx *clusdb.Tx) error {
-		key, _, err := tx.CreateKey(clusdb.Root, clusdb.KeyGroups+`\g\`+clusdb.KeyParameters, nil)
+	w.must(w.list[0].db.Update(w.t.Context(), w.who, func(tx *registry.Tx) error {
+		key, _, err := tx.CreateKey(registry.Root, schema.KeyGroups+`\g\`+schema.KeyParameters, nil)
 		return errors.Join(err, tx.SetDWord(key, failover.ValueCleanStopTime, ms))
 	}))
 }
@@ -98,7 +99,7 @@ func TestLeftoverBlocksItsGroupOnly(t *testing.T) {
 	m.mon.Watchdog()
 	m.ready()
 	m.until(failover.GroupFailed, 1)
-	m.eventually("r2 runs, and r1 is named", func(tx *clusdb.Tx) bool {
+	m.eventually("r2 runs, and r1 is named", func(tx *registry.Tx) bool {
 		lines, err := m.e.Blocked(tx)
 		return err == nil && len(lines[1]) == 1 && strings.Contains(lines[1][0], `"r1" (Generic Application) may run on NODE1`) &&
 			slices.Contains(m.mon.Running(), "r2")
@@ -114,7 +115,7 @@ func TestLeftoverBlocksItsGroupOnly(t *testing.T) {
 func TestProbeBeforeFirstStart(t *testing.T) {
 	w := newWorld(t, 2)
 	first, second := w.list[0], w.list[1]
-	first.eventually("the second node has finished the sweep with which it joins", func(tx *clusdb.Tx) bool {
+	first.eventually("the second node has finished the sweep with which it joins", func(tx *registry.Tx) bool {
 		l, err := first.e.ViewNode(tx, 2)
 		return err == nil && l != nil && !l.Unchecked
 	})
@@ -160,7 +161,7 @@ func TestMisplacedIsStopped(t *testing.T) {
 	m := w.list[0]
 	m.do(online("g"))
 	m.until(failover.GroupOnline, 1)
-	w.must(m.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error { // as a damaged leader would
+	w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error { // as a damaged leader would
 		l, err := view[failover.ResourceLive](tx, resourceRecord("r1"))
 		if err != nil {
 			return err
@@ -183,8 +184,8 @@ func TestStopTimeReachesMonitor(t *testing.T) {
 	m := w.list[0]
 	m.do(online("g"))
 	m.until(failover.GroupOnline, 1)
-	passed := func(kind resmon.Kind, d time.Duration) func(*clusdb.Tx) bool {
-		return func(*clusdb.Tx) bool {
+	passed := func(kind resmon.Kind, d time.Duration) func(*registry.Tx) bool {
+		return func(*registry.Tx) bool {
 			return slices.ContainsFunc(m.mon.Done(), func(c resmon.Command) bool {
 				return c.Kind == kind && c.Resource.Group == "g" && c.Resource.StopTime == d
 			})
@@ -209,7 +210,7 @@ func TestTakeoverWaitsForCleanStop(t *testing.T) {
 	first.do(online("g"))
 	first.until(failover.GroupOnline, 3)
 	last.die()
-	first.eventually("why explains the wait", func(tx *clusdb.Tx) bool {
+	first.eventually("why explains the wait", func(tx *registry.Tx) bool {
 		var a Answer
 		return first.e.why(tx, "g", &a) == nil && a.Owner != 3 && strings.Contains(a.Waits, "CleanStopTime of 10m0s")
 	})

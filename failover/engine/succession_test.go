@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/resmon"
 )
@@ -93,7 +93,7 @@ func TestYieldBusy(t *testing.T) {
 	}
 	m.mon.Release()
 	m.until(failover.GroupOnline, 1)
-	w.must(m.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error { return tx.SetDWord(clusdb.Root, "x", 1) }))
+	w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "x", 1) }))
 }
 
 // An action held back by a failure prevents the handover, because the new process would consider it

@@ -9,7 +9,8 @@ import (
 	"reflect"
 	"slices"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/address"
@@ -25,12 +26,12 @@ type nodeInfo struct {
 }
 
 // tell fills in the cluster, node and networks of a resource.
-func (v *nodeInfo) tell(tx *clusdb.Tx, r *resmon.Resource) (err error) {
+func (v *nodeInfo) tell(tx *registry.Tx, r *resmon.Resource) (err error) {
 	if !v.read {
-		if v.cluster, err = clusdb.ClusterName(tx); err != nil {
+		if v.cluster, err = schema.ClusterName(tx); err != nil {
 			return err
 		}
-		nodes, err := clusdb.Nodes(tx)
+		nodes, err := schema.Nodes(tx)
 		if err != nil {
 			return err
 		}
@@ -54,20 +55,20 @@ func (v *nodeInfo) tell(tx *clusdb.Tx, r *resmon.Resource) (err error) {
 
 // addProviders adds each provider in an expression to r, once. For a Network Name it also adds the
 // providers of the name.
-func addProviders(tx *clusdb.Tx, r *resmon.Resource, providers [][]string) error {
+func addProviders(tx *registry.Tx, r *resmon.Resource, providers [][]string) error {
 	for _, id := range slices.Concat(providers...) {
 		if slices.ContainsFunc(r.Providers, func(o types.Provider) bool { return o.ID == id }) {
 			continue
 		}
 		p, further, err := Provider(tx, id)
-		if errors.Is(err, clusdb.ErrNotFound) {
+		if errors.Is(err, registry.ErrNotFound) {
 			continue
 		}
 		if err != nil {
 			return err
 		}
 		r.Providers = append(r.Providers, p)
-		if clusdb.SameName(p.Type, typeNetworkName) {
+		if registry.SameName(p.Type, typeNetworkName) {
 			if err := addProviders(tx, r, further); err != nil {
 				return err
 			}
@@ -77,8 +78,8 @@ func addProviders(tx *clusdb.Tx, r *resmon.Resource, providers [][]string) error
 }
 
 // Provider reads a provider resource and its own dependency expression.
-func Provider(tx *clusdb.Tx, id string) (p types.Provider, further [][]string, err error) {
-	key, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\`+id)
+func Provider(tx *registry.Tx, id string) (p types.Provider, further [][]string, err error) {
+	key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\`+id)
 	if err != nil {
 		return p, nil, err
 	}
@@ -86,13 +87,13 @@ func Provider(tx *clusdb.Tx, id string) (p types.Provider, further [][]string, e
 	if err != nil {
 		return p, nil, err
 	}
-	p = types.Provider{ID: id, Name: b.text(clusdb.ValName), Type: b.text(clusdb.ValType)}
+	p = types.Provider{ID: id, Name: b.text(schema.ValName), Type: b.text(schema.ValType)}
 	p.Properties, err = loadProperties(tx, id, p.Type)
-	return p, expression(b.text(clusdb.ValDependencies)), err
+	return p, expression(b.text(schema.ValDependencies)), err
 }
 
 // OnNetwork returns the id of the first of resources whose address is on a network, or "".
-func OnNetwork(tx *clusdb.Tx, network string, resources []string) (string, error) {
+func OnNetwork(tx *registry.Tx, network string, resources []string) (string, error) {
 	list, err := networks(tx, 0) // without node-specific data
 	if err != nil {
 		return "", err
@@ -109,19 +110,19 @@ func OnNetwork(tx *clusdb.Tx, network string, resources []string) (string, error
 	return "", nil
 }
 
-func networks(tx *clusdb.Tx, node uint32) ([]types.Network, error) {
-	list, err := clusdb.Objects(tx, clusdb.ClassNetwork)
+func networks(tx *registry.Tx, node uint32) ([]types.Network, error) {
+	list, err := schema.Objects(tx, schema.ClassNetwork)
 	if err != nil {
 		return nil, err
 	}
-	interfaces, err := clusdb.NetworkInterfaces(tx)
+	interfaces, err := schema.NetworkInterfaces(tx)
 	if err != nil {
 		return nil, err
 	}
 	var out []types.Network
 	for _, o := range list {
 		n := types.Network{ID: o.ID, Name: o.Name, Role: o.Role}
-		known, err := clusdb.SubnetsOf(tx, o.Key)
+		known, err := schema.SubnetsOf(tx, o.Key)
 		if err != nil {
 			return nil, err
 		}
@@ -135,7 +136,7 @@ func networks(tx *clusdb.Tx, node uint32) ([]types.Network, error) {
 			}
 		}
 		for _, i := range interfaces {
-			if !clusdb.SameName(i.Network, o.ID) {
+			if !registry.SameName(i.Network, o.ID) {
 				continue
 			}
 			for _, a := range i.Addresses {
@@ -155,21 +156,21 @@ func networks(tx *clusdb.Tx, node uint32) ([]types.Network, error) {
 
 // publish stores the read-only properties that a type has set in the registry, where clients read
 // them.
-func publish(tx *clusdb.Tx, id string, p resmon.Properties) error {
-	at, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\`+id+`\`+clusdb.KeyParameters)
-	if errors.Is(err, clusdb.ErrNotFound) {
+func publish(tx *registry.Tx, id string, p resmon.Properties) error {
+	at, err := tx.OpenKey(registry.Root, schema.KeyResources+`\`+id+`\`+schema.KeyParameters)
+	if errors.Is(err, registry.ErrNotFound) {
 		return nil // it was deleted
 	}
 	if err != nil {
 		return err
 	}
 	for name, v := range p {
-		t, data := clusdb.EncodeValue(v)
+		t, data := registry.EncodeValue(v)
 		old, err := tx.Value(at, name)
 		switch {
 		case err == nil && old.Type == t && slices.Equal(old.Data, data):
 			continue
-		case err != nil && !errors.Is(err, clusdb.ErrNotFound):
+		case err != nil && !errors.Is(err, registry.ErrNotFound):
 			return err
 		}
 		if err := tx.SetValue(at, name, t, data); err != nil {
@@ -183,7 +184,7 @@ func publish(tx *clusdb.Tx, id string, p resmon.Properties) error {
 func digest(p resmon.Properties) string {
 	h := sha256.New()
 	for _, name := range slices.Sorted(maps.Keys(p)) {
-		t, data := clusdb.EncodeValue(p[name])
+		t, data := registry.EncodeValue(p[name])
 		fmt.Fprintf(h, "%q %d %x\n", name, t, data)
 	}
 	return hex.EncodeToString(h.Sum(nil))

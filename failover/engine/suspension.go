@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"slices"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/resmon/types"
 )
 
 // Suspended returns the names of the resources that are suspended on this node. It needs no quorum.
-func (e *Engine) Suspended(tx *clusdb.Tx) []string {
+func (e *Engine) Suspended(tx *registry.Tx) []string {
 	var names []string
 	for _, id := range e.mon.Status().Suspended {
 		if r, _, err := Provider(tx, id); err == nil {
@@ -25,7 +25,7 @@ func (e *Engine) Suspended(tx *clusdb.Tx) []string {
 
 // runningMembers returns the resources that may be running without a stop time, by the id of their
 // group. If group is not "", it returns only those of that group.
-func runningMembers(tx *clusdb.Tx, group string) (map[string][]types.Provider, error) {
+func runningMembers(tx *registry.Tx, group string) (map[string][]types.Provider, error) {
 	members := map[string][]types.Provider{}
 	for v, err := range tx.Volatiles(resourcesAt) {
 		var l failover.ResourceLive
@@ -42,7 +42,7 @@ func runningMembers(tx *clusdb.Tx, group string) (map[string][]types.Provider, e
 		switch {
 		case err == nil:
 			members[l.Group] = append(members[l.Group], r)
-		case !errors.Is(err, clusdb.ErrNotFound):
+		case !errors.Is(err, registry.ErrNotFound):
 			return nil, fmt.Errorf("read %s: %w", v.Name, err)
 		}
 	}

@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/resmon"
 )
@@ -20,7 +21,7 @@ func TestSuspensionIsReported(t *testing.T) {
 	m.until(failover.GroupOnline, 1)
 	m.mon.Suspend(7900*time.Millisecond, "r1")
 	m.untilHistory("NODE1 suspended 1 resource for 7.9s")
-	m.eventually("the node's record has it", func(tx *clusdb.Tx) bool {
+	m.eventually("the node's record has it", func(tx *registry.Tx) bool {
 		l, err := m.e.ViewNode(tx, 1)
 		return err == nil && l.Resumed != 0 && l.SuspendedFor == 7900*time.Millisecond
 	})
@@ -44,9 +45,9 @@ func TestUnsuspendable(t *testing.T) {
 	w := newWorld(t, 1)
 	w.group("g", "r1", "r2")
 	m := w.list[0]
-	w.must(m.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
-		key, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\r2`)
-		return errors.Join(err, tx.SetString(key, clusdb.ValType, typeScript))
+	w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+		key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\r2`)
+		return errors.Join(err, tx.SetString(key, schema.ValType, typeScript))
 	}))
 	m.do(online("g"))
 	m.until(failover.GroupOnline, 1)

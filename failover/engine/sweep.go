@@ -5,7 +5,8 @@ import (
 	"runtime"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/resmon"
 )
@@ -97,8 +98,8 @@ func (x *executor) probe() error {
 	for _, id := range x.e.mon.Status().Leftovers {
 		x.suspect(id, true)
 	}
-	err := x.e.read(func(tx *clusdb.Tx) error {
-		top, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources)
+	err := x.e.read(func(tx *registry.Tx) error {
+		top, err := tx.OpenKey(registry.Root, schema.KeyResources)
 		if err != nil {
 			return err
 		}
@@ -113,7 +114,7 @@ func (x *executor) probe() error {
 		return nil
 	})
 	x.ask()
-	if errors.Is(err, clusdb.ErrKeyDeleted) || errors.Is(err, clusdb.ErrNotFound) {
+	if errors.Is(err, registry.ErrKeyDeleted) || errors.Is(err, registry.ErrNotFound) {
 		// A new replica has no resources yet.
 		return nil
 	}
@@ -131,7 +132,7 @@ func (x *executor) search() {
 }
 
 // isClean reports whether a resource needs no probe. One whose properties cannot be read does.
-func (x *executor) isClean(tx *clusdb.Tx, id string) bool {
+func (x *executor) isClean(tx *registry.Tx, id string) bool {
 	was, known := x.clean[id]
 	if !known {
 		return false

@@ -3,7 +3,7 @@ package engine
 import (
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 )
 
 // The reports of a start, a move and a stop are part of the resulting plans, and need no commits of
@@ -18,7 +18,7 @@ func TestReportsInPlans(t *testing.T) {
 	watch := w.list[0].db.WatchCommitted(0)
 	w.story()
 	last := w.list[0].db
-	w.must(last.Update(t.Context(), clusdb.Who{Call: "end"}, func(tx *clusdb.Tx) error { return tx.SetDWord(clusdb.Root, "end", 1) }))
+	w.must(last.Update(t.Context(), registry.Who{Call: "end"}, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "end", 1) }))
 	calls := map[string]int{}
 	for calls["end"] == 0 {
 		c, err := watch.Next(t.Context())

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/resmon"
 )
 
@@ -42,12 +44,12 @@ func (p *TypePublisher) Publish(ctx context.Context) error {
 	list, unusable := p.Source.Types(ctx)
 	have := make(map[string]*resmon.TypeInfo, len(list))
 	for i := range list {
-		have[clusdb.FoldName(list[i].Name)] = &list[i]
+		have[registry.FoldName(list[i].Name)] = &list[i]
 	}
 	known := map[string]bool{}
-	err := p.DB.Update(ctx, clusdb.Who{Call: typesCall}, func(tx *clusdb.Tx) error {
+	err := p.DB.Update(ctx, registry.Who{Call: typesCall}, func(tx *registry.Tx) error {
 		clear(known)
-		all, err := tx.OpenKey(clusdb.Root, clusdb.KeyResourceTypes)
+		all, err := tx.OpenKey(registry.Root, schema.KeyResourceTypes)
 		if err != nil {
 			return err
 		}
@@ -55,7 +57,7 @@ func (p *TypePublisher) Publish(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			name := clusdb.FoldName(k.Name)
+			name := registry.FoldName(k.Name)
 			known[name] = true
 			if err := p.mark(tx, k.ID, have[name]); err != nil {
 				return fmt.Errorf("resource type %s: %w", k.Name, err)
@@ -85,13 +87,13 @@ func (p *TypePublisher) Publish(ctx context.Context) error {
 }
 
 // mark records in a type's PossibleNodes whether this node has the type.
-func (p *TypePublisher) mark(tx *clusdb.Tx, key clusdb.KeyID, t *resmon.TypeInfo) error {
+func (p *TypePublisher) mark(tx *registry.Tx, key registry.KeyID, t *resmon.TypeInfo) error {
 	if t != nil && t.Unavailable != "" {
 		t = nil
 	}
 	self := strconv.FormatUint(uint64(p.Node), 10)
-	_, err := tx.Value(key, clusdb.ValPossibleNodes)
-	absent := errors.Is(err, clusdb.ErrNotFound)
+	_, err := tx.Value(key, schema.ValPossibleNodes)
+	absent := errors.Is(err, registry.ErrNotFound)
 	if err != nil && !absent {
 		return err
 	}
@@ -104,7 +106,7 @@ func (p *TypePublisher) mark(tx *clusdb.Tx, key clusdb.KeyID, t *resmon.TypeInfo
 			return err
 		}
 	case !absent:
-		if list, err = tx.Strings(key, clusdb.ValPossibleNodes); err != nil {
+		if list, err = tx.Strings(key, schema.ValPossibleNodes); err != nil {
 			return err
 		}
 	}
@@ -116,13 +118,13 @@ func (p *TypePublisher) mark(tx *clusdb.Tx, key clusdb.KeyID, t *resmon.TypeInfo
 	if !absent && slices.Equal(next, list) {
 		return nil
 	}
-	return tx.SetStrings(key, clusdb.ValPossibleNodes, next)
+	return tx.SetStrings(key, schema.ValPossibleNodes, next)
 }
 
 // others returns the ids of the other nodes. They are assumed to have a type until they report
 // otherwise, so the list of a predefined type that no node has ends up empty.
-func (p *TypePublisher) others(tx *clusdb.Tx) ([]string, error) {
-	nodes, err := clusdb.Nodes(tx)
+func (p *TypePublisher) others(tx *registry.Tx) ([]string, error) {
+	nodes, err := schema.Nodes(tx)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +138,7 @@ func (p *TypePublisher) others(tx *clusdb.Tx) ([]string, error) {
 }
 
 // create creates the key of a type that this node has found.
-func (p *TypePublisher) create(tx *clusdb.Tx, all clusdb.KeyID, t *resmon.TypeInfo) error {
+func (p *TypePublisher) create(tx *registry.Tx, all registry.KeyID, t *resmon.TypeInfo) error {
 	if t.Name == "" || strings.ContainsAny(t.Name, "\\\x00") {
 		return errors.New("its name is empty or has a backslash in it")
 	}
@@ -148,26 +150,26 @@ func (p *TypePublisher) create(tx *clusdb.Tx, all clusdb.KeyID, t *resmon.TypeIn
 	if shown == "" {
 		shown = t.Name
 	}
-	if _, _, err = tx.CreateKey(key, clusdb.KeyParameters, nil); err != nil {
+	if _, _, err = tx.CreateKey(key, schema.KeyParameters, nil); err != nil {
 		return err
 	}
 	err = errors.Join(
-		tx.SetString(key, clusdb.ValName, shown),
-		tx.SetString(key, clusdb.ValDLLName, t.File),
-		tx.SetDWord(key, clusdb.ValLooksAlive, uint32(t.LooksAlive.Milliseconds())),
-		tx.SetDWord(key, clusdb.ValIsAlive, uint32(t.IsAlive.Milliseconds())),
+		tx.SetString(key, schema.ValName, shown),
+		tx.SetString(key, schema.ValDLLName, t.File),
+		tx.SetDWord(key, schema.ValLooksAlive, uint32(t.LooksAlive.Milliseconds())),
+		tx.SetDWord(key, schema.ValIsAlive, uint32(t.IsAlive.Milliseconds())),
 	)
 	if err == nil && t.PendingTimeout > 0 {
-		err = tx.SetDWord(key, clusdb.ValPendingTimeout, uint32(t.PendingTimeout.Milliseconds()))
+		err = tx.SetDWord(key, schema.ValPendingTimeout, uint32(t.PendingTimeout.Milliseconds()))
 	}
 	if err == nil && t.DeadlockTimeout > 0 {
-		err = tx.SetDWord(key, clusdb.ValDeadlockTimeout, uint32(t.DeadlockTimeout.Milliseconds()))
+		err = tx.SetDWord(key, schema.ValDeadlockTimeout, uint32(t.DeadlockTimeout.Milliseconds()))
 	}
 	if err != nil {
 		return err
 	}
 	if t.Unavailable != "" {
-		return tx.SetStrings(key, clusdb.ValPossibleNodes, nil)
+		return tx.SetStrings(key, schema.ValPossibleNodes, nil)
 	}
 	return p.mark(tx, key, t)
 }

@@ -8,7 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/resmon"
 )
@@ -41,17 +42,17 @@ func TestPublishTypes(t *testing.T) {
 	}
 	nodes := func(name string) string { // "all", "none" or numbers
 		text := ""
-		err := db.Local(func(tx *clusdb.Tx) error {
-			key, err := tx.OpenKey(clusdb.Root, clusdb.KeyResourceTypes+`\`+name)
-			if errors.Is(err, clusdb.ErrNotFound) {
+		err := db.Local(func(tx *registry.Tx) error {
+			key, err := tx.OpenKey(registry.Root, schema.KeyResourceTypes+`\`+name)
+			if errors.Is(err, registry.ErrNotFound) {
 				text = "deleted"
 				return nil
 			}
 			if err != nil {
 				return err
 			}
-			list, err := tx.Strings(key, clusdb.ValPossibleNodes)
-			if _, missing := tx.Value(key, clusdb.ValPossibleNodes); errors.Is(missing, clusdb.ErrNotFound) {
+			list, err := tx.Strings(key, schema.ValPossibleNodes)
+			if _, missing := tx.Value(key, schema.ValPossibleNodes); errors.Is(missing, registry.ErrNotFound) {
 				list = []string{"all"}
 			}
 			text = strings.Join(list, " ")
@@ -87,12 +88,12 @@ func TestPublishTypes(t *testing.T) {
 	}
 	want("DHCP Service", "2", "Acme Box", "2")
 
-	err := db.Update(t.Context(), clusdb.Who{}, func(tx *clusdb.Tx) error {
-		return tx.DeleteKey(clusdb.Root, clusdb.KeyResourceTypes+`\Acme Box\`+clusdb.KeyParameters)
+	err := db.Update(t.Context(), registry.Who{}, func(tx *registry.Tx) error {
+		return tx.DeleteKey(registry.Root, schema.KeyResourceTypes+`\Acme Box\`+schema.KeyParameters)
 	})
 	if err == nil {
-		err = db.Update(t.Context(), clusdb.Who{}, func(tx *clusdb.Tx) error {
-			return tx.DeleteKey(clusdb.Root, clusdb.KeyResourceTypes+`\Acme Box`)
+		err = db.Update(t.Context(), registry.Who{}, func(tx *registry.Tx) error {
+			return tx.DeleteKey(registry.Root, schema.KeyResourceTypes+`\Acme Box`)
 		})
 	}
 	if err != nil {
@@ -129,9 +130,9 @@ func TestOnlineBeforeTypes(t *testing.T) {
 	a.until(failover.GroupOffline, 1)
 	lamps := &TypePublisher{DB: w.list[1].db, Node: 2, Source: &shelf{list: []resmon.TypeInfo{{Name: "Lamp", File: "lamp"}}}}
 	w.must(lamps.Publish(t.Context()))
-	w.must(a.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
-		key, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\r1`)
-		return errors.Join(err, tx.SetString(key, clusdb.ValType, "Lamp"))
+	w.must(a.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+		key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\r1`)
+		return errors.Join(err, tx.SetString(key, schema.ValType, "Lamp"))
 	}))
 	a.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
 	a.until(failover.GroupOnline, 2)
@@ -151,9 +152,9 @@ func TestWhyNowhere(t *testing.T) {
 	m := w.list[0]
 	lamps := &TypePublisher{DB: m.db, Node: 1, Source: &shelf{list: []resmon.TypeInfo{{Name: "Lamp", File: "lamp", Unavailable: "dark"}}}}
 	w.must(lamps.Publish(t.Context()))
-	w.must(m.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
-		key, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\r1`)
-		return errors.Join(err, tx.SetString(key, clusdb.ValType, "Lamp"))
+	w.must(m.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+		key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\r1`)
+		return errors.Join(err, tx.SetString(key, schema.ValType, "Lamp"))
 	}))
 	code, err := m.e.Do(t.Context(), w.who, failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
 	if err != nil || code != failover.CodeNotResourceOwner {

@@ -3,7 +3,7 @@ package engine
 import (
 	"encoding/binary"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/resmon"
 )
 
@@ -16,7 +16,7 @@ func (e *Engine) FindType(name string) (TypeInfo, error) { return e.mon.FindType
 
 // Validate checks registry values as the private properties of a resource type. It returns nil if
 // this node does not have the type. It inspects only the values and does not block.
-func (e *Engine) Validate(typeName string, parameters []clusdb.Value) error {
+func (e *Engine) Validate(typeName string, parameters []registry.Value) error {
 	p := resmon.Properties{}
 	for _, v := range parameters {
 		setProperty(p, v)
@@ -26,17 +26,17 @@ func (e *Engine) Validate(typeName string, parameters []clusdb.Value) error {
 
 // setProperty adds a registry value to p. A LONG is stored as a DWORD, and is converted later,
 // where its declared type is known.
-func setProperty(p resmon.Properties, v clusdb.Value) {
+func setProperty(p resmon.Properties, v registry.Value) {
 	switch {
-	case v.Type == clusdb.TypeSZ, v.Type == clusdb.TypeExpandSZ:
-		p[v.Name] = clusdb.DecodeSZ(v.Data)
-	case v.Type == clusdb.TypeMultiSZ:
-		p[v.Name] = clusdb.DecodeMultiSZ(v.Data)
-	case v.Type == clusdb.TypeDWord && len(v.Data) == 4:
+	case v.Type == registry.TypeSZ, v.Type == registry.TypeExpandSZ:
+		p[v.Name] = registry.DecodeSZ(v.Data)
+	case v.Type == registry.TypeMultiSZ:
+		p[v.Name] = registry.DecodeMultiSZ(v.Data)
+	case v.Type == registry.TypeDWord && len(v.Data) == 4:
 		p[v.Name] = binary.LittleEndian.Uint32(v.Data)
-	case v.Type == clusdb.TypeQWord && len(v.Data) == 8:
+	case v.Type == registry.TypeQWord && len(v.Data) == 8:
 		p[v.Name] = binary.LittleEndian.Uint64(v.Data)
-	case v.Type == clusdb.TypeBinary:
+	case v.Type == registry.TypeBinary:
 		p[v.Name] = append([]byte(nil), v.Data...)
 	}
 }

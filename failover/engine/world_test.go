@@ -18,6 +18,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine/fakemon"
 	"clusd/resmon"
@@ -32,7 +34,7 @@ type world struct {
 	t    *testing.T
 	dir  string
 	log  zerolog.Logger
-	who  clusdb.Who
+	who  registry.Who
 	list []*machine
 
 	script              func(resmon.Command) fakemon.Behaviour // for new monitors; nil: all commands succeed
@@ -78,8 +80,8 @@ func newWorldOf(t *testing.T, size int, delay, threshold uint32) *world {
 	}
 	t.Cleanup(w.end)
 	w.add()
-	w.must(w.list[0].db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
-		return errors.Join(tx.SetDWord(clusdb.Root, clusdb.ValSameSubnetDelay, delay), tx.SetDWord(clusdb.Root, clusdb.ValSameSubnetThreshold, threshold))
+	w.must(w.list[0].db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+		return errors.Join(tx.SetDWord(registry.Root, schema.ValSameSubnetDelay, delay), tx.SetDWord(registry.Root, schema.ValSameSubnetThreshold, threshold))
 	}))
 	for range size - 1 {
 		w.add()
@@ -91,7 +93,7 @@ func newWorldOf(t *testing.T, size int, delay, threshold uint32) *world {
 func (w *world) add() *machine {
 	w.t.Helper()
 	m := &machine{w: w, id: uint32(len(w.list) + 1), addr: freeAddr(w.t)}
-	lo := []clusdb.Interface{{Name: "lo", Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8")}}}
+	lo := []schema.Interface{{Name: "lo", Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8")}}}
 	name := fmt.Sprint("NODE", m.id)
 	if m.id == 1 {
 		w.must(clusdb.Form(m.home(), clusdb.FormOptions{Cluster: "CLUS1", Node: name, Interfaces: lo, Addresses: []string{m.addr}}))
@@ -249,18 +251,18 @@ func (w *world) set(h func(point) error) {
 // group creates a group in which each resource depends on the previous one.
 func (w *world) group(id string, members ...string) {
 	w.t.Helper()
-	w.must(w.list[0].db.Update(w.t.Context(), w.who, func(tx *clusdb.Tx) error {
-		g, _, err := tx.CreateKey(clusdb.Root, clusdb.KeyGroups+`\`+id, nil)
+	w.must(w.list[0].db.Update(w.t.Context(), w.who, func(tx *registry.Tx) error {
+		g, _, err := tx.CreateKey(registry.Root, schema.KeyGroups+`\`+id, nil)
 		errs := []error{
-			err, tx.SetString(g, clusdb.ValName, id), tx.SetDWord(g, clusdb.ValPersistentState, 0),
-			tx.SetStrings(g, clusdb.ValContains, members), clusdb.Touch(tx, clusdb.ClassGroup),
+			err, tx.SetString(g, schema.ValName, id), tx.SetDWord(g, schema.ValPersistentState, 0),
+			tx.SetStrings(g, schema.ValContains, members), schema.Touch(tx, schema.ClassGroup),
 		}
 		for i, r := range members {
-			key, _, err := tx.CreateKey(clusdb.Root, clusdb.KeyResources+`\`+r, nil)
-			errs = append(errs, err, tx.SetString(key, clusdb.ValName, r), tx.SetString(key, clusdb.ValType, "Generic Application"),
+			key, _, err := tx.CreateKey(registry.Root, schema.KeyResources+`\`+r, nil)
+			errs = append(errs, err, tx.SetString(key, schema.ValName, r), tx.SetString(key, schema.ValType, "Generic Application"),
 				tx.SetDWord(key, "RestartDelay", 0))
 			if i > 0 {
-				errs = append(errs, tx.SetString(key, clusdb.ValDependencies, "(["+members[i-1]+"])"))
+				errs = append(errs, tx.SetString(key, schema.ValDependencies, "(["+members[i-1]+"])"))
 			}
 		}
 		return errors.Join(errs...)
@@ -300,7 +302,7 @@ func (m *machine) until(state, owner uint32) {
 	var last *failover.GroupLive
 	deadline := time.Now().Add(limit)
 	for time.Now().Before(deadline) {
-		err := m.db.View(m.w.t.Context(), func(tx *clusdb.Tx) (err error) { last, err = m.e.ViewGroup(tx, group); return err })
+		err := m.db.View(m.w.t.Context(), func(tx *registry.Tx) (err error) { last, err = m.e.ViewGroup(tx, group); return err })
 		if err == nil && last != nil && last.State == state && (owner == 0 || last.Owner == owner) && last.Move == nil {
 			return
 		}

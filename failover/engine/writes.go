@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"clusd/clusdb"
 	"clusd/clusdb/lease"
+	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/failover/detect"
 )
@@ -25,10 +25,10 @@ var sharedKinds = []string{"nfs", "nfs4", "cifs", "smb3", "glusterfs", "ceph", "
 
 // addWrites sets Expired and Writes in the NodeDown events that rest on lease expiry alone. That
 // includes an evicted node, which has no state left.
-func (p *planner) addWrites(tx *clusdb.Tx, states []clusdb.NodeState, list []input) (err error) {
+func (p *planner) addWrites(tx *registry.Tx, states []registry.NodeState, list []input) (err error) {
 	for i := range list {
 		ev := &list[i].event
-		stopped := slices.ContainsFunc(states, func(s clusdb.NodeState) bool {
+		stopped := slices.ContainsFunc(states, func(s registry.NodeState) bool {
 			if s.Incarnation != ev.Incarnation {
 				// It has rejoined, which is a proof only if no node joins with strays.
 				return s.Node == ev.Node && !p.strays
@@ -48,9 +48,9 @@ func (p *planner) addWrites(tx *clusdb.Tx, states []clusdb.NodeState, list []inp
 // writes returns the disks that an incarnation may still write to after its lease has expired: all
 // that may be online there without a persistent reservation. It returns none if the node has
 // reported that it is fenced.
-func (p *planner) writes(tx *clusdb.Tx, at failover.Place) ([]string, error) {
+func (p *planner) writes(tx *registry.Tx, at failover.Place) ([]string, error) {
 	told, err := tx.Volatile(detect.RecordsAt + strconv.FormatUint(uint64(at.Node), 10))
-	if err != nil && !errors.Is(err, clusdb.ErrNotFound) {
+	if err != nil && !errors.Is(err, registry.ErrNotFound) {
 		return nil, err
 	}
 	var r detect.Report
@@ -59,7 +59,7 @@ func (p *planner) writes(tx *clusdb.Tx, at failover.Place) ([]string, error) {
 	}
 	var disks []string
 	for _, o := range p.loader.seen {
-		if o.resource == nil || !slices.ContainsFunc(diskTypes, func(t string) bool { return clusdb.SameName(t, o.resource.Type) }) {
+		if o.resource == nil || !slices.ContainsFunc(diskTypes, func(t string) bool { return registry.SameName(t, o.resource.Type) }) {
 			continue
 		}
 		if l := p.state.Live.Resources[o.id]; l == nil || l.At == nil || *l.At != at {

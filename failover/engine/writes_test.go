@@ -4,8 +4,9 @@ import (
 	"errors"
 	"testing"
 
-	"clusd/clusdb"
 	"clusd/clusdb/lease"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/detect"
 )
@@ -16,10 +17,10 @@ func TestUnfencedDisk(t *testing.T) {
 	w := newHastyWorld(t, 2)
 	w.group("g", "r1")
 	first := w.list[0]
-	set := func(f func(tx *clusdb.Tx, disk clusdb.KeyID) error) {
+	set := func(f func(tx *registry.Tx, disk registry.KeyID) error) {
 		t.Helper()
-		w.must(first.db.Update(t.Context(), w.who, func(tx *clusdb.Tx) error {
-			disk, err := tx.OpenKey(clusdb.Root, clusdb.KeyResources+`\r1`)
+		w.must(first.db.Update(t.Context(), w.who, func(tx *registry.Tx) error {
+			disk, err := tx.OpenKey(registry.Root, schema.KeyResources+`\r1`)
 			return errors.Join(err, f(tx, disk))
 		}))
 	}
@@ -43,12 +44,12 @@ func TestUnfencedDisk(t *testing.T) {
 		{"an agent's volume group", "ocf:heartbeat:LVM-activate", unfenced, 0, "", true},
 		{"unfenced", "physical disk", unfenced, 0, "", true},
 	} {
-		set(func(tx *clusdb.Tx, disk clusdb.KeyID) error {
-			at, _, err := tx.CreateKey(disk, clusdb.KeyParameters, nil)
-			return errors.Join(err, tx.SetString(disk, clusdb.ValType, c.kind), tx.SetDWord(at, "PersistentReservations", c.reserved),
+		set(func(tx *registry.Tx, disk registry.KeyID) error {
+			at, _, err := tx.CreateKey(disk, schema.KeyParameters, nil)
+			return errors.Join(err, tx.SetString(disk, schema.ValType, c.kind), tx.SetDWord(at, "PersistentReservations", c.reserved),
 				tx.SetString(at, "fstype", c.fstype), put(tx, detect.RecordsAt+"2", c.report))
 		})
-		w.must(first.db.View(t.Context(), func(tx *clusdb.Tx) error {
+		w.must(first.db.View(t.Context(), func(tx *registry.Tx) error {
 			s, err := first.e.loadScenario(tx, question{Event: &failover.Event{Kind: failover.EventNodeDown, Node: 2}})
 			if err == nil && (s.events[0].Writes != nil) != c.waits {
 				t.Errorf("%s: writes to %v", c.name, s.events[0].Writes)
@@ -58,15 +59,15 @@ func TestUnfencedDisk(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name   string
-		states []clusdb.NodeState
+		states []registry.NodeState
 		waits  bool
 	}{
-		{"its lease was over", []clusdb.NodeState{{Node: 2, Incarnation: inc, Reason: lease.LeaseOver}}, true},
-		{"all was stopped", []clusdb.NodeState{{Node: 2, Incarnation: inc, Reason: lease.AllStopped}}, false},
-		{"it is back", []clusdb.NodeState{{Node: 2, Incarnation: inc + 1, Up: true}}, false},
+		{"its lease was over", []registry.NodeState{{Node: 2, Incarnation: inc, Reason: lease.LeaseOver}}, true},
+		{"all was stopped", []registry.NodeState{{Node: 2, Incarnation: inc, Reason: lease.AllStopped}}, false},
+		{"it is back", []registry.NodeState{{Node: 2, Incarnation: inc + 1, Up: true}}, false},
 		{"evicted before the planner looked", nil, true},
 	} {
-		w.must(first.db.View(t.Context(), func(tx *clusdb.Tx) error {
+		w.must(first.db.View(t.Context(), func(tx *registry.Tx) error {
 			p, list := &planner{e: first.e}, []input{{event: failover.Event{Kind: failover.EventNodeDown, Node: 2, Incarnation: inc}}}
 			err := p.read(tx)
 			if err == nil {
@@ -82,7 +83,7 @@ func TestUnfencedDisk(t *testing.T) {
 	waits := func() {
 		t.Helper()
 		first.until(failover.GroupOffline, 1)
-		w.must(first.db.View(t.Context(), func(tx *clusdb.Tx) error {
+		w.must(first.db.View(t.Context(), func(tx *registry.Tx) error {
 			g, err := first.e.ViewGroup(tx, "g")
 			r, err2 := first.e.ViewResource(tx, "r1")
 			if g == nil || !g.Waits || r == nil || r.Writer != 2 || r.At != nil {

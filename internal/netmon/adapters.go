@@ -3,7 +3,7 @@ package netmon
 import (
 	"net/netip"
 
-	"clusd/clusdb"
+	"clusd/clusdb/schema"
 	"clusd/failover/detect"
 )
 
@@ -30,10 +30,10 @@ func (c Config) Adapters() ([]detect.Adapter, error) {
 
 // ToInterfaces converts adapters to database records. If label is "", the interfaces are named
 // after their adapters.
-func ToInterfaces(list []detect.Adapter, label string) []clusdb.Interface {
-	out := make([]clusdb.Interface, len(list))
+func ToInterfaces(list []detect.Adapter, label string) []schema.Interface {
+	out := make([]schema.Interface, len(list))
 	for i, a := range list {
-		out[i] = clusdb.Interface{
+		out[i] = schema.Interface{
 			Name: a.Name, Label: label, Prefixes: a.Prefixes, Gateway: a.Gateway, Speed: a.Speed, DHCP: a.DHCP, Down: !a.Up,
 		}
 		if label == "" {

@@ -5,13 +5,14 @@ import (
 	"encoding/json"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/failover/detect"
 )
 
 // gossipSecret is the name of the database secret that holds the detect.Keys.
 const gossipSecret = "gossip"
 
-func readKeys(tx *clusdb.Tx) (k detect.Keys, err error) {
+func readKeys(tx *registry.Tx) (k detect.Keys, err error) {
 	b, err := tx.Secret(gossipSecret)
 	if err != nil || b == nil {
 		return k, err
@@ -19,7 +20,7 @@ func readKeys(tx *clusdb.Tx) (k detect.Keys, err error) {
 	return k, json.Unmarshal(b, &k)
 }
 
-func writeKeys(tx *clusdb.Tx, k detect.Keys) error {
+func writeKeys(tx *registry.Tx, k detect.Keys) error {
 	b, err := json.Marshal(k)
 	if err != nil {
 		return err
@@ -29,7 +30,7 @@ func writeKeys(tx *clusdb.Tx, k detect.Keys) error {
 
 // RotateKeys asks the leader for a new gossip key and returns the version of the current keys.
 func RotateKeys(ctx context.Context, db *clusdb.DB) (version uint64, err error) {
-	err = db.Update(ctx, clusdb.Who{User: "root", Call: "gossip-key rotate"}, func(tx *clusdb.Tx) error {
+	err = db.Update(ctx, registry.Who{User: "root", Call: "gossip-key rotate"}, func(tx *registry.Tx) error {
 		k, readErr := readKeys(tx)
 		if readErr != nil {
 			return readErr

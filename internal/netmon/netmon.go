@@ -20,6 +20,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/tick"
 	"clusd/failover/detect"
 	"clusd/resmon"
@@ -142,7 +144,7 @@ func skipUnchanged(stamp func() [2]uint64, f func(context.Context) error) func(c
 // depends on nothing else.
 func (m *monitor) databaseStamp() [2]uint64 {
 	index := uint64(0) // while there is no database
-	_ = m.db.Local(func(tx *clusdb.Tx) error { index = tx.Index(); return nil })
+	_ = m.db.Local(func(tx *registry.Tx) error { index = tx.Index(); return nil })
 	term, _ := m.db.Leads()
 	return [2]uint64{index, term}
 }
@@ -219,7 +221,7 @@ func (m *monitor) waitKeys(ctx context.Context) (k detect.Keys, err error) {
 			return k, ctx.Err()
 		case <-tick.C:
 		}
-		if err = m.db.Local(func(tx *clusdb.Tx) (err error) { k, err = readKeys(tx); return err }); err != nil {
+		if err = m.db.Local(func(tx *registry.Tx) (err error) { k, err = readKeys(tx); return err }); err != nil {
 			m.log.Debug().Err(err).Msg("failed to read the gossip keys; retrying")
 		}
 	}
@@ -248,7 +250,7 @@ func (m *monitor) detectorSyncer() func(context.Context) error {
 func (m *monitor) syncDetector(seen uint64) (index uint64, err error) {
 	var peers []detect.Peer
 	var keys detect.Keys
-	err = m.db.Local(func(tx *clusdb.Tx) (err error) {
+	err = m.db.Local(func(tx *registry.Tx) (err error) {
 		if index = tx.Index(); index == seen {
 			return nil
 		}
@@ -286,8 +288,8 @@ func (m *monitor) syncDetector(seen uint64) (index uint64, err error) {
 }
 
 // peers lists the other nodes, each with a link for every network that it shares with this one.
-func (m *monitor) peers(tx *clusdb.Tx) ([]detect.Peer, error) {
-	nodes, err := clusdb.Nodes(tx)
+func (m *monitor) peers(tx *registry.Tx) ([]detect.Peer, error) {
+	nodes, err := schema.Nodes(tx)
 	if err != nil {
 		return nil, err
 	}
@@ -295,14 +297,14 @@ func (m *monitor) peers(tx *clusdb.Tx) ([]detect.Peer, error) {
 	if err != nil {
 		return nil, err
 	}
-	list, err := clusdb.NetworkInterfaces(tx)
+	list, err := schema.NetworkInterfaces(tx)
 	if err != nil {
 		return nil, err
 	}
 	self := m.db.NodeID()
 	links := make(map[uint32][]detect.Link)
 	for _, own := range list {
-		if own.Node != self || own.Role&clusdb.RoleInternal == 0 {
+		if own.Node != self || own.Role&schema.RoleInternal == 0 {
 			continue
 		}
 		for _, other := range list {
@@ -386,7 +388,7 @@ func (m *monitor) publish(ctx context.Context) error {
 	}
 	name := reportName(m.db.NodeID())
 	same := false
-	err = m.db.Local(func(tx *clusdb.Tx) error {
+	err = m.db.Local(func(tx *registry.Tx) error {
 		there, readErr := volatile(tx, name)
 		same = readErr == nil && bytes.Equal(there, want)
 		return readErr
@@ -396,7 +398,7 @@ func (m *monitor) publish(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, updateTimeout)
 	defer cancel()
-	return m.db.Update(ctx, clusdb.Who{Call: "publish"}, func(tx *clusdb.Tx) error { return tx.SetVolatile(name, want) })
+	return m.db.Update(ctx, registry.Who{Call: "publish"}, func(tx *registry.Tx) error { return tx.SetVolatile(name, want) })
 }
 
 var errUnchanged = errors.New("nothing to change")
@@ -411,7 +413,7 @@ func (m *monitor) updateNetworks(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, updateTimeout)
 	defer cancel()
 	var news []string
-	err := m.db.Update(ctx, clusdb.Who{Call: "networks"}, func(tx *clusdb.Tx) error {
+	err := m.db.Update(ctx, registry.Who{Call: "networks"}, func(tx *registry.Tx) error {
 		now, err := tx.ClusterTime()
 		if err != nil {
 			return err
@@ -425,7 +427,7 @@ func (m *monitor) updateNetworks(ctx context.Context) error {
 		}
 		return tx.RequireTerm(term)
 	})
-	if errors.Is(err, errUnchanged) || errors.Is(err, clusdb.ErrNotLeader) {
+	if errors.Is(err, errUnchanged) || errors.Is(err, registry.ErrNotLeader) {
 		return nil
 	}
 	if err == nil && news != nil {

@@ -13,6 +13,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover/detect"
 	"clusd/internal/testnode"
 	"clusd/resmon"
@@ -20,7 +22,7 @@ import (
 
 func TestOrderedAddresses(t *testing.T) {
 	ip := func(s string) []netip.Addr { return []netip.Addr{netip.MustParseAddr(s)} }
-	list := []clusdb.NetworkInterface{ // by metric
+	list := []schema.NetworkInterface{ // by metric
 		{Node: 1, Addresses: ip("10.1.0.1"), Role: 1},
 		{Node: 2, Addresses: ip("10.1.0.2"), Role: 1},
 		{Node: 1, Addresses: ip("10.0.0.1"), Role: 3},
@@ -56,7 +58,7 @@ func testAdapters(link bool) []detect.Adapter {
 	}
 }
 
-func (n *networkNode) update(fn func(tx *clusdb.Tx) error) {
+func (n *networkNode) update(fn func(tx *registry.Tx) error) {
 	n.t.Helper()
 	testnode.Update(n.t, n.db, fn)
 }
@@ -65,7 +67,7 @@ func (n *networkNode) update(fn func(tx *clusdb.Tx) error) {
 func (n *networkNode) report(r detect.Report) {
 	n.t.Helper()
 	r.Incarnation, _ = n.db.RunLease()
-	n.update(func(tx *clusdb.Tx) error {
+	n.update(func(tx *registry.Tx) error {
 		b, err := json.Marshal(r)
 		if err != nil {
 			return err
@@ -77,7 +79,7 @@ func (n *networkNode) report(r detect.Report) {
 // updateNetworks runs one reconciliation pass and reports whether it changed anything.
 func (n *networkNode) updateNetworks() (changed bool) {
 	n.t.Helper()
-	n.update(func(tx *clusdb.Tx) error {
+	n.update(func(tx *registry.Tx) error {
 		now, err := tx.ClusterTime()
 		u := networkUpdate{tx: tx, now: now}
 		if err == nil {
@@ -93,7 +95,7 @@ func (n *networkNode) updateNetworks() (changed bool) {
 func (n *networkNode) records(prefix string) (out map[string]byte) {
 	n.t.Helper()
 	out = make(map[string]byte)
-	n.update(func(tx *clusdb.Tx) error {
+	n.update(func(tx *registry.Tx) error {
 		for v, err := range tx.Volatiles(prefix) {
 			if err != nil {
 				return err
@@ -107,7 +109,7 @@ func (n *networkNode) records(prefix string) (out map[string]byte) {
 
 func (n *networkNode) keys() (k detect.Keys) {
 	n.t.Helper()
-	n.update(func(tx *clusdb.Tx) (err error) { k, err = readKeys(tx); return err })
+	n.update(func(tx *registry.Tx) (err error) { k, err = readKeys(tx); return err })
 	return k
 }
 
@@ -124,7 +126,7 @@ func TestNetworkUpdate(t *testing.T) {
 	if !n.updateNetworks() || n.updateNetworks() {
 		t.Error("one run follows a report, the next finds nothing to do")
 	}
-	if got := n.records(clusdb.VolatileInterface); len(got) != 1 {
+	if got := n.records(schema.VolatileInterface); len(got) != 1 {
 		t.Errorf("eth1 has no link, but the states are %v", got)
 	}
 	resting := testAdapters(false)
@@ -136,11 +138,11 @@ func TestNetworkUpdate(t *testing.T) {
 	}
 	n.report(detect.Report{Keys: 1, Adapters: testAdapters(true)[:1]})
 	n.updateNetworks()
-	if got := n.records(clusdb.VolatileInterface); len(got) != 0 {
+	if got := n.records(schema.VolatileInterface); len(got) != 0 {
 		t.Errorf("eth1 is gone, but the states are %v", got)
 	}
-	n.update(func(tx *clusdb.Tx) error {
-		list, err := clusdb.NetworkInterfaces(tx)
+	n.update(func(tx *registry.Tx) error {
+		list, err := schema.NetworkInterfaces(tx)
 		if err != nil || len(list) != 1 || list[0].Adapter != "eth0" {
 			return fmt.Errorf("interfaces %+v: %w", list, err)
 		}
@@ -175,9 +177,9 @@ func TestKeysRotate(t *testing.T) {
 }
 
 // interfaces lists the cluster's interfaces, those of preferred networks first.
-func (n *networkNode) interfaces() (list []clusdb.NetworkInterface) {
+func (n *networkNode) interfaces() (list []schema.NetworkInterface) {
 	n.t.Helper()
-	n.update(func(tx *clusdb.Tx) (err error) { list, err = clusdb.NetworkInterfaces(tx); return err })
+	n.update(func(tx *registry.Tx) (err error) { list, err = schema.NetworkInterfaces(tx); return err })
 	return list
 }
 
@@ -209,13 +211,13 @@ func TestAdapterLabel(t *testing.T) {
 // addSecondNode makes N2 a node of the cluster, which never comes up.
 func (n *networkNode) addSecondNode(adapters []detect.Adapter) {
 	n.t.Helper()
-	n.update(func(tx *clusdb.Tx) error {
-		key, _, err := tx.CreateKey(clusdb.Root, clusdb.KeyNodes+`\2`, nil)
+	n.update(func(tx *registry.Tx) error {
+		key, _, err := tx.CreateKey(registry.Root, schema.KeyNodes+`\2`, nil)
 		if err != nil {
 			return err
 		}
-		_, err = clusdb.SetInterfaces(tx, clusdb.Adapters{Node: 2, Name: "N2", List: ToInterfaces(adapters, "")})
-		return errors.Join(err, tx.SetString(key, clusdb.ValNodeName, "N2"))
+		_, err = schema.SetInterfaces(tx, schema.Adapters{Node: 2, Name: "N2", List: ToInterfaces(adapters, "")})
+		return errors.Join(err, tx.SetString(key, schema.ValNodeName, "N2"))
 	})
 }
 
@@ -235,20 +237,20 @@ func TestNetworkPreference(t *testing.T) {
 		to    uint32
 		want  []string
 	}{
-		{clusdb.ValMetric, 1, []string{eth1, eth0}},
-		{clusdb.ValMetric, 99999, []string{eth0, eth1}},
-		{clusdb.ValRole, 0, []string{eth0}},
-		{clusdb.ValRole, 2, []string{eth0}}, // clients only
-		{clusdb.ValRole, 3, []string{eth0, eth1}},
-		{clusdb.ValMetric, 1, []string{eth1, eth0}},
+		{schema.ValMetric, 1, []string{eth1, eth0}},
+		{schema.ValMetric, 99999, []string{eth0, eth1}},
+		{schema.ValRole, 0, []string{eth0}},
+		{schema.ValRole, 2, []string{eth0}}, // clients only
+		{schema.ValRole, 3, []string{eth0, eth1}},
+		{schema.ValMetric, 1, []string{eth1, eth0}},
 	} {
-		n.update(func(tx *clusdb.Tx) error {
-			networks, err := clusdb.Objects(tx, clusdb.ClassNetwork)
+		n.update(func(tx *registry.Tx) error {
+			networks, err := schema.Objects(tx, schema.ClassNetwork)
 			if err != nil {
 				return err
 			}
-			key := networks[slices.IndexFunc(networks, func(o clusdb.Object) bool { return o.Name == "Cluster Network 2" })].Key
-			return errors.Join(tx.SetDWord(key, clusdb.ValAutoMetric, 0), tx.SetDWord(key, tt.value, tt.to))
+			key := networks[slices.IndexFunc(networks, func(o schema.Object) bool { return o.Name == "Cluster Network 2" })].Key
+			return errors.Join(tx.SetDWord(key, schema.ValAutoMetric, 0), tx.SetDWord(key, tt.value, tt.to))
 		})
 		n.updateNetworks()
 		s, err := n.db.Status()
@@ -259,7 +261,7 @@ func TestNetworkPreference(t *testing.T) {
 			t.Errorf("%s is %d: the database is to be reached at %v, want %v", tt.value, tt.to, got, tt.want)
 		}
 		var peers []detect.Peer
-		n.update(func(tx *clusdb.Tx) (err error) { peers, err = a.peers(tx); return err })
+		n.update(func(tx *registry.Tx) (err error) { peers, err = a.peers(tx); return err })
 		var links []string
 		for _, l := range peers[0].Links {
 			links = append(links, netip.AddrPortFrom(l.Local.Addr(), 3344).String())
@@ -281,7 +283,7 @@ func TestBridges(t *testing.T) {
 	n.updateNetworks()
 	var peers []detect.Peer
 	a := &monitor{c: Config{GossipPort: 3343}, db: n.db}
-	n.update(func(tx *clusdb.Tx) (err error) { peers, err = a.peers(tx); return err })
+	n.update(func(tx *registry.Tx) (err error) { peers, err = a.peers(tx); return err })
 	if len(peers) != 1 || len(peers[0].Links) != 1 || peers[0].Links[0].Remote.Addr() != netip.MustParseAddr("10.0.0.2") {
 		t.Errorf("links %+v", peers)
 	}

@@ -5,23 +5,24 @@ import (
 	"errors"
 	"strconv"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover/detect"
 )
 
 func reportName(node uint32) string { return detect.RecordsAt + nodeID(node) }
 
 // volatile reads a volatile record. It returns nil if the record does not exist.
-func volatile(tx *clusdb.Tx, name string) ([]byte, error) {
+func volatile(tx *registry.Tx, name string) ([]byte, error) {
 	b, err := tx.Volatile(name)
-	if errors.Is(err, clusdb.ErrNotFound) {
+	if errors.Is(err, registry.ErrNotFound) {
 		return nil, nil
 	}
 	return b, err
 }
 
 // readReports reads the reports that the nodes have published.
-func readReports(tx *clusdb.Tx, nodes []clusdb.Node) (map[uint32]detect.Report, error) {
+func readReports(tx *registry.Tx, nodes []schema.Node) (map[uint32]detect.Report, error) {
 	reports := make(map[uint32]detect.Report)
 	for _, n := range nodes {
 		b, err := volatile(tx, reportName(n.ID))
@@ -41,15 +42,15 @@ func nodeID(n uint32) string { return strconv.FormatUint(uint64(n), 10) }
 
 // Snapshot is what the database records about the nodes at one moment.
 type Snapshot struct {
-	Nodes   []clusdb.Node
+	Nodes   []schema.Node
 	Active  map[uint32]bool
 	Reports map[uint32]detect.Report // of active nodes
 }
 
 // LoadSnapshot reads the nodes and their reports. It omits the reports of nodes that are down
 // and of earlier incarnations.
-func LoadSnapshot(tx *clusdb.Tx) (s Snapshot, err error) {
-	if s.Nodes, err = clusdb.Nodes(tx); err != nil {
+func LoadSnapshot(tx *registry.Tx) (s Snapshot, err error) {
+	if s.Nodes, err = schema.Nodes(tx); err != nil {
 		return s, err
 	}
 	if s.Reports, err = readReports(tx, s.Nodes); err != nil {

@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover/detect"
 )
 
 // networkUpdate is one reconciliation pass of the leader, in one transaction.
 type networkUpdate struct {
-	tx          *clusdb.Tx
+	tx          *registry.Tx
 	now         time.Duration // cluster time
 	changed     bool
 	transitions []string // interface state changes, for the log
@@ -26,24 +28,24 @@ func (u *networkUpdate) run() (err error) {
 	if u.Snapshot, err = LoadSnapshot(u.tx); err != nil {
 		return err
 	}
-	var nodes []clusdb.Adapters
-	adapters := make(map[uint32][]clusdb.Interface)
+	var nodes []schema.Adapters
+	adapters := make(map[uint32][]schema.Interface)
 	for _, n := range u.Nodes {
 		if r, ok := u.Reports[n.ID]; ok {
 			adapters[n.ID] = ToInterfaces(r.Adapters, r.Label)
-			nodes = append(nodes, clusdb.Adapters{Node: n.ID, Name: n.Name, List: adapters[n.ID]})
+			nodes = append(nodes, schema.Adapters{Node: n.ID, Name: n.Name, List: adapters[n.ID]})
 		}
 	}
-	changed, err := clusdb.SetInterfaces(u.tx, nodes...)
+	changed, err := schema.SetInterfaces(u.tx, nodes...)
 	if err != nil {
 		return err
 	}
-	narrowed, err := clusdb.NarrowNetworks(u.tx, adapters)
+	narrowed, err := schema.NarrowNetworks(u.tx, adapters)
 	if err != nil {
 		return err
 	}
 	u.changed = u.changed || changed || narrowed
-	list, err := clusdb.NetworkInterfaces(u.tx)
+	list, err := schema.NetworkInterfaces(u.tx)
 	if err != nil {
 		return err
 	}
@@ -67,7 +69,7 @@ func (u *networkUpdate) run() (err error) {
 
 // orderByMetric sorts a node's addresses by network metric, which is the order in which peers try
 // them. It omits networks that the cluster must not use, unless no address would remain.
-func orderByMetric(addresses []string, node uint32, list []clusdb.NetworkInterface) []string {
+func orderByMetric(addresses []string, node uint32, list []schema.NetworkInterface) []string {
 	place := func(address string) int {
 		host, _, _ := net.SplitHostPort(address)
 		a, err := netip.ParseAddr(host)
@@ -77,7 +79,7 @@ func orderByMetric(addresses []string, node uint32, list []clusdb.NetworkInterfa
 		for i, n := range list {
 			switch {
 			case n.Node != node || !slices.Contains(n.Addresses, a):
-			case n.Role&clusdb.RoleInternal == 0:
+			case n.Role&schema.RoleInternal == 0:
 				return -1
 			default:
 				return i
@@ -96,13 +98,13 @@ func orderByMetric(addresses []string, node uint32, list []clusdb.NetworkInterfa
 // linkDownAddresses returns the node's other known addresses, which are on adapters without a link.
 // If all networks fail and such an adapter recovers first, it is the only way to reach the node,
 // and the node could not announce it.
-func linkDownAddresses(addresses []string, node uint32, list []clusdb.NetworkInterface) (more []string) {
+func linkDownAddresses(addresses []string, node uint32, list []schema.NetworkInterface) (more []string) {
 	at, err := netip.ParseAddrPort(addresses[0])
 	if err != nil || at.Addr().IsLoopback() {
 		return nil
 	}
 	for _, n := range list {
-		if n.Node != node || n.Role&clusdb.RoleInternal == 0 {
+		if n.Node != node || n.Role&schema.RoleInternal == 0 {
 			continue
 		}
 		for _, a := range n.Addresses {
@@ -115,7 +117,7 @@ func linkDownAddresses(addresses []string, node uint32, list []clusdb.NetworkInt
 }
 
 // writeStates writes the states of interfaces, networks and nodes that have changed.
-func (u *networkUpdate) writeStates(list []clusdb.NetworkInterface) error {
+func (u *networkUpdate) writeStates(list []schema.NetworkInterface) error {
 	interfaces := make([]detect.Interface, len(list))
 	for i, n := range list {
 		interfaces[i] = detect.Interface{ID: n.ID, Network: n.Network, Node: n.Node, Active: u.Active[n.Node], Broken: u.broken(n)}
@@ -125,7 +127,7 @@ func (u *networkUpdate) writeStates(list []clusdb.NetworkInterface) error {
 	for _, n := range list {
 		s := states[n.ID]
 		networks[n.Network] = append(networks[n.Network], s)
-		changed, err := u.record(clusdb.VolatileInterface+n.ID, byte(s), byte(detect.InterfaceUp))
+		changed, err := u.record(schema.VolatileInterface+n.ID, byte(s), byte(detect.InterfaceUp))
 		if err != nil {
 			return err
 		}
@@ -134,13 +136,13 @@ func (u *networkUpdate) writeStates(list []clusdb.NetworkInterface) error {
 		}
 	}
 	for id, s := range networks {
-		if _, err := u.record(clusdb.VolatileNetwork+id, byte(detect.StateOfNetwork(s)), byte(detect.NetworkUp)); err != nil {
+		if _, err := u.record(schema.VolatileNetwork+id, byte(detect.StateOfNetwork(s)), byte(detect.NetworkUp)); err != nil {
 			return err
 		}
 	}
 	for _, n := range u.Nodes {
 		s := detect.NodeStatus(n.ID, u.Active[n.ID], u.Reports)
-		if _, err := u.record(clusdb.VolatileNodeStatus+nodeID(n.ID), byte(s), 0); err != nil {
+		if _, err := u.record(schema.VolatileNodeStatus+nodeID(n.ID), byte(s), 0); err != nil {
 			return err
 		}
 	}
@@ -148,7 +150,7 @@ func (u *networkUpdate) writeStates(list []clusdb.NetworkInterface) error {
 }
 
 // broken reports whether the adapter of an interface has no link or no address.
-func (u *networkUpdate) broken(n clusdb.NetworkInterface) bool {
+func (u *networkUpdate) broken(n schema.NetworkInterface) bool {
 	r, ok := u.Reports[n.Node]
 	if !ok {
 		return false
@@ -171,9 +173,9 @@ func (u *networkUpdate) record(name string, v, absent byte) (changed bool, err e
 // removeStale deletes the records of interfaces, networks and nodes that have been removed.
 func (u *networkUpdate) removeStale(interfaces map[string]detect.InterfaceState, networks map[string][]detect.InterfaceState) error {
 	for prefix, there := range map[string]func(id string) bool{
-		clusdb.VolatileInterface:  func(id string) bool { _, ok := interfaces[id]; return ok },
-		clusdb.VolatileNetwork:    func(id string) bool { return networks[id] != nil },
-		clusdb.VolatileNodeStatus: u.isNode,
+		schema.VolatileInterface:  func(id string) bool { _, ok := interfaces[id]; return ok },
+		schema.VolatileNetwork:    func(id string) bool { return networks[id] != nil },
+		schema.VolatileNodeStatus: u.isNode,
 		detect.RecordsAt:          func(id string) bool { return u.isNode(id) || u.isActive(id) },
 	} {
 		var gone []string
@@ -196,7 +198,7 @@ func (u *networkUpdate) removeStale(interfaces map[string]detect.InterfaceState,
 }
 
 func (u *networkUpdate) isNode(id string) bool {
-	return slices.ContainsFunc(u.Nodes, func(n clusdb.Node) bool { return nodeID(n.ID) == id })
+	return slices.ContainsFunc(u.Nodes, func(n schema.Node) bool { return nodeID(n.ID) == id })
 }
 
 // isActive reports whether a node is up. An evicted node may still be up and publish reports.

@@ -10,6 +10,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
 )
 
 // SkipIfShort skips a test that starts nodes when the tests run with -short.
@@ -67,9 +68,9 @@ func OpenDB(t *testing.T, interfaces ...clusdb.Interface) *clusdb.DB {
 }
 
 // Update runs a transaction that must succeed.
-func Update(t *testing.T, db *clusdb.DB, fn func(tx *clusdb.Tx) error) {
+func Update(t *testing.T, db *clusdb.DB, fn func(tx *registry.Tx) error) {
 	t.Helper()
-	if err := db.Update(t.Context(), clusdb.Who{}, fn); err != nil {
+	if err := db.Update(t.Context(), registry.Who{}, fn); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/opnums/win32"
 )
@@ -158,7 +160,7 @@ func LevelOf(d *sd.Descriptor, t *sd.Token) Level {
 
 // descriptor returns the cluster's current security descriptor.
 func (s *Session) descriptor() (d *sd.Descriptor, err error) {
-	err = s.View(func(tx *clusdb.Tx) error {
+	err = s.View(func(tx *registry.Tx) error {
 		d, err = s.security.at(tx, s.readSecurity)
 		return err
 	})
@@ -167,9 +169,9 @@ func (s *Session) descriptor() (d *sd.Descriptor, err error) {
 
 // readSecurity reads the cluster's security descriptor. If it is damaged, the default is returned,
 // so that Administrators are not locked out.
-func (c *Cluster) readSecurity(tx *clusdb.Tx) (*sd.Descriptor, error) {
-	raw, err := clusdb.ClusterSecurity(tx)
-	if errors.Is(err, clusdb.ErrNotFound) {
+func (c *Cluster) readSecurity(tx *registry.Tx) (*sd.Descriptor, error) {
+	raw, err := schema.ClusterSecurity(tx)
+	if errors.Is(err, registry.ErrNotFound) {
 		return sd.DefaultCluster(), nil
 	}
 	if err != nil {
@@ -227,8 +229,8 @@ func (s *Session) checkNewDescriptor(raw []byte) error {
 // PrepareValueWrite must be called before a client's direct write to a registry value; nil data
 // means deletion. It validates a new cluster security descriptor just as setting the property does,
 // and invalidates the catalog that caches the value.
-func (s *Session) PrepareValueWrite(tx *clusdb.Tx, key clusdb.KeyID, name string, data []byte) error {
-	if key == clusdb.Root && clusdb.SameName(name, clusdb.ValSecurity) {
+func (s *Session) PrepareValueWrite(tx *registry.Tx, key registry.KeyID, name string, data []byte) error {
+	if key == registry.Root && registry.SameName(name, schema.ValSecurity) {
 		return s.checkNewDescriptor(data)
 	}
 	return invalidateCatalog(tx, key, name)

@@ -6,7 +6,7 @@
 // Create one Cluster for the node, and one Session for each request:
 //
 //	s := cluster.Session(ctx, admin.Caller{Who: who, Token: token})
-//	group, err := s.CreateGroup("web", clusdb.GroupTypeUnknown)
+//	group, err := s.CreateGroup("web", schema.GroupTypeUnknown)
 //
 // An operation that refuses a request returns an error that wraps a win32.Status. Errors from
 // packages clusdb, sd and proplist are passed on unchanged. See ../DESIGN.md.
@@ -19,6 +19,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/opnums/property"
 )
@@ -28,12 +30,12 @@ type Config struct {
 	DB       *clusdb.DB
 	Engine   Engine         // nil means NoEngine
 	NodeName string         // the name of this node in the database
-	Version  clusdb.Version // the version that this node reports; default clusdb.DefaultPersona
+	Version  schema.Version // the version that this node reports; default schema.DefaultPersona
 	Logger   zerolog.Logger
 
 	// OnUpgrade, if set, runs in a transaction after a resource type's binary was replaced. The
 	// upgrade changes no stored value, so this is the only way for watchers to learn of it.
-	OnUpgrade func(*clusdb.Tx, Upgrade) error
+	OnUpgrade func(*registry.Tx, Upgrade) error
 }
 
 // Cluster returns access to the objects of a cluster through one of its nodes. It holds only
@@ -42,9 +44,9 @@ type Cluster struct {
 	db        *clusdb.DB
 	engine    Engine
 	nodeName  string
-	version   clusdb.Version
+	version   schema.Version
 	log       zerolog.Logger
-	onUpgrade func(*clusdb.Tx, Upgrade) error
+	onUpgrade func(*registry.Tx, Upgrade) error
 
 	schemas  property.Schemas
 	types    typeTable
@@ -53,9 +55,9 @@ type Cluster struct {
 	security    memo[*sd.Descriptor] // the cluster's security descriptor
 	name        memo[string]         // the cluster's name
 	operational memo[OperationalVersion]
-	nodes       memo[[]clusdb.Node]
+	nodes       memo[[]schema.Node]
 	ups         memo[map[uint32]bool]
-	catalogs    [clusdb.ClassAffinityRule + 1]atomic.Pointer[catalog]
+	catalogs    [schema.ClassAffinityRule + 1]atomic.Pointer[catalog]
 	stale       chan struct{} // semaphore for updates that found a stale catalog
 }
 
@@ -71,8 +73,8 @@ func New(cfg Config) (*Cluster, error) {
 	if c.engine == nil {
 		c.engine = NoEngine{}
 	}
-	if c.version == (clusdb.Version{}) {
-		c.version = clusdb.Personas()[clusdb.DefaultPersona]
+	if c.version == (schema.Version{}) {
+		c.version = schema.Personas()[schema.DefaultPersona]
 	}
 	var err error
 	if c.schemas, err = property.Load(); err != nil {
@@ -88,7 +90,7 @@ func New(cfg Config) (*Cluster, error) {
 func (c *Cluster) NodeName() string { return c.nodeName }
 
 // Version returns the version of Windows Server that this node reports.
-func (c *Cluster) Version() clusdb.Version { return c.version }
+func (c *Cluster) Version() schema.Version { return c.version }
 
 // Schemas returns the property definitions. The caller must not modify them.
 func (c *Cluster) Schemas() property.Schemas { return c.schemas }

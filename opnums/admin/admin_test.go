@@ -10,6 +10,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/failover"
 	"clusd/opnums/property"
@@ -21,7 +23,7 @@ import (
 func newCluster(t *testing.T) *Cluster {
 	t.Helper()
 	dir := t.TempDir()
-	form := clusdb.FormOptions{Cluster: "DEMO", Node: "NODE1", Version: clusdb.Personas()[clusdb.DefaultPersona]}
+	form := clusdb.FormOptions{Cluster: "DEMO", Node: "NODE1", Version: schema.Personas()[schema.DefaultPersona]}
 	succeed(t, clusdb.Form(dir, form))
 	db, err := clusdb.Open(clusdb.Options{Dir: dir, Logger: zerolog.Nop()})
 	succeed(t, err)
@@ -45,7 +47,7 @@ func sessionOf(t *testing.T, c *Cluster, group string) *Session {
 	const sid = "S-1-5-21-1-2-3-1000"
 	token, err := sd.NewToken(sid, group)
 	succeed(t, err)
-	return c.Session(t.Context(), Caller{Who: clusdb.Who{SID: sid, User: "tester", Call: t.Name()}, Token: token})
+	return c.Session(t.Context(), Caller{Who: registry.Who{SID: sid, User: "tester", Call: t.Name()}, Token: token})
 }
 
 func succeed(t *testing.T, err error) {
@@ -64,7 +66,7 @@ func wantError(t *testing.T, what string, got error, want win32.Status) {
 
 func newGroup(t *testing.T, s *Session, name string) Object {
 	t.Helper()
-	g, err := s.CreateGroup(name, clusdb.GroupTypeUnknown)
+	g, err := s.CreateGroup(name, schema.GroupTypeUnknown)
 	succeed(t, err)
 	return g
 }
@@ -85,7 +87,7 @@ func TestCreateAndDelete(t *testing.T) {
 	if want := (ResourceStatus{failover.ResourceOffline, "web", "NODE1"}); err != nil || state != want {
 		t.Errorf("state: got %+v, %v, want %+v", state, err, want)
 	}
-	_, err = s.CreateGroup("WEB", clusdb.GroupTypeUnknown)
+	_, err = s.CreateGroup("WEB", schema.GroupTypeUnknown)
 	wantError(t, "duplicate group name", err, win32.ErrObjectAlreadyExists)
 	_, err = s.CreateResource(g, r.ID, "Generic Application", 0)
 	wantError(t, "name that is the ID of another resource", err, win32.ErrObjectAlreadyExists)
@@ -117,7 +119,7 @@ func TestProperties(t *testing.T) {
 	t.Parallel()
 	s := sessionOf(t, newCluster(t), administrators)
 	g := newGroup(t, s, "web")
-	want := proplist.One("Description", proplist.SyntaxSZ, clusdb.EncodeSZ("shop"))
+	want := proplist.One("Description", proplist.SyntaxSZ, registry.EncodeSZ("shop"))
 	succeed(t, s.SetProperties(g, property.Common, []proplist.Property{want}))
 	list, err := s.Properties(g, property.Common, false)
 	succeed(t, err)
@@ -149,9 +151,9 @@ func TestEveryOperationChecksAccess(t *testing.T) {
 	c := newCluster(t)
 	newGroup(t, sessionOf(t, c, administrators), "web")
 	reader, stranger := sessionOf(t, c, backupOperators), sessionOf(t, c, ordinaryUsers)
-	readable, err := reader.Open(clusdb.ClassGroup, "web", LevelRead)
+	readable, err := reader.Open(schema.ClassGroup, "web", LevelRead)
 	succeed(t, err)
-	_, err = reader.Open(clusdb.ClassGroup, "web", LevelAll)
+	_, err = reader.Open(schema.ClassGroup, "web", LevelAll)
 	wantError(t, "open with full access", err, win32.ErrAccessDenied)
 	closed := readable
 	closed.Level = LevelNone
@@ -174,7 +176,7 @@ func TestEveryOperationChecksAccess(t *testing.T) {
 			wantError(t, name+" with read-only access", err, win32.ErrAccessDenied)
 		}
 	}
-	_, err = reader.Open(clusdb.ClassGroupSet, "any", LevelRead)
+	_, err = reader.Open(schema.ClassGroupSet, "any", LevelRead)
 	wantError(t, "open a group set", err, win32.ErrAccessDenied)
 }
 
@@ -184,8 +186,8 @@ func TestCatalogReload(t *testing.T) {
 	s := sessionOf(t, newCluster(t), administrators)
 	same := func(what string) {
 		t.Helper()
-		for _, class := range []clusdb.Class{clusdb.ClassGroup, clusdb.ClassResource} {
-			succeed(t, s.View(func(tx *clusdb.Tx) error {
+		for _, class := range []schema.Class{schema.ClassGroup, schema.ClassResource} {
+			succeed(t, s.View(func(tx *registry.Tx) error {
 				got, err := s.catalog(tx, class)
 				succeed(t, err)
 				top, err := tx.Key(got.top)

@@ -4,14 +4,15 @@ import (
 	"errors"
 	"fmt"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // entry is one object in a catalog. Its fields change only together with the catalog.
 type entry struct {
 	id      string
-	key     clusdb.KeyID
-	changed uint64 // clusdb.KeyInfo.Changed at the time of the read
+	key     registry.KeyID
+	changed uint64 // registry.KeyInfo.Changed at the time of the read
 	name    string
 	kind    string   // the type name of a resource
 	members []string // the resource IDs of a group, or the group IDs of a group set
@@ -19,10 +20,10 @@ type entry struct {
 
 // catalog is a cached list of the objects of one class, ordered by ID. It is valid while the
 // container key of the class is unchanged. Code that creates, deletes or renames an object, or
-// changes its members, must call clusdb.Touch. One read then validates the cache, regardless of the
+// changes its members, must call schema.Touch. One read then validates the cache, regardless of the
 // number of objects and of unrelated writes.
 type catalog struct {
-	top     clusdb.KeyID
+	top     registry.KeyID
 	changed uint64
 	list    []entry
 	byName  map[string]int // folded names
@@ -34,21 +35,21 @@ type catalog struct {
 // Session.Update does that in a view, because every value that an update reads becomes a
 // precondition.
 type errStale struct {
-	class clusdb.Class
-	read  func(tx *clusdb.Tx) error
+	class schema.Class
+	read  func(tx *registry.Tx) error
 }
 
 func (e errStale) Error() string { return "catalog of " + e.class.Container() + " is stale" }
 
 // catalog returns the catalog of a class as tx sees it. An update must call it before its first
 // write.
-func (s *Session) catalog(tx *clusdb.Tx, class clusdb.Class) (*catalog, error) {
+func (s *Session) catalog(tx *registry.Tx, class schema.Class) (*catalog, error) {
 	last, info, err := s.current(tx, class)
 	if err != nil || last != nil {
 		return last, err
 	}
 	if s.updating {
-		return nil, errStale{class, func(tx *clusdb.Tx) error {
+		return nil, errStale{class, func(tx *registry.Tx) error {
 			_, cerr := s.catalog(tx, class)
 			return cerr
 		}}
@@ -66,13 +67,13 @@ func (s *Session) catalog(tx *clusdb.Tx, class clusdb.Class) (*catalog, error) {
 
 // current returns the cached catalog of a class if it is still valid. Otherwise it returns nil and
 // the container key.
-func (s *Session) current(tx *clusdb.Tx, class clusdb.Class) (*catalog, clusdb.KeyInfo, error) {
-	top, err := tx.OpenKey(clusdb.Root, class.Container())
-	if errors.Is(err, clusdb.ErrNotFound) {
-		return new(catalog), clusdb.KeyInfo{}, nil
+func (s *Session) current(tx *registry.Tx, class schema.Class) (*catalog, registry.KeyInfo, error) {
+	top, err := tx.OpenKey(registry.Root, class.Container())
+	if errors.Is(err, registry.ErrNotFound) {
+		return new(catalog), registry.KeyInfo{}, nil
 	}
 	if err != nil {
-		return nil, clusdb.KeyInfo{}, err
+		return nil, registry.KeyInfo{}, err
 	}
 	info, err := tx.Key(top)
 	if last := s.catalogs[class].Load(); err == nil && last != nil && last.top == top && last.changed == info.Changed {
@@ -83,7 +84,7 @@ func (s *Session) current(tx *clusdb.Tx, class clusdb.Class) (*catalog, clusdb.K
 
 // known returns the entry with the given key and ID, or nil if the object was deleted. It does not
 // reload a stale catalog.
-func (s *Session) known(tx *clusdb.Tx, class clusdb.Class, key clusdb.KeyID, id string) (*entry, error) {
+func (s *Session) known(tx *registry.Tx, class schema.Class, key registry.KeyID, id string) (*entry, error) {
 	cat, _, err := s.current(tx, class)
 	if err != nil {
 		return nil, err
@@ -95,13 +96,13 @@ func (s *Session) known(tx *clusdb.Tx, class clusdb.Class, key clusdb.KeyID, id 
 		return nil, nil
 	}
 	_, err = tx.Key(key)
-	if errors.Is(err, clusdb.ErrKeyDeleted) || errors.Is(err, clusdb.ErrNotFound) {
+	if errors.Is(err, registry.ErrKeyDeleted) || errors.Is(err, registry.ErrNotFound) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	e, err := readEntry(tx, class, clusdb.SubKey{ID: key, Name: id})
+	e, err := readEntry(tx, class, registry.SubKey{ID: key, Name: id})
 	if err != nil || e.name == "" {
 		return nil, err
 	}
@@ -110,7 +111,7 @@ func (s *Session) known(tx *clusdb.Tx, class clusdb.Class, key clusdb.KeyID, id 
 
 // holder returns the object that contains the object with the given ID. It first tries the holder
 // in the cached catalog, to avoid a reload.
-func (s *Session) holder(tx *clusdb.Tx, class clusdb.Class, id string) (*entry, bool, error) {
+func (s *Session) holder(tx *registry.Tx, class schema.Class, id string) (*entry, bool, error) {
 	if last := s.catalogs[class].Load(); last != nil {
 		if was, ok := last.holderOf(id); ok {
 			if e, err := s.known(tx, class, was.key, was.id); err != nil || e != nil && contains(e.members, id) {
@@ -128,7 +129,7 @@ func (s *Session) holder(tx *clusdb.Tx, class clusdb.Class, id string) (*entry, 
 
 // readCatalog reads the catalog of a class. It reuses the unchanged entries of before, which may be
 // nil.
-func readCatalog(tx *clusdb.Tx, class clusdb.Class, top clusdb.KeyInfo, before *catalog) (*catalog, error) {
+func readCatalog(tx *registry.Tx, class schema.Class, top registry.KeyInfo, before *catalog) (*catalog, error) {
 	if before == nil {
 		before = &catalog{}
 	}
@@ -151,43 +152,43 @@ func readCatalog(tx *clusdb.Tx, class clusdb.Class, top clusdb.KeyInfo, before *
 		}
 		at := len(cat.list)
 		cat.list = append(cat.list, e)
-		cat.byName[clusdb.FoldName(e.name)] = at
-		cat.byID[clusdb.FoldName(e.id)] = at
+		cat.byName[registry.FoldName(e.name)] = at
+		cat.byID[registry.FoldName(e.id)] = at
 		for _, id := range e.members {
-			cat.holder[clusdb.FoldName(id)] = at
+			cat.holder[registry.FoldName(id)] = at
 		}
 	}
 	return cat, nil
 }
 
-func readEntry(tx *clusdb.Tx, class clusdb.Class, k clusdb.SubKey) (e entry, err error) {
+func readEntry(tx *registry.Tx, class schema.Class, k registry.SubKey) (e entry, err error) {
 	e = entry{id: k.Name, key: k.ID, changed: k.Changed}
 	switch class {
-	case clusdb.ClassResourceType:
+	case schema.ClassResourceType:
 		e.name = e.id // the value Name is the display name
-	case clusdb.ClassNode:
-		e.name, err = tx.String(k.ID, clusdb.ValNodeName)
-	case clusdb.ClassGroup, clusdb.ClassGroupSet, clusdb.ClassResource, clusdb.ClassNetwork, clusdb.ClassNetInterface, clusdb.ClassAffinityRule:
-		e.name, err = tx.String(k.ID, clusdb.ValName)
+	case schema.ClassNode:
+		e.name, err = tx.String(k.ID, schema.ValNodeName)
+	case schema.ClassGroup, schema.ClassGroupSet, schema.ClassResource, schema.ClassNetwork, schema.ClassNetInterface, schema.ClassAffinityRule:
+		e.name, err = tx.String(k.ID, schema.ValName)
 	}
 	if err != nil {
 		return e, err
 	}
 	switch class { //nolint:exhaustive // other classes have no members
-	case clusdb.ClassGroup:
-		e.members, err = tx.Strings(k.ID, clusdb.ValContains)
-	case clusdb.ClassGroupSet:
-		e.members, err = tx.Strings(k.ID, clusdb.ValGroups)
-	case clusdb.ClassResource:
-		e.kind, err = tx.String(k.ID, clusdb.ValType)
+	case schema.ClassGroup:
+		e.members, err = tx.Strings(k.ID, schema.ValContains)
+	case schema.ClassGroupSet:
+		e.members, err = tx.Strings(k.ID, schema.ValGroups)
+	case schema.ClassResource:
+		e.kind, err = tx.String(k.ID, schema.ValType)
 	}
 	return e, err
 }
 
 // inCatalog reports whether catalogs cache the named value.
 func inCatalog(value string) bool {
-	for _, v := range []string{clusdb.ValName, clusdb.ValNodeName, clusdb.ValType, clusdb.ValContains, clusdb.ValGroups} {
-		if clusdb.SameName(v, value) {
+	for _, v := range []string{schema.ValName, schema.ValNodeName, schema.ValType, schema.ValContains, schema.ValGroups} {
+		if registry.SameName(v, value) {
 			return true
 		}
 	}
@@ -196,21 +197,21 @@ func inCatalog(value string) bool {
 
 // invalidateCatalog invalidates a catalog if key is an object and the catalog caches the named
 // value.
-func invalidateCatalog(tx *clusdb.Tx, key clusdb.KeyID, value string) error {
+func invalidateCatalog(tx *registry.Tx, key registry.KeyID, value string) error {
 	if !inCatalog(value) {
 		return nil
 	}
 	info, err := tx.Key(key)
-	if err != nil || key == clusdb.Root {
+	if err != nil || key == registry.Root {
 		return err
 	}
 	above, err := tx.Key(info.Parent)
-	if err != nil || above.Parent != clusdb.Root {
+	if err != nil || above.Parent != registry.Root {
 		return err
 	}
-	for class := clusdb.ClassNode; class <= clusdb.ClassAffinityRule; class++ {
-		if clusdb.SameName(class.Container(), above.Name) {
-			return clusdb.Touch(tx, class)
+	for class := schema.ClassNode; class <= schema.ClassAffinityRule; class++ {
+		if registry.SameName(class.Container(), above.Name) {
+			return schema.Touch(tx, class)
 		}
 	}
 	return nil
@@ -219,7 +220,7 @@ func invalidateCatalog(tx *clusdb.Tx, key clusdb.KeyID, value string) error {
 // find returns the object with the given name or ID. Names are tried first; no name can equal
 // another object's ID.
 func (cat *catalog) find(name string) (*entry, bool) {
-	folded := clusdb.FoldName(name)
+	folded := registry.FoldName(name)
 	if at, ok := cat.byName[folded]; ok {
 		return &cat.list[at], true
 	}
@@ -231,7 +232,7 @@ func (cat *catalog) find(name string) (*entry, bool) {
 
 // id returns the object with the given ID.
 func (cat *catalog) id(id string) (*entry, bool) {
-	at, ok := cat.byID[clusdb.FoldName(id)]
+	at, ok := cat.byID[registry.FoldName(id)]
 	if !ok {
 		return nil, false
 	}
@@ -240,7 +241,7 @@ func (cat *catalog) id(id string) (*entry, bool) {
 
 // holderOf returns the group of a resource, or the group set of a group.
 func (cat *catalog) holderOf(id string) (*entry, bool) {
-	at, ok := cat.holder[clusdb.FoldName(id)]
+	at, ok := cat.holder[registry.FoldName(id)]
 	if !ok {
 		return nil, false
 	}
@@ -250,5 +251,5 @@ func (cat *catalog) holderOf(id string) (*entry, bool) {
 // taken reports whether name is the name or ID of an object other than the one with the given ID.
 func (cat *catalog) taken(name, id string) bool {
 	e, ok := cat.find(name)
-	return ok && !clusdb.SameName(e.id, id)
+	return ok && !registry.SameName(e.id, id)
 }

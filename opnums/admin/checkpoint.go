@@ -6,7 +6,8 @@ import (
 	"path"
 	"strings"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover/checkpoint"
 	"clusd/failover/engine"
 	"clusd/opnums/win32"
@@ -19,23 +20,23 @@ func checkpoints(key string) func(*controlOp) ([]byte, error) {
 		list, _, err := x.numbered(key)
 		all := make([]string, len(list))
 		for i, v := range list {
-			all[i] = clusdb.DecodeSZ(v.Data)
+			all[i] = registry.DecodeSZ(v.Data)
 		}
-		return clusdb.EncodeMultiSZ(all), err
+		return registry.EncodeMultiSZ(all), err
 	}
 }
 
 // numbered returns the values of a subkey of the object, and the subkey itself, which is 0 if it
 // does not exist.
-func (x *controlOp) numbered(name string) ([]clusdb.Value, clusdb.KeyID, error) {
+func (x *controlOp) numbered(name string) ([]registry.Value, registry.KeyID, error) {
 	key, err := x.tx.OpenKey(x.key, name)
-	if errors.Is(err, clusdb.ErrNotFound) {
+	if errors.Is(err, registry.ErrNotFound) {
 		return nil, 0, nil
 	}
 	if err != nil {
 		return nil, 0, err
 	}
-	var list []clusdb.Value
+	var list []registry.Value
 	for v, err := range x.tx.Values(key) {
 		if err != nil {
 			return nil, 0, err
@@ -54,7 +55,7 @@ func sameCheckpoint(a, b string) bool {
 	if isFile(a) && isFile(b) {
 		return path.Clean(a) == path.Clean(b)
 	}
-	return clusdb.SameName(a, b)
+	return registry.SameName(a, b)
 }
 
 // containsPath reports whether file is dir or lies below it. Both paths must be clean.
@@ -80,14 +81,14 @@ func addCheckpoint(key string) controlRow {
 			if err == nil && isFile(name) {
 				name = path.Clean(name)
 				var why []byte
-				if why, err = checkpointObjection(x); err == nil && clusdb.DecodeSZ(why) != "" {
-					err = fmt.Errorf("%s: %w", clusdb.DecodeSZ(why), win32.ErrInvalidParameter)
+				if why, err = checkpointObjection(x); err == nil && registry.DecodeSZ(why) != "" {
+					err = fmt.Errorf("%s: %w", registry.DecodeSZ(why), win32.ErrInvalidParameter)
 				}
 			}
 			if err != nil {
 				return nil, err
 			}
-			return nil, x.Update(func(tx *clusdb.Tx) error {
+			return nil, x.Update(func(tx *registry.Tx) error {
 				x.tx = tx
 				if err := x.checkFileOverlap(name); err != nil { // another resource may have added it meanwhile
 					return err
@@ -103,7 +104,7 @@ func addCheckpoint(key string) controlRow {
 func checkpointObjection(x *controlOp) ([]byte, error) {
 	why, code, err := x.engine.Control(x.ctx, 0, x.id, x.kind, checkpoint.CheckCode, x.in)
 	if errors.Is(err, engine.ErrNoOwner) || code != 0 {
-		return clusdb.EncodeSZ(""), nil
+		return registry.EncodeSZ(""), nil
 	}
 	return why, err
 }
@@ -115,13 +116,13 @@ func (x *controlOp) checkFileOverlap(name string) error {
 		return nil
 	}
 	name = path.Clean(name)
-	all, err := x.catalog(x.tx, clusdb.ClassResource)
+	all, err := x.catalog(x.tx, schema.ClassResource)
 	if err != nil {
 		return err
 	}
 	for i := range all.list {
 		r := &all.list[i]
-		taken, _, err := clusdb.Checkpoints(x.tx, r.id)
+		taken, _, err := schema.Checkpoints(x.tx, r.id)
 		if err != nil {
 			return err
 		}
@@ -143,7 +144,7 @@ func (x *controlOp) listCheckpoint(in, name string) error {
 	taken := make(map[string]bool)
 	for _, v := range list {
 		taken[v.Name] = true
-		if sameCheckpoint(clusdb.DecodeSZ(v.Data), name) {
+		if sameCheckpoint(registry.DecodeSZ(v.Data), name) {
 			return win32.ErrAlreadyExists
 		}
 	}
@@ -176,7 +177,7 @@ func deleteCheckpoint(in string) func(*controlOp) ([]byte, error) {
 			return nil, err
 		}
 		for _, v := range list {
-			if has := clusdb.DecodeSZ(v.Data); sameCheckpoint(has, name) {
+			if has := registry.DecodeSZ(v.Data); sameCheckpoint(has, name) {
 				return nil, errors.Join(x.tx.DeleteValue(key, v.Name), x.forgetContents(has))
 			}
 		}
@@ -187,14 +188,14 @@ func deleteCheckpoint(in string) func(*controlOp) ([]byte, error) {
 // forgetContents deletes the stored contents of a checkpoint, so that a later checkpoint with the
 // same name does not restore them.
 func (x *controlOp) forgetContents(name string) error {
-	key, err := x.tx.OpenKey(clusdb.Root, clusdb.ContentsKey(x.id))
+	key, err := x.tx.OpenKey(registry.Root, schema.ContentsKey(x.id))
 	if err == nil {
-		err = x.tx.DeleteTree(clusdb.Root, clusdb.RefusalsKey(x.id, name))
+		err = x.tx.DeleteTree(registry.Root, schema.RefusalsKey(x.id, name))
 	}
 	if err == nil {
-		err = x.tx.DeleteValue(key, clusdb.ContentsValue(name))
+		err = x.tx.DeleteValue(key, schema.ContentsValue(name))
 	}
-	if errors.Is(err, clusdb.ErrNotFound) {
+	if errors.Is(err, registry.ErrNotFound) {
 		return nil
 	}
 	return err

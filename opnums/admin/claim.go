@@ -9,7 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/opnums/property"
 	"clusd/opnums/win32"
@@ -45,14 +46,14 @@ func (x *controlOp) claim(list []property.Assignment) error {
 	case !x.updating:
 		return x.compare(x.tx, list)
 	}
-	return errStale{clusdb.ClassResource, func(tx *clusdb.Tx) error { // in a view, so that other resources do not become preconditions
+	return errStale{schema.ClassResource, func(tx *registry.Tx) error { // in a view, so that other resources do not become preconditions
 		err := x.compare(tx, list)
 		x.compared = err == nil
 		return err
 	}}
 }
 
-func (x *controlOp) compare(tx *clusdb.Tx, list []property.Assignment) error {
+func (x *controlOp) compare(tx *registry.Tx, list []property.Assignment) error {
 	has, err := x.claimsOf(tx, x.entry, nil)
 	if err != nil {
 		return err
@@ -68,7 +69,7 @@ func (x *controlOp) compare(tx *clusdb.Tx, list []property.Assignment) error {
 	if err != nil {
 		return err
 	}
-	cat, err := x.catalog(tx, clusdb.ClassResource)
+	cat, err := x.catalog(tx, schema.ClassResource)
 	if err != nil {
 		return err
 	}
@@ -99,7 +100,7 @@ func (x *controlOp) compare(tx *clusdb.Tx, list []property.Assignment) error {
 // runsWithValue returns the content of valueRunsWith, or "" if the resource is not running or there
 // is nothing to record. Storage pools are exempt, because btrfs can release a device while it is
 // online.
-func (x *controlOp) runsWithValue(tx *clusdb.Tx, has claims) (string, error) {
+func (x *controlOp) runsWithValue(tx *registry.Tx, has claims) (string, error) {
 	live, err := x.liveResource(tx, x.entry)
 	if err != nil || live.At == nil || has.shared || len(has.targets) != 1 || isType(x.types.of(x.kind), TypeStoragePool) {
 		return "", err
@@ -112,7 +113,7 @@ func (x *controlOp) runsWithValue(tx *clusdb.Tx, has claims) (string, error) {
 
 // couldRunApart reports whether r is running or set to run, and has at least two possible owners in
 // common with this resource. With fewer, the same device name may mean a local disk on each node.
-func (x *controlOp) couldRunApart(tx *clusdb.Tx, r *entry) (bool, error) {
+func (x *controlOp) couldRunApart(tx *registry.Tx, r *entry) (bool, error) {
 	live, err := x.liveResource(tx, r)
 	if err != nil || live.At == nil && live.Writer == 0 && live.Persistent != failover.WishOnline {
 		return false, err
@@ -133,32 +134,32 @@ func (x *controlOp) couldRunApart(tx *clusdb.Tx, r *entry) (bool, error) {
 
 // claimsOf returns the targets of a resource. If list is not nil, it returns the targets that the
 // resource would have with those properties.
-func (s *Session) claimsOf(tx *clusdb.Tx, r *entry, list []property.Assignment) (claims, error) {
-	key, err := tx.OpenKey(r.key, clusdb.KeyParameters)
-	if err != nil && !errors.Is(err, clusdb.ErrNotFound) {
+func (s *Session) claimsOf(tx *registry.Tx, r *entry, list []property.Assignment) (claims, error) {
+	key, err := tx.OpenKey(r.key, schema.KeyParameters)
+	if err != nil && !errors.Is(err, registry.ErrNotFound) {
 		return claims{}, err
 	}
 	values := map[string][]byte{}
 	for _, name := range claimProperties[s.types.of(r.kind).Name] {
 		if key != 0 {
 			v, err := tx.Value(key, name)
-			if err != nil && !errors.Is(err, clusdb.ErrNotFound) {
+			if err != nil && !errors.Is(err, registry.ErrNotFound) {
 				return claims{}, err
 			}
 			values[name] = v.Data
 		}
 		for _, a := range list {
-			if clusdb.SameName(a.Name, name) {
+			if registry.SameName(a.Name, name) {
 				values[name] = a.Data
 			}
 		}
 	}
-	text := func(name string) string { return clusdb.DecodeSZ(values[name]) }
+	text := func(name string) string { return registry.DecodeSZ(values[name]) }
 	has := claims{
 		targets: map[string]string{},
 		shared:  slices.Contains(strings.Split(text("MountOptions"), ","), "ro") || slices.Contains([]string{"gfs2", "ocfs2"}, text("FileSystem")),
 	}
-	devices := clusdb.DecodeMultiSZ(values["Devices"])
+	devices := registry.DecodeMultiSZ(values["Devices"])
 	if text("MountPoint") != "" { // otherwise the disk is only monitored
 		devices = append(devices, text("Device"))
 	}
@@ -181,7 +182,7 @@ func (s *Session) claimsOf(tx *clusdb.Tx, r *entry, list []property.Assignment) 
 
 // addRunning adds the target that a running resource still uses although its properties have
 // changed.
-func (s *Session) addRunning(tx *clusdb.Tx, r *entry, has *claims) error {
+func (s *Session) addRunning(tx *registry.Tx, r *entry, has *claims) error {
 	noted, err := tx.String(r.key, valueRunsWith)
 	run, what, ok := strings.Cut(noted, " ")
 	if err != nil || !ok {

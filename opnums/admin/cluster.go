@@ -6,7 +6,8 @@ import (
 	"slices"
 	"unicode/utf16"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
 	"clusd/opnums/win32"
@@ -14,8 +15,8 @@ import (
 
 // Name returns the name of the cluster.
 func (s *Session) Name() (name string, err error) {
-	err = s.read(func(tx *clusdb.Tx) (rerr error) {
-		name, rerr = s.name.at(tx, clusdb.ClusterName)
+	err = s.read(func(tx *registry.Tx) (rerr error) {
+		name, rerr = s.name.at(tx, schema.ClusterName)
 		return rerr
 	})
 	return name, err
@@ -29,24 +30,24 @@ type OperationalVersion struct {
 
 // OperationalVersion returns the version at which the cluster operates.
 func (s *Session) OperationalVersion() (v OperationalVersion, err error) {
-	err = s.read(func(tx *clusdb.Tx) (rerr error) {
+	err = s.read(func(tx *registry.Tx) (rerr error) {
 		v, rerr = s.operational.at(tx, readOperational)
 		return rerr
 	})
 	return v, err
 }
 
-func readOperational(tx *clusdb.Tx) (v OperationalVersion, err error) {
-	nodes, err := clusdb.Nodes(tx)
+func readOperational(tx *registry.Tx) (v OperationalVersion, err error) {
+	nodes, err := schema.Nodes(tx)
 	if err != nil {
 		return v, err
 	}
-	v.Mixed = slices.ContainsFunc(nodes, func(n clusdb.Node) bool { return n.Highest != nodes[0].Highest })
-	level, err := tx.DWord(clusdb.Root, clusdb.ValFunctionalLevel, 0)
+	v.Mixed = slices.ContainsFunc(nodes, func(n schema.Node) bool { return n.Highest != nodes[0].Highest })
+	level, err := tx.DWord(registry.Root, schema.ValFunctionalLevel, 0)
 	if err != nil {
 		return v, err
 	}
-	upgrade, err := tx.DWord(clusdb.Root, clusdb.ValUpgradeVersion, 0)
+	upgrade, err := tx.DWord(registry.Root, schema.ValUpgradeVersion, 0)
 	v.Number = level<<16 | upgrade
 	return v, err
 }
@@ -61,11 +62,11 @@ func (s *Session) SetName(name string) error {
 		return err
 	}
 	online := false
-	err := s.Update(func(tx *clusdb.Tx) error {
+	err := s.Update(func(tx *registry.Tx) error {
 		if err := s.mayNameCluster(tx, name); err != nil {
 			return err
 		}
-		old, err := clusdb.ClusterName(tx)
+		old, err := schema.ClusterName(tx)
 		if err != nil {
 			return err
 		}
@@ -77,7 +78,7 @@ func (s *Session) SetName(name string) error {
 		if err != nil {
 			return err
 		}
-		if online = state == failover.ResourceOnline || state == failover.ResourceOnlinePending; online && !clusdb.SameName(old, name) {
+		if online = state == failover.ResourceOnline || state == failover.ResourceOnlinePending; online && !registry.SameName(old, name) {
 			return win32.ErrResourceOnline
 		}
 		return nameCluster(tx, r, name)
@@ -89,14 +90,14 @@ func (s *Session) SetName(name string) error {
 }
 
 // mayNameCluster checks that name is valid as the cluster's name.
-func (s *Session) mayNameCluster(tx *clusdb.Tx, name string) error {
+func (s *Session) mayNameCluster(tx *registry.Tx, name string) error {
 	switch {
 	case len(utf16.Encode([]rune(name))) > maxClusterName:
 		return win32.ErrStringTooLong
 	case !s.validNetworkName(name):
 		return win32.ErrInvalidName
 	}
-	if _, err := s.lookup(tx, clusdb.ClassNode, name); !errors.Is(err, win32.ErrClusterNodeNotFound) {
+	if _, err := s.lookup(tx, schema.ClassNode, name); !errors.Is(err, win32.ErrClusterNodeNotFound) {
 		return cmp.Or(err, error(win32.ErrInvalidName))
 	}
 	return nil
@@ -105,21 +106,21 @@ func (s *Session) mayNameCluster(tx *clusdb.Tx, name string) error {
 // validNetworkName reports whether name is valid for a Network Name resource. The resource type
 // validates both the NetBIOS and the DNS form, so that the resource can come online with them.
 func (s *Session) validNetworkName(name string) bool {
-	return validHost(name) && s.engine.Validate(TypeNetworkName, []clusdb.Value{
-		{Name: clusdb.ValName, Type: clusdb.TypeSZ, Data: clusdb.EncodeSZ(engine.NetBIOSName(name))},
-		{Name: clusdb.ValDNSName, Type: clusdb.TypeSZ, Data: clusdb.EncodeSZ(name)},
+	return validHost(name) && s.engine.Validate(TypeNetworkName, []registry.Value{
+		{Name: schema.ValName, Type: registry.TypeSZ, Data: registry.EncodeSZ(engine.NetBIOSName(name))},
+		{Name: schema.ValDNSName, Type: registry.TypeSZ, Data: registry.EncodeSZ(name)},
 	}) == nil
 }
 
 // nameCluster stores the cluster's name in the root key and in the cluster name resource r.
-func nameCluster(tx *clusdb.Tx, r *entry, name string) error {
-	key, _, err := tx.CreateKey(r.key, clusdb.KeyParameters, nil)
+func nameCluster(tx *registry.Tx, r *entry, name string) error {
+	key, _, err := tx.CreateKey(r.key, schema.KeyParameters, nil)
 	if err != nil {
 		return err
 	}
 	return errors.Join(
-		tx.SetString(clusdb.Root, clusdb.ValClusterName, name),
-		tx.SetString(key, clusdb.ValName, engine.NetBIOSName(name)),
-		tx.SetString(key, clusdb.ValDNSName, name),
+		tx.SetString(registry.Root, schema.ValClusterName, name),
+		tx.SetString(key, schema.ValName, engine.NetBIOSName(name)),
+		tx.SetString(key, schema.ValDNSName, name),
 	)
 }

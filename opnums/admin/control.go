@@ -3,7 +3,8 @@ package admin
 import (
 	"cmp"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -22,7 +23,7 @@ type ControlInfo struct {
 }
 
 // Controls returns the control codes of a class of objects. Class 0 is the cluster.
-func Controls(class clusdb.Class) map[uint32]ControlInfo {
+func Controls(class schema.Class) map[uint32]ControlInfo {
 	codes := make(map[uint32]ControlInfo)
 	for _, r := range append(commonControls(class), ownControls(class)...) {
 		codes[r.code] = ControlInfo{r.name, r.all, r.emptyBuffer, r.exactBuffer}
@@ -55,7 +56,7 @@ func (s *Session) Control(r ControlRequest) ([]byte, error) {
 		return nil, win32.ErrInvalidFunction
 	}
 	row, known := s.controls.rows[class][r.Code]
-	if !known && (class == clusdb.ClassResource || class == clusdb.ClassResourceType) && isVendorCode(class, r.Code) {
+	if !known && (class == schema.ClassResource || class == schema.ClassResourceType) && isVendorCode(class, r.Code) {
 		row, known = handledByType(anyType), true
 	}
 	if err := s.requireControl(&r, r.Code&ControlModifies != 0 || row.all); err != nil {
@@ -63,7 +64,7 @@ func (s *Session) Control(r ControlRequest) ([]byte, error) {
 	}
 	var data []byte
 	x := controlOp{Session: s, target: r.Target, via: r.Node, code: r.Code, in: r.Input, outputSize: r.OutputSize, class: class}
-	run := func(tx *clusdb.Tx) error {
+	run := func(tx *registry.Tx) error {
 		x.tx = tx
 		var err error
 		if x.entry, err = s.controlTarget(tx, &r, known); err != nil {
@@ -99,7 +100,7 @@ func (s *Session) requireControl(r *ControlRequest, all bool) error {
 		check = s.requireAll
 	}
 	var err error
-	if r.Target.Class == 0 || r.Target.Class == clusdb.ClassResourceType {
+	if r.Target.Class == 0 || r.Target.Class == schema.ClassResourceType {
 		err = check()
 	} else {
 		err = check(r.Target)
@@ -116,12 +117,12 @@ type controlOp struct {
 	target Object  // the object as the caller opened it
 	via    *Object // the node that must answer; nil if any may
 
-	tx         *clusdb.Tx
+	tx         *registry.Tx
 	code       uint32
 	in         []byte
 	outputSize uint32       // the size of the client's buffer
 	*entry                  // the object; nil for the cluster
-	class      clusdb.Class // 0 for the cluster
+	class      schema.Class // 0 for the cluster
 
 	compared bool   // the new properties conflict with no other resource
 	runsWith string // the valueRunsWith to store, if not empty
@@ -145,7 +146,7 @@ type controlRow struct {
 
 // controlTable holds the control codes of each class. Class 0 is the cluster.
 type controlTable struct {
-	rows [clusdb.ClassAffinityRule]map[uint32]controlRow
+	rows [schema.ClassAffinityRule]map[uint32]controlRow
 
 	times reportedTimes
 }
@@ -154,7 +155,7 @@ func newControlTable() *controlTable {
 	t := new(controlTable)
 	for class := range t.rows {
 		t.rows[class] = make(map[uint32]controlRow)
-		for _, r := range append(commonControls(clusdb.Class(class)), ownControls(clusdb.Class(class))...) {
+		for _, r := range append(commonControls(schema.Class(class)), ownControls(schema.Class(class))...) {
 			t.rows[class][r.code] = r
 		}
 	}
@@ -163,7 +164,7 @@ func newControlTable() *controlTable {
 
 // controlTarget checks the answering node and returns the object of a control request, or nil for
 // the cluster.
-func (s *Session) controlTarget(tx *clusdb.Tx, r *ControlRequest, known bool) (*entry, error) {
+func (s *Session) controlTarget(tx *registry.Tx, r *ControlRequest, known bool) (*entry, error) {
 	if r.Node != nil {
 		n, err := s.node(tx, *r.Node)
 		if err != nil {
@@ -176,8 +177,8 @@ func (s *Session) controlTarget(tx *clusdb.Tx, r *ControlRequest, known bool) (*
 	switch r.Target.Class { //nolint:exhaustive // the other classes are opened as objects
 	case 0:
 		return nil, nil
-	case clusdb.ClassResourceType:
-		t, err := s.lookup(tx, clusdb.ClassResourceType, r.Target.ID)
+	case schema.ClassResourceType:
+		t, err := s.lookup(tx, schema.ClassResourceType, r.Target.ID)
 		if err != nil || known {
 			return t, err
 		}
@@ -213,7 +214,7 @@ func refuse(with win32.Status) func(*controlOp) ([]byte, error) {
 func stringOutput(of func(*controlOp) (string, error)) func(*controlOp) ([]byte, error) {
 	return func(x *controlOp) ([]byte, error) {
 		s, err := of(x)
-		return clusdb.EncodeSZ(s), err
+		return registry.EncodeSZ(s), err
 	}
 }
 
@@ -221,6 +222,6 @@ func stringOutput(of func(*controlOp) (string, error)) func(*controlOp) ([]byte,
 func dwordOutput(of func(*controlOp) (uint32, error)) func(*controlOp) ([]byte, error) {
 	return func(x *controlOp) ([]byte, error) {
 		n, err := of(x)
-		return clusdb.EncodeDWord(n), err
+		return registry.EncodeDWord(n), err
 	}
 }

@@ -8,7 +8,9 @@ import (
 	"strconv"
 	"unicode/utf16"
 
-	"clusd/clusdb"
+	"clusd/clusdb/quorum"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/failover"
 	"clusd/opnums/proplist"
@@ -35,17 +37,17 @@ func clusterControls() []controlRow {
 }
 
 // coreName returns the cluster name resource.
-func (s *Session) coreName(tx *clusdb.Tx) (*entry, error) {
-	id, err := tx.String(clusdb.Root, clusdb.ValNameResource)
+func (s *Session) coreName(tx *registry.Tx) (*entry, error) {
+	id, err := tx.String(registry.Root, schema.ValNameResource)
 	if err != nil {
 		return nil, err
 	}
-	return s.lookup(tx, clusdb.ClassResource, id)
+	return s.lookup(tx, schema.ClassResource, id)
 }
 
 // clusterFullName implements CLUSTER_GET_FQDN.
 func clusterFullName(x *controlOp) (string, error) {
-	name, err := clusdb.ClusterName(x.tx)
+	name, err := schema.ClusterName(x.tx)
 	if err != nil {
 		return "", err
 	}
@@ -77,7 +79,7 @@ func voter(gone bool) func(*controlOp) (uint32, error) {
 				return 0, err
 			}
 		}
-		if q, err := readQuorum(x.tx); err != nil || q.resource != "" && clusdb.SameName(id, q.resource) {
+		if q, err := readQuorum(x.tx); err != nil || q.resource != "" && registry.SameName(id, q.resource) {
 			id = "" // only nodes vote
 			if err != nil {
 				return 0, err
@@ -89,7 +91,7 @@ func voter(gone bool) func(*controlOp) (uint32, error) {
 		}
 		ok := votes.Has()
 		if id != "" {
-			nodes, err := x.catalog(x.tx, clusdb.ClassNode)
+			nodes, err := x.catalog(x.tx, schema.ClassNode)
 			if err != nil {
 				return 0, err
 			}
@@ -109,7 +111,7 @@ func voter(gone bool) func(*controlOp) (uint32, error) {
 }
 
 // survives reports whether the cluster keeps quorum without a node.
-func survives(q clusdb.Quorum, id string, gone bool) (bool, error) {
+func survives(q quorum.Quorum, id string, gone bool) (bool, error) {
 	n, err := strconv.ParseUint(id, 10, 32)
 	if err != nil {
 		return false, win32.ErrInvalidParameter
@@ -124,7 +126,7 @@ func survives(q clusdb.Quorum, id string, gone bool) (bool, error) {
 // ([MS-CMRP] 2.2.3.43) for this node's persona.
 func systemVersion(x *controlOp) ([]byte, error) {
 	name := "Windows Server"
-	for year, v := range clusdb.Personas() {
+	for year, v := range schema.Personas() {
 		if v == x.version {
 			name = "Windows Server " + strconv.FormatUint(uint64(year), 10)
 		}
@@ -142,7 +144,7 @@ func (x *controlOp) upgradable() (level uint32, some, all bool, err error) {
 	if err != nil {
 		return 0, false, false, err
 	}
-	if level, err = x.tx.DWord(clusdb.Root, clusdb.ValFunctionalLevel, 0); err != nil {
+	if level, err = x.tx.DWord(registry.Root, schema.ValFunctionalLevel, 0); err != nil {
 		return 0, false, false, err
 	}
 	all = len(nodes) > 0
@@ -186,14 +188,14 @@ func upgradeVersion(x *controlOp) ([]byte, error) {
 	case want == upgradeCheck:
 		return nil, nil
 	case !some:
-		return clusdb.EncodeDWord(level), nil
+		return registry.EncodeDWord(level), nil
 	}
 	nodes, err := x.allNodes(x.tx)
 	if err != nil {
 		return nil, err
 	}
 	level++
-	major := clusdb.EncodeDWord(level)
+	major := registry.EncodeDWord(level)
 	if x.outputSize < 4 { // the client gets ERROR_MORE_DATA and retries, so change nothing yet
 		return major, nil
 	}
@@ -207,7 +209,7 @@ func upgradeVersion(x *controlOp) ([]byte, error) {
 		minor = 0
 	}
 	return major, errors.Join(
-		x.tx.SetDWord(clusdb.Root, clusdb.ValFunctionalLevel, level), x.tx.SetDWord(clusdb.Root, clusdb.ValUpgradeVersion, minor))
+		x.tx.SetDWord(registry.Root, schema.ValFunctionalLevel, level), x.tx.SetDWord(registry.Root, schema.ValUpgradeVersion, minor))
 }
 
 // setAccountAccess implements CLUSTER_SET_ACCOUNT_ACCESS.
@@ -231,7 +233,7 @@ func setAccountAccess(x *controlOp) ([]byte, error) {
 	if err := x.checkNewDescriptor(raw); err != nil {
 		return nil, err
 	}
-	return nil, x.tx.SetValue(clusdb.Root, clusdb.ValSecurity, clusdb.TypeBinary, raw)
+	return nil, x.tx.SetValue(registry.Root, schema.ValSecurity, registry.TypeBinary, raw)
 }
 
 // accountAccess reads the three properties of CLUSTER_SET_ACCOUNT_ACCESS ([MS-CMRP] 3.1.4.3.7.21).
@@ -242,13 +244,13 @@ func accountAccess(list []proplist.Property) (account sd.SID, mask sd.Mask, how 
 	for _, p := range list {
 		switch v := p.Values[0]; {
 		case v.Syntax == proplist.SyntaxDWord && len(v.Data) == 4:
-			words[clusdb.FoldName(p.Name)] = binary.LittleEndian.Uint32(v.Data)
-		case v.Syntax == proplist.SyntaxSZ && clusdb.SameName(p.Name, "AccountSID"):
-			name = clusdb.DecodeSZ(v.Data)
+			words[registry.FoldName(p.Name)] = binary.LittleEndian.Uint32(v.Data)
+		case v.Syntax == proplist.SyntaxSZ && registry.SameName(p.Name, "AccountSID"):
+			name = registry.DecodeSZ(v.Data)
 		}
 	}
-	access, okAccess := words[clusdb.FoldName("AccountAccessMask")]
-	kind, okKind := words[clusdb.FoldName("AccountAccessType")]
+	access, okAccess := words[registry.FoldName("AccountAccessMask")]
+	kind, okKind := words[registry.FoldName("AccountAccessType")]
 	account, err = sd.ParseSID(name)
 	if err != nil || !okAccess || !okKind {
 		return account, 0, 0, win32.ErrInvalidData
@@ -278,19 +280,19 @@ func setDNSDomain(x *controlOp) ([]byte, error) {
 		return nil, err
 	}
 	const zone = "DnsZone"
-	if err = x.engine.Validate(r.kind, []clusdb.Value{{Name: zone, Type: clusdb.TypeSZ, Data: clusdb.EncodeSZ(suffix)}}); err != nil {
+	if err = x.engine.Validate(r.kind, []registry.Value{{Name: zone, Type: registry.TypeSZ, Data: registry.EncodeSZ(suffix)}}); err != nil {
 		return nil, fmt.Errorf("%w: %w", err, win32.ErrInvalidParameter)
 	}
-	key, _, err := x.tx.CreateKey(r.key, clusdb.KeyParameters, nil)
+	key, _, err := x.tx.CreateKey(r.key, schema.KeyParameters, nil)
 	if err != nil {
 		return nil, err
 	}
-	return nil, errors.Join(x.tx.SetString(key, zone, suffix), x.tx.SetString(key, clusdb.ValDNSSuffix, suffix))
+	return nil, errors.Join(x.tx.SetString(key, zone, suffix), x.tx.SetString(key, schema.ValDNSSuffix, suffix))
 }
 
 // ruleNames implements CLUSTER_ENUM_AFFINITY_RULE_NAMES.
 func ruleNames(x *controlOp) ([]byte, error) {
-	cat, err := x.catalog(x.tx, clusdb.ClassAffinityRule)
+	cat, err := x.catalog(x.tx, schema.ClassAffinityRule)
 	if err != nil {
 		return nil, err
 	}
@@ -298,5 +300,5 @@ func ruleNames(x *controlOp) ([]byte, error) {
 	for _, e := range cat.list {
 		list = append(list, e.name)
 	}
-	return clusdb.EncodeMultiSZ(list), nil
+	return registry.EncodeMultiSZ(list), nil
 }

@@ -5,7 +5,8 @@ import (
 	"math"
 	"strings"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/property"
 )
 
@@ -50,7 +51,7 @@ func nodesInDomain(x *controlOp) ([]byte, error) {
 }
 
 // domainOf returns the name of a node's fault domain of the given kind, or "" if it has none.
-func domainOf(tx *clusdb.Tx, n clusdb.Node, kind string) (string, error) {
+func domainOf(tx *registry.Tx, n schema.Node, kind string) (string, error) {
 	if kind == faultDomains[4000] {
 		return n.Name, nil
 	}

@@ -7,7 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
 	"clusd/opnums/property"
@@ -39,7 +40,7 @@ const userCodeBit = 0x00200000
 // isVendorCode reports whether a resource type may define the code itself. CLUSCTL_USER_CODE in
 // clusapi.h builds such codes. Their object byte is CLUS_OBJECT_USER or higher, or it matches the
 // class and the user bit is set. The macro in older SDKs shifts that bit left by two.
-func isVendorCode(class clusdb.Class, code uint32) bool {
+func isVendorCode(class schema.Class, code uint32) bool {
 	const objectUser = 0x80
 	object := code >> 24
 	return object >= objectUser || object == uint32(ControlObject(class)) && code&(userCodeBit|userCodeBit<<2) != 0
@@ -52,7 +53,7 @@ func request(kind failover.RequestKind, fill func(*controlOp, *failover.Request)
 		run: func(x *controlOp) ([]byte, error) {
 			r := failover.Request{Kind: kind}
 			switch {
-			case x.class == clusdb.ClassNode:
+			case x.class == schema.ClassNode:
 				n, err := x.node(x.tx, x.target)
 				if err != nil {
 					return nil, err
@@ -84,7 +85,7 @@ func handledByType(fits func(knownType) bool) controlRow {
 				x.host = n.ID
 				return nil, err
 			}
-			if x.class != clusdb.ClassResource {
+			if x.class != schema.ClassResource {
 				return nil, nil
 			}
 			g, err := x.groupOf(x.tx, x.entry)
@@ -97,7 +98,7 @@ func handledByType(fits func(knownType) bool) controlRow {
 		},
 		then: func(x *controlOp) ([]byte, error) {
 			resource := ""
-			if x.class == clusdb.ClassResource {
+			if x.class == schema.ClassResource {
 				resource = x.id
 			}
 			out, code, err := x.engine.Control(x.ctx, x.host, resource, x.typeName(), x.code, x.in)
@@ -132,7 +133,7 @@ func validated(fits func(knownType) bool) controlRow {
 		if err != nil {
 			return nil, err
 		}
-		if len(list) != 1 || !clusdb.SameName(list[0].Name, "SharePath") || list[0].Values[0].Syntax != proplist.SyntaxSZ {
+		if len(list) != 1 || !registry.SameName(list[0].Name, "SharePath") || list[0].Values[0].Syntax != proplist.SyntaxSZ {
 			return nil, win32.ErrInvalidParameter
 		}
 		x.in = list[0].Values[0].Data
@@ -176,11 +177,11 @@ func isType(t knownType, names ...string) bool { return contains(names, t.Name) 
 // stateChangeTime implements {RESOURCE,GROUP}_GET_STATE_CHANGE_TIME.
 func stateChangeTime(x *controlOp) ([]byte, error) {
 	var since, now time.Duration
-	err := x.View(func(tx *clusdb.Tx) (err error) {
+	err := x.View(func(tx *registry.Tx) (err error) {
 		if now, err = tx.ClusterTime(); err != nil {
 			return err
 		}
-		if x.class == clusdb.ClassGroup {
+		if x.class == schema.ClassGroup {
 			live, gerr := x.liveGroup(tx, x.entry)
 			since = live.Since
 			return gerr

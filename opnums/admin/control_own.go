@@ -5,7 +5,8 @@ import (
 	"errors"
 	"strings"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/checkpoint"
 	"clusd/failover/engine"
@@ -16,15 +17,15 @@ import (
 
 // ownControls returns the codes that are specific to a class. Where the specification prints an
 // irregular value for a code, both that and the regular value are listed.
-func ownControls(class clusdb.Class) []controlRow {
+func ownControls(class schema.Class) []controlRow {
 	name := stringOutput(func(x *controlOp) (string, error) { return x.name, nil })
 	nothing := dwordOutput(func(*controlOp) (uint32, error) { return 0, nil })
 	switch class {
-	case clusdb.ClassResource:
+	case schema.ClassResource:
 		return resourceControls(name)
-	case clusdb.ClassResourceType:
+	case schema.ClassResourceType:
 		return restypeControls()
-	case clusdb.ClassGroup:
+	case schema.ClassGroup:
 		return []controlRow{
 			{code: 0x03000005, name: "GROUP_GET_CHARACTERISTICS", run: nothing},
 			{code: 0x03000009, name: "GROUP_GET_FLAGS", run: dwordOutput(flags)},
@@ -32,11 +33,11 @@ func ownControls(class clusdb.Class) []controlRow {
 			{code: 0x0300228d, name: "GROUP_CHECK_FOR_STABLE_ONLINE_OR_TERMINAL_FAILED", run: dwordOutput(stability)},
 			{code: 0x03002d5d, name: "GROUP_GET_STATE_CHANGE_TIME", run: none, then: stateChangeTime},
 			// In clusapi.h these two have the object byte of group sets.
-			{code: 0x08002d7d, name: "GROUP_GET_PROVIDER_GROUPS", run: listNames(clusdb.ClassGroup, providers)},
-			{code: 0x08002d81, name: "GROUP_GET_PROVIDER_GROUPSETS", run: listNames(clusdb.ClassGroupSet, providerSet)},
+			{code: 0x08002d7d, name: "GROUP_GET_PROVIDER_GROUPS", run: listNames(schema.ClassGroup, providers)},
+			{code: 0x08002d81, name: "GROUP_GET_PROVIDER_GROUPSETS", run: listNames(schema.ClassGroupSet, providerSet)},
 			{code: 0x03402d86, name: "GROUP_SET_CCF_FROM_MASTER", run: setTwoProperties},
 		}
-	case clusdb.ClassNode:
+	case schema.ClassNode:
 		return []controlRow{
 			{code: 0x04000005, name: "NODE_GET_CHARACTERISTICS", run: nothing},
 			{code: 0x04000009, name: "NODE_GET_FLAGS", run: dwordOutput(flags)},
@@ -45,27 +46,27 @@ func ownControls(class clusdb.Class) []controlRow {
 			request(failover.RequestClearQuarantine, nil).at(ControlClearQuarantine, ""),
 			request(failover.RequestCancelDrain, nil).at(ControlCancelDrain, ""),
 		}
-	case clusdb.ClassNetwork:
+	case schema.ClassNetwork:
 		return []controlRow{
 			{code: 0x05000005, name: "NETWORK_GET_CHARACTERISTICS", run: nothing},
 			{code: 0x05000009, name: "NETWORK_GET_FLAGS", run: dwordOutput(flags)},
 			{code: 0x05000029, name: "NETWORK_GET_NAME", run: name},
 		}
-	case clusdb.ClassNetInterface:
+	case schema.ClassNetInterface:
 		return []controlRow{
 			{code: 0x06000005, name: "NETINTERFACE_GET_CHARACTERISTICS", run: nothing},
 			{code: 0x06000009, name: "NETINTERFACE_GET_FLAGS", run: dwordOutput(flags)},
 			{code: 0x06000029, name: "NETINTERFACE_GET_NAME", run: name},
-			{code: 0x06000031, name: "NETINTERFACE_GET_NODE", run: stringOutput(referencedName(clusdb.ValNode, clusdb.ClassNode))},
-			{code: 0x06000035, name: "NETINTERFACE_GET_NETWORK", run: stringOutput(referencedName(clusdb.ValNetwork, clusdb.ClassNetwork))},
+			{code: 0x06000031, name: "NETINTERFACE_GET_NODE", run: stringOutput(referencedName(schema.ValNode, schema.ClassNode))},
+			{code: 0x06000035, name: "NETINTERFACE_GET_NETWORK", run: stringOutput(referencedName(schema.ValNetwork, schema.ClassNetwork))},
 		}
-	case clusdb.ClassGroupSet:
+	case schema.ClassGroupSet:
 		return []controlRow{
-			{code: 0x08002d71, name: "GROUPSET_GET_GROUPS", run: listNames(clusdb.ClassGroup, func(_ *clusdb.Tx, e *entry) ([]string, error) { return e.members, nil })},
-			{code: 0x08002d75, name: "GROUPSET_GET_PROVIDER_GROUPS", run: listNames(clusdb.ClassGroup, noProviders)},
-			{code: 0x08002d79, name: "GROUPSET_GET_PROVIDER_GROUPSETS", run: listNames(clusdb.ClassGroupSet, providers)},
+			{code: 0x08002d71, name: "GROUPSET_GET_GROUPS", run: listNames(schema.ClassGroup, func(_ *registry.Tx, e *entry) ([]string, error) { return e.members, nil })},
+			{code: 0x08002d75, name: "GROUPSET_GET_PROVIDER_GROUPS", run: listNames(schema.ClassGroup, noProviders)},
+			{code: 0x08002d79, name: "GROUPSET_GET_PROVIDER_GROUPSETS", run: listNames(schema.ClassGroupSet, providers)},
 		}
-	case clusdb.ClassAffinityRule:
+	case schema.ClassAffinityRule:
 		return nil
 	}
 	return clusterControls()
@@ -79,14 +80,14 @@ func resourceControls(name func(*controlOp) ([]byte, error)) []controlRow {
 		{code: 0x01000011, name: "RESOURCE_GET_REQUIRED_DEPENDENCIES", run: requiredDependencies},
 		{code: 0x01000029, name: "RESOURCE_GET_NAME", run: name},
 		{code: 0x0100002d, name: "RESOURCE_GET_RESOURCE_TYPE", run: stringOutput(func(x *controlOp) (string, error) { return x.kind, nil })},
-		{code: 0x010000a9, name: "RESOURCE_GET_REGISTRY_CHECKPOINTS", run: checkpoints(clusdb.KeyRegSync)},
-		{code: 0x010000b5, name: "RESOURCE_GET_CRYPTO_CHECKPOINTS", run: checkpoints(clusdb.KeyCryptoSync)},
-		addCheckpoint(clusdb.KeyRegSync).at(0x014000a2, "RESOURCE_ADD_REGISTRY_CHECKPOINT"),
-		{code: 0x014000a6, name: "RESOURCE_DELETE_REGISTRY_CHECKPOINT", run: deleteCheckpoint(clusdb.KeyRegSync)},
-		addCheckpoint(clusdb.KeyCryptoSync).at(0x014000ae, "RESOURCE_ADD_CRYPTO_CHECKPOINT"),
-		{code: 0x014000b2, name: "RESOURCE_DELETE_CRYPTO_CHECKPOINT", run: deleteCheckpoint(clusdb.KeyCryptoSync)},
-		addCheckpoint(clusdb.KeyRegSync).at(0x014000be, "RESOURCE_ADD_REGISTRY_CHECKPOINT_64BIT"), // 32-bit and 64-bit share one registry
-		addCheckpoint(clusdb.KeyRegSync).at(0x014000c2, "RESOURCE_ADD_REGISTRY_CHECKPOINT_32BIT"),
+		{code: 0x010000a9, name: "RESOURCE_GET_REGISTRY_CHECKPOINTS", run: checkpoints(schema.KeyRegSync)},
+		{code: 0x010000b5, name: "RESOURCE_GET_CRYPTO_CHECKPOINTS", run: checkpoints(schema.KeyCryptoSync)},
+		addCheckpoint(schema.KeyRegSync).at(0x014000a2, "RESOURCE_ADD_REGISTRY_CHECKPOINT"),
+		{code: 0x014000a6, name: "RESOURCE_DELETE_REGISTRY_CHECKPOINT", run: deleteCheckpoint(schema.KeyRegSync)},
+		addCheckpoint(schema.KeyCryptoSync).at(0x014000ae, "RESOURCE_ADD_CRYPTO_CHECKPOINT"),
+		{code: 0x014000b2, name: "RESOURCE_DELETE_CRYPTO_CHECKPOINT", run: deleteCheckpoint(schema.KeyCryptoSync)},
+		addCheckpoint(schema.KeyRegSync).at(0x014000be, "RESOURCE_ADD_REGISTRY_CHECKPOINT_64BIT"), // 32-bit and 64-bit share one registry
+		addCheckpoint(schema.KeyRegSync).at(0x014000c2, "RESOURCE_ADD_REGISTRY_CHECKPOINT_32BIT"),
 		{code: checkpoint.CheckCode, run: none, then: checkpointObjection, all: true},
 		upgradeDLL(),
 		{code: 0x01000169, name: "RESOURCE_GET_NETWORK_NAME", run: stringOutput(networkName)},
@@ -148,14 +149,14 @@ func characteristics(x *controlOp) (uint32, error) {
 
 // typeName returns the name of the resource type, or of the resource's type.
 func (x *controlOp) typeName() string {
-	if x.class == clusdb.ClassResourceType {
+	if x.class == schema.ClassResourceType {
 		return x.id
 	}
 	return x.kind
 }
 
 // flags implements GET_FLAGS.
-func flags(x *controlOp) (uint32, error) { return x.tx.DWord(x.key, clusdb.ValFlags, 0) }
+func flags(x *controlOp) (uint32, error) { return x.tx.DWord(x.key, schema.ValFlags, 0) }
 
 // classInfo implements {RESOURCE,RESOURCE_TYPE}_GET_CLASS_INFO: a CLUS_RESOURCE_CLASS_INFO
 // ([MS-CMRP] 2.2.3.7).
@@ -177,7 +178,7 @@ func requiredDependencies(x *controlOp) ([]byte, error) {
 		list = append(list, proplist.Value{Syntax: proplist.SyntaxResClass, Data: classBytes(class, anySubclass)})
 	}
 	for _, name := range needs.types {
-		list = append(list, proplist.Value{Syntax: proplist.SyntaxName, Data: clusdb.EncodeSZ(name)})
+		list = append(list, proplist.Value{Syntax: proplist.SyntaxName, Data: registry.EncodeSZ(name)})
 	}
 	return proplist.AppendValues(nil, list), nil
 }
@@ -188,7 +189,7 @@ func arbitrationTimeout(x *controlOp) (uint32, error) {
 		return 0, win32.ErrInvalidFunction
 	}
 	const byDefault = 20
-	return x.tx.DWord(clusdb.Root, "QuorumArbitrationTimeMax", byDefault)
+	return x.tx.DWord(registry.Root, "QuorumArbitrationTimeMax", byDefault)
 }
 
 // resourceFormats implements RESOURCE_TYPE_GET_{COMMON,PRIVATE}_RESOURCE_PROPERTY_FMTS.
@@ -226,7 +227,7 @@ func relatedResources(x *controlOp) ([]byte, error) {
 	if err == nil && state != failover.ResourceOnline {
 		err = win32.ErrResourceNotOnline
 	}
-	return clusdb.EncodeMultiSZ(nil), err
+	return registry.EncodeMultiSZ(nil), err
 }
 
 // directoryState implements RESOURCE_NETNAME_CHECK_AD_STATE. clusd registers names only in DNS and
@@ -236,7 +237,7 @@ func directoryState(x *controlOp) ([]byte, error) {
 	if !netNameType(x.types.of(x.kind)) {
 		return nil, win32.ErrInvalidFunction
 	}
-	return clusdb.EncodeDWord(noDirectory), nil
+	return registry.EncodeDWord(noDirectory), nil
 }
 
 // setTwoProperties implements GROUP_SET_CCF_FROM_MASTER, which sets exactly two common properties.
@@ -253,7 +254,7 @@ func setTwoProperties(x *controlOp) ([]byte, error) {
 
 // validateNetworkName implements RESOURCE_TYPE_NETNAME_VALIDATE_NETNAME.
 func validateNetworkName(x *controlOp) ([]byte, error) {
-	if !clusdb.SameName(x.id, TypeNetworkName) {
+	if !registry.SameName(x.id, TypeNetworkName) {
 		return nil, win32.ErrInvalidFunction
 	}
 	name, err := x.text()
@@ -285,7 +286,7 @@ func stability(x *controlOp) (uint32, error) {
 
 // listNames implements a code whose output is the names of the objects whose IDs the function of
 // returns.
-func listNames(class clusdb.Class, of func(*clusdb.Tx, *entry) ([]string, error)) func(*controlOp) ([]byte, error) {
+func listNames(class schema.Class, of func(*registry.Tx, *entry) ([]string, error)) func(*controlOp) ([]byte, error) {
 	return func(x *controlOp) ([]byte, error) {
 		ids, err := of(x.tx, x.entry)
 		if err != nil {
@@ -301,22 +302,22 @@ func listNames(class clusdb.Class, of func(*clusdb.Tx, *entry) ([]string, error)
 				list = append(list, o.name)
 			}
 		}
-		return clusdb.EncodeMultiSZ(list), nil
+		return registry.EncodeMultiSZ(list), nil
 	}
 }
 
 // noProviders returns no groups, because a group set depends only on other sets.
-func noProviders(*clusdb.Tx, *entry) ([]string, error) { return nil, nil }
+func noProviders(*registry.Tx, *entry) ([]string, error) { return nil, nil }
 
 // referencedName returns a function that looks up the name of the object whose ID is stored in a
 // value.
-func referencedName(value string, class clusdb.Class) func(*controlOp) (string, error) {
+func referencedName(value string, class schema.Class) func(*controlOp) (string, error) {
 	return func(x *controlOp) (string, error) { return x.referencedName(x.tx, x.entry, value, class) }
 }
 
 // networkName implements RESOURCE_GET_NETWORK_NAME.
 func networkName(x *controlOp) (string, error) {
-	if !clusdb.SameName(x.kind, TypeNetworkName) {
+	if !registry.SameName(x.kind, TypeNetworkName) {
 		return "", win32.ErrInvalidFunction
 	}
 	return x.shortName(x.tx, x.entry)
@@ -324,21 +325,21 @@ func networkName(x *controlOp) (string, error) {
 
 // dnsName implements RESOURCE_GET_DNS_NAME.
 func dnsName(x *controlOp) (string, error) {
-	if !clusdb.SameName(x.kind, TypeNetworkName) && !clusdb.SameName(x.kind, TypeDistributedName) {
+	if !registry.SameName(x.kind, TypeNetworkName) && !registry.SameName(x.kind, TypeDistributedName) {
 		return "", win32.ErrInvalidFunction
 	}
 	return x.fullName(x.tx, x.entry)
 }
 
 // netName returns a private value of a Network Name resource, falling back to that of its type.
-func (*Cluster) netName(tx *clusdb.Tx, r *entry, value string) (string, error) {
-	for _, object := range []string{clusdb.KeyResources + `\` + r.id, clusdb.KeyResourceTypes + `\` + r.kind} {
-		key, err := tx.OpenKey(clusdb.Root, object+`\`+clusdb.KeyParameters)
+func (*Cluster) netName(tx *registry.Tx, r *entry, value string) (string, error) {
+	for _, object := range []string{schema.KeyResources + `\` + r.id, schema.KeyResourceTypes + `\` + r.kind} {
+		key, err := tx.OpenKey(registry.Root, object+`\`+schema.KeyParameters)
 		var name string
 		if err == nil {
 			name, err = tx.String(key, value)
 		}
-		if err != nil && !errors.Is(err, clusdb.ErrNotFound) || name != "" {
+		if err != nil && !errors.Is(err, registry.ErrNotFound) || name != "" {
 			return name, err
 		}
 	}
@@ -347,20 +348,20 @@ func (*Cluster) netName(tx *clusdb.Tx, r *entry, value string) (string, error) {
 
 // shortName returns the NetBIOS name of a Network Name resource. If only the DNS name is set, it is
 // derived from that.
-func (c *Cluster) shortName(tx *clusdb.Tx, r *entry) (string, error) {
-	name, err := c.netName(tx, r, clusdb.ValName)
+func (c *Cluster) shortName(tx *registry.Tx, r *entry) (string, error) {
+	name, err := c.netName(tx, r, schema.ValName)
 	if err != nil || name != "" {
 		return name, err
 	}
-	name, err = c.netName(tx, r, clusdb.ValDNSName)
+	name, err = c.netName(tx, r, schema.ValDNSName)
 	return engine.NetBIOSName(name), err
 }
 
 // fullName returns the name under which a Network Name resource is registered in DNS.
-func (c *Cluster) fullName(tx *clusdb.Tx, r *entry) (string, error) {
-	name, err := c.netName(tx, r, clusdb.ValDNSName)
+func (c *Cluster) fullName(tx *registry.Tx, r *entry) (string, error) {
+	name, err := c.netName(tx, r, schema.ValDNSName)
 	if err == nil && name == "" {
-		name, err = c.netName(tx, r, clusdb.ValName)
+		name, err = c.netName(tx, r, schema.ValName)
 	}
 	if err != nil || name == "" {
 		return "", err
@@ -369,8 +370,8 @@ func (c *Cluster) fullName(tx *clusdb.Tx, r *entry) (string, error) {
 }
 
 // qualified appends the DNS suffix of a Network Name resource to name, without a trailing dot.
-func (c *Cluster) qualified(tx *clusdb.Tx, r *entry, name string) (string, error) {
-	suffix, err := c.netName(tx, r, clusdb.ValDNSSuffix)
+func (c *Cluster) qualified(tx *registry.Tx, r *entry, name string) (string, error) {
+	suffix, err := c.netName(tx, r, schema.ValDNSSuffix)
 	if suffix = strings.TrimSuffix(suffix, "."); err != nil || suffix == "" {
 		return name, err
 	}

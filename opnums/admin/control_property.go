@@ -8,7 +8,8 @@ import (
 	"maps"
 	"slices"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/failover"
 	"clusd/failover/engine"
@@ -61,7 +62,7 @@ const (
 // properties returns the properties of the control code's target.
 func (x *controlOp) properties() (*property.Object, error) {
 	if x.entry == nil {
-		p := &property.Object{Tx: x.tx, Key: clusdb.Root, Common: x.schemas.Common(property.ClassName(0))}
+		p := &property.Object{Tx: x.tx, Key: registry.Root, Common: x.schemas.Common(property.ClassName(0))}
 		p.Computed = func(name string) ([]byte, bool, error) { return clusterValue(x.tx, name) }
 		return p, nil
 	}
@@ -69,14 +70,14 @@ func (x *controlOp) properties() (*property.Object, error) {
 }
 
 // propertiesOf returns the properties of an object.
-func (s *Session) propertiesOf(tx *clusdb.Tx, class clusdb.Class, e *entry) (*property.Object, error) {
+func (s *Session) propertiesOf(tx *registry.Tx, class schema.Class, e *entry) (*property.Object, error) {
 	name := property.ClassName(class)
 	p := &property.Object{Tx: tx, Class: class, Key: e.key, Common: s.schemas.Common(name), Computed: s.computedOf(tx, class, e)}
 	switch class { //nolint:exhaustive // other classes have no private schema
-	case clusdb.ClassResource:
+	case schema.ClassResource:
 		p.Private = s.privateOf(e.kind)
 		p.Foreign = p.Private == nil && s.types.of(e.kind).Name == ""
-		types, err := s.catalog(tx, clusdb.ClassResourceType)
+		types, err := s.catalog(tx, schema.ClassResourceType)
 		if err != nil {
 			return nil, err
 		}
@@ -86,9 +87,9 @@ func (s *Session) propertiesOf(tx *clusdb.Tx, class clusdb.Class, e *entry) (*pr
 				return nil, err
 			}
 		}
-	case clusdb.ClassGroup:
+	case schema.ClassGroup:
 		p.Guards = property.GroupGuards
-	case clusdb.ClassResourceType: // a type's private properties are defaults for its resources
+	case schema.ClassResourceType: // a type's private properties are defaults for its resources
 		p.Guards = s.privateOf(e.id)
 		p.Foreign = p.Guards == nil && s.types.of(e.id).Name == ""
 	}
@@ -97,22 +98,22 @@ func (s *Session) propertiesOf(tx *clusdb.Tx, class clusdb.Class, e *entry) (*pr
 
 // interfaceValue computes the Node and Network properties of an interface, which are stored as IDs
 // and shown as names.
-func (s *Session) interfaceValue(tx *clusdb.Tx, e *entry, name string) ([]byte, bool, error) {
-	class := clusdb.ClassNode
+func (s *Session) interfaceValue(tx *registry.Tx, e *entry, name string) ([]byte, bool, error) {
+	class := schema.ClassNode
 	switch name {
-	case clusdb.ValNode:
-	case clusdb.ValNetwork:
-		class = clusdb.ClassNetwork
+	case schema.ValNode:
+	case schema.ValNetwork:
+		class = schema.ClassNetwork
 	default:
 		return nil, false, nil
 	}
 	value, err := s.referencedName(tx, e, name, class)
-	return clusdb.EncodeSZ(value), true, err
+	return registry.EncodeSZ(value), true, err
 }
 
 // referencedName returns the name of the object whose ID is stored in a value of e, or "" if there
 // is no such object.
-func (s *Session) referencedName(tx *clusdb.Tx, e *entry, value string, class clusdb.Class) (string, error) {
+func (s *Session) referencedName(tx *registry.Tx, e *entry, value string, class schema.Class) (string, error) {
 	id, err := tx.String(e.key, value)
 	if err != nil {
 		return "", err
@@ -129,11 +130,11 @@ func (s *Session) referencedName(tx *clusdb.Tx, e *entry, value string, class cl
 
 // clusterValue computes the cluster's security descriptor property, which has a default if none is
 // stored.
-func clusterValue(tx *clusdb.Tx, name string) ([]byte, bool, error) {
-	if name != clusdb.ValSecurity {
+func clusterValue(tx *registry.Tx, name string) ([]byte, bool, error) {
+	if name != schema.ValSecurity {
 		return nil, false, nil
 	}
-	if raw, err := clusdb.ClusterSecurity(tx); err == nil && len(raw) > 0 {
+	if raw, err := schema.ClusterSecurity(tx); err == nil && len(raw) > 0 {
 		return raw, true, nil
 	}
 	raw, err := sd.DefaultCluster().Marshal()
@@ -141,7 +142,7 @@ func clusterValue(tx *clusdb.Tx, name string) ([]byte, bool, error) {
 }
 
 // commonControls returns the codes that all classes share.
-func commonControls(class clusdb.Class) []controlRow {
+func commonControls(class schema.Class) []controlRow {
 	object := uint32(ControlObject(class)) << 24
 	rows := []controlRow{
 		{code: controlGetReadOnlyCommon, name: "GET_RO_COMMON_PROPERTIES", run: getProperties(property.Common, true)},
@@ -149,7 +150,7 @@ func commonControls(class clusdb.Class) []controlRow {
 		{code: controlSetCommon, name: "SET_COMMON_PROPERTIES", run: setProperties(property.Common)},
 		{code: 0x00000039, name: "GET_ID", run: stringOutput(func(x *controlOp) (string, error) { return x.id, nil })},
 	}
-	if class != clusdb.ClassGroupSet { // group sets have only the codes above
+	if class != schema.ClassGroupSet { // group sets have only the codes above
 		rows = append(rows, []controlRow{
 			{code: 0x00000000, name: "UNKNOWN", run: none},
 			{code: 0x00000051, name: "ENUM_COMMON_PROPERTIES", run: propertyLists(property.Common, property.Names)},
@@ -167,7 +168,7 @@ func commonControls(class clusdb.Class) []controlRow {
 	}
 	var kept []controlRow
 	for _, r := range rows {
-		if r.code == 0x39 && (class == 0 || class == clusdb.ClassResourceType) || r.code == 0x65 && class == clusdb.ClassResourceType {
+		if r.code == 0x39 && (class == 0 || class == schema.ClassResourceType) || r.code == 0x65 && class == schema.ClassResourceType {
 			continue // the cluster and types have no IDs, and no server reports a type's formats
 		}
 		r.code |= object
@@ -177,23 +178,23 @@ func commonControls(class clusdb.Class) []controlRow {
 }
 
 // ControlObject returns the top byte of the control codes for a class (CLUSTER_CONTROL_OBJECT).
-func ControlObject(class clusdb.Class) byte {
+func ControlObject(class schema.Class) byte {
 	switch class {
-	case clusdb.ClassResource:
+	case schema.ClassResource:
 		return 1
-	case clusdb.ClassResourceType:
+	case schema.ClassResourceType:
 		return 2
-	case clusdb.ClassGroup:
+	case schema.ClassGroup:
 		return 3
-	case clusdb.ClassNode:
+	case schema.ClassNode:
 		return 4
-	case clusdb.ClassNetwork:
+	case schema.ClassNetwork:
 		return 5
-	case clusdb.ClassNetInterface:
+	case schema.ClassNetInterface:
 		return 6
-	case clusdb.ClassGroupSet:
+	case schema.ClassGroupSet:
 		return 8
-	case clusdb.ClassAffinityRule:
+	case schema.ClassAffinityRule:
 		return 9
 	}
 	return 7 // the cluster
@@ -255,7 +256,7 @@ func setProperties(s property.Scope) func(*controlOp) ([]byte, error) {
 // property takes effect only at its next start. That applies to all private properties and to the
 // common ones marked "late". Unchanged values do not count, because clients send whole lists back.
 func (x *controlOp) storedWarning(p *property.Object, s property.Scope, list []property.Assignment) (late, err error) {
-	if x.class != clusdb.ClassResource {
+	if x.class != schema.ClassResource {
 		return nil, nil
 	}
 	changes, err := p.ChangesAtNextStart(s, list)
@@ -280,7 +281,7 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 		return nil, nil, err
 	}
 	list, err := p.Check(s, wanted)
-	if err == nil && s == property.Private && x.class == clusdb.ClassResource {
+	if err == nil && s == property.Private && x.class == schema.ClassResource {
 		if err = x.validateWithType(p, list); err == nil {
 			err = x.claim(list)
 		}
@@ -295,18 +296,18 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 	}
 	for i, a := range list {
 		switch {
-		case x.class == 0 && a.Name == clusdb.ValSecurity:
+		case x.class == 0 && a.Name == schema.ValSecurity:
 			err = x.checkNewDescriptor(a.Data)
-		case x.class == clusdb.ClassResource && a.Name == clusdb.ValPersistentState && a.Data == nil: // without a value the resource would follow its group
-			list[i].Data = clusdb.EncodeDWord(clusdb.PersistentOffline)
-		case x.class == clusdb.ClassResource && a.Name == "ResourceSpecificStatus": // owned by the handler, but part of the lists that clients send back
+		case x.class == schema.ClassResource && a.Name == schema.ValPersistentState && a.Data == nil: // without a value the resource would follow its group
+			list[i].Data = registry.EncodeDWord(schema.PersistentOffline)
+		case x.class == schema.ClassResource && a.Name == "ResourceSpecificStatus": // owned by the handler, but part of the lists that clients send back
 			list[i].Data = nil
-		case x.class == clusdb.ClassGroupSet && a.Name == clusdb.ValIsGlobal:
+		case x.class == schema.ClassGroupSet && a.Name == schema.ValIsGlobal:
 			err = x.mayBeGlobal(x.tx, x.entry, property.Number(a.Data) != 0)
-		case x.class == clusdb.ClassNetwork && a.Name == clusdb.ValRole && a.Data != nil:
+		case x.class == schema.ClassNetwork && a.Name == schema.ValRole && a.Data != nil:
 			err = x.checkClientRole(uint32(property.Number(a.Data)))
-		case x.class == clusdb.ClassNetwork && a.Name == "Metric" && a.Data != nil: // an explicit metric turns AutoMetric off
-			list = append([]property.Assignment{{Name: "AutoMetric", Type: clusdb.TypeDWord, Data: clusdb.EncodeDWord(0)}}, list...)
+		case x.class == schema.ClassNetwork && a.Name == "Metric" && a.Data != nil: // an explicit metric turns AutoMetric off
+			list = append([]property.Assignment{{Name: "AutoMetric", Type: registry.TypeDWord, Data: registry.EncodeDWord(0)}}, list...)
 		}
 		if err != nil {
 			return nil, nil, err
@@ -319,19 +320,19 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 // change. A new DnsName becomes the cluster's name. If only Name is new, it is used for both.
 // Unchanged values are ignored, because clients send whole lists back.
 func (x *controlOp) applyClusterName(list []property.Assignment) error {
-	if x.class != clusdb.ClassResource {
+	if x.class != schema.ClassResource {
 		return nil
 	}
-	old, err := clusdb.ClusterName(x.tx)
+	old, err := schema.ClusterName(x.tx)
 	if err != nil {
 		return err
 	}
 	var short, full string
 	for _, a := range list {
-		switch given := clusdb.DecodeSZ(a.Data); {
-		case a.Name == clusdb.ValName && given != engine.NetBIOSName(old):
+		switch given := registry.DecodeSZ(a.Data); {
+		case a.Name == schema.ValName && given != engine.NetBIOSName(old):
 			short = given
-		case a.Name == clusdb.ValDNSName && given != old:
+		case a.Name == schema.ValDNSName && given != old:
 			full = given
 		}
 	}
@@ -356,21 +357,21 @@ func (x *controlOp) applyClusterName(list []property.Assignment) error {
 // leases. Values within the documented ranges cannot do that, unless a client wrote another of the
 // values directly to the registry.
 func (x *controlOp) checkHeartbeat(list []property.Assignment) error {
-	h, err := clusdb.ReadHeartbeat(x.tx)
+	h, err := schema.ReadHeartbeat(x.tx)
 	if err != nil {
 		return err
 	}
-	def := clusdb.DefaultHeartbeat()
+	def := schema.DefaultHeartbeat()
 	changed := false
 	for _, p := range []struct {
 		name   string
 		to     *uint32
 		absent uint32
 	}{
-		{clusdb.ValSameSubnetDelay, &h.SameSubnetDelay, def.SameSubnetDelay},
-		{clusdb.ValSameSubnetThreshold, &h.SameSubnetThreshold, def.SameSubnetThreshold},
-		{clusdb.ValCrossSubnetDelay, &h.CrossSubnetDelay, def.CrossSubnetDelay},
-		{clusdb.ValCrossSubnetThreshold, &h.CrossSubnetThreshold, def.CrossSubnetThreshold},
+		{schema.ValSameSubnetDelay, &h.SameSubnetDelay, def.SameSubnetDelay},
+		{schema.ValSameSubnetThreshold, &h.SameSubnetThreshold, def.SameSubnetThreshold},
+		{schema.ValCrossSubnetDelay, &h.CrossSubnetDelay, def.CrossSubnetDelay},
+		{schema.ValCrossSubnetThreshold, &h.CrossSubnetThreshold, def.CrossSubnetThreshold},
 	} {
 		for _, a := range list {
 			if a.Name != p.name {
@@ -396,8 +397,8 @@ func (x *controlOp) validateWithType(p *property.Object, list []property.Assignm
 	if err != nil {
 		return err
 	}
-	merged := map[string]clusdb.Value{}
-	for _, from := range []clusdb.KeyID{p.TypeParameters, key} {
+	merged := map[string]registry.Value{}
+	for _, from := range []registry.KeyID{p.TypeParameters, key} {
 		if from == 0 {
 			continue
 		}
@@ -405,13 +406,13 @@ func (x *controlOp) validateWithType(p *property.Object, list []property.Assignm
 			if err != nil {
 				return err
 			}
-			merged[clusdb.FoldName(v.Name)] = v
+			merged[registry.FoldName(v.Name)] = v
 		}
 	}
 	for _, a := range list {
-		delete(merged, clusdb.FoldName(a.Name))
+		delete(merged, registry.FoldName(a.Name))
 		if a.Data != nil {
-			merged[clusdb.FoldName(a.Name)] = clusdb.Value{Name: a.Name, Type: a.Type, Data: a.Data}
+			merged[registry.FoldName(a.Name)] = registry.Value{Name: a.Name, Type: a.Type, Data: a.Data}
 		}
 	}
 	if err := x.engine.Validate(x.kind, slices.Collect(maps.Values(merged))); err != nil {
@@ -438,7 +439,7 @@ func explain(s property.Scope) func(*controlOp) ([]byte, error) {
 // privateOf returns the private schema of a resource type. For a type that is not in the table,
 // such as an OCF agent, it asks this node's engine. It returns nil if neither knows the type.
 func (c *Cluster) privateOf(kind string) *property.Schema {
-	if p := c.schemas.Private(property.ClassName(clusdb.ClassResource), kind); p != nil || kind == "" {
+	if p := c.schemas.Private(property.ClassName(schema.ClassResource), kind); p != nil || kind == "" {
 		return p
 	}
 	info, err := c.engine.FindType(kind)

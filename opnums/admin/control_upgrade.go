@@ -3,7 +3,8 @@ package admin
 import (
 	"cmp"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/win32"
 )
 
@@ -17,18 +18,18 @@ type Upgrade struct {
 }
 
 // reportUpgrade passes an Upgrade to Config.OnUpgrade.
-func (x *controlOp) reportUpgrade(tx *clusdb.Tx) error {
+func (x *controlOp) reportUpgrade(tx *registry.Tx) error {
 	g, err := x.groupOf(tx, x.entry)
 	if err != nil {
 		return err
 	}
-	kind, err := x.lookup(tx, clusdb.ClassResourceType, x.kind)
+	kind, err := x.lookup(tx, schema.ClassResourceType, x.kind)
 	if err != nil || x.onUpgrade == nil {
 		return err
 	}
 	return x.onUpgrade(tx, Upgrade{
-		Resource: Object{Class: clusdb.ClassResource, Key: x.key, ID: x.id},
-		Type:     Object{Class: clusdb.ClassResourceType, Key: kind.key, ID: kind.id},
+		Resource: Object{Class: schema.ClassResource, Key: x.key, ID: x.id},
+		Type:     Object{Class: schema.ClassResourceType, Key: kind.key, ID: kind.id},
 		Name:     x.name, TypeName: x.kind, GroupID: g.id, Node: cmp.Or(x.host, x.db.NodeID()),
 	})
 }

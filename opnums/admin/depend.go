@@ -1,14 +1,15 @@
 package admin
 
 import (
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/opnums/win32"
 )
 
 // dependencies reads the dependency graph of the resources in a group.
-func (s *Session) dependencies(tx *clusdb.Tx, g *entry) (*graph, error) {
-	resources, err := s.catalog(tx, clusdb.ClassResource)
+func (s *Session) dependencies(tx *registry.Tx, g *entry) (*graph, error) {
+	resources, err := s.catalog(tx, schema.ClassResource)
 	if err != nil {
 		return nil, err
 	}
@@ -18,7 +19,7 @@ func (s *Session) dependencies(tx *clusdb.Tx, g *entry) (*graph, error) {
 		if !ok {
 			continue
 		}
-		value, err := tx.String(r.key, clusdb.ValDependencies)
+		value, err := tx.String(r.key, schema.ValDependencies)
 		if err != nil {
 			return nil, err
 		}
@@ -39,8 +40,8 @@ type member struct {
 }
 
 // member looks up a resource, its group and their dependencies.
-func (s *Session) member(tx *clusdb.Tx, resource Object) (m member, err error) {
-	if m.entry, err = s.entryOf(tx, resource, clusdb.ClassResource); err != nil {
+func (s *Session) member(tx *registry.Tx, resource Object) (m member, err error) {
+	if m.entry, err = s.entryOf(tx, resource, schema.ClassResource); err != nil {
 		return m, err
 	}
 	if m.group, err = s.groupOf(tx, m.entry); err != nil {
@@ -51,8 +52,8 @@ func (s *Session) member(tx *clusdb.Tx, resource Object) (m member, err error) {
 }
 
 // groupOf finds the group of a resource.
-func (s *Session) groupOf(tx *clusdb.Tx, r *entry) (*entry, error) {
-	g, ok, err := s.holder(tx, clusdb.ClassGroup, r.id)
+func (s *Session) groupOf(tx *registry.Tx, r *entry) (*entry, error) {
+	g, ok, err := s.holder(tx, schema.ClassGroup, r.id)
 	if err != nil {
 		return nil, err
 	}
@@ -63,16 +64,16 @@ func (s *Session) groupOf(tx *clusdb.Tx, r *entry) (*entry, error) {
 }
 
 // depend validates and stores the new dependencies of a resource.
-func (s *Session) depend(tx *clusdb.Tx, m member, e Expression) error {
+func (s *Session) depend(tx *registry.Tx, m member, e Expression) error {
 	m.deps.set(m.id, e)
 	if err := m.deps.check(); err != nil {
 		return err
 	}
-	return tx.SetString(m.key, clusdb.ValDependencies, e.String())
+	return tx.SetString(m.key, schema.ValDependencies, e.String())
 }
 
 // mayDepend validates a new dependency, except for the states of the resources.
-func (s *Session) mayDepend(tx *clusdb.Tx, m, on member) error {
+func (s *Session) mayDepend(tx *registry.Tx, m, on member) error {
 	switch {
 	case m.key == on.key, m.group.key != on.group.key:
 		return win32.ErrInvalidParameter
@@ -83,13 +84,13 @@ func (s *Session) mayDepend(tx *clusdb.Tx, m, on member) error {
 }
 
 // notQuorum rejects the quorum resource, which cannot take part in dependencies.
-func (s *Session) notQuorum(tx *clusdb.Tx, list ...*entry) error {
+func (s *Session) notQuorum(tx *registry.Tx, list ...*entry) error {
 	q, err := readQuorum(tx)
 	if err != nil {
 		return err
 	}
 	for _, r := range list {
-		if q.resource != "" && clusdb.SameName(r.id, q.resource) {
+		if q.resource != "" && registry.SameName(r.id, q.resource) {
 			return win32.ErrDependencyNotAllowed
 		}
 	}
@@ -99,7 +100,7 @@ func (s *Session) notQuorum(tx *clusdb.Tx, list ...*entry) error {
 // AddDependency makes a resource depend on another resource of its group. It returns
 // ERROR_CIRCULAR_DEPENDENCY if that would create a cycle.
 func (s *Session) AddDependency(resource, provider Object) error {
-	return s.change(func(tx *clusdb.Tx) error {
+	return s.change(func(tx *registry.Tx) error {
 		m, on, err := s.pair(tx, resource, provider)
 		if err != nil {
 			return err
@@ -119,7 +120,7 @@ func (s *Session) AddDependency(resource, provider Object) error {
 }
 
 // pair looks up two resources with member.
-func (s *Session) pair(tx *clusdb.Tx, a, b Object) (first, second member, err error) {
+func (s *Session) pair(tx *registry.Tx, a, b Object) (first, second member, err error) {
 	if first, err = s.member(tx, a); err != nil {
 		return first, second, err
 	}
@@ -128,7 +129,7 @@ func (s *Session) pair(tx *clusdb.Tx, a, b Object) (first, second member, err er
 }
 
 // states returns the live states of two resources.
-func (s *Session) states(tx *clusdb.Tx, m, on member) (first, second uint32, err error) {
+func (s *Session) states(tx *registry.Tx, m, on member) (first, second uint32, err error) {
 	if first, err = s.resourceState(tx, m.entry); err != nil {
 		return 0, 0, err
 	}
@@ -138,7 +139,7 @@ func (s *Session) states(tx *clusdb.Tx, m, on member) (first, second uint32, err
 
 // RemoveDependency removes the dependency of a resource on another.
 func (s *Session) RemoveDependency(resource, provider Object) error {
-	return s.change(func(tx *clusdb.Tx) error {
+	return s.change(func(tx *registry.Tx) error {
 		m, on, err := s.pair(tx, resource, provider)
 		if err != nil {
 			return err
@@ -166,7 +167,7 @@ func (s *Session) RemoveDependency(resource, provider Object) error {
 // CheckDependency returns nil if a resource could depend on provider. Unlike AddDependency it
 // refuses two online resources, as [MS-CMRP] 3.1.4.2.22 demands.
 func (s *Session) CheckDependency(resource, provider Object) error {
-	return s.read(func(tx *clusdb.Tx) error {
+	return s.read(func(tx *registry.Tx) error {
 		m, on, err := s.pair(tx, resource, provider)
 		if err != nil {
 			return err
@@ -198,7 +199,7 @@ func (s *Session) SetDependencies(resource Object, expression string) error {
 	if err != nil {
 		return err
 	}
-	return s.Update(func(tx *clusdb.Tx) error {
+	return s.Update(func(tx *registry.Tx) error {
 		m, err := s.member(tx, resource)
 		if err != nil {
 			return err
@@ -227,7 +228,7 @@ func (s *Session) SetDependencies(resource Object, expression string) error {
 
 // providersOnline reports whether each set of an expression has an online resource. If not, the
 // dependent resource would be taken offline.
-func (s *Session) providersOnline(tx *clusdb.Tx, e Expression) (bool, error) {
+func (s *Session) providersOnline(tx *registry.Tx, e Expression) (bool, error) {
 	for _, set := range e {
 		online := false
 		for _, id := range set {
@@ -245,8 +246,8 @@ func (s *Session) providersOnline(tx *clusdb.Tx, e Expression) (bool, error) {
 }
 
 // resolveExpression replaces the names in an expression with IDs, and also returns the resources.
-func (s *Session) resolveExpression(tx *clusdb.Tx, m member, e Expression) (Expression, []*entry, error) {
-	resources, err := s.catalog(tx, clusdb.ClassResource)
+func (s *Session) resolveExpression(tx *registry.Tx, m member, e Expression) (Expression, []*entry, error) {
+	resources, err := s.catalog(tx, schema.ClassResource)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -275,7 +276,7 @@ func (s *Session) Dependencies(resource Object) (expression string, err error) {
 	if err = s.requireRead(resource); err != nil {
 		return expression, err
 	}
-	err = s.View(func(tx *clusdb.Tx) (err error) {
+	err = s.View(func(tx *registry.Tx) (err error) {
 		m, err := s.member(tx, resource)
 		if err != nil {
 			return err
@@ -292,12 +293,12 @@ func (s *Session) NetworkName(resource Object) (name string, err error) {
 	if err = s.requireRead(resource); err != nil {
 		return name, err
 	}
-	err = s.View(func(tx *clusdb.Tx) (err error) {
+	err = s.View(func(tx *registry.Tx) (err error) {
 		m, err := s.member(tx, resource)
 		if err != nil {
 			return err
 		}
-		resources, err := s.catalog(tx, clusdb.ClassResource)
+		resources, err := s.catalog(tx, schema.ClassResource)
 		if err != nil {
 			return err
 		}
@@ -308,7 +309,7 @@ func (s *Session) NetworkName(resource Object) (name string, err error) {
 			if !ok || seen[r.id] {
 				continue
 			}
-			if clusdb.SameName(r.kind, TypeNetworkName) {
+			if registry.SameName(r.kind, TypeNetworkName) {
 				name, err = s.shortName(tx, r)
 				return err
 			}

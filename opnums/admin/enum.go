@@ -4,6 +4,8 @@ import (
 	"errors"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/win32"
 )
 
@@ -100,18 +102,18 @@ func (s *Session) Enum(kinds uint32) (e Enumeration, err error) {
 	if kinds == 0 || kinds&^EnumCombinable != 0 && kinds != EnumSharedVolumeGroup && kinds != EnumSharedVolume && kinds != EnumInternalNetwork {
 		return e, win32.ErrInvalidParameter
 	}
-	err = s.View(func(tx *clusdb.Tx) (err error) {
+	err = s.View(func(tx *registry.Tx) (err error) {
 		for _, k := range []struct {
 			bit   uint32
-			class clusdb.Class
+			class schema.Class
 		}{
-			{EnumNode, clusdb.ClassNode},
-			{EnumResourceType, clusdb.ClassResourceType},
-			{EnumResource, clusdb.ClassResource},
-			{EnumGroup, clusdb.ClassGroup},
-			{EnumNetwork, clusdb.ClassNetwork},
-			{EnumNetInterface, clusdb.ClassNetInterface},
-			{EnumInternalNetwork, clusdb.ClassNetwork},
+			{EnumNode, schema.ClassNode},
+			{EnumResourceType, schema.ClassResourceType},
+			{EnumResource, schema.ClassResource},
+			{EnumGroup, schema.ClassGroup},
+			{EnumNetwork, schema.ClassNetwork},
+			{EnumNetInterface, schema.ClassNetInterface},
+			{EnumInternalNetwork, schema.ClassNetwork},
 		} { // there are no shared volumes
 			if kinds&k.bit == 0 {
 				continue
@@ -125,8 +127,8 @@ func (s *Session) Enum(kinds uint32) (e Enumeration, err error) {
 	return e, err
 }
 
-func (s *Session) enumClass(tx *clusdb.Tx, e *Enumeration, bit uint32, class clusdb.Class) error {
-	if class == clusdb.ClassNode {
+func (s *Session) enumClass(tx *registry.Tx, e *Enumeration, bit uint32, class schema.Class) error {
+	if class == schema.ClassNode {
 		nodes, err := s.allNodes(tx) // ordered by number
 		e.nodes(bit, nodes...)
 		return err
@@ -138,11 +140,11 @@ func (s *Session) enumClass(tx *clusdb.Tx, e *Enumeration, bit uint32, class clu
 	for i := range cat.list {
 		o := &cat.list[i]
 		if bit == EnumInternalNetwork {
-			role, err := tx.DWord(o.key, clusdb.ValRole, clusdb.RoleInternalAndClient)
+			role, err := tx.DWord(o.key, schema.ValRole, schema.RoleInternalAndClient)
 			if err != nil {
 				return err
 			}
-			if role&clusdb.RoleInternal == 0 {
+			if role&schema.RoleInternal == 0 {
 				continue
 			}
 		}
@@ -163,12 +165,12 @@ func (s *Session) EnumOfResource(resource Object, kinds uint32) (e Enumeration, 
 	if kinds == 0 || kinds&^(EnumProviders|EnumDependents|EnumPossibleOwners) != 0 {
 		return e, win32.ErrInvalidParameter
 	}
-	err = s.View(func(tx *clusdb.Tx) (err error) {
+	err = s.View(func(tx *registry.Tx) (err error) {
 		m, err := s.member(tx, resource)
 		if err != nil {
 			return err
 		}
-		resources, err := s.catalog(tx, clusdb.ClassResource)
+		resources, err := s.catalog(tx, schema.ClassResource)
 		if err != nil {
 			return err
 		}
@@ -194,13 +196,13 @@ func (s *Session) EnumOfGroup(group Object, kinds uint32) (e Enumeration, err er
 	if err = s.requireRead(group); err != nil {
 		return e, err
 	}
-	err = s.View(func(tx *clusdb.Tx) (err error) {
-		g, err := s.entryOf(tx, group, clusdb.ClassGroup)
+	err = s.View(func(tx *registry.Tx) (err error) {
+		g, err := s.entryOf(tx, group, schema.ClassGroup)
 		if err != nil {
 			return err
 		}
 		if kinds&EnumContains != 0 {
-			resources, rerr := s.catalog(tx, clusdb.ClassResource)
+			resources, rerr := s.catalog(tx, schema.ClassResource)
 			if rerr != nil {
 				return rerr
 			}
@@ -209,11 +211,11 @@ func (s *Session) EnumOfGroup(group Object, kinds uint32) (e Enumeration, err er
 		if kinds&EnumPreferredOwners == 0 {
 			return nil
 		}
-		ids, err := tx.Strings(g.key, clusdb.ValPreferredOwners)
+		ids, err := tx.Strings(g.key, schema.ValPreferredOwners)
 		if err != nil {
 			return err
 		}
-		nodes, err := s.catalog(tx, clusdb.ClassNode)
+		nodes, err := s.catalog(tx, schema.ClassNode)
 		if err != nil {
 			return err
 		}
@@ -229,8 +231,8 @@ func (s *Session) EnumOfType(typeName string, kinds uint32) (e Enumeration, err 
 	if err = s.requireRead(); err != nil {
 		return e, err
 	}
-	err = s.View(func(tx *clusdb.Tx) (err error) {
-		kind, err := s.lookup(tx, clusdb.ClassResourceType, typeName)
+	err = s.View(func(tx *registry.Tx) (err error) {
+		kind, err := s.lookup(tx, schema.ClassResourceType, typeName)
 		if err != nil {
 			return err
 		}
@@ -244,12 +246,12 @@ func (s *Session) EnumOfType(typeName string, kinds uint32) (e Enumeration, err 
 		if kinds&EnumInstances == 0 {
 			return nil
 		}
-		resources, err := s.catalog(tx, clusdb.ClassResource)
+		resources, err := s.catalog(tx, schema.ClassResource)
 		if err != nil {
 			return err
 		}
 		for i := range resources.list {
-			if r := &resources.list[i]; clusdb.SameName(r.kind, kind.id) {
+			if r := &resources.list[i]; registry.SameName(r.kind, kind.id) {
 				e.entries(EnumInstances, r)
 			}
 		}
@@ -264,7 +266,7 @@ func (s *Session) EnumOfNode(node Object, kinds uint32) (e Enumeration, err erro
 	if err = s.requireRead(node); err != nil {
 		return e, err
 	}
-	err = s.View(func(tx *clusdb.Tx) (err error) {
+	err = s.View(func(tx *registry.Tx) (err error) {
 		n, err := s.node(tx, node)
 		if err != nil {
 			return err
@@ -279,7 +281,7 @@ func (s *Session) EnumOfNode(node Object, kinds uint32) (e Enumeration, err erro
 		if kinds&(EnumNodeGroups|EnumPreferringGroups) == 0 {
 			return nil
 		}
-		groups, err := s.catalog(tx, clusdb.ClassGroup)
+		groups, err := s.catalog(tx, schema.ClassGroup)
 		if err != nil {
 			return err
 		}
@@ -288,7 +290,7 @@ func (s *Session) EnumOfNode(node Object, kinds uint32) (e Enumeration, err erro
 			return host.ID == n.ID, err
 		}
 		preferring := func(g *entry) (bool, error) {
-			owners, err := tx.Strings(g.key, clusdb.ValPreferredOwners)
+			owners, err := tx.Strings(g.key, schema.ValPreferredOwners)
 			return contains(owners, NodeNumber(n)), err
 		}
 		return errors.Join(e.groups(kinds&EnumNodeGroups, groups, hosted), e.groups(kinds&EnumPreferringGroups, groups, preferring))
@@ -302,8 +304,8 @@ func (s *Session) EnumOfNetwork(network Object, kinds uint32) (e Enumeration, er
 	if err = s.requireRead(network); err != nil {
 		return e, err
 	}
-	err = s.View(func(tx *clusdb.Tx) (err error) {
-		n, err := s.entryOf(tx, network, clusdb.ClassNetwork)
+	err = s.View(func(tx *registry.Tx) (err error) {
+		n, err := s.entryOf(tx, network, schema.ClassNetwork)
 		if err != nil || kinds&EnumNetworkInterface == 0 {
 			return err
 		}
@@ -316,6 +318,6 @@ func (s *Session) EnumOfNetwork(network Object, kinds uint32) (e Enumeration, er
 
 // GroupSets lists the group sets.
 func (s *Session) GroupSets() (e Enumeration, err error) {
-	err = s.read(func(tx *clusdb.Tx) error { return s.enumClass(tx, &e, 0, clusdb.ClassGroupSet) })
+	err = s.read(func(tx *registry.Tx) error { return s.enumClass(tx, &e, 0, schema.ClassGroupSet) })
 	return e, err
 }

@@ -2,6 +2,8 @@ package admin
 
 import (
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/property"
 )
 
@@ -27,7 +29,7 @@ type ResourceSummary struct {
 // ListGroups lists the groups with the named writable and read-only common properties. The single
 // name "*" selects all of them.
 func (s *Session) ListGroups(writable, readOnly []string) (list []GroupSummary, err error) {
-	err = s.enumProperties(clusdb.ClassGroup, writable, readOnly, func(tx *clusdb.Tx, g *entry, sum Summary) error {
+	err = s.enumProperties(schema.ClassGroup, writable, readOnly, func(tx *registry.Tx, g *entry, sum Summary) error {
 		live, rerr := s.liveGroup(tx, g)
 		if rerr != nil {
 			return rerr
@@ -36,7 +38,7 @@ func (s *Session) ListGroups(writable, readOnly []string) (list []GroupSummary, 
 		if rerr != nil {
 			return rerr
 		}
-		flags, rerr := tx.DWord(g.key, clusdb.ValFlags, 0)
+		flags, rerr := tx.DWord(g.key, schema.ValFlags, 0)
 		list = append(list, GroupSummary{sum, GroupStatus{live.State, host.Name}, flags})
 		return rerr
 	})
@@ -46,8 +48,8 @@ func (s *Session) ListGroups(writable, readOnly []string) (list []GroupSummary, 
 // ListResources lists the resources with common properties selected as for ListGroups. It omits a
 // resource that a client has removed from its group by editing the registry.
 func (s *Session) ListResources(writable, readOnly []string) (list []ResourceSummary, err error) {
-	err = s.enumProperties(clusdb.ClassResource, writable, readOnly, func(tx *clusdb.Tx, r *entry, sum Summary) error {
-		groups, rerr := s.catalog(tx, clusdb.ClassGroup)
+	err = s.enumProperties(schema.ClassResource, writable, readOnly, func(tx *registry.Tx, r *entry, sum Summary) error {
+		groups, rerr := s.catalog(tx, schema.ClassGroup)
 		if rerr != nil {
 			return rerr
 		}
@@ -60,7 +62,7 @@ func (s *Session) ListResources(writable, readOnly []string) (list []ResourceSum
 }
 
 // enumProperties calls each for every object of a class, with the selected properties.
-func (s *Session) enumProperties(class clusdb.Class, names, readOnly []string, each func(tx *clusdb.Tx, e *entry, sum Summary) error) error {
+func (s *Session) enumProperties(class schema.Class, names, readOnly []string, each func(tx *registry.Tx, e *entry, sum Summary) error) error {
 	if err := s.require(clusdb.StateReadWrite, LevelRead); err != nil {
 		return err
 	}
@@ -73,7 +75,7 @@ func (s *Session) enumProperties(class clusdb.Class, names, readOnly []string, e
 	if err != nil {
 		return err
 	}
-	return s.View(func(tx *clusdb.Tx) error {
+	return s.View(func(tx *registry.Tx) error {
 		cat, err := s.catalog(tx, class)
 		if err != nil {
 			return err

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/opnums/win32"
 )
 
@@ -169,14 +169,14 @@ const MaxDependencyDepth = 100
 func newGraph() *graph { return &graph{needs: make(map[string]Expression)} }
 
 func (g *graph) set(id string, e Expression) {
-	folded := clusdb.FoldName(id)
+	folded := registry.FoldName(id)
 	if _, ok := g.needs[folded]; !ok {
 		g.ids = append(g.ids, id)
 	}
 	g.needs[folded] = e
 }
 
-func (g *graph) providers(id string) Expression { return g.needs[clusdb.FoldName(id)] }
+func (g *graph) providers(id string) Expression { return g.needs[registry.FoldName(id)] }
 
 // dependents lists the objects that depend directly on an object.
 func (g *graph) dependents(id string) []string {
@@ -193,7 +193,7 @@ func (g *graph) dependents(id string) []string {
 // finds a cycle.
 func (g *graph) measure(id string, known map[string]int) (int, bool) {
 	const visiting = -1
-	folded := clusdb.FoldName(id)
+	folded := registry.FoldName(id)
 	if d, seen := known[folded]; seen {
 		return d, d != visiting
 	}
@@ -227,13 +227,13 @@ func (g *graph) check() error {
 
 // tree lists an object and all objects connected to it in either direction, in graph order.
 func (g *graph) tree(id string) []string {
-	member := map[string]bool{clusdb.FoldName(id): true}
+	member := map[string]bool{registry.FoldName(id): true}
 	for grown := true; grown; {
 		grown = false
 		for _, other := range g.ids {
-			folded := clusdb.FoldName(other)
+			folded := registry.FoldName(other)
 			for _, p := range g.needs[folded].Members() {
-				p = clusdb.FoldName(p)
+				p = registry.FoldName(p)
 				if member[folded] != member[p] {
 					member[folded], member[p], grown = true, true, true
 				}
@@ -242,7 +242,7 @@ func (g *graph) tree(id string) []string {
 	}
 	var list []string
 	for _, other := range g.ids {
-		if member[clusdb.FoldName(other)] {
+		if member[registry.FoldName(other)] {
 			list = append(list, other)
 		}
 	}

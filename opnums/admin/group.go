@@ -3,7 +3,8 @@ package admin
 import (
 	"errors"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/opnums/win32"
 )
@@ -16,7 +17,7 @@ type GroupStatus struct {
 
 // GroupState returns the state of a group and its host.
 func (s *Session) GroupState(group Object) (status GroupStatus, err error) {
-	err = s.readEntry(group, func(tx *clusdb.Tx, g *entry) error {
+	err = s.readEntry(group, func(tx *registry.Tx, g *entry) error {
 		live, rerr := s.liveGroup(tx, g)
 		if rerr != nil {
 			return rerr
@@ -71,20 +72,20 @@ func (s *Session) CreateGroup(name string, groupType uint32) (Object, error) {
 	if !validName(name) {
 		return Object{}, win32.ErrInvalidName
 	}
-	id := clusdb.NewID()
-	return s.create(func(tx *clusdb.Tx) (Object, error) {
-		groups, err := s.catalog(tx, clusdb.ClassGroup)
+	id := schema.NewID()
+	return s.create(func(tx *registry.Tx) (Object, error) {
+		groups, err := s.catalog(tx, schema.ClassGroup)
 		if err != nil {
 			return Object{}, err
 		}
 		if groups.taken(name, id) {
 			return Object{}, win32.ErrObjectAlreadyExists
 		}
-		o, err := createObject(tx, clusdb.ClassGroup, id, name)
+		o, err := createObject(tx, schema.ClassGroup, id, name)
 		return o, errors.Join(err,
-			tx.SetDWord(o.Key, clusdb.ValPersistentState, clusdb.PersistentOffline),
+			tx.SetDWord(o.Key, schema.ValPersistentState, schema.PersistentOffline),
 			tx.SetDWord(o.Key, failover.ValueDefaultOwner, s.db.NodeID()), // the node that the client is connected to
-			tx.SetDWord(o.Key, clusdb.ValGroupType, groupType))
+			tx.SetDWord(o.Key, schema.ValGroupType, groupType))
 	})
 }
 
@@ -112,11 +113,11 @@ func (s *Session) DeleteGroup(group Object, force bool) error {
 }
 
 // withMembers looks up a group and its resources.
-func (s *Session) withMembers(tx *clusdb.Tx, group Object) (g *entry, members []*entry, err error) {
-	if g, err = s.entryOf(tx, group, clusdb.ClassGroup); err != nil {
+func (s *Session) withMembers(tx *registry.Tx, group Object) (g *entry, members []*entry, err error) {
+	if g, err = s.entryOf(tx, group, schema.ClassGroup); err != nil {
 		return nil, nil, err
 	}
-	resources, err := s.catalog(tx, clusdb.ClassResource)
+	resources, err := s.catalog(tx, schema.ClassResource)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -129,8 +130,8 @@ func (s *Session) withMembers(tx *clusdb.Tx, group Object) (g *entry, members []
 }
 
 // dropGroup returns an update that deletes a group and its resources.
-func (s *Session) dropGroup(group Object, force bool) func(tx *clusdb.Tx) error {
-	return func(tx *clusdb.Tx) error {
+func (s *Session) dropGroup(group Object, force bool) func(tx *registry.Tx) error {
+	return func(tx *registry.Tx) error {
 		g, members, err := s.withMembers(tx, group)
 		if err != nil {
 			return err
@@ -146,11 +147,11 @@ func (s *Session) dropGroup(group Object, force bool) func(tx *clusdb.Tx) error 
 				return err
 			}
 		}
-		return s.dropObject(tx, clusdb.ClassGroup, g)
+		return s.dropObject(tx, schema.ClassGroup, g)
 	}
 }
 
-func (s *Session) mayDeleteGroup(tx *clusdb.Tx, g *entry, members []*entry, force bool) error {
+func (s *Session) mayDeleteGroup(tx *registry.Tx, g *entry, members []*entry, force bool) error {
 	for _, e := range append([]*entry{g}, members...) {
 		core, err := isCore(tx, e)
 		if err != nil {
@@ -172,15 +173,15 @@ func (s *Session) mayDeleteGroup(tx *clusdb.Tx, g *entry, members []*entry, forc
 }
 
 // forgetGroup removes a group from group sets, affinity rules and the dependencies of other groups.
-func (s *Session) forgetGroup(tx *clusdb.Tx, id string) error {
+func (s *Session) forgetGroup(tx *registry.Tx, id string) error {
 	out := func(list []string) []string { return without(list, id) }
 	for _, from := range []struct {
-		class clusdb.Class
+		class schema.Class
 		value string
 	}{
-		{clusdb.ClassGroupSet, clusdb.ValGroups},
-		{clusdb.ClassAffinityRule, clusdb.ValGroups},
-		{clusdb.ClassGroup, clusdb.ValDependsOn},
+		{schema.ClassGroupSet, schema.ValGroups},
+		{schema.ClassAffinityRule, schema.ValGroups},
+		{schema.ClassGroup, schema.ValDependsOn},
 	} {
 		cat, err := s.catalog(tx, from.class)
 		if err != nil {
@@ -191,7 +192,7 @@ func (s *Session) forgetGroup(tx *clusdb.Tx, id string) error {
 				return err
 			}
 		}
-		if err := clusdb.Touch(tx, from.class); err != nil {
+		if err := schema.Touch(tx, from.class); err != nil {
 			return err
 		}
 	}
@@ -199,24 +200,24 @@ func (s *Session) forgetGroup(tx *clusdb.Tx, id string) error {
 }
 
 // isCore reports whether an object is a core object of the cluster.
-func isCore(tx *clusdb.Tx, e *entry) (bool, error) {
-	flags, err := tx.DWord(e.key, clusdb.ValFlags, 0)
-	return flags&clusdb.FlagCore != 0, err
+func isCore(tx *registry.Tx, e *entry) (bool, error) {
+	flags, err := tx.DWord(e.key, schema.ValFlags, 0)
+	return flags&schema.FlagCore != 0, err
 }
 
 // dropObject deletes the key of an object.
-func (s *Session) dropObject(tx *clusdb.Tx, class clusdb.Class, e *entry) error {
+func (s *Session) dropObject(tx *registry.Tx, class schema.Class, e *entry) error {
 	s.deleted = append(s.deleted, e.name)
-	return tx.DeleteTree(clusdb.Root, class.Container()+`\`+e.id)
+	return tx.DeleteTree(registry.Root, class.Container()+`\`+e.id)
 }
 
 // groupStateV2 converts the state of a group for version 2, which counts every resource and not
 // only the top-level ones ([MS-CMRP] 3.1.4.1.46).
-func (s *Session) groupStateV2(tx *clusdb.Tx, g *entry, state uint32) (uint32, error) {
+func (s *Session) groupStateV2(tx *registry.Tx, g *entry, state uint32) (uint32, error) {
 	if state == failover.GroupPending || state == failover.GroupFailed {
 		return state, nil
 	}
-	resources, err := s.catalog(tx, clusdb.ClassResource)
+	resources, err := s.catalog(tx, schema.ClassResource)
 	if err != nil {
 		return 0, err
 	}
@@ -245,7 +246,7 @@ func (s *Session) groupStateV2(tx *clusdb.Tx, g *entry, state uint32) (uint32, e
 }
 
 // busyV2 reports whether the session uses version 2 and the group is not offline.
-func (s *Session) busyV2(tx *clusdb.Tx, g *entry) (bool, error) {
+func (s *Session) busyV2(tx *registry.Tx, g *entry) (bool, error) {
 	if !s.opts.Version2 {
 		return false, nil
 	}

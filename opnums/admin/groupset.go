@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/win32"
 )
 
@@ -36,23 +38,23 @@ func (s *Session) CreateGroupSet(name string) (Object, error) {
 	if !validName(name) {
 		return Object{}, win32.ErrInvalidName
 	}
-	id := clusdb.NewID()
-	return s.create(func(tx *clusdb.Tx) (Object, error) {
-		sets, err := s.catalog(tx, clusdb.ClassGroupSet)
+	id := schema.NewID()
+	return s.create(func(tx *registry.Tx) (Object, error) {
+		sets, err := s.catalog(tx, schema.ClassGroupSet)
 		if err != nil {
 			return Object{}, err
 		}
 		if sets.taken(name, id) {
 			return Object{}, win32.ErrObjectAlreadyExists
 		}
-		return createObject(tx, clusdb.ClassGroupSet, id, name)
+		return createObject(tx, schema.ClassGroupSet, id, name)
 	})
 }
 
 // DeleteGroupSet deletes a group set, unless another set or a group depends on it.
 func (s *Session) DeleteGroupSet(set Object) error {
-	return s.change(func(tx *clusdb.Tx) error {
-		gs, err := s.entryOf(tx, set, clusdb.ClassGroupSet)
+	return s.change(func(tx *registry.Tx) error {
+		gs, err := s.entryOf(tx, set, schema.ClassGroupSet)
 		if err != nil {
 			return err
 		}
@@ -60,7 +62,7 @@ func (s *Session) DeleteGroupSet(set Object) error {
 		if err != nil {
 			return err
 		}
-		id := clusdb.FoldName(gs.id)
+		id := registry.FoldName(gs.id)
 		for _, needs := range order.needs {
 			if slices.Contains(needs, id) {
 				return win32.ErrDirNotEmpty
@@ -74,23 +76,23 @@ func (s *Session) DeleteGroupSet(set Object) error {
 		if err := order.mayLeave(groups); err != nil {
 			return err
 		}
-		return s.dropObject(tx, clusdb.ClassGroupSet, gs)
+		return s.dropObject(tx, schema.ClassGroupSet, gs)
 	}, set)
 }
 
 // addToSet adds a group to a set. If move is true, the group may be in a set already, and leaves
 // it.
 func (s *Session) addToSet(set, group Object, move bool, domains *Domains) error {
-	return s.Update(func(tx *clusdb.Tx) error {
-		gs, err := s.entryOf(tx, set, clusdb.ClassGroupSet)
+	return s.Update(func(tx *registry.Tx) error {
+		gs, err := s.entryOf(tx, set, schema.ClassGroupSet)
 		if err != nil {
 			return err
 		}
-		g, err := s.entryOf(tx, group, clusdb.ClassGroup)
+		g, err := s.entryOf(tx, group, schema.ClassGroup)
 		if err != nil {
 			return err
 		}
-		sets, err := s.catalog(tx, clusdb.ClassGroupSet)
+		sets, err := s.catalog(tx, schema.ClassGroupSet)
 		if err != nil {
 			return err
 		}
@@ -106,12 +108,12 @@ func (s *Session) addToSet(set, group Object, move bool, domains *Domains) error
 			default:
 				return win32.ErrInvalidState
 			}
-			if err := changeList(tx, old.key, clusdb.ValGroups, func(l []string) []string { return without(l, g.id) }); err != nil {
+			if err := changeList(tx, old.key, schema.ValGroups, func(l []string) []string { return without(l, g.id) }); err != nil {
 				return err
 			}
 		}
-		id := clusdb.FoldName(g.id)
-		order.put(id, clusdb.FoldName(gs.id))
+		id := registry.FoldName(g.id)
+		order.put(id, registry.FoldName(gs.id))
 		if order.mayJoin([]string{id}) != nil {
 			return cycleError(win32.ErrInvalidState)
 		}
@@ -121,20 +123,20 @@ func (s *Session) addToSet(set, group Object, move bool, domains *Domains) error
 			}
 		}
 		return errors.Join(
-			changeList(tx, gs.key, clusdb.ValGroups, func(l []string) []string { return append(l, g.id) }),
-			clusdb.Touch(tx, clusdb.ClassGroupSet),
+			changeList(tx, gs.key, schema.ValGroups, func(l []string) []string { return append(l, g.id) }),
+			schema.Touch(tx, schema.ClassGroupSet),
 		)
 	})
 }
 
 // RemoveFromGroupSet removes a group from its group set.
 func (s *Session) RemoveFromGroupSet(group Object) error {
-	return s.change(func(tx *clusdb.Tx) error {
-		g, err := s.entryOf(tx, group, clusdb.ClassGroup)
+	return s.change(func(tx *registry.Tx) error {
+		g, err := s.entryOf(tx, group, schema.ClassGroup)
 		if err != nil {
 			return err
 		}
-		sets, err := s.catalog(tx, clusdb.ClassGroupSet)
+		sets, err := s.catalog(tx, schema.ClassGroupSet)
 		if err != nil {
 			return err
 		}
@@ -146,26 +148,26 @@ func (s *Session) RemoveFromGroupSet(group Object) error {
 		if err != nil {
 			return err
 		}
-		id := clusdb.FoldName(g.id)
+		id := registry.FoldName(g.id)
 		order.take(id)
 		if err := order.mayLeave([]string{id}); err != nil {
 			return err
 		}
 		return errors.Join(
-			changeList(tx, gs.key, clusdb.ValGroups, func(l []string) []string { return without(l, g.id) }),
-			clusdb.Touch(tx, clusdb.ClassGroupSet),
+			changeList(tx, gs.key, schema.ValGroups, func(l []string) []string { return without(l, g.id) }),
+			schema.Touch(tx, schema.ClassGroupSet),
 		)
 	}, group)
 }
 
 // providers returns the groups that a group depends on, or the sets that a set depends on.
-func providers(tx *clusdb.Tx, e *entry) ([]string, error) {
-	return tx.Strings(e.key, clusdb.ValDependsOn)
+func providers(tx *registry.Tx, e *entry) ([]string, error) {
+	return tx.Strings(e.key, schema.ValDependsOn)
 }
 
 // providerSet returns the group set that a group depends on, as a list of at most one ID.
-func providerSet(tx *clusdb.Tx, g *entry) ([]string, error) {
-	id, err := tx.String(g.key, clusdb.ValDependsOnSet)
+func providerSet(tx *registry.Tx, g *entry) ([]string, error) {
+	id, err := tx.String(g.key, schema.ValDependsOnSet)
 	if id == "" {
 		return nil, err
 	}
@@ -173,9 +175,9 @@ func providerSet(tx *clusdb.Tx, g *entry) ([]string, error) {
 }
 
 // setNeeds stores the providers of a group or set. A cycle is ERROR_INVALID_PARAMETER.
-func (s *Session) setNeeds(tx *clusdb.Tx, o *entry, class clusdb.Class, needs []string) error {
+func (s *Session) setNeeds(tx *registry.Tx, o *entry, class schema.Class, needs []string) error {
 	waiting := []string{o.id}
-	if class == clusdb.ClassGroupSet {
+	if class == schema.ClassGroupSet {
 		waiting = append(waiting, o.members...)
 		if err := s.mayNeed(tx, o, needs); err != nil {
 			return err
@@ -188,16 +190,16 @@ func (s *Session) setNeeds(tx *clusdb.Tx, o *entry, class clusdb.Class, needs []
 	if err = order.mayWait(foldAll(waiting), foldAll(needs)); err != nil {
 		return err
 	}
-	return tx.SetStrings(o.key, clusdb.ValDependsOn, needs)
+	return tx.SetStrings(o.key, schema.ValDependsOn, needs)
 }
 
 // mayNeed rejects a dependency of a global set on a set that is not global.
-func (s *Session) mayNeed(tx *clusdb.Tx, gs *entry, needs []string) error {
-	global, err := tx.DWord(gs.key, clusdb.ValIsGlobal, 0)
+func (s *Session) mayNeed(tx *registry.Tx, gs *entry, needs []string) error {
+	global, err := tx.DWord(gs.key, schema.ValIsGlobal, 0)
 	if err != nil || global == 0 {
 		return err
 	}
-	sets, err := s.catalog(tx, clusdb.ClassGroupSet)
+	sets, err := s.catalog(tx, schema.ClassGroupSet)
 	if err != nil {
 		return err
 	}
@@ -206,7 +208,7 @@ func (s *Session) mayNeed(tx *clusdb.Tx, gs *entry, needs []string) error {
 		if !ok {
 			continue
 		}
-		global, err := tx.DWord(p.key, clusdb.ValIsGlobal, 0)
+		global, err := tx.DWord(p.key, schema.ValIsGlobal, 0)
 		if err != nil {
 			return err
 		}
@@ -218,7 +220,7 @@ func (s *Session) mayNeed(tx *clusdb.Tx, gs *entry, needs []string) error {
 }
 
 // twoObjects returns the entries of two objects of the given classes.
-func (s *Session) twoObjects(tx *clusdb.Tx, a, b Object, aClass, bClass clusdb.Class) (first, second *entry, err error) {
+func (s *Session) twoObjects(tx *registry.Tx, a, b Object, aClass, bClass schema.Class) (first, second *entry, err error) {
 	if first, err = s.entryOf(tx, a, aClass); err != nil {
 		return nil, nil, err
 	}
@@ -228,8 +230,8 @@ func (s *Session) twoObjects(tx *clusdb.Tx, a, b Object, aClass, bClass clusdb.C
 
 // AddGroupSetDependency makes a group set depend on another. Neither set may be empty.
 func (s *Session) AddGroupSetDependency(set, provider Object) error {
-	return s.change(func(tx *clusdb.Tx) error {
-		gs, on, err := s.twoObjects(tx, set, provider, clusdb.ClassGroupSet, clusdb.ClassGroupSet)
+	return s.change(func(tx *registry.Tx) error {
+		gs, on, err := s.twoObjects(tx, set, provider, schema.ClassGroupSet, schema.ClassGroupSet)
 		if err != nil {
 			return err
 		}
@@ -243,15 +245,15 @@ func (s *Session) AddGroupSetDependency(set, provider Object) error {
 		if contains(needs, on.id) {
 			return win32.ErrDependencyAlreadyExists
 		}
-		return s.setNeeds(tx, gs, clusdb.ClassGroupSet, append(needs, on.id))
+		return s.setNeeds(tx, gs, schema.ClassGroupSet, append(needs, on.id))
 	}, set, provider)
 }
 
 // AddGroupDependencyOnSet makes a group depend on a group set. A group can depend on at most one
 // set.
 func (s *Session) AddGroupDependencyOnSet(group, set Object) error {
-	return s.change(func(tx *clusdb.Tx) error {
-		g, on, err := s.twoObjects(tx, group, set, clusdb.ClassGroup, clusdb.ClassGroupSet)
+	return s.change(func(tx *registry.Tx) error {
+		g, on, err := s.twoObjects(tx, group, set, schema.ClassGroup, schema.ClassGroupSet)
 		if err != nil {
 			return err
 		}
@@ -276,7 +278,7 @@ func (s *Session) AddGroupDependencyOnSet(group, set Object) error {
 		if err = order.mayWait(foldAll([]string{g.id}), foldAll([]string{on.id})); err != nil {
 			return err
 		}
-		return tx.SetString(g.key, clusdb.ValDependsOnSet, on.id)
+		return tx.SetString(g.key, schema.ValDependsOnSet, on.id)
 	}, group, set)
 }
 
@@ -291,8 +293,8 @@ func (s *Session) SetProviders(dependent Object, expression string) error {
 		return err
 	}
 	class := dependent.Class
-	return s.Update(func(tx *clusdb.Tx) error {
-		o, err := s.entryOf(tx, dependent, clusdb.ClassGroup, clusdb.ClassGroupSet)
+	return s.Update(func(tx *registry.Tx) error {
+		o, err := s.entryOf(tx, dependent, schema.ClassGroup, schema.ClassGroupSet)
 		if err != nil {
 			return err
 		}
@@ -316,7 +318,7 @@ func (s *Session) SetProviders(dependent Object, expression string) error {
 
 // RemoveProvider removes the dependency of a group on a group, or of a group set on a group set.
 func (s *Session) RemoveProvider(dependent, provider Object) error {
-	return s.change(func(tx *clusdb.Tx) error {
+	return s.change(func(tx *registry.Tx) error {
 		o, on, err := s.twoObjects(tx, dependent, provider, provider.Class, dependent.Class)
 		if err != nil {
 			return err
@@ -328,14 +330,14 @@ func (s *Session) RemoveProvider(dependent, provider Object) error {
 		if !contains(needs, on.id) {
 			return win32.ErrDependencyNotFound
 		}
-		return tx.SetStrings(o.key, clusdb.ValDependsOn, without(needs, on.id))
+		return tx.SetStrings(o.key, schema.ValDependsOn, without(needs, on.id))
 	}, dependent, provider)
 }
 
 // RemoveGroupDependencyOnSet removes the dependency of a group on a group set.
 func (s *Session) RemoveGroupDependencyOnSet(group, set Object) error {
-	return s.change(func(tx *clusdb.Tx) error {
-		g, on, err := s.twoObjects(tx, group, set, clusdb.ClassGroup, clusdb.ClassGroupSet)
+	return s.change(func(tx *registry.Tx) error {
+		g, on, err := s.twoObjects(tx, group, set, schema.ClassGroup, schema.ClassGroupSet)
 		if err != nil {
 			return err
 		}
@@ -346,6 +348,6 @@ func (s *Session) RemoveGroupDependencyOnSet(group, set Object) error {
 		if !contains(needs, on.id) {
 			return win32.ErrDependencyNotFound
 		}
-		return tx.DeleteValue(g.key, clusdb.ValDependsOnSet)
+		return tx.DeleteValue(g.key, schema.ValDependsOnSet)
 	}, group, set)
 }

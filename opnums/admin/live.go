@@ -3,14 +3,15 @@ package admin
 import (
 	"fmt"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/opnums/win32"
 )
 
 // liveResource returns the live state of a resource. A resource that the engine has not seen yet is
 // offline.
-func (s *Session) liveResource(tx *clusdb.Tx, r *entry) (*failover.ResourceLive, error) {
+func (s *Session) liveResource(tx *registry.Tx, r *entry) (*failover.ResourceLive, error) {
 	live, err := s.engine.ViewResource(tx, r.id)
 	if live == nil {
 		live = &failover.ResourceLive{State: failover.ResourceOffline}
@@ -18,7 +19,7 @@ func (s *Session) liveResource(tx *clusdb.Tx, r *entry) (*failover.ResourceLive,
 	return live, err
 }
 
-func (s *Session) resourceState(tx *clusdb.Tx, r *entry) (uint32, error) {
+func (s *Session) resourceState(tx *registry.Tx, r *entry) (uint32, error) {
 	live, err := s.liveResource(tx, r)
 	return live.State, err
 }
@@ -31,7 +32,7 @@ func stopped(state uint32) bool {
 // mustBeStopped returns an error if a resource may be running. A failed resource counts as running
 // until it is proved stopped. Deleting it or moving it to another node earlier could make it run
 // twice.
-func (s *Session) mustBeStopped(tx *clusdb.Tx, r *entry) error {
+func (s *Session) mustBeStopped(tx *registry.Tx, r *entry) error {
 	live, err := s.liveResource(tx, r)
 	switch {
 	case err != nil:
@@ -47,7 +48,7 @@ func (s *Session) mustBeStopped(tx *clusdb.Tx, r *entry) error {
 }
 
 // liveGroup returns the live state of a group. A group that the engine has not seen yet is offline.
-func (s *Session) liveGroup(tx *clusdb.Tx, g *entry) (*failover.GroupLive, error) {
+func (s *Session) liveGroup(tx *registry.Tx, g *entry) (*failover.GroupLive, error) {
 	live, err := s.engine.ViewGroup(tx, g.id)
 	if live == nil {
 		live = &failover.GroupLive{State: failover.GroupOffline}
@@ -57,7 +58,7 @@ func (s *Session) liveGroup(tx *clusdb.Tx, g *entry) (*failover.GroupLive, error
 
 // checkNotDeleting rejects a group that is being deleted, because a resource added now would be
 // deleted with it.
-func (s *Session) checkNotDeleting(tx *clusdb.Tx, g *entry) error {
+func (s *Session) checkNotDeleting(tx *registry.Tx, g *entry) error {
 	live, err := s.liveGroup(tx, g)
 	if err == nil && live.Deleting != "" {
 		err = win32.ErrGroupNotAvailable
@@ -68,10 +69,10 @@ func (s *Session) checkNotDeleting(tx *clusdb.Tx, g *entry) error {
 // hostOf returns the node that hosts a group. For a group that has not been placed yet, that is the
 // node where it was created if that is active, and otherwise the active node with the lowest
 // number.
-func (s *Session) hostOf(tx *clusdb.Tx, g *entry, live *failover.GroupLive) (clusdb.Node, error) {
+func (s *Session) hostOf(tx *registry.Tx, g *entry, live *failover.GroupLive) (schema.Node, error) {
 	nodes, err := s.allNodes(tx)
 	if err != nil || len(nodes) == 0 {
-		return clusdb.Node{}, err
+		return schema.Node{}, err
 	}
 	for _, n := range nodes {
 		if live.Owner == n.ID {
@@ -80,14 +81,14 @@ func (s *Session) hostOf(tx *clusdb.Tx, g *entry, live *failover.GroupLive) (clu
 	}
 	home, err := tx.DWord(g.key, failover.ValueDefaultOwner, failover.NodeNone)
 	if err != nil {
-		return clusdb.Node{}, err
+		return schema.Node{}, err
 	}
 	host, first := nodes[0], true
 	for _, n := range nodes {
 		here, err := s.active(tx, n)
 		switch {
 		case err != nil:
-			return clusdb.Node{}, err
+			return schema.Node{}, err
 		case here && n.ID == home:
 			return n, nil
 		case here && first:
@@ -98,16 +99,16 @@ func (s *Session) hostOf(tx *clusdb.Tx, g *entry, live *failover.GroupLive) (clu
 }
 
 // owner returns the node that hosts a group.
-func (s *Session) owner(tx *clusdb.Tx, g *entry) (clusdb.Node, error) {
+func (s *Session) owner(tx *registry.Tx, g *entry) (schema.Node, error) {
 	live, err := s.liveGroup(tx, g)
 	if err != nil {
-		return clusdb.Node{}, err
+		return schema.Node{}, err
 	}
 	return s.hostOf(tx, g, live)
 }
 
 // active reports whether a node is up or paused.
-func (s *Session) active(tx *clusdb.Tx, n clusdb.Node) (bool, error) {
+func (s *Session) active(tx *registry.Tx, n schema.Node) (bool, error) {
 	state, err := s.nodeState(tx, n)
 	return err == nil && (state == NodeUp || state == NodePaused), err
 }

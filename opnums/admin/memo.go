@@ -3,7 +3,7 @@ package admin
 import (
 	"sync/atomic"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 )
 
 // memo caches a value read from the database. The value is valid only for the index at which it was
@@ -19,7 +19,7 @@ type memoized[T any] struct {
 
 // at returns the cached value or calls read. tx must belong to a view, because an update may have
 // uncommitted writes.
-func (m *memo[T]) at(tx *clusdb.Tx, read func(tx *clusdb.Tx) (T, error)) (T, error) {
+func (m *memo[T]) at(tx *registry.Tx, read func(tx *registry.Tx) (T, error)) (T, error) {
 	if last := m.last.Load(); last != nil && last.index == tx.Index() {
 		return last.value, nil
 	}

@@ -3,13 +3,14 @@ package admin
 import (
 	"errors"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/win32"
 )
 
 // InterfaceState returns the state of a network interface, numbered as in InterfaceNumber.
 func (s *Session) InterfaceState(iface Object) (number uint32, err error) {
-	err = s.readEntry(iface, func(tx *clusdb.Tx, i *entry) error {
+	err = s.readEntry(iface, func(tx *registry.Tx, i *entry) error {
 		state, rerr := s.interfaceState(tx, i)
 		number = InterfaceNumber[state]
 		return rerr
@@ -22,12 +23,12 @@ func (s *Session) FindInterface(nodeName, networkName string) (name string, err 
 	if err = s.requireRead(); err != nil {
 		return name, err
 	}
-	err = s.View(func(tx *clusdb.Tx) (err error) {
-		node, err := s.lookup(tx, clusdb.ClassNode, nodeName)
+	err = s.View(func(tx *registry.Tx) (err error) {
+		node, err := s.lookup(tx, schema.ClassNode, nodeName)
 		if err != nil {
 			return err
 		}
-		network, err := s.lookup(tx, clusdb.ClassNetwork, networkName)
+		network, err := s.lookup(tx, schema.ClassNetwork, networkName)
 		if errors.Is(err, win32.ErrClusterNetworkNotFound) {
 			return win32.ErrClusterNetinterfaceNotFound
 		}
@@ -52,13 +53,13 @@ func (s *Session) Interfaces(nodeName, networkName string) (e Enumeration, err e
 	if err = s.requireRead(); err != nil {
 		return e, err
 	}
-	err = s.View(func(tx *clusdb.Tx) (err error) {
+	err = s.View(func(tx *registry.Tx) (err error) {
 		var node, network string
 		for _, x := range []struct {
-			class clusdb.Class
+			class schema.Class
 			name  string
 			id    *string
-		}{{clusdb.ClassNode, nodeName, &node}, {clusdb.ClassNetwork, networkName, &network}} {
+		}{{schema.ClassNode, nodeName, &node}, {schema.ClassNetwork, networkName, &network}} {
 			if x.name == "" {
 				continue
 			}
@@ -76,23 +77,23 @@ func (s *Session) Interfaces(nodeName, networkName string) (e Enumeration, err e
 }
 
 // interfaces lists the interfaces with the given node ID and network ID. An empty ID matches all.
-func (s *Session) interfaces(tx *clusdb.Tx, node, network string) ([]*entry, error) {
-	cat, err := s.catalog(tx, clusdb.ClassNetInterface)
+func (s *Session) interfaces(tx *registry.Tx, node, network string) ([]*entry, error) {
+	cat, err := s.catalog(tx, schema.ClassNetInterface)
 	if err != nil {
 		return nil, err
 	}
 	var list []*entry
 	for i := range cat.list {
 		e := &cat.list[i]
-		of, err := tx.String(e.key, clusdb.ValNode)
+		of, err := tx.String(e.key, schema.ValNode)
 		if err != nil {
 			return nil, err
 		}
-		on, err := tx.String(e.key, clusdb.ValNetwork)
+		on, err := tx.String(e.key, schema.ValNetwork)
 		if err != nil {
 			return nil, err
 		}
-		if (node == "" || clusdb.SameName(of, node)) && (network == "" || clusdb.SameName(on, network)) {
+		if (node == "" || registry.SameName(of, node)) && (network == "" || registry.SameName(on, network)) {
 			list = append(list, e)
 		}
 	}

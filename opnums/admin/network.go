@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover/engine"
 	"clusd/opnums/property"
 	"clusd/opnums/win32"
@@ -14,7 +15,7 @@ import (
 
 // NetworkState returns the state of a network ([MS-CMRP] 3.1.4.2.83).
 func (s *Session) NetworkState(network Object) (state uint32, err error) {
-	err = s.readEntry(network, func(tx *clusdb.Tx, n *entry) (rerr error) {
+	err = s.readEntry(network, func(tx *registry.Tx, n *entry) (rerr error) {
 		state, rerr = s.stateOfNetwork(tx, n)
 		return rerr
 	})
@@ -25,13 +26,13 @@ func (s *Session) NetworkState(network Object) (state uint32, err error) {
 // the lowest metric.
 func (s *Session) NetworkMetrics(names []string) (map[string]uint32, error) {
 	metrics := make(map[string]uint32, len(names))
-	err := s.read(func(tx *clusdb.Tx) error {
+	err := s.read(func(tx *registry.Tx) error {
 		for _, name := range names {
-			n, err := s.lookup(tx, clusdb.ClassNetwork, name)
+			n, err := s.lookup(tx, schema.ClassNetwork, name)
 			if err != nil {
 				return err
 			}
-			if metrics[name], err = tx.DWord(n.key, clusdb.ValMetric, 0); err != nil {
+			if metrics[name], err = tx.DWord(n.key, schema.ValMetric, 0); err != nil {
 				return err
 			}
 		}
@@ -43,9 +44,9 @@ func (s *Session) NetworkMetrics(names []string) (map[string]uint32, error) {
 // renameNetworkReferences updates the private properties of resources and resource types that refer
 // to a renamed network. With the old name, an address could not come online again, and a name would
 // be registered on an excluded network.
-func (s *Session) renameNetworkReferences(tx *clusdb.Tx, from, to string) error {
+func (s *Session) renameNetworkReferences(tx *registry.Tx, from, to string) error {
 	var lists []*catalog
-	for _, class := range []clusdb.Class{clusdb.ClassResource, clusdb.ClassResourceType} { // catalogs must be read before the first write
+	for _, class := range []schema.Class{schema.ClassResource, schema.ClassResourceType} { // catalogs must be read before the first write
 		cat, err := s.catalog(tx, class)
 		if err != nil {
 			return err
@@ -55,8 +56,8 @@ func (s *Session) renameNetworkReferences(tx *clusdb.Tx, from, to string) error 
 	for _, cat := range lists {
 		for i := range cat.list {
 			e := &cat.list[i]
-			private := s.schemas.Private(property.ClassName(clusdb.ClassResource), cmp.Or(e.kind, e.id))
-			for _, name := range []string{clusdb.ValNetwork, "ExcludeNetworks"} {
+			private := s.schemas.Private(property.ClassName(schema.ClassResource), cmp.Or(e.kind, e.id))
+			for _, name := range []string{schema.ValNetwork, "ExcludeNetworks"} {
 				if _, ok := private.Find(name); !ok {
 					continue
 				}
@@ -71,14 +72,14 @@ func (s *Session) renameNetworkReferences(tx *clusdb.Tx, from, to string) error 
 
 // renameWithin replaces a name in a private property. The property is a single name, a list of
 // strings, or names separated by semicolons or commas.
-func renameWithin(tx *clusdb.Tx, object clusdb.KeyID, prop, from, to string) error {
-	key, err := tx.OpenKey(object, clusdb.KeyParameters)
-	if errors.Is(err, clusdb.ErrNotFound) {
+func renameWithin(tx *registry.Tx, object registry.KeyID, prop, from, to string) error {
+	key, err := tx.OpenKey(object, schema.KeyParameters)
+	if errors.Is(err, registry.ErrNotFound) {
 		return nil
 	}
 	follow := func(list []string) []string {
 		for i, name := range list {
-			if clusdb.SameName(strings.TrimSpace(name), from) {
+			if registry.SameName(strings.TrimSpace(name), from) {
 				list[i] = to
 			}
 		}
@@ -93,7 +94,7 @@ func renameWithin(tx *clusdb.Tx, object clusdb.KeyID, prop, from, to string) err
 	old, err := tx.String(key, prop)
 	between := ","
 	switch {
-	case prop == clusdb.ValNetwork:
+	case prop == schema.ValNetwork:
 		between = "\x00" // a single name: do not split
 	case strings.Contains(old, ";"):
 		between = ";"
@@ -107,12 +108,12 @@ func renameWithin(tx *clusdb.Tx, object clusdb.KeyID, prop, from, to string) err
 // checkClientRole rejects a role that closes a network to clients while resources have addresses on
 // it. Those resources could not come online again on any node.
 func (x *controlOp) checkClientRole(role uint32) error {
-	const clients = clusdb.RoleInternalAndClient &^ clusdb.RoleInternal
-	was, err := x.tx.DWord(x.key, clusdb.ValRole, clusdb.RoleInternalAndClient)
+	const clients = schema.RoleInternalAndClient &^ schema.RoleInternal
+	was, err := x.tx.DWord(x.key, schema.ValRole, schema.RoleInternalAndClient)
 	if err != nil || role&clients != 0 || was&clients == 0 {
 		return err
 	}
-	resources, err := x.catalog(x.tx, clusdb.ClassResource)
+	resources, err := x.catalog(x.tx, schema.ClassResource)
 	if err != nil {
 		return err
 	}
@@ -133,18 +134,18 @@ func (x *controlOp) checkClientRole(role uint32) error {
 // SetNetworkOrder sets the order in which nodes use the internal networks, by assigning ascending
 // metrics. IDs must list every internal network exactly once.
 func (s *Session) SetNetworkOrder(ids []string) error {
-	return s.change(func(tx *clusdb.Tx) error {
-		networks, err := s.catalog(tx, clusdb.ClassNetwork)
+	return s.change(func(tx *registry.Tx) error {
+		networks, err := s.catalog(tx, schema.ClassNetwork)
 		if err != nil {
 			return err
 		}
-		missing := make(map[clusdb.KeyID]bool)
+		missing := make(map[registry.KeyID]bool)
 		for _, n := range networks.list {
-			role, err := tx.DWord(n.key, clusdb.ValRole, clusdb.RoleInternalAndClient)
+			role, err := tx.DWord(n.key, schema.ValRole, schema.RoleInternalAndClient)
 			if err != nil {
 				return err
 			}
-			if role&clusdb.RoleInternal != 0 {
+			if role&schema.RoleInternal != 0 {
 				missing[n.key] = true
 			}
 		}
@@ -154,7 +155,7 @@ func (s *Session) SetNetworkOrder(ids []string) error {
 				return win32.ErrInvalidParameter
 			}
 			delete(missing, n.key)
-			if err := errors.Join(tx.SetDWord(n.key, clusdb.ValAutoMetric, 0), tx.SetDWord(n.key, clusdb.ValMetric, uint32(i+1))); err != nil {
+			if err := errors.Join(tx.SetDWord(n.key, schema.ValAutoMetric, 0), tx.SetDWord(n.key, schema.ValMetric, uint32(i+1))); err != nil {
 				return err
 			}
 		}

@@ -4,7 +4,8 @@ import (
 	"errors"
 	"strconv"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover/detect"
 )
 
@@ -24,8 +25,8 @@ var InterfaceNumber = map[detect.InterfaceState]uint32{
 // interfaceState returns the live state of a network interface ([MS-CMRP] 3.1.4.2.94). The leader
 // derives it from the nodes' reports, but it is Unavailable whenever the interface's node is not
 // active.
-func (s *Session) interfaceState(tx *clusdb.Tx, i *entry) (detect.InterfaceState, error) {
-	id, err := tx.String(i.key, clusdb.ValNode)
+func (s *Session) interfaceState(tx *registry.Tx, i *entry) (detect.InterfaceState, error) {
+	id, err := tx.String(i.key, schema.ValNode)
 	if err != nil {
 		return 0, err
 	}
@@ -42,7 +43,7 @@ func (s *Session) interfaceState(tx *clusdb.Tx, i *entry) (detect.InterfaceState
 			return 0, err
 		}
 		if here {
-			value, err := volatileByte(tx, clusdb.VolatileInterface+i.id, byte(detect.InterfaceUp))
+			value, err := volatileByte(tx, schema.VolatileInterface+i.id, byte(detect.InterfaceUp))
 			if value == byte(detect.InterfaceUnavailable) { // outdated: the node has come up since
 				value = byte(detect.InterfaceUp)
 			}
@@ -53,7 +54,7 @@ func (s *Session) interfaceState(tx *clusdb.Tx, i *entry) (detect.InterfaceState
 }
 
 // stateOfNetwork returns the live state of a network ([MS-CMRP] 3.1.4.2.83).
-func (s *Session) stateOfNetwork(tx *clusdb.Tx, n *entry) (uint32, error) {
+func (s *Session) stateOfNetwork(tx *registry.Tx, n *entry) (uint32, error) {
 	list, err := s.interfaces(tx, "", n.id)
 	if err != nil {
 		return 0, err
@@ -68,8 +69,8 @@ func (s *Session) stateOfNetwork(tx *clusdb.Tx, n *entry) (uint32, error) {
 }
 
 // gossipStatus returns the CLUSTER_NODE_STATUS bits that gossip reports for an inactive node.
-func gossipStatus(tx *clusdb.Tx, node uint32) (uint32, error) {
-	s, err := volatileByte(tx, clusdb.VolatileNodeStatus+strconv.FormatUint(uint64(node), 10), 0)
+func gossipStatus(tx *registry.Tx, node uint32) (uint32, error) {
+	s, err := volatileByte(tx, schema.VolatileNodeStatus+strconv.FormatUint(uint64(node), 10), 0)
 	return GossipStatusBits([]byte{s}), err
 }
 
@@ -82,9 +83,9 @@ func GossipStatusBits(data []byte) uint32 {
 }
 
 // volatileByte reads a one-byte volatile record, or returns absent.
-func volatileByte(tx *clusdb.Tx, name string, absent byte) (byte, error) {
+func volatileByte(tx *registry.Tx, name string, absent byte) (byte, error) {
 	b, err := tx.Volatile(name)
-	if errors.Is(err, clusdb.ErrNotFound) || err == nil && len(b) != 1 {
+	if errors.Is(err, registry.ErrNotFound) || err == nil && len(b) != 1 {
 		return absent, nil
 	}
 	if err != nil {

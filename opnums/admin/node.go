@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/opnums/win32"
 )
@@ -22,13 +24,13 @@ const (
 
 // NodeStatus is a node with its current state.
 type NodeStatus struct {
-	clusdb.Node
+	schema.Node
 	Active bool // the node is up, whether paused or not
 }
 
 // Nodes lists the nodes, ordered by their numbers.
 func (s *Session) Nodes() (list []NodeStatus, err error) {
-	err = s.read(func(tx *clusdb.Tx) error {
+	err = s.read(func(tx *registry.Tx) error {
 		nodes, rerr := s.allNodes(tx)
 		if rerr != nil {
 			return rerr
@@ -47,7 +49,7 @@ func (s *Session) Nodes() (list []NodeStatus, err error) {
 
 // NodeID returns the number of a node in decimal. It fails if the node has been evicted.
 func (s *Session) NodeID(node Object) (id string, err error) {
-	err = s.read(func(tx *clusdb.Tx) error {
+	err = s.read(func(tx *registry.Tx) error {
 		n, rerr := s.node(tx, node)
 		id = NodeNumber(n)
 		return rerr
@@ -57,7 +59,7 @@ func (s *Session) NodeID(node Object) (id string, err error) {
 
 // NodeState returns NodeUp, NodeDown, NodePaused or NodeJoining.
 func (s *Session) NodeState(node Object) (state uint32, err error) {
-	err = s.read(func(tx *clusdb.Tx) error {
+	err = s.read(func(tx *registry.Tx) error {
 		n, rerr := s.node(tx, node)
 		if rerr == nil {
 			state, rerr = s.nodeState(tx, n)
@@ -89,29 +91,29 @@ func (s *Session) ResumeNodeWithFailback(node Object, failback uint32) error {
 }
 
 // node returns the current record of a node. It fails if the node was evicted after it was opened.
-func (s *Session) node(tx *clusdb.Tx, o Object) (clusdb.Node, error) {
+func (s *Session) node(tx *registry.Tx, o Object) (schema.Node, error) {
 	nodes, err := s.allNodes(tx)
 	if err != nil {
-		return clusdb.Node{}, err
+		return schema.Node{}, err
 	}
 	for _, n := range nodes {
 		if n.Key == o.Key {
 			return n, nil
 		}
 	}
-	return clusdb.Node{}, win32.ErrNodeNotAvailable
+	return schema.Node{}, win32.ErrNodeNotAvailable
 }
 
 // allNodes lists the nodes, ordered by number.
-func (s *Session) allNodes(tx *clusdb.Tx) ([]clusdb.Node, error) {
+func (s *Session) allNodes(tx *registry.Tx) ([]schema.Node, error) {
 	if s.updating {
-		return clusdb.Nodes(tx)
+		return schema.Nodes(tx)
 	}
-	return s.nodes.at(tx, clusdb.Nodes)
+	return s.nodes.at(tx, schema.Nodes)
 }
 
 // NodeNumber returns the ID of a node as clients see it.
-func NodeNumber(n clusdb.Node) string { return strconv.FormatUint(uint64(n.ID), 10) }
+func NodeNumber(n schema.Node) string { return strconv.FormatUint(uint64(n.ID), 10) }
 
 // nodeID returns the number of a node.
 func nodeID(e *entry) (uint32, error) {
@@ -124,8 +126,8 @@ func nodeID(e *entry) (uint32, error) {
 
 // nodeState returns the live state of a node as tx sees it. Only this node can be reported as
 // joining.
-func (s *Session) nodeState(tx *clusdb.Tx, n clusdb.Node) (uint32, error) {
-	here := clusdb.SameName(n.Name, s.nodeName)
+func (s *Session) nodeState(tx *registry.Tx, n schema.Node) (uint32, error) {
+	here := registry.SameName(n.Name, s.nodeName)
 	if here && s.db.State() < clusdb.StateReadWrite {
 		return NodeJoining, nil
 	}
@@ -142,14 +144,14 @@ func (s *Session) nodeState(tx *clusdb.Tx, n clusdb.Node) (uint32, error) {
 }
 
 // upNodes returns, by node number, whether each node is up.
-func (s *Session) upNodes(tx *clusdb.Tx) (map[uint32]bool, error) {
+func (s *Session) upNodes(tx *registry.Tx) (map[uint32]bool, error) {
 	if s.updating {
 		return readUp(tx)
 	}
 	return s.ups.at(tx, readUp)
 }
 
-func readUp(tx *clusdb.Tx) (map[uint32]bool, error) {
+func readUp(tx *registry.Tx) (map[uint32]bool, error) {
 	states, err := tx.NodeStates()
 	up := make(map[uint32]bool, len(states))
 	for _, s := range states {
@@ -164,7 +166,7 @@ func (s *Session) ResumeNode(node Object) error {
 	if err := s.requireAll(node); err != nil {
 		return err
 	}
-	err := s.View(func(tx *clusdb.Tx) error {
+	err := s.View(func(tx *registry.Tx) error {
 		n, err := s.node(tx, node)
 		if err == nil && !n.Paused {
 			err = win32.ErrClusterNodeNotPaused
@@ -187,7 +189,7 @@ func (s *Session) EvictNode(node Object) error {
 		return err
 	}
 	id := uint32(0)
-	evict := func(tx *clusdb.Tx) error {
+	evict := func(tx *registry.Tx) error {
 		n, err := s.node(tx, node)
 		if err != nil {
 			return err
@@ -195,7 +197,7 @@ func (s *Session) EvictNode(node Object) error {
 		id, s.deleted = n.ID, []string{n.Name}
 		return clusdb.EvictNode(tx, id)
 	}
-	err := s.Update(func(tx *clusdb.Tx) error { return cmp.Or(evict(tx), errDryRun) })
+	err := s.Update(func(tx *registry.Tx) error { return cmp.Or(evict(tx), errDryRun) })
 	if !errors.Is(err, errDryRun) {
 		return err
 	}

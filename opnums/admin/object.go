@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/win32"
 )
 
@@ -14,21 +16,21 @@ import (
 // error that MissingStatus reports. Obtain one from Session.Open or from a Create method.
 type Object struct {
 	Level Level
-	Class clusdb.Class
-	Key   clusdb.KeyID
+	Class schema.Class
+	Key   registry.KeyID
 	ID    string
 }
 
 // Open finds an object by its name or ID. The caller must have the given level. A group set can
 // only be opened with LevelAll.
-func (s *Session) Open(class clusdb.Class, name string, level Level) (o Object, err error) {
-	if class == clusdb.ClassGroupSet {
+func (s *Session) Open(class schema.Class, name string, level Level) (o Object, err error) {
+	if class == schema.ClassGroupSet {
 		level = LevelAll
 	}
 	if err = s.require(clusdb.StateReadOnly, max(level, LevelRead)); err != nil {
 		return o, err
 	}
-	err = s.View(func(tx *clusdb.Tx) error {
+	err = s.View(func(tx *registry.Tx) error {
 		e, lerr := s.lookup(tx, class, name)
 		if lerr == nil {
 			o = Object{level, class, e.key, e.id}
@@ -40,7 +42,7 @@ func (s *Session) Open(class clusdb.Class, name string, level Level) (o Object, 
 
 // ID returns the ID of an object. It fails if the object has been deleted.
 func (s *Session) ID(o Object) (id string, err error) {
-	err = s.readEntry(o, func(_ *clusdb.Tx, e *entry) error {
+	err = s.readEntry(o, func(_ *registry.Tx, e *entry) error {
 		id = e.id
 		return nil
 	})
@@ -48,7 +50,7 @@ func (s *Session) ID(o Object) (id string, err error) {
 }
 
 // entry returns the current catalog entry of an object.
-func (s *Session) entry(tx *clusdb.Tx, o Object) (*entry, error) {
+func (s *Session) entry(tx *registry.Tx, o Object) (*entry, error) {
 	e, err := s.known(tx, o.Class, o.Key, o.ID)
 	if err == nil && e == nil {
 		err = MissingStatus(o.Class).Deleted
@@ -57,7 +59,7 @@ func (s *Session) entry(tx *clusdb.Tx, o Object) (*entry, error) {
 }
 
 // entryOf is entry for an object that must be of one of the given classes.
-func (s *Session) entryOf(tx *clusdb.Tx, o Object, classes ...clusdb.Class) (*entry, error) {
+func (s *Session) entryOf(tx *registry.Tx, o Object, classes ...clusdb.Class) (*entry, error) {
 	if err := requireClass(o, classes...); err != nil {
 		return nil, err
 	}
@@ -65,8 +67,8 @@ func (s *Session) entryOf(tx *clusdb.Tx, o Object, classes ...clusdb.Class) (*en
 }
 
 // readEntry checks that the caller may read an object, then passes its current entry to fn.
-func (s *Session) readEntry(o Object, fn func(tx *clusdb.Tx, e *entry) error) error {
-	return s.read(func(tx *clusdb.Tx) error {
+func (s *Session) readEntry(o Object, fn func(tx *registry.Tx, e *entry) error) error {
+	return s.read(func(tx *registry.Tx) error {
 		e, err := s.entry(tx, o)
 		if err != nil {
 			return err
@@ -76,20 +78,20 @@ func (s *Session) readEntry(o Object, fn func(tx *clusdb.Tx, e *entry) error) er
 }
 
 // createObject creates the key of a new object and stores its name.
-func createObject(tx *clusdb.Tx, class clusdb.Class, id, name string) (Object, error) {
-	key, _, err := tx.CreateKey(clusdb.Root, class.Container()+`\`+id, nil)
+func createObject(tx *registry.Tx, class schema.Class, id, name string) (Object, error) {
+	key, _, err := tx.CreateKey(registry.Root, class.Container()+`\`+id, nil)
 	if err != nil {
 		return Object{}, err
 	}
-	if _, _, err := tx.CreateKey(key, clusdb.KeyParameters, nil); err != nil {
+	if _, _, err := tx.CreateKey(key, schema.KeyParameters, nil); err != nil {
 		return Object{}, err
 	}
-	return Object{LevelAll, class, key, id}, tx.SetString(key, clusdb.ValName, name)
+	return Object{LevelAll, class, key, id}, tx.SetString(key, schema.ValName, name)
 }
 
 // create runs an update that creates an object, and returns the object once it is committed.
-func (s *Session) create(fn func(tx *clusdb.Tx) (Object, error)) (o Object, err error) {
-	err = s.Update(func(tx *clusdb.Tx) (ferr error) {
+func (s *Session) create(fn func(tx *registry.Tx) (Object, error)) (o Object, err error) {
+	err = s.Update(func(tx *registry.Tx) (ferr error) {
 		o, ferr = fn(tx)
 		return ferr
 	})
@@ -114,27 +116,27 @@ type Missing struct {
 }
 
 // MissingStatus returns the errors for a missing object of a class.
-func MissingStatus(class clusdb.Class) Missing {
+func MissingStatus(class schema.Class) Missing {
 	switch class {
-	case clusdb.ClassNode:
+	case schema.ClassNode:
 		return Missing{win32.ErrClusterNodeNotFound, win32.ErrNodeNotAvailable}
-	case clusdb.ClassGroup:
+	case schema.ClassGroup:
 		return Missing{win32.ErrGroupNotFound, win32.ErrGroupNotAvailable}
-	case clusdb.ClassResource:
+	case schema.ClassResource:
 		return Missing{win32.ErrResourceNotFound, win32.ErrResourceNotAvailable}
-	case clusdb.ClassNetwork:
+	case schema.ClassNetwork:
 		return Missing{win32.ErrClusterNetworkNotFound, win32.ErrNetworkNotAvailable}
-	case clusdb.ClassNetInterface:
+	case schema.ClassNetInterface:
 		return Missing{win32.ErrClusterNetinterfaceNotFound, win32.ErrClusterNetinterfaceNotFound}
-	case clusdb.ClassGroupSet:
+	case schema.ClassGroupSet:
 		return Missing{win32.ErrGroupsetNotFound, win32.ErrGroupsetNotAvailable}
-	case clusdb.ClassResourceType, clusdb.ClassAffinityRule:
+	case schema.ClassResourceType, schema.ClassAffinityRule:
 	}
 	return Missing{win32.ErrClusterResourceTypeNotFound, win32.ErrClusterResourceTypeNotFound}
 }
 
 // lookup finds an object by its name or ID.
-func (s *Session) lookup(tx *clusdb.Tx, class clusdb.Class, name string) (*entry, error) {
+func (s *Session) lookup(tx *registry.Tx, class schema.Class, name string) (*entry, error) {
 	cat, err := s.catalog(tx, class)
 	if err != nil {
 		return nil, err
@@ -154,13 +156,13 @@ func (s *Session) Rename(o Object, name string) error {
 	if err := s.requireAll(o); err != nil {
 		return err
 	}
-	if err := requireClass(o, clusdb.ClassGroup, clusdb.ClassResource, clusdb.ClassNetwork); err != nil {
+	if err := requireClass(o, schema.ClassGroup, schema.ClassResource, schema.ClassNetwork); err != nil {
 		return err
 	}
 	if !validName(name) {
 		return win32.ErrInvalidName
 	}
-	return s.Update(func(tx *clusdb.Tx) error {
+	return s.Update(func(tx *registry.Tx) error {
 		e, err := s.entry(tx, o)
 		if err != nil {
 			return err
@@ -173,18 +175,18 @@ func (s *Session) Rename(o Object, name string) error {
 		if cat.taken(name, e.id) {
 			return win32.ErrAlreadyExists
 		}
-		if class == clusdb.ClassNetwork {
+		if class == schema.ClassNetwork {
 			if err := s.renameNetworkReferences(tx, e.name, name); err != nil {
 				return err
 			}
 		}
-		return errors.Join(tx.SetString(e.key, clusdb.ValName, name), clusdb.Touch(tx, class))
+		return errors.Join(tx.SetString(e.key, schema.ValName, name), schema.Touch(tx, class))
 	})
 }
 
 // changeList applies change to a list of strings in the registry. It writes only if the list
 // differs.
-func changeList(tx *clusdb.Tx, key clusdb.KeyID, value string, change func([]string) []string) error {
+func changeList(tx *registry.Tx, key registry.KeyID, value string, change func([]string) []string) error {
 	old, err := tx.Strings(key, value)
 	if err != nil {
 		return err
@@ -200,7 +202,7 @@ func changeList(tx *clusdb.Tx, key clusdb.KeyID, value string, change func([]str
 func without(list []string, name string) []string {
 	kept := list[:0]
 	for _, s := range list {
-		if !clusdb.SameName(s, name) {
+		if !registry.SameName(s, name) {
 			kept = append(kept, s)
 		}
 	}
@@ -209,7 +211,7 @@ func without(list []string, name string) []string {
 
 func contains(list []string, name string) bool {
 	for _, s := range list {
-		if clusdb.SameName(s, name) {
+		if registry.SameName(s, name) {
 			return true
 		}
 	}

@@ -5,27 +5,28 @@ import (
 	"errors"
 	"slices"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/win32"
 )
 
 // ownerSet reads the numbers of the possible owners of a resource. Until a client changes them no
 // list is stored, and all present and future nodes are possible owners. An empty list also excludes
 // no node.
-func ownerSet(tx *clusdb.Tx, r *entry) (list []string, stored bool, err error) {
-	_, err = tx.Value(r.key, clusdb.ValPossibleOwners)
-	if errors.Is(err, clusdb.ErrNotFound) {
+func ownerSet(tx *registry.Tx, r *entry) (list []string, stored bool, err error) {
+	_, err = tx.Value(r.key, schema.ValPossibleOwners)
+	if errors.Is(err, registry.ErrNotFound) {
 		return nil, false, nil
 	}
 	if err != nil {
 		return nil, false, err
 	}
-	list, err = tx.Strings(r.key, clusdb.ValPossibleOwners)
+	list, err = tx.Strings(r.key, schema.ValPossibleOwners)
 	return list, true, err
 }
 
 // possibleOwners lists the nodes that may host a resource.
-func (s *Session) possibleOwners(tx *clusdb.Tx, r *entry) ([]clusdb.Node, error) {
+func (s *Session) possibleOwners(tx *registry.Tx, r *entry) ([]schema.Node, error) {
 	nodes, err := s.allNodes(tx)
 	if err != nil {
 		return nil, err
@@ -34,17 +35,17 @@ func (s *Session) possibleOwners(tx *clusdb.Tx, r *entry) ([]clusdb.Node, error)
 	if err != nil || len(list) == 0 {
 		return nodes, err
 	}
-	return slices.DeleteFunc(slices.Clone(nodes), func(n clusdb.Node) bool { return !contains(list, NodeNumber(n)) }), nil
+	return slices.DeleteFunc(slices.Clone(nodes), func(n schema.Node) bool { return !contains(list, NodeNumber(n)) }), nil
 }
 
 // canHost reports whether a node is a possible owner of a resource and has the handler of its type.
-func (s *Session) canHost(tx *clusdb.Tx, n clusdb.Node, r *entry) (bool, error) {
-	is := func(x clusdb.Node) bool { return x.ID == n.ID }
+func (s *Session) canHost(tx *registry.Tx, n schema.Node, r *entry) (bool, error) {
+	is := func(x schema.Node) bool { return x.ID == n.ID }
 	owners, err := s.possibleOwners(tx, r)
 	if err != nil || !slices.ContainsFunc(owners, is) {
 		return false, err
 	}
-	kind, err := s.lookup(tx, clusdb.ClassResourceType, r.kind)
+	kind, err := s.lookup(tx, schema.ClassResourceType, r.kind)
 	if err != nil {
 		return false, err
 	}
@@ -55,17 +56,17 @@ func (s *Session) canHost(tx *clusdb.Tx, n clusdb.Node, r *entry) (bool, error) 
 // hosts lists the nodes that have the handler of a type. If the type stores a list, that is the
 // answer, even if it is empty. Otherwise all nodes have an installed built-in type, and no node has
 // a type that a client created.
-func (s *Session) hosts(tx *clusdb.Tx, kind *entry) ([]clusdb.Node, error) {
+func (s *Session) hosts(tx *registry.Tx, kind *entry) ([]schema.Node, error) {
 	nodes, err := s.allNodes(tx)
 	if err != nil {
 		return nil, err
 	}
-	list, err := tx.Strings(kind.key, clusdb.ValPossibleNodes)
+	list, err := tx.Strings(kind.key, schema.ValPossibleNodes)
 	if err != nil {
 		return nil, err
 	}
-	_, err = tx.Value(kind.key, clusdb.ValPossibleNodes)
-	if err != nil && !errors.Is(err, clusdb.ErrNotFound) {
+	_, err = tx.Value(kind.key, schema.ValPossibleNodes)
+	if err != nil && !errors.Is(err, registry.ErrNotFound) {
 		return nil, err
 	}
 	if err != nil { // no list is stored
@@ -74,16 +75,16 @@ func (s *Session) hosts(tx *clusdb.Tx, kind *entry) ([]clusdb.Node, error) {
 		}
 		return nodes, nil
 	}
-	return slices.DeleteFunc(slices.Clone(nodes), func(n clusdb.Node) bool { return !contains(list, NodeNumber(n)) }), nil
+	return slices.DeleteFunc(slices.Clone(nodes), func(n schema.Node) bool { return !contains(list, NodeNumber(n)) }), nil
 }
 
 // AddPossibleOwner allows a node to host a resource.
 func (s *Session) AddPossibleOwner(resource, node Object) error {
-	return s.changeOwners(resource, node, func(tx *clusdb.Tx, r *entry, n clusdb.Node, list []string) ([]string, error) {
+	return s.changeOwners(resource, node, func(tx *registry.Tx, r *entry, n schema.Node, list []string) ([]string, error) {
 		if contains(list, NodeNumber(n)) {
 			return nil, win32.ErrObjectAlreadyExists
 		}
-		kind, err := s.lookup(tx, clusdb.ClassResourceType, r.kind)
+		kind, err := s.lookup(tx, schema.ClassResourceType, r.kind)
 		if err != nil {
 			return nil, err
 		}
@@ -91,7 +92,7 @@ func (s *Session) AddPossibleOwner(resource, node Object) error {
 		if err != nil {
 			return nil, err
 		}
-		if !slices.ContainsFunc(able, func(h clusdb.Node) bool { return h.ID == n.ID }) {
+		if !slices.ContainsFunc(able, func(h schema.Node) bool { return h.ID == n.ID }) {
 			return nil, win32.ErrClusterRestypeNotSupported
 		}
 		return append(list, NodeNumber(n)), nil
@@ -100,7 +101,7 @@ func (s *Session) AddPossibleOwner(resource, node Object) error {
 
 // RemovePossibleOwner forbids a node to host a resource. The resource must not be running there.
 func (s *Session) RemovePossibleOwner(resource, node Object) error {
-	return s.changeOwners(resource, node, func(tx *clusdb.Tx, r *entry, n clusdb.Node, list []string) ([]string, error) {
+	return s.changeOwners(resource, node, func(tx *registry.Tx, r *entry, n schema.Node, list []string) ([]string, error) {
 		if len(list) == 0 { // an empty list means all nodes
 			var err error
 			if list, err = s.everyNode(tx); err != nil {
@@ -130,7 +131,7 @@ func (s *Session) RemovePossibleOwner(resource, node Object) error {
 }
 
 // everyNode lists the numbers of all nodes.
-func (s *Session) everyNode(tx *clusdb.Tx) ([]string, error) {
+func (s *Session) everyNode(tx *registry.Tx) ([]string, error) {
 	nodes, err := s.allNodes(tx)
 	list := make([]string, len(nodes))
 	for i, n := range nodes {
@@ -141,9 +142,9 @@ func (s *Session) everyNode(tx *clusdb.Tx) ([]string, error) {
 
 // changeOwners replaces the possible owners of a resource with the list that fn derives from the
 // current one.
-func (s *Session) changeOwners(resource, node Object, fn func(tx *clusdb.Tx, r *entry, n clusdb.Node, list []string) ([]string, error)) error {
-	return s.change(func(tx *clusdb.Tx) error {
-		r, err := s.entryOf(tx, resource, clusdb.ClassResource)
+func (s *Session) changeOwners(resource, node Object, fn func(tx *registry.Tx, r *entry, n schema.Node, list []string) ([]string, error)) error {
+	return s.change(func(tx *registry.Tx) error {
+		r, err := s.entryOf(tx, resource, schema.ClassResource)
 		if err != nil {
 			return err
 		}
@@ -163,7 +164,7 @@ func (s *Session) changeOwners(resource, node Object, fn func(tx *clusdb.Tx, r *
 		if list, err = fn(tx, r, n, list); err != nil {
 			return err
 		}
-		return tx.SetStrings(r.key, clusdb.ValPossibleOwners, list)
+		return tx.SetStrings(r.key, schema.ValPossibleOwners, list)
 	}, resource, node)
 }
 
@@ -172,8 +173,8 @@ func (s *Session) changeOwners(resource, node Object, fn func(tx *clusdb.Tx, r *
 // list that they read, and a group with failback would then move to a node that no administrator
 // chose.
 func (s *Session) SetPreferredOwners(group Object, ids []string) error {
-	return s.change(func(tx *clusdb.Tx) error {
-		g, err := s.entryOf(tx, group, clusdb.ClassGroup)
+	return s.change(func(tx *registry.Tx) error {
+		g, err := s.entryOf(tx, group, schema.ClassGroup)
 		if err != nil {
 			return err
 		}
@@ -193,6 +194,6 @@ func (s *Session) SetPreferredOwners(group Object, ids []string) error {
 				return win32.ErrAssertionFailure
 			}
 		}
-		return tx.SetStrings(g.key, clusdb.ValPreferredOwners, list)
+		return tx.SetStrings(g.key, schema.ValPreferredOwners, list)
 	}, group)
 }

@@ -4,7 +4,8 @@ import (
 	"errors"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
 	"clusd/opnums/property"
@@ -26,11 +27,11 @@ const (
 
 // computedOf returns the function that computes the derived properties of an object, or nil if its
 // class has none.
-func (s *Session) computedOf(tx *clusdb.Tx, class clusdb.Class, e *entry) func(name string) ([]byte, bool, error) {
+func (s *Session) computedOf(tx *registry.Tx, class schema.Class, e *entry) func(name string) ([]byte, bool, error) {
 	switch class { //nolint:exhaustive // other classes have none
-	case clusdb.ClassNetInterface:
+	case schema.ClassNetInterface:
 		return func(name string) ([]byte, bool, error) { return s.interfaceValue(tx, e, name) }
-	case clusdb.ClassGroup:
+	case schema.ClassGroup:
 		return func(name string) ([]byte, bool, error) {
 			if name != "StatusInformation" {
 				return nil, false, nil
@@ -38,15 +39,15 @@ func (s *Session) computedOf(tx *clusdb.Tx, class clusdb.Class, e *entry) func(n
 			live, err := s.liveGroup(tx, e)
 			return property.EncodeUint64(uint64(live.Status)), true, err
 		}
-	case clusdb.ClassNode:
+	case schema.ClassNode:
 		return func(name string) ([]byte, bool, error) { return s.nodeValue(tx, e, name) }
-	case clusdb.ClassResource:
+	case schema.ClassResource:
 		return s.resourceValues(tx, e)
 	}
 	return nil
 }
 
-func (s *Session) nodeValue(tx *clusdb.Tx, e *entry, name string) ([]byte, bool, error) {
+func (s *Session) nodeValue(tx *registry.Tx, e *entry, name string) ([]byte, bool, error) {
 	switch name {
 	case "NodeDrainStatus", "NodeDrainTarget", "StatusInformation":
 	default:
@@ -65,16 +66,16 @@ func (s *Session) nodeValue(tx *clusdb.Tx, e *entry, name string) ([]byte, bool,
 	}
 	switch name {
 	case "NodeDrainStatus":
-		return clusdb.EncodeDWord(live.Drain), true, nil
+		return registry.EncodeDWord(live.Drain), true, nil
 	case "NodeDrainTarget":
 		if live.DrainTarget == failover.NodeNone {
 			return nil, false, nil
 		}
-		return clusdb.EncodeDWord(live.DrainTarget), true, nil
+		return registry.EncodeDWord(live.DrainTarget), true, nil
 	}
 	bits, err := gossipStatus(tx, id)
 	now, terr := tx.ClusterTime()
-	return clusdb.EncodeDWord(bits | NodeStatusBits(live, now)), true, errors.Join(err, terr)
+	return registry.EncodeDWord(bits | NodeStatusBits(live, now)), true, errors.Join(err, terr)
 }
 
 // NodeStatusBits returns the bits of a node's StatusInformation that come from the engine.
@@ -90,7 +91,7 @@ func NodeStatusBits(live *failover.NodeLive, now time.Duration) uint32 {
 
 // resourceValues returns the function that computes the derived properties of a resource. It reads
 // the live records once, on first use.
-func (s *Session) resourceValues(tx *clusdb.Tx, e *entry) func(name string) ([]byte, bool, error) {
+func (s *Session) resourceValues(tx *registry.Tx, e *entry) func(name string) ([]byte, bool, error) {
 	var live *failover.ResourceLive
 	var host engine.Status
 	read := func() error {
@@ -112,7 +113,7 @@ func (s *Session) resourceValues(tx *clusdb.Tx, e *entry) func(name string) ([]b
 			if !storageType(s.types.of(e.kind)) {
 				return nil, false, nil
 			}
-		case clusdb.ValPendingTimeout, clusdb.ValDeadlockTimeout:
+		case schema.ValPendingTimeout, schema.ValDeadlockTimeout:
 			return s.inheritedTimeout(tx, e, name)
 		case "LastOperationStatusCode", "MonitorProcessId", "ResourceSpecificStatus", "StatusInformation":
 		default:
@@ -123,13 +124,13 @@ func (s *Session) resourceValues(tx *clusdb.Tx, e *entry) func(name string) ([]b
 		}
 		switch name {
 		case "MaintenanceMode":
-			return clusdb.EncodeDWord(min(live.Maintenance, MaintenanceNoHealth)), true, nil
+			return registry.EncodeDWord(min(live.Maintenance, MaintenanceNoHealth)), true, nil
 		case "LastOperationStatusCode":
 			return property.EncodeUint64(uint64(live.Code)), true, nil
 		case "MonitorProcessId":
-			return clusdb.EncodeDWord(uint32(host.Host)), true, nil
+			return registry.EncodeDWord(uint32(host.Host)), true, nil
 		case "ResourceSpecificStatus":
-			return clusdb.EncodeSZ(host.Text), true, nil
+			return registry.EncodeSZ(host.Text), true, nil
 		}
 		return property.EncodeUint64(host.Information | ResourceStatusBits(live)), true, nil
 	}
@@ -157,11 +158,11 @@ func ResourceStatusBits(live *failover.ResourceLive) (bits uint64) {
 
 // inheritedTimeout returns the timeout that a resource inherits from its type, if the type has one
 // and the resource does not.
-func (s *Session) inheritedTimeout(tx *clusdb.Tx, r *entry, name string) ([]byte, bool, error) {
-	if _, err := tx.Value(r.key, name); !errors.Is(err, clusdb.ErrNotFound) {
+func (s *Session) inheritedTimeout(tx *registry.Tx, r *entry, name string) ([]byte, bool, error) {
+	if _, err := tx.Value(r.key, name); !errors.Is(err, registry.ErrNotFound) {
 		return nil, false, err
 	}
-	types, err := s.catalog(tx, clusdb.ClassResourceType)
+	types, err := s.catalog(tx, schema.ClassResourceType)
 	if err != nil {
 		return nil, false, err
 	}
@@ -170,5 +171,5 @@ func (s *Session) inheritedTimeout(tx *clusdb.Tx, r *entry, name string) ([]byte
 		return nil, false, nil
 	}
 	ms, err := tx.DWord(kind.key, name, 0)
-	return clusdb.EncodeDWord(ms), ms != 0, err
+	return registry.EncodeDWord(ms), ms != 0, err
 }

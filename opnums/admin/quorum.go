@@ -4,7 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/opnums/win32"
 )
@@ -18,12 +19,12 @@ type Quorum struct {
 
 // Quorum returns the quorum configuration.
 func (s *Session) Quorum() (config Quorum, err error) {
-	err = s.read(func(tx *clusdb.Tx) error {
+	err = s.read(func(tx *registry.Tx) error {
 		q, rerr := readQuorum(tx)
 		if rerr != nil || q.resource == "" {
 			return rerr
 		}
-		r, rerr := s.lookup(tx, clusdb.ClassResource, q.resource)
+		r, rerr := s.lookup(tx, schema.ClassResource, q.resource)
 		if rerr == nil {
 			config = Quorum{r.name, q.path, q.logSize}
 		}
@@ -32,28 +33,28 @@ func (s *Session) Quorum() (config Quorum, err error) {
 	return config, err
 }
 
-// quorum is the stored quorum configuration ([MS-CMRP] 3.1.1.10).
-type quorum struct {
+// storedQuorum is the stored quorum configuration ([MS-CMRP] 3.1.1.10).
+type storedQuorum struct {
 	resource string // an ID; empty for a majority of the nodes
 	path     string // see Quorum.Path
 	logSize  uint32 // see Quorum.LogSize
 }
 
-func readQuorum(tx *clusdb.Tx) (q quorum, err error) {
-	key, err := tx.OpenKey(clusdb.Root, clusdb.KeyQuorum)
-	if errors.Is(err, clusdb.ErrNotFound) {
-		return quorum{}, nil
+func readQuorum(tx *registry.Tx) (q storedQuorum, err error) {
+	key, err := tx.OpenKey(registry.Root, schema.KeyQuorum)
+	if errors.Is(err, registry.ErrNotFound) {
+		return storedQuorum{}, nil
 	}
 	if err != nil {
 		return q, err
 	}
-	if q.resource, err = tx.String(key, clusdb.ValQuorumResource); err != nil || q.resource == "" {
-		return quorum{}, err
+	if q.resource, err = tx.String(key, schema.ValQuorumResource); err != nil || q.resource == "" {
+		return storedQuorum{}, err
 	}
-	if q.path, err = tx.String(key, clusdb.ValQuorumPath); err != nil {
+	if q.path, err = tx.String(key, schema.ValQuorumPath); err != nil {
 		return q, err
 	}
-	q.logSize, err = tx.DWord(key, clusdb.ValQuorumLogSize, 0)
+	q.logSize, err = tx.DWord(key, schema.ValQuorumLogSize, 0)
 	return q, err
 }
 
@@ -70,7 +71,7 @@ func (s *Session) SetQuorum(resource Object, path string, logSize uint32) error 
 		return err
 	}
 	if logSize != 0 || s.opts.Version2 { // in version 2, size 0 does not select a majority
-		return s.View(func(tx *clusdb.Tx) error {
+		return s.View(func(tx *registry.Tx) error {
 			m, err := s.member(tx, resource)
 			if err == nil {
 				err = s.checkQuorumResource(tx, m, path, logSize)
@@ -84,8 +85,8 @@ func (s *Session) SetQuorum(resource Object, path string, logSize uint32) error 
 	if err := s.checkDescriptor(LevelAll); err != nil {
 		return err
 	}
-	return s.Update(func(tx *clusdb.Tx) error {
-		r, err := s.entryOf(tx, resource, clusdb.ClassResource)
+	return s.Update(func(tx *registry.Tx) error {
+		r, err := s.entryOf(tx, resource, schema.ClassResource)
 		if err != nil {
 			return err
 		}
@@ -93,22 +94,22 @@ func (s *Session) SetQuorum(resource Object, path string, logSize uint32) error 
 		if err != nil {
 			return err
 		}
-		if !clusdb.SameName(q.resource, r.id) {
+		if !registry.SameName(q.resource, r.id) {
 			return win32.ErrNotQuorumCapable
 		}
-		key, err := tx.OpenKey(clusdb.Root, clusdb.KeyQuorum)
+		key, err := tx.OpenKey(registry.Root, schema.KeyQuorum)
 		if err != nil {
 			return err
 		}
 		return errors.Join(dropCore(tx, r),
-			tx.SetString(key, clusdb.ValQuorumResource, ""), tx.SetString(key, clusdb.ValQuorumPath, ""),
-			tx.SetDWord(key, clusdb.ValQuorumLogSize, 0))
+			tx.SetString(key, schema.ValQuorumResource, ""), tx.SetString(key, schema.ValQuorumPath, ""),
+			tx.SetDWord(key, schema.ValQuorumLogSize, 0))
 	})
 }
 
 // checkQuorumResource returns the protocol's error if a resource is unfit to be the quorum
 // resource.
-func (s *Session) checkQuorumResource(tx *clusdb.Tx, m member, path string, logSize uint32) error {
+func (s *Session) checkQuorumResource(tx *registry.Tx, m member, path string, logSize uint32) error {
 	kind := s.types.of(m.kind)
 	live, err := s.liveResource(tx, m.entry)
 	switch {
@@ -131,10 +132,10 @@ func (s *Session) checkQuorumResource(tx *clusdb.Tx, m member, path string, logS
 }
 
 // dropCore clears the core flag of a resource.
-func dropCore(tx *clusdb.Tx, r *entry) error {
-	flags, err := tx.DWord(r.key, clusdb.ValFlags, 0)
+func dropCore(tx *registry.Tx, r *entry) error {
+	flags, err := tx.DWord(r.key, schema.ValFlags, 0)
 	if err != nil {
 		return err
 	}
-	return tx.SetDWord(r.key, clusdb.ValFlags, flags&^clusdb.FlagCore)
+	return tx.SetDWord(r.key, schema.ValFlags, flags&^schema.FlagCore)
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/opnums/win32"
 )
@@ -26,7 +28,7 @@ func (s *Session) request(r failover.Request, objects ...Object) error {
 	if err := s.requireAll(objects...); err != nil {
 		return err
 	}
-	if err := s.View(func(tx *clusdb.Tx) error { return s.fillRequest(tx, &r, objects) }); err != nil {
+	if err := s.View(func(tx *registry.Tx) error { return s.fillRequest(tx, &r, objects) }); err != nil {
 		return err
 	}
 	return s.do(r)
@@ -42,9 +44,9 @@ func (s *Session) do(r failover.Request) error {
 
 // fillRequest stores the IDs of the objects in a request. A node in second place is the
 // destination.
-func (s *Session) fillRequest(tx *clusdb.Tx, r *failover.Request, objects []Object) error {
+func (s *Session) fillRequest(tx *registry.Tx, r *failover.Request, objects []Object) error {
 	for i, o := range objects {
-		if o.Class != clusdb.ClassNode {
+		if o.Class != schema.ClassNode {
 			e, err := s.entry(tx, o)
 			if err != nil {
 				return err
@@ -95,12 +97,12 @@ func (s *Session) settle(r failover.Request, o Object, want uint32) error {
 
 // progress returns the live state of a resource or group, and whether that state is pending.
 func (s *Session) progress(o Object) (state uint32, pending bool, err error) {
-	err = s.View(func(tx *clusdb.Tx) error {
+	err = s.View(func(tx *registry.Tx) error {
 		e, verr := s.entry(tx, o)
 		if verr != nil {
 			return verr
 		}
-		if o.Class == clusdb.ClassGroup {
+		if o.Class == schema.ClassGroup {
 			live, gerr := s.liveGroup(tx, e)
 			state, pending = live.State, live.State == failover.GroupPending
 			return gerr

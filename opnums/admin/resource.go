@@ -5,7 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/win32"
 )
 
@@ -24,48 +25,48 @@ func (s *Session) CreateResource(group Object, name, typeName string, flags uint
 	if !validName(name) {
 		return Object{}, win32.ErrInvalidName
 	}
-	id := clusdb.NewID()
+	id := schema.NewID()
 	// Checked outside the update, which would otherwise conflict with each resource that comes
 	// online.
-	if err := s.View(func(tx *clusdb.Tx) error { return s.checkGroupForNew(tx, group) }); err != nil {
+	if err := s.View(func(tx *registry.Tx) error { return s.checkGroupForNew(tx, group) }); err != nil {
 		return Object{}, err
 	}
-	return s.create(func(tx *clusdb.Tx) (Object, error) {
+	return s.create(func(tx *registry.Tx) (Object, error) {
 		g, err := s.groupForNew(tx, group)
 		if err != nil {
 			return Object{}, err
 		}
-		resources, err := s.catalog(tx, clusdb.ClassResource)
+		resources, err := s.catalog(tx, schema.ClassResource)
 		if err != nil {
 			return Object{}, err
 		}
 		if resources.taken(name, id) {
 			return Object{}, win32.ErrObjectAlreadyExists
 		}
-		kind, err := s.lookup(tx, clusdb.ClassResourceType, typeName)
+		kind, err := s.lookup(tx, schema.ClassResourceType, typeName)
 		if err != nil {
 			return Object{}, err
 		}
 		if err = s.checkSingleton(resources, g, kind.id, true); err != nil {
 			return Object{}, err
 		}
-		o, err := createObject(tx, clusdb.ClassResource, id, name)
+		o, err := createObject(tx, schema.ClassResource, id, name)
 		if err != nil {
 			return Object{}, err
 		}
 		return o, errors.Join(
-			tx.SetString(o.Key, clusdb.ValType, kind.id),
-			tx.SetDWord(o.Key, clusdb.ValPersistentState, clusdb.PersistentOffline),
-			tx.SetDWord(o.Key, clusdb.ValSeparate, flags),
-			changeList(tx, g.key, clusdb.ValContains, func(l []string) []string { return append(l, id) }),
-			clusdb.Touch(tx, clusdb.ClassGroup),
+			tx.SetString(o.Key, schema.ValType, kind.id),
+			tx.SetDWord(o.Key, schema.ValPersistentState, schema.PersistentOffline),
+			tx.SetDWord(o.Key, schema.ValSeparate, flags),
+			changeList(tx, g.key, schema.ValContains, func(l []string) []string { return append(l, id) }),
+			schema.Touch(tx, schema.ClassGroup),
 		)
 	})
 }
 
 // groupForNew looks up the group for a new resource.
-func (s *Session) groupForNew(tx *clusdb.Tx, group Object) (*entry, error) {
-	g, err := s.entryOf(tx, group, clusdb.ClassGroup)
+func (s *Session) groupForNew(tx *registry.Tx, group Object) (*entry, error) {
+	g, err := s.entryOf(tx, group, schema.ClassGroup)
 	if errors.Is(err, win32.ErrGroupNotAvailable) {
 		return nil, win32.ErrGroupNotFound
 	}
@@ -73,7 +74,7 @@ func (s *Session) groupForNew(tx *clusdb.Tx, group Object) (*entry, error) {
 }
 
 // checkGroupForNew checks that the group for a new resource exists and is not being deleted.
-func (s *Session) checkGroupForNew(tx *clusdb.Tx, group Object) error {
+func (s *Session) checkGroupForNew(tx *registry.Tx, group Object) error {
 	g, err := s.groupForNew(tx, group)
 	if err != nil {
 		return err
@@ -87,7 +88,7 @@ func (s *Session) checkSingleton(resources *catalog, g *entry, kind string, fres
 	traits := s.types.of(kind).Characteristics
 	for _, r := range resources.list {
 		switch {
-		case !clusdb.SameName(r.kind, kind):
+		case !registry.SameName(r.kind, kind):
 		case fresh && traits&charSingleClusterInstance != 0:
 			return win32.ErrClusterSingletonResource
 		case traits&charSingleGroupInstance != 0 && contains(g.members, r.id):
@@ -100,7 +101,7 @@ func (s *Session) checkSingleton(resources *catalog, g *entry, kind string, fres
 // DeleteResource deletes a resource. It must be stopped, must have no dependents and must not be a
 // core resource.
 func (s *Session) DeleteResource(resource Object) error {
-	return s.change(func(tx *clusdb.Tx) error {
+	return s.change(func(tx *registry.Tx) error {
 		m, err := s.member(tx, resource)
 		if err != nil {
 			return err
@@ -123,12 +124,12 @@ func (s *Session) DeleteResource(resource Object) error {
 				return err
 			}
 		}
-		err = changeList(tx, m.group.key, clusdb.ValContains, func(l []string) []string { return without(l, m.id) })
-		return errors.Join(err, s.dropResource(tx, m.entry), clusdb.Touch(tx, clusdb.ClassGroup))
+		err = changeList(tx, m.group.key, schema.ValContains, func(l []string) []string { return without(l, m.id) })
+		return errors.Join(err, s.dropResource(tx, m.entry), schema.Touch(tx, schema.ClassGroup))
 	}, resource)
 }
 
-func (s *Session) allNodesUp(tx *clusdb.Tx) error {
+func (s *Session) allNodesUp(tx *registry.Tx) error {
 	nodes, err := s.allNodes(tx)
 	if err != nil {
 		return err
@@ -142,11 +143,11 @@ func (s *Session) allNodesUp(tx *clusdb.Tx) error {
 }
 
 // dropResource deletes a resource and the stored contents of its checkpoints.
-func (s *Session) dropResource(tx *clusdb.Tx, r *entry) error {
-	if err := tx.DeleteTree(clusdb.Root, clusdb.ContentsKey(r.id)); err != nil {
+func (s *Session) dropResource(tx *registry.Tx, r *entry) error {
+	if err := tx.DeleteTree(registry.Root, schema.ContentsKey(r.id)); err != nil {
 		return err
 	}
-	return s.dropObject(tx, clusdb.ClassResource, r)
+	return s.dropObject(tx, schema.ClassResource, r)
 }
 
 // MoveResource moves a resource to another group, together with all resources that are connected to
@@ -160,19 +161,19 @@ func (s *Session) MoveResource(resource, group Object) error {
 			return err
 		}
 	}
-	return s.Update(func(tx *clusdb.Tx) error {
+	return s.Update(func(tx *registry.Tx) error {
 		m, err := s.member(tx, resource)
 		if err != nil {
 			return err
 		}
-		to, err := s.entryOf(tx, group, clusdb.ClassGroup)
+		to, err := s.entryOf(tx, group, schema.ClassGroup)
 		if err != nil {
 			return err
 		}
 		if to.key == m.group.key {
 			return win32.ErrAlreadyExists
 		}
-		resources, err := s.catalog(tx, clusdb.ClassResource)
+		resources, err := s.catalog(tx, schema.ClassResource)
 		if err != nil {
 			return err
 		}
@@ -184,23 +185,23 @@ func (s *Session) MoveResource(resource, group Object) error {
 			return slices.DeleteFunc(l, func(id string) bool { return contains(moved, id) })
 		}
 		return errors.Join(
-			changeList(tx, m.group.key, clusdb.ValContains, leave),
-			changeList(tx, to.key, clusdb.ValContains, func(l []string) []string { return append(l, moved...) }),
-			clusdb.Touch(tx, clusdb.ClassGroup),
+			changeList(tx, m.group.key, schema.ValContains, leave),
+			changeList(tx, to.key, schema.ValContains, func(l []string) []string { return append(l, moved...) }),
+			schema.Touch(tx, schema.ClassGroup),
 		)
 	})
 }
 
-func (s *Session) mayMove(tx *clusdb.Tx, resources *catalog, moved []string, from, to *entry) error {
+func (s *Session) mayMove(tx *registry.Tx, resources *catalog, moved []string, from, to *entry) error {
 	q, err := readQuorum(tx)
 	if err != nil {
 		return err
 	}
-	kind, err := tx.DWord(to.key, clusdb.ValGroupType, clusdb.GroupTypeUnknown)
+	kind, err := tx.DWord(to.key, schema.ValGroupType, schema.GroupTypeUnknown)
 	if err != nil {
 		return err
 	}
-	if kind == clusdb.GroupTypeStorage && q.resource != "" && contains(moved, q.resource) {
+	if kind == schema.GroupTypeStorage && q.resource != "" && contains(moved, q.resource) {
 		return win32.ErrQuorumNotAllowedInThisGroup
 	}
 	if err = cmp.Or(s.notLocked(tx, resources, from, to), s.checkNotDeleting(tx, to)); err != nil {
@@ -236,7 +237,7 @@ func (s *Session) mayMove(tx *clusdb.Tx, resources *catalog, moved []string, fro
 }
 
 // notLocked rejects groups that have a resource in locked mode ([MS-CMRP] 3.1.1.1.4).
-func (s *Session) notLocked(tx *clusdb.Tx, resources *catalog, groups ...*entry) error {
+func (s *Session) notLocked(tx *registry.Tx, resources *catalog, groups ...*entry) error {
 	for _, g := range groups {
 		for _, id := range g.members {
 			r, ok := resources.id(id)
@@ -254,12 +255,12 @@ func (s *Session) notLocked(tx *clusdb.Tx, resources *catalog, groups ...*entry)
 // requireSameHost checks that a resource and a group are on the same node, as version 2 demands for
 // a move ([MS-CMRP] 3.1.4.1.26).
 func (s *Session) requireSameHost(resource, group Object) error {
-	return s.View(func(tx *clusdb.Tx) error {
-		r, err := s.entryOf(tx, resource, clusdb.ClassResource)
+	return s.View(func(tx *registry.Tx) error {
+		r, err := s.entryOf(tx, resource, schema.ClassResource)
 		if err != nil {
 			return err
 		}
-		to, err := s.entryOf(tx, group, clusdb.ClassGroup)
+		to, err := s.entryOf(tx, group, schema.ClassGroup)
 		if err != nil {
 			return err
 		}

@@ -3,7 +3,8 @@ package admin
 import (
 	"errors"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/opnums/win32"
 )
@@ -17,7 +18,7 @@ type ResourceStatus struct {
 
 // ResourceState returns the state of a resource, its group and its host.
 func (s *Session) ResourceState(resource Object) (status ResourceStatus, err error) {
-	err = s.readEntry(resource, func(tx *clusdb.Tx, r *entry) error {
+	err = s.readEntry(resource, func(tx *registry.Tx, r *entry) error {
 		g, rerr := s.groupOf(tx, r)
 		if rerr != nil {
 			return rerr
@@ -62,7 +63,7 @@ func (s *Session) RestartResource(resource Object) error {
 // StateSequence returns the name of an object and the sequence number of its state. The number
 // changes whenever the state does, and notifications carry the same number.
 func (s *Session) StateSequence(o Object) (name string, sequence uint32, err error) {
-	err = s.readEntry(o, func(tx *clusdb.Tx, e *entry) (rerr error) {
+	err = s.readEntry(o, func(tx *registry.Tx, e *entry) (rerr error) {
 		name = e.name
 		sequence, rerr = s.sequence(tx, o.Class, e)
 		return rerr
@@ -83,8 +84,8 @@ func NodeSequence(up, paused bool, incarnation uint64) uint32 {
 	return sequence
 }
 
-func readNodeSequence(tx *clusdb.Tx, node *entry) (uint32, error) {
-	paused, err := tx.DWord(node.key, clusdb.ValPaused, 0)
+func readNodeSequence(tx *registry.Tx, node *entry) (uint32, error) {
+	paused, err := tx.DWord(node.key, schema.ValPaused, 0)
 	if err != nil {
 		return 0, err
 	}
@@ -103,20 +104,20 @@ func readNodeSequence(tx *clusdb.Tx, node *entry) (uint32, error) {
 
 // sequence returns the sequence number of an object's state. Package notify derives the same number
 // for its events.
-func (s *Session) sequence(tx *clusdb.Tx, class clusdb.Class, x *entry) (uint32, error) {
+func (s *Session) sequence(tx *registry.Tx, class schema.Class, x *entry) (uint32, error) {
 	switch class { //nolint:exhaustive // other classes have none
-	case clusdb.ClassGroup:
+	case schema.ClassGroup:
 		live, err := s.liveGroup(tx, x)
 		return uint32(live.Sequence), err
-	case clusdb.ClassResource:
+	case schema.ClassResource:
 		live, err := s.liveResource(tx, x)
 		return uint32(live.Sequence), err
-	case clusdb.ClassNode:
+	case schema.ClassNode:
 		return readNodeSequence(tx, x)
 	}
-	name := clusdb.VolatileNetwork
-	if class == clusdb.ClassNetInterface {
-		name = clusdb.VolatileInterface
+	name := schema.VolatileNetwork
+	if class == schema.ClassNetInterface {
+		name = schema.VolatileInterface
 	}
 	for v, err := range tx.Volatiles(name + x.id) {
 		if err != nil {
@@ -138,8 +139,8 @@ func (s *Session) SetSharedVolume(resource Object, want uint32) error {
 	if want > 1 {
 		return win32.ErrInvalidParameter
 	}
-	return s.View(func(tx *clusdb.Tx) error {
-		r, err := s.entryOf(tx, resource, clusdb.ClassResource)
+	return s.View(func(tx *registry.Tx) error {
+		r, err := s.entryOf(tx, resource, schema.ClassResource)
 		if err != nil {
 			return err
 		}
@@ -149,7 +150,7 @@ func (s *Session) SetSharedVolume(resource Object, want uint32) error {
 			return err
 		case want == 0:
 			return win32.ErrClusterInvalidRequest // the disk is not shared
-		case !clusdb.SameName(r.kind, TypePhysicalDisk):
+		case !registry.SameName(r.kind, TypePhysicalDisk):
 			return win32.ErrClusterRestypeNotSupported
 		case state != failover.ResourceOnline:
 			return win32.ErrResourceNotOnline

@@ -4,7 +4,8 @@ import (
 	"errors"
 	"strings"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/win32"
 )
 
@@ -17,7 +18,7 @@ type ResourceType struct {
 
 // TypeOf returns the name of a resource's type.
 func (s *Session) TypeOf(resource Object) (name string, err error) {
-	err = s.readEntry(resource, func(_ *clusdb.Tx, r *entry) error {
+	err = s.readEntry(resource, func(_ *registry.Tx, r *entry) error {
 		name = r.kind
 		return nil
 	})
@@ -52,7 +53,7 @@ const (
 // knownType describes a built-in resource type. It is the zero value for a type that a client
 // created.
 type knownType struct {
-	clusdb.ResourceType
+	schema.ResourceType
 	present bool // the type counts as installed
 	needs   requirements
 }
@@ -89,19 +90,19 @@ var required = map[string]requirements{
 type typeTable map[string]knownType
 
 func newTypeTable() (typeTable, error) {
-	list, err := clusdb.DefaultTypes()
+	list, err := schema.DefaultTypes()
 	if err != nil {
 		return nil, err
 	}
 	t := make(typeTable, len(list))
 	for _, d := range list {
 		// Message Queuing is an optional feature that is not installed by default.
-		t[clusdb.FoldName(d.Name)] = knownType{d, !strings.HasPrefix(d.Name, "MSMQ"), required[d.Name]}
+		t[registry.FoldName(d.Name)] = knownType{d, !strings.HasPrefix(d.Name, "MSMQ"), required[d.Name]}
 	}
 	return t, nil
 }
 
-func (t typeTable) of(name string) knownType { return t[clusdb.FoldName(name)] }
+func (t typeTable) of(name string) knownType { return t[registry.FoldName(name)] }
 
 // CreateResourceType registers a resource type.
 func (s *Session) CreateResourceType(t ResourceType) error {
@@ -111,8 +112,8 @@ func (s *Session) CreateResourceType(t ResourceType) error {
 	if !validName(t.Name) {
 		return win32.ErrInvalidName
 	}
-	return s.Update(func(tx *clusdb.Tx) error {
-		types, err := s.catalog(tx, clusdb.ClassResourceType)
+	return s.Update(func(tx *registry.Tx) error {
+		types, err := s.catalog(tx, schema.ClassResourceType)
 		if err != nil {
 			return err
 		}
@@ -122,34 +123,34 @@ func (s *Session) CreateResourceType(t ResourceType) error {
 		if strings.Contains(t.Name, `\`) {
 			return win32.ErrInvalidName
 		}
-		o, err := createObject(tx, clusdb.ClassResourceType, t.Name, t.DisplayName)
+		o, err := createObject(tx, schema.ClassResourceType, t.Name, t.DisplayName)
 		if err != nil {
 			return err
 		}
 		return errors.Join(
-			tx.SetString(o.Key, clusdb.ValDLLName, t.DLLName),
-			tx.SetDWord(o.Key, clusdb.ValLooksAlive, t.LooksAlive),
-			tx.SetDWord(o.Key, clusdb.ValIsAlive, t.IsAlive),
+			tx.SetString(o.Key, schema.ValDLLName, t.DLLName),
+			tx.SetDWord(o.Key, schema.ValLooksAlive, t.LooksAlive),
+			tx.SetDWord(o.Key, schema.ValIsAlive, t.IsAlive),
 		)
 	})
 }
 
 // DeleteResourceType deletes a resource type that has no resources.
 func (s *Session) DeleteResourceType(name string) error {
-	return s.change(func(tx *clusdb.Tx) error {
-		kind, err := s.lookup(tx, clusdb.ClassResourceType, name)
+	return s.change(func(tx *registry.Tx) error {
+		kind, err := s.lookup(tx, schema.ClassResourceType, name)
 		if err != nil {
 			return err
 		}
-		resources, err := s.catalog(tx, clusdb.ClassResource)
+		resources, err := s.catalog(tx, schema.ClassResource)
 		if err != nil {
 			return err
 		}
 		for _, r := range resources.list {
-			if clusdb.SameName(r.kind, kind.id) {
+			if registry.SameName(r.kind, kind.id) {
 				return win32.ErrDirNotEmpty
 			}
 		}
-		return s.dropObject(tx, clusdb.ClassResourceType, kind)
+		return s.dropObject(tx, schema.ClassResourceType, kind)
 	})
 }

@@ -6,20 +6,21 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/clusdb/sd"
 	"clusd/opnums/win32"
 )
 
 // Caller is the authenticated user on whose behalf an operation runs.
 type Caller struct {
-	Who   clusdb.Who // recorded in the history
-	Token *sd.Token  // checked against the cluster's security descriptor
+	Who   registry.Who // recorded in the history
+	Token *sd.Token    // checked against the cluster's security descriptor
 }
 
 // Client is a Caller whose details are computed on demand. A protocol server implements it because
 // most of its requests are reads through a handle, which need neither Who nor Token.
 type Client interface {
-	Who() clusdb.Who
+	Who() registry.Who
 	Token() (*sd.Token, error)
 
 	// TakeTurn blocks until the client may start a CPU-intensive computation.
@@ -29,8 +30,8 @@ type Client interface {
 // directClient adapts a Caller to the Client interface.
 type directClient struct{ by Caller }
 
-func (d directClient) Who() clusdb.Who { return d.by.Who }
-func (directClient) TakeTurn() error   { return nil }
+func (d directClient) Who() registry.Who { return d.by.Who }
+func (directClient) TakeTurn() error     { return nil }
 
 func (d directClient) Token() (*sd.Token, error) {
 	if d.by.Token == nil {
@@ -43,7 +44,7 @@ func (d directClient) Token() (*sd.Token, error) {
 type Options struct {
 	// Snapshot, if set, is used for every read, so that the session never blocks. Such a session
 	// must not write.
-	Snapshot *clusdb.Tx
+	Snapshot *registry.Tx
 
 	// AllowStale lets a node that is not serving yet answer from its local replica.
 	AllowStale bool
@@ -83,7 +84,7 @@ func (s *Session) Deleted() []string { return s.deleted }
 
 // View runs fn on a linearizable snapshot, or as the session's Options say. It does not check
 // access.
-func (s *Session) View(fn func(tx *clusdb.Tx) error) error {
+func (s *Session) View(fn func(tx *registry.Tx) error) error {
 	if s.opts.Snapshot != nil {
 		return fn(s.opts.Snapshot)
 	}
@@ -99,11 +100,11 @@ const maxStaleRetries = 64
 
 // Update commits the writes of fn as one change and records the caller in the history. fn may run
 // several times. Update does not check access.
-func (s *Session) Update(fn func(tx *clusdb.Tx) error) error {
+func (s *Session) Update(fn func(tx *registry.Tx) error) error {
 	end := func() {}
 	defer func() { end() }()
 	for try := range maxStaleRetries {
-		err := s.db.Update(s.ctx, s.client.Who(), func(tx *clusdb.Tx) error {
+		err := s.db.Update(s.ctx, s.client.Who(), func(tx *registry.Tx) error {
 			s.updating, s.deleted = true, nil
 			defer func() { s.updating = false }()
 			return fn(tx)
@@ -119,7 +120,7 @@ func (s *Session) Update(fn func(tx *clusdb.Tx) error) error {
 			return err
 		}
 	}
-	return clusdb.ErrConflict
+	return registry.ErrConflict
 }
 
 // queueStale serializes the updates that found a stale catalog. Concurrent updates would keep
@@ -139,7 +140,7 @@ func (s *Session) queueStale() (end func()) {
 }
 
 // read checks that the caller may read the objects, then runs fn on a snapshot.
-func (s *Session) read(fn func(tx *clusdb.Tx) error, objects ...Object) error {
+func (s *Session) read(fn func(tx *registry.Tx) error, objects ...Object) error {
 	if err := s.requireRead(objects...); err != nil {
 		return err
 	}
@@ -147,7 +148,7 @@ func (s *Session) read(fn func(tx *clusdb.Tx) error, objects ...Object) error {
 }
 
 // change checks that the caller may change the objects, then runs fn as an update.
-func (s *Session) change(fn func(tx *clusdb.Tx) error, objects ...Object) error {
+func (s *Session) change(fn func(tx *registry.Tx) error, objects ...Object) error {
 	if err := s.requireAll(objects...); err != nil {
 		return err
 	}

@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/win32"
 )
 
@@ -17,12 +18,12 @@ type startOrder struct {
 	global  []string            // the sets that every group outside a global set waits for
 }
 
-func (s *Session) startOrder(tx *clusdb.Tx) (*startOrder, error) {
-	groups, err := s.catalog(tx, clusdb.ClassGroup)
+func (s *Session) startOrder(tx *registry.Tx) (*startOrder, error) {
+	groups, err := s.catalog(tx, schema.ClassGroup)
 	if err != nil {
 		return nil, err
 	}
-	sets, err := s.catalog(tx, clusdb.ClassGroupSet)
+	sets, err := s.catalog(tx, schema.ClassGroupSet)
 	if err != nil {
 		return nil, err
 	}
@@ -36,15 +37,15 @@ func (s *Session) startOrder(tx *clusdb.Tx) (*startOrder, error) {
 		if err != nil {
 			return nil, err
 		}
-		o.needs[clusdb.FoldName(e.id)] = foldAll(append(needs, set...))
+		o.needs[registry.FoldName(e.id)] = foldAll(append(needs, set...))
 	}
 	for i := range sets.list {
 		gs := &sets.list[i]
-		global, err := tx.DWord(gs.key, clusdb.ValIsGlobal, 0)
+		global, err := tx.DWord(gs.key, schema.ValIsGlobal, 0)
 		if err != nil {
 			return nil, err
 		}
-		id := clusdb.FoldName(gs.id)
+		id := registry.FoldName(gs.id)
 		if global != 0 {
 			o.global = append(o.global, id)
 		}
@@ -59,7 +60,7 @@ func (s *Session) startOrder(tx *clusdb.Tx) (*startOrder, error) {
 func foldAll(ids []string) []string {
 	folded := make([]string, len(ids))
 	for i, id := range ids {
-		folded[i] = clusdb.FoldName(id)
+		folded[i] = registry.FoldName(id)
 	}
 	return folded
 }
@@ -136,9 +137,9 @@ func cycleError(code win32.Status) error {
 // mayBeGlobal validates a change of a set's IsGlobal property. A set cannot become global if it
 // waits for a group outside the global sets, because that group would then wait for it. It cannot
 // stop being global while a global set depends on it.
-func (s *Session) mayBeGlobal(tx *clusdb.Tx, gs *entry, global bool) error {
+func (s *Session) mayBeGlobal(tx *registry.Tx, gs *entry, global bool) error {
 	o, err := s.startOrder(tx)
-	id := clusdb.FoldName(gs.id)
+	id := registry.FoldName(gs.id)
 	if err != nil || slices.Contains(o.global, id) == global {
 		return err
 	}

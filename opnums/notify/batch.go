@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/opnums/internal/regbatch"
 )
 
@@ -19,14 +19,14 @@ type batchNote struct {
 
 // RecordBatch adds the commands of a batch on the key at path to the change of tx, so that the
 // batch ports of every node can report them.
-func RecordBatch(tx *clusdb.Tx, path string, commands []regbatch.BatchCommand) error {
+func RecordBatch(tx *registry.Tx, path string, commands []regbatch.BatchCommand) error {
 	bare := slices.DeleteFunc(slices.Clone(commands), func(cmd regbatch.BatchCommand) bool { return cmd.Type >= regbatch.BatchControl })
 	for i := range bare {
 		bare[i].Data = nil
 	}
 	data, err := json.Marshal(batchNote{Path: path, Commands: regbatch.AppendBatch(nil, bare)})
 	for i := 0; err == nil && len(data) > 0; i++ {
-		size := min(len(data), clusdb.MaxVolatileSize)
+		size := min(len(data), registry.MaxVolatileSize)
 		err = tx.SetVolatile(fmt.Sprintf("%s/%d", batchRecord, i), data[:size])
 		data = data[size:]
 	}
@@ -45,14 +45,14 @@ type batchEvent struct {
 // reportedCommand is a batch command with the key that it applied to.
 type reportedCommand struct {
 	regbatch.BatchCommand
-	path string       // the key that it names, or that holds its value
-	key  clusdb.KeyID // the ID of that key, if the command reveals a value
+	path string         // the key that it names, or that holds its value
+	key  registry.KeyID // the ID of that key, if the command reveals a value
 }
 
 // readBatchNote rebuilds a batch from its batchNote and the operations of its change. Before each
 // command that changes a value it inserts a command with the old value. It returns nil if data is
 // invalid.
-func readBatchNote(data []byte, c *clusdb.Change) *batchEvent {
+func readBatchNote(data []byte, c *registry.Change) *batchEvent {
 	var n batchNote
 	if json.Unmarshal(data, &n) != nil {
 		return nil
@@ -62,22 +62,22 @@ func readBatchNote(data []byte, c *clusdb.Change) *batchEvent {
 		return nil
 	}
 	ev := &batchEvent{index: c.Index, path: n.Path, partial: c.Partial}
-	ops := slices.DeleteFunc(slices.Clone(c.Ops), func(o clusdb.ChangeOp) bool {
-		return o.Kind != clusdb.ValueSet && o.Kind != clusdb.ValueDeleted || isTouch(&o)
+	ops := slices.DeleteFunc(slices.Clone(c.Ops), func(o registry.ChangeOp) bool {
+		return o.Kind != registry.ValueSet && o.Kind != registry.ValueDeleted || isTouch(&o)
 	})
 	path := n.Path
 	for _, cmd := range bare {
-		var want clusdb.ChangeKind
+		var want registry.ChangeKind
 		switch cmd.Type { //nolint:exhaustive // an executed batch has no other commands
 		case regbatch.BatchCreateKey, regbatch.BatchDeleteKey:
 			path = strings.Trim(n.Path+`\`+cmd.Name, `\`)
 		case regbatch.BatchSetValue:
-			want = clusdb.ValueSet
+			want = registry.ValueSet
 		case regbatch.BatchDeleteValue:
-			want = clusdb.ValueDeleted
+			want = registry.ValueDeleted
 		}
 		told := reportedCommand{BatchCommand: cmd, path: path}
-		if len(ops) > 0 && ops[0].Kind == want && clusdb.SameName(ops[0].Path, path) && clusdb.SameName(ops[0].Value.Name, cmd.Name) {
+		if len(ops) > 0 && ops[0].Kind == want && registry.SameName(ops[0].Path, path) && registry.SameName(ops[0].Value.Name, cmd.Name) {
 			told.key, told.Data = ops[0].Key, ops[0].Value.Data
 			if old := ops[0].Old; old != nil {
 				was := regbatch.BatchCommand{Type: regbatch.BatchValueDeleted, ValueType: uint32(old.Type), Name: cmd.Name, Data: old.Data}
@@ -92,7 +92,7 @@ func readBatchNote(data []byte, c *clusdb.Change) *batchEvent {
 
 // seenFrom returns the part of a batch that affects the subtree at base, with names relative to
 // base, and the keys whose values it reveals.
-func (b *batchEvent) seenFrom(base string) (data []byte, keys []clusdb.KeyID, ok bool) {
+func (b *batchEvent) seenFrom(base string) (data []byte, keys []registry.KeyID, ok bool) {
 	var commands []regbatch.BatchCommand
 	begin, ok := within(b.path, base)
 	if begin != "" {
@@ -123,7 +123,7 @@ func within(path, base string) (rest string, ok bool) {
 		var name, want string
 		name, path, _ = strings.Cut(path, `\`)
 		want, base, _ = strings.Cut(base, `\`)
-		if !clusdb.SameName(name, want) {
+		if !registry.SameName(name, want) {
 			return "", false
 		}
 	}

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strconv"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/failover"
 	"clusd/failover/engine"
@@ -28,14 +29,14 @@ const (
 type Announcement struct {
 	Type             ObjectType
 	Flag             uint64
-	Key              clusdb.KeyID // of the object
+	Key              registry.KeyID // of the object
 	ID, Parent, Name string
 	Kind             string
 	Buffer           []byte
 }
 
 // Announce adds events to the change of tx.
-func Announce(tx *clusdb.Tx, list ...Announcement) error {
+func Announce(tx *registry.Tx, list ...Announcement) error {
 	for i, a := range list {
 		data, err := json.Marshal(a)
 		if err == nil {
@@ -50,7 +51,7 @@ func Announce(tx *clusdb.Tx, list ...Announcement) error {
 
 // AnnounceUpgrade adds the events of a replaced resource type binary to the change of tx. Use it
 // as admin.Config.OnUpgrade.
-func AnnounceUpgrade(tx *clusdb.Tx, u admin.Upgrade) error {
+func AnnounceUpgrade(tx *registry.Tx, u admin.Upgrade) error {
 	by := textBuffer(strconv.FormatUint(uint64(u.Node), 10))
 	return Announce(tx,
 		Announcement{
@@ -63,7 +64,7 @@ func AnnounceUpgrade(tx *clusdb.Tx, u admin.Upgrade) error {
 
 // contains reports whether list has name, ignoring case.
 func contains(list []string, name string) bool {
-	return slices.ContainsFunc(list, func(s string) bool { return clusdb.SameName(s, name) })
+	return slices.ContainsFunc(list, func(s string) bool { return registry.SameName(s, name) })
 }
 
 // changeSet collects the effects of one change on each object, in the order in which the change
@@ -114,7 +115,7 @@ func (t *changeSet) of(x *mirrorObject) *delta {
 
 // apply updates the mirror with a change and returns its events. Registry events come first, then
 // object events in the order in which the change touches the objects.
-func (m *mirror) apply(c *clusdb.Change) (events []*Event, batch *batchEvent) {
+func (m *mirror) apply(c *registry.Change) (events []*Event, batch *batchEvent) {
 	t := &changeSet{index: c.Index, byObject: make(map[*mirrorObject]*delta)}
 	for i := range c.Ops {
 		o := &c.Ops[i]
@@ -124,7 +125,7 @@ func (m *mirror) apply(c *clusdb.Change) (events []*Event, batch *batchEvent) {
 		m.note(t, o, c.Index)
 	}
 	if t.membership { // the host of an unplaced group may have changed
-		for _, g := range m.objects(clusdb.ClassGroup) {
+		for _, g := range m.objects(schema.ClassGroup) {
 			if g.owner == failover.NodeNone {
 				t.of(g)
 			}
@@ -138,7 +139,7 @@ func (m *mirror) apply(c *clusdb.Change) (events []*Event, batch *batchEvent) {
 		}
 	}
 	if t.membership {
-		events = append(events, &Event{Type: TypeCluster, V2: V2Membership, Key: clusdb.Root, Buffer: m.membership()})
+		events = append(events, &Event{Type: TypeCluster, V2: V2Membership, Key: registry.Root, Buffer: m.membership()})
 	}
 	for _, data := range t.announced {
 		var a Announcement
@@ -158,10 +159,10 @@ func (m *mirror) apply(c *clusdb.Change) (events []*Event, batch *batchEvent) {
 	return events, batch
 }
 
-// isTouch reports whether an operation is on the marker that clusdb.Touch sets and deletes in one
+// isTouch reports whether an operation is on the marker that schema.Touch sets and deletes in one
 // change. Clients never see it.
-func isTouch(o *clusdb.ChangeOp) bool {
-	return (o.Kind == clusdb.ValueSet || o.Kind == clusdb.ValueDeleted) && len(o.Ancestors) == 1 && o.Value.Name == "Changed" && classOf(o.Path) != 0
+func isTouch(o *registry.ChangeOp) bool {
+	return (o.Kind == registry.ValueSet || o.Kind == registry.ValueDeleted) && len(o.Ancestors) == 1 && o.Value.Name == "Changed" && classOf(o.Path) != 0
 }
 
 // mergedInV1 holds the version 1 events that each correspond to several version 2 events.
@@ -171,7 +172,7 @@ const mergedInV1 = ChangeNodeProperty | ChangeNodeState | ChangeResProperty | Ch
 // dedupeV1 clears repeated version 1 events for the same object within one change.
 func (*mirror) dedupeV1(events []*Event) {
 	type mark struct {
-		key clusdb.KeyID
+		key registry.KeyID
 		bit uint32
 	}
 	seen := make(map[mark]bool)
@@ -188,14 +189,14 @@ func (*mirror) dedupeV1(events []*Event) {
 }
 
 // registryEvent adds the event for a registry operation.
-func (t *changeSet) registryEvent(o *clusdb.ChangeOp) {
+func (t *changeSet) registryEvent(o *registry.ChangeOp) {
 	e := &Event{Type: TypeRegistry, Key: o.Key, above: o.Ancestors, Name: o.Path, NameV1: o.Path}
 	switch o.Kind { //nolint:exhaustive // the other kinds do not affect the registry
-	case clusdb.KeyCreated, clusdb.KeyDeleted:
+	case registry.KeyCreated, registry.KeyDeleted:
 		e.V1, e.V2 = ChangeRegName, V2RegName
-	case clusdb.ValueSet, clusdb.ValueDeleted:
+	case registry.ValueSet, registry.ValueDeleted:
 		e.V1, e.V2, e.ID = ChangeRegValue, V2RegValue, o.Value.Name
-	case clusdb.SecuritySet:
+	case registry.SecuritySet:
 		e.V1, e.V2 = ChangeRegAttributes, V2RegAttributes
 	default:
 		return
@@ -204,17 +205,17 @@ func (t *changeSet) registryEvent(o *clusdb.ChangeOp) {
 }
 
 // value applies a change to a value of an object or of the quorum key.
-func (m *mirror) value(t *changeSet, o *clusdb.ChangeOp) {
+func (m *mirror) value(t *changeSet, o *registry.ChangeOp) {
 	v := o.Value
-	set := o.Kind == clusdb.ValueSet
+	set := o.Kind == registry.ValueSet
 	if !set {
-		v = clusdb.Value{Name: v.Name}
+		v = registry.Value{Name: v.Name}
 	}
 	if o.Key == m.quorumKey && m.quorumKey != 0 {
-		if clusdb.SameName(v.Name, clusdb.ValQuorumResource) {
+		if registry.SameName(v.Name, schema.ValQuorumResource) {
 			m.quorum = valueText(v)
 		}
-		if x := m.find(clusdb.ClassResource, m.quorum); x != nil {
+		if x := m.find(schema.ClassResource, m.quorum); x != nil {
 			t.of(x).quorum = true
 		} else if t != nil {
 			t.of(&m.root).quorum = true
@@ -233,7 +234,7 @@ func (m *mirror) value(t *changeSet, o *clusdb.ChangeOp) {
 	as, given := m.shownAs(x, v, set)
 	d.common = append(d.common, m.propertyOf(m.schemas.Common(property.ClassName(x.class)), as, given, false)...)
 	for _, r := range valueHandlers {
-		if r.class == x.class && clusdb.SameName(r.value, v.Name) {
+		if r.class == x.class && registry.SameName(r.value, v.Name) {
 			r.note(m, t, d, v)
 		}
 	}
@@ -241,27 +242,27 @@ func (m *mirror) value(t *changeSet, o *clusdb.ChangeOp) {
 
 // shownAs converts a stored common value to the form that clients see, as package admin does for
 // reads. IDs become names, and a deleted value becomes the value in effect.
-func (m *mirror) shownAs(x *mirrorObject, v clusdb.Value, set bool) (clusdb.Value, bool) {
-	is := func(class clusdb.Class, name string) bool { return x.class == class && clusdb.SameName(v.Name, name) }
-	behind := func(class clusdb.Class) {
+func (m *mirror) shownAs(x *mirrorObject, v registry.Value, set bool) (registry.Value, bool) {
+	is := func(class schema.Class, name string) bool { return x.class == class && registry.SameName(v.Name, name) }
+	behind := func(class schema.Class) {
 		name := ""
 		if o := m.find(class, valueText(v)); o != nil {
 			name = o.name
 		}
-		v.Type, v.Data = clusdb.TypeSZ, clusdb.EncodeSZ(name)
+		v.Type, v.Data = registry.TypeSZ, registry.EncodeSZ(name)
 	}
 	switch {
-	case is(clusdb.ClassNetInterface, clusdb.ValNode):
-		behind(clusdb.ClassNode)
-	case is(clusdb.ClassNetInterface, clusdb.ValNetwork):
-		behind(clusdb.ClassNetwork)
+	case is(schema.ClassNetInterface, schema.ValNode):
+		behind(schema.ClassNode)
+	case is(schema.ClassNetInterface, schema.ValNetwork):
+		behind(schema.ClassNetwork)
 	case set:
-	case is(0, clusdb.ValSecurity):
+	case is(0, schema.ValSecurity):
 		raw, err := sd.DefaultCluster().Marshal()
-		v.Type, v.Data, set = clusdb.TypeBinary, raw, err == nil
-	case x.class == clusdb.ClassResource:
-		if kind := m.find(clusdb.ClassResourceType, x.kind); kind != nil && kind.times[clusdb.FoldName(v.Name)] != 0 {
-			v.Type, v.Data, set = clusdb.TypeDWord, dwordBuffer(kind.times[clusdb.FoldName(v.Name)]), true
+		v.Type, v.Data, set = registry.TypeBinary, raw, err == nil
+	case x.class == schema.ClassResource:
+		if kind := m.find(schema.ClassResourceType, x.kind); kind != nil && kind.times[registry.FoldName(v.Name)] != 0 {
+			v.Type, v.Data, set = registry.TypeDWord, dwordBuffer(kind.times[registry.FoldName(v.Name)]), true
 		}
 	}
 	return v, set
@@ -269,7 +270,7 @@ func (m *mirror) shownAs(x *mirrorObject, v clusdb.Value, set bool) (clusdb.Valu
 
 // propertyOf converts a value to a property. A deleted or malformed value is reported as the
 // default. A value that is not in the schema is reported only if it is private.
-func (*mirror) propertyOf(s *property.Schema, v clusdb.Value, set, private bool) []proplist.Property {
+func (*mirror) propertyOf(s *property.Schema, v registry.Value, set, private bool) []proplist.Property {
 	row, known := s.Find(v.Name)
 	if s != nil && !known && !private {
 		return nil
@@ -289,40 +290,40 @@ func (*mirror) propertyOf(s *property.Schema, v clusdb.Value, set, private bool)
 
 // valueHandler handles a value that affects the mirror beyond being a property.
 type valueHandler struct {
-	class clusdb.Class
+	class schema.Class
 	value string
-	note  func(m *mirror, t *changeSet, d *delta, v clusdb.Value)
+	note  func(m *mirror, t *changeSet, d *delta, v registry.Value)
 }
 
 // valueHandlers must depend only on the mirror and the value, so that all nodes produce the same
 // events.
 var valueHandlers = []valueHandler{
-	{0, clusdb.ValClusterName, noteName},
-	{0, clusdb.ValFunctionalLevel, func(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) { d.level, d.upgraded = valueNumber(v), true }},
-	{0, clusdb.ValUpgradeVersion, func(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) { d.minor = valueNumber(v) }},
-	{clusdb.ClassNode, clusdb.ValNodeName, noteName},
-	{clusdb.ClassNode, clusdb.ValPaused, func(m *mirror, t *changeSet, d *delta, v clusdb.Value) {
+	{0, schema.ValClusterName, noteName},
+	{0, schema.ValFunctionalLevel, func(_ *mirror, _ *changeSet, d *delta, v registry.Value) { d.level, d.upgraded = valueNumber(v), true }},
+	{0, schema.ValUpgradeVersion, func(_ *mirror, _ *changeSet, d *delta, v registry.Value) { d.minor = valueNumber(v) }},
+	{schema.ClassNode, schema.ValNodeName, noteName},
+	{schema.ClassNode, schema.ValPaused, func(m *mirror, t *changeSet, d *delta, v registry.Value) {
 		m.member(t, d.mirrorObject, d.up, valueNumber(v) != 0, d.incarnation)
 	}},
-	{clusdb.ClassGroup, clusdb.ValName, noteName},
-	{clusdb.ClassResource, clusdb.ValName, noteName},
-	{clusdb.ClassNetwork, clusdb.ValName, noteName},
-	{clusdb.ClassNetInterface, clusdb.ValName, noteName},
-	{clusdb.ClassGroupSet, clusdb.ValName, noteName},
-	{clusdb.ClassNetInterface, clusdb.ValNode, func(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) { d.holder = valueText(v) }},
-	{clusdb.ClassResource, clusdb.ValType, func(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) { d.kind = valueText(v) }},
-	{clusdb.ClassGroup, clusdb.ValGroupType, func(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) { d.groupType = valueNumber(v) }},
-	{clusdb.ClassGroup, failover.ValueDefaultOwner, func(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) { d.home = valueNumber(v) }},
-	{clusdb.ClassGroup, clusdb.ValContains, noteMembers},
-	{clusdb.ClassGroupSet, clusdb.ValGroups, noteMembers},
-	{clusdb.ClassGroup, clusdb.ValPreferredOwners, func(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) {
+	{schema.ClassGroup, schema.ValName, noteName},
+	{schema.ClassResource, schema.ValName, noteName},
+	{schema.ClassNetwork, schema.ValName, noteName},
+	{schema.ClassNetInterface, schema.ValName, noteName},
+	{schema.ClassGroupSet, schema.ValName, noteName},
+	{schema.ClassNetInterface, schema.ValNode, func(_ *mirror, _ *changeSet, d *delta, v registry.Value) { d.holder = valueText(v) }},
+	{schema.ClassResource, schema.ValType, func(_ *mirror, _ *changeSet, d *delta, v registry.Value) { d.kind = valueText(v) }},
+	{schema.ClassGroup, schema.ValGroupType, func(_ *mirror, _ *changeSet, d *delta, v registry.Value) { d.groupType = valueNumber(v) }},
+	{schema.ClassGroup, failover.ValueDefaultOwner, func(_ *mirror, _ *changeSet, d *delta, v registry.Value) { d.home = valueNumber(v) }},
+	{schema.ClassGroup, schema.ValContains, noteMembers},
+	{schema.ClassGroupSet, schema.ValGroups, noteMembers},
+	{schema.ClassGroup, schema.ValPreferredOwners, func(_ *mirror, _ *changeSet, d *delta, v registry.Value) {
 		d.preferred, d.listed = valueTexts(v), true
 	}},
-	{clusdb.ClassResource, clusdb.ValPossibleOwners, noteOwners},
-	{clusdb.ClassResourceType, clusdb.ValPossibleNodes, noteOwners},
-	{clusdb.ClassResourceType, clusdb.ValPendingTimeout, noteTime},
-	{clusdb.ClassResourceType, clusdb.ValDeadlockTimeout, noteTime},
-	{clusdb.ClassResource, clusdb.ValDependencies, func(m *mirror, t *changeSet, d *delta, v clusdb.Value) {
+	{schema.ClassResource, schema.ValPossibleOwners, noteOwners},
+	{schema.ClassResourceType, schema.ValPossibleNodes, noteOwners},
+	{schema.ClassResourceType, schema.ValPendingTimeout, noteTime},
+	{schema.ClassResourceType, schema.ValDeadlockTimeout, noteTime},
+	{schema.ClassResource, schema.ValDependencies, func(m *mirror, t *changeSet, d *delta, v registry.Value) {
 		d.expression = valueText(v)
 		e, err := admin.ParseExpression(d.expression)
 		if err != nil {
@@ -330,48 +331,48 @@ var valueHandlers = []valueHandler{
 		}
 		m.depend(t, d, e.Members())
 	}},
-	{clusdb.ClassGroupSet, clusdb.ValDependsOn, func(m *mirror, t *changeSet, d *delta, v clusdb.Value) { m.depend(t, d, valueTexts(v)) }},
-	{clusdb.ClassGroup, clusdb.ValDependsOnSet, func(m *mirror, t *changeSet, d *delta, v clusdb.Value) { m.depend(t, d, []string{valueText(v)}) }},
+	{schema.ClassGroupSet, schema.ValDependsOn, func(m *mirror, t *changeSet, d *delta, v registry.Value) { m.depend(t, d, valueTexts(v)) }},
+	{schema.ClassGroup, schema.ValDependsOnSet, func(m *mirror, t *changeSet, d *delta, v registry.Value) { m.depend(t, d, []string{valueText(v)}) }},
 }
 
-func noteName(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) {
+func noteName(_ *mirror, _ *changeSet, d *delta, v registry.Value) {
 	d.renamed = true
 	d.name = valueText(v)
 }
 
 // noteTime records a timeout that resources inherit from their type.
-func noteTime(_ *mirror, _ *changeSet, d *delta, v clusdb.Value) {
+func noteTime(_ *mirror, _ *changeSet, d *delta, v registry.Value) {
 	if d.times == nil {
 		d.times = make(map[string]uint32)
 	}
-	d.times[clusdb.FoldName(v.Name)] = valueNumber(v)
+	d.times[registry.FoldName(v.Name)] = valueNumber(v)
 }
 
 // noteOwners records the possible owners of a resource or type. A missing list means all nodes, and
 // so does a resource's empty list.
-func noteOwners(m *mirror, _ *changeSet, d *delta, v clusdb.Value) {
+func noteOwners(m *mirror, _ *changeSet, d *delta, v registry.Value) {
 	d.listed = true
 	d.owners = valueTexts(v)
-	if v.Type == 0 || d.class == clusdb.ClassResource && len(d.owners) == 0 {
+	if v.Type == 0 || d.class == schema.ClassResource && len(d.owners) == 0 {
 		d.owners = nil
-		for _, n := range m.objects(clusdb.ClassNode) {
+		for _, n := range m.objects(schema.ClassNode) {
 			d.owners = append(d.owners, n.id)
 		}
 	}
 }
 
 // noteMembers records the members of a group or group set.
-func noteMembers(m *mirror, t *changeSet, d *delta, v clusdb.Value) {
+func noteMembers(m *mirror, t *changeSet, d *delta, v registry.Value) {
 	list := valueTexts(v)
 	before, after := foldedSet(d.list), foldedSet(list)
 	for _, id := range d.list {
-		if !after[clusdb.FoldName(id)] {
+		if !after[registry.FoldName(id)] {
 			d.lost = append(d.lost, id)
 			m.leave(d, id)
 		}
 	}
 	for _, id := range list {
-		if !before[clusdb.FoldName(id)] {
+		if !before[registry.FoldName(id)] {
 			d.gained = append(d.gained, id)
 			m.enter(t, d, id)
 		}
@@ -381,11 +382,11 @@ func noteMembers(m *mirror, t *changeSet, d *delta, v clusdb.Value) {
 
 // enter records that a resource has joined a group.
 func (m *mirror) enter(t *changeSet, d *delta, id string) {
-	if d.class != clusdb.ClassGroup {
+	if d.class != schema.ClassGroup {
 		return
 	}
-	m.holders[clusdb.FoldName(id)] = d.id
-	if x := m.find(clusdb.ClassResource, id); x != nil && !clusdb.SameName(x.holder, d.id) {
+	m.holders[registry.FoldName(id)] = d.id
+	if x := m.find(schema.ClassResource, id); x != nil && !registry.SameName(x.holder, d.id) {
 		t.of(x).regrouped = x.holder != ""
 		x.holder = d.id
 	}
@@ -394,15 +395,15 @@ func (m *mirror) enter(t *changeSet, d *delta, id string) {
 // leave records that a resource has left a group. The resource keeps its holder, which the event
 // for its deletion needs.
 func (m *mirror) leave(d *delta, id string) {
-	if d.class == clusdb.ClassGroup && m.holders[clusdb.FoldName(id)] == d.id {
-		delete(m.holders, clusdb.FoldName(id))
+	if d.class == schema.ClassGroup && m.holders[registry.FoldName(id)] == d.id {
+		delete(m.holders, registry.FoldName(id))
 	}
 }
 
 func foldedSet(list []string) map[string]bool {
 	set := make(map[string]bool, len(list))
 	for _, s := range list {
-		set[clusdb.FoldName(s)] = true
+		set[registry.FoldName(s)] = true
 	}
 	return set
 }
@@ -411,8 +412,8 @@ func foldedSet(list []string) map[string]bool {
 // only its provider set counts, because no event reports dependencies between groups.
 func (m *mirror) depend(t *changeSet, d *delta, needs []string) {
 	class := d.class
-	if d.depends = true; class == clusdb.ClassGroup {
-		class, d.depends = clusdb.ClassGroupSet, false
+	if d.depends = true; class == schema.ClassGroup {
+		class, d.depends = schema.ClassGroupSet, false
 	}
 	for _, lists := range [][2][]string{{d.needs, needs}, {needs, d.needs}} {
 		for _, id := range lists[0] {
@@ -427,8 +428,8 @@ func (m *mirror) depend(t *changeSet, d *delta, needs []string) {
 // dependentsOf lists the IDs of the objects that depend on one.
 func (m *mirror) dependentsOf(x *mirrorObject) []string {
 	all := m.objects(x.class)
-	if x.class == clusdb.ClassGroupSet {
-		all = append(all, m.objects(clusdb.ClassGroup)...)
+	if x.class == schema.ClassGroupSet {
+		all = append(all, m.objects(schema.ClassGroup)...)
 	}
 	var list []string
 	for _, y := range all {
@@ -444,7 +445,7 @@ func (m *mirror) dependentsOf(x *mirrorObject) []string {
 // a node without quorum produces no events.
 func (m *mirror) membership() []byte {
 	var up []byte
-	for _, n := range m.objects(clusdb.ClassNode) {
+	for _, n := range m.objects(schema.ClassNode) {
 		if n.up {
 			up = append(up, byte(number32(n.id)))
 		}

@@ -17,6 +17,8 @@ import (
 	"pgregory.net/rapid"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/failover"
 	"clusd/opnums/admin"
@@ -37,17 +39,17 @@ import (
 //
 // "_" is a blank, and "." is the root key.
 type forge struct {
-	keys   map[string]clusdb.KeyID
-	values map[string]clusdb.Value // by path, NUL, name
-	last   clusdb.KeyID
+	keys   map[string]registry.KeyID
+	values map[string]registry.Value // by path, NUL, name
+	last   registry.KeyID
 	index  uint64
 }
 
 func newForge() *forge {
-	return &forge{keys: map[string]clusdb.KeyID{"": clusdb.Root}, values: map[string]clusdb.Value{}, last: 100}
+	return &forge{keys: map[string]registry.KeyID{"": registry.Root}, values: map[string]registry.Value{}, last: 100}
 }
 
-func (f *forge) ancestors(path string) (list []clusdb.KeyID) {
+func (f *forge) ancestors(path string) (list []registry.KeyID) {
 	for path != "" {
 		path = path[:max(0, strings.LastIndexByte(path, '\\'))]
 		list = append(list, f.keys[path])
@@ -55,9 +57,9 @@ func (f *forge) ancestors(path string) (list []clusdb.KeyID) {
 	return list
 }
 
-func (f *forge) change(lines string) (*clusdb.Change, error) {
+func (f *forge) change(lines string) (*registry.Change, error) {
 	f.index++
-	c := &clusdb.Change{Index: f.index, Time: time.Unix(1700000000, 0)}
+	c := &registry.Change{Index: f.index, Time: time.Unix(1700000000, 0)}
 	for line := range strings.Lines(lines) {
 		words := strings.Fields(line)
 		for i := range words {
@@ -79,7 +81,7 @@ func (f *forge) change(lines string) (*clusdb.Change, error) {
 	return c, nil
 }
 
-func (f *forge) op(verb string, w []string) ([]clusdb.ChangeOp, error) {
+func (f *forge) op(verb string, w []string) ([]registry.ChangeOp, error) {
 	if len(w) > 0 && w[0] == "." {
 		w[0] = ""
 	}
@@ -87,11 +89,11 @@ func (f *forge) op(verb string, w []string) ([]clusdb.ChangeOp, error) {
 	case "key":
 		f.last++
 		f.keys[w[0]] = f.last
-		return []clusdb.ChangeOp{{Kind: clusdb.KeyCreated, Key: f.last, Ancestors: f.ancestors(w[0]), Path: w[0]}}, nil
+		return []registry.ChangeOp{{Kind: registry.KeyCreated, Key: f.last, Ancestors: f.ancestors(w[0]), Path: w[0]}}, nil
 	case "delete":
 		return f.delete(w[0]), nil
 	case "security":
-		return []clusdb.ChangeOp{{Kind: clusdb.SecuritySet, Key: f.keys[w[0]], Ancestors: f.ancestors(w[0]), Path: w[0]}}, nil
+		return []registry.ChangeOp{{Kind: registry.SecuritySet, Key: f.keys[w[0]], Ancestors: f.ancestors(w[0]), Path: w[0]}}, nil
 	case "set", "unset":
 		return f.set(w)
 	case "live":
@@ -99,21 +101,21 @@ func (f *forge) op(verb string, w []string) ([]clusdb.ChangeOp, error) {
 	case "state":
 		n, err := strconv.Atoi(w[2])
 		prefix := map[string]string{
-			"network": clusdb.VolatileNetwork, "interface": clusdb.VolatileInterface, "node": clusdb.VolatileNodeStatus,
+			"network": schema.VolatileNetwork, "interface": schema.VolatileInterface, "node": schema.VolatileNodeStatus,
 		}[w[0]]
-		return []clusdb.ChangeOp{{Kind: clusdb.VolatileSet, Value: clusdb.Value{Name: prefix + w[1], Data: []byte{byte(n)}}}}, err
+		return []registry.ChangeOp{{Kind: registry.VolatileSet, Value: registry.Value{Name: prefix + w[1], Data: []byte{byte(n)}}}}, err
 	case "record":
-		return []clusdb.ChangeOp{{Kind: clusdb.VolatileSet, Value: clusdb.Value{Name: w[0], Data: []byte(w[1])}}}, nil
+		return []registry.ChangeOp{{Kind: registry.VolatileSet, Value: registry.Value{Name: w[0], Data: []byte(w[1])}}}, nil
 	case "clear":
-		return []clusdb.ChangeOp{{Kind: clusdb.VolatilesCleared}}, nil
+		return []registry.ChangeOp{{Kind: registry.VolatilesCleared}}, nil
 	case "up", "down":
 		n, err := strconv.Atoi(w[0])
 		if err != nil {
 			return nil, err
 		}
 		inc, err := strconv.Atoi(w[1])
-		kind := map[string]clusdb.ChangeKind{"up": clusdb.NodeUp, "down": clusdb.NodeDown}[verb]
-		return []clusdb.ChangeOp{{Kind: kind, Node: uint32(n), Incarnation: uint64(inc)}}, err
+		kind := map[string]registry.ChangeKind{"up": registry.NodeUp, "down": registry.NodeDown}[verb]
+		return []registry.ChangeOp{{Kind: kind, Node: uint32(n), Incarnation: uint64(inc)}}, err
 	case "announce":
 		typ, err := strconv.ParseUint(w[0], 0, 32)
 		if err != nil {
@@ -121,12 +123,12 @@ func (f *forge) op(verb string, w []string) ([]clusdb.ChangeOp, error) {
 		}
 		flag, err := strconv.ParseUint(w[1], 0, 64)
 		a := Announcement{Type: ObjectType(typ), Flag: flag, Key: f.keys[w[2]], ID: lastName(w[2]), Buffer: []byte(w[3])}
-		return []clusdb.ChangeOp{{Kind: clusdb.VolatileSet, Value: clusdb.Value{Name: announceRecord, Data: encoded(a)}}}, err
+		return []registry.ChangeOp{{Kind: registry.VolatileSet, Value: registry.Value{Name: announceRecord, Data: encoded(a)}}}, err
 	}
 	return nil, fmt.Errorf("verb %q", verb)
 }
 
-func (f *forge) delete(path string) (ops []clusdb.ChangeOp) {
+func (f *forge) delete(path string) (ops []registry.ChangeOp) {
 	var below []string
 	for p := range f.keys {
 		if p == path || strings.HasPrefix(p, path+`\`) {
@@ -135,7 +137,7 @@ func (f *forge) delete(path string) (ops []clusdb.ChangeOp) {
 	}
 	slices.SortFunc(below, func(a, b string) int { return len(b) - len(a) })
 	for _, p := range below {
-		ops = append(ops, clusdb.ChangeOp{Kind: clusdb.KeyDeleted, Key: f.keys[p], Ancestors: f.ancestors(p), Path: p})
+		ops = append(ops, registry.ChangeOp{Kind: registry.KeyDeleted, Key: f.keys[p], Ancestors: f.ancestors(p), Path: p})
 	}
 	for _, p := range below {
 		delete(f.keys, p)
@@ -143,47 +145,47 @@ func (f *forge) delete(path string) (ops []clusdb.ChangeOp) {
 	return ops
 }
 
-func (f *forge) set(w []string) ([]clusdb.ChangeOp, error) {
-	o := clusdb.ChangeOp{Kind: clusdb.ValueDeleted, Key: f.keys[w[0]], Ancestors: f.ancestors(w[0]), Path: w[0]}
+func (f *forge) set(w []string) ([]registry.ChangeOp, error) {
+	o := registry.ChangeOp{Kind: registry.ValueDeleted, Key: f.keys[w[0]], Ancestors: f.ancestors(w[0]), Path: w[0]}
 	o.Value.Name = w[1]
 	if old, ok := f.values[w[0]+"\x00"+w[1]]; ok {
 		o.Old = &old
 	}
 	if len(w) > 2 {
-		o.Kind = clusdb.ValueSet
+		o.Kind = registry.ValueSet
 		data := strings.Join(w[3:], " ")
 		switch w[2] {
 		case "sz":
-			o.Value.Type, o.Value.Data = clusdb.TypeSZ, clusdb.EncodeSZ(data)
+			o.Value.Type, o.Value.Data = registry.TypeSZ, registry.EncodeSZ(data)
 		case "cut":
-			o.Value.Type, o.Value.Data = clusdb.TypeSZ, clusdb.EncodeSZ(data)[:2*len(data)]
+			o.Value.Type, o.Value.Data = registry.TypeSZ, registry.EncodeSZ(data)[:2*len(data)]
 		case "multi":
-			o.Value.Type, o.Value.Data = clusdb.TypeMultiSZ, clusdb.EncodeMultiSZ(w[3:])
+			o.Value.Type, o.Value.Data = registry.TypeMultiSZ, registry.EncodeMultiSZ(w[3:])
 		case "dword":
 			n, err := strconv.ParseUint(data, 0, 32)
 			if err != nil {
 				return nil, err
 			}
-			o.Value.Type, o.Value.Data = clusdb.TypeDWord, dwordBuffer(uint32(n))
+			o.Value.Type, o.Value.Data = registry.TypeDWord, dwordBuffer(uint32(n))
 		case "bin":
-			o.Value.Type, o.Value.Data = clusdb.TypeBinary, []byte(data)
+			o.Value.Type, o.Value.Data = registry.TypeBinary, []byte(data)
 		}
 		f.values[w[0]+"\x00"+w[1]] = o.Value
 	}
-	return []clusdb.ChangeOp{o}, nil
+	return []registry.ChangeOp{o}, nil
 }
 
-func (*forge) live(w []string) ([]clusdb.ChangeOp, error) {
+func (*forge) live(w []string) ([]registry.ChangeOp, error) {
 	var state, owner uint32
 	var seq uint64
 	if _, err := fmt.Sscanf(strings.Join(w[2:], " "), "state=%d seq=%d owner=%d", &state, &seq, &owner); err != nil {
 		return nil, err
 	}
-	v := clusdb.Value{Name: LiveGroupRecord + w[1], Data: encoded(failover.GroupLive{State: state, Sequence: seq, Owner: owner})}
+	v := registry.Value{Name: LiveGroupRecord + w[1], Data: encoded(failover.GroupLive{State: state, Sequence: seq, Owner: owner})}
 	if w[0] == "resource" {
-		v = clusdb.Value{Name: liveResourceRecord + w[1], Data: encoded(failover.ResourceLive{State: state, Sequence: seq})}
+		v = registry.Value{Name: liveResourceRecord + w[1], Data: encoded(failover.ResourceLive{State: state, Sequence: seq})}
 	}
-	return []clusdb.ChangeOp{{Kind: clusdb.VolatileSet, Value: v}}, nil
+	return []registry.ChangeOp{{Kind: registry.VolatileSet, Value: v}}, nil
 }
 
 // String writes an event as the test files have it; what is empty is left out.
@@ -219,7 +221,7 @@ func showBuffer(b []byte) string {
 		return "{" + strings.Join(s, " ") + "}"
 	}
 	if n := len(b); n >= 4 && n%2 == 0 && b[n-1] == 0 && b[n-2] == 0 && b[1] == 0 && b[0] >= ' ' {
-		return strings.ReplaceAll(fmt.Sprintf("%q", clusdb.DecodeMultiSZ(append(b[:n:n], 0, 0))), " ", " ")
+		return strings.ReplaceAll(fmt.Sprintf("%q", registry.DecodeMultiSZ(append(b[:n:n], 0, 0))), " ", " ")
 	}
 	return hex.EncodeToString(b)
 }
@@ -277,7 +279,7 @@ func TestMirrorLoads(t *testing.T) {
 	t.Parallel()
 	h, s := newHub(t)
 	set := func(name string, data []byte) {
-		succeed(t, s.Update(func(tx *clusdb.Tx) error { return tx.SetVolatile(name, data) }))
+		succeed(t, s.Update(func(tx *registry.Tx) error { return tx.SetVolatile(name, data) }))
 	}
 	load := func() *mirror {
 		m, _, err := h.load(t.Context())
@@ -293,19 +295,19 @@ func TestMirrorLoads(t *testing.T) {
 			name := fmt.Sprintf("g%d-%d", i, step)
 			switch step {
 			case 0, 1:
-				_, err := s.CreateGroup(clusdb.NewID(), clusdb.GroupTypeUnknown)
+				_, err := s.CreateGroup(schema.NewID(), schema.GroupTypeUnknown)
 				succeed(t, err)
 			case 2:
-				set(clusdb.VolatileNetwork+someID(t, h, clusdb.ClassNetwork), []byte{byte(i % 4)})
+				set(schema.VolatileNetwork+someID(t, h, schema.ClassNetwork), []byte{byte(i % 4)})
 			case 3:
-				set(LiveGroupRecord+someID(t, h, clusdb.ClassGroup), encoded(failover.GroupLive{State: uint32(i), Sequence: uint64(i), Owner: 1}))
+				set(LiveGroupRecord+someID(t, h, schema.ClassGroup), encoded(failover.GroupLive{State: uint32(i), Sequence: uint64(i), Owner: 1}))
 			case 4:
-				succeed(t, s.Update(func(tx *clusdb.Tx) error {
-					_, _, err := tx.CreateKey(clusdb.Root, name, nil)
+				succeed(t, s.Update(func(tx *registry.Tx) error {
+					_, _, err := tx.CreateKey(registry.Root, name, nil)
 					return err
 				}))
 			case 5:
-				set(LiveGroupRecord+someID(t, h, clusdb.ClassGroup), nil)
+				set(LiveGroupRecord+someID(t, h, schema.ClassGroup), nil)
 			}
 		}
 		loaded := load()
@@ -316,7 +318,7 @@ func TestMirrorLoads(t *testing.T) {
 				rt.Fatal(err)
 			}
 			followed.apply(change)
-			over = change.Ops[0].Kind == clusdb.VolatileSet && change.Ops[0].Value.Name == "end of the steps"
+			over = change.Ops[0].Kind == registry.VolatileSet && change.Ops[0].Value.Name == "end of the steps"
 		}
 		if a, b := followed.dump(), loaded.dump(); a != b {
 			rt.Fatalf("followed:\n%s\nloaded:\n%s", a, b)
@@ -325,10 +327,10 @@ func TestMirrorLoads(t *testing.T) {
 }
 
 // someID is the id of the first object of a class.
-func someID(t *testing.T, h *Hub, class clusdb.Class) (id string) {
+func someID(t *testing.T, h *Hub, class schema.Class) (id string) {
 	t.Helper()
-	err := h.db.Local(func(tx *clusdb.Tx) error {
-		all, err := clusdb.Objects(tx, class)
+	err := h.db.Local(func(tx *registry.Tx) error {
+		all, err := schema.Objects(tx, class)
 		if err == nil {
 			id = all[0].ID
 		}
@@ -345,7 +347,7 @@ func (m *mirror) dump() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%+v\nquorum %d %q\n", m.root, m.quorumKey, m.quorum)
 	for class := range m.byID {
-		for _, x := range m.objects(clusdb.Class(class)) {
+		for _, x := range m.objects(schema.Class(class)) {
 			y := *x
 			fmt.Fprintf(&b, "%+v\n", y)
 		}
@@ -374,7 +376,7 @@ func succeed(t *testing.T, err error) {
 func newHub(t *testing.T) (*Hub, *admin.Session) {
 	t.Helper()
 	dir := t.TempDir()
-	form := clusdb.FormOptions{Cluster: "DEMO", Node: "NODE1", Version: clusdb.Personas()[clusdb.DefaultPersona]}
+	form := clusdb.FormOptions{Cluster: "DEMO", Node: "NODE1", Version: schema.Personas()[schema.DefaultPersona]}
 	succeed(t, clusdb.Form(dir, form))
 	db, err := clusdb.Open(clusdb.Options{Dir: dir, Logger: zerolog.Nop()})
 	succeed(t, err)

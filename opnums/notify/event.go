@@ -3,7 +3,7 @@ package notify
 import (
 	"encoding/binary"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/opnums/proplist"
 )
 
@@ -152,10 +152,10 @@ type Event struct {
 	Type  ObjectType
 	V2    uint64 // one flag of Type; 0 if version 2 has no such event
 
-	Key      clusdb.KeyID   // the key of the object, for matching filters
-	above    []clusdb.KeyID // the ancestors of a registry key, parent first
-	Sequence uint32         // the sequence number of the state, for version 1
-	NameV1   string         // the name, for version 1
+	Key      registry.KeyID   // the key of the object, for matching filters
+	above    []registry.KeyID // the ancestors of a registry key, parent first
+	Sequence uint32           // the sequence number of the state, for version 1
+	NameV1   string           // the name, for version 1
 
 	ID, Parent, Name, TypeName string // for version 2
 	Buffer                     []byte
@@ -170,7 +170,7 @@ func dwordBuffer(n uint32) []byte { return binary.LittleEndian.AppendUint32(nil,
 
 func textBuffer(s string) []byte { return proplist.AppendText(nil, s) }
 
-func listBuffer(list []string) []byte { return clusdb.EncodeMultiSZ(list) }
+func listBuffer(list []string) []byte { return registry.EncodeMultiSZ(list) }
 
 // Version1 returns the fields of an item for a version 1 port.
 func (i *Item) Version1() (filter, sequence uint32, name string) {

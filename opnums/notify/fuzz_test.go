@@ -3,7 +3,8 @@ package notify
 import (
 	"testing"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/internal/regbatch"
 	"clusd/opnums/property"
 )
@@ -20,7 +21,7 @@ func FuzzChange(f *testing.F) {
 	f.Fuzz(func(t *testing.T, ops []byte, name string, data []byte) {
 		a, b := newMirror(all), newMirror(all)
 		for len(ops) > 0 {
-			c := &clusdb.Change{Index: uint64(len(ops))}
+			c := &registry.Change{Index: uint64(len(ops))}
 			c.Ops, ops = fuzzOps(ops, name, data)
 			x, bx := a.apply(c)
 			y, _ := b.apply(c)
@@ -42,21 +43,21 @@ func FuzzChange(f *testing.F) {
 }
 
 // fuzzOps makes up to four operations of bytes: kind, key, depth, which name.
-func fuzzOps(b []byte, name string, data []byte) (list []clusdb.ChangeOp, rest []byte) {
+func fuzzOps(b []byte, name string, data []byte) (list []registry.ChangeOp, rest []byte) {
 	names := []string{
-		clusdb.KeyGroups, clusdb.KeyResources, clusdb.KeyNodes, clusdb.KeyQuorum, clusdb.KeyParameters, clusdb.ValContains, clusdb.ValName,
-		clusdb.ValDependencies, clusdb.ValQuorumResource, clusdb.ValPaused, "1", name,
+		schema.KeyGroups, schema.KeyResources, schema.KeyNodes, schema.KeyQuorum, schema.KeyParameters, schema.ValContains, schema.ValName,
+		schema.ValDependencies, schema.ValQuorumResource, schema.ValPaused, "1", name,
 	}
 	for len(b) >= 4 && len(list) < 4 {
 		at := names[int(b[3])%len(names)]
-		o := clusdb.ChangeOp{
-			Kind: clusdb.ChangeKind(b[0] % 12), Key: clusdb.KeyID(b[1]%8) + 1, Path: at, Node: uint32(b[2]), Incarnation: uint64(b[3]),
-			Value: clusdb.Value{Name: at, Type: clusdb.ValueType(b[2] % 12), Data: data},
+		o := registry.ChangeOp{
+			Kind: registry.ChangeKind(b[0] % 12), Key: registry.KeyID(b[1]%8) + 1, Path: at, Node: uint32(b[2]), Incarnation: uint64(b[3]),
+			Value: registry.Value{Name: at, Type: registry.ValueType(b[2] % 12), Data: data},
 		}
 		for i := range b[2] % 5 {
-			o.Ancestors = append(o.Ancestors, clusdb.KeyID(i+1))
+			o.Ancestors = append(o.Ancestors, registry.KeyID(i+1))
 		}
-		if o.Kind == clusdb.VolatileSet {
+		if o.Kind == registry.VolatileSet {
 			o.Value.Name = name
 		}
 		list, b = append(list, o), b[4:]

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/opnums/property"
 	"clusd/opnums/win32"
 )
@@ -24,7 +25,7 @@ type Slot struct {
 	Version  int
 	Type     ObjectType // for version 2
 	flag     uint64     // one bit
-	Key      clusdb.KeyID
+	Key      registry.KeyID
 	Subtree  bool   // a registry filter also covers the subkeys
 	TypeName string // folded; used instead of Key because a type can be deleted and recreated
 }
@@ -36,7 +37,7 @@ type subscription struct {
 }
 
 // EveryObject is the Key of a slot that matches all objects.
-const EveryObject clusdb.KeyID = 0
+const EveryObject registry.KeyID = 0
 
 // Hub turns database changes into events and delivers them to ports. It runs one goroutine, which
 // starts with the first port and ends with the last port or with the database.
@@ -207,7 +208,7 @@ func (h *Hub) Unwatch(f *Filter) {
 func (h *Hub) load(ctx context.Context) (m *mirror, w *clusdb.Watcher, err error) {
 	defer h.db.Watch(0).Close() // retains the changes that arrive during the load
 	var index uint64
-	err = h.db.View(ctx, func(tx *clusdb.Tx) (err error) {
+	err = h.db.View(ctx, func(tx *registry.Tx) (err error) {
 		index = tx.Index()
 		m, err = loadMirror(tx, h.schemas)
 		return err
@@ -301,7 +302,7 @@ func (h *Hub) Leave() {
 
 // deliver queues the events of one change on the subscribed ports. It then removes the filters of
 // deleted keys, because key IDs are never reused.
-func (h *Hub) deliver(c *clusdb.Change, events []*Event, batch *batchEvent) {
+func (h *Hub) deliver(c *registry.Change, events []*Event, batch *batchEvent) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, e := range events {
@@ -310,7 +311,7 @@ func (h *Hub) deliver(c *clusdb.Change, events []*Event, batch *batchEvent) {
 	}
 	var over []*Filter
 	for i := range c.Ops {
-		if c.Ops[i].Kind == clusdb.KeyDeleted {
+		if c.Ops[i].Kind == registry.KeyDeleted {
 			for _, a := range h.slots[Slot{Key: c.Ops[i].Key}] {
 				over = append(over, a.filters...)
 			}
@@ -344,7 +345,7 @@ func (h *Hub) match(e *Event, s Slot) {
 		h.queue(e, s)
 	}
 	if e.Type == TypeResourceType {
-		s.TypeName = clusdb.FoldName(e.Name)
+		s.TypeName = registry.FoldName(e.Name)
 		h.queue(e, s)
 		return
 	}
@@ -384,7 +385,7 @@ func (h *Hub) queue(e *Event, s Slot) {
 // it adds the slot that removes the filter when the object is deleted.
 func SlotsOf(s Slot, flags uint64) []Slot {
 	slots := make([]Slot, 0, 1+bits.OnesCount64(flags))
-	if s.Key != EveryObject && s.Key != clusdb.Root {
+	if s.Key != EveryObject && s.Key != registry.Root {
 		slots = append(slots, Slot{Key: s.Key})
 	}
 	for ; flags != 0; flags &= flags - 1 {

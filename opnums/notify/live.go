@@ -4,7 +4,8 @@ import (
 	"encoding/json"
 	"strings"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/detect"
 	"clusd/failover/engine"
@@ -25,22 +26,22 @@ const (
 // means that the record was deleted.
 var liveRecords = []struct {
 	prefix string
-	class  clusdb.Class
+	class  schema.Class
 	note   func(m *mirror, t *changeSet, x *mirrorObject, data []byte, index uint64)
 }{
-	{liveNodeRecord, clusdb.ClassNode, noteNode},
-	{LiveGroupRecord, clusdb.ClassGroup, noteGroup},
-	{liveResourceRecord, clusdb.ClassResource, noteResource},
-	{liveStatusRecord, clusdb.ClassResource, noteStatus},
-	{clusdb.VolatileNodeStatus, clusdb.ClassNode, noteGossipStatus},
-	{clusdb.VolatileNetwork, clusdb.ClassNetwork, noteNetworkState},
-	{clusdb.VolatileInterface, clusdb.ClassNetInterface, noteNetworkState},
+	{liveNodeRecord, schema.ClassNode, noteNode},
+	{LiveGroupRecord, schema.ClassGroup, noteGroup},
+	{liveResourceRecord, schema.ClassResource, noteResource},
+	{liveStatusRecord, schema.ClassResource, noteStatus},
+	{schema.VolatileNodeStatus, schema.ClassNode, noteGossipStatus},
+	{schema.VolatileNetwork, schema.ClassNetwork, noteNetworkState},
+	{schema.VolatileInterface, schema.ClassNetInterface, noteNetworkState},
 }
 
 // volatile applies a change to a volatile record.
-func (m *mirror) volatile(t *changeSet, o *clusdb.ChangeOp, index uint64) {
+func (m *mirror) volatile(t *changeSet, o *registry.ChangeOp, index uint64) {
 	name, data := o.Value.Name, o.Value.Data
-	if o.Kind == clusdb.VolatileDeleted {
+	if o.Kind == registry.VolatileDeleted {
 		data = nil
 	}
 	for _, r := range liveRecords {
@@ -126,7 +127,7 @@ func (m *mirror) showHostStatus(t *changeSet, x *mirrorObject) {
 	host := admin.CurrentHostStatus(x.status, &x.at)
 	m.show(t, x, "StatusInformation", property.EncodeUint64(x.bits|host.Information))
 	m.show(t, x, "MonitorProcessId", dwordBuffer(uint32(host.Host)))
-	m.show(t, x, "ResourceSpecificStatus", clusdb.EncodeSZ(host.Text))
+	m.show(t, x, "ResourceSpecificStatus", registry.EncodeSZ(host.Text))
 }
 
 // noteNetworkState records the state of a network or interface.
@@ -136,7 +137,7 @@ func noteNetworkState(m *mirror, t *changeSet, x *mirrorObject, data []byte, ind
 		return
 	}
 	state := uint32(data[0])
-	if x.class == clusdb.ClassNetInterface {
+	if x.class == schema.ClassNetInterface {
 		state = admin.InterfaceNumber[detect.InterfaceState(data[0])]
 	}
 	m.live(t, x, state, uint32(index), failover.NodeNone)

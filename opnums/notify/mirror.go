@@ -6,7 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/detect"
 	"clusd/failover/engine"
@@ -22,19 +23,19 @@ import (
 // order.
 type mirror struct {
 	schemas    property.Schemas
-	containers map[clusdb.KeyID]clusdb.Class
-	byKey      map[clusdb.KeyID]*mirrorObject                         // by the object's key and by its Parameters key
-	byID       [clusdb.ClassAffinityRule + 1]map[string]*mirrorObject // folded ids
+	containers map[registry.KeyID]schema.Class
+	byKey      map[registry.KeyID]*mirrorObject                       // by the object's key and by its Parameters key
+	byID       [schema.ClassAffinityRule + 1]map[string]*mirrorObject // folded ids
 	holders    map[string]string                                      // group IDs, by folded resource ID
 	root       mirrorObject                                           // the cluster itself
-	quorumKey  clusdb.KeyID
+	quorumKey  registry.KeyID
 	quorum     string // ID of the quorum resource
 }
 
 // mirrorObject is an object in the mirror.
 type mirrorObject struct {
-	class       clusdb.Class // 0 for the cluster
-	key, params clusdb.KeyID
+	class       schema.Class // 0 for the cluster
+	key, params registry.KeyID
 	id, name    string
 	kind        string   // the type of a resource
 	list        []string // the resources of a group, or the groups of a group set
@@ -66,20 +67,20 @@ type mirrorObject struct {
 
 func newMirror(s property.Schemas) *mirror {
 	m := &mirror{
-		schemas: s, containers: make(map[clusdb.KeyID]clusdb.Class), byKey: make(map[clusdb.KeyID]*mirrorObject), holders: map[string]string{},
+		schemas: s, containers: make(map[registry.KeyID]schema.Class), byKey: make(map[registry.KeyID]*mirrorObject), holders: map[string]string{},
 	}
 	for class := range m.byID {
 		m.byID[class] = map[string]*mirrorObject{}
 	}
-	m.root = mirrorObject{key: clusdb.Root}
-	m.byKey[clusdb.Root] = &m.root
+	m.root = mirrorObject{key: registry.Root}
+	m.byKey[registry.Root] = &m.root
 	return m
 }
 
 // loadMirror builds a mirror from the database at the index of tx.
-func loadMirror(tx *clusdb.Tx, s property.Schemas) (*mirror, error) {
+func loadMirror(tx *registry.Tx, s property.Schemas) (*mirror, error) {
 	m := newMirror(s)
-	err := m.replayKey(tx, clusdb.Root, nil, func(name string) bool { return classOf(name) != 0 || m.isOther(name) }, 0)
+	err := m.replayKey(tx, registry.Root, nil, func(name string) bool { return classOf(name) != 0 || m.isOther(name) }, 0)
 	if err != nil {
 		return nil, fmt.Errorf("mirror: %w", err)
 	}
@@ -88,50 +89,50 @@ func loadMirror(tx *clusdb.Tx, s property.Schemas) (*mirror, error) {
 		return nil, fmt.Errorf("mirror: %w", err)
 	}
 	for _, n := range states {
-		kind := clusdb.NodeDown
+		kind := registry.NodeDown
 		if n.Up {
-			kind = clusdb.NodeUp
+			kind = registry.NodeUp
 		}
-		m.note(nil, &clusdb.ChangeOp{Kind: kind, Node: n.Node, Incarnation: n.Incarnation}, 0)
+		m.note(nil, &registry.ChangeOp{Kind: kind, Node: n.Node, Incarnation: n.Incarnation}, 0)
 	}
 	for v, err := range tx.Volatiles("") {
 		if err != nil {
 			return nil, fmt.Errorf("mirror: %w", err)
 		}
-		m.note(nil, &clusdb.ChangeOp{Kind: clusdb.VolatileSet, Value: clusdb.Value{Name: v.Name, Data: slices.Clone(v.Data)}}, v.Changed)
+		m.note(nil, &registry.ChangeOp{Kind: registry.VolatileSet, Value: registry.Value{Name: v.Name, Data: slices.Clone(v.Data)}}, v.Changed)
 	}
-	for _, g := range m.byID[clusdb.ClassGroup] {
+	for _, g := range m.byID[schema.ClassGroup] {
 		g.on = m.host(g)
 	}
 	return m, nil
 }
 
 func (*mirror) isOther(name string) bool {
-	return clusdb.SameName(name, clusdb.KeyQuorum) || clusdb.SameName(name, clusdb.KeyParameters)
+	return registry.SameName(name, schema.KeyQuorum) || registry.SameName(name, schema.KeyParameters)
 }
 
 // replayKey applies a key and its subtree as if they had just been created.
-func (m *mirror) replayKey(tx *clusdb.Tx, id clusdb.KeyID, above []clusdb.KeyID, follow func(string) bool, depth int) error {
+func (m *mirror) replayKey(tx *registry.Tx, id registry.KeyID, above []registry.KeyID, follow func(string) bool, depth int) error {
 	for v, err := range tx.Values(id) {
 		if err != nil {
 			return err
 		}
 		v.Data = slices.Clone(v.Data)
-		m.note(nil, &clusdb.ChangeOp{Kind: clusdb.ValueSet, Key: id, Ancestors: above, Value: v}, 0)
+		m.note(nil, &registry.ChangeOp{Kind: registry.ValueSet, Key: id, Ancestors: above, Value: v}, 0)
 	}
 	const objectDepth = 3 // root, container, object, Parameters
 	if depth == objectDepth {
 		return nil
 	}
-	below := append([]clusdb.KeyID{id}, above...)
+	below := append([]registry.KeyID{id}, above...)
 	for k, err := range tx.SubKeys(id) {
 		if err != nil {
 			return err
 		}
-		if depth == 0 && !follow(k.Name) || depth == 2 && !clusdb.SameName(k.Name, clusdb.KeyParameters) {
+		if depth == 0 && !follow(k.Name) || depth == 2 && !registry.SameName(k.Name, schema.KeyParameters) {
 			continue
 		}
-		m.note(nil, &clusdb.ChangeOp{Kind: clusdb.KeyCreated, Key: k.ID, Ancestors: below, Path: k.Name}, 0)
+		m.note(nil, &registry.ChangeOp{Kind: registry.KeyCreated, Key: k.ID, Ancestors: below, Path: k.Name}, 0)
 		if err := m.replayKey(tx, k.ID, below, follow, depth+1); err != nil {
 			return err
 		}
@@ -140,9 +141,9 @@ func (m *mirror) replayKey(tx *clusdb.Tx, id clusdb.KeyID, above []clusdb.KeyID,
 }
 
 // classOf returns the class whose container key has the given name, or 0.
-func classOf(name string) clusdb.Class {
-	for class := clusdb.ClassNode; class <= clusdb.ClassAffinityRule; class++ {
-		if clusdb.SameName(class.Container(), name) {
+func classOf(name string) schema.Class {
+	for class := schema.ClassNode; class <= schema.ClassAffinityRule; class++ {
+		if registry.SameName(class.Container(), name) {
 			return class
 		}
 	}
@@ -152,21 +153,21 @@ func classOf(name string) clusdb.Class {
 // lastName returns the last element of a path.
 func lastName(path string) string { return path[strings.LastIndexByte(path, '\\')+1:] }
 
-func (m *mirror) find(class clusdb.Class, id string) *mirrorObject {
-	return m.byID[class][clusdb.FoldName(id)]
+func (m *mirror) find(class schema.Class, id string) *mirrorObject {
+	return m.byID[class][registry.FoldName(id)]
 }
 
 // objects lists the objects of a class, ordered by ID.
-func (m *mirror) objects(class clusdb.Class) []*mirrorObject {
+func (m *mirror) objects(class schema.Class) []*mirrorObject {
 	var list []*mirrorObject
 	for _, t := range m.byID[class] {
 		list = append(list, t)
 	}
 	slices.SortFunc(list, func(a, b *mirrorObject) int {
-		if class == clusdb.ClassNode { // their IDs are numbers
+		if class == schema.ClassNode { // their IDs are numbers
 			return int(number32(a.id)) - int(number32(b.id))
 		}
-		return strings.Compare(clusdb.FoldName(a.id), clusdb.FoldName(b.id))
+		return strings.Compare(registry.FoldName(a.id), registry.FoldName(b.id))
 	})
 	return list
 }
@@ -184,10 +185,10 @@ func (m *mirror) host(g *mirrorObject) string {
 	if g.owner != failover.NodeNone {
 		return strconv.FormatUint(uint64(g.owner), 10)
 	}
-	if n := m.find(clusdb.ClassNode, strconv.FormatUint(uint64(g.home), 10)); n != nil && n.up {
+	if n := m.find(schema.ClassNode, strconv.FormatUint(uint64(g.home), 10)); n != nil && n.up {
 		return n.id
 	}
-	nodes := m.objects(clusdb.ClassNode)
+	nodes := m.objects(schema.ClassNode)
 	for _, n := range nodes {
 		if n.up {
 			return n.id
@@ -201,26 +202,26 @@ func (m *mirror) host(g *mirrorObject) string {
 
 // note applies one operation to the mirror and collects its effects in t. t is nil while the mirror
 // is loading.
-func (m *mirror) note(t *changeSet, o *clusdb.ChangeOp, index uint64) {
+func (m *mirror) note(t *changeSet, o *registry.ChangeOp, index uint64) {
 	switch o.Kind {
-	case clusdb.KeyCreated:
+	case registry.KeyCreated:
 		m.created(t, o)
-	case clusdb.KeyDeleted:
+	case registry.KeyDeleted:
 		m.deleted(t, o)
-	case clusdb.ValueSet, clusdb.ValueDeleted:
+	case registry.ValueSet, registry.ValueDeleted:
 		m.value(t, o)
-	case clusdb.SecuritySet, clusdb.Asked:
-	case clusdb.VolatileSet, clusdb.VolatileDeleted:
+	case registry.SecuritySet, registry.Asked:
+	case registry.VolatileSet, registry.VolatileDeleted:
 		m.volatile(t, o, index)
-	case clusdb.VolatilesCleared:
+	case registry.VolatilesCleared:
 		for _, r := range liveRecords {
 			for _, x := range m.objects(r.class) {
 				r.note(m, t, x, nil, 0)
 			}
 		}
-	case clusdb.NodeUp, clusdb.NodeDown:
-		if x := m.find(clusdb.ClassNode, strconv.FormatUint(uint64(o.Node), 10)); x != nil {
-			m.member(t, x, o.Kind == clusdb.NodeUp, x.paused, o.Incarnation)
+	case registry.NodeUp, registry.NodeDown:
+		if x := m.find(schema.ClassNode, strconv.FormatUint(uint64(o.Node), 10)); x != nil {
+			m.member(t, x, o.Kind == registry.NodeUp, x.paused, o.Incarnation)
 		}
 	}
 }
@@ -228,26 +229,26 @@ func (m *mirror) note(t *changeSet, o *clusdb.ChangeOp, index uint64) {
 // defaultState returns the state of an object that has no live record.
 func (x *mirrorObject) defaultState() uint32 {
 	switch x.class { //nolint:exhaustive // other classes have none
-	case clusdb.ClassGroup:
+	case schema.ClassGroup:
 		return failover.GroupOffline
-	case clusdb.ClassResource:
+	case schema.ClassResource:
 		return failover.ResourceOffline
-	case clusdb.ClassNetwork:
+	case schema.ClassNetwork:
 		return admin.NetworkUp
-	case clusdb.ClassNetInterface:
+	case schema.ClassNetInterface:
 		return admin.InterfaceNumber[detect.InterfaceUp]
-	case clusdb.ClassNode:
+	case schema.ClassNode:
 		return admin.NodeDown
 	}
 	return 0
 }
 
-func (m *mirror) created(t *changeSet, o *clusdb.ChangeOp) {
+func (m *mirror) created(t *changeSet, o *registry.ChangeOp) {
 	name := lastName(o.Path)
 	switch above := o.Ancestors; {
-	case len(above) == 1 && clusdb.SameName(name, clusdb.KeyQuorum):
+	case len(above) == 1 && registry.SameName(name, schema.KeyQuorum):
 		m.quorumKey = o.Key
-	case len(above) == 1 && clusdb.SameName(name, clusdb.KeyParameters):
+	case len(above) == 1 && registry.SameName(name, schema.KeyParameters):
 		m.root.params = o.Key
 		m.byKey[o.Key] = &m.root
 	case len(above) == 1 && classOf(name) != 0:
@@ -255,23 +256,23 @@ func (m *mirror) created(t *changeSet, o *clusdb.ChangeOp) {
 	case len(above) == 2 && m.containers[above[0]] != 0:
 		x := &mirrorObject{class: m.containers[above[0]], key: o.Key, id: name}
 		x.state = x.defaultState()
-		if x.class == clusdb.ClassResourceType {
+		if x.class == schema.ClassResourceType {
 			x.name = name // the value Name is the display name
 		}
 		m.byKey[o.Key] = x
-		m.byID[x.class][clusdb.FoldName(x.id)] = x
-		if x.class == clusdb.ClassResource {
-			x.holder = m.holders[clusdb.FoldName(x.id)]
+		m.byID[x.class][registry.FoldName(x.id)] = x
+		if x.class == schema.ClassResource {
+			x.holder = m.holders[registry.FoldName(x.id)]
 		}
 		t.of(x).created = true
-	case len(above) == 3 && clusdb.SameName(name, clusdb.KeyParameters) && m.byKey[above[0]] != nil:
+	case len(above) == 3 && registry.SameName(name, schema.KeyParameters) && m.byKey[above[0]] != nil:
 		x := m.byKey[above[0]]
 		x.params = o.Key
 		m.byKey[o.Key] = x
 	}
 }
 
-func (m *mirror) deleted(t *changeSet, o *clusdb.ChangeOp) {
+func (m *mirror) deleted(t *changeSet, o *registry.ChangeOp) {
 	delete(m.containers, o.Key)
 	x := m.byKey[o.Key]
 	if x == nil || x == &m.root {
@@ -287,7 +288,7 @@ func (m *mirror) deleted(t *changeSet, o *clusdb.ChangeOp) {
 	if x.up && t != nil { // an evicted node goes down only later, when it is no longer in the mirror
 		t.membership = true
 	}
-	if id := clusdb.FoldName(x.id); m.byID[x.class][id] == x {
+	if id := registry.FoldName(x.id); m.byID[x.class][id] == x {
 		delete(m.byID[x.class], id)
 	}
 	m.depend(t, t.of(x), nil)
@@ -315,22 +316,22 @@ func (m *mirror) member(t *changeSet, x *mirrorObject, up, paused bool, incarnat
 }
 
 // valueTexts returns the strings of a value that is a list.
-func valueTexts(v clusdb.Value) []string {
-	if v.Type != clusdb.TypeMultiSZ {
+func valueTexts(v registry.Value) []string {
+	if v.Type != registry.TypeMultiSZ {
 		return nil
 	}
-	return clusdb.DecodeMultiSZ(v.Data)
+	return registry.DecodeMultiSZ(v.Data)
 }
 
-func valueText(v clusdb.Value) string {
-	if v.Type != clusdb.TypeSZ && v.Type != clusdb.TypeExpandSZ {
+func valueText(v registry.Value) string {
+	if v.Type != registry.TypeSZ && v.Type != registry.TypeExpandSZ {
 		return ""
 	}
-	return clusdb.DecodeSZ(v.Data)
+	return registry.DecodeSZ(v.Data)
 }
 
-func valueNumber(v clusdb.Value) uint32 {
-	if v.Type != clusdb.TypeDWord || len(v.Data) != 4 {
+func valueNumber(v registry.Value) uint32 {
+	if v.Type != registry.TypeDWord || len(v.Data) != 4 {
 		return 0
 	}
 	return uint32(v.Data[0]) | uint32(v.Data[1])<<8 | uint32(v.Data[2])<<16 | uint32(v.Data[3])<<24

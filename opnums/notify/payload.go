@@ -1,7 +1,8 @@
 package notify
 
 import (
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/admin"
 	"clusd/opnums/proplist"
 )
@@ -16,32 +17,32 @@ type classEvents struct {
 }
 
 // eventsByClass has no entry for the cluster or for classes without events.
-var eventsByClass = map[clusdb.Class]classEvents{ //nolint:exhaustive // affinity rules have none
-	clusdb.ClassNode: {
+var eventsByClass = map[schema.Class]classEvents{ //nolint:exhaustive // affinity rules have none
+	schema.ClassNode: {
 		TypeNode, ChangeNodeAdded, ChangeNodeDeleted, ChangeNodeProperty, ChangeNodeState,
 		V2NodeDeleted, V2NodeCommon, V2NodePrivate, V2NodeState, true, true, false, false,
 	},
-	clusdb.ClassGroup: {
+	schema.ClassGroup: {
 		TypeGroup, ChangeGroupAdded, ChangeGroupDeleted, ChangeGroupProperty, ChangeGroupState,
 		V2GroupDeleted, V2GroupCommon, V2GroupPrivate, V2GroupState, true, true, true, false,
 	},
-	clusdb.ClassResource: {
+	schema.ClassResource: {
 		TypeResource, ChangeResAdded, ChangeResDeleted, ChangeResProperty, ChangeResState,
 		V2ResDeleted, V2ResCommon, V2ResPrivate, V2ResState, false, true, true, true,
 	},
-	clusdb.ClassResourceType: {
+	schema.ClassResourceType: {
 		TypeResourceType, ChangeTypeAdded, ChangeTypeDeleted, ChangeTypeProperty, 0,
 		V2GroupDeleted, V2GroupCommon, V2GroupPrivate, 0, false, false, false, false,
 	},
-	clusdb.ClassNetwork: {
+	schema.ClassNetwork: {
 		TypeNetwork, ChangeNetAdded, ChangeNetDeleted, ChangeNetProperty, ChangeNetState,
 		V2NetDeleted, V2NetCommon, V2NetPrivate, V2NetState, true, true, false, false,
 	},
-	clusdb.ClassNetInterface: {
+	schema.ClassNetInterface: {
 		TypeNetInterface, ChangeIfAdded, ChangeIfDeleted, ChangeIfProperty, ChangeIfState,
 		V2NetDeleted, V2NetCommon, V2NetPrivate, V2NetState, true, true, true, false,
 	},
-	clusdb.ClassGroupSet: {
+	schema.ClassGroupSet: {
 		TypeGroupSet, 0, 0, 0, 0, V2SetDeleted, V2SetCommon, V2SetPrivate, 0, true, true, false, false,
 	},
 }
@@ -68,7 +69,7 @@ func (m *mirror) events(d *delta) []*Event {
 	default:
 		e.changed()
 	}
-	if d.class == clusdb.ClassGroup {
+	if d.class == schema.ClassGroup {
 		d.on = m.host(d.mirrorObject)
 	}
 	return e.list
@@ -77,9 +78,9 @@ func (m *mirror) events(d *delta) []*Event {
 // parent returns the ParentId for the object's events.
 func (e *eventBuilder) parent() string {
 	switch e.class { //nolint:exhaustive // other classes have none
-	case clusdb.ClassGroup:
+	case schema.ClassGroup:
 		return e.m.host(e.mirrorObject)
-	case clusdb.ClassResource, clusdb.ClassNetInterface:
+	case schema.ClassResource, schema.ClassNetInterface:
 		return e.holder
 	}
 	return ""
@@ -104,7 +105,7 @@ func (e *eventBuilder) add(v1 uint32, v2 uint64, buffer []byte) *Event {
 }
 
 // addFor adds an event that is delivered as one of another object or of the cluster.
-func (e *eventBuilder) addFor(typ ObjectType, key clusdb.KeyID, v1 uint32, v2 uint64, buffer []byte) *Event {
+func (e *eventBuilder) addFor(typ ObjectType, key registry.KeyID, v1 uint32, v2 uint64, buffer []byte) *Event {
 	ev := e.add(v1, v2, buffer)
 	ev.Type, ev.Key, ev.TypeName = typ, key, ""
 	return ev
@@ -122,7 +123,7 @@ func (e *eventBuilder) cluster() {
 		e.add(ChangeCluster, V2Upgraded, dwordBuffer(e.level<<16|e.minor)).Name = ""
 	}
 	if e.quorum {
-		e.list = append(e.list, &Event{V1: ChangeQuorumState, Type: TypeQuorum, V2: V2QuorumState, Key: clusdb.Root})
+		e.list = append(e.list, &Event{V1: ChangeQuorumState, Type: TypeQuorum, V2: V2QuorumState, Key: registry.Root})
 	}
 	for _, ev := range e.list {
 		if ev.V2 != V2ClusterRename || ev.Type != TypeCluster {
@@ -136,29 +137,29 @@ func (e *eventBuilder) cluster() {
 func (e *eventBuilder) added() {
 	f := e.kinds
 	switch e.class { //nolint:exhaustive // affinity rules have no events
-	case clusdb.ClassNode:
-		e.addFor(TypeCluster, clusdb.Root, f.added, V2NodeAdded, dwordBuffer(e.state))
-	case clusdb.ClassGroup:
-		e.addFor(TypeCluster, clusdb.Root, f.added, V2GroupAdded, dwordBuffer(e.groupType))
+	case schema.ClassNode:
+		e.addFor(TypeCluster, registry.Root, f.added, V2NodeAdded, dwordBuffer(e.state))
+	case schema.ClassGroup:
+		e.addFor(TypeCluster, registry.Root, f.added, V2GroupAdded, dwordBuffer(e.groupType))
 		e.members()
-	case clusdb.ClassResourceType:
-		e.addFor(TypeCluster, clusdb.Root, f.added, V2TypeAdded, nil)
-	case clusdb.ClassNetwork:
-		e.addFor(TypeCluster, clusdb.Root, f.added, V2NetworkAdded, nil)
-	case clusdb.ClassNetInterface:
-		key := clusdb.Root
-		if n := e.m.find(clusdb.ClassNode, e.holder); n != nil {
+	case schema.ClassResourceType:
+		e.addFor(TypeCluster, registry.Root, f.added, V2TypeAdded, nil)
+	case schema.ClassNetwork:
+		e.addFor(TypeCluster, registry.Root, f.added, V2NetworkAdded, nil)
+	case schema.ClassNetInterface:
+		key := registry.Root
+		if n := e.m.find(schema.ClassNode, e.holder); n != nil {
 			key = n.key
 		}
 		e.addFor(TypeNode, key, f.added, V2IfAdded, textBuffer(e.holder)).Parent = ""
-	case clusdb.ClassResource:
-		g := e.m.find(clusdb.ClassGroup, e.holder)
+	case schema.ClassResource:
+		g := e.m.find(schema.ClassGroup, e.holder)
 		if g == nil {
 			g = &e.m.root
 		}
 		ev := e.addFor(TypeGroup, g.key, f.added, V2ResourceAdded, textBuffer(e.holder))
 		ev.Parent = e.m.host(g)
-	case clusdb.ClassGroupSet:
+	case schema.ClassGroupSet:
 		e.members()
 	}
 }
@@ -167,9 +168,9 @@ func (e *eventBuilder) added() {
 func (e *eventBuilder) removed() {
 	var buffer []byte
 	switch e.class { //nolint:exhaustive // other classes have none
-	case clusdb.ClassNode:
+	case schema.ClassNode:
 		buffer = dwordBuffer(e.state)
-	case clusdb.ClassResource:
+	case schema.ClassResource:
 		buffer = textBuffer(e.holder)
 	}
 	e.add(e.kinds.deleted, e.kinds.v2Deleted, buffer)
@@ -180,7 +181,7 @@ func (e *eventBuilder) changed() {
 	e.properties()
 	e.members()
 	f := e.kinds
-	if host := e.m.host(e.mirrorObject); e.class == clusdb.ClassGroup && host != e.on {
+	if host := e.m.host(e.mirrorObject); e.class == schema.ClassGroup && host != e.on {
 		e.add(f.state, V2GroupOwner, textBuffer(host))
 		e.nodeOf(e.on, V2NodeLostGroup)
 		e.nodeOf(host, V2NodeGained)
@@ -195,7 +196,7 @@ func (e *eventBuilder) changed() {
 		e.lists()
 	}
 	e.dependencies()
-	if e.class == clusdb.ClassResource && (e.quorum || e.stateChanged && clusdb.SameName(e.id, e.m.quorum)) {
+	if e.class == schema.ClassResource && (e.quorum || e.stateChanged && registry.SameName(e.id, e.m.quorum)) {
 		ev := e.add(ChangeQuorumState, V2QuorumState, dwordBuffer(e.state))
 		ev.Type, ev.Parent, ev.TypeName = TypeQuorum, "", ""
 	}
@@ -203,7 +204,7 @@ func (e *eventBuilder) changed() {
 
 // nodeOf adds the event for a node that gained or lost the group.
 func (e *eventBuilder) nodeOf(id string, flag uint64) {
-	n := e.m.find(clusdb.ClassNode, id)
+	n := e.m.find(schema.ClassNode, id)
 	if n == nil {
 		return
 	}
@@ -227,8 +228,8 @@ func (e *eventBuilder) properties() {
 
 // published returns the type-specific event for the properties that a resource's handler has set.
 func (m *mirror) published(d *delta) []*Event {
-	kind := m.find(clusdb.ClassResourceType, d.kind)
-	if d.class != clusdb.ClassResource || len(d.private) == 0 || kind == nil {
+	kind := m.find(schema.ClassResourceType, d.kind)
+	if d.class != schema.ClassResource || len(d.private) == 0 || kind == nil {
 		return nil
 	}
 	return []*Event{{
@@ -241,7 +242,7 @@ func newest(list []proplist.Property) []proplist.Property {
 	var kept []proplist.Property
 	at := make(map[string]int)
 	for _, p := range list {
-		name := clusdb.FoldName(p.Name)
+		name := registry.FoldName(p.Name)
 		if i, ok := at[name]; ok {
 			kept[i] = p
 			continue
@@ -255,7 +256,7 @@ func newest(list []proplist.Property) []proplist.Property {
 // members adds the events for the members that a group or group set gained and lost.
 func (e *eventBuilder) members() {
 	lost, gained := uint64(V2ResourceLost), uint64(V2ResourceGained)
-	if e.class == clusdb.ClassGroupSet {
+	if e.class == schema.ClassGroupSet {
 		lost, gained = V2SetGroupRemoved, V2SetGroupAdded
 	}
 	for _, id := range e.lost {
@@ -269,11 +270,11 @@ func (e *eventBuilder) members() {
 // lists adds the events for preferred and possible owners.
 func (e *eventBuilder) lists() {
 	switch e.class { //nolint:exhaustive // other classes have none
-	case clusdb.ClassGroup:
+	case schema.ClassGroup:
 		e.add(e.kinds.property, V2PreferredOwners, listBuffer(e.preferred))
-	case clusdb.ClassResource:
+	case schema.ClassResource:
 		e.add(e.kinds.property, V2PossibleOwners, listBuffer(e.owners))
-	case clusdb.ClassResourceType:
+	case schema.ClassResourceType:
 		e.add(e.kinds.property, V2TypeOwners, listBuffer(e.owners))
 	}
 }
@@ -281,7 +282,7 @@ func (e *eventBuilder) lists() {
 // dependencies adds the events for the object's providers and dependents.
 func (e *eventBuilder) dependencies() {
 	on, by, buffer := uint64(V2Dependencies), uint64(V2Dependents), textBuffer(e.expression)
-	if e.class == clusdb.ClassGroupSet {
+	if e.class == schema.ClassGroupSet {
 		on, by, buffer = V2SetDependencies, V2SetDependents, listBuffer(e.needs)
 	}
 	if e.depends {
@@ -294,7 +295,7 @@ func (e *eventBuilder) dependencies() {
 
 // TypeOf returns the type by which version 2 events refer to a class of objects, or 0 if the class
 // has no events.
-func TypeOf(class clusdb.Class) ObjectType { return eventsByClass[class].typ }
+func TypeOf(class schema.Class) ObjectType { return eventsByClass[class].typ }
 
 // StateEvent returns a version 1 state event for an object. The caller fills in NameV1 and
 // Sequence.

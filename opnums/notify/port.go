@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/opnums/win32"
 )
 
@@ -54,7 +54,7 @@ type Filter struct {
 type Item struct {
 	Event *Event // nil for a batch or a marker
 	Batch []byte
-	Keys  []clusdb.KeyID // the keys whose values the batch reveals
+	Keys  []registry.KeyID // the keys whose values the batch reveals
 	Key   uint32
 }
 

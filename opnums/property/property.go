@@ -12,7 +12,8 @@ import (
 	"slices"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )
@@ -32,8 +33,8 @@ func (p *Object) ChangesAtNextStart(s Scope, list []Assignment) (bool, error) {
 		row, ok := from.Find(a.Name)
 		switch {
 		case !ok:
-			syntax, _ := SyntaxOf(clusdb.Value{Type: a.Type})
-			row = &Definition{Name: a.Name, folded: clusdb.FoldName(a.Name), Syntax: syntax}
+			syntax, _ := SyntaxOf(registry.Value{Type: a.Type})
+			row = &Definition{Name: a.Name, folded: registry.FoldName(a.Name), Syntax: syntax}
 		case row.same || s == Common && !row.late:
 			continue
 		}
@@ -61,13 +62,13 @@ const (
 // Object gives access to the properties of one cluster object in a transaction. Common properties
 // are values of its key. Private and unknown properties are values of its Parameters subkey.
 type Object struct {
-	Tx             *clusdb.Tx
-	Class          clusdb.Class // 0 for the cluster
-	Key            clusdb.KeyID
+	Tx             *registry.Tx
+	Class          schema.Class // 0 for the cluster
+	Key            registry.KeyID
 	Common         *Schema
 	Private        *Schema                                 // nil if all private properties are unknown
 	Guards         *Schema                                 // optional; validates unknown properties that have a meaning elsewhere
-	TypeParameters clusdb.KeyID                            // the type's Parameters key, which supplies defaults; 0 if none
+	TypeParameters registry.KeyID                          // the type's Parameters key, which supplies defaults; 0 if none
 	Computed       func(name string) ([]byte, bool, error) // optional; returns derived values
 	own            values                                  // the values of Key, read on first use
 	Foreign        bool                                    // only other nodes know the private schema, which may reuse common names
@@ -91,16 +92,16 @@ func (p *Object) Read(s Scope, readOnly bool) ([]proplist.Property, error) {
 }
 
 // Parameters returns the key of the private and unknown properties, or 0 if it does not exist.
-func (p *Object) Parameters() (clusdb.KeyID, error) {
-	key, err := p.Tx.OpenKey(p.Key, clusdb.KeyParameters)
-	if errors.Is(err, clusdb.ErrNotFound) {
+func (p *Object) Parameters() (registry.KeyID, error) {
+	key, err := p.Tx.OpenKey(p.Key, schema.KeyParameters)
+	if errors.Is(err, registry.ErrNotFound) {
 		return 0, nil
 	}
 	return key, err
 }
 
 // rows returns the selected properties of a schema that have a value.
-func (p *Object) rows(s *Schema, key, beneath clusdb.KeyID, want func(*Definition) bool) ([]proplist.Property, error) {
+func (p *Object) rows(s *Schema, key, beneath registry.KeyID, want func(*Definition) bool) ([]proplist.Property, error) {
 	if s == nil {
 		return nil, nil
 	}
@@ -123,17 +124,17 @@ func (p *Object) rows(s *Schema, key, beneath clusdb.KeyID, want func(*Definitio
 }
 
 // values looks up the stored value of a property.
-type values func(r *Definition) (clusdb.Value, error)
+type values func(r *Definition) (registry.Value, error)
 
 // valuesOf returns a lookup for the values of a key. An object has few values, so they are read at
 // once. Those of the root are read one by one, because clients can store any amount there. Key 0
 // has no values.
-func (p *Object) valuesOf(key clusdb.KeyID) values {
+func (p *Object) valuesOf(key registry.KeyID) values {
 	switch key {
 	case 0:
-		return func(*Definition) (clusdb.Value, error) { return clusdb.Value{}, clusdb.ErrNotFound }
-	case clusdb.Root:
-		return func(r *Definition) (clusdb.Value, error) { return p.Tx.Value(key, r.value) }
+		return func(*Definition) (registry.Value, error) { return registry.Value{}, registry.ErrNotFound }
+	case registry.Root:
+		return func(r *Definition) (registry.Value, error) { return p.Tx.Value(key, r.value) }
 	case p.Key:
 		if p.own == nil {
 			p.own = p.readAll(key)
@@ -143,21 +144,21 @@ func (p *Object) valuesOf(key clusdb.KeyID) values {
 	return p.readAll(key)
 }
 
-func (p *Object) readAll(key clusdb.KeyID) values {
-	var stored map[string]clusdb.Value
-	return func(r *Definition) (clusdb.Value, error) {
+func (p *Object) readAll(key registry.KeyID) values {
+	var stored map[string]registry.Value
+	return func(r *Definition) (registry.Value, error) {
 		if stored == nil {
-			stored = make(map[string]clusdb.Value)
+			stored = make(map[string]registry.Value)
 			for v, err := range p.Tx.Values(key) {
 				if err != nil {
-					return clusdb.Value{}, err
+					return registry.Value{}, err
 				}
-				stored[clusdb.FoldName(v.Name)] = v
+				stored[registry.FoldName(v.Name)] = v
 			}
 		}
 		v, ok := stored[r.folded]
 		if !ok {
-			return v, clusdb.ErrNotFound
+			return v, registry.ErrNotFound
 		}
 		return v, nil
 	}
@@ -172,7 +173,7 @@ func (p *Object) value(r *Definition, stored ...values) ([]byte, error) {
 	}
 	for _, read := range stored {
 		v, err := read(r)
-		if errors.Is(err, clusdb.ErrNotFound) {
+		if errors.Is(err, registry.ErrNotFound) {
 			continue
 		}
 		if err != nil {
@@ -187,7 +188,7 @@ func (p *Object) value(r *Definition, stored ...values) ([]byte, error) {
 
 // Normalize returns a stored value as clients see it. It returns false if the value does not match
 // the syntax, which happens when a client writes directly to the registry.
-func Normalize(v clusdb.Value, s proplist.Syntax) ([]byte, bool) {
+func Normalize(v registry.Value, s proplist.Syntax) ([]byte, bool) {
 	if t, ok := RegistryType(s); !ok || t != v.Type {
 		return nil, false
 	}
@@ -195,9 +196,9 @@ func Normalize(v clusdb.Value, s proplist.Syntax) ([]byte, bool) {
 	if !s.WellFormed(data) {
 		switch s { //nolint:exhaustive // only strings can be repaired
 		case proplist.SyntaxSZ, proplist.SyntaxExpandSZ:
-			data = clusdb.EncodeSZ(clusdb.DecodeSZ(data))
+			data = registry.EncodeSZ(registry.DecodeSZ(data))
 		case proplist.SyntaxMultiSZ:
-			data = clusdb.EncodeMultiSZ(clusdb.DecodeMultiSZ(data))
+			data = registry.EncodeMultiSZ(registry.DecodeMultiSZ(data))
 		default:
 			return nil, false
 		}
@@ -219,7 +220,7 @@ func ListValues(s proplist.Syntax, data []byte) []proplist.Value {
 }
 
 // unknown returns the properties that are in no schema.
-func (p *Object) unknown(params clusdb.KeyID) ([]proplist.Property, error) {
+func (p *Object) unknown(params registry.KeyID) ([]proplist.Property, error) {
 	if params == 0 {
 		return nil, nil
 	}
@@ -301,14 +302,14 @@ func Names(list []proplist.Property) []byte {
 	for i, p := range list {
 		all[i] = p.Name
 	}
-	return clusdb.EncodeMultiSZ(all)
+	return registry.EncodeMultiSZ(all)
 }
 
 // Assignment is a validated property with the value to store. nil Data deletes the value, which
 // restores the default.
 type Assignment struct {
 	Name string
-	Type clusdb.ValueType
+	Type registry.ValueType
 	Data []byte
 }
 
@@ -328,8 +329,8 @@ func (p *Object) Check(s Scope, list []proplist.Property) ([]Assignment, error) 
 }
 
 // unpadded strips the padding from string data. Some clients include it in the size.
-func unpadded(kind clusdb.ValueType, data []byte) []byte {
-	if kind != clusdb.TypeSZ && kind != clusdb.TypeExpandSZ && kind != clusdb.TypeMultiSZ {
+func unpadded(kind registry.ValueType, data []byte) []byte {
+	if kind != registry.TypeSZ && kind != registry.TypeExpandSZ && kind != registry.TypeMultiSZ {
 		return data
 	}
 	for end := 0; ; {
@@ -337,7 +338,7 @@ func unpadded(kind clusdb.ValueType, data []byte) []byte {
 		if n == 0 {
 			return data
 		}
-		if end += n; s == "" || kind != clusdb.TypeMultiSZ {
+		if end += n; s == "" || kind != registry.TypeMultiSZ {
 			return data[:end]
 		}
 	}
@@ -400,7 +401,7 @@ func (r *Definition) alike(sent, now []byte) bool {
 	if len(sent) == 0 {
 		sent = r.Default
 	}
-	return bytes.Equal(sent, now) || r.Syntax == proplist.SyntaxSZ && clusdb.SameName(clusdb.DecodeSZ(sent), clusdb.DecodeSZ(now))
+	return bytes.Equal(sent, now) || r.Syntax == proplist.SyntaxSZ && registry.SameName(registry.DecodeSZ(sent), registry.DecodeSZ(now))
 }
 
 // bounds checks that a number is in the property's range. The default is always accepted, because
@@ -429,7 +430,7 @@ func (p *Object) bounds(row *Definition, list []proplist.Property, data []byte) 
 // back or restored may violate it.
 func (p *Object) least(name string, list []proplist.Property) (uint64, error) {
 	row, ok := p.Common.Find(name)
-	if !ok || slices.ContainsFunc(list, func(x proplist.Property) bool { return clusdb.SameName(x.Name, name) }) {
+	if !ok || slices.ContainsFunc(list, func(x proplist.Property) bool { return registry.SameName(x.Name, name) }) {
 		return 0, nil
 	}
 	data, err := p.value(row, p.valuesOf(p.Key))
@@ -449,7 +450,7 @@ func (p *Object) Write(s Scope, list []Assignment) error {
 	key := p.Key
 	if s == Private {
 		var err error
-		if key, _, err = p.Tx.CreateKey(p.Key, clusdb.KeyParameters, nil); err != nil {
+		if key, _, err = p.Tx.CreateKey(p.Key, schema.KeyParameters, nil); err != nil {
 			return err
 		}
 	}
@@ -460,7 +461,7 @@ func (p *Object) Write(s Scope, list []Assignment) error {
 			}
 			continue
 		}
-		if err := p.Tx.DeleteValue(key, a.Name); err != nil && !errors.Is(err, clusdb.ErrNotFound) {
+		if err := p.Tx.DeleteValue(key, a.Name); err != nil && !errors.Is(err, registry.ErrNotFound) {
 			return err
 		}
 	}

@@ -9,30 +9,31 @@ import (
 	"strconv"
 	"strings"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
 	"clusd/opnums/proplist"
 )
 
 // ClassName returns the name of a class in properties.csv.
-func ClassName(class clusdb.Class) string {
+func ClassName(class schema.Class) string {
 	switch class {
-	case clusdb.ClassNode:
+	case schema.ClassNode:
 		return "node"
-	case clusdb.ClassResourceType:
+	case schema.ClassResourceType:
 		return "resourcetype"
-	case clusdb.ClassResource:
+	case schema.ClassResource:
 		return "resource"
-	case clusdb.ClassGroup:
+	case schema.ClassGroup:
 		return "group"
-	case clusdb.ClassNetwork:
+	case schema.ClassNetwork:
 		return "network"
-	case clusdb.ClassNetInterface:
+	case schema.ClassNetInterface:
 		return "netinterface"
-	case clusdb.ClassGroupSet:
+	case schema.ClassGroupSet:
 		return "groupset"
-	case clusdb.ClassAffinityRule:
+	case schema.ClassAffinityRule:
 		return "affinityrule"
 	}
 	return "cluster"
@@ -42,10 +43,10 @@ func ClassName(class clusdb.Class) string {
 // set, because a Windows group has no private properties by default.
 var GroupGuards = &Schema{
 	Rows: []Definition{{
-		Name: failover.ValueCleanStopTime, folded: clusdb.FoldName(failover.ValueCleanStopTime), value: failover.ValueCleanStopTime,
+		Name: failover.ValueCleanStopTime, folded: registry.FoldName(failover.ValueCleanStopTime), value: failover.ValueCleanStopTime,
 		Syntax: proplist.SyntaxDWord, Max: failover.MaxStopTime,
 	}},
-	byName: map[string]int{clusdb.FoldName(failover.ValueCleanStopTime): 0},
+	byName: map[string]int{registry.FoldName(failover.ValueCleanStopTime): 0},
 }
 
 // propertyTable has one row for each property. The columns are the class, the resource type (for a
@@ -84,7 +85,7 @@ func (s *Schema) Find(name string) (*Definition, bool) {
 	if s == nil {
 		return nil, false
 	}
-	at, ok := s.byName[clusdb.FoldName(name)]
+	at, ok := s.byName[registry.FoldName(name)]
 	if !ok {
 		return nil, false
 	}
@@ -103,7 +104,7 @@ func (s Schemas) Private(class, kind string) *Schema {
 	if kind == "" {
 		return nil
 	}
-	return s[class+"/"+clusdb.FoldName(kind)]
+	return s[class+"/"+registry.FoldName(kind)]
 }
 
 // FormatNames maps the format names in properties.csv to syntaxes.
@@ -125,7 +126,7 @@ func Load() (Schemas, error) {
 		if err != nil {
 			return nil, fmt.Errorf("properties: %s %s %s: %w", r[0], r[1], r[2], err)
 		}
-		key := r[0] + "/" + clusdb.FoldName(r[1])
+		key := r[0] + "/" + registry.FoldName(r[1])
 		s := all[key]
 		if s == nil {
 			s = &Schema{byName: make(map[string]int)}
@@ -135,7 +136,7 @@ func Load() (Schemas, error) {
 			return nil, fmt.Errorf("properties: %s %s has two rows for %s", r[0], r[1], p.Name)
 		}
 		s.byName[p.folded] = len(s.Rows)
-		s.byName[clusdb.FoldName(p.value)] = len(s.Rows)
+		s.byName[registry.FoldName(p.value)] = len(s.Rows)
 		s.Rows = append(s.Rows, p)
 	}
 	return all, nil
@@ -144,11 +145,11 @@ func Load() (Schemas, error) {
 // parseProperty parses the columns name, format, read_only, min, max and default.
 func parseProperty(r []string) (p Definition, err error) {
 	p = Definition{
-		Name: r[0], folded: clusdb.FoldName(r[0]), value: r[0], Syntax: FormatNames[r[1]],
+		Name: r[0], folded: registry.FoldName(r[0]), value: r[0], Syntax: FormatNames[r[1]],
 		ReadOnly: r[2] == "y", late: r[2] == "late", same: r[2] == "same", Max: math.MaxUint64,
 	}
 	if p.Name == "DynamicQuorumEnabled" { // clients may also use the shorter name of the documentation and cmdlets
-		p.value = clusdb.ValDynamicQuorum
+		p.value = schema.ValDynamicQuorum
 	}
 	if p.Syntax == 0 {
 		return p, fmt.Errorf("format %q", r[1])
@@ -172,7 +173,7 @@ func parseProperty(r []string) (p Definition, err error) {
 	default:
 		p.Default = []byte{}
 		if p.Syntax != proplist.SyntaxBinary { // the only default list of strings is empty, which encodes like an empty string
-			p.Default = clusdb.EncodeSZ(r[5])
+			p.Default = registry.EncodeSZ(r[5])
 		}
 	}
 	return p, nil
@@ -187,41 +188,41 @@ func parseBound(s string, def uint64) (uint64, error) {
 
 // RegistryType returns the registry type that stores a syntax, or false if the syntax cannot be
 // stored.
-func RegistryType(s proplist.Syntax) (clusdb.ValueType, bool) {
+func RegistryType(s proplist.Syntax) (registry.ValueType, bool) {
 	switch s { //nolint:exhaustive // the other syntaxes are not property values
 	case proplist.SyntaxBinary, proplist.SyntaxSecurity, proplist.SyntaxWord:
-		return clusdb.TypeBinary, true
+		return registry.TypeBinary, true
 	case proplist.SyntaxDWord, proplist.SyntaxLong:
-		return clusdb.TypeDWord, true
+		return registry.TypeDWord, true
 	case proplist.SyntaxSZ:
-		return clusdb.TypeSZ, true
+		return registry.TypeSZ, true
 	case proplist.SyntaxExpandSZ:
-		return clusdb.TypeExpandSZ, true
+		return registry.TypeExpandSZ, true
 	case proplist.SyntaxMultiSZ:
-		return clusdb.TypeMultiSZ, true
+		return registry.TypeMultiSZ, true
 	case proplist.SyntaxULarge, proplist.SyntaxLarge, proplist.SyntaxFileTime:
-		return clusdb.TypeQWord, true
+		return registry.TypeQWord, true
 	}
 	return 0, false
 }
 
 // SyntaxOf returns the syntax of a stored value that is in no schema, or false if it cannot be a
 // property.
-func SyntaxOf(v clusdb.Value) (proplist.Syntax, bool) {
+func SyntaxOf(v registry.Value) (proplist.Syntax, bool) {
 	switch v.Type {
-	case clusdb.TypeSZ:
+	case registry.TypeSZ:
 		return proplist.SyntaxSZ, true
-	case clusdb.TypeExpandSZ:
+	case registry.TypeExpandSZ:
 		return proplist.SyntaxExpandSZ, true
-	case clusdb.TypeBinary:
+	case registry.TypeBinary:
 		return proplist.SyntaxBinary, true
-	case clusdb.TypeMultiSZ:
+	case registry.TypeMultiSZ:
 		return proplist.SyntaxMultiSZ, true
-	case clusdb.TypeDWord:
+	case registry.TypeDWord:
 		return proplist.SyntaxDWord, len(v.Data) == 4
-	case clusdb.TypeQWord:
+	case registry.TypeQWord:
 		return proplist.SyntaxULarge, len(v.Data) == 8
-	case clusdb.TypeNone:
+	case registry.TypeNone:
 	}
 	return 0, false
 }
@@ -230,9 +231,9 @@ func SyntaxOf(v clusdb.Value) (proplist.Syntax, bool) {
 func SchemaOf(info engine.TypeInfo) *Schema {
 	s := &Schema{byName: make(map[string]int, len(info.Properties))}
 	for _, p := range info.Properties {
-		_, def := clusdb.EncodeValue(p.Default)
+		_, def := registry.EncodeValue(p.Default)
 		row := Definition{
-			Name: p.Name, folded: clusdb.FoldName(p.Name), value: p.Name, ReadOnly: p.ReadOnly, Max: math.MaxUint64,
+			Name: p.Name, folded: registry.FoldName(p.Name), value: p.Name, ReadOnly: p.ReadOnly, Max: math.MaxUint64,
 			Syntax: proplist.SyntaxBinary&^0xffff | proplist.Syntax(p.Format), Default: def,
 		}
 		if row.Syntax == proplist.SyntaxDWord {

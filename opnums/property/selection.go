@@ -3,7 +3,7 @@ package property
 import (
 	"slices"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )
@@ -24,7 +24,7 @@ func Select(s *Schema, wanted []string, readOnly bool) (Selection, error) {
 	sel.asked = true
 	all := len(wanted) == 1 && wanted[0] == "*"
 	for i := range s.Rows {
-		if r := &s.Rows[i]; r.ReadOnly == readOnly && (all || slices.ContainsFunc(wanted, func(name string) bool { return clusdb.SameName(name, r.Name) })) {
+		if r := &s.Rows[i]; r.ReadOnly == readOnly && (all || slices.ContainsFunc(wanted, func(name string) bool { return registry.SameName(name, r.Name) })) {
 			sel.rows[r.Name] = true
 		}
 	}

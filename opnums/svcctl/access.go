@@ -5,7 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 )
 
@@ -67,11 +68,11 @@ func (s *Service) clusterSecurity() *sd.Descriptor {
 		return s.last
 	}
 	var raw []byte
-	err := s.db.Local(func(tx *clusdb.Tx) (err error) {
-		raw, err = clusdb.ClusterSecurity(tx)
+	err := s.db.Local(func(tx *registry.Tx) (err error) {
+		raw, err = schema.ClusterSecurity(tx)
 		return err
 	})
-	if errors.Is(err, clusdb.ErrNotFound) {
+	if errors.Is(err, registry.ErrNotFound) {
 		return sd.DefaultCluster()
 	}
 	var d *sd.Descriptor

@@ -14,6 +14,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
@@ -36,7 +38,7 @@ type server struct {
 func newServer(tb testing.TB) *server {
 	tb.Helper()
 	o := clusdb.Options{Dir: tb.TempDir(), Logger: zerolog.Nop()}
-	form := clusdb.FormOptions{Cluster: "DEMO", Node: "NODE1", Version: clusdb.Personas()[clusdb.DefaultPersona]}
+	form := clusdb.FormOptions{Cluster: "DEMO", Node: "NODE1", Version: schema.Personas()[schema.DefaultPersona]}
 	if err := clusdb.Form(o.Dir, form); err != nil {
 		tb.Fatal(err)
 	}
@@ -265,7 +267,9 @@ func TestAccess(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = s.db.Update(context.Background(), clusdb.Who{}, func(tx *clusdb.Tx) error { return tx.SetValue(clusdb.Root, clusdb.ValSecurity, clusdb.TypeBinary, raw) })
+	err = s.db.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error {
+		return tx.SetValue(registry.Root, schema.ValSecurity, registry.TypeBinary, raw)
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,11 +14,13 @@ import (
 	"unicode"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 )
 
 // AuditQuery selects audit entries. A zero filter field matches everything.
 type AuditQuery struct {
-	clusdb.HistoryFilter
+	registry.HistoryFilter
 	Refused bool // only refusals
 	Limit   int
 }
@@ -32,7 +34,7 @@ const (
 // AuditEntry is one change, request or refusal.
 type AuditEntry struct {
 	Time    time.Time
-	Who     clusdb.Who
+	Who     registry.Who
 	Outcome string // changed, denied, refused or asked (`clusctl why` shows the result)
 	What    string
 }
@@ -101,7 +103,7 @@ func readHistory(ctx context.Context, db *clusdb.DB, q *AuditQuery) ([]AuditEntr
 		return nil, err
 	}
 	list := make([]AuditEntry, len(events))
-	err = db.View(ctx, func(tx *clusdb.Tx) (err error) {
+	err = db.View(ctx, func(tx *registry.Tx) (err error) {
 		for i := range events {
 			if list[i], err = entryOf(tx, &events[i]); err != nil {
 				return err
@@ -113,14 +115,14 @@ func readHistory(ctx context.Context, db *clusdb.DB, q *AuditQuery) ([]AuditEntr
 }
 
 // entryOf converts a history event, and adds the names of the objects that still exist.
-func entryOf(tx *clusdb.Tx, e *clusdb.Event) (AuditEntry, error) {
-	verbs := [clusdb.Asked + 1]string{
-		clusdb.KeyCreated: "new ", clusdb.KeyDeleted: "deleted ", clusdb.ValueDeleted: "deleted ", clusdb.SecuritySet: "security of ",
+func entryOf(tx *registry.Tx, e *registry.Event) (AuditEntry, error) {
+	verbs := [registry.Asked + 1]string{
+		registry.KeyCreated: "new ", registry.KeyDeleted: "deleted ", registry.ValueDeleted: "deleted ", registry.SecuritySet: "security of ",
 	}
 	var what, names []string
 	outcome := "asked"
 	for _, o := range e.Ops {
-		if o.Kind != clusdb.Asked {
+		if o.Kind != registry.Asked {
 			outcome = outcomeChanged
 		}
 		text := verbs[min(int(o.Kind), len(verbs)-1)] + o.Path
@@ -147,15 +149,15 @@ func entryOf(tx *clusdb.Tx, e *clusdb.Event) (AuditEntry, error) {
 }
 
 // objectName returns the name of the object whose key is or contains path, or "" if there is none.
-func objectName(tx *clusdb.Tx, path string) (string, error) {
+func objectName(tx *registry.Tx, path string) (string, error) {
 	container, rest, _ := strings.Cut(path, `\`)
 	id, _, _ := strings.Cut(rest, `\`)
-	value := clusdb.ValName
-	if clusdb.SameName(container, clusdb.KeyNodes) {
-		value = clusdb.ValNodeName
+	value := schema.ValName
+	if registry.SameName(container, schema.KeyNodes) {
+		value = schema.ValNodeName
 	}
-	key, err := tx.OpenKey(clusdb.Root, container+`\`+id)
-	if id == "" || errors.Is(err, clusdb.ErrNotFound) {
+	key, err := tx.OpenKey(registry.Root, container+`\`+id)
+	if id == "" || errors.Is(err, registry.ErrNotFound) {
 		return "", nil
 	}
 	if err != nil {
@@ -176,7 +178,7 @@ func parseAuditLines(lines []json.RawMessage, q *AuditQuery) (list []AuditEntry)
 		if json.Unmarshal(text, &line) != nil {
 			continue
 		}
-		who := clusdb.Who{SID: line.SID, User: line.User, Remote: line.Remote, Call: cmp.Or(line.Method, "logon")}
+		who := registry.Who{SID: line.SID, User: line.User, Remote: line.Remote, Call: cmp.Or(line.Method, "logon")}
 		what := cmp.Or(line.Error, strings.Join(line.Names, ", "))
 		if line.Times > 0 {
 			what += fmt.Sprintf(" (and others: %d denied in that minute)", line.Times)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/internal/testnode"
 )
@@ -120,7 +120,7 @@ func TestDeniedCallsStayFew(t *testing.T) {
 func TestForgedName(t *testing.T) {
 	var out strings.Builder
 	forged := "x\n2026-01-01 10:00:00\tadmin\t10.0.0.9\tDeleteGroup\tchanged\tShop\x1b[A\u202e"
-	if err := PrintAudit(&out, []AuditEntry{{Who: clusdb.Who{User: forged, Call: "CreateGroup"}, Outcome: "denied", What: forged}}); err != nil {
+	if err := PrintAudit(&out, []AuditEntry{{Who: registry.Who{User: forged, Call: "CreateGroup"}, Outcome: "denied", What: forged}}); err != nil {
 		t.Fatal(err)
 	}
 	if text := out.String(); strings.Count(text, "\n") != 2 || strings.ContainsAny(text, "\t\x1b\u202e") || !strings.Contains(text, "Shop") {

@@ -12,6 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/failover/detect"
 	"clusd/failover/engine"
@@ -45,7 +47,7 @@ func (m *clusterMetrics) startCountingMoves(ctx context.Context) {
 		return // the node is stopping
 	}
 	_ = m.db.Patiently(ctx, func() error { // on failure no moves are counted
-		return m.db.View(ctx, func(tx *clusdb.Tx) error {
+		return m.db.View(ctx, func(tx *registry.Tx) error {
 			now, err := tx.ClusterTime()
 			if err == nil {
 				m.mu.Lock()
@@ -162,7 +164,7 @@ func (m *clusterMetrics) Collect(ch chan<- prometheus.Metric) {
 	g.count(metricSuspensions, float64(monitor.Suspensions))
 	g.count(metricSuspendedTime, monitor.SuspendedTime.Seconds())
 	names := map[string]string{}
-	err := m.db.Local(func(tx *clusdb.Tx) error { return errors.Join(m.objects(tx, g), groupNames(tx, names)) })
+	err := m.db.Local(func(tx *registry.Tx) error { return errors.Join(m.objects(tx, g), groupNames(tx, names)) })
 	m.collectMoves(ch, names)
 	g.setBool(metricErrors, err != nil || failed != nil)
 }
@@ -197,8 +199,8 @@ func (m *clusterMetrics) status(g gauges) error {
 }
 
 // objects collects the states of nodes, groups, resources, interfaces and networks.
-func (m *clusterMetrics) objects(tx *clusdb.Tx, g gauges) error {
-	nodes, err := clusdb.Nodes(tx)
+func (m *clusterMetrics) objects(tx *registry.Tx, g gauges) error {
+	nodes, err := schema.Nodes(tx)
 	if err != nil {
 		return err
 	}
@@ -228,8 +230,8 @@ func (m *clusterMetrics) objects(tx *clusdb.Tx, g gauges) error {
 }
 
 // networks collects the states of interfaces and of their networks.
-func networks(tx *clusdb.Tx, g gauges, up map[uint32]bool) error {
-	interfaces, err := clusdb.NetworkInterfaces(tx)
+func networks(tx *registry.Tx, g gauges, up map[uint32]bool) error {
+	interfaces, err := schema.NetworkInterfaces(tx)
 	if err != nil {
 		return err
 	}
@@ -239,22 +241,22 @@ func networks(tx *clusdb.Tx, g gauges, up map[uint32]bool) error {
 		if up[i.Node] {
 			state = detect.InterfaceUp
 			// A stored Unavailable may date from before the node came up.
-			if b, e := tx.Volatile(clusdb.VolatileInterface + i.ID); e == nil && len(b) == 1 && b[0] < byte(detect.InterfaceUnavailable) {
+			if b, e := tx.Volatile(schema.VolatileInterface + i.ID); e == nil && len(b) == 1 && b[0] < byte(detect.InterfaceUnavailable) {
 				state = detect.InterfaceState(b[0])
 			}
 		}
 		g.setState(metricInterface, interfaceStates, state.String(), i.Name)
 		states[i.Network] = append(states[i.Network], state)
 	}
-	list, err := clusdb.Objects(tx, clusdb.ClassNetwork)
+	list, err := schema.Objects(tx, schema.ClassNetwork)
 	for _, n := range list {
 		g.setState(metricNetwork, networkStates, detect.StateOfNetwork(states[n.ID]).String(), n.Name)
 	}
 	return err
 }
 
-func (m *clusterMetrics) groups(tx *clusdb.Tx, g gauges, nodes map[uint32]string) error {
-	groups, err := clusdb.Objects(tx, clusdb.ClassGroup)
+func (m *clusterMetrics) groups(tx *registry.Tx, g gauges, nodes map[uint32]string) error {
+	groups, err := schema.Objects(tx, schema.ClassGroup)
 	if err != nil {
 		return err
 	}
@@ -279,7 +281,7 @@ func (m *clusterMetrics) groups(tx *clusdb.Tx, g gauges, nodes map[uint32]string
 	for id, name := range nodes {
 		g.set(metricOwned, owned[id], name)
 	}
-	resources, err := clusdb.Objects(tx, clusdb.ClassResource)
+	resources, err := schema.Objects(tx, schema.ClassResource)
 	if err != nil {
 		return err
 	}
@@ -297,8 +299,8 @@ func (m *clusterMetrics) groups(tx *clusdb.Tx, g gauges, nodes map[uint32]string
 	return nil
 }
 
-func groupNames(tx *clusdb.Tx, names map[string]string) error {
-	groups, err := clusdb.Objects(tx, clusdb.ClassGroup)
+func groupNames(tx *registry.Tx, names map[string]string) error {
+	groups, err := schema.Objects(tx, schema.ClassGroup)
 	for _, o := range groups {
 		names[o.ID] = o.Name
 	}

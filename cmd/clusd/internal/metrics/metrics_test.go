@@ -23,6 +23,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
 	"clusd/internal/testnode"
@@ -245,8 +247,8 @@ func TestOwnerMetric(t *testing.T) {
 		t.Fatal(err)
 	}
 	groups := 0
-	err = db.Update(t.Context(), clusdb.Who{}, func(tx *clusdb.Tx) error {
-		list, listErr := clusdb.Objects(tx, clusdb.ClassGroup)
+	err = db.Update(t.Context(), registry.Who{}, func(tx *registry.Tx) error {
+		list, listErr := schema.Objects(tx, schema.ClassGroup)
 		groups = len(list)
 		errs := []error{listErr}
 		for _, g := range list {
@@ -255,7 +257,7 @@ func TestOwnerMetric(t *testing.T) {
 		return errors.Join(errs...)
 	})
 	ch := make(chan prometheus.Metric, 1000)
-	err = errors.Join(err, db.Local(func(tx *clusdb.Tx) error {
+	err = errors.Join(err, db.Local(func(tx *registry.Tx) error {
 		return newClusterMetrics("N1", db, nil, nil).groups(tx, gauges{ch}, map[uint32]string{1: "N1", 2: "N2", 3: "N3"})
 	}))
 	if err != nil {

@@ -14,6 +14,8 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/clusdb/tick"
 	"clusd/failover/engine"
 	"clusd/resmon/types/address"
@@ -109,19 +111,19 @@ func (a *accessPoint) reconcile(ctx context.Context) error {
 
 // read finds the addresses of the resources that the cluster's name depends on, if anything has
 // changed.
-func (a *accessPoint) read(tx *clusdb.Tx) error {
+func (a *accessPoint) read(tx *registry.Tx) error {
 	if tx.Index() == a.index {
 		return nil
 	}
 	var depends [][]string
-	name, err := tx.String(clusdb.Root, clusdb.ValNameResource)
+	name, err := tx.String(registry.Root, schema.ValNameResource)
 	if err == nil && name != "" {
 		_, depends, err = engine.Provider(tx, name)
 	}
 	var list []netip.Addr
 	for _, id := range slices.Concat(depends...) {
 		p, _, lost := engine.Provider(tx, id)
-		if !errors.Is(lost, clusdb.ErrNotFound) {
+		if !errors.Is(lost, registry.ErrNotFound) {
 			err = errors.Join(err, lost)
 		}
 		addr, lost := address.Of(p)

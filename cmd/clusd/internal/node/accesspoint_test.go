@@ -8,7 +8,8 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/internal/testnode"
 )
 
@@ -18,22 +19,22 @@ func TestAccessAddress(t *testing.T) {
 	db := testnode.OpenDB(t)
 	a := &accessPoint{db: db, log: zerolog.Nop(), open: map[netip.Addr]context.CancelFunc{}}
 	here := netip.MustParseAddr("127.0.0.1")
-	var ip, key clusdb.KeyID
-	testnode.Update(t, db, func(tx *clusdb.Tx) error {
-		name, err := tx.String(clusdb.Root, clusdb.ValNameResource)
+	var ip, key registry.KeyID
+	testnode.Update(t, db, func(tx *registry.Tx) error {
+		name, err := tx.String(registry.Root, schema.ValNameResource)
 		if err != nil {
 			return err
 		}
-		key, _, err = tx.CreateKey(clusdb.Root, clusdb.KeyResources+`\`+name, nil)
+		key, _, err = tx.CreateKey(registry.Root, schema.KeyResources+`\`+name, nil)
 		if err != nil {
 			return err
 		}
-		address, _, err := tx.CreateKey(clusdb.Root, clusdb.KeyResources+`\ip`, nil)
+		address, _, err := tx.CreateKey(registry.Root, schema.KeyResources+`\ip`, nil)
 		if err != nil {
 			return err
 		}
-		ip, _, err = tx.CreateKey(address, clusdb.KeyParameters, nil)
-		return errors.Join(err, tx.SetString(key, clusdb.ValDependencies, "([ip])"), tx.SetString(address, clusdb.ValType, "IP Address"))
+		ip, _, err = tx.CreateKey(address, schema.KeyParameters, nil)
+		return errors.Join(err, tx.SetString(key, schema.ValDependencies, "([ip])"), tx.SetString(address, schema.ValType, "IP Address"))
 	})
 	for _, c := range []struct {
 		dhcp            uint32
@@ -45,8 +46,8 @@ func TestAccessAddress(t *testing.T) {
 		{1, "240.0.0.1", "240.0.0.2", true},
 		{0, "240.0.0.1", "240.0.0.2", true},
 	} {
-		testnode.Update(t, db, func(tx *clusdb.Tx) error {
-			return errors.Join(tx.SetDWord(ip, "EnableDhcp", c.dhcp), tx.SetString(ip, "DhcpAddress", c.leased), tx.SetString(ip, clusdb.ValAddress, c.address))
+		testnode.Update(t, db, func(tx *registry.Tx) error {
+			return errors.Join(tx.SetDWord(ip, "EnableDhcp", c.dhcp), tx.SetString(ip, "DhcpAddress", c.leased), tx.SetString(ip, schema.ValAddress, c.address))
 		})
 		if err := a.reconcile(t.Context()); err != nil {
 			t.Fatal(err)
@@ -61,7 +62,7 @@ func TestAccessAddress(t *testing.T) {
 	if err := a.reconcile(t.Context()); err != nil || !ended || a.open[gone] != nil {
 		t.Errorf("%v: it listens on an address that the machine has no more", err)
 	}
-	testnode.Update(t, db, func(tx *clusdb.Tx) error { return tx.SetString(key, clusdb.ValDependencies, "") })
+	testnode.Update(t, db, func(tx *registry.Tx) error { return tx.SetString(key, schema.ValDependencies, "") })
 	if err := a.reconcile(t.Context()); err != nil || len(a.open) > 0 {
 		t.Errorf("%v: it listens on %v, which is not the cluster's any more", err, a.open)
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/logging"
@@ -81,7 +82,7 @@ func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *loggi
 		err := json.NewDecoder(r.Body).Decode(&req)
 		text := ""
 		if err == nil {
-			text, err = db.CreateToken(r.Context(), clusdb.Who{User: "root", Call: "token create"}, req.Life, req.Addr)
+			text, err = db.CreateToken(r.Context(), registry.Who{User: "root", Call: "token create"}, req.Life, req.Addr)
 		}
 		reply(w, text, err)
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/logging"
@@ -48,7 +49,7 @@ func openDatabase(c *config.Config, logs *logging.Loggers, previous *handover, p
 		return db, nil
 	case errors.Is(err, syscall.EADDRINUSE):
 		return nil, exit.Errorf(exit.InUse, "node.port: %w", err)
-	case errors.Is(err, clusdb.ErrNoKey): // a missing key file is not damage
+	case errors.Is(err, registry.ErrNoKey): // a missing key file is not damage
 	case errors.Is(err, clusdb.ErrDamaged), errors.Is(err, fs.ErrNotExist):
 		return nil, exit.Errorf(exit.Database, "%w: remove %s and join the cluster again with clusd join HOST --replace, or clusd witness HOST --replace if this is "+
 			"the witness; restore this directory from a backup only in a single-node cluster, because an old copy undoes changes on all nodes", err, c.DatabaseDir())
@@ -61,7 +62,7 @@ func databaseError(c *config.Config, doing string, err error) error {
 	switch {
 	case errors.Is(err, clusdb.ErrInUse):
 		return exit.Errorf(exit.InUse, "the database in %s is open in %s: stop that first", c.DatabaseDir(), readPID(c.PIDFile()))
-	case errors.Is(err, clusdb.ErrNoKey):
+	case errors.Is(err, registry.ErrNoKey):
 		return exit.Errorf(exit.Access, "%w: the database needs this file, which is the same on all nodes; "+
 			"if a TPM protects it, only the service can read it until you decrypt it", err)
 	case errors.Is(err, clusdb.ErrDamaged):

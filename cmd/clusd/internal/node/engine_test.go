@@ -8,7 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/internal/testnode"
 	"clusd/resmon/guard"
@@ -31,8 +32,8 @@ func TestStopBudget(t *testing.T) {
 	}()
 	defer func() { cancel(); <-ended }()
 	for _, want := range []time.Duration{250 * time.Millisecond, 2500 * time.Millisecond} {
-		testnode.Update(t, db, func(tx *clusdb.Tx) error {
-			return tx.SetDWord(clusdb.Root, clusdb.ValSameSubnetDelay, uint32(want/time.Millisecond)) // a lease is four delays
+		testnode.Update(t, db, func(tx *registry.Tx) error {
+			return tx.SetDWord(registry.Root, schema.ValSameSubnetDelay, uint32(want/time.Millisecond)) // a lease is four delays
 		})
 		for got := time.Duration(0); got != want; {
 			select {

@@ -17,6 +17,9 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/quorum"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/failover"
@@ -28,7 +31,7 @@ import (
 func awaitStopped(ctx context.Context, c *config.Config, longest time.Duration) error {
 	limit := time.Now().Add(longest)
 	for time.Now().Before(limit) {
-		if _, err := os.Lstat(clusdb.SecretsFile(c.DatabaseDir())); errors.Is(err, os.ErrNotExist) {
+		if _, err := os.Lstat(registry.SecretsFile(c.DatabaseDir())); errors.Is(err, os.ErrNotExist) {
 			return nil
 		}
 		select {
@@ -124,7 +127,7 @@ type eviction struct {
 }
 
 // evictor returns the user that the history records for an eviction.
-func evictor() clusdb.Who { return clusdb.Who{User: "root", Call: "evict"} }
+func evictor() registry.Who { return registry.Who{User: "root", Call: "evict"} }
 
 // evictHandler serves POST /evict. The body is a node name, or "" for this node. If the client
 // disconnects before the node is evicted, the node stays. dir is the database directory.
@@ -177,7 +180,7 @@ func (e *eviction) find(ctx context.Context, name string) error {
 		return err
 	}
 	for _, n := range s.Copies {
-		if !n.Leaving && (name == "" && n.Copy == s.Copy || clusdb.SameName(n.Name, name)) {
+		if !n.Leaving && (name == "" && n.Copy == s.Copy || registry.SameName(n.Name, name)) {
 			e.replica, e.self = n, n.Copy == s.Copy
 			if e.line = (EvictionProgress{Node: n.Name, Cluster: s.Cluster, More: true}); e.self {
 				e.line.Lease = s.Constants.Length
@@ -195,9 +198,9 @@ var errDryRun = errors.New("tried")
 func (e *eviction) run(ctx context.Context) error {
 	node := e.replica.Node
 	evict := func() error { return e.db.Evict(ctx, evictor(), node) }
-	if node != clusdb.WitnessNode {
+	if node != quorum.WitnessNode {
 		err := e.db.Patiently(ctx, func() error { // a refusal must come before groups move
-			return e.db.Update(ctx, evictor(), func(tx *clusdb.Tx) error { return cmp.Or(clusdb.EvictNode(tx, node), errDryRun) })
+			return e.db.Update(ctx, evictor(), func(tx *registry.Tx) error { return cmp.Or(clusdb.EvictNode(tx, node), errDryRun) })
 		})
 		if !errors.Is(err, errDryRun) {
 			return err
@@ -222,7 +225,7 @@ func (e *eviction) run(ctx context.Context) error {
 // cancelDrain lets a node host groups again after a failed eviction. It returns why, the cause of
 // the failure.
 func (e *eviction) cancelDrain(ctx context.Context, why error) error {
-	if e.replica.Node == clusdb.WitnessNode {
+	if e.replica.Node == quorum.WitnessNode {
 		return why
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
@@ -254,15 +257,15 @@ func (e *eviction) waitingFor() string {
 		return "another node to take over the vote of " + e.replica.Name
 	}
 	var groups []string
-	_ = e.db.Local(func(tx *clusdb.Tx) error { // progress is best effort
-		all, err := clusdb.Objects(tx, clusdb.ClassResource)
+	_ = e.db.Local(func(tx *registry.Tx) error { // progress is best effort
+		all, err := schema.Objects(tx, schema.ClassResource)
 		for _, r := range all {
 			live, viewErr := e.eng.ViewResource(tx, r.ID)
 			if viewErr != nil || live == nil || live.At == nil || live.At.Node != e.replica.Node {
 				continue
 			}
-			key, keyErr := tx.OpenKey(clusdb.Root, clusdb.KeyGroups+`\`+live.Group)
-			name, nameErr := tx.String(key, clusdb.ValName)
+			key, keyErr := tx.OpenKey(registry.Root, schema.KeyGroups+`\`+live.Group)
+			name, nameErr := tx.String(key, schema.ValName)
 			if keyErr == nil && nameErr == nil && !slices.Contains(groups, name) {
 				groups = append(groups, name)
 			}

@@ -14,6 +14,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/logging"
 	"clusd/failover"
@@ -82,10 +84,10 @@ func TestEvictWaits(t *testing.T) {
 	check(errors.Join(os.Mkdir(one, 0o700), os.Mkdir(two, 0o700)))
 	check(clusdb.Form(filepath.Join(one, "db"), clusdb.FormOptions{Cluster: "C1", Node: "N1", Addresses: []string{first + ":3344"}}))
 	a := startMember(t, one, first)
-	check(a.db.Update(t.Context(), clusdb.Who{}, func(tx *clusdb.Tx) error { // leases that do not end because the machine is slow
-		return errors.Join(tx.SetDWord(clusdb.Root, clusdb.ValSameSubnetDelay, 2000), tx.SetDWord(clusdb.Root, clusdb.ValSameSubnetThreshold, 30))
+	check(a.db.Update(t.Context(), registry.Who{}, func(tx *registry.Tx) error { // leases that do not end because the machine is slow
+		return errors.Join(tx.SetDWord(registry.Root, schema.ValSameSubnetDelay, 2000), tx.SetDWord(registry.Root, schema.ValSameSubnetThreshold, 30))
 	}))
-	token, err := a.db.CreateToken(t.Context(), clusdb.Who{}, time.Hour, "")
+	token, err := a.db.CreateToken(t.Context(), registry.Who{}, time.Hour, "")
 	check(err)
 	_, err = clusdb.Join(t.Context(), filepath.Join(two, "db"), clusdb.JoinOptions{
 		Host: first + ":3344", Token: token, Node: "N2", Addresses: []string{second + ":3344"},
@@ -95,17 +97,17 @@ func TestEvictWaits(t *testing.T) {
 	ctl, err := startControl(b.c, b.db, &nodeEngine{engine: b.eng}, logging.New(b.c))
 	check(err)
 	defer ctl.stop()
-	check(a.db.Update(t.Context(), clusdb.Who{}, func(tx *clusdb.Tx) error {
-		g, _, gerr := tx.CreateKey(clusdb.Root, clusdb.KeyGroups+`\g`, nil)
-		r, _, rerr := tx.CreateKey(clusdb.Root, clusdb.KeyResources+`\r`, nil)
+	check(a.db.Update(t.Context(), registry.Who{}, func(tx *registry.Tx) error {
+		g, _, gerr := tx.CreateKey(registry.Root, schema.KeyGroups+`\g`, nil)
+		r, _, rerr := tx.CreateKey(registry.Root, schema.KeyResources+`\r`, nil)
 		return errors.Join(
-			gerr, tx.SetString(g, clusdb.ValName, "Web"), tx.SetDWord(g, clusdb.ValPersistentState, 0), tx.SetStrings(g, clusdb.ValContains, []string{"r"}),
-			rerr, tx.SetString(r, clusdb.ValName, "r"), tx.SetString(r, clusdb.ValType, "Generic Application"), clusdb.Touch(tx, clusdb.ClassGroup),
+			gerr, tx.SetString(g, schema.ValName, "Web"), tx.SetDWord(g, schema.ValPersistentState, 0), tx.SetStrings(g, schema.ValContains, []string{"r"}),
+			rerr, tx.SetString(r, schema.ValName, "r"), tx.SetString(r, schema.ValType, "Generic Application"), schema.Touch(tx, schema.ClassGroup),
 		)
 	}))
 	owner := func() *failover.GroupLive {
 		var g *failover.GroupLive
-		check(b.db.Local(func(tx *clusdb.Tx) (err error) { g, err = b.eng.ViewGroup(tx, "g"); return err }))
+		check(b.db.Local(func(tx *registry.Tx) (err error) { g, err = b.eng.ViewGroup(tx, "g"); return err }))
 		return g
 	}
 	until := func(what string, so func() bool) {
@@ -120,7 +122,7 @@ func TestEvictWaits(t *testing.T) {
 		}
 	}
 	for _, r := range []failover.Request{{Kind: failover.RequestMoveGroupTo, Object: "g", Node: 1}, {Kind: failover.RequestOnlineGroup, Object: "g"}} {
-		code, derr := a.eng.Do(t.Context(), clusdb.Who{}, r)
+		code, derr := a.eng.Do(t.Context(), registry.Who{}, r)
 		if check(derr); code != failover.CodeOK && code != failover.CodeIOPending {
 			t.Fatalf("%+v: code %d", r, code)
 		}
@@ -155,7 +157,7 @@ func TestEvictWaits(t *testing.T) {
 	}
 	emptied := func() bool { // as node 2 has heard
 		var n *failover.NodeLive
-		check(b.db.Local(func(tx *clusdb.Tx) (err error) { n, err = b.eng.ViewNode(tx, 1); return err }))
+		check(b.db.Local(func(tx *registry.Tx) (err error) { n, err = b.eng.ViewNode(tx, 1); return err }))
 		return n.Vacate != nil
 	}
 	ctx, interrupt := context.WithCancel(t.Context())

@@ -16,6 +16,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/peer"
+	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
@@ -26,13 +27,13 @@ import (
 
 // AllowedPersonas lists the Windows versions that a cluster can report.
 func AllowedPersonas() string {
-	years := slices.Sorted(maps.Keys(clusdb.Personas()))
+	years := slices.Sorted(maps.Keys(schema.Personas()))
 	return strings.Trim(strings.ReplaceAll(fmt.Sprint(years), " ", ", "), "[]")
 }
 
 // Form creates the database of a new cluster and an empty accounts file.
 func Form(c *config.Config, cluster, access, profile string, persona int) error {
-	version, ok := clusdb.Personas()[persona]
+	version, ok := schema.Personas()[persona]
 	if !ok {
 		return exit.Errorf(exit.Usage, "--persona: %d is not allowed; allowed: %s", persona, AllowedPersonas())
 	}
@@ -69,7 +70,7 @@ func Form(c *config.Config, cluster, access, profile string, persona int) error 
 	}
 	o := clusdb.FormOptions{
 		Cluster: strings.ToUpper(cluster), Node: c.NodeName, Version: version, Interfaces: cards,
-		Addresses: c.Network().PeerAddresses(adapters), AccessPoint: point, Heartbeat: clusdb.Heartbeat(heartbeat),
+		Addresses: c.Network().PeerAddresses(adapters), AccessPoint: point, Heartbeat: schema.Heartbeat(heartbeat),
 	}
 	if err := clusdb.Form(c.DatabaseDir(), o); err != nil {
 		return exit.Errorf(exit.Database, "form the cluster: %w", err)
@@ -79,7 +80,7 @@ func Form(c *config.Config, cluster, access, profile string, persona int) error 
 
 // parseAccessPoint parses the value of --ip. The address must be in one of the node's networks and
 // must not be the node's own.
-func parseAccessPoint(c *config.Config, text string, cards []clusdb.Interface) (netip.Prefix, error) {
+func parseAccessPoint(c *config.Config, text string, cards []schema.Interface) (netip.Prefix, error) {
 	if text == "" {
 		return netip.Prefix{}, nil
 	}

@@ -14,6 +14,7 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/peer"
+	"clusd/clusdb/registry"
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
@@ -71,9 +72,9 @@ func (n *nodeEngine) reload(ctx context.Context, c *config.Config) error {
 		return errors.New("a witness has no groups and cannot be reloaded: use systemctl restart clusd")
 	}
 	// Check in this process, because the new binary inherits its view of the file system.
-	if _, err := peer.ReadSecret(clusdb.SecretsFile(c.DatabaseDir())); err != nil {
+	if _, err := peer.ReadSecret(registry.SecretsFile(c.DatabaseDir())); err != nil {
 		return fmt.Errorf("reload refused, the node keeps running: %w: %w: restore the file; if it is a link to a service credential, which is "+
-			"loaded only at startup, use systemctl restart clusd", clusdb.ErrNoKey, err)
+			"loaded only at startup, use systemctl restart clusd", registry.ErrNoKey, err)
 	}
 	if program, err := os.Executable(); err == nil {
 		if _, err = exec.LookPath(program); err != nil {
@@ -148,7 +149,7 @@ func Reload(ctx context.Context, c *config.Config) (version string, err error) {
 // which would stop the node's groups.
 func checkReloadable(c *config.Config, running *status.Node) error {
 	// A node without replicas does not know the cluster's version yet.
-	if len(running.Copies) > 0 && running.Version > clusdb.KnownVersion {
+	if len(running.Copies) > 0 && running.Version > registry.KnownVersion {
 		return exit.Errorf(exit.Database, "clusd %s is too old for this cluster's command version: install at least the running version, %s", buildinfo.Version, running.Program)
 	}
 	if err := checkAddress(c.NodeAddress); err != nil {
@@ -161,7 +162,7 @@ func checkReloadable(c *config.Config, running *status.Node) error {
 		return err
 	}
 	for _, n := range running.Copies {
-		if n.Copy == running.Copy && n.Name != "" && !clusdb.SameName(n.Name, c.NodeName) {
+		if n.Copy == running.Copy && n.Name != "" && !registry.SameName(n.Name, c.NodeName) {
 			return exit.Errorf(exit.Config, "node.name: %s is not the name of this node, %s", c.NodeName, n.Name)
 		}
 	}

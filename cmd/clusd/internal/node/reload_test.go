@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/status"
@@ -68,7 +69,7 @@ func TestReloadPorts(t *testing.T) {
 func TestReloadOlder(t *testing.T) {
 	c := &config.Config{NodeAddress: netip.MustParseAddr("127.0.0.1")}
 	running := &status.Node{Program: "9.0"}
-	running.Version = clusdb.KnownVersion + 1
+	running.Version = registry.KnownVersion + 1
 	if err := checkReloadable(c, running); err != nil && strings.Contains(err.Error(), "too old") {
 		t.Errorf("a node that has not got its database yet: %v", err)
 	}

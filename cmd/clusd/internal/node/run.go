@@ -16,6 +16,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
@@ -144,7 +146,7 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 }
 
 // newInterfaces creates the RPC interfaces of the cluster.
-func newInterfaces(c *config.Config, db *clusdb.DB, eng *engine.Engine, self clusdb.Node, logs *logging.Loggers) ([]*msrpc.Interface, error) {
+func newInterfaces(c *config.Config, db *clusdb.DB, eng *engine.Engine, self schema.Node, logs *logging.Loggers) ([]*msrpc.Interface, error) {
 	ask := &queryEngine{eng, self.Name, logs.Recent, os.Getpid(), time.Now, func() (status.Node, error) {
 		return status.Collect(db, eng)
 	}}
@@ -198,18 +200,18 @@ func supervise(ctx context.Context, node *nodeEngine, epm, rpc *rpcServer, log z
 
 // identify finds this node and the name of its cluster in the database. A node
 // that has just joined receives the database first.
-func identify(ctx context.Context, c *config.Config, db *clusdb.DB) (self clusdb.Node, cluster string, err error) {
-	err = db.Local(func(tx *clusdb.Tx) error { cluster, err = clusdb.ClusterName(tx); return err })
+func identify(ctx context.Context, c *config.Config, db *clusdb.DB) (self schema.Node, cluster string, err error) {
+	err = db.Local(func(tx *registry.Tx) error { cluster, err = schema.ClusterName(tx); return err })
 	if err != nil || cluster == "" {
 		if err = db.WaitReady(ctx); err != nil {
 			return self, "", err
 		}
 	}
-	find := func(tx *clusdb.Tx) (err error) {
-		if cluster, err = clusdb.ClusterName(tx); err != nil {
+	find := func(tx *registry.Tx) (err error) {
+		if cluster, err = schema.ClusterName(tx); err != nil {
 			return err
 		}
-		nodes, err := clusdb.Nodes(tx)
+		nodes, err := schema.Nodes(tx)
 		if err != nil {
 			return err
 		}

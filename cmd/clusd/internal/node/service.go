@@ -11,6 +11,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/logging"
@@ -99,15 +101,15 @@ func (s *Service) wait(ctx context.Context, log zerolog.Logger) (bool, error) {
 }
 
 // ready applies the start options that need an active node.
-func (s *Service) ready(ctx context.Context, eng *engine.Engine, self clusdb.Node, log zerolog.Logger) {
+func (s *Service) ready(ctx context.Context, eng *engine.Engine, self schema.Node, log zerolog.Logger) {
 	s.options.PreventQuorum = false // it has joined
 	if s.options.ClearQuarantine {
 		clearQuarantine(ctx, eng, self, log)
 	}
 }
 
-func clearQuarantine(ctx context.Context, eng *engine.Engine, self clusdb.Node, log zerolog.Logger) {
-	code, err := eng.Do(ctx, clusdb.Who{Call: "svcctl start"}, failover.Request{Kind: failover.RequestClearQuarantine, Node: self.ID})
+func clearQuarantine(ctx context.Context, eng *engine.Engine, self schema.Node, log zerolog.Logger) {
+	code, err := eng.Do(ctx, registry.Who{Call: "svcctl start"}, failover.Request{Kind: failover.RequestClearQuarantine, Node: self.ID})
 	if err != nil || code != 0 {
 		log.Warn().Err(err).Uint32("code", code).Msg("failed to clear quarantine")
 	}
@@ -151,7 +153,7 @@ func (s *Service) Run(ctx context.Context, c *config.Config) error {
 		case errors.Is(err, clusdb.ErrEvicted):
 			aside, e := clusdb.SetAside(c.DatabaseDir(), "evicted")
 			if e == nil { // move the key too: the next cluster's key uses the same path
-				e = os.Rename(clusdb.SecretsFile(c.DatabaseDir()), clusdb.SecretsFile(aside))
+				e = os.Rename(registry.SecretsFile(c.DatabaseDir()), registry.SecretsFile(aside))
 			}
 			if e != nil {
 				return exit.Errorf(exit.Database, "this node is no longer part of its cluster: %w", e)

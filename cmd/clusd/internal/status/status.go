@@ -10,6 +10,8 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/lease"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/failover"
 	"clusd/failover/detect"
@@ -49,13 +51,13 @@ func Collect(db *clusdb.DB, eng *engine.Engine) (s Node, err error) {
 	if s.Status, err = db.Status(); err != nil || s.Cluster == "" { // the database is still being received
 		return s, err
 	}
-	err = db.Local(func(tx *clusdb.Tx) error {
+	err = db.Local(func(tx *registry.Tx) error {
 		now, readErr := tx.ClusterTime()
 		u, loadErr := netmon.LoadSnapshot(tx)
 		if readErr = errors.Join(readErr, loadErr); readErr != nil {
 			return readErr
 		}
-		refused, readErr := clusdb.Refusals(tx)
+		refused, readErr := schema.Refusals(tx)
 		if readErr != nil {
 			return readErr
 		}

@@ -12,6 +12,8 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/lease"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover/detect"
 	"clusd/internal/testnode"
 )
@@ -83,10 +85,10 @@ func TestCollectReadsReports(t *testing.T) {
 	db := testnode.OpenDB(t)
 	report := detect.Report{Unfenced: true, Incompatible: []uint32{2}}
 	report.Incarnation, _ = db.RunLease()
-	testnode.Update(t, db, func(tx *clusdb.Tx) error {
-		key, _, keyErr := tx.CreateKey(clusdb.Root, clusdb.KeyNodes+`\2`, nil)
+	testnode.Update(t, db, func(tx *registry.Tx) error {
+		key, _, keyErr := tx.CreateKey(registry.Root, schema.KeyNodes+`\2`, nil)
 		data, err := json.Marshal(report)
-		return errors.Join(keyErr, err, tx.SetString(key, clusdb.ValNodeName, "N2"), tx.SetVolatile(detect.RecordsAt+"1", data))
+		return errors.Join(keyErr, err, tx.SetString(key, schema.ValNodeName, "N2"), tx.SetVolatile(detect.RecordsAt+"1", data))
 	})
 	s, err := Collect(db, nil)
 	var out strings.Builder

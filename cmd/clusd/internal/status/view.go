@@ -11,6 +11,8 @@ import (
 
 	"clusd/clusdb"
 	"clusd/clusdb/lease"
+	"clusd/clusdb/quorum"
+	"clusd/clusdb/registry"
 )
 
 // View is the status as printed with --output json.
@@ -98,9 +100,9 @@ func Print(out io.Writer, name string, node Node) error {
 // replicaState returns the state of a replica's node, as far as this node knows. A node that still
 // sends gossip is not shown as down.
 func replicaState(s Node, n clusdb.CopyStatus) string {
-	there := n.Copy == s.Copy || slices.ContainsFunc(s.Quorum.Votes, func(v clusdb.Vote) bool { return v.Copy == n.Copy && v.Up })
+	there := n.Copy == s.Copy || slices.ContainsFunc(s.Quorum.Votes, func(v quorum.Vote) bool { return v.Copy == n.Copy && v.Up })
 	var note nodeNote
-	if i := slices.IndexFunc(s.Nodes, func(o nodeNote) bool { return clusdb.SameName(o.Name, n.Name) }); i >= 0 && !n.Leaving {
+	if i := slices.IndexFunc(s.Nodes, func(o nodeNote) bool { return registry.SameName(o.Name, n.Name) }); i >= 0 && !n.Leaving {
 		note = s.Nodes[i]
 	}
 	switch {
