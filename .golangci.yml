@@ -91,7 +91,9 @@ linters:
             - {pkg: clusd/conformance, desc: wire structs have no behaviour}
         shared:
           files: ["**/opnums/proplist/**", "**/opnums/win32/**", "**/clusdb/regfile/**", "**/failover/query/**"]
+          list-mode: lax
           deny: [{pkg: clusd, desc: clients use this package too}]
+          allow: [clusd/internal/usertext]
         without-rpc:
           files: ["**/opnums/admin/**", "**/opnums/property/**", "**/opnums/notify/**", "**/opnums/internal/regbatch/**", "!$test"]
           deny:
