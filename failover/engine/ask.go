@@ -62,13 +62,6 @@ type Failure struct {
 	Again time.Duration `json:"again,omitempty"` // time until the next retry; 0 for none
 }
 
-// Entry is one decision in the history.
-type Entry struct {
-	Time   time.Time       `json:"time"` // wall clock of the node that planned
-	At     time.Duration   `json:"at"`   // cluster time
-	Action failover.Action `json:"action"`
-}
-
 func (e *Engine) ask(ctx context.Context, data []byte) ([]byte, error) {
 	var q question
 	if err := json.Unmarshal(data, &q); err != nil {
@@ -187,28 +180,6 @@ func (e *Engine) noHostReason(r *failover.ResourceConfig) string {
 		why = err.Error()
 	}
 	return "no node can run " + r.Name + ": " + why
-}
-
-// history returns the latest entries of the decision ring, newest first.
-func history(tx *registry.Tx, group string, limit int) ([]Entry, error) {
-	if limit <= 0 {
-		limit = 100
-	}
-	p, err := peek[plan](tx, planRecord)
-	if err != nil || p == nil {
-		return nil, err
-	}
-	var list []Entry
-	for n := p.History; n > 0 && p.History-n < historySlots && len(list) < limit; n-- {
-		h, err := peek[Entry](tx, historyRecord(n-1))
-		if err != nil {
-			return nil, err
-		}
-		if h != nil && (group == "" || h.Action.Group == group) {
-			list = append(list, *h)
-		}
-	}
-	return list, nil
 }
 
 // scenario is the current state and the hypothetical events of a what-if question.
