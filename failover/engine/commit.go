@@ -52,6 +52,7 @@ func (p *planner) step(ctx context.Context, inputs []input) error {
 	}
 	b := newBatch(p, now)
 	p.e.trace.begin(p.state)
+	p.changeLog.begin(p.state)
 	for i, in := range inputs {
 		if i > 0 && b.size > batchSoftLimitBytes { // leave the rest to the next command
 			rest := slices.DeleteFunc(slices.Clone(inputs[i:]), func(in input) bool { return in.name == "" })
@@ -72,6 +73,7 @@ func (p *planner) step(ctx context.Context, inputs []input) error {
 		}
 		p.plan, p.echo = b.next, b.next.Version
 	}
+	p.changeLog.flush(p.e.log)
 	p.e.trace.add(b.steps)
 	return nil
 }
@@ -109,6 +111,7 @@ func (b *batch) stepInput(ctx context.Context, in input) error {
 		return errors.Join(err, b.p.reject(ctx, in))
 	}
 	b.steps = append(b.steps, traced{Event: e, Actions: actions})
+	b.p.changeLog.observe(b.p.state, e, actions)
 	return b.take(e, actions)
 }
 
@@ -349,7 +352,7 @@ func (b *batch) listens(inc uint64) bool {
 func (b *batch) history(a failover.Action) error {
 	name := historyRecord(b.next.History)
 	b.next.History++
-	return b.json(name, Entry{Time: b.wall, At: b.now, Action: a})
+	return b.json(name, newEntry(&b.p.state.Config, b.wall, b.now, a))
 }
 
 // commit commits the batch as one command.

@@ -27,6 +27,7 @@ type planner struct {
 	state       *failover.State
 	plan        plan // as committed
 	loader      loader
+	changeLog   changeLog
 	keys        map[string]registry.KeyID  // registry keys of groups and resources
 	known       map[registry.KeyID]uint64  // the last change of each key that the state reflects
 	orders      map[string]bool            // resources that have an action record
