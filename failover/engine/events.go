@@ -183,7 +183,7 @@ func (x *executor) health(ev resmon.Event) {
 		}
 	case resmon.Failing, resmon.Failed:
 		if !r.told && ev.Number == r.local {
-			r.told = true
+			r.told, x.failed[ev.Resource] = true, true
 			e := failover.Event{
 				Kind: failover.EventHealth, Node: x.e.node, Incarnation: x.inc, Resource: ev.Resource, Number: r.number,
 				Outcome: failover.OutcomeFailed, Code: failover.CodeResourceFailed, Text: ev.Reason,

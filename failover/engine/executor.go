@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -11,7 +10,6 @@ import (
 
 	"clusd/clusdb/lease"
 	"clusd/clusdb/registry"
-	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/resmon"
 	"clusd/resmon/types"
@@ -44,6 +42,10 @@ type executor struct {
 	last  map[string]uint64          // number of the newest action, by resource
 	runs  map[string]*run            // resources started here and not proved stopped
 	row   failover.Row               // chained actions
+
+	// These two index runs. They may name resources that have stopped since.
+	failed     map[string]bool            // resources whose failure was reported
+	dependents map[string]map[string]bool // by provider
 
 	halting  string // why the guardian is stopping resources; "" if it is not
 	lastHalt string // the reason for its last halt
@@ -80,6 +82,7 @@ func newExecutor(e *Engine) *executor {
 	return &executor{
 		e: e, reports: newReporter(e), ended: make(chan uint64, 1), able: make(chan struct{}, 1), yields: make(chan chan *Succession),
 		given: map[uint64]failover.Action{}, last: map[string]uint64{}, runs: map[string]*run{}, asked: map[uint64]bool{}, row: failover.NewRow(),
+		failed: map[string]bool{}, dependents: map[string]map[string]bool{},
 		controls: map[string]bool{}, sweep: newSweep(), around: &nodeInfo{node: e.node},
 	}
 }
@@ -242,14 +245,14 @@ func (x *executor) applyChanges(ctx context.Context, changes []*registry.Change,
 	}
 	if lost {
 		x.rescan(ctx)
-		for id, r := range x.runs {
-			if !x.out && !reflect.DeepEqual(r.as, x.configuration(id)) {
-				x.configure(id)
+		for id := range x.runs {
+			if !x.out {
+				x.configureIfChanged(id)
 			}
 		}
 		return
 	}
-	changed, networks := map[string]bool{}, false
+	edits := newEdits()
 	var deleted []string
 	for _, c := range changes {
 		for i := range c.Ops {
@@ -261,16 +264,8 @@ func (x *executor) applyChanges(ctx context.Context, changes []*registry.Change,
 				deleted = append(deleted, strings.TrimPrefix(o.Value.Name, resourcesAt))
 			case o.Kind == registry.VolatileDeleted:
 				delete(x.controls, o.Value.Name)
-			case o.Key != 0:
-				top, rest, _ := strings.Cut(o.Path, `\`)
-				id, _, _ := strings.Cut(rest, `\`)
-				switch {
-				case c.Who.Call == planCall || c.Who.Call == ReportCall:
-				case strings.EqualFold(top, schema.KeyResources):
-					changed[id] = true
-				case strings.EqualFold(top, schema.KeyNetworkInterfaces), strings.EqualFold(top, schema.KeyNetworks):
-					networks = true
-				}
+			case o.Key != 0 && c.Who.Call != planCall && c.Who.Call != ReportCall:
+				edits.add(o.Path)
 			}
 		}
 	}
@@ -278,16 +273,13 @@ func (x *executor) applyChanges(ctx context.Context, changes []*registry.Change,
 	for _, id := range deleted {
 		x.forget(id)
 	}
-	for id := range changed { // the change may have made it stoppable
+	for id := range edits.resources { // the change may have made it stoppable
 		if r := x.left[id]; r != nil {
 			r.wait = min(r.wait, 1)
 		}
 	}
-	for id, r := range x.runs { // a name follows its addresses, and a distributed name follows the networks
-		provider := func(p types.Provider) bool { return changed[p.ID] }
-		if !x.out && (changed[id] || networks || slices.ContainsFunc(r.as.Providers, provider)) {
-			x.configure(id)
-		}
+	if !x.out {
+		x.reconfigure(edits)
 	}
 }
 
@@ -298,24 +290,11 @@ func (x *executor) forget(id string) {
 	delete(x.row.Ended, id)
 	delete(x.clean, id)
 	delete(x.probes, id)
+	delete(x.failed, id)
+	delete(x.dependents, id)
 	if !x.out { // deleting a resource is a way out for one that cannot be stopped
 		x.dismiss(id)
 	}
-}
-
-// configure tells the monitor that properties of a running resource, or of what it depends on, have
-// changed. It returns the number of the command.
-func (x *executor) configure(id string) uint64 {
-	r := x.configuration(id)
-	x.runs[id].as = r
-	return x.command(resmon.Configure, r, failover.Action{})
-}
-
-// configuration returns the monitor's configuration for a running resource.
-func (x *executor) configuration(id string) resmon.Resource {
-	r := x.resource(id)
-	r.Maintenance = x.runs[id].maintenance
-	return r
 }
 
 // rescan reads all records that may concern this node.
@@ -442,8 +421,13 @@ func (x *executor) held(a failover.Action) bool {
 	if r := x.left[a.Resource]; x.searchFailed || r != nil && r.pause == 0 {
 		return true
 	}
-	for id, r := range x.runs {
-		if !r.told || r.group != a.Group || x.last[id] != r.number {
+	for id := range x.failed {
+		r := x.runs[id]
+		if r == nil || !r.told {
+			delete(x.failed, id)
+			continue
+		}
+		if r.group != a.Group || x.last[id] != r.number {
 			continue
 		}
 		if !r.planned || slices.ContainsFunc(x.resource(a.Resource).Providers, func(p types.Provider) bool { return p.ID == id }) {
@@ -465,7 +449,8 @@ func (x *executor) begin(a failover.Action) {
 	switch a.Kind { //nolint:exhaustive // no other is given to nodes
 	case failover.ActionOnline:
 		x.dismiss(a.Resource) // if it is a stuck stray, the planner learns that from the action
-		x.runs[a.Resource].as, x.clean[a.Resource] = r, identity(r.Type, r.Properties)
+		x.setConfiguration(r)
+		x.clean[a.Resource] = identity(r.Type, r.Properties)
 		x.runs[a.Resource].local = x.command(resmon.Online, r, a)
 	case failover.ActionOffline:
 		x.command(resmon.Offline, r, a)

@@ -117,7 +117,7 @@ func TestRowBesidesFailure(t *testing.T) {
 	m.until(failover.GroupOnline, 1)
 
 	s := newExecutor(m.e) // a has failed, and the plan knows
-	s.runs["a"], s.last["a"] = &run{number: 1, group: "g", told: true, planned: true}, 1
+	s.runs["a"], s.last["a"], s.failed["a"] = &run{number: 1, group: "g", told: true, planned: true}, 1, true
 	for id, want := range map[string]bool{"b": true, "x": false} {
 		if got := s.held(failover.Action{Resource: id, Group: "g"}); got != want {
 			t.Errorf("%s is held back: %t", id, got)

@@ -102,6 +102,9 @@ func (x *executor) succeed(f *Succession) {
 			local: r.Command, number: r.Action, told: r.Told, maintenance: r.Maintenance, group: r.Group, signs: r.Signs, public: r.Public,
 			stopTime: r.StopTime, stopVersion: r.StopVersion,
 		}
+		if r.Told {
+			x.failed[id] = true
+		}
 	}
 	for _, id := range f.Left {
 		x.suspect(id, false)

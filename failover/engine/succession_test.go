@@ -101,7 +101,7 @@ func TestYieldBusy(t *testing.T) {
 func TestYieldHeldBack(t *testing.T) {
 	s := newExecutor(&Engine{})
 	s.inc = 1
-	s.runs["a"], s.last["a"] = &run{number: 1, group: "g", told: true}, 1
+	s.runs["a"], s.last["a"], s.failed["a"] = &run{number: 1, group: "g", told: true}, 1, true
 	if s.succession() == nil {
 		t.Error("nothing is under way, and the node is not handed over")
 	}
