@@ -22,10 +22,6 @@ func (s *State) setLocked(id string, r *Request) answer {
 	return answer{CodeOK, "locked mode is set"}
 }
 
-// ValueMaintenance names the registry value that keeps a resource's maintenance mode across a cold
-// start.
-const ValueMaintenance = "MaintenanceMode"
-
 // setMaintenance is RESOURCE_SET_MAINTENANCE_MODE. The mode is nonvolatile ([MS-CMRP] 3.1.1.1.1.2).
 func (s *State) setMaintenance(id string, r *Request) answer {
 	if state := s.Live.Resources[id].State; r.Value != 0 && (state == ResourceOffline || state == ResourceFailed) {

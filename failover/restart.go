@@ -6,6 +6,10 @@ import (
 	"time"
 )
 
+// ValueRepeatRetry is the property of a resource that repeats the attempt after
+// RetryPeriodOnFailure until it succeeds.
+const ValueRepeatRetry = "RepeatRetryOnFailure"
+
 // failure is a failed resource whose recovery is being decided.
 type failure struct {
 	r, g  string

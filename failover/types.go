@@ -71,6 +71,8 @@ type ClusterConfig struct {
 	Chains                 bool   `json:"chains"`               // every node supports Action.After
 	// Every node supports strays, probes and stop times.
 	Strays bool `json:"strays"`
+
+	Maintenance bool `json:"maintenance"` // the whole cluster is in maintenance mode
 }
 
 // NodeConfig is a node of the cluster (not a witness).
@@ -102,6 +104,8 @@ type GroupConfig struct {
 	Special             bool     `json:"special"`      // holds a cluster shared volume (55C)
 	LockedFromMoving    bool     `json:"lockedFromMoving"`
 	StopTime            uint32   `json:"stopTime"` // CleanStopTime, milliseconds
+
+	Maintenance bool `json:"maintenance"` // the group is in maintenance mode
 }
 
 // ResourceConfig is a resource. Durations are in milliseconds, like the properties. Poll intervals
@@ -123,6 +127,8 @@ type ResourceConfig struct {
 	EmbeddedFailureAction uint32     `json:"embeddedFailureAction"`
 	Maintenance           uint32     `json:"maintenance"` // initial value of ResourceLive.Maintenance
 	Writer                uint32     `json:"writer"`      // initial value of ResourceLive.Writer at a cold start
+
+	RepeatRetry bool `json:"repeatRetry"` // ValueRepeatRetry
 
 	Identity string            `json:"identity"`           // digest of the properties that say what runs; "": no probe is needed
 	Adopts   bool              `json:"adopts"`             // its Online takes over a copy that already runs on the same node
@@ -325,7 +331,7 @@ type ResourceLive struct {
 	Bounce      bool            `json:"bounce,omitempty"`      // go offline once, then back to the persistent state
 	Force       bool            `json:"force,omitempty"`       // stop by Terminate
 	Locked      bool            `json:"locked,omitempty"`      // locked mode ([MS-CMRP] 3.1.1.1.1)
-	Maintenance uint32          `json:"maintenance,omitempty"` // MAINTENANCE_MODE_TYPE; 0: none
+	Maintenance uint32          `json:"maintenance,omitempty"` // MAINTENANCE_MODE_TYPE and Maintenance bits; 0: none
 	Embedded    bool            `json:"embedded,omitempty"`    // the application inside has failed
 	Heartbeat   time.Duration   `json:"heartbeat,omitempty"`   // when SignHeartbeat was raised; 0 if it is not
 	Ready       time.Duration   `json:"ready,omitempty"`       // likewise for SignReady
@@ -339,6 +345,11 @@ type ResourceLive struct {
 	Blocked  string    `json:"blocked,omitempty"`  // why it cannot be stopped
 	Input    []byte    `json:"input,omitempty"`    // lpInBuffer of the current request
 	Why      *Decision `json:"why,omitempty"`      // reason for the last action
+
+	// While the resource is Failed and is not restarted or failed over at once, Recovery says why.
+	// Limit names the property whose limit is used up, if that is the reason.
+	Recovery string `json:"recovery,omitempty"`
+	Limit    string `json:"limit,omitempty"`
 
 	Strays  []Stray `json:"strays,omitempty"`  // at most one per node, in the order of the nodes
 	Probe   *Probe  `json:"probe,omitempty"`   // kept until the resource is online
