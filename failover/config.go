@@ -180,12 +180,12 @@ func (s *State) planOrphans() {
 			continue
 		}
 		if l.At != nil {
-			s.halt(id, true, "a deleted resource is stopped")
+			s.halt(id, true, "the resource was deleted, so it is stopped")
 			continue
 		}
 		s.editResource(id)
 		delete(s.Live.Resources, id)
-		s.out = append(s.out, Action{Kind: ActionClose, Resource: id, Reason: s.reason("a deleted resource is closed", "")})
+		s.out = append(s.out, Action{Kind: ActionClose, Resource: id, Reason: s.reason("the resource was deleted, so it is closed", "")})
 	}
 }
 

@@ -462,14 +462,19 @@ func (p *planner) same(tx *registry.Tx, now registry.KeyInfo) (bool, error) {
 
 // persist writes the registry value of an ActionPersist.
 func (b *batch) persist(tx *registry.Tx, a failover.Action) error {
+	if a.Name == failover.ValueMaintenance && a.Value == failover.MaintenanceOwn {
+		tx.Requires(registry.MaintenanceVersion)
+	}
 	var path string
 	switch {
 	case a.Resource != "":
 		path = schema.KeyResources + `\` + a.Resource
 	case a.Group != "":
 		path = schema.KeyGroups + `\` + a.Group
-	default:
+	case a.Node != failover.NodeNone:
 		path = schema.KeyNodes + `\` + strconv.FormatUint(uint64(a.Node), 10)
+	default:
+		return tx.SetDWord(registry.Root, a.Name, a.Value)
 	}
 	key, err := tx.OpenKey(registry.Root, path)
 	if errors.Is(err, registry.ErrNotFound) {

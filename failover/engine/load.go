@@ -166,6 +166,7 @@ func (o *read) readGroup(b valueMap) {
 	g.DependsOn = b.list(schema.ValDependsOn)
 	g.DependsOnSet = b.text(schema.ValDependsOnSet)
 	g.LockedFromMoving = b.dword("LockedFromMoving", 0) != 0
+	g.Maintenance = b.dword(failover.ValueMaintenance, 0) != 0
 	o.group, o.members = &g, b.list(schema.ValContains)
 }
 
@@ -184,6 +185,7 @@ func (o *read) readResource(b valueMap) {
 	r.RestartPeriod = b.dword("RestartPeriod", r.RestartPeriod)
 	r.RestartDelay = b.dword("RestartDelay", r.RestartDelay)
 	r.RetryPeriodOnFailure = b.dword("RetryPeriodOnFailure", r.RetryPeriodOnFailure)
+	r.RepeatRetry = b.dword(failover.ValueRepeatRetry, 0) != 0
 	r.EmbeddedFailureAction = b.dword("EmbeddedFailureAction", r.EmbeddedFailureAction)
 	r.Maintenance = b.dword(failover.ValueMaintenance, 0)
 	r.Writer = b.dword(failover.ValueWriter, failover.NodeNone)
@@ -305,6 +307,7 @@ func clusterConfig(tx *registry.Tx, instead []registry.Value) (failover.ClusterC
 	c.PreferredSite = b.text("PreferredSite")
 	c.DrainOnShutdown = b.dword("DrainOnShutdown", 1) != 0
 	c.UnfencedDiskTakeover = b.dword("UnfencedDiskTakeover", 0) != 0
+	c.Maintenance = b.dword(failover.ValueMaintenance, 0) != 0
 	quorum, err := tx.OpenKey(registry.Root, schema.KeyQuorum)
 	if errors.Is(err, registry.ErrNotFound) {
 		return c, nil
