@@ -14,7 +14,7 @@ const (
 	faultNoCallActive    Fault = 0x000006bd // RPC_S_NO_CALL_ACTIVE
 	FaultSecPackage      Fault = 0x00000721 // RPC_S_SEC_PKG_ERROR, a PDU failed verification
 	FaultInvalidTag      Fault = 0x1c000006 // nca_s_fault_invalid_tag, a union's discriminant
-	FaultCancel          Fault = 0x1c00000d // nca_s_fault_cancel, the client cancelled the call
+	FaultCancel          Fault = 0x1c00000d // nca_s_fault_cancel, the call was cancelled or its outcome is unknown
 	FaultUnspec          Fault = 0x1c000012 // nca_s_fault_unspec, a handler failed or panicked
 	FaultContextMismatch Fault = 0x1c00001a // nca_s_fault_context_mismatch, unknown context handle
 	FaultNoMemory        Fault = 0x1c00001b // nca_s_fault_remote_no_memory, a memory limit is reached
@@ -31,7 +31,7 @@ var faultNames = map[Fault]string{
 	faultNoCallActive:    "no call active",
 	FaultSecPackage:      "security package error",
 	FaultInvalidTag:      "invalid tag",
-	FaultCancel:          "call cancelled",
+	FaultCancel:          "call cancelled; it may have taken effect",
 	FaultUnspec:          "unspecified fault",
 	FaultContextMismatch: "context mismatch",
 	FaultNoMemory:        "out of memory",

@@ -212,7 +212,7 @@ func TestStatusOf(t *testing.T) {
 		msrpc.FaultNoMemory:      msrpc.FaultNoMemory,
 		context.Canceled:         msrpc.FaultCancel,
 		context.DeadlineExceeded: msrpc.FaultCancel,
-		errors.Join(clusdb.ErrOutcomeUnknown, clusdb.ErrClosed): msrpc.FaultUnspec,
+		errors.Join(clusdb.ErrOutcomeUnknown, clusdb.ErrClosed): msrpc.FaultCancel,
 	} {
 		if f, ok := faultOf(err); !ok || f != want {
 			t.Errorf("%v: fault %v", err, f)
