@@ -105,15 +105,18 @@ func addNotifyCluster(c *call, in *wire.AddNotifyClusterIn, _ *wire.AddNotifyClu
 	if err != nil {
 		return err
 	}
-	if in.Filter&notify.ChangeClientMade != 0 {
-		return win32.ErrInvalidParameter
-	}
-	keyFilter, deep := registryFlags(uint64(in.Filter)&(notify.ChangeRegistry|notify.ChangeRegSubtree), notify.ChangeRegistry, notify.ChangeRegSubtree)
+	flags := serverEvents(in.Filter)
+	keyFilter, deep := registryFlags(flags&(notify.ChangeRegistry|notify.ChangeRegSubtree), notify.ChangeRegistry, notify.ChangeRegSubtree)
 	return c.hub.Watch(&notify.Filter{Port: p, Key: in.NotifyKey, Slots: append(
-		notify.SlotsOf(notify.Slot{Version: 1}, uint64(in.Filter)&^(notify.ChangeRegistry|notify.ChangeRegSubtree)),
+		notify.SlotsOf(notify.Slot{Version: 1}, flags&^(notify.ChangeRegistry|notify.ChangeRegSubtree)),
 		notify.SlotsOf(notify.Slot{Version: 1, Key: registry.Root, Subtree: deep}, keyFilter)...,
 	)})
 }
+
+// serverEvents returns a version 1 filter without the events that clients generate themselves.
+// Programs may ask for CLUSTER_CHANGE_ALL, which includes them, and [MS-CMRP] 3.1.4.2.58 does not
+// have the server refuse them.
+func serverEvents(filter uint32) uint64 { return uint64(filter &^ notify.ChangeClientMade) }
 
 // registryFlags returns the events of a registry filter, and whether the filter covers the subtree.
 // A filter with only the subtree flag selects all events.
@@ -244,11 +247,8 @@ func (c *call) watchObject(flags, notifyKey uint32) (*notify.Port, *notify.Event
 	if err != nil {
 		return nil, nil, err
 	}
-	if flags&notify.ChangeClientMade != 0 {
-		return nil, nil, win32.ErrInvalidParameter
-	}
 	o := c.object(1)
-	f := &notify.Filter{Port: p, Key: notifyKey, Slots: notify.SlotsOf(notify.Slot{Version: 1, Key: o.Key}, uint64(flags))}
+	f := &notify.Filter{Port: p, Key: notifyKey, Slots: notify.SlotsOf(notify.Slot{Version: 1, Key: o.Key}, serverEvents(flags))}
 	if err = c.hub.Watch(f); err != nil {
 		return nil, nil, err
 	}
@@ -303,12 +303,12 @@ const servingCheckInterval = 5 * time.Second
 
 // take waits for events. A partitioned node receives none, so it returns an error, and the client
 // reconnects to another node ([MS-CMRP] 3.2.4.6).
-func (c *call) take(ctx context.Context, p *notify.Port, most int) (list []notify.Item, err error) {
+func (c *call) take(ctx context.Context, p *notify.Port, limit int) (list []notify.Item, err error) {
 	seen := p.Begin()
 	defer func() { p.Done(seen, errors.Is(err, win32.ErrInvalidFunction)) }()
 	for {
 		wait, cancel := context.WithTimeout(ctx, servingCheckInterval)
-		list, err = p.Next(wait, most, seen)
+		list, err = p.Next(wait, limit, seen)
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
 			return list, err

@@ -32,11 +32,28 @@ func TestNotifyCluster(t *testing.T) {
 	if out := soon(t, got); out.Name != "after" || out.Filter != notify.ChangeGroupAdded || out.NotifyKey != 7 || out.Status != 0 {
 		t.Errorf("got %+v", out)
 	}
-	for _, bad := range []uint32{notify.ChangeClusterState, notify.ChangeReconnect, notify.ChangeHandleClose} {
-		in := wire.AddNotifyClusterIn{Notify: h, Cluster: c.cluster(t), Filter: bad | notify.ChangeGroupAdded}
-		wantStatus(t, "events that clients make", must[wire.AddNotifyClusterOut](t, c, 57, in).Status, win32.ErrInvalidParameter)
-	}
 	wantStatus(t, "as a port of version 2", must[wire.GetNotifyV2Out](t, c, 139, wire.GetNotifyV2In{Notify: h}).Status, win32.ErrInvalidParameter)
+}
+
+// A filter may include the events that clients generate themselves, as CLUSTER_CHANGE_ALL does.
+func TestClientEventsAreIgnored(t *testing.T) {
+	t.Parallel()
+	c, other := newServer(t).newClients()
+	h := c.port1(t)
+	all := wire.AddNotifyClusterIn{Notify: c.port1(t), Cluster: c.cluster(t), Filter: 0xffffffff}
+	wantStatus(t, "all events", must[wire.AddNotifyClusterOut](t, c, 57, all).Status, 0)
+	group := wire.AddNotifyGroupIn{Notify: h, Group: c.newGroup(t, "watched"), Filter: notify.ChangeClientMade | notify.ChangeGroupDeleted}
+	wantStatus(t, "events of a group", must[wire.AddNotifyGroupOut](t, c, 59, group).Status, 0)
+	added := wire.AddNotifyClusterIn{Notify: h, Cluster: c.cluster(t), Filter: notify.ChangeClientMade | notify.ChangeGroupAdded}
+	wantStatus(t, "new groups", must[wire.AddNotifyClusterOut](t, c, 57, added).Status, 0)
+	other.newGroup(t, "new")
+	out := c.get1(t, h)
+	if out.Name == "watched" { // its event may follow the filter
+		out = c.get1(t, h)
+	}
+	if out.Name != "new" || out.Filter != notify.ChangeGroupAdded {
+		t.Errorf("got %+v", out)
+	}
 }
 
 // Filters end with the object that they are aimed at, after the event of its end: who watches all
