@@ -58,16 +58,16 @@ func (p *presContext) transfer() SyntaxID {
 
 // secContext is a security context of a connection.
 type secContext struct {
-	id        uint32
-	typ       uint8
-	level     auth.Level    // effective protection level
-	wireLevel auth.Level    // level as the client sent it
-	acceptor  auth.Acceptor // nil once the handshake has ended
-	ctx       auth.Context  // nil until the handshake has succeeded
-	account   *peer         // quotas of the account; set together with ctx
-	payer     *peer         // charged for this context until the logon completes; nil if it is free
-	checked   int64         // coarse time at which the logon was last validated
-	headers   bool          // signatures cover the headers
+	id       uint32
+	typ      uint8
+	level    auth.Level
+	acceptor auth.Acceptor // nil once the handshake has ended
+	ctx      auth.Context  // nil until the handshake has succeeded
+	account  *peer         // quotas of the account; set together with ctx, unless the logon is anonymous
+	payer    *peer         // charged for this context until it has an account; nil if it is free
+	checked  int64         // coarse time at which the logon was last validated
+	headers  bool          // signatures cover the headers
+	unkeyed  bool          // the handshake failed because it produced no keys for signatures
 }
 
 func (s *secContext) pending() bool { return s.acceptor != nil }
@@ -187,7 +187,7 @@ func (c *conn) auth3(h *header, pdu []byte) error {
 	if sec == nil || !sec.pending() {
 		return c.protocolError(h, 0, FaultProto, "auth3 for security context %d, which has no pending handshake", tr.ctxID)
 	}
-	if tr.typ != sec.typ || tr.level != sec.wireLevel {
+	if tr.typ != sec.typ || tr.level != sec.level {
 		c.logRefused(errors.New("auth3 changes the authentication type or level"))
 		sec.acceptor = nil
 		return nil
@@ -364,7 +364,7 @@ func (s *secContext) check(tr *secTrailer) *refusal {
 		return &refusal{fault: FaultAccessDenied, why: errors.New("security context has already finished its handshake")}
 	case s.typ != tr.typ:
 		return &refusal{fault: FaultSecPackage, why: errors.New("authentication type changed during the handshake")}
-	case s.wireLevel != tr.level:
+	case s.level != tr.level:
 		return &refusal{fault: FaultAccessDenied, why: errors.New("authentication level changed during the handshake")}
 	}
 	return nil
@@ -375,12 +375,12 @@ func (c *conn) newSecurity(tr *secTrailer) (*secContext, *refusal) {
 	if level < auth.LevelConnect || level > auth.LevelPrivacy {
 		return nil, &refusal{nak: nakUnspecified, fault: FaultProto, why: errors.New("no such authentication level")}
 	}
-	if level == auth.LevelCall { // [MS-RPCE] 2.2.1.1.8
-		level = auth.LevelPkt
-	}
 	mech := c.s.mechs[tr.typ]
 	if mech == nil {
 		return nil, &refusal{nak: nakUnknownAuth, fault: FaultAccessDenied, why: errors.New("unknown authentication type")}
+	}
+	if level == auth.LevelCall { // Windows refuses it too: its clients send level packet instead
+		return nil, &refusal{nak: nakInvalidToken, fault: FaultAccessDenied, why: errors.New("authentication level call is not supported")}
 	}
 	var payer *peer
 	if len(c.security) > 0 { // the first context is included in connCost
@@ -389,7 +389,7 @@ func (c *conn) newSecurity(tr *secTrailer) (*secContext, *refusal) {
 	if len(c.security) >= c.s.limits.Security || len(c.security) > 0 && !c.take(payer, secCost) {
 		return nil, &refusal{nak: nakLocalLimit, fault: FaultProto, why: errors.New("too many security contexts")}
 	}
-	sec := &secContext{id: tr.ctxID, typ: tr.typ, level: level, wireLevel: tr.level, acceptor: auth.NewAcceptor(mech, level), payer: payer}
+	sec := &secContext{id: tr.ctxID, typ: tr.typ, level: level, acceptor: auth.NewAcceptor(mech, level), payer: payer}
 	c.security = append(c.security, sec)
 	return sec, nil
 }
@@ -414,25 +414,39 @@ func (c *conn) step(sec *secContext, token []byte) ([]byte, *refusal) {
 	}
 	ctx := sec.acceptor.Context()
 	sec.acceptor = nil
-	if !ctx.Allows(sec.level) {
-		err = auth.ReasonLevel
-		c.logRefused(err)
-		return nil, &refusal{nak: nakInvalidToken, fault: FaultSecPackage, why: err}
-	}
 	id := ctx.Identity()
+	if !ctx.Allows(sec.level) {
+		err = &auth.LogonError{User: id.User, Domain: id.Domain, Reason: auth.ReasonLevel}
+		c.logRefused(err)
+		c.refusedLogon(err) // the response takes as long as for a wrong password
+		if sec.level == auth.LevelPrivacy {
+			return nil, &refusal{nak: nakInvalidToken, fault: FaultSecPackage, why: err}
+		}
+		sec.unkeyed = true // like Windows, report the failure at the first request
+		return reply, nil
+	}
+	if id.Anonymous { // anyone can log on like this, so the limits of unauthenticated clients stay
+		c.establish(sec, ctx)
+		return reply, nil
+	}
 	if !c.delayLogon(c.s.throttle.queue(c.at(accountKey(id.User)), time.Now())) {
 		return nil, &refusal{nak: nakLocalLimit, fault: FaultProto, why: errors.New("connection ended while the logon was delayed")}
 	}
 	if !c.chargeAccount(sec, id.Account()) {
 		return nil, &refusal{nak: nakLocalLimit, fault: FaultProto, why: errors.New("too many security contexts for user " + id.User)}
 	}
-	ctx.SignHeaders(c.headerSign)
-	sec.headers = c.headerSign
-	sec.ctx, sec.checked = ctx, c.s.clock.Load()
+	c.establish(sec, ctx)
 	c.s.audit.Info().Str("user", id.User).Str("domain", id.Domain).Str("sid", id.SID).Stringer("remote", c.remote).
 		Uint8("auth_type", sec.typ).Uint8("auth_level", uint8(sec.level)).Msg("logged on")
 	c.authed.Store(true)
 	return reply, nil
+}
+
+// establish makes sec usable for requests.
+func (c *conn) establish(sec *secContext, ctx auth.Context) {
+	ctx.SignHeaders(c.headerSign)
+	sec.headers = c.headerSign
+	sec.ctx, sec.checked = ctx, c.s.clock.Load()
 }
 
 func (c *conn) logRefused(err error) {

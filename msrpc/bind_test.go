@@ -84,7 +84,7 @@ func TestBindRefused(t *testing.T) {
 	one := Bind{Contexts: []Context{testContext(0, SyntaxNDR)}}
 	bind := func(b Bind) []byte { return makeBind(ptBind, 1, &b, nil, nil) }
 	withAuth := func(typ uint8, level auth.Level) []byte {
-		return makeBind(ptBind, 1, &one, &secContext{typ: typ, wireLevel: level}, []byte("token"))
+		return makeBind(ptBind, 1, &one, &secContext{typ: typ, level: level}, []byte("token"))
 	}
 	edit := func(pdu []byte, at int, v byte) []byte { pdu[at] = v; return pdu }
 	authPad := withAuth(auth.TypeNTLM, auth.LevelPrivacy)
@@ -277,7 +277,7 @@ func TestLargeBind(t *testing.T) {
 	c := f.dial()
 	token := make([]byte, 65000)
 	one := Bind{Contexts: []Context{testContext(0, SyntaxNDR)}}
-	c.Send(makeBind(ptBind, 1, &one, &secContext{typ: auth.TypeNTLM, wireLevel: auth.LevelPrivacy}, token))
+	c.Send(makeBind(ptBind, 1, &one, &secContext{typ: auth.TypeNTLM, level: auth.LevelPrivacy}, token))
 	pdu, err := c.Receive()
 	if err != nil || !slices.Equal(pdu, appendBindNak(nil, 1, nakInvalidToken)) {
 		t.Errorf("large bind: %x, %v", pdu, err)
@@ -294,7 +294,7 @@ func TestLargeBind(t *testing.T) {
 	}
 	f = overTCP(t, withLimits(Limits{Memory: 10000}))
 	c = f.dial()
-	c.Send(makeBind(ptBind, 1, &one, &secContext{typ: auth.TypeNTLM, wireLevel: auth.LevelPrivacy}, token))
+	c.Send(makeBind(ptBind, 1, &one, &secContext{typ: auth.TypeNTLM, level: auth.LevelPrivacy}, token))
 	pdu, err = c.Receive()
 	if err != nil || !slices.Equal(pdu, appendBindNak(nil, 1, nakLocalLimit)) {
 		t.Errorf("large bind without memory: %x, %v", pdu, err)

@@ -230,10 +230,10 @@ func (cl *call) setSecurity(sec *secContext) {
 	}
 }
 
-// account returns the quotas of the caller's account. For an unauthenticated caller it returns the
-// quotas shared by all unauthenticated clients of its address.
+// account returns the quotas of the caller's account. For an unauthenticated or anonymous caller it
+// returns the quotas shared by all unauthenticated clients of its address.
 func (cl *call) account() *peer {
-	if cl.sec == nil {
+	if cl.Identity.Anonymous {
 		return cl.conn.peer.unauthed
 	}
 	return cl.sec.account

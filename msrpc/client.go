@@ -142,7 +142,7 @@ func (c *Client) bind(t pduType, b *Bind) ([]Result, error) {
 	var token []byte
 	done := true
 	if b.Auth != nil {
-		sec = &secContext{id: b.AuthID, typ: b.AuthType, level: b.Level, wireLevel: b.Level}
+		sec = &secContext{id: b.AuthID, typ: b.AuthType, level: b.Level}
 		var err error
 		if token, done, err = b.Auth.Init(nil); err != nil {
 			return nil, fmt.Errorf("authenticate: %w", err)
@@ -362,7 +362,7 @@ func (c *Client) unprotect(h *header, pdu []byte) ([]byte, error) {
 	if !c.sec.protects() {
 		return pdu[requestSize:tr.off], nil
 	}
-	if !tr.present || tr.level != c.sec.wireLevel || tr.pad > tr.off-requestSize {
+	if !tr.present || tr.level != c.sec.level || tr.pad > tr.off-requestSize {
 		return nil, errors.New("response is not protected as agreed")
 	}
 	signed := pdu[:tr.off+trailerSize]

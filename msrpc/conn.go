@@ -46,7 +46,7 @@ type conn struct {
 
 	peer   *peer                 // quotas of the client's address; set before serve
 	assoc  atomic.Pointer[Assoc] // set once by bind
-	authed atomic.Bool           // a security context is established
+	authed atomic.Bool           // an account has logged on
 	mem    atomic.Int64          // bytes charged to this connection
 	times  connTimes
 

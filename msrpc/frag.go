@@ -156,7 +156,11 @@ func (c *conn) unprotect(h *header, pdu []byte, r *requestPDU, tr *secTrailer) (
 		return pdu[r.stubOff:], sec, nil
 	}
 	sec := c.findSecurity(tr.ctxID)
-	if sec == nil || sec.typ != tr.typ || sec.wireLevel != tr.level || sec.failed() {
+	matches := sec != nil && sec.typ == tr.typ && sec.level == tr.level
+	if matches && sec.unkeyed {
+		return nil, nil, c.protocolError(h, r.ctxID, FaultSecPackage, "request: %w", auth.ReasonLevel)
+	}
+	if !matches || sec.failed() {
 		return nil, nil, c.protocolError(h, r.ctxID, FaultAccessDenied,
 			"request with security context %d, type %d, level %d", tr.ctxID, tr.typ, tr.level)
 	}
@@ -193,7 +197,7 @@ func (c *conn) strip(h *header, pdu []byte, ctxID uint16, r *requestPDU, tr *sec
 }
 
 func (cl *call) maxStub() int {
-	if cl.sec == nil {
+	if cl.Identity.Anonymous {
 		return cl.conn.s.limits.AnonStubSize
 	}
 	return cl.conn.s.limits.StubSize
@@ -284,8 +288,8 @@ func (c *conn) reply(cl *call, out *buffer) error {
 func (cl *call) seal(pdu []byte, flags uint8, hint int) []byte {
 	b := appendHeader(pdu[:0], ptResponse, flags, cl.ID)
 	b = binary.LittleEndian.AppendUint32(b, uint32(hint)) //nolint:gosec // a reply is far from 4 GiB
-	b = binary.LittleEndian.AppendUint16(b, cl.pres.id)
-	_ = append(b, 0, 0) // cancel_count, reserved
+	b = append(b, byte(cl.pres.id), 0)                    // Windows and Samba send only the low byte of p_cont_id
+	_ = append(b, 0, 0)                                   // cancel_count, reserved
 	sec := cl.sec
 	if !sec.protects() {
 		finishPDU(pdu, 0)

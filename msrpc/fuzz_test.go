@@ -17,11 +17,11 @@ import (
 // seeds are PDUs of all kinds.
 func seeds() [][]byte {
 	c := &Client{maxXmit: maxFragSize}
-	sec := &secContext{id: 7, typ: auth.TypeNTLM, wireLevel: auth.LevelPrivacy}
+	sec := &secContext{id: 7, typ: auth.TypeNTLM, level: auth.LevelPrivacy}
 	contexts := []Context{testContext(0, SyntaxNDR), testContext(1, SyntaxNDR64), testContext(2, features(3))}
 	bind := makeBind(ptBind, 1, &Bind{Contexts: contexts, Flags: PFCConcMpx}, nil, nil)
 	echo := (&fragment{flags: flagFirst | flagLast, callID: 2, ctxID: 1, stub: []byte("abc")}).pdu(c)
-	open := &secContext{typ: typeOpen, level: auth.LevelPrivacy, wireLevel: auth.LevelPrivacy, ctx: openMech{}}
+	open := &secContext{typ: typeOpen, level: auth.LevelPrivacy, ctx: openMech{}}
 	c.sec = open
 	signed := (&fragment{flags: flagFirst, callID: 2, stub: []byte("abc")}).pdu(c)
 	signed = append(signed, (&fragment{flags: flagLast, callID: 2, stub: []byte("abc")}).pdu(c)...)

@@ -42,7 +42,7 @@ var contextsOfTest = []Context{testContext(0, SyntaxNDR)}
 // depends on the leg.
 func TestWeakSecurity(t *testing.T) {
 	f := overTCP(t, withStaged)
-	sec := &secContext{id: 3, typ: typeStaged, wireLevel: auth.LevelPrivacy}
+	sec := &secContext{id: 3, typ: typeStaged, level: auth.LevelPrivacy}
 	b := &Bind{Contexts: contextsOfTest}
 	c := f.dial()
 	c.Send(makeBind(ptBind, 1, b, sec, []byte("w")))
@@ -69,7 +69,7 @@ func TestWeakSecurity(t *testing.T) {
 		wantClosed(t, c)
 	}
 
-	sec.wireLevel = auth.LevelIntegrity // a supported level
+	sec.level = auth.LevelIntegrity // a supported level
 	c.Close()
 	c = f.dial()
 	c.Send(makeBind(ptBind, 1, b, sec, []byte("w")))
@@ -81,9 +81,9 @@ func TestWeakSecurity(t *testing.T) {
 // All legs of a handshake must have the same type and level, and auth3 must be the last.
 func TestHandshakeChanges(t *testing.T) {
 	f := overTCP(t, withStaged)
-	right := secContext{id: 3, typ: typeStaged, wireLevel: auth.LevelPrivacy}
+	right := secContext{id: 3, typ: typeStaged, level: auth.LevelPrivacy}
 	otherType, otherLevel, otherID := right, right, right
-	otherType.typ, otherLevel.wireLevel, otherID.id = auth.TypeNTLM, auth.LevelIntegrity, 4
+	otherType.typ, otherLevel.level, otherID.id = auth.TypeNTLM, auth.LevelIntegrity, 4
 	b := &Bind{Contexts: contextsOfTest}
 	for _, c := range []struct {
 		name  string
@@ -94,9 +94,9 @@ func TestHandshakeChanges(t *testing.T) {
 		{"alter_context", "ok", makeBind(ptAlter, 1, b, &right, []byte("x")), 0},
 		{"alter_context, other type", "ok", makeBind(ptAlter, 1, b, &otherType, []byte("x")), FaultSecPackage},
 		{"alter_context, other level", "ok", makeBind(ptAlter, 1, b, &otherLevel, []byte("x")), FaultAccessDenied},
-		{"alter_context, unknown type", "ok", makeBind(ptAlter, 1, b, &secContext{id: 5, typ: 77, wireLevel: auth.LevelPrivacy}, []byte("x")), FaultAccessDenied},
-		{"alter_context, no type", "ok", makeBind(ptAlter, 1, b, &secContext{id: 3, wireLevel: auth.LevelPrivacy}, []byte("x")), FaultAccessDenied},
-		{"alter_context, level 9", "ok", makeBind(ptAlter, 1, b, &secContext{id: 5, typ: typeStaged, wireLevel: 9}, []byte("x")), FaultProto},
+		{"alter_context, unknown type", "ok", makeBind(ptAlter, 1, b, &secContext{id: 5, typ: 77, level: auth.LevelPrivacy}, []byte("x")), FaultAccessDenied},
+		{"alter_context, no type", "ok", makeBind(ptAlter, 1, b, &secContext{id: 3, level: auth.LevelPrivacy}, []byte("x")), FaultAccessDenied},
+		{"alter_context, level 9", "ok", makeBind(ptAlter, 1, b, &secContext{id: 5, typ: typeStaged, level: 9}, []byte("x")), FaultProto},
 		{"auth3", "ok", makeAuth3(1, &right, []byte("x")), 0},
 		{"auth3, other type", "ok", makeAuth3(1, &otherType, []byte("x")), FaultAccessDenied},
 		{"auth3, other level", "ok", makeAuth3(1, &otherLevel, []byte("x")), FaultAccessDenied},
@@ -110,7 +110,7 @@ func TestHandshakeChanges(t *testing.T) {
 				t.Fatal(err)
 			}
 			cl.Send(c.pdu)
-			cl.sec = &secContext{id: 3, typ: typeStaged, level: auth.LevelPrivacy, wireLevel: auth.LevelPrivacy, ctx: openMech{}}
+			cl.sec = &secContext{id: 3, typ: typeStaged, level: auth.LevelPrivacy, ctx: openMech{}}
 			var err error
 			if pduType(c.pdu[2]) == ptAlter {
 				_, _, err = cl.bindAnswer()
@@ -137,7 +137,7 @@ func TestOtherHandshake(t *testing.T) {
 			f := overPipes(t, withStaged, withLimits(Limits{Handshake: 10 * time.Second}))
 			b := &Bind{Contexts: contextsOfTest}
 			c := f.dial()
-			sec := &secContext{id: 3, typ: typeStaged, wireLevel: auth.LevelPrivacy}
+			sec := &secContext{id: 3, typ: typeStaged, level: auth.LevelPrivacy}
 			c.Send(makeBind(ptBind, 1, b, sec, []byte("ok")))
 			c.bindAnswer()
 			if other {
@@ -155,7 +155,7 @@ func TestOtherHandshake(t *testing.T) {
 				return
 			}
 			<-time.After(time.Minute)
-			c.sec = &secContext{id: 3, typ: typeStaged, level: auth.LevelPrivacy, wireLevel: auth.LevelPrivacy, ctx: openMech{}}
+			c.sec = &secContext{id: 3, typ: typeStaged, level: auth.LevelPrivacy, ctx: openMech{}}
 			wantEcho(t, c)
 		})
 	}
@@ -166,7 +166,7 @@ func TestOtherHandshake(t *testing.T) {
 func TestPaddingExceedsStub(t *testing.T) {
 	c := overTCP(t).bound(ntlm(auth.LevelConnect))
 	pdu := c.appendRequest(nil, flagFirst|flagLast, 50, 0, opEcho, 0, nil, make([]byte, 16))
-	pdu = append(appendTrailer(pdu, 0, requestSize, 16, &secContext{id: 7, typ: auth.TypeNTLM, wireLevel: auth.LevelConnect}), make([]byte, 16)...)
+	pdu = append(appendTrailer(pdu, 0, requestSize, 16, &secContext{id: 7, typ: auth.TypeNTLM, level: auth.LevelConnect}), make([]byte, 16)...)
 	pdu[len(pdu)-16-trailerSize+2] = 17
 	finishPDU(pdu, 16)
 	c.Send(pdu)

@@ -31,23 +31,28 @@ import (
 
 const (
 	testUser     = "admin"
+	otherUser    = "operator" // has the same password
 	testPassword = "Pässw0rd"
 )
 
-// testUsers is a directory with one account.
-type testUsers struct{ account auth.Account }
+// testUsers is a directory with two accounts.
+type testUsers struct{ account, other auth.Account }
 
 func newTestUsers() *testUsers {
 	h := md4.New()
 	for _, u := range utf16.Encode([]rune(testPassword)) {
 		binary.Write(h, binary.LittleEndian, u)
 	}
-	u := &testUsers{auth.Account{Name: testUser, SID: "S-1-5-21-1-2-3-1000", Groups: []string{auth.SIDAdministrators}}}
+	u := &testUsers{account: auth.Account{Name: testUser, SID: "S-1-5-21-1-2-3-1000", Groups: []string{auth.SIDAdministrators}}}
 	copy(u.account.NTHash[:], h.Sum(nil))
+	u.other = auth.Account{Name: otherUser, SID: "S-1-5-21-1-2-3-1001", NTHash: u.account.NTHash}
 	return u
 }
 
 func (u *testUsers) Lookup(user, _ string) (*auth.Account, bool) {
+	if user == otherUser {
+		return &u.other, true
+	}
 	return &u.account, strings.EqualFold(user, testUser)
 }
 
@@ -308,6 +313,13 @@ func testContext(id uint16, transfer ...SyntaxID) Context {
 
 func ntlm(level auth.Level) Bind {
 	return Bind{Auth: auth.NewNTLMClient(testUser, "WORKGROUP", testPassword), AuthType: auth.TypeNTLM, Level: level, AuthID: 7}
+}
+
+// ntlmAs is like ntlm for another user, or for an anonymous logon if user and password are empty.
+func ntlmAs(user, password string, level auth.Level) Bind {
+	b := ntlm(level)
+	b.Auth = auth.NewNTLMClient(user, "", password)
+	return b
 }
 
 func spnego(level auth.Level) Bind {

@@ -22,7 +22,8 @@ type Interface struct {
 	// authenticate.
 	MinLevel auth.Level
 
-	// AllowAnonymous also serves callers that authenticated as anonymous.
+	// AllowAnonymous also serves callers that authenticated as anonymous. They have the limits of
+	// unauthenticated clients.
 	AllowAnonymous bool
 
 	// NumOps is the number of operations; a call with a higher opnum gets FaultOpRange.

@@ -261,7 +261,7 @@ func appendTrailer(dst []byte, start, body, align int, s *secContext) []byte {
 	for range pad {
 		dst = append(dst, 0)
 	}
-	dst = append(dst, s.typ, byte(s.wireLevel), byte(pad), 0)
+	dst = append(dst, s.typ, byte(s.level), byte(pad), 0)
 	return binary.LittleEndian.AppendUint32(dst, s.id)
 }
 

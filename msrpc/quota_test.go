@@ -34,9 +34,8 @@ func (f *fixture) from(addr string, b Bind) *Client {
 // machine.
 func (f *fixture) threeClients() (here, there, other *Client) {
 	f.t.Helper()
-	nobody := ntlm(auth.LevelPrivacy)
-	nobody.Auth = auth.NewNTLMClient("", "", "")
-	return f.from("127.0.0.2", ntlm(auth.LevelPrivacy)), f.from("127.0.0.3", ntlm(auth.LevelPrivacy)), f.from("127.0.0.3", nobody)
+	second := ntlmAs(otherUser, testPassword, auth.LevelPrivacy)
+	return f.from("127.0.0.2", ntlm(auth.LevelPrivacy)), f.from("127.0.0.3", ntlm(auth.LevelPrivacy)), f.from("127.0.0.3", second)
 }
 
 // Unauthenticated clients share one quota across all addresses. The rest is reserved for
@@ -70,7 +69,7 @@ func TestQuotasOfStrangers(t *testing.T) {
 	f.wantTicketRead(f.dial())
 }
 
-var largeBind = makeBind(ptBind, 1, &Bind{Contexts: contextsOfTest}, &secContext{typ: auth.TypeNTLM, wireLevel: auth.LevelPrivacy}, make([]byte, 65000))
+var largeBind = makeBind(ptBind, 1, &Bind{Contexts: contextsOfTest}, &secContext{typ: auth.TypeNTLM, level: auth.LevelPrivacy}, make([]byte, 65000))
 
 // wantTicketRead checks that a large bind is refused because of its token, not for lack of memory.
 func (f *fixture) wantTicketRead(c *Client) {
@@ -114,7 +113,6 @@ func TestQuotasOfAccount(t *testing.T) {
 	var mu sync.Mutex
 	var refused []string
 	f := overTCP(t, withLimits(Limits{CallsPerAddr: 2, HandlesPerAddr: 3}), func(c *Config) {
-		c.Interfaces[0].AllowAnonymous = true
 		c.Refused = func(quota string) {
 			mu.Lock()
 			defer mu.Unlock()
@@ -170,7 +168,7 @@ func TestQuotasOfAccount(t *testing.T) {
 // on all others.
 func TestMemoryOfAccount(t *testing.T) {
 	const most = 100_000
-	f := overTCP(t, withLimits(Limits{MemoryPerAddr: most}), func(c *Config) { c.Interfaces[0].AllowAnonymous = true })
+	f := overTCP(t, withLimits(Limits{MemoryPerAddr: most}))
 	here, there, other := f.threeClients()
 	held := func() int { return int(f.srv.memory.used.Load()) }
 	before := held()
@@ -235,7 +233,7 @@ func (b incompleteLogon) Init(token []byte) ([]byte, bool, error) {
 // Incomplete logons on an authenticated connection are charged to its account, across all machines.
 func TestMemoryOfIncompleteLogons(t *testing.T) {
 	const most = 100_000
-	f := overTCP(t, withLimits(Limits{Memory: 2 * most, MemoryPerAddr: most}), func(c *Config) { c.Interfaces[0].AllowAnonymous = true })
+	f := overTCP(t, withLimits(Limits{Memory: 2 * most, MemoryPerAddr: most}))
 	here, there, _ := f.threeClients()
 	for _, c := range []*Client{here, there} {
 		err := errBegun
@@ -245,9 +243,8 @@ func TestMemoryOfIncompleteLogons(t *testing.T) {
 			_, err = c.Alter(&b)
 		}
 	}
-	nobody := ntlm(auth.LevelPrivacy)
-	nobody.Auth = auth.NewNTLMClient("", "", "")
-	if _, err := f.from("127.0.0.4", nobody).Call(0, opLarge, u32(70_000)); err != nil {
+	second := ntlmAs(otherUser, testPassword, auth.LevelPrivacy)
+	if _, err := f.from("127.0.0.4", second).Call(0, opLarge, u32(70_000)); err != nil {
 		t.Errorf("another account: %v", err)
 	}
 }
@@ -255,7 +252,7 @@ func TestMemoryOfIncompleteLogons(t *testing.T) {
 // Only a few calls of an account hold a turn at once. The others wait unless they are cancelled.
 // Other accounts do not wait.
 func TestTurns(t *testing.T) {
-	f := overTCP(t, withLimits(Limits{Turns: 2}), func(c *Config) { c.Interfaces[0].AllowAnonymous = true })
+	f := overTCP(t, withLimits(Limits{Turns: 2}))
 	here, there, other := f.threeClients()
 	for id, c := range []*Client{here, there, other} {
 		c.SendRequest(uint32(10+id), 0, opCompute, nil, nil)
@@ -284,7 +281,7 @@ func TestTurns(t *testing.T) {
 
 // An account stays charged for its handles after its connections have left the group.
 func TestHandlesOutliveTheirOwner(t *testing.T) {
-	f := overTCP(t, withLimits(Limits{HandlesPerAddr: 3}), func(c *Config) { c.Interfaces[0].AllowAnonymous = true })
+	f := overTCP(t, withLimits(Limits{HandlesPerAddr: 3}))
 	here, there, _ := f.threeClients()
 	there.Close()
 	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP("127.0.0.2")}}
@@ -336,7 +333,7 @@ func TestQuotasOfMapped(t *testing.T) {
 	const typeMapped = 97
 	f := overTCP(t, func(c *Config) { c.Mechanisms[typeMapped] = mappedMech{} })
 	for _, user := range []string{"alice", "bob", "bob"} {
-		sec := &secContext{id: 3, typ: typeMapped, wireLevel: auth.LevelPrivacy}
+		sec := &secContext{id: 3, typ: typeMapped, level: auth.LevelPrivacy}
 		c := f.dial()
 		c.Send(makeBind(ptBind, 1, &Bind{Contexts: contextsOfTest}, sec, []byte(user)))
 		if _, _, err := c.bindAnswer(); err != nil {

@@ -35,7 +35,7 @@ func TestLayouts(t *testing.T) {
 	c = f.bound(Bind{Contexts: []Context{testContext(0x0201, SyntaxNDR)}})
 	c.SendRequest(7, 0x0201, opEcho, nil, []byte("abc"))
 	got, err = c.Receive()
-	want = unhex(t, "05000203 10000000 1b00 0000 07000000 03000000 0102 00 00 616263")
+	want = unhex(t, "05000203 10000000 1b00 0000 07000000 03000000 0100 00 00 616263") // the low byte of p_cont_id
 	if err != nil || !bytes.Equal(got, want) {
 		t.Errorf("response %x, %v, want %x", got, err, want)
 	}
@@ -88,7 +88,7 @@ func TestPadding(t *testing.T) {
 	b.Contexts = []Context{testContext(0, SyntaxNDR)}
 	token, _, _ := b.Auth.Init(nil)
 	c := f.dial()
-	c.Send(makeBind(ptBind, 1, &b, &secContext{typ: auth.TypeNTLM, wireLevel: auth.LevelPrivacy}, token))
+	c.Send(makeBind(ptBind, 1, &b, &secContext{typ: auth.TypeNTLM, level: auth.LevelPrivacy}, token))
 	pdu, err := c.Receive()
 	if err != nil {
 		t.Fatal(err)
@@ -129,7 +129,7 @@ func TestUnfinishedLogon(t *testing.T) {
 	b.Contexts = []Context{testContext(0, SyntaxNDR)}
 	token, _, _ := b.Auth.Init(nil)
 	c := f.dial()
-	c.Send(makeBind(ptBind, 1, &b, &secContext{typ: auth.TypeNTLM, wireLevel: auth.LevelPrivacy}, token))
+	c.Send(makeBind(ptBind, 1, &b, &secContext{typ: auth.TypeNTLM, level: auth.LevelPrivacy}, token))
 	if _, _, err := c.bindAnswer(); err != nil {
 		t.Fatal(err)
 	}
@@ -165,7 +165,7 @@ func TestEnforcement(t *testing.T) {
 		{"higher level in the request", ntlm(auth.LevelConnect), func(*Client) []byte {
 			bare := Client{maxXmit: maxFragSize}
 			pdu := bare.appendRequest(nil, flagFirst|flagLast, 50, 0, opEcho, 0, nil, make([]byte, 16))
-			pdu = append(appendTrailer(pdu, 0, requestSize, 16, &secContext{id: 7, typ: auth.TypeNTLM, wireLevel: auth.LevelIntegrity}), make([]byte, 16)...)
+			pdu = append(appendTrailer(pdu, 0, requestSize, 16, &secContext{id: 7, typ: auth.TypeNTLM, level: auth.LevelIntegrity}), make([]byte, 16)...)
 			finishPDU(pdu, 16)
 			return pdu
 		}, FaultAccessDenied},
@@ -369,7 +369,7 @@ func TestConnectLevel(t *testing.T) {
 	}
 	with := func() []byte {
 		pdu := c.appendRequest(nil, flagFirst|flagLast, 50, 0, opWho, 0, nil, nil)
-		pdu = append(appendTrailer(pdu, 0, requestSize, 16, &secContext{id: 7, typ: auth.TypeNTLM, wireLevel: auth.LevelConnect}), make([]byte, 16)...)
+		pdu = append(appendTrailer(pdu, 0, requestSize, 16, &secContext{id: 7, typ: auth.TypeNTLM, level: auth.LevelConnect}), make([]byte, 16)...)
 		finishPDU(pdu, 16)
 		return pdu
 	}
@@ -394,7 +394,7 @@ func TestConnectLevel(t *testing.T) {
 // TestAuth3Refused checks the answers to misplaced auth3 PDUs.
 func TestAuth3Refused(t *testing.T) {
 	f := overTCP(t)
-	sec := &secContext{id: 7, typ: auth.TypeNTLM, wireLevel: auth.LevelPrivacy}
+	sec := &secContext{id: 7, typ: auth.TypeNTLM, level: auth.LevelPrivacy}
 	padded := makeAuth3(9, sec, []byte("token"))
 	padded[len(padded)-len("token")-trailerSize+2] = 1
 	empty := appendHeader(nil, ptAuth3, flagFirst|flagLast, 9)

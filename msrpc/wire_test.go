@@ -7,10 +7,10 @@ package msrpc
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -144,44 +144,14 @@ func TestImpacketDump(t *testing.T) {
 	}
 }
 
-// rawExpected lists the tests of Samba's raw protocol suite that fail here, with the reason. The
-// suite was written against Windows.
-var rawExpected = map[string]string{
-	`test_krb5_.*`: "no Kerberos mechanism",
-	`test_lsa_.*|test_assoc_group_(ok2|fail3)`:                   "no named pipes",
-	`test_no_auth_presentation_ctx_no_ndr64`:                     "expects a server without NDR64",
-	`test_(spnego|ntlm)_(hdr_)?signing_.*`:                       "expects a response's p_cont_id cut to 8 bits; [C706] has 16",
-	`test_orphaned_(no_request|request_after_first_(mpx_)?last)`: "the same",
-	`test_spnego_call_bind`:                                      "expects a nak; [MS-RPCE] 2.2.1.1.8 has level call treated as packet",
-	`test_spnego_multiple_auth_hdr_signing`:                      "NTLM signs headers always",
-	`test_spnego_(auth_pad_ok|connect_(reauth|packet|integrity)_.*|(integrity|packet)_(bind_none|downgrade_connect))|test_ntlmssp_auth_pad_ok`: "anonymous clients without 128-bit session security are refused",
-}
-
-func TestSambaRawProtocol(t *testing.T) {
+// TestSambaRawFragments runs the cases of Samba's raw protocol suite that send fragments to the
+// netlogon interface, which clusd does not serve. conformance/clients runs the others.
+func TestSambaRawFragments(t *testing.T) {
+	const cases = 16
 	wireServer(t)
-	conf := filepath.Join(t.TempDir(), "smb.conf")
-	if err := os.WriteFile(conf, []byte("[global]\nworkgroup = WORKGROUP\nrealm = EXAMPLE.COM\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.CommandContext(t.Context(), "/usr/bin/python3", "-m", "unittest", "-v", "samba.tests.dcerpc.raw_protocol")
-	cmd.Env = append(os.Environ(), "SMB_CONF_PATH="+conf, "SERVER="+wireHost, "TARGET_HOSTNAME="+wireHost, "DOMAIN=WORKGROUP",
-		"REALM=EXAMPLE.COM", "USERNAME="+testUser, "PASSWORD="+testPassword, "MAX_NUM_AUTH=2048")
-	out, _ := cmd.CombinedOutput() // some fail
-	results := regexp.MustCompile(`(?ms)^(test_\w+) \(.*?(ok|FAIL|ERROR)$`).FindAllStringSubmatch(string(out), -1)
-	if len(results) < 190 {
-		t.Fatalf("%d tests ran: install samba-testsuite\n%s", len(results), out)
-	}
-	for _, r := range results {
-		expected := ""
-		for pattern, why := range rawExpected {
-			if regexp.MustCompile("^(" + pattern + ")$").MatchString(r[1]) {
-				expected = why
-			}
-		}
-		if ok := r[2] == "ok"; !ok && expected == "" {
-			t.Errorf("%s: %s", r[1], r[2])
-		} else if ok && expected != "" {
-			t.Errorf("%s passes, although: %s", r[1], expected)
-		}
+	env := []string{"SMB_CONF_PATH=/dev/null", "SERVER=" + wireHost, "PYTHONDONTWRITEBYTECODE=1"}
+	out := run(t, env, "/usr/bin/python3", "-m", "unittest", "-k", "_requests", "samba.tests.dcerpc.raw_protocol")
+	if !strings.Contains(out, fmt.Sprintf("\nRan %d tests ", cases)) {
+		t.Errorf("want %d cases:\n%s", cases, out)
 	}
 }

@@ -15,7 +15,7 @@ import (
 // Level is an authentication level, as on the wire ([MS-RPCE] 2.2.1.1.8).
 type Level uint8
 
-// The authentication levels. A server treats LevelCall as LevelPkt ([MS-RPCE] 2.2.1.1.8).
+// The authentication levels. Clients send LevelPkt in place of LevelCall ([MS-RPCE] 2.2.1.1.8).
 const (
 	LevelNone      Level = 1
 	LevelConnect   Level = 2
@@ -149,8 +149,9 @@ type Mechanism interface {
 }
 
 // NewAcceptor creates an acceptor for an authentication level. If the mechanism can tell early that
-// a client will not reach the level, it refuses the client before checking the password. The
-// response would otherwise reveal whether the password was right.
+// a client will not reach LevelPrivacy, it refuses the client before checking the password. The
+// response would otherwise reveal whether the password was right. At lower levels the handshake
+// completes, as on Windows, and the caller must check Context.Allows.
 func NewAcceptor(m Mechanism, level Level) Acceptor {
 	a := m.New()
 	if d, ok := a.(interface{ demand(Level) }); ok {

@@ -20,10 +20,14 @@ type Target struct {
 }
 
 // NTLM is the NTLMv2 mechanism: it refuses NTLMv1 and LM responses, keys of less than 128 bits and
-// session security that is not extended. It is safe for concurrent use once set up.
+// session security that is not extended. An anonymous client may lack both, but its context then
+// protects no PDUs. NTLM is safe for concurrent use once set up.
 type NTLM struct {
 	// AllowAnonymous accepts clients without a user name, as Identity.Anonymous. Set it before use.
 	AllowAnonymous bool
+	// AllowUnsealedAnonymous is like AllowAnonymous, but only for acceptors that NewAcceptor creates
+	// for a level below LevelPrivacy.
+	AllowUnsealedAnonymous bool
 	// Authority, if set, checks logons that match no local account and password. Set it before use.
 	Authority Authority
 
@@ -150,10 +154,15 @@ func (a *ntlmAcceptor) authenticate(token []byte) error {
 	// Run all checks that do not need the password first, so that their result cannot reveal
 	// whether the password was right.
 	flags := a.flags & msg.flags
+	if msg.anonymous() && !strong(flags) { // as Samba's clients do; weak keys must not protect PDUs
+		flags &^= flagSign | flagSeal
+	}
 	switch exchange := flags&flagKeyExchange != 0 && flags&(flagSign|flagSeal) != 0; {
-	case !strong(flags):
+	case msg.anonymous() && !a.allowsAnonymous():
+		return refuse(ReasonAnonymous)
+	case !msg.anonymous() && !strong(flags):
 		return refuse(ReasonWeak)
-	case a.level != 0 && !reaches(flags, a.level):
+	case a.level == LevelPrivacy && !reaches(flags, a.level):
 		return refuse(ReasonLevel)
 	case exchange && len(msg.key) != 16:
 		return fmt.Errorf("%w: NTLM session key of %d bytes", ErrToken, len(msg.key))
@@ -161,9 +170,6 @@ func (a *ntlmAcceptor) authenticate(token []byte) error {
 	var base [16]byte // SessionBaseKey
 	var mic bool
 	if msg.anonymous() {
-		if !a.mech.AllowAnonymous {
-			return refuse(ReasonAnonymous)
-		}
 		id = Identity{SID: SIDAnonymous, Groups: []string{SIDNetwork}, Anonymous: true}
 	} else {
 		if len(msg.nt) <= 24 {
@@ -191,6 +197,10 @@ func (a *ntlmAcceptor) authenticate(token []byte) error {
 	}
 	a.ctx = newNTLMContext(id, flags, sessionKey, false, mic)
 	return nil
+}
+
+func (a *ntlmAcceptor) allowsAnonymous() bool {
+	return a.mech.AllowAnonymous || a.mech.AllowUnsealedAnonymous && a.level != 0 && a.level < LevelPrivacy
 }
 
 // parseResponse checks the structure of an NTLMv2_RESPONSE and reports whether it announces a MIC.

@@ -133,7 +133,6 @@ func (c *ntlmContext) Verify(pdu []byte, _, _ int, sig []byte) error {
 
 // listMIC returns the SPNEGO mechListMIC. It uses up a sequence number but leaves the RC4 state
 // unchanged, [MS-SPNG] 3.2.5.1.
-
 func (c *ntlmContext) listMIC(list []byte) []byte {
 	saved := *c.send.cipher
 	mic := c.Sign(nil, list, 0, 0)

@@ -269,6 +269,26 @@ func TestMIC(t *testing.T) {
 	wantReason(t, err, ReasonWrongPassword)
 }
 
+// AllowUnsealedAnonymous accepts an anonymous client below packet privacy only. Without extended
+// session security its context protects nothing.
+func TestUnsealedAnonymous(t *testing.T) {
+	mech := testNTLM()
+	mech.AllowUnsealedAnonymous = true
+	for _, level := range []Level{0, LevelConnect, LevelPkt, LevelIntegrity, LevelPrivacy} {
+		for _, without := range []uint32{0, flagExtended, flag128} {
+			a, last := tokens(t, mech, "", "", "")
+			a.demand(level)
+			binary.LittleEndian.PutUint32(last[60:], clientFlags&^without)
+			_, _, err := a.Accept(last)
+			if level == 0 || level == LevelPrivacy {
+				wantReason(t, err, ReasonAnonymous)
+			} else if err != nil || a.Context().Allows(LevelPkt) != (without == 0) {
+				t.Errorf("level %d without flags %#x: wrong protection, or error %v", level, without, err)
+			}
+		}
+	}
+}
+
 func TestWeakSecurityRefused(t *testing.T) {
 	negotiate := func(flags uint32) []byte {
 		msg := binary.LittleEndian.AppendUint32([]byte(ntlmSignature), typeNegotiate)
