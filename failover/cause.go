@@ -1,66 +1,138 @@
 package failover
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
-// describe returns the text of an event for Reason.Cause.
+// This file holds the texts of Reason.Cause. Each is a clause in the past tense.
+
+// describe returns the text of an event.
 func (s *State) describe(e Event) string {
+	node := s.nodeName(e.Node)
 	switch e.Kind {
 	case EventConfig:
 		return "the configuration changed"
 	case EventRequest:
 		return s.describeRequest(e.Request)
-	case EventResult:
-		return fmt.Sprintf("action %d for %s: %s%s", e.Number, s.resourceName(e.Resource), e.Outcome, suffix(e.Code, e.Text))
-	case EventHealth:
-		return fmt.Sprintf("%s on %s: %s%s", s.resourceName(e.Resource), s.nodeName(e.Node), e.Outcome, suffix(e.Code, e.Text))
+	case EventResult, EventHealth:
+		return s.resourceName(e.Resource) + " " + or(outcomeTexts[e.Outcome], string(e.Outcome)) + " on " + node + suffix(e.Code, e.Text)
 	case EventNodeUp:
-		return "node " + s.nodeName(e.Node) + " came up"
+		return "node " + node + " came up"
 	case EventNodeDown:
 		if e.Clean {
-			return "node " + s.nodeName(e.Node) + " left"
+			return "node " + node + " was stopped"
 		}
-		return "node " + s.nodeName(e.Node) + " went down"
+		return "node " + node + " went down"
 	case EventLease:
 		if e.OK {
-			return "node " + s.nodeName(e.Node) + " renews its lease again"
+			return "node " + node + " renewed its lease again"
 		}
-		return "node " + s.nodeName(e.Node) + " does not renew its lease"
+		return "node " + node + " stopped renewing its lease"
 	case EventStray, EventAbsent:
-		return fmt.Sprintf("%s looked for %s%s", s.nodeName(e.Node), s.resourceName(e.Resource), suffix(0, e.Text))
+		return "node " + node + " probed " + s.resourceName(e.Resource) + suffix(0, e.Text)
 	case EventResumed:
-		return "the run lease of " + s.nodeName(e.Node) + " had ended, and was renewed"
+		return "node " + node + " lost its lease and got it back"
 	case EventChecked:
-		return "node " + s.nodeName(e.Node) + " has checked its resources"
+		return "node " + node + " finished probing its resources"
 	case EventTick:
-		return "time has passed"
+		return "a timer expired"
 	}
 	return string(e.Kind)
 }
 
-func (s *State) describeRequest(r *Request) string {
-	if r == nil {
-		return "an empty request"
-	}
-	text := "request " + string(r.Kind)
-	switch {
-	case s.Config.Groups[r.Object] != nil:
-		text += " " + s.groupName(r.Object)
-	case s.Config.Resources[r.Object] != nil:
-		text += " " + s.resourceName(r.Object)
-	}
-	if r.Node != NodeNone {
-		text += " " + s.nodeName(r.Node)
-	}
-	if r.Who != "" {
-		text += " by " + r.Who
-	}
-	return text
+// outcomeTexts holds what a resource did, by outcome.
+var outcomeTexts = map[Outcome]string{
+	OutcomeOnline:     "came online",
+	OutcomeFailed:     "failed",
+	OutcomeStopped:    "stopped",
+	OutcomeNotStopped: "could not be stopped",
+	OutcomeProgress:   "reported progress",
+	OutcomeHalted:     "was stopped by the guardian",
+	OutcomeEmbedded:   "reported an application failure",
+	OutcomeRecovered:  "reported that its application recovered",
+	OutcomeSigns:      "reported a change of readiness",
+	OutcomeStopTime:   "received its CleanStopTime",
 }
 
+// requestTexts holds what a client asked to do, by kind of request.
+var requestTexts = map[RequestKind]string{
+	RequestOnlineGroup:     "bring {object} online",
+	RequestOfflineGroup:    "take {object} offline",
+	RequestMoveGroup:       "move {object}",
+	RequestMoveGroupTo:     "move {object} to {node}",
+	RequestCancelGroup:     "cancel the move of {object}",
+	RequestHoldGroup:       "delete {object}",
+	RequestOnlineResource:  "bring {object} online",
+	RequestOfflineResource: "take {object} offline",
+	RequestFailResource:    "fail {object}",
+	RequestRestartResource: "restart {object}",
+	RequestSetLocked:       "turn locked mode {mode} for {object}",
+	RequestSetMaintenance:  "turn maintenance mode {mode} for {object}",
+	RequestPauseNode:       "pause node {node}",
+	RequestResumeNode:      "resume node {node}",
+	RequestCancelDrain:     "cancel the drain of node {node}",
+	RequestEvictNode:       "evict node {node}",
+	RequestLeaveNode:       "stop node {node}",
+	RequestClearQuarantine: "clear the quarantine of node {node}",
+	RequestShutdown:        "shut the cluster down",
+}
+
+func (s *State) describeRequest(r *Request) string {
+	if r == nil {
+		return "a client sent an empty request"
+	}
+	text, object, mode := or(requestTexts[r.Kind], string(r.Kind)), s.resourceName(r.Object), "on"
+	switch {
+	case r.Kind == RequestPauseNode && r.Drain:
+		text = "drain node {node}"
+	case r.Kind == RequestHoldGroup && r.Forget:
+		text = "cancel the deletion of {object}"
+	}
+	if s.Config.Groups[r.Object] != nil {
+		object = s.groupName(r.Object)
+	}
+	if r.Value == 0 {
+		mode = "off"
+	}
+	// The object comes last, so that no placeholder is replaced within its name.
+	text = strings.Replace(text, "{mode}", mode, 1)
+	text = strings.Replace(text, "{node}", s.nodeName(r.Node), 1)
+	return or(r.Who, "a client") + " asked to " + strings.Replace(text, "{object}", object, 1)
+}
+
+// failureCause describes the last failure of a resource.
+func (s *State) failureCause(r string) string {
+	l := s.Live.Resources[r]
+	text := s.resourceName(r) + " failed"
+	if l.FailedOn != NodeNone {
+		text += " on " + s.nodeName(l.FailedOn)
+	}
+	return text + suffix(l.Code, l.Failure)
+}
+
+// rootCause returns the cause to give for an action. The current event is often only the end of the
+// previous action, so the failure or the move behind it takes its place.
+func (s *State) rootCause(r string, kind ActionKind, cause string) string {
+	l := s.Live.Resources[r]
+	g := s.Live.Groups[l.Group]
+	switch {
+	case g == nil || cause != s.cause:
+	case kind == ActionOnline:
+		if len(g.Why) > 0 && g.Why[0].At == s.Now && g.Started == 0 {
+			return g.Why[0].Reason.Cause
+		}
+	case l.State == ResourceFailed:
+		return s.failureCause(r)
+	case g.Move != nil:
+		return or(g.Move.Reason.Cause, cause)
+	}
+	return cause
+}
+
+// suffix formats the details of a failure. The code is shown only if there is no text.
 func suffix(code uint32, text string) string {
 	switch {
-	case text != "" && code != 0:
-		return fmt.Sprintf(" (%s, code %d)", text, code)
 	case text != "":
 		return " (" + text + ")"
 	case code != 0:

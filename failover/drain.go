@@ -16,7 +16,7 @@ func (s *State) planNodes() {
 			s.editNode(n).Vacate = nil
 			s.all = true // the node can take groups again
 			s.out = append(s.out, Action{
-				Kind: ActionNote, Node: n, Text: "not evicted", Reason: s.reason("a node that is empty for its eviction, and is not evicted, hosts groups again", ""),
+				Kind: ActionNote, Node: n, Text: "not evicted", Reason: s.reason("the emptied node was not evicted within a minute, so it accepts groups again", ""),
 			})
 			continue
 		}
@@ -27,7 +27,7 @@ func (s *State) planNodes() {
 		if l.Vacate.Kind == MoveDrain {
 			s.drained(n, staying)
 		} else if l.Vacate.Request != "" && s.cleared(n, l.Vacate.Kind) {
-			s.reply(l.Vacate.Request, CodeOK, s.reason("nothing is left on the node that could be stopped, and it stays so until it is down", ""))
+			s.reply(l.Vacate.Request, CodeOK, s.reason("all resources that can be stopped on the node are stopped", ""))
 			l = s.editNode(n)
 			l.Vacate.Request, l.Vacate.Since = "", s.Now
 		}
@@ -37,6 +37,13 @@ func (s *State) planNodes() {
 // emptied reports whether the node is empty and waits to be evicted. The requester may have died
 // since.
 func (v *Vacate) emptied() bool { return v.Kind == MoveEvict && v.Request == "" }
+
+// vacateRules holds the reason for each kind of move off a node.
+var vacateRules = map[MoveKind]string{
+	MoveDrain: "the owner is being drained",
+	MoveEvict: "the owner is being evicted",
+	MoveLeave: "clusd is stopping on the owner",
+}
 
 // vacate starts the moves off a node. It returns how many groups are moving and how many stay.
 func (s *State) vacate(n uint32, v *Vacate) (moving, staying int) {
@@ -62,7 +69,7 @@ func (s *State) vacate(n uint32, v *Vacate) (moving, staying int) {
 				staying++
 				continue
 			}
-			s.startMove(g, &Move{Kind: v.Kind, To: to, Reason: s.reason("a node is vacated: "+string(v.Kind), considered)})
+			s.startMove(g, &Move{Kind: v.Kind, To: to, Reason: s.reason(vacateRules[v.Kind], considered)})
 		}
 		if v.Kind == MoveLeave && s.stuck(g) != "" {
 			staying++ // until the node is down
@@ -84,10 +91,10 @@ func (s *State) vacateTarget(g string, n uint32, v *Vacate) (to uint32, consider
 		return NodeNone, stuck + " cannot be stopped"
 	}
 	if t := v.Target; t != NodeNone && s.active(t) && s.available(t) && (s.hostable(g, t) || !v.Remain) {
-		return t, "the target of the drain"
+		return t, "the drain target"
 	}
 	if v.Target != NodeNone && v.Remain && s.active(v.Target) {
-		return NodeNone, "the target of the drain cannot run it"
+		return NodeNone, "the drain target cannot run it"
 	}
 	return s.choose(choice{group: g, not: n, run: v.Remain, active: true})
 }
@@ -110,12 +117,12 @@ func (s *State) cleared(n uint32, kind MoveKind) bool {
 
 func (s *State) drained(n uint32, staying int) {
 	l := s.editNode(n)
-	why := s.reason("all groups have left the drained node", "")
+	why := s.reason("all groups have left the node", "")
 	l.Drain, l.Vacate = DrainCompleted, nil
 	s.all = true // the node can take groups again, including those of nodes lost meanwhile
 	if staying > 0 {
 		l.Drain = DrainFailed
-		why.Rule = "groups remain on the drained node: " + itoa(uint32(staying))
+		why.Rule = "groups that remain on the node: " + itoa(uint32(staying))
 		s.relocateWaiting(n)
 	}
 	s.out = append(s.out, Action{Kind: ActionNote, Node: n, Text: "drain ended", Reason: why})
@@ -129,7 +136,7 @@ func (s *State) endDrain(n uint32) {
 	}
 	l = s.editNode(n)
 	l.Vacate, l.Drain = nil, DrainFailed
-	s.endMoves(n, MoveDrain, "the drain was given up")
+	s.endMoves(n, MoveDrain, "the drain was cancelled")
 }
 
 // endMoves abandons the unfinished moves of one kind off a node.
@@ -162,19 +169,19 @@ func (s *State) planShutdown() {
 		}
 		if s.Now >= s.shutdownDeadline() && (l.Op == nil || l.Op.Kind != ActionTerminate) && !s.full() {
 			s.editResource(r).Force = true
-			s.halt(r, true, "ShutdownTimeoutInMinutes is over")
+			s.halt(r, true, "ShutdownTimeoutInMinutes has expired, so the resource is terminated")
 		}
 	}
 	switch {
 	case running > 0:
 	case stuck == "":
 		s.editCluster().Shutdown.Done = true
-		s.reply(d.Request, CodeOK, s.reason("everything is stopped", ""))
+		s.reply(d.Request, CodeOK, s.reason("all resources are stopped", ""))
 	case s.Now >= s.shutdownDeadline(): // a cold start would not know what still runs
 		s.editCluster().Shutdown = nil
 		s.all = true
-		why := s.reason("the cluster runs on when something cannot be stopped by force either", s.resourceName(stuck))
-		s.note(s.Live.Resources[stuck].Group, "the cluster is not stopped", why)
+		why := s.reason("a resource cannot be terminated, so the cluster keeps running", s.resourceName(stuck))
+		s.note(s.Live.Resources[stuck].Group, "shutdown abandoned", why)
 		s.reply(d.Request, CodeTimeout, why)
 		for _, g := range s.index.groups {
 			s.resumeGroup(g)

@@ -53,7 +53,7 @@ func (s *State) tryFailback(g string) {
 	s.dropFailback(g, func(n uint32) bool { return !s.Config.Groups[g].AutoFailback || !s.better(g, n) })
 	if to := s.failbackTarget(g); to != NodeNone && !s.busy(g) {
 		s.startMove(g, &Move{Kind: MoveFailback, To: to, Reason: s.reason(
-			"AutoFailbackType 1: back to the most preferred owner that is up, in the failback window", "")})
+			"AutoFailbackType allows failback, so the group returns to its most preferred owner that is up", "")})
 	}
 }
 
@@ -111,11 +111,11 @@ func (s *State) resumeFailback(n, kind uint32) {
 		switch {
 		case l.Owner == n || l.Move != nil || !s.hostable(g, n) || !s.available(n) || s.crowds(g, n):
 		case kind == FailbackImmediate && (drained || s.better(g, n)):
-			rule = "resume with immediate failback"
+			rule = "the request asks for immediate failback"
 		case kind == FailbackPolicy && c.AutoFailback && (drained && rank(c, n) == rank(c, l.Owner) || s.better(g, n)):
-			rule = "resume with failback by policy, at any hour"
+			rule = "AutoFailbackType allows failback, and a resume ignores the failback window"
 		case kind == FailbackPolicy && owner != nil && owner.Paused:
-			rule = "resume with failback by policy: groups of paused nodes come along"
+			rule = "the owner is paused, so the group moves to the resumed node"
 		}
 		switch {
 		case rule == "":

@@ -133,7 +133,7 @@ func (s *State) answerWaiters() {
 			request := l.Deleting
 			l = s.editGroup(g)
 			l.Deleting, l.Held = deletionHeld, s.Now
-			s.reply(request, CodeOK, s.reason("all members are stopped, and are kept so", ""))
+			s.reply(request, CodeOK, s.reason("all resources of the group are stopped for its deletion", ""))
 		}
 	}
 }

@@ -41,11 +41,11 @@ func (s *State) expire(g string) {
 		}
 		switch op.Kind {
 		case ActionTerminate:
-			s.block(r, "Terminate was not answered")
+			s.block(r, "the node did not answer the order to terminate it")
 		case ActionOffline:
-			s.stopFailed(r, CodeTimeout, "PendingTimeout is over, and it has not stopped")
+			s.stopFailed(r, CodeTimeout, "it did not stop within PendingTimeout")
 		case ActionOnline:
-			s.fail(r, CodeTimeout, "PendingTimeout is over")
+			s.fail(r, CodeTimeout, "it did not come online within PendingTimeout")
 		case ActionClose, ActionFence, ActionPersist, ActionReply, ActionMoved, ActionNote: // have no result
 		}
 	}
@@ -225,21 +225,21 @@ func (s *State) stopRule(g, r string, want map[string]bool) string {
 	l, group := s.Live.Resources[r], s.Live.Groups[g]
 	switch {
 	case l.State == ResourceFailed:
-		return "a failed resource is stopped before anything else is done with it"
+		return "the failed resource is stopped to clean up after it"
 	case group.Move != nil:
-		return "a group moves when all its members are proved stopped: " + string(group.Move.Kind)
+		return "the group must stop before it moves"
 	case s.Live.Cluster.Shutdown != nil:
-		return "the cluster is being stopped"
+		return "the cluster is shutting down"
 	case group.Deleting != "":
 		return "the group is being deleted"
 	case s.holdsDown(g):
 		return "the node is leaving the cluster"
 	case l.Bounce:
-		return "the resource is restarted"
+		return "the resource is stopped for a restart"
 	case !want[r]:
-		return "nobody wants the resource online"
+		return "the resource should be offline"
 	}
-	return "a resource does not run without its providers"
+	return "a resource that it depends on is stopping"
 }
 
 // halt stops a resource. It orders Offline for an online resource, and Terminate if that failed or
@@ -270,6 +270,7 @@ func (s *State) halt(r string, terminate bool, rule string) {
 func (s *State) act(r string, kind ActionKind, at Place, after map[string]uint64, why Reason) {
 	c := s.editCluster()
 	c.Number++
+	why.Cause = s.rootCause(r, kind, why.Cause)
 	l := s.dropOp(r)
 	l.Op = &Op{Number: c.Number, Kind: kind, Place: at, Since: s.Now, After: after}
 	for _, p := range sortedKeys(after) {
@@ -332,7 +333,7 @@ func (s *State) block(r, text string) {
 	if first {
 		s.out = append(s.out, Action{
 			Kind: ActionFence, Place: *l.At, Resource: r, Group: l.Group,
-			Reason: s.reason("a node that cannot stop a resource fences itself if it may", text),
+			Reason: s.reason("the node cannot stop the resource, so it fences itself if it can", text),
 		})
 	}
 }
@@ -424,16 +425,16 @@ func (s *State) launch(g, r string, place Place, after map[string]uint64) {
 	l, c := s.editResource(r), s.Config.Resources[r]
 	why := s.reason(s.startRule(r), s.providersText(c, after))
 	if l.RestartAt != 0 {
-		l.RestartAt = 0
+		l.RestartAt, why.Cause = 0, s.failureCause(r)
 		used := recent(l.Restarts, s.Now, millis(c.RestartPeriod), c.RestartPeriod == Infinite)
 		if l.Retried { // these retries may go on for months, so each replaces the oldest entry
 			used = used[min(len(used), 1):]
 		}
 		l.Restarts = remember(used, s.Now)
 		if c.RestartAction != 0 && !l.Retried {
-			why.Rule = "a failed resource is restarted RestartThreshold times within RestartPeriod"
+			why.Rule = "RestartThreshold allows a restart"
 			if c.RestartThreshold <= maxFailures {
-				why.Rule += fmt.Sprintf(": %d of %d", len(l.Restarts), c.RestartThreshold)
+				why.Rule += fmt.Sprintf(" (%d of %d)", len(l.Restarts), c.RestartThreshold)
 			}
 		}
 	}
@@ -453,19 +454,19 @@ func (s *State) launch(g, r string, place Place, after map[string]uint64) {
 func (s *State) startRule(r string) string {
 	switch l := s.Live.Resources[r]; {
 	case l.Retried && l.RestartAt != 0:
-		return "a failed resource is tried again after each RetryPeriodOnFailure"
+		return "RetryPeriodOnFailure has passed, so the resource is tried again"
 	case l.Wish == WishOnline:
-		return "a client wants it online"
+		return "a client asked for the resource"
 	case s.Config.Resources[r].Online:
 		return "its persistent state is Online"
 	}
-	return "a resource that shall be online depends on it"
+	return "a resource that should be online depends on it"
 }
 
 func (s *State) providersText(c *ResourceConfig, after map[string]uint64) string {
 	var names []string
 	for _, p := range sortedKeys(after) {
-		names = append(names, s.resourceName(p)+" (coming)")
+		names = append(names, s.resourceName(p)+" (starting)")
 	}
 	for _, set := range c.Providers {
 		for _, p := range set {
@@ -477,5 +478,5 @@ func (s *State) providersText(c *ResourceConfig, after map[string]uint64) string
 	if names == nil {
 		return ""
 	}
-	return "providers online: " + strings.Join(names, ", ")
+	return "depends on " + strings.Join(names, ", ")
 }

@@ -47,7 +47,7 @@ func (s *State) onNodeUp(n uint32, incarnation uint64) {
 	}
 	for _, g := range s.index.groups {
 		if s.Live.Groups[g].Owner == n && s.stopped(g) {
-			s.transfer(g, n, &Move{Kind: MoveNodeLoss, Reason: s.reason("a group starts again with the node that it could not leave", "")})
+			s.transfer(g, n, &Move{Kind: MoveNodeLoss, Reason: s.reason("the group has not moved meanwhile, so it stays on this node", "")})
 		}
 	}
 	s.offerFailback(n)
@@ -79,7 +79,7 @@ func (s *State) onNodeDown(e Event) {
 	s.all = true
 	l = s.editNode(n)
 	if v := l.Vacate; v != nil {
-		s.reply(v.Request, CodeOK, s.reason("nothing runs on a node that is down", ""))
+		s.reply(v.Request, CodeOK, s.reason("the node is down, so nothing runs on it", ""))
 		l.Drain = DrainNone
 	}
 	l.Up, l.Suspect, l.Unchecked, l.Vacate, l.DrainTarget = false, false, false, nil, NodeNone
@@ -137,7 +137,7 @@ func (s *State) setWriter(disk string, n uint32) {
 		c.Writer = n
 		s.out = append(s.out, Action{
 			Kind: ActionPersist, Resource: disk, Name: ValueWriter, Value: n,
-			Reason: s.reason("that a lost node may still write to a disk is known also after all others were down", ""),
+			Reason: s.reason("a cold start must know which lost node may still write to the disk", ""),
 		})
 	}
 }
@@ -176,7 +176,7 @@ func (s *State) countLoss(n uint32) {
 	l.Quarantine = s.quarantineEnd(l.Losses)
 	s.out = append(s.out, Action{
 		Kind: ActionNote, Node: n, Text: "quarantine",
-		Reason: s.reason("QuarantineThreshold losses within an hour: the node is the last choice for QuarantineDuration", ""),
+		Reason: s.reason("the node has reached QuarantineThreshold losses within an hour, so it is the last choice for QuarantineDuration", ""),
 	})
 }
 
@@ -214,7 +214,7 @@ func (s *State) forgiveOutage() bool {
 		if earned {
 			l.Quarantine = s.quarantineEnd(l.Losses)
 			s.out = append(s.out, Action{
-				Kind: ActionNote, Node: n, Text: "loss not counted", Reason: s.reason("a loss of all nodes at once counts towards no quarantine", ""),
+				Kind: ActionNote, Node: n, Text: "loss not counted", Reason: s.reason("all nodes were lost at once, which does not count towards quarantine", ""),
 			})
 		}
 	}
@@ -234,7 +234,7 @@ func (s *State) onResumed(e Event) {
 	}
 	s.out = append(s.out, Action{
 		Kind: ActionNote, Node: e.Node, Text: fmt.Sprintf("%s suspended %d %s for %v", s.nodeName(e.Node), e.Count, resources, l.SuspendedFor),
-		Reason: s.reason("a node suspends its resources while it has no run lease", ""),
+		Reason: s.reason("the node suspended its resources while it had no lease", ""),
 	})
 }
 

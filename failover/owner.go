@@ -27,7 +27,7 @@ func (s *State) planOwner(g string) {
 		start.Awaits, start.NotBefore = NodeNone, start.Since+millis(s.Config.Groups[g].StartDelay)
 		s.awaitPreferred(g, l.Owner)
 	case l.Start != nil && l.Start.Awaits != NodeNone && s.available(l.Start.Awaits):
-		s.transfer(g, l.Start.Awaits, &Move{Kind: MoveColdStart, Reason: s.reason("the preferred owner came up within ClusterGroupWaitDelay", "")})
+		s.transfer(g, l.Start.Awaits, &Move{Kind: MoveColdStart, Reason: s.reason("the group was waiting for this preferred owner (ClusterGroupWaitDelay)", "")})
 	case !s.up(l.Owner):
 		s.findOwner(g)
 	}
@@ -42,22 +42,22 @@ func (s *State) worthAwaiting(g string, n uint32) bool {
 func (s *State) dropStaleMoves(g string) {
 	l := s.Live.Groups[g]
 	if m := l.Move; m != nil && m.Named && (!s.active(m.To) || !s.available(m.To)) {
-		s.stay(g, s.reason("the target of a move must be Up", s.nodeName(m.To)))
+		s.stay(g, s.reason("the target of the move is not available", s.nodeName(m.To)))
 	}
 	switch m := l.Queued; {
 	case m == nil || !m.Named:
 	case s.Config.Nodes[m.To] == nil:
-		s.dropQueued(g, "the target of a move must exist")
+		s.dropQueued(g, "the target of the move has left the cluster")
 	case m.Flags&MoveQueue == 0 && (!s.active(m.To) || !s.available(m.To)):
 		// Only a move with MoveQueue waits for its target.
-		s.dropQueued(g, "the target of a move must be Up")
+		s.dropQueued(g, "the target of the move is not available")
 	}
 	s.dropFailback(g, func(n uint32) bool { return !s.up(n) || n == l.Owner })
 }
 
 func (s *State) dropQueued(g, rule string) {
 	s.editGroup(g).Queued = nil
-	s.note(g, "queued move given up", s.reason(rule, ""))
+	s.note(g, "queued move cancelled", s.reason(rule, ""))
 }
 
 // startMove begins a move, which takes the members offline.
@@ -101,7 +101,7 @@ func (s *State) stay(g string, why Reason) {
 		l.Failovers = l.Failovers[:len(l.Failovers)-1] // no failover took place
 	}
 	l.Move = nil
-	s.note(g, "the group stays where it is", why)
+	s.note(g, "move abandoned", why)
 	s.resumeGroup(g)
 }
 
@@ -131,7 +131,7 @@ func (s *State) postpone(g string) {
 		case l.Queued == nil && (m.Kind == MoveClient || m.Kind == MoveFailback):
 			s.queue(g, m)
 		}
-		s.stay(g, s.reason("a group whose member cannot be stopped runs on as well as it can", s.stuck(g)))
+		s.stay(g, s.reason("a resource cannot be stopped, so the group stays on its owner", s.stuck(g)))
 	}
 }
 
@@ -177,17 +177,17 @@ func (s *State) choiceOf(g string, m *Move) choice {
 func (s *State) findOwner(g string) {
 	l, c := s.Live.Groups[g], s.Config.Groups[g]
 	m := &Move{Kind: MoveNodeLoss, From: l.Owner}
-	rule := "a group leaves a node that is down, for the next of its owners"
+	rule := "the owner is down, so the group moves to the next available node"
 	switch {
 	case l.Owner == NodeNone:
-		m.Kind, rule = MoveColdStart, "a group without an owner is placed on the first of its owners"
+		m.Kind, rule = MoveColdStart, "the group has no owner, so it goes to the best available node"
 	case l.Waits:
-		rule = "a group leaves a node that is down, but waits as long as that may still write to its disks (UnfencedDiskTakeover)"
+		rule = "the owner is down, so the group moves, but it stays offline while that node may still write to its disks (see UnfencedDiskTakeover)"
 	}
 	to, considered := s.choose(choice{group: g, not: NodeNone, fallback: c.DefaultOwner})
 	if l.Owner == NodeNone && s.Live.Cluster.Started < s.Now && s.available(c.DefaultOwner) {
 		// Not a cold start: the group is new.
-		to, rule = c.DefaultOwner, "a new group is hosted by the node that its client was connected to ([MS-CMRP] 3.1.4.2.43)"
+		to, rule = c.DefaultOwner, "the group is new, so it goes to the node through which it was created"
 	}
 	if to == NodeNone {
 		return
@@ -232,7 +232,7 @@ func (s *State) transfer(g string, to uint32, m *Move) {
 	s.holdStart(g, m)
 	s.decide(g, s.moveText(from, to, m.Kind), m.Reason)
 	if from == to {
-		s.note(g, "starts again", m.Reason)
+		s.note(g, "stays on its owner", m.Reason)
 		return
 	}
 	l.Sequence++ // the sequence number covers the owner as well as the state
@@ -241,7 +241,7 @@ func (s *State) transfer(g string, to uint32, m *Move) {
 		c.DefaultOwner = to
 		s.out = append(s.out, Action{
 			Kind: ActionPersist, Group: g, Name: ValueDefaultOwner, Value: to,
-			Reason: s.reason("DefaultOwner is the node that the group was last moved to", ""),
+			Reason: s.reason("DefaultOwner records the new owner", ""),
 		})
 	}
 }
@@ -294,7 +294,7 @@ func (s *State) tryQueued(g string) {
 	}
 	if m.Kind == MoveFailback && (s.locked(g) || s.Config.Groups[g].LockedFromMoving || !s.hostable(g, m.To) || s.crowds(g, m.To)) {
 		// No client waits for a failback.
-		s.dropQueued(g, "a queued failback moves no group that is locked, and none to where it cannot run or is kept apart from another")
+		s.dropQueued(g, "the group is locked, cannot run on the failback target, or must be kept apart from a group there")
 		return
 	}
 	to := s.queuedTarget(g)
@@ -352,7 +352,7 @@ func (s *State) tryRescue(g string) {
 	if to == NodeNone {
 		return
 	}
-	s.startMove(g, &Move{Kind: MoveRescue, To: to, Reason: s.reason("a group does not stay where it cannot run, beside a node that can run it", considered)})
+	s.startMove(g, &Move{Kind: MoveRescue, To: to, Reason: s.reason("the group cannot run on its owner, so it moves to a node that can run it", considered)})
 }
 
 // wantsOnline reports whether a member is persistently Online and the group starts automatically.

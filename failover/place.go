@@ -48,19 +48,19 @@ func (s *State) criteria(c choice) []criterion {
 	return []criterion{
 		{"paused", func(n uint32) int { return is(s.Config.Nodes[n].Paused) }},
 		{"not a possible owner", func(n uint32) int { return s.impossible(c.group, n) }},
-		{"does not renew its lease", func(n uint32) int { return is(s.Live.Nodes[n].Suspect) }},
-		{"an anti-affine group is there", func(n uint32) int { return is(!c.ignoreAffinity && s.barring(c.group, n) != "") }},
+		{"not renewing its lease", func(n uint32) int { return is(s.Live.Nodes[n].Suspect) }},
+		{"hosts an anti-affine group", func(n uint32) int { return is(!c.ignoreAffinity && s.barring(c.group, n) != "") }},
 		{"quarantined", func(n uint32) int { return is(s.quarantined(n)) }},
-		{"failed there before", func(n uint32) int { return slices.Index(tried, n) + 1 }},
-		{"against an affinity rule", func(n uint32) int { return is(!c.ignoreAffinity && s.ruleConflict(c.group, n) != "") }},
-		{"an anti-affine group is there", func(n uint32) int { return is(!c.ignoreAffinity && s.antiAffine(c.group, n, s.belongs) != "") }},
-		{"failed there within FailoverPeriod", func(n uint32) int { return slices.Index(earlier, n) + 1 }},
+		{"the group just failed there", func(n uint32) int { return slices.Index(tried, n) + 1 }},
+		{"violates an affinity rule", func(n uint32) int { return is(!c.ignoreAffinity && s.ruleConflict(c.group, n) != "") }},
+		{"hosts an anti-affine group", func(n uint32) int { return is(!c.ignoreAffinity && s.antiAffine(c.group, n, s.belongs) != "") }},
+		{"the group failed there within FailoverPeriod", func(n uint32) int { return slices.Index(earlier, n) + 1 }},
 		{"less preferred", func(n uint32) int { return rank(g, n) }},
-		{"outside of the preferred site", func(n uint32) int { return s.siteRank(g, n) }},
+		{"outside the preferred site", func(n uint32) int { return s.siteRank(g, n) }},
 		{"in another site", func(n uint32) int { return is(s.farFrom(s.Live.Groups[c.group].Owner, n)) }},
-		{"not its last owner", func(n uint32) int { return is(n != c.fallback) }},
+		{"not the last owner", func(n uint32) int { return is(n != c.fallback) }},
 		{"has more groups", func(n uint32) int { return load[n] }},
-		{"later in the order of nodes", func(n uint32) int { return slices.Index(s.index.nodes, n) }},
+		{"higher node ID", func(n uint32) int { return slices.Index(s.index.nodes, n) }},
 	}
 }
 
@@ -147,23 +147,28 @@ func joinConsidered(words []string) string {
 func (s *State) excluded(c choice, n uint32) string {
 	switch {
 	case n == c.not:
-		return "it is to leave"
+		return "current owner"
 	case !s.up(n):
 		return "down"
 	case !s.available(n):
-		return "being vacated"
+		return "being drained, evicted or stopped"
 	case (c.run || c.active) && s.Config.Nodes[n].Paused:
 		return "paused"
 	case c.run && !s.hostable(c.group, n):
 		return "not a possible owner"
 	case c.run && s.stuck(c.group) != "":
-		return s.stuck(c.group) + " cannot be stopped where it is"
+		return s.stuck(c.group) + " cannot be stopped on the current owner"
 	case c.run && !c.crowded && !c.ignoreAffinity:
 		if other := s.barring(c.group, n); other != "" {
-			return "ClusterEnforcedAntiAffinity: " + other + " is there"
+			return enforcedAgainst(other)
 		}
 	}
 	return ""
+}
+
+// enforcedAgainst returns why ClusterEnforcedAntiAffinity rules out the node of another group.
+func enforcedAgainst(other string) string {
+	return "hosts the anti-affine group " + other + ", and ClusterEnforcedAntiAffinity is set"
 }
 
 // available reports whether anything new may be placed on a node.
@@ -276,10 +281,10 @@ func (s *State) forbidden(g string, n, flags uint32) string {
 		return ""
 	}
 	if rule := s.ruleConflict(g, n); rule != "" {
-		return "an affinity rule forbids it: " + rule
+		return "the move would violate the affinity rule " + rule
 	}
 	if other := s.antiAffine(g, n, s.onlineOn); other != "" && s.Config.Cluster.EnforcedAntiAffinity && s.anyOnline(g) {
-		return "ClusterEnforcedAntiAffinity: " + other + " is there"
+		return enforcedAgainst(other)
 	}
 	return ""
 }

@@ -27,7 +27,7 @@ func (s *State) dispatch(r *Request) (code uint32, rule string) {
 			return a.code, a.rule
 		}
 	}
-	return CodeInvalidParameter, "no such request"
+	return CodeInvalidParameter, "unknown request"
 }
 
 // requestRow maps a kind of request to its handler.
@@ -78,7 +78,7 @@ func refusal(checks ...check) (answer, bool) {
 
 func (s *State) shutdown(r *Request) answer {
 	if s.Live.Cluster.Shutdown != nil {
-		return answer{CodeShutdownCluster, "the cluster is being stopped already"}
+		return answer{CodeShutdownCluster, "the cluster is already shutting down"}
 	}
 	s.editCluster().Shutdown = &Shutdown{Request: r.ID, Since: s.Now}
 	s.all = true
@@ -97,7 +97,7 @@ func (s *State) persistGroup(g string, online bool) {
 		c.Online = online
 		s.out = append(s.out, Action{
 			Kind: ActionPersist, Group: g, Name: ValuePersistentState, Value: bit(online),
-			Reason: s.reason("the persistent state is what a client last asked for", ""),
+			Reason: s.reason("the persistent state records the request", ""),
 		})
 	}
 }
@@ -108,7 +108,7 @@ func (s *State) persistResource(r string, online bool) {
 		c.Online, s.editResource(r).Persistent = online, persistent(online)
 		s.out = append(s.out, Action{
 			Kind: ActionPersist, Resource: r, Name: ValuePersistentState, Value: bit(online),
-			Reason: s.reason("the persistent state is what a client last asked for", ""),
+			Reason: s.reason("the persistent state records the request", ""),
 		})
 	}
 }

@@ -7,7 +7,7 @@ func (s *State) ofGroup(f func(g string, r *Request) answer) func(*Request) answ
 	return func(r *Request) answer {
 		if a, refused := refusal(
 			check{s.Config.Groups[r.Object] == nil, answer{CodeGroupNotAvailable, "there is no such group"}},
-			check{s.Live.Cluster.Shutdown != nil, answer{CodeShutdownCluster, "the cluster is being stopped"}},
+			check{s.Live.Cluster.Shutdown != nil, answer{CodeShutdownCluster, "the cluster is shutting down"}},
 		); refused {
 			return a
 		}
@@ -31,8 +31,8 @@ func (s *State) onlineGroup(g string, r *Request) answer {
 	}
 	if a, refused := refusal(
 		check{r.Flags&^known != 0, answer{CodeInvalidParameter, "unknown flags"}},
-		check{s.Config.Groups[g].Special, answer{CodeSpecialGroup, "a group of shared volumes is not brought online by clients"}},
-		check{s.pending(g), answer{CodeInvalidState, "a group that is Pending or being deleted is not brought online"}},
+		check{s.Config.Groups[g].Special, answer{CodeSpecialGroup, "clients cannot bring a group of shared volumes online"}},
+		check{s.pending(g), answer{CodeInvalidState, "the group is pending or being deleted"}},
 		check{s.locked(g) && r.Flags&OnlineGroupIgnoreLock == 0, answer{CodeResourceLocked, "the group is in locked mode"}},
 		check{!ignoreAffinity && s.disturbs(g, at) != "", answer{CodeCantHostResource, "an anti-affine group is online on the node: " + s.disturbs(g, at)}},
 	); refused {
@@ -61,16 +61,16 @@ func (s *State) onlineGroup(g string, r *Request) answer {
 	if moves {
 		s.startMove(g, &Move{
 			Kind: MoveClient, To: to, Flags: bit(ignoreAffinity) * MoveIgnoreAffinity, Input: r.Input,
-			Reason: s.reason("a client wants it on the best node", ""),
+			Reason: s.reason("the request asks for the best node", ""),
 		})
 	}
 	switch {
 	case !s.up(l.Owner) && to == NodeNone:
 		return answer{CodeHostNotAvailable, "no node can run the group"}
 	case l.Move == nil && s.up(l.Owner) && s.Config.Nodes[l.Owner].Paused && !s.satisfied(g):
-		return answer{CodeSharingPaused, "nothing goes online on a paused node"}
+		return answer{CodeSharingPaused, "the owner is paused"}
 	case misplaced && l.Move == nil && !s.runsAnywhere(g):
-		return answer{CodeNotResourceOwner, "no node that is up is a possible owner of any of its members"}
+		return answer{CodeNotResourceOwner, "no node that is up is a possible owner of any of its resources"}
 	case s.satisfied(g) || len(s.members(g)) == 0:
 		return answer{CodeOK, "it is online"}
 	case r.Flags&OnlineGroupSynchronous != 0:
@@ -113,8 +113,8 @@ func (s *State) requestOnline(r string, wish Wish, input []byte) {
 func (s *State) offlineGroup(g string, r *Request) answer {
 	if a, refused := refusal(
 		check{r.Flags&^OfflineGroupIgnoreLock != 0, answer{CodeInvalidParameter, "unknown flags"}},
-		check{s.Config.Groups[g].Special, answer{CodeSpecialGroup, "a group of shared volumes is not taken offline by clients"}},
-		check{s.pending(g), answer{CodeInvalidState, "a group that is Pending or being deleted is not taken offline"}},
+		check{s.Config.Groups[g].Special, answer{CodeSpecialGroup, "clients cannot take a group of shared volumes offline"}},
+		check{s.pending(g), answer{CodeInvalidState, "the group is pending or being deleted"}},
 		check{s.locked(g) && r.Flags&OfflineGroupIgnoreLock == 0, answer{CodeResourceLocked, "the group is in locked mode"}},
 	); refused {
 		return a
@@ -159,7 +159,7 @@ func (s *State) moveGroup(g string, r *Request) answer {
 		check{r.Flags&^known != 0, answer{CodeInvalidParameter, "unknown flags"}},
 		check{r.Flags&MoveIgnoreLock != 0 && queue, answer{CodeInvalidParameter, "IGNORE_RESOURCE_STATUS and QUEUE_ENABLED exclude each other"}},
 		check{named && s.Config.Nodes[r.Node] == nil, answer{CodeNodeNotFound, "there is no such node"}},
-		check{named && r.Node == l.Owner && l.Move == nil, answer{CodeOK, "it is there already"}},
+		check{named && r.Node == l.Owner && l.Move == nil, answer{CodeOK, "the group is already on that node"}},
 		check{l.Deleting != "", answer{CodeInvalidState, "the group is being deleted"}},
 	); refused {
 		if a.code == CodeOK && l.Queued != nil {
@@ -167,7 +167,7 @@ func (s *State) moveGroup(g string, r *Request) answer {
 		}
 		return a
 	}
-	m := &Move{Kind: MoveClient, Flags: r.Flags, Input: r.Input, Named: named, Reason: s.reason("a client wants the group elsewhere", "")}
+	m := &Move{Kind: MoveClient, Flags: r.Flags, Input: r.Input, Named: named, Reason: s.reason("the group moves as requested", "")}
 	blocked, refused := s.moveBlocked(g, r, m)
 	switch {
 	case refused && queue && named && !s.hostable(g, r.Node): // waiting would not help
@@ -185,7 +185,7 @@ func (s *State) moveGroup(g string, r *Request) answer {
 	s.startMove(g, m)
 	if s.stopped(g) {
 		if s.finishMove(g); !s.wantsOnline(g) {
-			return answer{CodeOK, "it has moved, and nothing of it starts"}
+			return answer{CodeOK, "the group has moved and stays offline"}
 		}
 	}
 	return answer{CodeIOPending, "accepted"}
@@ -202,7 +202,7 @@ func (s *State) clearReturn(g string) {
 func (s *State) moveBlocked(g string, r *Request, m *Move) (answer, bool) {
 	c := s.Config.Groups[g]
 	checks := []check{
-		{s.pending(g), answer{CodeInvalidState, "a Pending group is not moved"}},
+		{s.pending(g), answer{CodeInvalidState, "the group is pending"}},
 		{s.stuck(g) != "", s.stuckAnswer(g)},
 		{
 			s.locked(g) && r.Flags&MoveIgnoreLock == 0 || c.LockedFromMoving,
@@ -234,7 +234,7 @@ func (s *State) moveBlocked(g string, r *Request, m *Move) (answer, bool) {
 
 // stuckAnswer is the refusal for a request that needs the whole group stopped.
 func (s *State) stuckAnswer(g string) answer {
-	return answer{CodeInvalidState, s.stuck(g) + " cannot be stopped, so the group stays until that is done or its node is down"}
+	return answer{CodeInvalidState, s.stuck(g) + " cannot be stopped, so the group stays until it stops or its node is down"}
 }
 
 // cancelGroup is ApiCancelClusterGroupOperation, [MS-CMRP] 3.1.4.2.133.
@@ -242,7 +242,7 @@ func (s *State) cancelGroup(g string, r *Request) answer {
 	l := s.Live.Groups[g]
 	if a, refused := refusal(
 		check{r.Flags != 0, answer{CodeInvalidParameter, "unknown flags"}},
-		check{l.Queued == nil, answer{CodeInvalidState, "only a queued move is cancelled"}},
+		check{l.Queued == nil, answer{CodeInvalidState, "no move is queued"}},
 	); refused {
 		return a
 	}
@@ -256,15 +256,15 @@ func (s *State) holdGroup(g string, r *Request) answer {
 	l := s.Live.Groups[g]
 	switch {
 	case r.Forget && l.Deleting == "":
-		return answer{CodeOK, "it was not held"}
+		return answer{CodeOK, "no deletion is in progress"}
 	case r.Forget:
 		if l.Deleting != deletionHeld {
-			s.reply(l.Deleting, CodeCancelled, s.reason("the deletion was given up", ""))
+			s.reply(l.Deleting, CodeCancelled, s.reason("the deletion was cancelled", ""))
 		}
 		s.endDeletion(g)
-		return answer{CodeOK, "the deletion was given up"}
+		return answer{CodeOK, "the deletion was cancelled"}
 	case l.Deleting != "":
-		return answer{CodeInvalidState, "it is being deleted already"}
+		return answer{CodeInvalidState, "the group is already being deleted"}
 	case s.stuck(g) != "":
 		return s.stuckAnswer(g)
 	}

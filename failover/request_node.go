@@ -16,17 +16,17 @@ func (s *State) cancelDrain(n uint32, _ *Request) answer {
 	l := s.Live.Nodes[n]
 	switch {
 	case l == nil || l.Vacate == nil || l.Vacate.Kind == MoveLeave:
-		return answer{CodeInvalidState, "no drain is under way"}
+		return answer{CodeInvalidState, "no drain is in progress"}
 	case l.Vacate.Kind == MoveDrain:
 		s.endDrain(n)
-		return answer{CodeOK, "the drain is given up"}
+		return answer{CodeOK, "the drain is cancelled"}
 	}
 	if waits := l.Vacate.Request; waits != "" {
-		s.reply(waits, CodeInvalidState, s.reason("the eviction was given up", ""))
+		s.reply(waits, CodeInvalidState, s.reason("the eviction was cancelled", ""))
 	}
 	s.editNode(n).Vacate = nil
-	s.endMoves(n, MoveEvict, "the eviction was given up")
-	return answer{CodeOK, "the eviction is given up"}
+	s.endMoves(n, MoveEvict, "the eviction was cancelled")
+	return answer{CodeOK, "the eviction is cancelled"}
 }
 
 func (s *State) evictNode(n uint32, r *Request) answer { return s.leave(n, MoveEvict, r) }
@@ -38,7 +38,7 @@ func (s *State) clearQuarantine(n uint32, _ *Request) answer {
 		l = s.editNode(n)
 		l.Quarantine, l.Losses = 0, nil
 	}
-	return answer{CodeOK, "the node is in no quarantine"}
+	return answer{CodeOK, "the quarantine is cleared"}
 }
 
 // pauseNode is ApiPauseNode(Ex) and ApiPauseNodeWithDrainTarget, [MS-CMRP] 3.1.4.2.70, 3.1.4.2.125
@@ -46,8 +46,8 @@ func (s *State) clearQuarantine(n uint32, _ *Request) answer {
 func (s *State) pauseNode(n uint32, r *Request) answer {
 	paused := s.Config.Nodes[n].Paused
 	if a, refused := refusal(
-		check{paused && s.up(n) && !r.Drain, answer{CodeOK, "it is paused already"}},
-		check{!s.up(n), answer{CodeNodeDown, "only a node that is Up is paused"}},
+		check{paused && s.up(n) && !r.Drain, answer{CodeOK, "the node is already paused"}},
+		check{!s.up(n), answer{CodeNodeDown, "the node is down"}},
 	); refused {
 		return a
 	}
@@ -59,9 +59,9 @@ func (s *State) pauseNode(n uint32, r *Request) answer {
 	l := s.Live.Nodes[n]
 	remain := r.Flags&PauseRemainOnMoveError != 0
 	if a, refused := refusal(
-		check{r.Target == n, answer{CodeInvalidTarget, "a node is not drained to itself"}},
+		check{r.Target == n, answer{CodeInvalidTarget, "the drain target is the node itself"}},
 		check{r.Target != NodeNone && !s.active(r.Target), answer{CodeHostNotAvailable, "the target is not Up"}},
-		check{l.Vacate != nil, answer{CodeEvacuating, "the node is being vacated already"}},
+		check{l.Vacate != nil, answer{CodeEvacuating, "the node is already being drained, evicted or stopped"}},
 		check{!s.otherActive(n), answer{CodeNodeDown, "no other node is Up"}},
 	); refused {
 		return a
@@ -104,7 +104,7 @@ func (s *State) setPaused(n uint32, paused bool) {
 	c.Paused = paused
 	s.out = append(s.out, Action{
 		Kind: ActionPersist, Node: n, Name: ValuePaused, Value: bit(paused),
-		Reason: s.reason("a node stays paused until it is resumed", ""),
+		Reason: s.reason("a pause must survive a restart of the cluster", ""),
 	})
 }
 
@@ -122,7 +122,7 @@ func (s *State) otherActive(n uint32) bool {
 func (s *State) resumeNode(n uint32, r *Request) answer {
 	extended := r.Flags&ResumeEx != 0
 	if a, refused := refusal(
-		check{r.Value > FailbackPolicy, answer{CodeInvalidParameter, "unknown kind of failback"}},
+		check{r.Value > FailbackPolicy, answer{CodeInvalidParameter, "unknown failback type"}},
 		check{extended && !s.up(n), answer{CodeNodeDown, "the node is down"}},
 		check{extended && !s.Config.Nodes[n].Paused, answer{CodeNodeNotPaused, "the node is not paused"}},
 	); refused {
@@ -150,9 +150,9 @@ func (s *State) resumeNode(n uint32, r *Request) answer {
 func (s *State) leave(n uint32, kind MoveKind, r *Request) answer {
 	l := s.Live.Nodes[n]
 	if a, refused := refusal(
-		check{!s.up(n), answer{CodeOK, "nothing runs on a node that is down"}},
-		check{l != nil && l.Vacate != nil && l.Vacate.Kind != MoveDrain, answer{CodeInvalidState, "it is leaving already"}},
-		check{kind == MoveEvict && !s.otherActive(n), answer{CodeCantEvictActive, "the last node that is Up is not evicted"}},
+		check{!s.up(n), answer{CodeOK, "the node is down, so nothing runs on it"}},
+		check{l != nil && l.Vacate != nil && l.Vacate.Kind != MoveDrain, answer{CodeInvalidState, "the node is already leaving"}},
+		check{kind == MoveEvict && !s.otherActive(n), answer{CodeCantEvictActive, "no other node is Up"}},
 	); refused {
 		return a
 	}

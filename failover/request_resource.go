@@ -8,7 +8,7 @@ func (s *State) ofResource(f func(id string, r *Request) answer) func(*Request) 
 		c := s.Config.Resources[r.Object]
 		if a, refused := refusal(
 			check{c == nil || s.Live.Groups[c.Group] == nil, answer{CodeResourceNotAvailable, "there is no such resource"}},
-			check{s.Live.Cluster.Shutdown != nil, answer{CodeShutdownCluster, "the cluster is being stopped"}},
+			check{s.Live.Cluster.Shutdown != nil, answer{CodeShutdownCluster, "the cluster is shutting down"}},
 		); refused {
 			return a
 		}
@@ -25,14 +25,14 @@ func (s *State) setLocked(id string, r *Request) answer {
 // setMaintenance is RESOURCE_SET_MAINTENANCE_MODE. The mode is nonvolatile ([MS-CMRP] 3.1.1.1.1.2).
 func (s *State) setMaintenance(id string, r *Request) answer {
 	if state := s.Live.Resources[id].State; r.Value != 0 && (state == ResourceOffline || state == ResourceFailed) {
-		return answer{CodeInvalidState, "only what is online can be put into maintenance: nobody would think of it when it starts some day"}
+		return answer{CodeInvalidState, "the disk is not online"}
 	}
 	s.editResource(id).Maintenance = r.Value
 	if c := s.Config.Resources[id]; c.Maintenance != r.Value {
 		c.Maintenance = r.Value
 		s.out = append(s.out, Action{
 			Kind: ActionPersist, Resource: id, Name: ValueMaintenance, Value: r.Value,
-			Reason: s.reason("maintenance mode holds until a client ends it", ""),
+			Reason: s.reason("maintenance mode must survive a restart of the cluster", ""),
 		})
 	}
 	return answer{CodeOK, "maintenance mode is set"}
@@ -57,7 +57,7 @@ func (s *State) onlineResource(id string, r *Request) answer {
 	}
 	if a, refused := refusal(
 		check{r.Flags&^known != 0, answer{CodeInvalidParameter, "unknown flags"}},
-		check{s.unsettled(id) || group.Deleting != "" || group.Move != nil, answer{CodeInvalidState, "a resource that is pending is not brought online"}},
+		check{s.unsettled(id) || group.Deleting != "" || group.Move != nil, answer{CodeInvalidState, "the resource or its group is pending"}},
 		check{
 			s.lockedBelow(id) && r.Flags&OnlineResourceIgnoreLock == 0,
 			answer{CodeResourceLocked, "the resource or one of its providers is in locked mode"},
@@ -102,7 +102,7 @@ func (s *State) onlineResource(id string, r *Request) answer {
 	if moves {
 		s.startMove(c.Group, &Move{
 			Kind: MoveClient, To: best, Flags: bit(ignoreAffinity) * MoveIgnoreAffinity, Input: r.Input, Keep: true,
-			Reason: s.reason("a client wants it on the best node", ""),
+			Reason: s.reason("the request asks for the best node", ""),
 		})
 		return answer{CodeIOPending, "accepted"}
 	}
@@ -112,7 +112,7 @@ func (s *State) onlineResource(id string, r *Request) answer {
 	return a
 }
 
-var onPaused = answer{CodeSharingPaused, "nothing goes online on a paused node but the quorum resource"}
+var onPaused = answer{CodeSharingPaused, "the owner is paused"}
 
 // onlineHere returns the answer to an Online request for a resource on its group's owner.
 func (s *State) onlineHere(id string, owner uint32) answer {
@@ -169,7 +169,7 @@ func (s *State) offlineResource(id string, r *Request) answer {
 		check{r.Flags&^known != 0, answer{CodeInvalidParameter, "unknown flags"}},
 		check{
 			s.unsettled(id) || l.State == ResourceInitializing || group.Deleting != "" || group.Move != nil,
-			answer{CodeInvalidState, "a resource that is pending is not taken offline"},
+			answer{CodeInvalidState, "the resource or its group is pending"},
 		},
 		check{locked && r.Flags&OfflineResourceIgnoreLock == 0, answer{CodeResourceLocked, "the resource or a dependent is in locked mode"}},
 	); refused {
@@ -201,7 +201,7 @@ func (s *State) offlineResource(id string, r *Request) answer {
 	switch l.State {
 	case ResourceFailed:
 		s.offlineWhenStopped(id)
-		return answer{CodeResourceFailed, "it has failed; it is not recovered"}
+		return answer{CodeResourceFailed, "the resource has failed, and its recovery is cancelled"}
 	case ResourceOffline:
 		return answer{CodeOK, "it is offline"}
 	}
@@ -249,10 +249,10 @@ func (s *State) above(id string, needs func(d, r string, gone map[string]bool) b
 func (s *State) failResource(id string, _ *Request) answer {
 	switch s.Live.Resources[id].State {
 	case ResourceOnline, ResourceOnlinePending, ResourceOfflinePending:
-		s.fail(id, CodeResourceFailed, "a client said so")
-		return answer{CodeOK, "it counts as failed"}
+		s.fail(id, CodeResourceFailed, "a client made it fail")
+		return answer{CodeOK, "the resource is marked as failed"}
 	}
-	return answer{CodeInvalidState, "only a resource that is online or pending can be failed"}
+	return answer{CodeInvalidState, "the resource is neither online nor pending"}
 }
 
 // restartResource is ApiRestartResource, [MS-CMRP] 3.1.4.2.142. It takes the resource offline and
@@ -261,7 +261,7 @@ func (s *State) restartResource(id string, _ *Request) answer {
 	l, c := s.Live.Resources[id], s.Config.Resources[id]
 	group := s.Live.Groups[c.Group]
 	if a, refused := refusal(
-		check{s.unsettled(id) || group.Deleting != "" || group.Move != nil, answer{CodeInvalidState, "it is pending"}},
+		check{s.unsettled(id) || group.Deleting != "" || group.Move != nil, answer{CodeInvalidState, "the resource or its group is pending"}},
 		check{s.lockedBelow(id), answer{CodeResourceLocked, "the resource or one of its providers is in locked mode"}},
 		check{s.pausedFor(id, group.Owner) && s.wants(c.Group)[id], onPaused}, // it could not start again
 		check{!s.possible(id, group.Owner) && s.wants(c.Group)[id], answer{CodeCantHostResource, "the node is not a possible owner any more: move the group"}},
@@ -278,7 +278,7 @@ func (s *State) restartResource(id string, _ *Request) answer {
 		return answer{CodeIOPending, "accepted"}
 	}
 	if s.wants(c.Group)[id] {
-		return answer{CodeIOPending, "it goes back to its persistent state"}
+		return answer{CodeIOPending, "the resource returns to its persistent state"}
 	}
 	return answer{CodeOK, "its persistent state is Offline"}
 }

@@ -44,7 +44,7 @@ func (s *State) decideRecovery(r string, retry Retry) {
 	}
 	for _, rule := range s.recoveries() {
 		if f.rule = rule.name; rule.when(f) {
-			why := s.reason(rule.name, s.resourceName(r)+" failed"+suffix(f.live.Code, f.live.Failure))
+			why := Reason{Rule: rule.name, Cause: s.failureCause(r)}
 			if rule.do != nil {
 				rule.do(f, why)
 			}
@@ -78,45 +78,45 @@ type recovery struct {
 func (s *State) recoveries() []recovery {
 	return []recovery{
 		{
-			"a group on its way offline needs no recovery", "no recovery",
+			"the group is already going offline, so no recovery is needed", "no recovery",
 			func(f *failure) bool { return s.holdsDown(f.g) },
 			func(f *failure, _ Reason) { s.offlineWhenStopped(f.r) }, // if the group stays after all, it starts again
 		},
 		{
-			"nobody wants it online: persistent state Offline", "no recovery",
+			"the resource should be offline, so no recovery is needed", "no recovery",
 			func(f *failure) bool { return !s.wants(f.g)[f.r] && !f.live.Bounce }, nil,
 		},
 		{
-			"the move asked to go back when the group fails on its target", "the group goes back",
+			"the last move asked for a return on failure, so the group goes back to its previous owner", "return to the previous owner",
 			func(f *failure) bool { return s.mayReturn(f) && (f.retry != RetryHere || !s.restartsLeft(f)) },
 			func(f *failure, why Reason) {
 				s.startMove(f.g, &Move{Kind: MoveReturn, To: f.group.ReturnTo, Reason: why})
 			},
 		},
 		{
-			"as it is configured it can run on no node", "given up",
+			"no node can run the resource with its current properties, so it stays Failed", "stays Failed",
 			func(f *failure) bool { return f.retry == RetryNowhere },
-			func(f *failure, why Reason) { s.decide(f.g, s.resourceName(f.r)+" is given up", why) },
+			func(f *failure, why Reason) { s.decide(f.g, s.resourceName(f.r)+" stays Failed", why) },
 		},
 		{
-			"the node cannot run it, however often it is restarted: the group fails over at once", "failover",
+			"a restart on this node cannot succeed, so the group fails over at once", "failover",
 			func(f *failure) bool { return f.retry == RetryElsewhere && s.failOver(f) }, nil,
 		},
 		{
-			"restarts are left: RestartThreshold within RestartPeriod", "restart after RestartDelay",
+			"RestartThreshold is not used up, so the resource restarts on the same node", "restart after RestartDelay",
 			s.restartsLeft,
 			func(f *failure, _ Reason) { f.live.RestartAt = max(s.Now+millis(f.cfg.RestartDelay), 1) },
 		},
 		{
-			"RestartAction 0: no restart", "given up",
+			"RestartAction is 0, so the resource is not restarted", "stays Failed",
 			func(f *failure) bool { return f.cfg.RestartAction == 0 }, nil,
 		},
 		{
-			"RestartAction 2: with the restarts used up, the group fails over", "failover",
+			"RestartThreshold is used up, so the group fails over", "failover",
 			func(f *failure) bool { return f.retry == RetryHere && s.failOver(f) }, nil,
 		},
 		{
-			"nothing else is left: a try after each RetryPeriodOnFailure", "tried again after RetryPeriodOnFailure",
+			"the resource can neither restart nor fail over, so it waits for RetryPeriodOnFailure", "retry after RetryPeriodOnFailure",
 			func(f *failure) bool { return f.cfg.RetryPeriodOnFailure != Infinite },
 			func(f *failure, _ Reason) {
 				wait := millis(f.cfg.RetryPeriodOnFailure)
@@ -127,7 +127,7 @@ func (s *State) recoveries() []recovery {
 			},
 		},
 		{
-			"RetryPeriodOnFailure 0xFFFFFFFF: never tried again", "given up",
+			"the resource can neither restart nor fail over, and RetryPeriodOnFailure allows no retry", "stays Failed",
 			func(*failure) bool { return true }, nil,
 		},
 	}
@@ -172,7 +172,7 @@ func (s *State) failOver(f *failure) bool {
 	}
 	stay := func(rule, considered string) bool {
 		if !f.live.Retried { // a retry would repeat the note
-			s.note(f.g, "no failover", s.reason(rule, considered))
+			s.note(f.g, "no failover", Reason{rule, s.failureCause(f.r), considered})
 		}
 		return false
 	}
@@ -183,7 +183,7 @@ func (s *State) failOver(f *failure) bool {
 	}
 	limit := s.failoverThreshold(f.g)
 	if usedUp(used, limit) {
-		return stay("FailoverThreshold within FailoverPeriod is used up", fmt.Sprintf("%d of %d", len(used), limit))
+		return stay("FailoverThreshold is used up", fmt.Sprintf("%d of %d", len(used), limit))
 	}
 	owner := f.group.Owner
 	if !slices.Contains(f.group.Tried, owner) {
@@ -200,9 +200,9 @@ func (s *State) failOver(f *failure) bool {
 		return stay("no other node can run the group", considered)
 	}
 	if g.Priority == 0 {
-		return stay("Priority 0: nothing of the group would start on the other node", "")
+		return stay("Priority is 0, so the group would not start on another node", "")
 	}
-	why := s.reason(f.rule, considered)
+	why := Reason{f.rule, s.failureCause(f.r), considered}
 	l := s.editGroup(f.g)
 	l.Failovers = remember(used, s.Now)
 	s.startMove(f.g, &Move{Kind: MoveFailover, To: to, Reason: why})

@@ -41,7 +41,7 @@ func (s *State) onResult(e Event) {
 	case OutcomeHalted:
 		s.halted(e)
 	case OutcomeNotStopped:
-		s.block(e.Resource, or(e.Text, "Terminate could not stop it"))
+		s.block(e.Resource, or(e.Text, "it could not be terminated"))
 	case OutcomeEmbedded, OutcomeRecovered, OutcomeSigns, OutcomeStopTime: // health reports only
 	}
 }
@@ -85,7 +85,7 @@ func (s *State) markStopped(r string) {
 func (s *State) opFailed(e Event) {
 	kind := s.Live.Resources[e.Resource].Op.Kind
 	if kind == ActionTerminate {
-		s.block(e.Resource, or(e.Text, "Terminate failed"))
+		s.block(e.Resource, or(e.Text, "it could not be terminated"))
 		return
 	}
 	if kind == ActionOffline {
@@ -110,13 +110,19 @@ func (s *State) halted(e Event) {
 	if g := s.Live.Groups[l.Group]; g != nil && s.Config.Resources[e.Resource] != nil && (!s.active(g.Owner) || !s.possible(e.Resource, g.Owner)) {
 		g.Parked = true // it cannot start again here
 	}
-	s.note(l.Group, s.resourceName(e.Resource)+": starts again", s.reason("what a node stops for want of a lease has not failed", e.Text))
+	s.note(l.Group, s.resourceName(e.Resource)+": restart", s.reason("the resource restarts, and this does not count as a failure", e.Text))
 }
 
 // setFailed marks a resource as failed, without recovery.
 func (s *State) setFailed(r string, code uint32, text string) {
 	l := s.editResource(r)
 	l.Code, l.Failure, l.Stranded = code, text, false
+	l.FailedAt, l.FailedOn = s.Now, NodeNone
+	if l.At != nil {
+		l.FailedOn = l.At.Node
+	} else if g := s.Live.Groups[l.Group]; g != nil {
+		l.FailedOn = g.Owner
+	}
 	s.setState(r, ResourceFailed)
 }
 
@@ -188,6 +194,6 @@ func (s *State) embeddedFailure(e Event) {
 	l := s.editResource(e.Resource)
 	l.Embedded = true
 	if action == 1 {
-		s.note(l.Group, s.resourceName(e.Resource)+": the application inside failed", s.reason("EmbeddedFailureAction 1: shown only", ""))
+		s.note(l.Group, s.resourceName(e.Resource)+": the application inside failed", s.reason("EmbeddedFailureAction is 1, so the failure is only reported", ""))
 	}
 }

@@ -300,7 +300,7 @@ func (c *checker) action(a Action, s *State) error {
 		if r, what, ok := strings.Cut(a.Text, ": "); ok {
 			c.remedies[r] = what
 		}
-		c.stays[a.Group] = c.stays[a.Group] || a.Text == "the group stays where it is"
+		c.stays[a.Group] = c.stays[a.Group] || a.Text == "move abandoned"
 		if strings.HasPrefix(a.Reason.Rule, "FailoverThreshold") {
 			c.refused[a.Group] = true
 		}
@@ -395,7 +395,7 @@ func (c *checker) foe(g string, at Place, s *State) string {
 
 // restarted counts the restarts ordered by the recovery rules.
 func (c *checker) restarted(a Action, r *ResourceConfig, s *State) error {
-	if !strings.HasPrefix(a.Reason.Rule, "a failed resource is restarted") {
+	if !strings.HasPrefix(a.Reason.Rule, "RestartThreshold allows a restart") {
 		return nil
 	}
 	period := millis(r.RestartPeriod)

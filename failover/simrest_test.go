@@ -47,7 +47,7 @@ func (c *checker) restedResource(s *State, r string, want bool) error {
 			return fmt.Errorf("%s runs though nobody wants it", r)
 		}
 	case l.State == ResourceOnline:
-	case l.State == ResourceFailed && l.RestartAt == 0 && c.remedies[r] == "given up":
+	case l.State == ResourceFailed && l.RestartAt == 0 && c.remedies[r] == "stays Failed":
 	case l.State == ResourceFailed && l.RestartAt > s.Now && l.RestartAt <= s.Now+time.Hour:
 		// It is retried, at the latest after RetryPeriodOnFailure.
 	case !s.mayStart(r, g.Owner) || !s.provided(r, nil): // served checks the reason
@@ -106,7 +106,7 @@ func (c *checker) promise(r *Request, code uint32, s *State) {
 			c.forget(s, g)
 		}
 		if code == CodeResourceFailed {
-			c.remedies[r.Object] = "given up"
+			c.remedies[r.Object] = "stays Failed"
 		}
 	case RequestCancelGroup, RequestFailResource, RequestSetLocked, RequestSetMaintenance, RequestPauseNode, RequestResumeNode, RequestCancelDrain,
 		RequestEvictNode, RequestLeaveNode, RequestClearQuarantine, RequestShutdown: // promise nothing
@@ -165,7 +165,7 @@ func (c *checker) excuse(s *State, r string) string {
 	l, cfg := s.Live.Resources[r], s.Config.Resources[r]
 	owner := s.Live.Groups[cfg.Group].Owner
 	switch {
-	case l.State == ResourceFailed && l.RestartAt == 0 && c.remedies[r] == "given up", l.State == ResourceFailed && l.RestartAt > s.Now && l.RestartAt <= s.Now+time.Hour,
+	case l.State == ResourceFailed && l.RestartAt == 0 && c.remedies[r] == "stays Failed", l.State == ResourceFailed && l.RestartAt > s.Now && l.RestartAt <= s.Now+time.Hour,
 		l.State == ResourceFailed && l.RestartAt != 0 && cfg.RestartAction != 2 && s.Config.Nodes[owner].Paused:
 		return hasFailed
 	}

@@ -96,23 +96,23 @@ func (s *State) held(g string, want map[string]bool) bool {
 func (s *State) holdReason(g string, l *GroupLive) (reason string, status uint32) {
 	if l.Start.NotBefore > s.Now {
 		if l.Start.Awaits != NodeNone {
-			return "ClusterGroupWaitDelay: waits for its preferred owner " + s.nodeName(l.Start.Awaits), StatusWaitingToStart
+			return "it waits up to ClusterGroupWaitDelay for its preferred owner " + s.nodeName(l.Start.Awaits), StatusWaitingToStart
 		}
-		return "GroupStartDelay", StatusWaitingToStart
+		return "it waits for GroupStartDelay", StatusWaitingToStart
 	}
 	if l.Start.Providers {
 		if p := s.missingProvider(g); p != "" && s.Now < l.Start.Since+seconds(s.Config.Cluster.GroupDependencyTimeout) {
-			return "waits for " + p, StatusWaitingForProvider
+			return "it waits for " + p, StatusWaitingForProvider
 		}
 	}
 	if l.Start.Priority {
 		if other := s.higherPriority(g); other != "" {
-			return "Priority: waits for " + other, StatusWaitingToStart
+			return "it waits for a group of higher Priority, " + other, StatusWaitingToStart
 		}
 	}
 	if s.Config.Cluster.EnforcedAntiAffinity && !l.Anywhere {
 		if other := s.antiAffine(g, l.Owner, s.occupies); other != "" {
-			return "ClusterEnforcedAntiAffinity: " + other + " is here", StatusAntiAffinity
+			return "its owner " + enforcedAgainst(other), StatusAntiAffinity
 		}
 	}
 	return "", 0

@@ -45,7 +45,7 @@ func (s *State) onStray(e Event) {
 	s.setStray(e.Resource, now)
 	if old.Incarnation != now.Incarnation {
 		s.note(l.Group, s.resourceName(e.Resource)+": not proved stopped on "+s.nodeName(e.Node),
-			s.reason("a resource that may run on a node starts nowhere else", ""))
+			s.reason("a copy may still run there, so the resource starts nowhere", ""))
 	}
 }
 
@@ -61,7 +61,7 @@ func (s *State) onAbsent(e Event) {
 	}
 	if s.dropStrays(e.Resource, func(x Stray) bool { return x.Node == e.Node }) || e.Text != "" {
 		s.note(l.Group, s.resourceName(e.Resource)+": proved stopped on "+s.nodeName(e.Node),
-			s.reason("a copy that runs outside of the plan is stopped", ""))
+			s.reason("no copy runs there any more", ""))
 	}
 }
 

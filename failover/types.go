@@ -346,6 +346,9 @@ type ResourceLive struct {
 	Input    []byte    `json:"input,omitempty"`    // lpInBuffer of the current request
 	Why      *Decision `json:"why,omitempty"`      // reason for the last action
 
+	FailedAt time.Duration `json:"failedAt,omitempty"` // time of the last failure
+	FailedOn uint32        `json:"failedOn,omitempty"` // node of the last failure
+
 	// While the resource is Failed and is not restarted or failed over at once, Recovery says why.
 	// Limit names the property whose limit is used up, if that is the reason.
 	Recovery string `json:"recovery,omitempty"`
@@ -394,10 +397,9 @@ type Decision struct {
 	Reason Reason        `json:"reason"`
 }
 
-// Reason says why something is done: the rule, the event that brought it up, and what else was
-// considered.
+// Reason explains a decision. Its texts are written to be read as "Cause; Rule (Considered)".
 type Reason struct {
-	Rule       string `json:"rule"`
-	Cause      string `json:"cause"`
-	Considered string `json:"considered,omitempty"`
+	Rule       string `json:"rule"`                 // the condition that applied, and its consequence
+	Cause      string `json:"cause"`                // the event, in the past tense
+	Considered string `json:"considered,omitempty"` // details, such as the reasons against other nodes
 }

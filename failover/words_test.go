@@ -51,7 +51,7 @@ func whyText(s *State, group string) string {
 }
 
 func writeDecision(b *strings.Builder, indent string, d *Decision) {
-	fmt.Fprintf(b, "%s%s at %v: %s, because %s", indent, d.What, d.At.Round(time.Millisecond), d.Reason.Rule, d.Reason.Cause)
+	fmt.Fprintf(b, "%s%s at %v: %s; %s", indent, d.What, d.At.Round(time.Millisecond), d.Reason.Cause, d.Reason.Rule)
 	if d.Reason.Considered != "" {
 		fmt.Fprintf(b, " [%s]", d.Reason.Considered)
 	}
@@ -97,7 +97,7 @@ func (f *Forecast) words(s *State) string {
 	var b strings.Builder
 	for _, a := range f.Actions {
 		if a.Kind == ActionMoved || a.Kind == ActionNote {
-			fmt.Fprintf(&b, "%s, because %s", a.Reason.Rule, a.Reason.Cause)
+			fmt.Fprintf(&b, "%s; %s", a.Reason.Cause, a.Reason.Rule)
 			if a.Reason.Considered != "" {
 				fmt.Fprintf(&b, " [%s]", a.Reason.Considered)
 			}

@@ -26,7 +26,7 @@ func TestSignsOfLife(t *testing.T) {
 	}))
 	m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "p"})
 	m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
-	for deadline := time.Now().Add(limit); !slices.Contains(m.mon.Running(), "r1") || m.waitsFor() != "waits for group set S"; {
+	for deadline := time.Now().Add(limit); !slices.Contains(m.mon.Running(), "r1") || m.waitsFor() != "it waits for group set S"; {
 		if time.Now().After(deadline) {
 			t.Fatalf("%v run, and g waits for %q", m.mon.Running(), m.waitsFor())
 		}
