@@ -1,4 +1,4 @@
-package faults
+package bench
 
 import (
 	"context"
@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"clusd/conformance/nodes"
+	"clusd/opnums/win32"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/sys/unix"
@@ -26,11 +27,11 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 )
 
-// etcd is a cluster of three members of Debian's etcd (package etcd-server) on loopback, with its own defaults, to compare with:
-// the same machine, disk, number of clients and size of values, in the same run.
+// etcd is a three-member cluster of Debian's etcd-server on loopback addresses, with default
+// settings. It runs beside clusd with the same disk, number of clients and size of values.
 type etcd struct {
 	dir     string
-	members [clusterSize]*etcdMember
+	members [3]*etcdMember
 }
 
 type etcdMember struct {
@@ -44,14 +45,13 @@ type etcdMember struct {
 
 func newEtcd(tb testing.TB) *etcd {
 	tb.Helper()
-	dir, err := os.MkdirTemp(nodes.Dir(), "etcd-") //nolint:usetesting // beside that of clusd
+	dir, err := os.MkdirTemp(nodes.Dir(), "etcd-") //nolint:usetesting // on the same disk as clusd
 	if err != nil {
 		tb.Fatal(err)
 	}
 	e := &etcd{dir: dir}
 	for i := range e.members {
-		pid := os.Getpid()
-		addr := fmt.Sprintf("127.%d.%d.%d", 200+pid>>8%50, 1+pid%250, 101+i)
+		addr := nodes.LoopbackAddress(101 + i)
 		m := &etcdMember{index: i, client: addr + ":2379", peer: addr + ":2380"}
 		if m.conn, err = grpc.NewClient(m.client, grpc.WithTransportCredentials(insecure.NewCredentials())); err != nil {
 			tb.Fatal(err)
@@ -86,7 +86,7 @@ func (e *etcd) start(tb testing.TB, m *etcdMember, state string) {
 		"--logger", "zap", "--log-outputs", filepath.Join(e.dir, fmt.Sprintf("m%d.log", m.index)))
 	m.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := m.cmd.Start(); err != nil {
-		tb.Fatalf("etcd 3.4 is needed to compare with (Debian package etcd-server): %v", err)
+		tb.Fatalf("the comparison needs etcd 3.4 (Debian package etcd-server): %v", err)
 	}
 }
 
@@ -98,7 +98,7 @@ func (m *etcdMember) kill(tb testing.TB) {
 	_ = m.cmd.Wait() // killed
 }
 
-// put makes a change on one member.
+// put writes a key on one member.
 func (m *etcdMember) put(ctx context.Context, timeout time.Duration, key string, value []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -109,7 +109,7 @@ func (m *etcdMember) put(ctx context.Context, timeout time.Duration, key string,
 func (e *etcd) ready(tb testing.TB) {
 	tb.Helper()
 	for _, m := range e.members {
-		if err := nodes.Poll(tb.Context(), readyTimeout, func() error { return m.put(tb.Context(), time.Second, "ready", []byte("x")) }); err != nil {
+		if err := nodes.Poll(tb.Context(), nodes.Patience, func() error { return m.put(tb.Context(), time.Second, "ready", []byte("x")) }); err != nil {
 			tb.Fatal(err)
 		}
 	}
@@ -126,16 +126,16 @@ func (e *etcd) leader(tb testing.TB) *etcdMember {
 			return m
 		}
 	}
-	tb.Fatal("no leader of etcd")
+	tb.Fatal("etcd has no leader")
 	return nil
 }
 
-// leaderless is cluster.leaderless for etcd.
+// leaderless kills etcd's leader and returns the time until a write succeeds.
 func (e *etcd) leaderless(tb testing.TB) time.Duration {
 	tb.Helper()
 	e.ready(tb)
 	leader := e.leader(tb)
-	ctx, stop := context.WithTimeout(tb.Context(), readyTimeout)
+	ctx, stop := context.WithTimeout(tb.Context(), nodes.Patience)
 	defer stop()
 	first := make(chan time.Duration, len(e.members))
 	began := time.Now()
@@ -146,8 +146,9 @@ func (e *etcd) leaderless(tb testing.TB) time.Duration {
 			continue
 		}
 		wg.Go(func() {
-			// As the benchmark that etcd's figures are known by: tries of 50 ms, since a put waits out an election that it met.
-			if nodes.Poll(ctx, readyTimeout, func() error { return m.put(ctx, 50*time.Millisecond, "Leaderless", []byte("x")) }) == nil {
+			// Each attempt gets 50 ms, as in etcd's own benchmark, because a put that meets an
+			// election blocks until it is over.
+			if nodes.Poll(ctx, nodes.Patience, func() error { return m.put(ctx, 50*time.Millisecond, "Leaderless", []byte("x")) }) == nil {
 				first <- time.Since(began)
 			}
 		})
@@ -156,7 +157,7 @@ func (e *etcd) leaderless(tb testing.TB) time.Duration {
 	select {
 	case took = <-first:
 	case <-ctx.Done():
-		tb.Fatal("no change of etcd succeeded")
+		tb.Fatal("no write to etcd succeeded")
 	}
 	stop()
 	wg.Wait()
@@ -165,39 +166,39 @@ func (e *etcd) leaderless(tb testing.TB) time.Duration {
 	return took
 }
 
-// side is one of the two that are compared: what a client does there, on any node.
+// side is one of the two compared systems. Its client function connects client number n to a node.
 type side struct {
 	name   string
 	client func(tb testing.TB, n int) (work func(write bool) error, end func())
 }
 
 const (
-	benchKeys   = 1000
-	benchOctets = 256
-	benchTime   = 3 * time.Second
-	benchLong   = 15 * time.Second // in which a node merges tables and shortens its log, whether somebody writes or not
+	benchKeys  = 1000
+	benchBytes = 256
+	benchTime  = 3 * time.Second
+	benchLong  = 15 * time.Second // long enough to include compaction and log truncation
 )
 
 func benchName() string { return fmt.Sprintf("key%03d", rand.IntN(benchKeys)) }
 
-func (c *cluster) side() side {
+func clusdSide(c *nodes.Cluster) side {
 	return side{"clusd", func(tb testing.TB, n int) (func(bool) error, func()) {
 		tb.Helper()
-		s, err := connect(tb.Context(), c.nodes[n%len(c.nodes)], readyTimeout)
+		s, err := c.Nodes[n%len(c.Nodes)].Connect(tb.Context(), nodes.Patience)
 		if err != nil {
 			tb.Fatal(err)
 		}
-		value := make([]byte, benchOctets)
+		value := make([]byte, benchBytes)
 		return func(write bool) (err error) {
-			for again := true; again; again = errors.Is(err, nodeNotReady) { // as clients do, within the time of the call
+			for again := true; again; again = errors.Is(err, win32.ErrClusterNodeNotReady) { // retry as real clients do; counts towards the call
 				if write {
-					err = s.setValue("Bench", benchName(), value)
+					err = s.SetValue("Bench", benchName(), value)
 				} else {
-					_, err = s.queryValue("Bench", benchName())
+					_, err = s.QueryValue("Bench", benchName())
 				}
 			}
 			return err
-		}, s.close
+		}, s.Close
 	}}
 }
 
@@ -208,7 +209,7 @@ func (e *etcd) side() side {
 		if err != nil {
 			tb.Fatal(err)
 		}
-		kv, value := pb.NewKVClient(conn), make([]byte, benchOctets)
+		kv, value := pb.NewKVClient(conn), make([]byte, benchBytes)
 		return func(write bool) (err error) {
 			if write {
 				_, err = kv.Put(tb.Context(), &pb.PutRequest{Key: []byte(benchName()), Value: value})
@@ -220,7 +221,8 @@ func (e *etcd) side() side {
 	}}
 }
 
-// closedLoop has clients work for some time and reports what they did. Beside them other clients may write.
+// closedLoop runs clients for a fixed time and reports their throughput and latency. The extra
+// writers run at the same time and are not counted.
 func (s side) closedLoop(b *testing.B, lasts time.Duration, clients int, write bool, writers int) {
 	b.Helper()
 	var mu sync.Mutex
@@ -250,12 +252,12 @@ func (s side) closedLoop(b *testing.B, lasts time.Duration, clients int, write b
 			}
 		})
 	}
-	settle(b)
-	before := ownTime(b)
+	awaitIdleMachine(b)
+	before := clientCPU(b)
 	until = time.Now().Add(lasts)
 	close(start)
 	wg.Wait()
-	spent := ownTime(b) - before
+	spent := clientCPU(b) - before
 	for _, end := range ends {
 		end()
 	}
@@ -269,13 +271,14 @@ func (s side) closedLoop(b *testing.B, lasts time.Duration, clients int, write b
 	b.ReportMetric(milliseconds(took[len(took)*99/100]), "p99-ms")
 }
 
-// settle waits until the machine does nothing: what one side has put off, such as merging tables, must not cost the other one.
-func settle(b *testing.B) {
+// awaitIdleMachine waits until the CPUs are idle, so that deferred work of one system, such as
+// compaction, does not slow the other.
+func awaitIdleMachine(b *testing.B) {
 	b.Helper()
 	const window = 500 * time.Millisecond
 	idle := func() time.Duration {
 		text, err := os.ReadFile("/proc/stat")
-		f := strings.Fields(string(text)) // of all processors: cpu, user, nice, system, idle, iowait, in hundredths of a second
+		f := strings.Fields(string(text)) // cpu, user, nice, system, idle, iowait; units of 10 ms
 		if err != nil || len(f) < 6 {
 			b.Fatalf("%q: %v", f, err)
 		}
@@ -285,21 +288,21 @@ func settle(b *testing.B) {
 		}
 		return time.Duration(ticks) * 10 * time.Millisecond
 	}
-	err := nodes.Poll(b.Context(), readyTimeout, func() error {
+	err := nodes.Poll(b.Context(), nodes.Patience, func() error {
 		before := idle()
-		hold(b.Context(), window)
+		nodes.Sleep(b.Context(), window)
 		if share := float64(idle()-before) / float64(window) / float64(runtime.NumCPU()); share < 0.8 {
 			return fmt.Errorf("the machine was idle for %.0f %% of the time", 100*share)
 		}
 		return nil
 	})
 	if err != nil {
-		b.Log("the figures are of a machine with other work:", err)
+		b.Log("the machine is busy, which affects the figures:", err)
 	}
 }
 
-// ownTime is the processor time that the clients have used: they run in this process.
-func ownTime(b *testing.B) time.Duration {
+// clientCPU returns the CPU time of this process, in which the clients run.
+func clientCPU(b *testing.B) time.Duration {
 	b.Helper()
 	var u unix.Rusage
 	if err := unix.Getrusage(unix.RUSAGE_SELF, &u); err != nil {
@@ -308,7 +311,7 @@ func ownTime(b *testing.B) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// footprint reports what the processes of the members have in memory, with those that they have started, and what is on the disk, per member.
+// footprint reports the memory and disk use per member. Memory includes child processes.
 func footprint(b *testing.B, pids []int, dir string) {
 	b.Helper()
 	memory, members := 0, len(pids)
@@ -319,28 +322,29 @@ func footprint(b *testing.B, pids []int, dir string) {
 		}
 		memory += u.proportional
 	}
-	var octets int64
+	var used int64
 	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 		var st unix.Stat_t
 		if err == nil && unix.Lstat(path, &st) == nil {
-			octets += st.Blocks * 512
+			used += st.Blocks * 512
 		}
-		return nil //nolint:nilerr // a file that is just being removed
+		return nil //nolint:nilerr // the file was removed meanwhile
 	})
 	if err != nil {
 		b.Fatal(err)
 	}
 	b.ReportMetric(float64(memory)/(1<<20)/float64(members), "MiB-memory/node")
-	b.ReportMetric(float64(octets)/(1<<20)/float64(members), "MiB-disk/node")
+	b.ReportMetric(float64(used)/(1<<20)/float64(members), "MiB-disk/node")
 }
 
-// BenchmarkBesideEtcd compares three nodes with three members of etcd on the same machine: calls over the wire (sealed RPC here,
-// gRPC without TLS there) with values of 256 octets, clients spread over the nodes, everything synced.
+// BenchmarkBesideEtcd compares three nodes with three members of etcd on the same machine. Clients
+// are spread over the nodes, and use sealed RPC for clusd and gRPC without TLS for etcd. Values
+// have 256 bytes, and all writes are synced.
 func BenchmarkBesideEtcd(b *testing.B) {
-	c, e := newCluster(b, false), newEtcd(b)
-	s, err := connect(b.Context(), c.nodes[0], readyTimeout)
+	c, e := nodes.StartForFaults(b, nodes.FaultOptions{Loopback: true}), newEtcd(b)
+	s, err := c.Nodes[0].Connect(b.Context(), nodes.Patience)
 	if err == nil {
-		_, err = s.createKey("Bench")
+		_, err = s.CreateKey("Bench")
 	}
 	if err != nil {
 		b.Fatal(err)
@@ -348,11 +352,11 @@ func BenchmarkBesideEtcd(b *testing.B) {
 	foot := func(when string) {
 		b.Run("foot/"+when+"/clusd", func(b *testing.B) {
 			var pids []int
-			for _, n := range c.nodes {
-				pids = append(pids, n.cmd.Process.Pid)
+			for _, n := range c.Nodes {
+				pids = append(pids, n.Process())
 			}
 			for b.Loop() {
-				footprint(b, pids, filepath.Dir(c.nodes[0].dir))
+				footprint(b, pids, filepath.Dir(c.Nodes[0].Dir))
 			}
 		})
 		b.Run("foot/"+when+"/etcd", func(b *testing.B) {
@@ -367,17 +371,17 @@ func BenchmarkBesideEtcd(b *testing.B) {
 	}
 	foot("new")
 	for i := range benchKeys {
-		name, value := fmt.Sprintf("key%03d", i), make([]byte, benchOctets)
-		if _, err := s.createKey(`Bench\` + name); err != nil {
+		name, value := fmt.Sprintf("key%03d", i), make([]byte, benchBytes)
+		if _, err := s.CreateKey(`Bench\` + name); err != nil {
 			b.Fatal(err)
 		}
-		if err := errors.Join(s.setValue("Bench", name, value), e.members[0].put(b.Context(), readyTimeout, name, value)); err != nil {
+		if err := errors.Join(s.SetValue("Bench", name, value), e.members[0].put(b.Context(), nodes.Patience, name, value)); err != nil {
 			b.Fatal(err)
 		}
 	}
-	s.close()
+	s.Close()
 	foot(strconv.Itoa(benchKeys) + "keys")
-	sides := []side{c.side(), e.side()}
+	sides := []side{clusdSide(c), e.side()}
 	for _, clients := range []int{1, 16, 64} {
 		for _, kind := range []struct {
 			name    string
@@ -408,7 +412,7 @@ func BenchmarkBesideEtcd(b *testing.B) {
 	foot("used")
 }
 
-// syncRate reports how often the disk syncs 256 octets.
+// syncRate reports how many synced writes of 256 bytes the disk completes per second.
 func syncRate(b *testing.B) {
 	b.Helper()
 	f, err := os.Create(filepath.Join(nodes.Dir(), "sync"))
@@ -418,7 +422,7 @@ func syncRate(b *testing.B) {
 	defer f.Close()
 	n := 0
 	for began := time.Now(); time.Since(began) < benchTime; n++ {
-		_, err := f.Write(make([]byte, benchOctets))
+		_, err := f.Write(make([]byte, benchBytes))
 		if err = errors.Join(err, unix.Fdatasync(int(f.Fd()))); err != nil {
 			b.Fatal(err)
 		}
@@ -433,7 +437,7 @@ func BenchmarkEtcdLeaderKill(b *testing.B) {
 	for b.Loop() {
 		took = append(took, e.leaderless(b))
 	}
-	for len(took) < leaderKills {
+	for len(took) < minKills {
 		took = append(took, e.leaderless(b))
 	}
 	reportWindows(b, took)

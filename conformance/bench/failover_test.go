@@ -1,4 +1,4 @@
-package faults
+package bench
 
 import (
 	"context"
@@ -12,19 +12,21 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/conformance/internal/beats"
+	"clusd/conformance/internal/rawrpc"
 	"clusd/conformance/nodes"
 	"clusd/opnums/wire"
 )
 
-// clean is a trouble for measuring: no client works meanwhile.
-type clean struct {
-	name   string
-	leader bool // the group's node leads; else it does not
-	trouble
+// fault is a failure of the group's node. No client runs while it is measured.
+type fault struct {
+	name         string
+	inject, heal func(*nodes.Node) error
 }
 
-// BenchmarkFailover measures how long a group of three dependent applications is out: from the trouble to the first beat of the
-// last member on another node; for a planned move, from its last beat to the next. Medians of 10, or of FAILOVER_ROUNDS.
+// BenchmarkFailover measures the outage of a group of three dependent applications, from the fault
+// until the last application runs on another node. For a planned move, the outage starts at that
+// application's last beat. Each figure is the median of 10 rounds, or of FAILOVER_ROUNDS.
 func BenchmarkFailover(b *testing.B) {
 	for _, profile := range []string{"fast", "standard"} {
 		b.Run(profile, func(b *testing.B) { benchmarkFailover(b, profile) })
@@ -38,48 +40,48 @@ func benchmarkFailover(b *testing.B, profile string) {
 		rounds = n
 	}
 	ctx := b.Context()
-	c := newHosts(b, clusterSize, true)
-	c.timing = profile
-	if err := c.form(ctx); err != nil {
-		b.Fatal(err)
+	c := nodes.StartForFaults(b, nodes.FaultOptions{Disks: true, Timing: profile})
+	g := beats.NewGroup(b, c, "bench-"+profile)
+	setLinks := func(up bool) func(*nodes.Node) error {
+		return func(n *nodes.Node) error { return n.Host.SetLinks(up) }
 	}
-	g := newGroup(b, c, "bench-"+profile)
-	all := troubles()
-	find := func(name string) trouble {
-		return all[slices.IndexFunc(all, func(t trouble) bool { return t.name == name })]
-	}
-	process, whole, cable := find("kill -9 of clusd"), find("kill -9 of everything on a node"), find("cable cut")
-	for _, m := range []clean{
-		{"node", false, whole},
-		{"node-leader", true, whole},
-		{"clusd", false, process},
-		{"clusd-leader", true, process},
-		{"cable", false, cable},
-		{"cable-leader", true, cable},
+	for _, f := range []fault{
+		{"node", (*nodes.Node).KillAll, (*nodes.Node).Start},
+		{"clusd", (*nodes.Node).Kill, (*nodes.Node).Start},
+		{"cable", setLinks(false), setLinks(true)},
 	} {
-		b.Run(m.name, func(b *testing.B) {
-			measure(b, rounds, func() (time.Duration, error) { return g.timed(ctx, m) })
+		b.Run(f.name, func(b *testing.B) {
+			measure(b, rounds, func() (time.Duration, error) { return timeFailover(ctx, c, g, f, false) })
+		})
+		b.Run(f.name+"-leader", func(b *testing.B) {
+			measure(b, rounds, func() (time.Duration, error) { return timeFailover(ctx, c, g, f, true) })
 		})
 	}
 	b.Run("move", func(b *testing.B) {
-		measure(b, rounds, func() (time.Duration, error) { return g.moved(ctx) })
+		measure(b, rounds, func() (time.Duration, error) { return timeMove(ctx, c, g) })
 	})
 	b.Run("restart", func(b *testing.B) {
-		c.ask(b, c.nodes[0], func(s *session) error { return s.setRestarts(g.name + "-2") })
-		measure(b, rounds, func() (time.Duration, error) { return g.restarted(ctx) })
+		c.Nodes[0].Must(b, func(s *rawrpc.Session) error { return restartAtOnce(s, g.Name+"-2") })
+		measure(b, rounds, func() (time.Duration, error) { return timeRestart(ctx, c, g) })
 	})
-	margin, runs, err := g.margin()
-	if err != nil || margin <= 0 {
-		b.Errorf("shortest gap %s: %v", margin, err)
+	gap, runs, err := g.ShortestGap()
+	if err != nil || gap <= 0 {
+		b.Errorf("shortest gap %s: %v", gap, err)
 	}
-	b.Logf("shortest gap of %d runs: %s", runs, margin)
-	if profile != "fast" { // the fast profile wakes idle nodes most often
-		return
+	b.Logf("shortest gap of %d runs: %s", runs, gap)
+	if profile == "fast" { // this profile wakes idle nodes most often
+		b.Run("idle", func(b *testing.B) { benchmarkIdle(b, c) })
 	}
-	hold(ctx, 70*time.Second) // until all of them have given back what only the work needed
-	for _, n := range c.nodes {
-		most, cpu := n.idle(b, 10*time.Second)
-		b.Logf("%s: %d KiB resident in all daemons, %.2f %% of a core while idle", n.name(), most.resident>>10, cpu)
+}
+
+// benchmarkIdle logs the memory and CPU use of each node of an idle cluster.
+func benchmarkIdle(b *testing.B, c *nodes.Cluster) {
+	b.Helper()
+	b.ReportMetric(0, "ns/op")
+	nodes.Sleep(b.Context(), 70*time.Second) // lets the processes release the memory of earlier work
+	for _, n := range c.Nodes {
+		peak, cpu := idleUsage(b, n, 10*time.Second)
+		b.Logf("%s: %d KiB resident in all daemons, %.2f %% of a core while idle", n.Name, peak.resident>>10, cpu)
 	}
 }
 
@@ -100,99 +102,89 @@ func measure(b *testing.B, rounds int, one func() (time.Duration, error)) {
 	b.ReportMetric(float64(all[len(all)-1].Milliseconds()), "worst-ms")
 }
 
-// timed has one trouble happen to a node that leads, or to one that does not.
-func (g *group) timed(ctx context.Context, m clean) (time.Duration, error) {
-	n, err := g.c.leader(ctx)
+// timeFailover moves the group to the leader or to a follower, injects the fault there, and returns
+// the outage.
+func timeFailover(ctx context.Context, c *nodes.Cluster, g *beats.Group, f fault, leader bool) (time.Duration, error) {
+	n, err := c.Leader(ctx)
 	if err != nil {
 		return 0, err
 	}
-	if !m.leader {
-		n = g.c.nodes[(n.index+1)%len(g.c.nodes)]
+	if !leader {
+		n = c.Next(n)
 	}
-	if err = g.settle(ctx, n); err != nil {
+	if err = g.Move(ctx, n); err != nil {
 		return 0, err
 	}
-	hold(ctx, time.Second)
-	since := bootTime()
-	if err = m.begin(ctx, g.c, n); err != nil {
+	nodes.Sleep(ctx, time.Second)
+	since := beats.BootTime()
+	if err = f.inject(n); err != nil {
 		return 0, err
 	}
-	var took time.Duration
-	err = nodes.Poll(ctx, readyTimeout, func() error {
-		_, to, oerr := g.outage(since)
-		took = time.Duration(to - since)
-		return oerr
-	})
-	if err = errors.Join(err, m.end(ctx, g.c, n), g.c.ready(ctx)); err != nil {
+	took, err := g.AwaitRestart(ctx, since)
+	if err = errors.Join(err, f.heal(n), c.Ready(ctx)); err != nil {
 		return 0, err
 	}
-	_, err = g.online(ctx, g.c.nodes...)
+	_, err = g.AwaitOnline(ctx, c.Nodes...)
 	return took, err
 }
 
-// moved moves the group to the next node.
-func (g *group) moved(ctx context.Context) (time.Duration, error) {
-	owner, err := g.online(ctx, g.c.nodes...)
+// timeMove moves the group to the next node and returns the outage.
+func timeMove(ctx context.Context, c *nodes.Cluster, g *beats.Group) (time.Duration, error) {
+	owner, err := g.AwaitOnline(ctx, c.Nodes...)
 	if err != nil {
 		return 0, err
 	}
-	hold(ctx, 500*time.Millisecond)
-	since := bootTime()
-	if err = g.move(ctx, owner, g.c.nodes[(owner.index+1)%len(g.c.nodes)]); err != nil {
+	nodes.Sleep(ctx, 500*time.Millisecond)
+	since := beats.BootTime()
+	if err = g.StartMove(ctx, owner, c.Next(owner)); err != nil {
 		return 0, err
 	}
 	var took time.Duration
-	err = nodes.Poll(ctx, readyTimeout, func() error {
-		list, rerr := stints(g.beats[len(g.beats)-1])
+	err = nodes.Poll(ctx, nodes.Patience, func() error {
+		list, rerr := beats.Runs(g.Files[len(g.Files)-1])
 		if rerr != nil {
 			return rerr
 		}
 		last := len(list) - 1
-		if last < 1 || list[last].first < since {
-			return fmt.Errorf("%s has not moved", g.name)
+		if last < 1 || list[last].First < since {
+			return fmt.Errorf("%s has not moved", g.Name)
 		}
-		took = time.Duration(list[last].first - list[last-1].last)
+		took = time.Duration(list[last].First - list[last-1].Last)
 		return nil
 	})
 	return took, err
 }
 
-// setRestarts has a resource restarted at once, as often as it fails.
-func (s *session) setRestarts(resource string) error {
+// restartAtOnce makes the cluster restart a resource without delay after every failure.
+func restartAtOnce(s *rawrpc.Session, resource string) error {
 	var r wire.OpenResourceOut
-	if err := s.call(8, &wire.OpenResourceIn{ResourceName: resource}, &r, &r.Status); err != nil {
+	if err := s.Call(8, &wire.OpenResourceIn{ResourceName: resource}, &r, &r.Status); err != nil {
 		return err
 	}
 	var id wire.GetResourceIDOut
-	if err := s.call(14, &wire.GetResourceIDIn{Resource: r.Resource}, &id, &id.Status); err != nil {
+	if err := s.Call(14, &wire.GetResourceIDIn{Resource: r.Resource}, &id, &id.Status); err != nil {
 		return err
 	}
-	key, err := s.openKey(`Resources\` + id.ID)
+	key, err := s.OpenKey(`Resources\` + id.ID)
 	if err != nil {
 		return err
 	}
-	return errors.Join(s.setNumber(key, "RestartDelay", 0), s.setNumber(key, "RestartThreshold", 0xffff), s.closeKey(key))
+	return errors.Join(s.SetNumber(key, "RestartDelay", 0), s.SetNumber(key, "RestartThreshold", 0xffff), s.CloseKey(key))
 }
 
-// restarted kills the last member, and measures until it runs again.
-func (g *group) restarted(ctx context.Context) (time.Duration, error) {
-	if _, err := g.online(ctx, g.c.nodes...); err != nil {
+// timeRestart kills the last application and returns the time until it runs again.
+func timeRestart(ctx context.Context, c *nodes.Cluster, g *beats.Group) (time.Duration, error) {
+	if _, err := g.AwaitOnline(ctx, c.Nodes...); err != nil {
 		return 0, err
 	}
-	hold(ctx, 500*time.Millisecond)
-	list, err := stints(g.beats[len(g.beats)-1])
+	nodes.Sleep(ctx, 500*time.Millisecond)
+	list, err := beats.Runs(g.Files[len(g.Files)-1])
 	if err != nil {
 		return 0, err
 	}
-	since := bootTime()
-	if err = unix.Kill(list[len(list)-1].process, unix.SIGKILL); err != nil {
+	since := beats.BootTime()
+	if err = unix.Kill(list[len(list)-1].PID, unix.SIGKILL); err != nil {
 		return 0, err
 	}
-	var took time.Duration
-	err = nodes.Poll(ctx, readyTimeout, func() error {
-		_, to, oerr := g.outage(since)
-		took = time.Duration(to - since)
-		return oerr
-	})
-	return took, err
+	return g.AwaitRestart(ctx, since)
 }

@@ -1,34 +1,34 @@
-package faults
+package bench
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"testing"
 	"time"
 
+	"clusd/conformance/internal/rawrpc"
 	"clusd/conformance/nodes"
 )
 
-// BenchmarkLeaderKill measures the time without a leader: from kill -9 of it to the end of the
-// next change that succeeds, on any node. A cluster of one gets its node started again at once.
+// BenchmarkLeaderKill measures the time from kill -9 of the leader until a write succeeds on any
+// other node.
 func BenchmarkLeaderKill(b *testing.B) {
-	b.Run(fmt.Sprint("nodes=", clusterSize), func(b *testing.B) {
-		c := newCluster(b, false)
+	b.Run("nodes=3", func(b *testing.B) {
+		c := nodes.StartForFaults(b, nodes.FaultOptions{Loopback: true})
 		var took []time.Duration
 		for b.Loop() {
-			took = append(took, c.leaderless(b))
+			took = append(took, leaderless(b, c))
 		}
-		for len(took) < leaderKills {
-			took = append(took, c.leaderless(b))
+		for len(took) < minKills {
+			took = append(took, leaderless(b, c))
 		}
 		reportWindows(b, took)
 	})
 }
 
-const leaderKills = 10 // at least
+const minKills = 10
 
 func reportWindows(b *testing.B, took []time.Duration) {
 	b.Helper()
@@ -41,38 +41,34 @@ func reportWindows(b *testing.B, took []time.Duration) {
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
-// leaderless kills the leader and gives the time until a change succeeds.
-func (c *cluster) leaderless(tb testing.TB) time.Duration {
+// leaderless kills the leader and returns the time until a write succeeds.
+func leaderless(tb testing.TB, c *nodes.Cluster) time.Duration {
 	tb.Helper()
-	ctx, cancel := context.WithTimeout(tb.Context(), readyTimeout)
+	ctx, cancel := context.WithTimeout(tb.Context(), nodes.Patience)
 	defer cancel()
-	leader, err := c.leader(ctx)
+	leader, err := c.Leader(ctx)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	sessions := make([]*session, len(c.nodes))
-	for i, n := range c.nodes {
-		if err = changeOn(ctx, n, &sessions[i]); err != nil {
+	sessions := make([]*rawrpc.Session, len(c.Nodes))
+	for i, n := range c.Nodes {
+		if err = writeOn(ctx, n, &sessions[i]); err != nil {
 			tb.Fatal(err)
 		}
 	}
 	began := time.Now()
-	err = leader.kill()
-	if len(c.nodes) == 1 {
-		err = errors.Join(err, leader.start())
-	}
-	if err != nil {
+	if err = leader.Kill(); err != nil {
 		tb.Fatal(err)
 	}
-	first := make(chan time.Duration, len(c.nodes))
+	first := make(chan time.Duration, len(c.Nodes))
 	attempts, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
-	for i, n := range c.nodes {
-		if n == leader && len(c.nodes) > 1 {
+	for i, n := range c.Nodes {
+		if n == leader {
 			continue
 		}
 		wg.Go(func() {
-			if nodes.Poll(attempts, readyTimeout, func() error { return changeOn(attempts, n, &sessions[i]) }) == nil {
+			if nodes.Poll(attempts, nodes.Patience, func() error { return writeOn(attempts, n, &sessions[i]) }) == nil {
 				first <- time.Since(began)
 			}
 		})
@@ -81,31 +77,31 @@ func (c *cluster) leaderless(tb testing.TB) time.Duration {
 	select {
 	case took = <-first:
 	case <-ctx.Done():
-		tb.Fatal("no change succeeded")
+		tb.Fatal("no write succeeded")
 	}
-	tb.Logf("%s: leader %s killed, changes go on after %s", began.Format(time.RFC3339Nano), leader.name(), took)
+	tb.Logf("%s: leader %s killed, writes resume after %s", began.Format(time.RFC3339Nano), leader.Name, took)
 	stop()
 	wg.Wait()
 	for _, s := range sessions {
 		if s != nil {
-			s.close()
+			s.Close()
 		}
 	}
-	if err := errors.Join(leader.revive(ctx), c.ready(ctx)); err != nil {
+	if err := errors.Join(leader.Revive(ctx), c.Ready(ctx)); err != nil {
 		tb.Fatal(err)
 	}
 	return took
 }
 
-// changeOn makes a change on a node, with a session that is kept for the next as long as it works.
-func changeOn(ctx context.Context, n *node, s **session) (err error) {
+// writeOn writes a value on a node. It reuses the session *s until a call fails.
+func writeOn(ctx context.Context, n *nodes.Node, s **rawrpc.Session) (err error) {
 	if *s == nil {
-		if *s, err = connect(ctx, n, patient); err != nil {
+		if *s, err = n.Connect(ctx, nodes.LongTimeout); err != nil {
 			return err
 		}
 	}
-	if err = (*s).setValue("", "Leaderless", []byte("x")); err != nil {
-		(*s).close()
+	if err = (*s).SetValue("", "Leaderless", []byte("x")); err != nil {
+		(*s).Close()
 		*s = nil
 	}
 	return err

@@ -1,4 +1,4 @@
-package faults
+package bench
 
 import (
 	"errors"
@@ -12,17 +12,19 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/conformance/internal/rawrpc"
 	"clusd/conformance/nodes"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
-// usage is what a daemon takes, together with those that it has started of the same program.
+// usage is the resource use of a process and of its descendants that run the same binary.
 type usage struct {
-	resident     int // octets, RSS: a page that several have counts for each
-	proportional int // PSS: it counts once
-	anonymous    int // of that, what is no file's
-	processor    time.Duration
-	others       int // processes of other programs that they have started
+	resident     int // RSS in bytes; a shared page counts once per process
+	proportional int // PSS in bytes; a shared page counts once
+	anonymous    int // the part of the PSS that no file backs
+	cpuTime      time.Duration
+	others       int // child processes that run another binary
 }
 
 func usageOf(pid int) (u usage, err error) {
@@ -35,7 +37,7 @@ func usageOf(pid int) (u usage, err error) {
 		}
 		threads, _ := filepath.Glob(proc + "/task/*/children") // only a bad pattern is an error
 		for _, t := range threads {
-			children, _ := os.ReadFile(t) // one that has ended has none
+			children, _ := os.ReadFile(t) // the thread may have exited
 			next = append(next, strings.Fields(string(children))...)
 		}
 		err = u.add(proc)
@@ -43,7 +45,7 @@ func usageOf(pid int) (u usage, err error) {
 	return u, err
 }
 
-// add counts a process.
+// add adds the usage of the process with the given /proc directory.
 func (u *usage) add(proc string) error {
 	memory, err := os.ReadFile(proc + "/smaps_rollup")
 	stat, serr := os.ReadFile(proc + "/stat")
@@ -63,31 +65,31 @@ func (u *usage) add(proc string) error {
 	}
 	const user, system, tick = 11, 12, 10 * time.Millisecond // fields after the name; USER_HZ
 	f := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
-	u.processor += time.Duration(number(f[user])+number(f[system])) * tick
+	u.cpuTime += time.Duration(number(f[user])+number(f[system])) * tick
 	return err
 }
 
-// idle looks at clusd, its guardian and its resource hosts each second for some time. It gives what they had when that was most, and the percent of a
-// core that they have used.
-func (n *node) idle(b *testing.B, window time.Duration) (most usage, cpu float64) {
+// idleUsage samples clusd, its guardian and its resource hosts every second. It returns the sample
+// with the highest PSS, and their CPU use in percent of one core.
+func idleUsage(b *testing.B, n *nodes.Node, window time.Duration) (peak usage, cpu float64) {
 	b.Helper()
-	look := func() time.Duration {
-		u, err := usageOf(n.cmd.Process.Pid)
+	sample := func() time.Duration {
+		u, err := usageOf(n.Process())
 		if err != nil {
 			b.Fatal(err)
 		}
-		if u.proportional > most.proportional {
-			most = u
+		if u.proportional > peak.proportional {
+			peak = u
 		}
-		return u.processor
+		return u.cpuTime
 	}
-	before, began := look(), time.Now()
+	before, began := sample(), time.Now()
 	for time.Since(began) < window {
-		hold(b.Context(), time.Second)
-		look()
+		nodes.Sleep(b.Context(), time.Second)
+		sample()
 	}
-	cpu = 100 * float64(look()-before) / float64(time.Since(began))
-	return most, cpu
+	cpu = 100 * float64(sample()-before) / float64(time.Since(began))
+	return peak, cpu
 }
 
 // BenchmarkThousand measures a node that runs 1,000 Generic Applications, each in its own group and
@@ -96,46 +98,47 @@ func (n *node) idle(b *testing.B, window time.Duration) (most usage, cpu float64
 func BenchmarkThousand(b *testing.B) {
 	const count = 1000
 	b.Setenv("CLUSD_BIN", uncached(b, nodes.Clusd()))
-	n := newClusterOf(b, 1, false).nodes[0]
+	n := nodes.StartForFaults(b, nodes.FaultOptions{Nodes: 1, Loopback: true}).Nodes[0]
 	for _, way := range []struct {
 		name  string
 		begin func(b *testing.B) error
 	}{
 		{"made", func(b *testing.B) error {
 			b.Helper()
-			s, err := connect(b.Context(), n, patient)
+			s, err := n.Connect(b.Context(), nodes.LongTimeout)
 			if err != nil {
 				return err
 			}
-			defer s.close()
-			return s.applications(count)
+			defer s.Close()
+			return startApplications(s, count)
 		}},
-		{"restarted", func(*testing.B) error { return errors.Join(n.stop(), n.start()) }},
+		{"restarted", func(*testing.B) error { return errors.Join(n.Stop(), n.Start()) }},
 	} {
 		b.Run(way.name, func(b *testing.B) {
 			began := time.Now()
-			if err := errors.Join(way.begin(b), n.runs(b, count)); err != nil {
+			if err := errors.Join(way.begin(b), awaitApplications(b, n, count)); err != nil {
 				b.Fatal(err)
 			}
 			b.ReportMetric(0, "ns/op")
 			b.ReportMetric(time.Since(began).Seconds(), "s-to-online")
-			hold(b.Context(), 90*time.Second)
-			most, cpu := n.idle(b, time.Minute)
-			b.ReportMetric(float64(most.proportional)/1e6, "MB-PSS")
-			b.ReportMetric(float64(most.anonymous)/1e6, "MB-anonymous")
+			nodes.Sleep(b.Context(), 90*time.Second)
+			peak, cpu := idleUsage(b, n, time.Minute)
+			b.ReportMetric(float64(peak.proportional)/1e6, "MB-PSS")
+			b.ReportMetric(float64(peak.anonymous)/1e6, "MB-anonymous")
 			b.ReportMetric(cpu, "%cpu")
-			if most.others != count {
-				b.Errorf("%d applications run, want %d", most.others, count)
+			if peak.others != count {
+				b.Errorf("%d applications run, want %d", peak.others, count)
 			}
 		})
 	}
-	if err := n.stop(); err != nil {
+	if err := n.Stop(); err != nil {
 		b.Error(err)
 	}
 }
 
-// uncached copies a program, and leaves it as it is when the machine has started: not in the page cache. Of a file that was just written the kernel maps
-// megabytes where a page is needed, and counts them; and the pages of one that others run count in part only.
+// uncached copies a binary and evicts the copy from the page cache, as after a boot. This makes the
+// memory figures realistic. For a freshly written file, the kernel maps and counts megabytes where
+// one page is needed. Pages that other processes share count only in part.
 func uncached(b *testing.B, program string) string {
 	b.Helper()
 	name := filepath.Join(nodes.Dir(), "clusd-uncached")
@@ -152,35 +155,35 @@ func uncached(b *testing.B, program string) string {
 	return name
 }
 
-// applications makes groups of one Generic Application, and has them come online.
-func (s *session) applications(count int) error {
-	kind, err := s.openKey(`ResourceTypes\Generic Application`)
+// startApplications creates groups with one Generic Application each, and brings them online.
+func startApplications(s *rawrpc.Session, count int) error {
+	kind, err := s.OpenKey(`ResourceTypes\Generic Application`)
 	if err == nil {
-		err = errors.Join(s.setNumber(kind, "LooksAlivePollInterval", 5000), s.setNumber(kind, "IsAlivePollInterval", 5000))
+		err = errors.Join(s.SetNumber(kind, "LooksAlivePollInterval", 5000), s.SetNumber(kind, "IsAlivePollInterval", 5000))
 	}
 	for i := 0; i < count && err == nil; i++ {
 		var g wire.CreateGroupOut
 		var on wire.OnlineGroupOut
-		if err = s.call(42, &wire.CreateGroupIn{GroupName: fmt.Sprint("group", i)}, &g, &g.Status); err != nil {
+		if err = s.Call(42, &wire.CreateGroupIn{GroupName: fmt.Sprint("group", i)}, &g, &g.Status); err != nil {
 			break
 		}
-		if _, err = s.application(g.Group, fmt.Sprint("application", i), "/bin/sleep 100000"); err != nil {
+		if _, err = s.CreateApplication(g.Group, fmt.Sprint("application", i), "/bin/sleep 100000"); err != nil {
 			break
 		}
-		if err = s.call(49, &wire.OnlineGroupIn{Group: g.Group}, &on, &on.Status); errors.Is(err, ioPending) {
+		if err = s.Call(49, &wire.OnlineGroupIn{Group: g.Group}, &on, &on.Status); errors.Is(err, win32.ErrIOPending) {
 			err = nil
 		}
 	}
 	return err
 }
 
-// runs waits until the node has started so many programs.
-func (n *node) runs(b *testing.B, count int) error {
+// awaitApplications waits until the node runs count applications.
+func awaitApplications(b *testing.B, n *nodes.Node, count int) error {
 	b.Helper()
-	return nodes.Poll(b.Context(), readyTimeout, func() error {
-		u, err := usageOf(n.cmd.Process.Pid)
+	return nodes.Poll(b.Context(), nodes.Patience, func() error {
+		u, err := usageOf(n.Process())
 		if err == nil && u.others != count {
-			err = fmt.Errorf("%d programs run, not %d", u.others, count)
+			err = fmt.Errorf("%d applications run, want %d", u.others, count)
 		}
 		return err
 	})

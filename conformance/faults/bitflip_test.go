@@ -13,7 +13,10 @@ import (
 	"testing"
 	"time"
 
+	"clusd/conformance/internal/beats"
+	"clusd/conformance/internal/rawrpc"
 	"clusd/conformance/nodes"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
@@ -23,19 +26,15 @@ const flipKey, flipValues = "Flip", 11
 type flipCluster struct {
 	*cluster
 	t     *testing.T
-	group *group
+	group *beats.Group
 	data  string
 }
 
 func newFlipCluster(t *testing.T) *flipCluster {
 	t.Helper()
-	c := newHosts(t, clusterSize, true)
-	c.timing = "standard" // a busy machine must not move the group
-	if err := c.form(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	c.ask(t, c.nodes[0], func(s *session) error { _, err := s.createKey(flipKey); return err })
-	return &flipCluster{cluster: c, t: t, group: newGroup(t, c, strings.ToLower(t.Name()))}
+	c := start(t, nodes.FaultOptions{Disks: true, Timing: "standard"}) // a busy machine must not move the group
+	c.Nodes[0].Must(t, func(s *rawrpc.Session) error { _, err := s.CreateKey(flipKey); return err })
+	return &flipCluster{cluster: c, t: t, group: beats.NewGroup(t, c.Cluster, strings.ToLower(t.Name()))}
 }
 
 func (c *flipCluster) must(errs ...error) {
@@ -49,9 +48,9 @@ func (c *flipCluster) must(errs ...error) {
 func (c *flipCluster) write(data string) {
 	c.t.Helper()
 	c.data = data
-	c.ask(c.t, c.nodes[0], func(s *session) (err error) {
+	c.Nodes[0].Must(c.t, func(s *rawrpc.Session) (err error) {
 		for i := range flipValues {
-			err = errors.Join(err, s.setValue(flipKey, fmt.Sprint("v", i), []byte(data)))
+			err = errors.Join(err, s.SetValue(flipKey, fmt.Sprint("v", i), []byte(data)))
 		}
 		return err
 	})
@@ -59,22 +58,21 @@ func (c *flipCluster) write(data string) {
 
 // read lists and reads the values at a node until it answers. It may refuse to; every answer must
 // be right.
-func (c *flipCluster) read(n *node) {
+func (c *flipCluster) read(n *nodes.Node) {
 	c.t.Helper()
-	const fileNotFound status = 2
-	c.ask(c.t, n, func(s *session) error {
-		names, err := s.valueNames(flipKey)
+	n.Must(c.t, func(s *rawrpc.Session) error {
+		names, err := valueNames(s, flipKey)
 		if err == nil && len(names) != flipValues {
-			c.t.Errorf("%s lists %d of %d values", n.name(), len(names), flipValues)
+			c.t.Errorf("%s lists %d of %d values", n.Name, len(names), flipValues)
 		}
 		for i := 0; i < flipValues && err == nil; i++ {
 			var data []byte
-			if data, err = s.queryValue(flipKey, fmt.Sprint("v", i)); err == nil && string(data) != c.data {
-				c.t.Errorf("%s answers %q, want %q", n.name(), data, c.data)
+			if data, err = s.QueryValue(flipKey, fmt.Sprint("v", i)); err == nil && string(data) != c.data {
+				c.t.Errorf("%s answers %q, want %q", n.Name, data, c.data)
 			}
 		}
-		if errors.Is(err, fileNotFound) {
-			c.t.Errorf("%s answers \"not found\": %v", n.name(), err)
+		if errors.Is(err, win32.ErrFileNotFound) {
+			c.t.Errorf("%s answers \"not found\": %v", n.Name, err)
 			return nil
 		}
 		return err
@@ -82,29 +80,29 @@ func (c *flipCluster) read(n *node) {
 }
 
 // flush restarts a node, which writes its memtable to a table.
-func (c *flipCluster) flush(n *node) {
+func (c *flipCluster) flush(n *nodes.Node) {
 	c.t.Helper()
-	c.must(n.stop(), n.start(), n.ready(c.t.Context()), c.votes(c.t.Context()))
+	c.must(n.Stop(), n.Start(), n.Ready(c.t.Context()), c.ThreeVotes(c.t.Context()))
 }
 
 // elect reloads leaders, which moves no group, until a node leads.
-func (c *flipCluster) elect(n *node) {
+func (c *flipCluster) elect(n *nodes.Node) {
 	c.t.Helper()
-	c.must(nodes.Poll(c.t.Context(), readyTimeout, func() error {
-		leader := c.leaderNow(c.t)
+	c.must(nodes.Poll(c.t.Context(), nodes.Patience, func() error {
+		leader := c.WaitLeader(c.t)
 		if leader == n {
 			return nil
 		}
-		_, err := leader.clusd("", "reload")
-		return errors.Join(fmt.Errorf("%s leads", leader.name()), err)
+		_, err := leader.Clusd("", "reload")
+		return errors.Join(fmt.Errorf("%s leads", leader.Name), err)
 	}))
 }
 
 // flip flips one bit, in place, in the newest database file that matches a pattern and for which
 // offset is not negative.
-func (c *flipCluster) flip(n *node, pattern string, offset func(content []byte) int) {
+func (c *flipCluster) flip(n *nodes.Node, pattern string, offset func(content []byte) int) {
 	c.t.Helper()
-	files, _ := filepath.Glob(filepath.Join(n.state(), "db", pattern))
+	files, _ := filepath.Glob(filepath.Join(n.StateDir(), "db", pattern))
 	for _, name := range slices.Backward(files) {
 		content, err := os.ReadFile(name)
 		c.must(err)
@@ -116,7 +114,7 @@ func (c *flipCluster) flip(n *node, pattern string, offset func(content []byte) 
 			return
 		}
 	}
-	c.t.Fatalf("%s has no such place in %s: %v", n.name(), pattern, files)
+	c.t.Fatalf("%s has no such place in %s: %v", n.Name, pattern, files)
 }
 
 func header([]byte) int { return 7 }
@@ -133,39 +131,39 @@ func tableIndex(table []byte) (offset, length int) {
 }
 
 // incident returns a node's property StoreIncident, as another node has it.
-func (c *flipCluster) incident(ctx context.Context, n *node) (text string) {
-	s, err := connect(ctx, c.nodes[(n.index+1)%len(c.nodes)], impatient)
+func (c *flipCluster) incident(ctx context.Context, n *nodes.Node) (text string) {
+	s, err := c.Next(n).Connect(ctx, nodes.ShortTimeout)
 	if err != nil {
 		return ""
 	}
-	defer s.close()
-	key, err := s.openKey(fmt.Sprintf(`Nodes\%d\Parameters`, n.index+1))
+	defer s.Close()
+	key, err := s.OpenKey(fmt.Sprintf(`Nodes\%d\Parameters`, n.Index+1))
 	if err != nil {
 		return ""
 	}
-	_, _, data, _ := s.enumValue(key, 0)
+	_, _, data, _ := s.EnumValue(key, 0)
 	return strings.ReplaceAll(string(data), "\x00", "")
 }
 
 // awaitRepair reads at a node until it has recorded another repair than the given one, and until
 // status tells of that on all nodes.
-func (c *flipCluster) awaitRepair(n *node, before string) {
+func (c *flipCluster) awaitRepair(n *nodes.Node, before string) {
 	c.t.Helper()
 	ctx := c.t.Context()
-	c.must(nodes.Poll(ctx, readyTimeout, func() error {
+	c.must(nodes.Poll(ctx, nodes.Patience, func() error {
 		c.read(n)
 		incident := c.incident(ctx, n)
 		_, cause, ok := strings.Cut(incident, " repaired: ")
 		if !ok || incident == before {
-			return fmt.Errorf("%s has recorded no repair: %q", n.name(), incident)
+			return fmt.Errorf("%s has recorded no repair: %q", n.Name, incident)
 		}
-		for _, o := range c.nodes {
-			out, err := o.clusd("", "status")
-			if err != nil || !strings.Contains(out, "store repaired: "+n.name()) || !strings.Contains(out, cause) {
-				return errors.Join(fmt.Errorf("status of %s lacks %q:\n%s", o.name(), cause, out), err)
+		for _, o := range c.Nodes {
+			out, err := o.Clusd("", "status")
+			if err != nil || !strings.Contains(out, "store repaired: "+n.Name) || !strings.Contains(out, cause) {
+				return errors.Join(fmt.Errorf("status of %s lacks %q:\n%s", o.Name, cause, out), err)
 			}
 		}
-		c.t.Logf("%s: %s", n.name(), incident)
+		c.t.Logf("%s: %s", n.Name, incident)
 		return nil
 	}))
 }
@@ -174,10 +172,10 @@ func (c *flipCluster) awaitRepair(n *node, before string) {
 // instances ran at the same time.
 func (c *flipCluster) runs() int {
 	c.t.Helper()
-	margin, runs, err := c.group.margin()
+	gap, runs, err := c.group.ShortestGap()
 	c.must(err)
-	if margin <= 0 {
-		c.t.Errorf("two nodes ran a resource at the same time, for %s", -margin)
+	if gap <= 0 {
+		c.t.Errorf("two nodes ran a resource at the same time, for %s", -gap)
 	}
 	return runs
 }
@@ -187,14 +185,14 @@ func (c *flipCluster) runs() int {
 func TestBitFlips(t *testing.T) {
 	c := newFlipCluster(t)
 	ctx := t.Context()
-	leader, follower := c.nodes[1], c.nodes[2]
-	victims := []*node{follower, leader}
+	leader, follower := c.Nodes[1], c.Nodes[2]
+	victims := []*nodes.Node{follower, leader}
 	for _, data := range []string{"old value", "new value"} {
 		c.write(data)
 		c.flush(follower)
 		c.flush(leader)
 	}
-	c.must(c.group.settle(ctx, leader))
+	c.must(c.group.Move(ctx, leader))
 	runs := c.runs()
 	value := func(b []byte) int { return bytes.LastIndex(b, []byte(c.data)) }
 	for _, f := range []struct {
@@ -229,17 +227,17 @@ func TestBitFlips(t *testing.T) {
 	} {
 		for _, leads := range []bool{false, true} {
 			c.write(fmt.Sprint(f.pattern, leads))
-			n := c.leaderNow(t)
+			n := c.WaitLeader(t)
 			if !leads {
-				n = c.nodes[(n.index+1)%len(c.nodes)]
+				n = c.Next(n)
 			}
 			c.flip(n, f.pattern, f.offset)
 			c.read(n)
-			c.must(n.kill(), n.start(), n.ready(ctx), c.votes(ctx))
+			c.must(n.Kill(), n.Start(), n.Ready(ctx), c.ThreeVotes(ctx))
 			c.read(n)
 		}
 	}
-	_, err := c.group.online(ctx, c.nodes...)
+	_, err := c.group.AwaitOnline(ctx, c.Nodes...)
 	c.must(err)
 	c.sameTrees(t)
 	c.runs()
@@ -250,18 +248,18 @@ func TestBitFlips(t *testing.T) {
 func TestBitFlipStartsNoGroupTwice(t *testing.T) {
 	c := newFlipCluster(t)
 	ctx := t.Context()
-	former, owner, damaged := c.nodes[0], c.nodes[1], c.nodes[2]
-	c.ask(t, former, func(s *session) error {
+	former, owner, damaged := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+	former.Must(t, func(s *rawrpc.Session) error {
 		var open wire.OpenGroupOut
-		if err := s.call(41, &wire.OpenGroupIn{GroupName: c.group.name}, &open, &open.Status); err != nil {
+		if err := s.Call(41, &wire.OpenGroupIn{GroupName: c.group.Name}, &open, &open.Status); err != nil {
 			return err
 		}
 		var out wire.SetGroupNodeListOut
 		list := []uint16{'1', 0, '3', 0, '2', 0, 0}
-		return s.call(54, &wire.SetGroupNodeListIn{Group: open.Group, NodeList: list, NodeListSize: uint32(len(list))}, &out, &out.Status)
+		return s.Call(54, &wire.SetGroupNodeListIn{Group: open.Group, NodeList: list, NodeListSize: uint32(len(list))}, &out, &out.Status)
 	})
-	for i, n := range []*node{former, owner} {
-		c.must(c.group.settle(ctx, n))
+	for i, n := range []*nodes.Node{former, owner} {
+		c.must(c.group.Move(ctx, n))
 		c.write(fmt.Sprint("value ", i))
 		c.flush(damaged)
 	}
@@ -269,25 +267,25 @@ func TestBitFlipStartsNoGroupTwice(t *testing.T) {
 	// The states of groups are volatile records, whose keys sort last but for a few.
 	c.flip(damaged, "tree/*.sst", func(b []byte) int { offset, _ := tableIndex(b); return offset - 200 })
 	c.elect(damaged)
-	c.must(former.crash())
-	c.must(nodes.Poll(ctx, readyTimeout, func() error {
-		out, err := owner.clusd("", "status")
+	c.must(former.KillAll())
+	c.must(nodes.Poll(ctx, nodes.Patience, func() error {
+		out, err := owner.Clusd("", "status")
 		lost := func(line string) bool {
-			return strings.Contains(line, former.name()) && strings.Contains(line, " down (")
+			return strings.Contains(line, former.Name) && strings.Contains(line, " down (")
 		}
 		if err == nil && !slices.ContainsFunc(strings.Split(out, "\n"), lost) {
-			err = fmt.Errorf("%s is not down yet:\n%s", former.name(), out)
+			err = fmt.Errorf("%s is not down yet:\n%s", former.Name, out)
 		}
 		return err
 	}))
-	hold(ctx, 3*time.Second) // for a failover that must not happen
+	nodes.Sleep(ctx, 3*time.Second) // for a failover that must not happen
 	if now := c.runs(); now != runs {
 		t.Fatalf("%d applications were started again", now-runs)
 	}
-	c.must(former.start(), former.ready(ctx))
+	c.must(former.Start(), former.Ready(ctx))
 	c.awaitRepair(damaged, "")
-	if n, err := c.group.online(ctx, c.nodes...); err != nil || n != owner {
-		t.Errorf("the group is not on %s: %v", owner.name(), err)
+	if n, err := c.group.AwaitOnline(ctx, c.Nodes...); err != nil || n != owner {
+		t.Errorf("the group is not on %s: %v", owner.Name, err)
 	}
 	c.runs()
 }

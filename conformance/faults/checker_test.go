@@ -13,6 +13,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"clusd/conformance/internal/rawrpc"
 	"clusd/conformance/soak"
 )
 
@@ -239,7 +240,7 @@ func TestEncodeShowsDamage(t *testing.T) {
 		value := fmt.Sprintf("%d.%d", i%7, i)
 		data := encode(value)
 		sizes[len(data)] = true
-		if len(data) > maxValue || decode(data) != value {
+		if len(data) > rawrpc.MaxValue || decode(data) != value {
 			t.Fatalf("%s: %d octets, decoded %s", value, len(data), decode(data))
 		}
 		for _, bad := range [][]byte{data[:len(data)-1], append(slices.Clone(data), 0), append([]byte{data[0] ^ 1}, data[1:]...), {}} {

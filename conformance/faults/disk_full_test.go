@@ -9,27 +9,30 @@ import (
 	"testing"
 	"time"
 
+	"clusd/conformance/internal/rawrpc"
+	"clusd/conformance/nodes"
 	"clusd/conformance/soak"
+	"clusd/opnums/win32"
 )
 
 // A node whose disk fills up refuses changes while reads go on, and takes them
 // again when there is space.
 func TestDiskFullRefusesChanges(t *testing.T) {
-	c := newCluster(t, true)
-	n := c.leaderNow(t)
-	c.ask(t, n, func(s *session) error { _, err := s.createKey("Faults"); return err })
+	c := start(t, nodes.FaultOptions{Disks: true})
+	n := c.WaitLeader(t)
+	n.Must(t, func(s *rawrpc.Session) error { _, err := s.CreateKey("Faults"); return err })
 	kept, tries := "", 0
 	var unanswered []string     // since kept: they may have happened
 	write := func(want error) { // until that is the answer
 		t.Helper()
-		c.ask(t, n, func(s *session) error {
+		n.Must(t, func(s *rawrpc.Session) error {
 			tries++
 			value := fmt.Sprint(tries)
-			err := s.setValue("Faults", "v", encode(value))
+			err := s.SetValue("Faults", "v", encode(value))
 			switch {
 			case err == nil:
 				kept, unanswered = value, nil
-			case !errors.Is(err, diskFull):
+			case !errors.Is(err, win32.ErrDiskFull):
 				unanswered = append(unanswered, value)
 			}
 			if !errors.Is(err, want) {
@@ -40,14 +43,14 @@ func TestDiskFullRefusesChanges(t *testing.T) {
 	}
 	write(nil)
 	const belowReserve = 300 << 20
-	if err := n.disk.fill(belowReserve); err != nil {
+	if err := n.Disk.Fill(belowReserve); err != nil {
 		t.Fatal(err)
 	}
-	write(diskFull)
+	write(win32.ErrDiskFull)
 	may := append(unanswered, kept)
 	for range 10 {
-		c.ask(t, n, func(s *session) error {
-			data, err := s.queryValue("Faults", "v")
+		n.Must(t, func(s *rawrpc.Session) error {
+			data, err := s.QueryValue("Faults", "v")
 			if err != nil {
 				return err
 			}
@@ -59,7 +62,7 @@ func TestDiskFullRefusesChanges(t *testing.T) {
 			return nil
 		})
 	}
-	if err := n.disk.empty(); err != nil {
+	if err := n.Disk.Empty(); err != nil {
 		t.Fatal(err)
 	}
 	write(nil)
@@ -70,27 +73,27 @@ func TestDiskFullRefusesChanges(t *testing.T) {
 func TestDiskFullToTheBrim(t *testing.T) {
 	seed := newSeed(t)
 	r := rand.New(rand.NewPCG(seed, 3))
-	c := newCluster(t, true)
+	c := start(t, nodes.FaultOptions{Disks: true})
 	ctx := t.Context()
 	for round := range soak.Rounds(t, 2, 30) {
 		l := startLoad(t, c, fmt.Sprint("brim", round), seed+uint64(round))
 		if err := l.more(ctx, 50+r.Int64N(200)); err != nil {
 			t.Fatal(err)
 		}
-		n := c.nodes[r.IntN(len(c.nodes))]
-		if err := n.disk.fill(0); err != nil {
+		n := c.Nodes[r.IntN(len(c.Nodes))]
+		if err := n.Disk.Fill(0); err != nil {
 			t.Fatal(err)
 		}
-		hold(ctx, time.Duration(r.Int64N(int64(500*time.Millisecond))))
+		nodes.Sleep(ctx, time.Duration(r.Int64N(int64(500*time.Millisecond))))
 		was := "down"
-		if n.running() {
+		if n.Running() {
 			was = "up"
 		}
-		if err := errors.Join(n.kill(), n.start()); err != nil {
+		if err := errors.Join(n.Kill(), n.Start()); err != nil {
 			t.Fatal(err)
 		}
-		hold(ctx, time.Duration(r.Int64N(int64(500*time.Millisecond))))
-		if err := errors.Join(n.disk.empty(), n.revive(ctx), c.ready(ctx), l.more(ctx, 50)); err != nil {
+		nodes.Sleep(ctx, time.Duration(r.Int64N(int64(500*time.Millisecond))))
+		if err := errors.Join(n.Disk.Empty(), n.Revive(ctx), c.Ready(ctx), l.more(ctx, 50)); err != nil {
 			t.Fatal(err)
 		}
 		t.Logf("full disk, it was %s: %s", was, summary(l.check(t)))

@@ -7,13 +7,15 @@ import (
 	"slices"
 	"testing"
 
+	"clusd/conformance/internal/beats"
+	"clusd/conformance/nodes"
 	"clusd/conformance/soak"
 )
 
 // Two nodes and a witness survive what happens to either node, and to the witness.
 func TestFailoverTwoNodesAndWitness(t *testing.T) {
-	f := formCluster(t, 2, true)
-	g := newGroup(t, f.cluster, "witnessed")
+	c := start(t, nodes.FaultOptions{Nodes: 2, Witness: true})
+	g := beats.NewGroup(t, c.Cluster, "witnessed")
 	ctx := t.Context()
 	all := troubles()
 	wanted := []string{"kill -9 of everything on a node", "kill -9 of everything on the leader", "cable cut"}
@@ -28,18 +30,18 @@ func TestFailoverTwoNodesAndWitness(t *testing.T) {
 			if !slices.Contains(wanted, tr.name) {
 				continue
 			}
-			took, err := g.suffer(ctx, tr)
+			took, err := c.failOver(ctx, g, tr)
 			if err != nil {
 				t.Fatalf("%s: %v", tr.name, err)
 			}
 			t.Logf("%s: out for %s", tr.name, took)
-			g.alone(t)
+			expectNoOverlap(t, g)
 		}
 		// Without the witness nothing moves. A machine that stalls has its own reasons to start resources again: then it is seen once more.
 		still := false
 		for range 3 {
 			var err error
-			if still, err = f.withoutWitness(ctx, g); err != nil {
+			if still, err = c.withoutWitness(ctx, g); err != nil {
 				t.Fatal(err)
 			}
 			if still {
@@ -53,40 +55,40 @@ func TestFailoverTwoNodesAndWitness(t *testing.T) {
 }
 
 // withoutWitness kills the witness and starts it again, and says whether the group ran on meanwhile.
-func (f *formed) withoutWitness(ctx context.Context, g *group) (still bool, err error) {
-	if err = f.votes(ctx); err != nil {
+func (c *cluster) withoutWitness(ctx context.Context, g *beats.Group) (still bool, err error) {
+	if err = c.ThreeVotes(ctx); err != nil {
 		return false, err
 	}
-	_, before, err := g.margin()
+	_, before, err := g.ShortestGap()
 	if err == nil {
-		err = f.witness.crash()
+		err = c.Witness.KillAll()
 	}
 	if err != nil {
 		return false, err
 	}
-	hold(ctx, beyondLease)
-	if _, err = g.online(ctx, f.nodes...); err != nil {
+	nodes.Sleep(ctx, beyondLease)
+	if _, err = g.AwaitOnline(ctx, c.Nodes...); err != nil {
 		return false, err
 	}
-	_, after, err := g.margin()
-	return after == before, errors.Join(err, f.witness.startWitness())
+	_, after, err := g.ShortestGap()
+	return after == before, errors.Join(err, c.Witness.Start())
 }
 
 // A node that lost all others runs nothing until an administrator forces quorum there; the others, when they come back, take part in
 // what it says.
 func TestFailoverForced(t *testing.T) {
-	f := formCluster(t, 3, false)
-	g := newGroup(t, f.cluster, "forced")
+	c := start(t, nodes.FaultOptions{})
+	g := beats.NewGroup(t, c.Cluster, "forced")
 	ctx := t.Context()
 	for round := range soak.Rounds(t, 1, 20) {
-		survivor := f.nodes[round%len(f.nodes)]
-		if err := g.settle(ctx, survivor); err != nil {
+		survivor := c.Nodes[round%len(c.Nodes)]
+		if err := g.Move(ctx, survivor); err != nil {
 			t.Fatal(err)
 		}
 		// At once: of two that die one after the other the votes of the first are dropped, and the last one goes on.
-		err := f.votes(ctx)
-		for _, lose := range []func(*node) error{(*node).pause, (*node).crash} {
-			for _, n := range f.nodes {
+		err := c.ThreeVotes(ctx)
+		for _, lose := range []func(*nodes.Node) error{(*nodes.Node).Pause, (*nodes.Node).KillAll} {
+			for _, n := range c.Nodes {
 				if n != survivor {
 					err = errors.Join(err, lose(n))
 				}
@@ -96,62 +98,62 @@ func TestFailoverForced(t *testing.T) {
 			t.Fatal(err)
 		}
 		// With a majority gone the node must stop what it runs, and must not start it again.
-		if err = g.silent(ctx); err != nil {
+		if err = awaitStopped(ctx, g); err != nil {
 			t.Fatal(err)
 		}
-		err = errors.Join(survivor.crash(), survivor.startAs("run", "--force-quorum", "--confirm", survivor.name()), survivor.ready(ctx))
+		err = errors.Join(survivor.KillAll(), survivor.StartWith("run", "--force-quorum", "--confirm", survivor.Name), survivor.Ready(ctx))
 		if err != nil {
 			t.Fatal(err)
 		}
-		owner, err := g.online(ctx, survivor)
+		owner, err := g.AwaitOnline(ctx, survivor)
 		if err != nil || owner != survivor {
 			t.Fatalf("alone: %v on %v", err, owner)
 		}
-		for _, n := range f.nodes {
+		for _, n := range c.Nodes {
 			if n != survivor {
-				if err = n.start(); err != nil {
+				if err = n.Start(); err != nil {
 					t.Fatal(err)
 				}
 			}
 		}
-		if err = f.ready(ctx); err != nil {
+		if err = c.Ready(ctx); err != nil {
 			t.Fatal(err)
 		}
-		if _, err = g.online(ctx, f.nodes...); err != nil {
+		if _, err = g.AwaitOnline(ctx, c.Nodes...); err != nil {
 			t.Fatal(err)
 		}
-		g.alone(t)
+		expectNoOverlap(t, g)
 	}
 }
 
 // After all nodes were off, the group comes online again: when they start together, and in any order.
 func TestFailoverColdStart(t *testing.T) {
-	f := formCluster(t, 3, false)
-	g := newGroup(t, f.cluster, "cold")
+	c := start(t, nodes.FaultOptions{})
+	g := beats.NewGroup(t, c.Cluster, "cold")
 	ctx := t.Context()
 	orders := [][]int{{0, 1, 2}, {2, 1, 0}, {1, 0, 2}, {0, 2, 1}, {1, 2, 0}, {2, 0, 1}}
 	for round := range soak.Rounds(t, 1, 8) {
 		for i := range soak.Count(2, len(orders)+1) {
 			// Only nodes that have a vote can start the others' cluster without the rest.
-			err := errors.Join(f.votes(ctx), f.each((*node).crash)())
+			err := errors.Join(c.ThreeVotes(ctx), c.each((*nodes.Node).KillAll))
 			if err != nil {
 				t.Fatal(err)
 			}
 			name := "together"
 			if i == 0 {
-				err = f.each((*node).start)()
+				err = c.each((*nodes.Node).Start)
 			} else {
 				order := orders[(i+round)%len(orders)]
 				name = fmt.Sprint("in the order ", order)
-				err = f.startInOrder(ctx, order)
+				err = c.startInOrder(ctx, order)
 			}
-			if err = errors.Join(err, f.ready(ctx)); err != nil {
+			if err = errors.Join(err, c.Ready(ctx)); err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
-			if _, err = g.online(ctx, f.nodes...); err != nil {
+			if _, err = g.AwaitOnline(ctx, c.Nodes...); err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
-			g.alone(t)
+			expectNoOverlap(t, g)
 		}
 	}
 }

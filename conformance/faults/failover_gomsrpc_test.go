@@ -4,11 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"testing"
 	"unicode/utf16"
 
+	"clusd/conformance/internal/rawrpc"
 	"clusd/conformance/nodes"
+	"clusd/opnums/win32"
 
 	"github.com/oiweiwei/go-msrpc/dcerpc"
 	"github.com/oiweiwei/go-msrpc/msrpc/cmrp/clusapi3/v3"
@@ -20,14 +21,9 @@ import (
 // goClient is go-msrpc's client at a node: code that is not ours asks and looks. A call that did not get through is made again on
 // a new connection.
 type goClient struct {
-	n    *node
+	n    *nodes.Node
 	conn dcerpc.Conn
 	cli  clusapi3.Clusapi3Client
-}
-
-// DialContext lets go-msrpc connect from where the clients are.
-func (d dialer) DialContext(ctx context.Context, _, addr string) (net.Conn, error) {
-	return d(ctx, addr)
 }
 
 func (c *goClient) connect(ctx context.Context) error {
@@ -35,12 +31,12 @@ func (c *goClient) connect(ctx context.Context) error {
 		return nil
 	}
 	ctx = context.WithoutCancel(ctx) // a connection ends with the context that it was made in
-	conn, err := dcerpc.Dial(ctx, c.n.addr, dcerpc.WithEndpoint(fmt.Sprintf("ncacn_ip_tcp:[%d]", rpcPort)),
-		dcerpc.WithDialer(c.n.dial), dcerpc.WithTimeout(patient))
+	conn, err := dcerpc.Dial(ctx, c.n.Address(), dcerpc.WithEndpoint(fmt.Sprintf("ncacn_ip_tcp:[%d]", nodes.RPCPort)),
+		dcerpc.WithDialer(c.n), dcerpc.WithTimeout(nodes.LongTimeout))
 	if err != nil {
 		return err
 	}
-	secure := gssapi.NewSecurityContext(ctx, gssapi.WithCredential(credential.NewFromPassword(user, password)),
+	secure := gssapi.NewSecurityContext(ctx, gssapi.WithCredential(credential.NewFromPassword(nodes.User, nodes.Password)),
 		gssapi.WithMechanismFactory(ssp.SPNEGO), gssapi.WithMechanismFactory(ssp.NTLM))
 	cli, err := clusapi3.NewClusapi3Client(secure, conn, dcerpc.WithSeal(), dcerpc.WithNDR20())
 	if err != nil {
@@ -61,19 +57,19 @@ func (c *goClient) close(ctx context.Context) {
 func (c *goClient) do(tb testing.TB, calls func(ctx context.Context) error) {
 	tb.Helper()
 	if err := c.poll(tb.Context(), calls); err != nil {
-		tb.Fatalf("go-msrpc at %s: %v", c.n.name(), err)
+		tb.Fatalf("go-msrpc at %s: %v", c.n.Name, err)
 	}
 }
 
 func (c *goClient) poll(ctx context.Context, calls func(ctx context.Context) error) error {
-	return nodes.Poll(ctx, readyTimeout, func() error {
-		once, cancel := context.WithTimeout(ctx, patient)
+	return nodes.Poll(ctx, nodes.Patience, func() error {
+		once, cancel := context.WithTimeout(ctx, nodes.LongTimeout)
 		defer cancel()
 		err := c.connect(once)
 		if err == nil {
 			err = calls(once)
 		}
-		var code status
+		var code win32.Status
 		if err != nil && !errors.As(err, &code) { // the connection may be of no use any more
 			c.close(once)
 		}
@@ -84,16 +80,13 @@ func (c *goClient) poll(ctx context.Context, calls func(ctx context.Context) err
 // returned makes an error of what a method returned; pending is none.
 func returned(code uint32, err error) error {
 	switch {
-	case code == uint32(ioPending):
+	case code == uint32(win32.ErrIOPending):
 		return nil
 	case code != 0:
-		return status(code)
+		return win32.Status(code)
 	}
 	return err
 }
-
-// alreadyThere is ERROR_OBJECT_ALREADY_EXISTS: an earlier try has made it, and failed later.
-const alreadyThere status = 5010
 
 // opened makes an error of what a method that opens something returned: the client takes each handle for a code.
 func opened[T any](handle *T, code uint32, err error) (*T, error) {
@@ -101,7 +94,7 @@ func opened[T any](handle *T, code uint32, err error) (*T, error) {
 	case handle == nil:
 		return nil, errors.Join(errors.New("no answer"), err)
 	case code != 0:
-		return nil, status(code)
+		return nil, win32.Status(code)
 	}
 	return handle, nil
 }
@@ -122,8 +115,8 @@ func (c *goClient) resource(ctx context.Context, name string) (*clusapi3.Resourc
 	return opened(r.Return, r.Status, err)
 }
 
-func (c *goClient) node(ctx context.Context, n *node) (*clusapi3.Node, error) {
-	r, err := c.cli.OpenNode(ctx, &clusapi3.OpenNodeRequest{NodeName: n.name()})
+func (c *goClient) node(ctx context.Context, n *nodes.Node) (*clusapi3.Node, error) {
+	r, err := c.cli.OpenNode(ctx, &clusapi3.OpenNodeRequest{NodeName: n.Name})
 	if r == nil {
 		return nil, err
 	}
@@ -137,7 +130,7 @@ func (c *goClient) create(ctx context.Context, g *clusapi3.Group, name, kind, pr
 		return nil, err
 	}
 	r, err := opened(made.Return, made.Status, err)
-	if errors.Is(err, alreadyThere) {
+	if errors.Is(err, win32.ErrObjectAlreadyExists) {
 		r, err = c.resource(ctx, name)
 	}
 	if err != nil {
@@ -147,12 +140,12 @@ func (c *goClient) create(ctx context.Context, g *clusapi3.Group, name, kind, pr
 	if err != nil {
 		return nil, err
 	}
-	root, err := c.cli.GetRootKey(ctx, &clusapi3.GetRootKeyRequest{DesiredAccess: allAccess})
+	root, err := c.cli.GetRootKey(ctx, &clusapi3.GetRootKeyRequest{DesiredAccess: rawrpc.KeyAllAccess})
 	if root == nil || root.Status != 0 {
 		return nil, err
 	}
 	key, err := c.cli.OpenKey(ctx, &clusapi3.OpenKeyRequest{
-		Key: root.Return, SubKey: `Resources\` + id.GUID + `\Parameters`, DesiredAccess: allAccess,
+		Key: root.Return, SubKey: `Resources\` + id.GUID + `\Parameters`, DesiredAccess: rawrpc.KeyAllAccess,
 	})
 	if key == nil || key.Status != 0 {
 		return nil, err
@@ -177,7 +170,7 @@ func (c *goClient) create(ctx context.Context, g *clusapi3.Group, name, kind, pr
 // goClients is a client at each node.
 type goClients []*goClient
 
-func (all goClients) at(n *node) *goClient { return all[n.index] }
+func (all goClients) at(n *nodes.Node) *goClient { return all[n.Index] }
 
 // everywhere waits until every node says the same of the served group: its state.
 func (all goClients) everywhere(tb testing.TB, state uint32) {
@@ -193,7 +186,7 @@ func (all goClients) everywhere(tb testing.TB, state uint32) {
 				return err
 			}
 			if is.State != state {
-				return status(is.State)
+				return win32.Status(is.State)
 			}
 			return nil
 		})
@@ -201,7 +194,7 @@ func (all goClients) everywhere(tb testing.TB, state uint32) {
 }
 
 // nodeEverywhere waits until every node says the same of the state of one.
-func (all goClients) nodeEverywhere(tb testing.TB, n *node, state uint32) {
+func (all goClients) nodeEverywhere(tb testing.TB, n *nodes.Node, state uint32) {
 	tb.Helper()
 	for _, c := range all {
 		c.do(tb, func(ctx context.Context) error {
@@ -214,7 +207,7 @@ func (all goClients) nodeEverywhere(tb testing.TB, n *node, state uint32) {
 				return err
 			}
 			if is.State != state {
-				return status(is.State)
+				return win32.Status(is.State)
 			}
 			return nil
 		})
@@ -222,7 +215,7 @@ func (all goClients) nodeEverywhere(tb testing.TB, n *node, state uint32) {
 }
 
 // owner is the node that owns the served group, as the first client says.
-func (all goClients) owner(tb testing.TB, nodes []*node) (owner *node) {
+func (all goClients) owner(tb testing.TB, list []*nodes.Node) (owner *nodes.Node) {
 	tb.Helper()
 	c := all[0]
 	c.do(tb, func(ctx context.Context) error {
@@ -234,8 +227,8 @@ func (all goClients) owner(tb testing.TB, nodes []*node) (owner *node) {
 		if is == nil || is.Return != 0 {
 			return err
 		}
-		for _, n := range nodes {
-			if n.name() == is.NodeName {
+		for _, n := range list {
+			if n.Name == is.NodeName {
 				owner = n
 				return nil
 			}
@@ -257,7 +250,7 @@ func (c *goClient) onGroup(tb testing.TB, name string, call func(ctx context.Con
 	})
 }
 
-func (c *goClient) move(tb testing.TB, name string, to *node) {
+func (c *goClient) move(tb testing.TB, name string, to *nodes.Node) {
 	tb.Helper()
 	c.onGroup(tb, name, func(ctx context.Context, g *clusapi3.Group) (uint32, error) {
 		n, err := c.node(ctx, to)

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"clusd/conformance/internal/beats"
+	"clusd/conformance/nodes"
 	"clusd/conformance/soak"
 )
 
@@ -15,8 +17,8 @@ func TestFailoverHogs(t *testing.T) {
 	if lasts == 0 {
 		return
 	}
-	f := formCluster(t, 3, false)
-	g := newGroup(t, f.cluster, "hogs")
+	c := start(t, nodes.FaultOptions{})
+	g := beats.NewGroup(t, c.Cluster, "hogs")
 	for range 4 {
 		hog := exec.Command("sh", "-c", "while :; do :; done")
 		hog.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -31,11 +33,11 @@ func TestFailoverHogs(t *testing.T) {
 		})
 	}
 	ctx := t.Context()
-	hold(ctx, lasts)
-	if _, err := g.online(ctx, f.nodes...); err != nil {
+	nodes.Sleep(ctx, lasts)
+	if _, err := g.AwaitOnline(ctx, c.Nodes...); err != nil {
 		t.Fatal(err)
 	}
-	if _, runs, err := g.margin(); err != nil || runs != len(g.beats) {
-		t.Errorf("%d runs of %d resources (%v)", runs, len(g.beats), err)
+	if _, runs, err := g.ShortestGap(); err != nil || runs != len(g.Files) {
+		t.Errorf("%d runs of %d resources (%v)", runs, len(g.Files), err)
 	}
 }

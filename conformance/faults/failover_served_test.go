@@ -10,25 +10,25 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/oiweiwei/go-msrpc/msrpc/cmrp/clusapi3/v3"
 
+	"clusd/conformance/internal/rawrpc"
 	"clusd/conformance/nodes"
 	"clusd/conformance/soak"
+	"clusd/opnums/win32"
 )
 
 // The group that a TCP client uses: a script brings the address, a server listens there.
 const (
 	served        = "served"
-	servedAddress = "10.77.0.100"
+	servedAddress = "10.79.0.100"
 	servedPort    = "7000"
+	groupOnline   = 0
 	groupOffline  = 1
-	nodeUp        = 0
-	nodePaused    = 2
 )
 
 // addressScript is a Generic Script that holds an address.
@@ -44,7 +44,7 @@ esac
 
 // customer is a TCP client that asks the group's server who it is, over and over. Every answer is kept with its time.
 type customer struct {
-	dial   dialer
+	via    *nodes.Node // any node; only its dialer is used
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
@@ -62,14 +62,14 @@ const (
 	askTimeout = 50 * time.Millisecond // of a connection, and of an answer
 )
 
-func newCustomer(tb testing.TB, dial dialer) *customer {
+func newCustomer(tb testing.TB, via *nodes.Node) *customer {
 	tb.Helper()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(tb.Context()))
-	u := &customer{dial: dial, cancel: cancel}
+	u := &customer{via: via, cancel: cancel}
 	u.wg.Go(func() {
 		for ctx.Err() == nil {
 			u.visit(ctx)
-			hold(ctx, askEvery)
+			nodes.Sleep(ctx, askEvery)
 		}
 	})
 	tb.Cleanup(func() {
@@ -82,7 +82,7 @@ func newCustomer(tb testing.TB, dial dialer) *customer {
 // visit asks until an answer does not come.
 func (u *customer) visit(ctx context.Context) {
 	once, cancel := context.WithTimeout(ctx, askTimeout)
-	conn, err := u.dial(once, net.JoinHostPort(servedAddress, servedPort))
+	conn, err := u.via.DialContext(once, "tcp", net.JoinHostPort(servedAddress, servedPort))
 	cancel()
 	if err != nil {
 		return
@@ -103,14 +103,14 @@ func (u *customer) visit(ctx context.Context) {
 		u.mu.Lock()
 		u.answers = append(u.answers, answered{time.Now(), process})
 		u.mu.Unlock()
-		hold(ctx, askEvery)
+		nodes.Sleep(ctx, askEvery)
 	}
 }
 
 // served waits for an answer of another process than before, or of any, and gives it.
 func (u *customer) served(ctx context.Context, before int) (process int, err error) {
 	since := time.Now()
-	err = nodes.Poll(ctx, readyTimeout, func() error {
+	err = nodes.Poll(ctx, nodes.Patience, func() error {
 		u.mu.Lock()
 		defer u.mu.Unlock()
 		if len(u.answers) > 0 {
@@ -153,7 +153,7 @@ func newServed(tb testing.TB, c *goClient) {
 			return err
 		}
 		g, err := opened(made.Return, made.Status, err)
-		if errors.Is(err, alreadyThere) {
+		if errors.Is(err, win32.ErrObjectAlreadyExists) {
 			g, err = c.group(ctx, served)
 		}
 		if err != nil {
@@ -191,10 +191,10 @@ func (c *goClient) onServer(tb testing.TB, call func(ctx context.Context, r *clu
 // What an administrator does with go-msrpc's client happens, every node says so, and a TCP client of the group is served again after each
 // of 20 failovers.
 func TestFailoverClients(t *testing.T) {
-	f := formCluster(t, 3, false)
+	f := start(t, nodes.FaultOptions{})
 	ctx := t.Context()
 	all := goClients{}
-	for _, n := range f.nodes {
+	for _, n := range f.Nodes {
 		all = append(all, &goClient{n: n})
 	}
 	t.Cleanup(func() {
@@ -204,20 +204,20 @@ func TestFailoverClients(t *testing.T) {
 	})
 	newServed(t, all[0])
 	all.everywhere(t, groupOnline)
-	u := newCustomer(t, f.network.dial)
+	u := newCustomer(t, f.Nodes[0])
 	process, err := u.served(ctx, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var outages []time.Duration
 	for i := range soak.Rounds(t, 3, 20) {
-		from := all.owner(t, f.nodes)
-		to := f.nodes[(from.index+1)%len(f.nodes)]
+		from := all.owner(t, f.Nodes)
+		to := f.Next(from)
 		since := time.Now()
 		kind := "move"
 		if i%4 == 2 {
 			kind = "kill -9 of everything on a node"
-			err = errors.Join(from.crash(), from.host.command("", "ip", "addr", "flush", "dev", "eth0", "to", servedAddress)) // as without power
+			err = errors.Join(from.KillAll(), from.Host.Command("", "ip", "addr", "flush", "dev", "eth0", "to", servedAddress)) // as without power
 		} else {
 			all.at(from).move(t, served, to)
 		}
@@ -225,12 +225,12 @@ func TestFailoverClients(t *testing.T) {
 			process, err = u.served(ctx, process)
 		}
 		if err != nil {
-			t.Fatalf("%s from %s: %v", kind, from.name(), err)
+			t.Fatalf("%s from %s: %v", kind, from.Name, err)
 		}
 		outages = append(outages, u.outage(since))
 		t.Logf("%s: the client was without an answer for %s", kind, outages[len(outages)-1])
 		if kind != "move" {
-			err = errors.Join(from.start(), f.ready(ctx))
+			err = errors.Join(from.Start(), f.Ready(ctx))
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -275,9 +275,9 @@ func (all goClients) offlineOnline(t *testing.T, u *customer) (process int) {
 
 // fail has the server fail until its restarts are used up (RestartThreshold 1) and the group fails over. One more failure than that is
 // borne: a machine that stalls loses its lease, and then the group starts afresh.
-func (all goClients) fail(t *testing.T, f *formed, u *customer, process int) int {
+func (all goClients) fail(t *testing.T, f *cluster, u *customer, process int) int {
 	t.Helper()
-	owner := all.owner(t, f.nodes)
+	owner := all.owner(t, f.Nodes)
 	c := all.at(owner)
 	for range 4 {
 		c.onServer(t, func(ctx context.Context, r *clusapi3.Resource) (uint32, error) {
@@ -293,11 +293,11 @@ func (all goClients) fail(t *testing.T, f *formed, u *customer, process int) int
 		}
 		process = next
 		all.everywhere(t, groupOnline)
-		if all.owner(t, f.nodes) != owner {
+		if all.owner(t, f.Nodes) != owner {
 			return process
 		}
 	}
-	t.Errorf("the group is still on %s", owner.name())
+	t.Errorf("the group is still on %s", owner.Name)
 	return process
 }
 
@@ -321,7 +321,7 @@ func (all goClients) restart(t *testing.T, u *customer, process int) int {
 
 // drain pauses the owner and resumes it with failback. A node that stalls meanwhile loses its lease, and what it has to get back: it
 // is asked again then.
-func (all goClients) drain(t *testing.T, f *formed) {
+func (all goClients) drain(t *testing.T, f *cluster) {
 	t.Helper()
 	for range 3 {
 		if all.drained(t, f) {
@@ -332,10 +332,10 @@ func (all goClients) drain(t *testing.T, f *formed) {
 }
 
 // drained is one attempt.
-func (all goClients) drained(t *testing.T, f *formed) (back bool) {
+func (all goClients) drained(t *testing.T, f *cluster) (back bool) {
 	t.Helper()
-	owner := all.owner(t, f.nodes)
-	c := all[(owner.index+1)%len(all)] // another node pauses it
+	owner := all.owner(t, f.Nodes)
+	c := all[(owner.Index+1)%len(all)] // another node pauses it
 	onNode := func(call func(ctx context.Context, n *clusapi3.Node) (uint32, error)) {
 		c.do(t, func(ctx context.Context) error {
 			n, err := c.node(ctx, owner)
@@ -352,9 +352,9 @@ func (all goClients) drained(t *testing.T, f *formed) (back bool) {
 		}
 		return r.Return, err
 	})
-	all.nodeEverywhere(t, owner, nodePaused)
-	if err := nodes.Poll(t.Context(), readyTimeout, func() error {
-		if all.owner(t, f.nodes) == owner {
+	all.nodeEverywhere(t, owner, rawrpc.NodePaused)
+	if err := nodes.Poll(t.Context(), nodes.Patience, func() error {
+		if all.owner(t, f.Nodes) == owner {
 			return errors.New("the group has not left the drained node")
 		}
 		return nil
@@ -370,9 +370,9 @@ func (all goClients) drained(t *testing.T, f *formed) (back bool) {
 		}
 		return r.Return, err
 	})
-	all.nodeEverywhere(t, owner, nodeUp)
-	err := nodes.Poll(t.Context(), readyTimeout, func() error {
-		if all.owner(t, f.nodes) != owner {
+	all.nodeEverywhere(t, owner, rawrpc.NodeUp)
+	err := nodes.Poll(t.Context(), nodes.Patience, func() error {
+		if all.owner(t, f.Nodes) != owner {
 			return errors.New("not back")
 		}
 		return nil
@@ -382,15 +382,15 @@ func (all goClients) drained(t *testing.T, f *formed) (back bool) {
 }
 
 // evict takes the owner out of the cluster: the group goes on elsewhere, and the node is none any more.
-func (all goClients) evict(t *testing.T, f *formed, u *customer) {
+func (all goClients) evict(t *testing.T, f *cluster, u *customer) {
 	t.Helper()
-	var owner *node
+	var owner *nodes.Node
 	var process int
 	nodes.Wait(t, func() (err error) {
-		owner = all.owner(t, f.nodes)
+		owner = all.owner(t, f.Nodes)
 		process, err = u.served(t.Context(), 0)
-		if now := all.owner(t, f.nodes); err == nil && now != owner { // without its lease a node loses the group
-			err = fmt.Errorf("the group has moved from %s to %s", owner.name(), now.name())
+		if now := all.owner(t, f.Nodes); err == nil && now != owner { // without its lease a node loses the group
+			err = fmt.Errorf("the group has moved from %s to %s", owner.Name, now.Name)
 		}
 		return err
 	})
@@ -403,8 +403,7 @@ func (all goClients) evict(t *testing.T, f *formed, u *customer) {
 	c := rest[0]
 	c.do(t, func(ctx context.Context) error {
 		n, openErr := c.node(ctx, owner)
-		const notThere status = 5042 // ERROR_CLUSTER_NODE_NOT_FOUND: an earlier call has done it
-		if errors.Is(openErr, notThere) {
+		if errors.Is(openErr, win32.ErrClusterNodeNotFound) { // an earlier attempt succeeded
 			return nil
 		}
 		if openErr != nil {
@@ -420,18 +419,18 @@ func (all goClients) evict(t *testing.T, f *formed, u *customer) {
 		t.Fatal(err)
 	}
 	rest.everywhere(t, groupOnline)
-	if now := rest.owner(t, f.nodes); now == owner {
-		t.Errorf("%s was evicted and owns the group", now.name())
+	if now := rest.owner(t, f.Nodes); now == owner {
+		t.Errorf("%s was evicted and owns the group", now.Name)
 	}
 	for _, c := range rest {
 		c.do(t, func(ctx context.Context) error {
-			if _, err := c.node(ctx, owner); !strings.Contains(fmt.Sprint(err), "5042") {
-				return fmt.Errorf("%s is still a node: %w", owner.name(), err)
+			if _, err := c.node(ctx, owner); !errors.Is(err, win32.ErrClusterNodeNotFound) {
+				return fmt.Errorf("%s is still a node: %w", owner.Name, err)
 			}
 			return nil
 		})
 	}
-	if err := owner.ended(); err != nil {
+	if err := owner.AwaitExit(); err != nil {
 		t.Error(err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/conformance/internal/beats"
 	"clusd/conformance/nodes"
 	"clusd/conformance/soak"
 )
@@ -15,8 +16,8 @@ import (
 type trouble struct {
 	name   string
 	leader bool // to the leader, wherever the group is; else to the owner
-	begin  func(ctx context.Context, c *cluster, n *node) error
-	end    func(ctx context.Context, c *cluster, n *node) error
+	begin  func(ctx context.Context, c *cluster, n *nodes.Node) error
+	end    func(ctx context.Context, c *cluster, n *nodes.Node) error
 	stays  bool // the group may come back on the same node
 }
 
@@ -24,26 +25,26 @@ type trouble struct {
 const beyondLease = 2500 * time.Millisecond
 
 func troubles() []trouble {
-	start := func(_ context.Context, _ *cluster, n *node) error { return n.start() }
-	heal := func(_ context.Context, c *cluster, _ *node) error { return c.network.heal() }
-	disturb := func(kind faultKind, amount int) func(context.Context, *cluster, *node) error {
-		return func(_ context.Context, c *cluster, n *node) error {
-			return c.disturb(fault{kind: kind, node: n.index, amount: amount})
+	restart := func(_ context.Context, _ *cluster, n *nodes.Node) error { return n.Start() }
+	heal := func(_ context.Context, c *cluster, _ *nodes.Node) error { return c.Network.Heal() }
+	disturb := func(kind faultKind, amount int) func(context.Context, *cluster, *nodes.Node) error {
+		return func(_ context.Context, c *cluster, n *nodes.Node) error {
+			return c.disturb(fault{kind: kind, node: n.Index, amount: amount})
 		}
 	}
 	return []trouble{
-		{"kill -9 of clusd", false, func(_ context.Context, _ *cluster, n *node) error { return n.kill() }, start, true},
-		{"kill -9 of the leader's clusd", true, func(_ context.Context, _ *cluster, n *node) error { return n.kill() }, start, true},
-		{"kill -9 of everything on a node", false, func(_ context.Context, _ *cluster, n *node) error { return n.crash() }, start, false},
-		{"kill -9 of everything on the leader", true, func(_ context.Context, _ *cluster, n *node) error { return n.crash() }, start, false},
-		{"SIGSTOP for longer than the lease", false, func(ctx context.Context, _ *cluster, n *node) error {
-			err := n.pause()
-			hold(ctx, beyondLease)
+		{"kill -9 of clusd", false, func(_ context.Context, _ *cluster, n *nodes.Node) error { return n.Kill() }, restart, true},
+		{"kill -9 of the leader's clusd", true, func(_ context.Context, _ *cluster, n *nodes.Node) error { return n.Kill() }, restart, true},
+		{"kill -9 of everything on a node", false, func(_ context.Context, _ *cluster, n *nodes.Node) error { return n.KillAll() }, restart, false},
+		{"kill -9 of everything on the leader", true, func(_ context.Context, _ *cluster, n *nodes.Node) error { return n.KillAll() }, restart, false},
+		{"SIGSTOP for longer than the lease", false, func(ctx context.Context, _ *cluster, n *nodes.Node) error {
+			err := n.Pause()
+			nodes.Sleep(ctx, beyondLease)
 			return err
-		}, func(_ context.Context, _ *cluster, n *node) error { return n.resume() }, false},
+		}, func(_ context.Context, _ *cluster, n *nodes.Node) error { return n.Resume() }, false},
 		{
-			"cable cut", false, func(_ context.Context, _ *cluster, n *node) error { return n.host.unplug(true) },
-			func(_ context.Context, _ *cluster, n *node) error { return n.host.unplug(false) }, false,
+			"cable cut", false, func(_ context.Context, _ *cluster, n *nodes.Node) error { return n.Host.SetLinks(false) },
+			func(_ context.Context, _ *cluster, n *nodes.Node) error { return n.Host.SetLinks(true) }, false,
 		},
 		{"one-way loss: it hears nobody", false, disturb(deaf, 0), heal, true},
 		{"one-way loss: nobody hears it", false, disturb(mute, 0), heal, true},
@@ -54,8 +55,8 @@ func troubles() []trouble {
 // A group survives what happens to its node, or to the leader: it never runs twice, it is online again, and no client's call is lost.
 func TestFailover(t *testing.T) {
 	seed := newSeed(t)
-	c := newCluster(t, true)
-	g := newGroup(t, c, "failover")
+	c := start(t, nodes.FaultOptions{Disks: true})
+	g := beats.NewGroup(t, c.Cluster, "failover")
 	ctx := t.Context()
 	for round := range soak.Rounds(t, 1, 50) {
 		for i, tr := range troubles() {
@@ -63,20 +64,20 @@ func TestFailover(t *testing.T) {
 			if err := l.more(ctx, 20); err != nil {
 				t.Fatal(err)
 			}
-			took, err := g.suffer(ctx, tr)
+			took, err := c.failOver(ctx, g, tr)
 			if err != nil {
 				t.Fatalf("%s: %v", tr.name, err)
 			}
 			if err = l.more(ctx, 20); err != nil {
 				t.Fatal(err)
 			}
-			margin, runs, err := g.margin()
+			gap, runs, err := g.ShortestGap()
 			if err != nil {
 				t.Fatal(err)
 			}
-			t.Logf("%s: out for %s; %s; shortest gap of %d runs so far %s", tr.name, took, summary(l.check(t)), runs, margin)
-			if margin <= 0 {
-				t.Errorf("%s: two nodes ran a resource at the same time, for %s", tr.name, -margin)
+			t.Logf("%s: out for %s; %s; shortest gap of %d runs so far %s", tr.name, took, summary(l.check(t)), runs, gap)
+			if gap <= 0 {
+				t.Errorf("%s: two nodes ran a resource at the same time, for %s", tr.name, -gap)
 			}
 			if t.Failed() {
 				return
@@ -86,84 +87,65 @@ func TestFailover(t *testing.T) {
 }
 
 // suffer lets one trouble happen and waits until all is well again. It gives how long the group was out.
-func (g *group) suffer(ctx context.Context, tr trouble) (time.Duration, error) {
-	c := g.c
-	n, err := g.victim(ctx, tr.leader)
+func (c *cluster) failOver(ctx context.Context, g *beats.Group, tr trouble) (time.Duration, error) {
+	n, err := c.victim(ctx, g, tr.leader)
 	if err != nil {
 		return 0, err
 	}
-	since := bootTime()
+	since := beats.BootTime()
 	if err = tr.begin(ctx, c, n); err != nil {
 		return 0, err
 	}
-	var others []*node
-	for _, o := range c.nodes {
+	var others []*nodes.Node
+	for _, o := range c.Nodes {
 		if o != n {
 			others = append(others, o)
 		}
 	}
 	took := time.Duration(0)
 	if !tr.stays {
-		err = nodes.Poll(ctx, readyTimeout, func() error {
-			_, to, oerr := g.outage(since)
-			took = time.Duration(to - since)
-			return oerr
-		})
+		took, err = g.AwaitRestart(ctx, since)
 		if err == nil {
-			_, err = g.online(ctx, others...)
+			_, err = g.AwaitOnline(ctx, others...)
 		}
 	} else {
-		hold(ctx, beyondLease)
+		nodes.Sleep(ctx, beyondLease)
 	}
 	if err != nil {
-		return 0, fmt.Errorf("%s, on %s: %w", tr.name, n.name(), err)
+		return 0, fmt.Errorf("%s, on %s: %w", tr.name, n.Name, err)
 	}
-	if err = errors.Join(tr.end(ctx, c, n), c.ready(ctx)); err != nil {
+	if err = errors.Join(tr.end(ctx, c, n), c.Ready(ctx)); err != nil {
 		return 0, err
 	}
-	_, err = g.online(ctx, c.nodes...)
-	if from, to, oerr := g.outage(since); oerr == nil {
+	_, err = g.AwaitOnline(ctx, c.Nodes...)
+	if from, to, oerr := g.Outage(since); oerr == nil {
 		took = time.Duration(to - max(from, since))
 	}
 	return took, err
 }
 
 // victim is the node that owns the group, when all votes count; with leader it also leads, and the group is moved there.
-func (g *group) victim(ctx context.Context, leader bool) (n *node, err error) {
-	err = nodes.Poll(ctx, readyTimeout, func() error {
-		n, err = g.online(ctx, g.c.nodes...)
+func (c *cluster) victim(ctx context.Context, g *beats.Group, leader bool) (n *nodes.Node, err error) {
+	err = nodes.Poll(ctx, nodes.Patience, func() error {
+		n, err = g.AwaitOnline(ctx, c.Nodes...)
 		if err == nil && leader {
-			n, err = g.c.leader(ctx)
+			n, err = c.Leader(ctx)
 		}
 		if err == nil && leader {
-			err = g.settle(ctx, n)
+			err = g.Move(ctx, n)
 		}
 		if err == nil {
-			err = g.c.votes(ctx)
+			err = c.ThreeVotes(ctx)
 		}
 		if err != nil {
 			return err
 		}
 		// A node without its lease loses the group while the votes come back.
-		owner, lost := g.online(ctx, g.c.nodes...)
+		owner, lost := g.AwaitOnline(ctx, c.Nodes...)
 		if lost == nil && owner != n {
-			lost = fmt.Errorf("%s has moved from %s to %s", g.name, n.name(), owner.name())
+			lost = fmt.Errorf("%s has moved from %s to %s", g.Name, n.Name, owner.Name)
 		}
 		return lost
 	})
 	return n, err
-}
-
-// settle moves the group to a node, and waits.
-func (g *group) settle(ctx context.Context, to *node) error {
-	return nodes.Poll(ctx, readyTimeout, func() error {
-		owner, err := g.online(ctx, g.c.nodes...)
-		if err != nil || owner == to {
-			return err
-		}
-		if err = g.move(ctx, owner, to); err == nil {
-			err = fmt.Errorf("%s is on %s", g.name, owner.name())
-		}
-		return err
-	})
 }

@@ -4,8 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"slices"
 	"strings"
 	"time"
+
+	"clusd/conformance/internal/rawrpc"
+	"clusd/opnums/win32"
 )
 
 // kind says what an operation does. A value that is not there counts as "".
@@ -74,7 +78,7 @@ func (o *op) String() string {
 // The server says that it is not ready, that its disk is full and so on only when the change
 // has not happened and will not: the check takes it at its word.
 func (o *op) settle(err error) error {
-	var s status
+	var s win32.Status
 	switch {
 	case err == nil:
 		o.outcome = succeeded
@@ -82,7 +86,7 @@ func (o *op) settle(err error) error {
 	case !errors.As(err, &s):
 		o.outcome, o.err = unknown, err
 		return nil
-	case s == fileNotFound && o.kind == opRemove:
+	case s == win32.ErrFileNotFound && o.kind == opRemove:
 		o.outcome, o.told, o.found = succeeded, true, false
 		return nil
 	case refusal(s):
@@ -94,24 +98,19 @@ func (o *op) settle(err error) error {
 }
 
 // refusal tells whether a status says that the node does not do its work now.
-func refusal(s status) bool {
-	switch s {
-	case sharingPaused, diskFull, busy, nodeDown, nodeNotReady, shuttingDown:
-		return true
-	case fileNotFound, moreData, noMoreItems, ioPending, alreadyThere:
-	}
-	return false
+func refusal(s win32.Status) bool {
+	return slices.Contains([]win32.Status{
+		win32.ErrSharingPaused, win32.ErrDiskFull, win32.ErrBusy,
+		win32.ErrClusterNodeDown, win32.ErrClusterNodeNotReady, win32.ErrClusterNodeShuttingDown,
+	}, s)
 }
-
-// maxValue is the largest size of a value's data in octets.
-const maxValue = 2048
 
 // encode gives the data that stand for a value: its name, and more of it, so
 // that sizes differ and damage shows.
 func encode(value string) []byte {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(value)) // never fails
-	times := 1 + int(h.Sum32()%maxValue)/(2*(len(value)+1))
+	times := 1 + int(h.Sum32()%rawrpc.MaxValue)/(2*(len(value)+1))
 	return []byte(strings.Repeat(value+" ", times))
 }
 

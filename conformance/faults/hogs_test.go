@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/conformance/internal/rawrpc"
 	"clusd/conformance/nodes"
 	"clusd/conformance/soak"
 )
@@ -25,9 +26,9 @@ const hogs = 4
 // TestProcessorHogs: while others keep all processors busy no node is declared Down, and changes go on (10 minutes with SOAK=1). A disk that stands
 // still for most of a lease takes nodes Down as well: then it is seen once more.
 func TestProcessorHogs(t *testing.T) {
-	c := newCluster(t, true)
-	c.expectVotes(t, c.nodes[0])
-	c.ask(t, c.nodes[0], func(s *session) error { _, err := s.createKey("Hogs"); return err })
+	c := start(t, nodes.FaultOptions{Disks: true})
+	c.WaitVoters(t, c.Nodes[0])
+	c.Nodes[0].Must(t, func(s *rawrpc.Session) error { _, err := s.CreateKey("Hogs"); return err })
 	for range hogs {
 		cmd := exec.Command("sh", "-c", "while :; do :; done")
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -51,7 +52,7 @@ func TestProcessorHogs(t *testing.T) {
 		if tries == 1 || stall < halfLease {
 			t.Fatalf("nodes were declared Down: they had come Up %v times, and then %v times", before, after)
 		}
-		c.expectVotes(t, c.nodes[0])
+		c.WaitVoters(t, c.Nodes[0])
 	}
 }
 
@@ -60,9 +61,9 @@ func (c *cluster) changeFor(t *testing.T, long time.Duration) (changes int, slow
 	t.Helper()
 	for until := time.Now().Add(long); time.Now().Before(until); changes++ {
 		began := time.Now()
-		c.ask(t, c.nodes[changes%len(c.nodes)], func(s *session) error { return s.setValue("Hogs", "v", encode(fmt.Sprint(changes))) })
+		c.Nodes[changes%len(c.Nodes)].Must(t, func(s *rawrpc.Session) error { return s.SetValue("Hogs", "v", encode(fmt.Sprint(changes))) })
 		slowest = max(slowest, time.Since(began))
-		hold(t.Context(), 20*time.Millisecond)
+		nodes.Sleep(t.Context(), 20*time.Millisecond)
 	}
 	return changes, slowest
 }
@@ -78,7 +79,7 @@ func watchDisk(t *testing.T) (stop func() (slowest time.Duration)) {
 	var wg sync.WaitGroup
 	var slowest time.Duration
 	wg.Go(func() {
-		for ; ctx.Err() == nil && err == nil; hold(ctx, 50*time.Millisecond) {
+		for ; ctx.Err() == nil && err == nil; nodes.Sleep(ctx, 50*time.Millisecond) {
 			began := time.Now()
 			_, werr := f.WriteAt([]byte(began.String()), 0)
 			err = errors.Join(werr, unix.Fdatasync(int(f.Fd())))
@@ -99,15 +100,15 @@ func watchDisk(t *testing.T) (stop func() (slowest time.Duration)) {
 func (c *cluster) timesUp(tb testing.TB) []int {
 	tb.Helper()
 	var times []int
-	for _, n := range c.nodes {
-		log, err := os.ReadFile(n.logFile())
+	for _, n := range c.Nodes {
+		log, err := os.ReadFile(n.LogFile())
 		if err != nil {
 			tb.Fatal(err)
 		}
 		times = append(times, bytes.Count(log, []byte(`"message":"node is up"`)))
 	}
 	if times[0] == 0 {
-		tb.Fatalf("%s has no line about coming Up in its log", c.nodes[0].name())
+		tb.Fatalf("%s has no line about coming Up in its log", c.Nodes[0].Name)
 	}
 	return times
 }

@@ -5,31 +5,32 @@ import (
 	"regexp"
 	"testing"
 
+	"clusd/conformance/internal/rawrpc"
 	"clusd/conformance/nodes"
 )
 
 // TestIsolated: a node whose database is cut off from the others, but which they hear, is Down and called isolated, until it is back. Then it is in
 // quarantine, as it was lost QuarantineThreshold times.
 func TestIsolated(t *testing.T) {
-	c := newCluster(t, true)
-	ask, lonely := c.nodes[0], c.nodes[clusterSize-1]
-	c.expectVotes(t, ask)
-	c.ask(t, ask, func(s *session) error {
-		root, err := s.key("")
+	c := start(t, nodes.FaultOptions{Disks: true})
+	ask, lonely := c.Nodes[0], c.Nodes[clusterSize-1]
+	c.WaitVoters(t, ask)
+	ask.Must(t, func(s *rawrpc.Session) error {
+		root, err := s.Key("")
 		if err == nil {
-			err = s.setNumber(root, "QuarantineThreshold", 1)
+			err = s.SetNumber(root, "QuarantineThreshold", 1)
 		}
 		return err
 	})
-	if err := lonely.host.nft("add rule inet faults in tcp dport 3344 drop\nadd rule inet faults in tcp sport 3344 drop\n"); err != nil {
+	if err := errors.Join(lonely.Host.Drop("tcp dport 3344"), lonely.Host.Drop("tcp sport 3344")); err != nil {
 		t.Fatal(err)
 	}
-	state := regexp.MustCompile(`(?m)^\d+ +` + lonely.name() + ` +\d+ +isolated `)
+	state := regexp.MustCompile(`(?m)^\d+ +` + lonely.Name + ` +\d+ +isolated `)
 	note := func(word string, there bool) {
 		t.Helper()
-		list := regexp.MustCompile(`(?m)^` + word + `: (NODE\d )*` + lonely.name() + ` (NODE\d )*\(`) // a machine that stalls loses others, too
-		err := nodes.Poll(t.Context(), readyTimeout, func() error {
-			out, err := ask.clusd("", "status")
+		list := regexp.MustCompile(`(?m)^` + word + `: (NODE\d )*` + lonely.Name + ` (NODE\d )*\(`) // a machine that stalls loses others, too
+		err := nodes.Poll(t.Context(), nodes.Patience, func() error {
+			out, err := ask.Clusd("", "status")
 			if err == nil && (list.MatchString(out) != there || state.MatchString(out) != (there && word == "isolated")) {
 				err = errors.New(out)
 			}
@@ -39,12 +40,12 @@ func TestIsolated(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c.expectState(t, ask, lonely, nodeIsDown)
+	ask.WaitNodeState(t, lonely, rawrpc.NodeDown)
 	note("isolated", true)
-	if err := c.network.heal(); err != nil {
+	if err := c.Network.Heal(); err != nil {
 		t.Fatal(err)
 	}
-	c.expectState(t, ask, lonely, nodeIsUp)
+	ask.WaitNodeState(t, lonely, rawrpc.NodeUp)
 	note("isolated", false)
 	note("quarantined", true)
 }

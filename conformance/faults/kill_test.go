@@ -18,25 +18,25 @@ import (
 func TestKill(t *testing.T) {
 	seed := newSeed(t)
 	r := rand.New(rand.NewPCG(seed, 2))
-	c := newCluster(t, false)
+	c := start(t, nodes.FaultOptions{Loopback: true})
 	ctx := t.Context()
 	for round := range soak.Rounds(t, 6, 300) {
 		l := startLoad(t, c, fmt.Sprint("kill", round), seed+uint64(round))
 		if err := l.more(ctx, 1+r.Int64N(300)); err != nil {
 			t.Fatal(err)
 		}
-		n := c.nodes[r.IntN(len(c.nodes))]
-		err := n.kill()
+		n := c.Nodes[r.IntN(len(c.Nodes))]
+		err := n.Kill()
 		starts := r.IntN(3)
 		for range starts {
-			err = errors.Join(err, n.start())
-			hold(ctx, time.Duration(r.Int64N(int64(80*time.Millisecond))))
-			err = errors.Join(err, n.kill())
+			err = errors.Join(err, n.Start())
+			nodes.Sleep(ctx, time.Duration(r.Int64N(int64(80*time.Millisecond))))
+			err = errors.Join(err, n.Kill())
 		}
-		if err = errors.Join(err, n.start()); err != nil {
+		if err = errors.Join(err, n.Start()); err != nil {
 			t.Fatal(err)
 		}
-		if err := errors.Join(c.ready(ctx), l.more(ctx, 50)); err != nil {
+		if err := errors.Join(c.Ready(ctx), l.more(ctx, 50)); err != nil {
 			t.Fatal(err)
 		}
 		t.Logf("killed, and %d times while it started: %s", starts, summary(l.check(t)))
@@ -49,22 +49,24 @@ func TestKill(t *testing.T) {
 
 // These tests see it when a database goes back: all nodes get an older copy of their files.
 func TestLostChangesAreNoticed(t *testing.T) {
-	c := newCluster(t, false)
+	c := start(t, nodes.FaultOptions{Loopback: true})
 	l := startLoad(t, c, "back", 1)
 	ctx := t.Context()
-	saved := func(n *node) string { return filepath.Join(n.dir, "saved") }
-	save := func(n *node) error { return nodes.Command("", "cp", "-a", n.state(), saved(n)) }
-	goBack := func(n *node) error { return errors.Join(os.RemoveAll(n.state()), os.Rename(saved(n), n.state())) }
+	saved := func(n *nodes.Node) string { return filepath.Join(n.Dir, "saved") }
+	save := func(n *nodes.Node) error { return nodes.Command("", "cp", "-a", n.StateDir(), saved(n)) }
+	goBack := func(n *nodes.Node) error {
+		return errors.Join(os.RemoveAll(n.StateDir()), os.Rename(saved(n), n.StateDir()))
+	}
 	if err := l.more(ctx, 200); err != nil {
 		t.Fatal(err)
 	}
-	for _, steps := range [][]func(*node) error{{(*node).stop, save, (*node).start}, {(*node).kill, goBack, (*node).start}} {
+	for _, steps := range [][]func(*nodes.Node) error{{(*nodes.Node).Stop, save, (*nodes.Node).Start}, {(*nodes.Node).Kill, goBack, (*nodes.Node).Start}} {
 		for _, step := range steps {
-			if err := c.each(step)(); err != nil {
+			if err := c.each(step); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if err := errors.Join(c.ready(ctx), l.more(ctx, 200)); err != nil {
+		if err := errors.Join(c.Ready(ctx), l.more(ctx, 200)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -72,7 +74,7 @@ func TestLostChangesAreNoticed(t *testing.T) {
 	if violations := check(history); len(violations) == 0 {
 		t.Error("no object's history shows the loss")
 	}
-	if err := l.missing(t, c.nodes[0], history); err == nil {
+	if err := l.missing(t, c.Nodes[0], history); err == nil {
 		t.Error("no added value is missed")
 	}
 }

@@ -11,7 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"clusd/conformance/internal/rawrpc"
 	"clusd/conformance/nodes"
+	"clusd/opnums/win32"
 )
 
 // object is what operations of a history are about: a value or several that are
@@ -23,39 +25,39 @@ type object struct {
 }
 
 // perform makes the call that o describes, and notes in o what it tells.
-func (b *object) perform(s *session, o *op) error {
+func (b *object) perform(s *rawrpc.Session, o *op) error {
 	switch {
 	case o.kind == opAdd:
-		return s.setValue(b.key, o.value, encode(o.value))
+		return s.SetValue(b.key, o.value, encode(o.value))
 	case len(b.values) == 0:
 		return b.performKey(s, o)
 	case o.kind == opRead:
 		return b.read(s, o)
 	case len(b.values) > 1:
-		return s.executeBatch(b.key, b.batch(o))
+		return s.ExecuteBatch(b.key, b.batch(o))
 	case o.kind == opRemove:
 		o.told, o.found = true, true
-		return s.deleteValue(b.key, b.values[0])
+		return s.DeleteValue(b.key, b.values[0])
 	}
-	return s.setValue(b.key, b.values[0], encode(o.value))
+	return s.SetValue(b.key, b.values[0], encode(o.value))
 }
 
-func (b *object) performKey(s *session, o *op) error {
+func (b *object) performKey(s *rawrpc.Session, o *op) error {
 	switch o.kind { //nolint:exhaustive // the others are not of keys
 	case opCreate:
-		existed, err := s.createKey(b.key)
+		existed, err := s.CreateKey(b.key)
 		o.told, o.found = err == nil, existed
 		return err
 	case opRemove:
 		o.told, o.found = true, true
-		return s.deleteKey(b.key)
+		return s.DeleteKey(b.key)
 	}
-	h, err := s.openKey(b.key)
+	h, err := s.OpenKey(b.key)
 	switch {
 	case err == nil:
 		o.seen = []string{keyIsThere}
-		return s.closeKey(h)
-	case errors.Is(err, fileNotFound):
+		return s.CloseKey(h)
+	case errors.Is(err, win32.ErrFileNotFound):
 		o.seen = []string{""}
 		return nil
 	}
@@ -66,16 +68,16 @@ func (b *object) performKey(s *session, o *op) error {
 const keyIsThere = "key"
 
 // read reads all parts at once, or one of them.
-func (b *object) read(s *session, o *op) error {
+func (b *object) read(s *rawrpc.Session, o *op) error {
 	if len(b.values) > 1 && o.part == "" {
-		parts, err := s.readBatch(b.key, b.values)
+		parts, err := s.ReadBatch(b.key, b.values)
 		for _, data := range parts {
 			o.seen = append(o.seen, decodeIf(data))
 		}
 		return err
 	}
-	data, err := s.queryValue(b.key, cmp.Or(o.part, b.values[0]))
-	if errors.Is(err, fileNotFound) {
+	data, err := s.QueryValue(b.key, cmp.Or(o.part, b.values[0]))
+	if errors.Is(err, win32.ErrFileNotFound) {
 		data, err = nil, nil
 	}
 	if err == nil {
@@ -92,13 +94,13 @@ func decodeIf(data []byte) string {
 }
 
 // batch sets or deletes all parts.
-func (b *object) batch(o *op) []batchCommand {
-	var commands []batchCommand
+func (b *object) batch(o *op) []rawrpc.BatchCommand {
+	var commands []rawrpc.BatchCommand
 	for _, name := range b.values {
 		if o.kind == opRemove {
-			commands = append(commands, batchCommand{command: batchDelete, name: name})
+			commands = append(commands, rawrpc.BatchCommand{Command: rawrpc.BatchDelete, Name: name})
 		} else {
-			commands = append(commands, batchCommand{command: batchSet, typ: binaryReg, name: name, data: encode(o.value)})
+			commands = append(commands, rawrpc.BatchCommand{Command: rawrpc.BatchSet, Type: rawrpc.TypeBinary, Name: name, Data: encode(o.value)})
 		}
 	}
 	return commands
@@ -141,17 +143,17 @@ func startLoad(tb testing.TB, c *cluster, name string, seed uint64) *load {
 		l.objects = append(l.objects, &object{fmt.Sprintf("%s key %d", name, i), fmt.Sprintf(`%s\Keys\%d`, key, i), nil})
 	}
 	for _, path := range []string{`\Log`, `\Values`, `\Keys`, `\Triples\0`, `\Triples\1`, `\Triples\2`, `\Triples\3`} {
-		c.ask(tb, c.nodes[0], func(s *session) error {
-			_, err := s.createKey(key + path)
+		c.Nodes[0].Must(tb, func(s *rawrpc.Session) error {
+			_, err := s.CreateKey(key + path)
 			return err
 		})
 	}
 	ctx, cancel := context.WithCancel(tb.Context())
 	l.cancel = cancel
-	for i := range max(workersAtLeast, workersPerNode*len(c.nodes)) {
+	for i := range max(workersAtLeast, workersPerNode*len(c.Nodes)) {
 		w := &worker{
-			load: l, client: i, home: i % len(c.nodes), rand: rand.New(rand.NewPCG(seed, uint64(i))),
-			sessions: make([]*session, len(c.nodes)), retry: make([]time.Time, len(c.nodes)),
+			load: l, client: i, home: i % len(c.Nodes), rand: rand.New(rand.NewPCG(seed, uint64(i))),
+			sessions: make([]*rawrpc.Session, len(c.Nodes)), retry: make([]time.Time, len(c.Nodes)),
 		}
 		l.workers = append(l.workers, w)
 		l.wg.Go(func() { w.run(ctx) })
@@ -163,7 +165,7 @@ func startLoad(tb testing.TB, c *cluster, name string, seed uint64) *load {
 // more waits until count more changes have succeeded.
 func (l *load) more(ctx context.Context, count int64) error {
 	from := l.acked.Load()
-	return nodes.Poll(ctx, readyTimeout, func() error {
+	return nodes.Poll(ctx, nodes.Patience, func() error {
 		if done := l.acked.Load() - from; done < count {
 			return fmt.Errorf("%d of %d changes went through", done, count)
 		}
@@ -184,11 +186,11 @@ func (l *load) stop(tb testing.TB) []*op {
 	for _, err := range l.unexpected {
 		tb.Error(err)
 	}
-	for _, n := range l.c.nodes {
+	for _, n := range l.c.Nodes {
 		for _, b := range l.objects {
 			var o *op
-			l.c.ask(tb, n, func(s *session) error {
-				o = &op{client: len(l.workers) + n.index, node: n.index, kind: opRead, object: b.name, call: time.Since(l.began)}
+			n.Must(tb, func(s *rawrpc.Session) error {
+				o = &op{client: len(l.workers) + n.Index, node: n.Index, kind: opRead, object: b.name, call: time.Since(l.began)}
 				err := b.perform(s, o)
 				o.ret = time.Since(l.began)
 				return err
@@ -204,20 +206,20 @@ func (l *load) check(tb testing.TB) []*op {
 	tb.Helper()
 	history := l.stop(tb)
 	report(tb, check(history), nodes.Kept(tb))
-	for _, n := range l.c.nodes {
+	for _, n := range l.c.Nodes {
 		if err := l.missing(tb, n, history); err != nil {
-			tb.Errorf("%s: %v", n.name(), err)
+			tb.Errorf("%s: %v", n.Name, err)
 		}
 	}
 	return history
 }
 
 // missing compares what was added to the log with what a node has of it.
-func (l *load) missing(tb testing.TB, n *node, history []*op) error {
+func (l *load) missing(tb testing.TB, n *nodes.Node, history []*op) error {
 	tb.Helper()
 	var names []string
-	l.c.ask(tb, n, func(s *session) (err error) {
-		names, err = s.valueNames(l.log.key)
+	n.Must(tb, func(s *rawrpc.Session) (err error) {
+		names, err = valueNames(s, l.log.key)
 		return err
 	})
 	return checkSet(history, l.log.name, names)

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/conformance/nodes"
 	"clusd/conformance/soak"
 )
 
@@ -91,94 +92,63 @@ func schedule(seed uint64, rounds, size int) []fault {
 
 // inject begins a fault and gives what ends it. After that all processes run again.
 func (c *cluster) inject(ctx context.Context, f fault) (heal func() error, err error) {
-	n := c.nodes[f.node]
+	n := c.Nodes[f.node]
 	if slices.Contains([]faultKind{killLeader, killFollower, pauseLeader, stutter}, f.kind) {
-		if n, err = c.leader(ctx); err != nil {
+		if n, err = c.Leader(ctx); err != nil {
 			return nil, err
 		}
 	}
 	if f.kind == killFollower {
-		n = c.nodes[(n.index+1+f.node%(len(c.nodes)-1))%len(c.nodes)]
+		n = c.Nodes[(n.Index+1+f.node%(len(c.Nodes)-1))%len(c.Nodes)]
 	}
+	startAll := func() error { return c.each((*nodes.Node).Start) }
 	switch f.kind {
 	case killLeader, killFollower:
-		return n.start, n.kill()
+		return n.Start, n.Kill()
 	case killAll:
-		return c.each((*node).start), c.each((*node).kill)()
+		return startAll, c.each((*nodes.Node).Kill)
 	case pauseLeader, pauseAny:
-		return n.resume, n.pause()
+		return n.Resume, n.Pause()
 	case stutter:
 		for range f.amount {
-			err = errors.Join(err, n.pause())
-			hold(ctx, f.lasts)
-			err = errors.Join(err, n.resume())
-			hold(ctx, f.lasts/4)
+			err = errors.Join(err, n.Pause())
+			nodes.Sleep(ctx, f.lasts)
+			err = errors.Join(err, n.Resume())
+			nodes.Sleep(ctx, f.lasts/4)
 		}
-		return n.resume, err
+		return n.Resume, err
 	case restartOne:
-		return n.start, n.stop()
+		return n.Start, n.Stop()
 	case restartAll:
-		return c.each((*node).start), c.each((*node).stop)()
+		return startAll, c.each((*nodes.Node).Stop)
 	case deaf, mute, loss, split:
-		return c.network.heal, c.disturb(f)
+		return c.Network.Heal, c.disturb(f)
 	case fullDisk:
-		return func() error { return errors.Join(n.disk.empty(), n.revive(ctx)) }, n.disk.fill(int64(f.amount))
+		return func() error { return errors.Join(n.Disk.Empty(), n.Revive(ctx)) }, n.Disk.Fill(int64(f.amount))
 	case slowDisk:
-		return n.disk.fast, n.disk.slow(n.cmd.Process.Pid, f.amount)
+		return n.Disk.Unthrottle, n.Disk.Throttle(n.Process(), f.amount)
 	}
 	return nil, fmt.Errorf("unknown fault %q", f.kind)
 }
 
-// each calls a method of all nodes.
-func (c *cluster) each(method func(*node) error) func() error {
-	return func() error {
-		errs := make(chan error, len(c.nodes))
-		for _, n := range c.nodes {
-			go func() { errs <- method(n) }()
-		}
-		var err error
-		for range c.nodes {
-			err = errors.Join(err, <-errs)
-		}
-		return err
-	}
-}
-
-// revive waits until the node serves clients, and starts it if what was done to it has ended it,
-// or is about to.
-func (n *node) revive(ctx context.Context) error {
-	if err := n.ready(ctx); err == nil || n.running() {
-		return err
-	}
-	return errors.Join(n.start(), n.ready(ctx))
-}
-
-// disturb cuts or thins out the network between nodes.
+// disturb injects a network fault.
 func (c *cluster) disturb(f fault) error {
-	hosts := c.network.hosts
-	var err error
-	for i, to := range hosts {
-		for k, from := range hosts {
-			percent := 0
-			switch {
-			case i == k:
-			case f.kind == loss:
-				percent = f.amount
-			case f.kind == deaf && i == f.node, f.kind == mute && k == f.node:
-				percent = 100
-			case f.kind == split:
-				// The smaller part is the nodes from f.node on.
-				inSmaller := func(at int) bool { return (at-f.node+len(hosts))%len(hosts) < f.amount }
-				if inSmaller(i) != inSmaller(k) {
-					percent = 100
-				}
-			}
-			if percent > 0 {
-				err = errors.Join(err, to.lose(from, percent))
-			}
+	hosts := c.Network.Hosts
+	switch f.kind { //nolint:exhaustive // the others do not concern the network
+	case loss:
+		return c.Network.DropAtRandom(f.amount)
+	case deaf:
+		return c.Network.DropTo(hosts[f.node])
+	case mute:
+		return c.Network.DropFrom(hosts[f.node])
+	case split:
+		var minority []*nodes.Host
+		for i := range f.amount {
+			minority = append(minority, hosts[(f.node+i)%len(hosts)])
 		}
+		return c.Network.Partition(minority...)
 	}
-	return err
+	return fmt.Errorf("%q is not a network fault", f.kind)
 }
 
 // endure lets the clients work before, during and after a fault, and checks what they saw.
@@ -193,11 +163,11 @@ func (c *cluster) endure(tb testing.TB, name string, seed uint64, f fault) {
 	if err != nil {
 		tb.Fatalf("%s: %v", f, err)
 	}
-	hold(ctx, f.lasts)
+	nodes.Sleep(ctx, f.lasts)
 	if err := heal(); err != nil {
 		tb.Fatalf("heal %s: %v", f, err)
 	}
-	if err := cmp.Or(c.ready(ctx), l.more(ctx, 100)); err != nil {
+	if err := cmp.Or(c.Ready(ctx), l.more(ctx, 100)); err != nil {
 		tb.Fatalf("after %s: %v", f, err)
 	}
 	tb.Logf("%s: %s", f, summary(l.check(tb)))
@@ -248,7 +218,7 @@ func TestFaults(t *testing.T) {
 func faults(t *testing.T, size, few int) {
 	t.Helper()
 	seed := newSeed(t)
-	c := newClusterOf(t, size, true)
+	c := start(t, nodes.FaultOptions{Nodes: size, Disks: true})
 	const many = 50
 	faults := schedule(seed, soak.Count(few, many), size)
 	for round := range soak.Rounds(t, few, many) {
@@ -264,7 +234,7 @@ func faults(t *testing.T, size, few int) {
 func (c *cluster) unchanged(tb testing.TB) {
 	tb.Helper()
 	before := c.sameTrees(tb)
-	if err := errors.Join(c.each((*node).kill)(), c.each((*node).start)(), c.ready(tb.Context())); err != nil {
+	if err := errors.Join(c.each((*nodes.Node).Kill), c.each((*nodes.Node).Start), c.Ready(tb.Context())); err != nil {
 		tb.Fatal(err)
 	}
 	if d := difference(kept(before), kept(c.sameTrees(tb))); d != "" {

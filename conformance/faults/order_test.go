@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"testing"
 
+	"clusd/conformance/internal/rawrpc"
+	"clusd/conformance/nodes"
 	"clusd/conformance/soak"
 )
 
@@ -26,42 +28,42 @@ func orders(n int) [][]int {
 // TestColdStart: all nodes lose power at once and are started one after the other, in every order, the next one when the one before
 // has begun. Two of three serve before the last one is there. When all were stopped instead, three are certain to serve.
 func TestColdStart(t *testing.T) {
-	c := newCluster(t, false)
+	c := start(t, nodes.FaultOptions{Loopback: true})
 	ctx := t.Context()
-	c.ask(t, c.nodes[0], func(s *session) error { _, err := s.createKey("Cold"); return err })
+	c.Nodes[0].Must(t, func(s *rawrpc.Session) error { _, err := s.CreateKey("Cold"); return err })
 	for round := range soak.Rounds(t, 1, 10) {
 		for i, order := range orders(clusterSize) {
 			value := fmt.Sprintf("%d.%d", round, i)
-			c.expectVotes(t, c.nodes[0])
-			c.ask(t, c.nodes[order[0]], func(s *session) error { return s.setValue("Cold", "v", encode(value)) })
-			end, power := (*node).kill, true
+			c.WaitVoters(t, c.Nodes[0])
+			c.Nodes[order[0]].Must(t, func(s *rawrpc.Session) error { return s.SetValue("Cold", "v", encode(value)) })
+			end, power := (*nodes.Node).Kill, true
 			if (round+i)%3 == 2 {
-				end, power = (*node).stop, false
+				end, power = (*nodes.Node).Stop, false
 			}
-			if err := c.each(end)(); err != nil {
+			if err := c.each(end); err != nil {
 				t.Fatal(err)
 			}
 			for at, k := range order {
-				n := c.nodes[k]
-				err := n.start()
+				n := c.Nodes[k]
+				err := n.Start()
 				if err == nil {
-					err = n.begun(ctx)
+					err = n.AwaitStatus(ctx)
 				}
 				if err == nil && power && at == 1 {
-					err = errors.Join(c.nodes[order[0]].ready(ctx), n.ready(ctx))
+					err = errors.Join(c.Nodes[order[0]].Ready(ctx), n.Ready(ctx))
 				}
 				if err != nil {
 					t.Fatalf("order %v, power cut %t, node %d: %v", order, power, k+1, err)
 				}
 			}
-			if err := c.ready(ctx); err != nil {
+			if err := c.Ready(ctx); err != nil {
 				t.Fatalf("order %v, power cut %t: %v", order, power, err)
 			}
-			for _, n := range c.nodes {
-				c.ask(t, n, func(s *session) error {
-					data, err := s.queryValue("Cold", "v")
+			for _, n := range c.Nodes {
+				n.Must(t, func(s *rawrpc.Session) error {
+					data, err := s.QueryValue("Cold", "v")
 					if err == nil && decode(data) != value {
-						t.Errorf("order %v: %s has %q, want %q", order, n.name(), decode(data), value)
+						t.Errorf("order %v: %s has %q, want %q", order, n.Name, decode(data), value)
 					}
 					return err
 				})

@@ -5,17 +5,19 @@ import (
 	"errors"
 	"fmt"
 
+	"clusd/conformance/internal/rawrpc"
 	"clusd/conformance/nodes"
 	"clusd/msrpc"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
 // roamer is a client that goes on at another node when its own fails, in the way and on the
 // errors that [MS-CMRP] 3.2.4.6 lists for version 3. It serves one goroutine.
 type roamer struct {
-	nodes []*node
+	nodes []*nodes.Node
 	at    int
-	s     *session
+	s     *rawrpc.Session
 	keys  []string // those it has handles of, which each node must give it again
 
 	reconnects, replays int // so far
@@ -29,7 +31,7 @@ type roamer struct {
 //
 // SetValue, batches of sets and deletes, and reads have the same result again, as long as nobody
 // else changes the same values in between.
-func (r *roamer) do(ctx context.Context, call func(s *session) error) (replayed bool, err error) {
+func (r *roamer) do(ctx context.Context, call func(s *rawrpc.Session) error) (replayed bool, err error) {
 	// One pass over the nodes is a reconnect; each failure of the call starts another.
 	const passes = 20
 	for range passes {
@@ -38,7 +40,7 @@ func (r *roamer) do(ctx context.Context, call func(s *session) error) (replayed 
 			if !reconnectable(err) {
 				return replayed, err
 			}
-			if s := status(0); !errors.As(err, &s) {
+			if s := win32.Status(0); !errors.As(err, &s) {
 				replayed = true
 				r.replays++
 			}
@@ -56,7 +58,7 @@ func (r *roamer) reconnect(ctx context.Context) error {
 	r.close()
 	r.reconnects++
 	if len(r.nodes) == 1 {
-		return nodes.Poll(ctx, readyTimeout, func() error { return r.try(ctx, 0) })
+		return nodes.Poll(ctx, nodes.Patience, func() error { return r.try(ctx, 0) })
 	}
 	var errs []error
 	was := r.at
@@ -66,7 +68,7 @@ func (r *roamer) reconnect(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
-		errs = append(errs, fmt.Errorf("%s: %w", r.nodes[at].name(), err))
+		errs = append(errs, fmt.Errorf("%s: %w", r.nodes[at].Name, err))
 	}
 	return errors.Join(errs...)
 }
@@ -74,23 +76,23 @@ func (r *roamer) reconnect(ctx context.Context) error {
 // try goes through the steps of the procedure at one node.
 func (r *roamer) try(ctx context.Context, at int) error {
 	n := r.nodes[at]
-	s, err := connect(ctx, n, patient) // and opens the root key
+	s, err := n.Connect(ctx, nodes.LongTimeout) // and opens the root key
 	if err != nil {
 		return err
 	}
 	var name wire.GetClusterNameOut
 	var cluster wire.OpenClusterOut
-	err = s.call(3, &wire.GetClusterNameIn{}, &name, &name.Status)
+	err = s.Call(3, &wire.GetClusterNameIn{}, &name, &name.Status)
 	if err == nil {
-		err = s.call(0, &wire.OpenClusterIn{}, &cluster, &cluster.Status)
+		err = s.Call(0, &wire.OpenClusterIn{}, &cluster, &cluster.Status)
 	}
 	for _, key := range r.keys {
 		if err == nil {
-			_, err = s.key(key)
+			_, err = s.Key(key)
 		}
 	}
 	if err != nil {
-		s.close()
+		s.Close()
 		return err
 	}
 	r.at, r.s = at, s
@@ -99,14 +101,14 @@ func (r *roamer) try(ctx context.Context, at int) error {
 
 func (r *roamer) close() {
 	if r.s != nil {
-		r.s.close()
+		r.s.Close()
 		r.s = nil
 	}
 }
 
 // reconnectable tells whether the error of a call makes a client of version 3 look for another node.
 func reconnectable(err error) bool {
-	var s status
+	var s win32.Status
 	var f msrpc.Fault
 	switch {
 	case err == nil:
@@ -125,7 +127,7 @@ func reconnectable(err error) bool {
 
 // ofFault gives what Windows' RPC runtime tells a client about a fault, as far as that leads to
 // a reconnect; its own code for the others.
-func ofFault(f msrpc.Fault) status {
+func ofFault(f msrpc.Fault) win32.Status {
 	switch f { //nolint:exhaustive // the others are the client's mistakes
 	case msrpc.FaultUnspec:
 		return 1726 // RPC_S_CALL_FAILED
@@ -136,5 +138,5 @@ func ofFault(f msrpc.Fault) status {
 	case msrpc.FaultSecPackage:
 		return 1825 // RPC_S_SEC_PKG_ERROR
 	}
-	return status(f)
+	return win32.Status(f)
 }

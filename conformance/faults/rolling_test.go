@@ -9,8 +9,11 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"clusd/conformance/internal/beats"
+	"clusd/conformance/internal/rawrpc"
 	"clusd/conformance/nodes"
 	"clusd/conformance/soak"
+	"clusd/opnums/win32"
 )
 
 // tenant is a client with keys and values of its own, so that it knows what each call must say.
@@ -21,14 +24,14 @@ type tenant struct {
 }
 
 // expect makes a call that must not fail, but for what a replay may meet.
-func (c *tenant) expect(ctx context.Context, what string, afterReplay status, call func(s *session) error) error {
+func (c *tenant) expect(ctx context.Context, what string, afterReplay win32.Status, call func(s *rawrpc.Session) error) error {
 	c.calls++
 	replayed, err := c.do(ctx, call)
 	if replayed && errors.Is(err, afterReplay) && afterReplay != 0 {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("call %d, %s at %s (replayed: %t): %w", c.calls, what, c.nodes[c.at].name(), replayed, err)
+		return fmt.Errorf("call %d, %s at %s (replayed: %t): %w", c.calls, what, c.nodes[c.at].Name, replayed, err)
 	}
 	return nil
 }
@@ -41,27 +44,27 @@ func (c *tenant) turn(ctx context.Context, number int) error {
 	var existed, whole bool
 	steps := []struct {
 		what        string
-		afterReplay status
-		call        func(s *session) error
+		afterReplay win32.Status
+		call        func(s *rawrpc.Session) error
 	}{
-		{"SetValue", 0, func(s *session) error { return s.setValue(c.key, "v", encode(value)) }},
-		{"QueryValue", 0, func(s *session) error {
-			data, err := s.queryValue(c.key, "v")
+		{"SetValue", 0, func(s *rawrpc.Session) error { return s.SetValue(c.key, "v", encode(value)) }},
+		{"QueryValue", 0, func(s *rawrpc.Session) error {
+			data, err := s.QueryValue(c.key, "v")
 			seen = decode(data)
 			return err
 		}},
-		{"DeleteValue", fileNotFound, func(s *session) error { return s.deleteValue(c.key, "v") }},
-		{"CreateKey", 0, func(s *session) (err error) {
-			existed, err = s.createKey(sub)
+		{"DeleteValue", win32.ErrFileNotFound, func(s *rawrpc.Session) error { return s.DeleteValue(c.key, "v") }},
+		{"CreateKey", 0, func(s *rawrpc.Session) (err error) {
+			existed, err = s.CreateKey(sub)
 			return err
 		}},
-		{"DeleteKey", fileNotFound, func(s *session) error { return s.deleteKey(sub) }},
-		{"ExecuteBatch", 0, func(s *session) error {
+		{"DeleteKey", win32.ErrFileNotFound, func(s *rawrpc.Session) error { return s.DeleteKey(sub) }},
+		{"ExecuteBatch", 0, func(s *rawrpc.Session) error {
 			b := object{key: c.key, values: []string{"a", "b"}}
-			return s.executeBatch(c.key, b.batch(&op{kind: opWrite, value: value}))
+			return s.ExecuteBatch(c.key, b.batch(&op{kind: opWrite, value: value}))
 		}},
-		{"ExecuteReadBatch", 0, func(s *session) error {
-			parts, err := s.readBatch(c.key, []string{"a", "b"})
+		{"ExecuteReadBatch", 0, func(s *rawrpc.Session) error {
+			parts, err := s.ReadBatch(c.key, []string{"a", "b"})
 			whole = err == nil && decodeIf(parts[0]) == value && decodeIf(parts[1]) == value
 			return err
 		}},
@@ -86,58 +89,58 @@ func (c *tenant) turn(ctx context.Context, number int) error {
 // Each node is restarted in turn, and no client that reconnects sees a failed call. Such a client asks each node once, so all must not be
 // without a lease at the same time, as they are when the disk stands still for most of one.
 func TestRollingRestart(t *testing.T) {
-	c := newCluster(t, false)
+	c := start(t, nodes.FaultOptions{Loopback: true})
 	c.setLease(t, 120, "30s")
-	roll(t, c, func(n *node) error { return errors.Join(n.stop(), n.start()) })
+	roll(t, c, func(n *nodes.Node) error { return errors.Join(n.Stop(), n.Start()) })
 }
 
 // Each node gets a new program in turn, while a group runs on it: the group does not notice, also later, and clients only reconnect. The lease is
 // long, so that the speed of the machine does not matter.
 func TestRollingReload(t *testing.T) {
-	c := newCluster(t, true)
+	c := start(t, nodes.FaultOptions{Disks: true})
 	c.setLease(t, 120, "30s")
-	g := newGroup(t, c, "reloaded", "FILES")
-	_, ran, err := g.margin()
+	g := beats.NewGroup(t, c.Cluster, "reloaded", "FILES")
+	_, ran, err := g.ShortestGap()
 	if err != nil {
 		t.Fatal(err)
 	}
-	roll(t, c, func(n *node) error {
-		_, now, err := g.margin()
+	roll(t, c, func(n *nodes.Node) error {
+		_, now, err := g.ShortestGap()
 		if err == nil && now != ran {
 			err = fmt.Errorf("the group ran %d times after the last reload, %d by now", ran, now)
 		}
-		err = errors.Join(err, g.settle(t.Context(), n))
-		_, before, merr := g.margin()
+		err = errors.Join(err, g.Move(t.Context(), n))
+		_, before, merr := g.ShortestGap()
 		if err = errors.Join(err, merr); err != nil {
 			return err
 		}
-		out, err := n.clusd("", "reload")
+		out, err := n.Clusd("", "reload")
 		if err == nil && !strings.Contains(out, "its groups ran on") {
 			err = errors.New(out)
 		}
-		owner, oerr := g.online(t.Context(), c.nodes...)
-		margin, after, merr := g.margin()
+		owner, oerr := g.AwaitOnline(t.Context(), c.Nodes...)
+		gap, after, merr := g.ShortestGap()
 		ran = after
-		if err = errors.Join(err, oerr, merr); err == nil && (after != before || owner != n || margin <= 0) {
-			err = fmt.Errorf("%s: the group ran %d times before, %d after, gap %s", n.name(), before, after, margin)
+		if err = errors.Join(err, oerr, merr); err == nil && (after != before || owner != n || gap <= 0) {
+			err = fmt.Errorf("%s: the group ran %d times before, %d after, gap %s", n.Name, before, after, gap)
 		}
 		return err
 	})
 }
 
 // roll has clients work while something happens to one node after the other.
-func roll(t *testing.T, c *cluster, change func(n *node) error) {
+func roll(t *testing.T, c *cluster, change func(n *nodes.Node) error) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var tenants []*tenant
 	for i := range 6 {
 		key := fmt.Sprintf(`Faults\Tenant%d`, i)
-		c.ask(t, c.nodes[0], func(s *session) error {
-			_, err := s.createKey(key)
+		c.Nodes[0].Must(t, func(s *rawrpc.Session) error {
+			_, err := s.CreateKey(key)
 			return err
 		})
-		tenants = append(tenants, &tenant{roamer: roamer{nodes: c.nodes, at: i % len(c.nodes), keys: []string{key}}, key: key})
+		tenants = append(tenants, &tenant{roamer: roamer{nodes: c.Nodes, at: i % len(c.Nodes), keys: []string{key}}, key: key})
 	}
 
 	var turns atomic.Int64
@@ -156,7 +159,7 @@ func roll(t *testing.T, c *cluster, change func(n *node) error) {
 	}
 	more := func(count int64) error {
 		from := turns.Load()
-		return nodes.Poll(ctx, readyTimeout, func() error {
+		return nodes.Poll(ctx, nodes.Patience, func() error {
 			if done := turns.Load() - from; done < count && !stop.Load() {
 				return fmt.Errorf("%d of %d turns", done, count)
 			}
@@ -167,8 +170,8 @@ func roll(t *testing.T, c *cluster, change func(n *node) error) {
 	rounds := 0
 	for range soak.Rounds(t, 2, 30) {
 		rounds++
-		for _, n := range c.nodes {
-			err = errors.Join(err, change(n), n.ready(ctx), more(50))
+		for _, n := range c.Nodes {
+			err = errors.Join(err, change(n), n.Ready(ctx), more(50))
 		}
 	}
 	stop.Store(true)
@@ -190,8 +193,8 @@ func roll(t *testing.T, c *cluster, change func(n *node) error) {
 func TestReconnectCodes(t *testing.T) {
 	for err, want := range map[error]bool{
 		nil: false, context.DeadlineExceeded: true,
-		status(5072): true, status(5073): true, status(5050): true, status(1726): true,
-		status(6): false, status(70): false, status(112): false, fileNotFound: false,
+		win32.Status(5072): true, win32.Status(5073): true, win32.Status(5050): true, win32.Status(1726): true,
+		win32.Status(6): false, win32.Status(70): false, win32.Status(112): false, win32.ErrFileNotFound: false,
 		errors.New("broken pipe"): true,
 	} {
 		if got := reconnectable(err); got != want {

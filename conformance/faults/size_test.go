@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 
+	"clusd/conformance/internal/rawrpc"
+	"clusd/conformance/nodes"
 	"clusd/conformance/soak"
 )
 
@@ -16,7 +18,7 @@ func TestMinorityDies(t *testing.T) {
 	seed := newSeed(t)
 	for _, size := range []int{5, 9} {
 		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) {
-			c := newClusterOf(t, size, false)
+			c := start(t, nodes.FaultOptions{Nodes: size, Loopback: true})
 			for round := range soak.Rounds(t, 1, 20) {
 				c.loseMinority(t, seed+uint64(round), fmt.Sprint("minority", round))
 				if t.Failed() {
@@ -35,34 +37,33 @@ func (c *cluster) loseMinority(t *testing.T, seed uint64, name string) {
 	if err := l.more(ctx, 50); err != nil {
 		t.Fatal(err)
 	}
-	leader := c.leaderNow(t)
-	dead, rest := []*node{leader}, []*node{}
-	for _, i := range rand.New(rand.NewPCG(seed, 3)).Perm(len(c.nodes)) {
-		switch n := c.nodes[i]; {
+	leader := c.WaitLeader(t)
+	dead, rest := []*nodes.Node{leader}, []*nodes.Node{}
+	for _, i := range rand.New(rand.NewPCG(seed, 3)).Perm(len(c.Nodes)) {
+		switch n := c.Nodes[i]; {
 		case n == leader:
-		case len(dead) < (len(c.nodes)-1)/2:
+		case len(dead) < (len(c.Nodes)-1)/2:
 			dead = append(dead, n)
 		default:
 			rest = append(rest, n)
 		}
 	}
-	part := func(nodes []*node) *cluster { return &cluster{nodes: nodes} }
-	c.expectVotes(t, leader) // at the last moment: under load a node may have been without its lease
-	if err := part(dead).each((*node).kill)(); err != nil {
+	c.WaitVoters(t, leader) // at the last moment: under load a node may have been without its lease
+	if err := nodes.Each(dead, (*nodes.Node).Kill); err != nil {
 		t.Fatal(err)
 	}
-	err := errors.Join(part(rest).ready(ctx), l.more(ctx, 50))
+	err := errors.Join(nodes.Each(rest, func(n *nodes.Node) error { return n.Ready(ctx) }), l.more(ctx, 50))
 	for _, n := range rest {
-		for _, o := range c.nodes {
-			want := uint32(nodeIsUp)
+		for _, o := range c.Nodes {
+			want := uint32(rawrpc.NodeUp)
 			if slices.Contains(dead, o) {
-				want = nodeIsDown
+				want = rawrpc.NodeDown
 			}
-			c.expectState(t, n, o, want)
+			n.WaitNodeState(t, o, want)
 		}
 	}
-	if err = errors.Join(err, part(dead).each((*node).start)(), c.ready(ctx), l.more(ctx, 50)); err != nil {
+	if err = errors.Join(err, nodes.Each(dead, (*nodes.Node).Start), c.Ready(ctx), l.more(ctx, 50)); err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("%d of %d killed: %s", len(dead), len(c.nodes), summary(l.check(t)))
+	t.Logf("%d of %d killed: %s", len(dead), len(c.Nodes), summary(l.check(t)))
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"clusd/conformance/internal/beats"
+	"clusd/conformance/internal/rawrpc"
 	"clusd/conformance/nodes"
 )
 
@@ -17,27 +19,27 @@ import (
 // lease of 1 s. The applications run throughout, and none is restarted or moved.
 func TestDiskStall(t *testing.T) {
 	const stall = 6 * time.Second
-	c := newCluster(t, true)
-	g := newGroup(t, c, "stall")
+	c := start(t, nodes.FaultOptions{Disks: true})
+	g := beats.NewGroup(t, c.Cluster, "stall")
 	ctx := t.Context()
 	for _, all := range []bool{true, false} {
-		leader := c.leaderNow(t)
-		if err := g.settle(ctx, leader); err != nil {
+		leader := c.WaitLeader(t)
+		if err := g.Move(ctx, leader); err != nil {
 			t.Fatal(err)
 		}
-		_, before, err := g.margin()
+		_, before, err := g.ShortestGap()
 		if err != nil {
 			t.Fatal(err)
 		}
-		frozen, asked := []*node{leader}, c.nodes[(leader.index+1)%len(c.nodes)]
+		frozen, asked := []*nodes.Node{leader}, c.Next(leader)
 		if all {
-			frozen = c.nodes
+			frozen = c.Nodes
 		}
-		written, stop := keepWriting(ctx, c, asked)
+		written, stop := keepWriting(ctx, asked)
 		t.Cleanup(stop)
 		moreWrites := func() error {
 			want := written.Load() + 3
-			return nodes.Poll(ctx, readyTimeout, func() error {
+			return nodes.Poll(ctx, nodes.Patience, func() error {
 				if written.Load() < want {
 					return errors.New("no write completes")
 				}
@@ -48,10 +50,10 @@ func TestDiskStall(t *testing.T) {
 			t.Fatal(err)
 		}
 		err = whileFrozen(frozen, func() error {
-			hold(ctx, time.Second)
+			nodes.Sleep(ctx, time.Second)
 			early := written.Load()
-			hold(ctx, stall-time.Second)
-			if berr := g.stillBeats(ctx); berr != nil {
+			nodes.Sleep(ctx, stall-time.Second)
+			if berr := stillBeats(ctx, g); berr != nil {
 				return berr
 			}
 			if !all {
@@ -66,26 +68,26 @@ func TestDiskStall(t *testing.T) {
 			t.Fatalf("%d disks frozen: %v", len(frozen), err)
 		}
 		stop()
-		owner, err := g.online(ctx, c.nodes...)
+		owner, err := g.AwaitOnline(ctx, c.Nodes...)
 		if err != nil {
 			t.Fatal(err)
 		}
-		gap, after, err := g.margin()
+		gap, after, err := g.ShortestGap()
 		if err != nil || gap <= 0 || after != before || owner != leader {
 			t.Fatalf("%d disks frozen: %d restarts, owner %s became %s, shortest gap %s, error %v",
-				len(frozen), after-before, leader.name(), owner.name(), gap, err)
+				len(frozen), after-before, leader.Name, owner.Name, gap, err)
 		}
 	}
 	c.sameTrees(t)
 }
 
 // stillBeats waits until the last member of the group has written once more.
-func (g *group) stillBeats(ctx context.Context) error {
-	since := bootTime()
-	return nodes.Poll(ctx, readyTimeout, func() error {
-		list, err := stints(g.beats[len(g.beats)-1])
-		if err == nil && list[len(list)-1].last < since {
-			err = fmt.Errorf("%s does not run", g.name)
+func stillBeats(ctx context.Context, g *beats.Group) error {
+	since := beats.BootTime()
+	return nodes.Poll(ctx, nodes.Patience, func() error {
+		list, err := beats.Runs(g.Files[len(g.Files)-1])
+		if err == nil && list[len(list)-1].Last < since {
+			err = fmt.Errorf("%s does not run", g.Name)
 		}
 		return err
 	})
@@ -93,28 +95,28 @@ func (g *group) stillBeats(ctx context.Context) error {
 
 // keepWriting sets a value at one node again and again until stop is called. It counts the
 // writes that complete.
-func keepWriting(ctx context.Context, c *cluster, n *node) (written *atomic.Int64, stop func()) {
+func keepWriting(ctx context.Context, n *nodes.Node) (written *atomic.Int64, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	written = &atomic.Int64{}
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for i := 0; ctx.Err() == nil; i++ {
-			if c.try(ctx, n, func(s *session) error { return s.setNumber(s.root, "stall"+strconv.Itoa(i%8), uint32(i)) }) == nil {
+			if n.Try(ctx, func(s *rawrpc.Session) error { return s.SetNumber(s.Root, "stall"+strconv.Itoa(i%8), uint32(i)) }) == nil {
 				written.Add(1)
 			}
-			hold(ctx, 5*time.Millisecond)
+			nodes.Sleep(ctx, 5*time.Millisecond)
 		}
 	})
 	return written, func() { cancel(); wg.Wait() }
 }
 
 // whileFrozen runs f while the disks of the nodes are frozen.
-func whileFrozen(frozen []*node, f func() error) error {
+func whileFrozen(frozen []*nodes.Node, f func() error) error {
 	each := func(flag string) error {
 		errs := make([]error, len(frozen))
 		var wg sync.WaitGroup
 		for i, n := range frozen {
-			wg.Go(func() { errs[i] = nodes.Command("", "fsfreeze", flag, n.disk.dir) })
+			wg.Go(func() { errs[i] = nodes.Command("", "fsfreeze", flag, n.Disk.Dir) })
 		}
 		wg.Wait()
 		return errors.Join(errs...)

@@ -6,6 +6,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"clusd/conformance/internal/rawrpc"
+	"clusd/conformance/nodes"
+	"clusd/opnums/win32"
 )
 
 const (
@@ -20,7 +24,7 @@ type worker struct {
 	client   int
 	home     int
 	rand     *rand.Rand
-	sessions []*session // by node; nil: not connected
+	sessions []*rawrpc.Session // by node; nil: not connected
 	retry    []time.Time
 	number   int // of the values it has made
 	history  []*op
@@ -30,7 +34,7 @@ func (w *worker) run(ctx context.Context) {
 	defer func() {
 		for _, s := range w.sessions {
 			if s != nil {
-				s.close()
+				s.Close()
 			}
 		}
 	}()
@@ -43,7 +47,7 @@ func (w *worker) run(ctx context.Context) {
 		if err := w.operate(ctx, node); err != nil {
 			pause = retryHome
 		}
-		hold(ctx, pause)
+		nodes.Sleep(ctx, pause)
 	}
 }
 
@@ -56,9 +60,9 @@ func (w *worker) operate(ctx context.Context, node int) error {
 	o, b := w.draw()
 	if len(b.values) > 0 || o.kind == opAdd {
 		// The handle is no part of the operation.
-		if _, err = s.key(b.key); err != nil {
+		if _, err = s.Key(b.key); err != nil {
 			w.drop(node)
-			if errors.Is(err, fileNotFound) {
+			if errors.Is(err, win32.ErrFileNotFound) {
 				w.complain(fmt.Errorf("%s, which nobody deletes, is gone", b.key))
 			}
 			return err
@@ -79,7 +83,7 @@ func (w *worker) operate(ctx context.Context, node int) error {
 		return nil
 	}
 	o.told, o.seen = false, nil
-	if !errors.Is(err, diskFull) {
+	if !errors.Is(err, win32.ErrDiskFull) {
 		w.drop(node)
 	}
 	return err
@@ -92,23 +96,23 @@ func (w *worker) complain(err error) {
 }
 
 func (w *worker) drop(node int) {
-	w.sessions[node].close()
+	w.sessions[node].Close()
 	w.sessions[node] = nil
 }
 
 // session connects to a node if need be, but does not try again too soon.
-func (w *worker) session(ctx context.Context, node int) (*session, error) {
+func (w *worker) session(ctx context.Context, node int) (*rawrpc.Session, error) {
 	if s := w.sessions[node]; s != nil {
 		return s, nil
 	}
 	if time.Now().Before(w.retry[node]) {
 		return nil, errors.New("not reached a moment ago")
 	}
-	timeout, retry := patient, retryHome
+	timeout, retry := nodes.LongTimeout, retryHome
 	if node != w.home {
-		timeout, retry = impatient, retryAway
+		timeout, retry = nodes.ShortTimeout, retryAway
 	}
-	s, err := connect(ctx, w.load.c.nodes[node], timeout)
+	s, err := w.load.c.Nodes[node].Connect(ctx, timeout)
 	if err != nil {
 		w.retry[node] = time.Now().Add(retry)
 		return nil, err

@@ -9,23 +9,22 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strings"
+	"slices"
 	"testing"
 	"time"
 
 	"clusd/opnums/client"
 )
 
-// Options say what a cluster is to be like. The zero value is three nodes on two interconnects.
+// Options configure Start. The zero value is three nodes on two interconnects.
 type Options struct {
 	Nodes         int
 	Interconnects int
-	Form          []string          // further arguments of clusd form
-	Config        string            // further lines of the configuration files
-	OwnMounts     bool              // each node mounts what nobody else sees
-	Furnish       string            // with OwnMounts: lines of the shell that a node begins with
-	Threshold     uint32            // SameSubnetThreshold, by which leases last; 0: 24, for 6 s
+	Form          []string          // extra arguments for clusd form
+	Config        string            // extra lines for the configuration files
+	OwnMounts     bool              // give each node its own mount namespace
+	Furnish       string            // with OwnMounts: shell commands to run before clusd
+	Threshold     uint32            // SameSubnetThreshold, which sets the lease; default 24 (6 s)
 	Timing        string            // timing profile; a named profile overrides Threshold
 	Before        func(*Node) error // called before a node forms or joins
 }
@@ -33,12 +32,16 @@ type Options struct {
 // NoTiming as Options.Timing forms the cluster without --timing, for a binary that lacks the flag.
 const NoTiming = "none"
 
-// Cluster is a formed cluster of running nodes. One goroutine drives it.
+// Cluster is a formed cluster of running nodes. It is not safe for concurrent use.
 type Cluster struct {
 	Network *Network
 	Nodes   []*Node
+	Witness *Node // nil unless FaultOptions.Witness is set; not in Nodes
 	client  *client.Client
 }
+
+// ClusterName is the name of every cluster that the package forms.
+const ClusterName = "TESTS"
 
 // The account that clients use.
 const (
@@ -46,27 +49,22 @@ const (
 	Password = "Tester-1-Tester"
 )
 
-// Start forms a cluster and returns when all nodes serve. It goes with the test, which fails if a process is left.
+// Start forms a cluster and returns when all nodes serve clients. When the test ends, the nodes are
+// stopped. The test fails if they leave a process, cgroup, address or mount behind.
 func Start(tb testing.TB, o Options) *Cluster {
 	tb.Helper()
-	if o.Nodes == 0 {
-		o.Nodes = 3
-	}
-	if o.Interconnects == 0 {
-		o.Interconnects = 2
-	}
-	dir, err := os.MkdirTemp(Dir(), "c") //nolint:usetesting // where sweep finds its mounts; short, for the paths of sockets
-	if err != nil {
-		tb.Fatal(err)
-	}
-	c := &Cluster{Network: NewNetwork(tb, o.Nodes, o.Interconnects)}
-	for i, h := range c.Network.Hosts {
-		name := fmt.Sprintf("NODE%d", i+1)
-		c.Nodes = append(c.Nodes, &Node{Name: name, Host: h, Dir: filepath.Join(dir, name), ownMounts: o.OwnMounts, furnish: o.Furnish})
+	size := cmp.Or(o.Nodes, 3)
+	c := &Cluster{Nodes: newNodes(tb, size), Network: NewNetwork(tb, size, cmp.Or(o.Interconnects, 2))}
+	for i, n := range c.Nodes {
+		n.Host, n.ownMounts, n.prelude = c.Network.Hosts[i], o.OwnMounts, o.Furnish
 	}
 	tb.Cleanup(func() { c.end(tb) })
 	for i, n := range c.Nodes {
-		if err := c.join(i, n, o); err != nil {
+		err := c.add(n, o)
+		if err == nil && i == 0 {
+			err = c.relaxThresholds(o)
+		}
+		if err != nil {
 			tb.Fatal(err)
 		}
 	}
@@ -74,112 +72,107 @@ func Start(tb testing.TB, o Options) *Cluster {
 	return c
 }
 
-func (c *Cluster) join(i int, n *Node, o Options) error {
-	if err := n.writeConfig(o.Config); err != nil {
+// newNodes returns nodes that have a name and a directory, but no host yet.
+func newNodes(tb testing.TB, count int) []*Node {
+	tb.Helper()
+	// Sweep looks for mounts below Dir, and the paths of sockets must be short.
+	dir, err := os.MkdirTemp(Dir(), "c") //nolint:usetesting // see above
+	if err != nil {
+		tb.Fatal(err)
+	}
+	var list []*Node
+	for i := range count {
+		name := fmt.Sprintf("NODE%d", i+1)
+		n := &Node{Name: name, Index: i, Dir: filepath.Join(dir, name)}
+		if err := os.Mkdir(n.Dir, 0o700); err != nil {
+			tb.Fatal(err)
+		}
+		list = append(list, n)
+	}
+	return list
+}
+
+// add configures and starts a node. The first node forms the cluster, and the others join it.
+func (c *Cluster) add(n *Node, o Options) error {
+	err := n.writeConfig(o.Config)
+	if err == nil && o.Before != nil {
+		err = o.Before(n)
+	}
+	if err != nil {
 		return err
 	}
-	if o.Before != nil {
-		if err := o.Before(n); err != nil {
-			return err
+	if n == c.Nodes[0] {
+		args := append([]string{"form", "--name", ClusterName}, o.Form...)
+		if o.Timing != NoTiming {
+			args = append(args, "--timing", cmp.Or(o.Timing, "fast"))
 		}
+		_, err = n.Clusd("", args...)
+	} else {
+		err = n.Join(c.Nodes[0])
 	}
-	args := append([]string{"form", "--name", "TESTS"}, o.Form...)
-	if o.Timing != NoTiming {
-		args = append(args, "--timing", cmp.Or(o.Timing, "fast"))
-	}
-	if i > 0 {
-		token, err := c.Nodes[0].Clusd("", "token", "create")
-		if err != nil {
-			return err
-		}
-		args = []string{"join", c.Nodes[0].Host.Address(0).Addr().String(), "--token", strings.TrimSpace(token)}
-	}
-	if _, err := n.Clusd("", args...); err != nil {
+	if err != nil {
 		return err
 	}
 	if _, err := n.Clusd(Password+"\n", "user", "add", User); err != nil {
 		return err
 	}
-	if err := n.Start(); err != nil {
-		return err
-	}
-	if i > 0 {
-		return nil
-	}
-	if err := Poll(context.Background(), Patience, c.active); err != nil { // tokens are made by one that serves
+	return n.Start()
+}
+
+// relaxThresholds waits until the first node serves, then turns quarantine off and lengthens the
+// lease.
+func (c *Cluster) relaxThresholds(o Options) error {
+	if err := Poll(context.Background(), Patience, c.active); err != nil {
 		return err
 	}
 	number := func(name string, value uint32) client.Command {
 		const dword = 4
 		return client.Command{Type: client.BatchSetValue, Name: name, Kind: dword, Data: binary.LittleEndian.AppendUint32(nil, value)}
 	}
-	lenient := []client.Command{
-		number("QuarantineThreshold", math.MaxUint32), // tests lose nodes over and over, and want groups back on them
-	}
+	// Tests lose nodes repeatedly, and expect groups to return to them.
+	batch := []client.Command{number("QuarantineThreshold", math.MaxUint32)}
 	if o.Timing == "" || o.Timing == NoTiming {
-		// A busy machine may starve a node for most of a short lease, and its groups would move. But
-		// each loss of a whole node takes a lease.
-		lenient = append(lenient, number("SameSubnetThreshold", cmp.Or(o.Threshold, 24)))
+		// A busy machine may starve a node for most of a short lease, which would move its groups.
+		// The price is that every failover from a lost node takes this long.
+		batch = append(batch, number("SameSubnetThreshold", cmp.Or(o.Threshold, 24)))
 	}
-	return Poll(context.Background(), Patience, func() error { return c.Do(func(cl *client.Client) error { return cl.Batch(lenient) }) })
+	return Poll(context.Background(), Patience, func() error { return c.Do(func(cl *client.Client) error { return cl.Batch(batch) }) })
 }
 
-// active says which node that runs is not Up. Where all run, each must also have its vote back (of an even number, one is without): until
-// then the loss of another may be one too many.
-func (c *Cluster) active() error {
-	up := regexp.MustCompile(`(?m)^\d+ .* up .* true `)
-	for _, n := range c.Nodes {
-		if !n.Running() {
-			continue
-		}
-		out, err := n.Clusd("", "status")
-		if err != nil {
-			return err
-		}
-		want := 0
-		for _, o := range c.Nodes {
-			if o.Running() {
-				want++
-			}
-		}
-		if got := len(up.FindAllString(out, -1)); got < want {
-			return fmt.Errorf("%d of %d nodes are up and serve:\n%s", got, want, out)
-		}
-		votes := fmt.Sprintf("of %d votes needed", want-(want+1)%2)
-		if want == len(c.Nodes) && !strings.Contains(out, votes) {
-			return fmt.Errorf("not %s:\n%s", votes, out)
-		}
-	}
-	return nil
-}
-
-// WaitActive waits until all nodes that run are Up and serve.
-func (c *Cluster) WaitActive(tb testing.TB) {
-	tb.Helper()
-	Wait(tb, c.active)
-}
-
-// end stops the nodes in order, after which nothing of them may be left, and leaves no process behind.
+// end stops the nodes one by one, checks for leftovers, and then kills any remaining process.
 func (c *Cluster) end(tb testing.TB) {
 	tb.Helper()
 	if c.client != nil {
-		_ = c.client.Close() // what it had to say it has said
+		_ = c.client.Close() // no call is pending
 	}
 	if !tb.Failed() {
-		if left, err := c.stop(); err != nil || len(left) > 0 {
-			tb.Errorf("stopped, the nodes leave %q, %v", left, err)
+		if leftovers, err := c.stop(); err != nil || len(leftovers) > 0 {
+			tb.Errorf("leftovers after the nodes stopped: %q, error: %v", leftovers, err)
 		}
 	}
+	c.kill(tb)
+}
+
+// kill kills all nodes and the witness. If the test has failed, it saves their logs and stacks.
+func (c *Cluster) kill(tb testing.TB) {
+	tb.Helper()
 	var all []Process
-	for _, n := range c.Nodes {
-		if n.cmd != nil {
-			all = append(all, Process{Name: n.Name, Cmd: n.cmd, Done: n.done, Log: n.logFile(), Dir: filepath.Join(n.Dir, "clusd"), Kill: n.KillAll})
+	for _, n := range append(slices.Clone(c.Nodes), c.Witness) {
+		if n == nil || n.cmd == nil {
+			continue
 		}
+		n.Disconnect()
+		kill := n.KillAll // includes the guardian, which keeps the disk busy
+		if n.Host == nil {
+			kill = n.Kill
+		}
+		all = append(all, Process{Name: n.Name, Cmd: n.cmd, Done: n.done, Log: n.LogFile(), Dir: n.StateDir(), Kill: kill})
 	}
 	End(tb, all)
 }
 
-// Do makes calls on the cluster, at another node when one is lost, and again while no node takes calls. So they must be safe to do twice.
+// Do calls fn with a client of the cluster. It calls fn again if the client's node is lost or no
+// node is ready, so fn must be idempotent.
 func (c *Cluster) Do(fn func(*client.Client) error) (err error) {
 	unready := Poll(context.Background(), Patience, func() error {
 		if err = c.once(fn); client.Unready(err) {
@@ -191,11 +184,11 @@ func (c *Cluster) Do(fn func(*client.Client) error) (err error) {
 }
 
 func (c *Cluster) once(fn func(*client.Client) error) error {
-	return c.Network.Do(func() error { // where connections are made, too
+	return c.Network.Do(func() error { // the client may reconnect at any time
 		if c.client == nil {
 			var hosts []string
 			for _, n := range c.Nodes {
-				hosts = append(hosts, n.Host.Address(0).Addr().String())
+				hosts = append(hosts, n.Address())
 			}
 			var err error
 			if c.client, err = client.Dial(context.Background(), client.Config{Nodes: hosts, User: User, Password: Password, Timeout: callTimeout}); err != nil {
@@ -215,7 +208,7 @@ func (c *Cluster) once(fn func(*client.Client) error) error {
 // callTimeout is longer than a failover.
 const callTimeout = 20 * time.Second
 
-// Must is Do for tests: it is tried again until it succeeds.
+// Must repeats Do until it succeeds, and fails the test on a timeout.
 func (c *Cluster) Must(tb testing.TB, fn func(*client.Client) error) {
 	tb.Helper()
 	Wait(tb, func() error { return c.Do(fn) })

@@ -1,204 +1,142 @@
-package faults
+package nodes
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"regexp"
+	"net"
 	"strconv"
-	"strings"
-	"syscall"
+	"testing"
 	"time"
 
-	"clusd/conformance/nodes"
+	"clusd/conformance/internal/rawrpc"
 )
 
+// This file calls one chosen node, which Cluster.Do cannot. It needs the fixed ports of a cluster
+// from StartForFaults.
+
+// RPCPort is the ClusAPI port of the nodes of StartForFaults. It is below the ephemeral ports.
+const RPCPort = 4700
+
+const endpointMapperPort = 4135
+
+// Timeouts for calls to a node that may be paused or partitioned.
 const (
-	rpcPort = 4700 // below the ports that connections come from
-	epmPort = 4135
-
-	readyTimeout = 90 * time.Second
-	stopTimeout  = 60 * time.Second
+	// LongTimeout outlasts a pause, so that a test sees whether the node then returns stale data.
+	LongTimeout = 6 * time.Second
+	// ShortTimeout is for callers that poll or try another node.
+	ShortTimeout = 500 * time.Millisecond
 )
 
-// node is one host's clusd. Its files are config and log in dir, and what clusd
-// keeps, on its own disk if it has one. It is driven by one goroutine.
-type node struct {
-	index int // from 0
-	addr  string
-	dir   string
-	host  *host // nil: on loopback
-	disk  *disk // nil: in dir
-	dial  dialer
-	role  string // what clusd is started as; "": run
-
-	cmd  *exec.Cmd     // the last one started
-	done chan struct{} // closed when it has ended
-}
-
-func (n *node) name() string    { return fmt.Sprintf("NODE%d", n.index+1) }
-func (n *node) config() string  { return filepath.Join(n.dir, "clusd.yaml") }
-func (n *node) logFile() string { return filepath.Join(n.dir, "clusd.log") }
-func (n *node) rpc() string     { return fmt.Sprintf("%s:%d", n.addr, rpcPort) }
-
-// state is the directory that clusd keeps its files in.
-func (n *node) state() string {
-	if n.disk != nil {
-		return filepath.Join(n.disk.dir, "clusd")
+// DialContext opens a TCP connection from the place where the node's clients are.
+func (n *Node) DialContext(ctx context.Context, _, addr string) (conn net.Conn, err error) {
+	// With only one address family to try, the dialer creates the socket on this goroutine, and
+	// therefore in its namespace.
+	dial := func() error {
+		d := net.Dialer{FallbackDelay: -1}
+		conn, err = d.DialContext(ctx, "tcp4", addr)
+		return err
 	}
-	return filepath.Join(n.dir, "clusd")
-}
-
-func (n *node) writeConfig() error {
-	text := fmt.Sprintf("dir: %q\nnode:\n  name: %s\n  address: %s\nrpc:\n  port: %d\n  endpoint_mapper_port: %d\nlog:\n  format: json\nresources:\n  ocf_dir: \"\"\n",
-		n.state(), n.name(), n.addr, rpcPort, epmPort)
-	return errors.Join(os.MkdirAll(n.state(), 0o700), os.WriteFile(n.config(), []byte(text), 0o600))
-}
-
-// clusd runs a command of clusd on the node and returns what it printed.
-func (n *node) clusd(input string, args ...string) (string, error) {
-	var out bytes.Buffer
-	cmd := exec.Command(nodes.Clusd(), append(args, "--config", n.config())...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(input), &out, &out
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := n.run(cmd.Run); err != nil {
-		return "", fmt.Errorf("clusd %s on %s: %w\n%s", strings.Join(args, " "), n.name(), err, &out)
+	if n.Host == nil {
+		err = dial()
+	} else {
+		err = n.Host.network.Do(dial)
 	}
-	return out.String(), nil
+	return conn, err
 }
 
-// run calls fn where the node's processes belong.
-func (n *node) run(fn func() error) error {
-	if n.host == nil {
-		return fn()
-	}
-	return nodes.In(n.host.ns, fn)
-}
-
-// start runs clusd, which dies with the process of the test.
-func (n *node) start() error { return n.startAs(cmp.Or(n.role, "run")) }
-
-// startAs runs a command of clusd that stays in the foreground.
-func (n *node) startAs(args ...string) error {
-	log, err := os.OpenFile(n.logFile(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+// Connect opens a session with the node, which succeeds only while the node serves clients. The
+// timeout applies to the connection and to each call.
+func (n *Node) Connect(ctx context.Context, timeout time.Duration) (*rawrpc.Session, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	conn, err := n.DialContext(ctx, "tcp", net.JoinHostPort(n.Address(), strconv.Itoa(RPCPort)))
 	if err != nil {
+		return nil, err
+	}
+	return rawrpc.Open(conn, User, Password, timeout)
+}
+
+// Try repeats calls on the node until they succeed, because a node that was partitioned may stop
+// serving once more before it is stable. It keeps one session between calls.
+func (n *Node) Try(ctx context.Context, calls func(s *rawrpc.Session) error) error {
+	return Poll(ctx, Patience, func() (err error) {
+		if n.session == nil {
+			if n.session, err = n.Connect(ctx, LongTimeout); err != nil {
+				return err
+			}
+		}
+		if err = calls(n.session); n.session.Broken() {
+			n.Disconnect()
+		}
 		return err
-	}
-	defer log.Close()
-	cmd := exec.Command(nodes.Clusd(), append(args, "--config", n.config())...)
-	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
-	if err := n.run(cmd.Start); err != nil {
-		return fmt.Errorf("start %s: %w", n.name(), err)
-	}
-	done := make(chan struct{})
-	go func() {
-		// How it ended is in cmd.ProcessState.
-		_ = cmd.Wait()
-		close(done)
-	}()
-	n.cmd, n.done = cmd, done
-	return nil
+	})
 }
 
-func (n *node) running() bool {
-	if n.cmd == nil {
-		return false
-	}
-	select {
-	case <-n.done:
-		return false
-	default:
-		return true
+// Must is like Try, but fails the test on an error.
+func (n *Node) Must(tb testing.TB, calls func(s *rawrpc.Session) error) {
+	tb.Helper()
+	if err := n.Try(tb.Context(), calls); err != nil {
+		tb.Fatalf("call %s: %v", n.Name, err)
 	}
 }
 
-// signal does nothing to a process that has ended.
-func (n *node) signal(s os.Signal) error {
-	if err := n.cmd.Process.Signal(s); !errors.Is(err, os.ErrProcessDone) {
-		return err
-	}
-	return nil
-}
-
-// kill ends clusd at once, as kill -9.
-func (n *node) kill() error {
-	if n.cmd == nil {
-		return nil
-	}
-	return errors.Join(n.signal(syscall.SIGKILL), n.ended())
-}
-
-// stop ends clusd as an administrator does; it must end cleanly.
-func (n *node) stop() error {
-	if err := errors.Join(n.signal(syscall.SIGTERM), n.ended()); err != nil {
-		return err
-	}
-	if !n.cmd.ProcessState.Success() {
-		return fmt.Errorf("%s stopped with %s", n.name(), n.cmd.ProcessState)
-	}
-	return nil
-}
-
-func (n *node) ended() error {
-	timer := time.NewTimer(stopTimeout)
-	defer timer.Stop()
-	select {
-	case <-n.done:
-		return nil
-	case <-timer.C:
-		return fmt.Errorf("%s (process %d) has not ended within %s", n.name(), n.cmd.Process.Pid, stopTimeout)
+// Disconnect closes the session that Try keeps.
+func (n *Node) Disconnect() {
+	if n.session != nil {
+		n.session.Close()
+		n.session = nil
 	}
 }
 
-func (n *node) pause() error  { return n.signal(syscall.SIGSTOP) }
-func (n *node) resume() error { return n.signal(syscall.SIGCONT) }
-
-// ready waits until the node serves clients.
-func (n *node) ready(ctx context.Context) error {
-	err := nodes.Poll(ctx, readyTimeout, func() error {
-		if !n.running() {
+// Ready waits until the node serves clients. It fails at once if clusd has exited.
+func (n *Node) Ready(ctx context.Context) error {
+	err := Poll(ctx, Patience, func() error {
+		if !n.Running() {
 			return nil
 		}
-		s, err := connect(ctx, n, impatient)
+		s, err := n.Connect(ctx, ShortTimeout)
 		if err == nil {
-			s.close()
+			s.Close()
 		}
 		return err
 	})
-	if err == nil && !n.running() {
-		err = fmt.Errorf("it has ended: %s", n.cmd.ProcessState)
+	if err == nil && !n.Running() {
+		err = fmt.Errorf("clusd exited: %s", n.ExitState())
 	}
 	if err != nil {
-		return fmt.Errorf("%s is not ready: %w", n.name(), err)
+		return fmt.Errorf("%s is not ready: %w", n.Name, err)
 	}
 	return nil
 }
 
-// begun waits until the node can be asked.
-func (n *node) begun(ctx context.Context) error {
-	return nodes.Poll(ctx, readyTimeout, func() error {
-		_, err := n.clusd("", "status")
+// Revive waits until the node serves clients. If clusd has exited or exits meanwhile, Revive starts
+// it once more.
+func (n *Node) Revive(ctx context.Context) error {
+	if err := n.Ready(ctx); err == nil || n.Running() {
+		return err
+	}
+	return errors.Join(n.Start(), n.Ready(ctx))
+}
+
+// WaitNodeState waits until this node reports a state, such as rawrpc.NodeUp, for another node.
+func (n *Node) WaitNodeState(tb testing.TB, of *Node, want uint32) {
+	tb.Helper()
+	n.Must(tb, func(s *rawrpc.Session) error {
+		got, err := s.NodeState(of.Name)
+		if err == nil && got != want {
+			err = fmt.Errorf("%s has state %d, want %d", of.Name, got, want)
+		}
 		return err
 	})
 }
 
-// leader gives the number of the node that leads in the term that this node is in, 0 if it knows none.
-func (n *node) leader() (id, term int, err error) {
-	out, err := n.clusd("", "status")
-	if err != nil {
-		return 0, 0, err
+// Ready waits until all nodes serve clients.
+func (c *Cluster) Ready(ctx context.Context) error {
+	for _, n := range c.Nodes {
+		if err := n.Ready(ctx); err != nil {
+			return err
+		}
 	}
-	if m := regexp.MustCompile(`, term (\d+),`).FindStringSubmatch(out); m != nil {
-		term, err = strconv.Atoi(m[1])
-	}
-	if m := regexp.MustCompile(`(?m)^(\d+) .* leader `).FindStringSubmatch(out); m != nil && err == nil {
-		id, err = strconv.Atoi(m[1])
-	}
-	return id, term, err
+	return nil
 }

@@ -1,4 +1,4 @@
-package faults
+package nodes
 
 import (
 	"errors"
@@ -8,32 +8,32 @@ import (
 	"strconv"
 	"testing"
 
-	"clusd/conformance/nodes"
-
 	"golang.org/x/sys/unix"
 )
 
-// diskSize is more than clusd's reserve of free space, 512 MiB, and what a database takes at first.
+// diskSize holds a new database and clusd's free-space reserve of 512 MiB.
 const diskSize = 1500 << 20
 
-// disk is a file system of its own, on a loop device, that can be filled and slowed down.
-type disk struct {
-	dir    string // where it is mounted
+// Disk is an ext4 file system on a loop device, which a test can fill and throttle. Throttling
+// uses the blkio controller of cgroup v1.
+type Disk struct {
+	Dir    string // mount point
 	device string // "major:minor"
-	group  string // control group of the processes that are slowed down
+	group  string // cgroup of the throttled processes
 }
 
-// newDisk makes a file system in dir, which must not exist.
-func newDisk(tb testing.TB, dir, name string) *disk {
+// NewDisk creates a file system and mounts it at dir, which must not exist. The name must be
+// unique among the disks of this process.
+func NewDisk(tb testing.TB, dir, name string) *Disk {
 	tb.Helper()
-	d := &disk{dir: dir, group: filepath.Join(nodes.Blkio, nodes.Prefix()+name)}
+	d := &Disk{Dir: dir, group: filepath.Join(Blkio, Prefix()+name)}
 	image := dir + ".img"
 	err := errors.Join(os.WriteFile(image, nil, 0o600), os.Truncate(image, diskSize), os.Mkdir(dir, 0o700))
 	if err == nil {
-		err = nodes.Command("", "mkfs.ext4", "-q", "-F", "-m", "0", "-E", "nodiscard", image)
+		err = Command("", "mkfs.ext4", "-q", "-F", "-m", "0", "-E", "nodiscard", image)
 	}
 	if err == nil {
-		err = nodes.Command("", "mount", "-o", "loop", image, dir)
+		err = Command("", "mount", "-o", "loop", image, dir)
 	}
 	if err != nil {
 		tb.Fatal(err)
@@ -45,27 +45,27 @@ func newDisk(tb testing.TB, dir, name string) *disk {
 	})
 	var st unix.Stat_t
 	if err := errors.Join(unix.Stat(dir, &st), os.Mkdir(d.group, 0o755)); err != nil {
-		tb.Fatal(fmt.Errorf("control group of a slow disk (cgroup v1, blkio): %w", err))
+		tb.Fatal(fmt.Errorf("create the blkio cgroup (v1) that throttles the disk: %w", err))
 	}
 	d.device = fmt.Sprintf("%d:%d", unix.Major(st.Dev), unix.Minor(st.Dev))
 	return d
 }
 
-// remove needs that no process uses the disk any more.
-func (d *disk) remove() error {
-	err := errors.Join(nodes.Command("", "umount", d.dir), os.Remove(d.dir))
+// remove unmounts the disk, which no process may be using.
+func (d *Disk) remove() error {
+	err := errors.Join(Command("", "umount", d.Dir), os.Remove(d.Dir))
 	if rm := os.Remove(d.group); !errors.Is(rm, os.ErrNotExist) {
 		err = errors.Join(err, rm)
 	}
 	return err
 }
 
-func (d *disk) filler() string { return filepath.Join(d.dir, "filler") }
+func (d *Disk) filler() string { return filepath.Join(d.Dir, "filler") }
 
-// fill leaves about free octets.
-func (d *disk) fill(free int64) error {
+// Fill allocates a file that leaves about free bytes available.
+func (d *Disk) Fill(free int64) error {
 	var fs unix.Statfs_t
-	if err := unix.Statfs(d.dir, &fs); err != nil {
+	if err := unix.Statfs(d.Dir, &fs); err != nil {
 		return err
 	}
 	size := int64(fs.Bavail)*fs.Bsize - free
@@ -73,7 +73,7 @@ func (d *disk) fill(free int64) error {
 	if err != nil {
 		return err
 	}
-	// The last blocks may have gone to others, or to the filler's own tree of extents.
+	// Other writers, or the file's own extent tree, may take the last blocks.
 	for size > 0 {
 		if err = unix.Fallocate(int(f.Fd()), 0, 0, size); !errors.Is(err, unix.ENOSPC) {
 			break
@@ -83,20 +83,20 @@ func (d *disk) fill(free int64) error {
 	return errors.Join(err, f.Close())
 }
 
-// empty undoes fill.
-func (d *disk) empty() error { return os.Remove(d.filler()) }
+// Empty undoes Fill.
+func (d *Disk) Empty() error { return os.Remove(d.filler()) }
 
-// slow bounds the writes per second of a process.
-func (d *disk) slow(pid, writes int) error {
+// Throttle limits a process's writes per second.
+func (d *Disk) Throttle(pid, writes int) error {
 	return errors.Join(
 		d.limit(writes),
 		os.WriteFile(filepath.Join(d.group, "cgroup.procs"), []byte(strconv.Itoa(pid)), 0),
 	)
 }
 
-// fast undoes slow.
-func (d *disk) fast() error { return d.limit(0) }
+// Unthrottle undoes Throttle.
+func (d *Disk) Unthrottle() error { return d.limit(0) }
 
-func (d *disk) limit(writes int) error {
+func (d *Disk) limit(writes int) error {
 	return os.WriteFile(filepath.Join(d.group, "blkio.throttle.write_iops_device"), fmt.Appendf(nil, "%s %d", d.device, writes), 0)
 }

@@ -1,9 +1,14 @@
-// Package nodes runs clusters of real clusd processes for tests, each node on a host of its own: a network namespace, joined to the
-// others by one bridge for each interconnect. The bridges are in a further namespace, where clients are too. The machine's own
-// network has no part in it. It must run as root.
+// Package nodes runs clusters of real clusd processes for tests and benchmarks. It needs root.
 //
-// All that it makes outside of its own directory carries the number of the test's process in its name and goes with it; what a
-// killed run left behind the next run removes.
+// Each node has its own host, which is a network namespace. One bridge per interconnect joins the
+// hosts. The bridges and the clients are in a further namespace, so no traffic reaches the
+// machine's own network.
 //
-// Clusters are driven over the wire, by the client that clusctl has. Nothing here knows what a server is made of.
+// [Start] forms a cluster for tests of resources, and checks that it stops cleanly.
+// [StartForFaults] forms a cluster for tests that kill nodes, drop packets and fill disks.
+//
+// The name of every namespace, cgroup and directory contains the process ID of the test. [Main]
+// removes them when the tests end, and also removes those of an earlier run that was killed.
+//
+// The package uses only clusd's command line and network protocol.
 package nodes

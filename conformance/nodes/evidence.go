@@ -13,21 +13,22 @@ import (
 	"time"
 )
 
-// Process is the clusd of a node at the end of a test.
+// Process describes a node's clusd at the end of a test.
 type Process struct {
 	Name string          // of the node
 	Cmd  *exec.Cmd       // the last one started
-	Done <-chan struct{} // closed when it has ended
-	Log  string          // file of its output
-	Dir  string          // that clusd keeps its files in
-	Kill func() error    // it, and what it has left
+	Done <-chan struct{} // closed when the process has exited
+	Log  string          // file that holds its output
+	Dir  string          // clusd's data directory
+	Kill func() error    // kills the process and its leftover children
 }
 
-// End kills what runs. Of a test that has failed it keeps what may tell why, in the directory that Kept names.
+// End kills the processes. If the test has failed, it first saves their stacks, and then copies
+// their logs to the directory that Kept returns.
 func End(tb testing.TB, all []Process) {
 	tb.Helper()
 	if tb.Failed() {
-		question(tb, all)
+		dumpStacks(tb, all)
 	}
 	for _, p := range all {
 		if err := p.Kill(); err != nil {
@@ -41,24 +42,26 @@ func End(tb testing.TB, all []Process) {
 	}
 }
 
-// Kept is the directory for what is kept of a test that has failed.
+// Kept returns the directory that receives the evidence of a failed test.
 func Kept(tb testing.TB) string {
 	tb.Helper()
 	return filepath.Join(os.TempDir(), "failed-"+Prefix()+strings.ReplaceAll(tb.Name(), "/", "-"))
 }
 
-// stacksTimeout bounds the wait for processes that write their stacks: one that hangs in the kernel never does.
+// stacksTimeout limits the wait for stack dumps. A process that is blocked in the kernel never
+// writes one.
 const stacksTimeout = 10 * time.Second
 
-// question says how each process has ended or what its threads do, and has those that run write all their stacks into their logs. It ends them.
-func question(tb testing.TB, all []Process) {
+// dumpStacks logs the state of each process. It then sends SIGQUIT, which makes a running process
+// write its stacks to its log and exit.
+func dumpStacks(tb testing.TB, all []Process) {
 	tb.Helper()
-	for _, p := range all { // before the end of one is news for the others
+	for _, p := range all { // before the exit of one node affects the others
 		tb.Logf("%s: %s", p.Name, p.state())
 	}
 	for _, p := range all {
-		for _, s := range []syscall.Signal{syscall.SIGQUIT, syscall.SIGCONT} { // one that is paused hears nothing else
-			_ = p.Cmd.Process.Signal(s) // it may have ended
+		for _, s := range []syscall.Signal{syscall.SIGQUIT, syscall.SIGCONT} { // a paused process needs SIGCONT
+			_ = p.Cmd.Process.Signal(s) // it may have exited
 		}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), stacksTimeout)
@@ -72,11 +75,12 @@ func question(tb testing.TB, all []Process) {
 	}
 }
 
-// state is how the process has ended, or each thread with its state, where it waits in the kernel, and the system call that it is in.
+// state describes how the process exited. For a running process it lists each thread's state,
+// kernel wait channel and system call.
 func (p Process) state() string {
 	select {
 	case <-p.Done:
-		return "clusd has ended: " + p.Cmd.ProcessState.String()
+		return "clusd exited: " + p.Cmd.ProcessState.String()
 	default:
 	}
 	text := fmt.Sprintf("clusd runs as process %d", p.Cmd.Process.Pid)
@@ -84,9 +88,9 @@ func (p Process) state() string {
 	for _, t := range threads {
 		text += "\n" + filepath.Base(t)
 		for _, file := range []string{"stat", "wchan", "syscall"} {
-			b, _ := os.ReadFile(filepath.Join(t, file)) // it may have ended
+			b, _ := os.ReadFile(filepath.Join(t, file)) // it may have exited
 			if _, after, ok := strings.Cut(string(b), ") "); ok {
-				b = []byte(after[:1]) // of stat: the state
+				b = []byte(after[:1]) // the state field of stat
 			}
 			text += " " + strings.TrimSpace(string(b))
 		}
@@ -94,13 +98,14 @@ func (p Process) state() string {
 	return text
 }
 
-// keep shows the end of the log, up to the stacks, and keeps all of it, and the guardian's.
+// keep saves the logs of clusd and its guardian, and prints the end of clusd's log without the
+// stacks.
 func (p Process) keep(tb testing.TB) {
 	tb.Helper()
 	dir := Kept(tb)
 	log, err := os.ReadFile(p.Log)
 	guardian, gerr := os.ReadFile(filepath.Join(p.Dir, "run", "guardian.log"))
-	if errors.Is(gerr, os.ErrNotExist) { // it had nothing to say
+	if errors.Is(gerr, os.ErrNotExist) { // the guardian logged nothing
 		gerr = nil
 	}
 	err = errors.Join(err, gerr, os.MkdirAll(dir, 0o755), os.WriteFile(filepath.Join(dir, p.Name+".log"), log, 0o644),
@@ -110,5 +115,5 @@ func (p Process) keep(tb testing.TB) {
 	}
 	const tail = 4000
 	end, _, _ := strings.Cut(string(log), "SIGQUIT: quit\n")
-	tb.Logf("the end of the log of %s, all of it in %s:\n%s", p.Name, dir, end[max(0, len(end)-tail):])
+	tb.Logf("end of the log of %s (the full log is in %s):\n%s", p.Name, dir, end[max(0, len(end)-tail):])
 }

@@ -1,7 +1,6 @@
 package nodes
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -10,29 +9,30 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 )
 
-// failed is a test that has failed, and what it says.
-type failed struct {
+// failedTest is a testing.TB that has failed. It records the log.
+type failedTest struct {
 	testing.TB
-	said strings.Builder
+	logged strings.Builder
 }
 
-func (f *failed) Failed() bool            { return true }
-func (f *failed) Helper()                 {}
-func (f *failed) Error(args ...any)       { f.TB.Error(args...) }
-func (f *failed) Logf(s string, a ...any) { fmt.Fprintf(&f.said, s+"\n", a...) }
+func (f *failedTest) Failed() bool            { return true }
+func (f *failedTest) Helper()                 {}
+func (f *failedTest) Error(args ...any)       { f.TB.Error(args...) }
+func (f *failedTest) Logf(s string, a ...any) { fmt.Fprintf(&f.logged, s+"\n", a...) }
 
-// stands is set for the processes that the test starts.
-const stands = "CLUSD_TEST_STANDS"
+// childEnv is set in the processes that the test starts.
+const childEnv = "CLUSD_TEST_CHILD"
 
-// A test that has failed has the stacks of a process that runs and of one that is paused, and says how a third has ended.
+// End saves the stacks of a running and of a paused process, and reports how a third one exited.
 func TestEvidence(t *testing.T) {
-	if os.Getenv(stands) != "" {
-		fmt.Println("the last word")
-		<-context.Background().Done()
+	if os.Getenv(childEnv) != "" {
+		fmt.Println("last log line")
+		time.Sleep(time.Hour) // without cgo, the runtime ends a process that blocks forever
 	}
-	tb := &failed{TB: t}
+	tb := &failedTest{TB: t}
 	t.Cleanup(func() { _ = os.RemoveAll(Kept(tb)) })
 	all := map[string]Process{}
 	for _, name := range []string{"runs", "paused", "killed"} {
@@ -43,7 +43,7 @@ func TestEvidence(t *testing.T) {
 		}
 		defer log.Close()
 		cmd := exec.Command(os.Args[0], "-test.run=^TestEvidence$")
-		cmd.Env = append(os.Environ(), stands+"=1")
+		cmd.Env = append(os.Environ(), childEnv+"=1")
 		cmd.Stdout, cmd.Stderr = log, log
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 		if err := cmd.Start(); err != nil {
@@ -57,8 +57,8 @@ func TestEvidence(t *testing.T) {
 		all[name] = Process{Name: name, Cmd: cmd, Done: done, Log: log.Name(), Dir: dir, Kill: func() error { _ = cmd.Process.Kill(); <-done; return nil }}
 		Wait(t, func() error {
 			text, err := os.ReadFile(log.Name())
-			if err == nil && !strings.Contains(string(text), "the last word") {
-				err = errors.New("it has not begun")
+			if err == nil && !strings.Contains(string(text), "last log line") {
+				err = errors.New("the process has not started yet")
 			}
 			return err
 		})
@@ -67,19 +67,19 @@ func TestEvidence(t *testing.T) {
 		t.Fatal(err)
 	}
 	End(tb, []Process{all["runs"], all["paused"], all["killed"]})
-	said := tb.said.String()
-	for _, want := range []string{"runs: clusd runs as process ", "paused: clusd runs as process ", "killed: clusd has ended: signal: killed", "the last word"} {
-		if !strings.Contains(said, want) {
-			t.Errorf("no %q in\n%s", want, said)
+	logged := tb.logged.String()
+	for _, want := range []string{"runs: clusd runs as process ", "paused: clusd runs as process ", "killed: clusd exited: signal: killed", "last log line"} {
+		if !strings.Contains(logged, want) {
+			t.Errorf("no %q in\n%s", want, logged)
 		}
 	}
 	for name, stacks := range map[string]bool{"runs": true, "paused": true, "killed": false} {
 		log, err := os.ReadFile(filepath.Join(Kept(tb), name+".log"))
 		if err != nil || strings.Contains(string(log), "nodes.TestEvidence(") != stacks {
-			t.Errorf("%s, %v: stacks are to be there: %t\n%s", name, err, stacks, log)
+			t.Errorf("%s: error %v, want stacks in the log: %t\n%s", name, err, stacks, log)
 		}
 	}
-	if strings.Contains(said, "goroutine") || strings.Contains(said, "has not written") {
-		t.Errorf("it says too much:\n%s", said)
+	if strings.Contains(logged, "goroutine") || strings.Contains(logged, "has not written") {
+		t.Errorf("the test log has stacks or a timeout:\n%s", logged)
 	}
 }

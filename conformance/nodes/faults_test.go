@@ -1,4 +1,4 @@
-package faults
+package nodes
 
 import (
 	"context"
@@ -13,24 +13,36 @@ import (
 	"testing"
 	"time"
 
-	"clusd/conformance/nodes"
-
 	"golang.org/x/sys/unix"
+
+	"clusd/internal/skip"
 )
 
-// probe sends packets from one host to another and gives how many of them came, in percent. It waits for as many as are expected at least.
-func probe(t *testing.T, from, to *host, interconnect, packets, least int) int {
+// skipUnlessSystemTest skips a test that changes the machine, unless `make test-system` runs it.
+func skipUnlessSystemTest(t *testing.T) {
 	t.Helper()
+	const purpose = "for network namespaces, mounts and cgroups"
+	if testing.Short() {
+		t.Skip("skipped with -short: needs root " + purpose)
+	}
+	skip.UnlessRoot(t, purpose)
+}
+
+// probe sends UDP packets from one host to another and returns the percentage that arrived. It
+// waits long until minPercent have arrived, and briefly after that.
+func probe(t *testing.T, from, to *Host, interconnect, packets, minPercent int) int {
+	t.Helper()
+	addr := to.Address(interconnect).Addr().String() + ":4711"
 	var in net.PacketConn
 	var out net.Conn
-	err := nodes.In(to.ns, func() (err error) {
-		in, err = net.ListenPacket("udp4", to.addrs[interconnect]+":4711")
+	err := to.Do(func() (err error) {
+		in, err = net.ListenPacket("udp4", addr)
 		return err
 	})
 	if err == nil {
 		defer in.Close()
-		err = nodes.In(from.ns, func() (err error) {
-			out, err = net.Dial("udp4", to.addrs[interconnect]+":4711")
+		err = from.Do(func() (err error) {
+			out, err = net.Dial("udp4", addr)
 			return err
 		})
 	}
@@ -43,12 +55,12 @@ func probe(t *testing.T, from, to *host, interconnect, packets, least int) int {
 			t.Fatal(err)
 		}
 	}
-	came := 0
+	arrived := 0
 	buf := make([]byte, 64)
-	for came < packets {
-		wait := 300 * time.Millisecond // for more than must come
-		if came*100 < least*packets {
-			wait = readyTimeout
+	for arrived < packets {
+		wait := 300 * time.Millisecond
+		if arrived*100 < minPercent*packets {
+			wait = Patience
 		}
 		if err := in.SetReadDeadline(time.Now().Add(wait)); err != nil {
 			t.Fatal(err)
@@ -56,62 +68,65 @@ func probe(t *testing.T, from, to *host, interconnect, packets, least int) int {
 		if _, _, err := in.ReadFrom(buf); err != nil {
 			break
 		}
-		came++
+		arrived++
 	}
-	return came * 100 / packets
+	return arrived * 100 / packets
 }
 
 func TestNetworkFaults(t *testing.T) {
-	n := newNetwork(t, 3, 2)
-	c := &cluster{network: n, nodes: make([]*node, 3)}
-	a, b, d := n.hosts[0], n.hosts[1], n.hosts[2]
+	skipUnlessSystemTest(t)
+	n := newNetwork(t, 3, 2, false)
+	a, b, c := n.Hosts[0], n.Hosts[1], n.Hosts[2]
+	type path struct {
+		from, to  *Host
+		low, high int // percentage of packets that arrive
+	}
 	for _, tt := range []struct {
-		fault     fault
-		from, to  *host
-		low, high int
+		name   string
+		inject func() error
+		paths  []path
 	}{
-		{fault{kind: loss, amount: 0}, a, b, 100, 100},
-		{fault{kind: deaf, node: 1}, a, b, 0, 0},
-		{fault{kind: deaf, node: 1}, b, a, 100, 100},
-		{fault{kind: deaf, node: 1}, a, d, 100, 100},
-		{fault{kind: mute, node: 1}, b, a, 0, 0},
-		{fault{kind: mute, node: 1}, a, b, 100, 100},
-		{fault{kind: split, node: 2, amount: 1}, a, d, 0, 0},
-		{fault{kind: split, node: 2, amount: 1}, d, b, 0, 0},
-		{fault{kind: split, node: 2, amount: 1}, a, b, 100, 100},
-		{fault{kind: loss, amount: 50}, a, b, 25, 75},
+		{"no loss", func() error { return n.DropAtRandom(0) }, []path{{a, b, 100, 100}}},
+		{"DropTo", func() error { return n.DropTo(b) }, []path{{a, b, 0, 0}, {b, a, 100, 100}, {a, c, 100, 100}}},
+		{"DropFrom", func() error { return n.DropFrom(b) }, []path{{b, a, 0, 0}, {a, b, 100, 100}}},
+		{"Partition", func() error { return n.Partition(c) }, []path{{a, c, 0, 0}, {c, b, 0, 0}, {a, b, 100, 100}}},
+		{"50% loss", func() error { return n.DropAtRandom(50) }, []path{{a, b, 25, 75}}},
 	} {
-		if err := c.disturb(tt.fault); err != nil {
+		if err := tt.inject(); err != nil {
 			t.Fatal(err)
 		}
-		for interconnect := range 2 {
-			if got := probe(t, tt.from, tt.to, interconnect, 100, tt.low); got < tt.low || got > tt.high {
-				t.Errorf("%s: %d %% came from %s to %s on interconnect %d, want %d to %d", tt.fault, got, tt.from.ns, tt.to.ns, interconnect, tt.low, tt.high)
+		for _, p := range tt.paths {
+			for k := range 2 {
+				if got := probe(t, p.from, p.to, k, 100, p.low); got < p.low || got > p.high {
+					t.Errorf("%s: %d%% arrived from %s at %s on interconnect %d, want %d to %d",
+						tt.name, got, p.from.Namespace, p.to.Namespace, k, p.low, p.high)
+				}
 			}
 		}
-		if err := n.heal(); err != nil {
+		if err := n.Heal(); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if got := probe(t, a, b, 0, 100, 100); got != 100 {
-		t.Errorf("healed, but %d %% came", got)
+		t.Errorf("%d%% arrived after Heal, want all", got)
 	}
 }
 
-// Clients reach hosts, and the machine itself does not.
-func TestNetworkIsOfItsOwn(t *testing.T) {
-	n := newNetwork(t, 1, 1)
+// Clients reach the hosts, and the machine itself gets no new interface.
+func TestNetworkIsPrivate(t *testing.T) {
+	skipUnlessSystemTest(t)
+	n := &Node{Host: newNetwork(t, 1, 1, false).Hosts[0]}
 	var l net.Listener
-	if err := nodes.In(n.hosts[0].ns, func() (err error) {
-		l, err = net.Listen("tcp4", n.hosts[0].addrs[0]+":0")
+	if err := n.Host.Do(func() (err error) {
+		l, err = net.Listen("tcp4", n.Address()+":0")
 		return err
 	}); err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), Patience)
 	defer cancel()
-	conn, err := n.dial(ctx, l.Addr().String())
+	conn, err := n.DialContext(ctx, "tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,41 +143,42 @@ func TestNetworkIsOfItsOwn(t *testing.T) {
 }
 
 func TestDiskFaults(t *testing.T) {
-	d := newDisk(t, filepath.Join(t.TempDir(), "disk"), "probe")
-	f, err := os.Create(filepath.Join(d.dir, "file"))
+	skipUnlessSystemTest(t)
+	d := NewDisk(t, filepath.Join(t.TempDir(), "disk"), "probe")
+	f, err := os.Create(filepath.Join(d.Dir, "file"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	if err := d.fill(0); err != nil {
+	if err := d.Fill(0); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := f.Write(make([]byte, 1<<20)); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("write to a full disk: %v", err)
 	}
-	if err := errors.Join(d.empty(), d.fill(300<<20)); err != nil {
+	if err := errors.Join(d.Empty(), d.Fill(300<<20)); err != nil {
 		t.Fatal(err)
 	}
 	var fs unix.Statfs_t
-	if err := unix.Statfs(d.dir, &fs); err != nil {
+	if err := unix.Statfs(d.Dir, &fs); err != nil {
 		t.Fatal(err)
 	}
 	if free := int64(fs.Bavail) * fs.Bsize >> 20; free < 290 || free > 310 {
 		t.Errorf("%d MiB are free, want 300", free)
 	}
-	if err := d.empty(); err != nil {
+	if err := d.Empty(); err != nil {
 		t.Fatal(err)
 	}
 
 	const writes = 10
 	sync := func(limit int) time.Duration {
-		cmd := exec.Command("sh", "-c", fmt.Sprintf("read go && dd if=/dev/zero of=%s/synced bs=512 count=%d oflag=dsync", d.dir, writes))
+		cmd := exec.Command("sh", "-c", fmt.Sprintf("read go && dd if=/dev/zero of=%s/synced bs=512 count=%d oflag=dsync", d.Dir, writes))
 		start, err := cmd.StdinPipe()
 		if err == nil {
 			err = cmd.Start()
 		}
 		if err == nil {
-			err = d.slow(cmd.Process.Pid, limit)
+			err = d.Throttle(cmd.Process.Pid, limit)
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -180,7 +196,7 @@ func TestDiskFaults(t *testing.T) {
 	if slow < 300*time.Millisecond {
 		t.Errorf("%d writes took %s at 20 writes a second", writes, slow)
 	}
-	if err := nodes.Poll(t.Context(), readyTimeout, func() error { // the machine's own disk may be slow for a while
+	if err := Poll(t.Context(), Patience, func() error { // the machine's own disk may be slow for a while
 		if fast := sync(0); fast > slow/2 {
 			return fmt.Errorf("%d writes took %s at 20 writes a second, and %s without a limit", writes, slow, fast)
 		}
@@ -190,19 +206,20 @@ func TestDiskFaults(t *testing.T) {
 	}
 }
 
-// What a killed run has left the next one removes, and nothing else.
+// Sweep removes the leftovers of a killed run, and nothing else.
 func TestSweep(t *testing.T) {
-	const pid = 4194304 + 1 // no process has a larger number than 2^22
-	dir := filepath.Join(os.TempDir(), nodes.PrefixOf(pid)+"nodes")
+	skipUnlessSystemTest(t)
+	const pid = 4194304 + 1 // process IDs are at most 2^22
+	dir := filepath.Join(os.TempDir(), PrefixOf(pid)+"nodes")
 	mounted := filepath.Join(dir, "disk")
-	namespace, group := nodes.PrefixOf(pid)+"n1", filepath.Join(nodes.Blkio, nodes.PrefixOf(pid)+"n1")
-	scopes := filepath.Join(nodes.Blkio, fmt.Sprintf("clusd-%d-1eec0ffee5", pid)) // as the guardian of a node names them
-	err := errors.Join(os.MkdirAll(mounted, 0o700), nodes.Command("", "mount", "-t", "tmpfs", "none", mounted),
-		nodes.Command("", "ip", "netns", "add", namespace), os.Mkdir(group, 0o755), os.Mkdir(scopes, 0o755))
+	namespace, group := PrefixOf(pid)+"n1", filepath.Join(Blkio, PrefixOf(pid)+"n1")
+	scopes := filepath.Join(Blkio, fmt.Sprintf("clusd-%d-1eec0ffee5", pid)) // named like a guardian's cgroup
+	err := errors.Join(os.Mkdir(Dir(), 0o755), os.MkdirAll(mounted, 0o700), Command("", "mount", "-t", "tmpfs", "none", mounted),
+		Command("", "ip", "netns", "add", namespace), os.Mkdir(group, 0o755), os.Mkdir(scopes, 0o755))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := nodes.Sweep(func(p int) bool { return p == pid }); err != nil {
+	if err := Sweep(func(p int) bool { return p == pid }); err != nil {
 		t.Fatal(err)
 	}
 	for _, path := range []string{dir, filepath.Join("/run/netns", namespace), group} {
@@ -210,10 +227,7 @@ func TestSweep(t *testing.T) {
 			t.Errorf("%s is still there (%v)", path, err)
 		}
 	}
-	if _, err := os.Stat(nodes.Dir()); err != nil {
-		t.Error(err)
-	}
-	if err := os.Remove(scopes); err != nil {
-		t.Error(err)
+	if err := errors.Join(os.Remove(Dir()), os.Remove(scopes)); err != nil {
+		t.Errorf("Sweep removed too much: %v", err)
 	}
 }

@@ -1,121 +1,90 @@
-package faults
+package nodes
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"net"
-	"os"
+	"slices"
 	"strings"
-	"testing"
-
-	"clusd/conformance/nodes"
 )
 
-// network is hosts in network namespaces of their own, joined by one bridge for
-// each interconnect. The bridges are in a further namespace, where the clients
-// are too. The machine's own network has no part in it.
-type network struct {
-	bridges string // namespace
-	hosts   []*host
-}
+// This file injects network faults with nftables. The rules drop IPv4 packets between hosts, and
+// leave the traffic of clients alone.
 
-// host is a network namespace with one address on each interconnect.
-type host struct {
-	ns    string
-	addrs []string
-}
-
-// newNetwork makes hosts that reach each other over a number of interconnects.
-func newNetwork(tb testing.TB, hosts, interconnects int) *network {
-	tb.Helper()
-	if os.Getuid() != 0 {
-		tb.Fatal("network namespaces need root")
-	}
-	n := &network{bridges: nodes.Prefix() + "net"}
-	tb.Cleanup(func() {
-		if err := n.remove(); err != nil {
-			tb.Error(err)
-		}
-	})
-	var bridges strings.Builder
-	for k := range interconnects {
-		fmt.Fprintf(&bridges, "link add br%d type bridge\naddr add 10.77.%d.254/24 dev br%[1]d\nlink set br%[1]d up\n", k, k)
-	}
-	for i := range hosts {
-		h := &host{ns: fmt.Sprintf("%sn%d", nodes.Prefix(), i+1)}
-		for k := range interconnects {
-			h.addrs = append(h.addrs, fmt.Sprintf("10.77.%d.%d", k, i+1))
-			fmt.Fprintf(&bridges, "link add p%d.%d type veth peer name eth%[1]d netns %[3]s\nlink set p%[1]d.%[2]d master br%[1]d up\n", k, i, h.ns)
-		}
-		n.hosts = append(n.hosts, h)
-	}
-	if err := n.setUp(bridges.String()); err != nil {
-		tb.Fatal(err)
-	}
-	return n
-}
-
-func (n *network) setUp(bridges string) error {
-	err := nodes.Command("", "ip", "netns", "add", n.bridges)
-	for _, h := range n.hosts {
-		err = errors.Join(err, nodes.Command("", "ip", "netns", "add", h.ns))
-	}
-	if err = errors.Join(err, nodes.Command(bridges, "ip", "-n", n.bridges, "-batch", "-")); err != nil {
-		return err
-	}
-	for _, h := range n.hosts {
-		links := "link set lo up\n"
-		for k, addr := range h.addrs {
-			links += fmt.Sprintf("addr add %s/24 dev eth%d\nlink set eth%[2]d up\n", addr, k)
-		}
-		err = errors.Join(err, nodes.Command(links, "ip", "-n", h.ns, "-batch", "-"))
-	}
-	return errors.Join(err, n.heal())
-}
-
-// remove deletes the namespaces, and with them all that is in them.
-func (n *network) remove() error {
-	var err error
-	for _, h := range n.hosts {
-		err = errors.Join(err, nodes.Command("", "ip", "netns", "del", h.ns))
-	}
-	return errors.Join(err, nodes.Command("", "ip", "netns", "del", n.bridges))
-}
-
-// lose makes a host lose percent of the packets that come from another one, 100
-// for a cut in that direction. Clients are not touched.
-func (h *host) lose(from *host, percent int) error {
-	return h.nft(fmt.Sprintf("add rule inet faults in ip saddr { %s } numgen random mod 100 <= %d drop\n",
-		strings.Join(from.addrs, ", "), percent-1))
-}
-
-// heal ends all cuts and losses.
-func (n *network) heal() error {
-	var err error
-	for _, h := range n.hosts {
-		err = errors.Join(err, h.nft(`add table inet faults
+// filterChain creates the chain that holds the rules, unless it exists.
+const filterChain = `add table inet faults
 add chain inet faults in { type filter hook input priority 0; }
-flush chain inet faults in
-`))
+`
+
+func (h *Host) nft(command string) error {
+	return h.Command(filterChain+command+"\n", "nft", "-f", "-")
+}
+
+// Drop makes the host drop the incoming packets that match an nftables expression, until Heal.
+func (h *Host) Drop(match string) error {
+	return h.nft("add rule inet faults in " + match + " drop")
+}
+
+// Heal removes the rules that drop packets from all hosts.
+func (n *Network) Heal() error {
+	var err error
+	for _, h := range n.Hosts {
+		err = errors.Join(err, h.nft("flush chain inet faults in"))
 	}
 	return err
 }
 
-func (h *host) nft(script string) error { return h.command(script, "nft", "-f", "-") }
-
-// command runs a program on the host.
-func (h *host) command(input string, args ...string) error {
-	return nodes.In(h.ns, func() error { return nodes.Command(input, args[0], args[1:]...) })
+// DropAtRandom drops a percentage of the packets between all hosts.
+func (n *Network) DropAtRandom(percent int) error {
+	return n.dropBetween(percent, func(_, _ *Host) bool { return true })
 }
 
-// dial connects from where the clients are.
-func (n *network) dial(ctx context.Context, addr string) (conn net.Conn, err error) {
-	err = nodes.In(n.bridges, func() error {
-		// Without a second address family to try, the socket is made by this goroutine.
-		d := net.Dialer{FallbackDelay: -1}
-		conn, err = d.DialContext(ctx, "tcp4", addr)
-		return err
+// DropTo drops the packets that the other hosts send to h.
+func (n *Network) DropTo(h *Host) error {
+	return n.dropBetween(100, func(_, to *Host) bool { return to == h })
+}
+
+// DropFrom drops the packets that h sends to the other hosts.
+func (n *Network) DropFrom(h *Host) error {
+	return n.dropBetween(100, func(from, _ *Host) bool { return from == h })
+}
+
+// Partition drops the packets between the given hosts and the others, in both directions.
+func (n *Network) Partition(side ...*Host) error {
+	return n.dropBetween(100, func(from, to *Host) bool {
+		return slices.Contains(side, from) != slices.Contains(side, to)
 	})
-	return conn, err
+}
+
+// PartitionOn drops the packets between h and the other hosts on one interconnect.
+func (n *Network) PartitionOn(h *Host, interconnect int) error {
+	drop := func(from, to *Host) error {
+		return to.Drop(fmt.Sprint("ip saddr ", from.Address(interconnect).Addr()))
+	}
+	var err error
+	for _, other := range n.Hosts {
+		if other != h {
+			err = errors.Join(err, drop(other, h), drop(h, other))
+		}
+	}
+	return err
+}
+
+// dropBetween drops a percentage of the packets for each selected pair of hosts, on all
+// interconnects.
+func (n *Network) dropBetween(percent int, selected func(from, to *Host) bool) error {
+	var err error
+	for _, to := range n.Hosts {
+		for _, from := range n.Hosts {
+			if from == to || percent == 0 || !selected(from, to) {
+				continue
+			}
+			var sources []string
+			for k := range from.links {
+				sources = append(sources, from.Address(k).Addr().String())
+			}
+			match := fmt.Sprintf("ip saddr { %s } numgen random mod 100 <= %d", strings.Join(sources, ", "), percent-1)
+			err = errors.Join(err, to.Drop(match))
+		}
+	}
+	return err
 }

@@ -15,28 +15,29 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Network is hosts in network namespaces of their own.
+// Network is a set of hosts, each in its own network namespace.
 type Network struct {
 	Clients string // namespace of the bridges and of clients
 	Hosts   []*Host
+	ipv6    bool // the hosts and the clients also have IPv6 addresses
 }
 
-// Host is a network namespace with an interface, "eth0" and so on, on each interconnect: an IPv4 and an IPv6 address each.
+// Host is a network namespace with one interface per interconnect: eth0, eth1 and so on.
 type Host struct {
 	Namespace string
-	Group     string // control group of its services, a directory
+	Group     string // directory of the cgroup that its processes run in
 	index     int    // from 0
 	links     int
 	network   *Network
 }
 
-// Address is the host's address on an interconnect: of host 1, 10.79.0.1/24 on the first.
+// Address returns the host's IPv4 address on an interconnect, such as 10.79.0.1/24.
 func (h *Host) Address(interconnect int) netip.Prefix { return prefix4(interconnect, h.index+1) }
 
-// Address6 is its IPv6 address: of host 1, fd79:0::1/64 on the first.
+// Address6 returns the host's IPv6 address on an interconnect, such as fd79:0::1/64.
 func (h *Host) Address6(interconnect int) netip.Prefix { return prefix6(interconnect, h.index+1) }
 
-// Free is an address on an interconnect that no host has: n from 100 to 250.
+// Free returns an unused address on an interconnect. Its last byte n must be from 100 to 250.
 func Free(interconnect, n int) netip.Prefix { return prefix4(interconnect, n) }
 
 // Free6 is Free for IPv6.
@@ -50,13 +51,19 @@ func prefix6(interconnect, n int) netip.Prefix {
 	return netip.PrefixFrom(netip.AddrFrom16([16]byte{0: 0xfd, 1: 0x79, 3: byte(interconnect), 15: byte(n)}), 64)
 }
 
-// clients is the last octet of the clients' address on each interconnect.
+// clients is the last byte of the clients' address on each interconnect.
 const clients = 254
 
-// NewNetwork makes hosts that reach each other over a number of interconnects. It goes with the test.
+// NewNetwork creates hosts with IPv4 and IPv6 addresses, joined by the given number of
+// interconnects. It removes them when the test ends.
 func NewNetwork(tb testing.TB, hosts, interconnects int) *Network {
 	tb.Helper()
-	n := &Network{Clients: Prefix() + "net"}
+	return newNetwork(tb, hosts, interconnects, true)
+}
+
+func newNetwork(tb testing.TB, hosts, interconnects int, ipv6 bool) *Network {
+	tb.Helper()
+	n := &Network{Clients: Prefix() + "net", ipv6: ipv6}
 	for i := range hosts {
 		n.Hosts = append(n.Hosts, &Host{Namespace: fmt.Sprintf("%sh%d", Prefix(), i+1), index: i, links: interconnects, network: n})
 	}
@@ -72,7 +79,7 @@ func NewNetwork(tb testing.TB, hosts, interconnects int) *Network {
 }
 
 func (n *Network) setUp(interconnects int) error {
-	groups, err := unified()
+	groups, err := cgroupRoot()
 	if err != nil {
 		return err
 	}
@@ -84,8 +91,7 @@ func (n *Network) setUp(interconnects int) error {
 	var bridges strings.Builder
 	fmt.Fprintln(&bridges, "link set lo up")
 	for k := range interconnects {
-		fmt.Fprintf(&bridges, "link add br%d type bridge\naddr add %s dev br%[1]d\naddr add %[3]s dev br%[1]d nodad\nlink set br%[1]d up\n",
-			k, prefix4(k, clients), prefix6(k, clients))
+		fmt.Fprintf(&bridges, "link add br%d type bridge\n%s", k, n.linkUp(fmt.Sprint("br", k), k, clients))
 		for _, h := range n.Hosts {
 			fmt.Fprintf(&bridges, "link add p%d.%d type veth peer name eth%[1]d netns %[3]s\nlink set p%[1]d.%[2]d master br%[1]d up\n", k, h.index, h.Namespace)
 		}
@@ -97,7 +103,17 @@ func (n *Network) setUp(interconnects int) error {
 	return err
 }
 
-// remove deletes the control groups and the namespaces, and with them all that is in them.
+// linkUp returns the ip commands that assign a device its addresses and bring it up. The addresses
+// end in the byte last.
+func (n *Network) linkUp(device string, interconnect, last int) string {
+	script := fmt.Sprintf("addr add %s dev %s\n", prefix4(interconnect, last), device)
+	if n.ipv6 {
+		script += fmt.Sprintf("addr add %s dev %s nodad\n", prefix6(interconnect, last), device)
+	}
+	return script + "link set " + device + " up\n"
+}
+
+// remove deletes the cgroups and the namespaces with all their contents.
 func (n *Network) remove() error {
 	var err error
 	for _, h := range n.Hosts {
@@ -106,31 +122,49 @@ func (n *Network) remove() error {
 	return errors.Join(err, Command("", "ip", "netns", "del", n.Clients))
 }
 
-// Plug puts the host on the network as after a boot: with its own addresses and no others.
+// Plug resets the host's interfaces as a boot would: they are up, and have only their own
+// addresses.
 func (h *Host) Plug() error {
 	links := "link set lo up\n"
 	for k := range h.links {
-		links += fmt.Sprintf("addr flush dev eth%d\naddr add %s dev eth%[1]d\naddr add %[3]s dev eth%[1]d nodad\nlink set eth%[1]d up\n",
-			k, h.Address(k), h.Address6(k))
+		links += fmt.Sprintf("addr flush dev eth%d\n%s", k, h.network.linkUp(fmt.Sprint("eth", k), k, h.index+1))
 	}
 	return Command(links, "ip", "-n", h.Namespace, "-batch", "-")
 }
 
-// Cable pulls or puts back the cable of one interconnect at the switch: the host loses its carrier.
+// Cable plugs or unplugs one of the host's cables at the switch. Unplugged, the host has no
+// carrier.
 func (h *Host) Cable(interconnect int, in bool) error {
-	state := "down"
-	if in {
-		state = "up"
-	}
 	return h.network.Do(func() error {
-		return Command("", "ip", "link", "set", fmt.Sprintf("p%d.%d", interconnect, h.index), state)
+		return Command("", "ip", "link", "set", fmt.Sprintf("p%d.%d", interconnect, h.index), linkState(in))
 	})
 }
 
-// Do calls fn where the host's processes belong.
+// SetLinks brings all of the host's interfaces up or down, on the host itself.
+func (h *Host) SetLinks(up bool) error {
+	var script string
+	for k := range h.links {
+		script += fmt.Sprintf("link set eth%d %s\n", k, linkState(up))
+	}
+	return Command(script, "ip", "-n", h.Namespace, "-batch", "-")
+}
+
+func linkState(up bool) string {
+	if up {
+		return "up"
+	}
+	return "down"
+}
+
+// Command runs a program on the host.
+func (h *Host) Command(input, name string, args ...string) error {
+	return h.Do(func() error { return Command(input, name, args...) })
+}
+
+// Do calls fn in the host's network namespace.
 func (h *Host) Do(fn func() error) error { return In(h.Namespace, fn) }
 
-// Do calls fn where clients are.
+// Do calls fn in the clients' network namespace.
 func (n *Network) Do(fn func() error) error { return In(n.Clients, fn) }
 
 // MAC is the hardware address of an interface of the host.
@@ -145,7 +179,7 @@ func (h *Host) MAC(interconnect int) (mac net.HardwareAddr, err error) {
 	return mac, err
 }
 
-// Has tells whether an interface of the host has an address.
+// Has reports whether the host has the address on any interface.
 func (h *Host) Has(addr netip.Addr) (bool, error) {
 	list, err := h.addresses()
 	return slices.Contains(list, addr), err
@@ -166,26 +200,27 @@ func (h *Host) addresses() (list []netip.Addr, err error) {
 
 func netns(name string) string { return filepath.Join("/run/netns", name) }
 
-// In runs fn on a thread that is in a network namespace, and takes the thread back. Sockets and processes that fn makes stay there.
+// In calls fn on a thread that has temporarily entered a network namespace. Sockets and processes
+// that fn creates stay in that namespace.
 func In(namespace string, fn func() error) error {
-	there, err := os.Open(netns(namespace))
+	target, err := os.Open(netns(namespace))
 	if err != nil {
 		return err
 	}
-	defer there.Close() //nolint:errcheck // it was only read
+	defer target.Close() //nolint:errcheck // it was only read
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	here, err := os.Open(fmt.Sprintf("/proc/self/task/%d/ns/net", unix.Gettid()))
+	current, err := os.Open(fmt.Sprintf("/proc/self/task/%d/ns/net", unix.Gettid()))
 	if err != nil {
 		return err
 	}
-	defer here.Close() //nolint:errcheck // it was only read
-	if err := unix.Setns(int(there.Fd()), unix.CLONE_NEWNET); err != nil {
+	defer current.Close() //nolint:errcheck // it was only read
+	if err := unix.Setns(int(target.Fd()), unix.CLONE_NEWNET); err != nil {
 		return fmt.Errorf("enter namespace %s: %w", namespace, err)
 	}
 	defer func() {
-		if err := unix.Setns(int(here.Fd()), unix.CLONE_NEWNET); err != nil {
-			panic(fmt.Sprintf("leave namespace %s: %v", namespace, err)) // the thread is of no use to others
+		if err := unix.Setns(int(current.Fd()), unix.CLONE_NEWNET); err != nil {
+			panic(fmt.Sprintf("leave namespace %s: %v", namespace, err)) // other goroutines must not use this thread
 		}
 	}()
 	return fn()

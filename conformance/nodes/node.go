@@ -15,80 +15,142 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"clusd/conformance/internal/rawrpc"
 )
 
-// Node is one host's clusd. It is driven by one goroutine.
+// Node is the clusd of one host. It is not safe for concurrent use.
 type Node struct {
-	Name string // NODE1 and so on
-	Host *Host
-	Dir  string // of its files: configuration and log, and clusd's own below
+	Name  string // NODE1 and so on
+	Index int    // 0 for NODE1
+	Host  *Host  // nil if the node uses a loopback address
+	Disk  *Disk  // nil unless FaultOptions.Disks is set
+	Dir   string // holds the configuration file, the log and StateDir
 
 	// Program is the path of the node's clusd binary. The default is Clusd().
 	Program string
 
 	ownMounts bool
-	furnish   string
+	prelude   string // see Options.Furnish
+	witness   bool
+
+	session *rawrpc.Session // kept by Try
 
 	cmd  *exec.Cmd     // the last one started
-	done chan struct{} // closed when it has ended
+	done chan struct{} // closed when cmd has exited
 }
 
 // Config is the node's configuration file.
-func (n *Node) Config() string  { return filepath.Join(n.Dir, "clusd.yaml") }
-func (n *Node) logFile() string { return filepath.Join(n.Dir, "clusd.log") }
+func (n *Node) Config() string { return filepath.Join(n.Dir, "clusd.yaml") }
+
+// LogFile is the file that receives the output of clusd.
+func (n *Node) LogFile() string { return filepath.Join(n.Dir, "clusd.log") }
+
+// StateDir is clusd's data directory. It is on the node's Disk, if there is one.
+func (n *Node) StateDir() string {
+	if n.Disk != nil {
+		return filepath.Join(n.Disk.Dir, "clusd")
+	}
+	return filepath.Join(n.Dir, "clusd")
+}
+
+// Address is the node's IPv4 address on the first interconnect, or its loopback address.
+func (n *Node) Address() string {
+	if n.Host == nil {
+		return LoopbackAddress(n.Index + 1)
+	}
+	return n.Host.Address(0).Addr().String()
+}
 
 func (n *Node) program() string { return cmp.Or(n.Program, Clusd()) }
 
 func (n *Node) writeConfig(more string) error {
 	if !strings.Contains(more, "resources:") {
-		more += "resources:\n  ocf_dir: \"\"\n" // a hundred agents are nothing to a test that does not run them
+		more += "resources:\n  ocf_dir: \"\"\n" // skips loading about a hundred OCF agents
 	}
 	text := fmt.Sprintf("dir: %q\nnode:\n  name: %s\n  address: %s\nlog:\n  format: json\n%s",
-		filepath.Join(n.Dir, "clusd"), n.Name, n.Host.Address(0).Addr(), more)
-	return errors.Join(os.MkdirAll(n.Dir, 0o700), os.WriteFile(n.Config(), []byte(text), 0o600))
+		n.StateDir(), n.Name, n.Address(), more)
+	return os.WriteFile(n.Config(), []byte(text), 0o600)
 }
 
-// Clusd runs a command of clusd on the node and gives what it printed.
+// onHost calls fn in the node's network namespace.
+func (n *Node) onHost(fn func() error) error {
+	if n.Host == nil {
+		return fn()
+	}
+	return n.Host.Do(fn)
+}
+
+// Clusd runs a clusd command on the node and returns its output.
 func (n *Node) Clusd(input string, args ...string) (out string, err error) {
-	err = n.Host.Do(func() error {
+	err = n.onHost(func() error {
 		out, err = Output(input, n.program(), append(args, "--config", n.Config())...)
 		return err
 	})
 	return out, err
 }
 
-// Start runs clusd, which dies with the process of the test.
+// token creates a join token. The node must be serving.
+func (n *Node) token() (string, error) {
+	out, err := n.Clusd("", "token", "create")
+	return strings.TrimSpace(out), err
+}
+
+// Join adds the node to the cluster of member. It does not start the node.
+func (n *Node) Join(member *Node) error {
+	token, err := member.token()
+	if err == nil {
+		_, err = n.Clusd("", "join", member.Address(), "--token", token)
+	}
+	return err
+}
+
+// Start runs clusd in the background. The kernel kills it when the test's process exits.
 func (n *Node) Start() error {
-	log, err := os.OpenFile(n.logFile(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	if n.witness {
+		return n.StartWith("witness")
+	}
+	return n.StartWith("run")
+}
+
+// StartWith is like Start, but takes clusd's command and flags.
+func (n *Node) StartWith(args ...string) error {
+	log, err := os.OpenFile(n.LogFile(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return err
 	}
-	defer log.Close() //nolint:errcheck // the process has its own
-	group, err := os.Open(n.Host.Group)
-	if err != nil {
-		return err
+	defer log.Close() //nolint:errcheck // the process has its own descriptor
+	argv := slices.Concat([]string{n.program()}, args, []string{"--config", n.Config()})
+	if n.prelude != "" {
+		argv = append([]string{"sh", "-ec", n.prelude + "\nexec \"$@\"", "sh"}, argv...)
 	}
-	defer group.Close() //nolint:errcheck // only a place
-	cmd := exec.Command("sh", "-ec", n.furnish+"\nexec \"$@\"", "sh", n.program(), "run", "--config", n.Config())
+	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true, UseCgroupFD: true, CgroupFD: int(group.Fd())}
-	if n.ownMounts {
-		cmd.SysProcAttr.Unshareflags = syscall.CLONE_NEWNS // without a way back: the runtime makes them private
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
+	if n.Host != nil {
+		group, err := os.Open(n.Host.Group)
+		if err != nil {
+			return err
+		}
+		defer group.Close() //nolint:errcheck // nothing is written
+		cmd.SysProcAttr.UseCgroupFD, cmd.SysProcAttr.CgroupFD = true, int(group.Fd())
 	}
-	if err := n.Host.Do(cmd.Start); err != nil {
+	if n.ownMounts {
+		cmd.SysProcAttr.Unshareflags = syscall.CLONE_NEWNS // Go also makes the mounts private
+	}
+	if err := n.onHost(cmd.Start); err != nil {
 		return fmt.Errorf("start %s: %w", n.Name, err)
 	}
 	done := make(chan struct{})
 	go func() {
-		// How it ended is in cmd.ProcessState.
-		_ = cmd.Wait()
+		_ = cmd.Wait() // ExitState has the result
 		close(done)
 	}()
 	n.cmd, n.done = cmd, done
 	return nil
 }
 
-// Running tells whether clusd runs.
+// Running reports whether clusd is running.
 func (n *Node) Running() bool {
 	if n.cmd == nil {
 		return false
@@ -101,10 +163,10 @@ func (n *Node) Running() bool {
 	}
 }
 
-// Process is the process id of clusd.
+// Process returns the process ID of clusd.
 func (n *Node) Process() int { return n.cmd.Process.Pid }
 
-// Signal does nothing to a process that has ended.
+// Signal sends a signal to clusd. It does nothing if clusd has exited.
 func (n *Node) Signal(s os.Signal) error {
 	if err := n.cmd.Process.Signal(s); !errors.Is(err, os.ErrProcessDone) {
 		return err
@@ -112,12 +174,12 @@ func (n *Node) Signal(s os.Signal) error {
 	return nil
 }
 
-// Kill ends clusd at once, as kill -9.
-func (n *Node) Kill() error { return errors.Join(n.Signal(syscall.SIGKILL), n.ended()) }
+// Kill sends SIGKILL to clusd and waits for its exit.
+func (n *Node) Kill() error { return errors.Join(n.Signal(syscall.SIGKILL), n.AwaitExit()) }
 
-// Stop ends clusd as an administrator does; it must end cleanly.
+// Stop sends SIGTERM to clusd, and returns an error unless it exits successfully.
 func (n *Node) Stop() error {
-	if err := errors.Join(n.Signal(syscall.SIGTERM), n.ended()); err != nil {
+	if err := errors.Join(n.Signal(syscall.SIGTERM), n.AwaitExit()); err != nil {
 		return err
 	}
 	if !n.cmd.ProcessState.Success() {
@@ -126,31 +188,42 @@ func (n *Node) Stop() error {
 	return nil
 }
 
-func (n *Node) ended() error {
+// Pause stops clusd with SIGSTOP.
+func (n *Node) Pause() error { return n.Signal(syscall.SIGSTOP) }
+
+// Resume undoes Pause.
+func (n *Node) Resume() error { return n.Signal(syscall.SIGCONT) }
+
+// ExitState describes how clusd exited. It is valid once Running returns false.
+func (n *Node) ExitState() *os.ProcessState { return n.cmd.ProcessState }
+
+// AwaitExit waits until clusd has exited.
+func (n *Node) AwaitExit() error {
 	timer := time.NewTimer(Patience)
 	defer timer.Stop()
 	select {
 	case <-n.done:
 		return nil
 	case <-timer.C:
-		return fmt.Errorf("%s (process %d) has not ended within %s", n.Name, n.cmd.Process.Pid, Patience)
+		return fmt.Errorf("%s (process %d) did not exit within %s", n.Name, n.cmd.Process.Pid, Patience)
 	}
 }
 
-// Crash is a power failure: the host is off the network, has no addresses, and all that runs on it is dead. Restart ends it.
+// Crash simulates a power failure: the host's interfaces go down and lose their addresses, and all
+// its processes are killed. Restart undoes it.
 func (n *Node) Crash() error {
 	off := ""
 	for k := range n.Host.links {
 		off += fmt.Sprintf("link set eth%d down\naddr flush dev eth%[1]d\n", k)
 	}
-	return errors.Join(Command(off, "ip", "-n", n.Host.Namespace, "-batch", "-"), n.Host.KillAll(), n.ended())
+	return errors.Join(Command(off, "ip", "-n", n.Host.Namespace, "-batch", "-"), n.Host.KillAll(), n.AwaitExit())
 }
 
 // Restart boots the host and starts clusd.
 func (n *Node) Restart() error { return errors.Join(n.Host.Plug(), n.Start()) }
 
-// KillAll kills all processes of the host at once, and leaves its network as it is.
-func (n *Node) KillAll() error { return errors.Join(n.Host.KillAll(), n.ended()) }
+// KillAll kills all processes of the node's host at once. It leaves the network unchanged.
+func (n *Node) KillAll() error { return errors.Join(n.Host.KillAll(), n.AwaitExit()) }
 
 // Processes lists the processes in the network namespace of the host.
 func (h *Host) Processes() ([]int, error) {
@@ -158,14 +231,15 @@ func (h *Host) Processes() ([]int, error) {
 	if err := unix.Stat(netns(h.Namespace), &want); err != nil {
 		return nil, err
 	}
-	// Each thread by itself: the first one of a process that is ending is in no namespace any more when others still hold files.
+	// Check every thread: the main thread of an exiting process leaves the namespace while other
+	// threads still hold files.
 	threads, err := filepath.Glob("/proc/[0-9]*/task/[0-9]*")
 	if err != nil {
 		return nil, err
 	}
 	var list []int
 	for _, d := range threads {
-		if unix.Stat(d+"/ns/net", &have) != nil || have.Ino != want.Ino { // it has ended
+		if unix.Stat(d+"/ns/net", &have) != nil || have.Ino != want.Ino { // exited, or on another host
 			continue
 		}
 		pid, err := strconv.Atoi(strings.Split(d, "/")[2])
@@ -176,7 +250,7 @@ func (h *Host) Processes() ([]int, error) {
 	return list, nil
 }
 
-// KillAll kills all processes of the host at once. It returns when none of them holds on to anything.
+// KillAll kills all processes of the host at once. It returns when they have released their files.
 func (h *Host) KillAll() error {
 	killed := map[int]bool{}
 	return Poll(context.Background(), Patience, func() error {
@@ -184,10 +258,10 @@ func (h *Host) KillAll() error {
 		if err != nil {
 			return err
 		}
-		for _, s := range []syscall.Signal{unix.SIGSTOP, unix.SIGKILL} { // so that none sees another die
+		for _, s := range []syscall.Signal{unix.SIGSTOP, unix.SIGKILL} { // stop first, so that none sees another die
 			for _, pid := range list {
 				killed[pid] = true
-				_ = unix.Kill(pid, s) // those that have ended are no more
+				_ = unix.Kill(pid, s) // it may have exited
 			}
 		}
 		if len(list) > 0 { // they may have started others
@@ -197,7 +271,7 @@ func (h *Host) KillAll() error {
 			stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 			threads, terr := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
 			if err == nil && terr == nil && (!strings.Contains(string(stat), ") Z ") || len(threads) > 1) {
-				return fmt.Errorf("process %d of %s has not ended", pid, h.Namespace)
+				return fmt.Errorf("process %d of %s has not exited", pid, h.Namespace)
 			}
 		}
 		return nil

@@ -10,7 +10,8 @@ import (
 	"clusd/opnums/client"
 )
 
-// Opnums of methods that take an object and nothing else, and codes that the helpers below know ([MS-CMRP] 3.1.4.2, [MS-ERREF] 2.2).
+// Opnums of methods whose only argument is an object, and the status codes that the helpers below
+// expect ([MS-CMRP] 3.1.4.2, [MS-ERREF] 2.2).
 const (
 	opFail           = 16
 	opOnline         = 17
@@ -20,17 +21,18 @@ const (
 	ioPending        = client.Status(997)
 	alreadyExists    = client.Status(5010)
 	dependencyExists = client.Status(5003)
-	storedOnly       = client.Status(5024) // what is online takes them at its next start, unless its type knows better
+	storedOnly       = client.Status(5024) // the properties apply at the resource's next start
 )
 
-// Resource is a resource to make. Properties are "Name=value"; numbers in decimal, lists with commas.
+// Resource describes a resource to create. Properties have the form "Name=value", with decimal
+// numbers and comma-separated lists.
 type Resource struct {
 	Group, Name, Type string
 	Properties        []string
 	DependsOn         []string
 }
 
-// Group makes a group of resources, and does not bring it online.
+// Group creates an offline group with the given resources.
 func (c *Cluster) Group(tb testing.TB, name string, resources ...Resource) {
 	tb.Helper()
 	c.Must(tb, func(cl *client.Client) error { return unless(cl.CreateGroup(name, 0), alreadyExists) })
@@ -40,7 +42,7 @@ func (c *Cluster) Group(tb testing.TB, name string, resources ...Resource) {
 	}
 }
 
-// Create makes a resource.
+// Create creates a resource.
 func (c *Cluster) Create(tb testing.TB, r Resource) {
 	tb.Helper()
 	c.Must(tb, func(cl *client.Client) error {
@@ -67,7 +69,8 @@ func unless(err error, codes ...client.Status) error {
 	return err
 }
 
-// Set sets properties of a resource, "Name=value" each. A refusal is a client.Status.
+// Set sets properties of a resource, each given as "Name=value". If the cluster refuses, the error
+// is a client.Status.
 func (c *Cluster) Set(resource string, properties ...string) error {
 	return c.Do(func(cl *client.Client) error {
 		return cl.With(client.Resources, resource, func(o *client.Object) error {
@@ -93,7 +96,7 @@ func (c *Cluster) Set(resource string, properties ...string) error {
 	})
 }
 
-// Property is a property of a resource, as clusctl shows it.
+// Property returns a property of a resource as clusctl prints it.
 func (c *Cluster) Property(resource, name string) (value string, err error) {
 	err = c.Do(func(cl *client.Client) error {
 		return cl.With(client.Resources, resource, func(o *client.Object) error {
@@ -110,7 +113,7 @@ func (c *Cluster) Property(resource, name string) (value string, err error) {
 	return value, err
 }
 
-// WaitProperty waits until a property has a value.
+// WaitProperty waits until the function accepts the value of a property.
 func (c *Cluster) WaitProperty(tb testing.TB, resource, name string, is func(value string) bool) {
 	tb.Helper()
 	Wait(tb, func() error {
@@ -122,25 +125,25 @@ func (c *Cluster) WaitProperty(tb testing.TB, resource, name string, is func(val
 	})
 }
 
-// Online asks for a resource to come online, and Offline to go offline; they do not wait.
+// Online asks for a resource to come online. It does not wait.
 func (c *Cluster) Online(tb testing.TB, resource string) {
 	tb.Helper()
 	c.ask(tb, client.Resources, resource, opOnline)
 }
 
-// Offline is the contrary.
+// Offline asks for a resource to go offline. It does not wait.
 func (c *Cluster) Offline(tb testing.TB, resource string) {
 	tb.Helper()
 	c.ask(tb, client.Resources, resource, opOffline)
 }
 
-// Fail lets a resource fail.
+// Fail makes a resource fail.
 func (c *Cluster) Fail(tb testing.TB, resource string) {
 	tb.Helper()
 	c.ask(tb, client.Resources, resource, opFail)
 }
 
-// OnlineGroup asks for a group to come online, and waits until something comes of it.
+// OnlineGroup asks for a group to come online, and waits until it has left the state Offline.
 func (c *Cluster) OnlineGroup(tb testing.TB, group string) {
 	tb.Helper()
 	c.ask(tb, client.Groups, group, opOnlineGroup)
@@ -184,7 +187,7 @@ func (n *Node) String() string {
 	return n.Name
 }
 
-// Owner gives state and owner of a group; nil is a node that is not of the cluster.
+// Owner returns the state and owner of a group. The owner is nil if it is not one of Nodes.
 func (c *Cluster) Owner(group string) (state string, owner *Node, err error) {
 	err = c.Do(func(cl *client.Client) error {
 		return cl.With(client.Groups, group, func(o *client.Object) error {
@@ -208,7 +211,8 @@ func (c *Cluster) node(name string) *Node {
 	return nil
 }
 
-// WaitOnline waits until a group is online on a node, and gives that. on nil is any node.
+// WaitOnline waits until a group is online on the node, or on any node if on is nil. It returns the
+// owner.
 func (c *Cluster) WaitOnline(tb testing.TB, group string, on *Node) (owner *Node) {
 	tb.Helper()
 	Wait(tb, func() error {
@@ -222,7 +226,7 @@ func (c *Cluster) WaitOnline(tb testing.TB, group string, on *Node) (owner *Node
 	return owner
 }
 
-// WaitElsewhere waits until a group is online on another node than it was, and gives that.
+// WaitElsewhere waits until a group is online on a node other than was, and returns that node.
 func (c *Cluster) WaitElsewhere(tb testing.TB, group string, was *Node) (owner *Node) {
 	tb.Helper()
 	Wait(tb, func() error {
@@ -236,7 +240,7 @@ func (c *Cluster) WaitElsewhere(tb testing.TB, group string, was *Node) (owner *
 	return owner
 }
 
-// WaitGroup waits until a group is in a state: "Offline", "Failed".
+// WaitGroup waits until a group has a state, such as "Offline" or "Failed".
 func (c *Cluster) WaitGroup(tb testing.TB, group, want string) {
 	tb.Helper()
 	Wait(tb, func() error {
@@ -248,7 +252,7 @@ func (c *Cluster) WaitGroup(tb testing.TB, group, want string) {
 	})
 }
 
-// State is the state of a resource, in a word.
+// State returns the name of a resource's state.
 func (c *Cluster) State(resource string) (state string, err error) {
 	err = c.Do(func(cl *client.Client) error {
 		return cl.With(client.Resources, resource, func(o *client.Object) error {
@@ -259,7 +263,7 @@ func (c *Cluster) State(resource string) (state string, err error) {
 	return state, err
 }
 
-// WaitState waits until a resource is in a state: "Online", "Failed".
+// WaitState waits until a resource has a state, such as "Online" or "Failed".
 func (c *Cluster) WaitState(tb testing.TB, resource, want string) {
 	tb.Helper()
 	Wait(tb, func() error {
@@ -271,7 +275,7 @@ func (c *Cluster) WaitState(tb testing.TB, resource, want string) {
 	})
 }
 
-// Why is what the cluster says of the last decisions about a resource, and why it made them.
+// Why returns the cluster's recent decisions about a resource, with their reasons.
 func (c *Cluster) Why(resource string) (text string) {
 	err := c.Do(func(cl *client.Client) error {
 		return cl.With(client.Resources, resource, func(o *client.Object) error {
@@ -302,7 +306,7 @@ func (c *Cluster) Why(resource string) (text string) {
 	return text
 }
 
-// explain is Why for all members of a group.
+// explain returns Why for each resource of a group.
 func (c *Cluster) explain(group string) string {
 	var members []string
 	err := c.Do(func(cl *client.Client) error {

@@ -16,33 +16,34 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Recorder sees every address that comes to and goes from the hosts of a network, and what clients know of where it is, in the order
-// in which that happened: one socket hears the kernel's events of all namespaces, so no clock and no polling has a part in it.
+// Recorder records when addresses are added to and removed from the hosts of a network, and when
+// the clients' neighbour cache learns where they are. One netlink socket receives the events of all
+// namespaces, so their order depends on neither clocks nor polling.
 type Recorder struct {
 	fd     int
-	hosts  map[int32]*Host  // by the number that the namespace has here; the clients' has none
+	hosts  map[int32]*Host  // by namespace ID; the clients' namespace has none
 	macs   map[string]*Host // by the hardware addresses of their interfaces
 	wg     sync.WaitGroup
 	closed chan struct{}
 
-	mu     sync.Mutex // guards what follows
-	on     map[netip.Addr][]*Host
-	stints map[netip.Addr]int
-	wrong  map[netip.Addr][]string
-	came   map[netip.Addr]time.Time // to the host where it is
-	known  map[netip.Addr]time.Time // to clients, since then
-	err    error
+	mu       sync.Mutex // guards what follows
+	on       map[netip.Addr][]*Host
+	arrivals map[netip.Addr]int
+	overlaps map[netip.Addr][]string
+	came     map[netip.Addr]time.Time // when the address arrived at its current host
+	known    map[netip.Addr]time.Time // when the clients learned of that
+	err      error
 }
 
-// Numbers of namespaces, as seen from this one: from here on.
+// firstNumber is the first ID that the recorder assigns to a host's namespace.
 const firstNumber = 7100
 
-// Record begins. It ends with the test.
+// Record starts a Recorder, which stops when the test ends.
 func Record(tb testing.TB, n *Network) *Recorder {
 	tb.Helper()
 	r := &Recorder{
-		hosts: map[int32]*Host{}, macs: map[string]*Host{}, closed: make(chan struct{}), on: map[netip.Addr][]*Host{}, stints: map[netip.Addr]int{},
-		wrong: map[netip.Addr][]string{}, came: map[netip.Addr]time.Time{}, known: map[netip.Addr]time.Time{},
+		hosts: map[int32]*Host{}, macs: map[string]*Host{}, closed: make(chan struct{}), on: map[netip.Addr][]*Host{}, arrivals: map[netip.Addr]int{},
+		overlaps: map[netip.Addr][]string{}, came: map[netip.Addr]time.Time{}, known: map[netip.Addr]time.Time{},
 	}
 	if err := n.Do(func() error { return r.open(n) }); err != nil {
 		tb.Fatal(err)
@@ -53,13 +54,14 @@ func Record(tb testing.TB, n *Network) *Recorder {
 		r.wg.Wait()
 		_ = unix.Close(r.fd) // nothing is written to it
 		if r.err != nil {
-			tb.Errorf("addresses not recorded: %v", r.err)
+			tb.Errorf("failed to record addresses: %v", r.err)
 		}
 	})
 	return r
 }
 
-// open makes the socket in the clients' namespace, where the hosts' namespaces get numbers.
+// open creates the socket and assigns IDs to the hosts' namespaces. It must run in the clients'
+// namespace.
 func (r *Recorder) open(n *Network) error {
 	for i, h := range n.Hosts {
 		f, err := os.Open(netns(h.Namespace))
@@ -68,11 +70,11 @@ func (r *Recorder) open(n *Network) error {
 		}
 		number := firstNumber + i
 		err = netlink.SetNetNsIdByFd(int(f.Fd()), number)
-		if errors.Is(err, unix.EEXIST) { // it has one: it has a peer here
+		if errors.Is(err, unix.EEXIST) { // the kernel assigned an ID for the veth peer
 			number, err = netlink.GetNetNsIdByFd(int(f.Fd()))
 		}
 		if err = errors.Join(err, f.Close()); err != nil {
-			return fmt.Errorf("number of %s: %w", h.Namespace, err)
+			return fmt.Errorf("assign an ID to namespace %s: %w", h.Namespace, err)
 		}
 		r.hosts[int32(number)] = h
 		for k := range h.links {
@@ -106,12 +108,12 @@ func (r *Recorder) run() {
 			continue
 		case errors.Is(err, unix.EAGAIN):
 			select {
-			case <-r.closed: // and all that came before was read
+			case <-r.closed: // all earlier events have been read
 				return
 			default:
 			}
 			continue
-		case err != nil: // ENOBUFS: something was lost
+		case err != nil: // ENOBUFS means that events were lost
 			r.err = err
 			return
 		}
@@ -128,12 +130,12 @@ func (r *Recorder) run() {
 			return
 		}
 		for _, e := range events {
-			r.take(r.hosts[number], e)
+			r.handle(r.hosts[number], e)
 		}
 	}
 }
 
-// event is a message of the kernel.
+// event is a netlink message.
 type event struct {
 	kind uint16
 	data []byte
@@ -143,7 +145,7 @@ func parseNetlink(b []byte) (list []event, err error) {
 	for len(b) >= unix.NLMSG_HDRLEN {
 		size := int(binary.NativeEndian.Uint32(b))
 		if size < unix.NLMSG_HDRLEN || size > len(b) {
-			return nil, fmt.Errorf("a message of %d octets among %d", size, len(b))
+			return nil, fmt.Errorf("netlink message of %d bytes in a buffer of %d", size, len(b))
 		}
 		list = append(list, event{binary.NativeEndian.Uint16(b[4:]), b[unix.NLMSG_HDRLEN:size]})
 		b = b[min(len(b), (size+unix.NLMSG_ALIGNTO-1)&^(unix.NLMSG_ALIGNTO-1)):]
@@ -151,7 +153,7 @@ func parseNetlink(b []byte) (list []event, err error) {
 	return list, nil
 }
 
-// attribute finds an attribute of a message, of the first kind that is there.
+// attribute returns the message's attribute of the first of the kinds that is present.
 func (e event) attribute(header int, kinds ...uint16) []byte {
 	if len(e.data) < header {
 		return nil
@@ -170,7 +172,7 @@ func (e event) attribute(header int, kinds ...uint16) []byte {
 	return nil
 }
 
-func (r *Recorder) take(h *Host, e event) {
+func (r *Recorder) handle(h *Host, e event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now()
@@ -184,11 +186,11 @@ func (r *Recorder) take(h *Host, e event) {
 			r.on[ip] = slices.DeleteFunc(r.on[ip], func(o *Host) bool { return o == h })
 		case !tentative && !slices.Contains(r.on[ip], h):
 			r.on[ip] = append(r.on[ip], h)
-			r.stints[ip]++
+			r.arrivals[ip]++
 			r.came[ip] = now
 			delete(r.known, ip)
 			if len(r.on[ip]) > 1 {
-				r.wrong[ip] = append(r.wrong[ip], fmt.Sprintf("%s while it was on %s", h.Namespace, r.on[ip][0].Namespace))
+				r.overlaps[ip] = append(r.overlaps[ip], fmt.Sprintf("%s while it was on %s", h.Namespace, r.on[ip][0].Namespace))
 			}
 		}
 	case unix.RTM_NEWNEIGH:
@@ -200,19 +202,20 @@ func (r *Recorder) take(h *Host, e event) {
 	}
 }
 
-// Check fails the test if an address was on two hosts at once, and gives how often it came to one.
-func (r *Recorder) Check(tb testing.TB, ip netip.Addr) (stints int) {
+// Check fails the test if the address was ever on two hosts at once. It returns how often the
+// address was added to a host.
+func (r *Recorder) Check(tb testing.TB, ip netip.Addr) (arrivals int) {
 	tb.Helper()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, w := range r.wrong[ip] {
-		tb.Errorf("%s came to %s", ip, w)
+	for _, w := range r.overlaps[ip] {
+		tb.Errorf("%s was added to %s", ip, w)
 	}
-	return r.stints[ip]
+	return r.arrivals[ip]
 }
 
-// Followed waits until clients know that an address is on a host, and gives when it came there and when they knew, as far as the recorder
-// was quick to see it.
+// Followed waits until the clients know that an address is on a host. It returns when the recorder
+// saw the address arrive, and when it saw the clients learn of it.
 func (r *Recorder) Followed(tb testing.TB, ip netip.Addr, h *Host) (came, known time.Time) {
 	tb.Helper()
 	Wait(tb, func() error {

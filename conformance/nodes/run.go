@@ -18,8 +18,9 @@ import (
 	"clusd/internal/skip"
 )
 
-// Main is TestMain of a package that starts clusters. It removes what a killed run left, builds clusd where CLUSD_BIN names none,
-// and leaves nothing behind. The result is the exit status.
+// Main implements TestMain for a package that starts clusters, and returns the exit status. It
+// removes the leftovers of killed runs, builds clusd unless CLUSD_BIN is set, and cleans up after
+// the tests.
 func Main(m *testing.M) int {
 	code, err := run(m)
 	if err != nil {
@@ -35,10 +36,10 @@ func run(m *testing.M) (code int, err error) {
 		return 0, nil
 	}
 	if err = Sweep(func(pid int) bool { return pid != os.Getpid() && unix.Kill(pid, 0) == unix.ESRCH }); err != nil {
-		return 1, fmt.Errorf("remove what an earlier run left: %w", err)
+		return 1, fmt.Errorf("remove the leftovers of an earlier run: %w", err)
 	}
 	defer func() {
-		err = errors.Join(err, Poll(context.Background(), Patience, func() error { // guardians of killed nodes may be writing still
+		err = errors.Join(err, Poll(context.Background(), Patience, func() error { // guardians of killed nodes may still be writing
 			return Sweep(func(pid int) bool { return pid == os.Getpid() })
 		}))
 	}()
@@ -53,16 +54,17 @@ func run(m *testing.M) (code int, err error) {
 	return m.Run(), nil
 }
 
-// Prefix begins the names of all that this run makes outside of its own directory.
+// Prefix starts the name of everything that this run creates outside its own directory.
 func Prefix() string { return PrefixOf(os.Getpid()) }
 
-// PrefixOf is the Prefix of the tests that ran as a process. Nothing that a node makes begins like it.
+// PrefixOf returns the Prefix of the run with the given process ID. No name that clusd creates
+// starts with it.
 func PrefixOf(pid int) string { return fmt.Sprintf("clusdt-%d-", pid) }
 
 // Dir holds all files of this run.
 func Dir() string { return filepath.Join(os.TempDir(), Prefix()+"nodes") }
 
-// Clusd is the program under test: the environment's CLUSD_BIN, which is absolute, or the one that Main builds.
+// Clusd returns the binary under test: the absolute path in CLUSD_BIN, or the one that Main builds.
 func Clusd() string {
 	if bin := os.Getenv("CLUSD_BIN"); bin != "" {
 		return bin
@@ -70,10 +72,11 @@ func Clusd() string {
 	return filepath.Join(Dir(), "clusd")
 }
 
-// Blkio is where the controller of cgroup v1 is that slows disks.
+// Blkio is the mount point of the cgroup v1 controller that throttles disks.
 const Blkio = "/sys/fs/cgroup/blkio"
 
-// Sweep removes mounts, directories, control groups and network namespaces whose names carry the number of a process that mine is true for.
+// Sweep removes the mounts, directories, cgroups and network namespaces of each run for whose
+// process ID mine returns true.
 func Sweep(mine func(pid int) bool) error {
 	name := regexp.MustCompile(`^clusdt-(\d+)-`)
 	ours := func(path string) bool {
@@ -84,11 +87,11 @@ func Sweep(mine func(pid int) bool) error {
 		pid, err := strconv.Atoi(m[1])
 		return err == nil && mine(pid)
 	}
-	root, err := unified()
+	root, err := cgroupRoot()
 	errs := []error{err}
 	groups, err := filepath.Glob(filepath.Join(root, "clusdt-*"))
 	errs = append(errs, err)
-	for _, dir := range groups { // before all that the processes in them hold
+	for _, dir := range groups { // first, because their processes keep the rest busy
 		if ours(dir) {
 			errs = append(errs, removeGroup(dir))
 		}
@@ -123,13 +126,13 @@ func Sweep(mine func(pid int) bool) error {
 	return errors.Join(errs...)
 }
 
-// Command runs a program with input; its error has what the program printed.
+// Command runs a program with the given standard input. The error includes the program's output.
 func Command(input, name string, args ...string) error {
 	_, err := Output(input, name, args...)
 	return err
 }
 
-// Output is Command that gives what the program printed.
+// Output is like Command, but also returns the program's output.
 func Output(input, name string, args ...string) (string, error) {
 	cmd := exec.Command(name, args...)
 	cmd.Stdin = strings.NewReader(input)
@@ -140,19 +143,20 @@ func Output(input, name string, args ...string) (string, error) {
 	return string(out), err
 }
 
-// Patience is how long tests wait for what must happen: a machine that does much else is slow.
+// Patience is the timeout for anything that must happen. It is long because a busy machine is slow.
 const Patience = 90 * time.Second
 
-// Pause gives how long to wait between two looks at a condition: as long as the last one took, since programs that are started over and over
-// keep the machine from what is waited for.
+// Pause returns the delay before the next check of a condition. It grows with the duration of the
+// last check, so that polling with external programs does not starve the awaited work.
 func Pause(took time.Duration) time.Duration {
-	const least, most = 5 * time.Millisecond, 50 * time.Millisecond
-	return min(max(took, least), most)
+	const minDelay, maxDelay = 5 * time.Millisecond, 50 * time.Millisecond
+	return min(max(took, minDelay), maxDelay)
 }
 
-// Poll calls cond until it gives nil, at most for as long as within says. Its error has the last one of cond.
-func Poll(ctx context.Context, within time.Duration, cond func() error) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, within, fmt.Errorf("not within %s", within))
+// Poll calls cond until it returns nil or the timeout expires. The error includes cond's last
+// error.
+func Poll(ctx context.Context, timeout time.Duration, cond func() error) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %s", timeout))
 	defer cancel()
 	for {
 		began := time.Now()
@@ -168,7 +172,17 @@ func Poll(ctx context.Context, within time.Duration, cond func() error) error {
 	}
 }
 
-// Wait is Poll for tests.
+// Sleep waits for d, or until ctx is done.
+func Sleep(ctx context.Context, d time.Duration) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+	case <-timer.C:
+	}
+}
+
+// Wait calls Poll with the timeout Patience, and fails the test on an error.
 func Wait(tb testing.TB, cond func() error) {
 	tb.Helper()
 	if err := Poll(tb.Context(), Patience, cond); err != nil {

@@ -1,7 +1,9 @@
-package faults
+// Package rawrpc is a minimal ClusAPI client that stays with one node. Unlike opnums/client it never
+// reconnects or repeats a call, so a test knows which node received each call and whether it
+// answered.
+package rawrpc
 
 import (
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -15,71 +17,45 @@ import (
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"
+	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
+// Constants of the registry ([MS-CMRP] 3.1.4.2.29, 3.1.4.2.33).
 const (
-	user     = "faults"
-	password = "Faults-1-Faults"
-
-	// How long a client waits for a node that is paused or cut off. The patient one is still
-	// there when a pause ends: what it is told then must be no old truth.
-	patient   = 6 * time.Second
-	impatient = 500 * time.Millisecond
-
-	allAccess = 0x000f003f // KEY_ALL_ACCESS
-	binaryReg = 3          // REG_BINARY
+	KeyAllAccess = 0x000f003f // KEY_ALL_ACCESS
+	TypeBinary   = 3          // REG_BINARY
 )
 
-// status is the Win32 code that a method answered with.
-type status uint32
+// MaxValue is the size in bytes of the largest value that QueryValue can read.
+const MaxValue = 2048
 
-func (s status) Error() string { return fmt.Sprintf("status %d", uint32(s)) }
+// Session is a sealed connection to one node. It is not safe for concurrent use.
+type Session struct {
+	Root wire.HKey // handle of the root key
 
-const (
-	fileNotFound  status = 2
-	sharingPaused status = 70
-	diskFull      status = 112
-	busy          status = 170
-	moreData      status = 234
-	noMoreItems   status = 259
-	nodeDown      status = 5050
-	nodeNotReady  status = 5072
-	shuttingDown  status = 5073
-)
-
-// dialer connects to an address of the cluster.
-type dialer func(ctx context.Context, addr string) (net.Conn, error)
-
-// session is a sealed connection to one node, with handles of keys. It serves one goroutine.
-// After an error that is no status it is of no use any more.
-type session struct {
-	rpc  *msrpc.Client
-	root wire.HKey
-	keys map[string]wire.HKey // by path
-	stub []byte
-	lost bool // a call failed in a way in which one of another session may not
-
+	rpc     *msrpc.Client
+	keys    map[string]wire.HKey // open handles by path
+	stub    []byte
+	broken  bool
 	timeout time.Duration // of each call
 }
 
-// connect logs on to a node and opens the root key, which only an active node lets it do.
-func connect(ctx context.Context, n *node, timeout time.Duration) (*session, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	conn, err := n.dial(ctx, n.rpc())
-	if err != nil {
-		return nil, err
-	}
-	s := &session{rpc: msrpc.NewClient(conn), keys: map[string]wire.HKey{}, timeout: timeout}
-	if err := s.open(); err != nil {
-		s.close()
+// Open logs on over conn and opens the root key, which only an active node allows. It closes conn
+// if that fails.
+func Open(conn net.Conn, user, password string, timeout time.Duration) (*Session, error) {
+	s := &Session{rpc: msrpc.NewClient(conn), keys: map[string]wire.HKey{}, timeout: timeout}
+	if err := s.open(user, password); err != nil {
+		s.Close()
 		return nil, err
 	}
 	return s, nil
 }
 
-func (s *session) open() error {
+// Broken reports whether a call has failed in a way that a new session might avoid.
+func (s *Session) Broken() bool { return s.broken }
+
+func (s *Session) open(user, password string) error {
 	if err := s.rpc.Conn().SetDeadline(time.Now().Add(s.timeout)); err != nil {
 		return err
 	}
@@ -91,27 +67,27 @@ func (s *session) open() error {
 		Level:    auth.LevelPrivacy,
 	})
 	if err == nil && (len(results) != 1 || results[0].Result != 0) {
-		err = fmt.Errorf("bind answered by %+v", results)
+		err = fmt.Errorf("unexpected bind results %+v", results)
 	}
 	if err != nil {
 		return err
 	}
 	var out wire.GetRootKeyOut
-	err = s.call(28, &wire.GetRootKeyIn{DesiredAccess: allAccess}, &out, &out.Status)
-	s.root = out.Key
+	err = s.Call(28, &wire.GetRootKeyIn{DesiredAccess: KeyAllAccess}, &out, &out.Status)
+	s.Root = out.Key
 	return err
 }
 
-// close ends the connection; what the server had to say it has said.
-func (s *session) close() { _ = s.rpc.Close() }
+// Close closes the connection.
+func (s *Session) Close() { _ = s.rpc.Close() }
 
-// call makes one call. Its error is the status in the answer, if that is not 0, or
-// something else when there was no answer.
-func (s *session) call(opnum uint16, in, out any, result *uint32) (err error) {
+// Call makes one call; result points to the status field of out. It returns a win32.Status if the
+// node answered with an error, and another error if there was no answer.
+func (s *Session) Call(opnum uint16, in, out any, result *uint32) (err error) {
 	defer func() {
-		code := status(0)
-		answered := errors.As(err, &code) && slices.Contains([]status{fileNotFound, diskFull, moreData, noMoreItems, ioPending}, code)
-		s.lost = s.lost || err != nil && !answered
+		code := win32.Status(0)
+		answered := errors.As(err, &code) && slices.Contains([]win32.Status{win32.ErrFileNotFound, win32.ErrDiskFull, win32.ErrMoreData, win32.ErrNoMoreItems, win32.ErrIOPending}, code)
+		s.broken = s.broken || err != nil && !answered
 	}()
 	v3 := ndr.Format{Version: 3}
 	if s.stub, err = ndr.Append(s.stub[:0], v3, in); err != nil {
@@ -128,144 +104,150 @@ func (s *session) call(opnum uint16, in, out any, result *uint32) (err error) {
 		return fmt.Errorf("opnum %d: %w", opnum, err)
 	}
 	if *result != 0 {
-		return fmt.Errorf("opnum %d: %w", opnum, status(*result))
+		return fmt.Errorf("opnum %d: %w", opnum, win32.Status(*result))
 	}
 	return nil
 }
 
-// key gives a handle of a key, which it opens the first time. "" is the root.
-func (s *session) key(path string) (wire.HKey, error) {
+// Key returns a cached handle of a key, and opens it on first use. The empty path is the root.
+func (s *Session) Key(path string) (wire.HKey, error) {
 	if path == "" {
-		return s.root, nil
+		return s.Root, nil
 	}
 	if h, ok := s.keys[path]; ok {
 		return h, nil
 	}
-	h, err := s.openKey(path)
+	h, err := s.OpenKey(path)
 	if err == nil {
 		s.keys[path] = h
 	}
 	return h, err
 }
 
-func (s *session) openKey(path string) (wire.HKey, error) {
+// OpenKey opens a key below the root.
+func (s *Session) OpenKey(path string) (wire.HKey, error) {
 	var out wire.OpenKeyOut
-	err := s.call(30, &wire.OpenKeyIn{Key: s.root, SubKey: path, DesiredAccess: allAccess}, &out, &out.Status)
+	err := s.Call(30, &wire.OpenKeyIn{Key: s.Root, SubKey: path, DesiredAccess: KeyAllAccess}, &out, &out.Status)
 	return out.Key, err
 }
 
-func (s *session) closeKey(h wire.HKey) error {
+// CloseKey closes a handle that OpenKey returned.
+func (s *Session) CloseKey(h wire.HKey) error {
 	var out wire.CloseKeyOut
-	return s.call(37, &wire.CloseKeyIn{Key: h}, &out, &out.Status)
+	return s.Call(37, &wire.CloseKeyIn{Key: h}, &out, &out.Status)
 }
 
-// createKey makes or opens a key, and tells whether it was there. Whether the handle could be
-// closed the next call will tell.
-func (s *session) createKey(path string) (existed bool, err error) {
+// CreateKey creates or opens a key, and reports whether it existed. If closing the handle fails,
+// the next call fails too.
+func (s *Session) CreateKey(path string) (existed bool, err error) {
 	var out wire.CreateKeyOut
-	in := &wire.CreateKeyIn{Key: s.root, SubKey: path, DesiredAccess: allAccess}
-	if err := s.call(29, in, &out, &out.Status); err != nil {
+	in := &wire.CreateKeyIn{Key: s.Root, SubKey: path, DesiredAccess: KeyAllAccess}
+	if err := s.Call(29, in, &out, &out.Status); err != nil {
 		return false, err
 	}
 	const opened = 2
-	_ = s.closeKey(out.Key)
+	_ = s.CloseKey(out.Key)
 	return out.Disposition == opened, nil
 }
 
-func (s *session) deleteKey(path string) error {
+// DeleteKey deletes a key.
+func (s *Session) DeleteKey(path string) error {
 	var out wire.DeleteKeyOut
-	return s.call(35, &wire.DeleteKeyIn{Key: s.root, SubKey: path}, &out, &out.Status)
+	return s.Call(35, &wire.DeleteKeyIn{Key: s.Root, SubKey: path}, &out, &out.Status)
 }
 
-func (s *session) setValue(key, name string, data []byte) error {
-	h, err := s.key(key)
+// SetValue sets a REG_BINARY value.
+func (s *Session) SetValue(key, name string, data []byte) error {
+	h, err := s.Key(key)
 	if err != nil {
 		return err
 	}
 	var out wire.SetValueOut
-	in := &wire.SetValueIn{Key: h, ValueName: name, Type: binaryReg, Data: data, DataSize: uint32(len(data))}
-	return s.call(32, in, &out, &out.Status)
+	in := &wire.SetValueIn{Key: h, ValueName: name, Type: TypeBinary, Data: data, DataSize: uint32(len(data))}
+	return s.Call(32, in, &out, &out.Status)
 }
 
-// setNumber sets a REG_DWORD.
-func (s *session) setNumber(key wire.HKey, name string, value uint32) error {
+// SetNumber sets a REG_DWORD value.
+func (s *Session) SetNumber(key wire.HKey, name string, value uint32) error {
 	const number = 4
 	var out wire.SetValueOut
 	data := binary.LittleEndian.AppendUint32(nil, value)
-	return s.call(32, &wire.SetValueIn{Key: key, ValueName: name, Type: number, Data: data, DataSize: uint32(len(data))}, &out, &out.Status)
+	return s.Call(32, &wire.SetValueIn{Key: key, ValueName: name, Type: number, Data: data, DataSize: uint32(len(data))}, &out, &out.Status)
 }
 
-func (s *session) queryValue(key, name string) ([]byte, error) {
-	h, err := s.key(key)
+// QueryValue reads a value of at most MaxValue bytes.
+func (s *Session) QueryValue(key, name string) ([]byte, error) {
+	h, err := s.Key(key)
 	if err != nil {
 		return nil, err
 	}
 	var out wire.QueryValueOut
-	in := &wire.QueryValueIn{Key: h, ValueName: name, DataSize: maxValue}
-	if err := s.call(34, in, &out, &out.Status); err != nil {
+	in := &wire.QueryValueIn{Key: h, ValueName: name, DataSize: MaxValue}
+	if err := s.Call(34, in, &out, &out.Status); err != nil {
 		return nil, err
 	}
 	if out.Required > uint32(len(out.Data)) {
-		return nil, fmt.Errorf("opnum 34: %d octets of %d", len(out.Data), out.Required)
+		return nil, fmt.Errorf("opnum 34: got %d of %d bytes", len(out.Data), out.Required)
 	}
 	return out.Data[:out.Required], nil
 }
 
-func (s *session) deleteValue(key, name string) error {
-	h, err := s.key(key)
+// DeleteValue deletes a value.
+func (s *Session) DeleteValue(key, name string) error {
+	h, err := s.Key(key)
 	if err != nil {
 		return err
 	}
 	var out wire.DeleteValueOut
-	return s.call(33, &wire.DeleteValueIn{Key: h, ValueName: name}, &out, &out.Status)
+	return s.Call(33, &wire.DeleteValueIn{Key: h, ValueName: name}, &out, &out.Status)
 }
 
 // Commands of batches ([MS-CMRP] 2.2.2.8).
 const (
-	batchSet       = 1
-	batchDelete    = 4
+	BatchSet       = 1
+	BatchDelete    = 4
 	batchRead      = 8
 	batchReadError = 9
 )
 
-// batchCommand is one command of a batch ([MS-CMRP] 2.2.3.17.1).
-type batchCommand struct {
-	command uint32
-	typ     uint32 // of the value; in a result that is an error: the status
-	name    string
-	data    []byte
+// BatchCommand is one command of a batch ([MS-CMRP] 2.2.3.17.1).
+type BatchCommand struct {
+	Command uint32
+	Type    uint32 // type of the value, or the status in an error result
+	Name    string
+	Data    []byte
 }
 
-func appendBatch(commands []batchCommand) []byte {
+func appendBatch(commands []BatchCommand) []byte {
 	le := binary.LittleEndian
 	b := le.AppendUint32(nil, 1) // version
 	for _, c := range commands {
-		name := append(utf16.Encode([]rune(c.name)), 0)
-		b = le.AppendUint32(le.AppendUint32(b, c.command), c.typ)
+		name := append(utf16.Encode([]rune(c.Name)), 0)
+		b = le.AppendUint32(le.AppendUint32(b, c.Command), c.Type)
 		b = le.AppendUint32(b, uint32(2*len(name)))
 		for _, u := range name {
 			b = le.AppendUint16(b, u)
 		}
-		b = append(le.AppendUint32(b, uint32(len(c.data))), c.data...)
-		b = append(b, make([]byte, len(c.data)&1)...)
+		b = append(le.AppendUint32(b, uint32(len(c.Data))), c.Data...)
+		b = append(b, make([]byte, len(c.Data)&1)...)
 	}
 	return b
 }
 
 var errBatch = errors.New("malformed batch in an answer")
 
-// parseBatch reads the result of a read batch; names are left out.
-func parseBatch(b []byte) ([]batchCommand, error) {
+// parseBatch parses the result of a read batch. It omits the names.
+func parseBatch(b []byte) ([]BatchCommand, error) {
 	le := binary.LittleEndian
 	if len(b) < 4 || le.Uint32(b) != 1 {
 		return nil, errBatch
 	}
-	var commands []batchCommand
+	var commands []BatchCommand
 	for b = b[4:]; len(b) > 0; {
 		if len(b) < 12 {
 			return nil, errBatch
 		}
-		c := batchCommand{command: le.Uint32(b), typ: le.Uint32(b[4:])}
+		c := BatchCommand{Command: le.Uint32(b), Type: le.Uint32(b[4:])}
 		name := int(le.Uint32(b[8:]))
 		if b = b[12:]; name < 0 || name+4 > len(b) {
 			return nil, errBatch
@@ -274,37 +256,38 @@ func parseBatch(b []byte) ([]batchCommand, error) {
 		if b = b[name+4:]; size < 0 || size > len(b) {
 			return nil, errBatch
 		}
-		c.data, b = b[:size:size], b[size:]
+		c.Data, b = b[:size:size], b[size:]
 		b = b[min(size&1, len(b)):]
 		commands = append(commands, c)
 	}
 	return commands, nil
 }
 
-func (s *session) executeBatch(key string, commands []batchCommand) error {
-	h, err := s.key(key)
+// ExecuteBatch applies commands to a key atomically.
+func (s *Session) ExecuteBatch(key string, commands []BatchCommand) error {
+	h, err := s.Key(key)
 	if err != nil {
 		return err
 	}
 	data := appendBatch(commands)
 	var out wire.ExecuteBatchOut
-	return s.call(113, &wire.ExecuteBatchIn{Key: h, Data: data, DataSize: uint32(len(data))}, &out, &out.Status)
+	return s.Call(113, &wire.ExecuteBatchIn{Key: h, Data: data, DataSize: uint32(len(data))}, &out, &out.Status)
 }
 
-// readBatch reads values of a key at one moment; nil for one that is not there.
-func (s *session) readBatch(key string, names []string) ([][]byte, error) {
-	h, err := s.key(key)
+// ReadBatch reads values of a key atomically. A missing value is nil.
+func (s *Session) ReadBatch(key string, names []string) ([][]byte, error) {
+	h, err := s.Key(key)
 	if err != nil {
 		return nil, err
 	}
-	var commands []batchCommand
+	var commands []BatchCommand
 	for _, name := range names {
-		commands = append(commands, batchCommand{command: batchRead, name: name})
+		commands = append(commands, BatchCommand{Command: batchRead, Name: name})
 	}
 	data := appendBatch(commands)
 	var out wire.ExecuteReadBatchOut
 	in := &wire.ExecuteReadBatchIn{Key: h, InData: data, InDataSize: uint32(len(data))}
-	if err = s.call(145, in, &out, &out.Status); err != nil {
+	if err = s.Call(145, in, &out, &out.Status); err != nil {
 		return nil, err
 	}
 	results, err := parseBatch(out.OutData)
@@ -314,24 +297,26 @@ func (s *session) readBatch(key string, names []string) ([][]byte, error) {
 	values := make([][]byte, len(names))
 	for i, r := range results {
 		switch {
-		case r.command == batchRead:
-			values[i] = r.data
-		case r.command != batchReadError || status(r.typ) != fileNotFound:
-			return nil, fmt.Errorf("read batch answered by command %d: %w", r.command, status(r.typ))
+		case r.Command == batchRead:
+			values[i] = r.Data
+		case r.Command != batchReadError || win32.Status(r.Type) != win32.ErrFileNotFound:
+			return nil, fmt.Errorf("read batch returned command %d: %w", r.Command, win32.Status(r.Type))
 		}
 	}
 	return values, nil
 }
 
-func (s *session) enumKey(h wire.HKey, index uint32) (name string, changed wire.FileTime, err error) {
+// EnumKey returns the subkey at an index.
+func (s *Session) EnumKey(h wire.HKey, index uint32) (name string, changed wire.FileTime, err error) {
 	var out wire.EnumKeyOut
-	err = s.call(31, &wire.EnumKeyIn{Key: h, Index: index}, &out, &out.Status)
+	err = s.Call(31, &wire.EnumKeyIn{Key: h, Index: index}, &out, &out.Status)
 	return out.KeyName, out.LastWriteTime, err
 }
 
-func (s *session) enumValue(h wire.HKey, index uint32) (name string, typ uint32, data []byte, err error) {
-	const most = 1 << 20 // octets of a value
+// EnumValue returns the value at an index.
+func (s *Session) EnumValue(h wire.HKey, index uint32) (name string, typ uint32, data []byte, err error) {
+	const maxBytes = 1 << 20
 	var out wire.EnumValueOut
-	err = s.call(36, &wire.EnumValueIn{Key: h, Index: index, DataSize: most}, &out, &out.Status)
+	err = s.Call(36, &wire.EnumValueIn{Key: h, Index: index, DataSize: maxBytes}, &out, &out.Status)
 	return out.ValueName, out.Type, out.Data, err
 }

@@ -1,5 +1,5 @@
-// Command beat writes its process id, when it began and the time, by CLOCK_BOOTTIME in nanoseconds, to the end of a file, over and
-// over: "I run here". The failover tests have it run as a resource.
+// Command beat appends a line to a file every 2 ms. The line holds the process ID, the start time
+// and the current time, in nanoseconds of CLOCK_BOOTTIME. The failover tests run it as a resource.
 package main
 
 import (
@@ -23,7 +23,7 @@ func main() {
 		var now unix.Timespec
 		if err = unix.ClockGettime(unix.CLOCK_BOOTTIME, &now); err == nil {
 			began = cmp.Or(began, now.Nano())
-			// 64 octets: a line is never in two pages, between which a kill would tear it.
+			// A line of 64 bytes never spans two pages, so a kill cannot tear it.
 			_, err = fmt.Fprintf(f, "%011d %025d %025d\n", os.Getpid(), began, now.Nano())
 		}
 		if err != nil {
