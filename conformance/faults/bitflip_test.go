@@ -56,8 +56,8 @@ func (c *flipCluster) write(data string) {
 	})
 }
 
-// read lists and reads the values at a node until it answers. It may refuse to; every answer must
-// be right.
+// read lists and reads the values on a node, and retries until that succeeds. The node may refuse,
+// but every answer must be correct.
 func (c *flipCluster) read(n *nodes.Node) {
 	c.t.Helper()
 	n.Must(c.t, func(s *rawrpc.Session) error {
@@ -79,13 +79,13 @@ func (c *flipCluster) read(n *nodes.Node) {
 	})
 }
 
-// flush restarts a node, which writes its memtable to a table.
+// flush restarts a node, which writes its memtable to an SSTable.
 func (c *flipCluster) flush(n *nodes.Node) {
 	c.t.Helper()
 	c.must(n.Stop(), n.Start(), n.Ready(c.t.Context()), c.ThreeVotes(c.t.Context()))
 }
 
-// elect reloads leaders, which moves no group, until a node leads.
+// elect reloads the leader until n is elected. A reload moves no group.
 func (c *flipCluster) elect(n *nodes.Node) {
 	c.t.Helper()
 	c.must(nodes.Poll(c.t.Context(), nodes.Patience, func() error {
@@ -114,12 +114,12 @@ func (c *flipCluster) flip(n *nodes.Node, pattern string, offset func(content []
 			return
 		}
 	}
-	c.t.Fatalf("%s has no such place in %s: %v", n.Name, pattern, files)
+	c.t.Fatalf("%s has no suitable offset in %s: %v", n.Name, pattern, files)
 }
 
 func header([]byte) int { return 7 }
 
-// middle returns the middle of what a preallocated file holds.
+// middle returns the middle of the used part of a preallocated file.
 func middle(content []byte) int { return len(bytes.TrimRight(content, "\x00")) / 2 }
 
 // tableIndex returns where the index of a Badger table begins, and its length.
@@ -130,7 +130,7 @@ func tableIndex(table []byte) (offset, length int) {
 	return end - length, length
 }
 
-// incident returns a node's property StoreIncident, as another node has it.
+// incident reads a node's StoreIncident property from another node.
 func (c *flipCluster) incident(ctx context.Context, n *nodes.Node) (text string) {
 	s, err := c.Next(n).Connect(ctx, nodes.ShortTimeout)
 	if err != nil {
@@ -145,8 +145,8 @@ func (c *flipCluster) incident(ctx context.Context, n *nodes.Node) (text string)
 	return strings.ReplaceAll(string(data), "\x00", "")
 }
 
-// awaitRepair reads at a node until it has recorded another repair than the given one, and until
-// status tells of that on all nodes.
+// awaitRepair reads from a node until it records a repair other than before, and until the status
+// of every node shows that repair.
 func (c *flipCluster) awaitRepair(n *nodes.Node, before string) {
 	c.t.Helper()
 	ctx := c.t.Context()
@@ -218,7 +218,7 @@ func TestBitFlips(t *testing.T) {
 		t.Errorf("the repairs have restarted %d applications", now-runs)
 	}
 
-	// A running node does not read these files, so the test has it crash and read them.
+	// A node reads these files only when it starts, so the test kills it.
 	for _, f := range []struct {
 		pattern string
 		offset  func([]byte) int
@@ -243,13 +243,14 @@ func TestBitFlips(t *testing.T) {
 	c.runs()
 }
 
-// A node has a group's former owner in one table and its present owner in a newer one. A bit flips
-// in the newer table, the node is elected, and the former owner is lost. The group stays where it is.
+// A node has a group's previous owner in one SSTable and the current owner in a newer one. A bit
+// flips in the newer one, the node is elected, and the previous owner fails. The group must stay
+// where it is.
 func TestBitFlipStartsNoGroupTwice(t *testing.T) {
 	c := newFlipCluster(t)
 	ctx := t.Context()
-	former, owner, damaged := c.Nodes[0], c.Nodes[1], c.Nodes[2]
-	former.Must(t, func(s *rawrpc.Session) error {
+	previous, owner, damaged := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+	previous.Must(t, func(s *rawrpc.Session) error {
 		var open wire.OpenGroupOut
 		if err := s.Call(41, &wire.OpenGroupIn{GroupName: c.group.Name}, &open, &open.Status); err != nil {
 			return err
@@ -258,31 +259,31 @@ func TestBitFlipStartsNoGroupTwice(t *testing.T) {
 		list := []uint16{'1', 0, '3', 0, '2', 0, 0}
 		return s.Call(54, &wire.SetGroupNodeListIn{Group: open.Group, NodeList: list, NodeListSize: uint32(len(list))}, &out, &out.Status)
 	})
-	for i, n := range []*nodes.Node{former, owner} {
+	for i, n := range []*nodes.Node{previous, owner} {
 		c.must(c.group.Move(ctx, n))
 		c.write(fmt.Sprint("value ", i))
 		c.flush(damaged)
 	}
 	runs := c.runs()
-	// The states of groups are volatile records, whose keys sort last but for a few.
+	// Group states are volatile records, whose keys sort near the end.
 	c.flip(damaged, "tree/*.sst", func(b []byte) int { offset, _ := tableIndex(b); return offset - 200 })
 	c.elect(damaged)
-	c.must(former.KillAll())
+	c.must(previous.KillAll())
 	c.must(nodes.Poll(ctx, nodes.Patience, func() error {
 		out, err := owner.Clusd("", "status")
 		lost := func(line string) bool {
-			return strings.Contains(line, former.Name) && strings.Contains(line, " down (")
+			return strings.Contains(line, previous.Name) && strings.Contains(line, " down (")
 		}
 		if err == nil && !slices.ContainsFunc(strings.Split(out, "\n"), lost) {
-			err = fmt.Errorf("%s is not down yet:\n%s", former.Name, out)
+			err = fmt.Errorf("%s is not down yet:\n%s", previous.Name, out)
 		}
 		return err
 	}))
-	nodes.Sleep(ctx, 3*time.Second) // for a failover that must not happen
+	nodes.Sleep(ctx, 3*time.Second) // time for a failover, which must not happen
 	if now := c.runs(); now != runs {
 		t.Fatalf("%d applications were started again", now-runs)
 	}
-	c.must(former.Start(), former.Ready(ctx))
+	c.must(previous.Start(), previous.Ready(ctx))
 	c.awaitRepair(damaged, "")
 	if n, err := c.group.AwaitOnline(ctx, c.Nodes...); err != nil || n != owner {
 		t.Errorf("the group is not on %s: %v", owner.Name, err)

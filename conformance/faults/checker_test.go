@@ -17,7 +17,7 @@ import (
 	"clusd/conformance/soak"
 )
 
-// hist builds a history by hand: each operation takes from its first to its second time.
+// hist builds a history by hand. Each operation is given its call time and return time.
 type hist []*op
 
 func (h *hist) add(call, ret int, o *op) *hist {
@@ -35,38 +35,38 @@ func (h *hist) read(call, ret int, seen ...string) *hist {
 }
 
 func (h *hist) remove(call, ret int, found bool) *hist {
-	return h.add(call, ret, &op{kind: opRemove, told: true, found: found})
+	return h.add(call, ret, &op{kind: opRemove, foundKnown: true, found: found})
 }
 
 func (h *hist) create(call, ret int, existed bool) *hist {
-	return h.add(call, ret, &op{kind: opCreate, value: keyIsThere, told: true, found: existed})
+	return h.add(call, ret, &op{kind: opCreate, value: keyExists, foundKnown: true, found: existed})
 }
 
-func TestCheckerTellsRightFromWrong(t *testing.T) {
+func TestCheckerVerdicts(t *testing.T) {
 	h := func() *hist { return &hist{} }
 	for name, tt := range map[string]struct {
 		history *hist
 		wrong   bool
 	}{
-		"one after the other":           {h().write(1, 2, "a", succeeded).read(3, 4, "a").write(5, 6, "b", succeeded).read(7, 8, "b"), false},
+		"sequential":                    {h().write(1, 2, "a", succeeded).read(3, 4, "a").write(5, 6, "b", succeeded).read(7, 8, "b"), false},
 		"lost write":                    {h().write(1, 2, "a", succeeded).write(3, 4, "b", succeeded).read(5, 6, "a"), true},
 		"lost first write":              {h().write(1, 2, "a", succeeded).read(3, 4, ""), true},
 		"read during the write, either": {h().write(1, 9, "a", succeeded).read(2, 3, "").read(4, 5, "a"), false},
 		"stale read after a fresh one":  {h().write(1, 9, "a", succeeded).read(2, 3, "a").read(4, 5, ""), true},
 		"torn batch":                    {h().write(1, 2, "a", succeeded).write(3, 9, "b", succeeded).read(4, 5, "a", "b", "a"), true},
 		"whole batch":                   {h().write(1, 2, "a", succeeded).write(3, 9, "b", succeeded).read(4, 5, "b", "b", "b"), false},
-		"part of a batch that is not":   {h().write(1, 2, "a", failed).read(4, 5, "", "a", ""), true},
+		"part of a failed batch":        {h().write(1, 2, "a", failed).read(4, 5, "", "a", ""), true},
 		"unknown write seen later":      {h().write(1, 2, "a", unknown).read(3, 4, "").read(5, 6, "a"), false},
 		"unknown write never seen":      {h().write(1, 2, "a", unknown).read(3, 4, "").read(5, 6, ""), false},
 		"unknown write seen too early":  {h().read(1, 2, "a").write(3, 4, "a", unknown), true},
 		"unknown write twice":           {h().write(1, 2, "a", unknown).read(3, 4, "a").write(5, 6, "b", succeeded).read(7, 8, "b").read(9, 10, "a"), true},
 		"failed write seen":             {h().write(1, 2, "a", failed).read(3, 4, "a"), true},
-		"value that nobody wrote":       {h().read(1, 2, "z"), true},
+		"value never written":           {h().read(1, 2, "z"), true},
 		"removed value comes back":      {h().write(1, 2, "a", succeeded).remove(3, 4, true).read(5, 6, "a"), true},
-		"removed by whom":               {h().write(1, 2, "a", succeeded).remove(3, 4, true).remove(5, 6, true), true},
-		"removed by either":             {h().write(1, 2, "a", succeeded).remove(3, 6, true).remove(4, 5, false), false},
-		"key made twice":                {h().create(1, 2, false).create(3, 4, false), true},
-		"key made, opened, deleted":     {h().create(1, 2, false).create(3, 4, true).remove(5, 6, true).read(7, 8, "").create(9, 10, false), false},
+		"removed twice":                 {h().write(1, 2, "a", succeeded).remove(3, 4, true).remove(5, 6, true), true},
+		"concurrent removals":           {h().write(1, 2, "a", succeeded).remove(3, 6, true).remove(4, 5, false), false},
+		"key created twice":             {h().create(1, 2, false).create(3, 4, false), true},
+		"key created, opened, deleted":  {h().create(1, 2, false).create(3, 4, true).remove(5, 6, true).read(7, 8, "").create(9, 10, false), false},
 		"key is gone":                   {h().create(1, 2, false).read(3, 4, ""), true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -77,8 +77,8 @@ func TestCheckerTellsRightFromWrong(t *testing.T) {
 	}
 }
 
-// What is right about one object does not hide what is wrong about another.
-func TestCheckerLooksAtEachObject(t *testing.T) {
+// A valid history of one object does not hide a violation in another.
+func TestCheckerChecksEachObject(t *testing.T) {
 	h := (&hist{}).write(1, 2, "a", succeeded).read(3, 4, "a").write(1, 2, "b", succeeded).read(3, 4, "")
 	(*h)[2].object, (*h)[3].object = "y", "y"
 	if got := check(*h); len(got) != 1 || got[0].object != "y" {
@@ -86,9 +86,9 @@ func TestCheckerLooksAtEachObject(t *testing.T) {
 	}
 }
 
-// simulate makes the history of a store that does all right: clients whose
-// operations take effect at one moment between call and return, or, when nobody
-// knows their outcome, at any moment after the call, or never.
+// simulate generates the history of a correct store. Each operation takes effect at one instant
+// between its call and its return. An operation with an unknown outcome takes effect at any time
+// after its call, or never.
 func simulate(seed uint64, clients, steps int) []*op {
 	r := rand.New(rand.NewPCG(seed, 0))
 	type running struct {
@@ -97,7 +97,7 @@ func simulate(seed uint64, clients, steps int) []*op {
 	}
 	now, state := 0, ""
 	var history []*op
-	var open, adrift []*running
+	var open, pending []*running
 	apply := func(c *running) {
 		o := c.o
 		c.applied, o.found = true, state != ""
@@ -112,18 +112,18 @@ func simulate(seed uint64, clients, steps int) []*op {
 	}
 	for range steps {
 		now++
-		if len(adrift) > 0 && r.IntN(10) == 0 {
-			i := r.IntN(len(adrift))
-			apply(adrift[i])
-			adrift = slices.Delete(adrift, i, i+1)
+		if len(pending) > 0 && r.IntN(10) == 0 {
+			i := r.IntN(len(pending))
+			apply(pending[i])
+			pending = slices.Delete(pending, i, i+1)
 		}
 		if len(open) < clients && r.IntN(2) == 0 {
 			o := &op{kind: []kind{opWrite, opWrite, opRead, opRead, opRead, opRemove}[r.IntN(6)], object: "x", call: time.Duration(now)}
-			switch o.kind { //nolint:exhaustive // a read says nothing
+			switch o.kind { //nolint:exhaustive // a read has no arguments
 			case opWrite:
 				o.value = fmt.Sprint(now)
 			case opRemove:
-				o.told = true
+				o.foundKnown = true
 			}
 			open = append(open, &running{o: o})
 			history = append(history, o)
@@ -140,21 +140,21 @@ func simulate(seed uint64, clients, steps int) []*op {
 			apply(c)
 			continue
 		case lost:
-			c.o.outcome, c.o.told = unknown, false
+			c.o.outcome, c.o.foundKnown = unknown, false
 			if !c.applied && c.o.kind != opRead {
-				adrift = append(adrift, c)
+				pending = append(pending, c)
 			}
 		}
 		c.o.ret = time.Duration(now)
 		open = slices.Delete(open, i, i+1)
 	}
 	for _, c := range open {
-		c.o.outcome, c.o.told = unknown, false
+		c.o.outcome, c.o.foundKnown = unknown, false
 	}
 	return history
 }
 
-func TestCheckerAcceptsWhatIsRight(t *testing.T) {
+func TestCheckerAcceptsValidHistories(t *testing.T) {
 	for seed := range uint64(soak.Count(100, 5000)) {
 		if got := check(simulate(seed, 5, 600)); len(got) > 0 {
 			t.Fatalf("seed %d: %v", seed, got[0])
@@ -162,8 +162,8 @@ func TestCheckerAcceptsWhatIsRight(t *testing.T) {
 	}
 }
 
-// A history that was right until one read went back in time, to a value that
-// another write had replaced before the read began, is found wrong.
+// The checker rejects an otherwise valid history in which one read returns a value that was
+// overwritten before the read began.
 func TestCheckerCatchesOneStaleRead(t *testing.T) {
 	made := 0
 	for seed := range uint64(soak.Count(100, 5000)) {
@@ -180,7 +180,7 @@ func TestCheckerCatchesOneStaleRead(t *testing.T) {
 		}
 	}
 	if made < soak.Count(50, 2500) {
-		t.Fatalf("only %d histories could be made wrong", made)
+		t.Fatalf("only %d histories could be given a stale read", made)
 	}
 }
 
@@ -205,7 +205,8 @@ func replaced(history []*op) (read *op, old string) {
 	return nil, ""
 }
 
-// A history with many unknown outcomes can be decided in time: a soak's round has no more.
+// The checker decides a history with many unknown outcomes in time. A round of the soak test has no
+// more of them than this.
 func TestCheckerIsFast(t *testing.T) {
 	history := simulate(1, 12, 10000)
 	if got := check(history); len(got) > 0 {
@@ -224,8 +225,8 @@ func TestSetChecker(t *testing.T) {
 	}{
 		{[]string{"a", "b"}, ""},
 		{[]string{"b"}, "lost: "},
-		{[]string{"a", "d"}, "though it failed: "},
-		{[]string{"a", "z"}, "nobody added z"},
+		{[]string{"a", "d"}, "present although its write failed: "},
+		{[]string{"a", "z"}, "never added: z"},
 	} {
 		err := checkSet(history, "log", tt.final)
 		if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
@@ -241,7 +242,7 @@ func TestEncodeShowsDamage(t *testing.T) {
 		data := encode(value)
 		sizes[len(data)] = true
 		if len(data) > rawrpc.MaxValue || decode(data) != value {
-			t.Fatalf("%s: %d octets, decoded %s", value, len(data), decode(data))
+			t.Fatalf("%s: %d bytes, decoded %s", value, len(data), decode(data))
 		}
 		for _, bad := range [][]byte{data[:len(data)-1], append(slices.Clone(data), 0), append([]byte{data[0] ^ 1}, data[1:]...), {}} {
 			if decode(bad) == value {
@@ -254,7 +255,7 @@ func TestEncodeShowsDamage(t *testing.T) {
 	}
 }
 
-// The report of a violation shows the operations where it is and leaves a drawing.
+// The report of a violation lists the nearby operations and saves a visualization.
 func TestReportShowsTheViolation(t *testing.T) {
 	history := simulate(3, 5, 600)
 	stale, old := replaced(history)
@@ -266,23 +267,24 @@ func TestReportShowsTheViolation(t *testing.T) {
 	if !slices.Contains(violations[0].around, stale) {
 		t.Errorf("%v is not in\n%v", stale, violations[0])
 	}
-	// A test of its own takes the blame.
 	dir := t.TempDir()
-	report(&blame{TB: t}, violations, dir)
+	report(&errorRecorder{TB: t}, violations, dir)
 	if drawn, err := os.ReadFile(filepath.Join(dir, "x.html")); err != nil || !strings.Contains(string(drawn), "<svg") && len(drawn) < 10000 {
-		t.Errorf("drawing: %d octets, %v", len(drawn), err)
+		t.Errorf("visualization: %d bytes, %v", len(drawn), err)
 	}
 	if !slices.IsSortedFunc(violations[0].around, func(a, b *op) int { return cmp.Compare(a.call, b.call) }) {
 		t.Error("not in order of time")
 	}
 }
 
-// blame takes failures in place of the test.
-type blame struct {
+// errorRecorder records errors instead of failing the test.
+type errorRecorder struct {
 	testing.TB
 	errors []string
 }
 
-func (b *blame) Helper()                      {}
-func (b *blame) Errorf(f string, args ...any) { b.errors = append(b.errors, fmt.Sprintf(f, args...)) }
-func (b *blame) Error(args ...any)            { b.errors = append(b.errors, fmt.Sprint(args...)) }
+func (b *errorRecorder) Helper() {}
+func (b *errorRecorder) Errorf(f string, args ...any) {
+	b.errors = append(b.errors, fmt.Sprintf(f, args...))
+}
+func (b *errorRecorder) Error(args ...any) { b.errors = append(b.errors, fmt.Sprint(args...)) }

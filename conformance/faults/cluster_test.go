@@ -28,8 +28,8 @@ func start(tb testing.TB, o nodes.FaultOptions) *cluster {
 // each calls a method of all nodes concurrently.
 func (c *cluster) each(method func(*nodes.Node) error) error { return nodes.Each(c.Nodes, method) }
 
-// walk lists a key and all below it: each key with the time of its last change,
-// each value with type and data, in the order in which the node enumerates them.
+// walk lists a key and its descendants in the node's enumeration order: each key with its
+// modification time, and each value with its type and data.
 func walk(s *rawrpc.Session, path string) ([]string, error) {
 	h, err := s.OpenKey(path)
 	if err != nil {
@@ -84,7 +84,8 @@ func valueNames(s *rawrpc.Session, path string) ([]string, error) {
 	}
 }
 
-// sameTrees waits until all nodes have the same tree, which it gives: changes whose client did not wait for them may go on happening.
+// sameTrees waits until all nodes have the same registry tree, and returns it. It has to wait
+// because a write whose client gave up may still be applied.
 func (c *cluster) sameTrees(tb testing.TB) []string {
 	tb.Helper()
 	var first []string
@@ -109,7 +110,7 @@ func (c *cluster) sameTrees(tb testing.TB) []string {
 	return first
 }
 
-// difference tells where two lists begin to differ, "" for nowhere.
+// difference describes the first difference between two lists, or returns "".
 func difference(a, b []string) string {
 	for i := range max(len(a), len(b)) {
 		switch {

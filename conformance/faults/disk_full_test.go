@@ -15,15 +15,15 @@ import (
 	"clusd/opnums/win32"
 )
 
-// A node whose disk fills up refuses changes while reads go on, and takes them
-// again when there is space.
+// A node with a full disk refuses writes but serves reads. It accepts writes again when there is
+// space.
 func TestDiskFullRefusesChanges(t *testing.T) {
 	c := start(t, nodes.FaultOptions{Disks: true})
 	n := c.WaitLeader(t)
 	n.Must(t, func(s *rawrpc.Session) error { _, err := s.CreateKey("Faults"); return err })
-	kept, tries := "", 0
-	var unanswered []string     // since kept: they may have happened
-	write := func(want error) { // until that is the answer
+	acked, tries := "", 0
+	var unanswered []string     // written since acked, with unknown outcomes
+	write := func(want error) { // writes until the result is want
 		t.Helper()
 		n.Must(t, func(s *rawrpc.Session) error {
 			tries++
@@ -31,12 +31,12 @@ func TestDiskFullRefusesChanges(t *testing.T) {
 			err := s.SetValue("Faults", "v", encode(value))
 			switch {
 			case err == nil:
-				kept, unanswered = value, nil
+				acked, unanswered = value, nil
 			case !errors.Is(err, win32.ErrDiskFull):
 				unanswered = append(unanswered, value)
 			}
 			if !errors.Is(err, want) {
-				return cmp.Or(err, errors.New("changes are still taken"))
+				return cmp.Or(err, errors.New("writes are still accepted"))
 			}
 			return nil
 		})
@@ -47,7 +47,7 @@ func TestDiskFullRefusesChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(win32.ErrDiskFull)
-	may := append(unanswered, kept)
+	possible := append(unanswered, acked)
 	for range 10 {
 		n.Must(t, func(s *rawrpc.Session) error {
 			data, err := s.QueryValue("Faults", "v")
@@ -55,10 +55,10 @@ func TestDiskFullRefusesChanges(t *testing.T) {
 				return err
 			}
 			got := decode(data)
-			if !slices.Contains(may, got) {
-				t.Fatalf("read %q with a full disk, want one of %q", got, may)
+			if !slices.Contains(possible, got) {
+				t.Fatalf("read %q with a full disk, want one of %q", got, possible)
 			}
-			may = []string{got} // from then on
+			possible = []string{got} // later reads must agree
 			return nil
 		})
 	}
@@ -68,15 +68,14 @@ func TestDiskFullRefusesChanges(t *testing.T) {
 	write(nil)
 }
 
-// With not one octet left a node may go down, also while it starts: nothing
-// acknowledged is lost by that.
-func TestDiskFullToTheBrim(t *testing.T) {
+// With no free byte a node may exit, also during its start. It must lose no acknowledged write.
+func TestDiskCompletelyFull(t *testing.T) {
 	seed := newSeed(t)
 	r := rand.New(rand.NewPCG(seed, 3))
 	c := start(t, nodes.FaultOptions{Disks: true})
 	ctx := t.Context()
 	for round := range soak.Rounds(t, 2, 30) {
-		l := startLoad(t, c, fmt.Sprint("brim", round), seed+uint64(round))
+		l := startLoad(t, c, fmt.Sprint("full", round), seed+uint64(round))
 		if err := l.more(ctx, 50+r.Int64N(200)); err != nil {
 			t.Fatal(err)
 		}
@@ -96,10 +95,10 @@ func TestDiskFullToTheBrim(t *testing.T) {
 		if err := errors.Join(n.Disk.Empty(), n.Revive(ctx), c.Ready(ctx), l.more(ctx, 50)); err != nil {
 			t.Fatal(err)
 		}
-		t.Logf("full disk, it was %s: %s", was, summary(l.check(t)))
+		t.Logf("full disk, the node was %s: %s", was, summary(l.check(t)))
 		if t.Failed() {
 			return
 		}
 	}
-	c.unchanged(t)
+	c.expectSameAfterRestart(t)
 }

@@ -15,11 +15,12 @@ import (
 	"clusd/conformance/nodes"
 )
 
-// expectEvictedExit waits for the end of a node that has learned that it is none any more. It has to be a good one, and the log's last line says why.
+// expectEvictedExit waits for a node that has learned of its eviction to exit. It must exit
+// successfully, and the last line of its log must give the reason.
 func expectEvictedExit(t *testing.T, n *nodes.Node) {
 	t.Helper()
 	if err := n.AwaitExit(); err != nil || !n.ExitState().Success() {
-		t.Errorf("%s has ended with %s: %v", n.Name, n.ExitState(), err)
+		t.Errorf("%s exited with %s: %v", n.Name, n.ExitState(), err)
 	}
 	log, err := os.ReadFile(n.LogFile())
 	if err != nil {
@@ -27,15 +28,16 @@ func expectEvictedExit(t *testing.T, n *nodes.Node) {
 	}
 	lines := strings.Split(strings.TrimSpace(string(log)), "\n")
 	if last := lines[len(lines)-1]; !strings.Contains(last, `"this node is no longer part of its cluster; its database is set aside, and it can join one again"`) {
-		t.Errorf("the last that %s says is %s", n.Name, last)
+		t.Errorf("the last log line of %s is %s", n.Name, last)
 	}
-	if strings.Contains(string(log), "groups could not be moved off") { // they are others' already
-		t.Errorf("%s complains of groups:\n%s", n.Name, log)
+	if strings.Contains(string(log), "groups could not be moved off") { // other nodes already own them
+		t.Errorf("%s logged an error about groups:\n%s", n.Name, log)
 	}
 }
 
-// TestEvictDown: a node that was killed is evicted by another one. Started again it hears of that, leaves nothing of the cluster in its place,
-// says so, and joins anew; meanwhile a group of the others runs on. The lease is long, so that the speed of the machine does not matter.
+// A killed node is evicted. When it starts again, it learns of that, renames its database, logs the
+// reason and can join again. A group on the other nodes keeps running. The lease is long, so that
+// the speed of the machine does not matter.
 func TestEvictDown(t *testing.T) {
 	c := start(t, nodes.FaultOptions{Loopback: true})
 	c.setLease(t, 40, "10s")
@@ -46,24 +48,24 @@ func TestEvictDown(t *testing.T) {
 		t.Fatal(err)
 	}
 	leader := c.WaitLeader(t)
-	gone := c.Nodes[slices.IndexFunc(c.Nodes, func(n *nodes.Node) bool { return n != owner && n != leader })]
-	if err = gone.Kill(); err != nil {
+	evicted := c.Nodes[slices.IndexFunc(c.Nodes, func(n *nodes.Node) bool { return n != owner && n != leader })]
+	if err = evicted.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	// The node's guardian reports this long before the lease expires.
 	if err = owner.AwaitStatus(t.Context(), "down (all stopped)"); err != nil {
 		t.Fatal(err)
 	}
-	out, err := owner.Clusd("", "evict", gone.Name)
-	if err != nil || out != gone.Name+" is no longer part of cluster "+nodes.ClusterName+"\n" {
+	out, err := owner.Clusd("", "evict", evicted.Name)
+	if err != nil || out != evicted.Name+" is no longer part of cluster "+nodes.ClusterName+"\n" {
 		t.Fatalf("evict: %q, %v", out, err)
 	}
 
-	if err = gone.Start(); err != nil {
+	if err = evicted.Start(); err != nil {
 		t.Fatal(err)
 	}
-	expectEvictedExit(t, gone)
-	files, err := os.ReadDir(gone.StateDir())
+	expectEvictedExit(t, evicted)
+	files, err := os.ReadDir(evicted.StateDir())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,15 +73,16 @@ func TestEvictDown(t *testing.T) {
 	for _, f := range files {
 		names = append(names, f.Name())
 	}
-	// The accounts, and the trail of their changes, are the machine's own, and run is where its guardian was.
+	// The accounts and their audit trail belong to the machine. The guardian uses the directory
+	// run.
 	if want := []string{"db.evicted-1", "db.evicted-1.key", "run", "trail-0.jsonl", "users.json", "users.json.lock"}; !slices.Equal(names, want) {
 		t.Errorf("the evicted node has %q, want %q", names, want)
 	}
 
-	if err = errors.Join(gone.Join(owner), gone.Start()); err != nil {
+	if err = errors.Join(evicted.Join(owner), evicted.Start()); err != nil {
 		t.Fatal(err)
 	}
-	owner.WaitNodeState(t, gone, rawrpc.NodeUp)
+	owner.WaitNodeState(t, evicted, rawrpc.NodeUp)
 	now, err := g.AwaitOnline(t.Context(), c.Nodes...)
 	if err != nil {
 		t.Fatal(err)
@@ -89,7 +92,7 @@ func TestEvictDown(t *testing.T) {
 	}
 }
 
-// TestLeave: the command of the documents takes the node out for good that it is given on, which can join anew at once.
+// The documented command removes its node from the cluster, and the node can join again at once.
 func TestLeave(t *testing.T) {
 	c := start(t, nodes.FaultOptions{Loopback: true})
 	text, err := os.ReadFile("../../docs/cluster.md")
@@ -102,7 +105,7 @@ func TestLeave(t *testing.T) {
 	}
 	stays, leaver := c.Nodes[0], c.Nodes[2]
 	c.WaitVoters(t, stays)
-	// The configuration is where clusd looks for it by itself, and nobody else sees it there.
+	// A private mount namespace shows the configuration at its default path.
 	script := `mount -t tmpfs own /mnt && mkdir /mnt/new /mnt/work && mount -t overlay -o lowerdir=/etc,upperdir=/mnt/new,workdir=/mnt/work own /etc &&
 mkdir -p /etc/clusd && mount --bind "$0" /etc/clusd && PATH="$1:$PATH" && ` + string(documented[1])
 	out, err := exec.Command("unshare", "--mount", "bash", "-c", script, leaver.Dir, filepath.Dir(nodes.Clusd())).CombinedOutput()

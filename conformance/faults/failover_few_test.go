@@ -12,12 +12,12 @@ import (
 	"clusd/conformance/soak"
 )
 
-// Two nodes and a witness survive what happens to either node, and to the witness.
+// Two nodes and a witness survive the failure of either node, and of the witness.
 func TestFailoverTwoNodesAndWitness(t *testing.T) {
 	c := start(t, nodes.FaultOptions{Nodes: 2, Witness: true})
 	g := beats.NewGroup(t, c.Cluster, "witnessed")
 	ctx := t.Context()
-	all := troubles()
+	all := ownerFaults()
 	wanted := []string{"kill -9 of everything on a node", "kill -9 of everything on the leader", "cable cut"}
 	if soak.Wanted() {
 		wanted = nil
@@ -37,25 +37,26 @@ func TestFailoverTwoNodesAndWitness(t *testing.T) {
 			t.Logf("%s: out for %s", tr.name, took)
 			expectNoOverlap(t, g)
 		}
-		// Without the witness nothing moves. A machine that stalls has its own reasons to start resources again: then it is seen once more.
-		still := false
+		// Losing the witness must not move the group. A stall of the machine can also restart
+		// resources, so the test makes up to three attempts.
+		undisturbed := false
 		for range 3 {
 			var err error
-			if still, err = c.withoutWitness(ctx, g); err != nil {
+			if undisturbed, err = c.withoutWitness(ctx, g); err != nil {
 				t.Fatal(err)
 			}
-			if still {
+			if undisturbed {
 				break
 			}
 		}
-		if !still {
+		if !undisturbed {
 			t.Fatal("the loss of the witness moves the group")
 		}
 	}
 }
 
-// withoutWitness kills the witness and starts it again, and says whether the group ran on meanwhile.
-func (c *cluster) withoutWitness(ctx context.Context, g *beats.Group) (still bool, err error) {
+// withoutWitness kills and restarts the witness, and reports whether the group kept running.
+func (c *cluster) withoutWitness(ctx context.Context, g *beats.Group) (undisturbed bool, err error) {
 	if err = c.ThreeVotes(ctx); err != nil {
 		return false, err
 	}
@@ -74,8 +75,8 @@ func (c *cluster) withoutWitness(ctx context.Context, g *beats.Group) (still boo
 	return after == before, errors.Join(err, c.Witness.Start())
 }
 
-// A node that lost all others runs nothing until an administrator forces quorum there; the others, when they come back, take part in
-// what it says.
+// A node that has lost all others runs nothing until an administrator forces quorum on it. The
+// other nodes rejoin its cluster when they return.
 func TestFailoverForced(t *testing.T) {
 	c := start(t, nodes.FaultOptions{})
 	g := beats.NewGroup(t, c.Cluster, "forced")
@@ -85,7 +86,8 @@ func TestFailoverForced(t *testing.T) {
 		if err := g.Move(ctx, survivor); err != nil {
 			t.Fatal(err)
 		}
-		// At once: of two that die one after the other the votes of the first are dropped, and the last one goes on.
+		// Pause both nodes first so that they fail together. If they failed one after the other,
+		// the first one's vote would be dropped and the survivor could keep the quorum.
 		err := c.ThreeVotes(ctx)
 		for _, lose := range []func(*nodes.Node) error{(*nodes.Node).Pause, (*nodes.Node).KillAll} {
 			for _, n := range c.Nodes {
@@ -97,7 +99,7 @@ func TestFailoverForced(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// With a majority gone the node must stop what it runs, and must not start it again.
+		// Without a majority the node must stop its resources and must not restart them.
 		if err = awaitStopped(ctx, g); err != nil {
 			t.Fatal(err)
 		}
@@ -126,7 +128,8 @@ func TestFailoverForced(t *testing.T) {
 	}
 }
 
-// After all nodes were off, the group comes online again: when they start together, and in any order.
+// After all nodes were off, the group comes online again, whether they start together or in any
+// order.
 func TestFailoverColdStart(t *testing.T) {
 	c := start(t, nodes.FaultOptions{})
 	g := beats.NewGroup(t, c.Cluster, "cold")
@@ -134,7 +137,7 @@ func TestFailoverColdStart(t *testing.T) {
 	orders := [][]int{{0, 1, 2}, {2, 1, 0}, {1, 0, 2}, {0, 2, 1}, {1, 2, 0}, {2, 0, 1}}
 	for round := range soak.Rounds(t, 1, 8) {
 		for i := range soak.Count(2, len(orders)+1) {
-			// Only nodes that have a vote can start the others' cluster without the rest.
+			// Two nodes can restart the cluster without the third only if all three had votes.
 			err := errors.Join(c.ThreeVotes(ctx), c.each((*nodes.Node).KillAll))
 			if err != nil {
 				t.Fatal(err)

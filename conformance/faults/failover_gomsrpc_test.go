@@ -18,8 +18,8 @@ import (
 	"github.com/oiweiwei/go-msrpc/ssp/gssapi"
 )
 
-// goClient is go-msrpc's client at a node: code that is not ours asks and looks. A call that did not get through is made again on
-// a new connection.
+// goClient is a client of one node that uses go-msrpc, an independent implementation. It repeats an
+// unanswered call on a new connection.
 type goClient struct {
 	n    *nodes.Node
 	conn dcerpc.Conn
@@ -30,7 +30,7 @@ func (c *goClient) connect(ctx context.Context) error {
 	if c.cli != nil {
 		return nil
 	}
-	ctx = context.WithoutCancel(ctx) // a connection ends with the context that it was made in
+	ctx = context.WithoutCancel(ctx) // go-msrpc closes the connection when its context ends
 	conn, err := dcerpc.Dial(ctx, c.n.Address(), dcerpc.WithEndpoint(fmt.Sprintf("ncacn_ip_tcp:[%d]", nodes.RPCPort)),
 		dcerpc.WithDialer(c.n), dcerpc.WithTimeout(nodes.LongTimeout))
 	if err != nil {
@@ -48,12 +48,12 @@ func (c *goClient) connect(ctx context.Context) error {
 
 func (c *goClient) close(ctx context.Context) {
 	if c.cli != nil {
-		_ = c.conn.Close(ctx) // nobody waits for it
+		_ = c.conn.Close(ctx) // no call is pending
 		c.cli = nil
 	}
 }
 
-// do makes calls over again until they succeed; they must bear being made twice.
+// do repeats calls until they succeed, so they must be idempotent.
 func (c *goClient) do(tb testing.TB, calls func(ctx context.Context) error) {
 	tb.Helper()
 	if err := c.poll(tb.Context(), calls); err != nil {
@@ -70,14 +70,14 @@ func (c *goClient) poll(ctx context.Context, calls func(ctx context.Context) err
 			err = calls(once)
 		}
 		var code win32.Status
-		if err != nil && !errors.As(err, &code) { // the connection may be of no use any more
+		if err != nil && !errors.As(err, &code) { // the connection may be broken
 			c.close(once)
 		}
 		return err
 	})
 }
 
-// returned makes an error of what a method returned; pending is none.
+// returned converts a method's result to an error. ERROR_IO_PENDING counts as success.
 func returned(code uint32, err error) error {
 	switch {
 	case code == uint32(win32.ErrIOPending):
@@ -88,7 +88,8 @@ func returned(code uint32, err error) error {
 	return err
 }
 
-// opened makes an error of what a method that opens something returned: the client takes each handle for a code.
+// opened converts the result of a method that returns a handle. It ignores err if there is a
+// handle, because go-msrpc mistakes every returned handle for an error code.
 func opened[T any](handle *T, code uint32, err error) (*T, error) {
 	switch {
 	case handle == nil:
@@ -123,7 +124,8 @@ func (c *goClient) node(ctx context.Context, n *nodes.Node) (*clusapi3.Node, err
 	return opened(r.Return, r.Status, err)
 }
 
-// create makes a resource of a group, with one private property, that depends on another if that is given.
+// create creates a resource with one private property. The resource depends on the resource on,
+// unless that is nil.
 func (c *goClient) create(ctx context.Context, g *clusapi3.Group, name, kind, property, value string, on *clusapi3.Resource) (*clusapi3.Resource, error) {
 	made, err := c.cli.CreateResource(ctx, &clusapi3.CreateResourceRequest{Group: g, ResourceName: name, ResourceType: kind})
 	if made == nil {
@@ -167,13 +169,13 @@ func (c *goClient) create(ctx context.Context, g *clusapi3.Group, name, kind, pr
 	return r, err
 }
 
-// goClients is a client at each node.
+// goClients holds one client per node.
 type goClients []*goClient
 
 func (all goClients) at(n *nodes.Node) *goClient { return all[n.Index] }
 
-// everywhere waits until every node says the same of the served group: its state.
-func (all goClients) everywhere(tb testing.TB, state uint32) {
+// waitGroupState waits until every node reports the given state of the served group.
+func (all goClients) waitGroupState(tb testing.TB, state uint32) {
 	tb.Helper()
 	for _, c := range all {
 		c.do(tb, func(ctx context.Context) error {
@@ -193,8 +195,8 @@ func (all goClients) everywhere(tb testing.TB, state uint32) {
 	}
 }
 
-// nodeEverywhere waits until every node says the same of the state of one.
-func (all goClients) nodeEverywhere(tb testing.TB, n *nodes.Node, state uint32) {
+// waitNodeState waits until every node reports the given state of n.
+func (all goClients) waitNodeState(tb testing.TB, n *nodes.Node, state uint32) {
 	tb.Helper()
 	for _, c := range all {
 		c.do(tb, func(ctx context.Context) error {
@@ -214,7 +216,7 @@ func (all goClients) nodeEverywhere(tb testing.TB, n *nodes.Node, state uint32) 
 	}
 }
 
-// owner is the node that owns the served group, as the first client says.
+// owner returns the owner of the served group, according to the first client.
 func (all goClients) owner(tb testing.TB, list []*nodes.Node) (owner *nodes.Node) {
 	tb.Helper()
 	c := all[0]
@@ -238,7 +240,7 @@ func (all goClients) owner(tb testing.TB, list []*nodes.Node) (owner *nodes.Node
 	return owner
 }
 
-// onGroup makes a call about a group.
+// onGroup opens a group and passes it to call.
 func (c *goClient) onGroup(tb testing.TB, name string, call func(ctx context.Context, g *clusapi3.Group) (uint32, error)) {
 	tb.Helper()
 	c.do(tb, func(ctx context.Context) error {

@@ -11,7 +11,8 @@ import (
 	"clusd/conformance/soak"
 )
 
-// While four programs take all that two processors have, no group moves and nothing is started again. `make soak`: it takes ten minutes.
+// While four busy loops saturate two CPUs, no group moves and no resource restarts. The test takes
+// ten minutes, so only `make soak` runs it.
 func TestFailoverHogs(t *testing.T) {
 	lasts := soak.Time(0, 10*time.Minute)
 	if lasts == 0 {

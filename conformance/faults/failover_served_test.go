@@ -22,7 +22,7 @@ import (
 	"clusd/opnums/win32"
 )
 
-// The group that a TCP client uses: a script brings the address, a server listens there.
+// The served group has a script that adds an address, and a server that listens on it.
 const (
 	served        = "served"
 	servedAddress = "10.79.0.100"
@@ -42,8 +42,9 @@ looksalive|isalive) has ;;
 esac
 `
 
-// customer is a TCP client that asks the group's server who it is, over and over. Every answer is kept with its time.
-type customer struct {
+// tcpClient continuously asks the group's server for its process ID, and records each answer with
+// its time.
+type tcpClient struct {
 	via    *nodes.Node // any node; only its dialer is used
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -62,10 +63,10 @@ const (
 	askTimeout = 50 * time.Millisecond // of a connection, and of an answer
 )
 
-func newCustomer(tb testing.TB, via *nodes.Node) *customer {
+func newTCPClient(tb testing.TB, via *nodes.Node) *tcpClient {
 	tb.Helper()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(tb.Context()))
-	u := &customer{via: via, cancel: cancel}
+	u := &tcpClient{via: via, cancel: cancel}
 	u.wg.Go(func() {
 		for ctx.Err() == nil {
 			u.visit(ctx)
@@ -79,8 +80,8 @@ func newCustomer(tb testing.TB, via *nodes.Node) *customer {
 	return u
 }
 
-// visit asks until an answer does not come.
-func (u *customer) visit(ctx context.Context) {
+// visit opens a connection and asks until an answer times out.
+func (u *tcpClient) visit(ctx context.Context) {
 	once, cancel := context.WithTimeout(ctx, askTimeout)
 	conn, err := u.via.DialContext(once, "tcp", net.JoinHostPort(servedAddress, servedPort))
 	cancel()
@@ -107,8 +108,8 @@ func (u *customer) visit(ctx context.Context) {
 	}
 }
 
-// served waits for an answer of another process than before, or of any, and gives it.
-func (u *customer) served(ctx context.Context, before int) (process int, err error) {
+// served waits for a new answer from a process other than before, and returns that process.
+func (u *tcpClient) served(ctx context.Context, before int) (process int, err error) {
 	since := time.Now()
 	err = nodes.Poll(ctx, nodes.Patience, func() error {
 		u.mu.Lock()
@@ -119,13 +120,13 @@ func (u *customer) served(ctx context.Context, before int) (process int, err err
 				return nil
 			}
 		}
-		return fmt.Errorf("no answer, or of process %d still", before)
+		return fmt.Errorf("no answer from a process other than %d", before)
 	})
 	return process, err
 }
 
-// outage is the longest time without an answer since an instant.
-func (u *customer) outage(since time.Time) (longest time.Duration) {
+// outage returns the longest time without an answer after since.
+func (u *tcpClient) outage(since time.Time) (longest time.Duration) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	last := since
@@ -138,7 +139,7 @@ func (u *customer) outage(since time.Time) (longest time.Duration) {
 	return longest
 }
 
-// newServed makes the group with go-msrpc.
+// newServed creates the served group with go-msrpc, and brings it online.
 func newServed(tb testing.TB, c *goClient) {
 	tb.Helper()
 	script, server := filepath.Join(nodes.Dir(), "address.sh"), filepath.Join(nodes.Dir(), "serve")
@@ -176,7 +177,7 @@ func newServed(tb testing.TB, c *goClient) {
 	})
 }
 
-// onServer makes a call about the group's server.
+// onServer opens the group's server resource and passes it to call.
 func (c *goClient) onServer(tb testing.TB, call func(ctx context.Context, r *clusapi3.Resource) (uint32, error)) {
 	tb.Helper()
 	c.do(tb, func(ctx context.Context) error {
@@ -188,8 +189,8 @@ func (c *goClient) onServer(tb testing.TB, call func(ctx context.Context, r *clu
 	})
 }
 
-// What an administrator does with go-msrpc's client happens, every node says so, and a TCP client of the group is served again after each
-// of 20 failovers.
+// Administrative calls through go-msrpc take effect, and every node reports the result. A TCP
+// client of the group is served again after each failover.
 func TestFailoverClients(t *testing.T) {
 	f := start(t, nodes.FaultOptions{})
 	ctx := t.Context()
@@ -203,8 +204,8 @@ func TestFailoverClients(t *testing.T) {
 		}
 	})
 	newServed(t, all[0])
-	all.everywhere(t, groupOnline)
-	u := newCustomer(t, f.Nodes[0])
+	all.waitGroupState(t, groupOnline)
+	u := newTCPClient(t, f.Nodes[0])
 	process, err := u.served(ctx, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -217,7 +218,7 @@ func TestFailoverClients(t *testing.T) {
 		kind := "move"
 		if i%4 == 2 {
 			kind = "kill -9 of everything on a node"
-			err = errors.Join(from.KillAll(), from.Host.Command("", "ip", "addr", "flush", "dev", "eth0", "to", servedAddress)) // as without power
+			err = errors.Join(from.KillAll(), from.Host.Command("", "ip", "addr", "flush", "dev", "eth0", "to", servedAddress)) // a power failure also removes the address
 		} else {
 			all.at(from).move(t, served, to)
 		}
@@ -235,7 +236,7 @@ func TestFailoverClients(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		all.everywhere(t, groupOnline)
+		all.waitGroupState(t, groupOnline)
 	}
 	slices.Sort(outages)
 	t.Logf("%d failovers: the client's outage, median %s, longest %s", len(outages), outages[len(outages)/2], outages[len(outages)-1])
@@ -246,7 +247,7 @@ func TestFailoverClients(t *testing.T) {
 	t.Run("Evict", func(t *testing.T) { all.evict(t, f, u) })
 }
 
-func (all goClients) offlineOnline(t *testing.T, u *customer) (process int) {
+func (all goClients) offlineOnline(t *testing.T, u *tcpClient) (process int) {
 	t.Helper()
 	c := all[0]
 	c.onGroup(t, served, func(ctx context.Context, g *clusapi3.Group) (uint32, error) {
@@ -256,7 +257,7 @@ func (all goClients) offlineOnline(t *testing.T, u *customer) (process int) {
 		}
 		return r.Return, err
 	})
-	all.everywhere(t, groupOffline)
+	all.waitGroupState(t, groupOffline)
 	c = all[1]
 	c.onGroup(t, served, func(ctx context.Context, g *clusapi3.Group) (uint32, error) {
 		r, err := c.cli.OnlineGroup(ctx, &clusapi3.OnlineGroupRequest{Group: g})
@@ -265,7 +266,7 @@ func (all goClients) offlineOnline(t *testing.T, u *customer) (process int) {
 		}
 		return r.Return, err
 	})
-	all.everywhere(t, groupOnline)
+	all.waitGroupState(t, groupOnline)
 	process, err := u.served(t.Context(), 0)
 	if err != nil {
 		t.Fatal(err)
@@ -273,9 +274,9 @@ func (all goClients) offlineOnline(t *testing.T, u *customer) (process int) {
 	return process
 }
 
-// fail has the server fail until its restarts are used up (RestartThreshold 1) and the group fails over. One more failure than that is
-// borne: a machine that stalls loses its lease, and then the group starts afresh.
-func (all goClients) fail(t *testing.T, f *cluster, u *customer, process int) int {
+// fail makes the server fail until it exceeds RestartThreshold (1) and the group fails over. It
+// allows extra failures, because a stalled machine loses its lease, which resets the count.
+func (all goClients) fail(t *testing.T, f *cluster, u *tcpClient, process int) int {
 	t.Helper()
 	owner := all.owner(t, f.Nodes)
 	c := all.at(owner)
@@ -292,7 +293,7 @@ func (all goClients) fail(t *testing.T, f *cluster, u *customer, process int) in
 			t.Fatal(err)
 		}
 		process = next
-		all.everywhere(t, groupOnline)
+		all.waitGroupState(t, groupOnline)
 		if all.owner(t, f.Nodes) != owner {
 			return process
 		}
@@ -301,7 +302,7 @@ func (all goClients) fail(t *testing.T, f *cluster, u *customer, process int) in
 	return process
 }
 
-func (all goClients) restart(t *testing.T, u *customer, process int) int {
+func (all goClients) restart(t *testing.T, u *tcpClient, process int) int {
 	t.Helper()
 	c := all[0]
 	c.onServer(t, func(ctx context.Context, r *clusapi3.Resource) (uint32, error) {
@@ -315,12 +316,12 @@ func (all goClients) restart(t *testing.T, u *customer, process int) int {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all.everywhere(t, groupOnline)
+	all.waitGroupState(t, groupOnline)
 	return next
 }
 
-// drain pauses the owner and resumes it with failback. A node that stalls meanwhile loses its lease, and what it has to get back: it
-// is asked again then.
+// drain pauses the owner and resumes it with failback. It makes up to three attempts, because a
+// node that stalls loses its lease, and with it the groups that should return to it.
 func (all goClients) drain(t *testing.T, f *cluster) {
 	t.Helper()
 	for range 3 {
@@ -331,7 +332,7 @@ func (all goClients) drain(t *testing.T, f *cluster) {
 	t.Error("the group does not come back to a node that is resumed")
 }
 
-// drained is one attempt.
+// drained makes one attempt, and reports whether the group returned.
 func (all goClients) drained(t *testing.T, f *cluster) (back bool) {
 	t.Helper()
 	owner := all.owner(t, f.Nodes)
@@ -352,7 +353,7 @@ func (all goClients) drained(t *testing.T, f *cluster) (back bool) {
 		}
 		return r.Return, err
 	})
-	all.nodeEverywhere(t, owner, rawrpc.NodePaused)
+	all.waitNodeState(t, owner, rawrpc.NodePaused)
 	if err := nodes.Poll(t.Context(), nodes.Patience, func() error {
 		if all.owner(t, f.Nodes) == owner {
 			return errors.New("the group has not left the drained node")
@@ -361,7 +362,7 @@ func (all goClients) drained(t *testing.T, f *cluster) (back bool) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	all.everywhere(t, groupOnline)
+	all.waitGroupState(t, groupOnline)
 	const immediately = 1
 	onNode(func(ctx context.Context, n *clusapi3.Node) (uint32, error) {
 		r, err := c.cli.ResumeNodeEx(ctx, &clusapi3.ResumeNodeExRequest{Node: n, ResumeFailbackType: immediately})
@@ -370,19 +371,19 @@ func (all goClients) drained(t *testing.T, f *cluster) (back bool) {
 		}
 		return r.Return, err
 	})
-	all.nodeEverywhere(t, owner, rawrpc.NodeUp)
+	all.waitNodeState(t, owner, rawrpc.NodeUp)
 	err := nodes.Poll(t.Context(), nodes.Patience, func() error {
 		if all.owner(t, f.Nodes) != owner {
-			return errors.New("not back")
+			return errors.New("the group has not returned")
 		}
 		return nil
 	})
-	all.everywhere(t, groupOnline)
+	all.waitGroupState(t, groupOnline)
 	return err == nil
 }
 
-// evict takes the owner out of the cluster: the group goes on elsewhere, and the node is none any more.
-func (all goClients) evict(t *testing.T, f *cluster, u *customer) {
+// evict evicts the owner. The group must continue on another node, and the evicted node must exit.
+func (all goClients) evict(t *testing.T, f *cluster, u *tcpClient) {
 	t.Helper()
 	var owner *nodes.Node
 	var process int
@@ -418,7 +419,7 @@ func (all goClients) evict(t *testing.T, f *cluster, u *customer) {
 	if _, err := u.served(t.Context(), process); err != nil {
 		t.Fatal(err)
 	}
-	rest.everywhere(t, groupOnline)
+	rest.waitGroupState(t, groupOnline)
 	if now := rest.owner(t, f.Nodes); now == owner {
 		t.Errorf("%s was evicted and owns the group", now.Name)
 	}

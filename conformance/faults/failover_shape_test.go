@@ -9,7 +9,7 @@ import (
 	"clusd/conformance/nodes"
 )
 
-// alone checks that the group never ran on two nodes, and says how close it came.
+// expectNoOverlap checks that the group never ran on two nodes, and logs the shortest gap.
 func expectNoOverlap(tb testing.TB, g *beats.Group) {
 	tb.Helper()
 	gap, runs, err := g.ShortestGap()
@@ -22,7 +22,7 @@ func expectNoOverlap(tb testing.TB, g *beats.Group) {
 	}
 }
 
-// silent waits until nothing of the group runs any more, anywhere: no beat comes for as long as a lease.
+// awaitStopped waits until no application of the group has written a beat for longer than a lease.
 func awaitStopped(ctx context.Context, g *beats.Group) error {
 	return nodes.Poll(ctx, nodes.Patience, func() error {
 		before, err := lastBeat(g)
@@ -38,7 +38,7 @@ func awaitStopped(ctx context.Context, g *beats.Group) error {
 	})
 }
 
-// lastBeat is when any member last said that it runs, in ns of CLOCK_BOOTTIME.
+// lastBeat returns the time of the group's latest beat, in nanoseconds of CLOCK_BOOTTIME.
 func lastBeat(g *beats.Group) (last int64, err error) {
 	for _, file := range g.Files {
 		list, err := beats.Runs(file)
@@ -52,7 +52,8 @@ func lastBeat(g *beats.Group) (last int64, err error) {
 	return last, nil
 }
 
-// startInOrder starts nodes one by one: each when the one before answers its administrator, and the last when the others serve.
+// startInOrder starts the nodes one by one, each when the previous one answers `clusd status`. It
+// starts the last node only when the others serve clients.
 func (c *cluster) startInOrder(ctx context.Context, order []int) error {
 	for i, at := range order {
 		n := c.Nodes[at]

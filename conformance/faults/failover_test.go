@@ -12,19 +12,19 @@ import (
 	"clusd/conformance/soak"
 )
 
-// trouble is what happens to the node that owns a group, or to the one that leads.
-type trouble struct {
+// ownerFault is a failure of the node that owns a group.
+type ownerFault struct {
 	name   string
-	leader bool // to the leader, wherever the group is; else to the owner
+	leader bool // move the group to the leader first
 	begin  func(ctx context.Context, c *cluster, n *nodes.Node) error
 	end    func(ctx context.Context, c *cluster, n *nodes.Node) error
-	stays  bool // the group may come back on the same node
+	stays  bool // the group may stay on the failed node
 }
 
 // beyondLease is longer than a run lease.
 const beyondLease = 2500 * time.Millisecond
 
-func troubles() []trouble {
+func ownerFaults() []ownerFault {
 	restart := func(_ context.Context, _ *cluster, n *nodes.Node) error { return n.Start() }
 	heal := func(_ context.Context, c *cluster, _ *nodes.Node) error { return c.Network.Heal() }
 	disturb := func(kind faultKind, amount int) func(context.Context, *cluster, *nodes.Node) error {
@@ -32,7 +32,7 @@ func troubles() []trouble {
 			return c.disturb(fault{kind: kind, node: n.Index, amount: amount})
 		}
 	}
-	return []trouble{
+	return []ownerFault{
 		{"kill -9 of clusd", false, func(_ context.Context, _ *cluster, n *nodes.Node) error { return n.Kill() }, restart, true},
 		{"kill -9 of the leader's clusd", true, func(_ context.Context, _ *cluster, n *nodes.Node) error { return n.Kill() }, restart, true},
 		{"kill -9 of everything on a node", false, func(_ context.Context, _ *cluster, n *nodes.Node) error { return n.KillAll() }, restart, false},
@@ -46,20 +46,21 @@ func troubles() []trouble {
 			"cable cut", false, func(_ context.Context, _ *cluster, n *nodes.Node) error { return n.Host.SetLinks(false) },
 			func(_ context.Context, _ *cluster, n *nodes.Node) error { return n.Host.SetLinks(true) }, false,
 		},
-		{"one-way loss: it hears nobody", false, disturb(deaf, 0), heal, true},
-		{"one-way loss: nobody hears it", false, disturb(mute, 0), heal, true},
-		{"partition of the leader", true, disturb(split, 1), heal, false},
+		{"one-way loss: incoming packets", false, disturb(dropIncoming, 0), heal, true},
+		{"one-way loss: outgoing packets", false, disturb(dropOutgoing, 0), heal, true},
+		{"partition of the leader", true, disturb(partition, 1), heal, false},
 	}
 }
 
-// A group survives what happens to its node, or to the leader: it never runs twice, it is online again, and no client's call is lost.
+// A group survives the failure of its node, also if that is the leader. It never runs twice, it
+// comes online again, and no acknowledged write is lost.
 func TestFailover(t *testing.T) {
 	seed := newSeed(t)
 	c := start(t, nodes.FaultOptions{Disks: true})
 	g := beats.NewGroup(t, c.Cluster, "failover")
 	ctx := t.Context()
 	for round := range soak.Rounds(t, 1, 50) {
-		for i, tr := range troubles() {
+		for i, tr := range ownerFaults() {
 			l := startLoad(t, c, fmt.Sprintf("failover %d %d", round, i), seed+uint64(100*round+i))
 			if err := l.more(ctx, 20); err != nil {
 				t.Fatal(err)
@@ -86,8 +87,9 @@ func TestFailover(t *testing.T) {
 	}
 }
 
-// suffer lets one trouble happen and waits until all is well again. It gives how long the group was out.
-func (c *cluster) failOver(ctx context.Context, g *beats.Group, tr trouble) (time.Duration, error) {
+// failOver injects one fault, heals it and waits until the cluster has recovered. It returns the
+// group's outage.
+func (c *cluster) failOver(ctx context.Context, g *beats.Group, tr ownerFault) (time.Duration, error) {
 	n, err := c.victim(ctx, g, tr.leader)
 	if err != nil {
 		return 0, err
@@ -124,7 +126,8 @@ func (c *cluster) failOver(ctx context.Context, g *beats.Group, tr trouble) (tim
 	return took, err
 }
 
-// victim is the node that owns the group, when all votes count; with leader it also leads, and the group is moved there.
+// victim waits until all three votes count, and returns the group's owner. If leader is set, it
+// first moves the group to the leader.
 func (c *cluster) victim(ctx context.Context, g *beats.Group, leader bool) (n *nodes.Node, err error) {
 	err = nodes.Poll(ctx, nodes.Patience, func() error {
 		n, err = g.AwaitOnline(ctx, c.Nodes...)
@@ -140,7 +143,7 @@ func (c *cluster) victim(ctx context.Context, g *beats.Group, leader bool) (n *n
 		if err != nil {
 			return err
 		}
-		// A node without its lease loses the group while the votes come back.
+		// The owner may have lost its lease, and the group, during the wait for the votes.
 		owner, lost := g.AwaitOnline(ctx, c.Nodes...)
 		if lost == nil && owner != n {
 			lost = fmt.Errorf("%s has moved from %s to %s", g.Name, n.Name, owner.Name)

@@ -12,26 +12,26 @@ import (
 	"clusd/opnums/win32"
 )
 
-// kind says what an operation does. A value that is not there counts as "".
+// kind is the type of an operation. A missing value counts as "".
 type kind uint8
 
 const (
 	opWrite  kind = iota // SetValue, or a batch that sets all parts of a triple
 	opRead               // QueryValue, or a read batch of all parts
-	opRemove             // DeleteValue or DeleteKey, which tell whether there was something, or a batch, which does not
-	opCreate             // CreateKey, which tells whether there was a key
-	opAdd                // SetValue of a new name, which nobody removes
+	opRemove             // DeleteValue or DeleteKey, which set op.found, or a batch, which does not
+	opCreate             // CreateKey, which sets op.found
+	opAdd                // SetValue of a new name that is never removed
 )
 
 func (k kind) String() string { return [...]string{"write", "read", "remove", "create", "add"}[k] }
 
-// outcome is what a client knows of an operation.
+// outcome is the result of an operation as far as its client knows.
 type outcome uint8
 
 const (
 	succeeded outcome = iota
-	failed            // it has not happened and will not
-	unknown           // it has happened, will happen, or will not
+	failed            // it was not applied and never will be
+	unknown           // it may have been applied, or may be applied later
 )
 
 func (o outcome) String() string { return [...]string{"ok", "failed", "unknown"}[o] }
@@ -40,16 +40,16 @@ func (o outcome) String() string { return [...]string{"ok", "failed", "unknown"}
 type op struct {
 	client, node int
 	kind         kind
-	object       string // what it is about; objects have nothing to do with each other
-	part         string // that a read is of; "": all
-	value        string // that it writes or adds, different from all others; keyIsThere if it creates
+	object       string // the target; objects are independent
+	part         string // the part that a read covers; "" means all
+	value        string // the unique value written; keyExists for opCreate
 	call, ret    time.Duration
 
-	outcome outcome
-	err     error
-	seen    []string // what a read saw, one for each part
-	found   bool     // there was something to remove, or there was a key
-	told    bool     // found is known
+	outcome    outcome
+	err        error
+	seen       []string // what a read saw, one for each part
+	found      bool     // the value or key existed before the operation
+	foundKnown bool     // found is valid
 }
 
 func (o *op) String() string {
@@ -64,7 +64,7 @@ func (o *op) String() string {
 	if o.part != "" {
 		s += " of part " + o.part
 	}
-	if o.told {
+	if o.foundKnown {
 		s += fmt.Sprintf(" found=%t", o.found)
 	}
 	if o.err != nil {
@@ -73,11 +73,12 @@ func (o *op) String() string {
 	return s
 }
 
-// settle sets the outcome by the error of the call. Its own error is one that no fault explains.
+// setOutcome sets the outcome from the call's error. It returns an error if no fault explains the
+// status.
 //
-// The server says that it is not ready, that its disk is full and so on only when the change
-// has not happened and will not: the check takes it at its word.
-func (o *op) settle(err error) error {
+// The server may return a refusal, such as "not ready" or "disk full", only if the write was not
+// applied and never will be. The checker relies on that.
+func (o *op) setOutcome(err error) error {
 	var s win32.Status
 	switch {
 	case err == nil:
@@ -87,7 +88,7 @@ func (o *op) settle(err error) error {
 		o.outcome, o.err = unknown, err
 		return nil
 	case s == win32.ErrFileNotFound && o.kind == opRemove:
-		o.outcome, o.told, o.found = succeeded, true, false
+		o.outcome, o.foundKnown, o.found = succeeded, true, false
 		return nil
 	case refusal(s):
 		o.outcome, o.err = failed, err
@@ -97,7 +98,7 @@ func (o *op) settle(err error) error {
 	return fmt.Errorf("%s of %s: unexpected %w", o.kind, o.object, err)
 }
 
-// refusal tells whether a status says that the node does not do its work now.
+// refusal reports whether a status means that the node cannot serve the call now.
 func refusal(s win32.Status) bool {
 	return slices.Contains([]win32.Status{
 		win32.ErrSharingPaused, win32.ErrDiskFull, win32.ErrBusy,
@@ -105,8 +106,8 @@ func refusal(s win32.Status) bool {
 	}, s)
 }
 
-// encode gives the data that stand for a value: its name, and more of it, so
-// that sizes differ and damage shows.
+// encode returns the data for a value. It repeats the value a varying number of times, so that
+// sizes differ and corruption is detected.
 func encode(value string) []byte {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(value)) // never fails
@@ -114,7 +115,7 @@ func encode(value string) []byte {
 	return []byte(strings.Repeat(value+" ", times))
 }
 
-// decode undoes encode. Data that encode does not make are a value that nobody wrote.
+// decode reverses encode. For corrupt data it returns a value that no client writes.
 func decode(data []byte) string {
 	value, _, _ := strings.Cut(string(data), " ")
 	if string(encode(value)) != string(data) {

@@ -20,11 +20,12 @@ import (
 	"clusd/conformance/soak"
 )
 
-// hogs is how many processes take all the processor time that they get.
+// hogs is the number of busy loops.
 const hogs = 4
 
-// TestProcessorHogs: while others keep all processors busy no node is declared Down, and changes go on (10 minutes with SOAK=1). A disk that stands
-// still for most of a lease takes nodes Down as well: then it is seen once more.
+// While other processes keep all CPUs busy, no node is declared Down and writes continue. With
+// SOAK=1 the test takes 10 minutes. A disk that stalls for most of a lease also takes nodes Down,
+// so the test tries again after such a stall.
 func TestProcessorHogs(t *testing.T) {
 	c := start(t, nodes.FaultOptions{Disks: true})
 	c.WaitVoters(t, c.Nodes[0])
@@ -56,10 +57,10 @@ func TestProcessorHogs(t *testing.T) {
 	}
 }
 
-// changeFor changes a value over and over, and gives how often, and how long it took at most.
-func (c *cluster) changeFor(t *testing.T, long time.Duration) (changes int, slowest time.Duration) {
+// changeFor writes a value repeatedly. It returns the number of writes and the longest latency.
+func (c *cluster) changeFor(t *testing.T, duration time.Duration) (changes int, slowest time.Duration) {
 	t.Helper()
-	for until := time.Now().Add(long); time.Now().Before(until); changes++ {
+	for until := time.Now().Add(duration); time.Now().Before(until); changes++ {
 		began := time.Now()
 		c.Nodes[changes%len(c.Nodes)].Must(t, func(s *rawrpc.Session) error { return s.SetValue("Hogs", "v", encode(fmt.Sprint(changes))) })
 		slowest = max(slowest, time.Since(began))
@@ -68,7 +69,8 @@ func (c *cluster) changeFor(t *testing.T, long time.Duration) (changes int, slow
 	return changes, slowest
 }
 
-// watchDisk syncs a file on the disk of all nodes over and over. The function that it returns ends that, and gives how long one sync took at most.
+// watchDisk repeatedly syncs a file on the disk that all nodes share. The returned function stops
+// that, and returns the longest sync.
 func watchDisk(t *testing.T) (stop func() (slowest time.Duration)) {
 	t.Helper()
 	f, err := os.CreateTemp(nodes.Dir(), "sync")
@@ -96,7 +98,7 @@ func watchDisk(t *testing.T) (stop func() (slowest time.Duration)) {
 	}
 }
 
-// timesUp counts how often each node has come Up, by its log.
+// timesUp counts in each node's log how often it has come Up.
 func (c *cluster) timesUp(tb testing.TB) []int {
 	tb.Helper()
 	var times []int

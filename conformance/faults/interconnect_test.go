@@ -12,19 +12,20 @@ import (
 	"clusd/opnums/win32"
 )
 
-// States of interfaces and networks, as clusapi.h has them.
+// States of interfaces and networks, as in clusapi.h.
 const (
-	interfaceIsAway, interfaceIsFailed, interfaceIsUp = 0, 1, 3
-	networkIsUp                                       = 3
+	interfaceUnavailable, interfaceFailed, interfaceUp = 0, 1, 3
+	networkUp                                          = 3
 )
 
-// expectInterfaces waits until a node says of all interfaces what is expected: want by "NODE1 - eth0", and Up of those that it
-// leaves out; meanwhile holds of every look.
-func (c *cluster) expectInterfaces(t *testing.T, ask *nodes.Node, want map[string]uint32, meanwhile func(s *rawrpc.Session) error) {
+// expectInterfaces waits until a node reports the wanted state for every interface. The keys of
+// want are names such as "NODE1 - eth0"; all other interfaces must be Up. If invariant is not nil,
+// it must succeed at every poll.
+func (c *cluster) expectInterfaces(t *testing.T, ask *nodes.Node, want map[string]uint32, invariant func(s *rawrpc.Session) error) {
 	t.Helper()
 	ask.Must(t, func(s *rawrpc.Session) error {
-		if meanwhile != nil {
-			if err := meanwhile(s); err != nil {
+		if invariant != nil {
+			if err := invariant(s); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -34,7 +35,7 @@ func (c *cluster) expectInterfaces(t *testing.T, ask *nodes.Node, want map[strin
 				name := fmt.Sprintf("%s - eth%d", n.Name, k)
 				w, ok := want[name]
 				if !ok {
-					w = interfaceIsUp
+					w = interfaceUp
 				}
 				got, err := s.InterfaceState(name)
 				if err != nil {
@@ -52,42 +53,42 @@ func (c *cluster) expectInterfaces(t *testing.T, ask *nodes.Node, want map[strin
 	})
 }
 
-// TestInterconnects: two networks. The loss of one changes the states of interfaces and nothing else; the loss of both takes the
-// node Down; then all comes back.
+// The loss of one of two networks changes only the states of interfaces. The loss of both takes the
+// node Down. Everything recovers afterwards.
 func TestInterconnects(t *testing.T) {
 	c := start(t, nodes.FaultOptions{Disks: true})
-	c.setLease(t, 24, "6s") // no node may be Down because the disk stands still for 3 s
-	witness, lonely := c.Nodes[0], c.Nodes[clusterSize-1]
-	c.expectInterfaces(t, witness, nil, nil)
-	witness.Must(t, func(s *rawrpc.Session) error { _, err := s.CreateKey("Interconnects"); return err })
+	c.setLease(t, 24, "6s") // a disk stall of 3 s must not take a node Down
+	observer, victim := c.Nodes[0], c.Nodes[clusterSize-1]
+	c.expectInterfaces(t, observer, nil, nil)
+	observer.Must(t, func(s *rawrpc.Session) error { _, err := s.CreateKey("Interconnects"); return err })
 
 	for k := range interconnects {
-		if err := c.Network.PartitionOn(lonely.Host, k); err != nil {
+		if err := c.Network.PartitionOn(victim.Host, k); err != nil {
 			t.Fatal(err)
 		}
-		c.expectInterfaces(t, witness, map[string]uint32{fmt.Sprintf("%s - eth%d", lonely.Name, k): interfaceIsFailed}, c.goesOn)
+		c.expectInterfaces(t, observer, map[string]uint32{fmt.Sprintf("%s - eth%d", victim.Name, k): interfaceFailed}, c.unaffected)
 		if err := c.Network.Heal(); err != nil {
 			t.Fatal(err)
 		}
-		c.expectInterfaces(t, witness, nil, c.goesOn)
+		c.expectInterfaces(t, observer, nil, c.unaffected)
 	}
 
-	c.setLease(t, 12, "3s") // from here on one is to be
+	c.setLease(t, 12, "3s") // the next step waits for a lease to expire
 	for k := range interconnects {
-		if err := c.Network.PartitionOn(lonely.Host, k); err != nil {
+		if err := c.Network.PartitionOn(victim.Host, k); err != nil {
 			t.Fatal(err)
 		}
 	}
-	witness.WaitNodeState(t, lonely, rawrpc.NodeDown)
-	c.expectInterfaces(t, witness, map[string]uint32{lonely.Name + " - eth0": interfaceIsAway, lonely.Name + " - eth1": interfaceIsAway}, nil)
+	observer.WaitNodeState(t, victim, rawrpc.NodeDown)
+	c.expectInterfaces(t, observer, map[string]uint32{victim.Name + " - eth0": interfaceUnavailable, victim.Name + " - eth1": interfaceUnavailable}, nil)
 	if err := c.Network.Heal(); err != nil {
 		t.Fatal(err)
 	}
-	witness.WaitNodeState(t, lonely, rawrpc.NodeUp)
-	c.expectInterfaces(t, witness, nil, nil)
-	witness.Must(t, func(s *rawrpc.Session) error {
+	observer.WaitNodeState(t, victim, rawrpc.NodeUp)
+	c.expectInterfaces(t, observer, nil, nil)
+	observer.Must(t, func(s *rawrpc.Session) error {
 		for _, name := range []string{"Cluster Network 1", "Cluster Network 2"} {
-			if got, err := s.NetworkState(name); err != nil || got != networkIsUp {
+			if got, err := s.NetworkState(name); err != nil || got != networkUp {
 				return fmt.Errorf("%s: state %d: %w", name, got, err)
 			}
 		}
@@ -95,7 +96,8 @@ func TestInterconnects(t *testing.T) {
 	})
 }
 
-// TestAddressesAreFollowed: a node gets another address while it runs, and the link of an adapter goes away and comes back.
+// The cluster notices when a running node changes an address, and when an adapter loses and regains
+// its link.
 func TestAddressesAreFollowed(t *testing.T) {
 	c := start(t, nodes.FaultOptions{Disks: true})
 	ask, moving := c.Nodes[0], c.Nodes[clusterSize-1]
@@ -112,7 +114,7 @@ func TestAddressesAreFollowed(t *testing.T) {
 		}
 		return err
 	})
-	c.expectInterfaces(t, ask, nil, nil) // its heartbeats come from there
+	c.expectInterfaces(t, ask, nil, nil) // heartbeats use the new address
 
 	cable := func(in bool) {
 		t.Helper()
@@ -121,7 +123,7 @@ func TestAddressesAreFollowed(t *testing.T) {
 		}
 	}
 	cable(false)
-	c.expectInterfaces(t, ask, map[string]uint32{moving.Name + " - eth1": interfaceIsFailed}, nil)
+	c.expectInterfaces(t, ask, map[string]uint32{moving.Name + " - eth1": interfaceFailed}, nil)
 	cable(true)
 	c.expectInterfaces(t, ask, nil, nil)
 }
@@ -149,7 +151,8 @@ func interfaceAddresses(s *rawrpc.Session) ([]string, error) {
 	}
 }
 
-// setLease has the lease last for so many heartbeats, of 250 ms each.
+// setLease sets the lease to a number of heartbeats of 250 ms, and waits until the status shows its
+// length.
 func (c *cluster) setLease(tb testing.TB, heartbeats uint32, length string) {
 	tb.Helper()
 	c.Nodes[0].Must(tb, func(s *rawrpc.Session) error { return s.SetNumber(s.Root, "SameSubnetThreshold", heartbeats) })
@@ -158,8 +161,8 @@ func (c *cluster) setLease(tb testing.TB, heartbeats uint32, length string) {
 	}
 }
 
-// goesOn says whether calls are answered, changes too, and all nodes are Up.
-func (c *cluster) goesOn(s *rawrpc.Session) error {
+// unaffected returns an error unless all nodes are Up and a write succeeds.
+func (c *cluster) unaffected(s *rawrpc.Session) error {
 	for _, n := range c.Nodes {
 		if got, err := s.NodeState(n.Name); err != nil || got != rawrpc.NodeUp {
 			return fmt.Errorf("state %d of %s: %w", got, n.Name, err)

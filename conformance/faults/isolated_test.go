@@ -9,11 +9,11 @@ import (
 	"clusd/conformance/nodes"
 )
 
-// TestIsolated: a node whose database is cut off from the others, but which they hear, is Down and called isolated, until it is back. Then it is in
-// quarantine, as it was lost QuarantineThreshold times.
+// A node whose raft traffic is blocked while its heartbeats still arrive is Down and shown as
+// isolated. When it returns it is quarantined, because it has failed QuarantineThreshold times.
 func TestIsolated(t *testing.T) {
 	c := start(t, nodes.FaultOptions{Disks: true})
-	ask, lonely := c.Nodes[0], c.Nodes[clusterSize-1]
+	ask, victim := c.Nodes[0], c.Nodes[clusterSize-1]
 	c.WaitVoters(t, ask)
 	ask.Must(t, func(s *rawrpc.Session) error {
 		root, err := s.Key("")
@@ -22,16 +22,16 @@ func TestIsolated(t *testing.T) {
 		}
 		return err
 	})
-	if err := errors.Join(lonely.Host.Drop("tcp dport 3344"), lonely.Host.Drop("tcp sport 3344")); err != nil {
+	if err := errors.Join(victim.Host.Drop("tcp dport 3344"), victim.Host.Drop("tcp sport 3344")); err != nil {
 		t.Fatal(err)
 	}
-	state := regexp.MustCompile(`(?m)^\d+ +` + lonely.Name + ` +\d+ +isolated `)
-	note := func(word string, there bool) {
+	state := regexp.MustCompile(`(?m)^\d+ +` + victim.Name + ` +\d+ +isolated `)
+	expectNote := func(word string, want bool) {
 		t.Helper()
-		list := regexp.MustCompile(`(?m)^` + word + `: (NODE\d )*` + lonely.Name + ` (NODE\d )*\(`) // a machine that stalls loses others, too
+		list := regexp.MustCompile(`(?m)^` + word + `: (NODE\d )*` + victim.Name + ` (NODE\d )*\(`) // a stall may add other nodes
 		err := nodes.Poll(t.Context(), nodes.Patience, func() error {
 			out, err := ask.Clusd("", "status")
-			if err == nil && (list.MatchString(out) != there || state.MatchString(out) != (there && word == "isolated")) {
+			if err == nil && (list.MatchString(out) != want || state.MatchString(out) != (want && word == "isolated")) {
 				err = errors.New(out)
 			}
 			return err
@@ -40,12 +40,12 @@ func TestIsolated(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	ask.WaitNodeState(t, lonely, rawrpc.NodeDown)
-	note("isolated", true)
+	ask.WaitNodeState(t, victim, rawrpc.NodeDown)
+	expectNote("isolated", true)
 	if err := c.Network.Heal(); err != nil {
 		t.Fatal(err)
 	}
-	ask.WaitNodeState(t, lonely, rawrpc.NodeUp)
-	note("isolated", false)
-	note("quarantined", true)
+	ask.WaitNodeState(t, victim, rawrpc.NodeUp)
+	expectNote("isolated", false)
+	expectNote("quarantined", true)
 }

@@ -13,8 +13,8 @@ import (
 	"clusd/conformance/soak"
 )
 
-// The database survives kill -9 at any moment, also of a start: nothing that was acknowledged is
-// lost, nothing that was refused is there, no batch is torn, and no client sees it go back.
+// The database survives kill -9 at any moment, also during a start. No acknowledged write is lost,
+// no refused write appears, no batch is torn and no read is stale.
 func TestKill(t *testing.T) {
 	seed := newSeed(t)
 	r := rand.New(rand.NewPCG(seed, 2))
@@ -44,23 +44,23 @@ func TestKill(t *testing.T) {
 			return
 		}
 	}
-	c.unchanged(t)
+	c.expectSameAfterRestart(t)
 }
 
-// These tests see it when a database goes back: all nodes get an older copy of their files.
+// The checks detect a rollback: every node's files are replaced with an older copy.
 func TestLostChangesAreNoticed(t *testing.T) {
 	c := start(t, nodes.FaultOptions{Loopback: true})
 	l := startLoad(t, c, "back", 1)
 	ctx := t.Context()
 	saved := func(n *nodes.Node) string { return filepath.Join(n.Dir, "saved") }
 	save := func(n *nodes.Node) error { return nodes.Command("", "cp", "-a", n.StateDir(), saved(n)) }
-	goBack := func(n *nodes.Node) error {
+	rollBack := func(n *nodes.Node) error {
 		return errors.Join(os.RemoveAll(n.StateDir()), os.Rename(saved(n), n.StateDir()))
 	}
 	if err := l.more(ctx, 200); err != nil {
 		t.Fatal(err)
 	}
-	for _, steps := range [][]func(*nodes.Node) error{{(*nodes.Node).Stop, save, (*nodes.Node).Start}, {(*nodes.Node).Kill, goBack, (*nodes.Node).Start}} {
+	for _, steps := range [][]func(*nodes.Node) error{{(*nodes.Node).Stop, save, (*nodes.Node).Start}, {(*nodes.Node).Kill, rollBack, (*nodes.Node).Start}} {
 		for _, step := range steps {
 			if err := c.each(step); err != nil {
 				t.Fatal(err)
@@ -75,6 +75,6 @@ func TestLostChangesAreNoticed(t *testing.T) {
 		t.Error("no object's history shows the loss")
 	}
 	if err := l.missing(t, c.Nodes[0], history); err == nil {
-		t.Error("no added value is missed")
+		t.Error("the check misses the loss of added values")
 	}
 }

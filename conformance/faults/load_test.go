@@ -16,15 +16,15 @@ import (
 	"clusd/opnums/win32"
 )
 
-// object is what operations of a history are about: a value or several that are
-// always set together, or, without values, a key itself.
+// object is the target of operations: one value, several values that are always set together, or a
+// key itself if values is empty.
 type object struct {
 	name   string // in histories
 	key    string
 	values []string
 }
 
-// perform makes the call that o describes, and notes in o what it tells.
+// perform makes the call that o describes, and records the result in o.
 func (b *object) perform(s *rawrpc.Session, o *op) error {
 	switch {
 	case o.kind == opAdd:
@@ -36,26 +36,26 @@ func (b *object) perform(s *rawrpc.Session, o *op) error {
 	case len(b.values) > 1:
 		return s.ExecuteBatch(b.key, b.batch(o))
 	case o.kind == opRemove:
-		o.told, o.found = true, true
+		o.foundKnown, o.found = true, true
 		return s.DeleteValue(b.key, b.values[0])
 	}
 	return s.SetValue(b.key, b.values[0], encode(o.value))
 }
 
 func (b *object) performKey(s *rawrpc.Session, o *op) error {
-	switch o.kind { //nolint:exhaustive // the others are not of keys
+	switch o.kind { //nolint:exhaustive // the others do not apply to keys
 	case opCreate:
 		existed, err := s.CreateKey(b.key)
-		o.told, o.found = err == nil, existed
+		o.foundKnown, o.found = err == nil, existed
 		return err
 	case opRemove:
-		o.told, o.found = true, true
+		o.foundKnown, o.found = true, true
 		return s.DeleteKey(b.key)
 	}
 	h, err := s.OpenKey(b.key)
 	switch {
 	case err == nil:
-		o.seen = []string{keyIsThere}
+		o.seen = []string{keyExists}
 		return s.CloseKey(h)
 	case errors.Is(err, win32.ErrFileNotFound):
 		o.seen = []string{""}
@@ -64,8 +64,8 @@ func (b *object) performKey(s *rawrpc.Session, o *op) error {
 	return err
 }
 
-// keyIsThere is the value of a key that exists.
-const keyIsThere = "key"
+// keyExists is the model's value for a key that exists.
+const keyExists = "key"
 
 // read reads all parts at once, or one of them.
 func (b *object) read(s *rawrpc.Session, o *op) error {
@@ -106,12 +106,12 @@ func (b *object) batch(o *op) []rawrpc.BatchCommand {
 	return commands
 }
 
-// load is clients that work on the objects of one key until they are told to stop.
+// load is a set of clients that work on the objects below one key until they are stopped.
 type load struct {
 	c       *cluster
 	key     string
 	objects []*object
-	log     *object // gets more and more values
+	log     *object // the target of opAdd
 	began   time.Time
 	workers []*worker
 	cancel  context.CancelFunc
@@ -124,11 +124,11 @@ type load struct {
 }
 
 const (
-	workersPerNode = 4 // whose home it is
+	workersPerNode = 4 // workers whose home is a given node
 	workersAtLeast = 8
 )
 
-// startLoad makes the objects below a key of their own and starts the clients.
+// startLoad creates the objects below a new key and starts the clients.
 func startLoad(tb testing.TB, c *cluster, name string, seed uint64) *load {
 	tb.Helper()
 	key := `Faults\` + name
@@ -167,14 +167,14 @@ func (l *load) more(ctx context.Context, count int64) error {
 	from := l.acked.Load()
 	return nodes.Poll(ctx, nodes.Patience, func() error {
 		if done := l.acked.Load() - from; done < count {
-			return fmt.Errorf("%d of %d changes went through", done, count)
+			return fmt.Errorf("%d of %d changes succeeded", done, count)
 		}
 		return nil
 	})
 }
 
-// stop ends the clients and gives the history, to which it adds a read of every
-// object on every node. All nodes must be ready.
+// stop stops the clients and returns the history. It appends a read of every object on every node,
+// so all nodes must be ready.
 func (l *load) stop(tb testing.TB) []*op {
 	tb.Helper()
 	l.cancel()
@@ -201,7 +201,7 @@ func (l *load) stop(tb testing.TB) []*op {
 	return history
 }
 
-// check stops the load and fails the test for all that went wrong.
+// check stops the load, verifies the history and returns it.
 func (l *load) check(tb testing.TB) []*op {
 	tb.Helper()
 	history := l.stop(tb)
@@ -214,7 +214,7 @@ func (l *load) check(tb testing.TB) []*op {
 	return history
 }
 
-// missing compares what was added to the log with what a node has of it.
+// missing compares the values that were added to the log with those that a node has.
 func (l *load) missing(tb testing.TB, n *nodes.Node, history []*op) error {
 	tb.Helper()
 	var names []string

@@ -15,8 +15,8 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// model is one object: a value, a triple of values that are set together, or a
-// key. Its state is the value, "" when there is none.
+// model describes one object: a value, three values that are set together, or a key. The state is
+// the value, or "" if there is none.
 func model() porcupine.Model {
 	return porcupine.Model{
 		Init:              func() any { return "" },
@@ -26,9 +26,9 @@ func model() porcupine.Model {
 	}
 }
 
-// step tells whether o can have happened in a state as its client saw it, and what state comes then.
+// step reports whether the client's view of o is possible in a state, and returns the next state.
 func step(state string, o *op) (ok bool, next string) {
-	if o.outcome == succeeded && o.told && o.found != (state != "") {
+	if o.outcome == succeeded && o.foundKnown && o.found != (state != "") {
 		return false, state
 	}
 	switch o.kind {
@@ -39,7 +39,7 @@ func step(state string, o *op) (ok bool, next string) {
 	case opCreate:
 		return true, cmp.Or(state, o.value)
 	case opRead:
-		// A read that never happened saw nothing.
+		// A read without an answer has seen nothing.
 		differs := func(seen string) bool { return seen != state }
 		return !slices.ContainsFunc(o.seen, differs), state
 	case opAdd:
@@ -47,14 +47,14 @@ func step(state string, o *op) (ok bool, next string) {
 	return false, state
 }
 
-// The check of one object may take this long. Many calls without an answer, as a machine that stalls makes them, take longer than others: what is not
-// decided then is looked at once more.
+// Time limits for checking one object. A stalled machine produces many unanswered calls, which slow
+// the check down, so an undecided history gets a second, longer attempt.
 const (
 	checkTime     = time.Minute
 	longCheckTime = 5 * time.Minute
 )
 
-// violation is an object whose operations no order explains, or for which that was not decided in time.
+// violation is an object whose history is not linearizable, or could not be checked in time.
 type violation struct {
 	object string
 	result porcupine.CheckResult
@@ -68,19 +68,19 @@ func (v *violation) String() string {
 	if v.result == porcupine.Unknown {
 		verdict = fmt.Sprintf("could not be checked within %s", longCheckTime)
 	}
-	fmt.Fprintf(&b, "the history of %s %s; around where the longest explanation ends:\n", v.object, verdict)
+	fmt.Fprintf(&b, "the history of %s %s; operations near the end of the longest linearization:\n", v.object, verdict)
 	for _, o := range v.around {
 		fmt.Fprintln(&b, o)
 	}
 	return b.String()
 }
 
-// check gives the objects whose histories are not linearizable.
+// check returns the objects whose histories are not linearizable.
 func check(history []*op) []*violation {
 	var violations []*violation
 	objects := map[string][]*op{}
 	for _, o := range history {
-		// What has not happened must have left no trace, and a read without an answer left none.
+		// A failed operation must have no effect, and an unanswered read has none.
 		if o.kind == opAdd || o.outcome == failed || o.outcome == unknown && o.kind == opRead {
 			continue
 		}
@@ -104,8 +104,8 @@ func check(history []*op) []*violation {
 	return violations
 }
 
-// timeline gives the operations to porcupine. One with an unknown outcome may happen at any
-// time after its call, but if somebody has seen its value, then before that: this only
+// timeline converts operations for porcupine. An operation with an unknown outcome may take effect
+// at any time after its call. If a read saw its value, that read bounds the time, which only
 // shortens the search.
 func timeline(ops []*op) []porcupine.Operation {
 	seen := map[string]time.Duration{}
@@ -130,7 +130,7 @@ func timeline(ops []*op) []porcupine.Operation {
 	return timed
 }
 
-// around gives the operations near the first one that the longest explanation leaves out.
+// around returns the operations near the first one that the longest linearization omits.
 func around(ops []*op, info porcupine.LinearizationInfo) []*op {
 	const before, after = 25, 15
 	ops = slices.Clone(ops)
@@ -151,27 +151,27 @@ func around(ops []*op, info porcupine.LinearizationInfo) []*op {
 	return ops[max(0, at-before):min(len(ops), at+after)]
 }
 
-// checkSet compares what was added to an object with what is there at the end.
+// checkSet compares the values that were added to an object with its final contents.
 func checkSet(history []*op, object string, final []string) error {
-	there := map[string]bool{}
+	present := map[string]bool{}
 	for _, value := range final {
-		there[value] = true
+		present[value] = true
 	}
 	var wrong []string
 	for _, o := range history {
 		if o.kind != opAdd || o.object != object {
 			continue
 		}
-		switch is := there[o.value]; {
+		switch is := present[o.value]; {
 		case o.outcome == succeeded && !is:
 			wrong = append(wrong, "lost: "+o.String())
 		case o.outcome == failed && is:
-			wrong = append(wrong, "there, though it failed: "+o.String())
+			wrong = append(wrong, "present although its write failed: "+o.String())
 		}
-		delete(there, o.value)
+		delete(present, o.value)
 	}
-	for value := range there {
-		wrong = append(wrong, "nobody added "+value)
+	for value := range present {
+		wrong = append(wrong, "never added: "+value)
 	}
 	if len(wrong) == 0 {
 		return nil
@@ -179,11 +179,11 @@ func checkSet(history []*op, object string, final []string) error {
 	return fmt.Errorf("%s: %d wrong:\n%s", object, len(wrong), strings.Join(wrong[:min(len(wrong), 20)], "\n"))
 }
 
-// report fails the test for violations, and keeps porcupine's drawings of them in dir.
+// report fails the test if there are violations, and saves porcupine's visualizations in dir.
 func report(tb testing.TB, violations []*violation, dir string) {
 	tb.Helper()
-	const most = 5 // to show; more of them say no more
-	for _, v := range violations[:min(len(violations), most)] {
+	const maxShown = 5
+	for _, v := range violations[:min(len(violations), maxShown)] {
 		path := filepath.Join(dir, strings.NewReplacer(`\`, "-", " ", "-").Replace(v.object)+".html")
 		err := os.MkdirAll(dir, 0o755)
 		if err == nil {
@@ -192,9 +192,9 @@ func report(tb testing.TB, violations []*violation, dir string) {
 		if err != nil {
 			tb.Error(err)
 		}
-		tb.Errorf("%s\ndrawn in %s", v, path)
+		tb.Errorf("%s\nvisualization in %s", v, path)
 	}
-	if len(violations) > most {
-		tb.Errorf("%d more objects have histories that are not linearizable", len(violations)-most)
+	if len(violations) > maxShown {
+		tb.Errorf("%d more objects have histories that are not linearizable", len(violations)-maxShown)
 	}
 }

@@ -26,39 +26,39 @@ const (
 	killAll      faultKind = "kill -9 of all"
 	pauseLeader  faultKind = "SIGSTOP of the leader"
 	pauseAny     faultKind = "SIGSTOP"
-	stutter      faultKind = "SIGSTOP of the leader, over and over"
+	stutter      faultKind = "repeated SIGSTOP of the leader"
 	restartOne   faultKind = "restart of one"
 	restartAll   faultKind = "restart of all at once"
-	deaf         faultKind = "one-way cut: it hears nobody"
-	mute         faultKind = "one-way cut: nobody hears it"
-	split        faultKind = "two-way cut"
-	loss         faultKind = "loss of packets"
+	dropIncoming faultKind = "loss of incoming packets"
+	dropOutgoing faultKind = "loss of outgoing packets"
+	partition    faultKind = "partition"
+	loss         faultKind = "random packet loss"
 	fullDisk     faultKind = "full disk"
 	slowDisk     faultKind = "slow disk"
 )
 
-// kinds lists what can happen to a cluster of some size.
+// kinds lists the faults that apply to a cluster of the given size.
 func kinds(size int) []faultKind {
 	one := []faultKind{killLeader, pauseLeader, stutter, restartOne, fullDisk, slowDisk}
 	if size == 1 {
 		return one
 	}
-	return append(one, killFollower, killAll, pauseAny, restartAll, deaf, mute, split, loss)
+	return append(one, killFollower, killAll, pauseAny, restartAll, dropIncoming, dropOutgoing, partition, loss)
 }
 
 // fault is one entry of a schedule.
 type fault struct {
 	kind   faultKind
-	node   int           // the one that it is about, but for faults of the leader, of a follower, or of all
+	node   int           // the target, unless the kind selects the nodes
 	lasts  time.Duration // until it is healed
-	amount int           // percent of packets lost; writes per second; free octets; size of the smaller part; times
+	amount int           // by kind: loss in %, writes/s, free bytes, minority size, pauses
 }
 
 func (f fault) String() string {
 	return fmt.Sprintf("%s (node %d, %s, amount %d)", f.kind, f.node+1, f.lasts.Round(time.Millisecond), f.amount)
 }
 
-// schedule draws faults. Each kind comes once before any comes again.
+// schedule draws random faults. Every kind occurs once before any kind repeats.
 func schedule(seed uint64, rounds, size int) []fault {
 	r := rand.New(rand.NewPCG(seed, 1))
 	var faults []fault
@@ -74,15 +74,15 @@ func schedule(seed uint64, rounds, size int) []fault {
 		case pauseLeader, pauseAny:
 			f.lasts = 200*time.Millisecond + time.Duration(r.Int64N(int64(4800*time.Millisecond)))
 		case stutter:
-			// Around the time of a lease, so that it stops before and after it grants one.
+			// About one lease, so that the leader pauses both before and after it grants one.
 			f.lasts, f.amount = time.Duration(r.Int64N(int64(1200*time.Millisecond))), 2+r.IntN(3)
 		case loss:
 			f.amount = 10 + r.IntN(41)
 		case slowDisk:
 			f.amount = 5 + r.IntN(100)
 		case fullDisk:
-			f.amount = r.IntN(2) * (300 << 20) // the reserve touched, or nothing left at all
-		case split:
+			f.amount = r.IntN(2) * (300 << 20) // below the reserve, or completely full
+		case partition:
 			f.amount = 1 + r.IntN(size/2)
 		}
 		faults = append(faults, f)
@@ -90,7 +90,8 @@ func schedule(seed uint64, rounds, size int) []fault {
 	return faults
 }
 
-// inject begins a fault and gives what ends it. After that all processes run again.
+// inject starts a fault and returns the function that heals it. After healing, all processes run
+// again.
 func (c *cluster) inject(ctx context.Context, f fault) (heal func() error, err error) {
 	n := c.Nodes[f.node]
 	if slices.Contains([]faultKind{killLeader, killFollower, pauseLeader, stutter}, f.kind) {
@@ -121,7 +122,7 @@ func (c *cluster) inject(ctx context.Context, f fault) (heal func() error, err e
 		return n.Start, n.Stop()
 	case restartAll:
 		return startAll, c.each((*nodes.Node).Stop)
-	case deaf, mute, loss, split:
+	case dropIncoming, dropOutgoing, loss, partition:
 		return c.Network.Heal, c.disturb(f)
 	case fullDisk:
 		return func() error { return errors.Join(n.Disk.Empty(), n.Revive(ctx)) }, n.Disk.Fill(int64(f.amount))
@@ -137,11 +138,11 @@ func (c *cluster) disturb(f fault) error {
 	switch f.kind { //nolint:exhaustive // the others do not concern the network
 	case loss:
 		return c.Network.DropAtRandom(f.amount)
-	case deaf:
+	case dropIncoming:
 		return c.Network.DropTo(hosts[f.node])
-	case mute:
+	case dropOutgoing:
 		return c.Network.DropFrom(hosts[f.node])
-	case split:
+	case partition:
 		var minority []*nodes.Host
 		for i := range f.amount {
 			minority = append(minority, hosts[(f.node+i)%len(hosts)])
@@ -151,8 +152,8 @@ func (c *cluster) disturb(f fault) error {
 	return fmt.Errorf("%q is not a network fault", f.kind)
 }
 
-// endure lets the clients work before, during and after a fault, and checks what they saw.
-func (c *cluster) endure(tb testing.TB, name string, seed uint64, f fault) {
+// runFault runs clients before, during and after a fault, and checks their history.
+func (c *cluster) runFault(tb testing.TB, name string, seed uint64, f fault) {
 	tb.Helper()
 	l := startLoad(tb, c, name, seed)
 	ctx := tb.Context()
@@ -173,7 +174,7 @@ func (c *cluster) endure(tb testing.TB, name string, seed uint64, f fault) {
 	tb.Logf("%s: %s", f, summary(l.check(tb)))
 }
 
-// newSeed draws the seed of a test, or takes the one of an earlier run.
+// newSeed returns a random seed, or the one in FAULTS_SEED.
 func newSeed(tb testing.TB) uint64 {
 	tb.Helper()
 	seed := rand.Uint64()
@@ -209,7 +210,7 @@ func TestScheduleIsRepeatable(t *testing.T) {
 	}
 }
 
-// Clients see one database, whatever breaks.
+// The database is linearizable under every kind of fault.
 func TestFaults(t *testing.T) {
 	t.Run("3 nodes", func(t *testing.T) { faults(t, 3, 3) })
 	t.Run("5 nodes", func(t *testing.T) { faults(t, 5, 2) })
@@ -222,28 +223,28 @@ func faults(t *testing.T, size, few int) {
 	const many = 50
 	faults := schedule(seed, soak.Count(few, many), size)
 	for round := range soak.Rounds(t, few, many) {
-		c.endure(t, fmt.Sprint("round", round), seed+uint64(round), faults[round])
+		c.runFault(t, fmt.Sprint("round", round), seed+uint64(round), faults[round])
 		if t.Failed() {
 			return
 		}
 	}
-	c.unchanged(t)
+	c.expectSameAfterRestart(t)
 }
 
-// unchanged restarts all nodes and compares what they have then with what they had.
-func (c *cluster) unchanged(tb testing.TB) {
+// expectSameAfterRestart kills and restarts all nodes, and compares the registry before and after.
+func (c *cluster) expectSameAfterRestart(tb testing.TB) {
 	tb.Helper()
 	before := c.sameTrees(tb)
 	if err := errors.Join(c.each((*nodes.Node).Kill), c.each((*nodes.Node).Start), c.Ready(tb.Context())); err != nil {
 		tb.Fatal(err)
 	}
-	if d := difference(kept(before), kept(c.sameTrees(tb))); d != "" {
+	if d := difference(stableKeys(before), stableKeys(c.sameTrees(tb))); d != "" {
 		tb.Errorf("before and after a restart: %s", d)
 	}
 }
 
-// kept leaves out what failover and votes change by themselves when all nodes start anew.
-func kept(tree []string) []string {
+// stableKeys omits the keys that failover and voting change when all nodes restart.
+func stableKeys(tree []string) []string {
 	return slices.DeleteFunc(slices.Clone(tree), func(line string) bool {
 		return strings.HasPrefix(line, `Groups\`) || strings.HasPrefix(line, `Nodes\`)
 	})

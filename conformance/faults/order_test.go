@@ -25,8 +25,9 @@ func orders(n int) [][]int {
 	return all
 }
 
-// TestColdStart: all nodes lose power at once and are started one after the other, in every order, the next one when the one before
-// has begun. Two of three serve before the last one is there. When all were stopped instead, three are certain to serve.
+// All nodes are killed at once, and then started one by one in every order. Two of them must serve
+// before the third starts. After a clean stop of all nodes, the cluster has to serve only when all
+// three run.
 func TestColdStart(t *testing.T) {
 	c := start(t, nodes.FaultOptions{Loopback: true})
 	ctx := t.Context()

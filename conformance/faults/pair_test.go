@@ -24,7 +24,7 @@ func (c *cluster) redundant(ctx context.Context) error {
 	})
 }
 
-// singleFailure is one that two nodes with a witness survive, whomever it hits.
+// singleFailure is a failure that two nodes with a witness survive, whichever of them it hits.
 type singleFailure struct {
 	name       string
 	begin, end func(c *cluster, n *nodes.Node) error
@@ -44,8 +44,9 @@ func singleFailures() []singleFailure {
 	}
 }
 
-// TestPairSurvives: two nodes and a witness, each of which fails in each way, one at a time: the rest goes on, what was acknowledged is
-// there on both nodes afterwards, and nobody saw anything else (the small count takes each way once, and each victim).
+// Each of two nodes and their witness fails in each way, one at a time. The others keep serving,
+// the history is linearizable, and both nodes end up with every acknowledged write. Without SOAK,
+// each failure hits only one of the three.
 func TestPairSurvives(t *testing.T) {
 	seed := newSeed(t)
 	c := start(t, nodes.FaultOptions{Nodes: 2, Witness: true, Disks: true})
@@ -59,7 +60,7 @@ func TestPairSurvives(t *testing.T) {
 				if !soak.Wanted() && k != int((seed+uint64(i))%3) {
 					continue
 				}
-				c.suffer(t, fmt.Sprintf("pair %d %d %d", round, i, k), seed+uint64(100*round+10*i+k), f, victim)
+				c.survive(t, fmt.Sprintf("pair %d %d %d", round, i, k), seed+uint64(100*round+10*i+k), f, victim)
 				if t.Failed() {
 					return
 				}
@@ -68,7 +69,7 @@ func TestPairSurvives(t *testing.T) {
 	}
 }
 
-func (c *cluster) suffer(t *testing.T, name string, seed uint64, f singleFailure, victim *nodes.Node) {
+func (c *cluster) survive(t *testing.T, name string, seed uint64, f singleFailure, victim *nodes.Node) {
 	t.Helper()
 	ctx := t.Context()
 	l := startLoad(t, c, name, seed)
@@ -89,7 +90,7 @@ func (c *cluster) suffer(t *testing.T, name string, seed uint64, f singleFailure
 	}
 	c.Nodes[0].Must(t, func(s *rawrpc.Session) error {
 		err := s.DeleteValue(l.log.key, "beside "+f.name)
-		if errors.Is(err, win32.ErrFileNotFound) { // by a try whose answer was lost
+		if errors.Is(err, win32.ErrFileNotFound) { // an earlier attempt succeeded without an answer
 			return nil
 		}
 		return err

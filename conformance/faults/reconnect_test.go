@@ -12,26 +12,26 @@ import (
 	"clusd/opnums/wire"
 )
 
-// roamer is a client that goes on at another node when its own fails, in the way and on the
-// errors that [MS-CMRP] 3.2.4.6 lists for version 3. It serves one goroutine.
-type roamer struct {
+// reconnectingClient continues on another node when its own fails, by the procedure and on the
+// errors that [MS-CMRP] 3.2.4.6 lists for version 3. It is not safe for concurrent use.
+type reconnectingClient struct {
 	nodes []*nodes.Node
 	at    int
 	s     *rawrpc.Session
-	keys  []string // those it has handles of, which each node must give it again
+	keys  []string // keys to reopen after each reconnect
 
 	reconnects, replays int // so far
 }
 
-// do makes a call, at another node if need be. replayed says that an earlier try was sent and
-// not answered, so that this one may have met its own effects:
+// do makes a call, and reconnects if necessary. replayed means that an earlier attempt was sent but
+// not answered, so the call may see the effects of that attempt:
 //
 //   - DeleteValue and DeleteKey then find nothing (ERROR_FILE_NOT_FOUND);
 //   - CreateKey then opens the key (disposition 2).
 //
-// SetValue, batches of sets and deletes, and reads have the same result again, as long as nobody
-// else changes the same values in between.
-func (r *roamer) do(ctx context.Context, call func(s *rawrpc.Session) error) (replayed bool, err error) {
+// SetValue, batches of sets and deletes, and reads have the same result again, unless another
+// client changes the same values in between.
+func (r *reconnectingClient) do(ctx context.Context, call func(s *rawrpc.Session) error) (replayed bool, err error) {
 	// One pass over the nodes is a reconnect; each failure of the call starts another.
 	const passes = 20
 	for range passes {
@@ -52,9 +52,9 @@ func (r *roamer) do(ctx context.Context, call func(s *rawrpc.Session) error) (re
 	return replayed, fmt.Errorf("still after %d reconnects: %w", passes, err)
 }
 
-// reconnect tries the other nodes, each once, and its own last. A cluster of one has
-// no others: there it waits for the node to come back.
-func (r *roamer) reconnect(ctx context.Context) error {
+// reconnect tries each other node once, and the current node last. In a cluster of one, it waits
+// for the node to return.
+func (r *reconnectingClient) reconnect(ctx context.Context) error {
 	r.close()
 	r.reconnects++
 	if len(r.nodes) == 1 {
@@ -73,8 +73,8 @@ func (r *roamer) reconnect(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// try goes through the steps of the procedure at one node.
-func (r *roamer) try(ctx context.Context, at int) error {
+// try performs the reconnect procedure on one node.
+func (r *reconnectingClient) try(ctx context.Context, at int) error {
 	n := r.nodes[at]
 	s, err := n.Connect(ctx, nodes.LongTimeout) // and opens the root key
 	if err != nil {
@@ -99,14 +99,14 @@ func (r *roamer) try(ctx context.Context, at int) error {
 	return nil
 }
 
-func (r *roamer) close() {
+func (r *reconnectingClient) close() {
 	if r.s != nil {
 		r.s.Close()
 		r.s = nil
 	}
 }
 
-// reconnectable tells whether the error of a call makes a client of version 3 look for another node.
+// reconnectable reports whether an error makes a version 3 client reconnect.
 func reconnectable(err error) bool {
 	var s win32.Status
 	var f msrpc.Fault
@@ -114,7 +114,7 @@ func reconnectable(err error) bool {
 	case err == nil:
 		return false
 	case errors.As(err, &f):
-		s = ofFault(f)
+		s = faultStatus(f)
 	case !errors.As(err, &s):
 		return true // no connection: RPC_S_SERVER_UNAVAILABLE, RPC_S_CALL_FAILED or RPC_S_CALL_FAILED_DNE
 	}
@@ -125,9 +125,9 @@ func reconnectable(err error) bool {
 	return false
 }
 
-// ofFault gives what Windows' RPC runtime tells a client about a fault, as far as that leads to
-// a reconnect; its own code for the others.
-func ofFault(f msrpc.Fault) win32.Status {
+// faultStatus maps the faults that cause a reconnect to the codes that the Windows RPC runtime
+// returns. Other faults keep their own code.
+func faultStatus(f msrpc.Fault) win32.Status {
 	switch f { //nolint:exhaustive // the others are the client's mistakes
 	case msrpc.FaultUnspec:
 		return 1726 // RPC_S_CALL_FAILED

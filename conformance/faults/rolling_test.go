@@ -16,15 +16,15 @@ import (
 	"clusd/opnums/win32"
 )
 
-// tenant is a client with keys and values of its own, so that it knows what each call must say.
-type tenant struct {
-	roamer
+// checkingClient has its own keys and values, so it knows the correct result of every call.
+type checkingClient struct {
+	reconnectingClient
 	key   string
 	calls int
 }
 
-// expect makes a call that must not fail, but for what a replay may meet.
-func (c *tenant) expect(ctx context.Context, what string, afterReplay win32.Status, call func(s *rawrpc.Session) error) error {
+// expect makes a call that must succeed. A replayed call may also return afterReplay.
+func (c *checkingClient) expect(ctx context.Context, what string, afterReplay win32.Status, call func(s *rawrpc.Session) error) error {
 	c.calls++
 	replayed, err := c.do(ctx, call)
 	if replayed && errors.Is(err, afterReplay) && afterReplay != 0 {
@@ -37,7 +37,7 @@ func (c *tenant) expect(ctx context.Context, what string, afterReplay win32.Stat
 }
 
 // turn makes one call of each kind and checks the answers.
-func (c *tenant) turn(ctx context.Context, number int) error {
+func (c *checkingClient) turn(ctx context.Context, number int) error {
 	value := fmt.Sprint(number)
 	sub := c.key + `\Sub`
 	var seen string
@@ -78,7 +78,7 @@ func (c *tenant) turn(ctx context.Context, number int) error {
 		case step.what == "QueryValue" && seen != value:
 			return fmt.Errorf("call %d: read %q, want %q", c.calls, seen, value)
 		case step.what == "CreateKey" && existed && c.replays == before:
-			return fmt.Errorf("call %d: made a key that was there", c.calls)
+			return fmt.Errorf("call %d: the key already existed", c.calls)
 		case step.what == "ExecuteReadBatch" && !whole:
 			return fmt.Errorf("call %d: the batch of %s is not read back", c.calls, value)
 		}
@@ -86,16 +86,18 @@ func (c *tenant) turn(ctx context.Context, number int) error {
 	return nil
 }
 
-// Each node is restarted in turn, and no client that reconnects sees a failed call. Such a client asks each node once, so all must not be
-// without a lease at the same time, as they are when the disk stands still for most of one.
+// Each node is restarted in turn, and no reconnecting client sees a failed call. Such a client
+// tries each node only once, so the nodes must not all lose their leases together. The long lease
+// keeps a disk stall from causing that.
 func TestRollingRestart(t *testing.T) {
 	c := start(t, nodes.FaultOptions{Loopback: true})
 	c.setLease(t, 120, "30s")
 	roll(t, c, func(n *nodes.Node) error { return errors.Join(n.Stop(), n.Start()) })
 }
 
-// Each node gets a new program in turn, while a group runs on it: the group does not notice, also later, and clients only reconnect. The lease is
-// long, so that the speed of the machine does not matter.
+// Each node is reloaded in turn while it runs a group. The group is not restarted, either then or
+// later, and clients only reconnect. The lease is long, so that the speed of the machine does not
+// matter.
 func TestRollingReload(t *testing.T) {
 	c := start(t, nodes.FaultOptions{Disks: true})
 	c.setLease(t, 120, "30s")
@@ -128,30 +130,30 @@ func TestRollingReload(t *testing.T) {
 	})
 }
 
-// roll has clients work while something happens to one node after the other.
+// roll runs clients while it applies change to one node after the other.
 func roll(t *testing.T, c *cluster, change func(n *nodes.Node) error) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	var tenants []*tenant
+	var clients []*checkingClient
 	for i := range 6 {
-		key := fmt.Sprintf(`Faults\Tenant%d`, i)
+		key := fmt.Sprintf(`Faults\Client%d`, i)
 		c.Nodes[0].Must(t, func(s *rawrpc.Session) error {
 			_, err := s.CreateKey(key)
 			return err
 		})
-		tenants = append(tenants, &tenant{roamer: roamer{nodes: c.Nodes, at: i % len(c.Nodes), keys: []string{key}}, key: key})
+		clients = append(clients, &checkingClient{reconnectingClient: reconnectingClient{nodes: c.Nodes, at: i % len(c.Nodes), keys: []string{key}}, key: key})
 	}
 
 	var turns atomic.Int64
 	var stop atomic.Bool
-	errs := make([]error, len(tenants))
+	errs := make([]error, len(clients))
 	var wg sync.WaitGroup
-	for i, tenant := range tenants {
+	for i, client := range clients {
 		wg.Go(func() {
-			defer tenant.close()
+			defer client.close()
 			for n := 0; !stop.Load() && errs[i] == nil; n++ {
-				errs[i] = tenant.turn(ctx, n)
+				errs[i] = client.turn(ctx, n)
 				turns.Add(1)
 			}
 			stop.CompareAndSwap(false, errs[i] != nil)
@@ -180,16 +182,16 @@ func roll(t *testing.T, c *cluster, change func(n *nodes.Node) error) {
 		t.Error(err)
 	}
 	var b strings.Builder
-	for _, tenant := range tenants {
-		fmt.Fprintf(&b, " %d calls, %d reconnects, %d replays;", tenant.calls, tenant.reconnects, tenant.replays)
-		if tenant.reconnects < 1+rounds { // the first is its first connection
-			t.Errorf("client of %s reconnected only %d times", tenant.key, tenant.reconnects)
+	for _, client := range clients {
+		fmt.Fprintf(&b, " %d calls, %d reconnects, %d replays;", client.calls, client.reconnects, client.replays)
+		if client.reconnects < 1+rounds { // the first connection counts as one
+			t.Errorf("client of %s reconnected only %d times", client.key, client.reconnects)
 		}
 	}
 	t.Log(b.String())
 }
 
-// The codes on which clients look for another node are the specification's, and no others.
+// Clients reconnect on exactly the codes that the specification lists.
 func TestReconnectCodes(t *testing.T) {
 	for err, want := range map[error]bool{
 		nil: false, context.DeadlineExceeded: true,

@@ -12,8 +12,8 @@ import (
 	"clusd/conformance/soak"
 )
 
-// TestMinorityDies: of 5 nodes and of 9 as many are killed at once as a majority can do without, the leader among them. The others
-// go on, and when all are back nothing is lost.
+// In clusters of 5 and 9 nodes, the largest possible minority is killed at once, including the
+// leader. The others keep serving, and nothing is lost when all are back.
 func TestMinorityDies(t *testing.T) {
 	seed := newSeed(t)
 	for _, size := range []int{5, 9} {
@@ -25,7 +25,7 @@ func TestMinorityDies(t *testing.T) {
 					return
 				}
 			}
-			c.unchanged(t)
+			c.expectSameAfterRestart(t)
 		})
 	}
 }
@@ -48,7 +48,7 @@ func (c *cluster) loseMinority(t *testing.T, seed uint64, name string) {
 			rest = append(rest, n)
 		}
 	}
-	c.WaitVoters(t, leader) // at the last moment: under load a node may have been without its lease
+	c.WaitVoters(t, leader) // check late: under load a node may lose its lease
 	if err := nodes.Each(dead, (*nodes.Node).Kill); err != nil {
 		t.Fatal(err)
 	}

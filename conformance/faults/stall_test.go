@@ -93,8 +93,7 @@ func stillBeats(ctx context.Context, g *beats.Group) error {
 	})
 }
 
-// keepWriting sets a value at one node again and again until stop is called. It counts the
-// writes that complete.
+// keepWriting writes a value on one node until stop is called, and counts the completed writes.
 func keepWriting(ctx context.Context, n *nodes.Node) (written *atomic.Int64, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	written = &atomic.Int64{}

@@ -14,11 +14,11 @@ import (
 
 const (
 	think     = time.Millisecond      // between two operations of a worker
-	retryHome = 20 * time.Millisecond // between two tries to reach its home
-	retryAway = time.Second           // and another node
+	retryHome = 20 * time.Millisecond // between attempts to reach the home node
+	retryAway = time.Second           // between attempts to reach another node
 )
 
-// worker is a client that does one operation after the other, mostly on its home node.
+// worker is a client that performs one operation at a time, mostly on its home node.
 type worker struct {
 	load     *load
 	client   int
@@ -26,7 +26,7 @@ type worker struct {
 	rand     *rand.Rand
 	sessions []*rawrpc.Session // by node; nil: not connected
 	retry    []time.Time
-	number   int // of the values it has made
+	number   int // counter for unique values
 	history  []*op
 }
 
@@ -51,7 +51,7 @@ func (w *worker) run(ctx context.Context) {
 	}
 }
 
-// operate does one operation on a node. Its error says that the node does not serve now.
+// operate performs one operation on a node. An error means that the node is not serving.
 func (w *worker) operate(ctx context.Context, node int) error {
 	s, err := w.session(ctx, node)
 	if err != nil {
@@ -59,11 +59,11 @@ func (w *worker) operate(ctx context.Context, node int) error {
 	}
 	o, b := w.draw()
 	if len(b.values) > 0 || o.kind == opAdd {
-		// The handle is no part of the operation.
+		// Opening the handle is not part of the recorded operation.
 		if _, err = s.Key(b.key); err != nil {
 			w.drop(node)
 			if errors.Is(err, win32.ErrFileNotFound) {
-				w.complain(fmt.Errorf("%s, which nobody deletes, is gone", b.key))
+				w.complain(fmt.Errorf("%s is missing, although no client deletes it", b.key))
 			}
 			return err
 		}
@@ -72,7 +72,7 @@ func (w *worker) operate(ctx context.Context, node int) error {
 	o.call = time.Since(w.load.began)
 	err = b.perform(s, o)
 	o.ret = time.Since(w.load.began)
-	if unexpected := o.settle(err); unexpected != nil {
+	if unexpected := o.setOutcome(err); unexpected != nil {
 		w.complain(unexpected)
 	}
 	w.history = append(w.history, o)
@@ -82,7 +82,7 @@ func (w *worker) operate(ctx context.Context, node int) error {
 		}
 		return nil
 	}
-	o.told, o.seen = false, nil
+	o.foundKnown, o.seen = false, nil
 	if !errors.Is(err, win32.ErrDiskFull) {
 		w.drop(node)
 	}
@@ -100,13 +100,14 @@ func (w *worker) drop(node int) {
 	w.sessions[node] = nil
 }
 
-// session connects to a node if need be, but does not try again too soon.
+// session returns the session with a node. It connects if necessary, but not too soon after a
+// failure.
 func (w *worker) session(ctx context.Context, node int) (*rawrpc.Session, error) {
 	if s := w.sessions[node]; s != nil {
 		return s, nil
 	}
 	if time.Now().Before(w.retry[node]) {
-		return nil, errors.New("not reached a moment ago")
+		return nil, errors.New("the last connection attempt failed recently")
 	}
 	timeout, retry := nodes.LongTimeout, retryHome
 	if node != w.home {
@@ -135,7 +136,7 @@ func (w *worker) draw() (*op, *object) {
 	case dice < 50:
 		o.kind, o.value = opWrite, value
 		if len(b.values) == 0 {
-			o.kind, o.value = opCreate, keyIsThere
+			o.kind, o.value = opCreate, keyExists
 		}
 	case dice < 62:
 		o.kind = opRemove

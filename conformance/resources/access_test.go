@@ -12,7 +12,7 @@ import (
 	"clusd/conformance/soak"
 )
 
-// rpcclient runs a command of Samba's client where clients are, against an address.
+// rpcclient runs a command of Samba's rpcclient against an address, from the clients' namespace.
 func rpcclient(c *nodes.Cluster, address, command string) (out string, err error) {
 	err = c.Network.Do(func() error {
 		out, err = nodes.Output("", "rpcclient", "ncacn_ip_tcp:"+address+"[seal]", "-U", nodes.User+"%"+nodes.Password, "-c", command)
@@ -21,34 +21,35 @@ func rpcclient(c *nodes.Cluster, address, command string) (out string, err error
 	return out, err
 }
 
-// The cluster's own address answers wherever it is: the endpoint mapper and RPC, and it says which node that was.
+// The endpoint mapper and ClusAPI answer at the cluster's address on whichever node owns it, and
+// report that node's name.
 func TestAccessPoint(t *testing.T) {
 	ip := nodes.Free(0, 200)
 	c := nodes.Start(t, nodes.Options{Form: []string{"--ip", ip.String()}})
 	seen := nodes.Record(t, c.Network)
 	const group = "Cluster Group"
 	owner := c.WaitOnline(t, group, nil)
-	var stays *client.Client // which knows no other address
+	var connected *client.Client // knows only the cluster's address
 	if err := c.Network.Do(func() (err error) {
-		stays, err = client.Dial(t.Context(), client.Config{Nodes: []string{ip.Addr().String()}, User: nodes.User, Password: nodes.Password})
+		connected, err = client.Dial(t.Context(), client.Config{Nodes: []string{ip.Addr().String()}, User: nodes.User, Password: nodes.Password})
 		return err
 	}); err != nil {
 		t.Fatal(err)
 	}
-	defer stays.Close()
+	defer connected.Close()
 	answers := func() {
 		t.Helper()
 		var name, node string
-		nodes.Wait(t, func() error { // the address comes a moment before clusd listens on it
+		nodes.Wait(t, func() error { // clusd listens shortly after the address is added
 			return c.Network.Do(func() error {
-				return stays.Do(t.Context(), func() (err error) {
-					name, node, err = stays.ClusterName()
+				return connected.Do(t.Context(), func() (err error) {
+					name, node, err = connected.ClusterName()
 					return err
 				})
 			})
 		})
 		if name != "TESTS" || node != owner.Name {
-			t.Errorf("who was there before the move is with cluster %s on %s, want %s", name, node, owner)
+			t.Errorf("the client that connected before the move reaches cluster %s on %s, want %s", name, node, owner)
 		}
 		nodes.Wait(t, func() error {
 			out, err := rpcclient(c, ip.Addr().String(), "clusapi_get_cluster_name")
@@ -86,7 +87,7 @@ func TestAccessPoint(t *testing.T) {
 	if err := c.Do(func(cl *client.Client) error {
 		return cl.With(client.Resources, "Cluster Name", (*client.Object).Delete)
 	}); !errors.Is(err, core) {
-		t.Errorf("the cluster's name is deleted: %v", err)
+		t.Errorf("deleting the cluster's name: %v, want ERROR_CORE_RESOURCE", err)
 	}
 	c.OnlineGroup(t, group)
 	owner = c.WaitOnline(t, group, nil)
@@ -108,7 +109,7 @@ func TestAccessPoint(t *testing.T) {
 		}
 		c.WaitActive(t)
 	}
-	// A command that changes something, by the cluster's address.
+	// A modifying call also works through the cluster's address.
 	nodes.Wait(t, func() error {
 		_, err := rpcclient(c, ip.Addr().String(), "clusapi_offline_resource 'Cluster Name'")
 		return err
@@ -117,7 +118,7 @@ func TestAccessPoint(t *testing.T) {
 	seen.Check(t, ip.Addr())
 }
 
-// What cannot be the cluster's address is refused before anything is made.
+// clusd form refuses an unusable cluster address before it creates anything.
 func TestAccessPointRefused(t *testing.T) {
 	nodes.Start(t, nodes.Options{Nodes: 1, Before: func(n *nodes.Node) error {
 		for ip, want := range map[string]string{

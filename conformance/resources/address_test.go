@@ -20,7 +20,7 @@ import (
 	"clusd/conformance/soak"
 )
 
-// ipv4 and ipv6 are resources that stand for an address.
+// ipv4 and ipv6 describe address resources.
 func ipv4(name string, p netip.Prefix) nodes.Resource {
 	mask := net.IP(net.CIDRMask(p.Bits(), 32)).String()
 	return nodes.Resource{Name: name, Type: "IP Address", Properties: []string{"Address=" + p.Addr().String(), "SubnetMask=" + mask}}
@@ -32,8 +32,9 @@ func ipv6(name string, p netip.Prefix) nodes.Resource {
 	}}
 }
 
-// greet has clients send something to an address, so that they have it in their tables. They keep it there until they send more.
-func greet(c *nodes.Cluster, ip netip.Addr) error {
+// sendTo sends a datagram from the clients to an address, which puts the address in their neighbour
+// cache. The entry stays until they send again.
+func sendTo(c *nodes.Cluster, ip netip.Addr) error {
 	return c.Network.Do(func() error {
 		conn, err := net.Dial("udp", netip.AddrPortFrom(ip, 9).String())
 		if err != nil {
@@ -45,8 +46,8 @@ func greet(c *nodes.Cluster, ip netip.Addr) error {
 	})
 }
 
-// announcements listens to the clients' link, until the test ends, and gives when an address was announced on it: by ARP requests for
-// the sender's own address, and by neighbour advertisements that nobody has asked for.
+// announcements captures the clients' link until the test ends. The returned function lists when an
+// address was announced by gratuitous ARP or by an unsolicited neighbour advertisement.
 func announcements(t *testing.T, c *nodes.Cluster) (of func(netip.Addr) []time.Time) {
 	t.Helper()
 	var conn *packet.Conn
@@ -85,7 +86,7 @@ func announcements(t *testing.T, c *nodes.Cluster) (of func(netip.Addr) []time.T
 	}
 }
 
-// announced gives the address that a frame announces, if it does (RFC 5227 3, RFC 4861 4.4).
+// announced returns the address that a frame announces, if any (RFC 5227 3, RFC 4861 4.4).
 func announced(frame []byte) (ip netip.Addr) {
 	const arp, ipv6 = "\x08\x06", "\x86\xdd"
 	const request, icmp, advertisement, solicited = 1, 58, 136, 0x40
@@ -98,23 +99,24 @@ func announced(frame []byte) (ip netip.Addr) {
 	return ip
 }
 
-// Addresses move with their group, are nowhere twice, and clients follow without asking, whatever happens to the owner.
+// Addresses move with their group and are never on two nodes. Announcements update the clients'
+// neighbour cache after every kind of failure.
 func TestAddressMoves(t *testing.T) {
 	c := nodes.Start(t, nodes.Options{})
-	seen, said := nodes.Record(t, c.Network), announcements(t, c)
+	seen, announcedAt := nodes.Record(t, c.Network), announcements(t, c)
 	four, six := nodes.Free(0, 100), nodes.Free6(0, 100)
 	c.Group(t, "Web", ipv4("Web IP", four), ipv6("Web IPv6", six))
 	c.OnlineGroup(t, "Web")
 	owner := c.WaitOnline(t, "Web", nil)
-	nodes.Wait(t, func() error { // for who did not hear the first one
-		if n, n6 := len(said(four.Addr())), len(said(six.Addr())); min(n, n6) < 3 {
+	nodes.Wait(t, func() error { // announcements repeat, in case a client misses one
+		if n, n6 := len(announcedAt(four.Addr())), len(announcedAt(six.Addr())); min(n, n6) < 3 {
 			return fmt.Errorf("the addresses were announced %d and %d times", n, n6)
 		}
 		return nil
 	})
 	both := []netip.Addr{four.Addr(), six.Addr()}
 	for _, ip := range both {
-		if err := greet(c, ip); err != nil {
+		if err := sendTo(c, ip); err != nil {
 			t.Fatal(err)
 		}
 		seen.Followed(t, ip, owner.Host)
@@ -124,10 +126,10 @@ func TestAddressMoves(t *testing.T) {
 		owner = to
 		for _, ip := range both {
 			came, known := seen.Followed(t, ip, owner.Host)
-			missed := len(slices.DeleteFunc(said(ip), func(at time.Time) bool { return at.Before(came) || !at.Before(known) }))
+			missed := len(slices.DeleteFunc(announcedAt(ip), func(at time.Time) bool { return at.Before(came) || !at.Before(known) }))
 			t.Logf("%s: clients know after %s and %d announcements that %s is on %s", how, known.Sub(came), missed, ip, owner)
-			if missed > 2 || known.Sub(came) > 2500*time.Millisecond { // they come at once, after 0.2 s, 1 s and 3 s
-				t.Error("that is too late")
+			if missed > 2 || known.Sub(came) > 2500*time.Millisecond { // sent after 0, 0.2, 1 and 3 s
+				t.Error("the clients learned the new location too late")
 			}
 		}
 	}
@@ -153,8 +155,8 @@ func TestAddressMoves(t *testing.T) {
 	c.OfflineGroup(t, "Web")
 	c.WaitGroup(t, "Web", "Offline")
 	for _, ip := range both {
-		if stints := seen.Check(t, ip); stints < 6 {
-			t.Errorf("%s was seen on hosts %d times only", ip, stints)
+		if arrivals := seen.Check(t, ip); arrivals < 6 {
+			t.Errorf("%s was seen on hosts %d times only", ip, arrivals)
 		}
 		for _, n := range c.Nodes {
 			if has, err := n.Host.Has(ip); err != nil || has {
@@ -168,7 +170,7 @@ func others(c *nodes.Cluster, than *nodes.Node) []*nodes.Node {
 	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n *nodes.Node) bool { return n == than })
 }
 
-// What cannot be an address here is refused with the reason, and nothing is made.
+// An unusable address is refused with a reason, and is not added to the node.
 func TestAddressRefused(t *testing.T) {
 	c := nodes.Start(t, nodes.Options{})
 	taken, taken6 := nodes.Free(0, 110), nodes.Free6(0, 110)
@@ -179,12 +181,12 @@ func TestAddressRefused(t *testing.T) {
 	c.Group(t, "Taken", ipv4("Taken IP", taken))
 	c.Group(t, "Taken6", ipv6("Taken IPv6", taken6))
 	c.Group(t, "Own", ipv4("Own IP", c.Nodes[0].Host.Address(0)))
-	for _, name := range []string{"Taken IP", "Taken IPv6", "Own IP"} { // once is enough
+	for _, name := range []string{"Taken IP", "Taken IPv6", "Own IP"} { // no restarts
 		if err := c.Set(name, "RestartAction=0"); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for _, group := range []string{"Taken", "Taken6", "Own"} { // they all take their time
+	for _, group := range []string{"Taken", "Taken6", "Own"} { // start all first, because each takes a while to fail
 		c.OnlineGroup(t, group)
 	}
 	for member, group := range map[string]string{"Taken IP": "Taken", "Taken IPv6": "Taken6"} {
@@ -199,14 +201,15 @@ func TestAddressRefused(t *testing.T) {
 			t.Errorf("%s: %v, want %v", set, err, invalid)
 		}
 	}
-	// On its own node it is the node's, on the others a duplicate.
+	// On its own node the address belongs to the host. On the other nodes it is a duplicate.
 	c.WaitGroup(t, "Own", "Failed")
 	if has, err := c.Nodes[0].Host.Has(c.Nodes[0].Host.Address(0).Addr()); err != nil || !has {
-		t.Errorf("the node's own address is there: %t, %v", has, err)
+		t.Errorf("the node still has its own address: %t, %v", has, err)
 	}
 }
 
-// An address leaves an interface that loses its carrier, and connections to it end when it leaves its node.
+// An address fails over when its interface loses the carrier. Connections to it are closed when it
+// leaves a node.
 func TestAddressCarrierAndConnections(t *testing.T) {
 	c := nodes.Start(t, nodes.Options{})
 	ip := nodes.Free(0, 120)
@@ -246,7 +249,7 @@ func TestAddressCarrierAndConnections(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := s.Read(make([]byte, 1)); err == nil || isTimeout(err) {
-			t.Errorf("the %s's end of the connection: %v, want its end", side, err)
+			t.Errorf("the %s's end of the connection: %v, want it closed", side, err)
 		}
 	}
 	owner = c.WaitOnline(t, "Net", to)

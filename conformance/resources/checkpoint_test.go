@@ -13,7 +13,7 @@ import (
 	"clusd/opnums/client"
 )
 
-// ownDisk gives each node a file system of its own at a place, as real machines have.
+// ownDisk mounts a file system that only this node sees, as on a real machine.
 func ownDisk(t *testing.T, n *nodes.Node, at string) {
 	t.Helper()
 	if err := nodes.Command("", "nsenter", "-t", fmt.Sprint(n.Process()), "-m", "mount", "-t", "tmpfs", "none", at); err != nil {
@@ -21,15 +21,15 @@ func ownDisk(t *testing.T, n *nodes.Node, at string) {
 	}
 }
 
-// seen is the path of a node's file, for who is on no node.
-func seen(n *nodes.Node, path string) string {
+// pathOn returns the path under which the test reaches a file in a node's mount namespace.
+func pathOn(n *nodes.Node, path string) string {
 	return fmt.Sprintf("/proc/%d/root%s", n.Process(), path)
 }
 
-// Files and keys follow their resource: what changed last on one node is there on the next before the application starts, owner and mode
-// included, also when the node has died.
+// Checkpointed files and keys follow their resource. Their latest contents, owner and mode reach
+// the next node before the application starts, also after a crash.
 func TestCheckpoints(t *testing.T) {
-	dir, err := os.MkdirTemp("", "clusd-files-") //nolint:usetesting // below it each node sees another file system
+	dir, err := os.MkdirTemp("", "clusd-files-") //nolint:usetesting // each node mounts its own file system here
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,11 +38,12 @@ func TestCheckpoints(t *testing.T) {
 	for _, n := range c.Nodes {
 		ownDisk(t, n, dir)
 	}
-	conf, key, begun := filepath.Join(dir, "conf"), filepath.Join(dir, "key"), filepath.Join(dir, "begun")
-	// The application notes what it finds when it starts, and has a last word when it ends.
+	conf, key, startLog := filepath.Join(dir, "conf"), filepath.Join(dir, "key"), filepath.Join(dir, "begun")
+	// The application records the files that it finds at its start, and appends a line when it
+	// stops.
 	script := filepath.Join(nodes.Dir(), "app")
 	text := fmt.Sprintf("#!/bin/sh\ntrap 'echo bye >>%[1]s/app; exit' TERM\n"+
-		"{ cat %[1]s/app %[2]s; stat -c %%a:%%u %[1]s/app %[2]s; } >%[3]s 2>&1\nwhile :; do sleep 0.1; done\n", conf, key, begun)
+		"{ cat %[1]s/app %[2]s; stat -c %%a:%%u %[1]s/app %[2]s; } >%[3]s 2>&1\nwhile :; do sleep 0.1; done\n", conf, key, startLog)
 	if err := os.WriteFile(script, []byte(text), 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +64,7 @@ func TestCheckpoints(t *testing.T) {
 	found := func(n *nodes.Node, want string) {
 		t.Helper()
 		nodes.Wait(t, func() error {
-			b, err := os.ReadFile(seen(n, begun))
+			b, err := os.ReadFile(pathOn(n, startLog))
 			if err == nil && string(b) != want {
 				err = fmt.Errorf("on %s the application found %q, want %q", n, b, want)
 			}
@@ -74,7 +75,7 @@ func TestCheckpoints(t *testing.T) {
 	owner := c.WaitOnline(t, "App", first)
 	found(owner, "one\nsecret one\n640:33\n600:0\n")
 
-	// Changed right before the stop, and by it.
+	// The files change just before the stop, and during it.
 	change(t, owner, dir, "conf/app", "two\n", 0o644, 34)
 	change(t, owner, dir, "key", "secret two\n", 0o400, 35)
 	next := others(c, owner)[0]
@@ -82,7 +83,7 @@ func TestCheckpoints(t *testing.T) {
 	owner = c.WaitOnline(t, "App", next)
 	found(owner, "two\nbye\nsecret two\n644:34\n400:35\n")
 
-	// Stored while it runs: then the node may die.
+	// Changes are stored while the application runs, so they survive a crash.
 	before := stored(t, c)
 	change(t, owner, dir, "conf/app", "three\n", 0o640, 33)
 	change(t, owner, dir, "key", "secret three\n", 0o600, 0)
@@ -101,8 +102,8 @@ func TestCheckpoints(t *testing.T) {
 	owner = c.WaitElsewhere(t, "App", owner)
 	found(owner, "three\nsecret three\n640:33\n600:0\n")
 
-	// What cannot follow is refused by the node that has it, in words.
-	if err := os.Symlink("/etc/passwd", seen(owner, dir)+"/link"); err != nil {
+	// The owner refuses a file that cannot be checkpointed, and gives the reason.
+	if err := os.Symlink("/etc/passwd", pathOn(owner, dir)+"/link"); err != nil {
 		t.Fatal(err)
 	}
 	if err := add(addFile, dir+"/link"); err == nil || !strings.Contains(err.Error(), "neither file nor directory") {
@@ -110,11 +111,11 @@ func TestCheckpoints(t *testing.T) {
 	}
 }
 
-// change replaces a file of a node as a whole, as careful programs do.
+// change replaces a node's file atomically.
 func change(t *testing.T, n *nodes.Node, dir, path, text string, mode os.FileMode, owner int) {
 	t.Helper()
-	path = filepath.Join(seen(n, dir), path)
-	fresh := filepath.Join(seen(n, dir), "fresh")
+	path = filepath.Join(pathOn(n, dir), path)
+	fresh := filepath.Join(pathOn(n, dir), "fresh")
 	err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o750), os.WriteFile(fresh, []byte(text), mode), os.Chown(fresh, owner, owner),
 		os.Chmod(fresh, mode), os.Rename(fresh, path))
 	if err != nil {
@@ -122,7 +123,8 @@ func change(t *testing.T, n *nodes.Node, dir, path, text string, mode os.FileMod
 	}
 }
 
-// stored gives what the database has of all checkpoints: sealed, so it can only be compared.
+// stored returns all checkpoints in the database. They are encrypted, so the test can only compare
+// them.
 func stored(t *testing.T, c *nodes.Cluster) map[string][]byte {
 	t.Helper()
 	var all *client.Tree
@@ -130,7 +132,7 @@ func stored(t *testing.T, c *nodes.Cluster) map[string][]byte {
 	list := map[string][]byte{}
 	for _, r := range all.Keys {
 		for _, v := range r.Values {
-			if len(v.Data) > 4 { // not the number of the node
+			if len(v.Data) > 4 { // skip the node ID
 				list[v.Name] = v.Data
 			}
 		}

@@ -19,26 +19,27 @@ import (
 	"clusd/conformance/nodes"
 )
 
-// bind is a BIND name server among the clients, with the zones example.test and 79.10.in-addr.arpa, which a key may update.
+// bind is a BIND name server in the clients' namespace. Its zones example.test and
+// 79.10.in-addr.arpa accept signed updates.
 type bind struct {
-	c    *nodes.Cluster
-	addr string // host:port
-	key  string // file
-	few  string // of another key, for addresses in example.test alone
+	c       *nodes.Cluster
+	addr    string // host:port
+	key     string // file of a key that may update everything
+	limited string // file of a key that may update only addresses in example.test
 }
 
 const secret = "c2VjcmV0IG9mIHRoZSB0ZXN0cywgMzIgb2N0ZXRzISE="
 
-// startBind starts BIND, which goes with the test.
+// startBind starts BIND, and stops it when the test ends.
 func startBind(t *testing.T, c *nodes.Cluster) *bind {
 	t.Helper()
 	b := &bind{c: c, addr: "10.79.0.254:53"}
-	dir, err := os.MkdirTemp(nodes.Dir(), "bind") //nolint:usetesting // it is found and removed when the test was killed
+	dir, err := os.MkdirTemp(nodes.Dir(), "bind") //nolint:usetesting // Sweep removes it after a killed run
 	if err != nil {
 		t.Fatal(err)
 	}
 	b.key = filepath.Join(dir, "key")
-	b.few = filepath.Join(dir, "few")
+	b.limited = filepath.Join(dir, "few")
 	key := func(name string) []byte {
 		return fmt.Appendf(nil, "key %q {\n\talgorithm hmac-sha256;\n\tsecret %q;\n};\n", name, secret)
 	}
@@ -50,8 +51,8 @@ options { directory %q; pid-file "named.pid"; session-keyfile "session.key"; lis
 controls { };
 zone "example.test" { type primary; file "example"; update-policy { grant clusd zonesub ANY; grant few zonesub A AAAA; }; };
 zone "79.10.in-addr.arpa" { type primary; file "reverse"; allow-update { key clusd; }; };
-`, b.key, b.few, dir)
-	err = errors.Join(os.WriteFile(b.key, key("clusd"), 0o640), os.WriteFile(b.few, key("few"), 0o640), os.WriteFile(filepath.Join(dir, "named.conf"), []byte(conf), 0o644),
+`, b.key, b.limited, dir)
+	err = errors.Join(os.WriteFile(b.key, key("clusd"), 0o640), os.WriteFile(b.limited, key("few"), 0o640), os.WriteFile(filepath.Join(dir, "named.conf"), []byte(conf), 0o644),
 		os.WriteFile(filepath.Join(dir, "example"), []byte(zone+"ns A 10.79.0.254\n"), 0o644),
 		os.WriteFile(filepath.Join(dir, "reverse"), []byte(zone), 0o644))
 	if err != nil {
@@ -68,11 +69,11 @@ zone "79.10.in-addr.arpa" { type primary; file "reverse"; allow-update { key clu
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill() // it has nothing to lose
+		_ = cmd.Process.Kill() // its data is disposable
 		_ = cmd.Wait()
 		if t.Failed() {
 			text, _ := os.ReadFile(log.Name())
-			t.Logf("BIND says:\n%s", text)
+			t.Logf("log of BIND:\n%s", text)
 		}
 	})
 	nodes.Wait(t, func() error {
@@ -85,7 +86,7 @@ zone "79.10.in-addr.arpa" { type primary; file "reverse"; allow-update { key clu
 	return b
 }
 
-// ask gives what the server answers to a question, sorted.
+// ask queries the server and returns the sorted answers.
 func (b *bind) ask(name string, kind uint16) (answer []string, err error) {
 	m := new(dns.Msg)
 	m.SetQuestion(name, kind)
@@ -114,7 +115,7 @@ func (b *bind) ask(name string, kind uint16) (answer []string, err error) {
 	return answer, nil
 }
 
-// expect waits until the server answers what is wanted.
+// expect waits until a query returns the wanted answers.
 func (b *bind) expect(t *testing.T, name string, kind uint16, want ...string) {
 	t.Helper()
 	slices.Sort(want)
@@ -127,7 +128,8 @@ func (b *bind) expect(t *testing.T, name string, kind uint16, want ...string) {
 	})
 }
 
-// A name is in DNS with the addresses it has, wherever it is, by updates that are signed; what the server refuses is shown.
+// Signed updates register a name with its addresses. The resource's properties show the updates
+// that the server refuses.
 func TestNamesInDNS(t *testing.T) {
 	c := nodes.Start(t, nodes.Options{})
 	b := startBind(t, c)
@@ -152,14 +154,14 @@ func TestNamesInDNS(t *testing.T) {
 	if err := c.Set("Shop", "PublishPTRRecords=0"); err != nil {
 		t.Fatal(err)
 	}
-	shown("StatusDNS", "0") // at once: nothing else depends on it
+	shown("StatusDNS", "0") // applies at once, because nothing else depends on it
 	shown("DnsSuffix", "example.test.")
 	c.WaitProperty(t, "Shop", "LastDNSUpdateTime", func(v string) bool { return strings.HasPrefix(v, "20") })
 
-	// Another address is there when the name comes online again.
+	// A changed address is registered when the name comes online again.
 	c.OfflineGroup(t, "Shop Group")
 	c.WaitGroup(t, "Shop Group", "Offline")
-	b.expect(t, "shop.example.test.", dns.TypeA, four.Addr().String()) // as Windows does
+	b.expect(t, "shop.example.test.", dns.TypeA, four.Addr().String()) // the record stays, as on Windows
 	if err := c.Set("Shop IP", "Address="+other.Addr().String()); err != nil {
 		t.Fatal(err)
 	}
@@ -178,11 +180,11 @@ func TestNamesInDNS(t *testing.T) {
 	shown("StatusDNS", "9017") // DNS_ERROR_RCODE_BADKEY
 	c.WaitProperty(t, "Shop", "ResourceSpecificStatus", func(v string) bool { return strings.Contains(v, "does not know the key") })
 	if state, err := c.State("Shop"); err != nil || state != "Online" {
-		t.Errorf("the name is %s, %v: without RequireDNS it is online all the same", state, err)
+		t.Errorf("the name is %s, %v: want it online, because RequireDNS is not set", state, err)
 	}
 }
 
-// senders gives the addresses that have updated a name, one after the other.
+// senders returns the source addresses of the updates of a name, in order.
 func (b *bind) senders(t *testing.T, host string) (list []string) {
 	t.Helper()
 	log, err := os.ReadFile(filepath.Join(filepath.Dir(b.key), "log"))
@@ -205,7 +207,7 @@ func reverse(t *testing.T, ip netip.Addr) string {
 	return name
 }
 
-// With RequireDNS, a name that cannot be registered is not online.
+// With RequireDNS, a name fails if it cannot be registered.
 func TestRequireDNS(t *testing.T) {
 	c := nodes.Start(t, nodes.Options{Nodes: 1})
 	b := startBind(t, c)
@@ -225,7 +227,7 @@ func TestRequireDNS(t *testing.T) {
 	c.WaitOnline(t, "Group", nil) // though there is no zone for the reverse name of the IPv6 address
 	b.expect(t, "name.example.test.", dns.TypeA, "10.79.0.140")
 
-	// What was an alias becomes a name of its own.
+	// A former alias can become the name itself.
 	b.expect(t, "second.example.test.", dns.TypeCNAME, "name.example.test.")
 	c.OfflineGroup(t, "Group")
 	c.WaitGroup(t, "Group", "Offline")
@@ -236,7 +238,7 @@ func TestRequireDNS(t *testing.T) {
 	c.WaitOnline(t, "Group", nil)
 	b.expect(t, "second.example.test.", dns.TypeA, "10.79.0.140")
 
-	if err := c.Set("Name", "DnsKeyFile="+b.few); err != nil {
+	if err := c.Set("Name", "DnsKeyFile="+b.limited); err != nil {
 		t.Fatal(err)
 	}
 	c.OfflineGroup(t, "Group")
@@ -249,7 +251,7 @@ func TestRequireDNS(t *testing.T) {
 	b.expect(t, "third.example.test.", dns.TypeA, "10.79.0.140")
 }
 
-// A distributed name stands for all nodes, also for one that joins later.
+// A distributed name resolves to all nodes, and loses the addresses of an evicted node.
 func TestDistributedName(t *testing.T) {
 	c := nodes.Start(t, nodes.Options{})
 	b := startBind(t, c)

@@ -1,3 +1,4 @@
-// Package resources proves the resource types on real machines of three nodes: addresses that move, names that are found, disks
-// that are mounted, applications that serve. It has only tests, and no knowledge of what a server is made of; see package nodes.
+// Package resources tests the resource types on real clusters: addresses move, names resolve, disks
+// are mounted and applications serve. It has only tests, which use package nodes and therefore need
+// root.
 package resources

@@ -17,17 +17,18 @@ import (
 	"clusd/conformance/nodes"
 )
 
-// machine is a computer as the documents have them: with an address of theirs, directories of its own, disks that all machines reach, and
-// testdata/bin in the place of what Debian has beside clusd.
+// machine simulates one of the computers in the documentation. It has the documented address,
+// private directories, and disks that all machines share. The scripts in testdata/bin replace
+// programs such as apt and systemctl.
 type machine struct {
 	name, dir string
 	address   string
-	first     string // process id of its first process
+	first     string // process ID of its init process
 	host      *nodes.Host
-	holder    *exec.Cmd // has its name spaces, and takes all that runs in them with it
+	holder    *exec.Cmd // owns the namespaces; its exit kills all their processes
 }
 
-// machines makes machines at 192.0.2.11, 192.0.2.12 and so on.
+// machines creates machines with the addresses 192.0.2.11, 192.0.2.12 and so on.
 func machines(t *testing.T, names ...string) map[string]*machine {
 	t.Helper()
 	network := nodes.NewNetwork(t, len(names), 1)
@@ -44,8 +45,9 @@ func machines(t *testing.T, names ...string) map[string]*machine {
 	return list
 }
 
-// boot gives the machine its address, its directories and its name spaces: what it writes below /etc and so on nobody else sees. What stays on
-// this machine is the empty directory /dev/disk: another run may have its own there.
+// boot sets up the machine's address, directories and namespaces. Overlays keep its writes to /etc
+// and similar directories private. The empty directory /dev/disk stays on the real machine, because
+// another run may use it as a mount point.
 func (m *machine) boot() error {
 	if err := nodes.Command("addr flush dev eth0\naddr add "+m.address+" dev eth0\n", "ip", "-n", m.host.Namespace, "-batch", "-"); err != nil {
 		return err
@@ -85,10 +87,10 @@ sleep infinity & wait`, m.dir, nodes.Clusd(), clusctl(), strings.ToLower(m.name)
 	return err
 }
 
-// clusctl lies beside clusd, as make build has it.
+// clusctl returns the path of clusctl, which `make build` puts beside clusd.
 func clusctl() string { return filepath.Join(filepath.Dir(nodes.Clusd()), "clusctl") }
 
-// end takes all that runs, and shows the log if something went wrong.
+// end kills the machine's processes, and prints its log if the test has failed.
 func (m *machine) end(t *testing.T) {
 	t.Helper()
 	if err := m.host.KillAll(); err != nil {
@@ -103,7 +105,7 @@ func (m *machine) end(t *testing.T) {
 	}
 }
 
-// command prepares a line of bash, with a password where one is asked for, and nothing of what is set here.
+// command prepares a bash command with a clean environment and the password on standard input.
 func (m *machine) command(line string) *exec.Cmd {
 	cmd := exec.Command("nsenter", "--target", m.first, "--mount", "--uts", "--pid", "--wdns="+m.dir+"/home", "bash", "-c", line)
 	cmd.Env = []string{
@@ -111,7 +113,7 @@ func (m *machine) command(line string) *exec.Cmd {
 		"CLUSD=" + nodes.Clusd(), "UNIT=" + unitFile, "GROUP=" + m.host.Group,
 	}
 	cmd.Stdin = strings.NewReader(nodes.Password + "\n")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // which gets Ctrl-C
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // watch sends SIGINT to the group
 	return cmd
 }
 
@@ -124,14 +126,14 @@ func (m *machine) run(line string) (string, error) {
 	return string(out), err
 }
 
-// watch runs a command until it has printed what it should, and then types Ctrl-C.
+// watch runs a command until printed accepts its output, and then sends SIGINT as Ctrl-C would.
 func (m *machine) watch(line string, printed func(string) bool) (string, error) {
 	path := filepath.Join(m.dir, "printed")
 	file, err := os.Create(path)
 	if err != nil {
 		return "", err
 	}
-	defer file.Close() // the command has its own
+	defer file.Close() // the command has its own descriptor
 	cmd := m.command(line)
 	cmd.Stdout, cmd.Stderr = file, file
 	if err = m.host.Do(cmd.Start); err != nil {
@@ -145,7 +147,7 @@ func (m *machine) watch(line string, printed func(string) bool) (string, error) 
 		return err
 	})
 	err = errors.Join(err, syscall.Kill(-cmd.Process.Pid, syscall.SIGINT))
-	_ = cmd.Wait() // nsenter does not survive that, and the command may take its time
+	_ = cmd.Wait() // nsenter exits at once, but the command may take longer
 	return string(out), errors.Join(err, nodes.Poll(context.Background(), nodes.Patience, func() error {
 		if err := syscall.Kill(-cmd.Process.Pid, 0); !errors.Is(err, syscall.ESRCH) {
 			return fmt.Errorf("%s: still runs after Ctrl-C (%w)", line, err)
@@ -159,8 +161,8 @@ var (
 	token       = regexp.MustCompile(`(?m)^\S{40,}$`)
 )
 
-// typeIn does on the machines what a page says.
-func typeIn(t *testing.T, all map[string]*machine, page string) {
+// followPage runs the commands of a documentation page on the machines.
+func followPage(t *testing.T, all map[string]*machine, page string) {
 	t.Helper()
 	steps, err := documents.Read("../../docs/" + page)
 	if err != nil {
@@ -191,7 +193,7 @@ func typeIn(t *testing.T, all map[string]*machine, page string) {
 			return nil
 		})
 		if strings.Contains(s.Command, "clusctl login") {
-			m.patient(t)
+			m.lengthenLease(t)
 		}
 		t.Logf("%s$ %s%s", s.Machine, s.Command, out)
 		if printed := token.FindString(out); printed != "" {
@@ -200,52 +202,53 @@ func typeIn(t *testing.T, all map[string]*machine, page string) {
 	}
 }
 
-// The pages hold on machines of their own, one after the other, from the first command on.
+// The commands of these pages work in sequence, starting from fresh machines.
 func TestDocuments(t *testing.T) {
 	all := machines(t, "NODE1", "NODE2", "NODE3", "WITNESS")
-	typeIn(t, all, "getting-started.md")
+	followPage(t, all, "getting-started.md")
 	all["NODE3"].must(t, "systemctl stop clusd") // to be replaced
 	all["NODE1"].must(t, "clusctl group wait 'Cluster Group' && clusctl group wait Web")
-	typeIn(t, all, "operations.md")
-	typeIn(t, all, "quorum.md")
-	typeIn(t, all, "cluster.md")
+	followPage(t, all, "operations.md")
+	followPage(t, all, "quorum.md")
+	followPage(t, all, "cluster.md")
 
 	all["NODE1"].must(t, "clusctl quorum vote NODE2 on && clusctl quorum vote NODE1 off")
 	all["NODE2"].lose(t)
-	typeIn(t, map[string]*machine{"LAST": all["NODE1"]}, "cluster.md")
+	followPage(t, map[string]*machine{"LAST": all["NODE1"]}, "cluster.md")
 
-	anew := map[string]*machine{"NEW1": all["NODE1"], "NEW2": all["NODE2"]}
-	for _, m := range anew {
+	replacements := map[string]*machine{"NEW1": all["NODE1"], "NEW2": all["NODE2"]}
+	for _, m := range replacements {
 		m.replace(t)
 	}
-	typeIn(t, anew, "operations.md")
+	followPage(t, replacements, "operations.md")
 }
 
-// alone makes one machine with a cluster of its own, as the page about the configuration has it, and runs more commands there.
-func alone(t *testing.T, more string) map[string]*machine {
+// singleNode forms a cluster on one machine by following configuration.md, and then runs more
+// commands there.
+func singleNode(t *testing.T, more string) map[string]*machine {
 	t.Helper()
 	all := machines(t, "NODE1")
 	all["NODE1"].must(t, `ln -s "${UNIT%/cmd/*}/docs" .`)
-	typeIn(t, all, "configuration.md")
+	followPage(t, all, "configuration.md")
 	all["NODE1"].must(t, more)
 	all["NODE1"].must(t, "clusctl login --host 192.0.2.11 --user admin")
 	return all
 }
 
-// The examples of the types that run programs, services and agents serve.
+// The examples for programs, services and OCF agents work.
 func TestProgramDocuments(t *testing.T) {
-	all := alone(t, "rm -rf /run/systemd") // so services are scripts, whatever this machine has
-	typeIn(t, all, "types-generic.md")
+	all := singleNode(t, "rm -rf /run/systemd") // services then use init scripts on any machine
+	followPage(t, all, "types-generic.md")
 	nodes.Wait(t, func() error { // agents are read in the background
 		_, err := all["NODE1"].run("clusctl type list -o name | grep -qx ocf:heartbeat:nginx")
 		return err
 	})
-	typeIn(t, all, "types-ocf.md")
+	followPage(t, all, "types-ocf.md")
 }
 
-// The examples of the types that store things bring real ones online.
+// The examples for storage bring real resources online.
 func TestStorageDocument(t *testing.T) {
-	all := alone(t, `mkdir -p /dev/disk/by-id /mnt/witness /etc/shop
+	all := singleNode(t, `mkdir -p /dev/disk/by-id /mnt/witness /etc/shop
 mount -t tmpfs nfs /proc/fs && mkdir /proc/fs/nfsd && echo 8 >/proc/fs/nfsd/threads # a server that runs, if the kernel has one
 touch /etc/ssl/private/shop.key
 truncate -s 128M /dev/disk/by-id/wwn-0x5000c500a1b2c3d{1..4}`)
@@ -253,17 +256,17 @@ truncate -s 128M /dev/disk/by-id/wwn-0x5000c500a1b2c3d{1..4}`)
 	node.must(t, `printf '[engine]\nruntime = "runc"\ncgroup_manager = "cgroupfs"\nevents_logger = "none"\n' >/etc/containers/containers.conf
 printf '[storage]\ndriver = "vfs"\ngraphroot = "/var/lib/containers"\nrunroot = "/run/containers"\n' >/etc/containers/storage.conf
 tar -chf - /bin/sleep $(ldd /bin/sleep | grep -o '/[^ ]*') 2>/dev/null | podman import --change 'CMD ["/bin/sleep","7777"]' - docker.io/library/nginx`)
-	typeIn(t, all, "types-storage.md")
+	followPage(t, all, "types-storage.md")
 	t.Run("LVM", func(t *testing.T) {
 		if _, err := os.Stat("/dev/mapper/control"); err != nil {
 			t.Skipf("the kernel has no device mapper: %v", err)
 		}
-		typeIn(t, map[string]*machine{"LVM": node}, "types-storage.md")
+		followPage(t, map[string]*machine{"LVM": node}, "types-storage.md")
 	})
-	node.must(t, "systemctl stop clusd") // gives back the kernel's loop devices
+	node.must(t, "systemctl stop clusd") // releases the loop devices
 }
 
-// lose ends all that runs on the machine at once, for good.
+// lose kills all processes of the machine at once.
 func (m *machine) lose(t *testing.T) {
 	t.Helper()
 	if err := m.host.KillAll(); err != nil {
@@ -271,7 +274,8 @@ func (m *machine) lose(t *testing.T) {
 	}
 }
 
-// replace loses the machine, if it is there still, and puts a new one in its place, which has the files of the administrator and no others.
+// replace kills the machine and boots a new one in its place. Only the administrator's home
+// directory is kept.
 func (m *machine) replace(t *testing.T) {
 	t.Helper()
 	m.lose(t)
@@ -288,8 +292,8 @@ func (m *machine) must(t *testing.T, command string) {
 	}
 }
 
-// patient has the cluster bear with a busy machine, which is too slow for leases of one second.
-func (m *machine) patient(t *testing.T) {
+// lengthenLease sets a lease of 10 s, because a busy machine is too slow for a short one.
+func (m *machine) lengthenLease(t *testing.T) {
 	t.Helper()
 	nodes.Wait(t, func() error {
 		out, err := m.run("clusctl cluster set SameSubnetThreshold=40 && clusd status")

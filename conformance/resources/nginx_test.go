@@ -20,7 +20,8 @@ import (
 	"clusd/conformance/soak"
 )
 
-// agent is the OCF agent of NGINX for nodes that see each other's files and processes: it kills by the name of its file.
+// agent wraps the OCF agent for NGINX, giving each node its own configuration and PID file. The
+// nodes share files and process IDs, and the agent kills processes by the name of that file.
 const agent = `#!/bin/sh
 if [ -n "$OCF_RESKEY_configfile" ]; then
 	host=$(stat -Lc %i /proc/self/ns/net)
@@ -30,10 +31,11 @@ fi
 exec /usr/lib/ocf/resource.d/heartbeat/nginx "$@"
 `
 
-// nginx is a group of an address and an NGINX that listens on it, run by a type.
+// nginx creates a group with an address and an NGINX that listens on it. kind is the resource type
+// that runs NGINX.
 func nginx(t *testing.T, c *nodes.Cluster, group, kind string, ip netip.Prefix) {
 	t.Helper()
-	dir, err := os.MkdirTemp(nodes.Dir(), "nginx") //nolint:usetesting // it is found and removed when the test was killed
+	dir, err := os.MkdirTemp(nodes.Dir(), "nginx") //nolint:usetesting // Sweep removes it after a killed run
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +57,7 @@ http { access_log off; client_body_temp_path %[1]s/b; proxy_temp_path %[1]s/p; f
 	})
 }
 
-// visitor asks for a page over and over, as a client does that gives up on an answer soon.
+// visitor requests a page continuously, with a short timeout.
 type visitor struct {
 	wg   sync.WaitGroup
 	stop context.CancelFunc
@@ -66,15 +68,15 @@ type visitor struct {
 	last    time.Time
 }
 
-const giveUp = 250 * time.Millisecond
+const requestTimeout = 250 * time.Millisecond
 
-// visit begins; it ends with the test.
+// visit starts a visitor, which stops when the test ends.
 func visit(t *testing.T, c *nodes.Cluster, ip netip.Addr) *visitor {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	v := &visitor{stop: stop, last: time.Now()}
-	client := &http.Client{Timeout: giveUp, Transport: &http.Transport{
-		DisableKeepAlives: true, // a visitor each time
+	client := &http.Client{Timeout: requestTimeout, Transport: &http.Transport{
+		DisableKeepAlives: true, // a new connection for each request
 		DialContext: func(ctx context.Context, network, addr string) (conn net.Conn, err error) {
 			err = c.Network.Do(func() (err error) {
 				var d net.Dialer
@@ -115,7 +117,7 @@ func get(ctx context.Context, client *http.Client, url string) error {
 	return err
 }
 
-// note takes an outcome, and pauses for a moment, so as not to be all that the machine does.
+// note records the result of a request, and then pauses briefly to leave CPU time for the nodes.
 func (v *visitor) note(err error) {
 	v.mu.Lock()
 	now := time.Now()
@@ -129,7 +131,7 @@ func (v *visitor) note(err error) {
 	<-hold.C
 }
 
-// wait waits until the visitor is served n times more.
+// wait waits for n more successful requests.
 func (v *visitor) wait(t *testing.T, n int) {
 	t.Helper()
 	v.mu.Lock()
@@ -145,8 +147,8 @@ func (v *visitor) wait(t *testing.T, n int) {
 	})
 }
 
-// away gives the longest time without an answer since it was asked last.
-func (v *visitor) away() time.Duration {
+// takeOutage returns the longest time without an answer since its previous call.
+func (v *visitor) takeOutage() time.Duration {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	d := v.longest
@@ -154,9 +156,9 @@ func (v *visitor) away() time.Duration {
 	return d
 }
 
-// NGINX serves through its address, whatever happens to its node, and it runs on one node only.
+// NGINX serves at its address after every kind of failure, and the address is never on two nodes.
 func TestNGINX(t *testing.T) {
-	agents := everywhere(t)
+	agents := sharedDir(t)
 	if err := errors.Join(os.Mkdir(agents+"/heartbeat", 0o755), os.WriteFile(agents+"/heartbeat/nginx", []byte(agent), 0o755)); err != nil {
 		t.Fatal(err)
 	}
@@ -176,7 +178,7 @@ func serves(t *testing.T, c *nodes.Cluster, seen *nodes.Recorder, kind string, i
 	owner := c.WaitOnline(t, group, nil)
 	v := visit(t, c, ip.Addr())
 	v.wait(t, 10)
-	v.away()
+	v.takeOutage()
 	for range soak.Rounds(t, 1, 20) {
 		for _, round := range []struct {
 			how string
@@ -192,7 +194,7 @@ func serves(t *testing.T, c *nodes.Cluster, seen *nodes.Recorder, kind string, i
 			}
 			owner = c.WaitElsewhere(t, group, was)
 			v.wait(t, 10)
-			t.Logf("%s: no answer for %s at most", round.how, v.away())
+			t.Logf("%s: no answer for %s at most", round.how, v.takeOutage())
 			if !was.Running() {
 				if err := was.Restart(); err != nil {
 					t.Fatal(err)

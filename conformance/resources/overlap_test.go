@@ -17,10 +17,10 @@ import (
 	"clusd/opnums/client"
 )
 
-// everywhere makes a directory that all nodes see, and all users.
-func everywhere(t *testing.T) string {
+// sharedDir creates a directory that all nodes and all users can read.
+func sharedDir(t *testing.T) string {
 	t.Helper()
-	dir, err := os.MkdirTemp(nodes.Dir(), "all") //nolint:usetesting // it is found and removed when the test was killed
+	dir, err := os.MkdirTemp(nodes.Dir(), "all") //nolint:usetesting // Sweep removes it after a killed run
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,7 +30,7 @@ func everywhere(t *testing.T) string {
 	return dir
 }
 
-// everyNodeHas waits until all nodes have told that they have a type.
+// everyNodeHas waits until all nodes have reported that they support a resource type.
 func everyNodeHas(t *testing.T, c *nodes.Cluster, kind string) {
 	t.Helper()
 	nodes.Wait(t, func() error {
@@ -44,21 +44,22 @@ func everyNodeHas(t *testing.T, c *nodes.Cluster, kind string) {
 	})
 }
 
-// exclusive is a resource that may be on one node at a time, and how a recorder knows where it is.
+// exclusive is a resource that must run on one node at a time. One of the other fields says how the
+// test finds where it runs.
 type exclusive struct {
-	nodes.Resource // by default with the name of its type, and in a group of that name
+	nodes.Resource // the name and the group default to the type's name
 
-	lock       string // which its process holds: the name of a copy of testdata/holder
-	file, text string // or a file below /proc/PID of the node's processes, and what it says of the resource
-	host       string // or the name that its node registers in DNS
+	lock       string // the name of a copy of testdata/holder, which holds a lock
+	file, text string // a file below /proc/PID of the node, and a text to find in it
+	host       string // the name that its node registers in DNS
 }
 
-// on looks whether a node has what a file tells of.
-func (e exclusive) on(h *nodes.Host) bool { return look(h, []exclusive{e})[e.Type] }
+// on reports whether the resource's file shows it on the host.
+func (e exclusive) on(h *nodes.Host) bool { return present(h, []exclusive{e})[e.Type] }
 
-// look tells of which resources a node has what their files tell of. It reads each file once.
-func look(h *nodes.Host, all []exclusive) map[string]bool {
-	pids, _ := os.ReadFile(filepath.Join(h.Group, "cgroup.procs")) // none when it is off
+// present reports, by type, which resources their files show on the host. It reads each file once.
+func present(h *nodes.Host, all []exclusive) map[string]bool {
+	pids, _ := os.ReadFile(filepath.Join(h.Group, "cgroup.procs")) // empty if the node is off
 	pid, _, _ := strings.Cut(string(pids), "\n")
 	has, texts := map[string]bool{}, map[string][]string{}
 	for _, e := range all {
@@ -79,7 +80,8 @@ func look(h *nodes.Host, all []exclusive) map[string]bool {
 	return has
 }
 
-// watch looks all the time whether two nodes have the same, until the function that it returns is called.
+// watch fails the test if a resource is on two nodes. It polls until the returned function is
+// called.
 func watch(t *testing.T, c *nodes.Cluster, all []exclusive) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -90,12 +92,12 @@ func watch(t *testing.T, c *nodes.Cluster, all []exclusive) (stop func()) {
 		for ; ctx.Err() == nil; <-tick.C {
 			on := map[string]*nodes.Host{}
 			for _, n := range c.Nodes {
-				has := look(n.Host, all)
+				has := present(n.Host, all)
 				for _, e := range all {
 					before := on[e.Type]
 					switch {
 					case !has[e.Type]:
-					case before != nil && e.on(before): // still, after another one had it
+					case before != nil && e.on(before): // the first node still has it
 						t.Errorf("%s is on %s and %s", e.Type, before.Namespace, n.Host.Namespace)
 						return
 					default:
@@ -113,7 +115,7 @@ func watch(t *testing.T, c *nodes.Cluster, all []exclusive) (stop func()) {
 
 // A resource of each type moves and fails over, and is never on two nodes.
 func TestNeverTwice(t *testing.T) {
-	dir := everywhere(t)
+	dir := sharedDir(t)
 	text, err := os.ReadFile("testdata/holder")
 	if err != nil {
 		t.Fatal(err)
@@ -146,7 +148,7 @@ mkfs.btrfs -q pool1 pool2`, dir)
 
 	c := nodes.Start(t, nodes.Options{
 		Config: fmt.Sprintf("resources:\n  ocf_dir: %s/ocf\n  types_dir: %[1]s/types\n", dir), OwnMounts: true,
-		Threshold: 120, // agents are slow to stop on a busy machine, and nothing fences the node that is late
+		Threshold: 120, // agents stop slowly on a busy machine, and there is no fencing
 		Furnish: fmt.Sprintf(`mount -t tmpfs run /run
 mount -t tmpfs exports /var/lib/nfs
 mount -t tmpfs nfs /proc/fs && mkdir /proc/fs/nfsd && echo 8 >/proc/fs/nfsd/threads
@@ -180,7 +182,7 @@ mount -t overlay -o lowerdir=%[1]s/init.d:/etc/init.d services /etc/init.d`, dir
 			"device=" + agentDisk, "directory=" + agentDiskAt, "fstype=ext4", "options=loop",
 		}}, file: "mountinfo", text: agentDiskAt},
 		{Resource: nodes.Resource{Type: "NFS Share", Properties: []string{"Path=" + dir}}, file: "root/var/lib/nfs/etab", text: dir},
-		{Resource: nodes.Resource{Type: "File Share Witness", Properties: []string{"SharePath=" + dir}}}, // nothing of it runs
+		{Resource: nodes.Resource{Type: "File Share Witness", Properties: []string{"SharePath=" + dir}}}, // it runs nothing
 		{Resource: nodes.Resource{Type: "Distributed Network Name", Properties: append(dns, "DnsName=all")}, host: "all"},
 		{Resource: files(ipv4("IP Address", ip)), file: "net/fib_trie", text: ip.Addr().String()},
 		{Resource: files(nodes.Resource{Type: "Network Name", Properties: append(dns, "Name=FILES")}, "IP Address"), host: "files"},
@@ -190,7 +192,7 @@ mount -t overlay -o lowerdir=%[1]s/init.d:/etc/init.d services /etc/init.d`, dir
 			file:     "root/run/clusd-fileserver/*/state/registry.tdb", text: "EVERYTHING",
 		},
 	}
-	owners := map[string][]*nodes.Node{} // of groups, each another one than before
+	owners := map[string][]*nodes.Node{} // the successive owners of each group
 	for i := range all {
 		e := &all[i]
 		e.Name = e.Type
@@ -203,8 +205,8 @@ mount -t overlay -o lowerdir=%[1]s/init.d:/etc/init.d services /etc/init.d`, dir
 		c.Create(t, e.Resource)
 	}
 	defer watch(t, c, all)()
-	// came notes where the groups are.
-	came := func(how string, wait func(group string) *nodes.Node) {
+	// recordOwners waits for each group and records its owner.
+	recordOwners := func(how string, wait func(group string) *nodes.Node) {
 		t.Helper()
 		for group, on := range owners {
 			owners[group] = slices.Compact(append(on, wait(group)))
@@ -213,9 +215,9 @@ mount -t overlay -o lowerdir=%[1]s/init.d:/etc/init.d services /etc/init.d`, dir
 			on := owners[e.Group]
 			t.Logf("%s: %s is on %s", how, e.Type, on[len(on)-1])
 			if e.file != "" && !e.on(on[len(on)-1].Host) {
-				t.Errorf("%s is online on %s, but not to be seen there", e.Type, on[len(on)-1])
+				t.Errorf("%s is online on %s, but the test does not find it there", e.Type, on[len(on)-1])
 			}
-			nodes.Wait(t, func() error { // a process that is killed before it holds its lock would be no proof of anything
+			nodes.Wait(t, func() error { // killing a process before it holds its lock proves nothing
 				starts, err := os.ReadFile(filepath.Join(dir, "starts"))
 				n := strings.Count(string(starts), e.lock+"\n")
 				if e.host != "" {
@@ -232,17 +234,17 @@ mount -t overlay -o lowerdir=%[1]s/init.d:/etc/init.d services /etc/init.d`, dir
 		c.Move(t, group, c.Nodes[0])
 		c.OnlineGroup(t, group)
 	}
-	came("first", func(group string) *nodes.Node { return c.WaitOnline(t, group, c.Nodes[0]) })
+	recordOwners("first", func(group string) *nodes.Node { return c.WaitOnline(t, group, c.Nodes[0]) })
 	for i := range soak.Rounds(t, 1, 20) {
 		to := c.Nodes[(i+1)%len(c.Nodes)]
 		for group := range owners {
 			c.Move(t, group, to)
 		}
-		came("move", func(group string) *nodes.Node { return c.WaitOnline(t, group, to) })
-		if err := to.Kill(); err != nil { // all else lives on, until the guardian has stopped it
+		recordOwners("move", func(group string) *nodes.Node { return c.WaitOnline(t, group, to) })
+		if err := to.Kill(); err != nil { // the resources run until the guardian stops them
 			t.Fatal(err)
 		}
-		came("kill -9 of clusd", func(group string) *nodes.Node { return c.WaitElsewhere(t, group, to) })
+		recordOwners("kill -9 of clusd", func(group string) *nodes.Node { return c.WaitElsewhere(t, group, to) })
 		if err := to.Restart(); err != nil {
 			t.Fatal(err)
 		}

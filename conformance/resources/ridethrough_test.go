@@ -28,7 +28,8 @@ type service struct {
 	listen netip.AddrPort
 }
 
-// newService brings a service online on a node. Its application needs the time stop after SIGTERM.
+// newService brings a service online on a node. After SIGTERM, its application takes the duration
+// stop to exit.
 func newService(t *testing.T, c *nodes.Cluster, on int, stop time.Duration) *service {
 	t.Helper()
 	program := filepath.Join(nodes.Dir(), "ledger")
@@ -100,8 +101,8 @@ func (s *service) awaitWrite(t *testing.T) (e entry) {
 	return e
 }
 
-// runs returns the processes that have written since a time. It fails the test if one wrote after the
-// next had begun.
+// runs returns the processes that have written since a given time. It fails the test if one of them
+// wrote after its successor had started.
 func (s *service) runs(t *testing.T, since time.Duration) (processes []int) {
 	t.Helper()
 	for _, e := range s.entries(t, since) {
@@ -191,7 +192,8 @@ func TestNetworkOutage(t *testing.T) {
 	}
 }
 
-// A node that is cut off alone loses its group, and kills the suspended application when it is back.
+// A node that is partitioned from the others loses its group. It kills the suspended application
+// when it rejoins.
 func TestCutOffAlone(t *testing.T) {
 	c := nodes.Start(t, nodes.Options{Timing: "fast"})
 	s := newService(t, c, 2, 0)
@@ -216,7 +218,8 @@ func TestCutOffAlone(t *testing.T) {
 	addresses.Check(t, s.listen.Addr())
 }
 
-// With the default timing, a node that stands still for 3 s, as for a snapshot, keeps its groups.
+// With the default timing, a node that is frozen for 3 s, as during a VM snapshot, keeps its
+// groups.
 func TestFrozenNode(t *testing.T) {
 	c := nodes.Start(t, nodes.Options{Timing: "standard"})
 	var services []*service
@@ -240,7 +243,8 @@ func TestFrozenNode(t *testing.T) {
 	}
 }
 
-// An application that needs 5 s to stop gets them when its node is cut off, and only its group waits.
+// An application that needs 5 s to stop gets that time when its node is partitioned. Only its own
+// group waits for it.
 func TestCleanStopWhenCutOff(t *testing.T) {
 	c := nodes.Start(t, nodes.Options{Timing: "fast"})
 	slow, other := newService(t, c, 2, 5*time.Second), newService(t, c, 1, 0)
@@ -262,7 +266,7 @@ func TestCleanStopWhenCutOff(t *testing.T) {
 	c.WaitElsewhere(t, slow.name, owner)
 	next := slow.awaitWrite(t)
 	if _, err := os.Stat(slow.file + ".saved"); err != nil {
-		t.Errorf("the application did not end by itself: %v", err)
+		t.Errorf("the application did not exit cleanly: %v", err)
 	}
 	if runs := slow.runs(t, first.at); len(runs) != 2 {
 		t.Errorf("runs: %v", runs)

@@ -13,7 +13,7 @@ import (
 	"clusd/opnums/client"
 )
 
-// beacon is an OCF agent that lights a file for the host that it runs on.
+// beacon is an OCF agent that creates a file named after its host while it runs.
 const beacon = `#!/bin/sh
 lit="%s/lit-$(stat -Lc %%i /proc/self/ns/net)"
 case "$1" in
@@ -32,9 +32,10 @@ monitor) [ -e "$lit" ] || exit 7 ;;
 esac
 `
 
-// A group goes only where its type is, when it is moved and when nodes die; where none is left it waits for one.
+// A group moves or fails over only to nodes that support its resource types. If none is left, it
+// waits for one.
 func TestTypeOnSomeNodes(t *testing.T) {
-	dir := everywhere(t)
+	dir := sharedDir(t)
 	agent := filepath.Join(dir, "test", "beacon")
 	if err := errors.Join(os.Mkdir(filepath.Dir(agent), 0o755), os.WriteFile(agent, fmt.Appendf(nil, beacon, dir), 0o755)); err != nil {
 		t.Fatal(err)
@@ -85,7 +86,7 @@ func TestTypeOnSomeNodes(t *testing.T) {
 	c.Move(t, "Coast", other)
 	c.WaitOnline(t, "Coast", other)
 	lit(1)
-	for _, n := range []*nodes.Node{other, owner} { // the second one leaves the third alone
+	for _, n := range []*nodes.Node{other, owner} { // after the second stop, only NODE3 runs
 		if err := n.Stop(); err != nil {
 			t.Fatal(err)
 		}

@@ -15,10 +15,11 @@ import (
 	"clusd/opnums/client"
 )
 
-// sharedDisk makes a file with a file system, which all nodes can reach as they would a disk, and a place to mount it at.
+// sharedDisk creates a file system image that all nodes can use as a shared disk. It also returns a
+// path for the mount point.
 func sharedDisk(t *testing.T, kind string) (image, point string) {
 	t.Helper()
-	dir := everywhere(t)
+	dir := sharedDir(t)
 	image, point = filepath.Join(dir, "image"), filepath.Join(dir, "mnt")
 	script := fmt.Sprintf("truncate -s 128M %s && mkfs.%s -q %[1]s", image, kind)
 	if err := nodes.Command("", "sh", "-ec", script); err != nil {
@@ -30,7 +31,7 @@ func sharedDisk(t *testing.T, kind string) (image, point string) {
 // attached counts the loop devices of a file, on all nodes together.
 func attached(image string) int {
 	n := 0
-	all, _ := os.ReadDir("/sys/block") // watchDisk does this all the time: a pattern would cost ten times as much
+	all, _ := os.ReadDir("/sys/block") // called in a tight loop; a glob costs ten times as much
 	for _, d := range all {
 		if b, err := os.ReadFile("/sys/block/" + d.Name() + "/loop/backing_file"); err == nil && strings.TrimSpace(string(b)) == image {
 			n++
@@ -39,16 +40,17 @@ func attached(image string) int {
 	return n
 }
 
-// watchDisk looks all the time whether more than one node has the disk, until the function that it returns is called.
+// watchDisk polls how many nodes have attached the disk. The returned function stops that, and
+// fails the test unless the maximum was one.
 func watchDisk(t *testing.T, image string) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
-	most, seen := 0, 0
+	peak, seen := 0, 0
 	wg.Go(func() {
 		for ctx.Err() == nil {
 			n := attached(image)
-			most = max(most, n)
+			peak = max(peak, n)
 			seen += min(n, 1)
 			time.Sleep(time.Millisecond)
 		}
@@ -56,19 +58,20 @@ func watchDisk(t *testing.T, image string) (stop func()) {
 	return func() {
 		cancel()
 		wg.Wait()
-		if most != 1 || seen == 0 {
-			t.Errorf("at most %d nodes had the disk at a time, and it was seen %d times", most, seen)
+		if peak != 1 || seen == 0 {
+			t.Errorf("at most %d nodes had the disk at a time, and it was seen %d times", peak, seen)
 		}
 	}
 }
 
 // mountedOn reports whether a node has something mounted at a place.
 func mountedOn(n *nodes.Node, point string) bool {
-	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/mountinfo", n.Process())) // it may have ended
+	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/mountinfo", n.Process())) // clusd may have exited
 	return strings.Contains(string(b), " "+point+" ")
 }
 
-// sharePermissions runs Samba's tool for the permissions of the share "data" of a file server. Its files are where all nodes have theirs.
+// sharePermissions runs Samba's sharesec for the share "data" of a file server. All nodes keep the
+// server's files in the same directory.
 func sharePermissions(t *testing.T, c *nodes.Cluster, server, option string) string {
 	t.Helper()
 	var id string
@@ -88,8 +91,8 @@ func sharePermissions(t *testing.T, c *nodes.Cluster, server, option string) str
 	return strings.TrimSpace(out)
 }
 
-// A file server with its address, its disk and its share serves on whatever node it is, with the permissions that the share was given at the last
-// moment on another one; the disk is never on two.
+// A file server with an address, a disk and a share serves on every node. Permissions that were set
+// just before a move apply on the next node. The disk is never attached to two nodes.
 func TestFileServer(t *testing.T) {
 	image, point := sharedDisk(t, "ext4")
 	c := nodes.Start(t, nodes.Options{OwnMounts: true})
@@ -150,8 +153,8 @@ func TestFileServer(t *testing.T) {
 	if err := owner.Crash(); err != nil {
 		t.Fatal(err)
 	}
-	c.WaitGroup(t, "Files", "Offline") // nothing fences the node, which may still write to the disk
-	for _, n := range c.Nodes {        // and a file that wants the group online says nothing of that
+	c.WaitGroup(t, "Files", "Offline") // without fencing, the node might still write to the disk
+	for _, n := range c.Nodes {        // applying a manifest must not override that
 		if n == owner {
 			continue
 		}
@@ -161,7 +164,7 @@ func TestFileServer(t *testing.T) {
 			t.Errorf("%v\n%s", err, out)
 		}
 	}
-	c.OnlineGroup(t, "Files") // the test knows that it does not
+	c.OnlineGroup(t, "Files") // an explicit request does override it
 	owner = c.WaitElsewhere(t, "Files", owner)
 	served()
 	kept()
@@ -169,26 +172,26 @@ func TestFileServer(t *testing.T) {
 	c.WaitGroup(t, "Files", "Offline")
 	stop()
 	if mountedOn(owner, point) {
-		t.Errorf("%s has the disk still", owner)
+		t.Errorf("%s still has the disk mounted", owner)
 	}
-	if stints := seen.Check(t, address.Addr()); stints < len(c.Nodes)+1 {
-		t.Errorf("the address of the server was seen on hosts %d times only", stints)
+	if arrivals := seen.Check(t, address.Addr()); arrivals < len(c.Nodes)+1 {
+		t.Errorf("the address of the server was seen on hosts %d times only", arrivals)
 	}
 }
 
-// OCF agents run where their group is, and nowhere else. Types that need what a node lacks say so.
+// OCF agents run on their group's owner and on no other node.
 func TestAgents(t *testing.T) {
 	image, point := sharedDisk(t, "btrfs")
-	agents := everywhere(t) // the hundred others would only be asked for their meta-data, on each node
+	agents := sharedDir(t) // only two agents, to avoid reading the meta-data of a hundred
 	if err := nodes.Command("", "cp", "--parents", "-t", agents, "/usr/lib/ocf/resource.d/heartbeat/IPaddr2", "/usr/lib/ocf/resource.d/heartbeat/Filesystem"); err != nil {
 		t.Fatal(err)
 	}
 	c := nodes.Start(t, nodes.Options{OwnMounts: true, Config: "resources:\n  ocf_dir: " + agents + "/usr/lib/ocf/resource.d\n"})
 	seen := nodes.Record(t, c.Network)
 	address := nodes.Free(0, 111)
-	nodes.Wait(t, func() error { // until the nodes have told what agents they have
+	nodes.Wait(t, func() error { // until the nodes have reported their agents
 		return c.Do(func(cl *client.Client) error {
-			return unlessThere(cl.CreateGroup("Agents", 0), cl.CreateResource("Agents", "Address", "ocf:heartbeat:IPaddr2"))
+			return ignoreExists(cl.CreateGroup("Agents", 0), cl.CreateResource("Agents", "Address", "ocf:heartbeat:IPaddr2"))
 		})
 	})
 	c.Group(t, "Agents",
@@ -220,13 +223,13 @@ func TestAgents(t *testing.T) {
 	c.OfflineGroup(t, "Agents")
 	c.WaitGroup(t, "Agents", "Offline")
 	stop()
-	if stints := seen.Check(t, address.Addr()); stints < len(c.Nodes) {
-		t.Errorf("the address of the agent was seen on hosts %d times only", stints)
+	if arrivals := seen.Check(t, address.Addr()); arrivals < len(c.Nodes) {
+		t.Errorf("the address of the agent was seen on hosts %d times only", arrivals)
 	}
 }
 
-// unlessThere is the first error that is not that something is there already.
-func unlessThere(errs ...error) error {
+// ignoreExists returns the first error other than ERROR_OBJECT_ALREADY_EXISTS.
+func ignoreExists(errs ...error) error {
 	for _, err := range errs {
 		if s := client.Status(0); err != nil && (!errors.As(err, &s) || s != 5010) {
 			return err

@@ -56,10 +56,10 @@ func waitProblems(t *testing.T, c *nodes.Cluster, n int, texts ...string) {
 	})
 }
 
-// A service that an administrator has started on another node survives the creation of its resource.
-// The first start is refused while that copy cannot be stopped, and follows its orderly stop.
+// Creating a resource does not stop a service that an administrator has started on another node.
+// The resource's first start stops that instance cleanly, and fails as long as it cannot.
 func TestServiceRunsBeforeItsResource(t *testing.T) {
-	dir := everywhere(t)
+	dir := sharedDir(t)
 	script, refuse := filepath.Join(dir, "service"), filepath.Join(dir, "refuse")
 	writeScript(t, script, serviceScript)
 	c := nodes.Start(t, nodes.Options{})
@@ -105,7 +105,7 @@ func TestServiceRunsBeforeItsResource(t *testing.T) {
 // Stub scripts claim to run on every node, and never stop. After a restart of the cluster they block
 // only themselves, and fixing or deleting them is a way out.
 func TestStubScriptsBlockNoNode(t *testing.T) {
-	dir := everywhere(t)
+	dir := sharedDir(t)
 	fixed, deleted := filepath.Join(dir, "fixed"), filepath.Join(dir, "deleted")
 	writeScript(t, fixed, "#!/bin/sh\nexit 0\n")
 	writeScript(t, deleted, "#!/bin/sh\nexit 0\n")

@@ -12,7 +12,7 @@ import (
 	"clusd/opnums/client"
 )
 
-// adapter is an adapter on a network of its own, whose link is at the other end.
+// adapter is a script that adds an adapter on a separate network, cuts its link or removes it.
 const adapter = `case "$1" in
 add) ip link add own type veth peer name other && ip addr add 10.80.0.1/24 dev own && ip link set own up && ip link set other up ;;
 cut) ip link set other down ;;
@@ -20,10 +20,10 @@ remove) ! ip link show own >/dev/null 2>&1 || ip link del own ;;
 esac
 `
 
-// The conformance suite finds what it does on a node that gets and loses an adapter, and has a resource type of a third party.
+// The conformance cases that need a changing adapter or a third-party resource type pass.
 func TestSuite(t *testing.T) {
 	const kind = "Example Beacon"
-	dir := everywhere(t)
+	dir := sharedDir(t)
 	program, script := filepath.Join(dir, "beacon"), filepath.Join(dir, "adapter")
 	if err := nodes.Command("", "go", "build", "-o", program, "clusd/resmon/sdk/example"); err != nil {
 		t.Fatal(err)
@@ -47,11 +47,12 @@ func TestSuite(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
-	typeSpeaks(t, c, nodes.Resource{Name: "Beacon", Type: kind, Properties: []string{"Path=" + filepath.Join(dir, "lit")}})
+	expectTypeEvent(t, c, nodes.Resource{Name: "Beacon", Type: kind, Properties: []string{"Path=" + filepath.Join(dir, "lit")}})
 }
 
-// typeSpeaks hears what the code of a type tells clients, which no request of theirs brings about.
-func typeSpeaks(t *testing.T, c *nodes.Cluster, r nodes.Resource) {
+// expectTypeEvent checks that clients receive a notification that the resource type's own code
+// raises. No client request can cause one.
+func expectTypeEvent(t *testing.T, c *nodes.Cluster, r nodes.Resource) {
 	t.Helper()
 	var port *client.Port
 	c.Must(t, func(cl *client.Client) (err error) {
@@ -63,17 +64,17 @@ func typeSpeaks(t *testing.T, c *nodes.Cluster, r nodes.Resource) {
 	c.WaitProperty(t, r.Name, "LitBy", func(by string) bool { return by != "" })
 	c.Offline(t, r.Name)
 	c.Must(t, func(*client.Client) error {
-		told := false
+		notified := false
 		for {
 			events, err := port.Next()
 			if err != nil {
 				return err
 			}
 			for _, e := range events {
-				told = told || e.Object == "type" && e.Name == r.Type && e.What == "specific"
-				if e.Name == r.Name && e.Detail == "OfflinePending" { // which comes later
-					if !told {
-						t.Errorf("%s has told nothing", r.Type)
+				notified = notified || e.Object == "type" && e.Name == r.Type && e.What == "specific"
+				if e.Name == r.Name && e.Detail == "OfflinePending" { // this event follows the type's
+					if !notified {
+						t.Errorf("%s sent no notification", r.Type)
 					}
 					return nil
 				}

@@ -1,5 +1,6 @@
-// Command serve answers each octet on a TCP port with its process id. Before it does, and a few times after, it tells the network where its
-// address is now, because others may remember the node that had it before. The failover tests have it run as a resource.
+// Command serve answers each byte on a TCP port with its process ID. It first announces its address
+// with gratuitous ARP, because neighbours may have cached the previous owner. The failover tests
+// run it as a resource.
 package main
 
 import (
@@ -34,9 +35,9 @@ func run(device, at string) error {
 		return err
 	}
 	go func() {
-		for range 20 { // a neighbour believes no second change within a second
+		for range 20 { // a neighbour ignores a second change within a second
 			time.Sleep(100 * time.Millisecond)
-			_ = announce(device, addr.Addr()) // it was told before
+			_ = announce(device, addr.Addr()) // the first announcement succeeded
 		}
 	}()
 	for {
@@ -50,9 +51,9 @@ func run(device, at string) error {
 
 func answer(c net.Conn) {
 	defer c.Close()
-	var octet [1]byte
+	var request [1]byte
 	for {
-		if _, err := c.Read(octet[:]); err != nil {
+		if _, err := c.Read(request[:]); err != nil {
 			return
 		}
 		if _, err := fmt.Fprintf(c, "%d\n", os.Getpid()); err != nil {
