@@ -61,6 +61,9 @@ func New(c *config.Config) *Loggers {
 	if !ok {
 		level = c.LogLevel
 	}
+	if !ok && level == zerolog.InfoLevel {
+		out = &logonFilter{out: out, now: time.Now}
+	}
 	logged := &zerolog.FilteredLevelWriter{Writer: zerolog.LevelWriterAdapter{Writer: out}, Level: level}
 	// Refusals are recorded at every log level.
 	l.Audit = to(logged, l.refused).Level(min(level, zerolog.WarnLevel)).With().Str("sub", audit).Logger()
