@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"maps"
 	"math"
 	"sync"
 	"time"
@@ -32,7 +34,7 @@ type clusterMetrics struct {
 
 	mu      sync.Mutex            // guards the fields below
 	counted time.Duration         // moves up to this cluster time are not counted again
-	moves   map[[2]string]float64 // by group and kind
+	moves   map[[2]string]float64 // by group id and kind
 }
 
 func newClusterMetrics(node string, db *clusdb.DB, eng *engine.Engine, monitor func() resmon.Status) *clusterMetrics {
@@ -69,33 +71,33 @@ func (m *metric) desc() *prometheus.Desc { return prometheus.NewDesc(m.name, m.h
 
 // The metric families. The table in docs/metrics.md is generated from them.
 var (
-	metricInfo          = metric{"clusd_build_info", "1, with the version of the program and the name of the cluster.", []string{"version", "cluster", "node"}}
-	metricServing       = metric{"clusd_serving", "1 when this node answers clients.", nil}
-	metricLease         = metric{"clusd_run_lease_seconds", "How long resources may still run here without a renewal.", nil}
-	metricTerm          = metric{"clusd_raft_term", "Term of raft.", nil}
-	metricApplied       = metric{"clusd_raft_applied_index", "Index of the last entry that this node has applied.", nil}
-	metricStable        = metric{"clusd_raft_stable_index", "Index up to which changes are complete: no node answers without them.", nil}
-	metricSnapshot      = metric{"clusd_raft_snapshot_index", "Index that the log begins after.", nil}
-	metricLeader        = metric{"clusd_raft_leader", "1 when this node leads raft.", nil}
-	metricHasLeader     = metric{"clusd_quorum", "1 when a leader is known, so that there is quorum.", nil}
-	metricVotes         = metric{"clusd_quorum_votes", "Votes in the cluster.", nil}
-	metricNeeded        = metric{"clusd_quorum_votes_needed", "Votes that it takes.", nil}
-	metricFull          = metric{"clusd_database_full", "1 when changes are refused for lack of space.", nil}
+	metricInfo          = metric{"clusd_build_info", "Always 1. The labels give the version of clusd and the names of the cluster and this node.", []string{"version", "cluster", "node"}}
+	metricServing       = metric{"clusd_serving", "1 if this node serves clients.", nil}
+	metricLease         = metric{"clusd_run_lease_seconds", "Remaining time of this node's run lease. Resources may run here until it expires.", nil}
+	metricTerm          = metric{"clusd_raft_term", "Current raft term.", nil}
+	metricApplied       = metric{"clusd_raft_applied_index", "Index of the last raft entry that this node has applied.", nil}
+	metricStable        = metric{"clusd_raft_stable_index", "Highest raft index that is visible to reads on every node.", nil}
+	metricSnapshot      = metric{"clusd_raft_snapshot_index", "Raft index of the latest snapshot. The log begins after it.", nil}
+	metricLeader        = metric{"clusd_raft_leader", "1 if this node is the raft leader.", nil}
+	metricHasLeader     = metric{"clusd_quorum", "1 if this node knows a leader, which means that the cluster has quorum.", nil}
+	metricVotes         = metric{"clusd_quorum_votes", "Number of votes in the cluster.", nil}
+	metricNeeded        = metric{"clusd_quorum_votes_needed", "Number of votes required for quorum.", nil}
+	metricFull          = metric{"clusd_database_full", "1 if the database refuses changes because the disk is full.", nil}
 	metricDamaged       = metric{"clusd_store_damaged", "1 while this node's store is being rebuilt, is disputed, or has a damaged file.", nil}
-	metricRepairs       = metric{"clusd_store_repairs_total", "Repairs of this node's store since it was opened: damaged files, and differences from the majority.", nil}
-	metricNode          = metric{"clusd_node_state", "1 for the state that a node is in: Up, Down, Paused.", []string{"node", "state"}}
-	metricVote          = metric{"clusd_node_vote", "1 when a node or witness has a vote now.", []string{"node"}}
-	metricGroup         = metric{"clusd_group_state", "1 for the state that a group is in.", []string{"group", "state"}}
-	metricOwner         = metric{"clusd_group_owner", "1 for the node that owns a group; the others have no series.", []string{"group", "node"}}
-	metricResource      = metric{"clusd_resource_state", "1 for the state that a resource is in.", []string{"resource", "group", "state"}}
-	metricInterface     = metric{"clusd_interface_state", "1 for the state that a network interface is in, as the nodes hear of each other.", []string{"interface", "state"}}
-	metricNetwork       = metric{"clusd_network_state", "1 for the state that a network is in, by those of its interfaces.", []string{"network", "state"}}
-	metricOwned         = metric{"clusd_node_groups", "Groups that a node owns.", []string{"node"}}
-	metricMoves         = metric{"clusd_group_moves_total", "Changes of owner of a group since this process became active, by reason: failover, node-loss, move, drain and so on.", []string{"group", "reason"}}
-	metricSuspended     = metric{"clusd_resources_suspended", "Resources that are suspended on this node because its run lease has lapsed.", nil}
-	metricSuspensions   = metric{"clusd_suspensions_total", "Times that this node has suspended its resources since it started.", nil}
-	metricSuspendedTime = metric{"clusd_suspended_seconds_total", "Total duration of these suspensions.", nil}
-	metricErrors        = metric{"clusd_metrics_errors", "1 when some of the metrics could not be read.", nil}
+	metricRepairs       = metric{"clusd_store_repairs_total", "Repairs of this node's store since it was opened, after a damaged file or a difference from the majority.", nil}
+	metricNode          = metric{"clusd_node_state", "1 for the current state of a node: Up, Down or Paused.", []string{"node", "state"}}
+	metricVote          = metric{"clusd_node_vote", "1 if a node or the witness currently has a vote.", []string{"node"}}
+	metricGroup         = metric{"clusd_group_state", "1 for the current state of a group.", []string{"group", "state"}}
+	metricOwner         = metric{"clusd_group_owner", "1 for the node that owns a group. Other nodes have no series.", []string{"group", "node"}}
+	metricResource      = metric{"clusd_resource_state", "1 for the current state of a resource.", []string{"resource", "group", "state"}}
+	metricInterface     = metric{"clusd_interface_state", "1 for the current state of a network interface, as determined by heartbeats.", []string{"interface", "state"}}
+	metricNetwork       = metric{"clusd_network_state", "1 for the current state of a network, derived from the states of its interfaces.", []string{"network", "state"}}
+	metricOwned         = metric{"clusd_node_groups", "Number of groups that a node owns.", []string{"node"}}
+	metricMoves         = metric{"clusd_group_moves_total", "Owner changes of a group since this process became active, by reason, such as failover, node-loss, move or drain. The series of a deleted group are removed.", []string{"group", "reason"}}
+	metricSuspended     = metric{"clusd_resources_suspended", "Number of resources that are suspended on this node because its run lease has expired.", nil}
+	metricSuspensions   = metric{"clusd_suspensions_total", "Number of times that this node has suspended its resources since it started.", nil}
+	metricSuspendedTime = metric{"clusd_suspended_seconds_total", "Total time for which this node has suspended its resources since it started.", nil}
+	metricErrors        = metric{"clusd_metrics_errors", "1 if some metrics could not be read.", nil}
 )
 
 func metricFamilies() []metric {
@@ -163,10 +165,8 @@ func (m *clusterMetrics) Collect(ch chan<- prometheus.Metric) {
 	g.set(metricSuspended, float64(len(monitor.Suspended)))
 	g.count(metricSuspensions, float64(monitor.Suspensions))
 	g.count(metricSuspendedTime, monitor.SuspendedTime.Seconds())
-	names := map[string]string{}
-	err := m.db.Local(func(tx *registry.Tx) error { return errors.Join(m.objects(tx, g), groupNames(tx, names)) })
-	m.collectMoves(ch, names)
-	g.setBool(metricErrors, err != nil || failed != nil)
+	err := m.db.Local(func(tx *registry.Tx) error { return m.objects(tx, g) })
+	g.setBool(metricErrors, errors.Join(failed, err, m.collectMoves(ch)) != nil)
 }
 
 // status collects the metrics of raft, quorum and leases.
@@ -299,35 +299,45 @@ func (m *clusterMetrics) groups(tx *registry.Tx, g gauges, nodes map[uint32]stri
 	return nil
 }
 
-func groupNames(tx *registry.Tx, names map[string]string) error {
-	groups, err := schema.Objects(tx, schema.ClassGroup)
-	for _, o := range groups {
-		names[o.ID] = o.Name
+// collectMoves counts the owner changes since the last scrape and sends the totals.
+func (m *clusterMetrics) collectMoves(ch chan<- prometheus.Metric) error {
+	list, _ := recentDecisions(m.eng) // empty without quorum
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.count(list)
+	// The groups are read after the history, so a group that is missing here was deleted.
+	names := map[string]string{}
+	err := m.db.Local(func(tx *registry.Tx) error {
+		groups, err := schema.Objects(tx, schema.ClassGroup)
+		for _, o := range groups {
+			names[o.ID] = o.Name
+		}
+		return err
+	})
+	if err == nil {
+		m.sendMoves(ch, names)
 	}
 	return err
 }
 
-// collectMoves counts the owner changes since the last scrape and sends the totals.
-func (m *clusterMetrics) collectMoves(ch chan<- prometheus.Metric, names map[string]string) {
-	list, err := recentDecisions(m.eng) // fails without quorum
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if err == nil {
-		m.count(list, names)
-	}
+// sendMoves sends the totals under the current names of the groups, and forgets those of deleted
+// groups.
+func (m *clusterMetrics) sendMoves(ch chan<- prometheus.Metric, names map[string]string) {
+	maps.DeleteFunc(m.moves, func(key [2]string, _ float64) bool { return names[key[0]] == "" })
 	for key, n := range m.moves {
-		ch <- prometheus.MustNewConstMetric(metricMoves.desc(), prometheus.CounterValue, n, key[0], key[1])
+		ch <- prometheus.MustNewConstMetric(metricMoves.desc(), prometheus.CounterValue, n, names[key[0]], key[1])
 	}
 }
 
-func (m *clusterMetrics) count(list []engine.Entry, names map[string]string) {
+// count adds the moves in list that have not been counted yet.
+func (m *clusterMetrics) count(list []engine.Entry) {
 	for i := range list {
 		e := &list[i]
 		if e.At <= m.counted {
 			break
 		}
 		if e.Action.Move != nil {
-			m.moves[[2]string{cmp.Or(names[e.Action.Group], e.Action.Group), string(e.Action.Move.Kind)}]++
+			m.moves[[2]string{e.Action.Group, string(e.Action.Move.Kind)}]++
 		}
 	}
 	if len(list) > 0 {
@@ -337,10 +347,10 @@ func (m *clusterMetrics) count(list []engine.Entry, names map[string]string) {
 
 // recentDecisions returns the engine's latest decisions, newest first.
 func recentDecisions(eng *engine.Engine) ([]engine.Entry, error) {
-	const most, patience = 1000, 5 * time.Second
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	const maxEntries, timeout = 1000, 5 * time.Second
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	question, err := json.Marshal(query.Question{Kind: "history", Limit: most})
+	question, err := json.Marshal(query.Question{Kind: "history", Limit: maxEntries})
 	if err != nil {
 		return nil, err
 	}
@@ -350,7 +360,7 @@ func recentDecisions(eng *engine.Engine) ([]engine.Entry, error) {
 	}
 	var a engine.Answer
 	if err := json.Unmarshal(b, &a); err != nil {
-		return nil, errors.Join(errors.New("history"), err)
+		return nil, fmt.Errorf("decode the history: %w", err)
 	}
 	return a.History, nil
 }

@@ -49,7 +49,7 @@ func TestMetricsDocument(t *testing.T) {
 		t.Fatalf("%s has no %q and %q", metricsDocument, begin, end)
 	}
 	var b strings.Builder
-	b.WriteString("| metric | labels | what |\n|---|---|---|\n")
+	b.WriteString("| metric | labels | meaning |\n|---|---|---|\n")
 	for _, m := range metricFamilies() {
 		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", m.name, strings.Join(m.labels, ", "), m.help)
 	}
@@ -219,16 +219,24 @@ func TestMovesMetric(t *testing.T) {
 		}
 		return e
 	}
-	names := map[string]string{"g1": "Shop"}
 	history := []engine.Entry{entry(2, failover.MoveNodeLoss), entry(1, ""), entry(-1, failover.MoveDrain)}
-	m.count(history, names) // it is not active yet
+	m.count(history) // it is not active yet
 	m.counted = time.Hour
-	m.count(history, names)
-	m.count(history, names)
-	m.count(append([]engine.Entry{entry(3, failover.MoveNodeLoss), entry(3, failover.MoveClient)}, history...), names)
-	m.count(nil, names)
-	if len(m.moves) != 2 || m.moves[[2]string{"Shop", "node-loss"}] != 2 || m.moves[[2]string{"Shop", "move"}] != 1 {
+	m.count(history)
+	m.count(history)
+	m.count(append([]engine.Entry{entry(3, failover.MoveNodeLoss), entry(3, failover.MoveClient)}, history...))
+	m.count(nil)
+	if len(m.moves) != 2 || m.moves[[2]string{"g1", "node-loss"}] != 2 || m.moves[[2]string{"g1", "move"}] != 1 {
 		t.Errorf("counted %v", m.moves)
+	}
+	for _, c := range []struct {
+		names  map[string]string
+		series int
+	}{{map[string]string{"g1": "Shop"}, 2}, {nil, 0}, {map[string]string{"g1": "Shop"}, 0}} { // the group is deleted
+		ch := make(chan prometheus.Metric, 10)
+		if m.sendMoves(ch, c.names); len(ch) != c.series {
+			t.Errorf("groups %v: %d series, want %d", c.names, len(ch), c.series)
+		}
 	}
 }
 

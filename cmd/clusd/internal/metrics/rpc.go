@@ -22,13 +22,13 @@ type RPC struct {
 // NewRPC returns RPC metrics without any series.
 func NewRPC() *RPC {
 	return &RPC{
-		prometheus.NewCounterVec(prometheus.CounterOpts{Name: "clusd_rpc_calls_total", Help: "RPC calls by interface, method and outcome: ok, or fault."}, []string{"interface", "method", "outcome"}),
+		prometheus.NewCounterVec(prometheus.CounterOpts{Name: "clusd_rpc_calls_total", Help: "RPC calls by interface, method and outcome (ok or fault)."}, []string{"interface", "method", "outcome"}),
 		prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "clusd_rpc_seconds", Help: "How long RPC calls took, by interface and method. Calls that wait for events are left out.",
+			Name: "clusd_rpc_seconds", Help: "Duration of RPC calls by interface and method, except calls that wait for events.",
 			Buckets: prometheus.ExponentialBuckets(0.0001, 4, 9),
 		}, []string{"interface", "method"}),
 		prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "clusd_rpc_refused_total", Help: "Connections, calls, handles and memory that clients wanted beyond their quota; the log says who.",
+			Name: "clusd_rpc_refused_total", Help: "Requests for connections, calls, handles or memory that exceeded a quota. The log names the client.",
 		}, []string{"quota"}),
 	}
 }
