@@ -17,6 +17,7 @@ type Report struct {
 	Alive        []uint32  // nodes that gossip considers alive
 	Incompatible []uint32  // nodes that use a different gossip format
 	Unfenced     bool      // neither a watchdog nor SelfFence would stop it if the whole machine hung
+	NoCgroups    bool      `json:",omitempty"` // its resources run without cgroup v2
 }
 
 // Status holds flags that supplement a node's Up or Down state.

@@ -364,7 +364,8 @@ func (m *monitor) report() (r detect.Report) {
 	m.mu.Lock()
 	r = detect.Report{Port: m.c.GossipPort, Keys: m.keys, Label: m.c.Label(), Adapters: m.adapters}
 	m.mu.Unlock()
-	r.Unfenced = m.resources.Status().Unfenced
+	resources := m.resources.Status()
+	r.Unfenced, r.NoCgroups = resources.Unfenced, resources.Guardian != 0 && !resources.Cgroups
 	r.Incarnation, _ = m.db.RunLease()
 	r.Lost = m.detector.Lost()
 	alive, incompatible := m.detector.Members()

@@ -34,6 +34,12 @@ type (
 	}
 )
 
+// remarksAnswer is the reply to the question for remarks.
+type remarksAnswer struct {
+	status.Remarks
+	Program string `json:"program"` // the version of clusd
+}
+
 // Ask answers queries for the log and for status remarks, and passes all others to the engine.
 func (a *queryEngine) Ask(ctx context.Context, question []byte) ([]byte, error) {
 	var q logQuestion
@@ -47,7 +53,7 @@ func (a *queryEngine) Ask(ctx context.Context, question []byte) ([]byte, error) 
 		if err != nil {
 			return nil, err
 		}
-		return json.Marshal(s.Remarks(a.now()))
+		return json.Marshal(remarksAnswer{s.Remarks(a.now()), s.Program})
 	default:
 		return a.Engine.Ask(ctx, question)
 	}

@@ -25,6 +25,7 @@ func nodeRemarks(nodes []nodeNote) (r Remarks) {
 		{&r.Problems, func(n nodeNote) bool { return n.Incompatible }, "incompatible: %s (reachable by gossip, but runs an incompatible version: install the same version on all nodes)"},
 		{&r.Problems, func(n nodeNote) bool { return n.Quarantined }, "quarantined: %s (failed too often, so it gets a group only if no other node can host it: find the cause, then run clusctl node clear-quarantine)"},
 		{&r.Notes, func(n nodeNote) bool { return n.Unfenced && len(nodes) > 1 }, "unfenced: %s (if such a node is lost, its disks do not fail over, and other resources that it could not stop in time may run twice: set fence.watchdog)"},
+		{&r.Notes, func(n nodeNote) bool { return n.NoCgroups }, "without cgroups: %s (resources there cannot be suspended, and are killed when the node loses its lease: run clusd as a systemd service on a machine with cgroup v2)"},
 	} {
 		var names []string
 		for _, n := range nodes {
@@ -64,13 +65,13 @@ func (s Node) Remarks(now time.Time) Remarks {
 		switch h.Condition {
 		case clusdb.StoreRebuilding:
 			r.Problems = append(r.Problems, fmt.Sprintf(
-				"store damaged: %s (%s; it answers no client until it has rebuilt its store, and its resources keep running)", name, h.Cause))
+				"store damaged: %s (%s; it serves no clients until it has rebuilt its store, and its resources keep running)", name, h.Cause))
 		case clusdb.StoreFileDamaged:
 			r.Problems = append(r.Problems, fmt.Sprintf(
 				"database file damaged: %s (%s; do not stop this node before it has replaced the file: see its log)", name, h.Cause))
 		case clusdb.StoreDisputed:
 			r.Problems = append(r.Problems, fmt.Sprintf(
-				"store disputed: %s (%s; start the nodes that are down, or join the node that is wrong again with clusd join --replace)", name, h.Cause))
+				"store disputed: %s (%s; start the nodes that are down, or rejoin the node with the wrong replica with clusd join --replace)", name, h.Cause))
 		case clusdb.StoreIntact:
 			if h.Cause != "" && now.Sub(h.Time) < repairShownFor {
 				r.Notes = append(r.Notes, fmt.Sprintf(

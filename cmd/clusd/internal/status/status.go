@@ -25,10 +25,10 @@ var started = time.Now()
 // Node is a node's view of itself and the cluster, as sent over the control socket.
 type Node struct {
 	clusdb.Status
-	Program   string           // its version
+	Program   string           // version of clusd
 	Started   time.Time        // start time, which a reload resets
 	Nodes     []nodeNote       // one for each node of the cluster
-	Sockets   []netip.AddrPort // of its own
+	Sockets   []netip.AddrPort // addresses that it listens on
 	Suspended []string         // names of its resources that are suspended now
 }
 
@@ -36,10 +36,10 @@ type Node struct {
 type nodeNote struct {
 	Name                             string
 	Unfenced, Isolated, Incompatible bool
-	Quarantined                      bool
+	Quarantined, NoCgroups           bool
 	Refused                          []string      // checkpoint files that could not be stored, with the reasons
 	Blocked                          []string      // resources that are not proved stopped on it: name, cause and way out
-	SuspendedFor                     time.Duration // length of its last suspension, if that ended within suspensionNoted
+	SuspendedFor                     time.Duration // length of its last suspension, if that ended within suspensionShownFor
 }
 
 // suspensionShownFor is how long status mentions a suspension.
@@ -69,7 +69,7 @@ func Collect(db *clusdb.DB, eng *engine.Engine) (s Node, err error) {
 			return readErr
 		}
 		for _, n := range u.Nodes {
-			heard, live := detect.NodeStatus(n.ID, u.Active[n.ID], u.Reports), new(failover.NodeLive)
+			gossip, live := detect.NodeStatus(n.ID, u.Active[n.ID], u.Reports), new(failover.NodeLive)
 			if v, viewErr := eng.ViewNode(tx, n.ID); viewErr != nil {
 				return viewErr
 			} else if v != nil {
@@ -83,8 +83,8 @@ func Collect(db *clusdb.DB, eng *engine.Engine) (s Node, err error) {
 				live.SuspendedFor = 0
 			}
 			s.Nodes = append(s.Nodes, nodeNote{
-				Name: n.Name, Unfenced: u.Reports[n.ID].Unfenced,
-				Isolated: heard&detect.NodeIsolated != 0 && !dead, Incompatible: heard&detect.NodeIncompatible != 0, Quarantined: live.Quarantine > now,
+				Name: n.Name, Unfenced: u.Reports[n.ID].Unfenced, NoCgroups: u.Reports[n.ID].NoCgroups,
+				Isolated: gossip&detect.NodeIsolated != 0 && !dead, Incompatible: gossip&detect.NodeIncompatible != 0, Quarantined: live.Quarantine > now,
 				Refused: refused[strconv.FormatUint(uint64(n.ID), 10)], Blocked: blocked[n.ID], SuspendedFor: live.SuspendedFor,
 			})
 		}

@@ -24,11 +24,11 @@ func TestRemarks(t *testing.T) {
 		{Name: "NODE1", Unfenced: true},
 		{Name: "NODE2", Isolated: true, Quarantined: true},
 		{Name: "NODE3", Incompatible: true, Unfenced: true},
-		{Name: "NODE4", Refused: []string{`resource "Shop": too large`}},
+		{Name: "NODE4", Refused: []string{`resource "Shop": too large`}, NoCgroups: true},
 	})
 	lines := slices.Concat(r.Problems, r.Notes)
-	want := []string{"isolated: NODE2 (", "incompatible: NODE3 (", "quarantined: NODE2 (", `files only on NODE4: resource "Shop": too large (`, "unfenced: NODE1 NODE3 ("}
-	if len(lines) != len(want) || len(r.Notes) != 1 {
+	want := []string{"isolated: NODE2 (", "incompatible: NODE3 (", "quarantined: NODE2 (", `files only on NODE4: resource "Shop": too large (`, "unfenced: NODE1 NODE3 (", "without cgroups: NODE4 ("}
+	if len(lines) != len(want) || len(r.Notes) != 2 {
 		t.Fatalf("remarks are %q", r)
 	}
 	for i := range want {

@@ -73,7 +73,7 @@ func Print(out io.Writer, name string, node Node) error {
 	s, v := node.Status, NewView(name, node)
 	fmt.Fprintf(out, "%s: %s, term %d, applied %d, stable %d, lease %s renewed every %s\n",
 		name, v.State, s.Term, s.Applied, s.Stable, s.Constants.Length, s.Constants.Renew)
-	fmt.Fprintf(out, "times: election after %s to %s, resources stopped %s before the end of a lease, clocks within %g %%, epoch %d\n",
+	fmt.Fprintf(out, "timing: election timeout %s to %s, stop margin %s, max clock drift %g%%, epoch %d\n",
 		s.Constants.Election, 2*s.Constants.Election, s.Constants.Stop, float64(s.Constants.Drift)/1e4, clusdb.EpochGeneration(s.Epoch))
 	fmt.Fprintln(out, v.Quorum)
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
@@ -100,7 +100,7 @@ func Print(out io.Writer, name string, node Node) error {
 // replicaState returns the state of a replica's node, as far as this node knows. A node that still
 // sends gossip is not shown as down.
 func replicaState(s Node, n clusdb.CopyStatus) string {
-	there := n.Copy == s.Copy || slices.ContainsFunc(s.Quorum.Votes, func(v quorum.Vote) bool { return v.Copy == n.Copy && v.Up })
+	reachable := n.Copy == s.Copy || slices.ContainsFunc(s.Quorum.Votes, func(v quorum.Vote) bool { return v.Copy == n.Copy && v.Up })
 	var note nodeNote
 	if i := slices.IndexFunc(s.Nodes, func(o nodeNote) bool { return registry.SameName(o.Name, n.Name) }); i >= 0 && !n.Leaving {
 		note = s.Nodes[i]
@@ -110,7 +110,7 @@ func replicaState(s Node, n clusdb.CopyStatus) string {
 		return "quarantined"
 	case n.Lease.Up:
 		return "up"
-	case n.Witness && (there || n.Copy == s.Leader):
+	case n.Witness && (reachable || n.Copy == s.Leader):
 		return "up"
 	case n.Witness && s.Leader == s.Copy:
 		return "down"
@@ -118,7 +118,7 @@ func replicaState(s Node, n clusdb.CopyStatus) string {
 		return "not known here"
 	case note.Incompatible:
 		return "incompatible"
-	case n.Lease.Role == lease.Learner, there && !n.Leaving:
+	case n.Lease.Role == lease.Learner, reachable && !n.Leaving:
 		return "joining"
 	case note.Isolated:
 		return "isolated"
@@ -163,7 +163,7 @@ func StateText(s clusdb.Status) string {
 	case slices.ContainsFunc(s.Copies, func(c clusdb.CopyStatus) bool { return c.Copy == s.Copy && c.Store.Condition == clusdb.StoreRebuilding }):
 		return "rebuilding its damaged store"
 	case !s.Serving:
-		return "active, but without a lease at the moment"
+		return "active, but currently without a lease"
 	}
 	return "active"
 }
