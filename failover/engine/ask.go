@@ -1,10 +1,8 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
@@ -47,6 +45,7 @@ type Answer struct {
 	Waits     string                       `json:"waits,omitempty"`     // why it does not start yet
 	History   []Entry                      `json:"history,omitempty"`   // newest first
 	Forecast  *failover.Forecast           `json:"forecast,omitempty"`
+	Detail    *query.Detail                `json:"detail,omitempty"` // why: times, names and failures
 	// This node's trace, for clusd replay; "" if it has not led.
 	Trace string `json:"trace,omitempty"`
 
@@ -100,86 +99,6 @@ func (e *Engine) ask(ctx context.Context, data []byte) ([]byte, error) {
 		}
 	}
 	return json.Marshal(a)
-}
-
-// why explains the current state of a group and its resources.
-func (e *Engine) why(tx *registry.Tx, group string, a *Answer) error {
-	g, err := e.ViewGroup(tx, group)
-	if err != nil || g == nil {
-		return errors.Join(err, fmt.Errorf("%w: no group %q", ErrQuestion, group))
-	}
-	a.Owner, a.State, a.Why = g.Owner, g.State, g.Why
-	now, err := tx.ClusterTime()
-	if err != nil {
-		return err
-	}
-	c, _, err := (&loader{}).config(tx)
-	if err != nil {
-		return err
-	}
-	a.Waits = waits(g)
-	a.Resources, a.Failed = map[string]failover.Decision{}, map[string]Failure{}
-	for v, err := range tx.Volatiles(resourcesAt) {
-		if err != nil {
-			return err
-		}
-		var r failover.ResourceLive
-		if err := decode(v.Name, v.Data, &r); err != nil {
-			return err
-		}
-		if r.Group != group {
-			continue
-		}
-		id := v.Name[len(resourcesAt):]
-		node, err := awaited(tx, c, id, &r)
-		if err != nil {
-			return err
-		}
-		a.Waits = cmp.Or(e.noHostReason(c.Resources[id]), doubt(c, id, r.Writer), node, a.Waits)
-		if r.Why != nil {
-			a.Resources[id] = *r.Why
-		}
-		if r.State == failover.ResourceFailed {
-			a.Failed[id] = Failure{r.Code, r.Failure, max(0, r.RestartAt-now)}
-		}
-	}
-	return nil
-}
-
-// waits returns why a group has not started, or "".
-func waits(g *failover.GroupLive) string {
-	switch {
-	case g.Start != nil:
-		return g.Start.Reason
-	case g.NoStart && g.State == failover.GroupOffline: // a client may have brought its resources online
-		return "its priority is 0, or cold start settings keep it: it starts when a client brings it online"
-	}
-	return ""
-}
-
-// doubt explains which lost node keeps a disk offline, or returns "".
-func doubt(c *failover.Config, disk string, writer uint32) string {
-	r, n := c.Resources[disk], c.Nodes[writer]
-	switch {
-	case writer == failover.NodeNone || r == nil:
-		return ""
-	case n == nil: // if it rejoins, it gets a new id
-		return "a node that was evicted was not fenced, and may still write to " + r.Name + ": make sure that it is off, then bring the group online"
-	}
-	return n.Name + " was lost without being fenced, and may still write to " + r.Name + ": start it, or make sure that it is off, then bring the group online"
-}
-
-// noHostReason returns why no node can run a resource, or "" if one can.
-func (e *Engine) noHostReason(r *failover.ResourceConfig) string {
-	if r == nil || r.PossibleOwners == nil || len(r.PossibleOwners) > 0 {
-		return ""
-	}
-	info, err := e.mon.FindType(r.Type)
-	why := cmp.Or(info.Unavailable, "none is a possible owner")
-	if err != nil {
-		why = err.Error()
-	}
-	return "no node can run " + r.Name + ": " + why
 }
 
 // scenario is the current state and the hypothetical events of a what-if question.

@@ -24,6 +24,7 @@ type changeLog struct {
 type loggedResource struct {
 	state            uint32
 	sequence         uint64
+	maintenance      uint32
 	failure, blocked string
 }
 
@@ -53,7 +54,7 @@ var (
 )
 
 func loggedOf(l *failover.ResourceLive) loggedResource {
-	return loggedResource{l.State, l.Sequence, l.Failure, l.Blocked}
+	return loggedResource{l.State, l.Sequence, l.Maintenance, l.Failure, l.Blocked}
 }
 
 // begin records the states that the planner has loaded. Only the first call has an effect.
@@ -159,7 +160,7 @@ func (c *changeLog) failure(s *failover.State, e failover.Event, id string) {
 	}
 }
 
-// resource logs a new state of a resource. The state Failed is logged by failure.
+// resource logs a new state or maintenance mode of a resource. The state Failed is logged by failure.
 func (c *changeLog) resource(s *failover.State, id string) {
 	l := s.Live.Resources[id]
 	if l == nil {
@@ -171,6 +172,11 @@ func (c *changeLog) resource(s *failover.State, id string) {
 		was.state = failover.ResourceOffline
 	}
 	c.resources[id] = loggedOf(l)
+	if l.Maintenance != 0 && was.maintenance == 0 {
+		c.add(zerolog.InfoLevel, "maintenance began", append(resourceFields(s, id), "scope", maintenanceScope(l.Maintenance))...)
+	} else if l.Maintenance == 0 && was.maintenance != 0 {
+		c.add(zerolog.InfoLevel, "maintenance ended", resourceFields(s, id)...)
+	}
 	if l.State == was.state || l.State == failover.ResourceFailed {
 		return
 	}

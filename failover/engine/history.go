@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"sort"
 	"time"
 
@@ -60,39 +61,41 @@ func history(tx *registry.Tx, group string, limit int) ([]Entry, error) {
 	return list, nil
 }
 
-// wallTimes converts cluster times to wall times. Cluster time stands still without a leader, so
-// each time is measured from the last history entry before it, or else from the oldest one. Zero
-// means "not set" and is left out.
-func wallTimes(tx *registry.Tx, p *plan, times []time.Duration) (map[time.Duration]time.Time, error) {
-	walls := map[time.Duration]time.Time{}
-	var failed error
-	for _, at := range times {
-		if _, done := walls[at]; done || at == 0 {
-			continue
-		}
-		var before, after *Entry
-		sort.Search(int(min(p.History, historySlots)), func(age int) bool {
-			h, err := peek[Entry](tx, historyRecord(p.History-1-uint64(age)))
-			switch {
-			case err != nil || h == nil:
-				failed = err
-			case h.At <= at:
-				before = h
-			default:
-				after = h
-				return false
-			}
-			return true
-		})
-		if failed != nil {
-			return nil, failed
-		}
-		if before == nil {
-			before = after
-		}
-		if before != nil {
-			walls[at] = before.Time.Add(at - before.At)
-		}
+// wallClock converts cluster times to wall times. Cluster time stands still without a leader, so a
+// time is measured from the last history entry before it, or else from the oldest entry.
+type wallClock struct {
+	tx      *registry.Tx
+	entries uint64 // plan.History
+	known   map[time.Duration]time.Time
+	err     error // the first failure to read an entry
+}
+
+// at returns the wall time of a cluster time. It returns the zero time for 0 and after an error.
+func (c *wallClock) at(t time.Duration) time.Time {
+	if wall, ok := c.known[t]; ok || t == 0 {
+		return wall
 	}
-	return walls, nil
+	var before, after *Entry
+	sort.Search(int(min(c.entries, historySlots)), func(age int) bool {
+		h, err := peek[Entry](c.tx, historyRecord(c.entries-1-uint64(age)))
+		switch {
+		case err != nil || h == nil:
+			c.err = cmp.Or(c.err, err)
+		case h.At <= t:
+			before = h
+		default:
+			after = h
+			return false
+		}
+		return true
+	})
+	near := cmp.Or(before, after)
+	if near == nil || c.err != nil {
+		return time.Time{}
+	}
+	if c.known == nil {
+		c.known = map[time.Duration]time.Time{}
+	}
+	c.known[t] = near.Time.Add(t - near.At)
+	return c.known[t]
 }

@@ -1,0 +1,187 @@
+package engine
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"clusd/clusdb/registry"
+	"clusd/failover"
+	"clusd/failover/query"
+)
+
+// This file answers the question why a group is in its state.
+
+// groupRecords holds what the database has about one group.
+type groupRecords struct {
+	config  *failover.Config
+	plan    *plan
+	id      string
+	group   *failover.GroupLive
+	members map[string]*failover.ResourceLive
+}
+
+// readGroupRecords reads the records of a group. The error wraps ErrQuestion if the group has not
+// been planned.
+func readGroupRecords(tx *registry.Tx, id string) (*groupRecords, error) {
+	g, err := peek[failover.GroupLive](tx, groupRecord(id))
+	if err != nil || g == nil {
+		return nil, errors.Join(err, fmt.Errorf("%w: no group %q", ErrQuestion, id))
+	}
+	r := &groupRecords{id: id, group: g, members: map[string]*failover.ResourceLive{}}
+	if r.plan, err = peek[plan](tx, planRecord); err != nil {
+		return nil, err
+	}
+	r.plan = cmp.Or(r.plan, &plan{})
+	if r.config, _, err = (&loader{}).config(tx); err != nil {
+		return nil, err
+	}
+	for member, c := range r.config.Resources {
+		if c.Group != id {
+			continue
+		}
+		l, err := peek[failover.ResourceLive](tx, resourceRecord(member))
+		if err != nil {
+			return nil, err
+		}
+		r.members[member] = cmp.Or(l, &failover.ResourceLive{State: failover.ResourceOffline})
+	}
+	return r, nil
+}
+
+// why explains the current state of a group and its resources.
+func (e *Engine) why(tx *registry.Tx, group string, a *Answer) error {
+	r, err := readGroupRecords(tx, group)
+	if err != nil {
+		return err
+	}
+	now, err := tx.ClusterTime()
+	if err != nil {
+		return err
+	}
+	a.Owner, a.State, a.Why, a.Waits = r.group.Owner, r.group.State, r.group.Why, waits(r.group)
+	a.Resources, a.Failed = map[string]failover.Decision{}, map[string]Failure{}
+	for _, id := range slices.Sorted(maps.Keys(r.members)) {
+		l := r.members[id]
+		node, err := awaited(tx, r.config, id, l)
+		if err != nil {
+			return err
+		}
+		a.Waits = cmp.Or(e.noHostReason(r.config.Resources[id]), doubt(r.config, id, l.Writer), node, a.Waits)
+		if l.Why != nil {
+			a.Resources[id] = *l.Why
+		}
+		if l.State == failover.ResourceFailed {
+			a.Failed[id] = Failure{Code: l.Code, Text: l.Failure, Again: max(0, l.RestartAt-now)}
+		}
+	}
+	a.Detail, err = r.detail(tx)
+	return err
+}
+
+// detail describes the group and its members, with wall times.
+func (r *groupRecords) detail(tx *registry.Tx) (*query.Detail, error) {
+	clock := &wallClock{tx: tx, entries: r.plan.History}
+	d := &query.Detail{Since: clock.at(r.group.Since)}
+	if g := r.config.Groups[r.id]; g != nil {
+		d.Name = g.Name
+		if g.Maintenance {
+			d.Maintenance = query.InGroup
+		}
+	}
+	if r.config.Cluster.Maintenance {
+		d.Maintenance = query.InCluster
+	}
+	for _, decision := range r.group.Why {
+		d.Decisions = append(d.Decisions, clock.at(decision.At))
+	}
+	for id, l := range r.members {
+		m := query.Member{ID: id, Name: r.config.Resources[id].Name, State: l.State, Since: clock.at(l.Since), Blocked: l.Blocked}
+		m.Maintenance, m.Recovery, m.Limit = maintenanceScope(l.Maintenance), l.Recovery, l.Limit
+		if l.Why != nil {
+			m.Decided = clock.at(l.Why.At)
+		}
+		if l.Failure != "" {
+			m.Failure = &query.LastFailure{Cause: l.Failure, Time: clock.at(l.FailedAt), Node: l.FailedOn}
+		}
+		d.Members = append(d.Members, m)
+	}
+	slices.SortFunc(d.Members, func(a, b query.Member) int { return cmp.Compare(a.Name, b.Name) })
+	var err error
+	d.Busy, err = r.busy(tx)
+	return d, errors.Join(err, clock.err)
+}
+
+// maintenanceScope returns whose maintenance mode the bits of a resource stand for, or "".
+func maintenanceScope(bits uint32) string {
+	switch {
+	case bits&failover.MaintenanceCluster != 0:
+		return query.InCluster
+	case bits&failover.MaintenanceGroup != 0:
+		return query.InGroup
+	case bits != 0:
+		return query.InResource
+	}
+	return ""
+}
+
+// busy reports whether the cluster is still working on the group; see query.Detail. A group with a
+// member that cannot be stopped is not busy, because that may last forever.
+func (r *groupRecords) busy(tx *registry.Tx) (bool, error) {
+	owner, err := peek[failover.NodeLive](tx, nodeRecord(r.group.Owner))
+	if err != nil {
+		return false, err
+	}
+	busy := r.group.Move != nil || r.group.Start != nil || r.plan.Cluster.Unfinished ||
+		owner != nil && owner.Up && (owner.Suspect || owner.Unchecked)
+	for id, l := range r.members {
+		if l.Blocked != "" {
+			return false, nil
+		}
+		node, err := awaited(tx, r.config, id, l)
+		if err != nil {
+			return false, err
+		}
+		needsRepair := slices.ContainsFunc(l.Strays, func(x failover.Stray) bool { return x.Until == 0 })
+		busy = busy || l.Op != nil || l.Bounce || node != "" && !needsRepair
+	}
+	return busy, nil
+}
+
+// waits returns why a group has not started, or "".
+func waits(g *failover.GroupLive) string {
+	switch {
+	case g.Start != nil:
+		return g.Start.Reason
+	case g.NoStart && g.State == failover.GroupOffline: // a client may have brought its resources online
+		return "its priority is 0, or its cold start settings keep it offline: it starts when a client brings it online"
+	}
+	return ""
+}
+
+// doubt explains which lost node keeps a disk offline, or returns "".
+func doubt(c *failover.Config, disk string, writer uint32) string {
+	r, n := c.Resources[disk], c.Nodes[writer]
+	switch {
+	case writer == failover.NodeNone || r == nil:
+		return ""
+	case n == nil: // if it rejoins, it gets a new id
+		return "a node that was evicted was not fenced, and may still write to " + r.Name + ": make sure that it is off, then bring the group online"
+	}
+	return n.Name + " was lost without being fenced, and may still write to " + r.Name + ": start it, or make sure that it is off, then bring the group online"
+}
+
+// noHostReason returns why no node can run a resource, or "" if one can.
+func (e *Engine) noHostReason(r *failover.ResourceConfig) string {
+	if r == nil || r.PossibleOwners == nil || len(r.PossibleOwners) > 0 {
+		return ""
+	}
+	info, err := e.mon.FindType(r.Type)
+	why := cmp.Or(info.Unavailable, "none is a possible owner")
+	if err != nil {
+		why = err.Error()
+	}
+	return "no node can run " + r.Name + ": " + why
+}
