@@ -66,7 +66,7 @@ func (a *app) shutdownCommand() *cobra.Command {
 			fmt.Fprintf(cmd.OutOrStdout(), "would shut down cluster %s\n", name)
 			return nil
 		case !yes:
-			if err := confirm(cmd.Context(), fmt.Sprintf("Shut down cluster %s with all that runs on it?", name)); err != nil {
+			if err := confirm(cmd.Context(), fmt.Sprintf("Shut down cluster %s and stop all its groups?", name)); err != nil {
 				return err
 			}
 		}

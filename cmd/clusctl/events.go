@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -15,25 +17,28 @@ import (
 	"clusd/opnums/client"
 )
 
+// recentEvents is how many past events are printed by default.
+const recentEvents = 50
+
 func (a *app) eventsCommand() *cobra.Command {
 	var only []string
 	var follow bool
 	var count int
 	cmd := &cobra.Command{
-		Use:   "events --follow",
-		Short: "Print cluster events as they happen",
-		Long: `Print cluster events as they happen, until Ctrl-C. If the connected node is lost, clusctl switches
-to another one and warns that events may be missing. For past events, see clusctl history and
-clusctl log.`,
+		Use:   "events [--follow]",
+		Short: "Print recent cluster events, or follow them as they happen",
+		Long: `Print the recent events that the cluster has recorded, oldest first: moves, failures and other
+decisions. With --follow, print all events as they happen, until Ctrl-C. If the connected node is
+lost, clusctl switches to another one and warns that events may be missing.`,
 		Args: noArgs,
 	}
 	f := cmd.Flags()
-	f.BoolVarP(&follow, "follow", "f", false, "wait for events (required)")
+	f.BoolVarP(&follow, "follow", "f", false, "wait for events")
 	f.StringSliceVar(&only, "only", nil, "classes of objects: "+strings.Join(client.EventNouns(), ", "))
-	f.IntVar(&count, "count", 0, "exit after this many events")
+	f.IntVar(&count, "count", 0, fmt.Sprintf("maximum number of events (default: %d, or no limit with --follow)", recentEvents))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if !follow {
-			return exit.Usagef("events are shown only as they happen: pass --follow, or see clusctl history for past decisions")
+		if count < 0 {
+			return exit.Usagef("--count must not be negative")
 		}
 		for _, word := range only {
 			if !slices.Contains(client.EventNouns(), word) {
@@ -41,6 +46,9 @@ clusctl log.`,
 			}
 		}
 		e := &follower{app: a, out: a.screen(cmd), errs: cmd.ErrOrStderr(), only: only, left: count, endless: count == 0}
+		if !follow {
+			return e.recent(cmd.Context(), cmp.Or(count, recentEvents))
+		}
 		if err := a.run(cmd.Context(), func(*client.Client) error { return nil }); err != nil {
 			return err // only the first connection fails at once; later ones are retried
 		}
@@ -58,6 +66,38 @@ type follower struct {
 	left    int // events to write
 	endless bool
 	began   bool
+}
+
+// recent prints the last entries of the history as events, oldest first.
+func (f *follower) recent(ctx context.Context, count int) error {
+	var h history
+	err := f.run(ctx, func(c *client.Client) (err error) {
+		h, err = readHistory(c, "", historySize)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	h = slices.DeleteFunc(h, func(d pastDecision) bool { return len(f.only) > 0 && !slices.Contains(f.only, d.event().Object) })
+	for i := min(len(h), count) - 1; i >= 0; i-- {
+		if err := f.write(h[i].at.Local(), h[i].event()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// event converts a decision to an event of its group, its node or the cluster.
+func (d *pastDecision) event() *client.PortEvent {
+	e := &client.PortEvent{Object: client.Clusters.Noun, What: d.what, Detail: d.action.Reason.Cause}
+	switch {
+	case d.group != "":
+		e.Object, e.Name, e.ID = client.Groups.Noun, d.group, d.action.Group
+	case d.node != "":
+		e.Object, e.Name = client.Nodes.Noun, d.node
+	}
+	e.What = cmp.Or(d.action.Text, e.What)
+	return e
 }
 
 // follow prints the events from one node. It is done after the requested number of events, or if
@@ -80,7 +120,7 @@ func (f *follower) follow(c *client.Client) (done bool, err error) {
 		for i := range list {
 			if f.endless || f.left > 0 {
 				f.left--
-				if err := f.write(&list[i]); err != nil {
+				if err := f.write(time.Now(), &list[i]); err != nil {
 					return true, err
 				}
 			}
@@ -90,8 +130,7 @@ func (f *follower) follow(c *client.Client) (done bool, err error) {
 }
 
 // write prints one event in the selected output format.
-func (f *follower) write(e *client.PortEvent) error {
-	at := time.Now()
+func (f *follower) write(at time.Time, e *client.PortEvent) error {
 	timed := struct {
 		Time             time.Time `json:"time" yaml:"time"`
 		client.PortEvent `yaml:",inline"`
@@ -106,7 +145,7 @@ func (f *follower) write(e *client.PortEvent) error {
 		fmt.Fprintln(f.out, e.Name)
 		return nil
 	}
-	line := fmt.Sprintf("%s  %-9s  %-24s  %s", at.Format("15:04:05.000"), e.Object, printable.String(e.Name), e.What)
+	line := fmt.Sprintf("%s  %-9s  %-24s  %s", at.Format("15:04:05.000"), e.Object, printable.String(e.Name), printable.String(e.What))
 	if e.Detail != "" {
 		detail := printable.String(e.Detail)
 		if f.out.colours && e.What == "state" {

@@ -34,7 +34,8 @@ func (a *app) logCommand() *cobra.Command {
 
 Times are in UTC. With --dir, each node's log is written to its own file, as Get-ClusterLog does.
 Otherwise the text of each line starts with the node's name. A node keeps the last 4 MiB since it
-started; older lines are in its journal. This command works only with clusd.`,
+started; older lines are in its journal. Changes of state and owner, and failures, are logged by the
+node that was the leader at that time. This command works only with clusd.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.showLogs(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), span, dir, nodes)
@@ -172,7 +173,7 @@ func linesOf(l *client.NodeLog, named bool) []logLine {
 		if named {
 			text = l.Node + ": " + text
 		}
-		for _, name := range sortedKeys(fields) {
+		for _, name := range fieldOrder(fields) {
 			if !slices.Contains([]string{"time", "sub", "level", "message", "node"}, name) {
 				text += " " + name + "=" + compact(fields[name])
 			}
@@ -180,6 +181,16 @@ func linesOf(l *client.NodeLog, named bool) []logLine {
 		list = append(list, logLine{at, fmt.Sprintf("%08x.%08x::%s %s [%s] %s", l.Process, l.Process, at.Format("2006/01/02-15:04:05.000"), level, component, printable.String(text))})
 	}
 	return list
+}
+
+// leadingFields come first in a line, so that the object and the change precede the explanation.
+var leadingFields = []string{"resource", "group", "member", "what", "state", "was", "owner", "from", "to", "kind", "cause", "rule"}
+
+// fieldOrder returns the names of the fields: the leading ones, then the others in alphabetical
+// order.
+func fieldOrder(fields map[string]json.RawMessage) []string {
+	first := slices.DeleteFunc(slices.Clone(leadingFields), func(name string) bool { return fields[name] == nil })
+	return append(first, slices.DeleteFunc(sortedKeys(fields), func(name string) bool { return slices.Contains(first, name) })...)
 }
 
 // compact formats a field's value. A single word is not quoted.

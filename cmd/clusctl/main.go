@@ -64,7 +64,7 @@ an account, clusctl uses your Kerberos tickets.`,
 	flags.DurationVar(&a.timeout, "timeout", 0, "time limit for connecting and for each call, except shutdown and evict, which wait for groups to stop (default 30s)")
 	root.AddCommand(
 		a.statusCommand(), a.topCommand(), a.eventsCommand(), a.quorumCommand(), a.logCommand(), a.applyCommand(), a.exportCommand(), a.whyCommand(),
-		a.historyCommand(), a.whatifCommand(), a.loginCommand(), a.clusterCommand(), a.regCommand(), a.depCommand(), a.manCommand(), a.plain(versionCommand()),
+		a.historyCommand(), a.whatifCommand(), a.loginCommand(), a.logoutCommand(), a.clusterCommand(), a.regCommand(), a.depCommand(), a.manCommand(), a.plain(versionCommand()),
 	)
 	for _, n := range nouns() {
 		root.AddCommand(a.nounCommand(n))
@@ -90,9 +90,9 @@ func versionCommand() *cobra.Command {
 
 // exitCodes describes each exit code, for the manual page.
 var exitCodes = []string{
-	"done", "it failed; the message says why and what to do", "wrong flags, arguments or file, or the answer to a question was no",
-	"the account may not do this", "there is no object, key or value of that name", "no node could be reached",
-	"status: something is not as it should be; reg diff: there is a difference", "--wait: not there in time",
+	"success", "the operation failed; the message gives the cause", "invalid flags, arguments or file, or a confirmation was declined",
+	"the account lacks permission", "the object, key or value does not exist", "no node could be reached",
+	"status found a problem, or reg diff found a difference", "--wait timed out",
 }
 
 func noArgs(cmd *cobra.Command, args []string) error {

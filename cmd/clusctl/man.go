@@ -60,14 +60,14 @@ func page(w io.Writer, cmd *cobra.Command) {
 		fmt.Fprintf(w, "# EXAMPLES\n```\n%s\n```\n\n", cmd.Example)
 	}
 	flags(w, "OPTIONS", cmd.NonInheritedFlags())
-	flags(w, "OPTIONS OF ALL COMMANDS", cmd.InheritedFlags())
+	flags(w, "GLOBAL OPTIONS", cmd.InheritedFlags())
 	if !cmd.HasParent() {
 		fmt.Fprint(w, "# EXIT STATUS\n")
 		for code, what := range exitCodes {
 			fmt.Fprintf(w, "**%d**\n: %s\n\n", code, what)
 		}
-		fmt.Fprint(w, "# ENVIRONMENT\n**CLUSCTL_HOST**, **CLUSCTL_USER**, **CLUSCTL_PASSWORD**\n: instead of the flags and the profile\n\n"+
-			"**CLUSCTL_PROFILE**\n: path of the profile\n\n**NO_COLOR**\n: no colours\n\n# ERRORS\n")
+		fmt.Fprint(w, "# ENVIRONMENT\n**CLUSCTL_HOST**, **CLUSCTL_USER**, **CLUSCTL_PASSWORD**\n: the hosts and the account; they override the profile\n\n"+
+			"**CLUSCTL_PROFILE**\n: path of the profile\n\n**NO_COLOR**\n: disables colours\n\n# ERRORS\n")
 		for _, e := range client.Explanations() {
 			fmt.Fprintf(w, "**%s** (%d)\n: %s\n\n", e.Name, e.Code, strings.TrimSuffix(e.Means+": "+e.Next, ": "))
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -31,6 +32,7 @@ type verb struct {
 	classes    []*client.Class                                          // classes of args, for completion and --dry-run
 	forecast   func(c *client.Client, o *client.Object) (view, error)   // extra output of --dry-run
 	until      func(state string) bool                                  // reports the states that end --wait
+	goal       goal                                                     // which of those states mean success
 	then       ops.Action                                               // final check after --wait
 	state      func(c *client.Client, o *client.Object) (string, error) // state that --wait polls; nil for the object's own
 }
@@ -60,27 +62,76 @@ func (a *app) nounCommand(n noun) *cobra.Command {
 		Args:    noArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	list := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the " + n.plain, Args: noArgs}
-	show := &cobra.Command{
-		Use: "show NAME", Short: "Show all properties of one of the " + n.plain, Args: takes("NAME"), ValidArgsFunction: a.complete(n.class),
-	}
-	cmd.AddCommand(
-		a.shows(list, func(c *client.Client, _ []string) (view, error) { return n.list(c) }),
-		a.shows(show, func(c *client.Client, args []string) (view, error) {
-			var t *table
-			err := c.With(n.class, args[0], func(o *client.Object) (err error) {
-				t, err = properties(o)
-				return err
-			})
-			return t, err
-		}),
-		a.setCommand(n.class, "Set properties of one of the "+n.plain+", all or none"),
-	)
+	cmd.AddCommand(a.listCommand(n), a.showCommand(n), a.setCommand(n.class, "Set properties of one of the "+n.plain+", all or none"))
 	for _, v := range n.verbs {
 		cmd.AddCommand(a.verbCommand(n, v))
 	}
 	cmd.AddCommand(a.ownCommands(n.class)...)
 	return cmd
+}
+
+// listFilters are the columns by which resources, groups and interfaces can be filtered. The value
+// of each names an object of the class.
+var listFilters = map[*client.Class][]struct {
+	key   string
+	class *client.Class
+}{
+	client.Groups:     {{"owner", client.Nodes}},
+	client.Resources:  {{"group", client.Groups}, {"node", client.Nodes}, {"type", client.Types}},
+	client.Interfaces: {{"node", client.Nodes}, {"network", client.Networks}},
+}
+
+func (a *app) listCommand(n noun) *cobra.Command {
+	cmd := &cobra.Command{Use: "list [NAME...]", Aliases: []string{"ls"}, Short: "List all " + n.plain + ", or the named ones"}
+	cmd.ValidArgsFunction = func(cmd *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
+		return a.complete(n.class)(cmd, nil, typed)
+	}
+	filters := map[string]*[]string{}
+	for _, f := range listFilters[n.class] {
+		filters[f.key] = cmd.Flags().StringArray(f.key, nil, "list only those with this "+f.key+"; may be repeated")
+		a.completeFlag(cmd, f.key, f.class)
+	}
+	return a.shows(cmd, func(c *client.Client, args []string) (view, error) {
+		t, err := n.list(c)
+		if err == nil {
+			err = keepRows(c, t, "name", n.class, args)
+		}
+		for _, f := range listFilters[n.class] {
+			if err == nil {
+				err = keepRows(c, t, f.key, f.class, *filters[f.key])
+			}
+		}
+		return t, err
+	})
+}
+
+// keepRows keeps the rows whose column key names one of the wanted objects, or all rows if none are
+// wanted. It fails if a wanted object does not exist, so that a typo does not look like an empty list.
+func keepRows(c *client.Client, t *table, key string, class *client.Class, wanted []string) error {
+	if len(wanted) == 0 {
+		return nil
+	}
+	keep := map[string]bool{}
+	for _, name := range wanted {
+		err := c.With(class, name, func(o *client.Object) error {
+			have, err := o.Properties()
+			switch class { // the name may be an ID
+			case client.Types:
+			case client.Nodes:
+				name = cmp.Or(ops.ValueOf(have, "NodeName"), name)
+			default:
+				name = cmp.Or(ops.ValueOf(have, "Name"), name)
+			}
+			keep[strings.ToLower(name)] = true
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	i := slices.IndexFunc(t.columns, func(c column) bool { return c.key == key })
+	t.rows = slices.DeleteFunc(t.rows, func(row []string) bool { return !keep[strings.ToLower(row[i])] })
+	return nil
 }
 
 // ownCommands returns the commands that are specific to one class.
@@ -156,13 +207,15 @@ func listInterfaces(c *client.Client) (*table, error) {
 	})
 }
 
+// listTypes lists the resource types. Those that no node can run come last.
 func listTypes(c *client.Client) (*table, error) {
 	t := &table{columns: []column{{"NAME", "name", false}, {"NODES", "nodes", false}, {"DISPLAYNAME", "displayName", true}, {"HANDLER", "handler", true}}}
 	nodes, err := c.Names(client.Nodes)
 	if err != nil {
 		return nil, err
 	}
-	return t, c.Each(client.Types, func(o *client.Object) error {
+	var unavailable [][]string
+	err = c.Each(client.Types, func(o *client.Object) error {
 		have, err := o.Properties()
 		if err != nil {
 			return err
@@ -178,25 +231,14 @@ func listTypes(c *client.Client) (*table, error) {
 		case len(nodes):
 			on = "all"
 		}
-		t.add(o.Name, on, ops.ValueOf(have, "Name"), ops.ValueOf(have, "DllName"))
+		row := []string{o.Name, on, ops.ValueOf(have, "Name"), ops.ValueOf(have, "DllName")}
+		if len(owners) == 0 {
+			unavailable = append(unavailable, row)
+		} else {
+			t.add(row...)
+		}
 		return nil
 	})
-}
-
-// properties returns the properties of an object as a table.
-func properties(o *client.Object) (*table, error) {
-	t := &table{columns: []column{{"PROPERTY", "property", false}, {"VALUE", "value", false}, {"TYPE", "type", true}, {"NOTE", "note", true}}}
-	list, err := o.Properties()
-	for i := range list {
-		p := &list[i]
-		var notes []string
-		if p.Private {
-			notes = append(notes, "private")
-		}
-		if p.ReadOnly {
-			notes = append(notes, "read-only")
-		}
-		t.add(p.Name, p.Text(), p.Kind(), strings.Join(notes, ", "))
-	}
+	t.rows = append(t.rows, unavailable...)
 	return t, err
 }

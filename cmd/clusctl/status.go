@@ -20,14 +20,16 @@ import (
 // report is the result of the status command.
 type report struct {
 	Cluster  string              `json:"cluster" yaml:"cluster"`
-	Node     string              `json:"node" yaml:"node"` // the node that answered
-	Version  string              `json:"version" yaml:"version"`
+	Node     string              `json:"node" yaml:"node"`                           // the node that answered
+	Version  string              `json:"version" yaml:"version"`                     // the Windows version that the cluster reports
+	Program  string              `json:"program,omitempty" yaml:"program,omitempty"` // the version of clusd on Node
 	Well     bool                `json:"well" yaml:"well"`
 	Problems []string            `json:"problems" yaml:"problems"`
 	Notes    []string            `json:"notes,omitempty" yaml:"notes,omitempty"` // harmless unless something else fails
 	Timing   *clusterTiming      `json:"timing,omitempty" yaml:"timing,omitempty"`
 	Survives []survives          `json:"survives" yaml:"survives"`
 	Tables   map[string][]object `json:"objects" yaml:"objects"`
+	Failures []failedResource    `json:"failures,omitempty" yaml:"failures,omitempty"` // of the first maxProblems groups
 }
 
 // Limits that keep the report on one screen. -o wide ignores them.
@@ -35,6 +37,15 @@ const (
 	maxProblems = 20
 	maxRows     = 30 // for each table
 )
+
+// failedResource is a failure that one of the problems names.
+type failedResource struct {
+	Group    string   `json:"group" yaml:"group"`
+	Resource string   `json:"resource" yaml:"resource"`
+	Failure  *failure `json:"failure" yaml:"failure"`
+
+	problem int // index in report.Problems
+}
 
 type object struct {
 	Name  string `json:"name" yaml:"name"`
@@ -51,12 +62,12 @@ type survives struct {
 // advice gives the next step for each unhealthy state. All other states are healthy.
 var advice = map[*client.Class]map[string]string{
 	client.Nodes: {
-		"Down":   "restart clusd there; if it is gone for good: clusctl node evict %s",
+		"Down":   "restart clusd there; to remove it permanently: clusctl node evict %s",
 		"Paused": "clusctl node resume %s",
 	},
 	client.Groups: {
-		"Failed":        "mend that, then: clusctl group online %s",
-		"PartialOnline": "mend that, then: clusctl group online %s",
+		"Failed":        "fix that, then: clusctl group online %s",
+		"PartialOnline": "fix that, then: clusctl group online %s",
 		"Offline":       "clusctl group online %s",
 	},
 	client.Networks: {
@@ -107,7 +118,7 @@ func readStatus(c *client.Client) (*report, error) {
 		}
 	}
 	remarks, err := c.Remarks()
-	r.Problems, r.Notes = append(r.Problems, remarks.Problems...), remarks.Notes
+	r.Problems, r.Notes, r.Program = append(r.Problems, remarks.Problems...), remarks.Notes, remarks.Program
 	if err == nil {
 		err = r.noteUnsuspendable(c)
 	}
@@ -187,13 +198,13 @@ func (r *report) groups(c *client.Client) error {
 				return err
 			})
 		case "PartialOnline": // normal if some resources were taken offline
-			var these map[string]bool
-			these, err = lacking()
-			bad = these[g.Name]
+			var incompleteGroups map[string]bool
+			incompleteGroups, err = lacking()
+			bad = incompleteGroups[g.Name]
 		}
 		why := ""
 		if bad && err == nil && len(r.Problems) < maxProblems {
-			why, err = reasons(c, g.ID)
+			why, err = r.reasons(c, g.ID, g.Name)
 		}
 		if client.Gone(err) {
 			continue // deleted since it was listed
@@ -228,23 +239,29 @@ func incomplete(c *client.Client) (map[string]bool, error) {
 	return groups, err
 }
 
-// reasons explains why a group is not online, if the server can tell.
-func reasons(c *client.Client, group string) (string, error) {
-	answer, err := c.Ask(&client.Question{Kind: "why", Group: group})
+// reasons explains why a group is not online, if the server can tell. It records the failures for
+// the problem that is added next.
+func (r *report) reasons(c *client.Client, id, group string) (string, error) {
+	answer, err := c.Ask(&client.Question{Kind: "why", Group: id})
 	if s := client.Status(0); errors.As(err, &s) {
 		return "see clusctl resource list", nil
 	}
 	if err != nil || len(answer.Failed) == 0 {
 		return answer.Waits, err
 	}
-	resources, err := c.ResourceList()
-	var list []string
-	for i := range resources {
-		if f, failed := answer.Failed[resources[i].ID]; failed {
-			list = append(list, fmt.Sprintf("resource %q failed (%s)", resources[i].Name, f))
-		}
+	x, err := explain(c, group, answer)
+	if err != nil {
+		return "", err
 	}
-	return strings.Join(list, ", "), err
+	var list []string
+	for _, m := range x.failed() {
+		list = append(list, fmt.Sprintf("resource %q failed (%s%s)", m.Name, m.Failure.Cause, m.Failure.nextAttempt()))
+		if m.Failure.Recovery != "" {
+			list = append(list, m.Failure.Recovery)
+		}
+		r.Failures = append(r.Failures, failedResource{group, m.Name, m.Failure, len(r.Problems)})
+	}
+	return strings.Join(list, "; "), nil
 }
 
 // note adds an object to the report. If its state is unhealthy, note also adds a problem with the
@@ -340,13 +357,10 @@ func (r *report) print(s *screen, format string) error {
 }
 
 func (r *report) verdict() string {
-	switch len(r.Problems) {
-	case 0:
+	if len(r.Problems) == 0 {
 		return "all is well"
-	case 1:
-		return "1 thing is not as it should be"
 	}
-	return fmt.Sprintf("%d things are not as they should be", len(r.Problems))
+	return plural(len(r.Problems), "problem")
 }
 
 func (r *report) text(s *screen, wide bool) {
@@ -356,24 +370,38 @@ func (r *report) text(s *screen, wide bool) {
 	} else if s.colours {
 		verdict = paint(red, verdict)
 	}
-	fmt.Fprintf(s, "Cluster %s (version %s, asked at %s): %s\n", printable.String(r.Cluster), r.Version, printable.String(r.Node), verdict)
+	program := "version " + r.Version
+	if r.Program != "" {
+		program = "clusd " + printable.String(r.Program)
+	}
+	fmt.Fprintf(s, "Cluster %s (%s, via %s): %s\n", printable.String(r.Cluster), program, printable.String(r.Node), verdict)
 	for i, p := range r.Problems {
 		if i == maxProblems && !wide {
 			fmt.Fprintf(s, "  ! and %d more: see them with -o wide\n", len(r.Problems)-maxProblems)
 			break
 		}
-		fmt.Fprintln(s, "  !", printable.String(p))
+		s.paragraph("  ! ", "    ", p)
+		for _, f := range r.Failures {
+			if f.problem == i {
+				s.quote("    ", f.Failure.Output)
+			}
+		}
 	}
-	fmt.Fprintf(s, "  %s\n", r.nextFailure())
+	s.paragraph("  ", "    ", r.nextFailure())
 	if r.Timing != nil {
-		fmt.Fprintf(s, "  %s\n", r.Timing)
+		s.paragraph("  ", "    ", r.Timing.String())
 	}
 	for _, n := range r.Notes {
 		if short, _, cut := strings.Cut(n, " ("); cut && !wide {
-			n = short + " (-o wide says more)"
+			n = short + " (details with -o wide)"
 		}
-		fmt.Fprintf(s, "  %s\n", printable.String(n))
+		s.paragraph("  ", "    ", n)
 	}
+	r.writeTables(s, wide)
+}
+
+// writeTables writes the states of the objects.
+func (r *report) writeTables(s *screen, wide bool) {
 	for _, class := range examined {
 		list := r.Tables[class.Noun]
 		if len(list) == 0 || class == client.Interfaces && !wide && !slices.ContainsFunc(list, func(o object) bool { return advice[class][o.State] != "" }) {

@@ -53,7 +53,7 @@ func TestStatusFits(t *testing.T) {
 		if lines > limit || wide && lines < 1000 || !strings.Contains(out.String(), "\nBad0  ") {
 			t.Errorf("wide %t: %d lines\n%s", wide, lines, &out)
 		}
-		if !strings.Contains(out.String(), `! group "Bad0" is Failed: it rains; mend that, then: clusctl group online Bad0`) {
+		if !strings.Contains(out.String(), `! group "Bad0" is Failed: it rains; fix that, then: clusctl group online Bad0`) {
 			t.Errorf("the trouble is not named:\n%s", &out)
 		}
 	}

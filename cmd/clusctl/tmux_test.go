@@ -54,7 +54,7 @@ func TestTerminal(t *testing.T) {
 
 		term.send("clear; clusctl status")
 		screen := term.wait("GROUP ", "Cluster Network 1")
-		wantScreen(t, screen, "Cluster DEMO (version 10.0.20348, asked at NODE", "  survives the loss of any one node", "NODE2  Up", "STATE")
+		wantScreen(t, screen, "Cluster DEMO (clusd ", ", via NODE", "  survives the loss of any one node", "NODE2  Up", "STATE")
 		checkWidth(t, screen, narrow, long)
 
 		term.send("clear; clusctl top --interval 50ms")
@@ -68,7 +68,7 @@ func TestTerminal(t *testing.T) {
 		if out, err := run("group", "rm", "New", "--yes"); err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
-		term.tmux("send-keys", "C-c")
+		term.tmux("send-keys", map[bool]string{true: "q", false: "C-c"}[narrow])
 		term.send("echo and that is all")
 		term.wait("\nand that is all")
 		if !narrow {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"os"
 	"slices"
@@ -21,7 +22,7 @@ func (a *app) topCommand() *cobra.Command {
 	var once bool
 	cmd := &cobra.Command{
 		Use:   "top",
-		Short: "Show a live view of nodes, groups and resources until Ctrl-C",
+		Short: "Show a live view of nodes, groups and resources; q or Ctrl-C ends it",
 		Args:  noArgs,
 	}
 	cmd.Flags().DurationVar(&interval, "interval", time.Second, "time between updates")
@@ -63,11 +64,16 @@ func height() int {
 // live redraws the view until the user interrupts it. It overwrites the previous frame to avoid
 // flicker.
 func (a *app) live(cmd *cobra.Command, s *screen, interval time.Duration) error {
+	if _, err := a.config(cmd.Context()); err != nil { // a password prompt needs the terminal as it is
+		return err
+	}
+	ctx, restore := untilQuit(cmd.Context())
+	defer restore()
 	const enter, leave = "\x1b[?1049h\x1b[?25l", "\x1b[?25h\x1b[?1049l"
 	fmt.Fprint(s, enter)
 	defer fmt.Fprint(s, leave)
 	onError := func(err error) { draw(s, func(s *screen) { fmt.Fprintln(s, "No node answers:", err) }) }
-	return a.repeat(cmd.Context(), interval, onError, func(c *client.Client) (done bool, err error) {
+	return a.repeat(ctx, interval, onError, func(c *client.Client) (done bool, err error) {
 		l, err := readLoad(c)
 		if err == nil {
 			draw(a.screen(cmd), func(s *screen) { l.text(s, height()) })
@@ -76,10 +82,34 @@ func (a *app) live(cmd *cobra.Command, s *screen, interval time.Duration) error 
 	})
 }
 
+// untilQuit returns a context that ends when the user presses q or Ctrl-C. It puts the terminal into
+// raw mode until restore is called. Without a terminal on standard input, only signals end it.
+func untilQuit(parent context.Context) (ctx context.Context, restore func()) {
+	before, err := term.MakeRaw(stdin())
+	if err != nil {
+		return parent, func() {}
+	}
+	ctx, quit := context.WithCancel(parent)
+	go func() { // ends with the process if the context ends first
+		defer quit()
+		const ctrlC = 3
+		key := make([]byte, 1)
+		for key[0] != 'q' && key[0] != 'Q' && key[0] != ctrlC {
+			if _, err := os.Stdin.Read(key); err != nil {
+				return
+			}
+		}
+	}()
+	return ctx, func() {
+		quit()
+		_ = term.Restore(stdin(), before) // fails only if the terminal is gone
+	}
+}
+
 // draw replaces the frame on the terminal.
-func draw(s *screen, picture func(s *screen)) {
+func draw(s *screen, frame func(s *screen)) {
 	var b bytes.Buffer
-	picture(&screen{&b, s.width, s.colours})
+	frame(&screen{&b, s.width, s.colours})
 	text := strings.ReplaceAll(strings.TrimSuffix(b.String(), "\n"), "\n", "\x1b[K\r\n")
 	fmt.Fprint(s, "\x1b[H", text, "\x1b[K\x1b[J")
 }
@@ -112,15 +142,14 @@ func readLoad(c *client.Client) (*load, error) {
 	if err != nil {
 		return nil, err
 	}
-	owned := map[string]int{}
+	owned, members := map[string]int{}, map[string][]client.ResourceInfo{}
+	for _, r := range resources {
+		members[r.Group] = append(members[r.Group], r)
+	}
 	for i := range groups {
 		g := topGroup{name: groups[i].Name, state: client.Groups.StateName(groups[i].State), owner: groups[i].Owner}
 		owned[g.owner]++
-		for _, r := range resources {
-			if strings.EqualFold(r.Group, g.name) {
-				g.resources = append(g.resources, r)
-			}
-		}
+		g.resources = members[g.name]
 		l.groups = append(l.groups, g)
 	}
 	running := map[string]int{}
@@ -165,9 +194,9 @@ func (l *load) text(s *screen, lines int) {
 	l.nodes.text(s, false)
 	fmt.Fprintln(s)
 	t := &table{columns: []column{{"GROUP", "name", false}, {"STATE", "state", false}, {"OWNER", "", false}, {"RESOURCES", "", false}}}
-	room := lines - 6 - len(l.nodes.rows)
+	rows := lines - 8 - len(l.nodes.rows)
 	for i, g := range l.groups {
-		if lines > 0 && i+1 >= room && i+1 < len(l.groups) {
+		if lines > 0 && i+1 >= rows && i+1 < len(l.groups) {
 			t.add(fmt.Sprintf("… and %d more", len(l.groups)-i), "", "", "")
 			break
 		}
@@ -178,7 +207,11 @@ func (l *load) text(s *screen, lines int) {
 		t.add(g.name, g.state, g.owner, strings.Join(parts, " "))
 	}
 	t.text(s, false)
+	fmt.Fprintf(s, "\n%s\n", legend)
 }
+
+// legend explains the marks after the names of resources.
+const legend = "+ online   - offline   ! failed   ~ pending"
 
 // mark returns the character that shows a resource's state after its name.
 func mark(state string) string {

@@ -19,7 +19,6 @@ import (
 	"clusd/cmd/clusctl/internal/printable"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
-	"clusd/opnums/wire"
 )
 
 // method returns an action that calls a method whose only argument is the object.
@@ -66,17 +65,17 @@ func groupVerbs() []verb {
 	remove.forecast = inGroup
 	return []verb{
 		renameVerb(), remove,
-		{use: "online NAME", alias: "start", short: "Bring a group online", do: ops.Repeatable(win32.ErrInvalidState, method(49)), until: ops.StateIn("Online", "Failed", "PartialOnline")},
+		{use: "online NAME", alias: "start", short: "Bring a group online", do: ops.Repeatable(win32.ErrInvalidState, method(49)), until: hasSettled, goal: onlineState},
 		waitVerb(),
 		{use: "offline NAME", alias: "stop", short: "Take a group offline", do: ops.Repeatable(win32.ErrInvalidState, offline), ask: "Take offline", until: ops.StateIn("Offline", "Failed")},
 		{
 			use: "restart NAME", short: "Restart the running resources of a group", ask: "Restart",
-			do: restartGroup(), until: ops.StateIn("Online", "Offline", "Failed", "PartialOnline"),
+			do: restartGroup(), until: hasSettled, goal: settledState,
 		},
 		{
 			use: "move NAME [NODE]", short: "Move a group to the best other node, or to the one named", ask: "Move", classes: []*client.Class{client.Nodes},
 			do: ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(0)), other: &other{"queue", "if the move is not possible now, queue it until it is", ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(client.MoveQueue))},
-			until: ops.StateIn("Online", "Offline", "Failed", "PartialOnline"), then: arrived,
+			until: hasSettled, goal: settledState, then: arrived,
 		},
 		{
 			use: "cancel NAME", short: "Cancel a waiting move, such as one queued with --queue",
@@ -148,7 +147,7 @@ func restartState(c *client.Client, o *client.Object) (string, error) {
 
 // inGroup lists the resources that would be deleted with a group.
 func inGroup(_ *client.Client, o *client.Object) (view, error) {
-	t := &table{columns: []column{{"GOES WITH --resources ONLY", "resource", false}}, empty: "The group has no resources."}
+	t := &table{columns: []column{{"DELETED ONLY WITH --resources", "resource", false}}, empty: "The group has no resources."}
 	members, err := o.Members()
 	for _, m := range members {
 		t.add(m)
@@ -203,7 +202,7 @@ func offline(_ *client.Client, o *client.Object, _ []string) error { return o.Of
 func resourceVerbs() []verb {
 	return []verb{
 		renameVerb(), deleteVerb("Delete a resource that is offline"), waitVerb(),
-		{use: "online NAME", alias: "start", short: "Bring a resource and its providers online", do: ops.Repeatable(win32.ErrInvalidState, method(17)), until: ops.StateIn("Online", "Failed")},
+		{use: "online NAME", alias: "start", short: "Bring a resource and its providers online", do: ops.Repeatable(win32.ErrInvalidState, method(17)), until: hasSettled, goal: onlineState},
 		{
 			use: "offline NAME", alias: "stop", short: "Take a resource and its dependents offline", do: ops.Repeatable(win32.ErrInvalidState, offline),
 			ask: "Take offline", until: ops.StateIn("Offline", "Failed"),
@@ -282,7 +281,7 @@ func survival(function uint32) func(c *client.Client, o *client.Object) (view, e
 			return nil, err
 		}
 		ok, err := c.Survives(function, id)
-		text := "The cluster would go on."
+		text := "The cluster would keep quorum."
 		if !ok {
 			text = "The cluster would lose quorum and stop."
 		}
@@ -361,6 +360,10 @@ func (a *app) doVerb(cmd *cobra.Command, n noun, v *verb, f *verbFlags, args []s
 	if f.other {
 		do = v.other.do
 	}
+	waits, deadline := f.wait || v.always || cmd.Flags().Changed("wait-timeout"), time.Now().Add(f.limit)
+	if waits && (n.class == client.Groups || n.class == client.Resources) {
+		do = whenIdle(do, deadline)
+	}
 	var tries ops.Removal
 	err := a.run(cmd.Context(), func(c *client.Client) error {
 		err := c.With(n.class, args[0], func(o *client.Object) error { return tries.Note(do(c, o, args[1:])) })
@@ -369,15 +372,22 @@ func (a *app) doVerb(cmd *cobra.Command, n noun, v *verb, f *verbFlags, args []s
 		}
 		return err
 	})
-	if err != nil || !f.wait && !v.always && !cmd.Flags().Changed("wait-timeout") {
+	if err != nil || !waits {
 		return err
 	}
-	if err = a.wait(cmd.Context(), n.class, args[0], v, f.limit); err != nil || v.then == nil {
+	if err = a.wait(cmd.Context(), n.class, args[0], v, time.Until(deadline)); err != nil || v.then == nil {
 		return err
 	}
 	return a.run(cmd.Context(), func(c *client.Client) error {
 		return c.With(n.class, args[0], func(o *client.Object) error { return v.then(c, o, args[1:]) })
 	})
+}
+
+// whenIdle makes an action wait while its group or resource is too busy to accept it.
+func whenIdle(do ops.Action, deadline time.Time) ops.Action {
+	return func(c *client.Client, o *client.Object, args []string) error {
+		return o.WhenIdle(time.Until(deadline), func() error { return do(c, o, args) })
+	}
 }
 
 // dryVerb checks that the named objects exist and prints what the verb would do.
@@ -439,82 +449,4 @@ func confirm(ctx context.Context, question string) error {
 		return exit.Usagef("not done")
 	}
 	return nil
-}
-
-// triedAgain reports whether the cluster will retry a failed group or resource within the given
-// time. It returns false for servers other than clusd.
-func triedAgain(c *client.Client, o *client.Object, within time.Duration) (bool, error) {
-	id, err := o.ID()
-	group := id
-	if err == nil && o.Class == client.Resources {
-		var now *wire.GetResourceStateOut
-		if now, err = o.ResourceState(); err == nil {
-			group, err = idOf(c, client.Groups, now.GroupName)
-		}
-	}
-	if err != nil {
-		return false, err
-	}
-	answer, err := c.Ask(&client.Question{Kind: "why", Group: group})
-	if s := client.Status(0); errors.As(err, &s) && !client.Unready(err) {
-		return false, nil
-	}
-	for r, f := range answer.Failed {
-		if (group == id || r == id) && 0 < f.Again && f.Again <= within {
-			return true, err
-		}
-	}
-	return false, err
-}
-
-// wait polls the state of an object and prints each change. It keeps waiting for a failed object if
-// the cluster will retry it before the timeout.
-func (a *app) wait(ctx context.Context, class *client.Class, name string, v *verb, limit time.Duration) error {
-	const interval = 100 * time.Millisecond
-	limited, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	began := time.Now()
-	last := "unknown"
-	printState := func(state string) {
-		if state != last {
-			spent := time.Since(began)
-			fmt.Fprintf(os.Stderr, "%6.1fs  %s %q is %s, %s left\n", spent.Seconds(), class.Noun, name, state, (limit - spent).Round(time.Second))
-			last = state
-		}
-	}
-	reached := false
-	err := a.repeat(limited, interval, func(error) { printState("out of reach") }, func(c *client.Client) (bool, error) {
-		err := c.With(class, name, func(o *client.Object) (err error) {
-			state := ""
-			if v.state != nil {
-				state, err = v.state(c, o)
-			} else {
-				state, _, err = o.State()
-			}
-			if err != nil {
-				return err
-			}
-			before := last
-			printState(state)
-			if reached = v.until(state); reached && state == "Failed" { // require two polls: no retry is planned for a moment between two attempts
-				again, e := triedAgain(c, o, limit-time.Since(began))
-				reached, err = before == state && !again, e
-			}
-			return err
-		})
-		return reached || err != nil && !client.Unready(err), err
-	})
-	switch failed := last == "Failed" || last == "Drain failed"; {
-	case err != nil, reached && !failed:
-		return err
-	case reached:
-		hint := "clusctl history"
-		if class == client.Groups {
-			hint = "clusctl why " + shellQuote(name)
-		}
-		return exit.Errorf(exit.Failure, "%s %q has failed: %s says why", class.Noun, name, hint)
-	case ctx.Err() != nil:
-		return exit.Classify(ctx, ctx.Err())
-	}
-	return exit.Errorf(exit.Timeout, "%s %q is still %s after %s", class.Noun, name, last, limit)
 }

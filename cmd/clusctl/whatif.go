@@ -48,12 +48,12 @@ func whatif(c *client.Client, node string, event func(uint32) *client.Event) (vi
 	return forecast(c, &client.Question{Event: event(uint32(number))})
 }
 
-// steering lists the classes whose properties affect the placement of groups.
-var steering = []*client.Class{client.Clusters, client.Groups, client.Nodes, client.Resources, client.Types}
+// placementClasses lists the classes whose properties affect the placement of groups.
+var placementClasses = []*client.Class{client.Clusters, client.Groups, client.Nodes, client.Resources, client.Types}
 
 func (a *app) whatifSetCommand() *cobra.Command {
 	var nouns []string
-	for _, class := range steering {
+	for _, class := range placementClasses {
 		nouns = append(nouns, class.Noun)
 	}
 	cmd := &cobra.Command{
@@ -75,11 +75,11 @@ The class is one of %s; the cluster has no name.`, strings.Join(nouns, ", ")),
 		if len(args) == 0 {
 			return nouns, cobra.ShellCompDirectiveNoFileComp
 		}
-		return a.completeProperties(steering[max(0, slices.Index(nouns, args[0]))])(cmd, args[1:], typed)
+		return a.completeProperties(placementClasses[max(0, slices.Index(nouns, args[0]))])(cmd, args[1:], typed)
 	}
 	return a.shows(cmd, func(c *client.Client, args []string) (view, error) {
 		q := &client.Question{}
-		err := ops.OnObject(c, steering[slices.Index(nouns, args[0])], args[1:], func(o *client.Object, args []string) error {
+		err := ops.OnObject(c, placementClasses[slices.Index(nouns, args[0])], args[1:], func(o *client.Object, args []string) error {
 			list, _, err := ops.ParseProperties(o, args)
 			if err == nil {
 				q.Set, err = o.Suppose(list)

@@ -1,168 +1,115 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
-	"slices"
-	"strconv"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
-	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/output"
 	"clusd/opnums/client"
-	"clusd/opnums/wire"
 )
 
-// names maps the IDs in an answer to object names.
-type names struct {
-	groups, resources, nodes map[string]string
-	now                      map[string]wire.GroupEnumEntry // current groups by ID
-}
+// maxShownDecisions limits the placements, and separately the resource actions, that why prints
+// without -o wide. The failure at the top then stays on the screen.
+const maxShownDecisions = 3
 
-func namesOf(c *client.Client) (*names, error) {
-	n := &names{map[string]string{}, map[string]string{}, map[string]string{}, map[string]wire.GroupEnumEntry{}}
-	groups, err := c.GroupList()
-	if err != nil {
-		return nil, err
-	}
-	for i := range groups {
-		n.groups[groups[i].ID], n.now[groups[i].ID] = groups[i].Name, groups[i]
-	}
-	resources, err := c.ResourceList()
-	if err != nil {
-		return nil, err
-	}
-	for i := range resources {
-		n.resources[resources[i].ID] = resources[i].Name
-	}
-	nodes, err := listNodes(c)
-	if err != nil {
-		return nil, err
-	}
-	for _, row := range nodes.rows {
-		n.nodes[row[2]] = row[0]
-	}
-	return n, nil
-}
-
-func (n *names) node(id uint32) string {
-	if id == 0 {
-		return "no node"
-	}
-	s := strconv.FormatUint(uint64(id), 10)
-	return nameOr(n.nodes, s)
-}
-
-func nameOr(m map[string]string, id string) string {
-	if s, ok := m[id]; ok {
-		return s
-	}
-	return id
+// whyResult is the output of why in JSON and YAML: the server's answer, which has IDs and numbers,
+// and the same with names.
+type whyResult struct {
+	client.Answer `yaml:",inline"`
+	Explanation   *explanation `json:"explanation"`
 }
 
 func (a *app) whyCommand() *cobra.Command {
+	var onlyResource bool
 	cmd := &cobra.Command{
-		Use:               "why GROUP",
-		Short:             "Explain a group's placement and state",
-		Args:              takes("GROUP"),
-		ValidArgsFunction: a.complete(client.Groups),
+		Use:   "why GROUP|RESOURCE",
+		Short: "Explain the state and placement of a group or resource",
+		Long: `Explain the state and placement of a group or resource: failures with their cause and last output,
+thresholds that are used up, and the latest decisions. -o wide shows all decisions that are kept.
+Times are in this machine's time zone.`,
+		Args:              takes("GROUP|RESOURCE"),
+		ValidArgsFunction: a.completeSubject,
 	}
+	cmd.Flags().BoolVar(&onlyResource, "resource", false, "explain the resource, even if a group has the same name")
 	return a.shows(cmd, func(c *client.Client, args []string) (view, error) {
-		n, err := namesOf(c)
+		of, err := findSubject(c, args[0], onlyResource)
 		if err != nil {
 			return nil, err
 		}
-		id, err := idOf(c, client.Groups, args[0])
+		answer, err := c.Ask(&client.Question{Kind: "why", Group: of.groupID})
 		if err != nil {
 			return nil, err
 		}
-		answer, err := c.Ask(&client.Question{Kind: "why", Group: id})
+		x, err := explain(c, of.group, answer)
 		if err != nil {
 			return nil, err
 		}
-		return &document{answer, args[0], func(s *screen, _ bool) {
-			fmt.Fprintf(s, "Group %q is %s on %s.\n", printable.String(nameOr(n.groups, id)), client.Groups.StateName(answer.State), n.node(answer.Owner))
-			for _, r := range slices.Sorted(maps.Keys(answer.Failed)) {
-				fmt.Fprintf(s, "Resource %q failed: %s.\n", printable.String(nameOr(n.resources, r)), printable.String(answer.Failed[r].String()))
+		if of.resourceID != "" {
+			x = x.only(of.resourceID)
+		}
+		result := whyResult{*answer, x}
+		result.Detail = nil // the explanation has it with names
+		return &document{result, args[0], func(s *screen, wide bool) {
+			x.writeState(s, of.resourceID != "")
+			x.writeTrouble(s, true)
+			if r := answer.Unsuspendable[of.groupID]; r != "" {
+				s.sentence("The group is killed if its node loses the lease, because resource %q cannot be suspended.", r)
 			}
-			if answer.Waits != "" {
-				fmt.Fprintf(s, "It does not start yet: %s.\n", printable.String(answer.Waits))
-			}
-			if r := answer.Unsuspendable[id]; r != "" {
-				fmt.Fprintf(s, "It is killed if its node loses the lease, because resource %q cannot be suspended.\n", printable.String(r))
-			}
-			t := &table{columns: []column{{"WHAT", "", false}, {"WHY", "", false}}}
-			for _, d := range answer.Why {
-				t.add(d.What, d.Reason.String())
-			}
-			for _, r := range slices.Sorted(maps.Keys(answer.Resources)) {
-				d := answer.Resources[r]
-				t.add(nameOr(n.resources, r)+": "+d.What, d.Reason.String())
-			}
-			t.text(s, true)
+			x.writeDecisions(s, wide)
 		}}, nil
 	})
 }
 
-func idOf(c *client.Client, class *client.Class, name string) (id string, err error) {
-	err = c.With(class, name, func(o *client.Object) error {
-		id, err = o.ID()
-		return err
-	})
-	return id, err
+// completeSubject completes the name of a group or resource.
+func (a *app) completeSubject(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+	groups, directive := a.complete(client.Groups)(cmd, args, typed)
+	resources, _ := a.complete(client.Resources)(cmd, args, typed)
+	return append(groups, resources...), directive
 }
 
-func (a *app) historyCommand() *cobra.Command {
-	var limit int
-	cmd := &cobra.Command{
-		Use:               "history [GROUP]",
-		Short:             "List the cluster's decisions and their reasons, newest first",
-		Long:              "List the cluster's decisions and their reasons, newest first. Times are in this machine's time zone, and include the offset in JSON and YAML. clusctl log uses UTC.",
-		Args:              upTo("GROUP"),
-		ValidArgsFunction: a.complete(client.Groups),
+// writeState writes the state of the group, after that of its only member if ofMember is set.
+func (x *explanation) writeState(s *screen, ofMember bool) {
+	if ofMember && len(x.Members) > 0 && x.Members[0].State != "" {
+		s.sentence("Resource %q is %s on %s.", x.Members[0].Name, x.Members[0].State, x.Owner)
+		s.sentence("Its group %q is %s.", x.Group, x.State)
+		return
 	}
-	cmd.Flags().IntVar(&limit, "limit", 50, "maximum number of entries")
-	return a.shows(cmd, func(c *client.Client, args []string) (view, error) {
-		n, err := namesOf(c)
-		if err != nil {
-			return nil, err
-		}
-		q := &client.Question{Kind: "history", Limit: limit}
-		if len(args) > 0 {
-			if q.Group, err = idOf(c, client.Groups, args[0]); err != nil {
-				return nil, err
-			}
-		}
-		answer, err := c.Ask(q)
-		if err != nil {
-			return nil, err
-		}
-		t := &table{columns: []column{{"TIME", "time", false}, {"WHAT", "what", false}, {"WHY", "why", false}}, empty: "Nothing was decided yet."}
-		layout := "2006-01-02 15:04:05.000"
-		if a.format == "json" || a.format == "yaml" {
-			layout = "2006-01-02T15:04:05.000Z07:00"
-		}
-		for i := range answer.History {
-			h := &answer.History[i]
-			t.add(h.Time.Local().Format(layout), n.what(&h.Action), h.Action.Reason.String())
-		}
-		return t, nil
-	})
+	s.sentence("Group %q is %s on %s.", x.Group, x.State, x.Owner)
 }
 
-// what describes an action.
-func (n *names) what(x *client.Action) string {
-	s := x.Kind
-	if x.Resource != "" {
-		s += " " + nameOr(n.resources, x.Resource)
-	} else if x.Group != "" {
-		s += " " + nameOr(n.groups, x.Group)
+// writeDecisions writes the latest decisions, or all of them.
+func (x *explanation) writeDecisions(s *screen, all bool) {
+	if len(x.Decisions) > 0 {
+		fmt.Fprintln(s)
 	}
-	if x.Move != nil {
-		s += fmt.Sprintf(" from %s to %s", n.node(x.Move.From), n.node(x.Move.To))
+	shown, hidden := map[bool]int{}, 0
+	for i := range x.Decisions {
+		d := &x.Decisions[i]
+		ofResource := d.Resource != ""
+		if shown[ofResource]++; !all && shown[ofResource] > maxShownDecisions {
+			hidden++
+			continue
+		}
+		what := d.What
+		if ofResource {
+			what = d.Resource + ": " + what
+		}
+		writeDecision(s, d.at, what, client.Reason{Cause: d.Cause, Rule: d.Rule, Considered: d.Considered})
 	}
-	if x.Text != "" {
-		s += ": " + x.Text
+	if hidden > 0 {
+		fmt.Fprintf(s, "and %d more: see them with -o wide\n", hidden)
 	}
-	return s
+}
+
+// writeDecision writes a decision with its time, and below that its reason, cause first. The time
+// is unknown if it comes from an earlier server.
+func writeDecision(s *screen, at time.Time, what string, why client.Reason) {
+	s.paragraph(cmp.Or(humanTime(at), "(no time)")+"  ", "    ", what)
+	why.Cause, _ = output.Split(why.Cause)
+	why.Considered, _ = output.Split(why.Considered)
+	s.paragraph("    ", "    ", strings.TrimSpace(why.String()))
 }

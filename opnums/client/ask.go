@@ -48,22 +48,30 @@ func (o *Object) Suppose(props []Property) ([]Setting, error) {
 
 // Answer is the reply to a Question. Only the fields for the question's kind are set.
 type Answer struct {
-	Owner     uint32              `json:"owner"`
-	State     uint32              `json:"state"`
-	Why       []Decision          `json:"why"`
-	Resources map[string]Decision `json:"resources"`
-	Failed    map[string]Failure  `json:"failed,omitempty"` // by resource ID
-	Waits     string              `json:"waits,omitempty"`  // why the group has not started
-	History   []struct {
-		Time   time.Time `json:"time"`
-		Action Action    `json:"action"`
-	} `json:"history"`
-	Unsuspendable map[string]string `json:"unsuspendable,omitempty" yaml:"unsuspendable,omitempty"` // by group id: a resource that cannot be suspended
+	Owner         uint32              `json:"owner"`
+	State         uint32              `json:"state"`
+	Why           []Decision          `json:"why"`
+	Resources     map[string]Decision `json:"resources"`
+	Failed        map[string]Failure  `json:"failed,omitempty"` // by resource ID
+	Waits         string              `json:"waits,omitempty"`  // why the group has not started
+	Detail        *query.Detail       `json:"detail,omitempty"` // nil if the server is of an earlier version
+	History       []HistoryEntry      `json:"history"`
+	Unsuspendable map[string]string   `json:"unsuspendable,omitempty" yaml:"unsuspendable,omitempty"` // by group id: a resource that cannot be suspended
 	Forecast      *struct {
 		Actions []Action             `json:"actions"`
 		Moves   map[string][2]uint32 `json:"moves"`
 		States  map[string]uint32    `json:"states"`
 	} `json:"forecast"`
+}
+
+// HistoryEntry is one decision in the history. The names are those of that time, and are empty if a
+// node of an earlier version made the decision.
+type HistoryEntry struct {
+	Time         time.Time         `json:"time"`
+	Action       Action            `json:"action"`
+	GroupName    string            `json:"groupName,omitempty"`
+	ResourceName string            `json:"resourceName,omitempty"`
+	NodeNames    map[uint32]string `json:"nodeNames,omitempty"`
 }
 
 // Failure describes a failed resource. Again is the time until the next retry, or 0 if none is
@@ -80,7 +88,7 @@ func (f Failure) String() string {
 		s = f.Code.Name()
 	}
 	if f.Again > 0 {
-		s += fmt.Sprintf(", tried again within %.0f min", math.Ceil(f.Again.Minutes()))
+		s += fmt.Sprintf(", next attempt within %.0f min", math.Ceil(f.Again.Minutes()))
 	}
 	return s
 }
@@ -88,7 +96,8 @@ func (f Failure) String() string {
 // Remarks are facts about nodes that their states do not show.
 type Remarks struct {
 	Problems []string `json:"problems"`
-	Notes    []string `json:"notes"` // harmless unless something else fails
+	Notes    []string `json:"notes"`             // harmless unless something else fails
+	Program  string   `json:"program,omitempty"` // the version of clusd on the node that answered
 }
 
 // Remarks returns the server's remarks. It returns none if the server does not support the
@@ -130,10 +139,11 @@ type Reason struct {
 	Considered string `json:"considered"`
 }
 
+// String returns the cause, then the rule, then the alternatives.
 func (r Reason) String() string {
 	s := r.Rule
 	if r.Cause != "" {
-		s += ", because " + r.Cause
+		s = r.Cause + "; " + r.Rule
 	}
 	if r.Considered != "" {
 		s += " (" + r.Considered + ")"
@@ -154,8 +164,8 @@ func (c *Client) question(q, answer any) error {
 		return err
 	}
 	b, err := c.Cluster().Control(ask, in)
-	if err == invalidFunction { //nolint:errorlint // as Control returns it
-		return fmt.Errorf("this server does not answer such questions, only clusd does: %w", err)
+	if err == invalidFunction || err == nil && len(b) == 0 { //nolint:errorlint // as Control returns it
+		return fmt.Errorf("this server does not answer such questions, only clusd does: %w", invalidFunction)
 	}
 	if err != nil {
 		return err

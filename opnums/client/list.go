@@ -409,7 +409,7 @@ func (c *Client) DeleteWhole(group *Object) error {
 	if err != nil {
 		return err
 	}
-	if err := group.Offline(); err != nil && !errors.Is(err, Pending) {
+	if err := group.WhenIdle(offlineTimeout, group.Offline); err != nil && !errors.Is(err, Pending) {
 		return err
 	}
 	for until := time.Now().Add(offlineTimeout); ; time.Sleep(offlineTimeout / 3000) {

@@ -4,10 +4,13 @@ import (
 	_ "embed"
 	"encoding/csv"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"clusd/opnums/proplist"
 )
 
 // words maps a lower-case property name to the symbolic names of its numeric values.
@@ -24,6 +27,47 @@ var words = map[string][]struct {
 // switches are the words for 0 and 1, which every numeric property accepts.
 var switches = map[string]uint64{"off": 0, "no": 0, "false": 0, "on": 1, "yes": 1, "true": 1}
 
+// maxWords maps a lower-case property name to the meaning of its highest value, 0xFFFFFFFF.
+var maxWords = map[string]string{
+	"defaultowner": "default", "failbackwindowstart": "default", "failbackwindowend": "default", "failoverthreshold": "default",
+	"isalivepollinterval": "default", "looksalivepollinterval": "default", "nodedraintarget": "none", "retryperiodonfailure": "never",
+	"pendingtimeout": "unlimited", "restartperiod": "unlimited", "restartthreshold": "unlimited", "maxusers": "unlimited",
+}
+
+// Word returns the symbolic name of the property's value, such as "high", or "" if it has none.
+// SetText accepts the name.
+func (p *Property) Word() string {
+	if p.Syntax != proplist.SyntaxDWord || len(p.Data) != 4 {
+		return ""
+	}
+	name, n := strings.ToLower(p.Name), number(p.Data)
+	if n == math.MaxUint32 {
+		return maxWords[name]
+	}
+	for _, w := range words[name] {
+		if w.value == n && !p.Private {
+			return w.word
+		}
+	}
+	return ""
+}
+
+// Value returns the value as a Go value: a uint64 or int64 for a number, a []string for a list, and
+// the result of Text for all else.
+func (p *Property) Value() any {
+	k := kindOf(p.Syntax)
+	switch {
+	case k == nil || len(p.Data) < k.size:
+	case k.form == formNumber:
+		return number(p.Data[:k.size])
+	case k.form == formSigned:
+		return int64(int32(number(p.Data[:k.size])))
+	case k.form == formList:
+		return append([]string{}, texts(p.Data)...)
+	}
+	return p.Text()
+}
+
 // word returns the number that a symbolic name stands for.
 func (p *Property) word(s string) (uint64, bool) {
 	s = strings.ToLower(s)
@@ -31,6 +75,9 @@ func (p *Property) word(s string) (uint64, bool) {
 		if w.word == s {
 			return w.value, true
 		}
+	}
+	if s != "" && maxWords[strings.ToLower(p.Name)] == s {
+		return math.MaxUint32, true
 	}
 	n, ok := switches[s]
 	return n, ok

@@ -1,0 +1,127 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/opnums/client"
+)
+
+// historySize is the number of decisions that a cluster keeps.
+const historySize = 1024
+
+// pastDecision is an entry of the history, with names.
+type pastDecision struct {
+	at                time.Time
+	group, node, what string
+	action            client.Action
+}
+
+// history is the output of the history command, newest first.
+type history []pastDecision
+
+func (a *app) historyCommand() *cobra.Command {
+	var limit int
+	cmd := &cobra.Command{
+		Use:   "history [GROUP]",
+		Short: "List the cluster's decisions and their reasons, newest first",
+		Long: `List the cluster's decisions and their reasons, newest first. GROUP may be a deleted group, or a
+resource, which stands for its group. Times are in this machine's time zone, and include the offset
+in JSON and YAML. clusctl log uses UTC.`,
+		Args:              upTo("GROUP"),
+		ValidArgsFunction: a.completeSubject,
+	}
+	cmd.Flags().IntVar(&limit, "limit", 50, "maximum number of entries")
+	return a.shows(cmd, func(c *client.Client, args []string) (view, error) {
+		if len(args) == 0 {
+			return readHistory(c, "", limit)
+		}
+		of, err := findSubject(c, args[0], false)
+		if err == nil {
+			return readHistory(c, of.groupID, limit)
+		}
+		if exit.Code(err) != exit.NotFound {
+			return nil, err
+		}
+		h, readErr := readHistory(c, "", historySize)
+		h = slices.DeleteFunc(h, func(d pastDecision) bool { return !strings.EqualFold(d.group, args[0]) })
+		if readErr != nil || len(h) == 0 {
+			return nil, cmp.Or(readErr, err)
+		}
+		if limit > 0 {
+			h = h[:min(len(h), limit)]
+		}
+		return h, nil
+	})
+}
+
+// readHistory returns the latest decisions about a group, or about everything if group is "".
+func readHistory(c *client.Client, group string, limit int) (history, error) {
+	answer, err := c.Ask(&client.Question{Kind: "history", Group: group, Limit: limit})
+	if err != nil {
+		return nil, err
+	}
+	n, err := namesOf(c)
+	if err != nil {
+		return nil, err
+	}
+	var h history
+	for i := range answer.History {
+		h = append(h, n.past(&answer.History[i]))
+	}
+	return h, nil
+}
+
+// past describes an entry. It uses the current names, and the recorded ones for deleted objects.
+func (n *names) past(e *client.HistoryEntry) pastDecision {
+	x := &e.Action
+	node := func(id uint32) string {
+		return cmp.Or(n.nodes[strconv.FormatUint(uint64(id), 10)], e.NodeNames[id], n.node(id))
+	}
+	d := pastDecision{at: e.Time, group: cmp.Or(n.groups[x.Group], e.GroupName, x.Group), action: *x}
+	if x.Node != 0 {
+		d.node = node(x.Node)
+	}
+	switch {
+	case x.Move != nil && x.Move.From == 0:
+		d.what = fmt.Sprintf("placed %s on %s", d.group, node(x.Move.To))
+	case x.Move != nil:
+		d.what = fmt.Sprintf("moved %s from %s to %s (%s)", d.group, node(x.Move.From), node(x.Move.To), x.Move.Kind)
+	case x.Text != "":
+		d.what = cmp.Or(d.group, d.node, "cluster") + ": " + x.Text
+	default:
+		d.what = x.Kind + " " + cmp.Or(n.resources[x.Resource], e.ResourceName, x.Resource, d.group)
+	}
+	return d
+}
+
+// print writes a table with one line for each decision. On a terminal, where a table would cut the
+// reasons off, it writes paragraphs.
+func (h history) print(s *screen, format string) error {
+	text := format == "table" || format == "wide"
+	if text && s.width > 0 && len(h) > 0 {
+		for i := range h {
+			writeDecision(s, h[i].at, h[i].what, h[i].action.Reason)
+		}
+		return nil
+	}
+	t := &table{
+		columns: []column{{"TIME", "time", false}, {"WHAT", "what", false}, {"WHY", "why", false}, {"GROUP", "group", true}},
+		empty:   "The cluster has made no decisions yet.",
+	}
+	for i := range h {
+		at := machineTime(h[i].at)
+		if format != "json" && format != "yaml" {
+			at = h[i].at.Local().Format("2006-01-02 15:04:05.000")
+		}
+		t.add(at, h[i].what, h[i].action.Reason.String(), h[i].group)
+	}
+	return t.print(s, format)
+}

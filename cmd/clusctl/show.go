@@ -1,0 +1,190 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/opnums/client"
+)
+
+// description is the output of show: the state of an object, and then its properties.
+type description struct {
+	Name        string         `json:"name"`
+	State       string         `json:"state,omitempty"`
+	Node        string         `json:"node,omitempty"`
+	Group       string         `json:"group,omitempty"`
+	DependsOn   string         `json:"dependsOn,omitempty"`
+	Waits       string         `json:"waits,omitempty"`
+	LastFailure *failure       `json:"lastFailure,omitempty"` // of a resource
+	Maintenance string         `json:"maintenance,omitempty"` // whose mode applies: resource, group or cluster
+	Resources   []member       `json:"resources,omitempty"`   // of a group
+	Common      map[string]any `json:"properties"`
+	Private     map[string]any `json:"privateProperties"`
+
+	class      *client.Class
+	why        *explanation // nil if the server gives none
+	properties propertyList
+	asObject   bool // JSON and YAML are this struct instead of the list of properties
+}
+
+func (a *app) showCommand(n noun) *cobra.Command {
+	var asObject bool
+	cmd := &cobra.Command{
+		Use:   "show NAME",
+		Short: "Show the state and all properties of one of the " + n.plain,
+		Long: "Show the state and all properties of one of the " + n.plain + `.
+Numbers that have a name are shown by that name, as set accepts it. -o wide shows the numbers and
+their types. JSON and YAML are a list of the properties, or with --object one object that also has
+the state.`,
+		Args:              takes("NAME"),
+		ValidArgsFunction: a.complete(n.class),
+	}
+	cmd.Flags().BoolVar(&asObject, "object", false, "with -o json or yaml: print one object with the state and typed properties")
+	return a.shows(cmd, func(c *client.Client, args []string) (view, error) {
+		if asObject && a.format != "json" && a.format != "yaml" {
+			return nil, exit.Usagef("--object requires -o json or -o yaml")
+		}
+		d := &description{Name: args[0], class: n.class, asObject: asObject}
+		return d, c.With(n.class, args[0], func(o *client.Object) (err error) {
+			d.properties, err = o.Properties()
+			if err != nil || a.format != "table" && a.format != "wide" && !asObject {
+				return err
+			}
+			return d.readState(c, o)
+		})
+	})
+}
+
+// readState reads everything but the properties.
+func (d *description) readState(c *client.Client, o *client.Object) (err error) {
+	if o.Class == client.Types {
+		return nil
+	}
+	now, err := readPosition(o)
+	d.State, d.Node, d.Group = now.state, now.node, now.group
+	if err != nil || o.Class != client.Groups && o.Class != client.Resources {
+		return err
+	}
+	if d.why, err = explainObject(c, o); err != nil {
+		return err
+	}
+	if d.why != nil {
+		d.Waits, d.Maintenance = d.why.waits, d.why.Maintenance
+	}
+	if o.Class == client.Groups {
+		if d.why != nil {
+			d.Resources = d.why.Members
+		}
+		return nil
+	}
+	if d.why != nil && len(d.why.Members) > 0 {
+		d.LastFailure, d.Maintenance = d.why.Members[0].Failure, d.why.Members[0].Maintenance
+	}
+	d.DependsOn, err = o.Dependencies()
+	return err
+}
+
+// explainObject explains a group, or a resource within its group. It returns nil if the server
+// cannot.
+func explainObject(c *client.Client, o *client.Object) (*explanation, error) {
+	answer, err := o.Why()
+	if answer == nil {
+		return nil, err
+	}
+	x, err := explain(c, o.Name, answer)
+	if err != nil || o.Class == client.Groups {
+		return x, err
+	}
+	now, err := readPosition(o)
+	if err != nil {
+		return nil, err
+	}
+	id, err := o.ID()
+	x.Group = now.group
+	return x.only(id), err
+}
+
+func (d *description) print(s *screen, format string) error {
+	if d.asObject {
+		d.Common, d.Private = d.properties.values(false), d.properties.values(true)
+		return encode(s, format, d)
+	}
+	if d.State != "" {
+		d.writeState(s)
+		fmt.Fprintln(s)
+	}
+	return d.properties.print(s, format)
+}
+
+// writeState writes the lines above the properties.
+func (d *description) writeState(s *screen) {
+	const indent = "            "
+	field := func(label, value string) {
+		if value != "" {
+			s.paragraph(fmt.Sprintf("%-*s", len(indent), label+":"), indent, value)
+		}
+	}
+	field("State", d.State)
+	field("Node", d.Node)
+	field("Group", d.Group)
+	if d.class == client.Resources {
+		field("Depends on", cmp.Or(d.DependsOn, "nothing"))
+	}
+	var members []string
+	for i := range d.Resources {
+		if m := &d.Resources[i]; m.State != "" {
+			members = append(members, m.Name+" ("+m.State+")")
+		}
+	}
+	field("Resources", strings.Join(members, ", "))
+	if d.why != nil {
+		d.why.writeTrouble(s, true)
+	}
+}
+
+// propertyList is a view of properties.
+type propertyList []client.Property
+
+// properties returns the properties of an object.
+func properties(o *client.Object) (propertyList, error) { return o.Properties() }
+
+// print writes the properties as a table. The default format shows a number by its name, if it has
+// one. The other formats show the number, and JSON and YAML add the name under the key "word".
+func (l propertyList) print(s *screen, format string) error {
+	t := &table{columns: []column{{"PROPERTY", "property", false}, {"VALUE", "value", false}, {"TYPE", "type", true}, {"NOTE", "note", true}}}
+	if format == "json" || format == "yaml" {
+		t.columns = append(t.columns, column{"WORD", "word", true})
+	}
+	for i := range l {
+		p := &l[i]
+		var notes []string
+		if p.Private {
+			notes = append(notes, "private")
+		}
+		if p.ReadOnly {
+			notes = append(notes, "read-only")
+		}
+		value := p.Text()
+		if format == "table" {
+			value = cmp.Or(p.Word(), value)
+		}
+		t.add([]string{p.Name, value, p.Kind(), strings.Join(notes, ", "), p.Word()}[:len(t.columns)]...)
+	}
+	return t.print(s, format)
+}
+
+// values returns the common or the private properties by name. Numbers are numbers, lists are
+// lists, and all else is text.
+func (l propertyList) values(private bool) map[string]any {
+	values := map[string]any{}
+	for i := range l {
+		if p := &l[i]; p.Private == private {
+			values[p.Name] = p.Value()
+		}
+	}
+	return values
+}
