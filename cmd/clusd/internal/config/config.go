@@ -2,27 +2,25 @@
 package config
 
 import (
-	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/goccy/go-yaml"
-	"github.com/goccy/go-yaml/ast"
-	"github.com/goccy/go-yaml/parser"
 	"github.com/rs/zerolog"
 
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/internal/netmon"
+	"clusd/internal/usertext"
+	"clusd/internal/yamltext"
 	"clusd/msrpc/auth"
 	"clusd/resmon"
 	"clusd/resmon/types/all"
@@ -72,7 +70,7 @@ func (c *Config) PIDFile() string { return filepath.Join(c.Dir, "clusd.pid") }
 // Load reads a configuration file. The error has one line per problem, with the file, line, key and
 // allowed values.
 func Load(path string) (*Config, error) {
-	text, err := os.ReadFile(path)
+	text, err := usertext.Load(nil, path, usertext.MaxSettings)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, exit.Errorf(exit.Config, "%s: no such file: clusd form and clusd join write it, with --node and --addr; "+
 			"for a node that has its database write one line: node: {name: NODE, address: ADDRESS}", path)
@@ -89,13 +87,9 @@ func Load(path string) (*Config, error) {
 
 // Parse is like Load, but reads text. The path is used only in messages.
 func Parse(path string, text []byte) (*Config, error) {
-	// Windows editors start a file with a byte order mark.
-	file, err := parser.ParseBytes(bytes.TrimPrefix(text, []byte("\ufeff")), 0)
+	docs, err := yamltext.Parse(text)
 	if err != nil {
-		if y := yaml.Error(nil); errors.As(err, &y) && y.GetToken() != nil {
-			return nil, fmt.Errorf("%s:%d: %s", path, y.GetToken().Position.Line, y.GetMessage())
-		}
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return nil, usertext.InFile(path, err)
 	}
 	r := reader{path: path, keys: allKeys(), c: &Config{LogLevels: map[string]zerolog.Level{}}}
 	for _, k := range r.keys {
@@ -103,13 +97,11 @@ func Parse(path string, text []byte) (*Config, error) {
 			k.set(r.c, k.fallback)
 		}
 	}
-	for i, doc := range file.Docs {
-		switch {
-		case i > 0 && doc.Body != nil:
-			r.errorf(doc.Body, "a second document; allowed: one")
-		case doc.Body != nil:
-			r.mapping("", doc.Body)
-		}
+	if len(docs) > 0 {
+		r.mapping("", docs[0])
+	}
+	if len(docs) > 1 {
+		r.errorf(docs[1].Line, "a second document; allowed: one")
 	}
 	for _, k := range r.keys {
 		if k.required && !slices.Contains(r.seen, k.name) {
@@ -126,7 +118,7 @@ func Parse(path string, text []byte) (*Config, error) {
 			return o.Port == p.Port && (o.Addr == p.Addr || o.Addr.IsUnspecified() || p.Addr.IsUnspecified())
 		})
 		if same >= 0 && p.Port != 0 {
-			r.errs = append(r.errs, fmt.Errorf("%s: %s: %d is not allowed, %s has it; allowed: a port of its own", path, p.Key, p.Port, ports[same].Key))
+			r.errs = append(r.errs, fmt.Errorf("%s: %s: port %d is already used by %s", path, p.Key, p.Port, ports[same].Key))
 		}
 	}
 	return r.c, errors.Join(r.errs...)
@@ -141,49 +133,44 @@ type reader struct {
 	errs []error
 }
 
-func (r *reader) errorf(at ast.Node, format string, args ...any) {
-	line := at.GetToken().Position.Line
-	r.errs = append(r.errs, fmt.Errorf("%s:%d: %s", r.path, line, fmt.Sprintf(format, args...)))
+func (r *reader) errorf(line int, format string, args ...any) {
+	r.errs = append(r.errs, usertext.InFile(r.path, usertext.Errorf(line, format, args...)))
 }
 
-// mapping reads the keys below prefix, which is "" or ends in a dot.
-func (r *reader) mapping(prefix string, node ast.Node) {
-	m, ok := node.(ast.MapNode)
-	if !ok {
-		where := strings.TrimSuffix(prefix, ".")
-		if where == "" {
-			where = "the file"
-		}
-		r.errorf(node, "%s: not a mapping; allowed keys: %s", where, r.allowedKeys(prefix))
-		return
+// mapping reads the keys below prefix, which is "" or ends in a dot. A section may be empty.
+func (r *reader) mapping(prefix string, node *yamltext.Node) {
+	if node.Kind != yamltext.Mapping && node.Kind != yamltext.Null {
+		r.errorf(node.Line, "%s: not a mapping; allowed keys: %s", cmp.Or(strings.TrimSuffix(prefix, "."), "the file"), r.allowedKeys(prefix))
 	}
-	for it := m.MapRange(); it.Next(); {
-		name := prefix + it.Key().GetToken().Value
+	for _, f := range node.Fields {
+		name := prefix + f.Key
 		i := slices.IndexFunc(r.keys, func(k key) bool { return k.name == name })
 		switch {
+		case slices.Contains(r.seen, name): // once in its section and once with dots
+			r.errorf(f.Line, "%s: this key is already defined", name)
 		case i >= 0:
-			r.scalar(r.keys[i], it.Key(), it.Value())
+			r.value(r.keys[i], f)
 		case r.allowedKeys(name+".") != "":
-			r.mapping(name+".", it.Value())
+			r.mapping(name+".", f.Value)
 		default:
-			r.errorf(it.Key(), "%s: unknown key; allowed keys: %s", name, r.allowedKeys(prefix))
+			r.errorf(f.Line, "%s: unknown key; allowed keys: %s", usertext.EscapeUnsafe([]byte(name)), r.allowedKeys(prefix))
 		}
 	}
 }
 
-func (r *reader) scalar(k key, at, value ast.Node) {
+// value sets one key. A key for a comma-separated list also accepts a YAML list. Words such as
+// "info" and "false" may have any case.
+func (r *reader) value(k key, f yamltext.Field) {
 	r.seen = append(r.seen, k.name)
-	text := ""
-	switch value.(type) {
-	case *ast.StringNode, *ast.IntegerNode, *ast.FloatNode, *ast.BoolNode:
-		text = value.GetToken().Value
-	case *ast.NullNode:
-	default:
-		r.errorf(at, "%s: not a plain value; allowed: %s", k.name, k.allowed)
+	items, ok := f.Value.Texts()
+	if !ok || f.Value.Kind == yamltext.List && !strings.Contains(k.allowed, "comma-separated") {
+		r.errorf(f.Line, "%s: not a plain value; allowed: %s", k.name, k.allowed)
 		return
 	}
-	if text == "" && !strings.Contains(k.allowed, "or nothing") || !k.set(r.c, text) {
-		r.errorf(at, "%s: %q is not allowed; allowed: %s", k.name, text, k.allowed)
+	text := strings.Join(items, ",")
+	mayBeEmpty := strings.Contains(k.allowed, "or nothing") || k.fallback == "" && !k.required
+	if text == "" && !mayBeEmpty || !k.set(r.c, text) && !k.set(r.c, strings.ToLower(text)) {
+		r.errorf(f.Line, "%s: %q is not allowed; allowed: %s", k.name, text, k.allowed)
 	}
 }
 
@@ -258,13 +245,17 @@ func (c *Config) HandoverFile() string { return filepath.Join(c.Dir, "succession
 // it.
 func Salvage(path string) *Config {
 	const node = "node: {name: NODE, address: 127.0.0.1}\n"
-	text, _ := os.ReadFile(path)
-	if c, _ := Parse(path, text); c != nil && filepath.IsAbs(c.Dir) {
+	data, _ := usertext.Load(nil, path, usertext.MaxSettings)
+	if c, _ := Parse(path, data); c != nil && filepath.IsAbs(c.Dir) {
 		return c
 	}
-	for line := range strings.Lines(string(text)) {
+	text, err := usertext.Decode(data)
+	if err != nil { // the line with dir may be valid nevertheless
+		text = string(data)
+	}
+	for line := range strings.Lines(text) {
 		if strings.HasPrefix(line, "dir:") {
-			if c, err := Parse(path, []byte(node+line)); err == nil {
+			if c, invalid := Parse(path, []byte(node+line)); invalid == nil {
 				return c
 			}
 		}

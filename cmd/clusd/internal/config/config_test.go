@@ -64,6 +64,14 @@ func TestConfigOfWindows(t *testing.T) {
 	}
 }
 
+func TestConfigSpellings(t *testing.T) {
+	c, err := Parse("x.yaml", []byte("%YAML 1.2\n---\n"+testnode.MinimalConfig+
+		"dir: /Srv\nrpc: {version2: TRUE, port: 0100}\nlog: {level: WARN}\nauth: {domain_controllers: [dc1, dc2]}\nmetrics:\n  # listen: off\n---\n"))
+	if err != nil || c.Dir != "/Srv" || !c.Version2 || c.RPCPort != 100 || c.LogLevel != zerolog.WarnLevel || len(c.Controllers) != 2 || c.MetricsListen.Port() != 3345 {
+		t.Errorf("got %+v, %v", c, err)
+	}
+}
+
 func TestConfigMistakes(t *testing.T) {
 	tests := []struct{ name, text, want string }{
 		{"unknown key", testnode.MinimalConfig + "rcp:\n  port: 1\n", `x.yaml:4: rcp: unknown key; allowed keys: dir, node, resources, fence, rpc, log, auth, metrics`},
@@ -81,19 +89,24 @@ func TestConfigMistakes(t *testing.T) {
 		{"missing", "node:\n  name: n1\n", `x.yaml: node.address: missing; allowed: an IPv4 address of this machine`},
 		{"host name as address", "node:\n  name: n1\n  address: localhost\n", `x.yaml:3: node.address: "localhost" is not allowed; allowed: an IPv4 address of this machine`},
 		{"any address", "node:\n  name: n1\n  address: 0.0.0.0\n", `x.yaml:3: node.address: "0.0.0.0" is not allowed; allowed: an IPv4 address of this machine`},
-		{"adapter label", testnode.MinimalConfig + "  adapter_label: LAN_1\n", `x.yaml:4: node.adapter_label: "LAN_1" is not allowed; allowed: up to 63 letters, digits, blanks and hyphens`},
+		{"adapter label", testnode.MinimalConfig + "  adapter_label: LAN_1\n", `x.yaml:4: node.adapter_label: "LAN_1" is not allowed; allowed: up to 63 letters, digits, spaces and hyphens`},
 		{"long adapter label", testnode.MinimalConfig + "  adapter_label: " + strings.Repeat("ü", 64) + "\n", `x.yaml:4: node.adapter_label: "üü`},
-		{"port of another key", testnode.MinimalConfig + "metrics:\n  listen: 0.0.0.0:3346\n", `x.yaml: metrics.listen: 3346 is not allowed, rpc.port has it; allowed: a port of its own`},
+		{"port of another key", testnode.MinimalConfig + "metrics:\n  listen: 0.0.0.0:3346\n", `x.yaml: metrics.listen: port 3346 is already used by rpc.port`},
 		{"port too big", testnode.MinimalConfig + "rpc:\n  port: 70000\n", `x.yaml:5: rpc.port: "70000" is not allowed; allowed: 0 (any free port) to 65535`},
 		{"negative port", testnode.MinimalConfig + "rpc:\n  endpoint_mapper_port: -1\n", `x.yaml:5: rpc.endpoint_mapper_port: "-1" is not allowed; allowed: 0 (any free port) to 65535`},
 		{"log format", testnode.MinimalConfig + "log:\n  format: xml\n", `x.yaml:5: log.format: "xml" is not allowed; allowed: auto (console on a terminal, json otherwise), console, json`},
 		{"log level", testnode.MinimalConfig + "log:\n  level: loud\n", `x.yaml:5: log.level: "loud" is not allowed; allowed: trace, debug, info, warn, error, off`},
 		{"level of a subsystem", testnode.MinimalConfig + "log:\n  levels:\n    msrpc: 3\n", `x.yaml:6: log.levels.msrpc: "3" is not allowed; allowed: trace, debug, info, warn, error, off`},
-		{"one port for two", testnode.MinimalConfig + "rpc:\n  port: 3344\n", `x.yaml: rpc.port: 3344 is not allowed, node.port has it; allowed: a port of its own`},
+		{"one port for two", testnode.MinimalConfig + "rpc:\n  port: 3344\n", `x.yaml: rpc.port: port 3344 is already used by node.port`},
 		{"two documents", testnode.MinimalConfig + "---\ndir: /a\n", `x.yaml:5: a second document; allowed: one`},
 		{"a list", "- 1\n", `x.yaml:1: the file: not a mapping; allowed keys: dir, node, resources, fence, rpc, log, auth, metrics`},
 		{"syntax", testnode.MinimalConfig + "rpc: [\n", `x.yaml:4: `},
-		{"key given twice", testnode.MinimalConfig + "dir: /a\ndir: /b\n", `x.yaml:5: mapping key "dir" already defined`},
+		{"key given twice", testnode.MinimalConfig + "dir: /a\ndir: /b\n", `x.yaml:5: this key is already defined in line 4`},
+		{"key given with dots too", testnode.MinimalConfig + "node.name: n2\n", `x.yaml:4: node.name: this key is already defined`},
+		{"document after an empty one", testnode.MinimalConfig + "---\n---\ndir: /a\n", `x.yaml:6: a second document; allowed: one`},
+		{"comments with CRLF", "# 1\r\n# 2\r\n# 3\r\ndir: a\r\n", `x.yaml:4: dir: "a" is not allowed`},
+		{"Windows-1252", testnode.MinimalConfig + "dir: /B\xfcro\n", `x.yaml:4: unsupported encoding`},
+		{"deep nesting", "dir: " + strings.Repeat("[", 100_000), `x.yaml:1: lists and mappings are nested deeper`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -121,7 +134,7 @@ func FuzzConfig(f *testing.F) {
 	f.Add([]byte("a: &x {b: *x}\n? c\n: |\n  d\n<<: *x\n"))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		if c, err := Parse("x.yaml", text); err == nil && (c.NodeName == "" || !c.NodeAddress.IsValid()) {
-			t.Errorf("accepted without what must be given: %+v", c)
+			t.Errorf("accepted without a required key: %+v", c)
 		}
 	})
 }
@@ -133,14 +146,15 @@ func TestSalvage(t *testing.T) {
 	initial := Salvage(path).Dir
 	for text, dir := range map[string]string{
 		"dir: /srv/a # a disk\nnode: {name: N, address: 127.0.0.1}\nnonsense: 1\n": "/srv/a",
-		"nonsense: 1\n":       initial,
-		"dir: [\nnonsense: 1": initial,
+		"# B\xfcro\ndir: /srv/b\n": "/srv/b",
+		"nonsense: 1\n":            initial,
+		"dir: [\nnonsense: 1":      initial,
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := Load(path); err == nil {
-			t.Errorf("%q is taken", text)
+			t.Errorf("%q is accepted", text)
 		}
 		if got := Salvage(path).Dir; got != dir || got == "" {
 			t.Errorf("%q: the state is in %q, not in %q", text, got, dir)
@@ -150,6 +164,6 @@ func TestSalvage(t *testing.T) {
 		t.Fatal(err)
 	}
 	if c := Salvage(path); c.SelfFence == "" || c.ResourceDirs.Plugin != "/opt/t" {
-		t.Errorf("of fencing and types %q and %q are left", c.SelfFence, c.ResourceDirs.Plugin)
+		t.Errorf("got fence.self %q and resources.types_dir %q", c.SelfFence, c.ResourceDirs.Plugin)
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"clusd/internal/yamltext"
 	"clusd/msrpc/auth"
 	"clusd/resmon"
 	"clusd/resmon/types/all"
@@ -98,7 +99,7 @@ func allKeys() []key {
 		{"node.gossip_port", "3343", false, "1 to 65535", func(c *Config, v string) bool {
 			return setPort(&c.gossipPort, v) && c.gossipPort != 0
 		}},
-		{"node.adapter_label", "", false, "up to 63 letters, digits, blanks and hyphens", func(c *Config, v string) bool {
+		{"node.adapter_label", "", false, "up to 63 letters, digits, spaces and hyphens", func(c *Config, v string) bool {
 			c.adapterLabel = v
 			return utf8.RuneCountInString(v) < 64 && !strings.ContainsFunc(v, func(r rune) bool {
 				return r != ' ' && r != '-' && !unicode.IsLetter(r) && !unicode.IsDigit(r)
@@ -134,8 +135,9 @@ func allKeys() []key {
 			return setPort(&c.EPMPort, v)
 		}},
 		{"rpc.version2", "false", false, "true, false", func(c *Config, v string) bool {
-			c.Version2 = v == "true"
-			return c.Version2 || v == "false"
+			var ok bool
+			c.Version2, ok = yamltext.Bool(v)
+			return ok
 		}},
 		{
 			"log.format", "auto", false, "auto (console on a terminal, json otherwise), console, json",

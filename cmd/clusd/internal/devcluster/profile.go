@@ -10,10 +10,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/goccy/go-yaml"
-
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/node"
+	"clusd/internal/yamltext"
 )
 
 // profileMarker is the first line of a profile that clusd dev has written, and may replace and
@@ -28,9 +27,9 @@ func (d *Cluster) profile() string { return filepath.Join(d.Dir, "clusctl.yaml")
 // the default profile again.
 func (d *Cluster) writeProfiles(addr netip.Addr) (forget func(), err error) {
 	p := struct {
-		Hosts    []string `yaml:"hosts"`
-		User     string   `yaml:"user"`
-		Password string   `yaml:"password"`
+		Hosts    []string `json:"hosts"`
+		User     string   `json:"user"`
+		Password string   `json:"password"`
 	}{User: d.User, Password: d.Password}
 	for _, r := range d.ready {
 		host := addr.String()
@@ -40,7 +39,7 @@ func (d *Cluster) writeProfiles(addr netip.Addr) (forget func(), err error) {
 		p.Hosts = append(p.Hosts, host)
 		addr = addr.Next()
 	}
-	text, err := yaml.Marshal(p)
+	text, err := yamltext.Marshal(p)
 	if err != nil {
 		return nil, err
 	}
