@@ -96,6 +96,30 @@ func TestRegedit(t *testing.T) {
 	}
 }
 
+// Each file has one key A with one value a.
+func TestForms(t *testing.T) {
+	const key = "[" + hive + "\\A]"
+	const head = header + "\r\n" + key + "\r\n"
+	for text, want := range map[string]Value{
+		"REGEDIT4\r\n" + key + "\r\n\"a\"=hex(7):61,00,62,00,00\r\n": {Type: 7, Data: []byte("a\x00\x00\x00b\x00\x00\x00\x00\x00")},
+		"REGEDIT4\n" + key + "\n\"a\"=hex:61\n":                      {Type: 3, Data: []byte("a")},
+		"\n; note\n" + header + "\r" + key + " ; [x] y\r\"a\"=- ; c": {Delete: true},
+		"REGEDIT4\n\ufeff" + head + "\"a\"=hex(2):61,00":             {Type: 2, Data: []byte("a\x00")},
+
+		head + `"a"=dword:00000001 ; on`:               {Type: 4, Data: []byte{1, 0, 0, 0}},
+		head + `  "a" = DWORD: 1F`:                     {Type: 4, Data: []byte{31, 0, 0, 0}},
+		head + `"a"=";\\" ; "c"`:                       {Type: 1, Data: []byte(";\x00\\\x00\x00\x00")},
+		head + "\"a\"=\"b\r\n[c\"\r\n":                 {Type: 1, Data: []byte("b\x00\r\x00\n\x00[\x00c\x00\x00\x00")},
+		head + "\"a\"=HEX(B):01, \\ ; c\r\n  0A,\r\n":  {Type: 11, Data: []byte{1, 10}},
+		head + "; hex in a comment \\\r\n\"a\"=hex:01": {Type: 3, Data: []byte{1}},
+	} {
+		want.Name = "a"
+		if got, err := Read([]byte(text)); err != nil || !same(got, []Key{{Path: "A", Values: []Value{want}}}) {
+			t.Errorf("%q: got %+v, %v", text, got, err)
+		}
+	}
+}
+
 // Backups use the hex form for every type.
 func TestWriterHex(t *testing.T) {
 	var b bytes.Buffer
@@ -125,18 +149,27 @@ func TestWriterHex(t *testing.T) {
 func TestErrors(t *testing.T) {
 	const head = header + "\n[HKEY_LOCAL_MACHINE\\Cluster\\A]\n"
 	for text, want := range map[string]string{
-		"":                                    "line 1",
+		"":                                    "line 1: the file does not start with",
+		"secret\n":                            "line 1: the file does not start with",
 		header + "\n\"a\"=\"b\"\n":            "line 2: a value before the first [key]",
-		"REGEDIT4\n":                          "line 1: \"REGEDIT4\" is not",
-		header + "\n[HKEY_CURRENT_USER\\A]\n": "allowed: HKEY_LOCAL_MACHINE\\Cluster",
-		head + "\"a\n":                        `line 3: missing closing quote in "\"a"`,
-		head + "\"a\"\n":                      "has no = after its name",
-		head + "\"a\"=word:1\n":               "allowed: \"text\", dword:",
-		head + "\"a\"=dword:xyz\n":            "invalid 32-bit hex number",
-		head + "\"a\"=hex:1\n":                "invalid hex data",
+		header + "\n[HKEY_CURRENT_USER\\A]\n": "line 2: key \"HKEY_CURRENT_USER\\\\A\" is not HKEY_LOCAL_MACHINE\\Cluster",
+		head + "\"a\"=\"secret\n\n":           "line 3: value \"a\": missing closing quote",
+		head + "\"a\"=\"secret\n\"b\"=\"c\"":  "line 3: value \"a\": unexpected text after",
+		head + "\"a\"\n":                      "missing = after the name",
+		head + "secret\n":                     "line 3: expected [key]",
+		head + "\"a\"=secret\n":               "allowed: \"text\", dword:",
+		head + "\"a\"=dword:secret\n":         "invalid 32-bit hex number",
+		head + "\"a\"=hex:1,2\n":              "invalid hex data",
+		head + "\"a\"=hex:01,\\":              "ends in a continued line",
+		head + "\"a\"=hex:01\\\n\"b\"=\"\"\n": "invalid hex data",
+		head + `"a"="C:\secret\new"`:          `line 3: value "a": a backslash must be written as \\`,
+		head + "\"a\"=\"secret\xfc\"":         "line 3: unsupported encoding",
+		head + "[" + hive + "\\A] ; see [B]":  "put the comment on its own line",
+
+		"REGEDIT4\r[" + hive + "]\r\"a\"=hex(2):fc,00":            "line 3: value \"a\": unknown encoding",
 		head + "[-HKEY_LOCAL_MACHINE\\Cluster\\B]\n\"a\"=\"b\"\n": "a value of a key that is to be deleted",
 	} {
-		if _, err := Read([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := Read([]byte(text)); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%q: %v, want %s", text, err, want)
 		}
 	}
@@ -153,8 +186,8 @@ func FuzzRead(f *testing.F) {
 		if err := Write(&b, keys); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Read(b.Bytes()); err != nil && !bytes.ContainsAny(text, "\x00\r") {
-			t.Fatalf("what was read cannot be read again: %v\n%q", err, &b)
+		if again, err := Read(b.Bytes()); err != nil || !same(again, keys) && !bytes.Contains(b.Bytes(), []byte("\ufeff")) {
+			t.Fatalf("the keys change when they are written and read again: %v\n%q", err, &b)
 		}
 	})
 }
