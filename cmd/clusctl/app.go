@@ -1,26 +1,22 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
-	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/goccy/go-yaml"
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
+	"clusd/internal/usertext"
 	"clusd/opnums/client"
 )
 
@@ -41,72 +37,6 @@ type app struct {
 }
 
 func newApp() *app { return &app{format: "table", retryTimeout: time.Minute, getenv: os.Getenv} }
-
-// profile is the file that supplies the hosts and the account when flags and environment do not.
-type profile struct {
-	Hosts    []string `yaml:"hosts"`
-	Kerberos bool     `yaml:"kerberos,omitempty"` // log on with the user's tickets
-	User     string   `yaml:"user,omitempty"`
-	Password string   `yaml:"password,omitempty"`
-}
-
-// profilePath returns CLUSCTL_PROFILE, or else clusctl.yaml in the user's configuration directory.
-func (a *app) profilePath() (string, error) {
-	if path := a.getenv("CLUSCTL_PROFILE"); path != "" {
-		return path, nil
-	}
-	dir, err := os.UserConfigDir()
-	if err != nil {
-		return "", fmt.Errorf("find the profile: %w; name it in CLUSCTL_PROFILE", err)
-	}
-	return filepath.Join(dir, "clusd", "clusctl.yaml"), nil
-}
-
-// loadProfile reads the profile. A missing file is an empty profile. The file holds a password, so
-// loadProfile refuses it if other users have access to it.
-func (a *app) loadProfile() (*profile, error) {
-	path, err := a.profilePath()
-	if err != nil {
-		return &profile{}, nil // a service has no home directory, but the environment may be enough
-	}
-	info, err := os.Stat(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return &profile{}, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("profile: %w", err)
-	}
-	if runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0 { // Windows has no mode bits
-		return nil, exit.Usagef("profile %s may be read by others: chmod 600 it", path)
-	}
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("profile: %w", err)
-	}
-	p := &profile{}
-	if err := yaml.UnmarshalWithOptions(text, p, yaml.Strict()); err != nil {
-		return nil, exit.Usagef("profile %s: %s; allowed keys: hosts, kerberos, user, password", path, yaml.FormatError(err, false, true))
-	}
-	return p, nil
-}
-
-func (a *app) saveProfile(p *profile) (string, error) {
-	path, err := a.profilePath()
-	if err != nil {
-		return "", err
-	}
-	text, err := yaml.Marshal(p)
-	if err != nil {
-		return "", err
-	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return "", fmt.Errorf("profile: %w", err)
-	}
-	if err := os.WriteFile(path, text, 0o600); err != nil {
-		return "", fmt.Errorf("profile: %w", err)
-	}
-	return path, nil
-}
 
 // config builds the client configuration from flags, environment and profile, in that order of
 // precedence.
@@ -190,12 +120,12 @@ func (a *app) account(ctx context.Context, cfg *client.Config, p *profile) (err 
 func (a *app) askPassword(ctx context.Context, user string) (string, error) {
 	if !term.IsTerminal(stdin()) {
 		if a.input != nil {
-			line, err := bufio.NewReader(a.input).ReadString('\n')
-			if line = strings.TrimRight(line, "\r\n"); line != "" {
-				return line, nil
-			}
+			line, err := usertext.ReadLine(a.input)
 			if err != nil && !errors.Is(err, io.EOF) {
-				return "", fmt.Errorf("read the password: %w", err)
+				return "", exit.Usagef("read the password: %w", err)
+			}
+			if line != "" {
+				return line, nil
 			}
 		}
 		return "", exit.Usagef("no password for %s: set CLUSCTL_PASSWORD, or run clusctl login", user)

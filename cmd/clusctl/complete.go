@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/cmd/clusctl/internal/ops"
+	"clusd/internal/usertext"
 	"clusd/opnums/client"
 )
 
@@ -39,7 +40,13 @@ func (a *app) namesLike(ctx context.Context, class *client.Class, typed string) 
 		names, err = c.Names(class)
 		return err
 	})
-	return slices.DeleteFunc(names, func(n string) bool { return !strings.HasPrefix(strings.ToLower(n), strings.ToLower(typed)) })
+	return slices.DeleteFunc(names, func(n string) bool { return !completes(n, typed) })
+}
+
+// completes reports whether name is a completion of typed. A name with control characters never
+// is, because the shell would print it as it is.
+func completes(name, typed string) bool {
+	return strings.HasPrefix(strings.ToLower(name), strings.ToLower(typed)) && !strings.ContainsFunc(name, usertext.Unsafe)
 }
 
 // completeFlag completes the value of a flag with object names.
@@ -63,7 +70,7 @@ func (a *app) completeProperties(class *client.Class) cobra.CompletionFunc {
 			return ops.OnObject(c, class, args, func(o *client.Object, _ []string) error {
 				have, known, err := ops.KnownProperties(o)
 				for _, p := range append(have, known...) {
-					if !p.ReadOnly && strings.HasPrefix(strings.ToLower(p.Name), strings.ToLower(typed)) {
+					if !p.ReadOnly && completes(p.Name, typed) {
 						names = append(names, p.Name+"=")
 					}
 				}

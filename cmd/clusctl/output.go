@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -8,13 +9,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goccy/go-yaml"
 	"github.com/mattn/go-runewidth"
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/usertext"
+	"clusd/internal/yamltext"
 )
 
 var formats = []string{"table", "wide", "json", "yaml", "name"}
@@ -58,6 +60,16 @@ func (a *app) screen(cmd *cobra.Command) *screen {
 	return s
 }
 
+// raw writes text that has no escapes of its own. A file or a pipe gets it unchanged. On a terminal,
+// control characters other than line breaks are replaced.
+func (s *screen) raw(text string) error {
+	if f, ok := s.Writer.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+		text = printable.Lines(text)
+	}
+	_, err := io.WriteString(s, text)
+	return err
+}
+
 // view is a result that can be printed in every output format.
 type view interface {
 	print(s *screen, format string) error
@@ -83,7 +95,7 @@ func (t *table) print(s *screen, format string) error {
 	switch format {
 	case "name":
 		for _, r := range t.rows {
-			fmt.Fprintln(s, r[0])
+			fmt.Fprintln(s, printable.String(r[0]))
 		}
 		return nil
 	case "json", "yaml":
@@ -108,18 +120,29 @@ func (t *table) objects() []map[string]string {
 	return list
 }
 
+// encode writes v as "yaml" or "json". Both formats take their keys from the json tags.
 func encode(w io.Writer, format string, v any) error {
-	if format == "yaml" {
-		b, err := yaml.Marshal(v)
-		if err == nil {
-			_, err = w.Write(b)
-		}
+	if format != "yaml" {
+		return encodeJSON(w, "  ", v)
+	}
+	b, err := yamltext.Marshal(v)
+	if err == nil {
+		_, err = w.Write(b)
+	}
+	return err
+}
+
+// encodeJSON writes v as JSON that is safe to print on a terminal. Without indent it is one line.
+func encodeJSON(w io.Writer, indent string, v any) error {
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	e.SetIndent("", indent)
+	if err := e.Encode(v); err != nil {
 		return err
 	}
-	e := json.NewEncoder(w)
-	e.SetEscapeHTML(false)
-	e.SetIndent("", "  ")
-	return e.Encode(v)
+	_, err := w.Write(usertext.EscapeUnsafe(b.Bytes()))
+	return err
 }
 
 const gap = 2 // spaces between columns

@@ -71,10 +71,10 @@ func (a *app) regGetCommand() *cobra.Command {
 					return err
 				}
 				v, err := valueNamed(k, args)
-				if err == nil {
-					fmt.Fprintln(cmd.OutOrStdout(), v.Property().Text())
+				if err != nil {
+					return err
 				}
-				return err
+				return a.screen(cmd).raw(v.Property().Text() + "\n")
 			})
 		},
 	})

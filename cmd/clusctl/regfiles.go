@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"strconv"
@@ -14,6 +15,7 @@ import (
 	"clusd/clusdb/regfile"
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/usertext"
 	"clusd/opnums/client"
 )
 
@@ -34,8 +36,12 @@ func (a *app) regExportCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
+				keys := keysOf(nil, t)
+				if i := slices.IndexFunc(keys, func(k regfile.Key) bool { return strings.ContainsAny(k.Path, "\r\n") }); i >= 0 {
+					return fmt.Errorf("key %q has a line break in its name, which a registry file cannot hold", keys[i].Path)
+				}
 				b.Reset()
-				return regfile.Write(&b, keysOf(nil, t))
+				return regfile.Write(&b, keys)
 			})
 			if err != nil {
 				return err
@@ -43,8 +49,7 @@ func (a *app) regExportCommand() *cobra.Command {
 			if len(args) == 2 {
 				return os.WriteFile(args[1], b.Bytes(), 0o600)
 			}
-			_, err = b.WriteTo(cmd.OutOrStdout())
-			return err
+			return a.screen(cmd).raw(b.String())
 		},
 	})
 }
@@ -62,22 +67,28 @@ func keysOf(keys []regfile.Key, t *client.Tree) []regfile.Key {
 	return keys
 }
 
-func readRegFile(stdin io.Reader, path string) ([]regfile.Key, error) {
-	var text []byte
-	var err error
-	if path == "-" {
-		text, err = io.ReadAll(stdin)
-	} else {
-		text, err = os.ReadFile(path)
-	}
+// maxRegFile limits the size of a registry file, in bytes.
+const maxRegFile = 64 << 20
+
+// readRegFile reads a registry file. The path "-" selects stdin.
+func readRegFile(stdin io.Reader, path string, check func(regfile.Value) error) ([]regfile.Key, error) {
+	data, err := usertext.Load(stdin, path, maxRegFile)
 	if err != nil {
 		return nil, exit.With(exit.Usage, err)
 	}
-	keys, err := regfile.Read(text)
+	keys, err := regfile.ReadChecked(data, check)
 	if err != nil {
-		return nil, exit.Usagef("%s: %w", path, err)
+		return nil, exit.With(exit.Usage, usertext.InFile(path, err))
 	}
 	return keys, nil
+}
+
+// checkStorable refuses a value that the cluster would refuse because of its type.
+func checkStorable(v regfile.Value) error {
+	if v.Delete || client.Storable(v.Type) {
+		return nil
+	}
+	return fmt.Errorf("a cluster registry cannot store type hex(%x); allowed: text, dword, hex, hex(2), hex(7), hex(b)", v.Type)
 }
 
 func (a *app) regImportCommand() *cobra.Command {
@@ -93,7 +104,7 @@ registry data: use apply to create groups and resources.`,
 	dry := dryRun(cmd)
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		keys, err := readRegFile(cmd.InOrStdin(), args[0])
+		keys, err := readRegFile(cmd.InOrStdin(), args[0], checkStorable)
 		if err != nil {
 			return err
 		}
@@ -130,7 +141,7 @@ func (a *app) regDiffCommand() *cobra.Command {
 differs. The exit code is %d when there is a difference.`, exit.Unhealthy),
 		Args: takes("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			keys, err := readRegFile(cmd.InOrStdin(), args[0])
+			keys, err := readRegFile(cmd.InOrStdin(), args[0], func(regfile.Value) error { return nil })
 			if err != nil {
 				return err
 			}
@@ -161,6 +172,10 @@ type regDiff struct {
 	commands []client.Command
 	at       string // current key of the batch
 	hasKey   bool   // whether at is set
+
+	have   map[string]*client.Tree                  // by lower-case path; nil if the key does not exist
+	paths  []string                                 // the keys of have, sorted
+	values map[*client.Tree]map[string]client.Value // by lower-case name, with the changes so far
 }
 
 type regLine struct {
@@ -206,22 +221,43 @@ func compare(c *client.Client, keys []regfile.Key, exact bool) (d regDiff, err e
 		}
 		remember(have, t)
 	}
-	named := map[string]bool{}
+	d.have, d.paths, d.values = have, sortedKeys(have), map[*client.Tree]map[string]client.Value{}
+	named := map[string]map[string]bool{} // the file's value names, by key; all in lower case
 	for i := range keys {
-		if exact && keys[i].Delete {
-			continue // the loop below reports keys that are not in the file
+		k := &keys[i]
+		if exact && k.Delete {
+			continue // extras reports the keys that are not in the file
 		}
-		named[strings.ToLower(keys[i].Path)] = true
-		d.key(have, &keys[i], exact)
+		d.key(k)
+		path := strings.ToLower(k.Path)
+		if named[path] == nil {
+			named[path] = map[string]bool{}
+		}
+		for _, v := range k.Values {
+			named[path][strings.ToLower(v.Name)] = true
+		}
 	}
 	if exact {
-		for _, path := range sortedKeys(have) {
-			if t := have[path]; t != nil && !named[path] {
-				d.lines = append(d.lines, regLine{mark: '-', key: t.Path})
+		d.extras(named)
+	}
+	return d, nil
+}
+
+// extras adds lines for the keys and values of the registry that the file does not name.
+func (d *regDiff) extras(named map[string]map[string]bool) {
+	for _, path := range d.paths {
+		switch t := d.have[path]; {
+		case t == nil:
+		case named[path] == nil:
+			d.lines = append(d.lines, regLine{mark: '-', key: t.Path})
+		default:
+			for i := range t.Values {
+				if v := &t.Values[i]; !named[path][strings.ToLower(v.Name)] {
+					d.lines = append(d.lines, regLine{'-', t.Path, &v.Name, shown(v), ""})
+				}
 			}
 		}
 	}
-	return d, nil
 }
 
 func remember(have map[string]*client.Tree, t *client.Tree) {
@@ -231,41 +267,31 @@ func remember(have map[string]*client.Tree, t *client.Tree) {
 	}
 }
 
-func sortedKeys[V any](m map[string]V) []string {
-	var list []string
-	for k := range m {
-		list = append(list, k)
-	}
-	slices.Sort(list)
-	return list
-}
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
-// key adds the changes for one key of the file. It applies them to have, because a file may name a
-// key several times, often to delete and recreate it.
-func (d *regDiff) key(have map[string]*client.Tree, k *regfile.Key, exact bool) {
+// key adds the changes for one key of the file. It also applies them to d.have and d.values,
+// because a file may name a key several times, often to delete and recreate it.
+func (d *regDiff) key(k *regfile.Key) {
+	path := strings.ToLower(k.Path)
 	if k.Delete {
-		d.remove(have, k.Path)
+		d.remove(path)
 		return
 	}
-	path := strings.ToLower(k.Path)
-	t := have[path]
+	t := d.have[path]
 	if t == nil {
 		d.lines = append(d.lines, regLine{mark: '+', key: k.Path})
 		d.goTo(k.Path)
 		t = &client.Tree{Path: k.Path}
-		have[path] = t
+		d.have[path] = t
+	}
+	if d.values[t] == nil {
+		d.values[t] = map[string]client.Value{}
+		for _, v := range t.Values {
+			d.values[t][strings.ToLower(v.Name)] = v
+		}
 	}
 	for i := range k.Values {
-		d.setValue(t, k, &k.Values[i])
-	}
-	if !exact {
-		return
-	}
-	for i := range t.Values {
-		v := &t.Values[i]
-		if !slices.ContainsFunc(k.Values, func(w regfile.Value) bool { return strings.EqualFold(w.Name, v.Name) }) {
-			d.lines = append(d.lines, regLine{'-', k.Path, &v.Name, shown(v), ""})
-		}
+		d.setValue(d.values[t], k, &k.Values[i])
 	}
 }
 
@@ -274,33 +300,25 @@ func shown(v *client.Value) string {
 	return p.Kind() + " " + p.Text()
 }
 
-func (d *regDiff) setValue(t *client.Tree, k *regfile.Key, v *regfile.Value) {
-	i := slices.IndexFunc(t.Values, func(w client.Value) bool { return strings.EqualFold(w.Name, v.Name) })
-	line := regLine{mark: '+', key: k.Path, value: &v.Name}
-	if i >= 0 {
-		line.mark, line.old = '~', shown(&t.Values[i])
+func (d *regDiff) setValue(values map[string]client.Value, k *regfile.Key, v *regfile.Value) {
+	name := strings.ToLower(v.Name)
+	old, exists := values[name]
+	if v.Delete && !exists || !v.Delete && exists && old.Type == v.Type && bytes.Equal(old.Data, v.Data) {
+		return
 	}
+	line := regLine{mark: '+', key: k.Path, value: &v.Name}
+	if exists {
+		line.mark, line.old = '~', shown(&old)
+	}
+	d.goTo(k.Path)
 	if v.Delete {
-		if i < 0 {
-			return
-		}
 		line.mark = '-'
-		d.goTo(k.Path)
+		delete(values, name)
 		d.commands = append(d.commands, client.Command{Type: client.BatchDeleteValue, Name: v.Name})
-		t.Values = slices.Delete(t.Values, i, i+1)
 	} else {
-		if i >= 0 && t.Values[i].Type == v.Type && bytes.Equal(t.Values[i].Data, v.Data) {
-			return
-		}
-		line.new = shown(&client.Value{Type: v.Type, Data: v.Data})
-		d.goTo(k.Path)
-		d.commands = append(d.commands, client.Command{Type: client.BatchSetValue, Name: v.Name, Kind: v.Type, Data: v.Data})
 		now := client.Value{Name: v.Name, Type: v.Type, Data: v.Data}
-		if i >= 0 {
-			t.Values[i] = now
-		} else {
-			t.Values = append(t.Values, now)
-		}
+		values[name], line.new = now, shown(&now)
+		d.commands = append(d.commands, client.Command{Type: client.BatchSetValue, Name: v.Name, Kind: v.Type, Data: v.Data})
 	}
 	d.lines = append(d.lines, line)
 }
@@ -315,15 +333,16 @@ func (d *regDiff) goTo(path string) {
 	d.commands = append(d.commands, client.Command{Type: client.BatchCreateKey, Name: path})
 }
 
-// remove deletes a key and its subtree, deepest keys first.
-func (d *regDiff) remove(have map[string]*client.Tree, path string) {
-	path = strings.ToLower(path)
-	for _, at := range slices.Backward(sortedKeys(have)) {
-		t := have[at]
-		if t == nil || at != path && !strings.HasPrefix(at, path+`\`) {
+// remove deletes the key with the given lower-case path and its subtree, deepest keys first.
+func (d *regDiff) remove(path string) {
+	first, _ := slices.BinarySearch(d.paths, path+`\`)
+	end, _ := slices.BinarySearch(d.paths, path+`]`) // the character after the backslash
+	for _, at := range slices.Backward(append([]string{path}, d.paths[first:end]...)) {
+		t := d.have[at]
+		if t == nil {
 			continue
 		}
-		delete(have, at)
+		d.have[at] = nil
 		d.lines = append(d.lines, regLine{mark: '-', key: t.Path})
 		d.commands = append(d.commands, client.Command{Type: client.BatchDeleteKey, Name: t.Path})
 		d.at, d.hasKey = "", false

@@ -145,6 +145,16 @@ var registryTypes = []struct {
 	{3, proplist.SyntaxBinary},
 }
 
+// Storable reports whether a cluster registry can hold values of a type ([MS-CMRP] 3.1.4.2.33).
+func Storable(valueType uint32) bool {
+	for _, t := range registryTypes {
+		if t.reg == valueType {
+			return true
+		}
+	}
+	return false
+}
+
 // Property converts the value to a Property, which can format its type and data.
 func (v *Value) Property() *Property {
 	for _, t := range registryTypes {

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -290,15 +291,11 @@ func (p *Property) SetText(s string) error {
 	case formText:
 		p.Data = proplist.AppendText(nil, s)
 	case formList:
-		p.Data = nil
 		var parts []string
 		if parts, err = splitList(s); err != nil {
 			return fmt.Errorf("%s takes a list such as a,b or \"a,1\",b, not %q", p.Name, s)
 		}
-		for _, part := range parts {
-			p.Data = proplist.AppendText(p.Data, part)
-		}
-		p.Data = append(p.Data, 0, 0)
+		return p.SetList(parts)
 	case formNumber, formTime:
 		if strings.EqualFold(s, "default") { // empty data selects the default
 			p.Data = nil
@@ -309,14 +306,14 @@ func (p *Property) SetText(s string) error {
 			n, ok = parseTime(s)
 		}
 		if !ok {
-			if n, err = strconv.ParseUint(s, 0, 8*k.size); err != nil {
+			if n, err = strconv.ParseUint(withoutOctal(s), 0, 8*k.size); err != nil {
 				return fmt.Errorf("%s takes %s, not %q", p.Name, p.takes(k), s)
 			}
 		}
 		p.Data = binary.LittleEndian.AppendUint64(nil, n)[:k.size]
 	case formSigned:
 		var n int64
-		if n, err = strconv.ParseInt(s, 0, 32); err != nil {
+		if n, err = strconv.ParseInt(withoutOctal(s), 0, 32); err != nil {
 			return fmt.Errorf("%s takes a number from -2147483648 to 2147483647, not %q", p.Name, s)
 		}
 		p.Data = binary.LittleEndian.AppendUint32(nil, uint32(n))
@@ -325,6 +322,27 @@ func (p *Property) SetText(s string) error {
 			return fmt.Errorf("%s takes bytes in hex, such as 0a1b, not %q", p.Name, s)
 		}
 	}
+	return nil
+}
+
+var leadingZeros = regexp.MustCompile(`^([-+]?)0[0_]*([0-9])`)
+
+// withoutOctal removes the leading zeros of a number, because strconv would read 010 as 8.
+func withoutOctal(number string) string { return leadingZeros.ReplaceAllString(number, "$1$2") }
+
+// SetList sets the value of a list property. The items may contain commas.
+func (p *Property) SetList(items []string) error {
+	switch {
+	case p.Syntax != proplist.SyntaxMultiSZ:
+		return fmt.Errorf("%s takes one value, not a list", p.Name)
+	case slices.Contains(items, ""): // it would end the list
+		return fmt.Errorf("%s cannot have an empty item", p.Name)
+	}
+	p.Data = nil
+	for _, item := range items {
+		p.Data = proplist.AppendText(p.Data, item)
+	}
+	p.Data = append(p.Data, 0, 0)
 	return nil
 }
 

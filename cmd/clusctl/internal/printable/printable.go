@@ -1,14 +1,28 @@
 // Package printable makes text from a server safe to print.
 package printable
 
-import "strings"
+import (
+	"strings"
 
-// String replaces control characters, so that a name cannot send commands to the terminal.
+	"clusd/internal/usertext"
+)
+
+// String replaces the characters with which a name could send commands to the terminal, break the
+// line or reorder it.
 func String(s string) string {
 	return strings.Map(func(r rune) rune {
-		if r < ' ' || r == 0x7f || r >= 0x80 && r < 0xa0 {
+		if usertext.Unsafe(r) {
 			return '�'
 		}
 		return r
 	}, s)
+}
+
+// Lines is like String, but keeps line breaks.
+func Lines(s string) string {
+	lines := strings.Split(s, "\n")
+	for i, line := range lines {
+		lines[i] = String(strings.TrimSuffix(line, "\r"))
+	}
+	return strings.Join(lines, "\n")
 }
