@@ -236,7 +236,7 @@ bench: build ## run all benchmarks (BENCH=regexp) and the load generator
 	@nice -n -10 go run ./conformance/loadgen -bin bin/clusd # at clusd's priority, or clusd would starve it
 
 bench-failover: build ## measure how long a group is down when its node is killed, cut off or drained (root)
-	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -run '^$$' -bench 'BenchmarkFailover$$' -benchtime 1x -timeout 30m -v ./conformance/faults
+	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -run '^$$' -bench 'BenchmarkFailover$$' -benchtime 1x -timeout 30m -v ./conformance/bench
 
 soak: build deps ## run the long tests for hours, or each for FOR=2m; the log is .cache/soak.log (root)
 	@mkdir -p .cache
