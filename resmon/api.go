@@ -56,6 +56,10 @@ type Options struct {
 	// Types must match the registry that the hosts build. nil means only types.Generic.
 	Types *types.Registry `json:"-"`
 
+	// OutputDir is where the output of the resources' programs is kept. It is created if needed. ""
+	// keeps none; failures still quote the last lines.
+	OutputDir string
+
 	HostMemory  int64         // memory limit of a resource host itself, in bytes; 0 = 512 MiB
 	HostSilence time.Duration // a host that is silent for this long is killed; 0 = 15 s
 

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -29,6 +30,9 @@ type host struct {
 	died    chan struct{} // closed when the process is dead
 	gone    chan struct{} // closed once its slots have been updated too
 	ending  string        // reason for the forced stop that will kill this host; guarded by Monitor.mu
+
+	storing sync.Mutex    // held while its output is written
+	stored  atomic.Uint64 // the number of the last output line that was written
 
 	mu      sync.Mutex // guards what follows
 	reason  string     // why it was killed, or how it exited
@@ -110,6 +114,7 @@ func (h *host) watch() {
 		h.kill(fmt.Sprintf("it was silent for %v", h.m.o.HostSilence), "")
 	})
 	defer silence.Stop()
+	go h.collectOutput(ctx)
 	go func() {
 		select {
 		case <-h.died:

@@ -235,7 +235,9 @@ func runApp(args []string) {
 		case "sleep":
 		}
 	}
-	select {}
+	for { // an empty select would count as a deadlock in a binary without cgo
+		time.Sleep(time.Hour)
+	}
 }
 
 func start(args ...string) {

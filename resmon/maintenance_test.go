@@ -68,3 +68,14 @@ func TestStoppedWhileLooking(t *testing.T) {
 		t.Error("IsAlive ran")
 	}
 }
+
+// The end of maintenance is followed by an IsAlive at once, whatever the intervals.
+func TestCheckAfterMaintenance(t *testing.T) {
+	n := newNode(t, nil)
+	r := faultyResource("r", "IsAlive", "error") // its type is never polled
+	r.Maintenance = true
+	n.run(Online, r, Onlined)
+	r.Maintenance = false
+	n.run(Configure, r, Configured)
+	n.wait("the failure", func(e Event) bool { return e.Kind == Failed && e.Resource == "r" })
+}

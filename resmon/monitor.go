@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"clusd/resmon/guard"
+	"clusd/resmon/internal/logstore"
 	"clusd/resmon/link"
 	"clusd/resmon/pb"
 	"clusd/resmon/types"
@@ -31,7 +32,8 @@ type Monitor struct {
 	ctx    context.Context // ends with the monitor
 	end    context.CancelFunc
 	leases chan guard.Lease // the newest lease, waiting to be sent to the guardian
-	wg     sync.WaitGroup   // all goroutines except that of events
+	wg     sync.WaitGroup   // all goroutines except those of events and output
+	output *logstore.Store  // nil without Options.OutputDir
 
 	mu       sync.Mutex    // guards what follows, and the slots
 	guardian *guardian     // nil while one is being replaced
@@ -95,6 +97,9 @@ func Start(ctx context.Context, o Options) (*Monitor, error) {
 	}
 	if err = dropOldJournal(o.Dir); err != nil {
 		return nil, err
+	}
+	if o.OutputDir != "" {
+		m.output = logstore.New(o.OutputDir)
 	}
 	m.ctx, m.end = context.WithCancel(context.Background())
 	g, err := m.connectGuardian(ctx)
@@ -370,13 +375,15 @@ func (m *Monitor) typeHost(ctx context.Context, name string) (*host, error) {
 
 // common returns the full name of a shared host. A host keeps the type directories that it was
 // started with, so the name includes a hash of HostArgs. After a reload with other directories, the
-// next request starts a new host.
+// next request starts a new host. The hash covers OutputDir too, so that a host of a release that
+// keeps no output gets no more resources.
 func (m *Monitor) common(name string) string {
 	if len(m.o.HostArgs) == 0 {
 		return name
 	}
 	h := fnv.New32a()
 	_, _ = fmt.Fprintf(h, "%q", m.o.HostArgs) // never fails
+	_, _ = h.Write([]byte(m.o.OutputDir))     // likewise
 	return fmt.Sprintf("%s-%08x", name, h.Sum32())
 }
 
@@ -451,6 +458,7 @@ func unproved(results []guard.Result) error {
 // Stop terminates all resources and ends the guardian. The error names those that could not be
 // proved stopped.
 func (m *Monitor) Stop(ctx context.Context) error {
+	m.flushOutput(ctx)
 	var e guard.Ended
 	err := m.leave(ctx, func(g *guardian) error { return g.link.Call(ctx, guard.OpStop, nil, &e) }, true)
 	if err != nil {

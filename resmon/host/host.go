@@ -2,8 +2,9 @@
 // clusd survives whatever that code does. A host makes no decisions. It calls entry points, polls
 // online resources and reports the results.
 //
-// There is one goroutine for each gRPC call and each running poll. One more each launches programs,
-// waits for their exits, and waits for the guardian's death. resource.mu guards a resource's state.
+// There is one goroutine for each gRPC call, each running poll and each program's output. One more
+// each launches programs, waits for their exits, and waits for the guardian's death. resource.mu
+// guards a resource's state.
 //
 // When the guardian dies, the host stops its resources and exits.
 package host
@@ -18,6 +19,7 @@ import (
 	"reflect"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -44,6 +46,7 @@ type server struct {
 	guardian *link.Conn
 	poller   *poller
 	calls    *calls
+	output   outputQueue
 
 	mu        sync.Mutex // guards what follows
 	resources map[string]*resource
@@ -158,9 +161,21 @@ func (s *server) find(id string) *resource {
 
 // Call runs one entry point.
 func (s *server) Call(ctx context.Context, in *pb.CallRequest) (*pb.CallResult, error) {
-	if in.GetVerb() == pb.Verb_OPEN {
+	switch verb := in.GetVerb(); verb { //nolint:exhaustive // the others need an open resource
+	case pb.Verb_OPEN:
 		return answer(false, false, s.open(ctx, s.specOf(in))), nil
+	case pb.Verb_ACK_OUTPUT:
+		s.output.discard(in.GetNumber())
+		return &pb.CallResult{}, nil
+	case pb.Verb_READ_OUTPUT, pb.Verb_AWAIT_OUTPUT:
+		s.output.discard(in.GetNumber())
+		return &pb.CallResult{Output: s.output.read(ctx, verb == pb.Verb_AWAIT_OUTPUT)}, nil
 	}
+	return s.callResource(ctx, in)
+}
+
+// callResource runs an entry point of an open resource.
+func (s *server) callResource(ctx context.Context, in *pb.CallRequest) (*pb.CallResult, error) {
 	r := s.find(in.GetId())
 	if r == nil {
 		return nil, status.Errorf(codes.NotFound, "resource %s is not open in this host", in.GetId())
@@ -178,7 +193,7 @@ func (s *server) Call(ctx context.Context, in *pb.CallRequest) (*pb.CallResult, 
 		return answer(false, false, r.resume(ctx, in.GetNumber())), nil
 	case pb.Verb_ONLINE:
 		err := r.online(ctx, in.GetNumber(), in.GetIn())
-		return answer(false, err != nil && r.idle(), err), nil
+		return answer(false, err != nil && r.idle(), r.last.quoteError(err)), nil
 	case pb.Verb_OFFLINE:
 		err := r.offline(ctx, in.GetNumber(), in.GetIn())
 		return answer(false, err == nil, err), nil
@@ -197,7 +212,7 @@ func (s *server) Call(ctx context.Context, in *pb.CallRequest) (*pb.CallResult, 
 	case pb.Verb_CLOSE:
 		err := s.close(ctx, r)
 		return answer(false, err == nil, err), nil
-	case pb.Verb_OPEN, pb.Verb_VERB_UNKNOWN:
+	case pb.Verb_OPEN, pb.Verb_ACK_OUTPUT, pb.Verb_READ_OUTPUT, pb.Verb_AWAIT_OUTPUT, pb.Verb_VERB_UNKNOWN:
 	}
 	return nil, status.Errorf(codes.Unimplemented, "no verb %v", in.GetVerb())
 }
@@ -218,7 +233,7 @@ func (s *server) specOf(in *pb.CallRequest) types.Resource {
 func answer(active, proved bool, err error) *pb.CallResult {
 	r := &pb.CallResult{Active: active, Proved: proved}
 	if err != nil {
-		r.Error, r.Retry = err.Error(), string(types.RetryAfter(err))
+		r.Error, r.Retry = strings.ToValidUTF8(err.Error(), "?"), string(types.RetryAfter(err)) // it may quote a program
 	}
 	return r
 }
@@ -244,6 +259,9 @@ func (s *server) open(ctx context.Context, spec types.Resource) error {
 		sc = sc.Whole()
 	}
 	r := &resource{server: s, id: spec.ID, info: kind.Info, scope: sc, spec: spec, phase: pb.Phase_IDLE}
+	if !kind.Contained { // its stop may wait for processes of a dead host, where others are killed
+		go sc.AdoptOutput(r.KeepOutput("leftover"))
+	}
 	done := s.calls.enter(spec.ID)
 	r.instance, err = kind.Code.Open(r, spec)
 	done()

@@ -23,10 +23,11 @@ type poller struct {
 
 // poll is a scheduled poll.
 type poll struct {
-	due   time.Duration // since poller.start
-	r     *resource
-	round uint64        // the resource's round when scheduled
-	is    time.Duration // when IsAlive is due
+	due      time.Duration // since poller.start
+	r        *resource
+	round    uint64        // the resource's round when scheduled
+	schedule uint64        // likewise
+	is       time.Duration // when IsAlive is due
 }
 
 type pollQueue []poll
@@ -49,9 +50,14 @@ func newPoller() *poller {
 	return p
 }
 
+// polled reports whether a resource gets health checks at present. r.mu is held.
+func (r *resource) polled() bool {
+	return r.phase == pb.Phase_ON && !r.spec.Maintenance && !r.suspended
+}
+
 // intervals returns the poll intervals of a resource; 0 means never. r.mu is held.
 func (r *resource) intervals() (looks, is time.Duration) {
-	if r.phase != pb.Phase_ON || r.spec.Maintenance || r.suspended {
+	if !r.polled() {
 		return 0, 0
 	}
 	looks, is = r.spec.LooksAlive, r.spec.IsAlive
@@ -78,11 +84,14 @@ func slot(now, interval time.Duration, id string) time.Duration {
 	return now + interval - (now-phase+interval)%interval
 }
 
-// plan schedules the next poll of a resource. owed, unless 0, is the due time of an IsAlive that
-// has not run yet and must not be postponed. r.mu is held.
+// plan schedules the next poll of a resource, in place of any other. owed, unless 0, is the due time
+// of an IsAlive that has not run yet and must not be postponed. r.mu is held.
 func (p *poller) plan(r *resource, owed time.Duration) {
+	r.schedule++
 	looks, is := r.intervals()
-	if looks <= 0 && is <= 0 {
+	if r.checkOwed && r.polled() {
+		owed = 1 // in the past
+	} else if looks <= 0 && is <= 0 {
 		return
 	}
 	p.mu.Lock()
@@ -92,7 +101,7 @@ func (p *poller) plan(r *resource, owed time.Duration) {
 	if owed > 0 {
 		isDue = min(isDue, owed)
 	}
-	p.push(poll{min(slot(now, looks, r.id), isDue), r, r.round, isDue})
+	p.push(poll{min(slot(now, looks, r.id), isDue), r, r.round, r.schedule, isDue})
 }
 
 // push queues a poll. p.mu is held.
@@ -122,18 +131,19 @@ func (p *poller) run() {
 		if d.is <= now {
 			d.is = 0
 		}
-		go d.r.poll(d.round, d.is)
+		go d.r.poll(d.round, d.schedule, d.is)
 	}
 }
 
 // poll runs one health check and schedules the next. The argument is says when IsAlive is due; 0
 // means now.
-func (r *resource) poll(round uint64, is time.Duration) {
+func (r *resource) poll(round, schedule uint64, is time.Duration) {
 	r.mu.Lock()
-	if r.round != round {
+	if r.round != round || r.schedule != schedule {
 		r.mu.Unlock()
 		return
 	}
+	r.checkOwed = r.checkOwed && is > 0
 	instance, limit := r.instance, r.spec.DeadlockTimeout
 	r.mu.Unlock()
 	if limit == 0 {
@@ -156,7 +166,7 @@ func (r *resource) poll(round uint64, is time.Duration) {
 	cancel()
 	r.mu.Lock()
 	current := r.round == round
-	if current && err == nil {
+	if current && err == nil && r.schedule == schedule {
 		r.server.poller.plan(r, is)
 	}
 	r.mu.Unlock()

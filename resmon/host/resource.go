@@ -34,6 +34,7 @@ type resource struct {
 	turn   sync.Mutex   // held by Online and Offline, and while replacing the instance
 	starts sync.RWMutex // held for reading while a program starts in the scope; taken before mu
 	busy   atomic.Int32 // calls in progress
+	last   lastLines    // the output since the last Online began
 
 	mu           sync.Mutex // guards what follows; never held while calling the type
 	instance     types.Instance
@@ -56,7 +57,9 @@ type resource struct {
 	progressText string
 	hung         bool
 	looksOff     bool
-	round        uint64 // incremented to invalidate scheduled polls
+	checkOwed    bool   // maintenance has ended, and no IsAlive has begun since
+	round        uint64 // incremented to cancel scheduled polls and ignore the results of running ones
+	schedule     uint64 // incremented to replace the scheduled poll; a running one still counts
 
 	suspended bool
 	lastHold  uint64 // the highest number of a suspension or resumption
@@ -123,6 +126,7 @@ func (r *resource) online(ctx context.Context, number uint64, in []byte) error {
 	spec, on, idle := r.spec, r.phase == pb.Phase_ON, r.phase == pb.Phase_IDLE
 	if !on { // another node or a client may have changed the properties that the last run published
 		r.public, r.publicBy = nil, number
+		r.last.clear()
 	}
 	r.mu.Unlock()
 	if on {
@@ -163,7 +167,7 @@ func (r *resource) online(ctx context.Context, number uint64, in []byte) error {
 	if err != nil {
 		return err
 	}
-	r.phase, r.number = pb.Phase_ON, number
+	r.phase, r.number, r.checkOwed = pb.Phase_ON, number, false
 	r.server.poller.plan(r, 0)
 	r.changed()
 	return nil
@@ -370,10 +374,13 @@ func (r *resource) respecify(spec types.Resource) bool {
 	}
 	r.renew = r.renew || spec.Type != r.spec.Type || !reflect.DeepEqual(spec.Properties, r.spec.Properties) || spec.NetworkName != r.spec.NetworkName ||
 		spec.Name != r.spec.Name || !reflect.DeepEqual(spec.Providers, r.spec.Providers) || !reflect.DeepEqual(spec.Networks, r.spec.Networks)
+	if spec.Maintenance != r.spec.Maintenance {
+		r.round++
+		r.checkOwed = !spec.Maintenance && r.phase == pb.Phase_ON
+	}
 	if !reflect.DeepEqual(spec, r.spec) { // otherwise keep sharing the instance's copy
 		r.spec = spec
 	}
-	r.round++
 	r.server.poller.plan(r, 0)
 	return r.renew && r.phase == pb.Phase_ON
 }
@@ -387,11 +394,11 @@ func (r *resource) fail(reason string) {
 		if r.spec.Maintenance {
 			return
 		}
-		r.phase, r.reason = pb.Phase_FAILED, reason
+		r.phase, r.reason = pb.Phase_FAILED, r.last.quote(reason)
 		r.round++
 		r.changed()
 	case pb.Phase_PENDING:
-		r.reason = reason
+		r.reason = strings.ToValidUTF8(reason, "?") // the reply to Online adds the quote
 	case pb.Phase_PHASE_UNKNOWN, pb.Phase_IDLE, pb.Phase_FAILED, pb.Phase_CLOSED:
 	}
 }
@@ -454,7 +461,6 @@ func (r *resource) PollLooksAlive(on bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.looksOff = !on
-	r.round++
 	r.server.poller.plan(r, 0)
 }
 

@@ -39,6 +39,11 @@ const (
 	Verb_SUSPEND Verb = 8 // stop polls and all activity outside the scope, which the guardian then freezes
 	Verb_RESUME  Verb = 9
 	Verb_SETTLE  Verb = 10 // reject commands up to the number, and wait until no call is in progress
+	// The next three have no resource. They discard the host's output lines up to the number, which
+	// clusd has stored. A host without them answers NOT_FOUND.
+	Verb_ACK_OUTPUT   Verb = 11
+	Verb_READ_OUTPUT  Verb = 12 // also returns the following lines
+	Verb_AWAIT_OUTPUT Verb = 13 // likewise, but waits until there is one
 )
 
 // Enum value maps for Verb.
@@ -55,6 +60,9 @@ var (
 		8:  "SUSPEND",
 		9:  "RESUME",
 		10: "SETTLE",
+		11: "ACK_OUTPUT",
+		12: "READ_OUTPUT",
+		13: "AWAIT_OUTPUT",
 	}
 	Verb_value = map[string]int32{
 		"VERB_UNKNOWN": 0,
@@ -68,6 +76,9 @@ var (
 		"SUSPEND":      8,
 		"RESUME":       9,
 		"SETTLE":       10,
+		"ACK_OUTPUT":   11,
+		"READ_OUTPUT":  12,
+		"AWAIT_OUTPUT": 13,
 	}
 )
 
@@ -239,6 +250,7 @@ type CallResult struct {
 	Proved        bool                   `protobuf:"varint,3,opt,name=proved,proto3" json:"proved,omitempty"` // the resource has stopped completely
 	Retry         string                 `protobuf:"bytes,4,opt,name=retry,proto3" json:"retry,omitempty"`    // after a failure: where another ONLINE may succeed; "" includes this node
 	Taken         bool                   `protobuf:"varint,5,opt,name=taken,proto3" json:"taken,omitempty"`   // for CONFIGURE: the running resource uses the new configuration
+	Output        []*OutputLine          `protobuf:"bytes,6,rep,name=output,proto3" json:"output,omitempty"`  // for READ_OUTPUT and AWAIT_OUTPUT
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -308,6 +320,89 @@ func (x *CallResult) GetTaken() bool {
 	return false
 }
 
+func (x *CallResult) GetOutput() []*OutputLine {
+	if x != nil {
+		return x.Output
+	}
+	return nil
+}
+
+type OutputLine struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"` // rises with each line of the host
+	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`          // of the resource
+	Time          int64                  `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"`     // Unix nanoseconds
+	Source        string                 `protobuf:"bytes,4,opt,name=source,proto3" json:"source,omitempty"`  // the program, verb or action
+	Text          []byte                 `protobuf:"bytes,5,opt,name=text,proto3" json:"text,omitempty"`      // without the line end
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OutputLine) Reset() {
+	*x = OutputLine{}
+	mi := &file_pb_host_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OutputLine) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OutputLine) ProtoMessage() {}
+
+func (x *OutputLine) ProtoReflect() protoreflect.Message {
+	mi := &file_pb_host_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OutputLine.ProtoReflect.Descriptor instead.
+func (*OutputLine) Descriptor() ([]byte, []int) {
+	return file_pb_host_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *OutputLine) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *OutputLine) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *OutputLine) GetTime() int64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+func (x *OutputLine) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *OutputLine) GetText() []byte {
+	if x != nil {
+		return x.Text
+	}
+	return nil
+}
+
 type Resource struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Id              string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -331,7 +426,7 @@ type Resource struct {
 
 func (x *Resource) Reset() {
 	*x = Resource{}
-	mi := &file_pb_host_proto_msgTypes[2]
+	mi := &file_pb_host_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -343,7 +438,7 @@ func (x *Resource) String() string {
 func (*Resource) ProtoMessage() {}
 
 func (x *Resource) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[2]
+	mi := &file_pb_host_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -356,7 +451,7 @@ func (x *Resource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resource.ProtoReflect.Descriptor instead.
 func (*Resource) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{2}
+	return file_pb_host_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Resource) GetId() string {
@@ -476,7 +571,7 @@ type Provider struct {
 
 func (x *Provider) Reset() {
 	*x = Provider{}
-	mi := &file_pb_host_proto_msgTypes[3]
+	mi := &file_pb_host_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -488,7 +583,7 @@ func (x *Provider) String() string {
 func (*Provider) ProtoMessage() {}
 
 func (x *Provider) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[3]
+	mi := &file_pb_host_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -501,7 +596,7 @@ func (x *Provider) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Provider.ProtoReflect.Descriptor instead.
 func (*Provider) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{3}
+	return file_pb_host_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Provider) GetId() string {
@@ -548,7 +643,7 @@ type Network struct {
 
 func (x *Network) Reset() {
 	*x = Network{}
-	mi := &file_pb_host_proto_msgTypes[4]
+	mi := &file_pb_host_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -560,7 +655,7 @@ func (x *Network) String() string {
 func (*Network) ProtoMessage() {}
 
 func (x *Network) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[4]
+	mi := &file_pb_host_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -573,7 +668,7 @@ func (x *Network) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Network.ProtoReflect.Descriptor instead.
 func (*Network) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{4}
+	return file_pb_host_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Network) GetId() string {
@@ -646,7 +741,7 @@ type Property struct {
 
 func (x *Property) Reset() {
 	*x = Property{}
-	mi := &file_pb_host_proto_msgTypes[5]
+	mi := &file_pb_host_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -658,7 +753,7 @@ func (x *Property) String() string {
 func (*Property) ProtoMessage() {}
 
 func (x *Property) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[5]
+	mi := &file_pb_host_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -671,7 +766,7 @@ func (x *Property) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Property.ProtoReflect.Descriptor instead.
 func (*Property) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{5}
+	return file_pb_host_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Property) GetName() string {
@@ -728,7 +823,7 @@ type ControlRequest struct {
 
 func (x *ControlRequest) Reset() {
 	*x = ControlRequest{}
-	mi := &file_pb_host_proto_msgTypes[6]
+	mi := &file_pb_host_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -740,7 +835,7 @@ func (x *ControlRequest) String() string {
 func (*ControlRequest) ProtoMessage() {}
 
 func (x *ControlRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[6]
+	mi := &file_pb_host_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -753,7 +848,7 @@ func (x *ControlRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ControlRequest.ProtoReflect.Descriptor instead.
 func (*ControlRequest) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{6}
+	return file_pb_host_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ControlRequest) GetId() string {
@@ -794,7 +889,7 @@ type ControlResult struct {
 
 func (x *ControlResult) Reset() {
 	*x = ControlResult{}
-	mi := &file_pb_host_proto_msgTypes[7]
+	mi := &file_pb_host_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -806,7 +901,7 @@ func (x *ControlResult) String() string {
 func (*ControlResult) ProtoMessage() {}
 
 func (x *ControlResult) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[7]
+	mi := &file_pb_host_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -819,7 +914,7 @@ func (x *ControlResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ControlResult.ProtoReflect.Descriptor instead.
 func (*ControlResult) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{7}
+	return file_pb_host_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ControlResult) GetCode() uint32 {
@@ -845,7 +940,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_pb_host_proto_msgTypes[8]
+	mi := &file_pb_host_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -857,7 +952,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[8]
+	mi := &file_pb_host_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -870,7 +965,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{8}
+	return file_pb_host_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *WatchRequest) GetBeat() int64 {
@@ -901,7 +996,7 @@ type State struct {
 
 func (x *State) Reset() {
 	*x = State{}
-	mi := &file_pb_host_proto_msgTypes[9]
+	mi := &file_pb_host_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -913,7 +1008,7 @@ func (x *State) String() string {
 func (*State) ProtoMessage() {}
 
 func (x *State) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[9]
+	mi := &file_pb_host_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -926,7 +1021,7 @@ func (x *State) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use State.ProtoReflect.Descriptor instead.
 func (*State) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{9}
+	return file_pb_host_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *State) GetId() string {
@@ -1029,7 +1124,7 @@ type StopAllRequest struct {
 
 func (x *StopAllRequest) Reset() {
 	*x = StopAllRequest{}
-	mi := &file_pb_host_proto_msgTypes[10]
+	mi := &file_pb_host_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1041,7 +1136,7 @@ func (x *StopAllRequest) String() string {
 func (*StopAllRequest) ProtoMessage() {}
 
 func (x *StopAllRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[10]
+	mi := &file_pb_host_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1054,7 +1149,7 @@ func (x *StopAllRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopAllRequest.ProtoReflect.Descriptor instead.
 func (*StopAllRequest) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{10}
+	return file_pb_host_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *StopAllRequest) GetSpared() []string {
@@ -1073,7 +1168,7 @@ type StopAllResult struct {
 
 func (x *StopAllResult) Reset() {
 	*x = StopAllResult{}
-	mi := &file_pb_host_proto_msgTypes[11]
+	mi := &file_pb_host_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1085,7 +1180,7 @@ func (x *StopAllResult) String() string {
 func (*StopAllResult) ProtoMessage() {}
 
 func (x *StopAllResult) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[11]
+	mi := &file_pb_host_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1098,7 +1193,7 @@ func (x *StopAllResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopAllResult.ProtoReflect.Descriptor instead.
 func (*StopAllResult) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{11}
+	return file_pb_host_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *StopAllResult) GetStopped() []*Stopped {
@@ -1119,7 +1214,7 @@ type Stopped struct {
 
 func (x *Stopped) Reset() {
 	*x = Stopped{}
-	mi := &file_pb_host_proto_msgTypes[12]
+	mi := &file_pb_host_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1131,7 +1226,7 @@ func (x *Stopped) String() string {
 func (*Stopped) ProtoMessage() {}
 
 func (x *Stopped) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[12]
+	mi := &file_pb_host_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1144,7 +1239,7 @@ func (x *Stopped) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stopped.ProtoReflect.Descriptor instead.
 func (*Stopped) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{12}
+	return file_pb_host_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Stopped) GetId() string {
@@ -1178,14 +1273,22 @@ const file_pb_host_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\x04R\x06number\x12,\n" +
 	"\bresource\x18\x04 \x01(\v2\x10.resmon.ResourceR\bresource\x12\x0e\n" +
-	"\x02in\x18\x05 \x01(\fR\x02in\"~\n" +
+	"\x02in\x18\x05 \x01(\fR\x02in\"\xaa\x01\n" +
 	"\n" +
 	"CallResult\x12\x14\n" +
 	"\x05error\x18\x01 \x01(\tR\x05error\x12\x16\n" +
 	"\x06active\x18\x02 \x01(\bR\x06active\x12\x16\n" +
 	"\x06proved\x18\x03 \x01(\bR\x06proved\x12\x14\n" +
 	"\x05retry\x18\x04 \x01(\tR\x05retry\x12\x14\n" +
-	"\x05taken\x18\x05 \x01(\bR\x05taken\"\xff\x03\n" +
+	"\x05taken\x18\x05 \x01(\bR\x05taken\x12*\n" +
+	"\x06output\x18\x06 \x03(\v2\x12.resmon.OutputLineR\x06output\"t\n" +
+	"\n" +
+	"OutputLine\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n" +
+	"\x04time\x18\x03 \x01(\x03R\x04time\x12\x16\n" +
+	"\x06source\x18\x04 \x01(\tR\x06source\x12\x12\n" +
+	"\x04text\x18\x05 \x01(\fR\x04text\"\xff\x03\n" +
 	"\bResource\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -1262,7 +1365,7 @@ const file_pb_host_proto_rawDesc = "" +
 	"\aStopped\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06proved\x18\x02 \x01(\bR\x06proved\x12\x14\n" +
-	"\x05error\x18\x03 \x01(\tR\x05error*\x94\x01\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error*\xc7\x01\n" +
 	"\x04Verb\x12\x10\n" +
 	"\fVERB_UNKNOWN\x10\x00\x12\b\n" +
 	"\x04OPEN\x10\x01\x12\n" +
@@ -1278,7 +1381,11 @@ const file_pb_host_proto_rawDesc = "" +
 	"\x06RESUME\x10\t\x12\n" +
 	"\n" +
 	"\x06SETTLE\x10\n" +
-	"*Q\n" +
+	"\x12\x0e\n" +
+	"\n" +
+	"ACK_OUTPUT\x10\v\x12\x0f\n" +
+	"\vREAD_OUTPUT\x10\f\x12\x10\n" +
+	"\fAWAIT_OUTPUT\x10\r*Q\n" +
 	"\x05Phase\x12\x11\n" +
 	"\rPHASE_UNKNOWN\x10\x00\x12\b\n" +
 	"\x04IDLE\x10\x01\x12\v\n" +
@@ -1307,48 +1414,50 @@ func file_pb_host_proto_rawDescGZIP() []byte {
 }
 
 var file_pb_host_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_pb_host_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_pb_host_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_pb_host_proto_goTypes = []any{
 	(Verb)(0),              // 0: resmon.Verb
 	(Phase)(0),             // 1: resmon.Phase
 	(*CallRequest)(nil),    // 2: resmon.CallRequest
 	(*CallResult)(nil),     // 3: resmon.CallResult
-	(*Resource)(nil),       // 4: resmon.Resource
-	(*Provider)(nil),       // 5: resmon.Provider
-	(*Network)(nil),        // 6: resmon.Network
-	(*Property)(nil),       // 7: resmon.Property
-	(*ControlRequest)(nil), // 8: resmon.ControlRequest
-	(*ControlResult)(nil),  // 9: resmon.ControlResult
-	(*WatchRequest)(nil),   // 10: resmon.WatchRequest
-	(*State)(nil),          // 11: resmon.State
-	(*StopAllRequest)(nil), // 12: resmon.StopAllRequest
-	(*StopAllResult)(nil),  // 13: resmon.StopAllResult
-	(*Stopped)(nil),        // 14: resmon.Stopped
+	(*OutputLine)(nil),     // 4: resmon.OutputLine
+	(*Resource)(nil),       // 5: resmon.Resource
+	(*Provider)(nil),       // 6: resmon.Provider
+	(*Network)(nil),        // 7: resmon.Network
+	(*Property)(nil),       // 8: resmon.Property
+	(*ControlRequest)(nil), // 9: resmon.ControlRequest
+	(*ControlResult)(nil),  // 10: resmon.ControlResult
+	(*WatchRequest)(nil),   // 11: resmon.WatchRequest
+	(*State)(nil),          // 12: resmon.State
+	(*StopAllRequest)(nil), // 13: resmon.StopAllRequest
+	(*StopAllResult)(nil),  // 14: resmon.StopAllResult
+	(*Stopped)(nil),        // 15: resmon.Stopped
 }
 var file_pb_host_proto_depIdxs = []int32{
 	0,  // 0: resmon.CallRequest.verb:type_name -> resmon.Verb
-	4,  // 1: resmon.CallRequest.resource:type_name -> resmon.Resource
-	7,  // 2: resmon.Resource.properties:type_name -> resmon.Property
-	5,  // 3: resmon.Resource.providers:type_name -> resmon.Provider
-	6,  // 4: resmon.Resource.networks:type_name -> resmon.Network
-	7,  // 5: resmon.Provider.properties:type_name -> resmon.Property
-	1,  // 6: resmon.State.phase:type_name -> resmon.Phase
-	4,  // 7: resmon.State.resource:type_name -> resmon.Resource
-	7,  // 8: resmon.State.published:type_name -> resmon.Property
-	14, // 9: resmon.StopAllResult.stopped:type_name -> resmon.Stopped
-	2,  // 10: resmon.Host.Call:input_type -> resmon.CallRequest
-	8,  // 11: resmon.Host.Control:input_type -> resmon.ControlRequest
-	10, // 12: resmon.Host.Watch:input_type -> resmon.WatchRequest
-	12, // 13: resmon.Host.StopAll:input_type -> resmon.StopAllRequest
-	3,  // 14: resmon.Host.Call:output_type -> resmon.CallResult
-	9,  // 15: resmon.Host.Control:output_type -> resmon.ControlResult
-	11, // 16: resmon.Host.Watch:output_type -> resmon.State
-	13, // 17: resmon.Host.StopAll:output_type -> resmon.StopAllResult
-	14, // [14:18] is the sub-list for method output_type
-	10, // [10:14] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	5,  // 1: resmon.CallRequest.resource:type_name -> resmon.Resource
+	4,  // 2: resmon.CallResult.output:type_name -> resmon.OutputLine
+	8,  // 3: resmon.Resource.properties:type_name -> resmon.Property
+	6,  // 4: resmon.Resource.providers:type_name -> resmon.Provider
+	7,  // 5: resmon.Resource.networks:type_name -> resmon.Network
+	8,  // 6: resmon.Provider.properties:type_name -> resmon.Property
+	1,  // 7: resmon.State.phase:type_name -> resmon.Phase
+	5,  // 8: resmon.State.resource:type_name -> resmon.Resource
+	8,  // 9: resmon.State.published:type_name -> resmon.Property
+	15, // 10: resmon.StopAllResult.stopped:type_name -> resmon.Stopped
+	2,  // 11: resmon.Host.Call:input_type -> resmon.CallRequest
+	9,  // 12: resmon.Host.Control:input_type -> resmon.ControlRequest
+	11, // 13: resmon.Host.Watch:input_type -> resmon.WatchRequest
+	13, // 14: resmon.Host.StopAll:input_type -> resmon.StopAllRequest
+	3,  // 15: resmon.Host.Call:output_type -> resmon.CallResult
+	10, // 16: resmon.Host.Control:output_type -> resmon.ControlResult
+	12, // 17: resmon.Host.Watch:output_type -> resmon.State
+	14, // 18: resmon.Host.StopAll:output_type -> resmon.StopAllResult
+	15, // [15:19] is the sub-list for method output_type
+	11, // [11:15] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_pb_host_proto_init() }
@@ -1362,7 +1471,7 @@ func file_pb_host_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_pb_host_proto_rawDesc), len(file_pb_host_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   13,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

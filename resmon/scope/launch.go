@@ -91,21 +91,56 @@ func (s *Scope) Start(c types.Command, exited func(error)) (types.Process, error
 	defer null.Close() //nolint:errcheck // nothing is written
 	attr.Files = []*os.File{null, null, null}
 	if c.Output != nil {
-		r, w, err := os.Pipe()
-		if err != nil {
-			return nil, err
+		open := openPaced
+		if c.NoWait {
+			open = openCaptured
+		}
+		w, flush, failed := open(c.Output)
+		if failed != nil {
+			return nil, failed
 		}
 		defer w.Close() //nolint:errcheck // the program has it
 		attr.Files[1], attr.Files[2] = w, w
-		o, read, tell := &output{File: r, left: -1}, make(chan struct{}), exited
-		go o.lines(c.Output, sync.OnceFunc(func() { close(read) }))
+		if c.ExtraOutput {
+			attr.Files = append(attr.Files, make([]*os.File, types.OutputFD+1-len(attr.Files))...)
+			attr.Files[types.OutputFD] = w
+		}
+		report := exited
 		exited = func(how error) {
-			_ = r.SetReadDeadline(time.Now()) // fails if the pipe is closed already
-			<-read
-			tell(how)
+			flush()
+			report(how)
 		}
 	}
-	return s.launcher.start(append([]string{c.Path}, c.Args...), attr, &process{root: s.root, exited: exited})
+	p, err := s.launcher.start(append([]string{c.Path}, c.Args...), attr, &process{root: s.root, exited: exited})
+	return p, types.ExplainStart(c.Path, err)
+}
+
+// openPaced returns a pipe whose lines go to take, and whose writers wait if they are too fast.
+// flush is called once, after the program's exit, and returns when take has had its output.
+func openPaced(take func(line string)) (w *os.File, flush func(), err error) {
+	r, w, err := os.Pipe()
+	if err != nil {
+		return nil, nil, err
+	}
+	o, read := &output{File: r, left: -1}, make(chan struct{})
+	go o.lines(take, sync.OnceFunc(func() { close(read) }))
+	return w, func() {
+		_ = r.SetReadDeadline(time.Now()) // fails if the pipe is closed already
+		<-read
+	}, nil
+}
+
+// openCaptured is like openPaced, but the writers never wait.
+func openCaptured(take func(line string)) (w *os.File, flush func(), err error) {
+	r, w, err := newCapturePipe()
+	if err != nil {
+		return nil, nil, err
+	}
+	c, err := startCapture(r, take)
+	if err != nil {
+		return nil, nil, errors.Join(err, w.Close())
+	}
+	return w, c.flush, nil
 }
 
 func (l *Launcher) start(args []string, attr *os.ProcAttr, p *process) (types.Process, error) {

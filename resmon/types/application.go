@@ -62,7 +62,7 @@ func (a *applicationInstance) Online(context.Context) error {
 	a.running, a.program, a.wanted, a.how, a.ended = true, nil, true, nil, ended
 	a.mu.Unlock()
 	program, err := a.env.Scope().Start(
-		Command{Path: args[0], Args: args[1:], Env: a.environ(), Dir: dir},
+		Command{Path: args[0], Args: args[1:], Env: a.environ(), Dir: dir, Output: KeepOutput(a.env, "program"), NoWait: true},
 		func(how error) { a.exited(run, how); close(ended) },
 	)
 	a.mu.Lock()

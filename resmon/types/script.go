@@ -64,16 +64,16 @@ func (s *scriptInstance) run(ctx context.Context, verb string) error {
 func runVerb(ctx context.Context, env Env, path, verb string, environ []string, unknown int) error {
 	var mu sync.Mutex // guards last
 	last := ""
-	ended := make(chan error, 1)
+	ended, keep := make(chan error, 1), KeepOutput(env, verb)
 	process, err := env.Scope().Start(Command{
-		Path: path, Args: []string{verb}, Env: environ, Dir: "/",
-		Output: func(line string) {
-			line = strings.TrimSpace(line)
+		Path: path, Args: []string{verb}, Env: environ, Dir: "/", NoWait: true,
+		Output: func(raw string) {
+			line := strings.TrimSpace(raw)
 			if text, ok := strings.CutPrefix(line, "progress:"); ok {
 				env.Progress(strings.TrimSpace(text))
 			} else if text, ok := strings.CutPrefix(line, "status:"); ok {
 				env.Status(strings.TrimSpace(text), 0)
-			} else if line != "" {
+			} else if keep(raw); line != "" {
 				mu.Lock()
 				last = line
 				mu.Unlock()
@@ -108,8 +108,8 @@ func runVerb(ctx context.Context, env Env, path, verb string, environ []string, 
 	return why(how)
 }
 
-// Online also checks at once for an external workload, because the workload may hang before the
-// first poll.
+// Online runs isalive at once if the script has left no process. That detects an external workload,
+// which may hang before the first poll. A failure of this isalive counts like any other.
 func (s *scriptInstance) Online(ctx context.Context) error {
 	if err := s.run(ctx, "online"); err != nil {
 		return err
@@ -117,10 +117,7 @@ func (s *scriptInstance) Online(ctx context.Context) error {
 	if empty, err := s.env.Scope().Empty(); err != nil || !empty {
 		return err
 	}
-	if err := s.IsAlive(ctx); errors.Is(err, errMarker) {
-		return err
-	}
-	return nil // if it is not alive yet, the polls decide
+	return s.IsAlive(ctx)
 }
 
 func (s *scriptInstance) Offline(ctx context.Context) error {
@@ -188,8 +185,6 @@ func (s *scriptInstance) outside() bool {
 // forget removes the marker file.
 func (s *scriptInstance) forget() error { return os.RemoveAll(s.markerPath()) }
 
-var errMarker = errors.New("failed to record that a workload runs outside the scope")
-
 // LooksAlive turns its polls off if the script does not implement the verb.
 func (s *scriptInstance) LooksAlive(ctx context.Context) error {
 	err := s.run(ctx, "looksalive")
@@ -213,7 +208,7 @@ func (s *scriptInstance) IsAlive(ctx context.Context) error {
 	}
 	// Only root can write the marker, or start system units and containers.
 	if err != nil && os.Geteuid() == 0 {
-		return fmt.Errorf("%w: %w", errMarker, err)
+		return fmt.Errorf("failed to record that a workload runs outside the scope: %w", err)
 	}
 	return nil
 }

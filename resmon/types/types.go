@@ -138,6 +138,10 @@ const (
 	RetryHere      Retry = ""          // on this node, too
 	RetryElsewhere Retry = "elsewhere" // on other nodes: this one lacks something
 	RetryNowhere   Retry = "nowhere"   // on no node, until the configuration changes
+	// RetryForeign is like RetryElsewhere, for a resource that by design cannot exist on this node,
+	// such as an address of another subnet. If its dependents have an alternative, it is Offline
+	// rather than Failed.
+	RetryForeign Retry = "foreign"
 )
 
 // Failure is an Online error that says where another attempt may succeed. Any other error means
@@ -292,4 +296,11 @@ type Command struct {
 	// Receives each line of standard output and error, split at 1 KiB, including that of processes
 	// the program leaves running; nil discards the output.
 	Output func(line string)
+	// NoWait drops output that exceeds the rate limit, where otherwise the program would wait. The
+	// last lines before the exit are never dropped, and lines are split at 4 KiB. Use it for all
+	// programs whose output is not parsed as a whole.
+	NoWait bool
+	// ExtraOutput gives the program its output as descriptor OutputFD too, which it keeps when it
+	// redirects the standard ones.
+	ExtraOutput bool
 }

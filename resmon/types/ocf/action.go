@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,7 +36,7 @@ const (
 // meanings describes the exit codes for administrators.
 var meanings = map[int]string{
 	failed: "failed", badArguments: "a property does not fit this node", unimplemented: "the agent does not know the action",
-	noPermission: "not allowed", notInstalled: "a program that the agent needs is not installed on this node",
+	noPermission: "not allowed", notInstalled: "a program or file that the agent needs is missing or wrong on this node",
 	notConfigured: "a property is wrong on every node", notRunning: "not running", promoted: "promoted",
 	failedPromoted: "failed while promoted", degraded: "runs, degraded", degradedPromoted: "runs promoted, degraded",
 }
@@ -94,6 +95,7 @@ func (i *instance) environ(action string, depth int, interval, limit time.Durati
 	env = append(env,
 		"OCF_RESOURCE_INSTANCE="+i.resource.ID, "OCF_RESOURCE_TYPE="+i.agent.Name, "OCF_RESOURCE_PROVIDER="+i.agent.Provider,
 		"OCF_CHECK_LEVEL="+strconv.Itoa(depth),
+		"HA_LOGFILE=/dev/fd/"+strconv.Itoa(types.OutputFD), // for ocf_log; agents capture their standard error
 		"OCF_RESKEY_CRM_meta_interval="+strconv.FormatInt(interval.Milliseconds(), 10),
 		"OCF_RESKEY_CRM_meta_timeout="+strconv.FormatInt(limit.Milliseconds(), 10),
 		"OCF_RESKEY_CRM_meta_name="+action, "OCF_RESKEY_CRM_meta_on_node="+i.resource.Node, "OCF_RESKEY_crm_feature_set=3.16.2",
@@ -115,11 +117,19 @@ func (i *instance) environ(action string, depth int, interval, limit time.Durati
 
 // agentOutput collects the reason for a failure from an agent's output.
 type agentOutput struct {
+	keep func(line string) // stores a line for administrators
+
 	mu           sync.Mutex // guards what follows
 	reason, last string
 }
 
+// logPrefix matches what ocf_log puts before a message in HA_LOGFILE: the time, and a tag that ends
+// in the agent's PID.
+var logPrefix = regexp.MustCompile(`^[A-Z][a-z]{2} +\d+ \d\d:\d\d:\d\d +\S+\[\d+\]: +`)
+
 func (w *agentOutput) take(line string) {
+	line = line[len(logPrefix.FindString(line)):]
+	w.keep(strings.TrimPrefix(line, reasonPrefix))
 	line = strings.TrimSpace(line)
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -153,11 +163,11 @@ func (i *instance) run(ctx context.Context, action string, depth int, interval, 
 			return out, err
 		}
 	}
-	output := &agentOutput{}
+	output := &agentOutput{keep: types.KeepOutput(i.env, action)}
 	ended := make(chan error, 1)
 	process, err := i.env.Scope().Start(types.Command{
 		Path: i.path, Args: []string{action}, Env: i.environ(action, depth, interval, limit), Dir: "/",
-		Output: output.take,
+		Output: output.take, NoWait: true, ExtraOutput: true,
 	}, func(how error) { ended <- how })
 	if err != nil {
 		return out, fmt.Errorf("%s: %w", action, err)

@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -76,7 +75,11 @@ func (a *Agents) Find(name string) (types.Kind, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), metadataTime)
 	defer cancel()
-	return a.kind(ctx, path)
+	kind, err := a.kind(ctx, path)
+	if err != nil {
+		return kind, fmt.Errorf("the agent %s is installed, but cannot be used: %w", path, err)
+	}
+	return kind, nil
 }
 
 // split parses a type name.
@@ -255,12 +258,10 @@ func askMetadata(ctx context.Context, path string) ([]byte, error) {
 	switch {
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
-	case err != nil && errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("its interpreter is not installed: %w", err)
 	case err != nil && len(bytes.TrimSpace(output.Bytes())) > 0:
 		return nil, fmt.Errorf("%w: %s", err, bytes.TrimSpace(output.Bytes()))
 	case err != nil:
-		return nil, err
+		return nil, types.ExplainStart(path, err)
 	}
 	return out.Bytes(), nil
 }

@@ -100,7 +100,7 @@ func TestBehaviour(t *testing.T) {
 		{"3", "does not know the action", types.RetryHere},
 		{"4", "not allowed", types.RetryElsewhere},
 		{"6", "a property is wrong on every node", types.RetryNowhere},
-		{"5", "not installed", types.RetryElsewhere},
+		{"5", "a program or file that the agent needs is missing or wrong", types.RetryElsewhere},
 	} {
 		tell("start", c.code)
 		if c.code == "5" {

@@ -136,6 +136,8 @@ func (i *instance) running(ctx context.Context) (*program, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, min(serveTimeout, pending/2), errSlowStart)
 	defer cancel()
 	p, err := startProgram(ctx, i.file, i.env.Environ(), func(c types.Command, exited func(error)) error {
+		record, keep := c.Output, types.KeepOutput(i.env, "plugin")
+		c.Output, c.NoWait = func(line string) { record(line); keep(line) }, true
 		_, err := i.env.Scope().Start(c, exited)
 		return err
 	})

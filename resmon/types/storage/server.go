@@ -193,9 +193,10 @@ func (s *server) Online(ctx context.Context) error {
 	s.program = installed
 	s.running, s.wanted, s.ended, s.last = true, false, ended, ""
 	s.mu.Unlock()
+	keep := types.KeepOutput(s.env, "smbd")
 	process, err := s.env.Scope().Start(types.Command{
 		Path: path, Args: []string{"--foreground", "--no-process-group", "-s", configOf(s.resource.ID)}, Env: s.env.Environ(), Dir: "/",
-		Output: s.recordOutput,
+		Output: func(line string) { s.recordOutput(line); keep(line) }, NoWait: true,
 	}, func(how error) { s.exited(ended, how) })
 	if err != nil {
 		return err
