@@ -75,6 +75,9 @@ func (a Agent) Info() types.Info {
 		info.Properties = append(info.Properties, a.property(p))
 	}
 	info.Properties = append(info.Properties, types.Property{Name: CheckLevel, Format: types.DWORD, Default: uint32(0), Max: 255}, types.YesNo(types.AllowSuspend))
+	for _, name := range timeoutNames {
+		info.Properties = append(info.Properties, types.Number(name, 0))
+	}
 	slices.SortFunc(info.Properties, func(x, y types.Property) int { return cmp.Compare(x.Name, y.Name) })
 	return info
 }

@@ -11,10 +11,6 @@ import (
 	"clusd/resmon/types"
 )
 
-// minTimeout is the minimum timeout of an action. The timeouts that agents suggest assume an idle
-// machine.
-const minTimeout = 20 * time.Second
-
 // code implements the resource type of an agent.
 type code struct {
 	agent Agent
@@ -95,20 +91,6 @@ func (i *instance) setStopped(stopped bool) {
 	i.stopped = stopped
 }
 
-// limit returns the timeout of an action, as suggested by the agent. Start and stop get at least
-// the resource's PendingTimeout.
-func (i *instance) limit(action string, depth int) time.Duration {
-	advertised, _ := i.agent.action(action, depth)
-	limit := max(advertised.Timeout, minTimeout)
-	if action == "start" || action == "stop" {
-		limit = max(limit, i.resource.PendingTimeout)
-		if i.resource.PendingTimeout == 0 {
-			limit = max(limit, types.DefaultPendingTimeout)
-		}
-	}
-	return limit
-}
-
 // Online runs start, and then monitor to verify the result.
 func (i *instance) Online(ctx context.Context) error {
 	if why := i.agent.Refused(); why != "" {
@@ -119,7 +101,9 @@ func (i *instance) Online(ctx context.Context) error {
 		if err := i.remember(success); err != nil {
 			return err
 		}
+		end := i.extendPending(ctx, "start")
 		out, err := i.run(ctx, "start", 0, 0, i.limit("start", 0))
+		end()
 		if err != nil {
 			return err
 		}
@@ -157,7 +141,10 @@ func (i *instance) settled(ctx context.Context) error {
 
 // Offline runs stop and kills any processes that the agent leaves behind.
 func (i *instance) Offline(ctx context.Context) error {
-	return i.exclusively(ctx, false, func(ctx context.Context) error { return i.stop(ctx, i.limit("stop", 0)) })
+	return i.exclusively(ctx, false, func(ctx context.Context) error {
+		defer i.extendPending(ctx, "stop")()
+		return i.stop(ctx, i.limit("stop", 0))
+	})
 }
 
 // stop runs the stop action. It accepts a refusal to stop if the agent also refused the last start.
@@ -292,15 +279,20 @@ func (i *instance) Active(ctx context.Context) (bool, error) {
 }
 
 // Reload applies changed properties to an online resource if the agent supports that. It returns
-// false if they must wait for the next Online.
+// false if they must wait for the next Online. Timeouts always apply at once.
 func (i *instance) Reload(ctx context.Context, r types.Resource) (bool, error) {
 	done := false
 	err := i.exclusively(ctx, false, func(ctx context.Context) error {
-		verb := i.agent.reloadVerb(i.resource.Properties, r.Properties)
+		old := i.resource
+		old.Properties = withTimeouts(old.Properties, r.Properties)
+		verb := i.agent.reloadVerb(old.Properties, r.Properties)
 		if verb == "" {
+			if done = reflect.DeepEqual(old.Properties, r.Properties); done {
+				old = r
+			}
+			i.setResource(old)
 			return nil
 		}
-		old := i.resource
 		i.setResource(r)
 		out, err := i.run(ctx, verb, 0, 0, i.limit(verb, 0))
 		if err == nil && out.code != success {
