@@ -37,7 +37,8 @@ type DB struct {
 	space space
 	feed  feed
 
-	listings registry.Listings
+	listings  registry.Listings
+	questions questions
 
 	// The parts. Each has a pointer back to the DB.
 	holding     leaseHolder

@@ -198,6 +198,7 @@ func (db *DB) Receive(from uint64, frame []byte) {
 	if p := db.members.Load().Find(from); p != nil && len(f.Told) > 0 {
 		db.deliverTold(p.Node, f.Told)
 	}
+	db.receiveExchange(from, f)
 }
 
 // Tell sends data to the OnTold function of the leader. It may be lost. False means that it

@@ -1557,6 +1557,8 @@ type Frame struct {
 	Version       uint32                 `protobuf:"varint,14,opt,name=version,proto3" json:"version,omitempty"`    // newest command version that the sender knows
 	Committed     *EntryID               `protobuf:"bytes,15,opt,name=committed,proto3" json:"committed,omitempty"` // commit-index hint for a candidate
 	Store         *StoreReport           `protobuf:"bytes,16,opt,name=store,proto3" json:"store,omitempty"`
+	Question      *Exchange              `protobuf:"bytes,17,opt,name=question,proto3" json:"question,omitempty"` // for the receiver's DB.OnAsked function
+	Answer        *Exchange              `protobuf:"bytes,18,opt,name=answer,proto3" json:"answer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1703,6 +1705,81 @@ func (x *Frame) GetStore() *StoreReport {
 	return nil
 }
 
+func (x *Frame) GetQuestion() *Exchange {
+	if x != nil {
+		return x.Question
+	}
+	return nil
+}
+
+func (x *Frame) GetAnswer() *Exchange {
+	if x != nil {
+		return x.Answer
+	}
+	return nil
+}
+
+// Exchange is a question from one node to another, or its answer. Neither enters the log.
+type Exchange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"fixed64,1,opt,name=id,proto3" json:"id,omitempty"` // chosen by the asking node
+	Data          []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
+	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"` // in an answer, in place of data
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Exchange) Reset() {
+	*x = Exchange{}
+	mi := &file_pb_clusdb_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Exchange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Exchange) ProtoMessage() {}
+
+func (x *Exchange) ProtoReflect() protoreflect.Message {
+	mi := &file_pb_clusdb_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Exchange.ProtoReflect.Descriptor instead.
+func (*Exchange) Descriptor() ([]byte, []int) {
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *Exchange) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *Exchange) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *Exchange) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
 // StoreReport tells the other replicas about the sender's store.
 type StoreReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1719,7 +1796,7 @@ type StoreReport struct {
 
 func (x *StoreReport) Reset() {
 	*x = StoreReport{}
-	mi := &file_pb_clusdb_proto_msgTypes[17]
+	mi := &file_pb_clusdb_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1731,7 +1808,7 @@ func (x *StoreReport) String() string {
 func (*StoreReport) ProtoMessage() {}
 
 func (x *StoreReport) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[17]
+	mi := &file_pb_clusdb_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1744,7 +1821,7 @@ func (x *StoreReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoreReport.ProtoReflect.Descriptor instead.
 func (*StoreReport) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{17}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *StoreReport) GetIndex() uint64 {
@@ -1806,7 +1883,7 @@ type EntryID struct {
 
 func (x *EntryID) Reset() {
 	*x = EntryID{}
-	mi := &file_pb_clusdb_proto_msgTypes[18]
+	mi := &file_pb_clusdb_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1818,7 +1895,7 @@ func (x *EntryID) String() string {
 func (*EntryID) ProtoMessage() {}
 
 func (x *EntryID) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[18]
+	mi := &file_pb_clusdb_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1831,7 +1908,7 @@ func (x *EntryID) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntryID.ProtoReflect.Descriptor instead.
 func (*EntryID) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{18}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *EntryID) GetIndex() uint64 {
@@ -1860,7 +1937,7 @@ type ReportReply struct {
 
 func (x *ReportReply) Reset() {
 	*x = ReportReply{}
-	mi := &file_pb_clusdb_proto_msgTypes[19]
+	mi := &file_pb_clusdb_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1872,7 +1949,7 @@ func (x *ReportReply) String() string {
 func (*ReportReply) ProtoMessage() {}
 
 func (x *ReportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[19]
+	mi := &file_pb_clusdb_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1885,7 +1962,7 @@ func (x *ReportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportReply.ProtoReflect.Descriptor instead.
 func (*ReportReply) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{19}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ReportReply) GetDown() bool {
@@ -1928,7 +2005,7 @@ type LeaseMessage struct {
 
 func (x *LeaseMessage) Reset() {
 	*x = LeaseMessage{}
-	mi := &file_pb_clusdb_proto_msgTypes[20]
+	mi := &file_pb_clusdb_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1940,7 +2017,7 @@ func (x *LeaseMessage) String() string {
 func (*LeaseMessage) ProtoMessage() {}
 
 func (x *LeaseMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[20]
+	mi := &file_pb_clusdb_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1953,7 +2030,7 @@ func (x *LeaseMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseMessage.ProtoReflect.Descriptor instead.
 func (*LeaseMessage) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{20}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *LeaseMessage) GetNode() uint32 {
@@ -2044,7 +2121,7 @@ type Session_Done struct {
 
 func (x *Session_Done) Reset() {
 	*x = Session_Done{}
-	mi := &file_pb_clusdb_proto_msgTypes[21]
+	mi := &file_pb_clusdb_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2056,7 +2133,7 @@ func (x *Session_Done) String() string {
 func (*Session_Done) ProtoMessage() {}
 
 func (x *Session_Done) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[21]
+	mi := &file_pb_clusdb_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2106,7 +2183,7 @@ type Event_EventOp struct {
 
 func (x *Event_EventOp) Reset() {
 	*x = Event_EventOp{}
-	mi := &file_pb_clusdb_proto_msgTypes[22]
+	mi := &file_pb_clusdb_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2118,7 +2195,7 @@ func (x *Event_EventOp) String() string {
 func (*Event_EventOp) ProtoMessage() {}
 
 func (x *Event_EventOp) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[22]
+	mi := &file_pb_clusdb_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2291,7 +2368,7 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\vincarnation\x18\x05 \x01(\x04R\vincarnation\x12\x12\n" +
 	"\x04boot\x18\x06 \x01(\x04R\x04boot\x12\x14\n" +
 	"\x05since\x18\a \x01(\x04R\x05since\x12\x18\n" +
-	"\aserving\x18\b \x01(\x04R\aserving\"\x94\x05\n" +
+	"\aserving\x18\b \x01(\x04R\aserving\"\xf8\x05\n" +
 	"\x05Frame\x12\x12\n" +
 	"\x04raft\x18\x01 \x03(\fR\x04raft\x12\x18\n" +
 	"\aforward\x18\x02 \x03(\fR\aforward\x124\n" +
@@ -2310,7 +2387,13 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\x04told\x18\r \x01(\fR\x04told\x12\x18\n" +
 	"\aversion\x18\x0e \x01(\rR\aversion\x123\n" +
 	"\tcommitted\x18\x0f \x01(\v2\x15.clusd.clusdb.EntryIDR\tcommitted\x12/\n" +
-	"\x05store\x18\x10 \x01(\v2\x19.clusd.clusdb.StoreReportR\x05store\"\xc7\x01\n" +
+	"\x05store\x18\x10 \x01(\v2\x19.clusd.clusdb.StoreReportR\x05store\x122\n" +
+	"\bquestion\x18\x11 \x01(\v2\x16.clusd.clusdb.ExchangeR\bquestion\x12.\n" +
+	"\x06answer\x18\x12 \x01(\v2\x16.clusd.clusdb.ExchangeR\x06answer\"D\n" +
+	"\bExchange\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
+	"\x04data\x18\x02 \x01(\fR\x04data\x12\x14\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\"\xc7\x01\n" +
 	"\vStoreReport\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\x06R\x06digest\x12\x1c\n" +
@@ -2395,7 +2478,7 @@ func file_pb_clusdb_proto_rawDescGZIP() []byte {
 }
 
 var file_pb_clusdb_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_pb_clusdb_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_pb_clusdb_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_pb_clusdb_proto_goTypes = []any{
 	(GuardKind)(0),         // 0: clusd.clusdb.GuardKind
 	(OpKind)(0),            // 1: clusd.clusdb.OpKind
@@ -2417,12 +2500,13 @@ var file_pb_clusdb_proto_goTypes = []any{
 	(*LeaseState)(nil),     // 17: clusd.clusdb.LeaseState
 	(*LeaseNode)(nil),      // 18: clusd.clusdb.LeaseNode
 	(*Frame)(nil),          // 19: clusd.clusdb.Frame
-	(*StoreReport)(nil),    // 20: clusd.clusdb.StoreReport
-	(*EntryID)(nil),        // 21: clusd.clusdb.EntryID
-	(*ReportReply)(nil),    // 22: clusd.clusdb.ReportReply
-	(*LeaseMessage)(nil),   // 23: clusd.clusdb.LeaseMessage
-	(*Session_Done)(nil),   // 24: clusd.clusdb.Session.Done
-	(*Event_EventOp)(nil),  // 25: clusd.clusdb.Event.EventOp
+	(*Exchange)(nil),       // 20: clusd.clusdb.Exchange
+	(*StoreReport)(nil),    // 21: clusd.clusdb.StoreReport
+	(*EntryID)(nil),        // 22: clusd.clusdb.EntryID
+	(*ReportReply)(nil),    // 23: clusd.clusdb.ReportReply
+	(*LeaseMessage)(nil),   // 24: clusd.clusdb.LeaseMessage
+	(*Session_Done)(nil),   // 25: clusd.clusdb.Session.Done
+	(*Event_EventOp)(nil),  // 26: clusd.clusdb.Event.EventOp
 }
 var file_pb_clusdb_proto_depIdxs = []int32{
 	4,  // 0: clusd.clusdb.Command.who:type_name -> clusd.clusdb.Who
@@ -2431,28 +2515,30 @@ var file_pb_clusdb_proto_depIdxs = []int32{
 	0,  // 3: clusd.clusdb.Guard.kind:type_name -> clusd.clusdb.GuardKind
 	1,  // 4: clusd.clusdb.Op.kind:type_name -> clusd.clusdb.OpKind
 	2,  // 5: clusd.clusdb.Result.code:type_name -> clusd.clusdb.Code
-	24, // 6: clusd.clusdb.Session.done:type_name -> clusd.clusdb.Session.Done
+	25, // 6: clusd.clusdb.Session.done:type_name -> clusd.clusdb.Session.Done
 	4,  // 7: clusd.clusdb.Event.who:type_name -> clusd.clusdb.Who
-	25, // 8: clusd.clusdb.Event.ops:type_name -> clusd.clusdb.Event.EventOp
+	26, // 8: clusd.clusdb.Event.ops:type_name -> clusd.clusdb.Event.EventOp
 	15, // 9: clusd.clusdb.LeaseCommand.constants:type_name -> clusd.clusdb.LeaseConstants
 	18, // 10: clusd.clusdb.LeaseState.nodes:type_name -> clusd.clusdb.LeaseNode
 	15, // 11: clusd.clusdb.LeaseState.constants:type_name -> clusd.clusdb.LeaseConstants
-	23, // 12: clusd.clusdb.Frame.renewal:type_name -> clusd.clusdb.LeaseMessage
-	23, // 13: clusd.clusdb.Frame.grant:type_name -> clusd.clusdb.LeaseMessage
-	23, // 14: clusd.clusdb.Frame.refusal:type_name -> clusd.clusdb.LeaseMessage
-	23, // 15: clusd.clusdb.Frame.ack:type_name -> clusd.clusdb.LeaseMessage
-	23, // 16: clusd.clusdb.Frame.join:type_name -> clusd.clusdb.LeaseMessage
-	23, // 17: clusd.clusdb.Frame.stopped:type_name -> clusd.clusdb.LeaseMessage
-	23, // 18: clusd.clusdb.Frame.left:type_name -> clusd.clusdb.LeaseMessage
-	23, // 19: clusd.clusdb.Frame.server_dead:type_name -> clusd.clusdb.LeaseMessage
-	21, // 20: clusd.clusdb.Frame.committed:type_name -> clusd.clusdb.EntryID
-	20, // 21: clusd.clusdb.Frame.store:type_name -> clusd.clusdb.StoreReport
-	7,  // 22: clusd.clusdb.Session.Done.result:type_name -> clusd.clusdb.Result
-	23, // [23:23] is the sub-list for method output_type
-	23, // [23:23] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	24, // 12: clusd.clusdb.Frame.renewal:type_name -> clusd.clusdb.LeaseMessage
+	24, // 13: clusd.clusdb.Frame.grant:type_name -> clusd.clusdb.LeaseMessage
+	24, // 14: clusd.clusdb.Frame.refusal:type_name -> clusd.clusdb.LeaseMessage
+	24, // 15: clusd.clusdb.Frame.ack:type_name -> clusd.clusdb.LeaseMessage
+	24, // 16: clusd.clusdb.Frame.join:type_name -> clusd.clusdb.LeaseMessage
+	24, // 17: clusd.clusdb.Frame.stopped:type_name -> clusd.clusdb.LeaseMessage
+	24, // 18: clusd.clusdb.Frame.left:type_name -> clusd.clusdb.LeaseMessage
+	24, // 19: clusd.clusdb.Frame.server_dead:type_name -> clusd.clusdb.LeaseMessage
+	22, // 20: clusd.clusdb.Frame.committed:type_name -> clusd.clusdb.EntryID
+	21, // 21: clusd.clusdb.Frame.store:type_name -> clusd.clusdb.StoreReport
+	20, // 22: clusd.clusdb.Frame.question:type_name -> clusd.clusdb.Exchange
+	20, // 23: clusd.clusdb.Frame.answer:type_name -> clusd.clusdb.Exchange
+	7,  // 24: clusd.clusdb.Session.Done.result:type_name -> clusd.clusdb.Result
+	25, // [25:25] is the sub-list for method output_type
+	25, // [25:25] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_pb_clusdb_proto_init() }
@@ -2466,7 +2552,7 @@ func file_pb_clusdb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_pb_clusdb_proto_rawDesc), len(file_pb_clusdb_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   23,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

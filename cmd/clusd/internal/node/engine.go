@@ -97,6 +97,8 @@ func startFailover(ctx context.Context, c *config.Config, db *clusdb.DB, logs *l
 			n.failed <- err
 		}
 	})
+	db.OnAsked(engine.OutputServer(n.monitor.Output))
+	go n.pruneOutput(run) // a stalled disk must not delay a stop or a reload
 	n.wg.Go(func() { n.publishTypes(run) })
 	n.wg.Go(func() { n.keepPeers(run, peers, changed) })
 	n.wg.Go(func() { keepStopBudget(run, db, n.monitor.StopBudget) })
@@ -112,7 +114,8 @@ func MonitorOptions(c *config.Config) (resmon.Options, error) {
 	types, err := all.New(c.ResourceDirs)
 	return resmon.Options{
 		Dir: dir, Spare: filepath.Dir(dir) != c.Dir, Types: types, SelfFence: c.SelfFence, SuspendLimit: c.SuspendLimit, Watchdog: c.Watchdog,
-		HostArgs: []string{"--" + OCFFlag + "=" + c.ResourceDirs.OCF, "--" + TypesFlag + "=" + c.ResourceDirs.Plugin},
+		OutputDir: filepath.Join(c.Dir, "output"),
+		HostArgs:  []string{"--" + OCFFlag + "=" + c.ResourceDirs.OCF, "--" + TypesFlag + "=" + c.ResourceDirs.Plugin},
 	}, err
 }
 

@@ -1,0 +1,116 @@
+package clusdb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"clusd/clusdb/lease"
+	"clusd/clusdb/pb"
+	"clusd/clusdb/registry"
+)
+
+// Limits on questions between nodes.
+const (
+	maxQuestions    = 16              // that a node answers at once
+	answerTimeout   = 2 * time.Second // for the OnAsked function
+	questionTimeout = 3 * time.Second // for the whole exchange
+)
+
+// ErrNoAnswer reports that a node did not answer AskNode.
+var ErrNoAnswer = errors.New("the node does not answer")
+
+// questions is the state of AskNode and OnAsked.
+type questions struct {
+	handler   atomic.Pointer[func(context.Context, []byte) ([]byte, error)]
+	answering atomic.Int32
+	waiting   sync.Map // chan *pb.Exchange, by awaitedAnswer
+}
+
+type awaitedAnswer struct{ from, id uint64 }
+
+// OnAsked registers the function that answers AskNode on this node. Calls are concurrent, and must
+// return when their context ends. An answer may have at most 1 MiB.
+func (db *DB) OnAsked(f func(ctx context.Context, question []byte) (answer []byte, err error)) {
+	db.questions.handler.Store(&f)
+}
+
+// AskNode passes a question to the OnAsked function of a node, and returns the answer. Both travel
+// over the encrypted connection between the two nodes, and neither is written to the raft log. The
+// question is not repeated: if it or its answer is lost, the error is ErrNoAnswer. Asking another
+// node fails with ErrOldNodes until all nodes have been upgraded.
+func (db *DB) AskNode(ctx context.Context, node uint32, question []byte) ([]byte, error) {
+	if node == db.NodeID() {
+		return db.answerQuestion(ctx, question)
+	}
+	if !db.AllKnow(registry.MaintenanceVersion) {
+		return nil, ErrOldNodes
+	}
+	key := awaitedAnswer{db.members.Load().ReplicaOf(lease.NodeID(node)), rand.Uint64()} //nolint:gosec // no secret
+	answered := make(chan *pb.Exchange, 1)
+	db.questions.waiting.Store(key, answered)
+	defer db.questions.waiting.Delete(key)
+	if key.from == 0 || !db.sendFrame(key.from, false, &pb.Frame{Question: &pb.Exchange{Id: key.id, Data: question}}) {
+		return nil, ErrNoAnswer
+	}
+	select {
+	case a := <-answered:
+		if a.Error != "" {
+			return nil, errors.New(a.Error)
+		}
+		return a.Data, nil
+	case <-time.After(questionTimeout):
+		return nil, ErrNoAnswer
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-db.done:
+		return nil, ErrClosed
+	}
+}
+
+// answerQuestion calls the OnAsked function.
+func (db *DB) answerQuestion(ctx context.Context, question []byte) ([]byte, error) {
+	defer db.questions.answering.Add(-1)
+	if db.questions.answering.Add(1) > maxQuestions {
+		return nil, fmt.Errorf("the node is answering %d other questions", maxQuestions)
+	}
+	handler := db.questions.handler.Load()
+	if handler == nil {
+		return nil, errors.New("the node is starting")
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	answer, err := (*handler)(ctx, question)
+	if len(answer) > maxFrame {
+		return nil, fmt.Errorf("the answer has %d bytes, and the limit is %d", len(answer), maxFrame)
+	}
+	return answer, err
+}
+
+// receiveExchange handles the question or answer in a frame. It does not block.
+func (db *DB) receiveExchange(from uint64, f *pb.Frame) {
+	if a := f.Answer; a != nil {
+		if answered, ok := db.questions.waiting.LoadAndDelete(awaitedAnswer{from, a.Id}); ok {
+			answered.(chan *pb.Exchange) <- a
+		}
+	}
+	if f.Question == nil {
+		return
+	}
+	if p := db.members.Load().Find(from); p == nil || p.Witness { // a witness holds no data, and may read none
+		return
+	}
+	go func() {
+		a := &pb.Exchange{Id: f.Question.Id}
+		var err error
+		if a.Data, err = db.answerQuestion(db.ctx, f.Question.Data); err != nil {
+			a.Data, a.Error = nil, strings.ToValidUTF8(err.Error(), "?")
+		}
+		db.sendFrame(from, false, &pb.Frame{Answer: a})
+	}()
+}
