@@ -317,6 +317,17 @@ func (r *resource) prove(ctx context.Context) error {
 
 // active reports whether any part of the resource is running.
 func (r *resource) active(ctx context.Context) (bool, error) {
+	if !r.contained() { // otherwise the type would only repeat the scan of the scope
+		if active, err := r.typeActive(ctx); err != nil || active {
+			return active, err
+		}
+	}
+	empty, err := r.scope.Empty()
+	return !empty, err
+}
+
+// typeActive asks the resource's type whether the resource is running.
+func (r *resource) typeActive(ctx context.Context) (bool, error) {
 	ctx, cancel := types.Sooner(ctx, errLate)
 	defer cancel()
 	r.mu.Lock()
@@ -324,12 +335,7 @@ func (r *resource) active(ctx context.Context) (bool, error) {
 	r.mu.Unlock()
 	done := r.server.calls.enter(r.id)
 	defer done()
-	active, err := instance.Active(ctx)
-	if err != nil || active {
-		return active, err
-	}
-	empty, err := r.scope.Empty()
-	return !empty, err
+	return instance.Active(ctx)
 }
 
 // configure applies a new configuration. Poll settings apply at once, as does everything else if

@@ -280,7 +280,7 @@ func (r Root) orphans(hosts func() []int, ids []string) ([]int, error) {
 		if !slices.Contains(pids, p.pid) {
 			return false
 		}
-		p.marks = marksOf(p)
+		p.marks = new(procReader).marksOf(p)
 		return p.in(r.mark()) && !r.of(p, ids)
 	})
 	return slices.DeleteFunc(pids, func(pid int) bool { return slices.Contains(spared, pid) }), err

@@ -33,13 +33,43 @@ func (p proc) in(mark string) bool {
 
 // scan reads /proc and returns all processes with their tags.
 func scan() ([]proc, error) {
+	var r procReader
 	all, err := processes()
 	for i, p := range all {
 		if !p.zombie {
-			all[i].marks = marksOf(p)
+			all[i].marks = r.marksOf(p)
 		}
 	}
 	return all, err
+}
+
+// procReader reads files of /proc into one buffer. A scan reads two files of every process.
+// os.ReadFile would add several system calls and allocations for each.
+type procReader struct{ buf []byte }
+
+// read returns the contents of a file. They are valid until the next call.
+func (r *procReader) read(path string) ([]byte, error) {
+	fd, err := unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	for errors.Is(err, unix.EINTR) {
+		fd, err = unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	}
+	if err != nil {
+		return nil, &fs.PathError{Op: "open", Path: path, Err: err}
+	}
+	defer unix.Close(fd) //nolint:errcheck // only read
+	for r.buf = r.buf[:0]; ; {
+		r.buf = slices.Grow(r.buf, 4096)
+		n, err := unix.Read(fd, r.buf[len(r.buf):cap(r.buf)])
+		switch {
+		case errors.Is(err, unix.EINTR):
+		case err != nil:
+			return r.buf, &fs.PathError{Op: "read", Path: path, Err: err}
+		case n == 0:
+			return r.buf, nil
+		default:
+			r.buf = r.buf[:len(r.buf)+n]
+		}
+	}
 }
 
 // sharedScans lets concurrent callers share one scan of /proc. A scan costs more than all other
@@ -186,13 +216,13 @@ func noneLeft(find func() ([]int, error)) func() (bool, error) {
 // marksOf returns the scope tags of a process. There may be several, since a whole cluster may be a
 // resource of another one. Once the main thread has exited, the environment is readable only
 // through the other threads.
-func marksOf(p proc) (marks []string) {
+func (r *procReader) marksOf(p proc) (marks []string) {
 	dir := "/proc/" + strconv.Itoa(p.pid)
-	env, err := os.ReadFile(dir + "/environ") // empty for an exited process or a kernel thread
+	env, err := r.read(dir + "/environ") // empty for an exited process
 	if len(env) == 0 && p.threads > 1 && !errors.Is(err, fs.ErrPermission) {
 		threads, _ := os.ReadDir(dir + "/task")
 		for i := 0; i < len(threads) && len(env) == 0; i++ {
-			env, _ = os.ReadFile(dir + "/task/" + threads[i].Name() + "/environ")
+			env, _ = r.read(dir + "/task/" + threads[i].Name() + "/environ")
 		}
 	}
 	for v := range bytes.SplitSeq(env, []byte{0}) {
@@ -203,6 +233,7 @@ func marksOf(p proc) (marks []string) {
 	return marks
 }
 
+// processes returns all processes except kernel threads, which belong to no scope.
 func processes() ([]proc, error) {
 	dir, err := os.Open("/proc")
 	if err != nil {
@@ -214,12 +245,13 @@ func processes() ([]proc, error) {
 		return nil, err
 	}
 	var all []proc
+	var r procReader
 	for _, name := range names {
 		pid, err := strconv.Atoi(name)
 		if err != nil {
 			continue
 		}
-		stat, err := os.ReadFile("/proc/" + name + "/stat")
+		stat, err := r.read("/proc/" + name + "/stat")
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ESRCH) {
 			continue
 		}
@@ -227,7 +259,7 @@ func processes() ([]proc, error) {
 			return nil, err
 		}
 		fields := afterName(stat)
-		if len(fields) < 20 {
+		if len(fields) < 20 || hasFlag(fields, flagKernelThread) {
 			continue
 		}
 		parent, _ := strconv.Atoi(fields[1])
@@ -249,10 +281,17 @@ func afterName(stat []byte) []string {
 }
 
 // exits reports whether the stat fields of a thread show that it is exiting.
-func exits(fields []string) bool {
-	const exiting = 0x4 // PF_EXITING of Linux
+func exits(fields []string) bool { return hasFlag(fields, flagExiting) }
+
+// Flags of a thread in its stat file.
+const (
+	flagExiting      = 0x4      // PF_EXITING of Linux
+	flagKernelThread = 0x200000 // PF_KTHREAD
+)
+
+func hasFlag(fields []string, flag uint64) bool {
 	flags, _ := strconv.ParseUint(fields[6], 10, 64)
-	return flags&exiting != 0
+	return flags&flag != 0
 }
 
 // dying returns the processes whose threads are all exiting but have not all exited. Their
