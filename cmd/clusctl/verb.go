@@ -210,7 +210,7 @@ func resourceVerbs() []verb {
 		{
 			use: "restart NAME", short: "Restart a resource and its dependents", ask: "Restart",
 			do:    ops.AtMostOnce((*client.Object).Restart),
-			until: ops.StateIn("Online", "Offline", "Failed"), state: restartState,
+			until: hasSettled, goal: settledState, state: restartState,
 		},
 		{use: "fail NAME", short: "Make a resource fail, to test recovery", do: ops.AtMostOnce(ops.FailResource), ask: "Fail"},
 		{

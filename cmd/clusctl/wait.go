@@ -29,8 +29,8 @@ type goal int
 
 const (
 	anyState     goal = iota // every state that ends the wait, except Failed
-	settledState             // likewise, but a group that is not online must have no work left
-	onlineState              // Online, for confirmTime
+	settledState             // Online for confirmTime, or a state other than Failed with no work left
+	onlineState              // Online for confirmTime
 )
 
 // position is the state of an object, with the node and group of those that have one.
@@ -72,6 +72,7 @@ type waiter struct {
 	entered time.Time // when last was first seen, or when the confirmation began again
 	asked   time.Time // of the last why question in this position
 	since   time.Time // the server's time of the last state change, when the confirmation began
+	waits   string    // the last reason for waiting that was printed
 	idle    int       // consecutive answers that showed no work left
 }
 
@@ -100,10 +101,10 @@ func (a *app) wait(ctx context.Context, class *client.Class, name string, v *ver
 		return outcome
 	case ctx.Err() != nil:
 		return exit.Classify(ctx, ctx.Err())
-	case v.goal == onlineState && w.last.state == "Online": // the limit is shorter than the confirmation
+	case v.goal != anyState && w.last.state == "Online": // the limit is shorter than the confirmation
 		return nil
 	}
-	return exit.Errorf(exit.Timeout, "%s %q is still %s at the end of --wait-timeout", class.Noun, name, w.last)
+	return exit.Errorf(exit.Timeout, "timed out: %s %q is still %s", class.Noun, name, w.last)
 }
 
 // awaitOnline waits until a group that was asked to start is online, or has failed for good.
@@ -122,7 +123,12 @@ func (w *waiter) see(class *client.Class, name string, now position) {
 		return
 	}
 	w.last, w.entered, w.asked, w.idle = now, time.Now(), time.Time{}, 0
-	fmt.Fprintf(os.Stderr, "%6.1fs  %s %q is %s\n", time.Since(w.began).Seconds(), class.Noun, name, now)
+	w.report(fmt.Sprintf("%s %q is %s", class.Noun, name, now))
+}
+
+// report prints a line of progress.
+func (w *waiter) report(text string) {
+	fmt.Fprintf(os.Stderr, "%6.1fs  %s\n", time.Since(w.began).Seconds(), text)
 }
 
 // poll reads the state, and reports whether it is the final one.
@@ -138,7 +144,7 @@ func (w *waiter) poll(c *client.Client, o *client.Object) (done bool, err error)
 	switch {
 	case !w.verb.until(now.state):
 		return false, nil
-	case now.state == "Online" && w.verb.goal == onlineState:
+	case now.state == "Online" && w.verb.goal != anyState:
 		return w.confirmed(o)
 	case now.state == "Failed", now.state != "Online" && w.verb.goal != anyState:
 		return w.final(o)
@@ -157,7 +163,7 @@ func (w *waiter) confirmed(o *client.Object) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if first || !since.Equal(w.since) {
+	if first || since.Sub(w.since).Abs() > pollInterval { // the server's conversion to wall time may vary a little
 		w.since, w.entered, w.asked = since, time.Now(), time.Now()
 		return false, nil
 	}
@@ -194,6 +200,10 @@ func (w *waiter) final(o *client.Object) (bool, error) {
 	}
 	w.asked = time.Now()
 	if answer != nil && w.expects(answer) {
+		if answer.Waits != "" && answer.Waits != w.waits {
+			w.report("it does not start yet: " + printable.String(answer.Waits))
+		}
+		w.waits = answer.Waits
 		w.idle = 0
 		return false, nil
 	}

@@ -43,6 +43,7 @@ func TestWaitOutcome(t *testing.T) {
 		"empty":                {"online", isOffline, isOffline, 0, idle, idle, "has no resources"},
 		"empty, other server":  {"online", isOffline, isOffline, 0, `{}`, `{}`, "has no resources"},
 		"fails after its move": {"move", isOffline, failed, 2, busy, broken, "has failed"},
+		"exits at once there":  {"move", isOnline, failed, 1, idle, broken, "has failed"},
 		"moves while offline":  {"move", isOffline, isOffline, 0, idle, idle, ""},
 	} {
 		var asked atomic.Int32
