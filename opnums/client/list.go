@@ -89,24 +89,33 @@ const GetResourceType = 0x2d
 
 // CreateGroup creates a group. A kind other than 0 is its CLUSGROUP_TYPE.
 func (c *Client) CreateGroup(name string, kind uint32) (err error) {
+	var out *createOut
 	if kind == 0 {
-		_, err = call[createOut](c, Groups.create, &nameIn{name})
+		out, err = call[createOut](c, Groups.create, &nameIn{name})
 	} else {
-		_, err = call[wire.CreateGroupExOut](c, 129, &wire.CreateGroupExIn{GroupName: name, GroupInfo: &wire.CreateGroupInfo{Version: 1, GroupType: kind}})
+		out, err = call[createOut](c, 129, &wire.CreateGroupExIn{GroupName: name, GroupInfo: &wire.CreateGroupInfo{Version: 1, GroupType: kind}})
 	}
 	if err != nil {
 		return fmt.Errorf("group %q: %w", name, err)
 	}
+	c.release(Groups, out.Handle)
 	return nil
+}
+
+// release closes the handle of a new object. The object exists whether or not that succeeds, and
+// the server releases a leftover handle when the connection closes.
+func (c *Client) release(class *Class, h ndr.Handle) {
+	_, _ = call[closeOut](c, class.close, &handleIn{h})
 }
 
 // CreateResource creates a resource of type kind in a group.
 func (c *Client) CreateResource(group, name, kind string) error {
 	return c.With(Groups, group, func(g *Object) error {
-		_, err := call[wire.CreateResourceOut](c, 9, &wire.CreateResourceIn{Group: wire.HGroup(g.h), ResourceName: name, ResourceType: kind})
+		out, err := call[wire.CreateResourceOut](c, 9, &wire.CreateResourceIn{Group: wire.HGroup(g.h), ResourceName: name, ResourceType: kind})
 		if err != nil {
 			return fmt.Errorf("resource %q of type %q: %w", name, kind, err)
 		}
+		c.release(Resources, ndr.Handle(out.Resource))
 		return nil
 	})
 }
