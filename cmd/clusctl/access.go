@@ -46,7 +46,7 @@ which clusd user list and clusctl cluster access list show.`,
 				return nil
 			}
 			if use != "grant" && !yes {
-				if err := confirm(cmd.Context(), fmt.Sprintf("Take access away from %s?", args[0])); err != nil {
+				if err := confirm(cmd.Context(), fmt.Sprintf("Revoke the access of %s?", args[0])); err != nil {
 					return err
 				}
 			}

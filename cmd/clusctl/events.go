@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -132,17 +131,17 @@ func (f *follower) follow(c *client.Client) (done bool, err error) {
 // write prints one event in the selected output format.
 func (f *follower) write(at time.Time, e *client.PortEvent) error {
 	timed := struct {
-		Time             time.Time `json:"time" yaml:"time"`
-		client.PortEvent `yaml:",inline"`
+		Time time.Time `json:"time"`
+		client.PortEvent
 	}{at, *e}
 	switch f.format {
 	case "json":
-		return json.NewEncoder(f.out).Encode(timed)
+		return encodeJSON(f.out, "", timed)
 	case "yaml":
 		fmt.Fprintln(f.out, "---")
 		return encode(f.out, "yaml", timed)
 	case "name":
-		fmt.Fprintln(f.out, e.Name)
+		fmt.Fprintln(f.out, printable.String(e.Name))
 		return nil
 	}
 	line := fmt.Sprintf("%s  %-9s  %-24s  %s", at.Format("15:04:05.000"), e.Object, printable.String(e.Name), printable.String(e.What))

@@ -16,6 +16,7 @@ import (
 
 	"clusd/cmd/clusctl/internal/compat"
 	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/printable"
 )
 
 // version is set by the Makefile.
@@ -31,7 +32,7 @@ func main() {
 	err := newApp().root().ExecuteContext(ctx)
 	stop()
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "clusctl:", strings.ReplaceAll(err.Error(), "\n", "\n  "))
+		fmt.Fprintln(os.Stderr, "clusctl:", strings.ReplaceAll(printable.Lines(err.Error()), "\n", "\n  "))
 	}
 	os.Exit(exit.Code(err))
 }

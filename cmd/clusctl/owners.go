@@ -68,8 +68,12 @@ func wouldOwn(c *client.Client, out io.Writer, class *client.Class, name string,
 		}
 	}
 	if err == nil {
-		will := map[*client.Class]string{client.Groups: "prefer", client.Resources: "run on"}[class]
-		fmt.Fprintln(out, printable.String(fmt.Sprintf("would let %s %q %s %s", class.Noun, name, will, strings.Join(nodes, ", "))))
+		kind := map[*client.Class]string{client.Groups: "preferred", client.Resources: "possible"}[class]
+		list := strings.Join(nodes, ", ")
+		if list == "-" {
+			list = "none"
+		}
+		fmt.Fprintln(out, printable.String(fmt.Sprintf("would set the %s owners of %s %q: %s", kind, class.Noun, name, list)))
 	}
 	return err
 }

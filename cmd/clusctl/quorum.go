@@ -13,17 +13,17 @@ import (
 
 // votes is the result of the quorum command.
 type votes struct {
-	Mode    string `json:"mode" yaml:"mode"`
-	Witness string `json:"witness,omitempty" yaml:"witness,omitempty"`
-	Nodes   []vote `json:"nodes" yaml:"nodes"`
+	Mode    string `json:"mode"`
+	Witness string `json:"witness,omitempty"`
+	Nodes   []vote `json:"nodes"`
 }
 
 type vote struct {
-	Node     string `json:"node" yaml:"node"`
-	State    string `json:"state" yaml:"state"`
-	Assigned string `json:"assigned" yaml:"assigned"` // NodeWeight
-	Current  string `json:"current" yaml:"current"`   // DynamicWeight
-	Survives string `json:"survives" yaml:"survives"` // whether the cluster keeps quorum without it; "-" if it is down
+	Node     string `json:"node"`
+	State    string `json:"state"`
+	Assigned string `json:"assigned"` // NodeWeight
+	Current  string `json:"current"`  // DynamicWeight
+	Survives string `json:"survives"` // whether the cluster keeps quorum without it; "-" if it is down
 }
 
 func (a *app) quorumCommand() *cobra.Command {
@@ -138,12 +138,14 @@ A separate witness machine is not a resource: see clusd witness.`,
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return a.run(cmd.Context(), func(c *client.Client) error {
 			if *dry {
+				change := "would remove the witness"
 				if args[0] != "-" {
+					change = fmt.Sprintf("would use resource %q as the witness", args[0])
 					if err := c.With(client.Resources, args[0], mustExist); err != nil {
 						return err
 					}
 				}
-				fmt.Fprintln(cmd.OutOrStdout(), printable.String("would make the witness "+args[0]))
+				fmt.Fprintln(cmd.OutOrStdout(), change)
 				return nil
 			}
 			name, log := args[0], uint32(client.WithWitness)

@@ -19,17 +19,17 @@ import (
 
 // report is the result of the status command.
 type report struct {
-	Cluster  string              `json:"cluster" yaml:"cluster"`
-	Node     string              `json:"node" yaml:"node"`                           // the node that answered
-	Version  string              `json:"version" yaml:"version"`                     // the Windows version that the cluster reports
-	Program  string              `json:"program,omitempty" yaml:"program,omitempty"` // the version of clusd on Node
-	Well     bool                `json:"well" yaml:"well"`
-	Problems []string            `json:"problems" yaml:"problems"`
-	Notes    []string            `json:"notes,omitempty" yaml:"notes,omitempty"` // harmless unless something else fails
-	Timing   *clusterTiming      `json:"timing,omitempty" yaml:"timing,omitempty"`
-	Survives []survives          `json:"survives" yaml:"survives"`
-	Tables   map[string][]object `json:"objects" yaml:"objects"`
-	Failures []failedResource    `json:"failures,omitempty" yaml:"failures,omitempty"` // of the first maxProblems groups
+	Cluster  string              `json:"cluster"`
+	Node     string              `json:"node"`              // the node that answered
+	Version  string              `json:"version"`           // the Windows version that the cluster reports
+	Program  string              `json:"program,omitempty"` // the version of clusd on Node
+	Well     bool                `json:"well"`
+	Problems []string            `json:"problems"`
+	Notes    []string            `json:"notes,omitempty"` // harmless unless something else fails
+	Timing   *clusterTiming      `json:"timing,omitempty"`
+	Survives []survives          `json:"survives"`
+	Tables   map[string][]object `json:"objects"`
+	Failures []failedResource    `json:"failures,omitempty"` // of the first maxProblems groups
 }
 
 // Limits that keep the report on one screen. -o wide ignores them.
@@ -40,23 +40,23 @@ const (
 
 // failedResource is a failure that one of the problems names.
 type failedResource struct {
-	Group    string   `json:"group" yaml:"group"`
-	Resource string   `json:"resource" yaml:"resource"`
-	Failure  *failure `json:"failure" yaml:"failure"`
+	Group    string   `json:"group"`
+	Resource string   `json:"resource"`
+	Failure  *failure `json:"failure"`
 
 	problem int // index in report.Problems
 }
 
 type object struct {
-	Name  string `json:"name" yaml:"name"`
-	State string `json:"state" yaml:"state"`
-	Owner string `json:"owner,omitempty" yaml:"owner,omitempty"`
+	Name  string `json:"name"`
+	State string `json:"state"`
+	Owner string `json:"owner,omitempty"`
 }
 
 // survives records whether the cluster would keep quorum if a running node failed next.
 type survives struct {
-	Node string `json:"node" yaml:"node"`
-	OK   bool   `json:"ok" yaml:"ok"`
+	Node string `json:"node"`
+	OK   bool   `json:"ok"`
 }
 
 // advice gives the next step for each unhealthy state. All other states are healthy.
@@ -346,7 +346,7 @@ func (r *report) print(s *screen, format string) error {
 			return err
 		}
 	case "name":
-		fmt.Fprintln(s, r.Cluster)
+		fmt.Fprintln(s, printable.String(r.Cluster))
 	default:
 		r.text(s, format == "wide")
 	}

@@ -15,11 +15,11 @@ import (
 
 // clusterTiming describes the heartbeat settings in force.
 type clusterTiming struct {
-	Profile     string  `json:"profile" yaml:"profile"`
-	CrossSubnet bool    `json:"crossSubnet" yaml:"crossSubnet"` // the cross-subnet pair sets the lease
-	Lease       float64 `json:"leaseSeconds" yaml:"leaseSeconds"`
-	Silence     float64 `json:"silenceSeconds" yaml:"silenceSeconds"`
-	Takeover    float64 `json:"takeoverSeconds" yaml:"takeoverSeconds"`
+	Profile     string  `json:"profile"`
+	CrossSubnet bool    `json:"crossSubnet"` // the cross-subnet pair sets the lease
+	Lease       float64 `json:"leaseSeconds"`
+	Silence     float64 `json:"silenceSeconds"`
+	Takeover    float64 `json:"takeoverSeconds"`
 
 	values timing.Values
 }

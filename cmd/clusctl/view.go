@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/printable"
 	"clusd/opnums/client"
 )
 
@@ -85,7 +86,7 @@ func (d *document) print(s *screen, format string) error {
 	case "json", "yaml":
 		return encode(s, format, d.value)
 	case "name":
-		fmt.Fprintln(s, d.name)
+		fmt.Fprintln(s, printable.String(d.name))
 		return nil
 	}
 	d.text(s, format == "wide")

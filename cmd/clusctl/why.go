@@ -19,8 +19,8 @@ const maxShownDecisions = 3
 // whyResult is the output of why in JSON and YAML: the server's answer, which has IDs and numbers,
 // and the same with names.
 type whyResult struct {
-	client.Answer `yaml:",inline"`
-	Explanation   *explanation `json:"explanation"`
+	client.Answer
+	Explanation *explanation `json:"explanation"`
 }
 
 func (a *app) whyCommand() *cobra.Command {
