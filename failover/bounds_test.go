@@ -17,10 +17,11 @@ var properties = map[string]string{
 	"enforcedAntiAffinity": "ClusterEnforcedAntiAffinity", "groupWaitDelay": "ClusterGroupWaitDelay", "shutdownTimeout": "ShutdownTimeoutInMinutes",
 	"ignorePersistentStateOnStart": "IgnorePersistentStateOnStartup", "autoFailback": "AutoFailbackType", "startDelay": "GroupStartDelay",
 	"coldStart": "ColdStartSetting", "online": "PersistentState", "global": "IsGlobal", "stopTime": ValueCleanStopTime,
+	"repeatRetry": ValueRepeatRetry,
 }
 
 // notProperties are the configuration fields that clients cannot set as properties.
-var notProperties = map[string]bool{"core": true, "special": true, "maintenance": true, "writer": true, "chains": true, "strays": true, "adopts": true, "repeatRetry": true}
+var notProperties = map[string]bool{"core": true, "special": true, "maintenance": true, "writer": true, "chains": true, "strays": true, "adopts": true}
 
 // TestBounds requires a case for the minimum and the maximum of each failover property. The first
 // line of the case must name the property.

@@ -28,6 +28,10 @@ type Event struct {
 	Retry    Retry   `json:"retry,omitempty"` // set for a failed Online
 	Signs    uint32  `json:"signs,omitempty"` // OutcomeSigns: all current signals
 
+	// Foreign accompanies RetryElsewhere if the resource by design cannot exist on the node, such as
+	// an address of another subnet.
+	Foreign bool `json:"foreign,omitempty"`
+
 	Unconfirmed bool   `json:"unconfirmed,omitempty"` // EventStray: see Stray
 	StopVersion uint64 `json:"stopVersion,omitempty"` // OutcomeStopTime: the version that the node uses
 

@@ -7,6 +7,12 @@ import (
 
 // refresh derives the visible state of a group from its members, and counts its transitions.
 func (s *State) refresh(g string) {
+	for _, r := range s.members(g) {
+		if m := s.Live.Resources[r]; m.Recovery != "" && m.State != ResourceFailed {
+			m = s.editResource(r)
+			m.Recovery, m.Limit = "", ""
+		}
+	}
 	l := s.Live.Groups[g]
 	state, online := s.groupState(s.members(g)), s.groupOnline(g)
 	shown := state

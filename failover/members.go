@@ -19,6 +19,7 @@ func (s *State) planMembers(g string) {
 	s.expire(g)
 	s.planStopTimes(g)
 	s.endRefusals(g)
+	s.reviewForeign(g)
 	want := s.wants(g)
 	s.parkWaiting(g, want)
 	s.dropUnusedProbes(g, want)
@@ -156,7 +157,8 @@ func (s *State) mustStop(g string, want map[string]bool) map[string]bool {
 	for _, r := range s.members(g) {
 		l := s.Live.Resources[r]
 		told := l.Op != nil && l.Op.Kind != ActionOnline
-		stop[r] = l.At != nil && (told || !want[r] || l.State == ResourceFailed || *l.At != place || !s.provided(r, stop))
+		stop[r] = l.At != nil && (told || !want[r] || l.State == ResourceFailed || *l.At != place || l.ForeignOn != NodeNone ||
+			!s.provided(r, stop))
 	}
 	return stop
 }
@@ -234,6 +236,8 @@ func (s *State) stopRule(g, r string, want map[string]bool) string {
 		return "the group is being deleted"
 	case s.holdsDown(g):
 		return "the node is leaving the cluster"
+	case l.ForeignOn != NodeNone:
+		return foreignRule
 	case l.Bounce:
 		return "the resource is stopped for a restart"
 	case !want[r]:
@@ -407,8 +411,12 @@ func (s *State) pausedFor(r string, node uint32) bool {
 	return n != nil && n.Paused && r != s.Config.Cluster.QuorumResource
 }
 
-// possible reports whether a node is a possible owner of a resource.
+// possible reports whether a node is a possible owner of a resource, and has not reported it as
+// foreign.
 func (s *State) possible(r string, node uint32) bool {
+	if l := s.Live.Resources[r]; l != nil && l.ForeignOn == node && node != NodeNone {
+		return false
+	}
 	owners := s.Config.Resources[r].PossibleOwners
 	return owners == nil || slices.Contains(owners, node)
 }

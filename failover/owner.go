@@ -164,7 +164,9 @@ func (s *State) cannotRestartHere(g string) bool {
 func (s *State) choiceOf(g string, m *Move) choice {
 	c := choice{group: g, not: m.From, ignoreAffinity: m.Flags&MoveIgnoreAffinity != 0, crowded: !s.wantsOnline(g)}
 	switch m.Kind {
-	case MoveClient, MoveFailover, MoveFailback, MoveReturn, MoveRescue:
+	case MoveFailover:
+		c.run, c.after = true, m.From
+	case MoveClient, MoveFailback, MoveReturn, MoveRescue:
 		c.run = true
 	case MoveDrain, MoveEvict, MoveLeave:
 		c.active = true
@@ -184,7 +186,7 @@ func (s *State) findOwner(g string) {
 	case l.Waits:
 		rule = "the owner is down, so the group moves, but it stays offline while that node may still write to its disks (see UnfencedDiskTakeover)"
 	}
-	to, considered := s.choose(choice{group: g, not: NodeNone, fallback: c.DefaultOwner})
+	to, considered := s.choose(choice{group: g, after: l.Owner, fallback: c.DefaultOwner})
 	if l.Owner == NodeNone && s.Live.Cluster.Started < s.Now && s.available(c.DefaultOwner) {
 		// Not a cold start: the group is new.
 		to, rule = c.DefaultOwner, "the group is new, so it goes to the node through which it was created"
@@ -283,6 +285,7 @@ func (s *State) arrive(r string) {
 	s.setState(r, ResourceOffline)
 	l := s.editResource(r)
 	l.Wish, l.Bounce, l.Force, l.Restarts, l.RestartAt, l.Retried, l.Embedded = WishNone, false, false, nil, 0, false, false
+	l.ForeignOn, l.ForeignAs = NodeNone, ""
 }
 
 // tryQueued begins a queued move if policy allows it.

@@ -15,6 +15,7 @@ type choice struct {
 	active         bool   // the node must not be paused
 	ignoreAffinity bool
 	fallback       uint32 // DefaultOwner, after the preferred owners
+	after          uint32 // the node that a failover leaves: the preferred owners after it come first
 }
 
 // criterion compares nodes by one cost. A lower cost is better, and an earlier criterion outweighs
@@ -55,6 +56,8 @@ func (s *State) criteria(c choice) []criterion {
 		{"violates an affinity rule", func(n uint32) int { return is(!c.ignoreAffinity && s.ruleConflict(c.group, n) != "") }},
 		{"hosts an anti-affine group", func(n uint32) int { return is(!c.ignoreAffinity && s.antiAffine(c.group, n, s.belongs) != "") }},
 		{"the group failed there within FailoverPeriod", func(n uint32) int { return slices.Index(earlier, n) + 1 }},
+		{"not a preferred owner", func(n uint32) int { return is(!slices.Contains(g.PreferredOwners, n)) }},
+		{"not the next preferred owner", func(n uint32) int { return stepsAfter(g, c.after, n) }},
 		{"less preferred", func(n uint32) int { return rank(g, n) }},
 		{"outside the preferred site", func(n uint32) int { return s.siteRank(g, n) }},
 		{"in another site", func(n uint32) int { return is(s.farFrom(s.Live.Groups[c.group].Owner, n)) }},
@@ -71,6 +74,16 @@ func rank(g *GroupConfig, n uint32) int {
 		return i
 	}
 	return len(g.PreferredOwners)
+}
+
+// stepsAfter returns how far n follows from in the list of preferred owners, which wraps around. It
+// returns 0 if either node is not listed.
+func stepsAfter(g *GroupConfig, from, n uint32) int {
+	i, j, count := rank(g, from), rank(g, n), len(g.PreferredOwners)
+	if i == count || j == count {
+		return 0
+	}
+	return (j - i + count) % count
 }
 
 // siteRank returns the position of a node's site among the preferred sites of the group, or else of

@@ -45,6 +45,7 @@ func (s *State) onlineGroup(g string, r *Request) answer {
 	for _, m := range s.members(g) {
 		s.persistResource(m, true)
 		s.requestOnline(m, WishNone, r.Input)
+		s.clearForeign(m) // the node may have joined the network since
 	}
 	l = s.editGroup(g)
 	l.NoStart, l.Anywhere = false, ignoreAffinity

@@ -18,7 +18,14 @@ type failure struct {
 	group *GroupLive
 	retry Retry
 	rule  string // the rule being evaluated
+
+	// If a failover was considered and rejected, obstacle says why, and limit names the property
+	// whose limit is used up, if any.
+	obstacle, limit string
 }
+
+// final reports whether the failure is that of the one attempt after RetryPeriodOnFailure.
+func (f *failure) final() bool { return f.live.Retried && !f.cfg.RepeatRetry }
 
 // fail marks a resource as failed and decides how it recovers.
 func (s *State) fail(r string, code uint32, text string) { s.failFor(r, RetryHere, code, text) }
@@ -37,7 +44,7 @@ func (s *State) decideRecovery(r string, retry Retry) {
 		return
 	}
 	f := &failure{r: r, g: c.Group, cfg: c, live: s.editResource(r), group: s.Live.Groups[c.Group], retry: retry}
-	f.live.RestartAt = 0
+	f.live.RestartAt, f.live.Recovery, f.live.Limit = 0, "", ""
 	retried := f.live.Retried
 	if retry == RetryHere && s.pausedFor(r, f.group.Owner) {
 		f.retry = RetryElsewhere
@@ -96,7 +103,10 @@ func (s *State) recoveries() []recovery {
 		{
 			"no node can run the resource with its current properties, so it stays Failed", "stays Failed",
 			func(f *failure) bool { return f.retry == RetryNowhere },
-			func(f *failure, why Reason) { s.decide(f.g, s.resourceName(f.r)+" stays Failed", why) },
+			func(f *failure, why Reason) {
+				f.live.Recovery = "no node can run it with its current properties"
+				s.decide(f.g, s.resourceName(f.r)+" stays Failed", why)
+			},
 		},
 		{
 			"a restart on this node cannot succeed, so the group fails over at once", "failover",
@@ -109,28 +119,56 @@ func (s *State) recoveries() []recovery {
 		},
 		{
 			"RestartAction is 0, so the resource is not restarted", "stays Failed",
-			func(f *failure) bool { return f.cfg.RestartAction == 0 }, nil,
+			func(f *failure) bool { return f.cfg.RestartAction == 0 },
+			func(f *failure, _ Reason) { f.live.Recovery = "RestartAction is 0, which allows no restart" },
 		},
 		{
 			"RestartThreshold is used up, so the group fails over", "failover",
 			func(f *failure) bool { return f.retry == RetryHere && s.failOver(f) }, nil,
 		},
 		{
+			"this was the final attempt, so the resource stays Failed until a client brings it online", "stays Failed",
+			(*failure).final,
+			func(f *failure, _ Reason) { s.explainStall(f) },
+		},
+		{
 			"the resource can neither restart nor fail over, so it waits for RetryPeriodOnFailure", "retry after RetryPeriodOnFailure",
 			func(f *failure) bool { return f.cfg.RetryPeriodOnFailure != Infinite },
 			func(f *failure, _ Reason) {
+				s.explainStall(f)
 				wait := millis(f.cfg.RetryPeriodOnFailure)
-				if f.live.Retried || len(recent(f.live.Restarts, s.Now, minRetryInterval, false)) > 0 {
-					wait = max(wait, minRetryInterval)
+				if f.live.Retried {
+					wait = max(wait, minRepeatInterval)
 				}
 				f.live.RestartAt, f.live.Retried = max(s.Now+wait, 1), true
 			},
 		},
 		{
 			"the resource can neither restart nor fail over, and RetryPeriodOnFailure allows no retry", "stays Failed",
-			func(*failure) bool { return true }, nil,
+			func(*failure) bool { return true },
+			func(f *failure, _ Reason) { s.explainStall(f) },
 		},
 	}
+}
+
+// explainStall records why a resource is neither restarted nor failed over.
+func (s *State) explainStall(f *failure) {
+	text, limit := "RestartThreshold is used up ("+itoa(f.cfg.RestartThreshold)+" within RestartPeriod)", "RestartThreshold"
+	if !s.possible(f.r, f.group.Owner) {
+		text, limit = "its node is not a possible owner", ""
+	}
+	switch {
+	case f.limit != "":
+		text, limit = f.obstacle, f.limit
+	case f.obstacle != "":
+		text += ", and " + f.obstacle
+	case f.cfg.RestartAction != 2:
+		text += ", and RestartAction allows no failover"
+	}
+	if f.final() {
+		text, limit = text+"; the final attempt after RetryPeriodOnFailure has failed too", or(f.limit, "RetryPeriodOnFailure")
+	}
+	f.live.Recovery, f.live.Limit = text, limit
 }
 
 // offlineWhenStopped makes a failed resource Offline as soon as it is proved stopped.
@@ -142,9 +180,9 @@ func (s *State) offlineWhenStopped(r string) {
 	}
 }
 
-// minRetryInterval is the minimum time between retries after RetryPeriodOnFailure. A period of 0
-// would otherwise cause a busy loop.
-const minRetryInterval = time.Minute
+// minRepeatInterval is the minimum time between the repeated attempts of ValueRepeatRetry. A period
+// of 0 would otherwise cause a busy loop.
+const minRepeatInterval = time.Second
 
 // restartsLeft reports whether the resource may be restarted on the current owner.
 func (s *State) restartsLeft(f *failure) bool {
@@ -163,14 +201,15 @@ func (s *State) mayReturn(f *failure) bool {
 }
 
 // failOver begins a failover and reports whether it did. It does not if RestartAction or the
-// group's limits forbid it, or no node can take the group. After a failed RetryPeriodOnFailure
-// retry, a group with online members moves only to a node where it has not failed yet. Otherwise a
-// resource that no node can run would keep interrupting them.
+// group's limits forbid it, or no node can take the group, or the final attempt has failed. After
+// a repeated retry, a group with online members moves only to a node where it has not failed yet.
+// Otherwise a resource that no node can run would keep interrupting them.
 func (s *State) failOver(f *failure) bool {
 	if f.cfg.RestartAction != 2 || !s.matters(f) {
 		return false
 	}
 	stay := func(rule, considered string) bool {
+		f.obstacle = rule
 		if !f.live.Retried { // a retry would repeat the note
 			s.note(f.g, "no failover", Reason{rule, s.failureCause(f.r), considered})
 		}
@@ -183,14 +222,18 @@ func (s *State) failOver(f *failure) bool {
 	}
 	limit := s.failoverThreshold(f.g)
 	if usedUp(used, limit) {
-		return stay("FailoverThreshold is used up", fmt.Sprintf("%d of %d", len(used), limit))
+		f.limit = "FailoverThreshold"
+		return stay(fmt.Sprintf("FailoverThreshold is used up (%d of %d within the FailoverPeriod of %d h)", len(used), limit, g.FailoverPeriod), "")
 	}
 	owner := f.group.Owner
 	if !slices.Contains(f.group.Tried, owner) {
 		s.editGroup(f.g).Tried = append(slices.Clone(f.group.Tried), owner)
 	}
-	to, considered := s.choose(choice{group: f.g, not: owner, run: true})
+	to, considered := s.choose(choice{group: f.g, not: owner, after: owner, run: true})
 	fresh := func(n uint32) bool { return s.hostable(f.g, n) && !slices.Contains(f.group.Tried, n) }
+	if f.final() && to != NodeNone {
+		return false
+	}
 	if f.live.Retried && s.anyOnline(f.g) && !s.pausedFor(f.r, owner) && (to != NodeNone && !fresh(to) || !slices.ContainsFunc(s.index.nodes, fresh)) {
 		return false
 	}

@@ -93,7 +93,9 @@ func (s *State) opFailed(e Event) {
 		s.stopFailed(e.Resource, e.Code, e.Text)
 		return
 	}
-	s.failFor(e.Resource, e.Retry, e.Code, e.Text)
+	if !e.Foreign || !s.markForeign(e.Resource, e.Node) {
+		s.failFor(e.Resource, e.Retry, e.Code, e.Text)
+	}
 }
 
 // halted handles a resource that the node stopped because its run lease was expiring, when the
@@ -116,7 +118,7 @@ func (s *State) halted(e Event) {
 // setFailed marks a resource as failed, without recovery.
 func (s *State) setFailed(r string, code uint32, text string) {
 	l := s.editResource(r)
-	l.Code, l.Failure, l.Stranded = code, text, false
+	l.Code, l.Failure, l.Stranded, l.Recovery, l.Limit = code, text, false, "", ""
 	l.FailedAt, l.FailedOn = s.Now, NodeNone
 	if l.At != nil {
 		l.FailedOn = l.At.Node

@@ -238,7 +238,9 @@ func (x *script) resourceEvent(w []string) (Event, error) {
 		e.Code = uint32(code)
 	}
 	if len(w) > 3 {
-		e.Retry = Retry(w[3])
+		if e.Retry = Retry(w[3]); w[3] == "foreign" {
+			e.Retry, e.Foreign = RetryElsewhere, true
+		}
 	}
 	health := map[string]Outcome{"health": OutcomeFailed, "embedded": OutcomeEmbedded, "recovered": OutcomeRecovered, "halted": OutcomeHalted, "signs": OutcomeSigns}
 	if o, ok := health[w[0]]; ok {
@@ -367,6 +369,9 @@ func (s *State) summary() string {
 			fmt.Fprintf(&b, " %s=%s", r, resourceStateName(m.State))
 			if m.RestartAt > s.Now && m.State == ResourceFailed {
 				fmt.Fprintf(&b, "(again in %v)", m.RestartAt-s.Now)
+			}
+			if m.Limit != "" {
+				fmt.Fprintf(&b, "(%s)", m.Limit)
 			}
 			if m.Blocked != "" {
 				b.WriteString("(blocked)")

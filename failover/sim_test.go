@@ -257,6 +257,7 @@ func (w *world) finish(n *simNode, a Action) {
 		failed := w.chance(8)
 		if failed {
 			e.Outcome, e.Code, e.Retry = OutcomeFailed, 5, pick(w.r, RetryHere, RetryHere, RetryElsewhere, RetryNowhere)
+			e.Foreign = e.Retry == RetryElsewhere && w.r.IntN(3) > 0
 		}
 		if !failed || w.chance(30) {
 			w.startReally(n, a.Resource)

@@ -36,13 +36,15 @@ type checker struct {
 	// Resources that a client took offline with their dependents, and has not requested since.
 	kept    map[string]bool
 	strays  map[simCopy]uint64 // copies that nodes have reported, with the incarnation
+	foreign map[string]uint32  // the node that last reported a resource as foreign
 	onReply func(r *Request, code uint32)
 }
 
 func newChecker() *checker {
 	return &checker{
 		places: map[string]map[Place]bool{}, up: map[uint32]uint64{}, suspect: map[uint32]bool{}, strays: map[simCopy]uint64{},
-		latest: map[string]uint64{}, good: map[string]Outcome{}, chained: map[string]Action{}, remedies: map[string]string{},
+		foreign: map[string]uint32{},
+		latest:  map[string]uint64{}, good: map[string]Outcome{}, chained: map[string]Action{}, remedies: map[string]string{},
 		asked: map[string]*Request{}, promised: map[string]bool{}, refused: map[string]bool{}, stays: map[string]bool{}, written: map[string]uint32{}, kept: map[string]bool{},
 		restarts: map[string][]time.Duration{}, allowed: map[string]uint32{}, failovers: map[string][]time.Duration{}, open: map[string]bool{}, answered: map[string]bool{},
 	}
@@ -164,6 +166,9 @@ func (c *checker) note(e Event, s *State) {
 			c.suspect[e.Node] = !e.OK
 		}
 	case EventResult:
+		if e.Foreign && e.Number == c.latest[e.Resource] {
+			c.foreign[e.Resource] = e.Node
+		}
 		if e.Outcome == OutcomeStopped && e.Number == c.latest[e.Resource] { // an earlier one proves nothing about a later start
 			delete(c.places[e.Resource], Place{e.Node, e.Incarnation})
 		}
@@ -435,6 +440,9 @@ func (c *checker) transitions(before snapshot, s *State) error {
 		}
 		if (l.State == ResourceOnline) && l.At == nil {
 			return fmt.Errorf("%s is online nowhere", r)
+		}
+		if (l.Recovery != "" || l.Limit != "") && l.State != ResourceFailed {
+			return fmt.Errorf("%s is %s, and still says: %s", r, resourceStateName(l.State), l.Recovery)
 		}
 		if l.At != nil && c.up[l.At.Node] != l.At.Incarnation {
 			return fmt.Errorf("%s counts as running on a node that is down", r)

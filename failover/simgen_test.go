@@ -113,7 +113,7 @@ func (w *world) changeResource(c *Config, d *ResourceConfig) {
 	case 2:
 		d.RestartPeriod, d.RestartDelay = pick[uint32](r, 60_000, 900_000, Infinite), pick[uint32](r, 0, 500, 5000)
 	case 3:
-		d.RetryPeriodOnFailure = pick[uint32](r, 60_000, 3_600_000, Infinite)
+		d.RetryPeriodOnFailure, d.RepeatRetry = pick[uint32](r, 0, 3000, 60_000, 3_600_000, Infinite), r.IntN(2) == 0
 	case 4:
 		if r.IntN(3) == 0 {
 			d.PossibleOwners = w.someNodes(c)

@@ -158,6 +158,7 @@ func (c *checker) served(s *State, g string) error {
 const (
 	onNode    = "its node cannot run it"
 	hasFailed = "it has failed"
+	isForeign = "it cannot exist on its node"
 )
 
 // excuse returns why a resource is not online on its owner, or "" if the checker knows no reason.
@@ -183,6 +184,9 @@ func (c *checker) excuse(s *State, r string) string {
 		if why != "" {
 			return why
 		}
+	}
+	if c.foreign[r] == owner && len(s.index.dependents[r]) > 0 {
+		return isForeign
 	}
 	if cfg.PossibleOwners != nil && !slices.Contains(cfg.PossibleOwners, owner) || s.Config.Nodes[owner].Paused && r != s.Config.Cluster.QuorumResource {
 		return onNode

@@ -127,7 +127,7 @@ func TestSizeOfFailures(t *testing.T) {
 	}
 	for name, record := range encodeRecords(s) {
 		if len(record) > limit {
-			t.Errorf("record %s has %d octets", name, len(record))
+			t.Errorf("record %s has %d bytes", name, len(record))
 		}
 	}
 }
@@ -136,7 +136,7 @@ func TestSizeOfFailures(t *testing.T) {
 // not grow the record.
 func TestSizeOfTries(t *testing.T) {
 	g, r := DefaultGroup(), DefaultResource()
-	r.Group, r.Online, r.RestartPeriod = "g", true, Infinite
+	r.Group, r.Online, r.RestartPeriod, r.RepeatRetry = "g", true, Infinite, true
 	s := &State{}
 	Step(s, Event{Kind: EventConfig, Config: &Config{
 		Cluster: DefaultCluster(), Nodes: map[uint32]*NodeConfig{1: {Name: "n1"}}, Groups: map[string]*GroupConfig{"g": &g}, Resources: map[string]*ResourceConfig{"r": &r},

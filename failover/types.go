@@ -337,7 +337,8 @@ type ResourceLive struct {
 	Ready       time.Duration   `json:"ready,omitempty"`       // likewise for SignReady
 	Restarts    []time.Duration `json:"restarts,omitempty"`    // on this node, within RestartPeriod
 	RestartAt   time.Duration   `json:"restartAt,omitempty"`   // time of the next restart; 0 for none
-	// Only RetryPeriodOnFailure retries remain; clients do not wait for them.
+	// Its restarts are used up, and only the attempt after RetryPeriodOnFailure remains or has
+	// failed. Clients do not wait for that attempt.
 	Retried  bool      `json:"retried,omitempty"`
 	Stranded bool      `json:"stranded,omitempty"` // when it failed last, no other node could take the group
 	Code     uint32    `json:"code,omitempty"`     // Win32 code of the last operation
@@ -353,6 +354,10 @@ type ResourceLive struct {
 	// Limit names the property whose limit is used up, if that is the reason.
 	Recovery string `json:"recovery,omitempty"`
 	Limit    string `json:"limit,omitempty"`
+
+	// The owner on which the resource cannot exist, and its identity when the node reported that.
+	ForeignOn uint32 `json:"foreignOn,omitempty"`
+	ForeignAs string `json:"foreignAs,omitempty"`
 
 	Strays  []Stray `json:"strays,omitempty"`  // at most one per node, in the order of the nodes
 	Probe   *Probe  `json:"probe,omitempty"`   // kept until the resource is online

@@ -39,6 +39,9 @@ func whyText(s *State, group string) string {
 		if r.RestartAt > s.Now && r.State == ResourceFailed {
 			fmt.Fprintf(&b, ", is tried again in %v", r.RestartAt-s.Now)
 		}
+		if r.Recovery != "" {
+			fmt.Fprintf(&b, ", %s", r.Recovery)
+		}
 		if r.Blocked != "" {
 			fmt.Fprintf(&b, ", cannot be stopped: %s", r.Blocked)
 		}
