@@ -62,8 +62,7 @@ func TestWaitingRecords(t *testing.T) {
 }
 
 // The last node stops its groups one by one, and each step looks for a new owner for each of them.
-// That must be cheap when no node is left, although ranking nodes scans all groups. Allocations
-// serve as the measure of work.
+// That must be cheap when no node is left. Allocations serve as the measure of work.
 func TestNowhereToGo(t *testing.T) {
 	const groups = 200
 	s := threeNodes(groups, 1)

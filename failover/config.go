@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -22,14 +23,7 @@ func (s *State) onConfig(c *Config) {
 		}
 	}
 	for _, g := range s.index.groups {
-		if s.Live.Groups[g] == nil {
-			s.Live.Groups[g] = &GroupLive{State: GroupOffline, Sequence: s.firstSequence()}
-			s.editGroup(g)
-		}
-		for _, r := range s.members(g) {
-			s.adopt(r, g)
-			s.keepRunState(r)
-		}
+		s.adoptGroup(g)
 	}
 	for _, n := range slices.Sorted(maps.Keys(s.Live.Nodes)) {
 		if s.Config.Nodes[n] == nil && !s.Live.Nodes[n].Up {
@@ -37,9 +31,86 @@ func (s *State) onConfig(c *Config) {
 			delete(s.Live.Nodes, n)
 		}
 	}
+	s.releaseDisks(maps.Keys(s.Live.Resources))
+}
+
+// onGroupsConfig replaces the configuration of some groups and their members (Event.Only). The
+// result is that of onConfig with the whole configuration, but other groups are not visited.
+func (s *State) onGroupsConfig(groups []string, c *Config) {
+	part := c.clone()
+	part.dropInvalidDependencies()
+	groups = slices.Compact(slices.Sorted(slices.Values(groups)))
+	s.reconfigured = map[string]bool{}
+	var former []string // the members so far
+	for _, g := range groups {
+		s.reconfigured[g] = true
+		for _, config := range []*GroupConfig{s.Config.Groups[g], part.Groups[g]} {
+			// Such a group can keep a settled one from restarting.
+			s.all = s.all || s.Config.Cluster.EnforcedAntiAffinity && config != nil && len(config.AntiAffinity) > 0
+		}
+		former = append(former, s.members(g)...)
+		s.removeGroupConfig(g)
+	}
+	s.addGroupsConfig(&part)
+	for _, g := range groups {
+		if part.Groups[g] == nil && s.Live.Groups[g] != nil {
+			s.dropGroup(g)
+		}
+	}
+	for _, g := range slices.SortedFunc(maps.Keys(part.Groups), part.compareGroups) {
+		s.adoptGroup(g)
+	}
+	for _, r := range former {
+		if part.Resources[r] == nil {
+			s.Changed.Resources[r] = true // for planOrphans
+		}
+	}
+	s.releaseDisks(maps.Keys(part.Resources))
+}
+
+// removeGroupConfig removes a group and its members from the configuration and the index.
+func (s *State) removeGroupConfig(g string) {
+	if s.Config.Groups[g] == nil {
+		return
+	}
+	for _, r := range s.members(g) {
+		delete(s.Config.Resources, r)
+		delete(s.index.dependents, r)
+	}
+	at, _ := slices.BinarySearchFunc(s.index.groups, g, s.Config.compareGroups)
+	s.index.groups = slices.Delete(s.index.groups, at, at+1)
+	delete(s.index.members, g)
+	delete(s.Config.Groups, g)
+}
+
+// addGroupsConfig adds new groups and their members to the configuration and the index.
+func (s *State) addGroupsConfig(part *Config) {
+	for g, c := range part.Groups {
+		s.Config.Groups[g] = c
+		at, _ := slices.BinarySearchFunc(s.index.groups, g, s.Config.compareGroups)
+		s.index.groups = slices.Insert(s.index.groups, at, g)
+	}
+	maps.Copy(s.Config.Resources, part.Resources)
+	s.index.addResources(part)
+}
+
+// adoptGroup brings the records of a group and its members in line with their configuration.
+func (s *State) adoptGroup(g string) {
+	if s.Live.Groups[g] == nil {
+		s.Live.Groups[g] = &GroupLive{State: GroupOffline, Sequence: s.firstSequence()}
+		s.editGroup(g)
+	}
+	for _, r := range s.members(g) {
+		s.adopt(r, g)
+		s.keepRunState(r)
+	}
+}
+
+// releaseDisks unblocks the disks among resources if UnfencedDiskTakeover is set.
+func (s *State) releaseDisks(resources iter.Seq[string]) {
 	var trusted []string
 	if s.Config.Cluster.UnfencedDiskTakeover {
-		trusted = sortedKeys(s.Live.Resources)
+		trusted = slices.Sorted(resources)
 	}
 	s.unblockDisks(NodeNone, trusted) // even if empty: a group may have lost the disk that it waited for
 }

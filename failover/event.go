@@ -38,8 +38,12 @@ type Event struct {
 	Count    int           `json:"count,omitempty"`    // EventResumed
 	Duration time.Duration `json:"duration,omitempty"` // EventResumed
 
-	Config  *Config  `json:"config,omitempty"`  // EventConfig: the whole new configuration
+	Config  *Config  `json:"config,omitempty"`  // EventConfig: the new configuration
 	Request *Request `json:"request,omitempty"` // EventRequest
+
+	// Only limits an EventConfig to these groups. Config then holds just them and all their members,
+	// and those that it lacks were deleted. If a resource changes its group, both groups are named.
+	Only []string `json:"only,omitempty"`
 }
 
 // EventKind is a kind of event.

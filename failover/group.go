@@ -123,7 +123,7 @@ func (s *State) groupStatus(g string) uint32 {
 
 // answerWaiters answers the requests that waited for a group to settle.
 func (s *State) answerWaiters() {
-	for _, g := range s.index.groups {
+	for _, g := range s.candidates() {
 		l := s.Live.Groups[g]
 		if l == nil || len(l.Waiters) == 0 && l.Deleting == "" {
 			continue

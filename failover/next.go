@@ -10,28 +10,15 @@ func (s *State) Next() (at time.Duration, ok bool) {
 			at, ok = t, true
 		}
 	}
-	if s.index == nil {
-		s.index = newIndex(&s.Config)
-	}
+	s.derive()
 	if s.Live.Cluster.Unfinished {
 		return s.Now + 1, true
 	}
-	for _, l := range s.Live.Resources {
-		if l.Op != nil {
-			add(l.Op.Deadline)
-		}
-		if l.State == ResourceFailed {
-			add(l.RestartAt)
-		}
-		if l.Probe != nil && len(l.Probe.Pending) > 0 {
-			add(l.Probe.Since + probeTimeout)
-		}
-		for _, x := range l.Strays {
-			add(x.Until)
-		}
+	for r := range s.agenda.timers {
+		nextOfResource(s.Live.Resources[r], add)
 	}
-	for g, l := range s.Live.Groups {
-		s.nextOfGroup(g, l, add)
+	for g := range s.agenda.groups {
+		s.nextOfGroup(g, s.Live.Groups[g], add)
 	}
 	for _, l := range s.Live.Nodes {
 		add(l.Quarantine)
@@ -48,6 +35,24 @@ func (s *State) Next() (at time.Duration, ok bool) {
 	return at, ok
 }
 
+// nextOfResource calls add with each timer of a resource. The timers must depend only on its record,
+// because the agenda is updated when that changes.
+func nextOfResource(l *ResourceLive, add func(time.Duration)) {
+	if l.Op != nil {
+		add(l.Op.Deadline)
+	}
+	if l.State == ResourceFailed {
+		add(l.RestartAt)
+	}
+	if l.Probe != nil && len(l.Probe.Pending) > 0 {
+		add(l.Probe.Since + probeTimeout)
+	}
+	for _, x := range l.Strays {
+		add(x.Until)
+	}
+}
+
+// nextOfGroup calls add with each timer of a group. Only groups on the agenda may have any.
 func (s *State) nextOfGroup(g string, l *GroupLive, add func(time.Duration)) {
 	c := s.Config.Groups[g]
 	if c == nil {

@@ -150,7 +150,7 @@ func (s *State) unblockDisks(n uint32, disks []string) {
 			s.setWriter(r, NodeNone)
 		}
 	}
-	for _, g := range s.index.groups {
+	for _, g := range s.candidates() {
 		if l := s.Live.Groups[g]; l.Waits && !s.hasBlockedDisk(g) {
 			l = s.editGroup(g)
 			l.Waits, l.Start = false, &Start{Since: s.Now, Priority: true, Providers: true, Planned: true}

@@ -34,11 +34,7 @@ func (s *State) criteria(c choice) []criterion {
 	}
 	load := map[uint32]int{} // groups by node; ignored at a cold start, when few nodes are up
 	if s.Live.Groups[c.group].Owner != NodeNone {
-		for _, other := range s.index.groups {
-			if other != c.group {
-				load[s.whereabouts(other)]++
-			}
-		}
+		load = s.loadWithout(c.group)
 	}
 	is := func(b bool) int {
 		if b {
@@ -113,8 +109,7 @@ func (s *State) choose(c choice) (node uint32, considered string) {
 		costs []int
 	}
 	var list []candidate
-	// Built lazily, because that scans all groups, and every step calls choose for each group that
-	// has no node.
+	// Built lazily, because every step calls choose for each group that has no node.
 	var criteria []criterion
 	var words []string
 	for _, n := range s.index.nodes {

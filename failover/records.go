@@ -57,15 +57,23 @@ type index struct {
 
 func newIndex(c *Config) *index {
 	x := &index{members: map[string][]string{}, dependents: map[string][]string{}, nodes: slices.Sorted(maps.Keys(c.Nodes))}
-	x.groups = slices.SortedFunc(maps.Keys(c.Groups), func(a, b string) int {
-		ga, gb := c.Groups[a], c.Groups[b]
-		return cmp.Or(-cmp.Compare(ga.Priority, gb.Priority), cmp.Compare(ga.Name, gb.Name), cmp.Compare(a, b))
-	})
+	x.groups = slices.SortedFunc(maps.Keys(c.Groups), c.compareGroups)
+	x.addResources(c)
+	return x
+}
+
+// compareGroups orders groups by priority, then name.
+func (c *Config) compareGroups(a, b string) int {
+	ga, gb := c.Groups[a], c.Groups[b]
+	return cmp.Or(-cmp.Compare(ga.Priority, gb.Priority), cmp.Compare(ga.Name, gb.Name), cmp.Compare(a, b))
+}
+
+// addResources adds the resources of c, whose groups must have no members yet.
+func (x *index) addResources(c *Config) {
 	seen := map[string]bool{}
-	for _, id := range slices.Sorted(maps.Keys(c.Resources)) {
+	for _, id := range sortedKeys(c.Resources) {
 		x.add(c, id, seen)
 	}
-	return x
 }
 
 // add appends a resource to its group's members, after its providers.

@@ -36,7 +36,7 @@ func (s *State) holdStart(g string, m *Move) {
 		return
 	}
 	// After a loss, a provider may be idle only until its disk is proved free.
-	doubt := slices.ContainsFunc(s.index.groups, func(other string) bool { return s.Live.Groups[other].Waits })
+	doubt := m.Kind == MoveNodeLoss && s.anyWaits()
 	l.Start = &Start{Since: s.Now, Priority: rule.priority, Providers: true, Planned: !rule.auto || m.Kind == MoveNodeLoss && !doubt}
 	if rule.auto {
 		l.Start.NotBefore = s.Now + millis(c.StartDelay)

@@ -14,27 +14,30 @@ func Step(s *State, e Event) []Action {
 	s.begin(e)
 	s.applyEvent(e)
 	s.plan()
+	s.updateAgenda()
 	return s.out
 }
 
 func (s *State) begin(e Event) {
-	s.out, s.edits, s.all, s.rest = nil, 0, s.Live.Cluster.Unfinished, false
+	s.derive()
+	s.out, s.edits, s.all, s.rest, s.reconfigured = nil, 0, s.Live.Cluster.Unfinished, false, nil
 	s.Changed = Changed{Groups: map[string]bool{}, Resources: map[string]bool{}, Nodes: map[uint32]bool{}}
 	if e.At > s.Now {
 		at, ok := s.Next()
 		s.all = s.all || ok && at <= e.At // a tick was due, and Next will not request it again
 	}
 	s.Now, s.Local = max(s.Now, e.At), e.Local
-	if s.index == nil {
-		s.index = newIndex(&s.Config)
-	}
 	s.cause = s.describe(e)
 }
 
 func (s *State) applyEvent(e Event) {
 	switch e.Kind {
 	case EventConfig:
-		s.onConfig(e.Config)
+		if len(e.Only) > 0 {
+			s.onGroupsConfig(e.Only, e.Config)
+		} else {
+			s.onConfig(e.Config)
+		}
 	case EventRequest:
 		s.onRequest(e.Request)
 	case EventResult:
@@ -106,7 +109,7 @@ func (s *State) full() bool {
 
 // eachConcerned calls f for the groups that this step may change, in order of priority.
 func (s *State) eachConcerned(f func(g string)) {
-	for _, g := range s.index.groups {
+	for _, g := range s.candidates() {
 		if s.concerned(g) {
 			f(g)
 		}
@@ -126,8 +129,7 @@ func (s *State) unlessFull(f func(g string)) func(g string) {
 // others.
 func (s *State) concerned(g string) bool {
 	l := s.Live.Groups[g]
-	return l != nil && (s.all || s.Changed.Groups[g] || l.Start != nil || l.Queued != nil || l.Move != nil || l.Failback != nil ||
-		l.Parked)
+	return l != nil && (s.all || s.Changed.Groups[g] || s.reconfigured[g] || l.unsettled())
 }
 
 func seconds(n uint32) time.Duration { return time.Duration(n) * time.Second }

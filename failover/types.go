@@ -33,6 +33,9 @@ type State struct {
 	edits int      // record edits in the current step
 	all   bool     // the step concerns every group
 	rest  bool     // work was deferred to the next step
+
+	agenda       *agenda         // derived from Live; nil until it is built
+	reconfigured map[string]bool // groups whose configuration the current step has replaced
 }
 
 // Changed is the set of records that a Step has touched. A record that is named here and absent

@@ -1,0 +1,125 @@
+package failover
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// agenda lists the few records that a step must consider although its event is about others. With
+// it, the cost of a step does not grow with the number of settled groups. It is derived from Live,
+// and each step updates it from State.Changed.
+type agenda struct {
+	groups map[string]bool   // groups that wait for other groups, for a node or for time
+	timers map[string]bool   // resources that need a tick
+	where  map[string]uint32 // whereabouts, by group
+	load   map[uint32]int    // number of groups, by whereabouts
+}
+
+// derive builds the index and the agenda of a state that was decoded or cloned.
+func (s *State) derive() {
+	if s.index == nil {
+		s.index = newIndex(&s.Config)
+	}
+	if s.agenda == nil {
+		s.agenda = &agenda{groups: map[string]bool{}, timers: map[string]bool{}, where: map[string]uint32{}, load: map[uint32]int{}}
+		for g := range s.Live.Groups {
+			s.fileGroup(g)
+		}
+		for r := range s.Live.Resources {
+			s.fileResource(r)
+		}
+	}
+}
+
+// updateAgenda applies the changes of a step to the agenda.
+func (s *State) updateAgenda() {
+	for g := range s.Changed.Groups {
+		s.fileGroup(g)
+	}
+	for r := range s.Changed.Resources {
+		s.fileResource(r)
+	}
+}
+
+// fileGroup updates the agenda for a group, which may have been deleted.
+func (s *State) fileGroup(g string) {
+	a, l := s.agenda, s.Live.Groups[g]
+	if n, known := a.where[g]; known {
+		a.load[n]--
+		delete(a.where, g)
+	}
+	if l != nil {
+		a.where[g] = s.whereabouts(g)
+		a.load[a.where[g]]++
+	}
+	a.groups = include(a.groups, g, l != nil && (l.unsettled() || l.Waits || len(l.Waiters) > 0 || l.Deleting != ""))
+}
+
+// fileResource updates the agenda for a resource, which may have been deleted.
+func (s *State) fileResource(r string) {
+	timed := false
+	if l := s.Live.Resources[r]; l != nil {
+		nextOfResource(l, func(t time.Duration) { timed = timed || t > s.Now })
+	}
+	s.agenda.timers = include(s.agenda.timers, r, timed)
+}
+
+// include adds an id to a set or removes it, and returns the set. It replaces a set that becomes
+// empty, because a map never shrinks, and a loop over it costs as much as at its largest.
+func include(set map[string]bool, id string, in bool) map[string]bool {
+	switch {
+	case in:
+		set[id] = true
+	case set[id] && len(set) == 1:
+		return map[string]bool{}
+	default:
+		delete(set, id)
+	}
+	return set
+}
+
+// unsettled reports whether the next action for a group depends on other groups or on nodes.
+func (l *GroupLive) unsettled() bool {
+	return l.Start != nil || l.Queued != nil || l.Move != nil || l.Failback != nil || l.Parked
+}
+
+// candidates returns, in order of priority, at least the groups that are on the agenda or that this
+// step has changed or reconfigured. The caller must not modify the list.
+func (s *State) candidates() []string {
+	const sortCost = 16 // sorting a group costs about as much as skipping that many
+	sets := []map[string]bool{s.agenda.groups, s.Changed.Groups, s.reconfigured}
+	if s.all || len(sets[0])+len(sets[1])+len(sets[2]) > max(len(s.index.groups)/sortCost, sortCost) {
+		return s.index.groups
+	}
+	var list []string
+	for _, set := range sets {
+		for g := range set {
+			if s.Config.Groups[g] != nil {
+				list = append(list, g)
+			}
+		}
+	}
+	slices.SortFunc(list, s.Config.compareGroups)
+	return slices.Compact(list)
+}
+
+// anyWaits reports whether any group waits for a disk that a lost node may still write to.
+func (s *State) anyWaits() bool {
+	return slices.ContainsFunc(s.candidates(), func(g string) bool { return s.Live.Groups[g].Waits })
+}
+
+// loadWithout returns the number of groups that belong on each node, not counting one group.
+func (s *State) loadWithout(group string) map[uint32]int {
+	load := maps.Clone(s.agenda.load)
+	for g := range s.Changed.Groups {
+		if n, known := s.agenda.where[g]; known {
+			load[n]--
+		}
+		if s.Live.Groups[g] != nil {
+			load[s.whereabouts(g)]++
+		}
+	}
+	load[s.whereabouts(group)]--
+	return load
+}
