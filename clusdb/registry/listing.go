@@ -10,9 +10,8 @@ import (
 
 // listing holds the sub-keys of a key at an index. It is immutable.
 //
-// Creating a group or resource makes the RPC methods and failover list all of them again. Reading
-// each one from the store would dominate the cost, so the last listing is updated from the change
-// feed.
+// Reading each sub-key from the store would dominate the cost of listing all groups or resources
+// again, so the last listing is updated from the change feed.
 type listing struct {
 	index uint64
 	keys  []SubKey
@@ -134,9 +133,15 @@ func changedBelow(id KeyID, changes []*Change) map[KeyID]bool {
 	return changed
 }
 
-// byFoldedName compares sub-keys in the order of the store.
-func byFoldedName(a, b SubKey) int {
-	x, _, _ := appendFolded(nil, a.Name)
-	y, _, _ := appendFolded(nil, b.Name)
-	return bytes.Compare(x, y)
+func byFoldedName(a, b SubKey) int { return CompareNames(a.Name, b.Name) }
+
+// CompareNames compares the names of keys in the order of Tx.SubKeys.
+func CompareNames(a, b string) int {
+	if a == b {
+		return 0
+	}
+	var x, y [128]byte // a GUID needs no allocation
+	foldedA, _, _ := appendFolded(x[:0], a)
+	foldedB, _, _ := appendFolded(y[:0], b)
+	return bytes.Compare(foldedA, foldedB)
 }

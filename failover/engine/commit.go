@@ -25,7 +25,8 @@ type batch struct {
 	names       []string          // in order of their first change
 	writes      map[string][]byte // by record name; nil deletes
 	persists    []failover.Action
-	touched     map[string]bool // groups and resources whose configuration must not have changed
+	touched     map[string]bool // groups and resources whose records have changed
+	guarded     map[string]bool // those whose configuration must not have changed
 	size        int             // approximate size of writes in bytes
 	steps       []traced
 	now         time.Duration // cluster time
@@ -79,7 +80,7 @@ func (p *planner) step(ctx context.Context, inputs []input) error {
 }
 
 func newBatch(p *planner, now time.Duration) *batch {
-	b := &batch{p: p, next: p.plan, writes: map[string][]byte{}, touched: map[string]bool{}, now: now, wall: p.e.wall()}
+	b := &batch{p: p, next: p.plan, writes: map[string][]byte{}, touched: map[string]bool{}, guarded: map[string]bool{}, now: now, wall: p.e.wall()}
 	b.next.Version++
 	b.next.Seen = map[uint32]seen{}
 	maps.Copy(b.next.Seen, p.plan.Seen)
@@ -236,6 +237,10 @@ func (b *batch) take(e failover.Event, actions []failover.Action) error {
 		records(b, groupsAt, c.Groups, p.state.Live.Groups),
 		records(b, resourcesAt, c.Resources, p.state.Live.Resources),
 	}
+	if e.Kind != failover.EventConfig || slices.ContainsFunc(actions, hasEffect) {
+		maps.Copy(b.guarded, c.Groups)
+		maps.Copy(b.guarded, c.Resources)
+	}
 	if c.Cluster {
 		errs = append(errs, b.halt())
 	}
@@ -265,6 +270,13 @@ func (b *batch) take(e failover.Event, actions []failover.Action) error {
 		errs = append(errs, b.action(a))
 	}
 	return errors.Join(errs...)
+}
+
+// hasEffect reports whether an action does more than bookkeeping. A configuration step without such
+// an action may be committed although its objects have changed again, as they do while a client
+// sets up a new group. The next step corrects its records.
+func hasEffect(a failover.Action) bool {
+	return a.Kind != failover.ActionMoved && a.Kind != failover.ActionNote && a.Kind != failover.ActionClose
 }
 
 // trimHistory drops past decisions from group and resource records to shrink the batch. Step does
@@ -412,11 +424,11 @@ func (b *batch) write(tx *registry.Tx) error {
 	return tx.AdvanceClusterTime(b.now)
 }
 
-// current checks that the configuration of the touched objects is the one that was planned with.
+// current checks that the configuration of the guarded objects is the one that was planned with.
 // Reading their keys makes a later change conflict.
 func (b *batch) current(tx *registry.Tx) error {
-	for id := range b.touched {
-		key, ok := b.p.keys[id]
+	for id := range b.guarded {
+		key, ok := b.p.loader.keys[id]
 		if !ok {
 			continue // deleted: nothing will start it
 		}
@@ -427,7 +439,7 @@ func (b *batch) current(tx *registry.Tx) error {
 		if err != nil {
 			return err
 		}
-		if info.Changed == b.p.known[key] {
+		if info.Changed == b.p.loader.known[key] {
 			continue
 		}
 		same, err := b.p.same(tx, info)
@@ -445,7 +457,7 @@ func (b *batch) current(tx *registry.Tx) error {
 // keeps writing descriptions must not delay the plan for a lost node.
 func (p *planner) same(tx *registry.Tx, now registry.KeyInfo) (bool, error) {
 	was := p.loader.seen[now.ID]
-	if was == nil || was.changed != p.known[now.ID] { // a plan has written to it since it was read
+	if was == nil || was.changed != p.loader.known[now.ID] { // a plan has written to it since it was read
 		return false, nil
 	}
 	class := schema.ClassGroup

@@ -3,7 +3,6 @@ package engine
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,8 +13,8 @@ import (
 	"clusd/failover"
 )
 
-// This file maps registry keys to failover.Config. monitored.go reads the part of a resource that
-// the monitor needs.
+// This file maps the values of registry keys to the parts of failover.Config, and loader.go links
+// them. monitored.go reads the part of a resource that the monitor needs.
 
 // Property names for which clusdb has no constant. They are stored on the object's key under their
 // Windows names.
@@ -30,15 +29,9 @@ const (
 // (CLUSGROUP_TYPE).
 const typeSharedCluster = 5
 
-// loader reads the configuration. It caches each object until its key changes.
-type loader struct {
-	seen    map[registry.KeyID]*read
-	private map[string]private          // by the folded id of a group or resource; see invalidate
-	instead map[string][]registry.Value // what-if overrides of stored values, keyed by changed(class, id)
-}
-
 // read is a cached object. Exactly one of the pointers is set.
 type read struct {
+	key      registry.KeyID
 	changed  uint64 // KeyInfo.Changed
 	id       string
 	group    *failover.GroupConfig
@@ -58,52 +51,6 @@ type kind struct {
 	nodes   []uint32 // PossibleNodes; nil: all
 }
 
-// config reads the whole configuration, and the key of each group and resource.
-func (l *loader) config(tx *registry.Tx) (*failover.Config, map[string]registry.KeyID, error) {
-	now := make(map[registry.KeyID]*read)
-	objects := make(map[schema.Class][]*read)
-	keys := map[string]registry.KeyID{}
-	for _, class := range []schema.Class{
-		schema.ClassNode, schema.ClassGroup, schema.ClassResource, schema.ClassResourceType, schema.ClassGroupSet, schema.ClassAffinityRule,
-	} {
-		top, err := tx.OpenKey(registry.Root, class.Container())
-		if errors.Is(err, registry.ErrNotFound) {
-			continue
-		}
-		if err != nil {
-			return nil, nil, err
-		}
-		for k, err := range tx.SubKeys(top) {
-			if err != nil {
-				return nil, nil, err
-			}
-			if (class == schema.ClassGroup || class == schema.ClassResource) && len(k.Name) > registry.MaxVolatileName-len(groupsAt) {
-				continue // the id is too long for a record name, so no plan with it could be committed
-			}
-			o, err := l.object(tx, class, k)
-			if err != nil {
-				return nil, nil, fmt.Errorf("read %s\\%s: %w", class.Container(), k.Name, err)
-			}
-			now[k.ID] = o
-			objects[class] = append(objects[class], o)
-			if class == schema.ClassGroup || class == schema.ClassResource {
-				keys[k.Name] = k.ID
-			}
-		}
-	}
-	l.seen = now
-	c := &failover.Config{
-		Nodes: map[uint32]*failover.NodeConfig{}, Groups: map[string]*failover.GroupConfig{},
-		Resources: map[string]*failover.ResourceConfig{}, Sets: map[string]*failover.SetConfig{}, Rules: map[string]*failover.RuleConfig{},
-	}
-	var err error
-	if c.Cluster, err = clusterConfig(tx, l.instead[changed("", "")]); err != nil {
-		return nil, nil, err
-	}
-	assemble(c, objects)
-	return c, keys, l.addPrivate(tx, c)
-}
-
 // object returns an object from the cache, or reads it if it has changed.
 func (l *loader) object(tx *registry.Tx, class schema.Class, k registry.SubKey) (*read, error) {
 	if o := l.seen[k.ID]; o != nil && o.changed == k.Changed {
@@ -114,7 +61,7 @@ func (l *loader) object(tx *registry.Tx, class schema.Class, k registry.SubKey) 
 		return nil, err
 	}
 	b.put(l.instead[changed(class.Container(), k.Name)])
-	o := &read{changed: k.Changed, id: k.Name}
+	o := &read{key: k.ID, changed: k.Changed, id: k.Name}
 	switch class {
 	case schema.ClassNode:
 		o.node = &failover.NodeConfig{Name: short(b.text(schema.ValNodeName)), Paused: b.dword(schema.ValPaused, 0) != 0, FaultDomain: b.text(propFaultDomain), Site: site(b.list(propFaultDomains))}
@@ -193,80 +140,6 @@ func (o *read) readResource(b valueMap) {
 	_, o.pending = b[strings.ToLower(schema.ValPendingTimeout)]
 	r.PendingTimeout = b.dword(schema.ValPendingTimeout, r.PendingTimeout)
 	o.resource = &r
-}
-
-// assemble links the objects into c. It resolves references to the ids of existing objects,
-// ignoring case.
-func assemble(c *failover.Config, objects map[schema.Class][]*read) {
-	ids := map[string]string{} // by folded id
-	kinds := map[string]*kind{}
-	for _, list := range objects {
-		for _, o := range list {
-			ids[registry.FoldName(o.id)] = o.id
-		}
-	}
-	for _, o := range objects[schema.ClassResourceType] {
-		kinds[registry.FoldName(o.id)] = o.kind
-	}
-	for _, o := range objects[schema.ClassNode] {
-		if n, err := strconv.ParseUint(o.id, 10, 32); err == nil {
-			c.Nodes[uint32(n)] = o.node
-		}
-	}
-	for _, o := range objects[schema.ClassResource] {
-		r := *o.resource
-		r.Providers = slices.Clone(r.Providers)
-		for i := range r.Providers {
-			r.Providers[i] = resolve(ids, r.Providers[i])
-		}
-		if k := kinds[registry.FoldName(r.Type)]; k != nil {
-			if k.pending != 0 && !o.pending {
-				r.PendingTimeout = k.pending
-			}
-			r.PossibleOwners = intersect(r.PossibleOwners, k.nodes)
-		}
-		c.Resources[o.id] = &r
-	}
-	for _, o := range objects[schema.ClassGroup] {
-		g := *o.group
-		g.DependsOn = resolve(ids, g.DependsOn)
-		g.DependsOnSet = ids[registry.FoldName(g.DependsOnSet)]
-		c.Groups[o.id] = &g
-		for _, id := range resolve(ids, o.members) {
-			if r := c.Resources[id]; r != nil && r.Group == "" {
-				r.Group = o.id
-			}
-		}
-	}
-	for _, o := range objects[schema.ClassResource] {
-		r := c.Resources[o.id]
-		if r.Group == "" { // no group contains it
-			delete(c.Resources, o.id)
-		} else if o.inherits {
-			r.Online = c.Groups[r.Group].Online
-		}
-	}
-	for _, o := range objects[schema.ClassGroupSet] {
-		s := *o.set
-		s.Groups, s.DependsOn = resolve(ids, s.Groups), resolve(ids, s.DependsOn)
-		c.Sets[o.id] = &s
-	}
-	for _, o := range objects[schema.ClassAffinityRule] {
-		r := *o.rule
-		r.Groups = resolve(ids, r.Groups)
-		c.Rules[o.id] = &r
-	}
-}
-
-// resolve maps references to ids, and drops those of missing objects.
-func resolve(ids map[string]string, list []string) []string {
-	var out []string
-	for _, name := range list {
-		if id, ok := ids[registry.FoldName(name)]; ok {
-			out = append(out, id)
-		}
-	}
-	return out
 }
 
 // intersect returns the nodes in both lists. nil stands for all nodes.

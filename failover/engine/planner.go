@@ -28,8 +28,6 @@ type planner struct {
 	plan        plan // as committed
 	loader      loader
 	changeLog   changeLog
-	keys        map[string]registry.KeyID  // registry keys of groups and resources
-	known       map[registry.KeyID]uint64  // the last change of each key that the state reflects
 	orders      map[string]bool            // resources that have an action record
 	cleanup     map[uint64]map[string]bool // records to be deleted when an incarnation goes Down
 	inputs      []input                    // not stepped yet
@@ -182,7 +180,8 @@ const suspectCheckInterval = 50 * time.Millisecond
 // term.
 func (p *planner) load() error {
 	p.inbox.take()
-	p.configStale, p.nodesStale, p.loader.private = true, true, nil
+	p.configStale, p.nodesStale = true, true
+	p.loader.reset()
 	return p.e.db.Local(p.read)
 }
 
@@ -314,10 +313,11 @@ func (p *planner) change(c *registry.Change) error {
 				delete(m, o.Value.Name)
 			}
 		case registry.KeyCreated, registry.KeyDeleted, registry.ValueSet, registry.ValueDeleted:
-			if own {
-				p.known[o.Key] = c.Index
-			} else if p.loader.invalidate(o) || affectsFailover(o.Path) {
-				p.configStale = true
+			// The state already has the planner's own changes. The loader reads them with the next one.
+			if affects := p.loader.note(c.Index, o); !own {
+				p.configStale = p.configStale || affects
+			} else if _, cached := p.loader.known[o.Key]; cached {
+				p.loader.known[o.Key] = c.Index
 			}
 		case registry.SecuritySet, registry.Asked:
 		}
@@ -362,23 +362,21 @@ func (p *planner) due() ([]input, error) {
 	chains := p.e.db.AllKnow(registry.ChainsVersion)
 	p.strays = p.e.db.AllKnow(registry.RideThroughVersion)
 	if c := p.state.Config.Cluster; c.Chains != chains || c.Strays != p.strays { // the last node was upgraded
-		p.configStale = true
+		p.configStale, p.loader.stale = true, true
 	}
 	if p.configStale {
-		var c *failover.Config
+		var e failover.Event
 		err := p.e.db.Local(func(tx *registry.Tx) (err error) {
-			c, p.keys, err = p.loader.config(tx)
+			e, err = p.loader.update(tx, p.index)
 			return err
 		})
 		if err != nil {
 			return nil, err
 		}
-		p.configStale, p.known = false, make(map[registry.KeyID]uint64)
-		for key, o := range p.loader.seen {
-			p.known[key] = o.changed
+		if p.configStale = false; e.Config != nil {
+			e.Config.Cluster.Chains, e.Config.Cluster.Strays = chains, p.strays
+			list = append(list, input{event: e})
 		}
-		c.Cluster.Chains, c.Cluster.Strays = chains, p.strays
-		list = append(list, input{event: failover.Event{Kind: failover.EventConfig, Config: c}})
 	}
 	configs := len(list)
 	if p.nodesStale {

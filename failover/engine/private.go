@@ -61,10 +61,10 @@ type private struct {
 // addPrivate completes a configuration. It reads only the objects that are not cached.
 func (l *loader) addPrivate(tx *registry.Tx, c *failover.Config) (err error) {
 	if l.private == nil {
-		l.private = map[string]private{}
+		l.private = map[objectID]private{}
 	}
 	for id, g := range c.Groups {
-		key := registry.FoldName(id)
+		key := idOf(schema.ClassGroup, id)
 		p, cached := l.private[key]
 		if !cached {
 			if p.stopTime, err = loadStopTime(tx, id); err != nil {
@@ -75,7 +75,7 @@ func (l *loader) addPrivate(tx *registry.Tx, c *failover.Config) (err error) {
 		g.StopTime = p.stopTime
 	}
 	for id, r := range c.Resources {
-		key := registry.FoldName(id)
+		key := idOf(schema.ClassResource, id)
 		p, cached := l.private[key]
 		if !cached || p.typeName != r.Type {
 			properties, err := loadProperties(tx, id, r.Type)
@@ -111,10 +111,13 @@ func (l *loader) invalidate(o *registry.ChangeOp) bool {
 	if !strings.EqualFold(below, schema.KeyParameters) && (below != "" || o.Kind != registry.KeyDeleted) {
 		return false
 	}
-	key := registry.FoldName(id)
+	key := idOf(schema.ClassResource, id)
+	if strings.EqualFold(top, schema.KeyGroups) {
+		key.class = schema.ClassGroup
+	}
 	switch p, cached := l.private[key]; {
 	case strings.EqualFold(top, schema.KeyResourceTypes): // its resources inherit the values
-		maps.DeleteFunc(l.private, func(_ string, p private) bool { return registry.SameName(p.typeName, id) })
+		maps.DeleteFunc(l.private, func(_ objectID, p private) bool { return registry.SameName(p.typeName, id) })
 		return true
 	case strings.EqualFold(top, schema.KeyGroups), strings.EqualFold(top, schema.KeyResources):
 		if cached && p.typeName != "" && p.identity == "" && o.Kind != registry.KeyDeleted {

@@ -21,7 +21,8 @@ type trace struct {
 	dir   string
 	file  *os.File
 	lines int
-	room  int    // bytes left in the file
+	size  int    // bytes of the steps in the file
+	least int    // bytes of its state
 	state []byte // the state before the current steps, if they begin a new file
 	last  *failover.State
 }
@@ -33,8 +34,9 @@ type traced struct {
 	Actions []failover.Action `json:"actions,omitempty"`
 }
 
-// A file is full after traceLines steps, or when its steps reach traceSize or four times the size
-// of its state, whichever is more. In a large cluster, one configuration event takes megabytes.
+// A file is full after traceLines steps, or when its steps reach traceSize. In a large cluster, one
+// configuration event takes megabytes. But the steps must first be as large as the state, so that
+// writing the state costs no more than writing them.
 const (
 	traceLines = 512
 	traceSize  = 8 << 20
@@ -49,7 +51,8 @@ const (
 // begin is called before steps on a state.
 func (t *trace) begin(s *failover.State) {
 	t.state = nil
-	if t.dir == "" || t.file != nil && t.last == s && t.lines < traceLines && t.room > 0 {
+	full := t.size >= t.least && (t.lines >= traceLines || t.size >= traceSize)
+	if t.dir == "" || t.file != nil && t.last == s && !full {
 		return
 	}
 	t.state, _ = json.Marshal(traced{State: s}) // plain data cannot fail
@@ -78,7 +81,7 @@ func (t *trace) add(steps []traced) {
 			return
 		}
 		t.lines++
-		t.room -= len(line)
+		t.size += len(line)
 	}
 }
 
@@ -97,7 +100,7 @@ func (t *trace) rotate() {
 		_ = f.Close()
 		return
 	}
-	t.file, t.lines, t.room = f, 0, max(traceSize, 4*len(t.state))
+	t.file, t.lines, t.size, t.least = f, 0, 0, len(t.state)
 }
 
 // read returns the complete lines of both files, the older one first. It is safe for concurrent
