@@ -65,7 +65,8 @@ func eachClients(b *testing.B, op func(db *DB, id registry.KeyID, n uint64) erro
 	}
 }
 
-// eachClientsOfThree does so with the clients spread over three nodes that talk TCP on loopback.
+// eachClientsOfThree is like eachClients, with the clients spread over three nodes that use TCP on
+// loopback.
 func eachClientsOfThree(b *testing.B, op func(db *DB, id registry.KeyID, n uint64) error) {
 	b.Helper()
 	dbs, _ := realThree(b)
@@ -75,7 +76,7 @@ func eachClientsOfThree(b *testing.B, op func(db *DB, id registry.KeyID, n uint6
 	}
 }
 
-// measure reports operations per second and their times, beside the disk's syncs per second.
+// measure reports throughput and latency, and the disk's syncs per second for comparison.
 func measure(b *testing.B, dbs []*DB, id registry.KeyID, clients int, op func(db *DB, id registry.KeyID, n uint64) error) {
 	b.Helper()
 	rate := syncRate(b, dbs[0].o.Dir)
@@ -97,7 +98,7 @@ func measure(b *testing.B, dbs []*DB, id registry.KeyID, clients int, op func(db
 				if i%16 == 0 {
 					runtime.Gosched() // a connection's goroutine would wait for the next request
 				}
-				if i%4 == 0 { // the clock costs as much as a read
+				if i%4 == 0 { // sampled, because reading the clock costs as much as a read
 					times[c] = append(times[c], time.Since(start))
 				}
 			}

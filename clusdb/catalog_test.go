@@ -20,8 +20,8 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// layeredStore returns an open store with three tables, each of which overwrites and deletes
-// records of the one before, and the records that it must have.
+// layeredStore returns an open store with three SSTables, and the records that it must contain.
+// Each SSTable overwrites and deletes records of the previous one.
 func layeredStore(t *testing.T) (dir string, s *store.Store, want map[string]string) {
 	t.Helper()
 	dir, want = t.TempDir(), map[string]string{}
@@ -51,7 +51,7 @@ func layeredStore(t *testing.T) (dir string, s *store.Store, want map[string]str
 	return dir, s, want
 }
 
-// readAll are the ways to read all records of a revision.
+// readAll lists the ways to read all records of a revision.
 var readAll = map[string]func(r *store.Revision, have map[string]string) error{
 	"get": func(r *store.Revision, have map[string]string) error {
 		txn := r.Begin()
@@ -88,8 +88,8 @@ func indexOffset(table []byte) int {
 	return end - int(binary.BigEndian.Uint32(table[end:]))
 }
 
-// TestFlippedTables: whichever bit of a table flips under an open store, in a block, the index or
-// the bloom filter, each way of reading gives the right records or fails.
+// TestFlippedTables flips bits in the blocks, index and bloom filter of an open store's SSTable.
+// Every way of reading must return the correct records or fail.
 func TestFlippedTables(t *testing.T) {
 	t.Parallel()
 	dir, s, want := layeredStore(t)
@@ -106,7 +106,8 @@ func TestFlippedTables(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// Badger ends the process for some flips in the root of the index, so these are left out.
+		// Badger exits the process for some flips in the root of the index, so the test skips those
+		// bytes.
 		const indexRoot = 96
 		index := indexOffset(whole)
 		off := r.IntN(index)
@@ -120,7 +121,7 @@ func TestFlippedTables(t *testing.T) {
 			case errors.Is(err, ErrDamaged) && errors.Is(err, ErrNotReady):
 				failures[name]++
 			case err != nil || !maps.Equal(have, want):
-				t.Fatalf("byte %d of %s: %s gives %d of %d records, or wrong ones: %v", off, file, name, len(have), len(want), err)
+				t.Fatalf("byte %d of %s: %s returns %d of %d records, or wrong ones: %v", off, file, name, len(have), len(want), err)
 			}
 			s.Failed.Store(nil)
 		}
@@ -133,7 +134,7 @@ func TestFlippedTables(t *testing.T) {
 	}
 }
 
-// TestFailedStoreAnswersNothing: after one failure even absent records and commits fail.
+// After one failure, the store also fails commits and reads of absent records.
 func TestFailedStoreAnswersNothing(t *testing.T) {
 	t.Parallel()
 	_, s, _ := layeredStore(t)
@@ -150,12 +151,12 @@ func TestFailedStoreAnswersNothing(t *testing.T) {
 	}
 }
 
-// TestLaunderedTable: a compaction that drops a bad block writes a table with good checksums. The
-// store does not open with it.
+// A compaction that drops a bad block writes an SSTable with valid checksums. The store must refuse
+// to open with it.
 func TestLaunderedTable(t *testing.T) {
 	t.Parallel()
 	dir, s, _ := layeredStore(t)
-	txn := s.Badger.NewTransactionAt(3, true) // the effect: the newest version of a record is gone
+	txn := s.Badger.NewTransactionAt(3, true) // simulates the loss of a record's newest version
 	if err := errors.Join(txn.Set([]byte("v003"), fmt.Appendf(nil, "%0100d", 1)), txn.CommitAt(3, nil), s.Shutdown()); err != nil {
 		t.Fatal(err)
 	}
@@ -164,8 +165,8 @@ func TestLaunderedTable(t *testing.T) {
 	}
 }
 
-// TestStoreOfEarlierVersion: a store opens whose mark has no digest, and whose memtable log is
-// that of a killed process with large memtables.
+// A store of an earlier version opens. Its applied-index record has no digest, and its memtable log
+// is that of a killed process with large memtables.
 func TestStoreOfEarlierVersion(t *testing.T) {
 	t.Parallel()
 	dir, killed := t.TempDir(), filepath.Join(t.TempDir(), treeDir)
@@ -195,8 +196,8 @@ func TestStoreOfEarlierVersion(t *testing.T) {
 	}
 }
 
-// TestPartialCommit: a crash between the Badger transactions of a large commit leaves records above
-// the mark. The store opens without them, and takes the commit again.
+// A crash between the Badger transactions of a large commit leaves records above the applied index.
+// The store opens without them, and accepts the commit again.
 func TestPartialCommit(t *testing.T) {
 	t.Parallel()
 	dir, s, want := layeredStore(t)
@@ -229,7 +230,7 @@ func TestPartialCommit(t *testing.T) {
 	}
 }
 
-// TestRevisions: random transactions agree with a map, and leave earlier revisions as they were.
+// Random transactions agree with a map, and do not change earlier revisions.
 func TestRevisions(t *testing.T) {
 	t.Parallel()
 	s, err := store.OpenMemory(&pb.Mark{})
@@ -262,13 +263,13 @@ func TestRevisions(t *testing.T) {
 		for name, read := range readAll {
 			have := map[string]string{}
 			if err := read(rev, have); err != nil || !maps.Equal(have, models[i]) {
-				t.Fatalf("revision %d: %s gives %v, want %v: %v", i, name, have, models[i], err)
+				t.Fatalf("revision %d: %s returns %v, want %v: %v", i, name, have, models[i], err)
 			}
 		}
 	}
 }
 
-// TestChecksumIsFrozen: stored digests, and those of other nodes, depend on it.
+// The checksum must not change, because stored digests and those of other nodes depend on it.
 func TestChecksumIsFrozen(t *testing.T) {
 	t.Parallel()
 	if sum := store.Checksum([]byte("key"), []byte("value")); sum != 0x238097d34283e8b4 {

@@ -26,8 +26,8 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// world is a cluster in one synctest bubble: real databases over a network that loses, delays and
-// reorders.
+// world is a cluster in one synctest bubble. It has real databases, and a network that drops,
+// delays and reorders messages.
 type world struct {
 	t       *testing.T
 	rnd     *rand.Rand
@@ -36,30 +36,31 @@ type world struct {
 	start   time.Time
 	log     zerolog.Logger
 	hook    func(id uint64, point string)
-	version uint32        // of commands that nodes say they know; 0: as they do
-	former  *Succession   // of the next node that is opened
+	version uint32        // command version that nodes announce; 0: the real one
+	former  *Succession   // handover state for the next node that opens
 	guarded bool          // nodes have a guardian
 	prevent bool          // nodes are opened with PreventQuorum
-	doze    time.Duration // nodes are dormant that nobody asks for so long; 0: as they are
-	full    sync.Map      // copies whose disks are full
-	streams atomic.Int64  // snapshots that were sent
+	doze    time.Duration // idle time until a node is dormant; 0: the default
+	full    sync.Map      // replicas whose disks are full
+	streams atomic.Int64  // number of snapshots sent
 	opened  func(id uint64, db *DB)
 	ended   func(id uint64)
 
 	mu    sync.Mutex // protects the following
 	nodes map[uint64]*DB
-	homes map[uint64]struct{} // copies that there are
+	homes map[uint64]struct{} // replicas that have a directory
 	cut   map[[2]uint64]bool
-	known map[[2]uint64]bool // who keeps connections to whom
+	known map[[2]uint64]bool // pairs of a replica and a peer that it connects to
 	loss  float64
-	delay time.Duration // the longest
-	long  time.Duration // that a snapshot takes besides
-	moves time.Duration // that a node takes to take members
+	delay time.Duration // maximum message delay
+	long  time.Duration // extra time for a snapshot transfer
+	moves time.Duration // time for a node to apply a change of its peers
 
-	frames map[uint64]int // that were sent to each copy, while it is not nil
+	frames map[uint64]int // frames sent to each replica; nil: not counted
 }
 
-// tempDir is on a file system in memory where there is one: virtual time does not wait for a disk.
+// tempDir returns a directory on a tmpfs if there is one, because virtual time does not wait for a
+// disk.
 func tempDir(tb testing.TB) string {
 	tb.Helper()
 	base := "/dev/shm"
@@ -89,8 +90,8 @@ func (w *world) node(id uint64) *DB {
 	return w.nodes[id]
 }
 
-// way draws what the network does to one message.
-func (w *world) way(from, to uint64) (delay time.Duration, lost bool) {
+// drawDelivery draws the delay of one message, and whether it is lost.
+func (w *world) drawDelivery(from, to uint64) (delay time.Duration, lost bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delay = time.Duration(w.rnd.Int64N(int64(w.delay)))
@@ -118,8 +119,8 @@ func (l wire) SetMembers(addresses map[uint64][]string) {
 	}
 }
 
-// reaches says whether a copy has a connection to another one: it knows where that is, or is told
-// by that one as it connects.
+// reaches reports whether a replica has a connection to another. Either it knows the other's
+// address, or it learns the address when the other connects.
 func (l wire) reaches(to uint64) bool {
 	l.w.mu.Lock()
 	defer l.w.mu.Unlock()
@@ -130,7 +131,7 @@ func (l wire) Send(to uint64, _ bool, frame []byte) bool {
 	if !l.reaches(to) {
 		return false
 	}
-	delay, lost := l.w.way(l.from, to)
+	delay, lost := l.w.drawDelivery(l.from, to)
 	if lost {
 		return true
 	}
@@ -151,8 +152,8 @@ func (w *world) count(to uint64) {
 	}
 }
 
-// admitted does what package peer does when two nodes meet: it refuses revoked copies, which that
-// ends unless they are in a later epoch and the other one does not serve, and tells of later
+// admitted mimics the handshake of package peer. It refuses a revoked replica, and stops that
+// replica unless its epoch is later and the other node is not serving. It also announces later
 // epochs.
 func (l wire) admitted(to *DB) bool {
 	from := l.w.node(l.from)
@@ -176,7 +177,7 @@ func (l wire) admitted(to *DB) bool {
 
 func (l wire) SendSnapshot(_ context.Context, to uint64, message []byte, r io.Reader) error {
 	l.w.streams.Add(1)
-	delay, lost := l.w.way(l.from, to)
+	delay, lost := l.w.drawDelivery(l.from, to)
 	<-time.After(10*delay + l.w.long)
 	db := l.w.node(to)
 	if lost || db == nil || !l.admitted(db) {
@@ -188,19 +189,19 @@ func (l wire) SendSnapshot(_ context.Context, to uint64, message []byte, r io.Re
 	return nil
 }
 
-// meet lets all nodes try to connect to each other, as package peer does all the time.
+// meet makes all nodes try to connect to each other, as package peer does continuously.
 func (w *world) meet() {
 	all := w.all()
 	for id, db := range all {
 		for other, to := range all {
-			if _, lost := w.way(id, other); !lost && id != other {
+			if _, lost := w.drawDelivery(id, other); !lost && id != other {
 				wire{w, id, db.Epoch()}.admitted(to)
 			}
 		}
 	}
 }
 
-// clock of a copy's machine: the rates differ by up to 1 %.
+// clock reads the clock of a replica's machine. The rates differ by up to 1%.
 func (w *world) clock(id uint64) lease.Instant {
 	rate := 1 + 0.0049*(float64(id%3)-1)
 	return lease.Instant(float64(time.Since(w.start))*rate) + lease.Instant(time.Duration(id%100)*time.Hour)
@@ -212,14 +213,14 @@ func loopback() []schema.Interface {
 	return []schema.Interface{{Name: "lo", Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8")}}}
 }
 
-// form makes the first node and opens it.
+// form creates the first node and opens it.
 func (w *world) form() *DB {
 	w.t.Helper()
-	return w.form0(func(*DB) {})
+	return w.formWith(func(*DB) {})
 }
 
-// form0 has begin called before the node is ready.
-func (w *world) form0(begin func(db *DB)) *DB {
+// formWith is like form, but calls begin before the node is ready.
+func (w *world) formWith(begin func(db *DB)) *DB {
 	w.t.Helper()
 	if err := Form(w.home(1), FormOptions{Cluster: "CLUS1", Node: "NODE1", Interfaces: loopback()}); err != nil {
 		w.t.Fatal(err)
@@ -231,7 +232,7 @@ func (w *world) form0(begin func(db *DB)) *DB {
 	return db
 }
 
-// open starts the copy id. Its small limits make snapshots frequent.
+// open starts a replica. Its small limits make snapshots frequent.
 func (w *world) open(id uint64) *DB {
 	w.t.Helper()
 	in := defaultInternals()
@@ -253,7 +254,7 @@ func (w *world) open(id uint64) *DB {
 	}
 	self, err := raftlog.ReadID(filepath.Join(w.home(id), logDir))
 	if err != nil {
-		w.t.Fatalf("open copy %d: %v", id, err)
+		w.t.Fatalf("open replica %d: %v", id, err)
 	}
 	db, err := open(Options{
 		Dir: w.home(id), Reserve: 1, Wire: wire{w, id, logEpoch(self)},
@@ -261,7 +262,7 @@ func (w *world) open(id uint64) *DB {
 		Clock: func() lease.Instant { return w.clock(id) },
 	}, in)
 	if err != nil {
-		w.t.Fatalf("open copy %d: %v", id, err)
+		w.t.Fatalf("open replica %d: %v", id, err)
 	}
 	w.mu.Lock()
 	w.nodes[id] = db
@@ -282,7 +283,7 @@ func (w *world) join(db *DB, name string, replace bool) *DB {
 	return w.open(id)
 }
 
-// admit makes the files of a new copy.
+// admit creates the files of a new replica.
 func (w *world) admit(db *DB, n joiningNode) (uint64, error) {
 	n.Interfaces, n.AdapterLabel, n.version = loopback(), "Ethernet", registry.CommandVersion
 	var m *pb.Member
@@ -309,13 +310,13 @@ func (w *world) ready(dbs ...*DB) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		if err := db.WaitReady(ctx); err != nil {
 			s, _ := db.Status()
-			w.t.Fatalf("copy %d is not ready: %v; %+v", db.node.log.ID.Copy, err, s)
+			w.t.Fatalf("replica %d is not ready: %v; %+v", db.node.log.ID.Copy, err, s)
 		}
 		cancel()
 	}
 }
 
-// crash ends a node as kill -9 does.
+// crash stops a node as kill -9 does.
 func (w *world) crash(id uint64) {
 	w.mu.Lock()
 	db := w.nodes[id]
@@ -326,20 +327,20 @@ func (w *world) crash(id uint64) {
 	}
 	if db != nil {
 		if err := db.halt(); err != nil && !errors.Is(err, ErrEvicted) {
-			w.t.Errorf("halt copy %d: %v", id, err)
+			w.t.Errorf("halt replica %d: %v", id, err)
 		}
 	}
 }
 
-// leave ends a node cleanly.
+// leave stops a node cleanly.
 func (w *world) leave(id uint64) {
 	if err := w.node(id).Close(); err != nil && !errors.Is(err, ErrEvicted) {
-		w.t.Errorf("close copy %d: %v", id, err)
+		w.t.Errorf("close replica %d: %v", id, err)
 	}
 	w.crash(id)
 }
 
-// isolate cuts a copy off from all others, or ends that.
+// isolate partitions a replica from all others, or ends that partition.
 func (w *world) isolate(id uint64, is bool) {
 	all := w.all()
 	w.mu.Lock()
@@ -377,7 +378,7 @@ func (w *world) until(what string, ok func() bool) {
 	}
 	for id, db := range w.all() {
 		s, err := db.Status()
-		w.t.Logf("copy %d: %+v %v", id, s, err)
+		w.t.Logf("replica %d: %+v %v", id, s, err)
 	}
 	w.t.Fatalf("never: %s", what)
 }
@@ -404,11 +405,11 @@ func (w *world) equal() {
 func (w *world) set(db *DB, name string, v uint32) {
 	w.t.Helper()
 	if err := db.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, name, v) }); err != nil {
-		w.t.Fatalf("copy %d: set %s: %v", db.node.log.ID.Copy, name, err)
+		w.t.Fatalf("replica %d: set %s: %v", db.node.log.ID.Copy, name, err)
 	}
 }
 
-// look reads as methods do: what is complete now, or else they wait.
+// look reads as RPC methods do: it uses the stable snapshot if there is one, and otherwise waits.
 func look(ctx context.Context, db *DB, fn func(tx *registry.Tx) error) error {
 	if tx, end := db.Complete(); tx != nil {
 		defer end()
@@ -421,7 +422,7 @@ func (w *world) get(db *DB, name string) (v uint32) {
 	w.t.Helper()
 	err := look(context.Background(), db, func(tx *registry.Tx) (err error) { v, err = tx.DWord(registry.Root, name, 0); return err })
 	if err != nil {
-		w.t.Fatalf("copy %d: get %s: %v", db.node.log.ID.Copy, name, err)
+		w.t.Fatalf("replica %d: get %s: %v", db.node.log.ID.Copy, name, err)
 	}
 	return v
 }
@@ -436,7 +437,7 @@ func bubble(t *testing.T, seed uint64, f func(w *world)) {
 	})
 }
 
-// three makes a cluster of three.
+// three creates a cluster of three nodes.
 func (w *world) three() (a, b, c *DB) {
 	w.t.Helper()
 	a = w.form()
@@ -444,11 +445,11 @@ func (w *world) three() (a, b, c *DB) {
 	w.ready(b)
 	c = w.join(b, "NODE3", false)
 	w.ready(c)
-	w.until("three vote", func() bool { return w.mature() && len(w.voters()) == 3 })
+	w.until("three vote", func() bool { return w.votesConverged() && len(w.voters()) == 3 })
 	return a, b, c
 }
 
-// TestThreeNodes: any node takes any call, and what one has answered all have.
+// Any node serves any call, and an acknowledged write is visible on all nodes.
 func TestThreeNodes(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -460,7 +461,7 @@ func TestThreeNodes(t *testing.T) {
 				w.set(db, "n", n)
 				for _, other := range []*DB{a, b, c} {
 					if v := w.get(other, "n"); v != n {
-						t.Errorf("copy %d has %d, not %d", other.node.log.ID.Copy, v, n)
+						t.Errorf("replica %d has %d, want %d", other.node.log.ID.Copy, v, n)
 					}
 				}
 			}

@@ -19,13 +19,13 @@ func (n *raftNode) writing(index uint64) bool {
 	return slices.ContainsFunc(n.writes.current.entries, func(e *raftpb.Entry) bool { return e.GetIndex() == index })
 }
 
-// TestDemotedLeader: a leader commits that it loses its vote, and steps down. The others do not
-// know that this is committed, and have shorter logs; of four one is dead.
+// A leader commits the removal of its own vote and steps down. The others have shorter logs and do
+// not know that the entry is committed. In the case with four voters, one is dead.
 func TestDemotedLeader(t *testing.T) {
 	t.Parallel()
 	for _, votes := range []uint64{2, 4} {
 		bubble(t, 1, func(w *world) {
-			var last atomic.Uint64 // entry that takes the leader's vote, once there is one
+			var last atomic.Uint64 // index of the entry that removes the leader's vote; 0: none yet
 			w.hook = func(id uint64, point string) {
 				if id == votes || point != "after log append" || last.Load() == 0 || !w.node(id).node.writing(last.Load()) {
 					return
@@ -46,7 +46,7 @@ func TestDemotedLeader(t *testing.T) {
 			for id := uint64(2); id <= votes; id++ {
 				w.ready(w.join(a, fmt.Sprint("NODE", id), false))
 			}
-			w.until("all vote", func() bool { return w.mature() && len(w.voters()) == int(votes) })
+			w.until("all vote", func() bool { return w.votesConverged() && len(w.voters()) == int(votes) })
 			leader := w.node(votes)
 			w.until("the last copy leads", func() bool {
 				_, leads := leader.Leads()
@@ -69,7 +69,7 @@ func TestDemotedLeader(t *testing.T) {
 			w.until("it has stepped down", func() bool { return len(leader.conf.Load().GetVoters()) < int(votes) && leader.node.leader.Load() == 0 })
 			other := w.node(votes - 1)
 			if mine, others := leader.node.log.Last(), other.node.log.Last(); mine <= others || len(other.conf.Load().GetVoters()) != int(votes) {
-				t.Fatalf("it has %d entries, another one %d; that counts %d votes", mine, others, len(other.conf.Load().GetVoters()))
+				t.Fatalf("it has %d entries, another replica has %d and counts %d votes", mine, others, len(other.conf.Load().GetVoters()))
 			}
 			w.isolate(votes, false)
 			if err := w.writes(other, time.Minute); err != nil {
@@ -80,9 +80,9 @@ func TestDemotedLeader(t *testing.T) {
 	}
 }
 
-// TestVouch: who asks for a vote is not told that an entry is committed which the log has in the
-// place of one that is.
-func TestVouch(t *testing.T) {
+// A commit-index hint for a candidate never names an uncommitted entry that the log still holds at
+// the index of a committed one.
+func TestCommitHint(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
 		a, b, _ := w.three()
@@ -98,7 +98,7 @@ func TestVouch(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		// entry is what a leader of a term sends behind the last entry that all have.
+		// entry returns the message with which a term's leader appends after the last common entry.
 		entry := func(term, commit uint64) *raftpb.Message {
 			return &raftpb.Message{
 				Type: raftpb.MessageType_MsgApp.Enum(), From: new(a.copyID()), To: new(b.copyID()), Term: &term, Index: &last, LogTerm: &before, Commit: &commit,
@@ -115,7 +115,7 @@ func TestVouch(t *testing.T) {
 			err := n.rn.Step(entry(term+2, last+1))
 			asks := &raftpb.Message{Type: raftpb.MessageType_MsgPreVote.Enum(), From: new(a.copyID()), Term: new(term + 3), Index: new(last + 1), LogTerm: &before}
 			if e := n.committedOf(asks); e == nil || e.Index > last {
-				t.Errorf("entry %v is committed, it says; the last one for sure is %d", e, last)
+				t.Errorf("the hint names entry %v; the last one known to be committed is %d", e, last)
 			}
 			return err
 		})

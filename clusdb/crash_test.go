@@ -24,12 +24,11 @@ import (
 	"clusd/conformance/soak"
 )
 
-// The crash tests run this test binary again as a child that writes to a
-// database and says on its standard output what was acknowledged, until it is
-// killed, by itself at a point or by the test at any moment.
+// The crash tests run this test binary as a child process. The child writes to a database and
+// prints each acknowledged write, until it kills itself at a crash point or the test kills it.
 const (
-	childEnv   = "CLUSDB_TEST_CHILD" // directory; set: be the child
-	pointEnv   = "CLUSDB_TEST_POINT" // point and number of times it is passed before the child kills itself
+	childEnv   = "CLUSDB_TEST_CHILD" // database directory; if set, run as the child
+	pointEnv   = "CLUSDB_TEST_POINT" // crash point, and how often to pass it before the kill
 	reserveEnv = "CLUSDB_TEST_RESERVE"
 	childKeys  = 4
 )
@@ -44,7 +43,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// count chooses for `make unit`, otherwise, and for `make soak`.
+// count returns short for `make unit`, whole for `make soak`, and otherwise normal.
 func count(short, normal, whole int) int {
 	if testing.Short() {
 		normal = short
@@ -52,16 +51,15 @@ func count(short, normal, whole int) int {
 	return soak.Count(normal, whole)
 }
 
-// long is for tests of disks and sizes that take seconds: `make unit` and the race detector go
-// without them.
+// long skips a slow test of disks or sizes in `make unit` and under the race detector.
 func long(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("left to make counts")
+		t.Skip("slow; make counts runs it")
 	}
 }
 
-// rounds counts up to that, in `make soak` for a limited time.
+// rounds iterates up to count. In `make soak` it may also be limited by time.
 func rounds(tb testing.TB, short, normal, whole int) iter.Seq[int] {
 	tb.Helper()
 	if testing.Short() {
@@ -70,7 +68,7 @@ func rounds(tb testing.TB, short, normal, whole int) iter.Seq[int] {
 	return soak.Rounds(tb, normal, whole)
 }
 
-// child writes for ever. Each of its writers counts up in a key of its own.
+// child writes until it is killed. Each writer increments a counter in its own key.
 func child(dir string) error {
 	in := defaultInternals()
 	in.logLimit = 256 << 10
@@ -114,8 +112,8 @@ func child(dir string) error {
 	return <-errs
 }
 
-// childWriter counts up; each step changes two values, a large one, and replaces a sub-key, all or
-// nothing.
+// childWriter increments its counter. Each step atomically changes two values and a large value,
+// and replaces a subkey.
 func childWriter(db *DB, w int) error {
 	ctx := context.Background()
 	var id registry.KeyID
@@ -147,7 +145,7 @@ func childWriter(db *DB, w int) error {
 	return err
 }
 
-// acked collects what a child acknowledged.
+// acked holds each writer's last acknowledged step.
 type acked [childKeys]uint32
 
 func (a *acked) read(r io.Reader, stop func(line string) bool) error {
@@ -165,8 +163,8 @@ func (a *acked) read(r io.Reader, stop func(line string) bool) error {
 	return in.Err()
 }
 
-// check compares a database with what was acknowledged: each writer may be one step further, and
-// each step is whole.
+// check compares a database with the acknowledged steps. A writer may be one step ahead, and no
+// step may be partial.
 func (a *acked) check(t *testing.T, db *DB) {
 	t.Helper()
 	view(t, db, func(tx *registry.Tx) error {
@@ -187,7 +185,7 @@ func (a *acked) check(t *testing.T, db *DB) {
 				return err
 			}
 			if n < a[w] || n > a[w]+1 || m != n {
-				return fmt.Errorf("writer %d is at %d and %d, acknowledged was %d", w, n, m, a[w])
+				return fmt.Errorf("writer %d is at %d and %d, but %d was acknowledged", w, n, m, a[w])
 			}
 			if n == 0 {
 				continue
@@ -199,14 +197,15 @@ func (a *acked) check(t *testing.T, db *DB) {
 			}
 			v, err := tx.Value(id, "blob")
 			if err != nil || !bytes.Equal(v.Data, bytes.Repeat([]byte{byte(n)}, int(n%4096))) {
-				return fmt.Errorf("writer %d at %d has a blob of %d octets: %w", w, n, len(v.Data), err)
+				return fmt.Errorf("writer %d at %d has a blob of %d bytes: %w", w, n, len(v.Data), err)
 			}
 		}
 		return nil
 	})
 }
 
-// startChild runs the child; its log goes to the returned buffer, complete after wait.
+// startChild starts the child. The returned buffer receives its log, and is complete once the child
+// has been waited for.
 func startChild(t *testing.T, dir string, env ...string) (cmd *exec.Cmd, out io.Reader, log *bytes.Buffer) {
 	t.Helper()
 	exe, err := os.Executable()
@@ -232,7 +231,7 @@ func startChild(t *testing.T, dir string, env ...string) (cmd *exec.Cmd, out io.
 	return cmd, out, log
 }
 
-// reopened opens the database as it was left, checks it and closes it.
+// reopened opens the database that a child left, checks it and closes it.
 func reopened(t *testing.T, dir string, a *acked) {
 	t.Helper()
 	killed, err := os.ReadFile(filepath.Join(dir, "lock"))
@@ -246,7 +245,7 @@ func reopened(t *testing.T, dir string, a *acked) {
 		t.Fatal(err)
 	}
 	if told := strings.Contains(log.String(), "did not close it"); told != (len(killed) > 0) {
-		t.Errorf("process %q had the database open, and the start says: %s", killed, log.String())
+		t.Errorf("process %q had the database open, and the next start logged: %s", killed, log.String())
 	}
 	if err := db.WaitReady(t.Context()); err != nil {
 		t.Fatal(err)
@@ -257,7 +256,7 @@ func reopened(t *testing.T, dir string, a *acked) {
 	}
 }
 
-// TestCrashPoints kills the process at each point of the way of a change to the disk.
+// TestCrashPoints kills the process at each crash point on a write's way to the disk.
 func TestCrashPoints(t *testing.T) {
 	long(t)
 	t.Parallel()
@@ -271,7 +270,7 @@ func TestCrashPoints(t *testing.T) {
 			var a acked
 			for _, times := range []int{0, 2, 7}[:count(1, 3, 3)] {
 				if strings.HasPrefix(point, "after tree") {
-					times = 0 // once in a process
+					times = 0 // reached only once per process
 				}
 				cmd, out, log := startChild(t, dir, fmt.Sprintf("%s=%s:%d", pointEnv, point, times))
 				if err := a.read(out, func(string) bool { return false }); err != nil {
@@ -279,7 +278,7 @@ func TestCrashPoints(t *testing.T) {
 				}
 				cmd.Wait()
 				if ws := cmd.ProcessState.Sys().(syscall.WaitStatus); ws.Signal() != syscall.SIGKILL {
-					t.Fatalf("child ended with %v before it passed the point %d times:\n%s", cmd.ProcessState, times+1, log)
+					t.Fatalf("the child exited with %v before it passed the point %d times:\n%s", cmd.ProcessState, times+1, log)
 				}
 				reopened(t, dir, &a)
 			}
@@ -287,7 +286,7 @@ func TestCrashPoints(t *testing.T) {
 	}
 }
 
-// TestKill kills the process at any moment, many times.
+// TestKill kills the process repeatedly at random moments.
 func TestKill(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -26,8 +26,8 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// written makes a database with a snapshot, entries after it and a number in the root, and closes
-// it.
+// written creates and closes a database that has a snapshot, later entries, and a number in the
+// root key.
 func written(t *testing.T) (dir string, last uint32) {
 	t.Helper()
 	dir = formed(t)
@@ -49,7 +49,8 @@ func written(t *testing.T) (dir string, last uint32) {
 	return dir, n
 }
 
-// logBuffer keeps a log. Badger goes on logging for a moment after it has refused to open.
+// logBuffer collects a log. It needs a lock because Badger keeps logging briefly after a failed
+// open.
 type logBuffer struct {
 	mu sync.Mutex // protects b
 	b  bytes.Buffer
@@ -67,7 +68,7 @@ func (l *logBuffer) String() string {
 	return l.b.String()
 }
 
-// number opens the database and reads the number; the log of opening is returned with it.
+// number opens the database and reads the number. It also returns the log of the open.
 func number(t *testing.T, dir string) (uint32, string, error) {
 	t.Helper()
 	var log logBuffer
@@ -121,7 +122,8 @@ func only(t *testing.T, pattern string) string {
 	return files[len(files)-1]
 }
 
-// frames gives where the records of a log segment begin, and where the last one ends.
+// frames returns the offsets of a log segment's records and of the end of the last one, and the
+// records' types.
 func frames(t *testing.T, path string) (at []int64, types []int64) {
 	t.Helper()
 	f, err := os.Open(path)
@@ -143,8 +145,7 @@ func frames(t *testing.T, path string) (at []int64, types []int64) {
 	}
 }
 
-// TestLogBitFlips: a flipped bit anywhere in the log is found, and the database does not open with
-// less than it had.
+// A flipped bit anywhere in the log is detected, and the database never opens with entries missing.
 func TestLogBitFlips(t *testing.T) {
 	t.Parallel()
 	dir, want := written(t)
@@ -166,7 +167,7 @@ func TestLogBitFlips(t *testing.T) {
 			if l, err = raftlog.Open(filepath.Join(dir, logDir), marks); err == nil {
 				last, _ := l.LastIndex()
 				if last < uint64(want) {
-					t.Errorf("bit at octet %d of %d: the log opens and ends at entry %d (%s)", off, at[len(at)-1], last, cut)
+					t.Errorf("bit at byte %d of %d: the log opens and ends at entry %d (%s)", off, at[len(at)-1], last, cut)
 				}
 				l.WAL.Close()
 				if err = os.WriteFile(seg, whole, 0o600); err != nil {
@@ -177,7 +178,7 @@ func TestLogBitFlips(t *testing.T) {
 		}
 		poke(t, seg, off, whole[off])
 		if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "changes may be lost") {
-			t.Errorf("bit at octet %d: %v", off, err)
+			t.Errorf("bit at byte %d: %v", off, err)
 		}
 		refused++
 	}
@@ -186,7 +187,7 @@ func TestLogBitFlips(t *testing.T) {
 	}
 }
 
-// TestLogTypeFlips: a flipped bit in the type of a record, which has no checksum, is found.
+// A flipped bit in a record's type is detected, although the type has no checksum.
 func TestLogTypeFlips(t *testing.T) {
 	t.Parallel()
 	dir, _ := written(t)
@@ -199,7 +200,7 @@ func TestLogTypeFlips(t *testing.T) {
 	for i, typ := range types {
 		for bit := range 3 {
 			if typ == wal.CrcType || i > 8 && i < len(types)-8 {
-				continue // the segment is full of the same
+				continue // the remaining records are alike
 			}
 			off := at[i] + 9
 			if whole[off-1] != 0x08 || int64(whole[off]) != typ {
@@ -218,8 +219,8 @@ func TestLogTypeFlips(t *testing.T) {
 	}
 }
 
-// TestTornTail: the last, unsynced save of the log loses sectors; the rest opens. The same loss
-// further up is damage.
+// A log opens if its last, unsynced write has lost sectors. The same loss in an earlier write
+// counts as damage.
 func TestTornTail(t *testing.T) {
 	t.Parallel()
 	dir, _ := written(t)
@@ -229,7 +230,7 @@ func TestTornTail(t *testing.T) {
 		t.Fatal(err)
 	}
 	at, types := frames(t, seg)
-	// The last save that is longer than a sector.
+	// Find the last write that is longer than a sector.
 	last := len(types) - 1
 	for types[last] != wal.EntryType || at[last+1]-at[last] < 2*raftlog.Sector {
 		last--
@@ -237,7 +238,7 @@ func TestTornTail(t *testing.T) {
 	end := at[last+1]
 	for _, c := range []struct {
 		name  string
-		after int // records that stay behind the torn one
+		after int // number of records after the torn one
 		from  int64
 		ok    bool
 	}{
@@ -275,7 +276,7 @@ func TestTornTail(t *testing.T) {
 	}
 }
 
-// TestTornEnd: the last save of a segment makes the file longer, and can be interrupted there.
+// The last write to a segment extends the file, and may be interrupted there.
 func TestTornEnd(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), logDir)
@@ -348,13 +349,13 @@ func TestTornEnd(t *testing.T) {
 		}
 		l.WAL.Close()
 		if f, err := os.Stat(seg); err != nil || f.Size() < raftlog.SegmentBytes {
-			t.Errorf("%s: what is left is not allocated: %v", c.name, err)
+			t.Errorf("%s: the rest of the segment is not allocated: %v", c.name, err)
 		}
 	}
 }
 
-// TestReplacedEntries: new leaders replace entries that were not committed: some that are in a
-// segment before, which goes then, and some by entries of an earlier term. The log is whole.
+// The log stays valid when new leaders replace uncommitted entries. Some of these are in an earlier
+// segment, which is removed later, and some are replaced by entries of an earlier term.
 func TestReplacedEntries(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), logDir)
@@ -396,8 +397,7 @@ func TestReplacedEntries(t *testing.T) {
 	}
 }
 
-// TestLogBehindTree: a log that ends before what the tree has applied has lost acknowledged
-// entries.
+// A log that ends before the store's applied index has lost acknowledged entries.
 func TestLogBehindTree(t *testing.T) {
 	t.Parallel()
 	dir, _ := written(t)
@@ -416,8 +416,8 @@ func TestLogBehindTree(t *testing.T) {
 	}
 }
 
-// TestTreeDamage: damage in any file of the tree is found and named, and the tree is rebuilt
-// from snapshot and log. Opening runs in a child, because Badger may end the process.
+// Damage in any file of the store is detected and reported, and the store is rebuilt from the
+// snapshot and the log. A child process opens it, because Badger may exit the process.
 func TestTreeDamage(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"*.sst", "MANIFEST", "KEYREGISTRY", "empty *.sst", "no *.sst"} {
@@ -449,13 +449,13 @@ func TestTreeDamage(t *testing.T) {
 				t.Fatalf("number %d, want %d: %v\n%s", n, want, err, log)
 			}
 			if !strings.Contains(log, "renamed the store to tree.bad") {
-				t.Errorf("the damage is not named:\n%s", log)
+				t.Errorf("the damage is not reported:\n%s", log)
 			}
 		})
 	}
 }
 
-// TestMemTableDamage: a flipped bit in the log of a memory table is found, after a kill.
+// After a kill, a flipped bit in a memtable's log is detected.
 func TestMemTableDamage(t *testing.T) {
 	t.Parallel()
 	for i := range count(1, 4, 4) {
@@ -467,7 +467,7 @@ func TestMemTableDamage(t *testing.T) {
 			if n++; n == 800 {
 				cmd.Process.Kill()
 			}
-			return false // what it said before counts too
+			return false // keep reading: earlier acknowledgements count too
 		})
 		if err != nil {
 			t.Fatal(err, log)
@@ -484,7 +484,7 @@ func TestMemTableDamage(t *testing.T) {
 	}
 }
 
-// TestSnapshotDamage: without a good tree and a good snapshot the database is refused.
+// The database refuses to open if both the store and the snapshot are damaged.
 func TestSnapshotDamage(t *testing.T) {
 	t.Parallel()
 	dir, _ := written(t)
@@ -511,7 +511,7 @@ func TestLocked(t *testing.T) {
 	}
 }
 
-// TestLostDisk: Close comes back when the files cannot be written any more.
+// Close returns even if the files can no longer be written.
 func TestLostDisk(t *testing.T) {
 	t.Parallel()
 	dir := formed(t)
@@ -531,10 +531,10 @@ func TestLostDisk(t *testing.T) {
 	if err := db.Close(); err == nil || !strings.Contains(err.Error(), "flush timed out") {
 		t.Fatalf("close: %v", err)
 	}
-	if err := os.Mkdir(filepath.Join(dir, treeDir), 0o700); err != nil { // lets the flush end
+	if err := os.Mkdir(filepath.Join(dir, treeDir), 0o700); err != nil { // lets the flush finish
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(time.Minute); ; <-time.After(time.Millisecond) { // so that it writes nothing while the directory is removed
+	for end := time.Now().Add(time.Minute); ; <-time.After(time.Millisecond) { // it must not write while the directory is removed
 		if tables, _ := filepath.Glob(filepath.Join(dir, treeDir, "*.sst")); len(tables) > 0 {
 			return
 		}

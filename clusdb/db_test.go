@@ -19,13 +19,13 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// formed makes a database directory of a cluster of one, for tests in memory: power_test.go and the
-// tests that kill processes have disks.
+// formed creates the database directory of a single-node cluster on a tmpfs. Only power_test.go and
+// the tests that kill processes use a disk.
 func formed(tb testing.TB) string {
 	tb.Helper()
 	dir := tb.TempDir()
 	if _, ok := tb.(*testing.T); ok {
-		dir = filepath.Join(tempDir(tb), "db") // the key of secrets is beside it
+		dir = filepath.Join(tempDir(tb), "db") // the secrets key is stored beside it
 	}
 	formIn(tb, dir)
 	return dir
@@ -118,7 +118,7 @@ func TestNoDatabase(t *testing.T) {
 	}
 	dir := formed(t)
 	if err := Form(dir, FormOptions{Cluster: "C", Node: "N"}); err == nil {
-		t.Error("a second cluster is formed in the same directory")
+		t.Error("a second cluster was formed in the same directory")
 	}
 }
 
@@ -130,7 +130,7 @@ func testLog(tb testing.TB) zerolog.Logger {
 	return zerolog.New(zerolog.NewTestWriter(tb)).Level(zerolog.InfoLevel)
 }
 
-// mark is the newest mark of the tree.
+// mark returns the store's newest applied-index record.
 func (db *DB) mark(tb testing.TB) *pb.Mark {
 	tb.Helper()
 	m, err := store.LastMark(db.tree.Load().Badger, db.node.log.SnapshotIndex())

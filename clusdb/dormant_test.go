@@ -11,8 +11,8 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// TestDormant: nobody waits for a node that nobody asks, and the first who asks it sees all that
-// was complete.
+// Writes do not wait for a dormant node, and the first request to that node sees every completed
+// write.
 func TestDormant(t *testing.T) {
 	t.Parallel()
 	bubble(t, 31, func(w *world) {
@@ -32,19 +32,19 @@ func TestDormant(t *testing.T) {
 		}
 		w.isolate(3, true)
 		if d := took(1); d > soon {
-			t.Errorf("a change waits %v for a node that nobody asks", d)
+			t.Errorf("a write waited %v for a dormant node", d)
 		}
 		if tx, _ := c.Complete(); tx != nil {
-			t.Errorf("it takes what it has at %d for complete, the first node has %d", tx.Index(), a.applied())
+			t.Errorf("it considers index %d stable, but the first node has %d", tx.Index(), a.applied())
 		}
 		v := uint32(99)
 		err := c.View(context.Background(), func(tx *registry.Tx) (err error) { v, err = tx.DWord(registry.Root, "V", 0); return err })
 		if !errors.Is(err, ErrNotReady) {
-			t.Errorf("the node that is cut off answers %d, %v", v, err)
+			t.Errorf("the partitioned node returned %d, %v", v, err)
 		}
 		w.isolate(3, false)
 		<-time.After(5 * time.Second) // it may be Down by now, or about to be
-		w.until("the third node is back, with its vote", func() bool { return w.mature() && len(w.voters()) == 3 && c.holding.isServing() })
+		w.until("the third node is back, with its vote", func() bool { return w.votesConverged() && len(w.voters()) == 3 && c.holding.isServing() })
 		w.until("the third node is dormant again", dormant(c))
 		took(2)
 		began := time.Now()
@@ -57,11 +57,11 @@ func TestDormant(t *testing.T) {
 			t.Error(err)
 		}
 		if err := c.Local(func(tx *registry.Tx) (err error) { v, err = tx.DWord(registry.Root, "V", 0); return err }); err != nil || v != 3 {
-			t.Errorf("its own copy has %d: %v", v, err)
+			t.Errorf("its own replica has %d: %v", v, err)
 		}
 		w.isolate(3, true)
 		if d := took(4); d < lease {
-			t.Errorf("a change waits only %v for a node that answers", d)
+			t.Errorf("a write waited only %v for a serving node", d)
 		}
 		if w.get(b, "V") != 4 {
 			t.Error("not on the second node")
@@ -69,7 +69,7 @@ func TestDormant(t *testing.T) {
 	})
 }
 
-// TestDormantWatcher: who waits for changes hears of them at once, however long nothing happened.
+// A watcher receives a change immediately, however long its node was idle.
 func TestDormantWatcher(t *testing.T) {
 	t.Parallel()
 	bubble(t, 32, func(w *world) {
@@ -82,7 +82,7 @@ func TestDormantWatcher(t *testing.T) {
 				if err != nil {
 					return
 				}
-				if c.Ops[0].Value.Name == "V" { // and not what the cluster writes by itself
+				if c.Ops[0].Value.Name == "V" { // ignore the cluster's own writes
 					seen <- time.Now()
 				}
 			}
@@ -95,8 +95,8 @@ func TestDormantWatcher(t *testing.T) {
 	})
 }
 
-// TestDormantOfTwo: with a single vote no node is dormant, and a change is on both disks before it
-// is complete, though nobody asks the other node.
+// With a single vote no node is dormant. A write is on both disks before it completes, even if the
+// other node gets no requests.
 func TestDormantOfTwo(t *testing.T) {
 	t.Parallel()
 	bubble(t, 33, func(w *world) {
@@ -116,8 +116,8 @@ func TestDormantOfTwo(t *testing.T) {
 	})
 }
 
-// What was committed by a single vote may be on one disk, also when a second one comes before it is
-// applied.
+// An entry that a single vote committed may be on only one disk. That stays true if more voters are
+// added before it is applied.
 func TestSingleVote(t *testing.T) {
 	db := &DB{}
 	db.linkParts()
@@ -127,9 +127,9 @@ func TestSingleVote(t *testing.T) {
 		t.Error("two votes count as one")
 	}
 	if votes(3, 1); !single(1) || !single(100) {
-		t.Error("one vote does not count as that")
+		t.Error("a single vote is not recognized")
 	}
 	if votes(7, 1, 2, 3); !single(7) || single(8) {
-		t.Error("what one vote had committed counts as safe, or what three do does not")
+		t.Error("want Single for entries that one vote committed, and not for those that three did")
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestDeadLeader: the followers of a leader whose machine refuses connections do not wait for an
-// election timeout, and one that only cannot reach its leader changes nothing.
+// Followers do not wait for an election timeout if the leader's machine refuses connections. A
+// follower that merely cannot reach the leader does not cause a change of leader.
 func TestDeadLeader(t *testing.T) {
 	t.Parallel()
 	for seed := range rounds(t, 2, 5, 50) {
@@ -28,7 +28,7 @@ func TestDeadLeader(t *testing.T) {
 				}
 				return nil, 0
 			}
-			<-time.After(5 * time.Second) // all vote
+			<-time.After(5 * time.Second) // until all nodes have votes
 			first, term := leader()
 			refused := fmt.Errorf("connect: %w", unix.ECONNREFUSED)
 			for _, db := range w.all() {
@@ -37,7 +37,7 @@ func TestDeadLeader(t *testing.T) {
 					break
 				}
 			}
-			<-time.After(earlyElectionPause + electionTicks*first.tick()) // then it may call an election again
+			<-time.After(earlyElectionPause + electionTicks*first.tick()) // until it may start another election
 			if db, now := leader(); db != first || now != term {
 				t.Errorf("a live leader of term %d was replaced in term %d", term, now)
 			}
@@ -64,9 +64,9 @@ func TestDeadLeader(t *testing.T) {
 				return len(calls) == len(dbs)-1
 			})
 			if d, shortest := time.Since(began), electionTicks*first.tick(); d >= shortest {
-				t.Errorf("elections are called after %v, the shortest election timeout is %v", d, shortest)
+				t.Errorf("an election starts after %v; the shortest election timeout is %v", d, shortest)
 			}
-			// When it is over depends on chance: votes may be split, and who calls may lack an
+			// The election's duration is random: votes may be split, and a candidate may lack an
 			// entry.
 			w.until("a leader", func() bool { db, _ := leader(); return db != nil })
 		})

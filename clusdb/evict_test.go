@@ -19,8 +19,8 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// reap does what clusd does about databases that have stopped: it sets those of evicted copies
-// aside, and restarts in a later epoch.
+// reap handles stopped databases as clusd does. It renames those of evicted replicas, and restarts
+// those that learned of a later epoch.
 func (w *world) reap() {
 	w.t.Helper()
 	for id, db := range w.all() {
@@ -28,7 +28,7 @@ func (w *world) reap() {
 		old := (*OldEpochError)(nil)
 		if !errors.Is(err, ErrEvicted) && !errors.As(err, &old) {
 			if err != nil {
-				w.t.Errorf("copy %d has stopped: %v", id, err)
+				w.t.Errorf("replica %d has stopped: %v", id, err)
 			}
 			continue
 		}
@@ -36,7 +36,7 @@ func (w *world) reap() {
 		delete(w.nodes, id)
 		w.mu.Unlock()
 		if got := db.halt(); !errors.Is(got, err) {
-			w.t.Errorf("halt copy %d: %v, not %v", id, got, err)
+			w.t.Errorf("halt replica %d: %v, not %v", id, got, err)
 		}
 		if old == nil {
 			if _, err := SetAside(w.home(id), "evicted"); err != nil {
@@ -45,14 +45,14 @@ func (w *world) reap() {
 			continue
 		}
 		if _, err := Rejoin(w.home(id), old); err != nil {
-			w.t.Errorf("rejoin copy %d: %v", id, err)
+			w.t.Errorf("rejoin replica %d: %v", id, err)
 			continue
 		}
 		w.open(id)
 	}
 }
 
-// TestEvict: a node that is up, one that is down, and what is refused.
+// TestEvict evicts a node that is up and one that is down, and checks the refusals.
 func TestEvict(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -85,7 +85,7 @@ func TestEvict(t *testing.T) {
 			return !known && a.members.Load().Find(3) == nil
 		})
 		if end := w.clock(3); end < until {
-			t.Errorf("node 3 was out before its run lease was over")
+			t.Errorf("node 3 was removed before its run lease expired")
 		}
 		view(t, a, func(tx *registry.Tx) error {
 			groups, err := schema.Objects(tx, schema.ClassGroup)
@@ -100,7 +100,7 @@ func TestEvict(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			if owners, err = tx.Strings(resources[0].Key, schema.ValPossibleOwners); err != nil || len(owners) != 1 { // empty, all could run it
+			if owners, err = tx.Strings(resources[0].Key, schema.ValPossibleOwners); err != nil || len(owners) != 1 { // an empty list would allow all nodes
 				t.Errorf("possible owners %v: %v", owners, err)
 			}
 			cards, err := schema.Objects(tx, schema.ClassNetInterface)
@@ -130,9 +130,9 @@ func TestEvict(t *testing.T) {
 		w.until("b is told", func() bool { return errors.Is(b.Err(), ErrEvicted) })
 		w.reap()
 		if ok, err := Exists(w.home(2)); ok || err != nil {
-			t.Errorf("the copy of b is still there: %v", err)
+			t.Errorf("the replica of b still exists: %v", err)
 		}
-		d := w.join(a, "NODE3", false) // the name is free, the number is not used again
+		d := w.join(a, "NODE3", false) // the name can be reused, but not the ID
 		w.ready(d)
 		if d.NodeID() != 4 {
 			t.Errorf("node id %d", d.NodeID())
@@ -144,7 +144,7 @@ func TestEvict(t *testing.T) {
 	})
 }
 
-// TestLeave: nodes take themselves out, the leader too, while the others go on.
+// Nodes can evict themselves, including the leader, while the others keep serving.
 func TestLeave(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -164,8 +164,8 @@ func TestLeave(t *testing.T) {
 	})
 }
 
-// TestForceQuorum: two of three are lost; the third goes on in a new epoch; the others come back
-// and get its database.
+// Two of three nodes are lost, and the third continues in a new epoch. The others get its database
+// when they return.
 func TestForceQuorum(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -173,7 +173,7 @@ func TestForceQuorum(t *testing.T) {
 		w.vote("NODE1", "NODE2", "NODE3")
 		w.set(a, "n", 1)
 		w.crash(3)
-		w.set(b, "n", 2) // c knows nothing of it
+		w.set(b, "n", 2) // c does not receive this
 		w.vote("NODE1")
 		w.crash(1)
 		w.crash(2)
@@ -185,7 +185,7 @@ func TestForceQuorum(t *testing.T) {
 			t.Errorf("forced %+v", f)
 		}
 		if _, err := os.Stat(filepath.Join(f.Aside, logDir)); err != nil {
-			t.Errorf("the old copy: %v", err)
+			t.Errorf("the old replica: %v", err)
 		}
 		c := w.open(3)
 		w.ready(c)
@@ -193,13 +193,13 @@ func TestForceQuorum(t *testing.T) {
 			t.Errorf("n is %d at the forced node", n)
 		}
 		w.set(c, "n", 3)
-		// The majority of the old epoch comes back and works, until it meets the new one.
+		// The old epoch's majority returns and serves until it meets the new epoch.
 		w.mu.Lock()
 		for _, id := range []uint64{1, 2} {
 			w.cut[[2]uint64{id, 3}], w.cut[[2]uint64{3, id}] = true, true
 		}
 		w.mu.Unlock()
-		<-time.After(time.Second) // what is under way arrives
+		<-time.After(time.Second) // lets messages in flight arrive
 		a, b = w.open(1), w.open(2)
 		w.ready(a)
 		if n := w.get(a, "n"); n != 2 {
@@ -214,7 +214,7 @@ func TestForceQuorum(t *testing.T) {
 		w.ready(a, b)
 		for _, db := range []*DB{a, b, c} {
 			if n := w.get(db, "n"); n != 3 || db.Epoch() != f.Epoch {
-				t.Errorf("copy %d: n is %d in epoch %d", db.copyID(), n, db.Epoch())
+				t.Errorf("replica %d: n is %d in epoch %d", db.copyID(), n, db.Epoch())
 			}
 		}
 		if _, err := os.Stat(w.home(1) + ".old-epoch-1"); err != nil {
@@ -229,9 +229,9 @@ func TestForceQuorum(t *testing.T) {
 	})
 }
 
-// TestForceQuorumEvicted: quorum is forced on a node that does not know of its eviction. One
-// without a vote of those that do has no say; when they are a majority again, they run the cluster,
-// and the forced node does not run it beside them.
+// Quorum is forced on a node that does not know that it was evicted. A remaining node without a
+// vote cannot stop it. Once the remaining nodes have a majority again, they run the cluster and the
+// forced node stops.
 func TestForceQuorumEvicted(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -270,8 +270,8 @@ func TestForceQuorumEvicted(t *testing.T) {
 	})
 }
 
-// TestForceQuorumLeaving: on a node that knows of its own eviction quorum is not forced. Nobody
-// could join its epoch, not even itself.
+// Quorum cannot be forced on a node that knows of its own eviction, because no node could join that
+// epoch, including itself.
 func TestForceQuorumLeaving(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -290,8 +290,8 @@ func TestForceQuorumLeaving(t *testing.T) {
 	})
 }
 
-// TestForcedWithoutNewest: quorum is forced on a node that has not heard of the newest one. Who
-// joins next gets another raft id, and the newest one learns that it is no member.
+// Quorum is forced on a node that does not know the newest node. The next node to join gets a
+// different raft member ID, and the newest node learns that it is not a member.
 func TestForcedWithoutNewest(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -309,7 +309,7 @@ func TestForcedWithoutNewest(t *testing.T) {
 		e := w.join(c, "NODE5", false)
 		w.ready(e)
 		w.open(4)
-		w.until("node 4 is out", func() bool { // it may hear of the epoch first
+		w.until("node 4 is out", func() bool { // it may learn of the epoch first
 			w.reap()
 			return w.node(4) == nil
 		})
@@ -318,7 +318,7 @@ func TestForcedWithoutNewest(t *testing.T) {
 	})
 }
 
-// TestForceQuorumTwice: of two nodes that were forced by mistake one obeys the other, whole.
+// If quorum is forced on two nodes by mistake, one adopts the other's whole database.
 func TestForceQuorumTwice(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -346,7 +346,7 @@ func TestForceQuorumTwice(t *testing.T) {
 	})
 }
 
-// TestForcedNodeIsKnown: what nodes know of each other after a forced quorum.
+// TestForcedState checks what nodes know about each other after a forced quorum.
 func TestForcedState(t *testing.T) {
 	t.Parallel()
 	s := &lease.State{Nodes: map[lease.NodeID]lease.Node{
@@ -371,7 +371,7 @@ func TestForcedState(t *testing.T) {
 	}
 }
 
-// TestMountPoint: what is a disk of its own cannot give way, and that is said before anything is
+// A database directory that is a mount point cannot be renamed. That is reported before anything is
 // copied.
 func TestMountPoint(t *testing.T) {
 	t.Parallel()
@@ -391,7 +391,7 @@ func TestMountPoint(t *testing.T) {
 	}
 }
 
-// TestInterruptedReplacement: a crash while a copy is replaced leaves one of both.
+// A crash while a replica is replaced leaves either the old or the new one.
 func TestInterruptedReplacement(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "db")
@@ -403,26 +403,26 @@ func TestInterruptedReplacement(t *testing.T) {
 		t.Fatal(err)
 	}
 	if ok, err := Exists(dir); !ok || err != nil {
-		t.Fatalf("the old copy is gone: %v", err)
+		t.Fatalf("the old replica is gone: %v", err)
 	}
 	f, err := ForceQuorum(dir, testLog(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	// As it is between the two renames.
+	// The state between the two renames.
 	if err := os.Rename(dir, disk.FreshDir(dir)); err != nil {
 		t.Fatal(err)
 	}
-	if witness, err := IsWitness(dir); witness || err != nil { // it is asked first
+	if witness, err := IsWitness(dir); witness || err != nil { // clusd calls this first
 		t.Errorf("witness: %t, %v", witness, err)
 	}
 	if ok, err := Exists(dir); !ok || err != nil {
-		t.Fatalf("the new copy is gone: %v", err)
+		t.Fatalf("the new replica is gone: %v", err)
 	}
 	if id, err := raftlog.ReadID(filepath.Join(dir, logDir)); err != nil || id.Epoch != f.Epoch {
 		t.Errorf("epoch %d: %v", id.GetEpoch(), err)
 	}
-	// As it is before both, and then the old copy goes on.
+	// The state before both renames, in which the old replica is kept.
 	if err := os.CopyFS(disk.FreshDir(dir), os.DirFS(dir)); err != nil {
 		t.Fatal(err)
 	}
@@ -433,11 +433,11 @@ func TestInterruptedReplacement(t *testing.T) {
 		t.Fatal(err)
 	}
 	if ok, err := Exists(dir); ok || err != nil {
-		t.Errorf("nothing is there, and yet: %t %v", ok, err)
+		t.Errorf("with no database: %t %v", ok, err)
 	}
 }
 
-// TestForceEmptyCopy: quorum is not forced on a node that has joined and never got the database.
+// Quorum cannot be forced on a node that has joined but never received the database.
 func TestForceEmptyCopy(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "db")
@@ -452,20 +452,20 @@ func TestForceEmptyCopy(t *testing.T) {
 	}
 }
 
-// told counts the frames that are sent.
-type told struct {
+// countingWire counts the frames that are sent.
+type countingWire struct {
 	wire
 	frames int
 }
 
-func (w *told) Send(uint64, bool, []byte) bool { w.frames++; return true }
+func (w *countingWire) Send(uint64, bool, []byte) bool { w.frames++; return true }
 
-// TestReplacedSaysNothing: a copy that was replaced says nothing of the node that now has its id,
-// whose incarnation is another machine's.
-func TestReplacedSaysNothing(t *testing.T) {
+// A replaced replica sends no lease requests for its node ID, whose incarnation belongs to another
+// machine.
+func TestReplacedSendsNothing(t *testing.T) {
 	t.Parallel()
-	for replaced, want := range map[bool]int{false: 2, true: 0} { // the former incarnation has stopped, and a new one asks to come up
-		to := &told{}
+	for replaced, want := range map[bool]int{false: 2, true: 0} { // 2 frames: the last incarnation has stopped, and a new one joins
+		to := &countingWire{}
 		db := &DB{o: Options{Wire: to, Clock: bootClock}, id: &pb.LogID{Copy: 3, Node: 3}, node: &raftNode{}}
 		db.linkParts()
 		db.node.leader.Store(1)
@@ -478,12 +478,12 @@ func TestReplacedSaysNothing(t *testing.T) {
 		db.members.Store(m)
 		db.holding.sendRequest()
 		if to.frames != want {
-			t.Errorf("replaced %v: says %d things, not %d", replaced, to.frames, want)
+			t.Errorf("replaced %v: sent %d frames, want %d", replaced, to.frames, want)
 		}
 	}
 }
 
-// TestEpochs: of two nodes on which quorum was forced, the later one counts.
+// If quorum was forced on two nodes, the later epoch wins.
 func TestEpochs(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
 	for range 100 {
@@ -494,9 +494,9 @@ func TestEpochs(t *testing.T) {
 	}
 }
 
-// TestSetBack: the machine of a node is put back to a snapshot from when it had the only vote. It
-// does not lead beside the one that does now.
-func TestSetBack(t *testing.T) {
+// A node's machine is rolled back to a VM snapshot from when it had the only vote. It must not lead
+// beside the current leader.
+func TestRolledBackMachine(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
 		a := w.form()
@@ -520,7 +520,7 @@ func TestSetBack(t *testing.T) {
 		a = w.open(1)
 		w.until("the old copy notices", func() bool { return a.Err() != nil })
 		if !errors.Is(a.Err(), ErrSetBack) {
-			t.Errorf("the old copy stopped: %v", a.Err())
+			t.Errorf("the old replica stopped: %v", a.Err())
 		}
 		w.set(b, "n", 3)
 		w.mu.Lock()
@@ -530,7 +530,7 @@ func TestSetBack(t *testing.T) {
 	})
 }
 
-// TestEvictFull: a node may leave because its disk is full.
+// A node with a full disk can be evicted.
 func TestEvictFull(t *testing.T) {
 	t.Parallel()
 	bubble(t, 41, func(w *world) {
@@ -545,7 +545,7 @@ func TestEvictFull(t *testing.T) {
 	})
 }
 
-// TestEvictLastLeader: the votes that are left must be able to lead, which a witness does not.
+// After an eviction, a remaining voter must be able to lead, which a witness cannot.
 func TestEvictLastLeader(t *testing.T) {
 	t.Parallel()
 	q := quorum.Quorum{Votes: []quorum.Vote{
@@ -557,12 +557,12 @@ func TestEvictLastLeader(t *testing.T) {
 		t.Error("the only node that may vote can be evicted")
 	}
 	if q.Votes[1].Weight = true; !q.SurvivesEvict(1) {
-		t.Error("it cannot though another one may vote")
+		t.Error("it cannot be evicted although another node may vote")
 	}
-	for i := range q.Votes { // all keep their votes: nobody could vote
+	for i := range q.Votes { // without any weight, all keep their votes
 		q.Votes[i].Weight = false
 	}
 	if !q.SurvivesEvict(2) || !q.SurvivesEvict(quorum.WitnessNode) {
-		t.Error("nobody can be evicted from a cluster in which no node is to vote")
+		t.Error("no node can be evicted when no node has a weight")
 	}
 }

@@ -22,8 +22,8 @@ import (
 
 var guid = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}`)
 
-// dumpTree prints a key and all below it; sub-keys in order of what is in them, because GUIDs are
-// random.
+// dumpTree prints a key and its descendants. It sorts subkeys by their contents, because their
+// GUIDs are random.
 func dumpTree(tx *registry.Tx, id registry.KeyID, b *strings.Builder) error {
 	if err := dumpKey(tx, id, b); err != nil {
 		return err
@@ -73,8 +73,8 @@ func printed(v registry.Value) string {
 	return fmt.Sprintf("type %d, %x", v.Type, v.Data)
 }
 
-// TestForm: the layout of a new cluster, for interfaces of several kinds. "form" prints what is
-// below the keys it names.
+// TestForm checks the layout of a new cluster for several kinds of interface. The command "form"
+// prints the contents of the keys that it names.
 func TestForm(t *testing.T) {
 	t.Parallel()
 	datadriven.Walk(t, filepath.Join("testdata", "form"), func(t *testing.T, path string) {
@@ -155,7 +155,7 @@ func layout(t *testing.T, dir string, keys []string) string {
 	})
 }
 
-// TestMachineForm: on any machine a cluster has a network, also on one with the loopback only.
+// A new cluster has a network on any machine, even one with only a loopback interface.
 func TestMachineForm(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -180,7 +180,7 @@ func TestMachineForm(t *testing.T) {
 	}
 }
 
-// TestRootSecurity: Administrators and SYSTEM have full access to a new database, others none.
+// Administrators and SYSTEM have full access to a new database, and all others have none.
 func TestRootSecurity(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
@@ -202,7 +202,7 @@ func TestRootSecurity(t *testing.T) {
 		}
 		return nil
 	})
-	// A root without a descriptor of its own is not open to everybody.
+	// A root key without a descriptor does not grant access to everyone.
 	update(t, db, func(tx *registry.Tx) error { return tx.SetSecurity(registry.Root, nil) })
 	view(t, db, func(tx *registry.Tx) error {
 		raw, from, err := tx.Security(registry.Root)

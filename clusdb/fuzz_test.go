@@ -9,8 +9,8 @@ import (
 	"clusd/clusdb/internal/raftlog"
 )
 
-// FuzzLogTail puts any bytes behind the good records of a log: it opens with all of these, or is
-// refused.
+// FuzzLogTail appends arbitrary bytes to a valid log. The log must open with all valid records, or
+// be refused.
 func FuzzLogTail(f *testing.F) {
 	dir := f.TempDir()
 	formIn(f, dir)

@@ -18,32 +18,32 @@ import (
 	"clusd/failover/detect" //nolint:depguard // the two are tested together; neither needs the other
 )
 
-// gossipBound is how long gossip may take, once the databases are whole, until all nodes agree
+// gossipBound limits the time for gossip to converge once the databases have recovered
 // (failover/detect/DESIGN.md, "Bounds").
 const gossipBound = 10 * time.Second
 
-// ears gives each node of a world a detector, memberlist in it, whose packets suffer what the
-// world's messages do.
-type ears struct {
+// detectors gives each node of a world a real detector with memberlist. Its packets suffer the same
+// faults as the world's messages.
+type detectors struct {
 	w  *world
 	wg sync.WaitGroup
 
 	mu    sync.Mutex // protects the following
-	all   map[uint64]*ear
+	all   map[uint64]*detectorRun
 	socks map[netip.Addr]*sock
 }
 
-// ear is the detector of one run of a copy.
-type ear struct {
+// detectorRun is the detector of one process of a replica.
+type detectorRun struct {
 	d      *detect.Detector
 	cancel context.CancelFunc
 }
 
-// sock is where packets and connections to an address arrive.
+// sock receives the packets and connections for one address.
 type sock struct {
-	e       *ears
+	e       *detectors
 	run     context.Context //nolint:containedctx // says whose it is
-	id      uint64          // copy
+	id      uint64          // raft member ID
 	packets chan heard
 	conns   chan net.Conn
 	closed  chan struct{}
@@ -61,8 +61,8 @@ func addressOf(copyID uint64) netip.Addr {
 
 func copyAt(a netip.Addr) uint64 { b := a.As4(); return uint64(b[2])<<8 | uint64(b[3]) }
 
-// sock gives the one of a run, which takes the place of that of an earlier run.
-func (e *ears) sock(run context.Context, local netip.Addr) (*sock, error) {
+// sock returns a socket for a process. It replaces the socket of an earlier process.
+func (e *detectors) sock(run context.Context, local netip.Addr) (*sock, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if run.Err() != nil {
@@ -78,7 +78,7 @@ func (e *ears) sock(run context.Context, local netip.Addr) (*sock, error) {
 	return s, nil
 }
 
-func (e *ears) find(at netip.Addr) *sock {
+func (e *detectors) find(at netip.Addr) *sock {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.socks[at]
@@ -95,8 +95,8 @@ func (s *sock) ReadFrom(b []byte) (int, net.Addr, error) {
 
 func (s *sock) WriteTo(b []byte, to net.Addr) (int, error) {
 	dest := to.(*net.UDPAddr).AddrPort().Addr()
-	delay, lost := s.e.w.way(s.id, copyAt(dest))
-	if lost || s.e.find(addressOf(s.id)) != s { // a dead process says nothing
+	delay, lost := s.e.w.drawDelivery(s.id, copyAt(dest))
+	if lost || s.e.find(addressOf(s.id)) != s { // a dead process sends nothing
 		return len(b), nil
 	}
 	p := heard{slices.Clone(b), s.LocalAddr()}
@@ -144,14 +144,14 @@ func (*sock) SetReadDeadline(time.Time) error { return nil }
 
 func (*sock) SetWriteDeadline(time.Time) error { return nil }
 
-func (e *ears) network(run context.Context) detect.Network {
+func (e *detectors) network(run context.Context) detect.Network {
 	return detect.Network{
 		Packets: func(local netip.AddrPort) (net.PacketConn, error) { return e.sock(run, local.Addr()) },
 		Listen:  func(local netip.AddrPort) (net.Listener, error) { return e.sock(run, local.Addr()) },
 		Dial: func(ctx context.Context, local netip.Addr, remote netip.AddrPort) (net.Conn, error) {
 			from, to := copyAt(local), copyAt(remote.Addr())
-			_, lost := e.w.way(from, to)
-			_, deaf := e.w.way(to, from)
+			_, lost := e.w.drawDelivery(from, to)
+			_, deaf := e.w.drawDelivery(to, from)
 			there := e.find(remote.Addr())
 			if there == nil && !lost && !deaf {
 				return nil, errors.New("connection refused")
@@ -173,7 +173,7 @@ func (e *ears) network(run context.Context) detect.Network {
 	}
 }
 
-// pipeEnd is one end of a pipe, which tells where the other one is.
+// pipeEnd is one end of a pipe, with a remote address.
 type pipeEnd struct {
 	net.Conn
 	from netip.Addr
@@ -181,8 +181,8 @@ type pipeEnd struct {
 
 func (p pipeEnd) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(netip.AddrPortFrom(p.from, 1)) }
 
-// open starts the detector of a copy that is no witness, and keeps it informed as clusd does.
-func (e *ears) open(id uint64, db *DB) {
+// open starts the detector of a replica other than a witness, and updates its peers as clusd does.
+func (e *detectors) open(id uint64, db *DB) {
 	if db.Witness() {
 		return
 	}
@@ -200,7 +200,7 @@ func (e *ears) open(id uint64, db *DB) {
 		return
 	}
 	e.mu.Lock()
-	e.all[id] = &ear{d, cancel}
+	e.all[id] = &detectorRun{d, cancel}
 	e.mu.Unlock()
 	e.wg.Go(func() {
 		if err := d.Run(ctx); err != nil {
@@ -223,7 +223,7 @@ func (e *ears) open(id uint64, db *DB) {
 	})
 }
 
-// peersOf is what a copy of the database says of the other nodes.
+// peersOf returns the other nodes according to a replica.
 func peersOf(id uint64, db *DB) []detect.Peer {
 	var peers []detect.Peer
 	m := db.members.Load()
@@ -244,8 +244,8 @@ func peersOf(id uint64, db *DB) []detect.Peer {
 	return peers
 }
 
-// crash ends the detector of a copy; a dead process says no more.
-func (e *ears) crash(id uint64) {
+// crash stops a replica's detector without a farewell message.
+func (e *detectors) crash(id uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if a := e.all[id]; a != nil {
@@ -255,8 +255,8 @@ func (e *ears) crash(id uint64) {
 	delete(e.socks, addressOf(id))
 }
 
-// end ends all; memberlist has timers that nothing ends before their time.
-func (e *ears) end() {
+// end stops all detectors, and waits for memberlist timers that cannot be cancelled.
+func (e *detectors) end() {
 	e.mu.Lock()
 	ids := slices.Collect(maps.Keys(e.all))
 	e.mu.Unlock()
@@ -267,9 +267,9 @@ func (e *ears) end() {
 	<-time.After(time.Minute)
 }
 
-// agreed says what is missing for each active node to know, by gossip, exactly the other ones, as
-// what they are now.
-func (e *ears) agreed() error {
+// agreed returns an error unless gossip has told each active node exactly the other active nodes,
+// with their current incarnations.
+func (e *detectors) agreed() error {
 	want := map[uint32]uint64{}
 	for _, db := range e.w.all() {
 		if inc := db.incarnation.Load(); inc != 0 && !db.Witness() && db.Err() == nil {
@@ -297,7 +297,7 @@ func (e *ears) agreed() error {
 }
 
 // settled waits for gossip to agree, within its bound.
-func (e *ears) settled(t *testing.T) {
+func (e *detectors) settled(t *testing.T) {
 	t.Helper()
 	began := time.Now()
 	for {

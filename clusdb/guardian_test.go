@@ -11,7 +11,7 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// guardianLog is what a guardian was told.
+// guardianLog records the notifications to a guardian.
 type guardianLog struct {
 	mu   sync.Mutex // protects the following
 	incs []uint64   // in order, without repetitions
@@ -38,8 +38,8 @@ func (g *guardianLog) end(inc uint64) lease.Instant {
 
 func stateOf(db *DB, node uint32) lease.Node { return db.pos.Load().State.Nodes[lease.NodeID(node)] }
 
-// TestGuarded: a node whose former run may have left something running does not join before its
-// guardian says that it has not, and is not Down before its lease is over; a report of the running
+// A node whose previous process may have left resources running joins only after its guardian
+// reports them stopped. It is not Down before its lease expires. A report for the running
 // incarnation takes it Down at once.
 func TestGuarded(t *testing.T) {
 	t.Parallel()
@@ -51,7 +51,7 @@ func TestGuarded(t *testing.T) {
 		c := w.open(3)
 		w.until("node 3 is out of the serving set", func() bool { return stateOf(a, 3).Since == 0 })
 		if n := stateOf(a, 3); !n.Up || n.Incarnation != former.Incarnation {
-			t.Errorf("the former incarnation is %+v while its resources may run", n)
+			t.Errorf("the previous incarnation is %+v while its resources may run", n)
 		}
 		w.until("node 3 is Down", func() bool { return !stateOf(a, 3).Up })
 		if n := stateOf(a, 3); n.Reason != lease.LeaseOver {
@@ -59,7 +59,7 @@ func TestGuarded(t *testing.T) {
 		}
 		<-time.After(10 * time.Second)
 		if c.State() != StateReadOnly {
-			t.Error("joined without the word of the guardian")
+			t.Error("the node joined without its guardian's report")
 		}
 		g := &guardianLog{}
 		c.OnRunLease(g.tell)
@@ -70,37 +70,37 @@ func TestGuarded(t *testing.T) {
 		c.ReportStopped(inc)
 		w.until("node 3 is Down", func() bool { n := stateOf(a, 3); return uint64(n.Incarnation) != inc || !n.Up })
 		if end := g.end(inc); end != 0 {
-			t.Errorf("the guardian goes by a lease until %d that ended", end)
+			t.Errorf("the guardian has an expired lease until %d", end)
 		}
 		w.until("node 3 is Up again", func() bool { n := stateOf(a, 3); return n.Up && uint64(n.Incarnation) != inc })
 		w.ready(c)
 		w.until("a run lease", func() bool { return g.end(c.incarnation.Load()) > w.clock(3) })
 		if g.mu.Lock(); len(g.incs) != 2 || !slices.IsSorted(g.incs) {
-			t.Errorf("told of incarnations %v", g.incs)
+			t.Errorf("the guardian was notified of incarnations %v", g.incs)
 		}
 		g.mu.Unlock()
-		w.leave(3) // something may run: no clean leave
+		w.leave(3) // not a clean leave, because resources may run
 		if n := stateOf(a, 3); !n.Up {
-			t.Errorf("node 3 is Down before its lease is over: %v", n.Reason)
+			t.Errorf("node 3 is Down before its lease has expired: %v", n.Reason)
 		}
 		w.until("node 3 is Down", func() bool { return !stateOf(a, 3).Up })
 	})
 }
 
-// TestReportLeft: a node whose guardian has stopped everything for good goes Down at once, as one
-// that left, and does not come Up again.
+// A node whose guardian reports a final stop goes Down at once, like a node that left, and does not
+// come Up again.
 func TestReportLeft(t *testing.T) {
 	t.Parallel()
 	bubble(t, 12, func(w *world) {
 		w.guarded = true
-		a := w.form0(func(db *DB) { db.ReportStopped(0) })
+		a := w.formWith(func(db *DB) { db.ReportStopped(0) })
 		b := w.join(a, "NODE2", false)
 		b.ReportStopped(0)
 		c := w.join(a, "NODE3", false)
 		c.ReportStopped(0)
 		w.ready(b, c)
 		<-time.After(5 * time.Second)
-		inc := a.incarnation.Load() // it leads
+		inc := a.incarnation.Load() // a is the leader
 		a.ReportLeft(inc)
 		w.until("node 1 is Down", func() bool { return !stateOf(b, 1).Up })
 		if n := stateOf(b, 1); n.Reason != lease.LeftCleanly || uint64(n.Incarnation) != inc {
@@ -112,20 +112,20 @@ func TestReportLeft(t *testing.T) {
 			t.Errorf("node 1 came Up again: %+v", n)
 		}
 		if b.node.leader.Load() == 0 || b.node.leader.Load() == 1 {
-			t.Errorf("copy %d leads", b.node.leader.Load())
+			t.Errorf("replica %d leads", b.node.leader.Load())
 		}
 	})
 }
 
-// TestReporter: the guardian of a dead clusd lets writes go on at once, and takes the node Down
-// when all is stopped.
+// The guardian of a dead clusd unblocks writes at once, and takes the node Down when all resources
+// have stopped.
 func TestReporter(t *testing.T) {
 	dbs, _ := realThree(t)
 	c := dbs[2]
 	info, _ := c.GuardianInfo()
 	inc := c.incarnation.Load()
 	if len(info.Others) != 2 || info.Node != 3 {
-		t.Fatalf("a guardian is told %+v", info)
+		t.Fatalf("the guardian received %+v", info)
 	}
 	r, err := NewReporter(info)
 	if err != nil {
@@ -143,7 +143,7 @@ func TestReporter(t *testing.T) {
 		t.Fatalf("all is stopped: %v", err)
 	}
 	for _, db := range dbs[:2] {
-		update(t, db, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "n", 1) }) // makes sure that it has applied what the report did
+		update(t, db, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "n", 1) }) // ensures that the node has applied the report
 		if n := stateOf(db, 3); n.Up || n.Since != 0 || uint64(n.Incarnation) != inc {
 			t.Errorf("node 3: %+v", n)
 		}
@@ -160,9 +160,8 @@ func TestReporter(t *testing.T) {
 	}
 }
 
-// TestGuardianHearsOfMembers: who keeps a guardian informed learns at once that there is another
-// node.
-func TestGuardianHearsOfMembers(t *testing.T) {
+// The code that updates a guardian is notified at once when a node is added.
+func TestGuardianLearnsOfMembers(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
 		a := w.form()
@@ -176,7 +175,7 @@ func TestGuardianHearsOfMembers(t *testing.T) {
 		select {
 		case <-changed:
 		default:
-			t.Error("NODE2 is there, and nobody was told")
+			t.Error("NODE2 was added without a notification")
 		}
 	})
 }

@@ -11,8 +11,7 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// TestSlowLeader: a node whose database does not keep up hands leadership over, also when it has
-// just got it.
+// A leader whose database falls behind hands over leadership, even if it was just elected.
 func TestSlowLeader(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -42,7 +41,7 @@ func TestSlowLeader(t *testing.T) {
 	})
 }
 
-// TestNoWeight: when no node is to have a vote, leadership stays where it is.
+// If no node has a vote weight, the leader does not change.
 func TestNoWeight(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -71,13 +70,13 @@ func TestNoWeight(t *testing.T) {
 	})
 }
 
-// TestIdleLeader: the only voter comes back, and cannot join, since something there cannot be
-// stopped. The other node takes over.
+// The only voter restarts but cannot join, because one of its resources does not stop. The other
+// node takes over.
 func TestIdleLeader(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
 		w.guarded = true
-		a := w.form0(func(db *DB) { db.ReportStopped(0) })
+		a := w.formWith(func(db *DB) { db.ReportStopped(0) })
 		b := w.join(a, "NODE2", false)
 		b.ReportStopped(0)
 		w.ready(b)

@@ -12,8 +12,8 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// TestHeartbeatCheck: a combination that would stop resources without need is refused with the
-// inequality.
+// Heartbeat settings that would stop resources needlessly are refused, and the error names the
+// violated inequality.
 func TestHeartbeatCheck(t *testing.T) {
 	t.Parallel()
 	good := schema.DefaultHeartbeat()
@@ -46,8 +46,8 @@ func TestHeartbeatCheck(t *testing.T) {
 	}
 }
 
-// TestHeartbeatChange: the leases follow the properties, in both directions and while nodes come
-// and go, and nobody goes Down by that.
+// Leases follow the heartbeat properties in both directions, also while nodes come and go. The
+// change takes no node Down.
 func TestHeartbeatChange(t *testing.T) {
 	t.Parallel()
 	bubble(t, 11, func(w *world) {
@@ -62,7 +62,7 @@ func TestHeartbeatChange(t *testing.T) {
 			}
 			want, err := lease.Derive(time.Duration(h.delay)*time.Millisecond, int(h.threshold))
 			if err != nil {
-				want = a.pos.Load().State.Constants // stays
+				want = a.pos.Load().State.Constants // unchanged
 			}
 			<-time.After(time.Second)
 			for _, db := range []*DB{a, b, c} {
@@ -76,7 +76,7 @@ func TestHeartbeatChange(t *testing.T) {
 				t.Errorf("node %d: incarnation %d, was %d; serves: %v", i+1, inc, incs[i], db.holding.isServing())
 			}
 		}
-		// Without a network in common the longer pair counts.
+		// Without a shared network, the longer of the two settings applies.
 		err := c.Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error {
 			cards, err := schema.Objects(tx, schema.ClassNetInterface)
 			if err != nil {

@@ -19,8 +19,8 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// freeAddr is an address that nobody listens on, of this process alone: what others listen on
-// meanwhile is not taken from it.
+// freeAddr returns an unused address. It is specific to this process, so other processes cannot
+// take it before it is used.
 func freeAddr(tb testing.TB) string {
 	tb.Helper()
 	pid := os.Getpid()
@@ -32,7 +32,7 @@ func freeAddr(tb testing.TB) string {
 	return l.Addr().String()
 }
 
-// linked opens a database whose node talks TCP.
+// linked opens a database that uses TCP.
 func linked(tb testing.TB, dir, addr string) *DB {
 	tb.Helper()
 	db, err := Open(Options{Dir: dir, Logger: testLog(tb), Reserve: 1, Listen: []string{addr}})
@@ -65,7 +65,7 @@ func token(tb testing.TB, db *DB, life time.Duration) string {
 	return text
 }
 
-// realThree makes a cluster of three over TCP on loopback.
+// realThree creates a cluster of three nodes over TCP on loopback.
 func realThree(tb testing.TB) (dbs [3]*DB, addrs [3]string) {
 	tb.Helper()
 	dirs := [3]string{}
@@ -86,7 +86,7 @@ func realThree(tb testing.TB) (dbs [3]*DB, addrs [3]string) {
 		}
 		dbs[i] = linked(tb, dirs[i], addrs[i])
 		waitReady(tb, dbs[i])
-		if i == 0 { // leases that do not end because the machine is slow
+		if i == 0 { // long leases, so that a slow machine does not expire them
 			update(tb, dbs[0], func(tx *registry.Tx) error {
 				return errors.Join(tx.SetDWord(registry.Root, schema.ValSameSubnetDelay, 1000), tx.SetDWord(registry.Root, schema.ValSameSubnetThreshold, 10))
 			})
@@ -95,7 +95,7 @@ func realThree(tb testing.TB) (dbs [3]*DB, addrs [3]string) {
 	return dbs, addrs
 }
 
-// TestJoin: three nodes over TCP and TLS; what a node that must not join is told.
+// TestJoin joins three nodes over TCP and TLS, and checks the errors for nodes that must not join.
 func TestJoin(t *testing.T) {
 	dbs, addrs := realThree(t)
 	update(t, dbs[2], func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "n", 7) })
@@ -120,7 +120,7 @@ func TestJoin(t *testing.T) {
 		return nil
 	})
 	used := token(t, dbs[0], time.Minute)
-	update(t, dbs[0], func(tx *registry.Tx) error { return tx.DeleteValue(registry.Root, schema.ValNextNodeID) }) // as any client can
+	update(t, dbs[0], func(tx *registry.Tx) error { return tx.DeleteValue(registry.Root, schema.ValNextNodeID) }) // any client could do this
 	j, err := Join(context.Background(), filepath.Join(t.TempDir(), "db"), JoinOptions{
 		Host: addrs[1], Token: used, Node: "NODE4", Interfaces: loopback(), Addresses: []string{freeAddr(t)},
 	})
@@ -148,14 +148,14 @@ func TestJoin(t *testing.T) {
 			t.Errorf("%s: %v", c.what, err)
 		}
 	}
-	dir := filepath.Join(t.TempDir(), "db") // where a join was refused, a cluster can be formed
+	dir := filepath.Join(t.TempDir(), "db") // after a refused join, the directory can still form a cluster
 	if _, err := Join(t.Context(), dir, JoinOptions{Host: addrs[0], Token: used, Node: "NODE5", Interfaces: loopback()}); err == nil {
 		t.Error("joined with a used token")
 	}
 	if err := Form(dir, FormOptions{Cluster: "CLUS2", Node: "NODE5", Interfaces: loopback()}); err != nil {
 		t.Error(err)
 	}
-	var many []schema.Interface // of a host of containers
+	var many []schema.Interface // as on a container host
 	for i := range 400 {
 		card := schema.Interface{Name: fmt.Sprint("veth", i), Label: fmt.Sprint("veth", i), Speed: 10000}
 		if i%4 == 0 {
@@ -172,8 +172,7 @@ func TestJoin(t *testing.T) {
 	}
 }
 
-// TestUnknownLeader: a node comes back to a cluster that is led by one that joined while it was
-// away.
+// A node returns to a cluster whose leader joined while that node was away.
 func TestUnknownLeader(t *testing.T) {
 	dbs, addrs := realThree(t)
 	if err := dbs[1].Close(); err != nil {
@@ -198,8 +197,8 @@ func TestUnknownLeader(t *testing.T) {
 	waitReady(t, linked(t, dbs[1].o.Dir, addrs[1]))
 }
 
-// TestEvictedCertificate: the nodes that stay refuse the certificate of one that was evicted,
-// though it is valid for years. It stops, also when quorum was forced on it.
+// The remaining nodes refuse an evicted node's certificate, although it is still valid. The evicted
+// node stops, even if quorum was forced on it.
 func TestEvictedCertificate(t *testing.T) {
 	dbs, addrs := realThree(t)
 	thief, err := loadCredentials(dbs[2].o.Dir)
@@ -221,9 +220,9 @@ func TestEvictedCertificate(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, addr := range addrs[:2] {
-		for !refused(addr) { // it may not have heard yet
+		for !refused(addr) { // it may not have applied the eviction yet
 			if ctx.Err() != nil {
-				t.Fatalf("%s takes the certificate of an evicted node: %v", addr, err)
+				t.Fatalf("%s accepts the certificate of an evicted node: %v", addr, err)
 			}
 		}
 	}
@@ -243,8 +242,7 @@ func TestEvictedCertificate(t *testing.T) {
 	}
 }
 
-// TestNodeNumbers: whatever clients make of the next number, a new node has one of its own, and not
-// that of the witness.
+// A new node gets a unique ID other than the witness's, whatever clients write to NextNodeID.
 func TestNodeNumbers(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {

@@ -13,8 +13,8 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// large changes more than one Badger transaction takes: as a blind change, and as one that reads
-// what it has written.
+// large returns a change that exceeds one Badger transaction. It either writes blindly or reads
+// back what it wrote.
 func large(reads bool) func(tx *registry.Tx) error {
 	return func(tx *registry.Tx) error {
 		for i := range 3 {
@@ -32,8 +32,8 @@ func large(reads bool) func(tx *registry.Tx) error {
 	}
 }
 
-// TestOpenWhileStarting: a process that is just being started, and has all files of this one for a
-// moment, keeps no database from opening.
+// A newly forked child briefly holds all files of this process. That must not keep a database from
+// opening.
 func TestOpenWhileStarting(t *testing.T) {
 	long(t)
 	t.Parallel()

@@ -47,7 +47,7 @@ func TestDepth(t *testing.T) {
 	view(t, db, func(tx *registry.Tx) error {
 		path, err := tx.Path(id)
 		if err == nil && len(path) != registry.MaxDepth*(registry.MaxKeyName+1)-1 {
-			err = fmt.Errorf("path of %d octets", len(path))
+			err = fmt.Errorf("path of %d bytes", len(path))
 		}
 		if err != nil {
 			return err
@@ -69,7 +69,7 @@ func TestValueSize(t *testing.T) {
 		view(t, db, func(tx *registry.Tx) error {
 			v, err := tx.Value(registry.Root, "data")
 			if err == nil && !bytes.Equal(v.Data, data) {
-				err = fmt.Errorf("%d octets come back as %d", n, len(v.Data))
+				err = fmt.Errorf("%d bytes come back as %d", n, len(v.Data))
 			}
 			return err
 		})
@@ -118,7 +118,7 @@ func TestValueSize(t *testing.T) {
 	})
 }
 
-// TestManyValues: a key with as many values as one may have can be deleted by one command.
+// A key with the maximum number of values can be deleted by one command.
 func TestManyValues(t *testing.T) {
 	long(t)
 	db := opened(t, formed(t))
@@ -154,7 +154,7 @@ func TestManyValues(t *testing.T) {
 	})
 }
 
-// TestManyKeys: 100,000 keys under one key, enumerated in order with a cursor.
+// TestManyKeys enumerates 100,000 subkeys of one key in order with a cursor.
 func TestManyKeys(t *testing.T) {
 	long(t)
 	db := opened(t, formed(t))

@@ -22,7 +22,7 @@ type regOp struct {
 	arg  string
 }
 
-// unknown is the output of a change that may have happened, or may happen yet.
+// unknown is the output of a write that may have been applied, or may be applied later.
 const unknown = "?"
 
 // regModel says what the operations do to a map of values.
@@ -119,7 +119,7 @@ func randomOp(r *rand.Rand, n int) regOp {
 	return regOp{kind: kinds[r.IntN(len(kinds))], name: fmt.Sprint("v", r.IntN(4)), arg: fmt.Sprint(n, ";")}
 }
 
-// TestLinearizable: what concurrent clients see is what one client after another could have seen.
+// The history of concurrent clients is linearizable.
 func TestLinearizable(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
@@ -162,7 +162,7 @@ func TestLinearizable(t *testing.T) {
 	}
 }
 
-// TestLinearizableCanFail: the checker refuses a history with a stale read.
+// The checker rejects a history with a stale read.
 func TestLinearizableCanFail(t *testing.T) {
 	t.Parallel()
 	h := []porcupine.Operation{
@@ -170,11 +170,11 @@ func TestLinearizableCanFail(t *testing.T) {
 		{ClientId: 1, Input: regOp{kind: "get", name: "v0"}, Output: "", Call: 2, Return: 3},
 	}
 	if porcupine.CheckOperations(regModel(), h) {
-		t.Fatal("a stale read is linearizable")
+		t.Fatal("the checker accepted a stale read")
 	}
 }
 
-// TestConflicts: read-modify-write by many clients loses no update.
+// Concurrent read-modify-write operations lose no update.
 func TestConflicts(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
@@ -206,8 +206,7 @@ func TestConflicts(t *testing.T) {
 	})
 }
 
-// TestConcurrentCreate: of many clients that create the same keys, each key has one creator, and
-// all get its id.
+// If many clients create the same keys, exactly one creates each key, and all get its ID.
 func TestConcurrentCreate(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))

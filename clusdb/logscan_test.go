@@ -20,8 +20,7 @@ import (
 	"clusd/clusdb/pb"
 )
 
-// firstTerm is a snapshot at index, and a state of that commit index, in a log that knows no other
-// term.
+// firstTerm returns snapshot metadata and a hard state for the given commit index in term 1.
 func firstTerm(index uint64) (*raftpb.SnapshotMetadata, *raftpb.HardState) {
 	return &raftpb.SnapshotMetadata{Index: new(index), Term: new(uint64(1)), ConfState: &raftpb.ConfState{Voters: []uint64{1, 2, 3}}},
 		&raftpb.HardState{Term: new(uint64(1)), Commit: new(index)}
@@ -53,8 +52,8 @@ func scanned(t *testing.T, dir string) *raftlog.Log {
 	return l
 }
 
-// TestTornSaves: a log that ends behind any of its records, as when its process died while it
-// wrote, is what it was before that save. Raft takes it, and it goes on.
+// A log may end after any record if its process died during a write. It then has the state from
+// before that write, raft accepts it, and it can be appended to.
 func TestTornSaves(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), logDir)
@@ -98,7 +97,7 @@ func TestTornSaves(t *testing.T) {
 		8:  "entries 2 to 1, 1 is committed", // some entries
 		9:  "entries 2 to 1, 1 is committed", // all, but not the state
 		10: "entries 2 to 5, 3 is committed",
-		11: "entries 2 to 5, 3 is committed", // the mark alone
+		11: "entries 2 to 5, 3 is committed", // only the WAL snapshot record
 		12: "entries 21 to 20, 20 is committed",
 		14: "entries 21 to 20, 20 is committed",
 		15: "entries 21 to 22, 21 is committed",
@@ -129,20 +128,20 @@ func TestTornSaves(t *testing.T) {
 	}
 }
 
-// TestLogUnreadable: what the system cannot read is not damaged for that.
+// An I/O error is not reported as damage.
 func TestLogUnreadable(t *testing.T) {
 	t.Parallel()
 	dir := formed(t)
 	seg := only(t, filepath.Join(dir, logDir, "*.wal"))
 	away := filepath.Join(dir, "away")
-	if err := errors.Join(os.Rename(seg, away), os.Mkdir(seg, 0o700)); err != nil { // reading a directory is an error of the system
+	if err := errors.Join(os.Rename(seg, away), os.Mkdir(seg, 0o700)); err != nil { // reading a directory causes an I/O error
 		t.Fatal(err)
 	}
 	_, idErr := raftlog.ReadID(filepath.Join(dir, logDir))
 	_, openErr := Open(Options{Dir: dir})
 	for _, err := range []error{idErr, openErr} {
 		if !errors.Is(err, syscall.EISDIR) || errors.Is(err, ErrDamaged) {
-			t.Errorf("an error that may pass: %v", err)
+			t.Errorf("a transient error: %v", err)
 		}
 	}
 	for err, disk := range map[error]bool{syscall.EIO: true, syscall.EMFILE: false, fileutil.ErrLocked: false} {
@@ -156,8 +155,8 @@ func TestLogUnreadable(t *testing.T) {
 	opened(t, dir)
 }
 
-// TestDamageBeforeLastSegment: a length that goes beyond the end of its segment looks like an
-// unfinished write, but only the last segment can have one.
+// A record that extends past the end of its segment looks like an unfinished write. That is
+// accepted only in the last segment.
 func TestDamageBeforeLastSegment(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), logDir)
@@ -186,6 +185,6 @@ func TestDamageBeforeLastSegment(t *testing.T) {
 		t.Errorf("cut %q, %v", cut, err)
 	}
 	if b, err := os.ReadFile(last); err != nil || !bytes.Equal(b, whole) {
-		t.Errorf("the last segment is changed: %v", err)
+		t.Errorf("the last segment was changed: %v", err)
 	}
 }

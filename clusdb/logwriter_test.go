@@ -20,7 +20,7 @@ func saveReady(l *raftlog.Log, rd *raft.Ready) error {
 	return errors.Join(l.Persist(rd.Entries), l.AddToMemory(rd.Entries))
 }
 
-// TestGroupCommit: clients that write at the same time share the syncs of the log.
+// Concurrent writes share the syncs of the log.
 func TestGroupCommit(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -49,7 +49,7 @@ func TestGroupCommit(t *testing.T) {
 	})
 }
 
-// TestNoAnswerBeforeTerm: a follower sends no raft message in a term that is not on its disk yet.
+// A follower sends no raft message in a term that it has not yet stored.
 func TestNoAnswerBeforeTerm(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -74,7 +74,7 @@ func TestNoAnswerBeforeTerm(t *testing.T) {
 	})
 }
 
-// TestMergeWrites: queued writes share a sync, unless the later one replaces entries.
+// Queued writes share a sync, unless the later one replaces entries.
 func TestMergeWrites(t *testing.T) {
 	t.Parallel()
 	q := newLogQueue(&raftpb.HardState{Term: new(uint64(1))})

@@ -19,9 +19,8 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// mature reports whether the votes are as they should be, and the registry tells the truth about
-// them.
-func (w *world) mature() bool {
+// votesConverged reports whether the votes have converged, and the registry reflects them.
+func (w *world) votesConverged() bool {
 	for _, db := range w.all() {
 		s, err := db.Status()
 		if err != nil {
@@ -37,14 +36,14 @@ func (w *world) mature() bool {
 			}
 		}
 		slices.Sort(have)
-		return slices.Equal(have, s.Quorum.WantedVoters()) && db.truthful()
+		return slices.Equal(have, s.Quorum.WantedVoters()) && db.weightsMatchVoters()
 	}
 	return false
 }
 
-// truthful says whether DynamicWeight of each node and WitnessDynamicWeight are what the leader
-// says of the voters.
-func (db *DB) truthful() bool {
+// weightsMatchVoters reports whether each node's DynamicWeight and the WitnessDynamicWeight match the
+// leader's voters.
+func (db *DB) weightsMatchVoters() bool {
 	s, err := db.Status()
 	if err != nil {
 		return false
@@ -76,7 +75,7 @@ func (db *DB) truthful() bool {
 	return err == nil && witness == 0 && maps.Equal(have, want)
 }
 
-// voters gives the names of those who vote, as the leader has it.
+// voters returns the names of the voters according to the leader.
 func (w *world) voters() (names []string) {
 	for _, db := range w.all() {
 		if s, err := db.Status(); err == nil && s.Leader == s.Copy {
@@ -93,10 +92,10 @@ func (w *world) voters() (names []string) {
 
 func (w *world) vote(names ...string) {
 	w.t.Helper()
-	w.until(fmt.Sprint(names, " vote"), func() bool { return w.mature() && slices.Equal(w.voters(), names) })
+	w.until(fmt.Sprint(names, " vote"), func() bool { return w.votesConverged() && slices.Equal(w.voters(), names) })
 }
 
-// writes says whether a change through a node is done in time.
+// writes returns an error unless a write through the node completes in time.
 func (w *world) writes(db *DB, patience time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -109,7 +108,7 @@ func (w *world) writes(db *DB, patience time.Duration) error {
 	}
 }
 
-// pair makes a cluster of two nodes with a witness.
+// pair creates a cluster of two nodes with a witness.
 func (w *world) pair() (a, b, witness *DB) {
 	w.t.Helper()
 	a = w.form()
@@ -124,7 +123,7 @@ func (w *world) pair() (a, b, witness *DB) {
 	return a, b, witness
 }
 
-// TestDynamicVotes: votes follow who is up, and their number is odd.
+// Votes follow the nodes that are up, and their number is odd.
 func TestDynamicVotes(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -176,8 +175,7 @@ func setWeight(t *testing.T, db *DB, node string, weight uint32) {
 	})
 }
 
-// TestPairSurvives: two nodes with a witness survive any single failure, one after the other, and a
-// node that stops hands over.
+// Two nodes with a witness survive a series of single failures, and a node that stops hands over.
 func TestPairSurvives(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -195,7 +193,7 @@ func TestPairSurvives(t *testing.T) {
 						t.Error("the witness serves")
 					}
 				} else if err := w.writes(db, 5*time.Second); err != nil {
-					t.Fatalf("round %d without copy %d: copy %d: %v", round, victim, id, err)
+					t.Fatalf("round %d without replica %d: replica %d: %v", round, victim, id, err)
 				}
 			}
 			w.open(victim)
@@ -214,8 +212,7 @@ func TestPairSurvives(t *testing.T) {
 	})
 }
 
-// TestCrashLoop: a node that fails again soon after it has come back, whenever that is, takes the
-// quorum from nobody.
+// A node that fails again at any time shortly after its return does not cost the quorum.
 func TestCrashLoop(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -233,8 +230,8 @@ func TestCrashLoop(t *testing.T) {
 	})
 }
 
-// TestOnlyVoterLeaves: the only vote goes to the other node before its own one stops, however slow
-// the disks are, or is evicted.
+// The only vote moves to the other node before its holder stops or is evicted, however slow the
+// disks are.
 func TestOnlyVoterLeaves(t *testing.T) {
 	t.Parallel()
 	for name, leave := range map[string]func(w *world, a *DB){
@@ -270,7 +267,7 @@ func TestOnlyVoterLeaves(t *testing.T) {
 	}
 }
 
-// TestWitness: there is one, of a name of its own, and it can be evicted and replaced.
+// A cluster has at most one witness. It has a unique name, and can be evicted and replaced.
 func TestWitness(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -301,12 +298,12 @@ func TestWitness(t *testing.T) {
 		}
 		w.until("the witness is out", func() bool { return errors.Is(w.node(id).Err(), ErrEvicted) })
 		w.reap()
-		w.until("one votes", func() bool { return w.mature() && len(w.voters()) == 1 })
+		w.until("one votes", func() bool { return w.votesConverged() && len(w.voters()) == 1 })
 		w.equal()
 	})
 }
 
-// TestWitnessLeads: a witness that is elected hands over to a node.
+// A witness that is elected hands over to a node.
 func TestWitnessLeads(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -320,12 +317,12 @@ func TestWitnessLeads(t *testing.T) {
 	})
 }
 
-// TestUnreachable: a leader that is told of a silent copy sends it no more than one message until
-// that answers.
+// A leader that is told that a replica is unreachable sends it at most one message until it
+// answers.
 func TestUnreachable(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
-		e := &ears{w: w, all: map[uint64]*ear{}, socks: map[netip.Addr]*sock{}}
+		e := &detectors{w: w, all: map[uint64]*detectorRun{}, socks: map[netip.Addr]*sock{}}
 		w.opened, w.ended = e.open, e.crash
 		defer e.end()
 		a, _, _ := w.three()
@@ -346,9 +343,8 @@ func TestUnreachable(t *testing.T) {
 	})
 }
 
-// TestPatiently: a node that has no lease for a moment makes a token all the same, and says so when
-// it gets none.
-func TestPatiently(t *testing.T) {
+// CreateToken waits out a short loss of the lease, and returns ErrNotReady after a long one.
+func TestTokenWaitsForLease(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
 		a, _, _ := w.three()
@@ -370,12 +366,11 @@ func TestPatiently(t *testing.T) {
 	})
 }
 
-// TestSlowDisk: a disk that stalls the only voter for seconds ends no run lease, its own or another
-// node's.
+// A disk that stalls the only voter for seconds ends no node's run lease.
 func TestSlowDisk(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
-		var slow atomic.Uint64 // copy
+		var slow atomic.Uint64 // raft member ID of the stalled replica
 		w.hook = func(id uint64, point string) {
 			if id == slow.Load() && point == "before log append" {
 				<-time.After(5 * time.Second)
@@ -384,7 +379,7 @@ func TestSlowDisk(t *testing.T) {
 		a := w.form()
 		nodes := []*DB{a}
 		for range 2 {
-			w.until("one votes", func() bool { return w.mature() && len(w.voters()) == 1 })
+			w.until("one votes", func() bool { return w.votesConverged() && len(w.voters()) == 1 })
 			slow.Store(a.node.leader.Load())
 			go func() {
 				_ = a.Commit(context.Background(), registry.Who{}, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "n", 1) })
@@ -406,8 +401,8 @@ func TestSlowDisk(t *testing.T) {
 	})
 }
 
-// TestHalfLost: without a majority the others answer that they are not ready, and go on when one is
-// there again.
+// Without a majority, the remaining nodes report that they are not ready. They resume when there is
+// a majority again.
 func TestHalfLost(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -439,8 +434,7 @@ func TestHalfLost(t *testing.T) {
 	})
 }
 
-// TestCleanStops: nodes that stop one after the other leave the last one able to work, in any
-// order.
+// If nodes stop one after the other, in any order, the last one keeps serving.
 func TestCleanStops(t *testing.T) {
 	t.Parallel()
 	for last := uint64(1); last <= 3; last++ {
@@ -454,10 +448,10 @@ func TestCleanStops(t *testing.T) {
 				began := time.Now()
 				w.leave(id)
 				if took := time.Since(began); took > 900*time.Millisecond {
-					t.Errorf("stop of copy %d took %v", id, took)
+					t.Errorf("stop of replica %d took %v", id, took)
 				}
 				if err := w.writes(w.node(last), 3*time.Second); err != nil {
-					t.Errorf("copy %d alone, after the stop of %d: %v", last, id, err)
+					t.Errorf("replica %d alone, after the stop of %d: %v", last, id, err)
 				}
 			}
 			if n := w.node(last).pos.Load().State.Nodes[lease.NodeID(last)]; !n.Up {

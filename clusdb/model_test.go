@@ -94,7 +94,7 @@ func (k *modelKey) unset(i int) {
 	}
 }
 
-// clone copies a tree, for a batch that may have no effect. ids maps the copies of keys.
+// clone copies a tree, for a batch that may fail. It records each key's copy in the map.
 func (k *modelKey) clone(parent *modelKey, to map[*modelKey]*modelKey) *modelKey {
 	c := *k
 	c.parent = parent
@@ -112,7 +112,7 @@ type machine struct {
 	t    *rapid.T
 	db   *DB
 	root *modelKey
-	keys []*modelKey // all that ever were
+	keys []*modelKey // all keys ever created
 }
 
 var (
@@ -121,7 +121,7 @@ var (
 	genValue = rapid.SampledFrom([]string{"", "x", "X", "y", "Long name", "z"})
 	genData  = rapid.Custom(func(t *rapid.T) []byte {
 		n := rapid.SampledFrom([]int{0, 1, 2, 3, 4, 5, 8, 16, 60, 100, 255, 1000, 4096, registry.HeadDataSize, registry.HeadDataSize + 1}).Draw(t, "size")
-		return bytes.Repeat([]byte{rapid.Byte().Draw(t, "octet")}, n)
+		return bytes.Repeat([]byte{rapid.Byte().Draw(t, "byte")}, n)
 	})
 )
 
@@ -133,7 +133,7 @@ func (m *machine) batch() {
 	var work *machine
 	var blind error
 	stop := errors.New("no")
-	// The draws happen once; the function may run again.
+	// Draw the operations once, because the update function may run again.
 	var script []func(tx *registry.Tx, w *machine) error
 	for range steps {
 		script = append(script, m.step())
@@ -185,7 +185,7 @@ func (m *machine) batch() {
 	}
 }
 
-// errBlind: the model expects the operation to fail at commit.
+// errBlind marks an operation that the model expects to fail at commit.
 var errBlind = errors.New("blind operation on a deleted key")
 
 // step draws one operation.
@@ -233,7 +233,7 @@ func (m *machine) step() func(tx *registry.Tx, w *machine) error {
 	}
 }
 
-// expect turns the error that the model expects into none.
+// expect returns nil if err is the error that the model expects.
 func expect(err, want error) error {
 	var op *registry.OpError
 	if errors.As(err, &op) {
@@ -260,7 +260,7 @@ func (m *machine) create(tx *registry.Tx, k *modelKey, path string, sd []byte) e
 	if sd != nil {
 		c.sd = sd
 	}
-	for p := c; p.id == 0; p = p.parent { // ids of the keys between
+	for p := c; p.id == 0; p = p.parent { // the IDs of the intermediate keys
 		if p.id, err = tx.OpenKey(k.id, pathBelow(k, p)); err != nil {
 			return err
 		}
@@ -417,8 +417,8 @@ func (m *machine) compare() {
 	}
 }
 
-// TestModel: any sequence of batches gives the database that a simple model gives, also after
-// reopening and rebuilding.
+// After any sequence of batches, the database matches a simple model. It still does after reopening
+// and rebuilding.
 func TestModel(t *testing.T) {
 	t.Parallel()
 	dir := formed(t)

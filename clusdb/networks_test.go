@@ -17,11 +17,12 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// TestSetInterfaces: what becomes of networks and interfaces when adapters come, go and change.
-// "node" sets the adapters of a node, each with its prefixes and words: gateway, dhcp, down, 10000
-// (Mbit/s); "set" sets values of a network by its name; "keys" makes a key of a client below each
-// network and interface; "addresses" gives where a node is reached; "later" lets a day pass for the
-// networks that are gone. Each prints what there is.
+// TestSetInterfaces checks networks and interfaces as adapters are added, removed and changed. Each
+// command of the scripts prints the resulting state.
+//
+// "node" sets a node's adapters, each with prefixes and the options gateway, dhcp, down or a speed
+// in Mbit/s. "set" sets values of a network. "keys" creates a client's key below each network and
+// interface. "addresses" prints a node's addresses. "later" lets a day pass for removed networks.
 func TestSetInterfaces(t *testing.T) {
 	t.Parallel()
 	datadriven.Walk(t, filepath.Join("testdata", "networks"), func(t *testing.T, path string) {
@@ -86,7 +87,7 @@ func setAdapters(t *testing.T, tx *registry.Tx, d *datadriven.TestData, adapters
 		return changed, err
 	}
 	changed = changed || narrowed
-	// What it wrote is there in the same transaction.
+	// The same transaction can read what it wrote.
 	_, err = schema.NetworkInterfaces(tx)
 	return changed, err
 }
@@ -188,8 +189,8 @@ func networkTable(t *testing.T, db *DB) string {
 	return strings.Join(lines, "\n") + "\n"
 }
 
-// TestManyInterfaces: what it costs to look at the adapters of all nodes grows as their number
-// does, for it is done many times a minute.
+// The cost of checking all nodes' adapters grows linearly with their number. That matters because
+// the check runs many times a minute.
 func TestManyInterfaces(t *testing.T) {
 	db := opened(t, formed(t))
 	cost := func(nodes byte) float64 {

@@ -21,8 +21,8 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// TestCrashPointsOfThree: one of three nodes, leading or following, dies at each point where what
-// is durable differs. The others go on, it comes back, and nothing that was acknowledged is lost.
+// One of three nodes, leader or follower, dies at each crash point. The others keep serving, the
+// node returns, and no acknowledged write is lost.
 func TestCrashPointsOfThree(t *testing.T) {
 	t.Parallel()
 	atEach(t, crashAt,
@@ -31,7 +31,7 @@ func TestCrashPointsOfThree(t *testing.T) {
 	)
 }
 
-// atEach has each of three nodes die at each point.
+// atEach makes each of three nodes die at each point.
 func atEach(t *testing.T, die func(w *world, point string, victim uint64), points ...string) {
 	t.Helper()
 	for i, point := range points {
@@ -52,7 +52,7 @@ func crashAt(w *world, point string, victim uint64) {
 	w.hook = func(id uint64, p string) {
 		if id == victim && p == point && armed.Load() == 1 && left.Add(-1) == 0 {
 			close(hit)
-			runtime.Goexit() // this goroutine does not come further
+			runtime.Goexit() // stop this goroutine here
 		}
 	}
 	w.three()
@@ -106,8 +106,7 @@ func crashAt(w *world, point string, victim uint64) {
 	}
 }
 
-// TestDamagedNodeRejoins: flipped bits in a node's log are found; the node comes back as a new
-// copy.
+// Flipped bits in a node's log are detected, and the node rejoins as a new replica.
 func TestDamagedNodeRejoins(t *testing.T) {
 	t.Parallel()
 	bubble(t, 3, func(w *world) {
@@ -129,13 +128,13 @@ func TestDamagedNodeRejoins(t *testing.T) {
 			t.Fatal(err)
 		}
 		if db, err := open(Options{Dir: w.home(3), Reserve: 1, Logger: w.log}, defaultInternals()); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), logDir) {
-			t.Fatalf("the damage is not found: %v, %v", db, err)
+			t.Fatalf("the damage was not detected: %v, %v", db, err)
 		}
 		w.until("node 3 is down", func() bool { n := a.pos.Load().State.Nodes[3]; return !n.Up && n.Since == 0 })
 		c := w.join(a, "node3", true)
 		w.ready(c)
 		if c.NodeID() != 3 || c.node.log.ID.Copy != 4 {
-			t.Errorf("node %d came back as copy %d", c.NodeID(), c.node.log.ID.Copy)
+			t.Errorf("node %d came back as replica %d", c.NodeID(), c.node.log.ID.Copy)
 		}
 		if v := w.get(c, "n"); v != 19 {
 			t.Errorf("n is %d", v)
@@ -148,8 +147,8 @@ func TestDamagedNodeRejoins(t *testing.T) {
 	})
 }
 
-// TestCallMeetsSnapshot: a node that is cut off with a change under way, which waits as long as it
-// takes, gets a snapshot when it returns.
+// A node is partitioned during a write that has no timeout, and receives a snapshot when it
+// returns.
 func TestCallMeetsSnapshot(t *testing.T) {
 	t.Parallel()
 	bubble(t, 5, func(w *world) {
@@ -169,17 +168,17 @@ func TestCallMeetsSnapshot(t *testing.T) {
 		w.isolate(3, false)
 		w.until("the node is back", c.holding.isServing)
 		if c.node.log.SnapshotIndex() <= before {
-			t.Error("it got no snapshot")
+			t.Error("the node received no snapshot")
 		}
 		if err := <-said; !errors.Is(err, ErrOutcomeUnknown) && !errors.Is(err, ErrNotReady) {
-			t.Errorf("the change under way: %v", err)
+			t.Errorf("the pending write: %v", err)
 		}
 		w.equal()
 	})
 }
 
-// TestCallNotProposed: an election has only those commands sent again that were sent: the caller of
-// another one may still say that it had no effect.
+// After an election, only commands that were already sent are resent. The caller of an unsent
+// command may still report that it had no effect.
 func TestCallNotProposed(t *testing.T) {
 	t.Parallel()
 	var cs calls
@@ -191,13 +190,13 @@ func TestCallNotProposed(t *testing.T) {
 	for _, sent := range []bool{false, true} {
 		k.sent = sent
 		if again := cs.stale(true, 2, true); (len(again) == 1) != sent {
-			t.Errorf("sent %t: %d are to be sent again", sent, len(again))
+			t.Errorf("sent %t: %d commands are resent", sent, len(again))
 		}
 	}
 }
 
-// TestNewerCommand: a node that meets a command of a newer version stops and says which one it
-// needs; none is proposed before all know it.
+// A node that meets a command of a newer version stops, and reports the version that it needs. No
+// such command is proposed until all nodes support it.
 func TestNewerCommand(t *testing.T) {
 	t.Parallel()
 	bubble(t, 4, func(w *world) {
@@ -214,8 +213,8 @@ func TestNewerCommand(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// Two meet it for sure. The last one may not: with the others gone, nobody tells it that
-		// the entry is committed.
+		// Two nodes must apply it. The third may never learn that it is committed, because the
+		// others have stopped.
 		stopped := func() (n int) {
 			for _, db := range []*DB{a, b, c} {
 				if db.Err() != nil {
@@ -237,8 +236,8 @@ func TestNewerCommand(t *testing.T) {
 	})
 }
 
-// TestUpgrade: the cluster's command version is that of its oldest node, which says so when it has
-// been upgraded.
+// The cluster's command version is that of its oldest node. Each node announces its version after
+// an upgrade.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	bubble(t, 6, func(w *world) {
@@ -257,8 +256,7 @@ func TestUpgrade(t *testing.T) {
 	})
 }
 
-// TestUpgradedWitness: a witness changes nothing itself, but does not hold the version of the
-// commands back.
+// A witness proposes no changes, but once upgraded it does not hold back the command version.
 func TestUpgradedWitness(t *testing.T) {
 	t.Parallel()
 	bubble(t, 6, func(w *world) {
@@ -268,7 +266,7 @@ func TestUpgradedWitness(t *testing.T) {
 	})
 }
 
-// TestAsked: the history tells what was asked of an object, once all nodes know such a record.
+// The history records requests for an object, once all nodes support such records.
 func TestAsked(t *testing.T) {
 	t.Parallel()
 	bubble(t, 7, func(w *world) {
@@ -305,8 +303,7 @@ func TestAsked(t *testing.T) {
 	})
 }
 
-// TestOwnChanges: what the cluster changes by itself is in the history until all nodes leave it
-// out.
+// The cluster's own changes are in the history until all nodes are able to omit them.
 func TestOwnChanges(t *testing.T) {
 	t.Parallel()
 	bubble(t, 8, func(w *world) {
@@ -335,7 +332,7 @@ func TestOwnChanges(t *testing.T) {
 		}
 		begun := time.Now()
 		w.ready(w.join(a, "NODE2", false))
-		w.vote("NODE1") // the leader writes who votes
+		w.vote("NODE1") // the leader records the voters
 		events, err := a.History(context.Background(), registry.HistoryFilter{Since: begun}, registry.HistorySlots)
 		if err != nil {
 			t.Fatal(err)
@@ -348,9 +345,9 @@ func TestOwnChanges(t *testing.T) {
 	})
 }
 
-// TestNeeds: a command has the newer version that keeps it out of the history only when it would be
-// there. So a node that goes back to an earlier program stops at as little as can be.
-func TestNeeds(t *testing.T) {
+// A command requires the version that omits it from the history only if it would otherwise be
+// recorded. A node that is downgraded therefore meets as few unknown commands as possible.
+func TestRequiredVersion(t *testing.T) {
 	t.Parallel()
 	value, alice := &pb.Op{Kind: pb.OpKind_OP_SET_VALUE, Key: 1}, registry.Who{User: "alice"}.Encode()
 	for _, c := range []struct {
@@ -372,8 +369,8 @@ func TestNeeds(t *testing.T) {
 	}
 }
 
-// TestRetry: a command that reaches the log twice is applied once. Chance decides when one does, so
-// work goes on until then.
+// A command that reaches the log twice is applied once. Duplicates occur at random, so the test
+// writes until there is one.
 func TestRetry(t *testing.T) {
 	t.Parallel()
 	bubble(t, 5, func(w *world) {
@@ -399,12 +396,13 @@ func TestRetry(t *testing.T) {
 			t.Errorf("n is %d after %d increments", v, 40*rounds)
 		}
 		if twice == 0 {
-			t.Error("no command was in the log twice: the test shows nothing")
+			t.Error("no command was in the log twice, so the test proves nothing")
 		}
 	})
 }
 
-// increments adds one to a value, times times, each try until it is sure what became of it.
+// increments increments a value the given number of times. It resolves the outcome of each attempt
+// before the next.
 func increments(t *testing.T, db *DB, times int) {
 	t.Helper()
 	for range times {
@@ -427,7 +425,7 @@ func increments(t *testing.T, db *DB, times int) {
 	}
 }
 
-// repetitions counts the entries of a log whose command is in an earlier one too.
+// repetitions counts the log entries whose command also occurs in an earlier entry.
 func repetitions(t *testing.T, db *DB) int {
 	t.Helper()
 	twice, seen := 0, map[registry.RequestID]bool{}

@@ -23,8 +23,7 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// run runs a command of the system; when it is not there or may not do what is asked, the test says
-// so and is skipped.
+// run runs a system command. It skips the test if the command is missing or not permitted.
 func run(t *testing.T, name string, args ...string) {
 	t.Helper()
 	if os.Geteuid() != 0 {
@@ -38,7 +37,7 @@ func run(t *testing.T, name string, args ...string) {
 	}
 }
 
-// mounted mounts a file system and unmounts it at the end.
+// mounted mounts a file system until the test ends.
 func mounted(t *testing.T, args ...string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -47,7 +46,7 @@ func mounted(t *testing.T, args ...string) string {
 	return dir
 }
 
-// image makes an empty ext4 file system in a file.
+// image creates an empty ext4 file system in a file.
 func image(t *testing.T) string {
 	t.Helper()
 	img := filepath.Join(t.TempDir(), "disk.img")
@@ -62,10 +61,9 @@ func image(t *testing.T) string {
 	return img
 }
 
-// cut copies the backing file of a mounted file system as a power cut would
-// leave it: without a sync, so that what only the page cache of the inner
-// file system holds is lost. The kernel may write during the copy; two equal
-// copies in a row show that it did not.
+// cut copies the image of a mounted file system as a power cut would leave it. It does not sync, so
+// data that is only in that file system's page cache is lost. Two equal copies in a row show that
+// the kernel did not write meanwhile.
 func cut(t *testing.T, img, to string) {
 	t.Helper()
 	last := to + ".last"
@@ -79,7 +77,7 @@ func cut(t *testing.T, img, to string) {
 			t.Fatal(err)
 		}
 	}
-	t.Fatal("the file system is never at rest")
+	t.Fatal("the file system never became idle")
 }
 
 func copyFile(t *testing.T, from, to string) {
@@ -112,9 +110,9 @@ func equalFiles(t *testing.T, a, b string) bool {
 	}
 }
 
-// TestPowerCut cuts the power at any moment of a writing process, and finds all acknowledged
-// changes after it. In some rounds a part of Badger's files had been written back before the cut,
-// the newest memory table's log first.
+// TestPowerCut cuts the power at random moments of a writing process, and checks that all
+// acknowledged writes survive. In some rounds, part of Badger's files is written back before the
+// cut, starting with the newest memtable's log.
 func TestPowerCut(t *testing.T) {
 	long(t)
 	t.Parallel()
@@ -162,16 +160,15 @@ func TestPowerCut(t *testing.T) {
 		if t.Failed() {
 			t.Fatalf("log of the child:\n%s", log)
 		}
-		reopened(t, dir, &a) // the process only died here
+		reopened(t, dir, &a) // this disk saw only a kill, not a power cut
 	}
 	if a == (acked{}) {
 		t.Fatal("nothing was written")
 	}
 }
 
-// TestPowerCutAfterFailedSync: the kernel could not write the last save, says so once, and shows it
-// from its cache from then on. What the next process takes from there is on the disk before it is
-// built upon.
+// After a failed write, the kernel reports the error once and then serves the data from its cache.
+// The next process must write that data to the disk before it relies on it.
 func TestPowerCutAfterFailedSync(t *testing.T) {
 	long(t)
 	t.Parallel()
@@ -188,7 +185,7 @@ func TestPowerCutAfterFailedSync(t *testing.T) {
 		t.Fatal(err)
 	}
 	if n := wipe(t, img, data[:4096]); n < 3 {
-		t.Fatalf("the save took %d whole blocks", n)
+		t.Fatalf("the write covered %d whole blocks", n)
 	}
 	l = scanned(t, dir)
 	saveEntries(t, l, 2, 3, 3, nil)
@@ -228,7 +225,7 @@ func wipe(t *testing.T, img string, block []byte) (n int) {
 	}
 }
 
-// TestPowerCutAfterJoin: what Join has made is there when it returns.
+// The files that Join creates are durable when it returns.
 func TestPowerCutAfterJoin(t *testing.T) {
 	long(t)
 	first, addr, _ := shifted(t)
@@ -243,14 +240,13 @@ func TestPowerCutAfterJoin(t *testing.T) {
 	waitReady(t, linked(t, filepath.Join(mounted(t, "-o", "loop", copied), "db"), own))
 }
 
-// TestLogIsWhole: a log that could not be made to its end is not there, so that making the copy can
-// be tried again.
-func TestLogIsWhole(t *testing.T) {
+// A log whose creation fails is not left behind, so that creating the replica can be retried.
+func TestLogCreationIsAtomic(t *testing.T) {
 	t.Parallel()
 	dir, id := filepath.Join(t.TempDir(), logDir), &pb.LogID{Copy: 2}
 	m := &raftpb.SnapshotMetadata{Index: new(uint64(1)), Term: new(uint64(1))}
 	if err := raftlog.Create(dir, id, &raftpb.HardState{}, m); err == nil {
-		t.Fatal("a mark without members was taken")
+		t.Fatal("a snapshot record without members was accepted")
 	}
 	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("left behind: %v", err)
@@ -261,19 +257,19 @@ func TestLogIsWhole(t *testing.T) {
 	}
 }
 
-// writeBack syncs the newest of the memory tables' logs, as the kernel might.
+// writeBack syncs the newest memtable log, as the kernel might.
 func writeBack(t *testing.T, tree string) {
 	t.Helper()
 	logs, err := filepath.Glob(filepath.Join(tree, "*.mem"))
 	if err != nil || len(logs) == 0 {
-		t.Fatal("no memory table", err)
+		t.Fatal("no memtable log", err)
 	}
 	if err := disk.SyncFile(logs[len(logs)-1]); err != nil && !errors.Is(err, os.ErrNotExist) {
 		t.Fatal(err)
 	}
 }
 
-// TestTreeGap: a tree that lost the end of an older memory table is not trusted.
+// A store that has lost the end of an older memtable is not trusted.
 func TestTreeGap(t *testing.T) {
 	t.Parallel()
 	dir := formed(t)
@@ -286,7 +282,7 @@ func TestTreeGap(t *testing.T) {
 	for i := range 5 {
 		update(t, db, func(tx *registry.Tx) error { return tx.SetString(registry.Root, fmt.Sprint("after", i), "1") })
 	}
-	// The mark of the second of them goes, as if it had been in the lost part.
+	// Delete the applied-index record of the second write, as if it had been in the lost part.
 	s := db.tree.Load()
 	if _, err := store.LastMark(s.Badger, from); err != nil {
 		t.Fatal(err)
@@ -296,12 +292,12 @@ func TestTreeGap(t *testing.T) {
 	m.Index, m.Prev = skipped, skipped-1
 	putMark(t, s.Badger, m)
 	if _, err := store.LastMark(s.Badger, from); err == nil || !strings.Contains(err.Error(), "lost the changes") {
-		t.Fatalf("a gap is not noticed: %v", err)
+		t.Fatalf("the gap was not detected: %v", err)
 	}
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}
-	db = opened(t, dir) // built anew
+	db = opened(t, dir) // rebuilds the store
 	if _, err := os.Stat(filepath.Join(dir, treeDir+".bad")); err != nil {
 		t.Fatal(err)
 	}

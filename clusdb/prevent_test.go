@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// TestPreventQuorum: quorum is forced on the last node. The others, which had a majority, come back
-// while they hear each other but not it: they elect nobody, and join it when they hear it.
+// Quorum is forced on the last node. The others, which had a majority, restart with PreventQuorum
+// and can reach only each other. They elect no leader, and join the forced node once they reach it.
 func TestPreventQuorum(t *testing.T) {
 	for name, others := range map[string][]uint64{"last voter": {1}, "majority": {1, 2}} {
 		t.Run(name, func(t *testing.T) {
@@ -16,7 +16,7 @@ func TestPreventQuorum(t *testing.T) {
 				for i := range others {
 					w.ready(w.join(a, "NODE"+string(rune('2'+i)), false))
 				}
-				w.until("votes", w.mature)
+				w.until("votes", w.votesConverged)
 				forced := uint64(len(others) + 1)
 				for id := range w.all() {
 					w.crash(id)
@@ -32,7 +32,7 @@ func TestPreventQuorum(t *testing.T) {
 					w.cut[[2]uint64{id, forced}], w.cut[[2]uint64{forced, id}] = true, true
 				}
 				w.mu.Unlock()
-				<-time.After(time.Second) // what is under way arrives
+				<-time.After(time.Second) // lets messages in flight arrive
 				w.prevent = true
 				for _, id := range others {
 					w.open(id)
@@ -40,7 +40,7 @@ func TestPreventQuorum(t *testing.T) {
 				<-time.After(time.Minute)
 				for _, id := range others {
 					if s, err := w.node(id).Status(); err != nil || s.Leader != 0 || !s.Prevented || s.State != StateReadOnly {
-						t.Errorf("copy %d is %+v, %v", id, s, err)
+						t.Errorf("replica %d is %+v, %v", id, s, err)
 					}
 				}
 				w.mu.Lock()
@@ -55,7 +55,7 @@ func TestPreventQuorum(t *testing.T) {
 				})
 				for _, id := range others {
 					if s, err := w.node(id).Status(); err != nil || s.Prevented || w.get(w.node(id), "n") != 3 {
-						t.Errorf("copy %d is %+v, %v", id, s, err)
+						t.Errorf("replica %d is %+v, %v", id, s, err)
 					}
 				}
 			})

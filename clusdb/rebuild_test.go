@@ -32,12 +32,13 @@ func setFlipValues(t *testing.T, db *DB, to uint32) {
 	})
 }
 
-// listFlipValues fails the test if it gets an answer other than all values with the wanted number.
+// listFlipValues lists the values, and fails the test unless it gets an error or all values with
+// the wanted number.
 func listFlipValues(t *testing.T, db *DB, want uint32) error {
 	t.Helper()
 	var have []uint32
 	err := db.View(context.Background(), func(tx *registry.Tx) error {
-		key, _ := tx.OpenKey(registry.Root, "Flip") // a careless caller: View has to fail for it
+		key, _ := tx.OpenKey(registry.Root, "Flip") // ignores the error, so View itself must fail
 		for v := range tx.Values(key) {
 			n, _ := tx.DWord(key, v.Name, 0)
 			have = append(have, n)
@@ -50,8 +51,8 @@ func listFlipValues(t *testing.T, db *DB, want uint32) error {
 	return err
 }
 
-// restartWith stops a replica, which flushes its memtable to a table, calls meanwhile and starts
-// it.
+// restartWith stops a replica, which flushes its memtable to an SSTable. It calls meanwhile, and
+// starts the replica again.
 func (w *world) restartWith(id uint64, meanwhile func()) *DB {
 	w.t.Helper()
 	w.leave(id)
@@ -61,7 +62,7 @@ func (w *world) restartWith(id uint64, meanwhile func()) *DB {
 	return db
 }
 
-// layered gives a replica old values in one table and the new ones, 2, in another.
+// layered gives a replica the old values in one SSTable, and the new value 2 in another.
 func (w *world) layered(id uint64) (db *DB) {
 	w.t.Helper()
 	for n := range uint32(2) {
@@ -71,7 +72,7 @@ func (w *world) layered(id uint64) (db *DB) {
 	return db
 }
 
-// elect makes a replica the leader, or any other one.
+// elect makes a replica the leader if leads is set, and otherwise any other replica.
 func (w *world) elect(db *DB, leads bool) {
 	w.t.Helper()
 	w.until("the wanted leader", func() bool {
@@ -112,8 +113,8 @@ func (w *world) damageFile(id uint64, pattern string, off int64) {
 	poke(w.t, file, off, b[off]^4)
 }
 
-// repairedOnce waits until a replica has repaired its store and recorded that, and checks that it
-// has kept its incarnation, and so its resources.
+// repairedOnce waits until a replica has repaired its store and recorded that. It checks that the
+// replica has kept its incarnation, and therefore its resources.
 func (w *world) repairedOnce(db *DB, incarnation uint64, cause string) {
 	w.t.Helper()
 	var incident string
@@ -145,8 +146,8 @@ func (w *world) repairedOnce(db *DB, incarnation uint64, cause string) {
 	w.equal()
 }
 
-// TestDamagedTable: whatever meets a bad block first, the replica gives no wrong answer, hands
-// leadership over, and rebuilds its store. It keeps its run lease, and watchers miss nothing.
+// Whichever operation meets a bad block first, the replica gives no wrong answer, hands over
+// leadership and rebuilds its store. It keeps its run lease, and watchers miss nothing.
 func TestDamagedTable(t *testing.T) {
 	t.Parallel()
 	finders := map[string]func(w *world, db *DB){
@@ -201,8 +202,8 @@ func TestDamagedTable(t *testing.T) {
 	}
 }
 
-// TestDamagedTableWithoutHelp: a replica that is alone, or among nodes of an earlier version,
-// rebuilds its store from its own files. If those are damaged too, it stops.
+// A replica that is alone, or among nodes of an earlier version, rebuilds its store from its own
+// files. It stops if those are damaged too.
 func TestDamagedTableWithoutHelp(t *testing.T) {
 	t.Parallel()
 	for name, form := range map[string]func(w *world){
@@ -241,8 +242,8 @@ func TestDamagedTableWithoutHelp(t *testing.T) {
 	}
 }
 
-// TestDamagedTableAndSource: a replica whose snapshot or log is damaged as well gets the store from
-// another one, and can be restarted afterwards.
+// A replica whose snapshot or log is also damaged gets the store from another replica, and can
+// restart afterwards.
 func TestDamagedTableAndSource(t *testing.T) {
 	t.Parallel()
 	for _, pattern := range []string{"snap-*", "log/*.wal"} {
@@ -268,8 +269,8 @@ func TestDamagedTableAndSource(t *testing.T) {
 	}
 }
 
-// TestScrub: a damaged or lost snapshot file or log is replaced while the replica serves. It can
-// then be restarted without its tree.
+// A damaged or missing snapshot file or log is replaced while the replica serves. The replica can
+// then restart without its store.
 func TestScrub(t *testing.T) {
 	t.Parallel()
 	remove := func(w *world, pattern string) {
@@ -313,8 +314,8 @@ func TestScrub(t *testing.T) {
 	}
 }
 
-// diverged restarts a replica with a record that the others do not have, under good checksums and
-// also in its snapshot file. A node of an earlier version may have been left like that.
+// diverged restarts a replica with a record that the others lack. The record has valid checksums
+// and is also in the snapshot file. An earlier version may have left a node in that state.
 func (w *world) diverged(id uint64) *DB {
 	w.t.Helper()
 	db := w.restartWith(id, func() {
@@ -337,7 +338,7 @@ func (w *world) diverged(id uint64) *DB {
 	return db
 }
 
-// lastMarked returns the index that the log of a stopped replica begins after.
+// lastMarked returns the index of the last snapshot record in a stopped replica's log.
 func (w *world) lastMarked(id uint64) uint64 {
 	w.t.Helper()
 	marks, _, err := raftlog.Scan(filepath.Join(w.home(id), logDir))
@@ -347,8 +348,8 @@ func (w *world) lastMarked(id uint64) uint64 {
 	return marks[len(marks)-1].GetIndex()
 }
 
-// TestOutvotedReplica: a replica that differs from the majority, follower or leader, gets its store
-// from the majority. Its watchers learn that they have to read everything again.
+// A replica that differs from the majority, follower or leader, gets its store from the majority.
+// Its watchers are told to read everything again.
 func TestOutvotedReplica(t *testing.T) {
 	t.Parallel()
 	for _, leads := range []bool{false, true} {
@@ -372,7 +373,7 @@ func TestOutvotedReplica(t *testing.T) {
 	}
 }
 
-// TestDisputedStores: two replicas that differ both report it and go on. A third one decides.
+// Two replicas that differ both report it and keep serving. A third replica decides.
 func TestDisputedStores(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -392,7 +393,7 @@ func TestDisputedStores(t *testing.T) {
 	})
 }
 
-// TestComparisonUnderLoad: replicas that batch their entries differently reach the same digests.
+// Replicas that batch their entries differently reach the same digests.
 func TestComparisonUnderLoad(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {

@@ -18,7 +18,7 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// shifted opens the only node of a cluster, whose wall clock a test sets.
+// shifted opens a single-node cluster whose wall clock the test can shift.
 func shifted(t *testing.T) (db *DB, addr string, shift *atomic.Int64) {
 	t.Helper()
 	return shiftedAs(t, defaultInternals())
@@ -47,7 +47,7 @@ func shiftedAs(t *testing.T, in internals) (db *DB, addr string, shift *atomic.I
 	return db, addr, shift
 }
 
-// TestRenewal: a certificate is renewed when a third of its life is left, once, and not before.
+// A certificate is renewed once, when a third of its lifetime remains, and no earlier.
 func TestRenewal(t *testing.T) {
 	db, addr, shift := shifted(t)
 	read := func() *peer.Credentials {
@@ -60,7 +60,7 @@ func TestRenewal(t *testing.T) {
 	first := read()
 	info, changed := db.GuardianInfo()
 	for _, step := range []struct {
-		left    time.Duration // of the first certificate
+		left    time.Duration // remaining lifetime of the first certificate
 		renewed bool
 	}{{peer.NodeLife - time.Hour, false}, {renewBefore + time.Hour, false}, {renewBefore - time.Hour, true}} {
 		shift.Store(int64(time.Until(first.NotAfter.Add(-step.left))))
@@ -75,10 +75,10 @@ func TestRenewal(t *testing.T) {
 	select {
 	case <-changed:
 	default:
-		t.Error("the guardian was not told")
+		t.Error("the guardian was not notified")
 	}
 	if now, _ := db.GuardianInfo(); now.Until == info.Until || now.Until != second.NotAfter.Unix() {
-		t.Errorf("the guardian is told %+v, was told %+v", now, info)
+		t.Errorf("the guardian has %+v, and had %+v", now, info)
 	}
 	if err := db.renewCertificate(); err != nil || !read().NotAfter.Equal(second.NotAfter) {
 		t.Errorf("renewed again: %v", err)
@@ -89,12 +89,12 @@ func TestRenewal(t *testing.T) {
 	}
 	defer c.Close()
 	if shown := c.ConnectionState().PeerCertificates[0].NotAfter; !shown.Equal(second.NotAfter) {
-		t.Errorf("others are shown one until %s, not %s", shown, second.NotAfter)
+		t.Errorf("peers see a certificate valid until %s, want %s", shown, second.NotAfter)
 	}
 }
 
-// TestClockWasAhead: what a node renews while its clock is years ahead is valid when the clock is
-// right again.
+// A certificate that was renewed while the clock was years ahead is valid after the clock is
+// corrected.
 func TestClockWasAhead(t *testing.T) {
 	db, addr, shift := shifted(t)
 	cred, err := loadCredentials(db.o.Dir)
@@ -115,7 +115,7 @@ func TestClockWasAhead(t *testing.T) {
 	}
 }
 
-// TestRenewalByItself: a node looks when it starts, and then each minute.
+// A node checks its certificate at its start, and then every minute.
 func TestRenewalByItself(t *testing.T) {
 	db, _, shift := shifted(t)
 	read := func() time.Time {
@@ -150,7 +150,7 @@ func TestRenewalByItself(t *testing.T) {
 		for hours := range 3 {
 			synctest.Wait()
 			if looked.Load() != int32(hours+1) {
-				t.Errorf("after %d hours it has looked %d times", hours, looked.Load())
+				t.Errorf("after %d hours it has checked %d times", hours, looked.Load())
 			}
 			<-time.After(renewEvery)
 		}
@@ -158,8 +158,7 @@ func TestRenewalByItself(t *testing.T) {
 	})
 }
 
-// TestJoinRefusals: a clock that is far off, a full disk, and a version that the cluster has left
-// behind, are said to be so.
+// A refused join names its cause: a large clock offset, a full disk, or a version that is too old.
 func TestJoinRefusals(t *testing.T) {
 	db, addr, shift := shifted(t)
 	with := func(token string) error {
@@ -204,8 +203,8 @@ func TestJoinRefusals(t *testing.T) {
 	}
 }
 
-// TestTokensAreSwept: expired tokens go when another is made, used or not, but not at once: who
-// uses one is told that it has expired.
+// Creating a token deletes expired ones, used or not. They are kept for a while first, so that
+// their users get the error "expired".
 func TestTokensAreSwept(t *testing.T) {
 	db, addr, shift := shifted(t)
 	count := func() (n int) {
@@ -228,7 +227,7 @@ func TestTokensAreSwept(t *testing.T) {
 	}
 	shift.Store(int64(expiredTokenRetention + 30*time.Minute))
 	token(t, db, time.Minute)
-	if n := count(); n != 2 { // that of an hour, and this one
+	if n := count(); n != 2 { // the one-hour token and the new one
 		t.Errorf("%d tokens are left", n)
 	}
 }

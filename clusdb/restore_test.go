@@ -8,16 +8,15 @@ import (
 	"time"
 )
 
-// TestCrashPointsOfRestore: one of three nodes has missed so much that it gets a snapshot, and is
-// killed at each point of the way of that into its tree. It comes back, and nothing that was
-// acknowledged is lost.
+// One of three nodes needs a snapshot, and is killed at each crash point of its installation. The
+// node returns, and no acknowledged write is lost.
 func TestCrashPointsOfRestore(t *testing.T) {
 	t.Parallel()
 	atEach(t, killAt, "after snapshot received", "after received mark", "after old tree removed", "after tree rebuilt")
 }
 
-// killAt has a node restored from what was on its disk when it passed a point. It is heard no more
-// from then on, since it goes on for a moment.
+// killAt restores a node from the files that it had when it passed a point. The old instance runs a
+// little longer, so it is partitioned from then on.
 func killAt(w *world, point string, victim uint64) {
 	killed := w.home(victim) + ".killed"
 	var armed, hit atomic.Bool
@@ -26,7 +25,7 @@ func killAt(w *world, point string, victim uint64) {
 			return
 		}
 		w.isolate(victim, true)
-		<-time.After(50 * time.Millisecond) // its other goroutines write nothing now
+		<-time.After(50 * time.Millisecond) // lets its other goroutines finish writing
 		if err := os.CopyFS(killed, os.DirFS(w.home(victim))); err != nil {
 			w.t.Error(err)
 		}

@@ -16,8 +16,7 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// TestIdle: a node with nothing to do is sent few frames, for to be woken is what costs an idle
-// machine most.
+// An idle node receives few frames, because wake-ups are the main cost of an idle machine.
 func TestIdle(t *testing.T) {
 	bubble(t, 1, func(w *world) {
 		w.three()
@@ -30,20 +29,20 @@ func TestIdle(t *testing.T) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		for id, db := range w.nodes {
-			most := 28 // 13 heartbeats, 8 rounds and 4 grants; it was 37
+			most := 28 // 13 heartbeats, 8 ReadIndex rounds and 4 grants
 			if db.node.leader.Load() == id {
 				most *= len(w.nodes) - 1
 			}
 			if n := w.frames[id] / seconds; n < 16 || n > most {
-				t.Errorf("copy %d is sent %d frames a second, want 16 to %d", id, n, most)
+				t.Errorf("replica %d receives %d frames a second, want 16 to %d", id, n, most)
 			}
 		}
 	})
 }
 
-// TestRest: entries and changes that nobody has asked for in a while are not kept in memory, and
-// who has seen them goes on.
-func TestRest(t *testing.T) {
+// Entries and changes that were not requested for a while are released from memory. A watcher that
+// has seen them is unaffected.
+func TestRetention(t *testing.T) {
 	bubble(t, 1, func(w *world) {
 		a, b, _ := w.three()
 		fast, slow := b.Watch(0), b.Watch(0)
@@ -67,26 +66,26 @@ func TestRest(t *testing.T) {
 			kept := make(chan int, 1)
 			db.node.post(func() { kept <- db.node.log.InMem })
 			if n := <-kept; n > db.logMemory/8 {
-				t.Errorf("copy %d has %d octets of old entries in memory", id, n)
+				t.Errorf("replica %d has %d bytes of old entries in memory", id, n)
 			}
 			db.feed.mu.Lock()
 			if db.feed.bytes > 64<<10 {
-				t.Errorf("copy %d has %d octets of old changes in memory", id, db.feed.bytes)
+				t.Errorf("replica %d has %d bytes of old changes in memory", id, db.feed.bytes)
 			}
 			db.feed.mu.Unlock()
 		}
 		w.set(a, "n", 1)
 		if c, err := fast.Next(w.t.Context()); err != nil || c.Index <= last {
-			t.Errorf("who has seen all: %v, %v", c, err)
+			t.Errorf("the up-to-date watcher: %v, %v", c, err)
 		}
 		if _, err := slow.Next(w.t.Context()); !errors.Is(err, ErrLost) {
-			t.Errorf("who has slept for a minute: %v, want %v", err, ErrLost)
+			t.Errorf("the watcher that paused for a minute: %v, want %v", err, ErrLost)
 		}
 	})
 }
 
-// TestCommonEntries: a leader lets go of entries as soon as all have them, a follower some seconds
-// later. Who is away for a moment needs no snapshot.
+// A leader releases entries as soon as all replicas have them, and a follower some seconds later. A
+// replica that is away briefly needs no snapshot.
 func TestCommonEntries(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -98,7 +97,7 @@ func TestCommonEntries(t *testing.T) {
 			<-time.After(time.Duration(ticks+electionTicks) * a.tick())
 			for i, db := range []*DB{a, b}[:len(want)] {
 				if n := db.node.log.MemorySize(); n >= size != want[i] {
-					t.Errorf("%s: copy %d has %d octets of entries in memory", when, db.copyID(), n)
+					t.Errorf("%s: replica %d has %d bytes of entries in memory", when, db.copyID(), n)
 				}
 			}
 		}
@@ -122,12 +121,13 @@ func TestCommonEntries(t *testing.T) {
 		}
 		w.set(a, "n", 1)
 		if kept("at rest", 2*cleanupTicks); a.node.log.MemorySize()+b.node.log.MemorySize() > 400 {
-			t.Errorf("at rest: %d and %d octets of entries in memory", a.node.log.MemorySize(), b.node.log.MemorySize())
+			t.Errorf("when idle: %d and %d bytes of entries in memory", a.node.log.MemorySize(), b.node.log.MemorySize())
 		}
 	})
 }
 
-// pile writes what so many tables take, in no time, and says how many there were at most.
+// pile writes enough data for the given number of SSTables without a pause. It returns the peak
+// number of SSTables in level 0.
 func pile(t *testing.T, db *DB, tables int) (most int) {
 	t.Helper()
 	value := make([]byte, store.MemTableSize/16)
@@ -140,9 +140,9 @@ func pile(t *testing.T, db *DB, tables int) (most int) {
 	return most
 }
 
-// TestTidy: the tables that memory tables become are merged, and the log is shortened, when nobody
-// writes any more; when somebody always does, then later.
-func TestTidy(t *testing.T) {
+// SSTables are compacted and the log is truncated when writes pause. Under continuous writes, both
+// happen later.
+func TestCompaction(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
 		db := w.form()
@@ -150,15 +150,15 @@ func TestTidy(t *testing.T) {
 		merged := func() bool {
 			t.Helper()
 			<-time.After(time.Second)
-			s.Compacting.Lock() // the last merge is done
+			s.Compacting.Lock() // waits for the last compaction
 			defer s.Compacting.Unlock()
 			return s.Badger.Levels()[0].NumTables == 0
 		}
 		if n := pile(t, db, store.ForceCompactTables-4); n < store.ForceCompactTables-8 {
-			t.Errorf("%d tables at most while somebody writes", n)
+			t.Errorf("at most %d SSTables during writes", n)
 		}
 		if !merged() {
-			t.Error("tables are not merged in a lull")
+			t.Error("no compaction while idle")
 		}
 		if err := db.snapshotter.snapshot(); err != nil {
 			t.Error(err)
@@ -166,19 +166,19 @@ func TestTidy(t *testing.T) {
 		log := db.node.log
 		start, last := log.SnapshotIndex(), db.snapshotter.lastSnapshot()
 		if pile(t, db, 3); log.SnapshotIndex() != start || int64(log.BytesSinceSnapshot()) < snapshotRatio*last {
-			t.Errorf("the log begins at %d and has grown by %d octets while somebody writes, the last snapshot has %d", log.SnapshotIndex()-start, log.BytesSinceSnapshot(), last)
+			t.Errorf("the log begins at %d and has grown by %d bytes during writes; the last snapshot has %d", log.SnapshotIndex()-start, log.BytesSinceSnapshot(), last)
 		}
 		if <-time.After(time.Second); log.SnapshotIndex() == start {
-			t.Error("the log is not shortened in a lull")
+			t.Error("no log truncation while idle")
 		}
 		if n := pile(t, db, 3*store.ForceCompactTables); n > 2*store.ForceCompactTables {
-			t.Errorf("%d tables while somebody always writes", n)
+			t.Errorf("%d SSTables under continuous writes", n)
 		}
 	})
 }
 
-// TestLargeSnapshot: a tree of many tables is built anew from the snapshot, where nobody merges
-// them.
+// A store with many SSTables is rebuilt from its snapshot, although no compaction runs during a
+// rebuild.
 func TestLargeSnapshot(t *testing.T) {
 	long(t)
 	t.Parallel()
@@ -210,7 +210,7 @@ func TestLargeSnapshot(t *testing.T) {
 			return nil
 		})
 	}
-	const values = 16 * 28 // a table takes less than 16
+	const values = 16 * 28 // an SSTable holds fewer than 16
 	fill(0, values)
 	if err := os.Rename(filepath.Join(dir, treeDir), filepath.Join(dir, "old")); err != nil {
 		t.Fatal(err)
@@ -218,7 +218,7 @@ func TestLargeSnapshot(t *testing.T) {
 	fill(values, values+1)
 }
 
-// outrun logs more than is kept for a node that is away, so that it needs a snapshot.
+// outrun writes more entries than are kept for an absent node, so that it needs a snapshot.
 func (w *world) outrun(db *DB) {
 	w.t.Helper()
 	for i := range 6 {
@@ -228,8 +228,7 @@ func (w *world) outrun(db *DB) {
 	}
 }
 
-// TestReceivedSnapshots: a node that is away again and again, for so long that it needs a snapshot
-// each time, keeps one of them.
+// A node that repeatedly needs a snapshot keeps only one of them.
 func TestReceivedSnapshots(t *testing.T) {
 	bubble(t, 1, func(w *world) {
 		a, _, c := w.three()
@@ -250,7 +249,7 @@ func TestReceivedSnapshots(t *testing.T) {
 	})
 }
 
-// TestSnapshotsOvertake: two snapshots come while the node still writes one of its own.
+// Two snapshots arrive while the node is still writing its own.
 func TestSnapshotsOvertake(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -280,9 +279,9 @@ func TestSnapshotsOvertake(t *testing.T) {
 	})
 }
 
-// TestSpoiltSnapshot: a node that needs a snapshot gets one, though the file of the leader is
-// damaged and nobody writes.
-func TestSpoiltSnapshot(t *testing.T) {
+// A node that needs a snapshot gets one, even if the leader's file is damaged and there are no
+// writes.
+func TestDamagedLeaderSnapshot(t *testing.T) {
 	t.Parallel()
 	for how, spoil := range map[string]func(file string) error{
 		"flipped": func(file string) error { flip(t, file, -100, 1); return nil },
@@ -304,8 +303,7 @@ func TestSpoiltSnapshot(t *testing.T) {
 	}
 }
 
-// TestUnstoredSnapshot: a node that cannot store its snapshot is not sent it all the time, and gets
-// it when it can.
+// A node that cannot store a snapshot is not sent one continuously, and gets it once it can.
 func TestUnstoredSnapshot(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -314,7 +312,7 @@ func TestUnstoredSnapshot(t *testing.T) {
 		<-time.After(2 * time.Second)
 		w.outrun(a)
 		c := w.open(3)
-		away := w.home(3) + ".away" // nothing new can be made where it was
+		away := w.home(3) + ".away" // no file can be created at the old path
 		if err := os.Rename(w.home(3), away); err != nil {
 			t.Fatal(err)
 		}
@@ -330,8 +328,8 @@ func TestUnstoredSnapshot(t *testing.T) {
 	})
 }
 
-// TestCheckSnapshot: the file of a snapshot that could not be sent is read once, and not when that
-// is of no use any more.
+// A snapshot file that could not be sent is checked once. It is not checked after it was replaced,
+// or while the database stops.
 func TestCheckSnapshot(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
@@ -362,8 +360,8 @@ func TestCheckSnapshot(t *testing.T) {
 	}
 }
 
-// TestSlowSnapshot: a node gets ready though more is logged than the leader usually keeps while its
-// snapshot is on the way.
+// A node becomes ready even if, during its snapshot transfer, more entries are written than the
+// leader normally keeps.
 func TestSlowSnapshot(t *testing.T) {
 	bubble(t, 1, func(w *world) {
 		a := w.form()

@@ -16,8 +16,8 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// The key of the authority and the secrets of nodes are nowhere in the files of a database, and
-// open with the key beside it only.
+// The CA's key and the nodes' secrets never appear in clear in the database files. Only the key
+// file beside the database decrypts them.
 func TestSecretsAtRest(t *testing.T) {
 	t.Parallel()
 	const secret = "a secret that nobody finds on a disk"
@@ -49,8 +49,8 @@ func TestSecretsAtRest(t *testing.T) {
 	if err = read(); err != nil || string(got) != secret || !bytes.Contains(authority, []byte("PRIVATE KEY")) {
 		t.Fatalf("%q, %v", got, err)
 	}
-	line := bytes.Split(authority, []byte("\n"))[1] // of the key
-	away := filepath.Join(t.TempDir(), "key")       // as on a disk of its own, or in memory
+	line := bytes.Split(authority, []byte("\n"))[1] // a line of the PEM key
+	away := filepath.Join(t.TempDir(), "key")       // as on a separate disk or a tmpfs
 	if err = os.Rename(registry.SecretsFile(dir), away); err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +67,7 @@ func TestSecretsAtRest(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err = loadCredentials(dir); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("key of the node, without that of the secrets: %v", err)
+		t.Errorf("key of the node, without the secrets key: %v", err)
 	}
 	if err = read(); err == nil {
 		t.Errorf("read %q without the key", got)
@@ -100,12 +100,12 @@ func TestSecretsAtRest(t *testing.T) {
 	}
 }
 
-// TestPlaceSecretsKey: a node that joins again leaves a link to its key alone, and tells when one
-// had to go.
+// A node that rejoins keeps a symbolic link to the correct key. It replaces any other link, and
+// reports that.
 func TestPlaceSecretsKey(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
-		name, there string // what the link leads to; "": nothing
+		name, there string // contents of the link's target; "": no target
 		link        bool
 		unlinked    bool
 	}{
@@ -136,8 +136,8 @@ func TestPlaceSecretsKey(t *testing.T) {
 	}
 }
 
-// TestRegistryHasNoSecrets: what clients with Read access see, and the history of changes, tells no
-// key and no token.
+// The registry and its history, which clients with Read access can see, contain no key and no
+// token.
 func TestRegistryHasNoSecrets(t *testing.T) {
 	t.Parallel()
 	const secret = "a secret that no client sees"
@@ -175,7 +175,7 @@ func TestRegistryHasNoSecrets(t *testing.T) {
 		return look(tx, registry.Root)
 	})
 	if err != nil || !bytes.Contains(seen, []byte("ClusterInstanceID")) {
-		t.Fatalf("%d octets of registry: %v", len(seen), err)
+		t.Fatalf("%d bytes of registry: %v", len(seen), err)
 	}
 	events, err := db.History(t.Context(), registry.HistoryFilter{}, 1000)
 	if err != nil || len(events) == 0 {
@@ -184,7 +184,7 @@ func TestRegistryHasNoSecrets(t *testing.T) {
 	seen = fmt.Appendf(seen, "%+v", events)
 	for _, s := range []string{secret, token[len(token)/2:], string(bytes.Split(authority, []byte("\n"))[1])} {
 		if bytes.Contains(seen, []byte(s)) {
-			t.Errorf("%q is there to read", s)
+			t.Errorf("%q is readable", s)
 		}
 	}
 }

@@ -24,18 +24,18 @@ import (
 	"clusd/conformance/soak"
 )
 
-// turmoil is what happens in one world: clients on all nodes, and everything that goes wrong.
-type turmoil struct {
+// faultSoak runs clients on all nodes of one world, and injects faults.
+type faultSoak struct {
 	*world
 	keys []registry.KeyID
-	rest time.Duration // of a client between two operations, at most
+	rest time.Duration // a client's maximum pause between operations
 	end  time.Time
 	wg   sync.WaitGroup
 
 	hmu     sync.Mutex // protects the following
 	history []porcupine.Operation
 	failed  map[string]int
-	slow    map[uint64]time.Duration // of each access to the disk
+	slow    map[uint64]time.Duration // delay of each disk access
 	down    map[uint64]bool
 }
 
@@ -47,7 +47,7 @@ type keyOp struct {
 	key int
 }
 
-// keyModel is regModel for each key by itself.
+// keyModel applies regModel to each key separately.
 func keyModel() porcupine.Model {
 	m := regModel()
 	step := m.Step
@@ -63,8 +63,8 @@ func keyModel() porcupine.Model {
 	return m
 }
 
-// client works until the end, each time on any node.
-func (s *turmoil) client(n int, r *rand.Rand) {
+// client performs operations on random nodes until the run ends.
+func (s *faultSoak) client(n int, r *rand.Rand) {
 	for i := 0; time.Now().Before(s.end); i++ {
 		<-time.After(time.Duration(r.Int64N(int64(s.rest))))
 		db := s.node(uint64(1 + r.IntN(len(s.homes))))
@@ -75,8 +75,8 @@ func (s *turmoil) client(n int, r *rand.Rand) {
 	}
 }
 
-// do carries out one operation and notes what came of it.
-func (s *turmoil) do(n int, db *DB, op keyOp, patience time.Duration) bool {
+// do performs one operation and records its result.
+func (s *faultSoak) do(n int, db *DB, op keyOp, patience time.Duration) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	call := time.Since(s.start)
@@ -100,8 +100,8 @@ func (s *turmoil) do(n int, db *DB, op keyOp, patience time.Duration) bool {
 	return err == nil
 }
 
-// trouble makes one thing go wrong, or well again.
-func (s *turmoil) trouble(r *rand.Rand) {
+// trouble injects or heals one fault.
+func (s *faultSoak) trouble(r *rand.Rand) {
 	id := uint64(1 + r.IntN(len(s.homes)))
 	switch r.IntN(14) {
 	case 0, 1:
@@ -121,7 +121,7 @@ func (s *turmoil) trouble(r *rand.Rand) {
 			s.leave(id)
 		}
 	case 3:
-		if r.IntN(4) == 0 { // power cut in the whole room
+		if r.IntN(4) == 0 { // all nodes lose power
 			for other := range s.homes {
 				s.crash(other)
 			}
@@ -151,8 +151,8 @@ func (s *turmoil) trouble(r *rand.Rand) {
 	}
 }
 
-// replace has another process go on as the same incarnation, if it comes in time.
-func (s *turmoil) replace(id uint64, db *DB, gap time.Duration) {
+// replace reloads a node. The new process keeps the incarnation if it starts in time.
+func (s *faultSoak) replace(id uint64, db *DB, gap time.Duration) {
 	f, err := db.Yield(context.Background(), func() error { return nil })
 	s.crash(id)
 	if err != nil {
@@ -167,22 +167,22 @@ func (s *turmoil) replace(id uint64, db *DB, gap time.Duration) {
 }
 
 // cutOff cuts the links from a node, to it, or both.
-func (s *turmoil) cutOff(id uint64, way int) {
+func (s *faultSoak) cutOff(id uint64, drawDelivery int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for other := range s.homes {
-		if way != 0 {
+		if drawDelivery != 0 {
 			s.cut[[2]uint64{id, other}] = true
 		}
-		if way != 1 {
+		if drawDelivery != 1 {
 			s.cut[[2]uint64{other, id}] = true
 		}
 	}
 }
 
-// report is what the guardian of a node whose clusd was killed tells those that it reaches: that it
-// is dead, and perhaps that all is stopped.
-func (s *turmoil) report(id, inc uint64, stopped bool) {
+// report acts as the guardian of a killed clusd. It reports to the reachable nodes that clusd is
+// dead, and optionally that all resources have stopped.
+func (s *faultSoak) report(id, inc uint64, stopped bool) {
 	m := &pb.LeaseMessage{Node: uint32(id), Incarnation: inc, ServerDead: true}
 	f := &pb.Frame{ServerDead: m}
 	if stopped {
@@ -193,14 +193,14 @@ func (s *turmoil) report(id, inc uint64, stopped bool) {
 		s.t.Error(err)
 	}
 	for other, db := range s.all() {
-		if _, lost := s.way(id, other); !lost {
+		if _, lost := s.drawDelivery(id, other); !lost {
 			s.wg.Go(func() { _, _ = db.handleReport(db.ctx, peer.Identity{Node: uint32(id), Copy: peer.ID(id)}, req) })
 		}
 	}
 }
 
 // heartbeat changes the length of the leases.
-func (s *turmoil) heartbeat(db *DB, threshold uint32) {
+func (s *faultSoak) heartbeat(db *DB, threshold uint32) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	err := db.Update(ctx, registry.Who{}, func(tx *registry.Tx) error {
@@ -213,9 +213,9 @@ func (s *turmoil) heartbeat(db *DB, threshold uint32) {
 	}
 }
 
-// planner is what a failover engine does: while its node leads it commits one plan after the other.
-// Each is made for one leader and follows the one that it knows.
-func (s *turmoil) planner(id uint64) {
+// planner acts as a failover engine: it commits one plan after another while its node leads. Each
+// plan is bound to one leader's term and follows the last plan that the leader knows.
+func (s *faultSoak) planner(id uint64) {
 	for time.Now().Before(s.end) {
 		<-time.After(100 * time.Millisecond)
 		db := s.node(id)
@@ -228,7 +228,7 @@ func (s *turmoil) planner(id uint64) {
 	}
 }
 
-func (s *turmoil) plan(db *DB, term uint64) {
+func (s *faultSoak) plan(db *DB, term uint64) {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
 	err := db.Update(ctx, registry.Who{}, func(tx *registry.Tx) error {
@@ -265,9 +265,9 @@ type plan struct {
 	After        uint64 // term of the plan before
 }
 
-// follow watches the plans of one copy after the other: they come from leaders in the order of
-// their terms, each after the one that its leader knew, and the cluster time never goes back.
-func (s *turmoil) follow() {
+// follow watches the plans on one replica after another. Plans must come in the order of their
+// terms, each must follow the plan that its leader knew, and cluster time must never go back.
+func (s *faultSoak) follow() {
 	var last plan
 	var index uint64
 	var clock time.Duration
@@ -309,7 +309,7 @@ func (s *turmoil) follow() {
 	}
 }
 
-func (s *turmoil) next(last plan, data []byte) (p plan) {
+func (s *faultSoak) next(last plan, data []byte) (p plan) {
 	if err := json.Unmarshal(data, &p); err != nil {
 		s.t.Error(err)
 	}
@@ -319,7 +319,7 @@ func (s *turmoil) next(last plan, data []byte) (p plan) {
 	return p
 }
 
-func (s *turmoil) heal() {
+func (s *faultSoak) heal() {
 	s.mu.Lock()
 	clear(s.cut)
 	s.loss, s.delay = 0, 2*time.Millisecond
@@ -329,15 +329,15 @@ func (s *turmoil) heal() {
 	s.hmu.Unlock()
 }
 
-// watch holds what everybody may do by its own clock against what the log says of it.
-func (s *turmoil) watch() {
+// watch compares what each node may do by its own clock with what the log records about it.
+func (s *faultSoak) watch() {
 	for time.Now().Before(s.end) {
 		<-time.After(7 * time.Millisecond)
 		s.leases()
 	}
 }
 
-func (s *turmoil) leases() {
+func (s *faultSoak) leases() {
 	all := s.all()
 	for id, db := range all {
 		h := &db.holding
@@ -352,20 +352,20 @@ func (s *turmoil) leases() {
 			p := odb.pos.Load()
 			n := p.State.Nodes[self]
 			if p.Index < uint64(inc) {
-				continue // is behind
+				continue // this replica is behind
 			}
 			if l.MayRun(now) && (!n.Up || n.Incarnation != inc) {
-				s.t.Errorf("at %v node %d may run as %d, but copy %d knows of %+v", time.Since(s.start), self, inc, other, n)
+				s.t.Errorf("at %v node %d may run as %d, but replica %d knows of %+v", time.Since(s.start), self, inc, other, n)
 			}
 			if l.MayServe(now, db.applied()) && n.Since == 0 && p.Index >= l.Since {
-				s.t.Errorf("at %v node %d may serve since %d, but copy %d knows of %+v at %d", time.Since(s.start), self, l.Since, other, n, p.Index)
+				s.t.Errorf("at %v node %d may serve since %d, but replica %d knows of %+v at %d", time.Since(s.start), self, l.Since, other, n, p.Index)
 			}
 		}
 	}
 }
 
-// stall makes a slow disk.
-func (s *turmoil) stall(id uint64, point string) {
+// stall simulates a slow disk.
+func (s *faultSoak) stall(id uint64, point string) {
 	s.hmu.Lock()
 	d := s.slow[id]
 	s.hmu.Unlock()
@@ -374,7 +374,7 @@ func (s *turmoil) stall(id uint64, point string) {
 	}
 }
 
-// worldOf runs one world of virtual time.
+// worldOf runs one world in virtual time.
 func worldOf(t *testing.T, seed uint64, nodes int, length time.Duration) {
 	t.Helper()
 	bubble(t, seed, func(w *world) {
@@ -383,9 +383,9 @@ func worldOf(t *testing.T, seed uint64, nodes int, length time.Duration) {
 		} else {
 			w.log = w.log.Level(zerolog.DebugLevel)
 		}
-		s := &turmoil{world: w, failed: map[string]int{}, slow: map[uint64]time.Duration{}, down: map[uint64]bool{}}
+		s := &faultSoak{world: w, failed: map[string]int{}, slow: map[uint64]time.Duration{}, down: map[uint64]bool{}}
 		w.hook, w.doze = s.stall, time.Duration(seed%3)*20*time.Millisecond
-		if s.rest = 60 * time.Millisecond; length > time.Minute { // there is time for many, and what they meet is what costs
+		if s.rest = 60 * time.Millisecond; length > time.Minute { // a long run has enough operations at a lower rate
 			s.rest = 400 * time.Millisecond
 		}
 		first := w.form()
@@ -409,7 +409,7 @@ func worldOf(t *testing.T, seed uint64, nodes int, length time.Duration) {
 	})
 }
 
-func (s *turmoil) run(seed uint64, length time.Duration) {
+func (s *faultSoak) run(seed uint64, length time.Duration) {
 	s.end = time.Now().Add(length)
 	wg := &s.wg
 	for n := range 5 {
@@ -435,8 +435,8 @@ func (s *turmoil) run(seed uint64, length time.Duration) {
 	s.settled()
 }
 
-// settled is what must hold when all is well again.
-func (s *turmoil) settled() {
+// settled checks the state after all faults have healed.
+func (s *faultSoak) settled() {
 	for id, db := range s.all() {
 		s.until("serving "+strconv.FormatUint(id, 10), db.holding.isServing)
 	}
@@ -451,15 +451,15 @@ func (s *turmoil) settled() {
 	if res := porcupine.CheckOperationsTimeout(keyModel(), s.history, 0); res != porcupine.Ok {
 		s.t.Errorf("history of %d operations is %s", len(s.history), res)
 	}
-	s.t.Logf("%d operations, not done: %v", len(s.history), s.failed)
+	s.t.Logf("%d operations, failures: %v", len(s.history), s.failed)
 	if len(s.history) < 100 {
 		s.t.Errorf("only %d operations were done", len(s.history))
 	}
 }
 
-// TestVirtualTime: partitions, crashes, restarts, slow disks and a lossy network under clients on
-// all nodes. With SOAK=1 200 worlds of an hour; SEED=n runs one of them, LENGTH=1m changes the
-// time.
+// TestVirtualTime runs clients on all nodes under partitions, crashes, restarts, slow disks and
+// packet loss. SOAK=1 runs 200 worlds of one hour. SEED=n runs one world, and LENGTH=1m sets its
+// duration.
 func TestVirtualTime(t *testing.T) {
 	t.Parallel()
 	seeds, length := 10, 20*time.Second
@@ -478,7 +478,8 @@ func TestVirtualTime(t *testing.T) {
 	})
 }
 
-// eachSeed runs the worlds 1 to seeds, or those that SEED=n or SEEDS=from-to says; the former logs.
+// eachSeed runs the worlds 1 to seeds, or those that SEED=n or SEEDS=from-to selects. SEED also
+// enables logging.
 func eachSeed(t *testing.T, seeds int, f func(t *testing.T, seed uint64)) {
 	t.Helper()
 	from, to := 1, seeds

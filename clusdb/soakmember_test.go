@@ -20,24 +20,23 @@ import (
 	"clusd/conformance/soak"
 )
 
-// convergence is how long a cluster may take, once nothing goes wrong any more, until all nodes are
-// up and all votes are right.
+// convergence limits the time from the last fault until all nodes are up and all votes are correct.
 const convergence = 15 * time.Second
 
-// memberSoak is a cluster whose members come and go while everything goes wrong.
+// memberSoak is a cluster whose members come and go while faults are injected.
 type memberSoak struct {
-	*turmoil
-	rnd     *rand.Rand
-	names   int // of nodes so far
-	done    map[string]int
-	counter counter
-	ears    *ears // nil: there is no gossip
+	*faultSoak
+	rnd       *rand.Rand
+	names     int // number of node names used so far
+	done      map[string]int
+	counter   counter
+	detectors *detectors // nil: there is no gossip
 }
 
-// counter is what clients add to: what one has read or added nobody reads less of afterwards.
+// counter is a value that clients increment. No client may read less than an earlier result.
 type counter struct {
 	mu             sync.Mutex // protects the following
-	seen           uint32     // largest value that somebody was told
+	seen           uint32     // the largest value returned to a client
 	added, perhaps uint32
 }
 
@@ -80,7 +79,7 @@ func (s *memberSoak) count(db *DB, add bool, patience time.Duration) {
 	switch {
 	case err == nil:
 		if n < least || add && n == least {
-			s.t.Errorf("counter is %d (add %t), but was %d before, at copy %d", n, add, least, db.copyID())
+			s.t.Errorf("counter is %d (add %t), but was %d before, at replica %d", n, add, least, db.copyID())
 		}
 		if c.seen = max(c.seen, n); add {
 			c.added++
@@ -90,7 +89,7 @@ func (s *memberSoak) count(db *DB, add bool, patience time.Duration) {
 	}
 }
 
-// trouble makes one thing happen, and mends some.
+// trouble injects one fault or membership change, and heals some faults.
 func (s *memberSoak) trouble() {
 	ids := make([]uint64, 0, 16)
 	for id := range s.all() {
@@ -122,7 +121,7 @@ func (s *memberSoak) trouble() {
 	case 8:
 		s.exchange(id)
 	case 9:
-		if s.ears != nil {
+		if s.detectors != nil {
 			s.pause(id)
 		}
 	default:
@@ -133,7 +132,7 @@ func (s *memberSoak) trouble() {
 	s.revive(3)
 }
 
-// pause is what others see of a process that is stopped: nothing, and its disk stands still.
+// pause simulates SIGSTOP: the replica sends nothing and its disk stalls.
 func (s *memberSoak) pause(id uint64) {
 	s.cutOff(id, 2)
 	s.hmu.Lock()
@@ -167,7 +166,7 @@ func (s *memberSoak) noted(what string, err error) bool {
 	return false
 }
 
-// evict takes a random node out, through the copy at; not the last two.
+// evict evicts a random node through the replica at, but keeps at least two nodes.
 func (s *memberSoak) evict(at uint64) {
 	db := s.node(at)
 	nodes := 0
@@ -214,7 +213,7 @@ func (s *memberSoak) exchange(at uint64) {
 
 func (s *memberSoak) let(what string, at uint64, n joiningNode) {
 	id, err := s.admit(s.node(at), n)
-	if errors.Is(err, registry.ErrRefused) { // is up again
+	if errors.Is(err, registry.ErrRefused) { // it is up again
 		return
 	}
 	if !s.noted(what, err) {
@@ -226,7 +225,7 @@ func (s *memberSoak) let(what string, at uint64, n joiningNode) {
 	s.open(id)
 }
 
-// whole says whether all members are there, all nodes serve, and the votes are right.
+// whole reports whether all members are present, all nodes serve, and the votes are correct.
 func (s *memberSoak) whole() bool {
 	var members *registry.Members
 	for _, db := range s.all() {
@@ -234,7 +233,7 @@ func (s *memberSoak) whole() bool {
 			members = db.members.Load()
 		}
 	}
-	if members == nil || !s.mature() {
+	if members == nil || !s.votesConverged() {
 		return false
 	}
 	for _, p := range members.List {
@@ -246,7 +245,7 @@ func (s *memberSoak) whole() bool {
 	return len(s.all()) >= len(members.List)-s.losses(members)
 }
 
-// lost says that a copy was admitted, but its node never heard of it.
+// lost reports whether a replica was admitted but its node never received the response.
 func (s *memberSoak) lost(id uint64) bool {
 	_, err := os.Stat(s.home(id))
 	return err != nil
@@ -278,16 +277,16 @@ func (s *memberSoak) run(length time.Duration) {
 	began := time.Now()
 	s.until("whole", func() bool { s.reap(); s.revive(1); return s.whole() })
 	if took := time.Since(began); took > convergence {
-		s.t.Errorf("whole again only after %v", took)
+		s.t.Errorf("recovered only after %v", took)
 	}
 	s.settled()
-	if s.ears != nil {
-		s.ears.settled(s.t)
+	if s.detectors != nil {
+		s.detectors.settled(s.t)
 	}
 }
 
-// settled is what must hold when all is well again: equal databases, nothing lost, and no healthy
-// node is declared Down.
+// settled checks the state after all faults have healed: the databases are equal, no write is lost,
+// and no healthy node is declared Down.
 func (s *memberSoak) settled() {
 	incarnations := map[uint64]uint64{}
 	for id, db := range s.all() {
@@ -299,7 +298,7 @@ func (s *memberSoak) settled() {
 	}
 	for id, db := range s.all() {
 		if db.incarnation.Load() != incarnations[id] {
-			s.t.Errorf("copy %d was declared Down without a reason", id)
+			s.t.Errorf("replica %d was declared Down without a reason", id)
 		}
 		if !db.Witness() {
 			s.count(db, true, time.Minute)
@@ -311,7 +310,7 @@ func (s *memberSoak) settled() {
 	}
 	s.equal()
 	for _, db := range s.all() {
-		if db.Err() != nil { // evicted: knows nothing newer
+		if db.Err() != nil { // evicted, so its state is stale
 			continue
 		}
 		for node, n := range db.pos.Load().State.Nodes {
@@ -323,7 +322,7 @@ func (s *memberSoak) settled() {
 	s.t.Logf("counter %d; %v", c.seen, s.done)
 }
 
-// membersOf runs one world: a number of nodes, with a witness if that is 2.
+// membersOf runs one world with the given number of nodes. Two nodes get a witness.
 func membersOf(t *testing.T, seed uint64, nodes int, length time.Duration, gossip bool) {
 	t.Helper()
 	bubble(t, seed, func(w *world) {
@@ -333,14 +332,14 @@ func membersOf(t *testing.T, seed uint64, nodes int, length time.Duration, gossi
 			w.log = w.log.Level(zerolog.DebugLevel)
 		}
 		s := &memberSoak{
-			turmoil: &turmoil{world: w, failed: map[string]int{}, slow: map[uint64]time.Duration{}, down: map[uint64]bool{}},
-			rnd:     rand.New(rand.NewPCG(seed, 3)), done: map[string]int{}, names: nodes,
+			faultSoak: &faultSoak{world: w, failed: map[string]int{}, slow: map[uint64]time.Duration{}, down: map[uint64]bool{}},
+			rnd:       rand.New(rand.NewPCG(seed, 3)), done: map[string]int{}, names: nodes,
 		}
 		w.hook, w.doze = s.stall, time.Duration(seed%3)*20*time.Millisecond
 		if gossip {
-			s.ears = &ears{w: w, all: map[uint64]*ear{}, socks: map[netip.Addr]*sock{}}
-			w.opened, w.ended = s.ears.open, s.ears.crash
-			defer s.ears.end()
+			s.detectors = &detectors{w: w, all: map[uint64]*detectorRun{}, socks: map[netip.Addr]*sock{}}
+			w.opened, w.ended = s.detectors.open, s.detectors.crash
+			defer s.detectors.end()
 		}
 		if nodes == 2 {
 			w.pair()
@@ -357,9 +356,9 @@ func membersOf(t *testing.T, seed uint64, nodes int, length time.Duration, gossi
 	})
 }
 
-// TestMembersInVirtualTime: restarts, clean stops, partitions, loss, joins, evictions and
-// replacements, of 2 nodes with a witness, 3, 5 and 9 nodes. With SOAK=1 500 worlds; SEED=n runs
-// one, LENGTH=1m changes the time.
+// TestMembersInVirtualTime combines restarts, clean stops, partitions, packet loss, joins,
+// evictions and replacements. The clusters have 3, 5 or 9 nodes, or 2 and a witness. SOAK=1 runs
+// 500 worlds. SEED=n runs one world, and LENGTH=1m sets its duration.
 func TestMembersInVirtualTime(t *testing.T) {
 	t.Parallel()
 	seeds, length := 20, 6*time.Second
@@ -378,9 +377,9 @@ func TestMembersInVirtualTime(t *testing.T) {
 	})
 }
 
-// TestMembersAndGossip is TestMembersInVirtualTime with pauses and with memberlist beside raft,
-// over the same network: leases and serving set by the rules, gossip agrees within its bound when
-// all is well again, and no healthy node is declared Down. With SOAK=1 500 worlds.
+// TestMembersAndGossip extends TestMembersInVirtualTime with pauses, and with memberlist on the
+// same network. Leases and the serving set must follow their rules, gossip must converge within its
+// bound after the faults, and no healthy node may be declared Down. SOAK=1 runs 500 worlds.
 func TestMembersAndGossip(t *testing.T) {
 	t.Parallel()
 	seeds, length := 20, 4*time.Second

@@ -17,7 +17,7 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// fill makes a file that leaves about free bytes of the file system.
+// fill creates a file that leaves about free bytes available.
 func fill(t *testing.T, dir string, free int64) string {
 	t.Helper()
 	path := filepath.Join(dir, "ballast")
@@ -42,8 +42,7 @@ func fill(t *testing.T, dir string, free int64) string {
 	return path
 }
 
-// TestSpaceReserve: writes stop before the disk is full, reads go on, and writes go on when there
-// is space again.
+// Writes stop before the disk is full, while reads continue. Writes resume when there is space.
 func TestSpaceReserve(t *testing.T) {
 	t.Parallel()
 	disk := mounted(t, "-t", "tmpfs", "-o", "size=256m", "tmpfs")
@@ -82,8 +81,8 @@ func TestSpaceReserve(t *testing.T) {
 	}
 }
 
-// TestFullLeader: a leader whose disk is full hands over to a node with space. When none has any,
-// clients are told so wherever they ask, while what failover needs is still written.
+// A leader with a full disk hands over to a node with space. If no node has space, every node
+// reports that to clients, but the writes that failover needs still succeed.
 func TestFullLeader(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -93,7 +92,7 @@ func TestFullLeader(t *testing.T) {
 			ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 			defer cancel()
 			if err := commit(ctx, registry.Who{}, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "n", 1) }); !errors.Is(err, want) {
-				t.Errorf("copy %d: %v, not %v", db.copyID(), err, want)
+				t.Errorf("replica %d: %v, not %v", db.copyID(), err, want)
 			}
 		}
 		leads := func(db *DB) bool { _, ok := db.Leads(); return ok }
@@ -115,9 +114,9 @@ func TestFullLeader(t *testing.T) {
 		<-time.After(time.Second)
 		write(a, a.Update, nil)
 		w.crash(3)
-		w.until("one votes", func() bool { return w.mature() && len(w.voters()) == 1 })
+		w.until("one votes", func() bool { return w.votesConverged() && len(w.voters()) == 1 })
 		leader := a.node.leader.Load()
-		w.full.Store(leader, true) // and nobody can take its place
+		w.full.Store(leader, true) // no other node can take over
 		<-time.After(time.Second)
 		other := w.node(3 - leader)
 		write(other, other.Update, ErrNoSpace)
@@ -125,8 +124,8 @@ func TestFullLeader(t *testing.T) {
 	})
 }
 
-// TestFullDisk: without a reserve the process ends when the disk is full, and
-// nothing acknowledged is lost. On a disk that is still full it does not open, and says why.
+// Without a reserve, the process exits when the disk is full, and no acknowledged write is lost.
+// While the disk stays full, the database refuses to open and gives the reason.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	long(t)
@@ -138,7 +137,7 @@ func TestFullDisk(t *testing.T) {
 		}
 		formIn(t, dir)
 		var a acked
-		reopened(t, dir, &a) // makes the tree
+		reopened(t, dir, &a) // creates the store
 		cmd, out, log := startChild(t, dir)
 		err := a.read(out, func(line string) bool {
 			if line == "ready" {
@@ -151,7 +150,7 @@ func TestFullDisk(t *testing.T) {
 		}
 		cmd.Wait()
 		t.Logf("%d MB: acknowledged %v, child ended: %v: %s", free>>20, a, cmd.ProcessState, lastBytes(log.String(), 300))
-		fill(t, disk, 2<<20) // a child that ended by itself gave some back
+		fill(t, disk, 2<<20) // a child that exited by itself has freed some space
 		_, err = Open(Options{Dir: dir, Logger: testLog(t)})
 		if !errors.Is(err, ErrNoSpace) || !strings.Contains(err.Error(), "make space and start again, nothing acknowledged is lost") {
 			t.Fatalf("open on a full disk: %v", err)
@@ -161,8 +160,8 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-// TestSnapshotSpace: what a crash has left of a snapshot keeps no node from starting, and a
-// snapshot that does not fit leaves the disk as it was.
+// A partial snapshot from a crash does not keep a node from starting. A snapshot that does not fit
+// leaves no file behind.
 func TestSnapshotSpace(t *testing.T) {
 	t.Parallel()
 	mount := mounted(t, "-t", "tmpfs", "-o", "size=128m", "tmpfs")
@@ -194,7 +193,7 @@ func TestSnapshotSpace(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err = os.Truncate(last, 1<<30); err != nil { // has holes, and takes no space
+	if err = os.Truncate(last, 1<<30); err != nil { // a sparse file uses no space
 		t.Fatal(err)
 	}
 	refused("that would be as large as the last one")
@@ -208,8 +207,7 @@ func TestSnapshotSpace(t *testing.T) {
 	}
 }
 
-// TestReopens: a node that is active on a disk with less than it takes to open the database must
-// not make way for another process.
+// A node must not hand over to a new process if its disk has too little space to open the database.
 func TestReopens(t *testing.T) {
 	t.Parallel()
 	var free atomic.Int64

@@ -16,8 +16,8 @@ import (
 
 // disks stalls the disks of replicas at the hooks of a world.
 type disks struct {
-	only    string   // hook at which they stall; empty: the log and the store
-	stalled sync.Map // raft member ID to a channel that is closed at the end
+	only    string   // the hook at which to stall; empty: both log and store
+	stalled sync.Map // maps a raft member ID to a channel that ends its stall
 }
 
 func (d *disks) hook(id uint64, point string) {
@@ -74,7 +74,8 @@ func (w *world) keepRunning(d time.Duration) {
 	}
 }
 
-// incarnations returns those of nodes 1 to 3 as db knows them, with 0 for a node that is Down.
+// incarnations returns the incarnations of nodes 1 to 3 according to db, with 0 for a node that is
+// Down.
 func incarnations(db *DB) (list [3]lease.Incarnation) {
 	for id, n := range db.pos.Load().State.Nodes {
 		if n.Up {
@@ -93,7 +94,7 @@ func writeLater(db *DB) <-chan error {
 	return result
 }
 
-// TestStalledDisks: while a majority of the disks stall, a write waits and the leases go on.
+// While a majority of the disks stall, a write waits and the leases are still renewed.
 func TestStalledDisks(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -129,8 +130,7 @@ func TestStalledDisks(t *testing.T) {
 	}
 }
 
-// TestDisksStallInTurn: a leader does not hand over to a node whose disk has stalled since it last
-// acknowledged an entry.
+// A leader does not hand over to a node whose disk has stalled since it last acknowledged an entry.
 func TestDisksStallInTurn(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -146,8 +146,7 @@ func TestDisksStallInTurn(t *testing.T) {
 	})
 }
 
-// TestStalledLeader: a leader whose disk alone stalls hands over. Writes go on, and so does its own
-// run lease.
+// A leader hands over if only its own disk stalls. Writes continue, and it keeps its run lease.
 func TestStalledLeader(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -197,8 +196,8 @@ func (w *world) reconnect(dbs ...*DB) {
 	}
 }
 
-// TestTotalOutage: after an outage of the whole network each node soon has a lease again, under the
-// same incarnation. That includes a node that reconnects later than the majority.
+// After an outage of the whole network, each node soon regains its lease under the same
+// incarnation. That includes a node that reconnects later than the majority.
 func TestTotalOutage(t *testing.T) {
 	t.Parallel()
 	for _, profile := range timing.Names() {
@@ -236,8 +235,8 @@ func TestTotalOutage(t *testing.T) {
 	}
 }
 
-// TestStandardProfile: no guardian acts during the silence that the profile states, and a dead
-// leader is Down within the stated time.
+// No guardian acts during an outage that the standard profile tolerates, and a dead leader is Down
+// within the documented time.
 func TestStandardProfile(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -262,8 +261,7 @@ func TestStandardProfile(t *testing.T) {
 	})
 }
 
-// TestDownNodeLearns: a node that was partitioned alone and declared Down tells its guardian soon
-// after it is back.
+// A node that was partitioned and declared Down notifies its guardian soon after it reconnects.
 func TestDownNodeLearns(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {

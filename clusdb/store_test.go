@@ -17,9 +17,9 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// TestReadersKeepVersions: a long reader sees its snapshot to the end, whatever is changed and
-// compacted meanwhile; when it ends, and a snapshot has been made, Badger may drop the old
-// versions. The marks since the snapshot stay.
+// A long-running reader keeps its snapshot through writes and compactions. Badger may drop the old
+// versions once the reader has finished and a snapshot file exists. The applied-index records after
+// that snapshot are kept.
 func TestReadersKeepVersions(t *testing.T) {
 	t.Parallel()
 	long(t)
@@ -34,7 +34,7 @@ func TestReadersKeepVersions(t *testing.T) {
 		})
 	}
 	s := db.tree.Load()
-	compact := func() { // several memory tables go to the disk and are merged
+	compact := func() { // flushes and compacts several memtables
 		t.Helper()
 		s.Retire()
 		s.Compacting.Lock()
@@ -73,7 +73,7 @@ func TestReadersKeepVersions(t *testing.T) {
 	if _, err := store.LastMark(s.Badger, db.node.log.SnapshotIndex()); err != nil {
 		t.Error(err)
 	}
-	for s.Retire(); !s.Idle(); <-time.After(time.Millisecond) { // the node reads for a moment now and then
+	for s.Retire(); !s.Idle(); <-time.After(time.Millisecond) { // the node itself reads briefly at times
 	}
 	s.Retire()
 	s.Mu.Lock()
@@ -83,8 +83,8 @@ func TestReadersKeepVersions(t *testing.T) {
 	}
 }
 
-// TestReadersRace: generations begin and end on many goroutines while others retire; none retires
-// under a reader.
+// Goroutines start and end generations concurrently. No generation is retired while it has a
+// reader.
 func TestReadersRace(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
@@ -128,7 +128,7 @@ func TestReadersRace(t *testing.T) {
 	writer.Wait()
 }
 
-// TestSnapshotRoundTrip: a tree that is built from a snapshot has the same records.
+// A store that is rebuilt from a snapshot has the same records.
 func TestSnapshotRoundTrip(t *testing.T) {
 	t.Parallel()
 	long(t)
@@ -186,8 +186,8 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	}
 }
 
-// TestLarge: 100 MB in values of 1 MiB, with the log shortened on the way, and all of it there
-// after opening again.
+// TestLarge writes 100 MB in values of 1 MiB, which truncates the log on the way. All values must
+// be present after reopening.
 func TestLarge(t *testing.T) {
 	t.Parallel()
 	long(t)
@@ -220,7 +220,7 @@ func TestLarge(t *testing.T) {
 			return errors.Join(cerr, tx.SetValue(id, "blob", registry.TypeBinary, blob(i)))
 		})
 	}
-	<-shortened // after four times what the tree had then
+	<-shortened // after four times the store's size at that point
 	check := func(db *DB) {
 		t.Helper()
 		view(t, db, func(tx *registry.Tx) (err error) {
@@ -243,7 +243,7 @@ func TestLarge(t *testing.T) {
 		t.Fatal(err)
 	}
 	if more := len(shortened); more > 0 {
-		t.Errorf("the log was shortened %d times more", more)
+		t.Errorf("the log was truncated %d more times", more)
 	}
 	segs, err := raftlog.Segments(filepath.Join(dir, logDir))
 	if err != nil || len(segs)*raftlog.SegmentBytes > 112<<20 {

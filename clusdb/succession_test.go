@@ -14,13 +14,13 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// yield ends a node for a successor.
+// yield stops a node for a reload, and returns the handover state.
 func (w *world) yield(id uint64) *Succession {
 	w.t.Helper()
 	db := w.node(id)
 	s, err := db.Yield(context.Background(), func() error { return nil })
 	if err != nil {
-		w.t.Fatalf("copy %d: %v", id, err)
+		w.t.Fatalf("replica %d: %v", id, err)
 	}
 	w.crash(id)
 	return s
@@ -33,10 +33,10 @@ func (w *world) succeed(id uint64, s *Succession) *DB {
 	return w.open(id)
 }
 
-// guard makes a cluster of nodes that have guardians.
+// guard creates a cluster whose nodes have guardians.
 func (w *world) guard(size int) []*DB {
 	w.guarded = true
-	a := w.form0(func(db *DB) { db.ReportStopped(0) })
+	a := w.formWith(func(db *DB) { db.ReportStopped(0) })
 	all := []*DB{a}
 	for i := 2; i <= size; i++ {
 		db := w.join(a, fmt.Sprint("NODE", i), false)
@@ -47,9 +47,8 @@ func (w *world) guard(size int) []*DB {
 	return all
 }
 
-// TestSuccession: each node in turn, the leader too, is replaced by another process while it stays
-// Up: its incarnation, its run lease and its place among those that serve go on, and nothing that
-// it numbers comes twice.
+// Each node in turn, including the leader, hands over to a new process and stays Up. It keeps its
+// incarnation, its run lease and its place in the serving set, and reuses no ID.
 func TestSuccession(t *testing.T) {
 	t.Parallel()
 	bubble(t, 20, func(w *world) {
@@ -64,7 +63,7 @@ func TestSuccession(t *testing.T) {
 				err := all[i].Update(context.Background(), registry.Who{}, func(tx *registry.Tx) error {
 					key, created, err := tx.CreateKey(registry.Root, fmt.Sprint("K", len(keys)), nil)
 					if err == nil && (!created || keys[key]) {
-						err = fmt.Errorf("key %d comes twice", key)
+						err = fmt.Errorf("key ID %d was used twice", key)
 					}
 					keys[key] = true
 					return err
@@ -79,7 +78,7 @@ func TestSuccession(t *testing.T) {
 			all[i].OnRunLease(g.tell)
 			s := w.yield(id)
 			end := g.end(s.Incarnation)
-			<-time.After(300 * time.Millisecond) // as long as a program takes to start
+			<-time.After(300 * time.Millisecond) // the start-up time of a process
 			all[i] = w.succeed(id, s)
 			if !all[i].Succeed(true) {
 				t.Fatalf("node %d: not the successor", id)
@@ -97,7 +96,7 @@ func TestSuccession(t *testing.T) {
 			}
 			for _, db := range all {
 				if now := stateOf(db, uint32(id)); !now.Up || now.Incarnation != before.Incarnation || now.Since != before.Since {
-					t.Errorf("node %d was %+v, is %+v", id, before, now)
+					t.Errorf("node %d was %+v, and is now %+v", id, before, now)
 				}
 			}
 		}
@@ -105,9 +104,8 @@ func TestSuccession(t *testing.T) {
 	})
 }
 
-// TestOnlyVoterYields: while the node with the only vote gets another process nobody grants leases.
-// The other one has a new lease then, too, so its guardian, which begins to stop everything T_stop
-// before the end, notices nothing.
+// No leases are granted while the only voter reloads. The other node must get a fresh lease just
+// before that, because its guardian starts to stop resources T_stop before the lease ends.
 func TestOnlyVoterYields(t *testing.T) {
 	t.Parallel()
 	bubble(t, 25, func(w *world) {
@@ -116,7 +114,7 @@ func TestOnlyVoterYields(t *testing.T) {
 		stop, end := other.pos.Load().State.Constants.Stop, lease.Instant(0)
 		other.OnRunLease(func(_ uint64, until lease.Instant) {
 			if late := w.clock(2).Add(stop) - end; end != 0 && late > 0 {
-				t.Errorf("the guardian of the other one has stopped everything for %s", time.Duration(late))
+				t.Errorf("the other node's guardian stopped everything for %s", time.Duration(late))
 			}
 			end = until
 		})
@@ -138,8 +136,8 @@ func TestOnlyVoterYields(t *testing.T) {
 	})
 }
 
-// TestBothYield: two nodes of which one has the only vote get another process at the same time.
-// Neither waits long for the other.
+// Two nodes reload at the same time, and one of them has the only vote. Neither waits long for the
+// other.
 func TestBothYield(t *testing.T) {
 	t.Parallel()
 	bubble(t, 27, func(w *world) {
@@ -154,7 +152,7 @@ func TestBothYield(t *testing.T) {
 				db.Shorten(context.Background())
 				s, err := db.Yield(context.Background(), func() error { return nil })
 				if err != nil {
-					t.Errorf("copy %d: %v", id, err)
+					t.Errorf("replica %d: %v", id, err)
 				}
 				next[id] = s
 			})
@@ -166,7 +164,7 @@ func TestBothYield(t *testing.T) {
 		for _, id := range []uint64{1, 2} {
 			w.crash(id)
 			if !w.succeed(id, next[id]).Succeed(true) {
-				t.Errorf("copy %d: not the successor", id)
+				t.Errorf("replica %d: not the successor", id)
 			}
 		}
 		w.ready(w.node(1))
@@ -174,15 +172,15 @@ func TestBothYield(t *testing.T) {
 	})
 }
 
-// TestFreshLease: where it takes long until a lease is there, a node that yields has one all the
-// same that it has asked for since.
+// Even if grants are slow, a node hands over only with a lease that it requested after the reload
+// began.
 func TestFreshLease(t *testing.T) {
 	t.Parallel()
 	bubble(t, 26, func(w *world) {
 		db := w.guard(3)[2]
-		w.until("three vote", func() bool { return w.mature() && len(w.voters()) == 3 })
+		w.until("three vote", func() bool { return w.votesConverged() && len(w.voters()) == 3 })
 		w.mu.Lock()
-		w.delay = 40 * time.Millisecond // of four messages
+		w.delay = 40 * time.Millisecond // a grant takes four messages
 		w.mu.Unlock()
 		for i := range 30 {
 			<-time.After(time.Second + time.Duration(i)*17*time.Millisecond)
@@ -190,7 +188,7 @@ func TestFreshLease(t *testing.T) {
 			_, err := db.Yield(context.Background(), func() error {
 				_, until := db.RunLease()
 				if old := begun.Add(db.pos.Load().State.Constants.Length) - until; old > 0 {
-					t.Errorf("the lease was asked for %s before", time.Duration(old))
+					t.Errorf("the lease was requested %s before the reload", time.Duration(old))
 				}
 				return errors.New("goes on")
 			})
@@ -201,8 +199,8 @@ func TestFreshLease(t *testing.T) {
 	})
 }
 
-// TestShortLog: the next process does not find a long log of small entries, as an idle cluster
-// makes it in months. Without a successor it is shortened once a day.
+// An idle cluster builds a long log of small entries over months. The log is truncated before a
+// reload, and otherwise once a day.
 func TestShortLog(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -227,7 +225,7 @@ func TestShortLog(t *testing.T) {
 					w.set(db, "n", uint32(i))
 				}
 				if n := db.node.log.EntriesSinceSnapshot(); n <= db.logEntries {
-					t.Fatalf("the log has %d entries: nothing to shorten", n)
+					t.Fatalf("the log has only %d entries, too few to truncate", n)
 				}
 				if c.shorten(w, db); db.node.log.EntriesSinceSnapshot() > 10 {
 					t.Errorf("%d entries are left", db.node.log.EntriesSinceSnapshot())
@@ -237,8 +235,7 @@ func TestShortLog(t *testing.T) {
 	}
 }
 
-// TestShortenMerges: tables that wait for a lull are merged before a successor, not under the last
-// lease.
+// Pending compactions run before the handover starts, so that they do not use up the last lease.
 func TestShortenMerges(t *testing.T) {
 	t.Parallel()
 	bubble(t, 28, func(w *world) {
@@ -246,11 +243,11 @@ func TestShortenMerges(t *testing.T) {
 		s := db.tree.Load()
 		tables, wanted := func() int { return s.Badger.Levels()[0].NumTables }, store.IdleCompactTables
 		if pile(t, db, 8); tables() <= wanted {
-			w.t.Fatalf("%d tables: nothing to merge", tables())
+			w.t.Fatalf("only %d SSTables, too few to compact", tables())
 		}
 		db.Shorten(context.Background())
 		if n := tables(); n > wanted || !s.Compacting.TryLock() {
-			w.t.Fatalf("%d tables are left, or still merged", n)
+			w.t.Fatalf("%d SSTables remain, or compaction is still running", n)
 		}
 		s.Compacting.Unlock()
 		pile(t, db, 8)
@@ -265,15 +262,15 @@ func TestShortenMerges(t *testing.T) {
 	})
 }
 
-// TestNoSuccession: who comes too late, or without the guardian of the former process, joins anew,
-// once nothing of that runs any more.
+// A new process that starts too late, or without the previous process's guardian, joins as a new
+// incarnation once the old resources have stopped.
 func TestNoSuccession(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name string
 		late time.Duration
 		kept bool
-		left bool // the serving set, for a moment, while the successor waits
+		left bool // it briefly leaves the serving set while the successor waits
 	}{{"after the lease", time.Minute, true, false}, {"without its guardian", 0, false, false}, {"without its guardian, after a change", 0, false, true}} {
 		t.Run(c.name, func(t *testing.T) {
 			bubble(t, 21, func(w *world) {
@@ -282,7 +279,7 @@ func TestNoSuccession(t *testing.T) {
 				s := w.yield(3)
 				<-time.After(c.late)
 				db := w.succeed(3, s)
-				if c.late > 0 { // it may hear that it is barred before or after this
+				if c.late > 0 { // it may learn of its revocation before or after this
 					w.until("node 3 knows that it is Down", func() bool { return !stateOf(db, 3).Up })
 				}
 				if c.left {
@@ -297,7 +294,7 @@ func TestNoSuccession(t *testing.T) {
 				}
 				<-time.After(5 * time.Second)
 				if n := stateOf(a, 3); n.Up && c.late > 0 || db.State() != StateReadOnly {
-					t.Errorf("goes on before anybody has said that nothing runs: %+v", n)
+					t.Errorf("it continues before its resources were reported stopped: %+v", n)
 				}
 				db.ReportStopped(0)
 				w.ready(db)
@@ -309,9 +306,9 @@ func TestNoSuccession(t *testing.T) {
 	}
 }
 
-// TestBarredSuccessor: a successor that hears of its end only later tells the guardian, and joins
-// anew.
-func TestBarredSuccessor(t *testing.T) {
+// A successor that learns only later that its incarnation has ended notifies the guardian, and
+// joins as a new incarnation.
+func TestRevokedSuccessor(t *testing.T) {
 	t.Parallel()
 	bubble(t, 22, func(w *world) {
 		w.guard(3)
@@ -320,21 +317,20 @@ func TestBarredSuccessor(t *testing.T) {
 		<-time.After(time.Minute)
 		db := w.succeed(3, s)
 		g := &guardianLog{}
-		if !db.Succeed(true) { // nothing has reached it yet
-			t.Fatal("not the successor, as far as it can know")
+		if !db.Succeed(true) { // it has received no message yet
+			t.Fatal("it is not the successor, although it cannot know of the revocation")
 		}
 		w.until("node 3 knows that it is Down", func() bool { return db.incarnation.Load() == 0 })
 		db.OnRunLease(g.tell)
 		if len(g.incs) != 1 || g.end(s.Incarnation) != 0 {
-			t.Errorf("the guardian was told %v", g.ends)
+			t.Errorf("the guardian received %v", g.ends)
 		}
 		db.ReportStopped(s.Incarnation)
 		w.ready(db)
 	})
 }
 
-// TestYieldRefused: a node that is not active has no successor, and one whose resources cannot be
-// left goes on.
+// An inactive node cannot hand over. A node whose resources cannot be handed over keeps running.
 func TestYieldRefused(t *testing.T) {
 	t.Parallel()
 	bubble(t, 23, func(w *world) {
@@ -351,9 +347,9 @@ func TestYieldRefused(t *testing.T) {
 	})
 }
 
-// A grant that the former process asked for is no end of the incarnation, for which the guardian
-// would stop everything.
-func TestLateGrantOfTheFormer(t *testing.T) {
+// A late grant for the previous process does not end the incarnation, which would make the guardian
+// stop everything.
+func TestLateGrantForPreviousProcess(t *testing.T) {
 	t.Parallel()
 	bubble(t, 5, func(w *world) {
 		_, b, _ := w.three()
@@ -369,14 +365,14 @@ func TestLateGrantOfTheFormer(t *testing.T) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		if h.holder = own; len(told) > 0 {
-			t.Errorf("the guardian is told %v", told)
+			t.Errorf("the guardian received %v", told)
 		}
 		h.onLease = nil
 	})
 }
 
-// When leases become longer, a node renews the short one that it has in time, at whatever moment it
-// hears of that.
+// When leases become longer, a node still renews its current short lease in time, whenever it
+// learns of the change.
 func TestLongerLeases(t *testing.T) {
 	t.Parallel()
 	bubble(t, 6, func(w *world) {

@@ -11,9 +11,9 @@ import (
 	"clusd/clusdb/peer"
 )
 
-// TestRefusalsSaidOnce: a node that is off while something else answers at its address is tried
-// each second, for weeks perhaps.
-func TestRefusalsSaidOnce(t *testing.T) {
+// A refused connection is logged once. If another service answers at a stopped node's address, the
+// connection is retried every second, possibly for weeks.
+func TestRefusalsLoggedOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, testRefusalsSaidOnce)
 }

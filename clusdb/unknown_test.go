@@ -13,8 +13,8 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// TestUnknownStopsNode: the running database stops with the index, and does so again when it is
-// opened.
+// An unknown command stops the database with an error that names the index. It stops again when
+// reopened.
 func TestUnknownStopsNode(t *testing.T) {
 	t.Parallel()
 	dir := formed(t)

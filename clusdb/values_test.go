@@ -9,8 +9,8 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// TestOtherTypes: a client can give any value another type. What the cluster works by is then as if
-// it was absent, and nothing fails.
+// A client can change the type of any value. The cluster then treats the value as absent, and
+// nothing fails.
 func TestOtherTypes(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
@@ -43,13 +43,14 @@ func TestOtherTypes(t *testing.T) {
 		_, interfacesErr := schema.NetworkInterfaces(tx)
 		crosses, crossErr := schema.CrossesSubnets(tx)
 		if crosses {
-			t.Error("an interface of no node counts as one in another subnet")
+			t.Error("an interface without a node counts as being in another subnet")
 		}
 		return errors.Join(nodesErr, networksErr, beatErr, factsErr, interfacesErr, crossErr)
 	})
 }
 
-// retype makes strings of the numbers of a key, and numbers of all else but the descriptor.
+// retype turns a key's numbers into strings, and all other values except the descriptor into
+// numbers.
 func retype(tx *registry.Tx, key registry.KeyID) error {
 	var all []registry.Value
 	for v, err := range tx.Values(key) {

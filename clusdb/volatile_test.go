@@ -24,8 +24,8 @@ func volatiles(tx *registry.Tx, prefix string) ([]string, error) {
 	return list, nil
 }
 
-// TestVolatile: records are listed by prefix, also a transaction's own and over several pages; a
-// guarded one that changes makes the update run again, and one that is not guarded does not.
+// Volatile records are listed by prefix, across pages and including a transaction's own writes. An
+// update runs again if a record changes that it read as a precondition, but not for other records.
 func TestVolatile(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
@@ -67,7 +67,7 @@ func TestVolatile(t *testing.T) {
 			t.Errorf("guarded %v: ran %d times, not %d", guarded, runs, want)
 		}
 	}
-	// A record that is absent is guarded too.
+	// The absence of a record can be a precondition too.
 	runs := 0
 	update(t, db, func(tx *registry.Tx) error {
 		if runs++; runs == 1 {
@@ -89,8 +89,8 @@ func TestVolatile(t *testing.T) {
 	}
 }
 
-// TestVolatileBounds: there are only so many that one command can clear them, and the first node
-// that comes Up does.
+// The number of volatile records is limited so that one command can clear them. The first node that
+// comes Up does that.
 func TestVolatileBounds(t *testing.T) {
 	t.Parallel()
 	dir := formed(t)
@@ -113,11 +113,11 @@ func TestVolatileBounds(t *testing.T) {
 		t.Errorf("one too many: %v", err)
 	}
 	if err := more(3); err != nil {
-		t.Errorf("change one that is there: %v", err)
+		t.Errorf("change an existing record: %v", err)
 	}
 	update(t, db, func(tx *registry.Tx) error { return tx.SetVolatile(name(0), nil) })
 	if err := more(registry.MaxVolatiles); err != nil {
-		t.Errorf("as many as there may be: %v", err)
+		t.Errorf("the maximum number: %v", err)
 	}
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
@@ -135,7 +135,7 @@ func TestVolatileBounds(t *testing.T) {
 	}
 }
 
-// TestLeaderTerm: a change that is made for one leader happens under that leader or not at all.
+// A change that is bound to a leader's term is applied in that term or not at all.
 func TestLeaderTerm(t *testing.T) {
 	t.Parallel()
 	bubble(t, 7, func(w *world) {
@@ -172,12 +172,12 @@ func TestLeaderTerm(t *testing.T) {
 		id := first.copyID()
 		w.crash(id)
 		if _, ok := first.Leads(); ok {
-			t.Error("a database that is closed leads")
+			t.Error("a closed database reports that it leads")
 		}
 		second, next := lead()
 		select {
 		case <-moved:
-			t.Error("a change of leadership before there was one")
+			t.Error("a change of leadership was signalled too early")
 		default:
 		}
 		if next <= term {
@@ -205,12 +205,12 @@ func TestLeaderTerm(t *testing.T) {
 			return false
 		})
 		if third, later := lead(); third == second || later <= next {
-			t.Errorf("after a transfer in term %d: the same leads, in term %d", next, later)
+			t.Errorf("after a transfer in term %d, the same node leads in term %d", next, later)
 		}
 	})
 }
 
-// other gives a copy that is none of these.
+// other returns a replica other than the given ones.
 func (w *world) other(db *DB, id uint64) uint64 {
 	for other := range w.all() {
 		if other != db.copyID() && other != id {
@@ -220,8 +220,8 @@ func (w *world) other(db *DB, id uint64) uint64 {
 	return 0
 }
 
-// TestClusterTime: it counts while there is a leader, along with a change or by itself, and goes on
-// from where it was.
+// Cluster time advances only while there is a leader, with each write or periodically. It resumes
+// from its last value.
 func TestClusterTime(t *testing.T) {
 	t.Parallel()
 	bubble(t, 8, func(w *world) {
@@ -266,8 +266,8 @@ func TestClusterTime(t *testing.T) {
 	})
 }
 
-// TestNodeChanges: watchers see nodes come and go, with their incarnations, and what an update read
-// of them is guarded.
+// Watchers see nodes come and go, with their incarnations. A node state that an update reads is a
+// precondition of that update.
 func TestNodeChanges(t *testing.T) {
 	t.Parallel()
 	bubble(t, 9, func(w *world) {

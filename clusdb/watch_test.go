@@ -14,8 +14,8 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// TestWatch: a watcher sees every change once, in order, with what was there before; it can go on
-// from an index.
+// A watcher sees every change once and in order, with the previous value. It can resume from an
+// index.
 func TestWatch(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
@@ -75,7 +75,7 @@ func TestWatch(t *testing.T) {
 	}
 }
 
-// TestWatchWakes: a watcher that waits is woken, and ends with the database.
+// A waiting watcher wakes on a change, and ends when the database closes.
 func TestWatchWakes(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
@@ -104,7 +104,7 @@ func TestWatchWakes(t *testing.T) {
 	}
 }
 
-// TestWatchLost: what does not fit is lost with a signal, and the watcher goes on behind it.
+// If changes overflow the buffer, the watcher is told of the loss and continues after it.
 func TestWatchLost(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
@@ -125,12 +125,11 @@ func TestWatchLost(t *testing.T) {
 	db.feed.mu.Lock()
 	defer db.feed.mu.Unlock()
 	if len(db.feed.changes) == 0 || db.feed.bytes > maxChangeBytes {
-		t.Errorf("%d changes of %d octets are kept", len(db.feed.changes), db.feed.bytes)
+		t.Errorf("%d changes of %d bytes are kept", len(db.feed.changes), db.feed.bytes)
 	}
 }
 
-// TestSeenChanges: changes are kept for a watcher that is behind, and few for one that is not, or
-// is closed.
+// Changes are kept for a watcher that is behind. Few are kept for one that is up to date or closed.
 func TestSeenChanges(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
@@ -159,12 +158,12 @@ func TestSeenChanges(t *testing.T) {
 	}
 	slow.Close()
 	if kept := write(); kept > 2*seenChangeBytes {
-		t.Errorf("%d octets are kept that all have seen", kept)
+		t.Errorf("%d bytes are kept that all watchers have seen", kept)
 	}
 }
 
-// TestHistory: who changed what, when, from where; newest first, bounded in number and size. What
-// the cluster changes by itself takes no place there.
+// The history records who changed what, when and from where, newest first. It is limited in number
+// and size, and omits the cluster's own changes.
 func TestHistory(t *testing.T) {
 	t.Parallel()
 	dir := formed(t)
@@ -194,7 +193,7 @@ func TestHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	update(t, db, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "own", 7) }) // nobody has asked for it
+	update(t, db, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "own", 7) }) // no client requested this
 	get := func(f registry.HistoryFilter, limit int) []registry.Event {
 		t.Helper()
 		ev, err := db.History(ctx, f, limit)
@@ -229,7 +228,7 @@ func TestHistory(t *testing.T) {
 			t.Errorf("%+v: %d events, want %d", c.f, len(got), c.want)
 		}
 	}
-	// More than fit: the oldest go.
+	// When the history is full, the oldest events are dropped.
 	var wg sync.WaitGroup
 	for w := range 64 {
 		wg.Go(func() {
@@ -252,13 +251,14 @@ func TestHistory(t *testing.T) {
 	}
 }
 
-// TestCommit: who tells no client need not wait for a node that is cut off; who does, has to.
+// A commit that acknowledges nothing to a client need not wait for a partitioned node. An update
+// for a client must wait.
 func TestCommit(t *testing.T) {
 	t.Parallel()
 	bubble(t, 24, func(w *world) {
 		a, b, c := w.three()
 		<-time.After(5 * time.Second)
-		w.get(c, "V") // somebody uses it
+		w.get(c, "V") // keeps c from being dormant
 		now, all := a.WatchCommitted(0), a.Watch(0)
 		w.isolate(3, true)
 		began := time.Now()
@@ -284,8 +284,8 @@ func TestCommit(t *testing.T) {
 	})
 }
 
-// TestWatcherMeetsSnapshot: who hears that changes were lost to a snapshot can read at once what
-// that has.
+// A watcher that is told of changes lost to a snapshot can read the snapshot's contents
+// immediately.
 func TestWatcherMeetsSnapshot(t *testing.T) {
 	t.Parallel()
 	bubble(t, 5, func(w *world) {
@@ -313,8 +313,8 @@ func TestWatcherMeetsSnapshot(t *testing.T) {
 	})
 }
 
-// TestAppliedIsWatched: a change is there for watchers as soon as its index counts as applied, for
-// then it may be called stable, which wakes them.
+// Watchers can see a change as soon as its index counts as applied, because the index may then
+// become stable and wake them.
 func TestAppliedIsWatched(t *testing.T) {
 	t.Parallel()
 	db := opened(t, formed(t))
@@ -326,7 +326,7 @@ func TestAppliedIsWatched(t *testing.T) {
 		for !done.Load() {
 			i := db.applied()
 			if c, _ := db.feed.after(i - 1); c == nil {
-				late[i] = true // or it is no change
+				late[i] = true // the value must differ to count as a change
 			}
 		}
 	})

@@ -9,8 +9,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// TestNoForwarding: raft hands no proposals to the leader, and takes none of another node: only
-// what has a request id may get lost and be sent again.
+// Raft neither forwards proposals to the leader nor accepts forwarded ones. Only commands with a
+// request ID may be lost and resent safely.
 func TestNoForwarding(t *testing.T) {
 	t.Parallel()
 	bubble(t, 1, func(w *world) {
@@ -23,17 +23,17 @@ func TestNoForwarding(t *testing.T) {
 					t.Fatal(err)
 				}
 				if err = db.receiveRaft(from, b); (err != nil) != (kind == raftpb.MessageType_MsgProp) {
-					t.Errorf("copy %d is sent %v: %v", id, kind, err)
+					t.Errorf("replica %d is sent %v: %v", id, kind, err)
 				}
 			}
 			var want error
 			if lead := db.node.leader.Load(); lead == 0 {
-				t.Fatalf("copy %d knows no leader", id)
+				t.Fatalf("replica %d knows no leader", id)
 			} else if lead != id {
 				want = raft.ErrProposalDropped
 			}
 			if err := db.node.do(func() error { return db.node.rn.Propose(nil) }); !errors.Is(err, want) {
-				t.Errorf("copy %d is to propose: %v, want %v", id, err, want)
+				t.Errorf("replica %d proposes: %v, want %v", id, err, want)
 			}
 		}
 	})

@@ -8,8 +8,7 @@ import (
 	"clusd/resmon"
 )
 
-// A disk that was just made can be asked about itself, before the engine has planned anything for
-// it.
+// A new disk answers control codes before the engine has planned anything for it.
 func TestNewDiskAnswers(t *testing.T) {
 	t.Parallel()
 	s := newLiveServer(t)

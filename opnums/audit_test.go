@@ -14,8 +14,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// Each change and each denial is one line that says who, from where, what and about what; reads are
-// none.
+// Each change and each denial logs one line with the user, address, method and object. Reads log
+// nothing.
 func TestAudit(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)

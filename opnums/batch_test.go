@@ -31,7 +31,7 @@ func readBatchEx(tb testing.TB, c *client, h wire.HKey, commands ...BatchCommand
 	return got, 0
 }
 
-// readBatch reads by both methods, which must agree.
+// readBatch reads with both batch read methods, which must agree.
 func readBatch(tb testing.TB, c *client, h wire.HKey, commands ...BatchCommand) ([]BatchCommand, win32.Status) {
 	tb.Helper()
 	got, code := readBatchEx(tb, c, h, commands...)
@@ -53,7 +53,7 @@ func createCommand(path string) BatchCommand { return BatchCommand{Type: BatchCr
 
 func dropCommand(path string) BatchCommand { return BatchCommand{Type: BatchDeleteKey, Name: path} }
 
-// tree lists all below a key: "path" for keys, "path:name=data" for values.
+// tree lists the descendants of a key: "path" for keys, and "path:name=data" for values.
 func tree(tb testing.TB, db *clusdb.DB, path string) string {
 	tb.Helper()
 	var list []string
@@ -91,7 +91,7 @@ func walk(tx *registry.Tx, id registry.KeyID, path string, list *[]string) error
 	return nil
 }
 
-// The effect of a batch is that of its commands, from the key of the request on.
+// A batch applies its commands, starting at the key of the request.
 func TestExecuteBatch(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -120,7 +120,7 @@ func TestExecuteBatch(t *testing.T) {
 	}
 }
 
-// A batch that fails leaves nothing behind and names the command, counted from one.
+// A failed batch has no effect, and reports the failing command's position, counted from 1.
 func TestExecuteBatchFails(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -148,7 +148,7 @@ func TestExecuteBatchFails(t *testing.T) {
 		"unknown command":         {[]BatchCommand{{Type: 19}}, 1, win32.ErrInvalidParameter},
 		"condition":               {[]BatchCommand{first, {Type: BatchExists, Name: "second"}}, 2, win32.ErrTransactionalConflict},
 		"condition on no key":     {[]BatchCommand{first, dropCommand("q"), {Type: BatchExists, Name: "first"}}, 3, win32.ErrInvalidParameter},
-		"order of octets":         {[]BatchCommand{first, {Type: BatchGreater, Name: "first", Data: []byte("0")}}, 2, win32.ErrNotSupported},
+		"order of bytes":          {[]BatchCommand{first, {Type: BatchGreater, Name: "first", Data: []byte("0")}}, 2, win32.ErrNotSupported},
 		"1 MiB and more":          {[]BatchCommand{first, setCommand("v", strings.Repeat("x", registry.MaxValueSize+1))}, 2, win32.ErrNoSystemResources},
 	} {
 		out := execute(t, c, h, step.commands...)
@@ -167,7 +167,7 @@ func TestExecuteBatchFails(t *testing.T) {
 	}
 }
 
-// Each condition lets a batch happen when it holds, by what the batch itself has done until then.
+// A batch is applied if its conditions hold. Each condition sees the batch's earlier commands.
 func TestBatchConditions(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -217,15 +217,15 @@ func TestBatchConditions(t *testing.T) {
 		execute(t, c, h, deleteCommand("done"), deleteCommand("n"), dropCommand("k"))
 	}
 
-	// What conditions are for: only one of those who saw the same value changes it.
+	// Compare-and-swap: of several clients that read the same value, only one changes it.
 	mustSet(t, c, h, "n", 4, dword(1))
 	next := []BatchCommand{{Type: BatchEqual, Name: "n", Data: dword(1)}, {Type: BatchSetValue, ValueType: 4, Name: "n", Data: dword(2)}}
 	wantStatus(t, "the first", execute(t, c, h, next...).Status, 0)
 	wantStatus(t, "the second", execute(t, c, h, next...).Status, win32.ErrTransactionalConflict)
 }
 
-// A value is set without a look at its key, so that the key is gone shows late; the command is
-// named all the same.
+// Setting a value does not read its key, so a deleted key is detected only at commit. The failing
+// command is still reported.
 func TestBatchOnDeletedKey(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())
@@ -280,7 +280,7 @@ func TestExecuteReadBatch(t *testing.T) {
 	}
 }
 
-// A short request must not make a long answer without limit.
+// A short request must not produce an unbounded response.
 func TestReadBatchIsBounded(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())

@@ -11,7 +11,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// serve dispatches one stub again and again, reusing the reply as the server does.
+// serve dispatches one stub repeatedly, and reuses the reply buffer as the server does.
 func (c *client) serve(b *testing.B, opnum uint16, in any) {
 	b.Helper()
 	stub, err := ndr.Append(nil, c.format, in)
@@ -31,7 +31,7 @@ func (c *client) serve(b *testing.B, opnum uint16, in any) {
 	}
 }
 
-// Dispatch must stay cheap: six allocations at most for the call that clients make most.
+// The most frequent call needs at most six allocations.
 func TestDispatchAllocations(t *testing.T) {
 	c := newServer(t).client(administrator())
 	rpc := &msrpc.Call{Opnum: 3, Format: c.format, Interface: c.iface, Identity: c.id, Level: auth.LevelPrivacy, Assoc: c.assoc, Inline: true}
@@ -69,7 +69,7 @@ func BenchmarkSetValue(b *testing.B) {
 	c.serve(b, 32, &wire.SetValueIn{Key: h, ValueName: "Port", Type: 4, Data: []byte{1, 2, 3, 4}, DataSize: 4})
 }
 
-// BenchmarkEnumKey walks all keys of one key by index; the time is that of one step.
+// BenchmarkEnumKey enumerates the subkeys of one key by index. It reports the time of one step.
 func BenchmarkEnumKey(b *testing.B) {
 	for _, n := range []int{100, 10000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {

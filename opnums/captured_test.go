@@ -12,12 +12,13 @@ import (
 	"clusd/opnums/wire"
 )
 
-// captured are property lists of Windows clusters: the control code, and names with formats, where
-// none is DWORD. Those of Windows Server 2022 are in the test data of
-// prometheus-community/windows_exporter (internal/headers/clusapi/testdata); the read-only ones of
-// a cluster and of a node are of Windows Server 2012 R2, in that of Samba
-// (source4/torture/ndr/clusapi.c), without IgnorePersistentStateOnStartup, which can be written
-// since.
+// captured holds property lists of Windows clusters by control code: names with their formats,
+// which default to DWORD.
+//
+// The lists of Windows Server 2022 come from the test data of prometheus-community/windows_exporter
+// (internal/headers/clusapi/testdata). The read-only lists of a cluster and a node are from Windows
+// Server 2012 R2, and come from Samba's test data (source4/torture/ndr/clusapi.c). They omit
+// IgnorePersistentStateOnStartup, which has since become writable.
 var captured = map[uint32]string{
 	0x07000059: `AddEvictDelay BackupInProgress ClusSvcHangTimeout ClusSvcRegroupStageTimeout ClusSvcRegroupTickInMilliseconds ClusterGroupWaitDelay
 		MinimumPreemptorPriority MinimumNeverPreemptPriority ClusterEnforcedAntiaffinity ClusterLogLevel ClusterLogSize CrossSubnetDelay
@@ -43,8 +44,8 @@ var captured = map[uint32]string{
 	0x0100007d: "LeaseObtainedTime:FILETIME LeaseExpiresTime:FILETIME DhcpServer:SZ DhcpAddress:SZ DhcpSubnetMask:SZ",
 }
 
-// Lists begin with what Windows has in them, in its order and formats, and end with a second end
-// mark.
+// Property lists start with the properties of Windows, in the same order and formats. They end with
+// a second end mark.
 func TestPropertiesAreWindows(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())
@@ -76,8 +77,8 @@ func TestPropertiesAreWindows(t *testing.T) {
 	}
 }
 
-// DynamicQuorum, as documents call it, is DynamicQuorumEnabled, and the value that the quorum goes
-// by.
+// The documented name DynamicQuorum and the name DynamicQuorumEnabled both refer to the value that
+// the quorum uses.
 func TestDynamicQuorumHasTwoNames(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -106,7 +107,7 @@ func formatName(s proplist.Syntax) string {
 	return ""
 }
 
-// The cluster's name is in DNS at most: there is no computer object in a domain for it.
+// The cluster's name is at most registered in DNS. It has no computer object in a domain.
 func TestAdministrativeAccessPoint(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())

@@ -44,8 +44,8 @@ func TestCheckpoints(t *testing.T) {
 	}
 }
 
-// A file follows one resource. What the database has of it goes with the checkpoint, and with the
-// resource.
+// A file can be checkpointed for only one resource. Its stored contents are deleted with the
+// checkpoint or with the resource.
 func TestCheckpointsOfFiles(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -55,7 +55,7 @@ func TestCheckpointsOfFiles(t *testing.T) {
 	path := func(s string) []byte { return proplist.AppendText(nil, s) }
 	const add, remove = 0x014000a2, 0x014000a6
 	c.ask(t, one, add, path("/srv/app"))
-	c.ask(t, two, 0x014000ae, path("/srv/App")) // paths know case
+	c.ask(t, two, 0x014000ae, path("/srv/App")) // paths are case-sensitive
 	for _, taken := range []string{"/srv/app", "/srv/app/conf", "/srv", "/srv//app/", "/srv/x/../app", "/"} {
 		wantStatus(t, taken, c.ctl(t, two, add, path(taken), 0).Status, win32.ErrAlreadyExists)
 	}
@@ -88,9 +88,9 @@ func TestCheckpointsOfFiles(t *testing.T) {
 	keep("/srv/app", "/srv/other")
 	wantStatus(t, "another file", c.ctl(t, one, remove, path("/srv/APP"), 0).Status, win32.ErrFileNotFound)
 	if n := contents(); n != 2 {
-		t.Errorf("%d contents are left of a file that was not meant, want 2", n)
+		t.Errorf("%d contents remain after a request for another path, want 2", n)
 	}
-	c.ask(t, one, add, path("/srv/APP/")) // paths know case
+	c.ask(t, one, add, path("/srv/APP/")) // paths are case-sensitive
 	if got := registry.DecodeMultiSZ(c.ask(t, one, 0x010000a9, nil)); !slices.Equal(got, []string{"/srv/app", "/srv/APP"}) {
 		t.Errorf("list %q", got)
 	}
@@ -100,21 +100,21 @@ func TestCheckpointsOfFiles(t *testing.T) {
 	})
 	c.ask(t, one, remove, path("/srv//app"))
 	if n := contents(); n != 1 {
-		t.Errorf("%d contents are left, want 1", n)
+		t.Errorf("%d contents remain, want 1", n)
 	}
 	s.edit(t, func(tx *registry.Tx) error {
 		if _, err := tx.OpenKey(registry.Root, schema.RefusalsKey(id, "/srv/app")); !errors.Is(err, registry.ErrNotFound) {
-			t.Errorf("who had files that could not be stored is still known: %v", err)
+			t.Errorf("the node with the refused files is still recorded: %v", err)
 		}
 		return nil
 	})
 	wantStatus(t, "delete", must[wire.DeleteResourceOut](t, c, 10, wire.DeleteResourceIn{Resource: one}).Status, 0)
 	if n := contents(); n != 0 {
-		t.Errorf("%d contents are left of a resource that is not there", n)
+		t.Errorf("%d contents remain for a deleted resource", n)
 	}
 }
 
-// slowNode is an engine whose node does something else before it answers.
+// slowNode is an engine that calls a function before it answers.
 type slowNode struct {
 	admin.NoEngine
 	first func()
@@ -125,7 +125,7 @@ func (s slowNode) Control(context.Context, uint32, string, string, uint32, []byt
 	return registry.EncodeSZ(""), 0, nil
 }
 
-// Of two resources that want the same file at the same time, one gets it.
+// If two resources request the same file at the same time, only one gets it.
 func TestCheckpointRace(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)

@@ -13,7 +13,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// private is a list of private properties, as Name=text; a list of strings has commas.
+// private encodes private properties given as Name=text. A list of strings is comma-separated.
 func private(list ...string) []byte {
 	var all []proplist.Property
 	for _, x := range list {
@@ -27,8 +27,8 @@ func private(list ...string) []byte {
 	return proplist.Append(nil, all)
 }
 
-// No resource gets the disk, the volume group or the guest of another one that is online, whatever
-// it calls it, unless both may have it; and the client is told which has it.
+// A resource cannot use the disk, volume group or guest of another online resource under any of its
+// names, unless both may share it. The error names the other resource.
 func TestClaims(t *testing.T) {
 	t.Parallel()
 	const set, validate, getPrivate = 0x01400086, 0x01000089, 0x01000081
@@ -62,12 +62,12 @@ func TestClaims(t *testing.T) {
 		group      wire.HGroup
 		kind       string
 		properties []string
-		holder     string // "": nobody has it for himself
+		holder     string // "": no resource has it exclusively
 	}{
 		{b, disk, []string{"MountPoint=/srv/b", "Device=UUID=6ab3"}, "uuid"},
 		{b, disk, []string{"MountPoint=/srv/b", "Device=UUID=6ab3", "MountOptions=ro"}, "uuid"},
 		{a, disk, []string{"MountPoint=/srv/b", "Device=UUID=6ab3"}, ""}, // never on two nodes
-		{b, disk, []string{"Device=UUID=6ab3"}, ""},                      // which watches it
+		{b, disk, []string{"Device=UUID=6ab3"}, ""},                      // it only monitors the device
 		{b, disk, []string{"MountPoint=/srv/b", "Device=/dev/disk/by-uuid/6ab3"}, "uuid"},
 		{b, disk, []string{"MountPoint=/srv/b", "device=LABEL=6ab3"}, ""},
 		{b, disk, []string{"MountPoint=/srv/b", "Device=/dev/mapper/vg--0-mail"}, "volume"},
@@ -81,7 +81,7 @@ func TestClaims(t *testing.T) {
 		{b, disk, []string{"MountPoint=/srv/b", "Device=/srv/image.iso", "MountOptions=ro"}, ""},
 		{b, disk, []string{"MountPoint=/srv/b", "Device=LABEL=all", "FileSystem=ocfs2"}, ""},
 		{b, disk, []string{"MountPoint=/srv/b", "Device=LABEL=raw"}, ""},
-		{b, disk, []string{"MountPoint=/srv/b", "Device=/dev/vg0/local"}, ""}, // another one at the other node
+		{b, disk, []string{"MountPoint=/srv/b", "Device=/dev/vg0/local"}, ""}, // a different device on the other node
 		{b, pool, []string{"VolumeGroup=vg0"}, "group"},
 		{b, pool, []string{"VolumeGroup=vg1"}, ""},
 		{b, pool, []string{"MountPoint=/srv/b", "Devices=/dev/disk/by-id/ata-0,/dev/disk/by-id/ata-2"}, "btrfs"},
@@ -108,8 +108,8 @@ func TestClaims(t *testing.T) {
 	wantStatus(t, "the list that there is", c.ctl(t, first["uuid"], set, c.ask(t, first["uuid"], getPrivate, nil), 0).Status, 0)
 }
 
-// A disk goes from one resource to another, and two change theirs, once what has it is offline:
-// until then it has it, whatever is stored.
+// A disk can move to another resource, and two resources can swap disks, once the holder is
+// offline. Until then the holder keeps its claim, whatever is stored.
 func TestClaimHandedOver(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

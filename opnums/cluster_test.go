@@ -26,7 +26,7 @@ import (
 	"clusd/resmon/types/address"
 )
 
-// Each format of stubs gives the same answers.
+// Every stub format gives the same answers.
 func TestGetClusterName(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -42,7 +42,7 @@ func TestGetClusterName(t *testing.T) {
 
 func TestGetClusterVersion(t *testing.T) {
 	t.Parallel()
-	c := newServer(t).client(nobody()) // nobody may, since it does nothing
+	c := newServer(t).client(nobody()) // needs no rights, because it does nothing
 	out := must[wire.GetClusterVersionOut](t, c, 4, wire.GetClusterVersionIn{})
 	if *out != (wire.GetClusterVersionOut{Status: 120}) {
 		t.Errorf("%+v", *out)
@@ -76,7 +76,7 @@ func TestGetClusterVersion2(t *testing.T) {
 	}
 }
 
-// While nodes of two versions are in the cluster, it says so and works by the older.
+// A cluster with nodes of two versions reports that, and operates at the older version.
 func TestMixedVersions(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -124,7 +124,7 @@ func TestOpenCluster(t *testing.T) {
 	}
 }
 
-// A handle is good for its own kind, association and interface only.
+// A handle is valid only for its own type, association and interface.
 func TestHandlesOfOthers(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -153,7 +153,7 @@ func TestBadStubs(t *testing.T) {
 	}
 }
 
-// A change whose client has gone before it began does not happen.
+// A change is not applied if its client disconnected before it began.
 func TestCancelledCall(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -168,7 +168,7 @@ func TestCancelledCall(t *testing.T) {
 	_, err = c.raw(ctx, 32, stub)
 	wantFault(t, "cancelled", err, msrpc.FaultCancel)
 	if got := tree(t, s.db, "Cancelled"); got != "" {
-		t.Errorf("it was done all the same: %q", got)
+		t.Errorf("the change was applied anyway: %q", got)
 	}
 }
 
@@ -244,7 +244,8 @@ func (s *server) setSecurity(t *testing.T, sddl string) {
 	}
 }
 
-// The rules for dwDesiredAccess ([MS-CMRP] 3.1.4.2.116), with what a handle so opened is good for.
+// TestOpenClusterEx checks the rules for dwDesiredAccess ([MS-CMRP] 3.1.4.2.116), and what the
+// resulting handle allows.
 func TestOpenClusterEx(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -302,7 +303,7 @@ func TestOpenClusterEx(t *testing.T) {
 	}
 }
 
-// naming is a monitor with the types of names.
+// naming is a monitor that has the network name types.
 type naming struct{ *fakemon.Monitor }
 
 func (naming) Validate(kind string, p resmon.Properties) error {
@@ -313,8 +314,8 @@ func (naming) Validate(kind string, p resmon.Properties) error {
 	return r.Validate(kind, p)
 }
 
-// The cluster gets no name or domain with which its resource could not come online, and who asks
-// beforehand is told the same.
+// The cluster rejects a name or domain with which its name resource could not come online.
+// Validation gives the same answer.
 func TestNamesThatCanBeOnline(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)

@@ -16,8 +16,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// A fault domain is what nodes say that they are in; where the host of the resource is in none of
-// the kind, all nodes are.
+// Each node declares its fault domains. If the resource's owner is in no domain of the requested
+// kind, the result contains all nodes.
 func TestNodesInDomain(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -55,7 +55,7 @@ func TestNodesInDomain(t *testing.T) {
 	}
 }
 
-// GROUP_SET_CCF_FROM_MASTER takes two common properties, no more and no fewer.
+// GROUP_SET_CCF_FROM_MASTER requires exactly two common properties.
 func TestSetTwoProperties(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())
@@ -70,8 +70,8 @@ func TestSetTwoProperties(t *testing.T) {
 	wantStatus(t, "two, one of them unknown", set(one, proplist.One("No such", proplist.SyntaxDWord, dword(1))), win32.ErrInvalidParameter)
 }
 
-// Common properties of what is online count at once, but for the process that it runs in; private
-// ones from the next start on.
+// For an online resource, common properties apply at once, except the choice of its host process.
+// Private properties apply at its next start.
 func TestPropertiesStored(t *testing.T) {
 	t.Parallel()
 	l := newLiveServer(t)
@@ -140,8 +140,8 @@ func TestPersistentStateByDefault(t *testing.T) {
 	}
 }
 
-// A new group is where its client is connected, on all nodes, before and after the engine has seen
-// it.
+// All nodes report a new group on the node that created it, both before and after the engine has
+// seen it.
 func TestGroupWhereItWasMade(t *testing.T) {
 	t.Parallel()
 	w := newPair(t)

@@ -10,8 +10,8 @@ import (
 	"clusd/resmon"
 )
 
-// Codes that are for the code of a type go to the node that the call names. Without one, those of a
-// resource go to its owner, and those of a type, and new programs for it, to the node that the
+// Control codes that a resource type implements go to the node that the call names. Without a node,
+// a resource's codes go to its owner. A type's codes and upgrades then go to the node that the
 // client is connected to.
 func TestControlOfNamedNode(t *testing.T) {
 	t.Parallel()
@@ -19,7 +19,7 @@ func TestControlOfNamedNode(t *testing.T) {
 	const ofResource, ofType, upgrade = 0x01200800, 0x02200800, 0x014000ba
 	for node, l := range map[uint32]*liveServer{1: w.live, 2: w.other} {
 		l.monitor.Answer(func(r resmon.ControlRequest) ([]byte, uint32) {
-			if r.Code == upgrade { // whose answer is nothing but a Win32 code
+			if r.Code == upgrade { // its response is only a Win32 code
 				return nil, node
 			}
 			return fmt.Appendf(nil, "%#x of %s%s at %d: %s", r.Code, r.Resource.Type, r.Resource.ID, node, r.In), 0
@@ -64,9 +64,9 @@ func TestControlOfNamedNode(t *testing.T) {
 	check(2, 1, there)
 }
 
-// The code of a type gets what its makers may define, however their SDK makes codes of it; that of
-// third parties also what only some types of a cluster have.
-func TestControlOfMakers(t *testing.T) {
+// A resource type receives all vendor-defined control codes, however an SDK composes them. A
+// third-party type also receives the codes that only some built-in types implement.
+func TestVendorControls(t *testing.T) {
 	t.Parallel()
 	const foreign, ours = "Acme Volume", "Generic Service"
 	s := newLiveServer(t)
@@ -109,8 +109,8 @@ func TestControlOfMakers(t *testing.T) {
 	}
 }
 
-// What a code reads from the database is the same on each node that a call can name, and as if it
-// named none.
+// A control code that reads the database returns the same result for every named node, and without
+// a node.
 func TestControlOfAnyNode(t *testing.T) {
 	t.Parallel()
 	w := newPair(t)

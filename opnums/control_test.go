@@ -23,8 +23,8 @@ import (
 	"clusd/resmon"
 )
 
-// noControls are the codes that this server does not have: they are for accounts, disks and
-// features which there are not here.
+// noControls lists the control codes that this server lacks, because it lacks the accounts, disks
+// or features that they concern.
 func noControls() []string {
 	return strings.Fields(`RESOURCE_NETNAME_SET_PWD_INFO RESOURCE_NETNAME_DELETE_CO RESOURCE_NETNAME_VALIDATE_VCO RESOURCE_NETNAME_CREDS_UPDATED
 		RESOURCE_STORAGE_SET_DRIVELETTER RESOURCE_STORAGE_GET_SHARED_VOLUME_INFO RESOURCE_SET_CSV_MAINTENANCE_MODE
@@ -39,8 +39,7 @@ func noControls() []string {
 		CLUSTER_NOTIFY_INFRASTRUCTURE_SOFS_CHANGED CLUSTER_CREATE_INFRASTRUCTURE_FILESERVER`)
 }
 
-// The table has the codes of the specification, but for noControls, and by the names that they have
-// there.
+// The table has the specification's control codes under their names, except for noControls.
 func TestControlTable(t *testing.T) {
 	t.Parallel()
 	file, err := os.Open("../conformance/suite/spec/controls.csv")
@@ -56,7 +55,7 @@ func TestControlTable(t *testing.T) {
 	for class := schema.Class(0); class < schema.ClassAffinityRule; class++ {
 		classes[property.ClassName(class)] = class
 	}
-	list = append(list, // the regular values of what the specification prints with others
+	list = append(list, // the regular values of codes that the specification prints differently
 		[]string{"resourcetype", "0x02000229", "RESOURCE_TYPE_STORAGE_IS_CSV_FILE"}, []string{"cluster", "0x09402ddd", "CLUSTER_ENUM_AFFINITY_RULE_NAMES"})
 	var table [schema.ClassAffinityRule]map[uint32]admin.ControlInfo
 	for class := range table {
@@ -77,13 +76,13 @@ func TestControlTable(t *testing.T) {
 	for class, rows := range table {
 		for code := range rows {
 			if code&userCodeBit == 0 {
-				t.Errorf("class %d: %#08x is no code", class, code)
+				t.Errorf("class %d: %#08x is not a control code", class, code)
 			}
 		}
 	}
 }
 
-// opened are handles of one object of each class.
+// opened holds a handle for one object of each class.
 type opened struct {
 	cluster wire.HCluster
 	node    wire.HNode
@@ -106,7 +105,7 @@ func openAllObjects(tb testing.TB, c *client) (o opened) {
 	return o
 }
 
-// ctl sends a control code to what h is a handle of; a string names a resource type.
+// ctl sends a control code to the object of handle h. If h is a string, it names a resource type.
 func (c *client) ctl(tb testing.TB, h any, code uint32, in []byte, room uint32) *wire.ControlResult {
 	tb.Helper()
 	n := uint32(len(in))
@@ -151,7 +150,7 @@ func (c *client) ctl(tb testing.TB, h any, code uint32, in []byte, room uint32) 
 
 const roomy = 1 << 16
 
-// ask is ctl for codes that must succeed.
+// ask is like ctl, for codes that must succeed.
 func (c *client) ask(tb testing.TB, h any, code uint32, in []byte) []byte {
 	tb.Helper()
 	out := c.ctl(tb, h, code, in, roomy)
@@ -161,8 +160,8 @@ func (c *client) ask(tb testing.TB, h any, code uint32, in []byte) []byte {
 	return out.OutBuffer
 }
 
-// mute are the codes that have no output, without the byte of the object: those of all classes
-// first.
+// mute lists the control codes without output, omitting the object byte. The codes that all classes
+// share come first.
 func mute() []uint32 {
 	return []uint32{
 		0x000000, 0x000061, 0x000089, 0x40005e, 0x400086,
@@ -173,8 +172,8 @@ func mute() []uint32 {
 	}
 }
 
-// Every code that has output gives it with enough room: too little is ERROR_MORE_DATA with the
-// size, and nothing else is sent.
+// Every code with output returns it if the buffer is large enough. Otherwise it returns only
+// ERROR_MORE_DATA and the required size.
 func TestControlBuffers(t *testing.T) {
 	t.Parallel()
 	s := newLiveServer(t)
@@ -203,7 +202,7 @@ func TestControlBuffers(t *testing.T) {
 			}
 		}
 		codes := []uint32{0, 1, 0x7fffffff &^ admin.ControlModifies, uint32(admin.ControlObject(class))<<24 | 0xfffd}
-		if class != schema.ClassResource && class != schema.ClassResourceType { // which have those of makers
+		if class != schema.ClassResource && class != schema.ClassResourceType { // these also accept vendor codes
 			codes = append(codes, 0xffffffff&^admin.ControlModifies)
 		}
 		for _, code := range codes {
@@ -212,8 +211,8 @@ func TestControlBuffers(t *testing.T) {
 	}
 }
 
-// fillsBuffers asks for the output of a code with buffers of several sizes; false: the code has
-// none for h.
+// fillsBuffers requests a code's output with buffers of several sizes. It returns false if the code
+// has no output for h.
 func (c *client) fillsBuffers(t *testing.T, name string, h any, code uint32, in []byte, row admin.ControlInfo) bool {
 	t.Helper()
 	room := uint32(roomy)
@@ -245,7 +244,7 @@ func sameResult(a, b *wire.ControlResult) bool {
 	return len(a.OutBuffer) == 0 && a.BytesReturned == b.BytesReturned && a.Required == b.Required && a.Status == b.Status
 }
 
-// The bit of a code that modifies takes All, of both handles.
+// A code with the modify bit requires the access level All on both handles.
 func TestControlAccess(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -275,7 +274,7 @@ func TestControlAccess(t *testing.T) {
 	wantStatus(t, "change", onNode(all, 0x0140005e), 0)
 }
 
-// A node that is not there answers nothing.
+// A control code for a node that is down fails.
 func TestControlOfDownNode(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -397,7 +396,7 @@ func TestControlsThatTellNumbers(t *testing.T) {
 	wantStatus(t, "no string", c.ctl(t, admin.TypeNetworkName, 0x02000235, []byte{1}, roomy).Status, win32.ErrInvalidData)
 }
 
-// What others have stored as flags of an object is told ([MS-CMRP] 2.2.2.5).
+// Flags that other clients have stored for an object are reported ([MS-CMRP] 2.2.2.5).
 func TestFlagsOfOthers(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -424,7 +423,7 @@ func TestFlagsOfOthers(t *testing.T) {
 	}
 }
 
-// addNode puts a node into the database that never runs.
+// addNode adds a node to the database without running it.
 func (s *server) addNode(tb testing.TB, name string) {
 	tb.Helper()
 	s.edit(tb, func(tx *registry.Tx) error {
@@ -443,7 +442,7 @@ func (s *server) addNode(tb testing.TB, name string) {
 	})
 }
 
-// edit changes the database behind the methods' back.
+// edit changes the database directly, bypassing the methods.
 func (s *server) edit(tb testing.TB, fn func(tx *registry.Tx) error) {
 	tb.Helper()
 	if err := s.db.Update(tb.Context(), registry.Who{}, fn); err != nil {
@@ -498,7 +497,7 @@ func TestSystemVersion(t *testing.T) {
 	}
 }
 
-// An account gets and loses access; the last administrator cannot be locked out.
+// An account can be granted and denied access, but the last administrator cannot be locked out.
 func TestSetAccountAccess(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -524,7 +523,7 @@ func TestSetAccountAccess(t *testing.T) {
 	wantStatus(t, "denied", name(), win32.ErrAccessDenied)
 	wantStatus(t, "delete", set(nobody().SID, 3, 2), 0)
 	wantStatus(t, "deleted", name(), win32.ErrAccessDenied)
-	const authenticated = "S-1-5-11" // of which the guest is one
+	const authenticated = "S-1-5-11" // includes the guest
 	wantStatus(t, "allow all", set(authenticated, 1, 0), 0)
 	wantStatus(t, "allowed with all", name(), 0)
 	wantStatus(t, "deny by no access", set(nobody().SID, 4, 1), 0)

@@ -11,8 +11,8 @@ import (
 	"clusd/resmon"
 )
 
-// UPGRADE_DLL goes to the code of the type on the node that is asked, with the path, whether or not
-// the node hosts the resource.
+// UPGRADE_DLL passes the path to the resource type on the node that receives the call, whether or
+// not that node owns the resource.
 func TestUpgradeDLL(t *testing.T) {
 	t.Parallel()
 	l := newLiveServer(t)

@@ -17,7 +17,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// pairs shows two lists that belong together as "id=name".
+// pairs formats two parallel lists as "id=name".
 func pairs(ids, names *wire.EnumList) (out []string) {
 	for i := range max(len(ids.Entries), len(names.Entries)) {
 		if i >= len(ids.Entries) || i >= len(names.Entries) || ids.Entries[i].Type != names.Entries[i].Type {
@@ -60,7 +60,7 @@ func TestCreateEnumEx(t *testing.T) {
 	}
 }
 
-// A network is internal by its role as it is now.
+// A network's current role decides whether it is internal.
 func TestInternalNetworks(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -120,7 +120,7 @@ func TestObjectsOfNodesAndNetworks(t *testing.T) {
 		t.Errorf("interfaces of the network: %+v", net)
 	}
 	if net = must[wire.CreateNetworkEnumOut](t, c, 85, wire.CreateNetworkEnumIn{Network: o.net, Type: 2}); net.Status != 0 || len(net.Enum.Entries) != 0 {
-		t.Errorf("nothing known of the network: %+v", net)
+		t.Errorf("network without a report: %+v", net)
 	}
 	for _, x := range []struct {
 		node, network string
@@ -130,7 +130,7 @@ func TestObjectsOfNodesAndNetworks(t *testing.T) {
 		{"none", "Cluster Network 1", win32.ErrClusterNodeNotFound, win32.ErrClusterNodeNotFound},
 		{"NODE1", "none", win32.ErrClusterNetinterfaceNotFound, win32.ErrClusterNetworkNotFound},
 		{"NODE2", "Cluster Network 1", win32.ErrClusterNetinterfaceNotFound, 0},
-		{"", "Cluster Network 1", win32.ErrClusterNodeNotFound, 0}, // the list does without a name, and without both
+		{"", "Cluster Network 1", win32.ErrClusterNodeNotFound, 0}, // the list accepts an empty node name, or two empty names
 		{"NODE1", "", win32.ErrClusterNetinterfaceNotFound, 0},
 		{"", "", win32.ErrClusterNodeNotFound, 0},
 		{"", "none", win32.ErrClusterNodeNotFound, win32.ErrClusterNetworkNotFound},
@@ -163,24 +163,24 @@ func TestNetworkStates(t *testing.T) {
 	if got := state(); got != [2]uint32{3, 3} {
 		t.Errorf("states %v", got)
 	}
-	report := func(octet byte) {
+	report := func(reported byte) {
 		s.edit(t, func(tx *registry.Tx) error {
 			list, err := schema.NetworkInterfaces(tx)
 			if err != nil {
 				return err
 			}
-			return tx.SetVolatile(schema.VolatileInterface+list[0].ID, []byte{octet})
+			return tx.SetVolatile(schema.VolatileInterface+list[0].ID, []byte{reported})
 		})
 	}
-	for octet, want := range map[byte][2]uint32{ // as the leader reports it, and as clients number it
+	for reported, want := range map[byte][2]uint32{ // the leader's value, and the values that clients see
 		byte(detect.InterfaceFailed):      {1, 1},
 		byte(detect.InterfaceUnreachable): {2, 1},
-		byte(detect.InterfaceUnavailable): {3, 3}, // of before the node was active
+		byte(detect.InterfaceUnavailable): {3, 3}, // reported before the node was active
 		byte(detect.InterfaceUp):          {3, 3},
 	} {
-		report(octet)
+		report(reported)
 		if got := state(); got != want {
-			t.Errorf("reported %d: %v, want %v", octet, got, want)
+			t.Errorf("reported %d: %v, want %v", reported, got, want)
 		}
 	}
 	s.addNode(t, "NODE2")
@@ -300,8 +300,8 @@ func TestSetClusterName(t *testing.T) {
 	}
 }
 
-// The resource that has the cluster's name names it, by that of its properties which is new:
-// clients send back those that are not.
+// Setting Name or DnsName of the core name resource renames the cluster. The changed property wins,
+// because clients also send back unchanged ones.
 func TestNameOfClusterAsProperty(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())

@@ -34,7 +34,7 @@ func clusterErrors() []errorCase {
 			r := w.makeResource(w.t, w.group(), w.name("witness"), "File Share Witness")
 			return &wire.SetQuorumResourceIn{Resource: r, MaxQuorumLogSize: 0x400}
 		}},
-		{6, win32.ErrNotQuorumCapable, func(w *world) any { // it could have been, but votes are those of databases
+		{6, win32.ErrNotQuorumCapable, func(w *world) any { // the type is capable, but only databases vote
 			r := w.online(w.makeResource(w.t, w.group(), w.name("witness"), "File Share Witness"))
 			return &wire.SetQuorumResourceIn{Resource: r, MaxQuorumLogSize: 0x400}
 		}},
@@ -115,7 +115,7 @@ func resourceErrors() []errorCase {
 			w.makeResource(w.t, g, w.name("files"), "File Server")
 			return &wire.ChangeResourceGroupIn{Resource: w.makeResource(w.t, w.group(), w.name("files"), "File Server"), Group: g}
 		}},
-		{25, win32.ErrClusterResourceLockedStatus, func(w *world) any { // in the text only, like the next
+		{25, win32.ErrClusterResourceLockedStatus, func(w *world) any { // listed only in the text, like the next
 			g, other := w.groupOf1()
 			w.lock(other)
 			return &wire.ChangeResourceGroupIn{Resource: w.res(), Group: g}
@@ -145,7 +145,7 @@ func resourceErrors() []errorCase {
 		{123, win32.ErrResourceNotOnline, func(w *world) any {
 			return &wire.ChangeCsvStateIn{Resource: w.makeResource(w.t, w.group(), w.name("disk"), "Physical Disk"), State: 1}
 		}},
-		{123, win32.ErrClusterInvalidRequest, func(w *world) any { // it could be shared, but not here
+		{123, win32.ErrClusterInvalidRequest, func(w *world) any { // the disk is capable, but clusd has no shared volumes
 			return &wire.ChangeCsvStateIn{Resource: w.online(w.makeResource(w.t, w.group(), w.name("disk"), "Physical Disk")), State: 1}
 		}},
 		{182, win32.ErrClusterInvalidRequest, func(w *world) any { return &wire.ChangeCsvStateExIn{Resource: w.res()} }},
@@ -325,7 +325,7 @@ func groupErrors() []errorCase {
 	}
 }
 
-// nodeGone makes a case of a request about a node that was removed.
+// nodeGone builds a case from a request about a removed node.
 func nodeGone(request func(*world, wire.HNode) any) func(*world) any {
 	return func(w *world) any {
 		w.live.addNode(w.t, "NODE3")
@@ -353,7 +353,7 @@ func nodeErrors() []errorCase {
 }
 
 func setErrors() []errorCase {
-	circle := func(w *world) (wire.HGroupSet, wire.HGroup) { // nearly: a group that depends on a set
+	circle := func(w *world) (wire.HGroupSet, wire.HGroup) { // almost a cycle: a group that depends on a set
 		s, g := w.set(), w.group()
 		in := wire.AddGroupToGroupSetDependencyIn{DependentGroup: g, ProviderGroupSet: s}
 		wantStatus(w.t, "depend", must[wire.AddGroupToGroupSetDependencyOut](w.t, w.client, 172, in).Status, 0)
@@ -453,12 +453,13 @@ func otherErrors() []errorCase {
 	}
 }
 
-// controlErrors has the four codes that all control methods share, and success.
+// controlErrors returns the cases for success and for the four errors that all control methods
+// share.
 func controlErrors() []errorCase {
 	var list []errorCase
 	for _, m := range []struct {
 		opnum  uint16
-		object uint32 // byte of the object in the codes
+		object uint32 // the object byte of the control codes
 		make   func(w *world, code uint32, in []byte, room uint32) any
 	}{
 		{72, 1, func(w *world, code uint32, in []byte, room uint32) any {
@@ -525,8 +526,8 @@ func controlErrors() []errorCase {
 			room uint32
 		}{
 			{win32.ErrInvalidFunction, code | 0x3ffc, nil, 0},
-			{win32.ErrInvalidData, code | 0x40005e, []byte{1, 0}, 0}, // SET_COMMON_PROPERTIES of half a list
-			{win32.ErrInvalidParameter, code | 0x40005e, unknown, 0}, // of a property that there is not
+			{win32.ErrInvalidData, code | 0x40005e, []byte{1, 0}, 0}, // SET_COMMON_PROPERTIES with a truncated list
+			{win32.ErrInvalidParameter, code | 0x40005e, unknown, 0}, // an unknown property
 			{win32.ErrMoreData, code | 0x59, nil, 1},                 // GET_COMMON_PROPERTIES
 			{0, code | 0x59, nil, 1 << 16},
 		} {
@@ -544,7 +545,7 @@ func controlErrors() []errorCase {
 	}
 	const validatePath = 0x02000231
 	share := proplist.Append(nil, []proplist.Property{proplist.One("SharePath", proplist.SyntaxSZ, registry.EncodeSZ(`\\server\share`))})
-	taken := func(w *world) { // what the path leads to is for the code of the type to find out
+	taken := func(w *world) { // the resource type validates the path
 		w.live.monitor.Answer(func(r resmon.ControlRequest) ([]byte, uint32) {
 			if r.Code != validatePath || r.Resource.Type != "File Share Witness" {
 				return nil, uint32(win32.ErrInvalidFunction)

@@ -24,31 +24,31 @@ import (
 	"clusd/resmon"
 )
 
-// allErrors lists for each method the codes of its section but 0 and 6: an invalid handle is a
-// fault (TestWrongHandles).
+// allErrors lists the status codes in each method's section, except 0 and 6. An invalid handle
+// causes a fault instead of status 6; see TestWrongHandles.
 //
 //go:embed testdata/errors.txt
 var allErrors string
 
-// world has what the cases of errors need.
+// world holds the fixtures of the error cases.
 type world struct {
 	*client
 	t       *testing.T
 	live    *liveServer
-	other   *liveServer // of a pair: the second node
+	other   *liveServer // the second node, in a pair
 	node    wire.HNode  // this one
-	down    wire.HNode  // one that never was up
+	down    wire.HNode  // a node that was never up
 	core    wire.HGroup
 	nameRes wire.HRes
 	net     wire.HNetwork
 	card    wire.HNetInterface
 	key     wire.HKey
 	cluster wire.HCluster
-	then    func() bool // what a case wants to be so afterwards; nil: nothing more
+	then    func() bool // the case's postcondition, or nil
 
 	mu   sync.Mutex
 	n    int
-	held map[string]resmon.Kind // by id of a resource: a kind of command that does not end; 0: fails
+	held map[string]resmon.Kind // by resource ID: the command that hangs; 0: Online fails
 }
 
 func newWorld(t *testing.T) *world {
@@ -65,7 +65,7 @@ func newWorld(t *testing.T) *world {
 	return w
 }
 
-// script is what commands come to.
+// script decides the outcome of each monitor command.
 func (w *world) script(c resmon.Command) fakemon.Behaviour {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -94,7 +94,7 @@ func (w *world) nameOf(r wire.HRes) string {
 	return must[wire.GetResourceIDOut](w.t, w.client, 14, wire.GetResourceIDIn{Resource: r}).ID
 }
 
-// hold lets commands of a kind for a resource not end; 0 lets it fail to come online.
+// hold makes a resource's commands of one kind hang. Kind 0 makes the resource fail to come online.
 func (w *world) hold(r wire.HRes, kind resmon.Kind) wire.HRes {
 	id := w.nameOf(r)
 	w.mu.Lock()
@@ -103,7 +103,7 @@ func (w *world) hold(r wire.HRes, kind resmon.Kind) wire.HRes {
 	return r
 }
 
-// release ends hold for all: what is held ends, and what has not begun yet is not held.
+// release undoes hold for all resources. Hanging commands complete, and later ones do not hang.
 func (w *world) release() {
 	w.mu.Lock()
 	clear(w.held)
@@ -118,14 +118,14 @@ func (w *world) online(r wire.HRes) wire.HRes {
 	return r
 }
 
-// pending is a resource that comes online and never ends.
+// pending returns a resource that stays in the state OnlinePending.
 func (w *world) pending() wire.HRes {
 	r := w.hold(w.res(), resmon.Online)
 	w.begin(r)
 	return r
 }
 
-// begin has a resource come online without the wait of the method.
+// begin starts to bring a resource online, without the method's wait.
 func (w *world) begin(r wire.HRes) {
 	w.t.Helper()
 	ask := failover.Request{Kind: failover.RequestOnlineResource, Object: w.nameOf(r)}
@@ -134,7 +134,7 @@ func (w *world) begin(r wire.HRes) {
 	}
 }
 
-// failed is a resource that cannot come online, and is not tried again.
+// failed returns a resource that has failed to come online and is not restarted.
 func (w *world) failed() wire.HRes {
 	r := w.hold(w.res(), 0)
 	w.ask(w.t, r, 0x0140005e, proplist.Append(nil, []proplist.Property{proplist.One("RestartAction", proplist.SyntaxDWord, dword(0))}))
@@ -149,7 +149,7 @@ func (w *world) groupOf1() (wire.HGroup, wire.HRes) {
 	return g, w.in(g)
 }
 
-// pendingGroup has a member that comes online and never ends.
+// pendingGroup returns a group whose resource stays in the state OnlinePending.
 func (w *world) pendingGroup() wire.HGroup {
 	g, r := w.groupOf1()
 	w.hold(r, resmon.Online)
@@ -179,7 +179,7 @@ func (w *world) linked() (first, second wire.HRes) {
 	return first, second
 }
 
-// orphan depends on a resource that may not run where the group is.
+// orphan returns a resource whose provider may not run on the group's node.
 func (w *world) orphan() wire.HRes {
 	r, provider := w.linked()
 	in := wire.RemoveResourceNodeIn{Resource: provider, Node: w.node}
@@ -187,7 +187,7 @@ func (w *world) orphan() wire.HRes {
 	return r
 }
 
-// dying is a group that is deleted with force, which waits for a resource that does not go offline.
+// dying returns a group whose forced deletion waits for a resource that does not go offline.
 func (w *world) dying() wire.HGroup {
 	g, r := w.groupOf1()
 	w.hold(w.online(r), resmon.Offline)
@@ -222,8 +222,9 @@ func (w *world) full() (wire.HGroupSet, wire.HGroup) {
 	return s, g
 }
 
-// antiAffine is an offline group with a resource, whose class another group on the node has, which
-// is online. As the other node is down, only ClusterEnforcedAntiAffinity keeps them apart.
+// antiAffine returns an offline group with a resource. An online group on the same node has the
+// same anti-affinity class. The other node is down, so only ClusterEnforcedAntiAffinity keeps the
+// two apart.
 func (w *world) antiAffine() wire.HGroup {
 	w.ask(w.t, w.cluster, 0x0740005e, proplist.Append(nil, []proplist.Property{proplist.One("ClusterEnforcedAntiAffinity", proplist.SyntaxDWord, dword(1))}))
 	class := proplist.Append(nil, []proplist.Property{proplist.One("AntiAffinityClassNames", proplist.SyntaxMultiSZ, registry.EncodeMultiSZ([]string{w.name("class")}))})
@@ -236,16 +237,16 @@ func (w *world) antiAffine() wire.HGroup {
 	return other
 }
 
-// errorCase provokes a code: request makes what is sent, but for null handles, which fill replaces.
-// For code 0, ERROR_IO_PENDING will do.
+// errorCase triggers one status code. request builds the request, and fill replaces its null
+// handles. For code 0, ERROR_IO_PENDING also passes.
 type errorCase struct {
 	opnum   uint16
 	code    win32.Status
 	request func(w *world) any
 }
 
-// unprovoked says why a code that a section lists has no case, or which test has it: by opnum, or 0
-// for all methods.
+// unprovoked gives the reason why a listed code has no case, or names the test that covers it. The
+// key is the opnum (0 for all methods) and the code.
 func unprovoked() map[[2]int]string {
 	const (
 		noVolumes = "no volume is shared between nodes here"
@@ -290,8 +291,7 @@ func unprovoked() map[[2]int]string {
 	}
 }
 
-// The codes that each section lists: every one has a case, or is in the list of those that have
-// none with the reason.
+// Every code that a section lists has a case, or an entry in unprovoked.
 func TestErrorCodes(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -300,7 +300,7 @@ func TestErrorCodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	have := map[[2]int]bool{}
-	var late sync.WaitGroup // the pending ones wait for seconds
+	var late sync.WaitGroup // cases with pending states take seconds
 	for _, c := range errorCases() {
 		have[[2]int{int(c.opnum), int(c.code)}] = true
 		if c.code == win32.ErrIOPending {
@@ -343,12 +343,12 @@ func TestErrorCodes(t *testing.T) {
 	}
 	for of := range why {
 		if have[of] || of[0] != 0 && of[1] != 0 && !listed[of] {
-			t.Errorf("opnum %d, code %d: a reason that nothing needs", of[0], of[1])
+			t.Errorf("opnum %d, code %d: unused entry in unprovoked", of[0], of[1])
 		}
 	}
 }
 
-// checkNamedTests finds reasons that name a test which is no longer there.
+// checkNamedTests checks that the tests that the reasons name exist.
 func checkNamedTests(t *testing.T, why map[[2]int]string) {
 	t.Helper()
 	files, err := filepath.Glob("*_test.go")
@@ -389,8 +389,8 @@ func (c *client) expect(t *testing.T, o *op, request any, want win32.Status) {
 	}
 }
 
-// goneCode reports whether a code tells that the object of a handle of the method is gone:
-// TestDeletedObjects has those.
+// goneCode reports whether a code means that a handle's object was deleted. TestDeletedObjects
+// covers those codes.
 func goneCode(o *op, code win32.Status) bool {
 	for _, h := range o.shape.handles {
 		if h.object == nil {

@@ -16,16 +16,15 @@ import (
 	"clusd/resmon"
 )
 
-// vacater is an engine that stops what a client wants to be rid of, after which something goes
-// wrong.
-type vacater struct {
+// failingEngine is an engine that records requests, and answers the first one with the result of wrong.
+type failingEngine struct {
 	admin.Engine
 	asked []failover.RequestKind
 	last  failover.Request
 	wrong func() (uint32, error)
 }
 
-func (v *vacater) Do(_ context.Context, _ registry.Who, r failover.Request) (uint32, error) {
+func (v *failingEngine) Do(_ context.Context, _ registry.Who, r failover.Request) (uint32, error) {
 	v.asked, v.last = append(v.asked, r.Kind), r
 	if len(v.asked) == 1 {
 		return v.wrong()
@@ -33,8 +32,8 @@ func (v *vacater) Do(_ context.Context, _ registry.Who, r failover.Request) (uin
 	return 0, nil
 }
 
-// A node that was emptied to be evicted, and is not, hosts groups again; one that another client is
-// evicting is left to that.
+// A node that was drained for an eviction that failed may host groups again. A node that another
+// client is evicting is left alone.
 func TestEvictionGivenUp(t *testing.T) {
 	t.Parallel()
 	w := newPair(t)
@@ -52,7 +51,7 @@ func TestEvictionGivenUp(t *testing.T) {
 			[]failover.RequestKind{failover.RequestEvictNode},
 		},
 	} {
-		v := &vacater{wrong: x.wrong}
+		v := &failingEngine{wrong: x.wrong}
 		w.use(v)
 		n := must[wire.OpenNodeOut](t, c, 66, wire.OpenNodeIn{NodeName: "NODE2"}).Node
 		if out, err := invoke[wire.EvictNodeIn, wire.EvictNodeOut](c, 71, wire.EvictNodeIn{Node: n}); err == nil && out.Status == 0 {
@@ -64,12 +63,12 @@ func TestEvictionGivenUp(t *testing.T) {
 	}
 }
 
-// A group whose deletion comes to nothing after its resources were stopped is not kept stopped.
+// If a group's deletion fails after its resources were stopped, the group is not held offline.
 func TestDeletionGivenUp(t *testing.T) {
 	t.Parallel()
 	w := newPair(t)
 	w.online(w.in(w.makeGroup(t, "Doomed")))
-	v := &vacater{wrong: func() (uint32, error) { return 0, clusdb.ErrOutcomeUnknown }}
+	v := &failingEngine{wrong: func() (uint32, error) { return 0, clusdb.ErrOutcomeUnknown }}
 	w.use(v)
 	g := must[wire.OpenGroupOut](t, w.client, 41, wire.OpenGroupIn{GroupName: "Doomed"}).Group
 	if out, err := invoke[wire.DeleteGroupIn, wire.DeleteGroupOut](w.client, 43, wire.DeleteGroupIn{Group: g, Force: 1}); err == nil && out.Status == 0 {
@@ -80,8 +79,8 @@ func TestDeletionGivenUp(t *testing.T) {
 	}
 }
 
-// use puts another engine in place of that of this node.
-func (w *world) use(v *vacater) {
+// use replaces this node's engine.
+func (w *world) use(v *failingEngine) {
 	w.t.Helper()
 	v.Engine = w.live.engine
 	ifaces, err := New(Config{DB: w.db, Engine: v, NodeName: testNode, Logger: zerolog.Nop()})
@@ -91,7 +90,7 @@ func (w *world) use(v *vacater) {
 	w.live.iface = ifaces[0]
 }
 
-// A resource whose only possible owner is evicted runs on no other node until a client allows that.
+// A resource whose only possible owner is evicted runs on no other node until a client allows it.
 func TestEviction(t *testing.T) {
 	t.Parallel()
 	w := newPair(t)
@@ -108,8 +107,8 @@ func TestEviction(t *testing.T) {
 	w.until(t, "online", r, failover.ResourceOnline)
 }
 
-// A resource that has failed and may still run is neither deleted nor taken to another node, where
-// it could run beside itself. A group that is deleted by force waits until it is stopped.
+// A failed resource that may still be running can be neither deleted nor moved, because it could
+// then run twice. A forced deletion of its group waits until it has stopped.
 func TestFailedButRunning(t *testing.T) {
 	t.Parallel()
 	w := newPair(t)
@@ -126,8 +125,8 @@ func TestFailedButRunning(t *testing.T) {
 	wantStatus(t, "delete", must[wire.DeleteResourceOut](t, w.client, 10, wire.DeleteResourceIn{Resource: r}).Status, win32.ErrResourceOnline)
 	move := wire.ChangeResourceGroupIn{Resource: r, Group: other}
 	wantStatus(t, "to a group on another node", must[wire.ChangeResourceGroupOut](t, w.client, 25, move).Status, win32.ErrResourceOnline)
-	v := new(vacater)
-	v.wrong = func() (uint32, error) { // nothing is: it can be stopped now
+	v := new(failingEngine)
+	v.wrong = func() (uint32, error) { // no failure: the resource can now be stopped
 		w.release()
 		return w.live.engine.Do(t.Context(), registry.Who{}, v.last)
 	}
@@ -139,31 +138,31 @@ func TestFailedButRunning(t *testing.T) {
 	}
 }
 
-// phoenix is an engine whose resource comes back just after somebody has seen it stopped, until its
-// group is held.
-type phoenix struct {
+// restartingEngine is an engine whose resource restarts just after it was seen stopped, until its group is
+// held.
+type restartingEngine struct {
 	admin.NoEngine
 	looks int
 	held  bool
 }
 
-func (p *phoenix) Do(context.Context, registry.Who, failover.Request) (uint32, error) {
+func (p *restartingEngine) Do(context.Context, registry.Who, failover.Request) (uint32, error) {
 	p.held = true
 	return 0, nil
 }
 
-func (p *phoenix) ViewResource(*registry.Tx, string) (*failover.ResourceLive, error) {
+func (p *restartingEngine) ViewResource(*registry.Tx, string) (*failover.ResourceLive, error) {
 	if p.looks++; p.looks == 1 || p.held {
 		return nil, nil
 	}
 	return &failover.ResourceLive{State: failover.ResourceOnlinePending}, nil
 }
 
-// A group is deleted by force also when a member restarts at that moment.
-func TestDeleteWhatRestarts(t *testing.T) {
+// A forced deletion of a group succeeds even if a resource restarts at that moment.
+func TestDeleteRestartingGroup(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
-	ifaces, err := New(Config{DB: s.db, Engine: new(phoenix), NodeName: testNode, Logger: zerolog.Nop()})
+	ifaces, err := New(Config{DB: s.db, Engine: new(restartingEngine), NodeName: testNode, Logger: zerolog.Nop()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,9 +13,9 @@ import (
 	"clusd/opnums/win32"
 )
 
-// The type of a resource judges private properties before they are stored, together with those that
-// are there; a list of which one is wrong changes nothing. Why is in the log, and told to who asks.
-func TestTypeJudgesProperties(t *testing.T) {
+// The resource type validates new private properties together with the stored ones. A list with one
+// invalid property changes nothing. The reason is logged, and a client can ask for it.
+func TestTypeValidatesProperties(t *testing.T) {
 	t.Parallel()
 	s := newLiveServer(t)
 	var log bytes.Buffer

@@ -13,8 +13,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// FuzzDispatch: any bytes for any method are answered or faulted, and an answer is well formed. The
-// handles in front of a request are made valid, since no fuzzer would guess them.
+// FuzzDispatch sends arbitrary bytes to any method, which must return a fault or a well-formed
+// response. The request's leading handles are made valid, because a fuzzer cannot guess them.
 func FuzzDispatch(f *testing.F) {
 	s := newServer(f)
 	tab, err := rows()
@@ -26,7 +26,7 @@ func FuzzDispatch(f *testing.F) {
 			if o == nil {
 				continue
 			}
-			if stub, aerr := ndr.Append(nil, format, o.frame().request()); aerr == nil { // else sizes do not agree
+			if stub, aerr := ndr.Append(nil, format, o.frame().request()); aerr == nil { // fails if the size fields are inconsistent
 				f.Add(o.opnum, format.Syntax == ndr.NDR64, o.opnum%2 == 0, stub)
 			}
 		}
@@ -67,19 +67,19 @@ func FuzzDispatch(f *testing.F) {
 			return
 		}
 		if n, err := ndr.Decode(reply, c.format, o.frame().response()); err != nil || n != len(reply) {
-			t.Fatalf("opnum %d: answer % x: read %d octets: %v", opnum, reply, n, err)
+			t.Fatalf("opnum %d: answer % x: read %d bytes: %v", opnum, reply, n, err)
 		}
 	})
 }
 
-// patchHandles puts valid handles where the first and the second of a request stand.
+// patchHandles overwrites a request's first and second handle with valid ones.
 func patchHandles(t *testing.T, c *client, o *op, objects []object, id registry.KeyID, stub []byte) {
 	t.Helper()
 	if o == nil {
 		return
 	}
 	for i, h := range o.shape.handles {
-		if len(stub) < 20*(i+1) || stub[20*i]%16 == 15 { // now and then leave it
+		if len(stub) < 20*(i+1) || stub[20*i]%16 == 15 { // sometimes keep the invalid handle
 			return
 		}
 		var obj any = &cluster{admin.LevelAll}

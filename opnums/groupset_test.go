@@ -150,8 +150,8 @@ func TestGroupSetDependencies(t *testing.T) {
 	wantStatus(t, "global on one that is not, by an expression", express("T", "[S]"), win32.ErrInvalidParameter)
 }
 
-// Groups of a global set wait for no other global one. One that leaves it does, so it may not while
-// a global set waits for it.
+// Groups in a global set do not wait for other global sets. A group that leaves its set does, so it
+// cannot leave while a global set depends on it.
 func TestLeaveGlobalSets(t *testing.T) {
 	t.Parallel()
 	w := newSets(t)

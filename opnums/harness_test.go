@@ -28,7 +28,7 @@ const (
 	testNode    = "NODE1"
 )
 
-// formats are the ways in which a test's stubs travel.
+// formats returns the stub formats by name.
 func formats() map[string]ndr.Format {
 	return map[string]ndr.Format{
 		"NDR":   {Syntax: ndr.NDR20, Version: 3},
@@ -45,7 +45,7 @@ func nobody() *auth.Identity {
 	return &auth.Identity{User: "guest", SID: "S-1-5-21-1-2-3-2000", Groups: []string{auth.SIDAuthenticatedUsers}}
 }
 
-// reader has Read where the cluster's descriptor gives it.
+// reader returns an identity that has Read access if the cluster's descriptor grants it.
 func reader() *auth.Identity {
 	return &auth.Identity{User: "reader", SID: "S-1-5-21-1-2-3-4000", Groups: []string{auth.SIDAuthenticatedUsers}}
 }
@@ -54,7 +54,7 @@ func backupOperator() *auth.Identity {
 	return &auth.Identity{User: "backup", SID: "S-1-5-21-1-2-3-3000", Groups: []string{"S-1-5-32-551"}}
 }
 
-// unhex reads bytes as hexdumps write them; blanks do not count.
+// unhex decodes a hex dump, ignoring white space.
 func unhex(tb testing.TB, s string) []byte {
 	tb.Helper()
 	b, err := hex.DecodeString(strings.Join(strings.Fields(s), ""))
@@ -64,7 +64,7 @@ func unhex(tb testing.TB, s string) []byte {
 	return b
 }
 
-// server is an interface over a database of its own.
+// server is an RPC interface with its own database.
 type server struct {
 	db    *clusdb.DB
 	iface *msrpc.Interface
@@ -125,9 +125,9 @@ func (c *client) raw(ctx context.Context, opnum uint16, stub []byte) ([]byte, er
 	return rpc.Reply, err
 }
 
-// invoke calls a method by its wire structs and checks that the answer is well formed: encoded
-// again it must be the same, which finds bytes that decoding would not miss. The error is the
-// fault, or says what is wrong with the answer.
+// invoke calls a method with its wire structs. It checks that the response is well formed by
+// encoding it again, which also reveals bytes that decoding ignores. The error is the fault, or
+// describes the malformed response.
 func invoke[In, Out any](c *client, opnum uint16, in In) (*Out, error) {
 	stub, err := ndr.Append(nil, c.format, &in)
 	if err != nil {
@@ -142,7 +142,7 @@ func invoke[In, Out any](c *client, opnum uint16, in In) (*Out, error) {
 	out := new(Out)
 	n, err := ndr.Decode(reply, f, out)
 	if err != nil || n != len(reply) {
-		return nil, fmt.Errorf("answer % x: read %d of %d octets: %w", reply, n, len(reply), err)
+		return nil, fmt.Errorf("answer % x: read %d of %d bytes: %w", reply, n, len(reply), err)
 	}
 	if again, err := ndr.Append(nil, f, out); err != nil || !bytes.Equal(again, reply) {
 		return nil, fmt.Errorf("answer % x became % x: %w", reply, again, err)
@@ -150,7 +150,7 @@ func invoke[In, Out any](c *client, opnum uint16, in In) (*Out, error) {
 	return out, nil
 }
 
-// must is invoke for calls that are not faulted.
+// must is like invoke, for calls that must not fault.
 func must[Out, In any](tb testing.TB, c *client, opnum uint16, in In) *Out {
 	tb.Helper()
 	out, err := invoke[In, Out](c, opnum, in)

@@ -40,7 +40,7 @@ func keySDDL(tb testing.TB, c *client, h wire.HKey, info uint32) string {
 	size := out.Descriptor.InSize
 	in.Descriptor = wire.SecurityDescriptor{Descriptor: []byte{}, InSize: size - 1}
 	if out = must[wire.GetKeySecurityOut](tb, c, 40, in); win32.Status(out.Status) != win32.ErrInsufficientBuffer || out.Descriptor.InSize != size {
-		tb.Fatalf("one octet less: %+v", *out)
+		tb.Fatalf("a buffer one byte too small: %+v", *out)
 	}
 	in.Descriptor.InSize = size + 10
 	out = must[wire.GetKeySecurityOut](tb, c, 40, in)
@@ -75,7 +75,7 @@ func TestKeySecurity(t *testing.T) {
 		t.Fatal(got)
 	}
 	if got := keySDDL(t, c, h, 7); got != "O:BAG:BAD:(A;CI;KA;;;BA)(A;CI;KR;;;AU)" {
-		t.Errorf("only the list was to change: %s", got)
+		t.Errorf("only the DACL should have changed: %s", got)
 	}
 	if got := keySDDL(t, c, child, 4); got != "D:AI(A;CIID;KA;;;BA)(A;CIID;KR;;;AU)" {
 		t.Errorf("child: %s", got)
@@ -106,11 +106,11 @@ func TestGetKeySecurityHugeBuffer(t *testing.T) {
 		t.Fatal(err)
 	}
 	const size, maxCount = 20 + 4 + 4, 20 + 4 + 4 + 4 + 4
-	for _, claim := range []uint32{4096, maxSize} { // as many bytes as that are promised, none sent
+	for _, claim := range []uint32{4096, maxSize} { // the request claims this size but sends no bytes
 		binary.LittleEndian.PutUint32(stub[size:], claim)
 		binary.LittleEndian.PutUint32(stub[maxCount:], claim)
 		if _, err = c.raw(t.Context(), 40, stub); err != nil {
-			t.Errorf("%d octets: %v", claim, err)
+			t.Errorf("%d bytes: %v", claim, err)
 		}
 	}
 	binary.LittleEndian.PutUint32(stub[size:], maxSize+1)
@@ -150,7 +150,7 @@ func TestCreateKeySecurity(t *testing.T) {
 		t.Errorf("bad descriptor: %+v", *out)
 	}
 	if out := must[wire.OpenKeyOut](t, c, 30, wire.OpenKeyIn{Key: h, SubKey: "bad", DesiredAccess: 1}); win32.Status(out.Status) != win32.ErrFileNotFound {
-		t.Errorf("the key was made: %+v", *out)
+		t.Errorf("the key was created: %+v", *out)
 	}
 	none := must[wire.CreateKeyOut](t, c, 29, wire.CreateKeyIn{
 		Key: h, SubKey: "none", DesiredAccess: maximumAllowed, SecurityAttributes: &wire.SecurityAttributes{},
@@ -160,8 +160,8 @@ func TestCreateKeySecurity(t *testing.T) {
 	}
 }
 
-// samDesired is judged by the key's own descriptor, on top of the caller's level in the cluster.
-// What the descriptor withholds, no handle gives.
+// samDesired is checked against the key's own descriptor, in addition to the caller's access level
+// in the cluster. No handle grants a right that the descriptor withholds.
 func TestDesiredAccessOfKeys(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -171,7 +171,7 @@ func TestDesiredAccessOfKeys(t *testing.T) {
 	own := must[wire.SetKeySecurityOut](t, adm, 39, wire.SetKeySecurityIn{
 		Key: root, SecurityInformation: 4, Descriptor: wireDescriptor(sddlOctets(t, "D:(A;CI;KA;;;BA)")),
 	})
-	wantStatus(t, "the root's own descriptor", own.Status, 0) // with the default one they would have all rights
+	wantStatus(t, "the root's own descriptor", own.Status, 0) // the default descriptor would grant them all rights
 	created := createWith(t, adm, root, "Lock", sddlOctets(t, "D:P(A;CI;KA;;;BA)(A;CI;KR;;;AU)"), maximumAllowed)
 	if created.Status != 0 {
 		t.Fatalf("%+v", *created)
@@ -185,7 +185,7 @@ func TestDesiredAccessOfKeys(t *testing.T) {
 	if out := must[wire.GetRootKeyOut](t, c, 28, wire.GetRootKeyIn{DesiredAccess: keyRead}); *out != (wire.GetRootKeyOut{Status: 5}) {
 		t.Errorf("root: %+v", *out)
 	}
-	above := must[wire.GetRootKeyOut](t, c, 28, wire.GetRootKeyIn{}) // no right at all is no right denied
+	above := must[wire.GetRootKeyOut](t, c, 28, wire.GetRootKeyIn{}) // requesting no rights cannot be denied
 	if above.Status != 0 {
 		t.Fatalf("root with no rights: %+v", *above)
 	}
@@ -200,7 +200,7 @@ func TestDesiredAccessOfKeys(t *testing.T) {
 		{"Lock", keyRead, 0},
 		{"Lock", 0x80000000, 0}, // GENERIC_READ
 		{"Lock", maximumAllowed, 0},
-		{"Lock", keyRead | 0x100, 0}, // KEY_WOW64_64KEY says nothing here
+		{"Lock", keyRead | 0x100, 0}, // KEY_WOW64_64KEY is ignored
 		{"Lock", keyRead | 2, win32.ErrAccessDenied},
 		{"Lock", 0x40000000, win32.ErrAccessDenied},
 		{"Lock", 0x10000000, win32.ErrAccessDenied},
@@ -265,7 +265,7 @@ func TestDesiredAccessOfKeys(t *testing.T) {
 	}
 }
 
-// Who has no rights in the cluster can do nothing with the registry, handles or not.
+// A caller without rights in the cluster cannot use the registry, even with valid handles.
 func TestRegistryDenied(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -306,15 +306,15 @@ func TestRegistryDenied(t *testing.T) {
 	}
 }
 
-// While nobody has said who may use a key, its rights are those in the cluster: also of accounts
-// that are no Administrators.
+// A key without its own descriptor grants the caller's rights in the cluster, also to accounts
+// outside Administrators.
 func TestKeysFollowTheCluster(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	adm := s.client(administrator())
 	mustSet(t, adm, mustCreate(t, adm, rootKey(t, adm), `Above\Below`), "v", 3, nil)
 	createWith(t, adm, rootKey(t, adm), "Closed", sddlOctets(t, "D:P(A;CI;KA;;;BA)(A;CI;KA;;;SY)"), maximumAllowed)
-	createWith(t, adm, rootKey(t, adm), "Narrow", sddlOctets(t, "D:P(A;;KA;;;BA)"), maximumAllowed) // hands nothing down
+	createWith(t, adm, rootKey(t, adm), "Narrow", sddlOctets(t, "D:P(A;;KA;;;BA)"), maximumAllowed) // has no inheritable entries
 	for _, path := range []string{`Closed\Below`, `Narrow\Below`} {
 		mustCreate(t, adm, rootKey(t, adm), path)
 	}

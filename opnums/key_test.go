@@ -86,7 +86,7 @@ func TestRegistry(t *testing.T) {
 	}
 }
 
-// Every type that may be stored comes back as it was; the empty name is the default value.
+// Every storable value type is read back unchanged. The empty name is the default value.
 func TestValueTypes(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())
@@ -132,21 +132,21 @@ func TestValueSizes(t *testing.T) {
 	} {
 		got := query(t, c, h, q.name, q.size)
 		if !bytes.Equal(got.Data, q.want.Data) || got.DataSize != q.size {
-			t.Errorf("%s in %d octets: data % x of %d", q.name, q.size, got.Data, got.DataSize)
+			t.Errorf("%s in %d bytes: data % x of %d", q.name, q.size, got.Data, got.DataSize)
 		}
 		if got.Type != q.want.Type || got.Required != q.want.Required || got.Status != q.want.Status {
-			t.Errorf("%s in %d octets: %+v", q.name, q.size, *got)
+			t.Errorf("%s in %d bytes: %+v", q.name, q.size, *got)
 		}
 	}
-	// The bytes asked for are sent whatever the result, so there is a limit on them.
+	// The response always has the requested size, so that size is limited.
 	_, err := invoke[wire.QueryValueIn, wire.QueryValueOut](c, 34, wire.QueryValueIn{Key: h, ValueName: "five", DataSize: maxOut + 1})
-	wantFault(t, "2 MiB and one octet", err, msrpc.FaultNoMemory)
+	wantFault(t, "2 MiB and one byte", err, msrpc.FaultNoMemory)
 	wantStatus(t, "2 MiB", query(t, c, h, "five", maxOut).Status, 0)
 
 	largest := bytes.Repeat([]byte{7}, registry.MaxValueSize)
 	mustSet(t, c, h, "largest", 3, largest)
 	if out := query(t, c, h, "largest", registry.MaxValueSize); out.Status != 0 || !bytes.Equal(out.Data, largest) {
-		t.Errorf("1 MiB: status %d, %d octets", out.Status, len(out.Data))
+		t.Errorf("1 MiB: status %d, %d bytes", out.Status, len(out.Data))
 	}
 	wantStatus(t, "more than 1 MiB", set(t, c, h, "more", 3, append(largest, 1)), win32.ErrNoSystemResources)
 }
@@ -179,7 +179,7 @@ func enumKeys(tb testing.TB, c *client, h wire.HKey) (list []string) {
 	}
 }
 
-// Values come in order of creation, keys in order of their upper-case names.
+// Values are listed in creation order, and keys in the order of their upper-case names.
 func TestEnumerationOrder(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())
@@ -188,7 +188,7 @@ func TestEnumerationOrder(t *testing.T) {
 		mustSet(t, c, h, name, 3, []byte(name))
 		mustCreate(t, c, h, name)
 	}
-	mustSet(t, c, h, "C", 1, nil) // a new value in the old place
+	mustSet(t, c, h, "C", 1, nil) // an overwritten value keeps its position
 	if got, want := strings.Join(enumValues(t, c, h), " "), "b=3:62 C=1: a=3:61 _=3:5f Ä=3:c384 Z=3:5a"; got != want {
 		t.Errorf("values %s, want %s", got, want)
 	}
@@ -250,7 +250,7 @@ func TestEnumValueSizes(t *testing.T) {
 		got := must[wire.EnumValueOut](t, c, 36, wire.EnumValueIn{Key: h, DataSize: size})
 		if got.ValueName != want.ValueName || got.Type != want.Type || !bytes.Equal(got.Data, want.Data) || got.DataSize != want.DataSize ||
 			got.TotalSize != want.TotalSize || got.Status != want.Status {
-			t.Errorf("in %d octets: %+v", size, *got)
+			t.Errorf("in %d bytes: %+v", size, *got)
 		}
 	}
 	if out := must[wire.EnumValueOut](t, c, 36, wire.EnumValueIn{Key: h, Index: 1}); win32.Status(out.Status) != win32.ErrNoMoreItems {
@@ -283,7 +283,7 @@ func TestQueryInfoKey(t *testing.T) {
 	}
 }
 
-// Who changed what, from where, by which method, is in the history.
+// The history records each change with its user, address and method.
 func TestHistory(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -360,7 +360,7 @@ func TestDeleteKey(t *testing.T) {
 	}
 }
 
-// What was open when its key was deleted says so, in every method.
+// Every method reports that the key of an open handle was deleted.
 func TestDeletedKey(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())

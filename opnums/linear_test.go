@@ -14,7 +14,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// registryState is all that the concurrent clients touch: two values of a key, and a sub-key with a
+// registryState is the state that the clients change: two values of a key, and a subkey with one
 // value. "-" means absent.
 type registryState struct{ v, w, sub, subV string }
 
@@ -26,7 +26,7 @@ type registryCall struct {
 	data string
 }
 
-// step is what a call does to the state and what it answers.
+// step returns the state after a call, and the call's result.
 func (s registryState) step(c registryCall) (registryState, string) {
 	switch c.kind {
 	case "set v":
@@ -67,7 +67,7 @@ func kinds() []string {
 	return []string{"set v", "set w", "delete v", "query w", "batch", "failing batch", "create", "delete", "fill", "read", "count"}
 }
 
-// do carries a call out over the dispatcher and gives its answer in the words of step.
+// do performs a call through the dispatcher, and returns its result in the form that step uses.
 func (r registryCall) do(tb testing.TB, c *client, h wire.HKey) string {
 	tb.Helper()
 	switch r.kind {
@@ -129,7 +129,7 @@ func registryHistory() porcupine.Model {
 	}
 }
 
-// Clients at work at the same time see one registry that does one thing after the other.
+// The registry is linearizable for concurrent clients.
 func TestRegistryLinearizable(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -165,7 +165,7 @@ func TestRegistryLinearizable(t *testing.T) {
 	}
 }
 
-// The checker must reject what is wrong: a read that misses half of a batch.
+// The checker rejects a read that sees only half of a batch.
 func TestHistoryCheckerRejects(t *testing.T) {
 	t.Parallel()
 	history := []porcupine.Operation{

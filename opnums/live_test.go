@@ -23,7 +23,7 @@ import (
 	"clusd/resmon"
 )
 
-// liveServer is a server with an engine, whose resources run nowhere but say that they do.
+// liveServer is a server with a real engine and simulated resources.
 type liveServer struct {
 	*server
 	monitor *fakemon.Monitor
@@ -39,11 +39,11 @@ func newLiveServer(tb testing.TB) *liveServer {
 	return l
 }
 
-// startLive returns at once; script is what the commands of the monitor come to.
+// startLive starts the server without waiting. script decides the outcome of each monitor command.
 func startLive(tb testing.TB, script func(resmon.Command) fakemon.Behaviour) *liveServer {
 	tb.Helper()
 	s := newServer(tb)
-	s.edit(tb, func(tx *registry.Tx) error { // leases that do not end because the machine is slow
+	s.edit(tb, func(tx *registry.Tx) error { // long leases, so that a slow machine does not expire them
 		return errors.Join(tx.SetDWord(registry.Root, schema.ValSameSubnetDelay, 2000), tx.SetDWord(registry.Root, schema.ValSameSubnetThreshold, 30))
 	})
 	l := &liveServer{server: s, monitor: fakemon.New(nil, nil)}
@@ -78,8 +78,8 @@ func (c *client) clusterName(tb testing.TB) wire.HRes {
 	return must[wire.OpenResourceOut](tb, c, 8, wire.OpenResourceIn{ResourceName: "Cluster Name"}).Resource
 }
 
-// An action that is committed while the node has still to prove that nothing runs there is carried
-// out once it has, though nothing in the database changes any more.
+// An action may be committed before the node has proved that no resources run on it. The action
+// runs after the proof, even though the database does not change again.
 func TestActionBeforeProof(t *testing.T) {
 	t.Parallel()
 	s := startLive(t, func(c resmon.Command) fakemon.Behaviour { return fakemon.Behaviour{Hold: c.Kind == resmon.Check} })
@@ -125,9 +125,9 @@ func (c *client) until(tb testing.TB, what string, h any, want uint32) {
 	}
 }
 
-// settled makes a call that waits for what comes of it, and gives its status. With a slow disk it
-// leaves the client with ERROR_IO_PENDING, after settleTime and no sooner: then it is made again,
-// which is refused as long as the first one goes on.
+// settled makes a call that waits for its result, and returns the status. With a slow disk the call
+// may return ERROR_IO_PENDING, but only after settleTime. It is then repeated, and is refused until
+// the first call has finished.
 func settled[Out, In any](tb testing.TB, c *client, opnum uint16, in In) (code uint32) {
 	tb.Helper()
 	late := false
@@ -168,7 +168,7 @@ func (s *server) persistent(tb testing.TB, container, name string) uint32 {
 	return state
 }
 
-// One resource goes through its states; what is asked is recorded, also when it changes nothing.
+// A resource goes through all its states. Each request is recorded, even if it changes nothing.
 func TestResourceStates(t *testing.T) {
 	t.Parallel()
 	s := newLiveServer(t)
@@ -216,7 +216,7 @@ func TestResourceStates(t *testing.T) {
 	}
 }
 
-// A group goes through its states, and goes with what runs in it when it is deleted by force.
+// A group goes through all its states. A forced deletion also removes its running resources.
 func TestGroupStates(t *testing.T) {
 	t.Parallel()
 	s := newLiveServer(t)
@@ -246,7 +246,7 @@ func TestGroupStates(t *testing.T) {
 	}
 }
 
-// A paused node brings nothing online, but for what is needed; its state and its drain are told.
+// A paused node brings only essential resources online. It reports its state and its drain status.
 func TestPausedNode(t *testing.T) {
 	t.Parallel()
 	s := newLiveServer(t)
@@ -256,7 +256,7 @@ func TestPausedNode(t *testing.T) {
 	state := func() uint32 {
 		return must[wire.GetNodeStateOut](t, c, 68, wire.GetNodeStateIn{Node: n}).State
 	}
-	for range 2 { // to pause again is no error
+	for range 2 { // pausing twice is not an error
 		wantStatus(t, "pause", must[wire.PauseNodeOut](t, c, 69, wire.PauseNodeIn{Node: n}).Status, 0)
 	}
 	if got := state(); got != admin.NodePaused {
@@ -273,7 +273,7 @@ func TestPausedNode(t *testing.T) {
 	c.until(t, "what was asked for meanwhile", r, failover.ResourceOnline)
 }
 
-// Questions about decisions come through a control code; what is no question is refused.
+// Clients query the engine's decisions through a control code. A malformed query is refused.
 func TestAsk(t *testing.T) {
 	t.Parallel()
 	s := newLiveServer(t)

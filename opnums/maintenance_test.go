@@ -12,9 +12,9 @@ import (
 	"clusd/opnums/wire"
 )
 
-// A disk goes into maintenance and back, and tells of it in the long form, which begins with the
-// short one. The modes that unmount it below a resource that stays online are refused, since
-// nothing carries them out ([MS-CMRP] 2.2.2.6).
+// A disk enters and leaves maintenance mode, and reports it in the extended structure, which starts
+// with the short one. The modes that unmount a disk while it stays online are refused, because they
+// are not implemented ([MS-CMRP] 2.2.2.6).
 func TestMaintenanceModes(t *testing.T) {
 	t.Parallel()
 	s := newLiveServer(t)
@@ -36,7 +36,7 @@ func TestMaintenanceModes(t *testing.T) {
 			t.Errorf("mode %d: the property is % x", mode, got)
 		}
 		if wrong := set(1 - now); wrong != uint32(win32.ErrInvalidParameter) {
-			t.Errorf("mode %d: the property is set to the other mode, which nothing carries out: %v", mode, win32.Status(wrong))
+			t.Errorf("mode %d: the property accepts the unimplemented mode: %v", mode, win32.Status(wrong))
 		}
 		for _, room := range []uint32{maintenanceInfo, maintenanceInfoEx} {
 			got := c.ctl(t, disk, 0x010001e1, nil, room)
@@ -76,7 +76,7 @@ func TestMaintenanceModes(t *testing.T) {
 
 	wantStatus(t, "property", set(maintenanceUncluster), win32.ErrInvalidParameter)
 
-	// An earlier version has left a disk in a mode that it did not carry out.
+	// An earlier version may have stored a mode that it did not implement.
 	id := registry.DecodeSZ(c.ask(t, disk, 0x01000039, nil))
 	if code, err := s.engine.Do(t.Context(), registry.Who{}, failover.Request{Kind: failover.RequestSetMaintenance, Object: id, Value: maintenanceUncluster}); code != 0 || err != nil {
 		t.Fatal(code, err)

@@ -13,8 +13,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// requests has a request for each method whose empty one is refused for what it says, before
-// anybody looks at objects or callers.
+// requests returns a valid request for each method that rejects an empty request before it checks
+// objects or callers.
 func requests() map[uint16]any {
 	return map[uint16]any{
 		2:   &wire.SetClusterNameIn{NewClusterName: "OTHER"},
@@ -37,7 +37,7 @@ func requests() map[uint16]any {
 	}
 }
 
-// send calls a method with the given objects behind the handles of a request, and gives its status.
+// send calls a method with handles for the given objects, and returns its status.
 func (c *client) send(tb testing.TB, o *op, objects []any) (win32.Status, error) {
 	tb.Helper()
 	request := requests()[o.opnum]
@@ -67,7 +67,7 @@ func (c *client) answerTo(tb testing.TB, o *op, request any) (win32.Status, erro
 	}
 	answer := o.frame().response()
 	if n, err := ndr.Decode(reply, c.format, answer); err != nil || n != len(reply) {
-		tb.Fatalf("%s: answer % x: read %d octets: %v", o.name, reply, n, err)
+		tb.Fatalf("%s: answer % x: read %d bytes: %v", o.name, reply, n, err)
 	}
 	return win32.Status(reflect.ValueOf(answer).Elem().Field(o.shape.status).Uint()), nil
 }
@@ -86,9 +86,9 @@ func eachMethod(t *testing.T, test func(t *testing.T, o *op)) {
 	}
 }
 
-// stand returns objects for the handles of a method: those of list, whose levels and ids may be
+// stubObjects returns an object from list for each handle of a method. Their access levels and IDs may be
 // wrong on purpose.
-func stand(t *testing.T, o *op, list []object, held admin.Level) []any {
+func stubObjects(t *testing.T, o *op, list []object, held admin.Level) []any {
 	t.Helper()
 	var objects []any
 	for _, h := range o.shape.handles {
@@ -96,7 +96,7 @@ func stand(t *testing.T, o *op, list []object, held admin.Level) []any {
 		if h.object == reflect.TypeFor[*key]() {
 			obj = &key{id: registry.Root, rights: ^sd.Mask(0)}
 		}
-		if p := standPort(o, h.object); p != nil {
+		if p := stubPort(o, h.object); p != nil {
 			obj = p
 		}
 		for _, x := range list {
@@ -110,8 +110,8 @@ func stand(t *testing.T, o *op, list []object, held admin.Level) []any {
 	return objects
 }
 
-// A handle of another kind, a closed one and a null one are faults, in both syntaxes; only Close
-// tells of a null handle by a status.
+// A handle of the wrong type, a closed handle and a null handle cause a fault in both syntaxes.
+// Only the Close methods return a status for a null handle.
 func TestWrongHandles(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -125,14 +125,14 @@ func TestWrongHandles(t *testing.T) {
 				if h.object == nil {
 					continue
 				}
-				objects := stand(t, o, list, admin.LevelAll)
+				objects := stubObjects(t, o, list, admin.LevelAll)
 				objects[i] = &struct{ group }{}
 				_, err := c.send(t, o, objects)
 				wantFault(t, name+": wrong kind", err, msrpc.FaultContextMismatch)
 
 				request := o.frame().request()
 				for j, at := range o.shape.handles {
-					handle, herr := c.assoc.NewHandle(c.iface, stand(t, o, list, admin.LevelAll)[j], nil)
+					handle, herr := c.assoc.NewHandle(c.iface, stubObjects(t, o, list, admin.LevelAll)[j], nil)
 					if herr != nil {
 						t.Fatal(herr)
 					}
@@ -156,9 +156,10 @@ func TestWrongHandles(t *testing.T) {
 	})
 }
 
-// Who has no rights is denied; who has Read, by the cluster's descriptor or by backup privilege, is
-// denied what changes something, and nothing else; who has All is denied nothing. The two kinds of
-// Read differ only for groups with shared volumes, which there are none of.
+// A caller without rights is denied every method. A caller with Read access, from the cluster's
+// descriptor or the backup privilege, is denied exactly the modifying methods. A caller with All is
+// denied nothing. The two kinds of Read differ only for groups with shared volumes, which clusd
+// lacks.
 func TestAccessOfMethods(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -176,8 +177,8 @@ func TestAccessOfMethods(t *testing.T) {
 		check := func(denied bool, callers ...caller) {
 			t.Helper()
 			for _, x := range callers {
-				objects := stand(t, o, list, x.held)
-				if o.access == wait { // for ever, unless the port is closed
+				objects := stubObjects(t, o, list, x.held)
+				if o.access == wait { // blocks until the port is closed
 					x.c.attach(t, objects[0])
 					objects[0].(interface{ rundown() }).rundown()
 				}
@@ -190,7 +191,7 @@ func TestAccessOfMethods(t *testing.T) {
 				}
 			}
 		}
-		check(o.access != free && o.access != release, stranger) // who has a handle had a right
+		check(o.access != free && o.access != release, stranger) // holding a handle implies an earlier right
 		switch o.access {
 		case free, read, scan, lists, wait, open, release, control, enroll:
 			check(false, readers...)
@@ -201,13 +202,13 @@ func TestAccessOfMethods(t *testing.T) {
 	})
 }
 
-// The object of a handle may be gone: methods say so, each class in its own way.
+// Methods report that a handle's object was deleted, with a status that depends on its class.
 func TestDeletedObjects(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	c := s.client(administrator())
 	list := s.someObjects(t)
-	gone := map[[2]int]win32.Status{ // by opnum and handle; else as missingOf
+	gone := map[[2]int]win32.Status{ // by opnum and handle; the default is missingOf
 		{9, 0}: win32.ErrGroupNotFound, {52, 1}: win32.ErrClusterNodeNotFound, {133, 1}: win32.ErrClusterNodeNotFound, {127, 1}: win32.ErrHostNodeNotAvailable,
 		{177, 0}: win32.ErrGroupsetNotFound,
 	}
@@ -217,10 +218,10 @@ func TestDeletedObjects(t *testing.T) {
 			return
 		}
 		for i := range o.shape.handles {
-			objects := stand(t, o, list, admin.LevelAll)
+			objects := stubObjects(t, o, list, admin.LevelAll)
 			obj, ok := objects[i].(interface{ self() *object })
 			if !ok {
-				continue // of a key, or the cluster, which never goes
+				continue // a key, or the cluster, which cannot be deleted
 			}
 			obj.self().Key, obj.self().ID = 1<<40, "gone"
 			want, special := gone[[2]int{int(o.opnum), i}]

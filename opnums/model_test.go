@@ -40,7 +40,7 @@ func (k *modelKey) sub(name string) *modelKey {
 	return nil
 }
 
-// find walks a path; nil if it leads nowhere.
+// find returns the key at a path, or nil.
 func (k *modelKey) find(path string) *modelKey {
 	for name := range strings.SplitSeq(path, `\`) {
 		if k != nil && path != "" {
@@ -113,7 +113,7 @@ func (k *modelKey) unset(name string) win32.Status {
 	return 0
 }
 
-// clone copies the tree and says where each key went.
+// clone copies the tree, and records each key's copy in the map.
 func (k *modelKey) clone(parent *modelKey, to map[*modelKey]*modelKey) *modelKey {
 	c := &modelKey{name: k.name, parent: parent, values: slices.Clone(k.values)}
 	to[k] = c
@@ -158,7 +158,7 @@ func expect(t *rapid.T, what string, got uint32, want win32.Status) bool {
 	return want == 0
 }
 
-// orGone is want, unless the key of the handle is deleted.
+// orGone returns want, unless the handle's key was deleted.
 func (h modelHandle) orGone(want win32.Status) win32.Status {
 	if h.key.gone {
 		return win32.ErrKeyDeleted
@@ -295,7 +295,7 @@ func drawCommand(t *rapid.T) BatchCommand {
 	return BatchCommand{Type: BatchSetValue, ValueType: rapid.SampledFrom([]uint32{0, 4}).Draw(t, "type"), Name: "v"}
 }
 
-// batch executes a batch on a copy of the model, which takes the place of the model if it succeeds.
+// batch applies a batch to a copy of the model, which replaces the model if the batch succeeds.
 func (m *registryModel) batch(t *rapid.T) {
 	h := m.pick(t)
 	commands := rapid.SliceOfN(rapid.Custom(drawCommand), 0, 6).Draw(t, "commands")
@@ -389,7 +389,7 @@ func mustCall[Out, In any](t *rapid.T, c *client, opnum uint16, in In) *Out {
 	return out
 }
 
-// Whatever is done to the registry, through whichever handles, it is what a simple tree would be.
+// After any sequence of calls through any handles, the registry matches a simple tree.
 func TestRegistryModel(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)

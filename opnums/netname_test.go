@@ -10,8 +10,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// A Network Name has one name in DNS and one in NetBIOS, whichever of them it was made with
-// ([MS-CMRP] 3.1.4.3.1.30 and 32).
+// A Network Name has both a DNS name and a NetBIOS name, whichever of the two was set ([MS-CMRP]
+// 3.1.4.3.1.30 and 32).
 func TestOneNameGiven(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())
@@ -54,7 +54,7 @@ func TestOneNameGiven(t *testing.T) {
 	}
 }
 
-// A name that is given for the type is that of its resources without one ([MS-CMRP] 3.1.1.9.1).
+// A name that is set on the resource type is the default for its resources ([MS-CMRP] 3.1.1.9.1).
 func TestNameOfType(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())

@@ -13,8 +13,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// Clients are not taken off a network on which a resource has an address, by its property Network
-// or by its subnet.
+// A network cannot be closed to clients while a resource has an address on it, by its Network
+// property or by its subnet.
 func TestNetworkHasDependents(t *testing.T) {
 	t.Parallel()
 	const set, validate = 0x0540005e, 0x05000061
@@ -45,10 +45,10 @@ func TestNetworkHasDependents(t *testing.T) {
 		{"IP Address", []string{"Network=front"}, true},
 		{"IPv6 Address", []string{"Network=FRONT", "Address=2001:db8::5"}, true},
 		{"IP Address", []string{"Address=203.0.113.5"}, true},
-		{"IP Address", []string{"Address=203.0.113.5", "Network=Former"}, true}, // which is found by its subnet, too
+		{"IP Address", []string{"Address=203.0.113.5", "Network=Former"}, true}, // its subnet also matches
 		{"IP Address", []string{"Address=203.0.113.5", "Network=BACK"}, false},
 		{"IP Address", []string{"Address=198.51.100.5"}, false},
-		{"IP Address", []string{"Address=203.0.113.205"}, false}, // it is on the narrowest
+		{"IP Address", []string{"Address=203.0.113.205"}, false}, // it belongs to the most specific subnet
 		{"IP Address", []string{"Address=203.0.113.205", "Network=FRONT"}, true},
 		{"Generic Service", []string{"Network=FRONT"}, false},
 	} {
@@ -74,13 +74,13 @@ func TestNetworkHasDependents(t *testing.T) {
 		must[wire.DeleteResourceOut](t, c, 10, wire.DeleteResourceIn{Resource: r})
 		c.ask(t, front, set, role(3))
 	}
-	// What is no change is taken: clients send whole lists back.
+	// An unchanged value is accepted, because clients send back whole lists.
 	c.ask(t, front, set, role(1))
 	web := c.makeResource(t, g, "web", "IP Address")
 	c.ask(t, web, 0x01400086, private("Network=FRONT"))
 	c.ask(t, front, set, role(1))
 
-	// The type may have the property for all.
+	// The resource type may set the property for all its resources.
 	c.ask(t, front, set, role(3))
 	s.edit(t, func(tx *registry.Tx) error {
 		key, _, err := tx.CreateKey(registry.Root, `ResourceTypes\IP Address\Parameters`, nil)

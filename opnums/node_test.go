@@ -63,7 +63,8 @@ func TestOpenNodeErrors(t *testing.T) {
 	}
 }
 
-// A level stays with the handle: who lost it keeps what was opened, and nothing else.
+// A handle keeps its access level. A caller who loses access can still use open handles, but cannot
+// open new ones.
 func TestLevelStaysWithHandle(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)

@@ -11,8 +11,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// standPort is a port for tests of all methods; nil for handles of other kinds.
-func standPort(o *op, kind reflect.Type) any {
+// stubPort returns a port for the tests of all methods, or nil for other handle types.
+func stubPort(o *op, kind reflect.Type) any {
 	version := 1
 	if o.opnum == 138 || o.opnum == 139 || o.opnum == 155 {
 		version = 2
@@ -26,7 +26,7 @@ func standPort(o *op, kind reflect.Type) any {
 	return nil
 }
 
-// attach connects a port of standPort with the server.
+// attach connects a port from stubPort to the server.
 func (c *client) attach(tb testing.TB, obj any) {
 	tb.Helper()
 	var p *notify.Port
@@ -55,10 +55,10 @@ func (s *server) hub() *notify.Hub {
 	return s.iface.Handler.(*service).hub
 }
 
-// waits is how long a test waits for what must come.
+// waits is the timeout for anything that must happen.
 const waits = time.Minute
 
-// later calls a method that waits, and gives its answer.
+// later calls a blocking method in the background, and returns a channel for its response.
 func later[Out, In any](tb testing.TB, c *client, opnum uint16, in In) <-chan *Out {
 	tb.Helper()
 	got := make(chan *Out, 1)
@@ -84,7 +84,7 @@ func soon[Out any](tb testing.TB, ch <-chan *Out) *Out {
 	}
 }
 
-// waiting returns when somebody waits for the port.
+// waiting returns once a call is blocked on the port.
 func waiting(tb testing.TB, p *notify.Port) {
 	tb.Helper()
 	for end := time.Now().Add(waits); time.Now().Before(end); time.Sleep(time.Millisecond) {
@@ -143,7 +143,7 @@ func (s *server) set(tb testing.TB, name string, data []byte) {
 	}
 }
 
-// get1 takes the next event of a version 1 port.
+// get1 returns the next event of a version 1 port.
 func (c *client) get1(tb testing.TB, h wire.HNotify) *wire.GetNotifyOut {
 	tb.Helper()
 	out := soon(tb, later[wire.GetNotifyOut](tb, c, 65, wire.GetNotifyIn{Notify: h}))
@@ -151,7 +151,7 @@ func (c *client) get1(tb testing.TB, h wire.HNotify) *wire.GetNotifyOut {
 	return out
 }
 
-// get2 takes events of a version 2 port until one has the flag.
+// get2 reads events from a version 2 port until one has the flag.
 func (c *client) get2(tb testing.TB, h wire.HNotify, flag uint64) wire.Notification {
 	tb.Helper()
 	for {

@@ -16,8 +16,8 @@ import (
 	"clusd/opnums/wire"
 )
 
-// What the engine decides reaches ports: each state once, in order, with the number that a client
-// needs to add itself again, here or on another node.
+// Ports receive each state that the engine decides, once and in order. Each event has the sequence
+// number that a client needs to register again on any node.
 func TestNotifyEngine(t *testing.T) {
 	t.Parallel()
 	l := newLiveServer(t)
@@ -67,7 +67,7 @@ func TestNotifyEngine(t *testing.T) {
 	}
 }
 
-// The names of live records are those that the engine reads.
+// The names of the volatile records are those that the engine reads.
 func TestLiveRecords(t *testing.T) {
 	t.Parallel()
 	l := newLiveServer(t)
@@ -88,7 +88,7 @@ func TestLiveRecords(t *testing.T) {
 	}
 }
 
-// A change of group counts as one of the resource's state.
+// Moving a resource to another group increments its state sequence.
 func TestSequenceOfChangedGroup(t *testing.T) {
 	t.Parallel()
 	c := newLiveServer(t).client(administrator())
@@ -106,12 +106,12 @@ func TestSequenceOfChangedGroup(t *testing.T) {
 	wantStatus(t, "change the group", must[wire.ChangeResourceGroupOut](t, c, 25, wire.ChangeResourceGroupIn{Resource: r, Group: to}).Status, 0)
 	for end := time.Now().Add(waits); number() <= before; {
 		if time.Now().After(end) {
-			t.Fatalf("the number is %d still", before)
+			t.Fatalf("the sequence number is still %d", before)
 		}
 	}
 }
 
-// A port for the properties of a node gets how a drain ends.
+// A port that watches a node's properties receives the result of a drain.
 func TestNotifyDrain(t *testing.T) {
 	t.Parallel()
 	w := newPair(t)
@@ -137,7 +137,7 @@ func TestNotifyDrain(t *testing.T) {
 	}
 }
 
-// A port for a resource type hears of the next one of the name, too.
+// A port for a resource type also receives the events of a later type with the same name.
 func TestNotifyTypeMadeAgain(t *testing.T) {
 	t.Parallel()
 	c, other := newServer(t).newClients()

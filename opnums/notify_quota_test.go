@@ -10,7 +10,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// An account has a bounded number of notification ports, and another is not kept out.
+// The number of notification ports is limited per account, and does not affect other accounts.
 func TestQuotaOfPorts(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -31,8 +31,8 @@ func TestQuotaOfPorts(t *testing.T) {
 	reader.assoc.Close()
 }
 
-// What nobody fetches is bounded for all ports of an account together. Who fetches still hears what
-// is small, and another account everything.
+// Unfetched events are limited for all ports of an account together. A port that is read still
+// receives small events, and other accounts receive everything.
 func TestQuotaOfEvents(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -48,36 +48,36 @@ func TestQuotaOfEvents(t *testing.T) {
 		for queued(p, large) {
 		}
 		if ports = append(ports, p); len(ports) > notify.MaxHeldBytes>>20 {
-			t.Fatalf("%d ports hold %d octets", len(ports), p.Stats().AccountBytes)
+			t.Fatalf("%d ports hold %d bytes", len(ports), p.Stats().AccountBytes)
 		}
 	}
 	fetched := adm.portOf(t, adm.port1(t))
 	if !queued(fetched, small) || queued(fetched, large) {
-		t.Error("a port that holds nothing takes no small event, or a large one")
+		t.Error("an empty port refused a small event, or accepted a large one")
 	}
 	if other := reader.portOf(t, reader.port1(t)); !queued(other, large) {
-		t.Error("the port of another account takes nothing")
+		t.Error("the port of another account refused an event")
 	}
-	filters := &notify.Filter{Port: fetched, Slots: make([]notify.Slot, 10_000)} // more than what is left beside large events
+	filters := &notify.Filter{Port: fetched, Slots: make([]notify.Slot, 10_000)} // more than the quota that the large events leave
 	if err := s.hub().Watch(filters); err == nil {
-		t.Error("there is room for a filter")
+		t.Error("a filter was accepted beyond the quota")
 	}
 	if _, err := ports[0].Next(t.Context(), 1, 0); err != nil {
 		t.Fatal(err)
 	}
 	ports[1].Close()
 	if err := s.hub().Watch(filters); err != nil || !queued(fetched, large) {
-		t.Errorf("when something was fetched there is no room, %v", err)
+		t.Errorf("no room after events were fetched: %v", err)
 	}
 	adm.assoc.Close()
 	if n := fetched.Stats().AccountBytes; n != 0 {
-		t.Errorf("%d octets are still counted", n)
+		t.Errorf("%d bytes are still counted", n)
 	}
 	reader.assoc.Close()
 }
 
-// A batch that deletes more than nodes keep for ports is no reason to lose other events. A batch
-// port says that there was one.
+// A batch that deletes more data than nodes retain for ports does not cause the loss of other
+// events. A batch port reports that such a batch occurred.
 func TestBatchOfLargeValues(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())
@@ -102,7 +102,7 @@ func TestBatchOfLargeValues(t *testing.T) {
 	c.assoc.Close()
 }
 
-// A filter whose port closes while it is added is given back once.
+// If a port closes while a filter is added, the filter's quota is released once.
 func TestFilterOfClosedPort(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -115,7 +115,7 @@ func TestFilterOfClosedPort(t *testing.T) {
 	p.Close()
 	s.hub().Unwatch(f)
 	if n := other.Stats().AccountBytes; n != 0 {
-		t.Errorf("%d octets are counted", n)
+		t.Errorf("%d bytes are counted", n)
 	}
 	c.assoc.Close()
 }

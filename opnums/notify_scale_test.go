@@ -14,10 +14,10 @@ import (
 	"clusd/opnums/wire"
 )
 
-// TestManyPorts has many ports with many filters each, whose clients wait in GetNotify while
-// changes are made, each of interest to ten of them: all hear what they asked for, and nothing
-// else. With SOAK=1 it is 1,000 ports and 10,000 changes at up to 1,000 a second, and the time from
-// the commit, which counts as a part of it, to the client's answer is held to 20 ms.
+// TestManyPorts has many ports with many filters each, whose clients block in GetNotify. Each
+// change concerns ten ports, and every port must receive exactly its own events. SOAK=1 uses 1,000
+// ports and 10,000 changes at up to 1,000 a second. It then limits the time from the start of a
+// commit to the client's response to 20 ms.
 func TestManyPorts(t *testing.T) {
 	t.Parallel()
 	ports, filters, changes, pace := 100, 16, 200, time.Microsecond
@@ -49,7 +49,7 @@ func TestManyPorts(t *testing.T) {
 		}
 		all = append(all, h)
 	}
-	t.Logf("%d octets for each port with %d filters", (heap()-before)/ports, filters)
+	t.Logf("%d bytes for each port with %d filters", (heap()-before)/ports, filters)
 
 	began := make([]time.Time, changes)
 	late := make([][]time.Duration, ports)
@@ -70,7 +70,7 @@ func TestManyPorts(t *testing.T) {
 	tick := time.NewTicker(pace)
 	defer tick.Stop()
 	var writing sync.WaitGroup
-	atOnce := make(chan bool, 8) // fewer than there are groups: changes of one seldom overlap, and then only times are a little off
+	atOnce := make(chan bool, 8) // fewer than the groups, so that one group's changes rarely overlap and skew the times
 	for i := range changes {
 		<-tick.C
 		atOnce <- true
@@ -100,8 +100,8 @@ func TestManyPorts(t *testing.T) {
 	}
 }
 
-// Who has as many filters as an account can, and does not ask for what they see, holds up nobody
-// else's events.
+// An account that has the maximum number of filters and never fetches events does not delay other
+// accounts' events.
 func TestFloodOfFilters(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -131,14 +131,14 @@ func TestFloodOfFilters(t *testing.T) {
 	began := time.Now()
 	c.newGroup(t, "g")
 	c.get1(t, h)
-	if took := time.Since(began); took > 5*time.Second { // it is 0.05 s, and 11 s when ports that can take nothing cost as much as others
+	if took := time.Since(began); took > 5*time.Second { // normally 0.05 s; 11 s if full ports cost as much as others
 		t.Errorf("heard after %v", took)
 	}
 	c.assoc.Close()
 }
 
-// BenchmarkClosePorts closes 16 ports whose filters all wait for the same event. Nobody hears of
-// anything meanwhile.
+// BenchmarkClosePorts closes 16 ports whose filters all wait for the same event. No events are
+// delivered meanwhile.
 func BenchmarkClosePorts(b *testing.B) {
 	c := newServer(b).client(administrator())
 	for b.Loop() {

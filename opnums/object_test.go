@@ -18,10 +18,10 @@ import (
 	"clusd/opnums/wire"
 )
 
-// kind is a class of objects with its methods, for tests that are alike for all of them. A nil
-// function: there is no such method.
+// kind is an object class with its methods, for tests that apply to all classes. A nil function
+// means that the class lacks that method.
 type kind struct {
-	name          string // of one that is there
+	name          string // name of an existing object
 	unknown       win32.Status
 	open          func(*client, string) (uint32, ndr.Handle)
 	openEx        func(*client, string, uint32) (uint32, uint32, ndr.Handle)
@@ -30,7 +30,7 @@ type kind struct {
 	closed        func(*client, ndr.Handle) (uint32, ndr.Handle, error)
 	create        func(*client, string) (uint32, ndr.Handle)
 	remove        func(*client, ndr.Handle) uint32
-	alreadyExists win32.Status // of create
+	alreadyExists win32.Status // status of create for a duplicate name
 }
 
 // objectKinds are the classes of objects that have handles.
@@ -177,7 +177,7 @@ func objectKinds(t *testing.T) map[string]kind {
 	}
 }
 
-// Objects open by name and by id, whatever the case, in every syntax; closing ends it.
+// Objects open by name or ID, case-insensitively and in every syntax. A closed handle is invalid.
 func TestOpenObjects(t *testing.T) {
 	t.Parallel()
 	for class, k := range objectKinds(t) {
@@ -220,7 +220,7 @@ func TestOpenObjects(t *testing.T) {
 	}
 }
 
-// The Ex methods grant what is asked for, if the caller may have it.
+// The Ex methods grant the requested access if the caller has it.
 func TestOpenObjectsEx(t *testing.T) {
 	t.Parallel()
 	const genericRead, genericAll, maximum = 0x80000000, 0x10000000, 0x02000000
@@ -255,7 +255,8 @@ func TestOpenObjectsEx(t *testing.T) {
 	}
 }
 
-// Names are unique within a class, against ids too; an object may be given its own name again.
+// Names are unique within a class, and may not equal an ID. Renaming an object to its own name
+// succeeds.
 func TestNamesOfObjects(t *testing.T) {
 	t.Parallel()
 	for class, k := range objectKinds(t) {
@@ -293,7 +294,7 @@ func TestNamesOfObjects(t *testing.T) {
 			}
 			wantStatus(t, "delete", k.remove(c, a), 0)
 			if code, _ := k.open(c, idA); win32.Status(code) != k.unknown {
-				t.Errorf("open what was deleted: %v", win32.Status(code))
+				t.Errorf("open a deleted object: %v", win32.Status(code))
 			}
 			if code, h := k.create(c, "two "); code != 0 || h == (ndr.Handle{}) {
 				t.Errorf("create once more: %v", win32.Status(code))
@@ -326,8 +327,8 @@ func TestNetworkNames(t *testing.T) {
 	wantStatus(t, "own id", k.rename(c, h, id), 0)
 }
 
-// Private properties that name a network have its new name after it was renamed, those of types
-// too; what only looks like one stays.
+// Renaming a network updates the private properties of resources and types that refer to it. Other
+// properties with the same text are unchanged.
 func TestRenamedNetworkIsFollowed(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())
@@ -364,8 +365,8 @@ func TestRenamedNetworkIsFollowed(t *testing.T) {
 	}
 }
 
-// Creating, naming and deleting groups in any order, also by writing to the registry, never loses
-// or doubles a name, and enumerations show what is there.
+// Creating, renaming and deleting groups in any order, also through the registry, never loses or
+// duplicates a name. Enumerations list exactly the existing groups.
 func TestObjectsModel(t *testing.T) {
 	t.Parallel()
 	k := objectKinds(t)["group"]
@@ -448,7 +449,7 @@ func TestObjectsModel(t *testing.T) {
 				slices.Sort(got)
 				slices.Sort(want)
 				if !slices.Equal(got, want) {
-					rt.Fatalf("there are %q, not %q", got, want)
+					rt.Fatalf("the groups are %q, want %q", got, want)
 				}
 				for name := range model {
 					if code, _ := k.open(c, name); code != 0 {
@@ -460,7 +461,7 @@ func TestObjectsModel(t *testing.T) {
 	})
 }
 
-// Many clients that want the same name: one gets it.
+// If many clients request the same name, only one gets it.
 func TestNameRace(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -495,7 +496,7 @@ func TestNameRace(t *testing.T) {
 	}
 }
 
-// A client that cannot get a handle any more makes nothing.
+// A create call has no effect if the client has reached its handle limit.
 func TestCreateWithoutRoom(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)

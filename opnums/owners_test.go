@@ -95,7 +95,7 @@ func TestPreferredOwners(t *testing.T) {
 		code win32.Status
 		want []string
 	}{
-		{"3\x001\x00\x00", 0, []string{"NODE3", "NODE1"}}, // and not the rest
+		{"3\x001\x00\x00", 0, []string{"NODE3", "NODE1"}}, // the other nodes are not added
 		{"2\x002\x00\x00", 0, []string{"NODE2"}},
 		{"2\x00", 0, []string{"NODE2"}}, // one NUL is enough
 		{"1\x00x", win32.ErrInvalidParameter, []string{"NODE2"}},
@@ -113,7 +113,8 @@ func TestPreferredOwners(t *testing.T) {
 	}
 }
 
-// A group prefers the nodes that were named, and no other: clients write back what they are shown.
+// A group's preferred owners are exactly the nodes that were set, because clients write back the
+// list that they read.
 func TestOthersAreNotPreferred(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)

@@ -25,8 +25,8 @@ import (
 	"clusd/resmon"
 )
 
-// newPair is a world of two nodes that are both up: second has another database and engine, and a
-// monitor that shares the script.
+// newPair returns a world of two nodes that are both up. The second has its own database and
+// engine, and a monitor with the same script.
 func newPair(t *testing.T) *world {
 	t.Helper()
 	w := &world{t: t, held: map[string]resmon.Kind{}}
@@ -39,7 +39,7 @@ func newPair(t *testing.T) *world {
 		t.Fatal(err)
 	}
 	w.live = w.startMember(t, one, first, testNode)
-	w.live.edit(t, func(tx *registry.Tx) error { // leases that do not end because the machine is slow
+	w.live.edit(t, func(tx *registry.Tx) error { // long leases, so that a slow machine does not expire them
 		return errors.Join(tx.SetDWord(registry.Root, schema.ValSameSubnetDelay, 2000), tx.SetDWord(registry.Root, schema.ValSameSubnetThreshold, 30))
 	})
 	token, err := w.live.db.CreateToken(t.Context(), registry.Who{}, time.Minute, first)
@@ -53,12 +53,12 @@ func newPair(t *testing.T) *world {
 	w.other = w.startMember(t, two, second, "NODE2")
 	w.client = w.live.client(administrator())
 	w.node = must[wire.OpenNodeOut](t, w.client, 66, wire.OpenNodeIn{NodeName: testNode}).Node
-	w.down = must[wire.OpenNodeOut](t, w.client, 66, wire.OpenNodeIn{NodeName: "NODE2"}).Node // the other one: it is up here
+	w.down = must[wire.OpenNodeOut](t, w.client, 66, wire.OpenNodeIn{NodeName: "NODE2"}).Node // the other node, which is up in a pair
 	return w
 }
 
-// freeAddress is an address that nobody listens on, of this process alone: what others listen on
-// meanwhile is not taken from it.
+// freeAddress returns an unused address. It is specific to this process, so other processes cannot
+// take it before it is used.
 func freeAddress(t *testing.T) string {
 	t.Helper()
 	pid := os.Getpid()
@@ -118,7 +118,7 @@ func (w *world) onNode(n wire.HNode) (wire.HGroup, wire.HRes) {
 	return g, w.online(r)
 }
 
-// moved has a group that is offline go to a node.
+// moved moves an offline group to a node.
 func (w *world) moved(g wire.HGroup, n wire.HNode) {
 	w.t.Helper()
 	out := must[wire.MoveGroupToNodeOut](w.t, w.client, 52, wire.MoveGroupToNodeIn{Group: g, Node: n})
@@ -128,7 +128,7 @@ func (w *world) moved(g wire.HGroup, n wire.HNode) {
 	w.wait("the move", w.at(g, n))
 }
 
-// at asks whether a group is on a node.
+// at returns a function that reports whether a group is on a node.
 func (w *world) at(g wire.HGroup, n wire.HNode) func() bool {
 	return func() bool {
 		id := must[wire.GetNodeIDOut](w.t, w.client, 48, wire.GetNodeIDIn{Node: n}).ID
@@ -136,7 +136,8 @@ func (w *world) at(g wire.HGroup, n wire.HNode) func() bool {
 	}
 }
 
-// pairSuccesses has the methods that move groups: each time one goes from this node to the other.
+// pairSuccesses returns the cases for the methods that move groups. Each moves a group from this
+// node to the other.
 func pairSuccesses() []errorCase {
 	leaves := func(request func(w *world, g wire.HGroup) any) func(*world) any {
 		return func(w *world) any {
@@ -163,7 +164,7 @@ func pairSuccesses() []errorCase {
 	}
 }
 
-// wait waits for changes until something is so.
+// wait waits until a condition holds, and checks it after each change.
 func (w *world) wait(what string, so func() bool) {
 	w.t.Helper()
 	changes := w.db.Watch(0)
@@ -184,7 +185,7 @@ func (w *world) stuck() wire.HGroup {
 	return g
 }
 
-// pairErrors has the cases that need two nodes; "down" is the other node here, and up.
+// pairErrors returns the cases that need two nodes. Here w.down is the other node, and is up.
 func pairErrors() []errorCase {
 	apart := func(w *world) (wire.HRes, wire.HGroup) { // online on this node, and a group on the other
 		other := w.group()
@@ -200,7 +201,7 @@ func pairErrors() []errorCase {
 		wantStatus(w.t, "possible owners", must[wire.RemoveResourceNodeOut](w.t, w.client, 24, in).Status, 0)
 		return r, other
 	}
-	paused := func(request func(wire.HGroup, wire.HRes) any) func(*world) any { // of what is offline on a node that was paused after it came
+	paused := func(request func(wire.HGroup, wire.HRes) any) func(*world) any { // for an offline group whose node was paused after it arrived
 		return func(w *world) any {
 			g, r := w.groupOf1()
 			w.moved(g, w.node)
@@ -262,7 +263,8 @@ func pairErrors() []errorCase {
 	}
 }
 
-// Another pair drains at the wish of the method with a target.
+// pairDrains returns the cases for the drain method that takes a target node. They need their own
+// pair.
 func pairDrains() []errorCase {
 	return []errorCase{
 		{127, win32.ErrIOPending, func(w *world) any {
@@ -272,7 +274,7 @@ func pairDrains() []errorCase {
 	}
 }
 
-// The codes that need two nodes.
+// TestErrorCodesOfPairs checks the status codes that need two nodes.
 func TestErrorCodesOfPairs(t *testing.T) {
 	t.Parallel()
 	tab, err := rows()

@@ -10,8 +10,8 @@ import (
 	"clusd/opnums/win32"
 )
 
-// FuzzSetProperties: any bytes as a list of properties are refused, or stored so that what is told
-// then can be set again and is told the same.
+// FuzzSetProperties sends arbitrary bytes as a property list. If they are accepted, the properties
+// that are read back must survive another round trip.
 func FuzzSetProperties(f *testing.F) {
 	s := newServer(f)
 	c := s.client(administrator())
@@ -49,7 +49,7 @@ func FuzzSetProperties(f *testing.F) {
 		told := c.ctl(t, o.group, get, nil, 8<<20).OutBuffer
 		wantStatus(t, "set what was told", c.ctl(t, o.group, set, told, 0).Status, 0)
 		if again := c.ctl(t, o.group, get, nil, 8<<20).OutBuffer; !bytes.Equal(again, told) {
-			t.Errorf("told % x, and when that was set % x", told, again)
+			t.Errorf("read % x, and after setting that % x", told, again)
 		}
 	})
 }

@@ -32,7 +32,7 @@ func (q quarantine) ViewNode(*registry.Tx, uint32) (*failover.NodeLive, error) {
 	return &failover.NodeLive{Quarantine: q.until}, nil
 }
 
-// StatusInformation of a node tells of a quarantine, and of none that is over.
+// A node's StatusInformation shows a current quarantine, but not an expired one.
 func TestStatusInformationOfQuarantine(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -53,8 +53,7 @@ func TestStatusInformationOfQuarantine(t *testing.T) {
 
 const readOnlyCommon = 0x04000055 // CLUSCTL_NODE_GET_RO_COMMON_PROPERTIES
 
-// property returns the data of a property in the list with which a control code answers; nil when
-// it is not there.
+// property returns the data of a property in a control code's response, or nil if it is missing.
 func (c *client) property(tb testing.TB, h any, code uint32, name string) []byte {
 	tb.Helper()
 	list, err := proplist.Parse(c.ask(tb, h, code, nil))
@@ -69,8 +68,8 @@ func (c *client) property(tb testing.TB, h any, code uint32, name string) []byte
 	return nil
 }
 
-// StatusInformation tells of a node that is not active while others hear it; what else gossip says
-// of nodes is not for clients.
+// StatusInformation shows a node as isolated if it is not active but its heartbeats arrive. Other
+// gossip state is not exposed to clients.
 func TestStatusInformationOfIsolation(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -92,24 +91,26 @@ func TestStatusInformationOfIsolation(t *testing.T) {
 	}
 }
 
-// toldOf is an engine for which every resource runs at one place, or nowhere, and has a status.
-type toldOf struct {
+// fixedStatusEngine is an engine that reports the same location and status for every resource.
+type fixedStatusEngine struct {
 	admin.NoEngine
 	at     *failover.Place
 	status *engine.Status
 }
 
-func (e *toldOf) ViewResource(*registry.Tx, string) (*failover.ResourceLive, error) {
+func (e *fixedStatusEngine) ViewResource(*registry.Tx, string) (*failover.ResourceLive, error) {
 	return &failover.ResourceLive{At: e.at}, nil
 }
-func (e *toldOf) ViewStatus(*registry.Tx, string) (*engine.Status, error) { return e.status, nil }
+func (e *fixedStatusEngine) ViewStatus(*registry.Tx, string) (*engine.Status, error) {
+	return e.status, nil
+}
 
-// What the host of a resource says counts while the resource is there, and is nobody else's to say:
-// clients that send back the list that they got, or give it to a copy, leave nothing of it behind.
+// The status from a resource's host applies only while the resource is there, and clients cannot
+// set it. A client that writes the list back, or copies it to another resource, stores none of it.
 func TestStatusOfHost(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
-	e := &toldOf{at: &failover.Place{Node: 1, Incarnation: 7}, status: &engine.Status{Node: 1, Incarnation: 7, Host: 77, Text: "10.0.0.5 on eth0", Information: 0x180}}
+	e := &fixedStatusEngine{at: &failover.Place{Node: 1, Incarnation: 7}, status: &engine.Status{Node: 1, Incarnation: 7, Host: 77, Text: "10.0.0.5 on eth0", Information: 0x180}}
 	ifaces, err := New(Config{DB: s.db, Engine: e, NodeName: testNode, Logger: zerolog.Nop()})
 	if err != nil {
 		t.Fatal(err)
@@ -142,9 +143,9 @@ func TestStatusOfHost(t *testing.T) {
 	check("it is nowhere", 0, 0, "")
 }
 
-// What each heartbeat property may be goes with all that the others may be. With a value that a
-// client wrote to the registry, past the ranges, a property is refused that leaves an inequality of
-// the leases broken, and who asks is told which.
+// Every combination of heartbeat properties within their ranges is valid. If a client has written
+// an out-of-range value to the registry, a property that would leave a lease inequality violated is
+// refused. A client can ask which inequality.
 func TestHeartbeatProperties(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)

@@ -18,15 +18,15 @@ import (
 	"clusd/opnums/wire"
 )
 
-// propertyWorld is a server that a script of testdata/property works on.
+// propertyWorld is the server for a script in testdata/property.
 type propertyWorld struct {
 	*client
 	o       opened
 	handles map[string]any
 }
 
-// TestProperties runs the scripts. A property is written NAME FORMAT VALUE; the value "-" has no
-// bytes, which asks for the default.
+// TestProperties runs the scripts. A property is written as NAME FORMAT VALUE. The value "-" is
+// empty, which selects the default.
 func TestProperties(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("testdata/property/*.txt")
@@ -77,7 +77,7 @@ func (w *propertyWorld) command(t *testing.T, d *datadriven.TestData) string {
 		return outcome(out.Status)
 	}
 	h := w.handle(t, d)
-	if d.Cmd == "raw" { // what a client writes to the registry
+	if d.Cmd == "raw" { // a client's direct write to the registry
 		w.raw(t, d)
 		return ""
 	}
@@ -139,8 +139,8 @@ func outcome(code uint32) string {
 	return win32.Status(code).Error()
 }
 
-// chosen returns the lines that begin with one of the words after the object; all lines when there
-// are none; their number for "count".
+// chosen returns the lines that start with one of the arguments after the object. It returns all
+// lines if there is no such argument, and their number for "count".
 func chosen(d *datadriven.TestData, lines []string) string {
 	if d.HasArg("count") {
 		return strconv.Itoa(len(lines))

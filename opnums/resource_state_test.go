@@ -21,8 +21,8 @@ import (
 	"clusd/resmon"
 )
 
-// ApiRestartResource takes a resource offline and back; ApiFailResource ends it as a failure does,
-// and uses up one of its restarts. Neither changes the persistent state.
+// ApiRestartResource takes a resource offline and online again. ApiFailResource simulates a
+// failure, which uses up one restart. Neither changes the persistent state.
 func TestRestartAndFailure(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -61,7 +61,7 @@ func TestRestartAndFailure(t *testing.T) {
 			return must[wire.FailResourceOut](t, w.client, 16, wire.FailResourceIn{Resource: r}).Status
 		}, resmon.Terminate, 1},
 	} {
-		w.hold(r, resmon.Online) // so that it stays on its way back
+		w.hold(r, resmon.Online) // keeps it in OnlinePending
 		wantStatus(t, x.what, x.ask(), 0)
 		w.until(t, x.what+": on its way back", r, failover.ResourceOnlinePending)
 		w.release()
@@ -78,8 +78,8 @@ func TestRestartAndFailure(t *testing.T) {
 	}
 }
 
-// What a client last asked of a group is its persistent state, and that of its resources; what is
-// refused does not count.
+// A client's last accepted request sets the persistent state of a group and its resources. A
+// refused request does not.
 func TestPersistentStateOfGroups(t *testing.T) {
 	t.Parallel()
 	s := newLiveServer(t)
@@ -113,23 +113,23 @@ func TestPersistentStateOfGroups(t *testing.T) {
 	}
 }
 
-// storyteller is an engine in which the state of everything changed at a cluster time, and which
-// has a history.
-type storyteller struct {
+// historyEngine is an engine with a history, in which every object last changed state at one cluster
+// time.
+type historyEngine struct {
 	admin.NoEngine
 	since   time.Duration
 	history []engine.Entry
 }
 
-func (s *storyteller) ViewGroup(*registry.Tx, string) (*failover.GroupLive, error) {
+func (s *historyEngine) ViewGroup(*registry.Tx, string) (*failover.GroupLive, error) {
 	return &failover.GroupLive{Since: s.since}, nil
 }
 
-func (s *storyteller) ViewResource(*registry.Tx, string) (*failover.ResourceLive, error) {
+func (s *historyEngine) ViewResource(*registry.Tx, string) (*failover.ResourceLive, error) {
 	return &failover.ResourceLive{Since: s.since}, nil
 }
 
-func (s *storyteller) Ask(context.Context, []byte) ([]byte, error) {
+func (s *historyEngine) Ask(context.Context, []byte) ([]byte, error) {
 	return json.Marshal(engine.Answer{History: s.history})
 }
 
@@ -150,13 +150,13 @@ func (c *client) changedAt(tb testing.TB, h any) time.Time {
 	return time.Unix(int64(n/1e7)-epoch, int64(n%1e7)*100)
 }
 
-// The time of a change is told by the clock, though cluster time stood still for an hour, and the
-// same whenever it is asked for.
+// A state change is reported in wall-clock time, even if cluster time stood still for an hour.
+// Every query returns the same time.
 func TestStateChangeTime(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	noon := time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)
-	e := &storyteller{history: []engine.Entry{
+	e := &historyEngine{history: []engine.Entry{
 		{Time: noon.Add(3 * time.Hour), At: 2 * time.Hour},
 		{Time: noon.Add(time.Hour), At: time.Hour},
 	}}
@@ -167,13 +167,13 @@ func TestStateChangeTime(t *testing.T) {
 	s.iface = ifaces[0]
 	c := s.client(administrator())
 	o := openAllObjects(t, c)
-	for range 2 { // at last without the history
+	for range 2 { // the second pass has no history
 		for _, x := range []struct{ minutes, passed int }{{30, 30}, {60, 60}, {90, 90}, {125, 185}} {
 			e.since = time.Duration(x.minutes) * time.Minute
 			want := noon.Add(time.Duration(x.passed) * time.Minute)
 			for _, h := range []any{o.group, o.res} {
 				if got := c.changedAt(t, h); !got.Equal(want) {
-					t.Errorf("%T, changed at %v: told %v, want %v", h, e.since, got.UTC(), want)
+					t.Errorf("%T, changed at %v: got %v, want %v", h, e.since, got.UTC(), want)
 				}
 			}
 		}
@@ -181,7 +181,8 @@ func TestStateChangeTime(t *testing.T) {
 	}
 }
 
-// A change of state has a new time, that of the clock; what changes nothing has none.
+// A state change records the current wall-clock time. A request that changes nothing keeps the old
+// time.
 func TestStateChangeTimeOfEngine(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -193,13 +194,13 @@ func TestStateChangeTimeOfEngine(t *testing.T) {
 			w.until(t, "offline", g, failover.GroupOffline)
 		},
 	} {
-		before := time.Now().Add(-time.Second) // clocks are set now and then
+		before := time.Now().Add(-time.Second) // allows for clock adjustments
 		step()
 		after := time.Now().Add(time.Second)
 		for _, h := range []any{g, r} {
 			at := w.changedAt(t, h)
 			if at.Before(before) || at.After(after) {
-				t.Errorf("%T changed between %v and %v, told %v", h, before, after, at)
+				t.Errorf("%T changed between %v and %v, got %v", h, before, after, at)
 			}
 			w.ask(t, r, 0x0140005e, proplist.Append(nil, []proplist.Property{proplist.One("Description", proplist.SyntaxSZ, registry.EncodeSZ("x"))}))
 			if again := w.changedAt(t, h); !again.Equal(at) {

@@ -109,7 +109,7 @@ func TestDeleteResource(t *testing.T) {
 	a, b := c.makeResource(t, g, "A", "Generic Service"), c.makeResource(t, g, "B", "Generic Service")
 	dtc := c.makeResource(t, g, "D", "Distributed Transaction Coordinator")
 	wantStatus(t, "depend", must[wire.AddResourceDependencyOut](t, c, 19, wire.AddResourceDependencyIn{Resource: b, DependsOn: a}).Status, 0)
-	c.ctl(t, a, 0x014000a2, proplist.AppendText(nil, "key"), 0) // something below it
+	c.ctl(t, a, 0x014000a2, proplist.AppendText(nil, "key"), 0) // gives it a subkey
 	remove := func(r wire.HRes) uint32 {
 		return must[wire.DeleteResourceOut](t, c, 10, wire.DeleteResourceIn{Resource: r}).Status
 	}
@@ -203,7 +203,7 @@ func TestDependencies(t *testing.T) {
 	}
 	r["name"] = must[wire.OpenResourceOut](t, c, 8, wire.OpenResourceIn{ResourceName: "Cluster Name"}).Resource
 	for _, x := range []struct {
-		opnum   uint16 // 19 add, 20 remove, 21 may it be added
+		opnum   uint16 // 19: add, 20: remove, 21: check whether it can be added
 		of, on  string
 		want    win32.Status
 		comment string
@@ -303,7 +303,7 @@ func TestDependencyExpressions(t *testing.T) {
 	}
 }
 
-// A chain has at most 100 steps, by whichever end it grows.
+// A dependency chain has at most 100 links, whichever end it grows at.
 func TestDependencyDepth(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -380,7 +380,7 @@ func TestChangeResourceGroup(t *testing.T) {
 	for _, name := range []string{"a", "b", "c", "d", "e"} {
 		r[name] = c.makeResource(t, from, name, "Generic Service")
 	}
-	for _, p := range [][2]string{{"a", "b"}, {"c", "b"}, {"c", "d"}} { // all but e hang together
+	for _, p := range [][2]string{{"a", "b"}, {"c", "b"}, {"c", "d"}} { // all except e are connected
 		wantStatus(t, "depend", must[wire.AddResourceDependencyOut](t, c, 19, wire.AddResourceDependencyIn{Resource: r[p[0]], DependsOn: r[p[1]]}).Status, 0)
 	}
 	move := func(name string, g wire.HGroup) uint32 {

@@ -19,7 +19,7 @@ import (
 	"clusd/resmon/types/all"
 )
 
-// agents is an engine whose node has one type that no table knows.
+// agents is an engine whose node has one resource type that is not in the property table.
 type agents struct{ admin.NoEngine }
 
 func (agents) FindType(name string) (engine.TypeInfo, error) {
@@ -34,8 +34,8 @@ func (agents) FindType(name string) (engine.TypeInfo, error) {
 	}}, nil
 }
 
-// A type that only its code knows has a schema all the same: names, formats, defaults, bounds and
-// what is read-only.
+// A type that is not in the table gets its schema from its implementation: names, formats,
+// defaults, bounds and read-only flags.
 func TestSchemaOfCode(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -84,8 +84,8 @@ func TestSchemaOfCode(t *testing.T) {
 	}
 }
 
-// Agents have parameters that are called like common properties. A node that does not have the
-// agent takes and shows them, too; those of types that every node knows are refused.
+// An agent's parameter may have the name of a common property. A node that lacks the agent also
+// accepts and shows it. Built-in types refuse such names.
 func TestNamesOfForeignSchema(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())
@@ -110,7 +110,7 @@ func TestNamesOfForeignSchema(t *testing.T) {
 	}
 }
 
-// The table has each property that the code of its types has, in the format in which it is stored.
+// The table has every property that the built-in types implement, in its stored format.
 func TestTableHasPropertiesOfCode(t *testing.T) {
 	t.Parallel()
 	registry, err := all.New(all.Folders{})
@@ -128,7 +128,7 @@ func TestTableHasPropertiesOfCode(t *testing.T) {
 	for _, k := range kinds {
 		known := table.Private("resource", k.Name)
 		if known == nil {
-			continue // the code is its schema
+			continue // its implementation provides the schema
 		}
 		for _, p := range property.SchemaOf(k).Rows {
 			row, ok := known.Find(p.Name)

@@ -13,14 +13,14 @@ import (
 	"clusd/opnums/wire"
 )
 
-// A node that is not active lists the nodes it had, and changes nothing.
+// An inactive node lists its last known nodes, and refuses changes.
 func TestReadOnlyNode(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	if err := s.db.Close(); err != nil {
 		t.Fatal(err)
 	}
-	db, err := clusdb.Open(clusdb.Options{Dir: s.dir, Logger: zerolog.Nop(), Guarded: true}) // and nobody reports
+	db, err := clusdb.Open(clusdb.Options{Dir: s.dir, Logger: zerolog.Nop(), Guarded: true}) // no guardian reports, so it stays inactive
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,15 +46,15 @@ func TestReadOnlyNode(t *testing.T) {
 		if m.access.rule().state != clusdb.StateReadWrite {
 			return
 		}
-		got, err := c.send(t, m, stand(t, m, allClasses(o), admin.LevelAll))
+		got, err := c.send(t, m, stubObjects(t, m, allClasses(o), admin.LevelAll))
 		if err != nil || got != win32.ErrSharingPaused {
 			t.Errorf("%v, %v", got, err)
 		}
 	})
 }
 
-// A node whose database has stopped is leaving: clients go to another, and can still close what
-// they have open.
+// A node whose database has stopped is leaving. It sends clients to another node, but still lets
+// them close their handles.
 func TestLeavingNode(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -65,21 +65,21 @@ func TestLeavingNode(t *testing.T) {
 	o := &object{admin.LevelAll, schema.ClassGroup, 1, "x"}
 	eachMethod(t, func(t *testing.T, m *op) {
 		t.Helper()
-		if m.access == free || strings.Contains(m.name, "Notif") || strings.Contains(m.name, "BatchPort") { // whose ports went with the database
+		if m.access == free || strings.Contains(m.name, "Notif") || strings.Contains(m.name, "BatchPort") { // their ports closed with the database
 			return
 		}
 		want := win32.ErrClusterNodeShuttingDown
 		if m.access == release {
 			want = 0
 		}
-		got, err := c.send(t, m, stand(t, m, allClasses(o), admin.LevelAll))
+		got, err := c.send(t, m, stubObjects(t, m, allClasses(o), admin.LevelAll))
 		if err != nil || got != want {
 			t.Errorf("%v, %v", got, err)
 		}
 	})
 }
 
-// allClasses returns an object of each class that has handles, like one.
+// allClasses returns a copy of o for each class that has handles.
 func allClasses(o *object) []object {
 	var list []object
 	for _, class := range []schema.Class{

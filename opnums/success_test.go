@@ -12,15 +12,15 @@ import (
 	"clusd/opnums/wire"
 )
 
-// afterwards has a case wait until something is so. What else is there to see after a success is in
-// the tests of each kind of object.
+// afterwards gives a case a postcondition to wait for. The tests of each object class check the
+// other effects of a successful call.
 func (w *world) afterwards(so func() bool, request any) any {
 	w.then = so
 	return request
 }
 
-// fill puts new handles where a request has none: of what is there once in each cluster, or else of
-// a new object.
+// fill replaces a request's null handles. It opens the object if a cluster has only one, and
+// otherwise creates one.
 func (w *world) fill(request any) any {
 	v := reflect.ValueOf(request).Elem()
 	for i := range v.NumField() {
@@ -54,7 +54,8 @@ func (w *world) fill(request any) any {
 	return request
 }
 
-// successes has the methods that want more than handles, and what requests has.
+// successes returns the cases for methods that need more than handles and the arguments from
+// requests.
 func successes() []errorCase {
 	online := func(w *world) (wire.HGroup, wire.HRes) {
 		g, r := w.groupOf1()
@@ -203,13 +204,13 @@ func successes() []errorCase {
 	}
 }
 
-// is asks whether a resource or group is in a state.
+// is returns a function that reports whether a resource or group is in a state.
 func (w *world) is(h any, want uint32) func() bool {
 	return func() bool { return w.stateOf(w.t, h) == want }
 }
 
-// notifySuccesses has the methods of ports that want more than handles. Whoever adds an object
-// again hears of its state at once, if the number is old.
+// notifySuccesses returns the cases for port methods that need more than handles. Adding an object
+// again with an old sequence number reports its state at once.
 func notifySuccesses() []errorCase {
 	again := func(filter uint32, make func(h wire.HNotify, filter, key, sequence uint32) any) func(*world) any {
 		return func(w *world) any {

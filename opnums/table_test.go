@@ -14,7 +14,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// The rows have the numbers and names of the specification, no more and no fewer.
+// The table has exactly the opnums and names of the specification.
 func TestTableIsTheSpecifications(t *testing.T) {
 	t.Parallel()
 	tab, err := rows()
@@ -83,8 +83,7 @@ func TestTableShapes(t *testing.T) {
 	}
 }
 
-// TestAccessIsTheSpecifications: each method wants the rights that the conformance suite has for it
-// from the specification.
+// Each method requires the access that the conformance suite derives from the specification.
 func TestAccessIsTheSpecifications(t *testing.T) {
 	t.Parallel()
 	f, err := os.Open("../conformance/suite/spec/methods.csv")
@@ -107,7 +106,7 @@ func TestAccessIsTheSpecifications(t *testing.T) {
 	eachMethod(t, func(t *testing.T, o *op) {
 		t.Helper()
 		if want, got := specified[strconv.Itoa(int(o.opnum))], words[o.access]; got != want {
-			t.Errorf("takes %s, specified is %s", got, want)
+			t.Errorf("requires %s, but the specification says %s", got, want)
 		}
 	})
 }
@@ -155,7 +154,7 @@ func TestFaultsWithoutHandler(t *testing.T) {
 	}
 }
 
-// Reads go on the connection's own goroutine only as long as they need not wait.
+// A read runs on the connection's own goroutine only if it need not wait.
 func TestBlocks(t *testing.T) {
 	t.Parallel()
 	alone := newServer(t).iface.Handler
@@ -164,7 +163,7 @@ func TestBlocks(t *testing.T) {
 		t.Fatal(err)
 	}
 	unready := ifaces[0].Handler
-	for opnum, want := range map[uint16][2]bool{ // blocks; and finds out that it has to, where nothing is complete
+	for opnum, want := range map[uint16][2]bool{ // always blocks; blocks if there is no stable snapshot
 		3: {false, true}, 0: {false, true}, 117: {false, true}, 34: {false, true}, // read little
 		7: {true, false}, 145: {true, false}, // read much
 		32: {true, false}, 113: {true, false}, // write

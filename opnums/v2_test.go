@@ -26,7 +26,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-// version2 is a client of version 2 of another service over the same database.
+// version2 returns a version 2 client of a second service on the same database.
 func (s *server) version2(tb testing.TB, id *auth.Identity) (c *client, backups string) {
 	tb.Helper()
 	backups = filepath.Join(tb.TempDir(), "backups")
@@ -51,7 +51,7 @@ func TestVersion2Offered(t *testing.T) {
 	}
 }
 
-// Every method of version 2 is there, and none is for a caller who has less than All.
+// Every method of version 2 exists, and requires the access level All.
 func TestVersion2Access(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -70,14 +70,14 @@ func TestVersion2Access(t *testing.T) {
 		n++
 		o := tab.find(m.Opnum, 2)
 		if o == nil {
-			t.Errorf("%s is not written", m.Name)
+			t.Errorf("%s is not implemented", m.Name)
 			continue
 		}
 		want := win32.ErrAccessDenied
 		if o.access == release {
 			want = 0
 		}
-		if got, err := reader.send(t, o, stand(t, o, list, admin.LevelRead)); err != nil || got != want {
+		if got, err := reader.send(t, o, stubObjects(t, o, list, admin.LevelRead)); err != nil || got != want {
 			t.Errorf("%s for a caller with Read: %v, %v", m.Name, got, err)
 		}
 	}
@@ -212,8 +212,8 @@ func TestVersion2States(t *testing.T) {
 	wantStatus(t, "name of a resource", two.ctl(t, first, 0x01000029, nil, 0).Status, win32.ErrMoreData)
 }
 
-// The order of networks is that of all internal ones. It shows in the enumeration, and in the
-// metrics by which nodes choose.
+// The network order must list all internal networks. It determines the enumeration order, and the
+// metrics by which nodes choose a network.
 func TestVersion2NetworkOrder(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -271,7 +271,7 @@ func TestVersion2NetworkOrder(t *testing.T) {
 	}
 }
 
-// The password must come in secret, and stays so; nodes that have none say so.
+// The password must arrive encrypted and stays secret. Nodes without a password report that.
 func TestVersion2Password(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -301,7 +301,7 @@ func TestVersion2GetNotifyTimeout(t *testing.T) {
 	s := newServer(t)
 	c, _ := s.version2(t, administrator())
 	h := c.port1(t)
-	c.portOf(t, h).Push(notify.Item{Key: 1}) // that events were lost is not told
+	c.portOf(t, h).Push(notify.Item{Key: 1}) // the loss of events is not reported
 	wantStatus(t, "nothing to get", must[wire.GetNotifyOut](t, c, 65, wire.GetNotifyIn{Notify: h, Timeout: 1}).Status, win32.ErrWaitTimeout)
 	must[wire.AddNotifyClusterOut](t, c, 57, wire.AddNotifyClusterIn{Notify: h, Cluster: c.cluster(t), Filter: notify.ChangeGroupAdded, NotifyKey: 1})
 	got := later[wire.GetNotifyOut](t, c, 65, wire.GetNotifyIn{Notify: h, Timeout: 0xffffffff})
@@ -312,7 +312,8 @@ func TestVersion2GetNotifyTimeout(t *testing.T) {
 	must[wire.CloseNotifyOut](t, c, 56, wire.CloseNotifyIn{Notify: h})
 }
 
-// A backup is one state of the database, under a name and in no other place than it must be.
+// A backup is a consistent state of the database. It is stored under its name, and only in the
+// backup directory.
 func TestVersion2Backup(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)

@@ -10,8 +10,8 @@ import (
 	"clusd/resmon"
 )
 
-// The code of a resource type gets the path that it shall look at: as it came, or out of the list
-// that a witness takes ([MS-CMRP] 3.1.4.3.2.23 and 24).
+// The resource type receives the path to validate, either directly or from a witness's property
+// list ([MS-CMRP] 3.1.4.3.2.23 and 24).
 func TestValidatePath(t *testing.T) {
 	t.Parallel()
 	const path, directory = 0x02000231, 0x02000239

@@ -1,9 +1,9 @@
 package lease
 
-// These tamper with a Leader or Holder as if a rule were missing; the simulation must notice
-// (mutation_test.go).
+// These functions disable one rule of a Leader or Holder each. The simulation must detect that; see
+// mutation_test.go.
 
-// ElectedLongAgo takes the election wait away.
+// ElectedLongAgo removes the wait after an election.
 func (l *Leader) ElectedLongAgo() { l.elected = -1 << 60 }
 
 // Unbar lets a leader grant after it has proposed Down or Leave.
@@ -13,14 +13,14 @@ func (l *Leader) Unbar() {
 	}
 }
 
-// ForgetServeGrants lets a leader propose Leave before the serve lease is over.
+// ForgetServeGrants lets a leader propose Leave before the serve lease has expired.
 func (l *Leader) ForgetServeGrants() {
 	for _, p := range l.peers {
 		p.serveOver = 0
 	}
 }
 
-// ForgetRunGrants lets a leader propose Down before the run lease is over.
+// ForgetRunGrants lets a leader propose Down before the run lease has expired.
 func (l *Leader) ForgetRunGrants(now Instant) {
 	for _, p := range l.peers {
 		if p.heard != 0 && now > p.heard.Add(2*l.state.Constants.Renew) {
@@ -29,7 +29,8 @@ func (l *Leader) ForgetRunGrants(now Instant) {
 	}
 }
 
-// GrantFromReceipt counts the lease from when its grant came, not from when its renewal was sent.
+// GrantFromReceipt counts the lease from the receipt of the grant instead of from the sending of
+// the renewal.
 func (h *Holder) GrantFromReceipt(now Instant, g Grant) Lease {
 	if g.Seq <= h.seq {
 		h.sent[g.Seq%uint64(len(h.sent))] = now

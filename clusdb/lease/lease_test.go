@@ -79,7 +79,7 @@ func (s *script) line(line string, b *strings.Builder) {
 	f := strings.Fields(line)
 	n := make([]uint64, len(f))
 	for i := range f {
-		n[i], _ = strconv.ParseUint(f[i], 10, 64) // words are 0
+		n[i], _ = strconv.ParseUint(f[i], 10, 64) // non-numbers become 0
 	}
 	n = append(n, 0, 0, 0, 0)
 	now := lease.Instant(int64(n[0]) * ms)
@@ -233,8 +233,8 @@ func TestConstantsRefused(t *testing.T) {
 	}
 }
 
-// A successor takes no grant for a renewal that another process has made, though it has made as
-// many since.
+// A successor rejects a grant for the previous process's renewal, even after it has sent as many
+// renewals itself.
 func TestSuccessor(t *testing.T) {
 	old := lease.NewHolder(3, 7)
 	r, _ := old.Renew(0, 1, false)
@@ -244,15 +244,15 @@ func TestSuccessor(t *testing.T) {
 		t.Errorf("renewal %d follows %d", next.Seq, r.Seq)
 	}
 	if l := h.Grant(lease.Grant{Node: 3, Incarnation: 7, Seq: r.Seq, Length: time.Second}); l != (lease.Lease{Dormant: true}) {
-		t.Errorf("%+v by the grant of another's renewal", l)
+		t.Errorf("%+v from a grant for another process's renewal", l)
 	}
 	if l := h.Grant(lease.Grant{Node: 3, Incarnation: 7, Seq: next.Seq, Length: time.Second}); l.RunUntil != lease.Instant(time.Hour+time.Second) {
 		t.Errorf("%+v", l)
 	}
 }
 
-// A dormant node answers nobody until a leader grants that knows of a later renewal, and that is no
-// older than the one it told.
+// A dormant node serves again only after a grant for a later renewal, from a leader at least as new
+// as the one that it notified.
 func TestDormant(t *testing.T) {
 	h := lease.NewHolder(3, 7)
 	renew := func(dormant bool) lease.Renewal {
@@ -283,12 +283,12 @@ func TestDormant(t *testing.T) {
 		}
 	}
 	if l := grant(awake.Seq, 5); !l.MayServe(2, 25) || l.MayServe(2, 24) {
-		t.Errorf("serves without what was complete meanwhile: %+v", l)
+		t.Errorf("it serves without the writes that completed meanwhile: %+v", l)
 	}
 }
 
-// A lease ends with the latest-sent renewal that was granted, whatever the order, and closing ends
-// it.
+// The most recently sent renewal that was granted determines the lease, in whatever order grants
+// arrive. Closing the holder ends the lease.
 func TestHolder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := lease.NewHolder(3, 7)
@@ -341,8 +341,8 @@ func TestHolder(t *testing.T) {
 	})
 }
 
-// Whatever is committed: old states stay as they are, a refused command changes nothing,
-// incarnations only grow, and no incarnation comes Up while another one of its node is Up or
+// For any sequence of commands: old states are immutable, a refused command changes nothing, and
+// incarnations only increase. No incarnation comes Up while another of the same node is Up or
 // serving.
 func TestState(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
@@ -375,7 +375,7 @@ func TestState(t *testing.T) {
 				t.Fatalf("%+v came Up from %+v", m, n)
 			}
 			if c.Kind == lease.CommandSetConstants && err == nil && next.OldLength < before.Constants.Length {
-				t.Fatalf("former D %v is forgotten", before.Constants.Length)
+				t.Fatalf("the previous D %v was forgotten", before.Constants.Length)
 			}
 			s = next
 		}
@@ -391,10 +391,10 @@ func TestUnknownCommandStops(t *testing.T) {
 	_, _ = (&lease.State{}).Apply(9, 1, lease.Command{Kind: 99})
 }
 
-// TestSlowRounds: where a lease is much longer than the time between renewals, rounds that take
-// longer than that still get a node its leases.
+// If a lease is much longer than the renewal interval, a node gets its leases even when rounds take
+// longer than that interval.
 func TestSlowRounds(t *testing.T) {
-	const takes, step = 400, 50 // ms: for a round, and between two looks at the clock
+	const takes, step = 400, 50 // ms: the duration of a round, and the tick
 	c, err := lease.Derive(250*time.Millisecond, 20)
 	if err != nil {
 		t.Fatal(err)
@@ -411,7 +411,7 @@ func TestSlowRounds(t *testing.T) {
 			s.line(fmt.Sprint(now, " confirm"), b)
 		}
 		if now%250 == 0 {
-			s.line(fmt.Sprintf("%d renew 1 %d %d %d", now, inc, now, s.index), b) // its number is when it was sent
+			s.line(fmt.Sprintf("%d renew 1 %d %d %d", now, inc, now, s.index), b) // the sequence number is the send time
 		}
 		s.line(fmt.Sprint(now, " tick"), b)
 		for line := range strings.Lines(b.String()) {
@@ -429,8 +429,8 @@ func TestSlowRounds(t *testing.T) {
 	}
 }
 
-// TestRegainedQuorum: a leader whose rounds went unanswered waits one lease from the first answer
-// before it declares a node Down.
+// A leader whose rounds went unanswered waits one lease from the first answer before it declares a
+// node Down.
 func TestRegainedQuorum(t *testing.T) {
 	c, err := lease.Derive(250*time.Millisecond, 4)
 	if err != nil {
@@ -464,8 +464,7 @@ func TestRegainedQuorum(t *testing.T) {
 	t.Error("the silent node never goes Down")
 }
 
-// TestRoundsOfMany: 64 nodes, each renewing at its own time, share rounds; and still each is
-// granted its lease soon.
+// 64 nodes that renew at different times share rounds, and each still gets its lease promptly.
 func TestRoundsOfMany(t *testing.T) {
 	const nodes, tick, seconds = 64, 20, 10
 	s, b := &script{state: &lease.State{Constants: constants(time.Second, 10_000)}}, &strings.Builder{}

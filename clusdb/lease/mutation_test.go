@@ -2,8 +2,8 @@ package lease_test
 
 import "testing"
 
-// Each rule left out must be noticed within so many worlds: a checker that cannot fail proves
-// nothing, and neither does a rule that is not needed.
+// The simulation must detect each disabled rule within the given number of worlds. That shows that
+// the checker can fail, and that every rule is needed.
 func TestEveryRuleIsNeeded(t *testing.T) {
 	cases := []struct {
 		name    string
@@ -32,7 +32,7 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{"takeover after the stop time", mutation{stopWait: true}, 500},
 		{"stop time is stretched", mutation{stopDrift: true, first: 1840}, 1900}, // one world in two thousand
 		{"report after the stop", mutation{reportLast: true}, 500},
-		// What clients see goes wrong too, if more rarely than what they could see.
+		// Clients also observe violations, although less often than the invariants break.
 		{"clients: serve since", mutation{since: true, onlyClients: true}, 500},
 		{"clients: leave after the serve lease", mutation{leaveWait: true, onlyClients: true}, 500},
 		{"clients: stable as far as known", mutation{known: true, onlyClients: true}, 500},

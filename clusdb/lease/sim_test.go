@@ -29,8 +29,8 @@ func seeds(t *testing.T) uint64 {
 	return n
 }
 
-// simulate runs worlds from the first to n until one fails; it returns the first failing seed that
-// was met, its violation and what happened.
+// simulate runs worlds up to seed n, and stops at the first failure. It returns that seed, the
+// statistics and the violation.
 func simulate(n uint64, without mutation) (seed uint64, total counts, err error) {
 	var next atomic.Uint64
 	next.Store(max(without.first, 1) - 1)
@@ -91,6 +91,6 @@ func TestSimulationRepeats(t *testing.T) {
 		return fmt.Sprintf("%v %d %d %d %+v", err, s.now, s.seq, len(s.log), s.count)
 	}
 	if a, b := run(), run(); a != b {
-		t.Fatalf("one seed, two worlds:\n%s\n%s", a, b)
+		t.Fatalf("one seed gave two different worlds:\n%s\n%s", a, b)
 	}
 }

@@ -2,25 +2,25 @@ package lease_test
 
 import "clusd/clusdb/lease"
 
-// mutation is a rule left out, or several.
+// mutation selects the rules to disable.
 type mutation struct {
-	round          bool // rounds are confirmed without asking anybody
+	round          bool // rounds are confirmed without asking a quorum
 	roundAfter     bool // answers from before the request arrived confirm it
 	election       bool // no election wait
 	drift          bool // clocks differ, but D is not stretched
 	sent           bool // leases count from the receipt of the grant
-	ready          bool // a leader grants and judges before it has applied an entry of its term
-	bar            bool // a leader goes on granting after it proposed Down or Leave
-	since          bool // a node serves before it has applied the entry that let it in
-	leaveWait      bool // a node leaves the serving set before its serve lease is over
-	downWait       bool // a node is Down before its run lease is over
-	known          bool // stable goes further than the serving set is known
-	version        bool // changes of the serving set do not name the one they follow
+	ready          bool // a leader grants and declares Down before it has applied an entry of its term
+	bar            bool // a leader keeps granting after it proposed Down or Leave
+	since          bool // a node serves before it has applied the entry that admitted it
+	leaveWait      bool // a node leaves the serving set before its serve lease expires
+	downWait       bool // a node is Down before its run lease expires
+	known          bool // the stable index passes the last known serving set
+	version        bool // changes of the serving set do not name their predecessor
 	term           bool // verdicts count in any term
-	oldLength      bool // former, longer leases are forgotten at once
-	dormantTerm    bool // a node is dormant for any leader, not only for the one that it told
-	dormantUntil   bool // ... and wakes without what was complete meanwhile
-	honestGuardian bool // a guardian says that clusd is dead, which is not so
+	oldLength      bool // earlier, longer leases are forgotten at once
+	dormantTerm    bool // a node is dormant for any leader, not only the one it notified
+	dormantUntil   bool // ... and wakes without the writes that completed meanwhile
+	honestGuardian bool // a guardian falsely reports that clusd is dead
 
 	sameIncarnation bool // a suspended group resumes under a lease of a later incarnation
 	resumeLease     bool // a suspended group resumes when a leader is heard, without a lease
@@ -28,11 +28,11 @@ type mutation struct {
 	stopDrift       bool // ... or waits G without stretching it
 	reportLast      bool // the guardian reports before a group with a stop time has stopped
 
-	onlyClients bool   // only what clients see is checked
-	first       uint64 // world to begin with
+	onlyClients bool   // check only what clients see
+	first       uint64 // seed of the first world
 }
 
-// commit appends to the log that everybody agrees on, and judges the verdicts in it.
+// commit appends to the agreed log, and checks the entry's verdicts.
 func (s *sim) commit(e entry) {
 	s.log = append(s.log, e)
 	index := uint64(len(s.log))
@@ -74,7 +74,7 @@ func (s *sim) commit(e entry) {
 // published notes a stable index.
 func (s *sim) published(i uint64) { s.stable = max(s.stable, i) }
 
-// check holds the promises against what everybody may do right now, by its own clock.
+// check compares the invariants with what each node may do now by its own clock.
 func (s *sim) check() {
 	if s.without.onlyClients {
 		return
@@ -108,7 +108,7 @@ func (s *sim) check() {
 	}
 }
 
-// checkSettled asks that all is well some time after the last fault.
+// checkSettled checks that the cluster has recovered some time after the last fault.
 func (s *sim) checkSettled() {
 	leaders, state := 0, s.states[len(s.states)-1]
 	for _, m := range s.machines {

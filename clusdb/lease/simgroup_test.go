@@ -8,9 +8,9 @@ import (
 )
 
 // Each world has two groups. The guardian suspends one when the lease ends. The other has a stop
-// time and may outlive the lease by that time. The model uses no random numbers and sends no
-// messages: a takeover takes effect at the first moment at which the rules allow it, on the word of
-// any process that believes that it leads.
+// time, and may outlive the lease by that time. The model uses no random numbers and sends no
+// messages. A takeover happens as early as the rules allow, on the decision of any process that
+// believes that it leads.
 
 // group is the placement of one group.
 type group struct {
@@ -24,7 +24,7 @@ type group struct {
 type instance struct {
 	group *group
 	inc   lease.Incarnation
-	end   lease.Instant // of the last run lease that the guardian was told
+	end   lease.Instant // end of the last run lease that the guardian received
 }
 
 // runs reports whether the instance may execute. A freeze begins at end - T_stop and is complete

@@ -15,9 +15,8 @@ const (
 	settledTime = 5_000 * ms  // ... and none in this time after it
 )
 
-// event is something that happens to a machine, to one run of clusd on it (proc), or, without a
-// machine, to the world. With a machine and no proc it is a message, for whatever runs there when
-// it comes.
+// event happens to one clusd process (proc), to a machine, or to the world if it has no machine. An
+// event with a machine but no proc is a message for whichever process runs there when it arrives.
 type event struct {
 	at      int64
 	seq     uint64
@@ -42,7 +41,7 @@ func (e *events) Pop() any {
 	return x
 }
 
-// sim is one world: machines, the network, and what an observer who sees everything knows.
+// sim is one world: the machines, the network, and the state that an omniscient observer sees.
 type sim struct {
 	rng      *rand.Rand
 	now      int64 // true time
@@ -52,24 +51,24 @@ type sim struct {
 	groups   []*group
 	cut      [][]bool
 	loss     float64
-	fast     bool // network delays of a LAN, nothing slower
+	fast     bool // only LAN delays
 	drift    uint32
 	calm     bool
-	witness  bool // the last machine is one
+	witness  bool // the last machine is a witness
 	sluggish bool // proposals often wait long
-	dormant  bool // nodes are dormant that nobody asks
+	dormant  bool // nodes without requests become dormant
 	without  mutation
 
-	log    []entry        // committed, by anybody
+	log    []entry        // the committed entries
 	states []*lease.State // after each entry; states[0] is before the first
 	floor  uint64         // the largest index of a completed write or an answered read
-	stable uint64         // the largest stable index that anybody published
+	stable uint64         // the largest stable index that any node published
 	ids    uint64
 	failed error
 	count  counts
 }
 
-// counts says what a run went through.
+// counts holds the statistics of a run.
 type counts struct {
 	leaders, up, enter, leave, writes, reads, refused, pausedGrants, dormant int
 	resumed, takeovers                                                       int
@@ -150,7 +149,7 @@ func (s *sim) fail(format string, args ...any) {
 	}
 }
 
-// after schedules do in d, for the run p of machine m; see event.
+// after schedules do after a delay d, for process p of machine m; see event.
 func (s *sim) after(d int64, m *machine, p *process, do func(*process)) {
 	s.seq++
 	heap.Push(&s.queue, event{at: s.now + max(d, 0), seq: s.seq, machine: m, proc: p, do: do})
@@ -159,7 +158,7 @@ func (s *sim) after(d int64, m *machine, p *process, do func(*process)) {
 // between returns a random time from lo to hi milliseconds.
 func (s *sim) between(lo, hi int64) int64 { return lo*ms + s.rng.Int64N((hi-lo)*ms) }
 
-// send brings do to whatever runs on machine to, or loses it.
+// send delivers do to the current process of machine to, or drops it.
 func (s *sim) send(from, to *machine, do func(*process)) {
 	if from == to {
 		s.after(s.between(0, 1)/10, to, nil, do)
@@ -226,7 +225,7 @@ func (s *sim) world() {
 	})
 }
 
-// loop calls do again and again, after random pauses of lo to hi milliseconds.
+// loop calls do repeatedly, with random pauses of lo to hi milliseconds.
 func (s *sim) loop(lo, hi int64, do func()) {
 	s.after(s.between(lo, hi), nil, nil, func(*process) {
 		do()
@@ -240,7 +239,7 @@ func (s *sim) heal() {
 	}
 }
 
-// fault lets one thing go wrong.
+// fault injects one fault.
 func (s *sim) fault() {
 	if s.calm {
 		return
@@ -273,9 +272,9 @@ func (s *sim) fault() {
 		s.after(s.between(300, 3000), nil, nil, func(*process) { s.loss = 0 })
 	case 2, 3:
 		m.pause(s.between(50, 3000))
-	case 4: // clusd dies; its guardian stops everything and says so
+	case 4: // clusd dies; its guardian stops everything and reports that
 		m.kill(true)
-	case 5: // the machine dies; nothing runs on it and nobody says so
+	case 5: // the machine dies without a report
 		m.kill(false)
 	case 6: // a clean leave
 		if m.proc != nil && !m.paused {
@@ -288,7 +287,7 @@ func (s *sim) fault() {
 	case 8, 13, 15, 16:
 		m.slow = true
 		s.after(s.between(300, 6000), nil, nil, func(*process) { m.slow = false })
-	case 9, 10, 17: // m and perhaps another by themselves
+	case 9, 10, 17: // m, and perhaps one more, are partitioned
 		other := s.machines[s.rng.IntN(len(s.machines))]
 		for i, a := range s.machines {
 			for j, b := range s.machines {
@@ -296,7 +295,7 @@ func (s *sim) fault() {
 			}
 		}
 		s.after(s.between(1000, 5000), nil, nil, func(*process) { s.heal() })
-	case 11, 12, 18, 19: // leadership transfer, or an impatient voter
+	case 11, 12, 18, 19: // a leadership transfer, or a premature election
 		if m.proc != nil && !m.paused {
 			m.proc.campaign()
 		}
@@ -334,8 +333,8 @@ func (s *sim) write() {
 	})
 }
 
-// read asks some node for what it has. Between the call's arrival, the look at the lease and the
-// snapshot time may pass, in either order of the latter two.
+// read reads from a random node. Time may pass between the call's arrival, the lease check and the
+// snapshot. The last two happen in either order.
 func (s *sim) read() {
 	m := s.machines[s.rng.IntN(len(s.machines))]
 	p := m.proc
@@ -350,13 +349,13 @@ func (s *sim) read() {
 		p.answer()
 	}
 	switch s.rng.IntN(4) {
-	case 0: // snapshot, pass time, look
+	case 0: // snapshot, delay, lease check
 		s.after(s.between(0, 300), m, p, func(*process) {
 			if may() {
 				ask()
 			}
 		})
-	case 1: // look, pass time, snapshot
+	case 1: // lease check, delay, snapshot
 		if may() {
 			s.after(s.between(0, 300), m, p, func(*process) {
 				r.snapshot = p.applied

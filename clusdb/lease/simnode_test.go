@@ -8,22 +8,21 @@ import (
 	"clusd/clusdb/lease"
 )
 
-// entry is one of the log: a write of a client (id), a command about leases, or neither: the first
-// of a term.
+// entry is a log entry: a client's write (id), a lease command, or the empty first entry of a term.
 type entry struct {
 	term uint64
 	id   uint64
 	cmd  *lease.Command
 }
 
-// machine is what survives its clusd: clock, disk and guardian.
+// machine is the state that outlives clusd: clock, disk and guardian.
 type machine struct {
 	s      *sim
 	id     lease.NodeID
-	ppm    int64 // its clock runs this much fast
+	ppm    int64 // how fast its clock runs, in parts per million
 	offset int64
 	proc   *process
-	paused bool // SIGSTOP of clusd; the guardian runs on
+	paused bool // clusd is stopped by SIGSTOP; the guardian keeps running
 	missed []event
 	slow   bool // applies slowly
 
@@ -32,7 +31,7 @@ type machine struct {
 	voted         lease.NodeID
 	log           []entry
 
-	runs      map[lease.Incarnation]lease.Instant // what the guardian lets run, and until when
+	runs      map[lease.Incarnation]lease.Instant // the run leases that the guardian enforces
 	instances []*instance
 }
 
@@ -44,7 +43,7 @@ type process struct {
 
 	// raft
 	leads  bool
-	hint   lease.NodeID // who leads, as far as it knows
+	hint   lease.NodeID // the leader, as far as this process knows
 	heard  int64
 	votes  map[lease.NodeID]bool
 	match  map[lease.NodeID]int
@@ -61,7 +60,7 @@ type process struct {
 	leader *lease.Leader
 	holder *lease.Holder
 	inc    lease.Incarnation // of holder
-	wanted int64             // when somebody asked this node last
+	wanted int64             // time of the last client request
 	stable uint64
 	writes map[uint64]uint64 // id of each pending write to its index, once known
 	reads  []read
@@ -92,7 +91,7 @@ func (m *machine) start() {
 	p.every(20*ms, func() { p.step(lease.Tick{}) })
 }
 
-// every calls do in each period as long as this run of clusd lasts.
+// every calls do periodically while this process lives.
 func (p *process) every(period int64, do func()) {
 	p.s.after(period/2+p.s.rng.Int64N(period/2), p.m, p, func(*process) {
 		do()
@@ -119,7 +118,7 @@ func (m *machine) resume() {
 	m.missed = m.missed[:0]
 }
 
-// kill ends clusd, and the machine with it unless only clusd dies.
+// kill kills clusd, and also the machine unless onlyProcess is set.
 func (m *machine) kill(onlyProcess bool) {
 	p := m.proc
 	if p == nil {
@@ -150,7 +149,7 @@ func (m *machine) kill(onlyProcess bool) {
 
 func serverKnownDead(n lease.Node) bool { return n.Since == 0 }
 
-// report brings a guardian's word to every node until the cluster has heard it.
+// report sends a guardian's report to every node until the cluster has recorded it.
 func (m *machine) report(inc lease.Incarnation, w lease.Input, heard func(lease.Node) bool) {
 	if n := m.s.states[len(m.s.states)-1].Nodes[m.id]; n.Incarnation != inc || heard(n) {
 		return
@@ -161,7 +160,7 @@ func (m *machine) report(inc lease.Incarnation, w lease.Input, heard func(lease.
 	m.s.after(100*ms, nil, nil, func(*process) { m.report(inc, w, heard) })
 }
 
-// stopResources is a guardian that stops everything while its clusd lives on.
+// stopResources simulates a guardian that stops everything while its clusd is alive.
 func (p *process) stopResources() {
 	if p.holder == nil {
 		return
@@ -169,7 +168,7 @@ func (p *process) stopResources() {
 	if _, ok := p.m.runs[p.inc]; !ok {
 		return
 	}
-	p.m.runs[p.inc] = 0 // and what clusd says later changes nothing
+	p.m.runs[p.inc] = 0 // later messages from clusd do not undo this
 	p.m.killInstances(p.inc)
 	if p.s.without.honestGuardian {
 		p.m.report(p.inc, lease.ServerDead{Node: p.m.id, Incarnation: p.inc}, serverKnownDead)
@@ -177,7 +176,7 @@ func (p *process) stopResources() {
 	p.m.report(p.inc, lease.Stopped{Node: p.m.id, Incarnation: p.inc}, func(n lease.Node) bool { return !n.Up })
 }
 
-// leave is a clean leave: stop everything, serve no more, say so, exit.
+// leave leaves cleanly: it stops all resources, stops serving, reports that and exits.
 func (p *process) leave() {
 	if p.holder == nil {
 		return
@@ -216,12 +215,12 @@ func (p *process) mayServe() bool {
 	return p.holder != nil && p.holder.Lease().MayServe(p.m.clock(), p.applied)
 }
 
-// active says whether the node serves, or would if it were asked.
+// active reports whether the node serves, or would on a request.
 func (p *process) active() bool {
 	return p.holder != nil && p.holder.Lease().Active(p.m.clock(), p.applied)
 }
 
-// ask notes that somebody asks this node. A dormant one has to tell the leader first.
+// ask records a client request. A dormant node must notify the leader first.
 func (p *process) ask() {
 	p.wanted = p.s.now
 	if p.holder != nil && p.holder.Lease().Dormant {
@@ -229,7 +228,7 @@ func (p *process) ask() {
 	}
 }
 
-// granted takes a grant and tells the guardian.
+// granted applies a grant and notifies the guardian.
 func (p *process) granted(g lease.Grant) {
 	p.learnStable(g.Stable)
 	if p.holder == nil {
@@ -262,7 +261,7 @@ func (p *process) refused(r lease.Refusal) {
 
 func (p *process) rejoin() { p.holder, p.inc, p.boot, p.reads = nil, 0, p.s.rng.Uint64()|1, nil }
 
-// apply applies what is committed, after a while.
+// apply applies the committed entries after a delay.
 func (p *process) apply() {
 	if p.applying || p.applied >= uint64(p.commit) {
 		return
@@ -332,7 +331,7 @@ func (p *process) answer() {
 	})
 }
 
-// progress tells the leader, if this node leads, how far the database has come.
+// progress reports the database's progress to the Leader, if this node leads.
 func (p *process) progress() {
 	w := lease.Progress{Committed: uint64(p.commit), Applied: p.applied, State: p.state}
 	if p.applied > 0 {
@@ -347,7 +346,7 @@ func (p *process) progress() {
 	p.step(w)
 }
 
-// step gives the leader, if this node leads, an input and carries out what it asks for.
+// step passes an input to the Leader, if this node leads, and performs the resulting actions.
 func (p *process) step(in lease.Input) {
 	if p.leader == nil {
 		return
@@ -378,8 +377,8 @@ func (p *process) stepAt(now lease.Instant, in lease.Input) []lease.Output {
 	return p.leader.Step(now, in)
 }
 
-// pausedGrant is a leader that is stopped just before it grants (having read the clock, or not),
-// just after it has decided, or just after it has sent.
+// pausedGrant pauses a leader during a grant: before or after it reads the clock, after it has
+// decided, or after it has sent the grant.
 func (p *process) pausedGrant(now lease.Instant, in lease.Input) {
 	p.s.count.pausedGrants++
 	l, d := p.leader, p.s.between(100, 2500)
@@ -420,7 +419,7 @@ func (p *process) carryOut(out []lease.Output) {
 		case lease.Refusal:
 			p.s.send(p.m, p.s.machines[o.Node-1], func(q *process) { q.refused(o) })
 		case lease.Propose:
-			// Proposals wait in a queue; meanwhile anything can happen, even another term of this
+			// Proposals wait in a queue. Anything can happen meanwhile, even a new term of this
 			// node.
 			d := p.s.between(0, 3)
 			if !p.s.calm && p.s.sluggish && p.s.rng.IntN(2) == 0 {

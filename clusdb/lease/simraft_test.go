@@ -7,9 +7,9 @@ import (
 	"clusd/clusdb/lease"
 )
 
-// A raft with whole logs in its messages: enough for terms, votes, commitment and quorum rounds to
-// be as they are, with messages that get lost, late and out of order, leaders that do not know that
-// they are deposed, and voters that restart.
+// This file is a minimal raft that sends whole logs. It models terms, votes, commitment and quorum
+// rounds. Messages can be lost, delayed and reordered, voters can restart, and a leader may not
+// know that it is deposed.
 
 func (p *process) quorum(n int) bool { return 2*n > len(p.s.machines) }
 
@@ -21,7 +21,7 @@ func (p *process) others(do func(to *machine)) {
 	}
 }
 
-// newer takes over a higher term.
+// newer adopts a higher term.
 func (p *process) newer(term uint64) {
 	if term <= p.m.term {
 		return
@@ -56,7 +56,7 @@ func lastTerm(log []entry) uint64 {
 	return log[len(log)-1].term
 }
 
-// asked votes.
+// asked handles a vote request.
 func (p *process) asked(from *machine, term uint64, length int, last uint64) {
 	p.newer(term)
 	mine := lastTerm(p.m.log)
@@ -106,7 +106,7 @@ func (p *process) append(from *machine, term uint64, log []entry, commit int, ro
 	p.newer(term)
 	match := 0
 	if term < p.m.term {
-		round = 0 // the answer tells of the newer term, nothing else
+		round = 0 // the response only reports the newer term
 	} else {
 		p.heard, p.hint = p.s.now, from.id
 		p.m.heardLeader()
@@ -143,7 +143,7 @@ func (p *process) appended(by lease.NodeID, term uint64, match int, round uint64
 	}
 }
 
-// advance commits what a quorum has.
+// advance commits the entries that a quorum has.
 func (p *process) advance() {
 	have := append(slices.Collect(maps.Values(p.match)), len(p.m.log))
 	slices.Sort(have)
@@ -167,8 +167,8 @@ func (p *process) advance() {
 	p.apply()
 }
 
-// recentQuorum reports whether a quorum has answered lately: what a round that began before the
-// request would show.
+// recentQuorum reports whether a quorum has answered recently. A round that began before the
+// request would prove only that much.
 func (p *process) recentQuorum() bool {
 	n := 1
 	for _, at := range p.acked {

@@ -19,9 +19,10 @@ import (
 
 const benchFrame = 256
 
-// Each pipe carries frames of 256 bytes from send to a count, with what batching it can.
+// pipe carries frames of 256 bytes from send to a counter, with as much batching as its transport
+// offers.
 type pipe struct {
-	send  func() // one frame, maybe later
+	send  func() // sends or queues one frame
 	flush func()
 	got   *atomic.Int64
 }
@@ -248,8 +249,8 @@ func grpcPing(b *testing.B) func() {
 	}
 }
 
-// BenchmarkUrgent is the time there and back of an urgent frame: alone, and while frames of 1 MiB
-// fill the other priority.
+// BenchmarkUrgent measures the round trip of an urgent frame, both on an idle link and while frames
+// of 1 MiB saturate the other priority.
 func BenchmarkUrgent(b *testing.B) {
 	for _, load := range []bool{false, true} {
 		b.Run(fmt.Sprintf("load=%v", load), func(b *testing.B) {
@@ -318,7 +319,8 @@ func BenchmarkBulk(b *testing.B) {
 	}
 }
 
-// BenchmarkConnect is what it costs to make and leave a connection: both ends' handshake and hello.
+// BenchmarkConnect measures opening and closing a connection, including the handshake and hello of
+// both ends.
 func BenchmarkConnect(b *testing.B) {
 	ca := testAuthority()
 	x, y := newNode(b, ca, 1, nil), newNode(b, ca, 2, nil)

@@ -21,16 +21,16 @@ import (
 
 const bulkSize = 64 << 20
 
-// taken is what a BulkHandler under test saw.
+// taken records what a BulkHandler received.
 type taken struct {
 	from   ID
 	header string
-	octets int64
+	size   int64
 	sum    uint32
 	err    error
 }
 
-// take reads all of a stream into a sum.
+// take reads a whole stream into a checksum.
 func take(from ID, header []byte, r io.Reader) taken {
 	h := crc32.NewIEEE()
 	n, err := io.Copy(h, r)
@@ -71,15 +71,15 @@ func TestBulk(t *testing.T) {
 			t.Errorf("received %+v, want %+v", g, want)
 		}
 		if last != size {
-			t.Errorf("progress says %d of %d", last, size)
+			t.Errorf("progress reports %d of %d", last, size)
 		}
 		if n := after.TotalAlloc - before.TotalAlloc; n > 4<<20 {
-			t.Errorf("%d octets were allocated for a stream of %d", n, size)
+			t.Errorf("%d bytes were allocated for a stream of %d", n, size)
 		}
 	}
 }
 
-// A stream that is cut in the middle is an error on both sides, and the receiver never sees an end.
+// A stream that is cut in the middle fails on both sides, and the receiver never sees EOF.
 func TestBulkCut(t *testing.T) {
 	for name, cut := range map[string]func(*memCluster){
 		"reset":    func(m *memCluster) { m.breakAll() },
@@ -98,7 +98,7 @@ func TestBulkCut(t *testing.T) {
 						got <- take(from, header, r)
 						<-ctx.Done()
 						cancelled <- context.Cause(ctx)
-						return nil // the stream is not taken all the same
+						return nil // the stream must fail anyway
 					}
 				})
 				<-m.nodes[1].up
@@ -120,14 +120,14 @@ func TestBulkCut(t *testing.T) {
 					t.Error("sender sees no error")
 				}
 				g := <-got
-				if g.err == nil || g.octets >= bulkSize {
+				if g.err == nil || g.size >= bulkSize {
 					t.Errorf("receiver: %+v", g)
 				}
 				<-cancelled
 				if d := time.Since(began); d > 25*time.Second {
 					t.Errorf("took %v", d)
 				}
-				t.Logf("sender: %v; receiver: %v after %d octets", err, g.err, g.octets)
+				t.Logf("sender: %v; receiver: %v after %d bytes", err, g.err, g.bytes)
 			})
 		})
 	}
@@ -195,7 +195,7 @@ func TestBulkErrors(t *testing.T) {
 	}
 }
 
-// Neither a source nor a handler that takes minutes is taken for a dead peer, but both can be
+// A source or handler that takes minutes is not mistaken for a dead peer, and both can be
 // cancelled.
 func TestBulkSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -253,7 +253,7 @@ func TestBulkBusy(t *testing.T) {
 	})
 }
 
-// What a faulty sender does is no success.
+// A stream from a faulty sender never counts as a success.
 func TestBulkHostileSender(t *testing.T) {
 	end := func(total uint64, sum uint32) []byte {
 		return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, total), sum)

@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// save and load keep credentials in a file, in clear.
+// save and load store credentials in an unencrypted file.
 func save(c interface{ PEM() ([]byte, error) }, path string) error {
 	data, err := c.PEM()
 	if err != nil {
@@ -38,7 +38,7 @@ func TestFiles(t *testing.T) {
 	ca := testAuthority()
 	caFile, nodeFile := filepath.Join(dir, "ca.pem"), filepath.Join(dir, "node.pem")
 	cred := testCredentials(ca, testIdentity(3))
-	for range 2 { // the second time they replace themselves
+	for range 2 { // the second pass overwrites the files
 		if err := errors.Join(save(ca, caFile), save(cred, nodeFile)); err != nil {
 			t.Fatal(err)
 		}
@@ -120,7 +120,7 @@ func TestDamagedFiles(t *testing.T) {
 				t.Errorf("%v; want %q", err, c.want)
 			}
 			if _, err = ParseAuthority([]byte(c.text)); err == nil {
-				t.Error("is taken for an authority")
+				t.Error("it was accepted as a CA")
 			}
 		})
 	}
@@ -128,15 +128,15 @@ func TestDamagedFiles(t *testing.T) {
 		t.Errorf("no file: %v", err)
 	}
 	if _, err = ParseAuthority(text); err == nil || !strings.Contains(err.Error(), "2 certificates, not one") {
-		t.Errorf("a node's file as an authority: %v", err)
+		t.Errorf("loading a node's file as a CA: %v", err)
 	}
 	if _, err = load(dir); err == nil || !strings.Contains(err.Error(), "not a regular file") {
 		t.Errorf("a directory: %v", err)
 	}
 }
 
-// A crash at any point of writing leaves the old file or the new one: the new one is never written
-// in place.
+// A crash at any point leaves either the old or the new file, because the file is never written in
+// place.
 func TestWriteSecretKeepsTheOldFile(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "k")
@@ -156,10 +156,10 @@ func TestWriteSecretKeepsTheOldFile(t *testing.T) {
 		t.Errorf("the old file now holds %q", b)
 	}
 	if err = WriteSecret(filepath.Join(dir, "no", "k"), nil); err == nil {
-		t.Error("no error for a folder that does not exist")
+		t.Error("no error for a directory that does not exist")
 	}
 	if err = WriteSecret(dir, nil); err == nil {
-		t.Error("no error for a folder in the place of the file")
+		t.Error("no error for a directory in place of the file")
 	}
 	if left, _ := filepath.Glob(filepath.Join(filepath.Dir(dir), ".*")); len(left) > 0 {
 		t.Errorf("left behind: %v", left)
@@ -182,7 +182,7 @@ func TestIdentityOf(t *testing.T) {
 		"clusd://" + testCluster + ":80/node/2/copy/7":                 false,
 		"clusd://" + strings.ToUpper(testCluster) + "/node/2/copy/7":   false,
 		"clusd://" + testCluster + "/host/2/copy/7":                    false,
-		"CLUSD://" + testCluster + "/node/2/copy/7":                    true, // a scheme has no case, and is read as lower
+		"CLUSD://" + testCluster + "/node/2/copy/7":                    true, // the scheme is case-insensitive
 		"http://" + testCluster + "/node/2/copy/7":                     false,
 		"clusd:///node/2/copy/7":                                       false,
 	} {
@@ -197,7 +197,7 @@ func TestIdentityOf(t *testing.T) {
 	}
 	u := testIdentity(2).uri()
 	if _, err := identityOf(&x509.Certificate{URIs: []*url.URL{u, u}}); err == nil {
-		t.Error("two identities are one too many")
+		t.Error("a certificate with two identities was accepted")
 	}
 }
 
@@ -221,12 +221,12 @@ func TestIssue(t *testing.T) {
 	}
 	for _, id := range []string{"", "A", "a/b", strings.Repeat("a", 65)} {
 		if _, err := NewAuthority(id, time.Now()); err == nil {
-			t.Errorf("cluster id %q is taken", id)
+			t.Errorf("cluster ID %q was accepted", id)
 		}
 	}
 }
 
-// The certificate of a node signs nothing: one that it made for another copy is refused.
+// A node's certificate cannot sign. A certificate that it issued for another replica is refused.
 func TestNodeIsNoAuthority(t *testing.T) {
 	ca := testAuthority()
 	evil := testCredentials(ca, testIdentity(2))
@@ -254,8 +254,8 @@ func TestNodeIsNoAuthority(t *testing.T) {
 	}
 }
 
-// A new authority is brought in while all nodes go on talking: first all trust both, then all have
-// new certificates.
+// A new CA is introduced without an interruption: first all nodes trust both CAs, then all get new
+// certificates.
 func TestRotation(t *testing.T) {
 	old, young := testAuthority(), testAuthority()
 	both := func(by, other *Authority, id ID) *Credentials {
@@ -267,9 +267,9 @@ func TestRotation(t *testing.T) {
 	}
 	a, b := newNode(t, old, 1, nil), newNode(t, old, 2, nil)
 	peers := map[ID]Addrs{1: {tcpNode(t, a)}, 2: {tcpNode(t, b)}}
-	// step gives a node new credentials and lets both reconnect. A connection may be lost
-	// meanwhile: the other side has just closed its end. One that is refused for its certificate is
-	// never up.
+	// step gives a node new credentials and makes both nodes reconnect. A connection may drop
+	// meanwhile, because the other side has just closed its end. A connection with a refused
+	// certificate never comes up.
 	step := func(n *node, c *Credentials) {
 		t.Helper()
 		if err := n.SetCredentials(c); err != nil {
@@ -301,7 +301,7 @@ func TestRotation(t *testing.T) {
 	step(a, testCredentials(young, testIdentity(1)))
 	step(b, testCredentials(young, testIdentity(2)))
 	if err := a.SetCredentials(testCredentials(young, testIdentity(2))); err == nil {
-		t.Error("a node may take another's credentials")
+		t.Error("a node accepted another node's credentials")
 	}
 }
 

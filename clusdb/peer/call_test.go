@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// TestCall: a process beside a node is answered under its certificate, and what is refused.
+// A second process on a node can make calls with that node's certificate. The test also checks the
+// refusals.
 func TestCall(t *testing.T) {
 	ca := testAuthority()
 	var from Identity
@@ -56,7 +57,7 @@ func TestCall(t *testing.T) {
 	}
 }
 
-// TestNewEpoch: a node hears of a later epoch by whoever connects, but not from a revoked one.
+// A node learns of a later epoch from any peer that connects, except a revoked one.
 func TestNewEpoch(t *testing.T) {
 	for name, c := range map[string]struct{ dials, revoked bool }{
 		"it is connected to": {}, "it connects": {dials: true}, "revoked": {revoked: true}, "revoked, connects": {dials: true, revoked: true},
@@ -71,7 +72,7 @@ func TestNewEpoch(t *testing.T) {
 			})
 			young := newNode(t, ca, 2, func(cfg *Config) {
 				cfg.Epoch = 7
-				cfg.OnNewEpoch = func(e uint64) { t.Errorf("epoch %d is no news", e) }
+				cfg.OnNewEpoch = func(e uint64) { t.Errorf("epoch %d is not newer", e) }
 			})
 			from, to := young, old
 			if c.dials {
@@ -83,12 +84,12 @@ func TestNewEpoch(t *testing.T) {
 			select {
 			case e := <-heard:
 				if c.revoked || e != 7 {
-					t.Errorf("heard of epoch %d", e)
+					t.Errorf("learned of epoch %d", e)
 				}
 			case <-refused:
 				if !c.revoked {
 					if e := <-heard; e != 7 {
-						t.Errorf("heard of epoch %d", e)
+						t.Errorf("learned of epoch %d", e)
 					}
 				}
 			case <-time.After(time.Minute):

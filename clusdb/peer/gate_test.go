@@ -2,8 +2,8 @@ package peer
 
 import "testing"
 
-// Whoever takes all places that he gets, a peer still has its own.
-func TestPlacesOfPeers(t *testing.T) {
+// A peer keeps its reserved connection slots, even if an attacker takes all others.
+func TestSlotsOfPeers(t *testing.T) {
 	for name, flood := range map[string]string{
 		"a neighbour with IPv6":     "2001:db8::bad",
 		"another machine with IPv4": "192.0.2.9",
@@ -24,11 +24,11 @@ func TestPlacesOfPeers(t *testing.T) {
 				}
 			}
 			if taken < g.perSite || taken > g.max {
-				t.Fatalf("the flood has %d places", taken)
+				t.Fatalf("the flood has %d slots", taken)
 			}
 			for _, host := range []string{"2001:db8::2", "192.0.2.2", "2001:db8::2:7e39"} {
 				if _, ok := g.enter(host); !ok {
-					t.Errorf("node 2 is kept out at %s", host)
+					t.Errorf("node 2 was refused at %s", host)
 				}
 			}
 			if g.know(nil); g.knows("2001:db8::2:7e39") {
@@ -38,19 +38,19 @@ func TestPlacesOfPeers(t *testing.T) {
 	}
 }
 
-// A machine has as many addresses of IPv6 as it likes, and no more places for that.
-func TestPlacesOfSites(t *testing.T) {
+// A machine can have any number of IPv6 addresses, but gets no more slots for them.
+func TestSlotsOfSites(t *testing.T) {
 	g := gate{max: 8, perSite: 1, hosts: make(map[string]int)}
 	leave, ok := g.enter("2001:db8::1")
 	if _, more := g.enter("2001:db8::2"); !ok || more {
-		t.Errorf("the first of a site has a place: %v; the second: %v", ok, more)
+		t.Errorf("the first address of a site has a slot: %v; the second: %v", ok, more)
 	}
 	if _, ok = g.enter("2001:db8:0:1::1"); !ok {
-		t.Error("another site has no place")
+		t.Error("another site has no slot")
 	}
 	leave()
 	leave()
 	if _, ok = g.enter("2001:db8::2"); !ok || g.strangers != 2 {
-		t.Errorf("a place that was given back is taken again: %v, %d strangers", ok, g.strangers)
+		t.Errorf("a released slot can be reused: %v, %d strangers", ok, g.strangers)
 	}
 }

@@ -16,10 +16,10 @@ import (
 
 const testCluster = "6ba7b810-9dad-11d1-80b4-00c04fd430c8"
 
-// patience of nodes in real time.
+// patience is the timeout of nodes that run in real time.
 const patience = 20 * time.Second
 
-// node is a Transport under test with all that happened to it.
+// node is a Transport under test, with a record of its events.
 type node struct {
 	*Transport
 	id     ID
@@ -36,7 +36,7 @@ func testIdentity(id ID) Identity {
 	return Identity{Cluster: testCluster, Node: uint32(id), Copy: id, Name: fmt.Sprintf("NODE%d", id)}
 }
 
-// must is for what cannot fail in a test.
+// must panics on an error that a test does not expect.
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)
@@ -52,7 +52,7 @@ func testCredentials(a *Authority, id Identity) *Credentials {
 	return must(a.Credentials(testKey(), id, time.Now()))
 }
 
-// newNode makes a node; change alters the configuration that it would have.
+// newNode creates a node. change can modify its configuration.
 func newNode(tb testing.TB, a *Authority, id ID, change func(*Config)) *node {
 	tb.Helper()
 	n := &node{id: id, frames: make(chan string, 10000), up: make(chan ID, 1000), lost: make(chan error, 1000)}
@@ -77,7 +77,7 @@ func newNode(tb testing.TB, a *Authority, id ID, change func(*Config)) *node {
 	if change != nil {
 		change(&cfg)
 	}
-	if cfg.Dial == nil { // over TCP: a machine that is slow is no dead peer
+	if cfg.Dial == nil { // over TCP, a slow machine must not count as a dead peer
 		cfg.DeadAfter, cfg.DialTimeout, cfg.HandshakeTimeout = patience, patience, patience
 	}
 	tr, err := NewTransport(cfg)
@@ -103,7 +103,7 @@ func (n *node) refusals() []Refusal {
 	return append([]Refusal(nil), n.refused...)
 }
 
-// addr is where a lane is connected to, "" while it is not.
+// addr returns the lane's remote address, or "" if it is not connected.
 func (l *lane) addr() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -115,7 +115,7 @@ func (l *lane) addr() string {
 
 func (n *node) to(id ID) *target { return (*n.peers.Load())[id] }
 
-// lastLoss says why a connection was lost, or not made, the last time.
+// lastLoss returns the reason for the last lost or failed connection.
 func (n *node) lastLoss() (err error) {
 	for len(n.lost) > 0 {
 		err = <-n.lost
@@ -123,8 +123,8 @@ func (n *node) lastLoss() (err error) {
 	return err
 }
 
-// memCluster is some nodes on a network in memory: node i has the address 10.k.0.i on interconnect
-// k.
+// memCluster is a set of nodes on an in-memory network. Node i has the address 10.k.0.i on
+// interconnect k.
 type memCluster struct {
 	net   *memnet.Network
 	ca    *Authority
@@ -136,8 +136,8 @@ const memDelay = time.Millisecond
 
 func memHost(k int, id ID) string { return fmt.Sprintf("10.%d.0.%d", k, id) }
 
-// newMemCluster makes a cluster of n nodes with a number of interconnects. It is closed with the
-// test.
+// newMemCluster creates a cluster of n nodes with the given number of interconnects, and closes it
+// when the test ends.
 func newMemCluster(t *testing.T, n, interconnects int, change func(ID, *Config)) *memCluster {
 	t.Helper()
 	return newMemClusterBy(t, testAuthority(), n, interconnects, change)
@@ -195,7 +195,7 @@ func (m *memCluster) stop() {
 	}
 }
 
-// cut stops an interconnect for a node, both ways.
+// cut cuts or restores one of a node's interconnects, in both directions.
 func (m *memCluster) cut(k int, id ID, cut bool) {
 	for other := range m.peers {
 		if other != id {
@@ -220,11 +220,11 @@ func receive(t *testing.T, ch <-chan string, want string) {
 			t.Fatalf("received %q, want %q", got, want)
 		}
 	case <-time.After(time.Minute):
-		t.Fatalf("%q does not come", want)
+		t.Fatalf("%q did not arrive", want)
 	}
 }
 
-// eventually waits until ok, for a minute at most.
+// eventually waits up to a minute until ok returns true.
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	for range 6000 {
@@ -248,7 +248,7 @@ func tcpNode(tb testing.TB, n *node) string {
 	return ln.Addr().String()
 }
 
-// zeros is n bytes.
+// zeros returns a reader of n zero bytes.
 func zeros(n int64) io.Reader { return io.LimitReader(zero{}, n) }
 
 type zero struct{}

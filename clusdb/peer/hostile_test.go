@@ -21,15 +21,15 @@ import (
 	"clusd/clusdb/peer/pb"
 )
 
-// until reads from c until it ends, and returns how long that took.
+// until reads from c until it is closed, and returns how long that took.
 func until(c net.Conn) time.Duration {
 	began := time.Now()
 	_, _ = io.Copy(io.Discard, c)
 	return time.Since(began)
 }
 
-// Strangers that hold connections without ever getting through them do not keep the nodes from each
-// other, nor memory.
+// Strangers that hold connections without completing the handshake neither block the peers nor use
+// up memory.
 func TestSlowLoris(t *testing.T) {
 	for name, from := range map[string]string{"peer at its address": memHost(0, 2), "peer at a temporary address": memHost(0, 77)} {
 		t.Run(name, func(t *testing.T) {
@@ -49,7 +49,7 @@ func slowLoris(t *testing.T, from string) {
 	<-m.nodes[2].up
 	stop := make(chan struct{})
 	full := 0
-	for i := range 100 { // 100 hosts, 30 connections each, one byte a second, again and again
+	for i := range 100 { // 100 hosts with 30 connections each send one byte a second
 		for range 30 {
 			go func() {
 				for {
@@ -84,21 +84,21 @@ func slowLoris(t *testing.T, from string) {
 		}
 		m.nodes[1].gate.mu.Lock()
 		if n := m.nodes[1].gate.strangers; n > 64 {
-			t.Errorf("%d connections are between accepting and greeting", n)
+			t.Errorf("%d connections are between accept and hello", n)
 		} else if n == 64 {
 			full++
 		}
 		m.nodes[1].gate.mu.Unlock()
 	}
 	if full < 5 {
-		t.Errorf("strangers had all places in %d of 10 seconds: not much of an attack", full)
+		t.Errorf("strangers held all slots in only %d of 10 seconds, so the attack is too weak", full)
 	}
 	close(stop)
 	time.Sleep(20 * time.Second)
 	m.nodes[1].gate.mu.Lock()
 	defer m.nodes[1].gate.mu.Unlock()
 	if g := &m.nodes[1].gate; len(g.hosts) != 0 || g.strangers != 0 {
-		t.Errorf("places are still taken: %v %d", g.hosts, g.strangers)
+		t.Errorf("slots are still taken: %v %d", g.hosts, g.strangers)
 	}
 }
 
@@ -151,7 +151,7 @@ func TestHandshakeIsBounded(t *testing.T) {
 			if err := c.HandshakeContext(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			_ = writeFrame(c, frameJoin, make([]byte, MaxJoinRequest+1)) // read to its length claim only
+			_ = writeFrame(c, frameJoin, make([]byte, MaxJoinRequest+1)) // the server reads only the length
 			return nc
 		},
 	} {
@@ -163,7 +163,7 @@ func TestHandshakeIsBounded(t *testing.T) {
 				})
 				c := greet(t, m)
 				if d := until(c); d > 3*time.Second+10*memDelay {
-					t.Errorf("hung up on after %v", d)
+					t.Errorf("disconnected after %v", d)
 				}
 				time.Sleep(time.Minute)
 			})
@@ -181,7 +181,7 @@ func (m *memCluster) dial(t *testing.T) net.Conn {
 	return c
 }
 
-// What a node of the cluster must not send ends the connection, and the next one works.
+// An invalid frame from a peer closes the connection, and the next connection works.
 func TestHostileFrames(t *testing.T) {
 	noise := make([]byte, 10000)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
@@ -190,7 +190,7 @@ func TestHostileFrames(t *testing.T) {
 		putFrameHeader(b, k, n)
 		return append(b, body...)
 	}
-	for name, octets := range map[string][]byte{
+	for name, data := range map[string][]byte{
 		"too long":           frame(frameData, 8<<20+1, nil),
 		"longest claim":      frame(frameData, maxBody, make([]byte, 100)),
 		"hello again":        frame(frameHello, 0, nil),
@@ -205,9 +205,9 @@ func TestHostileFrames(t *testing.T) {
 				cred := testCredentials(m.ca, testIdentity(2))
 				s := m.stranger(t, cred, nil)
 				s.say(t, goodHello())
-				_, _ = s.tls.Write(octets)
+				_, _ = s.tls.Write(data)
 				if d := until(s.nc); d > 10*memDelay {
-					t.Errorf("hung up on after %v", d)
+					t.Errorf("disconnected after %v", d)
 				}
 				if len(m.nodes[1].frames) > 0 {
 					t.Errorf("handled %q", <-m.nodes[1].frames)
@@ -221,8 +221,8 @@ func TestHostileFrames(t *testing.T) {
 	}
 }
 
-// A peer that greets and then says nothing is hung up on; one that greets twice has the later
-// connection only.
+// A peer that sends its hello and then nothing is disconnected. If a peer connects twice, only the
+// later connection is kept.
 func TestIdlePeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemCluster(t, 1, 1, nil)
@@ -233,7 +233,7 @@ func TestIdlePeer(t *testing.T) {
 		s1.say(t, h)
 		h.Attempt = 1
 		if r := s2.say(t, h); r.GetCode() != pb.Code_CODE_BUSY {
-			t.Errorf("an earlier connection that comes later: %v", r)
+			t.Errorf("an earlier connection that arrives later: %v", r)
 		}
 		s3 := m.stranger(t, cred, nil)
 		h.Attempt = 3
@@ -247,7 +247,7 @@ func TestIdlePeer(t *testing.T) {
 	})
 }
 
-// A length that is only claimed costs nothing: memory follows what has arrived.
+// Memory use follows the bytes that arrive, not the length that a frame claims.
 func TestClaimsCostNothing(t *testing.T) {
 	for _, arrived := range []int{0, 1, growStep, growStep + 1, 1 << 20} {
 		var b bytes.Buffer
@@ -259,16 +259,16 @@ func TestClaimsCostNothing(t *testing.T) {
 		_, _, err := f.next(8 << 20)
 		runtime.ReadMemStats(&after)
 		if !errors.Is(err, io.ErrUnexpectedEOF) {
-			t.Errorf("%d octets: %v", arrived, err)
+			t.Errorf("%d bytes: %v", arrived, err)
 		}
 		if got, most := after.TotalAlloc-before.TotalAlloc, uint64(4*arrived+2*growStep); got > most {
-			t.Errorf("%d octets arrived and %d were allocated, more than %d", arrived, got, most)
+			t.Errorf("%d bytes arrived and %d were allocated, more than %d", arrived, got, most)
 		}
 	}
 }
 
-// The buffer of a large frame does not stay with a connection that goes on with small ones.
-func TestLargeBufferIsGivenBack(t *testing.T) {
+// A connection releases the buffer of a large frame when it continues with small ones.
+func TestLargeBufferIsReleased(t *testing.T) {
 	var b bytes.Buffer
 	_ = writeFrame(&b, frameData, make([]byte, 1<<20))
 	_ = writeFrame(&b, frameData, make([]byte, 10))
@@ -279,7 +279,7 @@ func TestLargeBufferIsGivenBack(t *testing.T) {
 		}
 	}
 	if cap(f.buf) > keepBuf {
-		t.Errorf("keeps %d octets", cap(f.buf))
+		t.Errorf("keeps %d bytes", cap(f.buf))
 	}
 	if _, _, err := f.next(maxBody); !errors.Is(err, io.EOF) {
 		t.Errorf("at the end: %v", err)
@@ -307,7 +307,7 @@ func FuzzFrames(f *testing.F) {
 			t.Errorf("%x is read as %x", data, again.Bytes())
 		}
 		if errors.Is(err, io.EOF) && again.Len() != len(data) {
-			t.Errorf("%x: end after %d octets", data, again.Len())
+			t.Errorf("%x: end after %d bytes", data, again.Len())
 		}
 	})
 }
@@ -365,8 +365,8 @@ func FuzzJoin(f *testing.F) {
 	})
 }
 
-// FuzzJoinReply is the joining side's reading of what the server says, which must not be relied on
-// without a certificate that fits.
+// FuzzJoinReply fuzzes the joining side's parsing of the server's reply, which must not be trusted
+// without a matching certificate.
 func FuzzJoinReply(f *testing.F) {
 	ca, key := testAuthority(), testKey()
 	der, err := ca.Issue(key.Public(), testIdentity(2), time.Now())
@@ -385,7 +385,7 @@ func FuzzJoinReply(f *testing.F) {
 		}
 		j, err := takeReply(&m, ca.cert, key)
 		if err == nil && !bytes.Equal(j.Credentials.cert.Leaf.Raw, der) {
-			t.Errorf("took a certificate that the authority has not issued")
+			t.Errorf("accepted a certificate that the CA did not issue")
 		}
 	})
 }

@@ -17,7 +17,7 @@ import (
 	"clusd/clusdb/peer/memnet"
 )
 
-// owner decides joins as the database does: one record per token, guarded.
+// owner decides joins as the database does, with one record per token and a precondition on it.
 type owner struct {
 	ca      *Authority
 	mu      sync.Mutex
@@ -84,8 +84,8 @@ func (o *owner) join(_ context.Context, req *JoinRequest) (*JoinReply, error) {
 	}, nil
 }
 
-// joinCluster is a cluster of node 1 and what a second node needs to join it, on a network in
-// memory.
+// joinCluster returns a cluster of node 1 on an in-memory network, and the means for a second node
+// to join it.
 func joinCluster(t *testing.T, change func(*Config)) (*memCluster, *owner, func(Token, *ecdsa.PrivateKey, *JoinRequest) (*Joined, error)) {
 	t.Helper()
 	ca := testAuthority()
@@ -123,7 +123,7 @@ func TestJoin(t *testing.T) {
 			string(j.Payload) != "for NODE2!" || len(j.Members) != 1 || j.Members[0].Name != "NODE1" || j.Members[0].Addresses[0] != "10.0.0.1:3344" {
 			t.Errorf("joined: %+v", j)
 		}
-		// The certificate is good for talking to the cluster.
+		// The certificate works for connections to the cluster.
 		m.peers[2] = Addrs{"10.0.0.2:3344"}
 		b := m.start(t, 2, func(_ ID, c *Config) { c.Credentials = j.Credentials })
 		b.SetPeers(m.peers)
@@ -228,8 +228,7 @@ func TestJoinExpired(t *testing.T) {
 	})
 }
 
-// Who makes itself the cluster's server does not see the secret, though it may show the right
-// authority.
+// An impostor does not see the token's secret, even if it presents the correct CA certificate.
 func TestJoinImpostor(t *testing.T) {
 	for name, cred := range map[string]func(*Authority) *Credentials{
 		"authority of its own": func(*Authority) *Credentials {
@@ -256,7 +255,7 @@ func TestJoinImpostor(t *testing.T) {
 	}
 }
 
-// A node whose clock is years off is told so, not that the certificate is bad.
+// A node whose clock is years off gets an error about the clock, not about the certificate.
 func TestJoinClockOutsideCertificate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ahead := time.Now().Add(validBefore + time.Hour)
@@ -278,8 +277,8 @@ func TestJoinClockOutsideCertificate(t *testing.T) {
 	})
 }
 
-// A cluster that was formed while its clock was a month ahead goes on, and takes nodes, when that
-// is right again.
+// A cluster that was formed with its clock a month ahead keeps working and accepts nodes after the
+// clock is corrected.
 func TestFormedAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ahead := time.Now().Add(30 * 24 * time.Hour)
@@ -315,7 +314,7 @@ func TestJoinRate(t *testing.T) {
 		if o.asked != 5 {
 			t.Errorf("owner was asked %d times", o.asked)
 		}
-		// Another address is not concerned, nor is this one later.
+		// The limit affects neither another address nor this address later.
 		if _, err := Join(t.Context(), m.net.Dialer("10.0.0.9"), "10.0.0.1:3344", wrong, key, goodRequest()); !errors.Is(err, ErrTokenUnknown) {
 			t.Error(err)
 		}
@@ -358,7 +357,7 @@ func TestJoinLoopback(t *testing.T) {
 		t.Error(err)
 	}
 	var dial net.Dialer
-	c, err := dial.DialContext(t.Context(), "tcp", addr) // a browser that lost its way
+	c, err := dial.DialContext(t.Context(), "tcp", addr) // like a stray browser
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -372,7 +371,7 @@ func TestJoinLoopback(t *testing.T) {
 	}
 	var ne net.Error
 	if errors.As(err, &ne) && ne.Timeout() {
-		t.Error("not hung up on")
+		t.Error("the connection was not closed")
 	}
 }
 

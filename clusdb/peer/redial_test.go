@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Both lanes are back soon after an outage, at whichever moment it ends.
+// Both lanes reconnect soon after an outage, whenever it ends.
 func TestRedialAfterOutage(t *testing.T) {
 	for name, fail := range map[string]func(ctx context.Context) error{
 		"dropped":     func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },

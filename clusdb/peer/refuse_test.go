@@ -15,7 +15,7 @@ import (
 	"clusd/clusdb/peer/pb"
 )
 
-// stranger is a client that does not check whom it talks to and says what a test wants it to.
+// stranger is a client that does not verify its server, and sends whatever a test wants.
 type stranger struct {
 	*conn
 	nc net.Conn
@@ -45,7 +45,7 @@ func goodHello() *pb.Hello {
 	return &pb.Hello{Version: 1, Oldest: 1, Cluster: testCluster, Epoch: 1, From: 2, To: 1, Lane: pb.Lane_LANE_NORMAL}
 }
 
-// say greets and returns the answer.
+// say sends a hello and returns the reply.
 func (s *stranger) say(t *testing.T, h *pb.Hello) *pb.HelloReply {
 	t.Helper()
 	if err := writeMessage(s.tls, frameHello, h); err != nil {
@@ -135,11 +135,11 @@ func TestAcceptorRefuses(t *testing.T) {
 				}
 				err := refusedBy(reply.GetCode(), reply.GetText(), 0)
 				if !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.words) {
-					t.Errorf("told %q, which is %v; want %q, which is %v", err, err.Reason, c.words, c.want)
+					t.Errorf("got %q, which is %v; want %q, which is %v", err, err.Reason, c.words, c.want)
 				}
 				_ = writeFrame(s.tls, frameData, []byte("x"))
 				if _, err := s.in.r.ReadByte(); err == nil {
-					t.Error("connection goes on")
+					t.Error("the connection stays open")
 				}
 				if r := m.nodes[1].refusals(); !errors.Is(c.want, ErrInternal) && (len(r) != 1 || !r[0].ByUs || !errors.Is(r[0].Err, c.want)) {
 					t.Errorf("reported: %+v", r)
@@ -155,7 +155,7 @@ func TestAcceptorRefuses(t *testing.T) {
 func TestNoCertificate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemCluster(t, 1, 1, nil)
-		s := m.stranger(t, nil, nil) // in TLS 1.3 the client hears of it after its part of the handshake
+		s := m.stranger(t, nil, nil) // in TLS 1.3 the client sees the refusal after its handshake
 		_ = writeMessage(s.tls, frameHello, goodHello())
 		if _, err := s.in.r.ReadByte(); err == nil || !strings.Contains(err.Error(), "certificate required") {
 			t.Errorf("without a certificate: %v", err)
@@ -177,7 +177,7 @@ func TestNoResumption(t *testing.T) {
 	})
 }
 
-// The dialling side checks too: what it finds, it says.
+// The dialling side also checks its peer, and reports the reason for a refusal.
 func TestDiallerRefuses(t *testing.T) {
 	other := testIdentity(2)
 	other.Cluster = "00000000-0000-0000-0000-000000000000"
@@ -250,7 +250,7 @@ func TestDiallerRefuses(t *testing.T) {
 	}
 }
 
-// A node that changes its epoch meets only nodes that do so too.
+// A node that changes its epoch connects only to nodes with the same epoch.
 func TestReset(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hellos := make(chan Hello, 100)
@@ -277,7 +277,7 @@ func TestReset(t *testing.T) {
 	})
 }
 
-// An evicted node is cut off at once.
+// An evicted node is disconnected at once.
 func TestDropRevoked(t *testing.T) {
 	for name, cutOff := range map[string]func(a *node){
 		"by Drop":     func(a *node) { a.Drop(2) },
@@ -311,7 +311,7 @@ func testDropRevoked(t *testing.T, cutOff func(*node)) {
 	})
 }
 
-// Each code on the wire has its reason, and comes back as it went.
+// Every refusal code maps to its reason and survives a round trip.
 func TestCodes(t *testing.T) {
 	for n, name := range pb.Code_name {
 		code := pb.Code(n)

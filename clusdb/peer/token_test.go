@@ -27,15 +27,15 @@ func TestTokenRoundTrip(t *testing.T) {
 		if err != nil || rec != tok.Record() {
 			t.Fatalf("%+v, %v", rec, err)
 		}
-		// One character that was copied wrongly, or lost, is noticed.
+		// A single wrong or missing character is detected.
 		i := rapid.IntRange(0, len(text)-1).Draw(t, "at")
 		if bad := text[:i] + "~" + text[i+1:]; bad != text {
 			if _, err := ParseToken(bad); err == nil {
-				t.Fatalf("%q is taken for a token", bad)
+				t.Fatalf("%q was accepted as a token", bad)
 			}
 		}
 		if _, err := ParseToken(text[:i] + text[i+1:]); err == nil {
-			t.Fatalf("a token without character %d is taken for one", i)
+			t.Fatalf("a token without character %d was accepted", i)
 		}
 	})
 }
@@ -110,7 +110,7 @@ func TestCheckToken(t *testing.T) {
 func TestNewTokenRefusesLongTexts(t *testing.T) {
 	c := testCredentials(testAuthority(), testIdentity(1))
 	if _, err := c.NewToken(time.Hour, strings.Repeat("x", 256), "", time.Now()); err == nil {
-		t.Error("a name of 256 octets is taken")
+		t.Error("a name of 256 bytes was accepted")
 	}
 }
 

@@ -68,8 +68,8 @@ func TestReconnectAfterBreak(t *testing.T) {
 			began := time.Now()
 			a.Send(2, fmt.Appendf(nil, "%d", i))
 			receive(t, b.frames, fmt.Sprintf("1:%d", i))
-			if d := time.Since(began); d > 10*memDelay { // dial 2, TLS 3, hello 2, frame 1, and what was left of it
-				t.Errorf("a connection that was reset is made anew after %v", d)
+			if d := time.Since(began); d > 10*memDelay { // delays: dial 2, TLS 3, hello 2, frame 1, plus slack
+				t.Errorf("a reset connection was reopened after %v", d)
 			}
 		}
 		if n := len(a.lost); a.to(2).normal.addr() == "" || n != 2*20 {
@@ -78,8 +78,8 @@ func TestReconnectAfterBreak(t *testing.T) {
 	})
 }
 
-// A peer that is down takes nothing, so no old frames meet it when it comes back; and then we try
-// at once, for it has called us.
+// Frames for a peer that is down are dropped, so it gets no stale frames when it returns. Its
+// incoming connection triggers an immediate redial.
 func TestPeerDownAndBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemCluster(t, 2, 1, nil)
@@ -98,15 +98,15 @@ func TestPeerDownAndBack(t *testing.T) {
 		began := time.Now()
 		<-a.up
 		if d := time.Since(began); d > 20*memDelay {
-			t.Errorf("the peer is back, but connected to after %v", d)
+			t.Errorf("the peer is back, but was reconnected only after %v", d)
 		}
 		eventually(t, "queued", func() bool { return a.Send(2, []byte("new")) })
 		receive(t, b.frames, "1:new")
 	})
 }
 
-// One interconnect of two goes silent. What is sent after that arrives by the other; only what was
-// under way is lost.
+// One of two interconnects goes silent. Later frames arrive over the other, and only frames in
+// flight are lost.
 func TestInterconnectCut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemCluster(t, 2, 2, nil)
@@ -121,7 +121,7 @@ func TestInterconnectCut(t *testing.T) {
 			began, next := time.Now(), 0
 			for i := 0; ; i++ { // a frame each millisecond
 				if !a.Send(2, fmt.Appendf(nil, "%d", i)) {
-					t.Fatal("not queued: the peer was taken for down")
+					t.Fatal("not queued: the peer is considered down")
 				}
 				time.Sleep(time.Millisecond)
 				if len(b.frames) > 0 {
@@ -132,7 +132,7 @@ func TestInterconnectCut(t *testing.T) {
 				}
 			}
 			worst = max(worst, time.Since(began))
-			time.Sleep(time.Second) // all that will come has come
+			time.Sleep(time.Second) // all frames have arrived
 			for n := len(b.frames); n > 0; n-- {
 				next++
 				receive(t, b.frames, fmt.Sprintf("1:%d", next)) // no gap after the first
@@ -147,8 +147,8 @@ func TestInterconnectCut(t *testing.T) {
 	})
 }
 
-// All interconnects of eight but one are dead, and that goes silent for a moment: when it is back
-// the others do not stand before it.
+// Seven of eight interconnects are dead, and the last one goes silent briefly. When it returns, the
+// dead ones do not delay the reconnect.
 func TestInterconnectBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemCluster(t, 2, 8, nil)
@@ -159,7 +159,7 @@ func TestInterconnectBack(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second)
 		m.cut(0, 2, true)
-		time.Sleep(a.cfg.DeadAfter + 2*memDelay + 10*time.Millisecond) // it is given up, and another one is tried
+		time.Sleep(a.cfg.DeadAfter + 2*memDelay + 10*time.Millisecond) // until it is abandoned and another is tried
 		m.cut(0, 2, false)
 		began := time.Now()
 		eventually(t, "queued", func() bool { return a.Send(2, []byte("x")) })
@@ -170,7 +170,7 @@ func TestInterconnectBack(t *testing.T) {
 	})
 }
 
-// Nodes whose answers are longer on their way than a peer may be silent keep their connections.
+// Nodes keep their connections even if the round trip takes longer than the silence timeout.
 func TestLongWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemClusterOn(t, memnet.New(160*time.Millisecond, 64<<10), testAuthority(), 2, 1, nil)
@@ -182,13 +182,13 @@ func TestLongWay(t *testing.T) {
 			time.Sleep(time.Duration(i) * 20 * time.Millisecond)
 		}
 		if err := a.lastLoss(); err != nil {
-			t.Errorf("connection was given up: %v", err)
+			t.Errorf("the connection was dropped: %v", err)
 		}
 	})
 }
 
-// An address that does not answer holds up the next one for DialStagger only, and one that refuses
-// not at all.
+// An unresponsive address delays the next one only by DialStagger. An address that refuses does not
+// delay it.
 func TestFirstAddressDead(t *testing.T) {
 	for name, c := range map[string]struct {
 		kill func(*memCluster)
@@ -206,7 +206,7 @@ func TestFirstAddressDead(t *testing.T) {
 				c.kill(m)
 				began := time.Now()
 				a.SetPeers(m.peers)
-				a.Send(2, []byte("x")) // waits for the first round of tries
+				a.Send(2, []byte("x")) // waits for the first round of attempts
 				receive(t, m.nodes[2].frames, "1:x")
 				if d := time.Since(began); d > c.most {
 					t.Errorf("took %v", d)
@@ -232,7 +232,7 @@ func (n *node) flow(to ID) (stop func()) {
 	return func() { close(end) }
 }
 
-// A path that is dead in one direction only is left too, whichever it is.
+// A path that fails in only one direction is abandoned too, whichever direction that is.
 func TestOneWayCut(t *testing.T) {
 	for _, dir := range []string{"there", "back"} {
 		t.Run(dir, func(t *testing.T) {
@@ -269,7 +269,7 @@ func TestOneWayCut(t *testing.T) {
 func TestQueueOverflow(t *testing.T) {
 	for name, limits := range map[string]Limits{
 		"frames": {QueueFrames: 10},
-		"octets": {QueueOctets: 10_000, MaxFrame: 1000, MaxUrgent: 1000},
+		"bytes":  {QueueOctets: 10_000, MaxFrame: 1000, MaxUrgent: 1000},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -296,12 +296,11 @@ func TestQueueOverflow(t *testing.T) {
 				if left := len(a.to(2).normal.queue); queued == 2000 || queued < 50 || left == 0 || left > 10 {
 					t.Errorf("queued %d, %d are left", queued, left)
 				}
-				// The handler has been blocked for 2 s, and that is no reason to think that the
-				// peer is dead.
+				// The handler has been blocked for 2 s, which must not make the peer count as dead.
 				if err := a.lastLoss(); err != nil {
-					t.Errorf("connection was given up: %v", err)
+					t.Errorf("the connection was dropped: %v", err)
 				}
-				// Nor do urgent frames wait.
+				// Urgent frames are not delayed either.
 				a.SendUrgent(2, []byte("u"))
 				<-handling
 				close(block)
@@ -310,8 +309,8 @@ func TestQueueOverflow(t *testing.T) {
 	}
 }
 
-// A frame that is still being handled when its connection is lost delays the next connection: the
-// handler never runs twice for a peer.
+// The handler never runs concurrently for one peer. A frame that is still being handled when its
+// connection drops delays the next connection.
 func TestHandlerNeverTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var running, most, calls atomic.Int32
@@ -343,8 +342,9 @@ func TestHandlerNeverTwice(t *testing.T) {
 	})
 }
 
-// A cut is noticed within DeadAfter where frames flow, as they do between a leader and its
-// followers, also by the idle connection beside them; between others when one is tried.
+// Where frames flow, as between a leader and its followers, a cut is detected within DeadAfter,
+// also for the idle connection to the same peer. Between other nodes it is detected on the next
+// send.
 func TestSilentPeerIsNoticed(t *testing.T) {
 	for name, c := range map[string]struct {
 		flows bool
@@ -379,9 +379,9 @@ func TestSilentPeerIsNoticed(t *testing.T) {
 					<-a.up
 				}
 				<-a.up
-				t.Logf("connected %v after the network is whole again", time.Since(began))
-				// At worst a try has just begun when the network is whole, and is given up, and a
-				// pause follows.
+				t.Logf("connected %v after the network recovered", time.Since(began))
+				// In the worst case an attempt starts just before the network recovers, times out,
+				// and is followed by a pause.
 				if d := time.Since(began); d > time.Second+500*time.Millisecond+10*memDelay {
 					t.Errorf("connected after %v", d)
 				}
@@ -390,7 +390,7 @@ func TestSilentPeerIsNoticed(t *testing.T) {
 	}
 }
 
-// A try that waits for an answer is not waited for when the peer has just connected to us.
+// A pending connection attempt does not delay the redial after the peer has connected to this node.
 func TestHeardWhileDialling(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemCluster(t, 2, 1, func(_ ID, c *Config) { c.DialTimeout = 10 * time.Second })
@@ -430,8 +430,8 @@ func TestSetPeers(t *testing.T) {
 	})
 }
 
-// Who joined while a node was away is answered as long as it is connected, for it says where it is:
-// it may be the leader.
+// A node can answer an unknown peer while that peer is connected, because the peer announces its
+// address. The peer may be a leader that joined while the node was away.
 func TestAnswerToUnknown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemCluster(t, 3, 2, nil)
@@ -441,9 +441,9 @@ func TestAnswerToUnknown(t *testing.T) {
 		away.SetPeers(map[ID]Addrs{2: m.peers[2], 3: m.peers[3]})
 		eventually(t, "queued for who is not known", func() bool { return away.Send(1, []byte("x")) })
 		receive(t, a.frames, "3:x")
-		away.SetPeers(map[ID]Addrs{2: m.peers[2], 3: m.peers[3]}) // as any change of the members does
+		away.SetPeers(map[ID]Addrs{2: m.peers[2], 3: m.peers[3]}) // every membership change does this
 		if !away.SendUrgent(1, []byte("y")) {
-			t.Error("not queued after a change of others")
+			t.Error("not queued after a change of other peers")
 		}
 		receive(t, a.frames, "3:y")
 		a.stop()
@@ -451,7 +451,7 @@ func TestAnswerToUnknown(t *testing.T) {
 	})
 }
 
-// A node whose address changed while it was down is found by the connection that it makes.
+// A node whose address changed while it was down is found through its own connection.
 func TestAddressChanged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemCluster(t, 2, 1, nil)
@@ -465,7 +465,7 @@ func TestAddressChanged(t *testing.T) {
 		eventually(t, "connected to the new address", func() bool {
 			return a.to(2).normal.addr() == m.peers[2][0] && a.to(2).urgent.addr() == m.peers[2][0]
 		})
-		a.SetPeers(map[ID]Addrs{2: {recorded}}) // as any change of the members does
+		a.SetPeers(map[ID]Addrs{2: {recorded}}) // every membership change does this
 		a.Send(2, []byte("x"))
 		receive(t, b.frames, "1:x")
 		b.stop()
@@ -505,8 +505,8 @@ func TestCloseWaits(t *testing.T) {
 	})
 }
 
-// TestOwnAddress: an address that this machine has too, as that of a bridge for containers, leads
-// to no other node, unless it is on record only.
+// A peer's address is not dialled if this node lists the same address as its own, as happens with
+// container bridges.
 func TestOwnAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const bridge = "127.0.0.1:3344"

@@ -17,7 +17,7 @@ import (
 	"clusd/clusdb/pb"
 )
 
-// bench is an applier on a tree in memory that holds the root key.
+// bench is an applier on an in-memory store that holds the root key.
 type bench struct {
 	t testing.TB
 	a *Applier
@@ -44,7 +44,7 @@ func newBench(tb testing.TB) *bench {
 	return &bench{tb, a}
 }
 
-// open gives an incarnation a session.
+// open opens a session for an incarnation.
 func (b *bench) open(incarnation uint64) {
 	b.a.Sessions[incarnation] = &Session{Session: &pb.Session{Incarnation: incarnation}, Outcomes: map[uint64]*pb.Session_Done{}}
 }
@@ -58,7 +58,7 @@ func encoded(tb testing.TB, c *pb.Command) []byte {
 	return data
 }
 
-// entries are the next ones of the log.
+// entries returns the next entries of the log.
 func (b *bench) entries(data ...[]byte) (ents []Entry) {
 	for i, d := range data {
 		ents = append(ents, Entry{Entry: &raftpb.Entry{Index: new(b.a.Mark.Index + 1 + uint64(i)), Term: new(uint64(1)), Data: d}})
@@ -66,7 +66,7 @@ func (b *bench) entries(data ...[]byte) (ents []Entry) {
 	return ents
 }
 
-// apply applies entries after the last one, all at once.
+// apply applies the next entries in one batch.
 func (b *bench) apply(data ...[]byte) ([]Outcome, []*Change, error) {
 	var outs []Outcome
 	var changes []*Change
@@ -78,7 +78,7 @@ func (b *bench) apply(data ...[]byte) ([]Outcome, []*Change, error) {
 	return outs, changes, err
 }
 
-// dump gives all replicated records.
+// dump returns all replicated records.
 func (b *bench) dump() map[string]string {
 	b.t.Helper()
 	m := map[string]string{}
@@ -96,7 +96,7 @@ func set(name string, v byte) *pb.Op {
 	return &pb.Op{Kind: pb.OpKind_OP_SET_VALUE, Key: uint64(Root), Name: []byte(name), Type: 3, Data: []byte{v}}
 }
 
-// TestRequestIDs: a command that is in the log again has no second effect, but the same outcome.
+// A command that is repeated in the log has no second effect, and returns the same outcome.
 func TestRequestIDs(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -113,7 +113,7 @@ func TestRequestIDs(t *testing.T) {
 	if err != nil || len(changes) != 1 || len(outs) != 3 || outs[0].Index != 3 || outs[2].Result.Code != pb.Code_CODE_BARRED {
 		t.Fatalf("outcomes %+v, changes %d: %v", outs, len(changes), err)
 	}
-	fresh, err := NewApplier(b.a.Revision, func(string) {}) // what a restart remembers
+	fresh, err := NewApplier(b.a.Revision, func(string) {}) // simulates a restart
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,8 +127,7 @@ func TestRequestIDs(t *testing.T) {
 	}
 }
 
-// TestAllOrNothing: a command of which one operation fails leaves nothing behind, whatever shares
-// its transaction.
+// A command with a failing operation has no effect, whichever commands share its transaction.
 func TestAllOrNothing(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -151,7 +150,7 @@ func TestAllOrNothing(t *testing.T) {
 	}
 }
 
-// TestGuards: a command has no effect when what its proposer read has changed.
+// A command has no effect if the data that its proposer read has changed.
 func TestGuards(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -159,7 +158,7 @@ func TestGuards(t *testing.T) {
 	guarded := func(number, want uint64) []byte {
 		g := &pb.Guard{Kind: pb.GuardKind_GUARD_VALUE, Key: uint64(Root), Name: folded, Want: want}
 		op := set("a", byte(number))
-		if number == 3 { // is not remembered
+		if number == 3 { // this outcome is not remembered
 			op.Data = make([]byte, maxRecentValue)
 		}
 		return encoded(t, &pb.Command{Number: number, Guards: []*pb.Guard{g}, Ops: []*pb.Op{op}})
@@ -175,7 +174,7 @@ func TestGuards(t *testing.T) {
 	}
 }
 
-// TestBatching: the database does not depend on how entries are put together into transactions.
+// The resulting database does not depend on how entries are batched into transactions.
 func TestBatching(t *testing.T) {
 	t.Parallel()
 	genOp := rapid.Custom(func(t *rapid.T) *pb.Op {
@@ -235,8 +234,8 @@ func TestBatching(t *testing.T) {
 	})
 }
 
-// TestUnknownCommand: what this version does not know stops the node and names the entry; nothing
-// is skipped.
+// A command that this version does not know stops the node with an error that names the entry.
+// Nothing is skipped.
 func TestUnknownCommand(t *testing.T) {
 	t.Parallel()
 	field := encoded(t, &pb.Command{Number: 1, Ops: []*pb.Op{set("a", 1)}})
@@ -305,8 +304,8 @@ func (b *bench) consistent(id KeyID) error {
 	return nil
 }
 
-// FuzzCommand applies any bytes: it never panics, applies all or nothing, and keeps the tree
-// consistent.
+// FuzzCommand applies arbitrary bytes. The applier must not panic, must apply all or nothing, and
+// must keep the tree consistent.
 func FuzzCommand(f *testing.F) {
 	create := &pb.Op{Kind: pb.OpKind_OP_CREATE_KEY, Key: 1, Id: 2, Name: []byte("k")}
 	for _, c := range []*pb.Command{
@@ -333,7 +332,7 @@ func FuzzCommand(f *testing.F) {
 			return
 		}
 		if b.a.Mark.Index != before+1 {
-			t.Fatalf("mark is %d, want %d", b.a.Mark.Index, before+1)
+			t.Fatalf("the applied index is %d, want %d", b.a.Mark.Index, before+1)
 		}
 		for _, o := range outs {
 			if o.Result.Code != pb.Code_CODE_OK && len(changes) > 0 {
@@ -354,8 +353,7 @@ func FuzzCommand(f *testing.F) {
 	})
 }
 
-// TestLongHistory: what commands leave in the history counts too, for how many of them share a
-// transaction.
+// History records count towards the size limit of a transaction.
 func TestLongHistory(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -375,8 +373,8 @@ func TestLongHistory(t *testing.T) {
 	}
 }
 
-// TestOldValuesAreBounded: who deletes many large values has no node hold them all in memory, be it
-// by one command or by many at once.
+// Deleting many large values does not make a node hold them all in memory, whether one command
+// deletes them or many.
 func TestOldValuesAreBounded(t *testing.T) {
 	t.Parallel()
 	const many = 2 * maxOldBytes / MaxValueSize
@@ -400,7 +398,7 @@ func TestOldValuesAreBounded(t *testing.T) {
 	}
 	err = b.a.Apply(b.entries(each...), func(n *Batch) error {
 		if n.w.old > maxOldBytes/2 {
-			t.Errorf("%d octets in one transaction", n.w.old)
+			t.Errorf("%d bytes in one transaction", n.w.old)
 		}
 		for _, c := range n.Changes {
 			if c.Partial || c.Ops[0].Old == nil {

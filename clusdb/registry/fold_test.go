@@ -56,8 +56,8 @@ func TestSameName(t *testing.T) {
 	}
 }
 
-// TestFoldTable: the table is in order, agrees with Unicode where it maps, and is what databases
-// were written with.
+// The table is sorted, agrees with Unicode for the characters that it maps, and is the one that
+// existing databases were written with.
 func TestFoldTable(t *testing.T) {
 	t.Parallel()
 	last := -1
@@ -77,7 +77,7 @@ func TestFoldTable(t *testing.T) {
 		case f != uint16(u) && unicode.ToUpper(rune(u)) != rune(f):
 			t.Errorf("%04x folds to %04x, its capital is %04x", u, f, unicode.ToUpper(rune(u)))
 		case u >= utf8.RuneSelf && f < utf8.RuneSelf:
-			t.Errorf("%04x folds to %04x, which FoldName takes for impossible", u, f)
+			t.Errorf("%04x folds to %04x, which FoldName assumes is impossible", u, f)
 		case utf16.IsSurrogate(rune(u)) && f != uint16(u):
 			t.Errorf("surrogate %04x folds to %04x", u, f)
 		}
@@ -88,7 +88,7 @@ func TestFoldTable(t *testing.T) {
 	}
 }
 
-// TestFoldString: a folded name has a folded unit for each UTF-16 unit of the name.
+// A folded name has one folded unit for each UTF-16 unit of the name.
 func TestFoldString(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -113,8 +113,7 @@ func TestFoldString(t *testing.T) {
 	})
 }
 
-// TestStringsRoundTrip: any data reads as strings that give the same data again, up to the first
-// NUL.
+// Any data decodes to strings that encode to the same data, up to the first NUL.
 func TestStringsRoundTrip(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

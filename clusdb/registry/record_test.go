@@ -8,8 +8,8 @@ import (
 	"clusd/clusdb/pb"
 )
 
-// FuzzSnapshot reads any bytes as a snapshot: no panic, no large allocation, and only what has its
-// checksum is accepted.
+// FuzzSnapshot reads arbitrary bytes as a snapshot. The reader must not panic or allocate much, and
+// must accept only data with a valid checksum.
 func FuzzSnapshot(f *testing.F) {
 	b := newBench(f)
 	if _, _, err := b.apply(encoded(f, &pb.Command{Ops: []*pb.Op{set("a", 1)}})); err != nil {
@@ -28,7 +28,7 @@ func FuzzSnapshot(f *testing.F) {
 			return nil
 		})
 		if size > len(data) {
-			t.Fatalf("%d octets of records from %d", size, len(data))
+			t.Fatalf("%d bytes of records from %d", size, len(data))
 		}
 		if err == nil && !bytes.Equal(data[:len(store.SnapshotMagic)], []byte(store.SnapshotMagic)) {
 			t.Fatal("accepted without its magic")
@@ -36,7 +36,7 @@ func FuzzSnapshot(f *testing.F) {
 	})
 }
 
-// FuzzRecords decodes any bytes as the records of the tree.
+// FuzzRecords decodes arbitrary bytes as records of the store.
 func FuzzRecords(f *testing.F) {
 	f.Add((&info{name: "k", security: []byte("sd"), values: 3}).encode())
 	head, _ := (&value{name: "v", data: []byte("data")}).encode()

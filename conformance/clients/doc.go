@@ -1,6 +1,5 @@
-// Package clients tests clusd with clients that other people wrote: Samba's
-// rpcclient and smbtorture, impacket, go-msrpc, and tshark as a reader of
-// recorded sessions. All tests share one throw-away cluster, which TestMain
-// starts on a loopback address of its own. The tests run the program that
-// CLUSD_BIN names, and build one if it names none.
+// Package clients tests clusd with third-party clients: Samba's rpcclient and smbtorture, impacket
+// and go-msrpc. tshark dissects recorded sessions. All tests share one temporary cluster, which
+// TestMain starts on its own loopback address. The tests run the binary in CLUSD_BIN, or build one
+// if that is unset.
 package clients

@@ -16,8 +16,8 @@ import (
 	"clusd/conformance/documents"
 )
 
-// The commands in the documents do what the documents say: those of blocks that are for no machine of their own run against the cluster of
-// these tests, in order.
+// The commands in the documentation behave as documented. Blocks that name no machine run in order
+// against the shared cluster.
 func TestDocuments(t *testing.T) {
 	files, err := filepath.Glob("../../docs/*.md")
 	if err != nil {
@@ -44,7 +44,8 @@ func TestDocuments(t *testing.T) {
 	}
 }
 
-// make run does what README.md says: it builds, starts a cluster and prints how to try that; Ctrl-C ends it and removes its files.
+// `make run` behaves as README.md says: it builds clusd, starts a cluster and prints how to use it.
+// Ctrl-C stops the cluster and removes its files.
 func TestDocumentedRun(t *testing.T) {
 	readme, err := os.ReadFile("../../README.md")
 	if err != nil {
@@ -89,13 +90,13 @@ func TestDocumentedRun(t *testing.T) {
 		return nil
 	})
 	interrupt()
-	_ = cmd.Wait() // make says that it was interrupted
+	_ = cmd.Wait() // make reports the interrupt as an error
 	if left, dirErr := os.ReadDir(files); dirErr != nil || len(left) > 0 {
-		t.Errorf("make run leaves %v, %v", left, dirErr)
+		t.Errorf("make run left files behind: %v, %v", left, dirErr)
 	}
 }
 
-// documentsDir is a directory that has what the documents call bin/ and docs/.
+// documentsDir returns a directory with the bin/ and docs/ that the documentation refers to.
 func documentsDir(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()

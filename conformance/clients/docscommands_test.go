@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// What the documents and the messages tell to type is asked for its help, whether or not a test types it: the commands and flags must be
-// there. Files for apply and for clusd are read by these.
+// Every command and flag that the documentation mentions exists, whether or not a test runs it. The
+// test runs each command with --help. It also passes the YAML examples to clusctl apply or clusd.
 func TestDocumentedCommands(t *testing.T) {
 	files, err := filepath.Glob("../../docs/*.md")
 	if err != nil {
@@ -38,7 +38,7 @@ func TestDocumentedCommands(t *testing.T) {
 	}
 }
 
-// commandsIn finds commands in blocks of a shell, in code within lines, and in what errors.md tells to do next.
+// commandsIn finds the commands in shell blocks, in inline code, and in the advice of errors.md.
 func commandsIn(text string) []string {
 	var list []string
 	add := func(pattern, text string) {
@@ -54,13 +54,13 @@ func commandsIn(text string) []string {
 	return list
 }
 
-// checkHelp asks a command for its help, which begins with the words that it knows.
+// checkHelp runs a command with --help. The usage line shows which subcommands were recognized.
 func checkHelp(t *testing.T, file, dir, command string) {
 	t.Helper()
 	words := regexp.MustCompile(`(?:'[^']*'|"[^"]*"|[^\s'"])+`).FindAllString(command, -1)
 	out, err := exec.CommandContext(t.Context(), filepath.Join(dir, "bin", words[0]), append(words[1:], "--help")...).CombinedOutput()
 	m := regexp.MustCompile(`(?m)^Usage:\n  ((?:[a-z-]+ ?)+)`).FindSubmatch(out)
-	if strings.Contains(string(out), "invalid argument") { // of a flag, which is there then
+	if strings.Contains(string(out), "invalid argument") { // a bad value, so the flag exists
 		return
 	}
 	if err != nil || m == nil {
@@ -73,13 +73,13 @@ func checkHelp(t *testing.T, file, dir, command string) {
 	}
 }
 
-// checkFile lets the program that a file is for read it.
+// checkFile passes a YAML example to the program that it is meant for.
 func checkFile(t *testing.T, file, dir, text string) {
 	t.Helper()
 	var args []string
 	switch {
 	case strings.Contains(text, "rules:"):
-		return // Prometheus'
+		return // rules for Prometheus
 	case strings.HasPrefix(text, "groups:") || strings.Contains(text, "\ngroups:"):
 		args = []string{"clusctl", "apply", "--dry-run", "-f"}
 	default:
@@ -92,7 +92,7 @@ func checkFile(t *testing.T, file, dir, text string) {
 	}
 	cmd := exec.CommandContext(t.Context(), filepath.Join(dir, "bin", args[0]), append(args[1:], path)...)
 	cmd.Env = append(os.Environ(), "CLUSCTL_HOST="+demo.address+":"+demo.epm, "CLUSCTL_USER="+user, "CLUSCTL_PASSWORD="+password, "HOME="+dir)
-	const wrongFile = 3 // of clusd, which would say otherwise that this node does not run
+	const wrongFile = 3 // clusd's exit status for a bad file; a good one fails later
 	if out, err := cmd.CombinedOutput(); err != nil && (args[0] == "clusctl" || cmd.ProcessState.ExitCode() == wrongFile) {
 		t.Errorf("%s: %v refuses\n%s: %v\n%s", file, args, text, err, out)
 	}

@@ -20,8 +20,8 @@ const (
 	regBinary = 3
 )
 
-// dialGo connects go-msrpc's client to the RPC port of demo at an address, with
-// NTLM in SPNEGO and privacy, and binds count times. hangUp ends the connection.
+// dialGo connects go-msrpc to the shared cluster's RPC port at an address, and binds count times
+// with NTLM in SPNEGO and privacy. hangUp closes the connection.
 func dialGo(t *testing.T, address string, count int, syntax dcerpc.BindOption) (ctx context.Context, clients []clusapi3.Clusapi3Client, hangUp func()) {
 	t.Helper()
 	return dialGoPort(t, address, demo.rpc, count, syntax)
@@ -53,7 +53,7 @@ func dialGoPort(t *testing.T, address, port string, count int, syntax dcerpc.Bin
 	return ctx, clients, hangUp
 }
 
-// syntaxes are the transfer syntaxes by the names of their tests.
+// syntaxes returns the transfer syntaxes by subtest name.
 func syntaxes() map[string]dcerpc.BindOption {
 	return map[string]dcerpc.BindOption{"ndr": dcerpc.WithNDR20(), "ndr64": dcerpc.WithNDR64()}
 }
@@ -72,7 +72,7 @@ func TestGoMSRPC(t *testing.T) {
 				t.Errorf("got %+v", name)
 			}
 			opened, err := cli.OpenCluster(ctx, &clusapi3.OpenClusterRequest{})
-			if opened == nil || opened.Status != 0 { // this client takes each handle that is returned for an error
+			if opened == nil || opened.Status != 0 { // go-msrpc mistakes every returned handle for an error
 				t.Fatal(err)
 			}
 			closed, err := cli.CloseCluster(ctx, &clusapi3.CloseClusterRequest{Cluster: opened.Return})
@@ -86,8 +86,8 @@ func TestGoMSRPC(t *testing.T) {
 	}
 }
 
-// Values of all sizes come back, those of 20,000 octets and more in several
-// fragments; that they are such is seen by TestTsharkSessions.
+// Values of all sizes are read back unchanged. Those of 20,000 bytes or more need several
+// fragments, which TestTsharkSessions verifies.
 func TestGoMSRPCFragments(t *testing.T) {
 	for name, syntax := range syntaxes() {
 		t.Run(name, func(t *testing.T) {
@@ -111,18 +111,18 @@ func echoValue(t *testing.T, address string, size int, syntax dcerpc.BindOption)
 		Key: key, ValueName: "v", Type: regBinary, Data: want, DataLength: uint32(size),
 	})
 	if err != nil || set.Return != 0 {
-		t.Fatalf("set %d octets: %v %+v", size, err, set)
+		t.Fatalf("set %d bytes: %v %+v", size, err, set)
 	}
 	got, err := cli.QueryValue(ctx, &clusapi3.QueryValueRequest{Key: key, ValueName: "v", DataLength: uint32(size)})
 	if err != nil || got.Return != 0 {
-		t.Fatalf("query %d octets: %v %+v", size, err, got)
+		t.Fatalf("query %d bytes: %v %+v", size, err, got)
 	}
 	if !bytes.Equal(got.Data, want) {
-		t.Errorf("%d octets came back as %d others", size, len(got.Data))
+		t.Errorf("wrote %d bytes, read %d different ones", size, len(got.Data))
 	}
 }
 
-// makeKey makes a key of this test in the cluster registry.
+// makeKey creates a registry key for this test.
 func makeKey(ctx context.Context, t *testing.T, cli clusapi3.Clusapi3Client) (*clusapi3.Key, func()) {
 	t.Helper()
 	root, err := cli.GetRootKey(ctx, &clusapi3.GetRootKeyRequest{DesiredAccess: allAccess})
@@ -141,8 +141,8 @@ func makeKey(ctx context.Context, t *testing.T, cli clusapi3.Clusapi3Client) (*c
 	}
 }
 
-// Twenty calls are under way on one connection at any time. This client's
-// binding has one call at a time, so there are as many presentation contexts.
+// One connection carries 20 concurrent calls. go-msrpc allows one call per binding, so the test
+// uses 20 presentation contexts.
 func TestGoMSRPCInFlight(t *testing.T) {
 	for name, syntax := range syntaxes() {
 		t.Run(name, func(t *testing.T) {

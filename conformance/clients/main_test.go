@@ -17,7 +17,7 @@ import (
 	"clusd/internal/skip"
 )
 
-// demo is the cluster that all tests ask.
+// demo is the cluster that the tests share.
 var demo *cluster
 
 // cluster is a running clusd dev.
@@ -25,7 +25,7 @@ type cluster struct {
 	address, epm, rpc string // ports in decimal
 	dir               string
 	cmd               *exec.Cmd
-	said              string // what it printed, READY included
+	said              string // its output, including the READY line
 }
 
 const (
@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// runTests is TestMain with its clean-up deferred.
+// runTests is the body of TestMain, so that its cleanup can be deferred.
 func runTests(m *testing.M) (code int, err error) {
 	if err = checkTools(); err != nil {
 		skip.All(err.Error())
@@ -107,13 +107,15 @@ func clusdBinary(dir string) (string, error) {
 	return bin, nil
 }
 
-// loopback is an address of a number; the rest of it is made of the process id, so that runs at the same time do not meet.
+// loopback returns the loopback address with the given last byte. The other bytes derive from the
+// process ID, so that concurrent runs use different addresses.
 func loopback(host int) string {
 	pid := os.Getpid()
 	return fmt.Sprintf("127.%d.%d.%d", 100+pid>>8%100, 1+pid%250, host)
 }
 
-// startCluster runs clusd dev and returns when it is ready. The first node has the address number host, the others follow.
+// startCluster runs clusd dev and returns when it is ready. The first node's address is
+// loopback(host), and the other nodes use the following addresses.
 func startCluster(bin, dir string, host int, args ...string) (*cluster, error) {
 	c := &cluster{dir: dir}
 	args = append(args, "--dir", dir, "--user", user, "--password", password, "--addr", loopback(host))
@@ -140,7 +142,7 @@ func startCluster(bin, dir string, host int, args ...string) (*cluster, error) {
 		go io.Copy(io.Discard, out) // ends with the process
 		return c, nil
 	}
-	return nil, errors.Join(fmt.Errorf("clusd dev ended without READY, after printing:\n%s", c.said), c.cmd.Wait())
+	return nil, errors.Join(fmt.Errorf("clusd dev exited without READY, after printing:\n%s", c.said), c.cmd.Wait())
 }
 
 func (c *cluster) parseReady(line string) {
@@ -156,7 +158,7 @@ func (c *cluster) parseReady(line string) {
 	}
 }
 
-// stop ends the cluster as Ctrl-C does; it must end cleanly.
+// stop stops the cluster as Ctrl-C does, and requires a successful exit.
 func (c *cluster) stop() error {
 	if err := c.cmd.Process.Signal(syscall.SIGINT); err != nil {
 		return fmt.Errorf("stop clusd dev: %w", err)
@@ -176,10 +178,10 @@ func binding(address string, options ...string) string {
 	return fmt.Sprintf("ncacn_ip_tcp:%s[%s]", address, strings.Join(options, ","))
 }
 
-// patience is how long tests wait for whatever must happen.
+// patience is the timeout for anything that must happen.
 const patience = 2 * time.Minute
 
-// output runs a client and returns all that it prints, and its error if it failed.
+// output runs a client and returns its combined output and its error.
 func output(t *testing.T, name string, args ...string) (string, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -188,7 +190,7 @@ func output(t *testing.T, name string, args ...string) (string, error) {
 	cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8", "PYTHONDONTWRITEBYTECODE=1", "HOME="+t.TempDir())
 	out, err := cmd.CombinedOutput()
 	if ctx.Err() != nil {
-		t.Fatalf("%s %s did not end in %s:\n%s", name, strings.Join(args, " "), patience, out)
+		t.Fatalf("%s %s did not finish within %s:\n%s", name, strings.Join(args, " "), patience, out)
 	}
 	return string(out), err
 }

@@ -17,31 +17,32 @@ import (
 	"clusd/opnums/client"
 )
 
-// quickMutants are tried in every run, one of each sort; MUTANTS=all has them all, and another pattern those that match.
+// quickMutants selects one mutant of each kind for a normal run. MUTANTS=all selects all, and any
+// other value of MUTANTS is a pattern.
 const quickMutants = `^(CreateGroup: (183|everybody)|CreateGroupEnum: no list|GetNotifyV2: a value|SetValue: the type|GroupControl: a name|GetNotifyV2: every event|CloseCluster: )`
 
-// TestMutants breaks a server of its own in many ways, and has the conformance suite notice each. The same cases pass while it is
-// not broken.
+// TestMutants injects bugs into a separate server, and checks that the conformance suite detects
+// each one. The same cases must pass without a mutant.
 func TestMutants(t *testing.T) {
 	pattern := cmp.Or(os.Getenv("MUTANTS"), quickMutants)
 	if pattern == "all" {
 		pattern = ""
 	}
 	list := mutants.Find(regexp.MustCompile(pattern))
-	target := mutable(t)
-	busy(t, target.Host)
+	target := startMutantCluster(t)
+	keepWriting(t, target.Host)
 	cases := make([]string, len(list))
 	for i, m := range list {
 		cases[i] = m.Cases
 	}
-	report := play(t, target, "", strings.Join(cases, "|"))
+	report := runCases(t, target, "", strings.Join(cases, "|"))
 	if failed := report.Failed(); len(failed) > 0 || len(report.Results) == 0 {
-		t.Fatalf("of %d cases these fail without a mutant: %+v", len(report.Results), failed)
+		t.Fatalf("of %d cases, these fail without a mutant: %+v", len(report.Results), failed)
 	}
 	for _, m := range list {
-		failed := play(t, target, m.Name, m.Cases).Failed()
+		failed := runCases(t, target, m.Name, m.Cases).Failed()
 		if len(failed) == 0 {
-			t.Errorf("no case notices the mutant %q: the suite lacks one", m.Name)
+			t.Errorf("no case detects the mutant %q; add one to the suite", m.Name)
 			continue
 		}
 		fmt.Printf("%-60s %s (%s): %s\n", m.Name, failed[0].Case.ID(), failed[0].Dialect, failed[0].Faults[0])
@@ -49,8 +50,8 @@ func TestMutants(t *testing.T) {
 	fmt.Printf("%d mutants\n", len(list))
 }
 
-// play plays cases while a mutant is at work.
-func play(t *testing.T, target suite.Target, mutant, cases string) *suite.Report {
+// runCases runs the matching cases with a mutant active.
+func runCases(t *testing.T, target suite.Target, mutant, cases string) *suite.Report {
 	t.Helper()
 	reader, nobody := *target.Reader, *target.Nobody
 	target.Admin.Domain, reader.Domain, nobody.Domain = mutant, mutant, mutant
@@ -58,18 +59,19 @@ func play(t *testing.T, target suite.Target, mutant, cases string) *suite.Report
 	if mutant != "" {
 		target.Patience = 5 * time.Second // for events that never come
 	}
-	report, err := suite.Run(t.Context(), target, suite.Options{Match: regexp.MustCompile(cases), Force: true}) // after what a mutant has left
+	report, err := suite.Run(t.Context(), target, suite.Options{Match: regexp.MustCompile(cases), Force: true}) // cleans up after the last mutant
 	switch {
 	case report == nil:
 		t.Fatalf("%s: %v", mutant, err)
-	case err != nil && mutant == "": // else what it left is removed by the next run
+	case err != nil && mutant == "": // the next run removes a mutant's leftovers
 		t.Fatal(err)
 	}
 	return report
 }
 
-// busy has another client write values until the test ends: a case that waits for an event must not wait for ever because others come.
-func busy(t *testing.T, address string) {
+// keepWriting writes values from another client until the test ends. A case that waits for an event must
+// time out even while unrelated events keep arriving.
+func keepWriting(t *testing.T, address string) {
 	t.Helper()
 	key, err := admin(t, address).CreateKey("Busy")
 	if err != nil {
@@ -101,8 +103,8 @@ func busy(t *testing.T, address string) {
 	})
 }
 
-// mutable starts a cluster with the mutants in it.
-func mutable(t *testing.T) suite.Target {
+// startMutantCluster starts a cluster whose binary contains the mutants.
+func startMutantCluster(t *testing.T) suite.Target {
 	t.Helper()
 	dir := t.TempDir()
 	bin := filepath.Join(dir, "clusd")

@@ -28,12 +28,13 @@ type member struct {
 	number       int // from 1
 	address, rpc string
 	dir          string
-	token        string // by which it has joined again
+	token        string // the token with which it rejoined
 }
 
 func (m *member) config() string { return filepath.Join(m.dir, "clusd.yaml") }
 
-// startMembers runs clusd dev with three nodes. Its end is not looked at, because the tests kill nodes.
+// startMembers runs clusd dev with three nodes. Its exit status is ignored, because the tests kill
+// nodes.
 func startMembers(t *testing.T) []*member {
 	t.Helper()
 	c, err := startCluster(demo.cmd.Path, filepath.Join(t.TempDir(), "state"), 11, "--nodes", "3")
@@ -50,7 +51,7 @@ func startMembers(t *testing.T) []*member {
 		members = append(members, &member{number: number, address: m[2], rpc: m[3], dir: filepath.Join(c.dir, "node"+m[1])})
 	}
 	if len(members) != 3 {
-		t.Fatalf("clusd dev --nodes 3 says\n%s", c.said)
+		t.Fatalf("clusd dev --nodes 3 printed\n%s", c.said)
 	}
 	slices.SortFunc(members, func(a, b *member) int { return a.number - b.number }) // READY comes last
 	return members
@@ -121,7 +122,7 @@ func (m *member) restart(t *testing.T) error {
 	return nil
 }
 
-// gone waits until the node's process, if there is one, has ended.
+// gone waits until the node's process, if any, has exited.
 func (m *member) gone(ctx context.Context) error {
 	pid, err := m.pid()
 	for tick := time.Tick(10 * time.Millisecond); err == nil; {
@@ -140,7 +141,7 @@ func (m *member) gone(ctx context.Context) error {
 	return err
 }
 
-// spare lets the suite take the node away; by is one that stays.
+// spare lets the suite stop and evict the node. by is a node that keeps running.
 func (m *member) spare(t *testing.T, by *member) *suite.Spare {
 	t.Helper()
 	return &suite.Spare{Node: fmt.Sprint("NODE", m.number), Do: func(ctx context.Context, verb string) error {
@@ -168,7 +169,7 @@ func (m *member) spare(t *testing.T, by *member) *suite.Spare {
 	}}
 }
 
-// until tries until it gives nil.
+// until calls try until it returns nil.
 func until(t *testing.T, try func() error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -199,7 +200,7 @@ const sharedKey = "TestNodes"
 
 func (m *member) connect(t *testing.T) *nodeSession {
 	t.Helper()
-	until(t, func() error { // a node that starts has its lease before its port
+	until(t, func() error { // a starting node gets its lease before it opens its port
 		conn, err := net.Dial("tcp", net.JoinHostPort(m.address, m.rpc))
 		if err == nil {
 			err = conn.Close()
@@ -235,7 +236,7 @@ func (s *nodeSession) set(value string) error {
 	return err
 }
 
-// get reads the value. A node may be without a lease for a moment; what it answers must be right.
+// get reads the value. It retries while the node has no lease, but any answer must be correct.
 func (s *nodeSession) get(t *testing.T) (value string) {
 	t.Helper()
 	until(t, func() (err error) {
@@ -269,7 +270,8 @@ func (s *nodeSession) stateOf(m *member) (uint32, error) {
 	return state.State, nil
 }
 
-// waitState waits for a state of a node. With leases of a second, one that runs may be Down for a moment.
+// waitState waits for a node to have a state. With leases of 1 s, a running node may be Down
+// briefly.
 func (s *nodeSession) waitState(t *testing.T, m *member, want uint32) {
 	t.Helper()
 	until(t, func() error {
@@ -281,8 +283,8 @@ func (s *nodeSession) waitState(t *testing.T, m *member, want uint32) {
 	})
 }
 
-// leases has the nodes have leases of so many times 250 ms.
-func leases(t *testing.T, members []*member, threshold byte, want string) {
+// setLease sets the lease to threshold times 250 ms.
+func setLease(t *testing.T, members []*member, threshold byte, want string) {
 	t.Helper()
 	const number = 4 // REG_DWORD
 	s := members[0].connect(t)
@@ -309,8 +311,9 @@ func leases(t *testing.T, members []*member, threshold byte, want string) {
 	}
 }
 
-// everywhere sets a value through each of some nodes, and reads it at once through all of them.
-func everywhere(t *testing.T, members []*member, round string) {
+// writeAndReadOnAll writes a value through each of the nodes, and immediately reads it through all of
+// them.
+func writeAndReadOnAll(t *testing.T, members []*member, round string) {
 	t.Helper()
 	var sessions []*nodeSession
 	for _, m := range members {
@@ -331,7 +334,7 @@ func everywhere(t *testing.T, members []*member, round string) {
 
 var leaderRow = regexp.MustCompile(`(?m) NODE(\d) .* leader `)
 
-// leader waits until a node leads, and gives it with the others.
+// leader waits until there is a leader, and returns it and the other nodes.
 func leader(t *testing.T, members []*member) (leads *member, others []*member) {
 	t.Helper()
 	until(t, func() error {
@@ -346,7 +349,7 @@ func leader(t *testing.T, members []*member) (leads *member, others []*member) {
 	return leads, others
 }
 
-// without takes a node from the list.
+// without returns the node with the given number, and the remaining nodes.
 func without(members []*member, number int) (one *member, others []*member) {
 	for _, m := range members {
 		if m.number == number {
@@ -358,11 +361,11 @@ func without(members []*member, number int) (one *member, others []*member) {
 	return one, others
 }
 
-// Each node takes all calls, and a change made at one is seen at every other at once;
-// what is killed is missed by no one, and comes back with the same data.
+// Every node serves all calls, and a write on one node is immediately visible on all. The others
+// keep serving when a node is killed, and that node returns with the same data.
 func TestNodes(t *testing.T) {
 	members := startMembers(t)
-	leases(t, members, 40, "10s") // at first it is about answers: none may be that the machine was too slow for a lease
+	setLease(t, members, 40, "10s") // a slow machine must not cost a lease in the first part
 	(&cluster{address: members[0].address, rpc: members[0].rpc}).settled(t)
 	for _, m := range members {
 		out, err := rpcclient(t, binding(m.address, "seal", "ntlm"), user+"%"+password, "clusapi_get_cluster_name")
@@ -371,7 +374,7 @@ func TestNodes(t *testing.T) {
 		}
 		wantLines(t, out, "ClusterName: "+clusterName, fmt.Sprint("NodeName: NODE", m.number))
 	}
-	spare := members[2].spare(t, members[0]) // which runs on
+	spare := members[2].spare(t, members[0]) // members[0] keeps running
 	t.Run("suite", func(t *testing.T) {
 		for _, x := range runSuite(t, members[1].address, members[1].config(), spare).LeftOut {
 			if x.Case.Kind == suite.Sequence || x.Lacks == "a second node" || x.Lacks == "a spare node" {
@@ -380,15 +383,15 @@ func TestNodes(t *testing.T) {
 		}
 	})
 	noSecrets(t, members)
-	leases(t, members, 4, "1s")
-	everywhere(t, members, "all")
+	setLease(t, members, 4, "1s")
+	writeAndReadOnAll(t, members, "all")
 	for _, who := range []string{"leader", "follower"} {
 		killed, others := leader(t, members)
 		if who == "follower" {
 			killed, others = without(members, others[0].number)
 		}
 		killed.kill(t)
-		everywhere(t, others, "without the "+who)
+		writeAndReadOnAll(t, others, "without the "+who)
 		last := others[0].connect(t).get(t)
 		down := regexp.MustCompile(fmt.Sprintf(`(?m) NODE%d .* down `, killed.number))
 		until(t, func() error {
@@ -416,6 +419,6 @@ func TestNodes(t *testing.T) {
 		if got := killed.connect(t).get(t); got != last {
 			t.Errorf("node %d is back with %q, want %q", killed.number, got, last)
 		}
-		everywhere(t, members, "after the "+who)
+		writeAndReadOnAll(t, members, "after the "+who)
 	}
 }

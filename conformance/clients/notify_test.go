@@ -16,7 +16,7 @@ import (
 	"github.com/oiweiwei/go-msrpc/ssp/gssapi"
 )
 
-// listener hears through one node which groups are created.
+// listener receives the events for new groups from one node.
 type listener struct {
 	member *member
 	names  chan string
@@ -30,13 +30,13 @@ const (
 	notReady     = 5072 // ERROR_CLUSTER_NODE_NOT_READY
 )
 
-// listen opens a version 2 port on a node and reads it until the node or the test ends.
+// listen opens a version 2 port on a node, and reads it until the node exits or the test ends.
 func listen(t *testing.T, m *member) *listener {
 	t.Helper()
 	ctx, clients, hangUp := dialGoPort(t, m.address, m.rpc, 1, dcerpc.WithNDR20())
 	t.Cleanup(hangUp)
 	cli := clients[0]
-	// The client takes every handle that is returned for an error.
+	// go-msrpc mistakes every returned handle for an error.
 	cluster, err := cli.OpenCluster(ctx, &clusapi3.OpenClusterRequest{})
 	if cluster == nil || cluster.Status != 0 {
 		t.Fatalf("open the cluster: %+v, %v", cluster, err)
@@ -58,7 +58,7 @@ func listen(t *testing.T, m *member) *listener {
 		for {
 			got, err := cli.GetNotifyV2(ctx, &clusapi3.GetNotifyV2Request{Notify: port.Return})
 			if err == nil && got.Return == notReady {
-				continue // for a moment
+				continue // temporary
 			}
 			if err != nil || got.Return != 0 {
 				return
@@ -71,8 +71,8 @@ func listen(t *testing.T, m *member) *listener {
 	return l
 }
 
-// hear takes the next n events.
-func (l *listener) hear(t *testing.T, n int) (names []string) {
+// receive returns the next n events.
+func (l *listener) receive(t *testing.T, n int) (names []string) {
 	t.Helper()
 	timeout := time.After(patience)
 	for len(names) < n {
@@ -83,13 +83,14 @@ func (l *listener) hear(t *testing.T, n int) (names []string) {
 			}
 			names = append(names, name)
 		case <-timeout:
-			t.Fatalf("node %d: heard only %q of %d", l.member.number, names, n)
+			t.Fatalf("node %d: received only %q of %d", l.member.number, names, n)
 		}
 	}
 	return names
 }
 
-// watch has a new port told of the states of a node, also when that has changed since a sequence number; 0 is none.
+// watch opens a port for the state changes of a node. If since is not 0, the port also reports a
+// change that happened after that sequence number.
 func (s *nodeSession) watch(t *testing.T, m *member, since uint32) (port *clusapi3.Notify, sequence uint32) {
 	t.Helper()
 	until(t, func() error {
@@ -117,21 +118,22 @@ func (s *nodeSession) watch(t *testing.T, m *member, since uint32) (port *clusap
 	return port, sequence
 }
 
-// TestNotifyNodes hears the same events on three nodes, in the same order, and none lost or doubled when the leader is killed. The client
-// of that one hears at another node what it has missed.
+// TestNotifyNodes checks that three nodes deliver the same events in the same order, and that none
+// is lost or repeated when the leader is killed. The leader's client receives the events that it
+// missed from another node.
 func TestNotifyNodes(t *testing.T) {
 	members := startMembers(t)
-	leases(t, members, 120, "30s")
+	setLease(t, members, 120, "30s")
 	var ears []*listener
 	for _, m := range members {
 		ears = append(ears, listen(t, m))
 	}
-	leases(t, members, 4, "1s") // or all wait for the node that is killed
+	setLease(t, members, 4, "1s") // shortens the wait for the killed node
 	create := func(m *member, name string) {
 		until(t, func() error {
 			s := m.connect(t)
 			out, err := s.cli.CreateGroup(s.ctx, &clusapi3.CreateGroupRequest{GroupName: name})
-			if out != nil && (out.Status == 0 || out.Status == 5010) { // or it was created, and the answer lost
+			if out != nil && (out.Status == 0 || out.Status == 5010) { // 5010: an earlier attempt succeeded without an answer
 				return nil
 			}
 			return err
@@ -144,7 +146,7 @@ func TestNotifyNodes(t *testing.T) {
 		want = append(want, name+" key=77")
 	}
 	for _, l := range ears {
-		if got := l.hear(t, len(want)); !slices.Equal(got, want) {
+		if got := l.receive(t, len(want)); !slices.Equal(got, want) {
 			t.Errorf("node %d heard %q", l.member.number, got)
 		}
 	}
@@ -161,7 +163,7 @@ func TestNotifyNodes(t *testing.T) {
 		if l.member == killed {
 			continue
 		}
-		if got := l.hear(t, len(want)); !slices.Equal(got, want) {
+		if got := l.receive(t, len(want)); !slices.Equal(got, want) {
 			t.Errorf("node %d heard %q", l.member.number, got)
 		}
 	}
@@ -182,7 +184,7 @@ func TestNotifyNodes(t *testing.T) {
 	}
 }
 
-// TestVersion2 asks a node that offers it, with go-msrpc's client of version 2.
+// TestVersion2 calls a node that has version 2 enabled, with go-msrpc's version 2 client.
 func TestVersion2(t *testing.T) {
 	c, err := startCluster(demo.cmd.Path, filepath.Join(t.TempDir(), "state"), 33, "--version2")
 	if err != nil {
@@ -259,10 +261,11 @@ func testVersion2(ctx context.Context, t *testing.T, cli clusapi2.Clusapi2Client
 	}
 	timeout, err := cli.GetNotify(ctx, &clusapi2.GetNotifyRequest{Notify: port.Return, Timeout: 1})
 	if timeout == nil || timeout.Return != 258 {
-		t.Errorf("nothing to get: %+v, %v", timeout, err)
+		t.Errorf("empty port: %+v, %v; want a timeout", timeout, err)
 	}
-	// The connection is signed, not sealed: it must not be used for a password. The client hangs up at a fault.
+	// The connection is signed but not sealed, so it must not accept a password. This comes last,
+	// because the client disconnects after a fault.
 	if _, err = cli.SetServiceAccountPassword(ctx, &clusapi2.SetServiceAccountPasswordRequest{NewPassword: "secret"}); err == nil {
-		t.Error("a password was taken in clear")
+		t.Error("a password was accepted without encryption")
 	}
 }

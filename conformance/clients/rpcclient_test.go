@@ -24,7 +24,7 @@ func TestRPCClient(t *testing.T) {
 		{"clusapi_get_cluster_name", []string{"ClusterName: " + clusterName, "NodeName: " + nodeName}},
 		{"clusapi_get_cluster_version", []string{"WERR_CALL_NOT_IMPLEMENTED"}}, // as [MS-CMRP] 3.1.4.2.5 demands of v3
 		{"clusapi_get_cluster_version2", []string{"rpc_status: WERR_OK"}},
-		{"clusapi_create_enum 1", []string{"rpc_status: WERR_OK"}}, // it prints no more
+		{"clusapi_create_enum 1", []string{"rpc_status: WERR_OK"}}, // rpcclient prints only the status
 	}
 	for _, security := range []string{"ntlm", "spnego"} {
 		for _, tt := range tests {
@@ -54,7 +54,7 @@ func TestRPCClientWeakLevels(t *testing.T) {
 	}
 }
 
-// Clients are only told that they may not; the log of the node says why.
+// A client with a bad logon gets only "access denied". The node's log gives the reason.
 func TestRPCClientBadLogins(t *testing.T) {
 	for name, tt := range map[string]struct{ login, reason string }{
 		"wrong password": {user + "%wrong", `logon of \\"admin\\", .* failed: wrong password`},
@@ -70,7 +70,7 @@ func TestRPCClientBadLogins(t *testing.T) {
 					t.Errorf("%s: let in:\n%s", security, out)
 				}
 				if !strings.Contains(out, "_ACCESS_DENIED") && !strings.Contains(out, "NT_STATUS_LOGON_FAILURE") {
-					t.Errorf("%s: does not say why:\n%s", security, out)
+					t.Errorf("%s: the output lacks the error:\n%s", security, out)
 				}
 			}
 			log, err := os.ReadFile(filepath.Join(demo.dir, "node1", "clusd.log"))
@@ -84,7 +84,7 @@ func TestRPCClientBadLogins(t *testing.T) {
 	}
 }
 
-// Names and passwords may have any letters.
+// User names and passwords may contain any Unicode letters.
 func TestRPCClientAccount(t *testing.T) {
 	const name, secret = "Jürgen", "Größe-πß"
 	config := filepath.Join(demo.dir, "node1", "clusd.yaml")
@@ -106,6 +106,6 @@ func TestRPCClientAccount(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	if out, err := rpcclient(t, demo.binding("seal"), name+"%"+secret, "clusapi_get_cluster_name"); err == nil {
-		t.Errorf("let in after it was deleted:\n%s", out)
+		t.Errorf("a deleted account can log on:\n%s", out)
 	}
 }

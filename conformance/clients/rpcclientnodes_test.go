@@ -31,10 +31,11 @@ func (s *nodeSession) resourceState(name string) (uint32, error) {
 	return state.State, nil
 }
 
-// All 13 commands of rpcclient: each change goes through one node, and what came of it is asked of another, where the next is made.
+// All 13 ClusAPI commands of rpcclient work. Each change goes through one node. The test checks its
+// result on another node, which then makes the next change.
 func TestRPCClientNodes(t *testing.T) {
 	members := startMembers(t)
-	leases(t, members, 120, "30s") // as in TestNodes: rpcclient does not ask again
+	setLease(t, members, 120, "30s") // long, because rpcclient does not retry
 	at := func(node int, command string) string {
 		t.Helper()
 		out, err := rpcclient(t, binding(members[node-1].address, "seal"), user+"%"+password, command)
@@ -65,7 +66,7 @@ func TestRPCClientNodes(t *testing.T) {
 	second := func(node int, want uint32) {
 		t.Helper()
 		if got, err := members[node-1].connect(t).stateOf(members[1]); err != nil || got != want {
-			t.Errorf("node %d says that NODE2 is in state %d, %v, want %d", node, got, err, want)
+			t.Errorf("node %d reports NODE2 in state %d, %v, want %d", node, got, err, want)
 		}
 	}
 
@@ -82,7 +83,7 @@ func TestRPCClientNodes(t *testing.T) {
 	change := func(node int, command string) {
 		t.Helper()
 		out, err := rpcclient(t, binding(members[node-1].address, "seal"), user+"%"+password, command)
-		if err != nil && !strings.Contains(out, "WERR_IO_PENDING") { // which a slow disk leads to
+		if err != nil && !strings.Contains(out, "WERR_IO_PENDING") { // a slow disk causes that status
 			t.Fatalf("node %d: %s: %v\n%s", node, command, err, out)
 		}
 	}
@@ -100,7 +101,7 @@ func TestRPCClientNodes(t *testing.T) {
 	second(3, nodeUp)
 	refused(2, "clusapi_resume_node NODE2", "WERR_CLUSTER_NODE_NOT_PAUSED")
 
-	// Every node knows who did it.
+	// Every node can report who made the change.
 	out, err := output(t, demo.cmd.Path, "audit", "--config", members[2].config(), "--who", user)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)

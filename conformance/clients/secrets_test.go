@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// noSecrets: what nodes have written of logons, changes and a node that joined holds neither a secret nor what is as good as one.
+// noSecrets checks that the nodes' logs of logons, changes and a join contain no password, password
+// hash, key or token, in any encoding.
 func noSecrets(t *testing.T, members []*member) {
 	t.Helper()
 	secrets := map[string][]byte{"the password": []byte(password)}

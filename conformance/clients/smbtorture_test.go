@@ -34,14 +34,15 @@ const (
 
 var outcome = regexp.MustCompile(`(?m)^(success|failure|error|skip): ([\w.]+)`)
 
-// torture runs tests of the ClusAPI suite, or all of it, and gives the outcome of each, and all that was printed.
+// torture runs one test of the ClusAPI suite, or the whole suite. It returns the outcome of each
+// test and the output.
 func torture(t *testing.T, binding, test string) (outcomes map[string]string, out string) {
 	t.Helper()
 	args := []string{"--configfile=/dev/null", binding, "-U", user + "%" + password, test}
-	if test != clusapiSuite { // it was chosen
+	if test != clusapiSuite { // a single test was requested
 		args = append(args, "--option=torture:dangerous=yes")
 	}
-	out, _ = output(t, "/usr/bin/smbtorture", args...) // the outcomes tell more than the exit status
+	out, _ = output(t, "/usr/bin/smbtorture", args...) // the outcomes are more precise than the exit status
 	outcomes = make(map[string]string)
 	for _, m := range outcome.FindAllStringSubmatch(out, -1) {
 		outcomes[m[2]] = m[1]
@@ -51,7 +52,8 @@ func torture(t *testing.T, binding, test string) (outcomes map[string]string, ou
 
 const clusapiSuite = "rpc.clusapi"
 
-// dangerous are the tests that leave a cluster as no other test wants it: each gets one of its own, of so many nodes.
+// dangerous returns the tests that leave a cluster unusable for others. Each gets its own cluster
+// with the given number of nodes.
 func dangerous() map[string]int {
 	return map[string]int{
 		"resource.FailResource": 1, "resource.OfflineResource": 1, "group.OfflineGroup": 1, "node.PauseNode": 1,
@@ -59,8 +61,9 @@ func dangerous() map[string]int {
 	}
 }
 
-// All 72 tests of Samba's ClusAPI suite. One skips itself, whatever the server does. SMBTORTURE=all has them with each security
-// in each syntax; else each of the four occurs in one of two runs.
+// Samba's ClusAPI suite has 72 tests, one of which always skips itself. SMBTORTURE=all runs them
+// for every combination of authentication and transfer syntax. Otherwise two runs cover both
+// authentication types and both syntaxes.
 func TestSmbtortureClusAPI(t *testing.T) {
 	const tests = 72
 	hidden := []string{"resource.SetQuorumResource"}
@@ -120,15 +123,16 @@ func startAlone(t *testing.T, host, nodes int) *cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = c.stop() }) // of some, a node was evicted
+	t.Cleanup(func() { _ = c.stop() }) // may fail after a test has evicted a node
 	c.settled(t)
 	if nodes > 1 {
-		leases(t, []*member{{number: 1, address: c.address, rpc: c.rpc, dir: filepath.Join(c.dir, "node1")}}, 120, "30s") // as in TestNodes
+		setLease(t, []*member{{number: 1, address: c.address, rpc: c.rpc, dir: filepath.Join(c.dir, "node1")}}, 120, "30s") // as in TestNodes
 	}
 	return c
 }
 
-// settled waits until the cluster's name is online and its resource types are listed, which follows a moment after the start.
+// settled waits until the cluster name is online and the resource types are listed, which happens
+// shortly after the start.
 func (c *cluster) settled(t *testing.T) {
 	t.Helper()
 	s := (&member{number: 1, address: c.address, rpc: c.rpc}).connect(t)
@@ -152,12 +156,13 @@ func (c *cluster) settled(t *testing.T) {
 	})
 }
 
-// makeObjects makes what some of the tests open: a group set, and a resource that has a name on the network.
+// makeObjects creates the objects that some tests open: a group set, and a resource with a network
+// name.
 func makeObjects(t *testing.T) {
 	t.Helper()
 	ctx, clients, hangUp := dialGo(t, demo.address, 1, dcerpc.WithNDR20())
 	defer hangUp()
-	// The library takes the handles that these methods return for errors.
+	// go-msrpc mistakes the handles that these methods return for errors.
 	set, err := clients[0].CreateGroupSet(ctx, &clusapi3.CreateGroupSetRequest{GroupSetName: "Cluster Group"})
 	if set == nil || set.Status != 0 {
 		t.Fatalf("create the group set: %v %+v", err, set)

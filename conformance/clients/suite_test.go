@@ -10,10 +10,12 @@ import (
 	"clusd/conformance/suite"
 )
 
-// Accounts of the suite, by the groups that give them no right and that of reading: Authenticated Users and Backup Operators.
+// lowAccounts maps the suite's limited accounts to their groups. Authenticated Users have no
+// rights, and Backup Operators have read access.
 var lowAccounts = map[string]string{"nobody": "S-1-5-11", "reader": "S-1-5-32-551"}
 
-// TestSuite has the conformance suite ask the cluster of one node. docs/conformance.md has what came of it.
+// TestSuite runs the conformance suite against the single-node cluster, and compares the report
+// with docs/conformance.md.
 func TestSuite(t *testing.T) {
 	demo.settled(t)
 	report := runSuite(t, demo.address, filepath.Join(demo.dir, "node1", "clusd.yaml"), nil)
@@ -33,14 +35,14 @@ func TestSuite(t *testing.T) {
 	case os.Getenv("UPDATE") != "":
 		err = os.WriteFile(file, []byte(prose+begin+now.String()), 0o600)
 	case table != now.String():
-		t.Errorf("%s is not what a run finds now: make conformance", file)
+		t.Errorf("%s is out of date; run make conformance", file)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-// clusd conformance plays the cases that it is told to, and writes the report.
+// clusd conformance runs the selected cases and writes the report.
 func TestSuiteCommand(t *testing.T) {
 	out, err := output(t, demo.cmd.Path, "conformance", "--target", demo.address, "--user", user+"%"+password, "--run", "^GetClusterName", "--format", "junit")
 	if err != nil {
@@ -61,7 +63,7 @@ isalive) test -e "$on" ;;
 esac
 `
 
-// newTarget makes the accounts and the script with which the suite asks a node.
+// newTarget creates the accounts and the script that the suite needs on a node.
 func newTarget(t *testing.T, address, config string) suite.Target {
 	t.Helper()
 	target := suite.Target{
@@ -82,7 +84,7 @@ func newTarget(t *testing.T, address, config string) suite.Target {
 	return target
 }
 
-// runSuite plays all cases on a cluster; TestNodes does it with three nodes.
+// runSuite runs all cases on a cluster. TestNodes calls it for three nodes.
 func runSuite(t *testing.T, address, config string, spare *suite.Spare) *suite.Report {
 	t.Helper()
 	target := newTarget(t, address, config)

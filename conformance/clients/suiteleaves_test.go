@@ -17,7 +17,7 @@ import (
 	"clusd/opnums/client"
 )
 
-// admin is a client that works on a cluster beside the suite.
+// admin returns a client for changing the cluster independently of the suite.
 func admin(t *testing.T, address string) *client.Client {
 	t.Helper()
 	c, err := client.Dial(t.Context(), client.Config{Nodes: []string{address}, User: user, Password: password})
@@ -28,7 +28,7 @@ func admin(t *testing.T, address string) *client.Client {
 	return c
 }
 
-// with does something with an object, which must succeed.
+// with opens an object and calls do, which must succeed.
 func with(t *testing.T, c *client.Client, class *client.Class, name string, do func(o *client.Object) error) {
 	t.Helper()
 	if err := c.With(class, name, do); err != nil {
@@ -36,7 +36,7 @@ func with(t *testing.T, c *client.Client, class *client.Class, name string, do f
 	}
 }
 
-// wantState checks the state of an object, in words.
+// wantState checks the name of an object's state.
 func wantState(t *testing.T, c *client.Client, class *client.Class, name, want string) {
 	t.Helper()
 	with(t, c, class, name, func(o *client.Object) error {
@@ -48,27 +48,27 @@ func wantState(t *testing.T, c *client.Client, class *client.Class, name, want s
 	})
 }
 
-// pick plays the cases that match.
-func pick(t *testing.T, address, cases string, force bool) (*suite.Report, error) {
+// runMatching runs the matching cases.
+func runMatching(t *testing.T, address, cases string, force bool) (*suite.Report, error) {
 	t.Helper()
 	target := suite.Target{Host: address, Admin: suite.Account{User: user, Password: password}, Program: "/bin/sleep 1000000"}
 	return suite.Run(t.Context(), target, suite.Options{Match: regexp.MustCompile(cases), Force: force})
 }
 
-// passes plays cases none of which may fail.
+// passes runs the matching cases, all of which must pass.
 func passes(t *testing.T, address, cases string) *suite.Report {
 	t.Helper()
-	report, err := pick(t, address, cases, false)
+	report, err := runMatching(t, address, cases, false)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if failed := report.Failed(); len(failed) > 0 || len(report.Results) == 0 {
-		t.Errorf("of %d cases at %s these fail: %+v", len(report.Results), address, failed)
+		t.Errorf("of %d cases at %s, these fail: %+v", len(report.Results), address, failed)
 	}
 	return report
 }
 
-// A run that is ended with Ctrl-C writes the report of what was played, and leaves nothing.
+// A run that is interrupted with Ctrl-C reports the cases that it ran, and cleans up.
 func TestSuiteInterrupted(t *testing.T) {
 	demo.settled(t)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -93,7 +93,7 @@ func TestSuiteInterrupted(t *testing.T) {
 		}
 	}
 	if err = cmd.Wait(); err == nil {
-		t.Error("it ends as if all cases had been played")
+		t.Error("the interrupted run exited successfully")
 	}
 	wantLines(t, report.String(), "<testsuite", "</testsuite>")
 	wantLines(t, said.String(), "Ending: ", "context canceled")
@@ -105,15 +105,15 @@ func TestSuiteInterrupted(t *testing.T) {
 	}
 	for _, g := range groups {
 		if strings.HasPrefix(g.Name, suite.Prefix) {
-			t.Errorf("group %s is left", g.Name)
+			t.Errorf("group %s was left behind", g.Name)
 		}
 	}
-	passes(t, demo.address, "^GetClusterName") // and so the cluster is free
+	passes(t, demo.address, "^GetClusterName") // proves that the claim was released
 }
 
-// A run minds others: groups that are called like it, a run that is under way, and a node that somebody has paused. What a run has left that
-// was killed is put back by the next one, if it is told to.
-func TestSuiteMindsOthers(t *testing.T) {
+// A run keeps groups with names similar to its own. It refuses to start while another run is in
+// progress or while the node is paused. With Force, it undoes the changes of a run that was killed.
+func TestSuiteLeavesOthersAlone(t *testing.T) {
 	demo.settled(t)
 	const harmless, group = "^GetClusterName", "Conformance-Archive"
 	c := admin(t, demo.address)
@@ -124,7 +124,7 @@ func TestSuiteMindsOthers(t *testing.T) {
 	passes(t, demo.address, harmless)
 
 	with(t, c, client.Nodes, nodeName, func(o *client.Object) error { return o.Pause(false) })
-	if _, err := pick(t, demo.address, harmless, false); err == nil || !strings.Contains(err.Error(), nodeName+" is paused") {
+	if _, err := runMatching(t, demo.address, harmless, false); err == nil || !strings.Contains(err.Error(), nodeName+" is paused") {
 		t.Errorf("with a paused node: %v", err)
 	}
 
@@ -151,10 +151,10 @@ func TestSuiteMindsOthers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := pick(t, demo.address, harmless, false); !errors.Is(err, suite.ErrClaimed) || !strings.Contains(err.Error(), "process 1 at elsewhere") {
+	if _, err := runMatching(t, demo.address, harmless, false); !errors.Is(err, suite.ErrClaimed) || !strings.Contains(err.Error(), "process 1 at elsewhere") {
 		t.Errorf("while another run is under way: %v", err)
 	}
-	if _, err := pick(t, demo.address, harmless, true); err != nil {
+	if _, err := runMatching(t, demo.address, harmless, true); err != nil {
 		t.Errorf("after a run that was killed: %v", err)
 	}
 	wantState(t, c, client.Nodes, nodeName, "Up")
@@ -163,7 +163,8 @@ func TestSuiteMindsOthers(t *testing.T) {
 	with(t, c, client.Groups, group, func(*client.Object) error { return nil })
 }
 
-// Where the name of the cluster is offline the cluster may be called otherwise, and is not in the end.
+// While the cluster name is offline, the suite may rename the cluster. It restores the name
+// afterwards.
 func TestSuiteNameOffline(t *testing.T) {
 	demo.settled(t)
 	const name, online, offline = "Cluster Name", 17, 18
@@ -186,7 +187,8 @@ func TestSuiteNameOffline(t *testing.T) {
 	}
 }
 
-// Of two nodes one has the only vote; both are right about that. One that is paused keeps its groups.
+// In a cluster of two nodes only one has a vote, and both nodes report that correctly. A paused
+// node keeps its groups.
 func TestSuiteTwoNodes(t *testing.T) {
 	two, err := startCluster(demo.cmd.Path, filepath.Join(t.TempDir(), "state"), 31, "--nodes", "2")
 	if err != nil {
@@ -214,7 +216,7 @@ func TestSuiteTwoNodes(t *testing.T) {
 			if now, err := owner(o); err != nil || now == other {
 				return err
 			}
-			_ = o.MoveGroup(node, 0) // which may go on after the answer
+			_ = o.MoveGroup(node, 0) // the move may continue after the response
 			until(t, func() error {
 				now, err := owner(o)
 				if err == nil && now != other {
@@ -226,7 +228,7 @@ func TestSuiteTwoNodes(t *testing.T) {
 		})
 		return node.Pause(false)
 	})
-	if _, err := pick(t, two.address, "is down", false); err != nil {
+	if _, err := runMatching(t, two.address, "is down", false); err != nil {
 		t.Error(err)
 	}
 	wantState(t, c, client.Nodes, other, "Paused")

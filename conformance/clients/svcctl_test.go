@@ -90,7 +90,8 @@ func TestServiceControlManager(t *testing.T) {
 	}
 }
 
-// wantNames asks for the names as .NET's ServiceController does, which cannot tell which of them it was given.
+// wantNames looks up the service by both names, as .NET's ServiceController does, because it cannot
+// tell the key name from the display name.
 func wantNames(ctx context.Context, t *testing.T, cli svcctl.SvcctlClient, manager *svcctl.Handle) {
 	t.Helper()
 	const doesNotExist, room = 1060, 255
@@ -102,7 +103,7 @@ func wantNames(ctx context.Context, t *testing.T, cli svcctl.SvcctlClient, manag
 		return out
 	}
 	if got := key("ClusSvc"); got.Return != doesNotExist {
-		t.Errorf("what is displayed as ClusSvc: %+v", got)
+		t.Errorf("key name for the display name ClusSvc: %+v", got)
 	}
 	got, err := cli.GetServiceDisplayNameW(ctx, &svcctl.GetServiceDisplayNameWRequest{ServiceManager: manager, ServiceName: "ClusSvc", BufferLength: room})
 	if err != nil || got.DisplayName != "Cluster Service" || got.BufferLength != 15 {
@@ -113,7 +114,7 @@ func wantNames(ctx context.Context, t *testing.T, cli svcctl.SvcctlClient, manag
 	}
 }
 
-// TestServiceStop stops a node through its service: the process ends, and cleanly.
+// TestServiceStop stops a node through its service, and checks that the process exits successfully.
 func TestServiceStop(t *testing.T) {
 	c, err := startCluster(demo.cmd.Path, filepath.Join(t.TempDir(), "state"), 31)
 	if err != nil {
@@ -127,7 +128,8 @@ func TestServiceStop(t *testing.T) {
 	waitEnd(t, c)
 }
 
-// TestServiceStart has a node that a client stopped start again, over the connection that stopped it, as Start-ClusterNode does.
+// TestServiceStart stops a node and starts it again over the same connection, as Start-ClusterNode
+// does.
 func TestServiceStart(t *testing.T) {
 	c, err := startCluster(demo.cmd.Path, filepath.Join(t.TempDir(), "state"), 51)
 	if err != nil {
@@ -160,14 +162,14 @@ func TestServiceStart(t *testing.T) {
 	}
 	aside, err := filepath.Glob(filepath.Join(c.dir, "node1", "*old-epoch*"))
 	if err != nil || len(aside) != 1 {
-		t.Errorf("databases set aside: %q, %v", aside, err)
+		t.Errorf("renamed databases: %q, %v", aside, err)
 	}
 	if err = c.stop(); err != nil {
 		t.Error(err)
 	}
 }
 
-// restartService stops a node that stays, and starts it with arguments.
+// restartService stops a node whose process stays resident, and starts it with arguments.
 func restartService(t *testing.T, c *cluster, notify *net.UnixConn, arguments ...string) {
 	t.Helper()
 	ctx, cli, _, service := dialService(t, c, dcerpc.WithNDR20())
@@ -201,7 +203,7 @@ func restartService(t *testing.T, c *cluster, notify *net.UnixConn, arguments ..
 	}
 }
 
-// awaitReady waits until a node says that it serves, and gives its RPC port.
+// awaitReady waits for a node's readiness notification, and returns its RPC port.
 func awaitReady(t *testing.T, notify *net.UnixConn) (port string) {
 	t.Helper()
 	if err := notify.SetReadDeadline(time.Now().Add(patience)); err != nil {
@@ -220,7 +222,7 @@ func awaitReady(t *testing.T, notify *net.UnixConn) (port string) {
 	return port
 }
 
-// TestClusterShutdown stops a cluster of three through one node: all three end, and cleanly.
+// TestClusterShutdown stops three nodes through one of them, and checks that all exit successfully.
 func TestClusterShutdown(t *testing.T) {
 	c, err := startCluster(demo.cmd.Path, filepath.Join(t.TempDir(), "state"), 41, "--nodes", "3")
 	if err != nil {
@@ -245,7 +247,7 @@ func TestClusterShutdown(t *testing.T) {
 	waitEnd(t, c)
 }
 
-// waitEnd waits until all nodes of a cluster have ended by themselves.
+// waitEnd waits until all nodes of a cluster have exited.
 func waitEnd(t *testing.T, c *cluster) {
 	t.Helper()
 	ended := make(chan error, 1)
@@ -257,7 +259,7 @@ func waitEnd(t *testing.T, c *cluster) {
 		}
 	case <-time.After(patience):
 		_ = c.cmd.Process.Kill()
-		t.Errorf("nodes run %s after they were told to stop", patience)
+		t.Errorf("nodes still run %s after the request to stop", patience)
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/oiweiwei/go-msrpc/dcerpc"
 )
 
-// Wireshark's dissectors, which decrypt with the password, understand what the server sends.
+// Wireshark's dissectors decode the server's traffic, which they decrypt with the password.
 func TestTsharkSessions(t *testing.T) {
 	login := user + "%" + password
 	tests := []struct {
@@ -39,7 +39,7 @@ func TestTsharkSessions(t *testing.T) {
 			}
 			return out, nil
 		}, []string{"Fault:", "nca_s_fault_access_denied"}},
-		// Its dissector of ClusAPI knows no NDR64.
+		// Wireshark's ClusAPI dissector does not support NDR64.
 		{"smbtorture-ndr64", "", func(address string) (string, error) {
 			return output(t, "/usr/bin/smbtorture", "--configfile=/dev/null", binding(address, "seal", "ndr64"), "-U", login,
 				"rpc.clusapi.node.OpenNode")
@@ -48,14 +48,14 @@ func TestTsharkSessions(t *testing.T) {
 			return output(t, "/usr/bin/smbtorture", "--configfile=/dev/null", binding(address, "135"), "-U", login,
 				"rpc.epmapper.epmapper.Lookup_simple", "rpc.epmapper.epmapper.Map_simple")
 		}, []string{"Lookup response", "Map response"}},
-		// Wireshark takes the two security contexts of this connection for one.
+		// Wireshark confuses the two security contexts of this connection.
 		{"impacket-alter", "", func(address string) (string, error) {
 			return output(t, "/usr/bin/python3", "testdata/alter.py", address, demo.epm, demo.rpc, user, password)
 		}, []string{"Alter_context_resp", "Encrypted stub data"}},
 		{"impacket-lookup", password, func(address string) (string, error) {
 			return output(t, "/usr/bin/python3", "testdata/lookup.py", address, demo.epm, demo.rpc, user, password)
 		}, []string{"Lookup response", "Map response", "CLUSAPI"}},
-		// It loses its place in the key stream when this client sends fragments.
+		// Wireshark loses its position in the key stream when this client sends fragments.
 		{"gomsrpc-fragments", "", func(address string) (string, error) {
 			echoValue(t, address, 20_000, dcerpc.WithNDR20())
 			return "", nil
@@ -82,14 +82,14 @@ func TestTsharkSessions(t *testing.T) {
 	}
 }
 
-// recorder is a relay to the cluster that keeps what goes through. It is at an
-// address of its own, on the same ports.
+// recorder is a relay that records the traffic to the cluster. It listens on the same ports at
+// another address.
 type recorder struct {
 	address   string
 	listeners []net.Listener
 	work      sync.WaitGroup
 	mu        sync.Mutex
-	sessions  []*bytes.Buffer // a line for each PDU: direction, octets in hexadecimal
+	sessions  []*bytes.Buffer // one line per PDU: direction, then bytes in hex
 }
 
 func newRecorder(t *testing.T) *recorder {
@@ -132,8 +132,8 @@ func (r *recorder) accept(l net.Listener, target string) error {
 	}
 }
 
-// relay copies from one side to the other until either closes. It records each
-// PDU as a packet of its own: Wireshark decrypts only one in a packet.
+// relay copies from one side to the other until either closes. It records each PDU as a separate
+// packet, because Wireshark decrypts only one PDU per packet.
 func (r *recorder) relay(session *bytes.Buffer, direction byte, to, from net.Conn) {
 	defer to.Close()
 	defer from.Close()
@@ -152,7 +152,7 @@ func (r *recorder) relay(session *bytes.Buffer, direction byte, to, from net.Con
 	}
 }
 
-// readPDU reads one PDU, whose length is in octets 8 and 9.
+// readPDU reads one PDU, whose length is in bytes 8 and 9.
 func readPDU(from io.Reader, buf []byte) ([]byte, error) {
 	const header = 16
 	if _, err := io.ReadFull(from, buf[:header]); err != nil {

@@ -19,8 +19,8 @@ const (
 	responseBytes = 128
 )
 
-// answering starts the ping-pong server. It runs in a separate process, like the other servers.
-func answering(addr string) (*server, error) {
+// startEchoServer starts the ping-pong server. It runs in a separate process, like the other servers.
+func startEchoServer(addr string) (*server, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -30,8 +30,8 @@ func answering(addr string) (*server, error) {
 
 const listeningAt = "listening at "
 
-// answerAt runs the ping-pong server in that process.
-func answerAt(addr string, out io.Writer) error {
+// runEchoServer runs the ping-pong server in that process.
+func runEchoServer(addr string, out io.Writer) error {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return err

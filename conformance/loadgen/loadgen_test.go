@@ -58,7 +58,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestPingPongMeasures(t *testing.T) {
-	s, err := answering("127.0.0.1")
+	s, err := startEchoServer("127.0.0.1")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -76,7 +76,7 @@ func run(args []string, out io.Writer) error {
 		return err
 	}
 	if o.answer != "" {
-		return answerAt(o.answer, out)
+		return runEchoServer(o.answer, out)
 	}
 	runtime.GOMAXPROCS(max(1, runtime.NumCPU()/2)) // leave CPUs for the servers
 
@@ -150,7 +150,7 @@ func (o *options) peer(out io.Writer) error {
 // limits measures the upper bounds set by the loopback interface and the disk.
 func (o *options) limits(out io.Writer) error {
 	heading(out, "limits")
-	echo, err := answering(o.address)
+	echo, err := startEchoServer(o.address)
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ const (
 func controlMutants() []Mutant {
 	// group builds a mutant of one group control code.
 	group := func(what, cases string, code uint32, change func(out *wire.ControlResult)) Mutant {
-		return answers(what, func(in *wire.GroupControlIn, out *wire.GroupControlOut) {
+		return onResponse(what, func(in *wire.GroupControlIn, out *wire.GroupControlOut) {
 			if in.ControlCode == code {
 				change((*wire.ControlResult)(out))
 			}
@@ -39,7 +39,7 @@ func controlMutants() []Mutant {
 		group("a name without terminator", "^GROUP_GET_NAME: ", groupName, cut(2)),
 		group("a list without terminator", "^GROUP_ENUM_COMMON_PROPERTIES: ", groupNames, cut(2)),
 		group("half a time", "^GROUP_GET_STATE_CHANGE_TIME: ", groupChanged, cut(4)),
-		group("needs two octets less", "^GROUP_GET_NAME: ", groupName, func(out *wire.ControlResult) {
+		group("needs two bytes less", "^GROUP_GET_NAME: ", groupName, func(out *wire.ControlResult) {
 			if out.Status == moreData {
 				out.Required -= 2
 			}

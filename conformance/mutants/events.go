@@ -18,7 +18,7 @@ const (
 func notifyMutants() []Mutant {
 	// each builds a mutant that modifies each group event on version 2 ports.
 	each := func(what string, change func(n *wire.Notification)) Mutant {
-		return answers(what, func(_ *wire.GetNotifyV2In, out *wire.GetNotifyV2Out) {
+		return onResponse(what, func(_ *wire.GetNotifyV2In, out *wire.GetNotifyV2Out) {
 			for i := range out.Notifications {
 				if out.Notifications[i].Data.Filter.ObjectType == typeGroup {
 					change(&out.Notifications[i])
@@ -34,36 +34,36 @@ func notifyMutants() []Mutant {
 		each("the key of another filter", func(n *wire.Notification) { n.NotifyKey++ }),
 		each("without payload", func(n *wire.Notification) { n.Data.Buffer, n.Data.BufferSize = nil, 0 }),
 		each("another event", func(n *wire.Notification) { n.Data.Filter.FilterFlags <<= 1 }),
-		told("the event is lost", func(list []wire.Notification) []wire.Notification {
+		onEvents("the event is lost", func(list []wire.Notification) []wire.Notification {
 			return slices.DeleteFunc(list, func(n wire.Notification) bool {
 				return n.Data.Filter == wire.NotifyFilter{ObjectType: typeGroup, FilterFlags: groupDeleted}
 			})
 		}).seen("^CLUSTER_CHANGE_GROUP_DELETED_V2: "),
-		told("every event twice", func(list []wire.Notification) []wire.Notification {
+		onEvents("every event twice", func(list []wire.Notification) []wire.Notification {
 			return slices.Concat(list, list)
 		}),
-		answers("no events", func(_ *wire.GetNotifyV2In, out *wire.GetNotifyV2Out) { out.Notifications, out.Count = nil, 0 }).seen("^GetNotifyV2: a property"),
-		answers("a value of another key", func(_ *wire.GetNotifyV2In, out *wire.GetNotifyV2Out) {
+		onResponse("no events", func(_ *wire.GetNotifyV2In, out *wire.GetNotifyV2Out) { out.Notifications, out.Count = nil, 0 }).seen("^GetNotifyV2: a property"),
+		onResponse("a value of another key", func(_ *wire.GetNotifyV2In, out *wire.GetNotifyV2Out) {
 			for i := range out.Notifications {
 				if n := &out.Notifications[i].Data; n.Filter.ObjectType == typeRegistry {
 					n.Name += "?"
 				}
 			}
 		}).seen("^CLUSTER_CHANGE_REGISTRY_VALUE_V2: "),
-		told("the last event first", func(list []wire.Notification) []wire.Notification {
+		onEvents("the last event first", func(list []wire.Notification) []wire.Notification {
 			slices.Reverse(list)
 			return list
 		}),
-		answers("the key of another filter", func(_ *wire.GetNotifyIn, out *wire.GetNotifyOut) { out.NotifyKey++ }),
-		answers("the number never rises", func(_ *wire.AddNotifyGroupIn, out *wire.AddNotifyGroupOut) { out.StateSequence = 1 }),
+		onResponse("the key of another filter", func(_ *wire.GetNotifyIn, out *wire.GetNotifyOut) { out.NotifyKey++ }),
+		onResponse("the number never rises", func(_ *wire.AddNotifyGroupIn, out *wire.AddNotifyGroupOut) { out.StateSequence = 1 }),
 		ignores[wire.ReAddNotifyGroupIn](),
 		ignores[wire.UnblockGetNotifyCallIn]().seen("^GetNotify: unblocked"),
 	}
 }
 
-// told builds a mutant that changes which events a version 2 port receives. If no events remain, it
+// onEvents builds a mutant that changes which events a version 2 port receives. If no events remain, it
 // waits for more, as a server without events would.
-func told(what string, change func([]wire.Notification) []wire.Notification) Mutant {
+func onEvents(what string, change func([]wire.Notification) []wire.Notification) Mutant {
 	return of[wire.GetNotifyV2In](what, func(_ *wire.Method, c *msrpc.Call, right serve) error {
 		for {
 			if err := right(c); err != nil {

@@ -76,8 +76,8 @@ func (m Mutant) seen(cases string) Mutant {
 	return m
 }
 
-// asks builds a mutant that modifies the request.
-func asks[In any](what string, change func(in *In)) Mutant {
+// onRequest builds a mutant that modifies the request.
+func onRequest[In any](what string, change func(in *In)) Mutant {
 	return of[In](what, func(_ *wire.Method, c *msrpc.Call, right serve) error {
 		in := new(In)
 		if _, err := ndr.Decode(c.Stub, c.Format, in); err != nil {
@@ -93,8 +93,8 @@ func asks[In any](what string, change func(in *In)) Mutant {
 	})
 }
 
-// answers builds a mutant that modifies the response.
-func answers[In, Out any](what string, change func(in *In, out *Out)) Mutant {
+// onResponse builds a mutant that modifies the response.
+func onResponse[In, Out any](what string, change func(in *In, out *Out)) Mutant {
 	return of[In](what, func(_ *wire.Method, c *msrpc.Call, right serve) error {
 		in, out := new(In), new(Out)
 		if _, err := ndr.Decode(c.Stub, c.Format, in); err != nil {
@@ -142,8 +142,8 @@ func called(status uint32) string {
 	return fmt.Sprint(status)
 }
 
-// says sets a response that contains only a status.
-func says(m *wire.Method, c *msrpc.Call, status uint32) (err error) {
+// replyStatus sets a response that contains only a status.
+func replyStatus(m *wire.Method, c *msrpc.Call, status uint32) (err error) {
 	out := reflect.New(reflect.TypeOf(m.Out))
 	out.Elem().FieldByName("Status").SetUint(uint64(status))
 	c.Reply, err = ndr.Append(c.Reply[:0], c.ReplyFormat(), out.Interface())
@@ -166,7 +166,7 @@ func ignores[In any]() Mutant {
 				return right(c)
 			}
 		}
-		return says(m, c, 0)
+		return replyStatus(m, c, 0)
 	})
 }
 
@@ -175,14 +175,14 @@ func faults[In any](instead msrpc.Fault, status uint32) Mutant {
 	return of[In](fmt.Sprintf("%s instead of a fault", called(status)), func(m *wire.Method, c *msrpc.Call, right serve) error {
 		err := right(c)
 		if err == error(instead) { //nolint:errorlint // others stay
-			return says(m, c, status)
+			return replyStatus(m, c, status)
 		}
 		return err
 	})
 }
 
-// trusts builds a mutant that bypasses the access check.
-func trusts[In any]() Mutant {
+// skipsAccessCheck builds a mutant that bypasses the access check.
+func skipsAccessCheck[In any]() Mutant {
 	m := of[In]("everybody may", func(_ *wire.Method, c *msrpc.Call, right serve) error {
 		everybody := *c.Identity
 		everybody.Groups = append(slices.Clone(everybody.Groups), auth.SIDAdministrators)

@@ -24,22 +24,22 @@ func clusterMutants() []Mutant {
 		codes[wire.SetQuorumResourceIn](5021, 5004),
 		codes[wire.OpenNodeIn](5042, 5045),
 		codes[wire.GetNetInterfaceIn](5042, 2),
-		answers("says all for reading", func(_ *wire.OpenClusterExIn, out *wire.OpenClusterExOut) { out.GrantedAccess = genericAll }),
-		answers("null handle", func(_ *wire.OpenNetworkIn, out *wire.OpenNetworkOut) { out.Network = wire.HNetwork{} }),
-		answers("size of an older struct", func(_ *wire.GetClusterVersion2In, out *wire.GetClusterVersion2Out) {
+		onResponse("says all for reading", func(_ *wire.OpenClusterExIn, out *wire.OpenClusterExOut) { out.GrantedAccess = genericAll }),
+		onResponse("null handle", func(_ *wire.OpenNetworkIn, out *wire.OpenNetworkOut) { out.Network = wire.HNetwork{} }),
+		onResponse("size of an older struct", func(_ *wire.GetClusterVersion2In, out *wire.GetClusterVersion2Out) {
 			if out.OperationalVersion != nil {
 				out.OperationalVersion.Size = 16
 			}
 		}),
-		answers("the last name is missing", func(_ *wire.CreateEnumExIn, out *wire.CreateEnumExOut) { shorten(out.NameEnum) }),
-		answers("names in another order than ids", func(_ *wire.CreateEnumExIn, out *wire.CreateEnumExOut) {
+		onResponse("the last name is missing", func(_ *wire.CreateEnumExIn, out *wire.CreateEnumExOut) { shorten(out.NameEnum) }),
+		onResponse("names in another order than ids", func(_ *wire.CreateEnumExIn, out *wire.CreateEnumExOut) {
 			if out.NameEnum != nil {
 				slices.Reverse(out.NameEnum.Entries)
 			}
 		}),
-		answers("the first is missing", func(_ *wire.CreateNodeEnumIn, out *wire.CreateNodeEnumOut) { shorten(out.Enum) }),
+		onResponse("the first is missing", func(_ *wire.CreateNodeEnumIn, out *wire.CreateNodeEnumOut) { shorten(out.Enum) }),
 		ignores[wire.PauseNodeIn](),
-		answers("up though paused", func(_ *wire.GetNodeStateIn, out *wire.GetNodeStateOut) { out.State = 0 }).seen("^PauseNode: "),
+		onResponse("up though paused", func(_ *wire.GetNodeStateIn, out *wire.GetNodeStateOut) { out.State = 0 }).seen("^PauseNode: "),
 	}
 }
 
@@ -67,19 +67,19 @@ func groupMutants() []Mutant {
 		ignores[wire.SetGroupDependencyExpressionIn](),
 		ignores[wire.RemoveClusterGroupDependencyIn](),
 		ignores[wire.SetGroupNodeListIn](),
-		answers("no list", func(_ *wire.CreateGroupEnumIn, out *wire.CreateGroupEnumOut) { out.List = nil }),
-		asks("minds the case", func(in *wire.OpenGroupIn) {
+		onResponse("no list", func(_ *wire.CreateGroupEnumIn, out *wire.CreateGroupEnumOut) { out.List = nil }),
+		onRequest("minds the case", func(in *wire.OpenGroupIn) {
 			if in.GroupName == strings.ToUpper(in.GroupName) {
 				in.GroupName += "?"
 			}
 		}),
-		asks("forgets the type", func(in *wire.CreateGroupExIn) { in.GroupInfo = nil }),
-		asks("handles for reading may change", func(in *wire.OpenGroupExIn) { in.DesiredAccess = accessMax }).seen("^(OpenGroupEx|DeleteGroup): "),
-		answers("online though offline", func(_ *wire.GetGroupStateIn, out *wire.GetGroupStateOut) { out.State = 0 }),
-		answers("no owner", func(_ *wire.GetGroupStateIn, out *wire.GetGroupStateOut) { out.NodeName = "" }).seen("^CreateGroup: "),
-		answers("a letter short", func(_ *wire.GetGroupIDIn, out *wire.GetGroupIDOut) { out.ID = out.ID[:max(0, len(out.ID)-1)] }),
-		answers("the handle stays", func(in *wire.CloseGroupIn, out *wire.CloseGroupOut) { out.Group = in.Group }),
-		answers("the last is missing", func(_ *wire.CreateGroupResourceEnumIn, out *wire.CreateGroupResourceEnumOut) { shorten(out.Enum) }),
+		onRequest("forgets the type", func(in *wire.CreateGroupExIn) { in.GroupInfo = nil }),
+		onRequest("handles for reading may change", func(in *wire.OpenGroupExIn) { in.DesiredAccess = accessMax }).seen("^(OpenGroupEx|DeleteGroup): "),
+		onResponse("online though offline", func(_ *wire.GetGroupStateIn, out *wire.GetGroupStateOut) { out.State = 0 }),
+		onResponse("no owner", func(_ *wire.GetGroupStateIn, out *wire.GetGroupStateOut) { out.NodeName = "" }).seen("^CreateGroup: "),
+		onResponse("a letter short", func(_ *wire.GetGroupIDIn, out *wire.GetGroupIDOut) { out.ID = out.ID[:max(0, len(out.ID)-1)] }),
+		onResponse("the handle stays", func(in *wire.CloseGroupIn, out *wire.CloseGroupOut) { out.Group = in.Group }),
+		onResponse("the last is missing", func(_ *wire.CreateGroupResourceEnumIn, out *wire.CreateGroupResourceEnumOut) { shorten(out.Enum) }),
 		codes[wire.AddGroupToGroupSetIn](183, 5010),
 		codes[wire.DeleteGroupSetIn](145, 0),
 		ignores[wire.MoveGroupToGroupSetIn](),
@@ -109,14 +109,14 @@ func resourceMutants() []Mutant {
 		ignores[wire.ChangeResourceGroupIn](),
 		ignores[wire.RestartResourceIn](),
 		ignores[wire.CreateResourceTypeIn](),
-		asks("the wrong way round", func(in *wire.AddResourceDependencyIn) { in.Resource, in.DependsOn = in.DependsOn, in.Resource }),
-		asks("dependents for providers", func(in *wire.CreateResEnumIn) {
+		onRequest("the wrong way round", func(in *wire.AddResourceDependencyIn) { in.Resource, in.DependsOn = in.DependsOn, in.Resource }),
+		onRequest("dependents for providers", func(in *wire.CreateResEnumIn) {
 			if in.Type == 1 {
 				in.Type = 2
 			}
 		}).seen("^AddResourceDependency: "),
-		answers("online though offline", func(_ *wire.GetResourceStateIn, out *wire.GetResourceStateOut) { out.State = 2 }),
-		answers("no group", func(_ *wire.GetResourceStateIn, out *wire.GetResourceStateOut) { out.GroupName = "" }).seen("^CreateResource: "),
-		answers("another type", func(_ *wire.GetResourceTypeIn, out *wire.GetResourceTypeOut) { out.ResourceType = "Generic Script" }),
+		onResponse("online though offline", func(_ *wire.GetResourceStateIn, out *wire.GetResourceStateOut) { out.State = 2 }),
+		onResponse("no group", func(_ *wire.GetResourceStateIn, out *wire.GetResourceStateOut) { out.GroupName = "" }).seen("^CreateResource: "),
+		onResponse("another type", func(_ *wire.GetResourceTypeIn, out *wire.GetResourceTypeOut) { out.ResourceType = "Generic Script" }),
 	}
 }

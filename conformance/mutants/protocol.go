@@ -13,9 +13,9 @@ func protocolMutants() []Mutant {
 		faults[wire.GetNodeStateIn](msrpc.FaultContextMismatch, 6),
 		faults[wire.OpenResourceIn](msrpc.FaultBadStub, 87),
 		codes[wire.CloseResourceIn](6, 0),
-		answers("says that the runtime failed", func(_ *wire.GetResourceIDIn, out *wire.GetResourceIDOut) { out.RPCStatus = 1 }),
-		trusts[wire.CreateGroupIn](),
-		trusts[wire.OpenResourceIn](),
-		trusts[wire.GetClusterNameIn](),
+		onResponse("says that the runtime failed", func(_ *wire.GetResourceIDIn, out *wire.GetResourceIDOut) { out.RPCStatus = 1 }),
+		skipsAccessCheck[wire.CreateGroupIn](),
+		skipsAccessCheck[wire.OpenResourceIn](),
+		skipsAccessCheck[wire.GetClusterNameIn](),
 	}
 }

@@ -132,11 +132,11 @@ func (g *generator) buffer() []byte {
 		}
 		list[i] = proplist.One(pick(g, properties), s, data)
 	}
-	return g.spoil(proplist.Append(nil, list))
+	return g.corrupt(proplist.Append(nil, list))
 }
 
-// spoil occasionally corrupts and truncates b.
-func (g *generator) spoil(b []byte) []byte {
+// corrupt occasionally corrupts and truncates b.
+func (g *generator) corrupt(b []byte) []byte {
 	if len(b) == 0 || g.IntN(4) > 0 {
 		return b
 	}
@@ -149,9 +149,9 @@ func (g *generator) spoil(b []byte) []byte {
 // readNode is a read-only node handle.
 type readNode ndr.Handle
 
-// useless returns a handle that ApiEvictNode must reject: a read-only or closed node handle, or a
+// unevictable returns a handle that ApiEvictNode must reject: a read-only or closed node handle, or a
 // handle of another type.
-func (g *generator) useless() (h wire.HNode) {
+func (g *generator) unevictable() (h wire.HNode) {
 	if list := g.handles[pick(g, []reflect.Type{reflect.TypeFor[readNode](), reflect.TypeFor[wire.HGroup]()})]; len(list) > 0 {
 		h = wire.HNode(pick(g, list))
 	}

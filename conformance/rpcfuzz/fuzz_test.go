@@ -166,15 +166,15 @@ func (c *client) exchange(opnum uint16, stub []byte) ([]byte, error) {
 }
 
 // call sends a request, possibly corrupted, and checks that it gets a well-formed response.
-func (c *client) call(t *testing.T, m *wire.Method, in any, spoil func([]byte) []byte) {
+func (c *client) call(t *testing.T, m *wire.Method, in any, corrupt func([]byte) []byte) {
 	t.Helper()
 	stub, err := ndr.Append(nil, c.format, in)
 	if err != nil {
 		c.done["not to be encoded"]++
 		return
 	}
-	if spoil != nil {
-		stub = spoil(stub)
+	if corrupt != nil {
+		stub = corrupt(stub)
 	}
 	if bytes.Contains(stub, shutdown) {
 		return
@@ -252,9 +252,9 @@ func TestFuzzRPC(t *testing.T) {
 				in := reflect.New(reflect.TypeOf(m.In))
 				gen.fill(in.Elem())
 				if node, ok := in.Interface().(*wire.EvictNodeIn); ok {
-					node.Node = gen.useless()
+					node.Node = gen.unevictable()
 				}
-				client.call(t, &m, in.Interface(), gen.spoil)
+				client.call(t, &m, in.Interface(), gen.corrupt)
 			}
 			t.Log("version", version, client.done)
 			if least := perConnection / 20; client.done["granted"] < least || client.done["refused"] < least {

@@ -135,7 +135,7 @@ func (n *node) end(number uint64) resmon.Event {
 				return e
 			}
 		case <-late:
-			n.t.Fatalf("command %d has no end", number)
+			n.t.Fatalf("command %d did not complete", number)
 		}
 	}
 }
@@ -145,7 +145,7 @@ func (n *node) until(what string, so func() bool) {
 	n.t.Helper()
 	for end := time.Now().Add(limit); !so(); time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
-			n.t.Fatalf("%s: not so after %v", what, limit)
+			n.t.Fatalf("%s: timed out after %v", what, limit)
 		}
 	}
 }
@@ -349,9 +349,9 @@ func TestRefusedStays(t *testing.T) {
 	}
 }
 
-// TestRest checks that a small path is stored at every poll, that a large one is not, and that the
+// TestLargePathsStoredLessOften checks that a small path is stored at every poll, that a large one is not, and that the
 // final state of both is stored.
-func TestRest(t *testing.T) {
+func TestLargePathsStoredLessOften(t *testing.T) {
 	for _, c := range []struct {
 		size int
 		want string // in the database after the second change
@@ -385,7 +385,7 @@ func TestRest(t *testing.T) {
 		}
 	}
 	if got := (&contents{files: []file{{Data: make([]byte, maxBytes)}}}).pollPause(); got != maxPause {
-		t.Errorf("the longest rest is %v", got)
+		t.Errorf("the longest pause between polls is %v", got)
 	}
 }
 

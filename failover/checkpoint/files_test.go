@@ -108,7 +108,7 @@ func TestRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, after, again := scan(two+"/app", false); again != nil || after != before {
-		t.Errorf("files were written that were right: %v", again)
+		t.Errorf("files that were correct were rewritten: %v", again)
 	}
 	lay(t, two, map[string]string{"app/conf": "changed"})
 	right, err := os.Stat(two + "/app/sub/deep")
@@ -116,7 +116,7 @@ func TestRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	if now, gone := os.Stat(two + "/app/sub/deep"); gone != nil || !os.SameFile(right, now) {
-		t.Errorf("a file was written anew because another one was wrong: %v", gone)
+		t.Errorf("a file was rewritten because another one was wrong: %v", gone)
 	}
 	if want, got := tree(t, one), tree(t, two); !reflect.DeepEqual(got, want) {
 		t.Errorf("restored again\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
@@ -196,7 +196,7 @@ func TestRefused(t *testing.T) {
 		}
 	}
 	if got := take(t, dir+"/fits"); len(got) != 1 || len(got[0].Data) != maxBytes-1 {
-		t.Errorf("a file at the limit was not taken")
+		t.Errorf("a file at the limit was refused")
 	}
 	// A link in a parent directory is not followed.
 	if err := restore(t.Context(), dir+"/alias/conf", take(t, dir+"/fits")); err == nil {

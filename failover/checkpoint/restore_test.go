@@ -59,13 +59,13 @@ func TestNotMounted(t *testing.T) {
 		n.dies()
 		n.do(resmon.Online)
 		if b, _ := os.ReadFile(dir + ".clusd-1/conf"); n.began[1] != "one" || string(b) != left {
-			t.Errorf("it came online with %q; set aside is %q, want %q", n.began[1], b, left)
+			t.Errorf("it came online with %q; the backup has %q, want %q", n.began[1], b, left)
 		}
-		n.write("two") // it may do without the volume from now on
+		n.write("two") // from now on it does not need the volume
 		n.do(resmon.Offline)
 		n.do(resmon.Online)
 		if n.began[2] != "two" {
-			t.Errorf("what was changed since is %q", n.began[2])
+			t.Errorf("the later change is %q", n.began[2])
 		}
 		n.must(unix.Mount(volume, dir, "", unix.MS_BIND, ""))
 		t.Cleanup(func() { n.must(unix.Unmount(dir, unix.MNT_DETACH)) })
@@ -118,7 +118,7 @@ func TestMountPointKept(t *testing.T) {
 		kept, _ := os.ReadFile(n.file)
 		copied, _ := os.ReadFile(dir + ".clusd-1/conf")
 		if e.Kind != want || string(copied) != c.copied || string(kept)+c.copied != "mine" {
-			t.Errorf("%+v; there is %q, and %q was set aside", e, kept, copied)
+			t.Errorf("%+v; the path has %q, and the backup has %q", e, kept, copied)
 		}
 	}
 }
@@ -144,13 +144,13 @@ func TestMountedBelow(t *testing.T) {
 		t.Errorf("restored over it: %v", err)
 	}
 	if b, err := os.ReadFile(below + "/only"); string(b) != "copy" {
-		t.Errorf("what was mounted has %q: %v", b, err)
+		t.Errorf("the mounted file system has %q: %v", b, err)
 	}
 	// The path itself may be a mount point. It keeps its name, and its files are copied.
 	n.must(os.WriteFile(below+"/only", []byte("copy"), 0o600))
 	to, err := setAside(t.Context(), below, take(t, below))
 	if b, _ := os.ReadFile(below + ".clusd-1/only"); err != nil || to != below+".clusd-1" || string(b) != "copy" {
-		t.Errorf("set aside to %q: %q, %v", to, b, err)
+		t.Errorf("backup at %q: %q, %v", to, b, err)
 	}
 }
 
@@ -186,7 +186,7 @@ func TestNeverStored(t *testing.T) {
 			n.theirs("theirs")
 			n.want(n.do(resmon.Online), resmon.Onlined, "theirs", 1)
 			if b, _ := os.ReadFile(n.file + ".clusd-1"); string(b) != c.kept {
-				t.Errorf("set aside is %q, want %q", b, c.kept)
+				t.Errorf("the backup has %q, want %q", b, c.kept)
 			}
 			if c.kept == "" {
 				return
@@ -202,9 +202,9 @@ func TestNeverStored(t *testing.T) {
 	}
 }
 
-// TestRefusedSetAside checks that a file too large to store is backed up when the resource returns
+// TestRefusedIsBackedUp checks that a file too large to store is backed up when the resource returns
 // from another node, even if it has been shrunk since. Until then, the database names its node.
-func TestRefusedSetAside(t *testing.T) {
+func TestRefusedIsBackedUp(t *testing.T) {
 	for _, left := range []string{strings.Repeat("x", maxBytes+1), "cut by hand"} {
 		n := newNode(t)
 		n.resource()
@@ -226,13 +226,13 @@ func TestRefusedSetAside(t *testing.T) {
 			t.Errorf("%d bytes are left of %d: %v", len(b), len(left), err)
 		}
 		if got := n.refusals(); len(got) != 0 {
-			t.Errorf("refused are still %q", got)
+			t.Errorf("still recorded as refused: %q", got)
 		}
 	}
 }
 
-// TestSetAsideOnce checks that repeated failed starts create only one backup.
-func TestSetAsideOnce(t *testing.T) {
+// TestBackedUpOnce checks that repeated failed starts create only one backup.
+func TestBackedUpOnce(t *testing.T) {
 	n := newNode(t)
 	n.resource()
 	beside := filepath.Join(n.file+".no", "directory") // can be restored only once that is there
@@ -317,14 +317,14 @@ func TestHangingFiles(t *testing.T) {
 				heard = append(heard, e.Resource)
 			}
 		case <-late:
-			t.Fatalf("only the failures of %v were told", heard)
+			t.Fatalf("only the failures of %v were reported", heard)
 		}
 	}
 	if heard[0] != other {
-		t.Errorf("failures were told in the order %v", heard)
+		t.Errorf("failures were reported in the order %v", heard)
 	}
 	if got := n.refusals(); len(got["1"]) != 1 || !strings.Contains(got["1"][0], "could not be read within") {
-		t.Errorf("nobody is told which node has newer files: %q", got)
+		t.Errorf("no message names the node with the newer files: %q", got)
 	}
 	close(f.over)
 }
@@ -339,7 +339,7 @@ func TestHangingStart(t *testing.T) {
 	hangs := make(chan struct{})
 	var reads atomic.Int32
 	n.m.local = func(fn func(tx *registry.Tx) error) error {
-		if reads.Add(1) == 3 { // after those of Do and of the list
+		if reads.Add(1) == 3 { // after the reads of Do and of the list
 			<-hangs
 		}
 		return n.db.Local(fn)

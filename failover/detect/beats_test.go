@@ -107,7 +107,7 @@ func TestRepeated(t *testing.T) {
 		a.heard(now, h.link.Remote, h.link.Local, h.heartbeat)
 	}
 	if a.hears(2) {
-		t.Error("a recorded node is heard")
+		t.Error("replayed heartbeats keep a node alive")
 	}
 }
 
@@ -133,11 +133,11 @@ func TestOwnSleep(t *testing.T) {
 	}
 	a.setPeers(now, []Peer{{Node: 2, Links: links}})
 	if l := a.lost(); l != nil {
-		t.Errorf("misses a node that is not active: %v", l)
+		t.Errorf("an inactive node is reported lost: %v", l)
 	}
 	a.setPeers(now, []Peer{{Node: 2, Incarnation: 8, Links: links}})
 	if l := a.lost(); l != nil {
-		t.Errorf("misses a node that has just come: %v", l)
+		t.Errorf("a node that has just joined is reported lost: %v", l)
 	}
 }
 

@@ -309,7 +309,7 @@ func (w *world) agreed() error {
 		}
 		alive, bad := n.d.Members()
 		if len(bad) > 0 {
-			return fmt.Errorf("node %d calls %v incompatible", n.id, bad)
+			return fmt.Errorf("node %d reports %v as incompatible", n.id, bad)
 		}
 		gone := 0
 		for _, o := range w.nodes {

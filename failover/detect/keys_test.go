@@ -65,9 +65,9 @@ func TestKeysNext(t *testing.T) {
 func TestKeyLife(t *testing.T) {
 	k := Keys{Version: 1, Keys: [][]byte{testKey(1)}, Nodes: []uint32{1}}
 	if _, changed := k.Next(KeyLife, []uint32{1}, []uint64{1}, testKey(2)); changed {
-		t.Error("changed before its time")
+		t.Error("the key changed too early")
 	}
 	if n, changed := k.Next(KeyLife+1, []uint32{1}, []uint64{1}, testKey(2)); !changed || n.Step != KeyAnnounced {
-		t.Errorf("not changed after its time: %+v", n)
+		t.Errorf("the key did not change when it was due: %+v", n)
 	}
 }

@@ -35,7 +35,7 @@ func TestSeal(t *testing.T) {
 		}
 		sealed[rapid.IntRange(0, len(sealed)-1).Draw(t, "byte")] ^= byte(rapid.IntRange(1, 255).Draw(t, "flip"))
 		if _, ok := b.open(sealed); ok {
-			t.Fatal("opened after a change")
+			t.Fatal("a modified packet was decrypted")
 		}
 	})
 	for _, keys := range [][][]byte{nil, {make([]byte, 16)}} {

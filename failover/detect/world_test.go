@@ -152,7 +152,7 @@ func TestKeysChange(t *testing.T) {
 		w.start(w.nodes[2]) // with the old key
 		time.Sleep(convergence(3))
 		if alive, _ := w.nodes[0].d.Members(); len(alive) != 1 || w.nodes[0].d.Hears(3) {
-			t.Errorf("a node with an old key is heard: %v", alive)
+			t.Errorf("a node with an old key was accepted: %v", alive)
 		}
 	})
 }
@@ -238,7 +238,7 @@ func TestGossipOfStrangers(t *testing.T) {
 			return errors.Is(err, io.EOF)
 		}
 		if !refused(dial(stranger)) {
-			t.Error("a stranger is heard")
+			t.Error("a stranger was accepted")
 		}
 		var conns []net.Conn
 		for range maxStreams + 1 {
@@ -273,7 +273,7 @@ func TestIncompatible(t *testing.T) {
 		time.Sleep(convergence(3))
 		for _, n := range w.nodes[:2] {
 			if _, bad := n.d.Members(); len(bad) != 1 || bad[0] != 3 {
-				t.Errorf("node %d calls %v incompatible", n.id, bad)
+				t.Errorf("node %d reports %v as incompatible", n.id, bad)
 			}
 		}
 	})
