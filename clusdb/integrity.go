@@ -262,7 +262,7 @@ func (g *storeMonitor) recordIncident() {
 	}
 }
 
-// firstLine returns the first line of an error. Badger's errors may go on with a stack trace.
+// firstLine returns the first line of an error. Badger's errors may end with a stack trace.
 func firstLine(err error) string {
 	line, _, _ := strings.Cut(err.Error(), "\n")
 	return line

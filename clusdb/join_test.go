@@ -140,7 +140,7 @@ func TestJoin(t *testing.T) {
 		{"expired", JoinOptions{Token: token(t, dbs[0], -time.Second), Node: "NODE5"}, peer.ErrTokenExpired, "expired"},
 		{"used", JoinOptions{Token: used, Node: "NODE5"}, peer.ErrTokenUsed, "used"},
 		{"persona", JoinOptions{Token: good(), Node: "NODE5", Version: schema.Personas()[2016]}, peer.ErrPersona, "10.0.14393"},
-		{"nobody to replace", JoinOptions{Token: good(), Node: "NODE9", Replace: true}, peer.ErrBadRequest, "joins without --replace"},
+		{"no node to replace", JoinOptions{Token: good(), Node: "NODE9", Replace: true}, peer.ErrBadRequest, "joins without --replace"},
 	} {
 		c.o.Host, c.o.Interfaces, c.o.Addresses = addrs[0], loopback(), []string{freeAddr(t)}
 		_, err := Join(context.Background(), filepath.Join(t.TempDir(), "db"), c.o)

@@ -25,7 +25,7 @@ type leaseLeader struct {
 	leader *lease.Leader
 	term   uint64
 	ready  bool                 // the database has all that was committed before term
-	moved  chan struct{}        // closed when leader or ready changes; nil when nobody waits
+	moved  chan struct{}        // closed when leader or ready changes; nil without waiters
 	rounds chan lease.Confirmed // rounds that a sole voter has confirmed, for the lease goroutine
 
 	// Starting point of the cluster time in this term. See ClusterNow.

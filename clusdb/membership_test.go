@@ -41,8 +41,8 @@ func (w *world) votesConverged() bool {
 	return false
 }
 
-// weightsMatchVoters reports whether each node's DynamicWeight and the WitnessDynamicWeight match the
-// leader's voters.
+// weightsMatchVoters reports whether each node's DynamicWeight and the WitnessDynamicWeight match
+// the leader's voters.
 func (db *DB) weightsMatchVoters() bool {
 	s, err := db.Status()
 	if err != nil {

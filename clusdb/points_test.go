@@ -94,7 +94,7 @@ func crashAt(w *world, point string, victim uint64) {
 	}
 	w.crash(victim)
 	survivor := w.node(victim%3 + 1)
-	w.until("the others go on", survivor.holding.isServing)
+	w.until("the others serve", survivor.holding.isServing)
 	w.set(survivor, "other", 1)
 	w.open(victim)
 	w.until("the node is back", w.node(victim).holding.isServing)
@@ -158,7 +158,7 @@ func TestCallMeetsSnapshot(t *testing.T) {
 		go func() {
 			said <- c.Commit(context.Background(), registry.Who{}, func(tx *registry.Tx) error { return tx.SetDWord(registry.Root, "late", 1) })
 		}()
-		w.until("the others go on without it", func() bool { return a.pos.Load().State.Nodes[3].Since == 0 })
+		w.until("the others serve without it", func() bool { return a.pos.Load().State.Nodes[3].Since == 0 })
 		for range 20 { // more than the log keeps in memory
 			update(t, a, func(tx *registry.Tx) error {
 				return tx.SetValue(registry.Root, "blob", registry.TypeBinary, make([]byte, 50_000))
@@ -356,10 +356,10 @@ func TestRequiredVersion(t *testing.T) {
 		op          *pb.Op
 		known, want uint32
 	}{
-		{"a change of the registry that nobody asked for", nil, value, registry.CommandVersion, registry.NamedVersion},
+		{"the cluster's own change of the registry", nil, value, registry.CommandVersion, registry.NamedVersion},
 		{"while an old node is there", nil, value, registry.NamedVersion - 1, 1},
-		{"one that somebody asked for", alice, value, registry.CommandVersion, 1},
-		{"what announces versions", nil, &pb.Op{Kind: pb.OpKind_OP_SET_HIDDEN}, registry.CommandVersion, 1},
+		{"a client's change", alice, value, registry.CommandVersion, 1},
+		{"a version announcement", nil, &pb.Op{Kind: pb.OpKind_OP_SET_HIDDEN}, registry.CommandVersion, 1},
 		{"a lease command", nil, &pb.Op{Kind: pb.OpKind_OP_LEASE}, registry.CommandVersion, 1},
 		{"a plan", nil, &pb.Op{Kind: pb.OpKind_OP_SET_VOLATILE}, registry.CommandVersion, 2},
 	} {

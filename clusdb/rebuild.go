@@ -18,7 +18,7 @@ import (
 	"clusd/clusdb/registry"
 )
 
-// A store that has failed is rebuilt by the apply goroutine while raft and the leases go on, so the
+// A store that has failed is rebuilt by the apply goroutine while raft and the leases continue, so the
 // node's resources keep running. DESIGN.md, "Damage", describes the steps.
 
 const (
@@ -57,7 +57,7 @@ func setTreeAside(home string) error {
 }
 
 // rebuildStore replaces the failed store of an applier. ents are the entries that are still to be
-// applied. It returns the applier and the entries to go on with.
+// applied. It returns the applier and the entries to apply next.
 func (g *storeMonitor) rebuildStore(a *registry.Applier, ents []registry.Entry) (*registry.Applier, []registry.Entry, error) {
 	begun := time.Now()
 	g.begin(StoreRebuilding, firstLine(a.Store.Failure()), g.db.o.Now()) // storeDamaged may be late

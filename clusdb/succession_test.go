@@ -190,7 +190,7 @@ func TestFreshLease(t *testing.T) {
 				if old := begun.Add(db.pos.Load().State.Constants.Length) - until; old > 0 {
 					t.Errorf("the lease was requested %s before the reload", time.Duration(old))
 				}
-				return errors.New("goes on")
+				return errors.New("handover cancelled")
 			})
 			if err == nil {
 				t.Fatal("yields")
@@ -287,7 +287,7 @@ func TestNoSuccession(t *testing.T) {
 					a.node.post(func() {
 						a.node.append(registry.LeaseOp(lease.Command{Kind: lease.CommandLeave, Term: a.node.term, Node: 3, Incarnation: was.Incarnation, Version: was.Serving}))
 					})
-					w.until("node 3 hears of it", func() bool { return stateOf(db, 3).Serving > was.Serving })
+					w.until("node 3 learns of it", func() bool { return stateOf(db, 3).Serving > was.Serving })
 				}
 				if db.Succeed(c.kept) {
 					t.Fatal("is the successor")

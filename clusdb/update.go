@@ -295,7 +295,7 @@ func (db *DB) applyLoop(a *registry.Applier) error {
 }
 
 // applyAll applies entries and installs the snapshots among them. It rebuilds the store whenever
-// that has failed. It returns the applier that goes on.
+// that has failed. It returns the applier to continue with.
 func (db *DB) applyAll(a *registry.Applier, ents []registry.Entry) (_ *registry.Applier, err error) {
 	for len(ents) > 0 || a.Store.Failure() != nil {
 		n := 0

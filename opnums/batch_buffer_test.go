@@ -61,7 +61,7 @@ func TestBatchRefuses(t *testing.T) {
 		"lone surrogate":      {"01000000 04000000 00000000 04000000 00dc0000 00000000", 0},
 		"name of 4 GiB":       {"01000000 04000000 00000000 feffffff 0000 00000000", 0},
 		"data of 4 GiB":       {"01000000" + good + good + "01000000 03000000 02000000 0000 ffffffff 00", 2},
-		"data one octet less": {"01000000 01000000 03000000 02000000 0000 03000000 aabb", 0},
+		"data one byte short": {"01000000 01000000 03000000 02000000 0000 03000000 aabb", 0},
 	} {
 		got, err := ParseBatch(unhex(t, c.text))
 		if !errors.Is(err, win32.ErrInvalidParameter) || len(got) != c.ahead {

@@ -467,7 +467,7 @@ func TestCheckVoter(t *testing.T) {
 	const evict, down = 0x07000045, 0x07000049
 	answer("the only node goes down", voter(down, "1"), quorumLost)
 	answer("the only node is evicted", voter(evict, "1"), quorumLost)
-	answer("nobody goes", c.ctl(t, o.cluster, down, nil, 4), quorumMaintained)
+	answer("no node goes down", c.ctl(t, o.cluster, down, nil, 4), quorumMaintained)
 	wantStatus(t, "no node", voter(down, "7").Status, win32.ErrInvalidParameter)
 	s.addNode(t, "NODE2") // which is down
 	answer("the one that votes", voter(down, "1"), quorumLost)

@@ -16,7 +16,8 @@ import (
 	"clusd/resmon"
 )
 
-// failingEngine is an engine that records requests, and answers the first one with the result of wrong.
+// failingEngine is an engine that records requests, and answers the first one with the result of
+// wrong.
 type failingEngine struct {
 	admin.Engine
 	asked []failover.RequestKind
@@ -138,8 +139,8 @@ func TestFailedButRunning(t *testing.T) {
 	}
 }
 
-// restartingEngine is an engine whose resource restarts just after it was seen stopped, until its group is
-// held.
+// restartingEngine is an engine whose resource restarts just after it was seen stopped, until its
+// group is held.
 type restartingEngine struct {
 	admin.NoEngine
 	looks int

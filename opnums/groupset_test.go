@@ -180,14 +180,14 @@ func TestLeaveGlobalSets(t *testing.T) {
 
 	wantStatus(t, "a group on another of its set", onGroup("b", "[a]"), 0)
 	wantStatus(t, "a group out of the set that waits for it", remove("a"), win32.ErrDirNotEmpty)
-	wantStatus(t, "a group out of the set for which nobody waits", remove("b"), 0)
+	wantStatus(t, "remove a group that has no dependents", remove("b"), 0)
 
 	wantStatus(t, "a group on one of another set", onGroup("c", "[a]"), 0)
 	wantStatus(t, "a set not global any more", w.global("S", dword(0)), win32.ErrInvalidParameter)
 	wantStatus(t, "a set deleted", drop("S"), win32.ErrDirNotEmpty)
 	wantStatus(t, "a group on none", onGroup("c", ""), 0)
-	wantStatus(t, "a set that nobody waits for not global any more", w.global("S", dword(0)), 0)
-	wantStatus(t, "a set deleted that nobody waits for", drop("S"), 0)
+	wantStatus(t, "make a set without dependents non-global", w.global("S", dword(0)), 0)
+	wantStatus(t, "delete a set without dependents", drop("S"), 0)
 }
 
 func TestGroupDependencies(t *testing.T) {

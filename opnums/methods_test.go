@@ -86,8 +86,8 @@ func eachMethod(t *testing.T, test func(t *testing.T, o *op)) {
 	}
 }
 
-// stubObjects returns an object from list for each handle of a method. Their access levels and IDs may be
-// wrong on purpose.
+// stubObjects returns an object from list for each handle of a method. Their access levels and IDs
+// may be wrong on purpose.
 func stubObjects(t *testing.T, o *op, list []object, held admin.Level) []any {
 	t.Helper()
 	var objects []any

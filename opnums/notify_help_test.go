@@ -92,7 +92,7 @@ func waiting(tb testing.TB, p *notify.Port) {
 			return
 		}
 	}
-	tb.Fatal("nobody waits")
+	tb.Fatal("no call is blocked on the port")
 }
 
 // portOf is the port behind a handle.

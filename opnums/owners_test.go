@@ -38,7 +38,7 @@ func TestPossibleOwners(t *testing.T) {
 	wantStatus(t, "twice", remove(two), win32.ErrClusterNodeNotFound)
 	wantStatus(t, "the last", remove(one), 0)
 	if got := owners(); !slices.Equal(got, []string{testNode, "NODE2"}) {
-		t.Errorf("nobody excluded: %q", got)
+		t.Errorf("no node excluded: %q", got)
 	}
 	wantStatus(t, "from none, so from all", remove(one), 0)
 	if got := owners(); !slices.Equal(got, []string{"NODE2"}) {

@@ -113,8 +113,8 @@ func TestPersistentStateOfGroups(t *testing.T) {
 	}
 }
 
-// historyEngine is an engine with a history, in which every object last changed state at one cluster
-// time.
+// historyEngine is an engine with a history, in which every object last changed state at one
+// cluster time.
 type historyEngine struct {
 	admin.NoEngine
 	since   time.Duration

@@ -127,7 +127,7 @@ func TestBulkCut(t *testing.T) {
 				if d := time.Since(began); d > 25*time.Second {
 					t.Errorf("took %v", d)
 				}
-				t.Logf("sender: %v; receiver: %v after %d bytes", err, g.err, g.bytes)
+				t.Logf("sender: %v; receiver: %v after %d bytes", err, g.err, g.size)
 			})
 		})
 	}

@@ -42,7 +42,7 @@ func (t *Transport) dial(ctx context.Context, lane pb.Lane, to ID, addr string) 
 }
 
 // dialRepeatedly starts another dial every redialEvery and returns the first result. Earlier dials
-// go on meanwhile, so a long round trip does no harm.
+// continue meanwhile, so a long round trip does no harm.
 func (t *Transport) dialRepeatedly(ctx context.Context, addr string) (net.Conn, error) {
 	type result struct {
 		conn net.Conn

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// drawQuorum draws copies of which the leader is up and votes.
+// drawQuorum draws a set of replicas whose leader is up and votes.
 func drawQuorum(t *rapid.T) Quorum {
 	q := Quorum{Dynamic: rapid.Bool().Draw(t, "dynamic")}
 	n := rapid.IntRange(1, 9).Draw(t, "nodes")
@@ -41,29 +41,29 @@ func (q Quorum) find(id uint64) *Vote {
 	return &q.Votes[slices.IndexFunc(q.Votes, func(v Vote) bool { return v.Copy == id })]
 }
 
-// TestWantedVotes: what must hold of the votes that are wanted, whatever the cluster is like.
+// TestWantedVotes checks the invariants of the wanted votes for any cluster.
 func TestWantedVotes(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		q := drawQuorum(t)
 		want := q.WantedVoters()
 		if len(want) == 0 {
-			t.Fatal("nobody votes")
+			t.Fatal("no node votes")
 		}
 		able := func(v Vote) bool { return v.Weight && !v.Leaving && (!q.Dynamic || v.Up) }
 		if !slices.ContainsFunc(q.Votes, func(v Vote) bool { return able(v) && !v.Witness }) {
-			return // all stays as it is
+			return // nothing changes
 		}
 		for _, id := range want {
 			if v := q.find(id); !able(*v) {
-				t.Fatalf("%+v is to vote", v)
+				t.Fatalf("%+v should not get a vote", v)
 			}
 		}
 		if q.Dynamic && len(want)%2 == 0 {
 			t.Fatalf("an even number of votes: %v", want)
 		}
 		if i := slices.IndexFunc(q.Votes, func(v Vote) bool { return v.Leads }); able(q.Votes[i]) && !q.Votes[i].Witness && !slices.Contains(want, q.Votes[i].Copy) {
-			t.Fatal("the leader is to lose its vote")
+			t.Fatal("the leader would lose its vote")
 		}
 		if q.Dynamic && len(want) >= 3 {
 			for i := range q.Votes {
@@ -76,13 +76,13 @@ func TestWantedVotes(t *testing.T) {
 			}
 		}
 		if again := q.WantedVoters(); q.Dynamic && len(want) >= 3 && !slices.Equal(again, want) {
-			t.Fatalf("wants %v, and having that %v", want, again)
+			t.Fatalf("wants %v, but once it has them wants %v", want, again)
 		}
 	})
 }
 
-// TestVoteSteps: one change after the other leads to the wanted votes, and a majority is there at
-// each step if it was at first.
+// Single changes lead to the wanted votes. If there was a majority at first, there is one after
+// each step.
 func TestVoteSteps(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -115,7 +115,7 @@ func TestVoteSteps(t *testing.T) {
 		}
 		want := slices.DeleteFunc(q.WantedVoters(), func(id uint64) bool { return q.find(id).Leads })
 		if slices.ContainsFunc(q.Votes, func(v Vote) bool { return v.Up != v.Live }) {
-			return // waits until it is known who is there
+			return // it waits until it knows which replicas are alive
 		}
 		if slices.Sort(have); q.Dynamic && had && !slices.Equal(have, want) {
 			t.Fatalf("%v vote, not %v", have, want)
@@ -123,8 +123,8 @@ func TestVoteSteps(t *testing.T) {
 	})
 }
 
-// TestVotesScript reads lines "NODE1 vote up leads" and says who should vote, by what steps, and
-// what the quorum survives.
+// TestVotesScript reads lines such as "NODE1 vote up leads". It prints the wanted voters, the steps
+// to reach them, and the failures that the quorum survives.
 func TestVotesScript(t *testing.T) {
 	t.Parallel()
 	datadriven.RunTest(t, "testdata/votes.txt", func(t *testing.T, d *datadriven.TestData) string {

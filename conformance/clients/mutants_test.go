@@ -69,8 +69,8 @@ func runCases(t *testing.T, target suite.Target, mutant, cases string) *suite.Re
 	return report
 }
 
-// keepWriting writes values from another client until the test ends. A case that waits for an event must
-// time out even while unrelated events keep arriving.
+// keepWriting writes values from another client until the test ends. A case that waits for an event
+// must time out even while unrelated events keep arriving.
 func keepWriting(t *testing.T, address string) {
 	t.Helper()
 	key, err := admin(t, address).CreateKey("Busy")

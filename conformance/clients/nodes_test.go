@@ -311,8 +311,8 @@ func setLease(t *testing.T, members []*member, threshold byte, want string) {
 	}
 }
 
-// writeAndReadOnAll writes a value through each of the nodes, and immediately reads it through all of
-// them.
+// writeAndReadOnAll writes a value through each of the nodes, and immediately reads it through all
+// of them.
 func writeAndReadOnAll(t *testing.T, members []*member, round string) {
 	t.Helper()
 	var sessions []*nodeSession

@@ -152,7 +152,7 @@ func TestSuiteLeavesOthersAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := runMatching(t, demo.address, harmless, false); !errors.Is(err, suite.ErrClaimed) || !strings.Contains(err.Error(), "process 1 at elsewhere") {
-		t.Errorf("while another run is under way: %v", err)
+		t.Errorf("while another run is in progress: %v", err)
 	}
 	if _, err := runMatching(t, demo.address, harmless, true); err != nil {
 		t.Errorf("after a run that was killed: %v", err)

@@ -31,7 +31,8 @@ const (
 	controlStop    = 1
 )
 
-// dialService finds the service control manager through the endpoint mapper, as Windows does, and opens ClusSvc.
+// dialService finds the service control manager through the endpoint mapper, as Windows does, and
+// opens ClusSvc.
 func dialService(t *testing.T, c *cluster, syntax dcerpc.BindOption) (context.Context, svcctl.SvcctlClient, *svcctl.Handle, *svcctl.Handle) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)

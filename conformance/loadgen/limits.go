@@ -19,7 +19,8 @@ const (
 	responseBytes = 128
 )
 
-// startEchoServer starts the ping-pong server. It runs in a separate process, like the other servers.
+// startEchoServer starts the ping-pong server. It runs in a separate process, like the other
+// servers.
 func startEchoServer(addr string) (*server, error) {
 	self, err := os.Executable()
 	if err != nil {

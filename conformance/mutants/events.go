@@ -61,8 +61,8 @@ func notifyMutants() []Mutant {
 	}
 }
 
-// onEvents builds a mutant that changes which events a version 2 port receives. If no events remain, it
-// waits for more, as a server without events would.
+// onEvents builds a mutant that changes which events a version 2 port receives. If no events
+// remain, it waits for more, as a server without events would.
 func onEvents(what string, change func([]wire.Notification) []wire.Notification) Mutant {
 	return of[wire.GetNotifyV2In](what, func(_ *wire.Method, c *msrpc.Call, right serve) error {
 		for {

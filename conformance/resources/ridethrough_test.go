@@ -20,7 +20,8 @@ import (
 	"clusd/opnums/proplist"
 )
 
-// service is a group of an address, a name and the ledger application, which listens on the address.
+// service is a group of an address, a name and the ledger application, which listens on the
+// address.
 type service struct {
 	c      *nodes.Cluster
 	name   string
@@ -128,7 +129,8 @@ func (s *service) dial(t *testing.T) (conn net.Conn) {
 	return conn
 }
 
-// silence drops all packets to nodes until the returned function is called. They keep their carrier.
+// silence drops all packets to nodes until the returned function is called. They keep their
+// carrier.
 func silence(t *testing.T, of ...*nodes.Node) (end func()) {
 	t.Helper()
 	each := func(script string) {
@@ -146,7 +148,8 @@ func silence(t *testing.T, of ...*nodes.Node) (end func()) {
 	return func() { each("delete table inet silence\n") }
 }
 
-// With a lease of 1 s, an outage of the whole network restarts no application and breaks no connection.
+// With a lease of 1 s, an outage of the whole network restarts no application and breaks no
+// connection.
 func TestNetworkOutage(t *testing.T) {
 	c := nodes.Start(t, nodes.Options{Timing: "fast"})
 	var services []*service

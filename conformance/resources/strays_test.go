@@ -102,8 +102,8 @@ func TestServiceRunsBeforeItsResource(t *testing.T) {
 	events("start offline start offline start terminate start")
 }
 
-// Stub scripts claim to run on every node, and never stop. After a restart of the cluster they block
-// only themselves, and fixing or deleting them is a way out.
+// Stub scripts claim to run on every node, and never stop. After a restart of the cluster they
+// block only themselves, and fixing or deleting them is a way out.
 func TestStubScriptsBlockNoNode(t *testing.T) {
 	dir := sharedDir(t)
 	fixed, deleted := filepath.Join(dir, "fixed"), filepath.Join(dir, "deleted")

@@ -149,8 +149,8 @@ func (g *generator) corrupt(b []byte) []byte {
 // readNode is a read-only node handle.
 type readNode ndr.Handle
 
-// unevictable returns a handle that ApiEvictNode must reject: a read-only or closed node handle, or a
-// handle of another type.
+// unevictable returns a handle that ApiEvictNode must reject: a read-only or closed node handle, or
+// a handle of another type.
 func (g *generator) unevictable() (h wire.HNode) {
 	if list := g.handles[pick(g, []reflect.Type{reflect.TypeFor[readNode](), reflect.TypeFor[wire.HGroup]()})]; len(list) > 0 {
 		h = wire.HNode(pick(g, list))

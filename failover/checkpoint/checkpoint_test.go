@@ -349,8 +349,8 @@ func TestRefusedStays(t *testing.T) {
 	}
 }
 
-// TestLargePathsStoredLessOften checks that a small path is stored at every poll, that a large one is not, and that the
-// final state of both is stored.
+// TestLargePathsStoredLessOften checks that a small path is stored at every poll, that a large one
+// is not, and that the final state of both is stored.
 func TestLargePathsStoredLessOften(t *testing.T) {
 	for _, c := range []struct {
 		size int

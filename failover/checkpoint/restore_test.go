@@ -202,8 +202,9 @@ func TestNeverStored(t *testing.T) {
 	}
 }
 
-// TestRefusedIsBackedUp checks that a file too large to store is backed up when the resource returns
-// from another node, even if it has been shrunk since. Until then, the database names its node.
+// TestRefusedIsBackedUp checks that a file too large to store is backed up when the resource
+// returns from another node, even if it has been shrunk since. Until then, the database names its
+// node.
 func TestRefusedIsBackedUp(t *testing.T) {
 	for _, left := range []string{strings.Repeat("x", maxBytes+1), "cut by hand"} {
 		n := newNode(t)
@@ -249,7 +250,7 @@ func TestBackedUpOnce(t *testing.T) {
 		n.do(resmon.Online)
 	}
 	if files, _ := filepath.Glob(n.file + ".clusd-*"); len(files) != 1 {
-		t.Errorf("set aside: %q", files)
+		t.Errorf("backups: %q", files)
 	}
 }
 
@@ -272,7 +273,7 @@ func TestCopiedOnce(t *testing.T) {
 		}
 	}
 	if copies, _ := filepath.Glob(dir + ".clusd-*"); len(copies) != 1 {
-		t.Errorf("set aside: %q", copies)
+		t.Errorf("backups: %q", copies)
 	}
 }
 

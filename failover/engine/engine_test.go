@@ -424,7 +424,7 @@ func TestControl(t *testing.T) {
 		}
 	}
 	if _, _, err := a.e.Control(t.Context(), 0, "r9", "", 7, nil); !errors.Is(err, ErrNoOwner) {
-		t.Errorf("a resource that nobody owns: %v", err)
+		t.Errorf("a resource without an owner: %v", err)
 	}
 }
 
@@ -499,7 +499,7 @@ func TestChangedProvider(t *testing.T) {
 	}
 	for deadline := time.Now().Add(limit); !slices.ContainsFunc(m.mon.Done(), hears); <-time.After(time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatal("r2 does not hear of it")
+			t.Fatal("r2 was not notified")
 		}
 	}
 }

@@ -42,7 +42,7 @@ func TestFenceUnknown(t *testing.T) {
 	m.stop() // from here on the test drives the executor
 	w.must(m.db.Commit(t.Context(), registry.Who{Call: planCall}, func(tx *registry.Tx) error { return put(tx, resourceRecord("r1"), "unreadable") }))
 	if s := m.e.executor; !s.blocked(failover.Place{Node: 1, Incarnation: s.inc}) {
-		t.Error("the order is dropped for good")
+		t.Error("the order was dropped permanently")
 	}
 }
 
@@ -60,12 +60,12 @@ func TestFenceWithoutGuardian(t *testing.T) {
 	s.action(failover.Action{Kind: failover.ActionFence, Resource: "r1", Group: "g", Place: failover.Place{Node: 1, Incarnation: s.inc}})
 	s.retry()
 	if s.fenced.Load() != 0 {
-		t.Error("nobody can fence this node yet")
+		t.Error("no node can fence this node yet")
 	}
 	m.mon.Guardian(true)
 	s.retry()
 	if s.fenced.Load() != s.inc {
-		t.Error("the order is dropped for good")
+		t.Error("the order was dropped permanently")
 	}
 }
 
@@ -81,6 +81,6 @@ func TestFencedEmpty(t *testing.T) {
 		s.result(failover.Action{Kind: failover.ActionTerminate, Resource: id}, resmon.Event{Kind: resmon.Stopped, Resource: id})
 	}
 	if s.inc != 0 || s.over != inc {
-		t.Errorf("incarnation %d goes on as %d", inc, s.inc)
+		t.Errorf("incarnation %d continues as %d", inc, s.inc)
 	}
 }

@@ -142,7 +142,7 @@ func TestMadeWhileActive(t *testing.T) {
 			break
 		}
 		if time.Now().After(end) {
-			t.Fatal("the node does not join anew")
+			t.Fatal("the node does not rejoin")
 		}
 	}
 	m.do(failover.Request{Kind: failover.RequestOnlineGroup, Object: "g"})
@@ -214,7 +214,7 @@ func TestHangingKeepNoPlace(t *testing.T) {
 		s.clear(resmon.Event{Kind: resmon.Stopped, Resource: fmt.Sprint(i)})
 	}
 	if s.busy != 0 {
-		t.Errorf("%d places are taken by nobody", s.busy)
+		t.Errorf("%d slots were not released", s.busy)
 	}
 }
 

@@ -195,7 +195,7 @@ func TestRefusedLogons(t *testing.T) {
 			t.Errorf("%s has a context", c.user)
 		}
 		if _, _, err = a.Accept([]byte(ntlmSignature)); !errors.Is(err, ErrToken) {
-			t.Errorf("a failed acceptor goes on: %v", err)
+			t.Errorf("a failed acceptor continues: %v", err)
 		}
 		wantReason(t, handshake(NewSPNEGOClient(c.user, "DEMO", c.password), NewSPNEGO(testNTLM()).New()), c.reason)
 	}

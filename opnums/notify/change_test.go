@@ -26,16 +26,16 @@ import (
 	"clusd/opnums/proplist"
 )
 
-// forge makes changes for a mirror from text, one operation a line:
+// forge builds changes for a mirror from text, with one operation per line:
 //
-//	key PATH, delete PATH (with what is below it), security PATH
+//	key PATH, delete PATH (with its subkeys), security PATH
 //	set PATH NAME sz|cut|dword|multi|bin|none DATA..., unset PATH NAME
 //	(cut is an sz without its NUL)
 //	live group|resource ID state=N seq=N owner=N, state network|interface|node ID N, clear
 //	record NAME JSON
 //	up NODE INCARNATION, down NODE INCARNATION
 //	announce TYPE FLAG PATH DATA
-//	by CALL, which is who makes the change
+//	by CALL (the method that makes the change)
 //
 // "_" is a blank, and "." is the root key.
 type forge struct {
@@ -188,7 +188,7 @@ func (*forge) live(w []string) ([]registry.ChangeOp, error) {
 	return []registry.ChangeOp{{Kind: registry.VolatileSet, Value: v}}, nil
 }
 
-// String writes an event as the test files have it; what is empty is left out.
+// String formats an event as in the test files, omitting empty fields.
 func (e *Event) String() string {
 	s := fmt.Sprintf("%d/%#x", e.Type, e.V2)
 	if e.V2 == 0 {
@@ -211,7 +211,7 @@ func (e *Event) String() string {
 	return s
 }
 
-// showBuffer writes strings and property lists so that they can be read.
+// showBuffer formats strings and property lists readably.
 func showBuffer(b []byte) string {
 	if list, err := proplist.Parse(b); err == nil && len(list) > 0 && len(b) > 8 {
 		var s []string
@@ -268,13 +268,13 @@ func TestEvents(t *testing.T) {
 	}
 }
 
-// payloads are the events that the specification gives payloads for: type of object and flag, name.
-//
+// payloads lists the events for which the specification defines payloads, by object type, flag and
+// name.
 //go:embed testdata/payloads.txt
 var payloads string
 
-// A mirror that was loaded from the database goes on as the one that saw all changes: so a port
-// that is made late, or on another node, tells the same.
+// A mirror that is loaded from the database equals one that saw every change. A port that opens
+// late or on another node therefore gets the same events.
 func TestMirrorLoads(t *testing.T) {
 	t.Parallel()
 	h, s := newHub(t)
@@ -342,7 +342,7 @@ func someID(t *testing.T, h *Hub, class schema.Class) (id string) {
 	return id
 }
 
-// dump writes all that a mirror knows.
+// dump formats the mirror's whole state.
 func (m *mirror) dump() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%+v\nquorum %d %q\n", m.root, m.quorumKey, m.quorum)
@@ -356,7 +356,7 @@ func (m *mirror) dump() string {
 	return b.String()
 }
 
-// encoded is how live records are written.
+// encoded encodes a volatile record.
 func encoded(v any) []byte {
 	b, err := json.Marshal(v)
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"clusd/opnums/property"
 )
 
-// FuzzChange makes changes of any bytes: whatever clients write into the registry and whoever
-// writes volatile records, the mirror stands it, and tells its events in the same way twice.
+// FuzzChange builds changes from arbitrary bytes. The mirror must survive any registry contents and
+// volatile records, and must produce the same events twice.
 func FuzzChange(f *testing.F) {
 	all, err := property.Load()
 	if err != nil {
@@ -42,7 +42,7 @@ func FuzzChange(f *testing.F) {
 	})
 }
 
-// fuzzOps makes up to four operations of bytes: kind, key, depth, which name.
+// fuzzOps decodes up to four operations from bytes: kind, key, depth and name.
 func fuzzOps(b []byte, name string, data []byte) (list []registry.ChangeOp, rest []byte) {
 	names := []string{
 		schema.KeyGroups, schema.KeyResources, schema.KeyNodes, schema.KeyQuorum, schema.KeyParameters, schema.ValContains, schema.ValName,

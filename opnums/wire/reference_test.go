@@ -291,7 +291,7 @@ func TestReferenceFaults(t *testing.T) {
 			}
 			theirs, _ := marshal(t, f, c.theirs)
 			if bytes.HasPrefix(theirs[c.at:], want) {
-				t.Errorf("go-msrpc has mended this: compare it in TestReference")
+				t.Errorf("go-msrpc has fixed this: compare it in TestReference")
 			}
 		})
 	}

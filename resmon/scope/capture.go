@@ -108,7 +108,7 @@ func (c *capture) read(fd uintptr) (int, error) {
 }
 
 // flush passes on everything that has been written so far, whatever the rate. It returns even if
-// other processes go on writing.
+// other processes keep writing.
 func (c *capture) flush() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -70,7 +70,7 @@ func TestScriptLastOffline(t *testing.T) {
 		}
 		took := time.Since(begun)
 		if took > types.DefaultDeadlockTimeout/2 || took < 100*time.Second || int(said.Load()) < int(took/(10*time.Second)) {
-			t.Errorf("Terminate took %v and said %d times that it goes on", took, said.Load())
+			t.Errorf("Terminate took %v and reported progress %d times", took, said.Load())
 		}
 	})
 }

@@ -97,7 +97,7 @@ func openSegments(dir string) (names []string, files []fileutil.FileReader, clos
 }
 
 // Read visits the entries of a log that is being written, in the order of the files. It returns
-// an error unless the log is intact up to the durable index. Beyond that a write may be under way.
+// an error unless the log is intact up to the durable index. Beyond that a write may be in progress.
 func Read(dir string, durable uint64, visit func(*raftpb.Entry)) error {
 	names, files, closeAll, err := openSegments(dir)
 	if err != nil {

@@ -127,7 +127,7 @@ func NewStore(bdb *badger.DB, mark *pb.Mark, keep uint64) (*Store, error) {
 // Applied returns the index of the last committed batch.
 func (s *Store) Applied() uint64 { return s.Current.Load().Mark.Index }
 
-// Fail takes the store out of service for good, and returns the error that its readers get.
+// Fail takes the store out of service permanently, and returns the error that its readers get.
 func (s *Store) Fail(cause error) error {
 	err := fmt.Errorf("%w: %w: %w", dberr.ErrNotReady, dberr.ErrDamaged, cause)
 	if s.Failed.CompareAndSwap(nil, &err) && s.OnFailure != nil {

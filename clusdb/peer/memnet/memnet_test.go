@@ -45,11 +45,11 @@ func TestDelayAndOrder(t *testing.T) {
 		}()
 		got, err := io.ReadAll(far)
 		if err != nil || len(got) != 10000 {
-			t.Fatalf("read %d octets, %v", len(got), err)
+			t.Fatalf("read %d bytes, %v", len(got), err)
 		}
 		for i, b := range got {
 			if int(b) != i/100 {
-				t.Fatalf("octet %d is %d", i, b)
+				t.Fatalf("byte %d is %d", i, b)
 			}
 		}
 		if d := time.Since(began); d != 10*testDelay { // ten times a full buffer
@@ -89,7 +89,7 @@ func TestCutHealBreak(t *testing.T) {
 			t.Fatalf("broken: %v", err)
 		}
 		if _, err := n.Dialer("10.0.0.1")(t.Context(), "10.0.0.2:1"); !errors.Is(err, syscall.ECONNREFUSED) {
-			t.Fatalf("dial to nobody: %v", err)
+			t.Fatalf("dial without a listener: %v", err)
 		}
 	})
 }

@@ -1,5 +1,5 @@
-// Package rawrpc is a minimal ClusAPI client that stays with one node. Unlike opnums/client it never
-// reconnects or repeats a call, so a test knows which node received each call and whether it
+// Package rawrpc is a minimal ClusAPI client that stays with one node. Unlike opnums/client it
+// never reconnects or repeats a call, so a test knows which node received each call and whether it
 // answered.
 package rawrpc
 

@@ -70,7 +70,7 @@ func TestRefusalsSurvive(t *testing.T) {
 	}
 	list = ask()
 	if kept > 2*maxFileBytes || len(list) < maxFileBytes/size-2 || len(list[len(list)-1].Who.User) != lines {
-		t.Errorf("%d octets with %d lines are kept", kept, len(list))
+		t.Errorf("%d bytes with %d lines are kept", kept, len(list))
 	}
 }
 

@@ -39,7 +39,7 @@ func TestRecentLog(t *testing.T) {
 		}
 	}
 	if r.size > maxRecentBytes {
-		t.Errorf("%d octets are kept", r.size)
+		t.Errorf("%d bytes are kept", r.size)
 	}
 	got := r.Since(start.Add((lines - 3) * time.Second))
 	if len(got) != 3 || string(got[2]) != line(lines-1) {
