@@ -8,6 +8,7 @@ import (
 	"clusd/failover"
 	"clusd/resmon"
 	"clusd/resmon/guard"
+	"clusd/resmon/types"
 )
 
 // This file turns the monitor's events into action results and health reports.
@@ -90,6 +91,9 @@ func (x *executor) result(a failover.Action, ev resmon.Event) {
 		}
 	case resmon.OnlineFailed, resmon.OpenFailed:
 		e.Outcome, e.Code, e.Retry = failover.OutcomeFailed, failover.CodeResourceFailed, failover.Retry(ev.Retry)
+		if ev.Retry == types.RetryForeign { // an older leader knows only RetryElsewhere
+			e.Retry, e.Foreign = failover.RetryElsewhere, true
+		}
 		x.markHalted(r, &e)
 	case resmon.Stopped:
 		e.Outcome = failover.OutcomeStopped
