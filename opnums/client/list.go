@@ -130,7 +130,7 @@ func (o *Object) with(opnum uint16, other *Object) error {
 func (o *Object) AddDependency(on *Object) error {
 	err := o.with(19, on)
 	if err == invalidParameter { //nolint:errorlint // as with returns it
-		return errors.New("both must be in one group (ERROR_INVALID_PARAMETER, 87): see clusctl resource regroup")
+		return reworded{invalidParameter, "both must be in one group (ERROR_INVALID_PARAMETER, 87): see clusctl resource regroup"}
 	}
 	return err
 }
