@@ -17,7 +17,7 @@ import (
 const (
 	// pollInterval is the time between two reads of the state.
 	pollInterval = 100 * time.Millisecond
-	// askInterval is the time between two why questions, which cost the server more.
+	// askInterval is the time between two why questions.
 	askInterval = 500 * time.Millisecond
 	// confirmTime is how long an object must stay online before it counts as started. A program
 	// that exits at once is online for a moment.

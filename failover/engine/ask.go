@@ -9,7 +9,6 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/failover/query"
-	"clusd/resmon/types"
 )
 
 // question is a query.Question as the engine decodes it. Event accepts every field of a planner
@@ -68,15 +67,14 @@ func (e *Engine) ask(ctx context.Context, data []byte) ([]byte, error) {
 	}
 	var a Answer
 	var supposed *scenario
-	var running map[string][]types.Provider
+	var running runningResources
 	err := e.db.View(ctx, func(tx *registry.Tx) (err error) {
+		running = runningResources{}
 		switch q.Kind {
 		case "why":
-			if err = e.why(tx, q.Group, &a); err == nil {
-				running, err = runningMembers(tx, q.Group)
-			}
+			err = e.why(tx, q.Group, &a, running)
 		case "unsuspendable":
-			running, err = runningMembers(tx, "")
+			err = running.addAll(tx)
 		case "history":
 			a.History, err = history(tx, q.Group, q.Limit)
 		case "whatif":

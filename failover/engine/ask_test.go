@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"clusd/clusdb/registry"
 	"clusd/failover"
 )
 
@@ -66,4 +67,19 @@ func TestQuestionsAreBounded(t *testing.T) {
 	if a, err := e.Ask(ctx, []byte(`{"kind":"whatif","event":{"kind":"node-down","node":1}}`)); !errors.Is(err, context.Canceled) {
 		t.Errorf("a client that has gone: %s, %v", a, err)
 	}
+}
+
+// A why question reads the configuration of its own group only.
+func TestWhyReadsOneGroup(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	w.group("g", "r1", "r2")
+	w.group("other", "r3")
+	w.must(w.list[0].db.View(t.Context(), func(tx *registry.Tx) error {
+		c, err := groupConfig(tx, "g")
+		if err == nil && (len(c.Groups) != 1 || len(c.Resources) != 2 || c.Resources["r2"].Group != "g" || c.Nodes[1].Name != "NODE1") {
+			t.Errorf("configuration: %+v", c)
+		}
+		return err
+	}))
 }

@@ -212,7 +212,7 @@ func TestTakeoverWaitsForCleanStop(t *testing.T) {
 	last.die()
 	first.eventually("why explains the wait", func(tx *registry.Tx) bool {
 		var a Answer
-		return first.e.why(tx, "g", &a) == nil && a.Owner != 3 && strings.Contains(a.Waits, "CleanStopTime of 10m0s")
+		return first.e.why(tx, "g", &a, runningResources{}) == nil && a.Owner != 3 && strings.Contains(a.Waits, "CleanStopTime of 10m0s")
 	})
 	if started := slices.Concat(first.kinds(), w.list[1].kinds()); slices.Contains(started, resmon.Online) {
 		t.Errorf("the other nodes got %v", started)

@@ -23,35 +23,45 @@ func (e *Engine) Suspended(tx *registry.Tx) []string {
 	return names
 }
 
-// runningMembers returns the resources that may be running without a stop time, by the id of their
-// group. If group is not "", it returns only those of that group.
-func runningMembers(tx *registry.Tx, group string) (map[string][]types.Provider, error) {
-	members := map[string][]types.Provider{}
+// runningResources holds the resources that may be running without a stop time, by the id of their
+// group.
+type runningResources map[string][]types.Provider
+
+// addAll calls add for every resource.
+func (m runningResources) addAll(tx *registry.Tx) error {
 	for v, err := range tx.Volatiles(resourcesAt) {
 		var l failover.ResourceLive
 		if err == nil {
 			err = decode(v.Name, v.Data, &l)
 		}
+		if err == nil {
+			err = m.add(tx, v.Name[len(resourcesAt):], &l)
+		}
 		if err != nil {
-			return nil, err
-		}
-		if l.At == nil || l.StopTime != 0 || group != "" && l.Group != group {
-			continue
-		}
-		r, _, err := Provider(tx, v.Name[len(resourcesAt):])
-		switch {
-		case err == nil:
-			members[l.Group] = append(members[l.Group], r)
-		case !errors.Is(err, registry.ErrNotFound):
-			return nil, fmt.Errorf("read %s: %w", v.Name, err)
+			return err
 		}
 	}
-	return members, nil
+	return nil
+}
+
+// add adds a resource if it may be running without a stop time.
+func (m runningResources) add(tx *registry.Tx, id string, l *failover.ResourceLive) error {
+	if l.At == nil || l.StopTime != 0 {
+		return nil
+	}
+	r, _, err := Provider(tx, id)
+	switch {
+	case err == nil:
+		m[l.Group] = append(m[l.Group], r)
+	case !errors.Is(err, registry.ErrNotFound):
+		return fmt.Errorf("read resource %s: %w", id, err)
+	}
+	return nil
 }
 
 // unsuspendable returns, for each group that has one, the name of a member that cannot be
 // suspended. It must run outside of a transaction, because finding a type may run a program.
-func (e *Engine) unsuspendable(members map[string][]types.Provider) map[string]string {
+func (e *Engine) unsuspendable(members runningResources) map[string]string {
 	names := map[string]string{}
 	for group, list := range members {
 		i := slices.IndexFunc(list, func(r types.Provider) bool {

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/query"
 )
@@ -35,13 +37,10 @@ func readGroupRecords(tx *registry.Tx, id string) (*groupRecords, error) {
 		return nil, err
 	}
 	r.plan = cmp.Or(r.plan, &plan{})
-	if r.config, _, err = (&loader{}).config(tx); err != nil {
+	if r.config, err = groupConfig(tx, id); err != nil {
 		return nil, err
 	}
-	for member, c := range r.config.Resources {
-		if c.Group != id {
-			continue
-		}
+	for member := range r.config.Resources {
 		l, err := peek[failover.ResourceLive](tx, resourceRecord(member))
 		if err != nil {
 			return nil, err
@@ -51,8 +50,40 @@ func readGroupRecords(tx *registry.Tx, id string) (*groupRecords, error) {
 	return r, nil
 }
 
-// why explains the current state of a group and its resources.
-func (e *Engine) why(tx *registry.Tx, group string, a *Answer) error {
+// groupConfig reads the configuration of the cluster, the nodes, and one group with its members and
+// their types. Its cost does not depend on the number of groups, because clients that wait for a
+// group ask repeatedly.
+func groupConfig(tx *registry.Tx, group string) (*failover.Config, error) {
+	l := &loader{objects: map[objectID]*read{}}
+	var errs []error
+	add := func(class schema.Class, id string) *read {
+		o, err := l.reread(tx, class, id)
+		if errs = append(errs, err); o == nil {
+			return &read{}
+		}
+		l.objects[idOf(class, id)] = o
+		return o
+	}
+	nodes, err := schema.Nodes(tx)
+	for _, n := range nodes {
+		add(schema.ClassNode, strconv.FormatUint(uint64(n.ID), 10))
+	}
+	for _, member := range add(schema.ClassGroup, group).members {
+		if r := add(schema.ClassResource, member).resource; r != nil && r.Type != "" {
+			add(schema.ClassResourceType, r.Type)
+		}
+	}
+	if err = errors.Join(append(errs, err)...); err != nil {
+		return nil, err
+	}
+	c := l.assemble()
+	c.Cluster, err = clusterConfig(tx, nil)
+	return c, err
+}
+
+// why explains the current state of a group and its resources. It adds those that may be running
+// to running.
+func (e *Engine) why(tx *registry.Tx, group string, a *Answer, running runningResources) error {
 	r, err := readGroupRecords(tx, group)
 	if err != nil {
 		return err
@@ -66,7 +97,7 @@ func (e *Engine) why(tx *registry.Tx, group string, a *Answer) error {
 	for _, id := range slices.Sorted(maps.Keys(r.members)) {
 		l := r.members[id]
 		node, err := awaited(tx, r.config, id, l)
-		if err != nil {
+		if err = errors.Join(err, running.add(tx, id, l)); err != nil {
 			return err
 		}
 		a.Waits = cmp.Or(e.noHostReason(r.config.Resources[id]), doubt(r.config, id, l.Writer), node, a.Waits)
