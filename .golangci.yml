@@ -128,7 +128,7 @@ linters:
           files: ["**/opnums/client/**", "!$test"]
           list-mode: lax
           deny: [{pkg: clusd, desc: the client must not depend on the server}]
-          allow: [clusd/msrpc, clusd/opnums/wire, clusd/opnums/proplist, clusd/opnums/win32, clusd/failover/query]
+          allow: [clusd/msrpc, clusd/opnums/wire, clusd/opnums/proplist, clusd/opnums/win32, clusd/internal/output, clusd/failover/query]
         opnums:
           files: ["**/opnums/*.go", "!$test"] # tests use a scripted monitor
           deny:

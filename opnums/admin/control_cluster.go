@@ -21,6 +21,7 @@ func clusterControls() []controlRow {
 	return []controlRow{
 		request(failover.RequestShutdown, nil).at(0x0700004d, "CLUSTER_SHUTDOWN").forAll(),
 		{code: ControlAsk, run: none, then: askEngine},
+		explainType(),
 		{code: 0x0700003d, name: "CLUSTER_GET_FQDN", run: stringOutput(clusterFullName)},
 		{code: 0x07000045, name: "CLUSTER_CHECK_VOTER_EVICT", run: dwordOutput(voter(true))},
 		{code: 0x07000049, name: "CLUSTER_CHECK_VOTER_DOWN", run: dwordOutput(voter(false))},

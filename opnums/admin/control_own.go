@@ -90,6 +90,7 @@ func resourceControls(name func(*controlOp) ([]byte, error)) []controlRow {
 		addCheckpoint(schema.KeyRegSync).at(0x014000c2, "RESOURCE_ADD_REGISTRY_CHECKPOINT_32BIT"),
 		{code: checkpoint.CheckCode, run: none, then: checkpointObjection, all: true},
 		upgradeDLL(),
+		readOutput(),
 		{code: 0x01000169, name: "RESOURCE_GET_NETWORK_NAME", run: stringOutput(networkName)},
 		{code: 0x01000175, name: "RESOURCE_GET_DNS_NAME", run: stringOutput(dnsName)},
 		{code: 0x010001e1, name: "RESOURCE_QUERY_MAINTENANCE_MODE", run: queryMaintenance},

@@ -415,6 +415,9 @@ func (x *controlOp) validateWithType(p *property.Object, list []property.Assignm
 			merged[registry.FoldName(a.Name)] = registry.Value{Name: a.Name, Type: a.Type, Data: a.Data}
 		}
 	}
+	if err := x.checkOCFTimeouts(x.kind, merged); err != nil {
+		return err
+	}
 	if err := x.engine.Validate(x.kind, slices.Collect(maps.Values(merged))); err != nil {
 		return fmt.Errorf("%w: %w", err, win32.ErrInvalidParameter)
 	}
