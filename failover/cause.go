@@ -76,6 +76,9 @@ var requestTexts = map[RequestKind]string{
 	RequestLeaveNode:       "stop node {node}",
 	RequestClearQuarantine: "clear the quarantine of node {node}",
 	RequestShutdown:        "shut the cluster down",
+
+	RequestGroupMaintenance:   "turn maintenance mode {mode} for {object}",
+	RequestClusterMaintenance: "turn maintenance mode {mode} for the cluster",
 }
 
 func (s *State) describeRequest(r *Request) string {

@@ -27,8 +27,20 @@ func (s *State) planStopTimes(g string) {
 			l.StopTime, l.StopWait = want, max(l.StopWait, want)
 			l.StopVersion++
 		}
-		s.dropStrays(r, func(x Stray) bool { return x.Until != 0 && x.Until <= s.Now })
+		s.endCleanStops(r)
 	}
+}
+
+// endCleanStops removes the strays whose clean stop has ended. One that has another reason stays.
+func (s *State) endCleanStops(r string) {
+	ended := func(x Stray) bool { return x.Until != 0 && x.Until <= s.Now }
+	for i, x := range s.Live.Resources[r].Strays {
+		if ended(x) && x.Reason != "" {
+			x.StopTime, x.Until = 0, 0
+			s.editResource(r).Strays[i] = x
+		}
+	}
+	s.dropStrays(r, ended)
 }
 
 // stopTimeConfirmed shortens the wait once the node uses the latest stop time. The version tells a

@@ -56,6 +56,10 @@ func (s *State) vacate(n uint32, v *Vacate) (moving, staying int) {
 			moving++ // in the next step
 			continue
 		}
+		if l.Move == nil && v.Kind != MoveEvict && s.pinned(g) {
+			staying++
+			continue
+		}
 		if s.Live.Cluster.Shutdown != nil || v.Kind == MoveLeave && !s.Config.Cluster.DrainOnShutdown {
 			staying++ // it stops here, and moves when the node is down
 			continue
@@ -122,7 +126,7 @@ func (s *State) drained(n uint32, staying int) {
 	s.all = true // the node can take groups again, including those of nodes lost meanwhile
 	if staying > 0 {
 		l.Drain = DrainFailed
-		why.Rule = "groups that remain on the node: " + itoa(uint32(staying))
+		why.Rule, why.Considered = "groups that remain on the node: "+itoa(uint32(staying)), s.pinnedOn(n)
 		s.relocateWaiting(n)
 	}
 	s.out = append(s.out, Action{Kind: ActionNote, Node: n, Text: "drain ended", Reason: why})

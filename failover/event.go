@@ -105,7 +105,7 @@ type Request struct {
 	Input  []byte      `json:"input,omitempty"`  // lpInBuffer
 	Drain  bool        `json:"drain,omitempty"`  // RequestPauseNode: bDrainNode
 	Target uint32      `json:"target,omitempty"` // RequestPauseNode: drain target, NodeNone: none
-	Value  uint32      `json:"value,omitempty"`  // RequestResumeNode: failback type; RequestSetLocked, RequestSetMaintenance: the mode
+	Value  uint32      `json:"value,omitempty"`  // RequestResumeNode: failback type; RequestSetLocked and maintenance: the mode
 	Forget bool        `json:"forget,omitempty"` // RequestHoldGroup: abandon the deletion instead
 }
 
@@ -127,7 +127,7 @@ const (
 	RequestFailResource    RequestKind = "fail-resource"    // 16
 	RequestRestartResource RequestKind = "restart-resource" // 146
 	RequestSetLocked       RequestKind = "set-locked"       // sets a resource's locked mode to Value, 0 or 1
-	RequestSetMaintenance  RequestKind = "set-maintenance"  // Value: MAINTENANCE_MODE_TYPE, 0 ends it
+	RequestSetMaintenance  RequestKind = "set-maintenance"  // Value: MaintenanceOwn or a MAINTENANCE_MODE_TYPE, 0 ends it
 	RequestPauseNode       RequestKind = "pause-node"       // 69; 126 and 127 with Drain, Flags, Target
 	RequestResumeNode      RequestKind = "resume-node"      // 70 (Flags 0, Value 0, no 13C2); 128 with Flags ResumeEx and Value
 	RequestCancelDrain     RequestKind = "cancel-drain"     // ends a drain, the node stays paused
@@ -137,6 +137,9 @@ const (
 	RequestLeaveNode       RequestKind = "leave-node"
 	RequestClearQuarantine RequestKind = "clear-quarantine"
 	RequestShutdown        RequestKind = "shutdown" // stops all resources; answered when they are stopped
+
+	RequestGroupMaintenance   RequestKind = "group-maintenance"   // Value: 0 ends the mode
+	RequestClusterMaintenance RequestKind = "cluster-maintenance" // likewise
 )
 
 // ResumeEx in the Flags of a RequestResumeNode selects the checks of ApiResumeNodeEx, which returns
@@ -189,7 +192,7 @@ const (
 	ActionClose     ActionKind = "close"     // close a deleted resource; has no result
 	// The node should fence itself if it can, because a resource cannot be stopped; has no result.
 	ActionFence   ActionKind = "fence"
-	ActionPersist ActionKind = "persist" // set a DWORD of a group, resource or node in the registry
+	ActionPersist ActionKind = "persist" // set a DWORD of a group, resource or node, or else of the cluster
 	ActionReply   ActionKind = "reply"   // answer a request
 	ActionMoved   ActionKind = "moved"   // record a change of owner in the history
 	ActionNote    ActionKind = "note"    // record any other decision in the history

@@ -70,9 +70,10 @@ func (s *State) failbackTarget(g string) uint32 {
 	return l.Failback[ready]
 }
 
-// maintained reports whether a member is in maintenance mode, which postpones failback.
+// maintained reports whether any maintenance mode, even that of a disk, postpones the failback of a
+// group.
 func (s *State) maintained(g string) bool {
-	return slices.ContainsFunc(s.members(g), func(r string) bool { return s.Live.Resources[r].Maintenance != 0 })
+	return s.pinned(g) || slices.ContainsFunc(s.members(g), func(r string) bool { return s.Live.Resources[r].Maintenance != 0 })
 }
 
 // windowOpen reports whether the current hour is in [FailbackWindowStart, FailbackWindowEnd), which
@@ -121,7 +122,7 @@ func (s *State) resumeFailback(n, kind uint32) {
 		case rule == "":
 		case kind == FailbackPolicy && (s.locked(g) || c.LockedFromMoving):
 			s.noteFailback(g, n) // it moves once it is unlocked
-		case s.busy(g) || s.stuck(g) != "" || kind == FailbackPolicy && s.maintained(g):
+		case s.busy(g) || s.stuck(g) != "" || s.pinned(g) || kind == FailbackPolicy && s.maintained(g):
 			if l.Queued == nil || l.Queued.Kind == MoveFailback { // never replace a client's queued move
 				s.queue(g, &Move{Kind: MoveFailback, To: n, Reason: s.reason(rule, "")})
 			}

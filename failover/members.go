@@ -26,6 +26,7 @@ func (s *State) planMembers(g string) {
 	stop := s.mustStop(g, want)
 	s.stopMembers(g, want, stop)
 	s.startMembers(g, want, stop)
+	s.endPermits(g, want, stop)
 }
 
 // expire fails actions that have passed their deadline, and resources with an embedded failure.
@@ -150,7 +151,8 @@ func (s *State) hopeless(r string) bool {
 }
 
 // mustStop returns the running members that must stop. These are already stopping, unwanted,
-// failed, on the wrong node, or without their providers.
+// failed, on the wrong node, or without their providers. A member in maintenance mode keeps running
+// when a provider fails.
 func (s *State) mustStop(g string, want map[string]bool) map[string]bool {
 	place, _ := s.place(g)
 	stop := map[string]bool{}
@@ -158,7 +160,7 @@ func (s *State) mustStop(g string, want map[string]bool) map[string]bool {
 		l := s.Live.Resources[r]
 		told := l.Op != nil && l.Op.Kind != ActionOnline
 		stop[r] = l.At != nil && (told || !want[r] || l.State == ResourceFailed || *l.At != place || l.ForeignOn != NodeNone ||
-			!s.provided(r, stop))
+			!s.provided(r, stop) && (!s.online(r) || !s.leftAlone(r)))
 	}
 	return stop
 }
@@ -205,7 +207,7 @@ func (s *State) stopMembers(g string, want, stop map[string]bool) {
 		}
 		keepers := slices.DeleteFunc(slices.Clone(s.index.dependents[r]), func(d string) bool {
 			l := s.Live.Resources[d]
-			return l == nil || l.At == nil || s.Config.Resources[d].Group != g || !s.relies(d, r, stop)
+			return l == nil || l.At == nil || s.Config.Resources[d].Group != g || !s.relies(d, r, stop) || !stop[d] && s.leftAlone(d)
 		})
 		if len(keepers) == 0 || s.doing(r, ActionTerminate, *s.Live.Resources[r].At) {
 			// Halt repeats an overdue Terminate.
@@ -355,7 +357,7 @@ func (s *State) startMembers(g string, want, stop map[string]bool) {
 				s.setState(r, ResourceOnline) // its stop was called off before it was ordered
 			}
 			coming[r] = !stop[r]
-		case !held && want[r] && s.refusal(r) != "":
+		case !held && want[r] && !s.leftAlone(r) && s.refusal(r) != "":
 			s.refuse(r)
 		case held || !want[r] || !s.mayStart(r, place.Node):
 			s.giveUpWaiting(r, CodeOK)
@@ -399,10 +401,10 @@ func (s *State) providersComing(r string, coming map[string]bool) bool {
 // mayStart reports whether a resource may go online on a node. The node must be a possible owner
 // that renews its lease. Only the quorum resource starts on a paused node ([MS-CMRP] 3.1.4.2.70). A
 // disk that a lost node may still write to starts nowhere, nor does a resource of which a copy may
-// run.
+// run. In maintenance mode a resource starts only for a client.
 func (s *State) mayStart(r string, node uint32) bool {
 	return s.possible(r, node) && !s.Live.Nodes[node].Suspect && !s.pausedFor(r, node) && s.Live.Resources[r].Writer == NodeNone &&
-		s.refusal(r) == ""
+		s.refusal(r) == "" && !s.leftAlone(r)
 }
 
 // pausedFor reports whether a node's pause keeps a resource from starting there.

@@ -157,6 +157,33 @@ var mutants = map[string]func(*State) func(){
 		}
 		return func() {}
 	},
+	"resources in maintenance mode are restarted": func(s *State) func() {
+		for _, l := range s.Live.Resources {
+			l.Requested = l.Maintenance&maintenanceAny != 0
+		}
+		return func() {}
+	},
+	"a group in maintenance mode is moved": func(s *State) func() {
+		var hidden []string
+		for r, l := range s.Live.Resources {
+			if l.Maintenance == MaintenanceOwn && l.Op != nil {
+				l.Maintenance, hidden = 0, append(hidden, r)
+			}
+		}
+		return func() {
+			for _, r := range hidden {
+				s.Live.Resources[r].Maintenance |= s.Config.Resources[r].Maintenance
+			}
+		}
+	},
+	"no probe follows maintenance mode": func(s *State) func() {
+		for r, l := range s.Live.Resources {
+			if l.Probed == staleProbe {
+				l.Probed, l.Probe = s.identity(r), nil
+			}
+		}
+		return func() {}
+	},
 	"the numbers of actions begin anew": func(s *State) func() {
 		if s.Live.Cluster.Number > 10 {
 			s.Live.Cluster.Number = 0

@@ -71,6 +71,9 @@ func (s *State) onNodeDown(e Event) {
 			}
 			s.lost(r)
 		}
+		if e.Expired {
+			s.suspectHandStart(r, Place{n, incarnation})
+		}
 		s.dropStrays(r, func(x Stray) bool { return x.Node == n && x.Incarnation <= incarnation && x.Unconfirmed })
 	}
 	if l == nil || !l.Up || l.Incarnation != incarnation {
@@ -100,7 +103,11 @@ func incarnationOf(l *NodeLive) uint64 {
 
 // lost records that a resource went down with its node.
 func (s *State) lost(r string) {
-	failed := s.Live.Resources[r].State == ResourceFailed
+	l := s.editResource(r)
+	failed := l.State == ResourceFailed
+	if g := s.Live.Groups[l.Group]; g == nil || g.Move == nil {
+		l.Requested = false
+	}
 	s.markStopped(r)
 	if failed {
 		s.setState(r, ResourceFailed)

@@ -4,6 +4,7 @@ import "slices"
 
 // planOwner finds an owner for a group that has none, and advances its moves.
 func (s *State) planOwner(g string) {
+	s.syncMaintenance(g)
 	if s.Live.Cluster.Shutdown != nil {
 		return
 	}
@@ -28,7 +29,7 @@ func (s *State) planOwner(g string) {
 		s.awaitPreferred(g, l.Owner)
 	case l.Start != nil && l.Start.Awaits != NodeNone && s.available(l.Start.Awaits):
 		s.transfer(g, l.Start.Awaits, &Move{Kind: MoveColdStart, Reason: s.reason("the group was waiting for this preferred owner (ClusterGroupWaitDelay)", "")})
-	case !s.up(l.Owner):
+	case !s.up(l.Owner) && (s.Config.Nodes[l.Owner] == nil || !s.pinned(g)):
 		s.findOwner(g)
 	}
 }
@@ -65,6 +66,7 @@ func (s *State) startMove(g string, m *Move) {
 	l := s.editGroup(g)
 	m.From, m.Since = l.Owner, s.Now
 	l.Move = m
+	s.permit(s.members(g)...)               // only clients move a group in maintenance mode
 	s.dropFailback(g, func(n uint32) bool { // other targets survive a drain or a rescue; they may be better still
 		return n == m.To || m.Kind == MoveClient || m.Kind == MoveFailover || m.Kind == MoveReturn
 	})
@@ -316,7 +318,8 @@ func (s *State) tryQueued(g string) {
 func (s *State) queuedTarget(g string) uint32 {
 	l := s.Live.Groups[g]
 	m := l.Queued
-	if m == nil || s.locked(g) && m.Flags&MoveIgnoreLock == 0 || s.Config.Groups[g].LockedFromMoving || m.Kind == MoveFailback && (s.crowds(g, m.To) || s.maintained(g)) {
+	if m == nil || s.pinned(g) || s.locked(g) && m.Flags&MoveIgnoreLock == 0 || s.Config.Groups[g].LockedFromMoving ||
+		m.Kind == MoveFailback && (s.crowds(g, m.To) || s.maintained(g)) {
 		return NodeNone
 	}
 	c, to := s.choiceOf(g, &Move{Kind: MoveClient, From: l.Owner, Flags: m.Flags}), m.To
@@ -348,7 +351,7 @@ func (s *State) tryRescue(g string) {
 		s.editGroup(g).Parked = parked
 	}
 	held := l.Start != nil && l.Start.Status == StatusAntiAffinity
-	if !l.Parked && !held || l.Move != nil || s.busy(g) || !s.wantsOnline(g) || s.satisfied(g) {
+	if !l.Parked && !held || l.Move != nil || s.busy(g) || s.pinned(g) || !s.wantsOnline(g) || s.satisfied(g) {
 		return
 	}
 	to, considered := s.choose(choice{group: g, not: l.Owner, run: true})

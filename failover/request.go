@@ -57,6 +57,8 @@ func (s *State) requests() []requestRow {
 		{RequestLeaveNode, s.ofNode(s.leaveNode)},
 		{RequestClearQuarantine, s.ofNode(s.clearQuarantine)},
 		{RequestShutdown, s.shutdown},
+		{RequestGroupMaintenance, s.ofGroup(s.setGroupMaintenance)},
+		{RequestClusterMaintenance, s.setClusterMaintenance},
 	}
 }
 

@@ -42,6 +42,7 @@ func (s *State) onlineGroup(g string, r *Request) answer {
 		s.confirmStopped(s.members(g))
 	}
 	s.persistGroup(g, true)
+	s.permit(s.members(g)...)
 	for _, m := range s.members(g) {
 		s.persistResource(m, true)
 		s.requestOnline(m, WishNone, r.Input)

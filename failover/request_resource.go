@@ -22,22 +22,6 @@ func (s *State) setLocked(id string, r *Request) answer {
 	return answer{CodeOK, "locked mode is set"}
 }
 
-// setMaintenance is RESOURCE_SET_MAINTENANCE_MODE. The mode is nonvolatile ([MS-CMRP] 3.1.1.1.1.2).
-func (s *State) setMaintenance(id string, r *Request) answer {
-	if state := s.Live.Resources[id].State; r.Value != 0 && (state == ResourceOffline || state == ResourceFailed) {
-		return answer{CodeInvalidState, "the disk is not online"}
-	}
-	s.editResource(id).Maintenance = r.Value
-	if c := s.Config.Resources[id]; c.Maintenance != r.Value {
-		c.Maintenance = r.Value
-		s.out = append(s.out, Action{
-			Kind: ActionPersist, Resource: id, Name: ValueMaintenance, Value: r.Value,
-			Reason: s.reason("maintenance mode must survive a restart of the cluster", ""),
-		})
-	}
-	return answer{CodeOK, "maintenance mode is set"}
-}
-
 // onlineResource is ApiOnlineResource(Ex), [MS-CMRP] 3.1.4.2.18 and 3.1.4.2.134. It sets the
 // persistent state even if the attempt fails, but not if the request is refused for the state or a
 // lock.
@@ -73,6 +57,7 @@ func (s *State) onlineResource(id string, r *Request) answer {
 	accepted := moves || a.code == CodeOK || a.code == CodeIOPending
 	if accepted {
 		s.confirmStopped(append(s.allProviders(id), id)) // the request asserts that no lost node uses them
+		s.permit(append(s.allProviders(id), id)...)
 	}
 	wish := WishNone
 	if r.Flags&OnlineResourceKeepPersistent != 0 || group.idle() {
@@ -195,6 +180,7 @@ func (s *State) offlineResource(id string, r *Request) answer {
 			}
 		} else { // the dependent restarts with another provider
 			s.editResource(id).Bounce = l.At != nil
+			s.permitRestart(d)
 		}
 		s.pass(d, r.Input)
 	}
@@ -273,6 +259,10 @@ func (s *State) restartResource(id string, _ *Request) answer {
 		wish = WishOnline // a client started it in a group that does not start automatically
 	}
 	s.requestOnline(id, wish, nil)
+	s.permit(append(s.allProviders(id), id)...)
+	for _, d := range s.above(id, s.relies) {
+		s.permitRestart(d)
+	}
 	if l.At != nil {
 		s.editResource(id).Bounce = true
 		return answer{CodeIOPending, "accepted"}

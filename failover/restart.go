@@ -94,6 +94,10 @@ func (s *State) recoveries() []recovery {
 			func(f *failure) bool { return !s.wants(f.g)[f.r] && !f.live.Bounce }, nil,
 		},
 		{
+			"the resource is in maintenance mode, so it is not restarted", "no recovery",
+			func(f *failure) bool { return s.unmanaged(f.r) }, s.holdFailed,
+		},
+		{
 			"the last move asked for a return on failure, so the group goes back to its previous owner", "return to the previous owner",
 			func(f *failure) bool { return s.mayReturn(f) && (f.retry != RetryHere || !s.restartsLeft(f)) },
 			func(f *failure, why Reason) {
@@ -197,7 +201,7 @@ func (s *State) restartsLeft(f *failure) bool {
 // mayReturn reports whether the last move asked for a return on failure, and the group can return.
 func (s *State) mayReturn(f *failure) bool {
 	to := f.group.ReturnTo
-	return to != NodeNone && s.matters(f) && s.excluded(choice{group: f.g, not: f.group.Owner, run: true}, to) == ""
+	return to != NodeNone && !s.pinned(f.g) && s.matters(f) && s.excluded(choice{group: f.g, not: f.group.Owner, run: true}, to) == ""
 }
 
 // failOver begins a failover and reports whether it did. It does not if RestartAction or the
@@ -244,6 +248,11 @@ func (s *State) failOver(f *failure) bool {
 	}
 	if g.Priority == 0 {
 		return stay("Priority is 0, so the group would not start on another node", "")
+	}
+	if s.pinned(f.g) {
+		f.live.Stranded = true
+		s.editGroup(f.g).Parked = true // move when the mode ends
+		return stay("another resource of the group is in maintenance mode", "")
 	}
 	why := Reason{f.rule, s.failureCause(f.r), considered}
 	l := s.editGroup(f.g)

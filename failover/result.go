@@ -109,10 +109,14 @@ func (s *State) halted(e Event) {
 	}
 	l = s.dropOp(e.Resource)
 	l.Bounce, l.Force = true, true
+	if s.leftAlone(e.Resource) {
+		s.note(l.Group, s.resourceName(e.Resource)+": stays Offline", s.reason("the resource is in maintenance mode, so it is not restarted", ""))
+		return
+	}
 	if g := s.Live.Groups[l.Group]; g != nil && s.Config.Resources[e.Resource] != nil && (!s.active(g.Owner) || !s.possible(e.Resource, g.Owner)) {
 		g.Parked = true // it cannot start again here
 	}
-	s.note(l.Group, s.resourceName(e.Resource)+": restart", s.reason("the resource restarts, and this does not count as a failure", e.Text))
+	s.note(l.Group, s.resourceName(e.Resource)+": restart", s.reason("the resource restarts, and this does not count as a failure", ""))
 }
 
 // setFailed marks a resource as failed, without recovery.

@@ -370,6 +370,9 @@ func (s *State) summary() string {
 			if m.RestartAt > s.Now && m.State == ResourceFailed {
 				fmt.Fprintf(&b, "(again in %v)", m.RestartAt-s.Now)
 			}
+			if m.Maintenance&maintenanceAny != 0 {
+				b.WriteString("(maintenance)")
+			}
 			if m.Limit != "" {
 				fmt.Fprintf(&b, "(%s)", m.Limit)
 			}

@@ -27,6 +27,8 @@ type world struct {
 	request int
 	blind   func(*State) func() // a mutant: hides an input from Step and returns the undo function
 	err     error
+
+	maintains bool // administrators use maintenance mode
 }
 
 // simNode is the real state of a simulated node.
@@ -72,7 +74,12 @@ func newWorld(seed uint64) *world {
 		w.s.Most = 1 + int(seed%3) // steps that reach their limit at once
 	}
 	c := w.randomConfig()
-	c.Cluster.Strays = seed%3 != 0
+	c.Cluster.Strays, w.maintains = seed%3 != 0, seed%5 < 2
+	for _, r := range sortedKeys(c.Resources) {
+		if w.maintains && c.Cluster.Strays && w.r.IntN(3) > 0 {
+			c.Resources[r].Identity = "first" // a probe can find a copy that was started by hand
+		}
+	}
 	for _, n := range slices.Sorted(maps.Keys(c.Nodes)) {
 		w.nodes[n] = &simNode{id: n, simStrays: newSimStrays()}
 	}
@@ -415,6 +422,8 @@ func (w *world) mischief() {
 		w.plant(n)
 	case p < 62 && w.s.Config.Cluster.Strays:
 		w.changeStopTime(pick(w.r, sortedKeys(w.s.Config.Groups)...))
+	case p >= 95 && w.maintains:
+		w.toggleMaintenance()
 	default:
 		w.randomRequest()
 		if w.r.IntN(4) == 0 { // both come from a busy machine
@@ -496,6 +505,7 @@ func (w *world) calmDown() {
 		})
 	}
 	w.after(3*time.Minute, func() {
+		w.endMaintenance()
 		for _, r := range sortedKeys(w.s.Config.Resources) {
 			w.ask(&Request{Kind: RequestSetLocked, Object: r})
 		}

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -37,14 +38,16 @@ type checker struct {
 	kept    map[string]bool
 	strays  map[simCopy]uint64 // copies that nodes have reported, with the incarnation
 	foreign map[string]uint32  // the node that last reported a resource as foreign
+	frozen  map[string]bool    // resources in maintenance mode that only a client may start again
+	groups  map[string]string  // the group of each resource in the last configuration
 	onReply func(r *Request, code uint32)
 }
 
 func newChecker() *checker {
 	return &checker{
 		places: map[string]map[Place]bool{}, up: map[uint32]uint64{}, suspect: map[uint32]bool{}, strays: map[simCopy]uint64{},
-		foreign: map[string]uint32{},
-		latest:  map[string]uint64{}, good: map[string]Outcome{}, chained: map[string]Action{}, remedies: map[string]string{},
+		foreign: map[string]uint32{}, frozen: map[string]bool{}, groups: map[string]string{},
+		latest: map[string]uint64{}, good: map[string]Outcome{}, chained: map[string]Action{}, remedies: map[string]string{},
 		asked: map[string]*Request{}, promised: map[string]bool{}, refused: map[string]bool{}, stays: map[string]bool{}, written: map[string]uint32{}, kept: map[string]bool{},
 		restarts: map[string][]time.Duration{}, allowed: map[string]uint32{}, failovers: map[string][]time.Duration{}, open: map[string]bool{}, answered: map[string]bool{},
 	}
@@ -57,6 +60,9 @@ type snapshot struct {
 	states  map[string]uint32
 	seqs    map[string]uint64
 	noStart map[string]bool
+	pinned  map[string]bool   // groups with a member in maintenance mode
+	modes   map[string]uint32 // ResourceLive.Maintenance
+	up      map[uint32]uint64
 	deep    bool
 	records map[string]string // encoded; only if deep
 	tick    time.Duration     // when a tick was due; 0 for none
@@ -65,16 +71,17 @@ type snapshot struct {
 func (c *checker) snapshot(s *State, deep bool) snapshot {
 	p := snapshot{
 		owners: map[string]uint32{}, moves: map[string]MoveKind{}, states: map[string]uint32{}, seqs: map[string]uint64{}, noStart: map[string]bool{}, deep: deep,
+		pinned: map[string]bool{}, modes: map[string]uint32{}, up: maps.Clone(c.up),
 	}
 	for g, l := range s.Live.Groups {
-		p.owners[g], p.noStart[g] = l.Owner, l.NoStart
+		p.owners[g], p.noStart[g], p.pinned[g] = l.Owner, l.NoStart, s.index != nil && groupInMaintenance(s, g)
 		if l.Move != nil {
 			p.moves[g] = l.Move.Kind
 		}
 		p.states["g"+g], p.seqs["g"+g] = l.State, l.Sequence
 	}
 	for r, l := range s.Live.Resources {
-		p.states[r], p.seqs[r] = l.State, l.Sequence
+		p.states[r], p.seqs[r], p.modes[r] = l.State, l.Sequence, l.Maintenance
 	}
 	if deep {
 		p.records = encodeRecords(s)
@@ -109,6 +116,7 @@ func encodeRecords(s *State) map[string]string {
 func (c *checker) step(before snapshot, e Event, s *State, actions []Action) error {
 	c.note(e, s)
 	c.noteStrays(e)
+	c.noteMaintenance(before, e, s)
 	if e.Kind == EventRequest {
 		c.vouch(e.Request, s, actions)
 		c.wake(e.Request, s)
@@ -119,7 +127,7 @@ func (c *checker) step(before snapshot, e Event, s *State, actions []Action) err
 			return fmt.Errorf("%s %s: %w", a.Kind, a.Resource+a.Group, err)
 		}
 	}
-	if err := c.transitions(before, s); err != nil {
+	if err := cmp.Or(c.transitions(before, s), c.leftAlone(before, s, actions)); err != nil {
 		return err
 	}
 	for g, l := range s.Live.Groups {
@@ -187,8 +195,11 @@ func (c *checker) note(e Event, s *State) {
 			c.forgive(s, e.Request.Object)
 		}
 	case EventConfig:
-		for id, r := range s.Config.Resources {
+		for _, id := range sortedKeys(s.Config.Resources) {
+			r := s.Config.Resources[id]
 			c.allowed[id] = max(c.allowed[id], r.RestartThreshold)
+			c.refused[r.Group] = c.refused[r.Group] || c.refused[c.groups[id]] // a refused start follows the resource
+			c.groups[id] = r.Group
 		}
 	case EventChecked:
 		maps.DeleteFunc(c.written, func(_ string, n uint32) bool { return n == e.Node && c.up[n] == e.Incarnation })
@@ -302,7 +313,7 @@ func (c *checker) action(a Action, s *State) error {
 		c.forget(s, a.Group)
 		return c.moved(a, s)
 	case ActionNote:
-		if r, what, ok := strings.Cut(a.Text, ": "); ok {
+		if r, what, ok := strings.Cut(a.Text, ": "); ok && !strings.HasPrefix(what, "maintenance mode") {
 			c.remedies[r] = what
 		}
 		c.stays[a.Group] = c.stays[a.Group] || a.Text == "move abandoned"

@@ -182,7 +182,8 @@ func (w *world) randomRequest() {
 	case RequestResumeNode:
 		flags(ResumeEx)
 		q.Value = uint32(r.IntN(3))
-	case RequestLeaveNode, RequestCancelDrain, RequestEvictNode, RequestClearQuarantine, RequestShutdown:
+	case RequestLeaveNode, RequestCancelDrain, RequestEvictNode, RequestClearQuarantine, RequestShutdown, RequestGroupMaintenance,
+		RequestClusterMaintenance:
 	}
 	if q.Kind != RequestLeaveNode || w.nodes[q.Node].alive { // only the node itself makes this request
 		w.ask(q)

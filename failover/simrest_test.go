@@ -23,6 +23,9 @@ func (c *checker) rested(s *State) error {
 		if l.Move != nil {
 			return fmt.Errorf("%s still moves: %+v", g, l.Move)
 		}
+		if groupInMaintenance(s, g) {
+			continue // checked again after the mode has ended
+		}
 		want := s.wants(g)
 		for _, r := range s.members(g) {
 			if err := c.restedResource(s, r, want[r]); err != nil {
@@ -109,7 +112,7 @@ func (c *checker) promise(r *Request, code uint32, s *State) {
 			c.remedies[r.Object] = "stays Failed"
 		}
 	case RequestCancelGroup, RequestFailResource, RequestSetLocked, RequestSetMaintenance, RequestPauseNode, RequestResumeNode, RequestCancelDrain,
-		RequestEvictNode, RequestLeaveNode, RequestClearQuarantine, RequestShutdown: // promise nothing
+		RequestEvictNode, RequestLeaveNode, RequestClearQuarantine, RequestShutdown, RequestGroupMaintenance, RequestClusterMaintenance: // promise nothing
 	}
 }
 

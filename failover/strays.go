@@ -98,6 +98,11 @@ func (s *State) awaitsReport() bool {
 func (s *State) confirmStopped(resources []string) {
 	for _, r := range resources {
 		s.dropStrays(r, func(x Stray) bool { return x.Until == 0 && !s.up(x.Node) })
+		for i, x := range s.Live.Resources[r].Strays {
+			if x.Reason != "" && !s.up(x.Node) {
+				s.editResource(r).Strays[i].Reason = "" // only the clean stop remains
+			}
+		}
 	}
 	s.unblockDisks(NodeNone, resources)
 }

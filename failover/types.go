@@ -358,6 +358,9 @@ type ResourceLive struct {
 	Recovery string `json:"recovery,omitempty"`
 	Limit    string `json:"limit,omitempty"`
 
+	// A client's request is being carried out, so it may stop and start despite maintenance mode.
+	Requested bool `json:"requested,omitempty"`
+
 	// The owner on which the resource cannot exist, and its identity when the node reported that.
 	ForeignOn uint32 `json:"foreignOn,omitempty"`
 	ForeignAs string `json:"foreignAs,omitempty"`
