@@ -2,7 +2,6 @@ package client
 
 import (
 	"encoding/binary"
-	"errors"
 
 	"clusd/msrpc/ndr"
 	"clusd/opnums/proplist"
@@ -104,36 +103,6 @@ func (o *Object) MoveGroup(node *Object, flags uint32) error {
 		_, err = call[wire.Result](o.c, 132, &wire.MoveGroupExIn{Group: wire.HGroup(o.h), MoveFlags: flags})
 	default:
 		_, err = call[wire.Result](o.c, 133, &wire.MoveGroupToNodeExIn{Group: wire.HGroup(o.h), Node: wire.HNode(node.h), MoveFlags: flags})
-	}
-	return err
-}
-
-var errNoMaintenance = errors.New("only disks can be in maintenance (ERROR_INVALID_FUNCTION, 1): take it offline instead, or pause the node")
-
-var errNotOnline = errors.New("only a disk that is online can be put into maintenance (ERROR_INVALID_STATE, 5023): an offline disk is not monitored")
-
-// InMaintenance reports whether the resource is in maintenance mode.
-func (o *Object) InMaintenance() (bool, error) {
-	b, err := o.Control(0x1e1, nil)
-	if err == invalidFunction { //nolint:errorlint // as Control returns it
-		return false, errNoMaintenance
-	}
-	return len(b) > 0 && b[0] != 0, err
-}
-
-// Maintenance turns the maintenance mode of a resource on or off.
-func (o *Object) Maintenance(on bool) error {
-	word := uint32(0)
-	if on {
-		word = 1
-	}
-	// CLUS_MAINTENANCE_MODE_INFO ([MS-CMRP] 2.2.3.14)
-	_, err := o.Control(0x4001e6, binary.LittleEndian.AppendUint32(nil, word))
-	switch {
-	case errors.Is(err, invalidFunction):
-		return errNoMaintenance
-	case errors.Is(err, invalidState):
-		return errNotOnline
 	}
 	return err
 }
