@@ -112,6 +112,7 @@ func (c *client) stateOf(tb testing.TB, h any) uint32 {
 func (c *client) until(tb testing.TB, what string, h any, want uint32) {
 	tb.Helper()
 	changes := c.db.Watch(0)
+	defer changes.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	for {

@@ -193,8 +193,8 @@ func TestCatalogReload(t *testing.T) {
 				top, err := tx.Key(got.top)
 				succeed(t, err)
 				want, err := readCatalog(tx, class, top, nil)
-				if err == nil && !reflect.DeepEqual(got, want) {
-					t.Errorf("%s: got\n%+v\nwant\n%+v", what, got, want)
+				if err == nil && !reflect.DeepEqual(slices.Collect(got.entries()), slices.Collect(want.entries())) {
+					t.Errorf("%s: got\n%s\nwant\n%s", what, describeCatalog(got), describeCatalog(want))
 				}
 				return err
 			}))

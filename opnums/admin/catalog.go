@@ -3,33 +3,13 @@ package admin
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 )
 
-// entry is one object in a catalog. Its fields change only together with the catalog.
-type entry struct {
-	id      string
-	key     registry.KeyID
-	changed uint64 // registry.KeyInfo.Changed at the time of the read
-	name    string
-	kind    string   // the type name of a resource
-	members []string // the resource IDs of a group, or the group IDs of a group set
-}
-
-// catalog is a cached list of the objects of one class, ordered by ID. It is valid while the
-// container key of the class is unchanged. Code that creates, deletes or renames an object, or
-// changes its members, must call schema.Touch. One read then validates the cache, regardless of the
-// number of objects and of unrelated writes.
-type catalog struct {
-	top     registry.KeyID
-	changed uint64
-	list    []entry
-	byName  map[string]int // folded names
-	byID    map[string]int // folded ids
-	holder  map[string]int // folded IDs of members
-}
+// This file keeps the catalogs current. catalog_index.go has their data structure.
 
 // errStale aborts an update that needs a catalog, or data derived from one, to be read again.
 // Session.Update does that in a view, because every value that an update reads becomes a
@@ -44,6 +24,7 @@ func (e errStale) Error() string { return "catalog of " + e.class.Container() + 
 // catalog returns the catalog of a class as tx sees it. An update must call it before its first
 // write.
 func (s *Session) catalog(tx *registry.Tx, class schema.Class) (*catalog, error) {
+	s.usedCatalog = true
 	last, info, err := s.current(tx, class)
 	if err != nil || last != nil {
 		return last, err
@@ -54,14 +35,11 @@ func (s *Session) catalog(tx *registry.Tx, class schema.Class) (*catalog, error)
 			return cerr
 		}}
 	}
-	kept := &s.catalogs[class]
-	fresh, err := readCatalog(tx, class, info, kept.Load())
+	fresh, err := readCatalog(tx, class, info, s.catalogs[class].Load())
 	if err != nil {
 		return nil, fmt.Errorf("list %s: %w", class.Container(), err)
 	}
-	if last = kept.Load(); last == nil || last.changed < fresh.changed {
-		kept.Store(fresh)
-	}
+	s.keep(class, fresh)
 	return fresh, nil
 }
 
@@ -70,13 +48,16 @@ func (s *Session) catalog(tx *registry.Tx, class schema.Class) (*catalog, error)
 func (s *Session) current(tx *registry.Tx, class schema.Class) (*catalog, registry.KeyInfo, error) {
 	top, err := tx.OpenKey(registry.Root, class.Container())
 	if errors.Is(err, registry.ErrNotFound) {
-		return new(catalog), registry.KeyInfo{}, nil
+		return emptyCatalog(), registry.KeyInfo{}, nil
 	}
 	if err != nil {
 		return nil, registry.KeyInfo{}, err
 	}
 	info, err := tx.Key(top)
 	if last := s.catalogs[class].Load(); err == nil && last != nil && last.top == top && last.changed == info.Changed {
+		if tx.Index() > last.validAt.Load() {
+			last.validAt.Store(tx.Index()) // a race may store a lower index, which is valid too
+		}
 		return last, info, nil
 	}
 	return nil, info, err
@@ -127,38 +108,102 @@ func (s *Session) holder(tx *registry.Tx, class schema.Class, id string) (*entry
 	return e, ok, nil
 }
 
-// readCatalog reads the catalog of a class. It reuses the unchanged entries of before, which may be
-// nil.
+// readCatalog returns the catalog of a class. It reuses the unchanged entries of before, which may
+// be nil.
 func readCatalog(tx *registry.Tx, class schema.Class, top registry.KeyInfo, before *catalog) (*catalog, error) {
+	if cat, err := updateCatalog(tx, class, top, before); cat != nil || err != nil {
+		return cat, err
+	}
 	if before == nil {
-		before = &catalog{}
+		before = emptyCatalog()
 	}
-	cat := &catalog{
-		top: top.ID, changed: top.Changed, list: make([]entry, 0, top.SubKeys),
-		byName: make(map[string]int, top.SubKeys), byID: make(map[string]int, top.SubKeys), holder: map[string]int{},
-	}
+	cat := newCatalog()
 	for k, err := range tx.SubKeys(top.ID) {
 		if err != nil {
 			return nil, err
 		}
-		var e entry
 		if was, ok := before.id(k.Name); ok && was.key == k.ID && was.changed == k.Changed {
-			e = *was
-		} else if e, err = readEntry(tx, class, k); err != nil {
+			cat.add(was)
+		} else if err = cat.read(tx, class, k); err != nil {
 			return nil, err
 		}
-		if e.name == "" {
-			continue // not an object: a client created the key
-		}
-		at := len(cat.list)
-		cat.list = append(cat.list, e)
-		cat.byName[registry.FoldName(e.name)] = at
-		cat.byID[registry.FoldName(e.id)] = at
-		for _, id := range e.members {
-			cat.holder[registry.FoldName(id)] = at
+	}
+	cat.seal(top, tx.Index())
+	return cat, nil
+}
+
+// updateCatalog derives the catalog of groups or resources from another version of it, by reading
+// only the objects that have changed in between. It returns nil if the changes are not known.
+func updateCatalog(tx *registry.Tx, class schema.Class, top registry.KeyInfo, other *catalog) (*catalog, error) {
+	if other == nil || other.top != top.ID || class != schema.ClassGroup && class != schema.ClassResource {
+		return nil, nil
+	}
+	valid := other.validAt.Load() // it is the later index if another session has overtaken tx
+	changes, all := tx.Host().Changes(min(valid, tx.Index()), max(valid, tx.Index()))
+	if !all {
+		return nil, nil
+	}
+	changed := map[registry.KeyID]string{}
+	for _, c := range changes {
+		for i := range c.Ops {
+			o := &c.Ops[i]
+			value := o.Kind == registry.ValueSet || o.Kind == registry.ValueDeleted
+			if len(o.Ancestors) > 0 && o.Ancestors[0] == top.ID && (!value || inCatalog(o.Value.Name)) {
+				_, changed[o.Key], _ = strings.Cut(o.Path, `\`)
+			}
 		}
 	}
+	cat := other.clone()
+	for _, id := range changed {
+		cat.remove(id)
+	}
+	for key := range changed {
+		info, err := tx.Key(key)
+		if err == nil {
+			err = cat.read(tx, class, registry.SubKey{ID: key, Name: info.Name, Changed: info.Changed})
+		}
+		if err != nil && !errors.Is(err, registry.ErrKeyDeleted) {
+			return nil, err
+		}
+	}
+	cat.seal(top, tx.Index())
 	return cat, nil
+}
+
+// refreshCatalogs brings the catalogs of groups and resources up to date after an update. The
+// database keeps changes only briefly, and a later call would have to read all objects.
+func (s *Session) refreshCatalogs() {
+	_ = s.db.Local(func(tx *registry.Tx) error { // after an error, the next call reads the catalog
+		for _, class := range []schema.Class{schema.ClassGroup, schema.ClassResource} {
+			valid, top, err := s.current(tx, class)
+			if err != nil || valid != nil {
+				continue
+			}
+			if fresh, _ := updateCatalog(tx, class, top, s.catalogs[class].Load()); fresh != nil {
+				s.keep(class, fresh)
+			}
+		}
+		return nil
+	})
+}
+
+// keep caches a catalog unless a newer one is cached.
+func (s *Session) keep(class schema.Class, fresh *catalog) {
+	if last := s.catalogs[class].Load(); last == nil || last.changed < fresh.changed {
+		s.catalogs[class].Store(fresh)
+	}
+}
+
+// read adds the object of a key to a catalog that is being built.
+func (cat *catalog) read(tx *registry.Tx, class schema.Class, k registry.SubKey) error {
+	e, err := readEntry(tx, class, k)
+	if err == nil && class == schema.ClassGroup {
+		e.providers, err = providers(tx, &e)
+	}
+	if err == nil && e.name != "" { // otherwise it is no object: a client created the key
+		cat.add(&e)
+	}
+	return err
 }
 
 func readEntry(tx *registry.Tx, class schema.Class, k registry.SubKey) (e entry, err error) {
@@ -187,7 +232,7 @@ func readEntry(tx *registry.Tx, class schema.Class, k registry.SubKey) (e entry,
 
 // inCatalog reports whether catalogs cache the named value.
 func inCatalog(value string) bool {
-	for _, v := range []string{schema.ValName, schema.ValNodeName, schema.ValType, schema.ValContains, schema.ValGroups} {
+	for _, v := range []string{schema.ValName, schema.ValNodeName, schema.ValType, schema.ValContains, schema.ValGroups, schema.ValDependsOn} {
 		if registry.SameName(v, value) {
 			return true
 		}
@@ -215,41 +260,4 @@ func invalidateCatalog(tx *registry.Tx, key registry.KeyID, value string) error 
 		}
 	}
 	return nil
-}
-
-// find returns the object with the given name or ID. Names are tried first; no name can equal
-// another object's ID.
-func (cat *catalog) find(name string) (*entry, bool) {
-	folded := registry.FoldName(name)
-	if at, ok := cat.byName[folded]; ok {
-		return &cat.list[at], true
-	}
-	if at, ok := cat.byID[folded]; ok {
-		return &cat.list[at], true
-	}
-	return nil, false
-}
-
-// id returns the object with the given ID.
-func (cat *catalog) id(id string) (*entry, bool) {
-	at, ok := cat.byID[registry.FoldName(id)]
-	if !ok {
-		return nil, false
-	}
-	return &cat.list[at], true
-}
-
-// holderOf returns the group of a resource, or the group set of a group.
-func (cat *catalog) holderOf(id string) (*entry, bool) {
-	at, ok := cat.holder[registry.FoldName(id)]
-	if !ok {
-		return nil, false
-	}
-	return &cat.list[at], true
-}
-
-// taken reports whether name is the name or ID of an object other than the one with the given ID.
-func (cat *catalog) taken(name, id string) bool {
-	e, ok := cat.find(name)
-	return ok && !registry.SameName(e.id, id)
 }

@@ -120,8 +120,7 @@ func (x *controlOp) checkFileOverlap(name string) error {
 	if err != nil {
 		return err
 	}
-	for i := range all.list {
-		r := &all.list[i]
+	for r := range all.entries() {
 		taken, _, err := schema.Checkpoints(x.tx, r.id)
 		if err != nil {
 			return err

@@ -69,13 +69,18 @@ func (x *controlOp) compare(tx *registry.Tx, list []property.Assignment) error {
 	if err != nil {
 		return err
 	}
+	return x.checkTargetsFree(tx, wants, g.members)
+}
+
+// checkTargetsFree rejects claims on a disk that another resource uses, unless that is among
+// members.
+func (x *controlOp) checkTargetsFree(tx *registry.Tx, wants claims, members []string) error {
 	cat, err := x.catalog(tx, schema.ClassResource)
 	if err != nil {
 		return err
 	}
-	for i := range cat.list {
-		r := &cat.list[i]
-		if claimProperties[x.types.of(r.kind).Name] == nil || contains(g.members, r.id) { // resources of one group are always on the same node
+	for r := range cat.entries() {
+		if claimProperties[x.types.of(r.kind).Name] == nil || contains(members, r.id) { // resources of one group are always on the same node
 			continue
 		}
 		other, err := x.claimsOf(tx, r, nil)

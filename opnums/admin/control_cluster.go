@@ -298,7 +298,7 @@ func ruleNames(x *controlOp) ([]byte, error) {
 		return nil, err
 	}
 	var list []string
-	for _, e := range cat.list {
+	for e := range cat.entries() {
 		list = append(list, e.name)
 	}
 	return registry.EncodeMultiSZ(list), nil

@@ -73,16 +73,16 @@ func (e *Enumeration) ids(kind uint32, cat *catalog, ids []string) {
 
 // groups adds the groups that match a predicate. It adds none if kind is 0.
 func (e *Enumeration) groups(kind uint32, cat *catalog, is func(*entry) (bool, error)) error {
-	for i := range cat.list {
+	for g := range cat.entries() {
 		if kind == 0 {
 			break
 		}
-		yes, err := is(&cat.list[i])
+		yes, err := is(g)
 		if err != nil {
 			return err
 		}
 		if yes {
-			e.entries(kind, &cat.list[i])
+			e.entries(kind, g)
 		}
 	}
 	return nil
@@ -137,8 +137,7 @@ func (s *Session) enumClass(tx *registry.Tx, e *Enumeration, bit uint32, class s
 	if err != nil {
 		return err
 	}
-	for i := range cat.list {
-		o := &cat.list[i]
+	for o := range cat.entries() {
 		if bit == EnumInternalNetwork {
 			role, err := tx.DWord(o.key, schema.ValRole, schema.RoleInternalAndClient)
 			if err != nil {
@@ -250,8 +249,8 @@ func (s *Session) EnumOfType(typeName string, kinds uint32) (e Enumeration, err 
 		if err != nil {
 			return err
 		}
-		for i := range resources.list {
-			if r := &resources.list[i]; registry.SameName(r.kind, kind.id) {
+		for r := range resources.entries() {
+			if registry.SameName(r.kind, kind.id) {
 				e.entries(EnumInstances, r)
 			}
 		}

@@ -80,8 +80,7 @@ func (s *Session) enumProperties(class schema.Class, names, readOnly []string, e
 		if err != nil {
 			return err
 		}
-		for i := range cat.list {
-			e := &cat.list[i]
+		for e := range cat.entries() {
 			p := &property.Object{Tx: tx, Class: class, Key: e.key, Common: common, Computed: s.computedOf(tx, class, e)}
 			props, err := writable.List(p)
 			if err != nil {

@@ -65,8 +65,7 @@ func (s *Session) CreateGroup(name string, groupType uint32) (Object, error) {
 	if err := s.requireAll(); err != nil {
 		return Object{}, err
 	}
-	switch groupType {
-	case 1, 2, 4, 5: // reserved
+	if reservedGroupType(groupType) {
 		return Object{}, win32.ErrInvalidParameter
 	}
 	if !validName(name) {
@@ -88,6 +87,9 @@ func (s *Session) CreateGroup(name string, groupType uint32) (Object, error) {
 			tx.SetDWord(o.Key, schema.ValGroupType, groupType))
 	})
 }
+
+// reservedGroupType reports whether only the cluster may create groups of a CLUSGROUP_TYPE.
+func reservedGroupType(t uint32) bool { return t == 1 || t == 2 || t == 4 || t == 5 }
 
 // DeleteGroup deletes a group. Without force the group must be empty. With force its resources are
 // stopped and deleted too.
@@ -187,7 +189,12 @@ func (s *Session) forgetGroup(tx *registry.Tx, id string) error {
 		if err != nil {
 			return err
 		}
-		for _, e := range cat.list {
+		candidates := cat.entries()
+		// Older nodes add a dependency without invalidating the catalog.
+		if from.class == schema.ClassGroup && s.db.AllKnow(registry.MaintenanceVersion) {
+			candidates = cat.dependents(id)
+		}
+		for e := range candidates {
 			if err := changeList(tx, e.key, from.value, out); err != nil {
 				return err
 			}

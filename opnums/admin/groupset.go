@@ -190,7 +190,7 @@ func (s *Session) setNeeds(tx *registry.Tx, o *entry, class schema.Class, needs 
 	if err = order.mayWait(foldAll(waiting), foldAll(needs)); err != nil {
 		return err
 	}
-	return tx.SetStrings(o.key, schema.ValDependsOn, needs)
+	return errors.Join(tx.SetStrings(o.key, schema.ValDependsOn, needs), schema.Touch(tx, class))
 }
 
 // mayNeed rejects a dependency of a global set on a set that is not global.

@@ -83,8 +83,7 @@ func (s *Session) interfaces(tx *registry.Tx, node, network string) ([]*entry, e
 		return nil, err
 	}
 	var list []*entry
-	for i := range cat.list {
-		e := &cat.list[i]
+	for e := range cat.entries() {
 		of, err := tx.String(e.key, schema.ValNode)
 		if err != nil {
 			return nil, err

@@ -54,8 +54,7 @@ func (s *Session) renameNetworkReferences(tx *registry.Tx, from, to string) erro
 		lists = append(lists, cat)
 	}
 	for _, cat := range lists {
-		for i := range cat.list {
-			e := &cat.list[i]
+		for e := range cat.entries() {
 			private := s.schemas.Private(property.ClassName(schema.ClassResource), cmp.Or(e.kind, e.id))
 			for _, name := range []string{schema.ValNetwork, "ExcludeNetworks"} {
 				if _, ok := private.Find(name); !ok {
@@ -118,7 +117,7 @@ func (x *controlOp) checkClientRole(role uint32) error {
 		return err
 	}
 	var addresses []string
-	for _, r := range resources.list {
+	for r := range resources.entries() {
 		if kind := x.types.of(r.kind).Name; kind == "IP Address" || kind == "IPv6 Address" {
 			addresses = append(addresses, r.id)
 		}
@@ -140,7 +139,7 @@ func (s *Session) SetNetworkOrder(ids []string) error {
 			return err
 		}
 		missing := make(map[registry.KeyID]bool)
-		for _, n := range networks.list {
+		for n := range networks.entries() {
 			role, err := tx.DWord(n.key, schema.ValRole, schema.RoleInternalAndClient)
 			if err != nil {
 				return err

@@ -91,6 +91,7 @@ func createObject(tx *registry.Tx, class schema.Class, id, name string) (Object,
 
 // create runs an update that creates an object, and returns the object once it is committed.
 func (s *Session) create(fn func(tx *registry.Tx) (Object, error)) (o Object, err error) {
+	defer s.queueStale()() // of two concurrent creations, one would be committed only to be refused
 	err = s.Update(func(tx *registry.Tx) (ferr error) {
 		o, ferr = fn(tx)
 		return ferr

@@ -86,12 +86,18 @@ func (s *Session) checkGroupForNew(tx *registry.Tx, group Object) error {
 // group. fresh is true for a newly created resource.
 func (s *Session) checkSingleton(resources *catalog, g *entry, kind string, fresh bool) error {
 	traits := s.types.of(kind).Characteristics
-	for _, r := range resources.list {
-		switch {
-		case !registry.SameName(r.kind, kind):
-		case fresh && traits&charSingleClusterInstance != 0:
-			return win32.ErrClusterSingletonResource
-		case traits&charSingleGroupInstance != 0 && contains(g.members, r.id):
+	if fresh && traits&charSingleClusterInstance != 0 {
+		for r := range resources.entries() {
+			if registry.SameName(r.kind, kind) {
+				return win32.ErrClusterSingletonResource
+			}
+		}
+	}
+	if traits&charSingleGroupInstance == 0 {
+		return nil
+	}
+	for _, id := range g.members {
+		if r, ok := resources.id(id); ok && registry.SameName(r.kind, kind) {
 			return win32.ErrClusterGroupSingletonResource
 		}
 	}

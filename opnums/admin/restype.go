@@ -146,7 +146,7 @@ func (s *Session) DeleteResourceType(name string) error {
 		if err != nil {
 			return err
 		}
-		for _, r := range resources.list {
+		for r := range resources.entries() {
 			if registry.SameName(r.kind, kind.id) {
 				return win32.ErrDirNotEmpty
 			}

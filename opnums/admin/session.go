@@ -63,8 +63,10 @@ type Session struct {
 	admittedLevel Level        // the access level that Admit or Grant has verified
 	admittedState clusdb.State // the node state that Admit has verified
 
-	updating bool     // true while the function passed to Update runs
-	deleted  []string // names of the objects that the last update deleted
+	updating    bool     // true while the function passed to Update runs
+	usedCatalog bool     // the last update has read a whole catalog, and may have changed it
+	queued      bool     // the session holds the turn that queueStale gives
+	deleted     []string // names of the objects that the last update deleted
 }
 
 // Session starts a session whose operations run on behalf of by and end when ctx is done.
@@ -105,10 +107,13 @@ func (s *Session) Update(fn func(tx *registry.Tx) error) error {
 	defer func() { end() }()
 	for try := range maxStaleRetries {
 		err := s.db.Update(s.ctx, s.client.Who(), func(tx *registry.Tx) error {
-			s.updating, s.deleted = true, nil
+			s.updating, s.usedCatalog, s.deleted = true, false, nil
 			defer func() { s.updating = false }()
 			return fn(tx)
 		})
+		if err == nil && s.usedCatalog {
+			s.refreshCatalogs()
+		}
 		var stale errStale
 		if !errors.As(err, &stale) {
 			return err
@@ -123,16 +128,20 @@ func (s *Session) Update(fn func(tx *registry.Tx) error) error {
 	return registry.ErrConflict
 }
 
-// queueStale serializes the updates that found a stale catalog. Concurrent updates would keep
-// invalidating the catalog for each other, and some would starve. The queue exists only for
-// fairness, so an update waits at most 3 s for one that hangs.
+// queueStale serializes the updates that create an object or have found a stale catalog. Concurrent
+// updates would keep invalidating the catalog for each other, and some would starve. The queue
+// exists only for fairness, so an update waits at most 3 s for one that hangs.
 func (s *Session) queueStale() (end func()) {
+	if s.queued {
+		return func() {}
+	}
 	const maxWait = 3 * time.Second
 	limit := time.NewTimer(maxWait)
 	defer limit.Stop()
 	select {
 	case s.stale <- struct{}{}:
-		return func() { <-s.stale }
+		s.queued = true
+		return func() { s.queued = false; <-s.stale }
 	case <-limit.C:
 	case <-s.ctx.Done():
 	}

@@ -28,19 +28,18 @@ func (s *Session) startOrder(tx *registry.Tx) (*startOrder, error) {
 		return nil, err
 	}
 	o := &startOrder{needs: map[string][]string{}, members: map[string][]string{}, holder: map[string]string{}}
-	for _, e := range slices.Concat(groups.list, sets.list) {
-		needs, err := providers(tx, &e)
+	for _, e := range slices.AppendSeq(slices.Collect(groups.entries()), sets.entries()) {
+		needs, err := providers(tx, e)
 		if err != nil {
 			return nil, err
 		}
-		set, err := providerSet(tx, &e)
+		set, err := providerSet(tx, e)
 		if err != nil {
 			return nil, err
 		}
 		o.needs[registry.FoldName(e.id)] = foldAll(append(needs, set...))
 	}
-	for i := range sets.list {
-		gs := &sets.list[i]
+	for gs := range sets.entries() {
 		global, err := tx.DWord(gs.key, schema.ValIsGlobal, 0)
 		if err != nil {
 			return nil, err

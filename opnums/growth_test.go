@@ -1,0 +1,143 @@
+package opnums
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"syscall"
+	"testing"
+
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/failover"
+	"clusd/opnums/admin"
+	"clusd/opnums/proplist"
+	"clusd/opnums/wire"
+)
+
+// newLargeCluster returns a client of a server with many online groups of one resource each.
+func newLargeCluster(tb testing.TB, groups int) *client {
+	tb.Helper()
+	s := newLiveServer(tb)
+	c := s.client(administrator())
+	const perCommand = 250
+	for from := 0; from < groups; from += perCommand {
+		to := min(from+perCommand, groups)
+		s.edit(tb, func(tx *registry.Tx) error {
+			var errs []error
+			object := func(container, id string, n int) registry.KeyID {
+				key, _, err := tx.CreateKey(registry.Root, container+`\`+id, nil)
+				errs = append(errs, err, tx.SetString(key, schema.ValName, fmt.Sprint("old ", n)), tx.SetDWord(key, schema.ValPersistentState, 1))
+				return key
+			}
+			for n := from; n < to; n++ {
+				id := schema.NewID()
+				errs = append(errs,
+					tx.SetString(object(schema.KeyResources, id, n), schema.ValType, "Generic Application"),
+					tx.SetStrings(object(schema.KeyGroups, schema.NewID(), n), schema.ValContains, []string{id}))
+			}
+			return errors.Join(errs...)
+		})
+		for n := from; n < to; n++ {
+			g := must[wire.OpenGroupOut](tb, c, 41, wire.OpenGroupIn{GroupName: fmt.Sprint("old ", n)}).Group
+			c.until(tb, "an old group", g, failover.GroupOnline)
+			must[wire.CloseGroupOut](tb, c, 44, wire.CloseGroupIn{Group: g})
+		}
+	}
+	c.clusterName(tb) // the first call reads the catalog of resources
+	return c
+}
+
+// lifeCycle takes count groups from their creation to their deletion, one kind of change at a time.
+// It calls report with the rise of meter for each kind, divided by count.
+func lifeCycle(tb testing.TB, c *client, count int, meter func() float64, report func(kind string, each float64)) {
+	tb.Helper()
+	const getCommonProperties, setCommonProperties, getPrivateProperties = 0x01000059, 0x0140005e, 0x01000081
+	restartDelay := proplist.Append(nil, []proplist.Property{proplist.One("RestartDelay", proplist.SyntaxDWord, dword(7))})
+	groups, resources := make([]wire.HGroup, count), make([]wire.HRes, count)
+	old := must[wire.OpenGroupOut](tb, c, 41, wire.OpenGroupIn{GroupName: "old 0"}).Group
+	phase := func(kind string, change func(i int, name string)) {
+		before := meter()
+		for i := range count {
+			change(i, fmt.Sprint("new ", i))
+		}
+		// The planner answers a request only after it has stepped all earlier changes.
+		wantStatus(tb, "online", must[wire.OnlineGroupOut](tb, c, 49, wire.OnlineGroupIn{Group: old}).Status, 0)
+		report(kind, (meter()-before)/float64(count))
+	}
+	phase("create-group", func(i int, name string) { groups[i] = c.makeGroup(tb, name) })
+	phase("create-resource", func(i int, name string) { resources[i] = c.makeResource(tb, groups[i], name, "Generic Application") })
+	phase("set-property", func(i int, _ string) {
+		c.ask(tb, resources[i], setCommonProperties, restartDelay)
+	})
+	phase("online", func(i int, _ string) {
+		must[wire.OnlineGroupOut](tb, c, 49, wire.OnlineGroupIn{Group: groups[i]})
+		c.until(tb, "a new group", groups[i], failover.GroupOnline)
+	})
+	phase("read", func(i int, name string) {
+		r := must[wire.OpenResourceOut](tb, c, 8, wire.OpenResourceIn{ResourceName: name}).Resource
+		c.members(tb, groups[i])
+		c.ask(tb, r, getCommonProperties, nil)
+		c.ask(tb, r, getPrivateProperties, nil)
+		kinds := uint32(admin.EnumProviders | admin.EnumDependents | admin.EnumPossibleOwners)
+		wantStatus(tb, "enum", must[wire.CreateResEnumOut](tb, c, 22, wire.CreateResEnumIn{Resource: r, Type: kinds}).Status, 0)
+		must[wire.CloseResourceOut](tb, c, 11, wire.CloseResourceIn{Resource: r})
+	})
+	phase("offline", func(i int, _ string) {
+		must[wire.OfflineGroupOut](tb, c, 50, wire.OfflineGroupIn{Group: groups[i]})
+		c.until(tb, "a new group", groups[i], failover.GroupOffline)
+	})
+	phase("delete", func(i int, _ string) {
+		wantStatus(tb, "delete", must[wire.DeleteGroupOut](tb, c, 43, wire.DeleteGroupIn{Group: groups[i], Force: 1}).Status, 0)
+	})
+}
+
+// The work for one change does not grow with the number of groups. It is counted in allocations of
+// the whole server, which do not depend on the speed of the machine. The median leaves out
+// compactions. BenchmarkGrowth has the times.
+func TestGrowth(t *testing.T) {
+	allocations := func() float64 {
+		var m runtime.MemStats
+		runtime.ReadMemStats(&m)
+		return float64(m.Mallocs)
+	}
+	measure := func(groups int) map[string][]float64 {
+		c, all := newLargeCluster(t, groups), map[string][]float64{}
+		for range 5 {
+			lifeCycle(t, c, 4, allocations, func(kind string, each float64) { all[kind] = append(all[kind], each) })
+		}
+		return all
+	}
+	median := func(list []float64) float64 { return slices.Sorted(slices.Values(list))[len(list)/2] }
+	const few, many = 20, 2000
+	small, large := measure(few), measure(many)
+	for kind := range small {
+		a, b := median(small[kind]), median(large[kind])
+		if t.Logf("%s: %.0f and %.0f", kind, a, b); b > a+many/2 {
+			t.Errorf("%s: %.0f allocations among %d groups, %.0f among %d", kind, a, few, b, many)
+		}
+	}
+}
+
+// BenchmarkGrowth reports the CPU time of the whole server for one change of each kind.
+func BenchmarkGrowth(b *testing.B) {
+	for _, groups := range []int{100, 10_000} {
+		b.Run(fmt.Sprint(groups), func(b *testing.B) {
+			cpu := func() float64 {
+				var u syscall.Rusage
+				if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
+					b.Fatal(err)
+				}
+				return float64(u.Utime.Nano()+u.Stime.Nano()) / 1000
+			}
+			c, sums := newLargeCluster(b, groups), map[string]float64{}
+			for b.Loop() {
+				lifeCycle(b, c, 20, cpu, func(kind string, each float64) { sums[kind] += each })
+			}
+			for kind, sum := range sums {
+				b.ReportMetric(sum/float64(b.N), "cpu-µs/"+kind)
+			}
+		})
+	}
+}
