@@ -366,7 +366,7 @@ func TestMachineAsked(t *testing.T) {
 		want   string
 	}{
 		{shutDown, list("Virtual Machine", turnOff), "destroyed"},
-		{shutDown, list("Virtual Machine", forceOff), "destroyed"},
+		{turnOff, list("Virtual Machine", forceOff), "shutdown"},
 		{turnOff, list("Virtual Machine", shutDown), "shutdown"},
 		{turnOff, list("Virtual Machine", save), "shutdown"},
 		{turnOff, list("Virtual Machine", 4), "destroyed"}, // migration, which is not supported

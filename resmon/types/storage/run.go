@@ -26,7 +26,7 @@ const exporter = "exportfs"
 // packages maps each program to the package that provides it.
 var packages = map[string]string{
 	"mount": "mount", "fsck": "util-linux", "losetup": "mount", "blkid": "util-linux", "btrfs": "btrfs-progs", "vgchange": "lvm2", "lvs": "lvm2", "dmsetup": "dmsetup",
-	"smbd": "samba", "net": "samba-common-bin", "testparm": "samba-common-bin", "tdbtool": "tdb-tools", exporter: "nfs-kernel-server", "virsh": "libvirt-clients", "podman": "podman",
+	"smbd": "samba", "smbcontrol": "samba", "smbstatus": "samba", "net": "samba-common-bin", "testparm": "samba-common-bin", "tdbtool": "tdb-tools", exporter: "nfs-kernel-server", "virsh": "libvirt-clients", "podman": "podman",
 }
 
 // searched lists the directories that are searched for programs.

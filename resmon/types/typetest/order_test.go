@@ -1,0 +1,55 @@
+package typetest_test
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"clusd/resmon/types"
+	"clusd/resmon/types/typetest"
+)
+
+// TestShutdownOrder boots a systemd, and runs itself again in its namespaces.
+func TestShutdownOrder(t *testing.T) {
+	if os.Getenv(booted) != "" {
+		shutdownOrder(t)
+		return
+	}
+	write(t, filepath.Join(units, "sysinit.target"), "[Unit]\nDefaultDependencies=no\n")
+	pid, group := startSystemd(t, map[string]string{
+		"box":   "ExecStart=sleep 1000", // stands for the scope unit of a container
+		"clusd": "ExecStart=sleep 1000\nExecStop=sleep 1000",
+	})
+	dir := filepath.Join(group, "test")
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	cmd := inGroup(t, dir, "nsenter", "--pid", "--mount", "--cgroup", "--target", fmt.Sprint(pid), os.Args[0], "-test.run=^TestShutdownOrder$")
+	cmd.Env = append(os.Environ(), booted+"=1")
+	if err := cmd.Run(); err != nil {
+		t.Error(err)
+	}
+}
+
+// shutdownOrder checks that a unit's stop waits while clusd is stopping, until it is released.
+func shutdownOrder(t *testing.T) {
+	t.Helper()
+	systemctl(t, "start", "box", "clusd")
+	if err := types.StopAfterClusd(t.Context(), "1", "box.service", "absent.scope"); err != nil {
+		t.Fatal(err)
+	}
+	systemctl(t, "stop", "--no-block", "clusd")
+	systemctl(t, "stop", "--no-block", "box")
+	jobs, err := exec.Command("systemctl", "list-jobs", "--no-legend", "box.service").Output()
+	if err != nil || !strings.Contains(string(jobs), "waiting") || state("box") != "active" {
+		t.Errorf("the unit is %s, with the jobs %s (%v)", state("box"), jobs, err)
+	}
+	types.ReleaseUnits(t.Context(), "1")
+	typetest.Until(t, "the unit has stopped", func() (string, bool) { return state("box"), state("box") == "inactive" })
+	if got := state("clusd"); got != "deactivating" {
+		t.Errorf("clusd is %s", got)
+	}
+}
