@@ -14,7 +14,8 @@ func devCommand() *cobra.Command {
 		Long: `Run a temporary cluster in the foreground until SIGINT or SIGTERM. Each node is a
 separate process. A line that starts with READY means that clients can connect.
 Node I keeps its state in DIR/nodeI: clusd.yaml, clusd.log, clusd.pid, users.json
-and the database. If DIR already holds a cluster, that cluster is started again.`,
+and the database. If DIR already holds a cluster, that cluster is started again.
+Edits of clusd.yaml are kept, unless the file contradicts the flags.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			d.IdentityGiven = cmd.Flags().Changed("cluster") || cmd.Flags().Changed("persona")
@@ -30,5 +31,7 @@ and the database. If DIR already holds a cluster, that cluster is started again.
 	f.StringVar(&d.Password, "password", "", "password of the account (default: a random one, printed)")
 	personaFlag(f, &d.Persona)
 	f.BoolVar(&d.Version2, "version2", false, "offer version 2 of the cluster protocol too")
+	f.StringVar(&d.TypesDir, "types-dir", "", "directory of third-party resource types (default: that of clusd run)")
+	f.StringVar(&d.OCFDir, "ocf-dir", "", "directory of OCF agents, as PROVIDER/NAME (default: that of clusd run)")
 	return cmd
 }

@@ -7,13 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"clusd/cmd/clusd/internal/config"
@@ -36,10 +34,13 @@ type Cluster struct {
 	Password string
 	Persona  int
 	Version2 bool
+	TypesDir string // "" keeps the default, or the setting of an earlier run
+	OCFDir   string // likewise
 
 	IdentityGiven bool // --cluster or --persona was given
 	temporary     bool // remove Dir on exit
 
+	notes   []string // printed before the help
 	running []*process
 	ready   []map[string]string // readiness variables of each running node
 }
@@ -72,6 +73,9 @@ func (d *Cluster) Run(ctx context.Context, out io.Writer) (err error) {
 		return err
 	}
 	defer forget()
+	for _, note := range d.notes {
+		fmt.Fprintln(out, note)
+	}
 	d.printHelp(out, addr)
 	for _, n := range d.running {
 		select {
@@ -170,6 +174,17 @@ func (d *Cluster) check() (netip.Addr, error) {
 	case d.User == "":
 		return addr, exit.Errorf(exit.Usage, "--user: an empty name is not allowed")
 	}
+	for flag, dir := range map[string]*string{"--types-dir": &d.TypesDir, "--ocf-dir": &d.OCFDir} {
+		if *dir == "" {
+			continue
+		}
+		if info, missing := os.Stat(*dir); missing != nil || !info.IsDir() {
+			return addr, exit.Errorf(exit.Usage, "%s: %q is not a directory", flag, *dir)
+		}
+		if *dir, err = filepath.Abs(*dir); err != nil {
+			return addr, err
+		}
+	}
 	if d.Password == "" {
 		d.Password = rand.Text()[:16]
 	}
@@ -199,26 +214,10 @@ func (d *Cluster) prepareNode(i int, addr netip.Addr) (*config.Config, string, e
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, "", exit.Errorf(exit.Access, "create the node's directory: %w", err)
 	}
-	text := fmt.Sprintf(`# made by clusd dev
-dir: %q
-node:
-  name: NODE%d
-  address: %s
-rpc:
-  endpoint_mapper_port: %d
-  version2: %t
-metrics:
-  listen: %s:3345
-log:
-  format: console
-`, dir, i, addr, mapperPort(addr), d.Version2, addr)
 	path := filepath.Join(dir, "clusd.yaml")
-	c, err := config.Parse(path, []byte(text))
+	c, err := d.configure(path, i, addr)
 	if err != nil {
 		return nil, "", err
-	}
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		return nil, "", exit.Errorf(exit.Access, "write the node's configuration: %w", err)
 	}
 	switch {
 	case i > 1 && node.HasDatabase(c), i == 1 && node.HasDatabase(c) && !d.IdentityGiven:
@@ -232,18 +231,6 @@ log:
 		return nil, "", err
 	}
 	return c, path, d.setAccount(c)
-}
-
-// mapperPort is 135, or 0 (any) when this process may not bind that.
-func mapperPort(addr netip.Addr) int {
-	l, err := net.Listen("tcp", netip.AddrPortFrom(addr, 135).String())
-	if errors.Is(err, syscall.EACCES) {
-		return 0
-	}
-	if err == nil {
-		_ = l.Close()
-	}
-	return 135
 }
 
 // setAccount creates the account named by the flags, or sets its password if it exists.

@@ -1,0 +1,88 @@
+package devcluster
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/exit"
+)
+
+// configure returns the configuration of node i, and writes it to path if necessary. A file from an
+// earlier run stays as it is, with any edits, unless it contradicts the flags. In that case it is
+// renamed, and the user is told.
+func (d *Cluster) configure(path string, i int, addr netip.Addr) (*config.Config, error) {
+	text := d.configText(filepath.Dir(path), i, addr)
+	c, err := config.Parse(path, []byte(text))
+	if err != nil {
+		return nil, err
+	}
+	if _, err = os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+		old, invalid := config.Load(path)
+		if invalid != nil || d.agrees(old, c) {
+			return old, invalid
+		}
+		if err = os.Rename(path, path+".old"); err != nil {
+			return nil, exit.Errorf(exit.Access, "keep the node's configuration: %w", err)
+		}
+		d.notes = append(d.notes, fmt.Sprintf("%s did not match the flags: it was rewritten, and its old content is in %[1]s.old.", path))
+	}
+	if err = os.WriteFile(path, []byte(text), 0o600); err != nil {
+		return nil, exit.Errorf(exit.Access, "write the node's configuration: %w", err)
+	}
+	return c, nil
+}
+
+// agrees reports whether an existing configuration has all settings that follow from the flags.
+func (d *Cluster) agrees(old, wanted *config.Config) bool {
+	types, ocf := old.ResourceDirs.Plugin, old.ResourceDirs.OCF
+	return old.Dir == wanted.Dir && old.NodeName == wanted.NodeName && old.NodeAddress == wanted.NodeAddress &&
+		old.EPMPort == wanted.EPMPort && old.Version2 == wanted.Version2 &&
+		cmp.Or(d.TypesDir, types) == types && cmp.Or(d.OCFDir, ocf) == ocf
+}
+
+// configText returns the clusd.yaml of node i.
+func (d *Cluster) configText(dir string, i int, addr netip.Addr) string {
+	text := fmt.Sprintf(`# made by clusd dev
+dir: %q
+node:
+  name: NODE%d
+  address: %s
+rpc:
+  endpoint_mapper_port: %d
+  version2: %t
+metrics:
+  listen: %s:3345
+log:
+  format: console
+`, dir, i, addr, mapperPort(addr), d.Version2, addr)
+	if d.TypesDir != "" || d.OCFDir != "" {
+		text += "resources:\n"
+	}
+	if d.TypesDir != "" {
+		text += fmt.Sprintf("  types_dir: %q\n", d.TypesDir)
+	}
+	if d.OCFDir != "" {
+		text += fmt.Sprintf("  ocf_dir: %q\n", d.OCFDir)
+	}
+	return text
+}
+
+// mapperPort is 135, or 0 (any) when this process may not bind that.
+func mapperPort(addr netip.Addr) int {
+	l, err := net.Listen("tcp", netip.AddrPortFrom(addr, 135).String())
+	if errors.Is(err, syscall.EACCES) {
+		return 0
+	}
+	if err == nil {
+		_ = l.Close()
+	}
+	return 135
+}
