@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -88,12 +89,10 @@ type nodeLine struct {
 
 // pass prints the new lines of all nodes. It warns about nodes that cannot be read. The first pass
 // fails if no node can be read.
-func (r *outputReader) pass(c *client.Client) (err error) {
-	nodes := r.nodes
-	if len(nodes) == 0 {
-		if nodes, err = c.Names(client.Nodes); err != nil {
-			return err
-		}
+func (r *outputReader) pass(c *client.Client) error {
+	nodes, err := r.selectNodes(c)
+	if err != nil {
+		return err
 	}
 	var lines []nodeLine
 	var unread []error
@@ -118,6 +117,22 @@ func (r *outputReader) pass(c *client.Client) (err error) {
 		err = fmt.Errorf("no node can be read: %w", unread[0])
 	}
 	return errors.Join(err, r.print(lines)) // also after an error, because the cursors have moved
+}
+
+// selectNodes returns the nodes to read, spelled as the cluster spells them.
+func (r *outputReader) selectNodes(c *client.Client) ([]string, error) {
+	all, err := c.Names(client.Nodes)
+	if err != nil || len(r.nodes) == 0 {
+		return all, err
+	}
+	var selected []string
+	for _, name := range r.nodes {
+		if i := slices.IndexFunc(all, func(node string) bool { return strings.EqualFold(node, name) }); i >= 0 {
+			name = all[i] // otherwise opening it reports the error
+		}
+		selected = append(selected, name)
+	}
+	return selected, nil
 }
 
 // whyUnread describes an error that concerns only one node. It returns "" for any other error.

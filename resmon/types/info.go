@@ -82,7 +82,7 @@ func checkApplication(p Properties) error {
 	}
 	for _, e := range p.Texts("Environment") {
 		if name, _, ok := strings.Cut(e, "="); !ok || name == "" {
-			return fmt.Errorf("property Environment: %q is not of the form NAME=VALUE", e)
+			return fmt.Errorf(`property Environment: %q is not of the form NAME=VALUE; put a variable with a comma in double quotes: '"NO_PROXY=a,b"'`, e)
 		}
 	}
 	return nil
