@@ -270,6 +270,7 @@ func TestEvents(t *testing.T) {
 
 // payloads lists the events for which the specification defines payloads, by object type, flag and
 // name.
+//
 //go:embed testdata/payloads.txt
 var payloads string
 

@@ -178,7 +178,7 @@ func Runs(file string) ([]Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close() //nolint:errcheck // it is only read
+	defer f.Close()       //nolint:errcheck // it is only read
 	at := map[int64]int{} // keyed by start time, because process IDs are reused
 	var list []Run
 	lines := bufio.NewScanner(f)
