@@ -101,6 +101,7 @@ type fixedStatusEngine struct {
 func (e *fixedStatusEngine) ViewResource(*registry.Tx, string) (*failover.ResourceLive, error) {
 	return &failover.ResourceLive{At: e.at}, nil
 }
+
 func (e *fixedStatusEngine) ViewStatus(*registry.Tx, string) (*engine.Status, error) {
 	return e.status, nil
 }
