@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"slices"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
@@ -25,10 +26,14 @@ type ControlInfo struct {
 // Controls returns the control codes of a class of objects. Class 0 is the cluster.
 func Controls(class schema.Class) map[uint32]ControlInfo {
 	codes := make(map[uint32]ControlInfo)
-	for _, r := range append(commonControls(class), ownControls(class)...) {
+	for _, r := range controlRows(class) {
 		codes[r.code] = ControlInfo{r.name, r.all, r.emptyBuffer, r.exactBuffer}
 	}
 	return codes
+}
+
+func controlRows(class schema.Class) []controlRow {
+	return slices.Concat(commonControls(class), ownControls(class), maintenanceControls(class))
 }
 
 // ControlRequest is a control code with its target and input ([MS-CMRP] 3.1.4.3).
@@ -155,7 +160,7 @@ func newControlTable() *controlTable {
 	t := new(controlTable)
 	for class := range t.rows {
 		t.rows[class] = make(map[uint32]controlRow)
-		for _, r := range append(commonControls(schema.Class(class)), ownControls(schema.Class(class))...) {
+		for _, r := range controlRows(schema.Class(class)) {
 			t.rows[class][r.code] = r
 		}
 	}

@@ -302,6 +302,8 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 			list[i].Data = registry.EncodeDWord(schema.PersistentOffline)
 		case x.class == schema.ClassResource && a.Name == "ResourceSpecificStatus": // owned by the handler, but part of the lists that clients send back
 			list[i].Data = nil
+		case x.class == schema.ClassResource && a.Name == failover.ValueRepeatRetry:
+			err = x.checkRepeatRetry(a.Data)
 		case x.class == schema.ClassGroupSet && a.Name == schema.ValIsGlobal:
 			err = x.mayBeGlobal(x.tx, x.entry, property.Number(a.Data) != 0)
 		case x.class == schema.ClassNetwork && a.Name == schema.ValRole && a.Data != nil:
