@@ -95,13 +95,13 @@ func (x *controlOp) namesInMaintenance(class schema.Class) ([]string, error) {
 		return nil, err
 	}
 	names := []string{}
-	for i := range cat.list {
-		on, err := inMaintenance(x.tx, cat.list[i].key)
+	for e := range cat.entries() {
+		on, err := inMaintenance(x.tx, e.key)
 		if err != nil {
 			return nil, err
 		}
 		if on {
-			names = append(names, cat.list[i].name)
+			names = append(names, e.name)
 		}
 	}
 	slices.Sort(names)
