@@ -506,5 +506,20 @@ func (c *conn) acknowledge(h *header, t pduType, results []result, sec *secConte
 	finishPDU(pdu, len(token))
 	c.wmu.Lock()
 	defer c.wmu.Unlock()
+	if h.has(flagHeaderSign) {
+		c.signAllHeaders()
+	}
 	return c.write(pdu)
+}
+
+// signAllHeaders turns on header signing in the established security contexts, because it is agreed
+// for the whole connection ([MS-RPCE] 3.3.1.5.2.2). The caller holds wmu, so that only responses
+// after the acknowledgement are affected.
+func (c *conn) signAllHeaders() {
+	for _, sec := range c.security {
+		if sec.ctx != nil && !sec.headers {
+			sec.ctx.SignHeaders(true)
+			sec.headers = true
+		}
+	}
 }

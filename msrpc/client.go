@@ -26,7 +26,7 @@ type Client struct {
 	nc      net.Conn
 	sec     *secContext // protects calls; nil: none
 	maxXmit int
-	// headerSign is the header-signing flag of the last bind_ack or alter_context_resp.
+	// headerSign is set once a bind_ack or alter_context_resp has agreed to header signing.
 	headerSign bool
 	in         []byte // in[r:w] is received but not yet handled
 	r, w       int
@@ -174,8 +174,10 @@ func (c *Client) bind(t pduType, b *Bind) ([]Result, error) {
 		if done {
 			if sec != nil {
 				sec.ctx = b.Auth.Context()
-				sec.ctx.SignHeaders(c.headerSign)
 				c.sec = sec
+			}
+			if c.sec != nil { // an alter_context without a token can turn it on too
+				c.sec.ctx.SignHeaders(c.headerSign)
 			}
 			return results, err
 		}
@@ -207,7 +209,7 @@ func (c *Client) bindAnswer() ([]Result, []byte, error) {
 	}
 	c.maxXmit = int(h.order.u16(pdu[18:]))
 	c.Group = h.order.u32(pdu[20:])
-	c.headerSign = h.has(flagHeaderSign)
+	c.headerSign = c.headerSign || h.has(flagHeaderSign)
 	at := (26 + int(h.order.u16(pdu[24:])) + 3) &^ 3
 	if at+4 > tr.off || at+4+24*int(pdu[at]) > tr.off {
 		return nil, nil, errShort

@@ -128,8 +128,8 @@ type Context interface {
 	// protected PDUs.
 	SignatureSize(level Level) int
 	// SignHeaders sets whether header signing was negotiated ([MS-RPCE] 2.2.2.3,
-	// PFC_SUPPORT_HEADER_SIGN). It is called at most once, before the first PDU. Without header
-	// signing, which is the default, NTLM signs the whole PDU and Kerberos only the stub.
+	// PFC_SUPPORT_HEADER_SIGN). It must not be called while a PDU is being processed. Without
+	// header signing, which is the default, NTLM signs the whole PDU and Kerberos only the stub.
 	SignHeaders(agreed bool)
 	// Seal encrypts the stub in place and appends the signature over the whole PDU to sig, which
 	// may be pdu itself.
