@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// Every option of the grammar is used in one of clusctl's transcripts.
+// Every supported option of the grammar is used in one of clusctl's transcripts.
 func TestTranscriptsCoverAllOptions(t *testing.T) {
 	files, err := filepath.Glob("../../testdata/*.txtar")
 	if err != nil {
@@ -27,19 +27,25 @@ func TestTranscriptsCoverAllOptions(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, m := range command.FindAllStringSubmatch(string(text), -1) {
-			args := shellWord.FindAllString(strings.ReplaceAll(m[1], "'/", "/"), -1)
+			args := shellWord.FindAllString(m[1], -1)
+			for i := range args {
+				args[i] = strings.ReplaceAll(args[i], "'", "")
+			}
 			if !Matches(args) {
 				continue
 			}
-			x := &call{env: Env{SetHost: func(string) {}}, given: map[string]string{}}
-			if option := x.option(x.words(grammar(), args[1:])); option != nil {
-				called[x.noun.word+" /"+option.word] = true
+			c, parseErr := parse(args[1:])
+			if parseErr != nil {
+				continue
+			}
+			for _, s := range c.steps {
+				called[c.noun.word+" /"+s.option.word] = true
 			}
 		}
 	}
 	for _, noun := range grammar() {
 		for _, option := range noun.options {
-			if name := noun.word + " /" + option.word; !called[name] {
+			if name := noun.word + " /" + option.word; !called[name] && option.unsupported == "" {
 				t.Errorf("no transcript in testdata runs cluster %s", name)
 			}
 		}

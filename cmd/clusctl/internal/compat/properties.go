@@ -12,28 +12,13 @@ import (
 	"clusd/opnums/client"
 )
 
-func (x *call) common() error  { return x.properties(false) }
-func (x *call) private() error { return x.properties(true) }
+// private reports whether the step concerns private properties.
+func (s *step) private() bool { return s.option.word == privateWord }
 
-// properties sets or lists the common or private properties of an object. Without a name it lists
-// those of all objects.
-func (x *call) properties(private bool) error {
-	if x.value != "" { // as in /priv:A,B /usedefault
-		x.rest = append(x.rest, x.value)
-	}
-	if err := x.nodeInterface(); err != nil {
-		return err
-	}
-	if _, reset := x.given["usedefault"]; reset {
-		return x.named(func(o *client.Object) error { return x.useDefault(o, private) })
-	}
-	if len(x.rest) > 0 {
-		return x.named(func(o *client.Object) error { return x.set(o, private) })
-	}
-	return x.listProperties(private)
-}
-
-func (x *call) listProperties(private bool) (err error) {
+// listProperties lists the common or private properties of an object. Without a name it lists those
+// of all objects.
+func (x *call) listProperties() (err error) {
+	private := x.private()
 	class := map[*client.Class]string{
 		client.Clusters: "Cluster", client.Nodes: "Node", client.Groups: "Resource Group", client.Resources: "Resource", client.Types: "Resource Type",
 		client.Networks: "Network", client.Interfaces: "Network Interface",
@@ -77,19 +62,6 @@ func (x *call) listProperties(private bool) (err error) {
 	return nil
 }
 
-// nodeInterface resolves /node and /network to the name of an interface.
-func (x *call) nodeInterface() (err error) {
-	node, network := x.given["node"], x.given["network"]
-	if node == "" && network == "" {
-		return nil
-	}
-	if node == "" || network == "" || x.object != "" {
-		return exit.Usagef("This option requires the name of an interface, or /node and /network.")
-	}
-	x.object, err = x.c.NodeInterface(node, network)
-	return err
-}
-
 // letter returns cluster.exe's letter for a property's type, followed by R if the property is
 // read-only.
 func letter(p *client.Property) string {
@@ -114,67 +86,100 @@ func formatValue(p *client.Property) string {
 	return p.Text()
 }
 
-// typeNames maps cluster.exe's type names to those of the client.
-var typeNames = map[string]string{
-	"binary": "binary", "dword": "dword", "security": "security", "ularge": "qword",
-	"str": "string", "string": "string", "expandstr": "expand", "expandstring": "expand", "multistr": "list", "multistring": "list",
+// catalog describes the properties that a step may set.
+type catalog struct {
+	class    *client.Class
+	defined  []client.Property // by the class or resource type, without values
+	existing []client.Property // with values; empty for an object that is yet to be created
 }
 
-// set sets properties from NAME=VALUE[,VALUE...][:TYPE]. TYPE is ignored for properties that the
-// class or resource type defines.
-func (x *call) set(o *client.Object, private bool) error {
-	have, known, err := ops.KnownProperties(o)
+func catalogOf(o *client.Object) (*catalog, error) {
+	existing, extra, err := ops.KnownProperties(o)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	formats, err := o.Formats()
-	if err != nil {
-		return err
+	defined, err := o.Formats()
+	return &catalog{class: o.Class, defined: append(defined, extra...), existing: existing}, err
+}
+
+// lookup returns the common or private property of list that has the name, or nil.
+func lookup(list []client.Property, name string, private bool) *client.Property {
+	i := slices.IndexFunc(list, func(p client.Property) bool { return p.Private == private && strings.EqualFold(p.Name, name) })
+	if i < 0 {
+		return nil
 	}
+	return &list[i]
+}
+
+// target returns the property that an assignment sets, without a value. The assignment's format
+// decides the type only of a private property that the class or resource type does not define.
+func (k *catalog) target(a *assignment, private bool) (*client.Property, error) {
+	const descriptor = "Security Descriptor"
+	name := a.name
+	if a.permissions != nil && strings.EqualFold(name, "Security") && lookup(k.defined, descriptor, private) != nil {
+		name = descriptor // Security is the older name; clusd stores it, but it has no effect
+	}
+	all := slices.Concat(k.existing, k.defined)
+	known := lookup(all, name, private)
+	switch {
+	case private && a.format != "" && lookup(k.defined, name, private) == nil && (known == nil || !known.ReadOnly):
+		return ops.FindProperty(name+":"+a.format, nil)
+	case known == nil && private && lookup(all, name, false) != nil:
+		return nil, exit.Usagef("%s is a common property: use /properties.", name)
+	case known == nil && !private && lookup(all, name, true) != nil:
+		return nil, exit.Usagef("%s is a private property: use /privproperties.", name)
+	case known == nil && !private:
+		return nil, exit.Usagef("There is no common property %q. /properties lists them.", name)
+	case known == nil && !strings.Contains(name, ":"): // NAME:TYPE is clusctl's way to add one
+		return nil, exit.Usagef("There is no private property %q. To add one, name its format, as in %q.", name, name+"=VALUE:string")
+	}
+	return ops.FindProperty(name, slices.DeleteFunc(all, func(p client.Property) bool { return p.Private != private }))
+}
+
+// resolve converts the assignments of a step to properties, and records them in the catalog for
+// later assignments. A property without data resets to its default.
+func (k *catalog) resolve(x *call, s *step) ([]client.Property, error) {
 	var list []client.Property
-	for _, arg := range x.rest {
-		name, value, ok := strings.Cut(arg, "=")
-		if !ok {
-			return exit.Usagef("%q is not PROPERTY=VALUE.", arg)
+	for i := range s.assignments {
+		a := &s.assignments[i]
+		p, err := k.target(a, s.private())
+		if err != nil {
+			return nil, err
 		}
-		if i := strings.LastIndex(value, ":"); i >= 0 {
-			if kind, ok := typeNames[strings.ToLower(value[i+1:])]; ok {
-				value = value[:i]
-				if !slices.ContainsFunc(formats, func(p client.Property) bool { return strings.EqualFold(p.Name, name) }) {
-					name += ":" + kind
-				}
+		old := lookup(k.existing, p.Name, p.Private)
+		switch {
+		case a.reset:
+		case a.permissions != nil:
+			p.Data, err = changePermissions(x.context, p, old, a.permissions, k.class == client.Clusters && !p.Private)
+		default:
+			if err = setValue(p, a.value); err != nil {
+				err = exit.With(exit.Usage, err)
 			}
 		}
-		p, err := ops.FindProperty(name, append(have, known...))
 		if err != nil {
-			return err
+			return nil, err
 		}
-		p.Private = private
-		if err := p.SetText(value); err != nil {
-			return exit.With(exit.Usage, err)
+		if old != nil {
+			*old = *p
+		} else {
+			k.existing = append(k.existing, *p)
 		}
-		list = append(list, *p)
+		list = append(slices.DeleteFunc(list, func(q client.Property) bool { return strings.EqualFold(q.Name, p.Name) }), *p)
 	}
-	return o.SetProperties(list)
+	return list, nil
 }
 
-// useDefault resets properties to their defaults by setting them without data.
-func (x *call) useDefault(o *client.Object, private bool) error {
-	if len(x.rest) == 0 {
-		return exit.Usagef("/usedefault takes the names of properties.")
-	}
-	have, known, err := ops.KnownProperties(o)
-	if err != nil {
-		return err
-	}
-	var list []client.Property
-	for name := range strings.SplitSeq(strings.Join(x.rest, ","), ",") {
-		p, err := ops.FindProperty(name, append(have, known...))
+// setProperties carries out the step's assignments in one call.
+func (x *call) setProperties() error {
+	return x.named(func(o *client.Object) error {
+		k, err := catalogOf(o)
 		if err != nil {
 			return err
 		}
-		p.Private = private
-		list = append(list, *p)
-	}
-	return o.SetProperties(list)
+		list, err := k.resolve(x, x.step)
+		if err != nil {
+			return err
+		}
+		return o.SetProperties(list)
+	})
 }
