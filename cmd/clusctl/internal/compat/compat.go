@@ -63,10 +63,11 @@ type progress struct {
 func Run(ctx context.Context, env Env, args []string, out, errs io.Writer) int {
 	x := &call{env: env, out: out, errs: errs, context: ctx}
 	err := x.run(args)
+	code := report(err, errs)
 	if err != nil && x.done > 0 && x.done < len(x.steps) {
-		err = fmt.Errorf("%w\nThe error is from /%s. The options before it were carried out.", err, x.option.name())
+		fmt.Fprintf(errs, "The error is from /%s. The options before it were carried out.\n", x.option.name())
 	}
-	return report(err, errs)
+	return code
 }
 
 func (x *call) run(args []string) (err error) {
