@@ -140,7 +140,7 @@ func (a *app) ownCommands(class *client.Class) []*cobra.Command {
 	case client.Groups:
 		return []*cobra.Command{a.createGroupCommand(), a.ownersCommand(class)}
 	case client.Resources:
-		return []*cobra.Command{a.createResourceCommand(), a.ownersCommand(class)}
+		return []*cobra.Command{a.createResourceCommand(), a.resourceLogsCommand(), a.ownersCommand(class)}
 	case client.Types:
 		return []*cobra.Command{a.createTypeCommand(), a.ownersCommand(class)}
 	}

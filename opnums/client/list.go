@@ -113,7 +113,7 @@ func (c *Client) CreateResource(group, name, kind string) error {
 	return c.With(Groups, group, func(g *Object) error {
 		out, err := call[wire.CreateResourceOut](c, 9, &wire.CreateResourceIn{Group: wire.HGroup(g.h), ResourceName: name, ResourceType: kind})
 		if err != nil {
-			return fmt.Errorf("resource %q of type %q: %w", name, kind, err)
+			return fmt.Errorf("resource %q of type %q: %w", name, kind, c.ExplainType(kind, err))
 		}
 		c.release(Resources, ndr.Handle(out.Resource))
 		return nil
