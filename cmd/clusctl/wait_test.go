@@ -105,3 +105,20 @@ func TestRefusedWhileBusy(t *testing.T) {
 		}
 	}
 }
+
+// A resource that fails while it stops leaves its group Failed. rm then asks again, a few times.
+func TestRemoveFailsWhileStopping(t *testing.T) {
+	for needed, code := range map[int]int{2: 0, 100: exit.Failure} {
+		s := &server{}
+		s.answers = []any{whyAnswer(`{"detail":{}}`), func() wire.GetGroupStateOut {
+			if s.count("ApiOfflineGroup") < needed {
+				return wire.GetGroupStateOut{State: failed}
+			}
+			return wire.GetGroupStateOut{State: isOffline}
+		}}
+		_, err := clusctl(t, s.start(t), "group", "rm", "Shop", "--resources", "--yes")
+		if exit.Code(err) != code || (s.count("ApiDeleteGroup") == 1) != (code == 0) {
+			t.Errorf("offline after %d requests: %v\n%s", needed, err, s.calls())
+		}
+	}
+}

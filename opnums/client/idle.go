@@ -2,6 +2,7 @@ package client
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 )
@@ -74,3 +75,45 @@ func (o *Object) busy() (bool, error) {
 	answer, err := o.Why()
 	return answer != nil && answer.Detail != nil && answer.Detail.Busy, err
 }
+
+// stop takes a group offline and waits for that. A resource that fails while it stops leaves the
+// group Failed, which another request clears.
+func (o *Object) stop() error {
+	const maxRequests = 3
+	deadline := time.Now().Add(offlineTimeout)
+	for range maxRequests {
+		if err := o.WhenIdle(time.Until(deadline), o.Offline); err != nil && !errors.Is(err, Pending) {
+			return err
+		}
+		for ; ; time.Sleep(idlePollInterval) {
+			state, err := o.settledState()
+			if err != nil || state == "Offline" {
+				return err
+			}
+			if state == "Failed" {
+				break
+			}
+			if time.Now().After(deadline) {
+				return fmt.Errorf("it is still %s after %s, so nothing was deleted", state, offlineTimeout)
+			}
+		}
+	}
+	return errors.New("it has failed to stop, so nothing was deleted: clusctl why gives the cause")
+}
+
+// settledState returns the state of a group, with Pending in place of Failed while the cluster is
+// still working on it.
+func (o *Object) settledState() (string, error) {
+	state, _, err := o.State()
+	if err != nil || state != "Failed" {
+		return state, err
+	}
+	busy, err := o.busy()
+	if busy {
+		state = "Pending"
+	}
+	return state, err
+}
+
+// offlineTimeout is how long DeleteWhole waits for resources to stop.
+const offlineTimeout = 5 * time.Minute

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 	"unicode/utf16"
 
 	"clusd/msrpc/ndr"
@@ -418,20 +417,8 @@ func (c *Client) DeleteWhole(group *Object) error {
 	if err != nil {
 		return err
 	}
-	if err := group.WhenIdle(offlineTimeout, group.Offline); err != nil && !errors.Is(err, Pending) {
+	if err := group.stop(); err != nil {
 		return err
-	}
-	for until := time.Now().Add(offlineTimeout); ; time.Sleep(offlineTimeout / 3000) {
-		state, _, err := group.State()
-		if err != nil {
-			return err
-		}
-		if state == "Offline" {
-			break
-		}
-		if time.Now().After(until) {
-			return fmt.Errorf("it is still %s after %s, so nothing was deleted", state, offlineTimeout)
-		}
 	}
 	for {
 		members, err := group.Members()
@@ -454,9 +441,6 @@ func (c *Client) DeleteWhole(group *Object) error {
 		}
 	}
 }
-
-// offlineTimeout is how long DeleteWhole waits for resources to stop.
-const offlineTimeout = 5 * time.Minute
 
 // CancelMove cancels the group's pending move.
 func (o *Object) CancelMove() error {
