@@ -23,7 +23,7 @@ func (a *app) clusterCommand() *cobra.Command {
 	cmd.AddCommand(
 		a.shows(show, func(c *client.Client, _ []string) (view, error) { return properties(c.Cluster()) }),
 		a.setCommand(client.Clusters, "Set properties of the cluster, all or none"),
-		a.timingCommand(), a.renameClusterCommand(), a.accessCommand(), a.shutdownCommand(),
+		a.timingCommand(), a.maintenanceCommand(client.Clusters), a.renameClusterCommand(), a.accessCommand(), a.shutdownCommand(),
 	)
 	return cmd
 }

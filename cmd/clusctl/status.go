@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -19,17 +20,18 @@ import (
 
 // report is the result of the status command.
 type report struct {
-	Cluster  string              `json:"cluster"`
-	Node     string              `json:"node"`              // the node that answered
-	Version  string              `json:"version"`           // the Windows version that the cluster reports
-	Program  string              `json:"program,omitempty"` // the version of clusd on Node
-	Well     bool                `json:"well"`
-	Problems []string            `json:"problems"`
-	Notes    []string            `json:"notes,omitempty"` // harmless unless something else fails
-	Timing   *clusterTiming      `json:"timing,omitempty"`
-	Survives []survives          `json:"survives"`
-	Tables   map[string][]object `json:"objects"`
-	Failures []failedResource    `json:"failures,omitempty"` // of the first maxProblems groups
+	Cluster     string              `json:"cluster"`
+	Node        string              `json:"node"`              // the node that answered
+	Version     string              `json:"version"`           // the Windows version that the cluster reports
+	Program     string              `json:"program,omitempty"` // the version of clusd on Node
+	Well        bool                `json:"well"`
+	Problems    []string            `json:"problems"`
+	Notes       []string            `json:"notes,omitempty"` // harmless unless something else fails
+	Timing      *clusterTiming      `json:"timing,omitempty"`
+	Survives    []survives          `json:"survives"`
+	Tables      map[string][]object `json:"objects"`
+	Maintenance client.Maintenance  `json:"maintenance,omitzero"`
+	Failures    []failedResource    `json:"failures,omitempty"` // of the first maxProblems groups
 }
 
 // Limits that keep the report on one screen. -o wide ignores them.
@@ -107,6 +109,10 @@ func readStatus(c *client.Client) (*report, error) {
 	}
 	r.Version = fmt.Sprintf("%d.%d.%d", v.MajorVersion, v.MinorVersion, v.BuildNumber)
 	r.Timing, _ = readTiming(c) // omitted if the server has no valid heartbeat properties
+	if r.Maintenance, err = c.InMaintenance(); err != nil {
+		return nil, err
+	}
+	r.Problems = append(r.Problems, maintenanceProblems(r.Maintenance)...)
 	for _, class := range examined {
 		if class == client.Groups {
 			err = r.groups(c)
@@ -124,6 +130,41 @@ func readStatus(c *client.Client) (*report, error) {
 	}
 	r.Well = len(r.Problems) == 0
 	return r, err
+}
+
+// maintenanceProblems returns a line for the cluster, the groups and the resources that are in
+// maintenance mode. The mode counts as a problem, because it is easy to forget.
+func maintenanceProblems(m client.Maintenance) (list []string) {
+	if m.Cluster {
+		list = append(list, "the cluster is in maintenance mode, so nothing is checked, restarted or moved: end it with clusctl cluster maintenance off")
+	}
+	add := func(noun string, names []string) {
+		switch len(names) {
+		case 0:
+		case 1:
+			list = append(list, fmt.Sprintf("%s %q is in maintenance mode, so it is not checked or restarted: end it with clusctl %[1]s maintenance %[3]s off",
+				noun, names[0], shellQuote(names[0])))
+		default:
+			list = append(list, fmt.Sprintf("%ss %s are in maintenance mode, so they are not checked or restarted: end it with clusctl %[1]s maintenance NAME off",
+				noun, firstNames(names)))
+		}
+	}
+	add(client.Groups.Noun, m.Groups)
+	add(client.Resources.Noun, m.Resources)
+	return list
+}
+
+// firstNames quotes the first names of a list, and counts the others.
+func firstNames(names []string) string {
+	const maxNamed = 10
+	var quoted []string
+	for _, name := range names[:min(len(names), maxNamed)] {
+		quoted = append(quoted, strconv.Quote(name))
+	}
+	if len(names) > maxNamed {
+		return fmt.Sprintf("%s and %d more", strings.Join(quoted, ", "), len(names)-maxNamed)
+	}
+	return strings.Join(quoted, ", ")
 }
 
 // noteUnsuspendable adds one note for all groups that a short outage would kill.

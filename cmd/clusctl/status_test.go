@@ -65,3 +65,26 @@ func TestUnsuspendableNote(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+// status and top name what is in maintenance mode.
+func TestMaintenanceShown(t *testing.T) {
+	m := client.Maintenance{Cluster: true, Groups: []string{"My Shop"}, Resources: strings.Fields("a b c d e f g h i j k web")}
+	problems := strings.Join(maintenanceProblems(m), "\n")
+	var top strings.Builder
+	(&load{maintenance: m, nodes: &table{}, groups: []topGroup{
+		{name: "My Shop", state: "Online", resources: []client.ResourceInfo{{Name: "web", State: 2}, {Name: "db", State: 2}}},
+	}}).text(&screen{Writer: &top}, 0)
+	for text, wanted := range map[string][]string{
+		problems:     {"clusctl cluster maintenance off", "clusctl group maintenance 'My Shop' off", `resources "a", "b", `, `"j" and 2 more are in maintenance mode`},
+		top.String(): {", in maintenance mode\n", "My Shop*", "web+* db+\n"},
+	} {
+		for _, want := range wanted {
+			if !strings.Contains(text, want) {
+				t.Errorf("no %q in\n%s", want, text)
+			}
+		}
+	}
+	if list := maintenanceProblems(client.Maintenance{}); list != nil {
+		t.Errorf("problems without maintenance: %q", list)
+	}
+}

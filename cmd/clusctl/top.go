@@ -120,6 +120,7 @@ type load struct {
 	at            time.Time
 	nodes         *table
 	groups        []topGroup
+	maintenance   client.Maintenance
 	count         map[string]int // resources by state
 }
 
@@ -132,6 +133,9 @@ func readLoad(c *client.Client) (*load, error) {
 	l := &load{at: time.Now(), count: map[string]int{}}
 	var err error
 	if l.cluster, l.node, err = c.ClusterName(); err != nil {
+		return nil, err
+	}
+	if l.maintenance, err = c.InMaintenance(); err != nil {
 		return nil, err
 	}
 	groups, err := c.GroupList()
@@ -187,6 +191,9 @@ func (l *load) text(s *screen, lines int) {
 		counts = []string{"none"}
 	}
 	title := fmt.Sprintf("Cluster %s at %s, %s", printable.String(l.cluster), printable.String(l.node), l.at.Format("15:04:05"))
+	if l.maintenance.Cluster {
+		title += ", in maintenance mode"
+	}
 	if s.colours {
 		title = paint(bold, title)
 	}
@@ -202,16 +209,24 @@ func (l *load) text(s *screen, lines int) {
 		}
 		var parts []string
 		for _, r := range g.resources {
-			parts = append(parts, r.Name+mark(client.Resources.StateName(r.State)))
+			parts = append(parts, r.Name+mark(client.Resources.StateName(r.State))+maintenanceMark(l.maintenance.Resources, r.Name))
 		}
-		t.add(g.name, g.state, g.owner, strings.Join(parts, " "))
+		t.add(g.name+maintenanceMark(l.maintenance.Groups, g.name), g.state, g.owner, strings.Join(parts, " "))
 	}
 	t.text(s, false)
 	fmt.Fprintf(s, "\n%s\n", legend)
 }
 
-// legend explains the marks after the names of resources.
-const legend = "+ online   - offline   ! failed   ~ pending"
+// legend explains the marks after names.
+const legend = "+ online   - offline   ! failed   ~ pending   * in maintenance mode"
+
+// maintenanceMark returns the mark of maintenance mode if name is in the list, and otherwise "".
+func maintenanceMark(list []string, name string) string {
+	if slices.Contains(list, name) {
+		return "*"
+	}
+	return ""
+}
 
 // mark returns the character that shows a resource's state after its name.
 func mark(state string) string {

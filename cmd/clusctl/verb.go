@@ -222,10 +222,6 @@ func resourceVerbs() []verb {
 			do: ops.WithOther(win32.ErrObjectAlreadyExists, client.Nodes, (*client.Object).AddOwner),
 		},
 		{use: "rm-owner NAME NODE", short: "Remove a node from the possible owners", args: []string{"NODE"}, classes: []*client.Class{client.Nodes}, do: ops.Repeatable(win32.ErrClusterNodeNotFound, removeOwner)},
-		{
-			use: "maintenance NAME on|off", short: "Suspend or resume the monitoring of a disk", args: []string{"on|off"},
-			do: maintenance, forecast: inMaintenance,
-		},
 	}
 }
 
@@ -287,24 +283,6 @@ func survival(function uint32) func(c *client.Client, o *client.Object) (view, e
 		}
 		return &document{map[string]bool{"survives": ok}, "", func(s *screen, _ bool) { fmt.Fprintln(s, text) }}, err
 	}
-}
-
-func maintenance(_ *client.Client, o *client.Object, args []string) error {
-	switch args[0] {
-	case "on", "off":
-		return o.Maintenance(args[0] == "on")
-	}
-	return exit.Usagef("maintenance is on or off, not %q", args[0])
-}
-
-// inMaintenance shows the current maintenance mode.
-func inMaintenance(_ *client.Client, o *client.Object) (view, error) {
-	on, err := o.InMaintenance()
-	text := "It is not in maintenance now."
-	if on {
-		text = "It is in maintenance now."
-	}
-	return &document{map[string]bool{"maintenance": on}, "", func(s *screen, _ bool) { fmt.Fprintln(s, text) }}, err
 }
 
 // verbFlags holds the flags of a verb. Not every verb has all of them.
