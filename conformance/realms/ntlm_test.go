@@ -36,7 +36,7 @@ func (w *world) ntlmRefused(user, secret, why string) {
 // those of local accounts are not.
 func (w *world) ntlmUsers() {
 	out, err := w.try("", w.program("clusd"), "domain", "check", "--config", w.config)
-	if err != nil || !strings.Contains(out, "ok     controller "+kdcAddr) {
+	if err != nil || !strings.Contains(out, "ok     controller "+kdcAddr+` ("DC")`) {
 		w.t.Errorf("clusd domain check: %v\n%s", err, out)
 	}
 	w.ntlmServed(`CORP\`+domainAdmin, adminPass)

@@ -13,17 +13,19 @@ const (
 	netrLogonSamLogonEx      = 39
 	workstationSecureChannel = 2 // NETLOGON_SECURE_CHANNEL_TYPE
 	logonNetwork             = 2 // NETLOGON_LOGON_INFO_CLASS
+	logonNetworkTransitive   = 6 // the same, and passed on through more than one trust
 	validationSamInfo4       = 6 // NETLOGON_VALIDATION_INFO_CLASS; the session key has no extra encryption
 )
 
 // Negotiable options, [MS-NRPC] 3.1.4.2. A controller that lacks a required option is refused.
 const (
-	optionSecureRPC = 1 << 30 // Y
-	optionAES       = 1 << 24 // W
-	optionStrongKey = 1 << 14 // O
-	optionInfo4     = 1 << 6  // G
-	requiredOptions = optionSecureRPC | optionAES
-	offeredOptions  = requiredOptions | optionStrongKey | optionInfo4
+	optionSecureRPC  = 1 << 30 // Y
+	optionAES        = 1 << 24 // W
+	optionTransitive = 1 << 15 // P
+	optionStrongKey  = 1 << 14 // O
+	optionInfo4      = 1 << 6  // G
+	requiredOptions  = optionSecureRPC | optionAES
+	offeredOptions   = requiredOptions | optionTransitive | optionStrongKey | optionInfo4
 )
 
 type challengeIn struct {
@@ -83,7 +85,7 @@ type unicodeString struct {
 
 type byteString struct {
 	Length, Room uint16
-	Octets       []byte `ndr:"unique,size=Size,len=Count"`
+	Bytes        []byte `ndr:"unique,size=Size,len=Count"`
 	Size, Count  uint32 `ndr:"-"`
 }
 
@@ -95,8 +97,11 @@ func newUnicode(s string) unicodeString {
 
 func newByteString(b []byte) byteString {
 	n := uint16(len(b))
-	return byteString{Length: n, Room: n, Octets: b, Size: uint32(n), Count: uint32(n)}
+	return byteString{Length: n, Room: n, Bytes: b, Size: uint32(n), Count: uint32(n)}
 }
+
+// statusInvalidComputerName means that a request does not name the controller ([MS-NRPC] 3.5.4.1).
+const statusInvalidComputerName = 0xc0000122
 
 // reasons maps the NTSTATUS codes with which a controller refuses a user ([MS-ERREF] 2.3.1). Any
 // other code is treated as a failure of the channel.
@@ -110,10 +115,14 @@ var reasons = map[uint32]auth.Reason{
 	0xc0000070: "logon is not allowed from this workstation",
 	0xc0000071: "the password has expired",
 	0xc0000072: auth.ReasonDisabled,
+	0xc00000df: "the controller does not know the client's domain",
 	0xc000015b: "the domain does not grant this kind of logon",
+	0xc000018c: "the trust between this domain and the client's is broken",
 	0xc0000193: "the account has expired",
 	0xc0000199: "a machine account may not log on",
 	0xc0000224: "the password must be changed first",
 	0xc0000234: "the account is locked out",
+	0xc00002fa: "the account must log on with a smart card",
 	0xc0000413: "the domain does not allow the user to log on to this machine",
+	0xc0000418: "the domain's policy blocks NTLM; use Kerberos",
 }

@@ -12,8 +12,8 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/oiweiwei/go-msrpc/midl/uuid"
@@ -159,18 +159,37 @@ func (d *Domain) connect(ctx context.Context) error {
 
 // Check opens and closes a secure channel to one controller.
 func (d *Domain) Check(ctx context.Context, host string) error {
+	_, err := d.CheckName(ctx, host)
+	return err
+}
+
+// CheckName is Check, and also returns the name by which requests address the controller.
+func (d *Domain) CheckName(ctx context.Context, host string) (string, error) {
 	c, err := d.cfg.connect(ctx, host)
 	if err != nil {
-		return err
+		return "", err
 	}
-	return c.Close()
+	return c.server, c.Close()
 }
 
 // channel is a secure-channel connection to one controller.
 type channel struct {
 	*msrpc.Client
-	cfg    *Config
-	server string
+	cfg     *Config
+	server  string // the controller's name
+	options uint32 // those that the controller has granted
+}
+
+// handle returns the controller's name as requests carry it, [MS-NRPC] 3.5.4.1.
+func (c *channel) handle() *string {
+	name := `\\` + c.server
+	return &name
+}
+
+// wrongName explains statusInvalidComputerName.
+func (c *channel) wrongName() error {
+	return fmt.Errorf("it does not accept %s as its name (status 0x%08x): put its own host name into auth.domain_controllers, not an address or alias",
+		c.server, uint32(statusInvalidComputerName))
 }
 
 var logonInterface = msrpc.SyntaxID{ID: *uuid.MustParse("12345678-1234-abcd-ef00-01234567cffb"), Major: 1}
@@ -186,8 +205,8 @@ func (cfg *Config) connect(ctx context.Context, host string) (*channel, error) {
 	if err != nil {
 		return nil, fmt.Errorf("look up the Netlogon port: %w", err)
 	}
-	c := &channel{cfg: cfg, server: `\\` + host}
 	addr := net.JoinHostPort(host, fmt.Sprint(port))
+	c := &channel{cfg: cfg, server: serverName(ctx, host, addr)}
 	if c.Client, err = msrpc.Dial(ctx, addr); err != nil {
 		return nil, err
 	}
@@ -206,6 +225,27 @@ func (cfg *Config) connect(ctx context.Context, host string) (*channel, error) {
 		return nil, errors.Join(err, c.Close())
 	}
 	return c, nil
+}
+
+// serverName returns the name of the controller host, whose Netlogon endpoint is addr. Windows
+// refuses an address in place of its name, so a controller that is given by address is asked for
+// it. A false answer is harmless, because the secure channel authenticates the controller. Without
+// an answer the address is used, which Samba accepts.
+func serverName(ctx context.Context, host, addr string) string {
+	if _, err := netip.ParseAddr(host); err != nil {
+		return host
+	}
+	client, err := msrpc.Dial(ctx, addr)
+	if err != nil {
+		return host
+	}
+	c, probe := &channel{Client: client}, &auth.NameProbe{}
+	err = c.bind(ctx, &msrpc.Bind{Auth: probe, AuthType: auth.TypeNTLM, Level: auth.LevelPrivacy})
+	_ = c.Close() // the handshake is abandoned
+	if !errors.Is(err, auth.ErrProbeDone) {
+		return host
+	}
+	return probe.Name
 }
 
 func (c *channel) bind(ctx context.Context, b *msrpc.Bind) error {
@@ -248,7 +288,7 @@ func (c *channel) authenticate(ctx context.Context, secret [16]byte) (key auth.N
 	if err = c.bind(ctx, &msrpc.Bind{}); err != nil {
 		return key, err
 	}
-	ask := challengeIn{Server: &c.server, Computer: c.cfg.Computer}
+	ask := challengeIn{Server: c.handle(), Computer: c.cfg.Computer}
 	rand.Read(ask.Challenge[:])
 	var theirs challengeOut
 	if _, err = c.call(ctx, netrServerReqChallenge, &ask, &theirs); err != nil {
@@ -257,7 +297,7 @@ func (c *channel) authenticate(ctx context.Context, secret [16]byte) (key auth.N
 	key = auth.NewNetlogonKey(secret, ask.Challenge, theirs.Challenge)
 	var proof authenticateOut
 	_, err = c.call(ctx, netrServerAuthenticate3, &authenticateIn{
-		Server: &c.server, Account: c.cfg.Computer + "$", Kind: workstationSecureChannel, Computer: c.cfg.Computer,
+		Server: c.handle(), Account: c.cfg.Computer + "$", Kind: workstationSecureChannel, Computer: c.cfg.Computer,
 		Credential: key.Credential(ask.Challenge), Options: offeredOptions,
 	}, &proof)
 	if err != nil {
@@ -265,6 +305,8 @@ func (c *channel) authenticate(ctx context.Context, secret [16]byte) (key auth.N
 	}
 	expected := key.Credential(theirs.Challenge)
 	switch {
+	case theirs.Status == statusInvalidComputerName || proof.Status == statusInvalidComputerName:
+		return key, c.wrongName()
 	case theirs.Status != 0 || proof.Status != 0:
 		return key, fmt.Errorf("it refuses the machine account %s$ (status 0x%08x): the password in the keytab differs from the domain's, or the account does not exist",
 			c.cfg.Computer, theirs.Status|proof.Status)
@@ -273,6 +315,7 @@ func (c *channel) authenticate(ctx context.Context, secret [16]byte) (key auth.N
 	case proof.Options&requiredOptions != requiredOptions:
 		return key, errors.New("it does not support AES")
 	}
+	c.options = proof.Options
 	return key, nil
 }
 
@@ -283,11 +326,15 @@ func (c *channel) logon(ctx context.Context, l *auth.NetworkLogon) (*auth.Identi
 		Domain: newUnicode(l.Domain), Control: machinesToo, User: newUnicode(l.User), Workstation: newUnicode(l.Workstation),
 		Challenge: l.Challenge, NT: newByteString(l.NT), LM: newByteString(l.LM),
 	}
+	level := uint16(logonNetwork)
+	if c.options&optionTransitive != 0 {
+		level = logonNetworkTransitive
+	}
 	stub, err := c.call(ctx, netrLogonSamLogonEx, &logonIn{
-		Server: &c.server, Computer: &c.cfg.Computer, Level: logonNetwork, Union: logonNetwork, Logon: info, Validation: validationSamInfo4,
+		Server: c.handle(), Computer: &c.cfg.Computer, Level: level, Union: level, Logon: info, Validation: validationSamInfo4,
 	}, nil)
 	if err != nil {
-		return nil, [16]byte{}, fmt.Errorf("controller %s: %w", strings.TrimPrefix(c.server, `\\`), err)
+		return nil, [16]byte{}, fmt.Errorf("controller %s: %w", c.server, err)
 	}
 	return c.verdict(stub)
 }
@@ -302,6 +349,9 @@ func (c *channel) verdict(stub []byte) (*auth.Identity, [16]byte, error) {
 	status := binary.LittleEndian.Uint32(stub[len(stub)-4:])
 	if reason, ok := reasons[status]; ok {
 		return nil, [16]byte{}, reason
+	}
+	if status == statusInvalidComputerName {
+		return nil, [16]byte{}, fmt.Errorf("controller %s: %w", c.server, c.wrongName())
 	}
 	if status != 0 || binary.LittleEndian.Uint32(stub[4:]) == 0 {
 		return nil, [16]byte{}, fmt.Errorf("the controller returned no logon decision, status 0x%08x", status)
