@@ -24,8 +24,8 @@ func keytabCommand() *cobra.Command {
 		Long: `Check the Kerberos setup. The command lists the services, key types and key
 versions in the keytab (auth.keytab), and reports missing names of this node and
 its cluster. It checks these names in DNS, that the clock is within five minutes
-of the domain controller's, and that the controller has the same keys. The exit
-code is 6 if a check fails.`,
+of the domain controller's, and that the controller has the same keys for each
+account. The exit code is 6 if a check fails.`,
 		Args: noArgs,
 	}
 	path := configFlag(check.Flags())

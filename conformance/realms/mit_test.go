@@ -80,7 +80,24 @@ func TestMITRealm(t *testing.T) {
 	if err != nil || !strings.Contains(out, "ok     MSServerClusterMgmtAPI/CLUS1\n") { // the cluster name comes from the node
 		t.Errorf("clusd keytab check: %v\n%s", err, out)
 	}
+	w.preferredSHA2()
 	w.noSecrets("node.log")
+}
+
+// preferredSHA2 checks a principal whose first key is of RFC 8009, the default of some KDCs. The log
+// must name the type, and the command that it suggests must help.
+func (w *world) preferredSHA2() {
+	const service = "MSServerClusterMgmtAPI/" + aliasHost
+	w.kdc("kadmin.local", "-q", "addprinc -randkey "+service)
+	w.kdc("kadmin.local", "-q", "ktadd -k "+w.path(keytabName)+" -e aes256-cts-hmac-sha384-192:normal,aes256-cts:normal "+service)
+	w.refused(w.ticket(mitUser, password), aliasHost, "seal,krb5")
+	w.logged("it is encrypted with aes256-cts-hmac-sha384-192, which is not supported")
+	advice := regexp.MustCompile(`\(MIT: (ktadd [^)]+)\)`).FindStringSubmatch(w.tail("node.log"))
+	if advice == nil {
+		w.t.Fatal("the log suggests no command")
+	}
+	w.kdc("kadmin.local", "-q", advice[1]+" -k "+w.path(keytabName)+" "+service)
+	w.servedAt(w.ticket(mitUser, password), aliasHost, "seal,krb5")
 }
 
 // noSecrets checks that a log contains neither an account's password nor its NT hash.

@@ -35,6 +35,16 @@ func (e *KeytabEntry) MachineAccount() bool {
 // ETypeName returns the name of the encryption type, or its number.
 func (e *KeytabEntry) ETypeName() string { return etypeName(e.EType) }
 
+// Supported reports whether the acceptor can decrypt tickets of the entry's encryption type.
+func (e *KeytabEntry) Supported() bool { return etypeNames[e.EType] != "" }
+
+// RFC8009 reports whether the entry is an AES key with SHA-2. These are not supported, and a KDC
+// that creates them usually prefers them.
+func (e *KeytabEntry) RFC8009() bool { return e.EType == etypeAES128SHA2 || e.EType == etypeAES256SHA2 }
+
+// KeyAdvice says how to give a principal keys that the acceptor supports.
+const KeyAdvice = "give the principal only AES keys with SHA-1 (MIT: ktadd -e aes256-cts-hmac-sha1-96:normal,aes128-cts-hmac-sha1-96:normal)"
+
 // NTHash returns the key of an rc4-hmac entry, which is the NT hash of the account's password.
 func (e *KeytabEntry) NTHash() (hash [16]byte, ok bool) {
 	if e.EType != etypeRC4 || len(e.key.value) != len(hash) {
@@ -166,6 +176,9 @@ func parseKeytabEntry(b []byte) (e KeytabEntry, err error) {
 // serves allows follow: an account has one key for all its names, and Windows' ktpass writes only
 // one name, possibly into a keytab that also holds the machine's keys.
 func (k *Keytab) find(r *apRequest, serves func(parts []string) bool) (keys []krbKey, wrong error) {
+	if etypeNames[r.ticket.etype] == "" {
+		return nil, fmt.Errorf("it is encrypted with %s, which is not supported: %s", etypeName(r.ticket.etype), KeyAdvice)
+	}
 	var others []krbKey
 	named, typed, old := false, false, true
 	for _, e := range k.Entries() {

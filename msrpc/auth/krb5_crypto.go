@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -11,9 +12,11 @@ import (
 
 // Encryption types, RFC 3961 8.3.
 const (
-	etypeAES128 int32 = 17 // aes128-cts-hmac-sha1-96, RFC 3962
-	etypeAES256 int32 = 18 // aes256-cts-hmac-sha1-96
-	etypeRC4    int32 = 23 // rc4-hmac, RFC 4757
+	etypeAES128     int32 = 17 // aes128-cts-hmac-sha1-96, RFC 3962
+	etypeAES256     int32 = 18 // aes256-cts-hmac-sha1-96
+	etypeAES128SHA2 int32 = 19 // RFC 8009; not supported
+	etypeAES256SHA2 int32 = 20
+	etypeRC4        int32 = 23 // rc4-hmac, RFC 4757
 )
 
 // etypeNames maps the supported encryption types to the names that MIT and Heimdal print.
@@ -21,12 +24,15 @@ var etypeNames = map[int32]string{
 	etypeAES128: "aes128-cts-hmac-sha1-96", etypeAES256: "aes256-cts-hmac-sha1-96", etypeRC4: "rc4-hmac",
 }
 
+// otherETypeNames names the unsupported encryption types that current KDCs use.
+var otherETypeNames = map[int32]string{
+	etypeAES128SHA2: "aes128-cts-hmac-sha256-128", etypeAES256SHA2: "aes256-cts-hmac-sha384-192",
+	25: "camellia128-cts-cmac", 26: "camellia256-cts-cmac",
+}
+
 // etypeName returns the name of an encryption type, or its number.
 func etypeName(id int32) string {
-	if name, ok := etypeNames[id]; ok {
-		return name
-	}
-	return fmt.Sprintf("encryption type %d", id)
+	return cmp.Or(etypeNames[id], otherETypeNames[id], fmt.Sprintf("encryption type %d", id))
 }
 
 // Key usages, RFC 4120 7.5.1 and RFC 4121 2.

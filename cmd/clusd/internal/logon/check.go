@@ -13,21 +13,19 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/oiweiwei/gokrb5.fork/v9/client"
-	krbconfig "github.com/oiweiwei/gokrb5.fork/v9/config"
 	"github.com/oiweiwei/gokrb5.fork/v9/keytab"
-	"github.com/oiweiwei/gokrb5.fork/v9/krberror"
 
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
+	"clusd/internal/kdc"
 	"clusd/msrpc/auth"
 )
 
 // CheckKeytab prints what is right and wrong in the Kerberos setup, and returns an error if
-// anything is wrong. names holds the node's name and, if known, the cluster's. If kdc is "", the
+// anything is wrong. names holds the node's name and, if known, the cluster's. If controller is "", the
 // domain controller is looked up in DNS.
-func CheckKeytab(ctx context.Context, c *config.Config, out io.Writer, names []string, kdc string) error {
-	k := keytabCheck{setupCheck: setupCheck{c: c, out: out}, names: names, kdc: kdc, lookup: net.DefaultResolver.LookupHost}
+func CheckKeytab(ctx context.Context, c *config.Config, out io.Writer, names []string, controller string) error {
+	k := keytabCheck{setupCheck: setupCheck{c: c, out: out}, names: names, kdc: controller, lookup: net.DefaultResolver.LookupHost}
 	return k.run(ctx)
 }
 
@@ -71,6 +69,7 @@ func (k *keytabCheck) run(ctx context.Context) error {
 		return err
 	}
 	realms := k.services(entries)
+	k.keyTypes(entries)
 	k.dns(ctx)
 	for _, realm := range realms {
 		host := k.controller(ctx, realm)
@@ -79,7 +78,7 @@ func (k *keytabCheck) run(ctx context.Context) error {
 			continue
 		}
 		if k.clock(ctx, host, realm) {
-			k.login(host, slices.DeleteFunc(slices.Clone(entries), func(e auth.KeytabEntry) bool { return e.Realm != realm }))
+			k.compareKeys(ctx, host, slices.DeleteFunc(slices.Clone(entries), func(e auth.KeytabEntry) bool { return e.Realm != realm }))
 		}
 	}
 	return k.result()
@@ -144,6 +143,36 @@ func (k *keytabCheck) services(entries []auth.KeytabEntry) (realms []string) {
 	return realms
 }
 
+// servedPrincipals returns the newest keys of each principal that the node accepts tickets for.
+func servedPrincipals(entries []auth.KeytabEntry) (principals [][]auth.KeytabEntry) {
+	for _, e := range entries {
+		if !e.MachineAccount() && (len(e.Parts) < 2 || !strings.EqualFold(e.Parts[0], auth.ClassCluster) && !strings.EqualFold(e.Parts[0], auth.ClassHost)) {
+			continue
+		}
+		switch i := slices.IndexFunc(principals, func(keys []auth.KeytabEntry) bool { return keys[0].Principal() == e.Principal() }); {
+		case i < 0:
+			principals = append(principals, []auth.KeytabEntry{e})
+		case e.Version > principals[i][0].Version:
+			principals[i] = []auth.KeytabEntry{e}
+		case e.Version == principals[i][0].Version:
+			principals[i] = append(principals[i], e)
+		}
+	}
+	return principals
+}
+
+// keyTypes reports the principals for which a KDC issues tickets that the node cannot decrypt.
+func (k *keytabCheck) keyTypes(entries []auth.KeytabEntry) {
+	for _, keys := range servedPrincipals(entries) {
+		i := slices.IndexFunc(keys, func(e auth.KeytabEntry) bool { return e.RFC8009() })
+		if i < 0 && slices.ContainsFunc(keys, func(e auth.KeytabEntry) bool { return e.Supported() }) {
+			continue
+		}
+		e := &keys[max(i, 0)]
+		k.report(false, "%s has a key of %s, and tickets under it are refused: %s", e.Principal(), e.ETypeName(), auth.KeyAdvice)
+	}
+}
+
 // dns checks how the names of the node and the cluster resolve.
 func (k *keytabCheck) dns(ctx context.Context) {
 	for i, name := range k.names {
@@ -189,7 +218,7 @@ func (k *keytabCheck) clock(ctx context.Context, host, realm string) (good bool)
 	ctx, cancel := context.WithTimeout(ctx, kdcTimeout)
 	defer cancel()
 	before := time.Now()
-	theirs, err := askKDC(ctx, net.JoinHostPort(host, "88"), realm)
+	theirs, err := askKDC(ctx, net.JoinHostPort(host, kdc.Port), realm)
 	if err != nil {
 		k.report(false, "ask %s for its time: %v", host, err)
 		return false
@@ -200,40 +229,60 @@ func (k *keytabCheck) clock(ctx context.Context, host, realm string) (good bool)
 	return good
 }
 
-// login logs on as the first principal of a realm. This fails if the key in the domain has changed.
-func (k *keytabCheck) login(host string, entries []auth.KeytabEntry) {
-	keys, err := keytab.Load(k.c.Keytab)
+// compareKeys logs on as each principal of a realm, which fails if the domain has changed its key.
+func (k *keytabCheck) compareKeys(ctx context.Context, host string, entries []auth.KeytabEntry) {
+	data, err := os.ReadFile(k.c.Keytab)
 	if err != nil {
 		k.report(false, "%v", err)
 		return
 	}
-	who, newest := entries[0].Principal(), uint32(0)
-	for i := range entries {
-		if entries[i].Principal() == who {
-			newest = max(newest, entries[i].Version)
+	keys, err := kdc.ParseKeytab(data)
+	if err != nil {
+		k.report(false, "%v", err)
+		return
+	}
+	ticketsChecked := false
+	for _, principal := range servedPrincipals(entries) {
+		e := &principal[0]
+		session, err := kdc.Login(ctx, keys, e.Principal(), net.JoinHostPort(host, kdc.Port), false)
+		switch {
+		case err == nil:
+			k.report(true, "%s has the same key for %s", host, e.Principal())
+			if e.MachineAccount() && !ticketsChecked {
+				ticketsChecked = true
+				k.checkTickets(session, keys, e.Realm)
+			}
+			session.Close()
+		case errors.Is(err, kdc.ErrWrongKey):
+			k.report(false, "%s has another key for %s: the password was changed after the export; export the keytab again", host, e.Principal())
+		case errors.Is(err, kdc.ErrWrongRealm):
+			k.report(false, "%s is not a domain controller of %s", host, e.Realm)
+			return
+		case e.MachineAccount():
+			k.report(false, "%s does not let %s log on: %v", host, e.Principal(), err)
+		default: // in Active Directory, only accounts can log on, not service principals
+			k.report(true, "%s allows no logon as %s: the key was not compared", host, e.Principal())
 		}
 	}
-	keys.Entries = slices.DeleteFunc(keys.Entries, func(e keytab.Entry) bool { return e.KVNO != newest }) // older keys only serve old tickets
-	conf := krbconfig.New()
-	conf.LibDefaults.UDPPreferenceLimit = 1 // TCP
-	conf.LibDefaults.DefaultTktEnctypeIDs = nil
-	for i := range entries {
-		if entries[i].Principal() == who && entries[i].Version == newest {
-			conf.LibDefaults.DefaultTktEnctypeIDs = append(conf.LibDefaults.DefaultTktEnctypeIDs, entries[i].EType)
+}
+
+// checkTickets gets a ticket for the node and for the cluster, as a client does, and decrypts it.
+// The names in a keytab do not show which services a machine account has.
+func (k *keytabCheck) checkTickets(session *kdc.Session, keys *keytab.Keytab, realm string) {
+	for _, name := range k.names {
+		service := auth.ClassCluster + "/" + name
+		ticket, _, err := session.Ticket(service)
+		if errors.Is(err, kdc.ErrUnknownService) {
+			ticket, _, err = session.Ticket(service + "." + strings.ToLower(realm))
 		}
-	}
-	conf.Realms = []krbconfig.Realm{{Realm: entries[0].Realm, KDC: []string{net.JoinHostPort(host, "88")}}}
-	err = client.NewWithKeytab(strings.Join(entries[0].Parts, "/"), entries[0].Realm, keys, conf, client.DisablePAFXFAST(true)).Login()
-	var cause krberror.Krberror
-	switch {
-	case err == nil:
-		k.report(true, "%s has the same key for %s", host, who)
-	case strings.Contains(err.Error(), "KDC_ERR_PREAUTH_FAILED"), errors.As(err, &cause) && cause.RootCause == krberror.DecryptingError:
-		k.report(false, "%s has another key for %s: the password was changed after the export; export the keytab again", host, who)
-	case strings.Contains(err.Error(), "KDC_ERR_WRONG_REALM"):
-		k.report(false, "%s is not a domain controller of %s", host, entries[0].Realm)
-	default: // only accounts can log on, not service principals
-		k.report(true, "%s lets nobody log on as %s: the key was not compared", host, who)
+		switch {
+		case err != nil:
+			k.report(true, "no ticket for %s, so its key was not compared: %v", service, err)
+		case kdc.Decrypts(keys, ticket):
+			k.report(true, "the keytab decrypts tickets for %s", service)
+		default:
+			k.report(false, "the keytab cannot decrypt tickets for %s: add the current keys of the account that has this name (setspn -Q)", service)
+		}
 	}
 }
 
@@ -257,8 +306,8 @@ func askKDC(ctx context.Context, addr, realm string) (time.Time, error) {
 	if _, err = conn.Write(request); err != nil {
 		return time.Time{}, err
 	}
-	const most = 64 << 10
-	answer := make([]byte, most)
+	const maxAnswer = 64 << 10
+	answer := make([]byte, maxAnswer)
 	n, err := io.ReadAtLeast(conn, answer, 5)
 	if err != nil {
 		return time.Time{}, err
@@ -291,9 +340,13 @@ func CheckDomain(ctx context.Context, c *config.Config, out io.Writer) error {
 		k.report(false, "find the domain controllers: %v", err)
 	}
 	for _, host := range hosts {
-		if err = m.authority().Check(ctx, host); err != nil {
-			k.report(false, "controller %s: %v", host, err)
+		name, failed := m.authority().CheckName(ctx, host)
+		if failed != nil {
+			k.report(false, "controller %s: %v", host, failed)
 			continue
+		}
+		if name != host {
+			host += fmt.Sprintf(" (%q)", name)
 		}
 		k.report(true, "controller %s has a secure channel with %s$", host, k.c.MachineName())
 	}
