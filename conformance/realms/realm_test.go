@@ -38,6 +38,7 @@ type world struct {
 	ns     string
 	dir    string
 	config string // of the node
+	addr   string // of the node
 	node   *exec.Cmd
 	dc     *exec.Cmd // the domain controller of Samba
 }
@@ -46,7 +47,7 @@ func newWorld(t *testing.T, name string) *world {
 	t.Helper()
 	skip.UnlessRoot(t, "to create a network namespace")
 	skip.UnlessInstalled(t, "ip", "krb5kdc", "kinit", "samba-tool")
-	w := &world{t: t, ns: fmt.Sprintf("clusd-%s-%d", name, os.Getpid()), dir: t.TempDir()}
+	w := &world{t: t, ns: fmt.Sprintf("clusd-%s-%d", name, os.Getpid()), dir: t.TempDir(), addr: nodeAddr}
 	etc := filepath.Join("/etc/netns", w.ns)
 	t.Cleanup(func() {
 		_ = exec.Command("ip", "netns", "del", w.ns).Run()
@@ -227,7 +228,7 @@ func (w *world) configure(name, more string) {
 	w.t.Helper()
 	w.config = w.path("clusd.yaml")
 	w.write("clusd.yaml", fmt.Sprintf("dir: %q\nnode: {name: %s, address: %s}\nlog: {format: json}\nauth:\n  keytab: %q\n%s",
-		w.path("node"), name, nodeAddr, w.path(keytabName), more), 0o600)
+		w.path("node"), name, w.addr, w.path(keytabName), more), 0o600)
 }
 
 // startNode forms and starts a single-node cluster. more holds additional configuration lines.
@@ -237,6 +238,12 @@ func (w *world) startNode(more string) {
 	clusd := w.program("clusd")
 	w.must("", clusd, "form", "--config", w.config, "--name", "CLUS1", "--timing", "fast")
 	w.must(password+"\n", clusd, "user", "add", "--config", w.config, localUser)
+	w.runNode(clusd)
+}
+
+// runNode starts the configured node and waits until it serves.
+func (w *world) runNode(clusd string) {
+	w.t.Helper()
 	w.node = w.background("node.log", nil, clusd, "run", "--config", w.config)
 	w.until(func() error {
 		out, err := w.try("", clusd, "status", "--config", w.config)

@@ -21,9 +21,10 @@ func (w *world) samba(args ...string) string {
 // provision creates a domain with its accounts and starts the controller.
 func (w *world) provision() {
 	w.t.Helper()
+	w.createLAN()
 	w.must("", "samba-tool", "domain", "provision", "--targetdir="+w.path("dc"), "--realm="+realmName, "--domain=CORP", "--server-role=dc",
-		"--adminpass="+adminPass, "--dns-backend=NONE", "--host-name=dc", "--host-ip="+kdcAddr,
-		"--option=interfaces=lo "+kdcAddr+"/8", "--option=bind interfaces only=yes", "--option=server services=rpc, ldap, cldap, kdc")
+		"--adminpass="+adminPass, "--dns-backend=SAMBA_INTERNAL", "--host-name=dc", "--host-ip="+kdcAddr,
+		"--option=interfaces=lo "+kdcAddr+"/8 "+lanDC+"/24", "--option=bind interfaces only=yes", "--option=server services=rpc, ldap, cldap, kdc, dns")
 	w.typeIn("DC")
 	w.must("", "cp", w.path("clus1.keytab"), w.path(allKeys))
 	w.encryption("CLUS1$", "24")
@@ -44,9 +45,11 @@ func (w *world) provision() {
 	w.samba("group", "addmembers", "Operators", "boss")
 	w.samba("group", "add", "Archivists")
 	w.samba("group", "addmembers", "Archivists", "keeper")
-	w.dc = w.background("samba.log", nil, "samba", "-F", "--no-process-group", "-s", w.path("dc/etc/smb.conf"), "--debug-stdout")
+	w.dc = w.background("samba.log", nil, "samba", "-F", "--no-process-group", "-s", w.path("dc/etc/smb.conf"), "--debug-stdout",
+		"--option=dns forwarder=") // provisioning names the controller itself
 	w.listening(kdcAddr, "88")
 	w.listening(kdcAddr, "135")
+	w.listening(lanDC, "53")
 }
 
 // encryption sets the encryption types of the tickets for an account ([MS-KILE] 2.2.7).
@@ -247,6 +250,8 @@ func TestSambaDomain(t *testing.T) {
 		w.logged("the clock of the client is -10m")
 		w.served(admin, "seal,krb5")
 	})
+	run("keytab check", (*world).keytabOfMember)
+	run("secure DNS", (*world).secureDNS)
 	run("kinds of keys", func(w *world) {
 		for _, kind := range []struct {
 			types  string

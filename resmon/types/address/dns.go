@@ -1,19 +1,18 @@
 package address
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/miekg/dns"
 
+	"clusd/internal/kdc"
 	"clusd/resmon/types"
 )
 
@@ -23,23 +22,24 @@ type update struct {
 	zone    string   // "example.com."
 	host    string   // "shop.example.com."
 	aliases []string // further names, as CNAME
+	dropped []string // aliases that were registered earlier and are to be removed
 	keyFile string   // "" sends unsigned updates
-	ttl     uint32   // seconds
-	reverse bool     // PTR too
+	cluster string   // name of the cluster, which selects the account in a keytab
+	node    string
+	ttl     uint32 // seconds
+	reverse bool   // PTR too
 	addrs   []netip.Addr
 }
 
 const (
 	defaultTTL = 1200 // HostRecordTTL, in seconds
 	dnsPort    = "53"
-	dnsTimeout = 5 * time.Second // per server
-	tsigFudge  = 300             // allowed clock skew in seconds, RFC 8945
 )
 
 // updateOf builds the update from a resource's properties.
 func updateOf(r types.Resource) (update, error) {
 	p := r.Properties
-	u := update{keyFile: p.Text("DnsKeyFile"), ttl: defaultTTL, reverse: p.Number("PublishPTRRecords") == 1}
+	u := update{keyFile: p.Text("DnsKeyFile"), cluster: r.Cluster, node: r.Node, ttl: defaultTTL, reverse: p.Number("PublishPTRRecords") == 1}
 	if ttl, ok := p.Get("HostRecordTTL").(uint32); ok {
 		u.ttl = ttl
 	}
@@ -96,158 +96,149 @@ func checkUpdate(p types.Properties) error {
 	return nil
 }
 
-// send replaces the name's records on the first server that accepts the update (RFC 2136).
+// send replaces the name's records on the first server that accepts them all (RFC 2136).
 func (u *update) send(ctx context.Context) error {
 	key, err := u.key()
 	if err != nil {
 		return err
 	}
 	var errs []error
-	for _, server := range u.servers {
-		if err := u.sendTo(ctx, server, key); err != nil {
-			errs = append(errs, fmt.Errorf("DNS server %s: %w", server, err))
-			continue
+	for _, addr := range u.servers {
+		s := &dnsServer{addr: addr}
+		if key != nil {
+			s.signer, err = key.signerFor(ctx, s, u.zone)
 		}
-		return nil
+		if err == nil {
+			err = u.sendTo(ctx, s)
+		}
+		if err == nil {
+			return nil
+		}
+		errs, err = append(errs, fmt.Errorf("DNS server %s: %w", addr, err)), nil
 	}
 	return errors.Join(errs...)
 }
 
-func (u *update) sendTo(ctx context.Context, server string, key *tsigKey) error {
-	err := exchange(ctx, server, key, u.forward(true))
-	// The key may be limited to address records.
-	if errors.Is(err, rcode(dns.RcodeRefused)) && len(u.aliases) == 0 {
-		err = exchange(ctx, server, key, u.forward(false))
+// partialError is a failure to update an alias or a PTR record. The name itself is registered.
+type partialError struct{ error }
+
+func (e *partialError) Unwrap() error { return e.error }
+
+// registered reports whether the name resolves after an update with this result.
+func registered(err error) bool { return err == nil || errors.As(err, new(*partialError)) }
+
+// sendTo updates one server. Each name has its own message, so that a refused alias neither keeps
+// the name from being registered nor is mistaken for it.
+func (u *update) sendTo(ctx context.Context, s *dnsServer) error {
+	var former []netip.Addr
+	if u.reverse {
+		former = s.addresses(ctx, u.host)
 	}
-	if err != nil {
+	if err := u.sendHost(ctx, s); err != nil {
 		return fmt.Errorf("update of %s: %w", u.host, err)
 	}
-	if !u.reverse {
-		return nil
-	}
-	for _, a := range u.addrs {
-		if err := u.sendReverse(ctx, server, key, a); err != nil {
-			return &reverseError{fmt.Errorf("update of the reverse record of %s: %w", a, err)}
+	var first error
+	for _, alias := range u.aliases {
+		if err := u.sendAlias(ctx, s, alias); err != nil && first == nil {
+			first = fmt.Errorf("update of the alias %s: %w", alias, err)
 		}
+	}
+	for _, alias := range u.dropped {
+		if err := s.remove(ctx, u.zone, u.cname(alias)); err != nil && first == nil {
+			first = fmt.Errorf("removal of the alias %s: %w", alias, err)
+		}
+	}
+	if u.reverse {
+		first = cmp.Or(first, u.sendReverse(ctx, s, former))
+	}
+	if first != nil {
+		return &partialError{first}
 	}
 	return nil
 }
 
-// reverseError is a failure to update a PTR record. The name itself is registered, and many servers
-// have no reverse zone.
-type reverseError struct{ error }
+func (u *update) header(name string, kind uint16) dns.RR_Header {
+	return dns.RR_Header{Name: name, Rrtype: kind, Class: dns.ClassINET, Ttl: u.ttl}
+}
 
-func (e *reverseError) Unwrap() error { return e.error }
+func (u *update) cname(alias string) dns.RR {
+	return &dns.CNAME{Hdr: u.header(alias, dns.TypeCNAME), Target: u.host}
+}
 
-// forward builds the update that replaces the name's records. If alias is set, it also removes a
-// CNAME record of that name, because servers silently ignore addresses added next to one.
-func (u *update) forward(alias bool) *dns.Msg {
-	header := func(name string, kind uint16) dns.RR_Header {
-		return dns.RR_Header{Name: name, Rrtype: kind, Class: dns.ClassINET, Ttl: u.ttl}
-	}
-	old, records := []dns.RR{&dns.ANY{Hdr: header(u.host, dns.TypeA)}, &dns.ANY{Hdr: header(u.host, dns.TypeAAAA)}}, []dns.RR(nil)
-	if alias {
-		old = append(old, &dns.ANY{Hdr: header(u.host, dns.TypeCNAME)})
-	}
+// sendHost replaces the address records. It also removes a CNAME record of the name, because
+// servers ignore addresses that are added next to one and report success (RFC 2136 3.4.2.2).
+func (u *update) sendHost(ctx context.Context, s *dnsServer) error {
+	var records []dns.RR
 	for _, a := range u.addrs {
 		if a.Is4() {
-			records = append(records, &dns.A{Hdr: header(u.host, dns.TypeA), A: a.AsSlice()})
+			records = append(records, &dns.A{Hdr: u.header(u.host, dns.TypeA), A: a.AsSlice()})
 		} else {
-			records = append(records, &dns.AAAA{Hdr: header(u.host, dns.TypeAAAA), AAAA: a.AsSlice()})
+			records = append(records, &dns.AAAA{Hdr: u.header(u.host, dns.TypeAAAA), AAAA: a.AsSlice()})
 		}
 	}
-	for _, alias := range u.aliases {
-		old = append(old, &dns.ANY{Hdr: header(alias, dns.TypeCNAME)})
-		records = append(records, &dns.CNAME{Hdr: header(alias, dns.TypeCNAME), Target: u.host})
-	}
-	m := new(dns.Msg)
-	m.SetUpdate(u.zone)
-	m.RemoveRRset(old)
-	m.Insert(records)
-	return m
-}
-
-// sendReverse replaces the PTR record of an address in the server's reverse zone.
-func (u *update) sendReverse(ctx context.Context, server string, key *tsigKey, a netip.Addr) error {
-	name, err := dns.ReverseAddr(a.String())
-	if err != nil {
+	err := s.replace(ctx, u.zone, records, dns.TypeA, dns.TypeAAAA, dns.TypeCNAME)
+	if !errors.Is(err, rcode(dns.RcodeRefused)) {
 		return err
 	}
-	zone, err := zoneOf(ctx, server, name)
-	if err != nil {
+	// The key may be limited to address records.
+	if err = s.replace(ctx, u.zone, records, dns.TypeA, dns.TypeAAAA); err != nil {
 		return err
 	}
-	h := dns.RR_Header{Name: name, Rrtype: dns.TypePTR, Class: dns.ClassINET, Ttl: u.ttl}
-	m := new(dns.Msg)
-	m.SetUpdate(zone)
-	m.RemoveRRset([]dns.RR{&dns.ANY{Hdr: h}})
-	m.Insert([]dns.RR{&dns.PTR{Hdr: h, Ptr: u.host}})
-	return exchange(ctx, server, key, m)
+	if target, _ := s.aliasOf(ctx, u.host); target != "" {
+		return fmt.Errorf("%w: the name is an alias of %s, and the key may not remove that CNAME record", errIgnored, target)
+	}
+	return nil
 }
 
-// zoneOf asks a server which of its zones a name is in.
-func zoneOf(ctx context.Context, server, name string) (string, error) {
-	m := new(dns.Msg)
-	m.SetQuestion(name, dns.TypeSOA)
-	c := dns.Client{Timeout: dnsTimeout}
-	in, _, err := c.ExchangeContext(ctx, m, server)
-	if err != nil {
-		return "", err
+// sendAlias replaces a CNAME record and reads it back. Servers ignore an alias whose name has other
+// records, and report success.
+func (u *update) sendAlias(ctx context.Context, s *dnsServer, alias string) error {
+	if err := s.replace(ctx, u.zone, []dns.RR{u.cname(alias)}, dns.TypeCNAME); err != nil {
+		return err
 	}
-	for _, rr := range slices.Concat(in.Answer, in.Ns) {
-		if soa, ok := rr.(*dns.SOA); ok {
-			return soa.Hdr.Name, nil
+	if target, exists := s.aliasOf(ctx, alias); exists && target == "" {
+		return fmt.Errorf("%w: that name has other records, which clients still get; delete them", errIgnored)
+	}
+	return nil
+}
+
+// sendReverse replaces the PTR records of the name's addresses. It removes those of its former
+// addresses, unless they point to another name.
+func (u *update) sendReverse(ctx context.Context, s *dnsServer, former []netip.Addr) (first error) {
+	former = slices.DeleteFunc(former, func(a netip.Addr) bool { return slices.Contains(u.addrs, a) })
+	for i, a := range slices.Concat(u.addrs, former) {
+		name, err := dns.ReverseAddr(a.String())
+		if err != nil {
+			return err
+		}
+		ptr := &dns.PTR{Hdr: u.header(name, dns.TypePTR), Ptr: u.host}
+		soa, err := s.soa(ctx, name)
+		switch current := i < len(u.addrs); {
+		case err == nil && current:
+			err = s.replace(ctx, soa.Hdr.Name, []dns.RR{ptr}, dns.TypePTR)
+		case err == nil:
+			err = s.remove(ctx, soa.Hdr.Name, ptr)
+		case !current:
+			continue // there is no zone to remove it from
+		}
+		if err != nil && first == nil {
+			first = fmt.Errorf("update of the reverse record of %s: %w", a, err)
 		}
 	}
-	return "", fmt.Errorf("the server has no zone for %s: %w", name, rcode(in.Rcode))
+	return first
 }
 
-// exchange sends an update. It uses TCP because the list of addresses may be long.
-func exchange(ctx context.Context, server string, key *tsigKey, m *dns.Msg) error {
-	c := dns.Client{Net: "tcp", Timeout: dnsTimeout}
-	if key != nil {
-		c.TsigSecret = map[string]string{key.name: key.secret}
-		m.SetTsig(key.name, key.algorithm, tsigFudge, time.Now().Unix())
-	}
-	in, _, err := c.ExchangeContext(ctx, m, server)
-	// More informative than "the reply is not signed".
-	if in != nil && in.Rcode != dns.RcodeSuccess {
-		return rcode(in.Rcode).with(in)
-	}
-	return err
-}
-
-// rcode is an error code from a DNS server.
-type rcode int
-
-// with returns the TSIG error of a reply if it has one, and otherwise its response code.
-func (rcode) with(in *dns.Msg) rcode {
-	if t := in.IsTsig(); t != nil && t.Error != dns.RcodeSuccess {
-		return rcode(t.Error)
-	}
-	return rcode(in.Rcode)
-}
-
-func (r rcode) Error() string {
-	text := "the server answered " + dns.RcodeToString[int(r)]
-	if t, ok := map[int]string{
-		dns.RcodeRefused: "its policy does not let this key change the name",
-		dns.RcodeNotAuth: "it does not know the key, or is not the zone's master",
-		dns.RcodeNotZone: "the name is not in the zone",
-		dns.RcodeBadSig:  "it has a different secret for the key",
-		dns.RcodeBadKey:  "it does not know the key",
-		dns.RcodeBadTime: "the clocks differ",
-	}[int(r)]; ok {
-		text += ": " + t
-	}
-	return text
-}
+// errIgnored means that a server reported success but did not store a record.
+var errIgnored = errors.New("the server ignored it")
 
 // Values of StatusDNS ([MS-ERREF] 2.2). A DNS response code is added to dnsErrorBase.
 const (
-	dnsErrorBase  = 9000
-	errorTimeout  = 1460
-	errorInternal = 1359
+	dnsErrorBase        = 9000
+	errorCNAMECollision = 9709
+	errorNoLogonServers = 1311
+	errorLogonFailure   = 1326
+	errorInternal       = 1359
+	errorTimeout        = 1460
 )
 
 // win32 returns the Win32 code for the outcome of an update.
@@ -257,64 +248,16 @@ func win32(err error) uint32 {
 	switch {
 	case err == nil:
 		return 0
+	case errors.Is(err, errIgnored):
+		return errorCNAMECollision
 	case errors.As(err, &r):
 		return dnsErrorBase + uint32(r)
+	case errors.Is(err, kdc.ErrUnreachable):
+		return errorNoLogonServers
+	case errors.Is(err, errKerberos):
+		return errorLogonFailure
 	case errors.As(err, &n):
 		return errorTimeout
 	}
 	return errorInternal
-}
-
-// tsigKey signs updates (RFC 8945).
-type tsigKey struct{ name, algorithm, secret string }
-
-var keyStatement = regexp.MustCompile(`(?s)key\s+"?([^"\s{]+)"?\s*\{(.*?)\}`)
-
-// key reads the key file, which has the format of tsig-keygen, BIND and nsupdate -k. It returns nil
-// if no file is configured.
-func (u *update) key() (*tsigKey, error) {
-	if u.keyFile == "" {
-		return nil, nil
-	}
-	info, err := os.Stat(u.keyFile)
-	if err != nil {
-		return nil, fmt.Errorf("property DnsKeyFile: %w: every node that may own the name needs this file", err)
-	}
-	if info.Mode().Perm()&0o007 != 0 {
-		return nil, fmt.Errorf("property DnsKeyFile: %s is accessible to all users: chmod 640 it", u.keyFile)
-	}
-	text, err := os.ReadFile(u.keyFile)
-	if err != nil {
-		return nil, fmt.Errorf("property DnsKeyFile: %w", err)
-	}
-	k, err := parseKey(string(text))
-	if err != nil {
-		return nil, fmt.Errorf("property DnsKeyFile: %s: %w", u.keyFile, err)
-	}
-	return k, nil
-}
-
-func parseKey(text string) (*tsigKey, error) {
-	m := keyStatement.FindStringSubmatch(text)
-	if m == nil {
-		return nil, errors.New(`no statement key "NAME" { algorithm hmac-sha256; secret "..."; }; in it`)
-	}
-	k := &tsigKey{name: dns.CanonicalName(m[1])}
-	for statement := range strings.SplitSeq(m[2], ";") {
-		name, value, _ := strings.Cut(strings.TrimSpace(statement), " ")
-		value = strings.Trim(strings.TrimSpace(value), `"`)
-		switch name {
-		case "algorithm":
-			k.algorithm = dns.CanonicalName(value)
-		case "secret":
-			k.secret = value
-		}
-	}
-	if !slices.Contains([]string{dns.HmacSHA1, dns.HmacSHA224, dns.HmacSHA256, dns.HmacSHA384, dns.HmacSHA512}, k.algorithm) {
-		return nil, fmt.Errorf("algorithm %q is not one of hmac-sha1, hmac-sha224, hmac-sha256, hmac-sha384 and hmac-sha512", k.algorithm)
-	}
-	if k.secret == "" {
-		return nil, errors.New("the key has no secret")
-	}
-	return k, nil
 }

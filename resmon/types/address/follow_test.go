@@ -1,7 +1,6 @@
 package address
 
 import (
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -19,31 +18,19 @@ import (
 // latest one.
 func nameServer(t *testing.T) (address string, last func() []string) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
 	var mu sync.Mutex // guards addrs
 	var addrs []string
-	s := &dns.Server{Listener: l, MsgAcceptFunc: func(dns.Header) dns.MsgAcceptAction { return dns.MsgAccept }}
-	s.Handler = dns.HandlerFunc(func(w dns.ResponseWriter, m *dns.Msg) {
+	address = serveDNS(t, func(in, _ *dns.Msg) {
 		mu.Lock()
+		defer mu.Unlock()
 		addrs = nil
-		for _, rr := range m.Ns {
+		for _, rr := range in.Ns {
 			if a, ok := rr.(*dns.A); ok && a.Hdr.Class == dns.ClassINET { // other classes are removals
 				addrs = append(addrs, a.A.String())
 			}
 		}
-		mu.Unlock()
-		_ = w.WriteMsg(new(dns.Msg).SetReply(m)) // the client retries
 	})
-	ended := make(chan error, 1)
-	go func() { ended <- s.ActivateAndServe() }()
-	t.Cleanup(func() {
-		l.Close() // ends the server
-		<-ended
-	})
-	return l.Addr().String(), func() []string {
+	return address, func() []string {
 		mu.Lock()
 		defer mu.Unlock()
 		return slices.Clone(addrs)

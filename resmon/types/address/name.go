@@ -52,7 +52,7 @@ func (n *nameInstance) Online(ctx context.Context) error {
 	}
 	g := newRegistrar(n.env, r)
 	if r.Properties.Number("RequireDNS") == 1 {
-		if err := g.register(ctx); err != nil && !errors.As(err, new(*reverseError)) {
+		if err := g.register(ctx); !registered(err) {
 			return fmt.Errorf("RequireDNS is 1: %w", err)
 		}
 	}

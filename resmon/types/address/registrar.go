@@ -26,6 +26,7 @@ type registrar struct {
 	tried    []netip.Addr     // addresses of the last update, successful or not
 
 	sending sync.Mutex // serializes updates, so that an older one cannot finish last
+	aliases []string   // aliases that may be in DNS; guarded by sending
 }
 
 // Failed updates are retried with exponential backoff. Successful ones are refreshed daily, as on
@@ -130,17 +131,25 @@ func (g *registrar) register(ctx context.Context) error {
 	g.tried = u.addrs
 	g.mu.Unlock()
 	if err == nil {
-		err = u.send(ctx)
+		u.dropped = slices.DeleteFunc(g.aliases, func(a string) bool { return slices.Contains(u.aliases, a) })
+		if err = u.send(ctx); registered(err) {
+			g.aliases = slices.Clone(u.aliases) // a refused removal is reported once, not retried
+		} else {
+			g.aliases = slices.Concat(u.aliases, u.dropped)
+		}
 	}
 	if err != nil && g.ctx.Err() != nil {
 		return err // stopped, which is not a server failure
 	}
 	shown := types.Properties{"StatusDNS": win32(err)}
 	text := "registered in DNS as " + u.host
-	if err != nil {
-		text = "not registered in DNS: " + err.Error()
-	} else {
+	switch {
+	case err == nil:
 		shown["LastDNSUpdateTime"] = fileTime(time.Now())
+	case registered(err):
+		text += ", but: " + err.Error()
+	default:
+		text = "not registered in DNS: " + err.Error()
 	}
 	g.env.Publish(shown)
 	g.env.Status(text, 0)

@@ -1,0 +1,186 @@
+package address
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+	"github.com/oiweiwei/gokrb5.fork/v9/gssapi"
+	"github.com/oiweiwei/gokrb5.fork/v9/iana/etypeID"
+	"github.com/oiweiwei/gokrb5.fork/v9/iana/keyusage"
+	"github.com/oiweiwei/gokrb5.fork/v9/keytab"
+	"github.com/oiweiwei/gokrb5.fork/v9/messages"
+	krb "github.com/oiweiwei/gokrb5.fork/v9/types"
+)
+
+// serveDNS starts a name server whose replies answer fills in, and returns its address.
+func serveDNS(t *testing.T, answer func(in, out *dns.Msg)) string {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &dns.Server{Listener: l, MsgAcceptFunc: func(dns.Header) dns.MsgAcceptAction { return dns.MsgAccept }}
+	s.Handler = dns.HandlerFunc(func(w dns.ResponseWriter, in *dns.Msg) {
+		out := new(dns.Msg).SetReply(in)
+		answer(in, out)
+		_ = w.WriteMsg(out) // the client reports a failure
+	})
+	ended := make(chan error, 1)
+	go func() { ended <- s.ActivateAndServe() }()
+	t.Cleanup(func() {
+		l.Close() // ends the server
+		<-ended
+	})
+	return l.Addr().String()
+}
+
+func testUpdate(server string, aliases ...string) *update {
+	return &update{
+		servers: []string{server}, zone: "example.test.", host: "shop.example.test.", aliases: aliases,
+		addrs: []netip.Addr{netip.MustParseAddr("192.0.2.80")},
+	}
+}
+
+// A record that the server ignores is reported, but a server that lags or hides its records is not.
+func TestIgnoredRecords(t *testing.T) {
+	cname := func(in, out *dns.Msg) {
+		out.Answer = []dns.RR{testUpdate("").cname(in.Question[0].Name)}
+	}
+	for name, tt := range map[string]struct {
+		query      func(in, out *dns.Msg)
+		noCNAME    bool // the server refuses updates of CNAME records
+		want       string
+		registered bool
+	}{
+		"stored":               {query: cname, registered: true},
+		"not yet transferred":  {query: func(_, out *dns.Msg) { out.Rcode = dns.RcodeNameError }, registered: true},
+		"queries are refused":  {query: func(_, out *dns.Msg) { out.Rcode = dns.RcodeRefused }, registered: true},
+		"alias has addresses":  {query: func(_, _ *dns.Msg) {}, want: "alias www.example.test.: the server ignored it: that name has other records", registered: true},
+		"the name is an alias": {query: cname, noCNAME: true, want: "update of shop.example.test.: the server ignored it: the name is an alias of"},
+	} {
+		server := serveDNS(t, func(in, out *dns.Msg) {
+			if in.Opcode == dns.OpcodeQuery {
+				tt.query(in, out)
+			}
+			for _, rr := range in.Ns {
+				if tt.noCNAME && rr.Header().Rrtype == dns.TypeCNAME {
+					out.Rcode = dns.RcodeRefused
+				}
+			}
+		})
+		err := testUpdate(server, "www.example.test.").send(t.Context())
+		if (err == nil) != (tt.want == "") || registered(err) != tt.registered ||
+			err != nil && (!strings.Contains(err.Error(), tt.want) || win32(err) != errorCNAMECollision) {
+			t.Errorf("%s: %v, want %q", name, err, tt.want)
+		}
+	}
+}
+
+// Offline does not wait for a server that does not answer.
+func TestUpdateIsCancelled(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	release := make(chan struct{})
+	defer close(release)
+	server := serveDNS(t, func(_, _ *dns.Msg) {
+		cancel()
+		<-release
+	})
+	if err := testUpdate(server).send(ctx); !errors.Is(err, net.ErrClosed) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestAccountInKeytab(t *testing.T) {
+	for principals, want := range map[string]string{
+		"NODE1$ host/node1 clus1$": "clus1$@CORP.EXAMPLE",
+		"dns-updater dns-updater":  "dns-updater@CORP.EXAMPLE",
+		"NODE1$":                   "",
+		"host/node1 host/clus1":    "",
+	} {
+		keys := keytab.New()
+		for p := range strings.FieldsSeq(principals) {
+			if err := keys.AddEntry(p, "CORP.EXAMPLE", "secret", time.Unix(1, 0), 1, etypeID.RC4_HMAC); err != nil {
+				t.Fatal(err)
+			}
+		}
+		u := update{keyFile: filepath.Join(t.TempDir(), "keytab"), cluster: "CLUS1", node: "node1"}
+		data, err := keys.Marshal()
+		if err = errors.Join(err, os.WriteFile(u.keyFile, data, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		key, err := u.key()
+		if want == "" && (err == nil || !strings.Contains(err.Error(), "no key of the cluster's account CLUS1$")) ||
+			want != "" && (err != nil || key.(*kerberosKey).account != want) {
+			t.Errorf("%s: %v, %v; want %q", principals, key, err, want)
+		}
+	}
+}
+
+// apReply returns a GSS token with an AP-REP that is encrypted with key.
+func apReply(tb testing.TB, key krb.EncryptionKey, part messages.EncAPRepPart) []byte {
+	tb.Helper()
+	reply, err := messages.NewAPRep(key, part)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	b, err := reply.Marshal()
+	if err != nil {
+		tb.Fatal(err)
+	}
+	b = append([]byte("\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x02\x00"), b...) // the OID of Kerberos, and the token ID
+	if len(b) < 0x80 {
+		return append([]byte{0x60, byte(len(b))}, b...)
+	}
+	return append([]byte{0x60, 0x81, byte(len(b))}, b...)
+}
+
+func aesKey(fill string) krb.EncryptionKey {
+	return krb.EncryptionKey{KeyType: etypeID.AES256_CTS_HMAC_SHA1_96, KeyValue: []byte(strings.Repeat(fill, 32))}
+}
+
+func testContext() *gssContext {
+	return &gssContext{key: aesKey("s"), sent: krb.Authenticator{CTime: time.Unix(1e9, 0).UTC(), Cusec: 7}}
+}
+
+// Only the holder of the session key can complete the negotiation or sign a reply.
+func TestServerIsAuthenticated(t *testing.T) {
+	g := testContext()
+	right := messages.EncAPRepPart{CTime: g.sent.CTime, Cusec: g.sent.Cusec, Subkey: aesKey("k")}
+	earlier := right
+	earlier.Cusec--
+	if g.accept(apReply(t, aesKey("x"), right)) == nil || g.accept(apReply(t, g.key, earlier)) == nil {
+		t.Error("accepted a reply under another key, or to another request")
+	}
+	if err := g.accept(apReply(t, g.key, right)); err != nil {
+		t.Fatal(err)
+	}
+	for key, want := range map[string]error{"k": nil, "s": dns.ErrSig} {
+		token := gssapi.MICToken{Flags: gssapi.MICTokenFlagSentByAcceptor | gssapi.MICTokenFlagAcceptorSubkey, Payload: []byte("reply")}
+		if err := token.SetChecksum(aesKey(key), keyusage.GSSAPI_ACCEPTOR_SIGN); err != nil {
+			t.Fatal(err)
+		}
+		mac, _ := token.Marshal()
+		tsig := &dns.TSIG{MAC: hex.EncodeToString(mac)}
+		if err := g.Verify([]byte("reply"), tsig); !errors.Is(err, want) || g.Verify([]byte("other"), tsig) == nil {
+			t.Errorf("key %s: %v, want %v", key, err, want)
+		}
+	}
+}
+
+func FuzzAcceptToken(f *testing.F) {
+	f.Add(apReply(f, aesKey("x"), messages.EncAPRepPart{CTime: time.Unix(1e9, 0).UTC(), Cusec: 7}))
+	f.Fuzz(func(t *testing.T, token []byte) {
+		if testContext().accept(token) == nil {
+			t.Errorf("accepted % x", token)
+		}
+	})
+}
