@@ -1,79 +1,41 @@
 package main
 
 import (
-	"bufio"
-	"cmp"
-	"context"
-	"errors"
 	"fmt"
-	"io"
-	"io/fs"
-	"os"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sys/unix"
 
-	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
-	"clusd/cmd/clusd/internal/logging"
-	"clusd/cmd/clusd/internal/node"
 	"clusd/msrpc/auth"
 )
 
 func userCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "user",
-		Short: "Local accounts: add, passwd, list, rm",
-		Long: `Manage local accounts for clients that log on with NTLM. The accounts are stored
-in users.json in the node's directory, as NT hashes and not as passwords. A running
-node applies changes at once, and clusd audit shows who made them. Each node has
-its own accounts: an account added on each node has a different SID on each,
-unless the nodes have copies of the same users.json. On a terminal the commands
-prompt for the password; otherwise they read the first line of standard input.`,
+		Short: "Local accounts: add, passwd, list, rm, import",
+		Long: `Manage local accounts for clients that log on with NTLM. While the node is active,
+a new account is stored in the cluster database and works on all nodes. Otherwise
+it is stored in users.json in the node's directory and works on that node only.
+An account of the cluster hides one of the same name in users.json. Both hold NT
+hashes, not passwords. Changes apply at once, and clusd audit shows who made them.
+On a terminal the commands prompt for the password; otherwise they read the first
+line of standard input.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	path := configFlag(cmd.PersistentFlags())
-	cmd.AddCommand(userAdd(path), userPasswd(path), userList(path), userRemove(path))
+	f := &userFlags{config: configFlag(cmd.PersistentFlags())}
+	for _, sub := range []*cobra.Command{userAdd(f), userPasswd(f), userList(f), userRemove(f)} {
+		sub.Flags().BoolVar(&f.local, "local", false, "use only this node's users.json")
+		sub.Flags().BoolVar(&f.cluster, "cluster", false, "use only the cluster database")
+		cmd.AddCommand(sub)
+	}
+	cmd.AddCommand(userImport(f))
 	return cmd
 }
 
-// withUsers calls fn with the accounts file of the configured node.
-func withUsers(configPath string, fn func(*config.Config, *auth.Users) error) error {
-	c, err := config.Load(configPath)
-	if err != nil {
-		return err
-	}
-	users, err := node.LoadUsers(c)
-	if err != nil {
-		return err
-	}
-	err = fn(c, users)
-	switch {
-	case errors.Is(err, fs.ErrPermission):
-		return exit.Errorf(exit.Access, "%s: %w", c.UsersFile(), err)
-	case err != nil: // for example, the account already exists
-		return fmt.Errorf("%s: %w", c.UsersFile(), err)
-	}
-	return nil
-}
-
-// changeUser is withUsers for commands that change an account. The node may be down, so the command
-// itself writes the audit record that fn returns.
-func changeUser(cmd *cobra.Command, configPath string, fn func(*auth.Users) (done string, err error)) error {
-	return withUsers(configPath, func(c *config.Config, users *auth.Users) error {
-		done, err := fn(users)
-		if err != nil {
-			return err
-		}
-		logging.New(c).AuditAccountChange(cmp.Or(os.Getenv("SUDO_USER"), "root"), "user "+cmd.Name(), done)
-		return nil
-	})
-}
-
-func userAdd(path *string) *cobra.Command {
+func userAdd(f *userFlags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add NAME",
 		Short: "Create an account with full rights or with the given groups",
@@ -81,141 +43,138 @@ func userAdd(path *string) *cobra.Command {
 	}
 	groups := cmd.Flags().StringSlice("group", []string{auth.SIDAdministrators}, "SIDs of the account's groups")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := config.Load(*path)
-		if err == nil && node.HasDatabase(c) { // the file may be lost
-			err = node.CreateUsers(c)
-		}
+		s, err := f.open(cmd, true)
 		if err != nil {
 			return err
 		}
-		return changeUser(cmd, *path, func(users *auth.Users) (string, error) {
-			password, err := readPassword(cmd)
-			if err != nil {
-				return "", err
-			}
-			account, err := users.Add(args[0], password, *groups)
-			if err != nil {
-				return "", err
-			}
-			fmt.Fprintf(cmd.OutOrStdout(), "added %s, %s\n", account.Name, account.SID)
-			return fmt.Sprintf("user %s added, with the groups %s", account.Name, strings.Join(account.Groups, ", ")), nil
-		})
+		password, err := readPassword(cmd)
+		if err != nil {
+			return err
+		}
+		sid, err := s.add(args[0], password, *groups)
+		if err == nil {
+			fmt.Fprintf(cmd.OutOrStdout(), "added %s, %s\n", args[0], sid)
+		}
+		return err
 	}
 	return cmd
 }
 
-func userPasswd(path *string) *cobra.Command {
+func userPasswd(f *userFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "passwd NAME", Short: "Change a password", Args: oneName}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return changeUser(cmd, *path, func(users *auth.Users) (string, error) {
-			password, err := readPassword(cmd)
-			if err != nil {
-				return "", err
-			}
-			return "password of user " + args[0] + " changed", users.SetPassword(args[0], password)
-		})
+		s, err := f.open(cmd, false)
+		if err != nil {
+			return err
+		}
+		password, err := readPassword(cmd)
+		if err != nil {
+			return err
+		}
+		return s.setPassword(args[0], password)
 	}
 	return cmd
 }
 
-func userList(path *string) *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List the accounts", Args: noArgs}
+func userList(f *userFlags) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List the accounts",
+		Long: `List the accounts with their SIDs and groups. Those in the cluster database are
+marked "cluster". Those in users.json that cannot log on, because the cluster has
+or had an account of that name, are marked "hidden".`,
+		Args: noArgs,
+	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return withUsers(*path, func(_ *config.Config, users *auth.Users) error {
-			list, err := users.List()
-			if err != nil {
-				return err
+		s, err := f.open(cmd, false)
+		if err != nil {
+			return err
+		}
+		local, err := s.file.List()
+		if err != nil {
+			return s.fileError(err)
+		}
+		w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
+		line := func(a auth.Account, place string) {
+			cells := []string{a.Name, a.SID, strings.Join(a.Groups, ",")}
+			if a.Disabled {
+				cells = append(cells, "disabled")
 			}
-			w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
-			for _, a := range list {
-				fmt.Fprintf(w, "%s\t%s\t%s", a.Name, a.SID, strings.Join(a.Groups, ","))
-				if a.Disabled {
-					fmt.Fprint(w, "\tdisabled")
-				}
-				fmt.Fprintln(w)
+			if place != "" {
+				cells = append(cells, place)
 			}
-			return w.Flush()
-		})
+			fmt.Fprintln(w, strings.Join(cells, "\t"))
+		}
+		for _, a := range s.shared.Accounts {
+			if !f.local {
+				line(auth.Account(a), "cluster")
+			}
+		}
+		for _, a := range local {
+			switch {
+			case f.cluster:
+			case s.shared.Hides(a.Name):
+				line(a, "hidden")
+			default:
+				line(a, "")
+			}
+		}
+		return w.Flush()
 	}
 	return cmd
 }
 
-func userRemove(path *string) *cobra.Command {
+func userRemove(f *userFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "rm NAME", Short: "Delete an account", Args: oneName}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return changeUser(cmd, *path, func(users *auth.Users) (string, error) { return "user " + args[0] + " removed", users.Remove(args[0]) })
+		s, err := f.open(cmd, false)
+		if err != nil {
+			return err
+		}
+		return s.remove(args[0])
 	}
 	return cmd
 }
 
-// readLine reads a line from r. It returns early when ctx is done, as after Ctrl-C.
-func readLine(ctx context.Context, r *bufio.Reader) (string, error) {
-	var line string
-	var err error
-	read := make(chan struct{})
-	go func() {
-		defer close(read)
-		line, err = r.ReadString('\n')
-	}()
-	select {
-	case <-read:
-	case <-ctx.Done():
+func userImport(f *userFlags) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "import [NAME...]",
+		Short: "Move accounts from this node's users.json into the cluster database",
+		Long: `Move the named accounts, or all, from this node's users.json into the cluster
+database. They keep their passwords, SIDs and groups. If the cluster has an account
+with the same name, password and groups, only the one in the file is removed. An
+account that cannot be moved stays in the file, and the command fails after it has
+moved the others.`,
 	}
-	if ctx.Err() != nil {
-		return "", context.Cause(ctx)
-	}
-	return line, err
-}
-
-func readPassword(cmd *cobra.Command) (string, error) {
-	return readSecret(cmd, "password", "password: ", "repeat password: ")
-}
-
-// readSecret shows each prompt in turn if standard input is a terminal, and requires equal answers.
-// Otherwise it reads one line.
-func readSecret(cmd *cobra.Command, what string, prompts ...string) (secret string, err error) {
-	in, ok := cmd.InOrStdin().(*os.File)
-	if !ok || !logging.IsTerminal(in) {
-		secret, err = readLine(cmd.Context(), bufio.NewReader(cmd.InOrStdin()))
-		if err != nil && !errors.Is(err, io.EOF) {
-			return "", fmt.Errorf("read the %s: %w", what, err)
+	cmd.RunE = func(cmd *cobra.Command, names []string) error {
+		f.cluster = true
+		s, err := f.open(cmd, false)
+		if err != nil {
+			return err
 		}
-		return strings.TrimRight(secret, "\r\n"), nil
-	}
-	r := bufio.NewReader(in)
-	for i, prompt := range prompts {
-		line, err := promptSilently(cmd.Context(), in, r, cmd.ErrOrStderr(), prompt)
-		switch {
-		case err != nil:
-			return "", fmt.Errorf("read the %s: %w", what, err)
-		case i > 0 && line != secret:
-			return "", fmt.Errorf("the %ss differ", what)
+		if len(names) == 0 {
+			all, failed := s.file.List()
+			if failed != nil {
+				return s.fileError(failed)
+			}
+			for _, a := range all {
+				names = append(names, a.Name)
+			}
 		}
-		secret = line
+		var refused []string
+		for _, name := range names {
+			switch err = s.move(name); {
+			case err == nil:
+			case exit.Code(err) != exit.Failure: // the other accounts would fail too
+				return err
+			default:
+				refused = append(refused, err.Error())
+			}
+		}
+		if len(refused) > 0 {
+			return fmt.Errorf("not moved: %s", strings.Join(refused, "; "))
+		}
+		return nil
 	}
-	return secret, nil
-}
-
-// promptSilently reads a line from a terminal with its echo off.
-func promptSilently(ctx context.Context, tty *os.File, r *bufio.Reader, out io.Writer, prompt string) (string, error) {
-	fd := int(tty.Fd())
-	was, err := unix.IoctlGetTermios(fd, unix.TCGETS)
-	if err != nil {
-		return "", err
-	}
-	silent := *was
-	silent.Lflag &^= unix.ECHO
-	if err = unix.IoctlSetTermios(fd, unix.TCSETSF, &silent); err != nil {
-		return "", err
-	}
-	fmt.Fprint(out, prompt)
-	line, err := readLine(ctx, r)
-	fmt.Fprintln(out)
-	if back := unix.IoctlSetTermios(fd, unix.TCSETSF, was); err == nil {
-		err = back
-	}
-	if err != nil {
-		return "", err
-	}
-	return strings.TrimRight(line, "\r\n"), nil
+	return cmd
 }

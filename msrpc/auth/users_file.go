@@ -19,6 +19,8 @@ import (
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"clusd/internal/usertext"
 )
 
 const (
@@ -155,13 +157,18 @@ func checkPassword(password string) error {
 func foldName(name string) string { return strings.Map(upperRune, name) }
 
 func parseUsers(data []byte) (*usersFile, error) {
+	text, err := usertext.Decode(data)
+	if err != nil {
+		return nil, err
+	}
+	data = []byte(text)
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.DisallowUnknownFields()
 	var f usersFile
-	if err := dec.Decode(&f); err != nil {
+	if err = dec.Decode(&f); err != nil {
 		return nil, fmt.Errorf("line %d: %w", lineAt(data, err, dec.InputOffset()), err)
 	}
-	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
+	if _, err = dec.Token(); !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("line %d: unexpected text after the JSON object", lineAt(data, nil, dec.InputOffset()))
 	}
 	return &f, nil

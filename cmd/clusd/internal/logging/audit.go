@@ -96,6 +96,16 @@ func (l *Loggers) AuditAccountChange(user, command, change string) {
 		Str("outcome", outcomeChanged).Strs("names", []string{change}).Send()
 }
 
+// AccountChangeBy returns the caller under which the history records a change of an account of the
+// cluster. The accounts have no registry path, so the call carries the description.
+func AccountChangeBy(user, command, change string) registry.Who {
+	call := command + ": " + change
+	if len(call) > registry.HistoryText { // the history would keep only the end
+		call = strings.ToValidUTF8(call[:registry.HistoryText-len("...")], "") + "..."
+	}
+	return registry.Who{User: user, Call: call}
+}
+
 // readHistory reads the history of the database.
 func readHistory(ctx context.Context, db *clusdb.DB, q *AuditQuery) ([]AuditEntry, error) {
 	events, err := db.History(ctx, q.HistoryFilter, q.Limit)
@@ -116,6 +126,9 @@ func readHistory(ctx context.Context, db *clusdb.DB, q *AuditQuery) ([]AuditEntr
 
 // entryOf converts a history event, and adds the names of the objects that still exist.
 func entryOf(tx *registry.Tx, e *registry.Event) (AuditEntry, error) {
+	if command, change, ok := strings.Cut(e.Who.Call, ": "); ok && strings.HasPrefix(command, "user ") { // see AccountChangeBy
+		return AuditEntry{e.Time, registry.Who{User: e.Who.User, Call: command}, outcomeChanged, change}, nil
+	}
 	verbs := [registry.Asked + 1]string{
 		registry.KeyCreated: "new ", registry.KeyDeleted: "deleted ", registry.ValueDeleted: "deleted ", registry.SecuritySet: "security of ",
 	}

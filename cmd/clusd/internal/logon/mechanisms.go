@@ -29,9 +29,10 @@ func (d domainUsers) Logon(l *auth.NetworkLogon) (*auth.Identity, [16]byte, erro
 }
 
 // Mechanisms returns the authentication mechanisms that auth.policy allows.
-func Mechanisms(c *config.Config, users *auth.Users, logs *logging.Loggers) map[uint8]auth.Mechanism {
+func Mechanisms(c *config.Config, users auth.Directory, logs *logging.Loggers) map[uint8]auth.Mechanism {
 	log := logs.For("msrpc")
 	ntlm := auth.NewNTLM(users, auth.Target{NetBIOSName: c.MachineName(), NetBIOSDomain: c.Domain})
+	ntlm.AllowUnsealedAnonymous = true // for the endpoint mapper, which needs no logon at all
 	if c.Policy == config.PolicyLocal {
 		return map[uint8]auth.Mechanism{auth.TypeNTLM: ntlm, auth.TypeSPNEGO: auth.NewSPNEGO(ntlm)}
 	}

@@ -22,6 +22,11 @@ import (
 // requestTimeout limits a request on the control socket. A write may have to wait for a leader.
 const requestTimeout = 15 * time.Second
 
+var (
+	errNotRunning     = errors.New("is not running")
+	errUnknownRequest = errors.New("the running clusd does not know this request: it is a witness or an earlier version")
+)
+
 // Call sends a request to the running node's control socket and decodes the reply into out.
 func Call(ctx context.Context, c *config.Config, method, path string, in, out any) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -76,7 +81,7 @@ func send(ctx context.Context, c *config.Config, method, path string, in any) (i
 	case errors.Is(err, fs.ErrPermission):
 		return nil, exit.Errorf(exit.Access, "only root may access this node, whose state is in %s: use sudo", c.Dir)
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
-		return nil, exit.Errorf(exit.Access, "the node with its state in %s is not running: %w", c.Dir, whyDown(c))
+		return nil, exit.Errorf(exit.Access, "the node with its state in %s %w: %w", c.Dir, errNotRunning, whyDown(c))
 	case errors.Is(err, context.DeadlineExceeded):
 		return nil, exit.Errorf(exit.Database, "the node with its state in %s has not answered within %s", c.Dir, requestTimeout)
 	case err != nil:
@@ -85,6 +90,9 @@ func send(ctx context.Context, c *config.Config, method, path string, in any) (i
 		return resp.Body, nil
 	}
 	defer resp.Body.Close()
+	if resp.StatusCode == http.StatusNotFound {
+		return nil, exit.Errorf(exit.Database, "%w", errUnknownRequest)
+	}
 	text, err := io.ReadAll(resp.Body)
 	if err != nil {
 		return nil, fmt.Errorf("ask the node: %w", err)

@@ -66,11 +66,12 @@ func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *loggi
 	if err = errors.Join(err, dir.Close()); err != nil {
 		return nil, exit.Errorf(exit.Access, "listen on the control socket: %w", err)
 	}
+	mux := http.NewServeMux()
 	var eng *engine.Engine // a witness has none
 	if node != nil {
 		eng = node.engine
+		handleAccounts(mux, db, logs)
 	}
-	mux := http.NewServeMux()
 	mux.HandleFunc("POST /reload", func(w http.ResponseWriter, r *http.Request) { reply(w, nil, node.reload(r.Context(), c)) })
 	mux.HandleFunc("GET /status", func(w http.ResponseWriter, _ *http.Request) {
 		s, err := status.Collect(db, eng)

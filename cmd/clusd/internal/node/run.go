@@ -18,6 +18,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/cmd/clusd/internal/accounts"
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
@@ -60,6 +61,10 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, closeDatabase(db)) }()
+	if svc.accounts == nil {
+		svc.accounts = accounts.NewDirectory(users, log)
+	}
+	defer svc.accounts.Attach(db)()
 	node, err := startFailover(ctx, c, db, logs, previous)
 	if err != nil {
 		return err
@@ -90,7 +95,7 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.Remove(c.PIDFile())) }()
-	if err = svc.open(c, users, logs); err != nil {
+	if err = svc.open(c, logs); err != nil {
 		return err
 	}
 	return serve(ctx, c, db, node, svc, logs)

@@ -13,6 +13,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/cmd/clusd/internal/accounts"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
 	"clusd/cmd/clusd/internal/logging"
@@ -32,6 +33,7 @@ type Service struct {
 	stay       bool // keep the process running when the node stops
 	metrics    *metrics.RPC
 	endpoints  msrpc.Registry
+	accounts   *accounts.Directory      // nil until the node first starts
 	mechanisms map[uint8]auth.Mechanism // shared by all servers
 	epm        *rpcServer               // nil: not open yet
 	service    *svcctl.Service
@@ -49,7 +51,7 @@ func NewService(stay, preventQuorum bool) *Service {
 func (s *Service) PreventsQuorum() bool { return s.options.PreventQuorum }
 
 // open opens the endpoint mapper's port, unless it is open.
-func (s *Service) open(c *config.Config, users *auth.Users, logs *logging.Loggers) error {
+func (s *Service) open(c *config.Config, logs *logging.Loggers) error {
 	if s.epm != nil {
 		return nil
 	}
@@ -57,7 +59,7 @@ func (s *Service) open(c *config.Config, users *auth.Users, logs *logging.Logger
 	if err != nil {
 		return fmt.Errorf("find this program: %w", err)
 	}
-	s.mechanisms = logon.Mechanisms(c, users, logs)
+	s.mechanisms = logon.Mechanisms(c, s.accounts, logs)
 	s.starts = make(chan svcctl.Options, 1)
 	s.service = svcctl.New(svcctl.Config{
 		Node: c.NodeName, Path: path, Process: uint32(os.Getpid()), Start: func(o svcctl.Options) { s.starts <- o },
