@@ -122,11 +122,11 @@ func (w *world) secureDNS() {
 	}
 
 	do("resource", "set", "Shop", "Aliases=taken")
-	shows("9005", "registered in DNS as "+name+"., but", "alias taken."+zone, "the name exists, and CLUS1$@"+realmName+" may not change it")
+	shows("9002", "registered in DNS as "+name+"., but", "alias taken."+zone, "the name exists, and probably CLUS1$@"+realmName+" may not change it")
 	w.resolves(alias, "CNAME")
 	w.resolves("taken."+zone, "A", lan+"99")
 
 	do("resource", "set", "Shop", "Aliases=", keyFile("other.keytab", own))
-	shows("9005", "not registered in DNS", "the name exists, and OTHER1$@"+realmName+" may not change it")
+	shows("9002", "not registered in DNS", "the name exists, and probably OTHER1$@"+realmName+" may not change it")
 	w.resolves(name, "A", lan+"81")
 }

@@ -151,11 +151,15 @@ func (s *dnsServer) explain(ctx context.Context, code rcode, name string) string
 		return "it is not a primary server of the zone"
 	case code == dns.RcodeRefused && s.signer == nil:
 		return "it accepts no unsigned update of this name: set DnsKeyFile" + keytabHint
-	case code == dns.RcodeRefused && kerberos:
-		if _, exists := s.aliasOf(ctx, name); exists {
-			return fmt.Sprintf("the name exists, and %s may not change it: delete its records, or give that account write permission on them", gss.account)
+	case kerberos && (code == dns.RcodeRefused || code == dns.RcodeServerFailure):
+		denied := gss.account + " may not"
+		if code == dns.RcodeServerFailure { // Samba's answer to a missing permission
+			denied = "probably " + denied
 		}
-		return gss.account + " may not create the name: allow secure updates in the zone, and let that account create records"
+		if _, exists := s.aliasOf(ctx, name); exists {
+			return "the name exists, and " + denied + " change it: delete its records, or give that account write permission on them"
+		}
+		return denied + " create the name: allow secure updates in the zone, and let that account create records"
 	case code == dns.RcodeRefused:
 		return "its policy does not let this key change the name" + keytabHint
 	case kerberos:
