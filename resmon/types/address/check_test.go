@@ -132,7 +132,7 @@ func TestWant(t *testing.T) {
 			t.Errorf("%v: %s, want %s", c.properties, got, c.want)
 		}
 		var f *types.Failure
-		if elsewhere := errors.As(err, &f) && f.Retry == types.RetryElsewhere; elsewhere != strings.Contains(c.want, "this node") {
+		if elsewhere := errors.As(err, &f) && f.Retry == types.RetryForeign; elsewhere != strings.Contains(c.want, "this node") {
 			t.Errorf("%v: to be tried on another node at once: %t", c.properties, elsewhere)
 		}
 	}

@@ -43,7 +43,7 @@ func want(r types.Resource) (wanted, error) {
 	}
 	switch {
 	case n.Adapter == "":
-		return wanted{}, &types.Failure{Retry: types.RetryElsewhere, Err: fmt.Errorf("this node, %s, has no interface on network %q", r.Node, n.Name)}
+		return wanted{}, &types.Failure{Retry: types.RetryForeign, Err: fmt.Errorf("this node, %s, has no interface on network %q", r.Node, n.Name)}
 	case n.Role&clientRole == 0:
 		return wanted{}, fmt.Errorf("network %q is not for clients: set its property Role to 3, or property Network to another one", n.Name)
 	}
