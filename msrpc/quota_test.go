@@ -160,7 +160,7 @@ func TestQuotasOfAccount(t *testing.T) {
 	mu.Lock()
 	defer mu.Unlock()
 	if want := []string{"calls", "handles"}; !slices.Equal(refused, want) {
-		t.Errorf("told of %q, want %q", refused, want)
+		t.Errorf("refusals %q, want %q", refused, want)
 	}
 }
 

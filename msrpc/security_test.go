@@ -470,7 +470,7 @@ func TestLogonEnds(t *testing.T) {
 	}{
 		"removed":          {change: func(u *auth.Users) error { return u.Remove(testUser) }, after: long, ends: true},
 		"another password": {change: func(u *auth.Users) error { return u.SetPassword(testUser, "other") }, after: long, ends: true},
-		"somebody else's":  {change: func(u *auth.Users) error { return u.Remove("other") }, after: long},
+		"another account":  {change: func(u *auth.Users) error { return u.Remove("other") }, after: long},
 		"days later":       {after: 48 * time.Hour},
 		"ticket":           {ticket: true, after: 50 * time.Minute},
 		"expired ticket":   {ticket: true, after: 70 * time.Minute, ends: true},

@@ -192,7 +192,7 @@ func TestShutdownCancels(t *testing.T) {
 				t.Errorf("call %d was cancelled, want 10", id)
 			}
 			if b := <-onRefused; !slices.Equal(b, control(ptShutdown, 0)) {
-				t.Errorf("a client was told %x, want a shutdown PDU and nothing else", b)
+				t.Errorf("a client received %x, want a shutdown PDU and nothing else", b)
 			}
 		}
 	})
