@@ -43,7 +43,7 @@ func formCommand() *cobra.Command {
 			if noLink == nil { // a new cluster always has a new key
 				warnKeyUnlinked(cmd, c)
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "formed cluster %s with node %s in %s; next: %s\n",
+			fmt.Fprintf(cmd.OutOrStdout(), "formed cluster %s with node %s in %s; next: %s, clusd user add NAME\n",
 				strings.ToUpper(name), c.NodeName, c.Dir, nextSteps(c, *path))
 			return nil
 		})
@@ -54,7 +54,7 @@ func formCommand() *cobra.Command {
 // nextSteps lists the remaining setup steps of a new node. Fencing is left to the administrator,
 // because it resets the machine.
 func nextSteps(c *config.Config, path string) string {
-	steps := "clusd user add NAME, systemctl enable --now clusd"
+	steps := "systemctl enable --now clusd"
 	if c.Watchdog == "" {
 		steps = "set fence.watchdog in " + path + ", " + steps
 	}
