@@ -58,8 +58,57 @@ func sameCheckpoint(a, b string) bool {
 	return registry.SameName(a, b)
 }
 
-// containsPath reports whether file is dir or lies below it. Both paths must be clean.
-func containsPath(dir, file string) bool { return dir == "/" || strings.HasPrefix(file+"/", dir+"/") }
+// maxPathLen is PATH_MAX of Linux, in bytes.
+const maxPathLen = 4096
+
+// fileCheckpoint is a file or directory that a resource replicates.
+type fileCheckpoint struct{ path, resource string }
+
+// fileCheckpoints indexes checkpoints by their clean paths.
+type fileCheckpoints struct {
+	at    map[string]fileCheckpoint
+	below map[string]fileCheckpoint // for each directory, one of the checkpoints at or below it
+}
+
+func (f fileCheckpoints) add(c fileCheckpoint) {
+	c.path = path.Clean(c.path)
+	f.at[c.path], f.below["/"] = c, c
+	for dir := c.path; dir != "/"; dir = path.Dir(dir) {
+		f.below[dir] = c
+	}
+}
+
+// overlap returns a checkpoint that is name, contains it or lies below it.
+func (f fileCheckpoints) overlap(name string) (fileCheckpoint, bool) {
+	name = path.Clean(name)
+	c, found := f.below[name]
+	for !found && name != "/" {
+		name = path.Dir(name)
+		c, found = f.at[name]
+	}
+	return c, found
+}
+
+// fileCheckpoints returns the file checkpoints of all resources, except the given clean paths.
+func (s *Session) fileCheckpoints(tx *registry.Tx, except map[string]bool) (fileCheckpoints, error) {
+	f := fileCheckpoints{map[string]fileCheckpoint{}, map[string]fileCheckpoint{}}
+	all, err := s.catalog(tx, schema.ClassResource)
+	if err != nil {
+		return f, err
+	}
+	for r := range all.entries() {
+		paths, _, err := schema.Checkpoints(tx, r.id)
+		if err != nil {
+			return f, err
+		}
+		for _, p := range paths {
+			if !except[path.Clean(p)] {
+				f.add(fileCheckpoint{p, r.name})
+			}
+		}
+	}
+	return f, nil
+}
 
 // addCheckpoint implements RESOURCE_ADD_{REGISTRY,CRYPTO}_CHECKPOINT. A file or directory is then
 // replicated with the resource; see package checkpoint. A name without a leading slash is a Windows
@@ -68,7 +117,7 @@ func addCheckpoint(key string) controlRow {
 	return controlRow{
 		run: func(x *controlOp) ([]byte, error) {
 			name, err := x.text()
-			if err == nil && name == "" {
+			if err == nil && (name == "" || isFile(name) && len(name) > maxPathLen) {
 				err = win32.ErrInvalidParameter
 			}
 			if err == nil {
@@ -115,21 +164,12 @@ func (x *controlOp) checkFileOverlap(name string) error {
 	if !isFile(name) {
 		return nil
 	}
-	name = path.Clean(name)
-	all, err := x.catalog(x.tx, schema.ClassResource)
+	taken, err := x.fileCheckpoints(x.tx, nil)
 	if err != nil {
 		return err
 	}
-	for r := range all.entries() {
-		taken, _, err := schema.Checkpoints(x.tx, r.id)
-		if err != nil {
-			return err
-		}
-		for _, t := range taken {
-			if t = path.Clean(t); containsPath(t, name) || containsPath(name, t) {
-				return fmt.Errorf("%s is already a checkpoint of resource %s: %w", t, r.name, win32.ErrAlreadyExists)
-			}
-		}
+	if c, found := taken.overlap(name); found {
+		return fmt.Errorf("%s is already a checkpoint of resource %s: %w", c.path, c.resource, win32.ErrAlreadyExists)
 	}
 	return nil
 }

@@ -2,11 +2,13 @@ package admin
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/bulk"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )
@@ -129,6 +131,8 @@ type controlOp struct {
 	*entry                  // the object; nil for the cluster
 	class      schema.Class // 0 for the cluster
 
+	planned *bulk.Object // set by bulk.Check; entry has no key if the object does not exist yet
+
 	compared bool   // the new properties conflict with no other resource
 	runsWith string // the valueRunsWith to store, if not empty
 
@@ -206,6 +210,9 @@ func (x *controlOp) text() (string, error) {
 	}
 	return s, nil
 }
+
+// decodeJSON decodes an input in JSON and reports whether it is valid. No input leaves v unchanged.
+func (x *controlOp) decodeJSON(v any) bool { return len(x.in) == 0 || json.Unmarshal(x.in, v) == nil }
 
 // none implements a code that succeeds without output.
 func none(*controlOp) ([]byte, error) { return nil, nil }

@@ -13,6 +13,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
 	"clusd/failover"
+	"clusd/internal/bulk"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )
@@ -22,6 +23,9 @@ func clusterControls() []controlRow {
 		request(failover.RequestShutdown, nil).at(0x0700004d, "CLUSTER_SHUTDOWN").forAll(),
 		{code: ControlAsk, run: none, then: askEngine},
 		explainType(),
+		{code: 0x07000000 | bulk.List, run: listInBulk},
+		{code: 0x07000000 | bulk.Check, run: checkInBulk},
+		{code: 0x07000000 | bulk.Create, run: none, then: createInBulk},
 		{code: 0x0700003d, name: "CLUSTER_GET_FQDN", run: stringOutput(clusterFullName)},
 		{code: 0x07000045, name: "CLUSTER_CHECK_VOTER_EVICT", run: dwordOutput(voter(true))},
 		{code: 0x07000049, name: "CLUSTER_CHECK_VOTER_DOWN", run: dwordOutput(voter(false))},

@@ -62,7 +62,7 @@ func ownControls(class schema.Class) []controlRow {
 		}
 	case schema.ClassGroupSet:
 		return []controlRow{
-			{code: 0x08002d71, name: "GROUPSET_GET_GROUPS", run: listNames(schema.ClassGroup, func(_ *registry.Tx, e *entry) ([]string, error) { return e.members, nil })},
+			{code: 0x08002d71, name: "GROUPSET_GET_GROUPS", run: listNames(schema.ClassGroup, memberIDs)},
 			{code: 0x08002d75, name: "GROUPSET_GET_PROVIDER_GROUPS", run: listNames(schema.ClassGroup, noProviders)},
 			{code: 0x08002d79, name: "GROUPSET_GET_PROVIDER_GROUPSETS", run: listNames(schema.ClassGroupSet, providers)},
 		}

@@ -73,6 +73,9 @@ func (x *controlOp) properties() (*property.Object, error) {
 func (s *Session) propertiesOf(tx *registry.Tx, class schema.Class, e *entry) (*property.Object, error) {
 	name := property.ClassName(class)
 	p := &property.Object{Tx: tx, Class: class, Key: e.key, Common: s.schemas.Common(name), Computed: s.computedOf(tx, class, e)}
+	if e.key == 0 { // a planned object has only its type
+		p.Computed = func(name string) ([]byte, bool, error) { return registry.EncodeSZ(e.kind), name == schema.ValType, nil }
+	}
 	switch class { //nolint:exhaustive // other classes have no private schema
 	case schema.ClassResource:
 		p.Private = s.privateOf(e.kind)
@@ -282,8 +285,12 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 	}
 	list, err := p.Check(s, wanted)
 	if err == nil && s == property.Private && x.class == schema.ClassResource {
+		claim := x.claim
+		if x.key == 0 {
+			claim = x.claimForPlanned
+		}
 		if err = x.validateWithType(p, list); err == nil {
-			err = x.claim(list)
+			err = claim(list)
 		}
 	}
 	if err != nil || s == property.Private {
@@ -304,7 +311,7 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 			list[i].Data = nil
 		case x.class == schema.ClassResource && a.Name == failover.ValueRepeatRetry:
 			err = x.checkRepeatRetry(a.Data)
-		case x.class == schema.ClassGroupSet && a.Name == schema.ValIsGlobal:
+		case x.class == schema.ClassGroupSet && a.Name == schema.ValIsGlobal && x.planned == nil: // bulk.Check validates the whole start order
 			err = x.mayBeGlobal(x.tx, x.entry, property.Number(a.Data) != 0)
 		case x.class == schema.ClassNetwork && a.Name == schema.ValRole && a.Data != nil:
 			err = x.checkClientRole(uint32(property.Number(a.Data)))
@@ -396,7 +403,7 @@ func (x *controlOp) checkHeartbeat(list []property.Assignment) error {
 // to a client that uses ControlExplainPrivate.
 func (x *controlOp) validateWithType(p *property.Object, list []property.Assignment) error {
 	key, err := p.Parameters()
-	if err != nil {
+	if err != nil && p.Key != 0 { // a planned resource has no key
 		return err
 	}
 	merged := map[string]registry.Value{}

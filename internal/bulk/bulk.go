@@ -1,0 +1,135 @@
+// Package bulk defines three cluster control codes that only clusd has. They let clusctl read,
+// validate and create thousands of objects in a few calls. Input and output are JSON. List and Check
+// need read access, and Create needs full access.
+package bulk
+
+import "clusd/opnums/proplist"
+
+// The control codes, without the top byte that names the class.
+const (
+	List   = 0x200415 // takes a ListRequest and returns a Listing
+	Check  = 0x200419 // takes a CheckRequest and returns a list of Problem
+	Create = 0x60041e // takes a CreateRequest and returns the number of objects
+)
+
+// MaxObjects limits ListRequest.Groups, CheckRequest.Objects and CreateRequest.Objects.
+const MaxObjects = 500
+
+// ListRequest selects what a Listing describes.
+type ListRequest struct {
+	Groups []string `json:"groups,omitempty"` // names or IDs
+	Sets   bool     `json:"sets,omitempty"`   // all group sets
+}
+
+// Listing describes objects as they were at one moment. If the requested groups are large, it has
+// only the first ones, and at least one.
+type Listing struct {
+	Groups []Group `json:"groups,omitempty"`
+	Sets   []Set   `json:"sets,omitempty"`
+}
+
+// Property is a writable property with its value.
+type Property struct {
+	Name    string          `json:"name"`
+	Private bool            `json:"private,omitempty"`
+	Syntax  proplist.Syntax `json:"syntax"`
+	Data    []byte          `json:"data"`
+}
+
+// Group is a group with its resources. It refers to other objects by name.
+type Group struct {
+	ID              string     `json:"id"`
+	Name            string     `json:"name"`
+	Type            uint32     `json:"type"` // CLUSGROUP_TYPE
+	Core            bool       `json:"core,omitempty"`
+	State           uint32     `json:"state"`
+	Status          uint64     `json:"status,omitempty"` // the property StatusInformation
+	Owner           string     `json:"owner"`
+	Stored          []Property `json:"stored,omitempty"` // the properties that do not use their default
+	PreferredOwners []string   `json:"preferredOwners,omitempty"`
+	Providers       []string   `json:"providers,omitempty"` // the groups that start before it
+	ProviderSet     string     `json:"providerSet,omitempty"`
+	Resources       []Resource `json:"resources,omitempty"`
+}
+
+// Resource is a resource of a Group.
+type Resource struct {
+	ID             string     `json:"id"`
+	Name           string     `json:"name"`
+	Type           string     `json:"type"`
+	State          uint32     `json:"state"`
+	Wanted         bool       `json:"wanted,omitempty"` // the persistent state is online
+	Stored         []Property `json:"stored,omitempty"`
+	PossibleOwners []string   `json:"possibleOwners"`
+	Dependencies   string     `json:"dependencies,omitempty"` // an expression of resource IDs
+	Checkpoints    []string   `json:"checkpoints,omitempty"`
+}
+
+// Set is a group set.
+type Set struct {
+	Name      string     `json:"name"`
+	Stored    []Property `json:"stored,omitempty"`
+	Groups    []string   `json:"groups,omitempty"`
+	Providers []string   `json:"providers,omitempty"` // the sets that start before it
+}
+
+// Class is the kind of an object.
+type Class string
+
+// The classes that Check validates.
+const (
+	ClassGroup    Class = "group"
+	ClassResource Class = "resource"
+	ClassSet      Class = "group set"
+)
+
+// Ref names an object, which need not exist yet.
+type Ref struct {
+	Class Class  `json:"class"`
+	Name  string `json:"name"`
+}
+
+// CheckRequest describes planned changes. Objects are validated one by one, so they may be spread
+// over several requests. The other lists are validated as a whole.
+type CheckRequest struct {
+	Objects     []Object     `json:"objects,omitempty"`
+	Checkpoints []Checkpoint `json:"checkpoints,omitempty"`
+	StartOrder  []Order      `json:"startOrder,omitempty"`
+}
+
+// CreateRequest lists new groups, each followed by its new resources. The server creates all of them
+// or none.
+type CreateRequest struct {
+	Objects []Object `json:"objects,omitempty"`
+}
+
+// Object is an object to create, or whose properties change.
+type Object struct {
+	Ref
+	GroupType  uint32     `json:"groupType,omitempty"` // of a new group
+	Type       string     `json:"type,omitempty"`      // of a new resource
+	Group      string     `json:"group,omitempty"`     // of a new resource
+	Properties []Property `json:"properties,omitempty"`
+}
+
+// Checkpoint is a checkpoint to add to a resource, or to remove from it.
+type Checkpoint struct {
+	Resource string `json:"resource"`
+	Path     string `json:"path"`
+	Remove   bool   `json:"remove,omitempty"`
+}
+
+// Order is the planned place of a group or group set in the start order. It replaces the current
+// one.
+type Order struct {
+	Ref
+	Providers []Ref    `json:"providers,omitempty"`
+	Groups    []string `json:"groups,omitempty"` // of a set
+	Global    bool     `json:"global,omitempty"` // of a set
+}
+
+// Problem is the reason why the cluster would refuse a change of an object.
+type Problem struct {
+	Ref
+	Reason string `json:"reason"`
+}
