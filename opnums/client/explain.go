@@ -107,6 +107,6 @@ var explanations = map[win32.Status]explained{
 	win32.ErrClusterUpgradeIncompatible:      {"not all nodes support that version", "upgrade the older nodes"},
 	win32.ErrNodeNotActiveClusterMember:      {"the node is not active in the cluster", "check clusctl status"},
 	win32.ErrGroupsetNotAvailable:            {"the group set is not available", "it may just have been deleted"},
-	win32.ErrGroupsetNotFound:                {"there is no such group set", "group sets can be created only through the protocol (ApiCreateGroupSet), not with clusctl"},
+	win32.ErrGroupsetNotFound:                {"there is no such group set", "clusctl groupset list shows the group sets"},
 	win32.ErrTransactionalConflict:           {"another client changed it at the same time", "try again"},
 }

@@ -40,7 +40,8 @@ var (
 		Noun: "group", enum: 8, object: 3, fault: win32.ErrGroupNotFound, key: "Groups", open: 119, close: 44, state: 45, id: 47, control: 77, rename: 46, create: 42, remove: 43,
 		states: map[uint32]string{0: "Online", 1: "Offline", 2: "Failed", 3: "PartialOnline", 4: "Pending"},
 	}
-	Networks = &Class{
+	GroupSets = &Class{Noun: "group set", object: 8, fault: win32.ErrGroupsetNotFound, key: "GroupSets", open: 164, close: 165, control: 174, create: 163, remove: 166}
+	Networks  = &Class{
 		Noun: "network", enum: 0x10, object: 5, fault: win32.ErrClusterNetworkNotFound, open: 121, close: 82, state: 83, id: 86, control: 89, rename: 84,
 		states: map[uint32]string{0: "Unavailable", 1: "Down", 2: "Partitioned", 3: "Up"},
 	}
@@ -58,6 +59,7 @@ const (
 	opVersion2     = 102
 	opGroupEnum    = 143
 	opResourceEnum = 144
+	opGroupSetEnum = 180
 )
 
 // Object is an open cluster object. It is valid only on the connection that opened it, so use it
@@ -136,12 +138,26 @@ func (c *Client) Open(class *Class, name string) (*Object, error) {
 		o.h = ndr.Handle(c.cluster)
 		return o, nil
 	}
-	out, err := call[openOut](c, class.open, &openIn{name, maxAllowed})
-	if err != nil {
+	var err error
+	if o.h, err = c.handle(class, name); err != nil {
 		return nil, fmt.Errorf("%s %q: %w", class.Noun, name, err)
 	}
-	o.h = out.Handle
 	return o, nil
+}
+
+func (c *Client) handle(class *Class, name string) (ndr.Handle, error) {
+	if class == GroupSets { // it has no Ex method
+		out, err := call[createOut](c, class.open, &nameIn{name})
+		if err != nil {
+			return ndr.Handle{}, err
+		}
+		return out.Handle, nil
+	}
+	out, err := call[openOut](c, class.open, &openIn{name, maxAllowed})
+	if err != nil {
+		return ndr.Handle{}, err
+	}
+	return out.Handle, nil
 }
 
 // With opens an object, calls fn, and closes the object.
@@ -178,7 +194,13 @@ func (c *Client) Each(class *Class, fn func(o *Object) error) error {
 
 // Names returns the names of a class's objects, sorted by name. Nodes are sorted by ID.
 func (c *Client) Names(class *Class) ([]string, error) {
-	out, err := call[wire.CreateEnumOut](c, opCreateEnum, &wire.CreateEnumIn{Type: class.enum})
+	var out *wire.CreateEnumOut
+	var err error
+	if class == GroupSets {
+		out, err = call[wire.CreateEnumOut](c, opGroupSetEnum, &wire.CreateGroupSetEnumIn{Cluster: c.cluster})
+	} else {
+		out, err = call[wire.CreateEnumOut](c, opCreateEnum, &wire.CreateEnumIn{Type: class.enum})
+	}
 	if err != nil {
 		return nil, fmt.Errorf("list of %ss: %w", class.Noun, err)
 	}
@@ -240,6 +262,10 @@ func (o *Object) ResourceState() (*wire.GetResourceStateOut, error) {
 
 // ID returns the object's ID: a GUID, or a number for a node.
 func (o *Object) ID() (string, error) {
+	if o.Class == GroupSets {
+		const getID = 0x39
+		return o.Text(getID)
+	}
 	out, err := call[textOut](o.c, o.Class.id, &handleIn{o.h})
 	if err != nil {
 		return "", err
@@ -275,8 +301,17 @@ func (o *Object) Delete() error {
 // Control sends a control code of the object's class. It retries with a larger buffer if the output
 // does not fit.
 func (o *Object) Control(function uint32, in []byte) ([]byte, error) {
-	code := o.Class.object<<24 | function
-	for size := uint32(4096); ; {
+	return o.ControlSized(function, in, 4096)
+}
+
+// ControlSized is like Control, but starts with an output buffer of the given size. A buffer that is
+// large enough saves the server from computing the output twice.
+func (o *Object) ControlSized(function uint32, in []byte, size uint32) ([]byte, error) {
+	return o.control(o.Class.object<<24|function, in, size)
+}
+
+func (o *Object) control(code uint32, in []byte, size uint32) ([]byte, error) {
+	for {
 		var out *wire.ControlResult
 		var err error
 		if o.Class == Types {

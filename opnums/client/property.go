@@ -36,6 +36,10 @@ const (
 	checkPrivate  = 0x89 // CLUSCTL_..._VALIDATE_PRIVATE_PROPERTIES
 	privFormats   = 0x8d
 
+	// of resource types
+	resourceCommonFormats = 0x69
+	resourcePrivFormats   = 0x91
+
 	// clusd extensions that explain why the input is invalid
 	explainCommon  = 0xa00409
 	explainPrivate = 0xa0040d
@@ -127,7 +131,7 @@ func (o *Object) SetProperties(props []Property) error {
 				list = append(list, proplist.Property{Name: p.Name, Values: []proplist.Value{{Syntax: p.Syntax, Data: p.Data}}})
 			}
 		}
-		if len(list) == 0 {
+		if len(list) == 0 || half.function == checkPrivate && len(list) == len(props) { // one list is atomic by itself
 			continue
 		}
 		in := proplist.Append(nil, list)
@@ -158,12 +162,20 @@ func (o *Object) explain(function uint32, in []byte, refused error) error {
 
 // Formats returns the names and types of the properties that the class or resource type defines,
 // whether or not they are set.
-func (o *Object) Formats() ([]Property, error) {
+func (o *Object) Formats() ([]Property, error) { return o.formats(commonFormats, privFormats) }
+
+// ResourceFormats returns the names and types of the properties that a resource of this type has.
+// The object must be a resource type.
+func (o *Object) ResourceFormats() ([]Property, error) {
+	return o.formats(resourceCommonFormats, resourcePrivFormats)
+}
+
+func (o *Object) formats(common, private uint32) ([]Property, error) {
 	var all []Property
 	for _, l := range []struct {
 		function uint32
 		private  bool
-	}{{commonFormats, false}, {privFormats, true}} {
+	}{{common, false}, {private, true}} {
 		part, err := o.list(l.function)
 		if err != nil {
 			return nil, err
@@ -383,13 +395,4 @@ func (o *Object) Texts(function uint32) ([]string, error) {
 func (o *Object) Tell(function uint32, s string) error {
 	_, err := o.Control(function, proplist.AppendText(nil, s))
 	return err
-}
-
-// AddCheckpoint makes a file or directory follow the resource to other nodes.
-func (o *Object) AddCheckpoint(function uint32, path string) error {
-	err := o.Tell(function, path)
-	if err != nil {
-		return o.explain(explainPath, proplist.AppendText(nil, path), err)
-	}
-	return nil
 }
