@@ -1,69 +1,124 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/manifest"
+	"clusd/cmd/clusctl/internal/ops"
 	"clusd/cmd/clusctl/internal/printable"
 	"clusd/opnums/client"
 )
 
+const applyHelp = `Create or update the groups, resources and group sets that YAML files declare. The command validates
+everything, prints the required steps and asks for confirmation. Anything that the files do not
+mention stays unchanged, and an empty list clears a setting. Applying the same files again changes
+nothing.
+`
+
+// applyFlags holds the flags of apply.
+type applyFlags struct {
+	paths          []string
+	dry, yes, wait bool
+	waitTimeout    time.Duration
+}
+
 func (a *app) applyCommand() *cobra.Command {
-	var path string
-	var dry, yes bool
+	var f applyFlags
 	cmd := &cobra.Command{
 		Use:   "apply -f FILE",
-		Short: "Create or update groups and resources from a YAML file",
-		Long: `Create or update the groups, resources, dependencies, owners and properties that a YAML file
-declares. The command prints the required steps and asks for confirmation. Anything that the file
-does not mention stays unchanged. Applying the same file again changes nothing.`,
-		Args: noArgs,
+		Short: "Create or update groups and resources from YAML files",
+		Long:  applyHelp + strings.TrimSuffix(manifest.Reference(), "\n"),
+		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			m, err := manifest.Read(cmd.InOrStdin(), path)
-			if err != nil {
-				return err
-			}
-			var steps []manifest.Step
-			if err := a.run(cmd.Context(), func(c *client.Client) (err error) {
-				steps, err = manifest.Plan(c, m)
-				return err
-			}); err != nil {
-				return err
-			}
-			out := cmd.OutOrStdout()
-			for _, s := range steps {
-				fmt.Fprintln(out, "+", printable.String(s.String()))
-			}
-			switch {
-			case len(steps) == 0:
-				fmt.Fprintln(out, "Nothing to do.")
-				return nil
-			case dry:
-				return nil
-			case !yes:
-				if err := confirm(cmd.Context(), fmt.Sprintf("Do these %d steps?", len(steps))); err != nil {
-					return err
-				}
-			}
-			return a.applier(cmd.ErrOrStderr()).Apply(cmd.Context(), steps)
+			f.wait = f.wait || cmd.Flags().Changed("wait-timeout")
+			return a.apply(cmd, &f)
 		},
 	}
-	cmd.Flags().StringVarP(&path, "file", "f", "", "YAML file; - for standard input")
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "only print the steps")
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.Flags().StringArrayVarP(&f.paths, "file", "f", nil, "YAML file, or - for standard input; may be repeated")
+	cmd.Flags().BoolVar(&f.dry, "dry-run", false, "only validate the files and print the steps")
+	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&f.wait, "wait", false, "wait until each group has its declared state, and fail if one does not")
+	cmd.Flags().DurationVar(&f.waitTimeout, "wait-timeout", 5*time.Minute, "time limit of --wait; implies --wait")
 	return cmd
+}
+
+func (a *app) apply(cmd *cobra.Command, f *applyFlags) error {
+	ctx := cmd.Context()
+	m, err := manifest.Read(cmd.InOrStdin(), f.paths...)
+	if err != nil {
+		return err
+	}
+	var steps []manifest.Step
+	err = a.run(ctx, func(c *client.Client) (failed error) {
+		steps, failed = manifest.Plan(c, m)
+		return failed
+	})
+	if err != nil {
+		return err
+	}
+	if err = a.printSteps(cmd.OutOrStdout(), steps); err != nil || f.dry {
+		return err
+	}
+	if len(steps) > 0 && !f.yes {
+		if err = confirm(ctx, fmt.Sprintf("Do these %d steps?", len(steps))); err != nil {
+			return err
+		}
+	}
+	if err = a.applier(cmd.ErrOrStderr()).Apply(ctx, steps); err != nil || !f.wait {
+		return err
+	}
+	return a.awaitManifest(ctx, cmd.ErrOrStderr(), m, f.waitTimeout)
+}
+
+func (a *app) printSteps(out io.Writer, steps []manifest.Step) error {
+	if a.format == "json" || a.format == "yaml" {
+		return encode(out, a.format, map[string][]manifest.Step{"steps": append([]manifest.Step{}, steps...)})
+	}
+	for i := range steps {
+		fmt.Fprintln(out, "+", printable.String(steps[i].Description))
+	}
+	if len(steps) == 0 {
+		fmt.Fprintln(out, "Nothing to do.")
+	}
+	return nil
+}
+
+// awaitManifest waits until the groups of m have their declared states, have failed, or the timeout
+// has passed. It continues at another node if the connection is lost.
+func (a *app) awaitManifest(ctx context.Context, notes io.Writer, m *manifest.Manifest, timeout time.Duration) error {
+	const pollInterval = 250 * time.Millisecond
+	w, deadline := manifest.NewWaiter(m), time.Now().Add(timeout)
+	result := exit.Errorf(exit.Timeout, "the cluster did not report the states of the groups within %s", timeout)
+	limited, cancel := context.WithDeadline(ctx, deadline.Add(a.retryTimeout))
+	defer cancel()
+	onError := func(err error) { fmt.Fprintln(notes, "clusctl:", printable.String(err.Error())) }
+	err := a.repeat(limited, pollInterval, onError, func(c *client.Client) (bool, error) {
+		began := time.Now()
+		done, err := w.Poll(c, began)
+		if done = err == nil && (done || began.After(deadline)); done {
+			result = w.Err(c)
+		} else {
+			ops.Sleep(limited, time.Since(began)) // polling a large manifest must not keep the node busy
+		}
+		return done, err
+	})
+	return cmp.Or(err, exit.Classify(ctx, ctx.Err()), result)
 }
 
 func (a *app) exportCommand() *cobra.Command {
 	return a.plain(&cobra.Command{
 		Use:   "export [GROUP...]",
 		Short: "Print the cluster's groups as a YAML file for apply",
-		Long:  "Print the named groups as a YAML file for apply. Without names, print all groups except the cluster's core groups.",
+		Long:  "Print the named groups as a YAML file for apply. Without names, print all group sets, and all\ngroups except the cluster's core groups.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var m *manifest.Manifest
 			err := a.run(cmd.Context(), func(c *client.Client) (err error) {

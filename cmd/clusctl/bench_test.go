@@ -1,6 +1,7 @@
 package main
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -44,6 +45,36 @@ func BenchmarkMany(b *testing.B) {
 	measure("list", 2*time.Second, groups*groupMembers, "resource", "list")
 	measure("status", time.Minute, 1, "status")
 	measure("top", time.Minute, 1, "top", "--once")
+}
+
+var benchGroups = flag.Int("groups", 5000, "number of groups in BenchmarkManifest")
+
+// BenchmarkManifest applies and exports offline groups with one resource each, on a local
+// three-node cluster. Run it with -benchtime 1x, because only the first apply has work to do.
+func BenchmarkManifest(b *testing.B) {
+	hosts := startCluster(b, b.TempDir())
+	text := []byte("groups:\n")
+	for g := range *benchGroups {
+		text = fmt.Appendf(text, "- name: G%05d\n  state: offline\n  resources:\n"+
+			"  - {name: R%05[1]d, type: Generic Application, properties: {CommandLine: /bin/sleep 1000, CurrentDirectory: /}}\n", g)
+	}
+	path := filepath.Join(b.TempDir(), "groups.yaml")
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		b.Fatal(err)
+	}
+	measure := func(name, want string, times int, args ...string) {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				if out, err := execute(b.Context(), b, newApp(), hosts, args...); err != nil || strings.Count(out, want) != times {
+					b.Fatalf("clusctl %v: %v\n%s", args, err, out[max(0, len(out)-1000):])
+				}
+			}
+		})
+	}
+	measure("dry-run", "+ create resource", *benchGroups, "apply", "--dry-run", "-f", path)
+	measure("apply", "+ create resource", *benchGroups, "apply", "--yes", "-f", path)
+	measure("unchanged", "Nothing to do.", 1, "apply", "-f", path)
+	measure("export", "CommandLine", *benchGroups, "export")
 }
 
 // testMany is a smaller BenchmarkMany that checks the output instead of the time.

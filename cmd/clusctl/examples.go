@@ -13,6 +13,7 @@ clusctl login --kerberos --host node1.corp.example
 clusctl status --watch
 clusctl status -o json
 clusctl apply -f shop.yaml --dry-run
+clusctl apply -f shop.yaml -f mail.yaml --yes --wait
 clusctl export > backup.new && mv backup.new backup.yaml
 clusctl export Shop Mail > two-groups.yaml
 clusctl group create Shop Description='the shop' Priority=high
@@ -28,6 +29,12 @@ clusctl resource set web RestartThreshold=5 CommandLine='/usr/bin/python3 -m htt
 clusctl resource owners web NODE1 NODE2
 clusctl dep add web 'Shop IP'
 clusctl dep set web '[Shop IP] and ([Disk A] or [Disk B])'
+clusctl checkpoint add web /etc/shop
+clusctl groupset create Backends
+clusctl groupset add-group Backends Database
+clusctl group depend Shop --set Backends
+clusctl resource list --group Shop
+clusctl resource show web -o json --object
 clusctl node drain NODE1 --dry-run
 clusctl node drain NODE1 --wait
 clusctl node resume NODE1 --wait
@@ -42,6 +49,7 @@ clusctl events --follow --only group,resource -o json
 clusctl log --span 15m
 clusctl log --dir .
 clusctl why Shop
+clusctl why web
 clusctl history Shop --limit 5
 clusctl whatif down NODE1
 clusctl whatif set group Shop Priority=0

@@ -265,46 +265,18 @@ func TestKeysMoveUp(t *testing.T) {
 	}
 }
 
-// A resource that is renamed during an export is not exported as offline. The group's type is
-// exported too.
+// An export starts again if a resource is renamed meanwhile, or is in none of the groups that it read.
 func TestExportMeanwhile(t *testing.T) {
-	wanted := func(name string) wire.CreateResourceEnumOut {
-		b := proplist.Append(nil, []proplist.Property{{Name: "PersistentState", Values: []proplist.Value{{Syntax: proplist.SyntaxDWord, Data: registry.EncodeDWord(1)}}}})
-		return wire.CreateResourceEnumOut{List: &wire.ResourceEnumList{Count: 1, Entries: []wire.ResourceEnumEntry{
-			{Name: name, ID: "2", OwnerID: "1", Properties: b, PropertiesSize: uint32(len(b))},
-		}}}
-	}
-	const noMoreItems, getROCommon, getType = 259, 0x3000055, 0x100002d
+	const noMoreItems, resourceNotFound = 259, 5007
 	s := &server{answers: []any{
-		after(1, wanted("old"), wanted("new")),
-		members("new"),
-		wire.EnumValueOut{Status: noMoreItems},
-		func(in wire.ResourceControlIn) wire.ResourceControlOut {
-			if in.ControlCode != getType {
-				return wire.ResourceControlOut{}
-			}
-			b := registry.EncodeSZ("T")
-			return wire.ResourceControlOut{OutBuffer: b, OutBufferSize: uint32(len(b)), BytesReturned: uint32(len(b))}
-		},
-		func(in wire.GroupControlIn) wire.GroupControlOut {
-			if in.ControlCode != getROCommon {
-				return wire.GroupControlOut{}
-			}
-			b := proplist.Append(nil, []proplist.Property{{Name: "GroupType", Values: []proplist.Value{{Syntax: proplist.SyntaxDWord, Data: registry.EncodeDWord(111)}}}})
-			return wire.GroupControlOut{OutBuffer: b, OutBufferSize: uint32(len(b)), BytesReturned: uint32(len(b))}
-		},
+		members("web"), wire.EnumValueOut{Status: noMoreItems}, after(1, wire.OpenResourceExOut{Status: resourceNotFound}, wire.OpenResourceExOut{}),
 	}}
-	out, err := clusctl(t, s.start(t), "export", "Shop")
-	if err != nil || !strings.Contains(out, "state: online") || strings.Contains(out, "offline") || !strings.Contains(out, `type: "111"`) {
+	if out, err := clusctl(t, s.start(t), "export", "Shop"); err != nil || strings.Count(out, "name: web") != 1 {
 		t.Errorf("%v\n%s", err, out)
 	}
-	path := filepath.Join(t.TempDir(), "groups.yaml")
-	if err := os.WriteFile(path, []byte(out), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	s = &server{}
-	if out, err := clusctl(t, s.start(t), "apply", "--yes", "-f", path); err != nil || s.count("ApiCreateGroupEx") != 1 {
-		t.Errorf("%v\n%s\n%s", err, out, s.calls())
+	s = &server{answers: []any{wire.CreateResourceEnumOut{List: &wire.ResourceEnumList{Count: 1, Entries: []wire.ResourceEnumEntry{{Name: "web", ID: "2"}}}}}}
+	if out, err := clusctl(t, s.start(t), "export"); err == nil || out != "" || s.count("ApiCreateResourceEnum") != 10 {
+		t.Errorf("%v\n%s", err, out)
 	}
 }
 
@@ -358,7 +330,7 @@ func TestApplyLost(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := &server{}
-	s.answers = []any{func() wire.OnlineGroupExOut {
+	s.answers = []any{wire.CreateEnumOut{Enum: &wire.EnumList{Count: 1, Entries: []wire.EnumEntry{{Name: "T"}}}}, func() wire.OnlineGroupExOut {
 		if s.count("ApiOnlineGroupEx") > 1 {
 			return wire.OnlineGroupExOut{Status: notPossible}
 		}

@@ -138,7 +138,7 @@ func keepRows(c *client.Client, t *table, key string, class *client.Class, wante
 func (a *app) ownCommands(class *client.Class) []*cobra.Command {
 	switch class {
 	case client.Groups:
-		return []*cobra.Command{a.createGroupCommand(), a.maintenanceCommand(class), a.ownersCommand(class)}
+		return []*cobra.Command{a.createGroupCommand(), a.dependCommand(class), a.maintenanceCommand(class), a.ownersCommand(class)}
 	case client.Resources:
 		return []*cobra.Command{a.createResourceCommand(), a.resourceLogsCommand(), a.maintenanceCommand(class), a.ownersCommand(class)}
 	case client.Types:

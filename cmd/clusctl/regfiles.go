@@ -239,6 +239,7 @@ func compare(c *client.Client, keys []regfile.Key, exact bool) (d regDiff, err e
 	}
 	if exact {
 		d.extras(named)
+		slices.SortStableFunc(d.lines, func(a, b regLine) int { return strings.Compare(strings.ToLower(a.key), strings.ToLower(b.key)) })
 	}
 	return d, nil
 }

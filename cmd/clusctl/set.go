@@ -21,6 +21,7 @@ Every existing property has a type, which --list shows. Write numbers in decimal
 with commas, bytes in hex, and times as 2006-01-02T15:04:05Z. Some numbers have names, such as
 Priority=high and AutoFailbackType=allow. "on" and "yes" mean 1, "off" and "no" mean 0, and
 "default" resets a number. To add a property, give its type: PROPERTY:dword=60.
+Quote a list item that contains a comma: 'Environment=A=1,"NO_PROXY=a,b"'.
 Types: string, expand, list, dword, long, word, qword, binary.`
 
 func (a *app) setCommand(class *client.Class, short string) *cobra.Command {
@@ -112,12 +113,9 @@ func dryRun(cmd *cobra.Command) *bool {
 }
 
 func (a *app) createGroupCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "create NAME [PROPERTY=VALUE...]", Short: "Create an empty group and set its properties"}
+	cmd := &cobra.Command{Use: "create NAME [PROPERTY=VALUE...]", Short: "Create an empty group and set its properties", Args: takesName}
 	dry := dryRun(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if len(args) == 0 {
-			return exit.Usagef("%s takes a name; see %s --help", cmd.CommandPath(), cmd.CommandPath())
-		}
 		return a.create(cmd, client.Groups, args, *dry, nil, func(c *client.Client) error { return c.CreateGroup(args[0], 0) })
 	}
 	return cmd
@@ -165,7 +163,7 @@ func wouldCreate(c *client.Client, out io.Writer, class *client.Class, name stri
 		err = check(c)
 	}
 	if err == nil {
-		fmt.Fprintf(out, "would make %s %q\n", class.Noun, printable.String(name))
+		fmt.Fprintf(out, "would create %s %q\n", class.Noun, printable.String(name))
 	}
 	return err
 }

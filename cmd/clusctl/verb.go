@@ -380,7 +380,7 @@ func (a *app) dryVerb(cmd *cobra.Command, n noun, v *verb, args []string) error 
 				}
 			}
 			state := ""
-			if n.class == client.Types { // a type has no state or handle; this checks that it exists
+			if n.class == client.Types || n.class == client.GroupSets { // they have no state; this checks that a type exists
 				if _, err := o.Properties(); err != nil {
 					return err
 				}

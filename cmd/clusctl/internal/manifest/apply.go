@@ -13,6 +13,7 @@ import (
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
+	"clusd/cmd/clusctl/internal/printable"
 	"clusd/opnums/client"
 )
 
@@ -24,6 +25,10 @@ type Applier struct {
 	RetryTimeout time.Duration
 	// Progress receives progress reports and notes.
 	Progress io.Writer
+
+	// creating lets one step at a time create an object. Creations through different nodes conflict,
+	// and the cluster would commit each of them several times until it succeeds.
+	creating sync.Mutex
 }
 
 // workers is the number of groups that are processed concurrently. The cluster commits concurrent
@@ -34,14 +39,17 @@ const workers = 8
 func (a *Applier) Apply(ctx context.Context, steps []Step) error {
 	p := &progress{out: a.Progress, total: len(steps), began: time.Now()}
 	var err error
-	for phase := phaseDetach; phase <= phaseState; phase++ {
+	for current := range phases {
 		now := slices.DeleteFunc(slices.Clone(steps), func(s Step) bool {
-			return s.phase != phase || err != nil && !s.offline // after a failure, still take groups offline: a resource may need that to move
+			return s.phase != current || err != nil && !s.stops
 		})
+		if current == phaseConfigure {
+			now = a.createInBatches(ctx, now, p)
+		}
 		err = cmp.Or(err, a.runPhase(ctx, now, p))
 	}
 	if err != nil && p.done > 0 {
-		err = fmt.Errorf("%d of %d steps are done; apply again for the rest: %w", p.done, len(steps), err)
+		err = fmt.Errorf("%w\n%d of %d steps are done: remove the cause and apply the file again", err, p.done, len(steps))
 	}
 	return err
 }
@@ -106,8 +114,12 @@ func (a *Applier) runWorker(ctx context.Context, worker int, queue <-chan []Step
 // doStep runs one step. If the connection is lost, it retries at another node.
 func (a *Applier) doStep(ctx context.Context, c *client.Client, s *Step) error {
 	began := time.Now()
-	responseLost := false // a response was lost, so the server may have run the step
+	responseLost := s.uncertain // a response was lost, so the server may have run the step
 	try := func() error {
+		if s.Action == "create" {
+			a.creating.Lock()
+			defer a.creating.Unlock()
+		}
 		err := s.do(c)
 		if responseLost && (client.Exists(err) || errors.Is(err, s.done)) {
 			return nil
@@ -124,7 +136,7 @@ func (a *Applier) doStep(ctx context.Context, c *client.Client, s *Step) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w", s.what, err)
+		return fmt.Errorf("%s: %w", s.Description, err)
 	}
 	return nil
 }
@@ -156,5 +168,5 @@ func (p *progress) advance() {
 func (p *progress) note(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	fmt.Fprintln(p.out, err)
+	fmt.Fprintln(p.out, printable.String(err.Error()))
 }

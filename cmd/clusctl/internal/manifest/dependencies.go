@@ -2,138 +2,180 @@ package manifest
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	"clusd/cmd/clusctl/internal/exit"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
-	"clusd/opnums/wire"
 )
 
-// planMoves keeps a moving resource from taking others along unintentionally: the cluster moves all
-// resources that are connected by dependencies. Dependencies that the manifest changes are
-// therefore removed before any move.
-func (p *planner) planMoves(m *Manifest, resources []wire.ResourceEnumEntry) {
-	type declared struct {
-		*resourceSpec
-		group string
-	}
-	file := map[string]declared{} // by lower-case name
-	for i := range m.Groups {
-		for j := range m.Groups[i].Resources {
-			r := &m.Groups[i].Resources[j]
-			file[strings.ToLower(r.Name)] = declared{r, m.Groups[i].Name}
+// maxDependencyDepth limits a chain of dependencies ([MS-CMRP] 3.1.1.1.2).
+const maxDependencyDepth = 100
+
+// formatExpression formats dependencies as "[a] and ([b] or [c])".
+func formatExpression(sets [][]string) string {
+	terms := make([]string, len(sets))
+	for i, set := range sets {
+		if terms[i] = "[" + strings.Join(set, "] or [") + "]"; len(set) > 1 {
+			terms[i] = "(" + terms[i] + ")"
 		}
 	}
-	var moving, known []string
-	left := map[string]bool{}
-	for i := range resources {
-		r := &resources[i]
-		known = append(known, r.Name)
-		if to := file[strings.ToLower(r.Name)].group; to != "" && !strings.EqualFold(to, r.OwnerName) {
-			moving, left[r.OwnerName] = append(moving, r.Name), true
-		}
+	return strings.Join(terms, " and ")
+}
+
+func sameDependencies(a, b [][]string) bool {
+	return slices.EqualFunc(a, b, func(x, y []string) bool { return slices.EqualFunc(x, y, strings.EqualFold) })
+}
+
+// parseDependencies sets p.needs: the declared dependencies, and the current ones of all other
+// resources.
+func (p *planner) parseDependencies(m *Manifest) {
+	maps.Copy(p.needs, p.now.needs)
+	names := map[string]string{}
+	for key, r := range p.now.resources {
+		names[key], names[fold(r.ID)] = r.Name, r.Name
 	}
-	needs := map[string][]string{}
-	for i := range resources {
-		if r := &resources[i]; left[r.OwnerName] {
-			needs[r.Name] = slices.Concat(client.Sets(p.dependsOn(r.Name), known)...)
-		}
+	for key, r := range p.resources {
+		names[key] = r.Name
 	}
-	for _, name := range moving {
-		for _, other := range connected(needs, name) {
-			r := file[strings.ToLower(other)].resourceSpec
-			if r == nil || r.DependsOn == nil || len(needs[other]) == 0 || normalize(p.dependsOn(other)) == normalize(*r.DependsOn) {
+	for _, g := range m.Groups {
+		for _, r := range g.Resources {
+			if r.DependsOn == nil {
 				continue
 			}
-			s := p.depend(r.Name, "")
-			s.phase = phaseDetach
-			p.steps = append(p.steps, s)
-			p.freed[strings.ToLower(other)] = true
-			delete(needs, other)
-		}
-	}
-	for _, name := range moving {
-		to := file[strings.ToLower(name)].group
-		for _, other := range connected(needs, name) {
-			switch group := file[strings.ToLower(other)].group; {
-			case group == "":
-				p.along[strings.ToLower(name)] += fmt.Sprintf(", and %q with it", other)
-			case !strings.EqualFold(group, to) && p.err == nil:
-				p.err = exit.Usagef("resource %q cannot be in group %q and resource %q in %q, because dependencies connect them: "+
-					"put both into one group, or take the dependency away with dependsOn: \"\"", name, to, other, group)
+			sets, valid := client.ParseDependencies(*r.DependsOn, names)
+			if !valid {
+				sets = nil
+				p.of(&r.object, `dependsOn is not valid: write a list such as [a, b], or an expression such as "[a] and ([b] or [c])"`)
 			}
+			p.needs[fold(r.Name)] = sets
 		}
 	}
 }
 
-// connected returns a resource and all resources that dependencies connect to it.
-func connected(needs map[string][]string, name string) []string {
-	found := map[string]bool{name: true}
-	for grown := true; grown; {
-		grown = false
-		for r, on := range needs {
-			for _, other := range on {
-				if found[r] != found[other] {
-					found[r], found[other], grown = true, true, true
-				}
-			}
+// dependencies validates the dependencies in a group and plans their changes. Providers come first,
+// so that the dependencies have no cycle between two steps either.
+func (p *planner) dependencies(g *groupSpec) {
+	members := map[string]bool{}
+	for _, r := range p.undeclaredMembers(g) {
+		members[fold(r.Name)] = true
+	}
+	var names []string
+	for _, r := range g.Resources {
+		members[fold(r.Name)], names = true, append(names, r.Name)
+	}
+	for _, r := range g.Resources {
+		if r.DependsOn != nil {
+			p.checkProviders(g, r, members)
 		}
 	}
-	return slices.Sorted(maps.Keys(found))
-}
-
-func (p *planner) dependencies(g *groupSpec, r *resourceSpec) {
-	if r.DependsOn == nil {
-		return
-	}
-	have, name := "", strings.ToLower(r.Name)
-	if p.in[name] != "" && !p.freed[name] {
-		have = p.dependsOn(r.Name)
-	}
-	if normalize(have) == normalize(*r.DependsOn) {
-		return
-	}
-	s := p.depend(r.Name, *r.DependsOn)
-	if g.State == "" || *r.DependsOn == "" || !p.runs(r.Name) {
-		p.steps = append(p.steps, s)
-		return
-	}
-	s.phase, s.early = phaseState, win32.ErrResourceOnline // the providers of a running resource must be online
-	if r.State == "offline" {
-		p.last = append(p.last, s)
-		return
-	}
-	p.late = append(p.late, s)
-}
-
-func (p *planner) dependsOn(name string) (expression string) {
-	p.inspect(client.Resources, name, func(o *client.Object) (err error) {
-		expression, err = o.Dependencies()
-		return err
+	order := sortProvidersFirst(names, func(name string) []string {
+		return slices.DeleteFunc(slices.Concat(p.needs[fold(name)]...), func(provider string) bool { return !members[fold(provider)] })
 	})
-	return expression
-}
-
-func (p *planner) depend(name, expression string) Step {
-	return Step{
-		group: p.at, what: fmt.Sprintf("let resource %q depend on %s", name, cmp.Or(expression, "nothing")),
-		do: on(client.Resources, name, func(o *client.Object) error { return o.SetDependencies(expression) }),
+	switch {
+	case order.cycle != nil:
+		p.of(&g.object, "the dependencies form a cycle: %s", strings.Join(order.cycle, " -> "))
+	case order.depth > maxDependencyDepth:
+		p.of(&g.object, "a chain of dependencies is longer than the limit of %d", maxDependencyDepth)
+	}
+	for _, name := range order.names {
+		if r, ok := p.resources[fold(name)]; ok && !sameDependencies(p.now.needs[fold(name)], p.needs[fold(name)]) {
+			p.changeDependencies(g, r.resourceSpec)
+		}
 	}
 }
 
-// normalize removes the case, spaces and parentheses in which servers differ. It keeps the spaces
-// and parentheses inside names.
-func normalize(expression string) string {
-	name := false
-	return strings.Map(func(r rune) rune {
-		name = r == '[' || name && r != ']'
-		if !name && strings.ContainsRune(" ()", r) {
-			return -1
+// checkProviders reports the providers of a resource that are repeated or not in its group.
+func (p *planner) checkProviders(g *groupSpec, r *resourceSpec, members map[string]bool) {
+	seen := map[string]bool{}
+	for _, name := range slices.Concat(p.needs[fold(r.Name)]...) {
+		switch {
+		case seen[fold(name)]:
+			p.of(&r.object, "dependsOn names %q twice", name)
+		case !members[fold(name)]:
+			p.of(&r.object, "it depends on %q, but group %q has no such resource", name, g.Name)
 		}
-		return r
-	}, strings.ToLower(expression))
+		seen[fold(name)] = true
+	}
+}
+
+func (p *planner) changeDependencies(g *groupSpec, r *resourceSpec) {
+	sets := p.needs[fold(r.Name)]
+	s := dependStep(r.Name, sets)
+	s.early = win32.ErrResourceOnline // the providers of a running resource must be online
+	switch {
+	case len(sets) == 0 || !p.now.runs(r.Name):
+		p.add(phaseConfigure, s)
+	case g.State == "":
+		for _, set := range sets {
+			if !slices.ContainsFunc(set, p.now.runs) {
+				p.of(&r.object, "it is online, but its provider %q is not: add state: online to group %q", set[0], g.Name)
+			}
+		}
+		p.add(phaseConfigure, s)
+	case r.State == offline:
+		p.last = append(p.last, s)
+	default:
+		p.late = append(p.late, s)
+	}
+}
+
+func dependStep(name string, sets [][]string) Step {
+	return objectStep("update", client.Resources, name, func(o *client.Object) error { return o.DependOn(sets) },
+		"set the dependencies of %s %q: %s", cmp.Or(formatExpression(sets), "none"))
+}
+
+// sorted is the result of sortProvidersFirst.
+type sorted struct {
+	names []string // each after its providers
+	cycle []string // one cycle, whose first and last name are equal; nil if there is none
+	depth int      // the length of the longest chain
+}
+
+// sortProvidersFirst sorts names and their direct and indirect providers.
+func sortProvidersFirst(names []string, providers func(name string) []string) (s sorted) {
+	const visiting = -1
+	depths := map[string]int{}
+	var chain []string
+	var visit func(name string) int
+	visit = func(name string) int {
+		depth, seen := depths[fold(name)]
+		if depth == visiting && s.cycle == nil {
+			start := slices.IndexFunc(chain, func(other string) bool { return fold(other) == fold(name) })
+			s.cycle = append(slices.Clone(chain[start:]), name)
+		}
+		if seen {
+			return depth
+		}
+		depths[fold(name)], chain = visiting, append(chain, name)
+		for _, provider := range providers(name) {
+			depth = max(depth, visit(provider)+1)
+		}
+		depths[fold(name)], chain, s.names = depth, chain[:len(chain)-1], append(s.names, name)
+		return depth
+	}
+	for _, name := range names {
+		s.depth = max(s.depth, visit(name))
+	}
+	return s
+}
+
+// findOfflineProvider returns a resource of g that is declared offline, and an online one that needs
+// it. If all of several alternatives are offline, it returns the first.
+func findOfflineProvider(g *groupSpec, needs map[string][][]string) (needed, by *resourceSpec) {
+	off := map[string]*resourceSpec{}
+	for _, r := range g.Resources {
+		if r.State == offline {
+			off[fold(r.Name)] = r
+		}
+	}
+	for _, r := range g.Resources {
+		for _, set := range needs[fold(r.Name)] {
+			if r.State == "" && !slices.ContainsFunc(set, func(name string) bool { return off[fold(name)] == nil }) {
+				return off[fold(set[0])], r
+			}
+		}
+	}
+	return nil, nil
 }

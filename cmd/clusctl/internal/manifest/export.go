@@ -3,168 +3,116 @@ package manifest
 import (
 	"fmt"
 	"slices"
-	"strings"
 
-	"clusd/cmd/clusctl/internal/ops"
+	"clusd/internal/bulk"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
+	"clusd/opnums/wire"
 )
 
-// Export returns a manifest of the named groups, or of all groups except the core groups. It starts
-// again if an object is deleted or renamed meanwhile, because an incomplete manifest is harmful.
+// Export returns a manifest of the named groups. Without names it has all groups except the core
+// groups, and all group sets. It starts again if an object is deleted or changes its group
+// meanwhile, because an incomplete manifest is harmful.
 func Export(c *client.Client, names []string) (m *Manifest, err error) {
-	m = &Manifest{}
 	for range 10 {
-		if m.Groups, err = exportOnce(c, names); !client.Gone(err) {
+		if m, err = exportOnce(c, names); !client.Gone(err) {
 			break
 		}
 	}
 	return m, err
 }
 
-func exportOnce(c *client.Client, names []string) ([]groupSpec, error) {
+func exportOnce(c *client.Client, names []string) (*Manifest, error) {
 	all := len(names) == 0
+	var r reads
+	var sets []bulk.Set
+	var expected []wire.ResourceEnumEntry
 	if all {
-		list, err := c.GroupList()
-		if err != nil {
-			return nil, err
+		expected = read(&r, func() ([]wire.ResourceEnumEntry, error) { return c.ResourceList() })
+		for _, g := range read(&r, c.GroupList) {
+			names = append(names, g.Name)
 		}
-		for i := range list {
-			names = append(names, list[i].Name)
+		sets = read(&r, func() ([]bulk.Set, error) { return readSets(c) })
+	}
+	nodes := read(&r, func() ([]string, error) { return c.Names(client.Nodes) })
+	groups := read(&r, func() ([]bulk.Group, error) { return readGroups(c, names) })
+	if r.err != nil {
+		return nil, r.err
+	}
+	m := &Manifest{Groups: []*groupSpec{}}
+	seen, exported := map[string]int{}, map[string]bool{}
+	for i := range groups {
+		g := &groups[i]
+		if exported[fold(g.Name)] { // it was named twice
+			continue
+		}
+		exported[fold(g.Name)] = true
+		for j := range g.Resources {
+			seen[fold(g.Resources[j].ID)]++
+		}
+		if !all || !g.Core {
+			m.Groups = append(m.Groups, exportGroup(g, len(nodes)))
 		}
 	}
-	wanted, err := ops.WantedOnline(c)
-	if err != nil {
-		return nil, err
-	}
-	var groups []groupSpec
-	for _, name := range names {
-		err := c.With(client.Groups, name, func(o *client.Object) error {
-			if own, err := o.Core(); err != nil || own && all {
-				return err
-			}
-			g, err := exportGroup(c, o, wanted)
-			groups = append(groups, g)
-			return err
-		})
-		if err != nil {
-			return nil, err
+	for i := range expected {
+		if seen[fold(expected[i].ID)] != 1 {
+			return nil, fmt.Errorf("resource %q changed during the export: %w", expected[i].Name, client.Status(win32.ErrResourceNotFound))
 		}
 	}
-	return groups, nil
+	for _, s := range sets {
+		m.Sets = append(m.Sets, &setSpec{object: object{Name: s.Name}, Properties: exportProperties(s.Stored), Groups: s.Groups, DependsOn: s.Providers})
+	}
+	return m, nil
 }
 
-func exportGroup(c *client.Client, o *client.Object, wanted map[string]bool) (g groupSpec, err error) {
-	g.Name = o.Name
-	if g.Type, err = o.Told("GroupType"); err != nil {
-		return g, err
+func exportGroup(from *bulk.Group, nodes int) *groupSpec {
+	g := &groupSpec{
+		object: object{Name: from.Name}, Properties: exportProperties(from.Stored), PreferredOwners: from.PreferredOwners,
+		DependsOn: from.Providers, State: offline,
 	}
-	if g.Type == groupOfNoType {
-		g.Type = ""
+	if from.Type != ordinaryGroupType {
+		g.Type = from.Type
 	}
-	if g.Properties, err = stored(o); err != nil {
-		return g, err
+	if from.ProviderSet != "" {
+		g.DependsOnSet = &from.ProviderSet
 	}
-	if g.PreferredOwners, err = o.PreferredOwners(); err != nil {
-		return g, err
+	if slices.ContainsFunc(from.Resources, func(r bulk.Resource) bool { return r.Wanted }) {
+		g.State = online
 	}
-	members, err := o.Members()
-	if err != nil {
-		return g, err
-	}
-	for _, m := range members {
-		if _, listed := wanted[m]; !listed {
-			return g, fmt.Errorf("resource %q: %w", m, client.Status(win32.ErrResourceNotFound)) // renamed during the export
+	needs := providersOf(from)
+	for i := range from.Resources {
+		have := &from.Resources[i]
+		r := &resourceSpec{object: object{Name: have.Name}, Type: have.Type, Properties: exportProperties(have.Stored), Checkpoints: have.Checkpoints}
+		if len(have.PossibleOwners) != nodes { // all nodes are the default
+			r.PossibleOwners = have.PossibleOwners
 		}
-	}
-	g.State = "offline"
-	if slices.ContainsFunc(members, func(m string) bool { return wanted[m] }) {
-		g.State = "online"
-	}
-	nodes, err := c.Names(client.Nodes)
-	if err != nil {
-		return g, err
-	}
-	for _, name := range members {
-		r := resourceSpec{Name: name}
-		err := c.With(client.Resources, name, func(o *client.Object) (err error) {
-			if r.Type, err = o.Text(client.GetResourceType); err != nil {
-				return err
-			}
-			if r.Properties, err = stored(o); err != nil {
-				return err
-			}
-			if r.PossibleOwners, err = o.Owners(); err != nil {
-				return err
-			}
-			if len(r.PossibleOwners) == len(nodes) {
-				r.PossibleOwners = nil // all nodes, the default
-			}
-			on, err := o.Dependencies()
-			if err != nil {
-				return err
-			}
-			if on != "" {
-				r.DependsOn = &on
-			}
-			state, _, err := o.State()
-			if g.State == "online" && !wanted[name] && state != "Online" {
-				r.State = "offline"
-			}
-			return err
-		})
-		if err != nil {
-			return g, err
+		if sets := needs[fold(r.Name)]; len(sets) > 0 {
+			r.DependsOn = new(formatExpression(sets))
+		}
+		if g.State == online && !have.Wanted && client.Resources.StateName(have.State) != "Online" {
+			r.State = offline
 		}
 		g.Resources = append(g.Resources, r)
 	}
-	for r, _ := findOfflineProvider(g.Resources, members); r != nil; r, _ = findOfflineProvider(g.Resources, members) {
+	for r, _ := findOfflineProvider(g, needs); r != nil; r, _ = findOfflineProvider(g, needs) {
 		r.State = "" // it starts as another resource's provider, whatever its persistent state
 	}
-	return g, nil
+	return g
 }
 
-// findOfflineProvider returns an offline resource and an online resource that needs it. If all of
-// several alternatives are offline, it returns the first. known lists the names of resources.
-func findOfflineProvider(resources []resourceSpec, known []string) (needed, by *resourceSpec) {
-	off := map[string]*resourceSpec{}
-	for i := range resources {
-		if r := &resources[i]; r.State == "offline" {
-			off[strings.ToLower(r.Name)] = r
+// exportProperties returns stored properties in the form that a manifest uses.
+func exportProperties(stored []bulk.Property) map[string]value {
+	m := map[string]value{}
+	for _, p := range fromBulk(stored) {
+		switch {
+		case p.Private: // a new object may not define it
+			m[p.Name+":"+p.Kind()] = value{text: p.Text()}
+		case p.Name == "PersistentState", p.Name == "Type": // the fields state and type cover them
+		case p.Name == "DefaultOwner": // a node ID differs between clusters
+		case p.Name == "SeparateMonitor" && p.Text() == "0": // every new resource stores this default
+		default:
+			m[p.Name] = value{text: p.Text()}
 		}
 	}
-	for i := range resources {
-		r := &resources[i]
-		if r.State != "" || r.DependsOn == nil {
-			continue
-		}
-		for _, set := range client.Sets(*r.DependsOn, known) {
-			if !slices.ContainsFunc(set, func(name string) bool { return off[strings.ToLower(name)] == nil }) {
-				return off[strings.ToLower(set[0])], r
-			}
-		}
-	}
-	return nil, nil
-}
-
-// stored returns the explicitly set properties in the form that a manifest uses.
-func stored(o *client.Object) (map[string]string, error) {
-	list, err := o.Stored()
-	if err != nil {
-		return nil, err
-	}
-	m := map[string]string{}
-	for i := range list {
-		p := &list[i]
-		// The fields state and type cover the first two. A node ID differs between clusters.
-		if !p.Private && (p.Name == "PersistentState" || p.Name == "Type" || p.Name == "DefaultOwner") {
-			continue
-		}
-		key := p.Name
-		if p.Private { // a new object may not define it
-			key += ":" + p.Kind()
-		}
-		m[key] = p.Text()
-	}
-	return m, nil
+	return m
 }

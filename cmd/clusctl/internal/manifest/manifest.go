@@ -1,194 +1,205 @@
-// Package manifest reads and writes YAML files that declare groups and resources. Plan compares a
-// file with a cluster and returns the missing steps, an Applier runs those steps, and Export
-// creates a file from a cluster.
+// Package manifest reads and writes YAML files that declare groups, resources and group sets. Plan
+// validates a file against a cluster and returns the missing steps, an Applier runs those steps,
+// and Export creates a file from a cluster. docs/manifest.md describes the format.
 package manifest
 
 import (
-	"bytes"
-	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/goccy/go-yaml"
-	"github.com/goccy/go-yaml/ast"
-	"github.com/goccy/go-yaml/parser"
-	"github.com/goccy/go-yaml/token"
-
 	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/usertext"
+	"clusd/internal/yamltext"
 )
 
-// groupOfNoType is the CLUSGROUP_TYPE of an ordinary group.
-const groupOfNoType = "9999"
+// maxFileBytes limits the size of one file.
+const maxFileBytes = 16 << 20
 
-// Manifest is the content of a file. Applying it leaves everything that it does not mention
-// unchanged.
+// ordinaryGroupType is the CLUSGROUP_TYPE of a group that was created without a type.
+const ordinaryGroupType = 9999
+
+// The states that a manifest can declare.
+const (
+	online  = "online"
+	offline = "offline"
+)
+
+// Manifest is the content of one or more files. Applying it leaves everything that it does not
+// mention unchanged. A nil list or pointer is not mentioned; an empty one clears the setting.
 type Manifest struct {
-	Groups []groupSpec `yaml:"groups"`
+	Groups []*groupSpec `json:"groups"`
+	Sets   []*setSpec   `json:"groupSets,omitempty"`
+}
+
+// object holds the fields that all declarations have.
+type object struct {
+	Name string `json:"name"`
+
+	noun string
+	file string
+	line int
 }
 
 type groupSpec struct {
-	Name            string            `yaml:"name"`
-	Type            string            `yaml:"type,omitempty"` // CLUSGROUP_TYPE; fixed when the group is created
-	Properties      map[string]string `yaml:"properties,omitempty"`
-	PreferredOwners []string          `yaml:"preferredOwners,omitempty"`
-	Resources       []resourceSpec    `yaml:"resources,omitempty"`
-	State           string            `yaml:"state,omitempty"` // online, offline or empty
+	object
+	Type            uint32           `json:"type,omitempty,string"` // CLUSGROUP_TYPE; 0 is the default
+	Properties      map[string]value `json:"properties,omitempty"`
+	PreferredOwners []string         `json:"preferredOwners,omitempty"`
+	DependsOn       []string         `json:"dependsOn,omitempty"`
+	DependsOnSet    *string          `json:"dependsOnSet,omitempty"`
+	Resources       []*resourceSpec  `json:"resources,omitempty"`
+	State           string           `json:"state,omitempty"`
 }
 
 type resourceSpec struct {
-	Name           string            `yaml:"name"`
-	Type           string            `yaml:"type"`
-	Properties     map[string]string `yaml:"properties,omitempty"`
-	PossibleOwners []string          `yaml:"possibleOwners,omitempty"`
-	DependsOn      *string           `yaml:"dependsOn,omitempty"` // "" removes all dependencies
-	State          string            `yaml:"state,omitempty"`     // offline: its group comes online without it
+	object
+	Type           string           `json:"type"`
+	Properties     map[string]value `json:"properties,omitempty"`
+	PossibleOwners []string         `json:"possibleOwners,omitempty"`
+	DependsOn      *string          `json:"dependsOn,omitempty"` // a dependency expression
+	Checkpoints    []string         `json:"checkpoints,omitempty"`
+	State          string           `json:"state,omitempty"` // offline, or empty to follow the group
 }
 
-// Read reads and validates the manifest at path. The path "-" selects stdin.
-func Read(stdin io.Reader, path string) (*Manifest, error) {
-	var text []byte
-	var err error
-	switch path {
-	case "":
+type setSpec struct {
+	object
+	Properties map[string]value `json:"properties,omitempty"`
+	Groups     []string         `json:"groups,omitempty"`
+	DependsOn  []string         `json:"dependsOn,omitempty"`
+}
+
+// value is the value of a property: a text, or a list if items is not nil.
+type value struct {
+	text  string
+	items []string
+}
+
+// MarshalJSON implements json.Marshaler.
+func (v value) MarshalJSON() ([]byte, error) {
+	if v.items != nil {
+		return json.Marshal(v.items)
+	}
+	return json.Marshal(v.text)
+}
+
+// fold returns the key of a name in maps. The cluster ignores the case of names.
+func fold(name string) string { return strings.ToLower(name) }
+
+// maxProblems limits how many problems one error lists.
+const maxProblems = 20
+
+// problems collects everything that is wrong with a manifest.
+type problems struct {
+	errs  []error
+	count int
+}
+
+func (p *problems) add(file string, line int, format string, args ...any) {
+	if p.count++; p.count <= maxProblems {
+		p.errs = append(p.errs, usertext.InFile(file, usertext.Errorf(line, format, args...)))
+	}
+}
+
+// of adds a problem of a declared object.
+func (p *problems) of(o *object, format string, args ...any) {
+	p.add(o.file, o.line, "%s %q: %s", o.noun, o.Name, fmt.Sprintf(format, args...))
+}
+
+// err returns an error with one line for each problem, or nil.
+func (p *problems) err() error {
+	if p.count == 0 {
+		return nil
+	}
+	err := errors.Join(p.errs...)
+	if more := p.count - len(p.errs); more > 0 {
+		err = fmt.Errorf("%w\nand %d more", err, more)
+	}
+	return exit.With(exit.Usage, err)
+}
+
+// Read reads the files at paths as one manifest, and makes the checks that need no cluster. The
+// path "-" selects stdin.
+func Read(stdin io.Reader, paths ...string) (*Manifest, error) {
+	if len(paths) == 0 {
 		return nil, exit.Usagef("apply takes -f FILE; see clusctl apply --help")
-	case "-":
-		text, err = io.ReadAll(stdin)
-	default:
-		text, err = os.ReadFile(path)
 	}
-	if err != nil {
-		return nil, exit.With(exit.Usage, err)
+	m, d := &Manifest{Groups: []*groupSpec{}}, &decoder{}
+	for _, d.file = range paths {
+		data, err := usertext.Load(stdin, d.file, maxFileBytes)
+		if err != nil {
+			return nil, exit.With(exit.Usage, err)
+		}
+		docs, err := yamltext.Parse(data)
+		if err != nil {
+			return nil, exit.With(exit.Usage, usertext.InFile(d.file, err))
+		}
+		d.declares = false
+		for _, doc := range docs {
+			decodeFields(d, doc, "the file", manifestFields(), m)
+		}
+		if !d.declares && d.count == 0 { // for example, a truncated backup
+			return nil, exit.Usagef("%s: it declares no groups", d.file)
+		}
 	}
-	m, err := parse(text)
-	if err != nil {
-		return nil, exit.Usagef("%s: %w", path, err)
+	if d.count == 0 {
+		m.check(&d.problems)
 	}
-	return m, nil
+	return m, d.err()
 }
 
-// parse parses a file. Each of its YAML documents may declare groups.
-func parse(text []byte) (*Manifest, error) {
-	file, err := parser.ParseBytes(bytes.TrimPrefix(text, []byte("\ufeff")), 0) // Windows editors write a byte order mark
-	m := &Manifest{}
-	for i := 0; err == nil && i < len(file.Docs); i++ {
-		body := file.Docs[i].Body
-		if body == nil {
-			continue
+// check finds missing, repeated and contradictory declarations.
+func (m *Manifest) check(p *problems) {
+	first := map[[2]string]*object{}
+	declare := func(o *object) {
+		key := [2]string{o.noun, fold(o.Name)}
+		switch other := first[key]; {
+		case strings.TrimSpace(o.Name) == "":
+			p.add(o.file, o.line, "a %s has no name", o.noun)
+		case other != nil:
+			p.of(o, "it is already declared at %s:%d, and names are unique in a cluster", other.file, other.line)
+		default:
+			first[key] = o
 		}
-		ast.Walk(asWritten{}, body)
-		part := &Manifest{}
-		err = yaml.NodeToValue(body, part, yaml.Strict())
-		m.Groups = append(m.Groups, part.Groups...)
 	}
-	if err != nil {
-		return nil, errors.New(yaml.FormatError(err, false, true))
-	}
-	return m, m.check()
-}
-
-// check validates the manifest.
-func (m *Manifest) check() error {
-	if len(m.Groups) == 0 { // for example, a truncated backup
-		return errors.New("it declares no groups")
-	}
-	groups, in := map[string]bool{}, map[string]string{} // keyed by lower-case name; in maps resources to groups
-	for i := range m.Groups {
-		g := &m.Groups[i]
-		name := strings.ToLower(g.Name)
-		switch {
-		case g.Name == "":
-			return errors.New("a group has no name")
-		case groups[name]:
-			return fmt.Errorf("group %q is declared twice: merge the declarations", g.Name)
-		case !slices.Contains([]string{"", "online", "offline"}, g.State):
-			return fmt.Errorf("group %q: state %q: allowed: online, offline", g.Name, g.State)
+	for _, g := range m.Groups {
+		declare(&g.object)
+		for _, r := range g.Resources {
+			declare(&r.object)
+			r.check(g, p)
 		}
-		if _, err := strconv.ParseUint(cmp.Or(g.Type, groupOfNoType), 10, 32); err != nil {
-			return fmt.Errorf("group %q: type %q: allowed: a number, such as 111 for a virtual machine", g.Name, g.Type)
-		}
-		groups[name] = true
-		for j := range g.Resources {
-			r := &g.Resources[j]
-			if err := r.check(g); err != nil {
-				return err
+	}
+	setOf := map[string]string{}
+	for _, s := range m.Sets {
+		declare(&s.object)
+		for _, g := range s.Groups {
+			if other, ok := setOf[fold(g)]; ok {
+				p.of(&s.object, "group %q is already in group set %q", g, other)
 			}
-			name := strings.ToLower(r.Name)
-			if other, ok := in[name]; ok {
-				return fmt.Errorf("resource %q is in group %q and again in %q: names are unique in a cluster, so give one of them another", r.Name, other, g.Name)
-			}
-			in[name] = g.Name
+			setOf[fold(g)] = s.Name
 		}
 	}
-	return nil
 }
 
-func (r *resourceSpec) check(g *groupSpec) error {
+func (r *resourceSpec) check(g *groupSpec, p *problems) {
+	if r.Type == "" {
+		p.of(&r.object, "it has no type")
+	}
+	if r.PossibleOwners != nil && len(r.PossibleOwners) == 0 { // the cluster would treat this as all nodes
+		p.of(&r.object, "possibleOwners is empty; leave it out, or name the nodes that may run it")
+	}
 	switch {
-	case r.Name == "" || r.Type == "":
-		return fmt.Errorf("group %q: a resource needs a name and a type", g.Name)
-	case r.PossibleOwners != nil && len(r.PossibleOwners) == 0: // the cluster would treat this as all nodes
-		return fmt.Errorf("resource %q: possibleOwners is empty; leave it out, or name the nodes that may run it", r.Name)
-	case r.State != "" && (r.State != "offline" || g.State != "online"):
-		return fmt.Errorf("resource %q: state %q: allowed: offline, in a group that is online", r.Name, r.State)
+	case r.State == g.State:
+		r.State = ""
+	case r.State != "" && g.State != online:
+		p.of(&r.object, "state: %s needs state: online in its group", r.State)
 	}
-	return nil
-}
-
-// asWritten preserves scalars exactly as written. Without it, the YAML library converts values such
-// as 0022 and 3.10 to numbers, and drops tabs.
-type asWritten struct{}
-
-func (asWritten) Visit(node ast.Node) ast.Visitor {
-	switch n := node.(type) {
-	case *ast.MappingValueNode:
-		n.Value = written(n.Value)
-	case *ast.SequenceNode:
-		for i := range n.Values {
-			n.Values[i] = written(n.Values[i])
-		}
-	case *ast.AnchorNode:
-		n.Value = written(n.Value)
-	}
-	return asWritten{}
-}
-
-func written(node ast.Node) ast.Node {
-	switch n := node.(type) {
-	case *ast.IntegerNode, *ast.FloatNode, *ast.BoolNode, *ast.InfinityNode, *ast.NanNode:
-		return ast.String(n.GetToken())
-	case *ast.StringNode:
-		line := strings.TrimSpace(n.Token.Origin)
-		if n.Token.Type == token.StringType && strings.Contains(line, "\t") && !strings.Contains(line, "\n") {
-			n.Value = line
-		}
-	}
-	return node
 }
 
 // Text formats the manifest as YAML.
 func (m *Manifest) Text() (string, error) {
-	node, err := yaml.ValueToNode(m)
-	if err != nil {
-		return "", err
-	}
-	ast.Walk(quoting{}, node)
-	return node.String() + "\n", nil
-}
-
-// quoting quotes the strings that the YAML library would write in a form that it cannot read back.
-type quoting struct{}
-
-func (quoting) Visit(node ast.Node) ast.Visitor {
-	if n, ok := node.(*ast.StringNode); ok {
-		s := n.Value
-		if strings.ContainsAny(s, "\t\r") || strings.HasPrefix(s, "? ") || s == "---" || s == "..." || s != "" && strings.Trim(s, "\n") == "" {
-			n.Token.Type = token.DoubleQuoteType
-		}
-	}
-	return quoting{}
+	text, err := yamltext.Marshal(m)
+	return string(text), err
 }

@@ -1,93 +1,154 @@
 package manifest
 
 import (
-	"maps"
+	"os"
+	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
 
 	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/bulk"
 )
 
-// Windows editors write a byte order mark.
-func TestManifestOfWindows(t *testing.T) {
-	if m, err := parse([]byte("\ufeffgroups:\r\n- name: Shop\r\n")); err != nil || len(m.Groups) != 1 || m.Groups[0].Name != "Shop" {
-		t.Errorf("got %+v, %v", m, err)
+func parse(text string) (*Manifest, error) { return Read(strings.NewReader(text), "-") }
+
+// canonical returns a file as Text writes it.
+func canonical(t *testing.T, text string) string {
+	t.Helper()
+	m, err := parse(text)
+	if err == nil {
+		text, err = m.Text()
+	}
+	if err != nil {
+		t.Fatalf("%q: %v", text, err)
+	}
+	return text
+}
+
+// inResource returns a manifest whose only resource has the given additional fields.
+func inResource(fields string) string {
+	return "groups: [{name: A, state: online, resources: [{name: a, type: T, " + fields + "}]}]"
+}
+
+func TestEquivalentFiles(t *testing.T) {
+	const a, ab = "groups: [{name: A}]", "groups: [{name: A}, {name: B}]"
+	for _, c := range [][2]string{
+		{"\ufeffgroups:\r\n- name: A\r\n", a},
+		{"\xff\xfe" + strings.Join(strings.Split(a+"\n", ""), "\x00") + "\x00", a},
+		{"%YAML 1.2\n---\n" + a, a},
+		{a + "\n---\n# nothing\n---\ngroups: [{name: B}]", ab},
+		{"---\n---\n" + ab + "\n---\ngroups: []\n", ab},
+		{"groups: [&g {name: A, state: Online}, {<<: *g, name: B}]", "groups: [{name: A, state: online}, {name: B, state: online}]"},
+		{"groups: [{name: A, preferredOwners: N1, state: }]", "groups: [{name: A, preferredOwners: [N1]}]"},
+		{"groups: [{name: 0755, properties: {a: 0022, b: 3.10, c: True, d: }}]", `groups: [{name: "0755", properties: {a: "0022", b: "3.10", c: "True", d: ""}}]`},
+		{inResource("properties: {a: \"b\r\n  c\"}"), inResource("properties: {a: b c}")},
+		{inResource("state: ONLINE"), inResource("")},
+		{inResource("dependsOn: [b]"), inResource(`dependsOn: "[b]"`)},
+		{inResource("dependsOn: b"), inResource(`dependsOn: "[b]"`)},
+		{inResource("dependsOn: []"), inResource(`dependsOn: ""`)},
+		{inResource("dependsOn: [b, [c, d]]"), inResource(`dependsOn: "[b] and ([c] or [d])"`)},
+	} {
+		if got, want := canonical(t, c[0]), canonical(t, c[1]); got != want {
+			t.Errorf("%q is read as\n%swant\n%s", c[0], got, want)
+		}
+	}
+	if got := canonical(t, "groups: []"); got != "groups: []\n" {
+		t.Errorf("the export of an empty cluster is read as %q", got)
 	}
 }
 
-// Scalars are kept as written, even if YAML would parse them as numbers.
-func TestAsWritten(t *testing.T) {
-	m, err := Read(strings.NewReader(`
-groups:
-  - name: 0755 # a comment
-    properties: {umask: 0022, version: 3.10, mask: 0x10, many: 1_000, on: True, text: "1.0 ", none: , plain: a b}
-`), "-")
-	if err != nil {
+func TestErrors(t *testing.T) {
+	for text, want := range map[string]string{
+		"":                                     "-: it declares no groups",
+		"groups:\n":                            "-: it declares no groups",
+		"- name: A":                            "-:1: the file must be a mapping with the keys groups, groupSets",
+		"groups: {name: A}":                    "-:1: groups takes a list",
+		"groups:\n- name: B\xfcro":             "-:2: unsupported encoding",
+		"#\r\n#\r\ngroups:\r\n- nam: a\r\n":    `-:4: unknown field "nam" of a group; allowed: name, type, properties, preferredOwners,`,
+		"groups: [{name: {a: b}}]":             "-:1: name takes one value",
+		"groups: [{name: ' '}]":                "-:1: a group has no name",
+		"groups: [{name: A, type: vm}]":        `type "vm": allowed: a number`,
+		"groups:\n- name: A\n- name: a":        `-:3: group "a": it is already declared at -:2`,
+		inResource("possibleOwners: []"):       `resource "a": possibleOwners is empty`,
+		inResource("properties: {a: {b: c}}"):  `property "a" takes a value or a list`,
+		inResource("state: up, colour: red"):   "state \"up\": allowed: online, offline\n-:1: unknown field \"colour\"",
+		"groups: [" + strings.Repeat("a,", 25): "-:1: invalid YAML",
+
+		"groups: [" + strings.Repeat("a,", 25) + "]":                             "\nand 5 more",
+		"groups: [{name: A, resources: [{name: a, type: T, state: offline}]}]":   "state: offline needs state: online in its group",
+		"groupSets: [{name: S, groups: [A]}, {name: T, groups: [a]}]":            `group set "T": group "a" is already in group set "S"`,
+		"groups: []\n#" + strings.Repeat(" ", maxFileBytes):                      "larger than the limit of 16 MiB",
+		"groups: " + strings.Repeat("[", 100_000) + strings.Repeat("]", 100_000): "nested deeper than the limit of 32",
+	} {
+		if _, err := parse(text); exit.Code(err) != exit.Usage || !strings.Contains(err.Error(), want) {
+			t.Errorf("%.80q: got %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestSeveralFiles(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "a.yaml")
+	if err := os.WriteFile(path, []byte("groups: [{name: A}]"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	want := map[string]string{"umask": "0022", "version": "3.10", "mask": "0x10", "many": "1_000", "on": "True", "text": "1.0 ", "none": "", "plain": "a b"}
-	if g := m.Groups[0]; g.Name != "0755" || !maps.Equal(g.Properties, want) {
-		t.Errorf("group %q with %q", g.Name, g.Properties)
+	if m, err := Read(strings.NewReader("groups: [{name: B}]"), path, "-"); err != nil || len(m.Groups) != 2 {
+		t.Errorf("got %+v, %v", m, err)
 	}
-	if _, err = Read(strings.NewReader("groups: [{name: {a: b}}]"), "-"); exit.Code(err) != exit.Usage {
-		t.Errorf("a name that is none: %v", err)
-	}
-}
-
-// Read returns exactly what Text wrote.
-func TestManifestText(t *testing.T) {
-	for _, text := range []string{
-		"a\tb", "a:\tb", "\ta", "a\t", "a\t# b", "\"a\"\tb", "---", "...", "? a", "a: b", "a #b", "0022", "true", "~", "",
-		"a\r\nb", "a\r", "\n", "a\n\tb\n", " a\n b", "a\u0085b", "\u00a0a", "a\x1b\tb", `\\a\b`, "{a}", "*a", "ü\t'",
-	} {
-		m := &Manifest{Groups: []groupSpec{{Name: text + "x", PreferredOwners: []string{text, "b"}, Properties: map[string]string{"a": text, "b": "c"}}}}
-		file, err := m.Text()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got, err := Read(strings.NewReader(file), "-"); err != nil || !reflect.DeepEqual(got, m) {
-			t.Errorf("%q: %+v, %v\n%s", text, got, err, file)
-		}
+	if _, err := Read(strings.NewReader("\ngroups: [{name: A}]"), path, "-"); err == nil || !strings.Contains(err.Error(), "-:2: group \"A\": it is already declared at "+path+":1") {
+		t.Errorf("got %v", err)
 	}
 }
 
-// A file may hold several documents, for example after concatenation.
-func TestDocuments(t *testing.T) {
-	const first, second = "groups: [{name: A, resources: [{name: a b, type: T}]}]\n", "groups: [{name: B, resources: [{name: ab, type: T}]}]\n"
-	m, err := Read(strings.NewReader("# both\n"+first+"---\n"+second+"---\n"), "-")
-	if err != nil || len(m.Groups) != 2 {
-		t.Errorf("%+v: %v", m, err)
-	}
-	for _, none := range []string{"", "groups:\n", "groups: []\n---\n"} {
-		if _, err := Read(strings.NewReader(none), "-"); exit.Code(err) != exit.Usage || !strings.Contains(err.Error(), "declares no groups") {
-			t.Errorf("%q: %v", none, err)
+// Whatever Read accepts is written by Text so that it reads the same.
+func FuzzRead(f *testing.F) {
+	f.Add(inResource(`properties: {a: [b, "c\e"], "? d": .inf}, dependsOn: [b, [c, d]], checkpoints: /a, state: offline`) + "\ngroupSets: [{name: S, groups: A}]")
+	f.Fuzz(func(t *testing.T, text string) {
+		if _, err := parse(text); err != nil {
+			return
 		}
-	}
-	for second, want := range map[string]string{
-		"groups: [{name: a}]":                                    `-: group "a" is declared twice`,
-		"groups: [{nam: a}]":                                     `unknown field "nam"`,
-		"groups: [{name: B, state: on":                           `-: `,
-		"groups: [{name: B, resources: [{name: A B, type: T}]}]": `-: resource "A B" is in group "A" and again in "B"`,
-	} {
-		if _, err := Read(strings.NewReader(first+"---\n"+second), "-"); exit.Code(err) != exit.Usage || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, not %s", second, err, want)
+		if once := canonical(t, text); canonical(t, once) != once {
+			t.Errorf("%q changes when it is read again", once)
 		}
+	})
+}
+
+func TestSortProvidersFirst(t *testing.T) {
+	needs := map[string][]string{"a": {"b", "c"}, "b": {"c"}}
+	sort := func() sorted {
+		return sortProvidersFirst([]string{"a", "b"}, func(name string) []string { return needs[name] })
+	}
+	if got := sort(); !reflect.DeepEqual(got, sorted{names: []string{"c", "b", "a"}, depth: 2}) {
+		t.Errorf("got %+v", got)
+	}
+	needs["c"] = []string{"b"}
+	if got := sort().cycle; !reflect.DeepEqual(got, []string{"b", "c", "b"}) {
+		t.Errorf("got the cycle %q", got)
 	}
 }
 
-// Spaces and parentheses are ignored in an expression, but not in a name.
-func TestNormalize(t *testing.T) {
+func TestObserve(t *testing.T) {
+	const groupOnline, groupOffline, groupFailed, groupPartial, groupPending = 0, 1, 2, 3, 4
+	const isOnline, isOffline, isFailed = 2, 3, 4
 	for _, c := range []struct {
-		a, b string
-		same bool
+		group, b      string // declared states
+		state, stateB uint32
+		want          outcome
 	}{
-		{"[A] and ([B] or [C])", "([a]) AND([b] or[c])", true},
-		{"[IP 1]", "[IP1]", false},
-		{"[Disk (2)] and [A]", "[Disk 2] and [A]", false},
+		{online, "", groupOnline, isOnline, reached},
+		{online, "", groupPending, isFailed, undecided},
+		{online, "", groupPartial, isOffline, undecided},
+		{online, "", groupPartial, isFailed, failed},
+		{online, "", groupFailed, isFailed, failed},
+		{online, "", groupOnline, isOffline, reached}, // an alternative for another subnet
+		{online, offline, groupPartial, isOffline, reached},
+		{online, offline, groupOnline, isOnline, undecided},
+		{offline, "", groupOffline, isOffline, reached},
+		{offline, "", groupOnline, isOnline, undecided},
 	} {
-		if (normalize(c.a) == normalize(c.b)) != c.same {
-			t.Errorf("%s and %s: %s and %s", c.a, c.b, normalize(c.a), normalize(c.b))
+		want := &groupSpec{State: c.group, Resources: []*resourceSpec{{object: object{Name: "b"}, State: c.b}}}
+		if got := observe(want, &bulk.Group{State: c.state, Resources: []bulk.Resource{{Name: "B", State: c.stateB}}}); got.outcome != c.want {
+			t.Errorf("%+v: got %+v", c, got)
 		}
 	}
 }

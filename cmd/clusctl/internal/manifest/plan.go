@@ -1,365 +1,336 @@
 package manifest
 
 import (
+	"cmp"
+	"encoding/binary"
 	"errors"
-	"fmt"
-	"maps"
+	"path"
 	"slices"
-	"strconv"
 	"strings"
 
-	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
+	"clusd/internal/bulk"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )
 
-// Step is one change to the cluster.
-type Step struct {
-	group   string // steps of different groups may run concurrently
-	what    string
-	do      func(c *client.Client) error
-	phase   int
-	offline bool         // takes something offline
-	done    win32.Status // on a retry, means that the first attempt succeeded (as does "already exists")
-	early   win32.Status // means that an earlier start is still pending, so the step is retried
-}
-
-// String describes the change for the user.
-func (s *Step) String() string { return s.what }
-
-// The phases of a plan. Each finishes before the next begins.
-const (
-	phaseDetach = iota - 1 // remove dependencies that would move other resources along
-	phaseConfigure
-	phaseState // change states, once every resource is in its group
-)
-
-// Plan compares a manifest with the cluster and returns the missing steps in a valid order.
+// Plan validates a manifest against the cluster and returns the missing steps in a valid order. It
+// changes nothing. Its error lists the problems with their files and lines.
 func Plan(c *client.Client, m *Manifest) ([]Step, error) {
-	groups, err := c.GroupList()
+	now, err := readCluster(c, m)
 	if err != nil {
 		return nil, err
 	}
-	resources, err := c.ResourceList("Type")
-	if err != nil {
-		return nil, err
+	p := &planner{
+		c: c, now: now, groups: map[string]*groupSpec{}, resources: map[string]declared{}, objects: map[bulk.Ref]*object{},
+		types: map[string]*resourceType{}, needs: map[string][][]string{}, arrivals: map[string][]*bulk.Resource{}, along: map[string]string{},
+		leaves: map[*bulk.Resource]bool{},
 	}
-	wanted, err := ops.WantedOnline(c)
-	if err != nil {
-		return nil, err
-	}
-	p := &planner{c: c, in: map[string]string{}, wanted: map[string]bool{}, freed: map[string]bool{}, along: map[string]string{}}
-	types := map[string]string{}
-	for i := range resources {
-		name := strings.ToLower(resources[i].Name)
-		p.in[name], p.wanted[name] = resources[i].OwnerName, wanted[resources[i].Name]
-		if types[name], err = client.Listed(&resources[i]); err != nil {
-			return nil, err
-		}
-	}
-	p.planMoves(m, resources)
 	for _, g := range m.Groups {
-		p.at = g.Name
-		state := "" // empty if the group does not exist
-		for i := range groups {
-			if strings.EqualFold(groups[i].Name, g.Name) {
-				state = client.Groups.StateName(groups[i].State)
-			}
-		}
-		p.group(&g, state != "")
+		p.groups[fold(g.Name)], p.objects[g.ref()] = g, &g.object
 		for _, r := range g.Resources {
-			name := strings.ToLower(r.Name)
-			if kind := types[name]; kind != "" && !strings.EqualFold(kind, r.Type) {
-				return nil, exit.Errorf(exit.Failure, "resource %q is a %s, not a %s: delete it first, or give the new one another name", r.Name, kind, r.Type)
-			}
-			p.resource(&g, &r, p.in[name])
+			p.resources[fold(r.Name)], p.objects[r.ref()] = declared{r, g}, &r.object
 		}
-		for _, r := range g.Resources { // after all resources exist
-			p.dependencies(&g, &r)
-		}
-		p.online(&g, state)
-		p.states = slices.Concat(p.states, p.late, p.last)
-		p.late, p.last = nil, nil
 	}
-	return append(p.steps, p.states...), p.err
+	for _, s := range m.Sets {
+		p.objects[s.ref()] = &s.object
+	}
+	p.parseDependencies(m)
+	p.planMoves(m)
+	for _, g := range m.Groups {
+		p.group(g)
+	}
+	p.startOrder(m)
+	p.askServer()
+	if err = cmp.Or(p.failure.err, p.err()); err != nil {
+		return nil, err
+	}
+	return slices.Concat(p.steps[:]...), nil
 }
 
-// planner collects the steps of a plan.
+// declared is a declared resource with its group.
+type declared struct {
+	*resourceSpec
+	group *groupSpec
+}
+
+// planner collects the steps and the problems of a plan. Its maps are keyed by folded name.
 type planner struct {
-	c      *client.Client
-	steps  []Step
-	states []Step // steps that change states
-	late   []Step // steps of the current group that follow its online steps
-	last   []Step // steps of the current group that follow its offline steps
-	at     string // the current group
-	err    error
+	problems
+	c       *client.Client
+	failure reads // the first call that failed
+	now     *cluster
 
-	// These maps are keyed by lower-case resource name.
-	in     map[string]string // current group
-	wanted map[string]bool   // the persistent state is online
-	freed  map[string]bool   // a step removes its dependencies
-	along  map[string]string // text that lists the undeclared resources that move with it
+	groups    map[string]*groupSpec
+	resources map[string]declared
+	objects   map[bulk.Ref]*object
+
+	types        map[string]*resourceType
+	groupFormats []client.Property
+	needs        map[string][][]string       // dependencies of resources when the plan is done
+	arrivals     map[string][]*bulk.Resource // by group: the resources that move into it
+	leaves       map[*bulk.Resource]bool     // the resources that move
+	along        map[string]string           // by resource: a text that lists the undeclared resources that move with it
+	check        bulk.CheckRequest           // the changes that the server validates
+
+	steps [phases][]Step
+	at    string // the current group
+	late  []Step // steps of the current group that follow its online steps
+	last  []Step // steps of the current group that follow its offline steps
 }
 
-func (p *planner) add(do func(c *client.Client) error, format string, args ...any) {
-	p.steps = append(p.steps, Step{group: p.at, what: fmt.Sprintf(format, args...), do: do})
+func (o *object) ref() bulk.Ref { return bulk.Ref{Class: bulk.Class(o.noun), Name: o.Name} }
+
+// add appends steps of the current group to a phase.
+func (p *planner) add(to phase, steps ...Step) {
+	for _, s := range steps {
+		s.group, s.phase = p.at, to
+		p.steps[to] = append(p.steps[to], s)
+	}
 }
 
-// on returns a step function that opens an object and calls do.
-func on(class *client.Class, name string, do func(o *client.Object) error) func(c *client.Client) error {
-	return func(c *client.Client) error { return c.With(class, name, do) }
-}
-
-// inspect opens an existing object and calls fn. It does nothing after an error.
+// inspect opens an existing object and calls fn. It does nothing after a call has failed.
 func (p *planner) inspect(class *client.Class, name string, fn func(o *client.Object) error) {
-	if p.err == nil {
-		p.err = p.c.With(class, name, fn)
+	if p.failure.err == nil {
+		p.failure.err = p.c.With(class, name, fn)
 	}
 }
 
-func (p *planner) group(g *groupSpec, exists bool) {
-	if !exists {
-		kind, _ := strconv.ParseUint(g.Type, 10, 32) // validated by check
-		p.add(func(c *client.Client) error { return c.CreateGroup(g.Name, uint32(kind)) }, "make group %q", g.Name)
+// askServer has the server validate the planned changes, so that its rules need no copy here.
+func (p *planner) askServer() {
+	requests := []bulk.CheckRequest{{Checkpoints: p.check.Checkpoints, StartOrder: p.check.StartOrder}}
+	for part := range slices.Chunk(p.check.Objects, bulk.MaxObjects) {
+		requests = append(requests, bulk.CheckRequest{Objects: part})
 	}
-	p.properties(client.Groups, g.Name, g.Properties, exists)
-	var owners []string
-	if exists {
-		p.inspect(client.Groups, g.Name, func(o *client.Object) (err error) {
-			owners, err = o.PreferredOwners()
-			return err
-		})
-	}
-	if g.PreferredOwners != nil && !slices.EqualFunc(owners, g.PreferredOwners, strings.EqualFold) {
-		p.add(on(client.Groups, g.Name, func(o *client.Object) error { return o.SetPreferredOwners(g.PreferredOwners) }),
-			"let group %q prefer %s", g.Name, strings.Join(g.PreferredOwners, ", "))
+	for i := 0; i < len(requests) && p.failure.err == nil; i++ {
+		var found []bulk.Problem
+		err := callBulk(p.c, bulk.Check, requests[i], &found)
+		if errors.Is(err, errNoBulk) {
+			return
+		}
+		p.failure.err = err
+		for _, problem := range found {
+			p.of(cmp.Or(p.objects[problem.Ref], &object{Name: problem.Name, noun: string(problem.Class)}), "%s", problem.Reason)
+		}
 	}
 }
 
-func (p *planner) resource(g *groupSpec, r *resourceSpec, group string) {
+// group plans a group with its resources.
+func (p *planner) group(g *groupSpec) {
+	p.at = g.Name
+	have := p.now.groups[fold(g.Name)]
+	change := bulk.Object{Ref: g.ref()}
+	var preferred []string
+	if have == nil {
+		change.GroupType = g.Type
+		s := newStep("create", client.Groups, g.Name, func(c *client.Client) error { return c.CreateGroup(g.Name, g.Type) }, "create %s %q")
+		s.creates = &change
+		p.add(phaseConfigure, s)
+		p.placeNewGroup(g)
+	} else if preferred = have.PreferredOwners; g.Type != 0 && g.Type != have.Type {
+		p.of(&g.object, "its type is %d, not %d: delete it first, or omit the type", have.Type, g.Type)
+	}
+	p.add(phaseConfigure, p.properties(&change, client.Groups, g.Properties, p.formatsOfGroups)...)
+	if nodes := p.nodes(&g.object, g.PreferredOwners); g.PreferredOwners != nil && !slices.Equal(nodes, preferred) {
+		p.add(phaseConfigure, objectStep("update", client.Groups, g.Name, func(o *client.Object) error { return o.SetPreferredOwners(nodes) },
+			"set the preferred owners of %s %q: %s", listOrNone(nodes)))
+	}
+	for _, r := range g.Resources {
+		p.resource(g, r)
+	}
+	p.checkSingletons(g)
+	p.dependencies(g)
+	p.state(g, have)
+	p.add(phaseState, slices.Concat(p.late, p.last)...)
+	p.late, p.last = nil, nil
+}
+
+func listOrNone(names []string) string { return cmp.Or(strings.Join(names, ", "), "none") }
+
+// nodes returns the names of nodes as the cluster writes them, without repetitions.
+func (p *planner) nodes(of *object, names []string) (nodes []string) {
+	for _, name := range names {
+		switch node, ok := p.now.nodeNames[fold(name)]; {
+		case !ok:
+			p.of(of, "there is no node %q; the nodes are %s", name, listOrNone(p.now.nodes))
+		case !slices.Contains(nodes, node):
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+func (p *planner) resource(g *groupSpec, r *resourceSpec) {
+	have, from := p.now.resources[fold(r.Name)], p.now.groupOf[fold(r.Name)]
+	change := bulk.Object{Ref: r.ref()}
 	switch {
-	case group == "":
-		p.add(func(c *client.Client) error { return c.CreateResource(g.Name, r.Name, r.Type) }, "make resource %q of type %s in %q", r.Name, r.Type, g.Name)
-	case !strings.EqualFold(group, g.Name):
-		p.add(func(c *client.Client) error {
-			err := c.With(client.Resources, r.Name, func(o *client.Object) error { return c.With(client.Groups, g.Name, o.ChangeGroup) })
-			if errors.Is(err, win32.ErrAlreadyExists) {
-				return nil // it already moved with a provider or a dependent
-			}
-			return err
-		}, "move resource %q from group %q to %q%s", r.Name, group, g.Name, p.along[strings.ToLower(r.Name)])
-	}
-	p.properties(client.Resources, r.Name, r.Properties, group != "")
-	if r.PossibleOwners != nil {
-		p.owners(r, group != "")
-	}
-}
-
-// owners adds and removes possible owners. A new resource has all nodes.
-func (p *planner) owners(r *resourceSpec, exists bool) {
-	if p.err != nil {
+	case have != nil && fold(have.Type) != fold(r.Type):
+		p.of(&r.object, "it is a %s, not a %s: delete it first, or give the new one another name", have.Type, r.Type)
 		return
+	case have == nil && !p.now.typeNames[fold(r.Type)]:
+		p.of(&r.object, "there is no resource type %q: %s", r.Type, p.whyMissing(r.Type))
+		return
+	case have == nil:
+		have = &bulk.Resource{PossibleOwners: p.now.nodes}
+		change.Type, change.Group = r.Type, g.Name
+		p.now.typeCounts[fold(r.Type)]++
+		s := newStep("create", client.Resources, r.Name, func(c *client.Client) error { return c.CreateResource(g.Name, r.Name, r.Type) },
+			"create %s %q of type %q in group %q", r.Type, g.Name)
+		s.creates = &change
+		p.add(phaseConfigure, s)
+	case fold(from) != fold(g.Name):
+		p.add(phaseConfigure, p.moveStep(r.Name, from, g.Name))
 	}
-	have, err := p.c.Names(client.Nodes)
-	p.err = err
-	if exists {
-		p.inspect(client.Resources, r.Name, func(o *client.Object) (err error) {
-			have, err = o.Owners()
-			return err
-		})
+	p.add(phaseConfigure, p.properties(&change, client.Resources, r.Properties, func() []client.Property { return p.typeOf(r.Type).formats })...)
+	if r.PossibleOwners != nil {
+		p.owners(g, r, have)
 	}
-	has := func(list []string, name string) bool {
-		return slices.ContainsFunc(list, func(s string) bool { return strings.EqualFold(s, name) })
+	if r.Checkpoints != nil {
+		p.checkpoints(r, have)
 	}
-	change := func(node, what string, do func(o, n *client.Object) error) {
-		p.add(func(c *client.Client) error {
-			return c.With(client.Resources, r.Name, func(o *client.Object) error {
-				return c.With(client.Nodes, node, func(n *client.Object) error { return do(o, n) })
+}
+
+// owners adds and removes possible owners.
+func (p *planner) owners(g *groupSpec, r *resourceSpec, have *bulk.Resource) {
+	want := p.nodes(&r.object, r.PossibleOwners)
+	for _, node := range want {
+		if slices.Contains(have.PossibleOwners, node) {
+			continue
+		}
+		if !slices.Contains(read(&p.failure, func() ([]string, error) { return p.c.TypeOwners(r.Type) }), node) {
+			p.of(&r.object, "node %s cannot run resources of type %q", node, r.Type)
+		}
+		p.add(phaseConfigure, linkStep(client.Resources, r.Name, client.Nodes, node, (*client.Object).AddOwner, "add %[3]s to the possible owners of %[1]s %[2]q"))
+	}
+	for _, node := range have.PossibleOwners {
+		if slices.Contains(want, node) {
+			continue
+		}
+		s := linkStep(client.Resources, r.Name, client.Nodes, node, (*client.Object).RemoveOwner, "remove %[3]s from the possible owners of %[1]s %[2]q")
+		s.done, s.early = win32.ErrClusterNodeNotFound, win32.ErrInvalidState
+		switch {
+		case !p.now.runs(r.Name) || p.now.groups[fold(p.now.groupOf[fold(r.Name)])].Owner != node:
+			p.add(phaseConfigure, s)
+		case g.State == offline || r.State == offline:
+			p.last = append(p.last, s)
+		default:
+			p.of(&r.object, "it runs on %s, which possibleOwners omits: move its group first with clusctl group move", node)
+		}
+	}
+}
+
+// checkpoints removes and adds checkpoints. All removals come first, because a path may pass to
+// another resource.
+func (p *planner) checkpoints(r *resourceSpec, have *bulk.Resource) {
+	old, kept := setOf(have.Checkpoints, checkpointKey), setOf(r.Checkpoints, checkpointKey)
+	for _, name := range have.Checkpoints {
+		if kept[checkpointKey(name)] {
+			continue
+		}
+		p.check.Checkpoints = append(p.check.Checkpoints, bulk.Checkpoint{Resource: r.Name, Path: name, Remove: true})
+		s := objectStep("update", client.Resources, r.Name, func(o *client.Object) error { return o.RemoveCheckpoint(name) }, "remove checkpoint %[3]q from %[1]s %[2]q", name)
+		s.done = win32.ErrFileNotFound
+		p.add(phaseRelease, s)
+	}
+	for _, name := range r.Checkpoints {
+		if old[checkpointKey(name)] {
+			continue
+		}
+		old[checkpointKey(name)] = true
+		if err := ops.CheckCheckpoint(name); err != nil {
+			p.of(&r.object, "%v", err)
+		} else if have.Name != "" && path.IsAbs(name) {
+			p.inspect(client.Resources, r.Name, func(o *client.Object) error {
+				why, failed := o.CheckpointObjection(name)
+				if why != "" {
+					p.of(&r.object, "checkpoint %q: %s", name, why)
+				}
+				return failed
 			})
-		}, what, r.Name, node)
-	}
-	for _, n := range r.PossibleOwners {
-		if !has(have, n) {
-			change(n, "let resource %q run on %s", (*client.Object).AddOwner)
 		}
-	}
-	for _, n := range have {
-		if !has(r.PossibleOwners, n) {
-			change(n, "let resource %q not run on %s", (*client.Object).RemoveOwner)
-			p.steps[len(p.steps)-1].done = win32.ErrClusterNodeNotFound
-		}
+		p.check.Checkpoints = append(p.check.Checkpoints, bulk.Checkpoint{Resource: r.Name, Path: name})
+		p.add(phaseConfigure, objectStep("update", client.Resources, r.Name,
+			func(o *client.Object) error { return o.AddCheckpoint(client.AddRegistryCheckpoint, name) }, "add checkpoint %[3]q to %[1]s %[2]q", name))
 	}
 }
 
-func (p *planner) properties(class *client.Class, name string, want map[string]string, exists bool) {
-	ask := func(about func(o *client.Object) ([]client.Property, error)) (list []client.Property) {
-		p.inspect(class, name, func(o *client.Object) (err error) {
-			list, err = about(o)
+// checkpointKey is equal for two names of one checkpoint. Only paths are case-sensitive.
+func checkpointKey(name string) string {
+	if path.IsAbs(name) {
+		return path.Clean(name)
+	}
+	return fold(name)
+}
+
+// setOf returns the keys of names as a set.
+func setOf(names []string, key func(string) string) map[string]bool {
+	set := make(map[string]bool, len(names))
+	for _, name := range names {
+		set[key(name)] = true
+	}
+	return set
+}
+
+// resourceType is what a plan needs to know about a type.
+type resourceType struct {
+	formats         []client.Property
+	characteristics uint32
+}
+
+func (p *planner) typeOf(name string) *resourceType {
+	const getCharacteristics = 0x5
+	if t := p.types[fold(name)]; t != nil {
+		return t
+	}
+	t := &resourceType{}
+	p.types[fold(name)] = t
+	p.inspect(client.Types, name, func(o *client.Object) (err error) {
+		if t.formats, err = o.ResourceFormats(); err != nil {
 			return err
-		})
-		return list
-	}
-	var have []client.Property
-	if exists {
-		have = ask((*client.Object).Properties)
-	}
-	stored := func() []client.Property { return ask((*client.Object).Stored) }
-	var settings []ops.Setting
-	var shown []string
-	for _, key := range slices.Sorted(maps.Keys(want)) {
-		if value := want[key]; !holds(have, stored, key, value) {
-			settings, shown = append(settings, ops.Setting{Name: key, Value: value}), append(shown, key+"="+value)
 		}
-	}
-	if len(settings) > 0 {
-		p.add(on(class, name, func(o *client.Object) error {
-			list, _, err := ops.TypedProperties(o, settings)
-			if err != nil {
-				return err
-			}
-			return o.SetProperties(list)
-		}), "set of %s %q: %s", class.Noun, name, strings.Join(shown, " "))
-	}
-}
-
-// holds reports whether a writable property already has the given value. It compares parsed values,
-// so "high" equals 3000 for Priority. "default" matches a property that is not stored.
-func holds(list []client.Property, stored func() []client.Property, key, value string) bool {
-	name, kind, _ := ops.CutType(key)
-	if _, err := client.SyntaxOf(kind); err != nil {
-		name = key
-	}
-	named := func(p client.Property) bool { return !p.ReadOnly && strings.EqualFold(p.Name, name) }
-	return slices.ContainsFunc(list, func(p client.Property) bool {
-		now := p.Text()
-		return named(p) && p.SetText(value) == nil && (p.Text() == now || p.Data == nil && !slices.ContainsFunc(stored(), named))
-	})
-}
-
-// mayHaveLostWriter reports whether a group is waiting because a lost node may still write to its
-// disks. Bringing it online overrides that protection, which only an administrator may decide. A
-// group also has this status while none of its nodes is up.
-func (p *planner) mayHaveLostWriter(group string) (yes bool) {
-	p.inspect(client.Groups, group, func(o *client.Object) error {
-		text, err := o.Told("StatusInformation")
-		status, _ := strconv.ParseUint(text, 0, 64)
-		yes = status&groupLacksNode != 0
+		b, err := o.Control(getCharacteristics, nil)
+		if len(b) >= 4 {
+			t.characteristics = binary.LittleEndian.Uint32(b)
+		}
+		if errors.Is(err, win32.ErrInvalidFunction) {
+			return nil
+		}
 		return err
 	})
-	return yes
+	return t
 }
 
-// groupLacksNode is CLUSGRP_STATUS_PHYSICAL_RESOURCES_LACKING of clusapi.h, in a group's
-// StatusInformation.
-const groupLacksNode = 8
-
-// online adds the steps that bring a group to its declared state.
-func (p *planner) online(g *groupSpec, state string) {
-	within := func(group string) bool { return strings.EqualFold(group, g.Name) }
-	runs := state == "Online" || state == "Pending"
-	partly := slices.ContainsFunc(g.Resources, func(r resourceSpec) bool {
-		return r.State != "" || g.State == "online" && runs && !within(p.in[strings.ToLower(r.Name)]) // a resource added to a running group does not start by itself
-	})
-	switch {
-	case len(g.Resources) == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(p.in)), within): // an empty group has no state to change
-	case state != "" && state != "Online" && (partly || g.State == "online") && p.mayHaveLostWriter(g.Name):
-		p.add(func(*client.Client) error { return nil }, "leave group %q as it is: its disks may be in use on a lost node; see clusctl why %[1]q", g.Name)
-	case partly:
-		p.checkOfflineProviders(g)
-		p.partly(g)
-	default:
-		p.state(g, state)
-	}
-}
-
-// state brings a whole group online or takes it offline, if necessary.
-func (p *planner) state(g *groupSpec, state string) {
-	wanted := false // a stopped resource may still start later
-	for name, group := range p.in {
-		wanted = wanted || p.wanted[name] && strings.EqualFold(group, g.Name)
-	}
-	switch {
-	case g.State == "online" && state != "Online" && state != "Pending":
-		p.states = append(p.states, p.change(client.Groups, g.Name, "bring %s %q online", false, (*client.Object).OnlineAtBest))
-	case g.State == "offline" && (state != "Offline" && state != "" || wanted):
-		p.states = append(p.states, p.change(client.Groups, g.Name, "take %s %q offline", true, (*client.Object).Offline))
-	}
-}
-
-// change returns a step that brings an object online or takes it offline.
-func (p *planner) change(class *client.Class, name, format string, offline bool, do func(o *client.Object) error) Step {
-	s := Step{group: p.at, what: fmt.Sprintf(format, class.Noun, name), do: on(class, name, do), phase: phaseState, offline: offline, done: win32.ErrInvalidState}
-	if offline {
-		s.early = win32.ErrInvalidState // it may just be starting with its group
-	}
-	return s
-}
-
-// checkOfflineProviders rejects a manifest in which an online resource needs an offline one. Every
-// apply would otherwise stop or start that resource.
-func (p *planner) checkOfflineProviders(g *groupSpec) {
-	if !slices.ContainsFunc(g.Resources, func(r resourceSpec) bool { return r.State != "" }) {
-		return
-	}
-	resources, known := slices.Clone(g.Resources), slices.Collect(maps.Keys(p.in))
-	for i := range resources {
-		r := &resources[i]
-		known = append(known, r.Name)
-		if r.DependsOn == nil && p.in[strings.ToLower(r.Name)] != "" {
-			on := p.dependsOn(r.Name)
-			r.DependsOn = &on
+// whyMissing returns the reason why the node cannot use its file for a type, or else general advice.
+func (p *planner) whyMissing(kind string) string {
+	missing := client.Status(win32.ErrClusterResourceTypeNotFound)
+	if p.count < maxProblems {
+		if why, found := strings.CutSuffix(p.c.ExplainType(kind, missing).Error(), ": "+missing.Error()); found {
+			return why
 		}
 	}
-	if needed, by := findOfflineProvider(resources, known); needed != nil && p.err == nil {
-		p.err = exit.Usagef("resource %q: state: offline, but resource %q, which is to be online, depends on it: set state: offline on both or on neither", needed.Name, by.Name)
-	}
+	return "see clusctl type list"
 }
 
-// partly brings the resources of a group online one by one, because some must stay offline. It sets
-// the persistent states explicitly, because a resource that starts as another's provider does not
-// get one.
-func (p *planner) partly(g *groupSpec) {
-	first := true
+// checkSingletons reports the resources whose type allows only one in a cluster or in a group.
+func (p *planner) checkSingletons(g *groupSpec) {
+	const onePerCluster, onePerGroup = 0x40, 0x80 // CLUS_CHAR_SINGLE_{CLUSTER,GROUP}_INSTANCE
+	count := map[string]int{}
+	for _, r := range p.undeclaredMembers(g) {
+		count[fold(r.Type)]++
+	}
 	for _, r := range g.Resources {
-		running := p.runs(r.Name)
-		want := func(o *client.Object) error { return ops.SetProperties(o, []string{"PersistentState=1"}) }
-		switch {
-		case r.State == "offline" && (running || p.wanted[strings.ToLower(r.Name)]):
-			s := p.change(client.Resources, r.Name, "take %s %q offline", true, (*client.Object).Offline)
-			if len(p.late) == 0 {
-				p.states = append(p.states, s)
-				continue
-			}
-			s.offline = false // skip after a failure: other resources may still depend on it
-			p.late = append(p.late, s)
-		case r.State == "" && !running:
-			if first {
-				p.states = append(p.states, p.change(client.Groups, g.Name, "want %s %q online", false, want))
-			}
-			first = false
-			p.states = append(p.states, p.change(client.Resources, r.Name, "bring %s %q online", false, func(o *client.Object) error {
-				err := want(o)
-				if err == nil {
-					err = o.OnlineAtBest()
-				}
-				if errors.Is(err, win32.ErrInvalidState) {
-					return nil // the resource or its group is already pending
-				}
-				return err
-			}))
+		count[fold(r.Type)]++
+	}
+	for _, r := range g.Resources {
+		from := p.now.groupOf[fold(r.Name)]
+		if fold(from) == fold(g.Name) || !p.now.typeNames[fold(r.Type)] {
+			continue
+		}
+		switch traits := p.typeOf(r.Type).characteristics; {
+		case traits&onePerCluster != 0 && from == "" && p.now.typeCounts[fold(r.Type)] > 1:
+			p.of(&r.object, "a cluster can have only one resource of type %q", r.Type)
+		case traits&onePerGroup != 0 && count[fold(r.Type)] > 1:
+			p.of(&r.object, "a group can have only one resource of type %q", r.Type)
 		}
 	}
-}
-
-// runs reports whether a resource is online or coming online.
-func (p *planner) runs(name string) (yes bool) {
-	if p.in[strings.ToLower(name)] != "" {
-		p.inspect(client.Resources, name, func(o *client.Object) error {
-			state, _, err := o.State()
-			yes = strings.HasPrefix(state, "Online") // or OnlinePending
-			return err
-		})
-	}
-	return yes
 }

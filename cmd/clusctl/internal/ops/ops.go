@@ -5,8 +5,10 @@ package ops
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
+	"clusd/cmd/clusctl/internal/exit"
 	"clusd/opnums/client"
 )
 
@@ -17,6 +19,16 @@ func OnObject(c *client.Client, class *client.Class, args []string, do func(o *c
 		return do(c.Cluster(), args)
 	}
 	return c.With(class, args[0], func(o *client.Object) error { return do(o, args[1:]) })
+}
+
+// CheckExist returns the error for the first of the named objects that cannot be opened.
+func CheckExist(c *client.Client, class *client.Class, names []string) error {
+	for _, name := range names {
+		if err := c.With(class, name, func(*client.Object) error { return nil }); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Owners returns the possible owners of a resource or type, or the owner list of a group.
@@ -56,6 +68,15 @@ func Sleep(ctx context.Context, d time.Duration) {
 // StateIn returns a function that reports whether a state is one of states.
 func StateIn(states ...string) func(string) bool {
 	return func(s string) bool { return slices.Contains(states, s) }
+}
+
+// CheckCheckpoint refuses a relative path. The cluster would take it for a Windows registry key and
+// replicate nothing.
+func CheckCheckpoint(name string) error {
+	if !strings.HasPrefix(name, "/") && !strings.Contains(name, `\`) {
+		return exit.Usagef("checkpoint %q is not an absolute path", name)
+	}
+	return nil
 }
 
 // FailResource makes a resource fail (ApiFailResource).

@@ -19,16 +19,46 @@ func ValueOf(list []client.Property, name string) string {
 	return ""
 }
 
+// Formats returns the names and types of the properties that an object's class or type defines.
+func Formats(o *client.Object) ([]client.Property, error) {
+	formats, err := o.Formats()
+	if o.Class == client.Groups {
+		formats = append(formats, cleanStopTime)
+	}
+	if o.Class == client.GroupSets {
+		formats = GroupSetFormats()
+	}
+	return formats, err
+}
+
+// GroupFormats returns the formats that all groups share. It asks the given group, and omits the
+// private properties that only this group has.
+func GroupFormats(group *client.Object) ([]client.Property, error) {
+	formats, err := group.Formats()
+	return append(slices.DeleteFunc(formats, func(p client.Property) bool { return p.Private }), cleanStopTime), err
+}
+
+// cleanStopTime is a private property of groups that the server lists only when it is set.
+var cleanStopTime = client.Property{Name: "CleanStopTime", Private: true, Syntax: proplist.SyntaxDWord}
+
+// GroupSetFormats returns the writable properties of group sets. The protocol has no control code
+// that lists them.
+func GroupSetFormats() []client.Property {
+	formats := []client.Property{{Name: "NodeDomainInfo", Syntax: proplist.SyntaxBinary}}
+	for name := range strings.FieldsSeq(`IsGlobal ReadyCount ReadySetting ReadyDelay StartupCount StartupDelay StartupSetting
+		IsAvailabilitySet UpdateDomains FaultDomains ReserveSpareNode`) {
+		formats = append(formats, client.Property{Name: name, Syntax: proplist.SyntaxDWord})
+	}
+	return formats
+}
+
 // KnownProperties returns the properties that an object has, and the additional ones that its class
 // or type defines.
 func KnownProperties(o *client.Object) (have, known []client.Property, err error) {
 	if have, err = o.Properties(); err != nil {
 		return nil, nil, err
 	}
-	formats, err := o.Formats()
-	if o.Class == client.Groups { // the server lists it only when it is set
-		formats = append(formats, client.Property{Name: "CleanStopTime", Private: true, Syntax: proplist.SyntaxDWord})
-	}
+	formats, err := Formats(o)
 	for _, f := range formats {
 		if !slices.ContainsFunc(have, func(p client.Property) bool { return strings.EqualFold(p.Name, f.Name) }) {
 			known = append(known, f)
@@ -125,7 +155,7 @@ func similar(name string, names []string) string {
 	var like []string
 	name = strings.ToLower(name)
 	for _, n := range names {
-		if l := strings.ToLower(n); strings.Contains(l, name) || strings.Contains(name, l) {
+		if l := strings.ToLower(n); (strings.Contains(l, name) || strings.Contains(name, l)) && !slices.Contains(like, n) {
 			like = append(like, n)
 		}
 	}

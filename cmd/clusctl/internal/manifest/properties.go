@@ -1,0 +1,134 @@
+package manifest
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"clusd/cmd/clusctl/internal/ops"
+	"clusd/internal/bulk"
+	"clusd/opnums/client"
+	"clusd/opnums/proplist"
+)
+
+// secretName matches the properties whose values are not printed.
+var secretName = regexp.MustCompile(`(?i)passw|passphrase|secret|token`)
+
+// properties returns the step that sets the declared properties of an object, if any differ. It
+// also queues the object for the server's validation. formats returns the properties that the
+// object's class or type defines.
+func (p *planner) properties(change *bulk.Object, class *client.Class, want map[string]value, formats func() []client.Property) []Step {
+	stored, exists := p.stored(change.Ref)
+	var known, effective []client.Property
+	if len(want) > 0 {
+		known = slices.Concat(stored, formats())
+	}
+	var list []client.Property
+	var shown []string
+	seen := map[string]bool{}
+	for _, key := range slices.Sorted(maps.Keys(want)) {
+		property := p.typed(p.objects[change.Ref], key, want[key], known)
+		if property == nil {
+			continue
+		}
+		if seen[fold(property.Name)] {
+			p.of(p.objects[change.Ref], "property %s is set twice", property.Name)
+		}
+		seen[fold(property.Name)] = true
+		have := find(stored, property)
+		if have == nil && exists && property.Data != nil { // it may equal the default
+			if effective == nil {
+				p.inspect(class, change.Name, func(o *client.Object) (err error) {
+					effective, err = o.Properties()
+					return err
+				})
+			}
+			have = find(effective, property)
+		}
+		if have == nil && property.Data == nil || have != nil && property.Data != nil && have.Text() == property.Text() {
+			continue
+		}
+		list, shown = append(list, *property), append(shown, key+"="+display(key, want[key], property))
+	}
+	if change.Properties = toBulk(list); !exists || len(list) > 0 {
+		p.check.Objects = append(p.check.Objects, *change)
+	}
+	if len(list) == 0 {
+		return nil
+	}
+	s := objectStep("update", class, change.Name, func(o *client.Object) error { return o.SetProperties(list) },
+		"set properties of %s %q: %s", strings.Join(shown, " "))
+	s.initializes = !exists
+	return []Step{s}
+}
+
+// stored returns the stored properties of an object, and whether the object exists.
+func (p *planner) stored(ref bulk.Ref) ([]client.Property, bool) {
+	name := fold(ref.Name)
+	switch g, r, s := p.now.groups[name], p.now.resources[name], p.now.sets[name]; {
+	case ref.Class == bulk.ClassGroup && g != nil:
+		return fromBulk(g.Stored), true
+	case ref.Class == bulk.ClassResource && r != nil:
+		return fromBulk(r.Stored), true
+	case ref.Class == bulk.ClassSet && s != nil:
+		return fromBulk(s.Stored), true
+	}
+	return nil, false
+}
+
+// typed parses a value according to the type of its property. It returns nil after a problem.
+func (p *planner) typed(of *object, key string, v value, known []client.Property) *client.Property {
+	property, err := ops.FindProperty(key, known)
+	if err != nil {
+		p.of(of, "%v", err)
+		return nil
+	}
+	if v.items != nil {
+		err = property.SetList(v.items)
+	} else {
+		err = property.SetText(v.text)
+	}
+	switch {
+	case err == nil:
+		return property
+	case secretName.MatchString(key):
+		p.of(of, "%s takes a value of type %s", property.Name, property.Kind())
+	default:
+		p.of(of, "%v", err)
+	}
+	return nil
+}
+
+// find returns the writable property in list that like would overwrite, if it has the same type.
+func find(list []client.Property, like *client.Property) *client.Property {
+	for i := range list {
+		if have := &list[i]; !have.ReadOnly && have.Private == like.Private && strings.EqualFold(have.Name, like.Name) &&
+			(have.Syntax == like.Syntax || have.Syntax == proplist.SyntaxExpandSZ && like.Syntax == proplist.SyntaxSZ) {
+			return have
+		}
+	}
+	return nil
+}
+
+// display returns a value for the description of a step.
+func display(key string, v value, parsed *client.Property) string {
+	switch {
+	case secretName.MatchString(key):
+		return "(hidden)"
+	case v.items != nil:
+		return parsed.Text()
+	}
+	return v.text
+}
+
+// formatsOfGroups returns the properties that every group has.
+func (p *planner) formatsOfGroups() []client.Property {
+	if p.groupFormats == nil && p.now.anyGroup != "" {
+		p.inspect(client.Groups, p.now.anyGroup, func(o *client.Object) (err error) {
+			p.groupFormats, err = ops.GroupFormats(o)
+			return err
+		})
+	}
+	return p.groupFormats
+}
