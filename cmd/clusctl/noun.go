@@ -216,13 +216,13 @@ func listTypes(c *client.Client) (*table, error) {
 	}
 	var unavailable [][]string
 	err = c.Each(client.Types, func(o *client.Object) error {
-		have, err := o.Properties()
-		if err != nil {
-			return err
+		have, readErr := o.Properties()
+		if readErr != nil {
+			return readErr
 		}
-		owners, err := c.TypeOwners(o.Name)
-		if err != nil {
-			return err
+		owners, readErr := c.TypeOwners(o.Name)
+		if readErr != nil {
+			return readErr
 		}
 		on := strings.Join(owners, ",")
 		switch len(owners) {

@@ -107,11 +107,6 @@ func (a *app) wait(ctx context.Context, class *client.Class, name string, v *ver
 	return exit.Errorf(exit.Timeout, "timed out: %s %q is still %s", class.Noun, name, w.last)
 }
 
-// awaitOnline waits until a group that was asked to start is online, or has failed for good.
-func (a *app) awaitOnline(ctx context.Context, group string, limit time.Duration) error {
-	return a.wait(ctx, client.Groups, group, &verb{until: hasSettled, goal: onlineState}, limit)
-}
-
 // hasSettled reports whether a group or resource is in a state that can last.
 func hasSettled(state string) bool {
 	return slices.Contains([]string{"Online", "Offline", "Failed", "PartialOnline"}, state)

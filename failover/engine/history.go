@@ -94,7 +94,7 @@ func (c *wallClock) at(t time.Duration) time.Time {
 		return time.Time{}
 	}
 	if c.known == nil {
-		c.known = map[time.Duration]time.Time{}
+		c.known = make(map[time.Duration]time.Time)
 	}
 	c.known[t] = near.Time.Add(t - near.At)
 	return c.known[t]

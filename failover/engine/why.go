@@ -92,6 +92,9 @@ func (e *Engine) why(tx *registry.Tx, group string, a *Answer, running runningRe
 	if err != nil {
 		return err
 	}
+	if a.Detail, err = r.detail(tx); err != nil {
+		return err
+	}
 	a.Owner, a.State, a.Why, a.Waits = r.group.Owner, r.group.State, r.group.Why, waits(r.group)
 	a.Resources, a.Failed = map[string]failover.Decision{}, map[string]Failure{}
 	for _, id := range slices.Sorted(maps.Keys(r.members)) {
@@ -108,8 +111,7 @@ func (e *Engine) why(tx *registry.Tx, group string, a *Answer, running runningRe
 			a.Failed[id] = Failure{Code: l.Code, Text: l.Failure, Again: max(0, l.RestartAt-now)}
 		}
 	}
-	a.Detail, err = r.detail(tx)
-	return err
+	return nil
 }
 
 // detail describes the group and its members, with wall times.
