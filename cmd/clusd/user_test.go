@@ -98,6 +98,9 @@ func TestClusterAccounts(t *testing.T) {
 	if out := c.do("audit", "--who", "carol"); !audit.MatchString(out) {
 		t.Errorf("audit prints\n%s", out)
 	}
+	if out := b.do("audit", "--refused", "--who", "carol"); strings.Count(out, "\n") != 1 {
+		t.Errorf("changes are listed as refusals:\n%s", out)
+	}
 
 	// Without quorum, and after a restart.
 	for _, m := range []*machine{a, b, c} {

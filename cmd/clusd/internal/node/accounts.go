@@ -27,7 +27,8 @@ func handleAccounts(mux *http.ServeMux, db *clusdb.DB, logs *logging.Loggers) {
 			result, err = accounts.Apply(r.Context(), db, &c)
 		}
 		if result.SID != "" && result.Refused == "" && !result.Unchanged {
-			logs.Audit.Warn().Str("user", c.By).Str("change", c.Describe()).Msg("changed an account of the cluster")
+			// Not a warning: the audit files would store it as a refusal.
+			logs.Audit.Info().Str("user", c.By).Str("change", c.Describe()).Msg("changed an account of the cluster")
 		}
 		reply(w, result, err)
 	})
