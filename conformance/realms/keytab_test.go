@@ -17,7 +17,7 @@ import (
 // TestKeytabCheck triggers each finding of clusd keytab check. The command must report no other
 // problem, and must exit with 6 if it reports one.
 func TestKeytabCheck(t *testing.T) {
-	const slowAddr, nobody = "127.0.0.4", "127.0.0.5"
+	const slowAddr, closedAddr = "127.0.0.4", "127.0.0.5"
 	w := newWorld(t, "keytab")
 	w.startMIT()
 	const cluster, machine = "MSServerClusterMgmtAPI/" + clusterHost, "CLUS1$"
@@ -61,7 +61,7 @@ func TestKeytabCheck(t *testing.T) {
 		"address of another":     {keys: account, kdc: "--kdc=", node: "DC", want: "WRONG  DC is " + kdcAddr + ", not node.address " + nodeAddr},
 		"clocks agree":           {keys: good, want: "ok     this clock differs from that of " + kdcAddr + " by …"},
 		"clocks differ":          {keys: good, kdc: "--kdc=" + slowAddr, want: "WRONG  this clock differs from that of " + slowAddr + " by 1…m…s, allowed are 5m0s"},
-		"KDC does not answer":    {keys: good, kdc: "--kdc=" + nobody, want: "WRONG  ask " + nobody + " for its time: …connection refused"},
+		"KDC does not answer":    {keys: good, kdc: "--kdc=" + closedAddr, want: "WRONG  ask " + closedAddr + " for its time: …connection refused"},
 		"other realm":            {keys: other, want: "ok     " + kdcAddr + " allows no logon as MSServerClusterMgmtAPI/" + nodeHost + "@KORP.EXAMPLE: the key was not compared"},
 		"old key":                {keys: old, want: "WRONG  " + kdcAddr + " has another key for MSServerClusterMgmtAPI/…@" + realmName + ": …"},
 		"second key is old":      {keys: secondOld, want: "WRONG  " + kdcAddr + " has another key for " + cluster + "@" + realmName + ": …"},

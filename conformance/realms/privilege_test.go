@@ -19,15 +19,15 @@ import (
 func (w *world) leastPrivilege() {
 	w.t.Helper()
 	service := uint64(1<<unix.CAP_NET_BIND_SERVICE | 1<<unix.CAP_DAC_OVERRIDE | 1<<unix.CAP_CHOWN | 1<<unix.CAP_FOWNER | 1<<unix.CAP_FSETID)
-	most, err := capabilities("self", "CapBnd")
+	bounding, err := capabilities("self", "CapBnd")
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	if fixed, bad := capabilities("self", "NoNewPrivs"); bad != nil || fixed != 0 {
 		w.t.Logf("child processes cannot regain capabilities here, so none are dropped: %v", bad)
-		service = most
+		service = bounding
 	}
-	service &= most
+	service &= bounding
 	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", w.node.Process.Pid))
 	if err != nil || len(threads) < 2 {
 		w.t.Fatalf("threads of the node: %v, %v", threads, err)
@@ -43,8 +43,8 @@ func (w *world) leastPrivilege() {
 		list, _ := w.try("", "pgrep", "-f", "^"+w.program("clusd")+" (guardian|resource-host)") // which fails when there is none
 		for _, pid := range strings.Fields(list) {
 			has, err := capabilities(pid, "CapEff")
-			if err == nil && has != most {
-				err = fmt.Errorf("process %s has capabilities %#x, want %#x", pid, has, most)
+			if err == nil && has != bounding {
+				err = fmt.Errorf("process %s has capabilities %#x, want %#x", pid, has, bounding)
 			}
 			if err != nil {
 				return err

@@ -32,17 +32,17 @@ dce.recv()
 print("answered")
 `
 
-// mischief describes how the relay interferes with a request. Requests and responses are lists of
+// tampering describes how the relay interferes with a request. Requests and responses are lists of
 // fragments.
-type mischief struct {
+type tampering struct {
 	name  string
 	sends func(request [][]byte) [][]byte         // returns what to send instead of the request; optional
 	then  func(request, answer [][]byte) [][]byte // returns what to send after the response; optional
 	done  int                                     // expected number of executed calls
 }
 
-func mischiefs() []mischief {
-	return []mischief{
+func tamperings() []tampering {
+	return []tampering{
 		{name: "as it is", done: 1},
 		{name: "tampered", sends: func(request [][]byte) [][]byte {
 			const text = 24 + 12 // after the header, and the counts of a string
@@ -87,8 +87,8 @@ func message(from io.Reader) (fragments [][]byte, err error) {
 }
 
 // relay forwards messages between client and node up to the first request, to which it applies the
-// mischief. The error describes the node's reaction.
-func (m *mischief) relay(client, node net.Conn) error {
+// tampering. The error describes the node's reaction.
+func (m *tampering) relay(client, node net.Conn) error {
 	for {
 		said, err := message(client)
 		if err != nil {
@@ -133,8 +133,8 @@ const (
 	wayPort = "4000"
 )
 
-// between runs a client call through the relay and returns the node's reaction to the mischief.
-func (w *world) between(m *mischief, port string, call func()) error {
+// between runs a client call through the relay and returns the node's reaction to the tampering.
+func (w *world) between(m *tampering, port string, call func()) error {
 	w.t.Helper()
 	var l net.Listener
 	var node net.Conn
@@ -214,7 +214,7 @@ func TestHostileNetwork(t *testing.T) {
 		{"Kerberos", func(name string) (string, error) { return w.rpcclient(bob, nodeHost, "seal,krb5", pause+name) }, denied},
 		{"Kerberos in SPNEGO", func(name string) (string, error) { return w.rpcclient(bob, nodeHost, "seal,spnego", pause+name) }, denied},
 	} {
-		for _, m := range mischiefs() {
+		for _, m := range tamperings() {
 			t.Run(client.name+", "+m.name, func(t *testing.T) {
 				before, out := w.calls(), ""
 				taken := w.between(&m, port, func() { out, _ = client.call(t.Name() + strings.Repeat("x", 9000)) }) // long enough for several fragments

@@ -37,11 +37,11 @@ func TestControllersOutOfReach(t *testing.T) {
 			}
 			return nil, errors.New("no answer")
 		}
-		for _, most := range []int32{int32(len(hosts)), 1} {
+		for _, limit := range []int32{int32(len(hosts)), 1} {
 			ctx, cancel := context.WithTimeout(t.Context(), logonTimeout)
 			tried.Store(0)
-			if err := d.connect(ctx); err != nil || d.open.server != near || tried.Load() > most {
-				t.Fatalf("%v, after %d controllers, want %d at most", err, tried.Load(), most)
+			if err := d.connect(ctx); err != nil || d.open.server != near || tried.Load() > limit {
+				t.Fatalf("%v, after %d controllers, want %d at most", err, tried.Load(), limit)
 			}
 			cancel()
 			d.open = nil
@@ -66,7 +66,7 @@ func TestControllerWithoutAnswer(t *testing.T) {
 	}
 	logon := func() {
 		if _, _, err := d.Logon(&auth.NetworkLogon{User: "alice"}); err == nil {
-			t.Error("a logon that nobody has answered")
+			t.Error("an unanswered logon succeeded")
 		}
 	}
 	logon()
