@@ -134,7 +134,9 @@ func syntaxError(text string, err error) error {
 	if !errors.As(err, &e) {
 		return usertext.Errorf(1, "invalid YAML")
 	}
-	line := max(1, min(e.Mark.Line, strings.Count(strings.TrimSuffix(text, "\n"), "\n")+1))
+	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
+	line := max(1, min(e.Mark.Line, len(lines)))
+	here := lines[line-1]
 	switch {
 	case strings.Contains(e.Message, errTooDeep.Error()):
 		return usertext.Errorf(line, "%v", errTooDeep)
@@ -142,7 +144,17 @@ func syntaxError(text string, err error) error {
 		return usertext.Errorf(line, "an alias refers to no anchor: put a value that starts with * in quotes")
 	case strings.Contains(e.Message, "escape") || strings.Contains(e.Message, "hexdecimal") || strings.Contains(e.Message, "hexadecimal"):
 		return usertext.Errorf(line, `invalid escape in double quotes: write a backslash as \\, or use single quotes`)
-	case e.ContextMsg != "" && e.ContextMark.Line > 0 && e.ContextMark.Line < line:
+	case strings.HasPrefix(strings.TrimLeft(here, " "), "\t"):
+		return usertext.Errorf(line, "invalid YAML: the line is indented with a tab: use spaces")
+	case strings.HasPrefix(here, "```"):
+		return usertext.Errorf(line, "invalid YAML: remove the Markdown fence")
+	}
+	for i := max(0, line-2); i < line; i++ { // the library may notice it one line later
+		if strings.Contains(lines[i], ":\u00a0") || strings.HasPrefix(strings.TrimLeft(lines[i], " -"), "\u00a0") {
+			return usertext.Errorf(i+1, "invalid YAML: replace the no-break space (U+00A0) by a space")
+		}
+	}
+	if e.ContextMsg != "" && e.ContextMark.Line > 0 && e.ContextMark.Line < line {
 		return usertext.Errorf(line, "invalid YAML: %s (%s that starts in line %d)", e.Message, e.ContextMsg, e.ContextMark.Line)
 	}
 	return usertext.Errorf(line, "invalid YAML: %s", e.Message)

@@ -57,6 +57,9 @@ func TestErrors(t *testing.T) {
 	for _, c := range []struct{ text, want string }{
 		{"# 1\r\n# 2\r\n# 3\r\na: b\r\nc: d\r\ne: secret: f\r\n", "line 6: invalid YAML"},
 		{"a: b\nc: *secret\n", "line 2: an alias refers to no anchor"},
+		{"a:\n\tb: secret\n", "line 2: invalid YAML: the line is indented with a tab"},
+		{"a:\u00a0secret\nb: c\n", "line 1: invalid YAML: replace the no-break space"},
+		{"```yaml\na: secret\n```\n", "line 1: invalid YAML: remove the Markdown fence"},
 		{"a: !secret\n", "line 1: tags are not supported"},
 		{"a: !!binary secret\n", "line 1: tags are not supported"},
 		{"a: &secret\n", "line 1: an anchor has no value"},

@@ -32,6 +32,20 @@ func TestBulkAccess(t *testing.T) {
 	}
 }
 
+func FuzzBulk(f *testing.F) {
+	f.Add([]byte(`{"groups":["Cluster Group"],"sets":true,"objects":[{"class":"group","name":"G"},{"class":"resource","name":"r","group":"G",` +
+		`"type":"Physical Disk","properties":[{"name":"Device","private":true,"syntax":65539,"data":"YQAAAA=="}]}],` +
+		`"checkpoints":[{"resource":"r","path":"/a"}],"startOrder":[{"class":"group set","name":"S","groups":["G"],"global":true}]}`))
+	f.Fuzz(func(t *testing.T, in []byte) {
+		s := sessionOf(t, newCluster(t), administrators)
+		for _, code := range []uint32{bulk.List, bulk.Check, bulk.Create} {
+			if out, err := s.Control(ControlRequest{Code: 0x07000000 | code, Input: in}); err == nil && !json.Valid(out) {
+				t.Errorf("%#x: invalid output %q", code, out)
+			}
+		}
+	})
+}
+
 // A request with a name that is taken or repeated creates nothing.
 func TestBulkCreateIsAtomic(t *testing.T) {
 	t.Parallel()

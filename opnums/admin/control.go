@@ -214,6 +214,21 @@ func (x *controlOp) text() (string, error) {
 // decodeJSON decodes an input in JSON and reports whether it is valid. No input leaves v unchanged.
 func (x *controlOp) decodeJSON(v any) bool { return len(x.in) == 0 || json.Unmarshal(x.in, v) == nil }
 
+// inTurn runs a CPU-intensive code in a view, once it is the client's turn.
+func inTurn(run func(*controlOp) ([]byte, error)) func(*controlOp) ([]byte, error) {
+	return func(x *controlOp) (out []byte, err error) {
+		if err = x.client.TakeTurn(); err != nil {
+			return nil, err
+		}
+		err = x.View(func(tx *registry.Tx) (failed error) {
+			x.tx = tx
+			out, failed = run(x)
+			return failed
+		})
+		return out, err
+	}
+}
+
 // none implements a code that succeeds without output.
 func none(*controlOp) ([]byte, error) { return nil, nil }
 

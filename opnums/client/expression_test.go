@@ -17,3 +17,16 @@ func TestSets(t *testing.T) {
 		}
 	}
 }
+
+func TestDependencySyntax(t *testing.T) {
+	for valid, expressions := range map[bool][]string{
+		true:  {"", " ", "[a]", "([a])", "[a] OR [b]", "[a]and([b] or [c]) and ([d])", "[x]] and [#]"},
+		false: {"a", "#", "[a", "[a] [b]", "[a] and", "[a] or [b] and [c]", "(([a]))", "([a] and [b])", "[a] and #"},
+	} {
+		for _, e := range expressions {
+			if _, got := ParseDependencies(e, map[string]string{"x]": "x]"}); got != valid {
+				t.Errorf("%q: valid is %v", e, got)
+			}
+		}
+	}
+}
