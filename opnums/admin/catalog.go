@@ -143,7 +143,7 @@ func updateCatalog(tx *registry.Tx, class schema.Class, top registry.KeyInfo, ot
 	if !all {
 		return nil, nil
 	}
-	changed := map[registry.KeyID]string{}
+	changed := make(map[registry.KeyID]string)
 	for _, c := range changes {
 		for i := range c.Ops {
 			o := &c.Ops[i]

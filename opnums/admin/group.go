@@ -80,11 +80,7 @@ func (s *Session) CreateGroup(name string, groupType uint32) (Object, error) {
 		if groups.taken(name, id) {
 			return Object{}, win32.ErrObjectAlreadyExists
 		}
-		o, err := createObject(tx, schema.ClassGroup, id, name)
-		return o, errors.Join(err,
-			tx.SetDWord(o.Key, schema.ValPersistentState, schema.PersistentOffline),
-			tx.SetDWord(o.Key, failover.ValueDefaultOwner, s.db.NodeID()), // the node that the client is connected to
-			tx.SetDWord(o.Key, schema.ValGroupType, groupType))
+		return s.initGroup(tx, id, name, groupType)
 	})
 }
 

@@ -50,17 +50,7 @@ func (s *Session) CreateResource(group Object, name, typeName string, flags uint
 		if err = s.checkSingleton(resources, g, kind.id, true); err != nil {
 			return Object{}, err
 		}
-		o, err := createObject(tx, schema.ClassResource, id, name)
-		if err != nil {
-			return Object{}, err
-		}
-		return o, errors.Join(
-			tx.SetString(o.Key, schema.ValType, kind.id),
-			tx.SetDWord(o.Key, schema.ValPersistentState, schema.PersistentOffline),
-			tx.SetDWord(o.Key, schema.ValSeparate, flags),
-			changeList(tx, g.key, schema.ValContains, func(l []string) []string { return append(l, id) }),
-			schema.Touch(tx, schema.ClassGroup),
-		)
+		return initResource(tx, g.key, id, name, kind.id, flags)
 	})
 }
 
