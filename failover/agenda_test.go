@@ -169,8 +169,11 @@ func TestStepVisitsOneGroup(t *testing.T) {
 		for queue := []Event{e}; len(queue) > 0; queue = queue[1:] {
 			queue[0].At = s.Now + time.Millisecond
 			for _, a := range Step(s, queue[0]) {
-				outcome, ok := map[ActionKind]Outcome{ActionOnline: OutcomeOnline, ActionOffline: OutcomeStopped, ActionTerminate: OutcomeStopped}[a.Kind]
-				if ok {
+				outcome := OutcomeStopped
+				if a.Kind == ActionOnline {
+					outcome = OutcomeOnline
+				}
+				if a.Number != 0 { // the action has a result
 					queue = append(queue, Event{Kind: EventResult, Resource: a.Resource, Number: a.Number, Node: a.Place.Node, Incarnation: 1, Outcome: outcome})
 				}
 			}

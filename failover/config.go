@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -31,7 +30,7 @@ func (s *State) onConfig(c *Config) {
 			delete(s.Live.Nodes, n)
 		}
 	}
-	s.releaseDisks(maps.Keys(s.Live.Resources))
+	s.releaseDisks(sortedKeys(s.Live.Resources))
 }
 
 // onGroupsConfig replaces the configuration of some groups and their members (Event.Only). The
@@ -65,7 +64,7 @@ func (s *State) onGroupsConfig(groups []string, c *Config) {
 			s.Changed.Resources[r] = true // for planOrphans
 		}
 	}
-	s.releaseDisks(maps.Keys(part.Resources))
+	s.releaseDisks(sortedKeys(part.Resources))
 }
 
 // removeGroupConfig removes a group and its members from the configuration and the index.
@@ -107,10 +106,10 @@ func (s *State) adoptGroup(g string) {
 }
 
 // releaseDisks unblocks the disks among resources if UnfencedDiskTakeover is set.
-func (s *State) releaseDisks(resources iter.Seq[string]) {
+func (s *State) releaseDisks(resources []string) {
 	var trusted []string
 	if s.Config.Cluster.UnfencedDiskTakeover {
-		trusted = slices.Sorted(resources)
+		trusted = resources
 	}
 	s.unblockDisks(NodeNone, trusted) // even if empty: a group may have lost the disk that it waited for
 }

@@ -124,7 +124,7 @@ func (e *Engine) loadScenario(tx *registry.Tx, q question) (*scenario, error) {
 	}
 	wall := e.wall()
 	p.state.Local = wall.Hour()*60 + wall.Minute()
-	c, _, err := p.loader.config(tx)
+	c, err := p.loader.config(tx)
 	if err != nil {
 		return nil, err
 	}
@@ -134,7 +134,7 @@ func (e *Engine) loadScenario(tx *registry.Tx, q question) (*scenario, error) {
 	s := &scenario{state: p.state}
 	if len(q.Set) > 0 {
 		l := loader{instead: other}
-		if c, _, err = l.config(tx); err != nil {
+		if c, err = l.config(tx); err != nil {
 			return nil, err
 		}
 		c.Cluster.Strays = strays

@@ -28,7 +28,7 @@ func (*Engine) Blocked(tx *registry.Tx) (map[uint32][]string, error) {
 	if len(blocked) == 0 {
 		return nil, nil
 	}
-	c, _, err := (&loader{}).config(tx)
+	c, err := (&loader{}).config(tx)
 	if err != nil {
 		return nil, err
 	}

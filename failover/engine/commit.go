@@ -158,8 +158,8 @@ func (p *planner) reject(ctx context.Context, in input) error {
 // buffer of a delayed request is copied to every member of the group, and is the only unbounded
 // part of a plan.
 func (b *batch) tooLarge(ctx context.Context, err error, in input) error {
-	most := slices.MaxFunc(b.names, func(a, c string) int { return cmp.Compare(len(b.writes[a]), len(b.writes[c])) })
-	err = fmt.Errorf("%w: %d bytes, %d of them in the record %s", err, b.size, len(b.writes[most]), most)
+	largest := slices.MaxFunc(b.names, func(a, c string) int { return cmp.Compare(len(b.writes[a]), len(b.writes[c])) })
+	err = fmt.Errorf("%w: %d bytes, %d of them in the record %s", err, b.size, len(b.writes[largest]), largest)
 	if r := in.event.Request; r == nil || r.Input == nil {
 		if dropped, failed := b.dropBuffers(ctx); dropped || failed != nil {
 			b.p.e.log.Error().Err(err).Msg("dropped client input buffers because the plan is too large")

@@ -46,8 +46,8 @@ func (h *directReports) forget(node uint32) {
 	delete(h.last, node)
 }
 
-// told returns the direct reports that follow the last ones in the plan without a gap.
-func (p *planner) told() []input {
+// directInputs returns the direct reports that follow the last ones in the plan without a gap.
+func (p *planner) directInputs() []input {
 	h := &p.e.directReports
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -76,9 +76,9 @@ func (p *planner) told() []input {
 	return list
 }
 
-// tell sends a batch to the planner and waits until a plan includes it. If it returns false, the
-// caller must commit the batch.
-func (r *reporter) tell(ctx context.Context, b reportBatch) bool {
+// sendDirect sends a batch to the planner and waits until a plan includes it. If it returns false,
+// the caller must commit the batch.
+func (r *reporter) sendDirect(ctx context.Context, b reportBatch) bool {
 	if len(b.List) == 0 || len(b.public) > 0 || time.Now().Before(r.directPausedUntil) {
 		return false
 	}
@@ -88,7 +88,7 @@ func (r *reporter) tell(ctx context.Context, b reportBatch) bool {
 	}
 	done := make(chan struct{})
 	r.mu.Lock()
-	r.told, r.taken = seen{b.Incarnation, b.List[len(b.List)-1].Number}, done
+	r.sent, r.taken = seen{b.Incarnation, b.List[len(b.List)-1].Number}, done
 	r.mu.Unlock()
 	timer := time.NewTimer(r.directReportTimeout)
 	defer timer.Stop()
@@ -108,7 +108,7 @@ func (r *reporter) tell(ctx context.Context, b reportBatch) bool {
 	return false
 }
 
-// planned wakes tell if a plan includes the reports that it sent.
+// planned wakes sendDirect if a plan includes the reports that it sent.
 func (r *reporter) planned(data []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -121,7 +121,7 @@ func (r *reporter) planned(data []byte) {
 	if json.Unmarshal(data, &p) != nil {
 		return
 	}
-	if s := p.Seen[r.e.node]; s.Incarnation == r.told.Incarnation && s.Number >= r.told.Number {
+	if s := p.Seen[r.e.node]; s.Incarnation == r.sent.Incarnation && s.Number >= r.sent.Number {
 		close(r.taken)
 		r.taken = nil
 	}

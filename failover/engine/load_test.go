@@ -44,7 +44,7 @@ func TestConfig(t *testing.T) {
 		)
 	}))
 	var c *failover.Config
-	w.must(m.db.Local(func(tx *registry.Tx) (err error) { c, _, err = (&loader{}).config(tx); return err }))
+	w.must(m.db.Local(func(tx *registry.Tx) (err error) { c, err = (&loader{}).config(tx); return err }))
 	if s := c.Sets["s"]; s == nil || s.StartupSetting != 2 || s.StartupCount != 1 || s.ReadyDelay != 7 {
 		t.Errorf("set: %+v", s)
 	}

@@ -39,11 +39,11 @@ type objectID struct {
 
 func idOf(class schema.Class, id string) objectID { return objectID{class, registry.FoldName(id)} }
 
-// config reads the whole configuration, and the key of each group and resource.
-func (l *loader) config(tx *registry.Tx) (*failover.Config, map[string]registry.KeyID, error) {
+// config reads the whole configuration.
+func (l *loader) config(tx *registry.Tx) (*failover.Config, error) {
 	next := loader{
-		seen: map[registry.KeyID]*read{}, objects: map[objectID]*read{}, holders: map[string][]string{}, named: map[string]int{},
-		keys: map[string]registry.KeyID{}, known: map[registry.KeyID]uint64{}, dirty: map[objectID]string{},
+		seen: make(map[registry.KeyID]*read), objects: map[objectID]*read{}, holders: map[string][]string{}, named: map[string]int{},
+		keys: map[string]registry.KeyID{}, known: make(map[registry.KeyID]uint64), dirty: map[objectID]string{},
 		private: l.private, instead: l.instead, index: tx.Index(),
 	}
 	for _, class := range []schema.Class{
@@ -54,18 +54,18 @@ func (l *loader) config(tx *registry.Tx) (*failover.Config, map[string]registry.
 			continue
 		}
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		for k, err := range tx.SubKeys(top) {
 			if err != nil {
-				return nil, nil, err
+				return nil, err
 			}
 			if tooLong(class, k.Name) {
 				continue
 			}
 			o, err := l.object(tx, class, k)
 			if err != nil {
-				return nil, nil, fmt.Errorf("read %s\\%s: %w", class.Container(), k.Name, err)
+				return nil, fmt.Errorf("read %s\\%s: %w", class.Container(), k.Name, err)
 			}
 			next.put(idOf(class, k.Name), o)
 		}
@@ -74,9 +74,9 @@ func (l *loader) config(tx *registry.Tx) (*failover.Config, map[string]registry.
 	c := l.assemble()
 	var err error
 	if c.Cluster, err = clusterConfig(tx, l.instead[changed("", "")]); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	return c, l.keys, l.addPrivate(tx, c)
+	return c, l.addPrivate(tx, c)
 }
 
 // tooLong reports whether an id does not fit into a record name. No plan with that object could be
@@ -183,7 +183,7 @@ func (l *loader) update(tx *registry.Tx, noted uint64) (e failover.Event, err er
 	switch {
 	case l.stale:
 		e.Only = nil
-		e.Config, _, err = l.config(tx)
+		e.Config, err = l.config(tx)
 	case len(e.Only) > 0:
 		e.Config = &failover.Config{Groups: map[string]*failover.GroupConfig{}, Resources: map[string]*failover.ResourceConfig{}}
 		for _, id := range e.Only {

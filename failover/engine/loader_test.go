@@ -109,7 +109,7 @@ func TestLoaderFollowsChanges(t *testing.T) {
 			whole := failover.Event{Kind: failover.EventConfig}
 			w.must(m.db.Local(func(tx *registry.Tx) (err error) {
 				if e, err = l.update(tx, watcher.Index()); err == nil {
-					whole.Config, _, err = (&loader{}).config(tx)
+					whole.Config, err = (&loader{}).config(tx)
 				}
 				return err
 			}))

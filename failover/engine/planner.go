@@ -403,7 +403,7 @@ func (p *planner) due() ([]input, error) {
 	list = append(list, p.inputs[:n]...)
 	p.inputs = p.inputs[n:]
 	if !p.oneAtATime {
-		list = append(list, p.told()...)
+		list = append(list, p.directInputs()...)
 	}
 	if at, ok := p.state.Next(); ok && len(list) == 0 {
 		if now, _, leads := p.e.db.ClusterNow(); leads && now >= at {

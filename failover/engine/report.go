@@ -34,7 +34,7 @@ type reporter struct {
 	queue  []report
 	states map[string]Status
 	public map[string]resmon.Properties
-	told   seen          // the last report that was sent directly
+	sent   seen          // the last report that was sent directly
 	taken  chan struct{} // closed when a plan includes it; nil if none is awaited
 }
 
@@ -104,7 +104,7 @@ func (r *reporter) run(ctx context.Context) {
 				return
 			}
 		}
-		if r.tell(ctx, b) {
+		if r.sendDirect(ctx, b) {
 			continue
 		}
 		for ctx.Err() == nil {

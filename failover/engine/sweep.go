@@ -48,8 +48,8 @@ type stray struct {
 	probe      uint64 // number of the planner's probe that it answers; 0 for none
 	probeAgain bool   // the planner has asked for a probe since
 
-	reportedBy uint64 // the incarnation that has told the planner of it
-	reported   string // the cause that the planner was told
+	reportedBy uint64 // the incarnation that has reported it to the planner
+	reported   string // the cause that was reported
 
 	reason string // why it could not be stopped
 	pause  int    // backoff between stop attempts, in ticks; 0 if none has failed
@@ -268,11 +268,11 @@ func (x *executor) clear(ev resmon.Event) {
 	case resmon.NotStopped:
 		x.answered(r)
 		x.logStopFailure(ev, r)
-		most := maxRetryTicks
+		limit := maxRetryTicks
 		if x.out || x.unproved {
-			most = maxRetryTicksOut
+			limit = maxRetryTicksOut
 		}
-		r.pause = min(max(2*r.pause, 1), most)
+		r.pause = min(max(2*r.pause, 1), limit)
 		r.wait = r.pause
 		x.reportStray(ev.Resource, r)
 	default:

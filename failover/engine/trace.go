@@ -22,7 +22,7 @@ type trace struct {
 	file  *os.File
 	lines int
 	size  int    // bytes of the steps in the file
-	least int    // bytes of its state
+	head  int    // bytes of its state
 	state []byte // the state before the current steps, if they begin a new file
 	last  *failover.State
 }
@@ -51,7 +51,7 @@ const (
 // begin is called before steps on a state.
 func (t *trace) begin(s *failover.State) {
 	t.state = nil
-	full := t.size >= t.least && (t.lines >= traceLines || t.size >= traceSize)
+	full := t.size >= t.head && (t.lines >= traceLines || t.size >= traceSize)
 	if t.dir == "" || t.file != nil && t.last == s && !full {
 		return
 	}
@@ -100,7 +100,7 @@ func (t *trace) rotate() {
 		_ = f.Close()
 		return
 	}
-	t.file, t.lines, t.size, t.least = f, 0, 0, len(t.state)
+	t.file, t.lines, t.size, t.head = f, 0, 0, len(t.state)
 }
 
 // read returns the complete lines of both files, the older one first. It is safe for concurrent

@@ -49,12 +49,12 @@ func (p *planner) addWrites(tx *registry.Tx, states []registry.NodeState, list [
 // that may be online there without a persistent reservation. It returns none if the node has
 // reported that it is fenced.
 func (p *planner) writes(tx *registry.Tx, at failover.Place) ([]string, error) {
-	told, err := tx.Volatile(detect.RecordsAt + strconv.FormatUint(uint64(at.Node), 10))
+	data, err := tx.Volatile(detect.RecordsAt + strconv.FormatUint(uint64(at.Node), 10))
 	if err != nil && !errors.Is(err, registry.ErrNotFound) {
 		return nil, err
 	}
 	var r detect.Report
-	if json.Unmarshal(told, &r) == nil && r.Incarnation == at.Incarnation && !r.Unfenced {
+	if json.Unmarshal(data, &r) == nil && r.Incarnation == at.Incarnation && !r.Unfenced {
 		return nil, nil
 	}
 	var disks []string

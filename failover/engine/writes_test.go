@@ -71,7 +71,7 @@ func TestUnfencedDisk(t *testing.T) {
 			p, list := &planner{e: first.e}, []input{{event: failover.Event{Kind: failover.EventNodeDown, Node: 2, Incarnation: inc}}}
 			err := p.read(tx)
 			if err == nil {
-				_, _, err = p.loader.config(tx)
+				_, err = p.loader.config(tx)
 			}
 			err = errors.Join(err, p.addWrites(tx, c.states, list))
 			if (list[0].event.Writes != nil) != c.waits {
