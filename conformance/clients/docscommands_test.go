@@ -81,6 +81,7 @@ func checkFile(t *testing.T, file, dir, text string) {
 	case strings.Contains(text, "rules:"):
 		return // rules for Prometheus
 	case strings.HasPrefix(text, "groups:") || strings.Contains(text, "\ngroups:"):
+		text = strings.ReplaceAll(text, "NODE2", "NODE1") // apply checks the nodes, and this cluster has one
 		args = []string{"clusctl", "apply", "--dry-run", "-f"}
 	default:
 		text += "node: {name: NODE1, address: 127.0.0.1}\ndir: " + dir + "\n"
