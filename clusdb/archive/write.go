@@ -1,0 +1,121 @@
+package archive
+
+import (
+	"archive/tar"
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+)
+
+// The trailer is a skippable zstd frame (RFC 8878, 3.1.2) that ends the file. After trailerPrefix,
+// which consists of the frame's magic, its length and a tag, comes the SHA-256 of all earlier frames.
+const (
+	trailerPrefix = "\x5c\x2a\x4d\x18" + "\x28\x00\x00\x00" + "CLUSBAK\x00"
+	trailerSize   = len(trailerPrefix) + sha256.Size
+)
+
+// Member is a file to be put into an archive.
+type Member struct {
+	Name string
+	Data []byte
+}
+
+// Encode returns an archive that is authenticated with key, the content of db.key. It completes m
+// with the format, the key's fingerprint and the list of members. Error: ErrTooLarge.
+func Encode(m *Manifest, key []byte, members []Member) ([]byte, error) {
+	m.Format, m.KeyFingerprint, m.Members = Format, Fingerprint(key), nil
+	for _, f := range members {
+		sum := sha256.Sum256(f.Data)
+		m.Members = append(m.Members, Entry{Name: f.Name, Size: int64(len(f.Data)), SHA256: hex.EncodeToString(sum[:])})
+	}
+	if err := checkEntries(m); err != nil {
+		return nil, err
+	}
+	encoded, err := json.MarshalIndent(m, "", "  ")
+	if err != nil {
+		return nil, err
+	}
+	encoded = append(encoded, '\n')
+	return pack(m.Time, append([]Member{{memberManifest, encoded}, {memberMAC, sign(key, encoded)}}, members...))
+}
+
+// pack returns the compressed tar file with its trailer.
+func pack(modified time.Time, members []Member) ([]byte, error) {
+	var out bytes.Buffer
+	// One thread leaves the other processors to the node's work.
+	zw, err := zstd.NewWriter(&out, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(maxWindow/8))
+	if err != nil {
+		return nil, err
+	}
+	tw := tar.NewWriter(zw)
+	for _, f := range members {
+		if err = tw.WriteHeader(&tar.Header{Name: f.Name, Size: int64(len(f.Data)), Mode: 0o600, ModTime: modified.Truncate(time.Second)}); err != nil {
+			return nil, err
+		}
+		if _, err = tw.Write(f.Data); err != nil {
+			return nil, err
+		}
+	}
+	if err = errors.Join(tw.Close(), zw.Close()); err != nil {
+		return nil, err
+	}
+	return appendTrailer(out.Bytes()), nil
+}
+
+func appendTrailer(frames []byte) []byte {
+	sum := sha256.Sum256(frames)
+	return append(append(frames, trailerPrefix...), sum[:]...)
+}
+
+// WriteFile stores an archive with mode 0600, replacing any file at path. The file gets its name
+// only after it has been synced and read back, so a failure leaves an earlier file as it was.
+func WriteFile(path string, data []byte) error {
+	dir := filepath.Dir(path)
+	f, err := os.CreateTemp(dir, "."+filepath.Base(path)+".*.tmp")
+	if err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	err = errors.Join(writeChecked(f, data), f.Close())
+	if err == nil {
+		err = os.Rename(f.Name(), path)
+	}
+	if err != nil {
+		return errors.Join(fmt.Errorf("write %s: %w", path, err), os.Remove(f.Name()))
+	}
+	if runtime.GOOS == "windows" { // cannot sync a directory
+		return nil
+	}
+	d, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.Sync(), d.Close())
+}
+
+// writeChecked writes data to an empty file, syncs it and reads it back.
+func writeChecked(f *os.File, data []byte) error {
+	if _, err := f.Write(data); err != nil {
+		return err
+	}
+	if err := f.Sync(); err != nil {
+		return err
+	}
+	have := sha256.New()
+	if _, err := io.Copy(have, io.NewSectionReader(f, 0, int64(len(data))+1)); err != nil {
+		return err
+	}
+	if want := sha256.Sum256(data); !bytes.Equal(have.Sum(nil), want[:]) {
+		return errors.New("the file differs from what was written to it")
+	}
+	return nil
+}
