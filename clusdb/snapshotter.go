@@ -36,6 +36,7 @@ type snapshotter struct {
 	wanted    atomic.Bool   // raft has asked for a newer snapshot
 	checked   atomic.Uint64 // index of the snapshot that checkSnapshot has read
 	receiving sync.Mutex    // held while a snapshot is received
+	backups   backups
 }
 
 // maybeSnapshot wakes the snapshot goroutine if raft has asked for a snapshot or the log has grown
