@@ -1,0 +1,2 @@
+// Package backup tests backup and restore on clusters of real clusd processes.
+package backup

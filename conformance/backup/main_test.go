@@ -1,0 +1,10 @@
+package backup
+
+import (
+	"os"
+	"testing"
+
+	"clusd/conformance/nodes"
+)
+
+func TestMain(m *testing.M) { os.Exit(nodes.Main(m)) }
