@@ -87,7 +87,7 @@ func Load(path string) (*Config, error) {
 
 // Parse is like Load, but reads text. The path is used only in messages.
 func Parse(path string, text []byte) (*Config, error) {
-	docs, err := yamltext.Parse(text)
+	docs, err := yamltext.Parse(dropForeignComments(text))
 	if err != nil {
 		return nil, usertext.InFile(path, err)
 	}
