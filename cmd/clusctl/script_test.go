@@ -65,6 +65,7 @@ func TestScripts(t *testing.T) {
 	t.Run("fresh", func(t *testing.T) { run(t, "testdata/fresh") })
 	t.Run("shared", func(t *testing.T) { run(t, "testdata") })
 	t.Run("paused", func(t *testing.T) { run(t, "testdata/paused") })
+	t.Run("maintenance", func(t *testing.T) { run(t, "testdata/maintenance") })
 	t.Run("many", func(t *testing.T) { testMany(t, hosts) })
 	t.Run("last", func(t *testing.T) { run(t, "testdata/last") })
 }
