@@ -1,37 +1,11 @@
 package registry
 
 import (
-	"sort"
 	"strings"
 	"unicode/utf8"
+
+	"clusd/clusdb/internal/regname"
 )
-
-// Names compare as Windows compares registry keys: each UTF-16 code unit is upper-cased by itself,
-// whatever the locale. A surrogate pair is therefore never folded, and "ß" is not "SS". A letter is
-// mapped only if its capital maps back to it, except for the final sigma. Like Windows' table, this
-// leaves out dotless i, long s, micro, the Greek symbol letters and the titlecase digraphs.
-// Georgian and Cherokee got capitals only in later Unicode versions, and Windows does not map them.
-//
-// Strings may hold unpaired surrogates, encoded as three bytes of generalized UTF-8. They are
-// preserved.
-
-// foldUnit upper-cases one UTF-16 code unit.
-func foldUnit(u uint16) uint16 {
-	if u < utf8.RuneSelf {
-		if 'a' <= u && u <= 'z' {
-			u -= 'a' - 'A'
-		}
-		return u
-	}
-	i := sort.Search(len(foldRuns), func(i int) bool { return foldRuns[i].hi >= u })
-	if i == len(foldRuns) {
-		return u
-	}
-	if r := foldRuns[i]; u >= r.lo && (u-r.lo)%r.step == 0 {
-		return uint16(int32(u) + r.delta)
-	}
-	return u
-}
 
 // NameUnits counts the UTF-16 code units of a name; ok is false when it is not (generalized) UTF-8.
 func NameUnits(name string) (units int, ok bool) {
@@ -48,14 +22,14 @@ func NameUnits(name string) (units int, ok bool) {
 func appendFolded(dst []byte, name string) (out []byte, units int, ok bool) {
 	for i := 0; i < len(name); {
 		if c := name[i]; c < utf8.RuneSelf {
-			dst = append(dst, 0, byte(foldUnit(uint16(c))))
+			dst = append(dst, 0, byte(regname.Upper(uint16(c))))
 			units++
 			i++
 			continue
 		}
 		r, n := utf8.DecodeRuneInString(name[i:])
 		if r == utf8.RuneError && n == 1 {
-			u, lone := loneSurrogate(name[i:])
+			u, lone := regname.LoneSurrogate(name[i:])
 			if !lone {
 				return dst, units, false
 			}
@@ -69,19 +43,11 @@ func appendFolded(dst []byte, name string) (out []byte, units int, ok bool) {
 			units += 2
 			continue
 		}
-		u := foldUnit(uint16(r))
+		u := regname.Upper(uint16(r))
 		dst = append(dst, byte(u>>8), byte(u))
 		units++
 	}
 	return dst, units, true
-}
-
-// loneSurrogate decodes the three bytes ED A0..BF 80..BF.
-func loneSurrogate(s string) (uint16, bool) {
-	if len(s) < 3 || s[0] != 0xed || s[1]&0xe0 != 0xa0 || s[2]&0xc0 != 0x80 {
-		return 0, false
-	}
-	return 0xd000 | uint16(s[1]&0x3f)<<6 | uint16(s[2]&0x3f), true
 }
 
 // SameName reports whether two names are equal as registry names.

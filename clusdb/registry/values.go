@@ -6,6 +6,8 @@ import (
 	"slices"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"clusd/clusdb/internal/regname"
 )
 
 // EncodeSZ returns the data of a REG_SZ: UTF-16, little-endian, with the NUL. Unpaired surrogates
@@ -17,7 +19,7 @@ func appendSZ(b []byte, s string) []byte {
 	for i := 0; i < len(s); {
 		r, n := utf8.DecodeRuneInString(s[i:])
 		if r == utf8.RuneError && n == 1 {
-			if u, ok := loneSurrogate(s[i:]); ok {
+			if u, ok := regname.LoneSurrogate(s[i:]); ok {
 				b = le.AppendUint16(b, u)
 				i += 3
 				continue

@@ -1,4 +1,4 @@
-package registry
+package regname
 
 // foldRun maps the code units from lo to hi, each step'th, to their capitals by adding delta.
 type foldRun struct {
@@ -9,7 +9,7 @@ type foldRun struct {
 
 // foldRuns are the capitals beyond ASCII, in order: the simple one-to-one
 // mappings of Unicode 5.1, which Windows has used since Windows 7, without the
-// exceptions that fold.go names. The names in every database are stored folded by
+// exceptions that the package comment names. The names in every database are stored folded by
 // this table, so it is frozen: it must not follow newer versions of Unicode.
 var foldRuns = [...]foldRun{
 	{0x00e0, 0x00f6, 1, -32},
