@@ -57,7 +57,7 @@ func rootCommand() *cobra.Command {
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.AddCommand(devCommand(), runCommand(), formCommand(), joinCommand(), tokenCommand(),
 		statusCommand(), reloadCommand(), evictCommand(), leaveCommand(), witnessCommand(), gossipKeyCommand(), userCommand(), keytabCommand(), domainCommand(),
-		restoreCommand(),
+		backupCommand(), restoreCommand(),
 		auditCommand(), profileCommand(), coverageCommand(), conformanceCommand(), versionCommand(), manCommand(),
 		guardianCommand(), resourceHostCommand(), sweepCommand(), replayCommand())
 	return root

@@ -29,9 +29,17 @@ var (
 
 // Call sends a request to the running node's control socket and decodes the reply into out.
 func Call(ctx context.Context, c *config.Config, method, path string, in, out any) error {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	return callWithin(ctx, requestTimeout, c, method, path, in, out)
+}
+
+// callWithin is Call for a request that may take as long as limit.
+func callWithin(ctx context.Context, limit time.Duration, c *config.Config, method, path string, in, out any) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	answer, err := send(ctx, c, method, path, in)
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return exit.Errorf(exit.Database, "the node with its state in %s has not answered within %s", c.Dir, limit)
+	}
 	if err != nil {
 		return err
 	}
