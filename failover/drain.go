@@ -39,7 +39,7 @@ func (s *State) planNodes() {
 func (v *Vacate) emptied() bool { return v.Kind == MoveEvict && v.Request == "" }
 
 // vacateRules holds the reason for each kind of move off a node.
-var vacateRules = map[MoveKind]string{
+var vacateRules = map[MoveKind]string{ //nolint:exhaustive // the other kinds vacate no node
 	MoveDrain: "the owner is being drained",
 	MoveEvict: "the owner is being evicted",
 	MoveLeave: "clusd is stopping on the owner",
