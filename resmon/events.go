@@ -26,7 +26,7 @@ func (e *events) add(ev Event) {
 		e.queue = append(e.queue, ev)
 	}
 	e.mu.Unlock()
-	e.look()
+	e.notify()
 }
 
 // close ends the queue. The consumer still gets the queued events until drop is closed.
@@ -34,10 +34,10 @@ func (e *events) close() {
 	e.mu.Lock()
 	e.closed = true
 	e.mu.Unlock()
-	e.look()
+	e.notify()
 }
 
-func (e *events) look() {
+func (e *events) notify() {
 	select {
 	case e.wake <- struct{}{}:
 	default:

@@ -34,11 +34,11 @@ type host struct {
 	storing sync.Mutex    // held while its output is written
 	stored  atomic.Uint64 // the number of the last output line that was written
 
-	mu      sync.Mutex // guards what follows
-	reason  string     // why it was killed, or how it exited
-	hungFor []string   // resources whose hang got it killed
-	ended   chan struct{}
-	told    bool
+	mu           sync.Mutex // guards what follows
+	reason       string     // why it was killed, or how it exited
+	hungFor      []string   // resources whose hang got it killed
+	ended        chan struct{}
+	exitReported bool
 }
 
 var (
@@ -204,8 +204,8 @@ func (h *host) exited(reason string) {
 	if h.reason == "" {
 		h.reason = reason
 	}
-	if !h.told {
-		h.told = true
+	if !h.exitReported {
+		h.exitReported = true
 		close(h.ended)
 	}
 }

@@ -19,9 +19,9 @@ import (
 
 func keepOutput(o *Options) { o.OutputDir = filepath.Join(o.Dir, "output") }
 
-// shellApp is a Generic Application that runs a shell command.
-func shellApp(id, command string) Resource {
-	return Resource{ID: id, Name: id, Type: "Generic Application", Properties: Properties{"CommandLine": "/bin/sh -c '" + command + "'"}}
+// shellApp is the Generic Application "app", which runs a shell command.
+func shellApp(command string) Resource {
+	return Resource{ID: "app", Name: "app", Type: "Generic Application", Properties: Properties{"CommandLine": "/bin/sh -c '" + command + "'"}}
 }
 
 // shellScript is a Generic Script with the given cases. It implements no other verbs.
@@ -77,7 +77,7 @@ func (n *node) awaitFile(name string) {
 
 func TestOutputOfFailures(t *testing.T) {
 	n := newNode(t, keepOutput)
-	r := shellApp("app", `echo reading; printf "\033[1mB\374ro\r\n" >/dev/stderr; printf "no line end"; exit 3`)
+	r := shellApp(`echo reading; printf "\033[1mB\374ro\r\n" >/dev/stderr; printf "no line end"; exit 3`)
 	const reason = `the program ended with exit status 3; last output: "reading", "\x1b[1mB\xfcro", "no line end"`
 	for range 2 { // a run does not quote the one before
 		if got := n.failure(r); got != reason {
@@ -107,7 +107,7 @@ func TestOutputOfFailures(t *testing.T) {
 func TestOutputOfOtherUser(t *testing.T) {
 	skip.UnlessRoot(t, "to change the user")
 	n := newNode(t, keepOutput)
-	r := shellApp("app", `exec setpriv --reuid=65534 --regid=65534 --clear-groups sh -c "echo by name >/dev/stderr"`)
+	r := shellApp(`exec setpriv --reuid=65534 --regid=65534 --clear-groups sh -c "echo by name >/dev/stderr"`)
 	if got := n.failure(r); !strings.HasSuffix(got, `status 0; last output: "by name"`) {
 		t.Errorf("reason %s", got)
 	}
@@ -117,7 +117,7 @@ func TestOutputOfOtherUser(t *testing.T) {
 func TestChattyProgram(t *testing.T) {
 	n := newNode(t, keepOutput)
 	// At the rate at which output is kept, this would take half an hour.
-	if got := n.failure(shellApp("app", `yes | head -c 128M; echo the end; exit 1`)); !strings.HasSuffix(got, `"y", "the end"`) {
+	if got := n.failure(shellApp(`yes | head -c 128M; echo the end; exit 1`)); !strings.HasSuffix(got, `"y", "the end"`) {
 		t.Errorf("reason %s", got)
 	}
 	lines := awaitOutput(t, n.Monitor, "app", "program: the end")
@@ -138,7 +138,7 @@ func TestOutputWhileDiskStalls(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 8 { // more than the host can hold
-		if got := n.failure(shellApp("app", `seq 100000; exit 1`)); !strings.HasSuffix(got, `"99999", "100000"`) {
+		if got := n.failure(shellApp(`seq 100000; exit 1`)); !strings.HasSuffix(got, `"99999", "100000"`) {
 			t.Fatalf("reason %s", got)
 		}
 	}
@@ -189,7 +189,7 @@ func TestOutputAcrossReload(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	n.run(Online, shellApp("app", "cd "+n.dir+"; until test -e go; do sleep 0.01; done; seq 3; touch written; exec sleep 1000"), Onlined)
+	n.run(Online, shellApp("cd "+n.dir+"; until test -e go; do sleep 0.01; done; seq 3; touch written; exec sleep 1000"), Onlined)
 	if err := n.Detach(t.Context()); err != nil {
 		t.Fatal(err)
 	}

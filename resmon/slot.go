@@ -60,8 +60,8 @@ type slot struct {
 
 var (
 	errInterrupted = errors.New("cut short by a later command")
-	errPending     = errors.New("PendingTimeout is over")
-	errDeadlock    = errors.New("DeadlockTimeout is over")
+	errPending     = errors.New("PendingTimeout has expired")
+	errDeadlock    = errors.New("DeadlockTimeout has expired")
 )
 
 // slot returns the slot of a resource. m.mu is held.
@@ -78,9 +78,9 @@ func (s *slot) deadlock() time.Duration {
 	return positive(s.spec.DeadlockTimeout, types.DefaultDeadlockTimeout)
 }
 
-func positive(d, standard time.Duration) time.Duration {
+func positive(d, fallback time.Duration) time.Duration {
 	if d <= 0 {
-		return standard
+		return fallback
 	}
 	return d
 }

@@ -291,7 +291,7 @@ func (h *hold) expireFor(ctx context.Context) func(mounted) bool {
 // expire makes the NFS server drop the NFSv4 clients that have a file open on a mount, and reports
 // whether there were any. Before Linux 6.9, unlock does not affect those clients. They also lose
 // their locks on this node's other file systems, so this is the last resort.
-func expire(m mounted) (told bool) {
+func expire(m mounted) (expired bool) {
 	var major, minor uint32
 	if _, err := fmt.Sscanf(m.device, "%d:%d", &major, &minor); err != nil {
 		return false
@@ -301,10 +301,10 @@ func expire(m mounted) (told bool) {
 		dir := filepath.Join("clients", c.Name())
 		states, _ := os.ReadFile(filepath.Join(nfsd, dir, "states")) // it may be gone
 		if strings.Contains(string(states), fmt.Sprintf(`superblock: "%02x:%02x:`, major, minor)) {
-			told = writeNFSControl(filepath.Join(dir, "ctl"), "expire") || told
+			expired = writeNFSControl(filepath.Join(dir, "ctl"), "expire") || expired
 		}
 	}
-	return told
+	return expired
 }
 
 // writeNFSControl writes a line to a control file of the NFS server, and reports whether it was accepted.

@@ -206,7 +206,7 @@ func TestVolumeGroupInUse(t *testing.T) {
 	reader, _ := useVolume(t, n.Dir)
 	ended := make(chan error, 1)
 	go func() { ended <- reader.Wait() }()
-	if e := n.Run(resmon.Offline, r, resmon.Stopped); e.Reason != "terminated: PendingTimeout is over" {
+	if e := n.Run(resmon.Offline, r, resmon.Stopped); e.Reason != "terminated: PendingTimeout has expired" {
 		t.Errorf("%+v", e)
 	}
 	<-ended

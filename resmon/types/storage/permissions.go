@@ -39,9 +39,9 @@ func (s *share) follow() {
 	s.access.following = true
 }
 
-// look copies permissions that an administrator has changed on the server into the resource, so
+// publishPermissions copies permissions that an administrator has changed on the server into the resource, so
 // that they follow it to other nodes.
-func (s *share) look(ctx context.Context, last bool) {
+func (s *share) publishPermissions(ctx context.Context, last bool) {
 	a := &s.access
 	a.mu.Lock()
 	defer a.mu.Unlock()

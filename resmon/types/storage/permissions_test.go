@@ -115,7 +115,7 @@ printf '[global]\nregistry shares = yes\nstate directory = /etc/samba/state\nloc
 		t.Errorf("permissions %s", got)
 	}
 	other := resource(2, "File Share", types.Properties{"ShareName": "DATA", "Path": os.TempDir()})
-	if e := n.Run(resmon.Online, other, resmon.OnlineFailed); !strings.Contains(e.Reason, "has a share DATA already") || !e.Proved {
+	if e := n.Run(resmon.Online, other, resmon.OnlineFailed); !strings.Contains(e.Reason, "already has a share DATA") || !e.Proved {
 		t.Errorf("%+v", e)
 	}
 	if got := shell(t, "net conf getparm data path"); got != n.Dir {

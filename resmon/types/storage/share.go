@@ -97,7 +97,7 @@ func (s *share) Online(ctx context.Context) error {
 	case err != nil:
 		return err
 	case there && !ours:
-		return fmt.Errorf("property ShareName: the server has a share %s already: of another resource, or made by hand", s.name())
+		return fmt.Errorf("property ShareName: the server already has a share %s, which this resource did not create", s.name())
 	case there: // left by an interrupted run; its permissions are stale
 		if _, err := s.net(ctx, "delshare", s.name()); err != nil {
 			return err
@@ -201,7 +201,7 @@ func (s *share) Offline(ctx context.Context) error {
 	connection := regexp.MustCompile(`(?im)^` + regexp.QuoteMeta(s.name()) + ` +\d+ `) // the share and a PID
 	for begun := time.Now(); ; time.Sleep(types.Pause(time.Since(begun))) {
 		if out, err := run(ctx, s.env, "smbstatus", "-s", s.config(), "--shares"); err != nil || !connection.MatchString(out) {
-			return nil //nolint:nilerr // the server has ended, or the time is over
+			return nil //nolint:nilerr // the server has ended, or the timeout has expired
 		}
 	}
 }
@@ -215,7 +215,7 @@ func (s *share) Terminate(ctx context.Context) error {
 	if err != nil || !there {
 		return err
 	}
-	s.look(ctx, true)
+	s.publishPermissions(ctx, true)
 	if _, err = s.net(ctx, "delshare", s.name()); err != nil { // and its permissions
 		return err
 	}
@@ -227,7 +227,7 @@ func (s *share) Terminate(ctx context.Context) error {
 }
 
 func (s *share) LooksAlive(ctx context.Context) error {
-	s.look(ctx, false)
+	s.publishPermissions(ctx, false)
 	if d, err := os.Stat(s.resource.Properties.Text("Path")); err != nil || !d.IsDir() {
 		return fmt.Errorf("%s is not a directory any more", s.resource.Properties.Text("Path"))
 	}

@@ -31,12 +31,12 @@ func newExitWatcher() (*exitWatcher, error) {
 	if err = unix.SetNonblock(fd, true); err != nil { // otherwise the wait would occupy a thread
 		return nil, errors.Join(err, unix.Close(fd))
 	}
-	e := &exitWatcher{epoll: os.NewFile(uintptr(fd), "endings"), fd: fd, running: map[int32]*process{}}
+	e := &exitWatcher{epoll: os.NewFile(uintptr(fd), "epoll"), fd: fd, running: map[int32]*process{}}
 	conn, err := e.epoll.SyscallConn()
 	if err != nil {
 		return nil, errors.Join(err, e.epoll.Close())
 	}
-	go func() { _ = conn.Read(e.look) }() // until it is closed
+	go func() { _ = conn.Read(e.poll) }() // until it is closed
 	return e, nil
 }
 
@@ -51,8 +51,8 @@ func (e *exitWatcher) add(p *process, fd int) {
 	}
 }
 
-// look handles the processes that have exited.
-func (e *exitWatcher) look(uintptr) bool {
+// poll handles the processes that have exited.
+func (e *exitWatcher) poll(uintptr) bool {
 	var events [64]unix.EpollEvent
 	for {
 		n, err := unix.EpollWait(e.fd, events[:], 0)
