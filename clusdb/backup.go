@@ -20,8 +20,8 @@ import (
 	"clusd/clusdb/internal/raftlog"
 	"clusd/clusdb/internal/store"
 	"clusd/clusdb/pb"
-	"clusd/clusdb/peer"
 	"clusd/clusdb/quorum"
+	"clusd/clusdb/regf"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 )
@@ -202,8 +202,8 @@ func readBackupContent(ctx context.Context, tx *registry.Tx, id *pb.LogID, now t
 	if err != nil {
 		return nil, err
 	}
-	if c.key, err = peer.ReadSecret(registry.SecretsFile(tx.Dir())); err != nil {
-		return nil, fmt.Errorf("%w: %w", registry.ErrNoKey, err)
+	if c.key, err = readSecretsKey(tx.Dir()); err != nil {
+		return nil, err
 	}
 	if c.recipients, err = BackupRecipients(tx); err != nil {
 		return nil, err
@@ -266,12 +266,27 @@ func (b *boundedWriter) Write(p []byte) (int, error) {
 	return b.w.Write(p)
 }
 
+// hiveOf returns the registry in a snapshot as a hive. That also reads the snapshot back.
+func hiveOf(snapshot []byte) ([]byte, error) {
+	root, err := registry.ReadHive(bytes.NewReader(snapshot))
+	if err != nil {
+		return nil, err
+	}
+	var hive bytes.Buffer
+	err = regf.Write(&hive, root)
+	return hive.Bytes(), err
+}
+
 // encode makes the archive and reads it back.
 func (c *backupContent) encode(info BackupInfo, o BackupOptions) (*Backup, error) {
 	if o.Node != nil && len(c.recipients) == 0 {
 		return nil, fmt.Errorf("cannot encrypt the node's configuration: %w", ErrNoRecipient)
 	}
-	members := []archive.Member{{Name: archive.MemberSnapshot, Data: c.snapshot}}
+	hive, err := hiveOf(c.snapshot)
+	if err != nil {
+		return nil, err
+	}
+	members := []archive.Member{{Name: archive.MemberSnapshot, Data: c.snapshot}, {Name: archive.MemberHive, Data: hive}}
 	if info.Writer != nil {
 		members = append(members, archive.Member{Name: archive.MemberWriter, Data: info.Writer})
 	}
@@ -279,11 +294,10 @@ func (c *backupContent) encode(info BackupInfo, o BackupOptions) (*Backup, error
 		if secret.Data == nil || len(c.recipients) == 0 {
 			continue
 		}
-		encrypted, err := archive.Encrypt(secret.Data, c.recipients)
-		if err != nil {
+		if secret.Data, err = archive.Encrypt(secret.Data, c.recipients); err != nil {
 			return nil, fmt.Errorf("%s: %w", secret.Name, err)
 		}
-		members = append(members, archive.Member{Name: secret.Name, Data: encrypted})
+		members = append(members, secret)
 	}
 	c.manifest.Program, c.manifest.Local = info.Program, o.Local
 	data, err := archive.Encode(&c.manifest, c.key, members)

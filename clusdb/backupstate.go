@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusd/clusdb/archive"
+	"clusd/clusdb/peer"
 	"clusd/clusdb/registry"
 )
 
@@ -40,6 +41,23 @@ func SetBackupRecipients(tx *registry.Tx, recipients []string) error {
 		}
 	}
 	return tx.SetSealed(hiddenRecipients, []byte(strings.Join(recipients, "\n")))
+}
+
+// KeyFingerprint returns the fingerprint of the cluster's key, as the manifests of archives have it.
+func (db *DB) KeyFingerprint() (string, error) {
+	key, err := readSecretsKey(db.o.Dir)
+	if err != nil {
+		return "", err
+	}
+	return archive.Fingerprint(key), nil
+}
+
+func readSecretsKey(dir string) ([]byte, error) {
+	key, err := peer.ReadSecret(registry.SecretsFile(dir))
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", registry.ErrNoKey, err)
+	}
+	return key, nil
 }
 
 // volatileBackup begins the names of the volatile records `backup\NODE\ACTIVITY`. Each holds the

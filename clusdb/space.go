@@ -44,6 +44,16 @@ func (s *space) check(db *DB) error {
 // Reopens returns ErrNoSpace if another process could not open this database now.
 func (db *DB) Reopens() error { return db.space.check(db) }
 
+// CheckRoom returns ErrNoSpace unless a file of size bytes in dir leaves the database's reserve
+// free. It asks for the reserve on any file system, because several may share their space.
+func (db *DB) CheckRoom(dir string, size int) error {
+	free, err := db.free(dir)
+	if err == nil && free-int64(size) < db.o.Reserve {
+		err = fmt.Errorf("%w: %s has %d bytes free, and a file of %d bytes would leave less than the reserve of %d", ErrNoSpace, dir, free, size, db.o.Reserve)
+	}
+	return err
+}
+
 // low reports whether the free space is below the reserve, and logs each change.
 func (s *space) low(db *DB) bool {
 	free, err := db.free(db.o.Dir)

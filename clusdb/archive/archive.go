@@ -129,7 +129,12 @@ type Archive struct {
 	encoded []byte // the manifest as stored
 	mac     []byte // in hexadecimal, as stored
 	members map[string][]byte
+
+	encrypted bool
 }
+
+// WasEncrypted reports whether the whole file was encrypted.
+func (a *Archive) WasEncrypted() bool { return a.encrypted }
 
 // Member returns the content of a member, or nil if the archive has none of that name.
 func (a *Archive) Member(name string) []byte { return a.members[name] }

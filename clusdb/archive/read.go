@@ -41,12 +41,12 @@ func Read(r io.Reader, identities ...Identity) (*Archive, error) {
 	if len(data) > MaxSize {
 		return nil, ErrTooLarge
 	}
-	if isEncrypted(data) {
+	a := &Archive{members: map[string][]byte{}, encrypted: isEncrypted(data)}
+	if a.encrypted {
 		if data, err = decryptFile(data, identities); err != nil {
 			return nil, err
 		}
 	}
-	a := &Archive{members: map[string][]byte{}}
 	if err = a.decode(data); err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
@@ -79,15 +80,27 @@ func appendTrailer(frames []byte) []byte {
 
 // WriteFile stores an archive with mode 0600, replacing any file at path. The file gets its name
 // only after it has been synced and read back, so a failure leaves an earlier file as it was.
-func WriteFile(path string, data []byte) error {
+func WriteFile(path string, data []byte) error { return store(path, data, os.Rename) }
+
+// CreateFile is like WriteFile, but fails with fs.ErrExist if the file exists.
+func CreateFile(path string, data []byte) error {
+	return store(path, data, func(temporary, final string) error {
+		if err := os.Link(temporary, final); err != nil {
+			return err
+		}
+		return os.Remove(temporary)
+	})
+}
+
+func store(path string, data []byte, rename func(temporary, final string) error) error {
 	dir := filepath.Dir(path)
-	f, err := os.CreateTemp(dir, "."+filepath.Base(path)+".*.tmp")
+	f, err := os.CreateTemp(dir, ".clusbak-*.tmp")
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	err = errors.Join(writeChecked(f, data), f.Close())
 	if err == nil {
-		err = os.Rename(f.Name(), path)
+		err = rename(f.Name(), path)
 	}
 	if err != nil {
 		return errors.Join(fmt.Errorf("write %s: %w", path, err), os.Remove(f.Name()))
@@ -104,11 +117,13 @@ func WriteFile(path string, data []byte) error {
 
 // writeChecked writes data to an empty file, syncs it and reads it back.
 func writeChecked(f *os.File, data []byte) error {
-	if _, err := f.Write(data); err != nil {
-		return err
-	}
-	if err := f.Sync(); err != nil {
-		return err
+	for part := range slices.Chunk(data, 4<<20) { // one large sync could delay a raft log on the same disk
+		if _, err := f.Write(part); err != nil {
+			return err
+		}
+		if err := f.Sync(); err != nil {
+			return err
+		}
 	}
 	have := sha256.New()
 	if _, err := io.Copy(have, io.NewSectionReader(f, 0, int64(len(data))+1)); err != nil {
