@@ -12,14 +12,14 @@ import (
 // maxAuditNameLen limits the length of a client-supplied name in the audit log.
 const maxAuditNameLen = 256
 
-// audit logs a call that attempted a change or was denied: the user, the address, the method and
-// its objects. The resulting writes are in the history of the database.
+// audit logs a call that attempted a change or a backup, or was denied: the user, the address, the
+// method and its objects. The resulting writes are in the history of the database.
 func (c *call) audit(f framed, code win32.Status) {
 	var line *zerolog.Event
 	switch {
 	case code == win32.ErrAccessDenied:
 		line = c.auditLog.Warn().Str("outcome", "denied")
-	case !c.changes:
+	case !c.changes && c.action == "":
 		return
 	case code == 0 && c.session.Deleted() != nil: // a warning, so that the node retains the only record of the names
 		line = c.auditLog.Warn().Str("outcome", "changed")
@@ -33,6 +33,9 @@ func (c *call) audit(f framed, code win32.Status) {
 	}
 	who := c.Who()
 	line = line.Str("user", who.User).Str("sid", who.SID).Str("remote", who.Remote).Str("method", c.op.name)
+	if c.action != "" {
+		line = line.Str("action", c.action)
+	}
 	for _, arg := range c.args {
 		if o, ok := arg.(interface{ self() *object }); ok {
 			line = line.Str(auditKey(o.self().Class), o.self().ID)

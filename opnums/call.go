@@ -28,6 +28,7 @@ type call struct {
 
 	session admin.Session // runs the operations of the call
 	changes bool          // the call was admitted to change the cluster
+	action  string        // see admin.ControlInfo.Action
 }
 
 // arg returns the object of the i'th handle in the request. The dispatcher has checked its type.

@@ -17,6 +17,12 @@ func (c *call) control(class schema.Class, typeName string, in controlRequest, o
 	if known && c.isV2() && slices.Contains(controlsOfV3, in.code) {
 		return win32.ErrInvalidFunction
 	}
+	c.action = info.Action
+	if info.NeedsBackup {
+		if err := c.admitAt(clusdb.StateReadOnly, admin.LevelBackup); err != nil {
+			return err
+		}
+	}
 	if in.code&admin.ControlModifies != 0 || info.NeedsAll {
 		if err := c.admitAt(clusdb.StateReadWrite, admin.LevelAll); err != nil {
 			return err

@@ -7,15 +7,14 @@ import (
 	"path/filepath"
 	"strings"
 
-	"clusd/clusdb/regfile"
-	"clusd/clusdb/registry"
+	"clusd/clusdb/archive"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
-// backupClusterDatabase implements ApiBackupClusterDatabase ([MS-CMRP] 3.1.4.1.104). It writes one
-// snapshot of the database as a .reg file. Only the last element of the client's path is used, in
-// the configured backup directory, so that a client cannot write anywhere else.
+// backupClusterDatabase implements ApiBackupClusterDatabase ([MS-CMRP] 3.1.4.1.104). It writes an
+// archive. Only the last element of the client's path is used, in the configured backup directory,
+// so that a client cannot write anywhere else. It replaces no file.
 func backupClusterDatabase(c *call, in *wire.BackupClusterDatabaseIn, _ *wire.BackupClusterDatabaseOut) error {
 	if c.backupDir == "" {
 		return win32.ErrNotSupported
@@ -27,43 +26,16 @@ func backupClusterDatabase(c *call, in *wire.BackupClusterDatabaseIn, _ *wire.Ba
 	if err := os.MkdirAll(c.backupDir, 0o700); err != nil {
 		return fmt.Errorf("back up: %w", err)
 	}
-	f, err := os.OpenFile(filepath.Join(c.backupDir, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if errors.Is(err, os.ErrExist) {
-		return win32.ErrAlreadyExists
-	}
+	b, err := c.session.Backup()
 	if err != nil {
 		return fmt.Errorf("back up: %w", err)
 	}
-	w := regfile.NewWriter(f)
-	w.Hex = true
-	err = c.view(func(tx *registry.Tx) error { return writeKey(w, tx, registry.Root, "") })
-	err = errors.Join(err, w.Flush(), f.Sync(), f.Close())
-	if err != nil {
-		err = errors.Join(fmt.Errorf("back up: %w", err), os.Remove(f.Name()))
+	if err = c.db.CheckRoom(c.backupDir, len(b.Data)); err != nil {
+		return fmt.Errorf("back up: %w", err)
+	}
+	err = archive.CreateFile(filepath.Join(c.backupDir, name), b.Data)
+	if errors.Is(err, os.ErrExist) {
+		return win32.ErrAlreadyExists
 	}
 	return err
-}
-
-// writeKey writes a key and its subtree. path is relative to the root.
-func writeKey(w *regfile.Writer, tx *registry.Tx, id registry.KeyID, path string) error {
-	if err := w.WriteKey(regfile.Key{Path: path}); err != nil {
-		return err
-	}
-	for v, err := range tx.Values(id) {
-		if err != nil {
-			return err
-		}
-		if err := w.WriteValue(regfile.Value{Name: v.Name, Type: uint32(v.Type), Data: v.Data}); err != nil {
-			return err
-		}
-	}
-	for k, err := range tx.SubKeys(id) {
-		if err != nil {
-			return err
-		}
-		if err := writeKey(w, tx, k.ID, strings.TrimPrefix(path+`\`+k.Name, `\`)); err != nil {
-			return err
-		}
-	}
-	return nil
 }

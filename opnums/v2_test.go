@@ -14,6 +14,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"clusd/clusdb/archive"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
@@ -318,12 +319,15 @@ func TestVersion2Backup(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	c, dir := s.version2(t, administrator())
-	for path, want := range map[string]win32.Status{`C:\backup\one.reg`: 0, `\\host\share\`: win32.ErrInvalidName, `..`: win32.ErrInvalidName} {
+	for path, want := range map[string]win32.Status{`C:\backup\one`: 0, `\\host\share\`: win32.ErrInvalidName, `..`: win32.ErrInvalidName} {
 		wantStatus(t, path, must[wire.BackupClusterDatabaseOut](t, c, 104, wire.BackupClusterDatabaseIn{PathName: path}).Status, want)
 	}
-	wantStatus(t, "again", must[wire.BackupClusterDatabaseOut](t, c, 104, wire.BackupClusterDatabaseIn{PathName: "one.reg"}).Status, win32.ErrAlreadyExists)
-	b, err := os.ReadFile(filepath.Join(dir, "one.reg"))
-	if err != nil || !strings.HasPrefix(string(b), "Windows Registry Editor") || !strings.Contains(string(b), "\r\n[HKEY_LOCAL_MACHINE\\Cluster\\Groups\\") {
-		t.Errorf("%v\n%.300s", err, b)
+	wantStatus(t, "again", must[wire.BackupClusterDatabaseOut](t, c, 104, wire.BackupClusterDatabaseIn{PathName: "one"}).Status, win32.ErrAlreadyExists)
+	a, err := archive.ReadFile(filepath.Join(dir, "one"))
+	if err != nil || a.Manifest.Cluster != testCluster || a.Manifest.Local {
+		t.Errorf("%v: %+v", err, a)
+	}
+	if files, _ := os.ReadDir(dir); len(files) != 1 {
+		t.Errorf("the backup directory holds %v", files)
 	}
 }

@@ -39,7 +39,8 @@ type Config struct {
 }
 
 // Cluster returns access to the objects of a cluster through one of its nodes. It holds only
-// caches; the state is in the database. It is safe for concurrent use.
+// caches and the backups that clients are fetching; the state is in the database. It is safe
+// for concurrent use.
 type Cluster struct {
 	db        *clusdb.DB
 	engine    Engine
@@ -51,6 +52,8 @@ type Cluster struct {
 	schemas  property.Schemas
 	types    typeTable
 	controls *controlTable
+
+	downloads downloads
 
 	security    memo[*sd.Descriptor] // the cluster's security descriptor
 	name        memo[string]         // the cluster's name

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
@@ -21,6 +22,8 @@ const ControlModifies = 0x00400000
 type ControlInfo struct {
 	Name        string // its name in the specification; empty for a code that only clusd has
 	NeedsAll    bool   // it requires LevelAll even if it lacks the ControlModifies bit
+	NeedsBackup bool   // it requires LevelBackup
+	Action      string // if set, what the audit log calls it; such a code is always audited
 	EmptyBuffer bool   // it succeeds if the client's output buffer has size 0
 	ExactBuffer bool   // the client's output buffer must have exactly the size of the output
 }
@@ -29,13 +32,13 @@ type ControlInfo struct {
 func Controls(class schema.Class) map[uint32]ControlInfo {
 	codes := make(map[uint32]ControlInfo)
 	for _, r := range controlRows(class) {
-		codes[r.code] = ControlInfo{r.name, r.all, r.emptyBuffer, r.exactBuffer}
+		codes[r.code] = ControlInfo{r.name, r.all, r.backup, r.action, r.emptyBuffer, r.exactBuffer}
 	}
 	return codes
 }
 
 func controlRows(class schema.Class) []controlRow {
-	return slices.Concat(commonControls(class), ownControls(class), maintenanceControls(class))
+	return slices.Concat(commonControls(class), ownControls(class), maintenanceControls(class), backupControls(class))
 }
 
 // ControlRequest is a control code with its target and input ([MS-CMRP] 3.1.4.3).
@@ -68,6 +71,11 @@ func (s *Session) Control(r ControlRequest) ([]byte, error) {
 	}
 	if err := s.requireControl(&r, r.Code&ControlModifies != 0 || row.all); err != nil {
 		return nil, err
+	}
+	if row.backup {
+		if err := s.require(clusdb.StateReadOnly, LevelBackup); err != nil {
+			return nil, err
+		}
 	}
 	var data []byte
 	x := controlOp{Session: s, target: r.Target, via: r.Node, code: r.Code, in: r.Input, outputSize: r.OutputSize, class: class}
@@ -149,6 +157,8 @@ type controlRow struct {
 	run         func(*controlOp) ([]byte, error)
 	then        func(*controlOp) ([]byte, error) // optional; runs after the transaction and replaces the output
 	all         bool                             // see ControlInfo.NeedsAll
+	backup      bool                             // see ControlInfo.NeedsBackup
+	action      string                           // see ControlInfo.Action
 	emptyBuffer bool                             // see ControlInfo.EmptyBuffer
 	exactBuffer bool                             // see ControlInfo.ExactBuffer
 }

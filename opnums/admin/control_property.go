@@ -134,6 +134,9 @@ func (s *Session) referencedName(tx *registry.Tx, e *entry, value string, class 
 // clusterValue computes the cluster's security descriptor property, which has a default if none is
 // stored.
 func clusterValue(tx *registry.Tx, name string) ([]byte, bool, error) {
+	if name == "BackupInProgress" {
+		return backupInProgress(tx)
+	}
 	if name != schema.ValSecurity {
 		return nil, false, nil
 	}
