@@ -16,6 +16,11 @@ clusctl apply -f shop.yaml --dry-run
 clusctl apply -f shop.yaml -f mail.yaml --yes --wait
 clusctl export > backup.new && mv backup.new backup.yaml
 clusctl export Shop Mail > two-groups.yaml
+clusctl backup create /srv/backups
+clusctl backup create shop.clusbak.age --encrypt-to "$RECIPIENT"
+clusctl backup show shop.clusbak
+clusctl backup verify shop.clusbak --identity identity.txt
+clusctl backup recipient add "$RECIPIENT"
 clusctl group create Shop Description='the shop' Priority=high
 clusctl group move Shop NODE2 --wait
 clusctl group restart Shop --wait
