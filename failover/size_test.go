@@ -81,7 +81,7 @@ func TestSizeOfSteps(t *testing.T) {
 	}
 	t.Logf("%d steps, the largest of %d KiB", steps, largest>>10)
 	if largest > limit {
-		t.Errorf("a step changes %d octets", largest)
+		t.Errorf("a step changes %d bytes", largest)
 	}
 }
 

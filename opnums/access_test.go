@@ -131,7 +131,7 @@ func TestRegistryKeepsAdministrator(t *testing.T) {
 		"batch": func(c *client, data []byte) uint32 { return execute(t, c, root, setCommand(name, string(data))).Status },
 	} {
 		for sddl, want := range map[string]win32.Status{"O:BAG:BAD:(A;;CCDC;;;SY)": win32.ErrInvalidParameter, "O:BAG:BAD:(A;;CC;;;AU)": win32.ErrInvalidParameter, own: 0} {
-			wantStatus(t, what+" "+sddl, write(&guest, sddlOctets(t, sddl)), want)
+			wantStatus(t, what+" "+sddl, write(&guest, sddlBytes(t, sddl)), want)
 		}
 		wantStatus(t, what+" what is none", write(&guest, []byte{1, 2}), win32.ErrInvalidSecurityDescr)
 		wantStatus(t, what+" nothing", write(&guest, nil), win32.ErrInvalidParameter)
@@ -139,10 +139,10 @@ func TestRegistryKeepsAdministrator(t *testing.T) {
 	remove := func(c *client) uint32 {
 		return must[wire.DeleteValueOut](t, c, 33, wire.DeleteValueIn{Key: root, ValueName: name}).Status
 	}
-	removeAll := BatchCommand{Type: BatchDeleteValue, Name: name, Data: sddlOctets(t, own)} // the data says nothing
+	removeAll := BatchCommand{Type: BatchDeleteValue, Name: name, Data: sddlBytes(t, own)} // the data says nothing
 	wantStatus(t, "delete", remove(&guest), win32.ErrInvalidParameter)
 	wantStatus(t, "batch delete", execute(t, &guest, root, removeAll).Status, win32.ErrInvalidParameter)
-	if got := query(t, adm, root, name, roomy); !bytes.Equal(got.Data[:got.Required], sddlOctets(t, own)) {
+	if got := query(t, adm, root, name, roomy); !bytes.Equal(got.Data[:got.Required], sddlBytes(t, own)) {
 		t.Errorf("after all refusals: % x", got.Data[:got.Required])
 	}
 	mustSet(t, &guest, mustCreate(t, adm, root, "Elsewhere"), name, 3, []byte{1, 2})
@@ -180,7 +180,7 @@ func TestTokensOfLogons(t *testing.T) {
 		}
 	}
 	if b, err := k.of(first); err != nil || a != b {
-		t.Errorf("made anew: %v", err)
+		t.Errorf("recreated: %v", err)
 	}
 	if _, err := k.of(&auth.Identity{SID: "no SID"}); err == nil {
 		t.Error("a token without a SID")

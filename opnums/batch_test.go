@@ -128,7 +128,7 @@ func TestExecuteBatchFails(t *testing.T) {
 	h := mustCreate(t, c, rootKey(t, c), "Fail")
 	kept := mustCreate(t, c, h, `full\sub\kept`)
 	mustSet(t, c, kept, "v", 3, []byte("1"))
-	readOnly := wire.SetKeySecurityIn{Key: kept, SecurityInformation: 4, Descriptor: wireDescriptor(sddlOctets(t, "D:P(A;;KR;;;BA)"))}
+	readOnly := wire.SetKeySecurityIn{Key: kept, SecurityInformation: 4, Descriptor: wireDescriptor(sddlBytes(t, "D:P(A;;KR;;;BA)"))}
 	wantStatus(t, "protect", must[wire.SetKeySecurityOut](t, c, 39, readOnly).Status, 0)
 	before := tree(t, s.db, "Fail")
 	first := setCommand("first", "1")

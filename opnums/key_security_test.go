@@ -12,7 +12,7 @@ import (
 	"clusd/opnums/wire"
 )
 
-func sddlOctets(tb testing.TB, text string) []byte {
+func sddlBytes(tb testing.TB, text string) []byte {
 	tb.Helper()
 	d, err := sd.ParseSDDL(text)
 	if err != nil {
@@ -68,7 +68,7 @@ func TestKeySecurity(t *testing.T) {
 	h := mustCreate(t, c, root, "Sec")
 	child := mustCreate(t, c, h, "Child")
 	set := func(info uint32, sddl string) win32.Status {
-		in := wire.SetKeySecurityIn{Key: h, SecurityInformation: info, Descriptor: wireDescriptor(sddlOctets(t, sddl))}
+		in := wire.SetKeySecurityIn{Key: h, SecurityInformation: info, Descriptor: wireDescriptor(sddlBytes(t, sddl))}
 		return win32.Status(must[wire.SetKeySecurityOut](t, c, 39, in).Status)
 	}
 	if got := set(4, "O:SYD:(A;CI;KA;;;BA)(A;CI;KR;;;AU)"); got != 0 {
@@ -131,7 +131,7 @@ func TestCreateKeySecurity(t *testing.T) {
 	t.Parallel()
 	c := newServer(t).client(administrator())
 	h := mustCreate(t, c, rootKey(t, c), "Attr")
-	raw := sddlOctets(t, "D:P(A;CI;KA;;;BA)(A;;KR;;;WD)")
+	raw := sddlBytes(t, "D:P(A;CI;KA;;;BA)(A;;KR;;;WD)")
 	out := createWith(t, c, h, "own", raw, maximumAllowed)
 	if out.Status != 0 || out.Disposition != createdNewKey {
 		t.Fatalf("%+v", *out)
@@ -139,7 +139,7 @@ func TestCreateKeySecurity(t *testing.T) {
 	if got := keySDDL(t, c, out.Key, 5); got != "O:BAD:P(A;CI;KA;;;BA)(A;;KR;;;WD)" {
 		t.Errorf("new key: %s", got)
 	}
-	out = createWith(t, c, h, "own", sddlOctets(t, "D:(A;CI;KA;;;BA)"), maximumAllowed)
+	out = createWith(t, c, h, "own", sddlBytes(t, "D:(A;CI;KA;;;BA)"), maximumAllowed)
 	if out.Status != 0 || out.Disposition != openedExistingKey {
 		t.Fatalf("%+v", *out)
 	}
@@ -169,16 +169,16 @@ func TestDesiredAccessOfKeys(t *testing.T) {
 	adm := s.client(administrator())
 	root := rootKey(t, adm)
 	own := must[wire.SetKeySecurityOut](t, adm, 39, wire.SetKeySecurityIn{
-		Key: root, SecurityInformation: 4, Descriptor: wireDescriptor(sddlOctets(t, "D:(A;CI;KA;;;BA)")),
+		Key: root, SecurityInformation: 4, Descriptor: wireDescriptor(sddlBytes(t, "D:(A;CI;KA;;;BA)")),
 	})
 	wantStatus(t, "the root's own descriptor", own.Status, 0) // the default descriptor would grant them all rights
-	created := createWith(t, adm, root, "Lock", sddlOctets(t, "D:P(A;CI;KA;;;BA)(A;CI;KR;;;AU)"), maximumAllowed)
+	created := createWith(t, adm, root, "Lock", sddlBytes(t, "D:P(A;CI;KA;;;BA)(A;CI;KR;;;AU)"), maximumAllowed)
 	if created.Status != 0 {
 		t.Fatalf("%+v", *created)
 	}
 	mustSet(t, adm, created.Key, "v", 3, nil)
 	mustCreate(t, adm, created.Key, "sub")
-	closed := createWith(t, adm, root, "Closed", sddlOctets(t, "D:P(A;CI;KA;;;BA)"), maximumAllowed)
+	closed := createWith(t, adm, root, "Closed", sddlBytes(t, "D:P(A;CI;KA;;;BA)"), maximumAllowed)
 	mustCreate(t, adm, closed.Key, "sub")
 
 	c := s.client(nobody())
@@ -222,10 +222,10 @@ func TestDesiredAccessOfKeys(t *testing.T) {
 		"delete":       must[wire.DeleteValueOut](t, c, 33, wire.DeleteValueIn{Key: h, ValueName: "v"}).Status,
 		"create":       must[wire.CreateKeyOut](t, c, 29, wire.CreateKeyIn{Key: h, SubKey: "x"}).Status,
 		"open by make": must[wire.CreateKeyOut](t, c, 29, wire.CreateKeyIn{Key: h, SubKey: "sub", DesiredAccess: 2}).Status,
-		"overwrite":    createWith(t, c, h, "sub", sddlOctets(t, "D:(A;;KA;;;WD)"), keyRead).Status,
+		"overwrite":    createWith(t, c, h, "sub", sddlBytes(t, "D:(A;;KA;;;WD)"), keyRead).Status,
 		"delete key":   must[wire.DeleteKeyOut](t, c, 35, wire.DeleteKeyIn{Key: h, SubKey: "sub"}).Status,
 		"security": must[wire.SetKeySecurityOut](t, c, 39, wire.SetKeySecurityIn{
-			Key: h, SecurityInformation: 4, Descriptor: wireDescriptor(sddlOctets(t, "D:(A;;KA;;;WD)")),
+			Key: h, SecurityInformation: 4, Descriptor: wireDescriptor(sddlBytes(t, "D:(A;;KA;;;WD)")),
 		}).Status,
 		"audit":        must[wire.GetKeySecurityOut](t, c, 40, wire.GetKeySecurityIn{Key: h, SecurityInformation: 8}).Status,
 		"batch":        must[wire.ExecuteBatchOut](t, c, 113, wire.ExecuteBatchIn{Key: h, Data: batch, DataSize: uint32(len(batch))}).Status,
@@ -290,7 +290,7 @@ func TestRegistryDenied(t *testing.T) {
 			"delete key": must[wire.DeleteKeyOut](t, &c, 35, wire.DeleteKeyIn{Key: h, SubKey: "sub"}).Status,
 			"enum":       must[wire.EnumValueOut](t, &c, 36, wire.EnumValueIn{Key: h, DataSize: 9}).Status,
 			"info":       must[wire.QueryInfoKeyOut](t, &c, 38, wire.QueryInfoKeyIn{Key: h}).Status,
-			"set sec":    must[wire.SetKeySecurityOut](t, &c, 39, wire.SetKeySecurityIn{Key: h, Descriptor: wireDescriptor(sddlOctets(t, "O:BA"))}).Status,
+			"set sec":    must[wire.SetKeySecurityOut](t, &c, 39, wire.SetKeySecurityIn{Key: h, Descriptor: wireDescriptor(sddlBytes(t, "O:BA"))}).Status,
 			"get sec":    must[wire.GetKeySecurityOut](t, &c, 40, wire.GetKeySecurityIn{Key: h, SecurityInformation: 7}).Status,
 			"batch":      must[wire.ExecuteBatchOut](t, &c, 113, wire.ExecuteBatchIn{Key: h, Data: batch, DataSize: uint32(len(batch))}).Status,
 			"reads":      must[wire.ExecuteReadBatchOut](t, &c, 145, wire.ExecuteReadBatchIn{Key: h, InData: reads, InDataSize: uint32(len(reads))}).Status,
@@ -313,8 +313,8 @@ func TestKeysFollowTheCluster(t *testing.T) {
 	s := newServer(t)
 	adm := s.client(administrator())
 	mustSet(t, adm, mustCreate(t, adm, rootKey(t, adm), `Above\Below`), "v", 3, nil)
-	createWith(t, adm, rootKey(t, adm), "Closed", sddlOctets(t, "D:P(A;CI;KA;;;BA)(A;CI;KA;;;SY)"), maximumAllowed)
-	createWith(t, adm, rootKey(t, adm), "Narrow", sddlOctets(t, "D:P(A;;KA;;;BA)"), maximumAllowed) // has no inheritable entries
+	createWith(t, adm, rootKey(t, adm), "Closed", sddlBytes(t, "D:P(A;CI;KA;;;BA)(A;CI;KA;;;SY)"), maximumAllowed)
+	createWith(t, adm, rootKey(t, adm), "Narrow", sddlBytes(t, "D:P(A;;KA;;;BA)"), maximumAllowed) // has no inheritable entries
 	for _, path := range []string{`Closed\Below`, `Narrow\Below`} {
 		mustCreate(t, adm, rootKey(t, adm), path)
 	}

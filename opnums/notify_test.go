@@ -81,7 +81,7 @@ func TestFiltersEnd(t *testing.T) {
 			}
 		}
 		if n := p.Stats().AccountBytes; p.Stats().Filters != 1 || c.hub().Stats().Slots != 1 || n != held {
-			t.Errorf("%d filters in %d slots, %d octets, want 1, 1, %d", p.Stats().Filters, c.hub().Stats().Slots, n, held)
+			t.Errorf("%d filters in %d slots, %d bytes, want 1, 1, %d", p.Stats().Filters, c.hub().Stats().Slots, n, held)
 		}
 	}
 	c.assoc.Close()
@@ -265,7 +265,7 @@ func TestUnblockAndClose(t *testing.T) {
 	case <-time.After(waits):
 		t.Error("the goroutine outlives the ports")
 	}
-	again := other.port1(t) // the goroutine begins anew
+	again := other.port1(t) // the goroutine starts again
 	must[wire.AddNotifyClusterOut](t, other, 57, wire.AddNotifyClusterIn{Notify: again, Cluster: other.cluster(t), Filter: notify.ChangeGroupAdded})
 	other.newGroup(t, "anew")
 	if out := other.get1(t, again); out.Name != "anew" {
@@ -514,7 +514,7 @@ func TestBatchNotificationOfKeys(t *testing.T) {
 	adm, c := s.client(administrator()), s.client(reader())
 	root := adm.rootKey(t)
 	protect := func(k wire.HKey, sddl string) {
-		in := wire.SetKeySecurityIn{Key: k, SecurityInformation: 4, Descriptor: wireDescriptor(sddlOctets(t, sddl))}
+		in := wire.SetKeySecurityIn{Key: k, SecurityInformation: 4, Descriptor: wireDescriptor(sddlBytes(t, sddl))}
 		wantStatus(t, sddl, must[wire.SetKeySecurityOut](t, adm, 39, in).Status, 0)
 	}
 	protect(root, "D:(A;CI;KA;;;BA)(A;CI;KR;;;"+reader().SID+")")

@@ -45,7 +45,7 @@ func (s *server) fill(tb testing.TB, groups int) {
 
 // BenchmarkScale has 1,000 groups and 10,000 resources, of which an engine keeps the states;
 // "written" has a value of the registry changed before each call, "created" a group, which makes
-// the lists of groups be read anew.
+// the lists of groups be read again.
 func BenchmarkScale(b *testing.B) {
 	s := newLiveServer(b)
 	s.fill(b, 1000)

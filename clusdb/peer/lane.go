@@ -249,12 +249,12 @@ func (l *lane) write(c *conn) error {
 
 // batch writes f and what is queued behind it in one flush.
 func (l *lane) batch(w *bufio.Writer, f []byte) error {
-	for octets := 0; ; {
+	for size := 0; ; {
 		l.popped(f)
 		if err := bufferFrame(w, frameData, f); err != nil {
 			return err
 		}
-		if octets += len(f); octets > batchBytes {
+		if size += len(f); size > batchBytes {
 			return w.Flush()
 		}
 		select {

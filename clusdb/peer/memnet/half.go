@@ -43,7 +43,7 @@ func (h *half) take(p []byte) int {
 	if c.data = c.data[n:]; len(c.data) == 0 {
 		h.chunks = h.chunks[1:]
 	}
-	h.octets -= n
+	h.buffered -= n
 	h.signalLocked()
 	return n
 }
@@ -64,13 +64,13 @@ func (h *half) write(p []byte) (written int, err error) {
 		case len(p) == 0:
 			return written, nil
 		}
-		room := min(len(p), h.n.buffer-h.octets)
+		room := min(len(p), h.n.buffer-h.buffered)
 		if room <= 0 {
 			h.wait(h.writeBy)
 			continue
 		}
 		h.chunks = append(h.chunks, chunk{due: time.Now().Add(h.n.delay), data: append([]byte(nil), p[:room]...)})
-		h.octets += room
+		h.buffered += room
 		written += room
 		p = p[room:]
 		h.signalLocked()

@@ -263,14 +263,14 @@ type half struct {
 	n        *Network
 	from, to string
 
-	mu      sync.Mutex // protects what follows
-	chunks  []chunk
-	octets  int
-	end     bool  // nothing more is written
-	err     error // the reader closed, or the connection was reset
-	readBy  time.Time
-	writeBy time.Time
-	wake    chan struct{} // closed when something changes
+	mu       sync.Mutex // protects what follows
+	chunks   []chunk
+	buffered int
+	end      bool  // nothing more is written
+	err      error // the reader closed, or the connection was reset
+	readBy   time.Time
+	writeBy  time.Time
+	wake     chan struct{} // closed when something changes
 }
 
 type chunk struct {
@@ -296,7 +296,7 @@ func (h *half) fail(err error) {
 	defer h.mu.Unlock()
 	if h.err == nil {
 		h.err = err
-		h.chunks, h.octets = nil, 0
+		h.chunks, h.buffered = nil, 0
 	}
 	h.signalLocked()
 }
