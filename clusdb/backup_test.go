@@ -213,6 +213,13 @@ func TestBackupOfExtremeRegistry(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	a, hive := readBackup(t, db.o.Dir, b)
+	if err = ViewArchive(a, db.o.Dir, func(tx *registry.Tx) error { return compareHive(tx, registry.Root, hive) }); err != nil {
+		t.Error(err)
+	}
+	if err = ViewArchive(a, formed(t), nil); !errors.Is(err, archive.ErrForeign) {
+		t.Errorf("view with the key of another cluster: %v", err)
+	}
 }
 
 // Without quorum only a local backup succeeds, and it says that it is local.
