@@ -54,6 +54,13 @@ auth:
   # Puts domain users or groups into local groups, here Backup Operators:
   # groups: "S-1-5-21-1004336348-1177238915-682003330-1111=S-1-5-32-551"
 
+backup:
+  # The time between this node's scheduled backups, or off; and how many of them it keeps.
+  every: 24h
+  keep: 14
+  # Their directory. The default is backup/scheduled in dir.
+  # dir: /srv/backup/clusd
+
 metrics:
   # HTTP address of /metrics (Prometheus), /healthz and /readyz, without authentication; or off.
   listen: 127.0.0.1:3345

@@ -7,5 +7,6 @@ func backupCommand() *cobra.Command {
 		Use: "backup", Short: "Back up the cluster through this node, and support backup tools", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
+	cmd.AddCommand(backupStateCommand(), backupCreateCommand(), backupWriterCommand(), backupPrepareCommand(), backupFilesCommand())
 	return cmd
 }

@@ -35,6 +35,7 @@ func TestMetricsServed(t *testing.T) {
 		`clusd_interface_state{interface="[^"]+",state="Up"} 1`, `clusd_network_state{network="Cluster Network 1",state="Up"} 1`,
 		`clusd_store_damaged 0`, `clusd_store_repairs_total 0`,
 		`clusd_resources_suspended \d+`, `clusd_suspensions_total \d+`, `clusd_suspended_seconds_total \S+`,
+		`clusd_backup_interval_seconds 86400`, `clusd_backup_last_success_timestamp_seconds 0`,
 		`clusd_metrics_errors 0`,
 	} {
 		re := regexp.MustCompile(`(?m)^` + want + `$`)

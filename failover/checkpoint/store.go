@@ -115,19 +115,25 @@ func (m *Monitor) contents(tx *registry.Tx, id string, paths []string) (list []c
 		if c.mark, err = readMark(tx, seal, id, path, m.db.NodeID()); err != nil {
 			return nil, 0, err
 		}
-		plain, err := seal.Open(nil, nil, v.Data, []byte(id+path))
-		if err == nil {
-			var is stored
-			err = gob.NewDecoder(bytes.NewReader(plain)).Decode(&is)
-			c.files, c.owners = is.Files, is.Owners
-		}
-		if err != nil { // for example, imported from another cluster's registry
+		if err = c.decode(seal, id, v.Data); err != nil { // for example, imported from another cluster's registry
 			m.log.Warn().Err(err).Str("resource", id).Str("path", path).Msg("failed to decode a stored checkpoint, using this node's files")
 			continue
 		}
 		list = append(list, c)
 	}
 	return list, holder, nil
+}
+
+// decode sets the files and owners from the database value of a resource's path.
+func (c *contents) decode(seal cipher.AEAD, id string, value []byte) error {
+	plain, err := seal.Open(nil, nil, value, []byte(id+c.path))
+	if err != nil {
+		return err
+	}
+	var is stored
+	err = gob.NewDecoder(bytes.NewReader(plain)).Decode(&is)
+	c.files, c.owners = is.Files, is.Owners
+	return err
 }
 
 // sealer returns the cipher for checkpoint data. All nodes have the secret, and no client does.

@@ -29,6 +29,7 @@ import (
 // Config holds the settings that a node needs before it can open its database. All other settings
 // are in the cluster database. allKeys lists the keys of the file.
 type Config struct {
+	File          string // absolute path of the configuration file
 	Dir           string
 	NodeName      string
 	NodeAddress   netip.Addr
@@ -50,6 +51,9 @@ type Config struct {
 	SelfFence     resmon.FenceAction
 	SuspendLimit  time.Duration  // negative: resources are not suspended
 	MetricsListen netip.AddrPort // port 0: metrics are not served
+	BackupEvery   time.Duration  // 0: no scheduled backups
+	BackupKeep    int
+	scheduledDir  string // backup.dir; "": below BackupDir
 	LogFormat     string
 	LogLevel      zerolog.Level
 	LogLevels     map[string]zerolog.Level // by subsystem
@@ -63,6 +67,14 @@ func (c *Config) DatabaseDir() string { return filepath.Join(c.Dir, "db") }
 
 // BackupDir returns the directory for backups that clients request.
 func (c *Config) BackupDir() string { return filepath.Join(c.Dir, "backup") }
+
+// PreparedFile returns the path of the archive that backup tools copy.
+func (c *Config) PreparedFile() string { return filepath.Join(c.BackupDir(), "current.clusbak") }
+
+// ScheduledDir returns the directory of the scheduled backups.
+func (c *Config) ScheduledDir() string {
+	return cmp.Or(c.scheduledDir, filepath.Join(c.BackupDir(), "scheduled"))
+}
 
 // PIDFile returns the path of the file with the running node's process ID.
 func (c *Config) PIDFile() string { return filepath.Join(c.Dir, "clusd.pid") }
@@ -79,6 +91,9 @@ func Load(path string) (*Config, error) {
 		return nil, exit.Errorf(exit.Config, "read configuration: %w", err)
 	}
 	c, err := Parse(path, text)
+	if err == nil {
+		c.File, err = filepath.Abs(path)
+	}
 	if err != nil {
 		return nil, exit.Errorf(exit.Config, "%w", err)
 	}
@@ -107,6 +122,9 @@ func Parse(path string, text []byte) (*Config, error) {
 		if k.required && !slices.Contains(r.seen, k.name) {
 			r.errs = append(r.errs, fmt.Errorf("%s: %s: missing; allowed: %s", path, k.name, k.allowed))
 		}
+	}
+	if db := r.c.DatabaseDir(); strings.HasPrefix(r.c.ScheduledDir()+"/", db+"/") {
+		r.errs = append(r.errs, fmt.Errorf("%s: backup.dir: must not be in %s, which clusd replaces", path, db))
 	}
 	ports := r.c.Ports()
 	// A node runs even if the default metrics port is taken, so only check an explicit one.

@@ -167,3 +167,21 @@ func TestSalvage(t *testing.T) {
 		t.Errorf("got fence.self %q and resources.types_dir %q", c.SelfFence, c.ResourceDirs.Plugin)
 	}
 }
+
+func TestBackupKeys(t *testing.T) {
+	parse := func(section string) (*Config, error) {
+		return Parse("x.yaml", []byte(testnode.MinimalConfig+"backup: {"+section+"}\n"))
+	}
+	if c, err := parse(""); err != nil || c.BackupEvery.Hours() != 24 || c.BackupKeep != 14 || c.ScheduledDir() != "/var/lib/clusd/backup/scheduled" {
+		t.Errorf("defaults: %+v, %v", c, err)
+	}
+	if c, err := parse("every: OFF, dir: /var/lib/clusd/dbs/"); err != nil || c.BackupEvery != 0 || c.ScheduledDir() != "/var/lib/clusd/dbs" {
+		t.Errorf("got %+v, %v", c, err)
+	}
+	for _, wrong := range []string{"every: 0", "every: -1h", "every: 1d", "keep: 0", "keep: x", "dir: here", "dir: /var/lib/clusd/db", "dir: /var/lib/clusd/x/../db/b"} {
+		name, _, _ := strings.Cut(wrong, ":")
+		if _, err := parse(wrong); err == nil || !strings.Contains(err.Error(), "backup."+name+": ") {
+			t.Errorf("%s: %v", wrong, err)
+		}
+	}
+}

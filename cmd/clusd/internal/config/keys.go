@@ -152,6 +152,7 @@ func allKeys() []key {
 	}
 	keys = append(keys, authKeys()...)
 	keys = append(keys, metricsKeys()...)
+	keys = append(keys, backupKeys()...)
 	for _, s := range subsystems {
 		keys = append(keys, key{"log.levels." + s, "", false, allowedLevel, func(c *Config, v string) bool {
 			level := zerolog.NoLevel
@@ -224,6 +225,28 @@ func domainKeys() []key {
 		{"auth.domain_controllers", "", false, "comma-separated names or addresses, or nothing", func(c *Config, v string) bool {
 			c.Controllers = strings.FieldsFunc(v, func(r rune) bool { return r == ',' || r == ' ' })
 			return !strings.ContainsAny(v, "/:[]")
+		}},
+	}
+}
+
+// backupKeys returns the configuration keys for scheduled backups.
+func backupKeys() []key {
+	return []key{
+		{"backup.every", "24h", false, "off, or a time from 1s to 8760h, such as 6h", func(c *Config, v string) bool {
+			var err error
+			c.BackupEvery, err = time.ParseDuration(v)
+			return v == "off" || err == nil && c.BackupEvery >= time.Second && c.BackupEvery <= 8760*time.Hour
+		}},
+		{"backup.keep", "14", false, "1 to 10000", func(c *Config, v string) bool {
+			var err error
+			c.BackupKeep, err = strconv.Atoi(v)
+			return err == nil && c.BackupKeep >= 1 && c.BackupKeep <= 10000
+		}},
+		{"backup.dir", "", false, "an absolute path, or nothing for backup/scheduled in dir", func(c *Config, v string) bool {
+			if c.scheduledDir = v; v != "" {
+				c.scheduledDir = filepath.Clean(v)
+			}
+			return v == "" || filepath.IsAbs(v)
 		}},
 	}
 }

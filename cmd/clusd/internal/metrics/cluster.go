@@ -16,6 +16,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/cmd/clusd/internal/backup"
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/failover/detect"
 	"clusd/failover/engine"
@@ -31,6 +32,7 @@ type clusterMetrics struct {
 	db      *clusdb.DB
 	eng     *engine.Engine
 	monitor func() resmon.Status
+	backups func() backup.Stats
 
 	mu      sync.Mutex            // guards the fields below
 	counted time.Duration         // moves up to this cluster time are not counted again
@@ -97,6 +99,10 @@ var (
 	metricSuspended     = metric{"clusd_resources_suspended", "Number of resources that are suspended on this node because its run lease has expired.", nil}
 	metricSuspensions   = metric{"clusd_suspensions_total", "Number of times that this node has suspended its resources since it started.", nil}
 	metricSuspendedTime = metric{"clusd_suspended_seconds_total", "Total time for which this node has suspended its resources since it started.", nil}
+	metricBackupEvery   = metric{"clusd_backup_interval_seconds", "Time between this node's scheduled backups, or 0 if they are off.", nil}
+	metricBackupTime    = metric{"clusd_backup_last_success_timestamp_seconds", "Unix time of this node's newest scheduled backup, or 0 if it has none.", nil}
+	metricBackupSize    = metric{"clusd_backup_last_size_bytes", "Size of this node's newest scheduled backup.", nil}
+	metricBackupFailed  = metric{"clusd_backup_failures_total", "Failed attempts at a scheduled backup since this node started. The log has the cause.", nil}
 	metricErrors        = metric{"clusd_metrics_errors", "1 if some metrics could not be read.", nil}
 )
 
@@ -105,7 +111,8 @@ func metricFamilies() []metric {
 		metricInfo, metricServing, metricLease, metricTerm, metricApplied, metricStable, metricSnapshot, metricLeader, metricHasLeader, metricVotes,
 		metricNeeded, metricFull, metricDamaged, metricRepairs,
 		metricNode, metricVote, metricGroup, metricOwner, metricResource, metricInterface, metricNetwork, metricOwned, metricMoves,
-		metricSuspended, metricSuspensions, metricSuspendedTime, metricErrors,
+		metricSuspended, metricSuspensions, metricSuspendedTime,
+		metricBackupEvery, metricBackupTime, metricBackupSize, metricBackupFailed, metricErrors,
 	}
 }
 
@@ -165,6 +172,11 @@ func (m *clusterMetrics) Collect(ch chan<- prometheus.Metric) {
 	g.set(metricSuspended, float64(len(monitor.Suspended)))
 	g.count(metricSuspensions, float64(monitor.Suspensions))
 	g.count(metricSuspendedTime, monitor.SuspendedTime.Seconds())
+	backups := m.backups()
+	g.set(metricBackupEvery, backups.Every.Seconds())
+	g.set(metricBackupTime, float64(max(0, backups.Last.Unix())))
+	g.set(metricBackupSize, float64(backups.Size))
+	g.count(metricBackupFailed, float64(backups.Failures))
 	err := m.db.Local(func(tx *registry.Tx) error { return m.objects(tx, g) })
 	g.setBool(metricErrors, errors.Join(failed, err, m.collectMoves(ch)) != nil)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
+	"clusd/cmd/clusd/internal/backup"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/status"
 	"clusd/failover/engine"
@@ -32,10 +33,13 @@ type Server struct {
 
 // Start starts the HTTP server. If the port is in use, it logs a warning and the node runs without
 // metrics.
-func Start(c *config.Config, db *clusdb.DB, eng *engine.Engine, monitor func() resmon.Status, rpc *RPC, log zerolog.Logger) *Server {
+func Start(c *config.Config, db *clusdb.DB, eng *engine.Engine, monitor func() resmon.Status, backups func() backup.Stats,
+	rpc *RPC, log zerolog.Logger,
+) *Server {
 	ctx, end := context.WithCancel(context.Background())
 	m := &Server{end: end}
 	registry, cluster := prometheus.NewRegistry(), newClusterMetrics(c.NodeName, db, eng, monitor)
+	cluster.backups = backups
 	registry.MustRegister(
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		rpc, cluster,

@@ -71,6 +71,7 @@ func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *loggi
 	if node != nil {
 		eng = node.engine
 		handleAccounts(mux, db, logs)
+		handleBackup(mux, db, logs)
 	}
 	mux.HandleFunc("POST /reload", func(w http.ResponseWriter, r *http.Request) { reply(w, nil, node.reload(r.Context(), c)) })
 	mux.HandleFunc("GET /status", func(w http.ResponseWriter, _ *http.Request) {

@@ -19,6 +19,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/cmd/clusd/internal/accounts"
+	"clusd/cmd/clusd/internal/backup"
 	"clusd/cmd/clusd/internal/buildinfo"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
@@ -61,6 +62,11 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, closeDatabase(db)) }()
+	info, err := backup.Info(c)
+	if err != nil {
+		return err
+	}
+	db.SetBackupInfo(info)
 	if svc.accounts == nil {
 		svc.accounts = accounts.NewDirectory(users, log)
 	}
@@ -84,7 +90,9 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 		svc.close()
 		node.handOver(c)
 	}()
-	defer metrics.Start(c, db, node.engine, node.monitor.Status, svc.metrics, logs.For("clusdb")).Stop()
+	backups := backup.Start(ctx, c, db, logs.For("clusdb"))
+	defer backups.Stop()
+	defer metrics.Start(c, db, node.engine, node.monitor.Status, backups.Stats, svc.metrics, logs.For("clusdb")).Stop()
 	ctl, err := startControl(c, db, node, logs)
 	if err != nil {
 		return err

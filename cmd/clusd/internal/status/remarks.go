@@ -57,7 +57,7 @@ func nodeRemarks(nodes []nodeNote) (r Remarks) {
 // repairShownFor is how long status mentions a repair.
 const repairShownFor = 24 * time.Hour
 
-// Remarks returns all remarks on a status: those on nodes, and those on their stores.
+// Remarks returns all remarks on a status: those on nodes, on their stores and on backups.
 func (s Node) Remarks(now time.Time) Remarks {
 	r := nodeRemarks(s.Nodes)
 	for _, c := range s.Copies {
@@ -78,6 +78,10 @@ func (s Node) Remarks(now time.Time) Remarks {
 					"store repaired: %s (at %s: %s; check its disk and memory)", name, h.Time.UTC().Format(time.RFC3339), h.Cause))
 			}
 		}
+	}
+	if s.NoRecipient {
+		r.Notes = append(r.Notes, "no recovery recipient: backups lack the cluster's key "+
+			"(a restore on new machines would need a copy of db.key: run clusctl backup recipient add)")
 	}
 	return r
 }

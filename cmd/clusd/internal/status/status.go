@@ -30,6 +30,8 @@ type Node struct {
 	Nodes     []nodeNote       // one for each node of the cluster
 	Sockets   []netip.AddrPort // addresses that it listens on
 	Suspended []string         // names of its resources that are suspended now
+	// NoRecipient means that backups lack the cluster's key, because there is no recovery recipient.
+	NoRecipient bool
 }
 
 // nodeNote holds the conditions of a node that its state does not show.
@@ -63,6 +65,8 @@ func Collect(db *clusdb.DB, eng *engine.Engine) (s Node, err error) {
 		}
 		if eng != nil {
 			s.Suspended = eng.Suspended(tx)
+			recipients, keyErr := clusdb.BackupRecipients(tx) // status must work without the key file
+			s.NoRecipient = keyErr == nil && len(recipients) == 0
 		}
 		blocked, readErr := eng.Blocked(tx)
 		if readErr != nil {
