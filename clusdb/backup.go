@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"github.com/rs/zerolog"
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -209,7 +211,7 @@ func readBackupContent(ctx context.Context, tx *registry.Tx, id *pb.LogID, now t
 		return nil, err
 	}
 	var snapshot bytes.Buffer
-	err = store.WriteSnapshot(ctx, &boundedWriter{&snapshot, archive.MaxSize}, tx.Revision())
+	err = store.WriteSnapshot(ctx, boundSnapshot(&snapshot, availableMemory()), tx.Revision())
 	c.snapshot = snapshot.Bytes()
 	return c, err
 }
@@ -253,15 +255,39 @@ func countSubKeys(tx *registry.Tx, path string) (int, error) {
 	return int(k.SubKeys), err
 }
 
-// boundedWriter fails with archive.ErrTooLarge when its room is used up.
+// backupMemoryFactor is the memory that making an archive takes, as a multiple of its snapshot.
+const backupMemoryFactor = 10
+
+// availableMemory returns the bytes that the machine can provide without swapping, or the maximum
+// if that is unknown.
+func availableMemory() uint64 {
+	if proc, err := procfs.NewDefaultFS(); err == nil {
+		if m, readErr := proc.Meminfo(); readErr == nil && m.MemAvailableBytes != nil {
+			return *m.MemAvailableBytes
+		}
+	}
+	return math.MaxUint64
+}
+
+// boundSnapshot limits a snapshot to what fits into an archive, and into the available memory. A
+// failed backup is better than a node that the kernel kills.
+func boundSnapshot(w io.Writer, available uint64) io.Writer {
+	if room := available / backupMemoryFactor; room < archive.MaxSize {
+		return &boundedWriter{w, int(room), fmt.Errorf("not enough memory for a backup: it takes %d times the size of the database, and %d MiB are available", backupMemoryFactor, available>>20)}
+	}
+	return &boundedWriter{w, archive.MaxSize, archive.ErrTooLarge}
+}
+
+// boundedWriter fails with full when its room is used up.
 type boundedWriter struct {
 	w    io.Writer
 	room int
+	full error
 }
 
 func (b *boundedWriter) Write(p []byte) (int, error) {
 	if b.room -= len(p); b.room < 0 {
-		return 0, archive.ErrTooLarge
+		return 0, b.full
 	}
 	return b.w.Write(p)
 }

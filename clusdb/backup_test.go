@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -295,6 +297,23 @@ func TestBackupRefusesBadSource(t *testing.T) {
 	}
 	if _, err := db.Backup(t.Context(), BackupOptions{Local: true}); !errors.Is(err, ErrDamaged) {
 		t.Errorf("backup of a damaged store: %v", err)
+	}
+}
+
+func TestBackupIsBounded(t *testing.T) {
+	if n := availableMemory(); n == 0 || n == math.MaxUint64 {
+		t.Errorf("%d bytes of memory are available", n)
+	}
+	part := make([]byte, 1<<20)
+	for available, want := range map[uint64]string{100 << 20: "10: not enough memory", 1 << 40: "1024: a backup is limited to 1 GiB"} {
+		w, parts := boundSnapshot(io.Discard, available), 0
+		_, err := w.Write(part)
+		for ; err == nil; _, err = w.Write(part) {
+			parts++
+		}
+		if got := fmt.Sprintf("%d: %v", parts, err); !strings.HasPrefix(got, want) {
+			t.Errorf("with %d bytes available: %s", available, got)
+		}
 	}
 }
 
