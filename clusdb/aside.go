@@ -83,6 +83,11 @@ func SetAside(dir, why string) (string, error) {
 // replace puts a new database in the place of dir, which it renames. make fills an empty directory.
 // The credentials are kept.
 func replace(dir, why string, make func(fresh string) error) (aside string, err error) {
+	return replaceWithHook(dir, why, func(string) {}, make)
+}
+
+// replaceWithHook is replace, and calls hook at each crash point. If dir does not exist, aside is "".
+func replaceWithHook(dir, why string, hook func(point string), make func(fresh string) error) (aside string, err error) {
 	if err = CheckPlace(dir); err != nil { // before a second database exists
 		return "", err
 	}
@@ -102,18 +107,24 @@ func replace(dir, why string, make func(fresh string) error) (aside string, err 
 	if err == nil {
 		err = make(fresh)
 	}
+	if err == nil { // before the mark: without dir, the mark alone makes this the database
+		err = disk.SyncFiles(fresh)
+	}
 	if err == nil {
+		hook("before ready mark")
 		err = os.WriteFile(filepath.Join(fresh, readyFile), nil, 0o600)
 	}
 	if err == nil {
 		err = disk.SyncFiles(fresh)
 	}
 	if err != nil {
-		return "", fmt.Errorf("create the new database directory: %w", err)
+		return "", errors.Join(fmt.Errorf("create the new database directory: %w", err), os.RemoveAll(fresh))
 	}
-	if aside, err = SetAside(dir, why); err != nil {
+	hook("after ready mark")
+	if aside, err = SetAside(dir, why); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
+	hook("between renames")
 	return aside, errors.Join(os.Rename(fresh, dir), disk.SyncDir(filepath.Dir(dir)))
 }
 
@@ -122,9 +133,9 @@ const firstEpoch = 1
 
 func logEpoch(id *pb.LogID) uint64 { return max(id.Epoch, firstEpoch) }
 
-// Epoch returns the number of the cluster's current history. Each forced quorum starts a new epoch
-// with a higher number. If quorum was forced on two nodes independently, the later one has the
-// higher number. EpochGeneration gives the form that is shown to users.
+// Epoch returns the number of the cluster's current history. Each forced quorum or restore starts a
+// new epoch with a higher number. If quorum was forced on two nodes independently, the later one has
+// the higher number. EpochGeneration gives the form that is shown to users.
 func (db *DB) Epoch() uint64 { return logEpoch(db.id) }
 
 // EpochGeneration counts epochs from 1.

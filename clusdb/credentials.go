@@ -2,6 +2,7 @@ package clusdb
 
 import (
 	"bytes"
+	"crypto/cipher"
 	"crypto/rand"
 	"fmt"
 	"os"
@@ -39,6 +40,10 @@ func saveCredentials(dir string, cred *peer.Credentials) error {
 	if err != nil {
 		return err
 	}
+	return sealCredentials(dir, c, cred)
+}
+
+func sealCredentials(dir string, c cipher.AEAD, cred *peer.Credentials) error {
 	data, err := cred.PEM()
 	if err != nil {
 		return err

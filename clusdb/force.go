@@ -14,8 +14,6 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
-	"go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/proto"
 
 	"clusd/clusdb/internal/raftlog"
 	"clusd/clusdb/internal/store"
@@ -26,15 +24,15 @@ import (
 	"clusd/clusdb/schema"
 )
 
-// OldEpochError is why the database stopped after quorum was forced on another node. This replica
-// is obsolete. Rejoin replaces it with one of the new epoch.
+// OldEpochError is why the database stopped after quorum was forced, or a backup restored, on
+// another node. This replica is obsolete. Rejoin replaces it with one of the new epoch.
 type OldEpochError struct {
 	Epoch uint64              // the new epoch
 	Peers map[uint64][]string // addresses of the other replicas, by raft ID
 }
 
 func (e *OldEpochError) Error() string {
-	return fmt.Sprintf("quorum was forced on another node: this copy of the database is of an old epoch, the cluster is in epoch %d", EpochGeneration(e.Epoch))
+	return fmt.Sprintf("quorum was forced, or a backup restored, on another node: this copy of the database is of an old epoch, the cluster is in epoch %d", EpochGeneration(e.Epoch))
 }
 
 // Forced is the result of ForceQuorum.
@@ -97,12 +95,9 @@ func forceTo(dir, fresh string, logger zerolog.Logger) (f Forced, err error) {
 	defer func() { err = errors.Join(err, s.Shutdown()) }()
 	epoch := epochAfter(logEpoch(log.ID), time.Now())
 	f = Forced{Epoch: epoch, Applied: log.Last()}
-	rev, err := startEpoch(s.Current.Load(), log, epoch)
+	id := &pb.LogID{Cluster: log.ID.Cluster, Copy: log.ID.Copy, Node: log.ID.Node, Epoch: epoch}
+	rev, err := startEpoch(s.Current.Load(), log, id)
 	if err != nil {
-		return f, err
-	}
-	mark := rev.Mark
-	if err = store.SaveSnapshot(context.Background(), fresh, rev); err != nil {
 		return f, err
 	}
 	m, err := registry.ReadMembers(rev)
@@ -117,10 +112,7 @@ func forceTo(dir, fresh string, logger zerolog.Logger) (f Forced, err error) {
 	if f.Cluster, err = schema.ClusterName(tx); err != nil {
 		return f, err
 	}
-	id := &pb.LogID{Cluster: log.ID.Cluster, Copy: log.ID.Copy, Node: log.ID.Node, Epoch: epoch}
-	hs := &raftpb.HardState{Term: new(mark.Term), Commit: new(mark.Index)}
-	meta := &raftpb.SnapshotMetadata{Index: new(mark.Index), Term: new(mark.Term), ConfState: &raftpb.ConfState{Voters: []uint64{log.ID.Copy}}}
-	return f, raftlog.Create(filepath.Join(fresh, logDir), id, hs, meta)
+	return f, saveSoleReplica(fresh, id, rev)
 }
 
 func randomUint32() uint32 {
@@ -153,49 +145,14 @@ func copyTree(dir, fresh string, log *raftlog.Log, logger zerolog.Logger) (*stor
 // have been acknowledged. It then appends entries of a new term that mark all nodes Down and make
 // this replica the only voter. The epoch number becomes the next raft ID, so no ID of another
 // history is assigned again.
-func startEpoch(rev *store.Revision, log *raftlog.Log, epoch uint64) (*store.Revision, error) {
-	index := rev.Mark.Index
-	a, err := registry.NewApplier(rev, func(string) {})
+func startEpoch(rev *store.Revision, log *raftlog.Log, id *pb.LogID) (*store.Revision, error) {
+	a, err := applyWholeLog(rev, log)
 	if err != nil {
 		return nil, err
 	}
-	var ents []registry.Entry
-	if log.Last() > index {
-		old, e := log.Entries(index+1, log.Last()+1, ^uint64(0))
-		if e != nil {
-			return nil, e
-		}
-		for _, o := range old {
-			if o.GetType() != raftpb.EntryType_EntryNormal {
-				o = &raftpb.Entry{Index: o.Index, Term: o.Term} // drop old membership changes
-			}
-			ents = append(ents, registry.Entry{Entry: o})
-		}
-	}
-	nothing := func(*registry.Batch) error { return nil }
-	if err = a.Apply(ents, nothing); err != nil {
-		return nil, err
-	}
-	term := max(log.Hard.GetTerm(), a.Mark.Term) + 1
-	ops := append(allDown(a.LeaseState, term, lease.NodeID(log.ID.Node)), &pb.Op{
-		Kind: pb.OpKind_OP_SET_HIDDEN, Name: []byte(registry.HiddenNextCopy), Data: binary.BigEndian.AppendUint64(nil, epoch),
-	})
-	data, err := proto.Marshal(&pb.Command{Time: time.Now().UnixNano(), Who: registry.Who{Call: "force quorum"}.Encode(), Ops: ops})
-	if err != nil {
-		return nil, err
-	}
-	next := a.Mark.Index + 1
-	var failed error
-	err = a.Apply([]registry.Entry{
-		{Entry: &raftpb.Entry{Index: new(next), Term: new(term), Data: data}},
-		{Entry: &raftpb.Entry{Index: new(next + 1), Term: new(term)}, Conf: &raftpb.ConfState{Voters: []uint64{log.ID.Copy}}},
-	}, func(b *registry.Batch) error {
-		for _, o := range b.Outcomes {
-			failed = errors.Join(failed, registry.CodeError(o.Result.Code))
-		}
-		return nil
-	})
-	return a.Revision, errors.Join(err, failed)
+	b := epochBuilder{a, max(log.Hard.GetTerm(), a.Mark.Term) + 1, registry.Who{Call: "force quorum"}}
+	err = b.takeOver(id, id.Epoch)
+	return b.Revision, err
 }
 
 // allDown returns the operations that mark all nodes Down, empty the serving set, and make every

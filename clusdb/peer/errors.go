@@ -48,6 +48,8 @@ type Refused struct {
 	Reason error         // one of the reasons above
 	Text   string        // message for users; empty: that of Reason
 	Skew   time.Duration // with ErrClockSkew: how far the joining node's clock is ahead
+
+	Answered ID // with ErrOtherCopy from dialling: the replica whose valid certificate answered
 }
 
 func (r *Refused) Error() string {

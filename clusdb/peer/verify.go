@@ -64,7 +64,9 @@ func (t *Transport) clientTLS(to ID, proto string) *tls.Config {
 			case err != nil:
 				return err
 			case id.Copy != to:
-				return refuse(ErrOtherCopy, "%s answers where replica %d was expected", id, to)
+				other := refuse(ErrOtherCopy, "%s answers where replica %d was expected", id, to)
+				other.Answered = id.Copy
+				return other
 			case cs.NegotiatedProtocol != proto:
 				return refuse(ErrIncompatible, "%s does not speak %s", id, proto)
 			}

@@ -31,9 +31,18 @@ func SecretsCipher(dir string) (cipher.AEAD, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNoKey, err)
 	}
-	block, err := aes.NewCipher(key)
+	c, err := NewCipher(key)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrNoKey, SecretsFile(dir), err)
+	}
+	return c, nil
+}
+
+// NewCipher returns the cipher for secrets with key, the content of SecretsFile.
+func NewCipher(key []byte) (cipher.AEAD, error) {
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		return nil, err
 	}
 	return cipher.NewGCMWithRandomNonce(block)
 }

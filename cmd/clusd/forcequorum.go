@@ -32,15 +32,8 @@ func forceQuorum(cmd *cobra.Command, c *config.Config, confirm string) error {
 		return exit.Errorf(exit.Database, "no cluster database in %s", c.DatabaseDir())
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), forceWarning, c.NodeName)
-	if confirm == "" {
-		fmt.Fprintln(cmd.ErrOrStderr(), "Type the name of this node if all others are off:")
-		line, err := readLine(cmd.Context(), bufio.NewReader(cmd.InOrStdin()))
-		if confirm = strings.TrimSpace(line); err != nil && confirm == "" {
-			return exit.Errorf(exit.Usage, "quorum not forced: nothing was typed; --confirm NODE answers in a script")
-		}
-	}
-	if !strings.EqualFold(confirm, c.NodeName) {
-		return exit.Errorf(exit.Usage, "quorum not forced: %q is not the name of this node, %s", confirm, c.NodeName)
+	if err := confirmOthersOff(cmd, c, confirm, "quorum not forced"); err != nil {
+		return err
 	}
 	f, err := node.ForceQuorum(c)
 	if err != nil {
@@ -48,5 +41,21 @@ func forceQuorum(cmd *cobra.Command, c *config.Config, confirm string) error {
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "cluster %s goes on in epoch %d, from change %d; the old database is in %s\n"+
 		"start each other node, and the witness, with: clusd run --prevent-quorum\n", f.Cluster, clusdb.EpochGeneration(f.Epoch), f.Applied, f.Aside)
+	return nil
+}
+
+// confirmOthersOff fails unless confirm is the name of this node. If it is empty, the operator is
+// asked. refusal begins the error.
+func confirmOthersOff(cmd *cobra.Command, c *config.Config, confirm, refusal string) error {
+	if confirm == "" {
+		fmt.Fprintln(cmd.ErrOrStderr(), "Type the name of this node if all others are off:")
+		line, err := readLine(cmd.Context(), bufio.NewReader(cmd.InOrStdin()))
+		if confirm = strings.TrimSpace(line); err != nil && confirm == "" {
+			return exit.Errorf(exit.Usage, "%s: nothing was typed; --confirm NODE answers in a script", refusal)
+		}
+	}
+	if !strings.EqualFold(confirm, c.NodeName) {
+		return exit.Errorf(exit.Usage, "%s: %q is not the name of this node, %s", refusal, confirm, c.NodeName)
+	}
 	return nil
 }

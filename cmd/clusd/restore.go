@@ -7,5 +7,6 @@ func restoreCommand() *cobra.Command {
 		Use: "restore", Short: "Restore the cluster or one node from a backup", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
+	cmd.AddCommand(restoreClusterCommand())
 	return cmd
 }

@@ -18,6 +18,7 @@ func tokenCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	var life time.Duration
+	var count int
 	create := &cobra.Command{
 		Use:   "create --config FILE",
 		Short: "Print a single-use token that lets one node join",
@@ -28,6 +29,7 @@ secret until it is used.`,
 	}
 	path := configFlag(create.Flags())
 	create.Flags().DurationVar(&life, "life", time.Hour, "how long the token can be used")
+	create.Flags().IntVar(&count, "count", 1, "how many tokens to print, one on each line")
 	create.RunE = func(cmd *cobra.Command, _ []string) error {
 		c, err := config.Load(*path)
 		if err != nil {
@@ -36,11 +38,16 @@ secret until it is used.`,
 		if life < time.Second || life > 365*24*time.Hour {
 			return exit.Errorf(exit.Usage, "--life: %s is not allowed; allowed: 1s to 8760h", life)
 		}
-		token, err := node.CreateToken(cmd.Context(), c, life)
-		if err != nil {
-			return err
+		if count < 1 || count > 64 {
+			return exit.Errorf(exit.Usage, "--count: %d is not allowed; allowed: 1 to 64", count)
 		}
-		fmt.Fprintln(cmd.OutOrStdout(), token)
+		for range count {
+			token, err := node.CreateToken(cmd.Context(), c, life)
+			if err != nil {
+				return err
+			}
+			fmt.Fprintln(cmd.OutOrStdout(), token)
+		}
 		return nil
 	}
 	cmd.AddCommand(create)

@@ -28,6 +28,9 @@ func writeKeys(tx *registry.Tx, k detect.Keys) error {
 	return tx.SetSecret(gossipSecret, b)
 }
 
+// DropKeys deletes the gossip keys of a stopped cluster. Its next leader creates a new one.
+func DropKeys(tx *registry.Tx) error { return tx.SetSecret(gossipSecret, nil) }
+
 // RotateKeys asks the leader for a new gossip key and returns the version of the current keys.
 func RotateKeys(ctx context.Context, db *clusdb.DB) (version uint64, err error) {
 	err = db.Update(ctx, registry.Who{User: "root", Call: "gossip-key rotate"}, func(tx *registry.Tx) error {
