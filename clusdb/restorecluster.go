@@ -1,7 +1,6 @@
 package clusdb
 
 import (
-	"bytes"
 	"context"
 	"crypto/cipher"
 	"crypto/rand"
@@ -119,7 +118,7 @@ func (r *ClusterRestore) prepare(a *archive.Archive) error {
 	}
 	// Without a key, nothing vouches for the records.
 	err = disk.CatchFaults(func() error { return r.build(a, local) })
-	if errors.Is(err, ErrDamaged) || errors.Is(err, disk.ErrUnreadable) {
+	if !errors.Is(err, archive.ErrDamaged) && (errors.Is(err, ErrDamaged) || errors.Is(err, disk.ErrUnreadable)) {
 		return fmt.Errorf("%w: %s: %w", archive.ErrDamaged, archive.MemberSnapshot, err)
 	}
 	return err
@@ -186,45 +185,16 @@ func (r *ClusterRestore) chooseKey(a *archive.Archive) error {
 // indexes, and those of the new epoch must exceed the ones that the other nodes have seen.
 const indexJump = 1 << 32
 
-// loadArchive loads the archive's records into a store in memory, at a later index than from.
-func loadArchive(a *archive.Archive, from uint64) (*store.Store, *store.Revision, error) {
-	m := &a.Manifest
-	if m.Index >= 1<<59 || m.Term >= 1<<59 || EpochGeneration(m.Epoch) >= 1<<16 {
-		return nil, nil, fmt.Errorf("%w: its index, term or epoch is out of range", archive.ErrDamaged)
-	}
-	s, err := store.OpenMemory(&pb.Mark{})
-	if err != nil {
-		return nil, nil, err
-	}
-	txn := s.Current.Load().Begin()
-	defer txn.Discard()
-	h, err := store.ReadSnapshot(bytes.NewReader(a.Member(archive.MemberSnapshot)), func(_ *pb.SnapshotHeader, key, val []byte) error {
-		if key[0] == store.MarkKey {
-			return fmt.Errorf("%w: it contains a mark", store.ErrBadSnapshot)
-		}
-		txn.Set(key, val)
-		return nil
-	})
-	if err == nil && h.Index != m.Index {
-		err = fmt.Errorf("%w: it has index %d, but the manifest says %d", store.ErrBadSnapshot, h.Index, m.Index)
-	}
-	var rev *store.Revision
-	if err == nil {
-		rev, err = txn.Commit(&pb.Mark{Index: max(m.Index, from) + indexJump, Term: m.Term})
-	}
-	if err != nil {
-		return nil, nil, errors.Join(err, s.Shutdown())
-	}
-	return s, rev, nil
-}
-
 // build makes the new replica and its credentials.
 func (r *ClusterRestore) build(a *archive.Archive, local *localReplica) error {
-	s, rev, err := loadArchive(a, local.index)
+	if m := &a.Manifest; m.Index >= 1<<59 || m.Term >= 1<<59 || EpochGeneration(m.Epoch) >= 1<<16 {
+		return fmt.Errorf("%w: its index, term or epoch is out of range", archive.ErrDamaged)
+	}
+	rev, err := loadRecords(a, max(a.Manifest.Index, local.index)+indexJump)
 	if err != nil {
 		return err
 	}
-	r.store = s
+	r.store = rev.Store
 	tx := registry.NewTx(rev, "", nil)
 	defer tx.Discard()
 	content, err := readInventory(tx, r.cipher) // first, because it rejects a cycle of keys
@@ -254,7 +224,7 @@ func (r *ClusterRestore) build(a *archive.Archive, local *localReplica) error {
 	if err = r.rewrite(b, members, authority); err != nil {
 		return err
 	}
-	s.Current.Store(b.Revision)
+	r.store.Current.Store(b.Revision)
 	return nil
 }
 
