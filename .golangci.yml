@@ -59,6 +59,9 @@ linters:
         clusdb-parts:
           files: ["**/clusdb/schema/**", "**/clusdb/internal/**", "!$test"]
           deny: [{pkg: clusd/clusdb$, desc: clusdb imports its parts}]
+        archive:
+          files: ["**/clusdb/archive/**"]
+          deny: [{pkg: clusd, desc: clusctl uses this package on every system}]
         resmon:
           files: ["**/resmon/**"]
           list-mode: lax

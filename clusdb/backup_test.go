@@ -378,6 +378,31 @@ func TestBackupsInProgress(t *testing.T) {
 	})
 }
 
+// Every release reads the records and secrets in the archive that the first one wrote.
+func TestArchiveOfFormat1(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "db")
+	key, keyErr := archive.ReadKey("archive/testdata/format1.key")
+	a, err := archive.ReadFile("archive/testdata/format1.clusbak")
+	if err = errors.Join(err, keyErr, os.WriteFile(registry.SecretsFile(dir), key, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	hive, err := regf.Read(a.Member(archive.MemberHive))
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = ViewArchive(a, dir, func(tx *registry.Tx) error {
+		for name, want := range map[string]string{registry.HiddenAuthority: "PRIVATE KEY", "accounts": "operator", hiddenRecipients: "age1"} {
+			if plain, openErr := tx.Sealed(name); !bytes.Contains(plain, []byte(want)) {
+				t.Errorf("the record %q lacks %q: %v", name, want, openErr)
+			}
+		}
+		return compareHive(tx, registry.Root, hive)
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
 // Package archive cannot import the versions that it checks.
 func TestArchiveKnowsVersions(t *testing.T) {
 	if archive.CommandVersion != registry.CommandVersion || archive.RecordFormat != store.RecordFormat {

@@ -2,8 +2,10 @@ package archive
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -163,6 +165,28 @@ func TestEncryptedFile(t *testing.T) {
 	}
 	if a, readErr := read(data, other, id); readErr != nil || !a.WasEncrypted() || string(a.Member(MemberHive)) != "hive" {
 		t.Errorf("with its identity: %v", readErr)
+	}
+}
+
+// Every release reads the archive that the first one wrote.
+func TestFormat1(t *testing.T) {
+	data, err := os.ReadFile("testdata/format1.clusbak")
+	if err != nil || fmt.Sprintf("%x", sha256.Sum256(data)) != "83b5df6992d50374212620a4198990716aea264645285d8a4a5c065bea078e2e" {
+		t.Fatalf("the archive of format 1 must not change: %v", err)
+	}
+	a := mustRead(t, data)
+	if m := a.Manifest; m.Format != 1 || m.Cluster != "DEMO" || m.Epoch != 1 || m.Index != 62 || len(m.Nodes) != 3 || len(m.Members) != 5 {
+		t.Errorf("manifest: %+v", m)
+	}
+	want, keyErr := ReadKey("testdata/format1.key")
+	identities, err := ReadIdentities("testdata/format1.identity")
+	if err = errors.Join(err, keyErr); err != nil {
+		t.Fatal(err)
+	}
+	key, keyErr := a.Key(identities...)
+	node, err := a.Decrypt(MemberNode, identities...)
+	if err = errors.Join(err, keyErr); err != nil || !bytes.Equal(key, want) || !bytes.Contains(node, []byte("name: NODE1")) {
+		t.Errorf("the encrypted members differ: %v", err)
 	}
 }
 
