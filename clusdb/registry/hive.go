@@ -18,7 +18,7 @@ import (
 // A key without a descriptor of its own gets the one that applies to it. One pass over the records
 // is several times faster than a walk with a Tx, and keeps no reader of the store open.
 func ReadHive(snapshot io.Reader) (*regf.Key, error) {
-	b := hiveBuilder{keys: map[KeyID]*hiveKey{}, long: map[string]*value{}}
+	b := hiveBuilder{keys: make(map[KeyID]*hiveKey), long: map[string]*value{}}
 	if _, err := store.ReadSnapshot(snapshot, b.add); err != nil {
 		return nil, err
 	}

@@ -65,7 +65,7 @@ func (c *Client) Backup(w io.Writer, progress func(done, total int64)) error {
 // explainBackup words the codes that have a special meaning for a backup.
 func explainBackup(err error) error {
 	s, _ := statusOf(err)
-	for code, text := range map[win32.Status]string{
+	for code, text := range map[win32.Status]string{ //nolint:exhaustive // other codes keep their usual text
 		win32.ErrAccessDenied:      "a backup requires full access, or membership of Backup Operators",
 		win32.ErrBusy:              "too many backups are being fetched from this node; try again in a minute",
 		win32.ErrInvalidHandle:     "the node has released the backup, because it was not read for a minute",
