@@ -54,7 +54,7 @@ func TestBounds(t *testing.T) {
 // limitsOf returns the minimum and maximum of a class's properties, by lower-case name.
 func limitsOf(t *testing.T, class string) map[string][2]uint64 {
 	t.Helper()
-	f, err := os.Open("../opnums/property/properties.csv")
+	f, err := os.Open("../opnums/property/table/properties.csv")
 	if err != nil {
 		t.Fatal(err)
 	}

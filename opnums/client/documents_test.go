@@ -59,10 +59,7 @@ func TestErrorsDocument(t *testing.T) {
 
 // docs/properties.md lists the properties of the server's schema with their descriptions.
 func TestPropertiesDocument(t *testing.T) {
-	f, err := os.Open("../property/properties.csv")
-	if os.IsNotExist(err) {
-		f, err = os.Open("../properties.csv")
-	}
+	f, err := os.Open("../property/table/properties.csv")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,6 @@
 package property
 
 import (
-	_ "embed"
 	"encoding/binary"
 	"encoding/csv"
 	"fmt"
@@ -13,6 +12,7 @@ import (
 	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/engine"
+	"clusd/opnums/property/table"
 	"clusd/opnums/proplist"
 )
 
@@ -48,17 +48,6 @@ var GroupGuards = &Schema{
 	}},
 	byName: map[string]int{registry.FoldName(failover.ValueCleanStopTime): 0},
 }
-
-// propertyTable has one row for each property. The columns are the class, the resource type (for a
-// private property), the name, the format, the write mode, the minimum, the maximum and the
-// default. The write mode is "y" for read-only, "late" if an online resource picks the value up at
-// its next start, and "same" if only the current value may be written. The minimum may name another
-// property. The default "-" means none. The table follows the documentation of Windows. The
-// cluster's properties, the common properties of resources and the read-only properties of nodes
-// are in the order that Windows uses, for every persona.
-//
-//go:embed properties.csv
-var propertyTable string
 
 // Definition defines one property ([MS-CMRP] 3.1.1.9).
 type Definition struct {
@@ -108,15 +97,11 @@ func (s Schemas) Private(class, kind string) *Schema {
 }
 
 // FormatNames maps the format names in properties.csv to syntaxes.
-var FormatNames = map[string]proplist.Syntax{
-	"BINARY": proplist.SyntaxBinary, "DWORD": proplist.SyntaxDWord, "SZ": proplist.SyntaxSZ,
-	"EXPAND_SZ": proplist.SyntaxExpandSZ, "MULTI_SZ": proplist.SyntaxMultiSZ,
-	"ULARGE_INTEGER": proplist.SyntaxULarge, "FILETIME": proplist.SyntaxFileTime,
-}
+var FormatNames = table.Formats
 
 // Load parses the embedded table of properties.
 func Load() (Schemas, error) {
-	rows, err := csv.NewReader(strings.NewReader(propertyTable)).ReadAll()
+	rows, err := csv.NewReader(strings.NewReader(table.CSV)).ReadAll()
 	if err != nil {
 		return nil, fmt.Errorf("properties: %w", err)
 	}
@@ -145,11 +130,8 @@ func Load() (Schemas, error) {
 // parseProperty parses the columns name, format, read_only, min, max and default.
 func parseProperty(r []string) (p Definition, err error) {
 	p = Definition{
-		Name: r[0], folded: registry.FoldName(r[0]), value: r[0], Syntax: FormatNames[r[1]],
+		Name: r[0], folded: registry.FoldName(r[0]), value: table.ValueName(r[0]), Syntax: FormatNames[r[1]],
 		ReadOnly: r[2] == "y", late: r[2] == "late", same: r[2] == "same", Max: math.MaxUint64,
-	}
-	if p.Name == "DynamicQuorumEnabled" { // clients may also use the shorter name of the documentation and cmdlets
-		p.value = schema.ValDynamicQuorum
 	}
 	if p.Syntax == 0 {
 		return p, fmt.Errorf("format %q", r[1])
