@@ -65,18 +65,23 @@ func (a *app) apply(cmd *cobra.Command, f *applyFlags) error {
 	if err != nil {
 		return err
 	}
-	if err = a.printSteps(cmd.OutOrStdout(), steps); err != nil || f.dry {
-		return err
-	}
-	if len(steps) > 0 && !f.yes {
-		if err = confirm(ctx, fmt.Sprintf("Do these %d steps?", len(steps))); err != nil {
-			return err
-		}
-	}
-	if err = a.applier(cmd.ErrOrStderr()).Apply(ctx, steps); err != nil || !f.wait {
+	if err = a.runSteps(cmd, steps, f.dry, f.yes); err != nil || f.dry || !f.wait {
 		return err
 	}
 	return a.awaitManifest(ctx, cmd.ErrOrStderr(), m, f.waitTimeout)
+}
+
+// runSteps prints the steps, asks for confirmation, and runs them.
+func (a *app) runSteps(cmd *cobra.Command, steps []manifest.Step, dry, yes bool) error {
+	if err := a.printSteps(cmd.OutOrStdout(), steps); err != nil || dry {
+		return err
+	}
+	if len(steps) > 0 && !yes {
+		if err := confirm(cmd.Context(), fmt.Sprintf("Do these %d steps?", len(steps))); err != nil {
+			return err
+		}
+	}
+	return a.applier(cmd.ErrOrStderr()).Apply(cmd.Context(), steps)
 }
 
 func (a *app) printSteps(out io.Writer, steps []manifest.Step) error {

@@ -27,7 +27,7 @@ func (a *app) backupCommand() *cobra.Command {
 		Args:  noArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.backupCreateCommand(), a.backupShowCommand(), a.backupVerifyCommand(), a.recipientCommand())
+	cmd.AddCommand(a.backupCreateCommand(), a.backupShowCommand(), a.backupVerifyCommand(), a.backupDiffCommand(), a.backupRestoreCommand(), a.recipientCommand())
 	return cmd
 }
 

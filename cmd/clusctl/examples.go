@@ -20,6 +20,9 @@ clusctl backup create /srv/backups
 clusctl backup create shop.clusbak.age --encrypt-to "$RECIPIENT"
 clusctl backup show shop.clusbak
 clusctl backup verify shop.clusbak --identity identity.txt
+clusctl backup diff shop.clusbak Shop
+clusctl backup restore shop.clusbak --group Shop --dry-run
+clusctl import cluster.hiv > groups.yaml
 clusctl backup recipient add "$RECIPIENT"
 clusctl group create Shop Description='the shop' Priority=high
 clusctl group move Shop NODE2 --wait
@@ -50,6 +53,7 @@ clusctl cluster timing tolerant
 clusctl cluster access grant S-1-5-21-1004336348-1177238915-682003330-1109 --read
 clusctl reg set Parameters/Shop colour blue
 clusctl reg export Groups groups.reg
+clusctl reg export / cluster.hiv --hive
 clusctl events --follow --only group,resource -o json
 clusctl log --span 15m
 clusctl log --dir .

@@ -67,7 +67,7 @@ an account, clusctl uses your Kerberos tickets.`,
 		a.statusCommand(), a.topCommand(), a.eventsCommand(), a.quorumCommand(), a.logCommand(), a.applyCommand(), a.exportCommand(), a.whyCommand(),
 		a.historyCommand(), a.whatifCommand(), a.loginCommand(), a.logoutCommand(), a.clusterCommand(), a.regCommand(), a.depCommand(), a.manCommand(), a.plain(versionCommand()),
 	)
-	root.AddCommand(a.groupSetCommand(), a.checkpointCommand(), a.backupCommand())
+	root.AddCommand(a.groupSetCommand(), a.checkpointCommand(), a.backupCommand(), a.importCommand())
 	for _, n := range nouns() {
 		root.AddCommand(a.nounCommand(n))
 	}
@@ -94,7 +94,7 @@ func versionCommand() *cobra.Command {
 var exitCodes = []string{
 	"success", "the operation failed; the message gives the cause", "invalid flags, arguments or file, or a confirmation was declined",
 	"the account lacks permission", "the object, key or value does not exist", "no node could be reached",
-	"status found a problem, or reg diff found a difference", "--wait timed out",
+	"status found a problem, or a diff found a difference", "--wait timed out",
 }
 
 func noArgs(cmd *cobra.Command, args []string) error {

@@ -20,7 +20,8 @@ import (
 )
 
 func (a *app) regExportCommand() *cobra.Command {
-	return a.plain(&cobra.Command{
+	var hive bool
+	cmd := a.plain(&cobra.Command{
 		Use:   "export [KEY] [FILE]",
 		Short: "Export a key and its subtree in regedit's format",
 		Long:  "Export a key and its subtree in regedit's format, to FILE or to standard output. Use / as KEY for the whole registry.",
@@ -30,17 +31,22 @@ func (a *app) regExportCommand() *cobra.Command {
 			if len(args) > 0 {
 				path = keyPath(args[0])
 			}
+			if hive && len(args) < 2 {
+				return exit.Usagef("a hive is binary, so --hive needs KEY and FILE")
+			}
 			var b bytes.Buffer
 			err := a.run(cmd.Context(), func(c *client.Client) error {
 				t, err := c.ReadTree(path)
 				if err != nil {
 					return err
 				}
+				if b.Reset(); hive {
+					return writeHive(&b, c, t)
+				}
 				keys := keysOf(nil, t)
 				if i := slices.IndexFunc(keys, func(k regfile.Key) bool { return strings.ContainsAny(k.Path, "\r\n") }); i >= 0 {
 					return fmt.Errorf("key %q has a line break in its name, which a registry file cannot hold", keys[i].Path)
 				}
-				b.Reset()
 				return regfile.Write(&b, keys)
 			})
 			if err != nil {
@@ -52,6 +58,8 @@ func (a *app) regExportCommand() *cobra.Command {
 			return a.screen(cmd).raw(b.String())
 		},
 	})
+	cmd.Flags().BoolVar(&hive, "hive", false, `write a binary hive with KEY as its root, as "reg save" does on Windows`)
+	return cmd
 }
 
 // keysOf flattens a tree.
@@ -115,21 +123,26 @@ registry data: use apply to create groups and resources.`,
 		}); err != nil {
 			return err
 		}
-		d.print(cmd.OutOrStdout())
-		switch {
-		case len(d.commands) == 0:
-			fmt.Fprintln(cmd.OutOrStdout(), "Nothing to do.")
-			return nil
-		case *dry:
-			return nil
-		case !yes:
-			if err := confirm(cmd.Context(), fmt.Sprintf("Make these %d changes?", len(d.lines))); err != nil {
-				return err
-			}
-		}
-		return a.run(cmd.Context(), func(c *client.Client) error { return c.Batch(d.commands) })
+		return a.changeRegistry(cmd, &d, *dry, yes)
 	}
 	return cmd
+}
+
+// changeRegistry prints the changes, asks for confirmation, and makes them atomically.
+func (a *app) changeRegistry(cmd *cobra.Command, d *regDiff, dry, yes bool) error {
+	d.print(cmd.OutOrStdout())
+	switch {
+	case len(d.commands) == 0:
+		fmt.Fprintln(cmd.OutOrStdout(), "Nothing to do.")
+		return nil
+	case dry:
+		return nil
+	case !yes:
+		if err := confirm(cmd.Context(), fmt.Sprintf("Make these %d changes?", len(d.lines))); err != nil {
+			return err
+		}
+	}
+	return a.run(cmd.Context(), func(c *client.Client) error { return c.Batch(d.commands) })
 }
 
 func (a *app) regDiffCommand() *cobra.Command {

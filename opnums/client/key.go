@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"time"
 
 	"clusd/msrpc/ndr"
 	"clusd/opnums/proplist"
@@ -118,6 +119,15 @@ func (k *Key) Values() ([]Value, error) {
 		values = append(values, Value{out.ValueName, out.Type, out.Data[:min(uint32(len(out.Data)), out.DataSize)]})
 		i++
 	}
+}
+
+// Modified returns the time of the key's last change, or the zero time if the server has none.
+func (k *Key) Modified() (time.Time, error) {
+	out, err := call[wire.QueryInfoKeyOut](k.c, 38, &wire.QueryInfoKeyIn{Key: k.h})
+	if err != nil || out.LastWriteTime == (wire.FileTime{}) {
+		return time.Time{}, err
+	}
+	return timeOf(uint64(out.LastWriteTime.High)<<32 | uint64(out.LastWriteTime.Low)), nil
 }
 
 // Set sets a value.

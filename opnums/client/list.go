@@ -298,7 +298,7 @@ func (o *Object) PreferredOwners() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	values, err := o.c.valuesOf(o.Class.key + `\` + id)
+	values, err := o.c.ValuesOf(o.Class.key + `\` + id)
 	if err != nil {
 		return nil, err
 	}
@@ -353,7 +353,7 @@ func (o *Object) Stored() ([]Property, error) {
 	stored := map[bool]map[string]bool{}
 	for private, path := range map[bool]string{false: path, true: path + `\Parameters`} {
 		stored[private] = map[string]bool{}
-		values, err := o.c.valuesOf(path)
+		values, err := o.c.ValuesOf(path)
 		if err != nil {
 			return nil, err
 		}
@@ -366,8 +366,8 @@ func (o *Object) Stored() ([]Property, error) {
 	}), nil
 }
 
-// valuesOf returns the values of a key, or none if the key does not exist.
-func (c *Client) valuesOf(path string) ([]Value, error) {
+// ValuesOf returns the values of a key, or none if the key does not exist.
+func (c *Client) ValuesOf(path string) ([]Value, error) {
 	k, err := c.OpenKey(path)
 	if Gone(err) {
 		return nil, nil

@@ -212,6 +212,9 @@ func (p *Property) Text() string {
 	return hex.EncodeToString(p.Data)
 }
 
+// List returns the items of a value that is a list of strings.
+func (p *Property) List() []string { return texts(p.Data) }
+
 func number(b []byte) (n uint64) {
 	for i, digit := range b {
 		n |= uint64(digit) << (8 * i)
@@ -224,8 +227,13 @@ func fileTime(t uint64) string {
 	if t == 0 {
 		return "never"
 	}
+	return timeOf(t).Format(time.RFC3339)
+}
+
+// timeOf converts a FILETIME.
+func timeOf(t uint64) time.Time {
 	const epoch = 116444736000000000
-	return time.Unix(0, (int64(t)-epoch)*100).UTC().Format(time.RFC3339)
+	return time.Unix(0, (int64(t)-epoch)*100).UTC()
 }
 
 // form is the text representation of a value.

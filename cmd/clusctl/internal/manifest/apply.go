@@ -49,7 +49,7 @@ func (a *Applier) Apply(ctx context.Context, steps []Step) error {
 		err = cmp.Or(err, a.runPhase(ctx, now, p))
 	}
 	if err != nil && p.done > 0 {
-		err = fmt.Errorf("%w\n%d of %d steps are done: remove the cause and apply the file again", err, p.done, len(steps))
+		err = fmt.Errorf("%w\n%d of %d steps are done: remove the cause and run the command again", err, p.done, len(steps))
 	}
 	return err
 }

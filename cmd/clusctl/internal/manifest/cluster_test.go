@@ -30,6 +30,7 @@ import (
 // node is a one-node cluster in this process. It has a database but runs no resources.
 type node struct {
 	msrpc.Handler
+	db     *clusdb.DB
 	config client.Config
 	calls  atomic.Int64
 	noBulk atomic.Bool // refuse the cluster's control codes, as other servers do with clusd's
@@ -65,7 +66,7 @@ func startNode(t *testing.T) *node {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	succeed(t, err)
 	api := interfaces[0]
-	n := &node{Handler: api.Handler, config: client.Config{Nodes: []string{listener.Addr().String()}, User: "admin", Password: "Manifest-1-Manifest"}}
+	n := &node{Handler: api.Handler, db: db, config: client.Config{Nodes: []string{listener.Addr().String()}, User: "admin", Password: "Manifest-1-Manifest"}}
 	api.Handler = n
 	users, err := auth.CreateUsers(filepath.Join(t.TempDir(), "users.json"))
 	succeed(t, err)

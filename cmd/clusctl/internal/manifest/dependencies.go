@@ -109,7 +109,11 @@ func (p *planner) changeDependencies(g *groupSpec, r *resourceSpec) {
 		p.add(phaseConfigure, s)
 	case g.State == "":
 		for _, set := range sets {
-			if !slices.ContainsFunc(set, p.now.runs) {
+			switch {
+			case slices.ContainsFunc(set, p.now.runs):
+			case r.file == "": // a restore, which changes no state
+				p.of(&r.object, "it is online, but its provider %q is not: take it offline first", set[0])
+			default:
 				p.of(&r.object, "it is online, but its provider %q is not: add state: online to group %q", set[0], g.Name)
 			}
 		}

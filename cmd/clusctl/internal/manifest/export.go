@@ -13,13 +13,18 @@ import (
 // Export returns a manifest of the named groups. Without names it has all groups except the core
 // groups, and all group sets. It starts again if an object is deleted or changes its group
 // meanwhile, because an incomplete manifest is harmful.
-func Export(c *client.Client, names []string) (m *Manifest, err error) {
+func Export(c *client.Client, names []string) (*Manifest, error) {
+	return retryIfGone(func() (*Manifest, error) { return exportOnce(c, names) })
+}
+
+// retryIfGone repeats a series of reads a few times while an object disappears during it.
+func retryIfGone[T any](readAll func() (T, error)) (result T, err error) {
 	for range 10 {
-		if m, err = exportOnce(c, names); !client.Gone(err) {
+		if result, err = readAll(); !client.Gone(err) {
 			break
 		}
 	}
-	return m, err
+	return result, err
 }
 
 func exportOnce(c *client.Client, names []string) (*Manifest, error) {
@@ -39,8 +44,8 @@ func exportOnce(c *client.Client, names []string) (*Manifest, error) {
 	if r.err != nil {
 		return nil, r.err
 	}
-	m := &Manifest{Groups: []*groupSpec{}}
 	seen, exported := map[string]int{}, map[string]bool{}
+	var kept []bulk.Group
 	for i := range groups {
 		g := &groups[i]
 		if exported[fold(g.Name)] { // it was named twice
@@ -51,7 +56,7 @@ func exportOnce(c *client.Client, names []string) (*Manifest, error) {
 			seen[fold(g.Resources[j].ID)]++
 		}
 		if !all || !g.Core {
-			m.Groups = append(m.Groups, exportGroup(g, len(nodes)))
+			kept = append(kept, *g)
 		}
 	}
 	for i := range expected {
@@ -59,10 +64,23 @@ func exportOnce(c *client.Client, names []string) (*Manifest, error) {
 			return nil, fmt.Errorf("resource %q changed during the export: %w", expected[i].Name, client.Status(win32.ErrResourceNotFound))
 		}
 	}
-	for _, s := range sets {
-		m.Sets = append(m.Sets, &setSpec{object: object{Name: s.Name}, Properties: exportProperties(s.Stored), Groups: s.Groups, DependsOn: s.Providers})
+	return manifestOf(kept, sets, len(nodes)), nil
+}
+
+// manifestOf declares groups and sets of a cluster with the given number of nodes.
+func manifestOf(groups []bulk.Group, sets []bulk.Set, nodes int) *Manifest {
+	m := &Manifest{Groups: []*groupSpec{}}
+	for i := range groups {
+		m.Groups = append(m.Groups, exportGroup(&groups[i], nodes))
 	}
-	return m, nil
+	for i := range sets {
+		m.Sets = append(m.Sets, exportSet(&sets[i]))
+	}
+	return m
+}
+
+func exportSet(s *bulk.Set) *setSpec {
+	return &setSpec{object: object{Name: s.Name}, Properties: exportProperties(s.Stored), Groups: s.Groups, DependsOn: s.Providers}
 }
 
 func exportGroup(from *bulk.Group, nodes int) *groupSpec {
@@ -100,6 +118,12 @@ func exportGroup(from *bulk.Group, nodes int) *groupSpec {
 	return g
 }
 
+// isSetting reports whether a manifest declares a property as such. The fields state and type cover
+// two of the exceptions. DefaultOwner is a node ID, which differs between clusters.
+func isSetting(name string, private bool) bool {
+	return private || name != "PersistentState" && name != "Type" && name != "DefaultOwner"
+}
+
 // exportProperties returns stored properties in the form that a manifest uses.
 func exportProperties(stored []bulk.Property) map[string]value {
 	m := map[string]value{}
@@ -107,8 +131,7 @@ func exportProperties(stored []bulk.Property) map[string]value {
 		switch {
 		case p.Private: // a new object may not define it
 			m[p.Name+":"+p.Kind()] = value{text: p.Text()}
-		case p.Name == "PersistentState", p.Name == "Type": // the fields state and type cover them
-		case p.Name == "DefaultOwner": // a node ID differs between clusters
+		case !isSetting(p.Name, false):
 		case p.Name == "SeparateMonitor" && p.Text() == "0": // every new resource stores this default
 		default:
 			m[p.Name] = value{text: p.Text()}

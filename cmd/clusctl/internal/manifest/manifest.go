@@ -1,6 +1,7 @@
 // Package manifest reads and writes YAML files that declare groups, resources and group sets. Plan
 // validates a file against a cluster and returns the missing steps, an Applier runs those steps,
-// and Export creates a file from a cluster. docs/manifest.md describes the format.
+// and Export creates a file from a cluster. FromRegistry reads the same objects from a copy of the
+// registry, to compare, restore or import them. docs/manifest.md describes the format.
 package manifest
 
 import (
@@ -75,6 +76,7 @@ type setSpec struct {
 type value struct {
 	text  string
 	items []string
+	reset bool // remove the stored value; only a restore sets it
 }
 
 // MarshalJSON implements json.Marshaler.
@@ -98,7 +100,11 @@ type problems struct {
 }
 
 func (p *problems) add(file string, line int, format string, args ...any) {
-	if p.count++; p.count <= maxProblems {
+	switch p.count++; {
+	case p.count > maxProblems:
+	case file == "": // the manifest comes from a backup
+		p.errs = append(p.errs, fmt.Errorf(format, args...))
+	default:
 		p.errs = append(p.errs, usertext.InFile(file, usertext.Errorf(line, format, args...)))
 	}
 }

@@ -84,9 +84,11 @@ func (p *planner) typed(of *object, key string, v value, known []client.Property
 		p.of(of, "%v", err)
 		return nil
 	}
-	if v.items != nil {
+	switch {
+	case v.reset:
+	case v.items != nil:
 		err = property.SetList(v.items)
-	} else {
+	default:
 		err = property.SetText(v.text)
 	}
 	switch {
@@ -114,6 +116,8 @@ func find(list []client.Property, like *client.Property) *client.Property {
 // display returns a value for the description of a step.
 func display(key string, v value, parsed *client.Property) string {
 	switch {
+	case v.reset:
+		return "(default)"
 	case secretName.MatchString(key):
 		return "(hidden)"
 	case v.items != nil:

@@ -11,7 +11,7 @@ import (
 // Step is one change to the cluster. The exported fields describe it for users and scripts.
 type Step struct {
 	Action      string `json:"action"` // create, update, move, online, offline or skip
-	Kind        string `json:"kind"`   // group, resource or group set
+	Kind        string `json:"kind"`   // group, resource, group set or cluster
 	Name        string `json:"name"`
 	Description string `json:"description"`
 
