@@ -45,7 +45,7 @@ type inventoryReader struct {
 
 // readInventory reads all keys, and the secrets that c decrypts.
 func readInventory(tx *registry.Tx, c cipher.AEAD) (inventory, error) {
-	r := inventoryReader{tx, inventory{}, map[registry.KeyID]bool{}}
+	r := inventoryReader{tx, inventory{}, make(map[registry.KeyID]bool)}
 	name, err := schema.ClusterName(tx)
 	if err != nil {
 		return nil, fmt.Errorf("%w: name of the cluster: %w", ErrDamaged, err)

@@ -23,14 +23,14 @@ import (
 )
 
 // singleNode forms and opens a cluster of one node, which listens at addr.
-func singleNode(t *testing.T, addr string) (db *DB, dir string) {
-	t.Helper()
-	dir = filepath.Join(tempDir(t), "db")
+func singleNode(tb testing.TB, addr string) (db *DB, dir string) {
+	tb.Helper()
+	dir = filepath.Join(tempDir(tb), "db")
 	if err := Form(dir, FormOptions{Cluster: "CLUS1", Node: "NODE1", Interfaces: loopback(), Addresses: []string{addr}}); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
-	db = linked(t, dir, addr)
-	waitReady(t, db)
+	db = linked(tb, dir, addr)
+	waitReady(tb, db)
 	return db, dir
 }
 
@@ -175,15 +175,15 @@ func TestRestoreClusterObjects(t *testing.T) {
 	})
 }
 
-func restoreOverTCP(t *testing.T, dir string, a *archive.Archive, o RestoreOptions) {
-	t.Helper()
+func restoreOverTCP(tb testing.TB, dir string, a *archive.Archive, o RestoreOptions) {
+	tb.Helper()
 	r, err := PrepareRestore(dir, a, o)
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	_, err = r.Commit(context.Background())
 	if err = errors.Join(err, r.Close()); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 }
 

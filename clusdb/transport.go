@@ -34,6 +34,7 @@ type link struct {
 	db        atomic.Pointer[DB] // nil while it is being opened
 	until     atomic.Int64       // expiry of the node's certificate, in Unix seconds
 	refusals  refusals
+	later     laterReplicas
 }
 
 // openLinked opens a database whose node talks to others at the addresses of o.Listen.
@@ -97,9 +98,10 @@ func openLinked(o Options, in internals) (*DB, error) {
 // refused handles a refused connection in either direction. It is called for each attempt.
 func (l *link) refused(r peer.Refusal) {
 	if !r.ByUs && errors.Is(r.Err, peer.ErrRevoked) {
-		l.db.Load().stop(ErrEvicted)
+		l.db.Load().stop(l.db.Load().revokedBy(r.Addr))
 		return
 	}
+	l.later.note(l.db.Load(), r)
 	level := zerolog.DebugLevel
 	if l.refusals.isNew(r) {
 		level = zerolog.WarnLevel
@@ -211,6 +213,7 @@ func (l *link) SetMembers(addresses map[uint64][]string) {
 	for id, a := range addresses {
 		peers[peer.ID(id)] = a
 	}
+	l.later.addTo(peers, l.db.Load().members.Load())
 	l.t.SetPeers(peers)
 }
 
