@@ -171,7 +171,7 @@ differs. The exit code is %d when there is a difference.`, exit.Unhealthy),
 			}
 			d.print(cmd.OutOrStdout())
 			if len(d.lines) > 0 {
-				return exit.Errorf(exit.Unhealthy, "%d differences", len(d.lines))
+				return exit.Errorf(exit.Unhealthy, "%s", plural(len(d.lines), "difference"))
 			}
 			return nil
 		},

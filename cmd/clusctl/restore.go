@@ -91,7 +91,7 @@ setting that has changed. The exit code is %d when there is a difference.`, exit
 			}
 		}
 		if err == nil && len(list) > 0 {
-			err = exit.Errorf(exit.Unhealthy, "%d differences", len(list))
+			err = exit.Errorf(exit.Unhealthy, "%s", plural(len(list), "difference"))
 		}
 		return err
 	}
