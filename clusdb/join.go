@@ -2,6 +2,7 @@ package clusdb
 
 import (
 	"context"
+	"crypto/ecdsa"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -40,6 +41,10 @@ type JoinOptions struct {
 	Program      string             // version of clusd, for messages
 	Replace      bool               // replace the lost replica of the Down node of this name, or of the witness
 	Witness      bool               // this machine only votes
+	SetAside     bool               // rename a database in the directory once the cluster has admitted the node
+
+	// Accept is optional. It gets the cluster's key before Join writes the replica, and may refuse.
+	Accept func(key []byte) error
 
 	Dial func(ctx context.Context, addr string) (net.Conn, error) // default TCP
 }
@@ -50,7 +55,8 @@ type Joined struct {
 	Node    uint32
 	Version schema.Version // the version that the cluster reports
 
-	Unlinked bool `json:"-"` // SecretsFile was a symbolic link and has been replaced
+	Unlinked bool   `json:"-"` // SecretsFile was a symbolic link and has been replaced
+	Aside    string `json:"-"` // new name of the old database, if there was one
 }
 
 // joinAnswer is the payload of a join reply, which is opaque to package peer.
@@ -72,27 +78,70 @@ type joinPayload struct {
 const joinKeyFile = "join.key"
 
 // Join makes this machine a node of a cluster. It uses the token to obtain an identity, and creates
-// an empty replica in dir, which the leader fills once the node runs. dir must not hold a database.
-// An interrupted Join can be repeated. A refusal by the cluster is a *peer.Refused.
+// an empty replica in dir, which the leader fills once the node runs. Without o.SetAside, dir must
+// not hold a database, and an interrupted Join can be repeated with the same token. A refusal by
+// the cluster is a *peer.Refused.
 func Join(ctx context.Context, dir string, o JoinOptions) (Joined, error) {
-	f := FormOptions{Node: o.Node, Version: o.Version, Interfaces: o.Interfaces, AdapterLabel: o.AdapterLabel, Addresses: o.Addresses}
-	if err := f.complete(); err != nil {
-		return Joined{}, fmt.Errorf("join cluster: %w", err)
+	if o.SetAside && !Vacant(dir) {
+		return joinInPlaceOf(ctx, dir, o)
 	}
 	if _, err := os.Stat(filepath.Join(dir, logDir)); err == nil {
 		return Joined{}, refused(peer.ErrMember, "join cluster: this node is a member of a cluster already, its database is in %s", dir)
 	}
-	token, err := peer.ParseToken(o.Token)
+	keyFile := filepath.Join(dir, joinKeyFile)
+	r, err := requestJoin(ctx, o, func() (*ecdsa.PrivateKey, error) {
+		if err := os.MkdirAll(dir, 0o700); err != nil {
+			return nil, err
+		}
+		return peer.KeyFile(keyFile)
+	})
 	if err != nil {
+		return Joined{}, err
+	}
+	if err = r.save(dir, dir); err != nil {
 		return Joined{}, fmt.Errorf("join cluster: %w", err)
 	}
-	if err = os.MkdirAll(dir, 0o700); err != nil {
+	if err := os.Remove(keyFile); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return Joined{}, err
 	}
-	keyFile := filepath.Join(dir, joinKeyFile)
-	key, err := peer.KeyFile(keyFile)
+	return r.answer.Joined, nil
+}
+
+// joinInPlaceOf is Join for a directory that holds a database.
+func joinInPlaceOf(ctx context.Context, dir string, o JoinOptions) (joined Joined, err error) {
+	lock, pid, err := lockDir(dir)
 	if err != nil {
-		return Joined{}, err
+		return joined, err
+	}
+	defer func() { err = errors.Join(err, unlockDir(lock, pid)) }()
+	r, err := requestJoin(ctx, o, peer.NewKey)
+	if err != nil {
+		return joined, err
+	}
+	aside, err := r.replace(dir)
+	r.answer.Aside = aside
+	return r.answer.Joined, err
+}
+
+// joinResult is a new identity that the cluster has given to this machine.
+type joinResult struct {
+	reply  *peer.Joined
+	answer joinAnswer
+}
+
+// requestJoin asks the cluster for an identity. It calls newKey once the options have been checked.
+func requestJoin(ctx context.Context, o JoinOptions, newKey func() (*ecdsa.PrivateKey, error)) (*joinResult, error) {
+	f := FormOptions{Node: o.Node, Version: o.Version, Interfaces: o.Interfaces, AdapterLabel: o.AdapterLabel, Addresses: o.Addresses}
+	if err := f.complete(); err != nil {
+		return nil, fmt.Errorf("join cluster: %w", err)
+	}
+	token, err := peer.ParseToken(o.Token)
+	if err != nil {
+		return nil, fmt.Errorf("join cluster: %w", err)
+	}
+	key, err := newKey()
+	if err != nil {
+		return nil, err
 	}
 	// A container or VM host can have very many adapters. The node reports the full list once it
 	// runs.
@@ -100,35 +149,41 @@ func Join(ctx context.Context, dir string, o JoinOptions) (Joined, error) {
 	f.Interfaces, f.Addresses = f.Interfaces[:min(len(f.Interfaces), peer.MaxJoinAddrs)], f.Addresses[:min(len(f.Addresses), peer.MaxJoinAddrs)]
 	payload, err := json.Marshal(joinPayload{f.Interfaces, f.AdapterLabel, o.Replace, o.Witness})
 	if err != nil {
-		return Joined{}, err
+		return nil, err
 	}
 	req := &peer.JoinRequest{Name: o.Node, Addresses: f.Addresses, Version: o.Program, Command: registry.CommandVersion, Payload: payload}
 	if o.Version != (schema.Version{}) {
 		req.Persona = persona(o.Version)
 	}
-	r, err := peer.Join(ctx, o.Dial, o.Host, token, key, req)
-	if err != nil {
-		return Joined{}, err
+	r := &joinResult{}
+	if r.reply, err = peer.Join(ctx, o.Dial, o.Host, token, key, req); err != nil {
+		return nil, err
 	}
-	var answer joinAnswer
-	if err = json.Unmarshal(r.Payload, &answer); err != nil {
-		return Joined{}, fmt.Errorf("join cluster: %w", err)
+	if err = json.Unmarshal(r.reply.Payload, &r.answer); err != nil {
+		return nil, fmt.Errorf("join cluster: %w", err)
 	}
-	if answer.Unlinked, err = placeSecretsKey(dir, answer.Secrets); err != nil {
-		return Joined{}, fmt.Errorf("join cluster: %w", err)
+	r.answer.Node = r.reply.Credentials.Node
+	if o.Accept != nil {
+		err = o.Accept(r.answer.Secrets)
 	}
-	if err := createJoinedReplica(dir, r); err != nil {
-		return Joined{}, fmt.Errorf("join cluster: %w", err)
+	return r, err
+}
+
+// replace puts the new replica in the place of the one in dir, and returns the old one's new name.
+func (r *joinResult) replace(dir string) (aside string, err error) {
+	return replace(dir, "replaced", func(fresh string) error { return r.save(dir, fresh) })
+}
+
+// save stores the cluster's key for the database directory home, and creates the replica in dir.
+func (r *joinResult) save(home, dir string) (err error) {
+	if r.answer.Unlinked, err = placeSecretsKey(home, r.answer.Secrets); err != nil {
+		return err
 	}
-	if err := os.Remove(keyFile); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return Joined{}, err
-	}
-	answer.Node = r.Credentials.Node
-	return answer.Joined, nil
+	return createJoinedReplica(home, dir, r.reply)
 }
 
 // createJoinedReplica creates the files of the new replica. The log is written last.
-func createJoinedReplica(dir string, r *peer.Joined) error {
+func createJoinedReplica(home, dir string, r *peer.Joined) error {
 	addresses := map[uint64][]string{}
 	var voters []uint64
 	for _, m := range r.Members {
@@ -144,7 +199,11 @@ func createJoinedReplica(dir string, r *peer.Joined) error {
 	if err := peer.WriteSecret(filepath.Join(dir, peersFile), b); err != nil { // written durably, like the other files
 		return err
 	}
-	if err := saveCredentials(dir, r.Credentials); err != nil {
+	c, err := registry.SecretsCipher(home)
+	if err != nil {
+		return err
+	}
+	if err := sealCredentials(dir, c, r.Credentials); err != nil {
 		return err
 	}
 	id := &pb.LogID{Cluster: r.Credentials.Cluster, Copy: uint64(r.Credentials.Copy), Node: r.Credentials.Node, Epoch: r.Epoch}

@@ -47,6 +47,8 @@ type DB struct {
 	snapshotter snapshotter
 	integrity   storeMonitor
 
+	freezer freezer
+
 	stable         progress    // applied here and on every node that may answer
 	reportedStable progress    // highest stable index that a leader has reported
 	appliedHere    progress    // applied here and visible to WatchCommitted
@@ -77,7 +79,7 @@ const logDir = "log"
 
 // Open opens the database that Form or Join created in o.Dir, and logs any crash recovery. A
 // cluster of one becomes StateReadWrite by itself. Use WaitReady to wait for that. Errors:
-// ErrInUse, ErrNoKey, ErrDamaged.
+// ErrInUse, ErrNoKey, ErrDamaged, *RestoredError.
 func Open(o Options) (*DB, error) {
 	if o.Listen != nil {
 		return openLinked(o, defaultInternals())
@@ -106,7 +108,7 @@ func defaultInternals() internals {
 
 func open(o Options, in internals) (*DB, error) {
 	if o.Reserve == 0 {
-		o.Reserve = 512 << 20
+		o.Reserve = DefaultReserve
 	}
 	if o.Clock == nil {
 		o.Clock = bootClock
@@ -128,6 +130,7 @@ func open(o Options, in internals) (*DB, error) {
 	db.ctx, db.cancel = context.WithCancel(context.Background())
 	db.linkParts()
 	db.snapshotter.snapshots = make(chan bool)
+	db.freezer.busy = make(chan struct{}, 1)
 	db.integrity.init()
 	db.leading.rounds = make(chan lease.Confirmed, 1)
 	db.holding.poke, db.holding.next, db.holding.boot = make(chan struct{}, 1), time.NewTimer(time.Hour), newBoot()
@@ -207,6 +210,9 @@ func (db *DB) start() error {
 	}
 	db.id = log.ID
 	a, err := db.openTree(log)
+	if err == nil {
+		err = db.refuseRestored()
+	}
 	if err == nil {
 		db.node, err = newNode(db, log, a.Mark.Index)
 	}

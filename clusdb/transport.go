@@ -63,7 +63,7 @@ func openLinked(o Options, in internals) (*DB, error) {
 			return l.db.Load().answerJoin(ctx, r)
 		},
 		CallHandler: func(ctx context.Context, from peer.Identity, req []byte) ([]byte, error) {
-			return l.db.Load().handleReport(ctx, from, req)
+			return l.db.Load().handleCall(ctx, from, req)
 		},
 		Revoked: func(id peer.ID) bool { return l.db.Load().members.Load().Revoked(uint64(id)) },
 		Serving: func() bool { return l.db.Load().holding.isServing() },
@@ -179,19 +179,23 @@ func (l *link) serve(o Options, db *DB) error {
 		db.membership.updateTransport()
 		return nil
 	}
-	b, err := os.ReadFile(filepath.Join(o.Dir, peersFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+	addresses, err := readPeersFile(o.Dir)
+	if len(addresses) > 0 {
+		l.SetMembers(addresses)
 	}
-	addresses := map[uint64][]string{}
+	return err
+}
+
+// readPeersFile returns the addresses that an empty replica knows, by raft ID.
+func readPeersFile(dir string) (addresses map[uint64][]string, err error) {
+	b, err := os.ReadFile(filepath.Join(dir, peersFile))
 	if err == nil {
 		err = json.Unmarshal(b, &addresses)
 	}
-	if err != nil {
-		return fmt.Errorf("read the addresses of the other nodes: %w", err)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("read the addresses of the other nodes: %w", err)
 	}
-	l.SetMembers(addresses)
-	return nil
+	return addresses, nil
 }
 
 func (l *link) Send(to uint64, urgent bool, frame []byte) bool {

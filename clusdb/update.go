@@ -287,7 +287,7 @@ func (db *DB) applyLoop(a *registry.Applier) error {
 		if batches++; batches%64 == 0 {
 			a.Store.Retire()
 		}
-		more := a.Store.MaybeCompact(idle)
+		more := a.Store.MaybeCompact(idle && !db.Frozen()) // a compaction cannot wait for the thaw
 		if db.snapshotter.maybeSnapshot(idle) || more {
 			rest.Reset(writeIdlePeriod)
 		}
