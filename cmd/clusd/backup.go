@@ -8,5 +8,6 @@ func backupCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(backupStateCommand(), backupCreateCommand(), backupWriterCommand(), backupPrepareCommand(), backupFilesCommand())
+	cmd.AddCommand(freezeCommand(), thawCommand())
 	return cmd
 }

@@ -8,5 +8,6 @@ func restoreCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(restoreClusterCommand())
+	cmd.AddCommand(restoreNodeCommand())
 	return cmd
 }

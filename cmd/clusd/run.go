@@ -26,11 +26,15 @@ func runCommand() *cobra.Command {
 	confirm := cmd.Flags().String("confirm", "", "name of this node; confirms for --force-quorum, without a prompt, that all other nodes are off")
 	prevent := cmd.Flags().Bool("prevent-quorum", false, "only join a running cluster, waiting for one if necessary; use it after quorum was forced on another node")
 	stay := cmd.Flags().Bool("stay", false, "keep running after a client has stopped the node, so that a client can start it again")
+	notRestored := cmd.Flags().Bool("not-restored", false, "confirm that the node stopped during clusd backup freeze and was not restored from a snapshot, so that it keeps its database")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *force && *prevent {
 			return exit.Errorf(exit.Usage, "--force-quorum and --prevent-quorum cannot be combined")
 		}
 		c, err := config.Load(*path)
+		if err == nil && *notRestored {
+			err = node.ConfirmNotRestored(c)
+		}
 		if err == nil && *force {
 			err = forceQuorum(cmd, c, *confirm)
 		}

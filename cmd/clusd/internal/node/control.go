@@ -73,6 +73,7 @@ func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *loggi
 		handleAccounts(mux, db, logs)
 		handleBackup(mux, db, logs)
 	}
+	handleFreeze(mux, db, eng, logs.For("failover"))
 	mux.HandleFunc("POST /reload", func(w http.ResponseWriter, r *http.Request) { reply(w, nil, node.reload(r.Context(), c)) })
 	mux.HandleFunc("GET /status", func(w http.ResponseWriter, _ *http.Request) {
 		s, err := status.Collect(db, eng)

@@ -52,7 +52,7 @@ func openDatabase(c *config.Config, logs *logging.Loggers, previous *handover, p
 	case errors.Is(err, registry.ErrNoKey): // a missing key file is not damage
 	case errors.Is(err, clusdb.ErrDamaged), errors.Is(err, fs.ErrNotExist):
 		return nil, exit.Errorf(exit.Database, "%w: remove %s and join the cluster again with clusd join HOST --replace, or clusd witness HOST --replace if this is "+
-			"the witness; restore this directory from a backup only in a single-node cluster, because an old copy undoes changes on all nodes", err, c.DatabaseDir())
+			"the witness; in a cluster of one node, use clusd restore cluster", err, c.DatabaseDir())
 	}
 	return nil, databaseError(c, "open the database", err)
 }

@@ -110,6 +110,8 @@ func parseAccessPoint(c *config.Config, text string, cards []schema.Interface) (
 type JoinOptions struct {
 	Token            string
 	Replace, Witness bool
+	SetAside         bool // see clusdb.JoinOptions
+	Accept           func(key []byte) error
 }
 
 // Join joins the cluster of host, and creates the node's identity and accounts file.
@@ -123,7 +125,7 @@ func Join(ctx context.Context, c *config.Config, host string, j JoinOptions) (cl
 	if _, _, err := net.SplitHostPort(host); err != nil {
 		host = net.JoinHostPort(strings.Trim(host, "[]"), strconv.Itoa(clusdb.PeerPort))
 	}
-	adapters, err := c.Network().Adapters()
+	o, err := machineJoinOptions(c)
 	if err != nil {
 		return clusdb.Joined{}, err
 	}
@@ -132,10 +134,11 @@ func Join(ctx context.Context, c *config.Config, host string, j JoinOptions) (cl
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	joined, err := clusdb.Join(ctx, c.DatabaseDir(), clusdb.JoinOptions{
-		Host: host, Token: j.Token, Node: c.NodeName, Interfaces: netmon.ToInterfaces(adapters, c.Network().Label()), Addresses: c.Network().PeerAddresses(adapters),
-		Program: buildinfo.Version, Replace: j.Replace, Witness: j.Witness,
-	})
+	o.Host, o.Token, o.Replace, o.Witness, o.SetAside, o.Accept = host, j.Token, j.Replace, j.Witness, j.SetAside, j.Accept
+	joined, err := clusdb.Join(ctx, c.DatabaseDir(), o)
+	if errors.Is(err, clusdb.ErrInUse) {
+		return joined, databaseError(c, "join", err)
+	}
 	if refused := (*peer.Refused)(nil); errors.As(err, &refused) {
 		return joined, exit.Errorf(exit.Database, "%w", err)
 	}
@@ -143,6 +146,15 @@ func Join(ctx context.Context, c *config.Config, host string, j JoinOptions) (cl
 		return joined, err
 	}
 	return joined, CreateUsers(c)
+}
+
+// machineJoinOptions describes this machine to a cluster that it joins.
+func machineJoinOptions(c *config.Config) (clusdb.JoinOptions, error) {
+	adapters, err := c.Network().Adapters()
+	return clusdb.JoinOptions{
+		Node: c.NodeName, Program: buildinfo.Version,
+		Interfaces: netmon.ToInterfaces(adapters, c.Network().Label()), Addresses: c.Network().PeerAddresses(adapters),
+	}, err
 }
 
 // CreateUsers creates an empty accounts file unless one exists.

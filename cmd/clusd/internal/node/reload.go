@@ -71,6 +71,9 @@ func (n *nodeEngine) reload(ctx context.Context, c *config.Config) error {
 	if n == nil {
 		return errors.New("a witness has no groups and cannot be reloaded: use systemctl restart clusd")
 	}
+	if n.db.Frozen() { // the new process would take the database for a restored one
+		return errors.New("reload refused, the node keeps running: it is frozen for a snapshot; try again after clusd backup thaw")
+	}
 	// Check in this process, because the new binary inherits its view of the file system.
 	if _, err := peer.ReadSecret(registry.SecretsFile(c.DatabaseDir())); err != nil {
 		return fmt.Errorf("reload refused, the node keeps running: %w: %w: restore the file; if it is a link to a service credential, which is "+

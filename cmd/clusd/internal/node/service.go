@@ -118,8 +118,8 @@ func clearQuarantine(ctx context.Context, eng *engine.Engine, self schema.Node, 
 }
 
 // Run runs the node or witness until ctx is done or it is evicted. It renames a database that is
-// obsolete after an eviction or a forced quorum. If a client stops the node and stay is set, it
-// waits for a client to start the node again.
+// obsolete after an eviction, a forced quorum or a restore. If a client stops the node and stay is
+// set, it waits for a client to start the node again.
 func (s *Service) Run(ctx context.Context, c *config.Config) error {
 	if err := errors.Join(SetPriority(NiceService), dropCapabilities()); err != nil {
 		return err
@@ -137,7 +137,11 @@ func (s *Service) Run(ctx context.Context, c *config.Config) error {
 		}
 		err := run()
 		old, absent := (*clusdb.OldEpochError)(nil), (*missingAddressError)(nil)
-		switch {
+		switch restored, isRestored := errors.AsType[*clusdb.RestoredError](err); {
+		case isRestored:
+			if e := replaceRestored(ctx, c, restored, log); e != nil || ctx.Err() != nil {
+				return e
+			}
 		case errors.As(err, &absent) && absent.worthWaiting():
 			_ = notify("STATUS=waiting: " + absent.Error() + "\n") // shown by systemctl status
 			log.Warn().Err(absent).Msg("no adapter has node.address: waiting for it")
@@ -151,7 +155,7 @@ func (s *Service) Run(ctx context.Context, c *config.Config) error {
 				return exit.Errorf(exit.Database, "join the new epoch of the cluster: %w", e)
 			}
 			log.Warn().Str("aside", aside).Uint64("epoch", clusdb.EpochGeneration(old.Epoch)).
-				Msg("quorum was forced on another node: renamed the database of the old epoch; this node will receive the new one")
+				Msg("quorum was forced, or a backup restored, on another node: renamed the database of the old epoch; this node will receive the new one")
 		case errors.Is(err, clusdb.ErrEvicted):
 			aside, e := clusdb.SetAside(c.DatabaseDir(), "evicted")
 			if e == nil { // move the key too: the next cluster's key uses the same path
