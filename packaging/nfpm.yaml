@@ -36,6 +36,8 @@ contents:
   - {src: LICENSE, dst: /usr/share/doc/clusd/copyright, file_info: {mode: 0644}}
   - {src: CHANGELOG.md, dst: /usr/share/doc/clusd/CHANGELOG.md, file_info: {mode: 0644}}
   - {src: packaging/needrestart.conf, dst: /etc/needrestart/conf.d/clusd.conf, type: config, file_info: {mode: 0644}}
+  - {src: packaging/fsfreeze-hook, dst: /etc/qemu/fsfreeze-hook.d/clusd, type: config, file_info: {mode: 0755}, packager: deb}
+  - {src: packaging/fsfreeze-hook, dst: /etc/qemu-ga/fsfreeze-hook.d/clusd, type: config, file_info: {mode: 0755}, packager: rpm}
   - {dst: /etc/clusd, type: dir, file_info: {mode: 0755}}
   - {dst: /var/lib/clusd, type: dir, file_info: {mode: 0700}}
 scripts:
