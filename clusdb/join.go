@@ -196,7 +196,7 @@ func createJoinedReplica(home, dir string, r *peer.Joined) error {
 	if err != nil {
 		return err
 	}
-	if err := peer.WriteSecret(filepath.Join(dir, peersFile), b); err != nil { // written durably, like the other files
+	if err = peer.WriteSecret(filepath.Join(dir, peersFile), b); err != nil { // written durably, like the other files
 		return err
 	}
 	c, err := registry.SecretsCipher(home)
