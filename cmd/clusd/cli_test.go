@@ -299,7 +299,7 @@ func TestDamagedDatabase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantFailure(t, exit.Database, `.*: remove `+dir+`/db and join the cluster again with clusd join HOST --replace, or clusd witness HOST --replace if .*; restore this directory from a backup only in a single-node cluster, .*`, "run", "--config", config)
+	wantFailure(t, exit.Database, `.*: remove `+dir+`/db and join the cluster again with clusd join HOST --replace, or clusd witness HOST --replace if .*; in a cluster of one node, use clusd restore cluster`, "run", "--config", config)
 	wantFailure(t, exit.Database, `force quorum: .*damaged.*`, "run", "--force-quorum", "--confirm", "n1", "--config", config)
 }
 
