@@ -311,7 +311,10 @@ func TestRestoreClusterAfterForcedQuorum(t *testing.T) {
 			followers := []uint64{2, 3}
 			if forced == 2 {
 				later := w.open(2)
-				w.until("the restored node stops", func() bool { return errors.Is(db.Err(), ErrEvicted) })
+				w.until("the restored node stops", func() bool { // it may learn of the epoch first
+					w.reap()
+					return w.node(db.copyID()) == nil
+				})
 				if w.ready(later); w.get(later, "n") != 2 {
 					t.Error("the histories have mixed")
 				}
