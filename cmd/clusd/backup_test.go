@@ -111,13 +111,7 @@ func TestBackupOnNode(t *testing.T) {
 	_ = m.cmd.Process.Signal(syscall.SIGTERM)
 	m.wait(m.done)
 	fails(exit.Access, `N1 is not running: .*--local.*`, "create", out)
-	identity, err := age.GenerateX25519Identity()
-	if err != nil {
-		t.Fatal(err)
-	}
-	m.change(func(tx *registry.Tx) error {
-		return clusdb.SetBackupRecipients(tx, []string{identity.Recipient().String()})
-	})
+	identity := m.addRecipient()
 	stopped := regexp.MustCompile(`^wrote (.*): cluster C1 `).FindStringSubmatch(m.do("backup", "create", out, "--local", "--node-files"))[1]
 	m.checkNodeFiles(readBackup(t, stopped), identity)
 
@@ -134,6 +128,18 @@ func TestBackupOnNode(t *testing.T) {
 	fails(exit.Failure, `the archive has no checkpointed files of resource "Cluster Name"`, "files", stopped, "Cluster Name", out+"/x")
 	other, _ := formedNode(t, testnode.Address(92))
 	wantFailure(t, exit.Failure, `the backup is of another cluster.*`, "backup", "files", stopped, "r", out+"/x", "--config", other)
+}
+
+// addRecipient gives a stopped cluster a recovery recipient.
+func (m *machine) addRecipient() age.Identity {
+	m.t.Helper()
+	identity, err := age.GenerateX25519Identity()
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	recipients := []string{identity.Recipient().String()}
+	m.change(func(tx *registry.Tx) error { return clusdb.SetBackupRecipients(tx, recipients) })
+	return identity
 }
 
 func (m *machine) checkNodeFiles(a *archive.Archive, identity age.Identity) {
@@ -158,6 +164,7 @@ func TestScheduledBackups(t *testing.T) {
 	m, dir := newMachine(t, "n1", testnode.Address(93)), t.TempDir()
 	m.appendConfig("backup: {every: 1s, keep: 1, dir: " + dir + "}\nmetrics: {listen: " + m.address + ":3345}\n")
 	m.do("form", "--name", "c1")
+	identity := m.addRecipient()
 	m.start("run")
 	var first string
 	awaitBackup(t, "a second archive replaces the first", func() bool {
@@ -168,9 +175,15 @@ func TestScheduledBackups(t *testing.T) {
 		if len(files) != 1 || files[0] == first {
 			return false
 		}
-		_, err := archive.ReadFile(files[0])
+		a, err := archive.ReadFile(files[0])
+		if err == nil {
+			_, err = a.Key(identity)
+		}
 		return err == nil
 	})
+	if out := m.do("status"); strings.Contains(out, "recipient") {
+		t.Errorf("status asks for a recipient, although there is one:\n%s", out)
+	}
 	resp, err := http.Get("http://" + m.address + ":3345/metrics")
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 
 	"clusd/conformance/documents"
 	"clusd/conformance/nodes"
+	"clusd/internal/skip"
 )
 
 // machine simulates one of the computers in the documentation. It has the documented address,
@@ -111,6 +112,7 @@ func (m *machine) command(line string) *exec.Cmd {
 	cmd.Env = []string{
 		"PATH=" + m.dir + "/bin:" + os.Getenv("PATH"), "HOME=" + m.dir + "/home", "LC_ALL=C.UTF-8", "MACHINE=" + m.dir,
 		"CLUSD=" + nodes.Clusd(), "UNIT=" + unitFile, "GROUP=" + m.host.Group,
+		"RESTIC_REPOSITORY=" + m.dir + "/home/restic", "RESTIC_PASSWORD=" + nodes.Password,
 	}
 	cmd.Stdin = strings.NewReader(nodes.Password + "\n")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // watch sends SIGINT to the group
@@ -204,11 +206,24 @@ func followPage(t *testing.T, all map[string]*machine, page string) {
 
 // The commands of these pages work in sequence, starting from fresh machines.
 func TestDocuments(t *testing.T) {
+	skip.UnlessInstalled(t, "age-keygen", "restic")
 	all := machines(t, "NODE1", "NODE2", "NODE3", "WITNESS")
 	followPage(t, all, "getting-started.md")
+	settle := func() { all["NODE1"].must(t, "clusctl group wait 'Cluster Group' && clusctl group wait Web") }
+	settle()
+	all["NODE1"].must(t, "restic init")
+	followPage(t, all, "backup.md")
+	all["NODE1"].checkResticSnapshot(t)
 	all["NODE3"].must(t, "systemctl stop clusd") // to be replaced
-	all["NODE1"].must(t, "clusctl group wait 'Cluster Group' && clusctl group wait Web")
+	settle()
 	followPage(t, all, "operations.md")
+	followPage(t, map[string]*machine{"RUNNING": all["NODE1"], "REPLACED": all["NODE3"]}, "backup.md")
+	identity, err := all["NODE1"].run("cat recovery.key")
+	if err != nil {
+		t.Fatal(err)
+	}
+	all["NODE3"].must(t, "systemctl stop clusd && rm -rf /etc/clusd/* /var/lib/clusd/* && echo '"+identity+"' >recovery.key")
+	followPage(t, map[string]*machine{"RUNNING": all["NODE1"], "RESTORED": all["NODE3"]}, "backup.md")
 	followPage(t, all, "quorum.md")
 	followPage(t, all, "cluster.md")
 
@@ -220,7 +235,27 @@ func TestDocuments(t *testing.T) {
 	for _, m := range replacements {
 		m.replace(t)
 	}
-	followPage(t, replacements, "operations.md")
+	all["NODE1"].must(t, "clusd backup state | grep -x '1 not configured'")
+	all["NODE1"].must(t, "rm cluster.clusbak") // the restore uses the archive that restic has kept
+	followPage(t, map[string]*machine{"FETCH": all["NODE1"]}, "backup.md")
+	followPage(t, replacements, "backup.md")
+	all["NODE2"].must(t, "systemctl stop clusd")
+	followPage(t, map[string]*machine{"FIRST": all["NODE1"], "OTHER": all["NODE2"]}, "backup.md")
+}
+
+// checkResticSnapshot checks that the recipe for restic copies the writer's components, and neither
+// the replica nor its key.
+func (m *machine) checkResticSnapshot(t *testing.T) {
+	t.Helper()
+	out, err := m.run("restic ls latest")
+	for path, want := range map[string]bool{
+		"/etc/clusd/clusd.yaml\n": true, "/var/lib/clusd/users.json\n": true, "/var/lib/clusd/backup/current.clusbak\n": true,
+		"/var/lib/clusd/db": false, "/var/lib/clusd/run": false,
+	} {
+		if err != nil || strings.Contains(out, path) != want {
+			t.Fatalf("the snapshot has %q: %t, %v\n%s", path, !want, err, out)
+		}
+	}
 }
 
 // singleNode forms a cluster on one machine by following configuration.md, and then runs more
