@@ -23,7 +23,7 @@ func (c *call) audit(f framed, code win32.Status) {
 		return
 	case code == 0 && c.session.Deleted() != nil: // a warning, so that the node retains the only record of the names
 		line = c.auditLog.Warn().Str("outcome", "changed")
-	case code == 0:
+	case code == 0 || code == win32.ErrIOPending: // the request was accepted, and its work goes on
 		line = c.auditLog.Info().Str("outcome", "done")
 	default:
 		line = c.auditLog.Info().Str("outcome", "failed").Uint32("code", uint32(code))

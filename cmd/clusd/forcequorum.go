@@ -39,7 +39,7 @@ func forceQuorum(cmd *cobra.Command, c *config.Config, confirm string) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "cluster %s goes on in epoch %d, from change %d; the old database is in %s\n"+
+	fmt.Fprintf(cmd.ErrOrStderr(), "cluster %s continues in epoch %d, from change %d; the old database is in %s\n"+
 		"start each other node, and the witness, with: clusd run --prevent-quorum\n", f.Cluster, clusdb.EpochGeneration(f.Epoch), f.Applied, f.Aside)
 	return nil
 }

@@ -27,7 +27,7 @@ func expectEvictedExit(t *testing.T, n *nodes.Node) {
 		t.Fatal(err)
 	}
 	lines := strings.Split(strings.TrimSpace(string(log)), "\n")
-	if last := lines[len(lines)-1]; !strings.Contains(last, `"this node is no longer part of its cluster; its database is set aside, and it can join one again"`) {
+	if last := lines[len(lines)-1]; !strings.Contains(last, `"this node is no longer part of its cluster; its database directory was renamed, and it can join a cluster again"`) {
 		t.Errorf("the last log line of %s is %s", n.Name, last)
 	}
 	if strings.Contains(string(log), "groups could not be moved off") { // other nodes already own them

@@ -130,7 +130,7 @@ func (m *Monitor) preserve(ctx context.Context, id string, c *contents, files []
 	if err != nil {
 		return fmt.Errorf("%s has files that were never stored and would be overwritten: move them away: %w", c.path, err)
 	}
-	m.log.Warn().Str("resource", id).Str("path", c.path).Str("to", to).Msg("files that were never stored were set aside, others take their place")
+	m.log.Warn().Str("resource", id).Str("path", c.path).Str("to", to).Msg("renamed files that were never stored, to make room for the checkpoint")
 	return nil
 }
 

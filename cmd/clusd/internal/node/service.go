@@ -164,7 +164,7 @@ func (s *Service) Run(ctx context.Context, c *config.Config) error {
 			if e != nil {
 				return exit.Errorf(exit.Database, "this node is no longer part of its cluster: %w", e)
 			}
-			log.Warn().Str("aside", aside).Msg("this node is no longer part of its cluster; its database is set aside, and it can join one again")
+			log.Warn().Str("aside", aside).Msg("this node is no longer part of its cluster; its database directory was renamed, and it can join a cluster again")
 			return notifyReady(nil) // otherwise systemd sees a failure and restarts the service
 		case errors.Is(err, clusdb.ErrSetBack):
 			return exit.Errorf(exit.Database, "%w: remove %s and join the cluster again with --replace", err, c.DatabaseDir())
