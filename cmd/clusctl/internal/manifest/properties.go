@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"bytes"
 	"maps"
 	"regexp"
 	"slices"
@@ -46,7 +47,7 @@ func (p *planner) properties(change *bulk.Object, class *client.Class, want map[
 			}
 			have = find(effective, property)
 		}
-		if have == nil && property.Data == nil || have != nil && property.Data != nil && have.Text() == property.Text() {
+		if have == nil && property.Data == nil || have != nil && property.Data != nil && sameValue(have, property) {
 			continue
 		}
 		list, shown = append(list, *property), append(shown, key+"="+display(key, want[key], property))
@@ -102,11 +103,27 @@ func (p *planner) typed(of *object, key string, v value, known []client.Property
 	return nil
 }
 
+// storedAs gives the other type with which a stored value can come back. The registry has fewer types
+// than property lists have, and a definition may ask for an expandable string.
+var storedAs = map[proplist.Syntax]proplist.Syntax{
+	proplist.SyntaxSZ:       proplist.SyntaxExpandSZ,
+	proplist.SyntaxLong:     proplist.SyntaxDWord,
+	proplist.SyntaxLarge:    proplist.SyntaxULarge,
+	proplist.SyntaxFileTime: proplist.SyntaxULarge,
+	proplist.SyntaxWord:     proplist.SyntaxBinary,
+	proplist.SyntaxSecurity: proplist.SyntaxBinary,
+}
+
+// sameValue reports whether a property that find has returned holds the wanted value.
+func sameValue(have, want *client.Property) bool {
+	return bytes.Equal(have.Data, want.Data) || have.Text() == want.Text()
+}
+
 // find returns the writable property in list that like would overwrite, if it has the same type.
 func find(list []client.Property, like *client.Property) *client.Property {
 	for i := range list {
 		if have := &list[i]; !have.ReadOnly && have.Private == like.Private && strings.EqualFold(have.Name, like.Name) &&
-			(have.Syntax == like.Syntax || have.Syntax == proplist.SyntaxExpandSZ && like.Syntax == proplist.SyntaxSZ) {
+			(have.Syntax == like.Syntax || have.Syntax == storedAs[like.Syntax]) {
 			return have
 		}
 	}
