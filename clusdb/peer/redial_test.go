@@ -36,7 +36,9 @@ func TestRedialAfterOutage(t *testing.T) {
 					time.Sleep(d)
 					m.cut(0, 2, false)
 					out.Store(false)
-					time.Sleep(redialEvery + 30*memDelay)
+					// A round of attempts may time out during the first handshake. The lane then
+					// pauses and starts another.
+					time.Sleep(2 * (redialEvery + 30*memDelay))
 					for _, l := range []*lane{a.to(2).urgent, a.to(2).normal, b.to(1).urgent, b.to(1).normal} {
 						if l.addr() == "" {
 							t.Fatalf("outage of %v: %v to %d is not back", d, l.kind, l.to)
