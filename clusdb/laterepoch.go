@@ -24,7 +24,7 @@ type laterReplicas struct {
 func (l *laterReplicas) note(db *DB, r peer.Refusal) {
 	why, ok := errors.AsType[*peer.Refused](r.Err)
 	// The raft IDs of an epoch count up from its number, whose lowest 16 bits are random.
-	if !ok || uint64(why.Answered)>>16 <= db.Epoch()>>16 {
+	if !ok || why.Answered == 0 || uint64(why.Answered)>>16 <= db.Epoch()>>16 {
 		return
 	}
 	if old, _ := l.at.Swap(r.Addr, why.Answered); old != why.Answered {

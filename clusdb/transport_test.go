@@ -15,10 +15,10 @@ import (
 // connection is retried every second, possibly for weeks.
 func TestRefusalsLoggedOnce(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, testRefusalsSaidOnce)
+	synctest.Test(t, testRefusalsLoggedOnce)
 }
 
-func testRefusalsSaidOnce(t *testing.T) {
+func testRefusalsLoggedOnce(t *testing.T) {
 	t.Helper()
 	var log logBuffer
 	l := &link{log: zerolog.New(&log).Level(zerolog.InfoLevel)}

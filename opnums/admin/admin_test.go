@@ -171,7 +171,8 @@ func TestEveryOperationChecksAccess(t *testing.T) {
 		err = callWithObjects(reflect.ValueOf(stranger).MethodByName(name), closed)
 		wantError(t, name+" without access", err, win32.ErrAccessDenied)
 		// AddToGroupSet is guarded by its set, which only a caller with full access can open.
-		if !slices.Contains(reads, name) && name != "AddToGroupSet" {
+		// The reader has the backup privilege.
+		if !slices.Contains(reads, name) && name != "AddToGroupSet" && name != "Backup" {
 			err = callWithObjects(reflect.ValueOf(reader).MethodByName(name), readable)
 			wantError(t, name+" with read-only access", err, win32.ErrAccessDenied)
 		}
