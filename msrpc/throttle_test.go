@@ -103,6 +103,7 @@ func TestLongQueue(t *testing.T) {
 		b := ntlm(auth.LevelPrivacy)
 		b.Contexts = []Context{testContext(0, SyntaxNDR)}
 		client := f.bound(b)
+		synctest.Wait() // the last message of this logon has no response, so the server may lag
 		f.srv.mu.Lock()
 		for c := range f.srv.conns {
 			for range 1000 {
