@@ -64,7 +64,7 @@ in JSON and YAML. clusctl log uses UTC.`,
 
 // readHistory returns the latest decisions about a group, or about everything if group is "".
 func readHistory(c *client.Client, group string, limit int) (history, error) {
-	answer, err := c.Ask(&client.Question{Kind: "history", Group: group, Limit: limit})
+	entries, err := c.History(group, limit)
 	if err != nil {
 		return nil, err
 	}
@@ -73,8 +73,8 @@ func readHistory(c *client.Client, group string, limit int) (history, error) {
 		return nil, err
 	}
 	var h history
-	for i := range answer.History {
-		h = append(h, n.past(&answer.History[i]))
+	for i := range entries {
+		h = append(h, n.past(&entries[i]))
 	}
 	return h, nil
 }

@@ -48,15 +48,18 @@ func (o *Object) Suppose(props []Property) ([]Setting, error) {
 
 // Answer is the reply to a Question. Only the fields for the question's kind are set.
 type Answer struct {
-	Owner         uint32              `json:"owner"`
-	State         uint32              `json:"state"`
-	Why           []Decision          `json:"why"`
-	Resources     map[string]Decision `json:"resources"`
-	Failed        map[string]Failure  `json:"failed,omitempty"` // by resource ID
-	Waits         string              `json:"waits,omitempty"`  // why the group has not started
-	Detail        *query.Detail       `json:"detail,omitempty"` // nil if the server is of an earlier version
-	History       []HistoryEntry      `json:"history"`
-	Unsuspendable map[string]string   `json:"unsuspendable,omitempty" yaml:"unsuspendable,omitempty"` // by group id: a resource that cannot be suspended
+	Owner     uint32              `json:"owner"`
+	State     uint32              `json:"state"`
+	Why       []Decision          `json:"why"`
+	Resources map[string]Decision `json:"resources"`
+	Failed    map[string]Failure  `json:"failed,omitempty"` // by resource ID
+	Waits     string              `json:"waits,omitempty"`  // why the group has not started
+	Detail    *query.Detail       `json:"detail,omitempty"` // nil if the server is of an earlier version
+	History   []struct {
+		Time   time.Time `json:"time"`
+		Action Action    `json:"action"`
+	} `json:"history"` // Client.History also returns the names
+	Unsuspendable map[string]string `json:"unsuspendable,omitempty" yaml:"unsuspendable,omitempty"` // by group id: a resource that cannot be suspended
 	Forecast      *struct {
 		Actions []Action             `json:"actions"`
 		Moves   map[string][2]uint32 `json:"moves"`
@@ -155,6 +158,16 @@ func (r Reason) String() string {
 func (c *Client) Ask(q *Question) (*Answer, error) {
 	a := &Answer{}
 	return a, c.question(q, a)
+}
+
+// History returns the latest decisions about the group with that ID, or about everything if group
+// is empty.
+func (c *Client) History(group string, limit int) ([]HistoryEntry, error) {
+	var answer struct {
+		History []HistoryEntry `json:"history"`
+	}
+	err := c.question(&Question{Kind: "history", Group: group, Limit: limit}, &answer)
+	return answer.History, err
 }
 
 func (c *Client) question(q, answer any) error {
