@@ -221,7 +221,7 @@ func (c *client) call(t *testing.T, m *wire.Method, in any, corrupt func([]byte)
 // TestFuzzRPC makes a fixed number of calls that its seed determines. If RPC_FUZZ is a duration, it
 // runs at least that long from a random seed. RPC_FUZZ_SEED sets the first seed.
 func TestFuzzRPC(t *testing.T) {
-	const perConnection, connections, check = 500, 130, 6 // about a minute on two CPUs
+	const perConnection, connections, check = 500, 130, 13 // a check exports three registries, which is slow
 	long, seed := time.Duration(0), uint64(1)
 	if text := os.Getenv("RPC_FUZZ"); text != "" {
 		var err error
