@@ -196,13 +196,13 @@ func (s *Scope) AdoptOutput(take func(line string)) {
 	} else {
 		pids, _ = s.found() // likewise
 	}
-	pipes := map[string]string{} // a path, by the pipe's name
+	pipes := map[string][]string{} // paths, by the pipe's name
 	for _, pid := range pids {
 		for _, fd := range []int{unix.Stdout, unix.Stderr, types.OutputFD} {
 			path := fmt.Sprintf("/proc/%d/fd/%d", pid, fd)
 			// The name comes first, because stat would wait for a file on a dead disk.
 			if name, _ := os.Readlink(path); strings.HasPrefix(name, "pipe:") {
-				pipes[name] = path
+				pipes[name] = append(pipes[name], path)
 			}
 		}
 	}
@@ -214,12 +214,23 @@ func (s *Scope) AdoptOutput(take func(line string)) {
 		name, _ := os.Readlink(path) // it may have been closed
 		delete(pipes, name)
 	}
-	for _, path := range pipes {
-		if info, err := os.Stat(path); err != nil || info.Mode() != os.ModeNamedPipe|captureMode {
-			continue
-		}
-		if r, err := os.OpenFile(path, os.O_RDONLY|unix.O_NONBLOCK, 0); err == nil {
-			_, _ = startCapture(r, take) // it fails only for a closed file
+	for _, paths := range pipes {
+		for _, path := range paths { // any of the processes may have exited meanwhile
+			if adopt(path, take) {
+				break
+			}
 		}
 	}
+}
+
+// adopt starts to read the pipe at path if it is a captured one, and reports whether it did.
+func adopt(path string, take func(line string)) bool {
+	if info, err := os.Stat(path); err != nil || info.Mode() != os.ModeNamedPipe|captureMode {
+		return false
+	}
+	r, err := os.OpenFile(path, os.O_RDONLY|unix.O_NONBLOCK, 0)
+	if err == nil {
+		_, err = startCapture(r, take)
+	}
+	return err == nil
 }
