@@ -169,9 +169,12 @@ counts: ## the tests of all packages without -short and without the race detecto
 race: race-packages race-clients ## run the concurrent packages, and a node with real clients, under the race detector
 
 # clusdb's simulated clusters take longer than any other package, so it has its own time limit.
+# detect runs on one CPU. In Go 1.26 the timers of a synctest bubble share one context of the race
+# detector, which crashes when two threads run timers at once.
 race-packages: deps
 	@CGO_ENABLED=1 go test -race -short -timeout 25m -skip '$(PROCESSES)' ./clusdb
-	@CGO_ENABLED=1 go test -race -short -timeout 18m -skip '$(PROCESSES)' $(filter-out clusd/clusdb,$(shell go list $(RACE)))
+	@CGO_ENABLED=1 go test -race -short -timeout 18m -skip '$(PROCESSES)' $(filter-out clusd/clusdb clusd/failover/detect,$(shell go list $(RACE)))
+	@CGO_ENABLED=1 go test -race -short -cpu 1 -timeout 18m ./failover/detect
 
 race-clients: deps
 	@CGO_ENABLED=1 go build -race -o .cache/race/clusd ./cmd/clusd
