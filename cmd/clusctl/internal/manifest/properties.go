@@ -105,7 +105,7 @@ func (p *planner) typed(of *object, key string, v value, known []client.Property
 
 // storedAs gives the other type with which a stored value can come back. The registry has fewer types
 // than property lists have, and a definition may ask for an expandable string.
-var storedAs = map[proplist.Syntax]proplist.Syntax{
+var storedAs = map[proplist.Syntax]proplist.Syntax{ //nolint:exhaustive // the others come back unchanged
 	proplist.SyntaxSZ:       proplist.SyntaxExpandSZ,
 	proplist.SyntaxLong:     proplist.SyntaxDWord,
 	proplist.SyntaxLarge:    proplist.SyntaxULarge,
