@@ -146,7 +146,7 @@ func TestFreezeTakesTurns(t *testing.T) {
 		wantMark(t, w.home(2), true)
 		thawNode(t, b)
 
-		w.crash(3) // a node that is Down holds nobody up
+		w.crash(3) // a node that is Down delays no freeze
 		w.until("node 3 is Down", func() bool { return incarnations(a)[2] == 0 })
 		freezeNode(t, a)
 		thawNode(t, a)
@@ -208,7 +208,7 @@ func TestFreezeEnds(t *testing.T) {
 		thawNode(t, a)
 		wantMark(t, w.home(1), true) // the other snapshot may be still to come
 
-		w.crash(1) // the only member has nobody to ask
+		w.crash(1) // the only member has no other node to ask
 		w.ready(w.open(1))
 		wantMark(t, w.home(1), false)
 	})

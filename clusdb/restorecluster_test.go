@@ -203,7 +203,7 @@ func TestRestoreCluster(t *testing.T) {
 		if err := w.writes(w.node(1), 10*time.Second); err != nil || w.get(w.node(1), "n") != 1 {
 			t.Errorf("without the restored node: %v", err)
 		}
-		// The replica that the restore has set aside can never return.
+		// The replica that the restore has renamed can never return.
 		if err := os.Rename(w.home(2)+".before-restore-1", w.home(2)); err != nil {
 			t.Fatal(err)
 		}

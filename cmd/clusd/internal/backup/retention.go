@@ -63,8 +63,8 @@ func (s series) list(now time.Time) ([]stored, error) {
 	return all, nil
 }
 
-// spare returns the bytes that scheduled backups leave free. Nobody watches them being written, so
-// they stop well before the database reaches its reserve. Another file system keeps a twentieth.
+// spare returns the bytes that scheduled backups leave free. They run unattended, so they stop
+// well before the database reaches its reserve. Another file system keeps 5%.
 func (s space) spare() int64 {
 	if s.shared {
 		return 2 * clusdb.DefaultReserve
