@@ -68,6 +68,9 @@ type secContext struct {
 	checked  int64         // coarse time at which the logon was last validated
 	headers  bool          // signatures cover the headers
 	unkeyed  bool          // the handshake failed because it produced no keys for signatures
+
+	used, shared bool   // requests have used it; on several presentation contexts
+	usedWith     uint16 // presentation context of the last request
 }
 
 func (s *secContext) pending() bool { return s.acceptor != nil }
@@ -286,14 +289,14 @@ func (c *conn) consider(o order, p *proposal, all []proposal) (result, bool) {
 	if iface == nil {
 		return result{result: resultReject, reason: reasonAbstract}, true
 	}
-	pick, ok := ndr.NDR64, p.ndr64
+	pick, ok := ndr.NDR64, p.ndr64 && !iface.DCOM
 	if !ok {
 		pick, ok = ndr.NDR20, p.offers(o, &SyntaxNDR)
 	}
 	if !ok {
 		return result{result: resultReject, reason: reasonTransfer}, true
 	}
-	if pick == ndr.NDR20 && old == nil && betterOffer(p, all) {
+	if pick == ndr.NDR20 && old == nil && !iface.DCOM && betterOffer(p, all) {
 		return result{result: resultReject, reason: reasonTransfer}, true
 	}
 	accepted := presContext{
@@ -303,7 +306,7 @@ func (c *conn) consider(o order, p *proposal, all []proposal) (result, bool) {
 	switch {
 	case old != nil && old.format != accepted.format:
 		return result{}, false
-	case old == nil && len(c.contexts) >= c.s.limits.Contexts:
+	case old == nil && len(c.contexts) >= c.s.limits.Contexts && !c.recycle(iface):
 		return result{result: resultReject, reason: reasonLocalLimit}, true
 	case old == nil:
 		c.contexts = append(c.contexts, accepted)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"time"
 
@@ -33,6 +34,7 @@ type call struct {
 func (cl *call) screen() Fault {
 	i := cl.Interface
 	switch {
+	case slices.Contains(i.Public, cl.Opnum):
 	case cl.Level < i.MinLevel, cl.sec != nil && cl.Identity.Anonymous && !i.AllowAnonymous:
 		return FaultAccessDenied
 	case cl.Opnum >= i.NumOps:

@@ -58,6 +58,7 @@ func (c *conn) first(h *header, pdu []byte, r *requestPDU, tr *secTrailer) error
 	if busy != 0 {
 		return c.reject(h, r.ctxID, busy)
 	}
+	sec.noteUse(pres.id)
 	cl := &c.inline
 	*cl = call{conn: c, pres: pres, drep: h.drep}
 	cl.Opnum, cl.ID, cl.Object, cl.Interface, cl.Assoc = r.opnum, h.callID, r.object, pres.iface, c.assoc.Load()

@@ -26,6 +26,14 @@ type Interface struct {
 	// unauthenticated clients.
 	AllowAnonymous bool
 
+	// Public lists the opnums that are served to every caller, whatever MinLevel and AllowAnonymous
+	// say.
+	Public []uint16
+
+	// DCOM marks an interface of [MS-DCOM]. It is offered in NDR 2.0 only. A connection that has
+	// reached Limits.Contexts drops an old context of such an interface to accept a new one.
+	DCOM bool
+
 	// NumOps is the number of operations; a call with a higher opnum gets FaultOpRange.
 	NumOps uint16
 
