@@ -2,6 +2,8 @@ package msrpc
 
 import (
 	"errors"
+	"net"
+	"net/netip"
 	"strings"
 	"sync"
 	"time"
@@ -135,19 +137,53 @@ func (c *conn) delayLogon(d time.Duration) bool {
 // refusedLogon counts a failed logon against its address, its account, and the pair of both. It
 // then delays the response according to the last two counts.
 func (c *conn) refusedLogon(err error) {
-	now := time.Now()
-	c.s.throttle.failed(c.host(), now)
-	if account := accountOf(err); account != "" {
-		c.s.throttle.failed(account, now)
-		c.s.throttle.failed(c.at(account), now)
-		c.delayLogon(max(c.s.throttle.delay(account, now), c.s.throttle.queue(c.at(account), now)))
-	}
+	c.delayLogon(c.s.throttle.refused(c.host(), c.addr, err))
 }
+
+// refused counts a failed logon and returns the delay of its response.
+func (t *throttle) refused(host string, site netip.Addr, err error) time.Duration {
+	now := time.Now()
+	t.failed(host, now)
+	account := accountOf(err)
+	if account == "" {
+		return 0
+	}
+	t.failed(account, now)
+	t.failed(siteKey(site, account), now)
+	return max(t.delay(account, now), t.queue(siteKey(site, account), now))
+}
+
+func hostKey(remote net.Addr) string { return "host " + hostOf(remote).String() }
+
+func siteKey(site netip.Addr, account string) string { return site.String() + " " + account }
 
 // host returns the throttle key of the client's full address. Its failures delay other machines in
 // the same IPv6 network only if they use the same account.
-func (c *conn) host() string { return "host " + hostOf(c.remote).String() }
+func (c *conn) host() string { return hostKey(c.remote) }
 
 // at returns the throttle key of an account at the client's address. Logons under this key are
 // answered one at a time, even successful ones. Other accounts and addresses are not affected.
-func (c *conn) at(account string) string { return c.addr.String() + " " + account }
+func (c *conn) at(account string) string { return siteKey(c.addr, account) }
+
+// Throttle lets listeners of other protocols share a Server's count of failed logons, so that they
+// add no guesses. Each method returns how long the caller must wait. A wait longer than the
+// caller's handshake timeout means that the logon gets no answer. It is safe for concurrent use.
+type Throttle struct{ t *throttle }
+
+// Throttle returns the server's logon throttle.
+func (s *Server) Throttle() Throttle { return Throttle{&s.throttle} }
+
+// Before returns the wait before a token from remote is checked.
+func (t Throttle) Before(remote net.Addr) time.Duration {
+	return t.t.delay(hostKey(remote), time.Now())
+}
+
+// Refused counts a logon that failed with err, and returns the wait before the refusal is sent.
+func (t Throttle) Refused(remote net.Addr, err error) time.Duration {
+	return t.t.refused(hostKey(remote), SiteOf(remote), err)
+}
+
+// Accepted returns the wait before a successful logon of user is answered.
+func (t Throttle) Accepted(remote net.Addr, user string) time.Duration {
+	return t.t.queue(siteKey(SiteOf(remote), accountKey(user)), time.Now())
+}

@@ -19,6 +19,14 @@ const (
 	ClassHost    = "host"
 )
 
+// The service classes of the other management protocols. A node accepts them only if
+// KerberosConfig.Classes lists them, because a web server may hold the key of ClassHTTP too.
+const (
+	ClassHTTP  = "HTTP"
+	ClassWSMan = "WSMAN"
+	ClassRPCSS = "RPCSS" // DCOM activation
+)
+
 // defaultSkew is how far clocks may differ, RFC 4120 8.2.
 const defaultSkew = 5 * time.Minute
 
@@ -81,8 +89,8 @@ func (l LocalGroups) Join(id *Identity) {
 }
 
 // Kerberos is the acceptor of Kerberos 5 in DCE style (RFC 4120, RFC 4121, RFC 4757,
-// [MS-KILE] 3.4.5): three legs, mutual authentication, keys of AES256, AES128 and RC4. It is safe
-// for concurrent use.
+// [MS-KILE] 3.4.5): three legs, mutual authentication, keys of AES256, AES128 and RC4.
+// NewMessageAcceptor selects the two legs of other protocols. It is safe for concurrent use.
 type Kerberos struct {
 	cfg     KerberosConfig
 	replays replayCache
@@ -139,6 +147,8 @@ type krbAcceptor struct {
 	seq    uint32 // of our first message
 	sent   []byte // our AP-REP, until the third leg
 	ctx    *krbContext
+
+	messages *MessageOptions // nil for RPC
 }
 
 func (a *krbAcceptor) Context() Context {
@@ -153,6 +163,9 @@ func (a *krbAcceptor) Accept(token []byte) (reply []byte, done bool, err error) 
 	case krbStart:
 		reply, err = a.request(token)
 		a.state = krbReplied
+		if a.messages != nil {
+			a.state, a.ticket, a.sent = krbDone, krbKey{}, nil
+		}
 	case krbReplied:
 		err = a.confirm(token)
 		a.state, a.ticket, a.sent = krbDone, krbKey{}, nil
@@ -208,6 +221,9 @@ func (a *krbAcceptor) request(token []byte) ([]byte, error) {
 		return nil, refuse(err)
 	}
 	flags, err := auth.gssFlags()
+	if err == nil {
+		err = a.checkStyle(r, auth, flags)
+	}
 	if err != nil {
 		return nil, refuse(err)
 	}
@@ -217,6 +233,9 @@ func (a *krbAcceptor) request(token []byte) ([]byte, error) {
 	}
 	id.Ended = endsAt(t.expires.Add(m.cfg.Skew), m.cfg.Now)
 	reply, err := a.reply(t, auth, flags, id)
+	if err == nil && a.messages != nil {
+		reply, err = a.gssReply(r, reply)
+	}
 	if err != nil {
 		return nil, refuse(err)
 	}
@@ -287,11 +306,7 @@ func (a *authenticator) gssFlags() (uint32, error) {
 		binary.LittleEndian.Uint32(a.checksum) != gssBindings {
 		return 0, errors.New("the client does not use GSS-API")
 	}
-	flags := binary.LittleEndian.Uint32(a.checksum[gssFlagsStart:])
-	if flags&gssDCEStyle == 0 {
-		return 0, errors.New("the client does not use the DCE style that RPC requires")
-	}
-	return flags, nil
+	return binary.LittleEndian.Uint32(a.checksum[gssFlagsStart:]), nil
 }
 
 // reply builds the AP-REP, which carries a new subkey for protecting messages.

@@ -75,6 +75,7 @@ const (
 type ntlmAcceptor struct {
 	mech      *NTLM
 	level     Level // required level; 0 for any
+	messages *MessageOptions // nil for RPC
 	state     ntlmState
 	flags     uint32 // those of the challenge
 	challenge [8]byte
@@ -179,6 +180,10 @@ func (a *ntlmAcceptor) authenticate(token []byte) error {
 		if err != nil {
 			return err
 		}
+		// parseResponse has checked the list.
+		if channel, _ := avPair(msg.nt[16+clientChallengeHeader:], avChannel); !a.messages.bound(channel) {
+			return refuse(ReasonChannel)
+		}
 		known, key, err := a.logon(&id, workstation, msg)
 		if err != nil {
 			reason := Reason(err.Error())
@@ -200,6 +205,9 @@ func (a *ntlmAcceptor) authenticate(token []byte) error {
 }
 
 func (a *ntlmAcceptor) allowsAnonymous() bool {
+	if a.messages != nil {
+		return false
+	}
 	return a.mech.AllowAnonymous || a.mech.AllowUnsealedAnonymous && a.level != 0 && a.level < LevelPrivacy
 }
 

@@ -34,6 +34,7 @@ const (
 	avDNSDomain   uint16 = 4
 	avFlags       uint16 = 6
 	avTimestamp   uint16 = 7
+	avChannel uint16 = 10
 
 	avFlagMIC uint32 = 2
 )

@@ -49,8 +49,9 @@ type spnegoState int
 
 const (
 	spnegoStart spnegoState = iota
-	spnegoBare              // NTLMSSP without SPNEGO around it
+	spnegoBare              // a mechanism's tokens without SPNEGO around them
 	spnegoChosen
+	spnegoAwaitMIC // the mechanism is done, and the client's mechListMIC is due
 	spnegoDone
 	spnegoDead
 )
@@ -62,6 +63,28 @@ type spnegoAcceptor struct {
 	inner   Acceptor
 	list    []byte // the client's MechTypeList
 	needMIC bool   // the mechanism is not the client's first choice
+
+	messages *MessageOptions // nil for RPC
+}
+
+// newInner creates the acceptor of the chosen mechanism.
+func (a *spnegoAcceptor) newInner(m Mechanism) Acceptor {
+	if a.messages != nil {
+		return NewMessageAcceptor(m, *a.messages)
+	}
+	return NewAcceptor(m, a.level)
+}
+
+// bareOID returns the mechanism of a first token that has no SPNEGO around it, or "". HTTP clients
+// send Kerberos tokens that way too.
+func (a *spnegoAcceptor) bareOID(token []byte) string {
+	switch {
+	case bytes.HasPrefix(token, []byte(ntlmSignature)):
+		return oidNTLM
+	case a.messages != nil && len(stripGSSHeader(token)) < len(token):
+		return oidKrb5
+	}
+	return ""
 }
 
 func (a *spnegoAcceptor) demand(level Level) { a.level = level }
@@ -81,6 +104,9 @@ func (a *spnegoAcceptor) Accept(token []byte) (reply []byte, done bool, err erro
 		reply, done, err = a.inner.Accept(token)
 	case spnegoChosen:
 		reply, done, err = a.next(token)
+	case spnegoAwaitMIC:
+		reply, err = a.lateMIC(token)
+		done = true
 	case spnegoDone, spnegoDead:
 		err = fmt.Errorf("%w: SPNEGO handshake has already ended", ErrToken)
 	}
@@ -95,12 +121,12 @@ func (a *spnegoAcceptor) Accept(token []byte) (reply []byte, done bool, err erro
 }
 
 func (a *spnegoAcceptor) start(token []byte) (reply []byte, done bool, err error) {
-	if bytes.HasPrefix(token, []byte(ntlmSignature)) {
-		ntlm := a.mech.byOID([]byte(oidNTLM))
-		if ntlm == nil {
+	if oid := a.bareOID(token); oid != "" {
+		bare := a.mech.byOID([]byte(oid))
+		if bare == nil {
 			return nil, false, &LogonError{Reason: ReasonMechanism}
 		}
-		a.state, a.inner = spnegoBare, NewAcceptor(ntlm, a.level)
+		a.state, a.inner = spnegoBare, a.newInner(bare)
 		return a.inner.Accept(token)
 	}
 	init, err := parseInit(token)
@@ -112,7 +138,7 @@ func (a *spnegoAcceptor) start(token []byte) (reply []byte, done bool, err error
 		return nil, false, &LogonError{Reason: ReasonMechanism}
 	}
 	a.state = spnegoChosen
-	a.inner = NewAcceptor(a.mech.byOID(init.mechs[choice]), a.level)
+	a.inner = a.newInner(a.mech.byOID(init.mechs[choice]))
 	a.list = bytes.Clone(init.list)
 	a.needMIC = choice > 0
 	resp := negTokenResp{state: stateIncomplete, mech: init.mechs[choice]}
@@ -143,6 +169,10 @@ func (a *spnegoAcceptor) next(token []byte) (reply []byte, done bool, err error)
 		return nil, false, err
 	}
 	out.state = stateIncomplete
+	// If the server sends the mechanism's last token, it also sends the first MIC, RFC 4178 5.
+	if ctx, ok := a.inner.Context().(listContext); ok && a.needMIC && len(out.token) > 0 {
+		a.state, out.mic, done = spnegoAwaitMIC, ctx.listMIC(a.list), false
+	}
 	if done {
 		out.state = stateCompleted
 		if out.mic, err = a.proveList(in.mic); err != nil {
@@ -151,6 +181,19 @@ func (a *spnegoAcceptor) next(token []byte) (reply []byte, done bool, err error)
 	}
 	reply, err = out.marshal()
 	return reply, done, err
+}
+
+// lateMIC checks the mechListMIC with which the client answers the server's.
+func (a *spnegoAcceptor) lateMIC(token []byte) ([]byte, error) {
+	in, err := parseResp(token)
+	if err != nil {
+		return nil, err
+	}
+	if ctx, ok := a.inner.Context().(listContext); !ok || ctx.checkListMIC(a.list, in.mic) != nil {
+		id := a.inner.Context().Identity()
+		return nil, &LogonError{User: id.User, Domain: id.Domain, Reason: ReasonMIC}
+	}
+	return (&negTokenResp{state: stateCompleted}).marshal()
 }
 
 // proveList checks the client's mechListMIC and returns the server's, or nil if none is needed. If
