@@ -39,6 +39,10 @@ rpc:
   # Whether version 2 of the cluster protocol is offered too, for old clients.
   version2: false
 
+windows:
+  # Whether the node serves WS-Management, DCOM and WMI, which Windows' tools use besides ClusAPI.
+  management: false
+
 auth:
   # Allowed logons: kerberos (no NTLM), negotiate (both), local (NTLM with local accounts).
   policy: negotiate

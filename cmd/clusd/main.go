@@ -58,7 +58,7 @@ func rootCommand() *cobra.Command {
 	root.AddCommand(devCommand(), runCommand(), formCommand(), joinCommand(), tokenCommand(),
 		statusCommand(), reloadCommand(), evictCommand(), leaveCommand(), witnessCommand(), gossipKeyCommand(), userCommand(), keytabCommand(), domainCommand(),
 		backupCommand(), restoreCommand(),
-		auditCommand(), profileCommand(), coverageCommand(), conformanceCommand(), versionCommand(), manCommand(),
+		auditCommand(), windowsReportCommand(), profileCommand(), coverageCommand(), conformanceCommand(), versionCommand(), manCommand(),
 		guardianCommand(), resourceHostCommand(), sweepCommand(), replayCommand())
 	return root
 }

@@ -46,6 +46,7 @@ type Config struct {
 	machine       string   // auth.machine_account, without its $; "": the node's name
 	Controllers   []string // empty: look them up in DNS
 	Version2      bool     // offer version 2 of ClusAPI too
+	Management    bool     // serve WS-Management, DCOM, WMI and MS-CSVP
 	ResourceDirs  all.Folders
 	Watchdog      string // device; "": none
 	SelfFence     resmon.FenceAction
@@ -75,6 +76,9 @@ func (c *Config) PreparedFile() string { return filepath.Join(c.BackupDir(), "cu
 func (c *Config) ScheduledDir() string {
 	return cmp.Or(c.scheduledDir, filepath.Join(c.BackupDir(), "scheduled"))
 }
+
+// RefusalsFile returns the path of the file that counts the requests which clusd does not implement.
+func (c *Config) RefusalsFile() string { return filepath.Join(c.Dir, "unsupported.json") }
 
 // PIDFile returns the path of the file with the running node's process ID.
 func (c *Config) PIDFile() string { return filepath.Join(c.Dir, "clusd.pid") }

@@ -153,6 +153,7 @@ func allKeys() []key {
 	keys = append(keys, authKeys()...)
 	keys = append(keys, metricsKeys()...)
 	keys = append(keys, backupKeys()...)
+	keys = append(keys, windowsKeys()...)
 	for _, s := range subsystems {
 		keys = append(keys, key{"log.levels." + s, "", false, allowedLevel, func(c *Config, v string) bool {
 			level := zerolog.NoLevel

@@ -58,6 +58,8 @@ node:
 rpc:
   endpoint_mapper_port: %d
   version2: %t
+windows:
+  management: true
 metrics:
   listen: %s:3345
 log:

@@ -21,6 +21,7 @@ import (
 	"clusd/cmd/clusd/internal/metrics"
 	"clusd/failover"
 	"clusd/failover/engine"
+	"clusd/internal/refusal"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/opnums/svcctl"
@@ -32,6 +33,7 @@ import (
 type Service struct {
 	stay       bool // keep the process running when the node stops
 	metrics    *metrics.RPC
+	refusals   *refusal.Log // requests that clusd does not implement
 	endpoints  msrpc.Registry
 	accounts   *accounts.Directory      // nil until the node first starts
 	mechanisms map[uint8]auth.Mechanism // shared by all servers
@@ -129,6 +131,11 @@ func (s *Service) Run(ctx context.Context, c *config.Config) error {
 	defer notifyStop(ctx)()
 	log := logging.New(c).For("clusdb")
 	s.metrics = metrics.NewRPC()
+	refusals, saveRefusals := refusal.Open(c.RefusalsFile(), func(err error) {
+		log.Warn().Err(err).Msg("clusd windows-report may be incomplete")
+	})
+	s.refusals = refusals
+	defer saveRefusals()
 	defer s.close()
 	for {
 		run := func() error { return runNode(ctx, c, s) }
