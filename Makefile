@@ -35,7 +35,8 @@ DEBS := gcc libc6-dev systemd git ca-certificates samba-testsuite smbclient tsha
 	samba btrfs-progs apache2 rsync isc-dhcp-server rsyslog squid proftpd-core vblade fio slapd \
 	krb5-kdc krb5-admin-server krb5-user samba-ad-provision samba-dsdb-modules samba-vfs-modules python3-samba faketime \
 	podman runc libvirt-daemon libvirt-clients nfs-kernel-server python3-grpcio python3-protobuf protobuf-compiler \
-	age etcd-client libregf-utils restic zstd
+	age etcd-client libregf-utils restic zstd python3-winrm python3-requests-ntlm python3-requests-kerberos \
+	python3-gssapi gss-ntlmssp wsl
 
 # The Debian 12 packages that `make test-vm` needs.
 VM_DEBS := qemu-system-x86 qemu-utils debootstrap e2fsprogs util-linux xz-utils faketime
@@ -46,7 +47,7 @@ packages-with = $(sort $(shell grep -rlE --include='*_test.go' --exclude-dir=.ca
 # Packages with concurrent code: `make race`.
 RACE := ./msrpc/... ./opnums/... ./cmd/... ./clusdb/... ./resmon/... ./failover/detect/... ./failover/engine/... ./internal/...
 # All packages except the suites that have a target of their own: `make counts`.
-COUNTS = $(shell go list ./... | grep -v -E '/conformance/(backup|bench|clients|compat|faults|realms|rpcfuzz|resources|vm)')
+COUNTS = $(shell go list ./... | grep -v -E '/conformance/(backup|bench|clients|compat|faults|management|realms|rpcfuzz|resources|vm)')
 # Those of COUNTS that start no resource hosts: `make unit`.
 UNIT = $(filter-out clusd/resmon clusd/resmon/types/% clusd/failover/engine,$(COUNTS))
 
@@ -132,7 +133,8 @@ step-counts step-race-clients: step-build
 step-race-packages: step-counts
 step-clients: step-race-clients
 step-realms: step-clients
-step-apidiff: step-realms
+step-management: step-realms
+step-apidiff: step-management
 step-compat: step-apidiff
 step-backup: step-compat
 step-faults step-resources: step-race-packages step-backup
@@ -200,6 +202,9 @@ resources: $(READY) ## test addresses, DNS names, disks and services on three no
 
 realms: $(READY) ## test Kerberos with an MIT KDC and a Samba domain controller (root)
 	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 15m ./conformance/realms
+
+management: $(READY) ## test WS-Management, DCOM, WMI and SMB with impacket, go-msrpc, pywinrm and Samba's clients (root)
+	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 20m ./conformance/management
 
 backup: $(READY) ## back up, freeze and restore real nodes, also with restic, age and hivex (root)
 	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 20m ./conformance/backup
@@ -303,5 +308,5 @@ help: ## print this list
 		/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: apidiff backup bench bench-failover build clients compat conformance counts cover cross deps faults fix fuzz fuzz-rpc \
-	generated help install lint mutants package package-test portable race race-clients race-packages realms resources \
+	generated help install lint management mutants package package-test portable race race-clients race-packages realms resources \
 	run session smbtorture soak test test-system test-vm unit vet vuln
