@@ -50,7 +50,7 @@ func TestValidatePath(t *testing.T) {
 		{admin.TypeWitness, path, list("SharePath", "Path"), win32.ErrInvalidParameter},
 		{admin.TypeWitness, path, proplist.Append(nil, []proplist.Property{proplist.One("SharePath", proplist.SyntaxDWord, dword(1))}), win32.ErrInvalidParameter},
 		{"IP Address", path, sz("/there"), win32.ErrInvalidFunction},
-		{admin.TypePhysicalDisk, 0x02000205, sz("/there"), win32.ErrInvalidFunction},
+		{admin.TypePhysicalDisk, 0x02000205, sz("/there"), win32.ErrPathNotFound},
 	} {
 		if got := win32.Status(c.ctl(t, x.kind, x.code, x.in, 0).Status); got != x.want {
 			t.Errorf("%s %#x % x: %v, want %v", x.kind, x.code, x.in, got, x.want)

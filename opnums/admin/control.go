@@ -38,7 +38,7 @@ func Controls(class schema.Class) map[uint32]ControlInfo {
 }
 
 func controlRows(class schema.Class) []controlRow {
-	return slices.Concat(commonControls(class), ownControls(class), maintenanceControls(class), backupControls(class))
+	return slices.Concat(commonControls(class), ownControls(class), maintenanceControls(class), backupControls(class), diskControls(class))
 }
 
 // ControlRequest is a control code with its target and input ([MS-CMRP] 3.1.4.3).
@@ -79,6 +79,9 @@ func (s *Session) Control(r ControlRequest) ([]byte, error) {
 	}
 	var data []byte
 	x := controlOp{Session: s, target: r.Target, via: r.Node, code: r.Code, in: r.Input, outputSize: r.OutputSize, class: class}
+	if err := x.completeDisk(&row); err != nil {
+		return nil, err
+	}
 	run := func(tx *registry.Tx) error {
 		x.tx = tx
 		var err error

@@ -128,16 +128,12 @@ func restypeControls() []controlRow {
 		{code: 0x02000015, name: "RESOURCE_TYPE_GET_ARB_TIMEOUT", run: dwordOutput(arbitrationTimeout)},
 		{code: 0x02000069, name: "RESOURCE_TYPE_GET_COMMON_RESOURCE_PROPERTY_FMTS", run: resourceFormats(commonOfResources)},
 		{code: 0x02000091, name: "RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS", run: resourceFormats(privateOfResources)},
-		{code: 0x02000195, name: "RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS", run: noDisks},
-		{code: 0x020001f5, name: "RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS_EX", run: noDisks},
 		{code: 0x020001ed, name: "RESOURCE_TYPE_STORAGE_GET_DRIVELETTERS", run: ofStorage(dwordOutput(func(*controlOp) (uint32, error) { return freeLetters, nil }))},
 		{code: 0x02000201, name: "RESOURCE_TYPE_STORAGE_REMAP_DRIVELETTER", run: refuse(win32.ErrInvalidFunction), all: true}, // disks have no drive letters
 		{code: 0x0240020e, name: "RESOURCE_TYPE_STORAGE_RELEASE_OWNERSHIP", run: ofStorage(none)},                             // clusd does not lock disks
 		{code: 0x02000229, name: "RESOURCE_TYPE_STORAGE_IS_CSV_FILE", run: refuse(win32.ErrClusterNotSharedVolume)},
 		{code: 0x01000229, name: "RESOURCE_TYPE_STORAGE_IS_CSV_FILE", run: refuse(win32.ErrClusterNotSharedVolume)},
 		{code: 0x02000235, name: "RESOURCE_TYPE_NETNAME_VALIDATE_NETNAME", run: validateNetworkName},
-		{code: 0x02000205, name: "RESOURCE_TYPE_STORAGE_GET_DISKID", run: refuse(win32.ErrInvalidFunction)},     // no disks are offered,
-		{code: 0x02000209, name: "RESOURCE_TYPE_STORAGE_IS_CLUSTERABLE", run: refuse(win32.ErrInvalidFunction)}, // so there are no disk IDs
 		validated(validatedType).at(0x02000231, "RESOURCE_TYPE_VALIDATE_PATH"),
 		validated(genericAppType).at(0x02000239, "RESOURCE_TYPE_GEN_APP_VALIDATE_DIRECTORY"),
 	}
@@ -201,11 +197,6 @@ func resourceFormats(of func(*controlOp) *property.Schema) func(*controlOp) ([]b
 func commonOfResources(x *controlOp) *property.Schema { return x.schemas.Common("resource") }
 
 func privateOfResources(x *controlOp) *property.Schema { return x.privateOf(x.id) }
-
-// noDisks implements RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS. clusd offers no disks.
-func noDisks(x *controlOp) ([]byte, error) {
-	return ofStorage(func(*controlOp) ([]byte, error) { return proplist.AppendValues(nil, nil), nil })(x)
-}
 
 // freeLetters is the output of RESOURCE_TYPE_STORAGE_GET_DRIVELETTERS when all letters are free.
 // The lowest bit is A.

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"math"
 
+	"golang.org/x/sync/singleflight"
+
 	"clusd/resmon/types"
 )
 
@@ -20,7 +22,7 @@ func Kinds() []types.Kind {
 		return ""
 	}
 	kinds := []types.Kind{
-		{Code: diskType{}, Info: types.Info{Name: "Physical Disk", Check: checkDisk, Properties: []types.Property{
+		{Code: scanningDiskType{probes: new(singleflight.Group)}, Info: types.Info{Name: "Physical Disk", Check: checkDisk, Properties: []types.Property{
 			types.Must("Device"), types.Text("MountPoint"), types.Text("FileSystem"), types.Text("MountOptions"),
 			number("DiskRunChkDsk", 0, 6), types.YesNo("PersistentReservations"), types.Number("DiskSignature", 0),
 			number("DiskIdType", 5000, 5000), types.Text("DiskIdGuid"), number("MaintenanceMode", 0, 3),

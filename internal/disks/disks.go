@@ -1,0 +1,179 @@
+// Package disks describes the disks of a cluster, and decides which of them may become resources.
+// The nodes inspect their own devices; this package compares their reports. It does no I/O, and
+// clients import it too.
+package disks
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Control codes that only clusd has. Their input and output are JSON.
+const (
+	// ControlScan makes the type Physical Disk inspect one node's disks. It takes a ScanRequest
+	// and returns a list of Seen. Only nodes send it.
+	ControlScan = 0x02000501
+	// ControlList is a code of the cluster that returns a list of Disk.
+	ControlList = 0x07200505
+	// ControlAdd is a code of the cluster that takes an AddRequest and returns an AddResult.
+	ControlAdd = 0x0760050a
+)
+
+// ScanRequest is the input of ControlScan.
+type ScanRequest struct {
+	// Named maps the device names that occur in properties, such as UUID=..., to a resource's name.
+	Named map[string]string `json:"named"`
+}
+
+// Seen is a disk as one node sees it.
+type Seen struct {
+	Link    string `json:"link"` // its preferred name in /dev/disk/by-id
+	Size    uint64 `json:"size"` // in bytes
+	Problem string `json:"problem,omitempty"`
+
+	// The rest is set if the node has read the disk and found exactly one file system.
+	Device string `json:"device,omitempty"` // the link to the disk or partition that holds it
+	UUID   string `json:"uuid,omitempty"`
+	Info   []byte `json:"info,omitempty"` // as STORAGE_GET_DISK_INFO_EX would return it
+}
+
+// Report is one node's list of disks.
+type Report struct {
+	Node    string
+	Disks   []Seen
+	Problem string // why there is no list
+}
+
+// Disk is a disk that is a resource, or that could become one.
+type Disk struct {
+	ID          ID       `json:"id"`
+	Serial      string   `json:"serial,omitempty"`
+	SCSIAddress []byte   `json:"scsi_address,omitempty"` // port, bus, target and unit, or nil
+	Number      uint32   `json:"number"`                 // differs between nodes
+	Size        uint64   `json:"size"`                   // in bytes
+	Volumes     []Volume `json:"volumes,omitempty"`
+
+	Link     string   `json:"link,omitempty"`     // its name in /dev/disk/by-id; not set for a resource
+	Device   string   `json:"device,omitempty"`   // the value of the property Device
+	Nodes    []string `json:"nodes,omitempty"`    // the nodes that see it; not set for a resource
+	Problem  string   `json:"problem,omitempty"`  // why it is not available; "" if it is
+	Resource string   `json:"resource,omitempty"` // the name of its resource, if it is one
+
+	Info []byte `json:"-"` // see Seen.Info
+}
+
+// Volume is a file system on a disk.
+type Volume struct {
+	Path          string `json:"path"` // where it is mounted, or would be
+	Label         string `json:"label,omitempty"`
+	FileSystem    string `json:"file_system"`
+	GUID          string `json:"guid"` // the file system's UUID
+	Flags         uint32 `json:"flags"`
+	SerialNumber  uint32 `json:"serial_number"`
+	MaxNameLength uint32 `json:"max_name_length"`
+	Partition     uint32 `json:"partition"` // 1 if the disk has no partition table
+	Size          uint64 `json:"size"`      // in bytes
+	Free          uint64 `json:"free"`      // in bytes; 0 unless it is mounted
+}
+
+// AddRequest asks for a Physical Disk resource for an available disk.
+type AddRequest struct {
+	Disk       string `json:"disk"`                  // see Disk.Is
+	Name       string `json:"name,omitempty"`        // default "Cluster Disk N"
+	Group      string `json:"group,omitempty"`       // default Available Storage
+	MountPoint string `json:"mount_point,omitempty"` // default Volume.Path
+}
+
+// AddResult is the output of ControlAdd.
+type AddResult struct {
+	Resource string `json:"resource,omitempty"`
+	Refusal  string `json:"refusal,omitempty"` // why nothing was added
+	Status   uint32 `json:"status,omitempty"`  // the Win32 code of the refusal
+}
+
+// MountPoint returns the default mount point for the file system with the given UUID.
+func MountPoint(uuid string) string { return "/srv/clusd/" + uuid }
+
+// Is reports whether name is the disk's ID, its link or its device.
+func (d *Disk) Is(name string) bool {
+	return name != "" && (name == d.Link || name == d.Device || d.ID != ID{} && strings.EqualFold(name, d.ID.String()))
+}
+
+// Compare merges the reports of all nodes into one list, sorted by link. A disk is available only
+// if every node sees the same name, size and file system, and none of them reports a problem. The
+// name alone proves nothing: hypervisors give the local disks of different guests the same names.
+func Compare(reports []Report) []Disk {
+	byLink := map[string][]*Seen{} // in the order of reports; nil where a node lacks the disk
+	for i, r := range reports {
+		for k := range r.Disks {
+			s := &r.Disks[k]
+			if byLink[s.Link] == nil {
+				byLink[s.Link] = make([]*Seen, len(reports))
+			}
+			byLink[s.Link][i] = s
+		}
+	}
+	list := make([]Disk, 0, len(byLink))
+	for _, views := range byLink {
+		list = append(list, merge(reports, views))
+	}
+	slices.SortFunc(list, func(a, b Disk) int { return cmp.Compare(a.Link, b.Link) })
+	refuseTwins(list)
+	return list
+}
+
+// merge combines the nodes' views of one disk. At least one view is not nil.
+func merge(reports []Report, views []*Seen) Disk {
+	var best *Seen
+	var nodes []string
+	for i, s := range views {
+		if s == nil {
+			continue
+		}
+		nodes = append(nodes, reports[i].Node)
+		if best == nil || best.Info == nil && s.Info != nil {
+			best = s
+		}
+	}
+	d, err := ParseInfo(best.Info)
+	d.Link, d.Device, d.Size, d.Nodes = best.Link, best.Device, best.Size, nodes
+	for i := 0; i < len(views) && d.Problem == ""; i++ {
+		switch node, s := reports[i].Node, views[i]; {
+		case reports[i].Problem != "":
+			d.Problem = node + " " + reports[i].Problem
+		case s == nil:
+			d.Problem = node + " does not see it"
+		case s.Problem != "":
+			d.Problem = fmt.Sprintf("on %s, %s", node, s.Problem)
+		case s.UUID != best.UUID || s.Size != best.Size || s.Device != best.Device:
+			d.Problem = "the nodes see different disks under this name"
+		}
+	}
+	if d.Problem == "" && (err != nil || len(d.Volumes) != 1) {
+		d.Problem = "its description is malformed"
+	}
+	return d
+}
+
+// refuseTwins marks disks that share an ID or a file system. They are copies, paths to one disk,
+// or members of one btrfs.
+func refuseTwins(list []Disk) {
+	first := map[string]*Disk{}
+	for i := range list {
+		d := &list[i]
+		if len(d.Volumes) == 0 {
+			continue
+		}
+		for _, key := range []string{"disk " + d.ID.String(), "volume " + d.Volumes[0].GUID} {
+			other := first[key]
+			if other == nil {
+				first[key] = d
+				continue
+			}
+			const same = "it has the same ID or file system as "
+			d.Problem, other.Problem = cmp.Or(d.Problem, same+other.Link), cmp.Or(other.Problem, same+d.Link)
+		}
+	}
+}

@@ -1,0 +1,321 @@
+package admin
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/internal/disks"
+	"clusd/opnums/property"
+	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
+)
+
+// errNotClusterable is the status for a disk that is not available. [MS-CMRP] 3.1.4.3.2.29 calls
+// it ERROR_WRONG_DISK and prints that error's number, 34, as if it were hexadecimal.
+const errNotClusterable = win32.Status(0x34)
+
+// AddDisk creates an offline Physical Disk resource for an available disk, and returns the resource
+// and its name.
+func (s *Session) AddDisk(req disks.AddRequest) (resource Object, name string, err error) {
+	if err = s.requireAll(); err != nil {
+		return Object{}, "", err
+	}
+	if req.Name != "" && !validName(req.Name) {
+		return Object{}, "", win32.ErrInvalidName
+	}
+	d, err := s.availableDisk(req.Disk)
+	if err != nil {
+		return Object{}, "", err
+	}
+	values := diskValues(d, req.MountPoint)
+	if err = s.engine.Validate(TypePhysicalDisk, values); err != nil {
+		return Object{}, "", fmt.Errorf("%w: %w", err, win32.ErrInvalidParameter)
+	}
+	var group Object
+	if err = s.View(func(tx *registry.Tx) (failed error) {
+		group, failed = s.groupForDisk(tx, req.Group)
+		return failed
+	}); err != nil {
+		return Object{}, "", err
+	}
+	id := schema.NewID()
+	resource, err = s.create(func(tx *registry.Tx) (o Object, failed error) {
+		if name, failed = s.nameForDisk(tx, req.Name, id); failed != nil {
+			return o, failed
+		}
+		return s.createDisk(tx, group, id, name, values)
+	})
+	return resource, name, err
+}
+
+// availableDisk finds a disk by a name that disks.Disk.Is accepts.
+func (s *Session) availableDisk(name string) (disks.Disk, error) {
+	list, err := s.surveyDisks()
+	i := slices.IndexFunc(list, func(d disks.Disk) bool { return d.Is(name) })
+	switch {
+	case err != nil:
+		return disks.Disk{}, err
+	case i < 0:
+		return disks.Disk{}, fmt.Errorf("no shared disk has the name or ID %q: %w", name, win32.ErrFileNotFound)
+	case list[i].Problem != "":
+		return disks.Disk{}, fmt.Errorf("%s is not available: %s: %w", list[i].Link, list[i].Problem, errNotClusterable)
+	}
+	return list[i], nil
+}
+
+// Values of the property DiskIdType.
+const (
+	diskIDSignature = 0
+	diskIDGUID      = 1
+)
+
+// diskValues returns the private properties of a resource for an available disk. Device comes
+// first.
+func diskValues(d disks.Disk, mountPoint string) []registry.Value {
+	text := func(name, s string) registry.Value {
+		return registry.Value{Name: name, Type: registry.TypeSZ, Data: registry.EncodeSZ(s)}
+	}
+	number := func(name string, n uint32) registry.Value {
+		return registry.Value{Name: name, Type: registry.TypeDWord, Data: registry.EncodeDWord(n)}
+	}
+	values := []registry.Value{text("Device", d.Device), text("MountPoint", cmp.Or(mountPoint, d.Volumes[0].Path))}
+	if d.ID.GUID != "" {
+		return append(values, number("DiskIdType", diskIDGUID), text("DiskIdGuid", d.ID.GUID))
+	}
+	return append(values, number("DiskIdType", diskIDSignature), number("DiskSignature", d.ID.Signature))
+}
+
+// groupForDisk finds a group by its name. The default is Available Storage, whatever its name is.
+func (s *Session) groupForDisk(tx *registry.Tx, name string) (Object, error) {
+	cat, err := s.catalog(tx, schema.ClassGroup)
+	if err != nil {
+		return Object{}, err
+	}
+	if g, ok := cat.find(name); ok && name != "" {
+		o := Object{LevelAll, schema.ClassGroup, g.key, g.id}
+		return o, s.checkGroupForNew(tx, o)
+	}
+	for g := range cat.entries() {
+		kind, err := tx.DWord(g.key, schema.ValGroupType, schema.GroupTypeUnknown)
+		if err != nil || name == "" && kind == schema.GroupTypeStorage {
+			return Object{LevelAll, schema.ClassGroup, g.key, g.id}, err
+		}
+	}
+	return Object{}, fmt.Errorf("group %q: %w", name, win32.ErrGroupNotFound)
+}
+
+// nameForDisk checks that the wanted name is free. Without one it returns the first free name of
+// the form "Cluster Disk N".
+func (s *Session) nameForDisk(tx *registry.Tx, wanted, id string) (string, error) {
+	cat, err := s.catalog(tx, schema.ClassResource)
+	if err != nil {
+		return "", err
+	}
+	if wanted != "" && cat.taken(wanted, id) {
+		return "", fmt.Errorf("resource %q: %w", wanted, win32.ErrObjectAlreadyExists)
+	}
+	for n := 1; wanted == "" || cat.taken(wanted, id); n++ {
+		wanted = "Cluster Disk " + strconv.Itoa(n)
+	}
+	return wanted, nil
+}
+
+func (s *Session) createDisk(tx *registry.Tx, group Object, id, name string, values []registry.Value) (Object, error) {
+	g, err := s.groupForNew(tx, group)
+	if err != nil {
+		return Object{}, err
+	}
+	kind, err := s.lookup(tx, schema.ClassResourceType, TypePhysicalDisk)
+	if err != nil {
+		return Object{}, err
+	}
+	if err = s.checkDeviceUnused(tx, registry.DecodeSZ(values[0].Data)); err != nil {
+		return Object{}, err
+	}
+	o, err := initResource(tx, g.key, id, name, kind.id, 0)
+	if err != nil {
+		return o, err
+	}
+	var list []property.Assignment
+	for _, v := range values {
+		list = append(list, property.Assignment{Name: v.Name, Type: v.Type, Data: v.Data})
+	}
+	return o, (&property.Object{Tx: tx, Key: o.Key}).Write(property.Private, list)
+}
+
+// completeDisk lets Windows' clients assign a disk to a new Physical Disk. They set only the disk's
+// ID, so it adds Device and MountPoint to their property list. An ID that no node knows is stored
+// as it is, because an import of a Windows cluster has such IDs.
+func (x *controlOp) completeDisk(row *controlRow) error {
+	if x.code != 1<<24|controlSetPrivate || x.class != schema.ClassResource {
+		return nil
+	}
+	list, _ := proplist.Parse(x.in) // the row reports a malformed list
+	id := wantedDisk(list)
+	if id == (disks.ID{}) {
+		return nil
+	}
+	if blank, err := x.isBlankDisk(); err != nil || !blank {
+		return err
+	}
+	d, err := x.availableDisk(id.String())
+	if errors.Is(err, win32.ErrFileNotFound) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	for _, v := range diskValues(d, "")[:2] {
+		if len(registry.DecodeSZ(givenValue(list, v.Name))) == 0 {
+			list = slices.DeleteFunc(list, func(p proplist.Property) bool { return registry.SameName(p.Name, v.Name) })
+			list = append(list, proplist.One(v.Name, proplist.SyntaxSZ, v.Data))
+		}
+	}
+	x.in = proplist.Append(nil, list)
+	set := row.run
+	row.run = func(x *controlOp) ([]byte, error) {
+		if err := x.checkDeviceUnused(x.tx, d.Device); err != nil {
+			return nil, err
+		}
+		return set(x)
+	}
+	return nil
+}
+
+// isBlankDisk reports whether the target is a Physical Disk without a device.
+func (x *controlOp) isBlankDisk() (blank bool, err error) {
+	err = x.View(func(tx *registry.Tx) error {
+		r, failed := x.Session.entry(tx, x.target)
+		if failed != nil || !registry.SameName(r.kind, TypePhysicalDisk) {
+			return failed
+		}
+		device, failed := deviceOf(tx, r)
+		blank = device == ""
+		return failed
+	})
+	return blank, err
+}
+
+// wantedDisk returns the ID in a property list that names a disk by nothing else, or the zero ID.
+func wantedDisk(list []proplist.Property) disks.ID {
+	if registry.DecodeSZ(givenValue(list, "Device")) != "" {
+		return disks.ID{}
+	}
+	if guid := registry.DecodeSZ(givenValue(list, "DiskIdGuid")); strings.Trim(guid, "{0-}") != "" {
+		return disks.GUIDID(guid)
+	}
+	for _, name := range []string{"DiskSignature", "Signature"} {
+		if b := givenValue(list, name); len(b) == 4 && property.Number(b) != 0 {
+			return disks.ID{Signature: uint32(property.Number(b))}
+		}
+	}
+	return disks.ID{}
+}
+
+func givenValue(list []proplist.Property, name string) []byte {
+	for _, p := range list {
+		if registry.SameName(p.Name, name) {
+			return p.Values[0].Data
+		}
+	}
+	return nil
+}
+
+// diskControls returns the codes that list and add disks.
+func diskControls(class schema.Class) []controlRow {
+	ofDisks := func(code uint32, name string, then func(*controlOp) ([]byte, error)) controlRow {
+		return controlRow{code: code, name: name, run: ofStorage(none), then: then}
+	}
+	switch class { //nolint:exhaustive // the other classes have no such codes
+	case 0:
+		return []controlRow{{code: disks.ControlList, run: none, then: listDisks}, {code: disks.ControlAdd, run: none, then: addDisk}}
+	case schema.ClassResourceType:
+		return []controlRow{
+			ofDisks(0x02000195, "RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS", availableDisks(false)),
+			ofDisks(0x020001f5, "RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS_EX", availableDisks(true)),
+			ofDisks(0x02000205, "RESOURCE_TYPE_STORAGE_GET_DISKID", diskID),
+			ofDisks(0x02000209, "RESOURCE_TYPE_STORAGE_IS_CLUSTERABLE", isClusterable),
+		}
+	}
+	return nil
+}
+
+// availableDisks implements RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS and its _EX form.
+func availableDisks(extended bool) func(*controlOp) ([]byte, error) {
+	return func(x *controlOp) ([]byte, error) {
+		if !registry.SameName(x.id, TypePhysicalDisk) {
+			return disks.EncodeList(nil, extended)
+		}
+		list, err := x.AvailableDisks()
+		if err != nil {
+			return nil, err
+		}
+		return disks.EncodeList(list, extended)
+	}
+}
+
+// diskID implements RESOURCE_TYPE_STORAGE_GET_DISKID. The input is a path on the disk of a
+// resource, or the name of a disk in /dev/disk/by-id.
+func diskID(x *controlOp) ([]byte, error) {
+	path, err := x.text()
+	if err != nil {
+		return nil, err
+	}
+	find := x.ClusterDisks
+	if strings.HasPrefix(path, "/dev/") {
+		find = x.surveyDisks
+	}
+	list, err := find()
+	if err != nil {
+		return nil, err
+	}
+	if id := disks.Holding(list, path); id != (disks.ID{}) {
+		return id.Encode(), nil
+	}
+	return nil, win32.ErrPathNotFound
+}
+
+// isClusterable implements RESOURCE_TYPE_STORAGE_IS_CLUSTERABLE.
+func isClusterable(x *controlOp) ([]byte, error) {
+	id, err := disks.ParseID(x.in)
+	if err != nil {
+		return nil, win32.ErrInvalidParameter
+	}
+	if _, err = x.availableDisk(id.String()); errors.Is(err, win32.ErrFileNotFound) {
+		err = errNotClusterable
+	}
+	return nil, err
+}
+
+// listDisks implements disks.ControlList.
+func listDisks(x *controlOp) ([]byte, error) {
+	list, err := x.surveyDisks()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(list)
+}
+
+// addDisk implements disks.ControlAdd. A refusal is part of the output, because a status could not
+// name the cause.
+func addDisk(x *controlOp) ([]byte, error) {
+	var req disks.AddRequest
+	if !x.decodeJSON(&req) {
+		return nil, win32.ErrInvalidParameter
+	}
+	_, name, err := x.AddDisk(req)
+	var status win32.Status
+	switch {
+	case err == nil:
+		return json.Marshal(disks.AddResult{Resource: name})
+	case errors.As(err, &status) && err.Error() != status.Error():
+		return json.Marshal(disks.AddResult{Refusal: strings.TrimSuffix(err.Error(), ": "+status.Error()), Status: uint32(status)})
+	}
+	return nil, err
+}
