@@ -55,7 +55,11 @@ func CodeError(c pb.Code) error {
 
 // CommandVersion is the newest command version that this binary knows. A command is proposed only
 // when all nodes know its version.
-const CommandVersion = MaintenanceVersion
+const CommandVersion = AffinityVersion
+
+// AffinityVersion is the first version whose nodes keep affinity rules and fault domains, and obey
+// them. The other features of the same release share the number. See AllKnow.
+const AffinityVersion = 8
 
 // MaintenanceVersion is the first version whose nodes obey maintenance mode, keep the output of
 // resources and read local accounts from the database. See AllKnow.
