@@ -2,14 +2,12 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -17,6 +15,7 @@ import (
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/clusterlog"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )
@@ -142,67 +141,19 @@ type logLine struct {
 	text string
 }
 
-// components maps clusd's subsystems to the component names in Windows' cluster.log.
-var components = map[string]string{"clusdb": "DM", "detect": "NM", "failover": "RCM", "resmon": "RHS", "msrpc": "RPC", "opnums": "API"}
-
-// levels maps log levels to Windows' names, padded to equal width.
-var levels = map[string]string{"trace": "DBG  ", "debug": "DBG  ", "info": "INFO ", "warn": "WARN ", "error": "ERR  ", "fatal": "ERR  ", "panic": "ERR  "}
-
 // linesOf formats a node's log in the form of cluster.log.
-func linesOf(l *client.NodeLog, named bool) []logLine {
-	var list []logLine
+func linesOf(l *client.NodeLog, named bool) (list []logLine) {
+	prefix := ""
+	if named {
+		prefix = l.Node + ": "
+	}
 	for _, fields := range l.Log {
-		word := func(name string) (s string) {
-			_ = json.Unmarshal(fields[name], &s) // "" if the field is missing
-			return s
+		entry := clusterlog.Entry(fields)
+		if at, ok := entry.Time(); ok {
+			list = append(list, logLine{at, entry.Line(l.Process, time.UTC, prefix)})
 		}
-		at, err := time.Parse(time.RFC3339Nano, word("time"))
-		if err != nil {
-			continue
-		}
-		at = at.UTC()
-		component, ok := components[word("sub")]
-		if !ok {
-			component = "CS"
-		}
-		level, ok := levels[word("level")]
-		if !ok {
-			level = "INFO "
-		}
-		text := word("message")
-		if named {
-			text = l.Node + ": " + text
-		}
-		for _, name := range fieldOrder(fields) {
-			if !slices.Contains([]string{"time", "sub", "level", "message", "node"}, name) {
-				text += " " + name + "=" + compact(fields[name])
-			}
-		}
-		list = append(list, logLine{at, fmt.Sprintf("%08x.%08x::%s %s [%s] %s", l.Process, l.Process, at.Format("2006/01/02-15:04:05.000"), level, component, printable.String(text))})
 	}
 	return list
-}
-
-// leadingFields come first in a line, so that the object and the change precede the explanation.
-var leadingFields = []string{"resource", "group", "member", "what", "state", "was", "owner", "from", "to", "kind", "cause", "rule"}
-
-// fieldOrder returns the names of the fields: the leading ones, then the others in alphabetical
-// order.
-func fieldOrder(fields map[string]json.RawMessage) []string {
-	first := slices.DeleteFunc(slices.Clone(leadingFields), func(name string) bool { return fields[name] == nil })
-	return append(first, slices.DeleteFunc(sortedKeys(fields), func(name string) bool { return slices.Contains(first, name) })...)
-}
-
-// compact formats a field's value. A single word is not quoted.
-func compact(raw json.RawMessage) string {
-	var s string
-	if json.Unmarshal(raw, &s) != nil {
-		return string(raw)
-	}
-	if strings.ContainsAny(s, " \"=\n") || s == "" {
-		return strconv.Quote(s)
-	}
-	return s
 }
 
 func writeLogs(out io.Writer, dir string, logs []*client.NodeLog) error {
