@@ -3,6 +3,7 @@ package dcom
 import (
 	"math"
 
+	"clusd/internal/refusal"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 )
@@ -30,7 +31,7 @@ func (c *Call) activate(clsid GUID, iids []GUID, factory bool) ([]reference, err
 	}
 	class, ok := c.server.classes[clsid]
 	if !ok {
-		c.server.refused(c.Call, "class", clsid.String())
+		c.refused(refusal.Class, clsid)
 		return nil, NoClass
 	}
 	object, err := class.New(c) // also for a factory, because New checks access
@@ -104,7 +105,9 @@ type PointerOut struct {
 	Result  HRESULT
 }
 
-func (out *PointerOut) set(p *InterfacePointer, err error) { out.Pointer, out.Result = p, ResultOf(err) }
+func (out *PointerOut) set(p *InterfacePointer, err error) {
+	out.Pointer, out.Result = p, ResultOf(err)
+}
 
 func remoteGetClassObject(c *Call, _ *Server, in *getClassObjectIn, out *PointerOut) error {
 	out.set(c.activateByProperties(in.Properties, true))

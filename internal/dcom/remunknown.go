@@ -1,6 +1,7 @@
 package dcom
 
 import (
+	"clusd/internal/refusal"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 )
@@ -67,7 +68,7 @@ func failAll(n int, result HRESULT) []reference {
 func (c *Call) countRefused(iids []GUID, refs []reference) (n int) {
 	for i, r := range refs {
 		if r.Result == NoInterface {
-			c.server.refused(c.Call, "interface", iids[i].String())
+			c.refused(refusal.Interface, iids[i])
 			n++
 		}
 	}

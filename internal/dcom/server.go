@@ -2,7 +2,7 @@
 // its pings, and one object exporter. It has no knowledge of the cluster.
 //
 // A caller describes its classes and interfaces in a Config. It serves Server.Resolver on port 135
-// and Server.Exporter on the port that Config.Endpoint names. The server never calls a client back.
+// and Server.Exporter on that port or another. The server never calls a client back.
 //
 // Objects outlive connections. Each belongs to the account for which it was created, counts against
 // that account's limits, and expires when it is neither called nor pinged for six minutes.
@@ -11,10 +11,10 @@ package dcom
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"net"
 	"strconv"
 
+	"clusd/internal/refusal"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"
@@ -29,14 +29,13 @@ type Config struct {
 	// Endpoint describes the exporter to a client that has reached the address local.
 	Endpoint func(local net.Addr) Endpoint
 
-	// Refused is called for each class, interface or method that a client asks for and that is not
-	// served. kind is "class", "interface" or "opnum". It may be nil.
-	Refused func(c *msrpc.Call, kind, name string)
+	// Refusals counts the classes and interfaces that clients ask for in vain. It may be nil.
+	Refusals *refusal.Log
 }
 
 // Endpoint tells a client how to reach the exporter.
 type Endpoint struct {
-	Port      uint16
+	Port      uint16   // 0: the port that the client has reached
 	Names     []string // names of the address that the client has reached
 	Services  []uint8  // authentication types, the preferred one first
 	Principal string   // Kerberos service principal name, or ""
@@ -156,14 +155,16 @@ func (s *Server) objectOf(c *msrpc.Call) (any, HRESULT) {
 	return s.objects.use(c.Identity.Account(), c.Object, c.Interface.ID)
 }
 
+// maxOps is above the highest opnum of any interface that is served.
+const maxOps = 64
+
 // serve creates the RPC interface for a COM interface. target finds the object of a call.
 func (s *Server) serve(i *Interface, target func(*msrpc.Call) (any, HRESULT)) *msrpc.Interface {
 	return &msrpc.Interface{
-		Name: i.Name, ID: i.IID, MinLevel: cmp.Or(i.MinLevel, auth.LevelPrivacy), NumOps: math.MaxUint16, DCOM: true,
+		Name: i.Name, ID: i.IID, MinLevel: cmp.Or(i.MinLevel, auth.LevelPrivacy), NumOps: maxOps, DCOM: true,
 		Handler: blocking(func(rpc *msrpc.Call) error {
 			method := i.Methods[rpc.Opnum]
 			if method == nil {
-				s.refused(rpc, "opnum", i.Name+" "+strconv.Itoa(int(rpc.Opnum)))
 				return msrpc.FaultOpRange
 			}
 			c, err := s.begin(rpc)
@@ -201,10 +202,8 @@ type blocking func(*msrpc.Call) error
 func (f blocking) Serve(c *msrpc.Call) error { return f(c) }
 func (blocking) Blocks(uint16) bool          { return true }
 
-func (s *Server) refused(c *msrpc.Call, kind, name string) {
-	if s.cfg.Refused != nil {
-		s.cfg.Refused(c, kind, name)
-	}
+func (c *Call) refused(kind refusal.Kind, id GUID) {
+	c.server.cfg.Refusals.Add(kind, id.String(), refusal.Host(c.Remote))
 }
 
 // resolverBindings returns the addresses of port 135, and exporterBindings those of the exporter.
@@ -221,6 +220,7 @@ func (s *Server) bindings(c *msrpc.Call, withPort bool) *bindings {
 	var addresses []string
 	if tcp, ok := c.Local.(*net.TCPAddr); ok {
 		addresses = append(addresses, tcp.IP.String())
+		e.Port = cmp.Or(e.Port, tcp.AddrPort().Port())
 	}
 	addresses = append(addresses, e.Names...)
 	if withPort {
