@@ -21,6 +21,7 @@ type Options struct {
 	Nodes         int
 	Interconnects int
 	Form          []string          // extra arguments for clusd form
+	Stay          bool              // run the nodes with --stay, as the systemd unit does
 	Config        string            // extra lines for the configuration files
 	OwnMounts     bool              // give each node its own mount namespace
 	Furnish       string            // with OwnMounts: shell commands to run before clusd
@@ -56,7 +57,7 @@ func Start(tb testing.TB, o Options) *Cluster {
 	size := cmp.Or(o.Nodes, 3)
 	c := &Cluster{Nodes: newNodes(tb, size), Network: NewNetwork(tb, size, cmp.Or(o.Interconnects, 2))}
 	for i, n := range c.Nodes {
-		n.Host, n.ownMounts, n.prelude = c.Network.Hosts[i], o.OwnMounts, o.Furnish
+		n.Host, n.ownMounts, n.prelude, n.stay = c.Network.Hosts[i], o.OwnMounts, o.Furnish, o.Stay
 	}
 	tb.Cleanup(func() { c.end(tb) })
 	for i, n := range c.Nodes {

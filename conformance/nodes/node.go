@@ -30,6 +30,7 @@ type Node struct {
 	// Program is the path of the node's clusd binary. The default is Clusd().
 	Program string
 
+	stay      bool
 	ownMounts bool
 	prelude   string // see Options.Furnish
 	witness   bool
@@ -109,6 +110,9 @@ func (n *Node) Join(member *Node) error {
 func (n *Node) Start() error {
 	if n.witness {
 		return n.StartWith("witness")
+	}
+	if n.stay {
+		return n.StartWith("run", "--stay")
 	}
 	return n.StartWith("run")
 }

@@ -47,6 +47,12 @@ func mapping(service bool) sd.Mapping {
 
 // descriptor returns the cluster's security descriptor, translated to service or manager rights.
 func (s *Service) descriptor(ctx context.Context, service bool) *sd.Descriptor {
+	return translate(s.ClusterSecurity(ctx), service)
+}
+
+// ClusterSecurity returns the cluster's security descriptor, which the caller must not change. While
+// the node is stopped, it returns the last one that the node has seen.
+func (s *Service) ClusterSecurity(ctx context.Context) *sd.Descriptor {
 	s.mu.RLock()
 	db := s.db
 	s.mu.RUnlock()
@@ -57,7 +63,7 @@ func (s *Service) descriptor(ctx context.Context, service bool) *sd.Descriptor {
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return translate(s.clusterSecurity(), service)
+	return s.clusterSecurity()
 }
 
 // clusterSecurity returns the cluster's descriptor from the local replica, because clients call

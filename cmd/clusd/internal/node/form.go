@@ -59,6 +59,9 @@ func Form(c *config.Config, cluster, access, profile string, persona int) error 
 	if err = os.MkdirAll(c.Dir, 0o700); err != nil {
 		return exit.Errorf(exit.Access, "create the node's directory: %w", err)
 	}
+	if err = endLinger(c); err != nil {
+		return err
+	}
 	adapters, err := c.Network().Adapters()
 	if err != nil {
 		return err
@@ -131,6 +134,9 @@ func Join(ctx context.Context, c *config.Config, host string, j JoinOptions) (cl
 	}
 	if err = os.MkdirAll(c.Dir, 0o700); err != nil {
 		return clusdb.Joined{}, exit.Errorf(exit.Access, "create the node's directory: %w", err)
+	}
+	if err = endLinger(c); err != nil {
+		return clusdb.Joined{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

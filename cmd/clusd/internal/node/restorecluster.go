@@ -44,6 +44,9 @@ func CommitClusterRestore(ctx context.Context, c *config.Config, r *clusdb.Clust
 	if err := CreateUsers(c); err != nil {
 		return clusdb.Restored{}, err
 	}
+	if err := endLinger(c); err != nil {
+		return clusdb.Restored{}, err
+	}
 	done, err := r.Commit(ctx)
 	return done, restoreClusterError(c, err)
 }

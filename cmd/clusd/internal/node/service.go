@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/signal"
 	"syscall"
@@ -39,6 +40,8 @@ type Service struct {
 	mechanisms map[uint8]auth.Mechanism // shared by all servers
 	epm        *rpcServer               // nil: not open yet
 	service    *svcctl.Service
+	dcom       *dcomService        // nil without windows.management
+	successor  net.Conn            // stays open until the process exits; see endLinger
 	starts     chan svcctl.Options // receives a client's start request
 	options    svcctl.Options      // options of the current or next start
 }
@@ -68,11 +71,12 @@ func (s *Service) open(c *config.Config, logs *logging.Loggers) error {
 		Logger: logs.For("opnums"), Audit: logs.Audit,
 	})
 	interfaces := []*msrpc.Interface{msrpc.NewEndpointMapper(&s.endpoints), s.service.Interface}
-	if err = s.metrics.Instrument(interfaces); err != nil {
+	all := append(s.openDCOM(c, logs), interfaces...) // DCOM's are not in the endpoint map, as on Windows
+	if err = s.metrics.Instrument(all); err != nil {
 		return err
 	}
 	s.epm, err = startServer(c, c.EPMPort, "rpc.endpoint_mapper_port", msrpc.Config{
-		Interfaces: interfaces, Mechanisms: s.mechanisms, Logger: logs.For("msrpc"), Audit: logs.Audit, Refused: s.metrics.CountRefusal,
+		Interfaces: all, Mechanisms: s.mechanisms, Logger: logs.For("msrpc"), Audit: logs.Audit, Refused: s.metrics.CountRefusal,
 	})
 	if err == nil {
 		register(&s.endpoints, s.epm.port, interfaces)
@@ -81,6 +85,7 @@ func (s *Service) open(c *config.Config, logs *logging.Loggers) error {
 }
 
 func (s *Service) close() {
+	s.dcom.close()
 	if s.epm != nil {
 		s.epm.stop()
 		s.epm = nil
@@ -88,19 +93,27 @@ func (s *Service) close() {
 }
 
 // wait waits for a client to start the stopped node. It returns false if the process should exit.
-func (s *Service) wait(ctx context.Context, log zerolog.Logger) (bool, error) {
+func (s *Service) wait(ctx context.Context, c *config.Config, log zerolog.Logger) (bool, error) {
 	if !s.stay || s.epm == nil || ctx.Err() != nil {
 		return false, nil
 	}
 	log.Info().Msg("the node is stopped; start it from a client or restart this process")
 	s.service.Stopped()
-	select {
-	case <-ctx.Done():
-		return false, nil
-	case err := <-s.epm.failed:
-		return false, err
-	case s.options = <-s.starts:
-		return true, nil
+	for {
+		select {
+		case <-ctx.Done():
+			return false, nil
+		case err := <-s.epm.failed:
+			return false, err
+		case s.options = <-s.starts:
+			return true, nil
+		case answer := <-s.cleanupRequests():
+			err := s.cleanUp(c, log)
+			if answer <- err; err == nil {
+				s.linger(ctx, c, log)
+				return false, nil
+			}
+		}
 	}
 }
 
@@ -164,21 +177,18 @@ func (s *Service) Run(ctx context.Context, c *config.Config) error {
 			log.Warn().Str("aside", aside).Uint64("epoch", clusdb.EpochGeneration(old.Epoch)).
 				Msg("quorum was forced, or a backup restored, on another node: renamed the database of the old epoch; this node will receive the new one")
 		case errors.Is(err, clusdb.ErrEvicted):
-			aside, e := clusdb.SetAside(c.DatabaseDir(), "evicted")
-			if e == nil { // move the key too: the next cluster's key uses the same path
-				e = os.Rename(registry.SecretsFile(c.DatabaseDir()), registry.SecretsFile(aside))
+			if e := setAside(c, "evicted", log); e != nil {
+				return e
 			}
-			if e != nil {
-				return exit.Errorf(exit.Database, "this node is no longer part of its cluster: %w", e)
-			}
-			log.Warn().Str("aside", aside).Msg("this node is no longer part of its cluster; its database directory was renamed, and it can join a cluster again")
-			return notifyReady(nil) // otherwise systemd sees a failure and restarts the service
+			e := notifyReady(nil) // otherwise systemd sees a failure and restarts the service
+			s.linger(ctx, c, log)
+			return e
 		case errors.Is(err, clusdb.ErrSetBack):
 			return exit.Errorf(exit.Database, "%w: remove %s and join the cluster again with --replace", err, c.DatabaseDir())
 		case err != nil:
 			return err
 		default:
-			if again, err := s.wait(ctx, log); !again {
+			if again, err := s.wait(ctx, c, log); !again {
 				return err
 			}
 			if s.options.ForceQuorum {

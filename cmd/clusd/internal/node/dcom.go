@@ -1,0 +1,138 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"net"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"clusd/clusdb"
+	"clusd/clusdb/sd"
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/logging"
+	"clusd/cmd/clusd/internal/status"
+	"clusd/failover/engine"
+	"clusd/internal/csvp"
+	"clusd/internal/dcom"
+	"clusd/internal/refusal"
+	"clusd/msrpc"
+	"clusd/msrpc/auth"
+	"clusd/opnums/admin"
+	"clusd/opnums/svcctl"
+)
+
+// dcomService serves DCOM on the endpoint mapper's port. Objects are called on that port too, and
+// not on the RPC port, because a stopped or evicted node must still answer the cleanup call.
+type dcomService struct {
+	c       *config.Config
+	service *svcctl.Service // knows the cluster's security descriptor, also after the node has stopped
+	server  *dcom.Server
+	csvp    *csvp.Server
+	cleanup *cleanup
+	stay    bool // the process outlives the node, which a cleanup needs
+
+	running atomic.Pointer[runningNode] // nil while the node is stopped
+	recent  atomic.Pointer[logging.Recent]
+}
+
+// runningNode holds the parts of a node from the start of its RPC server until it stops.
+type runningNode struct {
+	db     *clusdb.DB
+	engine *engine.Engine
+	stop   func() // begins an orderly stop
+}
+
+// openDCOM creates the DCOM service if windows.management is set. It returns the interfaces for the
+// endpoint mapper's port.
+func (s *Service) openDCOM(c *config.Config, logs *logging.Loggers) []*msrpc.Interface {
+	if !c.Management {
+		return nil
+	}
+	d := &dcomService{c: c, service: s.service, cleanup: newCleanup(), stay: s.stay}
+	d.recent.Store(logs.Recent)
+	d.csvp = csvp.New(csvp.Config{
+		Node: d, NodeName: c.NodeName, Dir: filepath.Join(c.Dir, "reports"), Share: "ClusterLogs",
+		Logger: logs.For("opnums"), Audit: logs.Audit, Refusals: s.refusals,
+	})
+	services := slices.DeleteFunc([]uint8{auth.TypeSPNEGO, auth.TypeKerberos, auth.TypeNTLM}, func(t uint8) bool { return s.mechanisms[t] == nil })
+	d.server = dcom.New(dcom.Config{
+		Classes: d.csvp.Classes(), Interfaces: d.csvp.Interfaces(), Refusals: s.refusals,
+		Endpoint: func(local net.Addr) dcom.Endpoint {
+			return dcom.Endpoint{Names: d.namesOf(local), Services: services, Principal: "host/" + c.NodeName}
+		},
+	})
+	s.dcom = d
+	return append(d.server.Resolver(), d.server.Exporter()...)
+}
+
+// namesOf returns the node's name for its own address, and the cluster's name for any other.
+func (d *dcomService) namesOf(local net.Addr) []string {
+	if refusal.Host(local) == d.c.NodeAddress {
+		return []string{d.c.NodeName}
+	}
+	if r := d.running.Load(); r != nil {
+		if s, err := r.db.Status(); err == nil && s.Cluster != "" {
+			return []string{s.Cluster}
+		}
+	}
+	return nil
+}
+
+// attach makes the service use a running node until detach is called. d may be nil.
+func (d *dcomService) attach(r *runningNode, logs *logging.Loggers) (detach func()) {
+	if d == nil {
+		return func() {}
+	}
+	d.recent.Store(logs.Recent)
+	d.running.Store(r)
+	return func() {
+		d.running.Store(nil)
+		d.cleanup.noteStop(r, d.c)
+	}
+}
+
+// close ends waiting cleanups and releases all objects. d may be nil.
+func (d *dcomService) close() {
+	if d != nil {
+		d.csvp.Close()
+		d.server.Close()
+	}
+}
+
+// Access implements csvp.Node.
+func (d *dcomService) Access(ctx context.Context, id *auth.Identity) admin.Level {
+	token, err := sd.NewToken(id.SID, id.Groups...)
+	if err != nil {
+		return admin.LevelNone
+	}
+	return admin.LevelOf(d.service.ClusterSecurity(ctx), token)
+}
+
+// Log implements csvp.Node.
+func (d *dcomService) Log(since time.Time) []json.RawMessage { return d.recent.Load().Since(since) }
+
+// State implements csvp.Node with the output of clusd status.
+func (d *dcomService) State() string {
+	r := d.running.Load()
+	if r == nil {
+		return "The node is not running."
+	}
+	var text strings.Builder
+	s, err := status.Collect(r.db, r.engine)
+	if err == nil {
+		err = status.Print(&text, d.c.NodeName, s)
+	}
+	if err != nil {
+		return "The state cannot be read: " + err.Error()
+	}
+	return text.String()
+}
+
+// CleanUp implements csvp.Node.
+func (d *dcomService) CleanUp(ctx context.Context, mayStop bool) error {
+	return d.cleanup.await(ctx, d.running.Load, mayStop && d.stay)
+}
