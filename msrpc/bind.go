@@ -287,6 +287,7 @@ func (c *conn) consider(o order, p *proposal, all []proposal) (result, bool) {
 		return result{}, false
 	}
 	if iface == nil {
+		c.s.observer.UnknownInterface(c.remote, p.abstract)
 		return result{result: resultReject, reason: reasonAbstract}, true
 	}
 	pick, ok := ndr.NDR64, p.ndr64 && !iface.DCOM
@@ -441,6 +442,7 @@ func (c *conn) step(sec *secContext, token []byte) ([]byte, *refusal) {
 	c.establish(sec, ctx)
 	c.s.audit.Info().Str("user", id.User).Str("domain", id.Domain).Str("sid", id.SID).Stringer("remote", c.remote).
 		Uint8("auth_type", sec.typ).Uint8("auth_level", uint8(sec.level)).Msg("logged on")
+	c.s.observer.LoggedOn(c.remote, id)
 	c.authed.Store(true)
 	return reply, nil
 }

@@ -38,7 +38,7 @@ func (cl *call) screen() Fault {
 	case cl.Level < i.MinLevel, cl.sec != nil && cl.Identity.Anonymous && !i.AllowAnonymous:
 		return FaultAccessDenied
 	case cl.Opnum >= i.NumOps:
-		return FaultOpRange
+		return cl.conn.s.observe(&cl.Call, FaultOpRange)
 	}
 	return 0
 }
@@ -200,7 +200,7 @@ func (cl *call) serve() (fault error) {
 	}
 	var f Fault
 	if errors.As(err, &f) && f != 0 {
-		return f
+		return cl.conn.s.observe(&cl.Call, f)
 	}
 	if cl.Inline && errors.Is(err, ErrBlocks) {
 		return err

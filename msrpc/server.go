@@ -1,6 +1,7 @@
 package msrpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,7 @@ type Config struct {
 	Logger     zerolog.Logger
 	Audit      zerolog.Logger     // records successful and refused logons
 	Refused    func(quota string) // called for each refusal caused by a quota; may be nil
+	Observer   Observer           // may be nil
 	Principal  string             // answered by rpc_mgmt_inq_princ_name, for example "host/node1"
 }
 
@@ -44,6 +46,7 @@ type Server struct {
 	workers   workers
 	throttle  throttle
 	refused   func(quota string)
+	observer  Observer
 	stats     stats
 	began     time.Time
 	clock     atomic.Int64 // coarse time in ns since began, never 0, set by the reaper
@@ -86,6 +89,7 @@ func NewServer(cfg Config) (*Server, error) {
 		mechs:     cfg.Mechanisms,
 		principal: cfg.Principal,
 		refused:   cfg.Refused,
+		observer:  cmp.Or[Observer](cfg.Observer, noObserver{}),
 		began:     time.Now(),
 		ifaces:    make(map[ifaceKey]*Interface),
 		listeners: make(map[net.Listener]struct{}),

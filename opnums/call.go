@@ -29,6 +29,7 @@ type call struct {
 	session admin.Session // runs the operations of the call
 	changes bool          // the call was admitted to change the cluster
 	action  string        // see admin.ControlInfo.Action
+	code    uint32        // the control code, if the method takes one
 }
 
 // arg returns the object of the i'th handle in the request. The dispatcher has checked its type.
@@ -155,6 +156,9 @@ func (c *call) answer(f framed, err error) error {
 	}
 	if !known {
 		c.log.Error().Err(err).Str("method", c.op.name).Msg("method failed")
+	}
+	if c.unsupported != nil && (code == win32.ErrInvalidFunction || code == win32.ErrNotSupported || code == win32.ErrCallNotImplemented) {
+		c.unsupported(c.rpc.Remote, c.op.name, c.code)
 	}
 	c.audit(f, code)
 	sh.finish(f, code)

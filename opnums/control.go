@@ -13,6 +13,7 @@ import (
 // control executes a control code on the object of the first handle, on the resource type named
 // typeName, or on the cluster (class 0). A second handle names the node that must answer.
 func (c *call) control(class schema.Class, typeName string, in controlRequest, out *wire.ControlResult) error {
+	c.code = in.code
 	info, known := c.controls[class][in.code]
 	if known && c.isV2() && slices.Contains(controlsOfV3, in.code) {
 		return win32.ErrInvalidFunction

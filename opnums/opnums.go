@@ -12,6 +12,7 @@ package opnums
 
 import (
 	"fmt"
+	"net"
 
 	"github.com/oiweiwei/go-msrpc/midl/uuid"
 	"github.com/rs/zerolog"
@@ -35,6 +36,10 @@ type Config struct {
 
 	Version2  bool   // also offer version 2, over the same transport
 	BackupDir string // the directory for version 2 database backups; empty disables them
+
+	// Unsupported, if not nil, is told of each call that is refused because clusd lacks the
+	// feature. control is the control code, or 0 for a method that takes none.
+	Unsupported func(from net.Addr, method string, control uint32)
 }
 
 // InterfaceID is the UUID of clusapi ([MS-CMRP] 1.9).
@@ -48,7 +53,8 @@ type service struct {
 	auditLog zerolog.Logger // the audit log
 	table    *table
 
-	backupDir string
+	backupDir   string
+	unsupported func(from net.Addr, method string, control uint32) // may be nil
 
 	hub      *notify.Hub // delivers events to notification ports
 	controls [schema.ClassAffinityRule]map[uint32]admin.ControlInfo
@@ -69,6 +75,7 @@ func New(cfg Config) ([]*msrpc.Interface, error) {
 		return nil, fmt.Errorf("opnums: %w", err)
 	}
 	s := &service{db: cfg.DB, cluster: objects, log: cfg.Logger, auditLog: cfg.Audit, table: t, backupDir: cfg.BackupDir}
+	s.unsupported = cfg.Unsupported
 	for class := range s.controls {
 		s.controls[class] = admin.Controls(schema.Class(class))
 	}

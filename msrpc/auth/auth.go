@@ -55,6 +55,9 @@ type Identity struct {
 	// Shared is set if the SID comes from a mapping in the configuration, so other users may have
 	// it too.
 	Shared bool
+	// ClientVersion is the system that an NTLM client claims to run on, such as
+	// "Windows 10.0.20348". It may be empty, and proves nothing.
+	ClientVersion string
 	// Ended returns the reason why the logon is no longer valid, or nil. If Ended is nil, the logon
 	// never expires. A call costs at most one check of a file.
 	Ended func() error

@@ -74,8 +74,8 @@ const (
 
 type ntlmAcceptor struct {
 	mech      *NTLM
-	level     Level // required level; 0 for any
-	messages *MessageOptions // nil for RPC
+	level     Level           // required level; 0 for any
+	messages  *MessageOptions // nil for RPC
 	state     ntlmState
 	flags     uint32 // those of the challenge
 	challenge [8]byte
@@ -191,6 +191,7 @@ func (a *ntlmAcceptor) authenticate(token []byte) error {
 			return &LogonError{User: id.User, Domain: id.Domain, Workstation: workstation, Reason: reason, Undecided: !decided}
 		}
 		base, id.SID, id.Ended = key, known.SID, known.Ended
+		id.ClientVersion = clientVersion(token, msg.flags)
 		id.Groups = append([]string{SIDEveryone, SIDNetwork, SIDAuthenticatedUsers}, known.Groups...)
 	}
 	sessionKey := base

@@ -34,7 +34,7 @@ const (
 	avDNSDomain   uint16 = 4
 	avFlags       uint16 = 6
 	avTimestamp   uint16 = 7
-	avChannel uint16 = 10
+	avChannel     uint16 = 10
 
 	avFlagMIC uint32 = 2
 )
@@ -259,4 +259,14 @@ func utf16String(b []byte) string {
 		units[i] = binary.LittleEndian.Uint16(b[2*i:])
 	}
 	return string(utf16.Decode(units))
+}
+
+// clientVersion returns the VERSION of an AUTHENTICATE_MESSAGE as text, or "" if it has none
+// ([MS-NLMP] 2.2.2.10).
+func clientVersion(msg []byte, flags uint32) string {
+	if flags&flagVersion == 0 || len(msg) < authenticateMin+8 {
+		return ""
+	}
+	v := msg[authenticateMin:]
+	return fmt.Sprintf("Windows %d.%d.%d", v[0], v[1], binary.LittleEndian.Uint16(v[2:]))
 }
