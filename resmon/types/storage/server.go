@@ -18,6 +18,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/samba"
 	"clusd/resmon/types"
 	"clusd/resmon/types/address"
 )
@@ -47,11 +48,8 @@ func (serverType) Open(env types.Env, r types.Resource) (types.Instance, error) 
 	return &server{env: env, resource: r}, nil
 }
 
-// runtimeDir holds the files of running file servers.
-const runtimeDir = "/run/clusd-fileserver"
-
 // serverDir returns the directory of a resource's file server on this node.
-func serverDir(id string) string { return filepath.Join(runtimeDir, id) }
+func serverDir(id string) string { return filepath.Join(samba.FileServerDir, id) }
 
 // configOf returns the path of that server's smb.conf.
 func configOf(id string) string { return filepath.Join(serverDir(id), "smb.conf") }
@@ -116,12 +114,8 @@ func (s *server) config() error {
 		return err
 	}
 	dir := serverDir(s.resource.ID)
-	for _, sub := range []string{"private", "lock", "state", "cache", "pid", "ncalrpc"} {
-		if err := os.MkdirAll(filepath.Join(dir, sub), 0o755); err != nil {
-			return err
-		}
-	}
-	if err := os.Chmod(filepath.Join(dir, "private"), 0o700); err != nil {
+	lines, err := samba.Standalone(dir)
+	if err != nil {
 		return err
 	}
 	name := s.resource.Properties.Text("Name")
@@ -130,14 +124,9 @@ func (s *server) config() error {
 			name = strings.ToUpper(p.Properties.Text("Name"))
 		}
 	}
-	lines := []string{
-		"[global]", "registry shares = yes", "server role = standalone server", "disable netbios = yes", "smb ports = " + s.port(),
-		"map to guest = Bad User", "load printers = no", "printcap name = /dev/null", "log file = /dev/stdout", "max log size = 0",
-		"passdb backend = " + s.passdb(), "private dir = " + filepath.Join(dir, "private"), "lock directory = " + filepath.Join(dir, "lock"),
-		"state directory = " + filepath.Join(dir, "state"), "cache directory = " + filepath.Join(dir, "cache"),
-		"pid directory = " + filepath.Join(dir, "pid"), "ncalrpc dir = " + filepath.Join(dir, "ncalrpc"),
-		"interfaces = " + strings.Join(addresses, " "), "bind interfaces only = yes",
-	}
+	lines = append(lines,
+		"registry shares = yes", "smb ports = "+s.port(), "map to guest = Bad User", "log file = /dev/stdout", "max log size = 0",
+		"passdb backend = "+s.passdb(), "interfaces = "+strings.Join(addresses, " "), "bind interfaces only = yes")
 	if name != "" {
 		lines = append(lines, "netbios name = "+name)
 	}
