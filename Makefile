@@ -32,7 +32,7 @@ DEB_VERSION ?= $(shell git describe --tags --match 'v[0-9]*' 2>/dev/null | sed '
 DEBS := gcc libc6-dev systemd git ca-certificates samba-testsuite smbclient tshark wireshark-common \
 	python3-impacket libhivex-bin nftables iproute2 curl tmux e2fsprogs mount util-linux etcd-server bind9 nginx \
 	resource-agents net-tools procps kmod iputils-ping bridge-utils iptables bind9-host ldap-utils netcat-openbsd \
-	samba btrfs-progs apache2 rsync isc-dhcp-server rsyslog squid proftpd-core vblade fio slapd \
+	samba libnss-wrapper btrfs-progs apache2 rsync isc-dhcp-server rsyslog squid proftpd-core vblade fio slapd \
 	krb5-kdc krb5-admin-server krb5-user samba-ad-provision samba-dsdb-modules samba-vfs-modules python3-samba faketime \
 	podman runc libvirt-daemon libvirt-clients nfs-kernel-server python3-grpcio python3-protobuf protobuf-compiler \
 	age etcd-client libregf-utils restic zstd python3-winrm python3-requests-ntlm python3-requests-kerberos \

@@ -42,6 +42,10 @@ rpc:
 windows:
   # Whether the node serves WS-Management, DCOM and WMI, which Windows' tools use besides ClusAPI.
   management: false
+  # Whether the node serves SMB: auto (with management, if smbd is installed), on, off.
+  smb: auto
+  # Whether SMB1 is allowed too, which Cluster Administrator needs.
+  smb1: false
 
 auth:
   # Allowed logons: kerberos (no NTLM), negotiate (both), local (NTLM with local accounts).

@@ -14,10 +14,9 @@ description: |
   fails. It is managed with clusctl, over the management protocol of Windows
   failover clusters.
 license: Apache-2.0
-suggests: [resource-agents]
 overrides:
-  deb: {recommends: [chrony | time-daemon]}
-  rpm: {recommends: [chrony]}
+  deb: {recommends: [chrony | time-daemon], suggests: [resource-agents, samba, libnss-wrapper]}
+  rpm: {recommends: [chrony], suggests: [resource-agents, samba, nss_wrapper]}
 contents:
   - {src: packaging/build/bin/clusd, dst: /usr/bin/clusd, file_info: {mode: 0755}}
   - {src: packaging/build/bin/clusctl, dst: /usr/bin/clusctl, file_info: {mode: 0755}}

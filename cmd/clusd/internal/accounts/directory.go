@@ -3,6 +3,7 @@ package accounts
 import (
 	"bytes"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 
@@ -48,6 +49,38 @@ func (d *Directory) Attach(db Database) (detach func()) {
 // Lookup implements auth.Directory. On an active node it sees every completed change. Without
 // quorum it uses the node's replica, so that an administrator can log on and diagnose.
 func (d *Directory) Lookup(user, domain string) (*auth.Account, bool) {
+	return d.current().lookup(user, domain)
+}
+
+// All returns every account that Lookup finds, with its hash. It leaves out the accounts of a file
+// that has become invalid.
+func (d *Directory) All() []*auth.Account {
+	v := d.current()
+	names := slices.Collect(maps.Keys(v.Accounts))
+	if file, ok := d.file.(*auth.Users); ok {
+		list, _ := file.List() // OnReloadError reports an invalid file
+		for _, a := range list {
+			names = append(names, auth.FoldName(a.Name))
+		}
+	}
+	slices.Sort(names)
+	var all []*auth.Account
+	for _, name := range slices.Compact(names) {
+		if a, known := v.lookup(name, ""); known {
+			all = append(all, a)
+		}
+	}
+	return all
+}
+
+// view is the directory at one time.
+type view struct {
+	*table
+	unreadable bool
+	file       auth.Directory
+}
+
+func (d *Directory) current() view {
 	d.mu.Lock()
 	db := d.db
 	d.mu.Unlock()
@@ -55,18 +88,21 @@ func (d *Directory) Lookup(user, domain string) (*auth.Account, bool) {
 		_ = db.Current(context.Background()) // waits for at most one lease length, and fails without quorum
 	}
 	d.mu.Lock()
+	defer d.mu.Unlock()
 	d.refresh()
-	t, unreadable := d.table, d.unreadable
-	d.mu.Unlock()
+	return view{d.table, d.unreadable, d.file}
+}
+
+func (v view) lookup(user, domain string) (*auth.Account, bool) {
 	key := auth.FoldName(user)
-	a := t.Accounts[key]
+	a := v.Accounts[key]
 	switch {
-	case a != nil && !unreadable:
+	case a != nil && !v.unreadable:
 		return (*auth.Account)(a), true
-	case a != nil, slices.Contains(t.Removed, key):
+	case a != nil, slices.Contains(v.Removed, key):
 		return nil, false
 	}
-	return d.file.Lookup(user, domain)
+	return v.file.Lookup(user, domain)
 }
 
 // refresh reads the record if it has changed. The caller holds mu.

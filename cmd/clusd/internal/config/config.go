@@ -47,6 +47,8 @@ type Config struct {
 	Controllers   []string // empty: look them up in DNS
 	Version2      bool     // offer version 2 of ClusAPI too
 	Management    bool     // serve WS-Management, DCOM, WMI and MS-CSVP
+	SMB           string   // windows.smb
+	SMB1          bool
 	ResourceDirs  all.Folders
 	Watchdog      string // device; "": none
 	SelfFence     resmon.FenceAction
@@ -76,6 +78,9 @@ func (c *Config) PreparedFile() string { return filepath.Join(c.BackupDir(), "cu
 func (c *Config) ScheduledDir() string {
 	return cmp.Or(c.scheduledDir, filepath.Join(c.BackupDir(), "scheduled"))
 }
+
+// ReportsDir returns the directory of the logs that clients fetch over SMB.
+func (c *Config) ReportsDir() string { return filepath.Join(c.Dir, "reports") }
 
 // RefusalsFile returns the path of the file that counts the requests which clusd does not implement.
 func (c *Config) RefusalsFile() string { return filepath.Join(c.Dir, "unsupported.json") }

@@ -2,12 +2,33 @@ package config
 
 import "clusd/internal/yamltext"
 
+// The values of windows.smb.
+const (
+	SMBAuto = "auto" // on if windows.management is set and smbd is installed
+	SMBOn   = "on"
+	SMBOff  = "off"
+)
+
 // windowsKeys returns the configuration keys for the protocols that Windows' tools use besides
 // ClusAPI.
 func windowsKeys() []key {
 	return []key{
 		{"windows.management", "false", false, "true, false", func(c *Config, v string) (ok bool) {
 			c.Management, ok = yamltext.Bool(v)
+			return ok
+		}},
+		{"windows.smb", SMBAuto, false, "auto (with windows.management, if smbd is installed), on, off", func(c *Config, v string) bool {
+			on, ok := yamltext.Bool(v)
+			switch c.SMB = v; {
+			case ok && on:
+				c.SMB = SMBOn
+			case ok:
+				c.SMB = SMBOff
+			}
+			return ok || c.SMB == SMBAuto
+		}},
+		{"windows.smb1", "false", false, "true, false", func(c *Config, v string) (ok bool) {
+			c.SMB1, ok = yamltext.Bool(v)
 			return ok
 		}},
 	}

@@ -44,12 +44,16 @@ func (d *Cluster) configure(path string, i int, addr netip.Addr) (*config.Config
 func (d *Cluster) agrees(old, wanted *config.Config) bool {
 	types, ocf := old.ResourceDirs.Plugin, old.ResourceDirs.OCF
 	return old.Dir == wanted.Dir && old.NodeName == wanted.NodeName && old.NodeAddress == wanted.NodeAddress &&
-		old.EPMPort == wanted.EPMPort && old.Version2 == wanted.Version2 &&
+		old.EPMPort == wanted.EPMPort && old.Version2 == wanted.Version2 && (!d.SMB || old.SMB == config.SMBOn) &&
 		cmp.Or(d.TypesDir, types) == types && cmp.Or(d.OCFDir, ocf) == ocf
 }
 
 // configText returns the clusd.yaml of node i.
 func (d *Cluster) configText(dir string, i int, addr netip.Addr) string {
+	smb := config.SMBOff
+	if d.SMB {
+		smb = config.SMBOn
+	}
 	text := fmt.Sprintf(`# made by clusd dev
 dir: %q
 node:
@@ -60,11 +64,12 @@ rpc:
   version2: %t
 windows:
   management: true
+  smb: %s
 metrics:
   listen: %s:3345
 log:
   format: console
-`, dir, i, addr, mapperPort(addr), d.Version2, addr)
+`, dir, i, addr, mapperPort(addr), d.Version2, smb, addr)
 	if d.TypesDir != "" || d.OCFDir != "" {
 		text += "resources:\n"
 	}

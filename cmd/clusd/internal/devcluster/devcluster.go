@@ -34,6 +34,7 @@ type Cluster struct {
 	Password string
 	Persona  int
 	Version2 bool
+	SMB      bool
 	TypesDir string // "" keeps the default, or the setting of an earlier run
 	OCFDir   string // likewise
 

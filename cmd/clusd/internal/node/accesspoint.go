@@ -27,6 +27,7 @@ import (
 type accessPoint struct {
 	db      *clusdb.DB
 	servers []*rpcServer
+	others  []addressServer
 	log     zerolog.Logger
 	wg      sync.WaitGroup
 
@@ -36,14 +37,18 @@ type accessPoint struct {
 	index  uint64       // at this index
 }
 
+// addressServer starts to serve an address of the cluster until ctx ends. It must not block. It
+// reports its own failures, which do not affect the RPC servers.
+type addressServer func(ctx context.Context, addr netip.Addr)
+
 // addressPollInterval is how often listeners are reconciled without a kernel event. Events can be
 // lost, and listening can fail.
 const addressPollInterval = time.Second
 
 // startAccessPoint starts the access point. Call stop before stopping the servers.
-func startAccessPoint(ctx context.Context, db *clusdb.DB, log zerolog.Logger, servers ...*rpcServer) (stop func()) {
+func startAccessPoint(ctx context.Context, db *clusdb.DB, log zerolog.Logger, others []addressServer, servers ...*rpcServer) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	a := &accessPoint{db: db, servers: servers, log: log, open: map[netip.Addr]context.CancelFunc{}}
+	a := &accessPoint{db: db, servers: servers, others: others, log: log, open: map[netip.Addr]context.CancelFunc{}}
 	a.wg.Go(func() { a.run(ctx) })
 	return func() {
 		cancel()
@@ -162,6 +167,9 @@ func (a *accessPoint) listen(ctx context.Context, addr netip.Addr) {
 				a.log.Warn().Err(err).Stringer("address", addr).Msg("no longer serving on the cluster's address")
 			}
 		})
+	}
+	for _, serve := range a.others {
+		serve(ctx, addr)
 	}
 	a.log.Info().Stringer("address", addr).Msg("serving on the cluster's address")
 }

@@ -50,7 +50,8 @@ func shortPath(path string) (dir *os.File, short string, err error) {
 	return dir, fmt.Sprintf("/proc/self/fd/%d/%s", dir.Fd(), filepath.Base(path)), nil
 }
 
-func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *logging.Loggers) (*controlServer, error) {
+// startControl opens the control socket. The status includes the remarks of the node's listeners.
+func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *logging.Loggers, listeners ...func() status.Remarks) (*controlServer, error) {
 	if err := os.Remove(c.ControlFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, exit.Errorf(exit.Access, "remove the old control socket: %w", err)
 	}
@@ -78,6 +79,9 @@ func startControl(c *config.Config, db *clusdb.DB, node *nodeEngine, logs *loggi
 	mux.HandleFunc("GET /status", func(w http.ResponseWriter, _ *http.Request) {
 		s, err := status.Collect(db, eng)
 		s.Sockets = ownSockets()
+		for _, remarks := range listeners {
+			s.Listeners.Add(remarks())
+		}
 		reply(w, s, err)
 	})
 	mux.HandleFunc("POST /token", func(w http.ResponseWriter, r *http.Request) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"net"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -14,6 +13,7 @@ import (
 	"clusd/clusdb/sd"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/logging"
+	"clusd/cmd/clusd/internal/smb"
 	"clusd/cmd/clusd/internal/status"
 	"clusd/failover/engine"
 	"clusd/internal/csvp"
@@ -55,7 +55,7 @@ func (s *Service) openDCOM(c *config.Config, logs *logging.Loggers) []*msrpc.Int
 	d := &dcomService{c: c, service: s.service, cleanup: newCleanup(), stay: s.stay}
 	d.recent.Store(logs.Recent)
 	d.csvp = csvp.New(csvp.Config{
-		Node: d, NodeName: c.NodeName, Dir: filepath.Join(c.Dir, "reports"), Share: "ClusterLogs",
+		Node: d, NodeName: c.NodeName, Dir: c.ReportsDir(), Share: smb.ShareName,
 		Logger: logs.For("opnums"), Audit: logs.Audit, Refusals: s.refusals,
 	})
 	services := slices.DeleteFunc([]uint8{auth.TypeSPNEGO, auth.TypeKerberos, auth.TypeNTLM}, func(t uint8) bool { return s.mechanisms[t] == nil })

@@ -93,7 +93,7 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 	backups := backup.Start(ctx, c, db, logs.For("clusdb"))
 	defer backups.Stop()
 	defer metrics.Start(c, db, node.engine, node.monitor.Status, backups.Stats, svc.metrics, logs.For("clusdb")).Stop()
-	ctl, err := startControl(c, db, node, logs)
+	ctl, err := startControl(c, db, node, logs, svc.smb.remarks)
 	if err != nil {
 		return err
 	}
@@ -142,7 +142,8 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 	defer rpc.stop()
 	defer register(&svc.endpoints, rpc.port, interfaces)()
 	epm := svc.epm
-	defer startAccessPoint(ctx, db, log, epm, rpc)()
+	defer svc.smb.attach(db, self, cluster)()
+	defer startAccessPoint(ctx, db, log, []addressServer{svc.smb.listen}, epm, rpc)()
 
 	log.Info().Str("version", buildinfo.Version).Stringer("address", c.NodeAddress).
 		Uint16("endpoint_mapper_port", epm.port).Uint16("rpc_port", rpc.port).Msg("serving")

@@ -40,7 +40,8 @@ type Service struct {
 	mechanisms map[uint8]auth.Mechanism // shared by all servers
 	epm        *rpcServer               // nil: not open yet
 	service    *svcctl.Service
-	dcom       *dcomService        // nil without windows.management
+	dcom       *dcomService // nil without windows.management
+	smb        smbService
 	successor  net.Conn            // stays open until the process exits; see endLinger
 	starts     chan svcctl.Options // receives a client's start request
 	options    svcctl.Options      // options of the current or next start
@@ -80,12 +81,14 @@ func (s *Service) open(c *config.Config, logs *logging.Loggers) error {
 	})
 	if err == nil {
 		register(&s.endpoints, s.epm.port, interfaces)
+		s.openSMB(c, logs)
 	}
 	return err
 }
 
 func (s *Service) close() {
 	s.dcom.close()
+	s.smb.close()
 	if s.epm != nil {
 		s.epm.stop()
 		s.epm = nil

@@ -15,6 +15,11 @@ type Remarks struct {
 	Notes    []string `json:"notes"` // conditions that matter only if something else fails
 }
 
+// Add appends other remarks.
+func (r *Remarks) Add(more Remarks) {
+	r.Problems, r.Notes = append(r.Problems, more.Problems...), append(r.Notes, more.Notes...)
+}
+
 func nodeRemarks(nodes []nodeNote) (r Remarks) {
 	for _, note := range []struct {
 		list *[]string
@@ -57,9 +62,10 @@ func nodeRemarks(nodes []nodeNote) (r Remarks) {
 // repairShownFor is how long status mentions a repair.
 const repairShownFor = 24 * time.Hour
 
-// Remarks returns all remarks on a status: those on nodes, on their stores and on backups.
+// Remarks returns all remarks on a status: those on nodes, on their stores, on listeners and on backups.
 func (s Node) Remarks(now time.Time) Remarks {
 	r := nodeRemarks(s.Nodes)
+	r.Add(s.Listeners)
 	for _, c := range s.Copies {
 		name, h := cmp.Or(c.Name, fmt.Sprint("node ", c.Node)), c.Store // a damaged store has no node names
 		switch h.Condition {

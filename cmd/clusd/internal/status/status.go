@@ -30,6 +30,7 @@ type Node struct {
 	Nodes     []nodeNote       // one for each node of the cluster
 	Sockets   []netip.AddrPort // addresses that it listens on
 	Suspended []string         // names of its resources that are suspended now
+	Listeners Remarks          // on its optional listeners
 	// NoRecipient means that backups lack the cluster's key, because there is no recovery recipient.
 	NoRecipient bool
 }

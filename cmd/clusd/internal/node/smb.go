@@ -1,0 +1,130 @@
+package node
+
+import (
+	"context"
+	"net/netip"
+	"sync"
+
+	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/logging"
+	"clusd/cmd/clusd/internal/smb"
+	"clusd/cmd/clusd/internal/status"
+	"clusd/msrpc"
+	"clusd/opnums/winreg"
+)
+
+// smbService serves SMB for as long as the endpoint mapper's port is open, so that a client can
+// start a stopped node over the pipe svcctl. The zero value serves nothing.
+type smbService struct {
+	mu       sync.Mutex // guards what follows; held while the database is read
+	server   *smb.Server
+	failure  error // why there is no server
+	explicit bool  // windows.smb is on, not auto
+	node     winreg.Node
+	db       *clusdb.DB // nil while the node is stopped
+}
+
+// openSMB starts to serve SMB on the node's address, if the configuration asks for it. A failure is
+// only reported.
+func (s *Service) openSMB(c *config.Config, logs *logging.Loggers) {
+	if c.SMB == config.SMBOff || c.SMB == config.SMBAuto && (!c.Management || !smb.Installed()) {
+		return
+	}
+	m, log := &s.smb, logs.For("msrpc")
+	remote := winreg.New(winreg.Config{Node: m.facts, Security: s.service.ClusterSecurity, Refusals: s.refusals, Audit: logs.Audit})
+	cfg := smb.Config{
+		Name: c.NodeName, LogDir: c.ReportsDir(), SMB1: c.SMB1,
+		Security: s.service.ClusterSecurity, Throttle: s.epm.server.Throttle(),
+		RPC: msrpc.Config{
+			Interfaces: []*msrpc.Interface{s.service.Interface, remote}, Mechanisms: s.mechanisms,
+			Logger: log, Audit: logs.Audit, Refused: s.metrics.CountRefusal,
+		},
+	}
+	if c.Policy != config.PolicyKerberos {
+		cfg.Accounts = s.accounts
+	}
+	if c.Policy != config.PolicyLocal {
+		cfg.Keytab, cfg.Principals = c.Keytab, c.Principals
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.explicit = c.SMB == config.SMBOn
+	m.node = winreg.Node{Name: c.NodeName, Version: schema.Personas()[schema.DefaultPersona], Version2: c.Version2}
+	if m.server, m.failure = smb.Start(cfg); m.failure != nil {
+		log.Warn().Err(m.failure).Msg("cannot serve SMB")
+		return
+	}
+	m.server.Listen(context.Background(), c.NodeAddress)
+}
+
+// attach makes the registry follow a running node until detach is called.
+func (m *smbService) attach(db *clusdb.DB, self schema.Node, cluster string) (detach func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.db, m.node.Version, m.node.Cluster = db, self.Version, cluster
+	return func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.db = nil
+	}
+}
+
+// facts returns what the registry shows.
+func (m *smbService) facts() winreg.Node {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.db != nil {
+		_ = m.db.Local(func(tx *registry.Tx) error { // on an error the last name stays
+			name, err := schema.ClusterName(tx)
+			if err == nil {
+				m.node.Cluster = name
+			}
+			return err
+		})
+	}
+	return m.node
+}
+
+// listen serves an address of the cluster until ctx ends.
+func (m *smbService) listen(ctx context.Context, addr netip.Addr) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.server != nil {
+		m.server.Listen(ctx, addr)
+	}
+}
+
+// remarks returns the reasons why SMB is not served. They are problems only if the administrator has
+// asked for SMB explicitly.
+func (m *smbService) remarks() (r status.Remarks) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var reasons []string
+	switch {
+	case m.failure != nil:
+		reasons = []string{m.failure.Error()}
+	case m.server != nil:
+		reasons = m.server.Problems()
+	}
+	list := &r.Notes
+	if m.explicit {
+		list = &r.Problems
+	}
+	for _, why := range reasons {
+		*list = append(*list, "no SMB: "+m.node.Name+" ("+why+")")
+	}
+	return r
+}
+
+func (m *smbService) close() {
+	m.mu.Lock()
+	server := m.server
+	m.server = nil
+	m.mu.Unlock()
+	if server != nil {
+		server.Stop()
+	}
+}

@@ -1,0 +1,219 @@
+package smb
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"clusd/internal/samba"
+	"clusd/internal/usertext"
+)
+
+// ShareName is the name of the share of logs.
+const ShareName = "ClusterLogs"
+
+// minFreeBytes is the space that must be free in runtimeDir, which resources need too.
+const minFreeBytes = 16 << 20
+
+// firstMatch returns the first file that matches one of the patterns, or "".
+func firstMatch(patterns ...string) string {
+	for _, p := range patterns {
+		if found, _ := filepath.Glob(p); found != nil { // only a bad pattern is an error
+			return found[0]
+		}
+	}
+	return ""
+}
+
+func smbdPath() string {
+	return firstMatch("/usr/sbin/smbd", "/usr/bin/smbd", "/usr/local/sbin/smbd", "/usr/local/samba/sbin/smbd")
+}
+
+func wrapperPath() string {
+	return firstMatch("/usr/lib64/libnss_wrapper.so", "/usr/lib/*/libnss_wrapper.so", "/usr/lib/libnss_wrapper.so")
+}
+
+// Installed reports whether the machine has smbd.
+func Installed() bool { return smbdPath() != "" }
+
+// checkSamba returns an error if the machine lacks something that smbd needs here.
+func checkSamba(ctx context.Context) error {
+	switch {
+	case !Installed():
+		return errors.New("smbd is not installed: install samba")
+	case wrapperPath() == "":
+		return errors.New("nss_wrapper is not installed: install libnss-wrapper")
+	}
+	options, err := exec.CommandContext(ctx, smbdPath(), "--build-options").Output()
+	if err != nil {
+		return fmt.Errorf("smbd --build-options: %w", err)
+	}
+	if !bytes.Contains(options, []byte("HAVE_JANSSON")) {
+		return errors.New("this smbd was built without JSON audit logs, so clusd could not see its logons")
+	}
+	return nil
+}
+
+// configure writes the files of one smbd to dir. Paths from clusd's configuration are reached by
+// links, because smb.conf cannot quote them.
+func (s *Server) configure(dir string, u *users) error {
+	var space unix.Statfs_t
+	if err := unix.Statfs(dir, &space); err == nil && space.Bavail*uint64(space.Bsize) < minFreeBytes { //nolint:gosec // a block size is positive
+		return fmt.Errorf("less than %d MiB are free in %s", minFreeBytes>>20, runtimeDir)
+	}
+	lines, err := samba.Standalone(dir)
+	if err != nil {
+		return err
+	}
+	protocol, ntlm := "SMB2_02", "disabled"
+	if s.cfg.SMB1 {
+		protocol = "NT1"
+	}
+	if s.cfg.Accounts != nil {
+		ntlm = "ntlmv2-only"
+	}
+	lines = append(lines,
+		"netbios name = "+s.cfg.Name, "server min protocol = "+protocol, "server signing = mandatory",
+		"ntlm auth = "+ntlm, "restrict anonymous = 2", "map to guest = never", "guest account = nobody",
+		"passdb backend = smbpasswd:"+dir+"/smbpasswd", "username map = "+dir+"/usermap", "valid users = "+u.valid(),
+		"log file = "+dir+"/log.smbd", "max log size = 64", "log level = 1 auth_json_audit:5@/proc/self/fd/3",
+		"external_rpc_pipe:socket_dir = "+dir, "rpc start on demand helpers = no",
+		"server multi channel support = no", "change notify = no", "host msdfs = no", "usershare max shares = 0",
+		"deadtime = 15", "enable core files = no", "dbwrap_tdb_mutexes:* = no")
+	if s.cfg.Keytab != "" {
+		lines = append(lines, "kerberos method = dedicated keytab", "dedicated keytab file = "+dir+"/keytab")
+		err = os.Symlink(s.cfg.Keytab, filepath.Join(dir, "keytab"))
+	}
+	lines = append(lines, "["+ShareName+"]", "path = "+dir+"/share", "read only = yes", "force user = root",
+		"follow symlinks = no", "smb encrypt = desired")
+	files := u.files()
+	files["smb.conf"] = strings.Join(lines, "\n") + "\n"
+	for name, text := range files {
+		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	return errors.Join(err, os.Symlink(s.cfg.LogDir, filepath.Join(dir, "share")), os.Mkdir(filepath.Join(dir, "np"), 0o700))
+}
+
+// smbd is the process that serves one connection. It exits when conn closes, and so also when clusd
+// is killed.
+type smbd struct {
+	cmd   *exec.Cmd
+	dir   string
+	conn  *net.TCPConn
+	audit *os.File // the read end of its audit log
+}
+
+// startSmbd starts an smbd with the configuration in dir.
+func startSmbd(dir string) (_ *smbd, err error) {
+	p := &smbd{dir: dir}
+	var socket, audit *os.File
+	if p.conn, socket, err = loopbackPair(); err != nil {
+		return nil, err
+	}
+	defer socket.Close()
+	if p.audit, audit, err = os.Pipe(); err != nil {
+		p.conn.Close()
+		return nil, err
+	}
+	defer audit.Close()
+	p.cmd = &exec.Cmd{
+		Path: smbdPath(), Args: []string{"smbd", "--configfile", dir + "/smb.conf", "--log-basename", dir}, Dir: "/",
+		Env: []string{
+			"LD_PRELOAD=" + wrapperPath(), "NSS_WRAPPER_PASSWD=" + dir + "/passwd", "NSS_WRAPPER_GROUP=" + dir + "/group",
+			"_NO_WINBINDD=1", // the node's winbindd belongs to another Samba
+		},
+		Stdin: socket, ExtraFiles: []*os.File{audit},
+		SysProcAttr: &syscall.SysProcAttr{Setsid: true}, // an exiting smbd signals its whole process group
+	}
+	if err = startOrdinary(p.cmd); err != nil {
+		p.conn.Close()
+		return nil, errors.Join(err, p.audit.Close())
+	}
+	return p, nil
+}
+
+// startOrdinary starts a process without clusd's CPU priority and protection from the OOM killer.
+// clusd lacks the capability to change the priority of smbd, so smbd inherits it from a thread that
+// ends afterwards.
+func startOrdinary(cmd *exec.Cmd) error {
+	const nice = 10
+	started := make(chan error, 1)
+	var start func()
+	start = func() {
+		runtime.LockOSThread()
+		if unix.Gettid() == os.Getpid() { // the main thread never ends: occupy it and use another
+			defer runtime.UnlockOSThread()
+			done := make(chan struct{})
+			go func() { defer close(done); start() }()
+			<-done
+			return
+		}
+		_ = unix.Setpriority(unix.PRIO_PROCESS, unix.Gettid(), nice) // fails only if it is lower already
+		started <- cmd.Start()
+	}
+	go start()
+	if err := <-started; err != nil {
+		return err
+	}
+	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", cmd.Process.Pid), []byte("0"), 0) // it may have exited
+	return nil
+}
+
+// loopbackPair returns both ends of a new TCP connection. smbd does not accept a Unix socket.
+func loopbackPair() (ours *net.TCPConn, theirs *os.File, err error) {
+	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		return nil, nil, err
+	}
+	defer l.Close()
+	if ours, err = net.DialTCP("tcp", nil, l.Addr().(*net.TCPAddr)); err != nil {
+		return nil, nil, err
+	}
+	for err = l.SetDeadline(time.Now().Add(writeTimeout)); err == nil && theirs == nil; {
+		var c *net.TCPConn
+		if c, err = l.AcceptTCP(); err != nil {
+			break
+		}
+		if c.RemoteAddr().String() == ours.LocalAddr().String() { // any local process may have connected
+			theirs, err = c.File()
+		}
+		c.Close()
+	}
+	if err != nil {
+		ours.Close()
+		return nil, nil, err
+	}
+	return ours, theirs, nil
+}
+
+// kill ends the process and its helpers, and returns how the process ended. The process has nothing
+// to save.
+func (p *smbd) kill() error {
+	_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL) // the ID stays ours until Wait
+	return p.cmd.Wait()
+}
+
+// logText returns smbd's own log.
+func (p *smbd) logText() string {
+	text, _ := os.ReadFile(filepath.Join(p.dir, "log.smbd")) // smbd may not have got that far
+	return strings.TrimSpace(string(text))
+}
+
+// lastLine returns the last line of smbd's own log, safe to print.
+func (p *smbd) lastLine() string {
+	const maxLen = 300
+	text := p.logText()
+	line := strings.TrimSpace(text[strings.LastIndexByte(text, '\n')+1:])
+	return string(usertext.EscapeUnsafe([]byte(line[:min(len(line), maxLen)])))
+}
