@@ -5,59 +5,13 @@ import (
 	"errors"
 
 	"clusd/clusdb"
-	"clusd/clusdb/registry"
-	"clusd/clusdb/sd"
 	"clusd/msrpc"
-	"clusd/opnums/proplist"
+	"clusd/opnums/admin"
 	"clusd/opnums/win32"
 )
 
-// statusTable maps the errors of other packages to Win32 codes. The first match wins.
-var statusTable = []struct {
-	err  error
-	code win32.Status
-}{
-	{registry.ErrNotFound, win32.ErrFileNotFound},
-	{registry.ErrKeyDeleted, win32.ErrKeyDeleted},
-	{registry.ErrHasSubKeys, win32.ErrAccessDenied}, // [MS-CMRP] 3.1.4.2.36
-	{registry.ErrNoMore, win32.ErrNoMoreItems},
-	{registry.ErrInvalidName, win32.ErrInvalidName},
-	{registry.ErrTooDeep, win32.ErrInvalidParameter},
-	{registry.ErrTooLarge, win32.ErrNoSystemResources}, // as the Windows registry does
-	{clusdb.ErrNotReady, win32.ErrClusterNodeNotReady},
-	{clusdb.ErrClosed, win32.ErrClusterNodeShuttingDown},
-	{registry.ErrConflict, win32.ErrBusy},
-	{clusdb.ErrNoSpace, win32.ErrDiskFull},
-	{registry.ErrNotLeader, win32.ErrClusterNodeNotReady}, // nothing was changed
-	{registry.ErrRefused, win32.ErrInvalidState},
-	{clusdb.ErrOldNodes, win32.ErrClusterIncompatibleVersions},
-	{clusdb.ErrLastNode, win32.ErrCantEvictActiveNode},
-	{clusdb.ErrQuorum, win32.ErrClusterNoQuorum},
-	{sd.ErrDenied, win32.ErrAccessDenied},
-	{sd.ErrInvalidOwner, win32.ErrInvalidOwner},
-	{sd.ErrInvalid, win32.ErrInvalidSecurityDescr},
-	{sd.ErrUnsupported, win32.ErrInvalidSecurityDescr},
-	{sd.ErrTooLarge, win32.ErrInvalidSecurityDescr},
-	{proplist.ErrInvalid, win32.ErrInvalidData},
-}
-
-// statusOf returns the Win32 code for a handler's error. known is false for an internal error,
-// which the caller should log.
-func statusOf(err error) (_ win32.Status, known bool) {
-	if err == nil {
-		return 0, true
-	}
-	var code win32.Status
-	if errors.As(err, &code) {
-		return code, true
-	}
-	for _, row := range statusTable {
-		if errors.Is(err, row.err) {
-			return row.code, true
-		}
-	}
-	return win32.ErrGenFailure, false
-}
+// statusOf returns the Win32 code for a handler's error; see admin.StatusOf.
+func statusOf(err error) (_ win32.Status, known bool) { return admin.StatusOf(err) }
 
 // faultOf returns the fault to send instead of a response, if err needs one. A change with an
 // unknown outcome must not get a status: a code that invites a retry could apply it twice. It gets

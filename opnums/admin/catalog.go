@@ -95,7 +95,7 @@ func (s *Session) known(tx *registry.Tx, class schema.Class, key registry.KeyID,
 func (s *Session) holder(tx *registry.Tx, class schema.Class, id string) (*entry, bool, error) {
 	if last := s.catalogs[class].Load(); last != nil {
 		if was, ok := last.holderOf(id); ok {
-			if e, err := s.known(tx, class, was.key, was.id); err != nil || e != nil && contains(e.members, id) {
+			if e, err := s.known(tx, class, was.key, was.id); err != nil || e == was || e != nil && contains(e.members, id) {
 				return e, e != nil, err
 			}
 		}

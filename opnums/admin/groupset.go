@@ -130,7 +130,12 @@ func (s *Session) addToSet(set, group Object, move bool, domains *Domains) error
 }
 
 // RemoveFromGroupSet removes a group from its group set.
-func (s *Session) RemoveFromGroupSet(group Object) error {
+func (s *Session) RemoveFromGroupSet(group Object) error { return s.leaveSet(nil, group) }
+
+// LeaveGroupSet removes a group from the given set. It fails if the group is not in that set.
+func (s *Session) LeaveGroupSet(set, group Object) error { return s.leaveSet(&set, group) }
+
+func (s *Session) leaveSet(set *Object, group Object) error {
 	return s.change(func(tx *registry.Tx) error {
 		g, err := s.entryOf(tx, group, schema.ClassGroup)
 		if err != nil {
@@ -141,7 +146,7 @@ func (s *Session) RemoveFromGroupSet(group Object) error {
 			return err
 		}
 		gs, ok := sets.holderOf(g.id)
-		if !ok {
+		if !ok || set != nil && set.Key != gs.key {
 			return win32.ErrInvalidState
 		}
 		order, err := s.startOrder(tx)
@@ -247,6 +252,24 @@ func (s *Session) AddGroupSetDependency(set, provider Object) error {
 		}
 		return s.setNeeds(tx, gs, schema.ClassGroupSet, append(needs, on.id))
 	}, set, provider)
+}
+
+// AddGroupDependency makes a group depend on another, in addition to its present providers.
+func (s *Session) AddGroupDependency(group, provider Object) error {
+	return s.change(func(tx *registry.Tx) error {
+		g, on, err := s.twoObjects(tx, group, provider, schema.ClassGroup, schema.ClassGroup)
+		if err != nil {
+			return err
+		}
+		needs, err := providers(tx, g)
+		if err != nil {
+			return err
+		}
+		if contains(needs, on.id) {
+			return win32.ErrDependencyAlreadyExists
+		}
+		return s.setNeeds(tx, g, schema.ClassGroup, append(needs, on.id))
+	}, group, provider)
 }
 
 // AddGroupDependencyOnSet makes a group depend on a group set. A group can depend on at most one

@@ -76,15 +76,24 @@ type Object struct {
 
 // Read returns the read-only or the writable properties of a scope.
 func (p *Object) Read(s Scope, readOnly bool) ([]proplist.Property, error) {
+	return p.read(s, !readOnly, func(r *Definition) bool { return r.ReadOnly == readOnly })
+}
+
+// All returns all properties of a scope.
+func (p *Object) All(s Scope) ([]proplist.Property, error) {
+	return p.read(s, true, func(*Definition) bool { return true })
+}
+
+func (p *Object) read(s Scope, withUnknown bool, want func(*Definition) bool) ([]proplist.Property, error) {
 	if s == Common {
-		return p.rows(p.Common, p.Key, 0, func(r *Definition) bool { return r.ReadOnly == readOnly })
+		return p.rows(p.Common, p.Key, 0, want)
 	}
 	params, err := p.Parameters()
 	if err != nil {
 		return nil, err
 	}
-	list, err := p.rows(p.Private, params, p.TypeParameters, func(r *Definition) bool { return r.ReadOnly == readOnly })
-	if err != nil || readOnly {
+	list, err := p.rows(p.Private, params, p.TypeParameters, want)
+	if err != nil || !withUnknown {
 		return list, err
 	}
 	unknown, err := p.unknown(params)
