@@ -169,14 +169,16 @@ func (d *cfxDirection) appendSealed(sig, before, stub, after []byte) []byte {
 	return sig
 }
 
-// openSealed decrypts stub in place and checks the token.
+// openSealed decrypts stub in place and checks the token. The sender chooses the amount of filler:
+// Windows sends a whole block, and impacket only pads the stub to a multiple of the block size.
 func (d *cfxDirection) openSealed(sig, before, stub, after []byte) error {
-	d.begin([2]byte{5, 4}, d.flags|cfxSealed, cfxEC, cfxRRC)
-	if len(sig) != cfxSealSize || subtle.ConstantTimeCompare(sig[:cfxHeader], d.header[:]) != 1 {
+	ec := len(sig) - (cfxSealSize - cfxEC)
+	d.begin([2]byte{5, 4}, d.flags|cfxSealed, uint16(ec), cfxRRC) //nolint:gosec // checked below
+	if ec < 0 || ec > cfxEC || subtle.ConstantTimeCompare(sig[:cfxHeader], d.header[:]) != 1 {
 		return fmt.Errorf("%w: message %d", ErrSignature, d.seq)
 	}
 	binary.BigEndian.PutUint16(d.header[6:], 0)
-	const mac, confounder = cfxHeader + cfxEC + cfxHeader, cfxHeader + cfxEC + cfxRRC
+	mac, confounder := cfxHeader+ec+cfxHeader, cfxHeader+ec+cfxRRC
 	buf := d.take(2*aes.BlockSize + len(stub) + cfxHeader)
 	defer d.scratch.Put(buf)
 	n := aes.BlockSize + len(stub)
@@ -186,7 +188,7 @@ func (d *cfxDirection) openSealed(sig, before, stub, after []byte) error {
 	copy(stub, text[aes.BlockSize:n])
 	d.sealMAC(text[:aes.BlockSize], before, stub, after, text[n:])
 	if subtle.ConstantTimeCompare(sig[mac:confounder], d.mac[:cfxMAC])&
-		subtle.ConstantTimeCompare(text[n+cfxEC:], d.header[:]) != 1 {
+		subtle.ConstantTimeCompare(text[n+ec:], d.header[:]) != 1 {
 		return fmt.Errorf("%w: message %d", ErrSignature, d.seq)
 	}
 	d.seq++
