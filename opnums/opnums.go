@@ -34,6 +34,10 @@ type Config struct {
 	Logger   zerolog.Logger
 	Audit    zerolog.Logger // one line for each call that makes a change or is denied
 
+	// Cluster, if set, is a result of NewCluster that other front ends use too. They then share
+	// its caches.
+	Cluster *admin.Cluster
+
 	Version2  bool   // also offer version 2, over the same transport
 	BackupDir string // the directory for version 2 database backups; empty disables them
 
@@ -61,14 +65,26 @@ type service struct {
 	tokens   tokens
 }
 
-// New returns the interfaces to register with an RPC server. They are safe for concurrent use.
-func New(cfg Config) ([]*msrpc.Interface, error) {
+// NewCluster returns the cluster that New serves: cfg.Cluster, or else a new one.
+func NewCluster(cfg Config) (*admin.Cluster, error) {
+	if cfg.Cluster != nil {
+		return cfg.Cluster, nil
+	}
 	objects, err := admin.New(admin.Config{
 		DB: cfg.DB, Engine: cfg.Engine, NodeName: cfg.NodeName, Version: cfg.Version, Logger: cfg.Logger,
 		OnUpgrade: notify.AnnounceUpgrade,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("opnums: %w", err)
+	}
+	return objects, nil
+}
+
+// New returns the interfaces to register with an RPC server. They are safe for concurrent use.
+func New(cfg Config) ([]*msrpc.Interface, error) {
+	objects, err := NewCluster(cfg)
+	if err != nil {
+		return nil, err
 	}
 	t, err := rows()
 	if err != nil {

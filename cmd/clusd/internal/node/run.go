@@ -30,6 +30,7 @@ import (
 	"clusd/internal/netmon"
 	"clusd/msrpc"
 	"clusd/opnums"
+	"clusd/opnums/admin"
 )
 
 // Limits on how long a stopping node waits for running calls, and then for its database to close.
@@ -121,10 +122,11 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 	if err != nil {
 		return err
 	}
-	interfaces, err := newInterfaces(c, db, node.engine, self, logs)
+	interfaces, objects, err := newInterfaces(c, db, node.engine, self, logs)
 	if err != nil {
 		return err
 	}
+	defer svc.attachCIM(c, db, objects, logs)()
 	if err = svc.metrics.Instrument(interfaces); err != nil {
 		return err
 	}
@@ -160,20 +162,25 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 	})
 }
 
-// newInterfaces creates the RPC interfaces of the cluster.
-func newInterfaces(c *config.Config, db *clusdb.DB, eng *engine.Engine, self schema.Node, logs *logging.Loggers) ([]*msrpc.Interface, error) {
+// newInterfaces creates the RPC interfaces of the cluster, and returns the objects that they serve.
+func newInterfaces(c *config.Config, db *clusdb.DB, eng *engine.Engine, self schema.Node, logs *logging.Loggers) ([]*msrpc.Interface, *admin.Cluster, error) {
 	ask := &queryEngine{eng, self.Name, logs.Recent, os.Getpid(), time.Now, func() (status.Node, error) {
 		return status.Collect(db, eng)
 	}}
-	interfaces, err := opnums.New(opnums.Config{
+	cfg := opnums.Config{
 		DB: db, Engine: ask, NodeName: self.Name, Version: self.Version, Logger: logs.For("opnums"), Audit: logs.Audit,
 		Version2: c.Version2, BackupDir: c.BackupDir(),
-	})
+	}
+	var err error
+	if cfg.Cluster, err = opnums.NewCluster(cfg); err != nil {
+		return nil, nil, err
+	}
+	interfaces, err := opnums.New(cfg)
 	if err != nil {
-		return nil, fmt.Errorf("set up the RPC methods: %w", err)
+		return nil, nil, fmt.Errorf("set up the RPC methods: %w", err)
 	}
 	enableMutants(interfaces)
-	return interfaces, nil
+	return interfaces, cfg.Cluster, nil
 }
 
 // supervise returns when ctx is done, a part of the node fails or a reload begins. It calls ready

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/rs/zerolog"
@@ -22,6 +23,7 @@ import (
 	"clusd/cmd/clusd/internal/metrics"
 	"clusd/failover"
 	"clusd/failover/engine"
+	"clusd/internal/cim/mscluster"
 	"clusd/internal/refusal"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
@@ -42,9 +44,10 @@ type Service struct {
 	service    *svcctl.Service
 	dcom       *dcomService // nil without windows.management
 	smb        smbService
-	successor  net.Conn            // stays open until the process exits; see endLinger
-	starts     chan svcctl.Options // receives a client's start request
-	options    svcctl.Options      // options of the current or next start
+	cim        atomic.Pointer[mscluster.Server] // nil without windows.management, and while the node is stopped
+	successor  net.Conn                         // stays open until the process exits; see endLinger
+	starts     chan svcctl.Options              // receives a client's start request
+	options    svcctl.Options                   // options of the current or next start
 }
 
 // NewService returns a service that has not started yet. With stay, the process keeps running
