@@ -88,8 +88,8 @@ func (l *GroupLive) unsettled() bool {
 // step has changed or reconfigured. The caller must not modify the list.
 func (s *State) candidates() []string {
 	const sortCost = 16 // sorting a group costs about as much as skipping that many
-	sets := []map[string]bool{s.agenda.groups, s.Changed.Groups, s.reconfigured}
-	if s.all || len(sets[0])+len(sets[1])+len(sets[2]) > max(len(s.index.groups)/sortCost, sortCost) {
+	sets := []map[string]bool{s.agenda.groups, s.Changed.Groups, s.reconfigured, s.partners}
+	if s.all || len(sets[0])+len(sets[1])+len(sets[2])+len(sets[3]) > max(len(s.index.groups)/sortCost, sortCost) {
 		return s.index.groups
 	}
 	var list []string

@@ -44,8 +44,8 @@ func (s *State) onGroupsConfig(groups []string, c *Config) {
 	for _, g := range groups {
 		s.reconfigured[g] = true
 		for _, config := range []*GroupConfig{s.Config.Groups[g], part.Groups[g]} {
-			// Such a group can keep a settled one from restarting.
-			s.all = s.all || s.Config.Cluster.EnforcedAntiAffinity && config != nil && len(config.AntiAffinity) > 0
+			// Such a group can keep a settled one from restarting, or from repairing a rule.
+			s.all = s.all || (s.Config.Cluster.EnforcedAntiAffinity || len(s.index.rules) > 0) && config != nil && len(config.AntiAffinity) > 0
 		}
 		former = append(former, s.members(g)...)
 		s.removeGroupConfig(g)

@@ -94,6 +94,11 @@ func (s *State) vacateTarget(g string, n uint32, v *Vacate) (to uint32, consider
 	if stuck := s.stuck(g); stuck != "" && v.Kind == MoveDrain {
 		return NodeNone, stuck + " cannot be stopped"
 	}
+	if s.up(v.Target) && s.separatingRule(g, v.Target, false) != "" { // the rule would move it a second time
+		if to, considered = s.choose(choice{group: g, not: n, run: true}); to != NodeNone && s.separatingRule(g, to, false) == "" {
+			return to, considered
+		}
+	}
 	if t := v.Target; t != NodeNone && s.active(t) && s.available(t) && (s.hostable(g, t) || !v.Remain) {
 		return t, "the drain target"
 	}

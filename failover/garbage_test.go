@@ -73,6 +73,7 @@ func garbageConfig(r *rand.Rand) *Config {
 	c.Cluster.GroupDependencyTimeout, c.Cluster.GroupWaitDelay, c.Cluster.ShutdownTimeout = number(), number(), number()
 	c.Cluster.QuorumResource, c.Cluster.EnforcedAntiAffinity = garbageName(r, "r"), r.IntN(2) == 0
 	c.Cluster.Strays = r.IntN(2) == 0
+	c.Cluster.RuleMoves = c.Cluster.Strays
 	for range r.IntN(5) {
 		c.Nodes[uint32(r.IntN(5))] = &NodeConfig{Paused: r.IntN(4) == 0}
 	}

@@ -184,6 +184,7 @@ var mutants = map[string]func(*State) func(){
 		}
 		return func() {}
 	},
+	"affinity rules are not heeded": withoutRules,
 	"the numbers of actions begin anew": func(s *State) func() {
 		if s.Live.Cluster.Number > 10 {
 			s.Live.Cluster.Number = 0

@@ -168,7 +168,7 @@ func (s *State) choiceOf(g string, m *Move) choice {
 	switch m.Kind {
 	case MoveFailover:
 		c.run, c.after = true, m.From
-	case MoveClient, MoveFailback, MoveReturn, MoveRescue:
+	case MoveClient, MoveFailback, MoveReturn, MoveRescue, MoveAffinity:
 		c.run = true
 	case MoveDrain, MoveEvict, MoveLeave:
 		c.active = true
@@ -248,6 +248,7 @@ func (s *State) transfer(g string, to uint32, m *Move) {
 			Reason: s.reason("DefaultOwner records the new owner", ""),
 		})
 	}
+	s.takeAlong(g, m)
 }
 
 // lacks reports whether a resource must stay offline on a node because a client took its provider

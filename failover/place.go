@@ -16,6 +16,8 @@ type choice struct {
 	ignoreAffinity bool
 	fallback       uint32 // DefaultOwner, after the preferred owners
 	after          uint32 // the node that a failover leaves: the preferred owners after it come first
+
+	only func(node uint32) bool // if set, the node must also pass this test
 }
 
 // criterion compares nodes by one cost. A lower cost is better, and an earlier criterion outweighs
@@ -42,15 +44,16 @@ func (s *State) criteria(c choice) []criterion {
 		}
 		return 0
 	}
-	return []criterion{
+	return slices.Concat([]criterion{
 		{"paused", func(n uint32) int { return is(s.Config.Nodes[n].Paused) }},
 		{"not a possible owner", func(n uint32) int { return s.impossible(c.group, n) }},
 		{"not renewing its lease", func(n uint32) int { return is(s.Live.Nodes[n].Suspect) }},
 		{"hosts an anti-affine group", func(n uint32) int { return is(!c.ignoreAffinity && s.barring(c.group, n) != "") }},
 		{"quarantined", func(n uint32) int { return is(s.quarantined(n)) }},
 		{"the group just failed there", func(n uint32) int { return slices.Index(tried, n) + 1 }},
-		{"violates an affinity rule", func(n uint32) int { return is(!c.ignoreAffinity && s.ruleConflict(c.group, n) != "") }},
-		{"hosts an anti-affine group", func(n uint32) int { return is(!c.ignoreAffinity && s.antiAffine(c.group, n, s.belongs) != "") }},
+	}, s.ruleCriteria(c, false), []criterion{
+		{"hosts an anti-affine group", func(n uint32) int { return is(!c.ignoreAffinity && s.sharesClass(c.group, n, s.belongs) != "") }},
+	}, s.ruleCriteria(c, true), []criterion{
 		{"the group failed there within FailoverPeriod", func(n uint32) int { return slices.Index(earlier, n) + 1 }},
 		{"not a preferred owner", func(n uint32) int { return is(!slices.Contains(g.PreferredOwners, n)) }},
 		{"not the next preferred owner", func(n uint32) int { return stepsAfter(g, c.after, n) }},
@@ -60,7 +63,7 @@ func (s *State) criteria(c choice) []criterion {
 		{"not the last owner", func(n uint32) int { return is(n != c.fallback) }},
 		{"has more groups", func(n uint32) int { return load[n] }},
 		{"higher node ID", func(n uint32) int { return slices.Index(s.index.nodes, n) }},
-	}
+	})
 }
 
 // rank returns a node's position among the preferred owners. Unlisted nodes come last ([MS-CMRP]
@@ -166,6 +169,8 @@ func (s *State) excluded(c choice, n uint32) string {
 		return "not a possible owner"
 	case c.run && s.stuck(c.group) != "":
 		return s.stuck(c.group) + " cannot be stopped on the current owner"
+	case c.only != nil && !c.only(n):
+		return "no better for the affinity rules, or not healthy"
 	case c.run && !c.crowded && !c.ignoreAffinity:
 		if other := s.barring(c.group, n); other != "" {
 			return enforcedAgainst(other)
@@ -220,9 +225,15 @@ func (s *State) impossible(g string, n uint32) int {
 	return count
 }
 
-// antiAffine returns the name of a group that shares an AntiAffinityClassNames entry with g and for
-// which there(other, n) is true, or "".
+// antiAffine returns the name of a group that a class or an enforced rule keeps apart from g, and
+// for which there is true on node n or in the rule's fault domain. It returns "" if there is none.
 func (s *State) antiAffine(g string, n uint32, there func(other string, n uint32) bool) string {
+	return cmp.Or(s.sharesClass(g, n, there), s.enforcedPartner(g, n, there))
+}
+
+// sharesClass returns the name of a group that shares an AntiAffinityClassNames entry with g and
+// for which there(other, n) is true, or "".
+func (s *State) sharesClass(g string, n uint32, there func(other string, n uint32) bool) string {
 	classes := s.Config.Groups[g].AntiAffinity
 	if len(classes) == 0 {
 		return ""
@@ -288,8 +299,9 @@ func (s *State) forbidden(g string, n, flags uint32) string {
 	if n == NodeNone || flags&MoveIgnoreAffinity != 0 {
 		return ""
 	}
-	if rule := s.ruleConflict(g, n); rule != "" {
-		return "the move would violate the affinity rule " + rule
+	_, blocked := s.companions(g, n)
+	if name := cmp.Or(s.separatingRule(g, n, false), blocked); name != "" {
+		return "the move would violate the affinity rule " + name
 	}
 	if other := s.antiAffine(g, n, s.onlineOn); other != "" && s.Config.Cluster.EnforcedAntiAffinity && s.anyOnline(g) {
 		return enforcedAgainst(other)
@@ -317,19 +329,19 @@ func (s *State) disturbs(g string, at uint32) string {
 }
 
 // crowds reports whether a group would be barred on a node, or would violate an anti-affinity there
-// that it satisfies on its owner.
+// that it satisfies on its owner, or would leave a group behind that must stay with it.
 func (s *State) crowds(g string, n uint32) bool {
 	owner := s.Live.Groups[g].Owner
+	if _, blocked := s.companions(g, n); blocked != "" && s.Config.Cluster.RuleMoves {
+		return true
+	}
 	return s.barring(g, n) != "" || s.apart(g, n) && s.up(owner) && !s.apart(g, owner)
 }
 
 // apart reports whether a group should be kept apart from a group that belongs on a node. Rules
 // that keep groups together are ignored, because such groups follow each other.
 func (s *State) apart(g string, n uint32) bool {
-	return s.antiAffine(g, n, s.belongs) != "" || slices.ContainsFunc(sortedKeys(s.Config.Rules), func(name string) bool {
-		rule := s.Config.Rules[name]
-		return rule.Enabled && rule.Type >= RuleDifferentFaultDomain && slices.Contains(rule.Groups, g) && s.breaks(rule, g, n)
-	})
+	return s.sharesClass(g, n, s.belongs) != "" || s.separatingRule(g, n, true) != ""
 }
 
 // whereabouts returns the owner of a group, or the target of its move.
@@ -343,44 +355,4 @@ func (s *State) whereabouts(g string) uint32 {
 
 func (s *State) anyOnline(g string) bool {
 	return slices.ContainsFunc(s.members(g), func(r string) bool { return s.Live.Resources[r].State == ResourceOnline })
-}
-
-// ruleConflict returns the name of an affinity rule that a group would break on a node, or "".
-func (s *State) ruleConflict(g string, n uint32) string {
-	for _, name := range sortedKeys(s.Config.Rules) {
-		rule := s.Config.Rules[name]
-		if rule.Enabled && slices.Contains(rule.Groups, g) && s.breaks(rule, g, n) {
-			return name
-		}
-	}
-	return ""
-}
-
-func (s *State) breaks(rule *RuleConfig, g string, n uint32) bool {
-	same := rule.Type == RuleSameNode || rule.Type == RuleSameFaultDomain
-	placed, together := false, false
-	for _, other := range rule.Groups {
-		if other == g || s.Live.Groups[other] == nil || !s.up(s.whereabouts(other)) {
-			continue
-		}
-		placed = true
-		together = together || s.near(rule, s.whereabouts(other), n)
-	}
-	switch {
-	case rule.Type == RuleNone || rule.Type > RuleDifferentNode || !placed:
-		return false
-	case same:
-		return !together
-	}
-	return together
-}
-
-// near reports whether two nodes are the same node or, for a fault domain rule, in the same domain.
-func (s *State) near(rule *RuleConfig, a, b uint32) bool {
-	if a == b {
-		return true
-	}
-	domain := s.Config.Nodes[a].FaultDomain
-	byDomain := rule.Type == RuleSameFaultDomain || rule.Type == RuleDifferentFaultDomain
-	return byDomain && domain != "" && domain == s.Config.Nodes[b].FaultDomain
 }

@@ -53,11 +53,13 @@ type index struct {
 	members    map[string][]string // by group, providers before dependents
 	dependents map[string][]string // by resource
 	nodes      []uint32
+	rules      map[string][]rule // by group
 }
 
 func newIndex(c *Config) *index {
 	x := &index{members: map[string][]string{}, dependents: map[string][]string{}, nodes: slices.Sorted(maps.Keys(c.Nodes))}
 	x.groups = slices.SortedFunc(maps.Keys(c.Groups), c.compareGroups)
+	x.rules = indexRules(c)
 	x.addResources(c)
 	return x
 }

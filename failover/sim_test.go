@@ -74,6 +74,7 @@ func newWorld(seed uint64) *world {
 		w.s.Most = 1 + int(seed%3) // steps that reach their limit at once
 	}
 	c := w.randomConfig()
+	addRules(seed, c)
 	c.Cluster.Strays, w.maintains = seed%3 != 0, seed%5 < 2
 	for _, r := range sortedKeys(c.Resources) {
 		if w.maintains && c.Cluster.Strays && w.r.IntN(3) > 0 {

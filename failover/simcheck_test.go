@@ -127,7 +127,7 @@ func (c *checker) step(before snapshot, e Event, s *State, actions []Action) err
 			return fmt.Errorf("%s %s: %w", a.Kind, a.Resource+a.Group, err)
 		}
 	}
-	if err := cmp.Or(c.transitions(before, s), c.leftAlone(before, s, actions)); err != nil {
+	if err := cmp.Or(c.transitions(before, s), c.leftAlone(before, s, actions), c.ruleMoves(before, s)); err != nil {
 		return err
 	}
 	for g, l := range s.Live.Groups {
@@ -396,7 +396,8 @@ func (c *checker) crowded(g string, at Place, s *State) error {
 	return nil
 }
 
-// foe returns a group that runs at a place and shares an AntiAffinityClassNames entry with g.
+// foe returns a group that runs at a place and shares an AntiAffinityClassNames entry with g, or
+// that a rule keeps apart from g.
 func (c *checker) foe(g string, at Place, s *State) string {
 	for _, other := range s.index.groups {
 		if other != g && slices.ContainsFunc(s.members(other), func(r string) bool { return c.places[r][at] }) &&
@@ -406,7 +407,7 @@ func (c *checker) foe(g string, at Place, s *State) string {
 			return other
 		}
 	}
-	return ""
+	return c.ruleFoe(g, at.Node, s)
 }
 
 // restarted counts the restarts ordered by the recovery rules.

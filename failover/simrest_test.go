@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -32,7 +33,7 @@ func (c *checker) rested(s *State) error {
 				return err
 			}
 		}
-		if err := c.served(s, g); err != nil {
+		if err := cmp.Or(c.served(s, g), c.rulesKept(s, g)); err != nil {
 			return err
 		}
 	}

@@ -21,6 +21,7 @@ var startRules = map[MoveKind]struct {
 	MoveDrain:     {priority: true},
 	MoveEvict:     {priority: true},
 	MoveLeave:     {priority: true},
+	MoveAffinity:  {priority: true},
 }
 
 // idle reports whether a group does not start automatically.

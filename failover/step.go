@@ -21,6 +21,7 @@ func Step(s *State, e Event) []Action {
 func (s *State) begin(e Event) {
 	s.derive()
 	s.out, s.edits, s.all, s.rest, s.reconfigured = nil, 0, s.Live.Cluster.Unfinished, false, nil
+	s.partners = nil
 	s.Changed = Changed{Groups: map[string]bool{}, Resources: map[string]bool{}, Nodes: map[uint32]bool{}}
 	if e.At > s.Now {
 		at, ok := s.Next()
@@ -75,6 +76,7 @@ func (s *State) plan() {
 		s.eachConcerned(s.abandonDeletion)
 		// All owners come first, because the starts of groups depend on each other.
 		s.eachConcerned(s.unlessFull(s.planOwner))
+		s.planRules()
 		s.eachConcerned(s.unlessFull(s.planMembers))
 		s.planOrphans()
 		s.planShutdown()
@@ -129,7 +131,7 @@ func (s *State) unlessFull(f func(g string)) func(g string) {
 // others.
 func (s *State) concerned(g string) bool {
 	l := s.Live.Groups[g]
-	return l != nil && (s.all || s.Changed.Groups[g] || s.reconfigured[g] || l.unsettled())
+	return l != nil && (s.all || s.Changed.Groups[g] || s.reconfigured[g] || s.partners[g] || l.unsettled())
 }
 
 func seconds(n uint32) time.Duration { return time.Duration(n) * time.Second }

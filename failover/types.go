@@ -36,6 +36,7 @@ type State struct {
 
 	agenda       *agenda         // derived from Live; nil until it is built
 	reconfigured map[string]bool // groups whose configuration the current step has replaced
+	partners     map[string]bool // groups that the current step concerns through an affinity rule
 }
 
 // Changed is the set of records that a Step has touched. A record that is named here and absent
@@ -74,6 +75,8 @@ type ClusterConfig struct {
 	Chains                 bool   `json:"chains"`               // every node supports Action.After
 	// Every node supports strays, probes and stop times.
 	Strays bool `json:"strays"`
+	// Every node supports moves that affinity rules cause, and enforces those rules.
+	RuleMoves bool `json:"ruleMoves"`
 
 	Maintenance bool `json:"maintenance"` // the whole cluster is in maintenance mode
 }
@@ -155,6 +158,7 @@ type RuleConfig struct {
 	Type    uint32   `json:"type"` // a RuleType
 	Groups  []string `json:"groups"`
 	Enabled bool     `json:"enabled"`
+	Soft    bool     `json:"soft"` // a preference: it refuses no request and moves no running group
 }
 
 // Types of affinity rules (SDK: CLUS_AFFINITY_RULE_TYPE).
@@ -262,6 +266,8 @@ type GroupLive struct {
 	Held     time.Duration `json:"held,omitempty"`    // when that request was answered
 	Waiters  []Waiter      `json:"waiters,omitempty"` // requests that are answered when the group has settled
 	Why      []Decision    `json:"why,omitempty"`     // placement decisions, newest first, at most 16
+
+	Breaks []string `json:"breaks,omitempty"` // the affinity rules that it violates; replaced, never modified
 }
 
 // Waiter is a request that is answered when a group or node has settled.
@@ -297,6 +303,7 @@ const (
 	MoveDrain     MoveKind = "drain"     // its owner is drained
 	MoveEvict     MoveKind = "evict"     // its owner is evicted
 	MoveLeave     MoveKind = "leave"     // its owner stops
+	MoveAffinity  MoveKind = "affinity"  // an affinity rule wants it elsewhere
 )
 
 // Move is a change of owner.

@@ -128,8 +128,8 @@ func (e *Engine) loadScenario(tx *registry.Tx, q question) (*scenario, error) {
 	if err != nil {
 		return nil, err
 	}
-	strays := e.db.AllKnow(registry.RideThroughVersion)
-	c.Cluster.Strays = strays
+	strays, rules := e.db.AllKnow(registry.RideThroughVersion), e.db.AllKnow(registry.AffinityVersion)
+	c.Cluster.Strays, c.Cluster.RuleMoves = strays, rules
 	failover.Step(p.state, failover.Event{Kind: failover.EventConfig, At: p.state.Now, Local: p.state.Local, Config: c})
 	s := &scenario{state: p.state}
 	if len(q.Set) > 0 {
@@ -137,7 +137,7 @@ func (e *Engine) loadScenario(tx *registry.Tx, q question) (*scenario, error) {
 		if c, err = l.config(tx); err != nil {
 			return nil, err
 		}
-		c.Cluster.Strays = strays
+		c.Cluster.Strays, c.Cluster.RuleMoves = strays, rules
 		s.events = append(s.events, failover.Event{Kind: failover.EventConfig, Config: c})
 	}
 	if q.Event != nil {

@@ -16,14 +16,8 @@ import (
 // This file maps the values of registry keys to the parts of failover.Config, and loader.go links
 // them. monitored.go reads the part of a resource that the monitor needs.
 
-// Property names for which clusdb has no constant. They are stored on the object's key under their
-// Windows names.
-const (
-	propFaultDomain  = "FaultDomainId"
-	propFaultDomains = "FaultDomain" // "Site:Berlin", "Rack:7", ...
-	ruleType         = "RuleType"
-	ruleEnabled      = "Enabled"
-)
+// propFaultDomain is a property of nodes, stored under its Windows name.
+const propFaultDomain = "FaultDomainId"
 
 // typeSharedCluster is the GroupType of the group that holds a cluster shared volume
 // (CLUSGROUP_TYPE).
@@ -64,7 +58,8 @@ func (l *loader) object(tx *registry.Tx, class schema.Class, k registry.SubKey) 
 	o := &read{key: k.ID, changed: k.Changed, id: k.Name}
 	switch class {
 	case schema.ClassNode:
-		o.node = &failover.NodeConfig{Name: short(b.text(schema.ValNodeName)), Paused: b.dword(schema.ValPaused, 0) != 0, FaultDomain: b.text(propFaultDomain), Site: site(b.list(propFaultDomains))}
+		o.node = &failover.NodeConfig{Name: short(b.text(schema.ValNodeName)), Paused: b.dword(schema.ValPaused, 0) != 0, Site: domain(b, "Site")}
+		o.node.FaultDomain = ruleDomain(b)
 	case schema.ClassGroup:
 		o.readGroup(b)
 	case schema.ClassResource:
@@ -87,7 +82,10 @@ func (l *loader) object(tx *registry.Tx, class schema.Class, k registry.SubKey) 
 		s.ReadyDelay = b.dword("ReadyDelay", s.ReadyDelay)
 		o.set = &s
 	case schema.ClassAffinityRule:
-		o.rule = &failover.RuleConfig{Type: b.dword(ruleType, 0), Groups: b.list(schema.ValGroups), Enabled: b.dword(ruleEnabled, 1) != 0}
+		o.rule = &failover.RuleConfig{
+			Type: b.dword(schema.ValRuleType, 0), Groups: b.list(schema.ValGroups),
+			Enabled: b.dword(schema.ValEnabled, 1) != 0, Soft: b.dword(schema.ValSoft, 0) != 0,
+		}
 	case schema.ClassNetwork, schema.ClassNetInterface:
 	}
 	return o, nil
@@ -153,10 +151,24 @@ func intersect(a, b []uint32) []uint32 {
 	return slices.DeleteFunc(slices.Clone(a), func(n uint32) bool { return !slices.Contains(b, n) })
 }
 
-// site returns the site among a node's fault domains, or "".
-func site(domains []string) string {
-	for _, d := range domains {
-		if kind, name, ok := strings.Cut(d, ":"); ok && strings.EqualFold(strings.TrimSpace(kind), "Site") {
+// ruleDomain returns what identifies the fault domain of a node for affinity rules: FaultDomainId if
+// a client has set it, or else the outermost domain that the node is in.
+func ruleDomain(node valueMap) string {
+	if id := node.text(propFaultDomain); id != "" {
+		return id
+	}
+	for _, kind := range []string{"Site", "Rack", "Chassis"} {
+		if name := domain(node, kind); name != "" {
+			return kind + ":" + registry.FoldName(name)
+		}
+	}
+	return ""
+}
+
+// domain returns the name of a node's fault domain of one kind, or "".
+func domain(node valueMap, want string) string {
+	for _, d := range node.list(schema.ValFaultDomain) {
+		if kind, name, ok := strings.Cut(d, ":"); ok && strings.EqualFold(strings.TrimSpace(kind), want) {
 			return strings.TrimSpace(name)
 		}
 	}

@@ -361,7 +361,8 @@ func (p *planner) due() ([]input, error) {
 	var list []input
 	chains := p.e.db.AllKnow(registry.ChainsVersion)
 	p.strays = p.e.db.AllKnow(registry.RideThroughVersion)
-	if c := p.state.Config.Cluster; c.Chains != chains || c.Strays != p.strays { // the last node was upgraded
+	rules := p.e.db.AllKnow(registry.AffinityVersion)
+	if c := p.state.Config.Cluster; c.Chains != chains || c.Strays != p.strays || c.RuleMoves != rules { // the last node was upgraded
 		p.configStale, p.loader.stale = true, true
 	}
 	if p.configStale {
@@ -374,7 +375,7 @@ func (p *planner) due() ([]input, error) {
 			return nil, err
 		}
 		if p.configStale = false; e.Config != nil {
-			e.Config.Cluster.Chains, e.Config.Cluster.Strays = chains, p.strays
+			e.Config.Cluster.Chains, e.Config.Cluster.Strays, e.Config.Cluster.RuleMoves = chains, p.strays, rules
 			list = append(list, input{event: e})
 		}
 	}

@@ -117,7 +117,7 @@ func (e *Engine) why(tx *registry.Tx, group string, a *Answer, running runningRe
 // detail describes the group and its members, with wall times.
 func (r *groupRecords) detail(tx *registry.Tx) (*query.Detail, error) {
 	clock := &wallClock{tx: tx, entries: r.plan.History}
-	d := &query.Detail{Since: clock.at(r.group.Since)}
+	d := &query.Detail{Since: clock.at(r.group.Since), BrokenRules: r.group.Breaks}
 	if g := r.config.Groups[r.id]; g != nil {
 		d.Name = g.Name
 		if g.Maintenance {

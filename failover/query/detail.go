@@ -13,6 +13,7 @@ type Detail struct {
 	Decisions   []time.Time `json:"decisions,omitempty"`   // one for each placement decision of the answer
 	Maintenance string      `json:"maintenance,omitempty"` // InGroup, InCluster or empty
 	Members     []Member    `json:"members,omitempty"`     // sorted by name
+	BrokenRules []string    `json:"brokenRules,omitempty"` // the affinity rules that the group violates
 }
 
 // Member describes a resource of a group.
