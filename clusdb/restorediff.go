@@ -33,7 +33,7 @@ type inventoryItem struct {
 var objectKinds = map[string]string{
 	schema.KeyNodes: "node", schema.KeyGroups: "group", schema.KeyResources: "resource", schema.KeyResourceTypes: "resource type",
 	schema.KeyNetworks: "network", schema.KeyNetworkInterfaces: "interface", schema.KeyGroupSets: "group set",
-	schema.KeyAffinityRules: "affinity rule", schema.KeyCheckpoints: "checkpoints of",
+	schema.KeyAffinityRules: "affinity rule", schema.KeyCheckpoints: "checkpoints of", schema.KeyFaultDomains: "fault domain",
 }
 
 // inventoryReader walks a registry once.

@@ -14,6 +14,7 @@ import (
 	"clusd/clusdb/sd"
 	"clusd/failover"
 	"clusd/internal/bulk"
+	"clusd/internal/topology"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
 )
@@ -26,6 +27,8 @@ func clusterControls() []controlRow {
 		{code: 0x07000000 | bulk.List, run: none, then: inTurn(listInBulk)},
 		{code: 0x07000000 | bulk.Check, run: none, then: inTurn(checkInBulk)},
 		{code: 0x07000000 | bulk.Create, run: none, then: createInBulk},
+		{code: 0x07000000 | topology.ControlRead, run: none, then: inTurn(readTopology)},
+		{code: 0x07000000 | topology.ControlChange, run: none, then: changeTopology},
 		{code: 0x0700003d, name: "CLUSTER_GET_FQDN", run: stringOutput(clusterFullName)},
 		{code: 0x07000045, name: "CLUSTER_CHECK_VOTER_EVICT", run: dwordOutput(voter(true))},
 		{code: 0x07000049, name: "CLUSTER_CHECK_VOTER_DOWN", run: dwordOutput(voter(false))},

@@ -1,0 +1,174 @@
+package topology
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"clusd/opnums/win32"
+)
+
+// DomainEdit changes one fault domain. Nil and zero fields leave their setting unchanged. A node
+// cannot be created, renamed or deleted.
+type DomainEdit struct {
+	Verb        Verb       `json:"verb"`
+	Name        string     `json:"name"` // or ID
+	Type        DomainType `json:"type,omitempty"`
+	NewName     string     `json:"newName,omitempty"`
+	Parent      *string    `json:"parent,omitempty"` // name or ID; empty for none
+	Description *string    `json:"description,omitempty"`
+	Location    *string    `json:"location,omitempty"`
+}
+
+const domainNoun = "fault domain"
+
+func same(a, b string) bool { return strings.EqualFold(a, b) }
+
+// Domain returns the fault domain with a name or ID, or nil. A node that has joined under the name
+// of another domain is found by its ID.
+func (c *Config) Domain(name string) *Domain {
+	return cmp.Or(c.find(name, false), c.find(name, true))
+}
+
+// find searches either the nodes or the other domains.
+func (c *Config) find(name string, node bool) *Domain {
+	for i := range c.Domains {
+		if d := &c.Domains[i]; name != "" && (d.Type == Node) == node && (same(d.Name, name) || same(d.ID, name)) {
+			return d
+		}
+	}
+	return nil
+}
+
+// Children returns the domains directly inside a domain, or the outermost ones for nil.
+func (c *Config) Children(of *Domain) (children []Domain) {
+	for _, d := range c.Domains {
+		if of == nil && d.Parent == "" || of != nil && of.Type < d.Type && of.Name == d.Parent {
+			children = append(children, d)
+		}
+	}
+	return children
+}
+
+// Path returns the domains that contain d, outermost first, in the form "Site:Berlin".
+func (c *Config) Path(d *Domain) (path []string) {
+	for above := c.find(d.Parent, false); above != nil && above.Type < d.Type; above = c.find(d.Parent, false) {
+		d = above
+		path = slices.Insert(path, 0, d.Type.String()+":"+d.Name)
+	}
+	return path
+}
+
+// editDomains checks the parents last, so that the order of the edits does not matter.
+func (c *Config) editDomains(change *Change) error {
+	if change.OnlyDomains {
+		c.keepOnly(change.Domains)
+	}
+	for i := range change.Domains {
+		if err := c.editDomain(&change.Domains[i]); err != nil {
+			return err
+		}
+	}
+	for i := range c.Domains {
+		d := &c.Domains[i]
+		if d.Parent == "" {
+			continue
+		}
+		parent := c.Domain(d.Parent)
+		switch {
+		case parent == nil:
+			return refuse(win32.ErrFileNotFound, "there is no fault domain %.100q to contain %q", d.Parent, d.Name)
+		case parent.Type >= d.Type:
+			return refuse(win32.ErrInvalidParameter, "%s %q cannot be inside %s %q: the order is site, rack, chassis, node",
+				Fold(d.Type.String()), d.Name, Fold(parent.Type.String()), parent.Name)
+		}
+		d.Parent = parent.Name
+	}
+	return nil
+}
+
+func (c *Config) keepOnly(edits []DomainEdit) {
+	named := map[string]bool{}
+	for _, e := range edits {
+		named[Fold(e.Name)] = named[Fold(e.Name)] || e.Type != Node
+	}
+	c.Domains = slices.DeleteFunc(c.Domains, func(d Domain) bool { return d.Type != Node && !named[Fold(d.Name)] })
+	for i := range c.Domains {
+		c.Domains[i].Parent = ""
+	}
+}
+
+func (c *Config) editDomain(e *DomainEdit) error {
+	d := c.Domain(e.Name)
+	if e.Type == Node {
+		if d = c.find(e.Name, true); d == nil {
+			return refuse(win32.ErrClusterNodeNotFound, "there is no node %.100q; a node becomes a fault domain when it joins", e.Name)
+		}
+	}
+	if err := e.Verb.check(domainNoun, e.Name, d != nil); err != nil {
+		return err
+	}
+	switch {
+	case d != nil && d.Type == Node && (e.Verb == Delete || e.NewName != "" && !same(e.NewName, d.Name) || cmp.Or(e.Type, Node) != Node):
+		return refuse(win32.ErrInvalidParameter, "%q is a node: only its parent, description and location can change", d.Name)
+	case e.Verb == Delete:
+		return c.deleteDomain(*d)
+	case (d == nil || d.Type != Node && e.Type != 0) && !e.Type.Contains():
+		return refuse(win32.ErrInvalidParameter, "fault domain %.100q needs one of the types Site, Rack and Chassis", e.Name)
+	case d == nil:
+		if err := c.checkNew(e.Name); err != nil {
+			return err
+		}
+		c.Domains = append(c.Domains, Domain{Name: e.Name})
+		d = &c.Domains[len(c.Domains)-1]
+	}
+	for _, text := range []struct{ from, to *string }{{e.Description, &d.Description}, {e.Location, &d.Location}} {
+		if text.from == nil || *text.from == *text.to {
+			continue
+		}
+		if !printable(*text.from, MaxText) {
+			return refuse(win32.ErrInvalidParameter, "the description and location of %q are one line of at most %d characters", d.Name, MaxText)
+		}
+		*text.to = *text.from
+	}
+	d.Type, d.Parent = cmp.Or(e.Type, d.Type), *cmp.Or(e.Parent, &d.Parent)
+	if e.NewName == "" || d.Type == Node {
+		return nil
+	}
+	return c.rename(d, e.NewName)
+}
+
+func (c *Config) checkNew(name string) error {
+	count := 0
+	for i := range c.Domains {
+		if c.Domains[i].Type != Node {
+			count++
+		}
+	}
+	if count >= MaxDomains {
+		return refuse(win32.ErrNoSystemResources, "a cluster has at most %d sites, racks and chassis", MaxDomains)
+	}
+	return checkName(domainNoun, name)
+}
+
+func (c *Config) deleteDomain(d Domain) error {
+	if children := c.Children(&d); len(children) > 0 {
+		return refuse(win32.ErrDirNotEmpty, "fault domain %q still contains %q: give that another parent first", d.Name, children[0].Name)
+	}
+	c.Domains = slices.DeleteFunc(c.Domains, func(other Domain) bool { return other == d })
+	return nil
+}
+
+func (c *Config) rename(d *Domain, name string) error {
+	other := c.Domain(name)
+	if err := cmp.Or(checkName(domainNoun, name), Create.check(domainNoun, name, other != nil && other != d)); err != nil {
+		return err
+	}
+	for i := range c.Domains {
+		if same(c.Domains[i].Parent, d.Name) {
+			c.Domains[i].Parent = name
+		}
+	}
+	d.Name = name
+	return nil
+}

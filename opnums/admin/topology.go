@@ -1,0 +1,88 @@
+package admin
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/internal/topology"
+	"clusd/internal/topology/store"
+	"clusd/opnums/win32"
+)
+
+// catalogGroups implements store.Groups.
+type catalogGroups struct{ *catalog }
+
+func (c catalogGroups) Find(nameOrID string) (name, id string) {
+	if e, ok := c.find(nameOrID); ok {
+		return e.name, e.id
+	}
+	return "", ""
+}
+
+// Topology returns the affinity rules and fault domains.
+func (s *Session) Topology() (c *topology.Config, err error) {
+	err = s.read(func(tx *registry.Tx) (failed error) {
+		c, failed = s.topology(tx)
+		return failed
+	})
+	return c, err
+}
+
+func (s *Session) topology(tx *registry.Tx) (*topology.Config, error) {
+	groups, err := s.catalog(tx, schema.ClassGroup)
+	if err != nil {
+		return nil, err
+	}
+	c, err := store.Read(tx, catalogGroups{groups})
+	if err != nil {
+		return nil, err
+	}
+	for i := range c.Rules {
+		r := &c.Rules[i]
+		for _, name := range r.Groups {
+			g, _ := groups.find(name)
+			live, liveErr := s.liveGroup(tx, g)
+			if liveErr != nil {
+				return nil, liveErr
+			}
+			r.Violated = r.Violated || r.Enabled && slices.Contains(live.Breaks, r.Name)
+		}
+	}
+	return c, nil
+}
+
+// ChangeTopology changes affinity rules and fault domains in one update. If the change is invalid,
+// the error is a *topology.Error.
+func (s *Session) ChangeTopology(change topology.Change) error {
+	return s.change(func(tx *registry.Tx) error {
+		if !s.db.AllKnow(registry.AffinityVersion) {
+			return fmt.Errorf("affinity rules and fault domains need a newer version of clusd on every node: %w", win32.ErrClusterUpgradeIncompatible)
+		}
+		groups, err := s.catalog(tx, schema.ClassGroup)
+		if err != nil {
+			return err
+		}
+		return store.Apply(tx, catalogGroups{groups}, &change)
+	})
+}
+
+// readTopology implements topology.ControlRead.
+func readTopology(x *controlOp) ([]byte, error) {
+	c, err := x.topology(x.tx)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(c)
+}
+
+// changeTopology implements topology.ControlChange.
+func changeTopology(x *controlOp) ([]byte, error) {
+	var change topology.Change
+	if len(x.in) > topology.MaxBytes || !x.decodeJSON(&change) {
+		return nil, win32.ErrInvalidData
+	}
+	return nil, x.ChangeTopology(change)
+}
