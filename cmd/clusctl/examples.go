@@ -38,6 +38,8 @@ clusctl resource owners web NODE1 NODE2
 clusctl dep add web 'Shop IP'
 clusctl dep set web '[Shop IP] and ([Disk A] or [Disk B])'
 clusctl checkpoint add web /etc/shop
+clusctl disk list --all
+clusctl disk add wwn-0x5000c500a1b2c3d4 --group Shop --mount-point /srv/shop
 clusctl groupset create Backends
 clusctl groupset add-group Backends Database
 clusctl group depend Shop --set Backends

@@ -108,7 +108,7 @@ func (s *Session) groupForDisk(tx *registry.Tx, name string) (Object, error) {
 			return Object{LevelAll, schema.ClassGroup, g.key, g.id}, err
 		}
 	}
-	return Object{}, fmt.Errorf("group %q: %w", name, win32.ErrGroupNotFound)
+	return Object{}, fmt.Errorf("no group has the name %q: %w", name, win32.ErrGroupNotFound)
 }
 
 // nameForDisk checks that the wanted name is free. Without one it returns the first free name of

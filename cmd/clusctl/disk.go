@@ -1,0 +1,107 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/disks"
+	"clusd/opnums/client"
+	"clusd/opnums/win32"
+)
+
+func (a *app) diskCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "disk",
+		Aliases: []string{"disks"},
+		Short:   "List the shared disks that nothing uses, and make them resources",
+		Long: `A disk is available if every node sees it in /dev/disk/by-id with the same single file system, and
+nothing uses it. The nodes only read the disks. A cluster of one node has no available disks.`,
+		Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	list := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the available disks", Args: noArgs}
+	all := list.Flags().Bool("all", false, "also list the other disks, and why they are not available")
+	cmd.AddCommand(a.shows(list, func(c *client.Client, _ []string) (view, error) {
+		var found []disks.Disk
+		err := diskControl(c, disks.ControlList, nil, &found)
+		return diskTable(found, *all), err
+	}), a.diskAddCommand())
+	return cmd
+}
+
+func diskTable(found []disks.Disk, all bool) *table {
+	t := &table{
+		columns: []column{{"DISK", "disk", false}, {"SIZE", "size", false}, {"FILE SYSTEM", "file_system", false}, {"LABEL", "label", false}, {"ID", "id", true}},
+		empty:   "No disk is available; clusctl disk list --all says why.",
+	}
+	if all {
+		t.columns = append(t.columns, column{"NOT AVAILABLE BECAUSE", "problem", false})
+		t.empty = "No disk was found. The nodes look in /dev/disk/by-id, and only if they are several machines."
+	}
+	for _, d := range found {
+		row := []string{d.Link, byteSize(int64(d.Size)), "", "", "", d.Problem}
+		if len(d.Volumes) > 0 {
+			row[2], row[3], row[4] = d.Volumes[0].FileSystem, d.Volumes[0].Label, d.ID.String()
+		}
+		if all || d.Problem == "" {
+			t.add(row[:len(t.columns)]...)
+		}
+	}
+	return t
+}
+
+func (a *app) diskAddCommand() *cobra.Command {
+	var req disks.AddRequest
+	cmd := &cobra.Command{Use: "add DISK", Short: "Create an offline Physical Disk resource for an available disk", Args: takes("DISK")}
+	cmd.Flags().StringVar(&req.Name, "name", "", `the name of the resource (default "Cluster Disk N")`)
+	cmd.Flags().StringVar(&req.Group, "group", "", `the group of the resource (default "Available Storage")`)
+	cmd.Flags().StringVar(&req.MountPoint, "mount-point", "", "where to mount the disk (default "+disks.MountPoint("UUID")+")")
+	dry := dryRun(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if req.Disk = args[0]; strings.Contains(req.Disk, "-") && !strings.ContainsAny(req.Disk, "/{") {
+			req.Disk = "/dev/disk/by-id/" + req.Disk
+		}
+		if *dry {
+			fmt.Fprintln(cmd.OutOrStdout(), printable.Lines("would add disk "+req.Disk))
+			return nil
+		}
+		return a.run(cmd.Context(), func(c *client.Client) error {
+			var result disks.AddResult
+			if err := diskControl(c, disks.ControlAdd, req, &result); err != nil {
+				return err
+			}
+			switch status := win32.Status(result.Status); {
+			case status == win32.ErrFileNotFound || status == win32.ErrGroupNotFound:
+				return exit.Errorf(exit.NotFound, "%s", result.Refusal)
+			case status == win32.ErrObjectAlreadyExists:
+				return fmt.Errorf("%s exists already", result.Refusal)
+			case status != 0:
+				return errors.New(result.Refusal)
+			}
+			fmt.Fprintf(cmd.OutOrStdout(), "created resource %q; it is offline\n", result.Resource)
+			return nil
+		})
+	}
+	return a.plain(cmd)
+}
+
+// diskControl sends one of the cluster's control codes for disks.
+func diskControl(c *client.Client, code uint32, in, out any) error {
+	const function, room = 1<<24 - 1, 1 << 20 // a second call with a larger buffer would repeat the work
+	b, err := json.Marshal(in)
+	if err == nil {
+		b, err = c.Cluster().ControlSized(code&function, b, room)
+	}
+	if errors.Is(err, win32.ErrInvalidFunction) {
+		return fmt.Errorf("this server lists no disks; it is an older clusd, or not clusd: %w", err)
+	} else if err != nil {
+		return err
+	}
+	return json.Unmarshal(b, out)
+}
