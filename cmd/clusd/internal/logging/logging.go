@@ -20,6 +20,7 @@ import (
 type Loggers struct {
 	base     zerolog.Logger
 	levels   map[string]zerolog.Level
+	level    *threshold // of the subsystems that are not in levels
 	Recent   *Recent
 	Audit    zerolog.Logger // logons and calls
 	refused  *auditFile     // refused logons and calls
@@ -47,7 +48,7 @@ func New(c *config.Config) *Loggers {
 	}
 	out := format(Stderr)
 	l := &Loggers{
-		levels: c.LogLevels, Recent: &Recent{},
+		levels: c.LogLevels, level: &threshold{configured: c.LogLevel}, Recent: &Recent{},
 		changes: &auditFile{dir: c.Dir, name: fileChanges}, accounts: &auditFile{dir: c.Dir, name: fileAccounts},
 	}
 	l.refused = &auditFile{dir: c.Dir, name: fileRefused, changes: l.changes}
@@ -55,7 +56,8 @@ func New(c *config.Config) *Loggers {
 		return zerolog.New(zerolog.MultiLevelWriter(writers...)).With().Timestamp().Str("node", c.NodeName).Logger()
 	}
 	Stderr.setDropLogger(to(format(Stderr.file)))
-	l.base = to(out, l.Recent).Level(c.LogLevel)
+	l.base = to(out, l.Recent)
+	l.SetClusterLevel(DefaultClusterLevel)
 	const audit = "audit"
 	level, ok := l.levels[audit]
 	if !ok {
@@ -74,9 +76,9 @@ func New(c *config.Config) *Loggers {
 func (l *Loggers) For(subsystem string) zerolog.Logger {
 	log := l.base.With().Str("sub", subsystem).Logger()
 	if level, ok := l.levels[subsystem]; ok {
-		log = log.Level(level)
+		return log.Level(level)
 	}
-	return log
+	return log.Sample(l.level)
 }
 
 // IsTerminal reports whether f is a terminal.

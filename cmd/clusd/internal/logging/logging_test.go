@@ -19,7 +19,7 @@ func TestConfigLevels(t *testing.T) {
 	}
 	logs := New(c)
 	for sub, want := range map[string]zerolog.Level{"msrpc": zerolog.DebugLevel, "clusdb": zerolog.Disabled, "opnums": zerolog.WarnLevel} {
-		if got := logs.For(sub).GetLevel(); got != want {
+		if got := lowest(logs.For(sub)); got != want {
 			t.Errorf("level of %s is %s, want %s", sub, got, want)
 		}
 	}

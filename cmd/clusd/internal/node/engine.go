@@ -102,6 +102,7 @@ func startFailover(ctx context.Context, c *config.Config, db *clusdb.DB, logs *l
 	n.wg.Go(func() { n.publishTypes(run) })
 	n.wg.Go(func() { n.keepPeers(run, peers, changed) })
 	n.wg.Go(func() { keepStopBudget(run, db, n.monitor.StopBudget) })
+	n.wg.Go(func() { followLogLevel(run, db, logs) })
 	return n, nil
 }
 
