@@ -12,7 +12,7 @@ import (
 	"clusd/opnums/proplist"
 )
 
-// Attributes of the only service.
+// Attributes of ClusSvc.
 const (
 	serviceName = "ClusSvc"
 	displayName = "Cluster Service"
@@ -21,6 +21,7 @@ const (
 
 	ownProcess  = 0x10 // SERVICE_WIN32_OWN_PROCESS
 	autoStart   = 2    // SERVICE_AUTO_START
+	demandStart = 3    // SERVICE_DEMAND_START
 	errorNormal = 1    // SERVICE_ERROR_NORMAL
 )
 
@@ -136,7 +137,9 @@ func openService(c *call, in *OpenServiceIn, out *OpenOut) (err error) {
 		return errInvalidName
 	}
 	if !strings.EqualFold(in.Name, serviceName) {
-		return errDoesNotExist
+		if c.target = c.other(in.Name); c.target == nil {
+			return errDoesNotExist
+		}
 	}
 	out.Object, err = c.open(true, 0, sd.Mask(in.Access))
 	return err
@@ -166,9 +169,13 @@ func (c *call) otherName(in *NameIn, out *NameOut, valid bool, has, wants string
 		return errInvalidName
 	}
 	if !strings.EqualFold(in.Name, has) {
-		return errDoesNotExist
+		o := c.other(in.Name)
+		if o == nil {
+			return errDoesNotExist
+		}
+		wants = o.name
 	}
-	out.Length = uint32(len(wants))
+	out.Length = uint32(len(proplist.AppendText(nil, wants))/2 - 1)
 	out.Size = out.Length + 1
 	if in.Room < out.Length {
 		return errInsufficientBuffer
@@ -181,7 +188,7 @@ func queryStatusOf(c *call, in *HandleIn, out *StatusOut) error {
 	if err := c.object(in.Object, true, queryStatus); err != nil {
 		return err
 	}
-	out.Service = c.status()
+	out.Service, _ = c.statusOf(c.target)
 	return nil
 }
 
@@ -267,6 +274,9 @@ func queryServiceConfig(c *call, in *ConfigIn, out *ConfigOut) error {
 		Type: ownProcess, StartType: autoStart, ErrorControl: errorNormal,
 		Path: c.Path, Account: account, DisplayName: displayName,
 	}
+	if o := c.target; o != nil {
+		cfg.StartType, cfg.Path, cfg.DisplayName = demandStart, o.path, o.name
+	}
 	const fixed = 64 // size of the struct in the client's memory
 	out.Needed = fixed
 	for _, s := range []string{cfg.Path, cfg.LoadOrderGroup, cfg.Dependencies, cfg.Account, cfg.DisplayName} {
@@ -302,7 +312,9 @@ func queryServiceConfig2(c *call, in *LevelIn, out *BufferOut) error {
 		return errInvalidLevel
 	}
 	b := appendWords(nil, w...)
-	if in.Level == 1 {
+	if in.Level == 1 && c.target != nil {
+		b = proplist.AppendText(b, c.target.path)
+	} else if in.Level == 1 {
 		b = proplist.AppendText(b, description)
 	}
 	return out.fill(b)
@@ -318,7 +330,7 @@ func queryStatusEx(c *call, in *LevelIn, out *BufferOut) error {
 	if in.Level != 0 {
 		return errInvalidLevel
 	}
-	return out.fill(c.appendProcess(nil))
+	return out.fill(c.appendProcess(nil, c.target))
 }
 
 func enumDependentServices(c *call, in *EnumDependentIn, out *EnumDependentOut) error {
@@ -336,7 +348,7 @@ func enumDependentServices(c *call, in *EnumDependentIn, out *EnumDependentOut) 
 }
 
 func enumServices(c *call, in *EnumIn, out *EnumOut) error {
-	return c.enumerate(in.Manager, in.Type, in.State, in.BufferSize, in.Resume, out, func(b []byte) []byte { return c.appendStatus(b) })
+	return c.enumerate(in.Manager, in.Type, in.State, in.BufferSize, in.Resume, out, c.appendStatus)
 }
 
 func enumServicesEx(c *call, in *EnumExIn, out *EnumOut) error {
@@ -350,9 +362,9 @@ func enumServicesEx(c *call, in *EnumExIn, out *EnumOut) error {
 	return c.enumerate(in.Manager, in.Type, in.State, in.BufferSize, in.Resume, out, c.appendProcess)
 }
 
-// enumerate lists the service if it matches the requested types and states. The entry consists of
-// two offsets, the status and the two names.
-func (c *call) enumerate(h SCHandle, types, states, size uint32, resume *uint32, out *EnumOut, status func([]byte) []byte) error {
+// enumerate lists the services that match the requested types and states, starting at the index in
+// resume.
+func (c *call) enumerate(h SCHandle, types, states, size uint32, resume *uint32, out *EnumOut, status appendFunc) error {
 	if size > maxEnum {
 		return msrpc.FaultBadStub
 	}
@@ -367,24 +379,54 @@ func (c *call) enumerate(h SCHandle, types, states, size uint32, resume *uint32,
 	if !validState(states) || types&^known != 0 {
 		return errInvalidParameter
 	}
-	active := uint32(1)
-	if c.status().State == stopped {
-		active = 2
+	all := []*installed{nil}
+	for _, o := range c.others() {
+		all = append(all, &o)
 	}
-	if types&ownProcess == 0 || states&active == 0 || resume != nil && *resume != 0 {
-		return nil
+	var fitting []*installed
+	used := 0
+	for i, o := range all {
+		active := uint32(1)
+		if st, _ := c.statusOf(o); st.State == stopped {
+			active = 2
+		}
+		if types&ownProcess == 0 || states&active == 0 || resume != nil && uint32(i) < *resume {
+			continue
+		}
+		n := len(encodeEntries([]*installed{o}, status))
+		if out.Needed == 0 && used+n <= len(out.Buffer) {
+			fitting, used = append(fitting, o), used+n
+			continue
+		}
+		if out.Needed == 0 && resume != nil {
+			*out.Resume = uint32(i)
+		}
+		out.Needed = min(out.Needed+uint32(n), maxEnum)
 	}
-	fixed := uint32(len(status(make([]byte, 8))))
-	names := proplist.AppendText(nil, serviceName)
-	b := status(appendWords(nil, fixed, fixed+uint32(len(names))))
-	b = proplist.AppendText(append(b, names...), displayName)
-	out.Needed = uint32(len(b))
-	if len(b) > len(out.Buffer) {
+	copy(out.Buffer, encodeEntries(fitting, status))
+	if out.Returned = uint32(len(fitting)); out.Needed > 0 {
 		return errMoreData
 	}
-	copy(out.Buffer, b)
-	out.Needed, out.Returned = 0, 1
 	return nil
+}
+
+// appendFunc appends the status of a service. nil is ClusSvc.
+type appendFunc func([]byte, *installed) []byte
+
+// encodeEntries encodes the result of an enumeration. Each entry consists of two offsets and the
+// status. The names that the offsets point to follow the last entry.
+func encodeEntries(list []*installed, status appendFunc) []byte {
+	var entries, names []byte
+	start := len(list) * len(status(make([]byte, 8), nil))
+	for _, o := range list {
+		key, display := namesOf(o)
+		for _, name := range []string{key, display} {
+			entries = appendWords(entries, uint32(start+len(names)))
+			names = proplist.AppendText(names, name)
+		}
+		entries = status(entries, o)
+	}
+	return append(entries, names...)
 }
 
 func validState(s uint32) bool { return s >= 1 && s <= 3 }
@@ -407,18 +449,18 @@ func (o *BufferOut) fill(b []byte) error {
 	return nil
 }
 
-func (s *Service) appendStatus(b []byte) []byte { return appendService(b, s.status()) }
+func (s *Service) appendStatus(b []byte, o *installed) []byte {
+	st, _ := s.statusOf(o)
+	return appendService(b, st)
+}
 
 func appendService(b []byte, st ServiceStatus) []byte {
 	return appendWords(b, st.Type, st.State, st.Accepted, st.ExitCode, st.SpecificExitCode, st.CheckPoint, st.WaitMillisecond)
 }
 
 // appendProcess appends a SERVICE_STATUS_PROCESS ([MS-SCMR] 2.2.49).
-func (s *Service) appendProcess(b []byte) []byte {
-	st, process := s.status(), s.Process
-	if st.State == stopped {
-		process = 0
-	}
+func (s *Service) appendProcess(b []byte, o *installed) []byte {
+	st, process := s.statusOf(o)
 	return appendWords(appendService(b, st), process, 0)
 }
 

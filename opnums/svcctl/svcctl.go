@@ -1,6 +1,7 @@
 // Package svcctl implements the part of the service control manager protocol ([MS-SCMR]) that
-// failover cluster clients use. It exposes one service, ClusSvc, which represents this node.
-// Windows tools query that service before they connect, and use it to stop a node.
+// failover cluster clients use. It exposes the service ClusSvc, which represents this node.
+// Windows tools query that service before they connect, and use it to stop a node. It can also show
+// the machine's own services, for queries only.
 //
 // Access rights derive from the cluster's security descriptor: Read allows queries, and All allows
 // everything else. The service stays available while the node is stopped, so a client can see that
@@ -43,6 +44,9 @@ type Config struct {
 	Start   func(Options) // starts the stopped node; must not block
 	Logger  zerolog.Logger
 	Audit   zerolog.Logger // one line for each stop and start of the node, and for each call that is denied
+
+	// ServicesRoot, if set, is the root directory of a system whose services clients may query.
+	ServicesRoot string
 }
 
 // Service is ClusSvc. It is safe for concurrent use.
@@ -119,7 +123,8 @@ func (s *Service) Serve(rpc *msrpc.Call) error {
 type call struct {
 	*Service
 	rpc     *msrpc.Call
-	changes []string // changes made to the node, for the audit log
+	changes []string   // changes made to the node, for the audit log
+	target  *installed // the service of the call's handle; nil for ClusSvc
 }
 
 // method is one method of the interface.
@@ -184,6 +189,7 @@ const (
 type handle struct {
 	service bool
 	granted sd.Mask
+	target  *installed // nil for ClusSvc and the manager
 }
 
 // open returns a handle with the requested rights, if the object's descriptor grants them.
@@ -197,7 +203,10 @@ func (c *call) open(service bool, need, desired sd.Mask) (SCHandle, error) {
 	if err != nil {
 		return SCHandle{}, err
 	}
-	h, err := c.rpc.Assoc.NewHandle(c.rpc.Interface, &handle{service, granted}, nil)
+	if c.target != nil {
+		granted &= serviceRead &^ interrogate // RControlService is only for ClusSvc
+	}
+	h, err := c.rpc.Assoc.NewHandle(c.rpc.Interface, &handle{service, granted, c.target}, nil)
 	return SCHandle(h), err
 }
 
@@ -211,6 +220,11 @@ func (c *call) object(h SCHandle, service bool, need sd.Mask) error {
 		return errInvalidHandle
 	case obj.granted&need != need:
 		return errAccessDenied
+	}
+	if obj.target != nil {
+		if c.target = c.other(obj.target.name); c.target == nil { // its state may have changed
+			return errDoesNotExist
+		}
 	}
 	return nil
 }
