@@ -70,9 +70,13 @@ func (s *Service) open(c *config.Config, logs *logging.Loggers) error {
 	}
 	s.mechanisms = logon.Mechanisms(c, s.accounts, logs)
 	s.starts = make(chan svcctl.Options, 1)
+	servicesRoot := ""
+	if c.Management {
+		servicesRoot = "/" // Add-ClusterGenericServiceRole looks its service up
+	}
 	s.service = svcctl.New(svcctl.Config{
 		Node: c.NodeName, Path: path, Process: uint32(os.Getpid()), Start: func(o svcctl.Options) { s.starts <- o },
-		Logger: logs.For("opnums"), Audit: logs.Audit,
+		Logger: logs.For("opnums"), Audit: logs.Audit, ServicesRoot: servicesRoot,
 	})
 	interfaces := []*msrpc.Interface{msrpc.NewEndpointMapper(&s.endpoints), s.service.Interface}
 	all := append(s.openDCOM(c, logs), interfaces...) // DCOM's are not in the endpoint map, as on Windows
