@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net"
 	"strconv"
-	"strings"
 	"time"
 
 	"clusd/msrpc/auth"
@@ -191,7 +190,7 @@ func (c *conn) auth3(h *header, pdu []byte) error {
 		return c.protocolError(h, 0, FaultProto, "auth3 for security context %d, which has no pending handshake", tr.ctxID)
 	}
 	if tr.typ != sec.typ || tr.level != sec.level {
-		c.logRefused(errors.New("auth3 changes the authentication type or level"))
+		c.s.auditRefusal(c.remote, errors.New("auth3 changes the authentication type or level"))
 		sec.acceptor = nil
 		return nil
 	}
@@ -405,7 +404,7 @@ func (c *conn) step(sec *secContext, token []byte) ([]byte, *refusal) {
 	reply, done, err := sec.acceptor.Accept(token)
 	if err != nil {
 		sec.acceptor = nil
-		c.logRefused(err)
+		c.s.auditRefusal(c.remote, err)
 		c.refusedLogon(err)
 		fault := FaultAccessDenied
 		if logon := (*auth.LogonError)(nil); errors.As(err, &logon) && logon.Reason == auth.ReasonLevel {
@@ -421,7 +420,7 @@ func (c *conn) step(sec *secContext, token []byte) ([]byte, *refusal) {
 	id := ctx.Identity()
 	if !ctx.Allows(sec.level) {
 		err = &auth.LogonError{User: id.User, Domain: id.Domain, Reason: auth.ReasonLevel}
-		c.logRefused(err)
+		c.s.auditRefusal(c.remote, err)
 		c.refusedLogon(err) // the response takes as long as for a wrong password
 		if sec.level == auth.LevelPrivacy {
 			return nil, &refusal{nak: nakInvalidToken, fault: FaultSecPackage, why: err}
@@ -440,9 +439,7 @@ func (c *conn) step(sec *secContext, token []byte) ([]byte, *refusal) {
 		return nil, &refusal{nak: nakLocalLimit, fault: FaultProto, why: errors.New("too many security contexts for user " + id.User)}
 	}
 	c.establish(sec, ctx)
-	c.s.audit.Info().Str("user", id.User).Str("domain", id.Domain).Str("sid", id.SID).Stringer("remote", c.remote).
-		Uint8("auth_type", sec.typ).Uint8("auth_level", uint8(sec.level)).Msg("logged on")
-	c.s.observer.LoggedOn(c.remote, id)
+	c.s.auditLogon(c.remote, id, sec.typ, sec.level)
 	c.authed.Store(true)
 	return reply, nil
 }
@@ -452,14 +449,6 @@ func (c *conn) establish(sec *secContext, ctx auth.Context) {
 	ctx.SignHeaders(c.headerSign)
 	sec.headers = c.headerSign
 	sec.ctx, sec.checked = ctx, c.s.clock.Load()
-}
-
-func (c *conn) logRefused(err error) {
-	line := c.s.audit.Warn().Err(err).Stringer("remote", c.remote)
-	if logon := (*auth.LogonError)(nil); errors.As(err, &logon) && logon.User != "" {
-		line.Str("user", strings.TrimPrefix(logon.Domain+`\`+logon.User, `\`)) // same format as in the cluster's history
-	}
-	line.Msg("authentication refused")
 }
 
 // nak refuses a bind and ends the connection.

@@ -30,15 +30,15 @@ type call struct {
 }
 
 // screen checks at the first fragment whether the call is allowed. It returns 0 or the fault to
-// send.
-func (cl *call) screen() Fault {
+// send. loggedOn is false if the call has no security context.
+func (s *Server) screen(cl *Call, loggedOn bool) Fault {
 	i := cl.Interface
 	switch {
 	case slices.Contains(i.Public, cl.Opnum):
-	case cl.Level < i.MinLevel, cl.sec != nil && cl.Identity.Anonymous && !i.AllowAnonymous:
+	case cl.Level < i.MinLevel, loggedOn && cl.Identity.Anonymous && !i.AllowAnonymous:
 		return FaultAccessDenied
 	case cl.Opnum >= i.NumOps:
-		return cl.conn.s.observe(&cl.Call, FaultOpRange)
+		return s.observe(cl, FaultOpRange)
 	}
 	return 0
 }
@@ -146,7 +146,7 @@ func (c *conn) run(cl *call, worker bool) error {
 	out := c.s.bufs.get()
 	defer c.s.bufs.put(out)
 	cl.Reply = out.b[requestSize:requestSize]
-	fault := cl.serve()
+	fault := c.s.execute(&cl.Call)
 	if cl.Inline && errors.Is(fault, ErrBlocks) {
 		return fault
 	}
@@ -185,22 +185,22 @@ func (cl *call) release() {
 	cl.own, cl.Stub = nil, nil
 }
 
-// serve calls the handler. It returns nil or a Fault.
-func (cl *call) serve() (fault error) {
+// execute calls the handler. It returns nil, a Fault, or ErrBlocks for an inline call.
+func (s *Server) execute(cl *Call) (fault error) {
 	defer func() {
 		if p := recover(); p != nil {
-			cl.conn.s.log.Error().Interface("panic", p).Str("interface", cl.Interface.Name).Uint16("opnum", cl.Opnum).
+			s.log.Error().Interface("panic", p).Str("interface", cl.Interface.Name).Uint16("opnum", cl.Opnum).
 				Stringer("remote", cl.Remote).Str("user", cl.Identity.User).Bytes("stack", debug.Stack()).Msg("call panicked")
 			fault = FaultUnspec
 		}
 	}()
-	err := cl.Interface.Handler.Serve(&cl.Call)
+	err := cl.Interface.Handler.Serve(cl)
 	if err == nil {
 		return nil
 	}
 	var f Fault
 	if errors.As(err, &f) && f != 0 {
-		return cl.conn.s.observe(&cl.Call, f)
+		return s.observe(cl, f)
 	}
 	if cl.Inline && errors.Is(err, ErrBlocks) {
 		return err
@@ -208,7 +208,7 @@ func (cl *call) serve() (fault error) {
 	if cl.ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		return FaultCancel
 	}
-	cl.conn.s.log.Error().Err(err).Str("interface", cl.Interface.Name).Uint16("opnum", cl.Opnum).
+	s.log.Error().Err(err).Str("interface", cl.Interface.Name).Uint16("opnum", cl.Opnum).
 		Stringer("remote", cl.Remote).Str("user", cl.Identity.User).Msg("call failed")
 	return FaultUnspec
 }
@@ -245,14 +245,17 @@ func (cl *call) account() *peer {
 // outstanding calls bounds its size. A worker exits after workerIdle without work, or when the
 // server shuts down.
 type workers struct {
-	jobs chan *call
+	jobs chan job
 	done <-chan struct{}
 	wg   sync.WaitGroup
 }
 
+// job is a blocking call of either transport.
+type job interface{ work() }
+
 const workerIdle = 10 * time.Second
 
-func (w *workers) run(cl *call) {
+func (w *workers) run(cl job) {
 	select {
 	case w.jobs <- cl: // prefer an idle worker, whose stack has already grown
 	default:
@@ -260,7 +263,7 @@ func (w *workers) run(cl *call) {
 	}
 }
 
-func (w *workers) loop(cl *call) {
+func (w *workers) loop(cl job) {
 	idle := time.NewTimer(workerIdle)
 	defer idle.Stop()
 	for {

@@ -1,6 +1,7 @@
 package msrpc
 
 import (
+	"net"
 	"slices"
 	"sync"
 
@@ -10,13 +11,14 @@ import (
 	"clusd/msrpc/ndr"
 )
 
-// Endpoint is an entry of the endpoint map: an interface that this machine serves on a TCP port.
+// Endpoint is an entry of the endpoint map: an interface that this machine serves on a port.
 type Endpoint struct {
 	Interface    uuid.UUID
 	Major, Minor uint16
 	Object       uuid.UUID // zero matches every object that a client asks for
 	Annotation   string    // ASCII; truncated to 63 bytes
 	Port         uint16
+	UDP          bool // the port serves connectionless RPC
 }
 
 // Registry is the endpoint map of this machine. The zero value is empty and ready for use from
@@ -80,12 +82,14 @@ const (
 	eptNotRegistered = 0x16c9a0d6 // no (more) elements
 )
 
+var syntaxMapper = SyntaxID{ID: *uuid.MustParse("e1af8308-5d1f-11c9-91a4-08002b14a0fa"), Major: 3}
+
 // NewEndpointMapper returns the endpoint mapper interface ([C706] appendix O), which answers from
 // r. Serve it on port 135. The towers it returns contain the address that the client connected to.
 func NewEndpointMapper(r *Registry) *Interface {
 	e := &epm{registry: r}
 	e.iface = &Interface{
-		Name: "epm", ID: *uuid.MustParse("e1af8308-5d1f-11c9-91a4-08002b14a0fa"), Major: 3,
+		Name: "epm", ID: syntaxMapper.ID, Major: syntaxMapper.Major,
 		MinLevel: auth.LevelNone, AllowAnonymous: true, NumOps: eptOps, Handler: e,
 	}
 	return e.iface
@@ -96,7 +100,7 @@ type twr struct {
 	Octets []byte `ndr:"size=Length"`
 }
 
-func newTwr(t *tcpTower) *twr {
+func newTwr(t *ipTower) *twr {
 	b := t.marshal()
 	return &twr{Length: uint32(len(b)), Octets: b}
 }
@@ -221,7 +225,7 @@ func (e *epm) lookup(c *Call) error {
 	}
 	out.Handle = h
 	for _, ep := range got {
-		out.Entries = append(out.Entries, eptEntry{Object: ep.Object, Tower: newTwr(ep.tower(c, SyntaxNDR)), Annotation: ep.Annotation})
+		out.Entries = append(out.Entries, eptEntry{Object: ep.Object, Tower: newTwr(ep.tower(c.Local, SyntaxNDR)), Annotation: ep.Annotation})
 	}
 	out.NumEnts = uint32(len(out.Entries))
 	if len(got) == 0 {
@@ -263,12 +267,29 @@ func (e *epm) mapTower(c *Call) error {
 	}
 	out := eptMapOut{Handle: h, MaxTowers: in.MaxTowers, NumTowers: uint32(len(got)), Status: statusOK}
 	for _, ep := range got {
-		out.Towers = append(out.Towers, newTwr(ep.tower(c, s.transfer)))
+		out.Towers = append(out.Towers, newTwr(ep.tower(c.Local, s.transfer)))
 	}
 	if len(got) == 0 {
 		out.Status = eptNotRegistered
 	}
 	return c.encode(&out)
+}
+
+// mapOnce returns the output stub for the ept_map request in a datagram. It has at most one tower,
+// and no handle for further ones.
+func (r *Registry) mapOnce(p *packet, local net.Addr) ([]byte, error) {
+	var in eptMapIn
+	if err := p.decode(&in); err != nil {
+		return nil, err
+	}
+	if in.MaxTowers > eptMaxEntries {
+		return nil, FaultBadStub
+	}
+	out := eptMapOut{MaxTowers: in.MaxTowers, Status: eptNotRegistered}
+	if s := r.serving(&in); len(s.left) > 0 && in.MaxTowers > 0 {
+		out.NumTowers, out.Towers, out.Status = 1, []*twr{newTwr(s.left[0].tower(local, s.transfer))}, statusOK
+	}
+	return ndr.Append(nil, ndr.Format{}, &out)
 }
 
 func (e *epm) handleFree(c *Call) error {
@@ -285,10 +306,10 @@ func (e *epm) handleFree(c *Call) error {
 }
 
 // tower returns the tower of ep, with the address that the client connected to.
-func (ep *Endpoint) tower(c *Call, transfer SyntaxID) *tcpTower {
-	return &tcpTower{
+func (ep *Endpoint) tower(local net.Addr, transfer SyntaxID) *ipTower {
+	return &ipTower{
 		iface:    SyntaxID{ID: ep.Interface, Major: ep.Major, Minor: ep.Minor},
-		transfer: transfer, port: ep.Port, addr: hostOf(c.Local),
+		transfer: transfer, udp: ep.UDP, port: ep.Port, addr: hostOf(local),
 	}
 }
 
@@ -344,21 +365,21 @@ func (ep *Endpoint) matches(id *ifID, option uint32) bool {
 }
 
 // serving returns the entries that match the tower of an ept_map request: the same interface at a
-// compatible version, over TCP, in a supported transfer syntax.
+// compatible version, over the same transport, in a supported transfer syntax.
 func (r *Registry) serving(in *eptMapIn) *search {
 	s := &search{}
 	if in.Tower == nil {
 		return s
 	}
-	t, err := parseTCPTower(in.Tower.Octets)
-	if err != nil || t.transfer != SyntaxNDR && t.transfer != SyntaxNDR64 {
+	t, err := parseIPTower(in.Tower.Octets)
+	if err != nil || t.transfer != SyntaxNDR && (t.transfer != SyntaxNDR64 || t.udp) {
 		return s
 	}
 	s.transfer = t.transfer
 	want := ifID{ID: t.iface.ID, Major: t.iface.Major, Minor: t.iface.Minor}
 	for _, ep := range r.snapshot() {
 		anyObject := ep.Object == (uuid.UUID{}) || in.Object != nil && ep.Object == *in.Object
-		if ep.matches(&want, versCompatible) && anyObject {
+		if ep.matches(&want, versCompatible) && anyObject && ep.UDP == t.udp {
 			s.left = append(s.left, ep)
 		}
 	}

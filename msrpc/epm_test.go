@@ -147,15 +147,15 @@ func TestMap(t *testing.T) {
 	remove := r.Add(Endpoint{Interface: testID, Major: 3, Minor: 1, Port: 49152}, Endpoint{Interface: testID, Major: 3, Minor: 1, Port: 49153})
 	for _, syntax := range []SyntaxID{SyntaxNDR, SyntaxNDR64} {
 		c, f := dialMapper(t, &r, syntax)
-		ask := tcpTower{iface: SyntaxID{ID: testID, Major: 3}, transfer: syntax}
+		ask := ipTower{iface: SyntaxID{ID: testID, Major: 3}, transfer: syntax}
 		in := eptMapIn{Tower: newTwr(&ask), MaxTowers: 1}
 		for _, port := range []uint16{49152, 49153} {
 			out, err := invoke[eptMapOut](t, c, 0, eptMap, f, &in)
 			if err != nil || len(out.Towers) != 1 || out.Status != statusOK {
 				t.Fatalf("map: %+v, %v", out, err)
 			}
-			got, err := parseTCPTower(out.Towers[0].Octets)
-			want := tcpTower{iface: SyntaxID{ID: testID, Major: 3, Minor: 1}, transfer: syntax, port: port, addr: netip.MustParseAddr("127.0.0.1")}
+			got, err := parseIPTower(out.Towers[0].Octets)
+			want := ipTower{iface: SyntaxID{ID: testID, Major: 3, Minor: 1}, transfer: syntax, port: port, addr: netip.MustParseAddr("127.0.0.1")}
 			if err != nil || got != want {
 				t.Errorf("tower %+v, %v, want %+v", got, err, want)
 			}
@@ -166,10 +166,10 @@ func TestMap(t *testing.T) {
 		for name, tower := range map[string]*twr{
 			"no tower":         nil,
 			"empty":            {},
-			"other interface":  newTwr(&tcpTower{iface: SyntaxID{ID: epmID.ID, Major: 3}, transfer: syntax}),
-			"other major":      newTwr(&tcpTower{iface: SyntaxID{ID: testID, Major: 2}, transfer: syntax}),
-			"newer minor":      newTwr(&tcpTower{iface: SyntaxID{ID: testID, Major: 3, Minor: 2}, transfer: syntax}),
-			"unknown transfer": newTwr(&tcpTower{iface: SyntaxID{ID: testID, Major: 3}, transfer: unknownSyntax}),
+			"other interface":  newTwr(&ipTower{iface: SyntaxID{ID: epmID.ID, Major: 3}, transfer: syntax}),
+			"other major":      newTwr(&ipTower{iface: SyntaxID{ID: testID, Major: 2}, transfer: syntax}),
+			"newer minor":      newTwr(&ipTower{iface: SyntaxID{ID: testID, Major: 3, Minor: 2}, transfer: syntax}),
+			"unknown transfer": newTwr(&ipTower{iface: SyntaxID{ID: testID, Major: 3}, transfer: unknownSyntax}),
 		} {
 			out, err := invoke[eptMapOut](t, c, 0, eptMap, f, &eptMapIn{Tower: tower, MaxTowers: 4})
 			if err != nil || len(out.Towers) != 0 || out.Status != eptNotRegistered || out.Handle != (ndr.Handle{}) {
@@ -189,7 +189,7 @@ func TestMapObject(t *testing.T) {
 	var r Registry
 	r.Add(Endpoint{Interface: testID, Major: 1, Port: 1}, Endpoint{Interface: testID, Major: 1, Object: object, Port: 2})
 	c, f := dialMapper(t, &r, SyntaxNDR)
-	tower := newTwr(&tcpTower{iface: SyntaxID{ID: testID, Major: 1}, transfer: SyntaxNDR})
+	tower := newTwr(&ipTower{iface: SyntaxID{ID: testID, Major: 1}, transfer: SyntaxNDR})
 	for _, q := range []struct {
 		object *uuid.UUID
 		want   uint32
@@ -261,7 +261,7 @@ func TestAnnotation(t *testing.T) {
 }
 
 func TestTower(t *testing.T) {
-	tower := tcpTower{
+	tower := ipTower{
 		iface: SyntaxID{ID: *uuid.MustParse("b97db8b2-4c63-11cf-bff6-08002be23f2f"), Major: 3}, transfer: SyntaxNDR,
 		port: 135, addr: netip.MustParseAddr("192.0.2.1"),
 	}
@@ -273,7 +273,7 @@ func TestTower(t *testing.T) {
 	if !bytes.Equal(got, want) {
 		t.Errorf("tower %x, want %x", got, want)
 	}
-	if back, err := parseTCPTower(got); err != nil || back != tower {
+	if back, err := parseIPTower(got); err != nil || back != tower {
 		t.Errorf("parsed %+v, %v", back, err)
 	}
 	tall := append([]byte{7, 0}, want[2:]...)
@@ -285,7 +285,7 @@ func TestTower(t *testing.T) {
 		t.Error("7 floors parse")
 	}
 	for i := range got { // truncated at every position
-		if _, err := parseTCPTower(got[:i]); err == nil {
+		if _, err := parseIPTower(got[:i]); err == nil {
 			t.Errorf("a tower of %d bytes parses", i)
 		}
 	}
@@ -307,7 +307,7 @@ func TestTower(t *testing.T) {
 		} else {
 			b = append(b, make([]byte, maxTower)...)
 		}
-		if _, err := parseTCPTower(b); err == nil {
+		if _, err := parseIPTower(b); err == nil {
 			t.Errorf("%s: parses", name)
 		}
 	}

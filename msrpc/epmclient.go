@@ -18,6 +18,16 @@ var ErrNotRegistered = errors.New("interface is not registered with the endpoint
 // appendix O, ept_map). It returns ErrNotRegistered if there is none, or any error of Dial, Bind
 // and Call.
 func MapEndpoint(ctx context.Context, addr string, iface SyntaxID) (port uint16, err error) {
+	return mapTower(ctx, addr, ipTower{iface: iface, transfer: SyntaxNDR})
+}
+
+// MapDatagramEndpoint is like MapEndpoint, but returns the UDP port of the interface. It asks over
+// TCP, so that it learns at once if there is none.
+func MapDatagramEndpoint(ctx context.Context, addr string, iface SyntaxID) (port uint16, err error) {
+	return mapTower(ctx, addr, ipTower{iface: iface, transfer: SyntaxNDR, udp: true})
+}
+
+func mapTower(ctx context.Context, addr string, ask ipTower) (port uint16, err error) {
 	c, err := Dial(ctx, addr)
 	if err != nil {
 		return 0, err
@@ -25,15 +35,13 @@ func MapEndpoint(ctx context.Context, addr string, iface SyntaxID) (port uint16,
 	defer func() { err = errors.Join(err, c.Close()) }()
 	stop := context.AfterFunc(ctx, func() { _ = c.Conn().SetDeadline(time.Unix(1, 0)) }) // interrupts pending I/O
 	defer stop()
-	epm := SyntaxID{ID: *uuid.MustParse("e1af8308-5d1f-11c9-91a4-08002b14a0fa"), Major: 3}
-	results, err := c.Bind(&Bind{Contexts: []Context{{Abstract: epm, Transfer: []SyntaxID{SyntaxNDR}}}})
+	results, err := c.Bind(&Bind{Contexts: []Context{{Abstract: syntaxMapper, Transfer: []SyntaxID{SyntaxNDR}}}})
 	if err == nil && (len(results) != 1 || results[0].Result != 0) {
 		err = fmt.Errorf("endpoint mapper rejected the bind: %+v", results)
 	}
 	if err != nil {
 		return 0, err
 	}
-	ask := tcpTower{iface: iface, transfer: SyntaxNDR}
 	in, err := ndr.Append(nil, ndr.Format{}, &eptMapIn{Object: &uuid.UUID{}, Tower: newTwr(&ask), MaxTowers: 1})
 	if err != nil {
 		return 0, err
@@ -50,7 +58,7 @@ func MapEndpoint(ctx context.Context, addr string, iface SyntaxID) (port uint16,
 		if t == nil {
 			continue
 		}
-		if tower, err := parseTCPTower(t.Octets); err == nil && tower.port != 0 {
+		if tower, err := parseIPTower(t.Octets); err == nil && tower.port != 0 && tower.udp == ask.udp {
 			return tower.port, nil
 		}
 	}

@@ -48,8 +48,7 @@ func (c *conn) first(h *header, pdu []byte, r *requestPDU, tr *secTrailer) error
 		return err
 	}
 	if err = sec.ended(c.s.clock.Load()); err != nil {
-		id := sec.ctx.Identity()
-		c.s.audit.Info().Err(err).Str("user", id.User).Str("domain", id.Domain).Str("sid", id.SID).Stringer("remote", c.remote).Msg("logged off")
+		c.s.auditLogoff(c.remote, sec.ctx.Identity(), err)
 		return c.protocolErrorFor(h.callID, r.ctxID, FaultSecPackage, true, "the logon has ended: %w", err) // this fault makes clients log on again
 	}
 	if pres == nil {
@@ -66,7 +65,7 @@ func (c *conn) first(h *header, pdu []byte, r *requestPDU, tr *secTrailer) error
 	cl.Format = pres.format
 	cl.Format.BigEndian = bool(h.order)
 	cl.setSecurity(sec)
-	if f := cl.screen(); f != 0 {
+	if f := c.s.screen(&cl.Call, sec != nil); f != 0 {
 		return c.reject(h, r.ctxID, f)
 	}
 	if h.has(flagLast) {
@@ -197,11 +196,14 @@ func (c *conn) strip(h *header, pdu []byte, ctxID uint16, r *requestPDU, tr *sec
 	return stub[:len(stub)-tr.pad], nil
 }
 
-func (cl *call) maxStub() int {
-	if cl.Identity.Anonymous {
-		return cl.conn.s.limits.AnonStubSize
+func (cl *call) maxStub() int { return cl.conn.s.maxStub(cl.Identity) }
+
+// maxStub returns the size in bytes of the largest request that a caller may send.
+func (s *Server) maxStub(id *auth.Identity) int {
+	if id.Anonymous {
+		return s.limits.AnonStubSize
 	}
-	return cl.conn.s.limits.StubSize
+	return s.limits.StubSize
 }
 
 // extend adds the stub of a fragment to the call that is being received.

@@ -212,18 +212,18 @@ func FuzzConn(f *testing.F) {
 
 // FuzzTower checks that a parsed tower survives a round trip.
 func FuzzTower(f *testing.F) {
-	f.Add((&tcpTower{iface: SyntaxNDR64, transfer: SyntaxNDR, port: 1}).marshal())
+	f.Add((&ipTower{iface: SyntaxNDR64, transfer: SyntaxNDR, port: 1}).marshal())
 	f.Add([]byte{1, 0, 1, 0, 7, 0, 0})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		floors, err := parseTower(b)
 		if err == nil && len(floors) > maxFloors {
 			t.Errorf("%d floors", len(floors))
 		}
-		tower, err := parseTCPTower(b)
+		tower, err := parseIPTower(b)
 		if err != nil {
 			return
 		}
-		if back, err := parseTCPTower(tower.marshal()); err != nil || back.iface != tower.iface || back.transfer != tower.transfer || back.port != tower.port {
+		if back, err := parseIPTower(tower.marshal()); err != nil || back.iface != tower.iface || back.transfer != tower.transfer || back.port != tower.port {
 			t.Errorf("%+v becomes %+v, %v", tower, back, err)
 		}
 	})

@@ -59,12 +59,7 @@ func (s *Server) newHolder(kind, name string) *peer {
 // exhausted.
 func (c *conn) chargeAccount(sec *secContext, account string) bool {
 	c.s.mu.Lock()
-	a := c.s.accounts[account]
-	if a == nil {
-		a = c.s.newHolder("account", account)
-		c.s.accounts[account] = a
-	}
-	a.conns++
+	a := c.s.join(account)
 	if group := c.assoc.Load(); group != nil && group.own(a) {
 		a.conns++
 	}
@@ -99,12 +94,67 @@ func (c *conn) releaseAccounts(owner *peer) {
 	}
 }
 
+// join returns the quotas of an account and counts a reference to them. The caller holds mu.
+func (s *Server) join(account string) *peer {
+	a := s.accounts[account]
+	if a == nil {
+		a = s.newHolder("account", account)
+		s.accounts[account] = a
+	}
+	a.conns++
+	return a
+}
+
 // leave drops a reference to an account, and removes the account with the last one. The caller
 // holds mu.
 func (s *Server) leave(a *peer) {
 	if a.conns--; a.conns == 0 {
 		delete(s.accounts, a.name)
 	}
+}
+
+// holdAccount is join for a caller that does not hold mu.
+func (s *Server) holdAccount(account string) *peer {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.join(account)
+}
+
+// dropAccount undoes holdAccount.
+func (s *Server) dropAccount(a *peer) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.leave(a)
+}
+
+// joinPeer returns the quotas of an address and counts a connection. The caller holds mu.
+func (s *Server) joinPeer(addr netip.Addr) *peer {
+	if s.peers[addr] == nil {
+		s.peers[addr] = s.newPeer(addr)
+	}
+	s.peers[addr].conns++
+	return s.peers[addr]
+}
+
+// leavePeer undoes joinPeer. The caller holds mu.
+func (s *Server) leavePeer(addr netip.Addr) {
+	if s.peers[addr].conns--; s.peers[addr].conns == 0 {
+		delete(s.peers, addr)
+	}
+}
+
+// holdPeer is joinPeer for a caller that does not hold mu.
+func (s *Server) holdPeer(addr netip.Addr) *peer {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.joinPeer(addr)
+}
+
+// dropPeer undoes holdPeer.
+func (s *Server) dropPeer(addr netip.Addr) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.leavePeer(addr)
 }
 
 // handshakePayer returns the quota holder to charge for an incomplete logon: an account that has

@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -56,11 +58,13 @@ type Server struct {
 
 	ctx    context.Context // parent of all call contexts; cancelled by Shutdown
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // connections and the reaper
+	wg     sync.WaitGroup // connections, datagram listeners and the reaper
 
 	mu        sync.Mutex // protects the following
 	closing   bool
 	listeners map[net.Listener]struct{}
+	datagrams map[*datagramListener]struct{}
+	lastBoot  uint32 // boot time of the newest datagram listener
 	conns     map[*conn]struct{}
 	peers     map[netip.Addr]*peer // addresses that have connections
 	accounts  map[string]*peer     // accounts in use, by SID
@@ -93,6 +97,7 @@ func NewServer(cfg Config) (*Server, error) {
 		began:     time.Now(),
 		ifaces:    make(map[ifaceKey]*Interface),
 		listeners: make(map[net.Listener]struct{}),
+		datagrams: make(map[*datagramListener]struct{}),
 		conns:     make(map[*conn]struct{}),
 		peers:     make(map[netip.Addr]*peer),
 		accounts:  make(map[string]*peer),
@@ -116,7 +121,7 @@ func NewServer(cfg Config) (*Server, error) {
 	s.calls.max = int64(s.limits.Calls)
 	s.anonHandles.max, s.anonMemory.max, s.bindMemory.max = int64(s.limits.AnonHandles), s.limits.AnonMemory, s.limits.BindMemory
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.workers.jobs, s.workers.done = make(chan *call), s.ctx.Done()
+	s.workers.jobs, s.workers.done = make(chan job), s.ctx.Done()
 	return s, nil
 }
 
@@ -237,11 +242,7 @@ func (s *Server) evictUnauthenticated(from *peer) bool {
 // addConn registers a connection. The caller holds mu.
 func (s *Server) addConn(c *conn) {
 	s.conns[c] = struct{}{}
-	if s.peers[c.addr] == nil {
-		s.peers[c.addr] = s.newPeer(c.addr)
-	}
-	c.peer = s.peers[c.addr]
-	c.peer.conns++
+	c.peer = s.joinPeer(c.addr)
 }
 
 // removeConn unregisters a connection and releases its quotas. If its group has ended, owner is the
@@ -251,9 +252,7 @@ func (s *Server) removeConn(c *conn, owner *peer) {
 	defer s.mu.Unlock()
 	delete(s.conns, c)
 	c.releaseAccounts(owner)
-	if c.peer.conns--; c.peer.conns == 0 {
-		delete(s.peers, c.addr)
-	}
+	s.leavePeer(c.addr)
 	if len(s.conns) == 0 {
 		close(s.reaper)
 		s.reaper = nil
@@ -299,7 +298,11 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	for c := range s.conns {
 		conns = append(conns, c)
 	}
+	datagrams := slices.Collect(maps.Keys(s.datagrams))
 	s.mu.Unlock()
+	for _, l := range datagrams {
+		l.finish()
+	}
 	for _, c := range conns {
 		go c.finish() // a client that does not read must not hold up the others
 	}
@@ -338,8 +341,8 @@ func (s *Server) lookup(abstract *SyntaxID) *Interface {
 }
 
 func hostOf(a net.Addr) netip.Addr {
-	if tcp, ok := a.(*net.TCPAddr); ok {
-		return tcp.AddrPort().Addr().Unmap()
+	if ip, ok := a.(interface{ AddrPort() netip.AddrPort }); ok { // TCP or UDP
+		return ip.AddrPort().Addr().Unmap()
 	}
 	return netip.Addr{}
 }

@@ -9,10 +9,12 @@ import (
 
 // The protocol identifiers of tower floors ([C706] appendix I).
 const (
-	floorTCP  = 0x07
-	floorIP   = 0x09
-	floorRPC  = 0x0b // connection-oriented RPC
-	floorUUID = 0x0d
+	floorTCP      = 0x07
+	floorUDP      = 0x08
+	floorIP       = 0x09
+	floorDatagram = 0x0a // connectionless RPC
+	floorRPC      = 0x0b // connection-oriented RPC
+	floorUUID     = 0x0d
 )
 
 const (
@@ -68,33 +70,35 @@ func (f *floor) syntax() (SyntaxID, bool) {
 
 func (f *floor) is(protocol byte) bool { return f.lhs[0] == protocol }
 
-// tcpTower is a tower of an interface over TCP and IPv4.
-type tcpTower struct {
+// ipTower is a tower of an interface over TCP or UDP, and IPv4.
+type ipTower struct {
 	iface, transfer SyntaxID
+	udp             bool
 	port            uint16
 	addr            netip.Addr // not IPv4: sent as 0.0.0.0
 }
 
-// parseTCPTower parses a TCP tower. The port and address may be missing or zero, as they are in a
-// client's query.
-func parseTCPTower(b []byte) (tcpTower, error) {
+// parseIPTower parses a tower for TCP or UDP. The port and address may be missing or zero, as they
+// are in a client's query.
+func parseIPTower(b []byte) (ipTower, error) {
 	floors, err := parseTower(b)
 	if err != nil {
-		return tcpTower{}, err
+		return ipTower{}, err
 	}
 	if len(floors) < 4 {
-		return tcpTower{}, fmt.Errorf("%w of %d floors", errTower, len(floors))
+		return ipTower{}, fmt.Errorf("%w of %d floors", errTower, len(floors))
 	}
-	var t tcpTower
+	var t ipTower
 	var ok, ok2 bool
 	if t.iface, ok = floors[0].syntax(); !ok {
-		return tcpTower{}, fmt.Errorf("%w: floor 1 is not an interface", errTower)
+		return ipTower{}, fmt.Errorf("%w: floor 1 is not an interface", errTower)
 	}
 	if t.transfer, ok2 = floors[1].syntax(); !ok2 {
-		return tcpTower{}, fmt.Errorf("%w: floor 2 is not a transfer syntax", errTower)
+		return ipTower{}, fmt.Errorf("%w: floor 2 is not a transfer syntax", errTower)
 	}
-	if !floors[2].is(floorRPC) || !floors[3].is(floorTCP) {
-		return tcpTower{}, errors.New("tower is not for RPC over TCP")
+	t.udp = floors[2].is(floorDatagram) && floors[3].is(floorUDP)
+	if !t.udp && (!floors[2].is(floorRPC) || !floors[3].is(floorTCP)) {
+		return ipTower{}, errors.New("tower is not for RPC over TCP or UDP")
 	}
 	if len(floors[3].rhs) == 2 {
 		t.port = binary.BigEndian.Uint16(floors[3].rhs)
@@ -106,7 +110,7 @@ func parseTCPTower(b []byte) (tcpTower, error) {
 }
 
 // marshal encodes the tower.
-func (t *tcpTower) marshal() []byte {
+func (t *ipTower) marshal() []byte {
 	le := binary.LittleEndian
 	dst := le.AppendUint16(nil, 5)
 	for _, s := range []*SyntaxID{&t.iface, &t.transfer} {
@@ -116,8 +120,12 @@ func (t *tcpTower) marshal() []byte {
 		dst = append(dst, 2, 0)
 		dst = le.AppendUint16(dst, s.Minor)
 	}
-	dst = append(dst, 1, 0, floorRPC, 2, 0, 0, 0)
-	dst = append(dst, 1, 0, floorTCP, 2, 0)
+	protocol, transport := byte(floorRPC), byte(floorTCP)
+	if t.udp {
+		protocol, transport = floorDatagram, floorUDP
+	}
+	dst = append(dst, 1, 0, protocol, 2, 0, 0, 0)
+	dst = append(dst, 1, 0, transport, 2, 0)
 	dst = binary.BigEndian.AppendUint16(dst, t.port)
 	dst = append(dst, 1, 0, floorIP, 4, 0)
 	ip := [4]byte{}

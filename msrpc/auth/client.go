@@ -11,6 +11,7 @@ type ntlmInitiator struct {
 	user, domain []byte // UTF-16
 	hash         [16]byte
 	id           Identity
+	datagramKey  *[16]byte // the session key in datagram mode, which is chosen before the challenge
 
 	state        ntlmState
 	negotiateMsg []byte
@@ -74,6 +75,9 @@ func (c *ntlmInitiator) answer(token []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: server lacks 128-bit extended session security", ErrToken)
 	}
 	flags := clientFlags&ch.flags | ch.flags&flagTargetInfo
+	if c.datagramKey != nil {
+		flags |= flagDatagram
+	}
 	msg := &authenticate{flags: flags, user: c.user, domain: c.domain}
 	var base, sessionKey [16]byte
 	if c.id.Anonymous {
@@ -91,6 +95,9 @@ func (c *ntlmInitiator) answer(token []byte) ([]byte, error) {
 	sessionKey = base
 	if flags&flagKeyExchange != 0 {
 		rand.Read(sessionKey[:])
+		if c.datagramKey != nil {
+			sessionKey = *c.datagramKey
+		}
 		key := rc4Key(base, sessionKey)
 		msg.key = key[:]
 	}

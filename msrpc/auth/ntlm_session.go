@@ -17,6 +17,8 @@ const ntlmSignatureSize = 16
 type ntlmContext struct {
 	id    Identity
 	flags uint32
+	// sessionKey is the ExportedSessionKey, from which datagram mode derives its own keys.
+	sessionKey [16]byte
 	// mic is set if the client's last NTLM message had a valid MIC.
 	mic           bool
 	send, receive direction
@@ -32,7 +34,7 @@ type direction struct {
 }
 
 func newNTLMContext(id Identity, flags uint32, sessionKey [16]byte, client, mic bool) *ntlmContext {
-	c := &ntlmContext{id: id, flags: flags, mic: mic}
+	c := &ntlmContext{id: id, flags: flags, sessionKey: sessionKey, mic: mic}
 	toServer, toClient := &c.receive, &c.send
 	if client {
 		toServer, toClient = toClient, toServer
@@ -44,10 +46,15 @@ func newNTLMContext(id Identity, flags uint32, sessionKey [16]byte, client, mic 
 }
 
 func (d *direction) start(sessionKey [16]byte, signMagic, sealMagic string, keyExchange bool) {
-	sign := md5Key(sessionKey[:], signMagic)
-	d.mac = hmac.New(md5.New, sign[:])
+	d.mac = signer(sessionKey, signMagic)
 	d.cipher = newRC4(md5Key(sessionKey[:], sealMagic))
 	d.keyExchange = keyExchange
+}
+
+// signer returns the HMAC with the signing key of one direction.
+func signer(sessionKey [16]byte, magic string) hash.Hash {
+	key := md5Key(sessionKey[:], magic)
+	return hmac.New(md5.New, key[:])
 }
 
 // checksum computes HMAC_MD5(SigningKey, SeqNum || msg) into d.buf.

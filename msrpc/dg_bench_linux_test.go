@@ -1,0 +1,94 @@
+package msrpc
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"syscall"
+	"testing"
+	"time"
+)
+
+const benchServerVariable = "MSRPC_BENCH_SERVER"
+
+// BenchmarkDatagramServer is the server process of BenchmarkDatagramAgainstTCP. It prints its
+// addresses, and then its CPU time for each line of input.
+func BenchmarkDatagramServer(b *testing.B) {
+	if os.Getenv(benchServerVariable) == "" {
+		b.Skip("only BenchmarkDatagramAgainstTCP runs this")
+	}
+	f := overTCP(b)
+	report := os.NewFile(3, "report")
+	fmt.Fprintln(report, f.addr, overUDP(b, f))
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		var use syscall.Rusage
+		syscall.Getrusage(syscall.RUSAGE_SELF, &use)
+		fmt.Fprintln(report, use.Utime.Nano()+use.Stime.Nano())
+	}
+}
+
+// startBenchServer returns the addresses of a server in another process, and a function that returns
+// the CPU time of that process in ns.
+func startBenchServer(b *testing.B) (tcp, udp string, cpu func() float64) {
+	b.Helper()
+	report, w, err := os.Pipe()
+	if err != nil {
+		b.Fatal(err)
+	}
+	cmd := exec.Command(os.Args[0], "-test.run=^$", "-test.bench=^BenchmarkDatagramServer$", "-test.benchtime=1x", "-test.cpuprofile="+os.Getenv("SERVER_PROFILE"))
+	cmd.Env, cmd.ExtraFiles = append(os.Environ(), benchServerVariable+"=1"), []*os.File{w}
+	ask, _ := cmd.StdinPipe()
+	if err = cmd.Start(); err != nil {
+		b.Fatal(err)
+	}
+	w.Close()
+	b.Cleanup(func() {
+		ask.Close()
+		cmd.Wait()
+		report.Close()
+	})
+	if _, err = fmt.Fscanln(report, &tcp, &udp); err != nil {
+		b.Fatal(err)
+	}
+	return tcp, udp, func() (ns float64) {
+		io.WriteString(ask, "\n")
+		if _, err := fmt.Fscanln(report, &ns); err != nil {
+			b.Fatal(err)
+		}
+		return ns
+	}
+}
+
+// BenchmarkDatagramAgainstTCP compares the server's CPU time for a signed call over UDP with that for
+// a sealed call over TCP. An iteration makes 1,000 calls of each kind.
+func BenchmarkDatagramAgainstTCP(b *testing.B) {
+	const calls = 1000
+	tcpAddress, udpAddress, cpu := startBenchServer(b)
+	tcp := (&fixture{t: b, addr: tcpAddress}).bound(sealedNTLM())
+	tcp.Conn().SetDeadline(time.Time{})
+	udp, err := DialDatagrams(b.Context(), udpAddress, signedBinding())
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer udp.Close()
+	stub := pattern(60)
+	measure := func(call func() ([]byte, error)) float64 {
+		before := cpu()
+		for range calls {
+			if _, err := call(); err != nil {
+				b.Fatal(err)
+			}
+		}
+		return (cpu() - before) / calls
+	}
+	var overTCP, overUDP float64
+	for b.Loop() {
+		overTCP += measure(func() ([]byte, error) { return tcp.Call(0, opEcho, stub) })
+		overUDP += measure(func() ([]byte, error) { return udp.Call(b.Context(), opEcho, stub) })
+	}
+	b.ReportMetric(overTCP/float64(b.N), "tcp-server-ns/call")
+	b.ReportMetric(overUDP/float64(b.N), "udp-server-ns/call")
+	b.ReportMetric(overUDP/overTCP, "udp/tcp")
+}
