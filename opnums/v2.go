@@ -5,8 +5,10 @@ import (
 	"encoding/binary"
 	"slices"
 	"unicode/utf16"
+	"unicode/utf8"
 
 	"clusd/clusdb/registry"
+	"clusd/failover/engine"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/opnums/admin"
@@ -29,12 +31,14 @@ func (v version2) Blocks(opnum uint16) bool { return v.blocks(opnum, 2) }
 func v2Ops() []op {
 	return []op{
 		do(2, "SetClusterName", change, setClusterNameV2),
+		do(3, "GetClusterName", read, getClusterNameV2),
 		do(4, "GetClusterVersion", read, getClusterVersion),
 		do(7, "CreateEnum", lists, createEnumV2),
 		do(29, "CreateKey", change, createKeyV2),
 		do(54, "SetGroupNodeList", change, setGroupNodeListV2),
 		do(55, "CreateNotify", change, createNotify),
 		do(87, "SetNetworkPriorityOrder", change, setNetworkPriorityOrder),
+		do(102, "GetClusterVersion2", read, getClusterVersion2V2),
 		do(104, "BackupClusterDatabase", change, backupClusterDatabase),
 		do(108, "SetServiceAccountPassword", change, setServiceAccountPassword),
 	}
@@ -98,10 +102,30 @@ func setClusterNameV2(c *call, in *wire.SetClusterNameIn, out *wire.SetClusterNa
 	return setClusterName(c, in, out)
 }
 
+// getClusterNameV2 implements ApiGetClusterName ([MS-CMRP] 3.1.4.1.4). A longer name, which version
+// 3 has set, is shown as its NetBIOS name.
+func getClusterNameV2(c *call, in *wire.GetClusterNameIn, out *wire.GetClusterNameOut) error {
+	err := getClusterName(c, in, out)
+	if utf8.RuneCountInString(out.ClusterName) >= maxNameV2 {
+		out.ClusterName = engine.NetBIOSName(out.ClusterName)
+	}
+	return err
+}
+
+// getClusterVersion2V2 implements ApiGetClusterVersion2 ([MS-CMRP] 3.1.4.1.102).
+func getClusterVersion2V2(c *call, in *wire.GetClusterVersion2In, out *wire.GetClusterVersion2Out) error {
+	if err := getClusterVersion2(c, in, out); err != nil {
+		return err
+	}
+	out.MajorVersion, out.MinorVersion, out.BuildNumber = admin.V2Major, admin.V2Minor, admin.V2Build
+	out.OperationalVersion.HighestVersion, out.OperationalVersion.LowestVersion = admin.V2Highest, admin.V2Lowest
+	return nil
+}
+
 // getClusterVersion implements ApiGetClusterVersion ([MS-CMRP] 3.1.4.1.5).
 func getClusterVersion(c *call, _ *wire.GetClusterVersionIn, out *wire.GetClusterVersionOut) error {
 	var more wire.GetClusterVersion2Out
-	if err := getClusterVersion2(c, nil, &more); err != nil {
+	if err := getClusterVersion2V2(c, nil, &more); err != nil {
 		return err
 	}
 	out.MajorVersion, out.MinorVersion, out.BuildNumber = more.MajorVersion, more.MinorVersion, more.BuildNumber

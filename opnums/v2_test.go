@@ -263,8 +263,9 @@ func TestVersion2NetworkOrder(t *testing.T) {
 			t.Errorf("after %q: %q, want %q", x.list, got, order)
 		}
 		for i, name := range order {
-			net := must[wire.OpenNetworkOut](t, c, 81, wire.OpenNetworkIn{NetworkName: name}).Network
-			metric, auto := c.property(t, net, 0x05000059, "Metric"), c.property(t, net, 0x05000059, "AutoMetric")
+			v3 := s.client(administrator()) // version 2 has no metrics
+			net := must[wire.OpenNetworkOut](t, v3, 81, wire.OpenNetworkIn{NetworkName: name}).Network
+			metric, auto := v3.property(t, net, 0x05000059, "Metric"), v3.property(t, net, 0x05000059, "AutoMetric")
 			if !bytes.Equal(metric, dword(uint32(i+1))) || !bytes.Equal(auto, dword(0)) {
 				t.Errorf("after %q: %s has the metric % x, automatic % x", x.list, name, metric, auto)
 			}

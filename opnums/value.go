@@ -59,7 +59,7 @@ func queryValue(c *call, in *wire.QueryValueIn, out *wire.QueryValueOut) error {
 		return err
 	}
 	return c.view(func(tx *registry.Tx) error {
-		v, err := tx.Value(k.id, in.ValueName)
+		v, err := c.session.RegistryValue(tx, k.id, in.ValueName)
 		if err != nil {
 			return err
 		}

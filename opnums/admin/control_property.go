@@ -214,6 +214,9 @@ func getProperties(s property.Scope, readOnly bool) func(*controlOp) ([]byte, er
 			return nil, err
 		}
 		list, err := p.Read(s, readOnly)
+		if err == nil {
+			list, err = x.shown(s, list)
+		}
 		return proplist.Append(nil, list), err
 	}
 }
@@ -226,6 +229,9 @@ func propertyLists(s property.Scope, write func([]proplist.Property) []byte) fun
 			return nil, err
 		}
 		list, err := p.Writable(s)
+		if err == nil {
+			list, err = x.shown(s, list)
+		}
 		return write(list), err
 	}
 }
@@ -283,6 +289,9 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 		return nil, nil, err
 	}
 	p, err := x.properties()
+	if err == nil && x.opts.Version2 && s == property.Common {
+		wanted, err = x.withoutSubstitutes(p, wanted)
+	}
 	if err != nil {
 		return nil, nil, err
 	}

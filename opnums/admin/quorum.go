@@ -21,6 +21,9 @@ type Quorum struct {
 func (s *Session) Quorum() (config Quorum, err error) {
 	err = s.read(func(tx *registry.Tx) error {
 		q, rerr := readQuorum(tx)
+		if rerr == nil && q.resource == "" && s.opts.Version2 {
+			config, rerr = s.v2Quorum(tx)
+		}
 		if rerr != nil || q.resource == "" {
 			return rerr
 		}
