@@ -32,6 +32,10 @@ type Target struct {
 	// It is optional.
 	Upgrade struct{ Type, Program string }
 
+	// Relay returns the address to which datagrams for a server's UDP address are sent. It is
+	// optional, and lets a test disturb the traffic.
+	Relay func(address string) string
+
 	Patience time.Duration // timeout for each call and each background operation; default 30 s
 }
 
@@ -78,8 +82,11 @@ func Look(ctx context.Context, target Target) (*Info, error) {
 	}
 	defer s.close()
 	info := &Info{Dialects: []Dialect{s.dialect}}
-	for _, d := range []Dialect{{3, ndr.NDR64}, {2, ndr.NDR20}} {
+	for _, d := range []Dialect{{Version: 3, Syntax: ndr.NDR64}, {Version: 2}, {Version: 2, UDP: true}} {
 		other, err := dial(ctx, &target, target.Admin, d)
+		if err == nil && d.UDP {
+			err = other.probe()
+		}
 		switch {
 		case errors.Is(err, ErrDialect):
 			continue
@@ -90,6 +97,20 @@ func Look(ctx context.Context, target Target) (*Info, error) {
 		info.Dialects = append(info.Dialects, d)
 	}
 	return info, info.read(s)
+}
+
+// probe makes a first call over UDP, where dialing sends nothing. It closes s if that fails. A
+// server that ignores this client does not support the dialect for it.
+func (s *Session) probe() error {
+	s.timeout = min(s.timeout, 10*time.Second)
+	_, err := s.call(&wire.GetClusterNameIn{})
+	if err != nil {
+		s.close()
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return ErrDialect
+	}
+	return err
 }
 
 // read fills i with the cluster's names, version, nodes, networks and interfaces.

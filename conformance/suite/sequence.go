@@ -26,7 +26,10 @@ func sequenceCases() []Case {
 	} {
 		list = append(list, Case{Name: "as specified", Kind: Sequence, About: s.about, Spec: s.spec, Run: s.run})
 	}
-	return list
+	return append(list, Case{
+		Name: "open, fill the tree, wait for events, move a group", Kind: Sequence, About: "Cluster Administrator", Spec: "3.2.3.3",
+		Only: 2, Alone: true, Run: clusterAdministrator,
+	})
 }
 
 // nic holds a node's addresses on one network.
@@ -52,7 +55,7 @@ func (t *T) nodeAddress(node string) string {
 		c.clients = t.numberOf(ask[wire.OpenNetworkOut](t, &wire.OpenNetworkIn{NetworkName: c.network}).Network, getCommon, "Role")&2 != 0
 		nics = append(nics, c)
 	}
-	here, _, _ := net.SplitHostPort(t.rpc.Conn().RemoteAddr().String())
+	here, _, _ := net.SplitHostPort(t.rpc.RemoteAddr().String())
 	address := reached(nics, here, node)
 	t.need(address != "", "an address of "+node+" for clients")
 	if _, mapper, err := net.SplitHostPort(target); err == nil {

@@ -24,13 +24,17 @@ const timeout = 30 * time.Second
 // Account holds NTLM credentials. Protocol version 3 uses NTLM inside SPNEGO.
 type Account struct{ User, Domain, Password string }
 
-// Dialect is a combination of clusapi version and transfer syntax.
+// Dialect is a combination of clusapi version, transfer syntax and transport.
 type Dialect struct {
 	Version uint16
 	Syntax  ndr.Syntax
+	UDP bool // connectionless RPC, for version 2 in NDR
 }
 
 func (d Dialect) String() string {
+	if d.UDP {
+		return fmt.Sprintf("%d.0 UDP", d.Version)
+	}
 	if d.Syntax == ndr.NDR64 {
 		return fmt.Sprintf("%d.0 NDR64", d.Version)
 	}
@@ -44,9 +48,10 @@ type Status uint32
 
 func (s Status) Error() string { return "status " + strconv.Itoa(int(s)) }
 
-// Session is a sealed connection for one account and dialect. Calls may overlap; see start.
+// Session is a sealed connection, or a client of signed datagrams, for one account and dialect.
+// Calls may overlap; see start.
 type Session struct {
-	rpc     *msrpc.Client
+	rpc transport
 	dialect Dialect
 	timeout time.Duration
 	stub    []byte
@@ -70,6 +75,15 @@ func dial(ctx context.Context, target *Target, account Account, d Dialect) (*Ses
 		host, mapper = h, p
 	}
 	iface := msrpc.SyntaxID{ID: *uuid.MustParse("b97db8b2-4c63-11cf-bff6-08002be23f2f"), Major: d.Version}
+	s := &Session{dialect: d, timeout: cmp.Or(target.Patience, timeout), early: map[uint32]answered{}}
+	if d.UDP {
+		rpc, err := dialDatagrams(ctx, target, host, mapper, iface, account)
+		if err != nil {
+			return nil, err
+		}
+		s.rpc = rpc
+		return s, nil
+	}
 	port, err := msrpc.MapEndpoint(ctx, net.JoinHostPort(host, mapper), iface)
 	if errors.Is(err, msrpc.ErrNotRegistered) {
 		return nil, ErrDialect
@@ -101,7 +115,8 @@ func dial(ctx context.Context, target *Target, account Account, d Dialect) (*Ses
 	if err != nil {
 		return nil, errors.Join(err, rpc.Close())
 	}
-	return &Session{rpc: rpc, dialect: d, timeout: cmp.Or(target.Patience, timeout), early: map[uint32]answered{}}, nil
+	s.rpc = connection{rpc}
+	return s, nil
 }
 
 func (s *Session) close() { _ = s.rpc.Close() }
@@ -134,11 +149,7 @@ func (s *Session) start(in any) (id uint32, err error) {
 }
 
 func (s *Session) send(opnum uint16, stub []byte) (uint32, error) {
-	if err := s.rpc.Conn().SetDeadline(time.Now().Add(s.timeout)); err != nil {
-		return 0, err
-	}
-	s.rpc.CallID++
-	return s.rpc.CallID, s.rpc.SendRequest(s.rpc.CallID, 0, opnum, nil, stub)
+	return s.rpc.send(opnum, stub, s.timeout)
 }
 
 // wait returns the stub of a response. The error is an RPC fault or a connection error.
@@ -171,7 +182,7 @@ func (s *Session) finish(id uint32, m *wire.Method) (any, error) {
 	if err != nil {
 		return nil, fmt.Errorf("answer % x: %w", stub, err)
 	}
-	if n != len(stub) {
+	if padded := s.dialect.UDP && len(stub) == (n+7)&^7; n != len(stub) && !padded {
 		return nil, fmt.Errorf("answer % x: %d trailing bytes", stub, len(stub)-n)
 	}
 	if f := out.Elem().FieldByName("RPCStatus"); f.IsValid() && f.Uint() != 0 {

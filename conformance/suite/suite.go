@@ -2,9 +2,9 @@
 // It relies only on the protocol, not on the server's implementation.
 //
 // A Case checks one requirement. Run connects to a Target and runs each case in every dialect that
-// it applies to: version 3 in NDR and NDR64, and version 2 in NDR. It returns a Report, which
-// WriteText, WriteJUnit, WriteMarkdown and WriteHTML format. Cases lists all cases. They are built
-// in these ways:
+// it applies to: version 3 in NDR and NDR64, and version 2 in NDR over TCP and UDP. It returns
+// a Report, which WriteText, WriteJUnit, WriteMarkdown and WriteHTML format. Cases lists all cases.
+// They are built in these ways:
 //
 //   - answer builds a case from a request that must succeed and a check of its response.
 //   - refusal builds a case from a request and the status with which it must fail.
