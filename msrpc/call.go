@@ -194,6 +194,7 @@ func (s *Server) execute(cl *Call) (fault error) {
 			fault = FaultUnspec
 		}
 	}()
+	cl.observer = s.observer
 	err := cl.Interface.Handler.Serve(cl)
 	if err == nil {
 		return nil

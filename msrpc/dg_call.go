@@ -66,6 +66,7 @@ func (a *activity) newCall(p *packet, floor int64, number uint32) *datagramCall 
 func (c *datagramCall) screen(p *packet) Fault {
 	s := c.a.l.s
 	if c.Interface == nil {
+		s.observer.UnknownInterface(c.Remote, p.iface)
 		return FaultUnkIf
 	}
 	return s.screen(&c.Call, c.sec != nil)

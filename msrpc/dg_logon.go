@@ -79,6 +79,7 @@ func (l *datagramListener) newLogon(p *packet, from netip.AddrPort) (*pendingLog
 	iface := l.lookup(&p.iface)
 	switch {
 	case iface == nil:
+		l.s.observer.UnknownInterface(net.UDPAddrFromAddrPort(from), p.iface)
 		return nil, FaultUnkIf
 	case l.finishing:
 		return nil, FaultServerTooBusy

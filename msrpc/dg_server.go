@@ -237,7 +237,7 @@ func (l *datagramListener) mapEndpoint(p *packet, from netip.AddrPort) {
 		l.reject(p, from, FaultCantPerform)
 		return
 	}
-	switch stub, err := l.cfg.Endpoints.mapOnce(p, l.local); {
+	switch stub, err := l.cfg.Endpoints.mapOnce(p, l.local, net.UDPAddrFromAddrPort(from), l.s.observer); {
 	case err != nil:
 		l.reject(p, from, FaultBadStub)
 	case len(stub) > len(p.body):

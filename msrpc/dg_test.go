@@ -3,6 +3,7 @@ package msrpc
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"clusd/msrpc/auth"
+	"clusd/msrpc/ndr"
 )
 
 // Every call succeeds and runs exactly once, although the network loses, repeats and reorders
@@ -368,4 +370,35 @@ func TestDatagramShutdown(t *testing.T) {
 			}
 		}
 	})
+}
+
+// observations is an Observer that writes one line for each report.
+type observations struct{ lineLog }
+
+func (o *observations) LoggedOn(from net.Addr, id *auth.Identity) { fmt.Fprintln(o, from, id.User) }
+
+func (o *observations) UnknownInterface(from net.Addr, iface SyntaxID) {
+	fmt.Fprintln(o, from, "version", iface.Major)
+}
+
+func (o *observations) UnknownOpnum(from net.Addr, _ *Interface, opnum uint16) {
+	fmt.Fprintln(o, from, "opnum", opnum)
+}
+
+func TestDatagramObserver(t *testing.T) {
+	var seen observations
+	inBubble(t, func(t *testing.T, f *datagramFixture) {
+		f.client(signedBinding()).Call(t.Context(), 99, nil)
+		f.client(DatagramBinding{Interface: SyntaxID{ID: testID, Major: 7}}).Call(t.Context(), 0, nil)
+		mapper := f.client(DatagramBinding{Interface: syntaxMapper})
+		for _, major := range []uint16{1, 8} {
+			tower := ipTower{iface: SyntaxID{ID: testID, Major: major}, transfer: SyntaxNDR, udp: true}
+			question, _ := ndr.Append(nil, ndr.Format{}, &eptMapIn{Object: &testID, Tower: newTwr(&tower), MaxTowers: 1})
+			mustCall(t, mapper, eptMap, question)
+		}
+		const want = "192.0.2.7:4000 admin\n192.0.2.7:4000 opnum 99\n192.0.2.7:4001 version 7\n192.0.2.7:4002 version 8\n"
+		if string(seen.text) != want {
+			t.Errorf("observed:\n%s", seen.text)
+		}
+	}, func(c *Config) { c.Observer = &seen })
 }

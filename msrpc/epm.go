@@ -257,7 +257,7 @@ func (e *epm) mapTower(c *Call) error {
 	if in.MaxTowers > eptMaxEntries || in.Tower != nil && in.Tower.Length > maxTower {
 		return FaultBadStub
 	}
-	s, err := e.resume(c, in.Handle, func() *search { return e.registry.serving(&in) })
+	s, err := e.resume(c, in.Handle, func() *search { return e.registry.serving(&in, c.Remote, c.observer) })
 	if err != nil {
 		return err
 	}
@@ -277,7 +277,7 @@ func (e *epm) mapTower(c *Call) error {
 
 // mapOnce returns the output stub for the ept_map request in a datagram. It has at most one tower,
 // and no handle for further ones.
-func (r *Registry) mapOnce(p *packet, local net.Addr) ([]byte, error) {
+func (r *Registry) mapOnce(p *packet, local, remote net.Addr, o Observer) ([]byte, error) {
 	var in eptMapIn
 	if err := p.decode(&in); err != nil {
 		return nil, err
@@ -286,7 +286,7 @@ func (r *Registry) mapOnce(p *packet, local net.Addr) ([]byte, error) {
 		return nil, FaultBadStub
 	}
 	out := eptMapOut{MaxTowers: in.MaxTowers, Status: eptNotRegistered}
-	if s := r.serving(&in); len(s.left) > 0 && in.MaxTowers > 0 {
+	if s := r.serving(&in, remote, o); len(s.left) > 0 && in.MaxTowers > 0 {
 		out.NumTowers, out.Towers, out.Status = 1, []*twr{newTwr(s.left[0].tower(local, s.transfer))}, statusOK
 	}
 	return ndr.Append(nil, ndr.Format{}, &out)
@@ -365,8 +365,9 @@ func (ep *Endpoint) matches(id *ifID, option uint32) bool {
 }
 
 // serving returns the entries that match the tower of an ept_map request: the same interface at a
-// compatible version, over the same transport, in a supported transfer syntax.
-func (r *Registry) serving(in *eptMapIn) *search {
+// compatible version, over the same transport, in a supported transfer syntax. It reports an
+// interface that no transport has to o, which may be nil.
+func (r *Registry) serving(in *eptMapIn, remote net.Addr, o Observer) *search {
 	s := &search{}
 	if in.Tower == nil {
 		return s
@@ -377,7 +378,11 @@ func (r *Registry) serving(in *eptMapIn) *search {
 	}
 	s.transfer = t.transfer
 	want := ifID{ID: t.iface.ID, Major: t.iface.Major, Minor: t.iface.Minor}
-	for _, ep := range r.snapshot() {
+	all := r.snapshot()
+	if o != nil && !slices.ContainsFunc(all, func(ep *Endpoint) bool { return ep.matches(&want, versCompatible) }) {
+		o.UnknownInterface(remote, t.iface)
+	}
+	for _, ep := range all {
 		anyObject := ep.Object == (uuid.UUID{}) || in.Object != nil && ep.Object == *in.Object
 		if ep.matches(&want, versCompatible) && anyObject && ep.UDP == t.udp {
 			s.left = append(s.left, ep)

@@ -78,8 +78,9 @@ type Call struct {
 	Remote    net.Addr
 	Local     net.Addr
 
-	ctx   context.Context
-	turns chan struct{} // the account's semaphore; nil for non-blocking calls and in tests
+	observer Observer // nil in tests
+	ctx      context.Context
+	turns    chan struct{} // the account's semaphore; nil for non-blocking calls and in tests
 }
 
 // TakeTurn is for handlers that are about to use much CPU or memory. It waits until fewer than
