@@ -70,7 +70,9 @@ func TestVersion2WritesBack(t *testing.T) {
 		return (*wire.ControlResult)(must[wire.GroupControlOut](t, c, 77,
 			wire.GroupControlIn{Group: groups[c], ControlCode: code, InBuffer: in, InBufferSize: uint32(len(in)), OutBufferSize: 1 << 14}))
 	}
-	threshold := func(c *client) string { return string(propertyMap(t, control(c, 0x03000059, nil))["FailoverThreshold"]) }
+	threshold := func(c *client) string {
+		return string(propertyMap(t, control(c, 0x03000059, nil))["FailoverThreshold"])
+	}
 	wantStatus(t, "write back", control(old, 0x0340005e, control(old, 0x03000059, nil).OutBuffer).Status, win32.Status(0))
 	if threshold(old) != "\x00\x00\x00\x00" || threshold(now) != "\xff\xff\xff\xff" {
 		t.Errorf("thresholds %q and %q", threshold(old), threshold(now))

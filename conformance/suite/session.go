@@ -28,7 +28,7 @@ type Account struct{ User, Domain, Password string }
 type Dialect struct {
 	Version uint16
 	Syntax  ndr.Syntax
-	UDP bool // connectionless RPC, for version 2 in NDR
+	UDP     bool // connectionless RPC, for version 2 in NDR
 }
 
 func (d Dialect) String() string {
@@ -51,7 +51,7 @@ func (s Status) Error() string { return "status " + strconv.Itoa(int(s)) }
 // Session is a sealed connection, or a client of signed datagrams, for one account and dialect.
 // Calls may overlap; see start.
 type Session struct {
-	rpc transport
+	rpc     transport
 	dialect Dialect
 	timeout time.Duration
 	stub    []byte

@@ -102,8 +102,8 @@ func (x *controlOp) substitute(p proplist.Property) ([]byte, error) {
 	switch n, isVersion := v2NodeVersion[p.Name]; {
 	case isVersion && x.class == schema.ClassNode:
 		return registry.EncodeDWord(n), nil
-	case p.Name == valueAdminExtensions && len(registry.DecodeMultiSZ(data)) == 0 && 
-(x.class == 0 || x.class == schema.ClassResourceType && contains(extendedTypes, x.id)):
+	case p.Name == valueAdminExtensions && len(registry.DecodeMultiSZ(data)) == 0 &&
+		(x.class == 0 || x.class == schema.ClassResourceType && contains(extendedTypes, x.id)):
 		return registry.EncodeMultiSZ([]string{standardExtension}), nil
 	case p.Name == "FailoverThreshold" && property.Number(data) == uint64(failover.Infinite): // it means once for each other node
 		nodes, err := schema.Nodes(x.tx)
