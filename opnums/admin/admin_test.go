@@ -162,7 +162,8 @@ func TestEveryOperationChecksAccess(t *testing.T) {
 	reads := strings.Fields(`AvailableDisks CheckDependency ClusterDisks Control Dependencies Enum EnumOfGroup EnumOfNetwork EnumOfNode
 		EnumOfResource EnumOfType FindInterface Grant GroupSets GroupState ID InterfaceState Interfaces ListGroups
 		ListResources Name NetworkMetrics NetworkName NetworkState NodeID NodeState Nodes Open OperationalVersion
-		Properties Quorum ResourceState StateSequence Topology TypeOf`)
+		Properties Quorum ResourceState StateSequence Topology TypeOf
+		AllProperties Find Links List Snapshot`)
 	for method := range reflect.TypeFor[*Session]().Methods() {
 		name := method.Name
 		if _, promoted := reflect.TypeFor[*Cluster]().MethodByName(name); promoted || slices.Contains(unchecked, name) {

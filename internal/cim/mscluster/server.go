@@ -47,7 +47,7 @@ type Server struct {
 func clusterTables() []*table {
 	return slices.Concat(
 		clusterWideTables(), nodeTables(), groupTables(), resourceTables(), networkTables(), groupSetTables(),
-		diskTables(),
+		diskTables(), affinityTables(),
 	)
 }
 
