@@ -43,6 +43,10 @@ clusctl disk add wwn-0x5000c500a1b2c3d4 --group Shop --mount-point /srv/shop
 clusctl groupset create Backends
 clusctl groupset add-group Backends Database
 clusctl group depend Shop --set Backends
+clusctl affinity create Controllers --type DifferentNode DC1 DC2
+clusctl affinity set Controllers --soft
+clusctl faultdomain create Berlin --type Site
+clusctl faultdomain set NODE1 --parent Berlin
 clusctl resource list --group Shop
 clusctl resource show web -o json --object
 clusctl node drain NODE1 --dry-run

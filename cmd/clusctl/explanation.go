@@ -24,6 +24,7 @@ type explanation struct {
 	Maintenance string     `json:"maintenance,omitempty"` // group or cluster
 	Members     []member   `json:"members"`
 	Decisions   []decision `json:"decisions"` // newest first
+	BrokenRules []string   `json:"brokenRules,omitempty"`
 
 	waits string // why the group has not started
 }
@@ -112,6 +113,7 @@ func newExplanation(group string, answer *client.Answer, detail *query.Detail, n
 	x := &explanation{
 		Group: cmp.Or(detail.Name, group), State: client.Groups.StateName(answer.State), Owner: n.node(answer.Owner), Since: machineTime(detail.Since),
 		Members: []member{}, Decisions: []decision{}, waits: answer.Waits, Maintenance: detail.Maintenance,
+		BrokenRules: detail.BrokenRules,
 	}
 	decided := func(at time.Time, resource string, d client.Decision) {
 		x.Decisions = append(x.Decisions, decision{machineTime(at), resource, d.What, d.Reason.Cause, d.Reason.Rule, d.Reason.Considered, at})

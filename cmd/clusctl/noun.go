@@ -26,6 +26,7 @@ type verb struct {
 	args       []string                                                 // after the object's name
 	do         ops.Action                                               // for each object
 	other      *other                                                   // optional flag that selects another action
+	anyway     *other                                                   // likewise; it overrides a policy
 	always     bool                                                     // waits even without --wait
 	removes    bool                                                     // the name no longer exists afterwards
 	ask        string                                                   // confirmation prompt, for verbs that interrupt service

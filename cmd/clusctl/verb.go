@@ -75,7 +75,8 @@ func groupVerbs() []verb {
 		{
 			use: "move NAME [NODE]", short: "Move a group to the best other node, or to the one named", ask: "Move", classes: []*client.Class{client.Nodes},
 			do: ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(0)), other: &other{"queue", "if the move is not possible now, queue it until it is", ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(client.MoveQueue))},
-			until: hasSettled, goal: settledState, then: arrived,
+			anyway: &other{"ignore-affinity", "move this group alone, even if that violates an affinity rule", ops.Repeatable(win32.ErrInvalidState, ops.MoveGroup(ops.MoveIgnoreAffinity))},
+			until:  hasSettled, goal: settledState, then: arrived,
 		},
 		{
 			use: "cancel NAME", short: "Cancel a waiting move, such as one queued with --queue",
@@ -287,8 +288,8 @@ func survival(function uint32) func(c *client.Client, o *client.Object) (view, e
 
 // verbFlags holds the flags of a verb. Not every verb has all of them.
 type verbFlags struct {
-	wait, yes, dry, other bool
-	limit                 time.Duration
+	wait, yes, dry, other, anyway bool
+	limit                         time.Duration
 }
 
 func (a *app) verbCommand(n noun, v verb) *cobra.Command {
@@ -319,6 +320,9 @@ func (a *app) verbCommand(n noun, v verb) *cobra.Command {
 	if v.other != nil {
 		cmd.Flags().BoolVar(&f.other, v.other.flag, false, v.other.help)
 	}
+	if v.anyway != nil {
+		cmd.Flags().BoolVar(&f.anyway, v.anyway.flag, false, v.anyway.help)
+	}
 	if !v.always {
 		cmd.Flags().BoolVar(&f.dry, "dry-run", false, "print what would be done, without doing it")
 	}
@@ -326,6 +330,9 @@ func (a *app) verbCommand(n noun, v verb) *cobra.Command {
 }
 
 func (a *app) doVerb(cmd *cobra.Command, n noun, v *verb, f *verbFlags, args []string) error {
+	if f.other && f.anyway {
+		return exit.Usagef("--%s and --%s exclude each other", v.other.flag, v.anyway.flag)
+	}
 	if f.dry {
 		return a.dryVerb(cmd, n, v, args)
 	}
@@ -337,6 +344,8 @@ func (a *app) doVerb(cmd *cobra.Command, n noun, v *verb, f *verbFlags, args []s
 	do := v.do
 	if f.other {
 		do = v.other.do
+	} else if f.anyway {
+		do = v.anyway.do
 	}
 	waits, deadline := f.wait || v.always || cmd.Flags().Changed("wait-timeout"), time.Now().Add(f.limit)
 	if waits && (n.class == client.Groups || n.class == client.Resources) {

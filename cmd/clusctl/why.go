@@ -59,6 +59,9 @@ Times are in this machine's time zone.`,
 			if r := answer.Unsuspendable[of.groupID]; r != "" {
 				s.sentence("The group is killed if its node loses the lease, because resource %q cannot be suspended.", r)
 			}
+			for _, rule := range x.BrokenRules {
+				s.sentence("The group violates the affinity rule %q on this node.", rule)
+			}
 			x.writeDecisions(s, wide)
 		}}, nil
 	})

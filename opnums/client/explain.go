@@ -83,7 +83,7 @@ var explanations = map[win32.Status]explained{
 	win32.ErrClusterNetworkHasDependents:     {"resources have client addresses on this network", "first set their Network property to another network"},
 	win32.ErrDependencyNotAllowed:            {"the dependency is not allowed", "both resources must be in one group, and dependencies must not form a cycle"},
 	win32.ErrClusterNodePaused:               {"the node is paused", "resume it, or choose another"},
-	win32.ErrNodeCantHostResource:            {"the node cannot host the resource or another resource of its group", "check the possible owners and clusctl type owners; if a group with the same AntiAffinityClassNames runs there, move one of the two"},
+	win32.ErrNodeCantHostResource:            {"the node cannot host the resource or another resource of its group", "check the possible owners and clusctl type owners; if a group with the same AntiAffinityClassNames runs there, move one of the two; see also clusctl affinity list"},
 	win32.ErrClusterNodeNotReady:             {"the node is not active in the cluster", "start the other nodes if most are down; clusd status on the node shows what it is waiting for"},
 	win32.ErrClusterNodeShuttingDown:         {"the node is shutting down", "try another node"},
 	win32.ErrClusterIncompatibleVersions:     {"the nodes run incompatible versions", "upgrade the older nodes"},

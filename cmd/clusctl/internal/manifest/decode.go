@@ -31,6 +31,8 @@ func manifestFields() []field[Manifest] {
 				m.Sets = append(m.Sets, decodeFields(d, n, "a group set", setFields(), s))
 			}
 		}},
+		{"affinityRules", "list of affinity rules", decodeRules},
+		{"faultDomains", "list of fault domains", decodeDomains},
 	}
 }
 
@@ -86,7 +88,8 @@ func setFields() []field[setSpec] {
 // Reference returns a table of all keys, for the help of apply.
 func Reference() string {
 	return reference("the file", manifestFields()) + reference("a group", groupFields()) +
-		reference("a resource", resourceFields()) + reference("a group set", setFields())
+		reference("a resource", resourceFields()) + reference("a group set", setFields()) +
+		reference("an affinity rule", ruleFields()) + reference("a fault domain", domainFields())
 }
 
 func reference[T any](what string, fields []field[T]) string {
@@ -102,7 +105,7 @@ func reference[T any](what string, fields []field[T]) string {
 type decoder struct {
 	problems
 	file     string
-	declares bool // the file has a list of groups or of group sets, which may be empty
+	declares bool // the file has a list of objects, which may be empty
 }
 
 func (d *decoder) errorf(line int, format string, args ...any) { d.add(d.file, line, format, args...) }

@@ -17,7 +17,7 @@ import (
 // Difference is a difference between a saved and a running cluster.
 type Difference struct {
 	Change  string `json:"change"` // deleted, created or changed, since the backup
-	Kind    string `json:"kind"`   // cluster, node, group, resource or group set
+	Kind    string `json:"kind"`   // cluster, node, group, resource, group set or affinity rule
 	Name    string `json:"name"`
 	Setting string `json:"setting,omitempty"` // a key of a manifest, or a property
 	Backup  string `json:"backup,omitempty"`
@@ -156,6 +156,9 @@ func (c *configuration) settings() map[bulk.Ref]*settings {
 	}
 	for _, s := range c.sets {
 		add(bulk.ClassSet, s.Name, map[string]string{"groups": sorted(s.Groups), "dependsOn": sorted(s.Providers)}, configured(s.Stored, setScope, scope{}))
+	}
+	for i := range c.rules {
+		add(ruleNoun, c.rules[i].Name, ruleSettings(&c.rules[i]), configured(nil, scope{}, scope{}))
 	}
 	return all
 }

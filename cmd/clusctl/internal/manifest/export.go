@@ -5,14 +5,15 @@ import (
 	"slices"
 
 	"clusd/internal/bulk"
+	"clusd/internal/topology"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 	"clusd/opnums/wire"
 )
 
 // Export returns a manifest of the named groups. Without names it has all groups except the core
-// groups, and all group sets. It starts again if an object is deleted or changes its group
-// meanwhile, because an incomplete manifest is harmful.
+// groups, and all group sets, affinity rules and fault domains. It starts again if an object is
+// deleted or changes its group meanwhile, because an incomplete manifest is harmful.
 func Export(c *client.Client, names []string) (*Manifest, error) {
 	return retryIfGone(func() (*Manifest, error) { return exportOnce(c, names) })
 }
@@ -32,7 +33,9 @@ func exportOnce(c *client.Client, names []string) (*Manifest, error) {
 	var r reads
 	var sets []bulk.Set
 	var expected []wire.ResourceEnumEntry
+	placement := &topology.Config{}
 	if all {
+		placement = read(&r, func() (*topology.Config, error) { return readTopology(c) })
 		expected = read(&r, func() ([]wire.ResourceEnumEntry, error) { return c.ResourceList() })
 		for _, g := range read(&r, c.GroupList) {
 			names = append(names, g.Name)
@@ -64,7 +67,10 @@ func exportOnce(c *client.Client, names []string) (*Manifest, error) {
 			return nil, fmt.Errorf("resource %q changed during the export: %w", expected[i].Name, client.Status(win32.ErrResourceNotFound))
 		}
 	}
-	return manifestOf(kept, sets, len(nodes)), nil
+	m := manifestOf(kept, sets, len(nodes))
+	m.declareRules(placement.Rules)
+	m.declareDomains(placement.Domains)
+	return m, nil
 }
 
 // manifestOf declares groups and sets of a cluster with the given number of nodes.

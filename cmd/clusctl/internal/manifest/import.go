@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"clusd/internal/bulk"
+	"clusd/internal/topology"
 	"clusd/opnums/proplist"
 )
 
@@ -50,6 +51,10 @@ func (s *Saved) Import() (m *Manifest, notes []string) {
 		sets[i].Groups, sets[i].Stored = im.withoutCore(ref, sets[i].Groups), im.portable(ref, sets[i].Stored)
 	}
 	m = manifestOf(groups, sets, len(s.nodes))
+	for _, r := range s.rules {
+		r.Groups = im.withoutCore(bulk.Ref{Class: ruleNoun, Name: r.Name}, r.Groups)
+		m.declareRules([]topology.Rule{r})
+	}
 	for _, g := range m.Groups {
 		g.State = ""
 	}

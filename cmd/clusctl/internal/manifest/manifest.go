@@ -33,6 +33,9 @@ const (
 type Manifest struct {
 	Groups []*groupSpec `json:"groups"`
 	Sets   []*setSpec   `json:"groupSets,omitempty"`
+
+	Rules   []*ruleSpec   `json:"affinityRules,omitempty"`
+	Domains []*domainSpec `json:"faultDomains,omitempty"`
 }
 
 // object holds the fields that all declarations have.
@@ -163,7 +166,7 @@ func (m *Manifest) check(p *problems) {
 		key := [2]string{o.noun, fold(o.Name)}
 		switch other := first[key]; {
 		case strings.TrimSpace(o.Name) == "":
-			p.add(o.file, o.line, "a %s has no name", o.noun)
+			p.add(o.file, o.line, "%s has no name", withArticle(o.noun))
 		case other != nil:
 			p.of(o, "it is already declared at %s:%d, and names are unique in a cluster", other.file, other.line)
 		default:
@@ -177,6 +180,12 @@ func (m *Manifest) check(p *problems) {
 			r.check(g, p)
 		}
 	}
+	for _, r := range m.Rules {
+		declare(&r.object)
+	}
+	for _, d := range m.Domains {
+		declare(&d.object)
+	}
 	setOf := map[string]string{}
 	for _, s := range m.Sets {
 		declare(&s.object)
@@ -187,6 +196,13 @@ func (m *Manifest) check(p *problems) {
 			setOf[fold(g)] = s.Name
 		}
 	}
+}
+
+func withArticle(noun string) string {
+	if noun == ruleNoun {
+		return "an " + noun
+	}
+	return "a " + noun
 }
 
 func (r *resourceSpec) check(g *groupSpec, p *problems) {

@@ -41,6 +41,7 @@ func Plan(c *client.Client, m *Manifest) ([]Step, error) {
 		p.group(g)
 	}
 	p.startOrder(m)
+	p.topology(m)
 	p.askServer()
 	if err = cmp.Or(p.failure.err, p.err()); err != nil {
 		return nil, err

@@ -108,6 +108,7 @@ func (r *restorer) declare(selection Selection) error {
 	require(bulk.ClassGroup, selection.Groups)
 	require(bulk.ClassResource, selection.Resources)
 	r.declareSets(groups)
+	r.declareRules(groups)
 	return cmp.Or(errors.Join(missing...), r.failure.err)
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"clusd/clusdb/regf"
 	"clusd/internal/bulk"
+	"clusd/internal/topology"
 	"clusd/opnums/client"
 	"clusd/opnums/proplist"
 )
@@ -28,6 +29,7 @@ type configuration struct {
 	properties []bulk.Property // of the cluster
 	groups     []bulk.Group
 	sets       []bulk.Set
+	rules      []topology.Rule
 }
 
 // note is a remark about an object, or about the cluster if of is zero.
@@ -44,10 +46,13 @@ func (n note) String() string {
 	return fmt.Sprintf("%s %q: %s", n.of.Class, n.of.Name, n.text)
 }
 
-// Manifest returns what Export returned for the whole cluster when the registry was copied. The
-// registry has only persistent states, so a resource that ran without one is declared offline.
+// Manifest returns what Export returned for the whole cluster when the registry was copied, except
+// for fault domains. The registry has only persistent states, so a resource that ran without one is
+// declared offline.
 func (s *Saved) Manifest() *Manifest {
-	return manifestOf(slices.DeleteFunc(slices.Clone(s.groups), func(g bulk.Group) bool { return g.Core }), s.sets, len(s.nodes))
+	m := manifestOf(slices.DeleteFunc(slices.Clone(s.groups), func(g bulk.Group) bool { return g.Core }), s.sets, len(s.nodes))
+	m.declareRules(s.rules)
+	return m
 }
 
 // FromRegistry reads the objects of a cluster from its registry, in the layout of clusd or of
@@ -78,6 +83,7 @@ func FromRegistry(root *regf.Key) (*Saved, error) {
 	}
 	slices.SortFunc(r.groups, func(a, b bulk.Group) int { return strings.Compare(fold(a.Name), fold(b.Name)) })
 	slices.SortFunc(r.sets, func(a, b bulk.Set) int { return strings.Compare(fold(a.Name), fold(b.Name)) })
+	r.readRules(top)
 	r.properties = top.properties(clusterScope, scope{})
 	return r.Saved, nil
 }
@@ -336,6 +342,9 @@ func readConfigurationOnce(c *client.Client) (*configuration, error) {
 		groups:     read(&r, func() ([]bulk.Group, error) { return readGroups(c, names) }),
 		sets:       read(&r, func() ([]bulk.Set, error) { return readSets(c) }),
 		properties: read(&r, func() ([]bulk.Property, error) { return readClusterProperties(c) }),
+	}
+	if config := read(&r, func() (*topology.Config, error) { return readTopology(c) }); config != nil {
+		now.rules = config.Rules
 	}
 	return now, r.err
 }

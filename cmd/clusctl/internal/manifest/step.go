@@ -11,7 +11,7 @@ import (
 // Step is one change to the cluster. The exported fields describe it for users and scripts.
 type Step struct {
 	Action      string `json:"action"` // create, update, move, online, offline or skip
-	Kind        string `json:"kind"`   // group, resource, group set or cluster
+	Kind        string `json:"kind"`   // group, resource, group set, affinity rule, fault domain or cluster
 	Name        string `json:"name"`
 	Description string `json:"description"`
 
@@ -33,7 +33,7 @@ type phase int
 const (
 	phaseRelease   phase = iota // remove dependencies and checkpoints, and stop resources that change nodes
 	phaseConfigure              // create and configure groups and resources
-	phaseOrder                  // change group sets and the start order, once every group exists
+	phaseOrder                  // change group sets, the start order and rules, once every group exists
 	phaseState                  // change states
 	phases
 )
