@@ -160,6 +160,9 @@ func (t *table) adopt(rows []row) []row {
 
 // lookup returns the rows of a table whose key property has the given value.
 func (c *call) lookup(t *table, key, value string) (rows []row, err error) {
+	if err = c.ctx.Err(); err != nil {
+		return nil, err
+	}
 	i := t.class.Index(key)
 	if index := t.indexes[t.class.Properties[i].Name]; index != nil {
 		rows, err = index(c, value)
