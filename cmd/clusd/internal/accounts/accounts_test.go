@@ -61,6 +61,9 @@ func wantPassword(t *testing.T, d *Directory, user, password string) {
 	if ok != (password != "") || ok && a.NTHash != account(t, user, password).NTHash {
 		t.Errorf("%s: found is %v, want the password %q", user, ok, password)
 	}
+	if listed := slices.ContainsFunc(d.All(), func(e *auth.Account) bool { return strings.EqualFold(e.Name, user) }); listed != ok {
+		t.Errorf("%s: found is %v, but listed is %v", user, ok, listed)
+	}
 }
 
 // The cluster's account hides one of the same name in the file, even after its removal.

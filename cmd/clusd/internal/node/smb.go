@@ -40,7 +40,7 @@ func (s *Service) openSMB(c *config.Config, logs *logging.Loggers) {
 		Security: s.service.ClusterSecurity, Throttle: s.epm.server.Throttle(),
 		RPC: msrpc.Config{
 			Interfaces: []*msrpc.Interface{s.service.Interface, remote}, Mechanisms: s.mechanisms,
-			Logger: log, Audit: logs.Audit, Refused: s.metrics.CountRefusal,
+			Logger: log, Audit: logs.Audit, Refused: s.metrics.CountRefusal, Observer: unsupported{s.refusals},
 		},
 	}
 	if c.Policy != config.PolicyKerberos {

@@ -84,9 +84,11 @@ func (c *conn) run(ctx context.Context, dir string, first []byte) (err error) {
 	wg.Go(func() { c.relayRequests(first) })
 	wg.Go(func() { c.recheck(ctx) })
 	c.relayResponses(ctx)
-	exited := ctx.Err() == nil
-	c.end()
-	how := c.smbd.kill()
+	exited, grace := ctx.Err() == nil, time.Duration(0)
+	if c.end(); exited { // smbd has closed the connection
+		grace = time.Second
+	}
+	how := c.smbd.stop(grace)
 	c.readAudit(ctx) // a client that does not wait for the response is audited and counted too
 	c.auditTicket()
 	switch {

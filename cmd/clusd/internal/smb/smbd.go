@@ -197,11 +197,22 @@ func loopbackPair() (ours *net.TCPConn, theirs *os.File, err error) {
 	return ours, theirs, nil
 }
 
-// kill ends the process and its helpers, and returns how the process ended. The process has nothing
-// to save.
-func (p *smbd) kill() error {
-	_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL) // the ID stays ours until Wait
-	return p.cmd.Wait()
+// stop gives the process some time to exit, and then kills it and its helpers. They have nothing to
+// save. It returns an error unless the process has exited in order.
+func (p *smbd) stop(grace time.Duration) error {
+	pid := p.cmd.Process.Pid // it stays ours until Wait
+	for deadline := time.Now().Add(grace); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+		var info unix.Siginfo
+		if unix.Waitid(unix.P_PID, pid, &info, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil) == nil && info.Signo != 0 {
+			break
+		}
+	}
+	_ = syscall.Kill(-pid, syscall.SIGKILL) // all may have exited
+	err := p.cmd.Wait()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Sys().(syscall.WaitStatus).Signal() == syscall.SIGTERM {
+		return nil // it gets the signal that it sends to its process group when it exits
+	}
+	return err
 }
 
 // logText returns smbd's own log.
