@@ -41,8 +41,8 @@ func (c *cursor) len() int { return len(c.instances) + len(c.classes) }
 // write appends the next item.
 func (c *cursor) write(e *encoder) {
 	if c.mode == modeObjectAndEPR {
-		e.raw("<w:Item>")
-		defer e.raw("</w:Item>")
+		e.raw("<wsman:Item>")
+		defer e.raw("</wsman:Item>")
 	}
 	if c.classes != nil {
 		c.writeClass(e, c.classes[c.next])
@@ -68,9 +68,9 @@ func (c *cursor) writeClass(e *encoder, class *cim.Class) {
 		w.class(class)
 	}
 	if c.mode != "" {
-		e.raw("<a:EndpointReference>")
+		e.raw("<wsa:EndpointReference>")
 		e.referenceTo(uriSchema+allClasses, []cim.Key{{Name: selectorNamespace, Value: e.namespace}, {Name: selectorClass, Value: class.Name}}, nil)
-		e.raw("</a:EndpointReference>")
+		e.raw("</wsa:EndpointReference>")
 	}
 }
 

@@ -84,13 +84,13 @@ func (e *encoder) object(name, class string, inst *cim.Instance) {
 
 // fragment appends the selected columns of an instance, DSP0227 8.1.
 func (e *encoder) fragment(inst *cim.Instance, columns []string) {
-	e.raw(`<w:XmlFragment xmlns:xsi="`, nsXSI, `">`)
+	e.raw(`<wsman:XmlFragment xmlns:xsi="`, nsXSI, `">`)
 	for _, name := range columns {
 		if i := inst.Class.Index(name); i >= 0 && isName(name) {
 			e.property("", &inst.Class.Properties[i], inst.Values[i])
 		}
 	}
-	e.raw("</w:XmlFragment>")
+	e.raw("</wsman:XmlFragment>")
 }
 
 func (e *encoder) properties(prefix string, inst *cim.Instance) {
@@ -169,9 +169,9 @@ func (e *encoder) stringValue(t cim.Type, v string, qualified bool) {
 
 // endpoint appends the endpoint reference of an instance.
 func (e *encoder) endpoint(path cim.Path, class *cim.Class) {
-	e.raw("<a:EndpointReference>")
+	e.raw("<wsa:EndpointReference>")
 	e.reference(path, class)
-	e.raw("</a:EndpointReference>")
+	e.raw("</wsa:EndpointReference>")
 }
 
 // reference appends the contents of an endpoint reference. class, which may be nil, tells which
@@ -181,11 +181,11 @@ func (e *encoder) reference(path cim.Path, class *cim.Class) {
 }
 
 func (e *encoder) referenceTo(uri string, keys []cim.Key, class *cim.Class) {
-	e.raw("<a:Address>", anonymous, "</a:Address><a:ReferenceParameters>")
-	e.leaf("w:ResourceURI", uri)
-	e.raw("<w:SelectorSet>")
+	e.raw("<wsa:Address>", anonymous, "</wsa:Address><wsa:ReferenceParameters>")
+	e.leaf("wsman:ResourceURI", uri)
+	e.raw("<wsman:SelectorSet>")
 	for _, k := range keys {
-		e.raw("<w:Selector")
+		e.raw("<wsman:Selector")
 		e.attr("Name", k.Name)
 		e.raw(">")
 		if nested, ok := nestedPath(class, k); ok {
@@ -193,9 +193,9 @@ func (e *encoder) referenceTo(uri string, keys []cim.Key, class *cim.Class) {
 		} else if k.Value != nil {
 			e.text(cim.Text(k.Value))
 		}
-		e.raw("</w:Selector>")
+		e.raw("</wsman:Selector>")
 	}
-	e.raw("</w:SelectorSet></a:ReferenceParameters>")
+	e.raw("</wsman:SelectorSet></wsa:ReferenceParameters>")
 }
 
 // nestedPath returns the value of a key of an association.

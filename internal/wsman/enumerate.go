@@ -27,10 +27,7 @@ func (o *operation) enumerate(ctx context.Context) (err error) {
 	if !o.body.is(nsEnum, "Enumerate") {
 		return faultSchema.errorf("the body must be the element Enumerate")
 	}
-	c := &cursor{
-		account: o.account, namespace: o.out.namespace, preciseArrays: o.out.preciseArrays,
-		mode: o.body.child("EnumerationMode").text(),
-	}
+	c := &cursor{account: o.account, preciseArrays: o.out.preciseArrays, mode: o.body.child("EnumerationMode").text()}
 	if c.mode != "" && c.mode != modeEPR && c.mode != modeObjectAndEPR {
 		return faultUnsupported.refuse("enumeration mode", c.mode)
 	}
@@ -42,9 +39,10 @@ func (o *operation) enumerate(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	c.namespace = o.out.namespace
 	o.out.raw("<n:EnumerateResponse>")
 	if o.body.child("OptimizeEnumeration") != nil {
-		err = o.batch(c, "w:")
+		err = o.batch(c, "wsman:")
 	} else if err = o.cursors.keep(c); err == nil {
 		o.out.leaf("n:EnumerationContext", c.id)
 	}
@@ -142,6 +140,12 @@ func (o *operation) associated(ctx context.Context, filter *element) ([]*cim.Ins
 	if err != nil {
 		return nil, err
 	}
+	if o.target.Class == allClasses && o.target.Namespace != source.Namespace && source.Namespace != defaultNamespace {
+		// The URI of all classes may lack the namespace, which the object then supplies.
+		if err = o.enter(source.Namespace); err != nil {
+			return nil, err
+		}
+	}
 	path := cim.Path{Class: source.Class, Keys: source.Keys}
 	f := cim.AssociationFilter{Role: query.child("Role").text()}
 	if !isAssociators {
@@ -154,15 +158,15 @@ func (o *operation) associated(ctx context.Context, filter *element) ([]*cim.Ins
 }
 
 // pull continues an enumeration. An error ends it.
-func (o *operation) pull(context.Context) error {
+func (o *operation) pull() error {
 	c, err := o.cursors.take(o.body.child("EnumerationContext").text(), o.account)
 	if err != nil {
 		return err
 	}
-	if _, err = o.open(c.namespace); err != nil { // the account may have lost its access
+	if err = o.enter(c.namespace); err != nil { // the account may have lost its access
 		return err
 	}
-	o.out.namespace, o.out.preciseArrays = c.namespace, c.preciseArrays
+	o.out.preciseArrays = c.preciseArrays
 	o.out.raw("<n:PullResponse>")
 	err = o.batch(c, "n:")
 	o.out.raw("</n:PullResponse>")
@@ -177,7 +181,7 @@ func (o *operation) release() error {
 // batch appends the context and as many items as MaxElements and MaxEnvelopeSize allow. prefix is
 // that of Items and EndOfSequence, whose namespace differs between Enumerate and Pull.
 func (o *operation) batch(c *cursor, prefix string) error {
-	const markup = idLen + 200 // what surrounds the items
+	const markup = idLen + 256 // what surrounds the items
 	limit := uint64(1)
 	if e := o.body.child("MaxElements"); e != nil {
 		var err error

@@ -22,24 +22,24 @@ const (
 )
 
 var (
-	faultAccessDenied   = &faultKind{sender, "w:AccessDenied", 5, cim.AccessDenied}
-	faultAction         = &faultKind{sender, "a:ActionNotSupported", 0x80338001, cim.NotSupported}
+	faultAccessDenied   = &faultKind{sender, "wsman:AccessDenied", 5, cim.AccessDenied}
+	faultAction         = &faultKind{sender, "wsa:ActionNotSupported", 0x80338001, cim.NotSupported}
 	faultContext        = &faultKind{receiver, "n:InvalidEnumerationContext", 0, cim.Failed}
 	faultDialect        = &faultKind{sender, "n:FilterDialectRequestedUnavailable", 0, cim.InvalidQueryLanguage}
-	faultEncodingLimit  = &faultKind{sender, "w:EncodingLimit", 0, cim.QuotaExceeded}
-	faultExists         = &faultKind{sender, "w:AlreadyExists", 0, cim.AlreadyExists}
+	faultEncodingLimit  = &faultKind{sender, "wsman:EncodingLimit", 0, cim.QuotaExceeded}
+	faultExists         = &faultKind{sender, "wsman:AlreadyExists", 0, cim.AlreadyExists}
 	faultFilter         = &faultKind{sender, "n:CannotProcessFilter", 0, cim.InvalidQuery}
-	faultHeaderRequired = &faultKind{sender, "a:MessageInformationHeaderRequired", 0, cim.InvalidParameter}
-	faultInternal       = &faultKind{receiver, "w:InternalError", 0, cim.Failed}
-	faultInvalidHeader  = &faultKind{sender, "a:InvalidMessageInformationHeader", 0, cim.InvalidParameter}
+	faultHeaderRequired = &faultKind{sender, "wsa:MessageInformationHeaderRequired", 0, cim.InvalidParameter}
+	faultInternal       = &faultKind{receiver, "wsman:InternalError", 0, cim.Failed}
+	faultInvalidHeader  = &faultKind{sender, "wsa:InvalidMessageInformationHeader", 0, cim.InvalidParameter}
 	faultMustUnderstand = &faultKind{"s:MustUnderstand", "", 0, cim.NotSupported}
-	faultParameter      = &faultKind{sender, "w:InvalidParameter", 0, cim.InvalidParameter}
-	faultQuota          = &faultKind{sender, "w:QuotaLimit", 0x803381A6, cim.QuotaExceeded}
-	faultSchema         = &faultKind{sender, "w:SchemaValidationError", 0, cim.InvalidParameter}
-	faultSelectors      = &faultKind{sender, "w:InvalidSelectors", 0, cim.InvalidParameter}
-	faultTimedOut       = &faultKind{receiver, "w:TimedOut", 0x80338029, cim.Failed}
-	faultUnreachable    = &faultKind{sender, "a:DestinationUnreachable", 0x80338000, cim.NotFound}
-	faultUnsupported    = &faultKind{sender, "w:UnsupportedFeature", 0, cim.NotSupported}
+	faultParameter      = &faultKind{sender, "wsman:InvalidParameter", 0, cim.InvalidParameter}
+	faultQuota          = &faultKind{sender, "wsman:QuotaLimit", 0x803381A6, cim.QuotaExceeded}
+	faultSchema         = &faultKind{sender, "wsman:SchemaValidationError", 0, cim.InvalidParameter}
+	faultSelectors      = &faultKind{sender, "wsman:InvalidSelectors", 0, cim.InvalidParameter}
+	faultTimedOut       = &faultKind{receiver, "wsman:TimedOut", 0x80338029, cim.Failed}
+	faultUnreachable    = &faultKind{sender, "wsa:DestinationUnreachable", 0x80338000, cim.NotFound}
+	faultUnsupported    = &faultKind{sender, "wsman:UnsupportedFeature", 0, cim.NotSupported}
 )
 
 // faultOfStatus maps the errors of a namespace to faults, DSP0227 17. Others are internal errors.
@@ -84,7 +84,7 @@ func (w *writer) fault(err error, relatesTo, machine string) {
 	switch prefix, _, _ := strings.Cut(kind.subcode, ":"); prefix {
 	case "n":
 		action = nsEnum + "/fault"
-	case "a", "":
+	case "wsa", "":
 		action = nsAddressing + "/fault"
 	}
 	message := fmt.Sprintf("%.400s", e.Message)

@@ -35,7 +35,7 @@ func (o *operation) run(ctx context.Context) (err error) {
 	o.out.begin(o.action+"Response", o.messageID)
 	switch o.action {
 	case actionPull:
-		return o.pull(ctx)
+		return o.pull()
 	case actionRelease:
 		return o.release()
 	case actionGet:
@@ -54,11 +54,19 @@ func (o *operation) run(ctx context.Context) (err error) {
 	if o.target, err = parseAddress(o.header); err != nil {
 		return err
 	}
-	if o.ns, err = o.open(o.target.Namespace); err != nil {
+	if err = o.enter(o.target.Namespace); err != nil {
 		return err
 	}
-	o.out.namespace, o.out.preciseArrays = cim.NormalizeNamespace(o.ns.Name()), o.option("UsePreciseArrays", false)
+	o.out.preciseArrays = o.option("UsePreciseArrays", false)
 	return do(ctx)
+}
+
+// enter opens the namespace of the operation.
+func (o *operation) enter(namespace string) (err error) {
+	if o.ns, err = o.open(namespace); err == nil {
+		o.out.namespace = cim.NormalizeNamespace(o.ns.Name())
+	}
+	return err
 }
 
 // resolve returns the class of the target, and its path within the namespace.

@@ -32,6 +32,7 @@ const (
 const (
 	uriWMI    = "http://schemas.microsoft.com/wbem/wsman/1/wmi/"       // NAMESPACE/CLASS follows
 	uriDMTF   = "http://schemas.dmtf.org/wbem/wscim/1/cim-schema/2/"   // CLASS follows
+	uriAll    = "http://schemas.dmtf.org/wbem/wscim/1/*"               // the whole URI of all classes
 	uriSchema = "http://schemas.dmtf.org/wbem/cim-xml/2/cim-schema/2/" // * follows
 )
 
@@ -172,6 +173,8 @@ func parseAddress(parent *element) (address, error) {
 	if rest, ok := cutPrefixFold(uri, uriWMI); ok {
 		i := strings.LastIndexByte(rest, '/')
 		a.Namespace, a.Class = rest[:max(i, 0)], rest[i+1:]
+	} else if uri == uriAll {
+		a.Class = allClasses
 	} else if a.Class, ok = cutPrefixFold(uri, uriDMTF); !ok {
 		if _, a.schema = cutPrefixFold(uri, uriSchema); !a.schema {
 			return a, faultUnreachable.refuse("resource URI", uri)

@@ -58,8 +58,8 @@ func (w *writer) attr(name, value string) {
 }
 
 const (
-	envelopeStart = `<s:Envelope xml:lang="en-US" xmlns:s="` + nsSOAP + `" xmlns:a="` + nsAddressing + `" xmlns:n="` + nsEnum +
-		`" xmlns:w="` + nsWSMan + `" xmlns:msftwinrm="` + nsMicrosoft + `">`
+	envelopeStart = `<s:Envelope xml:lang="en-US" xmlns:s="` + nsSOAP + `" xmlns:wsa="` + nsAddressing + `" xmlns:n="` + nsEnum +
+		`" xmlns:wsman="` + nsWSMan + `" xmlns:msftwinrm="` + nsMicrosoft + `">`
 	envelopeEnd = "</s:Body></s:Envelope>"
 )
 
@@ -67,11 +67,11 @@ const (
 func (w *writer) begin(action, relatesTo string) {
 	w.b = w.b[:0]
 	w.raw(envelopeStart, "<s:Header>")
-	w.leaf("a:Action", action)
-	w.leaf("a:MessageID", newID())
-	w.leaf("a:To", anonymous)
+	w.leaf("wsa:Action", action)
+	w.leaf("wsa:MessageID", newID())
+	w.leaf("wsa:To", anonymous)
 	if relatesTo != "" {
-		w.leaf("a:RelatesTo", relatesTo)
+		w.leaf("wsa:RelatesTo", relatesTo)
 	}
 	w.raw("</s:Header><s:Body>")
 }

@@ -116,20 +116,20 @@ func (s *Server) ask(sid string, request []byte) string {
 }
 
 func envelope(action, uri, headers, body string) []byte {
-	return []byte(envelopeStart + "<s:Header><a:Action>" + action + "</a:Action><w:ResourceURI>" + uri + "</w:ResourceURI>" +
+	return []byte(envelopeStart + "<s:Header><wsa:Action>" + action + "</wsa:Action><wsman:ResourceURI>" + uri + "</wsman:ResourceURI>" +
 		headers + "</s:Header><s:Body>" + body + envelopeEnd)
 }
 
 func selector(name, value string) string {
-	return `<w:SelectorSet><w:Selector Name="` + name + `">` + value + "</w:Selector></w:SelectorSet>"
+	return `<wsman:SelectorSet><wsman:Selector Name="` + name + `">` + value + "</wsman:Selector></wsman:SelectorSet>"
 }
 
 func enumerate(uri, more string) []byte {
-	return envelope(actionEnumerate, uri, "", "<n:Enumerate><w:OptimizeEnumeration/><w:MaxElements>2</w:MaxElements>"+more+"</n:Enumerate>")
+	return envelope(actionEnumerate, uri, "", "<n:Enumerate><wsman:OptimizeEnumeration/><wsman:MaxElements>2</wsman:MaxElements>"+more+"</n:Enumerate>")
 }
 
 func filter(dialect, content string) string {
-	return `<w:Filter Dialect="` + dialect + `">` + content + "</w:Filter>"
+	return `<wsman:Filter Dialect="` + dialect + `">` + content + "</wsman:Filter>"
 }
 
 type example struct {
@@ -140,33 +140,33 @@ type example struct {
 func examples() []example {
 	first := selector("Name", "thing 0")
 	get := func(headers string) []byte { return envelope(actionGet, thingURI, first+headers, "") }
-	reference := "<a:ReferenceParameters><w:ResourceURI>" + thingURI + "</w:ResourceURI>" + first + "</a:ReferenceParameters>"
+	reference := "<wsa:ReferenceParameters><wsman:ResourceURI>" + thingURI + "</wsman:ResourceURI>" + first + "</wsa:ReferenceParameters>"
 	return []example{
 		{envelope("", "", "", `<i:Identify xmlns:i="`+nsIdentity+`"/>`), "Stack: 3.0"},
 		{get(""), `xsi:type="p:Thing_Type"><p:Count>0</p:Count><p:Extra xmlns:ep=`},
 		{get(""), "<p:Since><cim:Datetime>2030-01-31T12:00:00.5Z</cim:Datetime></p:Since>"},
-		{get(`<w:OptionSet><w:Option Name="msftwinrm:UsePreciseArrays">true</w:Option></w:OptionSet>`), `<p:None xsi:nil="true" msftwinrm:IsNullArray="true"/>`},
+		{get(`<wsman:OptionSet><wsman:Option Name="msftwinrm:UsePreciseArrays">true</wsman:Option></wsman:OptionSet>`), `<p:None xsi:nil="true" msftwinrm:IsNullArray="true"/>`},
 		{envelope(actionGet, uriDMTF+"thing", first, ""), "<p:Name>thing 0</p:Name>"},
 		{envelope(actionGet, uriSchema+"*", selector("ClassName", "Thing"), ""), `<PROPERTY NAME="Name" TYPE="string" CLASSORIGIN="Base" PROPAGATED="true"><QUALIFIER NAME="key"`},
 		{envelope(actionGet, uriSchema+"*", selector("ClassName", "Thing"), ""), `<PARAMETER.ARRAY NAME="Tags" TYPE="string"><QUALIFIER NAME="ID"`},
-		{enumerate(uriSchema+"*", "<w:EnumerationMode>EnumerateObjectAndEPR</w:EnumerationMode>"), `</CLASS><a:EndpointReference>`},
-		{enumerate(thingURI, "<w:EnumerationMode>EnumerateEPR</w:EnumerationMode>"), "<w:Items><a:EndpointReference>"},
-		{enumerate(thingURI, filter(dialectWQL, "q")), "</Datetime></Since><Count>1</Count></w:XmlFragment></w:Items></n:"},
+		{enumerate(uriSchema+"*", "<wsman:EnumerationMode>EnumerateObjectAndEPR</wsman:EnumerationMode>"), `</CLASS><wsa:EndpointReference>`},
+		{enumerate(thingURI, "<wsman:EnumerationMode>EnumerateEPR</wsman:EnumerationMode>"), "<wsman:Items><wsa:EndpointReference>"},
+		{enumerate(thingURI, filter(dialectWQL, "q")), "</Datetime></Since><Count>1</Count></wsman:XmlFragment></wsman:Items></n:"},
 		{enumerate(thingURI, filter(dialectSelector, selector("count", "02"))), "<p:Count>2</p:Count>"},
 		{enumerate(thingURI, filter(dialectAssociation, "<AssociatedInstances><Object>"+reference+"</Object></AssociatedInstances>")), "thing 1"},
 		{envelope(thingURI+"/tag", thingURI, "", "<Tag_INPUT><Tags>a</Tags></Tag_INPUT>"), "<p:ReturnValue>0</p:ReturnValue></p:Tag_OUTPUT>"},
 
-		{envelope(thingURI+"/Tag", thingURI, "", "<Other_INPUT/>"), "w:SchemaValidationError"},
+		{envelope(thingURI+"/Tag", thingURI, "", "<Other_INPUT/>"), "wsman:SchemaValidationError"},
 		{envelope(actionPut, thingURI, first, "<Thing><Name>other</Name></Thing>"), "cannot rename"},
-		{envelope(actionPut, thingURI, first, "<Thing><Count>-1</Count></Thing>"), "w:InvalidParameter"},
-		{envelope(actionGet, thingURI, "", ""), "w:InvalidSelectors"},
+		{envelope(actionPut, thingURI, first, "<Thing><Count>-1</Count></Thing>"), "wsman:InvalidParameter"},
+		{envelope(actionGet, thingURI, "", ""), "wsman:InvalidSelectors"},
 		{envelope(actionGet, thingURI+"s", first, ""), `cimUnsignedInt">5</p:CIMStatusCode>`},
-		{envelope(nsTransfer+"/Create", thingURI, "", ""), "a:ActionNotSupported"},
+		{envelope(nsTransfer+"/Create", thingURI, "", ""), "wsa:ActionNotSupported"},
 		{enumerate(thingURI, filter("xpath", "/")), "n:FilterDialectRequestedUnavailable"},
-		{get(`<w:New s:mustUnderstand="true"/>`), "s:MustUnderstand"},
-		{get("<w:MaxEnvelopeSize>100</w:MaxEnvelopeSize>"), "w:EncodingLimit"},
-		{get("<a:ReplyTo><a:Address>elsewhere</a:Address></a:ReplyTo>"), "w:UnsupportedFeature"},
-		{envelope(actionEnumerate, thingURI, "<w:OperationTimeout>PT0.001S</w:OperationTimeout>", "<n:Enumerate>"+filter(dialectWQL, "slow")+"</n:Enumerate>"), "w:TimedOut"},
+		{get(`<wsman:New s:mustUnderstand="true"/>`), "s:MustUnderstand"},
+		{get("<wsman:MaxEnvelopeSize>100</wsman:MaxEnvelopeSize>"), "wsman:EncodingLimit"},
+		{get("<wsa:ReplyTo><wsa:Address>elsewhere</wsa:Address></wsa:ReplyTo>"), "wsman:UnsupportedFeature"},
+		{envelope(actionEnumerate, thingURI, "<wsman:OperationTimeout>PT0.001S</wsman:OperationTimeout>", "<n:Enumerate>"+filter(dialectWQL, "slow")+"</n:Enumerate>"), "wsman:TimedOut"},
 		{[]byte(`<!DOCTYPE a [<!ENTITY b "c">]><a>&b;</a>`), "document type"},
 		{bytes.Repeat([]byte("<a>"), maxDepth+1), "the limits are"},
 		{get(strings.Repeat("<a/>", maxElements)), "the limits are"},
@@ -221,7 +221,7 @@ func TestPutReadsWhatGetWrote(t *testing.T) {
 var contextPattern = regexp.MustCompile("<n:EnumerationContext>uuid[^<]+</n:EnumerationContext>")
 
 func TestPullsKeepToTheEnvelopeSize(t *testing.T) {
-	const size, n = "<w:MaxEnvelopeSize>8192</w:MaxEnvelopeSize>", 50
+	const size, n = "<wsman:MaxEnvelopeSize>8192</wsman:MaxEnvelopeSize>", 50
 	s := serve(t, newThings(n))
 	for _, encode := range []func([]byte) []byte{bytes.Clone, toUTF16} {
 		text, all := s.ask("S-1", envelope(actionEnumerate, thingURI, "", "<n:Enumerate/>")), ""

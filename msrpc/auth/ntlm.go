@@ -118,6 +118,9 @@ func (a *ntlmAcceptor) negotiate(token []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if a.messages != nil {
+		flags |= flagUnicode // some HTTP clients offer only OEM, but follow the challenge
+	}
 	if flags&flagUnicode == 0 || !strong(flags) {
 		return nil, &LogonError{Reason: ReasonWeak}
 	}
