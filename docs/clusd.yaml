@@ -42,10 +42,18 @@ rpc:
 windows:
   # Whether the node serves WS-Management, DCOM and WMI, which Windows' tools use besides ClusAPI.
   management: false
+  # The ports of WS-Management, with sealed messages and with TLS: 1 to 65535, or off.
+  wsman_port: 5985
+  wsman_tls_port: 5986
   # Whether the node serves SMB: auto (with management, if smbd is installed), on, off.
   smb: auto
   # Whether SMB1 is allowed too, which Cluster Administrator needs.
   smb1: false
+
+tls:
+  # The PEM files of the HTTPS listeners. Without them, the node makes a self-signed certificate.
+  certificate: ""
+  key: ""
 
 auth:
   # Allowed logons: kerberos (no NTLM), negotiate (both), local (NTLM with local accounts).

@@ -60,6 +60,9 @@ type Config struct {
 	LogFormat     string
 	LogLevel      zerolog.Level
 	LogLevels     map[string]zerolog.Level // by subsystem
+
+	WSManPort, WSManTLSPort uint16 // 0: off
+	tlsCertificate, tlsKey  string // see TLSFiles
 }
 
 // UsersFile returns the path of the accounts file.
@@ -134,6 +137,9 @@ func Parse(path string, text []byte) (*Config, error) {
 	}
 	if db := r.c.DatabaseDir(); strings.HasPrefix(r.c.ScheduledDir()+"/", db+"/") {
 		r.errs = append(r.errs, fmt.Errorf("%s: backup.dir: must not be in %s, which clusd replaces", path, db))
+	}
+	if r.c.tlsKey != "" && r.c.tlsCertificate == "" {
+		r.errs = append(r.errs, fmt.Errorf("%s: tls.key: needs tls.certificate", path))
 	}
 	ports := r.c.Ports()
 	// A node runs even if the default metrics port is taken, so only check an explicit one.

@@ -154,6 +154,7 @@ func allKeys() []key {
 	keys = append(keys, metricsKeys()...)
 	keys = append(keys, backupKeys()...)
 	keys = append(keys, windowsKeys()...)
+	keys = append(keys, tlsKeys()...)
 	for _, s := range subsystems {
 		keys = append(keys, key{"log.levels." + s, "", false, allowedLevel, func(c *Config, v string) bool {
 			level := zerolog.NoLevel

@@ -17,6 +17,12 @@ func windowsKeys() []key {
 			c.Management, ok = yamltext.Bool(v)
 			return ok
 		}},
+		{"windows.wsman_port", "5985", false, allowedHTTPPort, func(c *Config, v string) bool {
+			return setPortOrOff(&c.WSManPort, v)
+		}},
+		{"windows.wsman_tls_port", "5986", false, allowedHTTPPort, func(c *Config, v string) bool {
+			return setPortOrOff(&c.WSManTLSPort, v)
+		}},
 		{"windows.smb", SMBAuto, false, "auto (with windows.management, if smbd is installed), on, off", func(c *Config, v string) bool {
 			on, ok := yamltext.Bool(v)
 			switch c.SMB = v; {

@@ -127,7 +127,7 @@ func (k *keytabCheck) services(entries []auth.KeytabEntry) (realms []string) {
 		return realms
 	}
 	for _, name := range k.names {
-		for _, class := range []string{auth.ClassCluster, auth.ClassHost} {
+		for _, class := range serviceClasses(k.c) {
 			have := slices.ContainsFunc(entries, func(e auth.KeytabEntry) bool {
 				if len(e.Parts) != 2 || !strings.EqualFold(e.Parts[0], class) {
 					return false
@@ -144,9 +144,11 @@ func (k *keytabCheck) services(entries []auth.KeytabEntry) (realms []string) {
 }
 
 // servedPrincipals returns the newest keys of each principal that the node accepts tickets for.
-func servedPrincipals(entries []auth.KeytabEntry) (principals [][]auth.KeytabEntry) {
+func servedPrincipals(c *config.Config, entries []auth.KeytabEntry) (principals [][]auth.KeytabEntry) {
+	classes := serviceClasses(c)
 	for _, e := range entries {
-		if !e.MachineAccount() && (len(e.Parts) < 2 || !strings.EqualFold(e.Parts[0], auth.ClassCluster) && !strings.EqualFold(e.Parts[0], auth.ClassHost)) {
+		served := len(e.Parts) >= 2 && slices.ContainsFunc(classes, func(class string) bool { return strings.EqualFold(e.Parts[0], class) })
+		if !served && !e.MachineAccount() {
 			continue
 		}
 		switch i := slices.IndexFunc(principals, func(keys []auth.KeytabEntry) bool { return keys[0].Principal() == e.Principal() }); {
@@ -163,7 +165,7 @@ func servedPrincipals(entries []auth.KeytabEntry) (principals [][]auth.KeytabEnt
 
 // keyTypes reports the principals for which a KDC issues tickets that the node cannot decrypt.
 func (k *keytabCheck) keyTypes(entries []auth.KeytabEntry) {
-	for _, keys := range servedPrincipals(entries) {
+	for _, keys := range servedPrincipals(k.c, entries) {
 		i := slices.IndexFunc(keys, func(e auth.KeytabEntry) bool { return e.RFC8009() })
 		if i < 0 && slices.ContainsFunc(keys, func(e auth.KeytabEntry) bool { return e.Supported() }) {
 			continue
@@ -242,7 +244,7 @@ func (k *keytabCheck) compareKeys(ctx context.Context, host string, entries []au
 		return
 	}
 	ticketsChecked := false
-	for _, principal := range servedPrincipals(entries) {
+	for _, principal := range servedPrincipals(k.c, entries) {
 		e := &principal[0]
 		session, err := kdc.Login(ctx, keys, e.Principal(), net.JoinHostPort(host, kdc.Port), false)
 		switch {

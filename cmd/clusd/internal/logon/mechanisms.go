@@ -41,7 +41,7 @@ func Mechanisms(c *config.Config, users auth.Directory, logs *logging.Loggers) m
 		log.Error().Err(err).Msg("failed to load the keytab; run clusd keytab check")
 	}
 	keytab.OnReloadError = func(err error) { log.Error().Err(err).Msg("failed to reload the keytab; using the last valid version") }
-	kerberos := auth.NewKerberos(auth.KerberosConfig{Keytab: keytab, Principals: c.Principals, Groups: c.Groups})
+	kerberos := auth.NewKerberos(auth.KerberosConfig{Keytab: keytab, Classes: serviceClasses(c), Principals: c.Principals, Groups: c.Groups})
 	if c.Policy == config.PolicyKerberos {
 		return map[uint8]auth.Mechanism{auth.TypeKerberos: kerberos, auth.TypeSPNEGO: auth.NewSPNEGO(kerberos)}
 	}
@@ -51,6 +51,15 @@ func Mechanisms(c *config.Config, users auth.Directory, logs *logging.Loggers) m
 	return map[uint8]auth.Mechanism{
 		auth.TypeNTLM: ntlm, auth.TypeKerberos: kerberos, auth.TypeSPNEGO: auth.NewSPNEGO(ntlm, kerberos),
 	}
+}
+
+// serviceClasses returns the service classes for which the node accepts tickets.
+func serviceClasses(c *config.Config) []string {
+	classes := []string{auth.ClassCluster, auth.ClassHost}
+	if c.Management {
+		classes = append(classes, auth.ClassHTTP, auth.ClassWSMan, auth.ClassRPCSS)
+	}
+	return classes
 }
 
 // domainMember is this node in its domain, with the keytab that has the key of the machine account.

@@ -145,7 +145,9 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 	defer register(&svc.endpoints, rpc.port, interfaces)()
 	epm := svc.epm
 	defer svc.smb.attach(db, self, cluster)()
-	defer startAccessPoint(ctx, db, log, []addressServer{svc.smb.listen}, epm, rpc)()
+	management := svc.startWSMan(ctx, c, db, rpc, logs)
+	defer management.stop()
+	defer startAccessPoint(ctx, db, log, []addressServer{management.serveAddress, svc.smb.listen}, epm, rpc)()
 
 	log.Info().Str("version", buildinfo.Version).Stringer("address", c.NodeAddress).
 		Uint16("endpoint_mapper_port", epm.port).Uint16("rpc_port", rpc.port).Msg("serving")
