@@ -16,9 +16,11 @@ import (
 	"clusd/cmd/clusd/internal/smb"
 	"clusd/cmd/clusd/internal/status"
 	"clusd/failover/engine"
+	"clusd/internal/cim"
 	"clusd/internal/csvp"
 	"clusd/internal/dcom"
 	"clusd/internal/refusal"
+	"clusd/internal/wmi"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/opnums/admin"
@@ -59,8 +61,16 @@ func (s *Service) openDCOM(c *config.Config, logs *logging.Loggers) []*msrpc.Int
 		Logger: logs.For("opnums"), Audit: logs.Audit, Refusals: s.refusals,
 	})
 	services := slices.DeleteFunc([]uint8{auth.TypeSPNEGO, auth.TypeKerberos, auth.TypeNTLM}, func(t uint8) bool { return s.mechanisms[t] == nil })
+	management := wmi.New(wmi.Config{
+		Open: func(call *msrpc.Call, namespace string) (cim.Namespace, error) {
+			return s.openNamespace(call.Context(), namespace, call.Identity, call.Remote)
+		},
+		Refusals: s.refusals,
+	})
 	d.server = dcom.New(dcom.Config{
-		Classes: d.csvp.Classes(), Interfaces: d.csvp.Interfaces(), Refusals: s.refusals,
+		Classes:    append(d.csvp.Classes(), management.Class()),
+		Interfaces: append(d.csvp.Interfaces(), management.Interfaces()...),
+		Refusals:   s.refusals,
 		Endpoint: func(local net.Addr) dcom.Endpoint {
 			return dcom.Endpoint{Names: d.namesOf(local), Services: services, Principal: "host/" + c.NodeName}
 		},
