@@ -40,12 +40,16 @@ func (s *Session) catalog(tx *registry.Tx, class schema.Class) (*catalog, error)
 		return nil, fmt.Errorf("list %s: %w", class.Container(), err)
 	}
 	s.keep(class, fresh)
+	s.pin(class, fresh)
 	return fresh, nil
 }
 
 // current returns the cached catalog of a class if it is still valid. Otherwise it returns nil and
 // the container key.
 func (s *Session) current(tx *registry.Tx, class schema.Class) (*catalog, registry.KeyInfo, error) {
+	if s.pinned != nil && s.pinned.catalogs[class] != nil {
+		return s.pinned.catalogs[class], registry.KeyInfo{}, nil
+	}
 	top, err := tx.OpenKey(registry.Root, class.Container())
 	if errors.Is(err, registry.ErrNotFound) {
 		return emptyCatalog(), registry.KeyInfo{}, nil
@@ -58,6 +62,7 @@ func (s *Session) current(tx *registry.Tx, class schema.Class) (*catalog, regist
 		if tx.Index() > last.validAt.Load() {
 			last.validAt.Store(tx.Index()) // a race may store a lower index, which is valid too
 		}
+		s.pin(class, last)
 		return last, info, nil
 	}
 	return nil, info, err

@@ -21,12 +21,48 @@ func named(class schema.Class, e *entry) Named {
 	return Named{Object{Class: class, Key: e.key, ID: e.id}, e.name, e.kind}
 }
 
+// snapshotCache holds what many objects of one snapshot have in common.
+type snapshotCache struct {
+	catalogs [schema.ClassAffinityRule + 1]*catalog
+	values   property.Cache
+	results  map[any]any // see remember
+}
+
+// The keys for remember.
+type (
+	ownerKey   registry.KeyID // of a group
+	timeoutKey struct{ resourceType, name string }
+	typeKey    string // a resource type
+)
+
+// pin saves a snapshot's session from validating a catalog again.
+func (s *Session) pin(class schema.Class, cat *catalog) {
+	if s.pinned != nil {
+		s.pinned.catalogs[class] = cat
+	}
+}
+
+// remember returns the result of read. Inside Snapshot, read runs once for each key.
+func remember[K comparable, T any](s *Session, key K, read func() (T, error)) (T, error) {
+	if s.pinned == nil {
+		return read()
+	}
+	if v, ok := s.pinned.results[key].(T); ok {
+		return v, nil
+	}
+	v, err := read()
+	if err == nil {
+		s.pinned.results[key] = v
+	}
+	return v, err
+}
+
 // Snapshot runs fn with a copy of the session whose reads all see the same state. fn must not
 // change the cluster or wait for other nodes.
 func (s *Session) Snapshot(fn func(*Session) error) error {
 	return s.read(func(tx *registry.Tx) error {
 		fixed := *s
-		fixed.opts.Snapshot = tx
+		fixed.opts.Snapshot, fixed.pinned = tx, &snapshotCache{results: map[any]any{}}
 		err := fn(&fixed)
 		if tx.Err() != nil { // fn may have mistaken a failed read for a missing value
 			return tx.Err()
@@ -72,13 +108,40 @@ func (s *Session) AllProperties(o Object, scope property.Scope) (list []proplist
 				return failed
 			}
 		}
-		p, failed := x.properties()
+		var p *property.Object
+		if o.Class == schema.ClassResource && s.pinned != nil {
+			p, failed = s.pinnedProperties(tx, x.entry)
+		} else {
+			p, failed = x.properties()
+		}
 		if failed == nil {
 			list, failed = p.All(scope)
 		}
 		return failed
 	})
 	return list, err
+}
+
+// pinnedProperties is propertiesOf for a resource inside Snapshot. It reads each type only once.
+func (s *Session) pinnedProperties(tx *registry.Tx, r *entry) (*property.Object, error) {
+	shared, err := remember(s, typeKey(r.kind), func() (*property.Object, error) {
+		return s.propertiesOf(tx, schema.ClassResource, r)
+	})
+	if err != nil {
+		return nil, err
+	}
+	p, computed := *shared, s.resourceValues(tx, r)
+	p.Key, p.Cache = r.key, &s.pinned.values
+	p.Computed = func(name string) ([]byte, bool, error) {
+		if name != schema.ValPendingTimeout && name != schema.ValDeadlockTimeout {
+			return computed(name)
+		}
+		if stored, failed := p.IsStored(name); stored || failed != nil {
+			return nil, false, failed
+		}
+		return s.typeTimeout(tx, r, name)
+	}
+	return &p, nil
 }
 
 // PrivateSchema returns the private properties that a resource type defines, or nil.

@@ -100,11 +100,13 @@ func (s *Session) hostOf(tx *registry.Tx, g *entry, live *failover.GroupLive) (s
 
 // owner returns the node that hosts a group.
 func (s *Session) owner(tx *registry.Tx, g *entry) (schema.Node, error) {
-	live, err := s.liveGroup(tx, g)
-	if err != nil {
-		return schema.Node{}, err
-	}
-	return s.hostOf(tx, g, live)
+	return remember(s, ownerKey(g.key), func() (schema.Node, error) {
+		live, err := s.liveGroup(tx, g)
+		if err != nil {
+			return schema.Node{}, err
+		}
+		return s.hostOf(tx, g, live)
+	})
 }
 
 // active reports whether a node is up or paused.

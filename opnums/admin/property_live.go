@@ -162,14 +162,21 @@ func (s *Session) inheritedTimeout(tx *registry.Tx, r *entry, name string) ([]by
 	if _, err := tx.Value(r.key, name); !errors.Is(err, registry.ErrNotFound) {
 		return nil, false, err
 	}
-	types, err := s.catalog(tx, schema.ClassResourceType)
-	if err != nil {
-		return nil, false, err
-	}
-	kind, ok := types.id(r.kind)
-	if !ok {
-		return nil, false, nil
-	}
-	ms, err := tx.DWord(kind.key, name, 0)
+	return s.typeTimeout(tx, r, name)
+}
+
+// typeTimeout returns a timeout of a resource's type, if the type has it.
+func (s *Session) typeTimeout(tx *registry.Tx, r *entry, name string) ([]byte, bool, error) {
+	ms, err := remember(s, timeoutKey{r.kind, name}, func() (uint32, error) {
+		types, err := s.catalog(tx, schema.ClassResourceType)
+		if err != nil {
+			return 0, err
+		}
+		kind, ok := types.id(r.kind)
+		if !ok {
+			return 0, nil
+		}
+		return tx.DWord(kind.key, name, 0)
+	})
 	return registry.EncodeDWord(ms), ms != 0, err
 }

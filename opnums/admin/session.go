@@ -59,6 +59,7 @@ type Session struct {
 	ctx    context.Context
 	client Client
 	opts   Options
+	pinned *snapshotCache // set inside Snapshot
 
 	admittedLevel Level        // the access level that Admit or Grant has verified
 	admittedState clusdb.State // the node state that Admit has verified

@@ -70,6 +70,7 @@ type Object struct {
 	Guards         *Schema                                 // optional; validates unknown properties that have a meaning elsewhere
 	TypeParameters registry.KeyID                          // the type's Parameters key, which supplies defaults; 0 if none
 	Computed       func(name string) ([]byte, bool, error) // optional; returns derived values
+	Cache          *Cache                                  // optional
 	own            values                                  // the values of Key, read on first use
 	Foreign        bool                                    // only other nodes know the private schema, which may reuse common names
 }
@@ -158,7 +159,7 @@ func (p *Object) readAll(key registry.KeyID) values {
 	return func(r *Definition) (registry.Value, error) {
 		if stored == nil {
 			stored = make(map[string]registry.Value)
-			for v, err := range p.Tx.Values(key) {
+			for v, err := range p.list(key) {
 				if err != nil {
 					return registry.Value{}, err
 				}
@@ -234,7 +235,7 @@ func (p *Object) unknown(params registry.KeyID) ([]proplist.Property, error) {
 		return nil, nil
 	}
 	var list []proplist.Property
-	for v, err := range p.Tx.Values(params) {
+	for v, err := range p.list(params) {
 		if err != nil {
 			return nil, err
 		}

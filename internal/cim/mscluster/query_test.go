@@ -27,6 +27,15 @@ func TestInstancesAgreeWithClusAPI(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	f.addShop()
+	for _, name := range []string{"Second", "Third"} { // one inherits its timeout, and one has its own
+		_, err := f.admin.CreateResource(f.find(schema.ClassGroup, "Shop"), name, "Generic Application", 0)
+		f.ok(err)
+	}
+	for ms, o := range map[uint32]admin.Object{
+		5000: f.find(schema.ClassResourceType, "Generic Application"), 7000: f.find(schema.ClassResource, "Third"),
+	} {
+		f.ok(f.admin.SetProperties(o, property.Common, []proplist.Property{proplist.One("PendingTimeout", proplist.SyntaxDWord, registry.EncodeDWord(ms))}))
+	}
 	for _, c := range []struct {
 		name  string
 		class schema.Class
