@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/clusdb/sd"
@@ -66,6 +67,14 @@ func (s *Service) ClusterSecurity(ctx context.Context) *sd.Descriptor {
 	return s.clusterSecurity()
 }
 
+// RememberSecurity reads the descriptor that applies if the database stops by itself, as after an
+// eviction.
+func (s *Service) RememberSecurity() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.last = s.clusterSecurity()
+}
+
 // clusterSecurity returns the cluster's descriptor from the local replica, because clients call
 // before the node serves the cluster. While the node is stopped, it returns the last descriptor
 // seen. The caller holds mu.
@@ -80,6 +89,9 @@ func (s *Service) clusterSecurity() *sd.Descriptor {
 	})
 	if errors.Is(err, registry.ErrNotFound) {
 		return sd.DefaultCluster()
+	}
+	if errors.Is(err, clusdb.ErrClosed) {
+		return s.last
 	}
 	var d *sd.Descriptor
 	if err == nil {

@@ -90,6 +90,7 @@ func (s *Service) Run(db *clusdb.DB, stop func(), readmit func(context.Context))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.db, s.stop, s.readmit, s.starting, s.stopping = db, stop, readmit, false, time.Time{}
+	s.last = s.clusterSecurity() // the database may stop by itself
 	return func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()

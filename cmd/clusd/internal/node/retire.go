@@ -7,12 +7,14 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
+	"clusd/clusdb/tick"
 	"clusd/cmd/clusd/internal/config"
 	"clusd/cmd/clusd/internal/exit"
 )
@@ -101,4 +103,31 @@ func endLinger(c *config.Config) error {
 		return exit.Errorf(exit.InUse, "the clusd that has left its cluster is still running: stop it first")
 	}
 	return nil
+}
+
+// rememberInterval is how old the accounts and access rights of an evicted node can be.
+const rememberInterval = time.Second
+
+// rememberAccess keeps a copy of the accounts and the security descriptor until stop is called. An
+// evicted node needs them for the cleanup call, but its database closes without notice.
+func (s *Service) rememberAccess() (stop func()) {
+	done := make(chan struct{})
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		next := tick.New(rememberInterval)
+		defer next.Stop()
+		for {
+			s.accounts.Remember()
+			s.service.RememberSecurity()
+			select {
+			case <-next.C:
+			case <-done:
+				return
+			}
+		}
+	})
+	return func() {
+		close(done)
+		wg.Wait()
+	}
 }

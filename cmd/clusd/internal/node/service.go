@@ -34,20 +34,21 @@ import (
 // opens when the node first starts and stays open after a client has stopped it, so that a client
 // can start it again.
 type Service struct {
-	stay       bool // keep the process running when the node stops
-	metrics    *metrics.RPC
-	refusals   *refusal.Log // requests that clusd does not implement
-	endpoints  msrpc.Registry
-	accounts   *accounts.Directory      // nil until the node first starts
-	mechanisms map[uint8]auth.Mechanism // shared by all servers
-	epm        *rpcServer               // nil: not open yet
-	service    *svcctl.Service
-	dcom       *dcomService // nil without windows.management
-	smb        smbService
-	cim        atomic.Pointer[mscluster.Server] // nil without windows.management, and while the node is stopped
-	successor  net.Conn                         // stays open until the process exits; see endLinger
-	starts     chan svcctl.Options              // receives a client's start request
-	options    svcctl.Options                   // options of the current or next start
+	stay            bool // keep the process running when the node stops
+	metrics         *metrics.RPC
+	refusals        *refusal.Log // requests that clusd does not implement
+	endpoints       msrpc.Registry
+	accounts        *accounts.Directory      // nil until the node first starts
+	mechanisms      map[uint8]auth.Mechanism // shared by all servers
+	epm             *rpcServer               // nil: not open yet
+	service         *svcctl.Service
+	dcom            *dcomService // nil without windows.management
+	smb             smbService
+	cim             atomic.Pointer[mscluster.Server] // nil without windows.management, and while the node is stopped
+	stopRemembering func()                           // nil unless rememberAccess is running
+	successor       net.Conn                         // stays open until the process exits; see endLinger
+	starts          chan svcctl.Options              // receives a client's start request
+	options         svcctl.Options                   // options of the current or next start
 }
 
 // NewService returns a service that has not started yet. With stay, the process keeps running
@@ -80,6 +81,9 @@ func (s *Service) open(c *config.Config, logs *logging.Loggers) error {
 	})
 	interfaces := []*msrpc.Interface{msrpc.NewEndpointMapper(&s.endpoints), s.service.Interface}
 	all := append(s.openDCOM(c, logs), interfaces...) // DCOM's are not in the endpoint map, as on Windows
+	if s.dcom != nil {
+		s.stopRemembering = s.rememberAccess()
+	}
 	if err = s.metrics.Instrument(all); err != nil {
 		return err
 	}
@@ -95,6 +99,10 @@ func (s *Service) open(c *config.Config, logs *logging.Loggers) error {
 
 func (s *Service) close() {
 	s.dcom.close()
+	if s.stopRemembering != nil {
+		s.stopRemembering()
+		s.stopRemembering = nil
+	}
 	s.smb.close()
 	if s.epm != nil {
 		s.epm.stop()
