@@ -1,0 +1,1053 @@
+openapi: 3.0.3
+info:
+  title: clusd HTTP API
+  version: "1"
+  description: |
+    Reads and changes a clusd cluster. Any node accepts any request.
+
+    `{id}` in a path is the ID or the name of an object, percent-encoded. Requests other than GET
+    need full access, except those of `/session` and those that say otherwise. A request body is
+    JSON and needs `Content-Type: application/json`. With the session cookie, every request other
+    than GET also needs the header `X-Requested-With` with any value. A request with that header
+    gets a 401 without `WWW-Authenticate`, so that a browser shows no password dialog.
+
+    Later versions add fields, events and states. Ignore those that you do not know.
+servers:
+  - url: /api/v1
+security:
+  - basic: []
+  - negotiate: []
+  - cookie: []
+paths:
+  /openapi.yaml:
+    get:
+      operationId: getOpenAPI
+      summary: Get this document
+      security: []
+      responses:
+        "200":
+          description: OK
+          content: {application/yaml: {schema: {type: string}}}
+        default: {$ref: '#/components/responses/Error'}
+  /session:
+    get:
+      operationId: getSession
+      summary: 'Get the caller''s account and access'
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Session'}}}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: login
+      summary: Log in and receive the session cookie
+      description: |
+        Without a body, the request must authenticate by Negotiate or Basic.
+      security: []
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/Login'}}}
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Session'}}}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: logout
+      summary: End the session of the cookie
+      responses:
+        "204": {description: Done}
+        default: {$ref: '#/components/responses/Error'}
+  /overview:
+    get:
+      operationId: getOverview
+      summary: 'Get the health of the cluster, its problems and what to do'
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Overview'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /state:
+    get:
+      operationId: getState
+      summary: Get all objects as they are at one moment
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/State'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /events:
+    get:
+      operationId: streamEvents
+      summary: Follow changes as server-sent events
+      description: |
+        The data of each event is one line of JSON.
+
+        | Event | Data | Sent |
+        |---|---|---|
+        | `state` | State | first, and again if the client has fallen behind; it replaces all objects |
+        | `change` | Change | when objects have changed |
+        | `overview` | Overview | after the first `state`, and when the overview has changed |
+        | `ping` | `{}` | every 2 s; reconnect after 6 s without any event |
+        | `error` | Error | last, if the session has ended or the node has lost the cluster |
+      responses:
+        "200":
+          description: OK
+          content: {text/event-stream: {schema: {type: string}}}
+        default: {$ref: '#/components/responses/Error'}
+  /cluster:
+    get:
+      operationId: getCluster
+      summary: Get the cluster
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Cluster'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /cluster/properties:
+    get:
+      operationId: getClusterProperties
+      summary: List the properties with their definitions
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Property'}}}}
+        default: {$ref: '#/components/responses/Error'}
+    patch:
+      operationId: setClusterProperties
+      summary: 'Change properties, all of one scope or none'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/PropertyChange'}}}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /cluster/maintenance:
+    put:
+      operationId: setClusterMaintenance
+      summary: Turn maintenance mode on or off
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/Maintenance'}}}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /quorum:
+    get:
+      operationId: getQuorum
+      summary: 'Get the voters, and whose loss the cluster survives'
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Quorum'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /groups:
+    get:
+      operationId: listGroups
+      summary: List the groups
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Group'}}}}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: createGroup
+      summary: 'Create a group, or a role with all its resources'
+      description: |
+        If a step fails, the group is deleted again. A failure to come online is no such step.
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/NewGroup'}}}
+      responses:
+        "201":
+          description: Created
+          content: {application/json: {schema: {$ref: '#/components/schemas/Group'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /groups/{id}:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: getGroup
+      summary: Get one group
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Group'}}}
+        default: {$ref: '#/components/responses/Error'}
+    patch:
+      operationId: updateGroup
+      summary: Rename a group or set its preferred owners
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/GroupChange'}}}
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Group'}}}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: deleteGroup
+      summary: Delete a group
+      parameters:
+        - {name: force, in: query, schema: {type: boolean}, description: Also stop and delete its resources}
+      responses:
+        "204": {description: Done}
+        default: {$ref: '#/components/responses/Error'}
+  /groups/{id}/properties:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: getGroupProperties
+      summary: List the properties with their definitions
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Property'}}}}
+        default: {$ref: '#/components/responses/Error'}
+    patch:
+      operationId: setGroupProperties
+      summary: 'Change properties, all of one scope or none'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/PropertyChange'}}}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /groups/{id}/online:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: onlineGroup
+      summary: Bring a group online
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /groups/{id}/offline:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: offlineGroup
+      summary: Take a group offline
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /groups/{id}/move:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: moveGroup
+      summary: Move a group
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/Target'}}}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /groups/{id}/maintenance:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    put:
+      operationId: setGroupMaintenance
+      summary: Turn maintenance mode on or off
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/Maintenance'}}}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /groups/{id}/why:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: explainGroup
+      summary: Explain the state and placement of a group
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Explanation'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /resources:
+    get:
+      operationId: listResources
+      summary: List the resources
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Resource'}}}}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: createResource
+      summary: Create an offline resource in a group
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/NewResource'}}}
+      responses:
+        "201":
+          description: Created
+          content: {application/json: {schema: {$ref: '#/components/schemas/Resource'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /resources/{id}:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: getResource
+      summary: Get one resource
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Resource'}}}
+        default: {$ref: '#/components/responses/Error'}
+    patch:
+      operationId: updateResource
+      summary: 'Rename a resource, or set its dependencies or possible owners'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/ResourceChange'}}}
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Resource'}}}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: deleteResource
+      summary: Delete an offline resource
+      responses:
+        "204": {description: Done}
+        default: {$ref: '#/components/responses/Error'}
+  /resources/{id}/properties:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: getResourceProperties
+      summary: List the properties with their definitions
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Property'}}}}
+        default: {$ref: '#/components/responses/Error'}
+    patch:
+      operationId: setResourceProperties
+      summary: 'Change properties, all of one scope or none'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/PropertyChange'}}}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /resources/{id}/online:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: onlineResource
+      summary: Bring a resource online
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /resources/{id}/offline:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: offlineResource
+      summary: Take a resource offline
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /resources/{id}/restart:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: restartResource
+      summary: Restart a resource
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /resources/{id}/maintenance:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    put:
+      operationId: setResourceMaintenance
+      summary: Turn maintenance mode on or off
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/Maintenance'}}}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /resources/{id}/why:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: explainResource
+      summary: Explain the state of a resource
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Explanation'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /resources/{id}/output:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: getOutput
+      summary: Read the output of the programs of a resource
+      parameters:
+        - {name: node, in: query, schema: {type: string}, description: 'Default: the owner'}
+        - {name: tail, in: query, schema: {type: integer, minimum: 0}, description: Lines before the end; default 200}
+        - {name: from, in: query, schema: {type: string}, description: The field next of an earlier page; replaces tail}
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Output'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /resource-types:
+    get:
+      operationId: listResourceTypes
+      summary: List the resource types
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/ResourceType'}}}}
+        default: {$ref: '#/components/responses/Error'}
+  /resource-types/{id}:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: getResourceType
+      summary: Get one resource type
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/ResourceType'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /resource-types/{id}/properties:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: getResourceTypeProperties
+      summary: List the properties with their definitions
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Property'}}}}
+        default: {$ref: '#/components/responses/Error'}
+    patch:
+      operationId: setResourceTypeProperties
+      summary: 'Change properties, all of one scope or none'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/PropertyChange'}}}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /resource-types/{id}/parameters:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: getParameters
+      summary: List the private properties that a new resource of the type has
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Property'}}}}
+        default: {$ref: '#/components/responses/Error'}
+  /nodes:
+    get:
+      operationId: listNodes
+      summary: List the nodes
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Node'}}}}
+        default: {$ref: '#/components/responses/Error'}
+  /nodes/{id}:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: getNode
+      summary: Get one node
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Node'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /nodes/{id}/properties:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: getNodeProperties
+      summary: List the properties with their definitions
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Property'}}}}
+        default: {$ref: '#/components/responses/Error'}
+    patch:
+      operationId: setNodeProperties
+      summary: 'Change properties, all of one scope or none'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/PropertyChange'}}}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /nodes/{id}/pause:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: pauseNode
+      summary: Place no more groups on a node
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /nodes/{id}/drain:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: drainNode
+      summary: Pause a node and move its groups away
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/Target'}}}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /nodes/{id}/resume:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: resumeNode
+      summary: Let a node host groups again
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/Resume'}}}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /networks:
+    get:
+      operationId: listNetworks
+      summary: List the networks
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Network'}}}}
+        default: {$ref: '#/components/responses/Error'}
+  /networks/{id}:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: getNetwork
+      summary: Get one network
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Network'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /networks/{id}/properties:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: getNetworkProperties
+      summary: List the properties with their definitions
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Property'}}}}
+        default: {$ref: '#/components/responses/Error'}
+    patch:
+      operationId: setNetworkProperties
+      summary: 'Change properties, all of one scope or none'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/PropertyChange'}}}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /interfaces:
+    get:
+      operationId: listInterfaces
+      summary: List the network interfaces
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Interface'}}}}
+        default: {$ref: '#/components/responses/Error'}
+  /interfaces/{id}:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: getInterface
+      summary: Get one network interface
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Interface'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /interfaces/{id}/properties:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    get:
+      operationId: getInterfaceProperties
+      summary: List the properties with their definitions
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Property'}}}}
+        default: {$ref: '#/components/responses/Error'}
+    patch:
+      operationId: setInterfaceProperties
+      summary: 'Change properties, all of one scope or none'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/PropertyChange'}}}
+      responses:
+        "200": {$ref: '#/components/responses/Done'}
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /history:
+    get:
+      operationId: getHistory
+      summary: 'List the decisions of the cluster with their reasons, newest first'
+      parameters:
+        - {name: group, in: query, schema: {type: string}, description: Only this group}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1024}, description: Default 100}
+        - {name: moves, in: query, schema: {type: boolean}, description: 'Only placements, moves and failovers'}
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/HistoryEntry'}}}}
+        default: {$ref: '#/components/responses/Error'}
+  /whatif:
+    post:
+      operationId: whatIf
+      summary: Predict the effects of an event; needs read access
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/WhatIf'}}}
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Forecast'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /backup:
+    get:
+      operationId: getBackupStatus
+      summary: Get the time of the last backup
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/BackupStatus'}}}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: createBackup
+      summary: Make a backup archive and download it; needs backup access
+      description: |
+        Content-Disposition suggests a file name.
+      responses:
+        "200":
+          description: OK
+          content: {application/octet-stream: {schema: {type: string, format: binary}}}
+        default: {$ref: '#/components/responses/Error'}
+  /validation:
+    post:
+      operationId: validate
+      summary: 'Run the checks of clusctl validate, which can take a minute'
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Validation'}}}
+        default: {$ref: '#/components/responses/Error'}
+components:
+  securitySchemes:
+    basic: {type: http, scheme: basic}
+    negotiate: {type: http, scheme: negotiate}
+    cookie: {type: apiKey, in: cookie, name: __Host-clusd}
+  parameters:
+    id: {name: id, in: path, required: true, schema: {type: string}, description: An ID or a name}
+  responses:
+    Done:
+      description: Done
+      content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}
+    Pending:
+      description: Accepted and still in progress
+      content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}
+    Error:
+      description: |
+        400 invalid input, 401 no logon, 403 no access, 404 no such object, 409 refused in the
+        present state, 413 too large, 415 not JSON, 429 over a quota, 503 the node has no quorum
+      content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+  schemas:
+    Error:
+      type: object
+      required: [message, code, name, explanation]
+      properties:
+        message: {type: string, description: 'What failed and why, for people'}
+        code: {type: integer, description: The Win32 code}
+        name: {type: string, description: Such as ERROR_GROUP_NOT_FOUND}
+        explanation: {type: string, description: What the code means}
+    Outcome:
+      type: object
+      required: [status]
+      properties:
+        status: {type: string, enum: [done, pending, stored], description: Stored properties take effect when the resource next comes online}
+    Login:
+      type: object
+      required: [user, password]
+      properties:
+        user: {type: string, description: 'NAME, DOMAIN\NAME or NAME@DOMAIN'}
+        password: {type: string}
+    Session:
+      type: object
+      required: [user, access, mayChange, mayBackup, cluster, node]
+      properties:
+        user: {type: string}
+        domain: {type: string}
+        access: {type: string, enum: [read, backup, all]}
+        mayChange: {type: boolean}
+        mayBackup: {type: boolean}
+        cluster: {type: string}
+        node: {type: string, description: The node that answered}
+        expires: {type: string, format: date-time, description: Of a cookie session}
+    Overview:
+      type: object
+      required: [cluster, node, well, problems, notes, nextFailure, survives]
+      properties:
+        cluster: {type: string}
+        node: {type: string, description: The node that answered}
+        program: {type: string, description: Its version of clusd}
+        well: {type: boolean, description: There are no problems}
+        problems: {type: array, items: {$ref: '#/components/schemas/Problem'}}
+        notes: {type: array, items: {type: string}, description: Harmless unless something else fails}
+        nextFailure: {type: string, description: 'Which loss the cluster survives next, as a phrase such as "survives the loss of any one node"'}
+        survives: {type: array, items: {$ref: '#/components/schemas/Survival'}, description: For each running node}
+    Problem:
+      type: object
+      required: [text]
+      properties:
+        text: {type: string, description: What is wrong}
+        advice: {type: string, description: What to do}
+        class: {type: string, enum: [cluster, node, group, resource, network, interface]}
+        id: {type: string}
+        name: {type: string}
+        action: {type: string, enum: [online, resume, end-maintenance], description: The request on that object that follows the advice}
+        output: {type: array, items: {type: string}, description: The last output of a failed resource}
+    Survival:
+      type: object
+      required: [node, ok]
+      properties:
+        node: {type: string}
+        ok: {type: boolean, description: The cluster keeps quorum if this node fails next}
+    State:
+      type: object
+      required: [cluster, groups, resources, resourceTypes, nodes, networks, interfaces]
+      properties:
+        cluster: {$ref: '#/components/schemas/Cluster'}
+        groups: {type: array, items: {$ref: '#/components/schemas/Group'}}
+        resources: {type: array, items: {$ref: '#/components/schemas/Resource'}}
+        resourceTypes: {type: array, items: {$ref: '#/components/schemas/ResourceType'}}
+        nodes: {type: array, items: {$ref: '#/components/schemas/Node'}}
+        networks: {type: array, items: {$ref: '#/components/schemas/Network'}}
+        interfaces: {type: array, items: {$ref: '#/components/schemas/Interface'}}
+    Change:
+      description: 'The new and changed objects, each in full'
+      type: object
+      properties:
+        cluster: {$ref: '#/components/schemas/Cluster'}
+        groups: {type: array, items: {$ref: '#/components/schemas/Group'}}
+        resources: {type: array, items: {$ref: '#/components/schemas/Resource'}}
+        resourceTypes: {type: array, items: {$ref: '#/components/schemas/ResourceType'}}
+        nodes: {type: array, items: {$ref: '#/components/schemas/Node'}}
+        networks: {type: array, items: {$ref: '#/components/schemas/Network'}}
+        interfaces: {type: array, items: {$ref: '#/components/schemas/Interface'}}
+        deleted: {$ref: '#/components/schemas/Deleted'}
+    Deleted:
+      description: The IDs of deleted objects
+      type: object
+      properties:
+        groups: {type: array, items: {type: string}}
+        resources: {type: array, items: {type: string}}
+        resourceTypes: {type: array, items: {type: string}}
+        nodes: {type: array, items: {type: string}}
+        networks: {type: array, items: {type: string}}
+        interfaces: {type: array, items: {type: string}}
+    Cluster:
+      type: object
+      required: [name, description, node, maintenance]
+      properties:
+        name: {type: string}
+        description: {type: string}
+        node: {type: string, description: The node that answered}
+        maintenance: {type: boolean}
+    Group:
+      type: object
+      required: [id, name, description, state, owner, core, priority, maintenance, preferredOwners, resources]
+      properties:
+        id: {type: string}
+        name: {type: string}
+        description: {type: string}
+        state: {type: string, description: 'Online, Offline, Failed, PartialOnline, Pending or Unknown'}
+        owner: {type: string, description: The name of its node}
+        core: {type: boolean, description: It belongs to the cluster itself and cannot be deleted}
+        priority: {type: integer, description: '3000 high, 2000 medium, 1000 low, 0 no automatic start'}
+        maintenance: {type: boolean, description: The mode was turned on for this group}
+        preferredOwners: {type: array, items: {type: string}, description: Node names}
+        resources: {type: array, items: {type: string}, description: Resource IDs}
+    Resource:
+      type: object
+      required: [id, name, description, type, group, groupId, state, wanted, maintenance, dependencies, possibleOwners]
+      properties:
+        id: {type: string}
+        name: {type: string}
+        description: {type: string}
+        type: {type: string}
+        group: {type: string, description: The name of its group}
+        groupId: {type: string}
+        state: {type: string, description: 'Online, Offline, Failed, OnlinePending, OfflinePending, Initializing or Unknown'}
+        wanted: {type: boolean, description: It should be online}
+        status: {type: string, description: What the resource says about itself}
+        maintenance: {type: boolean, description: The mode was turned on for this resource}
+        dependencies: {type: array, items: {type: array, items: {type: string}}, description: Resource IDs; it needs one resource of each inner list}
+        possibleOwners: {type: array, items: {type: string}, description: Node names}
+    ResourceType:
+      type: object
+      required: [id, name, displayName, description]
+      properties:
+        id: {type: string}
+        name: {type: string}
+        displayName: {type: string}
+        description: {type: string}
+    Node:
+      type: object
+      required: [id, name, description, state, drain, quarantined]
+      properties:
+        id: {type: string}
+        name: {type: string}
+        description: {type: string}
+        state: {type: string, description: 'Up, Down, Paused or Joining'}
+        drain: {type: string, description: 'NotInitiated, InProgress, Completed or Failed'}
+        quarantined: {type: boolean}
+    Network:
+      type: object
+      required: [id, name, description, state, role, subnets, metric]
+      properties:
+        id: {type: string}
+        name: {type: string}
+        description: {type: string}
+        state: {type: string, description: 'Up, Down, Partitioned or Unavailable'}
+        role: {type: string, description: 'None, Cluster, Client or ClusterAndClient'}
+        subnets: {type: array, items: {type: string}, description: Such as 192.0.2.0/24}
+        metric: {type: integer}
+    Interface:
+      type: object
+      required: [id, name, state, node, network, adapter, address]
+      properties:
+        id: {type: string}
+        name: {type: string}
+        state: {type: string, description: 'Up, Failed, Unreachable or Unavailable'}
+        node: {type: string}
+        network: {type: string}
+        adapter: {type: string}
+        address: {type: string}
+    Quorum:
+      type: object
+      required: [voters, votes, needed, nextFailure, survives]
+      properties:
+        voters: {type: array, items: {$ref: '#/components/schemas/Voter'}}
+        votes: {type: integer, description: The votes that count now}
+        needed: {type: integer, description: The votes that make a majority}
+        nextFailure: {type: string}
+        survives: {type: array, items: {$ref: '#/components/schemas/Survival'}}
+    Voter:
+      type: object
+      required: [name, kind, up, vote]
+      properties:
+        name: {type: string}
+        kind: {type: string, description: node or witness}
+        up: {type: boolean}
+        vote: {type: boolean, description: Its vote counts now}
+    Value:
+      description: |
+        A property value. The type number is an integer. The type bignumber is a decimal string,
+        because it has 64 bits. The type binary is a hex string, time is RFC 3339, and strings is a list.
+      oneOf:
+        - {type: integer}
+        - {type: string}
+        - {type: array, items: {type: string}}
+    Values:
+      description: Property values by name. A number may also be a string, as clusctl set accepts it.
+      type: object
+      additionalProperties: {$ref: '#/components/schemas/Value'}
+    Property:
+      type: object
+      required: [name, private, type, readOnly]
+      properties:
+        name: {type: string}
+        private: {type: boolean, description: 'It belongs to the resource type, or is in no schema'}
+        type: {type: string, enum: [number, bignumber, string, strings, binary, time]}
+        readOnly: {type: boolean}
+        value: {$ref: '#/components/schemas/Value'}
+        default: {$ref: '#/components/schemas/Value'}
+        min: {type: integer, description: Of the type number}
+        max: {type: integer}
+        unit: {type: string, description: Such as ms}
+        choices: {type: array, items: {$ref: '#/components/schemas/Choice'}, description: Values that have a name; others in the range may be valid too}
+        help: {type: string}
+    Choice:
+      type: object
+      required: [value, name]
+      properties:
+        value: {type: integer}
+        name: {type: string}
+    PropertyChange:
+      description: Give either common or private properties
+      type: object
+      properties:
+        common: {$ref: '#/components/schemas/Values'}
+        private: {$ref: '#/components/schemas/Values'}
+    Maintenance:
+      type: object
+      required: [enabled]
+      properties:
+        enabled: {type: boolean}
+    Target:
+      type: object
+      properties:
+        node: {type: string, description: 'Default: the cluster chooses'}
+    Resume:
+      type: object
+      properties:
+        failback: {type: string, enum: [never, immediate, policy], description: Whether drained groups return; default never}
+    NewGroup:
+      type: object
+      required: [name]
+      properties:
+        name: {type: string}
+        common: {$ref: '#/components/schemas/Values'}
+        preferredOwners: {type: array, items: {type: string}}
+        resources: {type: array, items: {$ref: '#/components/schemas/NewResource'}}
+        online: {type: boolean, description: Bring the group online}
+    NewResource:
+      type: object
+      required: [name, type]
+      properties:
+        name: {type: string}
+        type: {type: string}
+        group: {type: string, description: 'Required, except in a NewGroup'}
+        common: {$ref: '#/components/schemas/Values'}
+        private: {$ref: '#/components/schemas/Values'}
+        dependencies: {type: array, items: {type: array, items: {type: string}}, description: Names or IDs of resources of the same group}
+    GroupChange:
+      type: object
+      properties:
+        name: {type: string}
+        preferredOwners: {type: array, items: {type: string}}
+    ResourceChange:
+      type: object
+      properties:
+        name: {type: string}
+        dependencies: {type: array, items: {type: array, items: {type: string}}}
+        possibleOwners: {type: array, items: {type: string}}
+    Explanation:
+      type: object
+      required: [group, stateName, ownerName, members, decisions]
+      properties:
+        group: {type: string}
+        stateName: {type: string}
+        ownerName: {type: string}
+        since: {type: string, format: date-time}
+        waits: {type: string, description: Why the group has not started}
+        maintenance: {type: string, enum: [group, cluster]}
+        members: {type: array, items: {$ref: '#/components/schemas/Member'}}
+        decisions: {type: array, items: {$ref: '#/components/schemas/Decision'}, description: Newest first}
+        brokenRules: {type: array, items: {type: string}, description: The affinity rules that the group violates}
+    Member:
+      type: object
+      required: [name, id]
+      properties:
+        name: {type: string}
+        id: {type: string}
+        state: {type: string}
+        since: {type: string, format: date-time}
+        cannotStop: {type: string}
+        maintenance: {type: string, enum: [resource, group, cluster]}
+        lastFailure: {$ref: '#/components/schemas/Failure'}
+    Failure:
+      type: object
+      required: [cause]
+      properties:
+        cause: {type: string}
+        time: {type: string, format: date-time}
+        node: {type: string}
+        output: {type: array, items: {type: string}}
+        retryWithinSeconds: {type: number}
+        recovery: {type: string, description: Why there is no immediate restart or failover}
+        limit: {type: string, description: The property whose threshold is used up}
+    Decision:
+      type: object
+      required: [what, cause, rule]
+      properties:
+        time: {type: string, format: date-time}
+        resource: {type: string}
+        what: {type: string}
+        cause: {type: string}
+        rule: {type: string}
+        considered: {type: string}
+    HistoryEntry:
+      type: object
+      required: [time, kind, what, cause, rule]
+      properties:
+        time: {type: string, format: date-time}
+        kind: {type: string, description: The kind of action}
+        what: {type: string, description: One line for people}
+        group: {type: string}
+        groupId: {type: string}
+        resource: {type: string}
+        node: {type: string}
+        move: {$ref: '#/components/schemas/Move'}
+        cause: {type: string}
+        rule: {type: string}
+        considered: {type: string}
+        output: {type: array, items: {type: string}, description: The last output of a failed resource}
+    Move:
+      type: object
+      required: [to, kind]
+      properties:
+        from: {type: string, description: Absent for a first placement}
+        to: {type: string}
+        kind: {type: string, description: 'Why it moved, in one word'}
+    Output:
+      type: object
+      required: [node, lines, next, more]
+      properties:
+        node: {type: string}
+        lines: {type: array, items: {$ref: '#/components/schemas/Line'}}
+        next: {type: string, description: 'The position after these lines, for the parameter from'}
+        more: {type: boolean, description: More lines follow already}
+        problem: {type: string, description: Why the node cannot store output at present}
+    Line:
+      type: object
+      required: [time, source, text]
+      properties:
+        time: {type: string, format: date-time}
+        source: {type: string}
+        text: {type: string}
+    WhatIf:
+      type: object
+      required: [event]
+      properties:
+        event: {type: string, enum: [node-down, drain, move, group-offline, resource-offline]}
+        node: {type: string, description: 'The node that fails or is drained, or the target of a move'}
+        group: {type: string}
+        resource: {type: string}
+    Forecast:
+      type: object
+      required: [groups, keepsQuorum]
+      properties:
+        groups: {type: array, items: {$ref: '#/components/schemas/Effect'}, description: The groups that would move or change state}
+        keepsQuorum: {type: boolean}
+        refused: {$ref: '#/components/schemas/Error'}
+    Effect:
+      type: object
+      required: [id, group, from, to, state]
+      properties:
+        id: {type: string}
+        group: {type: string}
+        from: {type: string}
+        to: {type: string}
+        state: {type: string}
+        why: {type: string}
+    BackupStatus:
+      type: object
+      properties:
+        last: {type: string, format: date-time, description: Absent if no backup is known}
+        ageSeconds: {type: number}
+    Validation:
+      description: The report of clusctl validate -o json
+      type: object
