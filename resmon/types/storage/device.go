@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
+	"clusd/internal/disks"
 	"clusd/resmon/types"
 )
 
@@ -18,61 +18,16 @@ import (
 // stopped, so health checks and fresh hosts do not read other disks to find theirs.
 const foundDir = "/run/clusd-devices"
 
-// Names below /dev that each node assigns by itself, in the order in which it finds its disks.
-var (
-	kernelName = regexp.MustCompile(`^((sd|vd|hd|xvd|nvme|loop|md|dasd)[^-_./]+|(mmcblk|nbd|rbd|pmem|bcache|zd|sr|md/)\d[^/]*|` +
-		`dm-.*|block/.*|disk/by-diskseq/.*)$`)
-	multipathName = regexp.MustCompile(`^(mapper/|disk/by-id/dm-name-)mpath([a-z]{1,3}|\d+)((-part|p)?\d+)?$`)
-)
-
 // checkDevice returns an error if the value of Device is malformed, or may mean different disks on
 // different nodes.
 func checkDevice(device string) error {
-	if device == "" || isTag(device) {
+	if device == "" {
 		return nil
 	}
-	if !filepath.IsAbs(device) || filepath.Clean(device) != device {
-		return fmt.Errorf("property Device: %q is neither an absolute path, such as /dev/disk/by-id/wwn-..., nor UUID=, PARTUUID=, LABEL= or PARTLABEL=", device)
+	if err := disks.CheckName(device, "UUID="); err != nil {
+		return fmt.Errorf("property Device: %w", err)
 	}
-	var instead string
-	switch name := strings.TrimPrefix(device, "/dev/"); {
-	case multipathName.MatchString(name):
-		instead = "/dev/disk/by-id/dm-uuid-mpath-WWID, with the WWID that multipath -l shows"
-	case kernelName.MatchString(name):
-		instead = "a link in /dev/disk/by-id"
-	default:
-		return nil
-	}
-	return fmt.Errorf("property Device: the name %s may mean another disk after a restart or on another node: use %s, or UUID=", device, instead)
-}
-
-// isTag reports whether a device is named by its contents, as in UUID=.
-func isTag(device string) bool {
-	name, value, _ := strings.Cut(device, "=")
-	switch name {
-	case "UUID", "PARTUUID", "LABEL", "PARTLABEL":
-		return value != "" && !strings.ContainsAny(value, "/\x00 ")
-	}
-	return false
-}
-
-// tagOf returns the tag that a device name stands for, or "". udev's link for a tag counts as the
-// tag, since it goes stale in the same way.
-func tagOf(device string) string {
-	if rest, ok := strings.CutPrefix(device, "/dev/disk/by-"); ok && !strings.Contains(rest, `\`) { // udev escapes with \x
-		name, value, _ := strings.Cut(rest, "/")
-		device = strings.ToUpper(name) + "=" + value
-	}
-	if !isTag(device) {
-		return ""
-	}
-	return device
-}
-
-// udevLink returns the path of udev's link for a tag.
-func udevLink(tag string) string {
-	name, value, _ := strings.Cut(tag, "=")
-	return filepath.Join("/dev/disk/by-"+strings.ToLower(name), value)
+	return nil
 }
 
 // deviceNames returns the values of Device or Devices.
@@ -100,10 +55,10 @@ func devicesOf(r types.Resource) ([]string, error) {
 // findTags has recorded, or else the one that udev knows.
 func locate(r types.Resource, device string) (string, error) {
 	path := device
-	if tag := tagOf(device); tag != "" {
+	if tag := disks.TagOf(device); tag != "" {
 		path = filepath.Join(foundDir, r.ID, tag)
 		if _, err := os.Lstat(path); err != nil {
-			path = udevLink(tag)
+			path = disks.UdevLink(tag)
 		}
 	}
 	path, err := filepath.EvalSymlinks(path)
@@ -127,7 +82,7 @@ func notVisible(device string, cause error) error {
 // findTags finds and records the device of each tag of a resource.
 func findTags(ctx context.Context, env types.Env, r types.Resource) error {
 	for _, name := range deviceNames(r.Properties) {
-		tag := tagOf(name)
+		tag := disks.TagOf(name)
 		if tag == "" {
 			continue
 		}
@@ -146,7 +101,7 @@ func findTags(ctx context.Context, env types.Env, r types.Resource) error {
 // shared disk, so its link may be missing or stale. The link is tried first all the same, because a
 // search reads every disk and waits for a dead one.
 func findTag(ctx context.Context, env types.Env, tag string) (string, error) {
-	if device, err := filepath.EvalSymlinks(udevLink(tag)); err == nil && len(stackedOn(sysfsDir(device))) == 0 {
+	if device, err := filepath.EvalSymlinks(disks.UdevLink(tag)); err == nil && len(stackedOn(sysfsDir(device))) == 0 {
 		if found, failed := tagged(ctx, env, tag, device); failed != nil || len(found) > 0 {
 			return device, failed
 		}
@@ -190,7 +145,7 @@ func findMounted(ctx context.Context, env types.Env, r types.Resource) {
 		return
 	}
 	for _, name := range deviceNames(r.Properties) {
-		if tag := tagOf(name); tag != "" {
+		if tag := disks.TagOf(name); tag != "" {
 			// A failure is ignored: a mount that is not known to be the resource's is left alone.
 			if found, _ := tagged(ctx, env, tag, m.source); len(found) > 0 {
 				_ = recordTag(r, tag, m.source)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusd/internal/disks"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -35,7 +36,7 @@ func TestDiskByTag(t *testing.T) {
 	hideUdev(t)
 	label, point := fmt.Sprint("tag", os.Getpid()), filepath.Join(n.Dir, "mnt")
 	right, wrong := labeled(t, n, "right", label), labeled(t, n, "wrong", "other")
-	link, uuid := udevLink("LABEL="+label), shell(t, "blkid -p -o value -s UUID %s", right)
+	link, uuid := disks.UdevLink("LABEL="+label), shell(t, "blkid -p -o value -s UUID %s", right)
 	for i, c := range []struct{ device, linked string }{
 		{"UUID=" + uuid, ""},
 		{"LABEL=" + label, ""},
@@ -74,7 +75,7 @@ func TestDiskByTagRefused(t *testing.T) {
 	n := start(t)
 	hideUdev(t)
 	label := fmt.Sprint("two", os.Getpid())
-	shell(t, "ln -s %s %s", labeled(t, n, "first", label), udevLink("LABEL=gone"+label))
+	shell(t, "ln -s %s %s", labeled(t, n, "first", label), disks.UdevLink("LABEL=gone"+label))
 	labeled(t, n, "second", label)
 	for i, c := range [][2]string{{"LABEL=gone" + label, "does not see"}, {"LABEL=" + label, "is ambiguous"}} {
 		r := resource(i, "Physical Disk", types.Properties{"Device": c[0], "MountPoint": filepath.Join(n.Dir, "mnt")})
@@ -100,14 +101,14 @@ func FuzzTagOf(f *testing.F) {
 		f.Add(name)
 	}
 	f.Fuzz(func(t *testing.T, name string) {
-		tag := tagOf(name)
+		tag := disks.TagOf(name)
 		if tag == "" {
 			return
 		}
 		if filepath.Base(tag) != tag || checkDevice(tag) != nil {
 			t.Errorf("%q has the tag %q", name, tag)
 		}
-		if again := tagOf(udevLink(tag)); again != "" && again != tag {
+		if again := disks.TagOf(disks.UdevLink(tag)); again != "" && again != tag {
 			t.Errorf("the link of %q stands for %q", tag, again)
 		}
 	})

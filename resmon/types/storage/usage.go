@@ -37,7 +37,7 @@ func readUsage(resources map[string]string) (*usage, error) {
 }
 
 func (u *usage) add(name, problem string) {
-	if tag := tagOf(name); tag != "" {
+	if tag := disks.TagOf(name); tag != "" {
 		u.named[strings.ToLower(tag)] = problem
 	} else if number := deviceNumber(name); number != "" {
 		u.named[number] = problem
