@@ -122,7 +122,7 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 	if err != nil {
 		return err
 	}
-	interfaces, objects, err := newInterfaces(c, db, node.engine, self, logs)
+	interfaces, objects, err := newInterfaces(c, db, node.engine, self, logs, unsupported{svc.refusals})
 	if err != nil {
 		return err
 	}
@@ -136,7 +136,7 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 	rpc, err := startServer(c, c.RPCPort, "rpc.port", msrpc.Config{
 		Interfaces: interfaces,
 		Mechanisms: svc.mechanisms, Logger: log, Audit: logs.Audit, Refused: svc.metrics.CountRefusal,
-		Principal: "MSServerClusterMgmtAPI/" + c.NodeName,
+		Observer: unsupported{svc.refusals}, Principal: "MSServerClusterMgmtAPI/" + c.NodeName,
 	})
 	if err != nil {
 		return err
@@ -165,13 +165,13 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 }
 
 // newInterfaces creates the RPC interfaces of the cluster, and returns the objects that they serve.
-func newInterfaces(c *config.Config, db *clusdb.DB, eng *engine.Engine, self schema.Node, logs *logging.Loggers) ([]*msrpc.Interface, *admin.Cluster, error) {
+func newInterfaces(c *config.Config, db *clusdb.DB, eng *engine.Engine, self schema.Node, logs *logging.Loggers, lacks unsupported) ([]*msrpc.Interface, *admin.Cluster, error) {
 	ask := &queryEngine{eng, self.Name, logs.Recent, os.Getpid(), time.Now, func() (status.Node, error) {
 		return status.Collect(db, eng)
 	}}
 	cfg := opnums.Config{
 		DB: db, Engine: ask, NodeName: self.Name, Version: self.Version, Logger: logs.For("opnums"), Audit: logs.Audit,
-		Version2: c.Version2, BackupDir: c.BackupDir(),
+		Version2: c.Version2, BackupDir: c.BackupDir(), Unsupported: lacks.clusAPI,
 	}
 	var err error
 	if cfg.Cluster, err = opnums.NewCluster(cfg); err != nil {

@@ -89,6 +89,7 @@ func (s *Service) open(c *config.Config, logs *logging.Loggers) error {
 	}
 	s.epm, err = startServer(c, c.EPMPort, "rpc.endpoint_mapper_port", msrpc.Config{
 		Interfaces: all, Mechanisms: s.mechanisms, Logger: logs.For("msrpc"), Audit: logs.Audit, Refused: s.metrics.CountRefusal,
+		Observer: unsupported{s.refusals},
 	})
 	if err == nil {
 		register(&s.endpoints, s.epm.port, interfaces)
