@@ -13,7 +13,7 @@ type Observer interface {
 	LoggedOn(from net.Addr, id *auth.Identity)
 	// UnknownInterface reports a request for an interface that the server does not have.
 	UnknownInterface(from net.Addr, iface SyntaxID)
-	// UnknownOpnum reports a call that got FaultOpRange.
+	// UnknownOpnum reports a call that got FaultOpRange, or the fault RPC_S_CANNOT_SUPPORT.
 	UnknownOpnum(from net.Addr, iface *Interface, opnum uint16)
 }
 
@@ -24,9 +24,10 @@ func (noObserver) LoggedOn(net.Addr, *auth.Identity)         {}
 func (noObserver) UnknownInterface(net.Addr, SyntaxID)       {}
 func (noObserver) UnknownOpnum(net.Addr, *Interface, uint16) {}
 
-// observe passes a fault on, and tells the observer if the fault is FaultOpRange.
+// observe passes a fault on, and tells the observer if it means that the operation is missing.
 func (s *Server) observe(c *Call, f Fault) Fault {
-	if f == FaultOpRange {
+	const cannotSupport = 0x6e4
+	if f == FaultOpRange || f == cannotSupport {
 		s.observer.UnknownOpnum(c.Remote, c.Interface, c.Opnum)
 	}
 	return f
