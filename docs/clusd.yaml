@@ -49,6 +49,8 @@ windows:
   smb: auto
   # Whether SMB1 is allowed too, which Cluster Administrator needs.
   smb1: false
+  # The networks whose clients may use version 2 over UDP, as Cluster Administrator does. None: off.
+  udp_networks: ""
 
 tls:
   # The PEM files of the HTTPS listeners. Without them, the node makes a self-signed certificate.

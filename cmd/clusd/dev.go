@@ -30,7 +30,7 @@ Edits of clusd.yaml are kept, unless the file contradicts the flags.`,
 	f.StringVar(&d.User, "user", "admin", "name of the account to create")
 	f.StringVar(&d.Password, "password", "", "password of the account (default: a random one, printed)")
 	personaFlag(f, &d.Persona)
-	f.BoolVar(&d.Version2, "version2", false, "offer version 2 of the cluster protocol too")
+	f.BoolVar(&d.Version2, "version2", false, "offer version 2 of the cluster protocol too, over TCP and to loopback clients over UDP")
 	f.BoolVar(&d.SMB, "smb", false, "serve SMB too (needs root, samba and libnss-wrapper)")
 	f.StringVar(&d.TypesDir, "types-dir", "", "directory of third-party resource types (default: that of clusd run)")
 	f.StringVar(&d.OCFDir, "ocf-dir", "", "directory of OCF agents, as PROVIDER/NAME (default: that of clusd run)")

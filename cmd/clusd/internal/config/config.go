@@ -42,12 +42,13 @@ type Config struct {
 	Keytab        string
 	Principals    []auth.PrincipalSID
 	Groups        []auth.LocalGroup
-	Domain        string   // auth.domain; "": NTLM with local accounts only
-	machine       string   // auth.machine_account, without its $; "": the node's name
-	Controllers   []string // empty: look them up in DNS
-	Version2      bool     // offer version 2 of ClusAPI too
-	Management    bool     // serve WS-Management, DCOM, WMI and MS-CSVP
-	SMB           string   // windows.smb
+	Domain        string         // auth.domain; "": NTLM with local accounts only
+	machine       string         // auth.machine_account, without its $; "": the node's name
+	Controllers   []string       // empty: look them up in DNS
+	Version2      bool           // offer version 2 of ClusAPI too
+	UDPNetworks   []netip.Prefix // clients of version 2 over UDP; empty: UDP is off
+	Management    bool           // serve WS-Management, DCOM, WMI and MS-CSVP
+	SMB           string         // windows.smb
 	SMB1          bool
 	ResourceDirs  all.Folders
 	Watchdog      string // device; "": none
@@ -140,6 +141,9 @@ func Parse(path string, text []byte) (*Config, error) {
 	}
 	if r.c.tlsKey != "" && r.c.tlsCertificate == "" {
 		r.errs = append(r.errs, fmt.Errorf("%s: tls.key: needs tls.certificate", path))
+	}
+	if len(r.c.UDPNetworks) > 0 && (!r.c.Version2 || r.c.Policy == PolicyKerberos) {
+		r.errs = append(r.errs, fmt.Errorf("%s: windows.udp_networks: needs rpc.version2: true, and an auth.policy that allows NTLM", path))
 	}
 	ports := r.c.Ports()
 	// A node runs even if the default metrics port is taken, so only check an explicit one.

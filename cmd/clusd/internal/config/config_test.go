@@ -72,6 +72,15 @@ func TestConfigSpellings(t *testing.T) {
 	}
 }
 
+func TestConfigUDPNetworks(t *testing.T) {
+	for text, want := range map[string]int{"": 0, "windows: {udp_networks: [192.0.2.9/24, 198.51.100.7, 2001:db8::/64]}\n": 3} {
+		c, err := Parse("x.yaml", []byte(testnode.MinimalConfig+"rpc: {version2: true}\n"+text))
+		if err != nil || len(c.UDPNetworks) != want || want > 0 && c.UDPNetworks[0].String()+" "+c.UDPNetworks[1].String() != "192.0.2.0/24 198.51.100.7/32" {
+			t.Errorf("%q: got %+v, %v", text, c, err)
+		}
+	}
+}
+
 func TestConfigMistakes(t *testing.T) {
 	tests := []struct{ name, text, want string }{
 		{"unknown key", testnode.MinimalConfig + "rcp:\n  port: 1\n", `x.yaml:4: rcp: unknown key; allowed keys: dir, node, resources, fence, rpc, log, auth, metrics`},
@@ -98,6 +107,8 @@ func TestConfigMistakes(t *testing.T) {
 		{"log level", testnode.MinimalConfig + "log:\n  level: loud\n", `x.yaml:5: log.level: "loud" is not allowed; allowed: trace, debug, info, warn, error, off`},
 		{"level of a subsystem", testnode.MinimalConfig + "log:\n  levels:\n    msrpc: 3\n", `x.yaml:6: log.levels.msrpc: "3" is not allowed; allowed: trace, debug, info, warn, error, off`},
 		{"one port for two", testnode.MinimalConfig + "rpc:\n  port: 3344\n", `x.yaml: rpc.port: port 3344 is already used by node.port`},
+		{"UDP without version 2", testnode.MinimalConfig + "windows:\n  udp_networks: 192.0.2.0/24\n", `x.yaml: windows.udp_networks: needs rpc.version2: true`},
+		{"bad network", testnode.MinimalConfig + "windows:\n  udp_networks: [192.0.2.0/33]\n", `x.yaml:5: windows.udp_networks: "192.0.2.0/33" is not allowed; allowed: a network`},
 		{"two documents", testnode.MinimalConfig + "---\ndir: /a\n", `x.yaml:5: a second document; allowed: one`},
 		{"a list", "- 1\n", `x.yaml:1: the file: not a mapping; allowed keys: dir, node, resources, fence, rpc, log, auth, metrics`},
 		{"syntax", testnode.MinimalConfig + "rpc: [\n", `x.yaml:4: `},

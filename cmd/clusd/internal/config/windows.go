@@ -1,6 +1,12 @@
 package config
 
-import "clusd/internal/yamltext"
+import (
+	"errors"
+	"net/netip"
+	"strings"
+
+	"clusd/internal/yamltext"
+)
 
 // The values of windows.smb.
 const (
@@ -33,9 +39,25 @@ func windowsKeys() []key {
 			}
 			return ok || c.SMB == SMBAuto
 		}},
+		{"windows.udp_networks", "", false, "a network such as 192.0.2.0/24 or an address, or a comma-separated list of them", func(c *Config, v string) bool {
+			return setList(&c.UDPNetworks, v, parseNetwork)
+		}},
 		{"windows.smb1", "false", false, "true, false", func(c *Config, v string) (ok bool) {
 			c.SMB1, ok = yamltext.Bool(v)
 			return ok
 		}},
 	}
+}
+
+// parseNetwork reads a network in CIDR notation, or a single address.
+func parseNetwork(s string) (netip.Prefix, error) {
+	s = strings.TrimSpace(s)
+	if addr, err := netip.ParseAddr(s); err == nil {
+		return addr.Unmap().Prefix(addr.Unmap().BitLen())
+	}
+	network, err := netip.ParsePrefix(s)
+	if err == nil && network.Addr().Is4In6() {
+		err = errors.New("an IPv4 network in IPv6 notation matches no client")
+	}
+	return network.Masked(), err
 }

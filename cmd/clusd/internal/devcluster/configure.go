@@ -45,7 +45,7 @@ func (d *Cluster) agrees(old, wanted *config.Config) bool {
 	types, ocf := old.ResourceDirs.Plugin, old.ResourceDirs.OCF
 	return old.Dir == wanted.Dir && old.NodeName == wanted.NodeName && old.NodeAddress == wanted.NodeAddress &&
 		old.EPMPort == wanted.EPMPort && old.Version2 == wanted.Version2 && (!d.SMB || old.SMB == config.SMBOn) &&
-		cmp.Or(d.TypesDir, types) == types && cmp.Or(d.OCFDir, ocf) == ocf
+		(!d.Version2 || len(old.UDPNetworks) > 0) && cmp.Or(d.TypesDir, types) == types && cmp.Or(d.OCFDir, ocf) == ocf
 }
 
 // configText returns the clusd.yaml of node i.
@@ -53,6 +53,10 @@ func (d *Cluster) configText(dir string, i int, addr netip.Addr) string {
 	smb := config.SMBOff
 	if d.SMB {
 		smb = config.SMBOn
+	}
+	udp := ""
+	if d.Version2 {
+		udp = "127.0.0.0/8"
 	}
 	text := fmt.Sprintf(`# made by clusd dev
 dir: %q
@@ -65,11 +69,12 @@ rpc:
 windows:
   management: true
   smb: %s
+  udp_networks: [%s]
 metrics:
   listen: %s:3345
 log:
   format: console
-`, dir, i, addr, mapperPort(addr), d.Version2, smb, addr)
+`, dir, i, addr, mapperPort(addr), d.Version2, smb, udp, addr)
 	if d.TypesDir != "" || d.OCFDir != "" {
 		text += "resources:\n"
 	}

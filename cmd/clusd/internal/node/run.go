@@ -141,13 +141,15 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 	if err != nil {
 		return err
 	}
+	udp, stopUDP := startDatagrams(c, svc, rpc, interfaces, log)
+	defer stopUDP()
 	defer rpc.stop()
 	defer register(&svc.endpoints, rpc.port, interfaces)()
 	epm := svc.epm
 	defer svc.smb.attach(db, self, cluster)()
 	management := svc.startWSMan(ctx, c, db, rpc, logs)
 	defer management.stop()
-	defer startAccessPoint(ctx, db, log, []addressServer{management.serveAddress, svc.smb.listen}, epm, rpc)()
+	defer startAccessPoint(ctx, db, log, []addressServer{management.serveAddress, svc.smb.listen, udp.listen}, epm, rpc)()
 
 	log.Info().Str("version", buildinfo.Version).Stringer("address", c.NodeAddress).
 		Uint16("endpoint_mapper_port", epm.port).Uint16("rpc_port", rpc.port).Msg("serving")
