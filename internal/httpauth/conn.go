@@ -75,7 +75,7 @@ func (l *listener) Accept() (net.Conn, error) {
 		}
 		cert := l.certificate()
 		if cert == nil {
-			c.Close()
+			_ = c.Close()
 			continue
 		}
 		// Each connection keeps its certificate, so a reload cannot break its channel bindings.
@@ -88,7 +88,7 @@ func (l *listener) Accept() (net.Conn, error) {
 
 // serverEndPoint returns the channel bindings of the type tls-server-end-point, RFC 5929 4.1.
 func serverEndPoint(cert *x509.Certificate) []byte {
-	hash, ok := map[x509.SignatureAlgorithm]crypto.Hash{
+	hash, ok := map[x509.SignatureAlgorithm]crypto.Hash{ //nolint:exhaustive // the others use SHA-256
 		x509.SHA384WithRSA: crypto.SHA384, x509.SHA384WithRSAPSS: crypto.SHA384, x509.ECDSAWithSHA384: crypto.SHA384,
 		x509.SHA512WithRSA: crypto.SHA512, x509.SHA512WithRSAPSS: crypto.SHA512, x509.ECDSAWithSHA512: crypto.SHA512,
 	}[cert.SignatureAlgorithm]

@@ -238,6 +238,6 @@ func (c *conn) wait(r *http.Request, d time.Duration) error {
 		}
 	case <-r.Context().Done():
 	}
-	c.Close()
+	_ = c.Close()
 	return errors.New("the connection ended while the logon was delayed")
 }

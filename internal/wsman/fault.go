@@ -42,9 +42,9 @@ var (
 	faultUnsupported    = &faultKind{sender, "wsman:UnsupportedFeature", 0, cim.NotSupported}
 )
 
-// faultOfStatus maps the errors of a namespace to faults, DSP0227 17. Others are internal errors.
+// faultOfStatus maps the errors of a namespace to faults, DSP0227 17.
 var faultOfStatus = map[cim.Status]*faultKind{
-	cim.AccessDenied: faultAccessDenied, cim.AlreadyExists: faultExists, cim.QuotaExceeded: faultQuota,
+	cim.Failed: faultInternal, cim.AccessDenied: faultAccessDenied, cim.AlreadyExists: faultExists, cim.QuotaExceeded: faultQuota,
 	cim.InvalidNamespace: faultUnreachable, cim.InvalidClass: faultUnreachable, cim.NotFound: faultUnreachable,
 	cim.InvalidParameter: faultParameter, cim.InvalidMethodParameters: faultParameter, cim.TypeMismatch: faultParameter,
 	cim.NoSuchProperty: faultParameter, cim.ReadOnly: faultParameter, cim.InvalidPath: faultSelectors,

@@ -297,3 +297,23 @@ func FuzzUnseal(f *testing.F) {
 		_, _, _ = unseal(copySealer{}, contentType, data)
 	})
 }
+
+// BenchmarkEnumerate measures this package's share of a query of 10,000 objects with 70 properties.
+func BenchmarkEnumerate(b *testing.B) {
+	var props []cim.Property
+	for i := range 35 {
+		props = append(props, cim.Property{Name: fmt.Sprint("NumericProperty", i), Type: cim.Uint32, Default: uint32(900000)},
+			cim.Property{Name: fmt.Sprint("TextProperty", i), Type: cim.String, Default: "Generic Application"})
+	}
+	ns := &things{all: slices.Repeat([]*cim.Instance{cim.NewInstance(cim.NewClass("Thing", nil, nil, props, nil))}, 10000)}
+	s := serve(b, ns)
+	for b.Loop() {
+		page := s.ask("S-1", envelope(actionEnumerate, thingURI, "", "<n:Enumerate/>"))
+		for next := contextPattern.FindString(page); next != ""; next = contextPattern.FindString(page) {
+			page = s.ask("S-1", envelope(actionPull, thingURI, "", "<n:Pull>"+next+"<n:MaxElements>32000</n:MaxElements></n:Pull>"))
+		}
+		if !strings.Contains(page, "EndOfSequence") {
+			b.Fatal(page)
+		}
+	}
+}

@@ -84,8 +84,8 @@ func TestWrapTokens(t *testing.T) {
 			if _, err = sealer.Unwrap(header, changed); !errors.Is(err, ErrSignature) {
 				t.Fatalf("a changed message of %d bytes: %v", n, err)
 			}
-			if got, err := sealer.Unwrap(header, text); err != nil || !bytes.Equal(got, msg) {
-				t.Fatalf("%d bytes: %x, %v", n, got, err)
+			if got := checked(sealer.Unwrap(header, text)); !bytes.Equal(got, msg) {
+				t.Fatalf("%d bytes: %x", n, got)
 			}
 			if _, err = sealer.Unwrap(header, text); !errors.Is(err, ErrSignature) {
 				t.Fatalf("a replay: %v", err)
@@ -165,7 +165,7 @@ func TestKerberosAsSecondChoiceNeedsTheMIC(t *testing.T) {
 func TestMessageNTLMRules(t *testing.T) {
 	ntlm := testNTLM()
 	ntlm.AllowUnsealedAnonymous = true
-	for reason, client := range map[Reason]Initiator{ReasonAnonymous: NewNTLMClient("", "", ""), ReasonChannel: NewSPNEGOClient("any", "", "any")} {
+	for client, reason := range map[Initiator]Reason{NewNTLMClient("", "", ""): ReasonAnonymous, NewSPNEGOClient("any", "", "any"): ReasonChannel} {
 		err := handshake(client, NewMessageAcceptor(NewSPNEGO(ntlm), MessageOptions{Channel: []byte("here")}))
 		if logon, ok := errors.AsType[*LogonError](err); !ok || logon.Reason != reason {
 			t.Errorf("got %v, want %s", err, reason)
