@@ -24,8 +24,10 @@ type activity struct {
 	call    *datagramCall // the call with number next-1, until its answer is acknowledged
 	highest int64         // highest number in a signature of a request; -1 before the first
 	limits  sendLimits
-	last    int64 // when the last packet arrived
-	checked int64 // when the logon was last validated
+	spare   *datagramCall // a finished call, for reuse
+	small   []byte        // memory for an answer of up to maxSentPacket bytes
+	last    int64         // when the last packet arrived
+	checked int64         // when the logon was last validated
 }
 
 func (a *activity) touch() { a.last, a.space.last = a.l.now, a.l.now }
@@ -174,9 +176,10 @@ func (a *activity) endCall() {
 	}
 	if c.state == callRunning {
 		c.interrupt()
-	} else {
-		c.release()
+		return
 	}
+	c.release()
+	c.out, a.spare = sendWindow{}, c
 }
 
 // sendControl sends any packet but a response. It is signed if the client signs such packets.

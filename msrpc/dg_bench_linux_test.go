@@ -61,6 +61,37 @@ func startBenchServer(b *testing.B) (tcp, udp string, cpu func() float64) {
 	}
 }
 
+// directCalls logs on and returns a function that makes one signed call. Like the TCP client it reads
+// the socket itself, so that the server idles equally long between calls.
+func directCalls(b *testing.B, address string, stub []byte) func() ([]byte, error) {
+	b.Helper()
+	c, err := DialDatagrams(b.Context(), address, signedBinding())
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.Cleanup(func() { c.Close() })
+	mustCall(b, c, opEcho, stub)
+	c.nc.SetReadDeadline(time.Now()) // ends the client's goroutines
+	c.wg.Wait()
+	c.nc.SetReadDeadline(time.Now().Add(time.Hour))
+	a, buf := c.idle[0], make([]byte, maxPacketSize)
+	return func() ([]byte, error) {
+		for a.seq++; ; {
+			h := c.header(pkRequest, a)
+			c.send(a.sec.append(buf[:0], &h, stub, uniqueNumber(0, 0)+a.seq))
+			n, err := c.nc.Read(buf)
+			if err != nil {
+				return nil, err
+			}
+			p, _ := parsePacket(buf[:n])
+			v, _ := p.verifier()
+			if _, ok := a.sec.open(&p, &v); ok && p.seq == a.seq {
+				return p.body, nil
+			}
+		}
+	}
+}
+
 // BenchmarkDatagramAgainstTCP compares the server's CPU time for a signed call over UDP with that for
 // a sealed call over TCP. An iteration makes 1,000 calls of each kind.
 func BenchmarkDatagramAgainstTCP(b *testing.B) {
@@ -68,12 +99,8 @@ func BenchmarkDatagramAgainstTCP(b *testing.B) {
 	tcpAddress, udpAddress, cpu := startBenchServer(b)
 	tcp := (&fixture{t: b, addr: tcpAddress}).bound(sealedNTLM())
 	tcp.Conn().SetDeadline(time.Time{})
-	udp, err := DialDatagrams(b.Context(), udpAddress, signedBinding())
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer udp.Close()
 	stub := pattern(60)
+	udp := directCalls(b, udpAddress, stub)
 	measure := func(call func() ([]byte, error)) float64 {
 		before := cpu()
 		for range calls {
@@ -86,7 +113,7 @@ func BenchmarkDatagramAgainstTCP(b *testing.B) {
 	var overTCP, overUDP float64
 	for b.Loop() {
 		overTCP += measure(func() ([]byte, error) { return tcp.Call(0, opEcho, stub) })
-		overUDP += measure(func() ([]byte, error) { return udp.Call(b.Context(), opEcho, stub) })
+		overUDP += measure(udp)
 	}
 	b.ReportMetric(overTCP/float64(b.N), "tcp-server-ns/call")
 	b.ReportMetric(overUDP/float64(b.N), "udp-server-ns/call")

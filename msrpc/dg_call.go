@@ -49,7 +49,11 @@ type datagramCall struct {
 
 // newCall starts the call of the verified fragment p.
 func (a *activity) newCall(p *packet, floor int64, number uint32) *datagramCall {
-	c := &datagramCall{a: a, sec: a.sec, header: p.packetHeader, floor: floor, number: number - uint32(p.frag), progress: a.l.now}
+	c := a.spare
+	if a.spare = nil; c == nil {
+		c = new(datagramCall)
+	}
+	*c = datagramCall{a: a, sec: a.sec, header: p.packetHeader, floor: floor, number: number - uint32(p.frag), progress: a.l.now}
 	c.Call = Call{
 		Opnum: p.opnum, ID: p.seq, Object: p.object, Interface: a.l.lookup(&p.iface), Assoc: a.space.assoc,
 		Format:   ndr.Format{Version: p.iface.Major, BigEndian: bool(p.order)},
@@ -198,7 +202,10 @@ func (c *datagramCall) run() bool {
 		return false
 	}
 	c.endTurn()
-	t, stub := pkResponse, bytes.Clone(c.Reply)
+	t, stub := pkResponse, c.Reply
+	if len(stub) > maxSentPacket {
+		stub = bytes.Clone(stub)
+	}
 	if f, failed := errors.AsType[Fault](err); failed {
 		t, stub = pkFault, statusBody(f)
 	}
@@ -241,11 +248,16 @@ func (c *datagramCall) refuse(f Fault) {
 	c.answer(pkReject, statusBody(f))
 }
 
-// answer starts to send a RESPONSE, FAULT or REJECT. The cost of the activity covers a small one.
+// answer starts to send a RESPONSE, FAULT or REJECT. It copies a small body to the activity, whose
+// cost covers that, and keeps a large one.
 func (c *datagramCall) answer(t packetType, body []byte) {
 	l := c.a.l
 	if len(body) > maxSentPacket && (int64(len(body)) > min(l.s.limits.ConnMemory, maxPacketedBytes) || !c.charge(cap(body))) {
 		t, body = pkFault, statusBody(FaultNoMemory)
+	}
+	if len(body) <= maxSentPacket {
+		c.a.small = append(c.a.small[:0], body...)
+		body = c.a.small
 	}
 	c.state, c.header = callAnswering, c.header.as(t)
 	c.header.boot = l.boot

@@ -168,6 +168,7 @@ func TestDatagramHandles(t *testing.T) {
 		if <-f.test.rundowns; time.Since(began) < activityLifetime-sweepInterval || time.Since(began) > activityLifetime+2*sweepInterval {
 			t.Errorf("run down after %s", time.Since(began))
 		}
+		time.Sleep(3 * sweepInterval)
 		synctest.Wait()
 		if n := f.srv.memory.used.Load(); n != 0 || len(f.srv.peers) != 0 {
 			t.Errorf("%d bytes and %d addresses remain", n, len(f.srv.peers))

@@ -106,8 +106,10 @@ type DatagramContext struct {
 
 // datagramKeys holds the keys of one direction.
 type datagramKeys struct {
-	direction
-	sealKey [16]byte
+	direction      // computes the checksum; its cipher is not used
+	encrypt   bool // the checksum is encrypted
+	sealKey   [16]byte
+	stream    rc4State
 }
 
 func newDatagramContext(id Identity, sessionKey [16]byte, keyExchange, client bool) *DatagramContext {
@@ -116,8 +118,8 @@ func newDatagramContext(id Identity, sessionKey [16]byte, keyExchange, client bo
 	if client {
 		toServer, toClient = toClient, toServer
 	}
-	*toServer = datagramKeys{direction{mac: signer(sessionKey, clientSignMagic), keyExchange: keyExchange}, md5Key(sessionKey[:], clientSealMagic)}
-	*toClient = datagramKeys{direction{mac: signer(sessionKey, serverSignMagic), keyExchange: keyExchange}, md5Key(sessionKey[:], serverSealMagic)}
+	*toServer = datagramKeys{direction: direction{mac: signer(sessionKey, clientSignMagic)}, encrypt: keyExchange, sealKey: md5Key(sessionKey[:], clientSealMagic)}
+	*toClient = datagramKeys{direction: direction{mac: signer(sessionKey, serverSignMagic)}, encrypt: keyExchange, sealKey: md5Key(sessionKey[:], serverSealMagic)}
 	return c
 }
 
@@ -126,7 +128,17 @@ func (k *datagramKeys) restart(number uint32) {
 	var b [20]byte
 	copy(b[:], k.sealKey[:])
 	binary.LittleEndian.PutUint32(b[16:], number)
-	k.seq, k.cipher = number, newRC4(md5.Sum(b[:]))
+	key := md5.Sum(b[:])
+	k.seq = number
+	k.stream.reset(&key)
+}
+
+// finish appends the signature made of the checksum.
+func (k *datagramKeys) finish(sig []byte) []byte {
+	if k.encrypt {
+		k.stream.apply(k.buf[:8])
+	}
+	return k.signature(sig)
 }
 
 // Identity describes the peer.
@@ -138,9 +150,9 @@ func (c *DatagramContext) Protect(sig, msg []byte, number uint32, seal bool) []b
 	k.restart(number)
 	k.checksum(msg)
 	if seal {
-		k.cipher.XORKeyStream(msg, msg)
+		k.stream.apply(msg)
 	}
-	return k.signature(sig)
+	return k.finish(sig)
 }
 
 // Unprotect checks the signature of msg and returns the sequence number in it. If sealed is set, it
@@ -154,14 +166,14 @@ func (c *DatagramContext) Unprotect(msg, sig []byte, sealed bool) (number uint32
 	number = binary.LittleEndian.Uint32(sig[12:])
 	k.restart(number)
 	if sealed {
-		k.cipher.XORKeyStream(msg, msg)
+		k.stream.apply(msg)
 	}
 	k.checksum(msg)
 	var expected [DatagramSignatureSize]byte
-	ok = subtle.ConstantTimeCompare(k.signature(expected[:0]), sig) == 1
+	ok = subtle.ConstantTimeCompare(k.finish(expected[:0]), sig) == 1
 	if sealed && !ok {
 		k.restart(number)
-		k.cipher.XORKeyStream(msg, msg)
+		k.stream.apply(msg)
 	}
 	return number, ok
 }

@@ -65,3 +65,17 @@ func TestDatagramWeakClientsGetAdvice(t *testing.T) {
 		}
 	}
 }
+
+func TestDatagramCipherIsRC4(t *testing.T) {
+	var c rc4State
+	for i := range 20 {
+		key := ntHash(strings.Repeat("k", i))
+		got, want := make([]byte, 600), make([]byte, 600)
+		newRC4(key).XORKeyStream(want, want)
+		c.reset(&key)
+		c.apply(got[:i])
+		if c.apply(got[i:]); !bytes.Equal(got, want) {
+			t.Fatalf("key %x: the key streams differ", key)
+		}
+	}
+}
