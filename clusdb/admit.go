@@ -76,7 +76,14 @@ func checkWitness(tx *registry.Tx, n joiningNode, node uint32, cluster string) e
 		return err
 	}
 	i := slices.IndexFunc(m.List, func(p *pb.Member) bool { return p.Witness && !p.Leaving })
+	store, err := tx.WitnessSetting()
 	switch {
+	case err != nil:
+		return err
+	case store != nil && n.witness:
+		return refused(peer.ErrBadRequest, "cluster %s has a witness already, %s; remove it first", cluster, store.Name)
+	case store != nil && n.version < registry.WitnessVersion:
+		return refused(peer.ErrBadRequest, "cluster %s has a witness on storage, which %s is too old to use; upgrade it first", cluster, n.Node)
 	case i >= 0 && registry.SameName(m.List[i].Name, n.Node) && (!n.witness || !n.replace):
 		return refused(peer.ErrNameTaken, "name is taken: %s is the witness of cluster %s", n.Node, cluster)
 	case !n.witness:

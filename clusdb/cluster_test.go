@@ -45,6 +45,7 @@ type world struct {
 	streams atomic.Int64  // number of snapshots sent
 	opened  func(id uint64, db *DB)
 	ended   func(id uint64)
+	options func(id uint64, o *Options) // edits the options of a replica that opens
 
 	mu    sync.Mutex // protects the following
 	nodes map[uint64]*DB
@@ -256,11 +257,15 @@ func (w *world) open(id uint64) *DB {
 	if err != nil {
 		w.t.Fatalf("open replica %d: %v", id, err)
 	}
-	db, err := open(Options{
+	o := Options{
 		Dir: w.home(id), Reserve: 1, Wire: wire{w, id, logEpoch(self)},
 		Logger: w.log.With().Uint64("copy", id).Logger(), Guarded: w.guarded, Former: w.former, PreventQuorum: w.prevent,
 		Clock: func() lease.Instant { return w.clock(id) },
-	}, in)
+	}
+	if w.options != nil {
+		w.options(id, &o)
+	}
+	db, err := open(o, in)
 	if err != nil {
 		w.t.Fatalf("open replica %d: %v", id, err)
 	}

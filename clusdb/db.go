@@ -17,6 +17,7 @@ import (
 
 	"clusd/clusdb/internal/dberr"
 	"clusd/clusdb/lease"
+	"clusd/internal/witness"
 )
 
 // State is the protocol server state of this node ([MS-CMRP] 3.1.1.1).
@@ -59,6 +60,11 @@ type Options struct {
 	// PreventQuorum keeps this node from campaigning and voting until it hears a leader, so it can
 	// only join a running cluster.
 	PreventQuorum bool
+	// OpenWitness opens a witness store. Without it, this node cannot use one.
+	OpenWitness witness.Opener
+	// NoCarrier reports whether no client network of this node has a carrier. Such a node waits two
+	// leases before it asks a witness store for its vote. It must not block.
+	NoCarrier func() bool
 }
 
 // Wire carries frames between replicas. Its methods are called from several goroutines.

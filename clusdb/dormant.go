@@ -95,8 +95,9 @@ func (db *DB) Current(ctx context.Context) error {
 // mayGoDormant reports whether this node has had no recent request and has no waiting call. The
 // leader never goes dormant: it has all complete changes anyway. Nor does any node with two votes
 // or fewer: with one vote every node needs every change, and a node that takes over that vote must
-// not have to wake first.
+// not have to wake first. The same holds for two nodes and a store.
 func (h *leaseHolder) mayGoDormant() bool {
-	return len(h.db.conf.Load().GetVoters()) > 2 && h.db.node.leader.Load() != h.db.copyID() && h.db.o.Clock() >= lease.Instant(h.lastRequest.Load()).Add(h.db.dormantAfter) &&
+	conf := h.db.conf.Load()
+	return len(conf.GetVoters()) > 2 && !oneDiskCommits(conf, h.db.members.Load()) && h.db.node.leader.Load() != h.db.copyID() && h.db.o.Clock() >= lease.Instant(h.lastRequest.Load()).Add(h.db.dormantAfter) &&
 		h.waking.Load() == 0 && h.db.stable.waiters.Load() == 0 && !h.db.calls.waiting()
 }

@@ -30,7 +30,10 @@ type earlyElection struct {
 func (db *DB) onConnectionLost(id uint64, why error) {
 	db.Unreachable(id)
 	if errors.Is(why, unix.ECONNREFUSED) {
-		db.node.post(func() { db.node.onLeaderRefused(id) })
+		db.node.post(func() {
+			db.node.proxy.Refused(id)
+			db.node.onLeaderRefused(id)
+		})
 	}
 }
 

@@ -137,7 +137,7 @@ func (db *DB) refuseRestored() error {
 	for _, p := range db.members.Load().List {
 		addresses[p.Copy] = p.Addresses
 	}
-	if len(addresses) == 1 && db.alone.Load() {
+	if len(addresses) == 1 && (db.alone.Load() || len(db.members.Load().Stores) > 0) {
 		db.log.Warn().Msg("the database may be restored from a snapshot; using it, because the cluster has no other member")
 		return removeFrozenMark(db.o.Dir)
 	}

@@ -74,10 +74,10 @@ func (db *DB) LeaseEnding(node uint32, incarnation uint64) bool {
 }
 
 // setConf publishes the raft membership that holds from the commit index on. It records which
-// entries may have been committed by a single vote, and so be on one disk only.
+// entries may have been committed by a single replica, and so be on one disk only.
 func (db *DB) setConf(conf *raftpb.ConfState, committed uint64) {
 	switch {
-	case len(conf.GetVoters()) < 2 && len(conf.GetVotersOutgoing()) < 2:
+	case oneDiskCommits(conf, db.members.Load()):
 		db.single.Store(math.MaxUint64)
 	case db.single.Load() == math.MaxUint64:
 		db.single.Store(committed)
@@ -87,9 +87,11 @@ func (db *DB) setConf(conf *raftpb.ConfState, committed uint64) {
 
 // progress returns the lease leader's input for a position.
 func (l *leaseLeader) progress(p *registry.Position, commit uint64) lease.Progress {
-	return lease.Progress{
-		Committed: max(commit, p.Index), Applied: p.Index, AppliedTerm: p.Term, State: p.State, Single: p.Index <= l.db.single.Load(),
+	single := p.Index <= l.db.single.Load()
+	if m := l.db.members.Load(); m != nil && len(m.Stores) > 0 { // setConf may have run before the store's record was applied
+		single = single || oneDiskCommits(l.db.conf.Load(), m)
 	}
+	return lease.Progress{Committed: max(commit, p.Index), Applied: p.Index, AppliedTerm: p.Term, State: p.State, Single: single}
 }
 
 // setLeading creates or drops the lease leader. The raft goroutine calls it first on any change of
@@ -136,7 +138,10 @@ func (l *leaseLeader) output(out []lease.Output) {
 		case lease.StartRound:
 			l.startRound(o)
 		case lease.Propose:
-			l.db.node.post(func() { l.db.node.append(registry.LeaseOp(o.Command)) })
+			l.db.node.post(func() {
+				l.db.node.append(registry.LeaseOp(o.Command))
+				l.db.node.proxy.ProposedVerdict()
+			})
 		case lease.Stable:
 			for _, p := range m.List { // notify the other nodes before waking local callers
 				if !l.leader.Dormant(lease.NodeID(p.Node)) {

@@ -65,9 +65,9 @@ func decidingVoters(conf *raftpb.ConfState) []uint64 {
 // a replica.
 func (f *voteSettings) votes(m *registry.Members, state *lease.State, conf *raftpb.ConfState, up, ready func(copyID uint64) bool) quorum.Quorum {
 	q := quorum.Quorum{Dynamic: f.dynamic}
-	for _, p := range m.List {
+	for _, p := range m.WithStores() {
 		v := quorum.Vote{
-			Copy: p.Copy, Node: p.Node, Name: f.names[p.Node], Witness: p.Witness, Leaving: p.Leaving,
+			Copy: p.Copy, Node: p.Node, Name: f.names[p.Node], Witness: p.Witness, Store: p.Store != nil, Leaving: p.Leaving,
 			Weight: !f.noWeight[p.Node], Votes: slices.Contains(decidingVoters(conf), p.Copy),
 		}
 		if p.Witness {
@@ -83,8 +83,8 @@ func (f *voteSettings) votes(m *registry.Members, state *lease.State, conf *raft
 	return q
 }
 
-// Quorum returns the votes as this node knows them. Only the leader knows whether the witness is
-// reachable. Other nodes assume that it is up while it has a vote.
+// Quorum returns the votes as this node knows them. Only the leader knows whether a witness machine
+// is reachable. Other nodes assume that it is up while it has a vote.
 func (db *DB) Quorum() (q quorum.Quorum, err error) {
 	err = db.Local(func(tx *registry.Tx) error { q, err = readQuorum(tx, db.members.Load()); return err })
 	return q, err
@@ -104,6 +104,7 @@ func readQuorum(tx *registry.Tx, m *registry.Members) (quorum.Quorum, error) {
 	for i := range q.Votes {
 		q.Votes[i].Leads = q.Votes[i].Copy == db.node.leader.Load()
 	}
+	db.witness.judgeStores(q, false)
 	return q, nil
 }
 
@@ -119,6 +120,13 @@ func (n *raftNode) quorum(m *registry.Members, pos *registry.Position) (q quorum
 		v := &q.Votes[i]
 		v.Leads = v.Copy == n.log.ID.Copy
 		v.Live = n.ticks-n.heard[v.Copy] < liveTicks
+	}
+	n.db.witness.judgeStores(q, n.proxy.Needed())
+	for i := range q.Votes {
+		v := &q.Votes[i]
+		if v.Store {
+			continue
+		}
 		s := pos.State.Nodes[lease.NodeID(v.Node)]
 		// A stopping node loses its vote while it can still agree to that, if the others would have
 		// no majority without it. A returning node gets a vote only when it is Up, because it may
@@ -200,7 +208,7 @@ func (n *raftNode) nextConfChange(m *registry.Members, state *lease.State, q quo
 			return confChange(raftpb.ConfChangeType_ConfChangeRemoveNode, id)
 		}
 	}
-	for _, p := range m.List {
+	for _, p := range m.WithStores() {
 		if !p.Leaving && !n.inRaft(p.Copy) {
 			return confChange(raftpb.ConfChangeType_ConfChangeAddLearnerNode, p.Copy)
 		}
@@ -369,7 +377,7 @@ func voteValues(tx *registry.Tx, m *registry.Members, conf *raftpb.ConfState) (o
 		return err
 	}
 	witness := false
-	for _, p := range m.List {
+	for _, p := range m.WithStores() {
 		votes := slices.Contains(decidingVoters(conf), p.Copy)
 		switch {
 		case p.Witness:

@@ -62,15 +62,30 @@ func (b *epochBuilder) update(fn func(tx *registry.Tx) error) error {
 }
 
 // takeOver marks all nodes Down and makes the replica id the only raft member. nextCopy is the
-// first raft ID that the epoch assigns.
+// first raft ID that the epoch assigns. Witnesses on storage lose their member records, so that the
+// new leader formats the store for its own epoch.
 func (b *epochBuilder) takeOver(id *pb.LogID, nextCopy uint64) error {
 	err := b.command(append(allDown(b.LeaseState, b.term, lease.NodeID(id.Node)), &pb.Op{
 		Kind: pb.OpKind_OP_SET_HIDDEN, Name: []byte(registry.HiddenNextCopy), Data: binary.BigEndian.AppendUint64(nil, nextCopy),
 	}))
+	if err == nil {
+		err = b.update(dropStores)
+	}
 	if err != nil {
 		return err
 	}
 	return b.append(nil, &raftpb.ConfState{Voters: []uint64{id.Copy}})
+}
+
+func dropStores(tx *registry.Tx) error {
+	m, err := tx.Members()
+	if err != nil {
+		return err
+	}
+	for _, p := range m.Stores {
+		err = errors.Join(err, tx.SetHidden(registry.MemberName(p.Copy), nil))
+	}
+	return err
 }
 
 // saveSoleReplica writes the snapshot and the log of a replica that is the only raft member of rev.

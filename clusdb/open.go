@@ -46,6 +46,7 @@ type DB struct {
 	membership  membership
 	snapshotter snapshotter
 	integrity   storeMonitor
+	witness     witnessKeeper
 
 	freezer freezer
 
@@ -132,6 +133,7 @@ func open(o Options, in internals) (*DB, error) {
 	db.snapshotter.snapshots = make(chan bool)
 	db.freezer.busy = make(chan struct{}, 1)
 	db.integrity.init()
+	db.witness.init(db)
 	db.leading.rounds = make(chan lease.Confirmed, 1)
 	db.holding.poke, db.holding.next, db.holding.boot = make(chan struct{}, 1), time.NewTimer(time.Hour), newBoot()
 	if o.Former != nil {
@@ -234,6 +236,8 @@ func (db *DB) start() error {
 	db.run("lease", db.holding.renewLoop)
 	db.run("announce", db.membership.announceLoop)
 	db.run("quorum", db.membership.quorumLoop)
+	db.run("witness links", db.witness.linkLoop)
+	db.run("witness repair", db.witness.repairLoop)
 	return nil
 }
 
@@ -265,7 +269,6 @@ func (db *DB) openTree(log *raftlog.Log) (*registry.Applier, error) {
 	if err = log.Start(mark, conf); err != nil {
 		return nil, err
 	}
-	db.setConf(conf, 0)
 	db.feed.restart(mark.Index)
 	db.appliedHere.advance(mark.Index)
 	members, err := registry.ReadMembers(rev)
@@ -273,6 +276,7 @@ func (db *DB) openTree(log *raftlog.Log) (*registry.Applier, error) {
 		return nil, err
 	}
 	db.membership.setMembers(members)
+	db.setConf(conf, 0)
 	if db.alone.Store(log.Alone(mark.Index)); db.alone.Load() {
 		db.stable.advance(mark.Index)
 	}

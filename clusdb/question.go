@@ -17,9 +17,9 @@ import (
 
 // Limits on questions between nodes.
 const (
-	maxQuestions    = 16              // that a node answers at once
-	answerTimeout   = 2 * time.Second // for the OnAsked function
-	questionTimeout = 3 * time.Second // for the whole exchange
+	maxQuestions   = 16              // that a node answers at once
+	answerTimeout  = 2 * time.Second // for the OnAsked function
+	transitTimeout = time.Second     // for the question and the answer to travel
 )
 
 // ErrNoAnswer reports that a node did not answer AskNode.
@@ -45,6 +45,18 @@ func (db *DB) OnAsked(f func(ctx context.Context, question []byte) (answer []byt
 // question is not repeated: if it or its answer is lost, the error is ErrNoAnswer. Asking another
 // node fails with ErrOldNodes until all nodes have been upgraded.
 func (db *DB) AskNode(ctx context.Context, node uint32, question []byte) ([]byte, error) {
+	return db.askNode(ctx, node, &pb.Exchange{Data: question})
+}
+
+// answerLimit returns the time within which a question must be answered.
+func answerLimit(question *pb.Exchange) time.Duration {
+	if question.Witness {
+		return witnessTestTimeout
+	}
+	return answerTimeout
+}
+
+func (db *DB) askNode(ctx context.Context, node uint32, question *pb.Exchange) ([]byte, error) {
 	if node == db.NodeID() {
 		return db.answerQuestion(ctx, question)
 	}
@@ -52,10 +64,11 @@ func (db *DB) AskNode(ctx context.Context, node uint32, question []byte) ([]byte
 		return nil, ErrOldNodes
 	}
 	key := awaitedAnswer{db.members.Load().ReplicaOf(lease.NodeID(node)), rand.Uint64()} //nolint:gosec // no secret
+	question.Id = key.id
 	answered := make(chan *pb.Exchange, 1)
 	db.questions.waiting.Store(key, answered)
 	defer db.questions.waiting.Delete(key)
-	if key.from == 0 || !db.sendFrame(key.from, false, &pb.Frame{Question: &pb.Exchange{Id: key.id, Data: question}}) {
+	if key.from == 0 || !db.sendFrame(key.from, false, &pb.Frame{Question: question}) {
 		return nil, ErrNoAnswer
 	}
 	select {
@@ -64,7 +77,7 @@ func (db *DB) AskNode(ctx context.Context, node uint32, question []byte) ([]byte
 			return nil, errors.New(a.Error)
 		}
 		return a.Data, nil
-	case <-time.After(questionTimeout):
+	case <-time.After(answerLimit(question) + transitTimeout):
 		return nil, ErrNoAnswer
 	case <-ctx.Done():
 		return nil, ctx.Err()
@@ -73,19 +86,22 @@ func (db *DB) AskNode(ctx context.Context, node uint32, question []byte) ([]byte
 	}
 }
 
-// answerQuestion calls the OnAsked function.
-func (db *DB) answerQuestion(ctx context.Context, question []byte) ([]byte, error) {
+// answerQuestion calls the OnAsked function, or tests a witness store.
+func (db *DB) answerQuestion(ctx context.Context, question *pb.Exchange) ([]byte, error) {
 	defer db.questions.answering.Add(-1)
 	if db.questions.answering.Add(1) > maxQuestions {
 		return nil, fmt.Errorf("the node is answering %d other questions", maxQuestions)
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerLimit(question))
+	defer cancel()
+	if question.Witness {
+		return db.witness.testStore(ctx, question.Data)
 	}
 	handler := db.questions.handler.Load()
 	if handler == nil {
 		return nil, errors.New("the node is starting")
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	answer, err := (*handler)(ctx, question)
+	answer, err := (*handler)(ctx, question.Data)
 	if len(answer) > maxFrame {
 		return nil, fmt.Errorf("the answer has %d bytes, and the limit is %d", len(answer), maxFrame)
 	}
@@ -108,7 +124,7 @@ func (db *DB) receiveExchange(from uint64, f *pb.Frame) {
 	go func() {
 		a := &pb.Exchange{Id: f.Question.Id}
 		var err error
-		if a.Data, err = db.answerQuestion(db.ctx, f.Question.Data); err != nil {
+		if a.Data, err = db.answerQuestion(db.ctx, f.Question); err != nil {
 			a.Data, a.Error = nil, strings.ToValidUTF8(err.Error(), "?")
 		}
 		db.sendFrame(from, false, &pb.Frame{Answer: a})

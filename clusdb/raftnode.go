@@ -17,6 +17,7 @@ import (
 	"clusd/clusdb/lease"
 	"clusd/clusdb/pb"
 	"clusd/clusdb/registry"
+	"clusd/internal/witness/proxy"
 )
 
 // raftNode runs raft. Its goroutine (run) owns the RawNode. It handles proposals, messages and
@@ -43,6 +44,7 @@ type raftNode struct {
 	ticks             int            // ticks since Open
 	since             int            // tick at which this node became leader
 	leaderHeardAt     int            // tick of the last message from the leader
+	leaderKnownAt     int            // last tick at which a leader was known
 	timed             time.Duration  // cluster time that was proposed last
 	hadLeader         bool           // a leader was known at some time in this run
 	heard             map[uint64]int // on the leader: tick of each replica's last response
@@ -53,6 +55,7 @@ type raftNode struct {
 	writes            logQueue
 	early             earlyElection
 	probe             diskProbe
+	proxy             *proxy.Proxy // answers for witnesses on storage
 
 	mu     sync.Mutex    // protects the following
 	posted []func()      // work queued by post
@@ -93,6 +96,7 @@ func newNode(db *DB, log *raftlog.Log, applied uint64) (*raftNode, error) {
 		conf: log.Conf, term: log.Hard.GetTerm(), wake: make(chan struct{}, 1), prevented: db.o.PreventQuorum,
 		writes: newLogQueue(log.Hard),
 	}
+	n.proxy = proxy.New(proxyHost{n}, rn, log, heartbeatTicks)
 	n.queue.wake = make(chan struct{}, 1)
 	log.RequestSnapshot = func() { db.snapshotter.wantSnapshot() }
 	if voters := log.Conf.GetVoters(); len(voters) == 1 && voters[0] == log.ID.Copy && !n.prevented && (db.alone.Load() || db.o.Former != nil) {
@@ -163,6 +167,7 @@ func (n *raftNode) advance() (err error) {
 		case n.writes.current == nil && len(n.writes.waiting) > 0:
 			err = n.startWrite()
 		default:
+			n.proxy.Poll()
 			return nil
 		}
 	}
@@ -188,7 +193,10 @@ func (n *raftNode) runDueTicks() error {
 	tick := n.db.tick()
 	for most := electionTicks / 2; most > 0 && time.Since(n.ticked) >= tick; most-- {
 		n.ticked = n.ticked.Add(tick)
-		n.ticks++
+		if n.ticks++; n.leader.Load() != 0 {
+			n.leaderKnownAt = n.ticks
+		}
+		n.proxy.Tick()
 		if n.writes.termDurable() { // an election does not time out while this node's own vote is being written
 			n.tick()
 		}
@@ -246,6 +254,7 @@ func (n *raftNode) step(m *raftpb.Message) {
 		if n.abstains(m) || m.GetType() == raftpb.MessageType_MsgApp && n.writes.backlogged() {
 			return
 		}
+		n.proxy.Heard(m.GetFrom())
 		if m.GetFrom() == n.leader.Load() {
 			n.leaderHeardAt = n.ticks
 		}
@@ -268,7 +277,7 @@ func (n *raftNode) step(m *raftpb.Message) {
 	}
 }
 
-// stepLocal returns raft a response from this node's own storage.
+// stepLocal gives raft a response from this node's own storage, or from a witness store.
 func (n *raftNode) stepLocal(m *raftpb.Message) {
 	if err := n.rn.Step(m); err != nil && !errors.Is(err, raft.ErrStepPeerNotFound) {
 		n.db.log.Warn().Err(err).Stringer("type", m.GetType()).Msg("raft refused a local message")
@@ -349,7 +358,9 @@ func (n *raftNode) ready() error {
 		n.term = rd.GetTerm()
 	}
 	if len(rd.Entries) > 0 {
-		n.probe.noteIndex(rd.Entries[len(rd.Entries)-1].GetIndex())
+		last := rd.Entries[len(rd.Entries)-1].GetIndex()
+		n.probe.noteIndex(last)
+		n.proxy.Appended(last)
 	}
 	var out []*raftpb.Message
 	var apply *raftpb.Message

@@ -48,6 +48,11 @@ func (r *ClusterRestore) rewriteHidden(tx *registry.Tx, members *registry.Member
 	if err != nil || !r.o.NewIdentity {
 		return err
 	}
+	if members.Witness != nil { // its setting is deleted above: the store belongs to the original cluster
+		if err = forgetWitness(tx); err != nil {
+			return err
+		}
+	}
 	text, err := authority.PEM()
 	if err != nil {
 		return err
@@ -56,6 +61,30 @@ func (r *ClusterRestore) rewriteHidden(tx *registry.Tx, members *registry.Member
 		tx.SetHidden(registry.HiddenAuthority, r.cipher.Seal(nil, nil, text, []byte(registry.HiddenAuthority))),
 		tx.SetString(registry.Root, schema.ValClusterID, r.id.Cluster),
 	)
+}
+
+// forgetWitness returns the registry to a majority of the nodes. The witness's resource stays, as
+// an ordinary one.
+func forgetWitness(tx *registry.Tx) error {
+	if err := schema.SetWitnessBudget(tx, 0); err != nil {
+		return err
+	}
+	key, err := tx.OpenKey(registry.Root, schema.KeyQuorum)
+	if errors.Is(err, registry.ErrNotFound) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	id, err := tx.String(key, schema.ValQuorumResource)
+	if err != nil || id == "" {
+		return err
+	}
+	if resource, openErr := tx.OpenKey(registry.Root, schema.KeyResources+`\`+id); openErr == nil {
+		flags, readErr := tx.DWord(resource, schema.ValFlags, 0)
+		err = errors.Join(readErr, tx.SetDWord(resource, schema.ValFlags, flags&^schema.FlagCore))
+	}
+	return errors.Join(err, tx.SetString(key, schema.ValQuorumResource, ""), tx.SetString(key, schema.ValQuorumPath, ""),
+		tx.SetDWord(key, schema.ValQuorumLogSize, 0))
 }
 
 // secretName returns the name of a sealed record as users see it.

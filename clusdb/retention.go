@@ -43,7 +43,12 @@ func (n *raftNode) replicatedIndex() uint64 {
 	if !n.leading {
 		return min(upTo, n.recentLastIndexes[0])
 	}
-	n.rn.WithProgress(func(_ uint64, _ raft.ProgressType, p tracker.Progress) { upTo = min(upTo, p.Match) })
+	m := n.db.members.Load()
+	n.rn.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
+		if !m.IsStore(id) {
+			upTo = min(upTo, p.Match)
+		}
+	})
 	return upTo
 }
 
@@ -57,6 +62,7 @@ func (n *raftNode) trimmableIndex() uint64 {
 	}
 	n.rn.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
 		switch {
+		case n.db.members.Load().IsStore(id): // it takes no entries
 		case p.State == tracker.StateSnapshot:
 			upTo = min(upTo, p.PendingSnapshot)
 		case p.State == tracker.StateProbe && n.ticks-n.heard[id] < heardTicks: // it needs entries from memory, or those after the next snapshot

@@ -204,7 +204,7 @@ func (s *memberSoak) exchange(at uint64) {
 		return
 	}
 	for _, v := range q.Votes {
-		if !v.Up && !v.Leaving && s.node(v.Copy) == nil {
+		if !v.Up && !v.Leaving && !v.Store && s.node(v.Copy) == nil {
 			s.let("replace", at, joiningNode{FormOptions: FormOptions{Node: v.Name}, replace: true, witness: v.Witness})
 			return
 		}

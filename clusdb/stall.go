@@ -49,8 +49,12 @@ func (n *raftNode) handOverIfSlow(pos *registry.Position) {
 		return
 	}
 	sent := n.probe.term == s.GetTerm()
+	behind := s.GetCommit() < n.probe.index || n.db.leading.isBehind(m.Node(to), n.probe.index)
+	if s.Progress[s.ID].Match < n.probe.index && n.proxy.CanElect(to) {
+		behind = false // a store acknowledges nothing that this disk lacks, so the probe cannot commit
+	}
 	switch {
-	case sent && (min(s.GetCommit(), s.Progress[to].Match) < n.probe.index || n.db.leading.isBehind(m.Node(to), n.probe.index)): // the others are slow too
+	case sent && (s.Progress[to].Match < n.probe.index || behind): // the others are slow too
 	case sent && n.ticks-n.probe.sent <= electionTicks:
 		n.db.log.Warn().Uint64("to", to).Msg("the database disk of this node is slow; handing leadership over")
 		n.rn.TransferLeader(to)

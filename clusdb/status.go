@@ -30,6 +30,8 @@ type Status struct {
 	Version     uint32 // newest command version that all nodes know
 	Constants   lease.Constants
 	Copies      []CopyStatus // in order of their raft IDs
+
+	StoreWitness WitnessStatus // the witness on storage, which is not among Copies
 }
 
 // CopyStatus describes one replica as this node knows it.
@@ -51,7 +53,7 @@ func (db *DB) Status() (Status, error) {
 	pos, m := db.pos.Load(), db.members.Load()
 	s := Status{
 		State: db.State(), Serving: db.holding.isServing() && !db.integrity.storeFailed(), Applied: db.applied(), Stable: db.stable.load(), Incarnation: db.incarnation.Load(),
-		Version: m.Version, Constants: pos.State.Constants, Epoch: db.Epoch(), Witness: db.Witness(),
+		Version: m.Version, Constants: pos.State.Constants, Epoch: db.Epoch(), Witness: db.Witness(), StoreWitness: db.WitnessStatus(),
 	}
 	err := db.Local(func(tx *registry.Tx) (err error) {
 		if s.Cluster, err = schema.ClusterName(tx); err != nil || s.Cluster == "" {

@@ -52,7 +52,7 @@ type frameKey struct {
 
 // send sends raft's messages in as few frames as possible.
 func (n *raftNode) send(ms []*raftpb.Message) {
-	if n.db.o.Wire == nil || len(ms) == 0 {
+	if n.db.o.Wire == nil || len(ms) == 0 { // without a network there is one node, and no store votes
 		return
 	}
 	open := make(map[frameKey]*pb.Frame)
@@ -64,7 +64,12 @@ func (n *raftNode) send(ms []*raftpb.Message) {
 		delete(open, p)
 		delete(size, p)
 	}
+	members := n.db.members.Load()
 	for _, m := range ms {
+		if members.IsStore(m.GetTo()) {
+			n.proxy.Send(m)
+			continue
+		}
 		if m.GetType() == raftpb.MessageType_MsgSnap {
 			n.sendSnapshot(m)
 			continue
@@ -197,6 +202,9 @@ func (db *DB) Receive(from uint64, frame []byte) {
 	}
 	if p := db.members.Load().Find(from); p != nil && len(f.Told) > 0 {
 		db.deliverTold(p.Node, f.Told)
+	}
+	if f.Witness != nil {
+		db.witness.receiveReport(from, f.Witness)
 	}
 	db.receiveExchange(from, f)
 }

@@ -41,6 +41,22 @@ func Derive(delay time.Duration, threshold int) (Constants, error) {
 	return c, c.Check()
 }
 
+// WithStore adapts derived constants to a witness store that takes up to L for one operation. A
+// survivor needs four operations in a row before its first grant: pre-vote, vote, tag and round. So
+// V grows by 4L, and E shrinks if necessary. A request may wait for one other, and must still be
+// answered within an election timeout and within a round.
+func (c Constants) WithStore(latency time.Duration) (Constants, error) {
+	if latency == 0 {
+		return c, nil
+	}
+	c.Handover += 4 * min(latency, c.Length)
+	c.Election = min(c.Election, (c.Length-c.Renew-c.Handover-c.Stop)/2)
+	if limit := min(c.Election, c.Length/4); latency > limit/2 {
+		return c, fmt.Errorf("%w: the witness store answers in time: 2L <= min(E, D/4), but L is %v and D is %v", ErrConstants, latency, c.Length)
+	}
+	return c, c.Check()
+}
+
 // Check returns ErrConstants, naming the first inequality that c breaks.
 func (c Constants) Check() error {
 	for _, q := range []struct {

@@ -10,11 +10,12 @@
 package pb
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -1079,6 +1080,7 @@ type Member struct {
 	Leaving       bool                   `protobuf:"varint,6,opt,name=leaving,proto3" json:"leaving,omitempty"`    // is to be removed once its node is Down
 	Witness       bool                   `protobuf:"varint,7,opt,name=witness,proto3" json:"witness,omitempty"`    // only votes
 	Name          string                 `protobuf:"bytes,8,opt,name=name,proto3" json:"name,omitempty"`           // of a witness, which has no key in Nodes
+	Store         *WitnessStore          `protobuf:"bytes,9,opt,name=store,proto3" json:"store,omitempty"`         // set for a witness on storage, which is no replica
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1169,6 +1171,168 @@ func (x *Member) GetName() string {
 	return ""
 }
 
+func (x *Member) GetStore() *WitnessStore {
+	if x != nil {
+		return x.Store
+	}
+	return nil
+}
+
+// WitnessStore describes a witness on storage. The hidden record "witness" has the first three
+// fields. A member record has all, and stands for one formatting of the store.
+type WitnessStore struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Location      []byte                 `protobuf:"bytes,2,opt,name=location,proto3" json:"location,omitempty"`                                 // encrypted; it includes the credentials
+	ProbeInterval int64                  `protobuf:"varint,3,opt,name=probe_interval,json=probeInterval,proto3" json:"probe_interval,omitempty"` // nanoseconds
+	SectorSize    uint32                 `protobuf:"varint,4,opt,name=sector_size,json=sectorSize,proto3" json:"sector_size,omitempty"`
+	Slots         uint32                 `protobuf:"varint,5,opt,name=slots,proto3" json:"slots,omitempty"`
+	Owners        []uint64               `protobuf:"varint,6,rep,packed,name=owners,proto3" json:"owners,omitempty"` // the raft ID that writes each slot; the list only grows
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WitnessStore) Reset() {
+	*x = WitnessStore{}
+	mi := &file_pb_clusdb_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WitnessStore) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WitnessStore) ProtoMessage() {}
+
+func (x *WitnessStore) ProtoReflect() protoreflect.Message {
+	mi := &file_pb_clusdb_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WitnessStore.ProtoReflect.Descriptor instead.
+func (*WitnessStore) Descriptor() ([]byte, []int) {
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *WitnessStore) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *WitnessStore) GetLocation() []byte {
+	if x != nil {
+		return x.Location
+	}
+	return nil
+}
+
+func (x *WitnessStore) GetProbeInterval() int64 {
+	if x != nil {
+		return x.ProbeInterval
+	}
+	return 0
+}
+
+func (x *WitnessStore) GetSectorSize() uint32 {
+	if x != nil {
+		return x.SectorSize
+	}
+	return 0
+}
+
+func (x *WitnessStore) GetSlots() uint32 {
+	if x != nil {
+		return x.Slots
+	}
+	return 0
+}
+
+func (x *WitnessStore) GetOwners() []uint64 {
+	if x != nil {
+		return x.Owners
+	}
+	return nil
+}
+
+// WitnessReport is a replica's view of a witness on storage.
+type WitnessReport struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`               // raft ID of the witness
+	Condition     uint32                 `protobuf:"varint,2,opt,name=condition,proto3" json:"condition,omitempty"` // proxy.Condition
+	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	Latency       int64                  `protobuf:"varint,4,opt,name=latency,proto3" json:"latency,omitempty"` // of one operation, nanoseconds
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WitnessReport) Reset() {
+	*x = WitnessReport{}
+	mi := &file_pb_clusdb_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WitnessReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WitnessReport) ProtoMessage() {}
+
+func (x *WitnessReport) ProtoReflect() protoreflect.Message {
+	mi := &file_pb_clusdb_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WitnessReport.ProtoReflect.Descriptor instead.
+func (*WitnessReport) Descriptor() ([]byte, []int) {
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *WitnessReport) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *WitnessReport) GetCondition() uint32 {
+	if x != nil {
+		return x.Condition
+	}
+	return 0
+}
+
+func (x *WitnessReport) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *WitnessReport) GetLatency() int64 {
+	if x != nil {
+		return x.Latency
+	}
+	return 0
+}
+
 // LeaseConstants: times in nanoseconds.
 type LeaseConstants struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1185,7 +1349,7 @@ type LeaseConstants struct {
 
 func (x *LeaseConstants) Reset() {
 	*x = LeaseConstants{}
-	mi := &file_pb_clusdb_proto_msgTypes[12]
+	mi := &file_pb_clusdb_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1197,7 +1361,7 @@ func (x *LeaseConstants) String() string {
 func (*LeaseConstants) ProtoMessage() {}
 
 func (x *LeaseConstants) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[12]
+	mi := &file_pb_clusdb_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1210,7 +1374,7 @@ func (x *LeaseConstants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseConstants.ProtoReflect.Descriptor instead.
 func (*LeaseConstants) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{12}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *LeaseConstants) GetRenew() int64 {
@@ -1279,7 +1443,7 @@ type LeaseCommand struct {
 
 func (x *LeaseCommand) Reset() {
 	*x = LeaseCommand{}
-	mi := &file_pb_clusdb_proto_msgTypes[13]
+	mi := &file_pb_clusdb_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1291,7 +1455,7 @@ func (x *LeaseCommand) String() string {
 func (*LeaseCommand) ProtoMessage() {}
 
 func (x *LeaseCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[13]
+	mi := &file_pb_clusdb_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1304,7 +1468,7 @@ func (x *LeaseCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseCommand.ProtoReflect.Descriptor instead.
 func (*LeaseCommand) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{13}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *LeaseCommand) GetKind() uint32 {
@@ -1382,7 +1546,7 @@ type LeaseState struct {
 
 func (x *LeaseState) Reset() {
 	*x = LeaseState{}
-	mi := &file_pb_clusdb_proto_msgTypes[14]
+	mi := &file_pb_clusdb_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1394,7 +1558,7 @@ func (x *LeaseState) String() string {
 func (*LeaseState) ProtoMessage() {}
 
 func (x *LeaseState) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[14]
+	mi := &file_pb_clusdb_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1407,7 +1571,7 @@ func (x *LeaseState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseState.ProtoReflect.Descriptor instead.
 func (*LeaseState) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{14}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *LeaseState) GetNodes() []*LeaseNode {
@@ -1454,7 +1618,7 @@ type LeaseNode struct {
 
 func (x *LeaseNode) Reset() {
 	*x = LeaseNode{}
-	mi := &file_pb_clusdb_proto_msgTypes[15]
+	mi := &file_pb_clusdb_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1466,7 +1630,7 @@ func (x *LeaseNode) String() string {
 func (*LeaseNode) ProtoMessage() {}
 
 func (x *LeaseNode) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[15]
+	mi := &file_pb_clusdb_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1479,7 +1643,7 @@ func (x *LeaseNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseNode.ProtoReflect.Descriptor instead.
 func (*LeaseNode) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{15}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *LeaseNode) GetNode() uint32 {
@@ -1559,13 +1723,14 @@ type Frame struct {
 	Store         *StoreReport           `protobuf:"bytes,16,opt,name=store,proto3" json:"store,omitempty"`
 	Question      *Exchange              `protobuf:"bytes,17,opt,name=question,proto3" json:"question,omitempty"` // for the receiver's DB.OnAsked function
 	Answer        *Exchange              `protobuf:"bytes,18,opt,name=answer,proto3" json:"answer,omitempty"`
+	Witness       *WitnessReport         `protobuf:"bytes,19,opt,name=witness,proto3" json:"witness,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_pb_clusdb_proto_msgTypes[16]
+	mi := &file_pb_clusdb_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1577,7 +1742,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[16]
+	mi := &file_pb_clusdb_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1590,7 +1755,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{16}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Frame) GetRaft() [][]byte {
@@ -1719,19 +1884,27 @@ func (x *Frame) GetAnswer() *Exchange {
 	return nil
 }
 
+func (x *Frame) GetWitness() *WitnessReport {
+	if x != nil {
+		return x.Witness
+	}
+	return nil
+}
+
 // Exchange is a question from one node to another, or its answer. Neither enters the log.
 type Exchange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"fixed64,1,opt,name=id,proto3" json:"id,omitempty"` // chosen by the asking node
 	Data          []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
-	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"` // in an answer, in place of data
+	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`      // in an answer, in place of data
+	Witness       bool                   `protobuf:"varint,4,opt,name=witness,proto3" json:"witness,omitempty"` // the question is a Member whose store is to be tested; the answer is a WitnessReport
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Exchange) Reset() {
 	*x = Exchange{}
-	mi := &file_pb_clusdb_proto_msgTypes[17]
+	mi := &file_pb_clusdb_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1743,7 +1916,7 @@ func (x *Exchange) String() string {
 func (*Exchange) ProtoMessage() {}
 
 func (x *Exchange) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[17]
+	mi := &file_pb_clusdb_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1756,7 +1929,7 @@ func (x *Exchange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exchange.ProtoReflect.Descriptor instead.
 func (*Exchange) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{17}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Exchange) GetId() uint64 {
@@ -1780,6 +1953,13 @@ func (x *Exchange) GetError() string {
 	return ""
 }
 
+func (x *Exchange) GetWitness() bool {
+	if x != nil {
+		return x.Witness
+	}
+	return false
+}
+
 // StoreReport tells the other replicas about the sender's store.
 type StoreReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1796,7 +1976,7 @@ type StoreReport struct {
 
 func (x *StoreReport) Reset() {
 	*x = StoreReport{}
-	mi := &file_pb_clusdb_proto_msgTypes[18]
+	mi := &file_pb_clusdb_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1808,7 +1988,7 @@ func (x *StoreReport) String() string {
 func (*StoreReport) ProtoMessage() {}
 
 func (x *StoreReport) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[18]
+	mi := &file_pb_clusdb_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1821,7 +2001,7 @@ func (x *StoreReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoreReport.ProtoReflect.Descriptor instead.
 func (*StoreReport) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{18}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *StoreReport) GetIndex() uint64 {
@@ -1883,7 +2063,7 @@ type EntryID struct {
 
 func (x *EntryID) Reset() {
 	*x = EntryID{}
-	mi := &file_pb_clusdb_proto_msgTypes[19]
+	mi := &file_pb_clusdb_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1895,7 +2075,7 @@ func (x *EntryID) String() string {
 func (*EntryID) ProtoMessage() {}
 
 func (x *EntryID) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[19]
+	mi := &file_pb_clusdb_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1908,7 +2088,7 @@ func (x *EntryID) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntryID.ProtoReflect.Descriptor instead.
 func (*EntryID) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{19}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *EntryID) GetIndex() uint64 {
@@ -1937,7 +2117,7 @@ type ReportReply struct {
 
 func (x *ReportReply) Reset() {
 	*x = ReportReply{}
-	mi := &file_pb_clusdb_proto_msgTypes[20]
+	mi := &file_pb_clusdb_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1949,7 +2129,7 @@ func (x *ReportReply) String() string {
 func (*ReportReply) ProtoMessage() {}
 
 func (x *ReportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[20]
+	mi := &file_pb_clusdb_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1962,7 +2142,7 @@ func (x *ReportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportReply.ProtoReflect.Descriptor instead.
 func (*ReportReply) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{20}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ReportReply) GetDown() bool {
@@ -2005,7 +2185,7 @@ type LeaseMessage struct {
 
 func (x *LeaseMessage) Reset() {
 	*x = LeaseMessage{}
-	mi := &file_pb_clusdb_proto_msgTypes[21]
+	mi := &file_pb_clusdb_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2017,7 +2197,7 @@ func (x *LeaseMessage) String() string {
 func (*LeaseMessage) ProtoMessage() {}
 
 func (x *LeaseMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[21]
+	mi := &file_pb_clusdb_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2030,7 +2210,7 @@ func (x *LeaseMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseMessage.ProtoReflect.Descriptor instead.
 func (*LeaseMessage) Descriptor() ([]byte, []int) {
-	return file_pb_clusdb_proto_rawDescGZIP(), []int{21}
+	return file_pb_clusdb_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *LeaseMessage) GetNode() uint32 {
@@ -2121,7 +2301,7 @@ type Session_Done struct {
 
 func (x *Session_Done) Reset() {
 	*x = Session_Done{}
-	mi := &file_pb_clusdb_proto_msgTypes[22]
+	mi := &file_pb_clusdb_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2133,7 +2313,7 @@ func (x *Session_Done) String() string {
 func (*Session_Done) ProtoMessage() {}
 
 func (x *Session_Done) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[22]
+	mi := &file_pb_clusdb_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2183,7 +2363,7 @@ type Event_EventOp struct {
 
 func (x *Event_EventOp) Reset() {
 	*x = Event_EventOp{}
-	mi := &file_pb_clusdb_proto_msgTypes[23]
+	mi := &file_pb_clusdb_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2195,7 +2375,7 @@ func (x *Event_EventOp) String() string {
 func (*Event_EventOp) ProtoMessage() {}
 
 func (x *Event_EventOp) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_clusdb_proto_msgTypes[23]
+	mi := &file_pb_clusdb_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2325,7 +2505,7 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x12\n" +
 	"\x04copy\x18\x02 \x01(\x04R\x04copy\x12\x12\n" +
 	"\x04node\x18\x03 \x01(\rR\x04node\x12\x14\n" +
-	"\x05epoch\x18\x04 \x01(\x04R\x05epoch\"\xc2\x01\n" +
+	"\x05epoch\x18\x04 \x01(\x04R\x05epoch\"\xf4\x01\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04copy\x18\x01 \x01(\x04R\x04copy\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\rR\x04node\x12\x1c\n" +
@@ -2334,7 +2514,21 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\x03key\x18\x05 \x01(\fR\x03key\x12\x18\n" +
 	"\aleaving\x18\x06 \x01(\bR\aleaving\x12\x18\n" +
 	"\awitness\x18\a \x01(\bR\awitness\x12\x12\n" +
-	"\x04name\x18\b \x01(\tR\x04name\"\xb2\x01\n" +
+	"\x04name\x18\b \x01(\tR\x04name\x120\n" +
+	"\x05store\x18\t \x01(\v2\x1a.clusd.clusdb.WitnessStoreR\x05store\"\xb4\x01\n" +
+	"\fWitnessStore\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
+	"\blocation\x18\x02 \x01(\fR\blocation\x12%\n" +
+	"\x0eprobe_interval\x18\x03 \x01(\x03R\rprobeInterval\x12\x1f\n" +
+	"\vsector_size\x18\x04 \x01(\rR\n" +
+	"sectorSize\x12\x14\n" +
+	"\x05slots\x18\x05 \x01(\rR\x05slots\x12\x16\n" +
+	"\x06owners\x18\x06 \x03(\x04R\x06owners\"m\n" +
+	"\rWitnessReport\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1c\n" +
+	"\tcondition\x18\x02 \x01(\rR\tcondition\x12\x14\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\x12\x18\n" +
+	"\alatency\x18\x04 \x01(\x03R\alatency\"\xb2\x01\n" +
 	"\x0eLeaseConstants\x12\x14\n" +
 	"\x05renew\x18\x01 \x01(\x03R\x05renew\x12\x16\n" +
 	"\x06length\x18\x02 \x01(\x03R\x06length\x12\x1a\n" +
@@ -2368,7 +2562,7 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\vincarnation\x18\x05 \x01(\x04R\vincarnation\x12\x12\n" +
 	"\x04boot\x18\x06 \x01(\x04R\x04boot\x12\x14\n" +
 	"\x05since\x18\a \x01(\x04R\x05since\x12\x18\n" +
-	"\aserving\x18\b \x01(\x04R\aserving\"\xf8\x05\n" +
+	"\aserving\x18\b \x01(\x04R\aserving\"\xaf\x06\n" +
 	"\x05Frame\x12\x12\n" +
 	"\x04raft\x18\x01 \x03(\fR\x04raft\x12\x18\n" +
 	"\aforward\x18\x02 \x03(\fR\aforward\x124\n" +
@@ -2389,11 +2583,13 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\tcommitted\x18\x0f \x01(\v2\x15.clusd.clusdb.EntryIDR\tcommitted\x12/\n" +
 	"\x05store\x18\x10 \x01(\v2\x19.clusd.clusdb.StoreReportR\x05store\x122\n" +
 	"\bquestion\x18\x11 \x01(\v2\x16.clusd.clusdb.ExchangeR\bquestion\x12.\n" +
-	"\x06answer\x18\x12 \x01(\v2\x16.clusd.clusdb.ExchangeR\x06answer\"D\n" +
+	"\x06answer\x18\x12 \x01(\v2\x16.clusd.clusdb.ExchangeR\x06answer\x125\n" +
+	"\awitness\x18\x13 \x01(\v2\x1b.clusd.clusdb.WitnessReportR\awitness\"^\n" +
 	"\bExchange\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x14\n" +
-	"\x05error\x18\x03 \x01(\tR\x05error\"\xc7\x01\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\x12\x18\n" +
+	"\awitness\x18\x04 \x01(\bR\awitness\"\xc7\x01\n" +
 	"\vStoreReport\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\x06R\x06digest\x12\x1c\n" +
@@ -2477,37 +2673,42 @@ func file_pb_clusdb_proto_rawDescGZIP() []byte {
 	return file_pb_clusdb_proto_rawDescData
 }
 
-var file_pb_clusdb_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_pb_clusdb_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
-var file_pb_clusdb_proto_goTypes = []any{
-	(GuardKind)(0),         // 0: clusd.clusdb.GuardKind
-	(OpKind)(0),            // 1: clusd.clusdb.OpKind
-	(Code)(0),              // 2: clusd.clusdb.Code
-	(*Command)(nil),        // 3: clusd.clusdb.Command
-	(*Who)(nil),            // 4: clusd.clusdb.Who
-	(*Guard)(nil),          // 5: clusd.clusdb.Guard
-	(*Op)(nil),             // 6: clusd.clusdb.Op
-	(*Result)(nil),         // 7: clusd.clusdb.Result
-	(*Session)(nil),        // 8: clusd.clusdb.Session
-	(*Mark)(nil),           // 9: clusd.clusdb.Mark
-	(*Counters)(nil),       // 10: clusd.clusdb.Counters
-	(*Event)(nil),          // 11: clusd.clusdb.Event
-	(*SnapshotHeader)(nil), // 12: clusd.clusdb.SnapshotHeader
-	(*LogID)(nil),          // 13: clusd.clusdb.LogID
-	(*Member)(nil),         // 14: clusd.clusdb.Member
-	(*LeaseConstants)(nil), // 15: clusd.clusdb.LeaseConstants
-	(*LeaseCommand)(nil),   // 16: clusd.clusdb.LeaseCommand
-	(*LeaseState)(nil),     // 17: clusd.clusdb.LeaseState
-	(*LeaseNode)(nil),      // 18: clusd.clusdb.LeaseNode
-	(*Frame)(nil),          // 19: clusd.clusdb.Frame
-	(*Exchange)(nil),       // 20: clusd.clusdb.Exchange
-	(*StoreReport)(nil),    // 21: clusd.clusdb.StoreReport
-	(*EntryID)(nil),        // 22: clusd.clusdb.EntryID
-	(*ReportReply)(nil),    // 23: clusd.clusdb.ReportReply
-	(*LeaseMessage)(nil),   // 24: clusd.clusdb.LeaseMessage
-	(*Session_Done)(nil),   // 25: clusd.clusdb.Session.Done
-	(*Event_EventOp)(nil),  // 26: clusd.clusdb.Event.EventOp
-}
+var (
+	file_pb_clusdb_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+	file_pb_clusdb_proto_msgTypes  = make([]protoimpl.MessageInfo, 26)
+	file_pb_clusdb_proto_goTypes   = []any{
+		GuardKind(0),           // 0: clusd.clusdb.GuardKind
+		OpKind(0),              // 1: clusd.clusdb.OpKind
+		Code(0),                // 2: clusd.clusdb.Code
+		(*Command)(nil),        // 3: clusd.clusdb.Command
+		(*Who)(nil),            // 4: clusd.clusdb.Who
+		(*Guard)(nil),          // 5: clusd.clusdb.Guard
+		(*Op)(nil),             // 6: clusd.clusdb.Op
+		(*Result)(nil),         // 7: clusd.clusdb.Result
+		(*Session)(nil),        // 8: clusd.clusdb.Session
+		(*Mark)(nil),           // 9: clusd.clusdb.Mark
+		(*Counters)(nil),       // 10: clusd.clusdb.Counters
+		(*Event)(nil),          // 11: clusd.clusdb.Event
+		(*SnapshotHeader)(nil), // 12: clusd.clusdb.SnapshotHeader
+		(*LogID)(nil),          // 13: clusd.clusdb.LogID
+		(*Member)(nil),         // 14: clusd.clusdb.Member
+		(*WitnessStore)(nil),   // 15: clusd.clusdb.WitnessStore
+		(*WitnessReport)(nil),  // 16: clusd.clusdb.WitnessReport
+		(*LeaseConstants)(nil), // 17: clusd.clusdb.LeaseConstants
+		(*LeaseCommand)(nil),   // 18: clusd.clusdb.LeaseCommand
+		(*LeaseState)(nil),     // 19: clusd.clusdb.LeaseState
+		(*LeaseNode)(nil),      // 20: clusd.clusdb.LeaseNode
+		(*Frame)(nil),          // 21: clusd.clusdb.Frame
+		(*Exchange)(nil),       // 22: clusd.clusdb.Exchange
+		(*StoreReport)(nil),    // 23: clusd.clusdb.StoreReport
+		(*EntryID)(nil),        // 24: clusd.clusdb.EntryID
+		(*ReportReply)(nil),    // 25: clusd.clusdb.ReportReply
+		(*LeaseMessage)(nil),   // 26: clusd.clusdb.LeaseMessage
+		(*Session_Done)(nil),   // 27: clusd.clusdb.Session.Done
+		(*Event_EventOp)(nil),  // 28: clusd.clusdb.Event.EventOp
+	}
+)
+
 var file_pb_clusdb_proto_depIdxs = []int32{
 	4,  // 0: clusd.clusdb.Command.who:type_name -> clusd.clusdb.Who
 	5,  // 1: clusd.clusdb.Command.guards:type_name -> clusd.clusdb.Guard
@@ -2515,30 +2716,32 @@ var file_pb_clusdb_proto_depIdxs = []int32{
 	0,  // 3: clusd.clusdb.Guard.kind:type_name -> clusd.clusdb.GuardKind
 	1,  // 4: clusd.clusdb.Op.kind:type_name -> clusd.clusdb.OpKind
 	2,  // 5: clusd.clusdb.Result.code:type_name -> clusd.clusdb.Code
-	25, // 6: clusd.clusdb.Session.done:type_name -> clusd.clusdb.Session.Done
+	27, // 6: clusd.clusdb.Session.done:type_name -> clusd.clusdb.Session.Done
 	4,  // 7: clusd.clusdb.Event.who:type_name -> clusd.clusdb.Who
-	26, // 8: clusd.clusdb.Event.ops:type_name -> clusd.clusdb.Event.EventOp
-	15, // 9: clusd.clusdb.LeaseCommand.constants:type_name -> clusd.clusdb.LeaseConstants
-	18, // 10: clusd.clusdb.LeaseState.nodes:type_name -> clusd.clusdb.LeaseNode
-	15, // 11: clusd.clusdb.LeaseState.constants:type_name -> clusd.clusdb.LeaseConstants
-	24, // 12: clusd.clusdb.Frame.renewal:type_name -> clusd.clusdb.LeaseMessage
-	24, // 13: clusd.clusdb.Frame.grant:type_name -> clusd.clusdb.LeaseMessage
-	24, // 14: clusd.clusdb.Frame.refusal:type_name -> clusd.clusdb.LeaseMessage
-	24, // 15: clusd.clusdb.Frame.ack:type_name -> clusd.clusdb.LeaseMessage
-	24, // 16: clusd.clusdb.Frame.join:type_name -> clusd.clusdb.LeaseMessage
-	24, // 17: clusd.clusdb.Frame.stopped:type_name -> clusd.clusdb.LeaseMessage
-	24, // 18: clusd.clusdb.Frame.left:type_name -> clusd.clusdb.LeaseMessage
-	24, // 19: clusd.clusdb.Frame.server_dead:type_name -> clusd.clusdb.LeaseMessage
-	22, // 20: clusd.clusdb.Frame.committed:type_name -> clusd.clusdb.EntryID
-	21, // 21: clusd.clusdb.Frame.store:type_name -> clusd.clusdb.StoreReport
-	20, // 22: clusd.clusdb.Frame.question:type_name -> clusd.clusdb.Exchange
-	20, // 23: clusd.clusdb.Frame.answer:type_name -> clusd.clusdb.Exchange
-	7,  // 24: clusd.clusdb.Session.Done.result:type_name -> clusd.clusdb.Result
-	25, // [25:25] is the sub-list for method output_type
-	25, // [25:25] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	28, // 8: clusd.clusdb.Event.ops:type_name -> clusd.clusdb.Event.EventOp
+	15, // 9: clusd.clusdb.Member.store:type_name -> clusd.clusdb.WitnessStore
+	17, // 10: clusd.clusdb.LeaseCommand.constants:type_name -> clusd.clusdb.LeaseConstants
+	20, // 11: clusd.clusdb.LeaseState.nodes:type_name -> clusd.clusdb.LeaseNode
+	17, // 12: clusd.clusdb.LeaseState.constants:type_name -> clusd.clusdb.LeaseConstants
+	26, // 13: clusd.clusdb.Frame.renewal:type_name -> clusd.clusdb.LeaseMessage
+	26, // 14: clusd.clusdb.Frame.grant:type_name -> clusd.clusdb.LeaseMessage
+	26, // 15: clusd.clusdb.Frame.refusal:type_name -> clusd.clusdb.LeaseMessage
+	26, // 16: clusd.clusdb.Frame.ack:type_name -> clusd.clusdb.LeaseMessage
+	26, // 17: clusd.clusdb.Frame.join:type_name -> clusd.clusdb.LeaseMessage
+	26, // 18: clusd.clusdb.Frame.stopped:type_name -> clusd.clusdb.LeaseMessage
+	26, // 19: clusd.clusdb.Frame.left:type_name -> clusd.clusdb.LeaseMessage
+	26, // 20: clusd.clusdb.Frame.server_dead:type_name -> clusd.clusdb.LeaseMessage
+	24, // 21: clusd.clusdb.Frame.committed:type_name -> clusd.clusdb.EntryID
+	23, // 22: clusd.clusdb.Frame.store:type_name -> clusd.clusdb.StoreReport
+	22, // 23: clusd.clusdb.Frame.question:type_name -> clusd.clusdb.Exchange
+	22, // 24: clusd.clusdb.Frame.answer:type_name -> clusd.clusdb.Exchange
+	16, // 25: clusd.clusdb.Frame.witness:type_name -> clusd.clusdb.WitnessReport
+	7,  // 26: clusd.clusdb.Session.Done.result:type_name -> clusd.clusdb.Result
+	27, // [27:27] is the sub-list for method output_type
+	27, // [27:27] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_pb_clusdb_proto_init() }
@@ -2552,7 +2755,7 @@ func file_pb_clusdb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_pb_clusdb_proto_rawDesc), len(file_pb_clusdb_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   24,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -26,6 +26,7 @@ type Vote struct {
 	Ready   bool // has caught up, so it can get a vote
 	Leaving bool // evicted, or about to be replaced
 	Leads   bool
+	Store   bool // a witness on storage
 }
 
 // Quorum describes the votes of a cluster. It is a plain value.
@@ -105,6 +106,9 @@ func (q Quorum) WantedVoters() []uint64 {
 		default:
 			nodes = append(nodes, v)
 		}
+	}
+	if len(nodes) == 1 { // a single node would only come to depend on the store
+		witness = slices.DeleteFunc(witness, func(v Vote) bool { return v.Store })
 	}
 	switch {
 	case len(nodes) == 0:

@@ -61,6 +61,9 @@ const CommandVersion = AffinityVersion
 // them. The other features of the same release share the number. See AllKnow.
 const AffinityVersion = 8
 
+// WitnessVersion is the first version whose nodes can use a witness on storage.
+const WitnessVersion = AffinityVersion
+
 // MaintenanceVersion is the first version whose nodes obey maintenance mode, keep the output of
 // resources and read local accounts from the database. See AllKnow.
 const MaintenanceVersion = 7

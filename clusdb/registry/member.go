@@ -32,6 +32,9 @@ type Members struct {
 	next    uint64       // the next raft ID
 	Version uint32       // newest command version that all members know
 
+	Stores  []*pb.Member     // witnesses on storage; they are raft members, but no replicas
+	Witness *pb.WitnessStore // the store that the cluster is to use; nil: none
+
 	Replaced chan struct{} // closed when a newer Members is published
 }
 
@@ -43,6 +46,10 @@ func (t tree) members() (*Members, error) {
 		if err := proto.Unmarshal(data, p); err != nil {
 			return fmt.Errorf("%w: member: %w", dberr.ErrDamaged, err)
 		}
+		if p.Store != nil {
+			m.Stores = append(m.Stores, p)
+			return nil
+		}
 		m.List = append(m.List, p)
 		m.Version = min(m.Version, p.Version)
 		return nil
@@ -50,7 +57,14 @@ func (t tree) members() (*Members, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, b, err := t.hidden([]byte(HiddenNextCopy))
+	_, b, err := t.hidden([]byte(hiddenWitness))
+	if err == nil {
+		m.Witness, err = decodeWitness(b)
+	}
+	if err != nil {
+		return nil, err
+	}
+	_, b, err = t.hidden([]byte(HiddenNextCopy))
 	if err == nil && len(b) == 8 {
 		m.next = binary.BigEndian.Uint64(b)
 	}
@@ -73,7 +87,7 @@ func ReadMembers(rev *store.Revision) (*Members, error) {
 	return t.members()
 }
 
-// Find returns a replica's record, or nil.
+// Find returns the record of a replica or a store, or nil.
 func (m *Members) Find(copyID uint64) *pb.Member {
 	i, ok := slices.BinarySearchFunc(m.List, copyID, func(p *pb.Member, id uint64) int {
 		switch {
@@ -84,10 +98,15 @@ func (m *Members) Find(copyID uint64) *pb.Member {
 		}
 		return 0
 	})
-	if !ok {
-		return nil
+	if ok {
+		return m.List[i]
 	}
-	return m.List[i]
+	for _, p := range m.Stores {
+		if p.Copy == copyID {
+			return p
+		}
+	}
+	return nil
 }
 
 // Node returns the node that a replica belongs to, or 0.

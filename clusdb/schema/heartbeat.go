@@ -111,7 +111,14 @@ func NewConstants(tx *registry.Tx) (*pb.Op, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := timing.Values(h).Constants(cross)
+	budget, err := WitnessBudget(tx)
+	if err != nil {
+		return nil, err
+	}
+	c, err := timing.Values(h).WitnessConstants(cross, budget)
+	if err != nil { // thresholds that were lowered below the budget apply without it
+		c, err = timing.Values(h).Constants(cross)
+	}
 	if err != nil || c == s.Constants {
 		return nil, err
 	}

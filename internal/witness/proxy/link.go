@@ -1,0 +1,274 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"clusd/internal/witness"
+)
+
+const (
+	openTimeout   = 10 * time.Second
+	retryInterval = time.Second     // between probes while the store does not work
+	writeInterval = time.Hour       // between probes that write
+	reopenAfter   = 5               // consecutive failures
+	staleFor      = 5 * time.Second // how long a refusal by the tag is reported; elections repeat sooner
+)
+
+// Counters count the operations on stores.
+type Counters struct{ Reads, Writes, Failures atomic.Uint64 }
+
+// Target names one slot of a witness.
+type Target struct {
+	Open   func(context.Context) (witness.Store, error)
+	Header witness.Header
+	Key    []byte
+	Slot   int
+}
+
+// LinkOptions configure a Link. All fields are required.
+type LinkOptions struct {
+	Target
+	Interval time.Duration        // between probes
+	Lease    func() time.Duration // returns the current length of a lease
+	Changed  func()               // called when the condition changes; must not block
+	Counters *Counters
+}
+
+// Question is a request with the context of its raft message.
+type Question struct {
+	witness.Request
+	Context string
+}
+
+type job struct {
+	Question
+	answer func(witness.Answer, error)
+}
+
+// Link is one replica's connection to a witness. It performs one request at a time, and probes the
+// store in between. Its methods are safe for concurrent use, and only Run blocks.
+type Link struct {
+	o      LinkOptions
+	medium timedMedium
+	client *witness.Client
+	wake   chan struct{}
+
+	mu        sync.Mutex // protects the following
+	waiting   []job      // at most one of each kind, oldest first
+	running   Question
+	judge     judge
+	silent    bool // the last request got no answer
+	staleAt   time.Time
+	staleSlot int
+}
+
+// NewLink returns a link, which does nothing until Run is called.
+func NewLink(o LinkOptions) (*Link, error) {
+	l := &Link{o: o, wake: make(chan struct{}, 1), medium: timedMedium{counters: o.Counters}}
+	var err error
+	l.client, err = witness.NewClient(&l.medium, o.Header, o.Key, o.Slot)
+	return l, err
+}
+
+// Submit queues a question. Its operation begins after this call. answer runs on the link's
+// goroutine. It is never called if the same question is running, or a newer one of its kind
+// replaces this one.
+func (l *Link) Submit(q Question, answer func(witness.Answer, error)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if q == l.running {
+		return
+	}
+	if i := slices.IndexFunc(l.waiting, func(j job) bool { return j.Kind == q.Kind }); i >= 0 {
+		l.waiting[i] = job{q, answer}
+		return
+	}
+	l.waiting = append(l.waiting, job{q, answer})
+	select {
+	case l.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Health returns the store's health.
+func (l *Link) Health() Health {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.judge.Health
+}
+
+// Answers reports whether the store has answered the last request, however slowly.
+func (l *Link) Answers() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !l.silent
+}
+
+// Stale reports whether the witness refuses this replica its vote because the replica lacks an
+// entry. slot belongs to the replica that has it.
+func (l *Link) Stale() (slot int, stale bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.staleSlot, !l.staleAt.IsZero() && time.Since(l.staleAt) < staleFor
+}
+
+// Run serves the link until ctx ends.
+func (l *Link) Run(ctx context.Context) {
+	defer l.medium.close()
+	probe := time.NewTimer(l.probe(ctx, witness.Probe))
+	defer probe.Stop()
+	written := time.Now()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-l.wake:
+			for j, ok := l.take(); ok && ctx.Err() == nil; j, ok = l.take() {
+				j.answer(l.ask(ctx, j.Request))
+			}
+		case <-probe.C:
+			kind := witness.Look
+			if !l.client.Prepared() || time.Since(written) >= writeInterval {
+				kind, written = witness.Probe, time.Now()
+			}
+			probe.Reset(l.probe(ctx, kind))
+		}
+	}
+}
+
+func (l *Link) take() (j job, ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if ok = len(l.waiting) > 0; ok {
+		j = l.waiting[0]
+		l.waiting = slices.Delete(l.waiting, 0, 1)
+	}
+	l.running = j.Question
+	return j, ok
+}
+
+// probe opens the store if necessary, tests it, and returns the time until the next probe. Only
+// probes open the store, which limits the rate of that.
+func (l *Link) probe(ctx context.Context, kind witness.Kind) time.Duration {
+	if l.Health().Condition == RolledBack {
+		return writeInterval
+	}
+	if l.medium.failures >= reopenAfter {
+		l.medium.close()
+	}
+	err := l.medium.open(ctx, l.o.Open)
+	if err == nil {
+		_, err = l.ask(ctx, witness.Request{Kind: kind})
+	} else {
+		l.record(witness.Request{}, witness.Answer{}, err)
+	}
+	if err != nil || l.Health().Condition != Working || l.medium.slowest > l.o.Lease()/4 {
+		return min(l.o.Interval, retryInterval)
+	}
+	return l.o.Interval
+}
+
+var errNotOpen = errors.New("the store is not open")
+
+func (l *Link) ask(ctx context.Context, r witness.Request) (witness.Answer, error) {
+	switch {
+	case l.Health().Condition == RolledBack:
+		return witness.Answer{}, witness.ErrWentBack
+	case l.medium.Store == nil:
+		return witness.Answer{}, errNotOpen
+	}
+	l.medium.timeout, l.medium.slowest = max(l.o.Lease(), time.Second), 0
+	a, err := l.client.Ask(ctx, r)
+	l.record(r, a, err)
+	return a, err
+}
+
+// record updates the health with the result of a request.
+func (l *Link) record(r witness.Request, a witness.Answer, err error) {
+	limit := l.o.Lease() / 4 // a slower round is abandoned
+	l.mu.Lock()
+	before := l.judge.Condition
+	if l.silent = err != nil; err == nil {
+		l.judge.Latency = l.medium.slowest
+	}
+	switch {
+	case err != nil:
+		l.o.Counters.Failures.Add(1)
+		l.judge.failed(err)
+	case l.medium.slowest > limit:
+		l.judge.failed(fmt.Errorf("the store is too slow: an operation took %v, and the leases allow %v", l.medium.slowest.Round(time.Millisecond), limit))
+	case l.client.Prepared(): // otherwise the store may be full
+		l.judge.succeeded()
+	}
+	if err == nil && (r.Kind == witness.PreVote || r.Kind == witness.Vote) {
+		if l.staleAt = (time.Time{}); a.Tag.Compare(r.Last) > 0 {
+			l.staleAt, l.staleSlot = time.Now(), a.TagSlot
+		}
+	}
+	changed := l.judge.Condition != before
+	l.mu.Unlock()
+	if changed {
+		l.o.Changed()
+	}
+}
+
+// timedMedium limits, measures and counts the operations on a store. It outlives the store, so
+// that a client remembers what it has read when the store is opened again.
+type timedMedium struct {
+	witness.Store // nil while it is closed
+	counters      *Counters
+	timeout       time.Duration
+	slowest       time.Duration
+	failures      int // consecutive
+}
+
+func (m *timedMedium) open(ctx context.Context, open func(context.Context) (witness.Store, error)) error {
+	if m.Store != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, openTimeout)
+	defer cancel()
+	s, err := open(ctx)
+	if err != nil {
+		return fmt.Errorf("open the store: %s", Describe(err)) // not wrapped: a missing directory is no damage
+	}
+	m.Store, m.failures = s, 0
+	return nil
+}
+
+func (m *timedMedium) close() {
+	if m.Store != nil {
+		_ = m.Close() // every write that counts has returned
+		m.Store = nil
+	}
+}
+
+func (m *timedMedium) Read(ctx context.Context, size int) ([]byte, error) {
+	m.counters.Reads.Add(1)
+	return m.timed(ctx, func(ctx context.Context) ([]byte, error) { return m.Store.Read(ctx, size) })
+}
+
+func (m *timedMedium) Exchange(ctx context.Context, offset int, sector []byte, size int) ([]byte, error) {
+	m.counters.Writes.Add(1)
+	return m.timed(ctx, func(ctx context.Context) ([]byte, error) { return m.Store.Exchange(ctx, offset, sector, size) })
+}
+
+func (m *timedMedium) timed(ctx context.Context, op func(context.Context) ([]byte, error)) ([]byte, error) {
+	limited, cancel := context.WithTimeout(ctx, m.timeout)
+	defer cancel()
+	began := time.Now()
+	image, err := op(limited)
+	m.slowest = max(m.slowest, time.Since(began))
+	if m.failures++; err == nil {
+		m.failures = 0
+	} else if limited.Err() != nil && ctx.Err() == nil {
+		err = fmt.Errorf("the store did not answer within %v", m.timeout)
+	}
+	return image, err
+}

@@ -1,0 +1,148 @@
+// Package witnesstest provides a witness store in memory, with faults, for tests.
+package witnesstest
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io/fs"
+	"slices"
+	"sync"
+	"time"
+
+	"clusd/internal/witness"
+)
+
+// SectorSize is the sector size of a Memory.
+const SectorSize = witness.MinSectorSize
+
+// Fault is how a store treats one user. The zero value is no fault.
+type Fault struct {
+	Delay time.Duration // of each operation: half before it takes effect, and half after
+	Hang  bool          // operations wait until their context ends
+	Cut   bool          // operations fail at once
+	Full  bool          // writes fail
+}
+
+// Memory is a store that several users share. The zero value is an empty store.
+type Memory struct {
+	mu      sync.Mutex // protects the following
+	image   []byte
+	all     Fault
+	faults  map[uint64]Fault
+	written map[uint64][]int
+}
+
+// Open returns a user's access to the store.
+func (m *Memory) Open(user uint64) witness.Store { return handle{m, user} }
+
+// Fail sets the fault of some users. Without users it sets that of all.
+func (m *Memory) Fail(f Fault, users ...uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(users) == 0 || m.faults == nil {
+		m.faults = map[uint64]Fault{}
+	}
+	if len(users) == 0 {
+		m.all = f
+	}
+	for _, u := range users {
+		m.faults[u] = f
+	}
+}
+
+// Image returns a copy of the content.
+func (m *Memory) Image() []byte {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return bytes.Clone(m.image)
+}
+
+// SetImage replaces the content. nil deletes it.
+func (m *Memory) SetImage(image []byte) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.image = bytes.Clone(image)
+}
+
+// Written returns the offsets of all sectors that a user has written, in order.
+func (m *Memory) Written(user uint64) []int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Clone(m.written[user])
+}
+
+type handle struct {
+	m    *Memory
+	user uint64
+}
+
+func (handle) SectorSize() uint32 { return SectorSize }
+func (handle) Close() error       { return nil }
+
+// do runs op under the store's lock, subject to the user's fault.
+func (h handle) do(ctx context.Context, writes bool, op func() error) error {
+	h.m.mu.Lock()
+	f, ok := h.m.faults[h.user]
+	if !ok {
+		f = h.m.all
+	}
+	h.m.mu.Unlock()
+	switch {
+	case f.Hang:
+		<-ctx.Done()
+		return ctx.Err()
+	case f.Cut:
+		return errors.New("no route to the store")
+	case f.Full && writes:
+		return errors.New("the store is full")
+	}
+	if err := sleep(ctx, f.Delay/2); err != nil {
+		return err
+	}
+	h.m.mu.Lock()
+	err := op()
+	h.m.mu.Unlock()
+	return errors.Join(err, sleep(ctx, f.Delay/2))
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (h handle) Read(ctx context.Context, size int) (image []byte, err error) {
+	err = h.do(ctx, false, func() error {
+		if h.m.image == nil {
+			return fs.ErrNotExist
+		}
+		image = bytes.Clone(h.m.image[:min(size, len(h.m.image))])
+		return nil
+	})
+	return image, err
+}
+
+func (h handle) Exchange(ctx context.Context, offset int, sector []byte, size int) (image []byte, err error) {
+	err = h.do(ctx, true, func() error {
+		m := h.m
+		if offset+len(sector) > len(m.image) {
+			return fs.ErrNotExist
+		}
+		copy(m.image[offset:], sector)
+		if m.written == nil {
+			m.written = map[uint64][]int{}
+		}
+		m.written[h.user] = append(m.written[h.user], offset)
+		image = bytes.Clone(m.image[:min(size, len(m.image))])
+		return nil
+	})
+	return image, err
+}
+
+func (h handle) Format(ctx context.Context, image []byte) error {
+	return h.do(ctx, true, func() error { h.m.image = bytes.Clone(image); return nil })
+}
