@@ -44,6 +44,8 @@ type Resource struct {
 	Networks  []Network  // cluster networks, with this node's interface on each
 	Cluster   string     // name of the cluster
 	Node      string     // name of this node
+
+	Clone *Clone // set for an instance of a clone and for its role
 }
 
 // Provider describes a resource that another one depends on. A Network Name is followed by its own
