@@ -31,6 +31,7 @@ func manifestFields() []field[Manifest] {
 				m.Sets = append(m.Sets, decodeFields(d, n, "a group set", setFields(), s))
 			}
 		}},
+		{"clones", "list of clones", decodeClones},
 		{"affinityRules", "list of affinity rules", decodeRules},
 		{"faultDomains", "list of fault domains", decodeDomains},
 	}
@@ -88,7 +89,7 @@ func setFields() []field[setSpec] {
 // Reference returns a table of all keys, for the help of apply.
 func Reference() string {
 	return reference("the file", manifestFields()) + reference("a group", groupFields()) +
-		reference("a resource", resourceFields()) + reference("a group set", setFields()) +
+		reference("a resource", resourceFields()) + reference("a group set", setFields()) + reference("a clone", cloneFields()) +
 		reference("an affinity rule", ruleFields()) + reference("a fault domain", domainFields())
 }
 

@@ -33,6 +33,7 @@ const (
 type Manifest struct {
 	Groups []*groupSpec `json:"groups"`
 	Sets   []*setSpec   `json:"groupSets,omitempty"`
+	Clones []*cloneSpec `json:"clones,omitempty"`
 
 	Rules   []*ruleSpec   `json:"affinityRules,omitempty"`
 	Domains []*domainSpec `json:"faultDomains,omitempty"`
@@ -185,6 +186,10 @@ func (m *Manifest) check(p *problems) {
 	}
 	for _, d := range m.Domains {
 		declare(&d.object)
+	}
+	for _, c := range m.Clones {
+		declare(&c.object)
+		c.check(p)
 	}
 	setOf := map[string]string{}
 	for _, s := range m.Sets {

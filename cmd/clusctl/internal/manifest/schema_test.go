@@ -40,6 +40,7 @@ func TestKeysAgree(t *testing.T) {
 	checkKeys(t, "a group", groupFields(), schema.Definitions["group"])
 	checkKeys(t, "a resource", resourceFields(), schema.Definitions["resource"])
 	checkKeys(t, "a group set", setFields(), schema.Definitions["groupSet"])
+	checkKeys(t, "a clone", cloneFields(), schema.Definitions["clone"])
 	checkKeys(t, "an affinity rule", ruleFields(), schema.Definitions["affinityRule"])
 	checkKeys(t, "a fault domain", domainFields(), schema.Definitions["faultDomain"])
 }
@@ -79,12 +80,14 @@ func TestSchema(t *testing.T) {
 	example, _, _ = strings.Cut(example, "```")
 	for valid, files := range map[bool][]string{
 		true: {
+			"clones: [{name: pg, type: 'ocf:heartbeat:pgsql', promotable: true, promotedMax: 2, notify: false, nodes: [N], properties: {a: b}, state: online}]",
 			"affinityRules: [{name: R, type: samenode, soft: true, groups: [A]}]", `faultDomains: [{name: S, type: Site, parent: "", location: 7}]`,
 			example, canonical(t, example), readDoc(t, "shop.yaml"), "groups: []", "groups: [{name: 7, type: 111, state: Online, resources: }]",
 			`groups: [{name: A, type: "111", preferredOwners: N, dependsOn: [B], dependsOnSet: ""}]`, "groupSets: [{name: S, properties: {IsGlobal: true}, dependsOn: []}]",
 			inResource("dependsOn: [a, [b, c]], properties: {a: 1, b: [c], d: }"), inResource(`dependsOn: "[a]", possibleOwners: [N], state: offline`),
 		},
 		false: {
+			"clones: [{name: pg}]", "clones: [{name: 'p g', type: T}]", "clones: [{name: pg, type: T, promotable: maybe}]", "clones: [{name: pg, type: T, promotedMax: 0}]",
 			"affinityRules: [{name: R, type: near}]", "affinityRules: [{name: R, soft: maybe}]", "faultDomains: [{name: S, type: Room}]",
 			"group: []", "groups: {name: A}", "groups: [A]", "groups: [{}]", "groups: [{name: [A]}]", "groups: [{name: A, state: up}]", "groups: [{name: A, type: vm}]",
 			"groups: [{name: A, type: -1}]", "groups: [{name: A, dependsOnSet: [S]}]", "groups: [{name: A, resources: [{name: a}]}]", "groupSets: [{name: S, state: online}]",

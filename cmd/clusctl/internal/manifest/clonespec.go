@@ -1,0 +1,63 @@
+package manifest
+
+import (
+	"strconv"
+
+	"clusd/internal/clones"
+	"clusd/internal/yamltext"
+)
+
+const cloneNoun = "clone"
+
+type cloneSpec struct {
+	object
+	Type        string           `json:"type"`
+	Promotable  bool             `json:"promotable,omitempty"`
+	PromotedMax uint32           `json:"promotedMax,omitempty,string"` // 0 is the default of 1
+	Notify      *bool            `json:"notify,omitempty"`
+	Nodes       []string         `json:"nodes,omitempty"`
+	Properties  map[string]value `json:"properties,omitempty"`
+	State       string           `json:"state,omitempty"`
+}
+
+func cloneFields() []field[cloneSpec] {
+	return []field[cloneSpec]{
+		{"name", "required", func(d *decoder, f yamltext.Field, c *cloneSpec) { c.Name = d.text(f) }},
+		{"type", "required; the resource type of its instances", func(d *decoder, f yamltext.Field, c *cloneSpec) { c.Type = d.text(f) }},
+		{"promotable", "true if an instance is promoted to primary; fixed once created", func(d *decoder, f yamltext.Field, c *cloneSpec) {
+			c.Promotable = d.choice(f, "true", "false") == "true"
+		}},
+		{"promotedMax", "number of primaries, by default 1; fixed once created", func(d *decoder, f yamltext.Field, c *cloneSpec) {
+			n, err := strconv.ParseUint(d.text(f), 10, 32)
+			if c.PromotedMax = uint32(n); err != nil || n < 1 || n > clones.MaxPromoted {
+				d.errorf(f.Line, "promotedMax %q: allowed: 1 to %d", f.Value.Text, clones.MaxPromoted)
+			}
+		}},
+		{"notify", "true tells the instances of each other; the default if promotable", func(d *decoder, f yamltext.Field, c *cloneSpec) {
+			c.Notify = new(d.choice(f, "true", "false") == "true")
+		}},
+		{"nodes", "list of the nodes that run an instance; [] is all", func(d *decoder, f yamltext.Field, c *cloneSpec) { c.Nodes = d.texts(f) }},
+		{"properties", propertiesSummary, func(d *decoder, f yamltext.Field, c *cloneSpec) { c.Properties = d.properties(f) }},
+		{"state", "online or offline", func(d *decoder, f yamltext.Field, c *cloneSpec) { c.State = d.state(f) }},
+	}
+}
+
+func decodeClones(d *decoder, f yamltext.Field, m *Manifest) {
+	d.declares = true
+	for _, n := range d.list(f) {
+		c := &cloneSpec{object: object{noun: cloneNoun, file: d.file, line: n.Line}}
+		m.Clones = append(m.Clones, decodeFields(d, n, "a clone", cloneFields(), c))
+	}
+}
+
+func (c *cloneSpec) check(p *problems) {
+	if err := clones.CheckName(c.Name); err != nil && c.Name != "" {
+		p.of(&c.object, "%v", err)
+	}
+	if c.Type == "" {
+		p.of(&c.object, "it has no type")
+	}
+	if c.PromotedMax != 0 && !c.Promotable {
+		p.of(&c.object, "promotedMax needs promotable: true")
+	}
+}
