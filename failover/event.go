@@ -107,6 +107,7 @@ type Request struct {
 	Target uint32      `json:"target,omitempty"` // RequestPauseNode: drain target, NodeNone: none
 	Value  uint32      `json:"value,omitempty"`  // RequestResumeNode: failback type; RequestSetLocked and maintenance: the mode
 	Forget bool        `json:"forget,omitempty"` // RequestHoldGroup: abandon the deletion instead
+	Cause  string      `json:"cause,omitempty"`  // RequestFailResource: why, if clusd itself asks
 }
 
 // RequestKind is a kind of request.

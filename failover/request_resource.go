@@ -1,6 +1,9 @@
 package failover
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // ofResource wraps a handler with the checks common to all resource requests.
 func (s *State) ofResource(f func(id string, r *Request) answer) func(*Request) answer {
@@ -232,10 +235,10 @@ func (s *State) above(id string, needs func(d, r string, gone map[string]bool) b
 }
 
 // failResource is ApiFailResource, [MS-CMRP] 3.1.4.2.17. It acts like a failed health check.
-func (s *State) failResource(id string, _ *Request) answer {
+func (s *State) failResource(id string, r *Request) answer {
 	switch s.Live.Resources[id].State {
 	case ResourceOnline, ResourceOnlinePending, ResourceOfflinePending:
-		s.fail(id, CodeResourceFailed, "a client made it fail")
+		s.fail(id, CodeResourceFailed, cmp.Or(r.Cause, "a client made it fail"))
 		return answer{CodeOK, "the resource is marked as failed"}
 	}
 	return answer{CodeInvalidState, "the resource is neither online nor pending"}

@@ -69,6 +69,9 @@ func (p *planner) writes(tx *registry.Tx, at failover.Place) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
+		if o.id == p.state.Config.Cluster.QuorumResource && private.Text("MountPoint") == "" {
+			continue // all nodes write to a disk witness anyway
+		}
 		if private.Number("PersistentReservations") == 0 && !slices.Contains(sharedKinds, private.Text("fstype")) {
 			disks = append(disks, o.id)
 		}
