@@ -34,7 +34,7 @@ func clusterErrors() []errorCase {
 			r := w.makeResource(w.t, w.group(), w.name("witness"), "File Share Witness")
 			return &wire.SetQuorumResourceIn{Resource: r, MaxQuorumLogSize: 0x400}
 		}},
-		{6, win32.ErrNotQuorumCapable, func(w *world) any { // the type is capable, but only databases vote
+		{6, win32.ErrNotQuorumCapable, func(w *world) any { // the type is capable, but the resource names no store
 			r := w.online(w.makeResource(w.t, w.group(), w.name("witness"), "File Share Witness"))
 			return &wire.SetQuorumResourceIn{Resource: r, MaxQuorumLogSize: 0x400}
 		}},

@@ -64,8 +64,12 @@ func (s *Session) createAll(tx *registry.Tx, objects []newObject) error {
 			created, err = initResource(tx, group.Key, o.id, o.Name, o.Type, 0)
 		}
 		for scope, list := range o.properties {
-			if err == nil && len(list) > 0 {
-				err = (&property.Object{Tx: tx, Key: created.Key}).Write(property.Scope(scope), list)
+			switch {
+			case err != nil || len(list) == 0:
+			case property.Scope(scope) == property.Private:
+				err = writePrivate(tx, &entry{key: created.Key, id: o.id, kind: o.Type}, list)
+			default:
+				err = (&property.Object{Tx: tx, Key: created.Key}).Write(property.Common, list)
 			}
 		}
 		if err != nil {

@@ -38,7 +38,8 @@ func Controls(class schema.Class) map[uint32]ControlInfo {
 }
 
 func controlRows(class schema.Class) []controlRow {
-	return slices.Concat(commonControls(class), ownControls(class), maintenanceControls(class), backupControls(class), diskControls(class))
+	return slices.Concat(commonControls(class), ownControls(class), maintenanceControls(class), backupControls(class), diskControls(class),
+		witnessControls(class))
 }
 
 // ControlRequest is a control code with its target and input ([MS-CMRP] 3.1.4.3).

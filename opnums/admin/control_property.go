@@ -254,7 +254,12 @@ func setProperties(s property.Scope) func(*controlOp) ([]byte, error) {
 		if x.warning, err = x.storedWarning(p, s, list); err != nil {
 			return nil, err
 		}
-		if err = p.Write(s, list); err != nil || s == property.Common {
+		if s == property.Private && x.class == schema.ClassResource {
+			err = setPrivate(x.tx, x.entry, list)
+		} else {
+			err = p.Write(s, list)
+		}
+		if err != nil || s == property.Common {
 			return nil, err
 		}
 		if err = x.applyClusterName(list); err == nil && x.runsWith != "" {
@@ -271,6 +276,7 @@ func (x *controlOp) storedWarning(p *property.Object, s property.Scope, list []p
 	if x.class != schema.ClassResource {
 		return nil, nil
 	}
+	list = slices.DeleteFunc(slices.Clone(list), func(a property.Assignment) bool { return contains(credentialsOf(x.kind), a.Name) }) // they apply at once
 	changes, err := p.ChangesAtNextStart(s, list)
 	if !changes || err != nil {
 		return nil, err
@@ -301,7 +307,7 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 		if x.key == 0 {
 			claim = x.claimForPlanned
 		}
-		if err = x.validateWithType(p, list); err == nil {
+		if err = cmp.Or(x.validateWithType(p, list), x.checkWitnessStays(p, list)); err == nil {
 			err = claim(list)
 		}
 	}
@@ -404,8 +410,11 @@ func (x *controlOp) checkHeartbeat(list []property.Assignment) error {
 			}
 		}
 	}
-	if !changed || h.Check() == nil {
+	if !changed {
 		return nil
+	}
+	if h.Check() == nil {
+		return checkWitnessTiming(x.tx, h)
 	}
 	return errors.Join(win32.ErrInvalidParameter, h.Check()) // the client gets the status, the log gets the constraint
 }

@@ -2,18 +2,19 @@ package admin
 
 import (
 	"errors"
-	"fmt"
 
+	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/witness/location"
 	"clusd/opnums/win32"
 )
 
 // Quorum is the quorum configuration as clients see it.
 type Quorum struct {
 	Resource string // the name of the quorum resource; empty for a majority of the nodes
-	Path     string // a path on the quorum disk; empty for a witness
+	Path     string // the device of a disk witness; empty for another witness
 	LogSize  uint32 // 0 for a majority, 0x400 with a disk or a witness, otherwise a disk alone
 }
 
@@ -65,26 +66,49 @@ func readQuorum(tx *registry.Tx) (q storedQuorum, err error) {
 // witness.
 const quorumWithWitness = 0x400
 
-// SetQuorum with logSize 0 switches to a majority of the nodes; resource is then the former quorum
-// resource. Every other request fails, and the error says what to do instead. Only database
-// replicas vote, on nodes and on a witness machine. If clusd accepted a quorum resource, an
-// administrator would wrongly expect a two-node cluster to survive the loss of a node.
+// SetQuorum makes a resource the witness if logSize is 0x400. All nodes that are up test its store
+// first, and SameSubnetThreshold rises if the store needs that. The former quorum resource stays
+// as an ordinary one. path is ignored, because a disk witness has no file system.
+//
+// With logSize 0, it switches to a majority of the nodes; resource is then the former quorum resource.
+// Other sizes ask for a disk that decides alone, which is refused.
 func (s *Session) SetQuorum(resource Object, path string, logSize uint32) error {
 	if err := s.requireAll(resource); err != nil {
 		return err
 	}
-	if logSize != 0 || s.opts.Version2 { // in version 2, size 0 does not select a majority
-		return s.View(func(tx *registry.Tx) error {
-			m, err := s.member(tx, resource)
-			if err == nil {
-				err = s.checkQuorumResource(tx, m, path, logSize)
-			}
-			if err == nil {
-				err = fmt.Errorf("resource %s cannot vote: run clusd witness on a third machine instead: %w", m.name, win32.ErrNotQuorumCapable)
-			}
-			return err
-		})
+	if logSize == 0 && !s.opts.Version2 { // in version 2, size 0 does not select a majority
+		return s.setNodeMajority(resource)
 	}
+	var r *entry
+	var l location.Location
+	err := s.View(func(tx *registry.Tx) error {
+		m, err := s.member(tx, resource)
+		if err != nil {
+			return err
+		}
+		if err = s.checkQuorumResource(tx, m, path, logSize); err != nil {
+			return err
+		}
+		if r = m.entry; logSize != quorumWithWitness || s.opts.Version2 {
+			return refusef(win32.ErrNotQuorumCapable, "a disk cannot have the only vote: make it a witness, with clusctl quorum witness")
+		}
+		if l, err = locationOf(tx, r); err != nil {
+			return err
+		}
+		return s.checkWitnessDevice(tx, l, r)
+	})
+	if err != nil {
+		return err
+	}
+	_, fit, err := s.measure(l)
+	if err != nil {
+		return err
+	}
+	return s.commitWitness(r, l, fit.Budget, unchanged(r, l))
+}
+
+// setNodeMajority removes the witness, whose resource the caller must name.
+func (s *Session) setNodeMajority(resource Object) error {
 	if err := s.checkDescriptor(LevelAll); err != nil {
 		return err
 	}
@@ -100,14 +124,38 @@ func (s *Session) SetQuorum(resource Object, path string, logSize uint32) error 
 		if !registry.SameName(q.resource, r.id) {
 			return win32.ErrNotQuorumCapable
 		}
-		key, err := tx.OpenKey(registry.Root, schema.KeyQuorum)
-		if err != nil {
-			return err
-		}
-		return errors.Join(dropCore(tx, r),
-			tx.SetString(key, schema.ValQuorumResource, ""), tx.SetString(key, schema.ValQuorumPath, ""),
-			tx.SetDWord(key, schema.ValQuorumLogSize, 0))
+		return clearQuorum(tx)
 	})
+}
+
+// clearQuorum removes the witness on storage, if there is one.
+func clearQuorum(tx *registry.Tx) error {
+	err := clusdb.RemoveWitness(tx)
+	if errors.Is(err, clusdb.ErrQuorum) {
+		return refusef(win32.ErrClusterNoQuorum, "the cluster needs the vote of the witness now: start the nodes that are down first")
+	} else if err != nil {
+		return err
+	}
+	return writeQuorum(tx, storedQuorum{})
+}
+
+// writeQuorum stores the quorum configuration, and moves the core flag to the new quorum resource. It
+// reads no catalog.
+func writeQuorum(tx *registry.Tx, q storedQuorum) error {
+	old, err := readQuorum(tx)
+	if err != nil {
+		return err
+	}
+	key, _, err := tx.CreateKey(registry.Root, schema.KeyQuorum, nil)
+	if err != nil {
+		return err
+	}
+	if err = setCore(tx, old.resource, 0); errors.Is(err, registry.ErrNotFound) { // a client has edited the registry
+		err = nil
+	}
+	return errors.Join(err, setCore(tx, q.resource, schema.FlagCore),
+		tx.SetString(key, schema.ValQuorumResource, q.resource), tx.SetString(key, schema.ValQuorumPath, q.path),
+		tx.SetDWord(key, schema.ValQuorumLogSize, q.logSize))
 }
 
 // checkQuorumResource returns the protocol's error if a resource is unfit to be the quorum
@@ -134,11 +182,18 @@ func (s *Session) checkQuorumResource(tx *registry.Tx, m member, path string, lo
 	return nil
 }
 
-// dropCore clears the core flag of a resource.
-func dropCore(tx *registry.Tx, r *entry) error {
-	flags, err := tx.DWord(r.key, schema.ValFlags, 0)
+// setCore sets the core flag of a resource to flag. It does nothing if id is empty.
+func setCore(tx *registry.Tx, id string, flag uint32) error {
+	if id == "" {
+		return nil
+	}
+	key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\`+id)
 	if err != nil {
 		return err
 	}
-	return tx.SetDWord(r.key, schema.ValFlags, flags&^schema.FlagCore)
+	flags, err := tx.DWord(key, schema.ValFlags, 0)
+	if err != nil {
+		return err
+	}
+	return tx.SetDWord(key, schema.ValFlags, flags&^schema.FlagCore|flag)
 }

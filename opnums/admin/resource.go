@@ -138,9 +138,9 @@ func (s *Session) allNodesUp(tx *registry.Tx) error {
 	return nil
 }
 
-// dropResource deletes a resource and the stored contents of its checkpoints.
+// dropResource deletes a resource, its credentials and the stored contents of its checkpoints.
 func (s *Session) dropResource(tx *registry.Tx, r *entry) error {
-	if err := tx.DeleteTree(registry.Root, schema.ContentsKey(r.id)); err != nil {
+	if err := errors.Join(tx.DeleteTree(registry.Root, schema.ContentsKey(r.id)), dropCredentials(tx, r)); err != nil {
 		return err
 	}
 	return s.dropObject(tx, schema.ClassResource, r)

@@ -116,6 +116,7 @@ const (
 	ErrResmonInvalidState              Status = 5084
 	ErrClusterGroupMoving              Status = 5908
 	ErrClusterNoQuorum                 Status = 5925
+	ErrQuorumDiskNotFound              Status = 5086
 	ErrQuorumNotAllowedInThisGroup     Status = 5928
 	ErrDependencyTreeTooComplex        Status = 5929
 	ErrFileShareResourceConflict       Status = 5938
@@ -220,6 +221,7 @@ var names = map[Status]string{
 	ErrResmonInvalidState:              "ERROR_RESMON_INVALID_STATE",
 	ErrClusterGroupMoving:              "ERROR_CLUSTER_GROUP_MOVING",
 	ErrClusterNoQuorum:                 "ERROR_CLUSTER_NO_QUORUM",
+	ErrQuorumDiskNotFound:              "ERROR_QUORUM_DISK_NOT_FOUND",
 	ErrQuorumNotAllowedInThisGroup:     "ERROR_QUORUM_NOT_ALLOWED_IN_THIS_GROUP",
 	ErrDependencyTreeTooComplex:        "ERROR_DEPENDENCY_TREE_TOO_COMPLEX",
 	ErrFileShareResourceConflict:       "ERROR_FILE_SHARE_RESOURCE_CONFLICT",

@@ -38,6 +38,8 @@ func clusterWideTables() []*table {
 		{name: "MSCluster_ClusterService", list: listCluster, methods: map[string]method{
 			"UpdateFunctionalLevel":    changes(updateFunctionalLevel),
 			"ClusterIsReadyForUpgrade": reads(readyForUpgrade),
+			"CreateCloudWitness":       changes(createCloudWitness),
+			"UpdateCloudWitnessKey":    changes(updateCloudWitnessKey),
 		}},
 		{
 			name: "MSCluster_ClusterUtilities", list: single(),
@@ -86,6 +88,7 @@ func clusterTable() *table {
 				return nil
 			}),
 			"EvictNode":             withObject(schema.ClassNode, "NodeName", evictNode),
+			"SetMajorityQuorum":     changes(setMajority),
 			"SetNodeMajorityQuorum": changes(setNodeMajority),
 			"ExecuteClusterControl": executeControl(),
 			"GetNodeClusterState": reads(func(m *invocation) error {
@@ -100,29 +103,6 @@ func clusterTable() *table {
 }
 
 func evictNode(s *admin.Session, _, node admin.Object) error { return s.EvictNode(node) }
-
-func readQuorum(c *call, _ row) (values, error) {
-	q, err := c.Quorum()
-	switch {
-	case q.Resource == "":
-		return values{"Node Majority", 1, "", 0}, err
-	case q.Path == "":
-		return values{"Node and File Share Majority", 2, q.Path, q.LogSize}, err
-	}
-	return values{"Node and Disk Majority", 3, q.Path, q.LogSize}, err
-}
-
-func setNodeMajority(m *invocation) error {
-	q, err := m.Quorum()
-	if err != nil || q.Resource == "" {
-		return err
-	}
-	resource, err := m.find(schema.ClassResource, q.Resource)
-	if err != nil {
-		return err
-	}
-	return m.SetQuorum(resource, "", 0)
-}
 
 func updateFunctionalLevel(m *invocation) error {
 	const check, perform = 1, 2

@@ -258,7 +258,7 @@ func TestDiskInfoOffline(t *testing.T) {
 // A witness path is validated before the resource is created. It must be a writable directory.
 func TestValidateWitness(t *testing.T) {
 	dir := t.TempDir()
-	for path, want := range map[string]uint32{dir: statusOK, dir + "/none": statusNotFound, `\\server\share`: statusNotFound, "": statusNotFound} {
+	for path, want := range map[string]uint32{dir: statusOK, dir + "/none": statusNotFound, `\\server\share`: statusOK, `\\server`: statusNotFound, "": statusNotFound} {
 		if _, status := stepsType(witness).TypeControl(t.Context(), types.ValidatePath, wide(path)); status != want {
 			t.Errorf("%q: %d, want %d", path, status, want)
 		}

@@ -41,8 +41,11 @@ func Kinds() []types.Kind {
 		{Code: stepsType(newExport), Info: types.Info{Name: "NFS Share", Check: checkExport, Properties: []types.Property{
 			types.Must("Path"), types.List("Clients"), {Name: "Options", Format: types.SZ, Default: exportOptions},
 		}}},
-		{Code: stepsType(witness), Info: types.Info{Name: "File Share Witness", Check: checkWitness, Properties: []types.Property{
-			types.Must("SharePath"),
+		{Code: stepsType(witness), Info: types.Info{Name: "File Share Witness", Suspendable: true, Check: checkWitness, Properties: []types.Property{
+			types.Must("SharePath"), types.Text("UserName"), types.Text("Password"),
+		}}},
+		{Code: stepsType(remoteWitness), Info: types.Info{Name: "Cloud Witness", Suspendable: true, Check: checkCloudWitness, Properties: []types.Property{
+			types.Text("AccountName"), types.Text("EndPointInfo"), types.Text("PrimaryKey"), types.Text("PrimaryToken"),
 		}}},
 		{Code: stepsType(machine), Info: types.Info{Name: "Virtual Machine", Unavailable: lacks("virsh"), Check: checkMachine, Properties: []types.Property{
 			types.Must("Domain"), types.Text("ConfigFile"), types.Text("URI"), number("OfflineAction", save, forceOff),
@@ -72,7 +75,6 @@ func windowsOnlyTypes() map[string]string {
 	)
 	return map[string]string{
 		"IPv6 Tunnel Address":                     "is for ISATAP, which no system has any more: use IPv6 Address",
-		"Cloud Witness":                           "needs Azure's storage: run clusd witness on a third machine",
 		"Scale Out File Server":                   "needs cluster shared volumes: use File Server",
 		"Network File System":                     "is a service of Windows: use NFS Share",
 		"Distributed File System":                 windows + ": use a share of the Samba option msdfs root",

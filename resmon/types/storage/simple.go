@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"clusd/internal/witness/location"
 	"clusd/resmon/types"
 )
 
@@ -89,22 +90,49 @@ func (f stepsType) Open(env types.Env, r types.Resource) (types.Instance, error)
 	return f(env, r), nil
 }
 
-// checkWitness validates the properties of a witness.
+// checkWitness validates the properties of a File Share Witness.
 func checkWitness(p types.Properties) error {
-	path := p.Text("SharePath")
-	if strings.HasPrefix(path, `\\`) || strings.HasPrefix(path, "//") {
-		return fmt.Errorf("property SharePath: %q is a UNC path: mount the share on every node, and give the mount point; for a vote, run clusd witness on a third machine instead", path)
+	if path := p.Text("SharePath"); path != "" {
+		if _, err := location.ParseShare(path); err != nil {
+			return fmt.Errorf("property SharePath: %w", err)
+		}
 	}
-	return absolute(p, "SharePath")
+	return nil
+}
+
+// checkCloudWitness validates the properties of a Cloud Witness. EndPointInfo is a URL or, as on
+// Windows, a DNS suffix. Clients can read it, so it must have no credentials.
+func checkCloudWitness(p types.Properties) error {
+	if endpoint := p.Text("EndPointInfo"); strings.ContainsAny(endpoint, "/?@") {
+		if _, err := location.ParseCloud(endpoint); err != nil {
+			return fmt.Errorf("property EndPointInfo: %w", err)
+		}
+	}
+	return nil
+}
+
+// remoteWitness implements Cloud Witness, and File Share Witness with a UNC path. A resource host gets
+// no credentials, so it cannot check such a store. While the resource is the quorum resource, clusd
+// checks the store from all nodes, and makes the resource fail with it.
+func remoteWitness(env types.Env, _ types.Resource) *steps {
+	nothing := func(context.Context) error { return nil }
+	return &steps{
+		env: env, start: nothing, healthy: nothing,
+		stop:   func(context.Context, bool) error { return nil },
+		active: func(context.Context) (bool, error) { return false, nil }, // nothing of it runs
+	}
 }
 
 // shareTime is how long a file server may take to answer.
 const shareTime = 30 * time.Second
 
-// witness implements File Share Witness: a directory on a share that all nodes have mounted. The
-// resource has no vote. It only shows whether the directory is writable.
+// witness implements File Share Witness. For a directory that all nodes have mounted, it checks that
+// the directory is writable. The vote does not depend on the state of the resource.
 func witness(env types.Env, r types.Resource) *steps {
-	path := r.Properties.Text("SharePath")
+	path, s := r.Properties.Text("SharePath"), remoteWitness(env, r)
+	if l, err := location.ParseShare(path); err == nil && l.Kind == location.SMB {
+		return s
+	}
 	write := func() error {
 		if d, err := os.Stat(path); err != nil || !d.IsDir() {
 			return fmt.Errorf("property SharePath: %s is not a directory on this node: mount the share", path)
@@ -125,9 +153,6 @@ func witness(env types.Env, r types.Resource) *steps {
 		defer cancel()
 		return writing.ask(ctx, path, write)
 	}
-	return &steps{
-		env: env, start: usable, healthy: usable,
-		stop:   func(context.Context, bool) error { return nil },
-		active: func(context.Context) (bool, error) { return false, nil }, // nothing of it runs
-	}
+	s.start, s.healthy = usable, usable
+	return s
 }

@@ -1,0 +1,355 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/internal/timing"
+	"clusd/internal/witness/location"
+	"clusd/internal/witness/setup"
+	"clusd/opnums/win32"
+)
+
+// Limits of SetWitness.
+const (
+	maxWitnessTests = 3               // measurements of a store that seems too slow
+	witnessSettles  = 5 * time.Second // the wait for the vote, and for a former resource to stop
+)
+
+// refusal is an error whose cause can be shown without its status.
+type refusal struct {
+	cause  string
+	status win32.Status
+}
+
+func refusef(status win32.Status, format string, args ...any) error {
+	return &refusal{fmt.Sprintf(format, args...), status}
+}
+
+func (r *refusal) Error() string { return r.cause + ": " + r.status.Error() }
+func (r *refusal) Unwrap() error { return r.status }
+
+// causeOf returns the cause of a refusal, or "" for another error.
+func causeOf(err error) string {
+	var r *refusal
+	if errors.As(err, &r) {
+		return r.cause
+	}
+	return ""
+}
+
+// SetWitness tests a store from all nodes that are up, creates a resource for it in the core group,
+// and makes that the quorum resource. It deletes the former one. If the store is the witness already,
+// only its credentials and the timing change.
+func (s *Session) SetWitness(req setup.Request) (result setup.Result, err error) {
+	if err = s.requireAll(); err != nil {
+		return result, err
+	}
+	former, was, err := s.presentWitness()
+	if err != nil {
+		return result, err
+	}
+	if req.Remove {
+		return s.removeWitness(former, req.DryRun)
+	}
+	l, err := location.FromProperties(req.Type, func(name string) string { return req.Properties[name] })
+	if err != nil {
+		return result, refusef(win32.ErrInvalidParameter, "%v", err)
+	}
+	r := former
+	if !l.SameStore(was) {
+		r = nil
+	}
+	if err = s.View(func(tx *registry.Tx) error { return s.checkWitnessDevice(tx, l, r) }); err != nil {
+		return result, err
+	}
+	var fit setup.Timing
+	if result.Nodes, fit, err = s.measure(l); err != nil {
+		return result, err
+	}
+	if result.Timing = fit.Change; fit.Change != "" && !req.AdjustTiming {
+		result.TooSlow = true
+		return result, refusef(win32.ErrInvalidParameter, "%s", fit.Change)
+	}
+	if req.DryRun {
+		return result, nil
+	}
+	if r != nil {
+		result.Resource, err = r.name, s.commitWitness(r, l, fit.Budget, func(tx *registry.Tx) error { return writePrivate(tx, r, assignments(l)) })
+	} else {
+		result.Resource, err = s.replaceWitness(former, l, fit.Budget)
+	}
+	if err == nil {
+		result.Votes = len(result.Nodes)%2 == 0 && s.await(func() bool { return s.db.WitnessStatus().Votes })
+	}
+	return result, err
+}
+
+// presentWitness returns the quorum resource and its store, or nil and the zero Location.
+func (s *Session) presentWitness() (r *entry, l location.Location, err error) {
+	err = s.View(func(tx *registry.Tx) error {
+		q, failed := readQuorum(tx)
+		if failed != nil || q.resource == "" {
+			return failed
+		}
+		if r, failed = s.lookup(tx, schema.ClassResource, q.resource); errors.Is(failed, win32.ErrResourceNotFound) {
+			r = nil
+			return nil
+		} else if failed != nil {
+			return failed
+		}
+		store, failed := clusdb.ReadWitness(tx)
+		if failed == nil && store != nil {
+			l, failed = location.Decode(store.Location)
+		}
+		return failed
+	})
+	return r, l, err
+}
+
+// checkWitnessDevice rejects a device that a Physical Disk other than own names.
+func (s *Session) checkWitnessDevice(tx *registry.Tx, l location.Location, own *entry) error {
+	if l.Kind != location.Disk {
+		return nil
+	}
+	return s.eachDisk(tx, func(r *entry, device string) error {
+		if canonicalDevice(device) == canonicalDevice(l.Address) && (own == nil || r.key != own.key) {
+			return refusef(win32.ErrNotQuorumCapable, "%s belongs to resource %q: delete that, or name it instead of the device", l, r.name)
+		}
+		return nil
+	})
+}
+
+// measure tests a store from all nodes that are up, and returns the timing that it needs. A store that
+// seems slow is measured again, so that one busy moment does not lengthen every failover.
+func (s *Session) measure(l location.Location) (probes []setup.Probe, fit setup.Timing, err error) {
+	var h schema.Heartbeat
+	if err = s.View(func(tx *registry.Tx) (failed error) {
+		h, failed = schema.ReadHeartbeat(tx)
+		return failed
+	}); err != nil {
+		return nil, fit, err
+	}
+	best := map[string]time.Duration{}
+	for range maxWitnessTests {
+		tested, failed := s.db.TestWitness(s.ctx, l.Encode())
+		if probes = probesOf(tested); failed != nil {
+			return probes, fit, witnessError(l, tested, failed)
+		}
+		for i := range probes {
+			p := &probes[i]
+			if before, ok := best[p.Node]; ok {
+				p.Latency = min(p.Latency, before)
+			}
+			best[p.Node] = p.Latency
+		}
+		if fit, err = setup.Fit(timing.Values(h), l.LatencyBudget(), probes); err == nil && fit.Budget == l.LatencyBudget() {
+			break
+		}
+	}
+	if err != nil {
+		err = refusef(win32.ErrNotQuorumCapable, "%v", err)
+	}
+	return probes, fit, err
+}
+
+func probesOf(list []clusdb.WitnessProbe) (probes []setup.Probe) {
+	for _, p := range list {
+		probes = append(probes, setup.Probe{Node: p.Name, Latency: p.Latency, Error: p.Error})
+	}
+	return probes
+}
+
+// witnessError turns the database's errors about a store into refusals. It passes on all others.
+func witnessError(l location.Location, probes []clusdb.WitnessProbe, err error) error {
+	switch {
+	case errors.Is(err, clusdb.ErrOldNodes):
+		return refusef(win32.ErrClusterIncompatibleVersions, "a node runs an older release, which knows no witness on storage: upgrade all nodes first")
+	case errors.Is(err, clusdb.ErrWitnessExists):
+		return refusef(win32.ErrNotQuorumCapable, "a machine is the witness of this cluster: remove it first, with clusd evict")
+	case !errors.Is(err, clusdb.ErrWitnessTest):
+		return err
+	}
+	var causes []string
+	for _, p := range probes {
+		if p.Error != "" {
+			causes = append(causes, p.Name+": "+p.Error)
+		}
+	}
+	if causes == nil {
+		causes = []string{err.Error()}
+	}
+	return refusef(win32.ErrQuorumDiskNotFound, "cannot use %s as the witness: %s", l, strings.Join(causes, "; "))
+}
+
+// commitWitness formats the store, and makes r the quorum resource in the update that gives the store
+// its place in the cluster. prepare runs first in that update.
+func (s *Session) commitWitness(r *entry, l location.Location, budget time.Duration, prepare func(*registry.Tx) error) error {
+	store := clusdb.WitnessStore{Name: l.String(), Location: l.Encode(), LatencyBudget: budget, ProbeInterval: l.ProbeInterval()}
+	probes, err := s.db.SetWitness(s.ctx, s.client.Who(), store, func(tx *registry.Tx) error {
+		if err := prepare(tx); err != nil {
+			return err
+		}
+		q := storedQuorum{resource: r.id, logSize: quorumWithWitness}
+		if l.Kind == location.Disk {
+			q.path = l.Address
+		}
+		// A failure of the store must not move or restart the group that shows it.
+		return errors.Join(writeQuorum(tx, q), tx.SetDWord(r.key, "RestartAction", 0))
+	})
+	return witnessError(l, probes, err)
+}
+
+// unchanged returns a function that fails if r no longer describes l.
+func unchanged(r *entry, l location.Location) func(*registry.Tx) error {
+	return func(tx *registry.Tx) error {
+		now, err := locationOf(tx, r)
+		if err == nil && now != l {
+			err = refusef(win32.ErrBusy, "resource %q changed while its store was tested", r.name)
+		}
+		return err
+	}
+}
+
+// replaceWitness makes a new resource the witness, deletes former unless that is nil, and returns the
+// name of the new resource.
+func (s *Session) replaceWitness(former *entry, l location.Location, budget time.Duration) (string, error) {
+	name := l.ResourceType()
+	if l.Kind == location.Disk {
+		name = "Disk Witness"
+	}
+	r := &entry{id: schema.NewID(), kind: l.ResourceType()}
+	o, err := s.create(func(tx *registry.Tx) (Object, error) { return s.createWitness(tx, r, name, l) })
+	if err != nil {
+		return "", err
+	}
+	if err = s.commitWitness(r, l, budget, unchanged(r, l)); err != nil {
+		return "", errors.Join(err, s.DeleteResource(o)) // refused if the update was committed after all
+	}
+	// The vote depends on neither resource, so the request has succeeded whatever follows.
+	if former != nil {
+		if err = s.discard(former); err == nil && registry.SameName(former.name, name) && s.Rename(o, name) == nil {
+			r.name = name
+		}
+	}
+	if failed := s.OnlineResource(o, Action{}); !errors.Is(failed, win32.ErrIOPending) {
+		err = errors.Join(err, failed)
+	}
+	if err != nil {
+		s.log.Warn().Err(err).Str("resource", r.name).Msg("set the witness, but failed to start its resource or to delete the former one")
+	}
+	return r.name, nil
+}
+
+// createWitness creates r in the core group, and sets its key and name. If the wanted name is taken,
+// it appends a number.
+func (s *Session) createWitness(tx *registry.Tx, r *entry, wanted string, l location.Location) (Object, error) {
+	group, err := s.coreGroup(tx)
+	if err != nil {
+		return Object{}, err
+	}
+	resources, err := s.catalog(tx, schema.ClassResource)
+	if err != nil {
+		return Object{}, err
+	}
+	r.name = wanted
+	for n := 2; resources.taken(r.name, r.id); n++ {
+		r.name = fmt.Sprintf("%s (%d)", wanted, n)
+	}
+	o, err := initResource(tx, group.key, r.id, r.name, r.kind, 0)
+	if r.key = o.Key; err != nil {
+		return o, err
+	}
+	return o, writePrivate(tx, r, assignments(l))
+}
+
+// coreGroup returns Cluster Group, whatever its name is.
+func (s *Session) coreGroup(tx *registry.Tx) (*entry, error) {
+	groups, err := s.catalog(tx, schema.ClassGroup)
+	if err != nil {
+		return nil, err
+	}
+	for g := range groups.entries() {
+		if kind, err := tx.DWord(g.key, schema.ValGroupType, schema.GroupTypeUnknown); err != nil || kind == schema.GroupTypeCore {
+			return g, err
+		}
+	}
+	return nil, win32.ErrGroupNotFound
+}
+
+// removeWitness leaves the votes to the nodes, and deletes the former quorum resource, if any.
+func (s *Session) removeWitness(former *entry, dry bool) (result setup.Result, err error) {
+	if former != nil {
+		result.Resource = former.name
+	}
+	if dry {
+		return result, nil
+	}
+	if err = s.Update(clearQuorum); err != nil || former == nil {
+		return result, err
+	}
+	if err = s.discard(former); err != nil {
+		err = refusef(win32.ErrResourceOnline, "the cluster has no witness any more, but its resource %q could not be deleted: %v", former.name, err)
+	}
+	return result, err
+}
+
+// discard takes a resource offline and deletes it.
+func (s *Session) discard(r *entry) (err error) {
+	o := Object{LevelAll, schema.ClassResource, r.key, r.id}
+	s.await(func() bool {
+		stopped := s.OfflineResource(o, Action{})
+		if err = s.DeleteResource(o); err != nil {
+			err = errors.Join(err, stopped)
+		}
+		return !errors.Is(err, win32.ErrResourceOnline)
+	})
+	return err
+}
+
+// await polls a condition for at most witnessSettles, and reports whether it holds.
+func (s *Session) await(holds func() bool) bool {
+	ctx, cancel := context.WithTimeout(s.ctx, witnessSettles)
+	defer cancel()
+	for !holds() {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(50 * time.Millisecond):
+		}
+	}
+	return true
+}
+
+func clusterWitnessControls() []controlRow {
+	return []controlRow{
+		{code: setup.ControlState, run: none, then: witnessState},
+		{code: setup.ControlSet, run: none, then: setWitness, action: "set witness"},
+	}
+}
+
+// witnessState implements setup.ControlState.
+func witnessState(x *controlOp) ([]byte, error) {
+	w := x.db.WitnessStatus()
+	return json.Marshal(setup.State{Store: w.Name, Healthy: w.Healthy, Votes: w.Votes, Problem: w.Problem, Nodes: probesOf(w.Nodes)})
+}
+
+// setWitness implements setup.ControlSet.
+func setWitness(x *controlOp) ([]byte, error) {
+	var req setup.Request
+	if !x.decodeJSON(&req) {
+		return nil, win32.ErrInvalidParameter
+	}
+	result, err := x.SetWitness(req)
+	if result.Refusal = causeOf(err); err != nil && result.Refusal == "" {
+		return nil, err
+	}
+	return json.Marshal(result)
+}

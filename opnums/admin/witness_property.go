@@ -1,0 +1,244 @@
+package admin
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/internal/timing"
+	"clusd/internal/witness/location"
+	"clusd/opnums/property"
+	"clusd/opnums/proplist"
+	"clusd/opnums/win32"
+)
+
+// The private properties of a witness that hold credentials.
+const (
+	propPassword = "Password"
+	propKey      = "PrimaryKey"
+	propToken    = "PrimaryToken"
+)
+
+// credentialsOf returns the properties of a resource type that are stored as secrets. No client
+// can read them back.
+func credentialsOf(kind string) []string {
+	switch {
+	case registry.SameName(kind, location.TypeShare):
+		return []string{propPassword}
+	case registry.SameName(kind, location.TypeCloud):
+		return []string{propKey, propToken}
+	}
+	return nil
+}
+
+// credentialName returns the name of the secret that holds a property of a resource.
+func credentialName(resource, name string) string {
+	return `resource\` + registry.FoldName(resource+`\`+name)
+}
+
+// writePrivate stores the private properties of a resource, and its credentials as secrets. An empty
+// string leaves a credential as it is, because clients send back the lists that they have read.
+// Resetting a credential to its default deletes it.
+func writePrivate(tx *registry.Tx, r *entry, list []property.Assignment) error {
+	list = slices.Clone(list)
+	for i := 0; i < len(list); i++ {
+		a := &list[i]
+		if !contains(credentialsOf(r.kind), a.Name) {
+			continue
+		}
+		text := registry.DecodeSZ(a.Data)
+		if text == "" && a.Data != nil {
+			list = slices.Delete(list, i, i+1)
+			i--
+			continue
+		}
+		if err := tx.SetSecret(credentialName(r.id, a.Name), []byte(text)); err != nil {
+			return err
+		}
+		a.Data = nil // deletes a value that an earlier release has stored in the clear
+	}
+	return (&property.Object{Tx: tx, Key: r.key}).Write(property.Private, list)
+}
+
+// dropCredentials deletes the secrets of a resource.
+func dropCredentials(tx *registry.Tx, r *entry) (err error) {
+	for _, name := range credentialsOf(r.kind) {
+		err = errors.Join(err, tx.SetSecret(credentialName(r.id, name), nil))
+	}
+	return err
+}
+
+// locationOf returns the store that a resource describes. It reads no catalog. A resource that
+// describes none is ERROR_NOT_QUORUM_CAPABLE.
+func locationOf(tx *registry.Tx, r *entry) (location.Location, error) {
+	key, err := (&property.Object{Tx: tx, Key: r.key}).Parameters()
+	if err != nil {
+		return location.Location{}, err
+	}
+	if key == 0 {
+		return location.Location{}, refusef(win32.ErrNotQuorumCapable, "resource %q has no private properties", r.name)
+	}
+	l, unfit := location.FromProperties(r.kind, func(name string) string {
+		if contains(credentialsOf(r.kind), name) {
+			secret, failed := tx.Secret(credentialName(r.id, name))
+			if err = errors.Join(err, failed); len(secret) > 0 {
+				return string(secret)
+			}
+		}
+		text, failed := tx.String(key, name)
+		err = errors.Join(err, failed)
+		return text
+	})
+	reserves, failed := tx.DWord(key, "PersistentReservations", 0)
+	switch err = errors.Join(err, failed); {
+	case err != nil:
+		return l, err
+	case unfit != nil:
+		return l, refusef(win32.ErrNotQuorumCapable, "resource %q: %v", r.name, unfit)
+	case reserves != 0:
+		return l, refusef(win32.ErrNotQuorumCapable, "resource %q: all nodes write to a disk witness, so it cannot have PersistentReservations", r.name)
+	}
+	return l, nil
+}
+
+// witnessFixed lists the private properties that say where a witness is, and how it is accessed.
+var witnessFixed = []string{"SharePath", "EndPointInfo", "Device", "MountPoint", "PersistentReservations"}
+
+// checkWitnessStays rejects private properties that would move the quorum resource to another
+// store, which no node has tested.
+func (x *controlOp) checkWitnessStays(p *property.Object, list []property.Assignment) error {
+	fixed := slices.DeleteFunc(slices.Clone(list), func(a property.Assignment) bool { return !contains(witnessFixed, a.Name) })
+	if len(fixed) == 0 || x.key == 0 {
+		return nil
+	}
+	if q, err := readQuorum(x.tx); err != nil || !registry.SameName(q.resource, x.id) {
+		return err
+	}
+	if changes, err := p.ChangesAtNextStart(property.Private, fixed); err != nil || !changes {
+		return err
+	}
+	return errWitnessMoves
+}
+
+var errWitnessMoves = refusef(win32.ErrInvalidParameter, "this resource is the witness, so only its credentials can change: to use another store, run clusctl quorum witness")
+
+// setPrivate stores the private properties of a resource. If it is the witness, the nodes use the new
+// credentials at once.
+func setPrivate(tx *registry.Tx, r *entry, list []property.Assignment) error {
+	if err := writePrivate(tx, r, list); err != nil || credentialsOf(r.kind) == nil {
+		return err
+	}
+	if q, err := readQuorum(tx); err != nil || !registry.SameName(q.resource, r.id) {
+		return err
+	}
+	store, err := clusdb.ReadWitness(tx)
+	if err != nil || store == nil {
+		return err
+	}
+	was, err := location.Decode(store.Location)
+	if err != nil {
+		return err
+	}
+	l, err := locationOf(tx, r)
+	switch {
+	case errors.Is(err, win32.ErrNotQuorumCapable):
+		return refusef(win32.ErrInvalidParameter, "%s", causeOf(err))
+	case err != nil || l == was:
+		return err
+	case !l.SameStore(was):
+		return errWitnessMoves
+	}
+	store.Location = l.Encode()
+	return clusdb.ChangeWitness(tx, *store)
+}
+
+// assignments returns the properties of a location. An empty value resets its property.
+func assignments(l location.Location) (list []property.Assignment) {
+	for name, text := range l.Properties() {
+		a := property.Assignment{Name: name, Type: registry.TypeSZ}
+		if text != "" {
+			a.Data = registry.EncodeSZ(text)
+		}
+		list = append(list, a)
+	}
+	return list
+}
+
+// checkWitnessTiming rejects heartbeat properties whose lease is too short for the witness.
+func checkWitnessTiming(tx *registry.Tx, h schema.Heartbeat) error {
+	ms, err := tx.DWord(registry.Root, schema.ValWitnessLatencyBudget, 0)
+	if err != nil || ms == 0 {
+		return err
+	}
+	fit, err := timing.Values(h).Fit(time.Duration(ms) * time.Millisecond)
+	if err != nil {
+		return fmt.Errorf("%w: %w", err, win32.ErrInvalidParameter)
+	}
+	if fit != timing.Values(h) {
+		return refusef(win32.ErrInvalidParameter, "the witness needs %d ms for an operation, so SameSubnetThreshold must be at least %d",
+			ms, fit.SameSubnetThreshold)
+	}
+	return nil
+}
+
+// witnessControls returns the codes for witnesses on storage.
+func witnessControls(class schema.Class) []controlRow {
+	switch class { //nolint:exhaustive // the other classes have no such codes
+	case 0:
+		return clusterWitnessControls()
+	case schema.ClassResource:
+		return []controlRow{{code: 0x014020e6, name: "CLOUD_WITNESS_RESOURCE_UPDATE_TOKEN", run: updateToken}}
+	case schema.ClassResourceType:
+		return []controlRow{{
+			code: 0x020020e1, name: "CLOUD_WITNESS_RESOURCE_TYPE_VALIDATE_CREDENTIALS", run: ofCloudWitness, then: validateCredentials,
+			all: true, // the nodes connect to an address that the caller chooses
+		}}
+	}
+	return nil
+}
+
+func ofCloudWitness(x *controlOp) ([]byte, error) {
+	if !registry.SameName(x.typeName(), location.TypeCloud) {
+		return nil, win32.ErrInvalidFunction
+	}
+	return nil, nil
+}
+
+// updateToken implements CLOUD_WITNESS_RESOURCE_UPDATE_TOKEN ([MS-CMRP] 3.1.4.3.1.57).
+func updateToken(x *controlOp) ([]byte, error) {
+	if _, err := ofCloudWitness(x); err != nil {
+		return nil, err
+	}
+	list, err := proplist.Parse(x.in)
+	if err != nil {
+		return nil, err
+	}
+	token := registry.DecodeSZ(givenValue(list, propToken))
+	if token == "" {
+		return nil, win32.ErrInvalidParameter
+	}
+	changes := []property.Assignment{{Name: propToken, Type: registry.TypeSZ, Data: registry.EncodeSZ(token)}}
+	if l, unfit := locationOf(x.tx, x.entry); unfit == nil && l.Kind == location.Azure { // the token replaces the key
+		changes = append(changes, property.Assignment{Name: propKey})
+	}
+	return nil, setPrivate(x.tx, x.entry, changes)
+}
+
+// validateCredentials implements CLOUD_WITNESS_RESOURCE_TYPE_VALIDATE_CREDENTIALS ([MS-CMRP]
+// 3.1.4.3.2.32). All nodes that are up read the store.
+func validateCredentials(x *controlOp) ([]byte, error) {
+	list, err := proplist.Parse(x.in)
+	if err != nil {
+		return nil, err
+	}
+	l, err := location.FromProperties(location.TypeCloud, func(name string) string { return registry.DecodeSZ(givenValue(list, name)) })
+	if err != nil {
+		return nil, refusef(win32.ErrInvalidParameter, "%v", err)
+	}
+	probes, err := x.db.TestWitness(x.ctx, l.Encode())
+	return nil, witnessError(l, probes, err)
+}
