@@ -130,7 +130,12 @@ func (a *app) askPassword(ctx context.Context, user string) (string, error) {
 		}
 		return "", exit.Usagef("no password for %s: set CLUSCTL_PASSWORD, or run clusctl login", user)
 	}
-	fmt.Fprintf(os.Stderr, "Password of %s: ", user)
+	return askSecret(ctx, "Password of "+user)
+}
+
+// askSecret prompts on the terminal, and reads a line without showing it.
+func askSecret(ctx context.Context, prompt string) (string, error) {
+	fmt.Fprintf(os.Stderr, "%s: ", prompt)
 	return readTerminal(ctx, func() (string, error) {
 		b, err := term.ReadPassword(stdin())
 		fmt.Fprintln(os.Stderr)

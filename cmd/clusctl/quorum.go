@@ -8,14 +8,17 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/cmd/clusctl/internal/printable"
+	"clusd/cmd/clusctl/internal/witness"
+	"clusd/internal/witness/setup"
 	"clusd/opnums/client"
 )
 
 // votes is the result of the quorum command.
 type votes struct {
-	Mode    string `json:"mode"`
-	Witness string `json:"witness,omitempty"`
-	Nodes   []vote `json:"nodes"`
+	Mode    string       `json:"mode"`
+	Witness string       `json:"witness,omitempty"`
+	Store   *setup.State `json:"store,omitempty"` // of a witness on storage
+	Nodes   []vote       `json:"nodes"`
 }
 
 type vote struct {
@@ -49,6 +52,11 @@ func readVotes(c *client.Client) (*votes, error) {
 	}
 	if v.Witness = q.Resource; v.Witness != "" || ops.ValueOf(list, "WitnessDynamicWeight") == "1" { // or a witness machine, see clusd witness
 		v.Mode = "majority of nodes and witness"
+	}
+	if v.Witness != "" {
+		if v.Store, err = witness.State(c); err != nil {
+			return nil, err
+		}
 	}
 	return v, c.Each(client.Nodes, func(o *client.Object) error {
 		n := vote{Node: o.Name, Survives: "-"}
@@ -92,6 +100,9 @@ func (v *votes) print(s *screen, format string) error {
 		if v.Witness != "" {
 			fmt.Fprintf(s, ", witness %q", printable.String(v.Witness))
 		}
+		if v.Store != nil {
+			fmt.Fprint(s, "\n", printable.String(witness.Describe(v.Store)))
+		}
 		fmt.Fprint(s, "\n\n")
 	}
 	t := &table{columns: []column{
@@ -120,43 +131,6 @@ func (a *app) voteCommand() *cobra.Command {
 			return c.With(client.Nodes, args[0], func(o *client.Object) error {
 				return changeProperties(cmd.OutOrStdout(), o, []string{"NodeWeight=" + args[1]}, *dry)
 			})
-		})
-	}
-	return cmd
-}
-
-func (a *app) witnessCommand() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "witness RESOURCE",
-		Short: "Make a resource the witness, or remove the witness with -",
-		Long: `Make a resource the witness, if its type supports that. With -, only the nodes have votes.
-A separate witness machine is not a resource: see clusd witness.`,
-		Args:              takes("RESOURCE"),
-		ValidArgsFunction: a.complete(client.Resources),
-	}
-	dry := dryRun(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.run(cmd.Context(), func(c *client.Client) error {
-			if *dry {
-				change := "would remove the witness"
-				if args[0] != "-" {
-					change = fmt.Sprintf("would use resource %q as the witness", args[0])
-					if err := c.With(client.Resources, args[0], mustExist); err != nil {
-						return err
-					}
-				}
-				fmt.Fprintln(cmd.OutOrStdout(), change)
-				return nil
-			}
-			name, log := args[0], uint32(client.WithWitness)
-			if name == "-" {
-				now, err := c.QuorumResource()
-				if err != nil || now.Resource == "" {
-					return err
-				}
-				name, log = now.Resource, 0
-			}
-			return c.With(client.Resources, name, func(o *client.Object) error { return o.SetQuorumResource("", log) })
 		})
 	}
 	return cmd

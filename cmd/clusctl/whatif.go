@@ -21,14 +21,58 @@ func (a *app) whatifCommand() *cobra.Command {
 		Args:  noArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	add := func(use, short string, event func(node uint32) *client.Event) {
+	add := func(use, short string, predict func(c *client.Client, node string) (view, error)) {
 		sub := &cobra.Command{Use: use + " NODE", Short: short, Args: takes("NODE"), ValidArgsFunction: a.complete(client.Nodes)}
-		cmd.AddCommand(a.shows(sub, func(c *client.Client, args []string) (view, error) { return whatif(c, args[0], event) }))
+		cmd.AddCommand(a.shows(sub, func(c *client.Client, args []string) (view, error) { return predict(c, args[0]) }))
 	}
-	add("down", "Predict the effects of a node failure", func(n uint32) *client.Event { return &client.Event{Kind: "node-down", Node: n} })
-	add("drain", "Predict the effects of draining a node", drainEvent)
-	cmd.AddCommand(a.whatifSetCommand())
+	add("down", "Predict the effects of a node failure", whatifDown)
+	add("drain", "Predict the effects of draining a node", func(c *client.Client, node string) (view, error) { return whatif(c, node, drainEvent) })
+	store := &cobra.Command{Use: "witness", Short: "Predict the effects of losing the share, disk or cloud witness", Args: noArgs}
+	cmd.AddCommand(a.shows(store, whatifWitness), a.whatifSetCommand())
 	return cmd
+}
+
+// whatifDown forecasts the failure of a node. The engine's forecast assumes that the cluster keeps
+// quorum, so a note follows it if that is not so.
+func whatifDown(c *client.Client, node string) (view, error) {
+	moves, err := whatif(c, node, func(n uint32) *client.Event { return &client.Event{Kind: "node-down", Node: n} })
+	if err != nil {
+		return nil, err
+	}
+	id, err := idOf(c, client.Nodes, node)
+	if err != nil {
+		return nil, err
+	}
+	if ok, err := c.Survives(client.CheckVoterDown, id); ok || err != nil {
+		return moves, err
+	}
+	return withoutQuorum{moves}, nil
+}
+
+// withoutQuorum is a forecast for an event that would cost the cluster its quorum.
+type withoutQuorum struct{ view }
+
+func (w withoutQuorum) print(s *screen, format string) error {
+	err := w.view.print(s, format)
+	if format == "table" || format == "wide" {
+		fmt.Fprintln(s, "But the cluster would lose quorum, so all groups would stop until it is back: see clusctl quorum.")
+	}
+	return err
+}
+
+func whatifWitness(c *client.Client, _ []string) (v view, err error) {
+	q, err := c.QuorumResource()
+	if err != nil {
+		return nil, err
+	}
+	if q.Resource == "" {
+		return nil, exit.Errorf(exit.NotFound, "the cluster has no share, disk or cloud witness")
+	}
+	err = c.With(client.Resources, q.Resource, func(o *client.Object) (failed error) {
+		v, failed = survival(client.CheckVoterDown)(c, o)
+		return failed
+	})
+	return v, err
 }
 
 func drainEvent(n uint32) *client.Event {

@@ -1,0 +1,99 @@
+// Package witness shows and sets a witness on a share, on a disk or in a cloud.
+package witness
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"clusd/internal/witness/setup"
+	"clusd/opnums/client"
+	"clusd/opnums/win32"
+)
+
+// State returns the state of the cluster's witness on storage. It returns nil if there is none, or
+// if the server does not tell.
+func State(c *client.Client) (*setup.State, error) {
+	var s setup.State
+	err := control(c, setup.ControlState, nil, &s)
+	if errors.Is(err, win32.ErrInvalidFunction) || err == nil && s.Store == "" {
+		return nil, nil
+	}
+	return &s, err
+}
+
+// Describe returns one line about a witness.
+func Describe(s *setup.State) string {
+	health, vote := "healthy", "has no vote now"
+	switch {
+	case !s.Healthy && s.Problem != "":
+		health = "FAILED (" + s.Problem + ")"
+	case !s.Healthy:
+		health = "not checked by all nodes yet"
+	}
+	if s.Votes {
+		vote = "has a vote"
+	}
+	return fmt.Sprintf("Witness: %s, %s, %s", s.Store, health, vote)
+}
+
+// Set sends a request, and returns the lines that report its outcome. store names the store in them.
+func Set(c *client.Client, req setup.Request, store string) (report []string, err error) {
+	var r setup.Result
+	err = control(c, setup.ControlSet, req, &r)
+	switch {
+	case errors.Is(err, win32.ErrInvalidFunction):
+		return nil, fmt.Errorf("this server cannot set up a witness; it is an older clusd, or not clusd: %w", err)
+	case err != nil:
+		return nil, err
+	case r.TooSlow:
+		return nil, errors.New(r.Refusal + ": repeat the command with --adjust-timing to set that")
+	case r.Refusal != "":
+		return nil, errors.New(r.Refusal)
+	case req.Remove:
+		return []string{removal(r.Resource, req.DryRun)}, nil
+	}
+	var times []string
+	for _, p := range r.Nodes {
+		times = append(times, fmt.Sprintf("%s in %v", p.Node, p.Latency.Round(100*time.Microsecond)))
+	}
+	report = append(report, "the store answers "+strings.Join(times, ", "))
+	if req.DryRun {
+		if r.Timing != "" {
+			report = append(report, "would adjust the timing: "+r.Timing)
+		}
+		return append(report, "would make "+store+" the witness"), nil
+	}
+	if r.Timing != "" {
+		report = append(report, "adjusted the timing: "+r.Timing)
+	}
+	vote := "it has a vote"
+	if !r.Votes {
+		vote = "it gets a vote when the number of nodes that vote is even"
+	}
+	return append(report, fmt.Sprintf("%s is the witness, as resource %q; %s", store, r.Resource, vote)), nil
+}
+
+func removal(resource string, dry bool) string {
+	switch {
+	case resource == "":
+		return "the cluster has no share, disk or cloud witness"
+	case dry:
+		return fmt.Sprintf("would remove the witness and its resource %q", resource)
+	}
+	return fmt.Sprintf("removed the witness and its resource %q", resource)
+}
+
+func control(c *client.Client, code uint32, in, out any) error {
+	const function, room = 1<<24 - 1, 1 << 20 // a second call with a larger buffer would repeat the work
+	b, err := json.Marshal(in)
+	if err == nil {
+		b, err = c.Cluster().ControlSized(code&function, b, room)
+	}
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(b, out)
+}
