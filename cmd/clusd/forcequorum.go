@@ -21,6 +21,7 @@ Do this only if a majority of the nodes is permanently lost:
   - changes that they made without this node are LOST. They remain on those nodes, next to their databases.
 Each other node receives this node's database and rejoins automatically when it reaches this node. A node that
 cannot reach it may start every resource a second time, so start each with clusd run --prevent-quorum the first time.
+A share, disk or cloud witness still votes for the other nodes until this node has reached it: check clusd status.
 `
 
 // forceQuorum starts a new epoch once the operator has typed the name of the node.

@@ -105,6 +105,7 @@ func (x *clusterRestore) run(cmd *cobra.Command, c *config.Config, configPath st
 		return errRestoreDryRun
 	}
 	fmt.Fprintln(cmd.ErrOrStderr(), "All changes after the backup will be LOST. No other node answers, but one that is only unreachable may still run resources.")
+	fmt.Fprintln(cmd.ErrOrStderr(), "A share, disk or cloud witness still votes for the other nodes until this node runs and has reached it.")
 	if err = confirmOthersOff(cmd, c, x.confirm, "cluster not restored"); err != nil {
 		return err
 	}

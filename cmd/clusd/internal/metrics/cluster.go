@@ -84,6 +84,10 @@ var (
 	metricHasLeader     = metric{"clusd_quorum", "1 if this node knows a leader, which means that the cluster has quorum.", nil}
 	metricVotes         = metric{"clusd_quorum_votes", "Number of votes in the cluster.", nil}
 	metricNeeded        = metric{"clusd_quorum_votes_needed", "Number of votes required for quorum.", nil}
+	metricWitness       = metric{"clusd_witness_healthy", "1 if all nodes that are up can use the share, disk or blob that is the witness. No series without such a witness.", nil}
+	metricWitnessTime   = metric{"clusd_witness_latency_seconds", "Duration of a node's last successful check of that witness.", []string{"node"}}
+	metricWitnessOps    = metric{"clusd_witness_operations_total", "Operations of this node on that witness, by kind: read or write.", []string{"kind"}}
+	metricWitnessFailed = metric{"clusd_witness_failures_total", "Operations of this node on that witness that failed.", nil}
 	metricFull          = metric{"clusd_database_full", "1 if the database refuses changes because the disk is full.", nil}
 	metricDamaged       = metric{"clusd_store_damaged", "1 while this node's store is being rebuilt, is disputed, or has a damaged file.", nil}
 	metricRepairs       = metric{"clusd_store_repairs_total", "Repairs of this node's store since it was opened, after a damaged file or a difference from the majority.", nil}
@@ -109,7 +113,7 @@ var (
 func metricFamilies() []metric {
 	return []metric{
 		metricInfo, metricServing, metricLease, metricTerm, metricApplied, metricStable, metricSnapshot, metricLeader, metricHasLeader, metricVotes,
-		metricNeeded, metricFull, metricDamaged, metricRepairs,
+		metricNeeded, metricWitness, metricWitnessTime, metricWitnessOps, metricWitnessFailed, metricFull, metricDamaged, metricRepairs,
 		metricNode, metricVote, metricGroup, metricOwner, metricResource, metricInterface, metricNetwork, metricOwned, metricMoves,
 		metricSuspended, metricSuspensions, metricSuspendedTime,
 		metricBackupEvery, metricBackupTime, metricBackupSize, metricBackupFailed, metricErrors,
@@ -143,8 +147,8 @@ func (g gauges) set(m metric, value float64, labels ...string) {
 }
 
 // count sends the value of a counter.
-func (g gauges) count(m metric, value float64) {
-	g.ch <- prometheus.MustNewConstMetric(m.desc(), prometheus.CounterValue, value)
+func (g gauges) count(m metric, value float64, labels ...string) {
+	g.ch <- prometheus.MustNewConstMetric(m.desc(), prometheus.CounterValue, value, labels...)
 }
 
 func (g gauges) setBool(m metric, ok bool, labels ...string) {
@@ -207,7 +211,24 @@ func (m *clusterMetrics) status(g gauges) error {
 	g.set(metricVotes, float64(votes))
 	g.set(metricNeeded, float64(s.Quorum.Need()))
 	g.setBool(metricFull, s.Full)
+	witness(g, s.StoreWitness)
 	return nil
+}
+
+// witness collects the metrics of a witness on storage.
+func witness(g gauges, w clusdb.WitnessStatus) {
+	if !w.Configured {
+		return
+	}
+	g.setBool(metricWitness, w.Healthy)
+	g.count(metricWitnessOps, float64(w.Reads), "read")
+	g.count(metricWitnessOps, float64(w.Writes), "write")
+	g.count(metricWitnessFailed, float64(w.Failures))
+	for _, p := range w.Nodes {
+		if p.Error == "" {
+			g.set(metricWitnessTime, p.Latency.Seconds(), p.Name)
+		}
+	}
 }
 
 // objects collects the states of nodes, groups, resources, interfaces and networks.

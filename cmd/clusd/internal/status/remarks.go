@@ -59,12 +59,25 @@ func nodeRemarks(nodes []nodeNote) (r Remarks) {
 	return r
 }
 
+func witnessRemarks(w clusdb.WitnessStatus) (r Remarks) {
+	if w.WaitsFor != "" {
+		r.Problems = append(r.Problems, fmt.Sprintf("waiting for %[1]s: it has changes that this node lacks "+
+			"(start %[1]s; if it is lost for good, run clusd run --force-quorum here, which loses those changes)", w.WaitsFor))
+	}
+	if w.Configured && !w.Healthy && w.Problem != "" {
+		r.Problems = append(r.Problems, fmt.Sprintf("witness failed: %s (%s; it gets no vote until all nodes can use it: "+
+			"fix the cause, or choose another store with clusctl quorum witness)", w.Name, w.Problem))
+	}
+	return r
+}
+
 // repairShownFor is how long status mentions a repair.
 const repairShownFor = 24 * time.Hour
 
-// Remarks returns all remarks on a status: those on nodes, on their stores, on listeners and on backups.
+// Remarks returns all remarks on a status: those on nodes, their stores, the witness, listeners and backups.
 func (s Node) Remarks(now time.Time) Remarks {
 	r := nodeRemarks(s.Nodes)
+	r.Add(witnessRemarks(s.StoreWitness))
 	r.Add(s.Listeners)
 	for _, c := range s.Copies {
 		name, h := cmp.Or(c.Name, fmt.Sprint("node ", c.Node)), c.Store // a damaged store has no node names

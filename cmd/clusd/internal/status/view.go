@@ -65,6 +65,15 @@ func NewView(name string, node Node) View {
 		}
 		v.Copies = append(v.Copies, row)
 	}
+	if w := s.StoreWitness; w.Configured {
+		row := replicaView{Node: quorum.WitnessNode, Name: "witness", Copy: w.ID, State: "down", Vote: w.Votes, Role: "witness", Witness: true, Addresses: []string{w.Name}}
+		if w.Healthy {
+			row.State = "up"
+		} else if w.Problem == "" {
+			row.State = "not known here"
+		}
+		v.Copies = append(v.Copies, row)
+	}
 	return v
 }
 
@@ -158,6 +167,8 @@ func StateText(s clusdb.Status) string {
 		return "waiting for a running cluster, will not form one (--prevent-quorum)"
 	case s.Witness:
 		return "witness"
+	case s.StoreWitness.WaitsFor != "" && s.Leader == 0:
+		return "waiting for " + s.StoreWitness.WaitsFor + ", which has newer data"
 	case s.State == clusdb.StateReadOnly:
 		return "joining, not active in the cluster yet (read-only)"
 	case slices.ContainsFunc(s.Copies, func(c clusdb.CopyStatus) bool { return c.Copy == s.Copy && c.Store.Condition == clusdb.StoreRebuilding }):
