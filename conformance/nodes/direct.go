@@ -18,7 +18,8 @@ import (
 // RPCPort is the ClusAPI port of the nodes of StartForFaults. It is below the ephemeral ports.
 const RPCPort = 4700
 
-const endpointMapperPort = 4135
+// EndpointMapperPort is the port of their endpoint mapper.
+const EndpointMapperPort = 4135
 
 // Timeouts for calls to a node that may be paused or partitioned.
 const (

@@ -62,7 +62,7 @@ func StartForFaults(tb testing.TB, o FaultOptions) *Cluster {
 }
 
 func (c *Cluster) formForFaults(ctx context.Context, timing string) error {
-	ports := fmt.Sprintf("rpc:\n  port: %d\n  endpoint_mapper_port: %d\n", RPCPort, endpointMapperPort)
+	ports := fmt.Sprintf("rpc:\n  port: %d\n  endpoint_mapper_port: %d\n", RPCPort, EndpointMapperPort)
 	for _, n := range c.Nodes {
 		if err := c.add(n, Options{Config: ports, Timing: timing}); err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -54,6 +55,9 @@ func prefix6(interconnect, n int) netip.Prefix {
 // clients is the last byte of the clients' address on each interconnect.
 const clients = 254
 
+// ClientAddress returns the IPv4 address of the clients' namespace on an interconnect.
+func ClientAddress(interconnect int) netip.Addr { return prefix4(interconnect, clients).Addr() }
+
 // NewNetwork creates hosts with IPv4 and IPv6 addresses, joined by the given number of
 // interconnects. It removes them when the test ends.
 func NewNetwork(tb testing.TB, hosts, interconnects int) *Network {
@@ -61,11 +65,15 @@ func NewNetwork(tb testing.TB, hosts, interconnects int) *Network {
 	return newNetwork(tb, hosts, interconnects, true)
 }
 
+// networks counts the networks of this run, so that parallel tests get different names.
+var networks atomic.Int32
+
 func newNetwork(tb testing.TB, hosts, interconnects int, ipv6 bool) *Network {
 	tb.Helper()
-	n := &Network{Clients: Prefix() + "net", ipv6: ipv6}
+	prefix := fmt.Sprintf("%s%d-", Prefix(), networks.Add(1))
+	n := &Network{Clients: prefix + "net", ipv6: ipv6}
 	for i := range hosts {
-		n.Hosts = append(n.Hosts, &Host{Namespace: fmt.Sprintf("%sh%d", Prefix(), i+1), index: i, links: interconnects, network: n})
+		n.Hosts = append(n.Hosts, &Host{Namespace: fmt.Sprintf("%sh%d", prefix, i+1), index: i, links: interconnects, network: n})
 	}
 	tb.Cleanup(func() {
 		if err := n.remove(); err != nil {

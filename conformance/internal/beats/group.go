@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -35,16 +36,20 @@ type Group struct {
 // groupOnline is ClusterGroupOnline ([MS-CMRP] 3.1.4.2.46).
 const groupOnline = 0
 
+// program builds the application once, and returns its path.
+var program = sync.OnceValues(func() (string, error) {
+	path := filepath.Join(nodes.Dir(), "beat")
+	return path, nodes.Command("", "go", "build", "-o", path, "clusd/conformance/internal/beats/beat")
+})
+
 // NewGroup creates a group and brings it online. The first application depends on a Network Name
 // resource for each of the given names.
 func NewGroup(tb testing.TB, c *nodes.Cluster, name string, names ...string) *Group {
 	tb.Helper()
 	const members = 3
-	beat := filepath.Join(nodes.Dir(), "beat")
-	if _, err := os.Stat(beat); err != nil {
-		if err := nodes.Command("", "go", "build", "-o", beat, "clusd/conformance/internal/beats/beat"); err != nil {
-			tb.Fatal(err)
-		}
+	beat, err := program()
+	if err != nil {
+		tb.Fatal(err)
 	}
 	g := &Group{c: c}
 	c.Nodes[0].Must(tb, func(s *rawrpc.Session) error {
@@ -84,7 +89,7 @@ func NewGroup(tb testing.TB, c *nodes.Cluster, name string, names ...string) *Gr
 		}
 		return err
 	})
-	if _, err := g.AwaitOnline(tb.Context(), c.Nodes...); err != nil {
+	if _, err = g.AwaitOnline(tb.Context(), c.Nodes...); err != nil {
 		tb.Fatal(err)
 	}
 	return g
