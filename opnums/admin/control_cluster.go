@@ -24,6 +24,7 @@ func clusterControls() []controlRow {
 		request(failover.RequestShutdown, nil).at(0x0700004d, "CLUSTER_SHUTDOWN").forAll(),
 		{code: ControlAsk, run: none, then: askEngine},
 		explainType(),
+		validateCluster(),
 		{code: 0x07000000 | bulk.List, run: none, then: inTurn(listInBulk)},
 		{code: 0x07000000 | bulk.Check, run: none, then: inTurn(checkInBulk)},
 		{code: 0x07000000 | bulk.Create, run: none, then: createInBulk},

@@ -29,11 +29,12 @@ func CheckKeytab(ctx context.Context, c *config.Config, out io.Writer, names []s
 	return k.run(ctx)
 }
 
-// setupCheck prints the findings of a setup check and counts the failures.
+// setupCheck prints the findings of a setup check and keeps them.
 type setupCheck struct {
-	c        *config.Config
-	out      io.Writer
-	failures int
+	c   *config.Config
+	out io.Writer
+
+	right, wrong []string // the printed findings
 }
 
 // keytabCheck checks the prerequisites of Kerberos.
@@ -45,12 +46,12 @@ type keytabCheck struct {
 }
 
 func (k *setupCheck) report(ok bool, format string, args ...any) {
-	mark := "ok   "
+	mark, list, text := "ok   ", &k.right, fmt.Sprintf(format, args...)
 	if !ok {
-		mark = "WRONG"
-		k.failures++
+		mark, list = "WRONG", &k.wrong
 	}
-	fmt.Fprintf(k.out, "%s  %s\n", mark, fmt.Sprintf(format, args...))
+	*list = append(*list, text)
+	fmt.Fprintf(k.out, "%s  %s\n", mark, text)
 }
 
 func (k *keytabCheck) run(ctx context.Context) error {
@@ -86,8 +87,8 @@ func (k *keytabCheck) run(ctx context.Context) error {
 
 // result is an error if anything was wrong.
 func (k *setupCheck) result() error {
-	if k.failures > 0 {
-		return exit.Errorf(exit.Access, "%d of the checks above failed", k.failures)
+	if len(k.wrong) > 0 {
+		return exit.Errorf(exit.Access, "%d of the checks above failed", len(k.wrong))
 	}
 	return nil
 }

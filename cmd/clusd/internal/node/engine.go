@@ -20,6 +20,7 @@ import (
 	"clusd/cmd/clusd/internal/logging"
 	"clusd/failover/checkpoint"
 	"clusd/failover/engine"
+	"clusd/internal/validate/probe"
 	"clusd/resmon"
 	"clusd/resmon/guard"
 	"clusd/resmon/types/all"
@@ -41,6 +42,7 @@ type nodeEngine struct {
 	tempDir     string // guardian directory to remove after a clean stop, or ""
 	engine      *engine.Engine
 	monitor     *resmon.Monitor
+	validator   *probe.Agent
 	log         zerolog.Logger
 	reloads     chan chan error
 	next        *engine.Succession // set during a reload: state for the next process
@@ -97,7 +99,6 @@ func startFailover(ctx context.Context, c *config.Config, db *clusdb.DB, logs *l
 			n.failed <- err
 		}
 	})
-	db.OnAsked(engine.OutputServer(n.monitor.Output))
 	go n.pruneOutput(run) // a stalled disk must not delay a stop or a reload
 	n.wg.Go(func() { n.publishTypes(run) })
 	n.wg.Go(func() { n.keepPeers(run, peers, changed) })

@@ -26,7 +26,6 @@ import (
 	"clusd/cmd/clusd/internal/logging"
 	"clusd/cmd/clusd/internal/metrics"
 	"clusd/cmd/clusd/internal/status"
-	"clusd/failover/engine"
 	"clusd/internal/netmon"
 	"clusd/msrpc"
 	"clusd/opnums"
@@ -93,6 +92,7 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 	}()
 	backups := backup.Start(ctx, c, db, logs.For("clusdb"))
 	defer backups.Stop()
+	node.answerQuestions(c, backups.Stats)
 	defer metrics.Start(c, db, node.engine, node.monitor.Status, backups.Stats, svc.metrics, logs.For("clusdb")).Stop()
 	ctl, err := startControl(c, db, node, logs, svc.smb.remarks)
 	if err != nil {
@@ -122,7 +122,7 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 	if err != nil {
 		return err
 	}
-	interfaces, objects, err := newInterfaces(c, db, node.engine, self, logs, unsupported{svc.refusals})
+	interfaces, objects, err := newInterfaces(c, db, node, self, logs, unsupported{svc.refusals})
 	if err != nil {
 		return err
 	}
@@ -167,12 +167,12 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 }
 
 // newInterfaces creates the RPC interfaces of the cluster, and returns the objects that they serve.
-func newInterfaces(c *config.Config, db *clusdb.DB, eng *engine.Engine, self schema.Node, logs *logging.Loggers, lacks unsupported) ([]*msrpc.Interface, *admin.Cluster, error) {
-	ask := &queryEngine{eng, self.Name, logs.Recent, os.Getpid(), time.Now, func() (status.Node, error) {
-		return status.Collect(db, eng)
+func newInterfaces(c *config.Config, db *clusdb.DB, node *nodeEngine, self schema.Node, logs *logging.Loggers, lacks unsupported) ([]*msrpc.Interface, *admin.Cluster, error) {
+	ask := &queryEngine{node.engine, self.Name, logs.Recent, os.Getpid(), time.Now, func() (status.Node, error) {
+		return status.Collect(db, node.engine)
 	}}
 	cfg := opnums.Config{
-		DB: db, Engine: ask, NodeName: self.Name, Version: self.Version, Logger: logs.For("opnums"), Audit: logs.Audit,
+		DB: db, Engine: validatingEngine{ask, node.validator}, NodeName: self.Name, Version: self.Version, Logger: logs.For("opnums"), Audit: logs.Audit,
 		Version2: c.Version2, BackupDir: c.BackupDir(), Unsupported: lacks.clusAPI,
 	}
 	var err error

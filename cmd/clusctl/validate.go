@@ -1,0 +1,113 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/printable"
+	validation "clusd/internal/validate/report"
+	"clusd/opnums/client"
+	"clusd/opnums/win32"
+)
+
+func (a *app) validateCommand() *cobra.Command {
+	var strict bool
+	cmd := &cobra.Command{
+		Use:   "validate",
+		Short: "Check the nodes, networks, disks and programs that failover depends on",
+		Long: fmt.Sprintf(`Check all nodes: versions, clocks, network paths and their MTU, ports, name resolution, the
+database's disk, fencing, quorum, Kerberos, the programs of the resources, and backups.
+Nothing is stopped or moved. -o wide adds the measurements, and -o html prints a report for a browser.
+The exit code is %d if a check fails or, with --strict, has a warning.`, exit.Unhealthy),
+		Args: noArgs,
+	}
+	cmd.Flags().BoolVar(&strict, "strict", false, "let warnings set the exit code too")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		format := a.format
+		if format == "html" { // no other command has this format
+			a.format = "table"
+		}
+		var r validation.Report
+		if err := a.run(cmd.Context(), func(c *client.Client) error { return runValidation(c, &r) }); err != nil {
+			return err
+		}
+		if err := printValidation(a.screen(cmd), format, &r); err != nil {
+			return err
+		}
+		if r.Status == validation.Error || strict && r.Status == validation.Warning {
+			return exit.Errorf(exit.Unhealthy, "validation failed")
+		}
+		return nil
+	}
+	return cmd
+}
+
+func runValidation(c *client.Client, r *validation.Report) error {
+	const bufferSize = 1 << 20 // with too small a buffer, the validation would run twice
+	data, err := c.Cluster().ControlSized(validation.Control, nil, bufferSize)
+	switch {
+	case errors.Is(err, client.Status(win32.ErrBusy)):
+		return errors.New("another validation is running: try again in half a minute")
+	case errors.Is(err, client.Status(win32.ErrInvalidFunction)), err == nil && len(data) == 0:
+		return errors.New("this node cannot validate the cluster: connect to a node with a current version of clusd")
+	case err != nil:
+		return fmt.Errorf("validate the cluster: %w", err)
+	}
+	if err = json.Unmarshal(data, r); err != nil {
+		return fmt.Errorf("decode the report: %w", err)
+	}
+	return nil
+}
+
+func printValidation(s *screen, format string, r *validation.Report) error {
+	switch format {
+	case "json", "yaml":
+		return encode(s, format, r)
+	case "html":
+		var page bytes.Buffer
+		if err := r.WriteHTML(&page); err != nil {
+			return err
+		}
+		return s.raw(page.String())
+	}
+	t := &table{columns: []column{{"CHECK", "check", false}, {"RESULT", "result", false}, {"SUMMARY", "summary", false}}}
+	for _, c := range r.Checks {
+		if format != "name" || c.Status.Rank() > validation.Pass.Rank() {
+			t.add(c.ID, string(c.Status), c.Summary)
+		}
+	}
+	if err := t.print(s, format); err != nil || format == "name" {
+		return err
+	}
+	for _, c := range r.Checks {
+		printFindings(s, c, format == "wide")
+	}
+	fmt.Fprintln(s)
+	s.sentence("%s", r.Verdict())
+	return nil
+}
+
+// printFindings prints the problems of a check, and with wide its measurements. Consecutive
+// findings share their advice.
+func printFindings(s *screen, c validation.Check, wide bool) {
+	for i, f := range c.Findings {
+		if f.Status == validation.Pass && !wide {
+			return
+		}
+		if i == 0 {
+			fmt.Fprintln(s)
+			s.sentence("%s", c.Title)
+		}
+		indent := strings.Repeat(" ", len("  warning  "))
+		s.paragraph(fmt.Sprintf("  %-7s  ", printable.String(string(f.Status))), indent, f.Message)
+		if f.Advice != "" && (i+1 == len(c.Findings) || c.Findings[i+1].Advice != f.Advice) {
+			s.paragraph(indent+"-> ", indent+"   ", f.Advice)
+		}
+	}
+}

@@ -1,0 +1,67 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"clusd/cmd/clusd/internal/backup"
+	"clusd/cmd/clusd/internal/buildinfo"
+	"clusd/cmd/clusd/internal/config"
+	"clusd/cmd/clusd/internal/logon"
+	"clusd/failover/engine"
+	"clusd/internal/validate"
+	"clusd/internal/validate/probe"
+	"clusd/internal/validate/report"
+	"clusd/opnums/win32"
+)
+
+// answerQuestions lets other nodes ask this one for validation facts and for the output of resources.
+func (n *nodeEngine) answerQuestions(c *config.Config, backups func() backup.Stats) {
+	started := time.Now()
+	n.validator = probe.NewAgent(probe.Config{
+		DB: n.db, Dir: c.DatabaseDir(), FindType: n.monitor.FindType,
+		Kerberos: func(ctx context.Context, cluster string) validate.Kerberos {
+			return logon.KerberosFacts(ctx, c, cluster)
+		},
+		Basics: func() validate.Basics {
+			guardian, schedule := n.monitor.Status(), backups()
+			b := validate.Basics{
+				Version: buildinfo.Version, Uptime: time.Since(started),
+				Address: c.NodeAddress, PeerPort: c.NodePort, GossipPort: c.Network().GossipPort, ClientPorts: clientPorts(c),
+				Unfenced: guardian.Unfenced, NoCgroups: !guardian.Cgroups, BackupEvery: schedule.Every,
+			}
+			if !schedule.Last.IsZero() {
+				b.BackupAge = new(time.Since(schedule.Last))
+			}
+			return b
+		},
+	})
+	n.db.OnAsked(n.validator.Handler(engine.OutputServer(n.monitor.Output)))
+}
+
+// clientPorts lists the fixed TCP ports on which this node serves clients.
+func clientPorts(c *config.Config) []validate.Port {
+	ports := []validate.Port{{Key: "rpc.endpoint_mapper_port", Number: c.EPMPort}, {Key: "rpc.port", Number: c.RPCPort}}
+	if c.Management {
+		ports = append(ports, validate.Port{Key: "windows.wsman_port", Number: c.WSManPort}, validate.Port{Key: "windows.wsman_tls_port", Number: c.WSManTLSPort})
+	}
+	return slices.DeleteFunc(ports, func(p validate.Port) bool { return p.Number == 0 })
+}
+
+// validatingEngine adds cluster validation to the engine of package admin.
+type validatingEngine struct {
+	*queryEngine
+	agent *probe.Agent
+}
+
+// ValidateCluster validates the cluster, with this node as the coordinator.
+func (e validatingEngine) ValidateCluster(ctx context.Context) (*report.Report, error) {
+	r, err := e.agent.Validate(ctx)
+	if errors.Is(err, probe.ErrBusy) {
+		err = fmt.Errorf("%w: %w", err, win32.ErrBusy)
+	}
+	return r, err
+}

@@ -1,0 +1,130 @@
+package probe
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+
+	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/internal/netmon"
+	"clusd/internal/validate"
+)
+
+// firstVersion is the command version of the first release whose nodes have an Agent.
+const firstVersion = 8
+
+// load reads the facts that are in the database.
+func (r *run) load(ctx context.Context, db *clusdb.DB) error {
+	s, err := db.Status()
+	if err != nil {
+		return err
+	}
+	r.facts = &validate.Facts{
+		Cluster:  s.Cluster,
+		Lease:    validate.Lease{Length: s.Constants.Length, Election: s.Constants.Election, Handover: s.Constants.Handover},
+		Survives: s.Quorum.NextFailure(), SurvivesAnyNode: true,
+	}
+	if err = db.View(ctx, func(tx *registry.Tx) error { return loadRegistry(tx, r.facts) }); err != nil {
+		return err
+	}
+	for i := range r.facts.Nodes {
+		n := &r.facts.Nodes[i]
+		if n.ID == db.NodeID() {
+			r.facts.Coordinator = n.Name
+		} else {
+			n.Old = slices.ContainsFunc(s.Copies, func(c clusdb.CopyStatus) bool {
+				return c.Node == n.ID && !c.Leaving && c.Version < firstVersion
+			})
+		}
+		if n.Up && !s.Quorum.SurvivesDown(n.ID) {
+			r.facts.SurvivesAnyNode = false
+		}
+	}
+	r.loadWitness(&s)
+	return nil
+}
+
+// loadWitness adds the state of the witness, and the port on which a witness machine listens.
+func (r *run) loadWitness(s *clusdb.Status) {
+	for _, v := range s.Quorum.Votes {
+		if !v.Witness || v.Leaving {
+			continue
+		}
+		r.facts.Witness = &validate.Witness{Name: v.Name}
+		if !v.Up {
+			r.facts.Witness.Problem = "it does not answer"
+		}
+	}
+	for _, c := range s.Copies {
+		if !c.Witness || c.Leaving || len(c.Addresses) == 0 {
+			continue
+		}
+		if to, err := netip.ParseAddrPort(c.Addresses[0]); err == nil {
+			r.witness = append(r.witness, validate.Target{Key: "node.port", To: to, Cluster: true, Size: true})
+		}
+	}
+}
+
+func loadRegistry(tx *registry.Tx, f *validate.Facts) (err error) {
+	if f.Nodes, err = loadNodes(tx); err != nil {
+		return err
+	}
+	recipients, keyErr := clusdb.BackupRecipients(tx)
+	f.NoRecipient = keyErr == nil && len(recipients) == 0
+	addresses, err := clusterAddresses(tx)
+	if addresses != nil {
+		f.Names = []validate.Name{{Name: f.Cluster, Addresses: addresses}}
+	}
+	return err
+}
+
+func loadNodes(tx *registry.Tx) (nodes []validate.Node, err error) {
+	s, errNodes := netmon.LoadSnapshot(tx)
+	interfaces, errInterfaces := schema.NetworkInterfaces(tx)
+	networks, errNetworks := schema.Objects(tx, schema.ClassNetwork)
+	if err = errors.Join(errNodes, errInterfaces, errNetworks); err != nil {
+		return nil, err
+	}
+	names := map[string]string{}
+	for _, n := range networks {
+		names[registry.FoldName(n.ID)] = n.Name
+	}
+	for _, n := range s.Nodes {
+		node := validate.Node{ID: n.ID, Name: n.Name, Up: s.Active[n.ID], Paused: n.Paused}
+		for _, i := range interfaces {
+			if i.Node != n.ID || i.Role&schema.RoleInternal == 0 {
+				continue
+			}
+			own := validate.Interface{ID: i.ID, Network: names[registry.FoldName(i.Network)], Adapter: i.Adapter, Addresses: i.Addresses}
+			for _, l := range s.Reports[n.ID].Lost {
+				if l.Own == i.ID {
+					own.Lost = append(own.Lost, l.Peer)
+				}
+			}
+			node.Interfaces = append(node.Interfaces, own)
+		}
+		nodes = append(nodes, node)
+	}
+	return nodes, nil
+}
+
+// clusterAddresses returns the addresses in the group of the cluster's name.
+func clusterAddresses(tx *registry.Tx) (addresses []netip.Addr, err error) {
+	name, errName := tx.String(registry.Root, schema.ValNameResource)
+	all, err := loadResources(tx)
+	i := slices.IndexFunc(all, func(r resource) bool { return registry.SameName(r.id, name) })
+	if err != nil || i < 0 {
+		return nil, errors.Join(err, errName)
+	}
+	for j := range all {
+		if r := &all[j]; r.group == all[i].group {
+			if a, invalid := netip.ParseAddr(r.properties.Text("Address")); invalid == nil && !a.IsUnspecified() {
+				addresses = append(addresses, a)
+			}
+		}
+	}
+	return addresses, nil
+}

@@ -1,0 +1,77 @@
+package probe
+
+import (
+	"errors"
+
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/resmon/types"
+)
+
+// resource is a resource as the database describes it.
+type resource struct {
+	id, name, kind string
+	group          string           // its name
+	owners         []string         // IDs of the possible owners; empty means all nodes
+	properties     types.Properties // the private properties that are strings
+	checkpoints    []string
+}
+
+// loadResources reads the resources of all groups.
+func loadResources(tx *registry.Tx) (list []resource, err error) {
+	groups, err := schema.Objects(tx, schema.ClassGroup)
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range groups {
+		key, err := tx.OpenKey(registry.Root, schema.ClassGroup.Container()+`\`+g.ID)
+		if err != nil {
+			return nil, err
+		}
+		members, err := tx.Strings(key, schema.ValContains)
+		if err != nil {
+			return nil, err
+		}
+		for _, id := range members {
+			r := resource{id: id, group: g.Name, properties: types.Properties{}}
+			switch err := r.load(tx); {
+			case err == nil:
+				list = append(list, r)
+			case !errors.Is(err, registry.ErrNotFound): // clients can write any ID into a group
+				return nil, err
+			}
+		}
+	}
+	return list, nil
+}
+
+func (r *resource) load(tx *registry.Tx) error {
+	key, err := tx.OpenKey(registry.Root, schema.ClassResource.Container()+`\`+r.id)
+	if err != nil {
+		return err
+	}
+	var errs [4]error
+	r.name, errs[0] = tx.String(key, schema.ValName)
+	r.kind, errs[1] = tx.String(key, schema.ValType)
+	r.owners, errs[2] = tx.Strings(key, schema.ValPossibleOwners)
+	r.checkpoints, _, errs[3] = schema.Checkpoints(tx, r.id)
+	if err = errors.Join(errs[:]...); err != nil {
+		return err
+	}
+	parameters, err := tx.OpenKey(key, schema.KeyParameters)
+	if errors.Is(err, registry.ErrNotFound) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for v, err := range tx.Values(parameters) {
+		if err != nil {
+			return err
+		}
+		if v.Type == registry.TypeSZ || v.Type == registry.TypeExpandSZ {
+			r.properties[v.Name] = registry.DecodeSZ(v.Data)
+		}
+	}
+	return nil
+}

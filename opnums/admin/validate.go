@@ -1,0 +1,39 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+
+	"clusd/internal/validate/report"
+	"clusd/opnums/win32"
+)
+
+// clusterValidator is an Engine that can validate the cluster.
+type clusterValidator interface {
+	ValidateCluster(ctx context.Context) (*report.Report, error)
+}
+
+// Validate checks all nodes and returns the report. It changes nothing, but requires LevelAll,
+// because it makes the nodes work and reveals their files. The error is ERROR_BUSY while another
+// validation runs.
+func (s *Session) Validate() (*report.Report, error) {
+	if err := s.requireAll(); err != nil {
+		return nil, err
+	}
+	v, ok := s.engine.(clusterValidator)
+	if !ok {
+		return nil, win32.ErrNotSupported
+	}
+	return v.ValidateCluster(s.ctx)
+}
+
+// validateCluster implements report.Control.
+func validateCluster() controlRow {
+	return controlRow{code: 0x07000000 | report.Control, all: true, action: "validate the cluster", run: none, then: func(x *controlOp) ([]byte, error) {
+		r, err := x.Validate()
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(r)
+	}}
+}

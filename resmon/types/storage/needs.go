@@ -1,0 +1,41 @@
+package storage
+
+import (
+	"fmt"
+	"strings"
+
+	"clusd/resmon/types"
+)
+
+// CheckPrograms returns an error if this node lacks a program without which a resource cannot come
+// online. It returns nil for the types of other packages, and runs nothing.
+func CheckPrograms(typeName string, p types.Properties) error {
+	for _, name := range neededPrograms(typeName, p) {
+		if _, err := program(name); err != nil {
+			return fmt.Errorf("the program %s of the package %s is not installed", name, packages[name])
+		}
+	}
+	return nil
+}
+
+// neededPrograms omits the programs whose absence makes a whole type unavailable.
+func neededPrograms(typeName string, p types.Properties) []string {
+	switch strings.ToLower(typeName) {
+	case "physical disk":
+		if p.Text("MountPoint") != "" {
+			return []string{"mount"}
+		}
+	case "storage pool":
+		if p.Text("VolumeGroup") != "" {
+			return []string{"lvs", "vgchange"}
+		}
+		return []string{"btrfs", "mount"}
+	case "file server":
+		return []string{"smbd", "net"}
+	case "file share":
+		return []string{"net"}
+	case "nfs share":
+		return []string{exporter}
+	}
+	return nil
+}
