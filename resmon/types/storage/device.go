@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"clusd/internal/disks"
+	"clusd/internal/disks/blockdev"
 	"clusd/resmon/types"
 )
 
@@ -97,48 +97,36 @@ func findTags(ctx context.Context, env types.Env, r types.Resource) error {
 	return nil
 }
 
-// findTag returns the device that carries a tag. udev does not notice what another node writes to a
-// shared disk, so its link may be missing or stale. The link is tried first all the same, because a
-// search reads every disk and waits for a dead one.
+// findTag returns the one device that carries a tag.
 func findTag(ctx context.Context, env types.Env, tag string) (string, error) {
-	if device, err := filepath.EvalSymlinks(disks.UdevLink(tag)); err == nil && len(stackedOn(sysfsDir(device))) == 0 {
-		if found, failed := tagged(ctx, env, tag, device); failed != nil || len(found) > 0 {
-			return device, failed
-		}
-	}
-	all, err := tagged(ctx, env, tag)
-	if err != nil {
+	found, err := blockdev.FindTag(tag, blkid(ctx, env))
+	switch {
+	case err != nil:
 		return "", err
-	}
-	// Each path of a multipath device shows the tag, too.
-	found := slices.DeleteFunc(slices.Clone(all), func(device string) bool {
-		above := stackedOn(sysfsDir(device))
-		return slices.ContainsFunc(all, func(other string) bool { return slices.Contains(above, deviceNumber(other)) })
-	})
-	switch len(found) {
-	case 0:
+	case len(found) == 0:
 		return "", notVisible(tag, errors.New("no block device has this tag"))
-	case 1:
-		return found[0], nil
+	case len(found) > 1:
+		return "", fmt.Errorf("property Device: %s is ambiguous on this node (%s): use a link in /dev/disk/by-id", tag, strings.Join(found, ", "))
 	}
-	return "", fmt.Errorf("property Device: %s is ambiguous on this node (%s): use a link in /dev/disk/by-id", tag, strings.Join(found, ", "))
+	return found[0], nil
 }
 
-// tagged returns those of the devices that carry a tag. Without devices it reads all of the node.
-func tagged(ctx context.Context, env types.Env, tag string, devices ...string) ([]string, error) {
-	const noMatch = 2 // exit status of blkid
-	out, err := run(ctx, env, "blkid", append([]string{"-c", os.DevNull, "-o", "device", "-t", tag}, devices...)...)
-	if err != nil && status(err) != noMatch {
-		return nil, fmt.Errorf("look for %s: %w", tag, err)
+// blkid runs that program in a resource's scope.
+func blkid(ctx context.Context, env types.Env) blockdev.Blkid {
+	return func(args ...string) (string, error) {
+		out, err := run(ctx, env, "blkid", args...)
+		if status(err) == blockdev.NoMatch {
+			err = nil
+		}
+		return out, err
 	}
-	return slices.DeleteFunc(strings.Split(out, "\n"), func(line string) bool { return deviceNumber(line) == "" }), nil
 }
 
 // findMounted records the device that is mounted at the resource's mount point if it carries one of
 // the resource's tags. A probe thus finds a mount made by hand, whatever udev knows.
 func findMounted(ctx context.Context, env types.Env, r types.Resource) {
 	m, there, err := mountAt(r.Properties.Text("MountPoint"))
-	if err != nil || !there || deviceNumber(m.source) == "" {
+	if err != nil || !there || blockdev.Number(m.source) == "" {
 		return
 	}
 	if devices, _ := devicesOf(r); m.backs(devices) { // devices that are not visible back nothing
@@ -147,7 +135,7 @@ func findMounted(ctx context.Context, env types.Env, r types.Resource) {
 	for _, name := range deviceNames(r.Properties) {
 		if tag := disks.TagOf(name); tag != "" {
 			// A failure is ignored: a mount that is not known to be the resource's is left alone.
-			if found, _ := tagged(ctx, env, tag, m.source); len(found) > 0 {
+			if found, _ := blockdev.Tagged(tag, blkid(ctx, env), m.source); len(found) > 0 {
 				_ = recordTag(r, tag, m.source)
 			}
 		}
@@ -164,22 +152,3 @@ func recordTag(r types.Resource, tag, device string) error {
 
 // forgetTags removes the recorded devices of a resource that has stopped.
 func forgetTags(r types.Resource) error { return os.RemoveAll(filepath.Join(foundDir, r.ID)) }
-
-// sysfsDir returns the sysfs directory of a block device. For any other file it has no attributes.
-func sysfsDir(device string) string {
-	return resolved(filepath.Join("/sys/dev/block", deviceNumber(device)))
-}
-
-// stackedOn returns the major:minor numbers of the devices that are built on the one in a sysfs
-// directory. For a partition it includes those built on its disk.
-func stackedOn(dir string) []string {
-	holders, _ := filepath.Glob(filepath.Join(dir, "holders/*")) // only a bad pattern is an error
-	var numbers []string
-	for _, holder := range holders {
-		numbers = append(append(numbers, attribute(holder, "dev")), stackedOn(resolved(holder))...)
-	}
-	if attribute(dir, "partition") != "" {
-		numbers = append(numbers, stackedOn(filepath.Dir(dir))...)
-	}
-	return numbers
-}

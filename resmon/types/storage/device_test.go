@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"clusd/internal/disks"
+	"clusd/internal/disks/blockdev"
 	"clusd/resmon"
 	"clusd/resmon/types"
 	"clusd/resmon/types/typetest"
@@ -90,7 +91,7 @@ func TestStackedOn(t *testing.T) {
 	dir := t.TempDir()
 	shell(t, `cd %s; mkdir -p sda/sda1 sda/holders dm-0/holders dm-1; echo 1 >sda/sda1/partition
 		echo 254:0 >dm-0/dev; echo 254:1 >dm-1/dev; ln -s ../../dm-0 sda/holders; ln -s ../../dm-1 dm-0/holders`, dir)
-	if got := stackedOn(filepath.Join(dir, "sda/sda1")); !slices.Equal(got, []string{"254:0", "254:1"}) {
+	if got := blockdev.StackedOn(filepath.Join(dir, "sda/sda1")); !slices.Equal(got, []string{"254:0", "254:1"}) {
 		t.Errorf("got %q", got)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/disks/blockdev"
 	"clusd/resmon/types"
 )
 
@@ -165,7 +166,7 @@ func (d *disk) mount(ctx context.Context, device, point string) error {
 	if o := d.resource.Properties.Text("MountOptions"); o != "" {
 		options = strings.Split(o, ",")
 	}
-	if deviceNumber(device) == "" { // a file
+	if blockdev.Number(device) == "" { // a file
 		options = append(options, "loop") // the loop device is then freed on unmount
 	}
 	args := []string{"-o", strings.Join(options, ",")}

@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/disks/blockdev"
 	"clusd/resmon/types"
 )
 
@@ -79,7 +80,7 @@ func (d *disk) Control(_ context.Context, code uint32, in []byte) ([]byte, uint3
 		}
 		return nil, statusOK
 	case getDiskNumberInfo:
-		id := identify(sysfs, deviceNumber(device))
+		id := identify(sysfs, blockdev.Number(device))
 		return binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(nil, id.number), id.sector), statusOK
 	}
 	return d.info(device, code), statusOK
@@ -106,7 +107,7 @@ func (d *disk) pathValid(in []byte) uint32 {
 		if path != m.point && !strings.HasPrefix(path, m.point+"/") {
 			continue
 		}
-		if m.point == resolved(d.point()) {
+		if m.point == blockdev.Resolved(d.point()) {
 			return statusOK
 		}
 		break
@@ -148,7 +149,7 @@ func (d *disk) info(device string, code uint32) []byte {
 	if err != nil {
 		s = super{}
 	}
-	id := identify(sysfs, deviceNumber(device))
+	id := identify(sysfs, blockdev.Number(device))
 	number := func(n uint32) []byte { return binary.LittleEndian.AppendUint32(nil, n) }
 	var list []byte
 	if gpt, mbr := table(device, id); gpt != [16]byte{} {
@@ -191,7 +192,7 @@ func (d *disk) info(device string, code uint32) []byte {
 func table(device string, id identity) (gpt [16]byte, mbr uint32) {
 	if id.partition != 0 {
 		// On failure, the Open below fails too.
-		at, _ := filepath.EvalSymlinks(filepath.Join(sysfs, "dev/block", deviceNumber(device)))
+		at, _ := filepath.EvalSymlinks(filepath.Join(sysfs, "dev/block", blockdev.Number(device)))
 		device = "/dev/" + strings.ReplaceAll(filepath.Base(filepath.Dir(at)), "!", "/")
 	}
 	f, err := os.Open(device)
@@ -334,9 +335,9 @@ func identify(root, number string) identity {
 		return id
 	}
 	disk := at
-	if n, bad := strconv.ParseUint(attribute(at, "partition"), 10, 32); bad == nil {
+	if n, bad := strconv.ParseUint(blockdev.Attribute(at, "partition"), 10, 32); bad == nil {
 		disk, id.partition = filepath.Dir(at), uint32(n)
-		for line := range strings.Lines(attribute(at, "uevent")) {
+		for line := range strings.Lines(blockdev.Attribute(at, "uevent")) {
 			switch name, v, _ := strings.Cut(strings.TrimSpace(line), "="); name {
 			case "PARTNAME":
 				id.name = v
@@ -348,26 +349,17 @@ func identify(root, number string) identity {
 		}
 	}
 	var major, minor uint32
-	_, err = fmt.Sscanf(attribute(disk, "dev"), "%d:%d", &major, &minor)
+	_, err = fmt.Sscanf(blockdev.Attribute(disk, "dev"), "%d:%d", &major, &minor)
 	id.known, id.number = err == nil, major<<20|minor
-	if n, err := strconv.ParseUint(attribute(disk, "size"), 10, 64); err == nil {
+	if n, err := strconv.ParseUint(blockdev.Attribute(disk, "size"), 10, 64); err == nil {
 		id.size = n * unit
 	}
-	if n, err := strconv.ParseUint(attribute(disk, "queue/logical_block_size"), 10, 32); err == nil {
+	if n, err := strconv.ParseUint(blockdev.Attribute(disk, "queue/logical_block_size"), 10, 32); err == nil {
 		id.sector = uint32(n)
 	}
 	below := disksBelow(disk)
 	id.serial, id.address = agreed(below, serial), scsiAddress(agreed(below, scsiName))
 	return id
-}
-
-// attribute reads a sysfs file. It returns "" on failure.
-func attribute(dir, name string) string {
-	b, err := os.ReadFile(filepath.Join(dir, name))
-	if err != nil {
-		return ""
-	}
-	return strings.TrimRight(string(b), " \n\x00")
 }
 
 // disksBelow returns the sysfs directories of the physical disks under a device-mapper or RAID
@@ -383,7 +375,7 @@ func disksBelow(disk string) []string {
 		if err != nil {
 			continue // it is gone
 		}
-		if attribute(at, "partition") != "" {
+		if blockdev.Attribute(at, "partition") != "" {
 			at = filepath.Dir(at)
 		}
 		all = append(all, disksBelow(at)...)
@@ -408,10 +400,10 @@ func agreed(disks []string, say func(string) string) string {
 // serial returns a disk's serial number, from the SCSI vital product data or from the virtio or
 // NVMe attribute.
 func serial(disk string) string {
-	if page := attribute(disk, "device/vpd_pg80"); len(page) > 4 {
+	if page := blockdev.Attribute(disk, "device/vpd_pg80"); len(page) > 4 {
 		return strings.TrimSpace(page[4:])
 	}
-	return cmp.Or(attribute(disk, "serial"), attribute(disk, "device/serial"))
+	return cmp.Or(blockdev.Attribute(disk, "serial"), blockdev.Attribute(disk, "device/serial"))
 }
 
 // scsiName returns the kernel's name for a SCSI disk, such as 0:0:1:0.

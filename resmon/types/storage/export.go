@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/disks/blockdev"
 	"clusd/resmon/types"
 )
 
@@ -74,7 +75,7 @@ func (e *export) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	path := resolved(e.path) // the name that the NFS server uses
+	path := blockdev.Resolved(e.path) // the name that the NFS server uses
 	others, err := e.exported(ctx, path, clients)
 	if err != nil {
 		return err

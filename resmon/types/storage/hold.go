@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/disks/blockdev"
 	"clusd/resmon/types"
 )
 
@@ -93,7 +94,7 @@ func (h *hold) devices() ([]string, error) {
 		return nil, nil //nolint:nilerr // an invisible, unclaimed device is not mounted
 	}
 	all, err := mountsOf("self", devices)
-	point := resolved(h.resource.Properties.Text("MountPoint"))
+	point := blockdev.Resolved(h.resource.Properties.Text("MountPoint"))
 	if err != nil || len(all) > 0 && all[0].point != point { // bind mounts come later in the table
 		return nil, err
 	}
@@ -159,7 +160,7 @@ func refuseUsed(point string, devices ...string) (there bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	at := resolved(point)
+	at := blockdev.Resolved(point)
 	for _, m := range all {
 		ours := m.backs(devices)
 		switch {
@@ -346,7 +347,7 @@ func holders(devices []string, others ...mounted) []int {
 		ours[m.id] = true
 	}
 	for _, d := range devices {
-		ours[deviceNumber(d)] = true
+		ours[blockdev.Number(d)] = true
 	}
 	var pids []int
 	for i, dir := range dirs {
@@ -371,7 +372,7 @@ func holders(devices []string, others ...mounted) []int {
 func opened(devices []string) []mounted {
 	files := make([]mounted, len(devices))
 	for i, d := range devices {
-		files[i].id = "file " + deviceNumber(d)
+		files[i].id = "file " + blockdev.Number(d)
 	}
 	return files
 }

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
+	"clusd/internal/disks/blockdev"
 )
 
 // mounted is a line of /proc/self/mountinfo.
@@ -101,22 +101,13 @@ func on(ours []mounted) ([]mounted, error) {
 	}), err
 }
 
-// resolved follows the symbolic links in a path, as mount(8) does. Paths in the mount table contain
-// none.
-func resolved(path string) string {
-	if real, err := filepath.EvalSymlinks(path); err == nil {
-		return real
-	}
-	return path
-}
-
 // mountAt returns the topmost mount at a mount point.
 func mountAt(point string) (mounted, bool, error) {
 	all, err := mounts("self")
 	if err != nil {
 		return mounted{}, false, err
 	}
-	point = resolved(point)
+	point = blockdev.Resolved(point)
 	for _, m := range slices.Backward(all) {
 		if m.point == point {
 			return m, true, nil
@@ -132,18 +123,9 @@ func (m mounted) backs(devices []string) bool {
 		if d == "" { // "" would match any device without a backing file
 			return false
 		}
-		n := deviceNumber(d)
-		return m.source == d || backing(m.source) == d || n != "" && (n == m.device || n == deviceNumber(m.source)) // btrfs has its own numbers
+		n := blockdev.Number(d)
+		return m.source == d || backing(m.source) == d || n != "" && (n == m.device || n == blockdev.Number(m.source)) // btrfs has its own numbers
 	})
-}
-
-// deviceNumber returns the major:minor of a block device, or "".
-func deviceNumber(path string) string {
-	var s unix.Stat_t
-	if unix.Stat(path, &s) != nil || s.Mode&unix.S_IFMT != unix.S_IFBLK {
-		return ""
-	}
-	return fmt.Sprintf("%d:%d", unix.Major(s.Rdev), unix.Minor(s.Rdev))
 }
 
 // backing returns the file behind a loop device, or "".

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/disks/blockdev"
 	"clusd/resmon/types"
 )
 
@@ -110,13 +111,13 @@ func (r *reservation) take() error {
 // always covers the whole disk. Linux before 6.5 accepts one for a partition, and the device mapper
 // passes one for a volume on to the disk below, so two resources could clear each other's.
 func checkReservable(device string) error {
-	dir := sysfsDir(device)
+	dir := blockdev.SysfsDir(device)
 	below, _ := filepath.Glob(filepath.Join(dir, "slaves/*")) // only a bad pattern is an error
 	switch {
 	case multipath(dir):
 		return fmt.Errorf("%s has several paths, and clusd cannot reserve multipath disks: "+
 			"set PersistentReservations to 0, and set fence.watchdog on every node", device)
-	case attribute(dir, "partition") != "" || len(below) > 0:
+	case blockdev.Attribute(dir, "partition") != "" || len(below) > 0:
 		return fmt.Errorf("%s is a partition or a volume, and only a whole disk can be reserved: "+
 			"use a whole disk, or set PersistentReservations to 0 and set fence.watchdog on every node", device)
 	}
@@ -128,7 +129,7 @@ func checkReservable(device string) error {
 // that appear later.
 func multipath(device string) bool {
 	below, _ := filepath.Glob(filepath.Join(device, "slaves/*")) // only a bad pattern is an error
-	return strings.Contains(attribute(device, "dm/uuid"), "mpath-") || slices.ContainsFunc(below, multipath)
+	return strings.Contains(blockdev.Attribute(device, "dm/uuid"), "mpath-") || slices.ContainsFunc(below, multipath)
 }
 
 func (r *reservation) claim() error {

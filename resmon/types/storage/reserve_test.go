@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/internal/disks/blockdev"
 	"clusd/resmon"
 	"clusd/resmon/types"
 )
@@ -215,7 +216,7 @@ func reservationMoves(t *testing.T, conflict uint32) {
 func TestReservationMultipath(t *testing.T) {
 	n := start(t)
 	disk := loopOf(t, n, image(t, n, "ext4"))
-	number := deviceNumber(disk)
+	number := blockdev.Number(disk)
 	shell(t, "mount -t tmpfs none /sys/dev/block")
 	t.Cleanup(func() { shell(t, "umount /sys/dev/block") })
 	r := resource(1, "Physical Disk", types.Properties{"Device": disk, "PersistentReservations": uint32(1)})
@@ -235,7 +236,7 @@ func TestReservationPartOfDisk(t *testing.T) {
 	t.Cleanup(func() { shell(t, "umount /sys/dev/block") })
 	r := resource(1, "Physical Disk", types.Properties{"Device": disk, "PersistentReservations": uint32(1)})
 	for _, sysfs := range []string{"echo 1 >partition", "mkdir -p slaves/sda"} {
-		shell(t, "cd /sys/dev/block; rm -rf %[1]s; mkdir %[1]s; cd %[1]s; %s", deviceNumber(disk), sysfs)
+		shell(t, "cd /sys/dev/block; rm -rf %[1]s; mkdir %[1]s; cd %[1]s; %s", blockdev.Number(disk), sysfs)
 		if e := n.Run(resmon.Online, r, resmon.OnlineFailed); !strings.Contains(e.Reason, "only a whole disk") || e.Retry != types.RetryNowhere {
 			t.Errorf("%s: %+v", sysfs, e)
 		}

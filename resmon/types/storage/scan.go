@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"clusd/internal/disks"
+	"clusd/internal/disks/blockdev"
 	"clusd/resmon/types"
 )
 
@@ -52,7 +53,7 @@ func (t scanningDiskType) TypeControl(ctx context.Context, code uint32, in []byt
 	seen := make([]disks.Seen, len(found))
 	var wg sync.WaitGroup
 	for i, d := range found {
-		seen[i] = disks.Seen{Link: d.link, Size: identify(sysfs, deviceNumber(d.path)).size}
+		seen[i] = disks.Seen{Link: d.link, Size: identify(sysfs, blockdev.Number(d.path)).size}
 		if i >= maxScanned {
 			seen[i].Problem = fmt.Sprintf("only the first %d disks are inspected", maxScanned)
 			continue
@@ -102,15 +103,15 @@ func linkedDisks() []linkedDisk {
 	entries, _ := os.ReadDir(byID) // a node without udev has no such disks
 	links := map[string]string{}   // the best link, by device
 	for _, e := range entries {
-		path, rank := resolved(filepath.Join(byID, e.Name())), linkRank(e.Name())
-		if rank >= 0 && deviceNumber(path) != "" && (links[path] == "" || rank < linkRank(filepath.Base(links[path]))) {
+		path, rank := blockdev.Resolved(filepath.Join(byID, e.Name())), linkRank(e.Name())
+		if rank >= 0 && blockdev.Number(path) != "" && (links[path] == "" || rank < linkRank(filepath.Base(links[path]))) {
 			links[path] = filepath.Join(byID, e.Name())
 		}
 	}
 	var list []linkedDisk
 	for _, path := range slices.Sorted(maps.Keys(links)) {
-		dir := sysfsDir(path)
-		if attribute(dir, "partition") != "" || attribute(dir, "removable") == "1" {
+		dir := blockdev.SysfsDir(path)
+		if blockdev.Attribute(dir, "partition") != "" || blockdev.Attribute(dir, "removable") == "1" {
 			continue
 		}
 		d := linkedDisk{blockDevice: blockDevice{path, links[path]}}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"clusd/internal/disks"
+	"clusd/internal/disks/blockdev"
 )
 
 // usage records which block devices this node uses, or is configured to use.
@@ -39,7 +40,7 @@ func readUsage(resources map[string]string) (*usage, error) {
 func (u *usage) add(name, problem string) {
 	if tag := disks.TagOf(name); tag != "" {
 		u.named[strings.ToLower(tag)] = problem
-	} else if number := deviceNumber(name); number != "" {
+	} else if number := blockdev.Number(name); number != "" {
 		u.named[number] = problem
 	}
 }
@@ -51,11 +52,11 @@ func openDevices() map[string]string {
 	files, _ := filepath.Glob("/proc/[0-9]*/fd/*") // only a bad pattern is an error
 	for _, file := range files {
 		target, _ := os.Readlink(file) // it may have been closed
-		if !strings.HasPrefix(target, "/dev/") || open[target] != "" || deviceNumber(target) == "" {
+		if !strings.HasPrefix(target, "/dev/") || open[target] != "" || blockdev.Number(target) == "" {
 			continue
 		}
 		process := filepath.Dir(filepath.Dir(file))
-		switch name, pid := attribute(process, "comm"), filepath.Base(process); name {
+		switch name, pid := blockdev.Attribute(process, "comm"), filepath.Base(process); name {
 		case "", "blkid", "systemd-udevd", "(udev-worker)", "multipathd":
 		default:
 			if pid != fmt.Sprint(os.Getpid()) {
@@ -74,10 +75,10 @@ func (u *usage) active(d linkedDisk) string {
 				return "it is mounted at " + m.point
 			}
 		}
-		switch dir := sysfsDir(device.path); {
-		case len(stackedOn(dir)) > 0:
+		switch dir := blockdev.SysfsDir(device.path); {
+		case len(blockdev.StackedOn(dir)) > 0:
 			return "another device, such as an LVM volume, is built on it"
-		case attribute(dir, "ro") == "1":
+		case blockdev.Attribute(dir, "ro") == "1":
 			return "it is write-protected"
 		case u.open[device.path] != "":
 			return "process " + u.open[device.path] + " has it open"
@@ -90,7 +91,7 @@ func (u *usage) active(d linkedDisk) string {
 func (u *usage) configured(d linkedDisk, tags []string) string {
 	var keys []string
 	for _, device := range d.devices() {
-		keys = append(keys, deviceNumber(device.path))
+		keys = append(keys, blockdev.Number(device.path))
 	}
 	for _, key := range append(keys, tags...) {
 		if problem := u.named[strings.ToLower(key)]; problem != "" {
