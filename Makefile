@@ -14,6 +14,9 @@ LINT_VERSION := 2.15.0
 VULN_VERSION := v1.1.4
 LINT := .cache/bin/golangci-lint-$(LINT_VERSION)
 
+AZURITE_VERSION := 3.35.0
+SEAWEEDFS_VERSION := 4.18
+
 NFPM_VERSION := 2.43.0
 APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
 APIDIFF := .cache/bin/apidiff-$(APIDIFF_VERSION)
@@ -130,6 +133,7 @@ test-system: ## the race detector, real clients, faults and upgrades (root; inst
 # CPUs come first. faults and resources come last, because a node that gets no CPU loses its lease.
 step-build: step-deps
 step-counts step-race-clients: step-build
+step-counts: step-witness-tools
 step-race-packages: step-counts
 step-clients: step-race-clients
 step-realms: step-clients
@@ -302,6 +306,17 @@ deps: ## install the Debian packages of the system tests; without root, list the
 		echo "missing Debian packages; as root: apt-get install -y $$missing" >&2; exit 1; \
 	fi
 
+# The directory has an empty file for each version that is completely installed.
+witness-tools: ## install Azurite (npm) and SeaweedFS (micromamba) in .cache, for the tests of cloud witnesses
+	@mkdir -p .cache/witness; cd .cache/witness; \
+	install() { \
+		if [ -e $$1-$$2 ]; then return; fi; \
+		if ! command -v $$3 > /dev/null; then echo "$$3 is not installed, so the tests with $$1 will skip"; return; fi; \
+		echo "installing $$1 $$2"; rm -rf $$1 $$1-*; "$${@:3}" || { rm -rf $$1; "$${@:3}"; }; touch $$1-$$2; \
+	}; \
+	install azurite $(AZURITE_VERSION) npm install --prefix azurite --ignore-scripts --no-audit --no-fund --loglevel error azurite@$(AZURITE_VERSION); \
+	install seaweedfs $(SEAWEEDFS_VERSION) micromamba create -q -y -p "$$PWD/seaweedfs" --override-channels -c conda-forge seaweedfs=$(SEAWEEDFS_VERSION)
+
 help: ## print this list
 	@awk 'BEGIN {FS = ":.*## "} \
 		/^##@/ {printf "\n%s\n", substr($$0, 5)} \
@@ -309,4 +324,4 @@ help: ## print this list
 
 .PHONY: apidiff backup bench bench-failover build clients compat conformance counts cover cross deps faults fix fuzz fuzz-rpc \
 	generated help install lint management mutants package package-test portable race race-clients race-packages realms resources \
-	run session smbtorture soak test test-system test-vm unit vet vuln
+	run session smbtorture soak test test-system test-vm unit vet vuln witness-tools

@@ -1,0 +1,140 @@
+package store
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"os"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"clusd/internal/witness"
+	"clusd/internal/witness/location"
+)
+
+// errMissing means that the place is reachable and has no witness. A missing directory, device or
+// bucket is another error, since a new format would not help.
+var errMissing = errors.New("it has no witness of this cluster")
+
+// Serve is the child process of an Opener. It returns as soon as in ends, even during an operation,
+// and the process must then exit.
+func Serve(in io.Reader, out io.Writer) error {
+	var q request
+	data, err := readFrame(in, &q)
+	var s setup
+	if err != nil || q.Op != opSetup || json.Unmarshal(data, &s) != nil {
+		return errors.New("only clusd itself can start this command")
+	}
+	l, err := location.Decode(s.Location)
+	if err != nil {
+		return err
+	}
+	w := worker{medium: newMedium(l, s.Cluster), location: l, lockFile: s.LockFile}
+	for {
+		var next request
+		payload, failed := readFrame(in, &next)
+		if failed != nil {
+			return nil //nolint:nilerr // the parent has hung up
+		}
+		// The parent waits for each reply, so one operation runs at a time.
+		go func() {
+			status, answer := w.answer(next, payload)
+			_ = writeFrame(out, reply{status}, answer) // the loop notices a parent that has gone
+		}()
+	}
+}
+
+func newMedium(l location.Location, cluster string) witness.Medium {
+	name, size := cluster+".witness", int(l.SectorSize())
+	switch l.Kind {
+	case location.Directory:
+		return &sectors{place: directory{l.Address, name}, size: size}
+	case location.SMB:
+		return &sectors{place: &share{location: l, name: name}, size: size}
+	case location.Disk:
+		return &sectors{place: &disk{name: l.Address}, size: size}
+	case location.Azure:
+		return &blob{service: newAzure(l), name: cluster}
+	case location.S3:
+	}
+	return &blob{service: newS3(l), name: cluster}
+}
+
+type worker struct {
+	medium   witness.Medium
+	location location.Location
+	lockFile string
+}
+
+func (w *worker) answer(q request, data []byte) (status uint8, answer []byte) {
+	image, err := w.do(context.Background(), q, data) // the parent enforces the time limits
+	switch {
+	case errors.Is(err, errMissing):
+		return statusMissing, []byte(err.Error())
+	case err != nil:
+		return statusFailed, []byte(strings.ReplaceAll(err.Error(), "\n", "; "))
+	}
+	return statusOK, image
+}
+
+func (w *worker) do(ctx context.Context, q request, data []byte) ([]byte, error) {
+	switch {
+	case q.Size < 0 || q.Size > maxImage || q.Offset < 0 || q.Op == opExchange && q.Offset > maxImage:
+		return nil, fmt.Errorf("a witness has at most %d bytes", maxImage)
+	case q.Op == opPing:
+		return nil, nil
+	case q.Op == opRead:
+		return w.medium.Read(ctx, int(q.Size))
+	case q.Op == opCapacity || q.Op == opReadArea:
+		return w.area(ctx, q, nil)
+	}
+	lock, err := lockStore(w.lockFile, w.location)
+	if err != nil {
+		return nil, err
+	}
+	defer lock.Close() //nolint:errcheck // it has no content
+	switch q.Op {
+	case opFormat:
+		return nil, w.medium.Format(ctx, data)
+	case opWriteArea:
+		return w.area(ctx, q, data)
+	}
+	return w.medium.Exchange(ctx, int(q.Offset), data, int(q.Size))
+}
+
+// area carries out a request that only a disk supports.
+func (w *worker) area(ctx context.Context, q request, data []byte) (answer []byte, err error) {
+	if w.location.Kind != location.Disk {
+		return nil, errors.New("only a disk has room for the database")
+	}
+	m := forRead
+	if q.Op == opWriteArea {
+		m = forExchange
+	}
+	err = w.medium.(*sectors).place.with(ctx, m, func(f file) (failed error) {
+		answer, failed = f.(device).area(q, data)
+		return failed
+	})
+	return answer, err
+}
+
+// lockStore waits for the lock of a store. Each store has its own byte of the file, so that a dead
+// store does not block its replacement. Closing the result releases the lock.
+func lockStore(path string, l location.Location) (*os.File, error) {
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	lock := unix.Flock_t{Type: unix.F_WRLCK, Start: int64(crc32.ChecksumIEEE([]byte(strings.ToLower(l.Address)))), Len: 1}
+	for err = unix.EINTR; errors.Is(err, unix.EINTR); {
+		err = unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLKW, &lock)
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("lock %s: %w", path, err), f.Close())
+	}
+	return f, nil
+}

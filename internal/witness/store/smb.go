@@ -1,0 +1,99 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"net/url"
+	"os"
+	"strings"
+
+	"github.com/cloudsoda/go-smb2"
+
+	"clusd/internal/witness/location"
+)
+
+// share is a file on an SMB share. The client asks for no oplocks, caches nothing and lets others
+// read and write. It requires signing.
+type share struct {
+	location location.Location
+	name     string
+
+	conn net.Conn // nil after a failure
+	tree *smb2.Share
+}
+
+func (s *share) with(ctx context.Context, m mode, fn func(file) error) error {
+	err := s.connect(ctx)
+	if err == nil {
+		err = s.use(m, fn)
+	}
+	if err != nil && !errors.Is(err, errMissing) && s.conn != nil {
+		s.conn.Close()
+		s.conn = nil
+	}
+	return err
+}
+
+func (s *share) connect(ctx context.Context) (err error) {
+	if s.conn != nil {
+		return nil
+	}
+	server, name, _ := s.location.UNC()
+	u := url.URL{Host: server}
+	if s.conn, err = new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "445"))); err != nil {
+		return err
+	}
+	logon := &smb2.NTLMInitiator{User: s.location.User, Password: string(s.location.Key)}
+	if domain, user, ok := strings.Cut(logon.User, `\`); ok {
+		logon.Domain, logon.User = domain, user
+	}
+	dialer := smb2.Dialer{Negotiator: smb2.Negotiator{RequireMessageSigning: true}, Initiator: logon}
+	session, err := dialer.DialConn(ctx, s.conn, u.Hostname())
+	if err != nil {
+		return fmt.Errorf("log on as %s: %w", s.location.User, err)
+	}
+	if s.tree, err = session.Mount(name); err != nil {
+		return fmt.Errorf("connect to the share: %w", err)
+	}
+	return nil
+}
+
+func (s *share) use(m mode, fn func(file) error) error {
+	_, _, dir := s.location.UNC()
+	flags := map[mode]int{forRead: os.O_RDONLY, forExchange: os.O_RDWR, forFormat: os.O_RDWR | os.O_CREATE}[m]
+	f, err := s.tree.OpenFile(strings.TrimPrefix(dir+`\`+s.name, `\`), flags, 0o600)
+	if errors.Is(err, fs.ErrNotExist) {
+		if _, err = s.tree.Stat(dir); err != nil {
+			return fmt.Errorf("the directory is not available on the share: %w", err)
+		}
+		return errMissing
+	} else if err != nil {
+		return err
+	}
+	// The answer need not wait a round trip for the close. That ends with the connection at the latest.
+	defer func() { go f.Close() }() //nolint:errcheck // writes are flushed
+	return fn(smbFile{f})
+}
+
+type smbFile struct{ *smb2.File }
+
+func (f smbFile) read(size int) ([]byte, error) {
+	b := make([]byte, size)
+	n, err := f.ReadAt(b, 0)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	return b[:n], nil
+}
+
+func (f smbFile) write(b []byte, offset int64) error {
+	if _, err := f.WriteAt(b, offset); err != nil {
+		return err
+	}
+	return f.Sync()
+}
