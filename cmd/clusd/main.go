@@ -59,7 +59,7 @@ func rootCommand() *cobra.Command {
 		statusCommand(), reloadCommand(), evictCommand(), leaveCommand(), witnessCommand(), gossipKeyCommand(), userCommand(), keytabCommand(), domainCommand(),
 		backupCommand(), restoreCommand(),
 		auditCommand(), windowsReportCommand(), profileCommand(), coverageCommand(), conformanceCommand(), versionCommand(), manCommand(),
-		guardianCommand(), resourceHostCommand(), sweepCommand(), replayCommand())
+		guardianCommand(), resourceHostCommand(), sweepCommand(), replayCommand(), witnessStoreCommand())
 	return root
 }
 

@@ -40,12 +40,15 @@ func openDatabase(c *config.Config, logs *logging.Loggers, previous *handover, p
 		return nil, exit.Errorf(exit.Database, "%s: %w", c.DatabaseDir(), errNoDatabase)
 	}
 	o := clusdb.Options{Dir: c.DatabaseDir(), Logger: logs.For("clusdb"), Listen: []string{c.PeerListen()}, Guarded: true, PreventQuorum: prevent}
+	stores := newWitnessStores(c)
+	o.OpenWitness, o.NoCarrier = stores.open, stores.carrier.Lost
 	if previous != nil {
 		o.Former = previous.Database
 	}
 	db, err := clusdb.Open(o)
 	switch {
 	case err == nil:
+		go stores.watchCarrier(c, db)
 		return db, nil
 	case errors.Is(err, syscall.EADDRINUSE):
 		return nil, exit.Errorf(exit.InUse, "node.port: %w", err)
