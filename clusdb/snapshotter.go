@@ -247,17 +247,7 @@ func (sn *snapshotter) receiveSnapshot(m *raftpb.Message, r io.Reader) error {
 	if repair && !sn.db.integrity.awaits(m.GetFrom(), index) {
 		return errors.New("receive snapshot: this replica does not wait for it")
 	}
-	err := disk.WriteFile(sn.db.o.Dir, store.SnapshotName(index), func(w io.Writer) error {
-		h, err := store.ReadSnapshot(io.TeeReader(r, w), store.DiscardRecord)
-		if err == nil && h.Index != index {
-			err = fmt.Errorf("%w: has index %d, not %d", store.ErrBadSnapshot, h.Index, index)
-		}
-		if err == nil {
-			_, err = io.Copy(io.Discard, r) // the stream has a checksum of its own at its end
-		}
-		return err
-	})
-	if err != nil {
+	if err := sn.storeSnapshot(index, r); err != nil {
 		sn.db.log.Warn().Err(err).Uint64("from", m.GetFrom()).Msg("failed to receive a snapshot")
 		return fmt.Errorf("receive snapshot: %w", err)
 	}
@@ -268,6 +258,20 @@ func (sn *snapshotter) receiveSnapshot(m *raftpb.Message, r io.Reader) error {
 		return nil
 	}
 	return sn.db.step(m)
+}
+
+// storeSnapshot verifies the stream of a snapshot and makes its file durable.
+func (sn *snapshotter) storeSnapshot(index uint64, r io.Reader) error {
+	return disk.WriteFile(sn.db.o.Dir, store.SnapshotName(index), func(w io.Writer) error {
+		h, err := store.ReadSnapshot(io.TeeReader(r, w), store.DiscardRecord)
+		if err == nil && h.Index != index {
+			err = fmt.Errorf("%w: has index %d, not %d", store.ErrBadSnapshot, h.Index, index)
+		}
+		if err == nil {
+			_, err = io.Copy(io.Discard, r) // the stream has a checksum of its own at its end
+		}
+		return err
+	})
 }
 
 const (

@@ -392,7 +392,28 @@ func (w *storeWorld) troubleStore(r *rand.Rand, end time.Time) {
 	w.store.Fail(witnesstest.Fault{})
 }
 
-// TestStoreInVirtualTime is TestMembersInVirtualTime for 2 and 4 nodes with a faulty store.
+func newStoreSoak(w *world, seed uint64, nodes int, disk bool) (*memberSoak, *storeWorld) {
+	if os.Getenv("SEED") == "" {
+		w.log = zerolog.Nop()
+	}
+	s := &memberSoak{
+		faultSoak: &faultSoak{world: w, failed: map[string]int{}, slow: map[uint64]time.Duration{}, down: map[uint64]bool{}},
+		rnd:       rand.New(rand.NewPCG(seed, 3)), done: map[string]int{}, names: nodes,
+	}
+	w.hook = s.stall
+	stores := withStores(w)
+	if disk {
+		stores.store.SetCapacity(diskBytes)
+	}
+	stores.build(nodes)
+	for id := range w.all() {
+		w.homes[id] = struct{}{}
+	}
+	return s, stores
+}
+
+// TestStoreInVirtualTime is TestMembersInVirtualTime for 2 and 4 nodes with a faulty store. With
+// an even seed, that is a disk.
 func TestStoreInVirtualTime(t *testing.T) {
 	t.Parallel()
 	seeds, length := 4, 10*time.Second
@@ -408,20 +429,7 @@ func TestStoreInVirtualTime(t *testing.T) {
 	eachSeed(t, seeds, func(t *testing.T, seed uint64) {
 		t.Helper()
 		bubble(t, seed, func(w *world) {
-			if os.Getenv("SEED") == "" {
-				w.log = zerolog.Nop()
-			}
-			nodes := []int{2, 2, 2, 4}[seed%4]
-			s := &memberSoak{
-				faultSoak: &faultSoak{world: w, failed: map[string]int{}, slow: map[uint64]time.Duration{}, down: map[uint64]bool{}},
-				rnd:       rand.New(rand.NewPCG(seed, 3)), done: map[string]int{}, names: nodes,
-			}
-			w.hook = s.stall
-			stores := withStores(w)
-			stores.build(nodes)
-			for id := range w.all() {
-				w.homes[id] = struct{}{}
-			}
+			s, stores := newStoreSoak(w, seed, []int{2, 2, 2, 4, 2, 2, 4, 2}[seed%8], seed%2 == 0)
 			s.wg.Go(func() { stores.troubleStore(rand.New(rand.NewPCG(seed, 4)), time.Now().Add(length)) })
 			defer s.wg.Wait()
 			s.run(length)

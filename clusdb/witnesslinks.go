@@ -18,6 +18,7 @@ import (
 	"clusd/clusdb/quorum"
 	"clusd/clusdb/registry"
 	"clusd/internal/witness"
+	"clusd/internal/witness/mirror"
 	"clusd/internal/witness/proxy"
 )
 
@@ -36,7 +37,8 @@ type witnessKeeper struct {
 
 type witnessLink struct {
 	*proxy.Link
-	stop context.CancelFunc
+	mirror *mirror.Mirror // nil unless the store is a disk with room for the database
+	stop   context.CancelFunc
 }
 
 const (
@@ -131,11 +133,23 @@ func (k *witnessKeeper) startLink(p *pb.Member) error {
 	if err != nil {
 		return err
 	}
+	var m *mirror.Mirror
+	if p.Store.AreaBytes > 0 {
+		m, err = mirror.New(mirror.Options{
+			Replica: mirrorReplica{k.db, l}, Device: l, Header: t.Header, Key: t.Key, Slot: t.Slot, AreaBytes: p.Store.AreaBytes,
+		})
+		if err != nil {
+			return err
+		}
+	}
 	ctx, stop := context.WithCancel(k.db.ctx)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.links[p.Copy] = witnessLink{l, stop}
+	k.links[p.Copy] = witnessLink{l, m, stop}
 	k.db.wg.Go(func() { l.Run(ctx) })
+	if m != nil {
+		k.db.wg.Go(func() { m.Run(ctx) })
+	}
 	return nil
 }
 
@@ -172,6 +186,12 @@ func (k *witnessKeeper) link(id uint64) *proxy.Link {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.links[id].Link
+}
+
+func (k *witnessKeeper) mirror(id uint64) *mirror.Mirror {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.links[id].mirror
 }
 
 func (k *witnessKeeper) receiveReport(from uint64, r *pb.WitnessReport) {
@@ -215,6 +235,9 @@ func (k *witnessKeeper) judgeStores(q quorum.Quorum, needed bool) {
 				working, bad = working && c == proxy.Working, bad || c.Bad()
 			}
 		}
+		if m := k.mirror(s.Copy); m != nil {
+			s.Mirror = m.Fits()
+		}
 		s.Ready = working || s.Votes && !bad
 		s.Live, s.Up = s.Ready, s.Ready || s.Votes && needed
 	}
@@ -230,6 +253,9 @@ type WitnessStatus struct {
 	Problem    string         // why they cannot; empty if that is not known yet
 	WaitsFor   string         // the node without which this one cannot form the cluster
 	Nodes      []WitnessProbe // the last results of the nodes that are up
+
+	HoldsDatabase   bool   // a disk that gets the database whenever a node goes on without the other
+	DatabaseProblem string // why this node's last attempt to write or take that copy failed
 
 	Reads, Writes, Failures uint64 // of this node, since Open
 }
@@ -252,9 +278,14 @@ func (db *DB) WitnessStatus() WitnessStatus {
 		s.Problem = k.formatError
 		return s
 	}
+	if disk := k.mirror(s.ID); disk != nil {
+		if err := disk.Problem(); err != nil {
+			s.DatabaseProblem = proxy.Describe(err)
+		}
+	}
 	for _, v := range q.Votes {
 		if v.Copy == s.ID {
-			s.Votes, s.Healthy = v.Votes, v.Live
+			s.Votes, s.Healthy, s.HoldsDatabase = v.Votes, v.Live, v.Mirror && v.Votes
 		}
 		if r := k.report(v.Copy, s.ID); r != nil && k.dependsOnStore(v) {
 			s.Nodes = append(s.Nodes, WitnessProbe{v.Node, v.Name, durationOf(r.Latency), r.Error})
@@ -280,9 +311,9 @@ func (k *witnessKeeper) awaitedNode(m *registry.Members, q quorum.Quorum) string
 	}
 	for _, p := range m.Stores {
 		if l := k.link(p.Copy); l != nil {
-			switch slot, stale := l.Stale(); {
-			case stale && slot < len(p.Store.Owners):
-				return name(p.Store.Owners[slot])
+			switch a, stale := l.Refusal(); {
+			case stale && a.TagSlot < len(p.Store.Owners):
+				return name(p.Store.Owners[a.TagSlot])
 			case stale:
 				return name(0)
 			}

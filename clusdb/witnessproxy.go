@@ -5,6 +5,7 @@ import (
 
 	"clusd/clusdb/lease"
 	"clusd/clusdb/registry"
+	"clusd/internal/witness/mirror"
 	"clusd/internal/witness/proxy"
 )
 
@@ -17,6 +18,8 @@ func (h proxyHost) Link(id uint64) *proxy.Link { return h.n.db.witness.link(id) 
 func (h proxyHost) LeaseTicks() int            { return int(h.n.db.Constants().Length / h.n.db.tick()) }
 func (h proxyHost) Step(m *raftpb.Message)     { h.n.stepLocal(m) }
 func (h proxyHost) Post(f func())              { h.n.post(f) }
+
+func (h proxyHost) Mirror(id uint64) *mirror.Mirror { return h.n.db.witness.mirror(id) }
 
 func (h proxyHost) Serving(id uint64) bool {
 	db := h.n.db

@@ -16,6 +16,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/internal/witness"
+	"clusd/internal/witness/mirror"
 	"clusd/internal/witness/proxy"
 )
 
@@ -212,6 +213,13 @@ func (k *witnessKeeper) format(ctx context.Context, setting *pb.WitnessStore) (*
 	slots := min(max(2*len(owners), minWitnessSlots), witness.MaxSlots)
 	p.Store.Owners, p.Store.Slots, p.Store.SectorSize = owners[:min(len(owners), slots)], uint32(slots), s.SectorSize()
 	t.Header.ID, t.Header.Slots, t.Header.SectorSize = p.Copy, p.Store.Slots, p.Store.SectorSize
+	if disk, ok := s.(witness.Disk); ok {
+		capacity, sizeErr := disk.Capacity(ctx)
+		if sizeErr != nil {
+			return nil, fmt.Errorf("get the size of the disk: %w", sizeErr)
+		}
+		p.Store.AreaBytes = mirror.AreaBytes(t.Header, capacity)
+	}
 	if err = witness.Format(ctx, s, t.Header, t.Key); err != nil {
 		return nil, fmt.Errorf("format the store: %w", err)
 	}

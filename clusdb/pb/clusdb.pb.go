@@ -1187,7 +1187,8 @@ type WitnessStore struct {
 	ProbeInterval int64                  `protobuf:"varint,3,opt,name=probe_interval,json=probeInterval,proto3" json:"probe_interval,omitempty"` // nanoseconds
 	SectorSize    uint32                 `protobuf:"varint,4,opt,name=sector_size,json=sectorSize,proto3" json:"sector_size,omitempty"`
 	Slots         uint32                 `protobuf:"varint,5,opt,name=slots,proto3" json:"slots,omitempty"`
-	Owners        []uint64               `protobuf:"varint,6,rep,packed,name=owners,proto3" json:"owners,omitempty"` // the raft ID that writes each slot; the list only grows
+	Owners        []uint64               `protobuf:"varint,6,rep,packed,name=owners,proto3" json:"owners,omitempty"`                 // the raft ID that writes each slot; the list only grows
+	AreaBytes     int64                  `protobuf:"varint,7,opt,name=area_bytes,json=areaBytes,proto3" json:"area_bytes,omitempty"` // room on a disk for one copy of the database; 0: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1262,6 +1263,13 @@ func (x *WitnessStore) GetOwners() []uint64 {
 		return x.Owners
 	}
 	return nil
+}
+
+func (x *WitnessStore) GetAreaBytes() int64 {
+	if x != nil {
+		return x.AreaBytes
+	}
+	return 0
 }
 
 // WitnessReport is a replica's view of a witness on storage.
@@ -2515,7 +2523,7 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\aleaving\x18\x06 \x01(\bR\aleaving\x12\x18\n" +
 	"\awitness\x18\a \x01(\bR\awitness\x12\x12\n" +
 	"\x04name\x18\b \x01(\tR\x04name\x120\n" +
-	"\x05store\x18\t \x01(\v2\x1a.clusd.clusdb.WitnessStoreR\x05store\"\xb4\x01\n" +
+	"\x05store\x18\t \x01(\v2\x1a.clusd.clusdb.WitnessStoreR\x05store\"\xd3\x01\n" +
 	"\fWitnessStore\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\blocation\x18\x02 \x01(\fR\blocation\x12%\n" +
@@ -2523,7 +2531,9 @@ const file_pb_clusdb_proto_rawDesc = "" +
 	"\vsector_size\x18\x04 \x01(\rR\n" +
 	"sectorSize\x12\x14\n" +
 	"\x05slots\x18\x05 \x01(\rR\x05slots\x12\x16\n" +
-	"\x06owners\x18\x06 \x03(\x04R\x06owners\"m\n" +
+	"\x06owners\x18\x06 \x03(\x04R\x06owners\x12\x1d\n" +
+	"\n" +
+	"area_bytes\x18\a \x01(\x03R\tareaBytes\"m\n" +
 	"\rWitnessReport\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1c\n" +
 	"\tcondition\x18\x02 \x01(\rR\tcondition\x12\x14\n" +

@@ -27,6 +27,7 @@ type Vote struct {
 	Leaving bool // evicted, or about to be replaced
 	Leads   bool
 	Store   bool // a witness on storage
+	Mirror  bool // a store that can hold the database
 }
 
 // Quorum describes the votes of a cluster. It is a plain value.
@@ -105,6 +106,14 @@ func (q Quorum) WantedVoters() []uint64 {
 			witness = append(witness, v)
 		default:
 			nodes = append(nodes, v)
+		}
+	}
+	if len(nodes) == 1 && slices.ContainsFunc(witness, func(v Vote) bool { return v.Mirror && v.Votes }) {
+		// A node that is down keeps its vote, so that it can form the cluster from the disk.
+		if i := slices.IndexFunc(q.Votes, func(v Vote) bool {
+			return v.Votes && !v.Up && !v.Witness && v.Weight && !v.Leaving && v.Copy != nodes[0].Copy
+		}); i >= 0 {
+			nodes = append(nodes, q.Votes[i])
 		}
 	}
 	if len(nodes) == 1 { // a single node would only come to depend on the store

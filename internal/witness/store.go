@@ -19,3 +19,18 @@ type Store interface {
 // Opener opens the store of a cluster at a location, which includes the credentials. cluster is the
 // cluster's GUID. ctx limits only the call. A process may have one location open several times.
 type Opener func(ctx context.Context, cluster string, location []byte) (Store, error)
+
+// Disk is a Store that may have room for copies of the database after the witness. Offsets and
+// sizes are multiples of MaxSectorSize.
+type Disk interface {
+	Store
+
+	// Capacity returns the size of the device in bytes, or 0 if the store is no device.
+	Capacity(ctx context.Context) (int64, error)
+
+	// ReadArea reads from the device, never from a cache.
+	ReadArea(ctx context.Context, offset int64, size int) ([]byte, error)
+
+	// WriteArea writes durably.
+	WriteArea(ctx context.Context, offset int64, data []byte) error
+}

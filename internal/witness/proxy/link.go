@@ -52,25 +52,26 @@ type job struct {
 }
 
 // Link is one replica's connection to a witness. It performs one request at a time, and probes the
-// store in between. Its methods are safe for concurrent use, and only Run blocks.
+// store in between. Its methods are safe for concurrent use, and only Run and the methods for areas block.
 type Link struct {
 	o      LinkOptions
 	medium timedMedium
 	client *witness.Client
 	wake   chan struct{}
+	work   chan func() // operations on the areas of a disk
 
-	mu        sync.Mutex // protects the following
-	waiting   []job      // at most one of each kind, oldest first
-	running   Question
-	judge     judge
-	silent    bool // the last request got no answer
-	staleAt   time.Time
-	staleSlot int
+	mu      sync.Mutex // protects the following
+	waiting []job      // at most one of each kind, oldest first
+	running Question
+	judge   judge
+	silent  bool // the last request got no answer
+	staleAt time.Time
+	refusal witness.Answer
 }
 
 // NewLink returns a link, which does nothing until Run is called.
 func NewLink(o LinkOptions) (*Link, error) {
-	l := &Link{o: o, wake: make(chan struct{}, 1), medium: timedMedium{counters: o.Counters}}
+	l := &Link{o: o, wake: make(chan struct{}, 1), work: make(chan func()), medium: timedMedium{counters: o.Counters}}
 	var err error
 	l.client, err = witness.NewClient(&l.medium, o.Header, o.Key, o.Slot)
 	return l, err
@@ -110,12 +111,12 @@ func (l *Link) Answers() bool {
 	return !l.silent
 }
 
-// Stale reports whether the witness refuses this replica its vote because the replica lacks an
-// entry. slot belongs to the replica that has it.
-func (l *Link) Stale() (slot int, stale bool) {
+// Refusal returns the witness's answer, if it refuses this replica its vote because the replica
+// lacks an entry.
+func (l *Link) Refusal() (a witness.Answer, stale bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.staleSlot, !l.staleAt.IsZero() && time.Since(l.staleAt) < staleFor
+	return l.refusal, !l.staleAt.IsZero() && time.Since(l.staleAt) < staleFor
 }
 
 // Run serves the link until ctx ends.
@@ -132,6 +133,8 @@ func (l *Link) Run(ctx context.Context) {
 			for j, ok := l.take(); ok && ctx.Err() == nil; j, ok = l.take() {
 				j.answer(l.ask(ctx, j.Request))
 			}
+		case f := <-l.work:
+			f()
 		case <-probe.C:
 			kind := witness.Look
 			if !l.client.Prepared() || time.Since(written) >= writeInterval {
@@ -208,7 +211,7 @@ func (l *Link) record(r witness.Request, a witness.Answer, err error) {
 	}
 	if err == nil && (r.Kind == witness.PreVote || r.Kind == witness.Vote) {
 		if l.staleAt = (time.Time{}); a.Tag.Compare(r.Last) > 0 {
-			l.staleAt, l.staleSlot = time.Now(), a.TagSlot
+			l.staleAt, l.refusal = time.Now(), a
 		}
 	}
 	changed := l.judge.Condition != before

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"clusd/internal/witness"
+	"clusd/internal/witness/mirror"
 )
 
 // Host is the replica that a Proxy works for. Except for Post, its methods are called on raft's
@@ -21,6 +22,8 @@ type Host interface {
 	IsStore(id uint64) bool
 	// Link returns the link to such a witness, or nil.
 	Link(id uint64) *Link
+	// Mirror returns the mirror of such a witness, or nil.
+	Mirror(id uint64) *mirror.Mirror
 	// Serving reports whether writes wait for a replica, because its node is in the serving set.
 	Serving(id uint64) bool
 	// MayCampaign reports whether this replica may ask a store for its vote now.
@@ -51,6 +54,9 @@ type Proxy struct {
 	verdict      uint64         // index of the last lease verdict
 	verdictDue   bool           // a verdict was proposed, and its index is not known yet
 	nextTag      map[uint64]int // by witness: the first tick at which another tag may be written
+
+	mirrorUntil int              // tick until which the log is copied to disks
+	mirrors     []*mirror.Mirror // those that follow the log
 }
 
 // New returns the proxy of a raft node, whose heartbeats are heartbeatTicks apart.
@@ -111,11 +117,12 @@ func (p *Proxy) Tick() {
 	p.findStores() // the member records may arrive after the membership
 	s, leads := p.leaderStatus()
 	if !leads {
-		p.waitingSince = p.now
+		p.waitingSince, p.mirrorUntil = p.now, 0
+		p.feedMirrors(s)
 		return
 	}
 	p.noteCommit(s)
-	if !p.Needed() {
+	if p.feedMirrors(s); !p.Needed() {
 		return
 	}
 	// This reply keeps CheckQuorum from deposing a leader that waits before it writes a tag. It is

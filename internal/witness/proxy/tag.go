@@ -47,6 +47,7 @@ func (p *Proxy) Poll() {
 		return
 	}
 	p.noteCommit(s)
+	p.feedMirrors(s)
 	idle := func(id uint64) bool { return p.nextTag[id] <= p.now }
 	if !p.late() || !slices.ContainsFunc(p.stores, idle) {
 		return
@@ -55,6 +56,9 @@ func (p *Proxy) Poll() {
 	progress, ok := p.progress(s, match)
 	if !ok {
 		return
+	}
+	for _, m := range p.mirrors { // entries go to the disk before their tag
+		progress.Durable = min(progress.Durable, m.Limit(progress.Term))
 	}
 	r, ok := progress.Request()
 	if !ok || !p.urgent(progress, match, r.Last.Index) {
@@ -76,6 +80,7 @@ func (p *Proxy) writeTag(id uint64, r witness.Request) {
 		}
 	})
 	if asked {
+		p.keepMirroring()
 		p.nextTag[id] = p.now + p.host.LeaseTicks() // in case the link drops the question
 	}
 }

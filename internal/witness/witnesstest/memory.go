@@ -16,6 +16,8 @@ import (
 // SectorSize is the sector size of a Memory.
 const SectorSize = witness.MinSectorSize
 
+const block = witness.MaxSectorSize
+
 // Fault is how a store treats one user. The zero value is no fault.
 type Fault struct {
 	Delay time.Duration // of each operation: half before it takes effect, and half after
@@ -28,13 +30,15 @@ type Fault struct {
 type Memory struct {
 	mu      sync.Mutex // protects the following
 	image   []byte
+	size    int64            // of the disk; 0: the store is no disk
+	blocks  map[int64][]byte // the areas, by offset
 	all     Fault
 	faults  map[uint64]Fault
 	written map[uint64][]int
 }
 
 // Open returns a user's access to the store.
-func (m *Memory) Open(user uint64) witness.Store { return handle{m, user} }
+func (m *Memory) Open(user uint64) witness.Disk { return handle{m, user} }
 
 // Fail sets the fault of some users. Without users it sets that of all.
 func (m *Memory) Fail(f Fault, users ...uint64) {
@@ -49,6 +53,20 @@ func (m *Memory) Fail(f Fault, users ...uint64) {
 	for _, u := range users {
 		m.faults[u] = f
 	}
+}
+
+// SetCapacity makes the store an empty disk of this size. The witness itself stays.
+func (m *Memory) SetCapacity(size int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.size, m.blocks = size, map[int64][]byte{}
+}
+
+// AreaBytes returns how much of the disk has been written beyond the witness.
+func (m *Memory) AreaBytes() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.blocks) * block
 }
 
 // Image returns a copy of the content.
@@ -145,4 +163,38 @@ func (h handle) Exchange(ctx context.Context, offset int, sector []byte, size in
 
 func (h handle) Format(ctx context.Context, image []byte) error {
 	return h.do(ctx, true, func() error { h.m.image = bytes.Clone(image); return nil })
+}
+
+func (h handle) Capacity(ctx context.Context) (size int64, err error) {
+	err = h.do(ctx, false, func() error { size = h.m.size; return nil })
+	return size, err
+}
+
+func (m *Memory) checkRange(offset int64, size int) error {
+	if offset%block != 0 || size%block != 0 || offset < int64(len(m.image)) || offset+int64(size) > m.size {
+		return errors.New("the range is not aligned or not within the areas")
+	}
+	return nil
+}
+
+func (h handle) ReadArea(ctx context.Context, offset int64, size int) ([]byte, error) {
+	data := make([]byte, size)
+	return data, h.do(ctx, false, func() error {
+		for at := 0; at < size; at += block {
+			copy(data[at:], h.m.blocks[offset+int64(at)])
+		}
+		return h.m.checkRange(offset, size)
+	})
+}
+
+func (h handle) WriteArea(ctx context.Context, offset int64, data []byte) error {
+	return h.do(ctx, true, func() error {
+		if err := h.m.checkRange(offset, len(data)); err != nil {
+			return err
+		}
+		for at := 0; at < len(data); at += block {
+			h.m.blocks[offset+int64(at)] = bytes.Clone(data[at : at+block])
+		}
+		return nil
+	})
 }
