@@ -69,7 +69,7 @@ paths:
   /state:
     get:
       operationId: getState
-      summary: Get all objects as they are at one moment
+      summary: Get all objects
       responses:
         "200":
           description: OK
@@ -84,7 +84,7 @@ paths:
 
         | Event | Data | Sent |
         |---|---|---|
-        | `state` | State | first, and again if the client has fallen behind; it replaces all objects |
+        | `state` | State | first; it replaces all objects |
         | `change` | Change | when objects have changed |
         | `overview` | Overview | after the first `state`, and when the overview has changed |
         | `ping` | `{}` | every 2 s; reconnect after 6 s without any event |
@@ -177,6 +177,8 @@ paths:
     patch:
       operationId: updateGroup
       summary: Rename a group or set its preferred owners
+      description: |
+        If a field is refused, others may have been applied.
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/GroupChange'}}}
@@ -297,6 +299,8 @@ paths:
     patch:
       operationId: updateResource
       summary: 'Rename a resource, or set its dependencies or possible owners'
+      description: |
+        If a field is refused, others may have been applied.
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/ResourceChange'}}}
@@ -384,7 +388,7 @@ paths:
     parameters: [{$ref: '#/components/parameters/id'}]
     get:
       operationId: getOutput
-      summary: Read the output of the programs of a resource
+      summary: Read the output of the programs of a resource; needs full access
       parameters:
         - {name: node, in: query, schema: {type: string}, description: 'Default: the owner'}
         - {name: tail, in: query, schema: {type: integer, minimum: 0}, description: Lines before the end; default 200}
@@ -661,7 +665,8 @@ components:
     Error:
       description: |
         400 invalid input, 401 no logon, 403 no access, 404 no such object, 409 refused in the
-        present state, 413 too large, 415 not JSON, 429 over a quota, 503 the node has no quorum
+        present state, 413 too large, 415 not JSON, 429 over a quota, 503 the node has no quorum,
+        504 interrupted, so that a change may or may not have been made
       content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
   schemas:
     Error:
@@ -767,7 +772,7 @@ components:
         maintenance: {type: boolean}
     Group:
       type: object
-      required: [id, name, description, state, owner, core, priority, maintenance, preferredOwners, resources]
+      required: [id, name, description, state, owner, core, priority, wanted, maintenance, preferredOwners, resources, revision]
       properties:
         id: {type: string}
         name: {type: string}
@@ -776,12 +781,14 @@ components:
         owner: {type: string, description: The name of its node}
         core: {type: boolean, description: It belongs to the cluster itself and cannot be deleted}
         priority: {type: integer, description: '3000 high, 2000 medium, 1000 low, 0 no automatic start'}
+        wanted: {type: boolean, description: It should be online}
         maintenance: {type: boolean, description: The mode was turned on for this group}
         preferredOwners: {type: array, items: {type: string}, description: Node names}
         resources: {type: array, items: {type: string}, description: Resource IDs}
+        revision: {type: integer, description: Grows when a stored property changes}
     Resource:
       type: object
-      required: [id, name, description, type, group, groupId, state, wanted, maintenance, dependencies, possibleOwners]
+      required: [id, name, description, type, group, groupId, state, wanted, maintenance, dependencies, possibleOwners, revision]
       properties:
         id: {type: string}
         name: {type: string}
@@ -795,14 +802,16 @@ components:
         maintenance: {type: boolean, description: The mode was turned on for this resource}
         dependencies: {type: array, items: {type: array, items: {type: string}}, description: Resource IDs; it needs one resource of each inner list}
         possibleOwners: {type: array, items: {type: string}, description: Node names}
+        revision: {type: integer, description: Grows when a stored property changes}
     ResourceType:
       type: object
-      required: [id, name, displayName, description]
+      required: [id, name, displayName, description, available]
       properties:
         id: {type: string}
         name: {type: string}
         displayName: {type: string}
         description: {type: string}
+        available: {type: boolean, description: A node can run resources of this type}
     Node:
       type: object
       required: [id, name, description, state, drain, quarantined]
@@ -861,7 +870,9 @@ components:
         - {type: string}
         - {type: array, items: {type: string}}
     Values:
-      description: Property values by name. A number may also be a string, as clusctl set accepts it.
+      description: |
+        Property values by name. A number may also be a string that clusctl set accepts, such as
+        high or default. NAME:TYPE adds a private property that no schema has.
       type: object
       additionalProperties: {$ref: '#/components/schemas/Value'}
     Property:
@@ -872,6 +883,7 @@ components:
         private: {type: boolean, description: 'It belongs to the resource type, or is in no schema'}
         type: {type: string, enum: [number, bignumber, string, strings, binary, time]}
         readOnly: {type: boolean}
+        required: {type: boolean, description: The resource cannot come online without it}
         value: {$ref: '#/components/schemas/Value'}
         default: {$ref: '#/components/schemas/Value'}
         min: {type: integer, description: Of the type number}

@@ -1,0 +1,200 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"clusd/clusdb"
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/clusdb/sd"
+	"clusd/msrpc/auth"
+	"clusd/opnums/admin"
+	"clusd/opnums/win32"
+)
+
+const (
+	requestTimeout = 10 * time.Minute // deleting a group waits for its resources to stop
+	// A response may take writeTimeout, and one second more for each minWriteRate bytes.
+	writeTimeout = 10 * time.Second
+	minWriteRate = 64 << 10
+
+	maxAuditNames   = 16
+	maxAuditNameLen = 256 // bytes
+)
+
+// call is one request.
+type call struct {
+	*admin.Session // nil before the client is admitted
+	s              *Server
+	route          *route
+	w              http.ResponseWriter
+	r              *http.Request
+	ctx            context.Context
+
+	logon    logon
+	caller   admin.Caller
+	names    []string // the objects and arguments, for the audit log
+	answered bool     // the handler has written the response
+}
+
+// serve runs one request.
+func (s *Server) serve(w http.ResponseWriter, r *http.Request, rt *route) {
+	c := &call{s: s, route: rt, w: w, r: r, ctx: r.Context()}
+	if !rt.stream {
+		var cancel context.CancelFunc
+		c.ctx, cancel = context.WithTimeout(c.ctx, requestTimeout)
+		defer cancel()
+	}
+	err := c.checkOrigin()
+	if err == nil && rt.need != admin.LevelNone {
+		err = c.authenticate()
+	}
+	if err == nil && c.logon.identity != nil && !rt.stream {
+		var release func()
+		if release, err = s.http.TakeTurn(c.ctx, c.logon.identity); err == nil {
+			defer release()
+		}
+	}
+	var body any
+	if err == nil {
+		body, err = c.run()
+	}
+	failure := c.translate(err)
+	c.audit(failure)
+	switch {
+	case c.answered:
+	case failure != nil:
+		writeError(w, failure)
+	default:
+		c.respond(body)
+	}
+}
+
+// run checks the caller's access and runs the handler.
+func (c *call) run() (body any, err error) {
+	if c.route.need != admin.LevelNone {
+		if err = c.admit(c.route.need); err != nil {
+			c.mention(c.r.PathValue("id"))
+			return nil, err
+		}
+	}
+	err = c.holding(c.route.slots, func() (failed error) {
+		body, failed = c.route.handle(c)
+		return failed
+	})
+	return body, err
+}
+
+// holding runs fn while it holds a semaphore, which may be nil.
+func (c *call) holding(slots chan struct{}, fn func() error) error {
+	if slots == nil {
+		return fn()
+	}
+	select {
+	case slots <- struct{}{}:
+		defer func() { <-slots }()
+		return fn()
+	case <-c.ctx.Done():
+		return c.ctx.Err()
+	}
+}
+
+// admit starts a session of package admin for the client that has logged on.
+func (c *call) admit(need admin.Level) error {
+	id := c.logon.identity
+	c.caller.Who = registry.Who{SID: id.SID, User: qualifiedName(id), Remote: c.r.RemoteAddr, Call: c.route.name}
+	var err error
+	if c.caller.Token, err = sd.NewToken(id.SID, id.Groups...); err != nil || id.Anonymous {
+		return win32.ErrAccessDenied
+	}
+	c.Session = c.s.cfg.Cluster.Session(c.ctx, c.caller)
+	return c.Admit(clusdb.StateReadWrite, need)
+}
+
+func qualifiedName(id *auth.Identity) string {
+	if id.Domain == "" {
+		return id.User
+	}
+	return id.Domain + `\` + id.User
+}
+
+// find returns the object with a name or ID, and mentions it in the audit log.
+func (c *call) find(class schema.Class, name string) (admin.Named, error) {
+	o, err := c.Find(class, name)
+	if err != nil {
+		c.mention(name)
+		return o, about(err, "%s %.256q", classes[class].Noun, name)
+	}
+	c.mention(o.Name)
+	return o, nil
+}
+
+// mention adds a name to the request's line in the audit log.
+func (c *call) mention(name string) {
+	if name != "" && len(c.names) < maxAuditNames {
+		c.names = append(c.names, name[:min(len(name), maxAuditNameLen)])
+	}
+}
+
+// audit logs a request that attempted a change or was denied, with the fields that ClusAPI uses.
+func (c *call) audit(failure *apiError) {
+	log, names, who := &c.s.cfg.HTTP.Audit, c.names, c.caller.Who
+	var line *zerolog.Event
+	switch {
+	case who.SID == "": // package httpauth records refused logons
+		return
+	case failure != nil && failure.status == http.StatusForbidden:
+		line = log.Warn().Str("outcome", "denied")
+	case c.route.need <= admin.LevelRead || c.route.unaudited:
+		return
+	case failure != nil:
+		line = log.Info().Str("outcome", "failed").Uint32("code", failure.Code)
+	case c.Deleted() != nil: // a warning, so that the node retains the only record of the names
+		line, names = log.Warn().Str("outcome", "changed"), c.Deleted()
+	default:
+		line = log.Info().Str("outcome", "done")
+	}
+	line.Str("user", who.User).Str("sid", who.SID).Str("remote", who.Remote).Str("method", who.Call).Strs("names", names).Msg("call")
+}
+
+// respond writes the result of a handler.
+func (c *call) respond(body any) {
+	status := http.StatusOK
+	switch {
+	case body == nil:
+		write(c.w, http.StatusNoContent, nil)
+		return
+	case c.route.created:
+		status = http.StatusCreated
+	case body == any(pending):
+		status = http.StatusAccepted
+	}
+	encoded, ok := body.(json.RawMessage)
+	if !ok {
+		var err error
+		if encoded, err = json.Marshal(body); err != nil {
+			writeError(c.w, c.translate(err))
+			return
+		}
+	}
+	c.w.Header().Set("Content-Type", "application/json")
+	write(c.w, status, append(encoded, '\n'))
+}
+
+// write sends a response. A client that does not read it in time loses its connection.
+func write(w http.ResponseWriter, status int, body []byte) {
+	allowWrite(w, len(body))
+	w.WriteHeader(status)
+	_, _ = w.Write(body) // net/http closes a connection that has failed
+}
+
+// allowWrite sets the deadline for writing size bytes.
+func allowWrite(w http.ResponseWriter, size int) {
+	deadline := time.Now().Add(writeTimeout + time.Duration(size/minWriteRate)*time.Second)
+	_ = http.NewResponseController(w).SetWriteDeadline(deadline) // fails only on a closed connection
+}
