@@ -52,6 +52,15 @@ windows:
   # The networks whose clients may use version 2 over UDP, as Cluster Administrator does. None: off.
   udp_networks: ""
 
+http:
+  # The HTTPS port of the console and the HTTP API, such as 3347; or off.
+  port: "off"
+
+events:
+  # A URL and a program that receive the cluster's events. Give every node the same values.
+  webhook: ""
+  script: ""
+
 tls:
   # The PEM files of the HTTPS listeners. Without them, the node makes a self-signed certificate.
   certificate: ""

@@ -62,6 +62,9 @@ type Config struct {
 	LogLevel      zerolog.Level
 	LogLevels     map[string]zerolog.Level // by subsystem
 
+	EventWebhook, EventScript string // "": none
+
+	HTTPPort                uint16 // 0: off
 	WSManPort, WSManTLSPort uint16 // 0: off
 	tlsCertificate, tlsKey  string // see TLSFiles
 }

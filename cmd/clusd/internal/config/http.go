@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"net/url"
 	"path/filepath"
 )
 
@@ -12,6 +13,26 @@ func setPortOrOff(port *uint16, v string) bool {
 	*port = 0
 	return v == "off" || setPort(port, v) && *port != 0
 }
+
+// httpKeys returns the configuration keys for the HTTP API and for the receivers of events.
+func httpKeys() []key {
+	return []key{
+		{"http.port", "off", false, allowedHTTPPort, func(c *Config, v string) bool { return setPortOrOff(&c.HTTPPort, v) }},
+		{"events.webhook", "", false, "a URL that begins with https:// or http://, or nothing", func(c *Config, v string) bool {
+			c.EventWebhook = v
+			u, err := url.Parse(v)
+			return v == "" || err == nil && (u.Scheme == "https" || u.Scheme == "http") && u.Hostname() != ""
+		}},
+		{"events.script", "", false, "the absolute path of a program, or nothing", func(c *Config, v string) bool {
+			c.EventScript = v
+			return v == "" || filepath.IsAbs(v)
+		}},
+	}
+}
+
+// ClusterCertificateFile returns the path of the certificate that all nodes present for the HTTP API,
+// unless tls.certificate is set.
+func (c *Config) ClusterCertificateFile() string { return filepath.Join(c.Dir, "cluster.crt") }
 
 // tlsKeys returns the configuration keys for the certificate of the HTTP listeners.
 func tlsKeys() []key {

@@ -155,6 +155,7 @@ func allKeys() []key {
 	keys = append(keys, backupKeys()...)
 	keys = append(keys, windowsKeys()...)
 	keys = append(keys, tlsKeys()...)
+	keys = append(keys, httpKeys()...)
 	for _, s := range subsystems {
 		keys = append(keys, key{"log.levels." + s, "", false, allowedLevel, func(c *Config, v string) bool {
 			level := zerolog.NoLevel

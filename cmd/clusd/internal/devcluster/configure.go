@@ -70,6 +70,8 @@ windows:
   management: true
   smb: %s
   udp_networks: [%s]
+http:
+  port: 3347
 metrics:
   listen: %s:3345
 log:

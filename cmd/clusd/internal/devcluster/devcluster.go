@@ -282,8 +282,18 @@ and Windows do not look for it. To try, in another terminal, with clients that a
 		for range i + 1 {
 			a = a.Next()
 		}
-		fmt.Fprintf(out, "NODE node=NODE%d address=%s epm=%s rpc=%s dir=%s\n", i+2, a, r[node.NotifyEPM], r[node.NotifyRPC], d.running[i+1].dir)
+		fmt.Fprintf(out, "NODE node=NODE%d address=%s epm=%s rpc=%s %sdir=%s\n",
+			i+2, a, r[node.NotifyEPM], r[node.NotifyRPC], consoleField(a, r), d.running[i+1].dir)
 	}
-	fmt.Fprintf(out, "READY cluster=%s node=NODE1 address=%s epm=%s rpc=%s dir=%s\n",
-		ready[node.NotifyCluster], addr, ready[node.NotifyEPM], ready[node.NotifyRPC], d.Dir)
+	fmt.Fprintf(out, "READY cluster=%s node=NODE1 address=%s epm=%s rpc=%s %sdir=%s\n",
+		ready[node.NotifyCluster], addr, ready[node.NotifyEPM], ready[node.NotifyRPC], consoleField(addr, ready), d.Dir)
+}
+
+// consoleField returns the URL of a node's console as a field of its line, or "" if it has none. The
+// directory stays the last field, because it may contain spaces.
+func consoleField(addr netip.Addr, ready map[string]string) string {
+	if ready[node.NotifyHTTP] == "" {
+		return ""
+	}
+	return fmt.Sprintf("console=https://%s:%s/ ", addr, ready[node.NotifyHTTP])
 }

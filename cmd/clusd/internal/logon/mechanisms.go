@@ -58,6 +58,8 @@ func serviceClasses(c *config.Config) []string {
 	classes := []string{auth.ClassCluster, auth.ClassHost}
 	if c.Management {
 		classes = append(classes, auth.ClassHTTP, auth.ClassWSMan, auth.ClassRPCSS)
+	} else if c.HTTPPort != 0 {
+		classes = append(classes, auth.ClassHTTP)
 	}
 	return classes
 }

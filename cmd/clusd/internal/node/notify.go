@@ -14,6 +14,7 @@ const (
 	NotifyCluster = "X_CLUSD_CLUSTER"
 	NotifyEPM     = "X_CLUSD_EPM"
 	NotifyRPC     = "X_CLUSD_RPC"
+	NotifyHTTP    = "X_CLUSD_HTTP" // empty if the node does not serve the HTTP API
 )
 
 // NotifySocket is the environment variable that names the service manager's socket.

@@ -92,6 +92,7 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 	}()
 	backups := backup.Start(ctx, c, db, logs.For("clusdb"))
 	defer backups.Stop()
+	defer startEvents(ctx, c, db, logs.For("failover"))()
 	node.answerQuestions(c, backups.Stats)
 	defer metrics.Start(c, db, node.engine, node.monitor.Status, backups.Stats, svc.metrics, logs.For("clusdb")).Stop()
 	ctl, err := startControl(c, db, node, logs, svc.smb.remarks)
@@ -107,11 +108,11 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 	if err = svc.open(c, logs); err != nil {
 		return err
 	}
-	return serve(ctx, c, db, node, svc, logs)
+	return serve(ctx, c, db, node, svc, backups, logs)
 }
 
 // serve answers RPC calls until ctx is done or a part of the node fails.
-func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngine, svc *Service, logs *logging.Loggers) error {
+func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngine, svc *Service, backups *backup.Schedule, logs *logging.Loggers) error {
 	log := logs.For("msrpc")
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -149,7 +150,9 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 	defer svc.smb.attach(db, self, cluster)()
 	management := svc.startWSMan(ctx, c, db, rpc, logs)
 	defer management.stop()
-	defer startAccessPoint(ctx, db, log, []addressServer{management.serveAddress, svc.smb.listen, udp.listen}, epm, rpc)()
+	api := svc.startAPI(ctx, c, apiConfig(db, objects, node.engine, backups), rpc, logs)
+	defer api.stop()
+	defer startAccessPoint(ctx, db, log, []addressServer{management.serveAddress, api.serveAddress, svc.smb.listen, udp.listen}, epm, rpc)()
 
 	log.Info().Str("version", buildinfo.Version).Stringer("address", c.NodeAddress).
 		Uint16("endpoint_mapper_port", epm.port).Uint16("rpc_port", rpc.port).Msg("serving")
@@ -158,6 +161,7 @@ func serve(ctx context.Context, c *config.Config, db *clusdb.DB, node *nodeEngin
 			NotifyCluster: cluster,
 			NotifyEPM:     strconv.Itoa(int(epm.port)),
 			NotifyRPC:     strconv.Itoa(int(rpc.port)),
+			NotifyHTTP:    api.ready(ctx),
 		})
 		if err != nil {
 			log.Warn().Err(err).Msg("failed to send readiness notification")

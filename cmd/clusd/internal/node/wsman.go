@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 	"unicode"
 
@@ -24,19 +23,15 @@ import (
 	"clusd/internal/wsman"
 )
 
-// listenRetryInterval is how often a port that cannot be opened is tried again.
-const listenRetryInterval = 2 * time.Second
-
 // wsmanService serves WS-Management on the node's and the cluster's addresses. Its failures are
 // logged and never stop the node. A nil wsmanService serves nothing.
 type wsmanService struct {
+	ports
 	c      *config.Config
 	server *wsman.Server
 	certs  *tlscert.Source
-	rpc    *rpcServer // has the logon throttle and the grace period
-	log    zerolog.Logger
+	rpc    *rpcServer         // has the logon throttle and the grace period
 	cancel context.CancelFunc // closes the listeners on the node's address
-	wg     sync.WaitGroup
 }
 
 // startWSMan starts to serve on the node's address. It returns nil without windows.management.
@@ -44,7 +39,7 @@ func (s *Service) startWSMan(ctx context.Context, c *config.Config, db *clusdb.D
 	if !c.Management {
 		return nil
 	}
-	w := &wsmanService{c: c, rpc: rpc, log: logs.For("msrpc")}
+	w := &wsmanService{c: c, rpc: rpc, ports: ports{service: "WS-Management", log: logs.For("msrpc")}}
 	w.certs = certificateSource(c, db, w.log)
 	w.server = wsman.NewServer(wsman.Config{
 		Open: s.openNamespace, Machine: c.NodeName, Refusals: s.refusals,
@@ -78,35 +73,9 @@ func (w *wsmanService) serveAddress(ctx context.Context, addr netip.Addr) {
 	if w == nil {
 		return
 	}
-	w.servePort(ctx, addr, w.c.WSManPort, "windows.wsman_port", w.server.Serve)
-	w.servePort(ctx, addr, w.c.WSManTLSPort, "windows.wsman_tls_port", func(ctx context.Context, l net.Listener) error {
+	w.serve(ctx, addr, w.c.WSManPort, "windows.wsman_port", w.server.Serve)
+	w.serve(ctx, addr, w.c.WSManTLSPort, "windows.wsman_tls_port", func(ctx context.Context, l net.Listener) error {
 		return w.server.ServeTLS(ctx, l, w.certs.Get)
-	})
-}
-
-// servePort opens a port before it returns. If that fails, it keeps trying in the background.
-func (w *wsmanService) servePort(ctx context.Context, addr netip.Addr, port uint16, key string, serve func(context.Context, net.Listener) error) {
-	if port == 0 {
-		return
-	}
-	l, err := listen(addr, port, key)
-	w.wg.Go(func() {
-		for reported := false; ; reported = true {
-			if err == nil {
-				if err = serve(ctx, l); err == nil {
-					return
-				}
-			}
-			if !reported {
-				w.log.Warn().Err(err).Msg("cannot serve WS-Management, trying again")
-			}
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(listenRetryInterval):
-			}
-			l, err = listen(addr, port, key)
-		}
 	})
 }
 
