@@ -1,3 +1,4 @@
+//nolint:thelper // these functions are the bodies of tests, whose own lines must be reported
 package msrpc
 
 import (
@@ -250,7 +251,7 @@ func overUDP(tb testing.TB, f *fixture) string {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	go f.srv.ServeDatagrams(tb.Context(), pc, DatagramConfig{ //nolint:errcheck // the calls show a failure
+	go f.srv.ServeDatagrams(tb.Context(), pc, DatagramConfig{
 		Interfaces: []*Interface{f.test.iface}, Networks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
 	})
 	return pc.LocalAddr().String()

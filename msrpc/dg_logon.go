@@ -158,7 +158,8 @@ func (g *pendingLogon) prompt(p *packet) {
 func (g *pendingLogon) control(p *packet) {
 	if p.ptype == pkPing {
 		g.prompt(p)
-	} else if p.ptype == pkQuit {
+	}
+	if p.ptype == pkQuit {
 		g.refuse(FaultCancel)
 		g.l.answerUnproven(p, g.key.from, pkQuack, nil)
 	}

@@ -39,6 +39,11 @@ var faultNames = map[Fault]string{
 	FaultUnkIf:           "unknown interface",
 	FaultProto:           "protocol error",
 	FaultServerTooBusy:   "server too busy",
+	faultBadActivity:     "bad activity",
+	faultWhoAreYou:       "the callback to the client failed",
+	faultWrongBoot:       "wrong boot time",
+	faultYouCrashed:      "the server has restarted",
+	faultUnknownAuth:     "unknown authentication service",
 }
 
 func (f Fault) Error() string {

@@ -54,6 +54,7 @@ func TestWindowsDisksAndRoles(t *testing.T) {
 	l.show("local2", "virtio-data", "NODE2")
 	c := nodes.Start(t, nodes.Options{Nodes: 2, OwnMounts: true, Furnish: l.furnish() + furnishService(t, dir), Config: "windows:\n  management: true\n  smb: off\n"})
 	defer l.detach() // before the nodes are checked for leftovers
+	//nolint:thelper // the functions are subtests
 	for _, step := range []struct {
 		name string
 		run  func(*testing.T)

@@ -38,7 +38,7 @@ const (
 // Null is nil.
 type Value = any
 
-var typeNames = map[Type]string{
+var typeNames = map[Type]string{ //nolint:exhaustive // Array is a flag
 	Void: "void", Sint8: "sint8", Sint16: "sint16", Sint32: "sint32", Sint64: "sint64",
 	Uint8: "uint8", Uint16: "uint16", Uint32: "uint32", Uint64: "uint64",
 	Real32: "real32", Real64: "real64", String: "string", Boolean: "boolean", Object: "object",
@@ -153,7 +153,7 @@ func Convert(v Value, t Type) (Value, error) {
 	if v == nil {
 		return nil, nil //nolint:nilnil // Null is a value.
 	}
-	switch t.Elem() {
+	switch t.Elem() { //nolint:exhaustive // Void and Array have no values
 	case String, DateTime, Reference:
 		return convert(v, t, func(e Value) (string, bool) { s, ok := e.(string); return s, ok })
 	case Object:

@@ -105,7 +105,7 @@ func (l *Log) entry(kind Kind, what string, now time.Time) *Entry {
 		return e
 	}
 	if l.entries == nil {
-		l.entries = map[Kind]map[string]*Entry{}
+		l.entries = make(map[Kind]map[string]*Entry)
 	}
 	if of == nil {
 		of = map[string]*Entry{}

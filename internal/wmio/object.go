@@ -167,7 +167,7 @@ func (t Type) size() int {
 		}
 		return 4
 	}
-	switch t {
+	switch t { //nolint:exhaustive // Array is a flag
 	case Sint8, Uint8:
 		return 1
 	case Sint16, Uint16, Char16, Boolean:

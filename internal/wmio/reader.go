@@ -151,7 +151,7 @@ func (r *reader) value(t Type, bits uint64) any {
 	if t.inHeap() && bits == nullRef {
 		return nil
 	}
-	switch t &^ Array {
+	switch t &^ Array { //nolint:exhaustive // Array is a flag
 	case String, DateTime, Reference:
 		return convert(r, t, bits, func(b uint64) string { return r.stringAt(uint32(b)) })
 	case Embedded:

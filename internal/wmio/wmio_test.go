@@ -50,7 +50,7 @@ func oneOrMany[T any](g generator, t Type, one func() T) any {
 }
 
 func (g generator) value(t Type, depth int) any {
-	switch t &^ Array {
+	switch t &^ Array { //nolint:exhaustive // only the cases under test
 	case Sint8:
 		return oneOrMany(g, t, func() int8 { return int8(g.Uint64()) })
 	case Uint8:

@@ -52,7 +52,7 @@ func TestDatagramMessages(t *testing.T) {
 
 // Windows XP and 2003 use weak options on datagrams unless they are configured otherwise.
 func TestDatagramWeakClientsGetAdvice(t *testing.T) {
-	for reason, flags := range map[Reason]uint32{ReasonWeak: 0x408082f5, ReasonNTLMv1: 0x608882f5} {
+	for reason, flags := range map[Reason]uint32{ReasonWeak: 0x408082f5, ReasonNTLMv1: 0x608882f5} { //nolint:exhaustive // only the cases under test
 		acceptor := datagramMechanism().NewDatagramAcceptor(LevelIntegrity)
 		if offered := binary.LittleEndian.Uint32(acceptor.Challenge()[20:]); offered&flagDatagram == 0 || offered&flagKeyExchange == 0 {
 			t.Errorf("the challenge has the flags %#x", offered)

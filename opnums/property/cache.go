@@ -33,7 +33,7 @@ func (p *Object) list(key registry.KeyID) iter.Seq2[registry.Value, error] {
 				list = append(list, v)
 			}
 			if c.values == nil || len(c.values) >= maxCachedKeys {
-				c.values = map[registry.KeyID][]registry.Value{}
+				c.values = make(map[registry.KeyID][]registry.Value)
 			}
 			c.values[key] = list
 		}

@@ -108,7 +108,7 @@ func TestQueriesOfOtherTools(t *testing.T) {
 	f.addShop()
 	vm := f.find(schema.ClassResource, awkward)
 	f.ok(f.admin.SetProperties(vm, property.Private, []proplist.Property{proplist.One("VmId", proplist.SyntaxSZ, registry.EncodeSZ("ab-12"))}))
-	f.engine.states.Store(vm.ID, uint32(failover.ResourceOnline))
+	f.engine.states.Store(vm.ID, failover.ResourceOnline)
 
 	// Telegraf
 	f.want("SELECT Name,QuorumType,DynamicQuorumEnabled FROM MSCluster_Cluster", "Name QuorumType DynamicQuorumEnabled Fqdn", "C1|Node Majority|1|<nil>")

@@ -73,7 +73,7 @@ func TestWhere(t *testing.T) {
 
 func TestRefusedQueries(t *testing.T) {
 	const where = "SELECT * FROM C WHERE "
-	for want, queries := range map[cim.Status][]string{
+	for want, queries := range map[cim.Status][]string{ //nolint:exhaustive // only the cases under test
 		cim.InvalidQuery: {
 			"", "DELETE FROM C", "SELECT FROM C", "SELECT Nope FROM C", "SELECT * FROM C;", where, where + "Nope = 1",
 			where + "Name = 'hunter2", where + "Name = hunter2", where + "State = 'hunter2'", where + "State = 1x", where + "List = 'a'",

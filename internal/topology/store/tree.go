@@ -58,7 +58,7 @@ func readTree(tx *registry.Tx) (*tree, error) {
 // innermost returns the name of the last domain on a node's path. It adds the domains that have no
 // key, because a client has written the path directly.
 func (t *tree) innermost(path []string) (name string) {
-	names := map[topology.DomainType]string{}
+	names := make(map[topology.DomainType]string)
 	for _, entry := range slices.Backward(path) { // the first entry of a type counts
 		word, value, _ := strings.Cut(entry, ":")
 		if kind, err := topology.ParseDomainType(strings.TrimSpace(word)); err == nil {

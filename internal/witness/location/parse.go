@@ -106,7 +106,7 @@ func (l Location) checkAzure() error {
 		return errors.New("the Azure account key is not in base64")
 	}
 	if q, err := url.ParseQuery(strings.TrimPrefix(string(l.Token), "?")); l.Token != "" && (err != nil || q.Get("sig") == "") {
-		return errors.New("the token is not a shared access signature, such as sv=...&sig=...")
+		return errors.New("the token is not a shared access signature, which has the fields sv and sig")
 	}
 	return nil
 }

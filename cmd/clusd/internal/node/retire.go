@@ -69,7 +69,7 @@ func (s *Service) linger(ctx context.Context, c *config.Config, log zerolog.Logg
 	dir, short, err := shortPath(lingerSocket(c))
 	var l net.Listener
 	if err == nil {
-		defer dir.Close()
+		defer dir.Close() //nolint:errcheck // nothing is buffered
 		l, err = net.Listen("unix", short)
 	}
 	if err != nil {
@@ -92,7 +92,7 @@ func endLinger(c *config.Config) error {
 	if err != nil {
 		return nil //nolint:nilerr // without the directory no process lingers
 	}
-	defer dir.Close()
+	defer dir.Close() //nolint:errcheck // nothing is buffered
 	conn, err := net.Dial("unix", short)
 	if err != nil {
 		return nil //nolint:nilerr // no process lingers

@@ -36,8 +36,8 @@ type conn struct {
 func (s *Server) serveConn(ctx context.Context, client *net.TCPConn) {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
-	defer client.Close()
-	context.AfterFunc(ctx, func() { client.Close() })
+	defer client.Close() //nolint:errcheck // nothing is buffered
+	context.AfterFunc(ctx, func() { _ = client.Close() })
 	c := &conn{Server: s, client: client, end: end}
 	timeout := time.AfterFunc(logonTimeout, func() {
 		if c.user.Load() == nil {
@@ -79,8 +79,8 @@ func (c *conn) run(ctx context.Context, dir string, first []byte) (err error) {
 	if c.smbd, err = startSmbd(dir); err != nil {
 		return fmt.Errorf("start smbd: %w", err)
 	}
-	defer c.smbd.audit.Close()
-	context.AfterFunc(ctx, func() { c.smbd.conn.Close() })
+	defer c.smbd.audit.Close() //nolint:errcheck // nothing is buffered
+	context.AfterFunc(ctx, func() { _ = c.smbd.conn.Close() })
 	wg.Go(func() { c.relayRequests(first) })
 	wg.Go(func() { c.recheck(ctx) })
 	c.relayResponses(ctx)

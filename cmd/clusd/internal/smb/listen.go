@@ -67,8 +67,8 @@ func (s *Server) serveAddress(ctx context.Context, at netip.AddrPort) error {
 	if err != nil {
 		return err
 	}
-	defer l.Close()
-	defer context.AfterFunc(ctx, func() { l.Close() })()
+	defer l.Close() //nolint:errcheck // nothing is buffered
+	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
 	s.report(at.Addr(), nil)
 	s.log.Info().Stringer("address", at.Addr()).Bool("smb1", s.cfg.SMB1).Msg("serving SMB")
 	for {
@@ -79,7 +79,7 @@ func (s *Server) serveAddress(ctx context.Context, at netip.AddrPort) error {
 		switch {
 		case samba.FileServerAt(at):
 			if err == nil {
-				client.Close()
+				_ = client.Close()
 			}
 			return errFileServer
 		case err == nil:
@@ -94,12 +94,12 @@ func (s *Server) serveAddress(ctx context.Context, at netip.AddrPort) error {
 func (s *Server) accept(ctx context.Context, client *net.TCPConn) {
 	leave := s.admit(client.RemoteAddr())
 	if leave == nil {
-		client.Close()
+		_ = client.Close()
 		return
 	}
 	if !s.spawn(func() { defer leave(); s.serveConn(ctx, client) }) {
 		leave()
-		client.Close()
+		_ = client.Close()
 	}
 }
 
@@ -121,7 +121,7 @@ func listen(at netip.AddrPort) (*net.TCPListener, error) {
 		err = errors.Join(err, set)
 	}
 	if err != nil {
-		l.Close()
+		_ = l.Close()
 		return nil, fmt.Errorf("listen on %s: %w", at, err)
 	}
 	return l, nil

@@ -121,12 +121,12 @@ func startSmbd(dir string) (_ *smbd, err error) {
 	if p.conn, socket, err = loopbackPair(); err != nil {
 		return nil, err
 	}
-	defer socket.Close()
+	defer socket.Close() //nolint:errcheck // nothing is buffered
 	if p.audit, audit, err = os.Pipe(); err != nil {
-		p.conn.Close()
+		_ = p.conn.Close()
 		return nil, err
 	}
-	defer audit.Close()
+	defer audit.Close() //nolint:errcheck // nothing is buffered
 	p.cmd = &exec.Cmd{
 		Path: smbdPath(), Args: []string{"smbd", "--configfile", dir + "/smb.conf", "--log-basename", dir}, Dir: "/",
 		Env: []string{
@@ -137,7 +137,7 @@ func startSmbd(dir string) (_ *smbd, err error) {
 		SysProcAttr: &syscall.SysProcAttr{Setsid: true}, // an exiting smbd signals its whole process group
 	}
 	if err = startOrdinary(p.cmd); err != nil {
-		p.conn.Close()
+		_ = p.conn.Close()
 		return nil, errors.Join(err, p.audit.Close())
 	}
 	return p, nil
@@ -176,7 +176,7 @@ func loopbackPair() (ours *net.TCPConn, theirs *os.File, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	defer l.Close()
+	defer l.Close() //nolint:errcheck // nothing is buffered
 	if ours, err = net.DialTCP("tcp", nil, l.Addr().(*net.TCPAddr)); err != nil {
 		return nil, nil, err
 	}
@@ -188,10 +188,10 @@ func loopbackPair() (ours *net.TCPConn, theirs *os.File, err error) {
 		if c.RemoteAddr().String() == ours.LocalAddr().String() { // any local process may have connected
 			theirs, err = c.File()
 		}
-		c.Close()
+		_ = c.Close()
 	}
 	if err != nil {
-		ours.Close()
+		_ = ours.Close()
 		return nil, nil, err
 	}
 	return ours, theirs, nil
