@@ -3,10 +3,16 @@ package store
 import (
 	"bytes"
 	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io/fs"
+	"net/url"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -103,7 +109,10 @@ func TestContract(t *testing.T) {
 			return
 		}
 		t.Run("writers", func(t *testing.T) { testWriters(t, l) })
-		t.Run("votes", func(t *testing.T) { testVotes(t, l) })
+		t.Run("votes", func(t *testing.T) { testVotes(t, l, 3) })
+		if l.Kind == location.Azure {
+			t.Run("token", func(t *testing.T) { testVotes(t, withToken(t, l), 5) })
+		}
 		if server != nil {
 			t.Run("credentials", func(t *testing.T) { testWrongKey(t, l) })
 			t.Run("outage", func(t *testing.T) { testOutage(t, server) })
@@ -113,6 +122,7 @@ func TestContract(t *testing.T) {
 
 // testMissing checks that only Format creates a witness, and that nothing extends it.
 func testMissing(t *testing.T, l location.Location) {
+	t.Helper()
 	s := open(t, l)
 	sector := bytes.Repeat([]byte{1}, int(s.SectorSize()))
 	if _, err := s.Exchange(t.Context(), len(sector), sector, len(sector)); !errors.Is(err, fs.ErrNotExist) {
@@ -144,6 +154,7 @@ func rounds(l location.Location, n uint64) uint64 {
 // testWriters has processes count in adjacent sectors at once. Each must see its own write and every
 // write that had returned before it began.
 func testWriters(t *testing.T, l location.Location) {
+	t.Helper()
 	const writers = 3
 	writes := rounds(l, 20)
 	h, err := format(t.Context(), open(t, l), 2)
@@ -192,9 +203,10 @@ func testWriters(t *testing.T, l location.Location) {
 }
 
 // testVotes has candidates race for the vote of each term, through the real protocol.
-func testVotes(t *testing.T, l location.Location) {
+func testVotes(t *testing.T, l location.Location, id uint64) {
+	t.Helper()
 	terms := rounds(l, 10)
-	h, err := format(t.Context(), open(t, l), 3)
+	h, err := format(t.Context(), open(t, l), id)
 	must(t, err)
 	var clients [3]*witness.Client
 	for i := range clients {
@@ -228,17 +240,32 @@ func testVotes(t *testing.T, l location.Location) {
 	}
 }
 
+// withToken replaces an account key by a shared access signature for one container.
+func withToken(t *testing.T, l location.Location) location.Location {
+	t.Helper()
+	const permissions = "rcwd"
+	expiry := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
+	accountKey, err := base64.StdEncoding.DecodeString(string(l.Key))
+	must(t, err)
+	mac := hmac.New(sha256.New, accountKey)
+	fmt.Fprintf(mac, "%s\n\n%s\n/blob/%s/%s\n\n\n\n%s\nc\n\n\n\n\n\n\n", permissions, expiry, l.User, path.Base(l.Address), azureVersion)
+	token := url.Values{"sv": {azureVersion}, "sr": {"c"}, "sp": {permissions}, "se": {expiry}, "sig": {base64.StdEncoding.EncodeToString(mac.Sum(nil))}}
+	l.Key, l.Token = "", location.Secret(token.Encode())
+	return l
+}
+
 func testWrongKey(t *testing.T, l location.Location) {
+	t.Helper()
 	l.Key = "d3Jvbmcga2V5"
 	_, err := open(t, l).Read(t.Context(), 4096)
 	if err == nil || errors.Is(err, fs.ErrNotExist) || strings.Contains(err.Error(), string(l.Key)) {
 		t.Errorf("a read with a wrong key: %v", err)
 	}
-	t.Log(err)
 }
 
 // testOutage checks that a hanging server blocks no caller, and that the store works again later.
 func testOutage(t *testing.T, server *storetest.Server) {
+	t.Helper()
 	s := open(t, server.Location)
 	h, err := format(t.Context(), s, 4)
 	must(t, err)
