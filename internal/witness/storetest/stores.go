@@ -110,6 +110,7 @@ func SeaweedFS(tb testing.TB, at Host) *Server {
 	}
 	for i, part := range []string{"s3", "filer", "master", "volume"} {
 		s.args = append(s.args, "-"+part+".port="+ports[2*i], "-"+part+".port.grpc="+ports[2*i+1])
+		tb.Cleanup(func() { _ = os.Remove("/tmp/seaweedfs-" + part + "-grpc-" + ports[2*i+1] + ".sock") }) // no option moves it
 	}
 	s.locate("s3://"+account+"/clusters?endpoint=http://"+at.at(ports[0]), password)
 	// A file that the filer has stored creates the bucket. The first write through S3 then waits
