@@ -861,6 +861,8 @@ components:
         kind: {type: string, description: node or witness}
         up: {type: boolean}
         vote: {type: boolean, description: Its vote counts now}
+        store: {type: string, description: 'The share, disk or blob of a witness on storage'}
+        problem: {type: string, description: 'Which node cannot use that store, and why'}
     Value:
       description: |
         A property value. The type number is an integer. The type bignumber is a decimal string,

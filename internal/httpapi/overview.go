@@ -237,6 +237,9 @@ type voter struct {
 	Kind string `json:"kind"`
 	Up   bool   `json:"up"`
 	Vote bool   `json:"vote"`
+
+	Store   string `json:"store,omitempty"`
+	Problem string `json:"problem,omitempty"`
 }
 
 func getQuorum(c *call) (any, error) {
@@ -254,6 +257,10 @@ func (c *call) quorum(now *state.Snapshot) (quorumInfo, error) {
 		one := voter{Name: v.Name, Kind: "node", Up: v.Up, Vote: v.Votes}
 		if v.Witness {
 			one.Kind = "witness"
+		}
+		if v.Store {
+			w := c.s.cfg.DB.WitnessStatus()
+			one.Store, one.Problem = w.Name, w.Problem
 		}
 		if info.Voters = append(info.Voters, one); v.Votes {
 			info.Votes++

@@ -88,18 +88,22 @@ func voter(gone bool) func(*controlOp) (uint32, error) {
 				return 0, err
 			}
 		}
-		if q, err := readQuorum(x.tx); err != nil || q.resource != "" && registry.SameName(id, q.resource) {
-			id = "" // only nodes vote
-			if err != nil {
-				return 0, err
-			}
+		q, err := readQuorum(x.tx)
+		if err != nil {
+			return 0, err
 		}
 		votes, err := x.db.Quorum()
 		if err != nil {
 			return 0, err
 		}
 		ok := votes.Has()
-		if id != "" {
+		switch {
+		case id == "":
+		case registry.SameName(id, q.resource) && gone:
+			ok = votes.SurvivesEvict(quorum.WitnessNode)
+		case registry.SameName(id, q.resource):
+			ok = votes.SurvivesDown(quorum.WitnessNode)
+		default:
 			nodes, err := x.catalog(x.tx, schema.ClassNode)
 			if err != nil {
 				return 0, err

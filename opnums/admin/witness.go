@@ -178,10 +178,16 @@ func witnessError(l location.Location, probes []clusdb.WitnessProbe, err error) 
 		return err
 	}
 	var causes []string
+	nodes := map[string][]string{} // by cause
 	for _, p := range probes {
-		if p.Error != "" {
-			causes = append(causes, p.Name+": "+p.Error)
+		if cause := strings.TrimPrefix(p.Error, l.Address+": "); cause != "" {
+			if nodes[cause] = append(nodes[cause], p.Name); len(nodes[cause]) == 1 {
+				causes = append(causes, cause)
+			}
 		}
+	}
+	for i, cause := range causes {
+		causes[i] = strings.Join(nodes[cause], ", ") + ": " + cause
 	}
 	if causes == nil {
 		causes = []string{err.Error()}

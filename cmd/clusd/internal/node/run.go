@@ -100,6 +100,7 @@ func runNode(ctx context.Context, c *config.Config, svc *Service) (err error) {
 		return err
 	}
 	defer ctl.stop()
+	defer showWitnessHealth(ctx, db, node.engine, logs.For("failover"))()
 
 	if err = writePID(c.PIDFile()); err != nil {
 		return err
