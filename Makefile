@@ -50,7 +50,7 @@ packages-with = $(sort $(shell grep -rlE --include='*_test.go' --exclude-dir=.ca
 # Packages with concurrent code: `make race`.
 RACE := ./msrpc/... ./opnums/... ./cmd/... ./clusdb/... ./resmon/... ./failover/detect/... ./failover/engine/... ./internal/...
 # All packages except the suites that have a target of their own: `make counts`.
-COUNTS = $(shell go list ./... | grep -v -E '/conformance/(backup|bench|clients|compat|faults|management|realms|rpcfuzz|resources|vm)')
+COUNTS = $(shell go list ./... | grep -v -E '/conformance/(backup|bench|clients|compat|faults|management|realms|rpcfuzz|resources|vm|witness)')
 # Those of COUNTS that start no resource hosts: `make unit`.
 UNIT = $(filter-out clusd/resmon clusd/resmon/types/% clusd/failover/engine,$(COUNTS))
 
@@ -141,7 +141,8 @@ step-management: step-realms
 step-apidiff: step-management
 step-compat: step-apidiff
 step-backup: step-compat
-step-faults step-resources: step-race-packages step-backup
+step-witness: step-race-packages step-backup
+step-faults step-resources: step-witness
 
 # A step writes its output to .cache/test, and prints it in one piece when it ends.
 step-%:
@@ -212,6 +213,9 @@ management: $(READY) ## test WS-Management, DCOM, WMI and SMB with impacket, go-
 
 backup: $(READY) ## back up, freeze and restore real nodes, also with restic, age and hivex (root)
 	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 20m ./conformance/backup
+
+witness: $(READY) $(if $(IN_TEST),,witness-tools) ## fail two nodes with each kind of witness: directory, SMB, disk, Azure and S3 (root)
+	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 40m ./conformance/witness
 
 compat: $(READY) ## open the data of the previous release, and upgrade a running cluster from it (root)
 	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 20m -v ./conformance/compat
@@ -324,4 +328,4 @@ help: ## print this list
 
 .PHONY: apidiff backup bench bench-failover build clients compat conformance counts cover cross deps faults fix fuzz fuzz-rpc \
 	generated help install lint management mutants package package-test portable race race-clients race-packages realms resources \
-	run session smbtorture soak test test-system test-vm unit vet vuln witness-tools
+	run session smbtorture soak test test-system test-vm unit vet vuln witness witness-tools

@@ -1,0 +1,6 @@
+// Package witness tests two real nodes with each kind of witness on storage: a directory, Samba, a
+// loop device, Azurite and SeaweedFS. It needs root.
+//
+// Each kind meets every single fault, and a fixed share of the pairs of faults and of the cold starts.
+// The shares add up to all cases. With SOAK=1 each kind meets all of them.
+package witness
