@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/diagnosis"
 	"clusd/opnums/client"
 )
 
@@ -89,16 +89,7 @@ func (n *names) past(e *client.HistoryEntry) pastDecision {
 	if x.Node != 0 {
 		d.node = node(x.Node)
 	}
-	switch {
-	case x.Move != nil && x.Move.From == 0:
-		d.what = fmt.Sprintf("placed %s on %s", d.group, node(x.Move.To))
-	case x.Move != nil:
-		d.what = fmt.Sprintf("moved %s from %s to %s (%s)", d.group, node(x.Move.From), node(x.Move.To), x.Move.Kind)
-	case x.Text != "":
-		d.what = cmp.Or(d.group, d.node, "cluster") + ": " + x.Text
-	default:
-		d.what = x.Kind + " " + cmp.Or(n.resources[x.Resource], e.ResourceName, x.Resource, d.group)
-	}
+	d.what = diagnosis.Describe(x, d.group, cmp.Or(n.resources[x.Resource], e.ResourceName, x.Resource), node)
 	return d
 }
 
@@ -117,7 +108,7 @@ func (h history) print(s *screen, format string) error {
 		empty:   "The cluster has made no decisions yet.",
 	}
 	for i := range h {
-		at := machineTime(h[i].at)
+		at := diagnosis.MachineTime(h[i].at)
 		if format != "json" && format != "yaml" {
 			at = h[i].at.Local().Format("2006-01-02 15:04:05.000")
 		}

@@ -73,7 +73,7 @@ func (d *description) readState(c *client.Client, o *client.Object) (err error) 
 		return err
 	}
 	if d.why != nil {
-		d.Waits, d.Maintenance = d.why.waits, d.why.Maintenance
+		d.Waits, d.Maintenance = d.why.Waits, d.why.Maintenance
 	}
 	if o.Class == client.Groups {
 		if d.why != nil {

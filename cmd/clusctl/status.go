@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,23 +14,24 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/diagnosis"
 	"clusd/opnums/client"
 )
 
 // report is the result of the status command.
 type report struct {
-	Cluster     string              `json:"cluster"`
-	Node        string              `json:"node"`              // the node that answered
-	Version     string              `json:"version"`           // the Windows version that the cluster reports
-	Program     string              `json:"program,omitempty"` // the version of clusd on Node
-	Well        bool                `json:"well"`
-	Problems    []string            `json:"problems"`
-	Notes       []string            `json:"notes,omitempty"` // harmless unless something else fails
-	Timing      *clusterTiming      `json:"timing,omitempty"`
-	Survives    []survives          `json:"survives"`
-	Tables      map[string][]object `json:"objects"`
-	Maintenance client.Maintenance  `json:"maintenance,omitzero"`
-	Failures    []failedResource    `json:"failures,omitempty"` // of the first maxProblems groups
+	Cluster     string               `json:"cluster"`
+	Node        string               `json:"node"`              // the node that answered
+	Version     string               `json:"version"`           // the Windows version that the cluster reports
+	Program     string               `json:"program,omitempty"` // the version of clusd on Node
+	Well        bool                 `json:"well"`
+	Problems    []string             `json:"problems"`
+	Notes       []string             `json:"notes,omitempty"` // harmless unless something else fails
+	Timing      *clusterTiming       `json:"timing,omitempty"`
+	Survives    []diagnosis.Survival `json:"survives"`
+	Tables      map[string][]object  `json:"objects"`
+	Maintenance client.Maintenance   `json:"maintenance,omitzero"`
+	Failures    []failedResource     `json:"failures,omitempty"` // of the first maxProblems groups
 }
 
 // Limits that keep the report on one screen. -o wide ignores them.
@@ -55,30 +55,8 @@ type object struct {
 	Owner string `json:"owner,omitempty"`
 }
 
-// survives records whether the cluster would keep quorum if a running node failed next.
-type survives struct {
-	Node string `json:"node"`
-	OK   bool   `json:"ok"`
-}
-
-// advice gives the next step for each unhealthy state. All other states are healthy.
-var advice = map[*client.Class]map[string]string{
-	client.Nodes: {
-		"Down":   "restart clusd there; to remove it permanently: clusctl node evict %s",
-		"Paused": "clusctl node resume %s",
-	},
-	client.Groups: {
-		"Failed":        "fix that, then: clusctl group online %s",
-		"PartialOnline": "fix that, then: clusctl group online %s",
-		"Offline":       "clusctl group online %s",
-	},
-	client.Networks: {
-		"Down": "check cables and addresses", "Partitioned": "check cables and switches", "Unavailable": "all its nodes are down",
-	},
-	client.Interfaces: {
-		"Failed":      "no other node can reach it: check its cable, its address, and the firewall (ports 3343 and 3344)",
-		"Unreachable": "check the network between the nodes",
-	},
+func (o object) unhealthy(class *client.Class) bool {
+	return diagnosis.Advice(class, o.Name, o.State) != ""
 }
 
 func (a *app) statusCommand() *cobra.Command {
@@ -143,7 +121,7 @@ func maintenanceProblems(m client.Maintenance) (list []string) {
 		case 0:
 		case 1:
 			list = append(list, fmt.Sprintf("%s %q is in maintenance mode, so it is not checked or restarted: end it with clusctl %[1]s maintenance %[3]s off",
-				noun, names[0], shellQuote(names[0])))
+				noun, names[0], diagnosis.ShellQuote(names[0])))
 		default:
 			list = append(list, fmt.Sprintf("%ss %s are in maintenance mode, so they are not checked or restarted: end it with clusctl %[1]s maintenance NAME off",
 				noun, firstNames(names)))
@@ -184,24 +162,9 @@ func (r *report) noteUnsuspendable(c *client.Client) error {
 		}
 	}
 	if len(byName) > 0 {
-		r.Notes = append(r.Notes, unsuspendableNote(byName))
+		r.Notes = append(r.Notes, diagnosis.UnsuspendableNote(byName))
 	}
 	return err
-}
-
-// unsuspendableNote names the first groups, each with its resource that cannot be suspended.
-func unsuspendableNote(resources map[string]string) string {
-	const maxNamed = 3
-	var list []string
-	for i, group := range slices.Sorted(maps.Keys(resources)) {
-		if i == maxNamed {
-			list = append(list, fmt.Sprintf("and %d more", len(resources)-maxNamed))
-			break
-		}
-		list = append(list, fmt.Sprintf("%q because of %q", group, resources[group]))
-	}
-	return "cannot be suspended: " + strings.Join(list, ", ") +
-		" (such a group is killed when its node loses the lease: set its CleanStopTime, or AllowSuspend of the resource)"
 }
 
 func (r *report) states(c *client.Client, class *client.Class) error {
@@ -216,7 +179,7 @@ func (r *report) states(c *client.Client, class *client.Class) error {
 			if e != nil {
 				return fmt.Errorf("quorum without %s: %w", row[0], e)
 			}
-			r.Survives = append(r.Survives, survives{row[0], ok})
+			r.Survives = append(r.Survives, diagnosis.Survival{Node: row[0], OK: ok})
 		}
 	}
 	return nil
@@ -231,7 +194,7 @@ func (r *report) groups(c *client.Client) error {
 	for i := range groups {
 		g := &groups[i]
 		o := object{g.Name, client.Groups.StateName(g.State), g.Owner}
-		_, bad := advice[client.Groups][o.State]
+		bad := o.unhealthy(client.Groups)
 		switch o.State {
 		case "Offline": // normal for an empty group and for one that was taken offline
 			err = c.With(client.Groups, g.ID, func(o *client.Object) (err error) {
@@ -294,30 +257,23 @@ func (r *report) reasons(c *client.Client, id, group string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var list []string
-	for _, m := range x.failed() {
-		list = append(list, fmt.Sprintf("resource %q failed (%s%s)", m.Name, m.Failure.Cause, m.Failure.nextAttempt()))
-		if m.Failure.Recovery != "" {
-			list = append(list, m.Failure.Recovery)
-		}
+	why := (*diagnosis.Explanation)(x)
+	for _, m := range why.Failed() {
 		r.Failures = append(r.Failures, failedResource{group, m.Name, m.Failure, len(r.Problems)})
 	}
-	return strings.Join(list, "; "), nil
+	return why.Trouble(), nil
 }
 
 // note adds an object to the report. If its state is unhealthy, note also adds a problem with the
 // reason why.
 func (r *report) note(class *client.Class, o object, why string) {
 	r.Tables[class.Noun] = append(r.Tables[class.Noun], o)
-	do, bad := advice[class][o.State]
-	if !bad {
+	do := diagnosis.Advice(class, o.Name, o.State)
+	if do == "" {
 		return
 	}
 	if why != "" {
 		why += "; "
-	}
-	if strings.Contains(do, "%") {
-		do = fmt.Sprintf(do, shellQuote(o.Name))
 	}
 	r.Problems = append(r.Problems, fmt.Sprintf("%s %q is %s: %s%s", class.Noun, o.Name, o.State, why, do))
 }
@@ -327,27 +283,16 @@ func rank(class *client.Class, o object) int {
 	if o.State == "Offline" {
 		return 2
 	}
-	if _, bad := advice[class][o.State]; bad {
+	if o.unhealthy(class) {
 		return 0
 	}
 	return 1
 }
 
-// shellQuote quotes s as one shell word.
-func shellQuote(s string) string {
-	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_.:/", r)
-	}
-	if s != "" && strings.IndexFunc(s, func(r rune) bool { return !plain(r) }) < 0 {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-}
-
 // nextFailure describes which single node failures the cluster would survive, and how to improve
 // that.
 func (r *report) nextFailure() string {
-	var fatal, hosts, down []string
+	var hosts, down []string
 	for _, n := range r.Tables[client.Nodes.Noun] {
 		switch n.State {
 		case "Up":
@@ -356,28 +301,7 @@ func (r *report) nextFailure() string {
 			down = append(down, n.Name)
 		}
 	}
-	start := ""
-	if down != nil {
-		start = "start " + strings.Join(down, ", ")
-	}
-	for _, s := range r.Survives {
-		if !s.OK {
-			fatal = append(fatal, s.Node)
-		}
-	}
-	switch {
-	case len(r.Survives) == 0:
-		return "no node is up"
-	case len(r.Survives) == 1:
-		return "does not survive the loss of its only active node: " + cmp.Or(start, "add nodes")
-	case len(hosts) == 1 && len(fatal) == 0:
-		return "survives the loss of any one node, but nothing takes over the groups of " + hosts[0] + ": resume a node"
-	case len(fatal) == 0:
-		return "survives the loss of any one node"
-	case len(fatal) == len(r.Survives):
-		return "does not survive the loss of a node: " + cmp.Or(start, "add a node or a witness")
-	}
-	return "does not survive the loss of " + strings.Join(fatal, ", ") + ": " + cmp.Or(start, "see clusctl quorum")
+	return diagnosis.NextFailure(r.Survives, hosts, down)
 }
 
 func (r *report) print(s *screen, format string) error {
@@ -445,7 +369,7 @@ func (r *report) text(s *screen, wide bool) {
 func (r *report) writeTables(s *screen, wide bool) {
 	for _, class := range examined {
 		list := r.Tables[class.Noun]
-		if len(list) == 0 || class == client.Interfaces && !wide && !slices.ContainsFunc(list, func(o object) bool { return advice[class][o.State] != "" }) {
+		if len(list) == 0 || class == client.Interfaces && !wide && !slices.ContainsFunc(list, func(o object) bool { return o.unhealthy(class) }) {
 			continue
 		}
 		t := &table{columns: []column{{strings.ToUpper(class.Noun), "", false}, {"STATE", "state", false}}}

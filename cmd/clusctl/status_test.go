@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusd/internal/diagnosis"
 	"clusd/opnums/client"
 )
 
@@ -28,7 +29,7 @@ func TestNextFailure(t *testing.T) {
 			name := fmt.Sprint("NODE", i+1)
 			r.Tables[client.Nodes.Noun] = append(r.Tables[client.Nodes.Noun], object{Name: name, State: state})
 			if state != "Down" {
-				r.Survives = append(r.Survives, survives{name, !fatal})
+				r.Survives = append(r.Survives, diagnosis.Survival{Node: name, OK: !fatal})
 			}
 		}
 		if got := r.nextFailure(); got != want {
@@ -61,7 +62,7 @@ func TestStatusFits(t *testing.T) {
 
 func TestUnsuspendableNote(t *testing.T) {
 	const want = `cannot be suspended: "A" because of "a", "B" because of "b", "C" because of "c", and 2 more (`
-	if got := unsuspendableNote(map[string]string{"E": "e", "D": "d", "C": "c", "B": "b", "A": "a"}); !strings.HasPrefix(got, want) {
+	if got := diagnosis.UnsuspendableNote(map[string]string{"E": "e", "D": "d", "C": "c", "B": "b", "A": "a"}); !strings.HasPrefix(got, want) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

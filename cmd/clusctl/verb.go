@@ -17,6 +17,7 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/ops"
 	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/diagnosis"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
 )
@@ -167,7 +168,7 @@ func arrived(c *client.Client, o *client.Object, args []string) error {
 	}
 	onTarget, err := sameNode(c, state.NodeName, args[0])
 	if err == nil && !onTarget {
-		err = exit.Errorf(exit.Failure, "it is %s on %s, not on %s: clusctl why %s says why", client.Groups.StateName(state.State), state.NodeName, args[0], shellQuote(o.Name))
+		err = exit.Errorf(exit.Failure, "it is %s on %s, not on %s: clusctl why %s says why", client.Groups.StateName(state.State), state.NodeName, args[0], diagnosis.ShellQuote(o.Name))
 	}
 	return err
 }

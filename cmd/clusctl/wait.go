@@ -11,6 +11,7 @@ import (
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/printable"
 	"clusd/failover/query"
+	"clusd/internal/diagnosis"
 	"clusd/opnums/client"
 )
 
@@ -249,5 +250,5 @@ func (w *waiter) outcome(c *client.Client, o *client.Object) error {
 	if state == "Failed" {
 		verdict = "has failed"
 	}
-	return exit.Errorf(exit.Failure, "%s %s\n%sSee also: clusctl why %s", subject, verdict, &cause, shellQuote(o.Name))
+	return exit.Errorf(exit.Failure, "%s %s\n%sSee also: clusctl why %s", subject, verdict, &cause, diagnosis.ShellQuote(o.Name))
 }

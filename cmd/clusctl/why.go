@@ -101,7 +101,7 @@ func (x *explanation) writeDecisions(s *screen, all bool) {
 		if ofResource {
 			what = d.Resource + ": " + what
 		}
-		writeDecision(s, d.at, what, client.Reason{Cause: d.Cause, Rule: d.Rule, Considered: d.Considered})
+		writeDecision(s, d.At, what, client.Reason{Cause: d.Cause, Rule: d.Rule, Considered: d.Considered})
 	}
 	if hidden > 0 {
 		fmt.Fprintf(s, "and %d more: see them with -o wide\n", hidden)
