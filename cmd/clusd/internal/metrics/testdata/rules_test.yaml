@@ -1,0 +1,341 @@
+# Tests for promtool. Each alert fires in one test and is silent in another.
+rule_files: [../../../../../packaging/monitoring/clusd.rules.yaml]
+evaluation_interval: 5m
+tests:
+  - name: ClusterHasNoQuorum fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 0x15}
+      - {series: 'clusd_quorum{job="c",instance="b"}', values: 0x15}
+    alert_rule_test:
+      - alertname: ClusterHasNoQuorum
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, severity: critical}
+            exp_annotations:
+              summary: Cluster c has no quorum.
+              description: Start the nodes that are down. clusd status on a node shows the votes.
+  - name: ClusterHasNoQuorum is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_quorum{job="c",instance="b"}', values: 0x15}
+    alert_rule_test:
+      - alertname: ClusterHasNoQuorum
+        eval_time: 15m
+        exp_alerts: []
+  - name: NodeNotScraped fires
+    interval: 1m
+    input_series:
+      - {series: 'up{job="c",instance="a"}', values: 1 0x14}
+      - {series: 'clusd_serving{job="c",instance="a"}', values: 1}
+    alert_rule_test:
+      - alertname: NodeNotScraped
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, instance: a, severity: critical}
+            exp_annotations:
+              summary: a does not answer Prometheus.
+              description: Check systemctl status clusd, and metrics.listen in clusd.yaml.
+  - name: NodeNotScraped is silent
+    interval: 1m
+    input_series:
+      - {series: 'up{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_serving{job="c",instance="a"}', values: 1x15}
+      - {series: 'up{job="c",instance="other"}', values: 0x15}
+    alert_rule_test:
+      - alertname: NodeNotScraped
+        eval_time: 15m
+        exp_alerts: []
+  - name: NodeDown fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_node_state{job="c",instance="a",node="N2",state="Down"}', values: 1x15}
+    alert_rule_test:
+      - alertname: NodeDown
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, node: N2, severity: warning}
+            exp_annotations:
+              summary: Node N2 is down.
+              description: Start clusd on it, or evict it if it will not return.
+  - name: NodeDown is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_node_state{job="c",instance="a",node="N2",state="Down"}', values: 0x15}
+      - {series: 'clusd_quorum{job="c",instance="b"}', values: 0x15}
+      - {series: 'clusd_node_state{job="c",instance="b",node="N2",state="Down"}', values: 1x15}
+    alert_rule_test:
+      - alertname: NodeDown
+        eval_time: 15m
+        exp_alerts: []
+  - name: OneMoreLossStopsTheCluster fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_quorum_votes{job="c",instance="a"}', values: 1x15}
+    alert_rule_test:
+      - alertname: OneMoreLossStopsTheCluster
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, severity: warning}
+            exp_annotations:
+              summary: Cluster c has fewer than three votes.
+              description: Start the nodes that are down, or add a witness or a third node.
+  - name: OneMoreLossStopsTheCluster is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_quorum_votes{job="c",instance="a"}', values: 3x15}
+    alert_rule_test:
+      - alertname: OneMoreLossStopsTheCluster
+        eval_time: 15m
+        exp_alerts: []
+  - name: WitnessFailed fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_witness_healthy{job="c",instance="a"}', values: 0x15}
+    alert_rule_test:
+      - alertname: WitnessFailed
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, severity: warning}
+            exp_annotations:
+              summary: A node cannot use the witness of cluster c.
+              description: clusctl quorum shows the cause.
+  - name: WitnessFailed is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_witness_healthy{job="c",instance="a"}', values: 1x15}
+    alert_rule_test:
+      - alertname: WitnessFailed
+        eval_time: 15m
+        exp_alerts: []
+  - name: GroupFailed fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_group_state{job="c",instance="a",group="Shop",state="Failed"}', values: 1x15}
+    alert_rule_test:
+      - alertname: GroupFailed
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, group: Shop, severity: critical}
+            exp_annotations:
+              summary: Group Shop has failed.
+              description: clusctl why shows the cause.
+  - name: GroupFailed is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_group_state{job="c",instance="a",group="Shop",state="Failed"}', values: 0x15}
+      - {series: 'clusd_quorum{job="c",instance="b"}', values: 0x15}
+      - {series: 'clusd_group_state{job="c",instance="b",group="Shop",state="Failed"}', values: 1x15}
+    alert_rule_test:
+      - alertname: GroupFailed
+        eval_time: 15m
+        exp_alerts: []
+  - name: GroupPendingTooLong fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_group_state{job="c",instance="a",group="Shop",state="Pending"}', values: 1x15}
+    alert_rule_test:
+      - alertname: GroupPendingTooLong
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, group: Shop, severity: warning}
+            exp_annotations:
+              summary: Group Shop has been starting, stopping or moving for 10 minutes.
+              description: clusctl why shows what it waits for.
+  - name: GroupPendingTooLong is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_group_state{job="c",instance="a",group="Shop",state="Pending"}', values: 0x15}
+      - {series: 'clusd_quorum{job="c",instance="b"}', values: 0x15}
+      - {series: 'clusd_group_state{job="c",instance="b",group="Shop",state="Pending"}', values: 1x15}
+    alert_rule_test:
+      - alertname: GroupPendingTooLong
+        eval_time: 15m
+        exp_alerts: []
+  - name: ResourceFailed fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_resource_state{job="c",instance="a",group="Shop",resource="db",state="Failed"}', values: 1x15}
+    alert_rule_test:
+      - alertname: ResourceFailed
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, group: Shop, resource: db, severity: warning}
+            exp_annotations:
+              summary: Resource db has failed.
+              description: clusctl why shows the cause, and clusctl resource logs its output.
+  - name: ResourceFailed is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_resource_state{job="c",instance="a",group="Shop",resource="db",state="Failed"}', values: 0x15}
+      - {series: 'clusd_quorum{job="c",instance="b"}', values: 0x15}
+      - {series: 'clusd_resource_state{job="c",instance="b",group="Shop",resource="db",state="Failed"}', values: 1x15}
+    alert_rule_test:
+      - alertname: ResourceFailed
+        eval_time: 15m
+        exp_alerts: []
+  - name: GroupMovesOften fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_group_moves_total{job="c",instance="a",group="Shop",reason="failover"}', values: 0x90 3x40}
+      - {series: 'clusd_group_moves_total{job="c",instance="a",group="Shop",reason="node-loss"}', values: 0x90 2x40}
+    alert_rule_test:
+      - alertname: GroupMovesOften
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {job: c, group: Shop, severity: warning}
+            exp_annotations:
+              summary: Group Shop has failed over more than three times in an hour.
+              description: clusctl history shows the reasons.
+  - name: GroupMovesOften is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_group_moves_total{job="c",instance="a",group="Shop",reason="failover"}', values: 0x90 1x40}
+      - {series: 'clusd_group_moves_total{job="c",instance="a",group="Shop",reason="move"}', values: 0+1x130}
+    alert_rule_test:
+      - alertname: GroupMovesOften
+        eval_time: 2h
+        exp_alerts: []
+  - name: InterfaceFailed fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_interface_state{job="c",instance="a",interface="N2 - eth1",state="Unreachable"}', values: 1x15}
+    alert_rule_test:
+      - alertname: InterfaceFailed
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, interface: N2 - eth1, severity: warning}
+            exp_annotations:
+              summary: Heartbeats do not pass on N2 - eth1.
+              description: Check its cable and switch. clusctl validate tests every path.
+  - name: InterfaceFailed is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_quorum{job="c",instance="a"}', values: 1x15}
+      - {series: 'clusd_interface_state{job="c",instance="a",interface="N2 - eth1",state="Unreachable"}', values: 0x15}
+      - {series: 'clusd_quorum{job="c",instance="b"}', values: 0x15}
+      - {series: 'clusd_interface_state{job="c",instance="b",interface="N2 - eth1",state="Unreachable"}', values: 1x15}
+    alert_rule_test:
+      - alertname: InterfaceFailed
+        eval_time: 15m
+        exp_alerts: []
+  - name: ResourcesSuspended fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_suspensions_total{job="c",instance="a"}', values: 0x100 1x30}
+    alert_rule_test:
+      - alertname: ResourcesSuspended
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {job: c, instance: a, severity: warning}
+            exp_annotations:
+              summary: a has lost its lease and suspended its resources.
+              description: Check the node's network and load, or choose a more tolerant timing profile.
+  - name: ResourcesSuspended is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_suspensions_total{job="c",instance="a"}', values: 0x10 1x120}
+    alert_rule_test:
+      - alertname: ResourcesSuspended
+        eval_time: 2h
+        exp_alerts: []
+  - name: DatabaseFull fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_database_full{job="c",instance="a"}', values: 1x15}
+    alert_rule_test:
+      - alertname: DatabaseFull
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, instance: a, severity: critical}
+            exp_annotations:
+              summary: The database refuses changes on a.
+              description: Free some space on the disks of this node and the leader.
+  - name: DatabaseFull is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_database_full{job="c",instance="a"}', values: 0x15}
+    alert_rule_test:
+      - alertname: DatabaseFull
+        eval_time: 15m
+        exp_alerts: []
+  - name: StoreDamaged fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_store_damaged{job="c",instance="a"}', values: 0x130}
+      - {series: 'clusd_store_repairs_total{job="c",instance="a"}', values: 0x100 1x30}
+    alert_rule_test:
+      - alertname: StoreDamaged
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {job: c, instance: a, severity: warning}
+            exp_annotations:
+              summary: The store of a is damaged, or was repaired.
+              description: clusd status on the node shows the cause. Check the node's disk and memory.
+  - name: StoreDamaged is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_store_damaged{job="c",instance="a"}', values: 0x130}
+      - {series: 'clusd_store_repairs_total{job="c",instance="a"}', values: 1x130}
+    alert_rule_test:
+      - alertname: StoreDamaged
+        eval_time: 2h
+        exp_alerts: []
+  - name: BackupTooOld fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_backup_interval_seconds{job="c",instance="a"}', values: 600x130}
+      - {series: 'clusd_backup_last_success_timestamp_seconds{job="c",instance="a"}', values: 0x130}
+    alert_rule_test:
+      - alertname: BackupTooOld
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {job: c, instance: a, severity: warning}
+            exp_annotations:
+              summary: a has missed its scheduled backups.
+              description: Its log has the cause. Check the space and permissions of backup.dir.
+  - name: BackupTooOld is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_backup_interval_seconds{job="c",instance="a"}', values: 600x130}
+      - {series: 'clusd_backup_last_success_timestamp_seconds{job="c",instance="a"}', values: 0+60x130}
+      - {series: 'clusd_backup_interval_seconds{job="c",instance="b"}', values: 0x130}
+      - {series: 'clusd_backup_last_success_timestamp_seconds{job="c",instance="b"}', values: 0x130}
+    alert_rule_test:
+      - alertname: BackupTooOld
+        eval_time: 2h
+        exp_alerts: []
+  - name: MetricsIncomplete fires
+    interval: 1m
+    input_series:
+      - {series: 'clusd_metrics_errors{job="c",instance="a"}', values: 1x15}
+    alert_rule_test:
+      - alertname: MetricsIncomplete
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: c, instance: a, severity: warning}
+            exp_annotations:
+              summary: a cannot read some of its metrics.
+              description: Other alerts may be missing. Run clusd status on the node.
+  - name: MetricsIncomplete is silent
+    interval: 1m
+    input_series:
+      - {series: 'clusd_metrics_errors{job="c",instance="a"}', values: 0x15}
+    alert_rule_test:
+      - alertname: MetricsIncomplete
+        eval_time: 15m
+        exp_alerts: []

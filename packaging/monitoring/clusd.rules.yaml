@@ -1,0 +1,107 @@
+# Prometheus alert rules for clusd. Add this file to rule_files, and scrape all nodes of a cluster
+# in one job of its own. A node without quorum reports outdated states, so the rules ignore those.
+groups:
+  - name: clusd
+    rules:
+      - alert: ClusterHasNoQuorum
+        expr: max by (job) (clusd_quorum) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: 'Cluster {{ $labels.job }} has no quorum.'
+          description: Start the nodes that are down. clusd status on a node shows the votes.
+      - alert: NodeNotScraped
+        expr: up == 0 and on (job, instance) present_over_time(clusd_serving[1d])
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} does not answer Prometheus.'
+          description: Check systemctl status clusd, and metrics.listen in clusd.yaml.
+      - alert: NodeDown
+        expr: max by (job, node) (clusd_node_state{state="Down"} and on (job, instance) clusd_quorum == 1) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Node {{ $labels.node }} is down.'
+          description: Start clusd on it, or evict it if it will not return.
+      - alert: OneMoreLossStopsTheCluster
+        expr: max by (job) (clusd_quorum_votes and on (job, instance) clusd_quorum == 1) < 3
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Cluster {{ $labels.job }} has fewer than three votes.'
+          description: Start the nodes that are down, or add a witness or a third node.
+      - alert: WitnessFailed
+        expr: min by (job) (clusd_witness_healthy and on (job, instance) clusd_quorum == 1) == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A node cannot use the witness of cluster {{ $labels.job }}.'
+          description: clusctl quorum shows the cause.
+      - alert: GroupFailed
+        expr: max by (job, group) (clusd_group_state{state="Failed"} and on (job, instance) clusd_quorum == 1) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Group {{ $labels.group }} has failed.'
+          description: clusctl why shows the cause.
+      - alert: GroupPendingTooLong
+        expr: max by (job, group) (clusd_group_state{state="Pending"} and on (job, instance) clusd_quorum == 1) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Group {{ $labels.group }} has been starting, stopping or moving for 10 minutes.'
+          description: clusctl why shows what it waits for.
+      - alert: ResourceFailed
+        expr: max by (job, group, resource) (clusd_resource_state{state="Failed"} and on (job, instance) clusd_quorum == 1) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Resource {{ $labels.resource }} has failed.'
+          description: clusctl why shows the cause, and clusctl resource logs its output.
+      - alert: GroupMovesOften
+        expr: max by (job, group) (sum without (reason) (increase(clusd_group_moves_total{reason=~"failover|node-loss"}[1h]))) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: 'Group {{ $labels.group }} has failed over more than three times in an hour.'
+          description: clusctl history shows the reasons.
+      - alert: InterfaceFailed
+        expr: max by (job, interface) (clusd_interface_state{state=~"Failed|Unreachable"} and on (job, instance) clusd_quorum == 1) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Heartbeats do not pass on {{ $labels.interface }}.'
+          description: Check its cable and switch. clusctl validate tests every path.
+      - alert: ResourcesSuspended
+        expr: increase(clusd_suspensions_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has lost its lease and suspended its resources.'
+          description: Check the node's network and load, or choose a more tolerant timing profile.
+      - alert: DatabaseFull
+        expr: clusd_database_full == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The database refuses changes on {{ $labels.instance }}.'
+          description: Free some space on the disks of this node and the leader.
+      - alert: StoreDamaged
+        expr: clusd_store_damaged == 1 or increase(clusd_store_repairs_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'The store of {{ $labels.instance }} is damaged, or was repaired.'
+          description: clusd status on the node shows the cause. Check the node's disk and memory.
+      - alert: BackupTooOld
+        expr: clusd_backup_interval_seconds > 0 and time() - clusd_backup_last_success_timestamp_seconds > 2 * clusd_backup_interval_seconds
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has missed its scheduled backups.'
+          description: Its log has the cause. Check the space and permissions of backup.dir.
+      - alert: MetricsIncomplete
+        expr: clusd_metrics_errors == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot read some of its metrics.'
+          description: Other alerts may be missing. Run clusd status on the node.
