@@ -151,10 +151,3 @@ func getBackupStatus(c *call) (any, error) {
 	}
 	return status, err
 }
-
-func validate(c *call) (any, error) {
-	if c.s.cfg.Validate == nil {
-		return nil, newError(http.StatusNotImplemented, win32.ErrNotSupported, "this node cannot validate the cluster")
-	}
-	return c.s.cfg.Validate(c.ctx, c.Session)
-}

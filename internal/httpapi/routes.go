@@ -78,7 +78,7 @@ func (s *Server) clusterRoutes() []route {
 		reads("POST /whatif", "whatIf", whatIf),
 		reads("GET /backup", "getBackupStatus", getBackupStatus).within(s.questions),
 		{pattern: "POST /backup", name: "createBackup", need: admin.LevelBackup, handle: createBackup, slots: s.backups},
-		changes("POST /validation", "validate", validate).within(s.validations),
+		changes("POST /validation", "validate", validate),
 	}
 }
 

@@ -43,9 +43,6 @@ type Config struct {
 	Console http.Handler
 	// LastBackup returns the time of this node's newest scheduled backup. It may be nil.
 	LastBackup func() time.Time
-	// Validate runs the cluster validation for a caller with full access, and returns a report that
-	// is sent as JSON. It may be nil.
-	Validate func(context.Context, *admin.Session) (any, error)
 }
 
 // Server serves the API on any number of listeners. It is safe for concurrent use.
@@ -58,8 +55,8 @@ type Server struct {
 	overview overviewCache
 	streams  streamCount
 
-	// Semaphores for questions to the engine, for backups and for validations.
-	questions, backups, validations chan struct{}
+	// Semaphores for questions to the engine and for backups.
+	questions, backups chan struct{}
 
 	stopping context.Context // ends the event streams
 	stop     context.CancelFunc
@@ -70,7 +67,7 @@ func NewServer(cfg Config) *Server {
 	s := &Server{
 		cfg: cfg, log: cfg.HTTP.Logger, state: state.NewCache(cfg.DB, cfg.Engine),
 		sessions:  &cookie.Store{DB: cfg.DB, Accounts: cfg.Accounts, Now: time.Now},
-		questions: make(chan struct{}, maxQuestions), backups: make(chan struct{}, maxBackups), validations: make(chan struct{}, 1),
+		questions: make(chan struct{}, maxQuestions), backups: make(chan struct{}, maxBackups),
 	}
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.http = httpauth.NewServer(cfg.HTTP, withSecurityHeaders(s.newMux()))

@@ -119,13 +119,8 @@ func checkFencing(f *Facts, out *findings) string {
 }
 
 func checkQuorum(f *Facts, out *findings) string {
-	switch w := f.Witness; {
-	case w == nil:
-	case w.Problem != "":
-		out.fail("", "Make the witness reachable from every node, or replace it; clusctl quorum shows its state.",
-			"The witness %s does not work: %s.", w.Name, w.Problem)
-	default:
-		out.pass("", "The witness %s works.", w.Name)
+	if f.Witness != nil {
+		checkWitness(f.Witness, out)
 	}
 	advice := "Start the nodes that are down, and give a vote to each node whose NodeWeight is 0."
 	switch {
@@ -141,6 +136,27 @@ func checkQuorum(f *Facts, out *findings) string {
 	}
 	out.warn("", advice, "The loss of one node can stop the cluster. It %s.", f.Survives)
 	return f.Survives
+}
+
+func checkWitness(w *Witness, out *findings) {
+	if w.Problem != "" {
+		out.fail("", "Make the witness reachable from every node, or replace it; clusctl quorum shows its state.",
+			"The witness %s does not work: %s.", w.Name, w.Problem)
+		return
+	}
+	out.pass("", "The witness %s works.", w.Name)
+	for _, l := range w.Latencies {
+		if l.Time > w.Budget {
+			out.warn(l.Node, "If this persists, use faster storage for the witness.",
+				"%s took %v to read the witness, but the lease allows for %v. The loss of the leader could interrupt groups on other nodes.",
+				l.Node, round(l.Time), w.Budget)
+		} else {
+			out.pass(l.Node, "%s reads the witness in %v.", l.Node, round(l.Time))
+		}
+	}
+	if w.CopyProblem != "" {
+		out.warn("", "Check the size and health of the disk.", "The witness %s failed to keep a copy of the database: %s.", w.Name, w.CopyProblem)
+	}
 }
 
 // firstBackupWithin is how long after its start a node may be without a scheduled backup.

@@ -34,6 +34,17 @@ type Lease struct {
 type Witness struct {
 	Name    string
 	Problem string // empty if it works
+
+	// Of a storage witness.
+	Budget      time.Duration // the latency of one operation that the lease allows for
+	Latencies   []Latency
+	CopyProblem string // why the coordinator failed to keep the database on a disk witness
+}
+
+// Latency is the duration of a node's last operation on a storage witness.
+type Latency struct {
+	Node string
+	Time time.Duration
 }
 
 // Name is a host name with the addresses that it may resolve to.

@@ -110,6 +110,10 @@ func TestFaults(t *testing.T) {
 		{"fencing", warning, "without cgroups", func(_ *Facts, n *Node) { n.Basics.Value.NoCgroups = true }},
 		{"quorum", warning, "can stop the cluster", func(f *Facts, _ *Node) { f.SurvivesAnyNode = false }},
 		{"quorum", failure, "W does not work: gone", func(f *Facts, _ *Node) { f.Witness = &Witness{Name: "W", Problem: "gone"} }},
+		{"quorum", warning, "N2 took 1s to read the witness", func(f *Facts, _ *Node) {
+			f.Witness = &Witness{Budget: time.Millisecond, Latencies: []Latency{{"N1", time.Millisecond}, {"N2", time.Second}}}
+		}},
+		{"quorum", warning, "copy of the database: small", func(f *Facts, _ *Node) { f.Witness = &Witness{CopyProblem: "small"} }},
 		{"kerberos", warning, "N2: old key", func(_ *Facts, n *Node) { n.Kerberos.Value.Problems = []string{"old key"} }},
 		{"kerberos", warning, "off on N2", func(_ *Facts, n *Node) { n.Kerberos.Value = &Kerberos{} }},
 		{"kerberos", failure, "no client can log on", func(_ *Facts, n *Node) { n.Kerberos.Value = &Kerberos{Required: true} }},

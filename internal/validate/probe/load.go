@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
+	"time"
 
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
@@ -27,7 +28,12 @@ func (r *run) load(ctx context.Context, db *clusdb.DB) error {
 		Lease:    validate.Lease{Length: s.Constants.Length, Election: s.Constants.Election, Handover: s.Constants.Handover},
 		Survives: s.Quorum.NextFailure(), SurvivesAnyNode: true,
 	}
-	if err = db.View(ctx, func(tx *registry.Tx) error { return loadRegistry(tx, r.facts) }); err != nil {
+	var budget time.Duration
+	err = db.View(ctx, func(tx *registry.Tx) (failed error) {
+		budget, failed = schema.WitnessBudget(tx)
+		return errors.Join(failed, loadRegistry(tx, r.facts))
+	})
+	if err != nil {
 		return err
 	}
 	for i := range r.facts.Nodes {
@@ -43,12 +49,27 @@ func (r *run) load(ctx context.Context, db *clusdb.DB) error {
 			r.facts.SurvivesAnyNode = false
 		}
 	}
-	r.loadWitness(&s)
+	if store := db.WitnessStatus(); store.Configured {
+		r.facts.Witness = storageWitness(store, budget)
+	} else {
+		r.loadWitnessMachine(&s)
+	}
 	return nil
 }
 
-// loadWitness adds the state of the witness, and the port on which a witness machine listens.
-func (r *run) loadWitness(s *clusdb.Status) {
+func storageWitness(s clusdb.WitnessStatus, budget time.Duration) *validate.Witness {
+	w := &validate.Witness{Name: s.Name, Problem: s.Problem, Budget: budget, CopyProblem: s.DatabaseProblem}
+	if !s.Healthy && w.Problem == "" {
+		w.Problem = "not all nodes have reached it yet"
+	}
+	for _, n := range s.Nodes {
+		w.Latencies = append(w.Latencies, validate.Latency{Node: n.Name, Time: n.Latency})
+	}
+	return w
+}
+
+// loadWitnessMachine adds the state of a witness machine, and the port on which it listens.
+func (r *run) loadWitnessMachine(s *clusdb.Status) {
 	for _, v := range s.Quorum.Votes {
 		if !v.Witness || v.Leaving {
 			continue

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"clusd/clusdb"
+	"clusd/clusdb/quorum"
 	"clusd/internal/testnode"
 	"clusd/internal/validate"
 	"clusd/internal/validate/report"
@@ -132,6 +133,22 @@ func TestClockOffset(t *testing.T) {
 			t.Errorf("got %+v", got.Value)
 		}
 	})
+}
+
+func TestWitnessFacts(t *testing.T) {
+	r := runOn("run", nil)
+	r.loadWitnessMachine(&clusdb.Status{
+		Quorum: quorum.Quorum{Votes: []quorum.Vote{{Name: "N1", Up: true}, {Name: "W", Witness: true}}},
+		Copies: []clusdb.CopyStatus{{Addresses: []string{"127.0.0.1:1"}}, {Witness: true, Addresses: []string{"127.0.0.2:2"}}},
+	})
+	if w := r.facts.Witness; w == nil || w.Name != "W" || w.Problem == "" || len(r.witness) != 1 || r.witness[0].To.Port() != 2 {
+		t.Errorf("a witness machine that is down: %+v, %+v", w, r.witness)
+	}
+	for _, healthy := range []bool{false, true} {
+		if w := storageWitness(clusdb.WitnessStatus{Healthy: healthy}, time.Second); (w.Problem == "") != healthy {
+			t.Errorf("healthy: %t, but %+v", healthy, w)
+		}
+	}
 }
 
 func TestTryPath(t *testing.T) {

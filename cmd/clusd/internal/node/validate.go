@@ -44,7 +44,7 @@ func (n *nodeEngine) answerQuestions(c *config.Config, backups func() backup.Sta
 
 // clientPorts lists the fixed TCP ports on which this node serves clients.
 func clientPorts(c *config.Config) []validate.Port {
-	ports := []validate.Port{{Key: "rpc.endpoint_mapper_port", Number: c.EPMPort}, {Key: "rpc.port", Number: c.RPCPort}}
+	ports := []validate.Port{{Key: "rpc.endpoint_mapper_port", Number: c.EPMPort}, {Key: "rpc.port", Number: c.RPCPort}, {Key: "http.port", Number: c.HTTPPort}}
 	if c.Management {
 		ports = append(ports, validate.Port{Key: "windows.wsman_port", Number: c.WSManPort}, validate.Port{Key: "windows.wsman_tls_port", Number: c.WSManTLSPort})
 	}
