@@ -13,48 +13,77 @@ import (
 	"clusd/clusdb/regfile"
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/cmd/clusctl/internal/manifest"
+	"clusd/cmd/clusctl/internal/pacemaker"
 	"clusd/cmd/clusctl/internal/printable"
 	"clusd/internal/usertext"
+	"clusd/internal/yamltext"
 )
 
 func (a *app) importCommand() *cobra.Command {
-	return a.plain(&cobra.Command{
-		Use:   "import FILE",
+	var cib bool
+	cmd := a.plain(&cobra.Command{
+		Use:   "import [--pacemaker] FILE",
 		Short: "Print another cluster's groups as a YAML file for apply (experimental)",
 		Long: `Convert another cluster's database to a YAML file for apply. The command contacts no cluster.
 Comments at the top list all that it leaves out and what you must edit. No group is declared online.
 
 FILE is a hive from "reg save HKLM\Cluster FILE", a file from "reg export HKLM\Cluster FILE", or an
-unencrypted backup of clusd. Use - for standard input.
+unencrypted backup of clusd. With --pacemaker it is a CIB from "cibadmin --query". Use - for standard
+input.
 
 This command is experimental: it has not been tested with the database of a Windows cluster.`,
 		Args: takes("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			data, err := usertext.Load(cmd.InOrStdin(), args[0], regf.MaxSize)
+			convert, limit := importRegistry, regf.MaxSize
+			if cib {
+				convert, limit = importCIB, pacemaker.MaxSize
+			}
+			data, err := usertext.Load(cmd.InOrStdin(), args[0], limit)
 			if err != nil {
 				return exit.With(exit.Usage, err)
 			}
-			m, notes, err := importRegistry(data)
+			result, err := convert(data)
 			if err != nil {
 				return exit.With(exit.Usage, usertext.InFile(args[0], err))
 			}
-			return printImport(cmd, m, notes)
+			return result.print(cmd)
 		},
 	}, "yaml")
+	cmd.Flags().BoolVar(&cib, "pacemaker", false, "FILE is Pacemaker's configuration in XML")
+	return cmd
+}
+
+// imported is a manifest from another cluster, with notes about what it lacks.
+type imported struct {
+	manifest any
+	groups   int
+	notes    []string
+}
+
+func importCIB(data []byte) (*imported, error) {
+	m, notes, err := pacemaker.Convert(data)
+	if err != nil {
+		return nil, err
+	}
+	result := &imported{manifest: m, groups: len(m.Groups)}
+	for _, n := range notes {
+		result.notes = append(result.notes, n.String())
+	}
+	return result, nil
 }
 
 // importRegistry converts a cluster's registry to a manifest with notes.
-func importRegistry(data []byte) (*manifest.Manifest, []string, error) {
+func importRegistry(data []byte) (*imported, error) {
 	root, err := parseRegistry(data)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	saved, err := manifest.FromRegistry(root)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	m, notes := saved.Import()
-	return m, notes, nil
+	return &imported{m, len(m.Groups), notes}, nil
 }
 
 // parseRegistry reads a hive, a backup or a registry file.
@@ -77,20 +106,20 @@ func parseRegistry(data []byte) (*regf.Key, error) {
 	return treeOfRegFile(sections)
 }
 
-// printImport prints an imported manifest, whatever its source, below its notes.
-func printImport(cmd *cobra.Command, m *manifest.Manifest, notes []string) error {
-	text, err := m.Text()
+// print prints the manifest below its notes.
+func (im *imported) print(cmd *cobra.Command) error {
+	text, err := yamltext.Marshal(im.manifest)
 	if err != nil {
 		return err
 	}
 	var b strings.Builder
 	b.WriteString("# clusctl import is experimental. Review this file before you apply it.\n")
-	for _, note := range notes {
+	for _, note := range im.notes {
 		fmt.Fprintf(&b, "# - %s\n", printable.String(note))
 	}
-	if _, err = fmt.Fprint(cmd.OutOrStdout(), b.String(), text); err != nil {
+	if _, err = fmt.Fprint(cmd.OutOrStdout(), b.String(), string(text)); err != nil {
 		return err
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "Groups: %d. Notes about what is left out or needs editing: %d, at the top of the output.\n", len(m.Groups), len(notes))
+	fmt.Fprintf(cmd.ErrOrStderr(), "Groups: %d. Notes about what is left out or needs editing: %d, at the top of the output.\n", im.groups, len(im.notes))
 	return nil
 }
