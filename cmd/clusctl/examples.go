@@ -23,6 +23,7 @@ clusctl backup verify shop.clusbak --identity identity.txt
 clusctl backup diff shop.clusbak Shop
 clusctl backup restore shop.clusbak --group Shop --dry-run
 clusctl import cluster.hiv > groups.yaml
+clusctl import --pacemaker cib.xml > cluster.yaml
 clusctl backup recipient add "$RECIPIENT"
 clusctl group create Shop Description='the shop' Priority=high
 clusctl group move Shop NODE2 --wait
