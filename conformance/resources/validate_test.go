@@ -124,4 +124,17 @@ func TestValidate(t *testing.T) {
 	if log, err := os.ReadFile(c.Nodes[0].LogFile()); err != nil || !strings.Contains(string(log), "validate the cluster") {
 		t.Errorf("the validation is not audited: %v", err)
 	}
+
+	// A node that hangs is a finding, whether or not its lease has ended yet.
+	hung := c.Nodes[2]
+	if c.WaitLeader(t) == hung {
+		hung = c.Nodes[1]
+	}
+	if err = hung.Pause(); err != nil {
+		t.Fatal(err)
+	}
+	defer c.WaitActive(t)
+	defer hung.Resume() //nolint:errcheck // WaitActive would fail
+	_, problems = validateOn(t, c.Nodes[0], "nodes")
+	wantProblems(t, problems, hung.Name+" is (down|up), .* was not checked")
 }

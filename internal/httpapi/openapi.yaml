@@ -642,7 +642,7 @@ paths:
   /validation:
     post:
       operationId: validate
-      summary: 'Run the checks of clusctl validate, which can take a minute'
+      summary: 'Run the checks of clusctl validate, which takes up to 25 s; 409 during another run'
       responses:
         "200":
           description: OK
@@ -1065,3 +1065,32 @@ components:
     Validation:
       description: The report of clusctl validate -o json
       type: object
+      required: [cluster, node, time, seconds, status, checks]
+      properties:
+        cluster: {type: string}
+        node: {type: string, description: The node that ran the validation}
+        time: {type: string, format: date-time}
+        seconds: {type: number}
+        status: {$ref: '#/components/schemas/ValidationStatus'}
+        checks: {type: array, items: {$ref: '#/components/schemas/ValidationCheck'}}
+    ValidationStatus:
+      type: string
+      enum: [skipped, pass, warning, error]
+    ValidationCheck:
+      type: object
+      required: [id, title, status, summary, findings]
+      properties:
+        id: {type: string, description: Such as network}
+        title: {type: string}
+        status: {$ref: '#/components/schemas/ValidationStatus'}
+        summary: {type: string}
+        findings: {type: array, items: {$ref: '#/components/schemas/ValidationFinding'}, description: The worst first}
+    ValidationFinding:
+      description: A problem or, with the status pass, a measurement
+      type: object
+      required: [status, message]
+      properties:
+        status: {$ref: '#/components/schemas/ValidationStatus'}
+        node: {type: string, description: Absent unless it concerns one node}
+        message: {type: string}
+        advice: {type: string, description: What to do about a warning or an error}
