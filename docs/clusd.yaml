@@ -55,6 +55,8 @@ windows:
 http:
   # The HTTPS port of the console and the HTTP API, such as 3347; or off.
   port: "off"
+  # Whether a logon by Negotiate must be bound to its TLS connection, which prevents relaying.
+  channel_binding: true
 
 events:
   # A URL and a program that receive the cluster's events. Give every node the same values.

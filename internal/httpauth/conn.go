@@ -20,7 +20,7 @@ type conn struct {
 
 	s       *Server
 	site    netip.Addr
-	channel []byte      // the channel bindings of TLS; nil without TLS
+	channel []byte      // the channel bindings of TLS; nil if there are none to check
 	authed  atomic.Bool // a client has logged on, so the connection is not evicted
 
 	acceptor auth.Acceptor // of the handshake in progress, or nil
@@ -79,7 +79,9 @@ func (l *listener) Accept() (net.Conn, error) {
 			continue
 		}
 		// Each connection keeps its certificate, so a reload cannot break its channel bindings.
-		c.channel = serverEndPoint(cert.Leaf)
+		if !l.s.cfg.IgnoreChannelBindings {
+			c.channel = serverEndPoint(cert.Leaf)
+		}
 		return tls.Server(c, &tls.Config{
 			Certificates: []tls.Certificate{*cert}, MinVersion: tls.VersionTLS12, SessionTicketsDisabled: true,
 		}), nil

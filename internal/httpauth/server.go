@@ -49,6 +49,10 @@ type Config struct {
 	Logger     zerolog.Logger
 	Audit      zerolog.Logger     // records successful and refused logons
 	Refused    func(quota string) // called for each refusal caused by a quota; may be nil
+
+	// IgnoreChannelBindings accepts Negotiate over TLS from clients that do not bind the logon to the
+	// connection. It also accepts a logon that was relayed from another connection.
+	IgnoreChannelBindings bool
 }
 
 // Server serves one handler on any number of listeners. It is safe for concurrent use.

@@ -64,6 +64,7 @@ type Config struct {
 
 	EventWebhook, EventScript string // "": none
 
+	HTTPChannelBinding      bool
 	HTTPPort                uint16 // 0: off
 	WSManPort, WSManTLSPort uint16 // 0: off
 	tlsCertificate, tlsKey  string // see TLSFiles

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"net/url"
 	"path/filepath"
+
+	"clusd/internal/yamltext"
 )
 
 const allowedHTTPPort = "1 to 65535, or off"
@@ -18,6 +20,10 @@ func setPortOrOff(port *uint16, v string) bool {
 func httpKeys() []key {
 	return []key{
 		{"http.port", "off", false, allowedHTTPPort, func(c *Config, v string) bool { return setPortOrOff(&c.HTTPPort, v) }},
+		{"http.channel_binding", "true", false, "true, false", func(c *Config, v string) (ok bool) {
+			c.HTTPChannelBinding, ok = yamltext.Bool(v)
+			return ok
+		}},
 		{"events.webhook", "", false, "a URL that begins with https:// or http://, or nothing", func(c *Config, v string) bool {
 			c.EventWebhook = v
 			u, err := url.Parse(v)

@@ -45,7 +45,7 @@ func (s *Service) startAPI(ctx context.Context, c *config.Config, cfg httpapi.Co
 	cfg.Accounts, cfg.Console = s.accounts, console.Handler()
 	cfg.HTTP = httpauth.Config{
 		Mechanisms: s.mechanisms, Throttle: rpc.server.Throttle(), Realm: "clusd",
-		Logger: log, Audit: logs.Audit, Refused: s.metrics.CountRefusal,
+		Logger: log, Audit: logs.Audit, Refused: s.metrics.CountRefusal, IgnoreChannelBindings: !c.HTTPChannelBinding,
 	}
 	a := &apiService{ports: ports{service: "the HTTP API", log: log}, server: httpapi.NewServer(cfg), port: c.HTTPPort, rpc: rpc}
 	ctx, a.cancel = context.WithCancel(ctx)
