@@ -12,6 +12,7 @@ import (
 type agenda struct {
 	groups map[string]bool   // groups that wait for other groups, for a node or for time
 	timers map[string]bool   // resources that need a tick
+	clones map[string]bool   // clones that wait for the answers to a notice
 	where  map[string]uint32 // whereabouts, by group
 	load   map[uint32]int    // number of groups, by whereabouts
 }
@@ -23,6 +24,10 @@ func (s *State) derive() {
 	}
 	if s.agenda == nil {
 		s.agenda = &agenda{groups: map[string]bool{}, timers: map[string]bool{}, where: map[string]uint32{}, load: map[uint32]int{}}
+		s.agenda.clones = map[string]bool{}
+		for name := range s.Live.Clones {
+			s.fileClone(name)
+		}
 		for g := range s.Live.Groups {
 			s.fileGroup(g)
 		}
@@ -40,6 +45,15 @@ func (s *State) updateAgenda() {
 	for r := range s.Changed.Resources {
 		s.fileResource(r)
 	}
+	for name := range s.Changed.Clones {
+		s.fileClone(name)
+	}
+}
+
+// fileClone updates the agenda for a clone, which may have been deleted.
+func (s *State) fileClone(name string) {
+	t := s.cloneLive(name).Transition
+	s.agenda.clones = include(s.agenda.clones, name, t != nil && len(t.Pending) > 0)
 }
 
 // fileGroup updates the agenda for a group, which may have been deleted.

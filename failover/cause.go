@@ -35,6 +35,10 @@ func (s *State) describe(e Event) string {
 		return "node " + node + " lost its lease and got it back"
 	case EventChecked:
 		return "node " + node + " finished probing its resources"
+	case EventScores:
+		return "the promotion scores of node " + node + " changed"
+	case EventNotified:
+		return s.resourceName(e.Resource) + " handled a notification"
 	case EventTick:
 		return "a timer expired"
 	}
@@ -79,6 +83,9 @@ var requestTexts = map[RequestKind]string{
 
 	RequestGroupMaintenance:   "turn maintenance mode {mode} for {object}",
 	RequestClusterMaintenance: "turn maintenance mode {mode} for the cluster",
+
+	RequestOnlineClone:  "bring clone {object} online",
+	RequestOfflineClone: "take clone {object} offline",
 }
 
 func (s *State) describeRequest(r *Request) string {

@@ -13,8 +13,8 @@ import "slices"
 // startsAfter returns the Online actions of providers at the same place to which the start of r can
 // be chained. It returns nil if r must wait.
 func (s *State) startsAfter(r string, place Place, stop map[string]bool) map[string]uint64 {
-	if !s.Config.Cluster.Chains || s.Live.Resources[r].RestartAt != 0 {
-		// A restart is counted, so order it only when it can run.
+	if !s.Config.Cluster.Chains || s.Live.Resources[r].RestartAt != 0 || s.Config.Resources[r].Clone != "" {
+		// A restart is counted and a clone's start is announced, so order them only when they can run.
 		return nil
 	}
 	after := map[string]uint64{}
@@ -36,7 +36,7 @@ func (s *State) startsAfter(r string, place Place, stop map[string]bool) map[str
 // of r can be chained. It returns nil if r must wait.
 func (s *State) stopsAfter(r string, keepers []string) map[string]uint64 {
 	l := s.Live.Resources[r]
-	if !s.Config.Cluster.Chains || l.Op != nil || l.Force || l.State != ResourceOnline && l.State != ResourceOfflinePending {
+	if !s.Config.Cluster.Chains || l.Clone != nil || l.Op != nil || l.Force || l.State != ResourceOnline && l.State != ResourceOfflinePending {
 		return nil
 	}
 	after := map[string]uint64{}

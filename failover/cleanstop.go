@@ -8,9 +8,10 @@ const MaxStopTime = 600_000
 // ValueCleanStopTime is the private property of a group that holds its stop time in milliseconds.
 const ValueCleanStopTime = "CleanStopTime"
 
-// stopTime returns the stop time that the running members of a group shall have.
+// stopTime returns the stop time that the running members of a group shall have. An instance has
+// none, because another one may be promoted as soon as its lease has ended.
 func (s *State) stopTime(g string) uint32 {
-	if !s.Config.Cluster.Strays {
+	if !s.Config.Cluster.Strays || s.isBound(g) {
 		return 0
 	}
 	return min(s.Config.Groups[g].StopTime, MaxStopTime)

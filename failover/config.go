@@ -73,6 +73,12 @@ func (s *State) removeGroupConfig(g string) {
 		return
 	}
 	for _, r := range s.members(g) {
+		if name := s.Config.Resources[r].Clone; name != "" {
+			s.editClone(name) // its other groups may have waited for this resource
+			if s.index.cloned[name] = slices.DeleteFunc(s.index.cloned[name], func(id string) bool { return id == r }); len(s.index.cloned[name]) == 0 {
+				delete(s.index.cloned, name)
+			}
+		}
 		delete(s.Config.Resources, r)
 		delete(s.index.dependents, r)
 	}
@@ -145,6 +151,7 @@ func (c *Config) dropInvalidDependencies() {
 	for _, id := range sortedKeys(c.Resources) {
 		visit(id)
 	}
+	c.dropRoleDependencies()
 }
 
 // adopt creates the record of a new resource. A change of group counts as a state transition.
@@ -277,6 +284,9 @@ func (c *Config) clone() Config {
 		t.Groups, t.DependsOn = slices.Clone(t.Groups), slices.Clone(t.DependsOn)
 	})
 	d.Rules = cloneMap(c.Rules, func(r *RuleConfig) { r.Groups = slices.Clone(r.Groups) })
+	if c.Clones != nil {
+		d.Clones = cloneMap(c.Clones, func(x *CloneConfig) { x.Instances = maps.Clone(x.Instances) })
+	}
 	return d
 }
 

@@ -49,7 +49,7 @@ var vacateRules = map[MoveKind]string{ //nolint:exhaustive // the other kinds va
 func (s *State) vacate(n uint32, v *Vacate) (moving, staying int) {
 	for _, g := range s.index.groups {
 		l := s.Live.Groups[g]
-		if l.Owner != n {
+		if l.Owner != n || s.isBound(g) { // an instance keeps running on a drained node
 			continue
 		}
 		if s.full() {
@@ -94,6 +94,10 @@ func (s *State) vacateTarget(g string, n uint32, v *Vacate) (to uint32, consider
 	if stuck := s.stuck(g); stuck != "" && v.Kind == MoveDrain {
 		return NodeNone, stuck + " cannot be stopped"
 	}
+	if s.roleOf(g) != "" && (!s.active(v.Target) || !s.hostable(g, v.Target)) {
+		// A drain keeps a primary that no other instance can replace.
+		return s.choose(choice{group: g, not: n, run: v.Kind == MoveDrain, active: true})
+	}
 	if s.up(v.Target) && s.separatingRule(g, v.Target, false) != "" { // the rule would move it a second time
 		if to, considered = s.choose(choice{group: g, not: n, run: true}); to != NodeNone && s.separatingRule(g, to, false) == "" {
 			return to, considered
@@ -112,11 +116,11 @@ func (s *State) vacateTarget(g string, n uint32, v *Vacate) (to uint32, consider
 // that cannot be stopped and those that wait for them. The guardian stops these when the node
 // exits.
 func (s *State) cleared(n uint32, kind MoveKind) bool {
-	for _, l := range s.Live.Resources {
+	for r, l := range s.Live.Resources {
 		if l.At == nil || l.At.Node != n {
 			continue
 		}
-		waits := l.Op == nil && l.State == ResourceOfflinePending && s.stuck(l.Group) != ""
+		waits := l.Op == nil && l.State == ResourceOfflinePending && s.stuck(l.Group) != "" || s.waitsForStuckRole(r)
 		if kind != MoveLeave || l.Blocked == "" && !waits {
 			return false
 		}

@@ -38,6 +38,8 @@ type Event struct {
 	Count    int           `json:"count,omitempty"`    // EventResumed
 	Duration time.Duration `json:"duration,omitempty"` // EventResumed
 
+	Scores map[string]int32 `json:"scores,omitempty"` // EventScores: all scores of the node, by clone
+
 	Config  *Config  `json:"config,omitempty"`  // EventConfig: the new configuration
 	Request *Request `json:"request,omitempty"` // EventRequest
 
@@ -65,6 +67,9 @@ const (
 	EventAbsent  EventKind = "absent"
 	EventResumed EventKind = "resumed" // a node had suspended Count resources for Duration
 	EventChecked EventKind = "checked" // a new incarnation has reported all its strays
+
+	EventScores   EventKind = "scores"   // the promotion scores of a node changed
+	EventNotified EventKind = "notified" // an instance has handled the notice with that Number
 )
 
 // Outcome is the result of an action, or the content of a health report.
@@ -141,6 +146,9 @@ const (
 
 	RequestGroupMaintenance   RequestKind = "group-maintenance"   // Value: 0 ends the mode
 	RequestClusterMaintenance RequestKind = "cluster-maintenance" // likewise
+
+	RequestOnlineClone  RequestKind = "online-clone" // Object is a key of Config.Clones; Flags: CloneInstancesOnly
+	RequestOfflineClone RequestKind = "offline-clone"
 )
 
 // ResumeEx in the Flags of a RequestResumeNode selects the checks of ApiResumeNodeEx, which returns
@@ -159,6 +167,9 @@ type Action struct {
 	Resource string `json:"resource,omitempty"`
 	Input    []byte `json:"input,omitempty"`    // lpInBuffer for the resource type
 	StopTime uint32 `json:"stopTime,omitempty"` // ActionOnline: ResourceLive.StopTime
+
+	// Notice describes the announced operation of a clone that an Online or Offline is part of.
+	Notice *Notice `json:"notice,omitempty"`
 
 	// After holds, by resource, the actions that must succeed before the node begins this one. If
 	// one of them fails, this action never begins.

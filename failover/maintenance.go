@@ -199,7 +199,8 @@ const handStartReason = "the node was lost during maintenance mode, and a copy t
 func (s *State) suspectHandStart(r string, at Place) {
 	l, c := s.Live.Resources[r], s.Config.Resources[r]
 	g := s.Live.Groups[l.Group]
-	if !s.Config.Cluster.Strays || c == nil || c.Identity == "" || g == nil || g.Owner != at.Node || !s.current(at) || !s.unmanaged(r) {
+	if !s.Config.Cluster.Strays || c == nil || c.Identity == "" || g == nil || g.Owner != at.Node || !s.current(at) ||
+		!s.unmanaged(r) && !s.instanceUnmanaged(r, at.Node) {
 		return
 	}
 	x, _ := l.strayOn(at.Node) // keeps the wait for a clean stop

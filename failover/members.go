@@ -17,6 +17,7 @@ const terminateTimeout = 30 * time.Second
 // providers start before their dependents, and independent members proceed in parallel.
 func (s *State) planMembers(g string) {
 	s.expire(g)
+	s.failWithInstances(g)
 	s.planStopTimes(g)
 	s.endRefusals(g)
 	s.reviewForeign(g)
@@ -27,6 +28,7 @@ func (s *State) planMembers(g string) {
 	s.stopMembers(g, want, stop)
 	s.startMembers(g, want, stop)
 	s.endPermits(g, want, stop)
+	s.planRoleWaits(g, want)
 }
 
 // expire fails actions that have passed their deadline, and resources with an embedded failure.
@@ -160,6 +162,7 @@ func (s *State) mustStop(g string, want map[string]bool) map[string]bool {
 		l := s.Live.Resources[r]
 		told := l.Op != nil && l.Op.Kind != ActionOnline
 		stop[r] = l.At != nil && (told || !want[r] || l.State == ResourceFailed || *l.At != place || l.ForeignOn != NodeNone ||
+			s.demoteRule(r) != "" ||
 			!s.provided(r, stop) && (!s.online(r) || !s.leftAlone(r)))
 	}
 	return stop
@@ -209,7 +212,7 @@ func (s *State) stopMembers(g string, want, stop map[string]bool) {
 			l := s.Live.Resources[d]
 			return l == nil || l.At == nil || s.Config.Resources[d].Group != g || !s.relies(d, r, stop) || !stop[d] && s.leftAlone(d)
 		})
-		if len(keepers) == 0 || s.doing(r, ActionTerminate, *s.Live.Resources[r].At) {
+		if len(keepers) == 0 && !s.stopWaits(r) || s.doing(r, ActionTerminate, *s.Live.Resources[r].At) {
 			// Halt repeats an overdue Terminate.
 			s.halt(r, false, s.stopRule(g, r, want))
 			continue
@@ -244,6 +247,8 @@ func (s *State) stopRule(g, r string, want map[string]bool) string {
 		return "the resource is stopped for a restart"
 	case !want[r]:
 		return "the resource should be offline"
+	case s.demoteRule(r) != "":
+		return s.demoteRule(r)
 	}
 	return "a resource that it depends on is stopping"
 }
@@ -289,7 +294,7 @@ func (s *State) act(r string, kind ActionKind, at Place, after map[string]uint64
 	l.Why = &Decision{At: s.Now, What: string(kind) + " on " + s.nodeName(at.Node), Reason: why}
 	s.out = append(s.out, Action{
 		Kind: kind, Number: c.Number, Place: at, Resource: r, After: maps.Clone(after), Group: l.Group, Input: l.Input, Reason: why,
-		StopTime: l.StopTime,
+		StopTime: l.StopTime, Notice: s.noticeFor(r, kind),
 	})
 }
 
@@ -333,6 +338,9 @@ func (s *State) pendingTimeout(r string) time.Duration {
 // block records that a resource cannot be stopped. Its group cannot move until the resource stops
 // or the node is down. The other members keep running.
 func (s *State) block(r, text string) {
+	if s.stopInstanceOf(r) {
+		return
+	}
 	l := s.editResource(r)
 	first := l.Blocked == ""
 	l.Blocked = text
@@ -362,7 +370,7 @@ func (s *State) startMembers(g string, want, stop map[string]bool) {
 		case held || !want[r] || !s.mayStart(r, place.Node):
 			s.giveUpWaiting(r, CodeOK)
 		case s.givenUp(r):
-		case !probing && s.provided(r, stop):
+		case !probing && s.provided(r, stop) && !s.startWaits(r):
 			s.launch(g, r, place, nil)
 			coming[r] = true
 		case s.providersComing(r, coming):
@@ -404,7 +412,7 @@ func (s *State) providersComing(r string, coming map[string]bool) bool {
 // run. In maintenance mode a resource starts only for a client.
 func (s *State) mayStart(r string, node uint32) bool {
 	return s.possible(r, node) && !s.Live.Nodes[node].Suspect && !s.pausedFor(r, node) && s.Live.Resources[r].Writer == NodeNone &&
-		s.refusal(r) == "" && !s.leftAlone(r)
+		s.refusal(r) == "" && !s.leftAlone(r) && s.cloneAllows(r, node)
 }
 
 // pausedFor reports whether a node's pause keeps a resource from starting there.
@@ -417,6 +425,9 @@ func (s *State) pausedFor(r string, node uint32) bool {
 // foreign.
 func (s *State) possible(r string, node uint32) bool {
 	if l := s.Live.Resources[r]; l != nil && l.ForeignOn == node && node != NodeNone {
+		return false
+	}
+	if c := s.Config.Resources[r]; c.Clone != "" && !c.Role && s.instanceOn(c.Clone, node) != r {
 		return false
 	}
 	owners := s.Config.Resources[r].PossibleOwners
@@ -449,6 +460,7 @@ func (s *State) launch(g, r string, place Place, after map[string]uint64) {
 		}
 	}
 	l.At = &place
+	s.beginCloneRun(r, place.Node)
 	l.StopTime, l.StopWait, l.StopVersion = s.stopTime(g), s.stopTime(g), 0
 	if !s.wanted(r) && slices.ContainsFunc(s.above(r, s.sole), s.wanted) {
 		l.Wish = WishOnline // a provider started for a dependent stays online when that stops

@@ -20,6 +20,9 @@ func (s *State) Next() (at time.Duration, ok bool) {
 	for g := range s.agenda.groups {
 		s.nextOfGroup(g, s.Live.Groups[g], add)
 	}
+	for name := range s.agenda.clones {
+		add(s.Live.Clones[name].Transition.Deadline)
+	}
 	for _, l := range s.Live.Nodes {
 		add(l.Quarantine)
 		if l.Unchecked {

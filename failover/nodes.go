@@ -80,6 +80,7 @@ func (s *State) onNodeDown(e Event) {
 		return
 	}
 	s.all = true
+	s.setScores(n, nil)
 	l = s.editNode(n)
 	if v := l.Vacate; v != nil {
 		s.reply(v.Request, CodeOK, s.reason("the node is down, so nothing runs on it", ""))

@@ -8,12 +8,18 @@ func (s *State) planOwner(g string) {
 	if s.Live.Cluster.Shutdown != nil {
 		return
 	}
+	if home, ok := s.bound(g); ok {
+		s.postpone(g)
+		s.planHome(g, home)
+		return
+	}
 	s.dropStaleMoves(g)
 	s.postpone(g)
 	l := s.Live.Groups[g]
 	if l.Move == nil && s.up(l.Owner) {
 		s.tryQueued(g)
 		s.tryFailback(g)
+		s.tryElection(g)
 		s.tryRescue(g)
 	}
 	if !s.stopped(g) {
@@ -232,6 +238,7 @@ func (s *State) transfer(g string, to uint32, m *Move) {
 		if s.arrive(r); runsOn || stays {
 			s.Live.Resources[r].Wish = wish
 		}
+		s.assign(r, m, to)
 	}
 	s.holdStart(g, m)
 	s.decide(g, s.moveText(from, to, m.Kind), m.Reason)
@@ -352,7 +359,7 @@ func (s *State) tryRescue(g string) {
 		s.editGroup(g).Parked = parked
 	}
 	held := l.Start != nil && l.Start.Status == StatusAntiAffinity
-	if !l.Parked && !held || l.Move != nil || s.busy(g) || s.pinned(g) || !s.wantsOnline(g) || s.satisfied(g) {
+	if !l.Parked && !held || l.Move != nil || s.busy(g) || s.pinned(g) || !s.wantsOnline(g) || s.satisfied(g) || s.awaitsInstances(g) {
 		return
 	}
 	to, considered := s.choose(choice{group: g, not: l.Owner, run: true})

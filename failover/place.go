@@ -46,9 +46,11 @@ func (s *State) criteria(c choice) []criterion {
 	}
 	return slices.Concat([]criterion{
 		{"paused", func(n uint32) int { return is(s.Config.Nodes[n].Paused) }},
+		{"cannot be promoted", func(n uint32) int { return is(s.groupUnfit(c.group, n) != "") }},
 		{"not a possible owner", func(n uint32) int { return s.impossible(c.group, n) }},
 		{"not renewing its lease", func(n uint32) int { return is(s.Live.Nodes[n].Suspect) }},
 		{"hosts an anti-affine group", func(n uint32) int { return is(!c.ignoreAffinity && s.barring(c.group, n) != "") }},
+	}, s.roleCriteria(c), []criterion{
 		{"quarantined", func(n uint32) int { return is(s.quarantined(n)) }},
 		{"the group just failed there", func(n uint32) int { return slices.Index(tried, n) + 1 }},
 	}, s.ruleCriteria(c, false), []criterion{
@@ -165,6 +167,10 @@ func (s *State) excluded(c choice, n uint32) string {
 		return "being drained, evicted or stopped"
 	case (c.run || c.active) && s.Config.Nodes[n].Paused:
 		return "paused"
+	case s.awayFromHome(c.group, n):
+		return "the group holds another node's instance of a clone"
+	case c.run && s.groupUnfit(c.group, n) != "":
+		return s.groupUnfit(c.group, n)
 	case c.run && !s.hostable(c.group, n):
 		return "not a possible owner"
 	case c.run && s.stuck(c.group) != "":
@@ -190,8 +196,11 @@ func (s *State) available(n uint32) bool {
 	return s.up(n) && l.Vacate == nil
 }
 
-// hostable reports whether a node is a possible owner of all members that should be online.
-func (s *State) hostable(g string, n uint32) bool { return s.impossible(g, n) == 0 }
+// hostable reports whether a node is a possible owner of all members that should be online, and
+// whether their clones allow the group there.
+func (s *State) hostable(g string, n uint32) bool {
+	return s.impossible(g, n) == 0 && !s.awayFromHome(g, n) && (s.isBound(g) || s.groupUnfit(g, n) == "")
+}
 
 // impossible counts the members that should be online but cannot run on a node. One provider of an
 // OR set is enough. If no member should be online, all members count.

@@ -53,13 +53,14 @@ type index struct {
 	members    map[string][]string // by group, providers before dependents
 	dependents map[string][]string // by resource
 	nodes      []uint32
-	rules      map[string][]rule // by group
+	rules      map[string][]rule   // by group
+	cloned     map[string][]string // by clone: its instances and roles, sorted
 }
 
 func newIndex(c *Config) *index {
 	x := &index{members: map[string][]string{}, dependents: map[string][]string{}, nodes: slices.Sorted(maps.Keys(c.Nodes))}
 	x.groups = slices.SortedFunc(maps.Keys(c.Groups), c.compareGroups)
-	x.rules = indexRules(c)
+	x.rules, x.cloned = indexRules(c), map[string][]string{}
 	x.addResources(c)
 	return x
 }
@@ -92,6 +93,10 @@ func (x *index) add(c *Config, id string, seen map[string]bool) {
 		}
 	}
 	x.members[r.Group] = append(x.members[r.Group], id)
+	if r.Clone != "" {
+		at, _ := slices.BinarySearch(x.cloned[r.Clone], id)
+		x.cloned[r.Clone] = slices.Insert(x.cloned[r.Clone], at, id)
+	}
 }
 
 func (s *State) members(g string) []string { return s.index.members[g] }

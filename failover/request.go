@@ -59,6 +59,8 @@ func (s *State) requests() []requestRow {
 		{RequestShutdown, s.shutdown},
 		{RequestGroupMaintenance, s.ofGroup(s.setGroupMaintenance)},
 		{RequestClusterMaintenance, s.setClusterMaintenance},
+		{RequestOnlineClone, s.setCloneState},
+		{RequestOfflineClone, s.setCloneState},
 	}
 }
 

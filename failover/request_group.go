@@ -121,23 +121,28 @@ func (s *State) offlineGroup(g string, r *Request) answer {
 	); refused {
 		return a
 	}
+	s.stopGroup(g, r.Input)
+	if s.stopped(g) {
+		return answer{CodeOK, "it is offline"}
+	}
+	return answer{CodeIOPending, "accepted"}
+}
+
+// stopGroup sets the persistent state of a group and its members to Offline.
+func (s *State) stopGroup(g string, input []byte) {
 	s.persistGroup(g, false)
 	l := s.editGroup(g)
 	l.Start, l.Queued = nil, nil
 	for _, m := range s.members(g) {
 		s.persistResource(m, false)
 		s.giveUp(m, WishNone)
-		if live := s.Live.Resources[m]; r.Input != nil && live.State == ResourceOnline {
-			s.editResource(m).Input = r.Input
+		if live := s.Live.Resources[m]; input != nil && live.State == ResourceOnline {
+			s.editResource(m).Input = input
 		}
 		if live := s.Live.Resources[m]; live.State == ResourceFailed {
 			s.offlineWhenStopped(m)
 		}
 	}
-	if s.stopped(g) {
-		return answer{CodeOK, "it is offline"}
-	}
-	return answer{CodeIOPending, "accepted"}
 }
 
 // giveUp cancels the pending restarts of a resource and sets its wish.
@@ -172,7 +177,7 @@ func (s *State) moveGroup(g string, r *Request) answer {
 	m := &Move{Kind: MoveClient, Flags: r.Flags, Input: r.Input, Named: named, Reason: s.reason("the group moves as requested", "")}
 	blocked, refused := s.moveBlocked(g, r, m)
 	switch {
-	case refused && queue && named && !s.hostable(g, r.Node): // waiting would not help
+	case refused && queue && (named && !s.hostable(g, r.Node) || s.isBound(g)): // waiting would not help
 		return notPossibleOwner
 	case refused && queue:
 		s.queue(g, m)
@@ -204,6 +209,7 @@ func (s *State) clearReturn(g string) {
 func (s *State) moveBlocked(g string, r *Request, m *Move) (answer, bool) {
 	c := s.Config.Groups[g]
 	checks := []check{
+		{s.isBound(g), answer{CodeNotResourceOwner, "the group holds an instance of a clone, so it never moves"}},
 		{s.pending(g), answer{CodeInvalidState, "the group is pending"}},
 		{s.stuck(g) != "", s.stuckAnswer(g)},
 		{

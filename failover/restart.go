@@ -32,8 +32,15 @@ func (s *State) fail(r string, code uint32, text string) { s.failFor(r, RetryHer
 
 // failFor is like fail, for an Online action that says where a retry may succeed.
 func (s *State) failFor(r string, retry Retry, code uint32, text string) {
+	l := s.Live.Resources[r]
+	starting := l.Op != nil && l.Op.Kind == ActionOnline
 	s.dropOp(r)
 	s.setFailed(r, code, text)
+	if starting && s.outvoted(r) {
+		s.offlineWhenStopped(r)
+		s.note(l.Group, s.resourceName(r)+": not promoted", s.reason("the scores have changed, so the primary is chosen again and no failure is counted", ""))
+		return
+	}
 	s.decideRecovery(r, retry)
 }
 
@@ -209,7 +216,7 @@ func (s *State) mayReturn(f *failure) bool {
 // a repeated retry, a group with online members moves only to a node where it has not failed yet.
 // Otherwise a resource that no node can run would keep interrupting them.
 func (s *State) failOver(f *failure) bool {
-	if f.cfg.RestartAction != 2 || !s.matters(f) {
+	if f.cfg.RestartAction != 2 || !s.matters(f) || s.isBound(f.g) {
 		return false
 	}
 	stay := func(rule, considered string) bool {

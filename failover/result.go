@@ -64,6 +64,7 @@ func (s *State) cameOnline(r string) {
 
 // markStopped records that a resource is proved stopped.
 func (s *State) markStopped(r string) {
+	s.endCloneRun(r)
 	l := s.editResource(r)
 	l.At, l.Op, l.Run, l.Blocked, l.Force, l.Heartbeat, l.Ready, l.Embedded = nil, nil, 0, "", false, 0, 0, false
 	l.StopTime, l.StopWait, l.StopVersion = 0, 0, 0

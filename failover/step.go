@@ -21,7 +21,7 @@ func Step(s *State, e Event) []Action {
 func (s *State) begin(e Event) {
 	s.derive()
 	s.out, s.edits, s.all, s.rest, s.reconfigured = nil, 0, s.Live.Cluster.Unfinished, false, nil
-	s.partners = nil
+	s.partners, s.asks = nil, nil
 	s.Changed = Changed{Groups: map[string]bool{}, Resources: map[string]bool{}, Nodes: map[uint32]bool{}}
 	if e.At > s.Now {
 		at, ok := s.Next()
@@ -59,6 +59,10 @@ func (s *State) applyEvent(e Event) {
 		s.onResumed(e)
 	case EventChecked:
 		s.onChecked(Place{e.Node, e.Incarnation})
+	case EventScores:
+		s.onScores(e)
+	case EventNotified:
+		s.onNotified(e)
 	case EventTick:
 		s.all = true
 	}
@@ -73,6 +77,7 @@ func (s *State) plan() {
 	for range maxRounds {
 		before := s.edits
 		s.planNodes()
+		clones := s.concernClones()
 		s.eachConcerned(s.abandonDeletion)
 		// All owners come first, because the starts of groups depend on each other.
 		s.eachConcerned(s.unlessFull(s.planOwner))
@@ -80,6 +85,9 @@ func (s *State) plan() {
 		s.eachConcerned(s.unlessFull(s.planMembers))
 		s.planOrphans()
 		s.planShutdown()
+		for _, name := range clones {
+			s.planClone(name)
+		}
 		s.eachConcerned(s.refresh)
 		if s.edits == before {
 			break

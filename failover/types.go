@@ -36,7 +36,9 @@ type State struct {
 
 	agenda       *agenda         // derived from Live; nil until it is built
 	reconfigured map[string]bool // groups whose configuration the current step has replaced
-	partners     map[string]bool // groups that the current step concerns through an affinity rule
+	partners     map[string]bool // groups that the current step concerns through an affinity rule or a clone
+
+	asks map[string]map[Operation][]string // by clone: the members that wait for a notice in this pass
 }
 
 // Changed is the set of records that a Step has touched. A record that is named here and absent
@@ -46,6 +48,8 @@ type Changed struct {
 	Resources map[string]bool
 	Nodes     map[uint32]bool
 	Cluster   bool // Live.Cluster
+
+	Clones map[string]bool // may be nil
 }
 
 // Config is the configuration in the registry, with defaults filled in. When Step emits an
@@ -57,6 +61,8 @@ type Config struct {
 	Resources map[string]*ResourceConfig `json:"resources"` // by id
 	Sets      map[string]*SetConfig      `json:"sets"`      // group sets by id
 	Rules     map[string]*RuleConfig     `json:"rules"`     // affinity rules by name
+
+	Clones map[string]*CloneConfig `json:"clones,omitempty"` // by name in lower case
 }
 
 // ClusterConfig holds the cluster properties that control failover.
@@ -139,6 +145,10 @@ type ResourceConfig struct {
 	Identity string            `json:"identity"`           // digest of the properties that say what runs; "": no probe is needed
 	Adopts   bool              `json:"adopts"`             // its Online takes over a copy that already runs on the same node
 	MayRunOn map[uint32]uint32 `json:"mayRunOn,omitempty"` // the nonzero ValueMayRunOn values, by node
+
+	// Clone names, in lower case, the clone whose instance or role the resource is.
+	Clone string `json:"clone,omitempty"`
+	Role  bool   `json:"role,omitempty"`
 }
 
 // SetConfig is a group set.
@@ -183,6 +193,8 @@ type Live struct {
 	Nodes     map[uint32]*NodeLive     `json:"nodes"`
 	Groups    map[string]*GroupLive    `json:"groups"`
 	Resources map[string]*ResourceLive `json:"resources"`
+
+	Clones map[string]*CloneLive `json:"clones,omitempty"`
 }
 
 // ClusterLive is the volatile state of the cluster as a whole.
@@ -381,6 +393,11 @@ type ResourceLive struct {
 	StopTime    uint32 `json:"stopTime,omitempty"`    // the stop time that the node should use
 	StopWait    uint32 `json:"stopWait,omitempty"`    // the longest one that it may be using
 	StopVersion uint64 `json:"stopVersion,omitempty"` // counts the changes of StopTime
+
+	Clone *CloneRun `json:"clone,omitempty"` // set with At for an instance or a role
+	// A client or a planned move has chosen the owner for this role, whatever the scores are.
+	Assigned bool   `json:"assigned,omitempty"`
+	Waits    string `json:"waits,omitempty"` // why this role does not start
 }
 
 // Wish is a client's request that overrides the persistent state of a resource.

@@ -92,6 +92,12 @@ func goodReport(s *State) (Event, bool) {
 			return Event{Kind: EventChecked, Node: n, Incarnation: l.Incarnation}, true
 		}
 	}
+	for _, name := range sortedKeys(s.Live.Clones) {
+		if t := s.Live.Clones[name].Transition; t != nil && len(t.Pending) > 0 {
+			to := t.Pending[0]
+			return Event{Kind: EventNotified, Node: to.Place.Node, Incarnation: to.Place.Incarnation, Resource: to.Resource, Number: t.Number}, true
+		}
+	}
 	for _, r := range sortedKeys(s.Config.Resources) {
 		for _, at := range s.unanswered(r) {
 			l := s.Live.Resources[r]
@@ -122,6 +128,7 @@ func (s *State) Clone() *State {
 	})
 	t.Live.Resources = cloneMap(s.Live.Resources, func(l *ResourceLive) {
 		l.At, l.Op, l.Why = clonePointer(l.At), clonePointer(l.Op), clonePointer(l.Why)
+		l.Clone = clonePointer(l.Clone)
 		if l.Op != nil {
 			l.Op.After, l.Op.Next = maps.Clone(l.Op.After), slices.Clone(l.Op.Next)
 		}
@@ -130,6 +137,9 @@ func (s *State) Clone() *State {
 			l.Probe.Pending = slices.Clone(l.Probe.Pending)
 		}
 	})
+	if s.Live.Clones != nil {
+		t.Live.Clones = cloneMap(s.Live.Clones, (*CloneLive).deepen)
+	}
 	return t
 }
 
