@@ -25,6 +25,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/failover"
 	"clusd/resmon"
+	"clusd/resmon/types"
 )
 
 // Monitor runs the resources of this node: resmon.Monitor, or fakemon.Monitor in tests.
@@ -93,6 +94,9 @@ func New(c Config) (*Engine, error) {
 	e.directReports = directReports{planning: newInbox(), last: map[uint32]*reportBatch{}}
 	e.trace = &trace{dir: c.Trace}
 	e.executor, e.stopped = newExecutor(e), make(chan struct{})
+	if user, ok := c.Monitor.(types.ClusterUser); ok {
+		user.UseCluster(agentView{e})
+	}
 	if c.Former != nil {
 		e.executor.succeed(c.Former)
 	}
@@ -157,6 +161,9 @@ func (e *Engine) Do(ctx context.Context, who registry.Who, r failover.Request) (
 func (e *Engine) Control(
 	ctx context.Context, node uint32, resource, typeName string, code uint32, in []byte,
 ) (out []byte, status uint32, err error) {
+	if code == types.ControlNotify { // only the plan sends notices
+		return nil, 1, nil
+	}
 	out, status, err = e.control(ctx, controlCall{Node: node, Resource: resource, Type: typeName, Code: code, In: in})
 	if err != nil {
 		return nil, 0, fmt.Errorf("control code %#x: %w", code, err)

@@ -34,6 +34,7 @@ type batch struct {
 	needsCommit bool // something has changed
 	chained     bool // has chained actions
 	strays      bool // has records that only planners of registry.RideThroughVersion understand
+	clones      bool // has records of clones
 }
 
 // Size limits of a batch, below registry.MaxCommandBytes. A step cannot be split across commands.
@@ -236,6 +237,10 @@ func (b *batch) take(e failover.Event, actions []failover.Action) error {
 	errs := []error{
 		records(b, groupsAt, c.Groups, p.state.Live.Groups),
 		records(b, resourcesAt, c.Resources, p.state.Live.Resources),
+		records(b, clonesAt, c.Clones, p.state.Live.Clones),
+	}
+	for name := range c.Clones {
+		b.clones = b.clones || p.state.Live.Clones[name] != nil
 	}
 	if e.Kind != failover.EventConfig || slices.ContainsFunc(actions, hasEffect) {
 		maps.Copy(b.guarded, c.Groups)
@@ -415,6 +420,9 @@ func (b *batch) write(tx *registry.Tx) error {
 	}
 	if b.strays {
 		tx.Requires(registry.RideThroughVersion)
+	}
+	if b.clones {
+		tx.Requires(registry.AffinityVersion)
 	}
 	for _, name := range b.names {
 		if err := tx.SetVolatile(name, b.writes[name]); err != nil {

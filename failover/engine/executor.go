@@ -57,7 +57,10 @@ type executor struct {
 
 	controls  map[string]bool // records of the control codes already begun
 	calls     sync.WaitGroup  // control codes in progress
-	answering atomic.Int64    // their count
+	answering atomic.Int64    // their count, with the notices in progress
+
+	notified chan failover.Event // receives the ends of notices
+	stopped  chan struct{}       // closed when the executor's goroutine ends
 }
 
 // run is a resource that may run on this node.
@@ -84,11 +87,13 @@ func newExecutor(e *Engine) *executor {
 		given: map[uint64]failover.Action{}, last: map[string]uint64{}, runs: map[string]*run{}, asked: map[uint64]bool{}, row: failover.NewRow(),
 		failed: map[string]bool{}, dependents: map[string]map[string]bool{},
 		controls: map[string]bool{}, sweep: newSweep(), around: &nodeInfo{node: e.node},
+		notified: make(chan failover.Event), stopped: make(chan struct{}),
 	}
 }
 
 func (x *executor) run(ctx context.Context, in *inbox) {
 	defer x.calls.Wait()
+	defer close(x.stopped)
 	x.e.db.OnRunLease(x.lease)
 	if x.inc == 0 {
 		x.arrive()
@@ -120,6 +125,8 @@ func (x *executor) run(ctx context.Context, in *inbox) {
 			} else { // the chain continues: wait for its next result
 				time.AfterFunc(x.reports.chainReportDelay, x.reports.poke)
 			}
+		case e := <-x.notified:
+			x.reportNotified(e)
 		case <-again.C:
 			x.retry()
 		case <-x.able:
@@ -305,7 +312,7 @@ func (x *executor) rescan(ctx context.Context) {
 	}
 	var list []found
 	err := x.e.read(func(tx *registry.Tx) error {
-		for _, at := range []string{actionsAt, controlsAt, fencesAt, resourcesAt, nodesAt} {
+		for _, at := range []string{actionsAt, controlsAt, fencesAt, resourcesAt, nodesAt, clonesAt} {
 			for v, err := range tx.Volatiles(at) {
 				if err != nil {
 					return err
@@ -348,6 +355,11 @@ func (x *executor) record(ctx context.Context, name string, data []byte) {
 		var l failover.ResourceLive
 		if err = decode(name, data, &l); err == nil {
 			x.resourceChanged(strings.TrimPrefix(name, resourcesAt), &l)
+		}
+	case strings.HasPrefix(name, clonesAt):
+		var l failover.CloneLive
+		if err = decode(name, data, &l); err == nil {
+			x.takeNotice(ctx, strings.TrimPrefix(name, clonesAt), l.Transition)
 		}
 	case name == nodeRecord(x.e.node):
 		var l failover.NodeLive
@@ -446,6 +458,11 @@ func (x *executor) begin(a failover.Action) {
 		x.runs[a.Resource] = &run{number: a.Number, group: a.Group, halted: x.halting, stopTime: a.StopTime}
 	}
 	r := x.resource(a.Resource)
+	if r.Clone != nil { // a client's buffer must not pass for a notice
+		if a.Input = nil; a.Notice != nil {
+			a.Input = x.encodeNotice(r.Clone.Name, "", a.Notice)
+		}
+	}
 	switch a.Kind { //nolint:exhaustive // no other is given to nodes
 	case failover.ActionOnline:
 		x.dismiss(a.Resource) // if it is a stuck stray, the planner learns that from the action

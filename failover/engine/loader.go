@@ -76,6 +76,9 @@ func (l *loader) config(tx *registry.Tx) (*failover.Config, error) {
 	if c.Cluster, err = clusterConfig(tx, l.instead[changed("", "")]); err != nil {
 		return nil, err
 	}
+	if c.Clones, err = loadClones(tx); err != nil {
+		return nil, err
+	}
 	return c, l.addPrivate(tx, c)
 }
 

@@ -11,6 +11,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/clones/store"
 	"clusd/resmon"
 )
 
@@ -43,33 +44,44 @@ func (e *Engine) read(fn func(tx *registry.Tx) error) error {
 // loadResource reads the monitor's configuration of a resource. For a deleted resource, only the id
 // is set.
 func loadResource(tx *registry.Tx, id string, around *nodeInfo) (resmon.Resource, error) {
-	r := resmon.Resource{ID: id}
+	r, b, err := loadOwn(tx, id, around)
+	err = errors.Join(err, addClone(tx, &r, b.text(store.ValClone), around))
+	return r, err
+}
+
+// loadOwn is loadResource without the clone. It also returns the values of the resource's key.
+func loadOwn(tx *registry.Tx, id string, around *nodeInfo) (r resmon.Resource, b valueMap, err error) {
+	r.ID = id
 	key, err := tx.OpenKey(registry.Root, schema.KeyResources+`\`+id)
 	if errors.Is(err, registry.ErrNotFound) {
-		return r, nil
+		return r, nil, nil
 	}
-	if err != nil {
-		return r, err
+	if err == nil {
+		b, err = values(tx, key)
 	}
-	b, err := values(tx, key)
-	if err != nil {
-		return r, err
+	if err == nil {
+		err = fillResource(tx, &r, b, around)
 	}
+	return r, b, err
+}
+
+// fillResource completes a resource from the values of its key.
+func fillResource(tx *registry.Tx, r *resmon.Resource, b valueMap, around *nodeInfo) (err error) {
 	r.Name, r.Type = b.text(schema.ValName), b.text(schema.ValType)
 	r.PendingTimeout, r.DeadlockTimeout = b.pendingTimeout(), b.milliseconds(schema.ValDeadlockTimeout)
 	r.LooksAlive, r.IsAlive = b.milliseconds(schema.ValLooksAlive), b.milliseconds(schema.ValIsAlive)
 	r.SeparateMonitor = b.dword(schema.ValSeparate, 0) != 0
-	if r.Properties, err = loadProperties(tx, id, r.Type); err != nil {
-		return r, err
+	if r.Properties, err = loadProperties(tx, r.ID, r.Type); err != nil {
+		return err
 	}
 	providers := expression(b.text(schema.ValDependencies))
 	if r.NetworkName, err = networkName(tx, providers, map[string]bool{}); err != nil {
-		return r, err
+		return err
 	}
-	if err = errors.Join(addProviders(tx, &r, providers), around.tell(tx, &r)); err != nil {
-		return r, err
+	if err = errors.Join(addProviders(tx, r, providers), around.tell(tx, r)); err != nil {
+		return err
 	}
-	return r, typeDefaults(tx, &r)
+	return typeDefaults(tx, r)
 }
 
 // typeDefaults fills the unset timeouts and intervals of a resource from its type.

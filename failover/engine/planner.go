@@ -13,6 +13,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/clones/store"
 )
 
 // planner runs on the leader. It feeds requests, reports, node states, configuration and time to
@@ -37,6 +38,11 @@ type planner struct {
 	strays      bool                       // nodes may join with strays
 	index       uint64                     // index of the last change handled
 	echo        uint64                     // plan version that the watch has to show before the next step; 0: none
+
+	hasClones   bool
+	clonesStale bool                        // nodes may lack instances, or have been evicted
+	scoresStale bool                        // the promotion scores must be read again
+	scores      map[uint64]map[string]int32 // as last stepped, by incarnation
 }
 
 // input is an event for Step, with the name of its record if it has one.
@@ -139,6 +145,11 @@ func (p *planner) lead(ctx context.Context, moved <-chan struct{}) error {
 				}
 				continue
 			}
+			if p.clonesStale {
+				if err := p.reconcileClones(ctx); err != nil {
+					return err
+				}
+			}
 		}
 		timer, stop := p.timer()
 		select {
@@ -216,6 +227,11 @@ func (p *planner) record(name string, data []byte) error {
 		return into(live.Groups, id(groupsAt), name, data)
 	case strings.HasPrefix(name, resourcesAt):
 		return into(live.Resources, id(resourcesAt), name, data)
+	case strings.HasPrefix(name, clonesAt):
+		if live.Clones == nil {
+			live.Clones = map[string]*failover.CloneLive{}
+		}
+		return into(live.Clones, id(clonesAt), name, data)
 	case strings.HasPrefix(name, nodesAt):
 		var n uint32
 		if _, err := fmt.Sscan(id(nodesAt), &n); err != nil {
@@ -255,6 +271,9 @@ func (p *planner) arrived(name string, data []byte) error {
 		p.addCleanup(incarnationOf(name, repliesAt), name)
 	case strings.HasPrefix(name, answersAt):
 		p.addCleanup(incarnationOf(name, answersAt), name)
+	case strings.HasPrefix(name, attributesAt):
+		p.scoresStale = true
+		p.addCleanup(incarnationOf(name, attributesAt), name)
 	case strings.HasPrefix(name, controlsAt):
 		_, rest, _ := strings.Cut(strings.TrimPrefix(name, controlsAt), "/")
 		p.addCleanup(incarnationOf(rest, ""), name)
@@ -313,6 +332,7 @@ func (p *planner) change(c *registry.Change) error {
 				delete(m, o.Value.Name)
 			}
 		case registry.KeyCreated, registry.KeyDeleted, registry.ValueSet, registry.ValueDeleted:
+			p.scoresStale = p.scoresStale || isAttributesKey(o.Path)
 			// The state already has the planner's own changes. The loader reads them with the next one.
 			if affects := p.loader.note(c.Index, o); !own {
 				p.configStale = p.configStale || affects
@@ -349,7 +369,7 @@ func affectsFailover(path string) bool {
 	}
 	return top == "" || slices.ContainsFunc([]string{
 		schema.KeyNodes, schema.KeyGroups, schema.KeyResources, schema.KeyResourceTypes, schema.KeyGroupSets, schema.KeyAffinityRules,
-		schema.KeyQuorum,
+		schema.KeyQuorum, store.KeyClones,
 	}, func(k string) bool { return strings.EqualFold(k, top) })
 }
 
@@ -376,12 +396,14 @@ func (p *planner) due() ([]input, error) {
 		}
 		if p.configStale = false; e.Config != nil {
 			e.Config.Cluster.Chains, e.Config.Cluster.Strays, e.Config.Cluster.RuleMoves = chains, p.strays, rules
+			p.noteClones(e, rules)
 			list = append(list, input{event: e})
 		}
 	}
 	configs := len(list)
 	if p.nodesStale {
 		p.nodesStale = false
+		p.forgetScores()
 		err := p.e.db.Local(func(tx *registry.Tx) error {
 			states, err := tx.NodeStates()
 			if err == nil {
@@ -397,6 +419,7 @@ func (p *planner) due() ([]input, error) {
 	if p.oneAtATime && len(list) > 0 {
 		return list, nil
 	}
+	records := len(list)
 	n := min(len(p.inputs), maxInputs)
 	if p.oneAtATime = p.oneAtATime && n > 0; p.oneAtATime {
 		n = 1
@@ -406,6 +429,11 @@ func (p *planner) due() ([]input, error) {
 	if !p.oneAtATime {
 		list = append(list, p.directInputs()...)
 	}
+	scores, err := p.scoreEvents(list[records:])
+	if err != nil {
+		return nil, err
+	}
+	list = slices.Insert(list, records, scores...)
 	if at, ok := p.state.Next(); ok && len(list) == 0 {
 		if now, _, leads := p.e.db.ClusterNow(); leads && now >= at {
 			list = append(list, input{event: failover.Event{Kind: failover.EventTick}})

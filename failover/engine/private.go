@@ -56,6 +56,7 @@ type private struct {
 	stopTime uint32
 	typeName string
 	identity string
+	promotes string // the clone of a role
 }
 
 // addPrivate completes a configuration. It reads only the objects that are not cached.
@@ -83,10 +84,14 @@ func (l *loader) addPrivate(tx *registry.Tx, c *failover.Config) (err error) {
 				return err
 			}
 			p.typeName, p.identity = r.Type, identity(r.Type, properties)
+			p.promotes = cloneKey(properties.Text(types.PromotionOf))
 			l.private[key] = p
 		}
 		// Nothing obliges the online verb of a script to notice that the service already runs.
 		r.Identity, r.Adopts = p.identity, !strings.EqualFold(r.Type, typeScript)
+		if r.Role {
+			r.Clone = p.promotes
+		}
 	}
 	return nil
 }
@@ -120,7 +125,7 @@ func (l *loader) invalidate(o *registry.ChangeOp) bool {
 		maps.DeleteFunc(l.private, func(_ objectID, p private) bool { return registry.SameName(p.typeName, id) })
 		return true
 	case strings.EqualFold(top, schema.KeyGroups), strings.EqualFold(top, schema.KeyResources):
-		if cached && p.typeName != "" && p.identity == "" && o.Kind != registry.KeyDeleted {
+		if cached && p.typeName != "" && p.identity == "" && !isRole(p.typeName) && o.Kind != registry.KeyDeleted {
 			return false // no probe depends on its properties
 		}
 		delete(l.private, key)

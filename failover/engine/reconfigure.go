@@ -9,8 +9,8 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/failover"
+	"clusd/internal/clones/store"
 	"clusd/resmon"
-	"clusd/resmon/types"
 )
 
 // This file passes changed properties to the resources that run on this node.
@@ -20,6 +20,7 @@ type edits struct {
 	resources map[string]bool // by id
 	types     map[string]bool // by folded name
 	networks  bool
+	clones    bool
 }
 
 func newEdits() *edits { return &edits{resources: map[string]bool{}, types: map[string]bool{}} }
@@ -35,6 +36,8 @@ func (e *edits) add(path string) {
 		e.types[registry.FoldName(id)] = true
 	case strings.EqualFold(top, schema.KeyNetworkInterfaces), strings.EqualFold(top, schema.KeyNetworks):
 		e.networks = true
+	case strings.EqualFold(top, store.KeyClones):
+		e.clones = true
 	}
 }
 
@@ -44,19 +47,19 @@ func (x *executor) reconfigure(e *edits) {
 	affected := maps.Clone(e.resources)
 	for provider := range e.resources { // a name follows its addresses
 		for id := range x.dependents[provider] {
-			if r := x.runs[id]; r != nil && slices.ContainsFunc(r.as.Providers, func(p types.Provider) bool { return p.ID == provider }) {
+			if r := x.runs[id]; r != nil && slices.Contains(describedIn(r.as), provider) {
 				affected[id] = true
 			} else {
 				delete(x.dependents[provider], id)
 			}
 		}
 	}
-	if e.networks || len(e.types) > 0 {
+	if e.networks || e.clones || len(e.types) > 0 {
 		for id, r := range x.runs {
 			switch {
 			case e.networks: // a distributed name follows the networks
 				affected[id] = true
-			case !affected[id] && e.types[registry.FoldName(r.as.Type)]: // the type supplies defaults
+			case !affected[id] && (e.types[registry.FoldName(r.as.Type)] || r.as.Clone != nil): // the type supplies defaults
 				x.configureIfChanged(id)
 			}
 		}
@@ -94,10 +97,21 @@ func (x *executor) configuration(id string) resmon.Resource {
 // setConfiguration records the configuration that the monitor gets for a running resource.
 func (x *executor) setConfiguration(r resmon.Resource) {
 	x.runs[r.ID].as = r
-	for _, p := range r.Providers {
-		if x.dependents[p.ID] == nil {
-			x.dependents[p.ID] = map[string]bool{}
+	for _, id := range describedIn(r) {
+		if x.dependents[id] == nil {
+			x.dependents[id] = map[string]bool{}
 		}
-		x.dependents[p.ID][r.ID] = true
+		x.dependents[id][r.ID] = true
 	}
+}
+
+// describedIn returns the other resources that the configuration of a resource describes.
+func describedIn(r resmon.Resource) (ids []string) {
+	for _, p := range r.Providers {
+		ids = append(ids, p.ID)
+	}
+	if r.Clone != nil && r.Clone.Instance != nil {
+		ids = append(ids, r.Clone.Instance.ID)
+	}
+	return ids
 }

@@ -19,6 +19,8 @@ const (
 	groupsAt     = prefix + "g/" // live state, by object
 	resourcesAt  = prefix + "r/"
 	nodesAt      = prefix + "n/"
+	clonesAt     = prefix + "c/"
+	attributesAt = prefix + "t/" // node attributes, by incarnation
 	statusAt     = prefix + "s/" // resource status, written by the node that runs it
 	actionsAt    = prefix + "a/" // one per resource; node/incarnation are in it
 	requestsAt   = prefix + "q/" // by incarnation and number

@@ -107,7 +107,7 @@ func (x *executor) probe() error {
 			if err != nil {
 				return err
 			}
-			if !x.isClean(tx, k.Name) {
+			if !x.isClean(tx, k.Name) && !x.otherNodesInstance(tx, k.ID, k.Name) {
 				x.suspect(k.Name, false)
 			}
 		}

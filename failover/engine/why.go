@@ -103,7 +103,7 @@ func (e *Engine) why(tx *registry.Tx, group string, a *Answer, running runningRe
 		if err = errors.Join(err, running.add(tx, id, l)); err != nil {
 			return err
 		}
-		a.Waits = cmp.Or(e.noHostReason(r.config.Resources[id]), doubt(r.config, id, l.Writer), node, a.Waits)
+		a.Waits = cmp.Or(e.noHostReason(r.config.Resources[id]), doubt(r.config, id, l.Writer), node, l.Waits, a.Waits)
 		if l.Why != nil {
 			a.Resources[id] = *l.Why
 		}
@@ -178,6 +178,9 @@ func (r *groupRecords) busy(tx *registry.Tx) (bool, error) {
 			return false, err
 		}
 		needsRepair := slices.ContainsFunc(l.Strays, func(x failover.Stray) bool { return x.Until == 0 })
+		if l.State == failover.ResourceOnlinePending || l.State == failover.ResourceOfflinePending {
+			busy = busy || r.config.Resources[id].Role || r.config.Resources[id].Clone != "" // it waits for a notice
+		}
 		busy = busy || l.Op != nil || l.Bounce || node != "" && !needsRepair
 	}
 	return busy, nil

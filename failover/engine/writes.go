@@ -8,6 +8,7 @@ import (
 
 	"clusd/clusdb/lease"
 	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
 	"clusd/failover"
 	"clusd/failover/detect"
 )
@@ -22,6 +23,19 @@ var diskTypes = []string{
 // sharedKinds are the fstype values of the Filesystem agent that several nodes may mount at once,
 // or that have no disk.
 var sharedKinds = []string{"nfs", "nfs4", "cifs", "smb3", "glusterfs", "ceph", "lustre", "gfs2", "ocfs2", "none", "tmpfs"}
+
+// replicatedDisk is the agent whose primary role lives in the kernel, where no guardian ends it.
+const replicatedDisk = "ocf:linbit:drbd"
+
+// promotesDisk reports whether a resource is a running role of a replicated disk.
+func (p *planner) promotesDisk(o *read) bool {
+	l := p.state.Live.Resources[o.id]
+	if l == nil || l.Clone == nil {
+		return false
+	}
+	instance := p.loader.objects[idOf(schema.ClassResource, l.Clone.Instance)]
+	return instance != nil && registry.SameName(instance.resource.Type, replicatedDisk)
+}
 
 // addWrites sets Expired and Writes in the NodeDown events that rest on lease expiry alone. That
 // includes an evicted node, which has no state left.
@@ -59,7 +73,7 @@ func (p *planner) writes(tx *registry.Tx, at failover.Place) ([]string, error) {
 	}
 	var disks []string
 	for _, o := range p.loader.seen {
-		if o.resource == nil || !slices.ContainsFunc(diskTypes, func(t string) bool { return registry.SameName(t, o.resource.Type) }) {
+		if o.resource == nil || !p.promotesDisk(o) && !slices.ContainsFunc(diskTypes, func(t string) bool { return registry.SameName(t, o.resource.Type) }) {
 			continue
 		}
 		if l := p.state.Live.Resources[o.id]; l == nil || l.At == nil || *l.At != at {

@@ -1,0 +1,182 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/resmon/types"
+)
+
+// Attributes are texts that agents keep for a node or for the cluster. Those that last until a
+// reboot are in one volatile record for each incarnation, and the others are registry values. Their
+// names are in lower case.
+
+// keyAttributes holds lasting attributes, below the root and below each node.
+const keyAttributes = "Attributes"
+
+// Limits on attributes.
+const (
+	maxAttributes     = 1024 // of one lifetime, for each node
+	maxAttributeName  = 255  // bytes
+	maxAttributeValue = 4096 // bytes
+)
+
+// infinity is the greatest promotion score, as in Pacemaker.
+const infinity = 1_000_000
+
+func attributesRecord(incarnation uint64) string {
+	return fmt.Sprintf("%s%016x", attributesAt, incarnation)
+}
+
+// attributesKey returns the path of a node's lasting attributes, or of the cluster's for node 0.
+func attributesKey(node uint32) string {
+	if node == 0 {
+		return keyAttributes
+	}
+	return schema.KeyNodes + `\` + strconv.FormatUint(uint64(node), 10) + `\` + keyAttributes
+}
+
+func isAttributesKey(path string) bool {
+	return strings.EqualFold(path[strings.LastIndex(path, `\`)+1:], keyAttributes)
+}
+
+// lastingAttributes reads the attributes of a node, or of the cluster for node 0.
+func lastingAttributes(tx *registry.Tx, node uint32) (map[string]string, error) {
+	all := map[string]string{}
+	key, err := tx.OpenKey(registry.Root, attributesKey(node))
+	if errors.Is(err, registry.ErrNotFound) {
+		return all, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	b, err := values(tx, key)
+	for name := range b {
+		all[name] = b.text(name)
+	}
+	return all, err
+}
+
+// rebootAttributes reads the attributes of an incarnation.
+func rebootAttributes(tx *registry.Tx, incarnation uint64) (map[string]string, error) {
+	all, err := peek[map[string]string](tx, attributesRecord(incarnation))
+	if all == nil || *all == nil {
+		return map[string]string{}, err
+	}
+	return *all, err
+}
+
+// incarnationOfNode returns the incarnation of a node, or 0 if it is down.
+func incarnationOfNode(tx *registry.Tx, node uint32) (uint64, error) {
+	states, err := tx.NodeStates()
+	if at := slices.IndexFunc(states, func(n registry.NodeState) bool { return n.Node == node && n.Up }); at >= 0 {
+		return states[at].Incarnation, err
+	}
+	return 0, err
+}
+
+// NodeAttributes reads the attributes of a node: those that last until it goes down, and those that
+// last until it is evicted.
+func NodeAttributes(tx *registry.Tx, node uint32) (reboot, forever map[string]string, err error) {
+	incarnation, err := incarnationOfNode(tx, node)
+	reboot, rebootErr := rebootAttributes(tx, incarnation)
+	forever, foreverErr := lastingAttributes(tx, node)
+	return reboot, forever, errors.Join(err, rebootErr, foreverErr)
+}
+
+// readScores returns the promotion scores of a node by clone.
+func readScores(tx *registry.Tx, n registry.NodeState) (map[string]int32, error) {
+	all, err := lastingAttributes(tx, n.Node)
+	reboot, rebootErr := rebootAttributes(tx, n.Incarnation)
+	if err = errors.Join(err, rebootErr); err != nil {
+		return nil, err
+	}
+	maps.Copy(all, reboot)
+	scores := map[string]int32{}
+	for name, text := range all {
+		if clone, ok := strings.CutPrefix(name, types.ScorePrefix); ok {
+			if score, valid := parseScore(text); valid {
+				scores[clone] = score
+			}
+		}
+	}
+	return scores, nil
+}
+
+// parseScore parses a promotion score. A number beyond infinity counts as infinity.
+func parseScore(text string) (score int32, ok bool) {
+	text = strings.Replace(strings.ToUpper(strings.TrimSpace(text)), "INFINITY", strconv.Itoa(infinity), 1)
+	n, err := strconv.ParseInt(text, 10, 32)
+	return int32(min(max(n, -infinity), infinity)), err == nil || errors.Is(err, strconv.ErrRange)
+}
+
+// checkAttribute returns an error if an attribute cannot be stored.
+func checkAttribute(name string, value *string) error {
+	switch {
+	case name == "" || len(name) > maxAttributeName || !storable(name):
+		return fmt.Errorf("the name of an attribute is 1 to %d bytes of UTF-8", maxAttributeName)
+	case value != nil && (len(*value) > maxAttributeValue || !storable(*value)):
+		return fmt.Errorf("the value of attribute %s must be at most %d bytes of UTF-8", name, maxAttributeValue)
+	}
+	return nil
+}
+
+func storable(text string) bool {
+	return strings.ToValidUTF8(text, "") == text && !strings.Contains(text, "\x00")
+}
+
+// changeAttribute applies a write to a set of attributes, and reports whether that changed it.
+func changeAttribute(all map[string]string, name string, value *string) (bool, error) {
+	old, had := all[name]
+	switch {
+	case value == nil:
+		delete(all, name)
+		return had, nil
+	case !had && len(all) >= maxAttributes:
+		return false, fmt.Errorf("there are already %d attributes", maxAttributes)
+	}
+	all[name] = *value
+	return !had || old != *value, nil
+}
+
+// writeReboot writes an attribute of a node's incarnation. It does nothing if the node is down.
+func writeReboot(tx *registry.Tx, node uint32, name string, value *string) error {
+	incarnation, err := incarnationOfNode(tx, node)
+	if incarnation == 0 || err != nil {
+		return err
+	}
+	all, err := rebootAttributes(tx, incarnation)
+	if err = errors.Join(err, tx.GuardVolatile(attributesRecord(incarnation))); err != nil {
+		return err
+	}
+	if differs, err := changeAttribute(all, name, value); !differs {
+		return err
+	}
+	tx.Requires(registry.AffinityVersion)
+	return put(tx, attributesRecord(incarnation), all)
+}
+
+// writeLasting writes an attribute of a node, or of the cluster for node 0.
+func writeLasting(tx *registry.Tx, node uint32, name string, value *string) error {
+	all, err := lastingAttributes(tx, node)
+	if err != nil {
+		return err
+	}
+	if differs, full := changeAttribute(all, name, value); !differs {
+		return full
+	}
+	key, _, err := tx.CreateKey(registry.Root, attributesKey(node), nil)
+	switch {
+	case err != nil:
+		return err
+	case value == nil:
+		return tx.DeleteValue(key, name)
+	}
+	return tx.SetString(key, name, *value)
+}

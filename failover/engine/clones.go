@@ -1,0 +1,146 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/failover"
+	"clusd/internal/clones/store"
+	"clusd/resmon/types"
+)
+
+// This file is the planner's part in clones: their configuration, the instances of nodes that join
+// or leave, and the promotion scores.
+
+// ViewClone reads the live state of a clone. It returns an empty record if there is none yet.
+func ViewClone(tx *registry.Tx, name string) (*failover.CloneLive, error) {
+	l, err := peek[failover.CloneLive](tx, clonesAt+cloneKey(name))
+	return cmp.Or(l, &failover.CloneLive{}), err
+}
+
+// cloneKey returns the name by which package failover knows a clone.
+func cloneKey(name string) string { return strings.ToLower(short(name)) }
+
+func isRole(typeName string) bool { return registry.SameName(typeName, types.PromotionType) }
+
+// loadClones reads the clones of a configuration. It returns nil if there are none.
+func loadClones(tx *registry.Tx) (configs map[string]*failover.CloneConfig, err error) {
+	list, err := store.List(tx)
+	if len(list) > 0 {
+		configs = map[string]*failover.CloneConfig{}
+	}
+	for _, c := range list {
+		config := &failover.CloneConfig{Name: c.Name, PromotedMax: int(c.PromotedMax), Notify: c.Notify, Instances: map[uint32]string{}}
+		for _, i := range c.Instances {
+			config.Instances[i.Node] = i.Resource
+		}
+		configs[cloneKey(c.Name)] = config
+	}
+	return configs, err
+}
+
+// noteClones prepares for the clones of a new configuration. supported is false while an older node
+// may lead; the configuration then has none.
+func (p *planner) noteClones(e failover.Event, supported bool) {
+	if !supported {
+		e.Config.Clones = nil
+	}
+	if len(e.Only) == 0 {
+		p.hasClones = len(e.Config.Clones) > 0
+		p.clonesStale = p.hasClones
+		p.forgetScores()
+	}
+}
+
+// reconcileCall names the commands that create and delete the instances of nodes.
+const reconcileCall = "clones"
+
+// reconcileClones gives nodes that have joined their instances, and deletes those of evicted nodes.
+// A clone that cannot be changed must not stop failover, so only passing errors are returned.
+func (p *planner) reconcileClones(ctx context.Context) error {
+	p.clonesStale = false
+	var outdated []string
+	err := p.e.db.Local(func(tx *registry.Tx) error {
+		list, listErr := store.List(tx)
+		nodes, nodesErr := schema.Nodes(tx)
+		for _, c := range list {
+			if is, err := c.Outdated(tx, nodes); err != nil || is {
+				outdated = append(outdated, c.Name)
+			}
+		}
+		return errors.Join(listErr, nodesErr)
+	})
+	if err != nil {
+		return err
+	}
+	for _, name := range outdated {
+		err = p.e.db.Commit(ctx, registry.Who{Call: reconcileCall}, func(tx *registry.Tx) error { return p.reconcile(tx, name) })
+		if passing(err) {
+			return err
+		}
+		if err != nil {
+			p.e.log.Error().Err(err).Str("clone", name).Msg("failed to update the instances of a clone")
+		}
+	}
+	return nil
+}
+
+func (p *planner) reconcile(tx *registry.Tx, name string) error {
+	c, err := store.Find(tx, name)
+	if c == nil {
+		return err
+	}
+	nodes, err := schema.Nodes(tx)
+	if err != nil {
+		return err
+	}
+	names := map[string]bool{}
+	for _, g := range p.state.Config.Groups {
+		names[registry.FoldName(g.Name)] = true
+	}
+	for _, r := range p.state.Config.Resources {
+		names[registry.FoldName(r.Name)] = true
+	}
+	return c.Reconcile(tx, nodes, func(name string) bool { return names[registry.FoldName(name)] })
+}
+
+// scoreEvents returns an event for each node whose scores differ from those last stepped. It reads
+// them whenever a member of a clone reports, because the watch may be behind a direct report: an
+// agent that sets a score and then returns expects the next decision to use it.
+func (p *planner) scoreEvents(inputs []input) (list []input, err error) {
+	cloned := func(in input) bool {
+		r := p.state.Config.Resources[in.event.Resource]
+		return r != nil && r.Clone != ""
+	}
+	if !p.hasClones || !p.scoresStale && !slices.ContainsFunc(inputs, cloned) {
+		return nil, nil
+	}
+	p.scoresStale = false
+	err = p.e.db.Local(func(tx *registry.Tx) error {
+		states, failed := tx.NodeStates()
+		for _, n := range states {
+			if !n.Up {
+				continue
+			}
+			scores, readErr := readScores(tx, n)
+			if readErr != nil {
+				return readErr
+			}
+			if old, known := p.scores[n.Incarnation]; !known || !maps.Equal(old, scores) {
+				p.scores[n.Incarnation] = scores
+				list = append(list, input{event: failover.Event{Kind: failover.EventScores, Node: n.Node, Incarnation: n.Incarnation, Scores: scores}})
+			}
+		}
+		return failed
+	})
+	return list, err
+}
+
+// forgetScores makes the planner step the scores of all nodes again.
+func (p *planner) forgetScores() { p.scores, p.scoresStale = map[uint64]map[string]int32{}, true }
