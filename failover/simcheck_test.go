@@ -108,6 +108,9 @@ func encodeRecords(s *State) map[string]string {
 	for n, l := range s.Live.Nodes {
 		put("n"+itoa(n), l)
 	}
+	for name, l := range s.Live.Clones {
+		put("k"+name, l)
+	}
 	put("c", s.Live.Cluster)
 	return m
 }
@@ -508,6 +511,9 @@ func (c *checker) deep(before snapshot, e Event, s *State) error {
 	}
 	for n := range s.Changed.Nodes {
 		changed["n"+itoa(n)] = true
+	}
+	for name := range s.Changed.Clones {
+		changed["k"+name] = true
 	}
 	after := encodeRecords(s)
 	for name := range before.records {
