@@ -166,7 +166,7 @@ func (v agentView) State(ctx context.Context, _ string) (state *types.ClusterSta
 		list, listErr := store.List(tx)
 		errs := []error{failed, listErr}
 		for _, c := range list {
-			described, cloneErr := describeClone(tx, c, names)
+			described, cloneErr := DescribeClone(tx, c, names)
 			state.Clones, errs = append(state.Clones, described), append(errs, cloneErr)
 		}
 		state.Attributes, failed = lastingAttributes(tx, 0)
@@ -191,7 +191,8 @@ func (v agentView) describeNodes(tx *registry.Tx, state *types.ClusterState) (ma
 	return names, errors.Join(errs...)
 }
 
-func describeClone(tx *registry.Tx, c *store.Clone, names map[uint32]string) (types.CloneState, error) {
+// DescribeClone returns the state of a clone's instances. names holds the names of the nodes by ID.
+func DescribeClone(tx *registry.Tx, c *store.Clone, names map[uint32]string) (types.CloneState, error) {
 	state := types.CloneState{Name: c.Name, Type: c.Type, PromotedMax: int(c.PromotedMax), Notify: c.Notify, Online: c.Online}
 	clone, err := ViewClone(tx, c.Name)
 	errs := []error{err}

@@ -159,7 +159,7 @@ func TestEveryOperationChecksAccess(t *testing.T) {
 	closed.Level = LevelNone
 
 	unchecked := strings.Fields("Admit Deleted KeyToken PrepareValueWrite RegistryValue Update View")
-	reads := strings.Fields(`AvailableDisks CheckDependency ClusterDisks Control Dependencies Enum EnumOfGroup EnumOfNetwork EnumOfNode
+	reads := strings.Fields(`AvailableDisks CheckDependency Clones ClusterDisks Control Dependencies Enum EnumOfGroup EnumOfNetwork EnumOfNode
 		EnumOfResource EnumOfType FindInterface Grant GroupSets GroupState ID InterfaceState Interfaces ListGroups
 		ListResources Name NetworkMetrics NetworkName NetworkState NodeID NodeState Nodes Open OperationalVersion
 		Properties Quorum ResourceState StateSequence Topology TypeOf

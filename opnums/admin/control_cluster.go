@@ -14,6 +14,7 @@ import (
 	"clusd/clusdb/sd"
 	"clusd/failover"
 	"clusd/internal/bulk"
+	"clusd/internal/clones"
 	"clusd/internal/topology"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -30,6 +31,8 @@ func clusterControls() []controlRow {
 		{code: 0x07000000 | bulk.Create, run: none, then: createInBulk},
 		{code: 0x07000000 | topology.ControlRead, run: none, then: inTurn(readTopology)},
 		{code: 0x07000000 | topology.ControlChange, run: none, then: changeTopology},
+		{code: 0x07000000 | clones.ControlList, run: none, then: inTurn(listClones)},
+		{code: 0x07000000 | clones.ControlChange, run: none, then: changeClone},
 		{code: 0x0700003d, name: "CLUSTER_GET_FQDN", run: stringOutput(clusterFullName)},
 		{code: 0x07000045, name: "CLUSTER_CHECK_VOTER_EVICT", run: dwordOutput(voter(true))},
 		{code: 0x07000049, name: "CLUSTER_CHECK_VOTER_DOWN", run: dwordOutput(voter(false))},

@@ -158,6 +158,9 @@ func (s *Session) mayDeleteGroup(tx *registry.Tx, g *entry, members []*entry, fo
 		if core {
 			return win32.ErrCoreResource
 		}
+		if err = notOfClone(tx, e); err != nil {
+			return err
+		}
 	}
 	if len(members) > 0 && !force {
 		return win32.ErrDirNotEmpty

@@ -102,7 +102,7 @@ func (s *Session) DeleteResource(resource Object) error {
 		if err != nil {
 			return err
 		}
-		if err = s.mustBeStopped(tx, m.entry); err != nil {
+		if err = cmp.Or(notOfClone(tx, m.entry), s.mustBeStopped(tx, m.entry)); err != nil {
 			return err
 		}
 		if len(m.deps.dependents(m.id)) > 0 {
@@ -216,7 +216,7 @@ func (s *Session) mayMove(tx *registry.Tx, resources *catalog, moved []string, f
 		if !ok {
 			return win32.ErrResourceNotAvailable
 		}
-		if err := s.checkSingleton(resources, to, r.kind, false); err != nil {
+		if err := cmp.Or(notOfClone(tx, r), s.checkSingleton(resources, to, r.kind, false)); err != nil {
 			return err
 		}
 		if was.ID == will.ID {

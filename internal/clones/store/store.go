@@ -113,13 +113,13 @@ func read(tx *registry.Tx, key registry.KeyID, name string) (*Clone, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read clone %s: %w", name, err)
 		}
-		c.Decode(v)
+		c.decode(v)
 	}
 	return c, nil
 }
 
-// Decode takes one value of a clone's key.
-func (c *Clone) Decode(v registry.Value) {
+// decode takes one value of a clone's key.
+func (c *Clone) decode(v registry.Value) {
 	is := func(name string, t registry.ValueType) bool { return v.Type == t && registry.SameName(v.Name, name) }
 	var number uint32
 	for i, b := range v.Data[:min(len(v.Data), 4)] {
@@ -129,7 +129,7 @@ func (c *Clone) Decode(v registry.Value) {
 	case is(schema.ValType, registry.TypeSZ):
 		c.Type = registry.DecodeSZ(v.Data)
 	case is(valSet, registry.TypeSZ):
-		c.Set = registry.DecodeSZ(v.Data)
+		c.Set, _, _ = strings.Cut(registry.DecodeSZ(v.Data), `\`)
 	case is(valPromotedMax, registry.TypeDWord):
 		c.PromotedMax = min(number, clones.MaxPromoted)
 	case is(valNotify, registry.TypeDWord):
@@ -196,4 +196,13 @@ func bit(b bool) uint32 {
 		return 1
 	}
 	return 0
+}
+
+// Delete deletes the key and the group set of a clone whose instances were removed.
+func (c *Clone) Delete(tx *registry.Tx) error {
+	var err error
+	if c.Set != "" {
+		err = tx.DeleteTree(registry.Root, schema.KeyGroupSets+`\`+c.Set)
+	}
+	return errors.Join(err, tx.DeleteTree(registry.Root, KeyClones+`\`+c.Name), touch(tx))
 }

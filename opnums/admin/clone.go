@@ -1,0 +1,340 @@
+package admin
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/failover"
+	"clusd/internal/bulk"
+	"clusd/internal/clones"
+	"clusd/internal/clones/store"
+	"clusd/opnums/property"
+	"clusd/opnums/win32"
+)
+
+// ChangeClone creates, changes, starts, stops or deletes a clone. It does not wait for instances to
+// start or stop. If the change is invalid, the error is a *clones.Error.
+func (s *Session) ChangeClone(change clones.Change) error {
+	if err := s.requireAll(); err != nil {
+		return err
+	}
+	if !s.db.AllKnow(registry.AffinityVersion) {
+		return clones.Refuse(win32.ErrClusterUpgradeIncompatible, "clones need a newer version of clusd on every node")
+	}
+	e := &cloneEdit{Session: s, Change: &change}
+	if err := s.View(e.validate); err != nil {
+		return err
+	}
+	err := s.Update(func(tx *registry.Tx) error {
+		if failed := e.apply(tx); failed != nil || !change.DryRun {
+			return failed
+		}
+		return errDryRun
+	})
+	kind := map[clones.Verb]failover.RequestKind{clones.BringOnline: failover.RequestOnlineClone, clones.TakeOffline: failover.RequestOfflineClone}[change.Verb]
+	switch {
+	case errors.Is(err, errDryRun):
+		return nil
+	case err != nil || kind == "":
+		return err
+	}
+	r := failover.Request{Kind: kind, Object: strings.ToLower(change.Name)}
+	if change.InstancesOnly {
+		r.Flags = failover.CloneInstancesOnly
+	}
+	return s.do(r)
+}
+
+// changeClone implements clones.ControlChange.
+func changeClone(x *controlOp) ([]byte, error) {
+	var change clones.Change
+	if !x.decodeJSON(&change) {
+		return nil, win32.ErrInvalidData
+	}
+	err := x.ChangeClone(change)
+	if refusal, refused := errors.AsType[*clones.Error](err); change.DryRun && (refused || err == nil) {
+		return json.Marshal(cmp.Or(refusal, &clones.Error{}))
+	}
+	return nil, err
+}
+
+// cloneEdit carries out a change of a clone.
+type cloneEdit struct {
+	*Session
+	*clones.Change
+	properties [2][]property.Assignment // by scope
+}
+
+// find returns the clone that the change names.
+func (e *cloneEdit) find(tx *registry.Tx) (*store.Clone, error) {
+	c, err := store.Find(tx, e.Change.Name)
+	if c == nil {
+		return nil, cmp.Or(err, clones.Refuse(win32.ErrGroupsetNotFound, "there is no clone %q", e.Change.Name))
+	}
+	return c, err
+}
+
+// validate checks the type and the properties. That reads too much for an update.
+func (e *cloneEdit) validate(tx *registry.Tx) (err error) {
+	if e.Verb == clones.Create {
+		err = e.validateNew(tx)
+	} else if c, missing := e.find(tx); missing != nil {
+		return missing
+	} else {
+		e.Type = c.Type
+	}
+	if err != nil || len(e.Change.Properties) == 0 {
+		return err
+	}
+	for _, p := range e.Change.Properties {
+		if !p.Private && contains([]string{schema.ValPersistentState, schema.ValType, schema.ValName}, p.Name) {
+			return clones.Refuse(win32.ErrInvalidParameter, "%s is not a property of a clone", p.Name)
+		}
+	}
+	check := &checker{Session: e.Session, tx: tx}
+	planned := bulk.Object{Ref: bulk.Ref{Class: bulk.ClassResource, Name: schema.NewID()}, Type: e.Type, Properties: e.Change.Properties}
+	if e.properties, err = check.object(&planned); len(check.problems) > 0 {
+		return clones.Refuse(win32.ErrInvalidParameter, "%s", check.problems[0].Reason)
+	}
+	return err
+}
+
+func (e *cloneEdit) validateNew(tx *registry.Tx) error {
+	if err := clones.CheckName(e.Change.Name); err != nil {
+		return clones.Refuse(win32.ErrInvalidName, "%v", err)
+	}
+	kind, err := e.lookup(tx, schema.ClassResourceType, e.Type)
+	if errors.Is(err, win32.ErrClusterResourceTypeNotFound) {
+		return clones.Refuse(win32.ErrClusterResourceTypeNotFound, "there is no resource type %q", e.Type)
+	}
+	if err != nil {
+		return err
+	}
+	e.Type = kind.id
+	isAgent := strings.HasPrefix(e.Type, "ocf:")
+	switch {
+	case e.PromotedMax > clones.MaxPromoted:
+		return clones.Refuse(win32.ErrInvalidParameter, "a clone has at most %d primaries", clones.MaxPromoted)
+	case e.types.of(e.Type).Name != "" && !strings.HasPrefix(e.Type, "Generic ") || registry.SameName(e.Type, clones.RoleType) || strings.HasPrefix(e.Type, "stonith:"):
+		return clones.Refuse(win32.ErrInvalidParameter, "a resource of type %q must run on one node only, so it cannot be cloned", e.Type)
+	case e.PromotedMax > 0 && !isAgent:
+		return clones.Refuse(win32.ErrInvalidParameter, "type %q cannot be promoted: that needs an OCF agent with the actions promote and demote", e.Type)
+	}
+	return nil
+}
+
+func (e *cloneEdit) apply(tx *registry.Tx) error {
+	if e.Verb == clones.Create {
+		return e.createClone(tx)
+	}
+	c, err := e.find(tx)
+	if err != nil {
+		return err
+	}
+	switch e.Verb { //nolint:exhaustive // Create is handled above
+	case clones.Update:
+		return e.configure(tx, c)
+	case clones.BringOnline, clones.TakeOffline:
+		if online := e.Verb == clones.BringOnline; online != c.Online {
+			c.Online = online
+			return c.Write(tx)
+		}
+		return nil
+	case clones.Delete:
+		return e.deleteClone(tx, c)
+	}
+	return clones.Refuse(win32.ErrInvalidParameter, "unknown verb %q", e.Verb)
+}
+
+// taken returns a function that reports whether a group or a resource has a name.
+func (e *cloneEdit) taken(tx *registry.Tx) (store.Taken, error) {
+	groups, err := e.catalog(tx, schema.ClassGroup)
+	if err != nil {
+		return nil, err
+	}
+	resources, err := e.catalog(tx, schema.ClassResource)
+	return func(name string) bool { return groups.taken(name, "") || resources.taken(name, "") }, err
+}
+
+func (e *cloneEdit) createClone(tx *registry.Tx) error {
+	name := e.Change.Name
+	all, err := store.List(tx)
+	if err != nil {
+		return err
+	}
+	sets, err := e.catalog(tx, schema.ClassGroupSet)
+	if err != nil {
+		return err
+	}
+	taken, err := e.taken(tx)
+	withRole := e.PromotedMax == 1 && !e.InstancesOnly
+	switch {
+	case err != nil:
+		return err
+	case slices.ContainsFunc(all, func(c *store.Clone) bool { return registry.SameName(c.Name, name) }):
+		return clones.Refuse(win32.ErrObjectAlreadyExists, "clone %q already exists", name)
+	case sets.taken(name, ""):
+		return clones.Refuse(win32.ErrObjectAlreadyExists, "a group set is already named %q", name)
+	case withRole && taken(clones.RoleName(name)):
+		return clones.Refuse(win32.ErrObjectAlreadyExists, "a group or resource is already named %q", clones.RoleName(name))
+	case len(all) >= clones.MaxClones:
+		return clones.Refuse(win32.ErrNoSystemResources, "a cluster has at most %d clones", clones.MaxClones)
+	}
+	c := &store.Clone{Name: name, Type: e.Type, PromotedMax: e.PromotedMax, Notify: e.PromotedMax > 0}
+	if err = errors.Join(c.AddSet(tx), c.Write(tx)); err == nil && withRole {
+		err = c.AddRole(tx)
+	}
+	if err != nil {
+		return err
+	}
+	return e.configureWith(tx, c, taken)
+}
+
+func (e *cloneEdit) configure(tx *registry.Tx, c *store.Clone) error {
+	taken, err := e.taken(tx)
+	if err != nil {
+		return err
+	}
+	return e.configureWith(tx, c, taken)
+}
+
+// configureWith applies the settings and properties, and creates and deletes instances.
+func (e *cloneEdit) configureWith(tx *registry.Tx, c *store.Clone, taken store.Taken) error {
+	nodes, err := schema.Nodes(tx)
+	if err != nil {
+		return err
+	}
+	if e.Notify != nil {
+		c.Notify = *e.Notify
+	}
+	if e.Change.Nodes != nil {
+		if c.Nodes, err = nodeIDs(nodes, *e.Change.Nodes); err != nil {
+			return err
+		}
+	}
+	_, surplus, err := c.Difference(tx, nodes)
+	if err = cmp.Or(err, e.mayDelete(tx, surplus)); err != nil {
+		return err
+	}
+	template, err := c.Template(tx)
+	keys := []registry.KeyID{template}
+	for _, i := range c.Instances {
+		if key, gone := tx.OpenKey(registry.Root, schema.KeyResources+`\`+i.Resource); gone == nil {
+			keys = append(keys, key)
+		}
+	}
+	for _, key := range keys {
+		for scope, list := range e.properties {
+			if err == nil && len(list) > 0 {
+				err = (&property.Object{Tx: tx, Key: key}).Write(property.Scope(scope), list)
+			}
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return c.Reconcile(tx, nodes, taken)
+}
+
+// nodeIDs returns the IDs of the named nodes, sorted.
+func nodeIDs(nodes []schema.Node, names []string) (ids []uint32, err error) {
+	for _, name := range names {
+		at := slices.IndexFunc(nodes, func(n schema.Node) bool { return registry.SameName(n.Name, name) || NodeNumber(n) == name })
+		if at < 0 {
+			return nil, clones.Refuse(win32.ErrClusterNodeNotFound, "there is no node %q", name)
+		}
+		ids = append(ids, nodes[at].ID)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids), nil
+}
+
+// mayDelete refuses to delete instances that may be running, or that other resources depend on.
+func (e *cloneEdit) mayDelete(tx *registry.Tx, instances []store.Instance) error {
+	for _, i := range instances {
+		for _, id := range []string{i.Resource, i.Role} {
+			r, err := e.lookup(tx, schema.ClassResource, id)
+			if errors.Is(err, win32.ErrResourceNotFound) {
+				continue
+			}
+			if err == nil {
+				_, err = e.deletable(tx, r)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// deletable checks that a member of a clone may be deleted, and returns its group.
+func (e *cloneEdit) deletable(tx *registry.Tx, r *entry) (*entry, error) {
+	m, err := e.member(tx, Object{LevelAll, schema.ClassResource, r.key, r.id})
+	if err == nil {
+		err = e.mustBeStopped(tx, r)
+	}
+	switch {
+	case errors.Is(err, win32.ErrResourceOnline):
+		return nil, clones.Refuse(win32.ErrResourceOnline, "%q may still be running: take it offline first", r.name)
+	case err == nil && len(m.deps.dependents(r.id)) > 0:
+		return nil, clones.Refuse(win32.ErrDependentResourceExists, "a resource of group %q depends on %q: remove the dependency first", m.group.name, r.name)
+	}
+	return m.group, err
+}
+
+// deleteClone deletes a clone with its instances, its roles, its set, and the groups that then have
+// no resources. It reads all that it needs before it writes, because writes outdate the catalogs.
+func (e *cloneEdit) deleteClone(tx *registry.Tx, c *store.Clone) error {
+	byClone, err := e.rolesByClone(tx)
+	if err = cmp.Or(err, e.mayDelete(tx, c.Instances), e.setUnused(tx, c)); err != nil {
+		return err
+	}
+	doomed := slices.Clone(c.Instances)
+	for _, r := range byClone[registry.FoldName(c.Name)] {
+		g, failed := e.deletable(tx, r)
+		if failed != nil {
+			return failed
+		}
+		doomed = append(doomed, store.Instance{Group: g.id, Role: r.id})
+	}
+	for _, i := range doomed {
+		if err = c.Remove(tx, i); err != nil {
+			return err
+		}
+	}
+	e.deleted = append(e.deleted, c.Name)
+	return c.Delete(tx)
+}
+
+// setUnused refuses to delete a clone whose group set is a provider.
+func (e *cloneEdit) setUnused(tx *registry.Tx, c *store.Clone) error {
+	order, err := e.startOrder(tx)
+	if err != nil {
+		return err
+	}
+	for _, needs := range order.needs {
+		if slices.Contains(needs, registry.FoldName(c.Set)) {
+			return clones.Refuse(win32.ErrDirNotEmpty, "a group or group set depends on clone %q: remove the dependency first", c.Name)
+		}
+	}
+	return nil
+}
+
+// notOfClone refuses to delete or regroup the instance of a clone, which the cluster would recreate.
+func notOfClone(tx *registry.Tx, r *entry) error {
+	name, err := tx.String(r.key, store.ValClone)
+	if name == "" {
+		return err
+	}
+	c, err := store.Find(tx, name)
+	if c != nil && slices.ContainsFunc(c.Instances, func(i store.Instance) bool { return i.Resource == r.id }) {
+		return clones.Refuse(win32.ErrCoreResource, "%q is an instance of clone %q: change or delete the clone", r.name, c.Name)
+	}
+	return err
+}

@@ -1,0 +1,176 @@
+package admin
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/failover"
+	"clusd/failover/engine"
+	"clusd/internal/clones"
+	"clusd/internal/clones/store"
+)
+
+// Clones describes all clones, in the order of their names.
+func (s *Session) Clones() (list []clones.Clone, err error) {
+	err = s.read(func(tx *registry.Tx) (failed error) {
+		list, failed = s.describeClones(tx)
+		return failed
+	})
+	return list, err
+}
+
+// listClones implements clones.ControlList.
+func listClones(x *controlOp) ([]byte, error) {
+	list, err := x.describeClones(x.tx)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(list)
+}
+
+func (s *Session) describeClones(tx *registry.Tx) ([]clones.Clone, error) {
+	list := []clones.Clone{}
+	stored, err := store.List(tx)
+	if len(stored) == 0 {
+		return list, err
+	}
+	l := &cloneLister{lister: lister{Session: s, tx: tx}, nodes: map[uint32]schema.Node{}}
+	nodes, err := s.allNodes(tx)
+	l.ok(err)
+	for _, n := range nodes {
+		l.nodes[n.ID] = n
+	}
+	roles, err := s.rolesByClone(tx)
+	l.ok(err)
+	for _, c := range stored {
+		list = append(list, l.clone(c, roles[registry.FoldName(c.Name)]))
+	}
+	return list, l.err
+}
+
+// rolesByClone returns all primary roles, by the folded name of their clone.
+func (s *Session) rolesByClone(tx *registry.Tx) (map[string][]*entry, error) {
+	resources, err := s.catalog(tx, schema.ClassResource)
+	if err != nil {
+		return nil, err
+	}
+	roles := map[string][]*entry{}
+	for r := range resources.entries() {
+		if !registry.SameName(r.kind, clones.RoleType) {
+			continue
+		}
+		p, _, err := engine.Provider(tx, r.id)
+		if err != nil {
+			return nil, err
+		}
+		name := registry.FoldName(p.Properties.Text(clones.RoleProperty))
+		roles[name] = append(roles[name], r)
+	}
+	return roles, nil
+}
+
+// cloneLister describes clones.
+type cloneLister struct {
+	lister
+	nodes map[uint32]schema.Node
+}
+
+// nodeName returns the name of a node, or its number if it was evicted.
+func (l *cloneLister) nodeName(id uint32) string {
+	return cmp.Or(l.nodes[id].Name, strconv.FormatUint(uint64(id), 10))
+}
+
+func (l *cloneLister) clone(c *store.Clone, roles []*entry) clones.Clone {
+	out := clones.Clone{
+		Name: c.Name, Type: c.Type, Promotable: c.PromotedMax > 0, PromotedMax: c.PromotedMax, Notify: c.Notify, Wanted: c.Online,
+		Nodes: []string{}, Promoted: []string{}, Instances: []clones.Instance{}, Roles: []clones.Member{},
+	}
+	for _, id := range c.Nodes {
+		out.Nodes = append(out.Nodes, l.nodeName(id))
+	}
+	if key, err := l.tx.OpenKey(c.Key, store.KeyTemplate); !errors.Is(err, registry.ErrNotFound) && l.ok(err) {
+		out.Stored = l.stored(schema.ClassResource, &entry{key: key, kind: c.Type})
+	}
+	for _, r := range roles {
+		role := l.cloneMember(r)
+		if out.Roles = append(out.Roles, role); role.State == clones.Online {
+			out.Promoted = append(out.Promoted, role.Node)
+		}
+	}
+	slices.Sort(out.Promoted)
+	slices.SortFunc(out.Roles, func(a, b clones.Member) int { return registry.CompareNames(a.Resource, b.Resource) })
+	live, err := engine.ViewClone(l.tx, c.Name)
+	l.ok(err)
+	for _, i := range c.Instances {
+		for _, r := range l.entries(schema.ClassResource, []string{i.Resource}) {
+			instance := l.instance(c, l.nodes[i.Node], r)
+			instance.Node = l.nodeName(i.Node)
+			instance.Promoted = slices.Contains(out.Promoted, instance.Node)
+			if score, has := live.Scores[i.Node]; has {
+				instance.Score = &score
+			}
+			out.Instances = append(out.Instances, instance)
+		}
+	}
+	if out.State = out.Summarize(); live.Transition != nil {
+		out.State = clones.Pending
+	}
+	return out
+}
+
+func (l *cloneLister) instance(c *store.Clone, n schema.Node, r *entry) clones.Instance {
+	out := clones.Instance{Member: l.cloneMember(r)}
+	state, err := l.nodeState(l.tx, n)
+	l.ok(err)
+	able, err := l.canHost(l.tx, n, r)
+	if errors.Is(err, MissingStatus(schema.ClassResourceType).Unknown) {
+		err = nil
+	}
+	l.ok(err)
+	out.Available = state == NodeUp && able
+	switch {
+	case out.State != clones.Offline || !out.Wanted || out.Available:
+	case state == NodePaused:
+		out.Reason = "its node is paused"
+	case state != NodeUp:
+		out.Reason = "its node is down"
+	default:
+		out.Reason = "its node does not have the type, or is not a possible owner"
+	}
+	reboot, all, err := engine.NodeAttributes(l.tx, n.ID)
+	if l.ok(err) {
+		maps.Copy(all, reboot)
+		maps.DeleteFunc(all, func(name, _ string) bool { return !strings.Contains(name, strings.ToLower(c.Name)) })
+		out.Attributes = all
+	}
+	return out
+}
+
+var memberStates = map[uint32]string{
+	failover.ResourceOnline: clones.Online, failover.ResourceFailed: clones.Failed,
+	failover.ResourceOnlinePending: clones.OnlinePending, failover.ResourceOfflinePending: clones.OfflinePending,
+}
+
+func (l *cloneLister) cloneMember(r *entry) clones.Member {
+	live, err := l.liveResource(l.tx, r)
+	l.ok(err)
+	wanted, err := l.tx.DWord(r.key, schema.ValPersistentState, 0)
+	l.ok(err)
+	m := clones.Member{Resource: r.name, State: cmp.Or(memberStates[live.State], clones.Offline), Wanted: wanted == schema.PersistentOnline, Reason: live.Waits}
+	if live.State == failover.ResourceFailed {
+		m.Reason, m.Retries = live.Failure, live.Bounce || live.RestartAt != 0 && !live.Retried
+	}
+	if g, held, err := l.holder(l.tx, schema.ClassGroup, r.id); l.ok(err) && held {
+		owner, failed := l.owner(l.tx, g)
+		l.ok(failed)
+		m.Group, m.Node = g.name, owner.Name
+	}
+	return m
+}
