@@ -115,6 +115,7 @@ func metricFamilies() []metric {
 		metricInfo, metricServing, metricLease, metricTerm, metricApplied, metricStable, metricSnapshot, metricLeader, metricHasLeader, metricVotes,
 		metricNeeded, metricWitness, metricWitnessTime, metricWitnessOps, metricWitnessFailed, metricFull, metricDamaged, metricRepairs,
 		metricNode, metricVote, metricGroup, metricOwner, metricResource, metricInterface, metricNetwork, metricOwned, metricMoves,
+		metricInstance, metricPromoted, metricScore, metricPrimaries,
 		metricSuspended, metricSuspensions, metricSuspendedTime,
 		metricBackupEvery, metricBackupTime, metricBackupSize, metricBackupFailed, metricErrors,
 	}
@@ -256,7 +257,7 @@ func (m *clusterMetrics) objects(tx *registry.Tx, g gauges) error {
 		}
 		g.setState(metricNode, nodeStates, state, n.Name)
 	}
-	if err = m.groups(tx, g, names); err != nil {
+	if err = errors.Join(m.groups(tx, g, names), cloneMetrics(tx, g, names)); err != nil {
 		return err
 	}
 	return networks(tx, g, up)
