@@ -67,7 +67,7 @@ an account, clusctl uses your Kerberos tickets.`,
 		a.statusCommand(), a.topCommand(), a.eventsCommand(), a.quorumCommand(), a.logCommand(), a.applyCommand(), a.exportCommand(), a.whyCommand(),
 		a.historyCommand(), a.whatifCommand(), a.loginCommand(), a.logoutCommand(), a.clusterCommand(), a.regCommand(), a.depCommand(), a.manCommand(), a.plain(versionCommand()),
 	)
-	root.AddCommand(a.groupSetCommand(), a.affinityCommand(), a.faultDomainCommand(), a.checkpointCommand(), a.diskCommand(), a.backupCommand(), a.importCommand(), a.validateCommand())
+	root.AddCommand(a.groupSetCommand(), a.cloneCommand(), a.affinityCommand(), a.faultDomainCommand(), a.checkpointCommand(), a.diskCommand(), a.backupCommand(), a.importCommand(), a.validateCommand())
 	for _, n := range nouns() {
 		root.AddCommand(a.nounCommand(n))
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"clusd/cmd/clusctl/internal/exit"
 	"clusd/internal/output"
 	"clusd/opnums/client"
 )
@@ -37,6 +38,9 @@ Times are in this machine's time zone.`,
 	cmd.Flags().BoolVar(&onlyResource, "resource", false, "explain the resource, even if a group has the same name")
 	return a.shows(cmd, func(c *client.Client, args []string) (view, error) {
 		of, err := findSubject(c, args[0], onlyResource)
+		if exit.Code(err) == exit.NotFound && !onlyResource {
+			return whyClone(c, args[0], err)
+		}
 		if err != nil {
 			return nil, err
 		}

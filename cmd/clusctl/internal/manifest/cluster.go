@@ -58,7 +58,7 @@ func readCluster(c *client.Client, m *Manifest) (*cluster, error) {
 			now.resources[name], now.groupOf[name] = &g.Resources[j], g.Name
 		}
 	}
-	if len(m.Sets) == 0 && !slices.ContainsFunc(m.Groups, func(g *groupSpec) bool { return g.DependsOnSet != nil }) {
+	if len(m.Sets)+len(m.Clones) == 0 && !slices.ContainsFunc(m.Groups, func(g *groupSpec) bool { return g.DependsOnSet != nil }) {
 		return now, nil
 	}
 	sets, err := readSets(c)

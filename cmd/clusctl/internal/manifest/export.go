@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"clusd/internal/bulk"
+	"clusd/internal/clones"
 	"clusd/internal/topology"
 	"clusd/opnums/client"
 	"clusd/opnums/win32"
@@ -44,6 +45,7 @@ func exportOnce(c *client.Client, names []string) (*Manifest, error) {
 	}
 	nodes := read(&r, func() ([]string, error) { return c.Names(client.Nodes) })
 	groups := read(&r, func() ([]bulk.Group, error) { return readGroups(c, names) })
+	cloned := read(&r, func() ([]clones.Clone, error) { return readClones(c) })
 	if r.err != nil {
 		return nil, r.err
 	}
@@ -68,6 +70,7 @@ func exportOnce(c *client.Client, names []string) (*Manifest, error) {
 		}
 	}
 	m := manifestOf(kept, sets, len(nodes))
+	m.declareClones(cloned, all)
 	m.declareRules(placement.Rules)
 	m.declareDomains(placement.Domains)
 	return m, nil

@@ -55,6 +55,10 @@ func (s *Saved) Import() (m *Manifest, notes []string) {
 		r.Groups = im.withoutCore(bulk.Ref{Class: ruleNoun, Name: r.Name}, r.Groups)
 		m.declareRules([]topology.Rule{r})
 	}
+	m.declareClones(s.clones, true)
+	for _, c := range m.Clones {
+		c.State = ""
+	}
 	for _, g := range m.Groups {
 		g.State = ""
 	}

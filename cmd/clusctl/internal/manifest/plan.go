@@ -17,6 +17,10 @@ import (
 // Plan validates a manifest against the cluster and returns the missing steps in a valid order. It
 // changes nothing. Its error lists the problems with their files and lines.
 func Plan(c *client.Client, m *Manifest) ([]Step, error) {
+	existing, err := m.declareRoles(c)
+	if err != nil {
+		return nil, err
+	}
 	now, err := readCluster(c, m)
 	if err != nil {
 		return nil, err
@@ -24,7 +28,7 @@ func Plan(c *client.Client, m *Manifest) ([]Step, error) {
 	p := &planner{
 		c: c, now: now, groups: map[string]*groupSpec{}, resources: map[string]declared{}, objects: map[bulk.Ref]*object{},
 		types: map[string]*resourceType{}, needs: map[string][][]string{}, arrivals: map[string][]*bulk.Resource{}, along: map[string]string{},
-		leaves: map[*bulk.Resource]bool{},
+		leaves: map[*bulk.Resource]bool{}, expected: map[bulk.Ref]bool{},
 	}
 	for _, g := range m.Groups {
 		p.groups[fold(g.Name)], p.objects[g.ref()] = g, &g.object
@@ -35,6 +39,7 @@ func Plan(c *client.Client, m *Manifest) ([]Step, error) {
 	for _, s := range m.Sets {
 		p.objects[s.ref()] = &s.object
 	}
+	p.clones(m, existing)
 	p.parseDependencies(m)
 	p.planMoves(m)
 	for _, g := range m.Groups {
@@ -73,6 +78,7 @@ type planner struct {
 	leaves       map[*bulk.Resource]bool     // the resources that move
 	along        map[string]string           // by resource: a text that lists the undeclared resources that move with it
 	check        bulk.CheckRequest           // the changes that the server validates
+	expected     map[bulk.Ref]bool           // the objects in now that a clone has yet to create; names are folded
 
 	steps [phases][]Step
 	at    string // the current group

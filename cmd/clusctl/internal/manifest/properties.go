@@ -68,6 +68,7 @@ func (p *planner) properties(change *bulk.Object, class *client.Class, want map[
 func (p *planner) stored(ref bulk.Ref) ([]client.Property, bool) {
 	name := fold(ref.Name)
 	switch g, r, s := p.now.groups[name], p.now.resources[name], p.now.sets[name]; {
+	case p.expected[bulk.Ref{Class: ref.Class, Name: name}]:
 	case ref.Class == bulk.ClassGroup && g != nil:
 		return fromBulk(g.Stored), true
 	case ref.Class == bulk.ClassResource && r != nil:

@@ -97,6 +97,10 @@ func (r *restorer) declare(selection Selection) error {
 		}
 		r.manifest.Groups = append(r.manifest.Groups, g)
 	}
+	for _, name := range r.declareClones(groups) {
+		found[bulk.Ref{Class: bulk.ClassGroup, Name: name}] = true
+	}
+	maps.DeleteFunc(groups, func(name string, _ bool) bool { return r.saved.holdsInstance(name) })
 	var missing []error
 	require := func(class bulk.Class, names []string) {
 		for _, name := range names {

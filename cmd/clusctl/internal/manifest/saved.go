@@ -10,6 +10,7 @@ import (
 
 	"clusd/clusdb/regf"
 	"clusd/internal/bulk"
+	"clusd/internal/clones"
 	"clusd/internal/topology"
 	"clusd/opnums/client"
 	"clusd/opnums/proplist"
@@ -20,7 +21,8 @@ type Saved struct {
 	configuration
 	fileTypes map[string]bool   // by folded name: the types that are OCF agents or plugins
 	networks  map[string]string // names by folded ID
-	notes     []note            // the parts of the registry that configuration lacks
+	clones    []clones.Clone
+	notes     []note // the parts of the registry that configuration lacks
 }
 
 // configuration describes a cluster, whether it is running or saved.
@@ -51,6 +53,7 @@ func (n note) String() string {
 // declared offline.
 func (s *Saved) Manifest() *Manifest {
 	m := manifestOf(slices.DeleteFunc(slices.Clone(s.groups), func(g bulk.Group) bool { return g.Core }), s.sets, len(s.nodes))
+	m.declareClones(s.clones, true)
 	m.declareRules(s.rules)
 	return m
 }
@@ -84,6 +87,7 @@ func FromRegistry(root *regf.Key) (*Saved, error) {
 	slices.SortFunc(r.groups, func(a, b bulk.Group) int { return strings.Compare(fold(a.Name), fold(b.Name)) })
 	slices.SortFunc(r.sets, func(a, b bulk.Set) int { return strings.Compare(fold(a.Name), fold(b.Name)) })
 	r.readRules(top)
+	r.readClones(top)
 	r.properties = top.properties(clusterScope, scope{})
 	return r.Saved, nil
 }
@@ -318,6 +322,7 @@ func (r *registryReader) resource(k *objectKey, groupWanted bool) bulk.Resource 
 	for _, v := range k.subKey("RegSync").Values {
 		out.Checkpoints = append(out.Checkpoints, textOf(bulk.Property{Syntax: proplist.SyntaxSZ, Data: v.Data}))
 	}
+	k.text("InstanceOfClone") // the key Clones lists the instances
 	private := scope{}
 	if out.Type != "" {
 		private = typeScope(out.Type)

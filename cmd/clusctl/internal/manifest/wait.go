@@ -10,6 +10,7 @@ import (
 
 	"clusd/cmd/clusctl/internal/exit"
 	"clusd/internal/bulk"
+	"clusd/internal/clones"
 	"clusd/opnums/client"
 )
 
@@ -38,6 +39,9 @@ type observation struct {
 type Waiter struct {
 	groups map[string]*groupSpec // by folded name
 	seen   map[string]observation
+
+	clones   []*cloneSpec
+	ofClones []observation // one for each of clones
 }
 
 // NewWaiter returns a Waiter for the groups that declare a state.
@@ -48,7 +52,30 @@ func NewWaiter(m *Manifest) *Waiter {
 			w.groups[fold(g.Name)] = g
 		}
 	}
+	w.clones = slices.DeleteFunc(slices.Clone(m.Clones), func(c *cloneSpec) bool { return c.State == "" })
+	w.ofClones = make([]observation, len(w.clones))
 	return w
+}
+
+// pollClones reads the states of the clones, and reports whether each has a settled outcome.
+func (w *Waiter) pollClones(c *client.Client, now time.Time) (done bool, err error) {
+	if len(w.clones) == 0 {
+		return true, nil
+	}
+	list, err := readClones(c)
+	if err != nil {
+		return false, err
+	}
+	done = true
+	for i, spec := range w.clones {
+		o := observeClone(spec, clones.Find(list, spec.Name))
+		if o.since = now; o.outcome == w.ofClones[i].outcome {
+			o.since = w.ofClones[i].since
+		}
+		w.ofClones[i] = o
+		done = done && o.outcome != undecided && now.Sub(o.since) >= settleTime
+	}
+	return done, nil
 }
 
 // Poll reads the states at the time now, and reports whether every group has a settled outcome.
@@ -61,7 +88,9 @@ func (w *Waiter) Poll(c *client.Client, now time.Time) (done bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	done = true
+	if done, err = w.pollClones(c, now); err != nil {
+		return false, err
+	}
 	for i := range groups {
 		key := fold(groups[i].Name)
 		if w.groups[key] == nil {
@@ -123,10 +152,18 @@ func (w *Waiter) Err(c *client.Client) error {
 			list = append(list, fmt.Errorf("%s%s; see clusctl why %q", cmp.Or(o.text, "the state is unknown"), causes(c, o.id), w.groups[key].Name))
 		}
 	}
+	for i, o := range w.ofClones {
+		if o.outcome == failed {
+			code = exit.Failure
+		}
+		if o.outcome != reached {
+			count, list = count+1, append(list, fmt.Errorf("%s; see clusctl clone show %s", cmp.Or(o.text, "the state is unknown"), w.clones[i].Name))
+		}
+	}
 	if count == 0 {
 		return nil
 	}
-	return exit.Errorf(code, "%d of %d groups are not in their declared state:\n%w", count, len(w.groups), errors.Join(list...))
+	return exit.Errorf(code, "%d of %d groups are not in their declared state:\n%w", count, len(w.groups)+len(w.clones), errors.Join(list...))
 }
 
 // causes returns the failures of a group's resources, or "" if the server does not tell them.

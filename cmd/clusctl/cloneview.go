@@ -1,0 +1,146 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"clusd/cmd/clusctl/internal/ops"
+	"clusd/cmd/clusctl/internal/printable"
+	"clusd/internal/clones"
+	"clusd/internal/output"
+	"clusd/opnums/client"
+)
+
+// cloneResult is a clone in JSON and YAML, with its properties as text.
+type cloneResult struct {
+	clones.Clone
+	Properties map[string]string `json:"properties"`
+}
+
+func storedProperties(c *clones.Clone) (list []client.Property) {
+	for _, p := range c.Stored {
+		list = append(list, client.Property{Name: p.Name, Private: p.Private, Syntax: p.Syntax, Data: p.Data})
+	}
+	return list
+}
+
+func newCloneResult(c *clones.Clone) cloneResult {
+	result := cloneResult{*c, map[string]string{}}
+	result.Stored = nil
+	for _, p := range storedProperties(c) {
+		result.Properties[p.Name] = p.Text()
+	}
+	return result
+}
+
+func listOr(list []string, separator, none string) string {
+	return cmp.Or(strings.Join(list, separator), none)
+}
+
+func listClones(c *client.Client, _ []string) (view, error) {
+	list, err := ops.Clones(c)
+	t := &table{empty: "There are no clones.", columns: []column{
+		{"NAME", "name", false}, {"TYPE", "type", false}, {"STATE", "state", false}, {"RUNNING", "running", false}, {"PRIMARY", "promoted", false},
+	}}
+	rows := []cloneResult{}
+	for i := range list {
+		clone := &list[i]
+		t.add(clone.Name, clone.Type, clone.State, fmt.Sprintf("%d of %d", onlineInstances(clone), len(clone.Instances)), strings.Join(clone.Promoted, ","))
+		rows = append(rows, newCloneResult(clone))
+	}
+	return typedTable{t, rows}, err
+}
+
+func onlineInstances(c *clones.Clone) (n int) {
+	for i := range c.Instances {
+		if c.Instances[i].State == clones.Online {
+			n++
+		}
+	}
+	return n
+}
+
+func cloneSummary(c *clones.Clone) string {
+	text := fmt.Sprintf("clone %q is %s, with %d of %d instances online", c.Name, c.State, onlineInstances(c), len(c.Instances))
+	if c.Promotable {
+		text += "; primary: " + listOr(c.Promoted, ", ", "none")
+	}
+	return text
+}
+
+// cloneTrouble returns a line for each member that has failed or does not start, each after a line
+// break.
+func cloneTrouble(c *clones.Clone) (text string) {
+	for _, m := range c.Members() {
+		if reason, _ := output.Split(m.Reason); reason != "" {
+			text += "\n" + printable.String(fmt.Sprintf("%s is %s: %s", m.Resource, m.State, reason))
+		}
+	}
+	return text
+}
+
+func showClone(c *client.Client, args []string) (view, error) {
+	clone, err := ops.Clone(c, args[0])
+	if err != nil {
+		return nil, err
+	}
+	result := newCloneResult(clone)
+	return &document{result, clone.Name, func(s *screen, wide bool) {
+		s.sentence("Clone %q of type %s is %s.", clone.Name, clone.Type, clone.State)
+		fmt.Fprintln(s)
+		instanceTable(clone).text(s, wide)
+		if trouble := cloneTrouble(clone); trouble != "" {
+			fmt.Fprintln(s, trouble)
+		}
+		if wide && len(result.Properties) > 0 {
+			fmt.Fprintf(s, "\nProperties: %s\n", printable.String(assignments(result.Properties)))
+		}
+	}}, nil
+}
+
+func instanceTable(c *clones.Clone) *table {
+	plain := !c.Promotable // it has no use for roles and scores
+	t := &table{columns: []column{
+		{"NODE", "node", false},
+		{"INSTANCE", "resource", false},
+		{"STATE", "state", false},
+		{"ROLE", "role", plain},
+		{"SCORE", "score", plain},
+		{"ATTRIBUTES", "attributes", true},
+	}}
+	for i := range c.Instances {
+		instance, role, score := &c.Instances[i], "", ""
+		if instance.Promoted {
+			role = "primary"
+		} else if c.Promotable && instance.State == clones.Online {
+			role = "replica"
+		}
+		if instance.Score != nil {
+			score = strings.Replace(strconv.Itoa(int(*instance.Score)), "1000000", "INFINITY", 1)
+		}
+		t.add(instance.Node, instance.Resource, instance.State, role, score, assignments(instance.Attributes))
+	}
+	return t
+}
+
+// assignments returns NAME=VALUE for each entry, sorted.
+func assignments(values map[string]string) string {
+	var list []string
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		list = append(list, name+"="+values[name])
+	}
+	return strings.Join(list, " ")
+}
+
+// whyClone explains a clone, for a name that no group or resource has. It returns notFound if no
+// clone has the name either.
+func whyClone(c *client.Client, name string, notFound error) (view, error) {
+	if _, err := ops.Clone(c, name); err != nil {
+		return nil, notFound
+	}
+	return showClone(c, []string{name})
+}
