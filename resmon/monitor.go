@@ -317,6 +317,11 @@ func (m *Monitor) Control(ctx context.Context, r ControlRequest) (out []byte, co
 	if h == nil {
 		return nil, leftToDefault, nil
 	}
+	if r.Code == types.ControlNotify { // the caller's timeout is no reason to kill the host
+		var stop context.CancelFunc
+		ctx, stop = withoutDeadline(ctx)
+		defer stop()
+	}
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, errDeadlock)
 	defer cancel()
 	a, err := h.client.Control(ctx, &pb.ControlRequest{Id: r.Resource.ID, Type: r.Resource.Type, Code: r.Code, In: r.In})

@@ -43,6 +43,7 @@ type slot struct {
 	online       bool
 	adopted      bool                      // it was online when this clusd started
 	number       uint64                    // number of the last successful Online
+	incarnation  uint64                    // whose lease it runs under; 0 if unknown
 	dirty        bool                      // it may be running: it is in the journal, a probe found it, or doubt is set
 	doubt        bool                      // dirty only because a probe was inconclusive
 	stuck        bool                      // it could not be proved stopped
@@ -345,6 +346,8 @@ func (s *slot) open(ctx context.Context) error {
 	name, h := s.m.common(guard.Shared), s.host
 	if s.spec.SeparateMonitor || s.alone {
 		name = s.id
+	} else if s.spec.Clone != nil {
+		name = s.m.common(clonesHost)
 	}
 	s.m.mu.Unlock()
 	// If it stayed open there, both hosts would stop it and neither would prove it.
@@ -411,13 +414,13 @@ func (s *slot) journal(ctx context.Context, spec Resource, number uint64) error 
 	kind, _ := s.m.o.Types.Find(spec.Type) // an unknown type is neither contained nor suspendable
 	e := guard.Entry{
 		ID: s.id, Resource: json.RawMessage(b), Bare: kind.Contained, Host: host, Number: number,
-		Group: spec.Group, Suspend: kind.Suspends(spec.Properties), StopTime: int64(spec.StopTime),
+		Group: spec.Group, Suspend: kind.Suspends(spec.Properties), StopTime: stopTime(spec),
 	}
 	if err := g.link.Call(ctx, guard.OpStart, e, nil); err != nil {
 		return err
 	}
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
-	s.dirty, s.doubt, s.ran = true, false, &spec
+	s.dirty, s.doubt, s.ran, s.incarnation = true, false, &spec, lease.Incarnation
 	return nil
 }

@@ -174,7 +174,7 @@ func (s *slot) forget(ctx context.Context) error {
 	}
 	s.m.suspensions.end(s.id)
 	refused := s.refused
-	s.dirty, s.stuck, s.ran, s.refused = false, false, nil, nil
+	s.dirty, s.stuck, s.ran, s.refused, s.incarnation = false, false, nil, nil, 0
 	s.m.mu.Unlock()
 	if refused != nil {
 		s.leave(s.m.ctx, refused) // even if ctx is cancelled

@@ -31,6 +31,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"clusd/resmon/guard"
+	"clusd/resmon/internal/crm"
 	"clusd/resmon/link"
 	"clusd/resmon/pb"
 	"clusd/resmon/scope"
@@ -47,6 +48,9 @@ type server struct {
 	poller   *poller
 	calls    *calls
 	output   outputQueue
+
+	commandsMu sync.Mutex  // guards commands; no other lock is taken under it
+	commands   *crm.Server // nil until the agent of a clone runs
 
 	mu        sync.Mutex // guards what follows
 	resources map[string]*resource

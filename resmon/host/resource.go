@@ -93,6 +93,13 @@ func (r *resource) idle() bool {
 	return r.phase == pb.Phase_IDLE
 }
 
+// isOn reports whether the resource is online and has not failed.
+func (r *resource) isOn() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.phase == pb.Phase_ON
+}
+
 // begin makes the resource pending for a command.
 func (r *resource) begin(ctx context.Context, number uint64, in []byte) (context.Context, func(), error) {
 	r.mu.Lock()
@@ -379,7 +386,8 @@ func (r *resource) respecify(spec types.Resource) bool {
 		r.info, spec.Properties = kind.Info, kind.Adapt(spec.Properties)
 	}
 	r.renew = r.renew || spec.Type != r.spec.Type || !reflect.DeepEqual(spec.Properties, r.spec.Properties) || spec.NetworkName != r.spec.NetworkName ||
-		spec.Name != r.spec.Name || !reflect.DeepEqual(spec.Providers, r.spec.Providers) || !reflect.DeepEqual(spec.Networks, r.spec.Networks)
+		spec.Name != r.spec.Name || !reflect.DeepEqual(spec.Providers, r.spec.Providers) || !reflect.DeepEqual(spec.Networks, r.spec.Networks) ||
+		!reflect.DeepEqual(spec.Clone, r.spec.Clone)
 	if spec.Maintenance != r.spec.Maintenance {
 		r.round++
 		r.checkOwed = !spec.Maintenance && r.phase == pb.Phase_ON

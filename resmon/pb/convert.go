@@ -3,6 +3,8 @@ package pb
 import (
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"clusd/resmon/types"
 )
 
@@ -15,6 +17,9 @@ func FromResource(r types.Resource) *Resource {
 		SeparateMonitor: r.SeparateMonitor, Maintenance: r.Maintenance, NetworkName: r.NetworkName,
 		Cluster: r.Cluster, Node: r.Node,
 	}
+	if r.Clone != nil {
+		m.Properties = append(m.Properties, fromClone(r.Clone))
+	}
 	for _, p := range r.Providers {
 		m.Providers = append(m.Providers, &Provider{Id: p.ID, Name: p.Name, Type: p.Type, Properties: FromProperties(p.Properties)})
 	}
@@ -24,6 +29,34 @@ func FromResource(r types.Resource) *Resource {
 		})
 	}
 	return m
+}
+
+// cloneFormat is the format of the property that holds a Clone.
+const cloneFormat = 0x100
+
+func fromClone(c *types.Clone) *Property {
+	m := &Clone{Name: c.Name, Max: uint32(c.Max), Number: uint32(c.Number), PromotedMax: uint32(c.PromotedMax), Notify: c.Notify}
+	if c.Instance != nil {
+		m.Instance = FromResource(*c.Instance)
+	}
+	data, _ := proto.Marshal(m) // only invalid UTF-8 is an error, and the data is complete even then
+	return &Property{Format: cloneFormat, Data: data}
+}
+
+// toClone returns the clone among the properties, or nil.
+func toClone(list []*Property) *types.Clone {
+	for _, p := range list {
+		m := &Clone{}
+		if p.GetFormat() != cloneFormat || proto.Unmarshal(p.GetData(), m) != nil {
+			continue
+		}
+		c := &types.Clone{Name: m.GetName(), Max: int(m.GetMax()), Number: int(m.GetNumber()), PromotedMax: int(m.GetPromotedMax()), Notify: m.GetNotify()}
+		if m.GetInstance() != nil {
+			c.Instance = new(ToResource(m.GetInstance()))
+		}
+		return c
+	}
+	return nil
 }
 
 // FromProperties converts properties to messages, in no particular order.
@@ -57,7 +90,7 @@ func ToResource(m *Resource) types.Resource {
 		PendingTimeout: time.Duration(m.GetPendingTimeout()), DeadlockTimeout: time.Duration(m.GetDeadlockTimeout()),
 		LooksAlive: time.Duration(m.GetLooksAlive()), IsAlive: time.Duration(m.GetIsAlive()),
 		SeparateMonitor: m.GetSeparateMonitor(), Maintenance: m.GetMaintenance(), NetworkName: m.GetNetworkName(),
-		Cluster: m.GetCluster(), Node: m.GetNode(),
+		Cluster: m.GetCluster(), Node: m.GetNode(), Clone: toClone(m.GetProperties()),
 	}
 	for _, p := range m.GetProviders() {
 		r.Providers = append(r.Providers, types.Provider{ID: p.GetId(), Name: p.GetName(), Type: p.GetType(), Properties: ToProperties(p.GetProperties())})

@@ -10,11 +10,12 @@
 package pb
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -559,6 +560,92 @@ func (x *Resource) GetNode() string {
 	return ""
 }
 
+// Clone travels in a Resource as the data of a Property with the format 0x100. A guardian from before
+// clones rejects unknown fields in its journal, but passes such a property on.
+type Clone struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Max           uint32                 `protobuf:"varint,2,opt,name=max,proto3" json:"max,omitempty"`
+	Number        uint32                 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"`
+	PromotedMax   uint32                 `protobuf:"varint,4,opt,name=promoted_max,json=promotedMax,proto3" json:"promoted_max,omitempty"`
+	Notify        bool                   `protobuf:"varint,5,opt,name=notify,proto3" json:"notify,omitempty"`
+	Instance      *Resource              `protobuf:"bytes,6,opt,name=instance,proto3" json:"instance,omitempty"` // for a role
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Clone) Reset() {
+	*x = Clone{}
+	mi := &file_pb_host_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Clone) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Clone) ProtoMessage() {}
+
+func (x *Clone) ProtoReflect() protoreflect.Message {
+	mi := &file_pb_host_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Clone.ProtoReflect.Descriptor instead.
+func (*Clone) Descriptor() ([]byte, []int) {
+	return file_pb_host_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Clone) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Clone) GetMax() uint32 {
+	if x != nil {
+		return x.Max
+	}
+	return 0
+}
+
+func (x *Clone) GetNumber() uint32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *Clone) GetPromotedMax() uint32 {
+	if x != nil {
+		return x.PromotedMax
+	}
+	return 0
+}
+
+func (x *Clone) GetNotify() bool {
+	if x != nil {
+		return x.Notify
+	}
+	return false
+}
+
+func (x *Clone) GetInstance() *Resource {
+	if x != nil {
+		return x.Instance
+	}
+	return nil
+}
+
 type Provider struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -571,7 +658,7 @@ type Provider struct {
 
 func (x *Provider) Reset() {
 	*x = Provider{}
-	mi := &file_pb_host_proto_msgTypes[4]
+	mi := &file_pb_host_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -583,7 +670,7 @@ func (x *Provider) String() string {
 func (*Provider) ProtoMessage() {}
 
 func (x *Provider) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[4]
+	mi := &file_pb_host_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -596,7 +683,7 @@ func (x *Provider) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Provider.ProtoReflect.Descriptor instead.
 func (*Provider) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{4}
+	return file_pb_host_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Provider) GetId() string {
@@ -643,7 +730,7 @@ type Network struct {
 
 func (x *Network) Reset() {
 	*x = Network{}
-	mi := &file_pb_host_proto_msgTypes[5]
+	mi := &file_pb_host_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -655,7 +742,7 @@ func (x *Network) String() string {
 func (*Network) ProtoMessage() {}
 
 func (x *Network) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[5]
+	mi := &file_pb_host_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -668,7 +755,7 @@ func (x *Network) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Network.ProtoReflect.Descriptor instead.
 func (*Network) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{5}
+	return file_pb_host_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Network) GetId() string {
@@ -741,7 +828,7 @@ type Property struct {
 
 func (x *Property) Reset() {
 	*x = Property{}
-	mi := &file_pb_host_proto_msgTypes[6]
+	mi := &file_pb_host_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -753,7 +840,7 @@ func (x *Property) String() string {
 func (*Property) ProtoMessage() {}
 
 func (x *Property) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[6]
+	mi := &file_pb_host_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -766,7 +853,7 @@ func (x *Property) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Property.ProtoReflect.Descriptor instead.
 func (*Property) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{6}
+	return file_pb_host_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Property) GetName() string {
@@ -823,7 +910,7 @@ type ControlRequest struct {
 
 func (x *ControlRequest) Reset() {
 	*x = ControlRequest{}
-	mi := &file_pb_host_proto_msgTypes[7]
+	mi := &file_pb_host_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -835,7 +922,7 @@ func (x *ControlRequest) String() string {
 func (*ControlRequest) ProtoMessage() {}
 
 func (x *ControlRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[7]
+	mi := &file_pb_host_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -848,7 +935,7 @@ func (x *ControlRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ControlRequest.ProtoReflect.Descriptor instead.
 func (*ControlRequest) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{7}
+	return file_pb_host_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ControlRequest) GetId() string {
@@ -889,7 +976,7 @@ type ControlResult struct {
 
 func (x *ControlResult) Reset() {
 	*x = ControlResult{}
-	mi := &file_pb_host_proto_msgTypes[8]
+	mi := &file_pb_host_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -901,7 +988,7 @@ func (x *ControlResult) String() string {
 func (*ControlResult) ProtoMessage() {}
 
 func (x *ControlResult) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[8]
+	mi := &file_pb_host_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -914,7 +1001,7 @@ func (x *ControlResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ControlResult.ProtoReflect.Descriptor instead.
 func (*ControlResult) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{8}
+	return file_pb_host_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ControlResult) GetCode() uint32 {
@@ -940,7 +1027,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_pb_host_proto_msgTypes[9]
+	mi := &file_pb_host_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -952,7 +1039,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[9]
+	mi := &file_pb_host_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -965,7 +1052,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{9}
+	return file_pb_host_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *WatchRequest) GetBeat() int64 {
@@ -996,7 +1083,7 @@ type State struct {
 
 func (x *State) Reset() {
 	*x = State{}
-	mi := &file_pb_host_proto_msgTypes[10]
+	mi := &file_pb_host_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1008,7 +1095,7 @@ func (x *State) String() string {
 func (*State) ProtoMessage() {}
 
 func (x *State) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[10]
+	mi := &file_pb_host_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1021,7 +1108,7 @@ func (x *State) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use State.ProtoReflect.Descriptor instead.
 func (*State) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{10}
+	return file_pb_host_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *State) GetId() string {
@@ -1124,7 +1211,7 @@ type StopAllRequest struct {
 
 func (x *StopAllRequest) Reset() {
 	*x = StopAllRequest{}
-	mi := &file_pb_host_proto_msgTypes[11]
+	mi := &file_pb_host_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1136,7 +1223,7 @@ func (x *StopAllRequest) String() string {
 func (*StopAllRequest) ProtoMessage() {}
 
 func (x *StopAllRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[11]
+	mi := &file_pb_host_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1149,7 +1236,7 @@ func (x *StopAllRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopAllRequest.ProtoReflect.Descriptor instead.
 func (*StopAllRequest) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{11}
+	return file_pb_host_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *StopAllRequest) GetSpared() []string {
@@ -1168,7 +1255,7 @@ type StopAllResult struct {
 
 func (x *StopAllResult) Reset() {
 	*x = StopAllResult{}
-	mi := &file_pb_host_proto_msgTypes[12]
+	mi := &file_pb_host_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1180,7 +1267,7 @@ func (x *StopAllResult) String() string {
 func (*StopAllResult) ProtoMessage() {}
 
 func (x *StopAllResult) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[12]
+	mi := &file_pb_host_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1193,7 +1280,7 @@ func (x *StopAllResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopAllResult.ProtoReflect.Descriptor instead.
 func (*StopAllResult) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{12}
+	return file_pb_host_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *StopAllResult) GetStopped() []*Stopped {
@@ -1214,7 +1301,7 @@ type Stopped struct {
 
 func (x *Stopped) Reset() {
 	*x = Stopped{}
-	mi := &file_pb_host_proto_msgTypes[13]
+	mi := &file_pb_host_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1226,7 +1313,7 @@ func (x *Stopped) String() string {
 func (*Stopped) ProtoMessage() {}
 
 func (x *Stopped) ProtoReflect() protoreflect.Message {
-	mi := &file_pb_host_proto_msgTypes[13]
+	mi := &file_pb_host_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1239,7 +1326,7 @@ func (x *Stopped) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stopped.ProtoReflect.Descriptor instead.
 func (*Stopped) Descriptor() ([]byte, []int) {
-	return file_pb_host_proto_rawDescGZIP(), []int{13}
+	return file_pb_host_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Stopped) GetId() string {
@@ -1308,7 +1395,14 @@ const file_pb_host_proto_rawDesc = "" +
 	"\tproviders\x18\f \x03(\v2\x10.resmon.ProviderR\tproviders\x12+\n" +
 	"\bnetworks\x18\r \x03(\v2\x0f.resmon.NetworkR\bnetworks\x12\x18\n" +
 	"\acluster\x18\x0e \x01(\tR\acluster\x12\x12\n" +
-	"\x04node\x18\x0f \x01(\tR\x04node\"t\n" +
+	"\x04node\x18\x0f \x01(\tR\x04node\"\xae\x01\n" +
+	"\x05Clone\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
+	"\x03max\x18\x02 \x01(\rR\x03max\x12\x16\n" +
+	"\x06number\x18\x03 \x01(\rR\x06number\x12!\n" +
+	"\fpromoted_max\x18\x04 \x01(\rR\vpromotedMax\x12\x16\n" +
+	"\x06notify\x18\x05 \x01(\bR\x06notify\x12,\n" +
+	"\binstance\x18\x06 \x01(\v2\x10.resmon.ResourceR\binstance\"t\n" +
 	"\bProvider\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -1413,51 +1507,56 @@ func file_pb_host_proto_rawDescGZIP() []byte {
 	return file_pb_host_proto_rawDescData
 }
 
-var file_pb_host_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_pb_host_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
-var file_pb_host_proto_goTypes = []any{
-	(Verb)(0),              // 0: resmon.Verb
-	(Phase)(0),             // 1: resmon.Phase
-	(*CallRequest)(nil),    // 2: resmon.CallRequest
-	(*CallResult)(nil),     // 3: resmon.CallResult
-	(*OutputLine)(nil),     // 4: resmon.OutputLine
-	(*Resource)(nil),       // 5: resmon.Resource
-	(*Provider)(nil),       // 6: resmon.Provider
-	(*Network)(nil),        // 7: resmon.Network
-	(*Property)(nil),       // 8: resmon.Property
-	(*ControlRequest)(nil), // 9: resmon.ControlRequest
-	(*ControlResult)(nil),  // 10: resmon.ControlResult
-	(*WatchRequest)(nil),   // 11: resmon.WatchRequest
-	(*State)(nil),          // 12: resmon.State
-	(*StopAllRequest)(nil), // 13: resmon.StopAllRequest
-	(*StopAllResult)(nil),  // 14: resmon.StopAllResult
-	(*Stopped)(nil),        // 15: resmon.Stopped
-}
+var (
+	file_pb_host_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+	file_pb_host_proto_msgTypes  = make([]protoimpl.MessageInfo, 15)
+	file_pb_host_proto_goTypes   = []any{
+		Verb(0),                // 0: resmon.Verb
+		Phase(0),               // 1: resmon.Phase
+		(*CallRequest)(nil),    // 2: resmon.CallRequest
+		(*CallResult)(nil),     // 3: resmon.CallResult
+		(*OutputLine)(nil),     // 4: resmon.OutputLine
+		(*Resource)(nil),       // 5: resmon.Resource
+		(*Clone)(nil),          // 6: resmon.Clone
+		(*Provider)(nil),       // 7: resmon.Provider
+		(*Network)(nil),        // 8: resmon.Network
+		(*Property)(nil),       // 9: resmon.Property
+		(*ControlRequest)(nil), // 10: resmon.ControlRequest
+		(*ControlResult)(nil),  // 11: resmon.ControlResult
+		(*WatchRequest)(nil),   // 12: resmon.WatchRequest
+		(*State)(nil),          // 13: resmon.State
+		(*StopAllRequest)(nil), // 14: resmon.StopAllRequest
+		(*StopAllResult)(nil),  // 15: resmon.StopAllResult
+		(*Stopped)(nil),        // 16: resmon.Stopped
+	}
+)
+
 var file_pb_host_proto_depIdxs = []int32{
 	0,  // 0: resmon.CallRequest.verb:type_name -> resmon.Verb
 	5,  // 1: resmon.CallRequest.resource:type_name -> resmon.Resource
 	4,  // 2: resmon.CallResult.output:type_name -> resmon.OutputLine
-	8,  // 3: resmon.Resource.properties:type_name -> resmon.Property
-	6,  // 4: resmon.Resource.providers:type_name -> resmon.Provider
-	7,  // 5: resmon.Resource.networks:type_name -> resmon.Network
-	8,  // 6: resmon.Provider.properties:type_name -> resmon.Property
-	1,  // 7: resmon.State.phase:type_name -> resmon.Phase
-	5,  // 8: resmon.State.resource:type_name -> resmon.Resource
-	8,  // 9: resmon.State.published:type_name -> resmon.Property
-	15, // 10: resmon.StopAllResult.stopped:type_name -> resmon.Stopped
-	2,  // 11: resmon.Host.Call:input_type -> resmon.CallRequest
-	9,  // 12: resmon.Host.Control:input_type -> resmon.ControlRequest
-	11, // 13: resmon.Host.Watch:input_type -> resmon.WatchRequest
-	13, // 14: resmon.Host.StopAll:input_type -> resmon.StopAllRequest
-	3,  // 15: resmon.Host.Call:output_type -> resmon.CallResult
-	10, // 16: resmon.Host.Control:output_type -> resmon.ControlResult
-	12, // 17: resmon.Host.Watch:output_type -> resmon.State
-	14, // 18: resmon.Host.StopAll:output_type -> resmon.StopAllResult
-	15, // [15:19] is the sub-list for method output_type
-	11, // [11:15] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	9,  // 3: resmon.Resource.properties:type_name -> resmon.Property
+	7,  // 4: resmon.Resource.providers:type_name -> resmon.Provider
+	8,  // 5: resmon.Resource.networks:type_name -> resmon.Network
+	5,  // 6: resmon.Clone.instance:type_name -> resmon.Resource
+	9,  // 7: resmon.Provider.properties:type_name -> resmon.Property
+	1,  // 8: resmon.State.phase:type_name -> resmon.Phase
+	5,  // 9: resmon.State.resource:type_name -> resmon.Resource
+	9,  // 10: resmon.State.published:type_name -> resmon.Property
+	16, // 11: resmon.StopAllResult.stopped:type_name -> resmon.Stopped
+	2,  // 12: resmon.Host.Call:input_type -> resmon.CallRequest
+	10, // 13: resmon.Host.Control:input_type -> resmon.ControlRequest
+	12, // 14: resmon.Host.Watch:input_type -> resmon.WatchRequest
+	14, // 15: resmon.Host.StopAll:input_type -> resmon.StopAllRequest
+	3,  // 16: resmon.Host.Call:output_type -> resmon.CallResult
+	11, // 17: resmon.Host.Control:output_type -> resmon.ControlResult
+	13, // 18: resmon.Host.Watch:output_type -> resmon.State
+	15, // 19: resmon.Host.StopAll:output_type -> resmon.StopAllResult
+	16, // [16:20] is the sub-list for method output_type
+	12, // [12:16] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_pb_host_proto_init() }
@@ -1471,7 +1570,7 @@ func file_pb_host_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_pb_host_proto_rawDesc), len(file_pb_host_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   14,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -18,6 +18,15 @@ func (s *Scope) Freeze() error { return s.setFrozen("1") }
 // Thaw lets the processes of the scope run again.
 func (s *Scope) Thaw() error { return s.setFrozen("0") }
 
+// Frozen reports whether the kernel has been told to freeze the scope.
+func (s *Scope) Frozen() bool {
+	if s.root.Cgroup == "" {
+		return false
+	}
+	value, _ := os.ReadFile(filepath.Join(s.dir(), "cgroup.freeze")) // a missing cgroup is not frozen
+	return bytes.HasPrefix(value, []byte("1"))
+}
+
 func (s *Scope) setFrozen(value string) error {
 	if s.root.Cgroup == "" {
 		return errNoFreezer

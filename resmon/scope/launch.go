@@ -66,6 +66,9 @@ func (p *process) Signal(sig unix.Signal) {
 	}
 }
 
+// ID returns the process ID.
+func (p *process) ID() int { return p.pid }
+
 // Left reports whether the program has left the cgroups of all scopes.
 func (p *process) Left() bool {
 	p.mu.Lock()

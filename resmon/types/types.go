@@ -115,6 +115,9 @@ type Info struct {
 	// Suspendable says that a resource of this type does nothing once its scope is frozen and, if
 	// its instance is a Suspender, Suspend has returned. See also AllowSuspend.
 	Suspendable bool
+	// Promotable says that the instances of a clone of this type can be promoted, and Notifies that
+	// they act on notices.
+	Promotable, Notifies bool
 
 	Check func(Properties) error // additional validation of the properties, or nil
 

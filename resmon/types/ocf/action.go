@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"clusd/resmon/internal/crm"
 	"clusd/resmon/types"
 )
 
@@ -53,6 +54,8 @@ const reasonPrefix = "ocf-exit-reason:"
 // runtimeDir is HA_RSCTMP, where agents keep resource state until the next reboot.
 const runtimeDir = "/run/resource-agents"
 
+const standardPath = "/sbin:/bin:/usr/sbin:/usr/bin"
+
 // outcome is the result of an action.
 type outcome struct {
 	action string
@@ -77,7 +80,7 @@ func (o outcome) problem() error {
 func standardEnv() []string {
 	env := []string{
 		"OCF_ROOT=/usr/lib/ocf", "OCF_RA_VERSION_MAJOR=1", "OCF_RA_VERSION_MINOR=1", "OCF_EXIT_REASON_PREFIX=" + reasonPrefix,
-		"OCF_OUTPUT_FORMAT=text", "LC_ALL=C", "PATH=/sbin:/bin:/usr/sbin:/usr/bin", "HA_LOGFACILITY=daemon", "HA_SBIN_DIR=/usr/sbin",
+		"OCF_OUTPUT_FORMAT=text", "LC_ALL=C", "PATH=" + standardPath, "HA_LOGFACILITY=daemon", "HA_SBIN_DIR=/usr/sbin",
 	}
 	if dir := os.Getenv("HA_RSCTMP"); dir != "" {
 		return append(env, "HA_RSCTMP="+dir)
@@ -93,12 +96,12 @@ func (i *instance) environ(action string, depth int, interval, limit time.Durati
 	env := slices.DeleteFunc(i.env.Environ(), overridden)
 	env = append(env, standardEnv()...)
 	env = append(env,
-		"OCF_RESOURCE_INSTANCE="+i.resource.ID, "OCF_RESOURCE_TYPE="+i.agent.Name, "OCF_RESOURCE_PROVIDER="+i.agent.Provider,
+		"OCF_RESOURCE_INSTANCE="+i.name(), "OCF_RESOURCE_TYPE="+i.agent.Name, "OCF_RESOURCE_PROVIDER="+i.agent.Provider,
 		"OCF_CHECK_LEVEL="+strconv.Itoa(depth),
 		"HA_LOGFILE=/dev/fd/"+strconv.Itoa(types.OutputFD), // for ocf_log; agents capture their standard error
 		"OCF_RESKEY_CRM_meta_interval="+strconv.FormatInt(interval.Milliseconds(), 10),
 		"OCF_RESKEY_CRM_meta_timeout="+strconv.FormatInt(limit.Milliseconds(), 10),
-		"OCF_RESKEY_CRM_meta_name="+action, "OCF_RESKEY_CRM_meta_on_node="+i.resource.Node, "OCF_RESKEY_crm_feature_set=3.16.2",
+		"OCF_RESKEY_CRM_meta_name="+action, "OCF_RESKEY_CRM_meta_on_node="+i.node(), "OCF_RESKEY_crm_feature_set="+crm.FeatureSet,
 	)
 	known := map[string]bool{strings.ToLower(CheckLevel): true}
 	for _, p := range i.agent.Parameters {
@@ -149,6 +152,15 @@ func (w *agentOutput) why() string {
 	return w.last
 }
 
+// succeed runs an action, and returns an error unless it succeeds. i.turn is held.
+func (i *instance) succeed(ctx context.Context, action string, limit time.Duration) error {
+	out, err := i.run(ctx, action, 0, 0, limit)
+	if err == nil && out.code != success {
+		err = out.problem()
+	}
+	return err
+}
+
 // run runs an action, and kills it when limit passes or ctx ends. An error means that there was no
 // exit code. i.turn is held.
 func (i *instance) run(ctx context.Context, action string, depth int, interval, limit time.Duration) (outcome, error) {
@@ -158,6 +170,8 @@ func (i *instance) run(ctx context.Context, action string, depth int, interval, 
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("did not end within %v", limit.Round(time.Millisecond)))
 	defer cancel()
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
 	if os.Getenv("HA_RSCTMP") == "" {
 		if err := os.MkdirAll(runtimeDir, 0o755); err != nil {
 			return out, err
@@ -165,13 +179,14 @@ func (i *instance) run(ctx context.Context, action string, depth int, interval, 
 	}
 	output := &agentOutput{keep: types.KeepOutput(i.env, action)}
 	ended := make(chan error, 1)
-	process, err := i.env.Scope().Start(types.Command{
+	process, end, err := i.start(types.Command{
 		Path: i.path, Args: []string{action}, Env: i.environ(action, depth, interval, limit), Dir: "/",
 		Output: output.take, NoWait: true, ExtraOutput: true,
-	}, func(how error) { ended <- how })
+	}, abort, func(how error) { ended <- how })
 	if err != nil {
 		return out, fmt.Errorf("%s: %w", action, err)
 	}
+	defer end()
 	var how error
 	select {
 	case how = <-ended:

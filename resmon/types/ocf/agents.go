@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -64,6 +65,9 @@ func Folder(folder, cache string) *Agents {
 
 // Find returns the type with the given name.
 func (a *Agents) Find(name string) (types.Kind, error) {
+	if strings.EqualFold(name, types.PromotionType) {
+		return a.promotionKind(), nil
+	}
 	provider, agent, ok := split(name)
 	if !ok {
 		return types.Kind{}, fmt.Errorf("%w: %s", types.ErrUnknownType, name)
@@ -132,7 +136,7 @@ func quote(path string) string {
 	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(path)
 }
 
-// List returns the types of all agents.
+// List returns the types of all agents, and the type of roles if an agent can be promoted.
 func (a *Agents) List(ctx context.Context) ([]types.Kind, error) {
 	files := a.files()
 	kinds, errs := make([]types.Kind, len(files)), make([]error, len(files))
@@ -153,6 +157,9 @@ func (a *Agents) List(ctx context.Context) ([]types.Kind, error) {
 		} else if errors.Is(errs[i], errNoAgent) {
 			errs[i] = nil
 		}
+	}
+	if slices.ContainsFunc(list, func(k types.Kind) bool { return k.Promotable }) {
+		list = append(list, a.promotionKind())
 	}
 	return list, errors.Join(errs...)
 }

@@ -50,11 +50,22 @@ func (a Agent) Refused() string {
 	if why := pacemakerOnly[name]; why != "" {
 		return fmt.Sprintf("%s works with Pacemaker only: %s", a.TypeName(), why)
 	}
-	if _, ok := a.action("promote", 0); ok && !plain[name] {
-		return fmt.Sprintf("%s can only run promoted on one node and unpromoted on others, and clusd promotes nothing: "+
-			"run its program as a Generic Application or Generic Service, or with an agent that has no promote action", a.TypeName())
-	}
 	return ""
+}
+
+// checkClone returns an error if the agent cannot run in the given clone, or outside of one.
+func (a Agent) checkClone(clone *types.Clone) error {
+	_, promotes := a.action("promote", 0)
+	var why string
+	switch promotable := clone != nil && clone.PromotedMax > 0; {
+	case promotable && !promotes:
+		why = "has no promote action, so its clone cannot be promotable"
+	case promotes && !promotable && !plain[strings.ToLower(a.TypeName())]:
+		why = "runs only in a promotable clone: use clusctl clone create --promotable"
+	default:
+		return nil
+	}
+	return &types.Failure{Retry: types.RetryNowhere, Err: fmt.Errorf("%w: %s %s", types.ErrNotBegun, a.TypeName(), why)}
 }
 
 // Info returns the description of the agent's resource type.
@@ -77,6 +88,13 @@ func (a Agent) Info() types.Info {
 	info.Properties = append(info.Properties, types.Property{Name: CheckLevel, Format: types.DWORD, Default: uint32(0), Max: 255}, types.YesNo(types.AllowSuspend))
 	for _, name := range timeoutNames {
 		info.Properties = append(info.Properties, types.Number(name, 0))
+	}
+	_, info.Promotable = a.action("promote", 0)
+	if info.Promotable {
+		info.Properties = append(info.Properties, types.Number(PromoteTimeout, 0), types.Number(DemoteTimeout, 0))
+	}
+	if _, info.Notifies = a.action("notify", 0); info.Notifies {
+		info.Properties = append(info.Properties, types.Number(NotifyTimeout, 0))
 	}
 	slices.SortFunc(info.Properties, func(x, y types.Property) int { return cmp.Compare(x.Name, y.Name) })
 	return info

@@ -23,7 +23,9 @@ type instance struct {
 	agent Agent
 	path  string
 
-	turn chan struct{} // holds a token while an action runs
+	turn     chan struct{} // holds a token while an action runs, and guards the next two
+	notice   *types.Notice // the operation on the clone that the actions of this turn belong to, or nil
+	stopping bool          // the actions of this turn must succeed without clusd
 
 	mu          sync.Mutex // guards what follows; writing resource also requires turn
 	resource    types.Resource
@@ -34,7 +36,11 @@ type instance struct {
 }
 
 func (c code) Open(env types.Env, r types.Resource) (types.Instance, error) {
-	return &instance{env: env, agent: c.agent, path: c.path, resource: r, turn: make(chan struct{}, 1)}, nil
+	return c.open(env, r), nil
+}
+
+func (c code) open(env types.Env, r types.Resource) *instance {
+	return &instance{env: env, agent: c.agent, path: c.path, resource: r, turn: make(chan struct{}, 1)}
 }
 
 var errInterrupted = errors.New("interrupted by a forced stop")
@@ -52,6 +58,7 @@ func (i *instance) exclusively(ctx context.Context, force bool, f func(context.C
 		return fmt.Errorf("another action of the agent does not end: %w", context.Cause(ctx))
 	}
 	defer func() { <-i.turn }()
+	i.notice, i.stopping = nil, false
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	if !force {
@@ -67,6 +74,11 @@ func (i *instance) exclusively(ctx context.Context, force bool, f func(context.C
 			i.mu.Unlock()
 		}()
 	}
+	unlock, err := i.lock(ctx, force)
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	// An agent that is started only to be killed could still act, possibly after a stop.
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -91,16 +103,26 @@ func (i *instance) setStopped(stopped bool) {
 	i.stopped = stopped
 }
 
+func (i *instance) isStopped() bool {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return i.stopped
+}
+
 // Online runs start, and then monitor to verify the result.
 func (i *instance) Online(ctx context.Context) error {
 	if why := i.agent.Refused(); why != "" {
 		return errors.New(why)
 	}
 	return i.exclusively(ctx, false, func(ctx context.Context) error {
-		i.setStopped(false)
-		if err := i.remember(success); err != nil {
+		if err := i.agent.checkClone(i.resource.Clone); err != nil {
 			return err
 		}
+		i.setStopped(false)
+		if err := errors.Join(i.remember(success), i.recordRole(roleUnpromoted)); err != nil {
+			return err
+		}
+		i.useNotice(i.env.Input())
 		end := i.extendPending(ctx, "start")
 		out, err := i.run(ctx, "start", 0, 0, i.limit("start", 0))
 		end()
@@ -113,6 +135,7 @@ func (i *instance) Online(ctx context.Context) error {
 		if out.code != success {
 			return out.problem()
 		}
+		i.notice = nil
 		return i.settled(ctx)
 	})
 }
@@ -143,6 +166,7 @@ func (i *instance) settled(ctx context.Context) error {
 func (i *instance) Offline(ctx context.Context) error {
 	return i.exclusively(ctx, false, func(ctx context.Context) error {
 		defer i.extendPending(ctx, "stop")()
+		i.useNotice(i.env.Input())
 		return i.stop(ctx, i.limit("stop", 0))
 	})
 }
@@ -152,7 +176,7 @@ func (i *instance) Offline(ctx context.Context) error {
 // installed". After a successful start, such a probe would prove nothing, because it may look in
 // the wrong place.
 func (i *instance) stop(ctx context.Context, limit time.Duration) error {
-	out, err := i.run(ctx, "stop", 0, 0, limit)
+	out, err := i.runStop(ctx, limit)
 	if err != nil {
 		return err
 	}
@@ -164,7 +188,7 @@ func (i *instance) stop(ctx context.Context, limit time.Duration) error {
 		return err
 	}
 	i.setStopped(out.code == success || out.code == notInstalled && started == notInstalled)
-	return nil
+	return i.recordRole(roleNone)
 }
 
 // secondStop is the time that Terminate reserves for its second stop action. By then the processes
@@ -174,28 +198,39 @@ const secondStop = 5 * time.Second
 // Terminate cancels any running action and runs stop, which the agent may carry out by force. If
 // that fails, it kills all processes and runs stop again.
 func (i *instance) Terminate(ctx context.Context) error {
-	return i.exclusively(ctx, true, func(ctx context.Context) error {
-		limit := i.limit("stop", 0)
-		if deadline, ok := ctx.Deadline(); ok {
-			left := time.Until(deadline)
-			limit = min(limit, left-min(left/2, secondStop))
-		}
-		stop := func(limit time.Duration) error {
-			defer types.KeepOn(ctx, i.env, "waiting for the agent to stop the resource", limit)()
-			return i.stop(ctx, limit)
-		}
-		first := stop(limit)
-		if first == nil {
-			return nil
-		}
+	i.mu.Lock()
+	promotable := i.promotable()
+	i.mu.Unlock()
+	if promotable && urgent(ctx) { // another node is about to promote its instance
 		if err := i.env.Scope().Kill(ctx); err != nil {
-			return errors.Join(first, err)
+			return err
 		}
-		if err := stop(i.limit("stop", 0)); err != nil {
-			return fmt.Errorf("%w; and again after its processes were killed: %w", first, err)
-		}
+	}
+	return i.exclusively(ctx, true, i.terminate)
+}
+
+// terminate requires i.turn to be held.
+func (i *instance) terminate(ctx context.Context) error {
+	limit := i.limit("stop", 0)
+	if deadline, ok := ctx.Deadline(); ok {
+		left := time.Until(deadline)
+		limit = min(limit, left-min(left/2, secondStop))
+	}
+	stop := func(limit time.Duration) error {
+		defer types.KeepOn(ctx, i.env, "waiting for the agent to stop the resource", limit)()
+		return i.stop(ctx, limit)
+	}
+	first := stop(limit)
+	if first == nil {
 		return nil
-	})
+	}
+	if err := i.env.Scope().Kill(ctx); err != nil {
+		return errors.Join(first, err)
+	}
+	if err := stop(i.limit("stop", 0)); err != nil {
+		return fmt.Errorf("%w; and again after its processes were killed: %w", first, err)
+	}
+	return nil
 }
 
 // interval returns the interval to pass to a monitor action. It is never 0, which would mean a
@@ -242,40 +277,47 @@ func (i *instance) monitor(ctx context.Context, depth int, interval time.Duratio
 	switch {
 	case now:
 		i.env.Status(out.problem().Error(), 0)
-		return nil
 	case before:
 		i.env.Status("", 0)
 	}
-	if out.code != success {
+	if i.promotable() && (now || out.code == success || out.code == promoted) {
+		return i.checkRole(out)
+	}
+	if !now && out.code != success {
 		return out.problem()
 	}
 	return nil
 }
 
-// Active runs a probe. An inconclusive probe counts as inactive after a successful stop, which is
-// the proof that the OCF specification defines.
+// Active runs a probe.
 func (i *instance) Active(ctx context.Context) (bool, error) {
-	active := false
-	err := i.exclusively(ctx, false, func(ctx context.Context) error {
-		out, err := i.run(ctx, "monitor", 0, 0, i.limit("monitor", 0))
-		if err != nil {
-			return fmt.Errorf("cannot tell whether it is active: %w", err)
-		}
-		i.mu.Lock()
-		stopped := i.stopped
-		i.mu.Unlock()
-		switch out.code {
-		case success, promoted, failedPromoted, degraded, degradedPromoted:
-			active = true
-		case notRunning, notInstalled: // it cannot run without its program
-		default:
-			if !stopped {
-				return fmt.Errorf("cannot tell whether it is active: %w", out.problem())
-			}
-		}
-		return nil
+	code := notRunning
+	err := i.exclusively(ctx, false, func(ctx context.Context) (err error) {
+		code, err = i.probe(ctx)
+		return err
 	})
-	return active, err
+	return code != notRunning, err
+}
+
+// probe returns notRunning, or the exit code of a running resource. An inconclusive probe counts as
+// notRunning after a successful stop, which is the proof that the OCF specification defines. i.turn
+// is held.
+func (i *instance) probe(ctx context.Context) (int, error) {
+	i.stopping = i.isStopped() // it proves the stop; the monitor of a running server must see the cluster
+	out, err := i.run(ctx, "monitor", 0, 0, i.limit("monitor", 0))
+	if err != nil {
+		return notRunning, fmt.Errorf("cannot tell whether it is active: %w", err)
+	}
+	switch out.code {
+	case success, promoted, failedPromoted, degraded, degradedPromoted:
+		return out.code, nil
+	case notRunning, notInstalled: // it cannot run without its program
+	default:
+		if !i.isStopped() {
+			return notRunning, fmt.Errorf("cannot tell whether it is active: %w", out.problem())
+		}
+	}
+	return notRunning, nil
 }
 
 // Reload applies changed properties to an online resource if the agent supports that. It returns
@@ -285,6 +327,11 @@ func (i *instance) Reload(ctx context.Context, r types.Resource) (bool, error) {
 	err := i.exclusively(ctx, false, func(ctx context.Context) error {
 		old := i.resource
 		old.Properties = withTimeouts(old.Properties, r.Properties)
+		if old.Clone != nil && r.Clone != nil { // nodes come and go while an instance runs
+			clone := *old.Clone
+			clone.Max, clone.Notify = r.Clone.Max, r.Clone.Notify
+			old.Clone = &clone
+		}
 		verb := i.agent.reloadVerb(old.Properties, r.Properties)
 		if verb == "" {
 			if done = reflect.DeepEqual(old.Properties, r.Properties); done {
@@ -294,16 +341,16 @@ func (i *instance) Reload(ctx context.Context, r types.Resource) (bool, error) {
 			return nil
 		}
 		i.setResource(r)
-		out, err := i.run(ctx, verb, 0, 0, i.limit(verb, 0))
-		if err == nil && out.code != success {
-			err = out.problem()
-		}
-		if err != nil {
+		if err := i.succeed(ctx, verb, i.limit(verb, 0)); err != nil {
 			i.setResource(old)
 			return err
 		}
 		done = true
-		return nil
+		now, err := i.recordedRole()
+		if err != nil {
+			return err
+		}
+		return i.recordRole(now) // with the new configuration
 	})
 	return done, err
 }

@@ -23,7 +23,7 @@ func TestAgentsOfDebian(t *testing.T) {
 	if err != nil || len(files) < 130 {
 		t.Fatalf("%d agents, %v: is the package resource-agents here?", len(files), err)
 	}
-	if len(kinds) != len(files) {
+	if len(kinds) != len(files)+1 { // and OCF Promotion
 		t.Errorf("%d types of %d agents", len(kinds), len(files))
 	}
 	for _, k := range kinds {
@@ -34,7 +34,7 @@ func TestAgentsOfDebian(t *testing.T) {
 			}
 			defaults[p.Name] = p.Default
 		}
-		if err = k.Validate(defaults); err != nil && !strings.Contains(err.Error(), "promote") && !strings.Contains(err.Error(), "Pacemaker only") {
+		if err = k.Validate(defaults); err != nil && !strings.Contains(err.Error(), "Pacemaker only") {
 			t.Errorf("%s: its own defaults: %v", k.Name, err)
 		}
 		if k.LooksAlive <= 0 || k.IsAlive < k.LooksAlive || k.DisplayName == "" || k.File == "" {
@@ -79,7 +79,7 @@ func TestInfo(t *testing.T) {
 	if _, err := r.Find("ocf:heartbeat:nothing"); err == nil || !strings.Contains(err.Error(), "install the package") {
 		t.Error(err)
 	}
-	for name, part := range map[string]string{"Stateful": "promotes nothing", "redis": "promotes nothing", "ClusterMon": "Pacemaker only"} {
+	for name, part := range map[string]string{"pingd": "Pacemaker only", "ClusterMon": "Pacemaker only"} {
 		if err := r.Validate("ocf:heartbeat:"+name, types.Properties{}); err == nil || !strings.Contains(err.Error(), part) {
 			t.Errorf("%s: %v", name, err)
 		}

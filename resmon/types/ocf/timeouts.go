@@ -19,11 +19,19 @@ const (
 	ReloadTimeout  = "OCF_RELOAD_TIMEOUT"
 )
 
+// The timeouts of the agents that have the actions promote and notify.
+const (
+	PromoteTimeout = "OCF_PROMOTE_TIMEOUT"
+	DemoteTimeout  = "OCF_DEMOTE_TIMEOUT"
+	NotifyTimeout  = "OCF_NOTIFY_TIMEOUT"
+)
+
 var timeoutNames = []string{StartTimeout, StopTimeout, MonitorTimeout, ReloadTimeout}
 
 // timeoutProperties maps each action to its property.
 var timeoutProperties = map[string]string{
 	"start": StartTimeout, "stop": StopTimeout, "monitor": MonitorTimeout, "reload": ReloadTimeout, "reload-agent": ReloadTimeout,
+	"promote": PromoteTimeout, "demote": DemoteTimeout, "notify": NotifyTimeout,
 }
 
 // minTimeout is the minimum default timeout of an action. The timeouts that agents suggest assume an
@@ -53,7 +61,7 @@ func (i *instance) limit(action string, depth int) time.Duration {
 }
 
 func isTimeout(property string) bool {
-	return slices.Contains(timeoutNames, strings.ToUpper(property))
+	return slices.Contains(slices.Collect(maps.Values(timeoutProperties)), strings.ToUpper(property))
 }
 
 // withTimeouts returns a copy of p that has the timeouts of next.
