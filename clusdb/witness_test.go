@@ -374,6 +374,21 @@ func TestStoreRestore(t *testing.T) {
 	})
 }
 
+// A clone of a cluster leaves the original's witness alone.
+func TestStoreRestoreAsClone(t *testing.T) {
+	t.Parallel()
+	skipIfShort(t)
+	storeBubble(t, 2, func(w *storeWorld) {
+		backup, image := archiveOf(t, w.node(1)), w.store.Image()
+		w.options = nil // the clone has a key of its own
+		r, a := w.restoreCluster(w.bare(), backup, RestoreOptions{Node: "NODE1", NewIdentity: true})
+		w.until("the constants follow", func() bool { return a.Constants().Handover == 100*time.Millisecond })
+		if a.WitnessStatus().Configured || len(a.members.Load().Stores) > 0 || !slices.Contains(r.Lost, "witness") || !bytes.Equal(image, w.store.Image()) {
+			t.Errorf("%+v; lost %q", a.WitnessStatus(), r.Lost)
+		}
+	})
+}
+
 // troubleStore injects or heals faults of the store until the soak ends. It never rolls back.
 func (w *storeWorld) troubleStore(r *rand.Rand, end time.Time) {
 	for time.Now().Before(end) {

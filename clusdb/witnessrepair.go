@@ -39,6 +39,7 @@ func witnessWho() registry.Who { return registry.Who{Call: "witness"} }
 func (k *witnessKeeper) repairLoop() error {
 	var pause time.Duration
 	var nextFormat time.Time
+	var tried []byte // the location of the last attempt
 	for {
 		m, leads := k.db.members.Load(), k.db.node.leader.Load() == k.db.copyID()
 		if leads && (m.Witness != nil || len(m.Stores) > 0) {
@@ -49,10 +50,13 @@ func (k *witnessKeeper) repairLoop() error {
 		if !leads || m.Witness == nil || len(m.Stores) > 0 {
 			pause = 0
 			k.setFormatError(nil)
-		} else if k.db.holding.isServing() && !time.Now().Before(nextFormat) {
-			k.setFormatError(k.renew(m.Witness))
-			pause = min(max(2*pause, witnessInterval), maxFormatPause)
-			nextFormat = time.Now().Add(pause)
+		} else if k.db.holding.isServing() && (!time.Now().Before(nextFormat) || !bytes.Equal(tried, m.Witness.Location)) {
+			err := k.renew(m.Witness)
+			k.setFormatError(err)
+			if pause = min(max(2*pause, witnessInterval), maxFormatPause); errors.Is(err, witness.ErrLogon) {
+				pause = proxy.LogonPause
+			}
+			nextFormat, tried = time.Now().Add(pause), m.Witness.Location
 		}
 		if !k.await(m, k.mayFormat(m)) {
 			return nil

@@ -1,6 +1,12 @@
 package witness
 
-import "context"
+import (
+	"context"
+	"errors"
+)
+
+// ErrLogon means that a store's server has refused the account. More attempts may lock it.
+var ErrLogon = errors.New("the server refuses the account")
 
 // Store is an open Medium. Its methods are called one at a time, and return soon after their context
 // ends. Read fails with fs.ErrNotExist, or returns no bytes, if the place is reachable but has no

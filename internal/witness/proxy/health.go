@@ -48,7 +48,7 @@ func (j *judge) failed(err error) {
 		return
 	case errors.Is(err, witness.ErrWentBack):
 		j.Condition = RolledBack
-	case j.failures < streak:
+	case j.failures < streak && !errors.Is(err, witness.ErrLogon):
 		return
 	case errors.Is(err, witness.ErrDamaged), errors.Is(err, witness.ErrUnformatted), errors.Is(err, witness.ErrReplaced), errors.Is(err, fs.ErrNotExist):
 		j.Condition = Damaged

@@ -20,6 +20,9 @@ const (
 	staleFor      = 5 * time.Second // how long a refusal by the tag is reported; elections repeat sooner
 )
 
+// LogonPause is for how long a store is left alone after it has refused the account.
+const LogonPause = time.Minute
+
 // Counters count the operations on stores.
 type Counters struct{ Reads, Writes, Failures atomic.Uint64 }
 
@@ -54,11 +57,12 @@ type job struct {
 // Link is one replica's connection to a witness. It performs one request at a time, and probes the
 // store in between. Its methods are safe for concurrent use, and only Run and the methods for areas block.
 type Link struct {
-	o      LinkOptions
-	medium timedMedium
-	client *witness.Client
-	wake   chan struct{}
-	work   chan func() // operations on the areas of a disk
+	o         LinkOptions
+	medium    timedMedium
+	client    *witness.Client
+	wake      chan struct{}
+	refusedAt time.Time   // when the store last refused the account
+	work      chan func() // operations on the areas of a disk
 
 	mu      sync.Mutex // protects the following
 	waiting []job      // at most one of each kind, oldest first
@@ -183,11 +187,16 @@ func (l *Link) ask(ctx context.Context, r witness.Request) (witness.Answer, erro
 	switch {
 	case l.Health().Condition == RolledBack:
 		return witness.Answer{}, witness.ErrWentBack
+	case time.Since(l.refusedAt) < LogonPause:
+		return witness.Answer{}, witness.ErrLogon
 	case l.medium.Store == nil:
 		return witness.Answer{}, errNotOpen
 	}
 	l.medium.timeout, l.medium.slowest = max(l.o.Lease(), time.Second), 0
 	a, err := l.client.Ask(ctx, r)
+	if errors.Is(err, witness.ErrLogon) {
+		l.refusedAt = time.Now()
+	}
 	l.record(r, a, err)
 	return a, err
 }

@@ -104,3 +104,24 @@ func TestRollbackIsFinal(t *testing.T) {
 		}
 	})
 }
+
+// A refused account is tried once a minute, however often raft asks.
+func TestRefusedLogon(t *testing.T) {
+	withLink(t, func(t *testing.T, l *Link, m *witnesstest.Memory) {
+		m.Fail(witnesstest.Fault{Logon: true})
+		for range 450 {
+			if err := ask(l, witness.Request{Kind: witness.PreVote, Term: 1}); !errors.Is(err, witness.ErrLogon) {
+				t.Fatal(err)
+			}
+			time.Sleep(200 * time.Millisecond)
+		}
+		if n := l.o.Counters.Failures.Load(); n != 2 || l.Health().Condition != Failing {
+			t.Errorf("%d attempts in 90 s; %+v", n, l.Health())
+		}
+		m.Fail(witnesstest.Fault{})
+		time.Sleep(LogonPause)
+		if h := l.Health(); h.Condition != Working {
+			t.Errorf("after the pause: %+v", h)
+		}
+	})
+}

@@ -261,6 +261,9 @@ func testWrongKey(t *testing.T, l location.Location) {
 	if err == nil || errors.Is(err, fs.ErrNotExist) || strings.Contains(err.Error(), string(l.Key)) {
 		t.Errorf("a read with a wrong key: %v", err)
 	}
+	if l.Kind == location.SMB && !errors.Is(err, witness.ErrLogon) {
+		t.Errorf("a wrong password is not recognized: %v", err)
+	}
 }
 
 // testOutage checks that a hanging server blocks no caller, and that the store works again later.

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+
+	"clusd/internal/witness"
 )
 
 // Parent and child are the same binary, so these formats have no version. A frame is a request or a
@@ -34,6 +36,7 @@ const (
 	statusOK = iota
 	statusFailed
 	statusMissing
+	statusLogon
 )
 
 // reply comes with the image or with the text of an error.
@@ -59,7 +62,9 @@ type failure struct {
 
 func (f *failure) Error() string { return f.text }
 
-func (f *failure) Is(target error) bool { return target == fs.ErrNotExist && f.status == statusMissing }
+func (f *failure) Is(target error) bool {
+	return target == fs.ErrNotExist && f.status == statusMissing || target == witness.ErrLogon && f.status == statusLogon
+}
 
 func writeFrame[H request | reply](w io.Writer, header H, data []byte) error {
 	b, err := binary.Append(nil, binary.BigEndian, header)

@@ -75,6 +75,8 @@ func (w *worker) answer(q request, data []byte) (status uint8, answer []byte) {
 	switch {
 	case errors.Is(err, errMissing):
 		return statusMissing, []byte(err.Error())
+	case errors.Is(err, witness.ErrLogon):
+		return statusLogon, []byte(err.Error())
 	case err != nil:
 		return statusFailed, []byte(strings.ReplaceAll(err.Error(), "\n", "; "))
 	}

@@ -10,10 +10,12 @@ import (
 	"net"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/cloudsoda/go-smb2"
 
+	"clusd/internal/witness"
 	"clusd/internal/witness/location"
 )
 
@@ -54,13 +56,23 @@ func (s *share) connect(ctx context.Context) (err error) {
 	}
 	dialer := smb2.Dialer{Negotiator: smb2.Negotiator{RequireMessageSigning: true}, Initiator: logon}
 	session, err := dialer.DialConn(ctx, s.conn, u.Hostname())
-	if err != nil {
+	if refusesAccount(err) {
+		return fmt.Errorf("log on as %s: %w: %w", s.location.User, witness.ErrLogon, err)
+	} else if err != nil {
 		return fmt.Errorf("log on as %s: %w", s.location.User, err)
 	}
 	if s.tree, err = session.Mount(name); err != nil {
 		return fmt.Errorf("connect to the share: %w", err)
 	}
 	return nil
+}
+
+// refusesAccount reports whether a logon failed because of the password or the state of the account
+// ([MS-ERREF] 2.3.1).
+func refusesAccount(err error) bool {
+	const wrongPassword, logonFailure, passwordExpired, accountDisabled, lockedOut = 0xC000006A, 0xC000006D, 0xC0000071, 0xC0000072, 0xC0000234
+	e, ok := errors.AsType[*smb2.ResponseError](err)
+	return ok && slices.Contains([]uint32{wrongPassword, logonFailure, passwordExpired, accountDisabled, lockedOut}, e.Code)
 }
 
 func (s *share) use(m mode, fn func(file) error) error {

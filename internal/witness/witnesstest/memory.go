@@ -24,6 +24,7 @@ type Fault struct {
 	Hang  bool          // operations wait until their context ends
 	Cut   bool          // operations fail at once
 	Full  bool          // writes fail
+	Logon bool          // the account is refused
 }
 
 // Memory is a store that several users share. The zero value is an empty store.
@@ -110,6 +111,8 @@ func (h handle) do(ctx context.Context, writes bool, op func() error) error {
 	case f.Hang:
 		<-ctx.Done()
 		return ctx.Err()
+	case f.Logon:
+		return witness.ErrLogon
 	case f.Cut:
 		return errors.New("no route to the store")
 	case f.Full && writes:
