@@ -52,7 +52,7 @@ type race struct {
 }
 
 func newRace(c *cluster, name string) *race {
-	return &race{cluster: c, moves: beats.NewGroup(c.tb, c.Cluster, name+"-moves"), stays: beats.NewGroup(c.tb, c.Cluster, name+"-stays")}
+	return &race{cluster: c, moves: beats.NewLightGroup(c.tb, c.Cluster, name+"-moves"), stays: beats.NewLightGroup(c.tb, c.Cluster, name+"-stays")}
 }
 
 // failOver kills the leader or a follower, and returns the outage of its group.

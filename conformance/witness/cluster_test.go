@@ -44,7 +44,7 @@ func (c *cluster) wait(cond func() error) {
 	nodes.Wait(c.tb, func() error {
 		err := cond()
 		if err != nil {
-			nodes.Sleep(c.tb.Context(), 250*time.Millisecond)
+			nodes.Sleep(c.tb.Context(), 400*time.Millisecond)
 		}
 		return err
 	})

@@ -135,7 +135,7 @@ func administerDisk(c *cluster) {
 
 	// The group of an unfenced node's disk stays offline, but a witness must not hold up its group.
 	lost, survivor := c.Nodes[0], c.Nodes[1]
-	c.must("group", "move", "Cluster Group", lost.Name, "--wait")
+	c.must("group", "move", "Cluster Group", lost.Name, "--wait", "--yes")
 	c.check(lost.KillAll())
 	c.shows("Cluster Group Online "+survivor.Name, "group", "list")
 	c.check(lost.Start())

@@ -80,7 +80,7 @@ func runScenarios(t *testing.T, k kind, list []scenario) {
 	c := start(t, 2, "standard")
 	base := trial{kind: k, store: k.open(c)}
 	c.setWitness(base.store.Location)
-	base.group, base.load = beats.NewGroup(t, c.Cluster, k.name), startLoad(c)
+	base.group, base.load = beats.NewLightGroup(t, c.Cluster, k.name), startLoad(c)
 	for _, s := range list {
 		if !t.Run(s.name, func(t *testing.T) {
 			x := base

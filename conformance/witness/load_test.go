@@ -13,7 +13,7 @@ import (
 
 const (
 	loadKey   = "Load"
-	writeRest = 100 * time.Millisecond // between two writes through one node
+	writeRest = 250 * time.Millisecond // between two writes through one node
 )
 
 // load writes new values through each node, and records those that the cluster acknowledges.

@@ -190,7 +190,7 @@ func witnessError(l location.Location, probes []clusdb.WitnessProbe, err error) 
 		causes[i] = strings.Join(nodes[cause], ", ") + ": " + cause
 	}
 	if causes == nil {
-		causes = []string{err.Error()}
+		causes = []string{strings.NewReplacer(clusdb.ErrWitnessTest.Error()+": ", "", l.Address+": ", "").Replace(err.Error())}
 	}
 	return refusef(win32.ErrQuorumDiskNotFound, "cannot use %s as the witness: %s", l, strings.Join(causes, "; "))
 }

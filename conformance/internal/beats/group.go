@@ -46,7 +46,18 @@ var program = sync.OnceValues(func() (string, error) {
 // resource for each of the given names.
 func NewGroup(tb testing.TB, c *nodes.Cluster, name string, names ...string) *Group {
 	tb.Helper()
-	const members = 3
+	return newGroup(tb, c, name, 3, "", names)
+}
+
+// NewLightGroup is like NewGroup, but has one application that beats every 20 ms. It is for tests
+// that run many clusters at once.
+func NewLightGroup(tb testing.TB, c *nodes.Cluster, name string) *Group {
+	tb.Helper()
+	return newGroup(tb, c, name, 1, " 20ms", nil)
+}
+
+func newGroup(tb testing.TB, c *nodes.Cluster, name string, members int, arguments string, names []string) *Group {
+	tb.Helper()
 	beat, err := program()
 	if err != nil {
 		tb.Fatal(err)
@@ -69,7 +80,7 @@ func NewGroup(tb testing.TB, c *nodes.Cluster, name string, names ...string) *Gr
 		}
 		for i := range members {
 			file := filepath.Join(nodes.Dir(), fmt.Sprintf("%s-%d.beats", name, i))
-			r, err := s.CreateApplication(out.Group, fmt.Sprintf("%s-%d", name, i), beat+" "+file)
+			r, err := s.CreateApplication(out.Group, fmt.Sprintf("%s-%d", name, i), beat+" "+file+arguments)
 			if err != nil {
 				return err
 			}

@@ -1,5 +1,6 @@
-// Command beat appends a line to a file every 2 ms. The line holds the process ID, the start time
-// and the current time, in nanoseconds of CLOCK_BOOTTIME. The failover tests run it as a resource.
+// Command beat appends a line to a file every 2 ms, or at the interval in its second argument. The
+// line holds the process ID, the start time and the current time, in nanoseconds of CLOCK_BOOTTIME.
+// The failover tests run it as a resource.
 package main
 
 import (
@@ -11,10 +12,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const every = 2 * time.Millisecond
-
 func main() {
 	f, err := os.OpenFile(os.Args[1], os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	every := 2 * time.Millisecond
+	if err == nil && len(os.Args) > 2 {
+		every, err = time.ParseDuration(os.Args[2])
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
