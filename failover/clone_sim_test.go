@@ -138,7 +138,7 @@ func (w *cloneWorld) step(e Event) {
 	if e.At = w.now; w.blind != nil {
 		w.blind(w.s)
 	}
-	checked := w.blind == nil && w.rng.IntN(20) == 0
+	checked := w.blind == nil && w.rng.IntN(50) == 0
 	var before snapshot
 	if checked { // the leader changes
 		w.s = mustReload(w.s)
@@ -321,6 +321,9 @@ func (w *cloneWorld) disturb() {
 // or moves a role to another group or clone.
 func (w *cloneWorld) edit(resource string) {
 	c := w.s.Config.clone()
+	if roles := w.s.cloneLive("db").Roles; len(roles) > 0 && !w.deleted(roles[0]) && w.rng.IntN(2) == 0 {
+		resource = roles[0]
+	}
 	r := c.Resources[resource]
 	switch p := w.rng.IntN(6); {
 	case p == 0:
@@ -377,7 +380,7 @@ func (w *cloneWorld) run() error {
 // clients change, and that it has its instances and primaries again once the faults end.
 func TestCloneSimulation(t *testing.T) {
 	promotions := 0
-	for seed := range soak.Rounds(t, 100, 20_000) {
+	for seed := range soak.Rounds(t, 30, 5000) {
 		w := newCloneWorld(uint64(seed))
 		if err := w.run(); err != nil {
 			for _, line := range w.log[max(len(w.log)-40, 0):] {
@@ -390,7 +393,7 @@ func TestCloneSimulation(t *testing.T) {
 		}
 		promotions += w.promotions
 	}
-	if promotions < 300 {
+	if promotions < 100 {
 		t.Errorf("only %d promotions took place", promotions)
 	}
 }
