@@ -12,6 +12,7 @@ import (
 	"clusd/clusdb/archive"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/clones"
 	"clusd/opnums/client"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
@@ -50,7 +51,7 @@ func TestOperations(t *testing.T) {
 	u.events().until("state", `"Cluster Group"`)
 	u.want(201, "POST /groups", shop, `"priority":3000`, `"preferredOwners":["N1"]`)
 	u.await("GET /groups/shop", `"state":"Online"`)
-	for _, step := range []func(*user){objects, properties, questions, failure, maintenance, nodes, backup, edits} {
+	for _, step := range []func(*user){objects, properties, questions, failure, maintenance, nodes, backup, edits, cloned} {
 		step(u)
 	}
 	u.want(204, "DELETE /session", "")
@@ -132,6 +133,16 @@ func failure(u *user) {
 		u.want(2, "POST "+step[0], "")
 		u.await("GET /resources/app", `"state":"`+step[1]+`"`)
 	}
+}
+
+func cloned(u *user) {
+	u.want(200, "GET /clones", "", "[]")
+	u.want(404, "POST /clones/agent/online", "", "there is no clone")
+	u.ok(u.admin.ChangeClone(clones.Change{Verb: clones.Create, Name: "agent", Type: "Generic Application"}))
+	u.want(202, "POST /clones/agent/online", "")
+	u.await("GET /clones", `"group":"agent-N1","state":"Online"`)
+	u.want(202, "POST /clones/agent/offline", "")
+	u.await("GET /clones", `"group":"agent-N1","state":"Offline"`)
 }
 
 func maintenance(u *user) {

@@ -398,6 +398,33 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: '#/components/schemas/Output'}}}
         default: {$ref: '#/components/responses/Error'}
+  /clones:
+    get:
+      operationId: listClones
+      summary: List the clones with their instances and primary roles
+      description: |
+        To switch over, move the group of the role.
+      responses:
+        "200":
+          description: OK
+          content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/Clone'}}}}
+        default: {$ref: '#/components/responses/Error'}
+  /clones/{id}/online:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: onlineClone
+      summary: Start the instances of a clone and the groups of its roles
+      responses:
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
+  /clones/{id}/offline:
+    parameters: [{$ref: '#/components/parameters/id'}]
+    post:
+      operationId: offlineClone
+      summary: Stop the instances of a clone and the groups of its roles
+      responses:
+        "202": {$ref: '#/components/responses/Pending'}
+        default: {$ref: '#/components/responses/Error'}
   /resource-types:
     get:
       operationId: listResourceTypes
@@ -803,6 +830,47 @@ components:
         dependencies: {type: array, items: {type: array, items: {type: string}}, description: Resource IDs; it needs one resource of each inner list}
         possibleOwners: {type: array, items: {type: string}, description: Node names}
         revision: {type: integer, description: Grows when a stored property changes}
+    Clone:
+      type: object
+      required: [name, type, promotable, promotedMax, notify, nodes, wanted, state, promoted, instances, roles]
+      properties:
+        name: {type: string}
+        type: {type: string}
+        promotable: {type: boolean}
+        promotedMax: {type: integer, description: 0 if it is not promotable}
+        notify: {type: boolean}
+        nodes: {type: array, items: {type: string}, description: The nodes that it is limited to; empty for all}
+        wanted: {type: boolean, description: It should be online}
+        state: {type: string, description: 'Online, Offline, Failed, PartialOnline or Pending'}
+        promoted: {type: array, items: {type: string}, description: The nodes of its primaries}
+        instances: {type: array, items: {$ref: '#/components/schemas/CloneInstance'}}
+        roles: {type: array, items: {$ref: '#/components/schemas/CloneRole'}}
+    CloneRole:
+      type: object
+      required: [node, resource, group, state, wanted]
+      properties:
+        node: {type: string}
+        resource: {type: string, description: The name of the resource}
+        group: {type: string, description: The name of its group}
+        state: {type: string, description: 'Online, Offline, Failed, OnlinePending or OfflinePending'}
+        wanted: {type: boolean, description: It should be online}
+        reason: {type: string, description: 'Why it has failed, or does not start'}
+        retries: {type: boolean, description: 'It has failed, and restarts soon'}
+    CloneInstance:
+      type: object
+      required: [node, resource, group, state, wanted, available, promoted]
+      properties:
+        node: {type: string}
+        resource: {type: string, description: The name of the resource}
+        group: {type: string, description: The name of its group}
+        state: {type: string, description: 'Online, Offline, Failed, OnlinePending or OfflinePending'}
+        wanted: {type: boolean, description: It should be online}
+        reason: {type: string, description: 'Why it has failed, or does not start'}
+        retries: {type: boolean, description: 'It has failed, and restarts soon'}
+        available: {type: boolean, description: 'Its node is up, not paused, and has the type'}
+        promoted: {type: boolean}
+        score: {type: integer, description: 'The promotion score, from -1000000 to 1000000; absent if it has none'}
+        attributes: {type: object, additionalProperties: {type: string}, description: The node attributes that contain the name of the clone}
     ResourceType:
       type: object
       required: [id, name, displayName, description, available]

@@ -50,7 +50,7 @@ func (r route) within(slots chan struct{}) route {
 }
 
 func (s *Server) routes() []route {
-	return slices.Concat(s.clusterRoutes(), s.groupRoutes(), s.resourceRoutes(), nodeRoutes(),
+	return slices.Concat(s.clusterRoutes(), s.groupRoutes(), s.resourceRoutes(), nodeRoutes(), s.cloneRoutes(),
 		objectRoutes("/resource-types", "ResourceType", schema.ClassResourceType, (*state.Reader).ResourceType,
 			func(s *state.Snapshot) json.RawMessage { return s.ResourceTypes.JSON() }),
 		objectRoutes("/networks", "Network", schema.ClassNetwork, (*state.Reader).Network,
