@@ -18,8 +18,8 @@ import (
 	"clusd/opnums/client"
 )
 
-const applyHelp = `Create or update the groups, resources, group sets, affinity rules and fault domains that YAML files
-declare. The command validates everything, prints the required steps and asks for confirmation.
+const applyHelp = `Create or update the groups, resources, clones, group sets, affinity rules and fault domains that YAML
+files declare. The command validates everything, prints the required steps and asks for confirmation.
 Anything that the files do not mention stays unchanged, and an empty list clears a setting. Applying
 the same files again changes nothing.
 `
@@ -123,7 +123,7 @@ func (a *app) exportCommand() *cobra.Command {
 	return a.plain(&cobra.Command{
 		Use:   "export [GROUP...]",
 		Short: "Print the cluster's groups as a YAML file for apply",
-		Long:  "Print the named groups as a YAML file for apply. Without names, print all group sets, affinity\nrules and fault domains, and all groups except the cluster's core groups.",
+		Long:  "Print the named groups as a YAML file for apply. Without names, print all clones, group sets,\naffinity rules and fault domains, and all groups except the cluster's core groups.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var m *manifest.Manifest
 			err := a.run(cmd.Context(), func(c *client.Client) (err error) {

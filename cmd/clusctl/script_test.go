@@ -67,6 +67,7 @@ func TestScripts(t *testing.T) {
 	t.Run("paused", func(t *testing.T) { run(t, "testdata/paused") })
 	t.Run("maintenance", func(t *testing.T) { run(t, "testdata/maintenance") })
 	t.Run("affinity", func(t *testing.T) { run(t, "testdata/affinity") })
+	t.Run("clones", func(t *testing.T) { run(t, "testdata/clones") })
 	t.Run("many", func(t *testing.T) { testMany(t, hosts) })
 	t.Run("last", func(t *testing.T) { run(t, "testdata/last") })
 }
