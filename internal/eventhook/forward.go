@@ -77,7 +77,7 @@ func follow(ctx context.Context, cfg Config, w *clusdb.Watcher, from *source, se
 		var events []Event
 		switch {
 		case errors.Is(err, clusdb.ErrLost):
-			cfg.Logger.Info().Msg("this node has skipped changes; it cannot send their events")
+			cfg.Logger.Debug().Msg("this node has skipped changes; it cannot send their events")
 			err = cfg.DB.Local(from.load)
 		case err != nil:
 			return
