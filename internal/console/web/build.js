@@ -16,7 +16,8 @@ const dist = path.join(root, "../dist");
 function licenses(inputs) {
   const dirs = inputs.flatMap((file) => /^node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? []);
   const texts = [...new Set(dirs)].sort().map((dir) => {
-    const read = (/** @type {string} */ name) => fs.readFileSync(path.join(root, dir, name), "utf8");
+    const read = (/** @type {string} */ name) =>
+      fs.readFileSync(path.join(root, dir, name), "utf8");
     const { name, version } = JSON.parse(read("package.json"));
     return `== ${name} ${version} ==\n\n${read("LICENSE").trim()}\n`;
   });

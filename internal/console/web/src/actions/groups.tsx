@@ -1,0 +1,124 @@
+import { ArrowRightLeft, ListOrdered, Pencil, Play, Plus, Square, Trash2 } from "lucide-preact";
+import { api, byId, call } from "../api/client";
+import type { Group } from "../api/types";
+import { AddResourceDialog } from "../dialogs/AddResourceDialog";
+import { CreateRoleDialog } from "../dialogs/CreateRoleDialog";
+import { DeleteDialog } from "../dialogs/DeleteDialog";
+import { ForecastDialog } from "../dialogs/ForecastDialog";
+import { MoveDialog } from "../dialogs/MoveDialog";
+import { OwnersDialog } from "../dialogs/OwnersDialog";
+import { RenameDialog } from "../dialogs/RenameDialog";
+import { nodes, resources } from "../state/cluster";
+import { openDialog } from "../state/dialog";
+import { href } from "../state/route";
+import { runTask } from "../state/tasks";
+import { count } from "../ui/text";
+import { allowed, type Action } from "./action";
+import { maintenanceAction } from "./maintenance";
+import { groupReaches } from "./progress";
+
+export const createRole: Action = {
+  label: "Create role",
+  icon: Plus,
+  run: () => openDialog(<CreateRoleDialog />),
+};
+
+export const addResource = (g: Group): Action => ({
+  label: "Add resource",
+  icon: Plus,
+  run: () => openDialog(<AddResourceDialog group={g} />),
+});
+
+export const onlineGroup = (g: Group): Action => ({
+  label: "Bring online",
+  icon: Play,
+  main: true,
+  run: () =>
+    runTask({
+      title: `Bring ${g.name} online`,
+      link: href("groups", g.id),
+      request: () => call(api.POST("/groups/{id}/online", byId(g.id))),
+      check: groupReaches(g.id, { state: "Online" }),
+    }),
+});
+
+/** Moves a group. Without a node the cluster chooses one. */
+export const moveGroup = ({ id, name }: Group, node?: string) =>
+  runTask({
+    title: node ? `Move ${name} to ${node}` : `Move ${name}`,
+    link: href("groups", id),
+    request: () => call(api.POST("/groups/{id}/move", { ...byId(id), body: { node } })),
+    check: node ? groupReaches(id, { owner: node }) : undefined,
+  });
+
+function confirmOffline(g: Group) {
+  const title = `Take ${g.name} offline`;
+  const request = () => call(api.POST("/groups/{id}/offline", byId(g.id)));
+  const check = groupReaches(g.id, { state: "Offline" });
+  openDialog(
+    <ForecastDialog
+      title={title}
+      confirm="Take offline"
+      danger
+      event={{ event: "group-offline", group: g.id }}
+      onConfirm={() => runTask({ title, link: href("groups", g.id), request, check })}
+    >
+      <p>The group stays offline until an administrator brings it online.</p>
+      {g.core && <p>This console may become unreachable at the cluster's address.</p>}
+    </ForecastDialog>,
+  );
+}
+
+function confirmDelete(g: Group) {
+  const params = { path: { id: g.id }, query: { force: true } };
+  openDialog(
+    <DeleteDialog
+      name={g.name}
+      then={href("groups")}
+      request={() => call(api.DELETE("/groups/{id}", { params }))}
+      disruptive={g.resources.length > 0 ? { event: "group-offline", group: g.id } : undefined}
+    >
+      This deletes the group
+      {g.resources.length > 0 &&
+        `, and stops and deletes its ${count(g.resources.length, "resource")}`}
+      .
+    </DeleteDialog>,
+  );
+}
+
+export function groupActions(g: Group) {
+  const update = (body: { name?: string; preferredOwners?: string[] }) =>
+    call(api.PATCH("/groups/{id}", { ...byId(g.id), body }));
+  const editOwners = () =>
+    openDialog(
+      <OwnersDialog
+        title={`Preferred owners of ${g.name}`}
+        help="The cluster tries these nodes in the order in which you select them, and then the others."
+        ordered
+        owners={g.preferredOwners}
+        save={(preferredOwners) => update({ preferredOwners })}
+      />,
+    );
+  const rename = () => openDialog(<RenameDialog name={g.name} save={(name) => update({ name })} />);
+  const running = resources.each(g.resources).some((r) => r.state !== "Offline");
+  return allowed([
+    g.state !== "Online" && g.state !== "Pending" && onlineGroup(g),
+    nodes.all.some((n) => n.state === "Up" && n.name !== g.owner) && {
+      label: "Move",
+      icon: ArrowRightLeft,
+      main: true,
+      run: () => openDialog(<MoveDialog group={g} />),
+    },
+    (running || g.state !== "Offline") && {
+      label: "Take offline",
+      icon: Square,
+      main: true,
+      run: () => confirmOffline(g),
+    },
+    maintenanceAction({ class: "groups", id: g.id }, g.name, g.maintenance),
+    addResource(g),
+    { label: "Preferred owners", icon: ListOrdered, run: editOwners },
+    { label: "Rename", icon: Pencil, run: rename },
+    !g.core && { label: "Delete", icon: Trash2, danger: true, run: () => confirmDelete(g) },
+  ]);
+}

@@ -1,0 +1,65 @@
+import createClient from "openapi-fetch";
+import type { paths } from "./schema";
+import type { ErrorBody } from "./types";
+
+/** The API needs this header with the session cookie. Another site cannot send it. */
+export const headers = { "X-Requested-With": "console" };
+export const baseUrl = "api/v1";
+
+let requests = new AbortController();
+
+/** Fails the requests in progress. After the loss of a node they could hang for minutes. */
+export function abortRequests() {
+  requests.abort();
+  requests = new AbortController();
+}
+
+export const api = createClient<paths>({
+  baseUrl,
+  headers,
+  fetch: (request) => fetch(request, { signal: requests.signal }),
+});
+
+/** A failed request. The status is 0 if no answer arrived. */
+export class RequestError extends Error {
+  constructor(
+    message: string,
+    readonly status: number,
+  ) {
+    super(message);
+  }
+
+  /** Whether it is unknown if the request was carried out. */
+  get interrupted() {
+    return this.status === 0 || this.status === 504;
+  }
+
+  /** Whether the same request may succeed when a node serves again. */
+  get temporary() {
+    return this.interrupted || this.status === 503;
+  }
+}
+
+interface Answer<T> {
+  data?: T;
+  error?: ErrorBody;
+  response: Response;
+}
+
+/** Returns the body of a successful answer, or throws a RequestError. */
+export async function call<T>(request: Promise<Answer<T>>): Promise<T> {
+  const { data, error, response } = await request.catch(() => {
+    throw new RequestError("The connection was lost before the cluster answered.", 0);
+  });
+  if (!response.ok) {
+    const message = error?.message ?? `The server answered with status ${response.status}.`;
+    throw new RequestError(message, response.status);
+  }
+  return data as T;
+}
+
+/** Returns the request options that name an object in the path. */
+export const byId = (id: string) => ({ params: { path: { id } } });
+
+export const messageOf = (error: unknown) =>
+  error instanceof Error ? error.message : String(error);

@@ -1,0 +1,87 @@
+import { useSignal } from "@preact/signals";
+import { useState } from "preact/hooks";
+import { moveGroup, onlineGroup } from "../actions/groups";
+import { api, call } from "../api/client";
+import type { Group, Values } from "../api/types";
+import { NamePicker } from "../parts/NamePicker";
+import { ParameterFields } from "../parts/ParameterFields";
+import { TypeField } from "../parts/TypeField";
+import { apply, groups, nodes } from "../state/cluster";
+import { go, href } from "../state/route";
+import { Checkbox } from "../ui/Checkbox";
+import { FormDialog } from "../ui/FormDialog";
+import { TextField } from "../ui/TextField";
+import { roleResources } from "./role";
+
+/** Moves a new group from the node that created it to its preferred owner, and starts it. */
+async function launch(group: Group, online: boolean) {
+  const node = group.preferredOwners.find((name) => nodes.named(name)?.state === "Up");
+  if (node && node !== group.owner) await moveGroup(group, node);
+  if (online) onlineGroup(group).run();
+}
+
+export function CreateRoleDialog() {
+  const [name, address] = [useSignal(""), useSignal("")];
+  const [device, mountPoint] = [useSignal(""), useSignal("")];
+  const [{ type, values }, setMain] = useState({
+    type: "Generic Application",
+    values: {} as Values,
+  });
+  const [preferredOwners, setOwners] = useState<string[]>([]);
+  const [online, setOnline] = useState(true);
+
+  async function create() {
+    const role = {
+      name: name.value.trim(),
+      address: address.value.trim(),
+      device: device.value.trim(),
+      mountPoint: mountPoint.value.trim(),
+    };
+    const resources = roleResources({ ...role, type, values });
+    const body = { name: role.name, resources, preferredOwners };
+    const group = await call(api.POST("/groups", { body }));
+    if (!groups.get(group.id)) apply({ groups: [group] }, false); // its event may be on the way
+    go(href("groups", group.id));
+    void launch(group, online);
+  }
+
+  return (
+    <FormDialog title="Create a role" confirm="Create role" onSubmit={create}>
+      <div class="pair">
+        <TextField label="Name" value={name} required />
+        <TypeField type={type} optional onChange={(type) => setMain({ type, values: {} })} />
+      </div>
+      {type && (
+        <ParameterFields
+          key={type}
+          type={type}
+          values={values}
+          onChange={(values) => setMain({ type, values })}
+        />
+      )}
+      <TextField
+        label="IP address"
+        help="Optional. Clients use this address, which moves with the role."
+        placeholder="192.0.2.80/24"
+        value={address}
+      />
+      <details>
+        <summary>Shared disk</summary>
+        <div class="pair">
+          <TextField label="Device" placeholder="/dev/disk/by-id/…" value={device} />
+          <TextField label="Mount point" placeholder="/srv/data" value={mountPoint} />
+        </div>
+      </details>
+      <NamePicker
+        label="Preferred owners"
+        names={nodes.all.map((n) => n.name)}
+        ordered
+        chosen={preferredOwners}
+        onChange={setOwners}
+      />
+      <Checkbox checked={online} onChange={setOnline}>
+        Bring the role online
+      </Checkbox>
+    </FormDialog>
+  );
+}

@@ -1,0 +1,38 @@
+import { useSignal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
+import type { WhatIf } from "../api/types";
+import { Prediction } from "../parts/Prediction";
+import { go, route } from "../state/route";
+import { FormDialog } from "../ui/FormDialog";
+import { TextField } from "../ui/TextField";
+
+interface Props {
+  name: string;
+  request: () => Promise<unknown>;
+  /** The page to show afterwards. */
+  then: string;
+  /** The event that the deletion starts with. If it is set, the user must type a word to confirm. */
+  disruptive?: WhatIf;
+  children: ComponentChildren;
+}
+
+export function DeleteDialog({ name, request, then, disruptive, children }: Props) {
+  const typed = useSignal("");
+  async function remove() {
+    await request();
+    if (route.value.id) go(then);
+  }
+  return (
+    <FormDialog
+      title={`Delete ${name}`}
+      confirm="Delete"
+      danger
+      disabled={disruptive && typed.value.trim().toLowerCase() !== "delete"}
+      onSubmit={remove}
+    >
+      <p>{children} You cannot undo this.</p>
+      {disruptive && <Prediction event={disruptive} />}
+      {disruptive && <TextField label='Type "delete" to confirm' value={typed} autofocus />}
+    </FormDialog>
+  );
+}

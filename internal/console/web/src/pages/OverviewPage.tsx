@@ -1,0 +1,108 @@
+import { createRole } from "../actions/groups";
+import { isDeliberate } from "../actions/problems";
+import { api, call } from "../api/client";
+import type { Overview } from "../api/types";
+import { NodeCard } from "../parts/NodeCard";
+import { ProblemList } from "../parts/ProblemList";
+import { describeStates } from "../parts/StateBar";
+import { Tile } from "../parts/Tile";
+import { Timeline } from "../parts/Timeline";
+import { Verdict } from "../parts/Verdict";
+import { cluster, countedGroups, networks, nodes, overview } from "../state/cluster";
+import { href } from "../state/route";
+import { mayChange } from "../state/session";
+import { live } from "../state/stream";
+import { useLoad } from "../state/useLoad";
+import { ActionButton } from "../ui/ActionButton";
+import { Age } from "../ui/Age";
+import { Card } from "../ui/Card";
+import { Page } from "../ui/Page";
+import { capitalize, count } from "../ui/text";
+
+function verdict(o?: Overview) {
+  if (!live.value)
+    return (
+      <Verdict
+        tone="idle"
+        title="The cluster's health is unknown"
+        detail="The console is not connected."
+      />
+    );
+  if (!o) return <Verdict tone="busy" title="Checking the cluster" detail="This takes a moment." />;
+  const deliberate = o.problems.every(isDeliberate);
+  const n = o.problems.length;
+  return (
+    <Verdict
+      tone={o.well ? "good" : deliberate ? "warn" : "bad"}
+      title={
+        o.well ? "All is well" : `${count(n, "problem")} ${n === 1 ? "needs" : "need"} attention`
+      }
+      detail={`The cluster ${o.nextFailure}.`}
+    >
+      {!o.well && <ProblemList problems={o.problems} />}
+    </Verdict>
+  );
+}
+
+/** Returns a figure such as "2 of 3", and a line that names the objects that are not up. */
+function upShare(list: { name: string; state: string }[]) {
+  const others = list.filter((o) => o.state !== "Up");
+  const detail = others.map((o) => `${o.name} is ${o.state.toLowerCase()}`).join(", ");
+  const children = (
+    <small class="brief">{detail || (list.length > 0 ? "All are up" : "None found yet")}</small>
+  );
+  return { value: `${list.length - others.length} of ${list.length}`, children };
+}
+
+export function OverviewPage() {
+  const backup = useLoad("backup", () => call(api.GET("/backup"))).data;
+  const counted = countedGroups.value;
+  const online = counted.filter((g) => g.state === "Online").length;
+  const notes = overview.value?.notes ?? [];
+  return (
+    <Page
+      title="Overview"
+      subtitle={cluster.value?.description}
+      actions={mayChange.value && <ActionButton action={createRole} primary />}
+    >
+      {verdict(overview.value)}
+      <div class="tiles">
+        <Tile
+          label="Groups online"
+          link={href("groups")}
+          value={`${online.toLocaleString("en")} of ${counted.length.toLocaleString("en")}`}
+        >
+          <small>{describeStates(counted)}</small>
+        </Tile>
+        <Tile label="Nodes up" link={href("nodes")} {...upShare(nodes.all)} />
+        <Tile label="Networks up" link={href("networks")} {...upShare(networks.all)} />
+        <Tile
+          label="Last backup"
+          link={href("cluster")}
+          value={backup?.last ? <Age time={backup.last} /> : backup ? "None" : "…"}
+        >
+          <small>Of the cluster's configuration</small>
+        </Tile>
+      </div>
+      <div class="node-cards">
+        {nodes.all.map((n) => (
+          <NodeCard key={n.id} node={n} />
+        ))}
+      </div>
+      <div class={notes.length > 0 ? "columns" : undefined}>
+        <Card title="Recent moves" flush aside={<a href={href("timeline")}>Full timeline</a>}>
+          <Timeline movesOnly brief={5} />
+        </Card>
+        {notes.length > 0 && (
+          <Card title="Worth knowing">
+            <ul class="notes">
+              {notes.map((note) => (
+                <li key={note}>{capitalize(note)}</li>
+              ))}
+            </ul>
+          </Card>
+        )}
+      </div>
+    </Page>
+  );
+}

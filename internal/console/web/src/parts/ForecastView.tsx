@@ -1,0 +1,58 @@
+import type { Forecast } from "../api/types";
+import type { Loaded } from "../state/useLoad";
+import { Await } from "../ui/Await";
+import { Notice } from "../ui/Notice";
+import { Status } from "../ui/Status";
+import { Table, type Column } from "../ui/Table";
+import { count } from "../ui/text";
+import { urgency } from "../ui/tone";
+import { Hop } from "./Hop";
+
+const columns: Column<Forecast["groups"][number]>[] = [
+  {
+    title: "Group",
+    cell: (e) => (
+      <>
+        <strong>{e.group}</strong>
+        {e.why && <small class="sentence">{e.why}</small>}
+      </>
+    ),
+  },
+  { title: "Node", cell: (e) => (e.to && e.to !== e.from ? <Hop {...e} /> : e.from) },
+  { title: "Afterwards", cell: (e) => <Status state={e.state} /> },
+];
+
+function describe({ groups, keepsQuorum, refused }: Forecast) {
+  if (refused) return <Notice tone="bad">The cluster would refuse this: {refused.message}</Notice>;
+  if (!keepsQuorum) {
+    return <Notice tone="bad">The cluster would lose quorum, and all groups would stop.</Notice>;
+  }
+  if (groups.length === 0) return <p class="muted">No group would move or change its state.</p>;
+  const down = groups.filter((e) => e.state !== "Online").length;
+  return (
+    <>
+      <Notice tone={down > 0 ? "warn" : "good"}>
+        {down > 0
+          ? `${count(down, "group")} would not be online afterwards.`
+          : `${count(groups.length, "group")} would be online again afterwards.`}
+      </Notice>
+      <div class="framed">
+        <Table
+          label="Affected groups"
+          columns={columns}
+          rows={groups.toSorted((a, b) => urgency(a.state) - urgency(b.state))}
+          rowKey={(e) => e.id}
+        />
+      </div>
+    </>
+  );
+}
+
+export function ForecastView({ loaded, heading }: { loaded: Loaded<Forecast>; heading?: string }) {
+  return (
+    <section class="forecast" aria-live="polite">
+      <h3>{heading ?? "What would happen"}</h3>
+      <Await loaded={loaded}>{describe}</Await>
+    </section>
+  );
+}

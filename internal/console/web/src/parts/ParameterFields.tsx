@@ -1,0 +1,60 @@
+import { useState } from "preact/hooks";
+import { api, byId, call } from "../api/client";
+import type { Property, Values } from "../api/types";
+import { useLoad } from "../state/useLoad";
+import { Await } from "../ui/Await";
+import { PropertyField } from "./PropertyField";
+import { essentials, fromText, toText } from "./propertyRules";
+
+interface Props {
+  type: string;
+  /** Only the properties that the user has set. */
+  values: Values;
+  onChange: (values: Values) => void;
+}
+
+/** For a type without known essentials, this many properties are shown at once. */
+const firstFields = 4;
+
+/** The private properties of a new resource. */
+export function ParameterFields({ type, values, onChange }: Props) {
+  const loaded = useLoad(type, () => call(api.GET("/resource-types/{id}/parameters", byId(type))));
+  // The texts are kept as typed, because the value of a list drops empty lines.
+  const [texts, setTexts] = useState<ReadonlyMap<string, string>>(new Map());
+  const names = essentials[type];
+
+  function field(p: Property) {
+    function onInput(text: string) {
+      const { [p.name]: _, ...others } = values;
+      setTexts(new Map(texts).set(p.name, text));
+      onChange(text === "" ? others : { ...others, [p.name]: fromText(p, text) });
+    }
+    const text = texts.get(p.name) ?? toText(p.default);
+    const required = p.required || p.name === names?.[0];
+    return (
+      <PropertyField key={p.name} property={p} text={text} required={required} onInput={onInput} />
+    );
+  }
+
+  function fields(list: Property[]) {
+    const writable = list.filter((p) => !p.readOnly && p.type !== "binary");
+    const usual =
+      names?.flatMap((name) => writable.filter((p) => p.name === name)) ??
+      writable.slice(0, firstFields);
+    const first = [...new Set([...writable.filter((p) => p.required), ...usual])];
+    const rest = writable.filter((p) => !first.includes(p));
+    return (
+      <>
+        {first.map(field)}
+        {rest.length > 0 && (
+          <details>
+            <summary>More properties</summary>
+            <div class="stack">{rest.map(field)}</div>
+          </details>
+        )}
+      </>
+    );
+  }
+
+  return <Await loaded={loaded}>{fields}</Await>;
+}

@@ -1,0 +1,48 @@
+import { useState } from "preact/hooks";
+import { isDeliberate, problemLink, remedy } from "../actions/problems";
+import type { Problem } from "../api/types";
+import { mayChange } from "../state/session";
+import { ActionButton } from "../ui/ActionButton";
+import { ToneIcon } from "../ui/ToneIcon";
+import { Advice } from "./Advice";
+import { Excerpt } from "./Excerpt";
+
+const step = 5;
+
+function item(p: Problem) {
+  const [link, action] = [problemLink(p), mayChange.value && remedy(p)];
+  // The headline ends at the first colon that is not in a quoted name.
+  const [, headline = p.text, detail] = /^((?:[^":]|"[^"]*")*): (.*)$/s.exec(p.text) ?? [];
+  return (
+    <li key={p.text}>
+      <ToneIcon tone={isDeliberate(p) ? "warn" : "bad"} />
+      <div class="grow">
+        <strong class="sentence">{headline}</strong>
+        {detail && <p class="sentence">{detail}</p>}
+        <Excerpt lines={p.output} />
+        {p.advice && <Advice text={p.advice} />}
+      </div>
+      <div class="row">
+        {link && <a href={link}>Details</a>}
+        {action && <ActionButton action={action} />}
+      </div>
+    </li>
+  );
+}
+
+/** What is wrong, what to do, and a button that does it. */
+export function ProblemList({ problems }: { problems: Problem[] }) {
+  const [limit, setLimit] = useState(step);
+  return (
+    <ul class="problems">
+      {problems.slice(0, limit).map(item)}
+      {problems.length > limit && (
+        <li>
+          <button type="button" class="link" onClick={() => setLimit(limit * step)}>
+            Show more ({problems.length - limit} hidden)
+          </button>
+        </li>
+      )}
+    </ul>
+  );
+}

@@ -1,0 +1,35 @@
+// Decides which of the many properties of Windows' schema a form shows first.
+
+import type { Property, Value } from "../api/types";
+
+/** The properties that most resources of a type need. The first one is required. */
+export const essentials: Record<string, string[]> = {
+  "Generic Application": ["CommandLine", "CurrentDirectory"],
+  "Generic Service": ["ServiceName"],
+  "Generic Script": ["ScriptFilepath"],
+  Container: ["Image", "Command", "Options"],
+  "IP Address": ["Address", "SubnetMask"],
+  "IPv6 Address": ["Address", "PrefixLength"],
+  "Network Name": ["Name", "DnsName"],
+  "Physical Disk": ["Device", "MountPoint"],
+  "File Share": ["ShareName", "Path"],
+  "NFS Share": ["Path", "Clients", "Options"],
+};
+
+/** Returns a value as the text that a form control holds. */
+export const toText = (value?: Value) =>
+  Array.isArray(value) ? value.join("\n") : String(value ?? "");
+
+/** Returns the value for the text of a form control. The server parses and checks numbers. */
+export const fromText = (p: Property, text: string): Value =>
+  p.type === "strings" ? text.split(/\r?\n/).filter((line) => line !== "") : text;
+
+export const isDefault = (p: Property) =>
+  p.value === undefined || toText(p.value) === toText(p.default);
+
+/** Reports whether a property has an effect that an administrator can use. */
+export function isUseful(p: Property) {
+  if (p.type === "binary" || p.readOnly || /^stored only|^refused|has no effect/.test(p.help ?? ""))
+    return false;
+  return Boolean(p.help) || (p.private && !isDefault(p));
+}

@@ -1,0 +1,75 @@
+import { useErrorBoundary } from "preact/hooks";
+import { messageOf } from "../api/client";
+import { ClusterPage } from "../pages/ClusterPage";
+import { GroupPage } from "../pages/GroupPage";
+import { GroupsPage } from "../pages/GroupsPage";
+import { MissingPage } from "../pages/MissingPage";
+import { NetworkPropertiesPage } from "../pages/NetworkPropertiesPage";
+import { NetworksPage } from "../pages/NetworksPage";
+import { NodePage } from "../pages/NodePage";
+import { NodesPage } from "../pages/NodesPage";
+import { OverviewPage } from "../pages/OverviewPage";
+import { QuorumPage } from "../pages/QuorumPage";
+import { ResourcePage } from "../pages/ResourcePage";
+import { TimelinePage } from "../pages/TimelinePage";
+import { ValidationPage } from "../pages/ValidationPage";
+import { cluster, groups, interfaces, networks, nodes, resources } from "../state/cluster";
+import { Notice } from "../ui/Notice";
+
+function sectionPage(page: string) {
+  switch (page) {
+    case "":
+      return <OverviewPage />;
+    case "groups":
+      return <GroupsPage />;
+    case "nodes":
+      return <NodesPage />;
+    case "networks":
+      return <NetworksPage />;
+    case "quorum":
+      return <QuorumPage />;
+    case "timeline":
+      return <TimelinePage />;
+    case "validation":
+      return <ValidationPage />;
+    case "cluster":
+      return cluster.value && <ClusterPage cluster={cluster.value} />;
+  }
+}
+
+/** Returns the page of an object, which an address may name by ID or by name. */
+function objectPage(page: string, id: string) {
+  switch (page) {
+    case "groups": {
+      const group = groups.find(id);
+      return group && <GroupPage group={group} />;
+    }
+    case "resources": {
+      const resource = resources.find(id);
+      return resource && <ResourcePage resource={resource} />;
+    }
+    case "nodes": {
+      const node = nodes.find(id);
+      return node && <NodePage node={node} />;
+    }
+    case "networks":
+    case "interfaces": {
+      const object = (page === "networks" ? networks : interfaces).find(id);
+      return object && <NetworkPropertiesPage object={object} />;
+    }
+  }
+}
+
+export function CurrentPage({ page, id }: { page: string; id: string }) {
+  const [error] = useErrorBoundary((cause) => console.error(cause));
+  if (error) {
+    return (
+      <div class="page">
+        <Notice tone="bad">
+          The console cannot show this page: {messageOf(error)}. Reload it.
+        </Notice>
+      </div>
+    );
+  }
+  return (id ? objectPage(page, id) : sectionPage(page)) ?? <MissingPage />;
+}

@@ -1,0 +1,45 @@
+import { useLayoutEffect, useRef } from "preact/hooks";
+import { cluster } from "../state/cluster";
+import { closeDialog, dialog } from "../state/dialog";
+import { route } from "../state/route";
+import { follow, live, outage } from "../state/stream";
+import { Banners } from "./Banners";
+import { CurrentPage } from "./CurrentPage";
+import { listenForShortcuts } from "./shortcuts";
+import { Sidebar } from "./Sidebar";
+import { Splash } from "./Splash";
+import { TaskList } from "./TaskList";
+
+/** Everything that a user sees after logging in. */
+export function Shell() {
+  const main = useRef<HTMLElement>(null);
+  const { page, id } = route.value;
+
+  useLayoutEffect(() => {
+    const stop = new AbortController();
+    void follow(stop.signal);
+    return () => stop.abort();
+  }, []);
+  useLayoutEffect(listenForShortcuts, []);
+  useLayoutEffect(() => {
+    closeDialog();
+    scrollTo(0, 0);
+    main.current?.focus({ preventScroll: true });
+  }, [page, id]);
+
+  if (!cluster.value) return <Splash problem={outage.value?.reason} />;
+  return (
+    <div class="shell">
+      <button type="button" class="skip" onClick={() => main.current?.focus()}>
+        Skip to the content
+      </button>
+      <Sidebar />
+      <main ref={main} tabIndex={-1} class={live.value ? undefined : "stale"}>
+        <Banners />
+        <CurrentPage key={`${page}/${id}`} page={page} id={id} />
+      </main>
+      <TaskList />
+      {dialog.value}
+    </div>
+  );
+}

@@ -1,0 +1,27 @@
+import {
+  ClipboardCheck,
+  Gauge,
+  History,
+  Layers,
+  Network,
+  Scale,
+  Server,
+  Settings,
+} from "lucide-preact";
+
+/** The entries of the navigation. Typing g and then the key opens the page. */
+export const sections = [
+  { page: "", title: "Overview", key: "o", icon: Gauge },
+  { page: "groups", title: "Groups", key: "g", icon: Layers },
+  { page: "nodes", title: "Nodes", key: "n", icon: Server },
+  { page: "networks", title: "Networks", key: "w", icon: Network },
+  { page: "quorum", title: "Quorum", key: "q", icon: Scale },
+  { page: "timeline", title: "Timeline", key: "t", icon: History },
+  { page: "validation", title: "Validation", key: "v", icon: ClipboardCheck },
+  { page: "cluster", title: "Settings", key: "s", icon: Settings },
+];
+
+const parents: Record<string, string> = { resources: "groups", interfaces: "networks" };
+
+/** Returns the page of the navigation entry that a page belongs to. */
+export const sectionOf = (page: string) => parents[page] ?? page;

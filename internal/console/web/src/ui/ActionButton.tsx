@@ -1,0 +1,16 @@
+import type { Action } from "../actions/action";
+import { live } from "../state/stream";
+
+export function ActionButton({ action, primary }: { action: Action; primary?: boolean }) {
+  return (
+    <button
+      type="button"
+      class={primary ? "primary" : undefined}
+      disabled={!live.value}
+      onClick={action.run}
+    >
+      <action.icon />
+      {action.label}
+    </button>
+  );
+}

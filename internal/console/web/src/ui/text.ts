@@ -1,0 +1,22 @@
+/** Orders names as people expect: without regard to case, and NODE2 before NODE10. */
+export const compareText = new Intl.Collator("en", { numeric: true }).compare;
+
+/** Returns, for example, "1 group" or "1,000 groups". */
+export const count = (n: number, noun: string) =>
+  `${n.toLocaleString("en")} ${noun}${n === 1 ? "" : "s"}`;
+
+export const capitalize = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
+
+/** Turns an identifier such as "PartialOnline" into "Partial online". */
+export const words = (name: string) =>
+  capitalize(name.replace(/(?<=[a-z])[A-Z]/g, (letter) => " " + letter.toLowerCase()));
+
+/** Reports whether each word of the filter occurs in one of the texts. */
+export function matches(filter: string, ...texts: (string | undefined)[]) {
+  if (!filter) return true;
+  const all = texts.join("\n").toLowerCase();
+  return filter
+    .toLowerCase()
+    .split(/\s+/)
+    .every((word) => all.includes(word));
+}

@@ -1,0 +1,29 @@
+/** The meaning of a colour. Colour is used for nothing else, and never without text or a shape. */
+export type Tone = "good" | "busy" | "warn" | "bad" | "idle";
+
+const tones: Record<string, Tone> = {
+  Online: "good",
+  Up: "good",
+  pass: "good",
+  Pending: "busy",
+  OnlinePending: "busy",
+  OfflinePending: "busy",
+  Initializing: "busy",
+  Joining: "busy",
+  PartialOnline: "warn",
+  Paused: "warn",
+  Partitioned: "warn",
+  Unreachable: "warn",
+  warning: "warn",
+  Failed: "bad",
+  Down: "bad",
+  error: "bad",
+};
+
+/** Returns the tone of the state of any object, or of the result of a check. */
+export const toneOf = (state: string): Tone => tones[state] ?? "idle";
+
+/** The tones, starting with the one that needs attention most. */
+export const byUrgency: Tone[] = ["bad", "warn", "busy", "idle", "good"];
+
+export const urgency = (state: string) => byUrgency.indexOf(toneOf(state));
