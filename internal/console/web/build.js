@@ -35,7 +35,7 @@ async function bundle() {
     bundle: true,
     minify: true,
     format: "esm",
-    target: ["chrome120", "firefox121", "safari17.5"],
+    target: ["chrome123", "firefox124", "safari17.5"],
     legalComments: "none",
     metafile: true,
     write: false,

@@ -49,3 +49,9 @@ export function nodeDrains(id: string, name: string) {
     return { status: "running", text, fraction: 1 - left / Math.max(total, left, 1) };
   };
 }
+
+export const cloneReaches = (name: string, goal: string) => async (): Promise<Progress> => {
+  const state = (await call(api.GET("/clones"))).find((c) => c.name === name)?.state ?? "Deleted";
+  const status = state === goal ? "done" : state === "Pending" ? "running" : "stalled";
+  return { status, text: stateLabel(state) };
+};

@@ -6,6 +6,7 @@ type Schemas = components["schemas"];
 
 export type Change = Schemas["Change"];
 export type Check = Schemas["Validation"]["checks"][number];
+export type Clone = Schemas["Clone"];
 export type Cluster = Schemas["Cluster"];
 export type ErrorBody = Schemas["Error"];
 export type Explanation = Schemas["Explanation"];

@@ -1,5 +1,6 @@
 import { useErrorBoundary } from "preact/hooks";
 import { messageOf } from "../api/client";
+import { ClonesPage } from "../pages/ClonesPage";
 import { ClusterPage } from "../pages/ClusterPage";
 import { GroupPage } from "../pages/GroupPage";
 import { GroupsPage } from "../pages/GroupsPage";
@@ -22,6 +23,8 @@ function sectionPage(page: string) {
       return <OverviewPage />;
     case "groups":
       return <GroupsPage />;
+    case "clones":
+      return <ClonesPage />;
     case "nodes":
       return <NodesPage />;
     case "networks":

@@ -1,5 +1,6 @@
 import {
   ClipboardCheck,
+  Copy,
   Gauge,
   History,
   Layers,
@@ -13,6 +14,7 @@ import {
 export const sections = [
   { page: "", title: "Overview", key: "o", icon: Gauge },
   { page: "groups", title: "Groups", key: "g", icon: Layers },
+  { page: "clones", title: "Clones", key: "c", icon: Copy },
   { page: "nodes", title: "Nodes", key: "n", icon: Server },
   { page: "networks", title: "Networks", key: "w", icon: Network },
   { page: "quorum", title: "Quorum", key: "q", icon: Scale },

@@ -11,6 +11,7 @@ import { endSession, session } from "./session";
 /** The server sends an event at least every 2 s. */
 const silenceLimitMs = 6000;
 const retryMs = 500;
+const silent = "The node does not answer.";
 
 /** Set while the stream is interrupted. */
 export const outage = signal<{ since: Date; reason: string }>();
@@ -20,11 +21,13 @@ export const live = computed(() => !outage.value);
 export async function follow(stop: AbortSignal) {
   outage.value = undefined;
   while (!stop.aborted) {
-    const reason = await read(stop).catch(() => "The node does not answer.");
+    const reason = await read(stop).catch(() => {
+      // Other requests on the lost connection would hang. After an orderly end they get answers.
+      if (!stop.aborted && outage.peek()?.reason !== silent) abortRequests();
+      return silent;
+    });
     if (stop.aborted) return;
-    const earlier = outage.peek();
-    if (!earlier) abortRequests();
-    outage.value = { since: earlier?.since ?? new Date(), reason };
+    outage.value = { since: outage.peek()?.since ?? new Date(), reason };
     await sleep(retryMs * (1 + Math.random()));
   }
 }
