@@ -24,6 +24,9 @@ APIDIFF := .cache/bin/apidiff-$(APIDIFF_VERSION)
 # The previous release. conformance/compat names the same commit.
 RELEASE := fc78f50
 
+# The source of the web console.
+WEB := internal/console/web
+
 PREFIX ?= /usr/local
 # The architectures and formats that `make package` builds.
 ARCH := amd64 arm64
@@ -32,7 +35,7 @@ FORMATS := deb rpm
 DEB_VERSION ?= $(shell git describe --tags --match 'v[0-9]*' 2>/dev/null | sed 's/^v//; s/-/+/' | grep . || echo 0.0.0+$$(git rev-list --count HEAD).$$(git rev-parse --short HEAD))
 
 # The Debian 12 packages that the system tests need.
-DEBS := gcc libc6-dev systemd git ca-certificates samba-testsuite smbclient tshark wireshark-common \
+DEBS := gcc libc6-dev systemd git ca-certificates chromium samba-testsuite smbclient tshark wireshark-common \
 	python3-impacket libhivex-bin nftables iproute2 curl tmux e2fsprogs mount util-linux etcd-server bind9 nginx \
 	resource-agents net-tools procps kmod iputils-ping bridge-utils iptables bind9-host ldap-utils netcat-openbsd \
 	samba libnss-wrapper btrfs-progs apache2 rsync isc-dhcp-server rsyslog squid proftpd-core vblade fio slapd \
@@ -45,12 +48,12 @@ DEBS := gcc libc6-dev systemd git ca-certificates samba-testsuite smbclient tsha
 VM_DEBS := qemu-system-x86 qemu-utils debootstrap e2fsprogs util-linux xz-utils faketime
 
 # packages-with lists the packages that have a test file which matches the pattern $1.
-packages-with = $(sort $(shell grep -rlE --include='*_test.go' --exclude-dir=.cache '$1' . | sed -E 's,^\.(.*)/.*,clusd\1,'))
+packages-with = $(sort $(shell grep -rlE --include='*_test.go' --exclude-dir=.cache --exclude-dir=node_modules '$1' . | sed -E 's,^\.(.*)/.*,clusd\1,'))
 
 # Packages with concurrent code: `make race`.
 RACE := ./msrpc/... ./opnums/... ./cmd/... ./clusdb/... ./resmon/... ./failover/detect/... ./failover/engine/... ./internal/...
 # All packages except the suites that have a target of their own: `make counts`.
-COUNTS = $(shell go list ./... | grep -v -E '/conformance/(backup|bench|clients|compat|faults|management|realms|rpcfuzz|resources|vm|witness)')
+COUNTS = $(shell go list ./... | grep -v -E '/conformance/(backup|bench|clients|compat|console|faults|management|realms|rpcfuzz|resources|vm|witness)')
 # Those of COUNTS that start no resource hosts: `make unit`.
 UNIT = $(filter-out clusd/resmon clusd/resmon/types/% clusd/failover/engine,$(COUNTS))
 
@@ -126,7 +129,7 @@ test: ## lint, vet and the tests that need only Go; needs no root and installs n
 test-system: ## the race detector, real clients, faults and upgrades (root; installs Debian packages)
 	@[ "$$(id -u)" = 0 ] || { echo "make test-system needs root, on a machine that you can discard afterwards" >&2; exit 1; }
 	@start=$$SECONDS; mkdir -p .cache/test; \
-	$(MAKE) -j2 step-faults step-resources; \
+	$(MAKE) -j2 step-faults step-resources step-console-test; \
 	echo "== make test-system: all passed, $$((SECONDS - start)) s"
 
 # The order of the steps of `make test-system`, which runs two at a time. The steps that load the
@@ -138,11 +141,12 @@ step-race-packages: step-counts
 step-clients: step-race-clients
 step-realms: step-clients
 step-management: step-realms
-step-apidiff: step-management
+step-console-check: step-management
+step-apidiff: step-console-check
 step-compat: step-apidiff
 step-backup: step-compat
 step-witness: step-race-packages step-backup
-step-faults step-resources: step-witness
+step-faults step-resources step-console-test: step-witness
 
 # A step writes its output to .cache/test, and prints it in one piece when it ends.
 step-%:
@@ -211,6 +215,12 @@ realms: $(READY) ## test Kerberos with an MIT KDC and a Samba domain controller 
 management: $(READY) ## test WS-Management, DCOM, WMI and SMB with impacket, go-msrpc, pywinrm and Samba's clients (root)
 	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 20m ./conformance/management
 
+console-test: $(READY) console-deps ## drive the web console with headless Chromium on three nodes (root, Node.js)
+	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 20m ./conformance/console
+
+console-check: console-deps ## check the console's types, and that its embedded files match the source (Node.js)
+	@npm --prefix $(WEB) run --silent check
+
 backup: $(READY) ## back up, freeze and restore real nodes, also with restic, age and hivex (root)
 	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 20m ./conformance/backup
 
@@ -259,6 +269,9 @@ bench: build ## run all benchmarks (BENCH=regexp) and the load generator
 bench-failover: build ## measure how long a group is down when its node is killed, cut off or drained (root)
 	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -run '^$$' -bench 'BenchmarkFailover$$' -benchtime 1x -timeout 30m -v ./conformance/bench
 
+bench-console: build console-deps ## measure the console's first page and updates with 1,000 groups (root, Node.js)
+	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -run '^$$' -bench . -benchtime 20x -timeout 30m ./conformance/console
+
 soak: build deps ## run the long tests for hours, or each for FOR=2m; the log is .cache/soak.log (root)
 	@mkdir -p .cache
 	@SOAK=$(or $(FOR),1) CLUSD_BIN=$(CURDIR)/bin/clusd go test -v -count=1 -p 1 -timeout 24h $(PKG) > .cache/soak.log 2>&1; status=$$?; \
@@ -275,6 +288,15 @@ cover: ## write the statement coverage to .cache/cover.html
 lint: $(LINT) ## run golangci-lint, which also checks the import order
 	@$(LINT) config verify
 	@$(LINT) run ./...
+
+console: console-deps ## rebuild the embedded files of the web console from its source (Node.js)
+	@for script in format types build; do npm --prefix $(WEB) run --silent $$script; done
+
+console-deps: $(WEB)/node_modules/.package-lock.json
+
+$(WEB)/node_modules/.package-lock.json: $(WEB)/package-lock.json
+	@command -v npm > /dev/null || { echo "the console's source needs Node.js 20 or later, with npm" >&2; exit 1; }
+	@npm --prefix $(WEB) ci --ignore-scripts --no-audit --no-fund
 
 vet: ## run go vet
 	@go vet ./...
@@ -328,4 +350,5 @@ help: ## print this list
 
 .PHONY: apidiff backup bench bench-failover build clients compat conformance counts cover cross deps faults fix fuzz fuzz-rpc \
 	generated help install lint management mutants package package-test portable race race-clients race-packages realms resources \
+	bench-console console console-check console-deps console-test \
 	run session smbtorture soak test test-system test-vm unit vet vuln witness witness-tools

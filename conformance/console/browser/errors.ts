@@ -1,0 +1,51 @@
+// Collects everything that a page must not do.
+
+import type { Page } from "playwright-core";
+
+const errors: string[] = [];
+let outage = false;
+
+/** Tolerates failed requests until endOutage. */
+export async function expectOutage() {
+  outage = true;
+}
+
+export function endOutage() {
+  outage = false;
+}
+
+/** Returns the errors since the last call, one on each line. */
+export const takeErrors = () => errors.splice(0).join("\n");
+
+/** Reports whether Chromium's message about a failed request is part of normal operation. */
+function expected(text: string, url: string) {
+  if (!text.startsWith("Failed to load resource")) return false;
+  // The first request finds out whether there is a session, and a logout ends the event stream.
+  if (text.includes("401")) return /\/(session|events)$/.test(url);
+  // A page asks about its object once more when that has just been deleted.
+  if (text.includes("404")) return /\/(why|whatif)$/.test(url);
+  // Chromium fails its requests when a link of the test's network changes.
+  return text.includes("ERR_NETWORK_CHANGED") || (outage && /net::|50[34]/.test(text));
+}
+
+export async function watchErrors(page: Page) {
+  page.on("pageerror", (error) => errors.push(`uncaught: ${error.stack}`));
+  page.on("dialog", (dialog) => {
+    errors.push(`a script opened a dialog: ${dialog.message()}`);
+    void dialog.dismiss();
+  });
+  page.on("console", (message) => {
+    const [text, { url }] = [message.text(), message.location()];
+    if (message.type() === "error" && !expected(text, url)) errors.push(`${text} (${url})`);
+  });
+  let origin: string | undefined;
+  page.on("request", (request) => {
+    const to = new URL(request.url()).origin;
+    if (to !== (origin ??= to)) errors.push(`request to another site: ${request.url()}`);
+  });
+  await page.addInitScript(() =>
+    addEventListener("securitypolicyviolation", (e) =>
+      console.error(`policy violation: ${e.violatedDirective} ${e.blockedURI}`),
+    ),
+  );
+}

@@ -1,0 +1,166 @@
+// The steps of an administrator's work.
+
+import assert from "node:assert/strict";
+import type { Page } from "playwright-core";
+import { endOutage } from "./errors";
+import { button, dialog, shows, taskEnds, visit } from "./page";
+
+export async function see(page: Page, path: string, ...texts: string[]) {
+  await visit(page, path);
+  await shows(page.getByRole("main"), ...texts);
+}
+
+export async function createRole(page: Page, name: string, command: string, address: string) {
+  await button(page, "Create role").click();
+  const form = dialog(page);
+  await form.getByLabel("Name", { exact: true }).fill(name);
+  await form.getByLabel("CommandLine").fill(command);
+  await form.getByLabel("IP address", { exact: true }).fill("no address");
+  await button(form, "Create role").click();
+  await shows(form.getByRole("alert"), "is not an address");
+  await form.getByLabel("IP address", { exact: true }).fill(address);
+  await button(form, "Create role").click();
+  await taskEnds(page, `Bring ${name} online`, "Online on");
+
+  const vertex = (resource: string) => page.locator(".vertex", { hasText: `${name} ${resource}` });
+  await shows(vertex("service"), "Online");
+  const [first, second] = [
+    await vertex("address").boundingBox(),
+    await vertex("service").boundingBox(),
+  ];
+  assert(
+    first && second && first.x + first.width < second.x,
+    "the address comes first in the graph",
+  );
+  assert.equal(await page.locator(".edge").count(), 1);
+}
+
+export async function seeOutput(page: Page, resource: string, text: string) {
+  await page.locator(".vertex", { hasText: resource }).click();
+  await shows(page.getByRole("log"), text);
+}
+
+export async function setProperty(page: Page, path: string, name: string, value: string) {
+  await visit(page, path);
+  await page.getByRole("spinbutton", { name, exact: true }).fill(value);
+  await button(page, "Save").click();
+  await shows(page.getByRole("main"), "Saved.");
+}
+
+export async function seeProperty(page: Page, name: string, value: string) {
+  const input = await page.getByLabel(name, { exact: true }).elementHandle();
+  await page.waitForFunction(([e, want]) => (e as HTMLInputElement).value === want, [input, value]);
+}
+
+export async function followAdvice(page: Page, action: string) {
+  await button(page.locator(".problems"), action).first().click();
+  await shows(page.getByRole("main"), "All is well");
+}
+
+export async function maintain(page: Page, group: string) {
+  await visit(page, `groups/${group}`);
+  await button(page, "More actions").click();
+  await page.getByRole("menuitem", { name: "Start maintenance" }).click();
+  await button(dialog(page), "Start maintenance").click();
+  await button(page, "End maintenance").waitFor();
+  await see(page, "", "maintenance");
+  await visit(page, `groups/${group}`);
+  await button(page, "End maintenance").click();
+  await button(page, "End maintenance").waitFor({ state: "detached" });
+}
+
+export async function backUp(page: Page, file: string) {
+  await see(page, "cluster", "No backup has been made");
+  const download = page.waitForEvent("download");
+  await button(page, "Download backup").click();
+  await (await download).saveAs(file);
+  await shows(page.getByRole("main"), "The last backup was made");
+}
+
+export async function validate(page: Page) {
+  await visit(page, "validation");
+  await button(page, "Run validation").click();
+  await shows(page.getByRole("main"), "Validation found", "Passed", "Clocks");
+}
+
+export async function move(page: Page, group: string, node: string) {
+  await visit(page, `groups/${group}`);
+  await button(page, "Move").click();
+  await dialog(page).getByLabel("Destination").selectOption(node);
+  await shows(dialog(page).getByRole("row", { name: group }), node, "Online");
+  await button(dialog(page), "Move").click();
+  await taskEnds(page, `Move ${group} to ${node}`, `Online on ${node}`);
+}
+
+/** Waits until the page that is open shows its group online on a node. */
+export async function seeOwner(page: Page, group: string, node: string) {
+  await visit(page, `groups/${group}`);
+  await page
+    .locator(".page-head", { hasText: `On ${node}` })
+    .getByText("Online", { exact: true })
+    .waitFor();
+}
+
+/** Waits until the page gets its events from a node. The user must not have to log in again. */
+export async function seeReconnected(page: Page, node: string) {
+  await shows(page.locator(".brand"), `Live from ${node}`);
+  endOutage();
+}
+
+export async function readReason(
+  page: Page,
+  group: string,
+  kind: string,
+  from: string,
+  to: string,
+) {
+  await visit(page, "timeline");
+  const entry = page
+    .getByRole("listitem")
+    .filter({ has: page.getByRole("link", { name: group, exact: true }), hasText: kind });
+  await shows(entry, `${from} to ${to}`, "Cause", "Rule");
+  assert.match(
+    await entry.getByRole("definition").first().innerText(),
+    new RegExp(`${from}|drain`),
+  );
+}
+
+export async function drain(page: Page, node: string, group: string) {
+  await visit(page, `nodes/${node}`);
+  await button(page, "Drain").click();
+  await shows(dialog(page).getByRole("row", { name: group }), `${node} to NODE`);
+  await button(dialog(page), "Drain").click();
+  await taskEnds(page, `Drain ${node}`, "paused and empty");
+  await shows(page.getByRole("main"), "Paused", "No group is on this node");
+}
+
+export async function resume(page: Page, node: string) {
+  await visit(page, `nodes/${node}`);
+  await button(page, "Resume").click();
+  await dialog(page).getByRole("combobox").selectOption("Move them back now");
+  await button(dialog(page), "Resume").click();
+  await button(page, "Drain").waitFor();
+}
+
+export async function deleteGroup(page: Page, group: string) {
+  await visit(page, "groups");
+  await button(page, `Actions for ${group}`).click();
+  await page.getByRole("menuitem", { name: "Delete" }).click();
+  assert(await button(dialog(page), "Delete").isDisabled(), "deleting needs a typed confirmation");
+  await dialog(page).getByRole("textbox").fill("delete");
+  await button(dialog(page), "Delete").click();
+  await page.getByRole("link", { name: group, exact: true }).waitFor({ state: "detached" });
+}
+
+export async function startClone(page: Page, clone: string) {
+  await visit(page, "clones");
+  await button(page.getByRole("region", { name: clone }), "Bring online").click();
+  await page.getByRole("row").getByText("Primary").waitFor();
+}
+
+export async function switchOver(page: Page, instance: string) {
+  await button(page, `Actions for ${instance}`).click();
+  await page.getByRole("menuitem", { name: "Make it the primary" }).click();
+  await button(dialog(page), "Switch over").click();
+  await shows(page.getByRole("row", { name: instance }), "Primary");
+}

@@ -1,0 +1,90 @@
+package console
+
+import (
+	"encoding/json"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"clusd/conformance/nodes"
+	"clusd/internal/skip"
+)
+
+// modules holds the npm packages of the console, which include Playwright and esbuild.
+const modules = "../../internal/console/web/node_modules"
+
+// browser is a connection to browser/driver.ts, which controls one page of Chromium.
+type browser struct {
+	requests *json.Encoder
+	answers  *json.Decoder
+}
+
+// buildDriver compiles the driver and returns its path. It skips the test if a tool is missing.
+func buildDriver(tb testing.TB) string {
+	tb.Helper()
+	skip.UnlessInstalled(tb, "chromium", "node")
+	if _, err := os.Stat(modules); err != nil {
+		tb.Skipf("needs the npm packages that make console-deps installs: %v", err)
+	}
+	driver := filepath.Join(tb.TempDir(), "driver.cjs")
+	err := nodes.Command("", modules+"/.bin/esbuild", "browser/driver.ts", "--bundle", "--platform=node",
+		"--packages=external", "--sourcemap=inline", "--outfile="+driver)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return driver
+}
+
+// startBrowser runs Chromium in the clients' namespace, from which it can reach only the nodes.
+func startBrowser(tb testing.TB, c *nodes.Cluster, driver, url string) *browser {
+	tb.Helper()
+	must := func(err error) {
+		if tb.Helper(); err != nil {
+			tb.Fatal(err)
+		}
+	}
+	chromium, err := exec.LookPath("chromium")
+	must(err)
+	modulePath, err := filepath.Abs(modules)
+	must(err)
+	cmd := exec.CommandContext(tb.Context(), "node", "--enable-source-maps", driver, chromium, url)
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + tb.TempDir(), "NODE_PATH=" + modulePath}
+	cmd.Stderr = os.Stderr
+	// Playwright closes the browser on SIGINT.
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGINT) }
+	cmd.WaitDelay = 30 * time.Second
+	var in io.Writer
+	in, err = cmd.StdinPipe()
+	must(err)
+	out, err := cmd.StdoutPipe()
+	must(err)
+	must(c.Network.Do(cmd.Start))
+	tb.Cleanup(func() { _ = cmd.Wait() }) // the status is that of the signal
+	return &browser{json.NewEncoder(in), json.NewDecoder(out)}
+}
+
+// do performs a step, which is an exported function of a file in the directory browser. It returns
+// the step's result, or 0 if there is none. The test fails if the step fails, or if the page has
+// logged an error or violated its content security policy.
+func (b *browser) do(tb testing.TB, step string, args ...string) float64 {
+	tb.Helper()
+	var answer struct {
+		Result float64
+		Error  string
+	}
+	err := b.requests.Encode(append([]string{step}, args...))
+	if err == nil {
+		err = b.answers.Decode(&answer)
+	}
+	if err != nil {
+		tb.Fatalf("step %s: the driver has ended: %v", step, err)
+	}
+	if answer.Error != "" {
+		tb.Fatalf("step %s%q: %s", step, args, answer.Error)
+	}
+	return answer.Result
+}

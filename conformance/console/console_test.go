@@ -1,0 +1,184 @@
+package console
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"clusd/clusdb/archive"
+	"clusd/conformance/nodes"
+	"clusd/internal/clones"
+)
+
+// hostile is a name that would run a script if the console treated it as markup.
+const hostile = `<img src=x onerror=alert(1)> & "a'/b?#%2F`
+
+// TestConsole follows an administrator through one session. Each case builds on the earlier ones.
+func TestConsole(t *testing.T) {
+	c, b := start(t)
+	s := &session{c: c, b: b}
+	for _, step := range []struct {
+		name string
+		run  func(*testing.T)
+	}{
+		{"log in", s.logIn},
+		{"create a role", s.createRole},
+		{"edit properties", s.editProperties},
+		{"hostile name", s.hostileName},
+		{"failed resource", s.failedResource},
+		{"keyboard, themes and phone", s.access},
+		{"maintenance, backup and validation", s.care},
+		{"read-only user", s.readOnly},
+		{"move", s.move},
+		{"lose the node", s.loseNode},
+		{"drain and resume", s.drain},
+		{"clone", s.clone},
+		{"delete and log out", s.finish},
+	} {
+		if !t.Run(step.name, step.run) {
+			return
+		}
+	}
+}
+
+type session struct {
+	c *nodes.Cluster
+	b *browser
+}
+
+func (s *session) logIn(t *testing.T) {
+	s.b.do(t, "refuseLogin", admin, "wrong")
+	s.b.do(t, "logIn", admin, nodes.Password)
+	s.b.do(t, "see", "", "All is well", "survives the loss of any one node", "3 of 3")
+}
+
+func (s *session) createRole(t *testing.T) {
+	address := nodes.Free(0, 101)
+	s.b.do(t, "createRole", "Shop", `/bin/sh -c "echo listening; exec sleep 100000"`, address.String())
+	owner := s.c.WaitOnline(t, "Shop", nil)
+	if has, err := owner.Host.Has(address.Addr()); !has {
+		t.Errorf("%s does not have the role's address: %v", owner, err)
+	}
+	s.b.do(t, "seeOutput", "Shop service", "listening")
+}
+
+func (s *session) editProperties(t *testing.T) {
+	s.b.do(t, "setProperty", "resources/Shop service/properties", "RestartThreshold", "7")
+	s.c.WaitProperty(t, "Shop service", "RestartThreshold", func(v string) bool { return v == "7" })
+	if err := s.c.Set("Shop service", "RestartThreshold=5"); err != nil {
+		t.Fatal(err)
+	}
+	s.b.do(t, "seeProperty", "RestartThreshold", "5")
+}
+
+func (s *session) hostileName(t *testing.T) {
+	r := application(hostile, `/bin/sh -c "echo '<script>alert(2)</script>'; exec sleep 100000"`)
+	r.Properties = append(r.Properties, "Description=<b>bold</b>")
+	s.c.Group(t, hostile, r)
+	s.c.OnlineGroup(t, hostile)
+	s.b.do(t, "seeAsText", hostile, "<b>bold</b>", "<script>alert(2)</script>")
+}
+
+// failedResource follows the overview's advice for a program that needs a file.
+func (s *session) failedResource(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "settings")
+	r := application("Reports", `/bin/sh -c "cat `+file+` && exec sleep 100000"`)
+	r.Properties = append(r.Properties, "RestartAction=0")
+	s.c.Group(t, "Reporting", r)
+	s.c.Online(t, "Reports")
+	s.c.WaitGroup(t, "Reporting", "Failed")
+	s.b.do(t, "see", "", "attention", "No such file or directory")
+	if err := os.WriteFile(file, nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	s.b.do(t, "followAdvice", "Bring online")
+	s.c.WaitOnline(t, "Reporting", nil)
+}
+
+func (s *session) access(t *testing.T) {
+	s.b.do(t, "takeOfflineByKeyboard", "Reporting")
+	s.c.WaitGroup(t, "Reporting", "Offline")
+	s.b.do(t, "switchTheme")
+	s.b.do(t, "fitPhone", "", "groups", "groups/Shop", "resources/Shop service/properties", "clones",
+		"nodes", "networks", "quorum", "timeline", "cluster")
+}
+
+func (s *session) care(t *testing.T) {
+	s.b.do(t, "maintain", "Shop")
+	file := filepath.Join(t.TempDir(), "backup")
+	s.b.do(t, "backUp", file)
+	if _, err := archive.ReadFile(file); err != nil {
+		t.Error(err)
+	}
+	s.b.do(t, "validate")
+}
+
+func (s *session) readOnly(t *testing.T) {
+	s.b.do(t, "logOut")
+	s.b.do(t, "logIn", reader, nodes.Password)
+	s.b.do(t, "offerNoChanges", "", "groups", "groups/Shop", "groups/Shop/timeline", "groups/Shop/properties",
+		"resources/Shop service", "nodes", "nodes/NODE1", "networks", "quorum", "timeline",
+		"clones", "validation", "cluster")
+	s.b.do(t, "simulateFailure", s.c.WaitOnline(t, "Shop", nil).Name, "Shop")
+	s.b.do(t, "logOut")
+	s.b.do(t, "logIn", admin, nodes.Password)
+}
+
+// move ends with the role and the cluster's address on one node. Moving the address cuts the
+// browser's connection.
+func (s *session) move(t *testing.T) {
+	busy := []*nodes.Node{s.c.WaitOnline(t, "Shop", nil), s.c.WaitOnline(t, coreGroup, nil)}
+	to := s.c.Nodes[slices.IndexFunc(s.c.Nodes, func(n *nodes.Node) bool { return !slices.Contains(busy, n) })]
+	s.b.do(t, "move", "Shop", to.Name)
+	s.c.WaitOnline(t, "Shop", to)
+	s.b.do(t, "expectOutage")
+	s.b.do(t, "move", coreGroup, to.Name)
+	s.b.do(t, "seeReconnected", to.Name)
+}
+
+// loseNode cuts the power of the node that runs the role and serves the console.
+func (s *session) loseNode(t *testing.T) {
+	lost := s.c.WaitOnline(t, "Shop", nil)
+	s.b.do(t, "seeOwner", "Shop", lost.Name)
+	s.b.do(t, "expectOutage")
+	if err := lost.Crash(); err != nil {
+		t.Fatal(err)
+	}
+	owner := s.c.WaitElsewhere(t, "Shop", lost)
+	s.b.do(t, "seeReconnected", s.c.WaitElsewhere(t, coreGroup, lost).Name)
+	s.b.do(t, "seeOwner", "Shop", owner.Name)
+	s.b.do(t, "readReason", "Shop", "Node lost", lost.Name, owner.Name)
+	s.b.do(t, "see", "", "attention", lost.Name+" is down")
+	if err := lost.Restart(); err != nil {
+		t.Fatal(err)
+	}
+	s.c.WaitActive(t)
+}
+
+func (s *session) drain(t *testing.T) {
+	drained := s.c.WaitOnline(t, "Shop", nil)
+	s.b.do(t, "expectOutage") // the node may have the cluster's address
+	s.b.do(t, "drain", drained.Name, "Shop")
+	owner := s.c.WaitElsewhere(t, "Shop", drained)
+	s.b.do(t, "readReason", "Shop", "Drained", drained.Name, owner.Name)
+	s.b.do(t, "resume", drained.Name)
+	s.c.WaitOnline(t, "Shop", drained)
+	s.b.do(t, "seeReconnected", s.c.WaitOnline(t, coreGroup, nil).Name)
+}
+
+func (s *session) clone(t *testing.T) {
+	createClone(t, s.c, "store")
+	s.b.do(t, "startClone", "store")
+	to := s.c.Next(s.c.WaitOnline(t, clones.RoleName("store"), nil))
+	s.b.do(t, "switchOver", clones.InstanceName("store", to.Name))
+	s.c.WaitOnline(t, clones.RoleName("store"), to)
+}
+
+func (s *session) finish(t *testing.T) {
+	s.b.do(t, "deleteGroup", "Shop")
+	if _, _, err := s.c.Owner("Shop"); err == nil {
+		t.Error("the group still exists")
+	}
+	s.b.do(t, "logOut")
+}
