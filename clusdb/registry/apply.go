@@ -349,6 +349,9 @@ func (b *Batch) leaseOp(o *pb.Op) (pb.Code, error) {
 	if err != nil {
 		return 0, err
 	}
+	if held, failed := b.w.heldDown(b.LeaseState, c); held || failed != nil {
+		return pb.Code_CODE_REFUSED, failed
+	}
 	s, err := b.LeaseState.Apply(b.Index, b.term, c)
 	if err != nil {
 		return pb.Code_CODE_REFUSED, nil //nolint:nilerr // all replicas refuse it
