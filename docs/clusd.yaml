@@ -19,9 +19,10 @@ node:
   # adapter_label: Ethernet
 
 resources:
-  # Directories of OCF agents and third-party resource types. "" disables the search.
+  # Directories of OCF agents, third-party types and fence agents. "" disables the search.
   ocf_dir: /usr/lib/ocf/resource.d
   types_dir: /usr/lib/clusd/types
+  fence_dir: /usr/sbin
 
 fence:
   # A watchdog resets the machine if it hangs, or if a resource cannot be stopped before the lease

@@ -14,6 +14,7 @@ func resourceHostCommand() *cobra.Command {
 	var folders all.Folders
 	cmd.Flags().StringVar(&folders.OCF, node.OCFFlag, "", "directory of OCF agents")
 	cmd.Flags().StringVar(&folders.Plugin, node.TypesFlag, "", "directory of third-party resource types")
+	cmd.Flags().StringVar(&folders.Fence, node.FenceFlag, "", "directory of fence agents")
 	cmd.RunE = func(*cobra.Command, []string) error {
 		if err := node.SetPriority(node.NiceApplication); err != nil {
 			return err

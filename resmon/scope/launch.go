@@ -93,6 +93,12 @@ func (s *Scope) Start(c types.Command, exited func(error)) (types.Process, error
 	}
 	defer null.Close() //nolint:errcheck // nothing is written
 	attr.Files = []*os.File{null, null, null}
+	if c.Input != nil {
+		if attr.Files[0], err = openInput(c.Input); err != nil {
+			return nil, err
+		}
+		defer attr.Files[0].Close() //nolint:errcheck // the program has it
+	}
 	if c.Output != nil {
 		open := openPaced
 		if c.NoWait {

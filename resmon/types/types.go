@@ -121,6 +121,10 @@ type Info struct {
 
 	Check func(Properties) error // additional validation of the properties, or nil
 
+	// Describe is set if Properties is empty because finding them is slow. It returns the whole
+	// description.
+	Describe func() (Info, error)
+
 	// What clients see of types that are not built in.
 	DisplayName string // "" = Name
 	File        string // path of the code, shown as DllName
@@ -298,6 +302,8 @@ type Command struct {
 	Args []string // without the name of the program
 	Env  []string
 	Dir  string
+	// Input is the standard input. It is never written to a disk, so it may hold secrets.
+	Input []byte
 	// Receives each line of standard output and error, split at 1 KiB, including that of processes
 	// the program leaves running; nil discards the output.
 	Output func(line string)

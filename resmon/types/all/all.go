@@ -5,6 +5,7 @@ package all
 import (
 	"slices"
 
+	"clusd/internal/fencing/stonith"
 	"clusd/resmon/types"
 	"clusd/resmon/types/address"
 	"clusd/resmon/types/ocf"
@@ -16,11 +17,12 @@ import (
 type Folders struct {
 	OCF    string // OCF agents, as PROVIDER/NAME
 	Plugin string // third-party plugins
+	Fence  string // fence agents, as fence_NAME
 }
 
 // Standard returns the default directories.
 func Standard() Folders {
-	return Folders{OCF: "/usr/lib/ocf/resource.d", Plugin: "/usr/lib/clusd/types"}
+	return Folders{OCF: "/usr/lib/ocf/resource.d", Plugin: "/usr/lib/clusd/types", Fence: stonith.DefaultFolder}
 }
 
 // Caches for the self-descriptions of OCF agents and plugins. All nodes on a machine share them,
@@ -35,6 +37,9 @@ func New(f Folders) (*types.Registry, error) {
 	var families []types.Family
 	if f.OCF != "" {
 		families = append(families, ocf.Folder(f.OCF, ocfCache))
+	}
+	if f.Fence != "" {
+		families = append(families, stonith.Folder(f.Fence))
 	}
 	if f.Plugin != "" {
 		families = append(families, plugin.Folder(f.Plugin, pluginCache))

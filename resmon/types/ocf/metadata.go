@@ -94,22 +94,37 @@ type (
 // ParseMetadata parses the output of an agent's meta-data action. provider and name come from the
 // agent's path, not from that output.
 func ParseMetadata(provider, name string, text []byte) (Agent, error) {
-	a := Agent{Provider: provider, Name: name}
+	a, err := ParseDescription(text)
+	if a.Provider, a.Name = provider, name; err != nil {
+		return a, fmt.Errorf("meta-data of %s: %w", a.TypeName(), err)
+	}
+	for _, must := range []string{"start", "stop", "monitor"} {
+		if _, ok := a.action(must, 0); !ok {
+			return a, fmt.Errorf("meta-data of %s: has no action %s: %w", a.TypeName(), must, errNoAgent)
+		}
+	}
+	return a, nil
+}
+
+// ParseDescription parses meta-data without requiring any action, and leaves Provider and Name
+// empty. Fence agents describe themselves in the same format.
+func ParseDescription(text []byte) (Agent, error) {
+	var a Agent
 	if len(text) > maxMetadata {
-		return a, fmt.Errorf("meta-data of %s: longer than %d bytes", a.TypeName(), maxMetadata)
+		return a, fmt.Errorf("longer than %d bytes", maxMetadata)
 	}
 	var x xmlAgent
 	d := xml.NewDecoder(bytes.NewReader(text))
 	// Some declare an encoding but write ASCII.
 	d.CharsetReader = func(_ string, in io.Reader) (io.Reader, error) { return in, nil }
 	if err := d.Decode(&x); err != nil {
-		return a, fmt.Errorf("meta-data of %s: %w", a.TypeName(), err)
+		return a, err
 	}
 	a.Version, a.Short, a.Long = x.Version, english(x.Short), english(x.Long)
 	seen := map[string]bool{}
 	for _, p := range x.Parameters {
 		if !identifier(p.Name) {
-			return a, fmt.Errorf("meta-data of %s: invalid parameter name %q", a.TypeName(), p.Name)
+			return a, fmt.Errorf("invalid parameter name %q", p.Name)
 		}
 		if seen[strings.ToLower(p.Name)] {
 			continue // the first wins: property names are case-insensitive
@@ -119,14 +134,9 @@ func ParseMetadata(provider, name string, text []byte) (Agent, error) {
 	}
 	for _, action := range x.Actions {
 		if action.Name == "" {
-			return a, fmt.Errorf("meta-data of %s: an action without a name", a.TypeName())
+			return a, errors.New("an action without a name")
 		}
 		a.Actions = append(a.Actions, action.action())
-	}
-	for _, must := range []string{"start", "stop", "monitor"} {
-		if _, ok := a.action(must, 0); !ok {
-			return a, fmt.Errorf("meta-data of %s: has no action %s: %w", a.TypeName(), must, errNoAgent)
-		}
 	}
 	return a, nil
 }

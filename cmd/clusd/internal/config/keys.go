@@ -113,6 +113,10 @@ func allKeys() []key {
 			c.ResourceDirs.Plugin = v
 			return v == "" || filepath.IsAbs(v)
 		}},
+		{"resources.fence_dir", all.Standard().Fence, false, allowedDir, func(c *Config, v string) bool {
+			c.ResourceDirs.Fence = v
+			return v == "" || filepath.IsAbs(v)
+		}},
 		{"fence.watchdog", "", false, "an absolute path of a watchdog device, or nothing", func(c *Config, v string) bool {
 			c.Watchdog = v
 			return v == "" || filepath.IsAbs(v)

@@ -117,7 +117,9 @@ func MonitorOptions(c *config.Config) (resmon.Options, error) {
 	return resmon.Options{
 		Dir: dir, Spare: filepath.Dir(dir) != c.Dir, Types: types, SelfFence: c.SelfFence, SuspendLimit: c.SuspendLimit, Watchdog: c.Watchdog,
 		OutputDir: filepath.Join(c.Dir, "output"),
-		HostArgs:  []string{"--" + OCFFlag + "=" + c.ResourceDirs.OCF, "--" + TypesFlag + "=" + c.ResourceDirs.Plugin},
+		HostArgs: []string{
+			"--" + OCFFlag + "=" + c.ResourceDirs.OCF, "--" + TypesFlag + "=" + c.ResourceDirs.Plugin, "--" + FenceFlag + "=" + c.ResourceDirs.Fence,
+		},
 	}, err
 }
 
@@ -288,4 +290,5 @@ func monitorLog(log zerolog.Logger) func(level, text string, fields map[string]s
 const (
 	OCFFlag   = "ocf"
 	TypesFlag = "types"
+	FenceFlag = "fence"
 )

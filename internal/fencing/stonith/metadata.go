@@ -1,0 +1,108 @@
+package stonith
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"clusd/resmon/types"
+	"clusd/resmon/types/ocf"
+)
+
+// The private properties that every device has, in addition to the parameters of its agent.
+const (
+	Plugs        = "Plugs"        // the nodes that it can switch off, each as NODE or NODE=plug
+	FenceTimeout = "FenceTimeout" // limits each run of the agent, in milliseconds
+	FenceAlways  = "FenceAlways"  // 1: fence a lost node even if no disk waits for it
+	StayOff      = "StayOff"      // 1: do not switch the node on again
+)
+
+// The default and the range of FenceTimeout.
+const (
+	defaultTimeout = 60_000
+	minTimeout     = 1_000
+	maxTimeout     = 600_000
+)
+
+// metadataTimeout limits an agent's metadata action.
+const metadataTimeout = 20 * time.Second
+
+// Secrets returns the names of the parameters that hold credentials. Meta-data does not mark them.
+func Secrets() []string {
+	return []string{
+		"password", "passwd", "snmp_priv_passwd", "community", "hexadecimal_kg", "access_key", "secret_key", "apikey", "api_key", "token",
+	}
+}
+
+// reserved lists the parameters that are no properties, because they select what the agent does.
+var reserved = []string{"action", "option", "help", "version"}
+
+// powerActions are the actions of an agent that switches power. Agents that only cut a node off
+// from its storage lack reboot. They are refused, because their "on" lets a hung node write again.
+var powerActions = []string{"off", "status", "on", "reboot", "monitor"}
+
+func readMetadata(file string) (types.Info, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), metadataTimeout)
+	defer cancel()
+	out := &capture{}
+	r := run(ctx, file, []byte("action=metadata\n"), out)
+	if r.err != nil {
+		return types.Info{}, r.problem(nil)
+	}
+	return parseMetadata(file, out.data)
+}
+
+// parseMetadata returns the type that an agent's meta-data describes. All parameters are strings,
+// as they are for the agent.
+func parseMetadata(file string, text []byte) (types.Info, error) {
+	agent, err := ocf.ParseDescription(text)
+	if err != nil {
+		return types.Info{}, err
+	}
+	info := outline(file)
+	info.Properties = []types.Property{
+		types.List(Plugs), types.YesNo(FenceAlways), types.YesNo(StayOff),
+		{Name: FenceTimeout, Format: types.DWORD, Default: uint32(defaultTimeout), Min: minTimeout, Max: maxTimeout},
+	}
+	choices := map[string][]string{}
+	for _, p := range agent.Parameters {
+		if slices.Contains(reserved, strings.ToLower(p.Name)) || declares(info, p.Name) {
+			continue
+		}
+		info.Properties = append(info.Properties, types.Property{Name: p.Name, Format: types.SZ, Default: p.Default})
+		if len(p.Options) > 0 {
+			choices[p.Name] = p.Options
+		}
+	}
+	slices.SortFunc(info.Properties, func(a, b types.Property) int { return strings.Compare(a.Name, b.Name) })
+	for _, name := range powerActions {
+		if !slices.ContainsFunc(agent.Actions, func(a ocf.Action) bool { return a.Name == name }) {
+			info.Unavailable = fmt.Sprintf("%s has no action %s: clusd needs an agent that switches the power and reports its state", info.Name, name)
+			break
+		}
+	}
+	info.Check = func(p types.Properties) error {
+		if info.Unavailable != "" {
+			return errors.New(info.Unavailable)
+		}
+		return errors.Join(checkChoices(choices, p), checkPlugs(info, p))
+	}
+	return info, nil
+}
+
+func declares(info types.Info, name string) bool {
+	return slices.ContainsFunc(info.Properties, func(p types.Property) bool { return strings.EqualFold(p.Name, name) })
+}
+
+func checkChoices(choices map[string][]string, p types.Properties) error {
+	for name, allowed := range choices {
+		text := p.Text(name)
+		if text != "" && !slices.ContainsFunc(allowed, func(s string) bool { return strings.EqualFold(s, text) }) {
+			return fmt.Errorf("property %s: %q is not one of %s", name, text, strings.Join(allowed, ", "))
+		}
+	}
+	return nil
+}
