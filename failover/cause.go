@@ -39,6 +39,8 @@ func (s *State) describe(e Event) string {
 		return "the promotion scores of node " + node + " changed"
 	case EventNotified:
 		return s.resourceName(e.Resource) + " handled a notification"
+	case EventFenced:
+		return "the device " + e.Text + " switched node " + node + " off"
 	case EventTick:
 		return "a timer expired"
 	}

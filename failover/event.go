@@ -67,6 +67,7 @@ const (
 	EventAbsent  EventKind = "absent"
 	EventResumed EventKind = "resumed" // a node had suspended Count resources for Duration
 	EventChecked EventKind = "checked" // a new incarnation has reported all its strays
+	EventFenced  EventKind = "fenced"  // the device named by Text has switched a lost incarnation off
 
 	EventScores   EventKind = "scores"   // the promotion scores of a node changed
 	EventNotified EventKind = "notified" // an instance has handled the notice with that Number

@@ -63,6 +63,8 @@ func (s *State) applyEvent(e Event) {
 		s.onScores(e)
 	case EventNotified:
 		s.onNotified(e)
+	case EventFenced:
+		s.onFenced(Place{e.Node, e.Incarnation})
 	case EventTick:
 		s.all = true
 	}

@@ -24,6 +24,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/failover"
+	"clusd/internal/fencing"
 	"clusd/resmon"
 	"clusd/resmon/types"
 )
@@ -74,6 +75,7 @@ type Engine struct {
 	directReports directReports
 	trace         *trace
 	executor      *executor
+	fencing       *fencing.Service
 	stopped       chan struct{}   // closed by halted
 	stop          sync.Once       // closes stopped
 	ended         <-chan struct{} // closed when Run's context ends
@@ -93,6 +95,7 @@ func New(c Config) (*Engine, error) {
 	e := &Engine{db: c.DB, mon: c.Monitor, node: c.NodeID, wall: c.Wall, log: c.Logger, ending: c.DB.LeaseEnding}
 	e.directReports = directReports{planning: newInbox(), last: map[uint32]*reportBatch{}}
 	e.trace = &trace{dir: c.Trace}
+	e.fencing = fencing.New(c.DB, fencingPlanner{}, c.Monitor.FindType, c.Logger)
 	e.executor, e.stopped = newExecutor(e), make(chan struct{})
 	if user, ok := c.Monitor.(types.ClusterUser); ok {
 		user.UseCluster(agentView{e})

@@ -29,6 +29,7 @@ func (e *Engine) run(ctx context.Context) error {
 	all.Go(func() { e.plan(ctx, planning) })
 	all.Go(func() { e.executor.run(ctx, acting) })
 	all.Go(func() { e.executor.reports.run(ctx) })
+	all.Go(func() { e.fencing.Run(ctx) })
 	for {
 		c, err := watcher.Next(ctx)
 		if err == nil && e.at(onChange) != nil {
@@ -39,9 +40,11 @@ func (e *Engine) run(ctx context.Context) error {
 			e.wake(c)
 			planning.put(c)
 			acting.put(c)
+			e.wakeFencing(c)
 		case errors.Is(err, clusdb.ErrLost):
 			planning.lose()
 			acting.lose()
+			e.fencing.Wake()
 			e.lookUp()
 		case ctx.Err() != nil:
 			return nil

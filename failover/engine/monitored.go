@@ -12,6 +12,7 @@ import (
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
 	"clusd/internal/clones/store"
+	"clusd/internal/fencing"
 	"clusd/resmon"
 )
 
@@ -72,6 +73,9 @@ func fillResource(tx *registry.Tx, r *resmon.Resource, b valueMap, around *nodeI
 	r.LooksAlive, r.IsAlive = b.milliseconds(schema.ValLooksAlive), b.milliseconds(schema.ValIsAlive)
 	r.SeparateMonitor = b.dword(schema.ValSeparate, 0) != 0
 	if r.Properties, err = loadProperties(tx, r.ID, r.Type); err != nil {
+		return err
+	}
+	if err = fencing.AddSecrets(tx, r.ID, r.Type, r.Properties); err != nil {
 		return err
 	}
 	providers := expression(b.text(schema.ValDependencies))

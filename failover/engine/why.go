@@ -100,10 +100,11 @@ func (e *Engine) why(tx *registry.Tx, group string, a *Answer, running runningRe
 	for _, id := range slices.Sorted(maps.Keys(r.members)) {
 		l := r.members[id]
 		node, err := awaited(tx, r.config, id, l)
-		if err = errors.Join(err, running.add(tx, id, l)); err != nil {
+		writer, errWriter := explainWriter(tx, r.config, id, l.Writer)
+		if err = errors.Join(err, errWriter, running.add(tx, id, l)); err != nil {
 			return err
 		}
-		a.Waits = cmp.Or(e.noHostReason(r.config.Resources[id]), doubt(r.config, id, l.Writer), node, l.Waits, a.Waits)
+		a.Waits = cmp.Or(e.noHostReason(r.config.Resources[id]), writer, node, l.Waits, a.Waits)
 		if l.Why != nil {
 			a.Resources[id] = *l.Why
 		}

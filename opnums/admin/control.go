@@ -39,7 +39,7 @@ func Controls(class schema.Class) map[uint32]ControlInfo {
 
 func controlRows(class schema.Class) []controlRow {
 	return slices.Concat(commonControls(class), ownControls(class), maintenanceControls(class), backupControls(class), diskControls(class),
-		witnessControls(class))
+		witnessControls(class), fenceControls(class))
 }
 
 // ControlRequest is a control code with its target and input ([MS-CMRP] 3.1.4.3).

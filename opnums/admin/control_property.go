@@ -13,6 +13,7 @@ import (
 	"clusd/clusdb/sd"
 	"clusd/failover"
 	"clusd/failover/engine"
+	"clusd/internal/fencing/stonith"
 	"clusd/opnums/property"
 	"clusd/opnums/proplist"
 	"clusd/opnums/win32"
@@ -93,6 +94,9 @@ func (s *Session) propertiesOf(tx *registry.Tx, class schema.Class, e *entry) (*
 	case schema.ClassGroup:
 		p.Guards = property.GroupGuards
 	case schema.ClassResourceType: // a type's private properties are defaults for its resources
+		if stonith.IsType(e.id) { // it has none, and listing the types must not run every agent
+			break
+		}
 		p.Guards = s.privateOf(e.id)
 		p.Foreign = p.Guards == nil && s.types.of(e.id).Name == ""
 	}
@@ -302,6 +306,9 @@ func (x *controlOp) checked(s property.Scope) (*property.Object, []property.Assi
 		return nil, nil, err
 	}
 	list, err := p.Check(s, wanted)
+	if err == nil && s == property.Private && x.class == schema.ClassResourceType {
+		err = checkNoDeviceDefaults(x.id, list)
+	}
 	if err == nil && s == property.Private && x.class == schema.ClassResource {
 		claim := x.claim
 		if x.key == 0 {
@@ -476,6 +483,9 @@ func (c *Cluster) privateOf(kind string) *property.Schema {
 		return p
 	}
 	info, err := c.engine.FindType(kind)
+	if err == nil && info.Describe != nil {
+		info, err = info.Describe()
+	}
 	if err != nil || len(info.Properties) == 0 {
 		return nil // another node may have the type, so store the properties unchecked
 	}

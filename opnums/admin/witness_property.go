@@ -9,6 +9,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/fencing/stonith"
 	"clusd/internal/timing"
 	"clusd/internal/witness/location"
 	"clusd/opnums/property"
@@ -31,13 +32,10 @@ func credentialsOf(kind string) []string {
 		return []string{propPassword}
 	case registry.SameName(kind, location.TypeCloud):
 		return []string{propKey, propToken}
+	case stonith.IsType(kind):
+		return stonith.Secrets()
 	}
 	return nil
-}
-
-// credentialName returns the name of the secret that holds a property of a resource.
-func credentialName(resource, name string) string {
-	return `resource\` + registry.FoldName(resource+`\`+name)
 }
 
 // writePrivate stores the private properties of a resource, and its credentials as secrets. An empty
@@ -56,7 +54,7 @@ func writePrivate(tx *registry.Tx, r *entry, list []property.Assignment) error {
 			i--
 			continue
 		}
-		if err := tx.SetSecret(credentialName(r.id, a.Name), []byte(text)); err != nil {
+		if err := tx.SetSecret(schema.CredentialName(r.id, a.Name), []byte(text)); err != nil {
 			return err
 		}
 		a.Data = nil // deletes a value that an earlier release has stored in the clear
@@ -67,7 +65,7 @@ func writePrivate(tx *registry.Tx, r *entry, list []property.Assignment) error {
 // dropCredentials deletes the secrets of a resource.
 func dropCredentials(tx *registry.Tx, r *entry) (err error) {
 	for _, name := range credentialsOf(r.kind) {
-		err = errors.Join(err, tx.SetSecret(credentialName(r.id, name), nil))
+		err = errors.Join(err, tx.SetSecret(schema.CredentialName(r.id, name), nil))
 	}
 	return err
 }
@@ -84,7 +82,7 @@ func locationOf(tx *registry.Tx, r *entry) (location.Location, error) {
 	}
 	l, unfit := location.FromProperties(r.kind, func(name string) string {
 		if contains(credentialsOf(r.kind), name) {
-			secret, failed := tx.Secret(credentialName(r.id, name))
+			secret, failed := tx.Secret(schema.CredentialName(r.id, name))
 			if err = errors.Join(err, failed); len(secret) > 0 {
 				return string(secret)
 			}

@@ -60,7 +60,7 @@ func TestWitnessCredentials(t *testing.T) {
 
 	succeed(t, s.DeleteResource(r))
 	succeed(t, s.View(func(tx *registry.Tx) error {
-		secret, failed := tx.Secret(credentialName(r.ID, propToken))
+		secret, failed := tx.Secret(schema.CredentialName(r.ID, propToken))
 		if secret != nil {
 			t.Error("the token has outlived its resource")
 		}

@@ -103,6 +103,7 @@ var (
 	metricSuspended     = metric{"clusd_resources_suspended", "Number of resources that are suspended on this node because its run lease has expired.", nil}
 	metricSuspensions   = metric{"clusd_suspensions_total", "Number of times that this node has suspended its resources since it started.", nil}
 	metricSuspendedTime = metric{"clusd_suspended_seconds_total", "Total time for which this node has suspended its resources since it started.", nil}
+	metricFencing       = metric{"clusd_fencing_total", "Uses of a fencing device by this node since it started, by result: confirmed, failed or late.", []string{"result"}}
 	metricBackupEvery   = metric{"clusd_backup_interval_seconds", "Time between this node's scheduled backups, or 0 if they are off.", nil}
 	metricBackupTime    = metric{"clusd_backup_last_success_timestamp_seconds", "Unix time of this node's newest scheduled backup, or 0 if it has none.", nil}
 	metricBackupSize    = metric{"clusd_backup_last_size_bytes", "Size of this node's newest scheduled backup.", nil}
@@ -116,7 +117,7 @@ func metricFamilies() []metric {
 		metricNeeded, metricWitness, metricWitnessTime, metricWitnessOps, metricWitnessFailed, metricFull, metricDamaged, metricRepairs,
 		metricNode, metricVote, metricGroup, metricOwner, metricResource, metricInterface, metricNetwork, metricOwned, metricMoves,
 		metricInstance, metricPromoted, metricScore, metricPrimaries,
-		metricSuspended, metricSuspensions, metricSuspendedTime,
+		metricSuspended, metricSuspensions, metricSuspendedTime, metricFencing,
 		metricBackupEvery, metricBackupTime, metricBackupSize, metricBackupFailed, metricErrors,
 	}
 }
@@ -177,6 +178,9 @@ func (m *clusterMetrics) Collect(ch chan<- prometheus.Metric) {
 	g.set(metricSuspended, float64(len(monitor.Suspended)))
 	g.count(metricSuspensions, float64(monitor.Suspensions))
 	g.count(metricSuspendedTime, monitor.SuspendedTime.Seconds())
+	for result, n := range m.eng.FenceResults() {
+		g.count(metricFencing, float64(n), string(result))
+	}
 	backups := m.backups()
 	g.set(metricBackupEvery, backups.Every.Seconds())
 	g.set(metricBackupTime, float64(max(0, backups.Last.Unix())))

@@ -1,0 +1,71 @@
+package admin
+
+import (
+	"encoding/json"
+	"errors"
+
+	"clusd/clusdb/registry"
+	"clusd/clusdb/schema"
+	"clusd/internal/fencing"
+	"clusd/internal/fencing/status"
+	"clusd/internal/fencing/stonith"
+	"clusd/opnums/property"
+	"clusd/opnums/win32"
+)
+
+// fenceControls returns the codes for power fencing.
+func fenceControls(class schema.Class) []controlRow {
+	if class != schema.ClassNode {
+		return nil
+	}
+	object := uint32(ControlObject(class)) << 24
+	return []controlRow{
+		{code: object | status.ControlFence, action: "fence a node", run: requestFence},
+		{code: object | status.ControlRead, run: readFence},
+	}
+}
+
+// requestFence implements status.ControlFence.
+func requestFence(x *controlOp) ([]byte, error) {
+	n, err := x.node(x.tx, x.target)
+	votes, errVotes := x.db.Quorum()
+	var refusal string
+	switch err = errors.Join(err, errVotes); {
+	case err != nil:
+	case !x.db.AllKnow(registry.FencingVersion):
+		refusal = "some nodes run a version of clusd without power fencing: upgrade them first"
+	case x.db.NodeUp(n.ID) && !votes.SurvivesDown(n.ID):
+		refusal = "the cluster would lose quorum"
+	default:
+		refusal, err = fencing.Request(x.tx, n.ID)
+	}
+	if err == nil && refusal == "" {
+		err = x.tx.Asked(x.key) // for the history
+	}
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(status.Status{Refusal: refusal, Running: refusal == ""})
+}
+
+// readFence implements status.ControlRead.
+func readFence(x *controlOp) ([]byte, error) {
+	n, err := x.node(x.tx, x.target)
+	if err != nil {
+		return nil, err
+	}
+	s, err := fencing.ReadStatus(x.tx, n.ID)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(s)
+}
+
+// checkNoDeviceDefaults rejects private properties of a fence agent's type. Fencing would ignore
+// them, and a password among them would not be stored as a secret.
+func checkNoDeviceDefaults(typeName string, list []property.Assignment) error {
+	if len(list) == 0 || !stonith.IsType(typeName) {
+		return nil
+	}
+	return refusef(win32.ErrInvalidParameter, "the type of a fence agent has no private properties: set them on each device")
+}
