@@ -425,11 +425,13 @@ func TestOnlineAlone(t *testing.T) {
 var fatal = []struct{ command, calls string }{
 	{"quorum witness Disk", `(?m)^ApiOpenResourceEx \{ResourceName:Disk .*\}\nApiSetQuorumResource .* MaxQuorumLogSize:1024\}$`},
 	{"quorum witness -", `(?m)^ApiOpenResourceEx \{ResourceName:Old .*\}\nApiSetQuorumResource .* MaxQuorumLogSize:0\}$`},
+	{"node fence NODE2 --yes", `(?m)^ApiNodeControl .*Code:73401794 `},
 }
 
 func TestFatal(t *testing.T) {
 	for _, f := range fatal {
-		s := &server{answers: []any{wire.GetQuorumResourceOut{ResourceName: "Old"}}}
+		fenced := wire.NodeControlOut{OutBuffer: []byte(`{"device":"bmc"}`), OutBufferSize: 4096, BytesReturned: 16}
+		s := &server{answers: []any{wire.GetQuorumResourceOut{ResourceName: "Old"}, fenced}}
 		out, err := clusctl(t, s.start(t), strings.Fields(f.command)...)
 		if err != nil || !regexp.MustCompile(f.calls).MatchString(s.calls()) {
 			t.Errorf("clusctl %s: %v\n%s\ncalls:\n%s", f.command, err, out, s.calls())

@@ -242,6 +242,7 @@ func nodeVerbs() []verb {
 			do: ops.Repeatable(win32.ErrClusterNodeNotPaused, func(_ *client.Client, o *client.Object, _ []string) error { return o.Resume(1) }),
 		},
 		{use: "evict NAME", short: "Remove a node from the cluster", do: evict, ask: "Evict", removes: true, forecast: survival(client.CheckVoterEvict)},
+		fenceVerb(),
 		{use: "cancel-drain NAME", short: "Stop a drain: the remaining groups stay, and the node stays paused (clusd only)", do: control(0x600406)},
 		{use: "clear-quarantine NAME", short: "Let a node that failed too often host groups again (clusd only)", do: control(0x600402)},
 	}
@@ -324,7 +325,7 @@ func (a *app) verbCommand(n noun, v verb) *cobra.Command {
 	if v.anyway != nil {
 		cmd.Flags().BoolVar(&f.anyway, v.anyway.flag, false, v.anyway.help)
 	}
-	if !v.always {
+	if !v.always || v.ask != "" {
 		cmd.Flags().BoolVar(&f.dry, "dry-run", false, "print what would be done, without doing it")
 	}
 	return cmd

@@ -103,17 +103,26 @@ func checkFencing(f *Facts, out *findings) string {
 	if len(f.Nodes) == 1 {
 		return "there is only one node"
 	}
+	covered := 0
 	for n, b := range f.answering() {
-		if b.Unfenced {
-			out.warn(n.Name, "Set fence.watchdog in its clusd.yaml, and restart clusd.",
-				"%s is unfenced. If it hangs, its disks do not fail over, and its other resources may run twice.", n.Name)
-		} else {
+		if len(n.FenceDevices) > 0 {
+			covered++
+			out.pass(n.Name, "%s can be switched off by %s.", n.Name, strings.Join(n.FenceDevices, ", "))
+		}
+		switch {
+		case !b.Unfenced:
 			out.pass(n.Name, "%s resets itself if it cannot stop its resources in time.", n.Name)
+		case len(n.FenceDevices) == 0:
+			out.warn(n.Name, "Set fence.watchdog in its clusd.yaml and restart clusd, or add a fencing device for it.",
+				"%s is unfenced. If it hangs, its disks do not fail over, and its other resources may run twice.", n.Name)
 		}
 		if b.NoCgroups {
 			out.warn(n.Name, "Run clusd as a systemd service on a machine with cgroup v2.",
 				"%s runs resources without cgroups, so a short loss of its lease kills them instead of suspending them.", n.Name)
 		}
+	}
+	if covered > 0 {
+		return fmt.Sprintf("every node is fenced, %d of them by a device", covered)
 	}
 	return "every node fences itself"
 }

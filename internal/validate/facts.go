@@ -55,11 +55,12 @@ type Name struct {
 
 // Node holds the facts about one node. Its results are empty unless it is Up and not Old.
 type Node struct {
-	ID         uint32
-	Name       string
-	Up, Paused bool
-	Old        bool // its version cannot take part in a validation
-	Interfaces []Interface
+	ID           uint32
+	Name         string
+	Up, Paused   bool
+	Old          bool // its version cannot take part in a validation
+	Interfaces   []Interface
+	FenceDevices []string // names of the devices that can switch it off
 
 	Basics   Result[Basics]
 	Clock    Result[Clock]

@@ -191,3 +191,13 @@ func TestTargets(t *testing.T) {
 		t.Errorf("without a shared network: %s", got)
 	}
 }
+
+func TestFencingDevice(t *testing.T) {
+	f := healthy()
+	f.Nodes[1].Basics.Value.Unfenced, f.Nodes[1].FenceDevices = true, []string{"bmc"}
+	for _, c := range Judge(f).Checks {
+		if c.ID == "fencing" && (c.Status != report.Pass || !strings.Contains(c.Summary, "1 of them by a device")) {
+			t.Errorf("got %+v", c)
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"clusd/clusdb"
 	"clusd/clusdb/registry"
 	"clusd/clusdb/schema"
+	"clusd/internal/fencing"
 	"clusd/internal/netmon"
 	"clusd/internal/validate"
 )
@@ -106,7 +107,8 @@ func loadNodes(tx *registry.Tx) (nodes []validate.Node, err error) {
 	s, errNodes := netmon.LoadSnapshot(tx)
 	interfaces, errInterfaces := schema.NetworkInterfaces(tx)
 	networks, errNetworks := schema.Objects(tx, schema.ClassNetwork)
-	if err = errors.Join(errNodes, errInterfaces, errNetworks); err != nil {
+	devices, errDevices := fencing.Devices(tx)
+	if err = errors.Join(errNodes, errInterfaces, errNetworks, errDevices); err != nil {
 		return nil, err
 	}
 	names := map[string]string{}
@@ -115,6 +117,9 @@ func loadNodes(tx *registry.Tx) (nodes []validate.Node, err error) {
 	}
 	for _, n := range s.Nodes {
 		node := validate.Node{ID: n.ID, Name: n.Name, Up: s.Active[n.ID], Paused: n.Paused}
+		for _, d := range fencing.Covering(devices, n.Name) {
+			node.FenceDevices = append(node.FenceDevices, d.Name)
+		}
 		for _, i := range interfaces {
 			if i.Node != n.ID || i.Role&schema.RoleInternal == 0 {
 				continue

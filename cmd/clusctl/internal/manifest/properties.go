@@ -14,7 +14,7 @@ import (
 )
 
 // secretName matches the properties whose values are not printed.
-var secretName = regexp.MustCompile(`(?i)passw|passphrase|secret|token`)
+var secretName = regexp.MustCompile(`(?i)passw|passphrase|secret|token|^(community|hexadecimal_kg|access_key|api_?key)$`)
 
 // properties returns the step that sets the declared properties of an object, if any differ. It
 // also queues the object for the server's validation. formats returns the properties that the

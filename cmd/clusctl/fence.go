@@ -1,0 +1,69 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"clusd/cmd/clusctl/internal/exit"
+	"clusd/cmd/clusctl/internal/ops"
+	"clusd/cmd/clusctl/internal/printable"
+	fencing "clusd/internal/fencing/status"
+	"clusd/opnums/client"
+	"clusd/opnums/win32"
+)
+
+const stateFencing = "being fenced"
+
+func fenceVerb() verb {
+	return verb{
+		use: "fence NAME", short: "Switch a node off and on with its fencing device (clusd only)", ask: "Cut the power of", always: true,
+		do: requestFence(), state: fenceState, until: func(state string) bool { return state != stateFencing },
+		forecast: survival(client.CheckVoterDown),
+	}
+}
+
+// requestFence returns an action that asks for fencing. It does not repeat a request whose response
+// was lost, because that could switch the node off twice.
+func requestFence() ops.Action {
+	lost := false
+	return func(_ *client.Client, o *client.Object, _ []string) error {
+		if lost {
+			return exit.Errorf(exit.Failure, "the response was lost: before you retry, check in clusctl history whether the node was fenced")
+		}
+		s, err := fenceControl(o, fencing.ControlFence)
+		if lost = client.Lost(err); s.Refusal != "" {
+			return exit.Errorf(exit.Failure, "node %q was not fenced: %s", o.Name, printable.String(s.Refusal))
+		}
+		return err
+	}
+}
+
+// fenceState returns how far the fencing of a node is, or an error if it has failed.
+func fenceState(_ *client.Client, o *client.Object) (string, error) {
+	switch s, err := fenceControl(o, fencing.ControlRead); {
+	case err != nil || s.Running:
+		return stateFencing, err
+	case s.Device != "" && s.Failure != "":
+		return "", exit.Errorf(exit.Failure, "node %q was switched off, but not on again: %s", o.Name, printable.String(s.Failure))
+	case s.Device != "":
+		return "fenced by " + printable.String(s.Device), nil
+	case s.Failure != "":
+		return "", exit.Errorf(exit.Failure, "node %q was not fenced: %s", o.Name, printable.String(s.Failure))
+	}
+	return "", exit.Errorf(exit.Failure, "the fencing of node %q was interrupted: clusctl log says why", o.Name)
+}
+
+func fenceControl(o *client.Object, function uint32) (s fencing.Status, _ error) {
+	data, err := o.Control(function, nil)
+	if errors.Is(err, client.Status(win32.ErrInvalidFunction)) {
+		return s, errors.New("this server has no power fencing: connect to a node with a current version of clusd")
+	}
+	if err != nil {
+		return s, err
+	}
+	if err = json.Unmarshal(data, &s); err != nil {
+		return s, fmt.Errorf("decode the fencing status: %w", err)
+	}
+	return s, nil
+}
