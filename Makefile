@@ -42,7 +42,7 @@ DEBS := gcc libc6-dev systemd git ca-certificates chromium samba-testsuite smbcl
 	krb5-kdc krb5-admin-server krb5-user samba-ad-provision samba-dsdb-modules samba-vfs-modules python3-samba faketime \
 	podman runc libvirt-daemon libvirt-clients nfs-kernel-server python3-grpcio python3-protobuf protobuf-compiler \
 	age etcd-client libregf-utils restic zstd python3-winrm python3-requests-ntlm python3-requests-kerberos \
-	python3-gssapi gss-ntlmssp wsl spin prometheus
+	python3-gssapi gss-ntlmssp wsl spin fence-agents ipmitool openipmi prometheus
 
 # The Debian 12 packages that `make test-vm` needs.
 VM_DEBS := qemu-system-x86 qemu-utils debootstrap e2fsprogs util-linux xz-utils faketime
