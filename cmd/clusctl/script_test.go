@@ -49,6 +49,12 @@ func TestScripts(t *testing.T) {
 		testscript.Run(t, testscript.Params{
 			Dir:  scripts,
 			Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){"until": until, "get": get, "shown": matches},
+			Condition: func(name string) (bool, error) {
+				if name != "root" {
+					return false, fmt.Errorf("unknown condition %q", name)
+				}
+				return os.Geteuid() == 0, nil
+			},
 			Setup: func(env *testscript.Env) error {
 				env.Setenv("CLUSCTL_HOST", hosts)
 				first, _, _ := strings.Cut(hosts, ":")
@@ -68,6 +74,7 @@ func TestScripts(t *testing.T) {
 	t.Run("maintenance", func(t *testing.T) { run(t, "testdata/maintenance") })
 	t.Run("affinity", func(t *testing.T) { run(t, "testdata/affinity") })
 	t.Run("clones", func(t *testing.T) { run(t, "testdata/clones") })
+	t.Run("promoted", func(t *testing.T) { run(t, "testdata/promoted") })
 	t.Run("many", func(t *testing.T) { testMany(t, hosts) })
 	t.Run("last", func(t *testing.T) { run(t, "testdata/last") })
 }

@@ -116,13 +116,14 @@ func (e *cloneEdit) validateNew(tx *registry.Tx) error {
 		return err
 	}
 	e.Type = kind.id
+	info, unknown := e.engine.FindType(e.Type)
 	isAgent := strings.HasPrefix(e.Type, "ocf:")
 	switch {
 	case e.PromotedMax > clones.MaxPromoted:
 		return clones.Refuse(win32.ErrInvalidParameter, "a clone has at most %d primaries", clones.MaxPromoted)
 	case e.types.of(e.Type).Name != "" && !strings.HasPrefix(e.Type, "Generic ") || registry.SameName(e.Type, clones.RoleType) || strings.HasPrefix(e.Type, "stonith:"):
 		return clones.Refuse(win32.ErrInvalidParameter, "a resource of type %q must run on one node only, so it cannot be cloned", e.Type)
-	case e.PromotedMax > 0 && !isAgent:
+	case e.PromotedMax > 0 && (!isAgent || unknown == nil && !info.Promotable):
 		return clones.Refuse(win32.ErrInvalidParameter, "type %q cannot be promoted: that needs an OCF agent with the actions promote and demote", e.Type)
 	}
 	return nil
