@@ -188,10 +188,13 @@ func (c *fencedCluster) fenceLostNode(t *testing.T) {
 	// The nodes share one kernel, so the returning node would take the loop device for its own.
 	c.OfflineGroup(t, "Data")
 	c.WaitGroup(t, "Data", "Offline")
-	if err := errors.Join(c.victim.AwaitExit(), c.Network.Heal(), c.victim.Restart(), c.victim.Ready(t.Context())); err != nil {
+	if err := errors.Join(c.victim.AwaitExit(), c.Network.Heal(), c.victim.Restart()); err != nil {
 		t.Fatal(err)
 	}
-	c.WaitVoters(t, c.survivor)
+	c.WaitActive(t)
+	if err := c.ThreeVotes(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // fenceOnRequest fences the victim while it is up. It starts again while the agent still runs, and
@@ -205,9 +208,10 @@ func (c *fencedCluster) fenceOnRequest(t *testing.T) {
 		result <- errors.Join(err, wantText(out, "is fenced by BMC NODE3"))
 	}()
 	c.bmc.await(t, "off on off")
-	if err := errors.Join(c.victim.AwaitExit(), c.victim.Restart(), c.victim.Ready(t.Context())); err != nil {
+	if err := errors.Join(c.victim.AwaitExit(), c.victim.Restart()); err != nil {
 		t.Fatal(err)
 	}
+	c.WaitActive(t)
 	if got := c.bmc.switched(); got != "off on off on" {
 		t.Errorf("the node has joined during the attempt, after %q", got)
 	}
