@@ -11,7 +11,7 @@ export function CheckResult({ check }: { check: Check }) {
       <summary>
         <Status state={check.status} />
         <strong>{check.title}</strong>
-        <span class="muted sentence">{check.summary}</span>
+        <span class="muted">{check.summary}</span>
       </summary>
       <ul>
         {check.findings.map((f, i) => (
