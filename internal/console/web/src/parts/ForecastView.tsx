@@ -14,7 +14,7 @@ const columns: Column<Forecast["groups"][number]>[] = [
     cell: (e) => (
       <>
         <strong>{e.group}</strong>
-        {e.why && <small class="sentence">{e.why}</small>}
+        {e.why && <small>{e.why}</small>}
       </>
     ),
   },
