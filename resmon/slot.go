@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 
+	"clusd/internal/fencing/stonith"
 	"clusd/resmon/guard"
 	"clusd/resmon/pb"
 	"clusd/resmon/scope"
@@ -407,7 +408,11 @@ func (s *slot) journal(ctx context.Context, spec Resource, number uint64) error 
 			return err
 		}
 	}
-	b, err := protojson.Marshal(pb.FromResource(spec))
+	stored := spec
+	if stonith.IsType(spec.Type) {
+		stored.Properties = nil // they hold passwords, and a device is stopped without them
+	}
+	b, err := protojson.Marshal(pb.FromResource(stored))
 	if err != nil {
 		return err
 	}
