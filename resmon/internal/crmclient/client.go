@@ -2,9 +2,9 @@
 // started under one of their names. It only passes the arguments to the host; package crm has the
 // commands.
 //
-// One monitor action of pgsql runs about 30 commands. Initializing all packages of clusd costs ten
-// times as much as such a command. So this package does its work while it is initialized, and
-// imports only packages that are initialized early.
+// One monitor action of pgsql runs about 20 commands. Initializing all packages of clusd would triple
+// the cost of each. So this package does its work while it is initialized, and imports only packages
+// that are initialized early.
 package crmclient
 
 import (

@@ -1,0 +1,346 @@
+package databases
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"clusd/conformance/nodes"
+	"clusd/internal/clones"
+)
+
+// How often and how long each node is asked whether it is a primary.
+const (
+	watchPause   = 100 * time.Millisecond
+	watchTimeout = 3 * time.Second
+)
+
+// service is a promotable clone with the group of its role.
+type service interface {
+	name() string
+	group() string
+	setUp() error
+	// watch records each time that the node's server says it is a primary, until ctx ends.
+	watch(ctx context.Context, n *nodes.Node, primaries *history)
+	// standbys returns the nodes that can take over. It fails unless replication is healthy.
+	standbys(clones.Clone) ([]*nodes.Node, error)
+	// bringBack does what an administrator must do for an old primary. clean says that it was demoted.
+	bringBack(old, primary *nodes.Node, clean bool) error
+}
+
+// database is a service that stores numbers.
+type database interface {
+	service
+	address() string
+	connect(namespace, host string) (*session, error)
+	write(s *session, n int) error
+	// stored returns the numbers on a node, one in a line.
+	stored(*nodes.Node) (string, error)
+	// losesWrites says that a failover may lose the writes since standbys was last called.
+	losesWrites() bool
+}
+
+// stateful is the agent that only keeps its role in a file.
+type stateful struct{ *cluster }
+
+func (stateful) name() string  { return "st" }
+func (stateful) group() string { return "st-primary" }
+
+func (s stateful) setUp() error {
+	return s.apply("clones: [{name: st, type: 'ocf:heartbeat:Stateful', promotable: true, state: online}]\n")
+}
+
+func (stateful) watch(ctx context.Context, n *nodes.Node, primaries *history) {
+	for ; ctx.Err() == nil; nodes.Sleep(ctx, watchPause) {
+		begin := time.Now()
+		pids, _ := os.ReadFile(n.Host.Group + "/cgroup.procs") // none while the node is off
+		pid, _, _ := strings.Cut(string(pids), "\n")
+		if role, _ := os.ReadFile("/proc/" + pid + "/root/run/resource-agents/Stateful-st.state"); string(role) == "master\n" {
+			primaries.add(n.Index, begin)
+		}
+	}
+}
+
+func (s stateful) standbys(clone clones.Clone) ([]*nodes.Node, error) {
+	return s.unpromoted(clone), nil
+}
+func (stateful) bringBack(_, _ *nodes.Node, _ bool) error { return nil }
+
+func (c *cluster) unpromoted(clone clones.Clone) (list []*nodes.Node) {
+	for _, i := range clone.Instances {
+		if !i.Promoted && i.Score != nil && *i.Score >= 0 {
+			list = append(list, c.node(i.Node))
+		}
+	}
+	return list
+}
+
+func instanceOn(clone clones.Clone, n *nodes.Node) clones.Instance {
+	if at := slices.IndexFunc(clone.Instances, func(i clones.Instance) bool { return i.Node == n.Name }); at >= 0 {
+		return clone.Instances[at]
+	}
+	return clones.Instance{}
+}
+
+// subject is a service under test, with what its clients have seen.
+type subject struct {
+	service
+	c            *cluster
+	primaries    history
+	acknowledged history
+
+	primary  *nodes.Node
+	standbys []*nodes.Node
+	safe     time.Time // the writes before it are on all nodes
+	checked  time.Time // the writes before it have been checked, and may be lost
+	kept     []int     // the checked writes that were not lost
+}
+
+// settle waits until all instances run and replicate.
+func (s *subject) settle() error {
+	return poll(func() error {
+		clone, err := s.c.show(s.c.Nodes[0], s.name())
+		if err != nil {
+			return err
+		}
+		if len(clone.Promoted) != 1 || slices.ContainsFunc(clone.Members(), func(m clones.Member) bool { return m.State != clones.Online }) {
+			return fmt.Errorf("not all online: %+v", clone.Members())
+		}
+		s.primary, s.safe = s.c.node(clone.Promoted[0]), time.Now()
+		if s.standbys, err = s.service.standbys(clone); err == nil && len(s.standbys) == 0 {
+			err = fmt.Errorf("no standby can take over: %+v", clone.Instances)
+		}
+		return err
+	})
+}
+
+// takeOver waits until another node serves as the primary, and checks what has happened since the
+// given time, when the old one still did.
+func (s *subject) takeOver(tb testing.TB, began time.Time) error {
+	tb.Helper()
+	var successor event
+	err := poll(func() error {
+		answers := s.primaries.since(began)
+		at := slices.IndexFunc(answers, func(e event) bool { return e.value != s.primary.Index })
+		if at < 0 {
+			state, _ := s.c.shell(s.c.Next(s.primary), "clusctl clone show "+s.name()+"; clusctl why "+s.group())
+			return fmt.Errorf("no node has taken over from %s:\n%s", s.primary, state)
+		}
+		successor = answers[at]
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	s.primary = s.c.Nodes[successor.value]
+	tb.Logf("%s: %s is the primary after %.1f s", s.name(), s.primary, successor.end.Sub(began).Seconds())
+	if _, ok := s.service.(database); ok {
+		_, err = awaitWrite(&s.acknowledged, successor.end)
+	}
+	return err
+}
+
+// checkWrites checks that the nodes have the acknowledged writes. A database that may lose writes
+// must have those from before safe.
+func (s *subject) checkWrites(tb testing.TB, safe time.Time) error {
+	tb.Helper()
+	db, ok := s.service.(database)
+	if !ok {
+		return nil
+	}
+	writes := s.acknowledged.since(s.checked)
+	if len(writes) == 0 {
+		return errors.New("no write was acknowledged")
+	}
+	s.checked = writes[len(writes)-1].end
+	have, err := numbersOn(db, s.primary)
+	if err != nil {
+		return err
+	}
+	for _, w := range writes {
+		if have[fmt.Sprint(w.value)] || !db.losesWrites() || w.end.Before(safe) {
+			s.kept = append(s.kept, w.value)
+		} else {
+			tb.Logf("%s: lost the write %d, as it may", s.name(), w.value)
+		}
+	}
+	return nodes.Each(s.c.Nodes, func(n *nodes.Node) error {
+		return poll(func() error { // a standby may lag
+			have, err := numbersOn(db, n)
+			if at := slices.IndexFunc(s.kept, func(n int) bool { return !have[fmt.Sprint(n)] }); err == nil && at >= 0 {
+				err = fmt.Errorf("%s lacks the acknowledged write %d", n, s.kept[at])
+			}
+			return err
+		})
+	})
+}
+
+func numbersOn(db database, n *nodes.Node) (map[string]bool, error) {
+	out, err := db.stored(n)
+	have := map[string]bool{}
+	for number := range strings.FieldsSeq(out) {
+		have[number] = true
+	}
+	return have, err
+}
+
+// recover brings the old primary back, and checks the history since the given time.
+func (s *subject) recover(tb testing.TB, old *nodes.Node, clean bool, began time.Time) error {
+	tb.Helper()
+	successor, safe := s.primary, s.safe
+	if err := s.bringBack(old, successor, clean); err != nil {
+		return err
+	}
+	if err := s.settle(); err != nil {
+		return err
+	}
+	if s.primary != successor {
+		return fmt.Errorf("the primary has moved on from %s to %s", successor, s.primary)
+	}
+	return errors.Join(onePrimary(s.primaries.since(began)), s.checkWrites(tb, safe))
+}
+
+// switchOver moves the primary to a standby.
+func (s *subject) switchOver(tb testing.TB, to *nodes.Node) error {
+	tb.Helper()
+	old, began := s.primary, time.Now()
+	if err := s.c.run(old, fmt.Sprintf("clusctl clone switchover %s %s --yes --wait", s.name(), to.Name)); err != nil {
+		return err
+	}
+	if err := s.takeOver(tb, began); err != nil {
+		return err
+	}
+	if s.primary != to {
+		return fmt.Errorf("switched over to %s, want %s", s.primary, to)
+	}
+	return s.recover(tb, old, true, began)
+}
+
+// each runs f for all subjects at once, and fails the test on an error.
+func each(tb testing.TB, all []*subject, f func(*subject) error) {
+	tb.Helper()
+	var wg sync.WaitGroup
+	for _, s := range all {
+		wg.Go(func() {
+			if err := f(s); err != nil {
+				tb.Errorf("%s: %v", s.name(), err)
+			}
+		})
+	}
+	if wg.Wait(); tb.Failed() {
+		tb.FailNow()
+	}
+}
+
+// serve sets the services up, and runs their clients until the test ends.
+func serve(tb testing.TB, c *cluster, services ...service) (all []*subject) {
+	tb.Helper()
+	var clients sync.WaitGroup
+	tb.Cleanup(func() { // before the nodes stop, which would switch over again and again
+		clients.Wait()
+		if !tb.Failed() {
+			each(tb, all, func(s *subject) error { return c.run(c.Nodes[0], "clusctl clone offline --yes --wait "+s.name()) })
+		}
+	})
+	for _, service := range services {
+		all = append(all, &subject{service: service, c: c})
+	}
+	each(tb, all, func(s *subject) error { return s.setUp() })
+	for _, s := range all {
+		for _, n := range c.Nodes {
+			clients.Go(func() { s.watch(tb.Context(), n, &s.primaries) })
+		}
+		if db, ok := s.service.(database); ok {
+			clients.Go(func() { write(tb.Context(), c, db, &s.acknowledged) })
+		}
+	}
+	each(tb, all, (*subject).settle)
+	each(tb, all, func(s *subject) error { return onePrimary(s.primaries.since(time.Time{})) })
+	return all
+}
+
+// Three clones share the nodes. Each fault hits all their primaries at once, under writing clients.
+func TestFailover(t *testing.T) {
+	c := start(t, nodes.Options{})
+	all := serve(t, c, postgres{c, readGuide(t, "postgresql.md")}, redis{c, readGuide(t, "redis.md")}, stateful{c})
+	pg := all[0]
+	lose := func(fail, repair func(*nodes.Node) error) func(*testing.T) {
+		return func(t *testing.T) {
+			old := pg.primary
+			each(t, all, func(s *subject) error {
+				if s.primary == old {
+					return nil
+				}
+				return s.switchOver(t, old)
+			})
+			began := time.Now()
+			if err := fail(old); err != nil {
+				t.Fatal(err)
+			}
+			each(t, all, func(s *subject) error { return s.takeOver(t, began) })
+			if err := repair(old); err != nil {
+				t.Fatal(err)
+			}
+			c.WaitActive(t)
+			each(t, all, func(s *subject) error { return s.recover(t, old, false, began) })
+		}
+	}
+	cable := func(in bool) func(*nodes.Node) error {
+		return func(n *nodes.Node) error { return n.Host.Cable(0, in) }
+	}
+	_ = t.Run("switchover", func(t *testing.T) {
+		each(t, all, func(s *subject) error { return s.switchOver(t, s.standbys[0]) })
+	}) &&
+		t.Run("crash", lose((*nodes.Node).Crash, (*nodes.Node).Restart)) &&
+		t.Run("cut cable", lose(cable(false), cable(true)))
+}
+
+// The check of TestFailover accepts a takeover, and notices an overlap.
+func TestOnePrimary(t *testing.T) {
+	answers := func(nodes ...int) (list []event) {
+		for i, n := range nodes {
+			list = append(list, event{n, time.Unix(int64(2*i), 0), time.Unix(int64(2*i+1), 0)})
+		}
+		return list
+	}
+	if err := onePrimary(answers(1, 1, 0, 0)); err != nil {
+		t.Error(err)
+	}
+	if onePrimary(answers(1, 0, 1)) == nil {
+		t.Error("an old primary has answered after its successor")
+	}
+}
+
+// BenchmarkPostgreSQLFailover measures the time from the crash of the primary's node to a client's
+// next commit.
+func BenchmarkPostgreSQLFailover(b *testing.B) {
+	for _, profile := range []string{"standard", "fast"} {
+		b.Run(profile, func(b *testing.B) {
+			c := start(b, nodes.Options{Timing: profile})
+			all := serve(b, c, postgres{c, readGuide(b, "postgresql.md")})
+			pg, total := all[0], time.Duration(0)
+			for b.Loop() {
+				old, began := pg.primary, time.Now()
+				if err := old.Crash(); err != nil {
+					b.Fatal(err)
+				}
+				commit, err := awaitWrite(&pg.acknowledged, time.Now())
+				if err = errors.Join(err, pg.takeOver(b, began), old.Restart()); err != nil {
+					b.Fatal(err)
+				}
+				b.Logf("%s crashed, and the next commit came after %.2f s", old, commit.end.Sub(began).Seconds())
+				total += commit.end.Sub(began)
+				c.WaitActive(b)
+				each(b, all, func(s *subject) error { return s.recover(b, old, false, began) })
+			}
+			b.ReportMetric(0, "ns/op")
+			b.ReportMetric(total.Seconds()/float64(b.N), "s/failover")
+		})
+	}
+}

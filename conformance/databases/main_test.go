@@ -1,0 +1,10 @@
+package databases
+
+import (
+	"os"
+	"testing"
+
+	"clusd/conformance/nodes"
+)
+
+func TestMain(m *testing.M) { os.Exit(nodes.Main(m)) }

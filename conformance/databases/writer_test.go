@@ -1,0 +1,152 @@
+package databases
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"clusd/conformance/nodes"
+)
+
+// Timeouts of clients. They are short, so that a client finds a new primary as soon as it serves.
+const (
+	dialTimeout  = 50 * time.Millisecond
+	replyTimeout = 500 * time.Millisecond
+	retryPause   = 25 * time.Millisecond
+	writePause   = 20 * time.Millisecond
+)
+
+// poll waits for a condition that takes programs to check.
+func poll(cond func() error) error {
+	return nodes.Poll(context.Background(), nodes.Patience, func() error {
+		err := cond()
+		if err != nil {
+			time.Sleep(300 * time.Millisecond)
+		}
+		return err
+	})
+}
+
+// session is a connection that answers each line with a line.
+type session struct {
+	io.Writer
+	replies     *bufio.Reader
+	setDeadline func(time.Time) error
+	close       func()
+}
+
+func (s *session) ask(line string, timeout time.Duration) (string, error) {
+	if err := s.setDeadline(time.Now().Add(timeout)); err != nil {
+		return "", err
+	}
+	if _, err := io.WriteString(s, line+"\n"); err != nil {
+		return "", err
+	}
+	reply, err := s.replies.ReadString('\n')
+	return strings.TrimSpace(reply), err
+}
+
+// dial connects from a network namespace.
+func dial(namespace, address string) (conn net.Conn, err error) {
+	err = nodes.In(namespace, func() (err error) {
+		conn, err = net.DialTimeout("tcp", address, dialTimeout)
+		return err
+	})
+	return conn, err
+}
+
+// repeat calls step with a session until ctx ends. It connects again after each error.
+func repeat(ctx context.Context, pause time.Duration, connect func() (*session, error), step func(*session) error) {
+	for ctx.Err() == nil {
+		s, err := connect()
+		if err != nil {
+			nodes.Sleep(ctx, max(pause, retryPause))
+			continue
+		}
+		for ctx.Err() == nil && step(s) == nil {
+			nodes.Sleep(ctx, pause)
+		}
+		s.close()
+		nodes.Sleep(ctx, max(pause, retryPause))
+	}
+}
+
+// event is an operation of a client that has succeeded.
+type event struct {
+	value      int
+	begin, end time.Time
+}
+
+// history collects events. It is safe for concurrent use.
+type history struct {
+	mu     sync.Mutex
+	events []event
+}
+
+func (h *history) add(value int, begin time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.events = append(h.events, event{value, begin, time.Now()})
+}
+
+// since returns the events that began after a time.
+func (h *history) since(t time.Time) []event {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(h.events), func(e event) bool { return e.begin.Before(t) })
+}
+
+// write writes the numbers from 1 to the database's address, and records those that it acknowledges.
+func write(ctx context.Context, c *cluster, db database, acknowledged *history) {
+	n := 0
+	repeat(ctx, writePause, func() (*session, error) { return db.connect(c.Network.Clients, db.address()) }, func(s *session) error {
+		n++
+		begin := time.Now()
+		err := db.write(s, n)
+		if err == nil {
+			acknowledged.add(n, begin)
+		}
+		return err
+	})
+}
+
+// awaitWrite returns the first acknowledged write that began after a time.
+func awaitWrite(acknowledged *history, after time.Time) (first event, err error) {
+	err = poll(func() error {
+		list := acknowledged.since(after)
+		if len(list) == 0 {
+			return fmt.Errorf("no write has been acknowledged for %v", time.Since(after))
+		}
+		first = list[0]
+		return nil
+	})
+	return first, err
+}
+
+// onePrimary checks answers of the form "this node is a primary", from a period in which no node
+// became the primary twice. No node may answer so to a question that was asked after its successor
+// had answered.
+func onePrimary(answers []event) error {
+	firstEnd, lastBegin := map[int]time.Time{}, map[int]time.Time{}
+	for _, e := range answers {
+		if firstEnd[e.value].IsZero() {
+			firstEnd[e.value] = e.end
+		}
+		lastBegin[e.value] = e.begin
+	}
+	for a := range firstEnd {
+		for b := range firstEnd {
+			if a < b && lastBegin[a].After(firstEnd[b]) && lastBegin[b].After(firstEnd[a]) {
+				return fmt.Errorf("two primaries: NODE%d from %v to %v, and NODE%d from %v to %v",
+					a+1, firstEnd[a], lastBegin[a], b+1, firstEnd[b], lastBegin[b])
+			}
+		}
+	}
+	return nil
+}
