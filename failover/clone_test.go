@@ -86,6 +86,17 @@ func TestCloneNotifications(t *testing.T) {
 	c.want("offline:address@2 pre-stop[3] offline:i3@3 post-stop[3] pre-demote[2] offline:role@2 post-demote[2] pre-stop[2] offline:i2@2")
 }
 
+// An agent may stop its instance in order to demote it. A clone that goes offline still ends Offline.
+func TestInstanceFailsWhileGoingOffline(t *testing.T) {
+	c := newCloneCase(t, true)
+	run := c.s.Live.Resources["i2"].Run
+	Step(c.s, Event{Kind: EventRequest, Request: &Request{ID: "asked", Kind: RequestOfflineClone, Object: "db"}})
+	c.step(Event{Kind: EventHealth, Node: 2, Incarnation: 2, Resource: "i2", Number: run, Outcome: OutcomeFailed})
+	if l := c.s.Live.Resources["i2"]; l.State != ResourceOffline || l.At != nil {
+		t.Errorf("the instance is %v at %v", l.State, l.At)
+	}
+}
+
 func TestCloneScores(t *testing.T) {
 	c := newCloneCase(t, false)
 	c.step(c.score(1, 99))

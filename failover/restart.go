@@ -98,7 +98,12 @@ func (s *State) recoveries() []recovery {
 		},
 		{
 			"the resource should be offline, so no recovery is needed", "no recovery",
-			func(f *failure) bool { return !s.wants(f.g)[f.r] && !f.live.Bounce }, nil,
+			func(f *failure) bool { return !s.wants(f.g)[f.r] && !f.live.Bounce },
+			func(f *failure, _ Reason) {
+				if f.cfg.Clone != "" { // pgsql demotes its instance by stopping it
+					s.offlineWhenStopped(f.r)
+				}
+			},
 		},
 		{
 			"the resource is in maintenance mode, so it is not restarted", "no recovery",
