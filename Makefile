@@ -42,6 +42,7 @@ DEBS := gcc libc6-dev systemd git ca-certificates chromium samba-testsuite smbcl
 	krb5-kdc krb5-admin-server krb5-user samba-ad-provision samba-dsdb-modules samba-vfs-modules python3-samba faketime \
 	podman runc libvirt-daemon libvirt-clients nfs-kernel-server python3-grpcio python3-protobuf protobuf-compiler \
 	age etcd-client libregf-utils restic zstd python3-winrm python3-requests-ntlm python3-requests-kerberos \
+	postgresql redis-server libxml2-utils \
 	python3-gssapi gss-ntlmssp wsl spin fence-agents ipmitool openipmi prometheus
 
 # The Debian 12 packages that `make test-vm` needs.
@@ -53,7 +54,7 @@ packages-with = $(sort $(shell grep -rlE --include='*_test.go' --exclude-dir=.ca
 # Packages with concurrent code: `make race`.
 RACE := ./msrpc/... ./opnums/... ./cmd/... ./clusdb/... ./resmon/... ./failover/detect/... ./failover/engine/... ./internal/...
 # All packages except the suites that have a target of their own: `make counts`.
-COUNTS = $(shell go list ./... | grep -v -E '/conformance/(backup|bench|clients|compat|console|faults|management|realms|rpcfuzz|resources|vm|witness)')
+COUNTS = $(shell go list ./... | grep -v -E '/conformance/(backup|bench|clients|compat|console|databases|faults|management|realms|rpcfuzz|resources|vm|witness)')
 # Those of COUNTS that start no resource hosts: `make unit`.
 UNIT = $(filter-out clusd/resmon clusd/resmon/types/% clusd/failover/engine,$(COUNTS))
 
@@ -146,7 +147,8 @@ step-apidiff: step-console-check
 step-compat: step-apidiff
 step-backup: step-compat
 step-witness: step-race-packages step-backup
-step-faults step-resources step-console-test: step-witness
+step-databases: step-witness
+step-faults step-resources step-console-test: step-databases
 
 # A step writes its output to .cache/test, and prints it in one piece when it ends.
 step-%:
@@ -208,6 +210,9 @@ faults: $(READY) ## kill, cut off and starve nodes under load, and check what cl
 
 resources: $(READY) ## test addresses, DNS names, disks and services on three nodes (root)
 	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 40m ./conformance/resources/...
+
+databases: $(READY) ## fail over PostgreSQL, Redis and Stateful on three nodes, under writing clients (root)
+	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 20m ./conformance/databases
 
 realms: $(READY) ## test Kerberos with an MIT KDC and a Samba domain controller (root)
 	@CLUSD_BIN=$(CURDIR)/bin/clusd go test -count=1 -timeout 15m ./conformance/realms
@@ -348,7 +353,7 @@ help: ## print this list
 		/^##@/ {printf "\n%s\n", substr($$0, 5)} \
 		/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-.PHONY: apidiff backup bench bench-failover build clients compat conformance counts cover cross deps faults fix fuzz fuzz-rpc \
+.PHONY: apidiff backup bench bench-failover build clients compat conformance counts cover cross databases deps faults fix fuzz fuzz-rpc \
 	generated help install lint management mutants package package-test portable race race-clients race-packages realms resources \
 	bench-console console console-check console-deps console-test \
 	run session smbtorture soak test test-system test-vm unit vet vuln witness witness-tools
