@@ -4,7 +4,6 @@ import "slices"
 
 // planOwner finds an owner for a group that has none, and advances its moves.
 func (s *State) planOwner(g string) {
-	s.syncMaintenance(g)
 	if s.Live.Cluster.Shutdown != nil {
 		return
 	}

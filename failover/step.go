@@ -81,6 +81,8 @@ func (s *State) plan() {
 		s.planNodes()
 		clones := s.concernClones()
 		s.eachConcerned(s.abandonDeletion)
+		// Whether a group may move depends on the maintenance mode of the groups that follow it.
+		s.eachConcerned(s.unlessFull(s.syncMaintenance))
 		// All owners come first, because the starts of groups depend on each other.
 		s.eachConcerned(s.unlessFull(s.planOwner))
 		s.planRules()
