@@ -130,7 +130,7 @@ func (c *checker) step(before snapshot, e Event, s *State, actions []Action) err
 			return fmt.Errorf("%s %s: %w", a.Kind, a.Resource+a.Group, err)
 		}
 	}
-	if err := cmp.Or(c.transitions(before, s), c.leftAlone(before, s, actions), c.ruleMoves(before, s)); err != nil {
+	if err := cmp.Or(c.transitions(before, s), c.chainsHold(s), c.leftAlone(before, s, actions), c.ruleMoves(before, s)); err != nil {
 		return err
 	}
 	for g, l := range s.Live.Groups {
@@ -476,6 +476,22 @@ func (c *checker) transitions(before snapshot, s *State) error {
 		if l.Move != nil && l.Move.Kind == MoveFailover && before.moves[g] != MoveFailover {
 			if err := c.failsOver(g, s); err != nil {
 				return err
+			}
+		}
+	}
+	return nil
+}
+
+// chainsHold verifies that an action waits only for actions that are still pending. Otherwise its
+// timeout never starts, and a lost result leaves the resource pending forever.
+func (c *checker) chainsHold(s *State) error {
+	for r, l := range s.Live.Resources {
+		if l.Op == nil {
+			continue
+		}
+		for p, number := range l.Op.After {
+			if first := s.Live.Resources[p]; first == nil || first.Op == nil || number != c.latest[p] {
+				return fmt.Errorf("%s waits for an action of %s that has ended", r, p)
 			}
 		}
 	}
