@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -68,8 +70,7 @@ func (a *app) diskAddCommand() *cobra.Command {
 			req.Disk = "/dev/disk/by-id/" + req.Disk
 		}
 		if *dry {
-			fmt.Fprintln(cmd.OutOrStdout(), printable.Lines("would add disk "+req.Disk))
-			return nil
+			return a.run(cmd.Context(), func(c *client.Client) error { return wouldAddDisk(c, cmd.OutOrStdout(), req) })
 		}
 		return a.run(cmd.Context(), func(c *client.Client) error {
 			var result disks.AddResult
@@ -89,6 +90,35 @@ func (a *app) diskAddCommand() *cobra.Command {
 		})
 	}
 	return a.plain(cmd)
+}
+
+// wouldAddDisk checks that the group exists, that the name is free and that the disk is available.
+// Then it prints what disk add would do.
+func wouldAddDisk(c *client.Client, out io.Writer, req disks.AddRequest) error {
+	if req.Group != "" {
+		if err := c.With(client.Groups, req.Group, mustExist); err != nil {
+			return err
+		}
+	}
+	if req.Name != "" {
+		if err := c.With(client.Resources, req.Name, mustExist); err == nil {
+			return fmt.Errorf("resource %q exists already", req.Name)
+		} else if !errors.Is(err, win32.ErrResourceNotFound) {
+			return err
+		}
+	}
+	var found []disks.Disk
+	if err := diskControl(c, disks.ControlList, nil, &found); err != nil {
+		return err
+	}
+	switch i := slices.IndexFunc(found, func(d disks.Disk) bool { return d.Is(req.Disk) }); {
+	case i < 0:
+		return exit.Errorf(exit.NotFound, "no shared disk has the name or ID %q", req.Disk)
+	case found[i].Problem != "":
+		return fmt.Errorf("%s is not available: %s", found[i].Link, found[i].Problem)
+	}
+	fmt.Fprintln(out, printable.String("would add disk "+req.Disk))
+	return nil
 }
 
 // diskControl sends one of the cluster's control codes for disks.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"clusd/internal/witness/storetest"
 	"clusd/msrpc/auth"
 	"clusd/opnums/client"
 )
@@ -44,7 +45,7 @@ func TestScripts(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	run := func(t *testing.T, scripts string) {
+	run := func(t *testing.T, scripts string, vars ...string) {
 		t.Helper()
 		testscript.Run(t, testscript.Params{
 			Dir:  scripts,
@@ -64,6 +65,7 @@ func TestScripts(t *testing.T) {
 				env.Setenv("CLUSCTL_PASSWORD", clusterPassword)
 				env.Setenv("KRB5CCNAME", filepath.Join(env.WorkDir, "no-tickets"))
 				env.Setenv("CLUSCTL_PROFILE", filepath.Join(env.WorkDir, "profile", "clusctl.yaml"))
+				env.Vars = append(env.Vars, vars...)
 				return nil
 			},
 		})
@@ -75,6 +77,7 @@ func TestScripts(t *testing.T) {
 	t.Run("affinity", func(t *testing.T) { run(t, "testdata/affinity") })
 	t.Run("clones", func(t *testing.T) { run(t, "testdata/clones") })
 	t.Run("promoted", func(t *testing.T) { run(t, "testdata/promoted") })
+	t.Run("witness", func(t *testing.T) { run(t, "testdata/witness", "STORE="+storetest.Directory(t).Address) })
 	t.Run("many", func(t *testing.T) { testMany(t, hosts) })
 	t.Run("last", func(t *testing.T) { run(t, "testdata/last") })
 }

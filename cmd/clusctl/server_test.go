@@ -18,6 +18,7 @@ import (
 	"github.com/oiweiwei/go-msrpc/midl/uuid"
 
 	"clusd/cmd/clusctl/internal/exit"
+	"clusd/internal/disks"
 	"clusd/msrpc"
 	"clusd/msrpc/auth"
 	"clusd/msrpc/ndr"
@@ -421,21 +422,43 @@ func TestOnlineAlone(t *testing.T) {
 	}
 }
 
-// fatal lists the commands that clusd refuses, with the calls that they make.
+// fatal lists the commands that cannot succeed in clusd dev, with the calls that they make. The
+// tests in conformance run them with real devices.
 var fatal = []struct{ command, calls string }{
 	{"quorum witness Disk", `(?m)^ApiOpenResourceEx \{ResourceName:Disk .*\}\nApiSetQuorumResource .* MaxQuorumLogSize:1024\}$`},
 	{"quorum witness -", `(?m)^ApiOpenResourceEx \{ResourceName:Old .*\}\nApiSetQuorumResource .* MaxQuorumLogSize:0\}$`},
 	{"node fence NODE2 --yes", `(?m)^ApiNodeControl .*Code:73401794 `},
+	{"disk add wwn-1", fmt.Sprintf(`(?m)^ApiClusterControl .*Code:%d `, disks.ControlAdd)},
 }
 
 func TestFatal(t *testing.T) {
 	for _, f := range fatal {
 		fenced := wire.NodeControlOut{OutBuffer: []byte(`{"device":"bmc"}`), OutBufferSize: 4096, BytesReturned: 16}
-		s := &server{answers: []any{wire.GetQuorumResourceOut{ResourceName: "Old"}, fenced}}
+		s := &server{answers: []any{wire.GetQuorumResourceOut{ResourceName: "Old"}, fenced, clusterAnswer(`{"resource":"Cluster Disk 1"}`)}}
 		out, err := clusctl(t, s.start(t), strings.Fields(f.command)...)
 		if err != nil || !regexp.MustCompile(f.calls).MatchString(s.calls()) {
 			t.Errorf("clusctl %s: %v\n%s\ncalls:\n%s", f.command, err, out, s.calls())
 		}
+	}
+}
+
+// clusterAnswer returns the response to one of clusd's own control codes of the cluster.
+func clusterAnswer(text string) wire.ClusterControlOut {
+	return wire.ClusterControlOut{OutBuffer: []byte(text), OutBufferSize: uint32(len(text)), BytesReturned: uint32(len(text))}
+}
+
+// A dry run of disk add accepts only an available disk, and adds nothing.
+func TestDiskDryRun(t *testing.T) {
+	s := &server{answers: []any{clusterAnswer(`[{"link":"/dev/disk/by-id/wwn-1"},{"link":"/dev/disk/by-id/wwn-2","problem":"it is mounted"}]`)}}
+	host := s.start(t)
+	if out, err := clusctl(t, host, "disk", "add", "wwn-1", "--dry-run"); err != nil || out != "would add disk /dev/disk/by-id/wwn-1\n" {
+		t.Errorf("%v\n%s", err, out)
+	}
+	if out, err := clusctl(t, host, "disk", "add", "wwn-2", "--dry-run"); err == nil || !strings.Contains(err.Error(), "not available: it is mounted") {
+		t.Errorf("%v\n%s", err, out)
+	}
+	if strings.Contains(s.calls(), fmt.Sprintf("Code:%d ", disks.ControlAdd)) {
+		t.Errorf("a disk was added:\n%s", s.calls())
 	}
 }
 
