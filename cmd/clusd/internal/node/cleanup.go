@@ -72,6 +72,7 @@ func (k *cleanup) await(ctx context.Context, current func() *runningNode, maySto
 		switch {
 		case err == nil && mayStop:
 			r.stop()
+		case errors.Is(err, clusdb.ErrClosed), errors.Is(err, clusdb.ErrEvicted): // the node is stopping
 		case time.Now().Before(deadline), errors.Is(err, errOthersLeaving):
 		case errors.Is(err, csvp.ErrMember):
 			return err
